@@ -205,7 +205,10 @@ static void on_election(uv_timer_t *timer)
 
 static void on_tick(struct raft_io *io)
 {
-    look_at_time(of(io));
+    struct raft_host *h = of(io);
+    /* Only the timer ends the reading: after a pause both may be due in one turn of the loop, with nothing read between them. */
+    if (!h->reading)
+        look_at_time(h);
 }
 
 static int on_start(struct raft_io *io, unsigned msecs, raft_io_tick_cb tick, raft_io_recv_cb recv)

@@ -2,6 +2,7 @@
 #include "group_fixture.h"
 
 #include "common/raft/raft_codec.h"
+#include "common/raft/raft_internal.h"
 
 static void test_three_agree(void **state)
 {
@@ -244,8 +245,21 @@ static bool has_spoken(struct group *g, void *data)
     return node_stats(a->from).frames_sent > a->index;
 }
 
+/* It owes no answer for a write, and is not recovering from a pause that the machine has made by itself. */
+static bool is_at_rest(struct group *g, void *data)
+{
+    const struct raft_host *h = ((const struct node *)data)->host;
+    (void)g;
+    return h->raft.state != RAFT_LEADER && h->appends == 0 && !h->reading;
+}
+
+static bool is_about_to_stand(struct group *g, void *data)
+{
+    return is_at_rest(g, data) && uv_is_active((const uv_handle_t *)&((const struct node *)data)->host->election);
+}
+
 /* After a pause of the machine, messages that the leader has sent meanwhile are read before an election starts. If
- * there are none, the election starts. */
+ * there are none, the election starts. The second pause begins when the timer for the election is running already. */
 static void test_pause_begins_no_election(void **state)
 {
     struct group g;
@@ -261,11 +275,14 @@ static void test_pause_begins_no_election(void **state)
     group_check(&g);
     struct node *follower = a_follower(&g);
     group_isolate(&g, follower->place, true);
-    struct asking a = {.from = follower, .index = node_stats(follower).frames_sent};
-    (void)usleep(2 * 600 * 1000);
-    uv_run(&g.loop, UV_RUN_NOWAIT); /* its time to wait for the leader is over */
-    assert_false(has_spoken(&g, &a));
-    assert_true(group_run_until(&g, has_spoken, &a));
+    for (int pause = 0; pause < 2; pause++) {
+        assert_true(group_run_until(&g, pause == 0 ? is_at_rest : is_about_to_stand, follower));
+        struct asking a = {.from = follower, .index = node_stats(follower).frames_sent};
+        (void)usleep(2 * 600 * 1000);
+        uv_run(&g.loop, UV_RUN_NOWAIT); /* its time to wait for the leader is over */
+        assert_false(has_spoken(&g, &a));
+        assert_true(group_run_until(&g, has_spoken, &a));
+    }
     group_isolate(&g, follower->place, false);
     group_load(&g, 10);
     group_check(&g);
