@@ -119,61 +119,76 @@ static void check_policies(const struct check *k)
     pr_map_fini(&implicit);
 }
 
-/* Does `wide` match every sender that `narrow` matches? Both are folded. */
-static bool sender_covers(struct pr_slice wide, struct pr_slice narrow)
+/* ---- transports ---- */
+
+enum { ASKS_MAX = 200000, NAMED_MAX = 3 };
+
+/* The earlier transports that take the mail which one is meant for. */
+struct takers {
+    const struct pr_conf_route *named[NAMED_MAX];
+    size_t n;
+    bool more;
+};
+
+static void add_taker(struct takers *t, const struct pr_conf_route *r)
 {
-    struct pr_slice domain = pr_slice_from(narrow, pr_slice_rfind(narrow, '@') + 1);
-    if (pr_slice_starts(wide, PR_SLICE_LIT(".")))
-        return domain.len >= wide.len && pr_slice_eq(pr_slice_from(domain, domain.len - wide.len), wide);
-    return pr_slice_eq(wide, narrow) || pr_slice_eq(wide, domain);
+    for (size_t i = 0; i < t->n; i++)
+        if (t->named[i] == r)
+            return;
+    if (t->n < NAMED_MAX)
+        t->named[t->n++] = r;
+    else
+        t->more = true;
 }
 
-/* An empty list is no condition. */
-static bool covers(const struct pr_conf_names *wide, const struct pr_conf_names *narrow, bool senders)
-{
-    bool all = narrow->n > 0;
-    for (size_t i = 0; all && i < narrow->n; i++) {
-        struct pr_slice name = pr_slice_str(narrow->names[i]);
-        all = false;
-        for (size_t k = 0; !all && k < wide->n; k++)
-            all = senders ? sender_covers(pr_slice_str(wide->names[k]), name) : pr_slice_eq_str(name, wide->names[k]);
-    }
-    return all || wide->n == 0;
-}
+/* An empty list is no condition: it stands for a value that no list has. */
+static size_t n_cases(const struct pr_conf_names *list) { return PR_MAX(list->n, (size_t)1); }
+static struct pr_slice a_case(const struct pr_conf_names *list, size_t i) { return pr_slice_str(list->n > 0 ? list->names[i] : "\n"); }
 
-/* The first transport whose conditions hold counts. Asks the index about one message that r is meant for, from one of its senders or
- * from anybody: an earlier transport that gets it hides r, if it covers all such messages. */
-static const struct pr_conf_route *hidden_by(const struct pr_config *c, const struct pr_conf_route *r, const struct pr_conf_names *sender)
+/* The first transport whose conditions hold counts. So r is hidden for this sender if the index names an earlier one for each
+ * combination of r's other conditions. Where a sender means many addresses, one with "*" stands for them, which no entry may name:
+ * whoever takes it takes them all. */
+static bool is_hidden(const struct pr_config *c, const struct pr_conf_route *r, struct pr_slice sender, size_t *asks, struct takers *ret)
 {
-    struct pr_slice name = pr_slice_str(sender->n > 0 ? sender->names[0] : "-");
     struct pr_buf address = {0};
-    bool null = pr_slice_eq_str(name, "<>"), whole = pr_slice_find(name, '@') != SIZE_MAX;
-    if (!null)
-        pr_buf_printf(&address, "%s%s%.*s", whole ? "" : "-@", pr_slice_starts(name, PR_SLICE_LIT(".")) ? "-" : "", PR_SLICE_ARG(name));
-    const struct pr_transport_ask ask = {.sender = pr_buf_slice(&address),
-                                         .login = pr_slice_str(r->logins.n > 0 ? r->logins.names[0] : ""),
-                                         .tenant = pr_slice_str(r->tenants.n > 0 ? r->tenants.names[0] : ""),
-                                         .listener = pr_slice_str(r->listeners.n > 0 ? r->listeners.names[0] : "")};
-    const struct pr_conf_route *first = pr_config_transport_for(c, &ask);
+    bool whole = pr_slice_find(sender, '@') != SIZE_MAX, hidden = true;
+    if (!pr_slice_eq_str(sender, "<>"))
+        pr_buf_printf(&address, "%s%s%.*s", whole ? "" : "*@", pr_slice_starts(sender, PR_SLICE_LIT(".")) ? "*" : "", PR_SLICE_ARG(sender));
+    size_t logins = n_cases(&r->logins), tenants = n_cases(&r->tenants);
+    for (size_t i = 0; hidden && i < logins * tenants * n_cases(&r->listeners); i++) {
+        const struct pr_transport_ask ask = {.sender = pr_buf_slice(&address),
+                                             .login = a_case(&r->logins, i % logins),
+                                             .tenant = a_case(&r->tenants, i / logins % tenants),
+                                             .listener = a_case(&r->listeners, i / logins / tenants)};
+        const struct pr_conf_route *first = ++*asks > ASKS_MAX ? NULL : pr_config_transport_for(c, &ask);
+        hidden = first != NULL && first < r;
+        if (hidden)
+            add_taker(ret, first);
+    }
     pr_buf_fini(&address);
-    bool hides = first != NULL && first < r && covers(&first->senders, sender, true) && covers(&first->logins, &r->logins, false) &&
-                 covers(&first->tenants, &r->tenants, false) && covers(&first->listeners, &r->listeners, false);
-    return hides ? first : NULL;
+    return hidden;
 }
 
-static void check_transport(const struct check *k, const struct pr_conf_route *r)
+static void check_transport(const struct check *k, const struct pr_conf_route *r, size_t *asks)
 {
     static const char hint[] = "put the narrower transport first";
-    const struct pr_conf_route *first;
-    if (!pr_conf_is_transport(pr_slice_str(r->domain)))
+    if (!pr_conf_is_transport(pr_slice_str(r->domain)) || r->senders.n + r->logins.n + r->tenants.n + r->listeners.n == 0)
         return;
-    if (r->senders.n == 0 && r->logins.n + r->tenants.n + r->listeners.n > 0 && (first = hidden_by(k->c, r, &r->senders)) != NULL)
-        conf_warning(k->report, origin(k, "routes[].domain", r)->mark, hint, "the conditions of %s have no effect: %s takes this mail first",
-                     r->domain, first->domain);
-    for (size_t i = 0; i < r->senders.n; i++)
-        if ((first = hidden_by(k->c, r, &(struct pr_conf_names){.names = r->senders.names + i, .n = 1})) != NULL)
-            conf_warning(k->report, origin(k, "routes[].senders", r)->mark, hint, "the sender %s has no effect in %s: %s takes this mail first",
-                         r->senders.names[i], r->domain, first->domain);
+    for (size_t i = 0; i < n_cases(&r->senders); i++) {
+        struct takers t = {0};
+        struct pr_buf who = {0};
+        if (!is_hidden(k->c, r, a_case(&r->senders, i), asks, &t))
+            continue;
+        for (size_t n = 0; n < t.n; n++)
+            pr_buf_printf(&who, "%s%s", n == 0 ? "" : n + 1 < t.n || t.more ? ", " : " and ", t.named[n]->domain);
+        pr_buf_printf(&who, "%s %s this mail first", t.more ? " and others" : "", t.n == 1 ? "takes" : "take");
+        if (r->senders.n == 0)
+            conf_warning(k->report, origin(k, "routes[].domain", r)->mark, hint, "the conditions of %s have no effect: %s", r->domain, pr_buf_cstr(&who));
+        else
+            conf_warning(k->report, origin(k, "routes[].senders", r)->mark, hint, "the sender %s has no effect in %s: %s", r->senders.names[i],
+                         r->domain, pr_buf_cstr(&who));
+        pr_buf_fini(&who);
+    }
 }
 
 void pr_conf_overruled_check(const struct pr_config *c, struct pr_conf_report *report)
@@ -182,6 +197,7 @@ void pr_conf_overruled_check(const struct pr_config *c, struct pr_conf_report *r
     check_limits(&k);
     check_tenants(&k);
     check_policies(&k);
+    size_t asks = 0; /* combinations multiply, and a reload must not take long */
     for (size_t i = 0; i < c->n_routes; i++)
-        check_transport(&k, &c->routes[i]);
+        check_transport(&k, &c->routes[i], &asks);
 }

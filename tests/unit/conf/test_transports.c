@@ -132,6 +132,52 @@ static void test_what_the_check_says(void **state)
     }
 }
 
+static void test_hidden_by_earlier_ones(void **state)
+{
+    static const struct {
+        const char *conditions[6], *says; /* about the last one; NULL: some mail reaches each */
+    } rows[] = {
+        {{"tenants: [a, b]", "tenants: [b]"}, "conditions of transport:t1 have no effect: transport:t0 takes this mail first"},
+        {{"tenants: [a]", "tenants: [b]", "tenants: [a, b]"}, "conditions of transport:t2 have no effect: transport:t0 and transport:t1 take this"},
+        {{"tenants: [a]", "tenants: [b]", "tenants: [a, b, c]"}, NULL},
+        {{"logins: [Ann]", "tenants: [a]", "logins: [bob], tenants: [b]", "logins: [ann, bob], tenants: [a, b]"},
+         "transport:t0, transport:t1 and transport:t2 take"},
+        {{"logins: [ann]", "logins: [bob], tenants: [b]", "logins: [ann, bob], tenants: [a, b]"}, NULL},
+        {{"logins: [a]", "logins: [b]", "logins: [c]", "logins: [d]", "logins: [a, b, c, d]"}, "transport:t1, transport:t2 and others take"},
+        {{"senders: [.example], logins: [ann]", "senders: [X.example], logins: [bob]", "senders: [y.example, x.example], logins: [ann, bob]"},
+         "the sender x.example has no effect in transport:t2: transport:t0 and transport:t1 take"},
+        {{"senders: [\"<>\"], tenants: [a]", "tenants: [b]", "senders: [\"<>\"], tenants: [a, b]"}, "the sender <> has no effect"},
+        /* A narrow one comes before the one that hides it. */
+        {{"senders: [\"-@x.example\"]", "senders: [x.example]", "senders: [x.example], tenants: [a]"}, "transport:t2: transport:t1 takes"},
+        {{"senders: [ann@x.example]", "senders: [bob@x.example]", "senders: [x.example]"}, NULL},
+        {{"senders: [a.x.example]", "senders: [.a.x.example]", "senders: [.x.example]"}, NULL},
+        {{"senders: [.x.example]", "senders: [x.example]"}, NULL},
+        {{"senders: [x.example], tenants: [a]", "senders: [\"<>\"]", "tenants: [a]"}, NULL},
+        {{"logins: [ann], tenants: [a]", "logins: [bob], tenants: [a]", "tenants: [a]"}, NULL},
+        {{"logins: [\"*\"], tenants: [a]", "tenants: [a]"}, NULL},
+    };
+    (void)state;
+    for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
+        struct pr_buf yaml = {0}, said = {0};
+        struct pr_config *c = NULL;
+        struct pr_conf_errors *e = NULL;
+        pr_buf_str(&yaml, "routes:\n");
+        for (size_t k = 0; rows[i].conditions[k] != NULL; k++)
+            pr_buf_printf(&yaml, "  - {domain: \"transport:t%zu\", via: mx, %s}\n", k, rows[i].conditions[k]);
+        int rc = pr_config_parse(pr_buf_slice(&yaml), "t.yaml", &c, &e);
+        if (e != NULL)
+            pr_conf_errors_render(e, &said);
+        const char *first = strstr(pr_buf_cstr(&said), "this mail first");
+        bool once = first != NULL && strstr(first + 1, "this mail first") == NULL;
+        if (rc != 0 || (rows[i].says == NULL ? first != NULL : !once || strstr(said.ptr, rows[i].says) == NULL))
+            fail_msg("%s: %d, %s", pr_buf_cstr(&yaml), rc, said.ptr);
+        pr_conf_errors_free(e);
+        pr_config_unref(c);
+        pr_buf_fini(&yaml);
+        pr_buf_fini(&said);
+    }
+}
+
 static void test_hosts_with_such_names_stay_hosts(void **state)
 {
     struct pr_config *c = load("routes: [{domain: a.example, via: \"error:25\"}, {domain: b.example, via: program}]\n");
@@ -146,6 +192,7 @@ int main(void)
         cmocka_unit_test(test_values_of_tables),
         cmocka_unit_test(test_the_first_entry_whose_conditions_hold),
         cmocka_unit_test(test_what_the_check_says),
+        cmocka_unit_test(test_hidden_by_earlier_ones),
         cmocka_unit_test(test_hosts_with_such_names_stay_hosts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
