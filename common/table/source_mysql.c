@@ -2,6 +2,7 @@
  * read one by one, so a huge answer takes no more memory than a value may have. */
 #include <errmsg.h>
 #include <mysql.h>
+#include <mysql/plugin_auth.h>
 #include <mysqld_error.h>
 
 #include "common/base/alloc.h"
@@ -17,7 +18,7 @@ enum { PORT = 3306, COLUMNS_MAX = 16, CELL_BYTES = 1024 };
     X(mysql_errno) X(mysql_stmt_init) X(mysql_stmt_prepare) X(mysql_stmt_param_count) X(mysql_stmt_bind_param)                   \
     X(mysql_stmt_execute) X(mysql_stmt_field_count) X(mysql_stmt_bind_result) X(mysql_stmt_fetch) X(mysql_stmt_fetch_column)     \
     X(mysql_stmt_next_result) X(mysql_stmt_free_result) X(mysql_stmt_close) X(mysql_stmt_error) X(mysql_stmt_errno)              \
-    X(mysql_ssl_set) X(mysql_get_ssl_cipher)
+    X(mysql_ssl_set) X(mysql_client_register_plugin)
 #define MEMBER(f) __typeof__(&f) f;
 #define SYMBOL(f) {#f, offsetof(struct functions, f)},
 struct functions {
@@ -35,10 +36,34 @@ struct connection {
     MYSQL_STMT *query; /* NULL: not prepared yet */
 };
 
+/* The library refuses a server without TLS only if it is to verify the certificate; otherwise it logs in in clear. So `tls: required`
+ * asks for verification too, and takes that back when the greeting has offered TLS. Between greeting and login only a plugin for
+ * authentication is called. This one sends no password, so the server then names the method of the account. */
+static int waive_verification(MYSQL_PLUGIN_VIO *vio, MYSQL *db)
+{
+    my_bool no = 0;
+    if ((db->server_capabilities & CLIENT_SSL) != 0)
+        (void)db->methods->api->mysql_options(db, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &no);
+    return vio->write_packet(vio, NULL, 0) == 0 ? CR_OK : CR_ERROR;
+}
+
+/* The form is that of mysql/client_plugin.h, which cannot be included: it needs a header that Debian does not install. */
+enum { PLUGIN_AUTHENTICATES = 2, PLUGIN_INTERFACE = 0x0101 };
+static const struct {
+    MYSQL_CLIENT_PLUGIN_HEADER
+    int (*authenticate)(MYSQL_PLUGIN_VIO *vio, MYSQL *db);
+    int (*hash_password)(MYSQL *db, unsigned char *hash, size_t *len);
+} any_certificate = {.type = PLUGIN_AUTHENTICATES, .interface_version = PLUGIN_INTERFACE, .name = "postrider_any_certificate",
+                     .authenticate = waive_verification};
+
 static void start(const void *functions)
 {
     const struct functions *lib = functions;
     (void)lib->mysql_server_init(0, NULL, NULL);
+    MYSQL *db = lib->mysql_init(NULL); /* takes the error when an earlier table has registered the plugin */
+    pr_assert(db != NULL);
+    (void)lib->mysql_client_register_plugin(db, (struct st_mysql_client_plugin *)(uintptr_t)&any_certificate);
+    lib->mysql_close(db);
 }
 
 static const struct library library = {"libmariadb.so.3", "libmariadb3", symbols, PR_ARRAY_LEN(symbols), start};
@@ -86,16 +111,15 @@ static bool connect_mysql(struct remote_link *l, struct pr_buf *reterr_why)
     (void)lib->mysql_options(c->db, MYSQL_OPT_WRITE_TIMEOUT, &reading);
     (void)lib->mysql_options(c->db, MYSQL_SET_CHARSET_NAME, "utf8mb4");
     if (s->tls != PR_TABLE_TLS_AUTO) {
-        my_bool yes = 1, verify = s->tls == PR_TABLE_TLS_VERIFIED;
+        my_bool yes = 1, verify = s->tls == PR_TABLE_TLS_VERIFIED || to->path == NULL;
+        if (verify && s->tls != PR_TABLE_TLS_VERIFIED)
+            (void)lib->mysql_options(c->db, MYSQL_DEFAULT_AUTH, any_certificate.name);
         (void)lib->mysql_options(c->db, MYSQL_OPT_SSL_ENFORCE, &yes);
         (void)lib->mysql_options(c->db, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verify);
         (void)lib->mysql_ssl_set(c->db, NULL, NULL, s->tls_ca, NULL, NULL);
     }
-    bool open = lib->mysql_real_connect(c->db, to->host, s->user, s->password, s->database, to->port != 0 ? to->port : PORT, to->path, 0) != NULL;
-    /* Unless it verifies, the library goes on in clear with a server that has no TLS, whatever MYSQL_OPT_SSL_ENFORCE says. */
-    bool clear = open && s->tls != PR_TABLE_TLS_AUTO && to->path == NULL && lib->mysql_get_ssl_cipher(c->db) == NULL;
-    if (!open || clear) {
-        pr_buf_str(reterr_why, clear ? "TLS is required, but the server does not offer it" : lib->mysql_error(c->db));
+    if (lib->mysql_real_connect(c->db, to->host, s->user, s->password, s->database, to->port != 0 ? to->port : PORT, to->path, 0) == NULL) {
+        pr_buf_str(reterr_why, lib->mysql_error(c->db));
         l->refused = !is_lost(lib->mysql_errno(c->db)) && lib->mysql_errno(c->db) != ER_CON_COUNT_ERROR;
         lib->mysql_close(c->db);
         pr_free(c);

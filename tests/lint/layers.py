@@ -29,7 +29,7 @@ LIBRARY_HEADERS = {
     "dep_sqlite": r"sqlite3\.h",
     "dep_cdb": r"cdb\.h",
     "dep_lmdb": r"lmdb\.h",
-    "dep_mariadb": r"errmsg\.h|mysql\.h|mysqld_error\.h",
+    "dep_mariadb": r"errmsg\.h|mysql\.h|mysql/plugin_auth\.h|mysqld_error\.h",
     "dep_pq": r"libpq-fe\.h",
     "dep_ldap": r"ldap\.h",
     "dep_hiredis": r"hiredis\.h",
