@@ -73,17 +73,8 @@ enum pr_feedback_address pr_config_feedback_address(const struct pr_config *c, s
 void pr_config_feedback_forward_to(const struct pr_config *c, struct pr_buf *out)
 {
     const char *own = c->ingress.n_own_domains > 0 ? c->ingress.own_domains[0] : NULL;
-    if (c->feedback.forward_to != NULL)
-        pr_buf_str(out, c->feedback.forward_to);
-    else
+    if (c->feedback.forward_to == NULL)
         pr_buf_printf(out, "postmaster@%s", own != NULL && own[0] != '.' && own[0] != '*' ? own : c->hostname);
-}
-
-struct pr_slice pr_config_unsubscribe_path(const struct pr_config *c)
-{
-    struct pr_slice url = pr_slice_str(c->feedback.unsubscribe.url);
-    size_t host = pr_slice_find_slice(url, PR_SLICE_LIT("://"));
-    struct pr_slice rest = pr_slice_from(url, host == SIZE_MAX ? url.len : host + 3);
-    struct pr_slice path = pr_slice_from(rest, PR_MIN(pr_slice_find(rest, '/'), rest.len));
-    return pr_slice_iends(path, PR_SLICE_LIT("/")) ? pr_slice_head(path, path.len - 1) : path;
+    else if (pr_mail_mailbox_ascii(pr_slice_str(c->feedback.forward_to), out) != 0)
+        pr_buf_str(out, c->feedback.forward_to);
 }

@@ -24,8 +24,6 @@ enum pr_feedback_address {
 enum pr_feedback_address pr_config_feedback_address(const struct pr_config *c, struct pr_slice mailbox, pr_wall now, struct verp_name *ret);
 /* Appends the address that gets what is not understood. */
 void pr_config_feedback_forward_to(const struct pr_config *c, struct pr_buf *out);
-/* The path of feedback.unsubscribe.url, without a slash at its end. */
-struct pr_slice pr_config_unsubscribe_path(const struct pr_config *c);
 
 /* feedback_check.c, for the load. */
 struct pr_conf_report;

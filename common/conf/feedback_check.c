@@ -72,8 +72,11 @@ static void check_address(const struct check *k, const char *setting, const char
 {
     struct mail_address a;
     struct pr_slice rest;
-    if (text != NULL && (pr_mail_address_parse(pr_slice_str(text), MAIL_ADDRESS_BARE, &a, &rest) != 0 || a.kind != MAIL_ADDRESS_DOMAIN))
-        conf_error(k->report, place(k, setting), "like abuse@example.com, in ASCII", "\"%s\" is not a mail address", text);
+    struct pr_buf ascii = {0};
+    if (text != NULL && (pr_mail_mailbox_ascii(pr_slice_str(text), &ascii) != 0 ||
+                         pr_mail_address_parse(pr_buf_slice(&ascii), MAIL_ADDRESS_BARE, &a, &rest) != 0 || a.kind != MAIL_ADDRESS_DOMAIN))
+        conf_error(k->report, place(k, setting), "like abuse@example.com, with ASCII before the @", "\"%s\" is not a mail address", text);
+    pr_buf_fini(&ascii);
 }
 
 static void check_addresses(const struct check *k)

@@ -26,7 +26,6 @@
      .help = "all: forward_to also gets the mail that was understood."},
     SECTION("feedback.unsubscribe", "One-click unsubscribe (RFC 8058): a link in the header for each recipient, which the ingress answers."),
     {.path = "feedback.unsubscribe.url", .type = CONF_STRING, FIELD(feedback.unsubscribe.url), .max = 120, .def_help = "none: no links",
-     .reload = PR_CONF_RESTART,
      .help = "Where the world reaches the listener, like https://unsubscribe.example.com. Links are URL/TOKEN."},
     {.path = "feedback.unsubscribe.classes", .type = CONF_CHOICE, .flags = CONF_F_LIST,
      FIELDS(feedback.unsubscribe.scope.classes, feedback.unsubscribe.scope.n_classes), .choices = "transactional|normal|bulk", .def = "bulk",

@@ -76,7 +76,7 @@ bool pr_http_reads_on(const struct pr_http_request *req, uint64_t *ret_after, st
 typedef void (*pr_http_handler)(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 struct pr_http_route {
     const char *method;
-    const char *path; /* exact, or with one star that stands for a whole, non-empty segment */
+    const char *path; /* exact, or with one star that stands for a whole, non-empty segment; two at the end: for several */
     pr_http_handler handler;
 };
 

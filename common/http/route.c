@@ -36,7 +36,7 @@ size_t pr_http_unescape_in_place(char *text)
     return n;
 }
 
-/* The star of a pattern stands for one whole, non-empty segment. */
+/* The star of a pattern stands for one whole, non-empty segment. Two at its end stand for any number, and the tail is the last. */
 static bool route_path_matches(const struct pr_http_route *route, struct pr_slice raw, struct pr_slice *ret_tail)
 {
     struct pr_slice after, before = pr_slice_cut(pr_slice_str(route->path), '*', &after);
@@ -46,6 +46,10 @@ static bool route_path_matches(const struct pr_http_route *route, struct pr_slic
     if (!pr_slice_starts(raw, before))
         return false;
     struct pr_slice rest = pr_slice_from(raw, before.len);
+    if (pr_slice_eq_str(after, "*")) {
+        *ret_tail = pr_slice_from(rest, pr_slice_rfind(rest, '/') + 1);
+        return ret_tail->len > 0;
+    }
     size_t slash = pr_slice_find(rest, '/');
     size_t end = slash == SIZE_MAX ? rest.len : slash;
     *ret_tail = pr_slice_head(rest, end);

@@ -18,8 +18,6 @@ struct unsubscribe {
     unsigned n_workers;
     _Atomic unsigned turn;
     struct pr_http *http;
-    struct pr_http_route routes[4];
-    char *path;
     pthread_mutex_t lock;
     struct pr_config *config;
 };
@@ -192,16 +190,8 @@ static void on_leave(void *data, const struct in6_addr *client)
 
 /* ---- life ---- */
 
-/* A proxy may pass on the path of the URL, or remove it. */
-static void make_routes(struct unsubscribe *s)
-{
-    struct pr_buf path = {0};
-    pr_buf_add(&path, pr_config_unsubscribe_path(s->config));
-    pr_buf_str(&path, "/*");
-    s->path = pr_buf_steal(&path, NULL);
-    for (size_t i = 0; i < PR_ARRAY_LEN(s->routes); i++)
-        s->routes[i] = (struct pr_http_route){i % 2 == 0 ? "GET" : "POST", i < 2 ? s->path : "/*", on_link};
-}
+/* Any path may come before the token: a proxy may change that of the URL, and mail that has left has an earlier one. */
+static const struct pr_http_route routes[] = {{"GET", "/**", on_link}, {"POST", "/**", on_link}};
 
 static int start_listener(struct unsubscribe *s)
 {
@@ -212,8 +202,7 @@ static int start_listener(struct unsubscribe *s)
                                       .enter = on_enter,
                                       .leave = on_leave};
     const struct http_door door = {"unsubscribe", &f->unsubscribe.address, f->unsubscribe.certificate, f->unsubscribe.key};
-    make_routes(s);
-    return ing_http_door_open(&door, o, s->routes, strcmp(s->path, "/*") == 0 ? 2 : 4, s, s->shared->log, &s->http);
+    return ing_http_door_open(&door, o, routes, PR_ARRAY_LEN(routes), s, s->shared->log, &s->http);
 }
 
 int ing_unsubscribe_start(const struct shared *shared, struct pr_config *config, struct worker *const *workers, unsigned n_workers,
@@ -255,6 +244,5 @@ void ing_unsubscribe_stop(struct unsubscribe *s)
     pr_http_stop(s->http);
     pr_config_unref(s->config);
     pthread_mutex_destroy(&s->lock);
-    pr_free(s->path);
     pr_free(s);
 }
