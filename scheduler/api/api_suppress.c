@@ -44,6 +44,13 @@ struct listing {
     struct pr_buf *out;
 };
 
+/* People copy the whole value of List-Id: "News <news.example.com>". Mail has the name within the brackets. */
+static struct pr_slice list_name(struct pr_slice text)
+{
+    size_t open = pr_slice_rfind(text, '<');
+    return open != SIZE_MAX && open + 2 < text.len && text.ptr[text.len - 1] == '>' ? pr_slice(text.ptr + open + 1, text.len - open - 2) : text;
+}
+
 static void write_name(const char *member, struct pr_slice name, struct pr_buf *out)
 {
     pr_buf_printf(out, ",\"%s\":", member);
@@ -122,7 +129,7 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
     plain_text(pr_slice_str(pr_http_query(req, "contains")), &contains);
     struct listing l = {.contains = pr_buf_slice(&contains),
                         .tenant = pr_slice_str(pr_http_query(req, "tenant")),
-                        .list = pr_slice_str(pr_http_query(req, "list")),
+                        .list = list_name(pr_slice_str(pr_http_query(req, "list"))),
                         .cause = pr_mail_cause_named(pr_slice_str(cause)),
                         .limit = LIMIT,
                         .out = &out->body};
@@ -205,6 +212,7 @@ static const char *read_wish(struct change *c, const json_t *one)
         return "the tenant is a name; leave it out to mean all tenants";
     if (!read_name(member(c, one, "list"), &e->list))
         return "the list is a name of 1 to 255 octets; leave it out to mean all lists";
+    e->list = list_name(e->list);
     if (e->cause == MAIL_CAUSE_NR)
         return "the cause is bounce, complaint, unsubscribe or manual";
     if (seconds != NULL && (!json_is_integer(seconds) || json_integer_value(seconds) < 0 || json_integer_value(seconds) > FOR_MAX_S))

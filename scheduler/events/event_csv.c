@@ -1,5 +1,6 @@
 #include "scheduler/events/event_csv.h"
 
+#include "common/mail/address.h"
 #include "common/wire/messages.h"
 
 const char sched_event_csv_header[] =
@@ -117,7 +118,7 @@ static void queue_cell(struct pr_buf *out, const struct event *e)
 {
     size_t start = out->len, at = pr_slice_rfind(e->recipient, '@');
     if (at != SIZE_MAX && e->envelope->pool.len > 0) {
-        pr_buf_add(out, pr_slice_from(e->recipient, at + 1));
+        pr_mail_domain_normalize(pr_slice_from(e->recipient, at + 1), out);
         pr_buf_char(out, '/');
         pr_buf_add(out, e->envelope->pool);
     }
