@@ -143,6 +143,8 @@ static void check_webhook(const struct check *x)
         conf_warning(x->report, place(x, KEY "webhook.ca_file"), NULL, "%s cannot be read, so consumer %s waits", k->webhook.ca_file, k->name);
     if (k->webhook.url == NULL)
         return;
+    if (k->webhook.ca_file != NULL && pr_slice_istarts(pr_slice_str(k->webhook.url), PR_SLICE_LIT("http:")))
+        conf_warning(x->report, place(x, KEY "webhook.ca_file"), "https://", "this has no effect: the URL has no TLS");
     if (!parse_url(k->webhook.url, &u))
         conf_error(x->report, place(x, KEY "webhook.url"), "like https://app.example.com/events", "this is no URL");
     else if (pr_slice_ieq_str(u.scheme, "http") && !pr_conf_host_is_loopback(u.host))
@@ -184,7 +186,7 @@ static void check_property(const struct check *x, struct pr_slice name)
 static void check_kafka(const struct check *x)
 {
     const struct pr_conf_consumer *k = x->k;
-    struct pr_slice protocol = PR_SLICE_LIT("plaintext");
+    struct pr_slice protocol = PR_SLICE_LIT("plaintext"), mechanism = PR_SLICE_LIT("");
     require(x, k->kafka.n_brokers > 0, "kafka.brokers", "kafka: {brokers: [kafka.example.com:9092]}");
     require(x, k->kafka.topic != NULL, "kafka.topic", "kafka: {topic: mail-events}");
     for (const char *p = k->kafka.topic; p != NULL && *p != '\0'; p++)
@@ -199,7 +201,12 @@ static void check_kafka(const struct check *x)
                        "property %zu of consumer %s is not NAME=VALUE", i + 1, k->name);
         check_property(x, name);
         protocol = pr_slice_eq_str(name, "security.protocol") ? pr_slice_trim(value) : protocol;
+        mechanism = pr_slice_starts(name, PR_SLICE_LIT("sasl.mechanism")) ? pr_slice_trim(value) : mechanism;
     }
+    if (k->kafka.password == NULL && !pr_config_lacks(x->c, k) && pr_slice_istarts(protocol, PR_SLICE_LIT("sasl_")) &&
+        (pr_slice_eq_str(mechanism, "PLAIN") || pr_slice_starts(mechanism, PR_SLICE_LIT("SCRAM-"))))
+        conf_warning(x->report, place(x, KEY "kafka.properties"), "add kafka.password", "consumer %s gets no events: %.*s needs a password", k->name,
+                     PR_SLICE_ARG(mechanism));
     if (k->kafka.password != NULL && !pr_slice_ieq_str(protocol, "sasl_ssl"))
         conf_warning(x->report, place(x, KEY "kafka.password"), "properties: [security.protocol=sasl_ssl]",
                      pr_slice_ieq_str(protocol, "sasl_plaintext") ? "the login crosses the network without TLS" : "the password has no effect without SASL");
@@ -217,6 +224,18 @@ static void check_other_types(const struct check *x)
     }
 }
 
+static void check_kinds(const struct check *x)
+{
+    static const char *const heard[] = {"bounced_later", "complained", "replied", "unsubscribed"};
+    size_t n = 0;
+    for (size_t i = 0; i < x->k->n_kinds; i++)
+        for (size_t h = 0; h < PR_ARRAY_LEN(heard); h++)
+            n += pr_slice_eq_str(pr_slice_str(x->k->kinds[i]), heard[h]);
+    if (n > 0 && n == x->k->n_kinds && x->c->feedback.n_keys == 0)
+        conf_warning(x->report, place(x, KEY "kinds"), "set feedback.keys", "consumer %s gets no events: these kinds come from feedback, which is off",
+                     x->k->name);
+}
+
 void pr_conf_consumers_check(const struct pr_config *c, struct pr_conf_report *report)
 {
     for (size_t i = 0; i < c->events.n_consumers; i++) {
@@ -226,6 +245,7 @@ void pr_conf_consumers_check(const struct pr_config *c, struct pr_conf_report *r
         if (!pr_conf_is_name(x.k->name) || !pr_is_alnum(x.k->name[0]))
             conf_error(report, place(&x, KEY "name"), "letters, digits, and - _ . between them", "\"%s\" is no name for a consumer", x.k->name);
         check_other_types(&x);
+        check_kinds(&x);
         if (x.k->type == PR_CONSUMER_FILE && pr_config_changes(c, KEY "timeout", x.k))
             conf_warning(report, place(&x, KEY "timeout"), NULL, "this has no effect: consumer %s is of type file", x.k->name);
         if (x.k->type == PR_CONSUMER_WEBHOOK)

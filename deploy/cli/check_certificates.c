@@ -80,6 +80,9 @@ void cli_check_certificates(const struct pr_config *c, struct pr_conf_errors *e)
         check_authorities((struct place){c, "ingress.listeners[].tls.client_ca", x, e}, x->tls_client_ca);
     }
     check_pair((struct place){c, "ingress.http.key", NULL, e}, c->ingress.http.certificate, c->ingress.http.key);
+    check_pair((struct place){c, "feedback.unsubscribe.key", NULL, e}, c->feedback.unsubscribe.certificate, c->feedback.unsubscribe.key);
+    for (size_t i = 0; i < c->events.n_consumers; i++)
+        check_authorities((struct place){c, "events.consumers[].webhook.ca_file", &c->events.consumers[i], e}, c->events.consumers[i].webhook.ca_file);
     for (size_t i = 0; i < c->delivery.n_tls_policies; i++) {
         const struct pr_conf_tls *x = &c->delivery.tls_policies[i];
         check_pair((struct place){c, "delivery.tls_policies[].key", x, e}, x->certificate, x->key);

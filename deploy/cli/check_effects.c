@@ -109,6 +109,14 @@ static void check_needs(const struct check *k)
             say(k, rows[i].setting, NULL, PR_CONF_WARNING, "this has no effect: %s", rows[i].why);
 }
 
+static void check_event_log(const struct check *k)
+{
+    static const char *const settings[] = {"events.keep", "events.size"};
+    for (size_t i = 0; i < PR_ARRAY_LEN(settings) && !pr_config_events_on(k->c); i++)
+        if (pr_config_changes(k->c, settings[i], NULL))
+            say(k, settings[i], NULL, PR_CONF_WARNING, "no new events are logged: events.enabled is false");
+}
+
 static void check_stress(const struct check *k)
 {
     const struct pr_config *c = k->c;
@@ -348,6 +356,7 @@ void cli_check_effects(const struct pr_config *c, struct pr_conf_errors *e)
 {
     const struct check k = {c, e};
     check_needs(&k);
+    check_event_log(&k);
     check_stress(&k);
     for (size_t i = 0; i < c->ingress.n_listeners; i++)
         if (pr_config_changes(c, "ingress.listeners", NULL))

@@ -352,6 +352,7 @@ def routing(entry, use="recipient_tables"):
 
 
 OWN = "ingress: {own_domains: [ours.example]}\n"
+WEBHOOK = "events: {consumers: [{name: a, type: webhook, webhook: {url: '%s://127.0.0.1/', secret: what nobody can guess, ca_file: /etc/hosts}}]}\n"
 
 
 def transports(*conditions):
@@ -364,6 +365,14 @@ def transports(*conditions):
     (transports('senders: ["<>"]', 'senders: ["<>"]'), "warning", "the sender <> has no effect"),
     (transports("tenants: [a, b]", "tenants: [b], logins: [ann]"), "warning", "the conditions of transport:t1 have no effect"),
     (transports("listeners: [http]", "listeners: [http], senders: [a.example]"), "warning", "the sender a.example has no effect"),
+    ("events: {keep: 1d}\n", "warning", "events.enabled is false"),
+    ("events: {consumers: [{name: a, type: file, kinds: [complained, replied]}]}\n", "warning", "feedback, which is off"),
+    (WEBHOOK % "http", "warning", "the URL has no TLS"),
+    (WEBHOOK % "https", "error", "there is no certificate in it"),
+    ("events: {consumers: [{name: a, type: kafka, kafka: {brokers: [k.example], topic: t,\n"
+     "  properties: [security.protocol=sasl_ssl, sasl.mechanisms=PLAIN, sasl.username=u]}}]}\n", "warning", "PLAIN needs a password"),
+    ("feedback: {keys: [{secret: what nobody can guess}], unsubscribe: {address: 127.0.0.1:8026, certificate: /etc/hosts, key: /etc/group}}\n",
+     "error", "/etc/hosts: not a PEM file"),
     ("routes: [{domain: a.example, via: discrad}]\n", "warning", "did you mean discard?"),
     ("routes: [{domain: a.example, via: error}]\n", "warning", '"error" is looked up in the DNS'),
     ("routes: [{domain: a.example, via: mx, fallback: [relay]}]\n", "warning", '"relay" is looked up in the DNS'),
