@@ -186,8 +186,9 @@ def test_xforward_and_xclient(box):
 @pytest.mark.skipif(bool(Amavis.missing()), reason="amavisd-new is not installed")
 @pytest.mark.parametrize("before", [True, False])
 def test_amavis(box, before):
+    """With the lines of filters.md."""
     back = free_port()
-    with Amavis(("127.0.0.1", back), "D_REJECT" if before else "D_BOUNCE") as a:
+    with Amavis(("127.0.0.1", back), "" if before else "$final_virus_destiny = $final_spam_destiny = D_BOUNCE;") as a:
         start(box, a.port, back, **({"main": {"proxy_filter": "one"}} if before else {"content_filter": "one"}))
         assert send(box) == 250, a.log()
         t = box.sink.one("a@dest.example", timeout=60)

@@ -8,6 +8,7 @@ import tempfile
 import threading
 
 from .alone import command
+from .manual import block
 from .wait import wait_until
 
 
@@ -192,12 +193,13 @@ class Bridge:
 
 
 class Amavis(Filter):
-    """With SpamAssassin, one rule and one virus. port: where it takes mail; back: (host, port) where it returns it."""
+    """With SpamAssassin, one rule and one virus. port: where it takes mail; back: (host, port) where it returns it. Like
+    Debian's it checks nothing until the lines of filters.md turn that on."""
     needs = ("amavisd", "clamd")
     VIRUS, SPAM = Clamav.VIRUS, b"postrider-test-spam"
 
-    def __init__(self, back, destiny="D_REJECT"):
-        self.back, self.destiny = back, destiny
+    def __init__(self, back, more=""):
+        self.back, self.more = back, more
         self.bridges = []
         super().__init__()
 
@@ -222,11 +224,10 @@ $inet_socket_port = undef; $unix_socketname = "$MYHOME/milter"; $unix_socket_mod
 $interface_policy{'SOCK'} = 'IN'; $policy_bank{'IN'} = {protocol => 'SMTP'};
 $forward_method = $notify_method = "smtp:$MYHOME/back"; @local_domains_maps = (1);
 $sa_local_tests_only = 1; $sa_tag_level_deflt = -999; $sa_tag2_level_deflt = 5; $sa_kill_level_deflt = 15; $sa_siteconfigpath = $sa_configpath = "@DIR@/sa";
-$final_virus_destiny = $final_spam_destiny = @DESTINY@; $final_bad_header_destiny = D_PASS; $warnbadhsender = 0;
+@bypass_virus_checks_maps = @bypass_spam_checks_maps = (1); $final_bad_header_destiny = D_PASS; $warnbadhsender = 0;
 $spam_quarantine_method = $virus_quarantine_method = $bad_header_quarantine_method = undef; $virus_admin = undef;
 @av_scanners = (['ClamAV', \&ask_daemon, ["CONTSCAN {}\n", "@DIR@/clamd"], qr/\bOK$/m, qr/\bFOUND$/m, qr/^.*?: (?!Infected Archive)(.*) FOUND$/m]);
-1;
-""".replace("@DESTINY@", self.destiny))
+""" + block("filters.md", "D_REJECT") + self.more + "\n1;\n")
         self.bridges = [Bridge(f"{home}/back", self.back)]
         self.run("clamd", "-c", clamd)
         wait_until(lambda: self.answers(os.path.join(self.dir, "clamd")), 60, lambda: f"clamd:\n{self.log()}")
