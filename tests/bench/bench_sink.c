@@ -26,7 +26,7 @@
 #include "common/base/buf.h"
 #include "common/base/slice.h"
 
-enum { LISTENERS_MAX = 8, BUFFER = 65536, OUT = 8192, HEADER_MAX = 16384, SECONDS = 3600 };
+enum { LISTENERS_MAX = 8, BUFFER = 65536, OUT = 8192, HEADER_MAX = 16384, SECONDS = 3600, ACCEPTS = 64 };
 
 struct status {
     uint64_t messages, recipients, open, last_ns;
@@ -292,7 +292,8 @@ static void on_connections(struct sink *s, struct listener *l)
 {
     const int on = 1;
     int fd;
-    while ((fd = accept4(l->fd, NULL, NULL, SOCK_CLOEXEC)) >= 0) {
+    /* Only some at a time: while new connections kept coming, those that are open would get no reply. */
+    for (int i = 0; i < ACCEPTS && (fd = accept4(l->fd, NULL, NULL, SOCK_CLOEXEC)) >= 0; i++) {
         (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
         struct connection *c = pr_new(struct connection);
         c->fd = fd;

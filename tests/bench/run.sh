@@ -25,7 +25,7 @@ if [ "${BENCH_BUILD:-1}" = 1 ]; then
         --target postrider postrider-ingress postrider-scheduler postrider-deliverer postrider-node -- --quiet)
 fi
 export BENCH_POSTRIDER=${BENCH_POSTRIDER:-$root/build/release/bin/postrider}
-for tool in bench_sink bench_load bench_names fsync_probe; do
+for tool in bench_sink bench_load bench_names bench_relay fsync_probe; do
     gcc -std=c17 -D_GNU_SOURCE -O2 -I"$root" -o "$BENCH/bin/$tool" "$here/$tool.c" \
         "$root"/common/base/{alloc,buf,err,slice}.c -lssl -lcrypto
 done

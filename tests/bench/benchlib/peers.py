@@ -6,7 +6,7 @@ import shutil
 import subprocess
 import time
 
-from . import BENCH, HERE, MNT, RUN, SINK, SINK_PORT, extras
+from . import BENCH, BIN, HERE, MNT, RUN, SINK, SINK_PORT, extras
 from .system import sh
 
 
@@ -189,4 +189,12 @@ class NoMta(Peer):
         self.cgroup.start("sleep 100000")
 
 
-PEERS = {c.name: c for c in (PostfixDefault, PostfixTuned, Postrider, PostriderEvents, PostriderThree, NoMta)}
+class BareRelay(Peer):
+    """bench_relay, which only stores and passes on: what this machine allows any MTA."""
+    name = "bare"
+
+    def start(self):
+        self.cgroup.start(f"{BIN}/bench_relay {self.directory}/log")
+
+
+PEERS = {c.name: c for c in (PostfixDefault, PostfixTuned, Postrider, PostriderEvents, PostriderThree, NoMta, BareRelay)}

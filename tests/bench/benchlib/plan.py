@@ -20,7 +20,7 @@ def peers_of(work, named=None):
         return [name for name in named.split(",") if valid(work, name)]
     if work in ("s", "n100s", "n100ks"):
         return ["postrider"]  # compared with itself only
-    names = ["none", "postfix-tuned", "postrider", "postrider-events"] + (["postrider-three"] if work in ("a", "k", "t") else [])
+    names = ["none", "bare", "postfix-tuned", "postrider", "postrider-events"] + (["postrider-three"] if work in ("a", "k", "t") else [])
     return [name for name in names if valid(work, name)]
 
 

@@ -11,7 +11,7 @@ from .domains import MANY
 from .system import read
 from .works import ALL, DEFERRED, PACED, SATURATION
 
-ORDER = ["none", "postfix-default", "postfix-tuned", "postrider", "postrider-events", "postrider-three"]
+ORDER = ["none", "bare", "postfix-default", "postfix-tuned", "postrider", "postrider-events", "postrider-three"]
 
 
 def load_lines(paths):

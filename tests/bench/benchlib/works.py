@@ -249,6 +249,8 @@ def valid(work, peer):
         return peer == "postrider"
     if work in extras.NEEDS:
         return peer in ("postfix-tuned", "postrider")
+    if peer == "bare":
+        return work in SATURATION and work != "s"
     if peer == "none":
         return work in SATURATION and work != "s" or work in PACED
     return work != "m" or peer == "postrider"
