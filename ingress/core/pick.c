@@ -1,5 +1,7 @@
 #include "ingress/core/pick.h"
 
+#include "common/base/alloc.h"
+
 static bool admits(const struct ing_shard_view *v)
 {
     return v->leader && v->admission < ING_ADMISSION_REFUSE;
@@ -20,10 +22,21 @@ static size_t nth(const struct ing_shard_view *v, size_t n, uint64_t bytes, bool
     return i;
 }
 
+/* The length of a queue is up to a second old. If any difference decided, one shard would get all mail of that second. */
+static bool far_apart(uint64_t a, uint64_t b)
+{
+    enum { MESSAGES = 2048, PART = 8 };
+    return PR_MAX(a, b) - PR_MIN(a, b) > MESSAGES + PR_MIN(a, b) / PART;
+}
+
+/* Small mail stays together, because it shares writes. Mail that fills them anyway goes where less of it waits. */
 static bool better(const struct ing_shard_view *a, const struct ing_shard_view *b)
 {
+    enum { WRITE_BYTES = 1 << 20 };
     if (a->admission != b->admission)
         return a->admission < b->admission;
+    if (!far_apart(a->queued, b->queued) && a->waiting / WRITE_BYTES != b->waiting / WRITE_BYTES)
+        return a->waiting < b->waiting;
     if (a->queued != b->queued)
         return a->queued < b->queued;
     return a->waiting < b->waiting;

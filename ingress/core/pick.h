@@ -1,7 +1,7 @@
 /* pick.h - which shard takes a new message: the less loaded of two chosen at random. Pure.
  *
- * This balances the shards even when load figures are old, and keeps all ingress nodes from choosing the same seemingly
- * empty shard at once. */
+ * Load is the length of its queue, and what this process has on the way to it. The first is up to a second old, so where much is on the way
+ * it counts only if it is far apart. The random choice keeps all ingress nodes from choosing the same seemingly empty shard at once. */
 #ifndef PR_INGRESS_CORE_PICK_H
 #define PR_INGRESS_CORE_PICK_H
 

@@ -48,6 +48,24 @@ static void less_loaded_of_two(void **state)
     assert_true(n[1] > n[2]);
 }
 
+/* The lengths of queues are old. Large mail must not all go to the one that was a little shorter, while it waits there. */
+static void large_mail_uses_both(void **state)
+{
+    (void)state;
+    enum { MB = 1 << 20, SIZE = 75000 };
+    struct ing_shard_view v[2] = {good, good};
+    struct pr_rng rng;
+    pr_rng_init(&rng, 42);
+    v[0].window_left = v[1].window_left = 64 * MB;
+    v[1].queued = 50;
+    for (unsigned i = 0; i < 100; i++)
+        v[ing_pick_shard(v, 2, SIZE, &rng)].waiting += SIZE;
+    assert_in_range(v[1].waiting, 3 * MB, 4 * MB);
+    v[1].waiting = 0;
+    v[1].queued = 100000; /* that much is no matter of the last second */
+    assert_int_equal(ing_pick_shard(v, 2, SIZE, &rng), 0);
+}
+
 static void only_those_that_admit(void **state)
 {
     (void)state;
@@ -112,6 +130,7 @@ int main(void)
         cmocka_unit_test(not_the_stalled),
         cmocka_unit_test(equal_ones_share),
         cmocka_unit_test(less_loaded_of_two),
+        cmocka_unit_test(large_mail_uses_both),
         cmocka_unit_test(only_those_that_admit),
         cmocka_unit_test(intake),
     };
