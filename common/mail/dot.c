@@ -93,7 +93,7 @@ static size_t take_run(struct mail_dot_decoder *d, struct pr_slice in, struct pr
     bool stop = false;
     while (!stop) {
         if (d->state == LINE_START) {
-            at += dot_plain_lines(in.ptr + at, in.len - at, &d->longest_line, &d->eight_bit);
+            at += pr_mail_plain_lines(in.ptr + at, in.len - at, &d->longest_line, &d->eight_bit);
             d->defects |= d->longest_line > MAIL_LINE_MAX ? MAIL_DOT_LONG_LINE : 0U;
         }
         size_t n = dot_scan(in.ptr + at, in.len - at, &d->eight_bit);

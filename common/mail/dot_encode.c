@@ -70,7 +70,7 @@ static unsigned encode(unsigned *state, struct pr_slice in, bool stuff, struct p
             pr_buf_char(out, '.');
         }
         if (w.state == LINE_START)
-            w.at += dot_plain_lines(in.ptr + w.at, in.len - w.at, &longest, &high);
+            w.at += pr_mail_plain_lines(in.ptr + w.at, in.len - w.at, &longest, &high);
         size_t n = dot_scan(in.ptr + w.at, in.len - w.at, &high);
         w.at += n;
         if (n > 0)
@@ -127,6 +127,8 @@ void pr_mail_line_check_init(struct pr_mail_line_check *c) { *c = (struct pr_mai
 void pr_mail_line_check(struct pr_mail_line_check *c, struct pr_slice in)
 {
     for (size_t at = 0; at < in.len;) {
+        if (c->line_len == 0)
+            at += pr_mail_plain_lines(in.ptr + at, in.len - at, &c->longest_line, &c->eight_bit);
         size_t n = dot_scan(in.ptr + at, in.len - at, &c->eight_bit);
         c->line_len += n;
         if (c->line_len > c->longest_line)

@@ -15,6 +15,13 @@
 
 static inline bool dot_is_special(char c) { return c == '\r' || c == '\n' || c == '\0'; }
 
+/* The length of the whole lines at the beginning that need no work: they end with CRLF, have no other CR, LF or NUL, and the line after each
+ * begins with no dot. It may be too small, because it goes in blocks of 64 octets. p is the beginning of a line. Raises *longest; sets *high
+ * also for octets of the line after them. */
+size_t pr_mail_plain_lines(const char *p, size_t n, size_t *longest, bool *high);
+/* The same without AVX2, which the first uses where the processor has it. */
+size_t pr_mail_plain_lines_narrow(const char *p, size_t n, size_t *longest, bool *high);
+
 #ifdef __SSE2__
 
 enum { DOT_SCAN_STEP = 16 };
@@ -30,48 +37,7 @@ static inline unsigned dot_scan_block(const char *p, unsigned *ret_high)
     return (unsigned)_mm_movemask_epi8(special);
 }
 
-/* The length of the whole lines at the beginning that need no work: they end with CRLF, have no other CR, LF or NUL, and the line after each
- * begins with no dot. It may be too small, because it goes in blocks of 64 octets, without a branch for each line's end. p is the beginning
- * of a line. Raises *longest; sets *high also for octets of the line after them. */
-static inline size_t dot_plain_lines(const char *p, size_t n, size_t *longest, bool *high)
-{
-    const __m128i cr = _mm_set1_epi8('\r'), lf = _mm_set1_epi8('\n'), dot = _mm_set1_epi8('.'), zero = _mm_setzero_si128();
-    size_t line = 0, most = *longest;
-    int high_bits = 0;
-    for (size_t at = 0; n - at > 64 && p[0] != '\n'; at += 64) {
-        __m128i bad = zero, all = zero;
-        uint64_t ends = 0;
-#pragma GCC unroll 4
-        for (size_t i = 0; i < 64; i += 16) {
-            __m128i v = _mm_loadu_si128((const __m128i *)(const void *)(p + at + i));
-            __m128i next = _mm_loadu_si128((const __m128i *)(const void *)(p + at + i + 1));
-            __m128i is_lf = _mm_cmpeq_epi8(v, lf);
-            bad = _mm_or_si128(bad, _mm_xor_si128(_mm_cmpeq_epi8(v, cr), _mm_cmpeq_epi8(next, lf)));
-            bad = _mm_or_si128(bad, _mm_or_si128(_mm_cmpeq_epi8(v, zero), _mm_and_si128(is_lf, _mm_cmpeq_epi8(next, dot))));
-            all = _mm_or_si128(all, v);
-            ends |= (uint64_t)(unsigned)_mm_movemask_epi8(is_lf) << i;
-        }
-        if (_mm_movemask_epi8(bad) != 0)
-            break;
-        high_bits |= _mm_movemask_epi8(all);
-        for (; ends != 0; ends &= ends - 1) {
-            size_t end = at + (size_t)__builtin_ctzll(ends);
-            most = end - line - 1 > most ? end - line - 1 : most;
-            line = end + 1;
-        }
-    }
-    *longest = most;
-    *high = *high || high_bits != 0;
-    return line;
-}
-
 #else
-
-static inline size_t dot_plain_lines(const char *p, size_t n, size_t *longest, bool *high)
-{
-    (void)p, (void)n, (void)longest, (void)high;
-    return 0;
-}
 
 enum { DOT_SCAN_STEP = 8 };
 

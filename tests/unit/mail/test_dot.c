@@ -9,6 +9,7 @@
 
 #include "common/base/rng.h"
 #include "common/mail/dot.h"
+#include "common/mail/dot_scan.h"
 #include "tests/unit/mail/exact.h"
 
 #define BYTES(s)                                                                                                       \
@@ -473,6 +474,21 @@ static void line_check(void **state)
     }
 }
 
+static void checks_agree(struct pr_slice in)
+{
+    struct pr_mail_line_check whole, single;
+    size_t longest[2] = {0};
+    bool high[2] = {false};
+    pr_mail_line_check_init(&whole);
+    pr_mail_line_check_init(&single);
+    pr_mail_line_check(&whole, in);
+    for (size_t at = 0; at < in.len; at++)
+        pr_mail_line_check(&single, pr_slice(in.ptr + at, 1));
+    assert_true(whole.longest_line == single.longest_line && whole.eight_bit == single.eight_bit);
+    assert_int_equal(pr_mail_plain_lines(in.ptr, in.len, &longest[0], &high[0]), pr_mail_plain_lines_narrow(in.ptr, in.len, &longest[1], &high[1]));
+    assert_true(longest[0] == longest[1] && high[0] == high[1]);
+}
+
 /* Whole blocks of plain lines take a shorter way than single octets do. One odd octet in them, at any place. */
 static void test_blocks_agree_with_single_octets(void **state)
 {
@@ -501,6 +517,7 @@ static void test_blocks_agree_with_single_octets(void **state)
         }
         assert_true(used[0] == used[1] && d[0].defects == d[1].defects && d[0].eight_bit == d[1].eight_bit);
         assert_int_equal(d[0].longest_line, d[1].longest_line);
+        checks_agree(pr_buf_slice(&in));
         assert_true(pr_slice_eq(pr_buf_slice(&decoded[0]), pr_buf_slice(&decoded[1])));
         assert_true(pr_slice_eq(pr_buf_slice(&encoded[0]), pr_buf_slice(&encoded[1])));
         for (size_t k = 0; k < 2; k++) {
