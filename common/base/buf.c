@@ -26,10 +26,13 @@ void pr_buf_wipe(struct pr_buf *b)
 /* Apart, so that the functions below have the usual case inline. */
 __attribute__((noinline)) static void grow(struct pr_buf *b, size_t n)
 {
+    enum { KEEP_PLACE_MAX = 4096 };
     pr_assert(n <= SIZE_MAX / 2 - b->len);
     size_t cap = b->cap < 64 ? 64 : b->cap;
     while (cap < b->len + n)
         cap += cap / 2;
+    if (b->len == 0 && b->cap > KEEP_PLACE_MAX) /* realloc would copy what nobody needs */
+        pr_buf_fini(b);
     b->ptr = pr_realloc(b->ptr, cap);
     b->cap = cap;
 }

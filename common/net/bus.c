@@ -47,6 +47,28 @@ struct pr_slice pr_bus_msg_payload(const struct pr_bus_msg *m)
     return frame_slice(&m->frames[1]);
 }
 
+struct shared_frame {
+    struct pr_shared shared;
+    zmq_msg_t frame;
+};
+
+static void release_frame(struct pr_shared *s)
+{
+    struct shared_frame *f = pr_container_of(s, struct shared_frame, shared);
+    (void)zmq_msg_close(&f->frame);
+    pr_free(f);
+}
+
+struct pr_shared *pr_bus_msg_share(struct pr_bus_msg *m)
+{
+    struct shared_frame *f = pr_new(struct shared_frame);
+    (void)zmq_msg_init(&f->frame);
+    int rc = zmq_msg_copy(&f->frame, &m->frames[1]); /* of all but tiny frames it only counts a reference */
+    pr_assert(rc == 0);
+    pr_shared_init(&f->shared, frame_slice(&f->frame), release_frame);
+    return &f->shared;
+}
+
 void pr_bus_msg_free(struct pr_bus_msg *m)
 {
     if (m == NULL)
@@ -264,16 +286,32 @@ int pr_bus_forward(struct pr_bus *b, struct pr_slice peer, struct pr_slice heade
     return rc;
 }
 
-int pr_bus_send_given(struct pr_bus *b, struct pr_slice header, void *bytes, size_t len, pr_bus_free_fn *free_fn, void *hint)
+static int send_given(struct pr_bus *b, struct pr_slice peer, struct pr_slice header, struct pr_buf bytes, pr_bus_free_fn *free_fn, void *hint)
 {
     zmq_msg_t m;
     if (b->closing) {
-        free_fn(bytes, hint);
+        free_fn(bytes.ptr, hint);
         return PR_ECLOSED;
     }
-    int rc = zmq_msg_init_data(&m, bytes, len, free_fn, hint);
+    int rc = zmq_msg_init_data(&m, bytes.ptr, bytes.len, free_fn, hint);
     pr_assert(rc == 0);
-    return send_all(b, (struct pr_slice){NULL, 0}, header, &m);
+    return send_all(b, peer, header, &m);
+}
+
+int pr_bus_send_given(struct pr_bus *b, struct pr_slice header, void *bytes, size_t len, pr_bus_free_fn *free_fn, void *hint)
+{
+    return send_given(b, (struct pr_slice){NULL, 0}, header, (struct pr_buf){bytes, len, len}, free_fn, hint);
+}
+
+static void unref_payload(void *bytes, void *shared)
+{
+    (void)bytes;
+    pr_shared_unref(shared);
+}
+
+int pr_bus_send_shared(struct pr_bus *b, struct pr_slice peer, struct pr_slice header, struct pr_shared *payload)
+{
+    return send_given(b, peer, header, pr_shared_view(payload), unref_payload, pr_shared_ref(payload));
 }
 
 /* --- closing --- */

@@ -18,6 +18,7 @@
 
 #include "common/base/buf.h"
 #include "common/base/err.h"
+#include "common/base/shared.h"
 #include "common/base/slice.h"
 #include "common/keys/keys.h"
 
@@ -73,6 +74,8 @@ struct pr_bus_msg;
 struct pr_slice pr_bus_msg_peer(const struct pr_bus_msg *m); /* routing id; ROUTER only */
 struct pr_slice pr_bus_msg_header(const struct pr_bus_msg *m);
 struct pr_slice pr_bus_msg_payload(const struct pr_bus_msg *m); /* empty if there was none */
+/* A reference to the payload, which outlives the message. */
+struct pr_shared *pr_bus_msg_share(struct pr_bus_msg *m);
 /* Role and node of the key that opened the connection. False: the socket is not secured. node is borrowed from m. */
 bool pr_bus_msg_sender(const struct pr_bus_msg *m, enum pr_role *ret_role, struct pr_slice *ret_node);
 /* May the holder of that key use this node_id? It must be the node that the key is bound to, alone or followed by
@@ -99,6 +102,8 @@ PR_MUST_USE int pr_bus_send(struct pr_bus *b, struct pr_slice peer, struct pr_sl
 /* As pr_bus_send for a DEALER, but with a payload that is not copied: free_fn gets it back in any case, on any thread. */
 typedef void pr_bus_free_fn(void *bytes, void *hint);
 PR_MUST_USE int pr_bus_send_given(struct pr_bus *b, struct pr_slice header, void *bytes, size_t len, pr_bus_free_fn *free_fn, void *hint);
+/* As pr_bus_send, with a payload that is not copied. Takes a reference of its own. */
+PR_MUST_USE int pr_bus_send_shared(struct pr_bus *b, struct pr_slice peer, struct pr_slice header, struct pr_shared *payload);
 /* As pr_bus_send, but sends the payload of another message without copying it. Takes over m. */
 PR_MUST_USE int pr_bus_forward(struct pr_bus *b, struct pr_slice peer, struct pr_slice header, struct pr_bus_msg *m);
 

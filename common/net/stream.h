@@ -15,6 +15,7 @@
 #include <sys/socket.h>
 #include <uv.h>
 
+#include "common/base/buf.h"
 #include "common/base/slice.h"
 #include "common/net/tls.h"
 
@@ -74,6 +75,8 @@ void pr_addr_text(const struct in6_addr *addr, char out[INET6_ADDRSTRLEN]);
 
 /* Copies the bytes into the output buffer. Outside on_data they are sent at pr_stream_flush or at the end of the loop turn. */
 void pr_stream_write(struct pr_stream *s, struct pr_slice bytes);
+/* The same, and empties the buffer. A large one is not copied if nothing else waits: it gets other memory. */
+void pr_stream_write_buf(struct pr_stream *s, struct pr_buf *bytes);
 void pr_stream_flush(struct pr_stream *s);
 /* Bytes written but not yet passed to the kernel. The caller stops writing above its own limit and continues in on_drain. */
 size_t pr_stream_queued(const struct pr_stream *s);

@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/net/stream_internal.h"
 
-enum { SPARE_MAX = 512 * 1024, KEEP_MAX = 512 };
+enum { SPARE_MAX = 512 * 1024, KEEP_MAX = 512, SWAP_MIN = 8 * 1024 };
 
 /* Frees an idle connection's buffer; the loop keeps one for all of them. */
 void pr_stream_release_buf(struct pr_stream *s, struct pr_buf *b)
@@ -132,17 +132,45 @@ void pr_stream_flush_now(struct pr_stream *s)
         on_sent(s);
 }
 
-void pr_stream_write(struct pr_stream *s, struct pr_slice bytes)
+/* NULL: nothing can be sent any more. */
+static struct pr_buf *output_of(struct pr_stream *s)
 {
-    if (bytes.len == 0 || s->write_failed || (s->phase != STREAM_OPEN && s->phase != STREAM_CONNECTING))
-        return;
-    struct pr_buf *to = s->tls != NULL ? &s->clear : &s->wire;
-    pr_stream_use_spare(s, to, bytes.len);
-    pr_buf_add(to, bytes);
+    if (s->write_failed || (s->phase != STREAM_OPEN && s->phase != STREAM_CONNECTING))
+        return NULL;
+    return s->tls != NULL ? &s->clear : &s->wire;
+}
+
+static void on_output(struct pr_stream *s)
+{
     if (s->clear.len + s->wire.len > PR_STREAM_LOW_MARK)
         s->above_low = true;
     if (s->busy == 0 && s->phase == STREAM_OPEN)
         pr_stream_mark_dirty(s);
+}
+
+void pr_stream_write(struct pr_stream *s, struct pr_slice bytes)
+{
+    struct pr_buf *to = output_of(s);
+    if (bytes.len == 0 || to == NULL)
+        return;
+    pr_stream_use_spare(s, to, bytes.len);
+    pr_buf_add(to, bytes);
+    on_output(s);
+}
+
+void pr_stream_write_buf(struct pr_stream *s, struct pr_buf *bytes)
+{
+    struct pr_buf *to = output_of(s);
+    if (to == NULL || to->len > 0 || bytes->len < SWAP_MIN) {
+        pr_stream_write(s, pr_buf_slice(bytes));
+        pr_buf_clear(bytes);
+        return;
+    }
+    pr_stream_use_spare(s, to, bytes->len);
+    struct pr_buf empty = *to;
+    *to = *bytes;
+    *bytes = empty;
+    on_output(s);
 }
 
 void pr_stream_flush(struct pr_stream *s)

@@ -149,6 +149,25 @@ int pr_qread_body(struct stage *s, uint64_t body_id, uint32_t chunk, struct pr_b
     return err;
 }
 
+struct pr_shared *pr_qread_body_shared(struct stage *s, uint64_t body_id, uint32_t chunk)
+{
+    struct key k = pr_key_body(body_id, chunk);
+    pr_stage_lock(s);
+    struct pr_shared *body = pr_stage_shared_body(s, key_slice(&k));
+    pr_stage_unlock(s);
+    return body;
+}
+
+void pr_qread_keep(struct stage *s, uint64_t msg_id, uint16_t group)
+{
+    struct key msg = pr_key_msg(msg_id), rcpt = pr_key_rcpt(msg_id, group);
+    struct pr_slice row;
+    pr_stage_lock(s);
+    if (pr_stage_get(s, KV_MSG, key_slice(&msg), &row) == 0)
+        (void)!pr_stage_get(s, KV_RCPT, key_slice(&rcpt), &row); /* who reads it next hears of an error */
+    pr_stage_unlock(s);
+}
+
 static int fetch_job(struct stage *s, uint64_t msg_id, uint16_t group, size_t body_max, struct pr_arena *arena,
                      struct pr_buf *body, struct pr_qread_job *ret)
 {
@@ -161,7 +180,9 @@ static int fetch_job(struct stage *s, uint64_t msg_id, uint16_t group, size_t bo
     struct key k = pr_key_body(ret->msg.body_id, 0);
     err = pr_stage_peek(s, KV_BODY, key_slice(&k), &row);
     if (err == 0 && row.len <= body_max) {
-        pr_buf_add(body, row);
+        ret->shared = row.len < PR_SHARED_MIN ? NULL : pr_stage_shared_body(s, key_slice(&k));
+        if (ret->shared == NULL)
+            pr_buf_add(body, row);
         ret->inlined = true;
     }
     return err;
@@ -171,6 +192,7 @@ int pr_qread_job(struct stage *s, uint64_t msg_id, uint16_t group, size_t body_m
                  struct pr_buf *body, struct pr_qread_job *ret)
 {
     ret->inlined = false;
+    ret->shared = NULL;
     pr_stage_lock(s);
     int err = fetch_job(s, msg_id, group, body_max, arena, body, ret);
     pr_stage_unlock(s);

@@ -13,6 +13,7 @@
 
 #include "common/base/arena.h"
 #include "common/base/buf.h"
+#include "common/base/shared.h"
 #include "common/queue/fsm.h"
 #include "common/mail/envelope.h"
 #include "common/store/keyspace.h"
@@ -75,6 +76,8 @@ PR_MUST_USE int pr_qread_group_decode(const struct pr_qread_group *g, struct pr_
 PR_MUST_USE int pr_qread_group_encode(const struct pr_qread_group *g, struct pr_arena *arena, struct pr_buf *out);
 /* Appends one chunk. */
 PR_MUST_USE int pr_qread_body(struct stage *s, uint64_t body_id, uint32_t chunk, struct pr_buf *out);
+/* A reference to the chunk if it can be had without a copy; else NULL. */
+struct pr_shared *pr_qread_body_shared(struct stage *s, uint64_t body_id, uint32_t chunk);
 PR_MUST_USE int pr_qread_gate(struct stage *s, struct pr_slice key, struct pr_buf *out);
 /* Calls on_row for the gate's rows whose keys begin with prefix, in order, until it returns false. */
 typedef bool (*qread_gate_fn)(void *data, struct pr_slice key, struct pr_slice value);
@@ -90,12 +93,16 @@ typedef bool (*qread_note_fn)(void *data, struct pr_slice key, struct pr_slice v
 PR_MUST_USE int pr_qread_notes(struct stage *s, struct pr_slice prefix, struct pr_slice from, uint64_t now_ms, qread_note_fn on_row,
                                void *data);
 
+/* For rows that are read now and changed soon: keeps them in the stage, so that the store is asked once. The stage's owner only. */
+void pr_qread_keep(struct stage *s, uint64_t msg_id, uint16_t group);
+
 /* Reads all that a job needs under one lock: message and group. body may be NULL; otherwise the body is appended if the
- * message has exactly one chunk of at most body_max bytes (*ret_inlined). */
+ * message has exactly one chunk of at most body_max bytes (inlined), unless it can be had without a copy (shared). */
 struct pr_qread_job {
     struct qread_msg msg;
     struct pr_qread_group group;
     bool inlined;
+    struct pr_shared *shared; /* a reference, or NULL */
 };
 PR_MUST_USE int pr_qread_job(struct stage *s, uint64_t msg_id, uint16_t group, size_t body_max, struct pr_arena *arena,
                              struct pr_buf *body, struct pr_qread_job *ret);

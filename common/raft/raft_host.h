@@ -68,6 +68,8 @@ struct raft_host_callbacks {
     void (*on_installed)(void *data, uint64_t applied_index);
     /* The members have changed (also without a request on this node), or became known. May be NULL. */
     void (*on_members)(void *data);
+    /* The entry of one of this node's proposals is applied next; on_done follows. May be NULL. */
+    void (*on_apply)(void *proposal_data, struct pr_slice entry);
     /* Reports how long a write of the log took to reach the disk. Called from the log's own thread. May be NULL. */
     void (*on_log_write)(void *data, uint64_t took_us);
 };

@@ -41,6 +41,8 @@ static int on_apply(struct raft_fsm *machine, const struct raft_buffer *buf, voi
     uint64_t term = pr_log_ring_term(&h->log, index);
     struct proposal *p = proposal_at(h, index, term);
     pr_raft_flush_tell(h, index, h->raft.last_stored);
+    if (p != NULL && h->callbacks.on_apply != NULL)
+        h->callbacks.on_apply(p->data, pr_slice(buf->base, buf->len));
     int err = pr_fsm_apply(h->fsm, index, term, pr_slice(buf->base, buf->len), p != NULL ? &h->effects : NULL);
     if (err != 0) {
         pr_raft_host_fatal(h, "%s", pr_fsm_error(h->fsm));

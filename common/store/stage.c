@@ -35,6 +35,10 @@ struct stage {
     struct range *ranges; /* removed from the store at the next spill, hidden until then */
     struct pr_buf scratch;
 
+    const char *entry; /* pr_stage_offer */
+    const struct stage_twin *twins;
+    size_t n_twins;
+
     struct stage_log log;
     struct left_list left;          /* rows marked LEFT, and some that were removed since the last spill */
     size_t left_bytes, left_rows;   /* of the rows marked LEFT */
@@ -248,23 +252,40 @@ static void choose_left(struct stage *s)
 
 /* ---- changes ---- */
 
-char *pr_stage_insert_space(struct stage *s, enum kv_cf cf, struct pr_slice key, size_t value_len)
+void pr_stage_offer(struct stage *s, const char *entry, const struct stage_twin *twins, size_t n)
 {
-    bool existed;
-    struct table_node *n = pr_store_table_put(&s->tables[cf], key, value_len, &existed);
-    pr_assert(!existed || (!has(n, LIVE) && !kv_cf_single(cf)));
-    if (cf == KV_BODY && value_len >= s->log.least && s->log.index >= s->log.from)
-        leave_to_log(s, n, s->log.index);
-    else
-        set(n, LIVE | DIRTY | (existed ? BASE : 0));
-    return n->value;
+    s->entry = entry;
+    s->twins = twins;
+    s->n_twins = n;
+}
+
+static struct pr_shared *twin_of(const struct stage *s, struct pr_slice body)
+{
+    for (size_t i = 0; i < s->n_twins; i++)
+        if (s->entry + s->twins[i].at == body.ptr && s->twins[i].body->bytes.len == body.len)
+            return s->twins[i].body;
+    return NULL;
+}
+
+struct pr_shared *pr_stage_shared_body(struct stage *s, struct pr_slice key)
+{
+    const struct table_node *n = pr_store_table_find(&s->tables[KV_BODY], key);
+    return n == NULL || !n->shared ? NULL : pr_shared_ref(pr_store_table_shared(n));
 }
 
 void pr_stage_insert(struct stage *s, enum kv_cf cf, struct pr_slice key, struct pr_slice value)
 {
-    char *p = pr_stage_insert_space(s, cf, key, value.len);
-    if (value.len > 0)
-        memcpy(p, value.ptr, value.len);
+    bool existed = false;
+    struct pr_shared *twin = cf == KV_BODY ? twin_of(s, value) : NULL;
+    struct table_node *n = twin != NULL ? pr_store_table_share(&s->tables[cf], key, twin)
+                                        : pr_store_table_put(&s->tables[cf], key, value.len, &existed);
+    pr_assert(!existed || (!has(n, LIVE) && !kv_cf_single(cf)));
+    if (twin == NULL)
+        store_value(n, value);
+    if (cf == KV_BODY && value.len >= s->log.least && s->log.index >= s->log.from)
+        leave_to_log(s, n, s->log.index);
+    else
+        set(n, LIVE | DIRTY | (existed ? BASE : 0));
 }
 
 void pr_stage_put(struct stage *s, enum kv_cf cf, struct pr_slice key, struct pr_slice value)

@@ -19,6 +19,7 @@
 
 #include <stdbool.h>
 
+#include "common/base/shared.h"
 #include "common/store/kv.h"
 
 struct stage;
@@ -49,12 +50,21 @@ void pr_stage_unlock(struct stage *s);
 /* `insert`: the key must be absent (and, in single-delete families, must never have existed). `put`: the key may exist.
  * `remove`: the key must exist; the family decides which kind of delete it becomes. */
 void pr_stage_insert(struct stage *s, enum kv_cf cf, struct pr_slice key, struct pr_slice value);
-/* As insert; the value's bytes are filled in by the caller through the returned pointer before the next call. */
-char *pr_stage_insert_space(struct stage *s, enum kv_cf cf, struct pr_slice key, size_t value_len);
 void pr_stage_put(struct stage *s, enum kv_cf cf, struct pr_slice key, struct pr_slice value);
 void pr_stage_remove(struct stage *s, enum kv_cf cf, struct pr_slice key);
 /* [from, to). Only for keys that will not be read or inserted again. */
 void pr_stage_remove_range(struct stage *s, enum kv_cf cf, struct pr_slice from, struct pr_slice to);
+
+/* A body in a log entry whose octets are in memory once more. */
+struct stage_twin {
+    size_t at; /* in the entry */
+    struct pr_shared *body;
+};
+/* Until the next call, a body that is inserted from such a place of the entry is not copied: the row gets a reference to its twin.
+ * The list is borrowed. Owner thread; no lock is needed. */
+void pr_stage_offer(struct stage *s, const char *entry, const struct stage_twin *twins, size_t n);
+/* A reference to a body that came as a twin and is still staged; else NULL. */
+struct pr_shared *pr_stage_shared_body(struct stage *s, struct pr_slice key);
 
 /* *ret_value is borrowed until the next change of that key, the next spill, or the next pr_stage_get of an unstaged row.
  * PR_ENOTFOUND. Rows of msg and rcpt are kept until the next spill, because they are usually read again soon. */

@@ -5,13 +5,6 @@
 
 void pr_store_table_init(struct table *t) { memset(t, 0, sizeof *t); }
 
-static void node_free(struct table_node *n, char *inline_value)
-{
-    if (n->value != inline_value)
-        pr_free(n->value);
-    pr_free(n);
-}
-
 static char *node_key(const struct table_node *n)
 {
     return (char *)(uintptr_t)(const void *)(n->next + n->levels);
@@ -22,12 +15,36 @@ static char *node_room(const struct table_node *n)
     return node_key(n) + n->key_len;
 }
 
+struct pr_shared *pr_store_table_shared(const struct table_node *n)
+{
+    struct pr_shared *s = NULL;
+    if (n->shared)
+        memcpy(&s, node_room(n), sizeof s);
+    return s;
+}
+
+/* Frees a value that is outside the node. */
+static void value_free(struct table_node *n)
+{
+    if (n->shared)
+        pr_shared_unref(pr_store_table_shared(n));
+    else if (n->value != node_room(n))
+        pr_free(n->value);
+    n->shared = false;
+}
+
+static void node_free(struct table_node *n)
+{
+    value_free(n);
+    pr_free(n);
+}
+
 void pr_store_table_fini(struct table *t)
 {
     struct table_node *n = t->head[0];
     while (n != NULL) {
         struct table_node *next = n->next[0];
-        node_free(n, node_room(n));
+        node_free(n);
         n = next;
     }
     pr_free(t->buckets);
@@ -170,9 +187,9 @@ static struct table_node *node_new(struct pr_slice key, uint64_t hash, size_t va
 
 static void grow_value(struct table *t, struct table_node *n, size_t value_len)
 {
+    pr_assert(!n->shared);
     if (value_len > n->value_room) {
-        if (n->value != node_room(n))
-            pr_free(n->value);
+        value_free(n);
         n->value = pr_malloc(value_len);
         t->bytes += value_len - n->value_room;
         n->value_room = (uint32_t)value_len;
@@ -219,6 +236,20 @@ struct table_node *pr_store_table_put(struct table *t, struct pr_slice key, size
     return n;
 }
 
+struct table_node *pr_store_table_share(struct table *t, struct pr_slice key, struct pr_shared *value)
+{
+    bool existed;
+    struct table_node *n = pr_store_table_put(t, key, sizeof value, &existed);
+    pr_assert(!existed && value->bytes.len <= UINT32_MAX / 2);
+    value = pr_shared_ref(value);
+    memcpy(n->value, &value, sizeof value);
+    t->bytes += value->bytes.len - n->value_room;
+    n->shared = true;
+    n->value = pr_shared_view(value).ptr;
+    n->value_len = n->value_room = (uint32_t)value->bytes.len;
+    return n;
+}
+
 /* The node that contains this link of the level; NULL if it is the head's. */
 static struct table_node *holder(struct table *t, struct table_node **link, size_t level)
 {
@@ -240,14 +271,14 @@ bool pr_store_table_erase(struct table *t, struct pr_slice key)
     chain_remove(t, n);
     t->count--;
     t->bytes -= node_size(n);
-    node_free(n, node_room(n));
+    node_free(n);
     return true;
 }
 
 void pr_store_table_drop_value(struct table *t, struct table_node *n)
 {
     if (n->value != node_room(n)) {
-        pr_free(n->value);
+        value_free(n);
         n->value = node_room(n);
         t->bytes -= n->value_room;
         n->value_room = 0;

@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/base/shared.h"
 #include "common/base/slice.h"
 
 enum { TABLE_LEVELS = 12 };
@@ -23,6 +24,7 @@ struct table_node {
     uint32_t value_room;
     uint16_t key_len;
     uint8_t levels;
+    bool shared;        /* the value is a struct pr_shared's, whose address is where the first value would be */
     uint8_t tag[2];     /* for the caller's own use */
     uint32_t hash;
     struct table_node *chain;  /* next node in the same bucket */
@@ -53,6 +55,10 @@ struct table_node *pr_store_table_next(const struct table_node *n);
 
 /* Adds a node with room for value_len bytes (uninitialised; tags 0), or sets the value's length of the existing one. */
 struct table_node *pr_store_table_put(struct table *t, struct pr_slice key, size_t value_len, bool *ret_existed);
+/* Adds a node with a reference to the value, which cannot be changed later. The key must be absent. */
+struct table_node *pr_store_table_share(struct table *t, struct pr_slice key, struct pr_shared *value);
+/* The node's value, if it was put that way; else NULL. Borrowed. */
+struct pr_shared *pr_store_table_shared(const struct table_node *n);
 /* True if there was one. */
 bool pr_store_table_erase(struct table *t, struct pr_slice key);
 /* Empties the value and frees its memory if it was allocated outside the node. */

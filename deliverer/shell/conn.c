@@ -172,7 +172,7 @@ static void step(struct conn *c, const struct dlv_client_event *in)
             dlv_job_dot(w, job_of_mail(out.actions[i].mail));
     if (w->send.len > 0 && c->stream != NULL) {
         pr_dialogue_said(w->node->dialogues, &c->dialogue, true, c->remote, pr_buf_slice(&w->send));
-        pr_stream_write(c->stream, pr_buf_slice(&w->send));
+        pr_stream_write_buf(c->stream, &w->send);
     }
     pr_buf_clear(&w->send);
     if (w->send.cap > 2 * OUTPUT_MAX)

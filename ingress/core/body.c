@@ -178,18 +178,26 @@ static void add_trace(struct ing_session *s, struct pr_slice id)
     tx->total_bytes = tx->trace_bytes = tx->chunk.len;
 }
 
-static size_t first_capacity(const struct ing_session *s)
+static size_t first_capacity(const struct ing_session *s, uint64_t size)
 {
     uint64_t max = s->o->chunk_max;
-    uint64_t want = s->tx->size_hint < max ? s->tx->size_hint + TRACE_ROOM : max;
+    uint64_t want = size < max ? size + TRACE_ROOM : max;
     return (size_t)PR_MIN(PR_MAX(want, (uint64_t)FIRST_CHUNK), max);
+}
+
+/* A chunk that grows is copied. So without SIZE it begins a little above the message before, if there is memory for that. */
+static bool open_chunk(struct ing_session *s)
+{
+    enum { MORE = 8 };
+    size_t least = first_capacity(s, s->tx->size_hint), guess = first_capacity(s, s->last_size + s->last_size / MORE);
+    return (s->tx->size_hint == 0 && guess > least && resize(s, guess)) || resize(s, least);
 }
 
 enum ing_refusal_id ing_body_open(struct ing_session *s)
 {
     struct ing_tx *tx = s->tx;
     struct pr_slice id = pr_slice("", 0);
-    if (!resize(s, first_capacity(s)))
+    if (!open_chunk(s))
         return ING_R_MEMORY;
     enum ing_spool_status status = s->ops->spool_open(s->data, tx->size_hint, &id);
     if (status != ING_SPOOL_OK)
@@ -438,7 +446,7 @@ static void finish(struct ing_session *s)
     struct ing_tx *tx = s->tx;
     enum ing_refusal_id id = fault(s);
     struct ing_question q = ing_question_of(s, ING_AT_EOD);
-    q.size_bytes = tx->content_bytes;
+    q.size_bytes = s->last_size = tx->content_bytes;
     if (id == ING_R_NONE && !tx->amended) {
         amend(s); /* the message has a header and no body */
         id = fault(s);

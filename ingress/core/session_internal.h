@@ -157,6 +157,7 @@ struct ing_session {
     pr_mono until;       /* deadline of the state */
     pr_mono greet_at;
     pr_mono block_until; /* of block */
+    uint64_t last_size;  /* of the content before; the next one is mostly like it */
     bool starved;        /* waiting for space since: */
     pr_mono starved_at;
     pr_mono rate_start, rate_last;

@@ -3,8 +3,6 @@
  * token. An upload ends early when its owner stops waiting.
  *
  * A large content leaves alone and is not copied: the bus and the upload share it, because it may be needed again. */
-#include <stdatomic.h>
-
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/net/clock.h"
@@ -26,29 +24,6 @@ void ing_batch_add(struct upload *u)
 
 /* ---- sending ---- */
 
-struct lent_body {
-    atomic_uint shares;
-};
-
-void ing_batch_unlend(void *bytes, void *lent)
-{
-    struct lent_body *l = lent;
-    if (atomic_fetch_sub(&l->shares, 1) > 1)
-        return;
-    pr_free(bytes);
-    pr_free(l);
-}
-
-static struct lent_body *lend(struct upload *u)
-{
-    if (u->lent == NULL) {
-        u->lent = pr_new(struct lent_body);
-        atomic_init(&u->lent->shares, 1); /* the upload's own */
-    }
-    atomic_fetch_add(&u->lent->shares, 1);
-    return u->lent;
-}
-
 static void fill_item(struct upload *u, struct pr_arena *arena, struct wire_enqueue_item *it)
 {
     const char *meta = u->meta.ptr;
@@ -68,7 +43,7 @@ static void fill_item(struct upload *u, struct pr_arena *arena, struct wire_enqu
         .envelope = pr_slice(meta, u->envelope_len),
         .groups = pr_arena_alloc(arena, u->n_groups * sizeof *it->groups),
         .n_groups = u->n_groups,
-        .body = pr_buf_slice(&u->body),
+        .body = u->large != NULL ? u->large->bytes : pr_buf_slice(&u->body),
         .body_id = u->body_id,
         .n_chunks = u->body_id == 0 ? 0 : u->next_seq,
         .size_bytes = u->item.bytes,
@@ -92,12 +67,12 @@ static size_t gather(struct ing_book *b, uint32_t shard, struct pr_arena *arena,
     while (n < SPOOL_BATCH_ITEMS && (it = ing_book_head(b, shard)) != NULL) {
         struct upload *u = upload_of(it);
         size_t size = u->body.len + u->meta.len;
-        if (n > 0 && (bytes + size > SPOOL_BATCH_BYTES || u->body.len >= SPOOL_LENT_MIN))
+        if (n > 0 && (bytes + size > SPOOL_BATCH_BYTES || u->large != NULL))
             break;
         fill_item(u, arena, &items[n++]);
         bytes += size;
         ing_book_sent(b, it, now);
-        if (u->body.len >= SPOOL_LENT_MIN) {
+        if (u->large != NULL) {
             *ret_large = u;
             break;
         }
@@ -117,7 +92,7 @@ static bool send_batch(struct spool *sp, struct spool_link *leader, uint32_t sha
     struct wire_msg m = {.type = WIRE_ENQUEUE, .enqueue = {.shard = shard, .items = items, .n = n}};
     bool ok;
     if (large != NULL) {
-        ok = ing_link_send_lent(leader, &m, &large->body, lend(large));
+        ok = ing_link_send_shared(leader, false, &m, large->large);
     } else {
         (void)pr_buf_reserve(&payload, bytes);
         ok = ing_link_send(leader, false, &m, &payload);

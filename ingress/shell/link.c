@@ -32,15 +32,15 @@ bool ing_link_send(struct spool_link *l, bool bulk, const struct wire_msg *m, st
     return true;
 }
 
-bool ing_link_send_lent(struct spool_link *l, const struct wire_msg *m, const struct pr_buf *payload, struct lent_body *lent)
+bool ing_link_send_shared(struct spool_link *l, bool bulk, const struct wire_msg *m, struct pr_shared *payload)
 {
     struct spool *sp = l->spool;
-    struct pr_buf same = *payload; /* it contains the only body, so encoding adds nothing */
+    struct pr_buf view = pr_shared_view(payload); /* it contains the only body, so encoding adds nothing */
     pr_buf_clear(&sp->header);
-    pr_wire_encode(m, &sp->header, &same);
-    if (pr_bus_send_given(l->control, pr_buf_slice(&sp->header), same.ptr, same.len, ing_batch_unlend, lent) != 0)
+    pr_wire_encode(m, &sp->header, &view);
+    if (pr_bus_send_shared(bulk ? l->bulk : l->control, pr_slice("", 0), pr_buf_slice(&sp->header), payload) != 0)
         return false;
-    note_sent(l, false, m);
+    note_sent(l, bulk, m);
     return true;
 }
 

@@ -32,17 +32,13 @@ static void in_trouble(struct upload *u, pr_mono now)
 
 static bool send_part(struct upload *u, struct spool_link *leader, struct part *p)
 {
-    struct pr_buf payload = {NULL, 0, 0};
     struct wire_msg m = {.type = WIRE_PART,
                          .part = {.shard = u->item.shard,
                                   .token = u->token,
                                   .body_id = u->body_id,
                                   .seq = p->seq,
-                                  .bytes = pr_buf_slice(&p->bytes)}};
-    (void)pr_buf_reserve(&payload, p->bytes.len);
-    bool ok = ing_link_send(leader, true, &m, &payload);
-    pr_buf_fini(&payload);
-    return ok;
+                                  .bytes = p->content->bytes}};
+    return ing_link_send_shared(leader, true, &m, p->content);
 }
 
 static void send_parts(struct upload *u)
@@ -80,10 +76,9 @@ static void send_parts(struct upload *u)
 void ing_parts_add(struct upload *u, struct pr_buf *bytes)
 {
     pr_assert(u->n_parts < PR_ARRAY_LEN(u->parts));
-    u->parts[u->n_parts++] = (struct part){.bytes = *bytes, .seq = u->next_seq++};
-    budget_force(u->spool->o.budget, bytes->cap);
-    u->held += bytes->cap;
-    pr_buf_init(bytes);
+    budget_force(u->spool->o.budget, bytes->len);
+    u->held += bytes->len;
+    u->parts[u->n_parts++] = (struct part){.content = pr_shared_of_buf(bytes), .seq = u->next_seq++};
     if (!pr_list_linked(&u->parts_link))
         pr_list_push_back(&u->spool->with_parts, &u->parts_link);
     send_parts(u);
@@ -92,9 +87,9 @@ void ing_parts_add(struct upload *u, struct pr_buf *bytes)
 static void drop_first(struct upload *u)
 {
     struct part *p = &u->parts[0];
-    budget_give(u->spool->o.budget, p->bytes.cap);
-    u->held -= p->bytes.cap;
-    pr_buf_fini(&p->bytes);
+    budget_give(u->spool->o.budget, p->content->bytes.len);
+    u->held -= p->content->bytes.len;
+    pr_shared_unref(p->content);
     u->n_parts--;
     memmove(u->parts, u->parts + 1, u->n_parts * sizeof *p);
     if (u->n_parts == 0)

@@ -7,6 +7,7 @@
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "common/base/rng.h"
+#include "common/base/shared.h"
 #include "common/mail/dot.h"
 #include "common/mail/heard.h"
 #include "common/wire/messages.h"
@@ -16,7 +17,6 @@ enum {
     SPOOL_PARTS_MAX = 4, /* parts of one upload under way */
     SPOOL_BATCH_BYTES = 1 << 20,
     SPOOL_BATCH_ITEMS = 256,
-    SPOOL_LENT_MIN = 32 * 1024, /* from this size on, a message of its own costs less than a copy of the content */
     SPOOL_SILENT_MS = 3000,       /* after this time without a message from the node the link is down */
     SPOOL_HEARTBEAT_MS = 1000,
     SPOOL_HELLO_MS = 3000,        /* interval of HELLO on the bulk lane, also when all is well */
@@ -47,7 +47,7 @@ enum upload_stage {
 };
 
 struct part {
-    struct pr_buf bytes;
+    struct pr_shared *content;
     uint32_t seq;
     bool sent; /* under way: neither acknowledged nor refused */
 };
@@ -94,8 +94,8 @@ struct upload {
     bool trace_gone;              /* our Received field is no longer at the top */
     bool only_forwarded;          /* it is a report that only feedback.forward_to gets */
     bool exempt;                  /* a rule spares it the milters */
-    struct pr_buf body; /* inline content */
-    struct lent_body *lent; /* the content is shared with the bus, or NULL */
+    struct pr_buf body;       /* a small inline content */
+    struct pr_shared *large;  /* or a large one */
     struct dkim_hash *hash; /* NULL: not wanted */
     struct pr_mail_line_check lines; /* for a content sent in parts */
     bool header_seen, utf8_header, needs_words; /* for a content sent in parts */
@@ -176,16 +176,14 @@ PR_MUST_USE int ing_link_open(struct spool_link *l, uv_loop_t *loop);
 void ing_link_close(struct spool_link *l);
 /* False: the node cannot be reached now. Takes payload, which may be NULL. */
 bool ing_link_send(struct spool_link *l, bool bulk, const struct wire_msg *m, struct pr_buf *payload);
-/* On the control lane, with the content of one upload as payload. Takes one share of it. */
-bool ing_link_send_lent(struct spool_link *l, const struct wire_msg *m, const struct pr_buf *payload, struct lent_body *lent);
+/* The same for a message whose only content is that payload. */
+bool ing_link_send_shared(struct spool_link *l, bool bulk, const struct wire_msg *m, struct pr_shared *payload);
 void ing_link_down(struct spool_link *l, const char *why, bool restarted);
 void ing_link_tick(struct spool_link *l, pr_mono now);
 
 /* batch.c */
 void ing_batch_add(struct upload *u);
 void ing_batch_flush(struct spool *sp);
-/* Gives back one share of a content; the last one frees it. Any thread. */
-void ing_batch_unlend(void *bytes, void *lent);
 void ing_batch_on_ack(struct spool_link *from, const struct wire_enqueue_ack *ack);
 
 /* upload_header.c */

@@ -111,10 +111,8 @@ void ing_upload_free(struct upload *u)
     (void)pr_map_del(&sp->uploads, key_of(&u->token));
     budget_give(sp->o.budget, u->held);
     pr_dkim_hash_free(u->hash);
-    if (u->lent != NULL)
-        ing_batch_unlend(u->body.ptr, u->lent);
-    else
-        pr_buf_fini(&u->body);
+    pr_shared_unref(u->large);
+    pr_buf_fini(&u->body);
     pr_buf_fini(&u->meta);
     pr_buf_fini(&u->top);
     if (u->groups != &u->one_group)
@@ -263,6 +261,18 @@ static bool finish_hash(struct upload *u, const struct pr_buf *last, uint8_t ret
     return pr_dkim_hash_finish(u->hash, ret, NULL) == 0;
 }
 
+static void keep_inline(struct upload *u, struct pr_buf *content)
+{
+    if (content->len >= PR_SHARED_MIN) {
+        hold(u, content->len);
+        u->large = pr_shared_of_buf(content);
+        return;
+    }
+    hold(u, content->cap);
+    u->body = *content;
+    pr_buf_init(content);
+}
+
 static void store(struct upload *u, const struct mail_envelope *envelope, struct pr_buf *last)
 {
     struct mail_envelope e = *envelope;
@@ -285,9 +295,7 @@ static void store(struct upload *u, const struct mail_envelope *envelope, struct
     encode(u, &e);
     pr_arena_fini(&arena);
     if (u->next_seq == 0) {
-        u->body = *last;
-        pr_buf_init(last);
-        hold(u, u->body.cap);
+        keep_inline(u, last);
         ing_batch_add(u);
         return;
     }

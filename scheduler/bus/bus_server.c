@@ -23,13 +23,20 @@ static void return_unsent(struct bus_server *b, const struct bus_out *o)
         sched_shard_post_free(item);
 }
 
+static int send_frame(struct pr_bus *socket, struct bus_out *o)
+{
+    if (o->shared != NULL)
+        return pr_bus_send_shared(socket, bus_routing(&o->to), pr_buf_slice(&o->header), o->shared);
+    return pr_bus_send(socket, bus_routing(&o->to), pr_buf_slice(&o->header), &o->payload);
+}
+
 static void send_to(struct bus_server *b, struct bus_out *o)
 {
     struct pr_bus *socket = o->to.bulk ? b->bulk : b->control;
     struct lane *l = o->to.bulk ? NULL : pr_map_get_str(&b->by_routing, bus_routing(&o->to));
     if (l != NULL)
         l->sent++; /* count unsent messages too, so that the lane notices the loss */
-    if (socket == NULL || pr_bus_send(socket, bus_routing(&o->to), pr_buf_slice(&o->header), &o->payload) != 0) {
+    if (socket == NULL || send_frame(socket, o) != 0) {
         pr_metric_inc1(b->o.metrics, SM_BUS_DROPPED, SM_DROP_NO_ROUTE);
         if (l != NULL)
             return_unsent(b, o);

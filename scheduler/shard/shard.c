@@ -214,15 +214,26 @@ static void on_second(uv_timer_t *t)
         sched_shard_flows_configure(s);
 }
 
+static void on_content(struct shard *s, struct sched_shard_post *p)
+{
+    const struct wire_msg *m = &p->msg;
+    size_t len = m->type == WIRE_PART ? m->part.bytes.len : m->enqueue.n == 1 ? m->enqueue.items[0].body.len : 0;
+    bool alone = len >= PR_SHARED_MIN && len == pr_bus_msg_payload(p->bus_msg).len;
+    struct pr_shared *large = alone ? pr_bus_msg_share(p->bus_msg) : NULL;
+    if (m->type == WIRE_PART)
+        sched_shard_on_part(s, &p->from, &m->part, large);
+    else
+        sched_shard_guard_enqueue(s, &p->from, &m->enqueue, large);
+    pr_shared_unref(large);
+}
+
 static void on_msg(struct shard *s, struct sched_shard_post *p)
 {
     const struct wire_msg *m = &p->msg;
     switch (m->type) {
     case WIRE_ENQUEUE:
-        sched_shard_guard_enqueue(s, &p->from, &m->enqueue);
-        break;
     case WIRE_PART:
-        sched_shard_on_part(s, &p->from, &m->part);
+        on_content(s, p);
         break;
     case WIRE_RESULT:
         sched_shard_guard_results(s, &p->from, &m->results);

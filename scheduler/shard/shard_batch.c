@@ -40,6 +40,9 @@ static void entry_free(struct entry *e)
 {
     for (size_t i = 0; i < e->batch.count; i++)
         waiter_fini(&e->waiters[i]);
+    for (size_t i = 0; i < e->n_twins; i++)
+        pr_shared_unref(e->twins[i].body);
+    pr_free(e->twins);
     pr_free(e->waiters);
     pr_buf_fini(&e->batch.buf);
     pr_free(e);
@@ -82,6 +85,21 @@ int sched_shard_propose(struct shard *s, const struct cmd *c, const struct waite
     e->waiters[cmd_batch_last(&e->batch)] = *w;
     e->urgent = e->urgent || (w->kind != WAIT_RESULT && w->kind != WAIT_HELD && w->kind != WAIT_NOTES);
     return 0;
+}
+
+void sched_shard_batch_twin(struct shard *s, struct pr_shared *body)
+{
+    if (body == NULL)
+        return;
+    struct entry *e = pr_list_entry(s->gathering.prev, struct entry, link);
+    e->twins = pr_realloc(e->twins, (e->n_twins + 1) * sizeof *e->twins);
+    e->twins[e->n_twins++] = (struct stage_twin){e->batch.buf.len - body->bytes.len, pr_shared_ref(body)};
+}
+
+void sched_shard_batch_offer(void *entry, struct pr_slice bytes)
+{
+    const struct entry *e = entry;
+    pr_stage_offer(e->shard->stage, bytes.ptr, e->twins, e->n_twins);
 }
 
 /* The command will never be applied, or its fate is unknown. */
@@ -344,6 +362,7 @@ static void on_committed(void *data, int status, uint64_t index, const struct fs
     struct shard *s = e->shard;
     uint32_t open_result = UINT32_MAX;
     (void)index;
+    pr_stage_offer(s->stage, NULL, NULL, 0);
     if (status != 0 || !s->leading) {
         entry_fail(s, e, status != 0 ? status : PR_EUNKNOWN);
         entry_free(e);

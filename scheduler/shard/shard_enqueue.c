@@ -161,7 +161,7 @@ static void hold_at_once(struct shard *s, uint64_t msg_id)
     s->same_entry = false;
 }
 
-static void enqueue_item(struct shard *s, const struct peer *from, const struct wire_enqueue_item *it)
+static void enqueue_item(struct shard *s, const struct peer *from, const struct wire_enqueue_item *it, struct pr_shared *large)
 {
     struct pr_now now = sched_shard_now(s);
     struct cmd_group *groups = pr_arena_zalloc(&s->turn, it->n_groups * sizeof *groups);
@@ -197,6 +197,7 @@ static void enqueue_item(struct shard *s, const struct peer *from, const struct 
         sched_shard_enqueue_done(s, &w, WIRE_ACK_INVALID, 0);
         pr_free(w.reserved);
     } else {
+        sched_shard_batch_twin(s, large);
         if (it->hold)
             hold_at_once(s, c.enqueue.msg_id);
         sched_shard_report_expanded(s, &c.enqueue, originals, n_originals);
@@ -214,7 +215,7 @@ struct pr_slice sched_shard_flow_tenant(struct shard *s, struct pr_slice tenant,
     return kept;
 }
 
-void sched_shard_on_enqueue(struct shard *s, const struct peer *from, const struct wire_enqueue *m)
+void sched_shard_on_enqueue(struct shard *s, const struct peer *from, const struct wire_enqueue *m, struct pr_shared *large)
 {
     for (size_t i = 0; i < m->n; i++) {
         m->items[i].tenant = sched_shard_flow_tenant(s, m->items[i].tenant, m->items[i].campaign);
@@ -224,7 +225,7 @@ void sched_shard_on_enqueue(struct shard *s, const struct peer *from, const stru
         else if (m->items[i].heard.len > 0)
             sched_shard_take_heard(s, from, &m->items[i]);
         else
-            enqueue_item(s, from, &m->items[i]);
+            enqueue_item(s, from, &m->items[i], large);
     }
 }
 
@@ -236,7 +237,7 @@ void sched_shard_part_done(struct shard *s, const struct waiter *w, enum wire_ac
     sched_bus_post_add(sched_shard_out(s), &w->peer, &m);
 }
 
-void sched_shard_on_part(struct shard *s, const struct peer *from, const struct wire_part *m)
+void sched_shard_on_part(struct shard *s, const struct peer *from, const struct wire_part *m, struct pr_shared *large)
 {
     struct pr_now now = sched_shard_now(s);
     struct waiter w = {.kind = WAIT_PART, .peer = *from, .token = m->token, .body_id = m->body_id, .seq = m->seq};
@@ -257,4 +258,6 @@ void sched_shard_on_part(struct shard *s, const struct peer *from, const struct 
                              .bytes = m->bytes}};
     if (sched_shard_propose(s, &c, &w) != 0)
         sched_shard_part_done(s, &w, WIRE_ACK_INVALID);
+    else
+        sched_shard_batch_twin(s, large);
 }

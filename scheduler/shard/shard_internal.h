@@ -93,6 +93,8 @@ struct entry {
     struct cmd_batch batch;
     struct waiter *waiters; /* one per command */
     size_t cap;
+    struct stage_twin *twins; /* its large bodies as the bus has brought them; references */
+    size_t n_twins;
     bool urgent;   /* it has a command that cannot wait for others */
     pr_mono since; /* when its first command was added */
     uint64_t proposed_us;
@@ -245,6 +247,9 @@ struct bus_post *sched_shard_out(struct shard *s);
 /* shard_batch.c */
 /* Adds a command to the next entry, and copies and owns the waiter. PR_ETOOBIG: it fits no entry. */
 PR_MUST_USE int sched_shard_propose(struct shard *s, const struct cmd *c, const struct waiter *w);
+/* The command that was proposed last ends with these octets. Takes a reference of its own; NULL is a no-op. */
+void sched_shard_batch_twin(struct shard *s, struct pr_shared *body);
+void sched_shard_batch_offer(void *entry, struct pr_slice bytes);
 void sched_shard_batch_flush(struct shard *s);
 /* The time of the next flush if nothing else happens. */
 pr_mono sched_shard_batch_deadline(const struct shard *s);
@@ -269,8 +274,9 @@ void sched_shard_sched_config(const struct pr_config *c, uint64_t seed, struct s
 struct sched_row sched_shard_row(const struct fsm_row *row);
 
 /* shard_enqueue.c */
-void sched_shard_on_enqueue(struct shard *s, const struct peer *from, const struct wire_enqueue *m);
-void sched_shard_on_part(struct shard *s, const struct peer *from, const struct wire_part *m);
+/* large: the payload if it is the content of one message or a part; else NULL. */
+void sched_shard_on_enqueue(struct shard *s, const struct peer *from, const struct wire_enqueue *m, struct pr_shared *large);
+void sched_shard_on_part(struct shard *s, const struct peer *from, const struct wire_part *m, struct pr_shared *large);
 void sched_shard_enqueue_done(struct shard *s, struct waiter *w, enum wire_ack_status status, uint64_t msg_id);
 void sched_shard_part_done(struct shard *s, const struct waiter *w, enum wire_ack_status status);
 void sched_shard_flush_acks(struct shard *s);

@@ -1,5 +1,6 @@
 /* The core's actions. ISSUE records are added to the open entry. After the commit the jobs are collected. At the end of
- * the turn they are built from the store and sent, one message per lane; bodies are read directly into the payload. */
+ * the turn they are built from the store and sent, one message per lane; bodies are read directly into the payload.
+ * A large body that is still in memory as the bus brought it is not copied: its job travels alone. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/plant.h"
@@ -151,9 +152,9 @@ static void flush_demands(struct shard *s)
     pr_arena_fini(&s->demand_arena);
 }
 
-/* Fills *job. Its body is in `payload`, at the offset *ret_at, because the buffer may still move. */
+/* Fills *job. Its body is in `payload`, at the offset *ret_at, because the buffer may still move; or in *ret_shared, a reference. */
 static int build_job(struct shard *s, const struct sched_issue *issue, struct pr_buf *payload, struct wire_job *job,
-                     size_t *ret_at)
+                     size_t *ret_at, struct pr_shared **ret_shared)
 {
     struct pr_qread_job q;
     struct pr_buf recipients = {0};
@@ -164,6 +165,7 @@ static int build_job(struct shard *s, const struct sched_issue *issue, struct pr
         rc = pr_qread_group_encode(&q.group, &s->turn, &recipients);
     if (rc != 0) {
         payload->len = at;
+        pr_shared_unref(q.shared);
         pr_buf_fini(&recipients);
         return rc;
     }
@@ -183,10 +185,11 @@ static int build_job(struct shard *s, const struct sched_issue *issue, struct pr
         .size_bytes = q.msg.size_bytes,
         .body_id = q.inlined ? 0 : q.msg.body_id,
         .n_chunks = q.inlined ? 0 : q.msg.n_chunks,
-        .body = {NULL, payload->len - at},
+        .body = q.shared != NULL ? q.shared->bytes : (struct pr_slice){NULL, payload->len - at},
         .alone = issue->alone,
     };
     *ret_at = at;
+    *ret_shared = q.shared;
     pr_buf_fini(&recipients);
     return 0;
 }
@@ -231,12 +234,19 @@ static void flush_lane(struct shard *s, uint32_t lane_id, size_t first)
             (void)pr_buf_reserve(&payload, payload_room(s, lane_id, i));
         /* Skip the job if its lane is gone or its message was deleted meanwhile. The core knows that, or learns it from
          * the inventory. */
+        struct pr_shared *shared = NULL;
         if (lane != NULL && sched_shard_begin_message(s, s->jobs[i].ref.msg_id)) {
-            n += build_job(s, &s->jobs[i], &payload, &jobs[n], &at[n]) == 0;
+            n += build_job(s, &s->jobs[i], &payload, &jobs[n], &at[n], &shared) == 0;
             sched_shard_end_work(s);
         }
         s->jobs[i].lane = 0;
-        if (n == JOBS_PER_MESSAGE || payload.len > PAYLOAD_SOFT_MAX) {
+        if (shared != NULL) {
+            struct wire_msg alone = {.type = WIRE_JOB, .jobs = {s->o.id, s->term, &jobs[--n], 1}};
+            if (n > 0) /* those before it stay before it */
+                send_jobs(s, lane, jobs, at, n, &payload);
+            sched_bus_post_share(sched_shard_out(s), &lane->control, &alone, shared);
+            n = 0;
+        } else if (n == JOBS_PER_MESSAGE || payload.len > PAYLOAD_SOFT_MAX) {
             send_jobs(s, lane, jobs, at, n, &payload);
             n = 0;
         }
@@ -258,15 +268,17 @@ void sched_shard_flush_jobs(struct shard *s)
 
 void sched_shard_on_body_get(struct shard *s, const struct peer *from, const struct wire_body_get *m)
 {
-    struct bus_out *o = pr_new(struct bus_out);
-    int rc = pr_qread_body(s->stage, m->body_id, m->seq, &o->payload);
     struct wire_msg reply = {.type = WIRE_BODY_CHUNK,
-                             .body_chunk = {.shard = s->o.id,
-                                            .msg_id = m->msg_id,
-                                            .body_id = m->body_id,
-                                            .seq = m->seq,
-                                            .found = rc == 0,
-                                            .bytes = pr_buf_slice(&o->payload)}};
+                             .body_chunk = {.shard = s->o.id, .msg_id = m->msg_id, .body_id = m->body_id, .seq = m->seq, .found = true}};
+    struct pr_shared *shared = pr_qread_body_shared(s->stage, m->body_id, m->seq);
+    if (shared != NULL) {
+        reply.body_chunk.bytes = shared->bytes;
+        sched_bus_post_share(sched_shard_out(s), from, &reply, shared);
+        return;
+    }
+    struct bus_out *o = pr_new(struct bus_out);
+    reply.body_chunk.found = pr_qread_body(s->stage, m->body_id, m->seq, &o->payload) == 0;
+    reply.body_chunk.bytes = pr_buf_slice(&o->payload);
     o->to = *from;
     pr_wire_encode(&reply, &o->header, &o->payload);
     pr_list_push_back(&sched_shard_out(s)->out, &o->link);

@@ -131,7 +131,7 @@ bool sched_shard_begin_message(struct shard *s, uint64_t msg_id)
 
 void sched_shard_end_work(struct shard *s) { pr_in_hand_back(s->o.in_hand, THE_SLOT, NOTHING); }
 
-void sched_shard_guard_enqueue(struct shard *s, const struct peer *from, const struct wire_enqueue *m)
+void sched_shard_guard_enqueue(struct shard *s, const struct peer *from, const struct wire_enqueue *m, struct pr_shared *large)
 {
     for (size_t i = 0; i < m->n; i++) {
         struct wire_enqueue_item *it = &m->items[i];
@@ -143,7 +143,7 @@ void sched_shard_guard_enqueue(struct shard *s, const struct peer *from, const s
             sched_shard_enqueue_done(s, &refused, WIRE_ACK_INVALID, 0);
             continue;
         }
-        sched_shard_on_enqueue(s, from, &one);
+        sched_shard_on_enqueue(s, from, &one, large);
         sched_shard_end_work(s);
     }
 }

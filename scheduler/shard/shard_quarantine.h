@@ -25,7 +25,7 @@ void sched_shard_quarantine(struct shard *s, uint64_t msg_id, uint32_t losses, c
 PR_MUST_USE bool sched_shard_begin_message(struct shard *s, uint64_t msg_id);
 void sched_shard_end_work(struct shard *s);
 /* Handle incoming mail and results one by one. */
-void sched_shard_guard_enqueue(struct shard *s, const struct peer *from, const struct wire_enqueue *m);
+void sched_shard_guard_enqueue(struct shard *s, const struct peer *from, const struct wire_enqueue *m, struct pr_shared *large);
 void sched_shard_guard_results(struct shard *s, const struct peer *from, const struct wire_results *m);
 
 /* Appends the reason; PR_ENOTFOUND: not in quarantine. Any thread. */

@@ -62,6 +62,7 @@ int sched_shard_raft_start(struct shard *s)
                       .on_fatal = on_raft_fatal,
                       .on_notice = on_notice,
                       .on_installed = on_installed,
+                      .on_apply = sched_shard_batch_offer,
                       .on_log_write = on_log_write},
         .link = lone ? NULL : &s->link,
         .bulk = lone ? NULL : &s->bulk,

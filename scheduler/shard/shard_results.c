@@ -58,6 +58,7 @@ struct work {
 static bool read_group(struct shard *s, struct work *w)
 {
     const struct wire_attempt_ref *ref = &w->in->ref;
+    pr_qread_keep(s->stage, ref->msg_id, (uint16_t)ref->group);
     return pr_qread_message(s->stage, ref->msg_id, &s->turn, &w->msg) == 0 &&
            pr_qread_group(s->stage, ref->msg_id, (uint16_t)ref->group, &s->turn, &w->group) == 0 &&
            pr_qread_group_decode(&w->group, &s->turn, &w->rcpts) == 0;

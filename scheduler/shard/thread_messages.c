@@ -31,6 +31,7 @@ static void bus_out_free(struct bus_out *o)
 {
     pr_buf_fini(&o->header);
     pr_buf_fini(&o->payload);
+    pr_shared_unref(o->shared);
     pr_free(o);
 }
 
@@ -69,5 +70,15 @@ void sched_bus_post_add(struct bus_post *p, const struct peer *to, const struct 
     struct bus_out *o = pr_new(struct bus_out);
     o->to = *to;
     pr_wire_encode(m, &o->header, &o->payload);
+    pr_list_push_back(&p->out, &o->link);
+}
+
+void sched_bus_post_share(struct bus_post *p, const struct peer *to, const struct wire_msg *m, struct pr_shared *payload)
+{
+    struct bus_out *o = pr_new(struct bus_out);
+    struct pr_buf view = pr_shared_view(payload);
+    o->to = *to;
+    o->shared = payload;
+    pr_wire_encode(m, &o->header, &view);
     pr_list_push_back(&p->out, &o->link);
 }

@@ -98,6 +98,7 @@ struct bus_out {
     struct pr_list link;
     struct peer to;
     struct pr_buf header, payload;
+    struct pr_shared *shared; /* a reference, in place of the payload; or NULL */
 };
 struct bus_post {
     enum bus_post_kind kind;
@@ -127,5 +128,7 @@ void sched_bus_post_suspend(struct bus_post *p, enum suspension_scope scope, str
 
 /* Encodes m for `to` and appends it to the SEND post. */
 void sched_bus_post_add(struct bus_post *p, const struct peer *to, const struct wire_msg *m);
+/* For a message whose only content is that payload. Takes the reference. */
+void sched_bus_post_share(struct bus_post *p, const struct peer *to, const struct wire_msg *m, struct pr_shared *payload);
 
 #endif

@@ -96,6 +96,13 @@ void pr_bus_spoofed(struct pr_bus *b, const struct pr_bus_msg *m)
     (void)m;
 }
 
+struct pr_shared *pr_bus_msg_share(struct pr_bus_msg *m)
+{
+    struct pr_buf copy = {0};
+    pr_buf_add(&copy, pr_buf_slice(&m->payload));
+    return pr_shared_of_buf(&copy);
+}
+
 void pr_bus_msg_free(struct pr_bus_msg *m)
 {
     if (m == NULL)
@@ -314,6 +321,13 @@ int pr_bus_send(struct pr_bus *b, struct pr_slice peer, struct pr_slice header, 
     pr_buf_add(&head, header);
     put_on(s, b->session != NULL ? TO_NODE : TO_CLIENT, &head, &body);
     return 0;
+}
+
+int pr_bus_send_shared(struct pr_bus *b, struct pr_slice peer, struct pr_slice header, struct pr_shared *payload)
+{
+    struct pr_buf copy = {0};
+    pr_buf_add(&copy, payload->bytes);
+    return pr_bus_send(b, peer, header, &copy);
 }
 
 /* --- the client's side --- */

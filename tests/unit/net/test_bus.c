@@ -21,7 +21,7 @@ struct fixture {
     uint64_t bytes;
     char last_peer[PR_BUS_PEER_MAX + 1];
     struct pr_buf last_header, last_payload;
-    bool echo, forward;
+    bool echo, forward, share;
 };
 
 static void keep(struct pr_buf *b, struct pr_slice s)
@@ -42,6 +42,16 @@ static void on_router_msg(void *data, struct pr_bus *bus, struct pr_bus_msg *m)
     if (f->forward) {
         /* peer and header are the message's own */
         assert_int_equal(pr_bus_forward(bus, peer, pr_bus_msg_header(m), m), 0);
+        return;
+    }
+    if (f->share) {
+        struct pr_shared *payload = pr_bus_msg_share(m);
+        assert_ptr_equal(payload->bytes.ptr, pr_bus_msg_payload(m).ptr);
+        pr_bus_msg_free(m);
+        assert_true(pr_slice_eq(payload->bytes, pr_buf_slice(&f->last_payload)));
+        assert_int_equal(pr_bus_send_shared(bus, PR_SLICE_LIT("nobody"), PR_SLICE_LIT("lost"), payload), PR_EUNAVAIL);
+        assert_int_equal(pr_bus_send_shared(bus, pr_slice_str(f->last_peer), PR_SLICE_LIT("shared"), payload), 0);
+        pr_shared_unref(payload);
         return;
     }
     if (f->echo) {
@@ -223,6 +233,13 @@ static void test_reply_in_callback(void **state)
     assert_int_equal(f.bytes, 5000);
     assert_int_equal(send_text(&d, "without"), 0);
     RUN_UNTIL(&f.loop, d.n == 1002);
+    f.forward = false;
+    f.share = true;
+    for (unsigned i = 0; i < PR_SHARED_MIN; i++)
+        pr_buf_char(&payload, (char)i);
+    assert_int_equal(pr_bus_send(d.bus, (struct pr_slice){0}, PR_SLICE_LIT("large"), &payload), 0);
+    RUN_UNTIL(&f.loop, d.n == 1003);
+    assert_true(pr_slice_eq_str(pr_buf_slice(&d.last_header), "shared"));
     close_dealer(&f, &d);
     end(&f);
 }

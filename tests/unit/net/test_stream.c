@@ -29,6 +29,29 @@ static void test_echo(void **state)
     pair_close(&t);
 }
 
+static void test_buffers_keep_their_order(void **state)
+{
+    (void)state;
+    static const size_t sizes[] = {20000, 20000, 5, 0, 600000, 9000};
+    struct pair t;
+    struct pr_buf b = {0}, all = {0};
+    pair_open(&t);
+    for (size_t round = 0; round < 12; round++) {
+        for (size_t i = 0; i < sizes[round % PR_ARRAY_LEN(sizes)]; i++)
+            pr_buf_char(&b, (char)(all.len + i + round));
+        pr_buf_add(&all, pr_buf_slice(&b));
+        pr_stream_write_buf(t.client.s, &b);
+        assert_int_equal(b.len, 0);
+        if (round % 4 >= 2)
+            pr_stream_flush(t.client.s);
+    }
+    RUN_UNTIL(&t.loop, t.server.got.len == all.len);
+    assert_true(pr_slice_eq(pr_buf_slice(&t.server.got), pr_buf_slice(&all)));
+    pr_buf_fini(&b);
+    pr_buf_fini(&all);
+    pair_close(&t);
+}
+
 static void on_data_three(struct peer *p, struct pr_slice data)
 {
     (void)data;
@@ -481,6 +504,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_echo),
+        cmocka_unit_test(test_buffers_keep_their_order),
         cmocka_unit_test(test_writes_in_callback_leave_at_once),
         cmocka_unit_test(test_addresses),
         cmocka_unit_test(test_backpressure),

@@ -364,6 +364,48 @@ static void test_random_history(void **state)
     }
 }
 
+static unsigned refs_of(struct pr_shared *s) { return atomic_load(&s->refs); }
+
+static void test_twins_are_not_copied(void **state)
+{
+    (void)state;
+    static const char entry[] = "head first second";
+    struct kv *kv = pr_kv_mem_new();
+    struct stage *s = new_stage(kv);
+    struct pr_buf text = {0};
+    pr_buf_str(&text, "first");
+    struct stage_twin twin = {5, pr_shared_of_buf(&text)};
+    pr_stage_offer(s, entry, &twin, 1);
+    pr_stage_insert(s, KV_BODY, sl("a"), pr_slice(entry + 5, 5));
+    pr_stage_insert(s, KV_BODY, sl("b"), pr_slice(entry + 5, 5));
+    pr_stage_insert(s, KV_BODY, sl("elsewhere"), pr_slice(entry + 11, 5));
+    pr_stage_insert(s, KV_BODY, sl("longer"), pr_slice(entry + 5, 12));
+    pr_stage_offer(s, NULL, NULL, 0);
+    pr_stage_insert(s, KV_BODY, sl("later"), pr_slice(entry + 5, 5));
+    assert_int_equal(refs_of(twin.body), 3);
+    want(s, KV_BODY, "a", "first");
+    want(s, KV_BODY, "elsewhere", "secon");
+    want(s, KV_BODY, "longer", "first second");
+    assert_null(pr_stage_shared_body(s, sl("later")));
+
+    /* A job on its way keeps the body when the row has gone; the store gets it like any other. */
+    struct pr_shared *job = pr_stage_shared_body(s, sl("a"));
+    assert_ptr_equal(job, twin.body);
+    pr_shared_unref(twin.body);
+    size_t before = pr_stage_bytes(s);
+    pr_stage_remove(s, KV_BODY, sl("a"));
+    assert_true(pr_stage_bytes(s) < before);
+    assert_int_equal(pr_stage_spill(s), 0);
+    assert_int_equal(pr_stage_bytes(s), 0);
+    assert_int_equal(refs_of(job), 1);
+    assert_null(pr_stage_shared_body(s, sl("b")));
+    want(s, KV_BODY, "b", "first");
+    assert_true(pr_slice_eq_str(job->bytes, "first"));
+    pr_shared_unref(job);
+    pr_stage_free(s);
+    kv_close(kv);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -374,6 +416,7 @@ int main(void)
         cmocka_unit_test(test_dropped_stage_leaves_the_store),
         cmocka_unit_test(test_remove_range),
         cmocka_unit_test(test_bodies_left_to_the_log),
+        cmocka_unit_test(test_twins_are_not_copied),
         cmocka_unit_test(test_random_history),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
