@@ -49,7 +49,7 @@ RAFT_FILES = re.compile(r"common/(raft/raft|raftlog/disk)_\w+\.[ch]")
 # For base, mail and the cores (their symbols are checked as well: core_symbols.sh).
 PURE_HEADERS = {
     "assert.h", "inttypes.h", "limits.h", "stdalign.h", "stdarg.h", "stdatomic.h", "stdbool.h", "stddef.h", "stdint.h",
-    "stdio.h", "stdlib.h", "string.h", "netinet/in.h", "emmintrin.h",
+    "stdio.h", "stdlib.h", "string.h", "netinet/in.h", "emmintrin.h", "immintrin.h",
 }
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.M)
 
