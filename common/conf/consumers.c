@@ -141,7 +141,7 @@ static void check_webhook(const struct check *x)
         conf_error(x->report, place(x, KEY "webhook.token"), NULL, "the token has more than one line");
     if (conf_is_path(k->webhook.ca_file) && access(k->webhook.ca_file, R_OK) != 0)
         conf_warning(x->report, place(x, KEY "webhook.ca_file"), NULL, "%s cannot be read, so consumer %s waits", k->webhook.ca_file, k->name);
-    if (k->webhook.url == NULL)
+    if (k->webhook.url == NULL || pr_slice_starts(pr_slice_str(k->webhook.url), PR_SLICE_LIT("(redacted"))) /* as `config diff` reads it */
         return;
     if (k->webhook.ca_file != NULL && pr_slice_istarts(pr_slice_str(k->webhook.url), PR_SLICE_LIT("http:")))
         conf_warning(x->report, place(x, KEY "webhook.ca_file"), "https://", "this has no effect: the URL has no TLS");

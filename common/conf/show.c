@@ -189,11 +189,25 @@ static bool is_left_out(const struct conf_item *item, const void *element)
     return strcmp(item->path, "sources[].proxy") == 0 && s->proxy.address.host == NULL && s->proxy.login == NULL;
 }
 
+/* What a rule of this kind may not say, and its code where the condition decides. */
+static bool is_not_of_rule(const struct conf_item *item, const void *element)
+{
+    const struct pr_conf_rule *r = element;
+    if (r == NULL || !pr_slice_starts(pr_slice_str(item->path), PR_SLICE_LIT("ingress.restrictions.")))
+        return false;
+    const char *key = pr_conf_item_key(item);
+    if (strcmp(key, "results") == 0)
+        return r->if_ != PR_IF_SPF && r->if_ != PR_IF_DKIM && r->if_ != PR_IF_ARC && r->if_ != PR_IF_DMARC;
+    if (strcmp(key, "score") == 0)
+        return r->if_ != PR_IF_DNSBL && r->if_ != PR_IF_DNSWL;
+    return strcmp(key, "code") == 0 && r->code == 0;
+}
+
 /* The text after the key; empty if there is nothing to show. */
 static void show_value(const struct show *s, const struct conf_item *item, const void *base, const void *element,
                        unsigned depth, struct pr_buf *out)
 {
-    if (item->type == CONF_SECTION && is_left_out(item, element))
+    if (item->type == CONF_SECTION ? is_left_out(item, element) : is_not_of_rule(item, element))
         return;
     if (item->type == CONF_SECTION) {
         struct pr_buf inner = {0};

@@ -165,6 +165,7 @@ def test_no_mail_for_a_host_with_another_certificate(edge):
 def test_the_command_agrees(edge):
     said = Cli(edge).run("explain", "--client", LISTED, "--helo", "mx.src.example", "--from", "s@src.example", "--to", ANNA)
     assert said.returncode == 4 and "zen.spamhaus.org" in said.stdout + said.stderr
+    assert Cli(edge).run("config", "diff").returncode == 0
     checked = Cli(edge).json("config", "check")
     assert [m["message"] for m in checked["messages"] if "listener" in m["message"] or "effect" in m["message"]] == []
 

@@ -53,6 +53,10 @@ def test_the_check_of_a_webhook(b, fresh):
     assert names["is_genuine"](post.headers, post.body, SECRET) and not names["is_genuine"](post.headers, post.body + b" ", SECRET)
 
 
+def test_config_diff(b):
+    assert Cli(b).run("config", "diff").returncode == 0
+
+
 def test_the_balance(b):
     since, heads = block("events.md", "DIFFERENCE").splitlines()[:2]
     shown = Cli(b).ok("audit", "balance").splitlines()

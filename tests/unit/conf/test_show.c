@@ -43,6 +43,28 @@ static const char rich[] = "hostname: mail.example.com\n"
                            "sources: [{name: out1, ipv4: 192.0.2.1}, {name: out2, ipv4: 192.0.2.2, proxy: {address: 192.0.2.9:1080}}]\n"
                            "limits: [{destination: \"*\", rate: 20/min}]\n";
 
+/* `config diff` loads what the scheduler shows. */
+static void test_rules_and_webhooks_load_again(void **state)
+{
+    struct pr_buf b = {0};
+    (void)state;
+    struct pr_config *c = load(PR_SLICE_LIT(
+        "hostname: a.example\n"
+        "ingress: {dnsbl: [{zone: l.example, weight: 2}],\n"
+        "  restrictions: {rcpt: [{if: trusted_network}, {if: dnsbl, score: 2, code: 450}, {if: spf, results: [softfail]}, {if: any, then: warn}]}}\n"
+        "events: {consumers: [{name: a, type: webhook, webhook: {url: \"https://a.example/\", secret: what nobody can guess}}]}\n"));
+    pr_config_show(c, PR_CONF_SHOW_MARKS, &b);
+    struct pr_config *again = load(pr_buf_slice(&b));
+    struct pr_conf_diff *d = pr_config_diff(c, again);
+    for (size_t j = 0; j < d->n; j++)
+        if (strstr(d->items[j].path, "webhook") == NULL)
+            fail_msg("%s: %s -> %s", d->items[j].path, d->items[j].old_value, d->items[j].new_value);
+    pr_conf_diff_free(d);
+    pr_config_unref(again);
+    pr_config_unref(c);
+    pr_buf_fini(&b);
+}
+
 static void test_show_loads_again(void **state)
 {
     (void)state;
@@ -278,6 +300,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_show_loads_again),
+        cmocka_unit_test(test_rules_and_webhooks_load_again),
         cmocka_unit_test(test_non_default),
         cmocka_unit_test(test_diff),
         cmocka_unit_test(test_secrets),
