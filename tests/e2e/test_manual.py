@@ -1,7 +1,7 @@
 """Examples of the manual, as they are printed. Blocks of YAML whose first members are settings go through `config check`. Lines that begin
 with `postrider` run on one machine that has the names of the pages; its folder takes the place of /etc/postrider, /var/lib/postrider,
-/backup and /tmp. Lines that begin with `curl` and blocks of JSON go to its ports, with its tokens. A line with a word in capitals is a pattern, not an example: test_docs.py looks at its command and options."""
-import glob
+/backup and /tmp. Lines that begin with `curl` and blocks of JSON go to its ports, with its tokens. A line with a word in capitals is a pattern, not an example: test_docs.py looks at its command and options.
+Every other block is named in BLOCKS.md."""
 import json
 import os
 import re
@@ -13,16 +13,15 @@ import yaml
 
 from harness.box import ROOT, program, sanitizer_env
 from harness.cli import Cli
+from harness.manual import PAGES, blocks_of, typed
 from harness.ports import free_port
 from harness.smtp import mail
 from test_inject import Api
 
 pytestmark = pytest.mark.deadline(400)
-DOCS = sorted(glob.glob(f"{ROOT}/docs/*.md"))
-GENERATED = ("configuration.md", "log-events.md", "from-postfix.md")
-BLOCK = re.compile(r"^( *)```(\w*)\n(.*?)^ *```", re.M | re.S)
 ENDED = 124
 WRONG = (1, 2)  # failed, usage; "nothing matches", "refused" and "unavailable" are answers about this machine
+SHELL = ("", "console", "sh")
 ADMIN = "0123456789abcdef0123"
 # Daemons in the foreground, and what only a trial has.
 OF_THEIR_OWN = ("run", "dev", "bench", "chaos", "sink")
@@ -32,14 +31,15 @@ CONFIG = {"providers": [{"name": "google", "domains": ["gmail.com", "googlemail.
 
 
 def blocks(kind):
-    for path in DOCS:
-        page = os.path.basename(path)
-        if page in GENERATED:
-            continue
-        with open(path, encoding="utf-8") as f:
-            for indent, language, text in BLOCK.findall(f.read()):
-                if language in kind:
-                    yield page, "".join(line.removeprefix(indent) for line in text.splitlines(True))
+    return [(page, text) for page in PAGES for language, text in blocks_of(page) if language in kind]
+
+
+def settings_in(text):
+    """None: it is Prometheus', Kubernetes', a chart's, or a piece."""
+    with open(f"{ROOT}/deploy/examples/postrider.schema.json", encoding="utf-8") as f:
+        known = set(json.load(f)["properties"])
+    members = yaml.safe_load(text)
+    return members if isinstance(members, dict) and set(members) <= known else None
 
 
 def moved(text, folder):
@@ -61,12 +61,9 @@ def check(path, text):
 
 def test_settings(tmp_path):
     """Alone, or with what else its page configures: tables, lists."""
-    with open(f"{ROOT}/deploy/examples/postrider.schema.json", encoding="utf-8") as f:
-        known = set(json.load(f)["properties"])
     pages, wrong = {}, []
     for page, text in blocks(("yaml",)):
-        members = yaml.safe_load(text)
-        if isinstance(members, dict) and set(members) <= known:  # else Prometheus', Kubernetes', a chart's
+        if members := settings_in(text):
             pages.setdefault(page, []).append((text, members))
     path = tmp_path / "postrider.yaml"
     for page, examples in pages.items():
@@ -80,18 +77,39 @@ def test_settings(tmp_path):
     assert not wrong and sum(map(len, pages.values())) > 20, "\n".join(map(str, wrong))
 
 
+def runs_here(line):
+    return line.startswith(("curl ", "mkdir -p /etc/postrider")) or line.startswith("postrider ") and line.split()[1] not in OF_THEIR_OWN and \
+        not re.search(r"(?<![-\w./<@])[A-Z]{2,}[A-Z-]*\b(?!=)|\.\.\.", line)
+
+
 def commands():
-    for page, text in blocks(("", "console", "sh")):
-        lines = text.replace("\\\n", " ").splitlines()
-        shell = any(line.startswith("$ ") for line in lines)
-        for line in lines:
-            line = line.removeprefix("$ ") if shell and line.startswith("$ ") else "" if shell else line
-            line = re.sub(r"\s+#\s.*", "", line).rstrip().removeprefix("sudo ")
-            if line.startswith("curl "):
-                yield page, line
-            elif line.startswith("postrider ") and not re.search(r"(?<![-\w./<@])[A-Z]{2,}[A-Z-]*\b(?!=)|\.\.\.", line) \
-                    and line.split()[1] not in OF_THEIR_OWN:
-                yield page, line
+    for page, text in blocks(SHELL):
+        cd = ""
+        for line in filter(runs_here, (line.removeprefix("sudo ") for line in typed(text))):
+            if line.startswith("mkdir "):
+                cd = line + " && "
+            else:
+                yield page, cd + line
+
+
+def test_each_block_is_run_or_named():
+    """A row of BLOCKS.md names one block that the tests of this file do not run, and a test that exists or a reason."""
+    def is_run(language, text):
+        return language == "json" or language == "yaml" and settings_in(text) or \
+            language in SHELL and all(runs_here(line.removeprefix("sudo ")) for line in typed(text))
+
+    left = [(page, text) for page in PAGES for language, text in blocks_of(page) if not is_run(language, text)]
+    with open(f"{ROOT}/tests/e2e/BLOCKS.md", encoding="utf-8") as f:
+        rows = re.findall(r"^\| (\S+\.md) \| `([^`]+)` \| (\S.*) \|$", f.read(), re.M)
+    for page, words, how in rows:
+        found = [b for b in left if b[0] == page and words in b[1]]
+        assert len(found) == 1, f"BLOCKS.md: {len(found)} blocks of {page} that are not run have {words}"
+        left.remove(found[0])
+        for file, test in re.findall(r"`(test_\w+\.py)::(\w+)`", how):
+            with open(f"{ROOT}/tests/e2e/{file}", encoding="utf-8") as f:
+                source = f.read()
+            assert f"def {test}(" in source and page in source, f"{file} has no {test} that reads {page}"
+    assert not left, "run these in a test, or name the reason in tests/e2e/BLOCKS.md"
 
 
 def addressed(line, box, ports, secret):

@@ -1,4 +1,6 @@
 """The examples of some pages at work in the daemons. Each test takes the blocks from its page, and changes only names of files, addresses and ports."""
+import email
+import email.policy
 import os
 import re
 import shutil
@@ -13,13 +15,13 @@ from harness import tls
 from harness.box import ROOT, merge, program, sanitizer_env
 from harness.cli import Cli
 from harness.databases import MariaDb, Saslauthd, Slapd
+from harness.manual import BLOCK
 from harness.ports import free_port
 from harness.smtp import Smtp, mail
 from harness.users import b64, plain
 from harness.wait import wait_until
 from test_content_filters import Filter
 from test_logins import Provider, hashed
-from test_manual import BLOCK
 
 STRANGER = "127.0.0.9"
 
@@ -260,3 +262,21 @@ def test_install(box):
     box.log("ingress").wait("accepted", id=id_, client="127.0.0.1")
     with pytest.raises(ConnectionRefusedError):
         box.smtp()
+
+
+def test_tenants_and_reports(box):
+    """The header fields of one page, and the template of the other."""
+    tenants, reports = Page("tenants.md", box), Page("reports.md", box)
+    reports.save("failure_template", "bounce.cf", "bounce.de.cf", "bounce.fr.cf")
+    box.dns.mx("src.de", (10, "mx.dest.example"))
+    box.sink.rules["rcpt"] = lambda session, to: "550 5.1.1 no such user" if to.startswith("gone") else None
+    box.start(config={**reports.settings("bounce.de.cf"), "sources": [{"name": "out2", "ipv4": "127.0.0.1"}],
+                      "pools": [{"name": "newsletters", "sources": ["out2"]}]})
+    fields = tenants.block("X-Campaign").replace("\n", "\r\n")
+    id_ = box.submit("gone@dest.example", mail(extra=fields), sender="ann@src.de")
+    box.log("ingress").wait("accepted", id=id_, tenant="shop", campaign="spring-sale", **{"class": "bulk"})
+    report = email.message_from_bytes(box.sink.one("ann@src.de").content, policy=email.policy.default)
+    assert report["Subject"] == "Ihre Nachricht ist unzustellbar" and "Empfängern nicht zugestellt" in report.get_body().get_content()
+    box.submit("user@dest.example", mail(extra=fields.replace("newsletters", "newsleters")))
+    box.log("ingress").wait("mark_passed_over")
+    assert tenants.block("mark_passed_over").split(" mark=")[1] in box.log("ingress").text()

@@ -1,0 +1,271 @@
+"""What the manual tells its reader to type on a fresh Debian, as it is printed: with the real apt, dpkg and systemd, in machines that are thrown
+away (harness/machine.py). One builds the package, the others install it. POSTRIDER_PACKAGE names a package that is there already; with
+CCACHE_DIR the build reads that cache."""
+import contextlib
+import glob
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from harness import tls
+from harness.box import ROOT
+from harness.machine import HOME, KEPT, Machine, lacks
+from harness.manual import block, lines, text_of
+from harness.wait import wait_until
+
+pytestmark = [pytest.mark.soak, pytest.mark.deadline(3600), pytest.mark.skipif(bool(lacks()), reason=str(lacks()))]
+CLONE = f"{HOME}/postrider"
+CACHE = os.environ.get("CCACHE_DIR")
+GTUBE = "XJS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X"
+VIRUS = "postrider-test-virus-signature"
+
+
+def inline(page, begin):
+    """The one command within the text that begins so."""
+    found, = {" ".join(c.split()) for c in re.findall(f"`({re.escape(begin)}[^`]*)`", text_of(page))}
+    return found
+
+
+def eventually(m, line, words, **kw):
+    last = []
+
+    def said():
+        r = m.run(line, check=False, **kw)
+        last[:] = [r.stdout + r.stderr]
+        return words in last[0] and last[0]
+    return wait_until(said, 120, lambda: f"{line} says {words}, not:\n{last}\n" + m.run("sudo journalctl -n 30 -u 'postrider*'", check=False).stdout, poll=0.5)
+
+
+@pytest.fixture(scope="module")
+def builder():
+    m = Machine("builder", binds=[f"{CACHE}:/ccache"] if CACHE else [])
+    try:
+        os.mkdir(m.root + CLONE)
+        subprocess.run(f"git ls-files -z | tar -c --null -T - | tar -x -C {m.root}{CLONE}", shell=True, cwd=ROOT, check=True)
+        m.run(f"sudo chown -R reader: {CLONE} && cd {CLONE} && git init -q && git add -A && git -c user.name=r -c user.email=r@example.com commit -qm r")
+        packages, build = lines("install.md", "--target package")
+        m.fetch(packages, cwd=CLONE)
+        env = {}
+        if CACHE:
+            m.fetch("sudo apt install ccache")
+            env = {"CMAKE_C_COMPILER_LAUNCHER": "ccache", "CCACHE_DIR": "/ccache", "CCACHE_READONLY": 1, "CCACHE_TEMPDIR": "/tmp", "CCACHE_NOSTATS": 1,
+                   "CCACHE_BASEDIR": CLONE, "CCACHE_NOHASHDIR": 1, "CCACHE_DEPEND": 1}
+        m.run(build, cwd=CLONE, env=env)
+        yield m
+    finally:
+        m.close()
+
+
+@pytest.fixture(scope="module")
+def package(request):
+    if os.environ.get("POSTRIDER_PACKAGE"):
+        return os.environ["POSTRIDER_PACKAGE"]
+    made, = glob.glob(f"{request.getfixturevalue('builder').root}{CLONE}/build/release/*.deb")
+    return shutil.copy(made, KEPT)
+
+
+def install(m, package):
+    """As install.md says. The editor is the real one: it gets the keys for "write" and "leave" on a terminal."""
+    os.makedirs(f"{m.root}{HOME}/build/release")
+    shutil.copy(package, f"{m.root}{HOME}/build/release")
+    m.fetch(*lines("install.md", "backports.list"))
+    apt, copy, edit, check, start, status = lines("install.md", "systemctl enable")
+    m.install(apt)
+    m.run(copy)
+    m.run(f"(until sudo test -e /etc/postrider/.postrider.yaml.swp; do sleep 0.1; done; printf '#\\r\\017\\r\\030'; "
+          f"while sudo test -e /etc/postrider/.postrider.yaml.swp; do sleep 0.1; done) | script -qec '{edit}' /dev/null", env={"TERM": "vt100"})
+    assert m.read("/etc/postrider/postrider.yaml").startswith("#\n# yaml")
+    m.run(check)
+    m.run(start)
+    m.run(status)
+
+
+def send(m, port, rcpt, text="hello", sender="a@example.com", source="127.0.0.1"):
+    """The last reply."""
+    script = f"""import smtplib
+try:
+    smtplib.SMTP("127.0.0.1", {port}, "client.example.com", source_address=({source!r}, 0)).sendmail({sender!r}, [{rcpt!r}], {
+        f"From: <{sender}>{chr(10)}To: <{rcpt}>{chr(10)}Subject: test{chr(10)}{chr(10)}{text}{chr(10)}"!r})
+    print(250)
+except smtplib.SMTPRecipientsRefused as e:
+    print(*e.recipients[{rcpt!r}])
+except smtplib.SMTPResponseException as e:
+    print(e.smtp_code, e.smtp_error)
+"""
+    r = subprocess.run(["nsenter", "-t", m.init, "--net", "/usr/bin/python3", "-c", script], capture_output=True, text=True, check=False)
+    return r.stdout + r.stderr
+
+
+def configure(m, old, new):
+    config = m.read("/etc/postrider/postrider.yaml")
+    assert old in config
+    m.write("/etc/postrider/postrider.yaml", config.replace(old, new, 1))
+
+
+@pytest.fixture(scope="module")
+def server(package):
+    """It had Postfix."""
+    m = Machine("mail")
+    try:
+        m.fetch("sudo apt update")
+        m.install("sudo apt install postfix pflogsumm")
+        install(m, package)
+        yield m
+    finally:
+        m.close()
+
+
+def test_the_package_takes_the_place_of_postfix(server):
+    assert server.run("dpkg-query -W -f '${db:Status-Status}' postfix").stdout != "installed"
+    assert server.run("readlink -f /usr/sbin/sendmail").stdout == "/usr/bin/postrider\n"
+    assert server.run("systemctl is-enabled postrider && systemctl show -P User,NRestarts postrider").stdout.split() == ["enabled", "0", "postrider"]
+    assert send(server, 2525, "anna@example.com") == "250\n"
+    assert server.run("postrider status", check=False).returncode != 0
+
+
+def test_port_25(server):
+    assert "users:" not in server.run(inline("install.md", "sudo ss")).stdout
+    assert "Relaying denied" in server.run(inline("install.md", "sudo postrider explain"), check=False).stdout
+    configure(server, "address: 0.0.0.0:2525", re.search("address: .*", block("install.md", "IPv4 and IPv6"))[0])
+    server.run("sudo postrider config apply")
+    assert send(server, 25, "anna@example.com") == "250\n" and "Refused" in send(server, 2525, "anna@example.com")
+    assert "Relaying denied" in send(server, 25, "b@two.example", source="127.0.0.9")
+
+
+def test_changes_and_the_journal(server):
+    change, diff, apply = lines("install.md", "config set")
+    server.run(change)
+    assert "queue.lifetime" in server.run(diff, check=False).stdout and "3d" in server.run(apply).stdout
+    configure(server, "\ningress:\n", "\ningress:\n  restrictions: {rcpt: [{if: any, then: warn}]}\n")
+    server.run("! which kill && sudo " + inline("install.md", "systemctl reload"))  # a small Debian has no such program
+    wait_until(lambda: server.run(diff, check=False).returncode == 0, 60, "the reload", poll=0.5)
+    assert send(server, 25, "anna@example.com") == "250\n"
+    eventually(server, "sudo " + lines("restrictions.md", "journalctl")[0], "restriction_warning")
+    server.run("sudo postrider config set log.format postfix && sudo systemctl restart postrider")
+    wait_until(lambda: send(server, 25, "anna@example.com") == "250\n", 60, "the restart", poll=0.5)
+    eventually(server, "PATH=$PATH:/usr/sbin; sudo " + lines("from-postfix.md", "pflogsumm")[0], " 1   received")
+
+
+def test_sendmail(server):
+    """For a user without rights; and the link that a reader may make by hand."""
+    server.write(f"{HOME}/message", "To: to@example.com\nBcc: bcc@example.com\nSubject: x\n\nHello\n")
+    server.run("sudo rm /usr/sbin/sendmail && sudo " + lines("sendmail.md", "ln -s")[0])
+    for line in lines("sendmail.md", "sendmail -t < message"):
+        server.run(line, env={"PATH": "/usr/sbin:/usr/bin"})
+    for rcpt in ("to@example.com", "bcc@example.com", "a@example.net", "b@example.net"):
+        eventually(server, "sudo mailq", rcpt)
+
+
+def test_policyd_spf(server):
+    server.install(inline("restrictions.md", "sudo apt install"))
+    for path, unit in re.findall(r"^# (/etc/\S+)\n([^#]*)", block("restrictions.md", "policyd-spf.socket"), re.M):
+        server.write(path, unit)
+    server.run(inline("restrictions.md", "sudo systemctl enable"))
+    configure(server, "  restrictions: {rcpt: [{if: any, then: warn}]}\n", "  restrictions: {rcpt: [{if: policy_service, service: spf}]}\n"
+                                                                           "  policy_services: [{name: spf, address: 'unix:/run/policyd-spf.sock'}]\n")
+    server.run("sudo postrider config apply")
+    assert send(server, 25, "anna@example.com") == "250\n"  # without its answer the rule defers
+    eventually(server, "sudo journalctl -u 'policyd-spf@*'", "X-Comment: SPF check N/A for local connections")
+
+
+def test_roles_as_services_and_removal(server):
+    roles = " ".join(re.findall(r"`(postrider-[a-z]+)`", text_of("install.md")))
+    server.run(f"sudo systemctl disable --now postrider && sudo systemctl enable --now {roles}")
+    eventually(server, "sudo mailq", "bcc@example.com")
+    wait_until(lambda: send(server, 25, "anna@example.com") == "250\n", 60, "the ingress", poll=0.5)
+    server.run(f"sudo systemctl reload {roles}")
+    assert server.run(f"systemctl is-active {roles}").stdout.split() == ["active"] * 3
+    server.run("sudo apt purge postrider")
+    assert "users:" not in server.run(inline("install.md", "sudo ss")).stdout and os.listdir(server.root + "/var/lib/postrider/queue")
+
+
+def test_edge(package, tmp_path):
+    """edge.md from top to bottom, with each neighbour as Debian installs and starts it. What the Internet would give comes from the test: a
+    virus signature, and a zone for unbound."""
+    m = Machine("mx")
+    try:
+        install(m, package)
+        m.write("/var/lib/clamav/main.cld.ndb", f"Postrider.Test:0:*:{VIRUS.encode().hex()}\n")
+        m.write("/etc/unbound/unbound.conf.d/test.conf", 'server:\n local-zone: "." static\n local-data: "example.org. A 127.0.0.9"\n')
+        m.install(*lines("edge.md", "apt install"))
+        m.write("/etc/resolv.conf", "nameserver 127.0.0.1\n")
+        m.write("/etc/systemd/system/clamav-daemon.service.d/test.conf", "[Unit]\nConditionPathExistsGlob=\n")
+        m.write("/etc/systemd/system/clamav-daemon.socket.d/test.conf", "[Unit]\nConditionPathExistsGlob=\n")
+        m.run("sudo systemctl daemon-reload")
+        m.run("sudo mariadb", stdin=block("edge.md", "CREATE DATABASE"))
+        m.run("sudo tee -a /etc/dovecot/conf.d/10-master.conf", stdin=block("edge.md", "service lmtp") + inline("edge.md", "auth_username_format") + "\n")
+        m.run("sudo install -d -o reader /srv/mail")
+        m.write("/etc/dovecot/conf.d/auth-system.conf.ext", "passdb {\n driver = static\n args = password=words\n}\n"
+                "userdb {\n driver = static\n args = uid=reader gid=reader home=/srv/mail/%u mail=maildir:/srv/mail/%u allow_all_users=yes\n}\n")
+        m.write("/etc/amavis/conf.d/50-user", m.read("/etc/amavis/conf.d/50-user").replace("\n1;", "\n" + block("filters.md", "D_REJECT") + "1;"))
+        m.run(inline("filters.md", "sudo adduser"))
+        m.run(*lines("edge.md", "restart dovecot"))
+        cert, key = tls.make(str(tmp_path), "mx.example.com")
+        m.run(inline("edge.md", "sudo mkdir"))
+        shutil.copy(cert, m.root + "/etc/postrider/tls/tls.crt"), shutil.copy(key, m.root + "/etc/postrider/tls/tls.key")
+        m.write("/etc/postrider/database.password", "choose one\n")
+        m.run("sudo sh -c 'cd /etc/postrider && chown postrider tls/* database.password && chmod 600 tls/* database.password'")
+        m.run("sudo " + inline("edge.md", "postrider dkim new"))
+        for line in lines("edge.md", "examples/edge.yaml"):
+            m.run(line)
+        check, explain, expand, doctor = lines("edge.md", "table expand")
+        m.run("sudo " + check)
+        assert "taken" in m.run("sudo " + explain).stdout and "bob@example.com" in m.run("sudo " + expand).stdout
+        assert "example.com" in m.run("sudo " + doctor, check=False).stdout
+
+        def stranger(text):
+            return send(m, 25, "info@example.com", text, sender="a@example.org", source="127.0.0.9")
+        assert stranger("too early").startswith("450 ")
+        m.write("/etc/postgrey/whitelist_clients.local", "127.0.0.9\n")
+        m.run("sudo systemctl restart postgrey")
+        eventually(m, "sudo ss -ltn", ":10023")
+        assert stranger("for both") == "250\n"
+        for user in ("anna", "bob"):
+            assert "X-Virus-Scanned" in eventually(m, f"cat /srv/mail/{user}@example.com/new/*", "for both")
+        assert [stranger(bad)[:3] for bad in (GTUBE, VIRUS)] == ["554", "554"]
+    finally:
+        m.close()
+
+
+@contextlib.contextmanager
+def trial(m, start):
+    """What types a line in another terminal while it runs."""
+    env = {"PATH": f"{CLONE}/build/release/bin:/usr/bin:/bin"}
+    running = subprocess.Popen(m.argv(f"echo $$ >/tmp/trial.pid; exec {start} >/tmp/trial.out 2>&1", cwd=CLONE, env=env))
+    try:
+        eventually(m, "cat /tmp/trial.out", "Dashboard ")
+        yield lambda line: m.run(line, cwd=CLONE, env=env).stdout
+    finally:
+        m.run("kill $(cat /tmp/trial.pid); rm /tmp/trial.out")
+        running.wait()
+
+
+def test_quick_start(builder):
+    start = lines("../README.md", "tests/run.sh")[0]
+    assert [start] == lines("README.md", "quickstart")
+    with trial(builder, start) as typed:
+        eventually(builder, "cat /tmp/trial.out", " delivered  250 2.0.0")
+        typed(*lines("sendmail.md", 'echo "Hello"'))
+        assert "1,000 accepted" in typed(*lines("trial.md", "--yes"))
+        assert "refusals: " in typed("postrider sink behave gmail && " + lines("trial.md", "$ postrider sink behave")[0])
+    with trial(builder, *lines("README.md", "dev --nodes 3")) as typed:
+        test, bench, chaos, behave = lines("README.md", "sink behave throttle")
+        assert [bench, chaos] == lines("trial.md", "in one terminal") == lines("../README.md", "$ postrider chaos")[::-1]
+        typed(test)
+        said = typed(f"{bench} & {chaos} && wait $!")
+        assert "20,000 delivered, 0 lost, 0 duplicated" in said and " whole " in said, said
+        typed(behave)
+
+
+def test_without_a_package(builder):
+    """Postfix keeps its files."""
+    builder.install("sudo apt install postfix")
+    builder.run(inline("install.md", "sudo cmake --install"), cwd=CLONE)
+    builder.run(inline("install.md", "sudo systemd-sysusers"))
+    assert builder.run("sudo dpkg --verify postfix | grep -v ' c /etc' || true").stdout == ""
+    for line in lines("install.md", "systemctl enable")[1:]:
+        if " nano " not in line:
+            builder.run(line)
