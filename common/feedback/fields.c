@@ -79,7 +79,7 @@ static void end_recipient(struct pr_report *r, struct pr_slice f[FIELD_NR])
         rcpt->enhanced = pr_report_clean(status, &r->arena);
         rcpt->remote = pr_report_clean(untyped(f[REMOTE]), &r->arena);
         /* Sun's and Oracle's servers give the reason as a comment of the status. */
-        size_t comment = pr_slice_find(f[STATUS], '(');
+        size_t comment = pr_report_says(f[STATUS], PHRASES("permanent failure", "undefined status")) ? SIZE_MAX : pr_slice_find(f[STATUS], '(');
         pr_report_diagnose(r, rcpt, f[DIAGNOSTIC].len > 0 || comment == SIZE_MAX ? untyped(f[DIAGNOSTIC]) : pr_slice_from(f[STATUS], comment));
     }
     memset(f, 0, FIELD_NR * sizeof *f);
@@ -90,8 +90,6 @@ void pr_report_read_status(struct pr_report *r, struct pr_slice fields)
     static const char *const names[FIELD_NR] = {"Final-Recipient", "Original-Recipient", "Action", "Status", "Diagnostic-Code", "Remote-MTA"};
     struct pr_slice name, value, f[FIELD_NR] = {{0}};
     while (pr_report_field(&fields, &name, &value)) {
-        if (pr_slice_ieq_str(name, "Original-Envelope-Id") && r->envelope_id.len == 0)
-            r->envelope_id = pr_report_clean(value, &r->arena);
         /* Empty lines are missing between recipients, or stand between the fields of one: a field that comes again begins the next. */
         if (name.len == 0 && f[FINAL].len > 0 && f[ACTION].len > 0 && f[STATUS].len > 0)
             end_recipient(r, f);
@@ -117,8 +115,6 @@ void pr_report_read_feedback(struct pr_report *r, struct pr_slice fields)
             r->feedback_type = pr_slice(lower, type.len);
         } else if (pr_slice_ieq_str(name, "Original-Mail-From")) {
             r->mail_from = address_of(r, value);
-        } else if (pr_slice_ieq_str(name, "Original-Envelope-Id")) {
-            r->envelope_id = pr_report_clean(value, &r->arena);
         } else if (pr_slice_ieq_str(name, "Original-Rcpt-To") || (pr_slice_ieq_str(name, "Removal-Recipient") && r->n_rcpts == 0)) {
             struct pr_slice address = address_of(r, value);
             if (address.len > 0)

@@ -6,17 +6,17 @@
 
 static struct pr_slice between(const char *start, const char *end) { return pr_slice(start, (size_t)(end - start)); }
 
-/* The address that the line begins with, behind any bullet or label. */
+/* The address that the line begins with, behind any bullet or label; not behind Latin, Cyrillic or Chinese letters. */
 static struct pr_slice leading_address(struct pr_slice line)
 {
     struct pr_slice address = pr_report_address(line);
     if (address.len == 0)
         return address;
     struct pr_slice before = pr_slice_trim(between(line.ptr, address.ptr));
-    if (pr_report_starts(before, PHRASES("recipient:", "recipient address:", "failed recipient:")))
+    if (pr_report_starts(before, PHRASES("recipient:", "recipient address:", "failed recipient:", "intended recipient:", "rcpt to:")))
         return address;
     for (size_t i = 0; i < before.len; i++)
-        if (pr_is_alnum(before.ptr[i]))
+        if (pr_is_alnum(before.ptr[i]) || (unsigned char)before.ptr[i] >= 0xe4 || ((unsigned char)before.ptr[i] & 0xf0) == 0xd0)
             return pr_slice_head(address, 0);
     return address;
 }
@@ -146,13 +146,42 @@ static bool has_words(struct pr_slice s)
     return letters == 4;
 }
 
-static void diagnose_by_words(struct pr_report *r, struct pr_report_rcpt *rcpt, struct pr_slice s)
+/* Advice lists all that could be wrong, and footers speak of viruses and of content. */
+static bool ends_reason(struct pr_slice line)
+{
+    return pr_report_starts(pr_slice_trim(line), PHRASES("how to fix", "what you can do", "what to do", "possible reasons", "possible causes",
+                                                         "common reasons", "disclaimer", "confidentiality")) ||
+           pr_report_says(line, PHRASES("been scanned", "was scanned", "scanned by", "scanned for", "checked for virus", "is confidential",
+                                        "are confidential", "contain confidential", "virus-free"));
+}
+
+static void add_words(struct pr_slice s, struct pr_buf *words)
+{
+    struct pr_slice line;
+    while (words->len < 2 * PR_REPORT_TEXT_MAX && pr_report_line(&s, &line) && !(words->len > 0 && ends_reason(line)))
+        if (!is_aside(line) && !ends_reason(line) && has_words(line))
+            pr_buf_printf(words, "%.*s ", PR_SLICE_ARG(pr_slice_trim(line)));
+}
+
+/* The line that announces the first recipient. It may have the reason: "These mailboxes are full:". */
+static struct pr_slice lead_in(const struct mentions *all, struct pr_slice notice)
+{
+    struct pr_slice line, last = pr_slice_head(notice, 0);
+    const struct mention *m = all->at;
+    while (m < all->at + all->n && !m->leads)
+        m++;
+    for (notice = m < all->at + all->n ? between(notice.ptr, m->line.ptr) : last; pr_report_line(&notice, &line);)
+        last = has_words(line) ? line : last;
+    return last;
+}
+
+static void diagnose_by_words(struct pr_report *r, struct pr_report_rcpt *rcpt, struct pr_slice s, struct pr_slice lead)
 {
     struct pr_buf words = {0};
-    struct pr_slice line;
-    while (words.len < 2 * PR_REPORT_TEXT_MAX && pr_report_line(&s, &line))
-        if (!is_aside(line))
-            pr_buf_printf(&words, "%.*s ", PR_SLICE_ARG(pr_slice_trim(line)));
+    add_words(s, &words);
+    /* Most only say that delivery has failed. */
+    if (!pr_report_says(lead, PHRASES("permanent", "following", "this message")) || pr_report_says(lead, PHRASES("because", "due to")))
+        add_words(lead, &words);
     rcpt->diagnostic = pr_report_clean(pr_buf_slice(&words), &r->arena);
     pr_buf_fini(&words);
 }
@@ -192,7 +221,8 @@ static void explain(struct pr_report *r, size_t i, const struct mentions *all, s
     if (reply.len > 0)
         pr_report_diagnose(r, rcpt, reply);
     else if (rcpt->enhanced.len == 0 || pr_slice_iends(rcpt->enhanced, PR_SLICE_LIT(".0.0")))
-        diagnose_by_words(r, rcpt, has_words(section) || !alone ? section : notice);
+        diagnose_by_words(r, rcpt, has_words(section) || !alone ? section : notice,
+                          has_words(section) == alone ? lead_in(all, notice) : pr_slice_head(notice, 0));
     if (rcpt->remote.len == 0 && reply.len > 0)
         rcpt->remote = pr_report_clean(section.len > 0 ? host_in(section) : notice_host, &r->arena);
 }

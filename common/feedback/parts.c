@@ -3,6 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/feedback/report_internal.h"
 #include "common/mail/entity.h"
+#include "common/mail/header.h"
 
 enum { DEPTH_MAX = 5, PARTS_MAX = 64, NOTICE_MAX = 16 * 1024, MARKER_LINE_MAX = 120 };
 /* The reader runs on a loop thread, and pays for each line and tag. These bounds are far above what real reports have. */
@@ -212,6 +213,30 @@ static void walk_entity(struct walk *w, struct pr_slice s, unsigned depth)
     pr_mail_entity_fini(&e);
 }
 
+/* Unlike pr_mail_words_decode it takes any character set: most agree with ASCII, and that is enough to know the words. */
+static struct pr_slice subject_of(struct pr_slice header, struct pr_arena *arena)
+{
+    struct pr_slice s = pr_slice_head(pr_mail_header_value(header, "Subject"), PR_REPORT_TEXT_MAX);
+    struct pr_buf out = {0};
+    for (size_t at; (at = pr_slice_find_slice(s, PR_SLICE_LIT("=?"))) != SIZE_MAX;) {
+        struct pr_slice rest = pr_slice_from(s, at + 2);
+        (void)pr_slice_cut(rest, '?', &rest);
+        struct pr_slice encoding = pr_slice_cut(rest, '?', &rest), text = pr_slice_cut(rest, '?', &rest);
+        if (encoding.len != 1 || rest.len == 0)
+            break;
+        if (pr_report_clean(pr_slice_head(s, at), arena).len > 0)
+            pr_buf_add(&out, pr_slice_head(s, at));
+        size_t start = out.len;
+        (pr_lower(encoding.ptr[0]) == 'b' ? decode_base64 : decode_quoted)(text, &out);
+        out.len -= out.len > start && out.ptr[out.len - 1] == '\n';
+        for (size_t i = start; i < out.len; i++)
+            out.ptr[i] = out.ptr[i] == '_' ? ' ' : out.ptr[i];
+        s = pr_slice_from(rest, 1);
+    }
+    pr_buf_add(&out, s);
+    return pr_report_clean(keep(&out, arena), arena);
+}
+
 /* Does the copy of the original begin with this line? */
 static bool begins_copy(struct pr_slice line)
 {
@@ -223,9 +248,12 @@ static bool begins_copy(struct pr_slice line)
         return false;
     if (pr_report_starts(line, PHRASES("--", "|-", "==", "**", "__")))
         return pr_report_says(line, PHRASES("copy of", "original message", "original mail", "returned message", "unsent message",
-                                            "message text", "message header", "forwarded message", "ursprüngliche nachricht"));
+                                            "returned mail", "undelivered message", "message text", "message header", "headers of",
+                                            "forwarded message", "ursprüngliche nachricht", "originalnachricht", "message d'origine",
+                                            "mensaje original", "messaggio originale", "mensagem original", "oorspronkelijk bericht"));
     return pr_report_starts(line, PHRASES("original message follows", "original message headers", "original message:",
-                                          "message headers follow", "below is a copy", "included is a copy"));
+                                          "original message as", "message headers follow", "below is a copy", "included is a copy",
+                                          "your message reads", "a copy of the original", "the first 50 lines"));
 }
 
 void pr_report_parts(struct pr_slice mail, struct pr_arena *arena, struct report_parts *ret)
@@ -234,6 +262,7 @@ void pr_report_parts(struct pr_slice mail, struct pr_arena *arena, struct report
     struct walk w = {.parts = ret, .arena = arena};
     *ret = (struct report_parts){.header = none, .status = none, .feedback = none, .original = none};
     walk_entity(&w, mail.len == 0 ? none : pr_report_lines(pr_slice_head(mail, PR_REPORT_READ_MAX), LINES_MAX), 0);
+    ret->subject = subject_of(ret->header, arena);
     bool has_plain = pr_slice_find(pr_buf_slice(&w.plain), '@') != SIZE_MAX || w.plain.len > w.html.len / 8;
     struct pr_slice line, text = pr_report_lines(keep(has_plain ? &w.plain : &w.html, arena), LINES_MAX), rest = text;
     pr_buf_fini(&w.plain);

@@ -5,38 +5,63 @@
 #include "common/base/alloc.h"
 #include "common/feedback/report_internal.h"
 #include "common/mail/header.h"
-#include "common/mail/word_decode.h"
 
 const char *const pr_report_kind_names[PR_REPORT_KIND_NR] = {"other", "failure", "delay", "success", "complaint", "auto_reply"};
 
 static const char *const system_names[] = {
     "mailer-daemon", "mailer daemon", "mailerdaemon", "mailer_daemon", "mail-daemon", "postmaster", "post_master", "mail delivery",
-    "mail.delivery", "mail deliver ", "mail administrator", "system administrator", "mdaemon", "microsoftexchange", NULL};
+    "mail.delivery", "mail deliver ", "mail administrator", "system administrator", "mdaemon", "microsoftexchange", "maildelivery",
+    "mail-delivery", "mail_delivery", "mail system", "mail server", "mailserver", "mail router", "mail gateway", "mail service",
+    "mail_service", "email delivery", "e-mail delivery", "delivery subsystem", "internet mail", "post office", "postoffice",
+    "systemadministrator", "administrateur syst", "daemon", "<>", NULL};
 
 static const char *const failure_subjects[] = {
     "undeliver", "returned mail", "returned email", "mail returned", "failure notice", "failure delivery", "delivery fail",
     "delivery status", "delivery notification", "delivery report", "delivery problem", "delivery error", "delivery has failed",
     "mail delivery", "mail failed", "mail failure", "mail system error", "non-delivery", "nondeliver", "non delivery", "not delivered",
     "could not be delivered", "message delivery", "error sending", "unzustellbar", "nicht zustellbar", "non remis", "non recapitabile",
-    "no se puede entregar", "onbestelbaar", "não é possível entregar", "niedostarcz", "не доставлено", "配信不能", "退信", NULL};
+    "no se puede entregar", "onbestelbaar", "não é possível entregar", "niedostarcz", "не доставлено", "配信不能", "退信", "failed mail",
+    "failed delivery", "failed message", "failure to deliver", "failure report", "unable to deliver", "cannot be delivered",
+    "can not be delivered", "couldn't be delivered", "wasn't delivered", "returned message", "message returned", "returned to sender",
+    "bounced mail", "bounced message", "message bounced", "mail bounce", "bounce notif", "rejected:", "rejected mail", "mail rejected",
+    "message rejected", "message blocked", "delivery delayed", "delayed mail", "delivery warning", "mail error", "mail could not",
+    "non-deliverable", "zustellung fehlgeschlagen", "nicht zugestellt", "zustellfehler", "non distribu", "échec de la remise",
+    "echec de distribution", "échec de distribution", "mancata consegna", "mancato recapito", "non consegnat", "no entregado",
+    "no se pudo entregar", "não entregue", "falha na entrega", "niet bezorgd", "niet afgeleverd", "olevererbar", "kan ikke leveres",
+    "kan inte levereras", "ei voi toimittaa", "nie można dostarczyć", "nedoručit", "kézbesíthetetlen", "teslim edilem",
+    "е удается доставить", "едоставлен", "配信できません", "送信エラー", "未送达", "无法投递", "無法傳遞", "배달되지 않음", "전송 실패", "발송실패", NULL};
 
 static const char *const failure_phrases[] = {
     "not be delivered", "couldn't be delivered", "wasn't delivered", "not delivered", "undeliver", "unable to deliver",
     "able to deliver", "could not deliver", "cannot deliver", "failed to deliver", "delivery failed", "delivery has failed",
     "delivery failure", "failed permanently", "permanent error", "permanent fatal", "permanent failure", "did not reach",
     "delivery problems", "delivery errors", "error delivering", "trouble delivering", "attempting to deliver", "trying to deliver",
-    "was rejected", "unknown user", "user unknown", "no such user", "invalid recipient", "failure reason",
-    "nicht zugestellt", "pas pu être remis", "pas pu être distribué",
-    "no se pudo entregar", "no se ha podido entregar", "impossibile recapitare", "не может быть доставлено", "送信できませんでした", NULL};
+    "was rejected", "unknown user", "user unknown", "no such user", "invalid recipient", "failure reason", "nicht zugestellt",
+    "pas pu être remis", "pas pu être distribué", "no se pudo entregar", "no se ha podido entregar", "impossibile recapitare",
+    "не может быть доставлено", "送信できませんでした", "can't be delivered", "couldn’t be delivered", "wasn’t delivered", "n't deliver",
+    "not deliver", "not been delivered", "failed delivery", "delivery to the following", "failed recipient", "failed address",
+    "delivery was unsuccessful", "not be sent", "not be forwarded", "automatically rejected", "been rejected", "was refused",
+    "was blocked", "been blocked", "been returned", "was returned", "being returned", "has bounced", "unknown recipient",
+    "recipient unknown", "mailbox is full", "mailbox full", "over quota", "quota exceeded", "mailbox unavailable", "unzustellbar",
+    "nicht zustellbar", "pas pu être", "pas pu etre", "non è stato possibile", "non e' stato possibile", "non è stato consegnato",
+    "no pudo ser entregado", "não pôde ser entregue", "não foi possível entregar", "niet worden bezorgd", "niet worden afgeleverd",
+    "kunde inte levereras", "kunne ikke leveres", "nie została dostarczona", "не доставлено", "не удалось доставить", "配信できませんでした",
+    "无法发送", "无法投递", "无法送达", NULL};
 
-static const char *const final_phrases[] = {"permanent error", "permanent fatal", "permanent failure", "failed permanently", "given up",
-                                            "giving up on", "no further", "will not be retried", "not going to try again", NULL};
+static const char *const final_phrases[] = {
+    "permanent error", "permanent fatal", "permanent failure", "failed permanently", "given up", "giving up on", "no further",
+    "will not be retried", "not going to try again", "not retry", "not try again", "no more attempts", "gave up",
+    "stopped trying", NULL};
 
 static const char *const delay_phrases[] = {
     "not yet been delivered", "not been delivered yet", "hasn't been delivered yet", "warning only", "only a warning", "just a warning",
-    "warning message only", "need to resend", "need not resend", "have to resend", "will keep trying", "will continue", "will be retried",
-    "will retry", "still trying", "is delayed", "been delayed", "was delayed", "delivery delayed", "delivery incomplete",
-    "temporary failure report", "weiterhin versucht", "verzögert", NULL};
+    "warning message only", "need to resend", "need not resend", "have to resend", "will keep trying", "will continue",
+    "will be retried", "will retry", "still trying", "is delayed", "been delayed", "was delayed", "delivery delayed",
+    "delivery incomplete", "temporary failure report", "weiterhin versucht", "verzögert", "not be delivered yet",
+    "not yet be delivered", "not yet delivered", "advisory-only", "been postponed", "been deferred", "still in the queue",
+    "remains in the queue", "still queued", "still being retried", "keeps trying", "keep retrying", "continue to try",
+    "continue trying", "will try again", "be tried again", "further attempts will", "more attempts will", "not send it again",
+    "no need to send", "weitere zustellversuche", "retardé", "retrasad", "ritardat", "vertraagd", "задерживается", "遅延", "延迟", NULL};
 
 static const char *const success_phrases[] = {"successfully delivered", "successfully relayed", "delivered successfully",
                                               "has been delivered", "was delivered to", "erfolgreich zugestellt", NULL};
@@ -46,15 +71,22 @@ static const char *const away_subjects[] = {
     "automatic response", "automated reply", "automated response", "out of office", "out of the office", "out-of-office", "ooo:",
     "away from", "away until", "on vacation", "vacation reply", "on holiday", "on leave", "abwesen", "automatische antwort",
     "nicht im büro", "außer haus", "réponse automatique", "reponse automatique", "absence", "absent", "respuesta automática",
-    "respuesta automatica", "fuera de la oficina", "ausente", "risposta automatica", "fuori ufficio", "fuori sede", "resposta automática",
-    "automatisch antwoord", "afwezig", "autosvar", "automatiskt svar", "automatisk svar", "frånvaro", "automaattinen vastaus",
-    "odpowiedź automatyczna", "automatyczna odpowied", "autoodpowied", "automatická odpověď", "otomatik yanıt", "втоматический ответ",
-    "втоответ", "自動応答", "自動返信", "不在", "自动回复", "自动答复", "자동 회신", NULL};
+    "respuesta automatica", "fuera de la oficina", "ausente", "risposta automatica", "fuori ufficio", "fuori sede",
+    "resposta automática", "automatisch antwoord", "afwezig", "autosvar", "automatiskt svar", "automatisk svar", "frånvaro",
+    "automaattinen vastaus", "odpowiedź automatyczna", "autoodpowied", "automatická odpověď", "otomatik yanıt", "втоматический ответ",
+    "втоответ", "自動応答", "自動返信", "不在", "自动回复", "自动答复", "자동 회신", "automatyczna odpow", "automatiska atbilde", "automatické",
+    "automatikus válasz", "raspuns automat", "răspuns automat", "αυτόματη απάντηση", "automatische reactie", "auto-antwort",
+    "autoantwort", "auto answer", "auto-answer", "automatic answer", "out of the country", "vacation:", "vacation notice",
+    "vacation message", "maternity leave", "parental leave", "urlaub", "en congé", "vacaciones", "férias", "fravær", "poissa",
+    "nieobecno", "自動回覆", "自动回覆", "부재중", "자동응답", NULL};
 
 static const char *const away_phrases[] = {
     "out of office", "out of the office", "on vacation", "on holiday", "on leave", "parental leave", "i am away", "i'm away",
     "i will be back", "my return", "when i return", "automatic reply", "auto-reply", "thank you for your", "thanks for your",
-    "thank you for contacting", "received your", "nicht im büro", "im urlaub", "abwesend", "je suis absent", "fuera de la oficina", NULL};
+    "thank you for contacting", "received your", "nicht im büro", "im urlaub", "abwesend", "je suis absent", "fuera de la oficina",
+    "annual leave", "maternity leave", "sick leave", "i am currently", "i'm currently", "i am out", "i'm out", "i will return",
+    "i am no longer", "i have left", "i no longer", "limited access to", "in my absence", "get back to you", "ich bin ", "je serai",
+    "estaré", "sarò", "ik ben ", NULL};
 
 struct signs {
     bool null_sender;
@@ -62,6 +94,7 @@ struct signs {
     bool says_auto;     /* a field that only responders write */
     bool marked_auto;   /* a field that responders and mail systems write */
     bool failure_subject, away_subject;
+    bool answer_subject; /* "Re:", or a forward */
 };
 
 static bool has_field(struct pr_slice header, const char *name) { return pr_mail_header_value(header, name).len > 0; }
@@ -83,6 +116,7 @@ static struct signs signs_of(const struct pr_report *r, const struct report_part
         .marked_auto = submitted.len > 0 && !pr_report_starts(submitted, PHRASES("no")),
         .failure_subject = failure < away && failure < quoted,
         .away_subject = away < failure && away < quoted,
+        .answer_subject = quoted == 0,
     };
 }
 
@@ -92,13 +126,24 @@ static bool is_delivery_report(const struct report_parts *p, const struct signs 
     if (s->says_auto || s->away_subject)
         return false;
     bool words = pr_report_says(p->notice, failure_phrases), coded = pr_report_code(p->notice, &code) != SIZE_MAX;
-    bool away = pr_report_says(p->notice, away_phrases), returned = p->original.len > 0;
+    bool status = coded && pr_report_status(p->notice).len > 0, returned = p->original.len > 0;
+    /* RFC 5429 2.2.1: Sieve refuses mail with a disposition notification. All others are receipts. */
+    if (p->receipt)
+        return (s->by_system || s->null_sender) && pr_report_says(p->notice, PHRASES("rejected", "refused")) && (words || s->failure_subject);
+    if (pr_report_says(pr_mail_header_value(p->header, "Content-Type"), PHRASES("delivery-status")) ||
+        has_field(p->header, "X-Failed-Recipients") || (s->by_system && s->failure_subject))
+        return true;
+    if (pr_report_says(p->notice, away_phrases))
+        return false;
     if (s->by_system)
-        return s->failure_subject || has_field(p->header, "X-Failed-Recipients") ||
-               (!away && (words || p->attached || (coded && pr_report_status(p->notice).len > 0) ||
-                          pr_report_says(p->notice, delay_phrases)));
+        return words || p->attached || status || pr_report_says(p->notice, delay_phrases) ||
+               (!s->answer_subject && (coded || returned));
+    /* Gateways write under any name. People who pass a report on, or ask about one, answer or forward. */
     bool unattended = s->null_sender || pr_report_says(pr_mail_header_value(p->header, "From"), PHRASES("no-reply", "noreply"));
-    return unattended && !away && ((words && p->attached) || (s->failure_subject && words + coded + returned >= 2));
+    if (s->failure_subject)
+        return words + coded + returned + (unattended && pr_report_address(p->notice).len > 0) >= 2 ||
+               (words && pr_report_says(p->notice, PHRASES("following recipient", "following address")));
+    return unattended && ((words && p->attached) || (status && (words || returned)));
 }
 
 /* The text without the lines that quote the subject of the original, which may say anything. */
@@ -119,7 +164,8 @@ static enum pr_report_action action_in(const struct pr_report *r, const struct r
     struct pr_slice rest, topic = pr_slice_cut(r->subject, ':', &rest);
     if (notice_says(p->notice, final_phrases))
         return PR_REPORT_FAILED;
-    if (notice_says(p->notice, delay_phrases) || pr_report_says(topic, PHRASES("delay", "warning")))
+    if (notice_says(p->notice, delay_phrases) || pr_report_says(topic, PHRASES("delay")) ||
+        (pr_report_says(topic, PHRASES("warning")) && !notice_says(p->notice, PHRASES("refused", "rejected", "no such", "unknown"))))
         return PR_REPORT_DELAYED;
     return notice_says(p->notice, success_phrases) && !notice_says(p->notice, failure_phrases) ? PR_REPORT_DELIVERED : PR_REPORT_FAILED;
 }
@@ -160,7 +206,7 @@ static enum pr_report_kind read_kind(struct pr_report *r, const struct report_pa
     struct signs s = signs_of(r, p, null_sender);
     if (p->feedback.len > 0)
         return read_complaint(r, p->feedback);
-    if (p->receipt)
+    if (p->receipt && !is_delivery_report(p, &s))
         return PR_REPORT_OTHER;
     pr_report_read_status(r, p->status);
     /* Microsoft's complaints are only the original, with a field added. */
@@ -180,7 +226,7 @@ static enum pr_report_kind read_kind(struct pr_report *r, const struct report_pa
     bool bulk = pr_report_starts(pr_mail_header_value(p->header, "Precedence"), PHRASES("bulk", "junk"));
     bool away = pr_report_says(p->notice, away_phrases);
     bool answers = !s.by_system || away || pr_report_starts(r->subject, PHRASES("re:")); /* not a report that we cannot read */
-    if (!s.says_auto && !s.away_subject && !((s.marked_auto || s.null_sender) && answers) && !(bulk && away))
+    if (!s.says_auto && !s.away_subject && !((s.marked_auto || s.null_sender) && answers) && !(bulk && (away || s.answer_subject)))
         return PR_REPORT_OTHER;
     struct pr_slice from = pr_mail_header_value(p->header, "From");
     size_t angle = pr_slice_rfind(from, '<');
@@ -188,35 +234,15 @@ static enum pr_report_kind read_kind(struct pr_report *r, const struct report_pa
     return PR_REPORT_AUTO_REPLY;
 }
 
-static struct pr_slice message_id_of(const struct pr_report *r, const struct report_parts *p)
-{
-    struct pr_slice id = pr_report_original_field(r, "Message-ID"), rest;
-    if (id.len == 0)
-        id = pr_mail_header_value(p->header, "In-Reply-To");
-    if (id.len == 0)
-        id = pr_mail_header_value(p->header, "References");
-    size_t at = id.len > 0 ? SIZE_MAX : pr_report_find(p->notice, PHRASES("message-id:"));
-    if (at != SIZE_MAX)
-        id = pr_slice_cut(pr_slice_from(p->notice, at + strlen("message-id:")), '\n', &rest);
-    size_t open = pr_slice_rfind(id, '<'); /* of several references, the last is the mail that is answered */
-    id = pr_slice_from(id, open == SIZE_MAX ? 0 : open);
-    size_t close = pr_slice_find(id, '>');
-    return pr_slice_head(id, close == SIZE_MAX ? id.len : close + 1);
-}
-
 void pr_report_read(struct pr_slice mail, bool null_sender, struct pr_report *ret)
 {
     const struct pr_slice none = PR_SLICE_LIT("");
     struct report_parts p;
-    struct pr_buf subject = {0};
-    *ret = (struct pr_report){.feedback_type = none, .mail_from = none, .envelope_id = none};
+    *ret = (struct pr_report){.feedback_type = none, .mail_from = none};
     pr_report_parts(mail, &ret->arena, &p);
-    pr_mail_words_decode(pr_slice_head(pr_mail_header_value(p.header, "Subject"), 4 * PR_REPORT_TEXT_MAX), &subject);
-    ret->subject = pr_report_clean(pr_buf_slice(&subject), &ret->arena);
-    pr_buf_fini(&subject);
+    ret->subject = p.subject;
     ret->header = p.original;
     ret->return_path = pr_report_clean(pr_report_address(pr_report_original_field(ret, "Return-Path")), &ret->arena);
-    ret->message_id = pr_report_clean(message_id_of(ret, &p), &ret->arena);
     ret->kind = read_kind(ret, &p, null_sender);
 }
 

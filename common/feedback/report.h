@@ -41,11 +41,9 @@ struct pr_report {
     struct pr_report_rcpt *rcpts;  /* at least one unless the kind is OTHER */
     size_t n_rcpts;
 
-    /* What identifies the original. Addresses come without angle brackets, the Message-ID with them. */
+    /* What identifies the original. Its Message-ID does not: every recipient knows it, and could report for the others. */
     struct pr_slice return_path; /* the Return-Path field of the original */
     struct pr_slice mail_from;   /* Original-Mail-From */
-    struct pr_slice envelope_id; /* Original-Envelope-Id */
-    struct pr_slice message_id;  /* of the original; without one, what In-Reply-To or References of this mail name */
     struct pr_slice header;      /* of the original, as far as it was returned; lines end in CRLF */
 
     struct pr_arena arena; /* private */

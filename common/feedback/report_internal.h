@@ -11,6 +11,7 @@
 
 struct report_parts {
     struct pr_slice header;
+    struct pr_slice subject;  /* decoded and clean */
     struct pr_slice notice;   /* the text for people, without the copy of the original */
     struct pr_slice status;   /* message/delivery-status */
     struct pr_slice feedback; /* message/feedback-report */

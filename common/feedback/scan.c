@@ -94,6 +94,9 @@ size_t pr_report_find(struct pr_slice s, const char *const *phrases)
 static bool in_domain(char c) { return pr_is_alnum(c) || c == '.' || c == '-' || c == '_' || (unsigned char)c >= 0x80; }
 static bool in_local_part(char c) { return in_domain(c) || (c != '\0' && strchr("+='%&/#$!~^", c) != NULL); }
 
+/* Does a character from U+3000 to U+FFFF begin with it? */
+static bool is_wide(char c) { return (unsigned char)c >= 0xe3 && (unsigned char)c <= 0xef; }
+
 struct pr_slice pr_report_address(struct pr_slice s)
 {
     for (size_t at = 1; at + 1 < s.len; at++) {
@@ -102,10 +105,15 @@ struct pr_slice pr_report_address(struct pr_slice s)
         size_t start = at, end = at + 1;
         while (start > 0 && in_local_part(s.ptr[start - 1]))
             start--;
+        /* Chinese or Japanese text touches an address without a space. */
+        for (size_t i = at; i >= start + 3 && (unsigned char)s.ptr[at - 1] < 0x80; i--)
+            if (is_wide(s.ptr[i - 3]))
+                start = i;
         while (start < at && strchr(".-'", s.ptr[start]) != NULL)
             start++;
         /* Two dots end it: sendmail writes "a@example.com... User unknown". */
-        while (end < s.len && in_domain(s.ptr[end]) && !(s.ptr[end] == '.' && s.ptr[end - 1] == '.'))
+        while (end < s.len && in_domain(s.ptr[end]) && !(is_wide(s.ptr[end]) && pr_is_alpha(s.ptr[end - 1])) &&
+               !(s.ptr[end] == '.' && s.ptr[end - 1] == '.'))
             end++;
         while (s.ptr[end - 1] == '.' || s.ptr[end - 1] == '-')
             end--;

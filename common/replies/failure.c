@@ -59,9 +59,11 @@ struct row {
 /* No host has answered: the status is that of the program that tried, and its text may quote anything. */
 static const struct row own_rows[] = {
     SAYS(POLICY, BY_OPERATOR),
+    NEAR(FULL, MAILBOX, FILLED, 2), /* a reporter that gives up also says why */
     SAYS(EXPIRED, EXPIRED),
     STATUS(SYSTEM, 3, 5, 5),
     BOTH(NETWORK, 4, 1, 3, NETWORK),
+    BOTH(NETWORK, 4, 1, 3, CONNECTION),
     BOTH(SYSTEM, 7, 5, 5, PROOF), /* DKIM: it could not be signed */
     STATUS(TLS, 7, 4, 5),
     STATUS(AUTHENTICATION, 7, 8, 8),
@@ -75,28 +77,38 @@ static const struct row rows[] = {
     SAYS(VIRUS, VIRUS),
     SAYS(CONTENT, MALFORMED),
     STATUS(RATE, 7, 28, 28),    /* Google */
-    STATUS(RATE, 2, 121, 122),  /* Microsoft, like the next three */
+    STATUS(RATE, 2, 121, 122),  /* Microsoft, like the next four */
     STATUS(RATE, 7, 500, 500),
     STATUS(RATE, 7, 650, 659),
     STATUS(POLICY, 7, 123, 136),
+    STATUS(EXPIRED, 4, 300, 300),
     NEAR(RELAY, RELAY, REFUSED, 3),
     SAYS(RELAY, NO_RELAY),
     NEAR(CONTENT, FOR_SPAM, PROOF, 0), /* SPF is only part of the advice */
     SAYS(AUTHENTICATION, PROOF),
     BOTH(FULL, 2, 2, 2, QUOTA),
+    NEAR(FULL, MAILBOX, STOCK, 4),
     SAYS(RATE, RATE),
+    NEAR(RATE, EXCESS, PERIOD, 7),
     SAYS(FULL, QUOTA),
+    BOTH(FULL, 2, 2, 2, BIG), /* it is the file of the mailbox */
     SAYS(TOO_LARGE, SIZE),
     BOTH(TOO_LARGE, 2, 3, 3, BIG),
-    NEAR(FULL, MAILBOX, FILLED, 5),
+    NEAR(FULL, MAILBOX, FILLED, 6),
     SAYS(EXPIRED, EXPIRED),
     NEAR(TOO_LARGE, MESSAGE, BIG, 4),
+    BOTH(SYSTEM, 3, 1, 1, SPACE),
+    NEAR(FULL, MAILBOX, SPACE, 7),
+    NEAR(TOO_LARGE, EXCESS, OCTETS, 4),
     NEAR(CONTENT, LINK, LIST, 6),
-    NEAR(CONTENT, LINK, BARRED, 6),
+    NEAR(CONTENT, LINK, BARRED, 7),
+    NEAR(POLICY, OWN_LIST, LIST, 3), /* one person's list says nothing of our reputation */
     SAYS(BLOCKED, LIST),
     NEAR(BLOCKED, CLIENT, BARRED, 7),
     NEAR(BLOCKED, CLIENT, SPAM, 5),
+    NEAR(BLOCKED, CLIENT, ILL_FAMED, 5),
     SAYS(CONTENT, SPAM),
+    SAYS(BLOCKED, USING),
     NEAR(BLOCKED, NUMBER, BARRED, 3),
     SAYS(SENDER, BAD_SENDER),
     NEAR(SENDER, SENDER, UNKNOWN, 3),
@@ -112,9 +124,12 @@ static const struct row rows[] = {
     STATUS(FULL, 2, 2, 2),
     BOTH(CONTENT, 6, 0, 999, CONTENT),
     SAYS(SYSTEM, NOT_STORED), /* the output of a program that has failed may say anything */
+    NEAR(ROUTING, EXCHANGE, POINTS, 3),
+    NEAR(NETWORK, CONNECTION, CLOSED, 2),
 
     BOTH(BAD_MAILBOX, 1, 1, 1, MAYBE),
     NEAR(OTHER, MAYBE, UNKNOWN, 4), /* the host only guesses */
+    BOTH(BAD_MAILBOX, 1, 1, 1, NO_USER),
     SAYS(BAD_DOMAIN, NO_DOMAIN),
     NEAR(INACTIVE, MAILBOX, CLOSED, 7),
     NEAR(INACTIVE, ADDRESS, CLOSED, 3),
@@ -125,10 +140,12 @@ static const struct row rows[] = {
     NEAR(BAD_MAILBOX, MAILBOX, UNKNOWN, 7),
     SAYS(BAD_MAILBOX, NO_USER),
     NEAR(CONTENT, CONTENT, UNKNOWN, 3),
+    NEAR(PROTOCOL, PROTOCOL, UNKNOWN, 2),
     NEAR(BAD_MAILBOX, ADDRESS, UNKNOWN, 4),
     BOTH(BAD_MAILBOX, 4, 1, 1, POLICY), /* "Access denied" is Microsoft's answer for a name that its directory lacks */
 
     SAYS(NETWORK, NETWORK),
+    NEAR(NETWORK, CONNECTION, BROKEN, 4),
     NEAR(CONTENT, CONTENT, REFUSED, 0),
     NEAR(CONTENT, CONTENT, BARRED, 0),
     NEAR(BLOCKED, NUMBER, REFUSED, 4),
@@ -148,6 +165,9 @@ static const struct row rows[] = {
     STATUS(INACTIVE, 7, 13, 13),
     STATUS(AUTHENTICATION, 7, 8, 8),
     STATUS(TLS, 7, 10, 11),
+    STATUS(TLS, 7, 30, 30),
+    STATUS(TLS, 7, 321, 325), /* Microsoft: DANE */
+    STATUS(INACTIVE, 7, 17, 18), /* RFC 7293: it has another owner now */
     STATUS(POLICY, 7, 0, 999),
     SAYS(BAD_MAILBOX, UNAVAILABLE),
     BOTH(BAD_MAILBOX, 1, 0, 0, ADDRESS),
@@ -165,6 +185,7 @@ static const struct row rows[] = {
     STATUS(CONTENT, 6, 0, 999),
     SAYS(PROTOCOL, PROTOCOL),
     STATUS(PROTOCOL, 5, 0, 999),
+    NEAR(EXPIRED, GIVEN_UP, DURATION, 7),
     SAYS(CONTENT, CONTENT),
 };
 

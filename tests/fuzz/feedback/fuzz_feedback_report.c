@@ -23,7 +23,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     pr_report_read(pr_slice(copy, size), size % 2 == 0, &r);
     pr_free(copy); /* nothing borrows from the mail */
     require((r.kind == PR_REPORT_OTHER) == (r.n_rcpts == 0) && r.n_rcpts <= PR_REPORT_RCPTS_MAX);
-    const struct pr_slice texts[] = {r.feedback_type, r.subject, r.return_path, r.mail_from, r.envelope_id, r.message_id};
+    const struct pr_slice texts[] = {r.feedback_type, r.subject, r.return_path, r.mail_from};
     for (size_t i = 0; i < PR_ARRAY_LEN(texts); i++)
         require_text(texts[i]);
     for (size_t i = 0; i < r.n_rcpts; i++) {
