@@ -1,5 +1,7 @@
 #include "common/feedback/facts.h"
 
+#include "common/base/text.h"
+#include "common/feedback/report_internal.h"
 #include "common/mail/header_rewrite.h"
 
 static bool is_word(struct pr_slice s)
@@ -12,31 +14,14 @@ static bool is_word(struct pr_slice s)
 
 bool pr_feedback_list_valid(struct pr_slice list) { return list.len <= FEEDBACK_LIST_MAX && is_word(list); }
 
-static struct pr_slice unfolded(struct pr_slice s)
-{
-    while (s.len > 0 && (unsigned char)s.ptr[0] <= ' ')
-        s = pr_slice_from(s, 1);
-    while (s.len > 0 && (unsigned char)s.ptr[s.len - 1] <= ' ')
-        s.len--;
-    return s;
-}
-
 /* The last <...>, because a phrase in front of it may have brackets too; or else the whole value. */
 static struct pr_slice identifier(struct pr_slice value, size_t max)
 {
     size_t open = pr_slice_rfind(value, '<'), close = open == SIZE_MAX ? SIZE_MAX : pr_slice_find(pr_slice_from(value, open), '>');
     if (close != SIZE_MAX)
         value = pr_slice(value.ptr + open + 1, close - 1);
-    value = pr_slice_head(unfolded(value), max);
+    value = pr_slice_head(pr_text_trim(value), max);
     return is_word(value) ? value : PR_SLICE_LIT("");
-}
-
-static bool mentions(struct pr_slice text, struct pr_slice word)
-{
-    for (; text.len >= word.len; text = pr_slice_from(text, 1))
-        if (pr_slice_istarts(text, word))
-            return true;
-    return false;
 }
 
 void pr_feedback_facts(struct pr_slice content, struct feedback_facts *ret)
@@ -49,7 +34,7 @@ void pr_feedback_facts(struct pr_slice content, struct feedback_facts *ret)
         else if (ret->list.len == 0 && pr_slice_ieq_str(name, "List-Id"))
             ret->list = identifier(value, FEEDBACK_LIST_MAX);
         else if (pr_slice_ieq_str(name, "List-Unsubscribe") || pr_slice_ieq_str(name, "List-Unsubscribe-Post") ||
-                 (pr_slice_ieq_str(name, "DKIM-Signature") && mentions(value, PR_SLICE_LIT("List-Unsubscribe"))))
+                 (pr_slice_ieq_str(name, "DKIM-Signature") && pr_report_says(value, PHRASES("list-unsubscribe"))))
             ret->unsubscribe_taken = true;
     }
 }
