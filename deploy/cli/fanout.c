@@ -180,29 +180,58 @@ int cli_api_first_fetch(struct api *a, const char *path, struct pr_buf *ret_body
     return code;
 }
 
-int cli_api_one(struct api *a, const char *path, json_t **ret)
+/* 0 is this machine's scheduler, which may need no token; the nodes follow. NULL: it has no admin address. */
+static const struct pr_hostport *choice(const struct pr_config *c, size_t i)
 {
+    return i == 0 ? &c->admin.scheduler : has_admin(&c->cluster.nodes[i - 1]) ? &c->cluster.nodes[i - 1].admin : NULL;
+}
+
+/* How much a failure says about the request; 2: another node would say the same. */
+static int weight_of(const struct api *a, int code)
+{
+    return a->status == 0 || a->status == CLI_API_NOT_HERE || code == CLI_AUTH ? 0 : code == CLI_UNAVAILABLE || code == CLI_TIMEOUT ? 1 : 2;
+}
+
+int cli_api_one(struct api *a, const char *method, const char *path, json_t *body, json_t **ret)
+{
+    enum { LEADER_PAUSE_MS = 500 };
     const struct pr_config *c = a->config;
-    bool quiet = a->quiet;
-    int code = CLI_UNAVAILABLE;
     if (c->cluster.n_nodes == 1)
-        return cli_api_call(a, "GET", path, NULL, ret);
-    size_t telling = a->one; /* if all fail, the one whose error says most */
+        return cli_api_call(a, method, path, body, ret);
+    const size_t n = c->cluster.n_nodes + 1;
+    bool quiet = a->quiet;
+    size_t telling = a->one;
+    int code = CLI_UNAVAILABLE, weight = 0;
+    json_t *best = NULL;
     a->quiet = true;
-    for (size_t i = 0; i < c->cluster.n_nodes && code != CLI_OK; i++) {
-        const struct pr_conf_node *n = &c->cluster.nodes[a->one];
-        code = has_admin(n) ? cli_api_call_node(a, &n->admin, "GET", path, NULL, ret) : CLI_UNAVAILABLE;
-        if (code != CLI_OK && code != CLI_UNAVAILABLE && code != CLI_TIMEOUT)
-            telling = a->one;
-        if (code != CLI_OK)
-            a->one = (a->one + 1) % c->cluster.n_nodes;
+    /* A node that lags may refuse what another can read, but a change that is refused is not tried again. */
+    for (size_t tried = 0, i = a->one; tried < n && (body == NULL || weight < 2); tried++, i = (i + 1) % n) {
+        json_t *answer = NULL;
+        if (choice(c, i) == NULL)
+            continue;
+        int rc = cli_api_call_node(a, choice(c, i), method, path, body, &answer);
+        if (rc == CLI_OK) {
+            json_decref(best);
+            best = answer;
+            a->one = i;
+            if (!cli_api_bool(best, "behind"))
+                break;
+        } else if (weight_of(a, rc) > weight) {
+            weight = weight_of(a, rc);
+            code = rc;
+            telling = i;
+        }
     }
     a->quiet = quiet;
-    if (code == CLI_OK || quiet)
-        return code;
-    const struct pr_conf_node *n = &c->cluster.nodes[telling];
-    return has_admin(n) ? cli_api_call_node(a, &n->admin, "GET", path, NULL, ret)
-                        : cli_fail(CLI_UNAVAILABLE, "cluster.nodes has no admin address for %s", n->name);
+    *ret = best;
+    if (best != NULL || quiet)
+        return best != NULL ? CLI_OK : code;
+    if (weight < 2)
+        cli_sleep_ms(LEADER_PAUSE_MS);
+    a->elsewhere = true;
+    code = cli_api_call_node(a, choice(c, telling), method, path, body, ret); /* this time it says what is wrong */
+    a->elsewhere = false;
+    return a->status == CLI_API_NOT_HERE ? cli_fail(CLI_UNAVAILABLE, "no node that answers is in charge of this at present: try again") : code;
 }
 
 int cli_api_end(const struct api *a, int code)

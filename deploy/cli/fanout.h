@@ -18,8 +18,9 @@ int cli_api_any(struct api *a, const char *path, api_merge_fn merge, json_t **re
 /* Returns the first positive answer: after "not found" the next node is asked. */
 int cli_api_first(struct api *a, const char *path, json_t **ret);
 int cli_api_first_fetch(struct api *a, const char *path, struct pr_buf *ret_body);
-/* For what every node knows: asks the one that answered last, then the others. A node that is away is not missing. */
-int cli_api_one(struct api *a, const char *path, json_t **ret);
+/* For what any node, or only one, can do: asks the one that answered last, then the others, and prefers an answer that is not `behind`.
+ * A node that is away is not missing. The request may be sent more than once. */
+int cli_api_one(struct api *a, const char *method, const char *path, json_t *body, json_t **ret);
 /* Call this after cli_api_all: names the shards that no answer covers, because they have no leader at present, and counts
  * them as missing. */
 void cli_api_want_shards(struct api *a);

@@ -4,29 +4,9 @@
 #include <unistd.h>
 
 #include "deploy/cli/duration.h"
+#include "deploy/cli/fanout.h"
 
 enum { PAGES_PER_NOTE = 25 };
-
-/* Begins with the node that answered last, and prefers one that is up to date. NULL: none has answered. */
-static json_t *page_of(const struct api *a, const char *path, size_t *node)
-{
-    const struct pr_config *c = a->config;
-    struct api quiet = *a;
-    json_t *best = NULL;
-    quiet.quiet = true;
-    for (size_t tried = 0, i = *node; tried < c->cluster.n_nodes; tried++, i = (i + 1) % c->cluster.n_nodes) {
-        const struct pr_hostport *to = c->cluster.n_nodes == 1 ? &c->admin.scheduler : &c->cluster.nodes[i].admin;
-        json_t *page = NULL;
-        if ((to->host == NULL && to->unix_path == NULL) || cli_api_call_node(&quiet, to, "GET", path, NULL, &page) != CLI_OK)
-            continue;
-        json_decref(best);
-        best = page;
-        *node = i;
-        if (!cli_api_bool(page, "behind"))
-            break;
-    }
-    return best;
-}
 
 static void note_time(const char *before, uint64_t ms, const char *after)
 {
@@ -40,11 +20,13 @@ struct cli_search cli_search_log(const struct api *a, const char *query, cli_sea
 {
     struct cli_search s = {.on = false};
     struct pr_buf path = {0};
-    size_t node = 0, i;
+    struct api quiet = *a;
+    size_t i;
     json_t *page, *e;
     pr_buf_printf(&path, "/api/v1/log/search?%s&cursor=", query);
     size_t fixed = path.len;
-    for (unsigned pages = 1; !s.whole && (page = page_of(a, pr_buf_cstr(&path), &node)) != NULL; pages++) {
+    quiet.quiet = true;
+    for (unsigned pages = 1; !s.whole && cli_api_one(&quiet, "GET", pr_buf_cstr(&path), NULL, &page) == CLI_OK; pages++) {
         bool wanted = true;
         s.on = cli_api_bool(page, "on");
         s.behind = s.behind || cli_api_bool(page, "behind");

@@ -49,7 +49,7 @@ static int fetch_balance(struct api *a, const struct cli *c, json_t **ret)
     struct pr_buf path = {0};
     pr_buf_str(&path, "/api/v1/balance?tenant=");
     cli_http_escape(pr_slice_str(c->values[CLI_TENANT]), &path);
-    int code = cli_api_one(a, pr_buf_cstr(&path), ret);
+    int code = cli_api_one(a, "GET", pr_buf_cstr(&path), NULL, ret);
     pr_buf_fini(&path);
     return code;
 }

@@ -4,6 +4,7 @@
 
 #include "deploy/cli/commands.h"
 #include "deploy/cli/duration.h"
+#include "deploy/cli/fanout.h"
 #include "deploy/cli/merged_list.h"
 #include "deploy/cli/table.h"
 
@@ -78,24 +79,6 @@ int cli_cmd_consumers(struct cli *c)
     return cli_view(c, &v);
 }
 
-/* Only one node takes the request; the others answer that they do not run the consumer. */
-static int post(struct api *a, json_t *body, json_t **ret)
-{
-    const struct pr_config *config = a->config;
-    if (config->cluster.n_nodes == 1)
-        return cli_api_call(a, "POST", "/api/v1/consumers", body, ret);
-    a->elsewhere = true;
-    for (size_t i = 0; i < config->cluster.n_nodes; i++) {
-        const struct pr_hostport *to = &config->cluster.nodes[i].admin;
-        if (to->host == NULL && to->unix_path == NULL)
-            continue;
-        int code = cli_api_call_node(a, to, "POST", "/api/v1/consumers", body, ret);
-        if (code == CLI_OK || (a->status != 0 && a->status != CLI_API_NOT_HERE && code != CLI_UNAVAILABLE))
-            return code;
-    }
-    return cli_fail(CLI_UNAVAILABLE, "no node that answers runs this consumer at present: try again");
-}
-
 static int print_move(const struct cli *c, const json_t *o)
 {
     struct pr_buf out = {0};
@@ -122,7 +105,7 @@ int cli_cmd_consumers_move(struct cli *c)
     int code = cli_api_init(&a, c);
     cli_api_add_wishes(c, body);
     if (code == CLI_OK)
-        code = post(&a, body, &o);
+        code = cli_api_one(&a, "POST", "/api/v1/consumers", body, &o);
     if (code == CLI_OK)
         code = print_move(c, o);
     json_decref(body);

@@ -54,7 +54,7 @@ static int turn_page(struct walk *w, json_t *all)
     cli_http_parameter("event", c->values[CLI_EVENT], &path);
     cli_http_parameter("tenant", c->values[CLI_TENANT], &path);
     cli_http_parameter("campaign", c->values[CLI_CAMPAIGN], &path);
-    int code = cli_api_one(&w->api, pr_buf_cstr(&path), &o);
+    int code = cli_api_one(&w->api, "GET", pr_buf_cstr(&path), NULL, &o);
     json_array_foreach(json_object_get(o, "events"), i, e) {
         if (all != NULL)
             (void)json_array_append(all, e);

@@ -5,34 +5,15 @@
 #include "common/base/text.h"
 #include "common/mail/suppression.h"
 #include "deploy/cli/address_list.h"
-#include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/duration.h"
+#include "deploy/cli/fanout.h"
 #include "deploy/cli/file.h"
 #include "deploy/cli/table.h"
 
 #define PATH "/api/v1/suppressions"
 
-enum { PAGE = 5000, BATCH = 5000, BATCH_BYTES = 400 * 1024, BAD_LINES_SHOWN = 20, FILE_MAX = 1 << 30, LEADER_PAUSE_MS = 500 };
-
-/* If this machine's scheduler is down or cannot reach a leader, another node may do. Only the last try says what is wrong. */
-static int call(struct api *a, const char *method, const char *path, json_t *body, json_t **ret)
-{
-    const struct pr_config *config = a->config;
-    if (config->cluster.n_listed < 2)
-        return cli_api_call(a, method, path, body, ret);
-    a->quiet = true;
-    int code = cli_api_call(a, method, path, body, ret);
-    for (size_t i = 0; (code == CLI_UNAVAILABLE || code == CLI_AUTH) && i < config->cluster.n_listed; i++) {
-        const struct pr_hostport *to = &config->cluster.listed[i].admin;
-        if (to->host != NULL || to->unix_path != NULL)
-            code = cli_api_call_node(a, to, method, path, body, ret);
-    }
-    a->quiet = false;
-    if (code == CLI_UNAVAILABLE)
-        cli_sleep_ms(LEADER_PAUSE_MS);
-    return code == CLI_OK ? code : cli_api_call(a, method, path, body, ret);
-}
+enum { PAGE = 5000, BATCH = 5000, BATCH_BYTES = 400 * 1024, BAD_LINES_SHOWN = 20, FILE_MAX = 1 << 30 };
 
 /* ---- list, show ---- */
 
@@ -87,7 +68,7 @@ static int list_pages(const struct cli *c, struct api *a, const char *by, uint64
         cli_http_parameter("list", c->values[CLI_LIST], &path);
         cli_http_parameter("cause", c->values[CLI_CAUSE], &path);
         cli_http_parameter("cursor", cursor.len > 0 ? pr_buf_cstr(&cursor) : NULL, &path);
-        code = call(a, "GET", pr_buf_cstr(&path), NULL, &page);
+        code = cli_api_one(a, "GET", pr_buf_cstr(&path), NULL, &page);
         json_array_foreach(json_object_get(page, "suppressions"), i, e) {
             ret->more = limit != 0 && ret->n == limit;
             if (!ret->more)
@@ -186,7 +167,7 @@ static int send_batch(struct changing *x)
     size_t i;
     if (json_array_size(x->addresses) == 0)
         return CLI_OK;
-    int code = call(&x->api, "POST", PATH, x->body, &answer);
+    int code = cli_api_one(&x->api, "POST", PATH, x->body, &answer);
     x->changed += cli_api_num(answer, "changed");
     x->left += cli_api_num(answer, "left");
     x->lags = code == CLI_OK && !cli_api_bool(answer, "everywhere");
