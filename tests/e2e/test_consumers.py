@@ -16,6 +16,7 @@ from prometheus_client.openmetrics.parser import text_string_to_metric_families
 from harness import power, tls
 from harness.box import program
 from harness.cli import Cli
+from harness.kafka_front import KafkaFront
 from harness.receivers import KEY, SECRET, Kafka, Webhook, closed_files, file_events, once
 from harness.smtp import mail
 from harness.wait import stays, wait_until
@@ -317,6 +318,40 @@ def test_kafka(feed):
     wait_until(lambda: len(once(kafka.events())) == 16)
     assert all(key == e["id"] for _, key, e in kafka.records()) and len({(p, key) for p, key, _ in kafka.records()}) == len(ids)
     assert "|FAIL|" not in feed.box.log("scheduler").text(), "the library writes no lines of its own"
+    feed.configure()
+
+
+def test_kafka_with_tls_and_sasl(feed):
+    home, password = feed.box.dir, "what only the broker knows"
+    server, stranger, (cert, plain_key) = tls.make(home, "localhost"), tls.make(home, "stranger.example"), tls.make(home, "producer.example")
+    subprocess.run(["openssl", "pkey", "-in", plain_key, "-aes128", "-passout", "pass:lock-of-the-key", "-out", home + "/locked.key"], check=True)
+    kafka = Kafka(home)
+    front = KafkaFront(kafka, server, cert, "postrider", password)
+    feed.closing += [front, kafka]
+
+    def configure(ca=server[0], secret=password, own=(f"ssl.certificate.location={cert}", f"ssl.key.location={home}/locked.key")):
+        feed.configure({"name": feed.name, "type": "kafka", **FAST, "timeout": "1s", "kafka": {
+            "brokers": front.brokers, "topic": kafka.topic, "password": secret, "key_password": "lock-of-the-key",
+            "properties": ["security.protocol=sasl_ssl", "sasl.mechanism=SCRAM-SHA-512", "sasl.username=postrider", f"ssl.ca.location={ca}", *own]}})
+
+    configure(secret="a mistyped password")
+    id_ = feed.send()
+    feed.failing("wrong password")
+    configure(ca=stranger[0])
+    feed.failing("certificate verify failed")
+    configure(own=())
+    feed.failing("certificate required")
+    front.show(stranger)  # trusted, but made for another name
+    configure(ca=stranger[0])
+    feed.failing("certificate verify failed")
+    assert not front.logins and not kafka.events()
+    front.show(server)
+    configure()
+    feed.caught_up()
+    wait_until(lambda: [(e["id"], e["event"]) for e in kafka.events()][:2] == [(id_, "accepted"), (id_, "delivered")])
+    assert set(front.logins) == {"producer.example"}
+    said = feed.box.log("scheduler").text() + json.dumps(feed.status()) + Cli(feed.box).ok("config", "show")
+    assert not [secret for secret in (password, "a mistyped password", "lock-of-the-key") if secret in said]
     feed.configure()
 
 
