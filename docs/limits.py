@@ -20,6 +20,8 @@ TABLES = [
         ("Size of a message", "ingress.limits.message_size", "552 5.3.4, from SIZE already", "what Gmail and Microsoft take"),
         ("Recipients of a message", "ingress.limits.recipients", "452 4.5.3: clients send the others in a second message", "RFC 5321 asks for 100"),
         ("Octets of a message's recipients, three for each of an address", ("ingress/core/transaction.c", "RCPT_BYTES_MAX*"), "452 4.5.3, as above", "a thousand of 150 octets"),
+        ("Recipients of a message with return paths or unsubscribe links", ("common/conf/feedback.h", "PR_FEEDBACK_RCPTS_MAX"),
+         "it leaves without them, and the log says `feedback_left_out`", "each is a transaction of its own"),
         ("A header field", "ingress.limits.header_field", "552 5.3.4", "a thousand addresses in To"),
         ("Received fields", "ingress.limits.hops", "554 5.4.6, a mail loop", "a long way has ten"),
         ("A command line", "ingress.limits.command_line", "500 5.5.2; 421 4.7.0 if its end does not come at all", "RFC 5321 asks for 512 octets"),

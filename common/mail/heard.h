@@ -50,7 +50,7 @@ struct mail_heard {
     enum mail_event kind;
     bool quiet;   /* it changes the suppression list of the shard that gets it, and is no event */
     bool look_up; /* the leader takes recipient to message_id from the log, by msg_id, group and index; if the log has forgotten the
-                   * message, they are empty */
+                   * message, they stay as the ingress has read them in a signed link */
     uint64_t msg_id; /* in the shard that logs the event; 0: none */
     uint32_t group, index;
     uint64_t time_ms;  /* when it happened; the leader puts its time in the place of 0 */
@@ -60,7 +60,7 @@ struct mail_heard {
     enum mail_cause cause; /* suppressed */
     uint16_t code;
     struct pr_slice enhanced, diagnostic, remote;
-    struct pr_slice reason; /* type of a complaint; why an address is suppressed */
+    struct pr_slice reason; /* type of a complaint; why an address is suppressed; whom a later bounce names, if `recipient` is empty */
     struct pr_slice orcpt;  /* from the log, like the recipient */
 };
 

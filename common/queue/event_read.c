@@ -11,6 +11,7 @@ enum {
     STEP_BYTES = 256 * 1024, /* copied under the lock at a time */
     ORIGIN_STEP_BYTES = 8 * 1024,
     ORIGIN_STEPS = 1024,
+    RECENT_BYTES = 1024 * 1024,
 };
 
 /* Lock held. */
@@ -295,6 +296,19 @@ static bool on_accepted(void *data, const struct event *e)
     return !o->found;
 }
 
+/* A redirect accepts recipients long after the id was made, and a message may wait for longer than the log is kept. Most reports
+ * follow the delivery within seconds. */
+static int find_recent(struct stage *s, uint64_t msg_id, struct origin *o)
+{
+    struct event_head head;
+    struct event_mark at;
+    PR_TRY(pr_events_head(s, &head));
+    PR_TRY(pr_events_mark(s, EVENT_BY_OFFSET, head.written - PR_MIN(head.written, (uint64_t)RECENT_BYTES), &at));
+    struct event_query q = {.from = at.number, .max_bytes = 2 * RECENT_BYTES, .msg_id = msg_id,
+                            .kinds = 1U << MAIL_EVENT_ACCEPTED | 1U << MAIL_EVENT_DELIVERED};
+    return pr_events_read(s, &q, on_accepted, o);
+}
+
 /* An id has the time at which it was made, and messages are committed in the order of their ids, soon after that. */
 int pr_events_origin(struct stage *s, uint64_t msg_id, uint32_t group, uint32_t index, event_fn on_event, void *data)
 {
@@ -305,6 +319,8 @@ int pr_events_origin(struct stage *s, uint64_t msg_id, uint32_t group, uint32_t 
     struct reader r = {.q = &q, .on_event = on_accepted, .data = &o};
     for (unsigned i = 0; i < ORIGIN_STEPS && msg_id != 0 && q.more && !o.found && r.newest_id <= msg_id; i++)
         PR_TRY(read_with(s, &r));
+    if (!o.found && msg_id != 0)
+        PR_TRY(find_recent(s, msg_id, &o));
     return o.found ? 0 : PR_ENOTFOUND;
 }
 

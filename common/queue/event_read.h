@@ -34,7 +34,7 @@ enum event_by { EVENT_BY_NUMBER, EVENT_BY_OFFSET, EVENT_BY_TIME };
 /* By number: the row that has it, or the oldest one. Otherwise the first row whose offset or time is not below the value. */
 PR_MUST_USE int pr_events_mark(struct stage *s, enum event_by by, uint64_t value, struct event_mark *ret);
 
-/* Calls back for the event `accepted` of that recipient. PR_ENOTFOUND: the log does not have it. */
+/* Calls back for the event `accepted` of that recipient, or a recent `delivered`. PR_ENOTFOUND: neither was found. */
 PR_MUST_USE int pr_events_origin(struct stage *s, uint64_t msg_id, uint32_t group, uint32_t index, event_fn on_event, void *data);
 
 /* The balances of all tenants and the head, all of one instant. */

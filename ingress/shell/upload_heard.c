@@ -12,6 +12,7 @@
 #include "common/base/assert.h"
 #include "common/conf/feedback.h"
 #include "common/feedback/report.h"
+#include "common/feedback/unsubscribe.h"
 #include "common/net/clock.h"
 #include "ingress/shell/pieces.h"
 #include "ingress/shell/telling.h"
@@ -93,7 +94,27 @@ static struct mail_heard event_of(const struct pr_report *r, const struct verp_n
     e.enhanced = failed->enhanced;
     e.diagnostic = failed->diagnostic;
     e.remote = failed->remote;
+    e.reason = failed->original.len > 0 ? failed->original : failed->address;
     return e;
+}
+
+/* For a recipient whom the log does not find. The link in the returned header is ours, and counts only if it is of this recipient. */
+static void name_by_link(const struct pr_config *c, const struct pr_report *r, const struct verp_name *name, struct pr_buf *room,
+                         struct mail_heard *e)
+{
+    struct pr_slice rest, link = pr_slice_cut(pr_report_original_field(r, "List-Unsubscribe"), '>', &rest);
+    size_t slash = pr_slice_rfind(link, '/');
+    struct unsubscribe_wish w;
+    struct verp_rules rules;
+    pr_config_verp_rules(c, &rules);
+    if (slash == SIZE_MAX || !pr_unsubscribe_read(&rules.keys, pr_slice_from(link, slash + 1), room, &w) || w.shard != name->shard ||
+        w.msg_id != name->msg_id || w.group != name->group)
+        return;
+    e->recipient = w.address;
+    e->tenant = w.tenant;
+    e->campaign = w.campaign;
+    e->list = w.list;
+    e->class_ = w.class_;
 }
 
 static enum im_feedback hear(struct upload_heard *h, const struct pr_report *r, enum pr_feedback_address to, struct verp_name *name, pr_wall now)
@@ -108,8 +129,12 @@ static enum im_feedback hear(struct upload_heard *h, const struct pr_report *r, 
     pr_wire_queue_id_format(name->shard, name->msg_id, h->id);
     if (r->kind == PR_REPORT_DELAY || r->kind == PR_REPORT_SUCCESS)
         return results[r->kind];
-    const struct mail_heard event = event_of(r, name);
-    if (!ing_telling_add(h->telling, name->shard, &event))
+    struct mail_heard event = event_of(r, name);
+    struct pr_buf room = {0};
+    name_by_link(h->lookups->config, r, name, &room, &event);
+    bool added = ing_telling_add(h->telling, name->shard, &event);
+    pr_buf_fini(&room);
+    if (!added)
         return IM_FEEDBACK_UNMATCHED;
     h->told = true;
     return results[r->kind];

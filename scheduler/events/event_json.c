@@ -130,7 +130,10 @@ void sched_event_json(const struct pr_replies *rules, uint32_t shard, const stru
         TEXT("failure", pr_slice_str(pr_failure_names[failure]));
     if (e->kind == MAIL_EVENT_SUPPRESSED)
         TEXT("cause", pr_slice_str(pr_mail_cause_names[e->cause]));
-    TEXT("reason", e->reason);
+    if (e->kind == MAIL_EVENT_BOUNCED_LATER)
+        TEXT("reported_recipient", e->reason);
+    else
+        TEXT("reason", e->reason);
     TIME("until", e->until_ms);
     pr_buf_char(out, '}');
 }

@@ -35,12 +35,13 @@ static bool on_origin(void *data, const struct event *e)
     return false;
 }
 
-/* What a stranger's report says about the recipient is not believed. */
+/* What a stranger's report says about the recipient is not believed: the names that an ingress gives are from our own signed link. */
 static void look_up(struct shard *s, struct mail_heard *h)
 {
     struct filling f = {h, &s->turn};
-    h->recipient = h->orcpt = h->sender = h->tenant = h->campaign = h->list = h->message_id = pr_slice(NULL, 0);
     (void)!pr_events_origin(s->stage, h->msg_id, h->group, h->index, on_origin, &f);
+    if (h->kind == MAIL_EVENT_BOUNCED_LATER && h->recipient.len > 0)
+        h->reason = pr_slice(NULL, 0);
 }
 
 int sched_shard_propose_heard(struct shard *s, const struct cmd_token *token, struct pr_slice items, struct waiter *w)

@@ -39,7 +39,7 @@ def b():
         if to.startswith("later") and to not in b.put_off:
             b.put_off[to] = [c for c in session.commands if c.startswith("MAIL")][-1]
             return "450 4.2.1 try again"
-        return "550 5.1.1 no such user" if to.startswith("gone") else None
+        return {"gone": "550 5.1.1 no such user", "stale": "550 4.4.7 too old", "ruled": "451 4.4.7 given up"}.get(re.split("[.@]", to)[0])
 
     b.sink.rules["rcpt"] = on_rcpt
     b.postfix = Postfix((MX, b.smtp_port), "", "", "unused", extra=f"""
@@ -56,6 +56,7 @@ transport_maps = inline:{{bounces.example=smtp:[127.0.0.1]:{b.listen_port}}}
                         "http": {"address": f"127.0.0.1:{http_port}", "tokens": b.dir + "/tokens"}},
             "tables": [{"name": "aliases", "type": "inline", "entries": ["postmaster@ours.example desk@dest.example", f"abuse@ours.example {FBL}"]},
                        {"name": "users", "type": "inline", "entries": ["ann@ours.example x"]}],
+            "replies": [{"name": "final", "match": "given up", "about": "recipient", "then": "bounce", "sample": "451 4.4.7 given up"}],
             "rewrite": {"virtual_aliases": ["aliases"]},
             "routes": [{"domain": "far.example", "via": f"[127.0.0.1]:{b.postfix.port}"}],
             "dkim": {"headers": ["Message-ID"], "keys": [{"domain": "src.example", "selector": "s", "key_file": b.key["file"]}]},
@@ -164,6 +165,7 @@ def test_redirect_to_two(b, fresh):
     """Each gets a return path and a link. A later bounce is found by the address that the sender knows."""
     id_ = b.submit("later." + fresh, mail(extra=BULK))
     wait_until(lambda: events(b, "deferred", id=id_))
+    b.submit([f"{i:060}@dest.example" for i in range(60)])  # the search for the message's first event ends in these
     cli = Cli(b)
     cli.ok("msg", "redirect", id_, "--to", f"one.{fresh},two.{fresh}")
     one, two = b.sink.one("one." + fresh), b.sink.one("two." + fresh)
@@ -216,7 +218,33 @@ def test_large_mail(b, fresh):
 def test_report_for_a_forgotten_message(b, fresh):
     come_back(b, return_path(), status(fresh, "failed", "5.1.6"))
     e, = events(b, "bounced_later", enhanced="5.1.6")
-    assert not {"recipient", "sender", "class"} & set(e)
+    assert not {"recipient", "sender", "class"} & set(e) and e["reported_recipient"] == fresh
+
+
+def test_only_its_own_link_names_a_forgotten_recipient(box):
+    """Everybody has a valid return path, and may have got another's link in a forward."""
+    box.start(config={"events": {"keep": "1s"}, "suppression": {"enabled": True},
+                      "feedback": {"keys": [{"secret": SECRET}], "verp": {"classes": ["bulk"], "domain": "bounces.example"},
+                                   "unsubscribe": {"url": URL, "address": f"127.0.0.1:{free_port()}"}}})
+    box.submit(["ann@dest.example", "bob@dest.example"], mail(extra=BULK))
+    ann, bob = box.sink.one("ann@dest.example"), box.sink.one("bob@dest.example")
+    box.queue_empty()
+    wait_until(lambda: not box.api.get("/api/v1/log")["events"], 60)
+    box.write_config({"events": {"keep": "1h"}})
+    box.processes["scheduler"].signal(signal.SIGHUP)
+    wait_until(lambda: box.api.metrics().sum("postrider_config_reloads_total", result="ok"))
+    come_back(box, ann.sender, status("bob@dest.example", "failed", "5.1.1", bob.content))
+    come_back(box, ann.sender, status("bob@dest.example", "failed", "5.1.1", ann.content))
+    assert [(e.get("recipient"), e.get("reported_recipient"), e.get("class")) for e in events(box, "bounced_later")] == [
+        (None, "bob@dest.example", None), ("ann@dest.example", None, "bulk")]
+    assert [e["address"] for e in wait_until(lambda: box.api.get("/api/v1/suppressions")["suppressions"])] == ["ann@dest.example"]
+
+
+def test_a_host_that_says_expired_has_refused(b, fresh):
+    for name in ("stale", "ruled"):
+        b.submit(f"{name}.{fresh}")
+        wait_until(lambda: events(b, "bounced", recipient=f"{name}.{fresh}") or events(b, "expired"))
+    assert not events(b, "expired")
 
 
 def test_report_for_a_shard_that_does_not_exist(b, fresh):
