@@ -17,6 +17,7 @@ struct event {
     /* Never NULL. For one that was heard it has only sender, tenant, class, campaign, list and message_id. */
     const struct mail_envelope *envelope;
     struct pr_slice recipient, orcpt;
+    struct pr_slice way; /* the routing key of its group; empty for one that was heard */
     uint16_t code; /* of the reply; 0: there was none */
     struct pr_slice enhanced, diagnostic, remote;
     struct pr_slice source, local, tls; /* of an attempt: name of the source, our address, "TLSv1.3" */

@@ -110,6 +110,7 @@ static int read_item(struct pr_slice *in, const struct mail_group *group, struct
     e->index = index;
     e->recipient = to->address;
     e->orcpt = to->orcpt;
+    e->way = group->domain;
     e->reason = pr_slice(NULL, 0);
     if (e->kind == MAIL_EVENT_DELETED) {
         e->reason = e->diagnostic;

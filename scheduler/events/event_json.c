@@ -1,6 +1,7 @@
 /* A consumer writes this twice for each message, so it uses neither printf nor gmtime. */
 #include "scheduler/events/event_json.h"
 
+#include "common/conf/config.h"
 #include "common/wire/messages.h"
 
 #define TEXT(key, value) put_text(out, PR_SLICE_LIT(",\"" key "\":"), value)
@@ -118,6 +119,8 @@ void sched_event_json(const struct pr_replies *rules, uint32_t shard, const stru
     TEXT("recipient", e->recipient);
     TEXT("orcpt", e->orcpt);
     put_message(shard, e, out);
+    if (pr_conf_is_filter(e->way))
+        TEXT("filter", pr_slice_from(e->way, strlen(PR_FILTER_PREFIX)));
     NUMBER("attempt", e->attempt);
     NUMBER("code", e->code);
     TEXT("enhanced", e->enhanced);

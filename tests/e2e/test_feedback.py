@@ -17,6 +17,7 @@ from harness.ports import free_port
 from harness.postfix import Postfix
 from harness.smtp import Smtp, mail
 from harness.wait import wait_until
+from test_content_filters import Filter
 from test_inject import Api, new_token
 from test_sendmail import Family
 
@@ -396,6 +397,19 @@ def test_nothing_is_promised_while_only_the_ingress_has_the_settings(box):
     scheduler_has(settings, True)
     assert answers() == (250, 200)
     assert len(events(box, "bounced_later")) == len(events(box, "unsubscribed")) == 1
+
+
+def test_events_on_the_way_to_a_filter_say_so(box):
+    back = free_port()
+    with Filter(back) as f:
+        box.start(config={"events": {"enabled": True}, "routes": [{"domain": "filter:one", "via": f"[127.0.0.1]:{f.port}"}], "ingress": {
+            "content_filter": "one", "listeners": [{"name": "main", "address": f"127.0.0.1:{box.listen_port}"},
+                                                   {"name": "back", "kind": "private", "address": f"127.0.0.1:{back}", "filtered": True,
+                                                    "xforward_networks": ["127.0.0.1"], "trusted_networks": ["127.0.0.1"]}]}})
+        first = box.submit("ann@dest.example")
+        wait_until(lambda: len(events(box, "delivered")) == 2)
+    for kind in ("accepted", "delivered"):
+        assert {(e["id"] == first, e.get("filter")) for e in events(box, kind)} == {(True, "one"), (False, None)}
 
 
 def test_more_recipients_than_the_queue_has_groups(box):
