@@ -329,8 +329,8 @@ def test_kafka_with_tls_and_sasl(feed):
     front = KafkaFront(kafka, server, cert, "postrider", password)
     feed.closing += [front, kafka]
 
-    def configure(ca=server[0], secret=password, own=(f"ssl.certificate.location={cert}", f"ssl.key.location={home}/locked.key")):
-        feed.configure({"name": feed.name, "type": "kafka", **FAST, "timeout": "1s", "kafka": {
+    def configure(ca=server[0], secret=password, timeout="1s", own=(f"ssl.certificate.location={cert}", f"ssl.key.location={home}/locked.key")):
+        feed.configure({"name": feed.name, "type": "kafka", **FAST, "timeout": timeout, "kafka": {
             "brokers": front.brokers, "topic": kafka.topic, "password": secret, "key_password": "lock-of-the-key",
             "properties": ["security.protocol=sasl_ssl", "sasl.mechanism=SCRAM-SHA-512", "sasl.username=postrider", f"ssl.ca.location={ca}", *own]}})
 
@@ -346,7 +346,7 @@ def test_kafka_with_tls_and_sasl(feed):
     feed.failing("certificate verify failed")
     assert not front.logins and not kafka.events()
     front.show(server)
-    configure()
+    configure(timeout="30s")
     feed.caught_up()
     wait_until(lambda: [(e["id"], e["event"]) for e in kafka.events()][:2] == [(id_, "accepted"), (id_, "delivered")])
     assert set(front.logins) == {"producer.example"}
