@@ -106,4 +106,7 @@ add_test(NAME sim_cluster_crowd COMMAND sim_cluster --crowd)
 add_test(NAME sim_cluster_strict COMMAND sim_cluster --strict)
 set_tests_properties(sim_cluster_crowd sim_cluster_strict PROPERTIES LABELS sim TIMEOUT 600 ENVIRONMENT "${ubsan_env}")
 
+# The loader of tests/bench.
+pr_program(queue_bench tests/bench/queue_bench.c raft store)
+
 # The core symbol check needs plain archives; it and the layer check run from tests/run.sh (tests/lint).

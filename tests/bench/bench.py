@@ -65,7 +65,7 @@ def summary(r):
     show = lambda k, d=1: f"{k}={r[k]:.{d}f} " if isinstance(r.get(k), (int, float)) and not isinstance(r[k], bool) else ""
     latency = r["sink"][0]["lat_ms"] if r.get("sink") and r["sink"][0]["nlat"] else ""
     return (f"{r['peer']:14} {r['work']:6} {r['took']:4.0f} s n={r['n']} " + show("accept_rate") + show("e2e_rate") + show("drain_rate") + show("settle_s")
-            + show("cpu_per_1k", 3) + show("rss_mb", 0) + show("rss_scheduler_mb", 0) + show("list_s", 2) + show("restart_to_dispatch_s", 2)
+            + show("cpu_per_1k", 3) + show("rss_mb", 0) + show("rss_scheduler_mb", 0) + show("list_s", 2) + show("shape_s", 2) + show("dest_list_s", 2) + show("restart_to_dispatch_s", 2)
             + (f"KB/msg={r['disk']['bytes'] / r['n'] / 1024:.1f} fsync/msg={report.per_message(r, 'fsync', 'fdatasync'):.3f} " if "disk" in r else "")
             + f"complete={r.get('complete')} {latency or ''} " + show("foreign_user") + (r.get("error") or ""))
 

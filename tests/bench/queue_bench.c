@@ -78,7 +78,7 @@ static void add(struct bench *b, const struct cmd *c)
 /* One recipient, at the next domain. */
 static struct pr_slice make_group(struct bench *b)
 {
-    char domain[40], address[60];
+    char domain[40], address[64];
     (void)snprintf(domain, sizeof domain, "d%llu.example", (unsigned long long)(b->started % b->domains));
     (void)snprintf(address, sizeof address, "recipient.number.one@%s", domain);
     struct mail_rcpt rcpt = {.address = pr_slice_str(address)};
@@ -317,7 +317,8 @@ static void make_mail(struct bench *b)
                               .size_bytes = b->size};
     pr_wire_envelope_encode(&e, &b->envelope);
     b->body = pr_malloc(b->size);
-    pr_rng_fill(&b->rng, b->body, b->size);
+    for (size_t i = 0; i < b->size; i++) /* text that can be delivered, and hardly compressed */
+        b->body[i] = i % 64 == 62 ? '\r' : i % 64 == 63 ? '\n' : (char)('0' + pr_rng_below(&b->rng, 75));
 }
 
 int main(int argc, char **argv)

@@ -22,7 +22,7 @@ done
 mkdir -p "$BENCH"/{bin,run,out,mnt,rootspool}
 if [ "${BENCH_BUILD:-1}" = 1 ]; then
     (cd "$root" && cmake --preset release >/dev/null && cmake --build build/release -j "$(nproc)" \
-        --target postrider postrider-ingress postrider-scheduler postrider-deliverer postrider-node -- --quiet)
+        --target postrider postrider-ingress postrider-scheduler postrider-deliverer postrider-node queue_bench -- --quiet)
 fi
 export BENCH_POSTRIDER=${BENCH_POSTRIDER:-$root/build/release/bin/postrider}
 for tool in bench_sink bench_load bench_names bench_relay fsync_probe; do

@@ -18,7 +18,7 @@ from .system import sh
 from .tools import wait_until
 
 #: work -> directory of conf/ with what Postfix needs for it
-NEEDS = {"u": "submission", "u1": "submission", "x": "signing", "sig": "signing", "r": "rspamd", **{work: "domains" for work in MANY}}
+NEEDS = {"u": "submission", "u1": "submission", "x": "signing", "sig": "signing", "r": "rspamd", "m10": "one_shard", **{work: "domains" for work in MANY}}
 DIR = f"{RUN}/extras"
 DOMAIN, SELECTOR = "src.example", "bench"
 USER, PASSWORD = "shop", "correct-horse-battery"
@@ -60,6 +60,8 @@ def postrider_config(path, need):
         config["ingress"]["milters"] = [{"name": "rspamd", "address": "inet:127.0.0.1:11332"}]
     elif need == "events":
         config["events"] = {"consumers": [{"name": "all", "type": "file", "file": {"directory": config["data_dir"] + "/events"}}]}
+    elif need == "one_shard":
+        config["queue"]["shards"] = 1
     elif need == "domains":
         del config["routes"]
         config["delivery"].update(dns={"servers": ["127.0.0.1:53"]}, refused_networks=[])

@@ -7,6 +7,7 @@ import time
 from collections import defaultdict
 
 from . import bounds, signing
+from .backlog import BACKLOGS
 from .domains import MANY
 from .system import read
 from .works import ALL, DEFERRED, PACED, SATURATION
@@ -90,11 +91,11 @@ def work_table(lines, work, rows):
                       "p99 of the 250, ms", "lost", "duplicated"],
               [[i + 1, k["led"], spread([k["pause_s"]], 2), spread([k["again_s"]], 2), k["accepted"], k["refused"], spread([k["p99_ms"]]),
                 k["lost"], k["duplicated"]] for i, k in enumerate(all_kills(v for _, v in rows))])
-    elif work == "m":
-        table(lines, ["peer", "messages", "accepted/s", "scheduler RSS MB", "after restart MB", "first page of queue list s",
+    elif work in BACKLOGS:
+        table(lines, ["peer", "messages", "accepted/s", "scheduler RSS MB", "after restart MB", "`queue list` s", "`queue shape` s", "`dest list` s",
                       "restart to first dispatch s"],
               [[p, v[0]["n"], spread([r["accept_rate"] for r in v]), spread([r["rss_scheduler_mb"] for r in v]),
-                spread([r["rss_restarted_mb"] for r in v]), spread([r["list_s"] for r in v], 2),
+                spread([r["rss_restarted_mb"] for r in v]), *(spread([r[k] for r in v], 2) for k in ("list_s", "shape_s", "dest_list_s")),
                 spread([r.get("restart_to_dispatch_s") for r in v], 2)] for p, v in rows])
     else:
         q = lambda v, k: spread([r["sink"][0]["lat_ms"][k] for r in v], 1)
@@ -109,6 +110,8 @@ def title(work):
         return f"{work}: {SATURATION[work][5]}"
     if work in MANY:
         return f"{work}: {MANY[work][2]}"
+    if work in BACKLOGS:
+        return f"{work}: {BACKLOGS[work][1]}"
     if work in DEFERRED:
         return f"{work}: {DEFERRED[work][1]}"
     if work in PACED:
@@ -116,8 +119,7 @@ def title(work):
     return {"sig": "sig: processor time of a signature with RSA-2048",
             "f": "f: 50/s for a fast destination beside a backlog for a slow one",
             "k": "k: one of three nodes was away and catches up, at full load",
-            "t": "t: kill -9 of the node that leads most, at 1,000 messages/s of 10 KB",
-            "m": "m: a million messages of 2 KB deferred on one node"}[work]
+            "t": "t: kill -9 of the node that leads most, at 1,000 messages/s of 10 KB"}[work]
 
 
 def neighbours(a, b):
@@ -233,6 +235,9 @@ class Targets:
         self.value("a million deferred: restart to first dispatch, s", "<= 5",
                    m("m", "postrider", lambda r: r.get("restart_to_dispatch_s")), at_most=5)
         self.value("a million deferred: first page of `queue list`, s", "<= 1", m("m", "postrider", lambda r: r["list_s"]), at_most=1)
+        for what, key, most in (("resident set, MB", "rss_scheduler_mb", 2000), ("start to first dispatch, s", "restart_to_dispatch_s", 50),
+                                ("`queue list`, s", "list_s", 1), ("`queue shape`, s", "shape_s", 1), ("`dest list`, s", "dest_list_s", 1)):
+            self.value(f"ten million to a million domains: {what}", f"<= {most}", m("m10", "postrider", lambda r, key=key: r.get(key)), at_most=most)
         return self.rows
 
     @staticmethod

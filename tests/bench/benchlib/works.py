@@ -2,11 +2,11 @@
 import re
 import time
 
-from . import SINK, SINK_PORT, domains, extras, signing
+from . import SINK, SINK_PORT, backlog, domains, extras, signing
+from .backlog import BACKLOGS
 from .domains import MANY
-from .system import read, resident
 from .takeover import KILL_MESSAGES, kill_leaders
-from .tools import Sink, load, smtp_source, wait_for_greeting, wait_for_messages
+from .tools import Sink, load, smtp_source, wait_for_messages
 
 #: name -> sessions, octets, recipients, connections kept open, number of messages, and what it is
 SATURATION = {
@@ -28,9 +28,8 @@ SATURATION = {
 DEFERRED = {"e": (20000, "destination down, 20,000 messages deferred, then drained"),
             "e200k": (200000, "the same with 200,000 messages")}
 PACED = {"g50": (50, 1000), "g200": (200, 2000), "g500": (500, 5000)}
-MILLION = 1000000
 CATCH_UP = 80000
-ALL = [*SATURATION, "sig", *DEFERRED, "f", *PACED, *MANY, "k", "t", "m"]
+ALL = [*SATURATION, "sig", *DEFERRED, "f", *PACED, *MANY, "k", "t", *BACKLOGS]
 SLOW_BACKLOG = 2000
 WARM_UP = 5  # the part of the messages that is sent before, unmeasured, with saturation
 
@@ -46,13 +45,13 @@ def count_of(work, peer, options):
     if work == "sig":
         return max(200, int(2 * signing.ROUNDS * signing.MESSAGES * options.scale))
     base = (SATURATION[work][4] if work in SATURATION else DEFERRED[work][0] if work in DEFERRED
-            else PACED[work][1] if work in PACED else MILLION if work == "m" else KILL_MESSAGES if work == "t" else CATCH_UP if work == "k" else 1000)
+            else PACED[work][1] if work in PACED else BACKLOGS[work][0] if work in BACKLOGS else KILL_MESSAGES if work == "t" else CATCH_UP if work == "k" else 1000)
     return max(min(base, 200), int(base * scale * options.scale))
 
 
 def wants_sink(work):
     """The destination is up from the start."""
-    return work not in DEFERRED and work not in MANY and work not in ("m", "t")
+    return work not in DEFERRED and work not in MANY and work not in BACKLOGS and work != "t"
 
 
 def wait_for_recipients(c, want, start):
@@ -174,50 +173,6 @@ def beside_slow(c):
     r["delivered"] = c.sink.counters()[0]
 
 
-def scheduler_rss(cgroup):
-    """Resident set of the process that holds the queue."""
-    sizes = [resident(p) for p in cgroup.processes() if "scheduler" in read(f"/proc/{p}/cmdline")]
-    return max(sizes, default=0) / 1e6
-
-
-def million(c):
-    """A million messages of 2 KB deferred: memory, first page of a listing, restart to the first dispatch."""
-    r = c.result
-    r["client"] = load(c.peer.address, c.n, sessions=100, size=2048, timeout=3600)
-    r["accept_rate"] = r["client"].get("accepted", 0) / max(r["client"].get("secs", 1), 0.001)
-    r["settle_s"] = settle(c, c.options.settle)
-    r["rss_scheduler_mb"] = scheduler_rss(c.cgroup)
-    start = time.time()
-    page = c.cgroup.run(c.peer.command("queue", "list"), capture_output=True, text=True)
-    r["list_s"] = time.time() - start
-    r["list_lines"] = len(page.stdout.splitlines())
-    # The processes die where they stand; the destination is there when they come back.
-    c.cgroup.kill_now()
-    c.sink = Sink(f"{SINK}:{SINK_PORT}")
-    start = time.time()
-    c.peer.start()
-    r["complete"] = first_message(c, start)
-    r["rss_restarted_mb"] = scheduler_rss(c.cgroup)
-    r["delivered"] = c.sink.counters()[0]
-
-
-def first_message(c, start):
-    """Restart to the first message at the sink; asks for a retry when all of it is deferred to later."""
-    r = c.result
-    r["greeting"] = wait_for_greeting(c.peer.address, 120)
-    r["greeting_s"] = time.time() - start
-    flushed = None
-    while time.time() - start < 300:
-        if c.sink.counters()[0] > 0:
-            r["restart_to_dispatch_s"] = time.time() - (flushed or start) + (r["greeting_s"] if flushed else 0)
-            return True
-        if flushed is None and time.time() - start > r["greeting_s"] + 5:
-            flushed = time.time()
-            c.peer.flush()
-        time.sleep(0.005)
-    return False
-
-
 def run(c):
     if c.work in SATURATION:
         saturate(c)
@@ -236,7 +191,7 @@ def run(c):
     elif c.work == "t":
         kill_leaders(c)
     else:
-        million(c)
+        backlog.run(c, settle)
 
 
 def valid(work, peer):
@@ -245,7 +200,7 @@ def valid(work, peer):
         return work in ("a", "c")
     if work in ("k", "t"):
         return peer == "postrider-three"
-    if work == "sig":
+    if work == "sig" or work in BACKLOGS:
         return peer == "postrider"
     if work in extras.NEEDS:
         return peer in ("postfix-tuned", "postrider")
@@ -253,7 +208,7 @@ def valid(work, peer):
         return work in SATURATION and work != "s"
     if peer == "none":
         return work in SATURATION and work != "s" or work in PACED
-    return work != "m" or peer == "postrider"
+    return True
 
 
 def selected(text):
