@@ -180,7 +180,8 @@ static enum ing_fate end(struct ing_book *b, struct ing_item *it, enum ing_fate 
 
 static enum ing_fate on_busy(struct ing_book *b, struct ing_item *it, pr_mono now)
 {
-    ing_shards_busy(&b->shards, it->shard);
+    if (!it->no_mail)
+        ing_shards_busy(&b->shards, it->shard);
     if (it->maybe_stored)
         return ING_FATE_WAIT; /* an earlier hand-over may be in the queue: ask again later */
     if (it->rooted || ++it->busy >= ING_TRIES || ing_book_pick(b, it->bytes, now) == ING_NO_SHARD)

@@ -33,6 +33,7 @@ enum ing_item_state { ING_ITEM_AWAY, ING_ITEM_HOMELESS, ING_ITEM_QUEUED, ING_ITE
 struct ing_item {
     uint32_t shard; /* ING_NO_SHARD: any will do */
     bool rooted;    /* set by the caller: the message's body is at that shard */
+    bool no_mail;   /* set by the caller: it is only an event, so BUSY says nothing about mail */
     uint64_t bytes; /* set by the caller before ing_book_add; counts against the window */
     /* Written by the book only. */
     enum ing_item_state state;

@@ -18,6 +18,7 @@ void ing_batch_add(struct upload *u)
     struct spool *sp = u->spool;
     u->state = UPLOAD_BOOKED;
     u->item.rooted = u->body_id != 0 || u->bound;
+    u->item.no_mail = u->tells;
     ing_book_add(&sp->book, &u->item, pr_clock_now().mono);
     sp->dirty = true;
 }

@@ -381,15 +381,14 @@ def test_nothing_is_promised_while_only_the_ingress_has_the_settings(box):
 
     def offer():
         with box.smtp(source=STRANGER) as c:
-            if c.cmd("MAIL FROM:<>") != 250:  # each thread of the ingress leaves a busy shard alone for a moment
-                return None
+            c.expect("MAIL FROM:<>", 250)  # a report that is put off does not stop other mail
             c.expect(f"RCPT TO:<{t.sender}>", 250)
             c.expect("DATA", 354)
             c.send(status("ann@dest.example", "failed", "5.1.1") + b".\r\n")
             return c.reply().code
 
     def answers():
-        return wait_until(offer), web(port, "POST", link(t), CLICK)[0]
+        return offer(), web(port, "POST", link(t), CLICK)[0]
 
     settings = {"feedback": feedback, "ingress": {"timeouts": {"commit": "3s"}}}
     plain = box.overrides
