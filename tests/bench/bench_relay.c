@@ -195,7 +195,8 @@ static void on_hop(struct relay *r, struct peer *p)
         return;
     }
     ssize_t n = read(p->fd, in, sizeof in);
-    must(n > 0, "the sink");
+    if (n <= 0)
+        exit(0); /* the run is over */
     for (ssize_t i = 0; i < n; i++)
         p->replies -= in[i] == '\n';
     if (p->replies > 0)

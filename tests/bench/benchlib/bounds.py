@@ -53,7 +53,7 @@ def line(points):
 def sizes(groups):
     """(head, rows) of a table: microseconds of processor time per message by size; the tools' own are of the runs without an MTA."""
     costs = {"none": lambda r: r["tools_cpu"] / r["n"] * 1e6}
-    names = {"none": "the tools alone", "postfix-tuned": "postfix-tuned", "postrider": "postrider"}
+    names = {"none": "the tools alone", "bare": "bare", "postfix-tuned": "postfix-tuned", "postrider": "postrider"}
     rows = []
     for peer, name in names.items():
         get = costs.get(peer, lambda r: r["cpu_per_1k"] * 1e3)

@@ -13,6 +13,9 @@ from .system import read
 from .works import ALL, DEFERRED, PACED, SATURATION
 
 ORDER = ["none", "bare", "postfix-default", "postfix-tuned", "postrider", "postrider-events", "postrider-three"]
+#: work -> times the rate of tuned Postfix
+WANTED = {"a": 11, "b": 8, "c": 10, "d": 11}
+BY_HAND = "## Measured apart"
 
 
 def load_lines(paths):
@@ -187,7 +190,8 @@ class Targets:
                    m("a", "postrider", written), at_most=1.3)
         for w in [w for w in "ac" if (w, "postrider-events") in self.g]:
             self.pairs(f"work {w} with the event log and a file consumer, against without", ">= 0.95", (w, "postrider-events"), (w, "postrider"), rate, 0.95)
-        for w, wanted in (("b40", None), ("b", 8), ("b150", None), ("b1m", None), ("b25m", None), ("c", 10), ("d", 11)):
+        for w in ("b40", "b", "b150", "b1m", "b25m", "c", "d"):
+            wanted = WANTED.get(w)
             if (w, "postrider") in self.g:
                 self.pairs(f"{SATURATION[w][5]}: against tuned Postfix", f">= {wanted}" if wanted else "", (w, "postrider"), (w, "postfix-tuned"),
                            rate, wanted)
@@ -252,23 +256,26 @@ def machine():
     return f"{processors} x {model}, {memory} GiB, Linux {platform.release()}"
 
 
-def bound(groups):
-    """Where the processor time of a message goes in work a, and what the two SMTP dialogues alone would leave."""
-    ours, none = groups.get(("a", "postrider")), groups.get(("a", "none"))
-    if not ours or not none:
-        return []
-    micro = lambda v, get: statistics.median(get(r) / r["n"] * 1e6 for r in v)
-    hop, tools = micro(none, lambda r: r["tools_cpu"]), micro(ours, lambda r: r["tools_cpu"])
-    own = statistics.median(r["cpu_per_1k"] for r in ours) * 1e3
-    n = os.cpu_count()
-    return ["## What bounds it", "",
-            f"Processor time. A message that goes from the client straight to the sink costs the two {hop:.0f} µs; through an MTA it makes "
-            f"two such ways, and one that did nothing but speak SMTP would end near {n * 1e6 / (2 * hop):,.0f}/s on these {n} processors. "
-            f"In work a client and sink take {tools:.0f} µs of each message, Postrider {own:.0f} µs for its part of both dialogues, the "
-            "replicated log, the queue and the limits.", "",
-            "When a backlog is drained half of the work is done already, for Postfix too: its rate doubles, so the ratio is smaller than "
-            "end to end. At 200 messages/s both wait for a sync of the disk and for two dialogues, and for little else: with a quick disk "
-            "p99 is a few milliseconds for either.", ""]
+def limit(lines, groups):
+    """Postrider between Postfix and the least that an MTA must do."""
+    rate = lambda r: r["e2e_rate"]
+    ratio = lambda w, a, b: spread([rate(x) / rate(y) for x, y in neighbours(groups.get((w, a), []), groups.get((w, b), []))], 2)
+    rows = [[w, WANTED.get(w) or "", ratio(w, "bare", "postfix-tuned"), ratio(w, "postrider", "postfix-tuned"), ratio(w, "postrider", "bare")]
+            for w in SATURATION if (w, "bare") in groups]
+    if not rows:
+        return
+    lines += ["## What bounds it", "",
+              "`bare` only writes each message to the disk, answers 250 and passes it on: no checks, no queue, no limits, no log. "
+              "It shows what this machine allows an MTA, while client and sink use the same processors.", ""]
+    table(lines, ["work", "wanted, against Postfix", "bare against Postfix", "Postrider against Postfix", "Postrider against bare"], rows)
+    lines += ["When a backlog is drained half of the work is done already, for Postfix too: its rate doubles, so the ratio is smaller than "
+              "end to end. With many domains each message also needs two look-ups and a connection of its own.", ""]
+
+
+def kept(path):
+    """What was added by hand at the end of the last report."""
+    _, head, rest = read(path).partition(BY_HAND) if os.path.exists(path) else ("", "", "")
+    return [head + rest] if head else []
 
 
 def more_tables(lines, groups):
@@ -289,7 +296,7 @@ def write(path, command, files):
              "The processors are shared by client, MTA and sink: ratios within one run mean something, single rates do not. "
              "Figures are the median over runs that alternate between the peers, with minimum and maximum.", "", "## Targets", ""]
     table(lines, ["what", "wanted", "measured", "holds"], Targets(groups).fill())
-    lines += bound(groups)
+    limit(lines, groups)
     more_tables(lines, groups)
     for work in ALL:
         rows = [(p, groups[work, p]) for p in ORDER if (work, p) in groups]
@@ -306,5 +313,6 @@ def write(path, command, files):
     failed = [f"{r['peer']} {r['work']}: {r['error']}" for r in results if r.get("error")]
     if failed:
         lines += ["Runs that failed: " + "; ".join(failed) + ".", ""]
+    lines += kept(path)
     with open(path, "w", encoding="utf-8") as f:
         f.write("\n".join(lines))
