@@ -3,6 +3,8 @@ find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 
 function(pr_dependency name spec)
+    # From its cache CMake 3.25 puts libzmq's -isystem in another place than the first time, and everything would be compiled again.
+    unset(__pkg_config_checked_${name} CACHE)
     pkg_check_modules(${name} REQUIRED IMPORTED_TARGET "${spec}")
     add_library(dep_${name} INTERFACE)
     target_link_libraries(dep_${name} INTERFACE PkgConfig::${name} Threads::Threads)
