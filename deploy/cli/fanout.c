@@ -294,6 +294,8 @@ void cli_api_merge_shape(json_t *into, const json_t *answer)
             add_shape(mine, d);
     }
     json_decref(known);
+    if (json_is_false(json_object_get(answer, "complete")))
+        (void)json_object_set_new(into, "complete", json_false());
     if (all != NULL)
         add_shape(all, json_object_get(answer, "all"));
     else if (json_object_get(answer, "all") != NULL)

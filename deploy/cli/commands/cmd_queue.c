@@ -259,6 +259,14 @@ static void print_shape(const struct cli *c, const json_t *o, struct pr_buf *out
     cli_table_fini(&t);
 }
 
+static int tell_if_partial(const struct cli *c, const json_t *o)
+{
+    (void)c;
+    if (json_is_false(json_object_get(o, "complete")))
+        (void)fprintf(stderr, "The queue is too large: only a part of it was counted. `postrider dest list` shows the largest destinations.\n");
+    return CLI_OK;
+}
+
 int cli_cmd_queue_shape(struct cli *c)
 {
     struct pr_buf path = {0};
@@ -270,7 +278,8 @@ int cli_cmd_queue_shape(struct cli *c)
                                .merge = cli_api_merge_shape,
                                .rows = "destinations",
                                .name = "destination",
-                               .print = print_shape};
+                               .print = print_shape,
+                               .verdict = tell_if_partial};
     int code = cli_view(c, &v);
     pr_buf_fini(&path);
     return code;
