@@ -271,21 +271,6 @@ int pr_bus_send(struct pr_bus *b, struct pr_slice peer, struct pr_slice header, 
     return send_all(b, peer, header, &m);
 }
 
-int pr_bus_forward(struct pr_bus *b, struct pr_slice peer, struct pr_slice header, struct pr_bus_msg *m)
-{
-    int rc = PR_ECLOSED;
-    zmq_msg_t payload;
-    (void)zmq_msg_init(&payload);
-    (void)zmq_msg_move(&payload, &m->frames[1]);
-    bool empty = zmq_msg_size(&payload) == 0;
-    if (!b->closing)
-        rc = send_all(b, peer, header, empty ? NULL : &payload);
-    if (b->closing || empty)
-        (void)zmq_msg_close(&payload);
-    pr_bus_msg_free(m); /* freed last, because peer and header may point into it */
-    return rc;
-}
-
 static int send_given(struct pr_bus *b, struct pr_slice peer, struct pr_slice header, struct pr_buf bytes, pr_bus_free_fn *free_fn, void *hint)
 {
     zmq_msg_t m;

@@ -104,8 +104,6 @@ typedef void pr_bus_free_fn(void *bytes, void *hint);
 PR_MUST_USE int pr_bus_send_given(struct pr_bus *b, struct pr_slice header, void *bytes, size_t len, pr_bus_free_fn *free_fn, void *hint);
 /* As pr_bus_send, with a payload that is not copied. Takes a reference of its own. */
 PR_MUST_USE int pr_bus_send_shared(struct pr_bus *b, struct pr_slice peer, struct pr_slice header, struct pr_shared *payload);
-/* As pr_bus_send, but sends the payload of another message without copying it. Takes over m. */
-PR_MUST_USE int pr_bus_forward(struct pr_bus *b, struct pr_slice peer, struct pr_slice header, struct pr_bus_msg *m);
 
 /* Counts and reports a message that names another sender than its key. */
 void pr_bus_spoofed(struct pr_bus *b, const struct pr_bus_msg *m);

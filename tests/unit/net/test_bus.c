@@ -21,7 +21,7 @@ struct fixture {
     uint64_t bytes;
     char last_peer[PR_BUS_PEER_MAX + 1];
     struct pr_buf last_header, last_payload;
-    bool echo, forward, share;
+    bool echo, share;
 };
 
 static void keep(struct pr_buf *b, struct pr_slice s)
@@ -39,17 +39,14 @@ static void on_router_msg(void *data, struct pr_bus *bus, struct pr_bus_msg *m)
     (void)snprintf(f->last_peer, sizeof f->last_peer, "%.*s", PR_SLICE_ARG(peer));
     keep(&f->last_header, pr_bus_msg_header(m));
     keep(&f->last_payload, pr_bus_msg_payload(m));
-    if (f->forward) {
-        /* peer and header are the message's own */
-        assert_int_equal(pr_bus_forward(bus, peer, pr_bus_msg_header(m), m), 0);
-        return;
-    }
     if (f->share) {
         struct pr_shared *payload = pr_bus_msg_share(m);
         assert_ptr_equal(payload->bytes.ptr, pr_bus_msg_payload(m).ptr);
         pr_bus_msg_free(m);
         assert_true(pr_slice_eq(payload->bytes, pr_buf_slice(&f->last_payload)));
-        assert_int_equal(pr_bus_send_shared(bus, PR_SLICE_LIT("nobody"), PR_SLICE_LIT("lost"), payload), PR_EUNAVAIL);
+        assert_int_equal(pr_bus_send_shared(bus, PR_SLICE_LIT("nobody"), PR_SLICE_LIT("lost"), pr_shared_ref(payload)), PR_EUNAVAIL);
+        assert_int_equal(atomic_load(&payload->refs), 2); /* it has given back its own, and only that */
+        pr_shared_unref(payload);
         assert_int_equal(pr_bus_send_shared(bus, pr_slice_str(f->last_peer), PR_SLICE_LIT("shared"), payload), 0);
         pr_shared_unref(payload);
         return;
@@ -222,8 +219,6 @@ static void test_reply_in_callback(void **state)
     d.to_send = 999;
     RUN_UNTIL(&f.loop, d.n == 1000);
     assert_int_equal(f.n, 1000);
-    f.echo = false;
-    f.forward = true;
     struct pr_buf payload = {0};
     for (unsigned i = 0; i < 5000; i++)
         pr_buf_char(&payload, 'x');
@@ -233,7 +228,6 @@ static void test_reply_in_callback(void **state)
     assert_int_equal(f.bytes, 5000);
     assert_int_equal(send_text(&d, "without"), 0);
     RUN_UNTIL(&f.loop, d.n == 1002);
-    f.forward = false;
     f.share = true;
     for (unsigned i = 0; i < PR_SHARED_MIN; i++)
         pr_buf_char(&payload, (char)i);
