@@ -2,10 +2,8 @@
 #include "common/raftlog/disk_format.h"
 
 #include <string.h>
+/* Not xxh_x86dispatch.h: it uses AVX-512, for which some processors lower their clock, and then all mail is a fifth slower. */
 #include <xxhash.h>
-#if defined(__x86_64__) && __has_include(<xxh_x86dispatch.h>)
-#include <xxh_x86dispatch.h> /* the same sums, by the widest instructions that the processor has */
-#endif
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
