@@ -252,6 +252,6 @@ void sched_job_to_issue(const struct sched *s, const struct job *j, struct sched
 {
     *ret = (struct sched_issue){.ref = {j->key.msg_id, j->key.group, j->attempt_id}, .lane = j->connection,
                                 .holder = j->lane->holder, .boot_id = j->boot_id, .issued = s->now.wall,
-                                .alone = sched_quota_alone(j->flow->queue)};
+                                .pool = j->dest->ref.pool, .alone = sched_quota_alone(j->flow->queue)};
     sched_job_to_row(j, &ret->row);
 }

@@ -71,6 +71,7 @@ struct sched_issue {
     uint32_t lane; /* connection */
     uint64_t holder, boot_id;
     pr_wall issued;
+    struct pr_slice pool; /* whose credit and ticket it has used, wherever its flow has moved since; borrowed until the next event */
     bool alone; /* its tenant may have so many messages on their way: each has a connection of its own */
 };
 

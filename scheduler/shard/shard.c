@@ -438,6 +438,7 @@ static void shard_free(struct shard *s)
     pr_free(s->has_source);
     pr_arena_fini(&s->turn);
     pr_arena_fini(&s->demand_arena);
+    pr_arena_fini(&s->job_arena);
     for (size_t i = 0; i < s->n_acks; i++)
         pr_free(s->acks[i].items);
     for (size_t i = 0; i < s->n_result_acks; i++)

@@ -217,6 +217,7 @@ struct shard {
     struct wire_demand_item *demands; /* their names are in demand_arena */
     size_t n_demands, cap_demands;
     struct pr_arena demand_arena;
+    struct pr_arena job_arena; /* the pools of `jobs` */
 
     bool check_wanted;
     pr_wall check_until;

@@ -64,7 +64,8 @@ static void do_send_job(void *data, const struct sched_issue *issue)
         s->cap_jobs = s->cap_jobs == 0 ? 64 : s->cap_jobs * 2;
         s->jobs = pr_realloc(s->jobs, s->cap_jobs * sizeof *s->jobs);
     }
-    s->jobs[s->n_jobs++] = *issue;
+    s->jobs[s->n_jobs] = *issue;
+    s->jobs[s->n_jobs++].pool = issue->pool.len == 0 ? PR_SLICE_LIT("") : pr_arena_dup(&s->job_arena, issue->pool);
     sched_shard_note_sent(s, issue);
     pr_metric_inc1(s->o.metrics, SM_DISPATCHES, SM_DISPATCH_OK);
     pr_metric_observe(s->o.metrics, SM_LATENESS, 0, 0, 0,
@@ -178,7 +179,7 @@ static int build_job(struct shard *s, const struct sched_issue *issue, struct pr
         .attempt_id = issue->ref.attempt_id,
         .attempt = issue->row.attempt + 1,
         .destination = f == NULL ? q.group.domain : pr_slice_str(f->destination),
-        .pool = pr_slice_str(f == NULL ? "" : f->source),
+        .pool = issue->pool,
         .site = sched_shard_site_of(f),
         .envelope = q.msg.envelope,
         .recipients = pr_arena_dup(&s->turn, pr_buf_slice(&recipients)),
@@ -264,6 +265,7 @@ void sched_shard_flush_jobs(struct shard *s)
         if (s->jobs[i].lane != 0)
             flush_lane(s, s->jobs[i].lane, i);
     s->n_jobs = 0;
+    pr_arena_fini(&s->job_arena);
 }
 
 void sched_shard_on_body_get(struct shard *s, const struct peer *from, const struct wire_body_get *m)

@@ -15,6 +15,7 @@ struct shell {
     struct sched_row *rows; /* the caller files rows in key order, so they stay sorted */
     size_t n_rows, cap_rows;
     struct sched_issue issues[SHELL_ISSUES]; /* since shell_clear */
+    struct sched_issue sent; /* the last one */
     size_t n_issues, n_sent, n_freed, n_demands, n_scans, n_scanned;
     struct sched_tickets tickets; /* for destinations whose name begins with "few" */
 };
@@ -65,7 +66,7 @@ static inline void shell_issue(void *data, const struct sched_issue *issue)
 static inline void shell_send(void *data, const struct sched_issue *issue)
 {
     struct shell *sh = data;
-    (void)issue;
+    sh->sent = *issue;
     sh->n_sent++;
 }
 

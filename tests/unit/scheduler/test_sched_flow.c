@@ -237,6 +237,24 @@ static void test_demand_is_repeated(void **state)
     shell_free(sh);
 }
 
+/* If it left from the flow's new source, it would do so without a ticket of that one. */
+static void test_job_keeps_the_source_that_it_was_issued_for(void **state)
+{
+    struct shell *sh = shell_new(NULL);
+    (void)state;
+    shell_flow(sh, 1, MAIL_CLASS_NORMAL, "t", "d");
+    shell_lane(sh, 1, 10);
+    shell_credit(sh, 1, "d", 1);
+    shell_file(sh, 1, 1, sh->now.wall.ms, 1000);
+    assert_int_equal(sh->n_issues, 1);
+    sched_flow_moved(sh->sched, sh->now, 1, PR_SLICE_LIT("d"), PR_SLICE_LIT("new"));
+    sched_issue_done(sh->sched, sh->now, &sh->issues[0].ref, true);
+    assert_int_equal(sh->n_sent, 1);
+    assert_true(pr_slice_eq_str(sh->sent.pool, "p"));
+    sched_check_invariants(sh->sched);
+    shell_free(sh);
+}
+
 /* A million flows are a few hundred bytes each. */
 static void test_compact(void **state)
 {
@@ -252,6 +270,7 @@ int main(void)
         cmocka_unit_test(test_bounded),  cmocka_unit_test(test_due_or_not), cmocka_unit_test(test_window_grows), cmocka_unit_test(test_eviction),
         cmocka_unit_test(test_counting), cmocka_unit_test(test_late_row),     cmocka_unit_test(test_compact),
         cmocka_unit_test(test_flush_of_one_flow), cmocka_unit_test(test_demand_is_repeated),
+        cmocka_unit_test(test_job_keeps_the_source_that_it_was_issued_for),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
