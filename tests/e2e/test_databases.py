@@ -161,24 +161,27 @@ def test_no_query_in_clear_where_tls_is_required(server, tmp_path):
 
 def test_no_login_in_clear_where_tls_is_required(server, tmp_path):
     """This server has no TLS. What it is sent is seen on the way."""
-    with socket.create_server(("127.0.0.1", 0)) as between:
-        def seen(tls):
-            sent = bytearray()
+    def seen(tls):
+        sent = bytearray()
+        between = socket.create_server(("127.0.0.1", 0))
+        address = f"127.0.0.1:{between.getsockname()[1]}"
 
-            def relay():
-                with between.accept()[0] as client, socket.create_connection(("127.0.0.1", server.port)) as far:
-                    while data := (source := select.select([client, far], [], [])[0][0]).recv(65536):
-                        (far if source is client else client).sendall(data)
-                        sent.extend(data if source is client else b"")
+        def relay():
+            with between:
+                client = between.accept()[0]
+            with client, socket.create_connection(("127.0.0.1", server.port)) as far:
+                while data := (source := select.select([client, far], [], [])[0][0]).recv(65536):
+                    (far if source is client else client).sendall(data)
+                    sent.extend(data if source is client else b"")
 
-            thread = threading.Thread(target=relay, daemon=True)
-            thread.start()
-            t = Tables(tmp_path, [table(server, "t", ALIASES, servers=[f"127.0.0.1:{between.getsockname()[1]}"], tls=tls, timeout="30s")])
-            code = t.run("table", "query", "t", "info@shop.example").returncode
-            thread.join(30)
-            return code, b"postfix" in sent
+        thread = threading.Thread(target=relay, daemon=True)
+        thread.start()
+        t = Tables(tmp_path, [table(server, "t", ALIASES, servers=[address], tls=tls, timeout="30s" if tls == "auto" else "3s")])
+        code = t.run("table", "query", "t", "info@shop.example").returncode
+        thread.join(30)
+        return code, b"postfix" in sent
 
-        assert [seen(tls) for tls in ("auto", "required", "verified")] == [(0, True), (5, False), (5, False)]
+    assert [seen(tls) for tls in ("auto", "required", "verified")] == [(0, True), (5, False), (5, False)]
 
 
 def test_check_names_what_is_wrong(server, tmp_path):

@@ -90,7 +90,7 @@ def test_listed_and_forgotten(shared, mx, domain):
     shared.submit(f"u@{domain}")
     one, = wait_until(lambda: cli.json("reply", "heard", domain), 20, "known")
     assert (one["about"], one["rule"], one["destination"]) == ("source", "enough", domain) and "enough from you" in one["reply"]
-    assert shared.log("scheduler").events("silence", dest=domain, rule="enough")
+    wait_until(lambda: shared.log("scheduler").events("silence", dest=domain, rule="enough"), 20, "it is logged")
     assert shared.api.get(f"/api/v1/destinations/{domain}")["silences"] == [one] == cli.json("reply", "heard", domain.upper() + ".")
     assert cli.run("reply", "forget", domain, "tenant", "acme").returncode == 3
     assert "enough" in cli.ok("reply", "heard")
