@@ -116,7 +116,7 @@ bool pr_unsubscribe_read(const struct feedback_keys *keys, struct pr_slice token
     return ok && parse(pr_buf_slice(room), ret);
 }
 
-/* Both encodings write name and value as they are. The token proves the right; this only tells a click from a program that
+/* Without escapes, both encodings have name and value as they are. The token proves the right; this only tells a click from a program that
  * posts to any link. */
 bool pr_unsubscribe_is_asked(struct pr_slice body)
 {

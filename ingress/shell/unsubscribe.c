@@ -5,6 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/feedback.h"
 #include "common/feedback/unsubscribe.h"
+#include "common/http/route.h"
 #include "common/net/clock.h"
 #include "ingress/shell/http_door.h"
 #include "ingress/shell/telling.h"
@@ -138,7 +139,11 @@ static void answer(const struct unsubscribe *s, enum im_unsubscribe result, stru
 static enum im_unsubscribe on_post(struct unsubscribe *s, const struct pr_config *c, const struct pr_http_request *req, const struct unsubscribe_wish *w)
 {
     char id[WIRE_QUEUE_ID_LEN + 1];
-    if (!pr_unsubscribe_is_asked(pr_http_body(req)))
+    struct pr_buf form = {0};
+    pr_http_unescape(pr_http_body(req), &form);
+    bool asked = pr_unsubscribe_is_asked(pr_buf_slice(&form));
+    pr_buf_fini(&form);
+    if (!asked)
         return IM_UNSUBSCRIBE_BAD_REQUEST;
     bool done = commit(s, c, w);
     pr_wire_queue_id_format(w->shard, w->msg_id, id);

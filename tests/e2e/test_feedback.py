@@ -324,6 +324,8 @@ def test_unsubscribe(b, fresh):
     form = '--x\r\nContent-Disposition: form-data; name="List-Unsubscribe"\r\n\r\nOne-Click\r\n--x--\r\n'
     assert web(b.web, "POST", path.removeprefix("/leave"), form, "multipart/form-data; boundary=x")[0] == 200
     assert len(events(b, "unsubscribed", recipient=fresh)) == 2
+    assert web(b.web, "POST", path, "List%2DUnsubscribe=One%2dClick")[0] == 200
+    assert web(b.web, "POST", path, "List%252DUnsubscribe=One%2")[0] == 400
 
 
 def test_nothing_is_promised_while_the_queue_is_silent(b, fresh):
