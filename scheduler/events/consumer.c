@@ -35,7 +35,7 @@ struct consumer {
     struct consumer *before;
     pthread_t thread;
     bool has_thread;
-    _Atomic bool dismissed, interrupt;
+    _Atomic bool dismissed, retired, interrupt;
     _Atomic bool ended; /* it commits nothing more; `done` comes when the outlet is closed too */
 
     pthread_mutex_t node_lock;
@@ -331,6 +331,16 @@ static void follow_predecessor(struct consumer *k)
     k->before = NULL;
 }
 
+static void retire(struct run *r)
+{
+    struct pr_buf why = {0};
+    if (r->outlet != NULL && r->ops->retire != NULL && r->ops->retire(r->outlet, &why) != 0 && enter(r->k)) {
+        note_error(r, pr_buf_cstr(&why), false);
+        leave(r->k);
+    }
+    pr_buf_fini(&why);
+}
+
 static void *consume(void *data)
 {
     static const struct outlet_ops *const outlets[PR_CONSUMER_TYPE_NR] = {&sched_outlet_file, &sched_outlet_webhook, &sched_outlet_kafka};
@@ -351,6 +361,8 @@ static void *consume(void *data)
         settle(&r, true);
         leave(k);
     }
+    if (atomic_load(&k->retired))
+        retire(&r);
     atomic_store(&k->ended, true);
     if (r.outlet != NULL)
         r.ops->close(r.outlet);
@@ -478,8 +490,14 @@ bool sched_consumer_keep(struct consumer *k, const struct pr_config *config, con
     return keep;
 }
 
-void sched_consumer_dismiss(struct consumer *k)
+bool sched_consumer_same_target(const struct consumer *a, const struct consumer *b)
 {
+    return pr_slice_eq(pr_buf_slice(&a->target), pr_buf_slice(&b->target));
+}
+
+void sched_consumer_dismiss(struct consumer *k, bool retired)
+{
+    atomic_store(&k->retired, retired);
     atomic_store(&k->dismissed, true);
     interrupt(k);
 }

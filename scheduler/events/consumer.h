@@ -31,8 +31,9 @@ uint64_t sched_consumer_missed(struct shard *home, const char *name);
 
 /* After a reload. False: its settings are other ones now, and it needs a successor. */
 bool sched_consumer_keep(struct consumer *k, const struct pr_config *config, const struct pr_conf_consumer *conf, struct pr_replies *rules);
-/* Tells the thread to end, and returns at once. */
-void sched_consumer_dismiss(struct consumer *k);
+/* Tells the thread to end, and returns at once. retired: nobody will send to its target any more, also after a start. */
+void sched_consumer_dismiss(struct consumer *k, bool retired);
+bool sched_consumer_same_target(const struct consumer *a, const struct consumer *b);
 /* True: the thread has ended by that time (0: now). Then, or after sched_consumer_abandon, only sched_consumer_unref is left. */
 bool sched_consumer_join(struct consumer *k, pr_mono until);
 void sched_consumer_abandon(struct consumer *k);

@@ -36,17 +36,19 @@ static struct consumer *list_find(const struct consumer_list *l, const char *nam
 
 /* ---- the main loop ---- */
 
-static void replace(struct consumers *c, struct consumer_list fresh)
+static void replace(struct consumers *c, struct consumer_list fresh, bool stopping)
 {
     pthread_mutex_lock(&c->lock);
     struct consumer_list old = c->active;
     c->active = fresh;
     pthread_mutex_unlock(&c->lock);
-    for (size_t i = 0; i < old.n; i++)
-        if (list_find(&fresh, sched_consumer_name(old.items[i])) != old.items[i]) {
-            sched_consumer_dismiss(old.items[i]);
-            list_add(&c->dismissed, old.items[i]);
-        }
+    for (size_t i = 0; i < old.n; i++) {
+        struct consumer *k = old.items[i], *next = list_find(&fresh, sched_consumer_name(k));
+        if (next == k)
+            continue;
+        sched_consumer_dismiss(k, !stopping && (next == NULL || !sched_consumer_same_target(k, next)));
+        list_add(&c->dismissed, k);
+    }
     pr_free(old.items);
 }
 
@@ -87,7 +89,7 @@ void sched_consumers_configure(struct consumers *c, struct pr_config *config)
         list_add(&fresh, k);
     }
     pr_replies_free(rules);
-    replace(c, fresh);
+    replace(c, fresh, false);
     reap(c, (pr_mono){0});
 }
 
@@ -95,7 +97,7 @@ void sched_consumers_stop(struct consumers *c)
 {
     if (c == NULL)
         return;
-    replace(c, (struct consumer_list){.n = 0});
+    replace(c, (struct consumer_list){.n = 0}, true);
     reap(c, pr_mono_add(pr_clock_now().mono, STOP_MS));
     for (size_t i = 0; i < c->dismissed.n; i++) {
         pr_warn(c->log, "consumer_abandoned", PR_S("consumer", sched_consumer_name(c->dismissed.items[i])),

@@ -38,6 +38,8 @@ struct outlet_ops {
     int (*send)(void *outlet, const struct outlet_batch *b, struct outlet_failure *reterr);
     /* Work between batches, on every node; running: the consumer runs on this one. */
     int (*tend)(void *outlet, bool running, struct pr_buf *reterr_why);
+    /* Before close, if a reload has left nobody who sends to the same place. It is not interrupted. May be NULL. */
+    int (*retire)(void *outlet, struct pr_buf *reterr_why);
     void (*close)(void *outlet);
 };
 

@@ -206,6 +206,23 @@ static int tend(void *outlet, bool running, struct pr_buf *reterr_why)
     return explain(f, rc, reterr_why);
 }
 
+/* Collectors take closed files only. If another node holds the lock, the last of them does it. */
+static int retire(void *outlet, struct pr_buf *reterr_why)
+{
+    static const _Atomic bool never = false;
+    struct files *f = outlet;
+    struct held h = {.dir = -1, .lock = -1, .file = -1};
+    int rc = hold(f, &h);
+    if (rc == 0 && (rc = open_current(f, &h, 0)) == 0 && h.size > f->header.len)
+        rc = rotate(f, &h);
+    if (rc == ENOENT && h.lock >= 0)
+        rc = 0;
+    while (rc == 0 && f->untidy)
+        rc = sched_closed_files_tidy(&f->closed, h.dir, &never, &f->untidy);
+    release(&h);
+    return explain(f, rc == ENOENT || rc == EWOULDBLOCK ? 0 : rc, reterr_why);
+}
+
 static void *open_files(const struct outlet_setup *s)
 {
     struct files *f = pr_new(struct files);
@@ -228,4 +245,4 @@ static void close_files(void *outlet)
     pr_free(f);
 }
 
-const struct outlet_ops sched_outlet_file = {.open = open_files, .send = send_batch, .tend = tend, .close = close_files};
+const struct outlet_ops sched_outlet_file = {.open = open_files, .send = send_batch, .tend = tend, .retire = retire, .close = close_files};

@@ -5,6 +5,7 @@ import itertools
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import threading
@@ -156,6 +157,27 @@ def test_files_are_rotated_compressed_and_deleted(feed):
     wait_until(lambda: not os.path.exists(f"{feed.folder}/{feed.name}.jsonl") and len(closed_files(feed.folder, feed.name)) == 2)
     older, newest = closed_files(feed.folder, feed.name)
     assert older == closed[-1] and newest.endswith(".jsonl") and set(foreign) <= set(os.listdir(feed.folder))
+
+
+def test_a_file_that_nobody_writes_any_more_is_closed(feed):
+    def files():
+        return [re.sub(r"-2\w+Z", "-TIME", n) for n in sorted(os.listdir(feed.folder)) if not n.endswith(".lock")]
+
+    feed.configure(feed.file())
+    feed.send()
+    feed.written(2)
+    feed.configure(feed.file(keep=5))  # the same file
+    feed.send()
+    feed.written(4)
+    feed.box.restart("scheduler")
+    assert files() == [f"{feed.name}.jsonl"]
+    feed.configure(feed.file(format="csv"))
+    feed.send()
+    wait_until(lambda: files() == [f"{feed.name}-TIME.jsonl.gz", f"{feed.name}.csv"], 30, files)
+    feed.caught_up()
+    feed.configure()
+    wait_until(lambda: files() == [f"{feed.name}-TIME.jsonl.gz", f"{feed.name}-TIME.csv.gz"], 30, files)
+    assert len(subprocess.check_output(["gzip", "-dc", *closed_files(feed.folder, feed.name)]).splitlines()) == 4 + 1 + 2
 
 
 def test_a_torn_line_is_cut(feed):
