@@ -1,6 +1,7 @@
 /* Rewrites one address after the other with the state machine of common/mail, the sender first. A table may answer
  * later; on_found then continues. */
 #include "common/base/alloc.h"
+#include "common/conf/suppression.h"
 #include "common/feedback/facts.h"
 #include "ingress/shell/injection.h"
 #include "ingress/shell/suppressed.h"
@@ -205,7 +206,7 @@ static void finish(void *data)
     struct injection_names *n = &in->names;
     if (n->lookups->config->ingress.hosted.n_tables > 0 && !find_ways(in, finish))
         return;
-    if (in->trouble == INJECTION_OK && ing_suppressed_refused(n->lookups->config) && pr_mail_suppression_applies(&in->envelope) &&
+    if (in->trouble == INJECTION_OK && pr_conf_suppression_refuses(n->lookups->config) && pr_mail_suppression_applies(&in->envelope) &&
         !leave_out_listed(in, finish))
         return;
     if (in->trouble == INJECTION_NO_USER)

@@ -18,11 +18,6 @@ struct suppressed {
     struct question questions[];
 };
 
-bool ing_suppressed_refused(const struct pr_config *config)
-{
-    return config->suppression.enabled && config->suppression.at_injection == PR_SUPPRESSED_REFUSE;
-}
-
 static void take_answer(struct question *q)
 {
     q->waits = false;

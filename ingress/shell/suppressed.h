@@ -11,9 +11,6 @@
 struct worker;
 struct suppressed;
 
-/* Does the ingress refuse such recipients? */
-bool ing_suppressed_refused(const struct pr_config *config);
-
 /* like: all but the address. The addresses are borrowed until return. `done` is called with the last answer, unless none is awaited on
  * return (ing_suppressed_waits). It may free the questions. */
 struct suppressed *ing_suppressed_ask(struct worker *w, const struct mail_suppress_query *like, const struct pr_slice *addresses, size_t n,

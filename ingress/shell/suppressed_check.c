@@ -2,6 +2,7 @@
 #include "ingress/shell/suppressed_check.h"
 
 #include "common/base/alloc.h"
+#include "common/conf/suppression.h"
 #include "ingress/shell/connection_internal.h"
 #include "ingress/shell/suppressed.h"
 
@@ -18,7 +19,7 @@ struct suppressed_rcpts {
 unsigned ing_suppressed_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     (void)listener;
-    return ing_suppressed_refused(config) ? 1u << ING_AT_MAIL | 1u << ING_AT_RCPT : 0;
+    return pr_conf_suppression_refuses(config) ? 1u << ING_AT_MAIL | 1u << ING_AT_RCPT : 0;
 }
 
 void ing_suppressed_abort(struct connection *c)

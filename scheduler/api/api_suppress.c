@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/suppression.h"
 #include "common/mail/address.h"
 #include "common/net/clock.h"
 #include "common/queue/event_read.h"
@@ -113,7 +114,7 @@ static int write_list(struct node *n, struct pr_slice address, struct listing *l
     for (unsigned i = 0; i < MAIL_CAUSE_NR; i++)
         total += counts.entries[i];
     struct pr_config *c = sched_node_config(n);
-    pr_buf_printf(l->out, "],\"enabled\":%s,\"total\":%" PRIu64 ",\"next\":%s", sched_suppress_on(c) ? "true" : "false", total,
+    pr_buf_printf(l->out, "],\"enabled\":%s,\"total\":%" PRIu64 ",\"next\":%s", pr_conf_suppression_on(c) ? "true" : "false", total,
                   cursor->len == 0 ? "null" : "\"");
     pr_config_unref(c);
     for (size_t i = 0; i < cursor->len; i++)
@@ -408,7 +409,7 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
         pr_http_error(out, 400, "bad_addresses", "addresses is a list of 1 to %d addresses", ADDRESSES_MAX);
     else if (c.removes && (json_object_get(body, "cause") != NULL || json_object_get(body, "for_s") != NULL))
         pr_http_error(out, 400, "invalid", "cause and for_s are for add only: remove takes the entries of all causes");
-    else if (!sched_suppress_on(config))
+    else if (!pr_conf_suppression_on(config))
         pr_http_error(out, 409, "not_enabled", "there is no suppression list: set suppression.enabled to true and reload");
     else if (shard == UINT32_MAX)
         pass_on(n, req, out);

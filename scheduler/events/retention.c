@@ -3,6 +3,7 @@
 #include "scheduler/events/retention.h"
 
 #include "common/base/alloc.h"
+#include "common/conf/suppression.h"
 #include "common/queue/event_read.h"
 #include "scheduler/events/position.h"
 #include "scheduler/shard/shard_suppress.h"
@@ -30,7 +31,7 @@ static struct slowest slowest_reader(struct event_shards shards, const struct pr
         const char *name = c->events.consumers[i].name;
         consider(shards.items[sched_position_home(name, shards.n)], name, shard, &s);
     }
-    for (uint32_t i = 0; sched_suppress_on(c) && i < shards.n; i++)
+    for (uint32_t i = 0; pr_conf_suppression_on(c) && i < shards.n; i++)
         consider(shards.items[i], POSITION_OF_SUPPRESSION, shard, &s);
     return s;
 }

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/suppression.h"
 #include "common/net/clock.h"
 #include "common/queue/event_read.h"
 #include "common/queue/suppress_read.h"
@@ -197,9 +198,9 @@ static bool rest(struct suppressor *x, bool more)
     until.tv_sec += until.tv_nsec / 1000000000L;
     until.tv_nsec %= 1000000000L;
     pthread_mutex_lock(&x->lock);
-    if (!x->stopping && x->next_config == NULL && sched_suppress_on(x->config))
+    if (!x->stopping && x->next_config == NULL && pr_conf_suppression_on(x->config))
         (void)pthread_cond_timedwait(&x->wake, &x->lock, &until);
-    while (!x->stopping && x->next_config == NULL && !sched_suppress_on(x->config))
+    while (!x->stopping && x->next_config == NULL && !pr_conf_suppression_on(x->config))
         pthread_cond_wait(&x->wake, &x->lock);
     struct pr_config *config = x->next_config;
     bool stopping = x->stopping;
@@ -218,13 +219,13 @@ static void *run(void *data)
 {
     struct suppressor *x = data;
     for (bool more = false; rest(x, more);)
-        more = sched_suppress_on(x->config) && feed_all(x);
+        more = pr_conf_suppression_on(x->config) && feed_all(x);
     return NULL;
 }
 
 void sched_suppressor_configure(struct suppressor *x, struct pr_config *config)
 {
-    if (x == NULL || (!x->running && !sched_suppress_on(config)))
+    if (x == NULL || (!x->running && !pr_conf_suppression_on(config)))
         return;
     pthread_mutex_lock(&x->lock);
     pr_config_unref(x->next_config);

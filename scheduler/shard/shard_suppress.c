@@ -1,11 +1,10 @@
 /* The check before each attempt. A job with a listed recipient is not sent: the leader commits its result itself, in which those recipients
  * are dropped. The others of the group are due again at once, and no attempt is counted. */
 #include "common/base/alloc.h"
+#include "common/conf/suppression.h"
 #include "common/queue/suppress_read.h"
 #include "scheduler/shard/shard_internal.h"
 #include "scheduler/shard/shard_take_back.h"
-
-_Static_assert((int)PR_STOPS_BULK == (int)MAIL_CLASS_BULK && (int)PR_STOPS_NOTHING == (int)MAIL_CLASS_NR, "a setting names the first class");
 
 struct shard_suppress {
     struct mail_suppress_rules rules;
@@ -14,16 +13,6 @@ struct shard_suppress {
     struct sched_issue *withheld;
     size_t n_withheld, cap_withheld;
 };
-
-bool sched_suppress_on(const struct pr_config *c) { return c->suppression.enabled || c->feedback.unsubscribe.url != NULL; }
-
-static struct mail_suppress_rules rules_of(const struct pr_config *c)
-{
-    return (struct mail_suppress_rules){{[MAIL_CAUSE_MANUAL] = MAIL_CLASS_TRANSACTIONAL,
-                                         [MAIL_CAUSE_BOUNCE] = (enum mail_class)c->suppression.bounce.stops,
-                                         [MAIL_CAUSE_COMPLAINT] = (enum mail_class)c->suppression.complaint.stops,
-                                         [MAIL_CAUSE_UNSUBSCRIBE] = (enum mail_class)c->suppression.unsubscribe.stops}};
-}
 
 static void count_entries(struct shard *s, struct shard_suppress *x)
 {
@@ -36,11 +25,11 @@ static void count_entries(struct shard *s, struct shard_suppress *x)
 /* NULL: there is nothing to look for. */
 static struct shard_suppress *list_of(struct shard *s)
 {
-    if (!s->leading || !sched_suppress_on(s->config))
+    if (!s->leading || !pr_conf_suppression_on(s->config))
         return NULL;
     if (s->suppress == NULL) {
         s->suppress = pr_new(struct shard_suppress);
-        s->suppress->rules = rules_of(s->config);
+        s->suppress->rules = pr_conf_suppression_rules(s->config);
         count_entries(s, s->suppress);
     }
     return s->suppress->counts.rows > 0 ? s->suppress : NULL;
@@ -174,8 +163,8 @@ void sched_shard_suppress_turn(struct shard *s)
     for (size_t i = 0; i < x->n_withheld; i++)
         drop_listed(s, &x->withheld[i]);
     x->n_withheld = 0;
-    struct mail_suppress_rules rules = rules_of(s->config);
-    if (!sched_suppress_on(s->config) || memcmp(&rules, &x->rules, sizeof rules) != 0)
+    struct mail_suppress_rules rules = pr_conf_suppression_rules(s->config);
+    if (!pr_conf_suppression_on(s->config) || memcmp(&rules, &x->rules, sizeof rules) != 0)
         sched_shard_suppress_end(s); /* the next turn begins like a new leader */
     else if (x->take_back != NULL)
         sched_take_back_turn(x->take_back);

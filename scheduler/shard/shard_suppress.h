@@ -8,8 +8,6 @@
 #include "scheduler/core/sched.h"
 
 struct shard;
-/* Is the list kept and obeyed? One-click unsubscribe needs it, whatever suppression.enabled says. Any thread. */
-bool sched_suppress_on(const struct pr_config *c);
 
 /* Before an item is proposed. */
 void sched_shard_suppress_prepare(struct shard *s, struct mail_heard *h);

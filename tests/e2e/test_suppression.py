@@ -69,6 +69,26 @@ def rcpt(b, address, sender="s@src.example", **kw):
         return c.cmd(f"RCPT TO:<{address}>")
 
 
+@pytest.mark.parametrize("entry,stopped,refused", [
+    (None, False, False), ({}, True, True), ({"cause": "bounce", "tenant": "default"}, True, True), ({"cause": "complaint"}, True, False),
+    ({"tenant": "default"}, True, False), ({"tenant": "shop"}, False, False), ({"list": "news.example"}, False, False)])
+def test_explain_says_what_happens(b, fresh, entry, stopped, refused):
+    if entry is not None:
+        add(b, fresh, **entry)
+    way = b.cli.run("explain", "--to", fresh.upper())
+    assert (way.returncode, "\nsuppressed " in way.stdout) == ((4, True) if stopped else (0, False)), way
+    assert b.cli.run("explain", "--to", fresh, "--tenant", "shop").returncode == (4 if entry is not None and entry.get("tenant") != "default" and "list" not in entry else 0)
+    assert b.cli.run("explain", "--to", fresh, "--from", "").returncode == 0
+    said = json.loads(b.cli.run("explain", "--client", "127.0.0.1", "--from", "s@src.example", "--to", fresh, "-o", "json").stdout)
+    reply = rcpt(b, fresh)
+    assert said["accepted"] == (reply == 250) == (not refused)
+    if refused:
+        assert said["decided_by"] == "suppression" and f"{said['status']} {said['text']}" in str(reply)
+    else:
+        b.submit(fresh)
+        assert fate(b, fresh)[-1] == ("deleted" if stopped else "delivered")
+
+
 def of(class_="normal", tenant=None, list_=None):
     return mail(extra=f"X-Class: {class_}\r\n" + (f"X-Tenant: {tenant}\r\n" if tenant else "") + (f"List-Id: <{list_}>\r\n" if list_ else ""))
 

@@ -6,7 +6,10 @@
 #include "common/access/access.h"
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/conf/suppression.h"
+#include "common/conf/virtual.h"
 #include "common/net/stream.h"
+#include "common/table/ask.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/hosted.h"
 #include "deploy/cli/commands/explain.h"
@@ -202,6 +205,32 @@ static void run_rcpt(struct explain *x)
         always(x, "relay", x->facts.relays && then != PR_THEN_RELAY, 550, "5.7.1", "Relaying denied");
 }
 
+/* The list is about the address after aliases. Of an alias for several, the queue drops those that are listed. */
+static void run_suppression(struct explain *x)
+{
+    bool submits = (x->facts.trusted || x->facts.login.len > 0) && !x->listener->filtered;
+    if (!pr_conf_suppression_refuses(x->config) || !submits || x->from.kind == MAIL_ADDRESS_NULL)
+        return;
+    struct mail_rewrite_rules rules;
+    pr_config_rewrite_rules(x->config, &rules);
+    struct pr_table_reader *tables = pr_table_reader_new(x->config);
+    struct mail_rewrite *r = pr_mail_rewrite_new(&rules, MAIL_REWRITE_RECIPIENT, x->to.text, true);
+    size_t n = 0;
+    const struct pr_slice *to = pr_table_rewrite(tables, r) == MAIL_REWRITE_DONE ? pr_mail_rewrite_results(r, &n) : NULL;
+    if (n == 1) {
+        struct mail_suppress_query q = cli_explain_query(x->cli, x->config, to[0], true);
+        enum mail_cause cause;
+        if (!cli_explain_suppressed(x->config, &q, &cause))
+            row(x, pr_access_stage_names[x->facts.stage], 0, "suppression", "no", false, "not known, because no scheduler answers");
+        else if (cause == MAIL_CAUSE_NR)
+            always(x, "suppression", false, 0, "", "");
+        else
+            always(x, "suppression", true, 550, pr_mail_cause_status(cause), pr_mail_cause_text(cause));
+    }
+    pr_mail_rewrite_free(r);
+    pr_table_reader_free(tables);
+}
+
 /* ---- the screen ---- */
 
 static void on_said(void *data, enum pr_table_status status, struct pr_slice value)
@@ -318,6 +347,7 @@ static void run(struct explain *x)
     (void)run_stage(x, PR_ACCESS_HELO);
     run_mail(x);
     run_rcpt(x);
+    run_suppression(x);
     (void)run_stage(x, PR_ACCESS_DATA);
     (void)run_stage(x, PR_ACCESS_END);
     pr_access_close(x->access, NULL, NULL);

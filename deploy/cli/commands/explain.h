@@ -4,6 +4,7 @@
 
 #include <jansson.h>
 
+#include "common/mail/suppression.h"
 #include "deploy/cli/cli.h"
 #include "ingress/core/marks.h"
 
@@ -13,6 +14,10 @@ const struct pr_conf_listener *cli_explain_listener(const struct pr_config *c, c
 void cli_explain_marks(const struct cli *c, const struct pr_config *config, struct mail_marks *ret, struct pr_buf by[MAIL_MARK_NR]);
 /* The same marks, and those that the client may name, as one line without its end. trusted: it comes from a trusted network. */
 void cli_explain_marks_line(const struct cli *c, const struct pr_config *config, bool trusted, struct pr_buf *out);
+/* The question to the suppression list about that mail. at_rcpt: as the ingress asks it, before the header may name other marks. */
+struct mail_suppress_query cli_explain_query(const struct cli *c, const struct pr_config *config, struct pr_slice address, bool at_rcpt);
+/* *ret: why the list stops the mail, or MAIL_CAUSE_NR. False: no scheduler has answered. */
+bool cli_explain_suppressed(struct pr_config *config, const struct mail_suppress_query *q, enum mail_cause *ret);
 /* Calls fn for each source of the pool (NULL: the system's) that the destination refuses. destination: as the API shows it. */
 void cli_explain_refused(const struct pr_config *c, const json_t *destination, const struct pr_conf_pool *pool, struct pr_slice domain,
                          struct pr_slice class_, void (*fn)(void *data, const char *text), void *data);

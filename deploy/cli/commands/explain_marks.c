@@ -42,18 +42,18 @@ static struct parties find_parties(const struct cli *c, const struct pr_config *
     return p;
 }
 
-static struct mail_marks decide(const struct pr_config *config, const struct parties *p)
+static struct ing_marked decide(const struct pr_config *config, const struct parties *p)
 {
     struct ing_pools pools = {has_pool, config};
     struct ing_marked marked;
     ing_marks_decide(NULL, &p->of_listener, &p->of_login, &pools, &marked);
-    return marked.marks;
+    return marked;
 }
 
 void cli_explain_marks(const struct cli *c, const struct pr_config *config, struct mail_marks *ret, struct pr_buf by[MAIL_MARK_NR])
 {
     struct parties p = find_parties(c, config);
-    *ret = decide(config, &p);
+    *ret = decide(config, &p).marks;
     for (unsigned i = 0; i < MAIL_MARK_NR; i++) {
         bool by_login = p.of_login.marks.of[i].len > 0;
         char path[64];
@@ -69,10 +69,21 @@ void cli_explain_marks(const struct cli *c, const struct pr_config *config, stru
     }
 }
 
+struct mail_suppress_query cli_explain_query(const struct cli *c, const struct pr_config *config, struct pr_slice address, bool at_rcpt)
+{
+    struct parties p = find_parties(c, config);
+    struct ing_marked m = decide(config, &p);
+    unsigned may = at_rcpt ? ing_marks_may(&p.of_listener, cli_has(c, CLI_LOGIN) ? &p.of_login : NULL) : 0;
+    return (struct mail_suppress_query){.address = address,
+                                        .tenant = !at_rcpt && cli_has(c, CLI_TENANT) ? pr_slice_str(c->values[CLI_TENANT]) : m.marks.of[MAIL_MARK_TENANT],
+                                        .class_ = (may & 1u << MAIL_MARK_CLASS) != 0 ? MAIL_CLASS_TRANSACTIONAL : m.class_,
+                                        .tenant_open = (may & 1u << MAIL_MARK_TENANT) != 0};
+}
+
 void cli_explain_marks_line(const struct cli *c, const struct pr_config *config, bool trusted, struct pr_buf *out)
 {
     struct parties p = find_parties(c, config);
-    struct mail_marks marks = decide(config, &p);
+    struct mail_marks marks = decide(config, &p).marks;
     bool login = c->values[CLI_LOGIN] != NULL;
     unsigned may = login || trusted ? ing_marks_may(&p.of_listener, login ? &p.of_login : NULL) : 0;
     const char *between = "";

@@ -3,12 +3,14 @@
  * destination now. Names are looked up as deliverers do it. */
 #include <arpa/inet.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/conf/load.h"
 #include "common/conf/policy.h"
 #include "common/conf/site.h"
+#include "common/conf/suppression.h"
 #include "common/conf/transport.h"
 #include "common/conf/virtual.h"
 #include "common/mail/address.h"
@@ -514,6 +516,18 @@ static void explain_domain(struct way *w, struct pr_slice sort_key)
     pr_buf_fini(&by);
 }
 
+static void say_suppressed(struct way *w, const char *address)
+{
+    const char *from = w->cli->values[CLI_FROM];
+    struct mail_suppress_query q = cli_explain_query(w->cli, w->config, pr_slice_str(address), false);
+    enum mail_cause cause;
+    bool report = from != NULL && (from[0] == '\0' || strcmp(from, "<>") == 0);
+    if (report || !pr_conf_suppression_on(w->config) || !cli_explain_suppressed(w->config, &q, &cause) || cause == MAIL_CAUSE_NR)
+        return;
+    fact(w, "suppressed", NULL, "%s gets no such mail from our clients. %s", address, pr_mail_cause_text(cause));
+    w->code = PR_MAX(w->code, CLI_REFUSED);
+}
+
 /* Recipients that take the same way are shown together. */
 static void explain_all(struct way *w, const struct pr_slice *to, size_t n)
 {
@@ -537,6 +551,8 @@ static void explain_all(struct way *w, const struct pr_slice *to, size_t n)
                 cli_table_cell(&w->table, "%s", json_string_value(json_array_get(who, k)));
             }
             explain_domain(w, pr_buf_slice(&domain));
+            for (size_t k = 0; k < json_array_size(who); k++)
+                say_suppressed(w, json_string_value(json_array_get(who, k)));
         }
         json_decref(who);
         pr_buf_fini(&domain);
