@@ -12,6 +12,7 @@ import pytest
 
 from harness import tls
 from harness.box import ROOT
+from harness.by_hand import FOUNDERS, Reader
 from harness.machine import HOME, KEPT, Machine, lacks
 from harness.manual import block, lines, text_of
 from harness.wait import wait_until
@@ -228,6 +229,61 @@ def test_edge(package, tmp_path):
         assert [stranger(bad)[:3] for bad in (GTUBE, VIRUS)] == ["554", "554"]
     finally:
         m.close()
+
+
+@pytest.fixture
+def three(package):
+    """The machines of cluster.md, started by systemd, in a network of their own. Root and the reader of queue-1 get into each by ssh."""
+    with contextlib.ExitStack() as stack:
+        machines = {name: stack.enter_context(contextlib.closing(Machine(name))) for name in FOUNDERS}
+        for m in machines.values():
+            os.makedirs(f"{m.root}{HOME}/build/release")
+            shutil.copy(package, f"{m.root}{HOME}/build/release")
+            m.fetch(*lines("install.md", "backports.list"))
+            m.install(lines("install.md", "systemctl enable")[0])
+            m.install("sudo apt install --no-install-recommends openssh-server")
+            m.write("/etc/resolv.conf", "nameserver 127.0.0.1\n")
+        reader = stack.enter_context(contextlib.closing(Reader(machines)))
+        desk = machines["queue-1"]
+        names = {name: name + (" mail1.example.com" if name == "queue-2" else "") for name in FOUNDERS}
+        desk.write("/etc/hosts", "127.0.0.1 localhost\n" + "".join(f"{reader.network.hosts[n]} {n}.example.com {names[n]}\n" for n in FOUNDERS))
+        desk.write("/etc/ssh/ssh_known_hosts", "".join(f"{names[n].replace(' ', ',')} {m.read('/etc/ssh/ssh_host_ed25519_key.pub')}" for n, m in machines.items()))
+        for typed in ("run", "as_root"):
+            key = getattr(desk, typed)("ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519 && cat ~/.ssh/id_ed25519.pub").stdout.strip()
+            for m in machines.values():
+                getattr(m, typed)(f"mkdir -p ~/.ssh && echo '{key}' >~/.ssh/authorized_keys")
+        for name in FOUNDERS:
+            reader.make_keys(name)
+        reader.allow(FOUNDERS, FOUNDERS)
+        reader.configure(FOUNDERS)
+        for m in machines.values():
+            m.as_root(inline("cluster.md", "systemctl enable"))
+        for line in lines("cluster.md", "on each machine: scheduler")[1:]:
+            desk.as_root(line)
+        yield reader
+
+
+def test_three_machines_with_ssh(three):
+    def starts():
+        return [m.run("systemctl show -P InvocationID postrider").stdout for m in three.machines.values()]
+
+    desk, loop, before = three.machines["queue-1"], block("cluster.md", "ssh $n"), starts()
+    with three.mail_flows("queue-2"):
+        desk.as_root(loop)
+    after = starts()
+    assert not set(before) & set(after)
+    status = desk.as_root("postrider cluster status").stdout
+    assert len(re.findall(r"^queue-\d +\d+ +voter +ready +2 ", status, re.M)) == 3, status
+
+    # A shell that reads from a terminal knows aliases.
+    said = desk.run("shopt -s expand_aliases\n" + block("observing.md", "alias prod")).stdout
+    assert all(name in said for name in FOUNDERS), said
+
+    # One is down: the loop stops no other.
+    three.machines["queue-3"].as_root("systemctl stop postrider")
+    with three.mail_flows("queue-2"):
+        assert "queue-3 is missing" in desk.as_root(loop, check=False).stderr
+    assert starts()[:2] == after[:2]
 
 
 @contextlib.contextmanager

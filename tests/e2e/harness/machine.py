@@ -1,6 +1,7 @@
 """A fresh Debian 12 that is thrown away: a layer over what debootstrap has made, started by systemd-nspawn with its own systemd and a network
 that has loopback alone. Only `fetch` reaches the package sources. The base is kept in build/fresh-debian."""
 import os
+import shlex
 import shutil
 import signal
 import subprocess
@@ -109,6 +110,9 @@ class Machine:
         r = subprocess.run(self.argv(line, **kw), input=stdin, capture_output=True, text=True, errors="replace")
         assert r.returncode == 0 or not check, f"{line}: exit code {r.returncode}\n{r.stdout[-3000:]}\n{r.stderr[-3000:]}"
         return r
+
+    def as_root(self, line, check=True):
+        return self.run("sudo -H bash -o pipefail -c " + shlex.quote(line), check)
 
     def fetch(self, line, **kw):
         return self.run(line, online=True, **kw)

@@ -48,12 +48,12 @@ def enter(path):
 
 
 class Network:
-    """hosts[name] is a node's address, path(name) its namespace."""
+    """hosts[name] is a node's address, path(name) its namespace. pids: name -> a process that has made the namespace of that node already."""
 
-    def __init__(self, names):
+    def __init__(self, names, pids=None):
         assert threading.current_thread() is threading.main_thread()
         self.hub = f"prt-{os.getpid()}-hub"
-        self.names = list(names)
+        self.names, self.pids = list(names), pids or {}
         self.hosts = {n: f"10.77.{i}.2" for i, n in enumerate(self.names, 1)}
         self.cuts = []
         self.before = f"/proc/self/fd/{os.open('/proc/self/ns/net', os.O_RDONLY)}"
@@ -71,7 +71,7 @@ class Network:
             f.write("1")
         for i, name in enumerate(self.names, 1):
             ns = self.of(name)
-            ip("netns", "add", ns)
+            ip("netns", *(("attach", ns, self.pids[name]) if name in self.pids else ("add", ns)))
             ip("-n", self.hub, "link", "add", f"n{i}", "type", "veth", "peer", "name", "eth0", "netns", ns)
             ip("-n", self.hub, "addr", "add", f"10.77.{i}.1/24", "dev", f"n{i}")
             ip("-n", self.hub, "link", "set", f"n{i}", "up")
