@@ -13,6 +13,12 @@ void *pr_malloc(size_t n)
 
 void *pr_calloc(size_t n, size_t size)
 {
+    enum { THREAD_CACHE_MAX = 1032 }; /* glibc's calloc does not use that cache, and takes a lock */
+    if (n <= THREAD_CACHE_MAX && size <= THREAD_CACHE_MAX && n * size <= THREAD_CACHE_MAX) {
+        void *small = pr_malloc(n * size);
+        __asm__("" : "+r"(small)); /* or the compiler makes a calloc of the two again */
+        return memset(small, 0, n * size);
+    }
     void *p = calloc(n == 0 ? 1 : n, size == 0 ? 1 : size);
     if (p == NULL)
         abort();

@@ -5,7 +5,8 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 
-enum { BLOCK = 2048, ALIGN = 16 };
+/* The first block is one that glibc serves from the cache of the thread: most arenas need no second. */
+enum { FIRST_BLOCK = 1008, BLOCK = 2048, ALIGN = 16 };
 
 struct pr_arena_block {
     struct pr_arena_block *next;
@@ -34,7 +35,7 @@ void *pr_arena_alloc(struct pr_arena *a, size_t n)
     pr_assert(n < SIZE_MAX / 2);
     n = n == 0 ? ALIGN : (n + ALIGN - 1) & ~(size_t)(ALIGN - 1);
     if (n > a->left) {
-        size_t size = n > BLOCK / 4 ? n : BLOCK;
+        size_t size = n > BLOCK / 4 ? n : a->head == NULL ? FIRST_BLOCK : BLOCK;
         struct pr_arena_block *b = pr_malloc(sizeof *b + size);
         b->size = size;
         if (size == n && a->head != NULL) {

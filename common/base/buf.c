@@ -83,10 +83,14 @@ void pr_buf_vprintf(struct pr_buf *b, const char *fmt, va_list ap)
 {
     va_list again;
     va_copy(again, ap);
-    int n = vsnprintf(NULL, 0, fmt, ap);
+    char first[256]; /* most texts fit, and are formatted once */
+    int n = vsnprintf(first, sizeof first, fmt, ap);
     pr_assert(n >= 0);
-    pr_buf_reserve(b, (size_t)n + 1);
-    (void)vsnprintf(b->ptr + b->len, (size_t)n + 1, fmt, again);
+    char *to = pr_buf_reserve(b, (size_t)n + 1);
+    if ((size_t)n < sizeof first)
+        memcpy(to, first, (size_t)n + 1);
+    else
+        (void)vsnprintf(to, (size_t)n + 1, fmt, again);
     b->len += (size_t)n;
     va_end(again);
 }
@@ -123,9 +127,10 @@ char *pr_buf_steal(struct pr_buf *b, size_t *ret_len)
     return p;
 }
 
-static void buf_put(struct pr_buf *b, uint64_t v, size_t n, bool big_endian)
+static inline void buf_put(struct pr_buf *b, uint64_t v, size_t n, bool big_endian)
 {
     unsigned char *p = (unsigned char *)pr_buf_reserve(b, n);
+#pragma GCC unroll 8 /* the compiler then makes one store of it */
     for (size_t i = 0; i < n; i++)
         p[i] = (unsigned char)(v >> (8 * (big_endian ? n - 1 - i : i)));
     b->len += n;
@@ -138,13 +143,15 @@ void pr_buf_le16(struct pr_buf *b, uint16_t v) { buf_put(b, v, 2, false); }
 void pr_buf_le32(struct pr_buf *b, uint32_t v) { buf_put(b, v, 4, false); }
 void pr_buf_le64(struct pr_buf *b, uint64_t v) { buf_put(b, v, 8, false); }
 
-static int get(struct pr_slice *s, size_t n, bool big_endian, uint64_t *ret_v)
+static inline int get(struct pr_slice *s, size_t n, bool big_endian, uint64_t *ret_v)
 {
     if (s->len < n)
         return PR_EPARSE;
+    const unsigned char *p = (const unsigned char *)s->ptr;
     uint64_t v = 0;
+#pragma GCC unroll 8
     for (size_t i = 0; i < n; i++)
-        v |= (uint64_t)(unsigned char)s->ptr[i] << (8 * (big_endian ? n - 1 - i : i));
+        v |= (uint64_t)p[i] << (8 * (big_endian ? n - 1 - i : i));
     *s = pr_slice_from(*s, n);
     *ret_v = v;
     return 0;

@@ -12,7 +12,12 @@ bool pr_slice_ieq(struct pr_slice a, struct pr_slice b)
 
 bool pr_slice_ieq_str(struct pr_slice a, const char *s)
 {
-    return pr_slice_ieq(a, pr_slice_str(s));
+    size_t i = 0; /* no strlen first: most calls are a search through a table of names, and end at the first letter */
+    if (s == NULL)
+        return a.len == 0;
+    while (i < a.len && s[i] != '\0' && pr_lower(a.ptr[i]) == pr_lower(s[i]))
+        i++;
+    return i == a.len && s[i] == '\0';
 }
 
 bool pr_slice_starts(struct pr_slice s, struct pr_slice prefix)
@@ -199,10 +204,14 @@ bool pr_is_ascii(struct pr_slice s)
         if (((w[0] | w[1] | w[2] | w[3]) & 0x8080808080808080u) != 0)
             return false;
     }
+    uint64_t seen = 0;
+    for (uint64_t w; s.len - i >= sizeof w; i += sizeof w) {
+        memcpy(&w, s.ptr + i, sizeof w);
+        seen |= w;
+    }
     for (; i < s.len; i++)
-        if ((unsigned char)s.ptr[i] >= 0x80)
-            return false;
-    return true;
+        seen |= (unsigned char)s.ptr[i];
+    return (seen & 0x8080808080808080u) == 0;
 }
 
 static uint64_t mix(uint64_t a, uint64_t b)
@@ -211,11 +220,21 @@ static uint64_t mix(uint64_t a, uint64_t b)
     return (uint64_t)r ^ (uint64_t)(r >> 64);
 }
 
+/* 1 to 8 octets as they lie in memory, the rest zero. A memcpy of a length that varies would cost more than the hash. */
 static uint64_t load(const char *p, size_t n)
 {
     uint64_t v = 0;
-    memcpy(&v, p, n);
-    return v;
+    uint32_t first, last;
+    if (n == 8 || __BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__) {
+        memcpy(&v, p, n);
+        return v;
+    }
+    if (n < 4)
+        return (uint64_t)(unsigned char)p[0] | (uint64_t)(unsigned char)p[n / 2] << 8 * (n / 2) |
+               (uint64_t)(unsigned char)p[n - 1] << 8 * (n - 1);
+    memcpy(&first, p, 4);
+    memcpy(&last, p + n - 4, 4);
+    return first | (uint64_t)last << 8 * (n - 4);
 }
 
 uint64_t pr_hash(struct pr_slice s, uint64_t seed)

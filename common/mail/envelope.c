@@ -154,10 +154,12 @@ void pr_mail_flow_tenant(const struct mail_envelope *e, struct pr_buf *out)
     if (e->sharer.len == 0 || !pr_slice_eq_str(e->tenant, "default"))
         return;
     pr_buf_char(out, SHARE_MARK);
-    if (e->sharer.ptr[0] == '@')
-        pr_buf_printf(out, "@%u", (unsigned)(pr_hash(e->sharer, 0) % SENDER_SHARES));
-    else
+    if (e->sharer.ptr[0] != '@') {
         pr_buf_add(out, pr_slice_head(e->sharer, SHARER_MAX));
+        return;
+    }
+    pr_buf_char(out, '@');
+    pr_buf_u64(out, pr_hash(e->sharer, 0) % SENDER_SHARES);
 }
 
 void pr_mail_flow_campaign(struct pr_slice flow_tenant, struct pr_slice campaign, struct pr_buf *out)

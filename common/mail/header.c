@@ -160,11 +160,13 @@ size_t pr_mail_header_undecided(const struct pr_mail_header_scan *s)
 static void add_token(struct pr_buf *out, struct pr_slice value, size_t max)
 {
     value = pr_slice_head(value, max);
+    char *to = pr_buf_reserve(out, value.len);
     for (size_t i = 0; i < value.len; i++) {
         char c = value.ptr[i];
         bool plain = pr_is_alnum(c) || c == '.' || c == '-' || c == '_' || c == ':' || c == '/' || c == '+';
-        pr_buf_char(out, plain ? c : '?');
+        to[i] = plain ? c : '?';
     }
+    out->len += value.len;
 }
 
 static void add_name(struct pr_buf *out, struct pr_slice name)

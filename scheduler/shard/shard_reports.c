@@ -345,10 +345,10 @@ static bool on_expq(void *data, const struct pr_key_expq *row)
 
 void sched_shard_run_checks(struct shard *s)
 {
-    struct check_rows *found = pr_arena_zalloc(&s->turn, sizeof *found);
-    uint32_t next = 0;
     if (!s->check_wanted || s->checks_open > 0)
         return;
+    struct check_rows *found = pr_arena_zalloc(&s->turn, sizeof *found);
+    uint32_t next = 0;
     s->check_wanted = false;
     /* Rows of the present minute may still be in the future, so read only complete minutes. */
     uint32_t minute = key_minute(s->check_until.ms);

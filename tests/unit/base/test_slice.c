@@ -21,6 +21,9 @@ static void comparisons(void **state)
     assert_false(pr_slice_eq(L("a"), L("ab")));
     assert_true(pr_slice_ieq(L("EHLO"), L("ehlo")));
     assert_false(pr_slice_ieq(L("EHLO"), L("EHLOx")));
+    assert_true(pr_slice_ieq_str(L("EHLO"), "ehlo") && pr_slice_ieq_str(L(""), "") && pr_slice_ieq_str(L(""), NULL));
+    assert_false(pr_slice_ieq_str(L("EHLO"), "ehl") || pr_slice_ieq_str(L("EHL"), "ehlo") || pr_slice_ieq_str(L("EHLO"), NULL));
+    assert_false(pr_slice_ieq_str(L("EHLO\0"), "ehlo") || pr_slice_ieq_str(L("EHLO\0x"), "ehlo"));
     /* Only ASCII letters fold: '[' and '{' differ by the same bit as 'A' and 'a'. */
     assert_false(pr_slice_ieq(L("["), L("{")));
     assert_false(pr_slice_ieq(L("\xc4"), L("\xe4")));
@@ -190,11 +193,25 @@ static void hashing(void **state)
     assert_true(pr_hash_u64(1) != pr_hash_u64(2));
 }
 
+/* Stored rows and other nodes depend on these values: which shard keeps a name, the checksums of the journal. */
+static void hashes_stay(void **state)
+{
+    (void)state;
+    char text[40];
+    uint64_t h = 0;
+    for (size_t i = 0; i < sizeof text; i++)
+        text[i] = (char)(i * 37 + 130);
+    for (size_t n = 0; n <= sizeof text; n++)
+        h = pr_hash(pr_slice(text, n), h);
+    assert_int_equal(h, 0xc6db36949a7bdf45u);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(comparisons), cmocka_unit_test(search_and_cut), cmocka_unit_test(search_property),
         cmocka_unit_test(numbers),     cmocka_unit_test(utf8),           cmocka_unit_test(hashing),
+        cmocka_unit_test(hashes_stay),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
