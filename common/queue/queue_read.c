@@ -546,7 +546,7 @@ static bool on_shape_row(void *data, const struct fsm_row *row)
     uint64_t born = row->msg_id >> 22; /* ids contain the time (command.h) */
     uint64_t minutes = c->now_ms > born ? (c->now_ms - born) / 60000 : 0;
     unsigned bucket = 0;
-    for (uint64_t limit = 5; bucket < QREAD_SHAPE_BUCKETS - 1 && minutes >= limit; limit *= 2)
+    while (bucket < QREAD_SHAPE_BUCKETS - 1 && minutes >= pr_qread_shape_minutes(bucket))
         bucket++;
     c->shape->count[bucket]++;
     c->shape->total++;

@@ -148,7 +148,9 @@ PR_MUST_USE int pr_qread_flows(struct stage *s, uint32_t *cursor, uint32_t max_r
                                bool *ret_more);
 
 /* Counts the rows of a flow by age of the message. Reads at most max_rows per call; continue with the same struct. */
-enum { QREAD_SHAPE_BUCKETS = 10 }; /* < 5, 10, 20, 40, 80, 160, 320, 640, 1280 minutes, older */
+enum { QREAD_SHAPE_BUCKETS = 10 };
+/* The age below which a row is in this bucket: 5 to 1280 minutes. The last bucket has no end. */
+static inline unsigned pr_qread_shape_minutes(unsigned bucket) { return 5u << bucket; }
 struct pr_qread_shape {
     uint32_t flow_id;
     uint64_t count[QREAD_SHAPE_BUCKETS];

@@ -275,6 +275,8 @@ static void add_shape(json_t *into, const json_t *from)
     json_t *ages = json_object_get(into, "ages");
     (void)json_object_set_new(into, "total",
                               json_integer((json_int_t)(cli_api_num(into, "total") + cli_api_num(from, "total"))));
+    if (cli_api_num(from, "unread") > 0)
+        (void)json_object_set_new(into, "unread", json_integer((json_int_t)(cli_api_num(into, "unread") + cli_api_num(from, "unread"))));
     json_array_foreach(json_object_get(from, "ages"), i, bucket) {
         json_t *mine = json_array_get(ages, i);
         uint64_t sum = cli_api_num(mine, "count") + cli_api_num(bucket, "count");

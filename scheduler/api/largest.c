@@ -92,7 +92,7 @@ static void choose(const struct sums *t, size_t top, struct largest *ret)
 }
 
 /* Asks all shards at once. The sizes of a shard that this node has just lost are missing. */
-static int ask(struct node *n, struct admin_request **requests, size_t *ret_all)
+static int ask(struct node *n, enum admin_flows flows, struct admin_request **requests, size_t *ret_all)
 {
     int failed = 0;
     *ret_all = 0;
@@ -101,6 +101,7 @@ static int ask(struct node *n, struct admin_request **requests, size_t *ret_all)
             continue;
         requests[s] = sched_admin_request_new(ADMIN_DESTINATIONS);
         requests[s]->sizes_only = true;
+        requests[s]->flows = flows;
         failed = sched_admin_request_start(n->shards[s], requests[s]);
     }
     for (uint32_t s = 0; s < n->n_shards && failed == 0; s++) {
@@ -109,29 +110,92 @@ static int ask(struct node *n, struct admin_request **requests, size_t *ret_all)
             *ret_all += requests[s]->n_sizes;
         else if (requests[s] != NULL && (rc != PR_ENOTLEADER || n->join == NULL))
             failed = rc;
+        if (rc != 0) { /* it may hold a part of its sizes */
+            sched_admin_request_unref(requests[s]);
+            requests[s] = NULL;
+        }
     }
     return failed;
+}
+
+static void choose_from(struct admin_request *const *requests, size_t all, size_t top, struct largest *ret)
+{
+    enum { AHEAD = 16 };
+    struct sums t;
+    sums_init(&t, all);
+    for (uint32_t s = 0; s < NODE_SHARDS_MAX; s++)
+        for (size_t i = 0; requests[s] != NULL && i < requests[s]->n_sizes; i++) {
+            if (i + AHEAD < requests[s]->n_sizes)
+                __builtin_prefetch(&t.slots[requests[s]->sizes[i + AHEAD].destination & t.mask]);
+            sums_add(&t, &requests[s]->sizes[i]);
+        }
+    choose(&t, top, ret);
+    pr_free(t.slots);
 }
 
 int sched_largest_choose(struct node *n, size_t top, struct largest *ret)
 {
     struct admin_request *requests[NODE_SHARDS_MAX] = {NULL};
-    struct sums t;
     size_t all;
-    int rc = ask(n, requests, &all);
+    int rc = ask(n, ADMIN_NO_FLOWS, requests, &all);
     *ret = (struct largest){.hashes = NULL};
-    if (rc == 0) {
-        sums_init(&t, all);
-        for (uint32_t s = 0; s < n->n_shards; s++)
-            for (size_t i = 0; requests[s] != NULL && i < requests[s]->n_sizes; i++)
-                if (requests[s]->sizes[i].rows > 0)
-                    sums_add(&t, &requests[s]->sizes[i]);
-        choose(&t, top, ret);
-        pr_free(t.slots);
-    }
+    if (rc == 0)
+        choose_from(requests, all, top, ret);
     for (uint32_t s = 0; s < n->n_shards; s++)
         sched_admin_request_unref(requests[s]);
     return rc;
+}
+
+static void add_mail(struct largest_mail *l, const struct largest *chosen, uint32_t shard, const struct admin_request *r)
+{
+    for (size_t i = 0; i < r->n_sizes; i++) {
+        const struct admin_size *f = &r->sizes[i];
+        const uint64_t *at = bsearch(&f->destination, chosen->hashes, chosen->n, sizeof *at, by_hash);
+        l->rows += f->rows;
+        if (at == NULL)
+            continue;
+        struct largest_destination *d = &l->destinations[at - chosen->hashes];
+        if ((d->n_flows & (d->n_flows - 1)) == 0)
+            d->flows = pr_realloc(d->flows, PR_MAX(d->n_flows * 2, (size_t)1) * sizeof *d->flows);
+        d->flows[d->n_flows++] = (struct largest_flow){shard, f->flow, f->rows};
+        d->rows += f->rows;
+    }
+    for (size_t i = 0; i < QREAD_SHAPE_BUCKETS; i++)
+        l->by_age[i] += r->by_age[i];
+    l->counted = l->counted && r->counted;
+}
+
+static int by_rows(const void *a, const void *b)
+{
+    const struct largest_destination *x = a, *y = b;
+    return (x->rows > y->rows) - (x->rows < y->rows);
+}
+
+int sched_largest_mail(struct node *n, size_t top, enum admin_flows by, struct largest_mail *ret)
+{
+    struct admin_request *requests[NODE_SHARDS_MAX] = {NULL};
+    struct largest chosen = {.hashes = NULL};
+    size_t all;
+    int rc = ask(n, by, requests, &all);
+    if (rc == 0)
+        choose_from(requests, all, top, &chosen);
+    *ret = (struct largest_mail){.destinations = pr_calloc(chosen.n, sizeof *ret->destinations), .n = chosen.n, .counted = true};
+    for (uint32_t s = 0; s < n->n_shards; s++) {
+        if (rc == 0 && requests[s] != NULL)
+            add_mail(ret, &chosen, s, requests[s]);
+        sched_admin_request_unref(requests[s]);
+    }
+    qsort(ret->destinations, ret->n, sizeof *ret->destinations, by_rows);
+    sched_largest_fini(&chosen);
+    return rc;
+}
+
+void sched_largest_mail_fini(struct largest_mail *l)
+{
+    for (size_t i = 0; i < l->n; i++)
+        pr_free(l->destinations[i].flows);
+    pr_free(l->destinations);
+    *l = (struct largest_mail){.n = 0};
 }
 
 void sched_largest_add(struct largest *l, struct pr_slice destination)

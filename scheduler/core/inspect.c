@@ -137,6 +137,12 @@ size_t sched_dest_sizes(const struct sched *s, uint32_t *cursor, struct sched_de
     return n;
 }
 
+uint64_t sched_flow_rows(const struct sched *s, uint32_t flow)
+{
+    const struct flow *f = sched_flow_find(s, flow);
+    return f == NULL ? 0 : f->rows;
+}
+
 size_t sched_tenant_list(const struct sched *s, size_t *cursor, struct sched_tenant_info *out, size_t cap)
 {
     const struct tenant *t;

@@ -343,6 +343,8 @@ struct sched_dest_size {
     uint64_t rows;
 };
 size_t sched_dest_sizes(const struct sched *s, uint32_t *cursor, struct sched_dest_size *out, size_t cap);
+/* Also those of jobs; 0 for an unknown flow. */
+uint64_t sched_flow_rows(const struct sched *s, uint32_t flow);
 /* Works like sched_dest_list, but no event may come between the calls. A tenant is known while it has flows. */
 struct sched_tenant_info {
     struct pr_slice tenant; /* borrowed until the next event */

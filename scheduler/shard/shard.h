@@ -134,10 +134,11 @@ enum admin_action {
     ADMIN_BACKUP,  /* on any replica that has applied entry `applied`, otherwise PR_EAGAIN */
 };
 enum admin_by { ADMIN_BY_PATH, ADMIN_BY_SOURCE, ADMIN_BY_TENANT, ADMIN_BY_NR };
-/* The mail of one path, without the names that would need most of the time and memory when there are a million. */
+enum admin_flows { ADMIN_NO_FLOWS, ADMIN_FLOWS_BY_DOMAIN, ADMIN_FLOWS_BY_DESTINATION };
+/* The mail of one path or flow, without the names that would need most of the time and memory when there are a million. */
 struct admin_size {
     uint64_t destination; /* sched_admin_hash of its name */
-    uint64_t rows;
+    uint32_t rows, flow;
 };
 struct admin_destination {
     char *destination, *source; /* owned; source is empty for none. With BY_SOURCE and BY_TENANT destination holds the
@@ -174,6 +175,7 @@ struct admin_request {
     struct readdress *readdress; /* REQUEUE: look-ups for all their addresses; owned */
     enum admin_by sum_by;     /* DESTINATIONS: what the sums are grouped by */
     bool sizes_only;          /* DESTINATIONS: fill `sizes` instead */
+    enum admin_flows flows;   /* with sizes_only: those of flows, under this name; and `by_age` */
     bool sites_only;          /* DESTINATIONS: fill `sites` instead */
     uint64_t *only;           /* DESTINATIONS: list only those with these hashes, which ascend; NULL: all; owned */
     size_t n_only;
@@ -191,6 +193,8 @@ struct admin_request {
     size_t n_destinations;
     struct admin_size *sizes;
     size_t n_sizes;
+    uint64_t by_age[QREAD_SHAPE_BUCKETS]; /* messages */
+    bool counted;                         /* false: the leader is new, and some sizes are still too small */
     struct admin_way *ways;  /* WAYS; in edit_arena */
     size_t n_ways;
     struct admin_site {

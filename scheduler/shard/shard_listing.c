@@ -2,6 +2,7 @@
  * the shard must also handle mail. So each turn of the loop does a part, and the request goes back into the mailbox.
  * Changes during that time may or may not be included. */
 #include "common/base/alloc.h"
+#include "common/mail/routing_key.h"
 #include "scheduler/shard/shard_internal.h"
 
 enum { PAGE = 256, PAGES_PER_TURN = 16 };
@@ -88,11 +89,44 @@ static void list_tenants(struct shard *s, struct admin_request *r)
 
 uint64_t sched_admin_hash(struct pr_slice destination) { return pr_hash(destination, 0); }
 
-static void add_size(struct admin_request *r, const struct sched_dest_size *d)
+static void add_size(struct admin_request *r, struct pr_slice name, uint64_t rows, uint32_t flow)
 {
+    if (rows == 0)
+        return;
     if ((r->n_sizes & (r->n_sizes - 1)) == 0)
         r->sizes = pr_realloc(r->sizes, PR_MAX(r->n_sizes * 2, (size_t)1) * sizeof *r->sizes);
-    r->sizes[r->n_sizes++] = (struct admin_size){sched_admin_hash(d->ref.destination), d->rows};
+    r->sizes[r->n_sizes++] = (struct admin_size){sched_admin_hash(name), (uint32_t)PR_MIN(rows, (uint64_t)UINT32_MAX), flow};
+}
+
+static void count_ages(struct shard *s, struct admin_request *r)
+{
+    uint64_t below_ms[QREAD_SHAPE_BUCKETS - 1];
+    struct sched_stats stats;
+    for (unsigned i = 0; i < PR_ARRAY_LEN(below_ms); i++)
+        below_ms[i] = pr_qread_shape_minutes(i) * UINT64_C(60000);
+    pr_fsm_by_age(s->fsm, sched_shard_now(s).wall.ms, below_ms, PR_ARRAY_LEN(below_ms), r->by_age);
+    sched_stats(s->sched, &stats);
+    r->counted = stats.uncounted == 0;
+}
+
+static void list_flows(struct shard *s, struct admin_request *r)
+{
+    const struct flow_entry *page[PAGE];
+    size_t it = r->cursor, n = 0;
+    /* Nearly all of the time goes into waiting for memory, so it is asked for ahead. */
+    for (; n < PAGE && (page[n] = pr_map_next(&s->flow_ids, &it, NULL)) != NULL; n++)
+        __builtin_prefetch(page[n]);
+    for (size_t i = 0; i < n; i++)
+        __builtin_prefetch(r->flows == ADMIN_FLOWS_BY_DOMAIN ? page[i]->domain.ptr : page[i]->destination);
+    for (size_t i = 0; i < n; i++) {
+        const struct flow_entry *f = page[i];
+        struct pr_slice name = r->flows == ADMIN_FLOWS_BY_DOMAIN ? pr_mail_key_domain(f->domain)
+                                                                 : pr_slice_str(f->refusing != NULL ? f->refusing : f->destination);
+        add_size(r, name, sched_flow_rows(s->sched, f->flow_id), f->flow_id);
+    }
+    r->cursor = n == PAGE ? (uint32_t)it : 0;
+    if (r->cursor == 0)
+        count_ages(s, r);
 }
 
 static bool is_wanted(const struct admin_request *r, struct pr_slice destination)
@@ -119,7 +153,7 @@ static void list_some(struct shard *s, struct admin_request *r)
     size_t n = sched_dest_sizes(s->sched, &r->cursor, page, PAGE);
     for (size_t i = 0; i < n; i++)
         if (r->sizes_only)
-            add_size(r, &page[i]);
+            add_size(r, page[i].ref.destination, page[i].rows, 0);
         else if (is_wanted(r, page[i].ref.destination) && sched_dest_get(s->sched, page[i].ref.destination, page[i].ref.pool, &d) == 0)
             list_path(r, &d);
 }
@@ -139,7 +173,9 @@ static void list_all(struct shard *s, struct admin_request *r)
 static bool list_slice(struct shard *s, struct admin_request *r)
 {
     for (int k = 0; k < PAGES_PER_TURN; k++) {
-        if (r->sizes_only || r->only != NULL)
+        if (r->flows != ADMIN_NO_FLOWS)
+            list_flows(s, r);
+        else if (r->sizes_only || r->only != NULL)
             list_some(s, r);
         else
             list_all(s, r);

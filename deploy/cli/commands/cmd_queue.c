@@ -204,9 +204,9 @@ int cli_cmd_queue_list(struct cli *c)
 }
 
 /* Makes the column heads from the answer: the upper bound of each age. */
-static void shape_heads(const json_t *ages, char heads[CLI_COLUMNS_MAX][24], const char *headers[CLI_COLUMNS_MAX + 1])
+static void shape_heads(const json_t *ages, bool unread, char heads[CLI_COLUMNS_MAX][24], const char *headers[CLI_COLUMNS_MAX + 1])
 {
-    size_t n = PR_MIN(json_array_size(ages), (size_t)CLI_COLUMNS_MAX - 2);
+    size_t n = PR_MIN(json_array_size(ages), (size_t)CLI_COLUMNS_MAX - 3);
     uint64_t last = 0;
     headers[0] = "DESTINATION";
     headers[1] = ">TOTAL";
@@ -220,7 +220,8 @@ static void shape_heads(const json_t *ages, char heads[CLI_COLUMNS_MAX][24], con
         last = le;
         headers[i + 2] = heads[i];
     }
-    headers[n + 2] = NULL;
+    headers[n + 2] = unread ? ">UNREAD" : NULL;
+    headers[n + 3] = NULL;
 }
 
 static void shape_row(const json_t *d, struct cli_table *t)
@@ -232,6 +233,17 @@ static void shape_row(const json_t *d, struct cli_table *t)
     cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(d, "total"));
     json_array_foreach(json_object_get(d, "ages"), i, bucket) if (i + 2 < t->n_columns)
         cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(bucket, "count"));
+    if (i + 2 < t->n_columns)
+        cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(d, "unread"));
+}
+
+static bool has_unread(const json_t *o)
+{
+    size_t i;
+    json_t *d;
+    json_array_foreach(json_object_get(o, "destinations"), i, d) if (cli_api_num(d, "unread") > 0)
+        return true;
+    return cli_api_num(json_object_get(o, "all"), "unread") > 0;
 }
 
 static void print_shape(const struct cli *c, const json_t *o, struct pr_buf *out)
@@ -247,7 +259,7 @@ static void print_shape(const struct cli *c, const json_t *o, struct pr_buf *out
         (void)fprintf(stderr, "no messages\n");
         return;
     }
-    shape_heads(json_object_get(json_array_get(list, 0), "ages"), heads, headers);
+    shape_heads(json_object_get(json_array_get(list, 0), "ages"), has_unread(o), heads, headers);
     cli_table_init(&t, headers, with_headers);
     if (all != NULL)
         shape_row(all, &t);
@@ -262,8 +274,10 @@ static void print_shape(const struct cli *c, const json_t *o, struct pr_buf *out
 static int tell_if_partial(const struct cli *c, const json_t *o)
 {
     (void)c;
-    if (json_is_false(json_object_get(o, "complete")))
-        (void)fprintf(stderr, "The queue is too large: only a part of it was counted. `postrider dest list` shows the largest destinations.\n");
+    if (has_unread(o))
+        (void)fprintf(stderr, "The queue is too long to read it all: the age of UNREAD mail is not known.\n");
+    else if (json_is_false(json_object_get(o, "complete")))
+        (void)fprintf(stderr, "Only a part of the queue was counted. After a start, ask again in a minute.\n");
     return CLI_OK;
 }
 
