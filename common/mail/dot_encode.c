@@ -53,7 +53,6 @@ static unsigned encode(unsigned *state, struct pr_slice in, bool stuff, struct p
 {
     struct writer w = {.in = in, .state = *state, .out = out};
     bool high = false;
-    size_t longest = 0;
     pr_assert(*state != FINISHED);
     if (in.len == 0)
         return 0;
@@ -70,7 +69,7 @@ static unsigned encode(unsigned *state, struct pr_slice in, bool stuff, struct p
             pr_buf_char(out, '.');
         }
         if (w.state == LINE_START)
-            w.at += pr_mail_plain_lines(in.ptr + w.at, in.len - w.at, &longest, &high);
+            w.at += pr_mail_plain_run(in.ptr + w.at, in.len - w.at);
         size_t n = dot_scan(in.ptr + w.at, in.len - w.at, &high);
         w.at += n;
         if (n > 0)

@@ -76,6 +76,24 @@ __attribute__((always_inline)) static inline size_t plain_lines(const char *p, s
     return line;
 }
 
+__attribute__((always_inline)) static inline size_t plain_run(const char *p, size_t n, struct block (*look)(const char *))
+{
+    size_t at = 0;
+    if (n == 0 || p[0] == '\n')
+        return 0;
+    while (n - at > BLOCK && !look(p + at).odd)
+        at += BLOCK;
+    const char *end = memrchr(p, '\n', at);
+    return end == NULL ? 0 : (size_t)(end - p) + 1;
+}
+
+__attribute__((target("avx2"))) static size_t plain_run_wide(const char *p, size_t n) { return plain_run(p, n, look_wide); }
+
+size_t pr_mail_plain_run(const char *p, size_t n)
+{
+    return __builtin_cpu_supports("avx2") ? plain_run_wide(p, n) : plain_run(p, n, look_narrow);
+}
+
 size_t pr_mail_plain_lines_narrow(const char *p, size_t n, size_t *longest, bool *high)
 {
     return plain_lines(p, n, longest, high, look_narrow);
@@ -100,5 +118,7 @@ size_t pr_mail_plain_lines_narrow(const char *p, size_t n, size_t *longest, bool
 }
 
 size_t pr_mail_plain_lines(const char *p, size_t n, size_t *longest, bool *high) { return pr_mail_plain_lines_narrow(p, n, longest, high); }
+
+size_t pr_mail_plain_run(const char *p, size_t n) { return pr_mail_plain_lines_narrow(p, n, NULL, NULL); }
 
 #endif

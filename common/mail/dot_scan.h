@@ -21,6 +21,8 @@ static inline bool dot_is_special(char c) { return c == '\r' || c == '\n' || c =
 size_t pr_mail_plain_lines(const char *p, size_t n, size_t *longest, bool *high);
 /* The same without AVX2, which the first uses where the processor has it. */
 size_t pr_mail_plain_lines_narrow(const char *p, size_t n, size_t *longest, bool *high);
+/* The same length, for those who need nothing else. */
+size_t pr_mail_plain_run(const char *p, size_t n);
 
 #ifdef __SSE2__
 

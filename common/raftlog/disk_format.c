@@ -2,11 +2,10 @@
 #include "common/raftlog/disk_format.h"
 
 #include <string.h>
-/* Not xxh_x86dispatch.h: it uses AVX-512, for which some processors lower their clock, and then all mail is a fifth slower. */
-#include <xxhash.h>
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/raftlog/checksum.h"
 
 /* A sector's stamp holds the segment number (14 bits) and the write number (18 bits). That is enough, because a reused
  * file contains sectors of one earlier segment only, and that is just a few numbers back. */
@@ -41,11 +40,6 @@ static uint64_t get64(const char *p)
     return get32(p) | (uint64_t)get32(p + 4) << 32;
 }
 
-static uint64_t hash(const void *p, size_t n, uint64_t seed)
-{
-    return XXH3_64bits_withSeed(p, n, seed);
-}
-
 /* ----------------------------------------------------------------------------------------------------------- sectors */
 
 static uint32_t stamp_of(uint64_t seq, uint32_t write_no)
@@ -57,7 +51,7 @@ static uint32_t stamp_of(uint64_t seq, uint32_t write_no)
 static uint32_t sector_sum(const char *data, uint32_t stamp, uint64_t sector)
 {
     uint64_t place = (sector << 32 ^ stamp) * 0x9e3779b97f4a7c15;
-    uint64_t h = XXH3_64bits(data, DISK_SECTOR_DATA) ^ place ^ place >> 32;
+    uint64_t h = pr_disk_checksum(data, DISK_SECTOR_DATA, 0) ^ place ^ place >> 32;
     return (uint32_t)(h ^ h >> 32);
 }
 
@@ -110,14 +104,14 @@ void pr_disk_header_encode(const struct disk_header *h, char *block)
     put64(block + 16, h->seq);
     put64(block + 24, h->size);
     put64(block + 32, h->generation);
-    put64(block + 40, hash(block, HEADER_LEN - 8, segment_magic));
+    put64(block + 40, pr_disk_checksum(block, HEADER_LEN - 8, segment_magic));
     seal(block, DISK_BLOCK_SECTORS, stamp_of(h->seq, 0), 0, 0);
 }
 
 int pr_disk_header_decode(struct pr_slice file, struct disk_header *ret)
 {
     if (file.len < DISK_BLOCK || get64(file.ptr) != segment_magic ||
-        get64(file.ptr + 40) != hash(file.ptr, HEADER_LEN - 8, segment_magic))
+        get64(file.ptr + 40) != pr_disk_checksum(file.ptr, HEADER_LEN - 8, segment_magic))
         return PR_ECORRUPT;
     ret->ahead = get32(file.ptr + 8) == VERSION_AHEAD;
     if (!ret->ahead && get32(file.ptr + 8) != VERSION)
@@ -181,7 +175,7 @@ static void record_header(const struct disk_record *r, uint64_t generation, char
     put32(out + 4, (uint32_t)r->payload.len);
     put64(out + 8, r->index);
     put64(out + 16, r->term);
-    put64(out + 24, hash(r->payload.ptr, r->payload.len, hash(out, DISK_RECORD_HEADER - 8, generation)));
+    put64(out + 24, pr_disk_checksum(r->payload.ptr, r->payload.len, pr_disk_checksum(out, DISK_RECORD_HEADER - 8, generation)));
 }
 
 void pr_disk_frame_add(struct disk_frame *f, const struct disk_record *r)
@@ -203,7 +197,7 @@ size_t pr_disk_frame_end(struct disk_frame *f, uint64_t seq, struct disk_stamp s
     put32(f->base + 8, stamp.write_no);
     put32(f->base + 12, f->n_records);
     put64(f->base + 16, len);
-    put64(f->base + 24, hash(f->base, DISK_WRITE_HEADER - 8, f->generation));
+    put64(f->base + 24, pr_disk_checksum(f->base, DISK_WRITE_HEADER - 8, f->generation));
     for (size_t end = blocks * DISK_BLOCK_DATA; f->len < end;) { /* clears the rest of the last block */
         size_t in = f->len % DISK_SECTOR_DATA, part = DISK_SECTOR_DATA - in;
         memset(f->base + f->len / DISK_SECTOR_DATA * DISK_SECTOR + in, 0, part);
@@ -218,7 +212,7 @@ size_t pr_disk_frame_end(struct disk_frame *f, uint64_t seq, struct disk_stamp s
 int pr_disk_write_decode(struct pr_slice stream, uint64_t generation, struct disk_write *ret)
 {
     if (stream.len < DISK_WRITE_HEADER || get32(stream.ptr) != write_magic ||
-        get64(stream.ptr + 24) != hash(stream.ptr, DISK_WRITE_HEADER - 8, generation))
+        get64(stream.ptr + 24) != pr_disk_checksum(stream.ptr, DISK_WRITE_HEADER - 8, generation))
         return PR_ECORRUPT;
     ret->blocks = get32(stream.ptr + 4);
     ret->write_no = get32(stream.ptr + 8);
@@ -243,7 +237,7 @@ int pr_disk_record_decode(struct pr_slice *stream, uint64_t generation, struct d
     ret->index = get64(p + 8);
     ret->term = get64(p + 16);
     ret->payload = pr_slice(p + DISK_RECORD_HEADER, len);
-    if (get64(p + 24) != hash(ret->payload.ptr, len, hash(p, DISK_RECORD_HEADER - 8, generation)))
+    if (get64(p + 24) != pr_disk_checksum(ret->payload.ptr, len, pr_disk_checksum(p, DISK_RECORD_HEADER - 8, generation)))
         return PR_ECORRUPT;
     *stream = pr_slice_from(*stream, DISK_RECORD_HEADER + len);
     return 0;
@@ -253,13 +247,13 @@ int pr_disk_record_decode(struct pr_slice *stream, uint64_t generation, struct d
 
 static void add_sum(struct pr_buf *out, uint64_t magic)
 {
-    pr_buf_le64(out, hash(out->ptr, out->len, magic));
+    pr_buf_le64(out, pr_disk_checksum(out->ptr, out->len, magic));
 }
 
 /* Checks the magic, the version and the checksum at the end. */
 static int check_sum(struct pr_slice in, uint64_t magic)
 {
-    if (in.len < 24 || get64(in.ptr) != magic || get64(in.ptr + in.len - 8) != hash(in.ptr, in.len - 8, magic))
+    if (in.len < 24 || get64(in.ptr) != magic || get64(in.ptr + in.len - 8) != pr_disk_checksum(in.ptr, in.len - 8, magic))
         return PR_ECORRUPT;
     return get64(in.ptr + 8) == VERSION ? 0 : PR_EVERSION;
 }

@@ -487,6 +487,7 @@ static void checks_agree(struct pr_slice in)
     assert_true(whole.longest_line == single.longest_line && whole.eight_bit == single.eight_bit);
     assert_int_equal(pr_mail_plain_lines(in.ptr, in.len, &longest[0], &high[0]), pr_mail_plain_lines_narrow(in.ptr, in.len, &longest[1], &high[1]));
     assert_true(longest[0] == longest[1] && high[0] == high[1]);
+    assert_int_equal(pr_mail_plain_run(in.ptr, in.len), pr_mail_plain_lines(in.ptr, in.len, &longest[0], &high[0]));
 }
 
 /* Whole blocks of plain lines take a shorter way than single octets do. One odd octet in them, at any place. */
