@@ -1,5 +1,7 @@
 #include "common/base/slice.h"
 
+#include "common/base/read_ahead.h"
+
 bool pr_slice_ieq(struct pr_slice a, struct pr_slice b)
 {
     if (a.len != b.len)
@@ -199,9 +201,10 @@ bool pr_utf8_valid(struct pr_slice s)
 bool pr_is_ascii(struct pr_slice s)
 {
     size_t i = 0;
-    for (uint64_t w[4]; s.len - i >= sizeof w; i += sizeof w) {
+    for (uint64_t w[8]; s.len - i >= sizeof w; i += sizeof w) {
+        pr_read_ahead(s.ptr + i, s.len - i);
         memcpy(w, s.ptr + i, sizeof w);
-        if (((w[0] | w[1] | w[2] | w[3]) & 0x8080808080808080u) != 0)
+        if (((w[0] | w[1] | w[2] | w[3] | w[4] | w[5] | w[6] | w[7]) & 0x8080808080808080u) != 0)
             return false;
     }
     uint64_t seen = 0;

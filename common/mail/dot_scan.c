@@ -5,6 +5,8 @@
 
 #include <immintrin.h>
 
+#include "common/base/read_ahead.h"
+
 enum { BLOCK = 64 };
 
 struct block {
@@ -81,8 +83,8 @@ __attribute__((always_inline)) static inline size_t plain_run(const char *p, siz
     size_t at = 0;
     if (n == 0 || p[0] == '\n')
         return 0;
-    while (n - at > BLOCK && !look(p + at).odd)
-        at += BLOCK;
+    for (; n - at > BLOCK && !look(p + at).odd; at += BLOCK)
+        pr_read_ahead(p + at, n - at);
     const char *end = memrchr(p, '\n', at);
     return end == NULL ? 0 : (size_t)(end - p) + 1;
 }

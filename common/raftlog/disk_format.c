@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/read_ahead.h"
 #include "common/raftlog/checksum.h"
 
 /* A sector's stamp holds the segment number (14 bits) and the write number (18 bits). That is enough, because a reused
@@ -161,8 +162,11 @@ static void frame_put(struct disk_frame *f, const char *p, size_t n)
     while (n > 0) {
         size_t in = f->len % DISK_SECTOR_DATA;
         size_t part = PR_MIN((size_t)DISK_SECTOR_DATA - in, n);
+        char *to = f->base + f->len / DISK_SECTOR_DATA * DISK_SECTOR + in;
+        for (size_t i = 0; i < part; i += 64)
+            pr_read_ahead(to + i, n - i);
         /* Of a memcpy with a known bound gcc makes `rep movs`, which is slow for so few octets. */
-        memmove(f->base + f->len / DISK_SECTOR_DATA * DISK_SECTOR + in, p, part);
+        memmove(to, p, part);
         f->len += part;
         p += part;
         n -= part;
