@@ -1,6 +1,6 @@
 """The Helm chart, rendered, and the Kustomize base made from it. helm is in no Debian package: where tests/chart/tools.sh could not
-fetch it the committed base alone is judged, and the rest is skipped. There is no Kubernetes here: what it would admit is checked by
-the types of its objects, and by the rules of the restricted pod security standard, written out below."""
+fetch it the committed base alone is judged, and the rest is skipped. Only test_kubernetes.py has a Kubernetes. Here what it would admit is
+checked by the types of its objects, and by the rules of the restricted pod security standard, written out below."""
 import glob
 import json
 import os
@@ -268,6 +268,14 @@ def test_jobs_find_a_node():
     where = {"nodeSelector": {"kubernetes.io/arch": "amd64"}, "tolerations": [{"key": "mail", "operator": "Exists"}]}
     once = {name: spec for name, _, spec, _ in pods(render({"scheduler": where, "backup": {"enabled": True}})) if spec.get("restartPolicy") == "Never"}
     assert len(once) == 3 and all(where.items() <= spec.items() for spec in once.values())
+
+
+@needs_helm
+def test_what_helm_and_kubectl_show():
+    """Helm prints nothing of the init containers of a hook that failed; kubectl complains of a pod that does not say which container is meant."""
+    assert [spec.get("initContainers") for name, _, spec, _ in pods(render()) if name.endswith("-upgrade")] == [None]
+    for pod in templates({}).values():
+        assert pod["metadata"]["annotations"]["kubectl.kubernetes.io/default-container"] == pod["spec"]["containers"][0]["name"]
 
 
 @needs_helm

@@ -343,6 +343,7 @@ spec:
         app.kubernetes.io/component: deliverer
       annotations:
         checksum/restart-settings: 52dcc504fffd4ab61eaa0e85df032abe85225f98099cff42f3ee0e51e4331363
+        kubectl.kubernetes.io/default-container: deliverer
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -449,6 +450,7 @@ spec:
         app.kubernetes.io/component: ingress
       annotations:
         checksum/restart-settings: 52dcc504fffd4ab61eaa0e85df032abe85225f98099cff42f3ee0e51e4331363
+        kubectl.kubernetes.io/default-container: ingress
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -579,6 +581,7 @@ spec:
         app.kubernetes.io/component: scheduler
       annotations:
         checksum/restart-settings: 4237e7b6a5840f8dae49ae890a9b891d8ee19de34b136d20ab72cad52adf2af2
+        kubectl.kubernetes.io/default-container: scheduler
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

@@ -336,6 +336,7 @@ spec:
         app.kubernetes.io/component: deliverer
       annotations:
         checksum/restart-settings: 52dcc504fffd4ab61eaa0e85df032abe85225f98099cff42f3ee0e51e4331363
+        kubectl.kubernetes.io/default-container: deliverer
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -443,6 +444,7 @@ spec:
         app.kubernetes.io/component: ingress
       annotations:
         checksum/restart-settings: 52dcc504fffd4ab61eaa0e85df032abe85225f98099cff42f3ee0e51e4331363
+        kubectl.kubernetes.io/default-container: ingress
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -556,6 +558,7 @@ spec:
         app.kubernetes.io/component: scheduler
       annotations:
         checksum/restart-settings: 0111b1607eda8e3c700a5600f1d4b9f8c1ab060769dec41cbcf55a80d4039a55
+        kubectl.kubernetes.io/default-container: scheduler
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

@@ -128,6 +128,7 @@ labels:
   {{- end }}
 annotations:
   checksum/restart-settings: {{ include "postrider.restartSettings" (list $root (index . 1)) | sha256sum }}
+  kubectl.kubernetes.io/default-container: {{ index . 1 }}
   {{- with $values.podAnnotations }}
   {{- toYaml . | nindent 2 }}
   {{- end }}

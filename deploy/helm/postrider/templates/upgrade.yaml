@@ -34,13 +34,13 @@ spec:
     spec:
       restartPolicy: Never
       {{- include "postrider.podSpec" (list . "upgrade" (pick .Values.scheduler "nodeSelector" "tolerations")) | nindent 6 }}
-      initContainers:
+      # No init container: Helm does not print what those say.
+      containers:
         - name: configuration
           command: [postrider, config, check]
           {{- include "postrider.container" (list . "upgrade") | nindent 10 }}
           terminationMessagePolicy: FallbackToLogsOnError
           resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 256Mi}}
-      containers:
         - name: members
           command: [postrider, cluster, check, /etc/postrider/config/postrider.yaml, --timeout, 10s]
           {{- include "postrider.container" (list . "upgrade") | nindent 10 }}
