@@ -169,7 +169,7 @@ def test_submission_and_signatures(reader):
         c.ehlo()
         c.expect("AUTH PLAIN " + base64.b64encode(b"\0anna@example.com\0some words").decode(), 235)
         reader.queued[c.message("anna@example.com", "signed@example.com", mail(sender="anna@example.com"))] = "signed@example.com"
-    wait_until(lambda: any(b"DKIM-Signature:" in t.header for t in reader.dovecot.all("signed@example.com", accepted=False)), 120, "a signature")
+    wait_until(lambda: any(b"DKIM-Signature:" in t.header for t in reader.dovecot.all(accepted=False)), 120, "a signature")
 
 
 def test_settings_change_without_a_restart(reader):
