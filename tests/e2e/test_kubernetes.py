@@ -146,6 +146,8 @@ def test_begin(reader):
     reader.is_whole(3)
     for line in (inline("kubectl postrider"), inline(f"{KUBECTL} exec postrider-scheduler-0 -- postrider status")):
         assert reader.run(line).stderr == ""
+    alias, = (line for line in lines("observing.md", "alias prod") if line.startswith("alias lab"))
+    reader.run(f"kubectl config set-context lab --cluster test --user admin; shopt -s expand_aliases\n{alias}\nlab status")
 
 
 def test_submission_and_signatures(reader):
