@@ -5,7 +5,8 @@
 #include "common/mail/routing_key.h"
 #include "scheduler/shard/shard_internal.h"
 
-enum { PAGE = 256, PAGES_PER_TURN = 16 };
+/* A flow costs little. And after a start each turn takes long, because the leader reads its flows, so there must be few turns. */
+enum { PAGE = 256, PAGES_PER_TURN = 16, PAGES_OF_FLOWS_PER_TURN = 256 };
 
 static void set_names(struct admin_destination *d, struct pr_slice name, struct pr_slice source)
 {
@@ -172,7 +173,8 @@ static void list_all(struct shard *s, struct admin_request *r)
 /* False: not finished. */
 static bool list_slice(struct shard *s, struct admin_request *r)
 {
-    for (int k = 0; k < PAGES_PER_TURN; k++) {
+    int pages = r->flows != ADMIN_NO_FLOWS ? PAGES_OF_FLOWS_PER_TURN : PAGES_PER_TURN;
+    for (int k = 0; k < pages; k++) {
         if (r->flows != ADMIN_NO_FLOWS)
             list_flows(s, r);
         else if (r->sizes_only || r->only != NULL)
