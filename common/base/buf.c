@@ -83,14 +83,11 @@ void pr_buf_vprintf(struct pr_buf *b, const char *fmt, va_list ap)
 {
     va_list again;
     va_copy(again, ap);
-    char first[256]; /* most texts fit, and are formatted once */
-    int n = vsnprintf(first, sizeof first, fmt, ap);
+    size_t room = b->cap - b->len; /* most texts fit, and are formatted once */
+    int n = vsnprintf(pr_buf_reserve(b, 0), room, fmt, ap);
     pr_assert(n >= 0);
-    char *to = pr_buf_reserve(b, (size_t)n + 1);
-    if ((size_t)n < sizeof first)
-        memcpy(to, first, (size_t)n + 1);
-    else
-        (void)vsnprintf(to, (size_t)n + 1, fmt, again);
+    if ((size_t)n >= room)
+        (void)vsnprintf(pr_buf_reserve(b, (size_t)n + 1), (size_t)n + 1, fmt, again);
     b->len += (size_t)n;
     va_end(again);
 }

@@ -56,3 +56,14 @@ def test_a_long_queue_shows_its_largest_domains(box):
     head, total, large = (line.split() for line in shown.stdout.splitlines()[1:4])
     assert (head[-1], total[1], total[-1], large[:2], large[-1]) == ("UNREAD", "7014", "6930", ["large.example", "9"], "0")
     assert "UNREAD" in shown.stderr
+
+
+def test_a_leader_that_still_counts_does_not_call_its_queue_empty(box):
+    """It counts the domains in the order in which they came, also those that have no mail any more."""
+    submit_to_domains(box, 10000)
+    Cli(box).ok("msg", "delete", "--state", "ready", "--yes")
+    box.submit("u@last.example")
+    box.restart("scheduler")
+    wait_until(lambda: box.api.get("/api/v1/shape")["all"]["total"] == 1)
+    for _ in range(3):
+        assert Cli(box).ok("queue", "shape", "--no-headers").split()[:2] == ["TOTAL", "1"]

@@ -255,11 +255,11 @@ static void print_shape(const struct cli *c, const json_t *o, struct pr_buf *out
     size_t i;
     json_t *d;
     bool with_headers = !cli_has(c, CLI_NO_HEADERS);
-    if (json_array_size(list) == 0) {
+    if (json_array_size(list) == 0 && cli_api_num(all, "total") == 0) { /* a new leader knows the total first */
         (void)fprintf(stderr, "no messages\n");
         return;
     }
-    shape_heads(json_object_get(json_array_get(list, 0), "ages"), has_unread(o), heads, headers);
+    shape_heads(json_object_get(all != NULL ? all : json_array_get(list, 0), "ages"), has_unread(o), heads, headers);
     cli_table_init(&t, headers, with_headers);
     if (all != NULL)
         shape_row(all, &t);

@@ -64,8 +64,9 @@ static void growth_keeps_content(void **state)
     }
     pr_buf_printf(&b, "%*s", 5000, "x");
     assert_int_equal(b.len, end - front + 5000);
-    for (int n = 250; n < 262; n++) { /* around the length up to which a text is formatted once */
-        pr_buf_clear(&b);
+    for (int n = 2; n < 200; n++) { /* less than the room that is there, just that, and more */
+        pr_buf_fini(&b);
+        (void)pr_buf_reserve(&b, 1);
         pr_buf_printf(&b, "<%*s", n - 1, ">");
         assert_int_equal(b.len, n);
         assert_true(b.ptr[0] == '<' && b.ptr[n - 1] == '>' && b.ptr[n] == '\0');
