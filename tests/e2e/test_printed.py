@@ -101,7 +101,10 @@ def test_a_tenant_at_its_limit(box):
     try:
         for _ in range(6):
             box.submit("ann@bigmail.example", b"X-Tenant: shop\r\n" + mail())
-        wait_until(lambda: block("tenants.md", "may send 4 messages") in said() and box.sink.open == 4, 60, said, poll=0.2)
+        varies = r"(?<=over )[1-4](?= of 20)"  # the gate lends about one connection for two messages that it has heard of
+        printed, = masked(block("tenants.md", "may send 4 messages"), varies)
+        wait_until(lambda: printed in masked(said(), varies) and "4 in flight" in said(), 60, said, poll=0.2)
+        assert box.sink.open <= 4
     finally:
         go.set()
 
