@@ -1,6 +1,7 @@
 /* Credit: how many jobs each shard may send to this lane for a destination.
  *
- * The lane wants slots x (1 + prefetch) jobs in hand, fewer when the rate is low or the lane is full. It divides them
+ * The lane wants slots x (1 + prefetch) jobs in hand, fewer when the rate is low or the lane is full. Where a host takes these sooner than
+ * a shard can commit others, it wants as many as the host has taken in the last PACE_MS. It divides them
  * among the shards that ask, by weight. Seats left over go to the shards served least so far, so with one slot and many
  * shards they take turns. A shard may send in all, since its term began:
  *   allowed = received + max(0, share - in hand)
@@ -91,6 +92,16 @@ void dlv_lane_demand(struct dlv_lane *l, uint32_t shard, uint64_t term, struct p
     dlv_dest_touch(l, d);
 }
 
+static void count_pace(struct dlv_dest *d, pr_mono now)
+{
+    uint64_t passed = pr_mono_since(now, d->pace_since);
+    if (passed < PACE_MS)
+        return;
+    d->pace = (uint32_t)((uint64_t)d->taken * PACE_MS / passed);
+    d->taken = 0;
+    d->pace_since = now;
+}
+
 static uint32_t capacity(const struct dlv_lane *l, const struct dlv_dest *d, pr_mono now)
 {
     if (l->drained || l->full || !dest_fresh(d, now) || l->n_jobs >= l->o.jobs_max)
@@ -98,7 +109,8 @@ static uint32_t capacity(const struct dlv_lane *l, const struct dlv_dest *d, pr_
     uint64_t slots = PR_MIN(d->slots, l->o.connections_max);
     /* Jobs for a host that does not answer stay here for minutes. */
     uint64_t most = d->idle + d->busy == 0 ? UNPROVEN_JOBS : l->o.jobs_max;
-    uint64_t n = slots * (l->n_jobs < l->o.jobs_max / 2 ? 1 + l->o.prefetch : 1);
+    uint64_t ahead = PR_MAX(slots * (1 + l->o.prefetch), PR_MIN((uint64_t)d->pace, slots * QUICK_JOBS));
+    uint64_t n = l->n_jobs < l->o.jobs_max / 2 ? ahead : slots;
     n = PR_MIN(n, most);
     /* At a low rate more jobs would only wait here. */
     return (uint32_t)PR_MIN(n, (uint64_t)dlv_gcra_within(&d->rate, now, RATE_AHEAD_MS) + 1);
@@ -170,6 +182,7 @@ void dlv_credit_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
         if (asks(a, now))
             list[n++] = a;
     }
+    count_pace(d, now);
     if (n > 0)
         share_out(list, n, capacity(l, d, now));
     pr_list_foreach(it, tmp, &d->accounts) tell(l, pr_list_entry(it, struct dlv_account, of_dest));

@@ -4,8 +4,8 @@
  * There is one lease for each gate: any answer renews all slots that it lent. The lease counts from the time the
  * request was sent, so clocks need only run at the same rate. The lane sends a request soon after a change that the
  * gate should know (it wants more, or nothing any more; a reduction took effect; a failure), and every second with all
- * changes, which renews the lease. The first request of an epoch has the whole table, and so has one after requests
- * without an answer.
+ * changes, which renews the lease. Other changes wait for that one: a domain with one message is often done by then, and is reported
+ * once. The first request of an epoch has the whole table, and so has one after requests without an answer.
  * Feedback (ok, failures) is in one request at a time and is subtracted when that request is answered, so nothing is
  * counted twice. */
 #include "common/base/assert.h"
@@ -19,6 +19,7 @@ struct dlv_gate *dlv_gate_get(struct dlv_lane *l, uint32_t shard)
         struct dlv_gate *g = pr_new(struct dlv_gate);
         g->shard = shard;
         pr_list_init(&g->news);
+        pr_list_init(&g->later);
         l->gates[shard] = g;
     }
     return l->gates[shard];
@@ -78,8 +79,13 @@ uint32_t dlv_gate_wants(const struct dlv_lane *l, const struct dlv_dest *d)
 
 static void note(struct dlv_dest *d, bool soon)
 {
-    if (!pr_list_linked(&d->news))
-        pr_list_push_back(&d->gate->news, &d->news);
+    if (pr_list_linked(&d->news) && !soon)
+        return;
+    if (!pr_list_linked(&d->news) || d->news_waits) {
+        pr_list_remove(&d->news);
+        pr_list_push_back(soon ? &d->gate->news : &d->gate->later, &d->news);
+        d->news_waits = !soon;
+    }
     d->gate->soon = d->gate->soon || soon;
 }
 
@@ -92,7 +98,9 @@ void dlv_gate_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
     bool none = wants == 0 && d->told_wants > 0;
     bool shrunk = d->acked_seq != d->told_ack && d->told_open > d->slots;
     bool feedback = d->told_seq == 0 && (d->ok > 0 || d->failures > 0 || d->silence_new);
-    if (more || none || shrunk || (feedback && (d->failures > 0 || d->silence_new)))
+    /* After a suspension the gate doubles the slots when each has had a success. */
+    bool proven = feedback && d->growing && wants > d->slots && d->ok >= d->slots;
+    if (more || none || shrunk || proven || (feedback && (d->failures > 0 || d->silence_new)))
         note(d, true);
     else if (wants != d->told_wants || dest_open(d) != d->told_open || d->acked_seq != d->told_ack || feedback)
         note(d, false);
@@ -139,6 +147,7 @@ static void fill(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_want *
     if ((d->told_seq == 0 || again) && (d->ok > 0 || d->failures > 0 || d->silence_new)) {
         d->told_seq = d->gate->t_seq;
         d->told_at = now;
+        d->growing = false;
         w->ok = d->told_ok = d->ok;
         w->site_failures = d->told_failures = d->failures;
         if (d->failures > 0 || d->silence_new)
@@ -204,11 +213,15 @@ size_t dlv_lane_gate_request(struct dlv_lane *l, uint32_t shard, struct dlv_want
     if (g->answered == g->t_seq || unanswered)
         g->waiting = now;
     g->t_seq++;
+    if (now.ms >= g->period.ms) {
+        for (struct pr_list *first; (first = pr_list_first(&g->later)) != NULL;)
+            note(pr_list_entry(first, struct dlv_dest, news), true);
+        g->period = pr_mono_add(now, GATE_PERIOD_MS);
+    }
     g->soon = g->full = false;
     size_t n = *ret_full ? fill_table(l, g, items, max, now) : fill_news(l, g, items, max, now);
     if (!pr_list_empty(&g->news) && n == max)
         g->soon = true;
-    g->period = pr_mono_add(now, GATE_PERIOD_MS);
     g->sent = now;
     g->times[g->t_seq % GATE_SENT_MAX].t_seq = g->t_seq;
     g->times[g->t_seq % GATE_SENT_MAX].at = now;
@@ -271,6 +284,7 @@ static void apply(struct dlv_lane *l, const struct dlv_gate *from, const struct 
     if (g->seq < d->seq)
         return;
     d->seq = g->seq;
+    d->growing = d->growing || g->slots > d->slots;
     d->slots = g->slots;
     if (g->slots > 0 && !d->silence_new)
         d->silent_until = (pr_mono){0}; /* the gate knew of the silence and has ended it */

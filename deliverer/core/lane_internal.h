@@ -22,6 +22,8 @@ enum {
     SELF_ABORT_MS = 180000,  /* added to T_self: then unfinished transactions are cut, long before the jobs are leased to another lane */
     RESULT_RETRY_MAX_MS = 8000,
     RATE_AHEAD_MS = 1000,    /* jobs are held in advance for this time if there is a rate */
+    PACE_MS = 50,            /* and for this time if the host is quick, */
+    QUICK_JOBS = 10,         /* but no more for each slot: urgent mail waits behind them when the host turns slow */
     ERROR_TEXT_MAX = 256,
     SILENT_MS = 1000,  /* a way whose connections have got no answer for this time opens no more */
     UNPROVEN_JOBS = 12, /* most jobs in hand for a destination without a working connection */
@@ -77,7 +79,8 @@ struct dlv_gate {
     bool heard;        /* its epoch is known on this connection; before that no request is sent */
     bool soon, full;   /* a request is due; it has the whole table */
     size_t n_dests;
-    struct pr_list news; /* destinations with changes to report */
+    struct pr_list news;  /* destinations with changes for the next request */
+    struct pr_list later; /* and for that at the end of the period */
 };
 
 /* Jobs that may share connections, and these connections. Freed when it has neither. */
@@ -101,10 +104,14 @@ struct dlv_dest {
     uint32_t opening, idle, busy, closing;
     uint32_t draining; /* busy connections that will close */
     struct pr_list accounts;
+    uint32_t pace, taken; /* jobs that the host has taken: in the PACE_MS before pace_since, and since then */
+    pr_mono pace_since;
     /* gate */
     struct dlv_gate *gate;
     bool barred;    /* mail cannot leave from its source now */
     uint32_t slots; /* slots lent by the gate, valid as long as its lease */
+    bool growing;   /* they became more since the last feedback */
+    bool news_waits; /* `news` is in gate->later */
     uint64_t seq, acked_seq;
     unsigned mails_max, rcpts_max;
     struct dlv_gcra rate;

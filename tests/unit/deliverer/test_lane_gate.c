@@ -250,6 +250,101 @@ static void test_feedback_counts_once(void **state)
     world_end(&w);
 }
 
+static bool asks_soon(struct world *w) { return dlv_lane_gate_due(w->lane, 0, pr_mono_add(w->now, 3)); }
+
+static const struct dlv_want *want_for(const struct world *w, struct pr_slice destination)
+{
+    for (size_t i = 0; i < w->n_wants; i++)
+        if (pr_slice_eq(w->wants[i].destination, destination))
+            return &w->wants[i];
+    return NULL;
+}
+
+/* In a mailing to many domains a request leaves every few milliseconds. They must not all repeat each step of each domain. */
+static void test_small_changes_wait_for_the_period(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 100);
+    dlv_lane_demand(w.lane, 0, 5, DEST, POOL, 50, 1, w.now);
+    finish_with(&w, DLV_SITE_OK);
+    for (unsigned i = 1; i <= 10; i++) {
+        char name[32];
+        (void)snprintf(name, sizeof name, "d%u.example", i);
+        w.now.ms += 100;
+        dlv_lane_demand(w.lane, 0, 5, pr_slice_str(name), POOL, 1, 1, w.now);
+        turn(&w);
+        renew(&w);
+        assert_non_null(want_for(&w, pr_slice_str(name)));
+        assert_int_equal(want_for(&w, DEST) != NULL, i == 10); /* other requests do not put the period off */
+    }
+    assert_int_equal(want_for(&w, DEST)->ok, 1);
+    assert_int_equal(want_for(&w, DEST)->open, 1);
+    world_end(&w);
+}
+
+static void test_urgent_change_overtakes_a_small_one(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 100);
+    dlv_lane_demand(w.lane, 0, 5, DEST, POOL, 50, 1, w.now);
+    finish_with(&w, DLV_SITE_OK);
+    assert_false(asks_soon(&w));
+    finish_with(&w, DLV_SITE_FAILED);
+    assert_true(asks_soon(&w));
+    ask_gate(&w);
+    assert_int_equal(want_for(&w, DEST)->ok, 1);
+    assert_int_equal(want_for(&w, DEST)->site_failures, 1);
+    world_end(&w);
+}
+
+static void test_successes_are_told_at_once_while_slots_grow(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 1);
+    for (uint32_t slots = 1; slots <= 4; slots *= 2) {
+        for (uint32_t i = 0; i < slots; i++) {
+            assert_false(asks_soon(&w));
+            finish_with(&w, DLV_SITE_OK);
+        }
+        assert_true(asks_soon(&w));
+        ask_gate(&w);
+        assert_int_equal(w.wants[0].ok, slots);
+        grant(&w, PR_MIN(2 * slots, 4u));
+    }
+    for (int i = 0; i < 20; i++)
+        finish_with(&w, DLV_SITE_OK);
+    assert_false(asks_soon(&w)); /* the limit is reached: no request for each few messages */
+    world_end(&w);
+}
+
+/* How many jobs the shard may send after the host has taken n, one every gap_ms. */
+static uint64_t credit_after(unsigned n, uint64_t gap_ms)
+{
+    struct world w;
+    struct dlv_credit credit = {0};
+    world_open(&w, 2);
+    for (unsigned i = 0; i < n; i++) {
+        w.now.ms += gap_ms;
+        finish_with(&w, DLV_SITE_OK);
+    }
+    dlv_lane_demand(w.lane, 0, 5, DEST, POOL, 100, 1, w.now);
+    turn(&w);
+    assert_true(dlv_lane_next_credit(w.lane, &credit));
+    world_end(&w);
+    return credit.jobs_allowed - n;
+}
+
+static void test_credit_follows_the_pace_of_a_quick_host(void **state)
+{
+    (void)state;
+    assert_int_equal(credit_after(100, 25), 6);
+    assert_int_equal(credit_after(100, 5), 10);
+    assert_int_equal(credit_after(200, 1), 20); /* not 50: ten for each slot at most */
+}
+
 /* After several failures in a row, the lane waits for the gate's answer before it goes on. */
 static void test_failures_in_a_row(void **state)
 {
@@ -595,6 +690,10 @@ int main(void)
         cmocka_unit_test(test_new_epoch), cmocka_unit_test(test_gates_of_shards),
         cmocka_unit_test(test_unanswered_requests_become_full),
         cmocka_unit_test(test_feedback_counts_once),
+        cmocka_unit_test(test_small_changes_wait_for_the_period),
+        cmocka_unit_test(test_urgent_change_overtakes_a_small_one),
+        cmocka_unit_test(test_successes_are_told_at_once_while_slots_grow),
+        cmocka_unit_test(test_credit_follows_the_pace_of_a_quick_host),
         cmocka_unit_test(test_failures_in_a_row),
         cmocka_unit_test(test_no_slots_no_jobs),
         cmocka_unit_test(test_rate),
