@@ -45,7 +45,8 @@ void sched_count_row(struct sched *s, struct flow *f, const struct sched_key *ke
     count_due(s, f, key->due_ms, by);
 }
 
-static void count_page(struct sched *s, struct flow *f)
+/* Returns what it has cost, in rows. */
+static size_t count_page(struct sched *s, struct flow *f)
 {
     struct sched_scan scan = {.flow = f->id, .from = s->count_from, .until_due_ms = UINT64_MAX, .limit = SCHED_SCAN_MAX};
     struct sched_scan_end end = {0, UINT64_MAX};
@@ -59,13 +60,14 @@ static void count_page(struct sched *s, struct flow *f)
         count_due(s, f, s->scan_rows[i].key.due_ms, 1);
     if (end.next_due_ms != UINT64_MAX && end.n > 0) {
         s->count_from = key_after(s->scan_rows[end.n - 1].key);
-        return;
+        return SCHED_SEEK_ROWS + end.n;
     }
     f->counted = true;
     s->n_uncounted--;
     pr_list_remove(&f->count_link);
     s->count_from = (struct sched_key){0};
     sched_flow_update(s, f);
+    return SCHED_SEEK_ROWS + end.n;
 }
 
 void sched_count_step(struct sched *s)
@@ -73,7 +75,7 @@ void sched_count_step(struct sched *s)
     struct pr_list *n;
     if (s->now.mono.ms < s->count_at.ms)
         return;
-    for (int i = 0; i < SCHED_COUNT_SCANS && (n = pr_list_first(&s->uncounted)) != NULL; i++)
-        count_page(s, pr_list_entry(n, struct flow, count_link));
+    for (size_t cost = 0; cost < SCHED_COUNT_ROWS && (n = pr_list_first(&s->uncounted)) != NULL;)
+        cost += count_page(s, pr_list_entry(n, struct flow, count_link));
     s->count_at = pr_mono_add(s->now.mono, SCHED_COUNT_MS);
 }

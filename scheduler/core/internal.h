@@ -33,7 +33,8 @@ enum {
     SCHED_ABORTED_MS = 1000,       /* pause before an aborted attempt is repeated (nothing was sent, so nothing is in doubt) */
     SCHED_TICK_FLOWS = 128, SCHED_TICK_WAITING = 256, SCHED_STEP_WAITING = 32, SCHED_STEP_DESTS = 1024,
     SCHED_LOAD_SCANS = 8,
-    SCHED_COUNT_SCANS = 4, SCHED_COUNT_MS = 5, /* background counting: after so many scans, a pause of so many ms */
+    SCHED_COUNT_ROWS = 2048, SCHED_COUNT_MS = 5, /* background counting: after so many rows, a pause of so many ms */
+    SCHED_SEEK_ROWS = 32,          /* to begin a scan costs as much as to read so many */
 };
 
 struct flow;

@@ -136,6 +136,13 @@ change "the next gate does not know what lanes may hold" scheduler/shard/shard_h
     'memcpy(r.steps, value.ptr, value.len);' ''
 change "all connections try a host that was silent" deliverer/core/dead.c 'if (item->visitor == NULL) {' 'if (item->at.port != 0) {' unit_deliverer_test_dead
 change "silent hosts keep the places that others need" deliverer/core/lane.c ' || dlv_making_free(l, ret, now)' '' unit_deliverer_test_ways
+change "each request repeats all small changes" deliverer/core/gate.c 'soon ? &d->gate->news : &d->gate->later' '&d->gate->news' unit_deliverer_test_lane_gate
+change "requests put the period off" deliverer/core/gate.c '    g->sent = now;' '    g->sent = now, g->period = pr_mono_add(now, GATE_PERIOD_MS);' unit_deliverer_test_lane_gate
+change "an urgent change waits behind a small one" deliverer/core/gate.c ' || d->news_waits) {' ') {' unit_deliverer_test_lane_gate
+change "slots grow only ten times a second" deliverer/core/gate.c 'shrunk || proven ||' 'shrunk || (proven && none) ||' unit_deliverer_test_lane_gate
+change "successes are told at once at the limit too" deliverer/core/gate.c '        d->growing = false;' '' unit_deliverer_test_lane_gate
+change "a quick host gets any number of jobs ahead" deliverer/core/credit.c 'slots * QUICK_JOBS' 'UINT64_MAX' unit_deliverer_test_lane_gate
+change "a small flow is counted like a full page" scheduler/core/internal.h 'SCHED_SEEK_ROWS = 32' 'SCHED_SEEK_ROWS = 512' unit_scheduler_test_sched_flow
 change "the stage keeps all flows" common/store/stage.c 'cf == KV_META || cf == KV_LEASE' 'cf == KV_META || cf == KV_FLOW || cf == KV_LEASE' unit_store_test_stage
 change "a destination with mail is forgotten" common/queue/fsm_flow.c '*ret = w->rows > 0;' '*ret = false;' unit_queue_test_fsm_admin
 exit $bad

@@ -167,6 +167,32 @@ static void test_counting(void **state)
     shell_free(sh);
 }
 
+/* Small flows cost little, so a step counts many of them; but never all, because the shard has other work. */
+static void test_counting_goes_by_rows(void **state)
+{
+    enum { FLOWS = 1000, ROWS = 10 };
+    struct shell *sh = shell_new(NULL);
+    uint64_t due = sh->now.wall.ms + 1000000;
+    (void)state;
+    sh->cap_rows = FLOWS * ROWS;
+    sh->rows = pr_calloc(sh->cap_rows, sizeof *sh->rows);
+    for (uint32_t i = 0; i < FLOWS * ROWS; i++)
+        sh->rows[sh->n_rows++] = (struct sched_row){.flow = 1 + i / ROWS, .key = {due, i, 0}};
+    for (uint32_t flow = 1; flow <= FLOWS; flow++)
+        sched_flow_added(sh->sched, sh->now,
+                         &(struct sched_flow_spec){.flow = flow, .tenant = PR_SLICE_LIT("t"), .class_ = MAIL_CLASS_NORMAL,
+                                                   .pool = PR_SLICE_LIT("p"), .destination = PR_SLICE_LIT("a"), .cold = true});
+    size_t steps = 0;
+    for (; stats_of(sh).uncounted > 0; steps++) {
+        sh->now.mono.ms += SCHED_COUNT_MS;
+        sched_tick(sh->sched, sh->now);
+    }
+    assert_in_range(steps, 10, 30);
+    assert_int_equal(stats_of(sh).rows, FLOWS * ROWS);
+    sched_check_invariants(sh->sched);
+    shell_free(sh);
+}
+
 /* A row stamped earlier than what was read already (another leader's clock) is found. */
 static void test_late_row(void **state)
 {
@@ -268,6 +294,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_bounded),  cmocka_unit_test(test_due_or_not), cmocka_unit_test(test_window_grows), cmocka_unit_test(test_eviction),
+        cmocka_unit_test(test_counting_goes_by_rows),
         cmocka_unit_test(test_counting), cmocka_unit_test(test_late_row),     cmocka_unit_test(test_compact),
         cmocka_unit_test(test_flush_of_one_flow), cmocka_unit_test(test_demand_is_repeated),
         cmocka_unit_test(test_job_keeps_the_source_that_it_was_issued_for),
