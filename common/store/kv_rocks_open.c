@@ -110,6 +110,11 @@ static rocksdb_options_t *cf_options(enum kv_cf cf, const struct kv_rocks_settin
     bool text = cf == KV_MSG || cf == KV_RCPT || cf == KV_EVENT;
     rocksdb_options_set_compression(o, text ? rocksdb_lz4_compression : rocksdb_no_compression);
     table_options(o, r);
+    if (big) {
+        /* Mail that has waited is in files, while memory is full of the deletions of other mail. */
+        rocksdb_options_set_memtable_prefix_bloom_size_ratio(o, cf == KV_BODY ? 0.005 : 0.02);
+        rocksdb_options_set_memtable_whole_key_filtering(o, 1);
+    }
     if (cf == KV_BODY)
         body_options(o, s);
     if (cf == KV_EVENT)
