@@ -151,7 +151,6 @@ static void add_mail(struct largest_mail *l, const struct largest *chosen, uint3
     for (size_t i = 0; i < r->n_sizes; i++) {
         const struct admin_size *f = &r->sizes[i];
         const uint64_t *at = bsearch(&f->destination, chosen->hashes, chosen->n, sizeof *at, by_hash);
-        l->rows += f->rows;
         if (at == NULL)
             continue;
         struct largest_destination *d = &l->destinations[at - chosen->hashes];
@@ -162,6 +161,7 @@ static void add_mail(struct largest_mail *l, const struct largest *chosen, uint3
     }
     for (size_t i = 0; i < QREAD_SHAPE_BUCKETS; i++)
         l->by_age[i] += r->by_age[i];
+    l->rows += r->rows;
     l->counted = l->counted && r->counted;
 }
 

@@ -194,6 +194,7 @@ struct admin_request {
     struct admin_size *sizes;
     size_t n_sizes;
     uint64_t by_age[QREAD_SHAPE_BUCKETS]; /* messages */
+    uint64_t rows;                        /* of all flows, at the same moment as by_age; the sizes are older */
     bool counted;                         /* false: the leader is new, and some sizes are still too small */
     struct admin_way *ways;  /* WAYS; in edit_arena */
     size_t n_ways;

@@ -107,6 +107,7 @@ static void count_ages(struct shard *s, struct admin_request *r)
         below_ms[i] = pr_qread_shape_minutes(i) * UINT64_C(60000);
     pr_fsm_by_age(s->fsm, sched_shard_now(s).wall.ms, below_ms, PR_ARRAY_LEN(below_ms), r->by_age);
     sched_stats(s->sched, &stats);
+    r->rows = stats.rows;
     r->counted = stats.uncounted == 0;
 }
 

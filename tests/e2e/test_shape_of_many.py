@@ -60,7 +60,7 @@ def test_a_long_queue_shows_its_largest_domains(box):
 
 def test_a_leader_that_still_counts_does_not_call_its_queue_empty(box):
     """It counts the domains in the order in which they came, also those that have no mail any more."""
-    submit_to_domains(box, 10000)
+    submit_to_domains(box, 30000)
     Cli(box).ok("msg", "delete", "--state", "ready", "--yes")
     box.submit("u@last.example")
     box.restart("scheduler")

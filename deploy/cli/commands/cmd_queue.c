@@ -277,7 +277,7 @@ static int tell_if_partial(const struct cli *c, const json_t *o)
     if (has_unread(o))
         (void)fprintf(stderr, "The queue is too long to read it all: the age of UNREAD mail is not known.\n");
     else if (json_is_false(json_object_get(o, "complete")))
-        (void)fprintf(stderr, "Only a part of the queue was counted: a new leader counts at most 800 domains a second.\n");
+        (void)fprintf(stderr, "Only a part of the queue was counted: a new leader is still counting. A million domains take it some minutes.\n");
     return CLI_OK;
 }
 
