@@ -1,4 +1,5 @@
 """A very long queue on one leader: its memory, its lists, and the time from a start to the first delivery."""
+import json
 import os
 import re
 import subprocess
@@ -14,6 +15,7 @@ BACKLOGS = {
     "m10": (10000000, "ten million messages of 512 octets to a million domains wait in one shard"),
 }
 PER_DOMAIN = 10
+COUNT_LIMIT_S = 900
 LATER_S = 4 * 3600  # they become due within the longest pause between two attempts
 
 
@@ -73,6 +75,12 @@ def by_smtp(c, settle):
     restart(c)
 
 
+def is_counted(c):
+    """A new leader counts its flows in the background; until then lists have less to do."""
+    done = c.cgroup.run(c.peer.command("queue", "shape", "-o", "json"), capture_output=True, text=True)
+    return done.returncode == 0 and json.loads(done.stdout)["complete"]
+
+
 def by_loader(c, _):
     """queue_bench writes to the shard's log while the scheduler is stopped."""
     c.peer.stop()
@@ -83,8 +91,13 @@ def by_loader(c, _):
                     f"domains={c.n // PER_DOMAIN}", "bytes=512", f"later_s={LATER_S}", "window=4000"],
                    check=True, capture_output=True, user=owner.st_uid, group=owner.st_gid)
     c.result["accept_rate"] = c.n / (time.time() - start)
+    start = time.time()
     restart(c)
-    time.sleep(min(60, c.options.settle))  # the leader reads its flows in the background
+    while not is_counted(c):
+        if time.time() - start > COUNT_LIMIT_S:
+            raise RuntimeError("the leader has not counted its queue")
+        time.sleep(10)
+    c.result["counted_s"] = time.time() - start
     look(c)
 
 

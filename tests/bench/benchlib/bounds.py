@@ -18,7 +18,7 @@ def busy(r):
 
 
 def disk_used(r):
-    """The rate at which the run wrote, against what the disk did just before in one long write."""
+    """The rate at which the run wrote, against what the disk did just before with synced writes."""
     probe = (r.get("disk_probe") or {}).get("mb_s")
     return r["disk"]["bytes"] / r["e2e_s"] / 1e6 / probe if probe else 0
 

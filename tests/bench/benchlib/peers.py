@@ -15,6 +15,7 @@ class Peer:
     address = ("127.0.0.1", 2500)
     submission = ("127.0.0.1", 2587)
     scale = 5.0  # of the number of messages: a slow peer needs fewer for runs of like length
+    warm_up_runs = 0  # whole runs before the measured one, where a part of one is not enough
 
     def __init__(self, cgroup, options, need=None):
         """need: of extras.NEEDS, what the work asks for besides."""
@@ -92,6 +93,7 @@ class PostfixTuned(Postfix):
 
 class Postrider(Peer):
     name = "postrider"
+    warm_up_runs = 1  # each shard fills some 140 MB of new log files with zeros, and later uses them again
 
     def wipe(self):
         super().wipe()
@@ -131,6 +133,7 @@ class PostriderThree(Postrider):
     """Three schedulers that replicate the queue, an ingress and a deliverer, all on this machine."""
     name = "postrider-three"
     scale = 2.0
+    warm_up_runs = 2
     NODES = ("n1", "n2", "n3")
 
     def command(self, *words):

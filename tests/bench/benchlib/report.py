@@ -240,8 +240,9 @@ class Targets:
                    m("m", "postrider", lambda r: r.get("restart_to_dispatch_s")), at_most=5)
         self.value("a million deferred: first page of `queue list`, s", "<= 1", m("m", "postrider", lambda r: r["list_s"]), at_most=1)
         for what, key, most in (("resident set, MB", "rss_scheduler_mb", 2000), ("start to first dispatch, s", "restart_to_dispatch_s", 50),
-                                ("`queue list`, s", "list_s", 1), ("`queue shape`, s", "shape_s", 1), ("`dest list`, s", "dest_list_s", 1)):
-            self.value(f"ten million to a million domains: {what}", f"<= {most}", m("m10", "postrider", lambda r, key=key: r.get(key)), at_most=most)
+                                ("`queue list`, s", "list_s", 1), ("`queue shape`, s", "shape_s", 1), ("`dest list`, s", "dest_list_s", 1),
+                                ("start until all is counted, s", "counted_s", None)):
+            self.value(f"ten million to a million domains: {what}", f"<= {most}" if most else "", m("m10", "postrider", lambda r, key=key: r.get(key)), at_most=most)
         return self.rows
 
     @staticmethod

@@ -208,14 +208,17 @@ def disk_probe():
     return {**json.loads(r.stdout), "mb_s": write_rate()} if r.returncode == 0 else None
 
 
-def write_rate(mb=256):
-    """MB/s of one long write past the page cache, over blocks that the file already has: so a log writes."""
+def write_rate(mb=128):
+    """MB/s of synced writes of 1 MB past the page cache, over blocks that the file already has: so a log writes.
+
+    Nothing may stay in the disk's cache: the first sync of the run would wait for it, some tenths of a second."""
     path = f"{MNT}/probe.long"
-    for _ in range(2):
+    for flags in ("direct", "direct,dsync"):
         start = time.perf_counter()
-        r = subprocess.run(["dd", "if=/dev/zero", f"of={path}", "bs=1M", f"count={mb}", "oflag=direct", "conv=notrunc"], capture_output=True)
+        r = subprocess.run(["dd", "if=/dev/zero", f"of={path}", "bs=1M", f"count={mb}", f"oflag={flags}", "conv=notrunc,fsync"], capture_output=True)
         seconds = time.perf_counter() - start
     os.unlink(path)
+    os.sync()
     return mb * 1.048576 / seconds if r.returncode == 0 else 0
 
 

@@ -84,7 +84,7 @@ def saturate(c):
     _, size, rcpts, _, _, _ = SATURATION[c.work]
     r = c.result
     # Files that grow to their size once, caches, connections: what is measured is how it goes on.
-    warm = r["warm_up"] = c.n // WARM_UP
+    warm = r["warm_up"] = c.n // WARM_UP if c.need else max(c.n // WARM_UP, c.n * c.peer.warm_up_runs)
     if c.need == "submission":
         extras.refuses_strangers(c.peer.submission)
     if c.need == "rspamd":
