@@ -22,9 +22,9 @@
 #include "common/raftlog/disk_format.h"
 #include "common/raftlog/seglog.h"
 
-/* A snapshot frees several segments at once: with the default settings four or five. Files beyond DISK_SPARES are removed, and new ones
- * must be filled with zeros again. */
-enum { DISK_READY = 2, DISK_SPARES = 8 };
+/* A snapshot frees several segments at once: with the default settings four or five, and twice as many when its flush was late. A file that is removed
+ * must later be filled with zeros again, so a busy log keeps DISK_SPARES_BUSY, until it has needed none for DISK_BUSY_MS. */
+enum { DISK_READY = 2, DISK_SPARES = 8, DISK_SPARES_BUSY = 24, DISK_BUSY_MS = 3000 };
 
 /* A segment file of this run. */
 struct disk_segment {
@@ -122,8 +122,9 @@ struct disk {
     size_t n_ready;
     struct disk_segment *live; /* segments of the log, oldest first; the last one is being written */
     size_t n_live, cap_live;
-    struct disk_segment spares[DISK_SPARES]; /* files to be reused, named spare-SEQ */
+    struct disk_segment spares[DISK_SPARES_BUSY]; /* files to be reused, named spare-SEQ */
     size_t n_spares;
+    uint64_t busy_until_ns; /* of uv_hrtime */
     uint64_t next_seq;  /* number of the next segment to be made ready */
     uint64_t keep_from; /* entries below this index are no longer needed */
     unsigned writers_full; /* threads that wait for free space */

@@ -45,6 +45,7 @@ static bool make_ready(struct disk *d)
     if (err == 0) {
         d->next_seq++;
         d->keeper_full = false;
+        d->busy_until_ns = uv_hrtime() + DISK_BUSY_MS * UINT64_C(1000000);
         if (reuse) {
             d->stats.reused++;
             d->stats.prepared_bytes += old.size - old.end + DISK_BLOCK;
@@ -89,10 +90,27 @@ static bool may_go(const struct disk *d)
     return d->n_live > 1 && d->live[0].last < d->keep_from;
 }
 
+static size_t spares_max(const struct disk *d)
+{
+    return !d->keeper_full && uv_hrtime() < d->busy_until_ns ? DISK_SPARES_BUSY : DISK_SPARES;
+}
+
+static bool drop_spare(struct disk *d)
+{
+    char name[32];
+    pr_disk_segment_name(name, "spare", d->spares[--d->n_spares].seq);
+    uv_mutex_unlock(&d->lock);
+    int err = pr_disk_remove(d->dir, name);
+    uv_mutex_lock(&d->lock);
+    if (err != 0)
+        pr_disk_fail(d, err, "remove", name);
+    return err == 0;
+}
+
 static bool let_go(struct disk *d)
 {
     struct disk_segment s = d->live[0];
-    bool reuse = s.size == d->config.segment_bytes && d->n_spares < DISK_SPARES;
+    bool reuse = s.size == d->config.segment_bytes && d->n_spares < spares_max(d);
     char name[32], spare[32];
     pr_disk_segment_name(name, "log", s.seq);
     pr_disk_segment_name(spare, "spare", s.seq);
@@ -115,12 +133,14 @@ static bool let_go(struct disk *d)
 
 /* ---------------------------------------------------------------------------------------------------------- the thread */
 
-/* Does one job. False: there is nothing to do. *ret_failed: there was no space, try again later. Manifests come first,
+/* Does one job. False: there is nothing to do. *ret_failed: there was no space, try again later. Manifests come early,
  * because they are rare and small and free segments; reusing a spare file comes before freeing another segment. */
 static bool work(struct disk *d, bool *ret_failed)
 {
     *ret_failed = false;
-    if (d->put != NULL)
+    if (d->n_spares > spares_max(d))
+        *ret_failed = !drop_spare(d);
+    else if (d->put != NULL)
         *ret_failed = !store_manifest(d);
     else if (may_go(d) && (d->n_ready == DISK_READY || d->n_spares == 0))
         *ret_failed = !let_go(d);
@@ -138,6 +158,14 @@ static void work_without_space(struct disk *d)
         continue;
 }
 
+static void rest(struct disk *d)
+{
+    if (d->n_spares > DISK_SPARES)
+        (void)uv_cond_timedwait(&d->wake_keeper, &d->lock, DISK_BUSY_MS * UINT64_C(1000000));
+    else
+        uv_cond_wait(&d->wake_keeper, &d->lock);
+}
+
 void pr_disk_keeper_main(void *arg)
 {
     struct disk *d = arg;
@@ -145,7 +173,7 @@ void pr_disk_keeper_main(void *arg)
     while (!d->stop) {
         bool failed;
         if (!work(d, &failed)) {
-            uv_cond_wait(&d->wake_keeper, &d->lock);
+            rest(d);
         } else if (failed && !d->stop) {
             work_without_space(d);
             if (!d->stop)

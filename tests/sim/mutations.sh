@@ -143,6 +143,8 @@ change "slots grow only ten times a second" deliverer/core/gate.c 'shrunk || pro
 change "successes are told at once at the limit too" deliverer/core/gate.c '        d->growing = false;' '' unit_deliverer_test_lane_gate
 change "a quick host gets any number of jobs ahead" deliverer/core/credit.c 'slots * QUICK_JOBS' 'UINT64_MAX' unit_deliverer_test_lane_gate
 change "a small flow is counted like a full page" scheduler/core/internal.h 'SCHED_SEEK_ROWS = 32' 'SCHED_SEEK_ROWS = 512' unit_scheduler_test_sched_flow
+change "a busy log removes files that it soon needs" common/raftlog/disk_keeper.c '? DISK_SPARES_BUSY :' '? DISK_SPARES :' unit_raftlog_test_disk
+change "a log that rests keeps all its files" common/raftlog/disk_keeper.c 'if (d->n_spares > DISK_SPARES)' 'if (d->n_spares > DISK_SPARES_BUSY)' unit_raftlog_test_disk
 change "the stage keeps all flows" common/store/stage.c 'cf == KV_META || cf == KV_LEASE' 'cf == KV_META || cf == KV_FLOW || cf == KV_LEASE' unit_store_test_stage
 change "a destination with mail is forgotten" common/queue/fsm_flow.c '*ret = w->rows > 0;' '*ret = false;' unit_queue_test_fsm_admin
 exit $bad

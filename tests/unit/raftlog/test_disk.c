@@ -1,4 +1,5 @@
 /* The disk below libraft against a model: everything that was acknowledged is there after a restart at any point. */
+#include <glob.h>
 #include "disk_fixture.h"
 
 static void any_step(struct rig *r)
@@ -66,6 +67,43 @@ static void test_files_are_used_again(void **state)
     char cmd[256];
     (void)snprintf(cmd, sizeof cmd, "test $(ls %s | grep -c snapshot-) = 2 && test $(ls %s | wc -l) -lt 12", r->dir, r->dir);
     assert_int_equal(system(cmd), 0);
+}
+
+static size_t count_files(const struct rig *r, const char *prefix)
+{
+    char pattern[160];
+    glob_t found;
+    (void)snprintf(pattern, sizeof pattern, "%s/%s-*", r->dir, prefix);
+    size_t n = glob(pattern, 0, NULL, &found) == 0 ? found.gl_pathc : 0;
+    globfree(&found);
+    return n;
+}
+
+static void wait_for_files(const struct rig *r, const char *prefix, size_t most)
+{
+    for (int i = 0; count_files(r, prefix) > most; i++) {
+        assert_true(i < 6000);
+        uv_sleep(10);
+    }
+}
+
+/* A late snapshot frees many files at once. A busy log would only have to make them anew; one that rests gives the space back. */
+static void test_a_busy_log_keeps_its_files(void **state)
+{
+    enum { RESTING = 8, ROUNDS = 3 /* on a busy machine the log may seem to rest in between */ };
+    struct rig *r = *state;
+    for (int round = 0; count_files(r, "spare") <= RESTING; round++) {
+        assert_true(round < ROUNDS);
+        while (count_files(r, "log") < 2 * RESTING + 2) {
+            rig_append(r, 8, 60000);
+            rig_wait(r);
+        }
+        rig_put(r, r->next - 1, r->term, 1);
+        rig_wait(r);
+        wait_for_files(r, "log", 4);
+    }
+    wait_for_files(r, "spare", RESTING);
+    rig_restart(r);
 }
 
 /* All waiting appends go into one write, with little overhead. */
@@ -282,6 +320,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         CASE(test_any_history),
         CASE(test_files_are_used_again),
+        CASE(test_a_busy_log_keeps_its_files),
         CASE(test_few_and_small_writes),
         CASE(test_several_writes),
         CASE(test_bootstrap_and_recover),
