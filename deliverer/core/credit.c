@@ -1,9 +1,9 @@
 /* Credit: how many jobs each shard may send to this lane for a destination.
  *
- * The lane wants slots x (1 + prefetch) jobs in hand, fewer when the rate is low or the lane is full. Where a host takes these sooner than
- * a shard can commit others, it wants as many as the host has taken in the last PACE_MS. It divides them
- * among the shards that ask, by weight. Seats left over go to the shards served least so far, so with one slot and many
- * shards they take turns. A shard may send in all, since its term began:
+ * The lane wants slots x (1 + prefetch) jobs in hand, fewer when the rate is low or the lane is full. A quick host takes these sooner
+ * than a shard can commit others; then it wants as many as the host has taken in the last PACE_MS. It divides them among the shards that
+ * ask, by weight. Seats left over go to the shards served least so far, so with one slot and many shards they take turns. A shard may send
+ * in all, since its term began:
  *   allowed = received + max(0, share - in hand)
  * The number is absolute, so a lost or repeated message does no harm. It never decreases: when a share moves to another
  * shard, that takes effect as the first one uses up its credit. A demand stays valid until the next one from that

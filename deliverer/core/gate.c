@@ -159,8 +159,7 @@ static void fill(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_want *
     }
 }
 
-/* The gate need not know of this destination. */
-static bool blank(const struct dlv_lane *l, const struct dlv_dest *d)
+bool dlv_gate_blank(const struct dlv_lane *l, const struct dlv_dest *d)
 {
     return dlv_gate_wants(l, d) == 0 && dest_open(d) == 0 && d->slots == 0 && d->ok == 0 && d->failures == 0 && !d->silence_new;
 }
@@ -172,7 +171,7 @@ static size_t fill_table(struct dlv_lane *l, const struct dlv_gate *g, struct dl
     pr_list_foreach(it, tmp, &l->all)
     {
         struct dlv_dest *d = pr_list_entry(it, struct dlv_dest, all);
-        if (d->gate != g || blank(l, d))
+        if (d->gate != g || dlv_gate_blank(l, d))
             continue;
         if (n < max)
             fill(l, d, &items[n++], now);

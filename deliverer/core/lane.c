@@ -113,10 +113,9 @@ bool dlv_lane_next(struct dlv_lane *l, struct dlv_lane_action *ret, pr_mono now)
 }
 
 /* It is only kept in case more mail comes: time changes nothing for it. In a mailing to many domains most are so. */
-static bool only_lingers(const struct dlv_dest *d)
+static bool only_lingers(const struct dlv_lane *l, const struct dlv_dest *d)
 {
-    return dest_open(d) == 0 && d->n_ready == 0 && d->n_running == 0 && d->slots == 0 && d->told_wants == 0 && d->ok == 0 && d->failures == 0 &&
-           !d->silence_new;
+    return dlv_gate_blank(l, d) && d->told_wants == 0 && d->n_ready == 0 && d->n_running == 0;
 }
 
 void dlv_lane_tick(struct dlv_lane *l, pr_mono now)
@@ -134,7 +133,7 @@ void dlv_lane_tick(struct dlv_lane *l, pr_mono now)
         struct dlv_dest *d = pr_list_entry(it, struct dlv_dest, all);
         if (dlv_dest_unused(d, now))
             dlv_dest_free(l, d);
-        else if (!only_lingers(d))
+        else if (!only_lingers(l, d))
             dlv_dest_touch(l, d);
     }
 }

@@ -14,7 +14,7 @@
  *   - a connection opens only while open < slots and the grant is fresh, counted from when the request was sent; a
  *     lower grant is acknowledged only once open <= slots; after the grant's end nothing starts; after the hold all
  *     connections are cut except those that wait for the reply to a final dot;
- *   - credit outstanding for a destination follows slots x (1 + prefetch), shared among the shards that asked, by
+ *   - credit outstanding for a destination follows slots x (1 + prefetch) or the pace of a quick host, shared among the shards that asked, by
  *     weight;
  *   - results are repeated until acknowledged.
  *

@@ -243,6 +243,8 @@ void dlv_gate_leave(struct dlv_dest *d);
 /* When a request to any gate is due. */
 pr_mono dlv_gate_next(const struct dlv_lane *l);
 uint32_t dlv_gate_wants(const struct dlv_lane *l, const struct dlv_dest *d);
+/* The gate need not know of this destination. */
+bool dlv_gate_blank(const struct dlv_lane *l, const struct dlv_dest *d);
 void dlv_gate_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now);
 
 #endif
