@@ -3,7 +3,7 @@ from .works import ALL, valid
 
 #: work -> seconds of a repetition at its usual peers on two slow processors, start and end of each MTA included
 SECONDS = {
-    "a": 75, "a1": 75, "b40": 41, "b": 50, "b150": 42, "b1m": 40, "b25m": 44, "c": 51, "d": 55, "s": 25, "u": 45, "u1": 46, "x": 43, "r": 60, "sig": 36,
+    "a": 115, "a1": 75, "b40": 47, "b": 50, "b150": 42, "b1m": 40, "b25m": 44, "c": 82, "d": 55, "s": 25, "u": 45, "u1": 46, "x": 43, "r": 60, "sig": 36,
     "e": 56, "e200k": 150, "f": 90, "g50": 75, "g200": 48, "g500": 45, "n100": 35, "n10k": 40, "n100k": 215, "n100s": 20, "n10ks": 80,
     "n100ks": 40, "k": 60, "t": 140, "m": 190, "m10": 600,
 }
@@ -11,7 +11,7 @@ SECONDS = {
 WHOLE = ["a", "b40", "b", "b150", "b1m", "b25m", "c", "d", "s", "x", "r", "sig", "e", "g200", "n100", "n10k", "n100k", "n100s", "n10ks", "n100ks",
          "k", "t", "m", "m10"]
 #: Long, or steady, or without a peer to compare with.
-ONCE = {"e200k", "n100", "n10k", "n100k", "n100s", "n10ks", "n100ks", "u", "u1", "x", "r", "k", "t", "m", "m10"}
+ONCE = {"e200k", "n100k", "n10ks", "n100ks", "u", "u1", "x", "r", "k", "t", "m", "m10"}
 
 
 def peers_of(work, named=None):
