@@ -13,14 +13,9 @@ static uint64_t read_ms(clockid_t id)
     return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
 }
 
-/* A message asks for the time some forty times, so the second clock is read only once in a millisecond. */
 struct pr_now pr_clock_now(void)
 {
-    static _Thread_local struct pr_now last;
-    uint64_t mono_ms = read_ms(CLOCK_MONOTONIC);
-    if (mono_ms != last.mono.ms)
-        last = (struct pr_now){.mono = {mono_ms}, .wall = {read_ms(CLOCK_REALTIME)}};
-    return last;
+    return (struct pr_now){.mono = {read_ms(CLOCK_MONOTONIC)}, .wall = {read_ms(CLOCK_REALTIME)}};
 }
 
 pr_mono pr_clock_boot(void)
