@@ -208,7 +208,8 @@ def test_discard_skip_shutdown(box):
                 c.cmd("NOOP")
         m.answers = {"E": [delete_rcpt("<gone@dest.example>"), CONTINUE]}
         assert send(box, rcpts=("gone@dest.example",)) == 250
-        assert box.sink.all("gone@dest.example") == [] and box.messages() == []
+        wait_until(lambda: box.messages() == [], 20, "the result of the first message is committed")
+        assert box.sink.all("gone@dest.example") == []
 
 
 def test_quarantine(box):
