@@ -138,7 +138,7 @@ change "all connections try a host that was silent" deliverer/core/dead.c 'if (i
 change "silent hosts keep the places that others need" deliverer/core/lane.c ' || dlv_making_free(l, ret, now)' '' unit_deliverer_test_ways
 change "each request repeats all small changes" deliverer/core/gate.c 'soon ? &d->gate->news : &d->gate->later' '&d->gate->news' unit_deliverer_test_lane_gate
 change "requests put the period off" deliverer/core/gate.c '    g->sent = now;' '    g->sent = now, g->period = pr_mono_add(now, GATE_PERIOD_MS);' unit_deliverer_test_lane_gate
-change "an urgent change waits behind a small one" deliverer/core/gate.c ' || d->news_waits) {' ') {' unit_deliverer_test_lane_gate
+change "an urgent change waits behind a small one" deliverer/core/gate.c 'note(d, true);' 'note(d, !d->news_waits);' unit_deliverer_test_lane_gate
 change "slots grow only ten times a second" deliverer/core/gate.c 'shrunk || proven ||' 'shrunk || (proven && none) ||' unit_deliverer_test_lane_gate
 change "successes are told at once at the limit too" deliverer/core/gate.c '        d->growing = false;' '' unit_deliverer_test_lane_gate
 change "a quick host gets any number of jobs ahead" deliverer/core/credit.c 'slots * QUICK_JOBS' 'UINT64_MAX' unit_deliverer_test_lane_gate
