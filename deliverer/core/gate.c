@@ -79,12 +79,9 @@ uint32_t dlv_gate_wants(const struct dlv_lane *l, const struct dlv_dest *d)
 
 static void note(struct dlv_dest *d, bool soon)
 {
-    if (pr_list_linked(&d->news) && !soon)
-        return;
-    if (!pr_list_linked(&d->news) || d->news_waits) {
+    if (soon || !pr_list_linked(&d->news)) {
         pr_list_remove(&d->news);
         pr_list_push_back(soon ? &d->gate->news : &d->gate->later, &d->news);
-        d->news_waits = !soon;
     }
     d->gate->soon = d->gate->soon || soon;
 }
@@ -213,7 +210,7 @@ size_t dlv_lane_gate_request(struct dlv_lane *l, uint32_t shard, struct dlv_want
         g->waiting = now;
     g->t_seq++;
     if (now.ms >= g->period.ms) {
-        for (struct pr_list *first; (first = pr_list_first(&g->later)) != NULL;)
+        for (struct pr_list *first; (first = pr_list_pop_front(&g->later)) != NULL;)
             note(pr_list_entry(first, struct dlv_dest, news), true);
         g->period = pr_mono_add(now, GATE_PERIOD_MS);
     }

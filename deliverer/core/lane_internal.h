@@ -111,7 +111,6 @@ struct dlv_dest {
     bool barred;    /* mail cannot leave from its source now */
     uint32_t slots; /* slots lent by the gate, valid as long as its lease */
     bool growing;   /* they became more since the last feedback */
-    bool news_waits; /* `news` is in gate->later */
     uint64_t seq, acked_seq;
     unsigned mails_max, rcpts_max;
     struct dlv_gcra rate;

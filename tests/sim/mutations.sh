@@ -138,10 +138,10 @@ change "all connections try a host that was silent" deliverer/core/dead.c 'if (i
 change "silent hosts keep the places that others need" deliverer/core/lane.c ' || dlv_making_free(l, ret, now)' '' unit_deliverer_test_ways
 change "each request repeats all small changes" deliverer/core/gate.c 'soon ? &d->gate->news : &d->gate->later' '&d->gate->news' unit_deliverer_test_lane_gate
 change "requests put the period off" deliverer/core/gate.c '    g->sent = now;' '    g->sent = now, g->period = pr_mono_add(now, GATE_PERIOD_MS);' unit_deliverer_test_lane_gate
-change "an urgent change waits behind a small one" deliverer/core/gate.c 'note(d, true);' 'note(d, !d->news_waits);' unit_deliverer_test_lane_gate
+change "an urgent change waits behind a small one" deliverer/core/gate.c 'soon || !pr_list_linked(&d->news)' '!pr_list_linked(&d->news)' unit_deliverer_test_lane_gate
 change "slots grow only ten times a second" deliverer/core/gate.c 'shrunk || proven ||' 'shrunk || (proven && none) ||' unit_deliverer_test_lane_gate
 change "successes are told at once at the limit too" deliverer/core/gate.c '        d->growing = false;' '' unit_deliverer_test_lane_gate
-change "a quick host gets any number of jobs ahead" deliverer/core/credit.c 'slots * QUICK_JOBS' 'UINT64_MAX' unit_deliverer_test_lane_gate
+change "a quick host gets any number of jobs ahead" deliverer/core/credit.c 'slots * QUICK_JOBS' 'UINT64_MAX' unit_deliverer_test_lane_credit
 change "a small flow is counted like a full page" scheduler/core/internal.h 'SCHED_SEEK_ROWS = 32' 'SCHED_SEEK_ROWS = 512' unit_scheduler_test_sched_flow
 change "a busy log removes files that it soon needs" common/raftlog/disk_keeper.c '? DISK_SPARES_BUSY :' '? DISK_SPARES :' unit_raftlog_test_disk
 change "a log that rests keeps all its files" common/raftlog/disk_keeper.c 'if (d->n_spares > DISK_SPARES)' 'if (d->n_spares > DISK_SPARES_BUSY)' unit_raftlog_test_disk

@@ -172,6 +172,17 @@ static inline void job_finish(struct world *w, struct dlv_job *job)
     }
 }
 
+static inline void finish_with(struct world *w, enum dlv_site site)
+{
+    struct dlv_job *job = job_send(w, 0, 5);
+    turn(w);
+    assert_int_equal(job->phase, DLV_PHASE_STARTED);
+    struct dlv_conn *conn = job->conn;
+    dlv_lane_done(w->lane, job, site, PR_SLICE_LIT("no route"));
+    dlv_lane_idle(w->lane, conn, w->now);
+    turn(w);
+}
+
 /* Returns all jobs to the scheduler and closes everything. */
 static inline void world_end(struct world *w)
 {

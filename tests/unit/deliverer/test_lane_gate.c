@@ -1,4 +1,4 @@
-/* The lane's part of the contract with the gate, and how it shares its credit. */
+/* The lane's part of the contract with the gate. */
 #include <stdio.h>
 
 #include "common/base/rng.h"
@@ -208,17 +208,6 @@ static void test_unanswered_requests_become_full(void **state)
     world_end(&w);
 }
 
-static void finish_with(struct world *w, enum dlv_site site)
-{
-    struct dlv_job *job = job_send(w, 0, 5);
-    turn(w);
-    assert_int_equal(job->phase, DLV_PHASE_STARTED);
-    struct dlv_conn *conn = job->conn;
-    dlv_lane_done(w->lane, job, site, PR_SLICE_LIT("no route"));
-    dlv_lane_idle(w->lane, conn, w->now);
-    turn(w);
-}
-
 static void test_feedback_counts_once(void **state)
 {
     struct world w;
@@ -320,31 +309,6 @@ static void test_successes_are_told_at_once_while_slots_grow(void **state)
     world_end(&w);
 }
 
-/* How many jobs the shard may send after the host has taken n, one every gap_ms. */
-static uint64_t credit_after(unsigned n, uint64_t gap_ms)
-{
-    struct world w;
-    struct dlv_credit credit = {0};
-    world_open(&w, 2);
-    for (unsigned i = 0; i < n; i++) {
-        w.now.ms += gap_ms;
-        finish_with(&w, DLV_SITE_OK);
-    }
-    dlv_lane_demand(w.lane, 0, 5, DEST, POOL, 100, 1, w.now);
-    turn(&w);
-    assert_true(dlv_lane_next_credit(w.lane, &credit));
-    world_end(&w);
-    return credit.jobs_allowed - n;
-}
-
-static void test_credit_follows_the_pace_of_a_quick_host(void **state)
-{
-    (void)state;
-    assert_int_equal(credit_after(100, 25), 6);
-    assert_int_equal(credit_after(100, 5), 10);
-    assert_int_equal(credit_after(200, 1), 20); /* not 50: ten for each slot at most */
-}
-
 /* After several failures in a row, the lane waits for the gate's answer before it goes on. */
 static void test_failures_in_a_row(void **state)
 {
@@ -433,134 +397,6 @@ static void test_rate(void **state)
 }
 
 /* --- credit --- */
-
-/* Serves what the shards send within their credit, one slot, and counts. */
-static void serve(struct world *w, uint32_t n_shards, unsigned rounds, unsigned counts[])
-{
-    uint64_t allowed[8] = {0}, sent[8] = {0};
-    struct dlv_credit c;
-    for (unsigned i = 0; i < rounds; i++) {
-        turn(w);
-        while (dlv_lane_next_credit(w->lane, &c))
-            allowed[c.shard] = PR_MAX(allowed[c.shard], c.jobs_allowed);
-        for (uint32_t s = 0; s < n_shards; s++)
-            for (; sent[s] < allowed[s]; sent[s]++)
-                (void)job_send(w, s, 5);
-        turn(w);
-        if (w->n_conns == 0 || w->conns[0]->jobs == 0)
-            continue;
-        for (uint32_t s = 0; s < n_shards; s++)
-            for (struct dlv_job *j = dlv_lane_shard_next(w->lane, s, NULL); j != NULL; j = dlv_lane_shard_next(w->lane, s, j))
-                if (j->phase == DLV_PHASE_STARTED) {
-                    counts[s]++;
-                    job_finish(w, j);
-                    break;
-                }
-        struct dlv_job *r;
-        while ((r = dlv_lane_next_result(w->lane, w->now)) != NULL) {
-            assert_ptr_equal(dlv_lane_ack(w->lane, r->shard, &r->ref), r);
-            pr_free(r);
-        }
-    }
-}
-
-static void shards_up(struct world *w, uint32_t n, uint32_t slots, const uint32_t *weights)
-{
-    world_begin(w);
-    dlv_lane_gate_epoch(w->lane, 0, w->epoch, w->now);
-    for (uint32_t s = 0; s < n; s++) {
-        assert_true(dlv_lane_shard(w->lane, s, 5, true, w->now));
-        dlv_lane_demand(w->lane, s, 5, DEST, POOL, 1000, weights == NULL ? 1 : weights[s], w->now);
-    }
-    turn(w);
-    ask_gate(w);
-    grant(w, slots);
-}
-
-static void test_more_shards_than_slots_take_turns(void **state)
-{
-    struct world w;
-    unsigned counts[8] = {0};
-    (void)state;
-    shards_up(&w, 8, 1, NULL);
-    serve(&w, 8, 1600, counts);
-    for (int i = 0; i < 8; i++)
-        assert_in_range(counts[i], 160, 240);
-    world_end(&w);
-}
-
-static void test_weights(void **state)
-{
-    const uint32_t weights[] = {1, 3};
-    struct world w;
-    struct dlv_credit c;
-    uint64_t allowed[2] = {0};
-    (void)state;
-    shards_up(&w, 2, 4, weights);
-    while (dlv_lane_next_credit(w.lane, &c))
-        allowed[c.shard] = c.jobs_allowed;
-    assert_int_equal(allowed[0], 3);
-    assert_int_equal(allowed[1], 9);
-    world_end(&w);
-}
-
-static void test_credit_is_said_again_on_demand(void **state)
-{
-    struct world w;
-    struct dlv_credit c;
-    (void)state;
-    world_open(&w, 2);
-    assert_true(dlv_lane_next_credit(w.lane, &c));
-    uint64_t allowed = c.jobs_allowed;
-    turn(&w);
-    assert_false(dlv_lane_next_credit(w.lane, &c));
-    dlv_lane_demand(w.lane, 0, 5, DEST, POOL, 50, 1, w.now);
-    turn(&w);
-    assert_true(dlv_lane_next_credit(w.lane, &c));
-    assert_int_equal(c.jobs_allowed, allowed);
-    world_end(&w);
-}
-
-/* The counter continues at its old value after a destination was forgotten. */
-static void test_counter_survives_a_quiet_time(void **state)
-{
-    struct world w;
-    struct dlv_credit c;
-    struct dlv_lane_counts counts;
-    (void)state;
-    world_open(&w, 1);
-    while (dlv_lane_next_credit(w.lane, &c))
-        ;
-    struct dlv_job *job = job_send(&w, 0, 5);
-    turn(&w);
-    job_finish(&w, job);
-    dlv_lane_demand(w.lane, 0, 5, DEST, POOL, 0, 1, w.now);
-    uint32_t slots = 1;
-    for (int i = 0; i < 20; i++) {
-        (void)dlv_lane_shard(w.lane, 0, 5, true, w.now);
-        pass(&w, 1000);
-        ask_gate(&w);
-        if (w.n_wants == 0)
-            continue;
-        if ((w.wants[0].wants > 0) == slots)
-            w.next_seq--; /* the same grant again */
-        slots = w.wants[0].wants > 0;
-        grant(&w, slots);
-    }
-    dlv_lane_count(w.lane, &counts);
-    assert_int_equal(counts.destinations, 0);
-    while (dlv_lane_next_credit(w.lane, &c))
-        ;
-    dlv_lane_demand(w.lane, 0, 5, DEST, POOL, 10, 1, w.now);
-    turn(&w);
-    ask_gate(&w);
-    grant(&w, 1);
-    assert_true(dlv_lane_next_credit(w.lane, &c));
-    assert_int_equal(c.jobs_allowed, 1 + 3);
-    world_end(&w);
-}
-
-/* --- anything may happen --- */
 
 static void random_event(struct world *w, struct pr_rng *rng, uint64_t *term)
 {
@@ -693,14 +529,9 @@ int main(void)
         cmocka_unit_test(test_small_changes_wait_for_the_period),
         cmocka_unit_test(test_urgent_change_overtakes_a_small_one),
         cmocka_unit_test(test_successes_are_told_at_once_while_slots_grow),
-        cmocka_unit_test(test_credit_follows_the_pace_of_a_quick_host),
         cmocka_unit_test(test_failures_in_a_row),
         cmocka_unit_test(test_no_slots_no_jobs),
         cmocka_unit_test(test_rate),
-        cmocka_unit_test(test_more_shards_than_slots_take_turns),
-        cmocka_unit_test(test_weights),
-        cmocka_unit_test(test_credit_is_said_again_on_demand),
-        cmocka_unit_test(test_counter_survives_a_quiet_time),
         cmocka_unit_test(test_source_comes_and_goes),
         cmocka_unit_test(test_whatever_happens),
     };
