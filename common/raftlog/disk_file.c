@@ -18,6 +18,18 @@ char *pr_disk_alloc_blocks(size_t blocks)
     return p;
 }
 
+char *pr_disk_alloc_huge(void)
+{
+    const size_t size = (size_t)DISK_HUGE_BLOCKS * DISK_BLOCK;
+    char *room = pr_disk_alloc_blocks(2 * DISK_HUGE_BLOCKS);
+    size_t skip = (size - (uintptr_t)room % size) % size;
+    if (skip > 0)
+        (void)munmap(room, skip);
+    (void)munmap(room + skip + size, size - skip);
+    (void)madvise(room + skip, size, MADV_HUGEPAGE); /* without it, it is memory like other */
+    return room + skip;
+}
+
 void pr_disk_free_blocks(char *p, size_t blocks) { (void)munmap(p, blocks * DISK_BLOCK); }
 
 int pr_disk_open_file(const char *path, int flags, int *ret_fd)

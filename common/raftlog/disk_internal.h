@@ -26,6 +26,9 @@
  * must later be filled with zeros again, so a busy log keeps DISK_SPARES_BUSY, until it has needed none for DISK_BUSY_MS. */
 enum { DISK_READY = 2, DISK_SPARES = 8, DISK_SPARES_BUSY = 24, DISK_BUSY_MS = 3000 };
 
+enum { DISK_HUGE_BLOCKS = 512 };
+_Static_assert((int)DISK_HUGE_BLOCKS >= (int)DISK_WRITE_BLOCKS, "a write fits into a huge page");
+
 /* A segment file of this run. */
 struct disk_segment {
     uint64_t seq, generation, size;
@@ -146,6 +149,7 @@ struct disk {
 
 /* disk_file.c. All return 0 or an errno. */
 char *pr_disk_alloc_blocks(size_t blocks); /* zeroed, aligned for direct I/O; uses memory when it is written to */
+char *pr_disk_alloc_huge(void);             /* DISK_HUGE_BLOCKS of them, in one page if the system has such pages */
 void pr_disk_free_blocks(char *p, size_t blocks);
 /* Opens for direct writes, which bypass the page cache, if the filesystem supports them. flags: O_DSYNC, O_CREAT, ... */
 int pr_disk_open_file(const char *path, int flags, int *ret_fd);

@@ -297,8 +297,8 @@ static bool may_begin(struct disk *d)
            !(pr_list_empty(&d->ops) && pr_list_empty(&d->batch));
 }
 
-/* Writes what waits; this thread has the turn. False: stopped or failed. */
-static bool write_some(struct disk *d, char *buffer)
+/* Writes what waits; this thread has the turn. Returns the bytes written; 0: stopped or failed. */
+static size_t write_some(struct disk *d, char *buffer)
 {
     struct disk_segment s;
     struct disk_frame f;
@@ -313,21 +313,37 @@ static bool write_some(struct disk *d, char *buffer)
     uv_mutex_unlock(&d->lock);
     if (!good) {
         pr_free(w); /* it has no requests yet */
-        return false;
+        return 0;
     }
     size_t n = pr_disk_frame_end(&f, s.seq, w->stamp, w->at);
     if (!put_on_disk(d, &s, buffer, n, w->at))
-        return false;
+        return 0;
     uv_mutex_lock(&d->lock);
     complete(d, w);
     uv_mutex_unlock(&d->lock);
-    return true;
+    return n;
+}
+
+struct write_buffer {
+    char *bytes;
+    size_t blocks;
+};
+
+/* A direct write goes to the device page by page, in requests of a limited number of pages; from a huge page it is one piece. That
+ * page takes all its memory at once, so a thread gets it only after a large write. */
+static void fit_buffer(struct write_buffer *b, size_t written)
+{
+    enum { LARGE_BYTES = 256 * 1024 };
+    if (written < LARGE_BYTES || b->blocks == DISK_HUGE_BLOCKS)
+        return;
+    pr_disk_free_blocks(b->bytes, b->blocks);
+    *b = (struct write_buffer){pr_disk_alloc_huge(), DISK_HUGE_BLOCKS};
 }
 
 void pr_disk_writer_main(void *arg)
 {
     struct disk *d = arg;
-    char *buffer = pr_disk_alloc_blocks(DISK_WRITE_BLOCKS);
+    struct write_buffer buffer = {pr_disk_alloc_blocks(DISK_WRITE_BLOCKS), DISK_WRITE_BLOCKS};
     bool good = true;
     uv_mutex_lock(&d->lock);
     while (good && !d->stop) {
@@ -337,11 +353,13 @@ void pr_disk_writer_main(void *arg)
         }
         d->turn = true;
         uv_mutex_unlock(&d->lock);
-        good = write_some(d, buffer);
+        size_t written = write_some(d, buffer.bytes);
+        fit_buffer(&buffer, written);
+        good = written > 0;
         uv_mutex_lock(&d->lock);
     }
     d->threads--;
     uv_async_send(&d->async);
     uv_mutex_unlock(&d->lock);
-    pr_disk_free_blocks(buffer, DISK_WRITE_BLOCKS);
+    pr_disk_free_blocks(buffer.bytes, buffer.blocks);
 }
