@@ -43,6 +43,8 @@ extern const char *const pr_kv_cf_names[KV_CF_NR];
 /* In sched, expq and body each key is put only once ever and removed by single_delete, so that a put and a delete that
  * meet in a memtable leave nothing behind. The other families use del. Never use both on one key. */
 static inline bool kv_cf_single(enum kv_cf cf) { return cf == KV_SCHED || cf == KV_EXPQ || cf == KV_BODY; }
+/* Only these may have a range removed. */
+static inline bool kv_cf_ranged(enum kv_cf cf) { return cf == KV_DEDUP || cf == KV_EVENT; }
 
 struct kv;
 struct kv_iter;

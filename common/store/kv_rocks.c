@@ -8,10 +8,12 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/assert.h"
 
 struct kv_batch {
     struct kv_rocks *kv;
     rocksdb_writebatch_t *wb;
+    size_t largest;                       /* that wb has been */
     struct pr_buf events_from, events_to; /* the largest range of events that it removes */
 };
 
@@ -93,17 +95,19 @@ static void rocks_batch_free(struct kv_batch *b)
 
 static void rocks_batch_clear(struct kv_batch *b)
 {
-    enum { KEEP_BYTES = 256 * 1024 };
+    enum { KEEP_BYTES = 8 * 1024 * 1024 };
     size_t n = 0;
     pr_buf_clear(&b->events_to);
     (void)rocksdb_writebatch_data(b->wb, &n);
-    if (n <= KEEP_BYTES) {
+    b->largest = PR_MAX(b->largest, n);
+    /* rocksdb_writebatch_clear keeps the memory of the largest batch ever. That is worth it while batches are of like size. */
+    if (n <= KEEP_BYTES && n >= b->largest / 4) {
         rocksdb_writebatch_clear(b->wb);
         return;
     }
-    /* rocksdb_writebatch_clear would keep the memory of the largest batch ever */
     rocksdb_writebatch_destroy(b->wb);
     b->wb = rocksdb_writebatch_create();
+    b->largest = 0;
 }
 
 static void rocks_batch_put(struct kv_batch *b, enum kv_cf cf, struct pr_slice key, struct pr_slice value)
@@ -123,6 +127,7 @@ static void rocks_batch_single_delete(struct kv_batch *b, enum kv_cf cf, struct 
 
 static void rocks_batch_delete_range(struct kv_batch *b, enum kv_cf cf, struct pr_slice from, struct pr_slice to)
 {
+    pr_assert(kv_cf_ranged(cf));
     rocksdb_writebatch_delete_range_cf(b->wb, b->kv->live.cfs[cf], from.ptr, from.len, to.ptr, to.len);
     if (cf != KV_EVENT || pr_slice_cmp(to, pr_buf_slice(&b->events_to)) <= 0)
         return;

@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/assert.h"
 
 #define MB (1024ULL * 1024)
 
@@ -92,6 +93,18 @@ static void event_options(rocksdb_options_t *o)
     rocksdb_options_set_target_file_size_base(o, 4 * MB);
 }
 
+/* A spill comes in the order of the keys, so the search for a row's place begins at the row before it. The C API has no setter for this.
+ * Never for a family with removed ranges: RocksDB 7.8 uses the same hint for their table, and then loses rows (its issue 5118). */
+static rocksdb_options_t *with_insert_hint(rocksdb_options_t *o)
+{
+    rocksdb_options_t *hinted = rocksdb_options_create();
+    char *text = NULL;
+    rocksdb_get_options_from_string(o, "memtable_insert_with_hint_prefix_extractor=capped:0", hinted, &text);
+    pr_assert(text == NULL);
+    rocksdb_options_destroy(o);
+    return hinted;
+}
+
 static rocksdb_options_t *cf_options(enum kv_cf cf, const struct kv_rocks_settings *s, const struct kv_rocks *r)
 {
     rocksdb_options_t *o = base_options(s, r);
@@ -119,7 +132,7 @@ static rocksdb_options_t *cf_options(enum kv_cf cf, const struct kv_rocks_settin
         body_options(o, s);
     if (cf == KV_EVENT)
         event_options(o);
-    return o;
+    return kv_cf_ranged(cf) ? o : with_insert_hint(o);
 }
 
 static int sync_directory(const char *dir)

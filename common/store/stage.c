@@ -309,7 +309,7 @@ void pr_stage_remove(struct stage *s, enum kv_cf cf, struct pr_slice key)
         pr_assert(has(n, LIVE));
         take_from_log(s, n);
         if (!has(n, BASE)) {
-            pr_store_table_erase(&s->tables[cf], key);
+            pr_store_table_remove(&s->tables[cf], n);
             return;
         }
         pr_store_table_drop_value(&s->tables[cf], n);
@@ -319,11 +319,11 @@ void pr_stage_remove(struct stage *s, enum kv_cf cf, struct pr_slice key)
 
 void pr_stage_remove_range(struct stage *s, enum kv_cf cf, struct pr_slice from, struct pr_slice to)
 {
-    pr_assert(!kv_cf_single(cf));
+    pr_assert(kv_cf_ranged(cf));
     for (struct table_node *n; (n = pr_store_table_seek(&s->tables[cf], from)) != NULL;) {
         if (pr_slice_cmp(pr_store_table_key(n), to) >= 0)
             break;
-        pr_store_table_erase(&s->tables[cf], pr_store_table_key(n));
+        pr_store_table_remove(&s->tables[cf], n);
     }
     struct range *r = pr_new(struct range);
     r->cf = cf;
@@ -491,7 +491,7 @@ static void settle_table(struct stage *s, enum kv_cf cf)
     while (n != NULL) {
         struct table_node *next = pr_store_table_next(n);
         if (!has(n, LIVE) || (cf == KV_BODY && !has(n, LEFT)))
-            pr_store_table_erase(t, pr_store_table_key(n));
+            pr_store_table_remove(t, n);
         else if (has(n, DIRTY) && !has(n, LEFT))
             set(n, LIVE | BASE);
         n = next;

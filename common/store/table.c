@@ -7,8 +7,11 @@ void pr_store_table_init(struct table *t) { memset(t, 0, sizeof *t); }
 
 static char *node_key(const struct table_node *n)
 {
-    return (char *)(uintptr_t)(const void *)(n->next + n->levels);
+    return (char *)(uintptr_t)(const void *)(n->next + 2 * (size_t)n->levels);
 }
+
+/* The node before it on each level; NULL: the head. */
+static struct table_node **node_prev(struct table_node *n) { return n->next + n->levels; }
 
 static char *node_room(const struct table_node *n)
 {
@@ -72,21 +75,27 @@ static bool node_below(const struct table_node *n, uint64_t prefix, struct pr_sl
     return pr_slice_cmp(pr_store_table_key(n), key) < 0;
 }
 
-/* Fills update[] with the links that lead to the first node >= key. */
-static struct table_node *locate(const struct table *t, struct pr_slice key, struct table_node **update[TABLE_LEVELS])
+/* The first node >= key. Fills before[] with the last node below it on each level. */
+static struct table_node *locate(const struct table *t, struct pr_slice key, struct table_node *before[TABLE_LEVELS])
 {
     uint64_t prefix = prefix_of(key);
     struct table_node *const *links = t->head;
+    struct table_node *at = NULL;
     for (int level = TABLE_LEVELS - 1; level >= 0; level--) {
-        while (links[level] != NULL && node_below(links[level], prefix, key))
-            links = links[level]->next;
-        if (update != NULL)
-            update[level] = (struct table_node **)(uintptr_t)(const void *)&links[level];
+        while (links[level] != NULL && node_below(links[level], prefix, key)) {
+            at = links[level];
+            links = at->next;
+        }
+        before[level] = at;
     }
     return links[0];
 }
 
-struct table_node *pr_store_table_seek(const struct table *t, struct pr_slice key) { return locate(t, key, NULL); }
+struct table_node *pr_store_table_seek(const struct table *t, struct pr_slice key)
+{
+    struct table_node *before[TABLE_LEVELS];
+    return locate(t, key, before);
+}
 
 /* ---- by hash ---- */
 
@@ -164,13 +173,13 @@ static uint8_t level_of(uint64_t h)
 
 static size_t node_size(const struct table_node *n)
 {
-    return sizeof *n + n->levels * sizeof n->next[0] + n->key_len + n->value_room;
+    return sizeof *n + 2 * sizeof n->next[0] * n->levels + n->key_len + n->value_room;
 }
 
 static struct table_node *node_new(struct pr_slice key, uint64_t hash, size_t value_len)
 {
     uint8_t levels = level_of(hash);
-    size_t size = sizeof(struct table_node) + levels * sizeof(struct table_node *) + key.len + value_len;
+    size_t size = sizeof(struct table_node) + 2 * sizeof(struct table_node *) * levels + key.len + value_len;
     struct table_node *n = pr_malloc(size);
     memset(n, 0, sizeof *n);
     n->prefix = prefix_of(key);
@@ -197,18 +206,18 @@ static void grow_value(struct table *t, struct table_node *n, size_t value_len)
     n->value_len = (uint32_t)value_len;
 }
 
-/* Fills update[] with the last link of each level. */
-static void locate_end(struct table *t, struct table_node **update[TABLE_LEVELS])
+/* Makes two nodes neighbours on a level; NULL stands for the table's two ends. */
+static void join(struct table *t, size_t level, struct table_node *left, struct table_node *right)
 {
-    for (size_t i = 0; i < TABLE_LEVELS; i++)
-        update[i] = t->tail[i] == NULL ? &t->head[i] : &t->tail[i]->next[i];
+    *(left == NULL ? &t->head[level] : &left->next[level]) = right;
+    *(right == NULL ? &t->tail[level] : &node_prev(right)[level]) = left;
 }
 
 struct table_node *pr_store_table_put(struct table *t, struct pr_slice key, size_t value_len, bool *ret_existed)
 {
     pr_assert(key.len <= UINT16_MAX && value_len <= UINT32_MAX / 2);
     uint64_t hash = hash_of(key);
-    struct table_node **update[TABLE_LEVELS];
+    struct table_node *before[TABLE_LEVELS];
     bool last = t->tail[0] != NULL && node_below(t->tail[0], prefix_of(key), key);
     struct table_node *n = last ? NULL : find(t, key, bucket_hash(hash));
     *ret_existed = n != NULL;
@@ -216,16 +225,13 @@ struct table_node *pr_store_table_put(struct table *t, struct pr_slice key, size
         grow_value(t, n, value_len);
         return n;
     }
-    if (last)
-        locate_end(t, update);
-    else
-        (void)locate(t, key, update);
+    if (!last)
+        (void)locate(t, key, before);
     n = node_new(key, hash, value_len);
-    for (uint8_t i = 0; i < n->levels; i++) {
-        n->next[i] = *update[i];
-        *update[i] = n;
-        if (n->next[i] == NULL)
-            t->tail[i] = n;
+    for (size_t i = 0; i < n->levels; i++) {
+        struct table_node *left = last ? t->tail[i] : before[i];
+        join(t, i, n, left == NULL ? t->head[i] : left->next[i]);
+        join(t, i, left, n);
     }
     t->count++;
     t->bytes += node_size(n);
@@ -250,29 +256,22 @@ struct table_node *pr_store_table_share(struct table *t, struct pr_slice key, st
     return n;
 }
 
-/* The node that contains this link of the level; NULL if it is the head's. */
-static struct table_node *holder(struct table *t, struct table_node **link, size_t level)
+void pr_store_table_remove(struct table *t, struct table_node *n)
 {
-    return link == &t->head[level] ? NULL : pr_container_of(link - level, struct table_node, next);
-}
-
-bool pr_store_table_erase(struct table *t, struct pr_slice key)
-{
-    struct table_node **update[TABLE_LEVELS];
-    struct table_node *n = pr_store_table_find(t, key);
-    if (n == NULL)
-        return false;
-    (void)locate(t, key, update);
-    for (uint8_t i = 0; i < n->levels; i++) {
-        *update[i] = n->next[i];
-        if (n->next[i] == NULL)
-            t->tail[i] = holder(t, update[i], i);
-    }
+    for (size_t i = 0; i < n->levels; i++)
+        join(t, i, node_prev(n)[i], n->next[i]);
     chain_remove(t, n);
     t->count--;
     t->bytes -= node_size(n);
     node_free(n);
-    return true;
+}
+
+bool pr_store_table_erase(struct table *t, struct pr_slice key)
+{
+    struct table_node *n = pr_store_table_find(t, key);
+    if (n != NULL)
+        pr_store_table_remove(t, n);
+    return n != NULL;
 }
 
 void pr_store_table_drop_value(struct table *t, struct table_node *n)

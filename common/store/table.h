@@ -1,7 +1,7 @@
 /* table.h - an ordered map of byte strings in memory, used by the stage and by kv_mem.
  *
  * A skip list gives the order. Most rows are asked for by their whole key, and are found by its hash. Keys that arrive
- * in order, such as those made of times and ids, are appended without a search.
+ * in order, such as those made of times and ids, are appended without a search, and no node is searched for to remove it.
  *
  * Invariants: nodes ascend by key, no key twice; a node's level depends on its key alone, so equal histories give equal
  * tables. Node pointers stay valid until that node is erased. Owns: keys and values. Thread: one at a time. */
@@ -28,7 +28,7 @@ struct table_node {
     uint8_t tag[2];     /* for the caller's own use */
     uint32_t hash;
     struct table_node *chain;  /* next node in the same bucket */
-    struct table_node *next[]; /* `levels` of them, then the key, then the first value */
+    struct table_node *next[]; /* `levels` of them, as many links back, then the key, then the first value */
 };
 
 struct table {
@@ -59,6 +59,7 @@ struct table_node *pr_store_table_put(struct table *t, struct pr_slice key, size
 struct table_node *pr_store_table_share(struct table *t, struct pr_slice key, struct pr_shared *value);
 /* The node's value, if it was put that way; else NULL. Borrowed. */
 struct pr_shared *pr_store_table_shared(const struct table_node *n);
+void pr_store_table_remove(struct table *t, struct table_node *n);
 /* True if there was one. */
 bool pr_store_table_erase(struct table *t, struct pr_slice key);
 /* Empties the value and frees its memory if it was allocated outside the node. */
