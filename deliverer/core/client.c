@@ -365,13 +365,6 @@ pr_mono dlv_client_deadline(const struct dlv_client *c)
     return c->deadline;
 }
 
-/* The next mail may follow a final dot if that ends the present mail and its accepted recipients are known. */
-static bool room_behind(const struct dlv_client *c, const struct txn *front)
-{
-    return cap(c, DLV_CAP_PIPELINING) && front->doubted && !front->refused && front->answered == front->n &&
-           front->accepted > 0 && front->pending == 1 && dlv_mail_open_count(front->mail) == front->accepted;
-}
-
 bool dlv_client_can_take(const struct dlv_client *c)
 {
     const struct txn *front = &c->txns[c->front], *back = &c->txns[c->front ^ 1];
@@ -382,7 +375,7 @@ bool dlv_client_can_take(const struct dlv_client *c)
         return false;
     if (c->caps.mail_max > 0 && c->mails + under_way >= c->caps.mail_max)
         return false;
-    return under_way == 0 || (under_way == 1 && room_behind(c, front));
+    return under_way == 0 || (under_way == 1 && dlv_pipeline_room_behind(c, front));
 }
 
 bool dlv_client_idle(const struct dlv_client *c)

@@ -3,7 +3,7 @@
  *
  * Life: new -> CONNECTED -> (greeting, EHLO, STARTTLS, EHLO, AUTH) -> ready -> mails one after the other -> QUIT or
  * failure -> the CLOSE action, after which it ignores everything. At most one message on a connection is ever in doubt;
- * the envelope of the next one may be sent right after the final dot.
+ * the envelope of the next one, or QUIT, may be sent right after the final dot.
  *
  * Owns: its buffers. Borrows: each mail from MAIL until REPORT or REQUEUE. Thread: one at a time. Reentrancy: never
  * step from inside an action. Errors: none; failures are reported as verdicts. */

@@ -378,7 +378,8 @@ static bool on_end(struct dlv_client *c, struct txn *t, const struct reply *r)
     if (no_bdat(c, t, r))
         return false;
     struct dlv_verdict v = verdict_of(c, MAIL_STAGE_BODY, r);
-    if (!positive(r) && !negative(r)) {
+    bool answers_quit = c->said_quit && r->code == 221; /* the reply to the content is missing */
+    if (answers_quit || (!positive(r) && !negative(r))) {
         dlv_client_fail(c, DLV_CLOSE_PROTOCOL, &v);
         return false;
     }

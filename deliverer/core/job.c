@@ -43,6 +43,7 @@ enum dlv_admit dlv_lane_add(struct dlv_lane *l, struct dlv_job *job, struct pr_s
     s->silent = false;
     struct dlv_dest *d = dlv_dest_get(l, destination, pool);
     struct dlv_account *a = dlv_account_get(d, s);
+    d->received++;
     a->received++;
     a->asked = now;
     a->served += 1000 / PR_MAX(a->weight, 1u);

@@ -101,6 +101,7 @@ struct dlv_dest {
     struct dlv_way *turn; /* way that the connection being opened is for */
     struct pr_list conns;
     uint32_t n_ready, n_running /* jobs */;
+    uint64_t received; /* jobs, since the lane has last forgotten it */
     uint32_t opening, idle, busy, closing;
     uint32_t draining; /* busy connections that will close */
     struct pr_list accounts;
@@ -147,6 +148,7 @@ struct dlv_lane {
     struct pr_list making; /* connections that wait for their hosts, the one that has waited longest first */
     struct pr_list greeted; /* connections that are ready and wait for a place among those that move mail */
     uint32_t n_greeted;
+    pr_mono scarce_until; /* lately an idle connection had to give up its place */
     uint32_t opened; /* since dlv_lane_next has last returned false */
     uint32_t placed, closing; /* connections that have a place; those of them that are closing */
     uint32_t leaving;         /* connections that are closing and never had a place */

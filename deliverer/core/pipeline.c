@@ -88,12 +88,26 @@ static bool move_front(struct dlv_client *c)
     return true;
 }
 
+/* A command may follow a final dot if that ends the present mail and its accepted recipients are known. */
+bool dlv_pipeline_room_behind(const struct dlv_client *c, const struct txn *front)
+{
+    return cap(c, DLV_CAP_PIPELINING) && front->doubted && !front->refused && front->answered == front->n &&
+           front->accepted > 0 && front->pending == 1 && dlv_mail_open_count(front->mail) == front->accepted;
+}
+
+/* After the last final dot QUIT needs no write and no round trip of its own. BDAT has left long before its recipients are known. */
 static bool say_goodbye(struct dlv_client *c)
 {
-    if (!c->quitting || pr_sm_state(&c->sm) != ST_READY || front_txn(c)->state != TXN_FREE)
+    const struct txn *t = front_txn(c);
+    if (!c->quitting || pr_sm_state(&c->sm) != ST_READY)
         return false;
-    pr_sm_move(&c->sm, ST_QUIT, "no more mails");
-    dlv_pipeline_push(c, CMD_QUIT, NULL, 0);
+    if (t->state == TXN_FREE)
+        pr_sm_move(&c->sm, ST_QUIT, "no more mails");
+    else if (c->said_quit || t->plan.bdat || back_txn(c)->state != TXN_FREE || !dlv_pipeline_room_behind(c, t))
+        return false;
+    if (!c->said_quit)
+        dlv_pipeline_push(c, CMD_QUIT, NULL, 0);
+    c->said_quit = true;
     return true;
 }
 

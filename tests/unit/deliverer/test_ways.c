@@ -209,10 +209,44 @@ static void test_crowd(void **state)
                 done++;
             }
         turn(&w);
-        assert_in_range(n_placed(&w), 1, 5);
-        assert_in_range(w.n_conns, 1, 2 * 5); /* as many again may be ready and wait */
+        assert_in_range(n_placed(&w), done < DESTS, 5);
+        assert_in_range(w.n_conns, done < DESTS, 2 * 5); /* as many again may be ready and wait */
     }
     assert_int_equal(done, DESTS);
+    world_end(&w);
+}
+
+/* Sends a message to a domain, and says whether its connection stays open afterwards. */
+static bool stays_open(struct world *w, const char *domain, uint32_t backlog)
+{
+    struct dlv_grant g = {.destination = pr_slice_str(domain), .pool = POOL, .seq = ++w->next_seq, .slots = 1};
+    dlv_lane_demand(w->lane, 0, 5, g.destination, POOL, backlog, 1, w->now);
+    ask_gate(w);
+    assert_true(dlv_lane_gate_grant(w->lane, 0, w->epoch, w->t_seq, 30000, &g, 1, w->now));
+    struct dlv_job *job = job_make(w, 0, 5);
+    assert_int_equal(dlv_lane_add(w->lane, job, g.destination, POOL, w->now), DLV_ADMIT_OK);
+    turn(w);
+    assert_int_equal(job->phase, DLV_PHASE_STARTED);
+    bool stays = !job->conn->draining;
+    job_finish(w, job);
+    return stays;
+}
+
+static void test_only_mail_ends_its_connection_while_places_are_scarce(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 0);
+    w.o.connections_max = 2;
+    dlv_lane_configure(w.lane, &w.o);
+    assert_true(stays_open(&w, "a.example", 1));
+    assert_true(stays_open(&w, "b.example", 1));
+    assert_false(stays_open(&w, "c.example", 1));
+    assert_false(stays_open(&w, "d.example", 1));
+    assert_true(stays_open(&w, "d.example", 1));
+    assert_true(stays_open(&w, "more-waits.example", 2));
+    pass(&w, w.o.idle_ms);
+    assert_true(stays_open(&w, "e.example", 1));
     world_end(&w);
 }
 
@@ -355,6 +389,7 @@ int main(void)
         cmocka_unit_test(test_limited_connection),   cmocka_unit_test(test_who_pays),              cmocka_unit_test(test_crowd),
         cmocka_unit_test(test_silent_hosts),         cmocka_unit_test(test_more_silent_hosts_than_places),
         cmocka_unit_test(test_opens_of_one_turn),
+        cmocka_unit_test(test_only_mail_ends_its_connection_while_places_are_scarce),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
