@@ -19,13 +19,16 @@ mount --bind lib /var/lib
 mount --bind spool /var/spool
 mount --bind "$2" /usr/local/bin
 mount -t tmpfs -o mode=755 none /run
+mkdir -m 1777 "$TMPDIR"
 cp "$3/tests/e2e/lsan.supp" /run
 systemd-sysusers "$3/deploy/systemd/postrider.sysusers.conf"
 systemd-tmpfiles --create "$3/deploy/systemd/postrider.tmpfiles.conf"
 echo up
 read -r until_closed
 """
-ENV = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8", "LSAN_OPTIONS": "suppressions=/run/lsan.supp:print_suppressions=0"}
+# TMPDIR: in the shared /tmp the command would find the trial of another test, and speak to that.
+ENV = {"PATH": "/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8", "TMPDIR": "/run/tmp",
+       "LSAN_OPTIONS": "suppressions=/run/lsan.supp:print_suppressions=0"}
 
 
 def lacks():
