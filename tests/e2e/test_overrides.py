@@ -140,6 +140,14 @@ class Turnstile:
         self.passes.release(n)
         s.wait(n=self.given, timeout=60)
 
+    def until_open(self, s, n):
+        """Slots that move between deliverers are free only when the one who loses them has ended its messages, so some must pass."""
+        def reached():
+            if 0 < s.open < n:
+                self.more(s, 1)
+            return s.open == n
+        wait_until(reached, 40, lambda: f"all connections are used, not {s.open}", poll=0.5)
+
 
 @pytest.mark.deadline(300)
 def test_leader_dies(request):
@@ -153,7 +161,7 @@ def test_leader_dies(request):
         c.dns.mx("slow.example", (10, "mx.slow.example", s.host))
         cli = Cli(c)
         submit_many(c, "slow.example", 150)
-        wait_until(lambda: s.open == 8, 30, lambda: f"all connections are used, not {s.open}")
+        door.until_open(s, 8)
         cli.ok("dest", "set", "slow.example", "--connections", "2", "--for", "1h")
         end = c.api.get("/api/v1/overrides")["overrides"][0]["until_ms"]
         while s.open > 2:  # each ends with its message
