@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "common/base/alloc.h"
@@ -21,6 +22,7 @@
 #include "common/base/slice.h"
 
 enum { HOPS = 50, WRITERS = 4, BLOCK = 4096, WRITE_MAX = 1 << 20, WORTH_A_WRITE = 256 << 10, LOG_SIZE = 256 << 20, READ_MIN = 64 << 10 };
+enum { HUGE_PAGE = 2 << 20 }; /* the disk takes a write from one faster, as from Postrider */
 
 struct peer;
 
@@ -110,7 +112,8 @@ static void write_messages(struct relay *r, struct pr_list *batch, char *blocks)
 static void *writer(void *data)
 {
     struct relay *r = data;
-    char *blocks = aligned_alloc(BLOCK, WRITE_MAX);
+    char *blocks = aligned_alloc(HUGE_PAGE, HUGE_PAGE);
+    (void)madvise(blocks, HUGE_PAGE, MADV_HUGEPAGE);
     struct pr_list batch;
     pr_list_init(&batch);
     pthread_mutex_lock(&r->lock);
