@@ -110,7 +110,7 @@ struct dlv_client {
     unsigned auth_steps;
     struct pr_buf auth_line; /* the next line to send; may hold the password for a moment */
     bool quitting;   /* no more mails follow */
-    bool said_quit;  /* perhaps behind a final dot whose reply is still due */
+    bool said_quit;  /* behind a final dot, before the reply to that */
     bool needs_rset; /* the peer still has a transaction open */
     bool spare;      /* the connection ends without any fault of its mails */
     bool leaving;    /* the peer said 421 to a recipient, but may go on and take the content for others (farewell.c) */
@@ -155,8 +155,8 @@ static inline struct cmd *pipeline_head(struct pipeline *p) { return &p->list[p-
 void dlv_pipeline_answered(struct dlv_client *c);
 /* Adds a command whose bytes the caller writes itself; no unsent command may be queued before it. */
 void dlv_pipeline_push_sent(struct dlv_client *c, enum cmd_kind kind, const struct txn *t);
-/* Sends queued commands and moves transactions on, as far as possible now. */
 bool dlv_pipeline_room_behind(const struct dlv_client *c, const struct txn *front);
+/* Sends queued commands and moves transactions on, as far as possible now. */
 void dlv_pipeline_advance(struct dlv_client *c);
 
 /* client_commands.c */

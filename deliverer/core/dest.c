@@ -299,13 +299,6 @@ static bool quit(struct dlv_conn *conn, struct dlv_lane_action *ret, pr_mono now
     return dest_act(ret, DLV_LANE_QUIT, conn->dest, conn);
 }
 
-static bool quit_after_jobs(struct dlv_conn *conn, struct dlv_lane_action *ret)
-{
-    conn->draining = true;
-    conn->dest->draining++;
-    return dest_act(ret, DLV_LANE_QUIT, conn->dest, conn);
-}
-
 static bool past_hold(const struct dlv_lane *l, const struct dlv_dest *d, pr_mono now)
 {
     pr_mono lease = d->gate->lease;
@@ -371,7 +364,9 @@ static bool plan_shrink(struct dlv_dest *d, uint32_t slots, struct dlv_lane_acti
     }
     conn = find_conn(d, DLV_CONN_BUSY);
     pr_assert(conn != NULL);
-    return quit_after_jobs(conn, ret);
+    conn->draining = true;
+    d->draining++;
+    return dest_act(ret, DLV_LANE_QUIT, d, conn);
 }
 
 bool dlv_conn_is_over(const struct dlv_dest *d, const struct dlv_conn *conn, pr_mono now)
@@ -399,13 +394,9 @@ static uint64_t backlog_of(const struct dlv_dest *d)
     return n;
 }
 
-/* While idle connections have to make room, one that carries the only mail of its destination would soon be closed too. */
-static bool plan_last(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now)
+bool dlv_lane_is_last(const struct dlv_lane *l, const struct dlv_job *job, pr_mono now)
 {
-    if (now.ms >= l->scarce_until.ms || d->received != 1 || d->n_running != 1 || backlog_of(d) > 1)
-        return false;
-    struct dlv_conn *conn = find_conn(d, DLV_CONN_BUSY);
-    return conn != NULL && quit_after_jobs(conn, ret);
+    return now.ms < l->scarce_until.ms && job->dest->received == 1 && backlog_of(job->dest) <= 1;
 }
 
 bool dlv_places_free(struct dlv_lane *l, struct dlv_lane_action *ret, pr_mono now)
@@ -492,7 +483,7 @@ bool dlv_dest_plan(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_actio
         return true;
     if (slots == 0)
         dlv_dest_return_ready(l, d, l->drained ? DLV_RETURN_DRAINING : DLV_RETURN_NO_SLOT);
-    if (plan_give(l, d, ret, now) || plan_last(l, d, ret, now) || plan_open(l, d, ret, now) || plan_idle(l, d, ret, now))
+    if (plan_give(l, d, ret, now) || plan_open(l, d, ret, now) || plan_idle(l, d, ret, now))
         return true;
     if (!d->needs_room)
         crowd_leave(l, d);

@@ -146,6 +146,8 @@ bool dlv_lane_cancel(struct dlv_lane *l, struct dlv_job *job);
 void dlv_lane_give_back(struct dlv_lane *l, struct dlv_job *job);
 /* The next job for a connection that can take one, now STARTED; or NULL. */
 struct dlv_job *dlv_lane_take(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now);
+/* True if the job's connection is not worth keeping after it: idle ones have to make room, and its destination has no other mail. */
+bool dlv_lane_is_last(const struct dlv_lane *l, const struct dlv_job *job, pr_mono now);
 /* Call this before the end of the job's content is written. */
 void dlv_lane_dot(struct dlv_lane *l, struct dlv_job *job);
 /* The host did not read the end of the content, or refused the mail: the job may go to another host. */

@@ -22,7 +22,7 @@ void dlv_mail_init(struct dlv_mail *m, const struct mail_envelope *e, const stru
     m->about = MAIL_SILENCE_ALERT;
     m->heed = (struct mail_heed){.how = MAIL_HEED_WAIT};
     m->named = m->refusal = (struct pr_slice){NULL, 0};
-    m->hold = false;
+    m->hold = m->last = false;
 }
 
 size_t dlv_mail_open_count(const struct dlv_mail *m)

@@ -56,6 +56,7 @@ struct dlv_mail {
     struct pr_slice named; /* the domain that the reply names, the recipient, the rule of an alert, or the rate; or empty */
     struct pr_slice refusal; /* the reply that asked for the silence */
     bool hold;               /* an operator should look at the message before it is tried again */
+    bool last;               /* of its connection, if QUIT can follow its final dot at once */
     bool cancelled;          /* by its shard: the content must not begin */
 };
 

@@ -95,19 +95,25 @@ bool dlv_pipeline_room_behind(const struct dlv_client *c, const struct txn *fron
            front->accepted > 0 && front->pending == 1 && dlv_mail_open_count(front->mail) == front->accepted;
 }
 
-/* After the last final dot QUIT needs no write and no round trip of its own. BDAT has left long before its recipients are known. */
-static bool say_goodbye(struct dlv_client *c)
+/* Behind the last final dot QUIT needs no write and no round trip of its own. BDAT has left long before its recipients are known. */
+static bool quit_behind_dot(struct dlv_client *c)
 {
     const struct txn *t = front_txn(c);
-    if (!c->quitting || pr_sm_state(&c->sm) != ST_READY)
+    if (t->state != TXN_DOT || !(c->quitting || t->mail->last) || c->said_quit || t->plan.bdat || back_txn(c)->state != TXN_FREE ||
+        !dlv_pipeline_room_behind(c, t))
         return false;
-    if (t->state == TXN_FREE)
-        pr_sm_move(&c->sm, ST_QUIT, "no more mails");
-    else if (c->said_quit || t->plan.bdat || back_txn(c)->state != TXN_FREE || !dlv_pipeline_room_behind(c, t))
+    c->quitting = c->said_quit = true;
+    dlv_pipeline_push(c, CMD_QUIT, NULL, 0);
+    return true;
+}
+
+static bool say_goodbye(struct dlv_client *c)
+{
+    if (!c->quitting || pr_sm_state(&c->sm) != ST_READY || front_txn(c)->state != TXN_FREE)
         return false;
+    pr_sm_move(&c->sm, ST_QUIT, "no more mails");
     if (!c->said_quit)
         dlv_pipeline_push(c, CMD_QUIT, NULL, 0);
-    c->said_quit = true;
     return true;
 }
 
@@ -115,5 +121,5 @@ void dlv_pipeline_advance(struct dlv_client *c)
 {
     bool moved = true;
     while (moved && !closed(c))
-        moved = send_next(c) || move_front(c) || say_goodbye(c);
+        moved = send_next(c) || move_front(c) || quit_behind_dot(c) || say_goodbye(c);
 }

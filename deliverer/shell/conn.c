@@ -258,6 +258,7 @@ static void start_job(struct conn *c, struct job *job)
         dlv_job_report(c->w, job, NULL);
         return;
     }
+    job->mail.last = dlv_lane_is_last(c->w->lane, &job->core, job->started);
     step(c, &ev);
 }
 

@@ -81,6 +81,18 @@ def test_next_host_when_the_first_puts_it_off(shared, mx, domain, stage):
     assert len(first.sessions) == 3
 
 
+def test_next_host_while_connections_are_scarce(box, mx):
+    """Then a connection is to end with the only mail of its domain, but not before the other host has been tried."""
+    box.start(config={"queue": {"retry": ["1h"]}, "delivery": {"connections": 1, "threads": 1}})
+    for name in ("a", "b", "c"):
+        sink, = hosts(box, mx, f"{name}.example", {})
+        box.submit(f"u@{name}.example")
+        sink.one(f"u@{name}.example")
+    _, second = hosts(box, mx, "d.example", {"rcpt": "451 4.7.1 not now"}, {})
+    box.submit("u@d.example")
+    second.one("u@d.example")
+
+
 def test_next_host_has_the_last_word(shared, mx, domain):
     hosts(shared, mx, domain, {"rcpt": "450 4.7.1 not now"}, {"rcpt": "550 5.1.1 nobody"})
     back = f"back.{domain}@src.example"

@@ -7,7 +7,7 @@
  *                              data, block, dot, quit (durations); hostname, own=IP:PORT, refused=IP/N, ipv4=0, ipv6=0, seed
  *                              auth=MECHANISM,... (login "user", password "secret"; SCRAM says "first", "final" and wants
  *                              the proof "v=good"), auth_in_clear
- *   mail ID from=ADDR [body=8bitmime|binarymime] [smtputf8] [requiretls] [callout] [ret=full|hdrs] [envid=X] [size=N] [chunked]
+ *   mail ID from=ADDR [body=8bitmime|binarymime] [smtputf8] [requiretls] [callout] [ret=full|hdrs] [envid=X] [size=N] [chunked] [last]
  *   rcpt ADDR [notify=N] [orcpt=X] [done]     of the mail above
  *   prefix TEXT                fields of ours in front of the content of the mail above
  *   content TEXT               of the mail above; \r \n \0 \xHH \\ are escapes
@@ -70,6 +70,7 @@ static void on_mail(struct run *r, struct pr_slice rest)
     if (m->mail.results == NULL) {
         dlv_mail_init(&m->mail, &m->envelope, &m->group, &r->arena);
         m->mail.complete = !m->chunked;
+        m->mail.last = m->last;
         m->mail.content = m->chunked ? (struct pr_slice){NULL, 0} : m->content;
         m->mail.prefix = m->prefix;
         m->mail.size_bytes = m->size > 0 ? m->size : m->content.len;

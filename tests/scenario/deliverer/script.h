@@ -14,7 +14,7 @@ struct letter {
     struct mail_group group;
     struct mail_rcpt rcpts[RCPTS];
     struct pr_slice content, prefix;
-    bool chunked;
+    bool chunked, last;
     uint64_t size;
     struct dlv_mail mail;
 };

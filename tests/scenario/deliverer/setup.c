@@ -146,6 +146,8 @@ void on_mail_setup(struct run *r, struct pr_slice rest)
             m->size = number(r, value);
         else if (pr_slice_eq_str(name, "chunked"))
             m->chunked = true;
+        else if (pr_slice_eq_str(name, "last"))
+            m->last = true;
         else
             fail(r, "unknown property of a mail", name);
     }

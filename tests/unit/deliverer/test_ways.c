@@ -209,8 +209,8 @@ static void test_crowd(void **state)
                 done++;
             }
         turn(&w);
-        assert_in_range(n_placed(&w), done < DESTS, 5);
-        assert_in_range(w.n_conns, done < DESTS, 2 * 5); /* as many again may be ready and wait */
+        assert_in_range(n_placed(&w), 1, 5);
+        assert_in_range(w.n_conns, 1, 2 * 5); /* as many again may be ready and wait */
     }
     assert_int_equal(done, DESTS);
     world_end(&w);
@@ -227,8 +227,11 @@ static bool stays_open(struct world *w, const char *domain, uint32_t backlog)
     assert_int_equal(dlv_lane_add(w->lane, job, g.destination, POOL, w->now), DLV_ADMIT_OK);
     turn(w);
     assert_int_equal(job->phase, DLV_PHASE_STARTED);
-    bool stays = !job->conn->draining;
+    struct dlv_conn *conn = job->conn;
+    bool stays = !dlv_lane_is_last(w->lane, job, w->now);
     job_finish(w, job);
+    if (!stays)
+        conn_gone(w, conn);
     return stays;
 }
 
