@@ -337,7 +337,7 @@ def test_requiretls_takes_no_url_in_clear(site):
 def test_discard(site):
     id_ = site.submit("x@void.example")
     gone(site, id_)
-    assert [line for line in site.log("deliverer").text().splitlines() if id_ in line and "Discarded" in line]
+    wait_until(lambda: [line for line in site.log("deliverer").text().splitlines() if id_ in line and "Discarded" in line], 10, "its line in the log")
 
 
 def test_error(site):
