@@ -42,12 +42,6 @@ void dlv_job_free(struct dlv_worker *w, struct job *job)
     pr_free(job);
 }
 
-/* An ingress has looked at such a content, so it need not be read once more for that. Reports of the queue have no client. */
-static bool is_said_to_be_plain(const struct mail_envelope *e, size_t len)
-{
-    return len > WIRE_DESCRIBED_MIN && e->client_address.len > 0 && e->body == MAIL_BODY_7BIT && !e->long_lines;
-}
-
 static void set_content(struct dlv_worker *w, struct job *job, struct batch *b, const struct wire_job *in)
 {
     job->body_id = in->body_id;
@@ -55,7 +49,6 @@ static void set_content(struct dlv_worker *w, struct job *job, struct batch *b, 
     job->mail.complete = in->n_chunks == 0;
     if (!job->mail.complete)
         return;
-    job->mail.facts.known = is_said_to_be_plain(&job->envelope, in->body.len);
     job->held = in->body.len;
     w->held += job->held;
     if (w->pinned > PINNED_MAX) {

@@ -99,8 +99,8 @@ def test_header_without_smtputf8_that_names_a_domain(box, lines):
 
 
 @pytest.mark.parametrize("last", ["Grüße", "x" * 1500], ids=["8 bit, not declared", "long line"])
-def test_end_of_a_content_that_the_envelope_describes(box, last):
-    """Between 64 and 256 KiB the content comes with the job, but the deliverer relies on what the ingress has seen."""
+def test_only_the_last_line_needs_it(box, last):
+    """Between 64 and 256 KiB the envelope describes the content, and yet it comes with the job."""
     content = ("From: s@src.example\r\nMIME-Version: 1.0\r\n" + UTF8 + "a line of plain text\r\n" * 5000 + last + "\r\n").encode()
     t = deliver(box, "old", content)
     assert t.content.isascii() and max(map(len, t.content.split(b"\r\n"))) <= 998 and read(t.content)[3] == read(content)[3]
