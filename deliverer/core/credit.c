@@ -92,6 +92,17 @@ void dlv_lane_demand(struct dlv_lane *l, uint32_t shard, uint64_t term, struct p
     dlv_dest_touch(l, d);
 }
 
+uint64_t dlv_credit_backlog(const struct dlv_dest *d)
+{
+    uint64_t n = 0;
+    for (const struct pr_list *it = d->accounts.next; it != &d->accounts; it = it->next) {
+        const struct dlv_account *a = pr_list_entry(it, const struct dlv_account, of_dest);
+        if (a->shard->led)
+            n += a->backlog;
+    }
+    return n;
+}
+
 static void count_pace(struct dlv_dest *d, pr_mono now)
 {
     uint64_t passed = pr_mono_since(now, d->pace_since);

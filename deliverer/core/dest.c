@@ -386,17 +386,9 @@ static bool plan_give(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_ac
     return true;
 }
 
-static uint64_t backlog_of(const struct dlv_dest *d)
-{
-    uint64_t n = 0;
-    for (const struct pr_list *it = d->accounts.next; it != &d->accounts; it = it->next)
-        n += pr_list_entry(it, const struct dlv_account, of_dest)->backlog;
-    return n;
-}
-
 bool dlv_lane_is_last(const struct dlv_lane *l, const struct dlv_job *job, pr_mono now)
 {
-    return now.ms < l->scarce_until.ms && job->dest->received == 1 && backlog_of(job->dest) <= 1;
+    return now.ms < l->scarce_until.ms && job->dest->received == 1 && dlv_credit_backlog(job->dest) <= 1;
 }
 
 bool dlv_places_free(struct dlv_lane *l, struct dlv_lane_action *ret, pr_mono now)

@@ -63,15 +63,9 @@ void dlv_lane_gates(struct dlv_lane *l, uint32_t n_shards, dlv_gate_of_fn gate_o
 
 uint32_t dlv_gate_wants(const struct dlv_lane *l, const struct dlv_dest *d)
 {
-    uint64_t need = (uint64_t)d->n_ready + d->n_running;
-    const struct pr_list *it;
     if (l->drained || d->barred)
         return 0;
-    for (it = d->accounts.next; it != &d->accounts; it = it->next) {
-        const struct dlv_account *a = pr_list_entry(it, const struct dlv_account, of_dest);
-        if (a->shard->led)
-            need += a->backlog;
-    }
+    uint64_t need = (uint64_t)d->n_ready + d->n_running + dlv_credit_backlog(d);
     /* An idle connection keeps its slot until it is closed. */
     need = PR_MAX(need, (uint64_t)dest_staying(d));
     return (uint32_t)PR_MIN(need, (uint64_t)l->o.connections_max);

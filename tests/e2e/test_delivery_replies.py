@@ -83,7 +83,7 @@ def test_next_host_when_the_first_puts_it_off(shared, mx, domain, stage):
 
 def test_next_host_while_connections_are_scarce(box, mx):
     """Then a connection is to end with the only mail of its domain, but not before the other host has been tried."""
-    box.start(config={"queue": {"retry": ["1h"]}, "delivery": {"connections": 1, "threads": 1}})
+    box.start(config={"queue": {"retry": ["1h"]}, "delivery": {"connections": 1, "threads": 1, "timeouts": {"idle": "1m"}}})
     for name in ("a", "b", "c"):
         sink, = hosts(box, mx, f"{name}.example", {})
         box.submit(f"u@{name}.example")
@@ -91,6 +91,11 @@ def test_next_host_while_connections_are_scarce(box, mx):
     _, second = hosts(box, mx, "d.example", {"rcpt": "451 4.7.1 not now"}, {})
     box.submit("u@d.example")
     second.one("u@d.example")
+    last = mx(box, extensions=["PIPELINING"])
+    box.dns.mx("e.example", (10, "mx.e.example", last.host))
+    box.submit("u@e.example")
+    last.one("u@e.example")
+    wait_until(lambda: last.open == 0, 20, "the connection has ended with its mail")
 
 
 def test_next_host_has_the_last_word(shared, mx, domain):

@@ -148,6 +148,7 @@ change "a log that rests keeps all its files" common/raftlog/disk_keeper.c 'if (
 change "the stage keeps all flows" common/store/stage.c 'cf == KV_META || cf == KV_LEASE' 'cf == KV_META || cf == KV_FLOW || cf == KV_LEASE' unit_store_test_stage
 change "a destination with mail is forgotten" common/queue/fsm_flow.c '*ret = w->rows > 0;' '*ret = false;' unit_queue_test_fsm_admin
 change "a connection for one message stays while places are scarce" deliverer/core/dest.c 'l->scarce_until = pr_mono_add(now, l->o.idle_ms);' '' unit_deliverer_test_ways
-change "a destination with more mail loses its connection" deliverer/core/dest.c 'backlog_of(job->dest) <= 1' 'backlog_of(job->dest) <= 9' unit_deliverer_test_ways
+change "a destination with more mail loses its connection" deliverer/core/dest.c 'dlv_credit_backlog(job->dest) <= 1' 'dlv_credit_backlog(job->dest) <= 9' unit_deliverer_test_ways
 change "a destination that had mail lately loses its connection" deliverer/core/dest.c 'job->dest->received == 1 && ' '' unit_deliverer_test_ways
+change "a family with removed ranges gets the insert hint" common/store/kv_rocks_open.c 'kv_cf_ranged(cf) ? o : ' '' unit_store_test_kv_conformance
 exit $bad
