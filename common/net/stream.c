@@ -56,6 +56,7 @@ void pr_stream_close_handles(struct pr_stream *s)
     s->phase = STREAM_CLOSED;
     s->reading = false;
     pr_list_remove(&s->dirty);
+    pr_stream_handshake_leave(s);
     if (s->handles == 2)
         uv_close((uv_handle_t *)&s->linger, on_handle_closed);
     uv_close(&s->uv.handle, on_handle_closed);
@@ -144,9 +145,9 @@ static void on_read(uv_stream_t *h, ssize_t n, const uv_buf_t *buf)
 void pr_stream_update_reading(struct pr_stream *s)
 {
     bool handshaking = s->tls != NULL && s->tls->handshaking;
+    bool takes = handshaking ? !pr_stream_handshake_waits(s) : !s->paused && !pr_stream_tls_holds(s);
     bool lingers = s->phase == STREAM_ENDING || s->phase == STREAM_SENDING;
-    bool want = !s->eof && ((lingers && s->discarded < STREAM_DISCARD_MAX) ||
-                            (s->phase == STREAM_OPEN && (handshaking || (!s->paused && !pr_stream_tls_holds(s)))));
+    bool want = !s->eof && ((lingers && s->discarded < STREAM_DISCARD_MAX) || (s->phase == STREAM_OPEN && takes));
     if (want == s->reading)
         return;
     s->reading = want;

@@ -97,6 +97,9 @@ void pr_stream_start_tls_to(struct pr_stream *s, struct pr_tls_ctx *ctx, const s
  * unencrypted header that precedes TLS (implicit TLS behind a proxy). Copied. */
 void pr_stream_start_tls_with(struct pr_stream *s, struct pr_tls_ctx *ctx, struct pr_slice early);
 bool pr_stream_is_tls(const struct pr_stream *s);
+/* The handshakes of a loop take turns. How long this one has waited for others, which is no fault of its peer; and how many wait now. */
+uint64_t pr_stream_tls_waited_ms(const struct pr_stream *s);
+size_t pr_stream_handshakes_waiting(const uv_loop_t *loop);
 /* Channel binding tls-exporter (RFC 9266): 32 octets that only the two ends of this TLS connection know. False: no TLS,
  * or a connection without binding (before TLS 1.3 without extended master secret). */
 enum { PR_STREAM_BINDING_BYTES = 32 };

@@ -1,11 +1,12 @@
 /* stream_internal.h - private to the stream_*.c files: stream.c (opening, reading, closing), stream_write.c (output),
- * stream_tls.c (records), stream_loop.c (shared by all streams of a loop). */
+ * stream_tls.c (records), stream_handshakes.c (whose turn it is), stream_loop.c (shared by all streams of a loop). */
 #ifndef PR_NET_STREAM_INTERNAL_H
 #define PR_NET_STREAM_INTERNAL_H
 
 #include <openssl/ssl.h>
 
 #include "common/base/buf.h"
+#include "common/base/clock.h"
 #include "common/base/list.h"
 #include "common/net/stream.h"
 
@@ -13,8 +14,11 @@ enum { STREAM_READ_MAX = 64 * 1024, STREAM_DISCARD_MAX = 1024 * 1024 };
 
 /* One per loop with streams, in uv_loop_t.data; freed with the last stream. */
 struct stream_loop {
-    uv_idle_t idle;       /* runs while `dirty` is not empty, to send at the end of the turn what was written outside callbacks */
+    uv_idle_t idle;       /* sends at the end of the turn what was written outside callbacks, and goes on with handshakes */
     struct pr_list dirty; /* struct pr_stream.dirty */
+    struct pr_list begun, new_ones; /* struct stream_tls.line: handshakes that wait for their next step, or their first */
+    size_t waiting;       /* in both */
+    unsigned steps;       /* of handshakes, in this turn */
     size_t refs;
     char *in;             /* STREAM_READ_MAX bytes: the buffer for every read of the loop */
     char *clear;          /* STREAM_READ_MAX bytes: decrypted data for on_data */
@@ -39,12 +43,17 @@ struct stream_bio {
 };
 
 struct stream_tls {
+    struct pr_stream *stream;
     SSL *ssl;
     struct pr_tls_ctx *ctx;
     struct stream_bio bio;   /* in: records to decrypt during a call; out: the stream's wire */
-    struct pr_buf held;      /* records that were read before the owner paused the stream */
+    struct pr_buf held;      /* records that were read before the owner paused the stream, or while the handshake waits */
     const char *start_error; /* why the handshake cannot start */
+    struct pr_list line;
+    pr_mono waits_since;
+    uint64_t waited_ms;
     bool handshaking, verify;
+    bool begun, called; /* it has had a step; it has waited, and its turn has come */
     bool ended; /* close_notify arrived while paused */
 };
 
@@ -88,7 +97,15 @@ struct pr_stream {
 /* stream_loop.c */
 struct stream_loop *pr_stream_loop_ref(uv_loop_t *loop);
 void pr_stream_loop_unref(struct stream_loop *l);
+void pr_stream_loop_wake(struct stream_loop *l);
 void pr_stream_mark_dirty(struct pr_stream *s);
+
+/* stream_handshakes.c */
+/* True: the handshake may take a step now. Otherwise it waits, and is kicked when its turn has come. */
+bool pr_stream_handshake_step(struct pr_stream *s);
+bool pr_stream_handshake_waits(const struct pr_stream *s);
+void pr_stream_handshake_leave(struct pr_stream *s);
+void pr_stream_handshakes_turn(struct stream_loop *l);
 
 /* stream.c */
 void pr_stream_fail(struct pr_stream *s, int reason, int uv_error);

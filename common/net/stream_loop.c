@@ -3,6 +3,7 @@
 static void on_idle(uv_idle_t *h)
 {
     struct stream_loop *l = h->data;
+    pr_stream_handshakes_turn(l);
     /* Streams that are added from now on are handled in the next turn; the idle handle keeps the loop from sleeping. */
     struct pr_list due;
     pr_list_init(&due);
@@ -10,7 +11,7 @@ static void on_idle(uv_idle_t *h)
         pr_list_push_back(&due, n);
     for (struct pr_list *n; (n = pr_list_pop_front(&due)) != NULL;)
         pr_stream_settle(pr_list_entry(n, struct pr_stream, dirty));
-    if (pr_list_empty(&l->dirty))
+    if (pr_list_empty(&l->dirty) && l->waiting == 0 && l->steps == 0)
         uv_idle_stop(&l->idle);
 }
 
@@ -21,6 +22,8 @@ struct stream_loop *pr_stream_loop_ref(uv_loop_t *loop)
         l = pr_new(struct stream_loop);
         l->in = pr_malloc(STREAM_READ_MAX);
         pr_list_init(&l->dirty);
+        pr_list_init(&l->begun);
+        pr_list_init(&l->new_ones);
         uv_idle_init(loop, &l->idle);
         l->idle.data = l;
         loop->data = l;
@@ -46,10 +49,15 @@ void pr_stream_loop_unref(struct stream_loop *l)
     uv_close((uv_handle_t *)&l->idle, on_idle_closed);
 }
 
+void pr_stream_loop_wake(struct stream_loop *l)
+{
+    uv_idle_start(&l->idle, on_idle);
+}
+
 void pr_stream_mark_dirty(struct pr_stream *s)
 {
     if (pr_list_linked(&s->dirty))
         return;
     pr_list_push_back(&s->loop->dirty, &s->dirty);
-    uv_idle_start(&s->loop->idle, on_idle);
+    pr_stream_loop_wake(s->loop);
 }

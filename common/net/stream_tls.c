@@ -142,6 +142,9 @@ static bool decrypt(struct pr_stream *s)
 static void pump(struct pr_stream *s)
 {
     struct stream_tls *t = s->tls;
+    bool awaits_hello = t->bio.in.len == 0 && SSL_is_server(t->ssl);
+    if (t->handshaking && (awaits_hello || !pr_stream_handshake_step(s)))
+        return;
     for (bool more = true; more && s->phase == STREAM_OPEN && !s->eof;) {
         ERR_clear_error();
         if (t->handshaking)
@@ -238,6 +241,8 @@ static void start(struct pr_stream *s, struct pr_tls_ctx *ctx, bool server, cons
             return;
     }
     struct stream_tls *t = pr_new(struct stream_tls);
+    t->stream = s;
+    pr_list_init(&t->line);
     t->ctx = pr_tls_ref(ctx);
     t->verify = pr_tls_verifies(ctx);
     t->handshaking = true;

@@ -428,10 +428,17 @@ void dlv_dests_end_turn(struct dlv_lane *l)
     l->opened = 0;
 }
 
-/* False when too many connections are being made, or too many are ready and wait for a place. */
+void dlv_lane_behind(struct dlv_lane *l, bool behind)
+{
+    if (l->behind && !behind)
+        crowd_look(l);
+    l->behind = behind;
+}
+
+/* False when too many connections are being made, wait for the caller, or are ready and wait for a place. */
 static bool may_open(const struct dlv_lane *l, const struct dlv_dest *d)
 {
-    return l->open - l->placed < l->o.openings_max && l->n_greeted < l->o.connections_max && !turn_is_full(l) &&
+    return l->open - l->placed < l->o.openings_max && l->n_greeted < l->o.connections_max && !turn_is_full(l) && !l->behind &&
            (pr_list_empty(&l->crowd) || l->crowd.next == &d->crowd);
 }
 

@@ -105,6 +105,8 @@ void dlv_lane_free(struct dlv_lane *l);
 void dlv_lane_configure(struct dlv_lane *l, const struct dlv_lane_options *o);
 /* Sets whether the caller lacks memory for more jobs: then new ones are refused. */
 void dlv_lane_full(struct dlv_lane *l, bool full);
+/* Sets whether the caller is behind with the connections that it has: then no more are opened. */
+void dlv_lane_behind(struct dlv_lane *l, bool behind);
 /* Accepts no new work: unstarted jobs are given back, and the lane wants no more slots. */
 void dlv_lane_drain(struct dlv_lane *l, pr_mono now);
 

@@ -142,7 +142,7 @@ struct dlv_lane {
     struct pr_list returns;    /* jobs */
     struct pr_timerq timers;
     pr_mono next_tick;
-    bool drained, full;
+    bool drained, full, behind;
     struct pr_list idle;  /* connections of all destinations, the one idle for longest first */
     struct pr_list crowd; /* destinations that wait because too many connections are being made */
     struct pr_list making; /* connections that wait for their hosts, the one that has waited longest first */

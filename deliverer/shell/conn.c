@@ -296,6 +296,18 @@ static void feed(struct conn *c)
     dlv_worker_touch(w);
 }
 
+static uint64_t waited_for_us_ms(const struct conn *c)
+{
+    return c->stream == NULL ? 0 : pr_stream_tls_waited_ms(c->stream);
+}
+
+/* A handshake that timed out while it waited for its turn here would be followed by a connection without TLS. */
+static pr_mono deadline(const struct conn *c)
+{
+    pr_mono due = dlv_client_deadline(c->client);
+    return c->stream == NULL || pr_stream_is_tls(c->stream) || due.ms == UINT64_MAX ? due : pr_mono_add(due, waited_for_us_ms(c));
+}
+
 /* What follows from a step: more mails, a chunk that is there already, a new deadline. */
 static void go_on(struct conn *c)
 {
@@ -304,7 +316,7 @@ static void go_on(struct conn *c)
     if (c->client != NULL)
         dlv_fetch_feed(c);
     if (c->client != NULL)
-        dlv_conn_arm(c, dlv_client_deadline(c->client));
+        dlv_conn_arm(c, deadline(c));
 }
 
 void dlv_conn_event(struct conn *c, const struct dlv_client_event *ev)
@@ -328,10 +340,11 @@ void dlv_conn_quit(struct conn *c)
 }
 
 /* The host has said nothing for long, and others wait for this place: acts as if the time for an answer were over. Name servers and
- * proxies keep their own times. */
+ * proxies keep their own times, and so does a host that had to wait for us. */
 static void stop_waiting(struct conn *c)
 {
-    if (dlv_conn_proxy(c) != NULL && (c->phase != CONN_TALKING || c->tunnel != NULL))
+    enum { EXCUSED_MS = 1000 };
+    if (waited_for_us_ms(c) >= EXCUSED_MS || (dlv_conn_proxy(c) != NULL && (c->phase != CONN_TALKING || c->tunnel != NULL)))
         return;
     if (c->phase == CONN_CONNECTING) {
         dlv_attempt_timeout(c);
@@ -362,8 +375,8 @@ void dlv_conn_timer(struct conn *c, pr_mono now)
     struct dlv_client_event ev = {.type = DLV_EV_TIME};
     if (c->phase == CONN_CONNECTING)
         dlv_attempt_timeout(c);
-    else if (c->client != NULL && now.ms < dlv_client_deadline(c->client).ms)
-        dlv_conn_arm(c, dlv_client_deadline(c->client));
+    else if (c->client != NULL && now.ms < deadline(c).ms)
+        dlv_conn_arm(c, deadline(c));
     else
         dlv_conn_event(c, &ev);
 }

@@ -15,7 +15,7 @@
 #include "deliverer/shell/ways.h"
 #include "deliverer/shell/worker_internal.h"
 
-enum { SECOND_MS = 1000, DNS_TIMEOUT_MS = 2000, DNS_TRIES = 3, DNS_CACHE = 20000 };
+enum { SECOND_MS = 1000, DNS_TIMEOUT_MS = 2000, DNS_TRIES = 3, DNS_CACHE = 20000, HANDSHAKES_BEHIND = 128 };
 
 static void on_idle(uv_idle_t *h)
 {
@@ -180,6 +180,7 @@ static void on_turn(uv_prepare_t *p)
     (void)uv_idle_stop(&w->idle);
     run_timers(w, now);
     dlv_conns_bury(w);
+    dlv_lane_behind(w->lane, pr_stream_handshakes_waiting(w->loop) >= HANDSHAKES_BEHIND);
     while (dlv_lane_next(w->lane, &a, now))
         perform(w, &a);
     dlv_notes_flush(w->notes, now);

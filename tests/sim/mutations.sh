@@ -151,4 +151,7 @@ change "a connection for one message stays while places are scarce" deliverer/co
 change "a destination with more mail loses its connection" deliverer/core/dest.c 'dlv_credit_backlog(job->dest) <= 1' 'dlv_credit_backlog(job->dest) <= 9' unit_deliverer_test_ways
 change "a destination that had mail lately loses its connection" deliverer/core/dest.c 'job->dest->received == 1 && ' '' unit_deliverer_test_ways
 change "a family with removed ranges gets the insert hint" common/store/kv_rocks_open.c 'kv_cf_ranged(cf) ? o : ' '' unit_store_test_kv_conformance
+change "all handshakes run in one turn" common/net/stream_handshakes.c 'STEPS_PER_TURN = 32' 'STEPS_PER_TURN = 32000' unit_net_test_stream_handshakes
+change "handshakes that have begun wait behind new ones" common/net/stream_handshakes.c 't->begun ? &l->begun : &l->new_ones' '&l->new_ones' unit_net_test_stream_handshakes
+change "a lane that is behind opens more connections" deliverer/core/dest.c ' && !l->behind &&' ' &&' unit_deliverer_test_ways
 exit $bad

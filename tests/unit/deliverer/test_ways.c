@@ -385,13 +385,31 @@ static void test_opens_of_one_turn(void **state)
     world_end(&w);
 }
 
+static void test_opens_nothing_while_behind(void **state)
+{
+    struct world w;
+    struct dlv_lane_action a;
+    struct dlv_conn conn;
+    (void)state;
+    world_open(&w, 1);
+    dlv_lane_behind(w.lane, true);
+    give_slots(&w, PR_SLICE_LIT("d.example"), 1);
+    assert_int_equal(dlv_lane_add(w.lane, job_make(&w, 0, 5), PR_SLICE_LIT("d.example"), POOL, w.now), DLV_ADMIT_OK);
+    assert_false(dlv_lane_next(w.lane, &a, w.now));
+    dlv_lane_behind(w.lane, false);
+    assert_true(dlv_lane_next(w.lane, &a, w.now) && a.type == DLV_LANE_OPEN);
+    dlv_lane_open(w.lane, &conn, a.dest, w.now);
+    dlv_lane_closed(w.lane, &conn, w.now);
+    world_end(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_way_has_its_own), cmocka_unit_test(test_one_slot_for_two_ways), cmocka_unit_test(test_other_settings),
         cmocka_unit_test(test_limited_connection),   cmocka_unit_test(test_who_pays),              cmocka_unit_test(test_crowd),
         cmocka_unit_test(test_silent_hosts),         cmocka_unit_test(test_more_silent_hosts_than_places),
-        cmocka_unit_test(test_opens_of_one_turn),
+        cmocka_unit_test(test_opens_of_one_turn),    cmocka_unit_test(test_opens_nothing_while_behind),
         cmocka_unit_test(test_only_mail_ends_its_connection_while_places_are_scarce),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
