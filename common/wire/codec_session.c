@@ -15,6 +15,7 @@ static void hello_encode(struct wire_encoder *e, const struct wire_msg *m, Postr
     p->boot_id = h->boot_id;
     p->lane = h->lane;
     p->max_jobs = h->max_jobs;
+    p->fetches = h->fetches;
     p->bulk = h->bulk;
     if (h->version != 0)
         frame->version = h->version;
@@ -45,6 +46,7 @@ static int hello_decode(struct wire_decoder *d, const Postrider__Frame *frame, s
         .boot_id = p->boot_id,
         .lane = p->lane,
         .max_jobs = p->max_jobs,
+        .fetches = p->fetches,
         .bulk = p->bulk,
         .version = frame->version,
         .feature_level = p->feature_level,

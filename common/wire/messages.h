@@ -67,6 +67,7 @@ struct wire_hello {
     uint64_t boot_id;        /* random, one per process start */
     uint32_t lane;           /* loop thread, 0.. */
     uint32_t max_jobs;       /* D: the most jobs that it accepts at a time */
+    bool fetches;            /* D: a job of no chunks may come without its body */
     bool bulk;               /* this is the bulk socket of the same lane */
     uint32_t version;        /* see version.h; when encoding, 0 means this program's own version, here and in feature_level */
     uint32_t feature_level;
@@ -243,9 +244,9 @@ struct wire_job {
     struct pr_slice
         recipients; /* encoded by pr_wire_group_encode: this group; only pending recipients are to be sent */
     uint64_t size_bytes;
-    uint64_t body_id;
+    uint64_t body_id; /* 0 from older schedulers if the content is in `body` */
     uint32_t n_chunks;
-    struct pr_slice body; /* payload part: whole content when <= WIRE_INLINE_BODY_MAX, else empty: BODY_GET */
+    struct pr_slice body; /* payload part: whole content when <= WIRE_INLINE_BODY_MAX, or empty: BODY_GET */
     struct pr_slice site; /* common/mail/site.h: if the domain has other exchangers, the job must go back; empty: no matter */
     bool alone; /* no other message may be on its connection at the same time */
 };

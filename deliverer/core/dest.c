@@ -374,11 +374,22 @@ bool dlv_conn_is_over(const struct dlv_dest *d, const struct dlv_conn *conn, pr_
     return (conn->for_ms > 0 && pr_mono_since(now, conn->made) >= conn->for_ms) || dlv_way_must_yield(d, conn, now);
 }
 
+static bool fetch(struct dlv_job *job, struct dlv_lane_action *ret, pr_mono now)
+{
+    if (now.ms < job->ask_again.ms)
+        return false;
+    job->ask_again = pr_mono_add(now, FETCH_AGAIN_MS);
+    *ret = (struct dlv_lane_action){DLV_LANE_FETCH, job->dest, NULL, job};
+    return true;
+}
+
 static bool plan_give(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now)
 {
     struct dlv_conn *conn = d->n_ready == 0 || d->idle == 0 ? NULL : dlv_way_idle_for_job(d);
     if (conn != NULL && dlv_conn_is_over(d, conn, now))
         return quit(conn, ret, now);
+    if (conn != NULL && dlv_way_lacking(conn->way) != NULL)
+        return fetch(dlv_way_lacking(conn->way), ret, now);
     struct dlv_job *job = conn == NULL ? NULL : dlv_lane_take(l, conn, now);
     if (job == NULL)
         return false;
@@ -395,8 +406,11 @@ bool dlv_places_free(struct dlv_lane *l, struct dlv_lane_action *ret, pr_mono no
 {
     if (l->n_greeted <= l->closing || pr_list_empty(&l->idle))
         return false;
+    struct dlv_conn *conn = pr_list_entry(l->idle.next, struct dlv_conn, of_age);
+    if (dlv_way_lacking(conn->way) != NULL && pr_mono_since(now, conn->since) < FETCH_AGAIN_MS)
+        return false; /* it has work in a moment */
     l->scarce_until = pr_mono_add(now, l->o.idle_ms);
-    return quit(pr_list_entry(l->idle.next, struct dlv_conn, of_age), ret, now);
+    return quit(conn, ret, now);
 }
 
 /* There is no room for more connections that wait for their hosts, or for more jobs: silent hosts have taken most of it. */

@@ -52,6 +52,7 @@ enum dlv_admit dlv_lane_add(struct dlv_lane *l, struct dlv_job *job, struct pr_s
         return DLV_ADMIT_REFUSED;
     job->phase = DLV_PHASE_READY;
     job->sessions = job->spared = 0;
+    job->lacking = false;
     job->dest = d;
     job->account = a;
     job->conn = NULL;
@@ -128,6 +129,18 @@ bool dlv_lane_cancel(struct dlv_lane *l, struct dlv_job *job)
     return job->phase == DLV_PHASE_STARTED;
 }
 
+void dlv_lane_lacks(struct dlv_job *job)
+{
+    job->lacking = true;
+    job->ask_again = (pr_mono){0};
+}
+
+void dlv_lane_has(struct dlv_lane *l, struct dlv_job *job)
+{
+    job->lacking = false;
+    dlv_dest_touch(l, job->dest);
+}
+
 void dlv_lane_begin(struct dlv_lane *l, struct dlv_job *job)
 {
     pr_assert(job->phase == DLV_PHASE_READY);
@@ -158,7 +171,7 @@ struct dlv_job *dlv_lane_take(struct dlv_lane *l, struct dlv_conn *conn, pr_mono
 {
     struct dlv_dest *d = conn->dest;
     if (conn->way->n_ready == 0 || conn->draining || !conn->placed || conn->state == DLV_CONN_CLOSING || !may_join(conn) ||
-        !dest_fresh(d, now) || dlv_conn_is_over(d, conn, now))
+        dlv_way_lacking(conn->way) != NULL || !dest_fresh(d, now) || dlv_conn_is_over(d, conn, now))
         return NULL;
     if (!dlv_gcra_take(&d->rate, now)) {
         dlv_dest_touch(l, d);

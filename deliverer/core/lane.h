@@ -66,6 +66,8 @@ struct dlv_job {
     uint64_t way; /* jobs with the same number may share a connection: see way.c */
     enum dlv_phase phase;
     enum dlv_return_reason reason;
+    bool lacking;      /* its content is not here */
+    pr_mono ask_again; /* for the content, not before */
     unsigned sessions; /* number of connections it has been given to */
     unsigned spared;   /* those of them that did not count */
     struct dlv_dest *dest;
@@ -146,6 +148,10 @@ struct dlv_job *dlv_lane_find(const struct dlv_lane *l, uint32_t shard, const st
 bool dlv_lane_cancel(struct dlv_lane *l, struct dlv_job *job);
 /* Gives back a READY job, which cannot be sent from here. It does not count as an attempt. */
 void dlv_lane_give_back(struct dlv_lane *l, struct dlv_job *job);
+/* The caller has dropped the content of a READY job; it has it again. In between no connection takes the job: DLV_LANE_FETCH says
+ * when one is ready for it. */
+void dlv_lane_lacks(struct dlv_job *job);
+void dlv_lane_has(struct dlv_lane *l, struct dlv_job *job);
 /* The next job for a connection that can take one, now STARTED; or NULL. */
 struct dlv_job *dlv_lane_take(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now);
 /* True if the job's connection is not worth keeping after it: idle ones have to make room, and its destination has no other mail. */
@@ -248,6 +254,7 @@ void dlv_lane_gate_lost(struct dlv_lane *l, uint32_t shard);
 enum dlv_lane_action_type {
     DLV_LANE_OPEN,  /* dest: open a connection (dlv_lane_open) */
     DLV_LANE_GIVE,  /* conn, job: a job for an idle connection; it is STARTED and the connection BUSY */
+    DLV_LANE_FETCH, /* job: get its content, and call dlv_lane_has; repeated until then */
     DLV_LANE_QUIT,  /* conn: QUIT when its jobs are done */
     DLV_LANE_ABORT, /* conn: close it now */
 };

@@ -21,6 +21,7 @@ enum {
     DEMAND_STICKY_MS = 5000, /* a shard keeps its share this long after its last demand or job */
     SELF_ABORT_MS = 180000,  /* added to T_self: then unfinished transactions are cut, long before the jobs are leased to another lane */
     RESULT_RETRY_MAX_MS = 8000,
+    FETCH_AGAIN_MS = 2000,
     RATE_AHEAD_MS = 1000,    /* jobs are held in advance for this time if there is a rate */
     PACE_MS = 50,            /* and for this time if the host is quick, */
     QUICK_JOBS = 10,         /* but no more for each slot: urgent mail waits behind them when the host turns slow */
@@ -200,6 +201,8 @@ void dlv_way_remove_conn(struct dlv_conn *conn);
 void dlv_way_conn_moved(struct dlv_dest *d, struct dlv_conn *conn, enum dlv_conn_state from);
 /* The way that needs a connection most: one without any first, then the one whose job has waited longest. NULL: none. */
 struct dlv_way *dlv_way_next_to_open(const struct dlv_dest *d, pr_mono now);
+/* The next job of the way, if it lacks its content. */
+struct dlv_job *dlv_way_lacking(const struct dlv_way *w);
 struct dlv_conn *dlv_way_idle_for_job(const struct dlv_dest *d);
 struct dlv_conn *dlv_way_oldest_idle(const struct dlv_dest *d);
 /* True when all slots are taken and jobs of another way have waited long enough. */

@@ -118,6 +118,12 @@ struct dlv_way *dlv_way_next_to_open(const struct dlv_dest *d, pr_mono now)
     return found;
 }
 
+struct dlv_job *dlv_way_lacking(const struct dlv_way *w)
+{
+    struct dlv_job *job = w->n_ready == 0 ? NULL : pr_list_entry(w->ready.next, struct dlv_job, link);
+    return job != NULL && job->lacking ? job : NULL;
+}
+
 struct dlv_conn *dlv_way_idle_for_job(const struct dlv_dest *d)
 {
     const struct pr_list *it;

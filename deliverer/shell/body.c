@@ -312,7 +312,7 @@ static void gone(struct conn *c)
 
 static bool waits_for(const struct fetch *f, const struct wire_body_chunk *k)
 {
-    return f->job->core.shard == k->shard && f->job->core.ref.msg_id == k->msg_id && f->job->body_id == k->body_id &&
+    return f->job->here.len == 0 && f->job->core.shard == k->shard && f->job->core.ref.msg_id == k->msg_id && f->job->body_id == k->body_id &&
            k->seq >= f->next && k->seq < f->asked && f->ready[k->seq % FETCH_AHEAD].msg == NULL;
 }
 
@@ -325,6 +325,8 @@ void dlv_fetch_arrived(struct link *from, struct pr_bus_msg *msg, const struct w
         pr_bus_msg_free(msg);
         return;
     }
+    if (dlv_contents_arrived(w, msg, chunk))
+        return;
     pr_list_foreach(it, tmp, &w->fetches)
     {
         struct fetch *f = pr_list_entry(it, struct fetch, link);

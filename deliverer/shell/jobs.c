@@ -1,7 +1,7 @@
 /* From JOB to RESULT.
  *
- * 1. A JOB message is kept as long as one of its bodies is in use; envelope and recipients are decoded into the job's
- *    own arena. 2. The lane admits the job or refuses it. 3. A connection takes it; before the end of the content is
+ * 1. Envelope and recipients are decoded into the job's own arena; contents.c keeps the content.
+ *    2. The lane admits the job or refuses it. 3. A connection takes it; before the end of the content is
  *    sent, the journal records that. 4. All recipients decided: log line, metrics, the lane keeps the result. 5.
  *    Acknowledged: freed. */
 #include "common/base/alloc.h"
@@ -10,62 +10,32 @@
 #include "deliverer/core/deadline.h"
 #include "deliverer/shell/worker_internal.h"
 
-static void batch_unref(struct dlv_worker *w, struct batch *b)
-{
-    if (b == NULL || --b->refs > 0)
-        return;
-    w->pinned -= b->size;
-    pr_bus_msg_free(b->msg);
-    pr_free(b);
-}
-
 struct in_hand_work dlv_job_work(const struct job *job)
 {
     return (struct in_hand_work){1, job->core.ref.msg_id, job->core.shard};
 }
 
-static void release_content(struct dlv_worker *w, struct job *job)
-{
-    batch_unref(w, job->batch);
-    job->batch = NULL;
-    w->held -= job->held;
-    job->held = 0;
-    dlv_lane_full(w->lane, w->held > CONTENT_MAX);
-}
-
 void dlv_job_free(struct dlv_worker *w, struct job *job)
 {
-    release_content(w, job);
+    dlv_contents_release(w, job);
     pr_mail_transcoder_free(job->coder);
     dlv_journal_drop(&w->journal, &job->journal_slot);
     pr_arena_fini(&job->arena);
     pr_free(job);
 }
 
-static void set_content(struct dlv_worker *w, struct job *job, struct batch *b, const struct wire_job *in)
+static struct job *job_empty(void)
 {
-    job->body_id = in->body_id;
-    job->n_chunks = in->n_chunks;
-    job->mail.complete = in->n_chunks == 0;
-    if (!job->mail.complete)
-        return;
-    job->held = in->body.len;
-    w->held += job->held;
-    if (w->pinned > PINNED_MAX) {
-        /* Copy the content, so that a slow job does not keep the messages of a whole batch in memory. */
-        job->mail.content = pr_arena_dup(&job->arena, in->body);
-        return;
-    }
-    job->mail.content = in->body;
-    job->batch = b;
-    b->refs++;
+    struct job *job = pr_new(struct job);
+    pr_arena_init(&job->arena);
+    pr_list_init(&job->in_line);
+    job->journal_slot = DLV_JOURNAL_NO_SLOT;
+    return job;
 }
 
 static struct job *job_new(struct dlv_worker *w, struct batch *b, const struct wire_jobs *jobs, const struct wire_job *in)
 {
-    struct job *job = pr_new(struct job);
-    pr_arena_init(&job->arena);
-    job->journal_slot = DLV_JOURNAL_NO_SLOT;
+    struct job *job = job_empty();
     job->core.ref = (struct dlv_ref){in->msg_id, in->group, in->attempt_id};
     job->core.shard = jobs->shard;
     job->core.term = jobs->term;
@@ -81,7 +51,11 @@ static struct job *job_new(struct dlv_worker *w, struct batch *b, const struct w
     dlv_mail_init(&job->mail, &job->envelope, &job->group, &job->arena);
     job->mail.size_bytes = in->size_bytes;
     job->site = pr_arena_dup(&job->arena, in->site);
-    set_content(w, job, b, in);
+    job->body_id = in->body_id;
+    job->n_chunks = in->n_chunks;
+    job->mail.complete = in->n_chunks == 0;
+    if (in->body.len > 0)
+        dlv_contents_hold(w, job, b, in->body);
     return job;
 }
 
@@ -112,9 +86,7 @@ void dlv_jobs_received(struct link *from, struct pr_bus_msg *msg, const struct w
     struct wire_attempt_ref stale[WIRE_BATCH_MAX], refused[WIRE_BATCH_MAX];
     size_t n_stale = 0, n_refused = 0;
     pr_mono now = pr_clock_now().mono;
-    struct batch *b = pr_new(struct batch);
-    *b = (struct batch){msg, 1, pr_bus_msg_header(msg).len + pr_bus_msg_payload(msg).len};
-    w->pinned += b->size;
+    struct batch *b = dlv_batch_new(w, msg);
     dlv_lane_contact(w->lane, jobs->shard, jobs->term, now);
     for (size_t i = 0; i < jobs->n; i++) {
         const struct wire_job *in = &jobs->items[i];
@@ -125,11 +97,13 @@ void dlv_jobs_received(struct link *from, struct pr_bus_msg *msg, const struct w
             refused[n_refused++] = ref;
             continue;
         }
-        dlv_lane_full(w->lane, w->held > CONTENT_MAX);
         enum dlv_admit admit = dlv_lane_add(w->lane, &job->core, in->destination, in->pool, now);
         if (admit == DLV_ADMIT_OK) {
+            if (job->mail.complete && in->body.len < in->size_bytes)
+                dlv_lane_lacks(&job->core);
             if (!dlv_tls_report_take(w, job))
                 put_off(w, job);
+            dlv_contents_may_drop(w, job);
             continue;
         }
         if (admit == DLV_ADMIT_STALE)
@@ -140,7 +114,7 @@ void dlv_jobs_received(struct link *from, struct pr_bus_msg *msg, const struct w
     }
     give_back(from, jobs, stale, n_stale, WIRE_RETURN_STALE_TERM);
     give_back(from, jobs, refused, n_refused, w->stopping ? WIRE_RETURN_DRAINING : WIRE_RETURN_NO_SLOT);
-    batch_unref(w, b);
+    dlv_batch_unref(w, b);
 }
 
 void dlv_jobs_cancelled(struct dlv_worker *w, const struct wire_refs *refs)
@@ -205,9 +179,7 @@ void dlv_jobs_left_over(struct dlv_worker *w)
 {
     const struct dlv_journal_dir *d = &w->node->journals;
     for (size_t i = 0; i < d->n; i++) {
-        struct job *job = pr_new(struct job);
-        pr_arena_init(&job->arena);
-        job->journal_slot = DLV_JOURNAL_NO_SLOT;
+        struct job *job = job_empty();
         set_leftover(job, &d->records[i]);
         if (dlv_lane_find(w->lane, job->core.shard, &job->core.ref) != NULL || job->core.shard >= 64) {
             dlv_job_free(w, job);
@@ -306,7 +278,7 @@ void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
     dlv_wait(w, job);
     dlv_lane_done(w->lane, &job->core, site, error);
     job->conn = NULL;
-    release_content(w, job);
+    dlv_contents_release(w, job);
     dlv_worker_touch(w);
 }
 

@@ -236,6 +236,7 @@ static bool say_hello(struct link *l, bool bulk)
                                          .lane = w->index,
                                          .bulk = bulk,
                                          .max_jobs = w->set->lane.jobs_max,
+                                         .fetches = true,
                                          .sources = w->has,
                                          .n_sources = w->n_has,
                                          .http = pr_slice_str(w->node->http_address)}};

@@ -44,6 +44,9 @@ static void perform(struct dlv_worker *w, const struct dlv_lane_action *a)
     case DLV_LANE_GIVE:
         dlv_conn_give(c, job_of(a->job));
         break;
+    case DLV_LANE_FETCH:
+        dlv_contents_ask(w, job_of(a->job));
+        break;
     case DLV_LANE_QUIT:
         dlv_conn_quit(c);
         break;
@@ -335,6 +338,8 @@ int dlv_worker_start(struct dlv_node *node, unsigned index, unsigned lanes, stru
     pr_list_init(&w->conns);
     pr_list_init(&w->graves);
     pr_list_init(&w->fetches);
+    pr_list_init(&w->droppable);
+    pr_list_init(&w->asked);
     pr_list_init(&w->agents);
     pr_list_init(&w->questions);
     pr_list_init(&w->answers);

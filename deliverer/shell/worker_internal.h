@@ -7,7 +7,7 @@
  *   next_hop.c   TLS and logins of next hops          sources.c   addresses that mail leaves from
  *   proxy.c     proxies that hold them               conn.c      a connection and its client
  *   body.c      large contents                       report.c    log lines and metrics
- *   checking.c  rules about its content
+ *   checking.c  rules about its content              contents.c  contents that come with their jobs
  *   hop_tls.c   TLS by table, DANE and MTA-STS       tls_reports.c   counts for TLS reports
  *   sites.c     mail exchangers of domains, for the queue
  *   hearing.c   what refusals mean                   silences.c  the silences that follow from them */
@@ -48,8 +48,6 @@ enum {
     SOURCES_EVERY_MS = 5000,
     STOP_RUNNING_MS = 35000, /* longest time for running transactions after a request to stop */
     STOP_ACKS_MS = 5000,     /* longest time for the acknowledgement of their results */
-    PINNED_MAX = 64 * 1024 * 1024,
-    CONTENT_MAX = 256 * 1024 * 1024, /* content of all jobs in hand; beyond it new jobs are given back */
     OUTPUT_MAX = 512 * 1024,
     NAME_MAX_LEN = 256,
 };
@@ -91,13 +89,7 @@ struct settings {
     struct dlv_lane_options lane;
 };
 
-/* A received JOB message whose bodies are in use. */
-struct batch {
-    struct pr_bus_msg *msg;
-    unsigned refs;
-    size_t size;
-};
-
+struct batch;
 struct job {
     struct dlv_job core; /* first */
     struct dlv_mail mail;
@@ -105,7 +97,9 @@ struct job {
     struct mail_group group;
     struct pr_arena arena;
     size_t held;         /* size of the content, counted in the worker's held */
-    struct batch *batch; /* holds the content; NULL when the content comes in chunks or was copied */
+    struct batch *batch; /* holds the content, or */
+    void *copy;          /* this does; neither if it comes in chunks or was dropped */
+    struct pr_list in_line; /* in worker->droppable or worker->asked */
     struct conn *conn;
     uint64_t body_id;
     uint32_t n_chunks, attempt;
@@ -272,6 +266,8 @@ struct dlv_worker {
     struct seal seals[SEALS]; /* indexed by message */
     size_t pinned;
     size_t held; /* octets of content of all jobs in hand */
+    bool full;
+    struct pr_list droppable, asked; /* jobs that can do without their contents, oldest first; that want them back */
     size_t leftovers; /* results of earlier processes not acknowledged yet */
     pr_mono next_second, next_sources;
     struct pr_slice has[WIRE_SOURCES_MAX]; /* names of the sources that can be used; borrowed from set */
@@ -498,6 +494,19 @@ void dlv_conn_timer(struct conn *c, pr_mono now);
 void dlv_conn_over(struct conn *c);
 void dlv_conns_bury(struct dlv_worker *w);
 void dlv_conn_arm(struct conn *c, pr_mono due);
+
+/* contents.c */
+struct batch *dlv_batch_new(struct dlv_worker *w, struct pr_bus_msg *msg); /* takes msg */
+void dlv_batch_unref(struct dlv_worker *w, struct batch *b);
+/* content lies in b. */
+void dlv_contents_hold(struct dlv_worker *w, struct job *job, struct batch *b, struct pr_slice content);
+void dlv_contents_release(struct dlv_worker *w, struct job *job);
+/* From the first call until the second, a job that waits may lose its content. */
+void dlv_contents_may_drop(struct dlv_worker *w, struct job *job);
+void dlv_contents_keep(struct job *job);
+void dlv_contents_ask(struct dlv_worker *w, struct job *job);
+/* True: a job has asked for it, and msg is taken. */
+bool dlv_contents_arrived(struct dlv_worker *w, struct pr_bus_msg *msg, const struct wire_body_chunk *chunk);
 
 /* body.c */
 void dlv_fetch_want(struct conn *c, struct job *job, uint32_t seq);

@@ -116,6 +116,7 @@ static void lane_up(struct bus_server *b, const struct peer *from, const struct 
                                    .boot_id = h->boot_id,
                                    .lane = h->lane,
                                    .max_jobs = h->max_jobs,
+                                   .fetches = h->fetches,
                                    .control = *from,
                                    .node_len = (uint8_t)h->node_id.len};
     l->facts.control.lane_id = l->facts.lane_id;

@@ -214,6 +214,7 @@ struct shard {
     size_t n_result_acks, cap_result_acks;
     struct sched_issue *jobs;
     size_t n_jobs, cap_jobs;
+    size_t turn_bodies; /* octets that have left with jobs in this turn */
     struct wire_demand_item *demands; /* their names are in demand_arena */
     size_t n_demands, cap_demands;
     struct pr_arena demand_arena;

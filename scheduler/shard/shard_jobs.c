@@ -1,13 +1,18 @@
 /* The core's actions. ISSUE records are added to the open entry. After the commit the jobs are collected. At the end of
  * the turn they are built from the store and sent, one message per lane; bodies are read directly into the payload.
- * A large body that is still in memory as the bus brought it is not copied: its job travels alone. */
+ * A large body that is still in memory as the bus brought it is not copied: its job travels alone.
+ *
+ * When a queue for thousands of domains is flushed, all their jobs leave in one turn, long before a connection is ready. Reading their
+ * bodies would stop the shard for seconds and take gigabytes. So beyond TURN_BODIES_MAX jobs go bare, and the lane fetches the body. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/plant.h"
+#include "common/conf/policy.h"
+#include "common/mail/routing_key.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/shard_internal.h"
 
-enum { JOBS_PER_MESSAGE = 64, PAYLOAD_SOFT_MAX = 1024 * 1024 };
+enum { JOBS_PER_MESSAGE = 64, PAYLOAD_SOFT_MAX = 1024 * 1024, TURN_BODIES_MAX = 16 * 1024 * 1024, BARE_MIN = 8 * 1024 };
 
 struct scan_rows {
     struct sched_row *rows;
@@ -153,15 +158,31 @@ static void flush_demands(struct shard *s)
     pr_arena_fini(&s->demand_arena);
 }
 
+static bool goes_bare(const struct shard *s, const struct lane_facts *lane, const struct sched_issue *issue)
+{
+    return lane->fetches && s->turn_bodies >= TURN_BODIES_MAX && issue->row.size_bytes >= BARE_MIN;
+}
+
+/* ret->inlined is also set for a body that could have come along, but is left out. */
+static int read_job(struct shard *s, const struct sched_ref *ref, bool bare, struct pr_buf *payload, struct pr_qread_job *ret)
+{
+    int rc = pr_qread_job(s->stage, ref->msg_id, (uint16_t)ref->group, WIRE_INLINE_BODY_MAX, &s->turn, bare ? NULL : payload, ret);
+    if (rc != 0 || !bare)
+        return rc;
+    if (pr_conf_is_tls_post(pr_mail_key_domain(ret->group.domain))) /* it waits for no connection */
+        return read_job(s, ref, false, payload, ret);
+    ret->inlined = ret->msg.n_chunks == 1 && ret->msg.size_bytes <= WIRE_INLINE_BODY_MAX;
+    return 0;
+}
+
 /* Fills *job. Its body is in `payload`, at the offset *ret_at, because the buffer may still move; or in *ret_shared, a reference. */
-static int build_job(struct shard *s, const struct sched_issue *issue, struct pr_buf *payload, struct wire_job *job,
+static int build_job(struct shard *s, const struct sched_issue *issue, bool bare, struct pr_buf *payload, struct wire_job *job,
                      size_t *ret_at, struct pr_shared **ret_shared)
 {
     struct pr_qread_job q;
     struct pr_buf recipients = {0};
     size_t at = payload->len;
-    int rc = pr_qread_job(s->stage, issue->ref.msg_id, (uint16_t)issue->ref.group, WIRE_INLINE_BODY_MAX, &s->turn,
-                          payload, &q);
+    int rc = read_job(s, &issue->ref, bare, payload, &q);
     if (rc == 0)
         rc = pr_qread_group_encode(&q.group, &s->turn, &recipients);
     if (rc != 0) {
@@ -184,11 +205,12 @@ static int build_job(struct shard *s, const struct sched_issue *issue, struct pr
         .envelope = q.msg.envelope,
         .recipients = pr_arena_dup(&s->turn, pr_buf_slice(&recipients)),
         .size_bytes = q.msg.size_bytes,
-        .body_id = q.inlined ? 0 : q.msg.body_id,
+        .body_id = q.msg.body_id,
         .n_chunks = q.inlined ? 0 : q.msg.n_chunks,
         .body = q.shared != NULL ? q.shared->bytes : (struct pr_slice){NULL, payload->len - at},
         .alone = issue->alone,
     };
+    s->turn_bodies += job->body.len;
     *ret_at = at;
     *ret_shared = q.shared;
     pr_buf_fini(&recipients);
@@ -231,13 +253,14 @@ static void flush_lane(struct shard *s, uint32_t lane_id, size_t first)
     for (size_t i = first; i < s->n_jobs; i++) {
         if (s->jobs[i].lane != lane_id)
             continue;
-        if (payload.cap == 0)
+        bool bare = lane != NULL && goes_bare(s, lane, &s->jobs[i]);
+        if (payload.cap == 0 && !bare)
             (void)pr_buf_reserve(&payload, payload_room(s, lane_id, i));
         /* Skip the job if its lane is gone or its message was deleted meanwhile. The core knows that, or learns it from
          * the inventory. */
         struct pr_shared *shared = NULL;
         if (lane != NULL && sched_shard_begin_message(s, s->jobs[i].ref.msg_id)) {
-            n += build_job(s, &s->jobs[i], &payload, &jobs[n], &at[n], &shared) == 0;
+            n += build_job(s, &s->jobs[i], bare, &payload, &jobs[n], &at[n], &shared) == 0;
             sched_shard_end_work(s);
         }
         s->jobs[i].lane = 0;
@@ -264,7 +287,7 @@ void sched_shard_flush_jobs(struct shard *s)
     for (size_t i = 0; i < s->n_jobs; i++)
         if (s->jobs[i].lane != 0)
             flush_lane(s, s->jobs[i].lane, i);
-    s->n_jobs = 0;
+    s->n_jobs = s->turn_bodies = 0;
     pr_arena_fini(&s->job_arena);
 }
 

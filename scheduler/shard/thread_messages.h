@@ -30,6 +30,7 @@ struct lane_facts {
     uint64_t boot_id;
     uint32_t lane;
     uint32_t max_jobs;
+    bool fetches;
     struct peer control;
     uint8_t node_len;
     char http[WIRE_ADDRESS_MAX + 1]; /* address of its metrics; empty: unknown */

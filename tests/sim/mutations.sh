@@ -154,4 +154,7 @@ change "a family with removed ranges gets the insert hint" common/store/kv_rocks
 change "all handshakes run in one turn" common/net/stream_handshakes.c 'STEPS_PER_TURN = 32' 'STEPS_PER_TURN = 32000' unit_net_test_stream_handshakes
 change "handshakes that have begun wait behind new ones" common/net/stream_handshakes.c 't->begun ? &l->begun : &l->new_ones' '&l->new_ones' unit_net_test_stream_handshakes
 change "a lane that is behind opens more connections" deliverer/core/dest.c ' && !l->behind &&' ' &&' unit_deliverer_test_ways
+change "a job is sent without its content" deliverer/core/job.c 'dlv_way_lacking(conn->way) != NULL || ' '' unit_deliverer_test_ways
+change "a content that does not come is not asked for again" deliverer/core/dest.c 'job->ask_again = pr_mono_add(now, FETCH_AGAIN_MS);' 'job->ask_again.ms = UINT64_MAX;' unit_deliverer_test_ways
+change "a connection loses its place while the content comes" deliverer/core/dest.c 'conn->since) < FETCH_AGAIN_MS)' 'conn->since) == UINT64_MAX)' unit_deliverer_test_ways
 exit $bad

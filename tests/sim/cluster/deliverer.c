@@ -393,6 +393,8 @@ static void act(struct lane *l)
         case DLV_LANE_GIVE:
             lane_conn_give(l, c, job_of(a.job));
             break;
+        case DLV_LANE_FETCH: /* no content is dropped here */
+            break;
         case DLV_LANE_QUIT:
             c->quit = true;
             if (c->phase == CONN_READY)

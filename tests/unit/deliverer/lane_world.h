@@ -26,7 +26,7 @@ struct world {
     struct dlv_want wants[64];
     size_t n_wants;
     /* of the last turn or pass */
-    unsigned opened, quits, aborts;
+    unsigned opened, quits, aborts, fetches;
     struct dlv_conn *conns[256]; /* all that are open */
     size_t n_conns;
 };
@@ -78,7 +78,7 @@ static inline void conn_gone(struct world *w, struct dlv_conn *conn)
 static inline void turn(struct world *w)
 {
     struct dlv_lane_action a;
-    w->opened = w->quits = w->aborts = 0;
+    w->opened = w->quits = w->aborts = w->fetches = 0;
     while (dlv_lane_next(w->lane, &a, w->now)) {
         switch (a.type) {
         case DLV_LANE_OPEN: {
@@ -92,6 +92,10 @@ static inline void turn(struct world *w)
         }
         case DLV_LANE_GIVE:
             assert_ptr_equal(a.job->conn, a.conn);
+            break;
+        case DLV_LANE_FETCH:
+            assert_true(a.job->lacking);
+            w->fetches++;
             break;
         case DLV_LANE_QUIT:
             w->quits++;

@@ -385,6 +385,49 @@ static void test_opens_of_one_turn(void **state)
     world_end(&w);
 }
 
+static struct dlv_job *job_for(struct world *w, const char *domain)
+{
+    struct dlv_job *job = job_make(w, 0, 5);
+    give_slots(w, pr_slice_str(domain), 1);
+    assert_int_equal(dlv_lane_add(w->lane, job, pr_slice_str(domain), POOL, w->now), DLV_ADMIT_OK);
+    return job;
+}
+
+/* The content is asked for when a connection is ready, and again if it does not come. The connection keeps its place meanwhile. */
+static void test_job_without_content(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 0);
+    w.o.connections_max = 1;
+    dlv_lane_configure(w.lane, &w.o);
+    struct dlv_job *bare = job_for(&w, "a.example");
+    dlv_lane_lacks(bare);
+    turn(&w);
+    assert_true(w.opened == 1 && w.fetches == 1 && bare->phase == DLV_PHASE_READY);
+    assert_null(dlv_lane_take(w.lane, w.conns[0], w.now));
+    pass(&w, 1000);
+    assert_int_equal(w.fetches, 0);
+    pass(&w, 1000);
+    assert_int_equal(w.fetches, 1);
+    dlv_lane_has(w.lane, bare);
+    turn(&w);
+    assert_int_equal(bare->phase, DLV_PHASE_STARTED);
+    job_finish(&w, bare);
+
+    bare = job_for(&w, "b.example");
+    dlv_lane_lacks(bare);
+    turn(&w);
+    assert_true(w.quits == 1 && w.fetches == 1);
+    struct dlv_job *other = job_for(&w, "c.example");
+    turn(&w);
+    assert_true(w.quits == 0 && other->phase == DLV_PHASE_READY);
+    pass(&w, 2000);
+    assert_int_equal(other->phase, DLV_PHASE_STARTED); /* but not for long */
+    job_finish(&w, other);
+    world_end(&w);
+}
+
 static void test_opens_nothing_while_behind(void **state)
 {
     struct world w;
@@ -393,8 +436,7 @@ static void test_opens_nothing_while_behind(void **state)
     (void)state;
     world_open(&w, 1);
     dlv_lane_behind(w.lane, true);
-    give_slots(&w, PR_SLICE_LIT("d.example"), 1);
-    assert_int_equal(dlv_lane_add(w.lane, job_make(&w, 0, 5), PR_SLICE_LIT("d.example"), POOL, w.now), DLV_ADMIT_OK);
+    (void)job_for(&w, "d.example");
     assert_false(dlv_lane_next(w.lane, &a, w.now));
     dlv_lane_behind(w.lane, false);
     assert_true(dlv_lane_next(w.lane, &a, w.now) && a.type == DLV_LANE_OPEN);
@@ -410,6 +452,7 @@ int main(void)
         cmocka_unit_test(test_limited_connection),   cmocka_unit_test(test_who_pays),              cmocka_unit_test(test_crowd),
         cmocka_unit_test(test_silent_hosts),         cmocka_unit_test(test_more_silent_hosts_than_places),
         cmocka_unit_test(test_opens_of_one_turn),    cmocka_unit_test(test_opens_nothing_while_behind),
+        cmocka_unit_test(test_job_without_content),
         cmocka_unit_test(test_only_mail_ends_its_connection_while_places_are_scarce),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
