@@ -135,3 +135,31 @@ def test_outlives_record_server_and_deliverer(w):
     r = w.outcome(id_)
     assert (r["status"], r["tls_policy"]) == ("deferred", "mta-sts")
     assert Cli(w.box).json("notes", "mta-sts/stays")[0]["value"] == "1 enforce 86400 mx.stays.example"
+
+
+def test_authorities_of_the_system_are_not_read_for_each_domain():
+    """They do not know our web server, so every fetch fails; but not before they are needed."""
+    w = World(Box("mta-sts-system"))
+    domains = [f"d{i}.example" for i in range(20)]
+    try:
+        host = w.host("mx.example")
+        for domain in domains:
+            w.dns.mx(domain, (10, host.name, None))
+            w.policy(domain, mx=host.name)
+        w.dns.publish()
+        settings = w.settings(threads=1)
+        del settings["delivery"]["tls_ca_file"]
+        w.box.start(config=settings)
+
+        def octets_read():
+            with open(f"/proc/{w.box.processes['deliverer'].pid}/io", encoding="ascii") as f:
+                return int(f.readline().split()[1])
+
+        w.send(f"user@{domains[0]}")
+        before = octets_read()
+        w.box.submit([f"user@{domain}" for domain in domains[1:]])
+        wait_until(lambda: len(host.all()) == len(domains), 40, "all mail has come")
+        assert len(w.box.log("deliverer").events("mta_sts_failed")) == len(domains)
+        assert octets_read() - before < len(domains) // 2 * os.path.getsize("/etc/ssl/certs/ca-certificates.crt")
+    finally:
+        w.close()

@@ -1,4 +1,5 @@
 """Mail of ordinary size that waits for its hosts takes no memory from the rest."""
+import resource
 import threading
 
 import pytest
@@ -17,10 +18,13 @@ def large(n):
 
 @pytest.fixture
 def one_lane(request):
+    files = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (max(files[0], 4096), files[1]))  # the sink has a connection for each domain
     b = Box(request.node.name, {"queue": {"shards": 1}, "delivery": {"threads": 1}, "log": {"level": "info"}})
     b.start()
     yield b
     b.close()
+    resource.setrlimit(resource.RLIMIT_NOFILE, files)
 
 
 def metric(box, name):
