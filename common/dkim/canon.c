@@ -1,6 +1,10 @@
 /* canon.c - canonical forms. Body octets are collected in a stage, so that the sink (a digest) gets large pieces. */
 #include "common/dkim/canon.h"
 
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
+
 #include "common/base/alloc.h"
 
 const char *const pr_dkim_canon_names[DKIM_CANON_NR] = {"simple", "relaxed"};
@@ -101,40 +105,77 @@ static void canon_take(struct dkim_body_canon *c, char octet)
     }
 }
 
-/* Length of the octets at the front that can be copied unchanged. That is nearly all of a body, also line ends with
- * text after them and (relaxed) single spaces between words. */
-static size_t plain_run(const struct dkim_body_canon *c, struct pr_slice in)
+#ifdef __SSE2__
+
+static __m128i octets_at(const char *p) { return _mm_loadu_si128((const void *)p); }
+static __m128i equals(__m128i v, char c) { return _mm_cmpeq_epi8(v, _mm_set1_epi8(c)); }
+static __m128i wsp_of(__m128i v) { return equals(v, ' ') | equals(v, '\t'); }
+
+/* As relax, sixteen octets at a time. Returns how many it has taken. */
+static size_t relax_blocks(struct dkim_body_canon *c, struct pr_slice text)
 {
-    size_t max = PR_MIN(in.len, sizeof c->stage - c->staged), n = 0;
-    const unsigned char *p = (const unsigned char *)in.ptr;
-    bool relaxed = c->canon == DKIM_RELAXED;
-    while (n < max) {
-        if (p[n] > ' ')
-            n++;
-        else if (p[n] == '\r' && n + 2 < max && p[n + 1] == '\n' && p[n + 2] > ' ')
-            n += 3;
-        else if (p[n] == ' ' && n + 1 < max && p[n + 1] > ' ')
-            n += 2;
-        else if (p[n] == '\r' || (relaxed && is_wsp((char)p[n])))
-            break;
-        else
-            n++;
+    enum { BLOCK = 16 };
+    size_t at = 0;
+    while (text.len - at >= BLOCK + 2) {
+        if (sizeof c->stage - c->staged < BLOCK)
+            flush(c);
+        const char *p = text.ptr + at;
+        __m128i v = octets_at(p), next = octets_at(p + 1), wsp = wsp_of(v);
+        unsigned drop = (unsigned)_mm_movemask_epi8(wsp & (wsp_of(next) | (equals(next, '\r') & equals(octets_at(p + 2), '\n'))));
+        _mm_storeu_si128((void *)(c->stage + c->staged), (v & ~wsp) | (wsp & _mm_set1_epi8(' ')));
+        if (drop == 0) {
+            c->staged += BLOCK;
+            at += BLOCK;
+            continue;
+        }
+        unsigned kept = (unsigned)__builtin_ctz(drop);
+        c->staged += kept;
+        at += kept + (unsigned)__builtin_ctz(~(drop >> kept));
     }
-    return n;
+    return at;
 }
 
+#else
+
+static size_t relax_blocks(struct dkim_body_canon *c, struct pr_slice text)
+{
+    (void)c, (void)text;
+    return 0;
+}
+
+#endif
+
+/* Of a run of white space the last octet stays, as a space, unless the line ends there. The text ends with neither of them. */
+static void relax(struct dkim_body_canon *c, struct pr_slice text)
+{
+    const char *p = text.ptr;
+    for (size_t at = relax_blocks(c, text); at < text.len; at++)
+        if (!is_wsp(p[at]))
+            canon_put(c, p[at]);
+        else if (!is_wsp(p[at + 1]) && (p[at + 1] != '\r' || p[at + 2] != '\n'))
+            canon_put(c, ' ');
+}
+
+static bool is_blank(char c) { return is_wsp(c) || c == '\r' || c == '\n'; }
+
+/* Only the blanks at both ends of a piece depend on other pieces, and go through canon_take. */
 void pr_dkim_body_canon_feed(struct dkim_body_canon *c, struct pr_slice in)
 {
-    size_t at = 0;
-    while (at < in.len) {
-        canon_take(c, in.ptr[at++]);
-        if (c->cr || c->wsp || c->crlfs > 0 || !c->any || at == in.len)
-            continue;
-        size_t n = plain_run(c, pr_slice_from(in, at));
-        memcpy(c->stage + c->staged, in.ptr + at, n);
-        c->staged += n;
-        at += n;
+    size_t at = 0, end = in.len;
+    while (end > 0 && is_blank(in.ptr[end - 1]))
+        end--;
+    for (bool blank = true; blank && at < end; at++) {
+        blank = is_blank(in.ptr[at]);
+        canon_take(c, in.ptr[at]);
     }
+    if (at < end && c->canon == DKIM_RELAXED) {
+        relax(c, pr_slice(in.ptr + at, end - at));
+    } else if (at < end) {
+        flush(c);
+        c->sink(c->data, in.ptr + at, end - at);
+    }
+    for (at = end; at < in.len; at++)
+        canon_take(c, in.ptr[at]);
 }
 
 void pr_dkim_body_canon_finish(struct dkim_body_canon *c)

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/rng.h"
 #include "common/dkim/author.h"
 #include "common/dkim/hash.h"
 #include "common/dkim/tags.h"
@@ -83,6 +84,30 @@ static void long_body(void **state)
         check_body(DKIM_RELAXED, pr_buf_slice(&in), pr_buf_slice(&expected), steps[i]);
     pr_buf_fini(&in);
     pr_buf_fini(&expected);
+}
+
+/* Single octets take another way through the code than longer pieces. */
+static void pieces_are_as_single_octets(void **state)
+{
+    static const char *const parts[] = {" ", "\t", "\r\n", "\r", "\n", "a", "\xc3\xbc", "a_word_of_more_than_a_block", "                   "};
+    struct pr_rng rng;
+    (void)state;
+    pr_rng_init(&rng, 1);
+    for (unsigned round = 0; round < 2000; round++) {
+        enum dkim_canon canon = round % 4 == 0 ? DKIM_SIMPLE : DKIM_RELAXED;
+        struct pr_buf in = {0}, expected = {0};
+        struct dkim_body_canon c;
+        for (uint64_t n = pr_rng_below(&rng, round % 50 == 1 ? 3000 : 40); n > 0; n--)
+            pr_buf_str(&in, parts[pr_rng_below(&rng, PR_ARRAY_LEN(parts))]);
+        pr_dkim_body_canon_init(&c, canon, collect, &expected);
+        for (size_t i = 0; i < in.len; i++)
+            pr_dkim_body_canon_feed(&c, pr_slice(in.ptr + i, 1));
+        pr_dkim_body_canon_finish(&c);
+        check_body(canon, pr_buf_slice(&in), pr_buf_slice(&expected), SIZE_MAX);
+        check_body(canon, pr_buf_slice(&in), pr_buf_slice(&expected), 2 + (size_t)pr_rng_below(&rng, 60));
+        pr_buf_fini(&in);
+        pr_buf_fini(&expected);
+    }
 }
 
 static void hash_text(enum dkim_canon canon, uint64_t limit, struct pr_slice message, size_t step, const char *expected)
@@ -294,7 +319,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(bodies),    cmocka_unit_test(long_body), cmocka_unit_test(hashes),
         cmocka_unit_test(fields),    cmocka_unit_test(authors),   cmocka_unit_test(only_one_author),
-        cmocka_unit_test(tag_lists), cmocka_unit_test(base64),
+        cmocka_unit_test(tag_lists), cmocka_unit_test(base64),    cmocka_unit_test(pieces_are_as_single_octets),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
