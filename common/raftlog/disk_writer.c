@@ -270,8 +270,8 @@ static void account(struct disk *d, struct disk_flight *w)
     }
 }
 
-/* Accounts for all writes before which none is missing. Lock held. */
-static void complete(struct disk *d, struct disk_flight *w)
+/* Accounts for all writes before which none is missing. Lock held. True: there are answers for the loop. */
+static bool complete(struct disk *d, struct disk_flight *w)
 {
     w->complete = true;
     bool any = false;
@@ -284,10 +284,9 @@ static void complete(struct disk *d, struct disk_flight *w)
         account(d, first);
         pr_free(first);
     }
-    if (any) {
+    if (any)
         uv_cond_broadcast(&d->wake_turn);
-        uv_async_send(&d->async);
-    }
+    return any;
 }
 
 /* Lock held. */
@@ -319,8 +318,10 @@ static size_t write_some(struct disk *d, char *buffer)
     if (!put_on_disk(d, &s, buffer, n, w->at))
         return 0;
     uv_mutex_lock(&d->lock);
-    complete(d, w);
+    bool answers = complete(d, w);
     uv_mutex_unlock(&d->lock);
+    if (answers)
+        uv_async_send(&d->async);
     return n;
 }
 

@@ -67,16 +67,19 @@ done
 
 change "entries are acknowledged before they are written" common/raftlog/disk_writer.c \
     '    if (!put_on_disk(d, &s, buffer, n, w->at))
-        return false;
+        return 0;
     uv_mutex_lock(&d->lock);
-    complete(d, w);
+    bool answers = complete(d, w);
     uv_mutex_unlock(&d->lock);
-    return true;' \
+    if (answers)
+        uv_async_send(&d->async);
+    return n;' \
     '    uint64_t at = w->at;
     uv_mutex_lock(&d->lock);
-    complete(d, w);
+    (void)complete(d, w);
     uv_mutex_unlock(&d->lock);
-    return put_on_disk(d, &s, buffer, n, at);' unit_raftlog_test_disk
+    uv_async_send(&d->async);
+    return put_on_disk(d, &s, buffer, n, at) ? n : 0;' unit_raftlog_test_disk
 change "a write that was complete may be missing" common/raftlog/seglog_scan.c \
     ' || stamp.write_no - stamp.behind > next' '' unit_raftlog_test_seglog
 change "writes of the log are not synced" common/raftlog/disk_segment.c \
@@ -157,4 +160,5 @@ change "a lane that is behind opens more connections" deliverer/core/dest.c ' &&
 change "a job is sent without its content" deliverer/core/job.c 'dlv_way_lacking(conn->way) != NULL || ' '' unit_deliverer_test_ways
 change "a content that does not come is not asked for again" deliverer/core/dest.c 'job->ask_again = pr_mono_add(now, FETCH_AGAIN_MS);' 'job->ask_again.ms = UINT64_MAX;' unit_deliverer_test_ways
 change "a connection loses its place while the content comes" deliverer/core/dest.c 'conn->since) < FETCH_AGAIN_MS)' 'conn->since) == UINT64_MAX)' unit_deliverer_test_ways
+change "white space stays before the end of a line" common/dkim/canon.c "equals(octets_at(p + 2), '\\n')" "equals(octets_at(p + 2), 0)" unit_dkim_test_canon
 exit $bad
