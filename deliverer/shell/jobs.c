@@ -1,9 +1,8 @@
 /* From JOB to RESULT.
  *
- * 1. Envelope and recipients are decoded into the job's own arena; contents.c keeps the content.
- *    2. The lane admits the job or refuses it. 3. A connection takes it; before the end of the content is
- *    sent, the journal records that. 4. All recipients decided: log line, metrics, the lane keeps the result. 5.
- *    Acknowledged: freed. */
+ * 1. Envelope and recipients are decoded into the job's own arena; contents.c keeps the content. 2. The lane admits the job or
+ * refuses it. 3. A connection takes it; before the end of the content is sent, the journal records that. 4. All recipients
+ * decided: log line, metrics, the lane keeps the result. 5. Acknowledged: freed. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/routing_key.h"

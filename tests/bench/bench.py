@@ -18,8 +18,8 @@ class Context:
 
     def __init__(self, cgroup, options, work, name):
         self.cgroup, self.options, self.work = cgroup, options, work
-        self.need = extras.NEEDS.get(work)
-        self.peer = PEERS[name](cgroup, options, self.need)
+        self.needs = extras.NEEDS.get(work, [])
+        self.peer = PEERS[name](cgroup, options, self.needs)
         self.n = works.count_of(work, self.peer, options)
         self.sink = self.measure = None
         self.result = {"peer": name, "work": work, "fs": FS, "n": self.n, "when": time.time()}
@@ -38,8 +38,8 @@ class Context:
         self.peer.wipe()
         if works.wants_sink(self.work):
             # Where a sample is taken the place of the slow destination is that of who takes it.
-            slow = [] if self.need == "signing" else [f"{SLOW_SINK}:{SINK_PORT}:{self.options.slow_ms}"]
-            self.sink = Sink(f"{SINK}:{SINK_PORT}", *slow)
+            slow = [] if "signing" in self.needs else [f"{SLOW_SINK}:{SINK_PORT}:{self.options.slow_ms}"]
+            self.sink = Sink(f"{SINK}:{SINK_PORT}", *slow, tls="tls" in self.needs)
         self.peer.start()
         try:
             if not wait_for_greeting(self.peer.address):
@@ -55,7 +55,7 @@ class Context:
             r["left"] = self.peer.queued_files()
         finally:
             r["sink"] = self.sink.end() if self.sink else None
-            if self.need == "signing" and r["sink"][0]["signed"] != r.get("to_sign", r["sink"][0]["msgs"]):
+            if "signing" in self.needs and r["sink"][0]["signed"] != r.get("to_sign", r["sink"][0]["msgs"]):
                 r["error"] = f"{r['sink'][0]['signed']} of {r['sink'][0]['msgs']} messages were signed"
             self.peer.stop()
             self.cgroup.kill()

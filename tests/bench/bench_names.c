@@ -2,8 +2,9 @@
  *
  * usage: bench_names (needs port 53 of 127.0.0.1, and port 25 of all loopback addresses that nobody else has)
  *
- * The mail exchange of dN.example is mx.example at 127.0.0.2, where a sink should listen. Each sN.example has an exchange with an address of
- * its own, 127.16.0.0 + N. There a connection is accepted, and nothing is ever said. */
+ * The mail exchange of dN.example is mx.example at 127.0.0.2, where a sink should listen. That of tN.example is there too, under a
+ * name of its own, so that no TLS session of one serves another. Each sN.example has an exchange with an address of its own,
+ * 127.16.0.0 + N. There a connection is accepted, and nothing is ever said. */
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -29,12 +30,12 @@ static void answer_data(struct pr_slice label, uint16_t type, struct pr_buf *out
     uint64_t n = 0;
     char kind = label.len == 0 ? '\0' : label.ptr[0];
     bool numbered = label.len > 1 && pr_parse_u64(pr_slice_from(label, 1), 0xfffff, &n) == 0;
-    if (type == T_MX && numbered && (kind == 'd' || kind == 's')) {
+    if (type == T_MX && numbered && (kind == 'd' || kind == 's' || kind == 't')) {
         char name[24];
-        (void)snprintf(name, sizeof name, kind == 'd' ? "mx" : "h%llu", (unsigned long long)n);
+        (void)snprintf(name, sizeof name, kind == 'd' ? "mx" : kind == 't' ? "m%llu" : "h%llu", (unsigned long long)n);
         pr_buf_be16(out, 10);
         put_name(out, pr_slice_str(name));
-    } else if (type == T_A && (pr_slice_eq_str(label, "mx") || (numbered && kind == 'h'))) {
+    } else if (type == T_A && (pr_slice_eq_str(label, "mx") || (numbered && (kind == 'h' || kind == 'm')))) {
         pr_buf_be32(out, kind == 'm' ? SINK : SILENT + (uint32_t)n);
     }
 }

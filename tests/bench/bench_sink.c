@@ -6,12 +6,13 @@
  * bench_load stamps on a message, counts those with a DKIM-Signature, and looks for nothing else. DELAY_MS holds back the reply to the final dot.
  * STATUS_FILE is mapped: per listener four uint64, {messages, recipients, open connections, time of the last message in ns of
  * CLOCK_REALTIME}, which the harness polls. On SIGTERM the totals, percentiles of latency and a count per second go to
- * RESULT_FILE as JSON. */
+ * RESULT_FILE as JSON. With $BENCH_TLS, a PEM file of key and certificates, it offers STARTTLS and takes no mail without. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <openssl/ssl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -37,7 +38,9 @@ struct listener {
     char name[64];
     uint64_t delay_ns;
     struct status *status;
-    uint64_t bytes, connections, max_open, first_ns, signed_messages;
+    SSL_CTX *tls; /* NULL: not offered */
+    int group;    /* of the last key exchange */
+    uint64_t bytes, connections, max_open, first_ns, signed_messages, resumed;
     uint64_t *latency;
     size_t n_latency, cap_latency;
     uint32_t per_second[SECONDS];
@@ -47,6 +50,7 @@ struct listener {
 struct connection {
     int fd;
     struct listener *listener;
+    SSL *ssl; /* NULL before STARTTLS */
     bool in_data;
     bool at_line_start; /* the data may begin with the terminator */
     bool header_done;
@@ -79,7 +83,7 @@ static bool flush(struct connection *c)
 {
     size_t n = c->n_out;
     c->n_out = 0;
-    return n == 0 || write(c->fd, c->out, n) == (ssize_t)n;
+    return n == 0 || (c->ssl != NULL ? SSL_write(c->ssl, c->out, (int)n) : write(c->fd, c->out, n)) == (ssize_t)n;
 }
 
 static bool say(struct connection *c, struct pr_slice reply)
@@ -101,6 +105,8 @@ static void watch(struct sink *s, int fd, void *data)
 static void close_connection(struct connection *c)
 {
     c->listener->status->open--;
+    c->listener->resumed += c->ssl != NULL && SSL_session_reused(c->ssl) == 1;
+    SSL_free(c->ssl);
     (void)close(c->fd);
     c->fd = -1;
     if (c->due_ns == 0) /* else the queue of delayed replies frees it */
@@ -130,6 +136,7 @@ static bool finish_message(struct connection *c)
         count_latency(l, now > c->stamp_ns ? now - c->stamp_ns : 0);
     if (l->seen != NULL && (fwrite(&c->stamp_ns, sizeof c->stamp_ns, 1, l->seen) != 1 || fflush(l->seen) != 0))
         perror("BENCH_SEEN");
+    l->group = c->ssl == NULL ? NID_undef : (int)SSL_get_negotiated_group(c->ssl);
     l->status->messages++;
     l->status->recipients += c->recipients;
     l->status->last_ns = now;
@@ -189,11 +196,28 @@ static size_t take_data(struct connection *c, struct pr_slice data)
     return data.len - keep;
 }
 
+static bool start_tls(struct connection *c)
+{
+    if (!SAY(c, "220 2.0.0 go\r\n") || !flush(c) || fcntl(c->fd, F_SETFL, O_NONBLOCK) != 0)
+        return false;
+    c->ssl = SSL_new(c->listener->tls);
+    if (c->ssl == NULL)
+        return false;
+    SSL_set_accept_state(c->ssl);
+    return SSL_set_fd(c->ssl, c->fd) == 1;
+}
+
 static bool command(struct connection *c, struct pr_slice line)
 {
     struct pr_slice verb = pr_slice_head(line, 4);
+    bool needs_tls = c->listener->tls != NULL && c->ssl == NULL;
     if (pr_slice_ieq_str(verb, "EHLO"))
-        return SAY(c, "250-sink\r\n250-PIPELINING\r\n250-8BITMIME\r\n250-ENHANCEDSTATUSCODES\r\n250 SIZE 52428800\r\n");
+        return SAY(c, "250-sink\r\n") && (!needs_tls || SAY(c, "250-STARTTLS\r\n")) &&
+               SAY(c, "250-PIPELINING\r\n250-8BITMIME\r\n250-ENHANCEDSTATUSCODES\r\n250 SIZE 52428800\r\n");
+    if (needs_tls && pr_slice_ieq_str(verb, "STAR"))
+        return start_tls(c);
+    if (needs_tls && pr_slice_ieq_str(verb, "MAIL"))
+        return SAY(c, "530 5.7.0 STARTTLS first\r\n");
     if (pr_slice_ieq_str(verb, "HELO"))
         return SAY(c, "250 sink\r\n");
     if (pr_slice_ieq_str(verb, "MAIL")) {
@@ -264,28 +288,39 @@ static bool process(struct sink *s, struct connection *c)
     return flush(c);
 }
 
-static void on_readable(struct sink *s, struct connection *c)
+/* As recv. */
+static ssize_t receive(struct connection *c)
+{
+    if (c->ssl == NULL)
+        return recv(c->fd, c->in + c->n, sizeof c->in - c->n, MSG_DONTWAIT);
+    int n = SSL_read(c->ssl, c->in + c->n, (int)(sizeof c->in - c->n));
+    if (n > 0 || SSL_get_error(c->ssl, n) != SSL_ERROR_WANT_READ)
+        return PR_MAX(n, 0);
+    errno = EAGAIN;
+    return -1;
+}
+
+/* True: OpenSSL has read more than it gave, of which epoll does not know. */
+static bool on_readable(struct sink *s, struct connection *c)
 {
     if (c->n == sizeof c->in) {
         if (c->due_ns == 0)
             close_connection(c);
-        return;
+        return false;
     }
-    ssize_t n = recv(c->fd, c->in + c->n, sizeof c->in - c->n, MSG_DONTWAIT);
+    ssize_t n = receive(c);
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
-        return;
+        return false;
     if (n == 0 && c->due_ns != 0) {
         (void)epoll_ctl(s->epoll, EPOLL_CTL_DEL, c->fd, NULL);
         c->half_closed = true;
-        return;
+        return false;
     }
-    if (n <= 0) {
-        close_connection(c);
-        return;
-    }
-    c->n += (size_t)n;
-    if (!process(s, c))
-        close_connection(c);
+    c->n += (size_t)PR_MAX(n, 0);
+    if (n > 0 && process(s, c))
+        return c->ssl != NULL && SSL_has_pending(c->ssl) == 1;
+    close_connection(c);
+    return false;
 }
 
 static void on_connections(struct sink *s, struct listener *l)
@@ -343,7 +378,8 @@ static void run(struct sink *s)
             if (p >= (char *)s->listeners && p < (char *)(s->listeners + LISTENERS_MAX))
                 on_connections(s, events[i].data.ptr);
             else
-                on_readable(s, events[i].data.ptr);
+                while (on_readable(s, events[i].data.ptr))
+                    continue;
         }
         send_due_replies(s);
     }
@@ -368,7 +404,8 @@ static void report_listener(FILE *f, struct listener *l)
     (void)fprintf(f, "{\"name\":\"%s\",\"msgs\":%llu,\"rcpts\":%llu,\"bytes\":%llu,\"conns\":%llu,\"maxopen\":%llu,", l->name,
                   (unsigned long long)t->messages, (unsigned long long)t->recipients, (unsigned long long)l->bytes,
                   (unsigned long long)l->connections, (unsigned long long)l->max_open);
-    (void)fprintf(f, "\"signed\":%llu,", (unsigned long long)l->signed_messages);
+    (void)fprintf(f, "\"signed\":%llu,\"resumed\":%llu,", (unsigned long long)l->signed_messages, (unsigned long long)l->resumed);
+    (void)fprintf(f, "\"key_exchange\":\"%s\",", l->group == NID_undef ? "" : OBJ_nid2sn(l->group));
     (void)fprintf(f, "\"first\":%.6f,\"last\":%.6f,\"nlat\":%zu,", (double)l->first_ns / 1e9, (double)t->last_ns / 1e9,
                   l->n_latency);
     (void)fprintf(f, "\"lat_ms\":{\"p50\":%.2f,\"p90\":%.2f,\"p99\":%.2f,\"max\":%.2f},\"timeline\":[", percentile(l, .5),
@@ -396,6 +433,19 @@ static int write_report(struct sink *s, const char *path)
     return fclose(f) == 0 ? 0 : 1;
 }
 
+static SSL_CTX *new_tls(const char *pem)
+{
+    SSL_CTX *ctx = SSL_CTX_new(TLS_server_method());
+    if (ctx == NULL || SSL_CTX_use_certificate_chain_file(ctx, pem) != 1 || SSL_CTX_use_PrivateKey_file(ctx, pem, SSL_FILETYPE_PEM) != 1) {
+        (void)fprintf(stderr, "bench_sink: no key and certificate in %s\n", pem);
+        SSL_CTX_free(ctx);
+        return NULL;
+    }
+    SSL_CTX_set_read_ahead(ctx, 1);
+    (void)SSL_CTX_set_num_tickets(ctx, 1);
+    return ctx;
+}
+
 /* ADDRESS:PORT[:DELAY_MS] */
 static bool add_listener(struct sink *s, const char *spec, struct status *status)
 {
@@ -417,6 +467,9 @@ static bool add_listener(struct sink *s, const char *spec, struct status *status
         perror(seen);
         return false;
     }
+    const char *pem = getenv("BENCH_TLS");
+    if (pem != NULL && (l->tls = new_tls(pem)) == NULL)
+        return false;
     l->delay_ns = delay_ms * 1000000u;
     l->status = status;
     l->fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);

@@ -1,5 +1,6 @@
 """What some works need besides an MTA: a certificate and a user for submission, a key for DKIM, rspamd. Both peers are given the
 same, and both are seen to use them: strangers and spam are refused, and the signature of a sample is verified."""
+import functools
 import json
 import os
 import shutil
@@ -12,13 +13,14 @@ import dkim
 import yaml
 from aiosmtpd.controller import Controller
 
-from . import BENCH, HERE, MNT, RUN, SINK_PORT, SLOW_SINK
+from . import BENCH, HERE, MNT, RUN, SINK, SINK_PORT, SLOW_SINK
 from .domains import MANY
 from .system import sh
-from .tools import wait_until
+from .tools import SINK_PEM, Sink, wait_until
 
-#: work -> directory of conf/ with what Postfix needs for it
-NEEDS = {"u": "submission", "u1": "submission", "x": "signing", "sig": "signing", "r": "rspamd", "m10": "one_shard", **{work: "domains" for work in MANY}}
+#: work -> directories of conf/ with what Postfix needs for it
+NEEDS = {"u": ["submission"], "u1": ["submission"], "x": ["signing"], "sig": ["signing"], "r": ["rspamd"], "m10": ["one_shard"], "y": ["tls"],
+         **{work: ["domains"] for work in MANY}, "n10ky": ["domains", "tls"]}
 DIR = f"{RUN}/extras"
 DOMAIN, SELECTOR = "src.example", "bench"
 USER, PASSWORD = "shop", "correct-horse-battery"
@@ -33,6 +35,11 @@ def prepare(postrider):
     run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "30", "-subj",
         "/CN=relay.bench.example", "-addext", "subjectAltName=DNS:relay.bench.example", "-keyout", f"{DIR}/tls.key", "-out", f"{DIR}/tls.crt")
     sh(f"cat {DIR}/tls.key {DIR}/tls.crt >{DIR}/tls.pem; chmod 600 {DIR}/tls.key {DIR}/tls.pem")
+    # As most exchanges have it: a certificate and that of its issuer.
+    run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=issuer", "-keyout", f"{DIR}/issuer.key", "-out", f"{DIR}/issuer.crt")
+    run("openssl", "req", "-x509", "-key", f"{DIR}/tls.key", "-subj", "/CN=mx.example", "-CA", f"{DIR}/issuer.crt", "-CAkey", f"{DIR}/issuer.key",
+        "-out", f"{DIR}/sink.crt")
+    sh(f"cat {DIR}/tls.key {DIR}/sink.crt {DIR}/issuer.crt >{SINK_PEM}")
     run(postrider, "passwd", "set", "--file", f"{DIR}/users", USER, input=PASSWORD + "\n")
     with open(f"{DIR}/users", encoding="ascii") as f, open(f"{DIR}/dovecot.users", "w", encoding="ascii") as out:
         out.write(":".join(f.read().strip().split(":")[:2]) + "\n")  # the same hash
@@ -45,12 +52,17 @@ def prepare(postrider):
         os.chown(f"{DIR}/{name}", owner.st_uid, owner.st_gid)
 
 
-def postrider_config(path, need):
-    """The configuration with what the work needs; the path of the file to use."""
-    if need is None:
-        return path
-    with open(path, encoding="utf-8") as f:
-        config = yaml.safe_load(f)
+@functools.cache
+def key_exchange():
+    """The one that a client gets who leaves it to openssl.cnf. No sink may be running."""
+    sink = Sink(f"{SINK}:{SINK_PORT}", tls=True)
+    with smtplib.SMTP(SINK, SINK_PORT, timeout=30) as c:
+        c.starttls(context=ssl._create_unverified_context())
+        c.sendmail("sender@src.example", "user@dest.example", "Subject: sample\r\n\r\nhello\r\n")
+    return sink.end()[0]["key_exchange"]
+
+
+def configure(config, need):
     if need == "submission":
         config["ingress"]["certificates"] = [{"name": "main", "certificate": f"{DIR}/tls.crt", "key": f"{DIR}/tls.key"}]
         config["ingress"]["auth"] = {"users": f"{DIR}/users"}
@@ -65,9 +77,21 @@ def postrider_config(path, need):
     elif need == "domains":
         del config["routes"]
         config["delivery"].update(dns={"servers": ["127.0.0.1:53"]}, refused_networks=[])
+    elif need == "tls":
+        del config["delivery"]["tls"]
     else:
         config["dkim"] = {"keys": [{"domain": DOMAIN, "selector": SELECTOR, "key_file": f"{DIR}/dkim.pem"}]}
-    out = f"{RUN}/postrider-{need}.yaml"
+
+
+def postrider_config(path, needs):
+    """The configuration with what the work needs; the path of the file to use."""
+    if not needs:
+        return path
+    with open(path, encoding="utf-8") as f:
+        config = yaml.safe_load(f)
+    for need in needs:
+        configure(config, need)
+    out = f"{RUN}/postrider-{'-'.join(needs)}.yaml"
     with open(out, "w", encoding="utf-8") as f:
         yaml.safe_dump(config, f, sort_keys=False)
     return out
@@ -75,7 +99,7 @@ def postrider_config(path, need):
 
 def start_beside(need, cgroup):
     """Dovecot, opendkim or rspamd, in the peer's control group: they do a part of its work."""
-    if need == "domains":
+    if need in ("domains", "tls"):
         return
     command, name, socket = {
         "submission": ("dovecot -F -c", "dovecot.conf", f"{MNT}/dovecot/auth"),

@@ -17,9 +17,9 @@ class Peer:
     scale = 5.0  # of the number of messages: a slow peer needs fewer for runs of like length
     warm_up_runs = 0  # whole runs before the measured one, where a part of one is not enough
 
-    def __init__(self, cgroup, options, need=None):
-        """need: of extras.NEEDS, what the work asks for besides."""
-        self.cgroup, self.options, self.need = cgroup, options, need
+    def __init__(self, cgroup, options, needs=()):
+        """needs: of extras.NEEDS, what the work asks for besides."""
+        self.cgroup, self.options, self.needs = cgroup, options, needs
         self.directory = f"{MNT}/{self.name}"
 
     def wipe(self):
@@ -52,15 +52,17 @@ class Postfix(Peer):
         shutil.copytree(f"{HERE}/conf/{self.name}", self.config)
         sh(f"cp -r /etc/postfix/postfix-files /etc/postfix/dynamicmaps.cf* {self.config}/; "
            f"sed -i s,@BENCH@,{BENCH}, {self.config}/main.cf; chown postfix {base}/data; chmod 755 {base} {self.spool}")
-        if self.need:
+        for need in self.needs:
             for name in ("main.cf", "master.cf"):
-                with open(f"{HERE}/conf/{self.need}/{name}", encoding="ascii") as add, open(f"{self.config}/{name}", "a", encoding="ascii") as f:
+                with open(f"{HERE}/conf/{need}/{name}", encoding="ascii") as add, open(f"{self.config}/{name}", "a", encoding="ascii") as f:
                     f.write(add.read().replace("@BENCH@", BENCH))
+        if "tls" in self.needs:
+            sh(f"sed -i s,@KEY_EXCHANGE@,{extras.key_exchange()}, {self.config}/main.cf")
 
     def start(self):
         self.start_syslog()
-        if self.need:
-            extras.start_beside(self.need, self.cgroup)
+        for need in self.needs:
+            extras.start_beside(need, self.cgroup)
         self.cgroup.run(f"MAIL_CONFIG={self.config} postfix -c {self.config} start >{RUN}/{self.name}.start 2>&1")
 
     def start_syslog(self):
@@ -97,14 +99,14 @@ class Postrider(Peer):
 
     def wipe(self):
         super().wipe()
-        self.config = extras.postrider_config(self.options.config, self.need)
+        self.config = extras.postrider_config(self.options.config, self.needs)
 
     def command(self, *words):
         return " ".join([self.options.postrider, *words, "-c", self.config])
 
     def start(self):
-        if self.need == "rspamd":
-            extras.start_beside(self.need, self.cgroup)
+        if "rspamd" in self.needs:
+            extras.start_beside("rspamd", self.cgroup)
         with open(f"{RUN}/postrider.log", "ab") as out:
             self.process = self.cgroup.start(self.command("run"), stdout=out, stderr=subprocess.STDOUT)
 
@@ -126,7 +128,7 @@ class PostriderEvents(Postrider):
     def wipe(self):
         self.directory = f"{MNT}/{Postrider.name}"
         Peer.wipe(self)
-        self.config = extras.postrider_config(self.options.config, "events")
+        self.config = extras.postrider_config(self.options.config, ["events"])
 
 
 class PostriderThree(Postrider):

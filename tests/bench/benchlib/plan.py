@@ -3,22 +3,22 @@ from .works import ALL, valid
 
 #: work -> seconds of a repetition at its usual peers on two slow processors, start and end of each MTA included
 SECONDS = {
-    "a": 115, "a1": 75, "b40": 47, "b": 50, "b150": 42, "b1m": 40, "b25m": 44, "c": 82, "d": 55, "s": 25, "u": 45, "u1": 46, "x": 43, "r": 60, "sig": 36,
-    "e": 56, "e200k": 150, "f": 90, "g50": 75, "g200": 48, "g500": 45, "n100": 35, "n10k": 40, "n100k": 215, "n100s": 20, "n10ks": 80,
-    "n100ks": 40, "k": 60, "t": 140, "m": 190, "m10": 600,
+    "a": 115, "a1": 75, "b40": 47, "b": 50, "b150": 42, "b1m": 40, "b25m": 44, "c": 82, "d": 55, "s": 25, "u": 45, "u1": 46, "x": 43, "y": 70,
+    "r": 60, "sig": 36, "e": 56, "e200k": 150, "f": 90, "g50": 75, "g200": 48, "g500": 45, "n100": 35, "n10k": 40, "n100k": 215, "n10ky": 160,
+    "n100s": 20, "n10ks": 80, "n100ks": 40, "n100b": 15, "n10kb": 55, "n100bs": 20, "k": 60, "t": 140, "m": 190, "m10": 600,
 }
 #: What is done by default; the rest is for a closer look.
-WHOLE = ["a", "b40", "b", "b150", "b1m", "b25m", "c", "d", "s", "x", "r", "sig", "e", "g200", "n100", "n10k", "n100k", "n100s", "n10ks", "n100ks",
-         "k", "t", "m", "m10"]
+WHOLE = ["a", "b40", "b", "b150", "b1m", "b25m", "c", "d", "s", "x", "y", "r", "sig", "e", "g200", "n100", "n10k", "n100k", "n10ky", "n100s", "n10ks",
+         "n100ks", "n100b", "n100bs", "n10kb", "k", "t", "m", "m10"]
 #: Long, or steady, or without a peer to compare with.
-ONCE = {"e200k", "n100k", "n10ks", "n100ks", "u", "u1", "x", "r", "k", "t", "m", "m10"}
+ONCE = {"e200k", "n100k", "n10ky", "n10kb", "y", "n10ks", "n100ks", "u", "u1", "x", "r", "k", "t", "m", "m10"}
 
 
 def peers_of(work, named=None):
     """Postfix and Postrider follow each other: their ratio is taken for such pairs."""
     if named:
         return [name for name in named.split(",") if valid(work, name)]
-    if work in ("s", "n100s", "n100ks"):
+    if work in ("s", "n100s", "n100ks", "n100b", "n100bs"):
         return ["postrider"]  # compared with itself only
     names = ["none", "bare", "postfix-tuned", "postrider", "postrider-events"] + (["postrider-three"] if work in ("a", "k", "t") else [])
     return [name for name in names if valid(work, name)]

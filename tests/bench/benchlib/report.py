@@ -218,10 +218,15 @@ class Targets:
                        m("k", "postrider-three", lambda r: r["rate_whole"]), at_least=0.8)
             self.ratio("the same against two nodes, the third being away", "", m("k", "postrider-three", lambda r: r["rate_back"]),
                        m("k", "postrider-three", lambda r: r["rate_away"]))
-        for w in ("n10k", "n100k"):
+        for w, wanted in (("n10k", 6), ("n100k", 6), ("n10kb", None)):
             if (w, "postrider") in self.g:
-                self.pairs(f"{MANY[w][2]}: rate against tuned Postfix", ">= 6", (w, "postrider"), (w, "postfix-tuned"), rate, 6)
-        for w in ("n100", "n10k", "n100k"):
+                self.pairs(f"{MANY[w][2]}: rate against tuned Postfix", f">= {wanted}" if wanted else "", (w, "postrider"), (w, "postfix-tuned"),
+                           rate, wanted)
+        for w, what in (("y", "10 KB, delivered with STARTTLS"), ("n10ky", MANY["n10ky"][2])):
+            if (w, "postrider") in self.g:
+                used = " and ".join(sorted({r["sink"][0]["key_exchange"] for p in ORDER for r in self.g.get((w, p), [])}))
+                self.pairs(f"{what} ({used}): rate against tuned Postfix", "", (w, "postrider"), (w, "postfix-tuned"), rate, None)
+        for w in ("n100", "n10k", "n100k", "n100b"):
             if (w + "s", "postrider") in self.g:
                 self.pairs(f"{MANY[w + 's'][2]}: rate against alone", ">= 0.9", (w + "s", "postrider"), (w, "postrider"), rate, 0.9)
         for w, what in (("u", "submission with AUTH and TLS, 100 sessions: rate against Postfix with Dovecot"),
@@ -309,7 +314,7 @@ def write(path, command, files):
         lines += [f"Disk before each run (4 processes, create + 10 KB + fsync): {spread([p['rate'] for p in probes])} files/s, p50 "
                   f"{spread([p['p50_ms'] for p in probes], 2)} ms, p99 {spread([p['p99_ms'] for p in probes], 1)} ms.", ""]
     odd = [f"{r['peer']} {r['work']}: {r['late']} of {r['n']}" for r in results
-           if r.get("late") is not None and r["work"] in (*bounds.SIZES, "a1", "c", "u", "u1", "x", "r", "e", "e200k") and r["late"] != r["n"] + r.get("warm_up", 0)]
+           if r.get("late") is not None and r["work"] in (*bounds.SIZES, "a1", "c", "u", "u1", "x", "y", "r", "e", "e200k") and r["late"] != r["n"] + r.get("warm_up", 0)]
     lines += ["Runs in which the sink counted other than was sent: " + ("; ".join(odd) if odd else "none") + ".", ""]
     failed = [f"{r['peer']} {r['work']}: {r['error']}" for r in results if r.get("error")]
     if failed:

@@ -9,16 +9,22 @@ import time
 
 from . import BIN, RUN
 
+SINK_PEM = f"{RUN}/extras/sink.pem"
+
 
 class Sink:
     """bench_sink with the given listeners (ADDRESS:PORT[:DELAY_MS]); counters are read while it runs."""
 
-    def __init__(self, *listeners, seen=None):
+    def __init__(self, *listeners, seen=None, tls=False):
         self.status, self.result = f"{RUN}/sink.status", f"{RUN}/sink.json"
         for f in (self.status, self.result):
             if os.path.exists(f):
                 os.unlink(f)
-        env = {**os.environ, "BENCH_SEEN": seen} if seen else None  # a file for the stamps of all messages
+        env = dict(os.environ)
+        if seen:
+            env["BENCH_SEEN"] = seen  # a file for the stamps of all messages
+        if tls:
+            env["BENCH_TLS"] = SINK_PEM
         self.process = subprocess.Popen([f"{BIN}/bench_sink", self.status, self.result, *listeners], env=env)
         host, port = listeners[0].split(":")[:2]
         end = time.time() + 10

@@ -23,6 +23,7 @@ SATURATION = {
     "u": (100, 10240, 1, True, 8000, "submission with STARTTLS and AUTH, 10 KB, 100 sessions kept open"),
     "u1": (100, 10240, 1, False, 800, "the same with a connection, a full handshake and a login for each message"),
     "x": (100, 10240, 1, True, 2500, "as a, signed with DKIM, RSA-2048"),
+    "y": (100, 10240, 1, True, 6000, "as a, delivered with STARTTLS"),
     "r": (100, 10240, 1, True, 2500, "as a, with rspamd as milter"),
 }
 DEFERRED = {"e": (20000, "destination down, 20,000 messages deferred, then drained"),
@@ -71,7 +72,7 @@ def wait_for_recipients(c, want, start):
 def submit(c, n):
     """As fast as the peer takes them; (seconds, exit code, message)."""
     sessions, size, rcpts, keep, _, _ = SATURATION[c.work]
-    if c.need != "submission":
+    if "submission" not in c.needs:
         return smtp_source(c.peer.address, n, sessions, size, rcpts, keep)
     r = load(c.peer.submission, n, sessions, size, rcpts, per_connection=0 if keep else 1, login=extras.LOGIN, timeout=1800)
     if r.get("accepted") != n or r["logins"] < (1 if keep else n):
@@ -84,12 +85,12 @@ def saturate(c):
     _, size, rcpts, _, _, _ = SATURATION[c.work]
     r = c.result
     # Files that grow to their size once, caches, connections: what is measured is how it goes on.
-    warm = r["warm_up"] = c.n // WARM_UP if c.need else max(c.n // WARM_UP, c.n * c.peer.warm_up_runs)
-    if c.need == "submission":
+    warm = r["warm_up"] = c.n // WARM_UP if set(c.needs) - {"tls"} else max(c.n // WARM_UP, c.n * c.peer.warm_up_runs)
+    if "submission" in c.needs:
         extras.refuses_strangers(c.peer.submission)
-    if c.need == "rspamd":
+    if "rspamd" in c.needs:
         extras.refuses_spam(c.peer.address)
-    if c.need == "signing":
+    if "signing" in c.needs:
         r["signature"] = extras.signature_of_a_sample(c.peer.address)
     submit(c, warm)
     wait_for_recipients(c, warm * rcpts, time.time())
