@@ -70,6 +70,14 @@ static size_t count_ready(const struct crowd *c)
     return n;
 }
 
+static bool any_server_is_ready(const struct crowd *c)
+{
+    for (size_t i = 0; i < PAIRS; i++)
+        if (c->servers[i].tls_ok)
+            return true;
+    return false;
+}
+
 static size_t count_heard(const struct crowd *c)
 {
     size_t n = 0;
@@ -107,8 +115,8 @@ static void test_those_that_have_begun_go_first(void **state)
     RUN_UNTIL(&c->loop, pr_stream_handshakes_waiting(&c->loop.uv) == 0);
     for (size_t i = 0; i < PAIRS; i++)
         pr_stream_start_tls(c->servers[i].s, c->server_ctx, true, NULL);
-    RUN_UNTIL(&c->loop, count_ready(c) >= STEPS_PER_TURN);
-    assert_true(pr_stream_handshakes_waiting(&c->loop.uv) > PAIRS / 2);
+    RUN_UNTIL(&c->loop, any_server_is_ready(c));
+    assert_in_range(count_ready(c), 2, PAIRS / 2);
     RUN_UNTIL(&c->loop, count_ready(c) == 2 * PAIRS);
 }
 
