@@ -374,6 +374,12 @@ bool dlv_conn_is_over(const struct dlv_dest *d, const struct dlv_conn *conn, pr_
     return (conn->for_ms > 0 && pr_mono_since(now, conn->made) >= conn->for_ms) || dlv_way_must_yield(d, conn, now);
 }
 
+/* An idle connection that has work in a moment. */
+static bool awaits_content(const struct dlv_conn *conn, pr_mono now)
+{
+    return dlv_way_lacking(conn->way) != NULL && pr_mono_since(now, conn->since) < FETCH_AGAIN_MS;
+}
+
 static bool fetch(struct dlv_job *job, struct dlv_lane_action *ret, pr_mono now)
 {
     if (now.ms < job->ask_again.ms)
@@ -407,8 +413,8 @@ bool dlv_places_free(struct dlv_lane *l, struct dlv_lane_action *ret, pr_mono no
     if (l->n_greeted <= l->closing || pr_list_empty(&l->idle))
         return false;
     struct dlv_conn *conn = pr_list_entry(l->idle.next, struct dlv_conn, of_age);
-    if (dlv_way_lacking(conn->way) != NULL && pr_mono_since(now, conn->since) < FETCH_AGAIN_MS)
-        return false; /* it has work in a moment */
+    if (awaits_content(conn, now))
+        return false;
     l->scarce_until = pr_mono_add(now, l->o.idle_ms);
     return quit(conn, ret, now);
 }
@@ -485,7 +491,9 @@ static bool plan_open(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_ac
 static bool plan_idle(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now)
 {
     struct dlv_conn *conn = dlv_way_oldest_idle(d);
-    return conn != NULL && (l->drained || pr_mono_since(now, conn->since) >= l->o.idle_ms) && quit(conn, ret, now);
+    if (conn == NULL || awaits_content(conn, now))
+        return false;
+    return (l->drained || pr_mono_since(now, conn->since) >= l->o.idle_ms) && quit(conn, ret, now);
 }
 
 bool dlv_dest_plan(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now)

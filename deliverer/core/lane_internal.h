@@ -235,8 +235,8 @@ struct dlv_account *dlv_account_get(struct dlv_dest *d, struct dlv_shard *s);
 void dlv_account_free(struct dlv_account *a);
 /* Divides the jobs of d among the shards that ask, and sends credits that changed enough. */
 void dlv_credit_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now);
-/* Resets the counters of a shard: new term, or new connection. */
 uint64_t dlv_credit_backlog(const struct dlv_dest *d); /* in the shards that have a leader */
+/* Resets the counters of a shard: new term, or new connection. */
 void dlv_credit_begin(struct dlv_lane *l, struct dlv_shard *s);
 
 /* gate.c */

@@ -2,7 +2,8 @@
  *
  * A job may wait minutes for its host, and a few thousand of ordinary size would fill the lane and keep all others out. So above
  * KEPT_MAX the jobs that have waited longest drop their contents. When a connection is ready for one, the lane says so, and the
- * content is fetched from the queue; so it is for a job that came without. A job that has been on a connection keeps it: it may have been converted. */
+ * content is fetched from the queue; so it is for a job that came without. A job that has been on a connection keeps it: it
+ * may have been converted. */
 #include "common/base/alloc.h"
 #include "deliverer/shell/worker_internal.h"
 

@@ -159,6 +159,6 @@ change "handshakes that have begun wait behind new ones" common/net/stream_hands
 change "a lane that is behind opens more connections" deliverer/core/dest.c ' && !l->behind &&' ' &&' unit_deliverer_test_ways
 change "a job is sent without its content" deliverer/core/job.c 'dlv_way_lacking(conn->way) != NULL || ' '' unit_deliverer_test_ways
 change "a content that does not come is not asked for again" deliverer/core/dest.c 'job->ask_again = pr_mono_add(now, FETCH_AGAIN_MS);' 'job->ask_again.ms = UINT64_MAX;' unit_deliverer_test_ways
-change "a connection loses its place while the content comes" deliverer/core/dest.c 'conn->since) < FETCH_AGAIN_MS)' 'conn->since) == UINT64_MAX)' unit_deliverer_test_ways
+change "a connection loses its place while the content comes" deliverer/core/dest.c 'conn->since) < FETCH_AGAIN_MS;' 'conn->since) == UINT64_MAX;' unit_deliverer_test_ways
 change "white space stays before the end of a line" common/dkim/canon.c "equals(octets_at(p + 2), '\\n')" "equals(octets_at(p + 2), 0)" unit_dkim_test_canon
 exit $bad

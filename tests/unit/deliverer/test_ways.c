@@ -428,6 +428,26 @@ static void test_job_without_content(void **state)
     world_end(&w);
 }
 
+static void test_connection_waits_for_content_where_none_is_kept(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 0);
+    w.o.idle_ms = 0;
+    dlv_lane_configure(w.lane, &w.o);
+    struct dlv_job *bare = job_for(&w, "a.example");
+    dlv_lane_lacks(bare);
+    struct dlv_lane_action a;
+    struct dlv_conn conn;
+    assert_true(dlv_lane_next(w.lane, &a, w.now) && a.type == DLV_LANE_OPEN);
+    dlv_lane_open(w.lane, &conn, a.dest, w.now);
+    dlv_lane_ready(w.lane, &conn, w.now);
+    assert_true(dlv_lane_next(w.lane, &a, w.now) && a.type == DLV_LANE_FETCH);
+    assert_false(dlv_lane_next(w.lane, &a, w.now));
+    dlv_lane_closed(w.lane, &conn, w.now);
+    world_end(&w);
+}
+
 static void test_opens_nothing_while_behind(void **state)
 {
     struct world w;
@@ -452,7 +472,7 @@ int main(void)
         cmocka_unit_test(test_limited_connection),   cmocka_unit_test(test_who_pays),              cmocka_unit_test(test_crowd),
         cmocka_unit_test(test_silent_hosts),         cmocka_unit_test(test_more_silent_hosts_than_places),
         cmocka_unit_test(test_opens_of_one_turn),    cmocka_unit_test(test_opens_nothing_while_behind),
-        cmocka_unit_test(test_job_without_content),
+        cmocka_unit_test(test_job_without_content),  cmocka_unit_test(test_connection_waits_for_content_where_none_is_kept),
         cmocka_unit_test(test_only_mail_ends_its_connection_while_places_are_scarce),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
