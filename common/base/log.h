@@ -24,6 +24,7 @@ struct pr_log {
     /* Instead of emit, if set: a sink that formats by itself (JSON, or straight into its own buffer) */
     void (*emit_fields)(struct pr_log *log, enum pr_log_level level, const char *event,
                         const struct pr_log_field *fields);
+    struct pr_problems *problems; /* common/net/problems.h; may be NULL */
 };
 
 enum pr_log_type { PR_LOG_STR, PR_LOG_SLICE, PR_LOG_U64, PR_LOG_I64, PR_LOG_NOTHING /* left out */, PR_LOG_END };

@@ -25,6 +25,7 @@
 #include "common/net/filewatch.h"
 #include "common/net/logfd.h"
 #include "common/net/notify.h"
+#include "common/net/problems.h"
 #include "common/net/reload.h"
 #include "common/net/seat.h"
 
@@ -560,9 +561,11 @@ int pr_daemon_main(int argc, char **argv, const char *program, const struct pr_d
     }
     d.log = pr_logfd_new(&(struct pr_logfd_options){
         .fd = STDERR_FILENO, .program = program, .level = level_of(d.config), .format = format_of(d.config)});
+    d.log->problems = pr_problems_new();
     pr_reload_init(&d.reload);
     code = run(&d);
     pr_reload_fini(&d.reload);
+    pr_problems_free(d.log->problems);
     pr_logfd_free(d.log);
     pr_config_unref(d.config);
     pr_config_unref(d.first);

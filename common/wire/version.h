@@ -18,7 +18,7 @@
 enum {
     WIRE_VERSION = 1,        /* the version that we send */
     WIRE_VERSION_OLDEST = 1, /* the oldest version that we accept */
-    WIRE_FEATURE_LEVEL = 9,
+    WIRE_FEATURE_LEVEL = 10,
 };
 
 /* Features that need a level. */
@@ -33,6 +33,7 @@ enum {
     WIRE_LEVEL_NOTES = 7,    /* queue: notes of ingress nodes */
     WIRE_LEVEL_ANYWHERE = 8, /* queue: times and priorities of mail, counts for TLS reports */
     WIRE_LEVEL_EVENTS = 9,   /* queue: the event log and the suppression lists */
+    WIRE_LEVEL_ISOLATION = 10, /* scopes of back-offs, loans of allowances, repair of replicas */
 };
 
 bool pr_wire_version_supported(uint32_t version);

@@ -1,0 +1,145 @@
+#include "common/net/problems.h"
+
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/net/clock.h"
+
+const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1] = {
+    [PR_PROBLEM_MAIL_STUCK] = "mail_stuck",
+    [PR_PROBLEM_REPLICA_DAMAGED] = "replica_damaged",
+    [PR_PROBLEM_MESSAGE_DAMAGED] = "message_damaged",
+    [PR_PROBLEM_DELIVERER_FAILING] = "deliverer_failing",
+    [PR_PROBLEM_LINK_DOWN] = "link_down",
+    [PR_PROBLEM_CLOCK_WRONG] = "clock_wrong",
+    [PR_PROBLEM_MEMORY_LOW] = "memory_low",
+    [PR_PROBLEM_FILES_LOW] = "files_low",
+    [PR_PROBLEM_CERTIFICATE_EXPIRED] = "certificate_expired",
+};
+
+struct entry {
+    enum pr_problem_kind kind;
+    uint64_t since_ms, until_ms; /* monotonic */
+    size_t subject_len;
+    char subject[PR_PROBLEM_SUBJECT_MAX], text[PR_PROBLEM_TEXT_MAX + 1];
+};
+
+struct pr_problems {
+    pthread_mutex_t lock;
+    size_t n;
+    struct entry *entries[PR_PROBLEM_KIND_NR * PR_PROBLEMS_OF_KIND_MAX];
+};
+
+struct pr_problems *pr_problems_new(void)
+{
+    struct pr_problems *list = pr_calloc(1, sizeof *list);
+    pthread_mutex_init(&list->lock, NULL);
+    return list;
+}
+
+void pr_problems_free(struct pr_problems *list)
+{
+    for (size_t i = 0; i < list->n; i++)
+        pr_free(list->entries[i]);
+    pthread_mutex_destroy(&list->lock);
+    pr_free(list);
+}
+
+static struct pr_slice subject_of(const struct entry *e) { return (struct pr_slice){e->subject, e->subject_len}; }
+
+static void end_entry(struct pr_log *log, size_t i, uint64_t now_ms)
+{
+    struct pr_problems *list = log->problems;
+    struct entry *e = list->entries[i];
+    pr_info(log, "problem_ended", PR_S("kind", pr_problem_kinds[e->kind]), PR_SL("subject", subject_of(e)),
+            PR_U("after_ms", now_ms - e->since_ms));
+    for (list->n--; i < list->n; i++)
+        list->entries[i] = list->entries[i + 1];
+    pr_free(e);
+}
+
+/* Returns the time, with the lock held and without the problems that have run out. */
+static uint64_t lock_list(struct pr_log *log)
+{
+    struct pr_problems *list = log->problems;
+    pthread_mutex_lock(&list->lock);
+    uint64_t now_ms = pr_clock_now().mono.ms;
+    for (size_t i = list->n; i-- > 0;)
+        if (list->entries[i]->until_ms <= now_ms)
+            end_entry(log, i, now_ms);
+    return now_ms;
+}
+
+static size_t find(const struct pr_problems *list, enum pr_problem_kind kind, struct pr_slice subject)
+{
+    size_t i = 0;
+    while (i < list->n && (list->entries[i]->kind != kind || !pr_slice_eq(subject_of(list->entries[i]), subject)))
+        i++;
+    return i;
+}
+
+static bool has_room(const struct pr_problems *list, enum pr_problem_kind kind)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < list->n; i++)
+        n += list->entries[i]->kind == kind;
+    return n < PR_PROBLEMS_OF_KIND_MAX;
+}
+
+void pr_problem(struct pr_log *log, enum pr_problem_kind kind, struct pr_slice subject, uint64_t for_ms,
+                const char *format, ...)
+{
+    if (log == NULL || log->problems == NULL)
+        return;
+    struct pr_problems *list = log->problems;
+    subject.len = PR_MIN(subject.len, (size_t)PR_PROBLEM_SUBJECT_MAX);
+    uint64_t now_ms = lock_list(log);
+    size_t i = find(list, kind, subject);
+    bool begins = i == list->n && has_room(list, kind);
+    if (begins) {
+        struct entry *e = list->entries[list->n++] = pr_calloc(1, sizeof *e);
+        *e = (struct entry){.kind = kind, .since_ms = now_ms, .subject_len = subject.len};
+        if (subject.len > 0)
+            memcpy(e->subject, subject.ptr, subject.len);
+    }
+    if (i < list->n) {
+        struct entry *e = list->entries[i];
+        va_list ap;
+        va_start(ap, format);
+        (void)vsnprintf(e->text, sizeof e->text, format, ap);
+        va_end(ap);
+        e->until_ms = for_ms == 0 ? UINT64_MAX : now_ms + for_ms;
+        if (begins)
+            pr_warn(log, "problem", PR_S("kind", pr_problem_kinds[kind]), PR_SL("subject", subject),
+                    PR_S("text", e->text));
+    }
+    pthread_mutex_unlock(&list->lock);
+}
+
+void pr_problem_end(struct pr_log *log, enum pr_problem_kind kind, struct pr_slice subject)
+{
+    if (log == NULL || log->problems == NULL)
+        return;
+    subject.len = PR_MIN(subject.len, (size_t)PR_PROBLEM_SUBJECT_MAX);
+    uint64_t now_ms = lock_list(log);
+    size_t i = find(log->problems, kind, subject);
+    if (i < log->problems->n)
+        end_entry(log, i, now_ms);
+    pthread_mutex_unlock(&log->problems->lock);
+}
+
+void pr_problems_each(struct pr_log *log, void (*fn)(void *data, const struct pr_problem *p), void *data)
+{
+    if (log == NULL || log->problems == NULL)
+        return;
+    uint64_t now_ms = lock_list(log);
+    for (size_t i = 0; i < log->problems->n; i++) {
+        const struct entry *e = log->problems->entries[i];
+        fn(data, &(struct pr_problem){pr_slice_str(pr_problem_kinds[e->kind]), subject_of(e), pr_slice_str(e->text),
+                                      now_ms - e->since_ms});
+    }
+    pthread_mutex_unlock(&log->problems->lock);
+}

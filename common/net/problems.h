@@ -1,0 +1,50 @@
+/* problems.h - what is wrong in this process right now, for the operator.
+ *
+ * Whoever finds a part failing says so here, once or again and again. That is the one way to the log, the metric
+ * postrider_problems and its alerts, `postrider status`, `doctor` and the dashboard: ingress nodes and deliverers send
+ * their list to the schedulers. The list belongs to the daemon's log, which every shell has at hand.
+ *
+ * Owns: copies of the texts. Thread: any. Errors: none; a log that is NULL or has no list only loses the list. */
+#ifndef PR_NET_PROBLEMS_H
+#define PR_NET_PROBLEMS_H
+
+#include "common/base/buf.h"
+#include "common/base/log.h"
+
+/* Each has a section in docs/runbooks.md. The names travel on the bus, the numbers do not. */
+enum pr_problem_kind {
+    PR_PROBLEM_MAIL_STUCK,
+    PR_PROBLEM_REPLICA_DAMAGED,
+    PR_PROBLEM_MESSAGE_DAMAGED,
+    PR_PROBLEM_DELIVERER_FAILING,
+    PR_PROBLEM_LINK_DOWN,
+    PR_PROBLEM_CLOCK_WRONG,
+    PR_PROBLEM_MEMORY_LOW,
+    PR_PROBLEM_FILES_LOW,
+    PR_PROBLEM_CERTIFICATE_EXPIRED,
+    PR_PROBLEM_KIND_NR
+};
+extern const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1]; /* ends with NULL */
+
+enum { PR_PROBLEMS_OF_KIND_MAX = 16, PR_PROBLEM_SUBJECT_MAX = 255, PR_PROBLEM_TEXT_MAX = 500 };
+
+/* subject: the part, such as "shard 3" or a file; with the kind it identifies the problem. The text is a sentence that
+ * says what is wrong and what follows from it. The problem ends for_ms after the last call, or with 0 only by
+ * pr_problem_end. Only its beginning and its end are logged. */
+__attribute__((format(printf, 5, 6))) void pr_problem(struct pr_log *log, enum pr_problem_kind kind,
+                                                      struct pr_slice subject, uint64_t for_ms, const char *format,
+                                                      ...);
+/* Does nothing if there is no such problem. */
+void pr_problem_end(struct pr_log *log, enum pr_problem_kind kind, struct pr_slice subject);
+
+struct pr_problem {
+    struct pr_slice kind, subject, text;
+    uint64_t age_ms;
+};
+/* Calls fn for each present problem, oldest first. fn must not call anything of this file. */
+void pr_problems_each(struct pr_log *log, void (*fn)(void *data, const struct pr_problem *p), void *data);
+
+struct pr_problems *pr_problems_new(void);
+void pr_problems_free(struct pr_problems *list);
+
+#endif
