@@ -122,7 +122,7 @@ replies:
     sample: "421 4.7.0 [TSS04] Messages from 192.0.2.1 temporarily deferred due to unexpected volume or user complaints"
     seen: "2026-02-15, Yahoo"
   - name: yahoo-blocked
-    match: '^55[34] .*\[BL\d\d\]'
+    match: '^55[34] .*\[(BL|TSS?)\d\d\]'
     about: source
     then: wait
     for: 4h

@@ -9,39 +9,40 @@ const char *const pr_failure_names[PR_FAILURE_NR] = {
     "sender", "policy", "relay", "too_large", "routing", "network", "tls", "protocol", "system", "expired", "other",
 };
 
-const char *pr_failure_powermta(enum pr_failure f)
-{
-    static const char *const names[PR_FAILURE_NR] = {
-        [PR_FAILURE_NONE] = "",
-        [PR_FAILURE_BAD_MAILBOX] = "bad-mailbox",
-        [PR_FAILURE_BAD_DOMAIN] = "bad-domain",
-        [PR_FAILURE_INACTIVE] = "inactive-mailbox",
-        [PR_FAILURE_FULL] = "quota-issues",
-        [PR_FAILURE_BLOCKED] = "spam-related",
-        [PR_FAILURE_RATE] = "policy-related",
-        [PR_FAILURE_GREYLISTED] = "policy-related",
-        [PR_FAILURE_CONTENT] = "content-related",
-        [PR_FAILURE_VIRUS] = "virus-related",
-        [PR_FAILURE_AUTHENTICATION] = "policy-related",
-        [PR_FAILURE_SENDER] = "invalid-sender",
-        [PR_FAILURE_POLICY] = "policy-related",
-        [PR_FAILURE_RELAY] = "relaying-issues",
-        [PR_FAILURE_TOO_LARGE] = "content-related",
-        [PR_FAILURE_ROUTING] = "routing-errors",
-        [PR_FAILURE_NETWORK] = "no-answer-from-host",
-        [PR_FAILURE_TLS] = "bad-connection",
-        [PR_FAILURE_PROTOCOL] = "protocol-errors",
-        [PR_FAILURE_SYSTEM] = "bad-configuration",
-        [PR_FAILURE_EXPIRED] = "message-expired",
-        [PR_FAILURE_OTHER] = "other",
-    };
-    return names[f];
-}
+/* What follows from a refusal of each class, whatever its code. */
+static const struct {
+    enum { BY_CODE, DEFER, SUPPRESS } action;
+    const char *powermta;
+} classes[PR_FAILURE_NR] = {
+    [PR_FAILURE_NONE] = {BY_CODE, ""},
+    [PR_FAILURE_BAD_MAILBOX] = {SUPPRESS, "bad-mailbox"},
+    [PR_FAILURE_BAD_DOMAIN] = {SUPPRESS, "bad-domain"},
+    [PR_FAILURE_INACTIVE] = {SUPPRESS, "inactive-mailbox"},
+    [PR_FAILURE_FULL] = {BY_CODE, "quota-issues"},
+    [PR_FAILURE_BLOCKED] = {DEFER, "spam-related"},
+    [PR_FAILURE_RATE] = {DEFER, "policy-related"},
+    [PR_FAILURE_GREYLISTED] = {DEFER, "policy-related"},
+    [PR_FAILURE_CONTENT] = {BY_CODE, "content-related"},
+    [PR_FAILURE_VIRUS] = {BY_CODE, "virus-related"},
+    [PR_FAILURE_AUTHENTICATION] = {BY_CODE, "policy-related"},
+    [PR_FAILURE_SENDER] = {BY_CODE, "invalid-sender"},
+    [PR_FAILURE_POLICY] = {BY_CODE, "policy-related"},
+    [PR_FAILURE_RELAY] = {BY_CODE, "relaying-issues"},
+    [PR_FAILURE_TOO_LARGE] = {BY_CODE, "content-related"},
+    [PR_FAILURE_ROUTING] = {BY_CODE, "routing-errors"},
+    [PR_FAILURE_NETWORK] = {BY_CODE, "no-answer-from-host"},
+    [PR_FAILURE_TLS] = {BY_CODE, "bad-connection"},
+    [PR_FAILURE_PROTOCOL] = {BY_CODE, "protocol-errors"},
+    [PR_FAILURE_SYSTEM] = {BY_CODE, "bad-configuration"},
+    [PR_FAILURE_EXPIRED] = {BY_CODE, "message-expired"},
+    [PR_FAILURE_OTHER] = {BY_CODE, "other"},
+};
 
-bool pr_failure_is_dead_address(enum pr_failure f)
-{
-    return f == PR_FAILURE_BAD_MAILBOX || f == PR_FAILURE_BAD_DOMAIN || f == PR_FAILURE_INACTIVE;
-}
+const char *pr_failure_powermta(enum pr_failure f) { return classes[f].powermta; }
+
+bool pr_failure_is_dead_address(enum pr_failure f) { return classes[f].action == SUPPRESS; }
+
+bool pr_failure_defers(enum pr_failure f) { return classes[f].action == DEFER; }
 
 /* A row holds if the text has both cues, and its status (RFC 3463) is from X.`subject`.`low` to X.`subject`.`high`. */
 struct row {
@@ -262,8 +263,26 @@ static struct pr_slice host_of(struct pr_slice remote)
     return pr_slice_cut(pr_slice_cut(pr_slice_trim(remote), ' ', &rest), '[', &rest);
 }
 
+/* Before RCPT the host does not know the recipient: whoever is unknown to it, it is us. */
+static enum pr_failure before_rcpt(enum mail_stage stage, uint16_t code, const struct pr_cues *cues, enum pr_failure f)
+{
+    if (!pr_failure_is_dead_address(f) && (f != PR_FAILURE_OTHER || code < 500))
+        return f;
+    if (stage == MAIL_STAGE_MAIL || cues->at[CUE_AT_MAIL] != 0)
+        return PR_FAILURE_SENDER;
+    if ((stage < MAIL_STAGE_GREETING || stage > MAIL_STAGE_MAIL) && cues->at[CUE_AT_HELO] == 0)
+        return f;
+    return code == 521 || code == 556 ? PR_FAILURE_ROUTING : PR_FAILURE_BLOCKED; /* RFC 7504: it takes mail from nobody */
+}
+
 enum pr_failure pr_failure_of(const struct pr_replies *rules, struct pr_slice remote, uint16_t code, struct pr_slice enhanced,
                               struct pr_slice text)
+{
+    return pr_failure_at(rules, MAIL_STAGE_RCPT, remote, code, enhanced, text);
+}
+
+enum pr_failure pr_failure_at(const struct pr_replies *rules, enum mail_stage stage, struct pr_slice remote, uint16_t code,
+                              struct pr_slice enhanced, struct pr_slice text)
 {
     struct status given = status_at(enhanced);
     if (given.class == '2' || (given.class == 0 && (code / 100 == 2 || (code == 0 && text.len == 0))))
@@ -283,9 +302,7 @@ enum pr_failure pr_failure_of(const struct pr_replies *rules, struct pr_slice re
         f = first_of(rows, PR_ARRAY_LEN(rows), &cues, quoted ? said : st);
     if (f == PR_FAILURE_OTHER && code >= 500 && code <= 504)
         f = PR_FAILURE_PROTOCOL;
-    /* Before RCPT the host does not know the recipient: whoever is unknown to it, it is us. */
-    if (pr_failure_is_dead_address(f) || (f == PR_FAILURE_OTHER && code >= 500))
-        f = cues.at[CUE_AT_MAIL] != 0 ? PR_FAILURE_SENDER : cues.at[CUE_AT_HELO] != 0 ? PR_FAILURE_BLOCKED : f;
+    f = before_rcpt(code == 0 ? MAIL_STAGE_RCPT : stage, code, &cues, f);
     /* Google reports a null MX (RFC 7505) as 4.0.0, although the domain has said it for good. */
     if (f == PR_FAILURE_BAD_DOMAIN && code == 0 && st.subject == 0 && cues.at[CUE_NULL_MX] != 0 && cues.at[CUE_LATER] == 0)
         return f;
@@ -293,6 +310,8 @@ enum pr_failure pr_failure_of(const struct pr_replies *rules, struct pr_slice re
     const struct pr_conf_reply *rule = rules == NULL || code < 400 ? NULL : pr_replies_find(rules, host_of(remote), code, text, NULL);
     if (rule != NULL)
         f = by_rule(rule, code, f);
+    if (rule != NULL && rule->then == PR_REPLY_BOUNCE && pr_failure_defers(f))
+        return PR_FAILURE_POLICY; /* the operator's */
     bool for_now = code / 100 == 4 || given.class == '4' || st.class == '4' || cues.at[CUE_LATER] != 0;
     if (for_now && pr_failure_is_dead_address(f) && (rule == NULL || rule->then != PR_REPLY_BOUNCE))
         return f == PR_FAILURE_BAD_DOMAIN ? PR_FAILURE_NETWORK : PR_FAILURE_OTHER;

@@ -5,7 +5,7 @@
 #ifndef PR_REPLIES_FAILURE_H
 #define PR_REPLIES_FAILURE_H
 
-#include "common/base/slice.h"
+#include "common/mail/classify.h"
 
 struct pr_replies;
 
@@ -41,6 +41,11 @@ extern const char *const pr_failure_names[PR_FAILURE_NR];
  * empty. text: may begin with both codes; only its first 1 KiB counts. */
 enum pr_failure pr_failure_of(const struct pr_replies *rules, struct pr_slice remote, uint16_t code, struct pr_slice enhanced,
                               struct pr_slice text);
+/* The same for a reply in a session of ours, at that stage. */
+enum pr_failure pr_failure_at(const struct pr_replies *rules, enum mail_stage stage, struct pr_slice remote, uint16_t code,
+                              struct pr_slice enhanced, struct pr_slice text);
+/* Is mail that is refused for such a reason tried again, even if the code says that the refusal is permanent? */
+bool pr_failure_defers(enum pr_failure f);
 /* May a final failure of this class put the address on a suppression list? Never for a block, a full mailbox or a rate.
  * No temporary refusal has such a class. */
 bool pr_failure_is_dead_address(enum pr_failure f);

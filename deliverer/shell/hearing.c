@@ -1,5 +1,6 @@
 /* hearing.c - what a host means by a refusal, where the rules for replies say more than its code does (common/replies). A
  * refusal that is about us, like a block of our address, never returns a message to its sender, whatever its code. */
+#include "common/replies/failure.h"
 #include "common/replies/replies.h"
 #include "deliverer/core/quiet.h"
 #include "deliverer/shell/worker_internal.h"
@@ -46,10 +47,22 @@ static void ask(struct conn *c, const struct pr_conf_reply *r, struct dlv_verdic
     v->named = pr_buf_slice(&c->named);
 }
 
+/* The class of the refusal comes before its code. The scope stays: one reply without a rule holds back no other mail. */
+static void heed_class(struct conn *c, struct dlv_verdict *v)
+{
+    if (v->outcome != MAIL_OUTCOME_PERM)
+        return;
+    if (pr_failure_defers(pr_failure_at(c->set->replies, v->stage, pr_slice_str(c->host), v->code, PR_SLICE_LIT(""), v->text))) {
+        v->outcome = MAIL_OUTCOME_TEMP;
+        set_status(v, '4', "4.7.0");
+    }
+}
+
 void dlv_hear(void *conn, struct dlv_verdict *v)
 {
     struct conn *c = conn;
     const struct pr_conf_reply *r = pr_replies_find(c->set->replies, pr_slice_str(c->host), v->code, v->text, NULL);
+    heed_class(c, v);
     if (r == NULL)
         return;
     v->rule = pr_slice_str(r->name);

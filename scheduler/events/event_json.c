@@ -8,8 +8,6 @@
 #define NUMBER(key, value) put_number(out, PR_SLICE_LIT(",\"" key "\":"), value)
 #define TIME(key, value) put_time(out, PR_SLICE_LIT(",\"" key "\":\""), value)
 
-enum { NOTED_MAX = 900 }; /* pr_failure_of reads 1 KiB */
-
 static void put_digits(char *at, uint64_t v, unsigned n)
 {
     for (; n > 0; v /= 10)
@@ -64,15 +62,7 @@ enum pr_failure sched_event_failure(const struct pr_replies *rules, const struct
         return pr_failure_of(rules, e->remote, 0, PR_SLICE_LIT("4.4.7"), PR_SLICE_LIT(""));
     if (e->kind != MAIL_EVENT_DEFERRED && e->kind != MAIL_EVENT_BOUNCED && e->kind != MAIL_EVENT_BOUNCED_LATER)
         return PR_FAILURE_NONE;
-    if (e->code == 0 || e->stage < MAIL_STAGE_GREETING || e->stage > MAIL_STAGE_MAIL)
-        return pr_failure_of(rules, e->remote, e->code, e->enhanced, e->diagnostic);
-    /* No recipient had been named, so "user unknown" is about us. Reports of other hosts say it in these words. */
-    struct pr_buf text = {0};
-    pr_buf_add(&text, pr_slice_head(e->diagnostic, NOTED_MAX));
-    pr_buf_str(&text, e->stage == MAIL_STAGE_MAIL ? " (in reply to MAIL FROM)" : " (in reply to EHLO)");
-    enum pr_failure failure = pr_failure_of(rules, e->remote, e->code, e->enhanced, pr_buf_slice(&text));
-    pr_buf_fini(&text);
-    return failure;
+    return pr_failure_at(rules, e->stage, e->remote, e->code, e->enhanced, e->diagnostic);
 }
 
 static void put_message(uint32_t shard, const struct event *e, struct pr_buf *out)

@@ -166,11 +166,14 @@ static void say_rule(const struct pr_conf_reply *r, const char *where, struct pr
     pr_buf_char(out, '\n');
 }
 
-static void say_code(uint16_t code, struct pr_slice text, struct pr_buf *out)
+static void say_code(uint16_t code, struct pr_slice text, enum pr_failure failure, struct pr_buf *out)
 {
     struct mail_verdict v = pr_mail_classify(MAIL_STAGE_RCPT, code, text);
-    pr_buf_printf(out, "No rule matches, so the code decides: as an answer to RCPT, the message is %s.\n",
-                  v.outcome == MAIL_OUTCOME_PERM ? "returned to its sender" : "tried again later");
+    if (v.outcome == MAIL_OUTCOME_PERM && pr_failure_defers(failure))
+        pr_buf_str(out, "No rule matches, so the class decides: the message is tried again later. Other mail is not held back.\n");
+    else
+        pr_buf_printf(out, "No rule matches, so the code decides: as an answer to RCPT, the message is %s.\n",
+                      v.outcome == MAIL_OUTCOME_PERM ? "returned to its sender" : "tried again later");
 }
 
 int cli_cmd_reply_explain(struct cli *c)
@@ -191,7 +194,7 @@ int cli_cmd_reply_explain(struct cli *c)
     if (c->output == CLI_TABLE && r != NULL)
         say_rule(r, where, &out);
     else if (c->output == CLI_TABLE)
-        say_code(code, text, &out);
+        say_code(code, text, failure, &out);
     else if (r == NULL)
         pr_buf_str(&out, c->output == CLI_NAME ? "" : "null\n");
     else if (c->output == CLI_NAME)
