@@ -1,5 +1,6 @@
 #include "common/net/problems.h"
 
+#include <inttypes.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -19,6 +20,26 @@ const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1] = {
     [PR_PROBLEM_FILES_LOW] = "files_low",
     [PR_PROBLEM_CERTIFICATE_EXPIRED] = "certificate_expired",
 };
+
+static const char *const runbooks[PR_PROBLEM_KIND_NR] = {
+    [PR_PROBLEM_MAIL_STUCK] = "docs/runbooks.md#mail-is-stuck",
+    [PR_PROBLEM_REPLICA_DAMAGED] = "docs/runbooks.md#stored-mail-is-damaged",
+    [PR_PROBLEM_MESSAGE_DAMAGED] = "docs/runbooks.md#stored-mail-is-damaged",
+    [PR_PROBLEM_DELIVERER_FAILING] = "docs/runbooks.md#a-deliverer-fails-where-others-succeed",
+    [PR_PROBLEM_LINK_DOWN] = "docs/runbooks.md#a-link-between-two-nodes-is-down",
+    [PR_PROBLEM_CLOCK_WRONG] = "docs/runbooks.md#the-clock-was-wrong",
+    [PR_PROBLEM_MEMORY_LOW] = "docs/runbooks.md#a-process-is-short-of-memory-or-files",
+    [PR_PROBLEM_FILES_LOW] = "docs/runbooks.md#a-process-is-short-of-memory-or-files",
+    [PR_PROBLEM_CERTIFICATE_EXPIRED] = "docs/runbooks.md#a-certificate-ends",
+};
+
+const char *pr_problem_runbook(const char *kind)
+{
+    for (size_t i = 0; i < PR_PROBLEM_KIND_NR; i++)
+        if (strcmp(kind, pr_problem_kinds[i]) == 0)
+            return runbooks[i];
+    return "docs/runbooks.md";
+}
 
 struct entry {
     enum pr_problem_kind kind;
@@ -131,15 +152,42 @@ void pr_problem_end(struct pr_log *log, enum pr_problem_kind kind, struct pr_sli
     pthread_mutex_unlock(&log->problems->lock);
 }
 
-void pr_problems_each(struct pr_log *log, void (*fn)(void *data, const struct pr_problem *p), void *data)
+void pr_problems_json(struct pr_log *log, struct pr_buf *out)
 {
+    enum { ESCAPED = 6, ENTRY_MAX = ESCAPED * (PR_PROBLEM_SUBJECT_MAX + PR_PROBLEM_TEXT_MAX) + 128 };
     if (log == NULL || log->problems == NULL)
         return;
     uint64_t now_ms = lock_list(log);
-    for (size_t i = 0; i < log->problems->n; i++) {
+    size_t start = out->len;
+    for (size_t i = 0; i < log->problems->n && out->len - start + ENTRY_MAX <= PR_PROBLEMS_JSON_MAX; i++) {
         const struct entry *e = log->problems->entries[i];
-        fn(data, &(struct pr_problem){pr_slice_str(pr_problem_kinds[e->kind]), subject_of(e), pr_slice_str(e->text),
-                                      now_ms - e->since_ms});
+        pr_buf_printf(out, "%c{\"kind\":\"%s\",\"age_ms\":%" PRIu64 ",\"subject\":", i == 0 ? '[' : ',',
+                      pr_problem_kinds[e->kind], now_ms - e->since_ms);
+        pr_buf_json(out, subject_of(e));
+        pr_buf_str(out, ",\"text\":");
+        pr_buf_json(out, pr_slice_str(e->text));
+        pr_buf_char(out, '}');
     }
     pthread_mutex_unlock(&log->problems->lock);
+    if (out->len > start)
+        pr_buf_char(out, ']');
+}
+
+void pr_problems_metrics(struct pr_log *log, enum pr_metrics_format format, struct pr_buf *out)
+{
+    static const struct pr_metric_def def = {
+        .name = "postrider_problems",
+        .help = "Problems that this process has now; `postrider status` describes them.",
+        .type = PR_METRIC_GAUGE,
+        .labels = {{.name = "kind", .values = pr_problem_kinds}},
+    };
+    if (log == NULL || log->problems == NULL)
+        return;
+    struct pr_metrics *m = pr_metrics_new(&def, 1);
+    (void)lock_list(log);
+    for (size_t i = 0; i < log->problems->n; i++)
+        pr_metric_inc1(m, 0, log->problems->entries[i]->kind);
+    pthread_mutex_unlock(&log->problems->lock);
+    pr_metrics_render(m, format, out);
+    pr_metrics_free(m);
 }

@@ -10,6 +10,7 @@
 
 #include "common/base/buf.h"
 #include "common/base/log.h"
+#include "common/base/metrics.h"
 
 /* Each has a section in docs/runbooks.md. The names travel on the bus, the numbers do not. */
 enum pr_problem_kind {
@@ -25,6 +26,7 @@ enum pr_problem_kind {
     PR_PROBLEM_KIND_NR
 };
 extern const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1]; /* ends with NULL */
+const char *pr_problem_runbook(const char *kind);
 
 enum { PR_PROBLEMS_OF_KIND_MAX = 16, PR_PROBLEM_SUBJECT_MAX = 255, PR_PROBLEM_TEXT_MAX = 500 };
 
@@ -37,12 +39,12 @@ __attribute__((format(printf, 5, 6))) void pr_problem(struct pr_log *log, enum p
 /* Does nothing if there is no such problem. */
 void pr_problem_end(struct pr_log *log, enum pr_problem_kind kind, struct pr_slice subject);
 
-struct pr_problem {
-    struct pr_slice kind, subject, text;
-    uint64_t age_ms;
-};
-/* Calls fn for each present problem, oldest first. fn must not call anything of this file. */
-void pr_problems_each(struct pr_log *log, void (*fn)(void *data, const struct pr_problem *p), void *data);
+/* Appends a JSON array of {"kind", "subject", "text", "age_ms"}, oldest first, of at most PR_PROBLEMS_JSON_MAX octets;
+ * nothing if there are no problems. */
+enum { PR_PROBLEMS_JSON_MAX = 64 * 1024 };
+void pr_problems_json(struct pr_log *log, struct pr_buf *out);
+/* Appends postrider_problems. */
+void pr_problems_metrics(struct pr_log *log, enum pr_metrics_format format, struct pr_buf *out);
 
 struct pr_problems *pr_problems_new(void);
 void pr_problems_free(struct pr_problems *list);

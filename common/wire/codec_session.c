@@ -125,13 +125,16 @@ static void heartbeat_encode(struct wire_encoder *e, const struct wire_msg *m, P
     postrider__heartbeat__init(frame->heartbeat);
     frame->heartbeat->frames = m->heartbeat.frames;
     frame->heartbeat->sender_faults = pb_from(m->heartbeat.sender_faults);
+    frame->heartbeat->problems = pb_from(m->heartbeat.problems);
 }
 
 static int heartbeat_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
 {
     (void)d;
     WIRE_CHECK(frame->heartbeat->sender_faults.len <= WIRE_FAULTS_MAX, PR_ETOOBIG);
-    m->heartbeat = (struct wire_heartbeat){frame->heartbeat->frames, pb_slice(frame->heartbeat->sender_faults)};
+    WIRE_CHECK(frame->heartbeat->problems.len <= WIRE_FAULTS_MAX, PR_ETOOBIG);
+    m->heartbeat = (struct wire_heartbeat){frame->heartbeat->frames, pb_slice(frame->heartbeat->sender_faults),
+                                           pb_slice(frame->heartbeat->problems)};
     return 0;
 }
 

@@ -102,6 +102,7 @@ struct wire_hello_ok {
 struct wire_heartbeat {
     uint64_t frames; /* frames sent by this lane on the control socket since its last HELLO, before this one; 0: not given */
     struct pr_slice sender_faults; /* JSON, as an ingress lists them, <= WIRE_FAULTS_MAX; empty: no news */
+    struct pr_slice problems;      /* JSON (common/net/problems.h), <= WIRE_FAULTS_MAX; only lane 0 sends them; empty: none */
 };
 enum { WIRE_FAULTS_MAX = 512 * 1024 };
 

@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
+#include "common/net/problems.h"
 #include "deliverer/shell/worker_internal.h"
 
 enum { HELLO_MS = 100, HEARTBEAT_MS = 1000, SILENCE_MS = 4000, NODE_IN_IDENTITY = 20, NODES_MAX = 32 };
@@ -243,9 +244,18 @@ static bool say_hello(struct link *l, bool bulk)
     return try_send(l, bulk, &m);
 }
 
+static void send_heartbeat(struct link *l)
+{
+    struct pr_buf problems = {0};
+    if (l->w->index == 0)
+        pr_problems_json(l->w->node->log, &problems);
+    const struct wire_msg beat = {.type = WIRE_HEARTBEAT, .heartbeat = {.frames = l->sent, .problems = pr_buf_slice(&problems)}};
+    dlv_link_send(l, false, &beat);
+    pr_buf_fini(&problems);
+}
+
 static void tick(struct link *l, pr_mono now)
 {
-    const struct wire_msg beat = {.type = WIRE_HEARTBEAT, .heartbeat = {.frames = l->sent}};
     bool silent = l->registered && pr_mono_since(now, l->heard) > SILENCE_MS;
     bool slept = l->registered && pr_mono_since(now, l->last_beat) > SILENCE_MS;
     if (l->broken || silent || slept)
@@ -258,7 +268,7 @@ static void tick(struct link *l, pr_mono now)
         l->next_heartbeat = pr_mono_add(now, HEARTBEAT_MS);
         l->last_beat = now;
         if (l->registered)
-            dlv_link_send(l, false, &beat);
+            send_heartbeat(l);
     }
     /* The node knows the bulk socket only after control is registered, and it may connect later. HELLO serves as its
      * heartbeat. */

@@ -17,6 +17,7 @@
 #include "common/net/clock.h"
 #include "common/net/filewatch.h"
 #include "common/net/logfd.h"
+#include "common/net/problems.h"
 #include "common/sys/in_hand.h"
 #include "deliverer/shell/events.h"
 #include "deliverer/shell/metrics.h"
@@ -49,6 +50,7 @@ static void on_metrics(void *data, const struct pr_http_request *req, struct pr_
         pr_metric_set(p->node.metrics, DM_LOG_MESSAGES, i, 0, 0, (int64_t)lines[i]);
     uint64_t refused = pr_daemon_reload_failures(p->daemon) + __atomic_load_n(&p->refused_reloads, __ATOMIC_RELAXED);
     pr_metric_set(p->node.metrics, DM_CONFIG_RELOADS, 1, 0, 0, (int64_t)refused);
+    pr_problems_metrics(p->node.log, pr_http_metrics_format(req), &out->body);
     pr_http_metrics(req, p->node.metrics, out);
 }
 

@@ -295,3 +295,63 @@ groups:
           summary: "Consumer {{ $labels.consumer }} has missed events"
           description: "The log reached events.size and dropped them before the consumer had them."
           runbook_url: docs/runbooks.md#a-consumer-of-events-is-behind
+      - alert: PostriderMailStuck
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="mail_stuck"}) > 0
+        for: 0s
+        labels:
+          severity: critical
+        annotations:
+          summary: "Due mail has not moved for a minute"
+          description: "No limit, suspension or back-off explains it. `postrider status` names the destinations."
+          runbook_url: docs/runbooks.md#mail-is-stuck
+      - alert: PostriderDataDamaged
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind=~"replica_damaged|message_damaged"}) > 0
+        for: 0s
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} cannot read stored mail"
+          description: "A replica is rebuilt from the others; a single node sets the messages aside. Check the disk."
+          runbook_url: docs/runbooks.md#stored-mail-is-damaged
+      - alert: PostriderDelivererFailing
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="deliverer_failing"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The deliverer {{ $labels.instance }} fails where others succeed"
+          description: "The others do its work until its probes pass. Check its firewall, route and resolver."
+          runbook_url: docs/runbooks.md#a-deliverer-fails-where-others-succeed
+      - alert: PostriderLinkDown
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="link_down"}) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach another node"
+          description: "`postrider status` names both ends."
+          runbook_url: docs/runbooks.md#a-link-between-two-nodes-is-down
+      - alert: PostriderClockWrong
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="clock_wrong"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is wrong"
+          description: "The queue keeps its own time meanwhile. Check NTP."
+          runbook_url: docs/runbooks.md#the-clock-was-wrong
+      - alert: PostriderShortOfResources
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind=~"memory_low|files_low"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is short of memory or files"
+          description: "It takes less work until it has room again."
+          runbook_url: docs/runbooks.md#a-process-is-short-of-memory-or-files

@@ -432,3 +432,87 @@ tests:
         exp_samples:
           - labels: 'ALERTS{namespace="mail", consumer="shop", severity="critical", alertname="PostriderConsumerMissedEvents", alertstate="firing"}'
             value: 1
+
+  - name: PostriderMailStuck
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="mail_stuck"}'
+        values: 0x2 1x8
+      - series: 'postrider_problems{namespace="mail",instance="b",kind="certificate_expired"}'
+        values: 1x10
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderMailStuck", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="critical", alertname="PostriderMailStuck", alertstate="firing"}'
+            value: 1
+
+  - name: PostriderDataDamaged
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="replica_damaged"}'
+        values: 0x2 1x8
+      - series: 'postrider_problems{namespace="mail",instance="b",kind="certificate_expired"}'
+        values: 1x10
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderDataDamaged", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="critical", alertname="PostriderDataDamaged", alertstate="firing"}'
+            value: 1
+
+  - name: PostriderDelivererFailing
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="deliverer_failing"}'
+        values: 0x2 1x8
+      - series: 'postrider_problems{namespace="mail",instance="b",kind="certificate_expired"}'
+        values: 1x10
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderDelivererFailing", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderDelivererFailing", alertstate="firing"}'
+            value: 1
+
+  - name: PostriderLinkDown
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="link_down"}'
+        values: 0x2 1x8
+      - series: 'postrider_problems{namespace="mail",instance="b",kind="certificate_expired"}'
+        values: 1x10
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderLinkDown", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderLinkDown", alertstate="firing"}'
+            value: 1
+
+  - name: PostriderClockWrong
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="clock_wrong"}'
+        values: 0x2 1x8
+      - series: 'postrider_problems{namespace="mail",instance="b",kind="certificate_expired"}'
+        values: 1x10
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderClockWrong", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderClockWrong", alertstate="firing"}'
+            value: 1
+
+  - name: PostriderShortOfResources
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="files_low"}'
+        values: 0x2 1x8
+      - series: 'postrider_problems{namespace="mail",instance="b",kind="certificate_expired"}'
+        values: 1x10
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderShortOfResources", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderShortOfResources", alertstate="firing"}'
+            value: 1

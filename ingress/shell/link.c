@@ -9,6 +9,7 @@
  *      that was restored by itself. */
 #include "common/base/alloc.h"
 #include "common/net/clock.h"
+#include "common/net/problems.h"
 #include "common/wire/version.h"
 #include "ingress/shell/spool_internal.h"
 
@@ -203,16 +204,19 @@ static void on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg)
 static void send_heartbeat(struct spool_link *l, pr_mono now)
 {
     const struct spool_options *o = &l->spool->o;
-    struct pr_buf faults = {0};
+    struct pr_buf faults = {0}, problems = {0};
+    if (o->lane == 0)
+        pr_problems_json(o->log, &problems);
     if (o->sender_faults != NULL && pr_mono_since(now, l->last_faults) >= FAULTS_EVERY_MS) {
         o->sender_faults(o->data, &faults);
         l->last_faults = now;
     }
-    const struct wire_msg beat = {.type = WIRE_HEARTBEAT, .heartbeat = {l->sent, pr_buf_slice(&faults)}};
+    const struct wire_msg beat = {.type = WIRE_HEARTBEAT, .heartbeat = {l->sent, pr_buf_slice(&faults), pr_buf_slice(&problems)}};
     l->last_heartbeat = now;
     if (!ing_link_send(l, false, &beat, NULL))
         ing_link_down(l, "disconnected", false);
     pr_buf_fini(&faults);
+    pr_buf_fini(&problems);
 }
 
 void ing_link_tick(struct spool_link *l, pr_mono now)

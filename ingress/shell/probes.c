@@ -6,6 +6,7 @@
 #include "common/http/probes.h"
 #include "common/net/daemon_bus.h"
 #include "common/net/logfd.h"
+#include "common/net/problems.h"
 #include "ingress/shell/milter_board.h"
 #include "ingress/shell/node_internal.h"
 #include "ingress/shell/senders.h"
@@ -104,6 +105,7 @@ static void on_metrics(void *data, const struct pr_http_request *req, struct pr_
     pr_metric_set(m, IM_SHARDS, 1, 0, 0, (int64_t)(shards - can));
     pr_metric_set(m, IM_MEMORY, 0, 0, 0, (int64_t)budget_used(&n->shared.budget));
     pr_metric_set(m, IM_CONFIG_RELOADS, 1, 0, 0, (int64_t)pr_daemon_reload_failures(n->daemon) + atomic_load(&n->policy_failures));
+    pr_problems_metrics(n->shared.log, pr_http_metrics_format(req), &out->body);
     pr_http_metrics(req, m, out);
 }
 

@@ -1,6 +1,7 @@
 /* Collects the state of this node's queue for metrics, status and flow. The routes are in api_routes.c. */
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/problem_list.h"
 #include "scheduler/api/warmups.h"
 
 #include <stdio.h>
@@ -312,6 +313,8 @@ void sched_api_status(void *data, const struct pr_http_request *req, struct pr_h
                   (unsigned long long)t.held, (unsigned long long)t.messages, (unsigned long long)t.bytes,
                   (unsigned long long)t.ready_age_ms, (unsigned long long)atomic_load(&n->commit_us));
     write_peers(n, b);
+    pr_buf_str(b, ",\"problems\":");
+    sched_api_write_problems(n, b);
     struct pr_config *c = sched_node_config(n);
     bool inbox = c->admin.inbox.host != NULL || c->admin.inbox.unix_path != NULL;
     pr_config_unref(c);

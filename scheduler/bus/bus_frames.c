@@ -147,7 +147,7 @@ static void on_frame(struct bus_server *b, struct sched_shard_post *item)
     l->last_seen = pr_clock_now().mono;
     item->from.lane_id = l->facts.lane_id;
     if (item->msg.type == WIRE_HEARTBEAT) {
-        sched_bus_note_faults(b, l, item->msg.heartbeat.sender_faults);
+        sched_bus_note_heartbeat(b, l, &item->msg.heartbeat);
         sched_shard_post_free(item);
     } else if (item->msg.type == WIRE_GATE_REQ && l->facts.role == WIRE_ROLE_DELIVERER) {
         sched_bus_on_gate_request(b, l, item);

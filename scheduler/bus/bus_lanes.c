@@ -69,6 +69,7 @@ void sched_bus_lane_free(struct lane *l)
     for (size_t i = 0; i < l->n_early; i++)
         sched_shard_post_free(l->early[i]);
     pr_buf_fini(&l->sender_faults);
+    pr_buf_fini(&l->problems);
     pr_free(l);
 }
 
@@ -200,13 +201,15 @@ bool sched_bus_frames_lost(struct bus_server *b, struct lane *l, const struct sc
     return true;
 }
 
-void sched_bus_note_faults(struct bus_server *b, struct lane *l, struct pr_slice list)
+void sched_bus_note_heartbeat(struct bus_server *b, struct lane *l, const struct wire_heartbeat *beat)
 {
-    if (list.len == 0 || l->facts.role != WIRE_ROLE_INGRESS)
-        return;
     pthread_mutex_lock(&b->lock);
-    pr_buf_clear(&l->sender_faults);
-    pr_buf_add(&l->sender_faults, list);
+    if (beat->sender_faults.len > 0 && l->facts.role == WIRE_ROLE_INGRESS) {
+        pr_buf_clear(&l->sender_faults);
+        pr_buf_add(&l->sender_faults, beat->sender_faults);
+    }
+    pr_buf_clear(&l->problems);
+    pr_buf_add(&l->problems, beat->problems);
     pthread_mutex_unlock(&b->lock);
 }
 

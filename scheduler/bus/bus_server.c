@@ -300,6 +300,17 @@ void sched_bus_server_faults(struct bus_server *b, void (*each)(void *data, stru
     pthread_mutex_unlock(&b->lock);
 }
 
+void sched_bus_server_problems(struct bus_server *b, void (*each)(void *data, const struct lane_facts *of, struct pr_slice list),
+                               void *data)
+{
+    size_t it = 0;
+    pthread_mutex_lock(&b->lock);
+    for (const struct lane *l; (l = pr_map_next(&b->by_routing, &it, NULL)) != NULL;)
+        if (l->problems.len > 0)
+            each(data, &l->facts, pr_buf_slice(&l->problems));
+    pthread_mutex_unlock(&b->lock);
+}
+
 size_t sched_bus_server_gate(struct bus_server *b, struct bus_gate_view *out, size_t max)
 {
     pthread_mutex_lock(&b->lock);

@@ -52,6 +52,10 @@ size_t sched_bus_server_lanes(struct bus_server *b, struct bus_lane_view *out, s
 /* What each ingress has said of faulty senders, as JSON; borrowed until return. No call into the bus from `each`. */
 void sched_bus_server_faults(struct bus_server *b, void (*each)(void *data, struct pr_slice list), void *data);
 
+/* Likewise the problems of each ingress and deliverer that has some (common/net/problems.h). */
+void sched_bus_server_problems(struct bus_server *b, void (*each)(void *data, const struct lane_facts *of, struct pr_slice list),
+                               void *data);
+
 /* A destination's state in its gate. */
 struct bus_gate_view {
     char destination[256];

@@ -24,6 +24,7 @@ struct lane {
     char bulk_routing[PR_BUS_PEER_MAX];
     uint8_t bulk_len;
     struct pr_buf sender_faults; /* as the ingress has listed them */
+    struct pr_buf problems;      /* of its process, by its last heartbeat */
     struct sched_shard_post
         *early[EARLY_MAX]; /* gate requests that arrived before the lane's record was committed there */
     size_t n_early;
@@ -67,8 +68,8 @@ void sched_bus_tell_shards(struct bus_server *b, const struct lane *l, enum shar
 struct lane *sched_bus_lane_by_id(struct bus_server *b, uint32_t lane_id);
 /* Counts the frame. True: earlier frames are missing, and the lane has been dropped */
 bool sched_bus_frames_lost(struct bus_server *b, struct lane *l, const struct sched_shard_post *item);
-/* Keeps the list for operators; empty: no news. */
-void sched_bus_note_faults(struct bus_server *b, struct lane *l, struct pr_slice list);
+/* Keeps its lists for operators. */
+void sched_bus_note_heartbeat(struct bus_server *b, struct lane *l, const struct wire_heartbeat *beat);
 void sched_bus_drop_silent_lanes(struct bus_server *b, pr_mono now);
 void sched_bus_lane_free(struct lane *l);
 

@@ -16,6 +16,17 @@ function amount(ms) {
   return [n < 9.95 && n % 1 ? n.toFixed(1) : String(Math.round(n)), unit];
 }
 
+/* Returns the note for the health tile. An ingress or deliverer reports its problems to every scheduler. */
+function drawProblems(status) {
+  const list = [...new Map(status.flatMap(s => s.value.problems || []).map(p => [JSON.stringify([p.role, p.node, p.kind, p.subject]), p])).values()];
+  const rows = list.map(p => h('tr', {},
+    h('td', { class: 'full' }, `${p.role} ${p.node}`, h('p', { class: 'why' }, p.text), h('code', {}, p.runbook)),
+    h('td', { class: 'n', 'data-head': 'For' }, span(p.age_ms))));
+  replaceTable($('problem-list'), rows.length ? table('cards', [['Where, and what is wrong'], ['For', 'n']], rows) : '');
+  $('problems').hidden = rows.length === 0;
+  return [...new Set(list.map(p => p.kind.replaceAll('_', ' ')))].join(', ');
+}
+
 function drawStrip(status, flows) {
   const sum = key => flows.reduce((n, f) => n + f.value.rates[key], 0);
   const queue = key => status.reduce((n, s) => n + s.value.queue[key], 0);
@@ -23,9 +34,10 @@ function drawStrip(status, flows) {
   const peers = new Set(status.flatMap(s => s.value.peers.map(p => p.role)));
   const led = new Set(status.flatMap(s => s.value.shards.filter(x => x.leader).map(x => x.shard)));
   const shards = Math.max(...status.map(s => s.value.shards.length)), aside = status.reduce((n, s) => n + (s.value.quarantined || 0), 0);
+  const problems = drawProblems(status);
   const trouble = status.find(s => s.value.admission >= 4) ? 'disk nearly full' : led.size < shards ? `${plural(shards - led.size, 'shard')} without a leader`
     : !peers.has('deliverer') ? 'no deliverer' : !peers.has('ingress') ? 'no ingress' : state.missing.length ? `${state.missing.join(', ')} silent`
-    : aside > 0 ? `${plural(aside, 'message')} in quarantine` : '';
+    : problems ? problems : aside > 0 ? `${plural(aside, 'message')} in quarantine` : '';
   const part = key => tried > 0 ? rate(100 * sum(key) / tried) : '0';
   const safe = Math.max(...status.map(s => s.value.commit_us)) / 1000, due = Math.max(...status.map(s => s.value.queue.due_ms));
   const going = queue('ready') + queue('inflight'), held = queue('held');

@@ -6,6 +6,7 @@
 #include "deploy/cli/commands.h"
 #include "deploy/cli/duration.h"
 #include "deploy/cli/fanout.h"
+#include "deploy/cli/problems.h"
 #include "deploy/cli/table.h"
 #include "deploy/cli/merged_list.h"
 
@@ -142,6 +143,7 @@ static void print_status(const struct cli *c, const json_t *o, struct pr_buf *ou
     cli_table_print(&t, out);
     cli_table_fini(&t);
     queue_line(o, nodes, out);
+    cli_problems_print(nodes, out);
     json_decref(nodes);
 }
 

@@ -20,8 +20,19 @@
 #include "deploy/cli/duration.h"
 #include "deploy/cli/file.h"
 #include "deploy/cli/net.h"
+#include "deploy/cli/problems.h"
 
 enum { WAIT_MS = 3000, FILES_WANTED = 16384, STATUS_MAX = 65536, PEM_MAX = 1 << 20, RENEW_DAYS = 14 };
+
+static void check_problems(struct doctor *d, const json_t *nodes)
+{
+    json_t *list = cli_problems_of(nodes), *p;
+    size_t i;
+    json_array_foreach(list, i, p)
+        cli_doctor_find(d, cli_api_str(p, "kind"), DOCTOR_BAD, cli_api_str(p, "runbook"), "%s %s: %s", cli_api_str(p, "role"),
+                        cli_api_str(p, "node"), cli_api_str(p, "text"));
+    json_decref(list);
+}
 
 static void check_schedulers(struct doctor *d)
 {
@@ -53,6 +64,7 @@ static void check_schedulers(struct doctor *d)
                 "%llu messages on %s are held because a process ended each time it handled them",
                 (unsigned long long)cli_api_num(node, "quarantined"), cli_api_str(node, "node"));
     }
+    check_problems(d, nodes);
     if (d->api.missing > 0)
         cli_doctor_find(d, "scheduler", DOCTOR_BAD,
                         "see whether these machines run, and whether admin addresses in cluster.nodes are reachable",
