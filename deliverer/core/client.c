@@ -33,11 +33,6 @@ static const char *const timeout_texts[MAIL_STAGE_NR] = {
 void dlv_client_act(struct dlv_client *c, enum dlv_client_action_type type, struct dlv_mail *mail)
 {
     struct dlv_client_out *out = c->out;
-    /* If the peer answers early, one step can contain several ends of content of one mail; one DOT action is enough. */
-    if (type == DLV_DO_DOT)
-        for (size_t i = 0; i < out->n; i++)
-            if (out->actions[i].type == DLV_DO_DOT && out->actions[i].mail == mail)
-                return;
     pr_assert(out->n < DLV_CLIENT_ACTIONS_MAX);
     out->actions[out->n++] = (struct dlv_client_action){.type = type, .mail = mail};
     if (type == DLV_DO_WANT_CHUNK)
@@ -142,6 +137,7 @@ static void attacked(struct dlv_client *c)
     dlv_client_fail(c, DLV_CLOSE_TLS, &v);
 }
 
+/* Nothing is sent before all of the bytes are read, because they cannot answer a command that follows them. */
 static void on_bytes(struct dlv_client *c, struct pr_slice in)
 {
     while (in.len > 0 && !closed(c)) {
@@ -150,6 +146,8 @@ static void on_bytes(struct dlv_client *c, struct pr_slice in)
             attacked(c);
             return;
         }
+        if (c->parser.size == 0)
+            c->unasked = pipeline_outstanding(&c->p) == 0;
         if (pr_mail_reply_parse(&c->parser, in, &used) != 0) {
             struct dlv_verdict v = dlv_verdict_make(dlv_client_stage(c), 0, PR_SLICE_LIT("the remote host does not speak SMTP"));
             dlv_client_fail(c, DLV_CLOSE_PROTOCOL, &v);
@@ -158,10 +156,8 @@ static void on_bytes(struct dlv_client *c, struct pr_slice in)
         in = pr_slice_from(in, used);
         if (!c->parser.done)
             continue;
-        if (!dlv_farewell_reply(c, c->parser.code, pr_buf_slice(&c->parser.text)))
-            dlv_client_on_reply(c, c->parser.code, pr_buf_slice(&c->parser.text));
+        dlv_client_on_reply(c, c->parser.code, pr_buf_slice(&c->parser.text));
         pr_mail_reply_parser_clear(&c->parser);
-        dlv_pipeline_advance(c);
     }
     if (pr_sm_state(&c->sm) == ST_TLS) {
         client_touch(c);
@@ -188,10 +184,6 @@ static void on_tls_up(struct dlv_client *c)
 static void on_gone(struct dlv_client *c, const struct dlv_client_event *ev)
 {
     unsigned state = pr_sm_state(&c->sm);
-    if (c->leaving) {
-        dlv_farewell_over(c);
-        return;
-    }
     if (ev->type == DLV_EV_TLS_FAILED || (ev->bytes.len > 0 && state == ST_CONNECTING)) {
         struct dlv_verdict v = dlv_verdict_make(dlv_client_stage(c), 0, ev->bytes);
         dlv_client_fail(c, ev->type == DLV_EV_TLS_FAILED ? DLV_CLOSE_TLS : DLV_CLOSE_LOST, &v);
@@ -246,6 +238,7 @@ static uint64_t cmd_timeout(const struct dlv_client *c, const struct cmd *cmd)
     case CMD_BDAT:
     case CMD_BDAT_LAST:
         return c->txns[cmd->txn].doubted || c->txns[cmd->txn].hollow ? c->o.dot_ms : c->o.block_ms;
+    case CMD_CONFIRM:
     case CMD_QUIT:
         return c->o.quit_ms;
     case CMD_NR:
@@ -261,8 +254,6 @@ static pr_mono deadline(struct dlv_client *c)
         return PR_MONO_NEVER;
     if (state == ST_TLS)
         return pr_mono_add(c->since, c->o.tls_ms);
-    if (c->leaving)
-        return pr_mono_add(c->since, c->o.quit_ms);
     if (pipeline_outstanding(&c->p) > 0)
         return pr_mono_add(c->since, cmd_timeout(c, pipeline_head(&c->p)));
     if (front_txn(c)->state == TXN_CONTENT)
@@ -274,10 +265,6 @@ static void on_time(struct dlv_client *c)
 {
     if (c->now.ms < c->deadline.ms)
         return;
-    if (c->leaving) {
-        dlv_farewell_over(c);
-        return;
-    }
     unsigned state = pr_sm_state(&c->sm);
     /* Some firewalls and hosts drop what arrives together with the command they are answering, so the next connection
      * does without PIPELINING. */
@@ -355,7 +342,6 @@ void dlv_client_free(struct dlv_client *c)
         return;
     pr_mail_reply_parser_fini(&c->parser);
     pr_buf_fini(&c->text);
-    pr_buf_fini(&c->farewell);
     pr_buf_wipe(&c->auth_line);
     pr_free(c);
 }

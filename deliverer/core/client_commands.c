@@ -148,6 +148,7 @@ void dlv_client_enter(struct dlv_client *c, const struct cmd *cmd)
     struct txn *t = &c->txns[cmd->txn];
     switch ((enum cmd_kind)cmd->kind) {
     case CMD_EHLO:
+    case CMD_CONFIRM:
         say_hello(c, c->o.lmtp ? "LHLO" : "EHLO", out);
         break;
     case CMD_HELO:
@@ -175,16 +176,13 @@ void dlv_client_enter(struct dlv_client *c, const struct cmd *cmd)
     case CMD_DATA:
         pr_buf_str(out, "DATA\r\n");
         break;
-    case CMD_BDAT_LAST: /* was sent with the envelope */
-        dlv_txn_doubt(c, t);
-        dlv_content_append(t, t->mail->content, true, out);
-        break;
     case CMD_QUIT:
         pr_buf_str(out, "QUIT\r\n");
         break;
     case CMD_GREETING:
     case CMD_BODY:
     case CMD_BDAT:
+    case CMD_BDAT_LAST:
     case CMD_NR:
         pr_unreachable();
     }

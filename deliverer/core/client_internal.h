@@ -1,6 +1,6 @@
 /* client_internal.h - the inside of the client, shared by its files:
  *   client.c (events, deadlines), login.c (AUTH), state.c (table), pipeline.c (two cursors), client_commands.c (writes commands),
- *   client_replies.c (handles replies), farewell.c (421 to one of several recipients), transaction.c (one mail on the
+ *   client_replies.c (handles replies), in_step.c (surplus replies), transaction.c (one mail on the
  *   connection), content.c (the bytes between DATA and its end). */
 #ifndef PR_DELIVERER_CORE_CLIENT_INTERNAL_H
 #define PR_DELIVERER_CORE_CLIENT_INTERNAL_H
@@ -35,13 +35,14 @@ enum cmd_kind {
     CMD_BODY, /* the content and its final dot */
     CMD_BDAT, /* a chunk that is not the last */
     CMD_BDAT_LAST,
+    CMD_CONFIRM, /* EHLO or LHLO once more (in_step.c) */
     CMD_QUIT,
     CMD_NR,
 };
 
 struct cmd {
     uint8_t kind; /* enum cmd_kind */
-    uint8_t txn;  /* index into txns, for MAIL to BDAT_LAST */
+    uint8_t txn;  /* index into txns, for MAIL to CONFIRM */
     uint8_t slot; /* RCPT: index into the transaction's recipients */
 };
 
@@ -62,16 +63,20 @@ enum txn_state { TXN_FREE, TXN_ENVELOPE, TXN_CONTENT, TXN_DOT };
 enum rcpt_state {
     RCPT_WAITING,
     RCPT_ACCEPTED,
-    RCPT_TURNED_AWAY, /* answered 421 while `leaving` */
-    RCPT_DONE,        /* decided, or left for the next transaction */
+    RCPT_DONE, /* decided, or left for the next transaction */
 };
 
 /* How the content is sent to this peer. */
 struct content_plan {
-    bool bdat;
-    bool raw; /* BINARYMIME: unchanged */
+    bool bdat; /* BINARYMIME: unchanged */
     enum mail_body_type body;
     bool smtputf8;
+};
+
+struct txn_step {
+    bool was_open[DLV_RCPTS_MAX]; /* by index in the group, when the transaction began */
+    bool taken, refused;          /* kinds of replies since the last proof of being in step */
+    bool confirming;              /* all expected replies are in */
 };
 
 struct txn {
@@ -93,8 +98,8 @@ struct txn {
     unsigned said; /* enum dlv_cap bits whose parameters MAIL used */
     uint32_t seq;  /* the next chunk to ask for */
     unsigned lmtp_next; /* slot of the next reply */
+    struct txn_step step;
     struct mail_dot_encoder dot;
-    struct mail_crlf_encoder crlf;
 };
 
 struct dlv_client {
@@ -113,15 +118,14 @@ struct dlv_client {
     bool said_quit;  /* behind a final dot, before the reply to that */
     bool needs_rset; /* the peer still has a transaction open */
     bool spare;      /* the connection ends without any fault of its mails */
-    bool leaving;    /* the peer said 421 to a recipient, but may go on and take the content for others (farewell.c) */
-    struct pr_buf farewell; /* the text of that 421 */
+    bool unasked;    /* the reply being read began while no command was waiting for one */
+    uint64_t peer_name; /* hash of the name in the reply to EHLO */
     unsigned without;  /* extensions offered but refused */
     unsigned suspects; /* extensions left out for the present mail, which may pass without them */
     bool rcpt_suspect; /* DSN is among the suspects because of RCPT */
     unsigned mails;
     pr_mono now;        /* of the event */
     pr_mono since;      /* time of the last progress: deadlines count from it */
-    pr_mono last_reply;
     pr_mono deadline;
     enum dlv_close_reason reason;
     struct dlv_verdict verdict;
@@ -162,11 +166,16 @@ void dlv_pipeline_advance(struct dlv_client *c);
 /* client_commands.c */
 void dlv_client_enter(struct dlv_client *c, const struct cmd *cmd);
 
-/* farewell.c */
-/* True: the reply is dealt with. */
-bool dlv_farewell_reply(struct dlv_client *c, uint16_t code, struct pr_slice text);
-/* While `leaving`: the peer has closed the connection or is silent, so it has taken nothing. */
-void dlv_farewell_over(struct dlv_client *c);
+/* in_step.c */
+void dlv_step_greeted(struct dlv_client *c, struct pr_slice text);
+void dlv_step_begin(struct txn *t);
+/* This reply cannot belong to the command that is waiting, or none is. Ends the connection. */
+void dlv_step_lost(struct dlv_client *c, enum mail_stage stage, uint16_t code, struct pr_slice text);
+bool dlv_step_needs_proof(const struct dlv_client *c, const struct txn *t);
+void dlv_step_note(struct txn *t, uint16_t code);
+/* Asks for the proof. Until it comes, all replies but 421 go to dlv_step_reply. */
+void dlv_step_confirm(struct dlv_client *c, struct txn *t);
+void dlv_step_reply(struct dlv_client *c, uint16_t code, struct pr_slice text, bool asked);
 
 /* client_replies.c */
 void dlv_client_on_reply(struct dlv_client *c, uint16_t code, struct pr_slice text);
@@ -213,6 +222,5 @@ void dlv_content_init(struct txn *t);
 /* Appends one part of the content as the plan says, after the prefix if it is the first. For DATA it doubles dots, and
  * adds the final dot if last; for BDAT it writes the command before the bytes. */
 void dlv_content_append(struct txn *t, struct pr_slice bytes, bool last, struct pr_buf *out);
-enum { CONTENT_EARLY_MAX = 128 * 1024 };
 
 #endif

@@ -36,6 +36,7 @@ static enum mail_stage cmd_stage(const struct dlv_client *c, const struct cmd *c
     case CMD_BODY:
     case CMD_BDAT:
     case CMD_BDAT_LAST:
+    case CMD_CONFIRM:
         /* Before the end of the content nothing can have been delivered. */
         return c->txns[cmd->txn].doubted ? MAIL_STAGE_BODY : MAIL_STAGE_DATA;
     case CMD_NR:
@@ -73,7 +74,7 @@ static void client_replies_fail(struct dlv_client *c, enum dlv_close_reason reas
 
 static void out_of_step(struct dlv_client *c, enum mail_stage stage, const struct reply *r)
 {
-    client_replies_fail(c, DLV_CLOSE_PROTOCOL, stage, r);
+    dlv_step_lost(c, stage, r->code, r->text);
 }
 
 void dlv_client_ready(struct dlv_client *c)
@@ -111,6 +112,7 @@ static void on_ehlo(struct dlv_client *c, const struct reply *r)
         client_replies_fail(c, negative(r) ? DLV_CLOSE_REFUSED : DLV_CLOSE_PROTOCOL, MAIL_STAGE_EHLO, r);
         return;
     }
+    dlv_step_greeted(c, r->text);
     dlv_caps_parse(r->text, &c->caps);
     c->caps.bits &= ~c->without;
     if (!c->tls_up && c->o.tls != DLV_TLS_NEVER && cap(c, DLV_CAP_STARTTLS)) {
@@ -211,8 +213,9 @@ static void on_mail(struct dlv_client *c, struct txn *t, const struct reply *r)
         return;
     }
     enum pr_mail_fault fault = pr_mail_fault(MAIL_STAGE_MAIL, r->code, r->text);
-    dlv_txn_undoubt(t);
-    if (fault == MAIL_FAULT_CONNECTION && c->mails > 0) {
+    /* Without PIPELINING no later reply would show that this refusal is a second reply to the previous mail. */
+    bool unproven = r->code >= 500 && !cap(c, DLV_CAP_PIPELINING);
+    if ((fault == MAIL_FAULT_CONNECTION || unproven) && c->mails > 0) {
         used_up(c, r);
         return;
     }
@@ -258,16 +261,10 @@ static bool rcpt_plainer(struct dlv_client *c, struct txn *t, size_t slot, const
 static bool rcpt_later(struct dlv_client *c, struct txn *t, size_t slot, const struct reply *r)
 {
     enum pr_mail_fault fault = pr_mail_fault(MAIL_STAGE_RCPT, r->code, r->text);
-    if (t->doubted && fault == MAIL_FAULT_COMMAND)
-        dlv_client_do_without(c, DLV_CAP_PIPELINING); /* the content has been sent, perhaps for other recipients, so this
-                                                   * connection continues */
-    if (too_many(t, r) || rcpt_plainer(c, t, slot, r) || (t->doubted && fault == MAIL_FAULT_COMMAND)) {
+    if (too_many(t, r) || rcpt_plainer(c, t, slot, r)) {
         t->rcpt_states[slot] = RCPT_DONE;
-        t->mail->results[t->rcpts[slot]].in_doubt = false;
         return true;
     }
-    if (t->doubted)
-        return false;
     if (fault == MAIL_FAULT_CONNECTION && c->mails > 0 && t->accepted == 0)
         used_up(c, r);
     else if (fault == MAIL_FAULT_COMMAND)
@@ -277,7 +274,8 @@ static bool rcpt_later(struct dlv_client *c, struct txn *t, size_t slot, const s
 
 static void on_rcpt(struct dlv_client *c, struct txn *t, size_t slot, const struct reply *r)
 {
-    if (!positive(r) && !negative(r)) {
+    /* A recipient is accepted although MAIL was refused: that refusal was a second reply to the previous mail. */
+    if (positive(r) ? !t->opened && c->mails > 0 : !negative(r)) {
         out_of_step(c, MAIL_STAGE_RCPT, r);
         return;
     }
@@ -299,6 +297,7 @@ static void on_rcpt(struct dlv_client *c, struct txn *t, size_t slot, const stru
             dlv_client_passed_without(c, DLV_CAP_DSN);
         return;
     }
+    dlv_step_note(t, r->code);
     if (rcpt_later(c, t, slot, r))
         return;
     t->rcpt_states[slot] = RCPT_DONE;
@@ -314,10 +313,10 @@ static void on_data(struct dlv_client *c, struct txn *t, const struct reply *r)
             struct dlv_verdict v = dlv_verdict_cancelled();
             dlv_client_fail(c, DLV_CLOSE_ABORTED, &v);
         } else if (wanted) {
-            dlv_txn_content(c, t);
+            t->step.refused = false; /* the envelope is confirmed; dlv_pipeline_advance sends the content */
         } else if (c->o.lmtp) {
             /* RFC 2033 4.2: the server should have refused DATA; the number of replies that would follow is unknown. */
-            out_of_step(c, MAIL_STAGE_DATA, r);
+            client_replies_fail(c, DLV_CLOSE_PROTOCOL, MAIL_STAGE_DATA, r);
         } else {
             dlv_txn_hollow(c, t);
         }
@@ -329,6 +328,11 @@ static void on_data(struct dlv_client *c, struct txn *t, const struct reply *r)
     }
     if (wanted && r->code >= 500 && pr_mail_fault(MAIL_STAGE_DATA, r->code, r->text) != MAIL_FAULT_MAIL) {
         lost_track(c, MAIL_STAGE_DATA, r, DLV_CAP_PIPELINING);
+        return;
+    }
+    /* After a surplus reply this would be the refusal of the last recipient only. A new connection tells. */
+    if (wanted && r->code >= 500 && t->n > 1 && c->mails > 0) {
+        out_of_step(c, MAIL_STAGE_DATA, r);
         return;
     }
     struct dlv_verdict v = verdict_of(c, MAIL_STAGE_DATA, r);
@@ -383,6 +387,7 @@ static bool on_end(struct dlv_client *c, struct txn *t, const struct reply *r)
         dlv_client_fail(c, DLV_CLOSE_PROTOCOL, &v);
         return false;
     }
+    dlv_step_note(t, r->code);
     /* RFC 2033 4.2: one reply for each recipient that was accepted, in order. */
     if (c->o.lmtp && t->accepted > 0) {
         decide_next_lmtp(t, &v);
@@ -417,7 +422,6 @@ static void on_chunk(struct dlv_client *c, struct txn *t, const struct reply *r)
 /* The end of the content. LMTP sends several replies: returns true when the command still waits for some. */
 static bool end_of_content(struct dlv_client *c, struct txn *t, const struct reply *r)
 {
-    /* A BDAT sent with the envelope is complete, whatever the replies to the envelope were. */
     if (!t->doubted && !t->hollow && pipeline_head(&c->p)->kind == CMD_BODY) {
         on_early_end(c, t, r);
         return false;
@@ -438,10 +442,12 @@ static bool end_of_content(struct dlv_client *c, struct txn *t, const struct rep
         client_touch(c);
         return true;
     }
-    enum cmd_kind kind = (enum cmd_kind)pipeline_head(&c->p)->kind;
     dlv_pipeline_answered(c);
-    /* RFC 5321 4.1.1.4: the end of data ends the transaction, whatever the reply. A refused BDAT leaves it open. */
-    dlv_txn_finish(c, t, kind == CMD_BODY || positive(r));
+    /* RFC 5321 4.1.1.4: the end of data ends the transaction, whatever the reply. */
+    if (dlv_step_needs_proof(c, t))
+        dlv_step_confirm(c, t);
+    else
+        dlv_txn_finish(c, t, true);
     return true;
 }
 
@@ -470,6 +476,7 @@ static void on_transaction_reply(struct dlv_client *c, const struct cmd *cmd, co
     case CMD_XFORWARD:
     case CMD_BODY:
     case CMD_BDAT_LAST:
+    case CMD_CONFIRM:
     case CMD_QUIT:
     case CMD_NR:
         pr_unreachable();
@@ -492,9 +499,16 @@ static void on_quit(struct dlv_client *c)
 void dlv_client_on_reply(struct dlv_client *c, uint16_t code, struct pr_slice text)
 {
     struct reply r = {code, text};
-    c->last_reply = c->now;
-    if (pipeline_outstanding(&c->p) == 0) {
-        client_replies_fail(c, code == 421 ? DLV_CLOSE_SHUTDOWN : DLV_CLOSE_PROTOCOL, dlv_client_stage(c), &r);
+    bool asked = !c->unasked && pipeline_outstanding(&c->p) > 0;
+    if (code != 421 && front_txn(c)->state == TXN_DOT && front_txn(c)->step.confirming) {
+        dlv_step_reply(c, code, text, asked);
+        return;
+    }
+    if (!asked) {
+        if (code == 421)
+            client_replies_fail(c, DLV_CLOSE_SHUTDOWN, dlv_client_stage(c), &r);
+        else
+            out_of_step(c, dlv_client_stage(c), &r);
         return;
     }
     struct cmd cmd = *pipeline_head(&c->p);
@@ -507,7 +521,7 @@ void dlv_client_on_reply(struct dlv_client *c, uint16_t code, struct pr_slice te
         return;
     }
     if (code == 421) {
-        if (cmd.kind == CMD_MAIL || cmd.kind == CMD_RCPT || cmd.kind == CMD_BDAT)
+        if (cmd.kind == CMD_BDAT)
             dlv_txn_undoubt(&c->txns[cmd.txn]);
         client_replies_fail(c, DLV_CLOSE_SHUTDOWN, cmd_stage(c, &cmd), &r);
         return;
@@ -542,6 +556,7 @@ void dlv_client_on_reply(struct dlv_client *c, uint16_t code, struct pr_slice te
         break;
     case CMD_BODY:
     case CMD_BDAT_LAST:
+    case CMD_CONFIRM:
     case CMD_QUIT:
     case CMD_NR:
         pr_unreachable();

@@ -4,8 +4,6 @@
  * (dlv_mail_needs). Content that could not be converted fails permanently: 8-bit content without 8BITMIME (5.6.3, RFC
  * 6152), binary content without BINARYMIME (5.6.1, RFC 3030), UTF-8 addresses or headers without SMTPUTF8 (5.6.7, RFC
  * 6531). */
-#include <stdio.h>
-
 #include "deliverer/core/client_internal.h"
 
 static bool content_refuse(const char *enhanced, const char *text, struct dlv_verdict *ret)
@@ -18,7 +16,7 @@ static bool plan_body(const struct dlv_client *c, const struct dlv_mail *m, cons
                       struct dlv_verdict *v)
 {
     if (m->envelope->body == MAIL_BODY_BINARYMIME && cap(c, DLV_CAP_BINARYMIME)) {
-        plan->raw = plan->bdat = true;
+        plan->bdat = true;
         plan->body = MAIL_BODY_BINARYMIME;
         return true;
     }
@@ -34,7 +32,7 @@ bool dlv_content_plan(const struct dlv_client *c, const struct dlv_mail *m, stru
 {
     const struct mail_envelope *e = m->envelope;
     struct dlv_facts f = m->facts.known ? m->facts : dlv_mail_look(m);
-    *ret = (struct content_plan){.bdat = cap(c, DLV_CAP_CHUNKING) && !c->o.lmtp};
+    *ret = (struct content_plan){.bdat = false};
     if (c->caps.size_max > 0 && m->size_bytes + m->prefix.len > c->caps.size_max)
         return content_refuse("5.3.4", "the message is larger than the remote host takes", ret_verdict);
     if (e->smtputf8 || !pr_is_ascii(e->sender)) {
@@ -48,40 +46,7 @@ bool dlv_content_plan(const struct dlv_client *c, const struct dlv_mail *m, stru
 void dlv_content_init(struct txn *t)
 {
     pr_mail_dot_encoder_init(&t->dot);
-    pr_mail_crlf_encoder_init(&t->crlf);
     t->begun = false;
-}
-
-static void append_text(struct txn *t, struct pr_slice prefix, struct pr_slice bytes, bool last, struct pr_buf *out)
-{
-    pr_buf_add(out, prefix);
-    if (t->plan.raw) {
-        pr_buf_add(out, bytes);
-        return;
-    }
-    pr_mail_crlf_encode(&t->crlf, bytes, out);
-    if (last)
-        pr_mail_crlf_finish(&t->crlf, out);
-}
-
-/* The size precedes the bytes but is known only after they are encoded. So this writes the unencoded size, which is
- * nearly always right, and corrects it if not. */
-static void append_bdat(struct txn *t, struct pr_slice prefix, struct pr_slice bytes, bool last, struct pr_buf *out)
-{
-    const char *end = last ? " LAST\r\n" : "\r\n";
-    size_t start = out->len, guess = prefix.len + bytes.len;
-    pr_buf_printf(out, "BDAT %zu%s", guess, end);
-    size_t head = out->len - start;
-    append_text(t, prefix, bytes, last, out);
-    size_t n = out->len - start - head;
-    if (n == guess)
-        return;
-    char line[48];
-    size_t right = (size_t)snprintf(line, sizeof line, "BDAT %zu%s", n, end);
-    (void)pr_buf_reserve(out, right);
-    memmove(out->ptr + start + right, out->ptr + start + head, n);
-    memcpy(out->ptr + start, line, right);
-    out->len = start + right + n;
 }
 
 void dlv_content_append(struct txn *t, struct pr_slice bytes, bool last, struct pr_buf *out)
@@ -90,7 +55,9 @@ void dlv_content_append(struct txn *t, struct pr_slice bytes, bool last, struct 
     t->begun = true;
     (void)pr_buf_reserve(out, prefix.len + bytes.len + bytes.len / 64 + 64);
     if (t->plan.bdat) {
-        append_bdat(t, prefix, bytes, last, out);
+        pr_buf_printf(out, "BDAT %zu%s\r\n", prefix.len + bytes.len, last ? " LAST" : "");
+        pr_buf_add(out, prefix);
+        pr_buf_add(out, bytes);
         return;
     }
     pr_mail_dot_encode(&t->dot, prefix, out);

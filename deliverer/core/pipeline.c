@@ -5,7 +5,7 @@
 
 static bool of_txn(enum cmd_kind kind)
 {
-    return kind >= CMD_MAIL && kind <= CMD_BDAT_LAST;
+    return kind >= CMD_MAIL && kind <= CMD_CONFIRM;
 }
 
 void dlv_pipeline_push(struct dlv_client *c, enum cmd_kind kind, const struct txn *t, size_t slot)
@@ -41,7 +41,7 @@ void dlv_pipeline_answered(struct dlv_client *c)
 /* After a refusal the unsent commands of an envelope are not needed. */
 static bool pointless(const struct dlv_client *c, const struct cmd *cmd)
 {
-    if (!of_txn((enum cmd_kind)cmd->kind))
+    if (!of_txn((enum cmd_kind)cmd->kind) || cmd->kind == CMD_CONFIRM)
         return false;
     const struct txn *t = &c->txns[cmd->txn];
     return t->refused || (cmd->kind == CMD_DATA && t->answered == t->n && t->accepted == 0);
@@ -91,15 +91,15 @@ static bool move_front(struct dlv_client *c)
 /* A command may follow a final dot if that ends the present mail and its accepted recipients are known. */
 bool dlv_pipeline_room_behind(const struct dlv_client *c, const struct txn *front)
 {
-    return cap(c, DLV_CAP_PIPELINING) && front->doubted && !front->refused && front->answered == front->n &&
+    return cap(c, DLV_CAP_PIPELINING) && front->doubted && !front->refused && !dlv_step_needs_proof(c, front) &&
            front->accepted > 0 && front->pending == 1 && dlv_mail_open_count(front->mail) == front->accepted;
 }
 
-/* Behind the last final dot QUIT needs no write and no round trip of its own. BDAT has left long before its recipients are known. */
+/* Behind the last final dot QUIT needs no write and no round trip of its own. */
 static bool quit_behind_dot(struct dlv_client *c)
 {
     const struct txn *t = front_txn(c);
-    if (t->state != TXN_DOT || !(c->quitting || t->mail->last) || c->said_quit || t->plan.bdat || back_txn(c)->state != TXN_FREE ||
+    if (t->state != TXN_DOT || !(c->quitting || t->mail->last) || c->said_quit || back_txn(c)->state != TXN_FREE ||
         !dlv_pipeline_room_behind(c, t))
         return false;
     c->quitting = c->said_quit = true;

@@ -10,10 +10,6 @@
 #include "deliverer/core/client_internal.h"
 #include "deliverer/core/deadline.h"
 
-/* After a longer silence the peer may be gone. Then the content waits for the replies to the envelope, so that no
- * recipient gets into doubt without need. */
-enum { LIVELY_MS = 1000 };
-
 /* Addresses were parsed strictly when the message was accepted; this check protects the SMTP dialogue in any case. */
 static bool address_fits(struct pr_slice a)
 {
@@ -36,7 +32,8 @@ static void choose_recipients(struct dlv_client *c, struct txn *t)
     const struct dlv_verdict bad =
         dlv_verdict_own(MAIL_OUTCOME_PERM, MAIL_SCOPE_RCPT, MAIL_STAGE_RCPT, "5.1.3", "malformed recipient address");
     struct dlv_mail *m = t->mail;
-    size_t max = DLV_RCPTS_MAX;
+    /* After BDAT the number of LMTP replies would depend on an envelope that no 354 has confirmed. */
+    size_t max = (c->without & DLV_CAP_SHARED_END) != 0 || (c->o.lmtp && t->plan.bdat) ? 1 : DLV_RCPTS_MAX;
     if (c->o.rcpts_max > 0)
         max = PR_MIN(max, c->o.rcpts_max);
     if (c->caps.rcpt_max > 0)
@@ -64,10 +61,7 @@ static void choose_recipients(struct dlv_client *c, struct txn *t)
 
 static void queue_commands(struct dlv_client *c, struct txn *t)
 {
-    /* If the peer refuses RSET, it may still have the recipients of the previous mail, so no content may be sent before
-     * its reply. */
-    bool rset = c->needs_rset;
-    if (rset)
+    if (c->needs_rset)
         dlv_pipeline_push(c, CMD_RSET, NULL, 0);
     c->needs_rset = false;
     for (size_t i = 0; t->mail->ident.len > 0 && cap(c, DLV_CAP_XFORWARD) && i < 2; i++)
@@ -75,13 +69,7 @@ static void queue_commands(struct dlv_client *c, struct txn *t)
     dlv_pipeline_push(c, CMD_MAIL, t, 0);
     for (size_t i = 0; i < t->n; i++)
         dlv_pipeline_push(c, CMD_RCPT, t, i);
-    if (t->mail->envelope->callout)
-        return;
-    bool early = !rset && t->plan.bdat && t->mail->complete && t->mail->content.len <= CONTENT_EARLY_MAX &&
-                 cap(c, DLV_CAP_PIPELINING) && t == front_txn(c) && pr_mono_since(c->now, c->last_reply) < LIVELY_MS;
-    if (early)
-        dlv_pipeline_push(c, CMD_BDAT_LAST, t, 0);
-    else if (!t->plan.bdat)
+    if (!t->mail->envelope->callout && !t->plan.bdat)
         dlv_pipeline_push(c, CMD_DATA, t, 0);
 }
 
@@ -125,6 +113,7 @@ void dlv_txn_start(struct dlv_client *c, struct dlv_mail *mail)
         choose_recipients(c, t);
     else
         dlv_mail_decide_rest(mail, &v);
+    dlv_step_begin(t);
     if (t->n == 0)
         report(c, t);
     else
@@ -176,7 +165,6 @@ void dlv_txn_undoubt(struct txn *t)
 
 void dlv_txn_again(struct txn *t)
 {
-    dlv_txn_undoubt(t);
     for (size_t i = 0; i < t->n; i++)
         t->rcpt_states[i] = RCPT_DONE;
     t->refused = true;

@@ -1,7 +1,7 @@
 """What a reply refers to: our command, the connection, the host, or the mail."""
 import pytest
 
-from harness.sink import DEFAULT_EXTENSIONS, Drop
+from harness.sink import Drop
 from harness.smtp import mail
 from harness.wait import wait_until
 
@@ -41,17 +41,15 @@ def test_session_limit(shared, mx, domain):
     wait_until(lambda: len(s.all()) == 12, 20, "all delivered")
 
 
-def test_bdat_not_known(shared, mx, domain):
-    """The host offers CHUNKING, but answers BDAT with 500 and closes. The next mail uses DATA at once."""
-    (s,) = hosts(shared, mx, domain, {"eod": lambda _, t: "500 5.5.1 what is BDAT?" if t.chunks else None})
-    assert "CHUNKING" in DEFAULT_EXTENSIONS
-    shared.submit(f"u0@{domain}")
-    s.one(f"u0@{domain}")
-    sessions = len(s.sessions)
-    for i in range(1, 4):
-        shared.submit(f"u{i}@{domain}")
-        assert not s.one(f"u{i}@{domain}").chunks
-    assert len(s.sessions) <= sessions + 2  # each lane finds out by itself
+def test_end_of_content_answered_twice(shared, mx, domain):
+    """The second 250 must not count for the next message, which the host refuses."""
+    (s,) = hosts(shared, mx, domain, {"eod": lambda _, t: "554 5.7.1 no" if b"spam" in t.content else "250 2.0.0 stored\r\n250 2.0.0 done"})
+    back = f"back.{domain}@src.example"
+    for i in range(6):
+        shared.submit(f"u{i}@{domain}", mail(body="spam\r\n" if i % 2 else "ham\r\n"), sender=back)
+    wait_until(lambda: len(shared.sink.all(back)) == 3 and len(s.all()) >= 3, 30, "three sent, three returned")
+    assert [len(s.all(f"u{i}@{domain}")) for i in range(6)] == [1, 0] * 3
+    assert all(any(f"u{i}@{domain}".encode() in t.content for t in shared.sink.all(back)) for i in (1, 3, 5))
 
 
 def test_body_parameter_not_known(shared, mx, domain):

@@ -47,7 +47,7 @@ def test_full_dialogue(shared, site):
     assert t.session.helo == "mx.test.example" and t.session.protocol == "ehlo"
     assert t.sender == s.back and t.content.endswith(text)
     assert int(t.sender_params["SIZE"]) == len(t.content)
-    assert t.chunks, "CHUNKING was offered"
+    assert not t.chunks, "BDAT is for binary content only"
     assert t.session.pipelined > 0, "PIPELINING was offered"
     wait_until(lambda: t.session.closed, 15, "connection closed after idling")
     assert t.session.commands[-1] == "QUIT"
