@@ -47,6 +47,7 @@ struct pr_conf_queue {
     uint64_t free_space_low, free_space_floor; /* below low: refuse mail (452); below floor: stop in an orderly way */
     uint64_t memtable_bytes, cache_bytes; /* for the whole node, divided among its shards */
     uint64_t snapshot_bytes, trailing_bytes; /* per shard */
+    uint64_t scrub_bytes_per_s, scrub_interval_ms;
     unsigned commit_in_flight;
     struct pr_conf_timing timing;
     struct pr_conf_reports reports;

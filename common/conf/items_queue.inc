@@ -47,6 +47,12 @@
      .max = GIB(1), .reload = PR_CONF_RESTART,
      .help = "Size of the log that a shard keeps from before a cut, for members that lag behind. This part is also held in "
              "memory."},
+    {.path = "queue.scrub_rate", .type = CONF_SIZE, FIELD(queue.scrub_bytes_per_s), .def = "4MiB", .max = GIB(1),
+     .reload = PR_CONF_RESTART,
+     .help = "Bytes per second that the background scrub reads to find damaged queue files, for all shards together. 0 turns it off."},
+    {.path = "queue.scrub_interval", .type = CONF_DURATION, FIELD(queue.scrub_interval_ms), .def = "6h", MS, .min = SECOND,
+     .max = 365 * DAY, .reload = PR_CONF_RESTART,
+     .help = "Shortest time from the start of one scrub of a shard to the next. The first begins at most ten seconds after the scheduler starts."},
     {.path = "queue.commit_in_flight", .type = CONF_UINT, FIELD(queue.commit_in_flight), .def = "4", .min = 1, .max = 32,
      .help = "Largest number of simultaneous writes of a shard, not counting full ones (256 KiB)."},
 

@@ -5,8 +5,8 @@
  *   3. the entry's events and tokens are stored, and old tokens are forgotten;
  *   4. if the stage has grown too large, it is written to the store as one batch that contains the applied index.
  *
- * After a store error, or an entry that cannot be read, the stage is changed only in part. The caller stops the
- * process, and the next start applies the log again from the store's index on. */
+ * After a store error, or an entry that cannot be read, the stage is changed only in part. The caller must not spill it: it
+ * adopts another member's state, or stops the process, and the next start applies the log again from the store's index on. */
 #include "common/queue/fsm.h"
 
 #include <limits.h>
@@ -186,6 +186,8 @@ int pr_fsm_adopt(struct fsm *f, const char *path, struct pr_buf *reterr)
     pr_stage_lock(f->stage); /* readers in other threads wait meanwhile */
     pr_fsm_flows_fini(f);
     pr_dedup_fini(&f->dedup);
+    pr_fsm_events_fini(f); /* an entry that failed may have left some */
+    f->log = (struct event_log){0};
     pr_map_init(&f->flows, 0);
     pr_map_init(&f->flow_names, 0);
     f->counters = (struct rec_counters){0};
@@ -323,8 +325,6 @@ static int apply_entry(struct fsm *f, uint64_t index, struct pr_slice entry)
     }
     end_dedup(f);
     pr_fsm_events_end(f);
-    if (f->watch.begin != NULL)
-        f->watch.end(f->watch.data);
     return 0;
 }
 
@@ -338,6 +338,8 @@ int pr_fsm_apply(struct fsm *f, uint64_t index, uint64_t term, struct pr_slice e
     pr_fsm_flows_forget_dropped(f);
     pr_stage_lock(f->stage);
     int err = apply_entry(f, index, entry);
+    if (f->watch.begin != NULL && (err == 0 || atomic_load(&f->kv->health) != KV_SOUND)) /* damage is not the command's fault */
+        f->watch.end(f->watch.data);
     bool spill = pr_stage_bytes(f->stage) > f->spill_bytes || pr_stage_rows(f->stage) > f->spill_rows;
     pr_stage_unlock(f->stage);
     pr_arena_fini(&f->arena);

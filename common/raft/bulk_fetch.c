@@ -5,7 +5,7 @@
  *   tidying   removes files of an earlier fetch that this checkpoint does not have -> reading
  *   reading   a few files at a time: READ asks for a few pieces ahead, and the thread pool writes them as they come; after
  *             its last piece a file is synced, read again and compared with the hashes -> sealing
- *   sealing   the directory is synced and the completion mark written -> ended
+ *   sealing   the content is verified, the directory synced and the completion mark written -> ended
  *   ended     (from any state) waits for running jobs, removes the directory if it is useless, calls on_end
  *
  * A request without an answer is repeated. After 45 s without progress the fetch fails; the leader then offers a
@@ -92,6 +92,8 @@ struct bulk_fetch {
     uv_work_t work; /* sealing, removing */
     int work_error;
     bool removing;
+    atomic_bool ended; /* for the verification */
+    struct pr_buf flaw; /* what it has found */
     int status;
     const char *text; /* reason of a failure */
     struct pr_buf frame;
@@ -197,7 +199,9 @@ static void tidy_job(uv_work_t *work)
 static void seal_job(uv_work_t *work)
 {
     struct bulk_fetch *f = work->data;
-    f->work_error = pr_bulk_sync_directory(f->dir);
+    f->work_error = f->config.verify == NULL ? 0 : f->config.verify(f->dir, &f->ended, &f->flaw);
+    if (f->work_error == 0)
+        f->work_error = pr_bulk_sync_directory(f->dir);
     if (f->work_error == 0)
         f->work_error = pr_bulk_mark_write(f->dir, &(struct bulk_mark){f->index, f->config.min_index});
 }
@@ -223,7 +227,8 @@ static void on_timer_closed(uv_handle_t *handle)
     struct bulk_fetch_config c = f->config;
     int status = f->status;
     uint64_t index = f->index;
-    const char *text = f->text;
+    struct pr_buf flaw = f->flaw;
+    const char *text = flaw.len > 0 ? pr_buf_cstr(&flaw) : f->text;
     for (size_t i = 0; i < SLOTS; i++) {
         for (size_t k = 0; k < WINDOW; k++)
             pr_buf_fini(&f->slots[i].pieces[k].bytes);
@@ -235,6 +240,7 @@ static void on_timer_closed(uv_handle_t *handle)
     pr_free(f->dir);
     pr_free(f);
     c.on_end(c.data, status, index, text);
+    pr_buf_fini(&flaw);
 }
 
 static void whole_done(uv_work_t *work, int status);
@@ -270,6 +276,7 @@ static void end(struct bulk_fetch *f, int status, const char *text)
         tell(f, &(struct bulk_frame){.type = BULK_CLOSE});
     f->status = status;
     f->text = text;
+    atomic_store(&f->ended, true);
     pr_sm_move(&f->sm, ENDED, text);
     uv_timer_stop(&f->timer);
     settle(f);
@@ -582,7 +589,7 @@ static void tick(uv_timer_t *timer)
 {
     struct bulk_fetch *f = timer->data;
     uint64_t now = now_of(f);
-    if (pr_sm_state(&f->sm) != TIDYING && now - f->progress_ms >= f->config.stall_ms) {
+    if (pr_sm_state(&f->sm) != TIDYING && pr_sm_state(&f->sm) != SEALING && now - f->progress_ms >= f->config.stall_ms) {
         end(f, PR_ETIMEOUT, "the other node does not answer");
         return;
     }

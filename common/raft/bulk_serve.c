@@ -268,6 +268,10 @@ void pr_bulk_serve_receive(struct bulk_serve *s, uint64_t from_node, const struc
     uint64_t now = uv_now(s->config.loop);
     if (s->stopping)
         return;
+    if (in->type != BULK_CLOSE && s->config.damaged != NULL && s->config.damaged(s->config.data)) {
+        bulk_serve_refuse(s, from_node, in->fetch, BULK_BROKEN);
+        return;
+    }
     if (in->type == BULK_OPEN) {
         on_open(s, from_node, in, now);
         return;

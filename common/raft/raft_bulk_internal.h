@@ -2,6 +2,7 @@
 #ifndef PR_RAFT_RAFT_BULK_INTERNAL_H
 #define PR_RAFT_RAFT_BULK_INTERNAL_H
 
+#include <stdatomic.h>
 #include <uv.h>
 
 #include "common/raft/raft_bulk.h"
@@ -131,6 +132,8 @@ struct bulk_fetch_config {
     uint64_t nonce; /* different for each fetch of this node, also after a restart */
     void *data;
     void (*send)(void *data, uint64_t to_node, struct pr_slice frame);
+    /* Checks the content of the directory before it counts as complete; in the thread pool. May be NULL. */
+    int (*verify)(const char *dir, const atomic_bool *cancel, struct pr_buf *reterr);
     /* The last call; the fetch is freed after it. status 0: the directory is complete and marked, and has the state of
      * log index `index`. PR_ETIMEOUT (no progress), PR_EUNAVAIL (refused), PR_ECLOSED (stopped): the partial directory
      * stays for the next fetch. PR_ENOSPC, PR_EIO, PR_ECORRUPT: the directory was removed. */
@@ -157,6 +160,8 @@ struct bulk_serve_config {
     uint64_t (*applied)(void *data);
     /* Index up to which that member is known to have the log. */
     uint64_t (*match)(void *data, uint64_t node);
+    /* True: the store is damaged, and nobody gets a copy of it. May be NULL. */
+    bool (*damaged)(void *data);
     /* Asks for a checkpoint in a directory of its own; the host answers later with pr_bulk_serve_made. */
     void (*make)(void *data);
     void (*on_stopped)(void *data);

@@ -54,7 +54,7 @@ static void release_spill(struct raft_host *h)
 static void begin(struct raft_host *h)
 {
     if (pr_fsm_spill(h->fsm) != 0) {
-        pr_raft_host_fatal(h, "%s", pr_fsm_error(h->fsm));
+        pr_raft_repair_failed(h, pr_fsm_error(h->fsm));
         return;
     }
     atomic_store(&h->compacted, false);
@@ -73,7 +73,7 @@ void pr_raft_compact_maybe(struct raft_host *h)
         h->compacting = false;
         h->compact_next_ms = now + (h->compact_scarce ? LOOK_MS : PAUSE_MS);
     }
-    if (h->compacting || now < h->compact_next_ms || pr_fsm_spill_held(h->fsm) || pr_raft_install_busy(h))
+    if (h->compacting || now < h->compact_next_ms || pr_fsm_spill_held(h->fsm) || pr_raft_install_busy(h) || pr_raft_repair_needs_log(h))
         return;
     h->compact_next_ms = now + LOOK_MS;
     if (due(h))

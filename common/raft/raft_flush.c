@@ -12,7 +12,8 @@
  * If a member wants a checkpoint (bulk_serve.c), it gets the one made in step 2. Nothing spills during step 2 (fsm.h),
  * so the checkpoint's log index is known.
  *
- * A failed flush stops the process, because data in RocksDB's memory may then never reach the disk. */
+ * A failed flush stops the process or, if files are damaged, gives up the state, because data in RocksDB's memory may then never reach
+ * the disk. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -69,7 +70,8 @@ static void end_checkpoint(struct raft_host *h)
         return;
     h->checkpoint_path = NULL;
     if (h->serve != NULL)
-        pr_bulk_serve_made(h->serve, rename(h->flush_path, path) == 0 ? path : NULL, h->flush_index);
+        pr_bulk_serve_made(h->serve, h->flush_error == 0 && rename(h->flush_path, path) == 0 ? path : NULL, h->flush_index);
+    pr_raft_scrub_hurry(h); /* the member would refuse a damaged checkpoint again and again */
     pr_free(path);
 }
 
@@ -84,13 +86,25 @@ static void flush_done(uv_work_t *work, int status)
         pr_raft_host_maybe_stopped(h);
         return;
     }
-    if (status != 0 || h->flush_error != 0) {
+    if (h->flush_error != 0 && pr_raft_repair_health(h) != KV_SOUND) {
+        /* A missing file fails the checkpoint, but not the flush before it. */
+        end_checkpoint(h);
+        if (pr_fsm_durable(h->fsm, &h->durable) != 0 || h->durable < h->flush_index) {
+            pr_raft_repair_failed(h, "cannot flush the queue database");
+            return;
+        }
+    } else if (status != 0 || h->flush_error != 0) {
         pr_raft_host_fatal(h, "cannot flush the queue database: %s %s",
                            pr_strerror(status != 0 ? PR_EIO : h->flush_error),
                            kv_error(pr_stage_kv(pr_fsm_stage(h->fsm))));
         return;
     }
     int err = pr_fsm_durable(h->fsm, &h->durable);
+    if (err != 0 && pr_raft_repair_health(h) != KV_SOUND) {
+        end_checkpoint(h);
+        pr_raft_repair_failed(h, "cannot flush the queue database");
+        return;
+    }
     if (err != 0 || h->durable < h->flush_index) {
         pr_raft_host_fatal(h, "the queue database holds log index %llu after a flush at %llu",
                            (unsigned long long)h->durable, (unsigned long long)h->flush_index);
@@ -108,7 +122,7 @@ void pr_raft_flush_maybe(struct raft_host *h)
 {
     bool due = h->flush_wanted || h->checkpoint_wanted || h->applied_bytes >= h->settings.flush_bytes;
     if (!due || h->flushing || h->snapshot_running || h->stopping || h->dead || pr_raft_install_busy(h) ||
-        pr_fsm_spill_held(h->fsm))
+        pr_fsm_spill_held(h->fsm) || pr_raft_repair_is_lost(h))
         return;
     bool whole = h->checkpoint_wanted || pr_raft_install_pending(h);
     /* Without new entries libraft takes no snapshot, but the bodies that are left to the log must be written all the same. */
@@ -129,7 +143,7 @@ void pr_raft_flush_maybe(struct raft_host *h)
     else
         pr_raft_flush_tell(h, applied, h->raft.last_stored);
     if (pr_fsm_spill(h->fsm) != 0) {
-        pr_raft_host_fatal(h, "%s", pr_fsm_error(h->fsm));
+        pr_raft_repair_failed(h, pr_fsm_error(h->fsm));
         return;
     }
     h->flush_needs = pr_stage_needs(pr_fsm_stage(h->fsm));

@@ -47,7 +47,7 @@ static int may_read(const struct raft_host *h)
 {
     if (h->dead || h->stopping)
         return PR_ECLOSED;
-    return h->hashing != NULL || pr_fsm_spill_held(h->fsm) || pr_raft_install_busy(h) ? PR_EAGAIN : 0;
+    return h->hashing != NULL || pr_fsm_spill_held(h->fsm) || pr_raft_install_busy(h) || pr_raft_repair_needs_log(h) ? PR_EAGAIN : 0;
 }
 
 static void begin(struct raft_host *h, struct stage_scan *scan, const char *path, raft_host_hash_fn on_done, void *data)
@@ -70,7 +70,7 @@ int pr_raft_host_hash(struct raft_host *h, raft_host_hash_fn on_done, void *data
         return err;
     pr_raft_flush_whole(h);
     if (pr_fsm_scan_new(h->fsm, &scan) != 0) {
-        pr_raft_host_fatal(h, "%s", pr_fsm_error(h->fsm));
+        pr_raft_repair_failed(h, pr_fsm_error(h->fsm));
         return PR_ECLOSED;
     }
     begin(h, scan, NULL, on_done, data);
@@ -84,7 +84,7 @@ int pr_raft_host_backup(struct raft_host *h, const char *path, raft_host_hash_fn
         return err;
     pr_raft_flush_whole(h);
     if (pr_fsm_spill(h->fsm) != 0) {
-        pr_raft_host_fatal(h, "%s", pr_fsm_error(h->fsm));
+        pr_raft_repair_failed(h, pr_fsm_error(h->fsm));
         return PR_ECLOSED;
     }
     pr_fsm_hold_spill(h->fsm, true);

@@ -66,7 +66,7 @@ static void on_barrier(struct raft_barrier *req, int status)
 {
     struct raft_host *h = req->data;
     h->barrier_open = false;
-    if (status != 0 || h->stopping || h->dead || raft_state(&h->raft) != RAFT_LEADER)
+    if (status != 0 || h->stopping || h->dead || raft_state(&h->raft) != RAFT_LEADER || !pr_raft_repair_may_serve(h))
         return;
     h->led_term = raft_current_term(&h->raft);
     h->calls++;
@@ -84,7 +84,7 @@ static void lose_leadership(struct raft_host *h)
 
 static void watch_leadership(struct raft_host *h)
 {
-    bool leads = raft_state(&h->raft) == RAFT_LEADER;
+    bool leads = raft_state(&h->raft) == RAFT_LEADER && pr_raft_repair_may_serve(h);
     uint64_t term = raft_current_term(&h->raft);
     if (h->led_term != 0 && (!leads || term != h->led_term))
         lose_leadership(h);
@@ -115,6 +115,7 @@ static void work(struct raft_host *h)
     if (h->dead)
         return;
     watch_leadership(h);
+    pr_raft_repair_turn(h);
     pr_raft_members_turn(h);
     pr_raft_propose_waiting(h);
     pr_raft_install_turn(h);
@@ -147,6 +148,7 @@ static void on_watch(uv_timer_t *handle)
     h->stall_told = stalled;
     pr_raft_flush_watch(h);
     pr_raft_compact_maybe(h);
+    pr_raft_scrub_watch(h);
 }
 
 void pr_raft_host_flush(struct raft_host *h)
@@ -187,6 +189,8 @@ static void host_free(struct raft_host *h)
     if (h->backend != NULL)
         pr_disk_free(h->backend);
     pr_raft_install_fini(h);
+    pr_raft_repair_fini(h);
+    pr_raft_scrub_fini(h);
     pr_log_ring_fini(&h->log);
     pr_fsm_effects_fini(&h->effects);
     pr_buf_fini(&h->frame);
@@ -205,7 +209,7 @@ void pr_raft_host_maybe_stopped(struct raft_host *h)
         return; /* raft_close is still running */
     if (h->open_handles > 0)
         return;
-    if (h->flushing || h->hashing != NULL || h->serve != NULL || h->install.fetch != NULL || h->removals > 0)
+    if (h->flushing || h->hashing != NULL || h->serve != NULL || h->install.fetch != NULL || h->removals > 0 || h->scrub.reading)
         return;
     void (*on_stopped)(void *) = h->on_stopped;
     void *data = h->stopped_data;
@@ -288,6 +292,11 @@ static int check_log(struct raft_host *h, bool *ret_empty, struct pr_buf *reterr
                       ": the log is lost; restore both from the same backup, or wipe both, and let this node join "
                       "again",
                       h->dir, applied);
+        pr_disk_report_fini(&report);
+        return PR_ECORRUPT;
+    }
+    if (report.empty && pr_raft_repair_is_lost(h)) {
+        pr_buf_printf(reterr, "the queue database is damaged and the log in %s is empty: wipe both, and let this node join again", h->dir);
         pr_disk_report_fini(&report);
         return PR_ECORRUPT;
     }
@@ -474,7 +483,7 @@ int pr_raft_host_start(const struct raft_host_config *config, struct raft_host *
         err = make_directory(config->flush_dir, reterr);
     if (err == 0)
         err = check_log(h, &empty, reterr);
-    if (err == 0)
+    if (err == 0 && !pr_raft_repair_is_lost(h))
         err = pr_fsm_durable(h->fsm, &h->durable);
     if (err == 0)
         err = init_raft(h, reterr);

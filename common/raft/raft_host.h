@@ -3,7 +3,8 @@
  * A proposal is an entry of command.h. It is answered exactly once: with its effects after commit and apply, or with an
  * error. The state itself is in the fsm's store; libraft's snapshots are small manifests, and a member that lags beyond
  * the log gets a checkpoint of the store over the bulk link (raft_bulk.h). Every error that could make memory and disk
- * differ is reported by on_fatal: the owner must then stop the process, and nothing more is acknowledged.
+ * differ is reported by on_fatal: the owner must then stop the process, and nothing more is acknowledged. A damaged store
+ * is the exception: the host replaces it by another member's checkpoint (raft_repair.c).
  *
  * Members have Raft ids: numbers above 0. The id of a member that lost its directory is never used again, because a
  * member that forgot its vote could vote twice. The owner manages names and addresses.
@@ -47,6 +48,7 @@ struct raft_host_settings {
      * of the space above floor_bytes, which all groups on the volume share. */
     uint64_t low_bytes, floor_bytes;
     uint32_t groups; /* number of groups on the volume; 0: 1 */
+    uint64_t scrub_bytes_per_s, scrub_interval_ms; /* how fast and how often the whole store is read; 0 bytes: only on suspicion */
     uint32_t capacity_threshold_kb; /* proposals get PR_ENOSPC if the log has less free space than this */
 };
 void pr_raft_host_settings_default(struct raft_host_settings *s);
@@ -133,6 +135,10 @@ uint64_t pr_raft_host_leader(const struct raft_host *h, uint64_t *ret_term);
 void pr_raft_host_receive(struct raft_host *h, uint64_t from_node, struct pr_slice frame);
 void pr_raft_host_receive_bulk(struct raft_host *h, uint64_t from_node, struct pr_slice frame);
 
+/* The owner could not read a damaged store. vital: it cannot lead without those rows. True: this node stops leading, and
+ * on_follower follows soon. False: no other member can take over, so the owner must do without them. */
+bool pr_raft_host_unreadable(struct raft_host *h, bool vital);
+
 /* --------------------------------------------------------------------------------------------------------- members */
 
 enum raft_member_role {
@@ -151,7 +157,7 @@ struct raft_member {
     uint64_t match_index; /* the member has the log on its disk up to here */
     uint64_t next_index;  /* entries before this index were sent to it */
     uint64_t contact_ms;  /* time since the last message from it; UINT64_MAX: never */
-    bool fetching;        /* it is fetching a checkpoint */
+    bool fetching;        /* it is fetching a checkpoint, or needs one because its store is damaged */
 };
 struct raft_members {
     struct raft_member items[RAFT_MEMBERS_MAX];
@@ -203,6 +209,8 @@ struct pr_raft_host_stats {
     uint64_t installs;       /* checkpoints of other members that replaced this state */
     uint64_t fetches, fetches_failed;
     uint64_t bulk_bytes_sent, bulk_bytes_received;
+    uint64_t scrubbed_bytes, scrubs; /* scrubs: those that have read the whole store without an error */
+    uint64_t repairs;                /* installs that replaced a damaged store */
     uint64_t installs_held; /* manifests that came while another one was being handled */
 };
 void pr_raft_host_stats(const struct raft_host *h, struct pr_raft_host_stats *ret);

@@ -29,7 +29,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/raft/raft_internal.h"
-#include "common/store/kv.h"
+#include "common/store/kv_rocks.h"
 #include "common/store/stage.h"
 
 enum {
@@ -204,6 +204,7 @@ int pr_raft_install_adopt(struct raft_host *h, uint64_t snapshot_index)
     int err = pr_bulk_mark_write(h->flush_dir, &(struct bulk_mark){.index = in->index, .min_index = snapshot_index});
     if (err != 0)
         pr_buf_printf(&text, "cannot write in %s", h->flush_dir);
+    bool damaged = pr_raft_repair_health(h) != KV_SOUND;
     if (err == 0)
         err = pr_fsm_adopt(h->fsm, in->path, &text);
     if (err == 0)
@@ -225,6 +226,8 @@ int pr_raft_install_adopt(struct raft_host *h, uint64_t snapshot_index)
     if (err != 0)
         return err;
     h->stats.installs++;
+    h->stats.repairs += damaged;
+    pr_raft_scrub_restart(h);
     h->applied_bytes = 0;
     h->snapshot_wanted = false;
     h->generation = in->index + 1;
@@ -296,11 +299,10 @@ static void on_fetched(void *data, int status, uint64_t index, const char *text)
         pr_raft_host_wake(h);
 }
 
-static void begin_fetch(struct raft_host *h, const struct raft_message *m)
+static void begin_fetch(struct raft_host *h, uint64_t node, uint64_t min_index)
 {
     struct raft_install *in = &h->install;
     uint64_t nonce = uv_hrtime() ^ (h->settings.node_id << 48);
-    hold(in, m);
     in->path = in->left != NULL ? in->left : new_path(h, nonce);
     in->left = NULL;
     h->stats.fetches++;
@@ -309,11 +311,12 @@ static void begin_fetch(struct raft_host *h, const struct raft_message *m)
         .loop = h->loop,
         .budget = h->budget,
         .dir = in->path,
-        .from_node = m->server_id,
-        .min_index = m->install_snapshot.last_index,
+        .from_node = node,
+        .min_index = min_index,
         .nonce = nonce,
         .data = h,
         .send = send_bulk,
+        .verify = pr_kv_rocks_verify,
         .on_end = on_fetched,
     });
 }
@@ -333,6 +336,21 @@ static bool may_fetch(struct raft_host *h)
            pr_bulk_budget_enter(h->budget, BULK_FETCH);
 }
 
+bool pr_raft_install_ask(struct raft_host *h, uint64_t node, uint64_t min_index)
+{
+    if (pr_sm_state(&h->install.sm) != INSTALL_IDLE || !may_fetch(h))
+        return false;
+    begin_fetch(h, node, min_index);
+    return true;
+}
+
+void pr_raft_install_outdated(struct raft_host *h)
+{
+    leave(h, h->install.path);
+    h->install.path = NULL;
+    give_up_staged(h, "too old");
+}
+
 static void on_offer(struct raft_host *h, struct raft_message *m)
 {
     struct raft_install *in = &h->install;
@@ -340,13 +358,12 @@ static void on_offer(struct raft_host *h, struct raft_message *m)
     enum install_state state = (enum install_state)pr_sm_state(&in->sm);
     /* The checkpoint is complete, but older than the snapshot that is offered now. */
     if (state == INSTALL_STAGED && s->last_index > in->index) {
-        leave(h, in->path);
-        in->path = NULL;
-        give_up_staged(h, "too old");
+        pr_raft_install_outdated(h);
         state = INSTALL_IDLE;
     }
     if (state == INSTALL_IDLE && may_fetch(h)) {
-        begin_fetch(h, m);
+        hold(in, m);
+        begin_fetch(h, m->server_id, s->last_index);
         return;
     }
     h->stats.installs_held++;
@@ -370,7 +387,7 @@ void pr_raft_install_message(struct raft_host *h, struct raft_message *m)
 
 static bool can_give(const struct raft_host *h)
 {
-    return !h->flushing && !h->snapshot_running && h->hashing == NULL && !h->raft.snapshot.installing &&
+    return !h->flushing && !h->snapshot_running && h->hashing == NULL && !h->scrub.reading && !h->raft.snapshot.installing &&
            raft_state((struct raft *)(uintptr_t)&h->raft) == RAFT_FOLLOWER;
 }
 
@@ -404,6 +421,7 @@ void pr_raft_install_turn(struct raft_host *h)
             give_up_staged(h, "not wanted any more");
         return;
     }
+    h->whole = h->whole || pr_raft_repair_is_lost(h);
     if (!h->whole)
         h->flush_wanted = true; /* our state may turn out to be the newer one, and must not need the log that is dropped */
     if (!h->whole || !can_give(h))
@@ -439,6 +457,8 @@ static uint64_t serve_applied(void *data)
 
 static uint64_t serve_match(void *data, uint64_t node) { return pr_raft_members_match(data, node); }
 
+static bool serve_damaged(void *data) { return pr_raft_repair_health(data) != KV_SOUND; }
+
 static void serve_make(void *data)
 {
     struct raft_host *h = data;
@@ -462,6 +482,7 @@ void pr_raft_serve_init(struct raft_host *h)
         .send = send_bulk,
         .applied = serve_applied,
         .match = serve_match,
+        .damaged = serve_damaged,
         .make = serve_make,
         .on_stopped = on_serve_stopped,
     });
@@ -475,7 +496,7 @@ void pr_raft_serve_stop(struct raft_host *h)
 
 static bool is_from_server(enum bulk_type type)
 {
-    return type == BULK_OPENED || type == BULK_REFUSED || type == BULK_FILES || type == BULK_DATA;
+    return type == BULK_OPENED || type == BULK_REFUSED || type == BULK_FILES || type == BULK_DATA || type == BULK_SAME;
 }
 
 void pr_raft_host_receive_bulk(struct raft_host *h, uint64_t from_node, struct pr_slice frame)

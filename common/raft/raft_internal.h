@@ -31,6 +31,8 @@
 #include "common/raft/raft_bulk_internal.h"
 #include "common/raft/raft_codec.h"
 #include "common/raft/raft_host.h"
+#include "common/raft/raft_repair.h"
+#include "common/raft/raft_scrub.h"
 
 /* Sizes and terms of the entries that libraft keeps in memory: a ring with one slot per index. */
 struct log_slot {
@@ -83,6 +85,7 @@ struct raft_peer {
     /* The last AppendEntries: the index before its entries, and its time. waits: it had entries, and no answer has come yet. */
     uint64_t asked_index, asked_ms;
     bool waits;
+    enum kv_health health; /* of its store, as it told its leader last */
 };
 
 /* raft_install.c */
@@ -149,6 +152,8 @@ struct raft_host {
     struct pr_buf frame;
     struct raft_peer peers[RAFT_MEMBERS_MAX];
     struct raft_install install;
+    struct raft_repair repair;
+    struct raft_scrub scrub;
     struct bulk_serve *serve;
     struct raft_members_change change;
     uint64_t members_hash; /* of the members last reported by on_members */
@@ -243,6 +248,10 @@ void pr_raft_install_init(struct raft_host *h);
 void pr_raft_install_collect(struct raft_host *h);
 void pr_raft_install_message(struct raft_host *h, struct raft_message *m);
 void pr_raft_install_turn(struct raft_host *h);
+/* Fetches a checkpoint that nobody has offered. False: another fetch runs, or it is too early. */
+bool pr_raft_install_ask(struct raft_host *h, uint64_t node, uint64_t min_index);
+/* Leaves the complete checkpoint to the next fetch. */
+void pr_raft_install_outdated(struct raft_host *h);
 /* True while a message is held for a complete checkpoint, or processed: libraft will drop its log. */
 bool pr_raft_install_pending(const struct raft_host *h);
 /* The same, once the store does not need that log any more: no snapshot of our own may start. */
@@ -265,6 +274,8 @@ void pr_raft_serve_stop(struct raft_host *h);
 /* raft_members.c */
 void pr_raft_members_init(struct raft_host *h);
 void pr_raft_members_turn(struct raft_host *h);
+/* For a leader that does not serve: transfers leadership, unless a change or transfer is under way. */
+void pr_raft_members_yield(struct raft_host *h, uint64_t node);
 /* Ends open changes with this status. */
 void pr_raft_members_end(struct raft_host *h, int status);
 /* Index up to which the member is known to have the log on its disk; 0 if this node does not lead. */

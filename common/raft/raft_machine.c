@@ -39,14 +39,18 @@ static int on_apply(struct raft_fsm *machine, const struct raft_buffer *buf, voi
     if (h->dead)
         return RAFT_SHUTDOWN;
     uint64_t term = pr_log_ring_term(&h->log, index);
+    pr_raft_repair_keep(h, index, term, pr_slice(buf->base, buf->len));
+    if (pr_raft_repair_is_lost(h))
+        return 0;
     struct proposal *p = proposal_at(h, index, term);
     pr_raft_flush_tell(h, index, h->raft.last_stored);
     if (p != NULL && h->callbacks.on_apply != NULL)
         h->callbacks.on_apply(p->data, pr_slice(buf->base, buf->len));
     int err = pr_fsm_apply(h->fsm, index, term, pr_slice(buf->base, buf->len), p != NULL ? &h->effects : NULL);
     if (err != 0) {
-        pr_raft_host_fatal(h, "%s", pr_fsm_error(h->fsm));
-        return RAFT_SHUTDOWN;
+        pr_raft_repair_failed(h, pr_fsm_error(h->fsm));
+        pr_stage_offer(pr_fsm_stage(h->fsm), NULL, NULL, 0);
+        return h->dead ? RAFT_SHUTDOWN : 0;
     }
     h->applied_bytes += buf->len;
     h->stats.applied_entries++;
@@ -78,12 +82,13 @@ static unsigned trailing_at(const struct raft_host *h, uint64_t index)
 static int on_snapshot(struct raft_fsm *machine, struct raft_buffer *bufs[], unsigned *n_bufs)
 {
     struct raft_host *h = of(machine);
-    if (!h->snapshot_wanted || h->dead || pr_raft_install_busy(h))
+    if (!h->snapshot_wanted || h->dead || pr_raft_install_busy(h) || pr_raft_repair_needs_log(h))
         return RAFT_BUSY;
     h->snapshot_wanted = false;
     raft_set_snapshot_threshold(&h->raft, NEVER_SNAPSHOT);
     uint64_t index = raft_last_applied(&h->raft);
     raft_set_snapshot_trailing(&h->raft, trailing_at(h, index));
+    pr_raft_repair_restart(h, index);
 
     struct pr_buf text = {0};
     pr_raft_manifest_encode(
@@ -114,10 +119,11 @@ static int on_restore(struct raft_fsm *machine, struct raft_buffer *buf)
         return RAFT_CORRUPT;
     }
     uint64_t index = m.index;
-    bool adopt = pr_fsm_applied(h->fsm) < index && pr_raft_install_reaches(h, index);
+    bool adopt = (pr_fsm_applied(h->fsm) < index || pr_raft_repair_is_lost(h)) && pr_raft_install_reaches(h, index);
+    pr_raft_repair_restart(h, index);
     if (adopt && pr_raft_install_adopt(h, index) != 0)
         return RAFT_CORRUPT;
-    if (pr_fsm_applied(h->fsm) < index) {
+    if (pr_fsm_applied(h->fsm) < index && !pr_raft_repair_is_lost(h)) {
         pr_raft_host_fatal(
             h,
             "the queue database stands at log index %llu, but the log in %s begins after %llu: the database is "
@@ -181,6 +187,8 @@ static int read_bodies(struct raft_host *h, const struct raft_snapshot *snapshot
     h->whole = h->store_needs == UINT64_MAX;
     if (err == 0 || (snapshot != NULL && pr_fsm_applied(h->fsm) < snapshot->index && pr_raft_install_reaches(h, snapshot->index)))
         return 0; /* on_restore replaces a state that the log no longer fits */
+    if (pr_raft_repair_replaces(h, "the log lacks the content of a message"))
+        return 0;
     pr_raft_host_fatal(h,
                        "the queue database needs the content of a message from entry %llu of the log, but the log in %s, which "
                        "begins at %llu, does not have it; restore both from the same backup",
@@ -193,10 +201,12 @@ static int catch_up(struct raft_host *h, uint64_t to, raft_index start_index, co
                     size_t n)
 {
     uint64_t from = pr_fsm_applied(h->fsm) + 1;
-    if (from > to)
+    if (from > to || pr_raft_repair_is_lost(h))
         return 0;
     if (from < start_index && pr_raft_install_reaches(h, to))
         return 0; /* on_restore adopts the checkpoint */
+    if (from < start_index && pr_raft_repair_replaces(h, "it is older than the log"))
+        return 0;
     if (from < start_index || to >= start_index + n) {
         pr_raft_host_fatal(
             h,
@@ -214,8 +224,8 @@ static int catch_up(struct raft_host *h, uint64_t to, raft_index start_index, co
         else
             pr_fsm_skip(h->fsm, index, e->term);
         if (err != 0) {
-            pr_raft_host_fatal(h, "%s", pr_fsm_error(h->fsm));
-            return RAFT_CORRUPT;
+            pr_raft_repair_failed(h, pr_fsm_error(h->fsm));
+            return h->dead ? RAFT_CORRUPT : 0;
         }
         h->applied_bytes += e->buf.len;
     }
@@ -337,6 +347,7 @@ int pr_raft_machine_load(struct raft_io *io, raft_term *term, raft_id *voted_for
     }
     remember_entries(h, *start_index, *entries, *n_entries);
     bool alone = is_alone(h, *snapshot, *entries, *n_entries);
+    h->repair.alone_at_start = alone;
     rv = refuse_short_log(h, *start_index + *n_entries - 1, alone);
     if (rv == 0)
         rv = read_bodies(h, *snapshot, *start_index, *entries, *n_entries);

@@ -74,7 +74,7 @@ static void describe_peer(struct raft_host *h, struct raft_member *m)
     m->match_index = pr_raft_members_match(h, m->node);
     m->next_index = p == NULL ? 0 : PR_MAX(p->next_index, m->match_index + 1);
     m->contact_ms = pr_raft_net_silence_ms(h, m->node);
-    m->fetching = h->serve != NULL && pr_bulk_serve_is_fetching(h->serve, m->node);
+    m->fetching = (h->serve != NULL && pr_bulk_serve_is_fetching(h->serve, m->node)) || (p != NULL && p->health != KV_SOUND);
 }
 
 void pr_raft_host_members(const struct raft_host *h, struct raft_members *ret)
@@ -285,6 +285,8 @@ static uint64_t furthest(struct raft_host *h)
         const struct raft_server *s = &h->raft.configuration.servers[i];
         if (s->role != RAFT_VOTER || s->id == h->settings.node_id || !is_heard(h, s->id))
             continue;
+        if (pr_raft_repair_health_of(h, s->id) > pr_raft_repair_health(h))
+            continue;
         uint64_t match = pr_raft_members_match(h, s->id);
         if (best == 0 || match > best_match) {
             best = s->id;
@@ -315,6 +317,18 @@ int pr_raft_host_transfer(struct raft_host *h, uint64_t node, raft_host_changed_
         return err;
     begin(h, TRANSFER_DRAIN, node, (uint64_t)TRANSFER_ELECTIONS * h->settings.election_timeout_ms, on_done, data);
     return 0;
+}
+
+static void on_yielded(void *data, int status)
+{
+    (void)data;
+    (void)status; /* a later turn tries again */
+}
+
+void pr_raft_members_yield(struct raft_host *h, uint64_t node)
+{
+    if (pr_sm_state(&h->change.sm) == CHANGE_NONE && !h->change.transfer_open)
+        begin(h, TRANSFER_DRAIN, node, h->settings.election_timeout_ms, on_yielded, NULL);
 }
 
 bool pr_raft_members_paused(const struct raft_host *h)

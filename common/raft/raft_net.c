@@ -14,6 +14,9 @@
 #include "common/base/assert.h"
 #include "common/raft/raft_internal.h"
 
+/* A follower tells its leader the health of its store in two bits of `features` that libraft does not look at. */
+enum { HEALTH_SHIFT = 14, FEATURES_MASK = (1 << HEALTH_SHIFT) - 1 };
+
 /* ----------------------------------------------------------------------------------------------------------- peers */
 
 static bool is_member(const struct raft_host *h, uint64_t node)
@@ -90,7 +93,10 @@ static void send_frame(struct raft_host *h, const struct raft_message *m)
     if (m->type == RAFT_INSTALL_SNAPSHOT && !is_consistent(&m->install_snapshot))
         return;
     pr_buf_clear(&h->frame);
-    pr_raft_codec_encode(m, &h->frame);
+    struct raft_message told = *m;
+    if (m->type == RAFT_APPEND_ENTRIES_RESULT)
+        told.append_entries_result.features |= (unsigned short)(pr_raft_repair_health(h) << HEALTH_SHIFT);
+    pr_raft_codec_encode(&told, &h->frame);
     note_sent(h, m);
     h->link->send(h->link->data, m->server_id, pr_buf_slice(&h->frame)); /* by id, because the address pointer may be invalid */
     if (h->frame.cap > KEEP_BYTES)
@@ -240,9 +246,15 @@ void pr_raft_host_receive(struct raft_host *h, uint64_t from_node, struct pr_sli
         break;
     case RAFT_APPEND_ENTRIES:
         note_leader(h, m.append_entries.term, m.append_entries.leader_commit);
-        give_entries(h, &m);
+        if (m.append_entries.n_entries > 0 && pr_raft_repair_is_full(h))
+            pr_raft_codec_drop(&m);
+        else
+            give_entries(h, &m);
         break;
     case RAFT_APPEND_ENTRIES_RESULT:
+        if (p != NULL)
+            p->health = (enum kv_health)PR_MIN(m.append_entries_result.features >> HEALTH_SHIFT, (int)KV_LOST);
+        m.append_entries_result.features &= FEATURES_MASK;
         if (!is_stale_rejection(h, &m))
             pr_raft_net_give(h, &m);
         break;

@@ -31,7 +31,7 @@ static void on_raft_apply(struct raft_apply *req, int status, void *result)
     struct raft_host *h = p->host;
     h->calls++;
     /* Proposals that were applied are answered already. LEADERSHIPLOST, SHUTDOWN: other members may still commit the entry. */
-    pr_raft_host_answer(p, status == 0 ? PR_EIO : PR_EUNKNOWN, req->index, NULL);
+    pr_raft_host_answer(p, status == 0 && h->dead ? PR_EIO : PR_EUNKNOWN, req->index, NULL);
     h->calls--;
     proposal_free(p);
 }
@@ -90,7 +90,7 @@ static int may_propose(const struct raft_host *h, size_t len)
 {
     if (h->dead || h->stopping)
         return PR_ECLOSED;
-    if (h->led_term == 0)
+    if (h->led_term == 0 || pr_raft_repair_is_lost(h))
         return PR_ENOTLEADER;
     return len == 0 || len % 8 != 0 || len > CMD_ENTRY_HARD_MAX ? PR_ETOOBIG : 0;
 }

@@ -6,11 +6,13 @@
  *
  * Owns: its database and directory. Borrows: keys and values until return.
  * Thread: write from one thread; get, iterators, property and checkpoint from any.
- * Errors: after PR_EIO, PR_ECORRUPT or PR_ENOSPC from write or checkpoint the caller must stop the process, because
- * memory and disk may differ from then on. Text of the last error: kv_error. */
+ * Errors: after PR_EIO, PR_ECORRUPT or PR_ENOSPC from write or checkpoint the caller must stop using the content, because
+ * memory and disk may differ from then on. Text of the last error: kv_error. An error that shows a damaged file, on any
+ * thread, also changes `health`, so it cannot go unnoticed. */
 #ifndef PR_STORE_KV_H
 #define PR_STORE_KV_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -62,6 +64,19 @@ enum kv_property {
     KV_PROP_NR,
 };
 
+enum kv_health {
+    KV_SOUND,
+    KV_DAMAGED, /* some rows cannot be read; kv_error says why */
+    KV_LOST,    /* the content is no state of the queue any more, and must be replaced by adopt */
+};
+
+/* How far a scrub has come. It begins all zero and is complete when cf is KV_CF_NR; the caller frees the key. */
+struct kv_scrub {
+    enum kv_cf cf;
+    struct pr_buf key;
+    uint64_t bytes;
+};
+
 struct kv_ops {
     const char *name;
     void (*close)(struct kv *kv);
@@ -104,6 +119,10 @@ struct kv_ops {
     int (*compact_bodies)(struct kv *kv, uint64_t live_bytes, uint64_t room_bytes);
     /* Makes a compact_bodies that runs in another thread return soon, and later ones at once. Call it before closing. */
     void (*cancel_compaction)(struct kv *kv);
+    /* Reads and verifies about so many more bytes of rows. From any thread, but not during adopt. NULL: there are no files. */
+    int (*scrub)(struct kv *kv, struct kv_scrub *at, uint64_t bytes);
+    /* Makes a damaged store sound again, after a whole scrub without an error. */
+    void (*forget_damage)(struct kv *kv);
     uint64_t (*property)(struct kv *kv, enum kv_property p);
     /* Text of the last error, "" for none. */
     const char *(*error)(struct kv *kv);
@@ -112,6 +131,7 @@ struct kv_ops {
 /* The struct of each implementation starts with this. */
 struct kv {
     const struct kv_ops *ops;
+    _Atomic enum kv_health health; /* adopt makes it KV_SOUND */
 };
 
 static inline void kv_close(struct kv *kv)

@@ -34,11 +34,13 @@ static bool contains(const char *text, const char *word)
     return strstr(text, word) != NULL;
 }
 
-int pr_kv_rocks_take_error(struct kv_rocks *r, char *text)
+static int take_error(struct kv_rocks *r, char *text, bool reading)
 {
     if (text == NULL)
         return 0;
-    int code = contains(text, "No space left") ? PR_ENOSPC : contains(text, "Corruption") ? PR_ECORRUPT : PR_EIO;
+    int code = contains(text, "No space left") ? PR_ENOSPC : pr_kv_rocks_is_damage(text, reading) ? PR_ECORRUPT : PR_EIO;
+    if (code == PR_ECORRUPT)
+        pr_kv_rocks_note_damage(r, text);
     pthread_mutex_lock(&r->error_lock);
     if (r->error[0] == '\0')
         (void)snprintf(r->error, sizeof r->error, "%s", text);
@@ -46,6 +48,10 @@ int pr_kv_rocks_take_error(struct kv_rocks *r, char *text)
     rocksdb_free(text);
     return code;
 }
+
+int pr_kv_rocks_take_error(struct kv_rocks *r, char *text) { return take_error(r, text, false); }
+
+int pr_kv_rocks_take_read_error(struct kv_rocks *r, char *text) { return take_error(r, text, true); }
 
 static void rocks_close(struct kv *kv) { pr_kv_rocks_release(of(kv)); }
 
@@ -55,7 +61,7 @@ static int get_with(struct kv_rocks *r, const rocksdb_readoptions_t *options, en
     char *text = NULL;
     rocksdb_pinnableslice_t *p = rocksdb_get_pinned_cf(r->live.db, options, r->live.cfs[cf], key.ptr, key.len, &text);
     if (text != NULL)
-        return pr_kv_rocks_take_error(r, text);
+        return pr_kv_rocks_take_read_error(r, text);
     if (p == NULL)
         return PR_ENOTFOUND;
     size_t n;
@@ -223,7 +229,7 @@ static int rocks_iter_error(const struct kv_iter *it)
 {
     char *text = NULL;
     rocksdb_iter_get_error(it->it, &text);
-    return pr_kv_rocks_take_error(it->kv, text);
+    return pr_kv_rocks_take_read_error(it->kv, text);
 }
 
 static int rocks_checkpoint(struct kv *kv, const char *path)
@@ -263,7 +269,11 @@ static int rocks_compact_bodies(struct kv *kv, uint64_t live_bytes, uint64_t roo
 {
     struct kv_rocks *r = of(kv);
     uint64_t blobs = 0;
+    if (atomic_load(&r->bad_table))
+        return 0;
     compact_pointers(r);
+    if (atomic_load(&kv->health) != KV_SOUND) /* moving a damaged blob would make RocksDB refuse all writes */
+        return 0;
     if (rocksdb_property_int_cf(r->live.db, r->live.cfs[KV_BODY], "rocksdb.total-blob-file-size", &blobs) != 0 ||
         blobs / 2 <= live_bytes)
         return 0;
@@ -362,6 +372,8 @@ const struct kv_ops pr_kv_rocks_ops = {
     .adopt = pr_kv_rocks_adopt,
     .compact_bodies = rocks_compact_bodies,
     .cancel_compaction = rocks_cancel_compaction,
+    .scrub = pr_kv_rocks_scrub,
+    .forget_damage = pr_kv_rocks_forget_damage,
     .property = rocks_property,
     .error = rocks_error,
 };

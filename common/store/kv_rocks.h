@@ -16,11 +16,17 @@ struct kv_rocks_settings {
     uint64_t rate_limit_bytes_per_s; /* flush and compaction; 0: none */
     int max_background_jobs;
     int max_open_files; /* -1: all */
+    bool placeholder;   /* opens an empty store (KV_LOST) beside a database that cannot be opened, which stays until adopt */
 };
 void pr_kv_rocks_settings_default(struct kv_rocks_settings *s);
 
-/* Creates a database if the directory has none. On failure *reterr_text says why. */
+/* Creates a database if the directory has none. One with unreadable tables opens as KV_DAMAGED. On failure *reterr_text says why;
+ * PR_ECORRUPT: the database is too damaged. */
 PR_MUST_USE int pr_kv_rocks_open(const char *dir, const struct kv_rocks_settings *settings, struct kv **ret_kv,
                                  struct pr_buf *reterr_text);
+
+/* Reads every row of the checkpoint in `path`, and changes nothing there. PR_ECORRUPT, PR_EIO: *reterr_text says why. PR_ECLOSED:
+ * *cancel, which may be NULL, became true. */
+PR_MUST_USE int pr_kv_rocks_verify(const char *path, const atomic_bool *cancel, struct pr_buf *reterr_text);
 
 #endif

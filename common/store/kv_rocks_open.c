@@ -56,6 +56,8 @@ static rocksdb_options_t *base_options(const struct kv_rocks_settings *s, const 
     rocksdb_options_set_keep_log_file_num(o, 2);
     rocksdb_options_set_skip_stats_update_on_db_open(o, 1);
     rocksdb_options_set_bytes_per_sync(o, MB);
+    rocksdb_options_set_paranoid_checks(o, !atomic_load(&r->bad_table));
+    rocksdb_options_set_disable_auto_compactions(o, atomic_load(&r->bad_table));
     if (r->limiter != NULL)
         rocksdb_options_set_ratelimiter(o, r->limiter);
     return o;
@@ -317,7 +319,7 @@ static int open_database(struct kv_rocks *r, const char *path, const struct kv_r
     return 0;
 }
 
-static void close_database(struct rocks_database *d)
+void pr_kv_rocks_close_database(struct rocks_database *d)
 {
     if (d->db == NULL)
         return;
@@ -337,7 +339,7 @@ struct old_database {
 static void *close_old(void *data)
 {
     struct old_database *old = data;
-    close_database(&old->live);
+    pr_kv_rocks_close_database(&old->live);
     remove_others(old->dir, old->name);
     pr_free(old->dir);
     pr_free(old);
@@ -390,8 +392,10 @@ int pr_kv_rocks_adopt(struct kv *kv, const char *path)
     struct pr_buf live_path = {0};
     pr_buf_printf(&live_path, "%s/%s", r->dir, name);
     struct rocks_database fresh;
-    err = open_database(r, pr_buf_cstr(&live_path), &r->settings, &fresh);
-    pr_buf_fini(&live_path);
+    pr_free(r->path);
+    r->path = pr_buf_steal(&live_path, NULL);
+    pr_kv_rocks_forget_damage(kv);
+    err = open_database(r, r->path, &r->settings, &fresh);
     if (err != 0)
         return err;
     pthread_rwlock_wrlock(&r->swap);
@@ -405,7 +409,7 @@ int pr_kv_rocks_adopt(struct kv *kv, const char *path)
 void pr_kv_rocks_release(struct kv_rocks *r)
 {
     wait_closed(r);
-    close_database(&r->live);
+    pr_kv_rocks_close_database(&r->live);
     rocksdb_readoptions_destroy(r->read);
     rocksdb_readoptions_destroy(r->read_durable);
     rocksdb_writeoptions_destroy(r->write);
@@ -415,6 +419,7 @@ void pr_kv_rocks_release(struct kv_rocks *r)
     pthread_mutex_destroy(&r->error_lock);
     pthread_rwlock_destroy(&r->swap);
     pr_free(r->dir);
+    pr_free(r->path);
     pr_free(r);
 }
 
@@ -438,24 +443,74 @@ static struct kv_rocks *rocks_new(const char *dir, const struct kv_rocks_setting
     return r;
 }
 
+/* Without its file CURRENT, RocksDB would create a new database and delete the tables. */
+static bool has_orphaned_tables(const char *dir, const char *name, const char *path)
+{
+    DIR *d = holds_database(dir, name) ? NULL : opendir(path);
+    bool found = false;
+    for (struct dirent *e; d != NULL && !found && (e = readdir(d)) != NULL;)
+        found = strstr(e->d_name, ".sst") != NULL;
+    if (d != NULL)
+        closedir(d);
+    return found;
+}
+
+static int open_named(struct kv_rocks *r, const char *name)
+{
+    if (has_orphaned_tables(r->dir, name, r->path)) {
+        (void)snprintf(r->error, sizeof r->error, "its file CURRENT is missing");
+        return PR_ECORRUPT;
+    }
+    pr_kv_rocks_recall_damage(r);
+    bool tolerant = atomic_load(&r->bad_table);
+    int err = open_database(r, r->path, &r->settings, &r->live);
+    if (err != 0 && !tolerant && atomic_load(&r->bad_table))
+        err = open_database(r, r->path, &r->settings, &r->live); /* the other tables can still be read */
+    return err;
+}
+
+/* Number 0 is below every database, so the next adoption or start removes it. An adoption needs a readable `current`. */
+static int find_placeholder(const char *dir, char name[NAME_LEN + 1], struct pr_buf *text)
+{
+    struct pr_buf path = {0};
+    int err = read_current(dir, name);
+    if (err != 0) {
+        memcpy(name, "db-000001", NAME_LEN + 1);
+        err = write_current(dir, name);
+    }
+    if (err == 0)
+        err = complete_adoption(dir, name);
+    memcpy(name, "db-000000", NAME_LEN + 1);
+    pr_buf_printf(&path, "%s/%s", dir, name);
+    if (err == 0)
+        err = pr_kv_remove_directory(pr_buf_cstr(&path));
+    if (err != 0)
+        pr_buf_printf(text, "cannot write in %s: %s", dir, strerror(errno));
+    pr_buf_fini(&path);
+    return err;
+}
+
 int pr_kv_rocks_open(const char *dir, const struct kv_rocks_settings *settings, struct kv **ret_kv,
                      struct pr_buf *reterr_text)
 {
     char name[NAME_LEN + 1];
-    int err = find_database(dir, name, reterr_text);
+    int err = settings->placeholder ? find_placeholder(dir, name, reterr_text) : find_database(dir, name, reterr_text);
     if (err != 0)
         return err;
     struct pr_buf path = {0};
     pr_buf_printf(&path, "%s/%s", dir, name);
     struct kv_rocks *r = rocks_new(dir, settings);
-    err = open_database(r, pr_buf_cstr(&path), settings, &r->live);
+    r->path = pr_buf_steal(&path, NULL);
+    err = open_named(r, name);
     if (err != 0) {
-        pr_buf_printf(reterr_text, "cannot open the queue database %s: %s", pr_buf_cstr(&path), r->error);
+        pr_buf_printf(reterr_text, "cannot open the queue database %s: %s", r->path, r->error);
         pr_kv_rocks_release(r);
-    } else {
-        remove_others(dir, name);
-        *ret_kv = &r->base;
+        return err;
     }
-    pr_buf_fini(&path);
-    return err;
+    if (settings->placeholder)
+        atomic_store(&r->base.health, KV_LOST);
+    else
+        remove_others(dir, name);
+    *ret_kv = &r->base;
+    return 0;
 }

@@ -6,6 +6,7 @@
 #include "common/conf/suppression.h"
 #include "common/queue/event_read.h"
 #include "scheduler/events/position.h"
+#include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_suppress.h"
 
 enum { STEPS = 32 };
@@ -71,6 +72,9 @@ static int by_size(struct event_shards shards, const struct pr_config *c, uint32
 
 void sched_events_retain(struct event_shards shards, const struct pr_config *c, struct pr_log *log)
 {
+    for (uint32_t i = 0; i < shards.n; i++)
+        if (sched_shard_is_lost(shards.items[i]))
+            return; /* it may hold the position of a reader */
     for (uint32_t i = 0; i < shards.n; i++) {
         struct event_head head;
         struct event_mark first = {0};

@@ -137,6 +137,9 @@ static const struct pr_metric_def defs[SM_METRIC_NR] = {
     [SM_RAFT_SNAPSHOTS] = COUNTER("postrider_raft_snapshots_total",
                                   "Snapshots of our own state, and checkpoints of other nodes that were to become it.",
                                   LABEL("op", snapshot_ops), LABEL("result", results)),
+    [SM_SCRUB_BYTES] = COUNTER("postrider_scrub_bytes_total", "Queue data that the background scrub has read and verified."),
+    [SM_SCRUB_PASSES] = COUNTER("postrider_scrub_passes_total", "Scrubs that have read a whole shard and found no damage."),
+    [SM_REPAIRS] = COUNTER("postrider_replica_repairs_total", "Damaged replicas on this node that were rebuilt from another node."),
     [SM_RAFT_LOG_WRITTEN] =
         COUNTER("postrider_raft_log_written_bytes_total",
                 "Octets written to the logs: entries with all that goes around them, and files made "

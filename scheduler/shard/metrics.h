@@ -40,6 +40,9 @@ enum sm_metric {
     SM_RAFT_ENTRY_COMMANDS,
     SM_RAFT_FSYNC_DURATION, /* microseconds */
     SM_RAFT_SNAPSHOTS,      /* create, install; ok, failed */
+    SM_SCRUB_BYTES,
+    SM_SCRUB_PASSES,
+    SM_REPAIRS,
     SM_RAFT_LOG_WRITTEN,    /* 0 entries, 1 files */
     SM_RAFT_TERM,           /* shard */
     SM_RAFT_COMMIT,

@@ -11,6 +11,7 @@
 #include "common/store/kv_rocks.h"
 #include "common/sys/in_hand.h"
 #include "scheduler/shard/shard_quarantine.h"
+#include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_internal.h"
 #include "scheduler/shard/shard_tls_reports.h"
 #include "scheduler/shard/stop_book.h"
@@ -107,6 +108,7 @@ static void turn_end(struct shard *s)
         sched_shard_warmup_turn(s);
         sched_shard_flush_jobs(s);
         sched_shard_suppress_turn(s);
+        sched_shard_damage_turn(s);
     }
     if (!s->failed)
         sched_shard_batch_flush(s);
@@ -191,6 +193,7 @@ static void on_second(uv_timer_t *t)
     sched_shard_tell_bus_state(s);
     sched_shard_providers_tell(s);
     sched_shard_aside_look(s);
+    sched_shard_damage_second(s);
     if (s->leading)
         sched_shard_warmup_second(s);
     if (s->leading)
@@ -406,10 +409,8 @@ static int open_store(struct shard *s, struct pr_buf *reterr)
     pr_kv_rocks_settings_default(&settings);
     settings.write_buffer_bytes = s->config->queue.memtable_bytes / s->o.n_shards;
     settings.cache_bytes = s->config->queue.cache_bytes / s->o.n_shards;
-    int rc = pr_kv_rocks_open(dir, &settings, &s->kv, reterr);
+    int rc = sched_shard_open_state(s, dir, &settings, reterr);
     pr_free(dir);
-    if (rc == 0)
-        rc = pr_fsm_open(s->kv, &s->fsm, reterr);
     if (rc == 0)
         s->stage = pr_fsm_stage(s->fsm);
     return rc;
@@ -431,6 +432,7 @@ static void shard_free(struct shard *s)
     sched_sites_fini(&s->sites);
     pr_map_fini(&s->warnings);
     sched_shard_notes_end(s);
+    sched_shard_damage_free(s);
     sched_shard_suppress_end(s);
     sched_shard_tls_reports_end(s);
     sched_silences_fini(&s->silences);
@@ -505,7 +507,7 @@ void sched_shard_join(struct shard *s)
     pr_worker_join(s->worker);
     /* Write the last state to the store (closing flushes it). So the next start replays nothing, and notices if the log
      * has lost its end meanwhile. */
-    if (!s->failed && pr_fsm_spill(s->fsm) != 0)
+    if (!s->failed && !sched_shard_is_lost(s) && pr_fsm_spill(s->fsm) != 0)
         pr_error(s->o.log, "spill_failed", PR_U("shard", s->o.id), PR_S("error", pr_fsm_error(s->fsm)));
     shard_free(s);
 }

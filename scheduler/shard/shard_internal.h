@@ -21,6 +21,7 @@
  *   shard_suspend.c   suspensions by operators
  *   shard_silence.c   silences that remote hosts have asked for
  *   shard_blocked.c   another way for transactional mail where a source is not wanted
+ *   shard_damage.c    a store that cannot be read
  *   shard_members.c   the deliverers that may hold slots of this shard's gate
  *   shard_held.c      the gate's records of what lanes may hold
  *   shard_notes.c     what ingress nodes have learned about clients
@@ -189,6 +190,7 @@ struct shard {
 
     struct shard_notes *notes;   /* shard_notes.c; NULL: none are open */
     struct shard_suppress *suppress; /* shard_suppress.c */
+    struct shard_damage *damage;     /* shard_damage.c */
     bool events_switching;
     struct shard_tls_reports *tls_reports; /* shard_tls_reports.c; NULL: this node does not lead, or there are none */
     struct shard_warmup *warmup; /* shard_warmup.c; NULL: no source is new, or another node leads */

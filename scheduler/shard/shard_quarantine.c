@@ -9,6 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/in_hand.h"
+#include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_internal.h"
 
 enum work_kind { WORK_COMMAND = 1, WORK_MESSAGE, WORK_TOKEN };
@@ -53,6 +54,25 @@ size_t sched_quarantine_count(struct stage *stage)
     return pr_qread_gates(stage, pr_slice_str(PREFIX), on_row, &x) == 0 ? x.total : 0;
 }
 
+struct each {
+    quarantine_fn fn;
+    void *data;
+};
+
+static bool on_each(void *data, struct pr_slice key, struct pr_slice value)
+{
+    const struct each *e = data;
+    uint64_t id;
+    if (pr_parse_hex64(pr_slice_from(key, sizeof PREFIX - 1), &id) == 0)
+        e->fn(e->data, id, value);
+    return true;
+}
+
+void sched_quarantine_each(struct stage *stage, quarantine_fn fn, void *data)
+{
+    (void)!pr_qread_gates(stage, pr_slice_str(PREFIX), on_each, &(struct each){fn, data}); /* they are in memory */
+}
+
 void sched_shard_quarantine(struct shard *s, uint64_t msg_id, uint32_t losses, const char *reason)
 {
     char id[WIRE_QUEUE_ID_LEN + 1], key[KEY_LEN];
@@ -78,7 +98,8 @@ static void sweep(struct shard *s)
         char key[KEY_LEN];
         struct qread_msg msg;
         struct cmd c = {.type = CMD_GATE_DEL, .gate = {.key = key_of(x.ids[i], key)}};
-        if (pr_qread_message(s->stage, x.ids[i], &s->turn, &msg) != 0 || !msg.held)
+        int rc = sched_shard_read_message(s, x.ids[i], &msg);
+        if (rc == PR_ENOTFOUND || (rc == 0 && !msg.held))
             (void)!sched_shard_propose(s, &c, &nobody);
     }
 }
@@ -94,7 +115,7 @@ void sched_shard_aside_look(struct shard *s)
             continue;
         /* The record is stored in all replicas, so the note of this process is no longer needed. */
         bool known = sched_quarantine_reason(s->stage, list[i].a, &reason) == 0;
-        if (known || (s->leading && pr_qread_message(s->stage, list[i].a, &s->turn, &msg) != 0))
+        if (known || (s->leading && sched_shard_read_message(s, list[i].a, &msg) == PR_ENOTFOUND))
             pr_in_hand_forgive(s->o.in_hand, list[i]);
         else if (s->leading)
             sched_shard_quarantine(s, list[i].a, IN_HAND_ENDS,
@@ -151,7 +172,8 @@ void sched_shard_guard_enqueue(struct shard *s, const struct peer *from, const s
 static bool is_aside(struct shard *s, uint64_t msg_id)
 {
     struct pr_buf reason = {0};
-    bool yes = s->o.has_quarantine && sched_quarantine_reason(s->stage, msg_id, &reason) == 0;
+    bool yes = s->o.has_quarantine && sched_quarantine_reason(s->stage, msg_id, &reason) == 0 &&
+               !sched_is_damage_reason(pr_buf_slice(&reason));
     pr_buf_fini(&reason);
     return yes || pr_in_hand_harmful(s->o.in_hand, (struct in_hand_work){WORK_MESSAGE, msg_id, STAGE_JOB});
 }

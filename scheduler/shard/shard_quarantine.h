@@ -32,5 +32,7 @@ void sched_shard_guard_results(struct shard *s, const struct peer *from, const s
 PR_MUST_USE int sched_quarantine_reason(struct stage *stage, uint64_t msg_id, struct pr_buf *out);
 /* Number of messages in quarantine. Any thread. */
 size_t sched_quarantine_count(struct stage *stage);
+typedef void (*quarantine_fn)(void *data, uint64_t msg_id, struct pr_slice reason);
+void sched_quarantine_each(struct stage *stage, quarantine_fn fn, void *data);
 
 #endif

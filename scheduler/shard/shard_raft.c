@@ -77,6 +77,8 @@ int sched_shard_raft_start(struct shard *s)
     c.settings.trailing_bytes = s->config->queue.trailing_bytes;
     c.settings.low_bytes = s->config->queue.free_space_low + s->config->queue.free_space_low / 4; /* reached before mail is refused */
     c.settings.floor_bytes = s->config->queue.free_space_floor;
+    c.settings.scrub_bytes_per_s = (s->config->queue.scrub_bytes_per_s + s->o.n_shards - 1) / s->o.n_shards;
+    c.settings.scrub_interval_ms = s->config->queue.scrub_interval_ms;
     c.settings.groups = s->o.n_shards;
     s->replay_from = pr_fsm_applied(s->fsm);
     sched_shard_aside_watch(s);

@@ -6,6 +6,7 @@
 #include "common/conf/transport.h"
 #include "common/mail/address.h"
 #include "common/mail/gather.h"
+#include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/readdress.h"
 #include "scheduler/shard/shard_timing.h"
 
@@ -198,9 +199,9 @@ int sched_shard_replace(struct shard *s, uint64_t msg_id, const struct waiter *w
     struct waiting from = {.arena = &s->turn, .hosted = pr_slice_str(s->config->ingress.hosted.route)}, to = {.arena = &s->turn};
     struct mail_envelope *e = pr_arena_zalloc(&s->turn, sizeof *e);
     struct qread_msg msg;
-    if (pr_qread_message(s->stage, msg_id, &s->turn, &msg) != 0 ||
-        pr_wire_envelope_decode(msg.envelope, &s->turn, e) != 0 ||
-        pr_qread_groups(s->stage, msg_id, on_group, &from) != 0 || from.n == 0)
+    PR_TRY(sched_shard_read_message(s, msg_id, &msg));
+    PR_TRY(pr_qread_groups(s->stage, msg_id, on_group, &from));
+    if (pr_wire_envelope_decode(msg.envelope, &s->turn, e) != 0 || from.n == 0)
         return PR_ENOTFOUND;
     if (from.leased)
         return PR_EAGAIN;

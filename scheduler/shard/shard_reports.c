@@ -4,6 +4,7 @@
  * has changed meanwhile, the state machine refuses it, and the next check tries again. */
 #include "common/base/alloc.h"
 #include "common/mail/dsn.h"
+#include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/shard_timing.h"
 
@@ -154,15 +155,17 @@ static void propose_report(struct shard *s, struct cmd_report *report, const str
         pr_metric_inc1(s->o.metrics, SM_DSN, report->kind == CMD_REPORT_DELAY ? 1 : 0);
 }
 
-static void gather(struct gather *g, const struct qread_msg *msg)
+static int gather(struct gather *g, const struct qread_msg *msg)
 {
     struct shard *s = g->s;
     g->items = pr_arena_alloc(&s->turn, REPORT_ITEMS_MAX * sizeof *g->items);
     g->wanted = pr_arena_alloc(&s->turn, REPORT_ITEMS_MAX * sizeof *g->wanted);
     g->room = pr_mail_dsn_room(msg->size_bytes);
     g->readable = pr_wire_envelope_decode(msg->envelope, &s->turn, &g->envelope) == 0;
-    if (pr_qread_groups(s->stage, msg->msg_id, on_group, g) != 0)
-        sched_shard_fatal(s, kv_error(s->kv));
+    int rc = pr_qread_groups(s->stage, msg->msg_id, on_group, g);
+    if (rc != 0)
+        sched_shard_read_failed(s);
+    return rc;
 }
 
 /* from: position at which the report begins, when it continues an earlier one. */
@@ -170,7 +173,8 @@ static void report_from(struct shard *s, const struct qread_msg *msg, enum cmd_r
                         uint64_t next_check_ms, bool counted)
 {
     struct gather g = {.s = s, .kind = kind, .from = from};
-    gather(&g, msg);
+    if (gather(&g, msg) != 0)
+        return;
     struct cmd_report r = {.msg_id = msg->msg_id, .kind = kind, .next_check_ms = next_check_ms};
     if (kind == CMD_REPORT_EXPIRE && g.leased) {
         /* An attempt is running, and its result decides. Check again soon. */
@@ -198,7 +202,7 @@ static void report_rest(struct shard *s, const struct waiter *w)
 {
     struct qread_msg msg;
     enum cmd_report_kind kind = w->expired ? CMD_REPORT_EXPIRE : w->failed ? CMD_REPORT_FAILURE : CMD_REPORT_DELAY;
-    if (pr_qread_message(s->stage, w->msg_id, &s->turn, &msg) == 0)
+    if (sched_shard_read_message(s, w->msg_id, &msg) == 0)
         report_from(s, &msg, kind, kind == CMD_REPORT_DELAY ? w->report_next : 0, 0, false);
 }
 
@@ -206,9 +210,8 @@ int sched_shard_return(struct shard *s, uint64_t msg_id, struct waiter *w)
 {
     struct gather g = {.s = s, .kind = CMD_REPORT_RETURN, .reason = pr_slice_str(w->admin->reason)};
     struct qread_msg msg;
-    if (pr_qread_message(s->stage, msg_id, &s->turn, &msg) != 0)
-        return PR_ENOTFOUND;
-    gather(&g, &msg);
+    PR_TRY(sched_shard_read_message(s, msg_id, &msg));
+    PR_TRY(gather(&g, &msg));
     if (g.leased || g.n_items == 0)
         return g.leased ? PR_EAGAIN : PR_ENOTFOUND;
     struct cmd c = {.type = CMD_REPORT,
@@ -229,14 +232,14 @@ int sched_shard_return(struct shard *s, uint64_t msg_id, struct waiter *w)
 void sched_shard_needs_report(struct shard *s, uint64_t msg_id)
 {
     struct qread_msg msg;
-    if (pr_qread_message(s->stage, msg_id, &s->turn, &msg) == 0)
+    if (sched_shard_read_message(s, msg_id, &msg) == 0)
         report(s, &msg, CMD_REPORT_FAILURE, 0, false);
 }
 
 static void report_unreported(struct shard *s, uint64_t msg_id)
 {
     struct qread_msg msg;
-    if (pr_qread_message(s->stage, msg_id, &s->turn, &msg) == 0 && msg.groups_unreported > 0)
+    if (sched_shard_read_message(s, msg_id, &msg) == 0 && msg.groups_unreported > 0)
         report(s, &msg, CMD_REPORT_FAILURE, 0, false);
 }
 
@@ -265,7 +268,7 @@ static void check_message(struct shard *s, uint64_t msg_id, bool counted)
 {
     struct qread_msg msg;
     uint64_t now = sched_shard_now(s).wall.ms;
-    if (pr_qread_message(s->stage, msg_id, &s->turn, &msg) != 0)
+    if (sched_shard_read_message(s, msg_id, &msg) != 0)
         return;
     uint64_t spared_ms = sched_shard_spared_ms(s);
     if (msg.held && msg.groups_left > 0)
@@ -286,7 +289,7 @@ void sched_shard_grant_try(struct shard *s, uint64_t msg_id)
 {
     struct qread_msg msg;
     uint64_t now = sched_shard_now(s).wall.ms;
-    if (pr_qread_message(s->stage, msg_id, &s->turn, &msg) == 0 && msg.held && now >= msg.expiry_ms)
+    if (sched_shard_read_message(s, msg_id, &msg) == 0 && msg.held && now >= msg.expiry_ms)
         report(s, &msg, CMD_REPORT_NONE, now + LAST_TRY_MS, false);
 }
 
@@ -353,7 +356,7 @@ void sched_shard_run_checks(struct shard *s)
     /* Rows of the present minute may still be in the future, so read only complete minutes. */
     uint32_t minute = key_minute(s->check_until.ms);
     if (pr_qread_expq(s->stage, minute == 0 ? 0 : minute - 1, CHECK_ROWS, on_expq, found, &next) != 0)
-        sched_shard_fatal(s, kv_error(s->kv));
+        sched_shard_read_failed(s);
     s->checks_more = found->n == CHECK_ROWS;
     for (size_t i = 0; i < found->n; i++) {
         if (found->rows[i].kind == EXPQ_BODY) {

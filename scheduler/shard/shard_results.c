@@ -3,6 +3,7 @@
  * for attempts or messages that no longer exist are acknowledged at once, because their end is already committed. */
 #include "common/base/alloc.h"
 #include "common/mail/dsn.h"
+#include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_timing.h"
 
 static void acknowledge(struct shard *s, const struct peer *to, const struct sched_ref *ref)
@@ -55,13 +56,13 @@ struct work {
     bool null_sender; /* set when a recipient failed */
 };
 
-static bool read_group(struct shard *s, struct work *w)
+static int read_group(struct shard *s, struct work *w)
 {
     const struct wire_attempt_ref *ref = &w->in->ref;
     pr_qread_keep(s->stage, ref->msg_id, (uint16_t)ref->group);
-    return pr_qread_message(s->stage, ref->msg_id, &s->turn, &w->msg) == 0 &&
-           pr_qread_group(s->stage, ref->msg_id, (uint16_t)ref->group, &s->turn, &w->group) == 0 &&
-           pr_qread_group_decode(&w->group, &s->turn, &w->rcpts) == 0;
+    PR_TRY(pr_qread_message(s->stage, ref->msg_id, &s->turn, &w->msg));
+    PR_TRY(pr_qread_group(s->stage, ref->msg_id, (uint16_t)ref->group, &s->turn, &w->group));
+    return pr_qread_group_decode(&w->group, &s->turn, &w->rcpts) == 0 ? 0 : PR_ENOTFOUND;
 }
 
 /* Copies the recipients' outcomes; ignores recipients that are no longer pending. */
@@ -208,10 +209,11 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
     struct work w = {.in = in};
     struct sched_ref ref = {in->ref.msg_id, in->ref.group, in->ref.attempt_id};
     struct sched_decision decision;
-    if (!read_group(s, &w)) {
+    int read = read_group(s, &w);
+    if (read == PR_ENOTFOUND && !sched_shard_is_lost(s))
         acknowledge(s, from, &ref);
-        return;
-    }
+    if (read != 0)
+        return; /* after an error the deliverer repeats the result, if need be to another leader */
     if (!take_outcomes(s, &w)) {
         pr_metric_inc1(s->o.metrics, SM_BUS_DROPPED, SM_DROP_DECODE);
         return;

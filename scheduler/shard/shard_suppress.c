@@ -3,6 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
 #include "common/queue/suppress_read.h"
+#include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_internal.h"
 #include "scheduler/shard/shard_take_back.h"
 
@@ -74,7 +75,7 @@ enum mail_cause sched_shard_suppress_find(struct shard *s, const struct mail_sup
     enum mail_cause cause = MAIL_CAUSE_NR;
     int rc = x == NULL ? PR_ENOTFOUND : pr_suppress_find(s->stage, q, &x->rules, x->counts.rows_of_all > 0, sched_shard_now(s).wall.ms, &cause);
     if (rc != 0 && rc != PR_ENOTFOUND)
-        sched_shard_fatal(s, "the suppression list cannot be read");
+        sched_shard_cannot_lead(s, "the suppression list cannot be read");
     return rc == 0 ? cause : MAIL_CAUSE_NR;
 }
 
@@ -83,7 +84,10 @@ void sched_shard_suppress_group(struct shard *s, uint64_t msg_id, uint32_t group
     struct pr_qread_job q;
     struct mail_envelope e;
     *ret = (struct suppress_group){.group.n_rcpts = 0};
-    if (pr_qread_job(s->stage, msg_id, (uint16_t)group, 0, &s->turn, NULL, &q) != 0 ||
+    int rc = pr_qread_job(s->stage, msg_id, (uint16_t)group, 0, &s->turn, NULL, &q);
+    if (rc != 0 && rc != PR_ENOTFOUND)
+        sched_shard_cannot_lead(s, "the record of a message cannot be read");
+    if (rc != 0 ||
         pr_wire_envelope_decode(q.msg.envelope, &s->turn, &e) != 0 || !pr_mail_suppression_applies(&e) ||
         pr_qread_group_decode(&q.group, &s->turn, &ret->group) != 0) {
         ret->group.n_rcpts = 0;

@@ -1,6 +1,7 @@
 /* Drops flows that have had no mail for a while, so that a mailing to a million domains does not fill the memory for good. The
  * leader checks some of them each second. Once it has proposed to drop a flow, it reserves no jobs for it, because their rows
  * would belong to another flow. If mail arrives before the command is applied, the flow stays. */
+#include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_internal.h"
 
 enum { UNUSED_MS = 60 * 1000, ROUND_MS = 10 * 1000, LOOKS = 16384, DROPS = 2048 };
@@ -24,6 +25,8 @@ void sched_shard_sweep_second(struct shard *s)
 {
     struct pr_now now = sched_shard_now(s);
     size_t drops = 0;
+    if (sched_shard_is_damaged(s))
+        return; /* a flow whose rows cannot be read only looks empty */
     if (s->sweep_cursor == 0 && now.mono.ms < s->next_sweep.ms)
         return;
     if (s->sweep_cursor == 0)

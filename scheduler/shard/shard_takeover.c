@@ -5,6 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "scheduler/shard/shard_quarantine.h"
+#include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_internal.h"
 #include "scheduler/shard/shard_tls_reports.h"
 #include "scheduler/shard/source_book.h"
@@ -183,7 +184,10 @@ static bool on_lease(void *data, const struct pr_qread_lease *l)
 {
     struct shard *s = data;
     struct pr_qread_group g;
-    if (pr_qread_group(s->stage, l->msg_id, l->group, &s->turn, &g) != 0)
+    int rc = pr_qread_group(s->stage, l->msg_id, l->group, &s->turn, &g);
+    if (rc != 0 && rc != PR_ENOTFOUND)
+        sched_shard_read_failed(s);
+    if (rc != 0)
         return true;
     struct sched_lease lease = {
         .row = {.flow = g.flow_id,

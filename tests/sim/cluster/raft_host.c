@@ -496,6 +496,12 @@ int pr_raft_host_transfer(struct raft_host *h, uint64_t node, raft_host_changed_
     broken("node %u is to hand over to %" PRIu64, h->r->node, node);
 }
 
+bool pr_raft_host_unreadable(struct raft_host *h, bool vital)
+{
+    (void)vital;
+    broken("node %u cannot read its store", h->r->node);
+}
+
 int pr_raft_host_hash(struct raft_host *h, raft_host_hash_fn on_done, void *data)
 {
     (void)on_done;

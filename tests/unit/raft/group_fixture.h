@@ -261,7 +261,7 @@ static inline void node_stop(struct node *n)
 
 static inline void node_wipe(struct node *n)
 {
-    char cmd[160];
+    char cmd[256];
     (void)snprintf(cmd, sizeof cmd, "rm -rf %s && mkdir %s", n->dir, n->dir);
     if (system(cmd) != 0)
         abort();

@@ -203,7 +203,6 @@ static void test_crash_before_adoption(void **state)
     assert_int_equal(pr_bulk_mark_write(path, &(struct bulk_mark){.index = pr_fsm_applied(n->fsm), .min_index = 1}), 0);
     node_stop(n);
     shell("rm -rf %s/db && cp -r %s/old %s/db", n->dir, n->dir, n->dir);
-    want_refused(n, "older than the log");
     shell("mv %s/install-1 %s/db/", n->dir, n->dir);
     n->installed = 0;
     assert_int_equal(node_start(n), 0);
