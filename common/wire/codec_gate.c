@@ -35,6 +35,7 @@ static void req_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
         p->items[i]->last_error = pb_from(pr_slice_head(w->last_error, ERROR_MAX));
         p->items[i]->silence_ms = w->silence_ms;
         p->items[i]->silence_all = w->silence_all;
+        p->items[i]->urgent = w->urgent;
     }
     frame->gate_req = p;
 }
@@ -60,6 +61,7 @@ static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
             .last_error = pb_slice(w->last_error),
             .silence_ms = w->silence_ms,
             .silence_all = w->silence_all,
+            .urgent = w->urgent,
         };
     }
     m->gate_req = (struct wire_gate_req){p->shard, p->gate_epoch, p->t_seq, p->full, items, p->n_items};
@@ -87,6 +89,8 @@ static void grant_encode(struct wire_encoder *e, const struct wire_msg *m, Postr
         p->items[i]->recipients_per_message = s->recipients_per_message;
         p->items[i]->rate_count = s->rate_count;
         p->items[i]->rate_per_ms = s->rate_per_ms;
+        p->items[i]->idle_ms = s->idle_ms;
+        p->items[i]->withheld = s->withheld;
     }
     frame->gate_grant = p;
 }
@@ -109,6 +113,8 @@ static int grant_decode(struct wire_decoder *d, const Postrider__Frame *frame, s
             .recipients_per_message = s->recipients_per_message,
             .rate_count = s->rate_count,
             .rate_per_ms = s->rate_per_ms,
+            .idle_ms = s->idle_ms,
+            .withheld = s->withheld,
         };
     }
     m->gate_grant = (struct wire_gate_grant){p->shard, p->gate_epoch, p->t_seq, p->ttl_ms, items, p->n_items};

@@ -18,6 +18,8 @@ static void demand_encode(struct wire_encoder *e, const struct wire_msg *m, Post
         p->items[i]->pool = pb_from(it->pool);
         p->items[i]->backlog = it->backlog;
         p->items[i]->weight = it->weight;
+        p->items[i]->urgent = it->urgent;
+        p->items[i]->asks_why = it->asks_why;
     }
     p->n_find = m->demand.n_find;
     p->find = pr_arena_alloc(e->arena, (m->demand.n_find + 1) * sizeof *p->find);
@@ -41,7 +43,8 @@ static int demand_decode(struct wire_decoder *d, const Postrider__Frame *frame, 
     for (size_t i = 0; i < p->n_items; i++) {
         const Postrider__DemandItem *it = p->items[i];
         WIRE_CHECK(it->destination.len >= 1 && it->destination.len <= DESTINATION_MAX, PR_EPARSE);
-        items[i] = (struct wire_demand_item){pb_slice(it->destination), pb_slice(it->pool), it->backlog, it->weight};
+        items[i] = (struct wire_demand_item){pb_slice(it->destination), pb_slice(it->pool), it->backlog, it->weight,
+                                             it->urgent, it->asks_why};
     }
     m->demand = (struct wire_demand){.shard = p->shard, .term = p->term, .items = items, .n = p->n_items, .find = find, .n_find = p->n_find};
     return pr_wire_get_silences(d->arena, p->silences, p->n_silences, &m->demand.silences, &m->demand.n_silences);
@@ -93,6 +96,7 @@ static void credit_encode(struct wire_encoder *e, const struct wire_msg *m, Post
         p->items[i]->destination = pb_from(m->credit.items[i].destination);
         p->items[i]->pool = pb_from(m->credit.items[i].pool);
         p->items[i]->jobs_allowed = m->credit.items[i].jobs_allowed;
+        p->items[i]->explained = m->credit.items[i].explained;
     }
     put_sites(e, &m->credit, p);
     p->n_silences = m->credit.n_silences;
@@ -108,7 +112,7 @@ static int credit_decode(struct wire_decoder *d, const Postrider__Frame *frame, 
     for (size_t i = 0; i < p->n_items; i++) {
         const Postrider__CreditItem *it = p->items[i];
         WIRE_CHECK(it->destination.len >= 1 && it->destination.len <= DESTINATION_MAX, PR_EPARSE);
-        items[i] = (struct wire_credit_item){pb_slice(it->destination), pb_slice(it->pool), it->jobs_allowed};
+        items[i] = (struct wire_credit_item){pb_slice(it->destination), pb_slice(it->pool), it->jobs_allowed, it->explained};
     }
     m->credit = (struct wire_credit){.shard = p->shard, .term = p->term, .items = items, .n = p->n_items};
     WIRE_TRY(get_sites(d, p, &m->credit));

@@ -184,6 +184,8 @@ struct wire_demand_item {
     struct pr_slice pool;
     uint32_t backlog; /* jobs ready now, capped */
     uint32_t weight;  /* share of this shard in the deliverer's credit */
+    bool urgent;      /* transactional mail is among them */
+    bool asks_why;    /* the mail has not moved for a while: a lane that knows a reason answers with `explained` */
 };
 /* A remote host has asked for silence. Lanes report it to the shard whose gate keeps the destination (CREDIT), and repeat that until
  * the shard has stored it and tells it to all lanes (DEMAND). Older members ignore both. */
@@ -211,6 +213,7 @@ struct wire_credit_item {
     struct pr_slice destination;
     struct pr_slice pool;
     uint64_t jobs_allowed; /* total since this lane's HELLO to this shard and term, so repeated messages do no harm */
+    bool explained;        /* the mail waits for a limit, a suspension, a back-off or the remote host */
 };
 /* The mail exchangers of a domain, for a shard that has asked, or has sent mail for it to another site. */
 struct wire_site {
@@ -356,6 +359,7 @@ struct wire_gate_want {
     struct pr_slice last_error; /* text of the last site failure */
     uint32_t silence_ms; /* the remote host asked for silence, and so much of it is left */
     bool silence_all;    /* from all pools, not only from this one */
+    bool urgent;         /* transactional mail waits */
 };
 struct wire_gate_req {
     uint32_t shard;      /* shard whose gate is asked; it lists only that gate's destinations */
@@ -373,6 +377,8 @@ struct wire_gate_slot {
     uint32_t messages_per_connection;
     uint32_t recipients_per_message;
     uint64_t rate_count, rate_per_ms; /* this lane's share; 0: unlimited */
+    uint32_t idle_ms; /* other sources wait for connections: idle ones close after this time at the latest; 0: nobody waits */
+    bool withheld;    /* a limit, suspension or back-off keeps the path from getting connections */
 };
 struct wire_gate_grant {
     uint32_t shard;

@@ -66,7 +66,7 @@ void dlv_credit_begin(struct dlv_lane *l, struct dlv_shard *s)
             if (a->shard != s)
                 continue;
             a->term = s->term;
-            a->received = a->allowed = 0;
+            a->received = a->allowed = a->next_allowed = 0;
             a->backlog = 0;
             pr_list_remove(&a->changed);
             dlv_dest_touch(l, d);
@@ -87,9 +87,57 @@ void dlv_lane_demand(struct dlv_lane *l, uint32_t shard, uint64_t term, struct p
     a->backlog = backlog;
     a->weight = PR_MAX(weight, 1u);
     a->force = true;
+    a->urgent = a->asks_why = false;
     if (backlog > 0)
         a->asked = now;
     dlv_dest_touch(l, d);
+}
+
+void dlv_credit_explain(struct dlv_lane *l, struct dlv_dest *d)
+{
+    for (struct pr_list *it = d->accounts.next; it != &d->accounts; it = it->next) {
+        struct dlv_account *a = pr_list_entry(it, struct dlv_account, of_dest);
+        if (!a->asks_why || !a->shard->led || a->term != a->shard->term)
+            continue;
+        a->asks_why = false;
+        a->explained = true;
+        a->next_allowed = PR_MAX(a->next_allowed, a->allowed);
+        if (!pr_list_linked(&a->changed))
+            pr_list_push_back(&l->credits, &a->changed);
+    }
+}
+
+/* The remote host is slow or has asked for a pause, or the rate or the lane's own limits hold the mail back. */
+static bool knows_reason(const struct dlv_lane *l, const struct dlv_dest *d, pr_mono now)
+{
+    return d->opening + d->busy > 0 || now.ms < d->silent_until.ms || pr_list_linked(&d->crowd) || l->n_jobs >= l->o.jobs_max ||
+           (d->slots > 0 && dlv_gcra_next(&d->rate).ms > now.ms);
+}
+
+void dlv_lane_demand_marks(struct dlv_lane *l, uint32_t shard, struct pr_slice destination, struct pr_slice pool, bool urgent,
+                           bool asks_why, pr_mono now)
+{
+    struct dlv_dest *d = urgent || asks_why ? dlv_dest_find(l, destination, pool) : NULL;
+    struct dlv_shard *s = d == NULL ? NULL : dlv_shard_get(l, shard);
+    if (s == NULL)
+        return;
+    struct dlv_account *a = dlv_account_get(d, s);
+    a->urgent = urgent;
+    a->asks_why = asks_why;
+    if (asks_why && knows_reason(l, d, now))
+        dlv_credit_explain(l, d);
+    else if (asks_why)
+        dlv_gate_ask(d);
+}
+
+bool dlv_credit_urgent(const struct dlv_dest *d)
+{
+    for (const struct pr_list *it = d->accounts.next; it != &d->accounts; it = it->next) {
+        const struct dlv_account *a = pr_list_entry(it, const struct dlv_account, of_dest);
+        if (a->urgent && a->backlog > 0 && a->shard->led)
+            return true;
+    }
+    return false;
 }
 
 uint64_t dlv_credit_backlog(const struct dlv_dest *d)
@@ -206,6 +254,8 @@ bool dlv_lane_next_credit(struct dlv_lane *l, struct dlv_credit *ret)
         return false;
     struct dlv_account *a = pr_list_entry(node, struct dlv_account, changed);
     a->allowed = a->next_allowed;
-    *ret = (struct dlv_credit){a->shard->number, a->term, dlv_dest_name(a->dest), dlv_dest_pool(a->dest), a->allowed};
+    *ret = (struct dlv_credit){a->shard->number, a->term, dlv_dest_name(a->dest), dlv_dest_pool(a->dest), a->allowed,
+                               a->explained};
+    a->explained = false;
     return true;
 }

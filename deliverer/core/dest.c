@@ -488,11 +488,17 @@ static bool plan_open(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_ac
     return dest_act(ret, DLV_LANE_OPEN, d, NULL);
 }
 
-static bool plan_idle(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now)
+static bool plan_idle(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now)
 {
     struct dlv_conn *conn = dlv_way_oldest_idle(d);
     if (conn == NULL || awaits_content(conn, now))
         return false;
+    /* Other sources wait for its place, and no shard has mail for it. */
+    if (d->idle_ms > 0 && d->n_ready == 0 && dlv_credit_backlog(d) == 0) {
+        if (pr_mono_since(now, conn->since) >= d->idle_ms)
+            return quit(conn, ret, now);
+        pr_timerq_set(&l->timers, &d->timer, conn->since.ms + d->idle_ms);
+    }
     return (l->drained || pr_mono_since(now, conn->since) >= l->o.idle_ms) && quit(conn, ret, now);
 }
 

@@ -80,6 +80,8 @@ static void note(struct dlv_dest *d, bool soon)
     d->gate->soon = d->gate->soon || soon;
 }
 
+void dlv_gate_ask(struct dlv_dest *d) { note(d, true); }
+
 void dlv_gate_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
 {
     uint32_t wants = dlv_gate_wants(l, d);
@@ -91,9 +93,10 @@ void dlv_gate_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
     bool feedback = d->told_seq == 0 && (d->ok > 0 || d->failures > 0 || d->silence_new);
     /* After a suspension the gate doubles the slots when each has had a success. */
     bool proven = feedback && d->growing && wants > d->slots && d->ok >= d->slots;
-    if (more || none || shrunk || proven || (feedback && (d->failures > 0 || d->silence_new)))
+    bool urgent = dlv_credit_urgent(d);
+    if ((urgent && !d->told_urgent && d->slots == 0) || more || none || shrunk || proven || (feedback && (d->failures > 0 || d->silence_new)))
         note(d, true);
-    else if (wants != d->told_wants || dest_open(d) != d->told_open || d->acked_seq != d->told_ack || feedback)
+    else if (urgent != d->told_urgent || wants != d->told_wants || dest_open(d) != d->told_open || d->acked_seq != d->told_ack || feedback)
         note(d, false);
     /* The gate grants more slots after successes, so report them soon where more are wanted. */
     if (feedback && wants > d->slots)
@@ -126,6 +129,7 @@ static void fill(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_want *
     d->told_wants = dlv_gate_wants(l, d);
     d->told_open = dest_open(d);
     d->told_ack = d->acked_seq;
+    d->told_urgent = dlv_credit_urgent(d);
     pr_list_remove(&d->news);
     *w = (struct dlv_want){
         .destination = dlv_dest_name(d),
@@ -133,6 +137,7 @@ static void fill(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_want *
         .open = d->told_open,
         .wants = d->told_wants,
         .acked_seq = d->acked_seq,
+        .urgent = d->told_urgent,
     };
     bool again = d->told_seq != 0 && pr_mono_since(now, d->told_at) >= GATE_REPORT_MS;
     if ((d->told_seq == 0 || again) && (d->ok > 0 || d->failures > 0 || d->silence_new)) {
@@ -278,6 +283,9 @@ static void apply(struct dlv_lane *l, const struct dlv_gate *from, const struct 
     d->slots = g->slots;
     if (g->slots > 0 && !d->silence_new)
         d->silent_until = (pr_mono){0}; /* the gate knew of the silence and has ended it */
+    d->idle_ms = g->idle_ms;
+    if (g->withheld)
+        dlv_credit_explain(l, d);
     d->mails_max = g->mails_per_connection;
     d->rcpts_max = g->rcpts_per_mail;
     dlv_gcra_set(&d->rate, g->rate_count, g->rate_per_ms, now);

@@ -205,6 +205,10 @@ struct dlv_job *dlv_dest_peek(const struct dlv_dest *d);
 
 void dlv_lane_demand(struct dlv_lane *l, uint32_t shard, uint64_t term, struct pr_slice destination, struct pr_slice pool,
                      uint32_t backlog, uint32_t weight, pr_mono now);
+/* Call it after dlv_lane_demand. urgent: transactional mail waits. asks_why: the shard has seen no mail leave for a while; if the
+ * lane or its gate knows a reason, a credit says `explained`. */
+void dlv_lane_demand_marks(struct dlv_lane *l, uint32_t shard, struct pr_slice destination, struct pr_slice pool, bool urgent,
+                           bool asks_why, pr_mono now);
 
 /* --- sources --- */
 /* Sets the function that tells whether mail can leave from a source (the pool of a destination). It is called for each
@@ -228,12 +232,15 @@ struct dlv_want {
     uint64_t acked_seq;
     uint32_t silence_ms; /* of what dlv_lane_silence was told, so much is left; 0: nothing new */
     bool silence_all;
+    bool urgent;
 };
 struct dlv_grant {
     struct pr_slice destination, pool;
     uint64_t seq;
     uint32_t slots, mails_per_connection, rcpts_per_mail;
     uint64_t rate_count, rate_per_ms;
+    uint32_t idle_ms; /* idle connections close after this time at the latest; 0: as configured */
+    bool withheld;    /* there are no slots because of a limit, suspension or back-off */
 };
 /* True when a request should be sent now: something has changed, or the period is over. */
 bool dlv_lane_gate_due(const struct dlv_lane *l, uint32_t shard, pr_mono now);
@@ -274,6 +281,7 @@ struct dlv_credit {
     uint64_t term;
     struct pr_slice destination, pool;
     uint64_t jobs_allowed;
+    bool explained;
 };
 bool dlv_lane_next_credit(struct dlv_lane *l, struct dlv_credit *ret);
 

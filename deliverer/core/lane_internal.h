@@ -56,6 +56,7 @@ struct dlv_account {
     uint32_t backlog, weight;
     uint32_t share;
     bool force; /* send the credit in any case: the shard may have lost it */
+    bool urgent, asks_why, explained;
     uint64_t served; /* virtual time: jobs x 1000 / weight */
     pr_mono asked;   /* last demand or job */
     struct pr_list of_dest;
@@ -113,6 +114,8 @@ struct dlv_dest {
     bool barred;    /* mail cannot leave from its source now */
     uint32_t slots; /* slots lent by the gate, valid as long as its lease */
     bool growing;   /* they became more since the last feedback */
+    bool told_urgent;
+    uint32_t idle_ms; /* as granted */
     uint64_t seq, acked_seq;
     unsigned mails_max, rcpts_max;
     struct dlv_gcra rate;
@@ -236,6 +239,9 @@ void dlv_account_free(struct dlv_account *a);
 /* Divides the jobs of d among the shards that ask, and sends credits that changed enough. */
 void dlv_credit_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now);
 uint64_t dlv_credit_backlog(const struct dlv_dest *d); /* in the shards that have a leader */
+bool dlv_credit_urgent(const struct dlv_dest *d);
+/* Tells the shards that have asked that their mail waits for a reason. */
+void dlv_credit_explain(struct dlv_lane *l, struct dlv_dest *d);
 /* Resets the counters of a shard: new term, or new connection. */
 void dlv_credit_begin(struct dlv_lane *l, struct dlv_shard *s);
 
@@ -251,5 +257,7 @@ uint32_t dlv_gate_wants(const struct dlv_lane *l, const struct dlv_dest *d);
 /* The gate need not know of this destination. */
 bool dlv_gate_blank(const struct dlv_lane *l, const struct dlv_dest *d);
 void dlv_gate_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now);
+/* Puts the destination into the next request, so that the gate answers for it. */
+void dlv_gate_ask(struct dlv_dest *d);
 
 #endif

@@ -82,9 +82,11 @@ static void on_bulk_hello_ok(struct link *l, const struct wire_hello_ok *h, pr_m
 static void on_demand(struct dlv_worker *w, const struct wire_demand *d, pr_mono now)
 {
     dlv_lane_contact(w->lane, d->shard, d->term, now);
-    for (size_t i = 0; i < d->n; i++)
-        dlv_lane_demand(w->lane, d->shard, d->term, d->items[i].destination, d->items[i].pool, d->items[i].backlog,
-                        d->items[i].weight, now);
+    for (size_t i = 0; i < d->n; i++) {
+        const struct wire_demand_item *it = &d->items[i];
+        dlv_lane_demand(w->lane, d->shard, d->term, it->destination, it->pool, it->backlog, it->weight, now);
+        dlv_lane_demand_marks(w->lane, d->shard, it->destination, it->pool, it->urgent, it->asks_why, now);
+    }
     dlv_sites_find(w, d);
     dlv_silences_told(w, d);
 }
@@ -106,6 +108,8 @@ static void on_grant(struct dlv_worker *w, const struct wire_gate_grant *g, pr_m
                 .rcpts_per_mail = s->recipients_per_message,
                 .rate_count = s->rate_count,
                 .rate_per_ms = s->rate_per_ms,
+                .idle_ms = s->idle_ms,
+                .withheld = s->withheld,
             };
         }
         (void)dlv_lane_gate_grant(w->lane, g->shard, g->gate_epoch, g->t_seq, g->ttl_ms, items, n, now);

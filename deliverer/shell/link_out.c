@@ -158,7 +158,7 @@ static void flush_credits(struct dlv_worker *w)
         }
         m.credit.shard = c.shard;
         m.credit.term = c.term;
-        items[m.credit.n++] = (struct wire_credit_item){c.destination, c.pool, c.jobs_allowed};
+        items[m.credit.n++] = (struct wire_credit_item){c.destination, c.pool, c.jobs_allowed, c.explained};
     }
     if (m.credit.n > 0)
         dlv_link_send(dlv_link_leader(w, m.credit.shard), false, &m);
@@ -184,6 +184,7 @@ static void ask_gate(struct dlv_worker *w, uint32_t shard, pr_mono now)
             .last_error = wants[i].last_error,
             .silence_ms = wants[i].silence_ms,
             .silence_all = wants[i].silence_all,
+            .urgent = wants[i].urgent,
         };
     dlv_link_send(dlv_link_leader(w, shard), false, &m);
     pr_free(items);

@@ -118,6 +118,7 @@ static void lane_up(struct bus_server *b, const struct peer *from, const struct 
                                    .lane = h->lane,
                                    .max_jobs = h->max_jobs,
                                    .fetches = h->fetches,
+                                   .explains = h->feature_level >= WIRE_LEVEL_ISOLATION,
                                    .control = *from,
                                    .node_len = (uint8_t)h->node_id.len};
     l->facts.control.lane_id = l->facts.lane_id;

@@ -96,6 +96,8 @@ static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct g
             .recipients_per_message = items[i].recipients_per_message,
             .rate_count = items[i].rate_count,
             .rate_per_ms = items[i].rate_per_ms,
+            .idle_ms = items[i].idle_ms,
+            .withheld = items[i].withheld,
         };
     struct wire_msg m = {.type = WIRE_GATE_GRANT,
                          .gate_grant = {g->shard, sched_gate_epoch(g->gate), t_seq, (uint32_t)g->gate_config.lease_ms, slots, n}};
@@ -230,6 +232,7 @@ void sched_gate_server_request(struct gate_server *g, const struct lane_facts *l
             .last_error = req->items[i].last_error,
             .silence_ms = req->items[i].silence_ms,
             .silence_all = req->items[i].silence_all,
+            .urgent = req->items[i].urgent,
         };
     }
     g->out = out;

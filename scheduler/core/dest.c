@@ -2,7 +2,7 @@
  *
  * Demand: a rise from nothing, or to twice what the lanes know, is reported at the end of the step. A fall to half or
  * to nothing is reported only after 100 ms, so that a destination that just keeps up does not cause a stream of
- * messages.
+ * messages. The first and the last transactional message count as a rise and a fall.
  *
  * Brake: after several site failures in a row a destination gets one job at a time, with pauses of 1, 2, 4, 8, 16 s.
  * Once the gate has heard of enough failures, it suspends the destination for longer. Until then the brake limits the
@@ -163,10 +163,19 @@ static uint32_t reportable(const struct dest *d)
     return d->backlog > SCHED_BACKLOG_MAX ? SCHED_BACKLOG_MAX : (uint32_t)d->backlog;
 }
 
-static void report(struct sched *s, struct dest *d)
+static bool is_urgent(const struct dest *d) { return !pr_list_empty(&d->classes[MAIL_CLASS_TRANSACTIONAL].queues); }
+
+struct sched_demand_marks sched_demand_marks(const struct sched *s, const struct sched_dest_ref *dest)
+{
+    const struct dest *d = s->dests[dest->id];
+    return (struct sched_demand_marks){d->reported_urgent, d->watch.asked.ms != 0};
+}
+
+void sched_demand_report(struct sched *s, struct dest *d)
 {
     pr_list_remove(&d->quiet);
     d->reported = reportable(d);
+    d->reported_urgent = is_urgent(d);
     s->act->demand(s->data, &d->ref, d->reported, d->weight);
 }
 
@@ -178,12 +187,12 @@ void sched_demand_flush(struct sched *s)
         uint32_t b = reportable(d);
         if (unused(d)) {
             if (d->reported > 0)
-                report(s, d);
+                sched_demand_report(s, d);
             sched_credits_forget(s, d);
             sched_dest_destroy(s, d);
-        } else if (b > d->reported && b >= 2 * d->reported) {
-            report(s, d);
-        } else if (b < d->reported && b <= d->reported / 2) {
+        } else if ((b > d->reported && b >= 2 * d->reported) || (b > 0 && is_urgent(d) && !d->reported_urgent)) {
+            sched_demand_report(s, d);
+        } else if ((b < d->reported && b <= d->reported / 2) || (d->reported_urgent && !is_urgent(d))) {
             if (!pr_list_linked(&d->quiet)) {
                 d->quiet_since = s->now.mono;
                 pr_list_push_back(&s->quiet, &d->quiet);
@@ -201,7 +210,7 @@ void sched_demand_quiet(struct sched *s)
         struct dest *d = pr_list_entry(n, struct dest, quiet);
         if (pr_mono_since(s->now.mono, d->quiet_since) < SCHED_QUIET_MS)
             return;
-        report(s, d);
+        sched_demand_report(s, d);
     }
 }
 

@@ -216,6 +216,7 @@ static void grant_lane(struct gate *g, struct glane *l)
             .messages_per_connection = limit->messages_per_connection,
             .recipients_per_message = limit->recipients_per_message,
             .rate_count = e->rate, .rate_per_ms = e->rate == 0 ? 0 : limit->rate_per_ms,
+            .idle_ms = e->path->site->idle_ms, .withheld = e->slots == 0 && e->wants > 0 && sched_path_withheld(g, e->path),
         };
     }
     if (k > 0 || l->answer)
@@ -374,6 +375,7 @@ static void request_item(struct gate *g, struct glane *l, const struct gate_want
         learn(g, e, w->open);
     acknowledge(g, e, w);
     e->wants = w->wants < GATE_WANTS_MAX ? w->wants : GATE_WANTS_MAX;
+    e->urgent = w->urgent;
     p->used = g->now.mono;
     if (w->silence_ms > 0)
         sched_path_silence(g, p, w->silence_ms, w->silence_all, w->last_error);

@@ -73,6 +73,8 @@ struct gate_slot {
     uint32_t slots;
     uint32_t messages_per_connection, recipients_per_message;
     uint64_t rate_count, rate_per_ms; /* share of this lane; 0: unlimited */
+    uint32_t idle_ms; /* other sources wait for connections: idle ones close after this time at the latest; 0: nobody waits */
+    bool withheld;    /* a limit, suspension or back-off keeps the path from getting connections */
 };
 
 /* A part of what one lane may hold at most, for the next gate. */
@@ -126,6 +128,7 @@ struct gate_want {
     struct pr_slice last_error;
     uint32_t silence_ms; /* 0: none */
     bool silence_all;    /* for all pools of the destination */
+    bool urgent;         /* transactional mail waits */
 };
 /* Handles GATE_REQ. The answer renews the paths in the request. Ignored if epoch or boot id are not current. */
 void sched_gate_request(struct gate *g, struct pr_now now, uint64_t holder, uint64_t boot_id, uint64_t epoch_seen, uint64_t t_seq,

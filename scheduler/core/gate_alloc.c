@@ -230,6 +230,6 @@ void sched_path_allocate(struct gate *g, struct path *p)
     size_t holders = choose(g, p, n, goal);
     share(g, holders, goal);
     lower(g, p, n, holders);
-    if (!g->learning || g->lends)
+    if (holders > 0 && (!g->learning || g->lends))
         raise(g, p, n, holders);
 }

@@ -36,12 +36,23 @@ struct site {
     uint32_t connections; /* limit for all paths together */
     uint64_t rate;        /* 0: unlimited */
     uint64_t step;        /* step in which it was last distributed */
+    uint32_t idle_ms;     /* as in gate_slot */
     uint16_t place;       /* in the records of what lanes may hold */
+};
+
+/* A path's claim on the limits of its site (gate_site.c). */
+struct site_turn {
+    pr_mono since;
+    uint32_t wants; /* connections */
+    bool urgent;
+    bool has;      /* it is among the paths that share the limits now */
+    bool favoured; /* it came ahead of others for transactional mail */
 };
 
 struct path {
     struct site *site;
-    struct pr_list of_site;
+    struct pr_list of_site; /* those that have their turn first, then those that wait, in order */
+    struct site_turn turn;
     uint32_t part;      /* its part of the site's connections */
     uint64_t rate_part; /* its part of the site's rate; 0 for a path with a rate: none */
     struct pr_slice destination, pool;
@@ -87,7 +98,7 @@ struct entry {
     uint32_t slots, charged;
     uint32_t open, wants;
     uint64_t rate, rate_charged; /* share, in messages per rate_per_ms */
-    bool acked;
+    bool acked, urgent;
     pr_mono sent;           /* the grant, last */
     struct pr_list unacked; /* in the lane's list, while !acked */
     uint32_t target; /* used during an allocation */
@@ -162,6 +173,8 @@ void sched_site_share(struct gate *g, struct site *s);
 /* What the site's limits leave after what counts as held on its other paths, and what missing lanes may have. */
 uint64_t sched_site_room(const struct gate *g, const struct path *p);
 uint64_t sched_site_rate_room(const struct gate *g, const struct path *p);
+/* As in gate_slot. */
+bool sched_path_withheld(const struct gate *g, const struct path *p);
 
 /* gate_state.c */
 void sched_path_move(struct gate *g, struct path *p, enum gate_state to, const char *reason, uint64_t for_ms);

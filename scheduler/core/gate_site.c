@@ -2,10 +2,11 @@
  *
  * Each path that wants something gets an equal part, and a share of what the others leave of theirs. A path cannot use
  * what still counts as held on another one (sched_site_room), so the sum always stays within the limit; the parts only decide
- * which path gives way. If there are fewer connections, or messages in the rate, than paths, the paths take turns. */
+ * which path gives way. If there are fewer connections, or messages in the rate, than paths, the paths wait in line for a turn. It
+ * lasts until the path has no more mail, at most a minute; paths with transactional mail go first. */
 #include "scheduler/core/gate_internal.h"
 
-enum { TURN_MS = 60 * 1000 };
+enum { TURN_MS = 60 * 1000, FAVOUR_MS = 10 * 1000, IDLE_WITHOUT_TURN_MS = 1, IDLE_SHORT_MS = 1000 };
 
 void sched_site_join(struct gate *g, struct path *p)
 {
@@ -33,94 +34,166 @@ void sched_site_leave(struct gate *g, struct path *p)
     pr_free(s);
 }
 
-/* Number of connections that is useful for the path's jobs; 0 if its state allows none. */
-static uint32_t wants_of(const struct path *p)
+static struct path *path_of(struct pr_list *it) { return pr_list_entry(it, struct path, of_site); }
+
+/* Notes how many connections are useful for the path's jobs; none if its state allows none. */
+static void note_wants(struct path *p)
 {
     struct pr_list *it, *tmp;
     uint64_t jobs = 0;
-    pr_list_foreach(it, tmp, (struct pr_list *)(uintptr_t)&p->entries)
-        jobs += sched_entry_wants(pr_list_entry(it, struct entry, of_path));
-    return PR_MIN(sched_connections_for(p->limit.connections, jobs), sched_path_allows(p));
+    p->turn.urgent = false;
+    pr_list_foreach(it, tmp, &p->entries) {
+        const struct entry *e = pr_list_entry(it, struct entry, of_path);
+        jobs += sched_entry_wants(e);
+        p->turn.urgent = p->turn.urgent || (e->urgent && sched_entry_wants(e) > 0);
+    }
+    p->turn.wants = PR_MIN(sched_connections_for(p->limit.connections, jobs), sched_path_allows(p));
 }
 
-/* The most that a path may be given: what it wants, or (beyond) what it could use. */
-static uint32_t cap_of(const struct path *p, bool beyond)
+static void move_all(struct pr_list *from, struct pr_list *to)
 {
-    uint32_t wants = wants_of(p);
-    return beyond && wants > 0 ? sched_path_allows(p) : wants;
+    for (struct pr_list *it; (it = pr_list_pop_front(from)) != NULL;)
+        pr_list_push_back(to, it);
 }
 
-/* Gives 1, or at most `each`, to every path that is not full; the first `skip` paths come last. Returns how many are still not full. */
-static uint32_t go_round(struct site *s, uint64_t *total, uint64_t each, uint64_t skip, bool beyond)
+/* Paths that want nothing, or whose turn is over, go to the end of the line. */
+static void end_turns(struct site *s, pr_mono now)
 {
-    struct pr_list *it, *tmp;
-    uint32_t hungry = 0;
-    for (int late = 0; late < 2; late++) {
-        uint64_t i = 0;
+    struct pr_list *it, *tmp, last;
+    pr_list_init(&last);
+    pr_list_foreach(it, tmp, &s->paths) {
+        struct site_turn *t = &path_of(it)->turn;
+        note_wants(path_of(it));
+        t->favoured = t->favoured && pr_mono_since(now, t->since) < FAVOUR_MS;
+        if (t->wants > 0 && !(t->has && pr_mono_since(now, t->since) >= TURN_MS))
+            continue;
+        t->has = t->favoured = false;
+        pr_list_remove(it);
+        pr_list_push_back(&last, it);
+    }
+    move_all(&last, &s->paths);
+}
+
+/* A path stays urgent for a while after its mail has gone to a lane, which still has to connect. */
+static bool urgent_with_turn(const struct site_turn *t) { return t->has && (t->urgent || t->favoured); }
+static bool urgent(const struct site_turn *t) { return t->urgent; }
+static bool with_turn(const struct site_turn *t) { return t->has; }
+static bool any(const struct site_turn *t) { return t != NULL; }
+
+/* Chooses at most `places` paths and moves them to the front. Returns their number. */
+static uint32_t give_turns(struct site *s, uint32_t places, pr_mono now)
+{
+    uint32_t n = 0, for_urgent = places > 1 ? places - 1 : places; /* other mail always moves too */
+    const struct {
+        bool (*is)(const struct site_turn *t);
+        uint32_t most;
+    } ranks[] = {{urgent_with_turn, for_urgent}, {urgent, for_urgent}, {with_turn, places}, {any, places}};
+    struct pr_list *it, *tmp, chosen;
+    pr_list_init(&chosen);
+    for (size_t r = 0; r < PR_ARRAY_LEN(ranks); r++)
         pr_list_foreach(it, tmp, &s->paths) {
-            struct path *p = pr_list_entry(it, struct path, of_site);
-            uint32_t cap = cap_of(p, beyond);
-            if (cap == 0 || (i++ < skip) != (late == 1) || cap <= p->part)
+            struct site_turn *t = &path_of(it)->turn;
+            if (n == ranks[r].most)
+                break;
+            if (t->wants == 0 || !ranks[r].is(t))
                 continue;
-            uint64_t give = PR_MIN(PR_MIN(each, *total), (uint64_t)(cap - p->part));
-            p->part += (uint32_t)give;
-            *total -= give;
-            hungry += p->part < cap;
+            if (!t->has)
+                *t = (struct site_turn){now, t->wants, t->urgent, .has = true, .favoured = t->urgent};
+            pr_list_remove(it);
+            pr_list_push_back(&chosen, it);
+            n++;
         }
+    pr_list_foreach(it, tmp, &s->paths)
+        path_of(it)->turn.has = path_of(it)->turn.favoured = false;
+    move_all(&s->paths, &chosen);
+    move_all(&chosen, &s->paths);
+    return n;
+}
+
+/* Gives at most `each` to every path with a turn, up to what it wants, or (beyond) could use. Returns how many could take more. */
+static uint32_t go_round(struct site *s, uint32_t *total, uint32_t each, bool beyond)
+{
+    uint32_t hungry = 0;
+    for (struct pr_list *it = s->paths.next; it != &s->paths && path_of(it)->turn.has; it = it->next) {
+        struct path *p = path_of(it);
+        uint32_t cap = beyond ? sched_path_allows(p) : p->turn.wants, give = PR_MIN(PR_MIN(each, *total), cap - p->part);
+        p->part += give;
+        *total -= give;
+        hungry += p->part < cap;
     }
     return hungry;
 }
 
-static void share_connections(struct site *s, uint64_t turn)
+static void share_connections(struct site *s, uint32_t n)
 {
-    struct pr_list *it, *tmp;
-    uint64_t total = s->connections;
-    uint32_t wanting = 0;
-    pr_list_foreach(it, tmp, &s->paths) {
-        struct path *p = pr_list_entry(it, struct path, of_site);
-        p->part = 0;
-        wanting += wants_of(p) > 0;
-    }
-    uint64_t skip = wanting > total ? turn * total % wanting : 0;
+    uint32_t total = s->connections;
     for (int beyond = 0; beyond < 2; beyond++)
-        for (uint32_t hungry = wanting; total > 0 && hungry > 0;)
-            hungry = go_round(s, &total, PR_MAX(total / hungry, (uint64_t)1), skip, beyond == 1);
+        for (uint32_t hungry = n; total > 0 && hungry > 0;)
+            hungry = go_round(s, &total, PR_MAX(total / hungry, 1u), beyond == 1);
 }
 
-static void share_rate(struct site *s, uint64_t turn)
+static void share_rate(struct site *s, uint32_t n)
+{
+    struct pr_list *it = s->paths.next;
+    for (uint32_t i = 0; i < n; i++, it = it->next)
+        path_of(it)->rate_part = PR_MIN(s->rate / n + (i < s->rate % n), path_of(it)->limit.rate_count);
+}
+
+/* Tells the lanes that hold connections how soon others need the idle ones. */
+static void set_idle(struct site *s, uint32_t idle_ms)
+{
+    struct pr_list *it, *tmp, *e, *tmp2;
+    if (s->idle_ms == idle_ms)
+        return;
+    s->idle_ms = idle_ms;
+    pr_list_foreach(it, tmp, &s->paths)
+        pr_list_foreach(e, tmp2, &path_of(it)->entries)
+            if (pr_list_entry(e, struct entry, of_path)->slots > 0)
+                sched_entry_push(pr_list_entry(e, struct entry, of_path));
+}
+
+static uint32_t idle_ms_of(struct site *s)
 {
     struct pr_list *it, *tmp;
-    uint64_t n = 0, i = 0;
-    pr_list_foreach(it, tmp, &s->paths)
-        n += wants_of(pr_list_entry(it, struct path, of_site)) > 0;
-    uint64_t skip = n > s->rate ? turn * s->rate % n : 0;
+    uint32_t ms = 0;
     pr_list_foreach(it, tmp, &s->paths) {
-        struct path *p = pr_list_entry(it, struct path, of_site);
-        p->rate_part = 0;
-        if (wants_of(p) == 0)
-            continue;
-        uint64_t at = (i++ + n - skip) % n;
-        p->rate_part = PR_MIN(s->rate / n + (at < s->rate % n), p->limit.rate_count);
+        const struct path *p = path_of(it);
+        if (p->turn.wants > 0 && !p->turn.has)
+            return IDLE_WITHOUT_TURN_MS;
+        ms = p->turn.wants > p->part ? IDLE_SHORT_MS : ms;
     }
+    return ms;
 }
 
 void sched_site_share(struct gate *g, struct site *s)
 {
     struct pr_list *it, *tmp;
-    uint64_t turn = g->now.mono.ms / TURN_MS;
+    bool alone = s->n_paths < 2;
     if (s->step == g->step)
         return;
     s->step = g->step;
     pr_list_foreach(it, tmp, &s->paths) {
-        struct path *p = pr_list_entry(it, struct path, of_site);
-        p->part = p->limit.connections;
-        p->rate_part = p->limit.rate_count;
+        struct path *p = path_of(it);
+        p->part = alone ? p->limit.connections : 0;
+        p->rate_part = alone || s->rate == 0 ? p->limit.rate_count : 0;
     }
-    if (s->n_paths < 2)
+    if (alone) {
+        set_idle(s, 0);
         return;
-    share_connections(s, turn);
+    }
+    end_turns(s, g->now.mono);
+    uint32_t n = give_turns(s, s->rate == 0 ? s->connections : (uint32_t)PR_MIN(s->rate, (uint64_t)s->connections), g->now.mono);
+    share_connections(s, n);
     if (s->rate != 0)
-        share_rate(s, turn);
+        share_rate(s, n);
+    set_idle(s, idle_ms_of(s));
+}
+
+bool sched_path_withheld(const struct gate *g, const struct path *p)
+{
+    if (sched_path_allows(p) == 0 || p->part == 0 || p->resting > 0)
+        return true;
+    return p->site->n_paths > 1 && (sched_site_room(g, p) == 0 || (p->site->rate != 0 && sched_site_rate_room(g, p) == 0));
 }
 
 uint64_t sched_site_room(const struct gate *g, const struct path *p)

@@ -148,6 +148,11 @@ struct group {
     uint64_t busy; /* active and held jobs */
 };
 
+/* watchdog.c; all zero while the mail moves. */
+struct dest_watch {
+    pr_mono since, asked; /* without a result or a reason; when the lanes were first asked for one */
+};
+
 struct dest {
     struct sched_dest_ref ref;
     struct group *group;
@@ -165,6 +170,8 @@ struct dest {
     uint64_t backlog;
     uint32_t weight;         /* total weight of the flows in heaps */
     uint32_t reported;       /* backlog that was last reported to the lanes */
+    bool reported_urgent;
+    struct dest_watch watch;
     pr_mono quiet_since;     /* since when the backlog has been lower than reported */
     struct pr_list dirty, quiet, idle, waiting; /* waiting: for capacity, or for its next turn */
     struct pr_list loaded;   /* flows with ready jobs */
@@ -264,6 +271,7 @@ struct sched {
     struct pr_timerq mono; /* brakes */
     struct pr_list dirty, quiet, idle, waiting, again, blocked, refused, quarantined;
     pr_mono check_at;
+    uint32_t watch_cursor;
     bool checking;
     uint64_t rows;
     size_t n_cold;
@@ -353,6 +361,7 @@ struct queue *sched_queue_get(struct sched *s, struct dest *d, enum mail_class c
 void sched_queue_release(struct sched *s, struct queue *q);
 void sched_dest_touch(struct sched *s, struct dest *d);
 void sched_dest_idle(struct sched *s, struct dest *d);
+void sched_demand_report(struct sched *s, struct dest *d);
 void sched_demand_flush(struct sched *s);
 void sched_demand_quiet(struct sched *s);
 /* Reports all demand to all lanes again. */

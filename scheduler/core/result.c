@@ -47,6 +47,8 @@ int sched_result(struct sched *s, struct pr_now now, const struct sched_result *
         *ret_decision = (struct sched_decision){.current = true};
         decide(s, result, j->attempt + 1, ret_decision);
         j->deferred = result->pending_left || result->aborted;
+        if (!result->aborted)
+            d->watch = (struct dest_watch){0};
         sched_job_move(s, j, SCHED_COMMITTING, l);
         sched_dest_result(s, d, result->site_failure || result->aborted, j->size_bytes);
         sched_flow_update(s, f);

@@ -164,6 +164,11 @@ void sched_flow_moved(struct sched *s, struct pr_now now, uint32_t flow, struct 
                       struct pr_slice pool);
 /* The lanes have not heard of this destination's backlog: reports it to them (again). */
 void sched_demand_repeat(struct sched *s, struct pr_now now, struct pr_slice destination, struct pr_slice pool);
+/* What a demand says besides its numbers; the action `demand` may call this. See wire_demand_item. */
+struct sched_demand_marks {
+    bool urgent, asks_why;
+};
+struct sched_demand_marks sched_demand_marks(const struct sched *s, const struct sched_dest_ref *dest);
 /* True if the flow has no rows and has sent nothing for this time. */
 bool sched_flow_unused(const struct sched *s, struct pr_now now, uint32_t flow, uint64_t for_ms);
 /* The store has deleted the flow, because it had no rows for a long time. */

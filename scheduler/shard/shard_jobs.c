@@ -103,11 +103,14 @@ static void do_demand(void *data, const struct sched_dest_ref *dest, uint32_t ba
         s->cap_demands = s->cap_demands == 0 ? 16 : s->cap_demands * 2;
         s->demands = pr_realloc(s->demands, s->cap_demands * sizeof *s->demands);
     }
+    struct sched_demand_marks marks = sched_demand_marks(s->sched, dest);
     s->demands[s->n_demands++] = (struct wire_demand_item){
         .destination = pr_arena_dup(&s->demand_arena, dest->destination),
         .pool = pr_arena_dup(&s->demand_arena, dest->pool),
         .backlog = backlog,
         .weight = weight,
+        .urgent = marks.urgent,
+        .asks_why = marks.asks_why,
     };
 }
 

@@ -31,6 +31,7 @@ struct lane_facts {
     uint32_t lane;
     uint32_t max_jobs;
     bool fetches;
+    bool explains; /* it answers asks_why of a demand */
     struct peer control;
     uint8_t node_len;
     char http[WIRE_ADDRESS_MAX + 1]; /* address of its metrics; empty: unknown */

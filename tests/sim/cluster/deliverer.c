@@ -198,7 +198,9 @@ static void on_grant(struct lane *l, const struct wire_gate_grant *g)
                                       .mails_per_connection = s->messages_per_connection,
                                       .rcpts_per_mail = s->recipients_per_message,
                                       .rate_count = s->rate_count,
-                                      .rate_per_ms = s->rate_per_ms};
+                                      .rate_per_ms = s->rate_per_ms,
+                                      .idle_ms = s->idle_ms,
+                                      .withheld = s->withheld};
     }
     for (size_t i = 0; i < g->n; i++)
         trace("gate %u (%" PRIu64 "/%" PRIu64 ") grants %u of %.*s, seq %" PRIx64, g->shard, g->gate_epoch, g->t_seq,
@@ -223,6 +225,9 @@ static void on_demand(struct lane *l, const struct wire_demand *d)
     for (size_t i = 0; i < d->n; i++)
         dlv_lane_demand(l->core, d->shard, d->term, d->items[i].destination, d->items[i].pool, d->items[i].backlog,
                         d->items[i].weight, now_of(l));
+    for (size_t i = 0; i < d->n; i++)
+        dlv_lane_demand_marks(l->core, d->shard, d->items[i].destination, d->items[i].pool, d->items[i].urgent,
+                              d->items[i].asks_why, now_of(l));
     lane_told_silences(l, d);
     for (size_t i = 0; i < d->n_find; i++)
         if (!l->w->faults || !chance(l->w, 50000)) /* a lost answer is asked for again */
@@ -346,7 +351,7 @@ static void flush_credits(struct lane *l)
 {
     struct dlv_credit c;
     while (dlv_lane_next_credit(l->core, &c)) {
-        struct wire_credit_item item = {c.destination, c.pool, c.jobs_allowed};
+        struct wire_credit_item item = {c.destination, c.pool, c.jobs_allowed, c.explained};
         struct wire_msg m = {.type = WIRE_CREDIT, .credit = {.shard = c.shard, .term = c.term, .items = &item, .n = 1}};
         lane_shard_send(l, c.shard, &m);
     }
@@ -375,7 +380,8 @@ static void flush_gate(struct lane *l, uint32_t shard)
                                            .site_failures = wants[i].site_failures,
                                            .last_error = wants[i].last_error,
                                            .silence_ms = wants[i].silence_ms,
-                                           .silence_all = wants[i].silence_all};
+                                           .silence_all = wants[i].silence_all,
+                                           .urgent = wants[i].urgent};
     lane_shard_send(l, shard, &m);
 }
 
