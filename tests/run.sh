@@ -1,7 +1,7 @@
 #!/bin/bash
 # run.sh [--lint] [--unit] [--e2e] [--soak] [--no-install]
 # Installs the packages, builds the asan and release presets (warnings are errors) and runs every test:
-#   --lint   layers, banned calls, symbols of the cores
+#   --lint   layers, banned calls, symbols of the cores, linters on new files
 #   --unit   ctest on both builds: unit, scenario, simulation, fuzz corpora
 #   --e2e    real processes on loopback, on the asan build
 #   --soak   e2e with longer kill and load tests
@@ -139,6 +139,7 @@ e2e() {
         stage lint
         check lint/layers "$python" tests/lint/layers.py
         check lint/banned "$python" tests/lint/banned.py
+        check lint/new_code "$python" tests/lint/new_code.py
         check lint/selftest tests/lint/selftest.sh
     fi
     if [ -n "$want_lint$want_unit" ] && build release; then
