@@ -56,7 +56,6 @@ void sched_watch(struct sched *s, struct pr_now now, sched_skip_fn has_reason, v
             continue;
         uint64_t jobs = d->backlog + d->active;
         ret->paths++;
-        ret->jobs += jobs;
         if (jobs > most)
             ret->largest = d->ref;
         most = PR_MAX(most, jobs);

@@ -11,7 +11,7 @@
 enum { SCHED_STUCK_MS = 60 * 1000 };
 
 struct sched_stuck {
-    uint64_t paths, jobs;          /* among the paths that this call has looked at */
+    uint64_t paths;                /* among the paths that this call has looked at */
     struct sched_dest_ref largest; /* of these; borrowed until the next event */
     uint64_t held;                 /* jobs that deliverers have had since they fell silent a minute ago */
     uint64_t round_s;              /* number of calls that look at every path once */

@@ -13,6 +13,7 @@
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_watchdog.h"
 #include "scheduler/shard/shard_tls_reports.h"
 #include "scheduler/shard/stop_book.h"
 
@@ -192,6 +193,7 @@ static void on_second(uv_timer_t *t)
     update_view(s);
     sched_shard_tell_bus_state(s);
     sched_shard_providers_tell(s);
+    sched_shard_watchdog_second(s);
     sched_shard_aside_look(s);
     sched_shard_damage_second(s);
     if (s->leading)
@@ -246,6 +248,7 @@ static void on_msg(struct shard *s, struct sched_shard_post *p)
         break;
     case WIRE_CREDIT:
         sched_shard_on_credit(s, &p->from, &m->credit);
+        sched_shard_watchdog_credit(s, &m->credit);
         break;
     case WIRE_INVENTORY:
         sched_shard_on_inventory(s, &p->from, &m->inventory);

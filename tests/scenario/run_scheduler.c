@@ -9,6 +9,7 @@
  * Actions that no line expects fail the run. Times in lines are milliseconds from the start of the file. The runner keeps
  * a little store of rows for scans: `put` only stores, `file` stores and tells the core, `gone` takes away and tells.
  * Attempts are named by their order: attempt=2 is the second that was issued in the file. */
+#include "scheduler/core/watchdog.h"
 #include "scheduler/script.h"
 
 static struct sched_row row_of(const struct run *r)
@@ -200,6 +201,21 @@ static void ev_move(struct run *r)
 static void ev_flow_gone(struct run *r) { sched_flow_gone(r->sched, r->now, (uint32_t)num_or(r, "flow", 1)); }
 static void ev_show_scans(struct run *r) { r->show_scans = true; }
 
+static bool is_named(void *data, const struct sched_dest_ref *dest) { return pr_slice_eq(dest->destination, text_or(data, "reason", "")); }
+
+/* watch [reason=DESTINATION] */
+static void ev_watch(struct run *r)
+{
+    struct sched_stuck x;
+    sched_watch(r->sched, r->now, is_named, r, &x);
+    if (x.paths > 0)
+        say(r, "stuck paths=%" PRIu64 " largest=%.*s", x.paths, PR_SLICE_ARG(x.largest.destination));
+    if (x.held > 0)
+        say(r, "stuck held=%" PRIu64, x.held);
+}
+
+static void ev_explained(struct run *r) { sched_watch_explained(r->sched, word(r, "dest"), PR_SLICE_LIT("default")); }
+
 static void ev_set(struct run *r)
 {
     r->cfg.jobs_max = num_or(r, "jobs_max", r->cfg.jobs_max);
@@ -304,6 +320,7 @@ static const struct {
     {"flush", ev_flush}, {"move", ev_move}, {"flow-gone", ev_flow_gone}, {"show-scans", ev_show_scans}, {"set", ev_set},
     {"stop", ev_stop}, {"gate", ev_gate}, {"limit", ev_limit}, {"gate-up", ev_gate_up}, {"want", ev_want},
     {"gate-flush", ev_gate_flush}, {"suspend", ev_suspend}, {"resume", ev_resume}, {"group", ev_group},
+    {"watch", ev_watch}, {"explained", ev_explained},
 };
 
 static void settle(struct run *r)

@@ -55,7 +55,8 @@ static void on_free(void *data, const struct sched_ref *ref)
 
 static void on_demand(void *data, const struct sched_dest_ref *d, uint32_t backlog, uint32_t weight)
 {
-    say(data, "demand dest=%.*s backlog=%u weight=%u", PR_SLICE_ARG(d->destination), backlog, weight);
+    say(data, "demand dest=%.*s backlog=%u weight=%u%s", PR_SLICE_ARG(d->destination), backlog, weight,
+        sched_demand_marks(((struct run *)data)->sched, d).asks_why ? " why" : "");
 }
 
 static void on_check(void *data, pr_wall until)

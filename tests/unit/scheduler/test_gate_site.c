@@ -26,6 +26,8 @@ struct fixture {
     uint32_t open[LANES][SOURCES];
     struct pr_now now;
     uint64_t t_seq;
+    bool urgent[SOURCES], withheld[SOURCES];
+    uint32_t idle_ms[SOURCES];
 };
 
 static void on_limit(void *data, struct pr_slice destination, struct pr_slice pool, struct gate_limit *ret)
@@ -42,6 +44,8 @@ static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct g
     for (size_t i = 0; i < n; i++) {
         size_t s = (size_t)(items[i].pool.ptr[3] - '1');
         f->given[holder - 1][s] = (struct lease){items[i].seq, items[i].rate_count, items[i].slots};
+        f->idle_ms[s] = items[i].idle_ms;
+        f->withheld[s] = items[i].withheld;
         if (f->limit.rate_count != 0 && items[i].slots > 0)
             assert_true(items[i].rate_count > 0);
     }
@@ -72,7 +76,8 @@ static void ask(struct fixture *f, size_t lane, const uint32_t *wants)
     for (size_t s = 0; s < SOURCES; s++) {
         const struct lease *used = &f->used[lane][s];
         w[s] = (struct gate_want){.destination = PR_SLICE_LIT("a"), .pool = pr_slice_str(names[s]), .open = f->open[lane][s],
-                                  .wants = wants[s], .acked_seq = f->open[lane][s] <= used->slots ? used->seq : 0};
+                                  .wants = wants[s], .acked_seq = f->open[lane][s] <= used->slots ? used->seq : 0,
+                                  .urgent = f->urgent[s]};
     }
     sched_gate_request(f->gate, f->now, lane + 1, 1, 3, ++f->t_seq, true, w, SOURCES);
     sched_gate_check_invariants(f->gate);
@@ -143,6 +148,43 @@ static void test_turns(void **state)
     }
 }
 
+static void test_urgent_source_goes_first(void **state)
+{
+    static const uint32_t wants[SOURCES] = {1000, 1000, 1};
+    (void)state;
+    for (uint32_t all = 1; all <= 2; all++) {
+        struct fixture *f = fixture_new(all, all, 0);
+        settle(f, wants);
+        assert_true(slots_of(f, 2) == 0 && f->withheld[2]);
+        f->urgent[2] = true;
+        settle(f, wants);
+        assert_int_equal(slots_of(f, 2), 1);
+        /* Its mail is with a lane now, which has yet to connect: the next urgent source must not take the place. */
+        f->urgent[2] = false;
+        f->urgent[1] = true;
+        settle(f, wants);
+        assert_int_equal(slots_of(f, 2), 1);
+        fixture_free(f);
+    }
+}
+
+/* A turn does not move because other sources come and go, and lanes hear when somebody waits for their idle connections. */
+static void test_line(void **state)
+{
+    struct fixture *f = fixture_new(1, 1, 0);
+    (void)state;
+    settle(f, (const uint32_t[]){0, 5, 0});
+    assert_true(slots_of(f, 1) == 1 && f->idle_ms[1] == 0);
+    settle(f, (const uint32_t[]){0, 5, 5});
+    settle(f, (const uint32_t[]){5, 5, 5});
+    assert_true(slots_of(f, 1) == 1 && f->idle_ms[1] == 1);
+    settle(f, (const uint32_t[]){5, 0, 5});
+    assert_int_equal(slots_of(f, 2), 1);
+    settle(f, (const uint32_t[]){0, 0, 5});
+    assert_true(slots_of(f, 2) == 1 && f->idle_ms[2] == 0);
+    fixture_free(f);
+}
+
 /* Lanes take grants late, open what they may: what is open never exceeds the destination's limit, nor a source its own. */
 static void test_never_exceeds(void **state)
 {
@@ -191,6 +233,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_shares),
         cmocka_unit_test(test_turns),
+        cmocka_unit_test(test_urgent_source_goes_first),
+        cmocka_unit_test(test_line),
         cmocka_unit_test(test_never_exceeds),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

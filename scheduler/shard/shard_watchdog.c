@@ -1,0 +1,69 @@
+#include "scheduler/shard/shard_watchdog.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "common/net/problems.h"
+#include "common/wire/version.h"
+#include "scheduler/core/watchdog.h"
+#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/stop_book.h"
+
+enum { LASTS_S = 3 };
+
+static bool has_reason(void *data, const struct sched_dest_ref *dest)
+{
+    const struct shard *s = data;
+    const struct pr_conf_source *source = pr_config_source_named(s->config, dest->pool);
+    return (source != NULL && source->spent != NULL) ||
+           sched_stop_book_has(s->o.stops, s->config, dest->destination, dest->pool);
+}
+
+/* Older gates and deliverers give no reasons, so every back-off would look like stuck mail. */
+static bool all_can_explain(const struct shard *s)
+{
+    size_t it = 0;
+    for (const struct lane_facts *l; (l = pr_map_next(&s->lanes, &it, NULL)) != NULL;)
+        if (l->role == WIRE_ROLE_DELIVERER && !l->explains)
+            return false;
+    return sched_shard_may_use(s, WIRE_LEVEL_ISOLATION);
+}
+
+static void describe(const struct sched_stuck *x, struct pr_buf *out)
+{
+    if (x->paths > 0) {
+        pr_buf_printf(out, " Mail for %.*s", PR_SLICE_ARG(x->largest.destination));
+        if (x->largest.pool.len > 0)
+            pr_buf_printf(out, " from the source %.*s", PR_SLICE_ARG(x->largest.pool));
+        if (x->paths > 1)
+            pr_buf_printf(out, " and for at least %" PRIu64 " more", x->paths - 1);
+        pr_buf_str(out, " is due and has not moved for a minute; no limit, suspension or back-off explains it.");
+    }
+    if (x->held > 0)
+        pr_buf_printf(out, " %" PRIu64 " %s with a silent deliverer, and will go to another after queue.hold_time.",
+                      x->held, x->held == 1 ? "message is" : "messages are");
+}
+
+void sched_shard_watchdog_second(struct shard *s)
+{
+    struct sched_stuck stuck;
+    if (!s->leading || !all_can_explain(s))
+        return;
+    sched_watch(s->sched, sched_shard_now(s), has_reason, s, &stuck);
+    if (stuck.paths == 0 && stuck.held == 0)
+        return;
+    char subject[24];
+    struct pr_buf text = {0};
+    (void)snprintf(subject, sizeof subject, "shard %u", s->o.id);
+    describe(&stuck, &text);
+    pr_problem(s->o.log, PR_PROBLEM_MAIL_STUCK, pr_slice_str(subject), (stuck.round_s + LASTS_S) * 1000, "Shard %u:%s",
+               s->o.id, pr_buf_cstr(&text));
+    pr_buf_fini(&text);
+}
+
+void sched_shard_watchdog_credit(struct shard *s, const struct wire_credit *m)
+{
+    for (size_t i = 0; s->leading && m->term == s->term && i < m->n; i++)
+        if (m->items[i].explained)
+            sched_watch_explained(s->sched, m->items[i].destination, m->items[i].pool);
+}
