@@ -1,6 +1,7 @@
 /* The parts of a report that are written for programs: RFC 3464 and 6533, RFC 5965. */
 #include "common/feedback/report_internal.h"
 #include "common/mail/address.h"
+#include "common/mail/evidence.h"
 
 struct pr_report_rcpt *pr_report_add(struct pr_report *r, struct pr_slice address, enum pr_report_action action)
 {
@@ -56,7 +57,7 @@ static struct pr_slice address_of(struct pr_report *r, struct pr_slice value)
     return quoted ? s : pr_report_address(s);
 }
 
-enum field { FINAL, ORIGINAL, ACTION, STATUS, DIAGNOSTIC, REMOTE, FIELD_NR };
+enum field { FINAL, ORIGINAL, ACTION, STATUS, DIAGNOSTIC, REMOTE, ACTUAL, FIELD_NR };
 
 static enum pr_report_action action_of(struct pr_slice word, struct pr_slice status)
 {
@@ -69,6 +70,14 @@ static enum pr_report_action action_of(struct pr_slice word, struct pr_slice sta
     return pr_slice_starts(status, PR_SLICE_LIT("4")) ? PR_REPORT_DELAYED : PR_REPORT_FAILED;
 }
 
+void pr_report_forwarded(struct pr_report_rcpt *rcpt, struct pr_slice to)
+{
+    if (to.len == 0 || pr_mail_same_mailbox(to, rcpt->address))
+        return;
+    rcpt->original = rcpt->original.len > 0 ? rcpt->original : rcpt->address;
+    rcpt->address = to;
+}
+
 static void end_recipient(struct pr_report *r, struct pr_slice f[FIELD_NR])
 {
     bool named = f[FINAL].len > 0 || f[ORIGINAL].len > 0, told = f[ACTION].len > 0 || f[STATUS].len > 0 || f[DIAGNOSTIC].len > 0;
@@ -76,6 +85,7 @@ static void end_recipient(struct pr_report *r, struct pr_slice f[FIELD_NR])
         struct pr_slice status = pr_report_status(f[STATUS]), final = address_of(r, f[FINAL]), original = address_of(r, f[ORIGINAL]);
         struct pr_report_rcpt *rcpt = pr_report_add(r, final.len > 0 ? final : original, action_of(f[ACTION], status));
         rcpt->original = original;
+        pr_report_forwarded(rcpt, address_of(r, f[ACTUAL]));
         rcpt->enhanced = pr_report_clean(status, &r->arena);
         rcpt->remote = pr_report_clean(untyped(f[REMOTE]), &r->arena);
         /* Sun's and Oracle's servers give the reason as a comment of the status. */
@@ -87,7 +97,8 @@ static void end_recipient(struct pr_report *r, struct pr_slice f[FIELD_NR])
 
 void pr_report_read_status(struct pr_report *r, struct pr_slice fields)
 {
-    static const char *const names[FIELD_NR] = {"Final-Recipient", "Original-Recipient", "Action", "Status", "Diagnostic-Code", "Remote-MTA"};
+    static const char *const names[FIELD_NR] = {"Final-Recipient", "Original-Recipient", "Action", "Status", "Diagnostic-Code", "Remote-MTA",
+                                                "X-Actual-Recipient"};
     struct pr_slice name, value, f[FIELD_NR] = {{0}};
     while (pr_report_field(&fields, &name, &value)) {
         /* Empty lines are missing between recipients, or stand between the fields of one: a field that comes again begins the next. */

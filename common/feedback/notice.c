@@ -227,11 +227,15 @@ static void explain(struct pr_report *r, size_t i, const struct mentions *all, s
         rcpt->remote = pr_report_clean(section.len > 0 ? host_in(section) : notice_host, &r->arena);
 }
 
-/* What the host has refused, if that came before RCPT; else NULL. In the words of Postfix, Exim, qmail and sendmail. */
-static const char *early_command(struct pr_slice s)
+/* What the host has refused, if that was not RCPT; else NULL. In the words of Postfix, Exim, qmail and sendmail. */
+static const char *refused_command(struct pr_slice s)
 {
-    if (pr_report_says(s, PHRASES("in reply to rcpt", "after rcpt to", ">>> rcpt to", ">>> data")))
+    if (pr_report_says(s, PHRASES("in reply to rcpt", "after rcpt to", ">>> rcpt to")))
         return NULL;
+    if (pr_report_says(s, PHRASES("in reply to end of data", "after end of data", "after i sent the message", "after data:")))
+        return "end of DATA";
+    if (pr_report_says(s, PHRASES(">>> data"))) /* sendmail writes it before all replies to a pipeline */
+        return pr_report_says(s, PHRASES("<<< 503", "<<< 554", "no valid rec", "550 5.1.1 <")) ? NULL : "end of DATA";
     if (pr_report_says(s, PHRASES("in reply to mail from", "after mail from", "after pipelined mail from", "but sender was rejected",
                                   ">>> mail from")))
         return "MAIL FROM";
@@ -255,6 +259,21 @@ static void note_command(struct pr_report *r, struct pr_report_rcpt *rcpt, const
     pr_buf_fini(&noted);
 }
 
+/* "member@example.org (generated from list@example.com)": the fields of Exim name the list. */
+static struct pr_slice member_of(struct pr_slice notice, struct pr_slice list)
+{
+    struct pr_slice line, previous = pr_slice_head(notice, 0);
+    for (; pr_report_line(&notice, &line); previous = line) {
+        size_t at = pr_report_find(line, PHRASES("generated from", "expanded from"));
+        if (at == SIZE_MAX)
+            continue;
+        struct pr_slice member = pr_report_address(pr_slice_head(line, at));
+        if (is_same(pr_report_address(pr_slice_from(line, at)), list))
+            return member.len > 0 ? member : leading_address(previous);
+    }
+    return pr_slice_head(notice, 0);
+}
+
 void pr_report_explain(struct pr_report *r, struct pr_slice notice)
 {
     struct mentions all;
@@ -269,8 +288,10 @@ void pr_report_explain(struct pr_report *r, struct pr_slice notice)
             explain(r, i, &all, notice, host);
         else if (!has_words(rcpt->diagnostic) && r->rcpts[first].action == rcpt->action)
             pr_report_diagnose(r, rcpt, r->rcpts[first].diagnostic);
-        note_command(r, rcpt, early_command(r->n_rcpts == 1 ? notice : section_of(&all, notice, i)));
+        note_command(r, rcpt, refused_command(r->n_rcpts == 1 ? notice : section_of(&all, notice, i)));
     }
+    if (r->n_rcpts > 0 && r->rcpts[0].action == PR_REPORT_FAILED)
+        pr_report_forwarded(&r->rcpts[0], pr_report_clean(member_of(notice, r->rcpts[0].address), &r->arena));
 }
 
 /* Not the reporter, its postmaster, or the sender whom it writes to. */

@@ -12,7 +12,7 @@ enum { LINES_MAX = 5000, NOTICE_LINES_MAX = 1000, HEADER_LINES_MAX = 500, HEADER
 struct walk {
     struct report_parts *parts;
     struct pr_arena *arena;
-    struct pr_buf plain, html;
+    struct pr_buf plain, html, status;
     unsigned n_parts, n_markup;
 };
 
@@ -173,17 +173,28 @@ static bool walk_multipart(struct walk *w, struct pr_slice s, struct pr_slice bo
     return start != NULL;
 }
 
+static void add_status(struct pr_slice s, struct pr_buf *out)
+{
+    pr_buf_add(out, s);
+    pr_buf_str(out, "\n\n");
+}
+
 static void take_leaf(struct walk *w, struct pr_slice type, struct pr_slice body, enum mail_entity_encoding encoding)
 {
     struct report_parts *p = w->parts;
     if (pr_report_starts(type, PHRASES("message/delivery-status", "message/global-delivery-status"))) {
-        p->status = p->status.len > 0 ? p->status : decoded(body, encoding, w->arena);
+        body = decoded(body, encoding, w->arena);
+        if (!pr_report_says(body, PHRASES("recipient:", "recipient :", "reporting-mta")))
+            add_plain(body, &w->plain); /* some give this type to their text for people, too */
+        else
+            add_status(body, &w->status);
     } else if (pr_report_starts(type, PHRASES("message/feedback-report"))) {
         p->feedback = decoded(body, encoding, w->arena);
     } else if (pr_report_starts(type, PHRASES("message/disposition-notification", "message/global-disposition-notification"))) {
         p->receipt = true;
     } else if (pr_report_starts(type, PHRASES("message/", "text/rfc822"))) {
-        p->original = p->attached ? p->original : header_in(decoded(body, encoding, w->arena), w->arena);
+        p->enclosed = p->attached ? p->enclosed : decoded(body, encoding, w->arena);
+        p->original = p->attached ? p->original : header_in(p->enclosed, w->arena);
         p->attached = true;
     } else if (pr_report_starts(type, PHRASES("text/html"))) {
         add_html(decoded(body, encoding, w->arena), &w->n_markup, &w->html);
@@ -260,8 +271,9 @@ void pr_report_parts(struct pr_slice mail, struct pr_arena *arena, struct report
 {
     const struct pr_slice none = PR_SLICE_LIT("");
     struct walk w = {.parts = ret, .arena = arena};
-    *ret = (struct report_parts){.header = none, .status = none, .feedback = none, .original = none};
+    *ret = (struct report_parts){.header = none, .status = none, .feedback = none, .original = none, .enclosed = none};
     walk_entity(&w, mail.len == 0 ? none : pr_report_lines(pr_slice_head(mail, PR_REPORT_READ_MAX), LINES_MAX), 0);
+    ret->status = pr_report_lines(keep(&w.status, arena), LINES_MAX);
     ret->subject = subject_of(ret->header, arena);
     bool has_plain = pr_slice_find(pr_buf_slice(&w.plain), '@') != SIZE_MAX || w.plain.len > w.html.len / 8;
     struct pr_slice line, text = pr_report_lines(keep(has_plain ? &w.plain : &w.html, arena), LINES_MAX), rest = text;

@@ -6,6 +6,8 @@
 #include "common/feedback/report_internal.h"
 #include "common/mail/header.h"
 
+enum { GATEWAYS_MAX = 2 };
+
 const char *const pr_report_kind_names[PR_REPORT_KIND_NR] = {"other", "failure", "delay", "success", "complaint", "auto_reply"};
 
 static const char *const system_names[] = {
@@ -234,6 +236,26 @@ static enum pr_report_kind read_kind(struct pr_report *r, const struct report_pa
     return PR_REPORT_AUTO_REPLY;
 }
 
+/* A gateway that adds a footer or a warning may send the report on as an attachment. People who do that forward or answer. */
+static bool unwrap(struct pr_report *r, struct report_parts *p, bool null_sender)
+{
+    struct signs outer = signs_of(r, p, null_sender);
+    struct report_parts inner;
+    uint16_t code;
+    if (!p->attached || p->status.len > 0 || p->feedback.len > 0 || p->receipt || outer.answer_subject || outer.away_subject ||
+        pr_report_code(p->notice, &code) != SIZE_MAX)
+        return false;
+    struct signs seen = signs_of(r, &(struct report_parts){.header = p->original}, null_sender);
+    if (!seen.by_system && !pr_report_says(pr_mail_header_value(p->original, "Content-Type"), PHRASES("multipart/report")))
+        return false;
+    pr_report_parts(p->enclosed, &r->arena, &inner);
+    if (inner.status.len == 0 && inner.feedback.len == 0 && !pr_report_says(inner.subject, failure_subjects))
+        return false;
+    *p = inner;
+    r->subject = inner.subject;
+    return true;
+}
+
 void pr_report_read(struct pr_slice mail, bool null_sender, struct pr_report *ret)
 {
     const struct pr_slice none = PR_SLICE_LIT("");
@@ -241,6 +263,8 @@ void pr_report_read(struct pr_slice mail, bool null_sender, struct pr_report *re
     *ret = (struct pr_report){.feedback_type = none, .mail_from = none};
     pr_report_parts(mail, &ret->arena, &p);
     ret->subject = p.subject;
+    for (unsigned gateways = 0; gateways < GATEWAYS_MAX && unwrap(ret, &p, null_sender);)
+        gateways++;
     ret->header = p.original;
     ret->return_path = pr_report_clean(pr_report_address(pr_report_original_field(ret, "Return-Path")), &ret->arena);
     ret->kind = read_kind(ret, &p, null_sender);

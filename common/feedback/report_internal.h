@@ -13,9 +13,10 @@ struct report_parts {
     struct pr_slice header;
     struct pr_slice subject;  /* decoded and clean */
     struct pr_slice notice;   /* the text for people, without the copy of the original */
-    struct pr_slice status;   /* message/delivery-status */
+    struct pr_slice status;   /* all parts of type message/delivery-status that name a recipient */
     struct pr_slice feedback; /* message/feedback-report */
     struct pr_slice original; /* its header; lines end in CRLF */
+    struct pr_slice enclosed; /* the first attached message, whole */
     bool attached;            /* the original is a part of its own */
     bool receipt;             /* RFC 8098 */
 };
@@ -51,13 +52,15 @@ struct pr_slice pr_report_clean(struct pr_slice s, struct pr_arena *arena);
 struct pr_report_rcpt *pr_report_add(struct pr_report *r, struct pr_slice address, enum pr_report_action action);
 /* Sets the diagnostic, and the codes that it has if the recipient has none. */
 void pr_report_diagnose(struct pr_report *r, struct pr_report_rcpt *rcpt, struct pr_slice diagnostic);
+/* Delivery was tried at `to`, if that is not empty, and not at the address that the report gives for the recipient. */
+void pr_report_forwarded(struct pr_report_rcpt *rcpt, struct pr_slice to);
 /* Adds the recipients of RFC 3464 2.3. */
 void pr_report_read_status(struct pr_report *r, struct pr_slice fields);
 /* Sets the type, and adds the recipients of RFC 5965 3. */
 void pr_report_read_feedback(struct pr_report *r, struct pr_slice fields);
 /* Adds the recipients that a text for people names. */
 void pr_report_read_notice(struct pr_report *r, const struct report_parts *p, enum pr_report_action action);
-/* Gives the recipients without a diagnostic what the text says about them, and notes a refusal that came before RCPT. */
+/* Gives the recipients without a diagnostic what the text says about them, and notes a refusal that did not answer RCPT. */
 void pr_report_explain(struct pr_report *r, struct pr_slice notice);
 
 #endif

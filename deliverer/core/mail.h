@@ -88,6 +88,7 @@ struct dlv_verdict {
     struct mail_heed heed;
     struct pr_slice named;
     bool hold;
+    bool says_dead; /* its words are those for a dead address */
 };
 /* Asked about each refusal; may change what it means. */
 typedef void (*dlv_hear_fn)(void *data, struct dlv_verdict *v);

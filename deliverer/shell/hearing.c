@@ -50,9 +50,11 @@ static void ask(struct conn *c, const struct pr_conf_reply *r, struct dlv_verdic
 /* The class of the refusal comes before its code. The scope stays: one reply without a rule holds back no other mail. */
 static void heed_class(struct conn *c, struct dlv_verdict *v)
 {
-    if (v->outcome != MAIL_OUTCOME_PERM)
+    if (v->outcome != MAIL_OUTCOME_PERM && v->stage < MAIL_STAGE_DATA)
         return;
-    if (pr_failure_defers(pr_failure_at(c->set->replies, v->stage, pr_slice_str(c->host), v->code, PR_SLICE_LIT(""), v->text))) {
+    enum pr_failure f = pr_failure_at(c->set->replies, v->stage, pr_slice_str(c->host), v->code, PR_SLICE_LIT(""), v->text);
+    v->says_dead = pr_failure_is_dead_address(f);
+    if (v->outcome == MAIL_OUTCOME_PERM && pr_failure_defers(f)) {
         v->outcome = MAIL_OUTCOME_TEMP;
         set_status(v, '4', "4.7.0");
     }

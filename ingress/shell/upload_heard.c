@@ -95,6 +95,7 @@ static struct mail_heard event_of(const struct pr_report *r, const struct verp_n
     e.diagnostic = failed->diagnostic;
     e.remote = failed->remote;
     e.reason = failed->original.len > 0 ? failed->original : failed->address;
+    e.orcpt = failed->address; /* the leader compares it with our recipient, and puts the log's ORCPT in its place */
     return e;
 }
 

@@ -2,6 +2,7 @@
 #include "scheduler/events/event_json.h"
 
 #include "common/conf/config.h"
+#include "common/mail/evidence.h"
 #include "common/wire/messages.h"
 
 #define TEXT(key, value) put_text(out, PR_SLICE_LIT(",\"" key "\":"), value)
@@ -62,7 +63,9 @@ enum pr_failure sched_event_failure(const struct pr_replies *rules, const struct
         return pr_failure_of(rules, e->remote, 0, PR_SLICE_LIT("4.4.7"), PR_SLICE_LIT(""));
     if (e->kind != MAIL_EVENT_DEFERRED && e->kind != MAIL_EVENT_BOUNCED && e->kind != MAIL_EVENT_BOUNCED_LATER)
         return PR_FAILURE_NONE;
-    return pr_failure_at(rules, e->stage, e->remote, e->code, e->enhanced, e->diagnostic);
+    enum pr_failure failure = pr_failure_at(rules, e->stage, e->remote, e->code, e->enhanced, e->diagnostic);
+    bool dead = pr_failure_is_dead_address(failure) && e->recipient.len > 0;
+    return dead && !pr_mail_refusal_is_about(e->diagnostic, e->recipient) ? PR_FAILURE_OTHER : failure;
 }
 
 static void put_message(uint32_t shard, const struct event *e, struct pr_buf *out)

@@ -1,5 +1,6 @@
 /* The leader's part of the event log (common/queue/README.md): turns it on and off as the settings say, commits what ingress nodes have heard,
  * and commands that other threads have made. */
+#include "common/mail/evidence.h"
 #include "common/base/alloc.h"
 #include "common/queue/event_read.h"
 #include "common/wire/version.h"
@@ -39,9 +40,14 @@ static bool on_origin(void *data, const struct event *e)
 static void look_up(struct shard *s, struct mail_heard *h)
 {
     struct filling f = {h, &s->turn};
+    struct pr_slice failed = h->orcpt.len > 0 ? h->orcpt : h->reason;
+    h->orcpt = pr_slice(NULL, 0);
     (void)!pr_events_origin(s->stage, h->msg_id, h->group, h->index, on_origin, &f);
-    if (h->kind == MAIL_EVENT_BOUNCED_LATER && h->recipient.len > 0)
-        h->reason = pr_slice(NULL, 0);
+    if (h->kind != MAIL_EVENT_BOUNCED_LATER || h->recipient.len == 0)
+        return;
+    h->reason = pr_slice(NULL, 0);
+    if (failed.len > 0 && !pr_mail_same_mailbox(failed, h->recipient))
+        h->diagnostic = pr_mail_note_other(h->diagnostic, failed, &s->turn);
 }
 
 int sched_shard_propose_heard(struct shard *s, const struct cmd_token *token, struct pr_slice items, struct waiter *w)

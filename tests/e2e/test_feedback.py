@@ -235,7 +235,7 @@ def test_only_its_own_link_names_a_forgotten_recipient(box):
     box.processes["scheduler"].signal(signal.SIGHUP)
     wait_until(lambda: box.api.metrics().sum("postrider_config_reloads_total", result="ok"))
     come_back(box, ann.sender, status("bob@dest.example", "failed", "5.1.1", bob.content))
-    come_back(box, ann.sender, status("bob@dest.example", "failed", "5.1.1", ann.content))
+    come_back(box, ann.sender, status("ann@dest.example", "failed", "5.1.1", ann.content))
     assert [(e.get("recipient"), e.get("reported_recipient"), e.get("class")) for e in events(box, "bounced_later")] == [
         (None, "bob@dest.example", None), ("ann@dest.example", None, "bulk")]
     assert [e["address"] for e in wait_until(lambda: box.api.get("/api/v1/suppressions")["suppressions"])] == ["ann@dest.example"]

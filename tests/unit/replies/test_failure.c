@@ -193,12 +193,71 @@ static void test_rules_of_the_operator(void **state)
 {
     struct pr_replies *rules = rules_of("hostname: mail.example.org\nreplies:\n"
                                         "- {name: lies, host: .x.example, match: 'unknown', about: source, then: retry, sample: 550 unknown}\n"
-                                        "- {name: code, match: 'E17', about: recipient, then: bounce, sample: 450 E17}\n");
+                                        "- {name: code, match: 'E17', about: recipient, then: bounce, sample: 450 E17}\n"
+                                        "- {name: final, match: 'E18', about: source, then: bounce, sample: 550 E18}\n");
     (void)state;
     assert_int_equal(of_reply(rules, "mx.x.example [192.0.2.7]:25", "550 5.1.1 User unknown"), PR_FAILURE_BLOCKED);
     assert_int_equal(of_reply(rules, "mx.y.example [192.0.2.7]:25", "550 5.1.1 User unknown"), PR_FAILURE_BAD_MAILBOX);
     assert_int_equal(of_reply(rules, "", "450 E17"), PR_FAILURE_BAD_MAILBOX);
+    assert_int_equal(of_reply(rules, "", "550 E18 you are on a blocklist"), PR_FAILURE_POLICY);
     pr_replies_free(rules);
+}
+
+static void test_class_decides_the_action(void **state)
+{
+    static const char *const rows[][2] = {
+        {"defer", "554 192.0.2.9 is on three RBLs"},
+        {"defer", "550 Hourly limit for this network has been reached"},
+        {"defer", "550 5.7.1 Message threshold passed for today"},
+        {"defer", "550 5.7.501 Abuse was seen"},
+        {"defer", "550 5.7.508 Over what this range may send"},
+        {"defer", "554 IP: 192.0.2.9 - we have a problem"},
+        {"defer", "550 5.1.1 You have tried too many invalid addresses"},
+        {"defer", "554 A high number of errors came over this link to us"},
+        {"defer", "550 Connection denied"},
+        {"defer", "550 5.7.1 Blocked"},
+        {"defer", "501 5.5.2 The name in your EHLO is not a valid one"},
+        {"defer", "550 Greylisted for five minutes"},
+        {"bounce", "554 5.7.1 This looks like spam. Send complaints to our desk"},
+        {"bounce", "550 Blacklisted file extension"},
+        {"bounce", "550 The message contains a blacklisted domain"},
+        {"bounce", "552 5.3.4 Over the message limit of 10 MB"},
+        {"bounce", "550 Too many attachments"},
+        {"bounce", "550 5.7.1 Relaying denied for 192.0.2.9"},
+        {"bounce", "550 This sender is blocked by the recipient"},
+        {"bounce", "550 5.2.1 Your mail is in quarantine"},
+        {"bounce", "550 5.7.324 Invalid DNSSEC records for the domain"},
+        {"bounce", "550 The user database has failed: invalid response"},
+        {"bounce", "550 Unknown error for this recipient"},
+        {"bounce", "550 Domain not found"}, /* whose? */
+        {"bounce", "550 The domain in your email address does not exist"},
+        {"bounce", "554 No valid recipients"},
+        {"bounce", "550 Unknown user a@x.example (in reply to end of DATA)"},
+        {"suppress", "550 Unknown user a@x.example"},
+        {"suppress", "550 5.1.1 Unknown user (in reply to end of DATA)"},
+        {"suppress", "550 5.1.1 Recipient unknown, refused for client 192.0.2.9"},
+        {"suppress", "550 We could not find this user in our database"},
+        {"suppress", "550 That user is not listed at this site"},
+        {"suppress", "550 5.1.2 <a@x.example>: Recipient address rejected: Domain not found"},
+    };
+    (void)state;
+    for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
+        enum pr_failure f = of_reply(NULL, "", rows[i][1]);
+        if (strcmp(pr_failure_defers(f) ? "defer" : pr_failure_is_dead_address(f) ? "suppress" : "bounce", rows[i][0]) != 0)
+            fail_msg("%s: %s", pr_failure_names[f], rows[i][1]);
+    }
+}
+
+static void test_stages(void **state)
+{
+    const struct pr_slice none = PR_SLICE_LIT(""), unknown = PR_SLICE_LIT("No such user");
+    (void)state;
+    assert_int_equal(pr_failure_at(NULL, MAIL_STAGE_EHLO, none, 550, none, unknown), PR_FAILURE_BLOCKED);
+    assert_int_equal(pr_failure_at(NULL, MAIL_STAGE_MAIL, none, 550, none, unknown), PR_FAILURE_SENDER);
+    assert_int_equal(pr_failure_at(NULL, MAIL_STAGE_RCPT, none, 550, none, unknown), PR_FAILURE_BAD_MAILBOX);
+    assert_int_equal(pr_failure_at(NULL, MAIL_STAGE_GREETING, none, 521, none, PR_SLICE_LIT("This host does not accept mail")),
+                     PR_FAILURE_ROUTING);
+    assert_int_equal(pr_failure_at(NULL, MAIL_STAGE_GREETING, none, 521, none, PR_SLICE_LIT("You are on a DNSBL")), PR_FAILURE_BLOCKED);
 }
 
 static void test_names(void **state)
@@ -211,6 +270,7 @@ static void test_names(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_corpus), cmocka_unit_test(test_replies), cmocka_unit_test(test_own_diagnostics),
-                                       cmocka_unit_test(test_rules_of_the_operator), cmocka_unit_test(test_names)};
+                                       cmocka_unit_test(test_rules_of_the_operator), cmocka_unit_test(test_names),
+                                       cmocka_unit_test(test_class_decides_the_action), cmocka_unit_test(test_stages)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

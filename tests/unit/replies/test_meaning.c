@@ -15,6 +15,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
 #include "common/mail/classify.h"
+#include "common/replies/failure.h"
 #include "common/replies/replies.h"
 
 enum class { RETURNED, LATER, SENDER, SOURCE, SITE, CLASS_NR };
@@ -64,6 +65,8 @@ static enum class class_of(const struct pr_replies *rules, const struct sample *
 {
     const struct pr_conf_reply *r = pr_replies_find(rules, PR_SLICE_LIT("mx.example.com"), s->code, s->text, NULL);
     struct mail_verdict v = pr_mail_classify(s->stage, s->code, s->text);
+    if (v.outcome == MAIL_OUTCOME_PERM && pr_failure_defers(pr_failure_at(rules, s->stage, PR_SLICE_LIT(""), s->code, PR_SLICE_LIT(""), s->text)))
+        v.outcome = MAIL_OUTCOME_TEMP;
     if (r == NULL)
         return v.outcome == MAIL_OUTCOME_PERM ? RETURNED : v.scope == MAIL_SCOPE_SITE ? SITE : LATER;
     if (r->then == PR_REPLY_BOUNCE)
