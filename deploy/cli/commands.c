@@ -384,9 +384,9 @@ const struct cli_command cli_commands[] = {
     {"suppress", "rm", "ADDRESS...", 1, ANY_ARGS, WISHES | OF_ENTRY, false, cli_cmd_suppress_rm, "send mail to these addresses again",
      "Removes all entries of the address, or only those of --tenant and --list. Exit code 3: there was none.\n"},
     {"suppress", "import", "FILE", 1, 1, NEW_ENTRY, false, cli_cmd_suppress_import, "add the addresses of a file to the suppression list",
-     "FILE has an address on each line, or is CSV; - is standard input. A header row may name the columns address (or email),\n"
-     "tenant, list, cause and reason; the options fill in what a line leaves out, as for `suppress add`. Bad lines are named and\n"
-     "passed over: exit code 7.\n"},
+     "FILE has an address on each line, or is CSV or JSON as mail services export it; - is standard input. Columns may be named\n"
+     "address (or email, recipient), tenant, list, cause and reason; the options fill in what a line leaves out, as for\n"
+     "`suppress add`. Bad or ambiguous lines are named and skipped: exit code 7.\n"},
     {"token", "new", "NAME [TENANT] [SETTING...] [SENDER...]", 1, ANY_ARGS, CLI_HAS(CLI_FILE), false, cli_cmd_token_new, "allow an application to send over HTTP",
      "Prints the token, which is stored nowhere, and adds a line with its hash to the file: name, tenant, hash. SETTING is\n"
      "class=bulk, campaign=NAME, pool=NAME, or may_set=pool for what requests may name; SENDER is an address that the token can\n"

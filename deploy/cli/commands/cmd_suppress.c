@@ -258,6 +258,8 @@ int cli_cmd_suppress_import(struct cli *c)
     int code = begin(c, "add", &x);
     cli_address_list_init(&l, pr_buf_slice(&text));
     while (code == CLI_OK && cli_address_list_next(&l)) {
+        if (l.of[CLI_COLUMN_CAUSE].len == 0 && l.implied != MAIL_CAUSE_NR && !cli_has(c, CLI_CAUSE))
+            l.of[CLI_COLUMN_CAUSE] = pr_slice_str(pr_mail_cause_names[l.implied]);
         if (l.fault == NULL)
             code = add_record(&x, l.of);
         else if (x.bad++ < BAD_LINES_SHOWN)

@@ -1,4 +1,4 @@
-/* Any bytes as a list of addresses: at most one record for each line, and a good one has an address whose one spelling is stable. */
+/* Any bytes as a list of addresses: records come in order, and a good one has an address whose one spelling is stable. */
 #include "common/base/assert.h"
 #include "common/mail/suppression.h"
 #include "deploy/cli/address_list.h"
@@ -10,7 +10,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     cli_address_list_init(&l, pr_slice(data, size));
     for (size_t line = 0; cli_address_list_next(&l); line = l.line) {
         struct pr_buf once = {0}, twice = {0};
-        pr_assert(l.line > line && l.line <= size);
+        pr_assert(l.line >= line && l.line > 0 && l.line <= size);
         if (l.fault != NULL)
             continue;
         pr_assert(pr_utf8_valid(l.of[CLI_COLUMN_ADDRESS]) && pr_slice_find(l.of[CLI_COLUMN_ADDRESS], '@') != SIZE_MAX);

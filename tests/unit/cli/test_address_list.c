@@ -19,6 +19,8 @@ static void check(struct pr_slice text, const char *expected)
         for (unsigned k = 0; l.fault == NULL && k < CLI_COLUMN_NR; k++)
             if (l.of[k].len > 0)
                 pr_buf_printf(&got, "%s%.*s", k == 0 ? "" : "|", PR_SLICE_ARG(l.of[k]));
+        if (l.fault == NULL && l.implied != MAIL_CAUSE_NR)
+            pr_buf_printf(&got, "~%s", pr_mail_cause_names[l.implied]);
         pr_buf_char(&got, ' ');
     }
     assert_string_equal(pr_buf_cstr(&got), expected);
@@ -54,12 +56,53 @@ static void test_a_bad_line_costs_one_line(void **state)
     CHECK("email,tenant\na@x.example,*\n,shop\n", "!2 !3 ");
 }
 
+static void test_fields_of_several_lines(void **state)
+{
+    (void)state;
+    CHECK("address,error,day\r\na@x.example,\"gone, try\r\nhelp@x.example, \"\"now\"\"\",1\r\nnobody,,\r\n",
+          "a@x.example|gone, try help@x.example, \"now\" !4 ");
+    CHECK("error;email\n\"one\n\n# two\";a@x.example\n", "a@x.example|one  # two ");
+    CHECK("a@x.example,\"see\nhelp@x.example\"\nb@x.example,5\" disk\n", "a@x.example b@x.example ");
+    CHECK("email,note\na@x.example,\"open\nb@x.example,\"closed\"\nc@x.example,\n", "!2 b@x.example c@x.example ");
+    CHECK("email,error,day\na@x.example,\"cut off, try\nhelp@x.example, or", "!2 !3 ");
+    CHECK("\"a b\"@x.example\n", "\"a b\"@x.example ");
+}
+
+static void test_only_the_recipient_is_taken(void **state)
+{
+    (void)state;
+    CHECK("From Email,Email Type,Recipient Email,Type\ns@x.example,html,a@x.example,HardBounce\n", "a@x.example~bounce ");
+    CHECK("Sender,Who\ns@x.example,a@x.example\ns@x.example,\n", "a@x.example !3 ");
+    CHECK("Recipient,Email\nAnn,a@x.example\n", "a@x.example ");
+    CHECK("one,two\ns@x.example,a@x.example\na@x.example,A@x.example\n", "!2 A@x.example ");
+    CHECK("s@x.example,a@x.example\ns@x.example,b@x.example\n", "!1 !2 ");
+    CHECK("Account,s@x.example\n\nName, first|E-Mail\nDoe, J|a@x.example\nName, first|E-Mail\n", "!1 a@x.example ");
+    CHECK("email\nA <a@x.example> B <b@x.example>\n", "!2 ");
+    CHECK("Doe, J <j@x.example>; a@x.example, b@x.example;\r\n", "j@x.example a@x.example b@x.example ");
+}
+
+static void test_json(void **state)
+{
+    (void)state;
+    CHECK("[]", "");
+    CHECK("[\"a@x.example\", 7, \"b@x.example\"]", "a@x.example b@x.example !1 ");
+    CHECK("{\"email\": \"owner@x.example\",\n \"items\": [{\"from\": \"s@x.example\", \"EmailAddress\": \"a@x.example\", \"Reason\": \"COMPLAINT\"}]}",
+          "a@x.example|COMPLAINT~complaint ");
+    CHECK("{\"data\": [{\"id\": 1, \"attributes\": {\"email\": \"a@x.example\"}}], \"links\": {}}", "a@x.example ");
+    CHECK("{\"address\":\"a@x.example\",\"tenant\":\"shop\",\"tags\":[]}\n{\"address\":\n{\"who\":\"c@x.example\"}\n{\"address\":\"d@x.example\"}\n",
+          "a@x.example|shop !2 !3 d@x.example ");
+    CHECK("{\n  \"items\": [\n    {\"email\": \"a@x.example\"},\n", "!1 ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_plain_lines),
         cmocka_unit_test(test_header_rows),
         cmocka_unit_test(test_a_bad_line_costs_one_line),
+        cmocka_unit_test(test_fields_of_several_lines),
+        cmocka_unit_test(test_only_the_recipient_is_taken),
+        cmocka_unit_test(test_json),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
