@@ -248,7 +248,10 @@ static bool unwrap(struct pr_report *r, struct report_parts *p, bool null_sender
     struct signs seen = signs_of(r, &(struct report_parts){.header = p->original}, null_sender);
     if (!seen.by_system && !pr_report_says(pr_mail_header_value(p->original, "Content-Type"), PHRASES("multipart/report")))
         return false;
-    pr_report_parts(p->enclosed, &r->arena, &inner);
+    struct pr_slice line, mail = p->enclosed;
+    for (struct pr_slice rest = mail; pr_report_line(&rest, &line) && line.len == 0;)
+        mail = rest;
+    pr_report_parts(mail, &r->arena, &inner);
     if (inner.status.len == 0 && inner.feedback.len == 0 && !pr_report_says(inner.subject, failure_subjects))
         return false;
     *p = inner;

@@ -219,7 +219,7 @@ static const char *const *const phrases[CUE_NR] = {
     [CUE_STOCK] = PHRASES("has too many mess", "has too many mail", "has too much mail", "holds too many", "contains too many",
         "hat zuviele", "hat zu viele"),
     [CUE_OWN_LIST] = PHRASES("personal", "recipients block", "recipients black", "users block", "users black", "by recipient",
-        "by the recipient", "by user", "suppression"),
+        "by the recipient", "by user", "suppression", "by this user", "by this recipient"),
     [CUE_SPACE] = PHRASES("space ", "storage", "disk ", "capacity", "speicher", "espace", "espacio", "espaco", "spazio", "ruimte",
         "miejsc", "utrymme", "место", "места"),
     [CUE_OCTETS] = PHRASES("mb ", "kb ", "mib ", "megabyte", "kilobyte", "bytes ", "octets ", "size "),

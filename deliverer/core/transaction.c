@@ -7,6 +7,7 @@
  * without any decided recipient. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/mail/evidence.h"
 #include "deliverer/core/client_internal.h"
 #include "deliverer/core/deadline.h"
 
@@ -139,6 +140,12 @@ void dlv_txn_finish(struct dlv_client *c, struct txn *t, bool clean)
 void dlv_txn_decide(struct txn *t, const struct dlv_verdict *v)
 {
     struct pr_slice diagnostic = dlv_verdict_diagnostic(v, t->mail->arena);
+    if (v->says_dead && v->stage >= MAIL_STAGE_DATA) {
+        size_t open = 0;
+        for (size_t i = 0; i < t->n; i++)
+            open += t->rcpt_states[i] != RCPT_DONE;
+        diagnostic = pr_mail_note_content(diagnostic, open, t->mail->arena);
+    }
     for (size_t i = 0; i < t->n; i++) {
         if (t->rcpt_states[i] == RCPT_DONE)
             continue;

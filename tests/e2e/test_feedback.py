@@ -222,6 +222,14 @@ def test_report_for_a_forgotten_message(b, fresh):
     assert not {"recipient", "sender", "class"} & set(e) and e["reported_recipient"] == fresh
 
 
+def test_a_dead_member_is_no_dead_list(b, fresh):
+    return_path = sent(b, fresh).sender
+    for address in ("member@elsewhere.example", fresh):
+        come_back(b, return_path, status(address, "failed", "5.1.1"))
+    assert [(e["failure"], e.get("reply"), e.get("orcpt")) for e in events(b, "bounced_later", recipient=fresh)] == [
+        ("other", "(reported for member@elsewhere.example)", None), ("bad_mailbox", None, None)]
+
+
 def test_only_its_own_link_names_a_forgotten_recipient(box):
     """Everybody has a valid return path, and may have got another's link in a forward."""
     box.start(config={"events": {"keep": "1s"}, "suppression": {"enabled": True},

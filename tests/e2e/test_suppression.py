@@ -18,7 +18,7 @@ from test_inject import Api, new_token, simple
 
 PATH = "/api/v1/suppressions"
 REFUSALS = {"dead": "550 5.1.1 no such user", "blocked": "550 5.7.1 your address is listed at a blocklist", "full": "552 5.2.2 mailbox full",
-            "later": "450 4.1.1 no such user"}
+            "later": "450 4.1.1 no such user", "listed": "554 you are on two RBLs"}
 
 
 @pytest.fixture(scope="module")
@@ -99,8 +99,9 @@ def test_only_a_dead_address_is_listed(b, fresh):
     others = [f"{kind}.{fresh}" for kind in ("blocked", "full", "later")]
     b.submit(others, sender=f"first.{fresh}")
     b.submit(f"dead.report.{fresh}", sender="")
-    for to in (*others[:2], f"dead.report.{fresh}"):
+    for to in (others[1], f"dead.report.{fresh}"):
         assert fate(b, to)[-1] == "bounced"
+    assert [e["event"] for e in events(b, others[0])] == ["accepted", "deferred"]
     b.submit(f"dead.{fresh}", sender=fresh)
     e, = wait_until(lambda: entries(b, f"DEAD.{fresh.upper()}"), 30, "the entry")
     assert (e["tenant"], e["list"], e["cause"]) == ("default", None, "bounce") and "no such user" in e["reason"]
@@ -289,6 +290,30 @@ def test_the_command(b):
     assert ("suppress", "asked by phone") in acts and ("unsuppress", "") in acts
 
 
+def test_a_block_without_a_rule_defers_only_its_mail(b, fresh):
+    b.submit(f"listed.ann.{fresh}", mail())
+    assert wait_until(lambda: [(e["event"], e["failure"]) for e in events(b, f"listed.ann.{fresh}")[1:]]) == [("deferred", "blocked")]
+    b.submit(f"bob.{fresh}", mail())
+    assert fate(b, f"bob.{fresh}") == ["accepted", "delivered"]
+
+
+@pytest.mark.parametrize("refusal,names,dead", [
+    ("554 there is no account {gone} here", ("ann", "gone", "bob"), ["gone"]), ("550 5.1.1 no such user", ("ann", "gone"), []),
+    ("550 5.1.1 no such user", ("gone",), ["gone"]), ("550 Unknown user {gone}", ("gone",), [])])
+def test_a_refusal_after_the_content_suppresses_only_whom_it_is_about(b, fresh, refusal, names, dead):
+    gone, last = f"gone.{fresh}", f"dead.last.{fresh}"
+    b.sink.rules["eod"] = lambda _, t: refusal.format(gone=gone) if gone in t.rcpts else None
+    try:
+        b.submit([f"{name}.{fresh}" for name in names], mail())
+        assert all(fate(b, f"{name}.{fresh}") == ["accepted", "bounced"] for name in names)
+    finally:
+        del b.sink.rules["eod"]
+    assert [name for name in names if events(b, f"{name}.{fresh}")[-1]["failure"] == "bad_mailbox"] == dead
+    b.submit(last, mail())
+    wait_until(lambda: entries(b, last) and all(entries(b, f"{name}.{fresh}") for name in dead))
+    assert [name for name in names if entries(b, f"{name}.{fresh}")] == dead
+
+
 @pytest.mark.deadline(1800 if os.environ.get("POSTRIDER_SOAK") else 120)
 def test_import(b, domain):
     n = 1000000 if os.environ.get("POSTRIDER_SOAK") else 5500
@@ -304,6 +329,9 @@ def test_import(b, domain):
     with open(path, "w", encoding="utf-16") as f:
         f.write(f"wide@{domain}\r\n")
     assert b.cli.ok("suppress", "import", path) == "1 entry added\n"
+    with open(path, "w") as f:
+        json.dump({"Entries": [{"EmailAddress": f"json@{domain}", "Reason": "COMPLAINT"}]}, f, indent=1)
+    assert b.cli.ok("suppress", "import", path) == "1 entry added\n" and entries(b, f"json@{domain}")[0]["cause"] == "complaint"
     assert b.cli.run("suppress", "import", path + ".missing").returncode == 1
 
 

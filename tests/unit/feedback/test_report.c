@@ -86,9 +86,12 @@ static bool reads_as(const struct pr_replies *rules, struct pr_slice label, stru
     struct pr_buf got = {0};
     pr_report_read(mail, null_sender, &r);
     pr_buf_printf(&got, " %s | %s |", pr_report_kind_names[r.kind], identified_by(&r));
-    for (const struct pr_report_rcpt *p = r.rcpts; p != NULL && p < r.rcpts + r.n_rcpts; p++)
-        pr_buf_printf(&got, " %.*s=%s", PR_SLICE_ARG(p->original.len > 0 ? p->original : p->address),
-                      pr_failure_names[pr_failure_of(rules, p->remote, p->code, p->enhanced, p->diagnostic)]);
+    for (const struct pr_report_rcpt *p = r.rcpts; p != NULL && p < r.rcpts + r.n_rcpts; p++) {
+        pr_buf_printf(&got, " %.*s", PR_SLICE_ARG(p->original.len > 0 ? p->original : p->address));
+        if (p->original.len > 0 && pr_slice_find(want, '>') != SIZE_MAX)
+            pr_buf_printf(&got, ">%.*s", PR_SLICE_ARG(p->address));
+        pr_buf_printf(&got, "=%s", pr_failure_names[pr_failure_of(rules, p->remote, p->code, p->enhanced, p->diagnostic)]);
+    }
     bool same = pr_slice_eq(pr_buf_slice(&got), want);
     if (!same)
         print_message("%.*s:%s\n    instead of%.*s\n    %.*s\n", PR_SLICE_ARG(name), pr_buf_cstr(&got), PR_SLICE_ARG(want),
