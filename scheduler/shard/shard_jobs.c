@@ -10,6 +10,7 @@
 #include "common/conf/policy.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/shard/shard_quarantine.h"
+#include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_internal.h"
 
 enum { JOBS_PER_MESSAGE = 64, PAYLOAD_SOFT_MAX = 1024 * 1024, TURN_BODIES_MAX = 16 * 1024 * 1024, BARE_MIN = 8 * 1024 };
@@ -35,7 +36,7 @@ static void do_scan(void *data, const struct sched_scan *scan, struct sched_row 
     uint64_t next_due = UINT64_MAX;
     if (pr_qread_sched(s->stage, scan->flow, &cursor, scan->until_due_ms, (uint32_t)scan->limit, on_scan_row, &out,
                        &next_due) != 0)
-        sched_shard_fatal(s, kv_error(s->kv));
+        sched_shard_read_failed(s);
     *ret = (struct sched_scan_end){out.n, next_due};
 }
 
@@ -44,6 +45,8 @@ static void do_issue(void *data, const struct sched_issue *issue)
     struct shard *s = data;
     struct lane_facts *lane = pr_map_get(&s->lanes, issue->lane);
     pr_assert(lane != NULL);
+    if (!sched_shard_can_issue(s, issue))
+        return;
     struct waiter w = {.kind = WAIT_ISSUE, .ref = issue->ref};
     struct cmd c = {.type = CMD_ISSUE,
                     .issue = {.msg_id = issue->ref.msg_id,
@@ -259,11 +262,15 @@ static void flush_lane(struct shard *s, uint32_t lane_id, size_t first)
         bool bare = lane != NULL && goes_bare(s, lane, &s->jobs[i]);
         if (payload.cap == 0 && !bare)
             (void)pr_buf_reserve(&payload, payload_room(s, lane_id, i));
-        /* Skip the job if its lane is gone or its message was deleted meanwhile. The core knows that, or learns it from
+        /* Skip the job if its lane is gone or this node is about to stop leading. The core knows that, or learns it from
          * the inventory. */
         struct pr_shared *shared = NULL;
-        if (lane != NULL && sched_shard_begin_message(s, s->jobs[i].ref.msg_id)) {
-            n += build_job(s, &s->jobs[i], bare, &payload, &jobs[n], &at[n], &shared) == 0;
+        if (lane != NULL && !sched_shard_is_lost(s) && sched_shard_begin_message(s, s->jobs[i].ref.msg_id)) {
+            int rc = build_job(s, &s->jobs[i], bare, &payload, &jobs[n], &at[n], &shared);
+            if (rc == 0)
+                n++;
+            else
+                sched_shard_job_unread(s, &s->jobs[i], rc);
             sched_shard_end_work(s);
         }
         s->jobs[i].lane = 0;
@@ -305,7 +312,12 @@ void sched_shard_on_body_get(struct shard *s, const struct peer *from, const str
         return;
     }
     struct bus_out *o = pr_new(struct bus_out);
-    reply.body_chunk.found = pr_qread_body(s->stage, m->body_id, m->seq, &o->payload) == 0;
+    int rc = pr_qread_body(s->stage, m->body_id, m->seq, &o->payload);
+    if (rc != 0 && !sched_shard_chunk_unread(s, m->msg_id, rc)) {
+        pr_free(o);
+        return;
+    }
+    reply.body_chunk.found = rc == 0;
     reply.body_chunk.bytes = pr_buf_slice(&o->payload);
     o->to = *from;
     pr_wire_encode(&reply, &o->header, &o->payload);
