@@ -8,6 +8,8 @@
 int main(int argc, char **argv)
 {
     pr_heap_watch();
+    if (argc == 3 && strcmp(argv[1], "verify") == 0)
+        return sched_verify_run(argv[2]);
     return argc > 1 && strcmp(argv[1], "restore") == 0 ? sched_restore_run(argc - 1, argv + 1)
                                                        : sched_node_run(argc, argv, NULL);
 }

@@ -72,6 +72,7 @@ enum cli_option {
     CLI_PUBLISHED,
     CLI_NEW_CLUSTER,
     CLI_IF_EMPTY,
+    CLI_DAMAGED,
     CLI_CLIENT,
     CLI_HELO,
     CLI_LOGIN,

@@ -52,6 +52,7 @@ const struct cli_option_info cli_options[CLI_OPTION_NR] = {
     [CLI_ROTATE] = {"rotate", 0, "N", "DIR holds several backups: add one, named by its time, and keep the newest N"},
     [CLI_LEARNER] = {"learner", 0, NULL, "the node gets a copy of the queue, but no vote until `member promote`"},
     [CLI_NEW_CLUSTER] = {"new-cluster", 0, NULL, "confirm that the backup starts a new cluster, with this node as its only member"},
+    [CLI_DAMAGED] = {"allow-damage", 0, NULL, "go on although some of the queue cannot be read"},
     [CLI_IF_EMPTY] = {"if-empty", 0, NULL, "succeed without doing anything if there is a queue already"},
     [CLI_CLIENT] = {"client", 0, "ADDRESS", "IP address of the client"},
     [CLI_HELO] = {"helo", 0, "NAME", "name that the client gives in EHLO"},

@@ -17,6 +17,7 @@
 #include "common/raft/raft_seed.h"
 #include "common/conf/load.h"
 #include "common/net/clock.h"
+#include "common/store/kv_rocks.h"
 #include "scheduler/events/position.h"
 #include "scheduler/member/identity.h"
 #include "scheduler/member/join.h"
@@ -252,6 +253,16 @@ static int restore(const struct pr_config *c, const char *backup)
     pr_free(queue);
     pr_free(temp);
     return rc;
+}
+
+int sched_verify_run(const char *path)
+{
+    struct pr_buf why = {0};
+    int rc = pr_kv_rocks_verify(path, NULL, &why);
+    if (rc != 0)
+        (void)fprintf(stderr, "postrider: %s %s: %s\n", path, rc == PR_ECORRUPT ? "is damaged" : "cannot be read", pr_buf_cstr(&why));
+    pr_buf_fini(&why);
+    return rc == 0 ? 0 : EXIT_FAILED;
 }
 
 int sched_restore_run(int argc, char **argv)

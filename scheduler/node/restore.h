@@ -6,5 +6,7 @@
 /* argv: "restore", the configuration file ("": the defaults), the backup. Exit code: 0; 1 after an error; 4 if there is
  * a queue already. */
 int sched_restore_run(int argc, char **argv);
+/* `postrider-scheduler verify SHARD_DIRECTORY`: reads every row of one shard of a backup. Exit code: 0, or 1 after it has said why. */
+int sched_verify_run(const char *path);
 
 #endif

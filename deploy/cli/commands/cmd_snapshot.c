@@ -293,6 +293,38 @@ static int print_summary(const char *what, const char *dir, const struct backup 
     return code;
 }
 
+/* Only the scheduler can open a queue's database. second may be NULL. */
+static int run_scheduler(const char *verb, const char *first, const char *second)
+{
+    struct pr_buf path = {0};
+    int status = 0;
+    if (!cli_node_program_dir(&path))
+        return cli_fail(CLI_FAILED, "cannot tell where this program is");
+    pr_buf_str(&path, "/postrider-scheduler");
+    pid_t pid = fork();
+    if (pid == 0) {
+        (void)execl(pr_buf_cstr(&path), pr_buf_cstr(&path), verb, first, second, (char *)NULL);
+        (void)cli_fail(CLI_FAILED, "cannot run %s: %s", pr_buf_cstr(&path), strerrordesc_np(errno));
+        _exit(CLI_FAILED);
+    }
+    bool ended = pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status);
+    pr_buf_fini(&path);
+    return ended ? WEXITSTATUS(status) : cli_fail(CLI_FAILED, "postrider-scheduler %s was broken off", verb);
+}
+
+/* The hashes of the manifest prove only that the files are those of the node, which may have been damaged there. */
+static int verify_content(const char *dir, const struct backup *b)
+{
+    struct pr_buf path = {0};
+    int code = CLI_OK;
+    for (uint32_t i = 0; i < b->shards; i++) {
+        cli_backup_path(dir, i, NULL, &path);
+        code = run_scheduler("verify", pr_buf_cstr(&path), NULL) == CLI_OK ? code : CLI_FAILED;
+    }
+    pr_buf_fini(&path);
+    return code;
+}
+
 int cli_cmd_snapshot_save(struct cli *c)
 {
     struct save s = {.dir = c->args[0], .wait_ms = c->timeout_ms != 0 ? c->timeout_ms : WAIT_MS};
@@ -312,10 +344,14 @@ int cli_cmd_snapshot_save(struct cli *c)
         code = prepare(s.dir);
     for (uint32_t i = 0; code == CLI_OK && i < shards; i++)
         code = save_shard(&s, i, &shards);
+    bool damaged = code == CLI_OK && verify_content(s.dir, &s.b) != CLI_OK;
+    if (damaged && (rotate > 0 || !cli_has(c, CLI_DAMAGED)))
+        code = cli_fail(CLI_FAILED, "%s is not a backup, because the queue of %s is damaged: see postrider status", s.dir,
+                        s.name != NULL ? s.name : "this node");
     if (code == CLI_OK)
         code = cli_backup_write(s.dir, &s.b);
     if (code == CLI_OK)
-        code = print_summary("is complete", s.dir, &s.b);
+        code = print_summary(damaged ? "is saved, but damaged" : "is complete", s.dir, &s.b);
     if (code == CLI_OK && rotate > 0)
         code = cli_rotate_old(c->args[0], s.b.taken_s, rotate);
     cli_cluster_view_fini(&s.view);
@@ -334,6 +370,8 @@ int cli_cmd_snapshot_check(struct cli *c)
     if (code == CLI_OK)
         code = cli_backup_verify(pr_buf_cstr(&dir), &b);
     if (code == CLI_OK)
+        code = verify_content(pr_buf_cstr(&dir), &b);
+    if (code == CLI_OK)
         code = print_summary("is good", pr_buf_cstr(&dir), &b);
     cli_backup_fini(&b);
     pr_buf_fini(&dir);
@@ -341,24 +379,6 @@ int cli_cmd_snapshot_check(struct cli *c)
 }
 
 /* ---- restore ---- */
-
-static int run_scheduler(const char *config, const char *backup)
-{
-    struct pr_buf path = {0};
-    int status = 0;
-    if (!cli_node_program_dir(&path))
-        return cli_fail(CLI_FAILED, "cannot tell where this program is");
-    pr_buf_str(&path, "/postrider-scheduler");
-    pid_t pid = fork();
-    if (pid == 0) {
-        (void)execl(pr_buf_cstr(&path), pr_buf_cstr(&path), "restore", config == NULL ? "" : config, backup, (char *)NULL);
-        (void)cli_fail(CLI_FAILED, "cannot run %s: %s", pr_buf_cstr(&path), strerrordesc_np(errno));
-        _exit(CLI_FAILED);
-    }
-    bool ended = pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status);
-    pr_buf_fini(&path);
-    return ended ? WEXITSTATUS(status) : cli_fail(CLI_FAILED, "the restore was broken off");
-}
 
 /* As root: gives the restored files to the daemons' user. The folder lies in one that this user owns already, so the
  * user could replace it by a link. So this works with descriptors, changes only folders owned by root, and changes each
@@ -390,8 +410,9 @@ static int restore(struct cli *c, const struct pr_config *config, const char *ba
     int code = cli_node_user(c->values[CLI_USER], &user);
     if (code == CLI_OK && !cli_node_make_dir(config->data_dir, &user))
         code = cli_fail(CLI_FAILED, "cannot use the folder %s: %s", config->data_dir, strerrordesc_np(errno));
+    const char *file = cli_config_path(c, false, &path);
     if (code == CLI_OK)
-        code = run_scheduler(cli_config_path(c, false, &path), backup);
+        code = run_scheduler("restore", file == NULL ? "" : file, backup);
     pr_buf_printf(&queue, "%s/queue", config->data_dir);
     if (code == CLI_OK && user.uid != 0 && !cmd_snapshot_give(AT_FDCWD, pr_buf_cstr(&queue), &user))
         code = cli_fail(CLI_FAILED, "cannot give %s to user %s: change its owner, with all that is in it, before the daemons start",
@@ -436,6 +457,8 @@ int cli_cmd_restore(struct cli *c)
         code = cli_backup_read(pr_buf_cstr(&dir), &b);
     if (code == CLI_OK)
         code = cli_backup_verify(pr_buf_cstr(&dir), &b);
+    if (code == CLI_OK && verify_content(pr_buf_cstr(&dir), &b) != CLI_OK && !cli_has(c, CLI_DAMAGED))
+        code = cli_fail(CLI_FAILED, "nothing was restored: use another backup, or --allow-damage to restore the readable mail of this one");
     if (code == CLI_OK)
         code = restore(c, config, pr_buf_cstr(&dir));
     cli_backup_fini(&b);
