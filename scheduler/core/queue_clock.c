@@ -1,5 +1,32 @@
 #include "scheduler/core/queue_clock.h"
 
+static bool agree(pr_wall a, pr_wall b) { return (a.ms > b.ms ? a.ms - b.ms : b.ms - a.ms) < QUEUE_CLOCK_AGREE_MS; }
+
+/* The clock with exactly `rank` clocks below it, counting equal ones in any order. */
+static pr_wall ranked(pr_wall own, const pr_wall *others, size_t n, size_t rank)
+{
+    for (size_t i = 0; i < n; i++) {
+        size_t below = own.ms < others[i].ms, equal = own.ms == others[i].ms;
+        for (size_t k = 0; k < n; k++) {
+            below += others[k].ms < others[i].ms;
+            equal += others[k].ms == others[i].ms;
+        }
+        if (below <= rank && rank < below + equal)
+            return others[i];
+    }
+    return own;
+}
+
+struct queue_clock_vote sched_queue_clock_vote(pr_wall own, const pr_wall *others, size_t n, pr_wall queue)
+{
+    pr_wall low = ranked(own, others, n, n / 2), high = ranked(own, others, n, (n + 1) / 2);
+    pr_wall median = queue.ms < low.ms ? low : queue.ms > high.ms ? high : queue;
+    size_t agreeing = agree(own, median);
+    for (size_t i = 0; i < n; i++)
+        agreeing += agree(others[i], median);
+    return (struct queue_clock_vote){agree(own, median) ? own : median, agreeing >= 2};
+}
+
 pr_wall sched_queue_clock_now(struct queue_clock *c, pr_mono boot, pr_wall real)
 {
     if (!c->running)
@@ -39,7 +66,9 @@ static uint64_t after_standstill(const struct queue_clock_past *past, uint64_t r
         time = real;
     if (time == UINT64_MAX)
         return last;
-    return time - last > QUEUE_CLOCK_STOOD_MAX_MS ? last + QUEUE_CLOCK_STOOD_MAX_MS : time;
+    if (time - last <= QUEUE_CLOCK_STOOD_MAX_MS)
+        return time;
+    return past->confirmed ? last + QUEUE_CLOCK_STOOD_MAX_MS : last;
 }
 
 void sched_queue_clock_lead(struct queue_clock *c, pr_mono boot, pr_wall real, const struct queue_clock_past *past)

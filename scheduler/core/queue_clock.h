@@ -5,8 +5,9 @@
  *   - it runs like the monotonic clock, and approaches the wall clock by a tenth of the time that passes: a step of the
  *     wall clock shortens or prolongs a wait by at most a tenth;
  *   - it never goes back, not even under a new leader, which continues from the last entry's time and the time since then;
- *   - if the whole group stood still, only the wall clock shows for how long. The lowest plausible value is used, at most
- *     a day; if no mail waits, any value is accepted.
+ *   - in a cluster, "the wall clock" is the median of the members' clocks, so a single wrong one has no effect at all;
+ *   - if the whole group stood still, only the wall clock shows for how long. The lowest plausible value is used. More than a day
+ *     counts as a day if two clocks agree on it, and as nothing otherwise; if nothing waits for a time, any value is accepted.
  * Every QUEUE_CLOCK_BEAT_MS the leader records the time and its difference to the wall clock.
  *
  * Pure. `boot` is a monotonic clock that also counts while the machine sleeps. */
@@ -14,6 +15,7 @@
 #define PR_SCHEDULER_CORE_QUEUE_CLOCK_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "common/base/clock.h"
@@ -21,6 +23,7 @@
 enum {
     QUEUE_CLOCK_BEAT_MS = 60 * 1000,
     QUEUE_CLOCK_STOOD_MAX_MS = 24 * 60 * 60 * 1000,
+    QUEUE_CLOCK_AGREE_MS = 60 * 1000, /* clocks that differ by less agree */
     QUEUE_CLOCK_SHARE = 10, /* it approaches the wall clock by one part in so many */
 };
 
@@ -31,6 +34,14 @@ struct queue_clock {
     uint32_t carry; /* passed time that was not yet used to approach the wall clock, below QUEUE_CLOCK_SHARE */
 };
 
+struct queue_clock_vote {
+    pr_wall wall;
+    bool confirmed; /* at least two members' clocks agree with it */
+};
+/* The wall clock that the queue follows. `queue` is the queue's time as far as it is known, or 0; it decides between an even number of
+ * clocks. */
+struct queue_clock_vote sched_queue_clock_vote(pr_wall own, const pr_wall *others, size_t n, pr_wall queue);
+
 /* The present queue time. */
 pr_wall sched_queue_clock_now(struct queue_clock *c, pr_mono boot, pr_wall real);
 /* This node follows a leader. `entry` is the time in its newest entry, which was just applied. */
@@ -39,7 +50,8 @@ void sched_queue_clock_heard(struct queue_clock *c, pr_mono boot, pr_wall entry)
 struct queue_clock_past {
     pr_wall last;      /* time of the last entry, 0: there was none */
     uint64_t ahead_ms; /* wall clock minus queue time, as last recorded; modulo 2^64 */
-    bool empty;        /* the queue has no mail */
+    bool empty;        /* nothing that is stored waits for a time */
+    bool confirmed;    /* see struct queue_clock_vote */
 };
 void sched_queue_clock_lead(struct queue_clock *c, pr_mono boot, pr_wall real, const struct queue_clock_past *past);
 

@@ -1,40 +1,118 @@
 /* The shard's own time (queue_clock.h). Everything on the shard's thread that stores, checks or stamps mail uses it.
  * Dates in bounces, which people read, use the wall clock. */
+#include "common/net/problems.h"
+#include "common/queue/suppress_read.h"
 #include "scheduler/shard/shard_internal.h"
 
-enum { SHOWN_FROM_MS = 60 * 1000, SPARED_MS = 15 * 60 * 1000 };
+enum { SPARED_MS = 15 * 60 * 1000, PROBLEM_MS = 5000, UNCONFIRMED_SHOWN_MS = 60 * 60 * 1000 };
+
+static pr_wall agreed_wall(const struct shard *s) { return (pr_wall){pr_clock_now().wall.ms - s->outvoted_ms}; }
 
 struct pr_now sched_shard_now(struct shard *s)
 {
     struct pr_now now = pr_clock_now();
-    now.wall = sched_queue_clock_now(&s->clock, pr_clock_boot(), now.wall);
+    now.wall = sched_queue_clock_now(&s->clock, pr_clock_boot(), (pr_wall){now.wall.ms - s->outvoted_ms});
     return now;
 }
 
-static uint64_t ahead_ms(struct shard *s) { return pr_clock_now().wall.ms - sched_shard_now(s).wall.ms; }
+/* True if two clocks agree. */
+static bool vote(struct shard *s)
+{
+    pr_wall others[RAFT_MEMBERS_MAX], own = pr_clock_now().wall;
+    pr_wall queue = s->clock.running ? sched_shard_now(s).wall : (pr_wall){pr_fsm_time(s->fsm)};
+    struct queue_clock_vote v = sched_queue_clock_vote(own, others, sched_shard_walls_now(s, others), queue);
+    s->outvoted_ms = own.ms - v.wall.ms;
+    return v.confirmed;
+}
+
+static bool on_gate_row(void *data, struct pr_slice key, struct pr_slice value)
+{
+    static const char *const timeless[] = {"cluster", "members", "held", "position/", "keeper/"};
+    bool *timed = data;
+    (void)value;
+    *timed = true;
+    for (size_t i = 0; i < PR_ARRAY_LEN(timeless); i++)
+        *timed = *timed && !pr_slice_starts(key, pr_slice_str(timeless[i]));
+    return !*timed;
+}
+
+/* Events, suppressions, suspensions, back-offs, quotas and the like. */
+static bool has_timed_rows(struct shard *s)
+{
+    const struct event_head *events = pr_fsm_events(s->fsm);
+    struct suppress_counts listed;
+    bool timed = false;
+    return events->first != events->next || pr_suppress_read_counts(s->stage, &listed) != 0 || listed.rows > 0 ||
+           pr_qread_gates(s->stage, PR_SLICE_LIT(""), on_gate_row, &timed) != 0 || timed;
+}
+
+/* Starts c, or lets it go on, from what the state machine knows. */
+static void start_clock(struct shard *s, struct queue_clock *c)
+{
+    struct cmd_epoch epoch = {0};
+    if (pr_fsm_epoch(s->fsm, &epoch) != 0)
+        sched_shard_fatal(s, kv_error(s->kv));
+    struct queue_clock_past past = {.last = {pr_fsm_time(s->fsm)}, .ahead_ms = epoch.ahead_ms, .confirmed = vote(s)};
+    past.empty = pr_fsm_counters(s->fsm)->messages == 0 && (past.confirmed || !has_timed_rows(s));
+    sched_queue_clock_lead(c, pr_clock_boot(), agreed_wall(s), &past);
+}
+
+/* Until the clock runs, other threads get the time that it would start with. */
+static void publish(struct shard *s)
+{
+    struct queue_clock c = s->clock;
+    if (!c.running)
+        start_clock(s, &c);
+    pr_mono boot = pr_clock_boot();
+    atomic_store(&s->boot_to_queue_ms, sched_queue_clock_now(&c, boot, agreed_wall(s)).ms - boot.ms);
+}
 
 /* Proposes an entry that says which node leads, and what time it is. */
 static void beat(struct shard *s)
 {
-    struct cmd c = {.type = CMD_EPOCH, .epoch = {.term = s->term, .ahead_ms = ahead_ms(s)}};
+    struct cmd c = {.type = CMD_EPOCH, .epoch = {.term = s->term, .ahead_ms = agreed_wall(s).ms - sched_shard_now(s).wall.ms}};
     struct waiter w = {.kind = WAIT_NONE};
     if (sched_shard_propose(s, &c, &w) == 0)
         s->beat_next = pr_mono_add(pr_clock_now().mono, QUEUE_CLOCK_BEAT_MS);
 }
 
+void sched_shard_clock_start(struct shard *s) { publish(s); }
+
 void sched_shard_clock_lead(struct shard *s)
 {
-    struct cmd_epoch epoch;
-    if (pr_fsm_epoch(s->fsm, &epoch) != 0)
-        sched_shard_fatal(s, kv_error(s->kv));
-    struct queue_clock_past past = {
-        .last = {pr_fsm_time(s->fsm)}, .ahead_ms = epoch.ahead_ms, .empty = pr_fsm_counters(s->fsm)->messages == 0};
     /* Mail that expired during an outage is tried once more before it is returned. The outage was not its fault, and
      * the wall clock that measured it may be wrong. */
-    bool stood = !s->clock.running && !past.empty;
+    bool stood = !s->clock.running && pr_fsm_counters(s->fsm)->messages > 0;
     s->spared_until = stood ? pr_mono_add(pr_clock_now().mono, SPARED_MS) : (pr_mono){0};
-    sched_queue_clock_lead(&s->clock, pr_clock_boot(), pr_clock_now().wall, &past);
+    start_clock(s, &s->clock);
+    publish(s);
     beat(s);
+}
+
+static void name_clock(struct shard *s, int64_t ahead_ms, const char *of, const char *advice)
+{
+    unsigned long long seconds = (unsigned long long)(ahead_ms < 0 ? -ahead_ms : ahead_ms) / 1000;
+    pr_problem(s->o.log, PR_PROBLEM_CLOCK_WRONG, PR_SLICE_LIT("wall clock"), PROBLEM_MS,
+               "The wall clock of this node is %llu h %llu min %s %s. %s", seconds / 3600, seconds / 60 % 60,
+               ahead_ms < 0 ? "behind" : "ahead of", of, advice);
+}
+
+/* A clock that nobody confirms may well be right, for example after a long outage. So that problem ends by itself. */
+static void tell_operator(struct shard *s, bool confirmed)
+{
+    int64_t ahead = sched_shard_ahead_ms(s);
+    pr_mono now = pr_clock_now().mono;
+    if ((ahead != 0) != (s->was_set.ms != 0)) {
+        s->was_set = ahead != 0 ? now : (pr_mono){0};
+        if (s->leading)
+            pr_warn(s->o.log, ahead != 0 ? "clock_was_set" : "clock_is_right", PR_U("shard", s->o.id), PR_I("ahead_ms", ahead));
+    }
+    if (s->o.id != 0)
+        return;
+    if (s->outvoted_ms != 0)
+        name_clock(s, (int64_t)s->outvoted_ms, "the other nodes", "The queue ignores it; correct it.");
+    else if (ahead != 0 && !confirmed && s->clock.running && pr_mono_since(now, s->was_set) < UNCONFIRMED_SHOWN_MS)
+        name_clock(s, ahead, "the queue's clock", "Check it; the queue follows it only slowly.");
 }
 
 void sched_shard_clock_second(struct shard *s)
@@ -45,18 +123,27 @@ void sched_shard_clock_second(struct shard *s)
     uint64_t leader = s->raft == NULL ? 0 : pr_raft_host_leader(s->raft, &term);
     if (last != s->heard_ms && leader != 0 && leader != s->o.raft_id)
         sched_queue_clock_heard(&s->clock, pr_clock_boot(), (pr_wall){last});
+    s->heard_ms = last;
+    sched_shard_walls_second(s);
+    bool confirmed = vote(s);
+    publish(s);
     if (s->leading && pr_clock_now().mono.ms >= s->beat_next.ms)
         beat(s);
-    s->heard_ms = last;
-    int64_t ahead = (int64_t)ahead_ms(s);
-    bool shown = ahead >= SHOWN_FROM_MS || ahead <= -SHOWN_FROM_MS;
-    if (shown != (atomic_load_explicit(&s->ahead_ms, memory_order_relaxed) != 0) && s->leading)
-        pr_warn(s->o.log, shown ? "clock_was_set" : "clock_is_right", PR_U("shard", s->o.id), PR_I("ahead_ms", ahead));
-    atomic_store_explicit(&s->ahead_ms, shown ? ahead : 0, memory_order_relaxed);
+    tell_operator(s, confirmed);
 }
 
 uint64_t sched_shard_spared_ms(const struct shard *s) { return pr_mono_since(s->spared_until, pr_clock_now().mono); }
 
-int64_t sched_shard_ahead_ms(const struct shard *s) { return atomic_load_explicit(&s->ahead_ms, memory_order_relaxed); }
+static int64_t ahead_of_queue(const struct shard *s, pr_wall wall)
+{
+    int64_t ahead = (int64_t)(wall.ms - (pr_clock_boot().ms + atomic_load(&s->boot_to_queue_ms)));
+    return ahead >= QUEUE_CLOCK_AGREE_MS || ahead <= -QUEUE_CLOCK_AGREE_MS ? ahead : 0;
+}
 
-uint64_t sched_shard_stored_now_ms(const struct shard *s) { return (uint64_t)((int64_t)pr_clock_now().wall.ms - sched_shard_ahead_ms(s)); }
+int64_t sched_shard_ahead_ms(const struct shard *s) { return ahead_of_queue(s, pr_clock_now().wall); }
+
+uint64_t sched_shard_stored_now_ms(const struct shard *s)
+{
+    pr_wall wall = pr_clock_now().wall;
+    return wall.ms - (uint64_t)ahead_of_queue(s, wall);
+}

@@ -47,6 +47,7 @@
 #include "scheduler/shard/metrics.h"
 #include "scheduler/shard/shard.h"
 #include "scheduler/shard/shard_suppress.h"
+#include "scheduler/shard/shard_walls.h"
 #include "scheduler/shard/silence.h"
 
 enum { ISSUE_REFS_MAX = 16, SHARD_HISTORY_GROUPS = 1000, SHARD_HISTORY_REPLIES = 16 };
@@ -165,7 +166,10 @@ struct shard {
     uint64_t heard_ms;        /* time of the latest entry, as read a second ago */
     pr_mono beat_next;        /* earliest time of the next one */
     pr_mono spared_until;     /* until then expired mail is tried before it is returned */
-    _Atomic int64_t ahead_ms; /* wall clock minus queue time; 0 if below a minute */
+    struct shard_walls walls;
+    uint64_t outvoted_ms;     /* this node's wall clock minus that of the majority; modulo 2^64 */
+    pr_mono was_set;          /* since when the wall clock differs from the queue's; 0: it does not */
+    _Atomic uint64_t boot_to_queue_ms; /* for other threads: queue time minus pr_clock_boot, which no step of the wall clock changes */
 
     bool leading, stopping, failed, in_turn_end;
     pr_mono led_since;
@@ -481,6 +485,7 @@ void sched_shard_raft_count(struct shard *s, const struct sched_shard_view *v);
 /* shard_clock.c */
 /* The time for everything that concerns mail: .wall is the queue's time, not the wall clock. */
 struct pr_now sched_shard_now(struct shard *s);
+void sched_shard_clock_start(struct shard *s);
 void sched_shard_clock_lead(struct shard *s);
 void sched_shard_clock_second(struct shard *s);
 /* The remaining time in which no mail expires, because after an outage of all nodes mail is tried first. 0: mail

@@ -87,6 +87,7 @@ int sched_shard_raft_start(struct shard *s)
         sched_shard_fatal(s, pr_buf_cstr(&text));
     else
         note_replay(s);
+    sched_shard_clock_start(s);
     pr_buf_fini(&text);
     return rc;
 }
@@ -104,7 +105,7 @@ void sched_shard_raft_count(struct shard *s, const struct sched_shard_view *v)
 
 void sched_shard_on_peer(struct shard *s, const struct pr_peer_frame *f)
 {
-    if (s->raft == NULL)
+    if (s->raft == NULL || (f->channel == PR_PEER_RAFT && sched_shard_walls_frame(s, f->from, f->bytes)))
         return;
     if (f->channel == PR_PEER_RAFT && sched_is_warmup_frame(f->bytes)) {
         sched_shard_warmup_frame(s, f->bytes);

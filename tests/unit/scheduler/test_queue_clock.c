@@ -93,7 +93,7 @@ static void test_after_all_stood_still(void **state)
         uint64_t ahead;
     } cases[] = {
         {REAL0, REAL0 + 8 * HOUR, REAL0 + 8 * HOUR, false, 0}, /* a night: what was due is due */
-        {REAL0, REAL0 + 7 * DAY, REAL0 + DAY, false, 0},       /* a week, or a wrong clock: nothing expires for it */
+        {REAL0, REAL0 + 7 * DAY, REAL0, false, 0},             /* a week, or a wrong clock: nothing ends for it */
         {REAL0, REAL0 + 7 * DAY, REAL0 + 7 * DAY, true, 0},
         {REAL0, REAL0 - HOUR, REAL0, false, 0},
         /* The clock was wrong by a week before, too. */
@@ -107,9 +107,47 @@ static void test_after_all_stood_still(void **state)
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct queue_clock c = {0};
-        struct queue_clock_past past = {{cases[i].last}, cases[i].ahead, cases[i].empty};
+        struct queue_clock_past past = {{cases[i].last}, cases[i].ahead, cases[i].empty, false};
         sched_queue_clock_lead(&c, (pr_mono){9}, (pr_wall){cases[i].real}, &past);
         assert_int_equal(sched_queue_clock_now(&c, (pr_mono){9}, (pr_wall){cases[i].real}).ms, cases[i].want);
+    }
+}
+
+static void test_a_long_outage_that_two_clocks_confirm(void **state)
+{
+    (void)state;
+    struct queue_clock c = {0};
+    sched_queue_clock_lead(&c, (pr_mono){9}, (pr_wall){REAL0 + 7 * DAY}, &(struct queue_clock_past){.last = {REAL0}, .confirmed = true});
+    assert_int_equal(c.time.ms, REAL0 + DAY);
+}
+
+static void test_one_wrong_clock_is_outvoted(void **state)
+{
+    (void)state;
+    static const uint64_t AHEAD = REAL0 + 8 * DAY, BEHIND = REAL0 - 8 * DAY;
+    const struct {
+        uint64_t own;
+        pr_wall others[4];
+        size_t n;
+        uint64_t queue, want;
+        bool confirmed;
+    } cases[] = {
+        {AHEAD, {{0}}, 0, REAL0, AHEAD, false},
+        {AHEAD, {{REAL0}, {REAL0 + 5}}, 2, 0, REAL0 + 5, true},
+        {BEHIND, {{REAL0}, {REAL0}}, 2, BEHIND, REAL0, true},
+        {REAL0, {{AHEAD}, {REAL0 + 5}}, 2, REAL0, REAL0, true},
+        {REAL0, {{AHEAD}, {REAL0}, {BEHIND}, {REAL0}}, 4, 0, REAL0, true},
+        {AHEAD, {{REAL0}, {REAL0}, {REAL0}}, 3, AHEAD, REAL0, true},
+        /* One against one: the queue's time decides. */
+        {AHEAD, {{REAL0}}, 1, REAL0 - HOUR, REAL0, false},
+        {BEHIND, {{REAL0}}, 1, REAL0 - HOUR, REAL0 - HOUR, false},
+        {REAL0, {{BEHIND}}, 1, REAL0 - 5, REAL0, false},
+        {REAL0, {{REAL0 + 5}}, 1, BEHIND, REAL0, true},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct queue_clock_vote v = sched_queue_clock_vote((pr_wall){cases[i].own}, cases[i].others, cases[i].n, (pr_wall){cases[i].queue});
+        assert_int_equal(v.wall.ms, cases[i].want);
+        assert_int_equal(v.confirmed, cases[i].confirmed);
     }
 }
 
@@ -118,7 +156,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_follows_the_wall_clock), cmocka_unit_test(test_a_week_too_far),
         cmocka_unit_test(test_an_hour_back),           cmocka_unit_test(test_a_new_leader_goes_on),
-        cmocka_unit_test(test_after_all_stood_still),
+        cmocka_unit_test(test_after_all_stood_still),  cmocka_unit_test(test_a_long_outage_that_two_clocks_confirm),
+        cmocka_unit_test(test_one_wrong_clock_is_outvoted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
