@@ -7,6 +7,7 @@
 #include "common/conf/schema.h"
 #include "common/mail/compose.h"
 #include "common/mail/mime.h"
+#include "common/mail/signers.h"
 
 struct check {
     const struct pr_config *c;
@@ -143,4 +144,6 @@ void pr_conf_marks_header(const struct pr_config *c, const struct mail_envelope 
     for (unsigned i = 0; i < MAIL_MARK_NR && e->submitted; i++)
         if (said[i].len > 0 && c->ingress.mark_fields[i].n > 0)
             pr_mail_field_text(c->ingress.mark_fields[i].names[0], said[i], out);
+    if (c->dkim.n_keys > 0)
+        pr_mail_signers_write(e->signers, out);
 }

@@ -62,8 +62,9 @@ static bool author_take(struct scan *s, bool *ret_end)
         return true;
     case ',':
     case ';':
-        /* RFC 5322 4.4: the domains of a route are separated by commas, and lists may have empty members. */
-        if (s->angle || s->text.len == 0)
+        /* RFC 5322 4.4: the domains of a route are separated by commas, and lists may have empty members. A member
+         * without "@" is part of a name that should have been quoted. */
+        if (s->angle || pr_slice_find(pr_buf_slice(&s->text), '@') == SIZE_MAX)
             pr_buf_clear(&s->text);
         else
             *ret_end = true;
@@ -82,7 +83,7 @@ static bool author_take(struct scan *s, bool *ret_end)
     }
 }
 
-int pr_dkim_address_domain(struct pr_slice value, struct pr_buf *out)
+static int first_domain(struct pr_slice value, struct pr_buf *out)
 {
     struct scan s = {.in = value};
     bool fine = true, end = false;
@@ -99,6 +100,16 @@ int pr_dkim_address_domain(struct pr_slice value, struct pr_buf *out)
         pr_mail_domain_normalize(domain, out);
     pr_buf_fini(&s.text);
     return fine ? 0 : PR_EPARSE;
+}
+
+/* A name that is not quoted may contain anything: We <3 you <shop@example.com>. Readers then take the address at the end. */
+int pr_dkim_address_domain(struct pr_slice value, struct pr_buf *out)
+{
+    size_t angle = pr_slice_rfind(value, '<');
+    if (first_domain(value, out) == 0)
+        return 0;
+    bool named = angle != SIZE_MAX && pr_slice_find(pr_slice_head(value, angle), '@') == SIZE_MAX;
+    return named ? first_domain(pr_slice_from(value, angle), out) : PR_EPARSE;
 }
 
 int pr_dkim_author_domain(const struct dkim_header *h, struct pr_buf *out)

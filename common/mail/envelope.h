@@ -31,6 +31,7 @@ enum mail_rcpt_status {
 
 struct mail_rcpt {
     struct pr_slice way; /* in the ingress: the domain whose way it takes; empty: its own. Not stored */
+    struct pr_slice given; /* in the ingress: what the client gave, if an alias has replaced it. Not stored */
     struct pr_slice address; /* local@domain as given */
     struct pr_slice orcpt;   /* "rfc822;user@example" decoded, empty if none */
     unsigned notify;         /* enum mail_notify bits */
@@ -84,6 +85,7 @@ struct mail_envelope {
     /* See routing_key.h; empty: none. */
     struct pr_slice transport;        /* takes the place of the default route */
     struct pr_slice return_transport; /* for reports to the sender */
+    struct pr_slice returns;          /* where reports go, if aliases or tables lead them elsewhere: see returns.h */
     /* Facts about the reception, for DSNs and logs. */
     struct pr_slice client_name, client_address, helo, protocol /* "ESMTPS" ... RFC 3848 */;
     pr_wall arrival;
@@ -91,6 +93,7 @@ struct mail_envelope {
     /* For signing (RFC 6376). */
     bool submitted;            /* submitted by a client who may relay, or written by Postrider; false for mail from
                                 * others that passes through */
+    struct pr_slice signers;   /* the domains that it may be signed for: see signers.h */
     struct pr_slice body_hash; /* SHA-256 of the canonical body, computed on arrival; empty: small message, or nothing is signed */
     unsigned body_canon;       /* canonicalization used for it: enum dkim_canon */
     struct pr_slice hold; /* why the message begins on hold in the queue; empty: it does not */

@@ -281,6 +281,12 @@ static int complete_field(struct origin *o, struct pr_slice s, size_t at)
     return rc == 0 ? end_element(o, &e) : rc;
 }
 
+bool pr_mail_field_names_author(struct pr_slice name, struct pr_slice value)
+{
+    size_t angle = pr_slice_rfind(value, '<');
+    return pr_slice_ieq_str(name, "From") && angle != SIZE_MAX && pr_slice_find(pr_slice_from(value, angle), '@') != SIZE_MAX;
+}
+
 int pr_mail_header_add_origin(struct pr_slice header, struct pr_slice domain, size_t growth_max, struct pr_buf *out)
 {
     struct origin o = {.content = header, .domain = domain, .room = growth_max, .out = out};
@@ -290,7 +296,8 @@ int pr_mail_header_add_origin(struct pr_slice header, struct pr_slice domain, si
     for (size_t n; rc == 0 && (n = pr_mail_field_len(pr_slice_from(header, at))) > 0; at += n) {
         struct pr_slice field = pr_slice_head(pr_slice_from(header, at), n);
         size_t colon = pr_slice_find(field, ':');
-        if (colon != SIZE_MAX && pr_mail_field_holds_addresses(pr_slice_trim(pr_slice_head(field, colon)), &party))
+        struct pr_slice name = pr_slice_trim(pr_slice_head(field, colon));
+        if (colon != SIZE_MAX && pr_mail_field_holds_addresses(name, &party) && !pr_mail_field_names_author(name, field))
             rc = complete_field(&o, field, colon + 1);
     }
     if (rc != 0)

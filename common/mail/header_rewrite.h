@@ -43,5 +43,7 @@ size_t pr_mail_header_drop_bcc(char *content, size_t len);
  * In both cases out is unchanged. */
 PR_MUST_USE int pr_mail_header_add_origin(struct pr_slice header, struct pr_slice domain, size_t growth_max,
                                           struct pr_buf *out);
+/* A From field with a complete address in <>. A single word in it is part of a name, not a user: Doe, John <john@example.com>. */
+bool pr_mail_field_names_author(struct pr_slice name, struct pr_slice value);
 
 #endif

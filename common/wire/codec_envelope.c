@@ -75,6 +75,8 @@ void pr_wire_envelope_encode(const struct mail_envelope *e, struct pr_buf *out)
     p.arrival_ms = e->arrival.ms;
     p.size_bytes = e->size_bytes;
     p.submitted = e->submitted;
+    p.signers = bytes_of(e->signers);
+    p.returns = bytes_of(e->returns);
     p.body_hash = bytes_of(e->body_hash);
     p.body_canon = e->body_canon;
     p.long_lines = e->long_lines;
@@ -124,6 +126,8 @@ int pr_wire_envelope_decode(struct pr_slice in, struct pr_arena *arena, struct m
         .arrival = {p->arrival_ms},
         .size_bytes = p->size_bytes,
         .submitted = p->submitted,
+        .signers = slice_of(p->signers),
+        .returns = slice_of(p->returns),
         .body_hash = slice_of(p->body_hash),
         .body_canon = p->body_canon,
         .long_lines = p->long_lines,

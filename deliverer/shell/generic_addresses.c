@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/mail/field_mend.h"
 #include "common/mail/header_rewrite.h"
+#include "common/mail/signers.h"
 #include "common/table/table.h"
 #include "deliverer/shell/worker_internal.h"
 
@@ -163,6 +164,8 @@ bool dlv_job_mask(struct dlv_worker *w, struct job *job, struct dlv_verdict *ret
         pr_buf_fini(&content);
     }
     /* Change the job only when everything has succeeded, because the next attempt starts from what the queue has. */
+    if (pr_mail_signers_list(job->envelope.signers, job->envelope.sender))
+        job->envelope.signers = pr_mail_signers_with(job->envelope.signers, sender, &job->arena);
     job->envelope.sender = sender;
     job->group.rcpts = rcpts;
     job->masked = true;

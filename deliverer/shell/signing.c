@@ -9,10 +9,12 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/map.h"
 #include "common/dkim/author.h"
 #include "common/dkim/ring.h"
 #include "common/dkim/sign.h"
 #include "common/mail/address.h"
+#include "common/mail/signers.h"
 #include "common/mailauth/seal.h"
 #include "common/net/clock.h"
 #include "deliverer/shell/events.h"
@@ -23,6 +25,8 @@ struct dlv_signing {
     struct dkim_plan plan;
     struct dkim_plan arc_plan;
     char *seal_as; /* NULL: no seals */
+    char *hostname;
+    struct pr_map owners; /* has "DOMAIN" and "DOMAIN TENANT" for each domain that is given to a login of a tenant */
     enum pr_dkim_by by;
     bool send_unsigned;
 };
@@ -82,6 +86,25 @@ static void plan_seals(struct dlv_signing *s, const char *domain)
     pr_free(names);
 }
 
+static void note_owners(struct dlv_signing *s, const struct pr_config *c)
+{
+    struct pr_buf key = {0};
+    pr_map_init(&s->owners, 0);
+    for (size_t i = 0; i < c->ingress.auth.n_logins; i++) {
+        const struct pr_conf_login *l = &c->ingress.auth.logins[i];
+        for (size_t k = 0; k < l->n_senders && l->marks.tenant != NULL; k++) {
+            pr_buf_clear(&key);
+            if (l->senders[k][0] != '@')
+                continue;
+            pr_mail_domain_normalize(pr_slice_str(l->senders[k] + 1), &key);
+            (void)pr_map_put_str(&s->owners, pr_buf_slice(&key), s);
+            pr_buf_printf(&key, " %s", l->marks.tenant);
+            (void)pr_map_put_str(&s->owners, pr_buf_slice(&key), s);
+        }
+    }
+    pr_buf_fini(&key);
+}
+
 struct dlv_signing *dlv_signing_new(const struct pr_config *c, struct pr_log *log)
 {
     if (c->dkim.n_keys == 0)
@@ -96,6 +119,8 @@ struct dlv_signing *dlv_signing_new(const struct pr_config *c, struct pr_log *lo
     s->send_unsigned = c->dkim.send_unsigned;
     if (c->dkim.forwarding.seal_as != NULL)
         plan_seals(s, c->dkim.forwarding.seal_as);
+    s->hostname = pr_strdup(c->hostname);
+    note_owners(s, c);
     load_keys(s, c, log);
     return s;
 }
@@ -125,6 +150,8 @@ void dlv_signing_unref(struct dlv_signing *s)
     pr_dkim_plan_fini(&s->plan);
     pr_dkim_plan_fini(&s->arc_plan);
     pr_free(s->seal_as);
+    pr_free(s->hostname);
+    pr_map_fini(&s->owners);
     pr_free(s);
 }
 
@@ -142,6 +169,7 @@ struct work {
     struct dkim_header header;
     struct pr_buf domain; /* the responsible domain, in ASCII */
     const struct dkim_ring_key *keys;
+    bool withheld; /* there are keys, but not for this sender */
     enum dkim_canon canon;
     uint8_t hash[DKIM_HASH_LEN];
 };
@@ -166,21 +194,64 @@ static bool look_up(struct work *w, struct pr_slice domain)
     return w->keys != NULL;
 }
 
+static bool is_of_others(const struct work *w, struct pr_slice domain)
+{
+    struct pr_buf key = {0};
+    pr_mail_domain_normalize(domain, &key);
+    bool owned = pr_map_get_str(&w->s->owners, pr_buf_slice(&key)) != NULL;
+    pr_buf_printf(&key, " %.*s", PR_SLICE_ARG(w->e->tenant));
+    owned = owned && pr_map_get_str(&w->s->owners, pr_buf_slice(&key)) == NULL;
+    pr_buf_fini(&key);
+    return owned;
+}
+
+static bool may_use(const struct work *w, const struct dkim_ring_key *k)
+{
+    struct pr_slice signers = w->e->signers, domain = pr_buf_slice(&w->domain);
+    struct pr_slice d = k->domain == NULL ? domain : pr_slice_str(k->domain);
+    if (signers.len == 0 || pr_mail_signers_list(signers, domain) || pr_mail_signers_list(signers, d))
+        return true;
+    return pr_slice_starts(signers, PR_SLICE_LIT(MAIL_SIGNERS_NOT_OTHERS)) && !is_of_others(w, domain) && !is_of_others(w, d);
+}
+
+static void look_up_own(struct work *w, struct pr_slice domain)
+{
+    (void)look_up(w, domain);
+    for (const struct dkim_ring_key *k = w->keys; k != NULL; k = k->next)
+        if (!may_use(w, k)) {
+            w->withheld = true;
+            w->keys = NULL;
+        }
+}
+
+/* Written by the queue. One that was led through a listener is known by its addresses. */
+static bool is_report(const struct work *w, struct pr_slice author)
+{
+    const struct mail_envelope *e = w->e;
+    bool automatic = e->sender.len == 0 || pr_slice_istarts(e->sender, PR_SLICE_LIT("double-bounce@"));
+    return pr_slice_eq_str(e->protocol, "local") || (automatic && pr_mail_domain_eq(author, pr_slice_str(w->s->hostname)));
+}
+
 /* False: neither From nor the envelope sender names a domain. */
 static bool choose_keys(struct work *w)
 {
     struct pr_buf author = {0};
-    bool named = false;
-    if (w->s->by != PR_DKIM_BY_SENDER && pr_dkim_author_domain(&w->header, &author) == 0) {
-        named = true;
-        (void)look_up(w, pr_buf_slice(&author));
+    bool named = pr_dkim_author_domain(&w->header, &author) == 0;
+    bool report = named && is_report(w, pr_buf_slice(&author));
+    named = named && (report || w->s->by != PR_DKIM_BY_SENDER);
+    if (named)
+        look_up_own(w, pr_buf_slice(&author));
+    /* Reports come from the host's name. DMARC accepts the signature of a domain above it (RFC 7489 3.1.1). */
+    for (struct pr_slice above = pr_buf_slice(&author); report && w->keys == NULL && pr_slice_find(above, '.') != SIZE_MAX;) {
+        above = pr_slice_from(above, pr_slice_find(above, '.') + 1);
+        look_up_own(w, above);
     }
     size_t at = pr_slice_rfind(w->e->sender, '@');
     if (w->keys == NULL && w->s->by != PR_DKIM_BY_FROM && at != SIZE_MAX) {
         named = true;
         pr_buf_clear(&author);
         pr_mail_domain_normalize(pr_slice_from(w->e->sender, at + 1), &author);
-        (void)look_up(w, pr_buf_slice(&author));
+        look_up_own(w, pr_buf_slice(&author));
     }
     pr_buf_fini(&author);
     return named;
@@ -248,6 +319,8 @@ static struct dlv_signing_outcome sign(struct work *w, struct pr_buf *out)
         return failure(w, DM_DKIM_HEADER, true, "the header is too large to sign");
     if (!choose_keys(w))
         return unsigned_(DM_DKIM_NO_AUTHOR);
+    if (w->keys == NULL && w->withheld)
+        return (struct dlv_signing_outcome){.result = DM_DKIM_FOREIGN, .text = "DKIM: the login or token may not send as this domain"};
     if (w->keys == NULL)
         return unsigned_(DM_DKIM_NO_KEY);
     /* A large message that was accepted before there were keys has no hash. */

@@ -15,6 +15,7 @@
 #include "common/mail/addrlist.h"
 #include "common/mail/header_rewrite.h"
 #include "common/mail/mime.h"
+#include "common/mail/signers.h"
 #include "ingress/core/session_internal.h"
 
 enum {
@@ -104,6 +105,8 @@ static void hand_over(struct ing_session *s)
 {
     struct ing_tx *tx = s->tx;
     char behind[sizeof tx->header.name];
+    if (!tx->amended && s->o->filtered) /* the header is too long to be searched for the field: nothing is signed */
+        tx->signers = PR_SLICE_LIT(MAIL_SIGNERS_ONLY);
     size_t n = take_marks_early(s, behind);
     tx->cut = true;
     tx->spool_full = !s->ops->spool_append(s->data, &tx->chunk);
@@ -307,6 +310,18 @@ static size_t drop_bcc(struct ing_tx *tx)
     return before - b->len;
 }
 
+/* The same for the field that we have written for a content filter. */
+static size_t take_signers(struct ing_tx *tx)
+{
+    struct pr_buf *b = &tx->chunk, signers = {NULL, 0, 0};
+    size_t before = b->len;
+    b->len = tx->trace_bytes + pr_mail_signers_take(b->ptr + tx->trace_bytes, b->len - tx->trace_bytes, &signers);
+    tx->total_bytes -= before - b->len;
+    tx->signers = pr_arena_dup(&tx->arena, pr_buf_slice(&signers));
+    pr_buf_fini(&signers);
+    return before - b->len;
+}
+
 /* header_len: length of the header after our Received field. If too many addresses lack a domain, they stay as they
  * are. */
 static void complete(struct ing_session *s, size_t header_len)
@@ -340,6 +355,8 @@ static struct pr_slice author_domain(struct ing_tx *tx, struct pr_slice header)
     struct pr_buf address = {NULL, 0, 0}, name = {NULL, 0, 0};
     struct pr_slice from = pr_mail_header_value(header, "From"), domain;
     int rc = pr_mail_addrlist_next(&from, &address, &name);
+    while (rc == 0 && domain_part(pr_buf_slice(&address)).len == 0 && pr_slice_find(from, '@') != SIZE_MAX)
+        rc = pr_mail_addrlist_next(&from, &address, &name); /* Doe, John <john@example.com> */
     domain = rc == 0 ? domain_part(pr_buf_slice(&address)) : domain_part(rc == PR_ENOTFOUND ? tx->from : pr_slice("", 0));
     if (pr_slice_ieq(domain, domain_part(tx->from)))
         domain = domain_part(tx->sender);
@@ -378,6 +395,8 @@ static void amend(struct ing_session *s)
         header_len -= take_marks(s);
         pr_mail_marks_end(tx->marks);
     }
+    if (!tx->discard && !tx->cut && s->o->filtered)
+        header_len -= take_signers(tx);
     if (!tx->discard && !tx->cut && s->o->judges && ing_session_submits(s))
         note_author(s);
     if (tx->discard || !(bcc || tx->complete))

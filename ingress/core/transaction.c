@@ -110,9 +110,11 @@ bool ing_tx_add_rcpts(struct ing_session *s, const struct mail_to *to, const str
 {
     struct ing_tx *tx = s->tx;
     size_t before = tx->n_rcpts, bytes = tx->rcpt_bytes;
-    if (!ing_tx_reserve(s, to->path.text.len * 2 + to->orcpt_xtext.len))
+    if (!ing_tx_reserve(s, to->path.text.len * 3 + to->orcpt_xtext.len))
         return false;
     struct mail_rcpt rcpt = {.notify = to->notify, .status = MAIL_RCPT_PENDING, .orcpt = original(tx, to, n > 0)};
+    if (n > 0)
+        rcpt.given = pr_arena_dup(&tx->arena, to->path.text);
     bool ok = n > 0 || add_rcpt(s, rcpt, to->path.text);
     for (size_t i = 0; i < n && ok; i++)
         ok = add_rcpt(s, rcpt, mailboxes[i]);
@@ -224,6 +226,7 @@ void ing_tx_commit(struct ing_session *s)
         .arrival = s->now.wall,
         .size_bytes = tx->total_bytes,
         .submitted = ing_session_submits(s),
+        .signers = tx->signers,
         .hold = tx->hold,
         .timing = tx->timing,
     };

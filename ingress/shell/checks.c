@@ -18,8 +18,8 @@
 
 static unsigned sender_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
-    bool wanted = config->ingress.auth.sender_login != PR_SENDER_LOGIN_OFF;
-    return wanted && pr_conf_listener_auth(listener) != PR_LISTENER_AUTH_OFF ? 1u << ING_AT_MAIL : 0;
+    (void)config;
+    return pr_conf_listener_auth(listener) != PR_LISTENER_AUTH_OFF ? 1u << ING_AT_MAIL : 0;
 }
 
 static enum check_answer ask_sender(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict)
@@ -27,11 +27,13 @@ static enum check_answer ask_sender(struct connection *c, const struct ing_quest
     static const struct mail_reply not_yours = {553, "5.7.1", "Your login may not use this sender address"};
     const struct pr_config *config = c->policy->config;
     struct pr_slice login = ing_session_login(c->session);
+    c->sender_is_own = false;
     if (login.len == 0)
         return ING_CHECK_ACCEPT;
     const struct pr_conf_login *l = pr_config_login(config, login);
-    if (ing_sender_allowed(&q->from->path, login, l == NULL ? NULL : l->senders, l == NULL ? 0 : l->n_senders,
-                           config->rewrite.recipient_delimiter))
+    c->sender_is_own = ing_sender_allowed(&q->from->path, login, l == NULL ? NULL : l->senders, l == NULL ? 0 : l->n_senders,
+                                          config->rewrite.recipient_delimiter);
+    if (c->sender_is_own || config->ingress.auth.sender_login == PR_SENDER_LOGIN_OFF)
         return ING_CHECK_ACCEPT;
     if (config->ingress.auth.sender_login == PR_SENDER_LOGIN_REJECT) {
         verdict->reply = &not_yours;

@@ -18,6 +18,7 @@
 #include "ingress/shell/orders.h"
 #include "ingress/shell/restrict.h"
 #include "ingress/shell/screen.h"
+#include "ingress/shell/signers.h"
 #include "ingress/shell/suppressed_check.h"
 #include "ingress/shell/upload_checks.h"
 #include "ingress/shell/upload_copies.h"
@@ -203,7 +204,14 @@ static void do_commit(void *data, const struct mail_envelope *envelope, struct p
 {
     struct connection *c = data;
     ing_hosted_route(&c->hosted, c->policy->config, envelope->groups, envelope->n_groups);
-    ing_orders_commit(c, envelope, last);
+    struct mail_envelope e = *envelope;
+    struct pr_slice login = ing_session_login(c->session);
+    if (login.len > 0 && !c->listener->conf->filtered) {
+        pr_buf_clear(&c->signers);
+        ing_signers_of_login(c->policy->config, login, e.tenant, c->sender_is_own ? e.sender : pr_slice("", 0), &c->signers);
+        e.signers = pr_buf_slice(&c->signers);
+    }
+    ing_orders_commit(c, &e, last);
 }
 
 /* ---- observations ---- */
@@ -400,6 +408,7 @@ static void on_close(struct pr_stream *s, int reason)
     pr_buf_fini(&c->tls_issuer);
     pr_buf_fini(&c->proxy);
     pr_buf_fini(&c->sender_text);
+    pr_buf_fini(&c->signers);
     ing_rewriting_clear(&c->rewriting);
     ing_known_fini(&c->recipient);
     ing_hosted_clear(&c->hosted);

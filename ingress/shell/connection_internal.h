@@ -67,6 +67,8 @@ struct connection {
     char access_rule[PR_ACCESS_PLACE_MAX];
     struct sender_wait *sender_wait; /* NULL: no verdict on a domain is awaited */
     struct pr_buf sender_text;
+    bool sender_is_own;    /* the login may use the sender that it gave */
+    struct pr_buf signers; /* of the message under way */
     struct mail_reply sender_reply;
     char auth_login[64]; /* login of the last failed attempt, for the log; shortened */
     size_t reserved;

@@ -16,6 +16,7 @@
 #include "ingress/shell/inject_internal.h"
 #include "ingress/shell/marks.h"
 #include "ingress/shell/rates.h"
+#include "ingress/shell/signers.h"
 
 enum { WINDOW_BYTES = 4 << 20, WINDOW_MESSAGES = 256, KEY_MAX = 255, ID_LEN = 32 };
 
@@ -92,6 +93,7 @@ static struct mail_envelope make_envelope(const struct delivery *d, const struct
                                 .arrival = pr_clock_now().wall,
                                 .size_bytes = body->len,
                                 .timing = r->timing,
+                                .signers = pr_buf_slice(&d->signers),
                                 .submitted = true};
 }
 
@@ -552,7 +554,9 @@ void ing_inject_handle(struct delivery *d, const struct pr_http_request *req, st
     if (!read_request(d, req) || !ing_inject_decide_marks(r, d->token, d->policy->config, &d->marked))
         say_error(r, out);
     else if (may_send(d, out) && begin_key(d, out)) {
+        ing_signers_of_token(d->token->senders, &d->signers);
         bool stored = deliver(d, out);
+        pr_buf_fini(&d->signers);
         end_key(d, stored);
     }
     ing_inject_request_fini(r);

@@ -43,6 +43,7 @@ struct delivery {
     size_t *sizes;
     size_t n_given;
     struct pr_buf fault; /* of the first message that is refused or held for one (ingress.sender_faults) */
+    struct pr_buf signers; /* of its token */
     pthread_mutex_t lock; /* protects the following fields */
     pthread_cond_t changed;
     size_t under_way, bytes;

@@ -26,6 +26,8 @@ static struct pr_slice find_from(struct inject_request *r, struct pr_slice heade
         struct pr_slice list, field = pr_slice_head(header, end);
         bool from = pr_slice_ieq_str(pr_slice_trim(pr_slice_cut(field, ':', &list)), "from");
         for (int rc = 0; from && n < 2 && (rc = pr_mail_addrlist_next(&list, &address, &name)) != PR_ENOTFOUND;) {
+            if (rc == 0 && pr_slice_find(pr_buf_slice(&address), '@') == SIZE_MAX)
+                continue; /* Doe, John <john@example.com> */
             found = pr_arena_dup(&r->arena, pr_buf_slice(&address));
             n += rc == 0 ? 1 : 2;
         }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
+#include "common/mail/signers.h"
 #include "common/net/clock.h"
 #include "ingress/shell/milters.h"
 #include "ingress/shell/upload_checks.h"
@@ -132,6 +133,7 @@ void ing_injection_named(struct injection *in)
         end(in, in->trouble == INJECTION_NO_USER || in->trouble == INJECTION_SUPPRESSED ? ING_SPOOL_INVALID : ING_SPOOL_UNAVAILABLE);
         return;
     }
+    in->envelope.signers = pr_mail_signers_with(in->envelope.signers, in->envelope.sender, &in->arena); /* it may be rewritten */
     in->upload = ing_upload_open(w->spool, in, in->body.len);
     ing_upload_own(in->upload, &owner_ops);
     if (in->has_token && !ing_upload_bind(in->upload, &in->token, in->request)) {

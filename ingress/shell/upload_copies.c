@@ -118,9 +118,7 @@ static void add(struct upload_copies *c, struct mail_rcpt rcpt)
 /* The address that the client gave; an alias may have replaced it. */
 static struct pr_slice given(const struct mail_rcpt *r)
 {
-    struct pr_slice original;
-    (void)pr_slice_cut(r->orcpt, ';', &original);
-    return original.len > 0 ? original : r->address;
+    return r->given.len > 0 ? r->given : r->address;
 }
 
 static void begin(struct upload_copies *c)

@@ -88,9 +88,7 @@ static void change_sender(struct upload_judge *j)
 /* Does the milter mean this recipient? It knows the address that the client gave, which an alias may have replaced. */
 static bool is_meant(const struct mail_rcpt *r, struct pr_slice address)
 {
-    struct pr_slice original = r->orcpt;
-    (void)pr_slice_cut(original, ';', &original);
-    return pr_slice_ieq(r->address, address) || pr_slice_ieq(original, address);
+    return pr_slice_ieq(r->address, address) || pr_slice_ieq(r->given, address);
 }
 
 static size_t delete_rcpt(struct mail_rcpt *list, size_t n, struct pr_slice address)

@@ -14,6 +14,7 @@
 #include "common/mail/addrlist.h"
 #include "common/mail/dot.h"
 #include "common/mail/header.h"
+#include "common/mail/header_rewrite.h"
 #include "common/mail/mime.h"
 #include "deploy/cli/sendmail/sendmail.h"
 
@@ -213,7 +214,7 @@ static bool qualified(const struct draft *d, const struct field *f, struct pr_bu
     struct pr_slice list = value_of(f);
     bool bare = false, first = true;
     int rc = PR_ENOTFOUND;
-    if (!in_list(f->name, lists))
+    if (!in_list(f->name, lists) || pr_mail_field_names_author(f->name, list))
         return false;
     pr_buf_printf(&made, "%.*s: ", PR_SLICE_ARG(f->name));
     size_t column = made.len;

@@ -214,6 +214,8 @@ static void authors(void **state)
          "cher.example>",
          "xn--bcher-kva.example"},
         {" joe @ example . com", "example.com"},
+        {" Doe, John <joe@example.com>", "example.com"},
+        {" We <3 \"you :-( <joe@example.com>", "example.com"},
         {"", NULL},
         {" joe", NULL},
         {" @example.com", NULL},

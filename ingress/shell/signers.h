@@ -1,0 +1,16 @@
+/* signers.h - which domains the mail of a login or token may be signed for (common/mail/signers.h).
+ *
+ * Owns: nothing. Thread: any. Errors: none. */
+#ifndef PR_INGRESS_SHELL_SIGNERS_H
+#define PR_INGRESS_SHELL_SIGNERS_H
+
+#include "common/base/buf.h"
+#include "common/conf/config.h"
+
+/* own_sender: the envelope sender after rewriting, if the login may use the one that it gave; otherwise empty. */
+void ing_signers_of_login(const struct pr_config *c, struct pr_slice login, struct pr_slice tenant,
+                          struct pr_slice own_sender, struct pr_buf *out);
+/* senders: the words in the token's line. */
+void ing_signers_of_token(struct pr_slice senders, struct pr_buf *out);
+
+#endif
