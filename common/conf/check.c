@@ -369,6 +369,8 @@ static void check_queue(const struct check *k)
     else if (c->queue.free_space_low - c->queue.free_space_floor < CLEAN_UP_BYTES)
         conf_fault_at(k->report, place(k, "queue.free_space.low", NULL), "the space between them is needed to clean up the databases",
                  "low is less than 64MiB above floor");
+    if (c->memory_bytes > 0 && c->memory_bytes < 64 * 1024 * 1024)
+        error_at(k, place(k, "memory", NULL), "like 2GiB, or 0 for the limit of the cgroup", "memory is less than 64MiB");
     if (c->queue.trailing_bytes > c->queue.snapshot_bytes)
         warn_at(k, place(k, "queue.trailing", NULL), "half of snapshot is usual",
                 "more log is kept after a cut than is written between two cuts");

@@ -67,6 +67,7 @@ void pr_config_unref(struct pr_config *c)
     for (size_t i = 0; i < c->n_tables; i++)
         close_shared(c->tables[i].shared);
     pr_config_unref(impl->provider_file);
+    pr_config_unref(impl->written);
     pr_conf_transports_free(c);
     pr_map_fini(&impl->origins);
     pr_map_fini(&impl->routes);
@@ -184,7 +185,8 @@ const char *pr_conf_folder_of(const char *file, struct pr_arena *arena)
     return slash == 0 ? "/" : pr_arena_cstr(arena, pr_slice_head(name, slash));
 }
 
-static struct pr_config *load_text(struct pr_slice text, const char *file, struct pr_conf_report *report)
+static struct pr_config *load_text(struct pr_slice text, const char *file, const struct pr_conf_running *running,
+                                   struct pr_conf_report *report)
 {
     struct pr_config *c = config_new();
     struct conf_impl *impl = conf_impl(c);
@@ -200,6 +202,8 @@ static struct pr_config *load_text(struct pr_slice text, const char *file, struc
     pr_conf_provider_file_add(c, root, dir, &nodes, report);
     struct conf_decoder d = {&pr_conf_schema, &impl->arena, report, dir, &impl->origins};
     pr_conf_decode(&d, root, c);
+    if (running != NULL)
+        pr_conf_keep_running(c, running);
     pr_conf_derive(c);
     pr_conf_tables_derive(c, report);
     pr_conf_tables_share(c);
@@ -236,8 +240,8 @@ static int finish(struct pr_config *c, struct pr_conf_report *report, int rc, st
     return rc;
 }
 
-static int parse(unsigned readers, struct pr_slice text, const char *name, struct pr_config **ret,
-                 struct pr_conf_errors **reterr_errors)
+static int parse(unsigned readers, struct pr_slice text, const char *name, const struct pr_conf_running *running,
+                 struct pr_config **ret, struct pr_conf_errors **reterr_errors)
 {
     struct pr_conf_report report;
     struct pr_text_fault fault;
@@ -248,7 +252,7 @@ static int parse(unsigned readers, struct pr_slice text, const char *name, struc
     report.readers = readers;
     if (rc != 0)
         conf_error(&report, ((struct conf_mark){.line = fault.line, .col = fault.column}), NULL, "%s", fault.text);
-    struct pr_config *c = rc == 0 ? load_text(opened, name, &report) : NULL;
+    struct pr_config *c = rc == 0 ? load_text(opened, name, running, &report) : NULL;
     rc = finish(c, &report, PR_OK, ret, reterr_errors);
     pr_buf_wipe(&room);
     return rc;
@@ -256,7 +260,7 @@ static int parse(unsigned readers, struct pr_slice text, const char *name, struc
 
 int pr_config_parse(struct pr_slice text, const char *name, struct pr_config **ret, struct pr_conf_errors **reterr_errors)
 {
-    return parse(PR_CONF_BY_ALL, text, name, ret, reterr_errors);
+    return parse(PR_CONF_BY_ALL, text, name, NULL, ret, reterr_errors);
 }
 
 int pr_conf_read_file(const char *path, struct pr_buf *out)
@@ -302,13 +306,19 @@ int pr_config_load(const char *path, struct pr_config **ret, struct pr_conf_erro
 
 int pr_config_load_by(unsigned readers, const char *path, struct pr_config **ret, struct pr_conf_errors **reterr_errors)
 {
+    return pr_conf_load_running(readers, path, NULL, ret, reterr_errors);
+}
+
+int pr_conf_load_running(unsigned readers, const char *path, const struct pr_conf_running *running, struct pr_config **ret,
+                         struct pr_conf_errors **reterr_errors)
+{
     if (path == NULL)
         return pr_config_parse((struct pr_slice){NULL, 0}, NULL, ret, reterr_errors);
     struct pr_buf text = {0};
     int err = pr_conf_read_file(path, &text);
     int rc;
     if (err == 0 && (strcmp(path, "/dev/null") == 0 || !says_nothing(pr_buf_slice(&text)))) {
-        rc = parse(readers, pr_buf_slice(&text), path, ret, reterr_errors);
+        rc = parse(readers, pr_buf_slice(&text), path, running, ret, reterr_errors);
     } else {
         struct pr_conf_report report;
         pr_conf_report_init(&report, path, (struct pr_slice){NULL, 0});

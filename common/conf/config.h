@@ -166,12 +166,20 @@ struct pr_conf_token {
     bool content; /* may read the content of messages */
 };
 
+/* What a daemon may use; 0: any amount. shares.h divides it. */
+struct pr_conf_budget {
+    uint64_t memory_bytes;
+    uint64_t files; /* for the databases of a scheduler, or the connections of a deliverer */
+};
+
 struct pr_config {
     uint64_t text_hash; /* hash of the file's text; 0: there is no file */
     char *hostname; /* name of this server in banner, EHLO, Received, DSN; default: the machine's name */
     char *data_dir;
     char *runtime_dir; /* sockets; default <data_dir>/run */
     bool one_process;
+    uint64_t memory_bytes;        /* 0: what the system allows */
+    struct pr_conf_budget budget; /* set by the daemon after the load */
     bool reload_on_change; /* reload when the file changes, as after SIGHUP */
 
     struct {

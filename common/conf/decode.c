@@ -37,6 +37,15 @@ const struct conf_origin *pr_conf_origin_find(const struct pr_map *origins, cons
     return o == NULL || o->refused ? NULL : o;
 }
 
+void pr_conf_origin_copy(struct pr_map *to, const struct pr_map *from, const struct conf_item *item, struct pr_arena *arena)
+{
+    const struct conf_origin *o = pr_conf_origin_find(from, item, NULL);
+    struct conf_decoder d = {.arena = arena, .origins = to};
+    (void)pr_map_del_str(to, key_slice(&(struct origin_key){item, NULL}));
+    if (o != NULL)
+        (void)add_origin(&d, item, NULL, (struct conf_mark){.line = o->mark.line, .col = o->mark.col}, NULL);
+}
+
 bool pr_conf_was_refused(const struct pr_map *origins, const struct conf_item *item, const void *element)
 {
     const struct conf_origin *o = decode_find(origins, item, element);

@@ -31,6 +31,8 @@ void pr_conf_set_defaults(struct conf_decoder *d, const struct conf_item *parent
  * itself is (list item, element). */
 const struct conf_origin *pr_conf_origin_find(const struct pr_map *origins, const struct conf_item *item,
                                               const void *element);
+/* Makes an item at the top count as given, or not, as it does in `from`. */
+void pr_conf_origin_copy(struct pr_map *to, const struct pr_map *from, const struct conf_item *item, struct pr_arena *arena);
 /* The file sets the item, but its value was invalid. */
 bool pr_conf_was_refused(const struct pr_map *origins, const struct conf_item *item, const void *element);
 

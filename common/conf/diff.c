@@ -133,12 +133,14 @@ static char *shown(const struct leaf *l, const struct leaf *other, const char *s
     return pr_strdup(other == NULL ? "(secret)" : secret);
 }
 
-static void add_change(struct pr_conf_diff *d, const struct leaf *old, const struct leaf *new)
+static void add_change(struct pr_conf_diff *d, const struct leaf *old, const struct leaf *new, bool other_kind)
 {
     const struct leaf *any = old != NULL ? old : new;
+    bool of_nodes = pr_slice_starts(pr_slice_str(any->path), PR_SLICE_LIT("cluster.nodes["));
+    enum pr_conf_reload reload = other_kind && of_nodes ? PR_CONF_RESTART : any->item->reload;
     d->items[d->n++] = (struct pr_conf_change){pr_strdup(any->path), shown(old, new, "(secret)"), shown(new, old, "(changed)"),
-                                                any->item->reload};
-    if (any->item->reload == PR_CONF_RESTART)
+                                                reload};
+    if (reload == PR_CONF_RESTART)
         d->n_restart++;
 }
 
@@ -149,6 +151,7 @@ struct pr_conf_diff *pr_config_diff(const struct pr_config *a, const struct pr_c
     flatten(&new, NULL, "", b, NULL);
     struct pr_conf_diff *d = pr_new(struct pr_conf_diff);
     d->items = pr_calloc(old.n + new.n + 1, sizeof *d->items);
+    bool other_kind = pr_conf_cluster_needs_restart(a, b);
     struct pr_map by_path;
     pr_map_init(&by_path, 0);
     for (size_t i = 0; i < new.n; i++)
@@ -156,13 +159,13 @@ struct pr_conf_diff *pr_config_diff(const struct pr_config *a, const struct pr_c
     for (size_t i = 0; i < old.n; i++) {
         struct leaf *match = pr_map_get_str(&by_path, pr_slice_str(old.items[i].path));
         if (match == NULL || strcmp(match->text, old.items[i].text) != 0)
-            add_change(d, &old.items[i], match);
+            add_change(d, &old.items[i], match, other_kind);
         if (match != NULL)
             match->matched = true;
     }
     for (size_t i = 0; i < new.n; i++)
         if (!new.items[i].matched)
-            add_change(d, NULL, &new.items[i]);
+            add_change(d, NULL, &new.items[i], other_kind);
     pr_map_fini(&by_path);
     leaves_fini(&old);
     leaves_fini(&new);

@@ -32,6 +32,7 @@ struct conf_impl {
     struct pr_conf_tls default_tls;
     struct pr_conf_limit default_limit;
     struct pr_config *provider_file; /* a reference; NULL: none, or the shipped one */
+    struct pr_config *written;       /* a reference, see running.h; NULL: this is it */
     bool by_site; /* some setting is about mail exchangers: see site.h */
 };
 
@@ -84,6 +85,15 @@ void pr_conf_tenants_index(struct pr_config *c);
 void pr_conf_tenants_check(const struct pr_config *c, struct pr_conf_report *report);
 /* The entry of the provider that this domain belongs to, which has the values that the domain's own entry does not set; NULL. */
 const struct pr_conf_limit *pr_conf_limit_of_provider(const struct pr_config *c, const struct pr_conf_limit *l);
+/* running.c */
+struct pr_conf_running;
+/* Joining a cluster or leaving it changes what the node is. */
+bool pr_conf_cluster_needs_restart(const struct pr_config *a, const struct pr_config *b);
+/* After the decoding, before anything is derived. */
+void pr_conf_keep_running(struct pr_config *c, const struct pr_conf_running *running);
+/* pr_config_load_by; running may be NULL. */
+int pr_conf_load_running(unsigned readers, const char *path, const struct pr_conf_running *running, struct pr_config **ret,
+                         struct pr_conf_errors **reterr_errors);
 /* Returns errno. */
 int pr_conf_read_file(const char *path, struct pr_buf *out);
 /* The folder of the file, where relative names in it begin; NULL is the working folder. */

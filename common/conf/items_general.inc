@@ -9,6 +9,11 @@
     {.path = "one_process", .type = CONF_BOOL, FIELD(one_process), .def = "false", .reload = PR_CONF_RESTART,
      .help = "`postrider run` runs all three roles in one process. Mail then passes between them without a copy, which saves up to a "
              "third of the processor time. But if one role fails, all three start again. With cluster.keys they encrypt what they send to each other all the same, and little is saved."},
+    {.path = "memory", .type = CONF_SIZE, .flags = CONF_F_RARE, FIELD(memory_bytes), .def = "0", .max = GIB(65536),
+     .reload = PR_CONF_RESTART,
+     .help = "Memory budget of a daemon, or under `postrider run` of all three together. Buffers, caches and the log in memory "
+             "are sized to fit, unless their own settings are given. At least 64MiB; 0: the limit of the cgroup, or else the "
+             "machine's memory."},
     {.path = "reload_on_change", .type = CONF_BOOL, FIELD(reload_on_change), .def = "false",
      .help = "Each daemon reloads when this file changes, or a key or secret that it names, as after SIGHUP. That happens when "
              "the files have not changed for a second, or within a minute where the system reports no file events. A file with "
@@ -98,4 +103,4 @@
     {.path = "admin.history", .type = CONF_SIZE, FIELD(admin.history_bytes), .def = "32MiB", .min = MIB(1), .max = GIB(16),
      .reload = PR_CONF_RESTART,
      .help = "Memory of a scheduler for the history of messages (`postrider msg trace`, also after delivery). New events "
-             "replace the oldest ones. A delivered message needs about half a KiB."},
+             "replace the oldest ones. A delivered message needs about half a KiB. The default is lower if `memory` is small."},

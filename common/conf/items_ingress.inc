@@ -256,7 +256,7 @@
     {.path = "ingress.limits.memory", .type = CONF_SIZE, FIELD(ingress.memory_bytes), .def = "128MiB", .min = MIB(4),
      .max = GIB(1024),
      .help = "Memory for message bodies on their way to the queue, for all clients together. When it is used up, clients get "
-             "452 4.3.1."},
+             "452 4.3.1. The default is lower if `memory` is small."},
     {.path = "ingress.limits.recipients", .type = CONF_UINT, FIELD(ingress.recipients_max), .def = "1000", .min = 100,
      .max = 100000, .help = "Largest number in one transaction; further ones get 452 4.5.3. RFC 5321 requires at least 100."},
     {.path = "ingress.limits.command_line", .type = CONF_SIZE, FIELD(ingress.command_line_max), .def = "4KiB", .min = 512,

@@ -19,7 +19,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/conf/load.h"
+#include "common/conf/running.h"
 #include "common/keys/keys.h"
 #include "common/net/clock.h"
 #include "common/net/filewatch.h"
@@ -27,6 +27,7 @@
 #include "common/net/notify.h"
 #include "common/net/problems.h"
 #include "common/net/reload.h"
+#include "common/net/resources.h"
 #include "common/net/seat.h"
 
 #ifndef POSTRIDER_VERSION
@@ -58,6 +59,7 @@ struct pr_daemon {
     int exit_code;
     uint64_t reload_failures; /* atomic */
     struct pr_reload reload;
+    struct pr_resources resources;
 };
 
 static void usage(FILE *f, const char *program)
@@ -198,11 +200,13 @@ static const struct pr_config *watch_as(const struct pr_daemon *d, const struct 
     return lost ? d->config : now;
 }
 
+static unsigned reader_of(const struct pr_daemon *d) { return d->ops->reader == 0 ? PR_CONF_BY_ALL : d->ops->reader; }
+
 /* Files must be watched before they are read, so that no change is missed. If the first reading names new files,
  * everything is read again. */
 static int load(struct pr_daemon *d, struct pr_config **ret, struct pr_conf_errors **reterr_errors)
 {
-    unsigned reader = d->ops->reader == 0 ? PR_CONF_BY_ALL : d->ops->reader;
+    unsigned reader = reader_of(d);
     if (d->config == NULL && !d->options.check)
         reader |= PR_CONF_AT_START;
     int rc = pr_config_load_by(reader, d->options.config, ret, reterr_errors);
@@ -294,7 +298,7 @@ static const struct pr_conf_change *change_of(const struct pr_conf_diff *diff, c
 static void tell_changes(struct pr_daemon *d, const struct pr_config *now, struct pr_buf *outcome)
 {
     pr_buf_str(outcome, ",\"changes\":[");
-    struct pr_conf_diff *diff = pr_config_diff(d->config, now), *since = pr_config_diff(d->first, now);
+    struct pr_conf_diff *diff = pr_config_diff(pr_config_written(d->config), now), *since = pr_config_diff(d->first, now);
     bool first = true;
     for (size_t i = 0; i < diff->n; i++) {
         const struct pr_conf_change *c = &diff->items[i];
@@ -337,6 +341,23 @@ static bool keeps_values(const struct pr_daemon *d, const struct pr_config *now)
     return l == NULL;
 }
 
+/* Replaces *now, the file as it is written, by what can be used of it without a restart. */
+static int until_restart(struct pr_daemon *d, struct pr_config **now)
+{
+    struct pr_config *usable = NULL;
+    int rc = pr_config_until_restart(*now, reader_of(d), &(struct pr_conf_running){d->config, d->ops->unused, d->data}, &usable);
+    if (rc != 0) {
+        pr_error(d->log, "config_reload_failed",
+                 PR_S("error", rc == PR_EPARSE ? "the changes depend on a setting that needs a restart" : "the file changed while it was read"),
+                 PR_S("hint", "the previous configuration stays in use"));
+        return rc;
+    }
+    pr_config_unref(*now);
+    *now = usable;
+    usable->budget = d->resources.budget;
+    return 0;
+}
+
 static void reload(struct pr_daemon *d)
 {
     struct pr_config *now = NULL;
@@ -354,11 +375,14 @@ static void reload(struct pr_daemon *d)
         pr_error(d->log, "config_reload_failed", PR_S("error", pr_strerror(rc)));
     else if (!keeps_values(d, now))
         rc = PR_EPARSE;
+    if (rc == 0) {
+        tell_changes(d, now, &outcome);
+        rc = until_restart(d, &now);
+    }
     if (rc != 0) {
         __atomic_add_fetch(&d->reload_failures, 1, __ATOMIC_RELAXED);
         pr_config_unref(now);
     } else {
-        tell_changes(d, now, &outcome);
         pr_logfd_configure(d->log, level_of(now), format_of(now));
         rc = d->ops->reload(d, now, d->data);
         /* Keep the configuration that is in use, because the next reload is compared with it. */
@@ -482,6 +506,7 @@ static void run_loop(struct pr_daemon *d)
         pr_seat_leave(d->seat);
     }
     uv_close((uv_handle_t *)&d->rest, NULL);
+    pr_resources_close(&d->resources);
     uv_timer_start(&d->close_wait, on_close_wait, CLOSE_WAIT_MS, 0);
     uv_unref((uv_handle_t *)&d->close_wait);
     uv_run(&d->loop, UV_RUN_DEFAULT);
@@ -522,6 +547,9 @@ static int run(struct pr_daemon *d)
     pr_info(d->log, "starting", PR_S("version", POSTRIDER_VERSION), PR_I("pid", getpid()),
             PR_S("config", d->options.config == NULL ? "" : d->options.config));
     tell_lost(d, d->config);
+    pr_resources_init(&d->resources, d->config, d->ops->reader, d->seat != NULL, d->log);
+    pr_resources_watch(&d->resources, &d->loop);
+    d->config->budget = d->resources.budget;
     if (d->ops->start(d, d->data) != 0) {
         d->stopped = true;
         d->exit_code = EXIT_FAILURE;
@@ -583,6 +611,8 @@ struct pr_config *pr_daemon_config(struct pr_daemon *d)
 }
 
 struct pr_bus_hub *pr_daemon_hub(const struct pr_daemon *d) { return pr_seat_hub(d->seat); }
+
+bool pr_daemon_memory_low(const struct pr_daemon *d) { return d->resources.memory_low; }
 
 uint64_t pr_daemon_reload_failures(const struct pr_daemon *d)
 {

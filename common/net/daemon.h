@@ -24,6 +24,8 @@ struct pr_daemon_ops {
     int (*reload)(struct pr_daemon *d, struct pr_config *config, void *data);
     /* SIGTERM or SIGINT: begin an orderly stop, call pr_daemon_stopped when done. A second signal exits at once. */
     void (*stop)(struct pr_daemon *d, void *data);
+    /* Settings that need a restart keep their values at a reload, unless this says otherwise (running.h). May be NULL. */
+    bool (*unused)(void *data, const char *path);
 };
 
 /* Runs until stopped; returns the exit code. Parses -c/--config FILE, --check, --version, --help. Refuses to run as root
@@ -36,6 +38,8 @@ struct pr_bus_hub *pr_daemon_hub(const struct pr_daemon *d);
 uv_loop_t *pr_daemon_loop(struct pr_daemon *d);
 struct pr_config *pr_daemon_config(struct pr_daemon *d);
 struct pr_log *pr_daemon_log(struct pr_daemon *d);
+/* True while the process has nearly reached its memory budget. */
+bool pr_daemon_memory_low(const struct pr_daemon *d);
 /* Number of reloads that found an error in the configuration and changed nothing: for metrics. Any thread. */
 uint64_t pr_daemon_reload_failures(const struct pr_daemon *d);
 /* Reloads as on SIGHUP and waits for the result; do not call it on the main loop. Appends a JSON object: "ok", "file",

@@ -11,6 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "common/net/descriptors.h"
 #include "common/sys/any_host.h"
 #include "common/sys/unix_path.h"
 
@@ -24,18 +25,40 @@ struct pr_listener {
         uv_pipe_t pipe;
     } uv;
     pr_listener_accept_fn on_accept;
+    struct pr_slice (*on_full)(void *data);
     void *data;
     void (*on_closed)(void *data);
     void *on_closed_data;
 };
 
+static void free_handle(uv_handle_t *h) { pr_free(h); }
+
+/* The descriptor is free again before the next client is accepted. */
+static void turn_away(struct pr_listener *l)
+{
+    union uv_any_handle *client = pr_new(union uv_any_handle);
+    struct pr_slice text = l->on_full(l->data);
+    (void)send(l->uv.stream.accepted_fd, text.ptr, text.len, MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (l->uv.handle.type == UV_TCP)
+        uv_tcp_init(l->uv.handle.loop, &client->tcp);
+    else
+        uv_pipe_init(l->uv.handle.loop, &client->pipe, 0);
+    (void)uv_accept(&l->uv.stream, &client->stream);
+    uv_close(&client->handle, free_handle);
+}
+
 static void on_connection(uv_stream_t *server, int status)
 {
     struct pr_listener *l = server->data;
-    /* If accept fails (no descriptors left), the client is dropped and libuv goes on. */
-    if (status == 0 && !uv_is_closing(&l->uv.handle))
+    if (status != 0 || uv_is_closing(&l->uv.handle))
+        return;
+    if (l->on_full != NULL && (uint64_t)server->accepted_fd >= pr_descriptors_for_clients())
+        turn_away(l);
+    else
         l->on_accept(l->data, server);
 }
+
+void pr_listener_on_full(struct pr_listener *l, struct pr_slice (*on_full)(void *data)) { l->on_full = on_full; }
 
 static int listener_fail(const char *what, const struct pr_hostport *at, const char *why, char **reterr_text)
 {

@@ -11,6 +11,11 @@
 /* Starts the thread, which lives as long as the process. Call it first of all in main. */
 void pr_heap_watch(void);
 
+/* Resident memory without mapped files, which the kernel can take back. 0: not known. */
+size_t pr_heap_used(void);
+/* Gives back what is free now. */
+void pr_heap_trim(void);
+
 /* One look. *kept: octets resident after the last one (0 at first). Returns how much was given back. */
 size_t pr_heap_look(size_t *kept);
 

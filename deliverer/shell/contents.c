@@ -1,19 +1,11 @@
 /* The contents that come with jobs, and the memory that they take.
  *
  * A job may wait minutes for its host, and a few thousand of ordinary size would fill the lane and keep all others out. So above
- * KEPT_MAX the jobs that have waited longest drop their contents. When a connection is ready for one, the lane says so, and the
+ * their share the jobs that have waited longest drop their contents. When a connection is ready for one, the lane says so, and the
  * content is fetched from the queue; so it is for a job that came without. A job that has been on a connection keeps it: it
  * may have been converted. */
 #include "common/base/alloc.h"
 #include "deliverer/shell/worker_internal.h"
-
-enum {
-    PINNED_MAX = 64 * 1024 * 1024,
-    KEPT_MAX = 128 * 1024 * 1024,
-    /* For contents that cannot be dropped. The gap keeps a full lane from asking for each job that it has just refused. */
-    FULL_ABOVE = 256 * 1024 * 1024,
-    FULL_UNTIL = 192 * 1024 * 1024,
-};
 
 /* A message of the bus whose contents are in use. */
 struct batch {
@@ -39,9 +31,14 @@ void dlv_batch_unref(struct dlv_worker *w, struct batch *b)
     pr_free(b);
 }
 
+/* A large content that is being sent takes at least a chunk. */
+static uint64_t in_use(const struct dlv_worker *w) { return w->held + w->n_fetches * WIRE_CHUNK_MAX; }
+
+/* For contents that cannot be dropped. The gap keeps a full lane from asking for each job that it has just refused. */
 static void tell_lane(struct dlv_worker *w)
 {
-    w->full = w->held > (w->full ? FULL_UNTIL : FULL_ABOVE);
+    uint64_t kept = w->set->shares.kept_bytes;
+    w->full = in_use(w) > (w->full ? kept / 2 * 3 : kept * 2);
     dlv_lane_full(w->lane, w->full);
 }
 
@@ -66,7 +63,7 @@ void dlv_contents_release(struct dlv_worker *w, struct job *job)
 void dlv_contents_hold(struct dlv_worker *w, struct job *job, struct batch *b, struct pr_slice content)
 {
     struct pr_list *oldest;
-    while (w->held + content.len > KEPT_MAX && (oldest = pr_list_first(&w->droppable)) != NULL) {
+    while (in_use(w) + content.len > w->set->shares.kept_bytes && (oldest = pr_list_first(&w->droppable)) != NULL) {
         struct job *waiting = pr_list_entry(oldest, struct job, in_line);
         dlv_contents_release(w, waiting);
         dlv_lane_lacks(&waiting->core);
@@ -74,7 +71,7 @@ void dlv_contents_hold(struct dlv_worker *w, struct job *job, struct batch *b, s
     job->held = content.len;
     w->held += job->held;
     tell_lane(w);
-    if (w->pinned > PINNED_MAX) { /* or a slow job would keep the contents of a whole batch in memory */
+    if (w->pinned > w->set->shares.kept_bytes / 2) { /* or a slow job would keep the contents of a whole batch in memory */
         job->copy = pr_memdup(content.ptr, content.len);
         job->mail.content = pr_slice(job->copy, content.len);
         return;

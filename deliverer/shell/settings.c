@@ -1,10 +1,8 @@
-#include <sys/resource.h>
-
 #include "common/base/alloc.h"
 #include "common/replies/replies.h"
 #include "deliverer/shell/worker_internal.h"
 
-enum { TLS_HANDSHAKE_MS = 60000, PREFETCH = 2, JOBS_MAX = 32768, OPENINGS_MAX = 16384, OPENS_PER_TURN = 128, OTHER_FILES = 512 };
+enum { TLS_HANDSHAKE_MS = 60000, PREFETCH = 2, JOBS_MAX = 32768, OPENS_PER_TURN = 128 };
 
 static void make_client(struct settings *s)
 {
@@ -19,17 +17,6 @@ static void make_client(struct settings *s)
         .dot_ms = c->delivery.dot_timeout_ms,
         .quit_ms = c->delivery.quit_timeout_ms,
     };
-}
-
-/* Limit for connections that are being made. They cost little more than an open file, so it is the number of files that the
- * process may still open, besides connections that move mail. */
-static unsigned openings_max(const struct pr_config *c, unsigned lanes)
-{
-    struct rlimit r;
-    uint64_t taken = (uint64_t)c->delivery.connections_max + OTHER_FILES;
-    uint64_t files = getrlimit(RLIMIT_NOFILE, &r) == 0 ? r.rlim_cur : 0;
-    uint64_t each = files > taken ? (files - taken) / lanes : 0;
-    return (unsigned)PR_MIN(PR_MAX(each, (uint64_t)c->delivery.connections_max / lanes + 1), (uint64_t)OPENINGS_MAX);
 }
 
 static void on_rule_fault(void *data, const struct pr_conf_reply *rule, const char *file, const char *text)
@@ -53,8 +40,9 @@ int dlv_settings_new(struct pr_config *c, struct dlv_signing *signing, struct dl
     s->lane.seed = pr_random_seed();
     s->lane.jobs_max = JOBS_MAX;
     s->lane.prefetch = PREFETCH;
-    s->lane.connections_max = PR_MAX(c->delivery.connections_max / lanes, 1u);
-    s->lane.openings_max = openings_max(c, lanes);
+    s->shares = pr_shares_of_lane(c, lanes);
+    s->lane.connections_max = s->shares.connections;
+    s->lane.openings_max = s->shares.openings;
     s->lane.opens_per_turn = OPENS_PER_TURN;
     s->lane.idle_ms = c->delivery.idle_timeout_ms;
     s->replies = pr_replies_new(c, on_rule_fault, log);

@@ -19,6 +19,7 @@
 #include "common/base/rng.h"
 #include "common/base/timerq.h"
 #include "common/checks/checks.h"
+#include "common/conf/shares.h"
 #include "common/dkim/hash.h"
 #include "common/mail/transcode.h"
 #include "common/net/clock.h"
@@ -87,6 +88,7 @@ struct settings {
     struct pr_arena arena; /* holds what the fields above point to */
     struct dlv_client_options client;
     struct dlv_lane_options lane;
+    struct pr_lane_shares shares;
 };
 
 struct batch;
@@ -264,6 +266,7 @@ struct dlv_worker {
     struct pr_config *generic_conf;   /* the configuration they were made from; referenced */
     struct dlv_journal_file journal;
     struct seal seals[SEALS]; /* indexed by message */
+    size_t n_fetches;
     size_t pinned;
     size_t held; /* octets of content of all jobs in hand */
     bool full;

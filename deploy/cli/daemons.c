@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/net/resources.h"
 #include "deploy/cli/sendmail/maildrop.h"
 
 int cli_node_user(const char *name, struct cli_node_user *ret)
@@ -172,6 +173,8 @@ int cli_node_add_daemon(struct supervisor *s, const char *role, const char *name
         code = cli_fail(CLI_FAILED, "cannot find %s: %s", argv[0], strerrordesc_np(errno));
     else
         cli_supervisor_add(s, name, argv, stop_ms);
+    if (code == CLI_OK)
+        cli_supervisor_setenv(s, PR_TOGETHER_VARIABLE "=1");
     pr_buf_fini(&path);
     return code;
 }

@@ -11,6 +11,7 @@
 #include "common/base/assert.h"
 #include "common/conf/value.h"
 #include "common/net/clock.h"
+#include "common/net/descriptors.h"
 #include "ingress/core/proxy.h"
 #include "ingress/shell/connection_internal.h"
 #include "ingress/shell/milter_check.h"
@@ -106,6 +107,8 @@ static void begin(struct connection *c)
     set_address_text(c);
     c->trusted = is_local(c) || (c->has_addr && pr_conf_listener_trusts(c->policy->config, l->conf, &c->addr));
     bool fits = ing_limits_enter(w->shared->limits, l->conf, c->has_addr ? &c->addr : NULL);
+    if (!fits && l->conf->max_connections_per_client == 0 && ing_limits_most(l->conf) < l->conf->max_connections)
+        pr_descriptors_complain(w->shared->log);
     enum pr_listener_tls tls = pr_conf_listener_tls(c->policy->config, l->conf);
     if (l->tls == NULL && (tls == PR_LISTENER_TLS_REQUIRED || tls == PR_LISTENER_TLS_IMPLICIT))
         fits = false; /* its certificate cannot be used: 421, so that the client tries again later */

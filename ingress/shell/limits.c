@@ -5,6 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/map.h"
+#include "common/net/descriptors.h"
 
 struct limits {
     pthread_mutex_t lock;
@@ -62,9 +63,14 @@ static uintptr_t change(struct limits *l, const struct key *k, int delta)
     return n;
 }
 
+unsigned ing_limits_most(const struct pr_conf_listener *at)
+{
+    return (unsigned)PR_MIN((uint64_t)at->max_connections, pr_descriptors_for_clients());
+}
+
 bool ing_limits_enter(struct limits *l, const struct pr_conf_listener *at, const struct in6_addr *addr)
 {
-    unsigned per_client = at->max_connections_per_client > 0 ? at->max_connections_per_client : (at->max_connections + 1) / 2;
+    unsigned per_client = at->max_connections_per_client > 0 ? at->max_connections_per_client : (ing_limits_most(at) + 1) / 2;
     struct key all = make_key(at->name, NULL);
     pthread_mutex_lock(&l->lock);
     bool fits = change(l, &all, 1) <= at->max_connections;

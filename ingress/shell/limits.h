@@ -12,6 +12,8 @@
 struct limits;
 struct limits *ing_limits_new(uint64_t seed);
 void ing_limits_free(struct limits *l);
+/* The listener's max_connections, or fewer if the process may not open so many files. */
+unsigned ing_limits_most(const struct pr_conf_listener *at);
 /* A client is an IPv4 address or a /64 of IPv6. addr: NULL if unknown; then only the listener's limit applies. Counts
  * the connection in any case; false: over a limit. */
 bool ing_limits_enter(struct limits *l, const struct pr_conf_listener *at, const struct in6_addr *addr);

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/lost.h"
 #include "common/net/clock.h"
+#include "common/net/descriptors.h"
 #include "ingress/shell/sendmail_folder.h"
 #include "ingress/shell/worker_internal.h"
 
@@ -25,6 +26,18 @@ static char *address_text(const struct pr_hostport *a)
 static void on_accept(void *data, uv_stream_t *server)
 {
     ing_connection_accept(data, server);
+}
+
+static struct pr_slice on_full(void *data)
+{
+    const struct door *d = data;
+    const struct worker *w = d->worker;
+    const struct policy_listener *l = ing_policy_find(w->policy, d->name);
+    pr_metric_inc2(w->shared->metrics, IM_CONNECTIONS_TOTAL, l->label, IM_CONN_LIMIT);
+    pr_descriptors_complain(w->shared->log);
+    if (pr_conf_listener_tls(w->policy->config, l->conf) == PR_LISTENER_TLS_IMPLICIT)
+        return PR_SLICE_LIT("");
+    return PR_SLICE_LIT("421 4.7.0 Too many connections, try again later\r\n");
 }
 
 static void on_door_closed(void *data)
@@ -89,6 +102,7 @@ static void open_door(struct worker *w, const struct pr_conf_listener *l, char *
     }
     if (local)
         (void)chmod(l->address.unix_path, 0666);
+    pr_listener_on_full(d->listener, on_full);
     pr_list_push_back(&w->listeners, &d->link);
     w->n_doors++;
     if (w->index == 0)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/shares.h"
 #include "common/sys/in_hand.h"
 #include "common/net/daemon_bus.h"
 #include "common/net/daemon_metrics.h"
@@ -25,6 +26,13 @@ enum { DRAIN_MS = 30000, SECOND_MS = 1000, WORKERS_DEFAULT_MAX = 4, SLOW_COMMIT_
 static void set_pressure(struct node *n, enum im_pressure reason, bool on)
 {
     pr_metric_set(n->shared.metrics, IM_BACKPRESSURE, reason, 0, 0, on);
+}
+
+/* When the process is short of memory, mail goes on with less. */
+static void limit_content(struct node *n)
+{
+    uint64_t share = pr_share_of_ingress(n->policy->config);
+    budget_set_limit(&n->shared.budget, pr_daemon_memory_low(n->daemon) ? share / 2 : share);
 }
 
 static void watch_pressure(struct node *n)
@@ -123,6 +131,7 @@ static void on_wake(uv_async_t *a)
 static void on_second(uv_timer_t *t)
 {
     struct node *n = t->data;
+    limit_content(n);
     watch_pressure(n);
     if (atomic_load(&n->stopping) && pr_clock_now().mono.ms >= n->drain_at.ms)
         begin_drain(n);
@@ -184,7 +193,7 @@ static void config_loaded(struct node *n)
 {
     pr_daemon_config_metrics(n->policy->config, n->shared.metrics, IM_CONFIG_TIME, IM_CONFIG_INFO);
     ing_im_count_folded(n->shared.table, n->policy->config);
-    budget_set_limit(&n->shared.budget, n->policy->config->ingress.memory_bytes);
+    limit_content(n);
     ing_local_write_settings(n->policy->config);
 }
 
@@ -372,9 +381,16 @@ static void stop(struct pr_daemon *d, void *data)
         pr_info(n->shared.log, "stopping_later", PR_U("delay_ms", delay_ms), PR_S("hint", "connections are still taken"));
 }
 
+static bool unused(void *data, const char *path)
+{
+    const struct node *n = data;
+    return (n->inject_failed && pr_slice_starts(pr_slice_str(path), PR_SLICE_LIT("ingress.http."))) ||
+           (n->unsubscribe_failed && pr_slice_starts(pr_slice_str(path), PR_SLICE_LIT("feedback.unsubscribe.")));
+}
+
 int ing_ingress_run(int argc, char **argv, struct pr_seat *seat)
 {
-    static const struct pr_daemon_ops ops = {.reader = PR_CONF_BY_INGRESS, .start = start, .reload = reload, .stop = stop};
+    static const struct pr_daemon_ops ops = {.reader = PR_CONF_BY_INGRESS, .start = start, .reload = reload, .stop = stop, .unused = unused};
     struct node node = {.http = NULL};
     return pr_daemon_main(argc, argv, "postrider-ingress", &ops, &node, seat);
 }

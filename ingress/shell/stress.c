@@ -51,7 +51,7 @@ void ing_stress_tick(struct worker *w)
     unsigned percent = p->config->ingress.stress.share_percent;
     for (size_t i = 0; i < p->n_listeners; i++) {
         const struct policy_listener *l = &p->listeners[i];
-        uint64_t begins = (uint64_t)l->conf->max_connections * percent / 100;
+        uint64_t begins = (uint64_t)ing_limits_most(l->conf) * percent / 100;
         size_t count = ing_limits_count(w->shared->limits, l->conf->name);
         bool on = is_stressed(w, l);
         bool should = percent > 0 && begins > 0 && (on ? count * 10 > begins * 9 : count >= begins);

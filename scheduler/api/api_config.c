@@ -2,7 +2,7 @@
  * API cannot change the file; that takes write access on the machine. */
 #include <jansson.h>
 
-#include "common/conf/load.h"
+#include "common/conf/running.h"
 #include "scheduler/api/api.h"
 
 enum { RELOAD_MS = 20000 };
@@ -12,10 +12,10 @@ void sched_api_config(void *data, const struct pr_http_request *req, struct pr_h
     struct node *n = data;
     struct pr_config *config = sched_node_config(n);
     struct pr_buf yaml = {0};
-    struct pr_conf_diff *since = pr_config_diff(n->first_config, config);
+    struct pr_conf_diff *since = pr_config_diff(n->first_config, pr_config_written(config));
     bool first = true;
     (void)req;
-    pr_config_show(config, PR_CONF_SHOW_MARKS, &yaml);
+    pr_config_show(pr_config_written(config), PR_CONF_SHOW_MARKS, &yaml);
     pr_buf_str(&out->body, "{\"yaml\":");
     pr_buf_json(&out->body, pr_buf_slice(&yaml));
     pr_buf_str(&out->body, ",\"restart\":[");

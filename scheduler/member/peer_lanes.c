@@ -84,6 +84,7 @@ static int on_start(struct pr_worker *w, uv_loop_t *loop, void *data)
     char *error = NULL;
     struct pr_peers_options o = {.ctx = p->o.ctx,
                                  .address = p->address,
+                                 .queue_bytes = {[PR_PEER_RAFT] = p->o.queue_bytes},
                                  .feature_level = WIRE_FEATURE_LEVEL,
                                  .on_frame = on_frame,
                                  .on_notice = on_notice,

@@ -17,6 +17,7 @@ struct peer_lanes_options {
     struct pr_bus_ctx *ctx;
     const struct pr_config *config; /* used only during the call, for this node's peer address */
     struct pr_log *log;
+    uint64_t queue_bytes; /* Raft frames that may wait for one peer; 0: the default */
     /* Takes over the frame. Called on the thread of the peers, or for checkpoints on that of sched_peer_lanes_take. */
     void (*on_frame)(void *data, struct pr_peer_frame *frame);
     void *data;

@@ -13,7 +13,7 @@ static unsigned level_of(struct node *n, bool stalled)
 {
     if (n->free_bytes < n->config->queue.free_space_low)
         return REFUSE_FULL;
-    return stalled ? REFUSE_BUSY : ADMIT;
+    return stalled || pr_daemon_memory_low(n->daemon) ? REFUSE_BUSY : ADMIT;
 }
 
 /* Adds new errors to the metric; the store counts them from the time it was opened. */

@@ -353,7 +353,7 @@ static void stop(struct pr_daemon *d, void *data)
 
 int sched_node_run(int argc, char **argv, struct pr_seat *seat)
 {
-    static const struct pr_daemon_ops ops = {PR_CONF_BY_SCHEDULER, start, reload, stop};
+    static const struct pr_daemon_ops ops = {.reader = PR_CONF_BY_SCHEDULER, .start = start, .reload = reload, .stop = stop};
     struct node node = {.lock_fd = -1, .lock = PTHREAD_MUTEX_INITIALIZER, .rules_lock = PTHREAD_MUTEX_INITIALIZER};
     return pr_daemon_main(argc, argv, "postrider-scheduler", &ops, &node, seat);
 }

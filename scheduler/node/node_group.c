@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/shares.h"
 #include "common/net/clock.h"
 #include "common/sys/in_hand.h"
 #include "common/wire/version.h"
@@ -349,6 +350,10 @@ int sched_node_group_serve(struct node *n)
     if (shards != n->config->queue.shards)
         pr_warn(n->log, "shards_fixed", PR_U("configured", n->config->queue.shards), PR_U("used", shards),
                 PR_S("hint", "the number of shards is fixed when the queue is made"));
+    uint64_t budget = n->config->budget.memory_bytes, needs = pr_shares_scheduler_needs(n->config, shards);
+    if (budget > 0 && needs > budget)
+        pr_warn(n->log, "memory_budget_small", PR_U("bytes", budget), PR_U("needs_bytes", needs),
+                PR_S("hint", "allow more memory, or remove queue.snapshot, queue.memtable and queue.cache from the file"));
     if (clustered(n))
         sched_node_group_news(n);
     atomic_store(&n->shards_expected, shards);
@@ -381,7 +386,8 @@ static void on_placed(void *data)
 
 static int start_ways(struct node *n)
 {
-    struct peer_lanes_options po = {.ctx = n->bus_ctx, .config = n->config, .log = n->log, .on_frame = on_peer_frame, .data = n};
+    struct peer_lanes_options po = {.ctx = n->bus_ctx, .config = n->config, .log = n->log,
+                                    .queue_bytes = pr_share_of_peer(n->config), .on_frame = on_peer_frame, .data = n};
     struct join_options jo = {
         .ctx = n->bus_ctx,
         .config = n->config,

@@ -63,6 +63,7 @@ for archive in "$build"/libpr_*.a "$build"/deploy/libpr_cli.a; do
     *) prefix=pr_ ;;
     esac
     for symbol in $(nm -g --defined-only "$archive" 2>/dev/null | awk -v p="^$prefix" 'NF == 3 && $3 !~ p {print $3}'); do
+        [ "$name $symbol" = "libpr_net accept4" ] && continue # replaces the C library's, see descriptors.c
         finding "$name: $symbol does not begin with $prefix"
     done
 done

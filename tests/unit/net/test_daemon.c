@@ -74,7 +74,7 @@ static int on_start(struct pr_daemon *d, void *data)
     (void)getrlimit(RLIMIT_NOFILE, &r);
     uv_async_init(pr_daemon_loop(d), &a->ended, on_ended);
     a->ended.data = d;
-    pr_info(pr_daemon_log(d), "test_started", PR_S("hostname", pr_daemon_config(d)->hostname), PR_U("umask", mask),
+    pr_info(pr_daemon_log(d), "test_started", PR_S("banner", pr_daemon_config(d)->ingress.banner), PR_U("umask", mask),
             PR_U("all_descriptors", r.rlim_cur == r.rlim_max), PR_S("pool", getenv("UV_THREADPOOL_SIZE")));
     return pr_worker_start(&worker_ops, a, "worker", &a->worker);
 }
@@ -82,7 +82,7 @@ static int on_start(struct pr_daemon *d, void *data)
 static int on_reload(struct pr_daemon *d, struct pr_config *config, void *data)
 {
     (void)data;
-    pr_info(pr_daemon_log(d), "test_reloaded", PR_S("hostname", config->hostname));
+    pr_info(pr_daemon_log(d), "test_reloaded", PR_S("banner", config->ingress.banner));
     pr_debug(pr_daemon_log(d), "test_debug_line");
     return 0;
 }
@@ -241,19 +241,19 @@ static void test_life(void **state)
     struct fixture *f = *state;
     struct stat st;
     char run[64];
-    write_config(f, "hostname: one.example\n");
+    write_config(f, "ingress:\n  banner: one.example\n");
     spawn(f, ARGS("--config", f->config, "--allow-root"), NULL);
-    expect(f, "test_started hostname=one.example umask=23 all_descriptors=1 pool=8\n");
+    expect(f, "test_started banner=one.example umask=23 all_descriptors=1 pool=8\n");
     expect(f, "info postrider-test started\n");
     assert_notified(f, "READY=1");
     (void)snprintf(run, sizeof run, "%s/run/deep", f->dir);
     assert_int_equal(stat(run, &st), 0);
     assert_int_equal(st.st_mode & 0777, 0750);
 
-    write_config(f, "hostname: two.example\nlog:\n  level: debug\n");
+    write_config(f, "ingress:\n  banner: two.example\nlog:\n  level: debug\n");
     assert_int_equal(kill(f->pid, SIGHUP), 0);
     assert_notified(f, "RELOADING=1\nMONOTONIC_USEC=");
-    expect(f, "test_reloaded hostname=two.example\n");
+    expect(f, "test_reloaded banner=two.example\n");
     expect(f, "debug postrider-test test_debug_line\n");
     assert_notified(f, "READY=1");
 
@@ -278,15 +278,15 @@ static void test_life(void **state)
 static void test_half_a_file(void **state)
 {
     struct fixture *f = *state;
-    write_config(f, "hostname: one.example\nreload_on_change: true\n");
+    write_config(f, "ingress:\n  banner: one.example\nreload_on_change: true\n");
     spawn(f, ARGS("-c", f->config, "--allow-root"), NULL);
     expect(f, "info postrider-test started\n");
-    write_config(f, "hostname: two.example\n");
-    expect(f, "test_reloaded hostname=two.example\n");
-    write_config(f, "hostname: three.example\nreload_on_change: true\n");
-    expect(f, "test_reloaded hostname=three.example\n");
-    write_config(f, "hostname: four.example\nreload_on_change: false\n");
-    expect(f, "test_reloaded hostname=four.example\n");
+    write_config(f, "ingress:\n  banner: two.example\n");
+    expect(f, "test_reloaded banner=two.example\n");
+    write_config(f, "ingress:\n  banner: three.example\nreload_on_change: true\n");
+    expect(f, "test_reloaded banner=three.example\n");
+    write_config(f, "ingress:\n  banner: four.example\nreload_on_change: false\n");
+    expect(f, "test_reloaded banner=four.example\n");
     assert_int_equal(kill(f->pid, SIGTERM), 0);
     assert_int_equal(exit_code(f), 7);
 }
@@ -295,16 +295,16 @@ static void test_half_a_file(void **state)
 static void test_empty_file(void **state)
 {
     struct fixture *f = *state;
-    write_config(f, "hostname: one.example\n");
+    write_config(f, "ingress:\n  banner: one.example\n");
     spawn(f, ARGS("-c", f->config, "--allow-root"), NULL);
     expect(f, "info postrider-test started\n");
     assert_int_equal(truncate(f->config, 0), 0);
     assert_int_equal(kill(f->pid, SIGHUP), 0);
     expect(f, "config_reload_failed");
     assert_null(strstr(pr_buf_cstr(&f->got), "test_reloaded"));
-    write_config(f, "hostname: three.example\n");
+    write_config(f, "ingress:\n  banner: three.example\n");
     assert_int_equal(kill(f->pid, SIGHUP), 0);
-    expect(f, "test_reloaded hostname=three.example\n");
+    expect(f, "test_reloaded banner=three.example\n");
     assert_int_equal(kill(f->pid, SIGTERM), 0);
     assert_int_equal(exit_code(f), 7);
 }
@@ -313,16 +313,16 @@ static void test_empty_file(void **state)
 static void test_back_again(void **state)
 {
     struct fixture *f = *state;
-    write_config(f, "hostname: one.example\nqueue: {shards: 2}\n");
+    write_config(f, "ingress:\n  banner: one.example\nqueue: {shards: 2}\n");
     spawn(f, ARGS("-c", f->config, "--allow-root"), NULL);
     expect(f, "info postrider-test started\n");
-    write_config(f, "hostname: two.example\nqueue: {shards: 8}\n");
+    write_config(f, "ingress:\n  banner: two.example\nqueue: {shards: 8}\n");
     assert_int_equal(kill(f->pid, SIGHUP), 0);
     expect(f, "config_needs_restart path=queue.shards old=2 new=8\n");
-    expect(f, "test_reloaded hostname=two.example\n");
-    write_config(f, "hostname: three.example\nqueue: {shards: 2}\n");
+    expect(f, "test_reloaded banner=two.example\n");
+    write_config(f, "ingress:\n  banner: three.example\nqueue: {shards: 2}\n");
     assert_int_equal(kill(f->pid, SIGHUP), 0);
-    expect(f, "test_reloaded hostname=three.example\n");
+    expect(f, "test_reloaded banner=three.example\n");
     assert_null(strstr(pr_buf_cstr(&f->got), "old=8"));
     assert_int_equal(kill(f->pid, SIGTERM), 0);
     assert_int_equal(exit_code(f), 7);
@@ -334,22 +334,22 @@ static void test_reload_on_change(void **state)
 {
     struct fixture *f = *state;
     char path[64];
-    write_config(f, "reload_on_change: true\nhostname: one.example\n");
+    write_config(f, "reload_on_change: true\ningress:\n  banner: one.example\n");
     spawn(f, ARGS("-c", f->config, "--allow-root"), NULL);
     expect(f, "info postrider-test started\n");
-    write_config(f, "reload_on_change: true\nhostname: two.example\n");
-    expect(f, "test_reloaded hostname=two.example\n");
-    write_config(f, "reload_on_change: true\nhostname: ${file:name}\n");
+    write_config(f, "reload_on_change: true\ningress:\n  banner: two.example\n");
+    expect(f, "test_reloaded banner=two.example\n");
+    write_config(f, "reload_on_change: true\ningress:\n  banner: ${file:name}\n");
     expect(f, "config_reload_failed");
-    assert_null(strstr(pr_buf_cstr(&f->got), "test_reloaded hostname=three.example\n"));
+    assert_null(strstr(pr_buf_cstr(&f->got), "test_reloaded banner=three.example\n"));
     (void)snprintf(path, sizeof path, "%s/name", f->dir);
     FILE *name = fopen(path, "w");
     assert_non_null(name);
     assert_true(fputs("three.example\n", name) >= 0);
     assert_int_equal(fclose(name), 0);
-    expect(f, "test_reloaded hostname=three.example\n");
-    write_config(f, "hostname: four.example\n");
-    expect(f, "test_reloaded hostname=four.example\n");
+    expect(f, "test_reloaded banner=three.example\n");
+    write_config(f, "ingress:\n  banner: four.example\n");
+    expect(f, "test_reloaded banner=four.example\n");
     assert_int_equal(kill(f->pid, SIGTERM), 0);
     assert_int_equal(exit_code(f), 7);
 }
