@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/dkim/hmac.h"
 
-enum { DAY_MS = 86400000, DAYS = 1024 /* two digits of base 32 */, TAG_LEN = 4 };
+enum { DAY_MS = 86400000, DAYS = 1024 /* two digits of base 32 */, TAG_LEN = 4, EARLIER_DAYS_MAX = 4 };
 static const char base32[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 
 /* The text between the quotes of a quoted local part. */
@@ -30,12 +30,15 @@ static bool make_hash(struct pr_slice secret, const struct pr_slice *parts, size
     return ok;
 }
 
+/* Some hosts refuse senders with a slash, which is one of the digits of base 64. */
+static char no_slash(char c) { return c == '/' ? '_' : c; }
+
 static bool hash_matches(struct pr_slice secret, const struct pr_slice *parts, size_t n, struct pr_slice given)
 {
     struct pr_buf hash = {0};
     unsigned differs = !make_hash(secret, parts, n, &hash) || given.len > hash.len;
     for (size_t i = 0; i < given.len && i < hash.len; i++)
-        differs |= (unsigned char)(pr_lower(given.ptr[i]) ^ pr_lower(hash.ptr[i]));
+        differs |= (unsigned char)(pr_lower(no_slash(given.ptr[i])) ^ pr_lower(no_slash(hash.ptr[i])));
     pr_buf_fini(&hash);
     return differs == 0;
 }
@@ -67,7 +70,8 @@ static bool add_local(const struct srs_rules *r, const char *tag, const struct p
     struct pr_buf hash = {0};
     bool ok = make_hash(r->secret, parts, n, &hash);
     pr_buf_printf(out, "%s=", tag);
-    pr_buf_add(out, pr_slice_head(pr_buf_slice(&hash), r->hash_length));
+    for (size_t i = 0; i < r->hash_length && i < hash.len; i++)
+        pr_buf_char(out, no_slash(hash.ptr[i]));
     for (size_t i = 0; i < n; i++) {
         pr_buf_char(out, '=');
         pr_buf_add(out, parts[i]);
@@ -76,11 +80,24 @@ static bool add_local(const struct srs_rules *r, const char *tag, const struct p
     return ok;
 }
 
+/* Other programs cannot verify a hash in which the slash is replaced. The hash of an earlier day most often has none. */
+static bool add_first(const struct srs_rules *r, struct pr_slice domain, struct pr_slice local, pr_wall now, struct pr_buf *out)
+{
+    uint64_t most = PR_MIN(r->max_age_ms / DAY_MS / 5, (uint64_t)EARLIER_DAYS_MAX);
+    for (uint64_t earlier = 0;; earlier++) {
+        uint64_t day = (now.ms / DAY_MS + DAYS - earlier) % DAYS;
+        const char stamp[2] = {base32[day / 32], base32[day % 32]};
+        pr_buf_clear(out);
+        if (!add_local(r, "SRS0", (struct pr_slice[]){pr_slice(stamp, 2), domain, local}, 3, out))
+            return false;
+        if (earlier == most || pr_slice_find(pr_slice_head(pr_buf_slice(out), TAG_LEN + 1 + r->hash_length), '_') == SIZE_MAX)
+            return true;
+    }
+}
+
 bool pr_srs_forward(const struct srs_rules *r, const struct mail_address *sender, pr_wall now, struct pr_buf *out)
 {
     struct pr_buf domain = {0}, made = {0};
-    uint64_t day = now.ms / DAY_MS % DAYS;
-    const char stamp[2] = {base32[day / 32], base32[day % 32]};
     bool quoted, ok = sender->kind == MAIL_ADDRESS_DOMAIN && pr_mail_domain_ascii(sender->domain, &domain) == 0;
     struct pr_slice local = unquoted(sender->local, &quoted), rest = {NULL, 0}, first = {NULL, 0};
     if (has_tag(local, "SRS1")) {
@@ -94,7 +111,7 @@ bool pr_srs_forward(const struct srs_rules *r, const struct mail_address *sender
     if (rest.len > 0 && memchr("=+-", rest.ptr[0], 3) != NULL && pr_mail_domain_valid(first, false))
         ok = ok && add_local(r, "SRS1", (struct pr_slice[]){first, rest}, 2, &made);
     else
-        ok = ok && add_local(r, "SRS0", (struct pr_slice[]){pr_slice(stamp, 2), pr_buf_slice(&domain), local}, 3, &made);
+        ok = ok && add_first(r, pr_buf_slice(&domain), local, now, &made);
     ok = ok && add_address(pr_buf_slice(&made), quoted, r->domain, out);
     pr_buf_fini(&domain);
     pr_buf_fini(&made);

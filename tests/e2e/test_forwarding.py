@@ -83,7 +83,7 @@ def test_a_bounce_finds_its_way_back(forwarder, fresh, local):
 def test_second_forwarder(forwarder, fresh):
     first = perl("forward", "joe@far.example", "x@src.example", secret="theirs")
     address = forward(forwarder, fresh, first).sender
-    assert address == perl("forward", first, "x@fwd.example") and address.startswith("SRS1=")
+    assert address.replace("_", "/") == perl("forward", first, "x@fwd.example") and address.startswith("SRS1=")
     forwarder.submit(address, sender="", source=STRANGER)
     forwarder.sink.one(first)
     second = perl("forward", first, "x@second.example", secret="others")

@@ -67,10 +67,31 @@ static void no_secret_is_no_key(void **state)
     assert_int_equal(pr_srs_reverse(&rules, &a, (pr_wall){0}, &out), SRS_FORGED);
 }
 
+static void no_slash(void **state)
+{
+    struct pr_buf sender = {0}, made = {0};
+    unsigned replaced[2] = {0, 0};
+    (void)state;
+    for (unsigned i = 0; i < 400; i++) {
+        pr_buf_clear(&sender);
+        pr_buf_clear(&made);
+        pr_buf_printf(&sender, i % 2 == 0 ? "a%u@b.example" : "SRS0=h=t=d.example=a%u@b.example", i);
+        struct mail_address a = address(pr_buf_slice(&sender));
+        assert_true(pr_srs_forward(&rules, &a, (pr_wall){100 * DAY}, &made));
+        assert_null(strchr(pr_buf_cstr(&made), '/'));
+        replaced[i % 2] += strchr(pr_buf_cstr(&made), '_') != NULL;
+        check(pr_buf_cstr(&sender), 100, 117, SRS_OK, pr_buf_cstr(&sender));
+    }
+    assert_true(replaced[0] == 0 && replaced[1] > 0);
+    pr_buf_fini(&sender);
+    pr_buf_fini(&made);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(age),
+        cmocka_unit_test(no_slash),
         cmocka_unit_test(odd_senders),
         cmocka_unit_test(no_secret_is_no_key),
     };
