@@ -106,6 +106,19 @@ static bool counts(const struct pr_conf_dnsbl *list, const struct in6_addr *repl
     return false;
 }
 
+/* Lists for paying customers have the customer's key in a label of the zone. Replies and logs get what follows it. */
+static const char *public_part(const char *zone)
+{
+    enum { KEY_MIN = 12, KEY_WITH_DIGITS_MIN = 8 };
+    const char *shown = zone;
+    for (const char *label = zone, *dot; (dot = strchr(label, '.')) != NULL && strchr(dot + 1, '.') != NULL; label = dot + 1) {
+        size_t len = (size_t)(dot - label);
+        if (len >= (strcspn(label, "0123456789") < len ? KEY_WITH_DIGITS_MIN : KEY_MIN))
+            shown = dot + 1;
+    }
+    return shown;
+}
+
 static void on_listing(void *data, uint64_t id, const struct pr_dns_answer *answer)
 {
     struct zone_query *q = data;
@@ -118,7 +131,7 @@ static void on_listing(void *data, uint64_t id, const struct pr_dns_answer *answ
         listed = counts(list, &answer->addrs[i]);
     if (listed) {
         r->score += list->allows ? -(int64_t)list->weight : (int64_t)list->weight;
-        pr_buf_printf(&r->listed, "%s%s", r->listed.len > 0 ? ", " : "", list->zone);
+        pr_buf_printf(&r->listed, "%s%s", r->listed.len > 0 ? ", " : "", public_part(list->zone));
     }
     if (--r->zones_waiting == 0)
         pr_access_heard(r);

@@ -27,8 +27,17 @@ static bool has_digit(struct pr_slice word)
     return false;
 }
 
-/* Lists and bulk senders use another local part for each message or recipient: a word with a digit becomes #, and what
- * follows a + is left out. */
+/* A group of a hexadecimal number may have no digit by chance. Short ones count only beside digits: "face" is a word. */
+static bool is_number(struct pr_slice word, struct pr_slice local)
+{
+    size_t n = 0;
+    while (n < word.len && pr_lower(word.ptr[n]) >= 'a' && pr_lower(word.ptr[n]) <= 'f')
+        n++;
+    return has_digit(word) || (n == word.len && n >= (has_digit(local) ? 4u : 8u));
+}
+
+/* Lists and bulk senders use another local part for each message or recipient: a number becomes #, and what follows a + is
+ * left out. */
 static void add_sender(struct pr_buf *out, struct pr_slice local)
 {
     local = pr_slice_head(local, PR_MIN(pr_slice_find(local, '+'), local.len));
@@ -36,7 +45,7 @@ static void add_sender(struct pr_buf *out, struct pr_slice local)
         for (end = at; end < local.len && pr_is_alnum(local.ptr[end]); end++)
             ;
         struct pr_slice word = pr_slice(local.ptr + at, end - at);
-        if (has_digit(word))
+        if (is_number(word, local))
             pr_buf_char(out, '#');
         else
             for (size_t i = 0; i < word.len; i++)

@@ -21,11 +21,11 @@ address-only.example A 192.0.2.11
 null.example MX 0 .
 10.2.0.192.in-addr.arpa PTR mx.good.example
 40.2.0.192.in-addr.arpa PTR mx.good.example
-20.2.0.192.bl.example A 127.0.0.2
-21.2.0.192.bl.example A 127.0.0.2
+20.2.0.192.customerskeyinletters.bl.example A 127.0.0.2
+21.2.0.192.customerskeyinletters.bl.example A 127.0.0.2
 21.2.0.192.other.example A 127.0.0.9
-30.2.0.192.bl.example A 127.0.0.99
-50.2.0.192.bl.example A 127.0.0.2
+30.2.0.192.customerskeyinletters.bl.example A 127.0.0.99
+50.2.0.192.customerskeyinletters.bl.example A 127.0.0.2
 50.2.0.192.other.example A 127.0.0.9
 50.2.0.192.wl.example A 127.0.5.1
 60.2.0.192.refusing.example A 127.255.255.254
@@ -51,7 +51,7 @@ def listed(request):
     b = Box("restrict")
     b.dns.zone(ZONES)
     b.dns.rules["sick.example"] = Rule(rcode="SERVFAIL")
-    b.dns.rules["60.2.0.192.bl.example"] = Rule(rcode="SERVFAIL")
+    b.dns.rules["60.2.0.192.customerskeyinletters.bl.example"] = Rule(rcode="SERVFAIL")
     b.dns.rules["61.2.0.192.in-addr.arpa"] = Rule(rcode="SERVFAIL")
     b.dns.rules["silent.example"] = Rule(silent=True)
     b.lax, b.users = free_port(), free_port()
@@ -76,7 +76,7 @@ def listed(request):
                 {"name": "users", "address": f"127.0.0.1:{b.users}", "kind": "submission", "auth": "off", "tls": {"mode": "none"}, **proxy},
             ],
             "dnsbl": [
-                {"zone": "bl.example", "replies": ["127.0.0.[2..11]"], "weight": 2},
+                {"zone": "customerskeyinletters.bl.example", "replies": ["127.0.0.[2..11]"], "weight": 2},
                 {"zone": "other.example"},
                 {"zone": "refusing.example", "weight": 5},
                 {"zone": "wl.example", "lists": "good", "weight": 3},
@@ -181,7 +181,7 @@ def test_who_is_there(listed, rcpt, code):
         assert r == code and (code == 250 or r.enhanced == "5.1.1"), str(r)
 
 
-def test_the_lists_are_named(listed):
+def test_the_lists_are_named_without_their_keys(listed):
     assert "listed by bl.example" in ask(listed, LISTED, "a@good.example").text
 
 

@@ -40,6 +40,8 @@ static void test_keys(void **state)
     assert_key(v6, "", "bob@example.com", "greylist/2001:db8:0:1::/64 <> bob@example.com");
     /* The same list, another message. */
     assert_key(v4, "bounce-12ab-list+bob=example.com@l.example", "b@d.example", "greylist/192.0.2.0/24 bounce-#-list@l.example b@d.example");
+    assert_key(v4, "01ab-cafe-FFEEDDCC-news@l.example", "b@d.example", "greylist/192.0.2.0/24 #-#-#-news@l.example b@d.example");
+    assert_key(v4, "cafe@l.example", "b@d.example", "greylist/192.0.2.0/24 cafe@l.example b@d.example");
     assert_key(v4, "SRS0=Ab1=7T=a.example=x@l.example", "b@d.example", "greylist/192.0.2.0/24 #=#=#=a.example=x@l.example b@d.example");
 }
 
