@@ -87,11 +87,11 @@ static void on_challenge(struct dlv_client *c, struct pr_slice text)
         no_login(c, "the remote host does not follow the login's mechanism", PR_SLICE_LIT(""));
 }
 
-/* RFC 4954 4: 504 means that the server does not know the mechanism. Without TLS no other one is tried, because it
- * might send the password readably. */
+/* RFC 4954 4: 504 means that the server does not know the mechanism. Without TLS the operator has allowed the
+ * password in clear, and whoever could forge this reply could as well shorten the list in EHLO. */
 static bool other_mechanism(struct dlv_client *c, uint16_t code)
 {
-    if (code != 504 || !c->tls_up)
+    if (code != 504)
         return false;
     c->caps.auth &= ~(1u << c->mechanism);
     return (c->o.auth->mechanisms & c->caps.auth) != 0;

@@ -1,3 +1,5 @@
+#include <unistd.h>
+
 #include "deliverer/shell/hop_tls.h"
 
 #include <stdio.h>
@@ -231,6 +233,26 @@ static void count(struct conn *c, enum pr_tlsrpt_result result, struct pr_slice 
     pr_buf_fini(&lines);
 }
 
+/* The address that a connection would have: each failure in a report needs one (RFC 8460 4.4). Connecting a datagram socket
+ * only chooses the route, and sends nothing. Without a route it is the unspecified address. */
+static void find_local(const struct conn *c, struct hop_tls *h)
+{
+    bool v4 = dlv_addr_is_v4(&c->target.addr);
+    struct sockaddr_storage to, from = {0};
+    socklen_t len = v4 ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
+    if (c->source != NULL) {
+        pr_addr_plain(v4 ? &c->source->v4 : &c->source->v6, h->local);
+        return;
+    }
+    int fd = socket(v4 ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd >= 0 && connect(fd, dlv_socket_address(&c->target.addr, c->target.port, &to), len) == 0)
+        (void)getsockname(fd, (struct sockaddr *)&from, &len);
+    if (fd >= 0)
+        (void)close(fd);
+    from.ss_family = v4 ? AF_INET : AF_INET6;
+    (void)uv_ip_name((const struct sockaddr *)&from, h->local, sizeof h->local);
+}
+
 /* RFC 8689 4.2.1: mail with REQUIRETLS is returned at once, which means nothing for other mail to this host. */
 static struct dlv_verdict as_heard(struct conn *c, struct dlv_verdict v)
 {
@@ -261,7 +283,7 @@ bool dlv_hop_tls_choose(struct conn *c, struct dlv_verdict *ret)
         c->security = dlv_hop_security_as(c->set, &h->base, h->choice.testing ? PR_TLS_VERIFIED : h->choice.mode, c->w->node->log);
         return true;
     }
-    h->local[0] = '\0';
+    find_local(c, h);
     h->counted = h->choice.fault == PR_TLSRPT_SUCCESS || (h->left_out & 1u << c->target.host) != 0;
     h->left_out |= 1u << c->target.host;
     count(c, h->choice.fault, PR_SLICE_LIT(""));
@@ -288,11 +310,10 @@ void dlv_hop_tls_begin(struct conn *c, bool again)
     if (h == NULL)
         return;
     h->counted = again;
-    h->local[0] = '\0';
-    if (c->source != NULL)
-        pr_addr_plain(dlv_addr_is_v4(&c->target.addr) ? &c->source->v4 : &c->source->v6, h->local);
-    else if (pr_stream_local(c->stream, &addr, &port))
+    if (c->source == NULL && pr_stream_local(c->stream, &addr, &port))
         pr_addr_plain(&addr, h->local);
+    else
+        find_local(c, h);
     if (c->core.for_ms == 0)
         dlv_lane_limit(&c->core, PUBLISHED_FOR_MS);
 }

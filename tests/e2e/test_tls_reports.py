@@ -70,6 +70,7 @@ def counts(reports, domain):
         assert p["summary"]["total-failure-session-count"] == sum(d["failed-session-count"] for d in p["failure-details"])
         found[p["policy"]["policy-type"], "success"] += p["summary"]["total-successful-session-count"]
         for d in p["failure-details"]:
+            assert d["sending-mta-ip"].startswith("127.")
             found[p["policy"]["policy-type"], d["result-type"]] += d["failed-session-count"]
     return dict(+found)
 
