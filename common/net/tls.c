@@ -195,6 +195,7 @@ static struct pr_slice asked_name(SSL *ssl)
 
 static size_t choose(const struct pr_tls_ctx *c, struct pr_slice name)
 {
+    name.len -= name.len > 0 && name.ptr[name.len - 1] == '.'; /* RFC 6066 3 forbids the dot, but some clients send it */
     for (size_t i = 0; name.len > 0 && i < c->n_ssl_ctxs; i++)
         if (X509_check_host(SSL_CTX_get0_certificate(c->ssl_ctxs[i]), name.ptr, name.len, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS,
                             NULL) == 1)

@@ -50,6 +50,7 @@ def test_server_name_chooses(box):
     few = int(box.config["ingress"]["listeners"][1]["address"].rsplit(":", 1)[1])
     assert shown(box.listen_port, "two.example") == "two.example"
     assert shown(box.listen_port, "TWO.example") == "two.example"
+    assert shown(box.listen_port, "two.example.") == "two.example"
     assert shown(box.listen_port, "three.example") == "three.example"
     assert shown(box.listen_port, "other.example") == "one.example"
     assert shown(box.listen_port) == "one.example"
