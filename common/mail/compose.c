@@ -1,6 +1,8 @@
 #include "common/mail/compose.h"
 
 #include "common/base/alloc.h"
+#include "common/base/text.h"
+#include "common/mail/dot.h"
 #include "common/mail/header.h"
 #include "common/mail/mime.h"
 #include "common/mail/text.h"
@@ -41,6 +43,24 @@ static void add_header(const struct pr_mail_compose *c, struct pr_buf *out)
     pr_buf_str(out, "MIME-Version: 1.0\r\n");
 }
 
+static bool is_type(struct pr_slice type, const char *name)
+{
+    struct pr_slice parameters;
+    return pr_slice_ieq_str(pr_slice_trim(pr_slice_cut(type, ';', &parameters)), name);
+}
+
+/* RFC 2046 5.2.1 forbids base64 for it; RFC 6532 3.7 allows that for message/global. */
+bool pr_mail_attached_as_is(const struct mail_attachment *a) { return is_type(a->type, "message/rfc822"); }
+
+bool pr_mail_attachment_fits(const struct mail_attachment *a)
+{
+    struct pr_slice rest = a->content, line;
+    while (pr_mail_attached_as_is(a) && pr_text_line(&rest, &line))
+        if (line.len > MAIL_LINE_MAX || pr_slice_find(line, '\0') != SIZE_MAX)
+            return false;
+    return true;
+}
+
 bool pr_mail_type_valid(struct pr_slice type)
 {
     enum { TYPE_MAX = 200 };
@@ -49,7 +69,8 @@ bool pr_mail_type_valid(struct pr_slice type)
         if (type.ptr[i] < ' ' || type.ptr[i] > '~')
             return false;
     return slash != SIZE_MAX && slash > 0 && slash + 1 < type.len && type.len <= TYPE_MAX && type.ptr[0] != ' ' &&
-           !pr_slice_istarts(type, PR_SLICE_LIT("multipart/")) && !pr_slice_istarts(type, PR_SLICE_LIT("message/"));
+           !pr_slice_istarts(type, PR_SLICE_LIT("multipart/")) &&
+           (!pr_slice_istarts(type, PR_SLICE_LIT("message/")) || is_type(type, "message/rfc822") || is_type(type, "message/global"));
 }
 
 bool pr_mail_field_free(struct pr_slice name)
@@ -65,14 +86,21 @@ bool pr_mail_field_free(struct pr_slice name)
 
 /* ---- parts ---- */
 
-/* "=_" cannot occur in an encoded body: quoted-printable has hexadecimal digits after =, and base64 has no underscore. */
+/* "=_" cannot occur in an encoded body: quoted-printable has hexadecimal digits after =, and base64 has no underscore. An
+ * attached message was written before the id was made. */
 static void boundary(const struct pr_mail_compose *c, const char *level, struct pr_buf *out)
 {
     pr_buf_printf(out, "=_%s_%.*s", level, (int)PR_MIN(c->id.len, (size_t)40), c->id.ptr);
 }
 
+static bool is_8bit(const struct mail_attachment *a) { return pr_mail_attached_as_is(a) && !pr_is_ascii(a->content); }
+
 static void open_multipart(const struct pr_mail_compose *c, const char *kind, struct pr_buf *out)
 {
+    bool eight = false;
+    for (size_t i = 0; i < c->n_attachments && strcmp(kind, "alternative") != 0; i++)
+        eight = eight || is_8bit(&c->attachments[i]);
+    pr_buf_str(out, eight ? "Content-Transfer-Encoding: 8bit\r\n" : "");
     pr_buf_printf(out, "Content-Type: multipart/%s;\r\n\tboundary=\"", kind);
     boundary(c, kind, out);
     pr_buf_str(out, "\"\r\n\r\n");
@@ -103,7 +131,8 @@ static void add_attachment(const struct mail_attachment *a, struct pr_buf *out)
     bool shown = a->content_id.len > 0;
     pr_buf_str(out, "Content-Type: ");
     pr_buf_add(out, a->type.len > 0 ? a->type : PR_SLICE_LIT("application/octet-stream"));
-    pr_buf_str(out, "\r\nContent-Transfer-Encoding: base64\r\nContent-Disposition: ");
+    pr_buf_printf(out, "\r\nContent-Transfer-Encoding: %s\r\nContent-Disposition: ",
+                  !pr_mail_attached_as_is(a) ? "base64" : is_8bit(a) ? "8bit" : "7bit");
     pr_buf_str(out, shown ? "inline" : "attachment");
     if (a->filename.len > 0)
         pr_mail_parameter("filename", a->filename, out);
@@ -114,7 +143,15 @@ static void add_attachment(const struct mail_attachment *a, struct pr_buf *out)
         pr_buf_str(out, ">\r\n");
     }
     pr_buf_str(out, "\r\n");
-    pr_mail_base64_lines(a->content, out);
+    if (!pr_mail_attached_as_is(a)) {
+        pr_mail_base64_lines(a->content, out);
+        return;
+    }
+    for (struct pr_slice rest = a->content, line; pr_text_line(&rest, &line);) {
+        pr_buf_add(out, line);
+        pr_buf_str(out, "\r\n");
+    }
+    pr_buf_str(out, "\r\n"); /* this one belongs to the boundary */
 }
 
 /* Counts the attachments of one kind; with out it also writes their parts. */

@@ -2,7 +2,8 @@
  *
  *   mixed( related( alternative(text, html), inline...), attachments... ), levels with only one member are left out
  *
- * For any input the result is ASCII with CRLF line ends and lines of legal length, and no value can add a header field.
+ * For any input the result has CRLF line ends and lines of legal length, and no value can add a header field. It is ASCII
+ * unless an attached message is not.
  * Pure: the same input gives the same bytes. Borrows all input until return. Thread: any. */
 #ifndef PR_MAIL_COMPOSE_H
 #define PR_MAIL_COMPOSE_H
@@ -26,7 +27,7 @@ struct mail_attachment {
     struct pr_slice filename;   /* or empty */
     struct pr_slice type;       /* pr_mail_type_valid; empty: application/octet-stream */
     struct pr_slice content_id; /* without <>; not empty: the part is shown inside the HTML */
-    struct pr_slice content;
+    struct pr_slice content;    /* pr_mail_attachment_fits */
 };
 
 struct mail_extra {
@@ -50,6 +51,10 @@ void pr_mail_compose(const struct pr_mail_compose *c, struct pr_buf *out);
 
 /* type/subtype, perhaps with parameters, of printable ASCII. */
 bool pr_mail_type_valid(struct pr_slice type);
+/* Is it a message, which travels without an encoding? */
+bool pr_mail_attached_as_is(const struct mail_attachment *a);
+/* False for such a message with a NUL or a line that is too long for SMTP. */
+bool pr_mail_attachment_fits(const struct mail_attachment *a);
 /* True for a valid name of a field that the caller may add; false for the fields that this module writes. */
 bool pr_mail_field_free(struct pr_slice name);
 

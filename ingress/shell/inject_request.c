@@ -224,7 +224,7 @@ static bool read_attachment(struct inject_request *r, const json_t *o, struct ma
         !ing_inject_get_text(r, o, "content", &content))
         return false;
     if (a->type.len > 0 && !pr_mail_type_valid(a->type))
-        return ing_inject_fail(r, 422, "attachments: type is like application/pdf, and neither message/ nor multipart/");
+        return ing_inject_fail(r, 422, "attachments: type is like application/pdf or message/rfc822; multipart/ and other message/ types cannot be attached");
     if (!content_id_valid(a->content_id))
         return ing_inject_fail(r, 422, "attachments: content_id is made of letters, digits and ._-@+$");
     if (content.ptr == NULL || !decode_content(content, &octets)) {
@@ -233,7 +233,8 @@ static bool read_attachment(struct inject_request *r, const json_t *o, struct ma
     }
     a->content = pr_arena_dup(&r->arena, pr_buf_slice(&octets));
     pr_buf_fini(&octets);
-    return true;
+    return pr_mail_attachment_fits(a) ||
+           ing_inject_fail(r, 422, "attachments: the message has a NUL or a line above 998 octets: attach it as application/octet-stream");
 }
 
 static bool read_attachments(struct inject_request *r, const json_t *o)

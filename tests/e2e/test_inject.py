@@ -160,6 +160,16 @@ def test_many(api):
         assert m.get_body(("html",)).get_content().strip() == f"<b>{name.replace('&', '&amp;')}</b>hi <3"
 
 
+@pytest.mark.parametrize("text,encoding", [("plain", "7bit"), ("grüße", "8bit")])
+def test_an_attached_message_is_not_encoded(api, fresh, text, encoding):
+    inner = f"Subject: question\nContent-Type: text/plain; charset=utf-8\nContent-Transfer-Encoding: 8bit\n\n.\n{text}".encode()
+    api.ok(simple(fresh, attachments=[{"type": "message/rfc822", "filename": "a.eml", "content": base64.b64encode(inner).decode()}]))
+    content = api.box.sink.one(fresh).content
+    part, = email.message_from_bytes(content, policy=email.policy.default).iter_attachments()
+    assert (part["Content-Transfer-Encoding"], part.get_content()["Subject"]) == (encoding, "question")
+    assert inner.replace(b"\n", b"\r\n") + b"\r\n\r\n--" in content
+
+
 def test_reports(api, mx):
     """Wishes for reports as in RFC 3461; a report names an alias as the sender knows it."""
     host = mx(api.box, extensions=("PIPELINING", "8BITMIME"))

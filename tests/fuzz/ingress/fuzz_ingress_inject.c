@@ -72,7 +72,10 @@ static void render_all(struct inject_request *r)
         pr_assert(complete || !made);
         check_addresses(r, &r->messages[i]);
         if (made) {
-            check_lines(pr_buf_slice(&out), r->raw.ptr == NULL, r->raw.ptr == NULL && !r->utf8);
+            bool ascii = r->raw.ptr == NULL && !r->utf8;
+            for (size_t k = 0; k < r->compose.n_attachments; k++)
+                ascii = ascii && !pr_mail_attached_as_is(&r->compose.attachments[k]);
+            check_lines(pr_buf_slice(&out), r->raw.ptr == NULL, ascii);
             if (r->raw.ptr == NULL)
                 check_header(r, pr_buf_slice(&out));
         }

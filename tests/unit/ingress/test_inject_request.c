@@ -193,7 +193,8 @@ static const struct {
     {"'to':'a@b.test','attachments':[{'content':'data:image/png;base64,QQ'}]", "\r\nQQ==\r\n"},
     {"'to':'a@b.test','attachments':[{'content':'QQQQQ'}]", "content is not base64"},
     {"'to':'a@b.test','attachments':[{'content':'QQ!='}]", "content is not base64"},
-    {"'to':'a@b.test','attachments':[{'content':'','type':'message/rfc822'}]", "neither message/"},
+    {"'to':'a@b.test','attachments':[{'content':'','type':'message/partial'}]", "other message/ types"},
+    {"'to':'a@b.test','attachments':[{'content':'YQBi','type':'message/rfc822'}]", "has a NUL"},
 };
 
 static void test_members(void **state)
