@@ -13,6 +13,19 @@ const char *const cli_column_names[CLI_COLUMN_NR] = {"address", "tenant", "list"
 
 static bool has(struct pr_slice s, char c) { return pr_slice_find(s, c) != SIZE_MAX; }
 
+static bool is_remark(struct pr_slice line)
+{
+    return pr_slice_starts(line, PR_SLICE_LIT("#")) || pr_slice_starts(line, PR_SLICE_LIT("// ")) || pr_slice_starts(line, PR_SLICE_LIT("```"));
+}
+
+/* Without the empty lines and comments at its beginning. */
+static struct pr_slice past_remarks(struct pr_slice text)
+{
+    for (struct pr_slice line, rest = text; pr_text_line(&rest, &line) && ((line = pr_text_trim(line)).len == 0 || is_remark(line));)
+        text = rest;
+    return text;
+}
+
 /* ---- one record ---- */
 
 static struct pr_slice bare(struct pr_slice field)
@@ -138,7 +151,10 @@ static bool next_json(struct cli_address_list *l)
         json_error_t error;
         while (rest.len > 0 && ((unsigned char)rest.ptr[0] <= ' ' || rest.ptr[0] == ',' || rest.ptr[0] == ']'))
             rest = pr_slice_from(rest, 1);
-        skip_to(l, rest);
+        bool remark = is_remark(rest);
+        skip_to(l, remark ? past_remarks(rest) : rest);
+        if (remark)
+            continue;
         if (rest.len == 0)
             return false;
         json_decref(l->entries);
@@ -175,10 +191,10 @@ static struct pr_slice next_of_line(struct pr_slice *s)
 static bool is_one_line(struct pr_slice text)
 {
     size_t n = 0;
-    while (text.len > 0 && (text.ptr[text.len - 1] == '\n' || text.ptr[text.len - 1] == '\r'))
-        text.len--;
-    if (has(text, '\n') || has(text, '\r') || pr_slice_starts(text, PR_SLICE_LIT("#")))
+    struct pr_slice line;
+    if (!pr_text_line(&text, &line) || past_remarks(text).len > 0)
         return false;
+    text = pr_text_trim(line);
     for (; text.len > 0; n++)
         if (!is_address(next_of_line(&text)))
             return false;
@@ -257,7 +273,7 @@ static void read_header(struct cli_address_list *l, struct pr_slice line, char s
 static bool is_comment(const struct cli_address_list *l, struct pr_slice text)
 {
     bool numbered = l->separator[0] != '\0' && l->holds[0] < CLI_HOLDS_ADDRESS && text.len > 1 && pr_is_digit(text.ptr[1]);
-    return text.ptr[0] == '#' && !numbered;
+    return is_remark(text) && !numbered;
 }
 
 static bool next_csv(struct cli_address_list *l)
@@ -272,7 +288,7 @@ static bool next_csv(struct cli_address_list *l)
             (!l->begun && pr_slice_istarts(text, PR_SLICE_LIT("sep=")))) {
             l->rest = rest;
             l->lines++;
-            l->fault = title && text.len > 0 && text.ptr[0] != '#' && has(text, '@') ? "an address above the header row is not read" : NULL;
+            l->fault = title && text.len > 0 && !is_remark(text) && has(text, '@') ? "an address above the header row is not read" : NULL;
             if (l->fault != NULL)
                 return true;
             continue;
@@ -306,11 +322,12 @@ static bool next_csv(struct cli_address_list *l)
 void cli_address_list_init(struct cli_address_list *l, struct pr_slice text)
 {
     *l = (struct cli_address_list){.rest = text};
-    l->form = cli_json_begins(text) ? CLI_LIST_JSON : is_one_line(text) ? CLI_LIST_ONE_LINE : CLI_LIST_CSV;
+    struct pr_slice start = past_remarks(text);
+    l->form = cli_json_begins(start) ? CLI_LIST_JSON : is_one_line(start) ? CLI_LIST_ONE_LINE : CLI_LIST_CSV;
     if (l->form == CLI_LIST_CSV)
         l->titles = count_titles(text, &l->record);
-    else if (l->form == CLI_LIST_ONE_LINE)
-        (void)pr_text_line(&text, &l->rest);
+    else if (l->form == CLI_LIST_ONE_LINE && pr_text_line(&start, &l->rest))
+        l->rest = pr_text_trim(l->rest);
 }
 
 void cli_address_list_fini(struct cli_address_list *l)

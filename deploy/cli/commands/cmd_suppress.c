@@ -265,6 +265,8 @@ int cli_cmd_suppress_import(struct cli *c)
         else if (x.bad++ < BAD_LINES_SHOWN)
             cli_note("%s:%zu: %s", c->args[0], l.line, l.fault);
     }
+    if (code == CLI_OK && x.bad + x.changed + json_array_size(x.addresses) == 0)
+        cli_note("%s has no addresses", c->args[0]);
     if (x.bad > BAD_LINES_SHOWN)
         cli_note("%llu lines in all were passed over", (unsigned long long)x.bad);
     cli_address_list_fini(&l);

@@ -78,13 +78,14 @@ static void test_only_the_recipient_is_taken(void **state)
     CHECK("s@x.example,a@x.example\ns@x.example,b@x.example\n", "!1 !2 ");
     CHECK("Account,s@x.example\n\nName, first|E-Mail\nDoe, J|a@x.example\nName, first|E-Mail\n", "!1 a@x.example ");
     CHECK("email\nA <a@x.example> B <b@x.example>\n", "!2 ");
-    CHECK("Doe, J <j@x.example>; a@x.example, b@x.example;\r\n", "j@x.example a@x.example b@x.example ");
+    CHECK("Doe, J <j@x.example>; a@x.example, b@x.example;\r\n \r\n", "j@x.example a@x.example b@x.example ");
 }
 
 static void test_json(void **state)
 {
     (void)state;
     CHECK("[]", "");
+    CHECK("// saved in May\n```json\n[\"a@x.example\"]\n```\n", "a@x.example ");
     CHECK("[\"a@x.example\", 7, \"b@x.example\"]", "a@x.example b@x.example !1 ");
     CHECK("{\"email\": \"owner@x.example\",\n \"items\": [{\"from\": \"s@x.example\", \"EmailAddress\": \"a@x.example\", \"Reason\": \"COMPLAINT\"}]}",
           "a@x.example|COMPLAINT~complaint ");
