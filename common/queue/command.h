@@ -154,6 +154,7 @@ struct cmd_result {
     bool for_events; /* the entry has the rest; from WIRE_LEVEL_EVENTS on */
     struct pr_slice source, local, tls;
     enum mail_stage stage;
+    struct pr_slice pool; /* of the flow for recipients that are still pending; empty: as before. From WIRE_LEVEL_ISOLATION on */
 };
 
 enum cmd_report_kind {

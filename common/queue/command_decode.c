@@ -152,6 +152,15 @@ static int get_rcpt_result(struct pr_slice *in, struct cmd_rcpt_result *x)
     return get_str(in, CMD_TEXT_MAX, &x->diagnostic);
 }
 
+static int get_result_pool(struct pr_slice *in, struct cmd_result *r)
+{
+    uint8_t for_events;
+    PR_TRY(pr_get_u8(in, &for_events));
+    PR_TRY(get_str(in, CMD_NAME_MAX, &r->pool));
+    r->for_events = for_events != 0;
+    return for_events <= 1 && r->pool.len > 0 ? 0 : PR_EPARSE;
+}
+
 static int get_result(struct pr_slice *in, struct pr_arena *arena, struct cmd_result *r)
 {
     enum { RCPT_MIN = 2 + 1 + 2 + 2 + 2 };
@@ -178,6 +187,8 @@ static int get_result(struct pr_slice *in, struct pr_arena *arena, struct cmd_re
     PR_TRY(get_str(in, CMD_NAME_MAX, &r->tls));
     PR_TRY(pr_get_u8(in, &stage));
     r->stage = (enum mail_stage)stage;
+    if (in->len > 0)
+        PR_TRY(get_result_pool(in, r));
     return stage < MAIL_STAGE_NR ? 0 : PR_EPARSE;
 }
 

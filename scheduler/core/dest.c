@@ -12,7 +12,7 @@
 #include "scheduler/core/internal.h"
 #include "scheduler/core/path_key.h"
 
-enum { TENANT_MASK = 0x3fffffff }; /* the bits of a queue's key that hold the tenant's number */
+enum { TENANT_MASK = 0x1fffffff }; /* the bits of a queue's key that hold the tenant's number */
 
 struct dest *sched_dest_find(const struct sched *s, struct pr_slice destination, struct pr_slice pool)
 {
@@ -71,8 +71,6 @@ struct dest *sched_dest_open(struct sched *s, struct pr_slice destination, struc
     d->group = group_of(s, d->ref.destination);
     for (int c = 0; c < MAIL_CLASS_NR; c++)
         pr_list_init(&d->classes[c].queues);
-    d->tickets = s->tickets == NULL ? NULL : s->tickets(s->data, &d->ref);
-    pr_list_init(&d->ticketless);
     pr_list_init(&d->credits);
     pr_list_init(&d->dirty);
     pr_list_init(&d->quiet);
@@ -95,7 +93,6 @@ void sched_dest_destroy(struct sched *s, struct dest *d)
     pr_list_remove(&d->quiet);
     pr_list_remove(&d->idle);
     pr_list_remove(&d->waiting);
-    pr_list_remove(&d->ticketless);
     pr_timerq_cancel(&s->mono, &d->brake);
     s->dests[d->ref.id] = NULL;
     s->free_ids[s->n_dests - s->live_dests--] = d->ref.id;
@@ -120,15 +117,16 @@ void sched_dest_release(struct sched *s, struct dest *d)
         sched_dest_touch(s, d);
 }
 
-struct queue *sched_queue_get(struct sched *s, struct dest *d, enum mail_class class_, struct tenant *t, uint32_t weight)
+struct queue *sched_queue_get(struct sched *s, struct dest *d, enum mail_class class_, struct tenant *t, uint32_t weight, bool counted)
 {
-    uint64_t key = (uint64_t)d->ref.id << 32 | (uint64_t)class_ << 30 | (t->id & TENANT_MASK);
+    uint64_t key = (uint64_t)d->ref.id << 32 | (uint64_t)class_ << 30 | (uint64_t)counted << 29 | (t->id & TENANT_MASK);
     struct queue *q = pr_map_get(&s->queues, key);
     if (q == NULL) {
         q = pr_new(struct queue);
         q->dest = d;
         q->tenant = t;
         q->class_ = (uint8_t)class_;
+        q->counted = counted;
         q->map_key = key;
         pr_list_init(&q->link);
         pr_list_init(&q->parked_link);

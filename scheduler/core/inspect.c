@@ -98,16 +98,16 @@ static void describe(const struct sched *s, const struct dest *d, struct sched_d
             ret->stopped += left;
             continue;
         }
-        struct pr_slice tenant;
-        bool everywhere;
-        if (sched_quota_waits(f->queue, &tenant, &everywhere)) {
+        struct quota_wait wait;
+        if (sched_quota_waits(s, f->queue, &wait)) {
             uint64_t waits = left + f->ring_n;
             if (waits > limited) {
-                ret->limited_tenant = tenant;
-                ret->limited_everywhere = everywhere;
+                ret->limited_tenant = wait.tenant;
+                ret->limited_everywhere = wait.everywhere;
             }
             limited = PR_MAX(limited, waits);
             ret->limited += waits;
+            ret->unanswered += wait.unanswered ? waits : 0;
         }
         ret->later += sched_dues_later(&f->dues, s->now.wall);
         if (f->in_heap && f->heap_due < due)
@@ -254,7 +254,6 @@ static void check_dest(const struct dest *d)
     pr_assert(avail == d->avail && ready == d->ready && rows == d->rows);
     pr_assert(flows == d->n_flows && in_heap == heaps);
     pr_assert(pr_list_linked(&d->idle) == (ready > 0 && avail == 0));
-    pr_assert(d->tickets != NULL || !pr_list_linked(&d->ticketless));
 }
 
 static void check_lane(const struct sched *s, const struct lane *l, struct sums *sums)
@@ -299,7 +298,7 @@ static void check_backlog(const struct sched *s)
         of_flows += f->backlog;
     it = 0;
     for (const struct queue *q; (q = pr_map_next(&s->queues, &it, NULL)) != NULL;) {
-        pr_assert(q->purse[0] != NULL || q->told == q->backlog);
+        pr_assert(q->wallet != NULL || q->told == q->backlog);
         of_queues += q->backlog;
         told += q->told;
     }

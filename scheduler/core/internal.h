@@ -56,15 +56,15 @@ struct job {
     struct lane *lane;      /* the lane that got it; NULL in the ring */
     struct dest *dest;      /* whose capacity it uses while active or held */
     struct credit *credit;  /* returned if the job is not sent */
+    struct wallet *wallet;  /* the quotas in which it counts as on its way; NULL: none */
     uint32_t n_rcpts;
     uint32_t attempt;
     uint32_t connection;    /* lane's connection id when it was issued */
-    bool paid;              /* its attempt has a ticket (tickets.c) */
     uint8_t state;          /* enum sched_where */
     uint8_t losses;
     bool forced : 1;        /* started by a flush: its due time may be in the future */
-    bool ticket : 1;        /* it has used one of its tenant's quotas (tenant_quota.c) */
-    bool unsent : 1, deferred : 1; /* how its attempt ended */
+    bool ticket : 1;        /* it has used a ticket of each of them (quota_purse.c) */
+    bool unsent : 1, unheard : 1, deferred : 1; /* how its attempt ended */
 };
 
 struct flush {
@@ -124,9 +124,10 @@ struct queue {
     uint32_t n_flows;
     uint16_t want;            /* tickets, while it is parked */
     uint8_t class_;
+    bool counted;             /* see sched_flow_counted */
     uint32_t told;            /* the part of the backlog that counts for the destination */
     uint64_t backlog;         /* of its flows */
-    struct purse *purse[2];   /* quotas of its tenant here and everywhere, the present ones first */
+    struct wallet *wallet;    /* its quotas; NULL: none */
     struct purse *parked_at;  /* the one that has no ticket; then `link` is in its list */
     struct pr_list parked_link;
 };
@@ -161,8 +162,6 @@ struct dest {
     uint64_t vtime;
     struct pr_list credits;  /* those with jobs available */
     uint64_t avail;
-    struct sched_tickets *tickets; /* NULL: it needs none */
-    struct pr_list ticketless;
     uint32_t active;         /* proposed, issuing, in flight */
     uint32_t held;
     uint32_t n_flows;
@@ -206,27 +205,9 @@ struct lane {
     struct pr_list jobs; /* proposed, issuing, in flight, committing */
     struct pr_list held;
     pr_mono hold_until;  /* end of the hold time of `held` */
+    pr_mono tickets_until; /* until then `held` counts in quotas */
     struct pr_list credits;
     struct pr_map past;  /* credit used on this connection at destinations forgotten since: hash of the name -> jobs + 1 */
-};
-
-/* What this shard has told the keeper of some quotas, the leader of a shard, and heard from it. */
-struct quota_session {
-    uint64_t epoch, session; /* 0: none yet */
-    uint64_t sent, got;      /* frames */
-    bool list;               /* a new session is due */
-    pr_mono beat_at, heard;
-    size_t n_purses;
-    struct pr_list dirty;
-    uint64_t *gone; /* serials */
-    size_t n_gone, cap_gone;
-};
-struct quotas {
-    struct pr_map purses, by_serial;
-    struct quota_session *sessions; /* by shard */
-    bool active;                    /* there is something to say */
-    uint64_t serials, listings;
-    struct pr_list parked, spares;  /* queues that may have mail in memory; purses with unused tickets */
 };
 
 struct job_table {
@@ -240,7 +221,6 @@ struct job_table {
 struct sched {
     struct sched_config cfg;
     const struct sched_actions *act;
-    sched_tickets_fn tickets; /* NULL: no destination needs any */
     void *data;
     struct pr_now now;
     uint64_t term, attempt_seq;
@@ -257,7 +237,7 @@ struct sched {
     uint64_t tenant_ids;
     struct pr_map stops;   /* name -> struct tenant_stop */
     pr_mono stops_next;    /* when the first of them ends */
-    struct quotas quotas;
+    struct quotas *quotas; /* quota_purse.h */
     struct pr_map dest_names;
     struct group groups[SCHED_GROUPS_MAX];
     struct dues group_dues[SCHED_GROUPS_MAX];
@@ -357,7 +337,7 @@ struct dest *sched_dest_open(struct sched *s, struct pr_slice destination, struc
 /* Frees the destination at the end of the step if nothing refers to it. */
 void sched_dest_release(struct sched *s, struct dest *d);
 void sched_dest_destroy(struct sched *s, struct dest *d);
-struct queue *sched_queue_get(struct sched *s, struct dest *d, enum mail_class class_, struct tenant *turns, uint32_t weight);
+struct queue *sched_queue_get(struct sched *s, struct dest *d, enum mail_class class_, struct tenant *turns, uint32_t weight, bool counted);
 void sched_queue_release(struct sched *s, struct queue *q);
 void sched_dest_touch(struct sched *s, struct dest *d);
 void sched_dest_idle(struct sched *s, struct dest *d);
@@ -385,14 +365,6 @@ void sched_issue_prepare(struct sched *s, struct job *j, struct credit *c, enum 
 void sched_credit_give_back(struct sched *s, struct job *j);
 /* Returns the job to its flow as ready. */
 void sched_job_release(struct sched *s, struct job *j, bool lost);
-
-/* tickets.c */
-bool sched_tickets_may(const struct sched *s, const struct dest *d);
-/* It has mail and credit, but no ticket. */
-void sched_tickets_wait(struct dest *d);
-void sched_tickets_use(struct job *j);
-/* The host has heard nothing of the job's message. Call it before the job leaves its destination. */
-void sched_tickets_back(struct job *j);
 
 /* lane.c */
 struct lane *sched_lane_get(struct sched *s, uint64_t holder);
@@ -435,27 +407,34 @@ const struct tenant_stop *sched_tenant_stop_find(const struct sched *s, struct p
 void sched_tenant_stops_expire(struct sched *s);
 void sched_tenant_stops_fini(struct sched *s);
 
-/* tenant_quota.c */
+/* quota_purse.c */
 void sched_quotas_init(struct sched *s);
 void sched_quotas_fini(struct sched *s);
 void sched_quota_open(struct sched *s, struct queue *q);
 void sched_quota_close(struct sched *s, struct queue *q);
-/* It has a purse: may its next job go? False: it has left the ring, and comes back with a ticket. */
+/* It has a wallet: may its next job go? False: it has left the ring, and comes back with a ticket. */
 bool sched_quota_may(struct sched *s, struct queue *q);
 /* Takes it out of the list of a purse; the caller puts it where it belongs. */
 void sched_quota_unpark(struct sched *s, struct queue *q);
 /* Drops ready jobs of a parked queue. False: there is none. */
 bool sched_quota_evict(struct sched *s);
-/* A job begins or ends its way to this destination. */
-void sched_quota_job(struct sched *s, struct job *j, const struct dest *d, bool begins);
+/* The job has got a destination; one with a wallet is no longer on its way. */
+void sched_quota_job_begins(struct sched *s, struct job *j);
+void sched_quota_job_ends(struct sched *s, struct job *j);
+/* The lane has been silent for so long that its held jobs are no longer on their way. */
+void sched_quota_lane_lost(struct sched *s, struct lane *l);
 /* Counts the queue's backlog at its destination, as far as it can go. */
 void sched_queue_tell(struct sched *s, struct queue *q);
 /* flow.c: to the end of the ring of its class. */
 void sched_queue_join(struct queue *q);
 /* Each of its messages needs a connection of its own, because there may be only so many at a time. */
 bool sched_quota_alone(const struct queue *q);
-/* False: it does not wait for a quota. */
-bool sched_quota_waits(const struct queue *q, struct pr_slice *ret_tenant, bool *ret_everywhere);
+struct quota_wait {
+    struct pr_slice tenant;
+    bool everywhere, unanswered;
+};
+/* False: it does not wait for a quota of its tenant. */
+bool sched_quota_waits(const struct sched *s, const struct queue *q, struct quota_wait *ret);
 void sched_quotas_check(const struct sched *s);
 
 /* sched.c */

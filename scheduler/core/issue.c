@@ -14,7 +14,6 @@ void sched_issue_prepare(struct sched *s, struct job *j, struct credit *c, enum 
     j->connection = c->lane->connection;
     j->credit = c;
     sched_job_move(s, j, state, c->lane);
-    sched_tickets_use(j);
     c->issued++;
     sched_credit_update(s, c);
     s->n_issued++;
@@ -23,7 +22,7 @@ void sched_issue_prepare(struct sched *s, struct job *j, struct credit *c, enum 
 void sched_credit_give_back(struct sched *s, struct job *j)
 {
     struct credit *c = j->credit;
-    sched_tickets_back(j);
+    j->unheard = true;
     if (c == NULL)
         return;
     j->credit = NULL;
@@ -36,8 +35,7 @@ void sched_job_release(struct sched *s, struct job *j, bool lost)
     struct sched_ref ref = {j->key.msg_id, j->key.group, j->attempt_id};
     struct flow *f = j->flow;
     s->n_released++;
-    if (!lost)
-        sched_tickets_back(j);
+    j->unheard = !lost;
     j->losses = (uint8_t)(j->losses + lost);
     s->act->free_lease(s->data, &ref);
     if (lost && j->losses >= s->cfg.poison_limit) {
@@ -105,9 +103,9 @@ int sched_propose(struct sched *s, struct pr_now now, const struct sched_row *ro
     struct dest *d = f == NULL ? NULL : f->queue->dest;
     struct job *j = NULL;
     /* A job that already waits goes first, whether because of its class, its tenant or its age. */
-    if (s->dispatching && d != NULL && f->tenant->stop == NULL && f->queue->purse[0] == NULL && d->backlog == 0 && row->key.due_ms <= now.wall.ms &&
+    if (s->dispatching && d != NULL && f->tenant->stop == NULL && f->queue->wallet == NULL && d->backlog == 0 && row->key.due_ms <= now.wall.ms &&
         row->key.due_ms < f->head_due && s->active < s->cfg.inflight_max && !sched_dest_braked(s, d) &&
-        sched_tickets_may(s, d) && sched_class_may_go(s, d, (enum mail_class)f->class_) && sched_job_find(s, row->key.msg_id, row->key.group) == NULL) {
+        sched_class_may_go(s, d, (enum mail_class)f->class_) && sched_job_find(s, row->key.msg_id, row->key.group) == NULL) {
         struct credit *c = sched_pick_credit(d, lane);
         j = c == NULL ? NULL : sched_job_new(s, f, row, false);
         if (j != NULL) {

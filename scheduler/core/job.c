@@ -164,8 +164,10 @@ static void enter(struct sched *s, struct job *j, enum sched_where to, struct la
     j->lane = lane;
     j->dest = job_active(to) || to == SCHED_HELD ? before != NULL ? before : j->flow->queue->dest : NULL;
     s->count[to]++;
-    if (pr_map_count(&s->quotas.purses) > 0 && (before == NULL) != (j->dest == NULL))
-        sched_quota_job(s, j, before == NULL ? j->dest : before, before == NULL);
+    if (j->wallet != NULL && j->dest == NULL)
+        sched_quota_job_ends(s, j);
+    else if (j->wallet == NULL && j->dest != NULL && (before == NULL || to == SCHED_INFLIGHT))
+        sched_quota_job_begins(s, j);
     switch (to) {
     case SCHED_READY:
         ring_insert(j->flow, j);

@@ -7,8 +7,16 @@
  *     the lane refuses jobs of older terms. With another boot id the process is gone; the results in its journal came
  *     first;
  *   - no inventory within the hold time: the job is ready then.
- * Leases found at takeover are held in the same way. */
+ * Leases found at takeover are held in the same way. In quotas a held job counts only as long as the gate counts its connection. */
 #include "scheduler/core/internal.h"
+
+enum { NOTICED_MS = 5000 }; /* a lane has been silent for so long when its connection counts as lost */
+
+static void hold(const struct sched *s, struct lane *l)
+{
+    l->hold_until = pr_mono_add(s->now.mono, s->cfg.hold_time_ms);
+    l->tickets_until = pr_mono_add(s->now.mono, QUOTA_LOAN_MS - NOTICED_MS);
+}
 
 struct lane *sched_lane_get(struct sched *s, uint64_t holder)
 {
@@ -17,7 +25,7 @@ struct lane *sched_lane_get(struct sched *s, uint64_t holder)
         return l;
     l = pr_new(struct lane);
     l->holder = holder;
-    l->hold_until = pr_mono_add(s->now.mono, s->cfg.hold_time_ms);
+    hold(s, l);
     pr_list_init(&l->jobs);
     pr_list_init(&l->held);
     pr_list_init(&l->credits);
@@ -162,7 +170,7 @@ void sched_lane_disconnect(struct sched *s, struct lane *l)
     pr_map_fini(&l->past); /* the next connection counts from zero */
     (void)pr_map_del(&s->lanes_by_id, l->connection);
     l->connection = 0;
-    l->hold_until = pr_mono_add(s->now.mono, s->cfg.hold_time_ms);
+    hold(s, l);
 }
 
 void sched_lane_up(struct sched *s, struct pr_now now, uint32_t lane, uint64_t holder, uint64_t boot_id, uint32_t jobs_max)
@@ -250,6 +258,10 @@ void sched_lanes_expire(struct sched *s)
     struct pr_list *it, *tmp, *n;
     pr_list_foreach(it, tmp, &s->lanes) {
         struct lane *l = pr_list_entry(it, struct lane, link);
+        if (s->now.mono.ms >= l->tickets_until.ms && l->tickets_until.ms != 0) {
+            l->tickets_until.ms = 0;
+            sched_quota_lane_lost(s, l);
+        }
         if (s->now.mono.ms >= l->hold_until.ms)
             while ((n = pr_list_first(&l->held)) != NULL)
                 sched_job_release(s, pr_list_entry(n, struct job, link), true);

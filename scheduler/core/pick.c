@@ -5,7 +5,7 @@
  *   - A share of the destination's credit is reserved for transactional mail, if there is enough credit to share.
  *   - Deficit round robin: the first queue of the ring sends as long as its deficit covers the cost of its next job (by
  *     size); then it gets its quantum and goes to the end.
- *   - A queue without a ticket for its tenant's quota leaves the ring (tenant_quota.c).
+ *   - A queue without a ticket for one of its quotas leaves the ring (quota_purse.c).
  *   - After a failure, the destination is tried with a message of another kind, if there is one.
  *   - The job goes to the first lane that has credit for the destination and room; lanes take turns. */
 #include "scheduler/core/internal.h"
@@ -82,7 +82,7 @@ static struct job *pick_job(struct sched *s, struct dest_class *c, bool *ret_lat
 {
     while (!pr_list_empty(&c->queues)) {
         struct queue *q = pr_list_entry(c->queues.next, struct queue, link);
-        if (q->purse[0] != NULL && !sched_quota_may(s, q))
+        if (q->wallet != NULL && !sched_quota_may(s, q))
             continue;
         struct flow *f = queue_front(s, q, ret_later);
         if (*ret_later)
@@ -135,10 +135,6 @@ void sched_dispatch(struct sched *s, struct dest *d)
         struct dest_class *c = pick_class(s, d, &class_);
         if (c == NULL)
             return;
-        if (!sched_tickets_may(s, d)) {
-            sched_tickets_wait(d);
-            return;
-        }
         struct credit *credit = s->active < s->cfg.inflight_max ? sched_pick_credit(d, 0) : NULL;
         if (credit == NULL) {
             sched_dest_wait(d, &s->waiting);

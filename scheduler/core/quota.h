@@ -1,23 +1,18 @@
-/* quota.h - limits for the mail of one tenant, at a destination or everywhere, over all shards and deliverers.
+/* quota.h - limits that hold over all shards and deliverers: the connections, rate and quota of a tenant, and the warm-up
+ * budget of a new source, which is a quota whose amount comes from a calendar.
  *
- * A message of such a tenant needs a ticket while it is on its way. The tickets of a quota are kept by one shard's leader, the
- * *keeper*, and lent to the leaders of all shards, the *borrowers*, which ask for as many as they could use at once. What is lent and
- * on its way never exceeds the quota:
+ * A message needs a ticket of each quota that applies to it. The tickets of a quota are kept by one shard's leader, the
+ * *keeper*, and lent to the leaders of all shards, the *borrowers*. scheduler/DESIGN.md, section 11, explains the rules.
  *
- *   - A borrower states what it has in a listing, which begins a session; then it sends changes. Frames of a session are numbered. If
- *     one is lost, the other side notices by the next, and a new session begins.
- *   - A new keeper lends nothing before it has a listing of every shard. Its epoch is stored by a shard before that lists, so no later
- *     leader of the shard takes tickets from an earlier keeper.
- *   - Tickets belong to the shard. Its next leader has the leases of what is on its way, and lists that; unused ones are void, because
- *     the leader before it can commit nothing any more.
- *   - A rate makes tickets, one at a time. Those that are not used count as part of what may come at once.
- *   - A budget is for an hour or day of UTC. Its keeper has an upper bound of what was lent stored before it lends that, and the next
- *     keeper begins there. So that little is lost with a leader, only a small part is stored, and lent, ahead. A message counts when it
- *     has been delivered or refused for good.
+ *   - A borrower states what it has in a listing, which begins a session; then it sends changes. Frames of a session are
+ *     numbered. If one is lost, the other side notices by the next, and a new session begins.
+ *   - A shard stores a keeper's epoch before it lists, so none of its later leaders takes tickets from an earlier keeper.
+ *   - Tickets belong to the shard. Its next leader lists the leases that it finds; unused tickets are void.
  *
- * The borrower's side is part of the scheduler core (tenant_quota.c).
+ * The borrower's side is part of the scheduler core (quota_purse.c, quota_session.c).
  *
- * Owns: everything it allocates. Borrows: messages until the call returns. Thread: one. Errors: messages that do not fit are ignored. */
+ * Owns: everything it allocates. Borrows: messages until the call returns. Thread: one. Errors: messages that do not fit
+ * are ignored. */
 #ifndef PR_SCHEDULER_CORE_QUOTA_H
 #define PR_SCHEDULER_CORE_QUOTA_H
 
@@ -27,33 +22,52 @@
 
 #include "common/base/clock.h"
 #include "common/base/slice.h"
+#include "common/mail/envelope.h"
+#include "scheduler/core/warmup.h"
+
+enum {
+    QUOTA_USE_MS = 4000,       /* a ticket is used within this time of the borrower's last frame to the keeper, or not at all */
+    QUOTA_HANDOVER_MS = 15000, /* by then a replaced keeper has noticed it, and its tickets are void */
+    QUOTA_LOAN_MS = 90000,     /* what a silent shard or deliverer had on its way counts for this long */
+};
 
 struct sched_quota {
     uint32_t connections;             /* messages at a time; 0: any number */
     uint64_t rate_count, rate_per_ms; /* messages in a time; 0: any number */
     uint64_t budget, budget_ms;       /* messages in each period of UTC; 0: any number */
+    uint64_t reserve;                 /* the last so many of the budget are for transactional mail */
+    bool calendar;                    /* the keeper takes the budget of each day from a calendar */
 };
 
-/* A borrower's state. The numbers with "since" count from the listing on. */
+/* The state of a purse: the tickets of one quota for one class of a shard's mail. */
 struct quota_ask_item {
     struct pr_slice name;
     uint64_t serial; /* of this purse: one that is opened again has another */
     struct sched_quota limit;
+    enum mail_class class_;
     uint32_t busy, spare, want; /* messages on their way; unused tickets; tickets that it could use now */
-    uint64_t seen, back;        /* since: tickets received; tickets returned, because nothing was sent */
+    uint64_t seen, back;        /* totals: tickets received; tickets returned, because nothing was sent */
+    bool empty;                 /* it takes the budget for used up, and wants to hear when that changes */
     bool gone;                  /* it needs no more, and the rest is not stated */
 };
 struct quota_ask {
     uint32_t keeper; /* the shard whose leader is asked */
     uint64_t epoch;  /* its term; 0: not known, it should say */
     uint32_t shard;
-    uint64_t session; /* grows, also over leaders */
+    uint64_t session; /* the borrower's term << QUOTA_SESSION_BITS, plus a counter */
     uint64_t seq;     /* 1: the listing */
     const struct quota_ask_item *items;
     size_t n;
+    pr_mono sent;              /* by the borrower's clock; 0 from an older version */
+    struct pr_slice complaint; /* outside a session: why the day did not go well for the calendars that the items name */
 };
+enum { QUOTA_SESSION_BITS = 24 };
+
 struct quota_grant_item {
-    uint64_t serial, total; /* since: all tickets given to this purse */
+    uint64_t serial, total; /* all tickets given to this purse */
+    uint32_t use_ms;        /* they can be used for so long after `asked` */
+    bool empty;             /* the budget is used up for this class */
+    bool recall;            /* transactional mail waits for the tickets that it does not use */
 };
 struct quota_grant {
     uint32_t keeper;
@@ -62,6 +76,7 @@ struct quota_grant {
     uint64_t session, seq; /* seq 0: it asks for a listing */
     const struct quota_grant_item *items;
     size_t n;
+    pr_mono asked; /* `sent` of the latest ask; 0 from an older version */
 };
 
 /* Upper bound of what was lent of a budget in one period. */
@@ -69,22 +84,43 @@ struct quota_spent {
     struct pr_slice name;
     uint64_t budget_ms, period; /* number of the period since 1970 */
     uint64_t spent;
+    const struct warmup_record *warmup; /* the same with the state of its calendar; NULL: it has none */
+};
+struct quota_calendar {
+    const unsigned *days;
+    size_t n_days;
+    uint64_t first_day;
+    struct pr_slice trouble; /* why the day does not go well; empty: nothing is known */
 };
 struct quota_keeper_actions {
     void (*grant)(void *data, const struct quota_grant *grant);
-    /* Stores it in place of the last one with this name (spent 0: deletes that), then calls sched_quota_keeper_stored with the id. False:
-     * it cannot now. NULL: there are no budgets. */
+    /* Stores it in place of the last one with this name (spent 0 without a calendar: deletes that), then calls
+     * sched_quota_keeper_stored with the id, which is not 0. False: it cannot now. */
     bool (*store)(void *data, uint64_t id, const struct quota_spent *spent);
+    /* Stores upper bounds of what a shard may have, then calls sched_quota_keeper_bounds_stored. False: it cannot now. */
+    bool (*store_bounds)(void *data, uint32_t shard, struct pr_slice bounds);
+    /* False: the source is not new. */
+    bool (*calendar)(void *data, struct pr_slice name, struct quota_calendar *ret);
+    /* For the log: another day has begun, or this one did not go well (r->bad). */
+    void (*tell)(void *data, struct pr_slice name, const struct warmup_record *r, uint64_t budget);
 };
 
 struct quota_keeper;
-struct quota_keeper *sched_quota_keeper_new(uint32_t shard, uint64_t epoch, uint32_t n_shards, struct pr_now now,
+/* since: when the shard's leader took over. */
+struct quota_keeper *sched_quota_keeper_new(uint32_t shard, uint64_t epoch, uint32_t n_shards, pr_mono since,
                                             const struct quota_keeper_actions *actions, void *data);
 void sched_quota_keeper_free(struct quota_keeper *k);
-/* Call it for each stored row, before the first ask. */
+/* Call these for each stored row, before the first ask. A shard without stored bounds may have anything. */
 void sched_quota_keeper_spent(struct quota_keeper *k, const struct quota_spent *spent);
+void sched_quota_keeper_bounds(struct quota_keeper *k, uint32_t shard, struct pr_slice bounds);
+/* No keeper of an older version can follow, which would lend beyond stored bounds. From now on they are stored. */
+void sched_quota_keeper_record(struct quota_keeper *k);
 void sched_quota_keeper_stored(struct quota_keeper *k, struct pr_now now, uint64_t id, uint64_t period, uint64_t spent, bool ok);
-void sched_quota_keeper_ask(struct quota_keeper *k, struct pr_now now, const struct quota_ask *ask);
+void sched_quota_keeper_bounds_stored(struct quota_keeper *k, struct pr_now now, uint32_t shard, bool ok);
+/* True: it is the next frame of the shard's session, so grants should go back the way it came. */
+bool sched_quota_keeper_ask(struct quota_keeper *k, struct pr_now now, const struct quota_ask *ask);
+/* Calendars may have changed. */
+void sched_quota_keeper_look(struct quota_keeper *k, struct pr_now now);
 /* Sends what is due. Call it at the deadline, and after a batch of asks. */
 void sched_quota_keeper_tick(struct quota_keeper *k, struct pr_now now);
 pr_mono sched_quota_keeper_deadline(const struct quota_keeper *k);

@@ -42,8 +42,7 @@ int sched_result(struct sched *s, struct pr_now now, const struct sched_result *
     } else if (known && l != NULL) {
         struct flow *f = j->flow;
         struct dest *d = f->queue->dest;
-        if (result->unheard)
-            sched_tickets_back(j);
+        j->unheard = result->unheard;
         *ret_decision = (struct sched_decision){.current = true};
         decide(s, result, j->attempt + 1, ret_decision);
         j->deferred = result->pending_left || result->aborted;

@@ -97,6 +97,7 @@ static void state_fini(struct sched *s)
 {
     size_t it = 0;
     struct flow *f;
+    sched_quotas_fini(s);
     while ((f = pr_map_next(&s->flows, &it, NULL)) != NULL) {
         sched_flush_end(f);
         sched_dues_fini(&f->dues);
@@ -114,7 +115,6 @@ static void state_fini(struct sched *s)
     pr_map_fini(&s->lanes_by_id);
     free_values(&s->tenants);
     sched_tenant_stops_fini(s);
-    sched_quotas_fini(s);
     pr_map_fini(&s->dest_names);
     for (size_t i = 0; i < s->n_dests; i++) {
         if (s->dests[i] != NULL)
@@ -198,7 +198,24 @@ void sched_flow_added(struct sched *s, struct pr_now now, const struct sched_flo
     sched_step_begin(s, now);
     struct flow *f = sched_flow_new(s, spec);
     struct dest *d = sched_dest_open(s, spec->destination, spec->pool);
-    sched_flow_attach(s, f, sched_queue_get(s, d, spec->class_, f->tenant->turns, spec->weight));
+    sched_flow_attach(s, f, sched_queue_get(s, d, spec->class_, f->tenant->turns, spec->weight, false));
+    sched_step_end(s);
+}
+
+static void move(struct sched *s, struct flow *f, struct dest *d, bool counted)
+{
+    uint32_t weight = f->queue->weight;
+    sched_flow_detach(s, f);
+    sched_flow_attach(s, f, sched_queue_get(s, d, (enum mail_class)f->class_, f->tenant->turns, weight, counted));
+    sched_dispatch(s, d);
+}
+
+void sched_flow_counted(struct sched *s, struct pr_now now, uint32_t flow, bool counted)
+{
+    sched_step_begin(s, now);
+    struct flow *f = sched_flow_find(s, flow);
+    if (f != NULL && f->queue->counted != counted)
+        move(s, f, f->queue->dest, counted);
     sched_step_end(s);
 }
 
@@ -207,13 +224,8 @@ void sched_flow_moved(struct sched *s, struct pr_now now, uint32_t flow, struct 
 {
     sched_step_begin(s, now);
     struct flow *f = sched_flow_find(s, flow);
-    if (f != NULL && !(pr_slice_eq(f->queue->dest->ref.destination, destination) && pr_slice_eq(f->queue->dest->ref.pool, pool))) {
-        struct dest *d = sched_dest_open(s, destination, pool);
-        uint32_t weight = f->queue->weight;
-        sched_flow_detach(s, f);
-        sched_flow_attach(s, f, sched_queue_get(s, d, (enum mail_class)f->class_, f->tenant->turns, weight));
-        sched_dispatch(s, d);
-    }
+    if (f != NULL && !(pr_slice_eq(f->queue->dest->ref.destination, destination) && pr_slice_eq(f->queue->dest->ref.pool, pool)))
+        move(s, f, sched_dest_open(s, destination, pool), f->queue->counted);
     sched_step_end(s);
 }
 
@@ -357,6 +369,8 @@ pr_mono sched_deadline(const struct sched *s)
         const struct lane *l = pr_list_entry(it, struct lane, link);
         if (!pr_list_empty(&l->held))
             t = earlier(t, l->hold_until.ms);
+        if (!pr_list_empty(&l->held) && l->tickets_until.ms != 0)
+            t = earlier(t, l->tickets_until.ms);
     }
     if (!pr_list_empty(&s->blocked))
         t = earlier(t, pr_list_entry(s->blocked.next, struct credit, blocked_link)->blocked_until.ms);

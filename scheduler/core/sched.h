@@ -94,15 +94,6 @@ struct sched_dest_ref {
     struct pr_slice destination, pool; /* borrowed until the destination is forgotten */
 };
 
-/* Tickets for messages to some destinations. The shell owns it, and it stays valid until sched_stop. */
-struct sched_tickets {
-    uint64_t left, day;
-    pr_mono until;
-    /* private */
-    uint64_t from;          /* attempts up to this one had tickets of another day */
-    struct pr_list waiting; /* destinations */
-};
-
 struct sched_actions {
     /* Fills rows[limit] with the rows of a flow in key order, from the applied state (including leased rows). */
     void (*scan)(void *data, const struct sched_scan *scan, struct sched_row *rows, struct sched_scan_end *ret);
@@ -128,6 +119,8 @@ struct sched_actions {
     bool (*quota)(void *data, struct pr_slice tenant, struct pr_slice destination, struct sched_quota *ret);
     /* Sends it to the leader of shard ask->keeper; if its epoch is 0, to whoever may be that. */
     void (*quota_ask)(void *data, const struct quota_ask *ask);
+    /* Appends the name of the warm-up budget that mail to this destination needs. False: none. Called like `quota`. NULL: none. */
+    bool (*warmup)(void *data, const struct sched_dest_ref *dest, struct pr_buf *ret_name, uint32_t *ret_keeper);
 };
 
 /* ---- lifecycle ---- */
@@ -162,6 +155,8 @@ void sched_flow_added(struct sched *s, struct pr_now now, const struct sched_flo
 /* The route changed: same flow, other destination. */
 void sched_flow_moved(struct sched *s, struct pr_now now, uint32_t flow, struct pr_slice destination,
                       struct pr_slice pool);
+/* counted: the flow's mail has been counted in today's warm-up budget of its source, and needs no other ticket of it. */
+void sched_flow_counted(struct sched *s, struct pr_now now, uint32_t flow, bool counted);
 /* The lanes have not heard of this destination's backlog: reports it to them (again). */
 void sched_demand_repeat(struct sched *s, struct pr_now now, struct pr_slice destination, struct pr_slice pool);
 /* What a demand says besides its numbers; the action `demand` may call this. See wire_demand_item. */
@@ -257,22 +252,6 @@ void sched_result_done(struct sched *s, struct pr_now now, const struct sched_re
  * sched_result. False: the job is no longer in flight. */
 PR_MUST_USE bool sched_withdraw(struct sched *s, struct pr_now now, const struct sched_ref *ref);
 
-/* ---- tickets ---- */
-
-/* Sets the function that says what a message to this destination needs a ticket of; NULL: it needs none. It is called once for each destination,
- * and by sched_tickets_again, with the data of the actions. */
-typedef struct sched_tickets *(*sched_tickets_fn)(void *data, const struct sched_dest_ref *dest);
-void sched_tickets_by(struct sched *s, sched_tickets_fn fn);
-void sched_tickets_init(struct sched_tickets *t);
-/* Adds n tickets for this day; those of another one are void. Call it with 0 now and then, in case some came back. */
-void sched_tickets_give(struct sched *s, struct pr_now now, struct sched_tickets *t, uint32_t n, uint64_t day, pr_mono until);
-/* Returns the unused ones, which are void now. */
-uint32_t sched_tickets_take(struct sched_tickets *t);
-/* About how many messages wait for one; 0: none does. */
-uint32_t sched_tickets_wanted(const struct sched *s, const struct sched_tickets *t);
-/* Other destinations need tickets now. */
-void sched_tickets_again(struct sched *s, struct pr_now now);
-
 /* ---- operator ---- */
 
 /* Tries again now (destination empty: everything): one pass over the rows that were filed before now, whatever their
@@ -292,13 +271,17 @@ void sched_retry_row(struct sched *s, struct pr_now now, const struct sched_row 
 void sched_suspend_tenant(struct sched *s, struct pr_now now, struct pr_slice tenant, pr_mono until);
 void sched_resume_tenant(struct sched *s, struct pr_now now, struct pr_slice tenant);
 
-/* ---- quotas of tenants (quota.h) ---- */
+/* ---- quotas (quota.h) ---- */
 
 /* This epoch of a keeper, or a later one, is stored: no leader of this shard will listen to an earlier one. */
 void sched_quota_keeper_known(struct sched *s, struct pr_now now, uint32_t keeper, uint64_t epoch);
 void sched_quota_grant(struct sched *s, struct pr_now now, const struct quota_grant *grant);
-/* Call it after each batch of events, and once a second: asks for what is wanted, and gives back what is not. */
+/* Call it after each batch of events, and at its deadline: asks for what is wanted, and gives back what is not. */
 void sched_quotas_ask(struct sched *s, struct pr_now now);
+pr_mono sched_quotas_deadline(const struct sched *s);
+/* No ticket of this warm-up budget can be had for now, so such mail should use other sources. The number changes with any answer. */
+bool sched_quota_spent(const struct sched *s, struct pr_slice name, enum mail_class class_);
+uint64_t sched_quotas_moves(const struct sched *s);
 /* Other quotas apply. */
 void sched_quotas_configure(struct sched *s, struct pr_now now);
 
@@ -330,6 +313,7 @@ struct sched_dest_info {
     uint64_t later;        /* of rows: not due yet, and not stopped */
     uint64_t backlog;      /* what lanes are told of: due now, of long queues a part */
     uint64_t limited;      /* rows, due or not, that wait for a quota of their tenant; not in backlog */
+    uint64_t unanswered;   /* of limited: the keeper of the quota does not answer, so the limit may not be reached */
     struct pr_slice limited_tenant; /* the one with the most rows; borrowed until the next event */
     bool limited_everywhere;        /* its quota for all destinations */
     uint64_t stopped;      /* rows of suspended tenants and campaigns: included in rows, but in neither later, backlog nor next_due_ms */

@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 
-enum { VERSION = 1, PARTS = 16 /* a shard gets at most one of so many parts of its share */ };
+enum { VERSION = 1, OLD_GIFT = 16 /* older versions append so many octets for each shard; `lent` includes what they say */ };
 
 bool sched_warmup_turn(struct warmup_record *r, uint64_t first_day, pr_wall now)
 {
@@ -33,17 +33,6 @@ uint64_t sched_warmup_budget(const struct warmup_record *r, const unsigned *days
     return step == 0 ? 0 : step > n_days ? UINT64_MAX : days[step - 1];
 }
 
-uint32_t sched_warmup_lend(struct warmup_record *r, uint64_t budget, uint32_t want, uint32_t n_shards, pr_wall now)
-{
-    uint64_t left = budget > r->lent ? budget - r->lent : 0;
-    if (now.ms + warmup_rest_ms >= (r->day + 1) * warmup_day_ms)
-        return 0;
-    uint64_t most = PR_MIN(left, PR_MAX(left / n_shards / PARTS, (uint64_t)1));
-    uint32_t n = (uint32_t)PR_MIN((uint64_t)want, most);
-    r->lent += n;
-    return n;
-}
-
 bool sched_warmup_spoil(struct warmup_record *r, struct pr_slice why)
 {
     if (r->bad)
@@ -65,23 +54,6 @@ void sched_warmup_encode(const struct warmup_record *r, struct pr_buf *out)
     pr_buf_le64(out, r->repeated);
     pr_buf_char(out, r->bad);
     pr_buf_len16(out, pr_slice_str(r->why));
-    for (uint32_t i = 0; i < WARMUP_SHARDS_MAX; i++) {
-        if (r->gifts[i].n == 0)
-            continue;
-        pr_buf_le32(out, i);
-        pr_buf_le64(out, r->gifts[i].serial);
-        pr_buf_le32(out, r->gifts[i].n);
-    }
-}
-
-static bool get_gift(struct pr_slice *in, struct warmup_record *r)
-{
-    uint32_t shard, n;
-    uint64_t serial;
-    if (pr_get_le32(in, &shard) != 0 || shard >= WARMUP_SHARDS_MAX || pr_get_le64(in, &serial) != 0 || pr_get_le32(in, &n) != 0 || n == 0)
-        return false;
-    r->gifts[shard] = (struct warmup_gift){serial, n};
-    return true;
 }
 
 int sched_warmup_decode(struct pr_slice in, struct warmup_record *ret)
@@ -101,9 +73,8 @@ int sched_warmup_decode(struct pr_slice in, struct warmup_record *ret)
     r.bad = bad != 0;
     if (why.len > 0)
         memcpy(r.why, why.ptr, why.len);
-    while (in.len > 0)
-        if (!get_gift(&in, &r))
-            return PR_EPARSE;
+    if (in.len % OLD_GIFT != 0)
+        return PR_EPARSE;
     *ret = r;
     return 0;
 }

@@ -1,6 +1,5 @@
-/* warmup.h - the record of a budget: the messages that may leave from a new source on one day, for a provider, a destination or the rest
- * (common/conf/warmup.h). One shard's leader keeps it, and writes it to the shard's log before it gives away what it allows. So what
- * was given and lost counts as used, and no day has more than its budget, whoever dies.
+/* warmup.h - the stored record of a warm-up budget: the messages that may leave from a new source on one day, for a provider, a destination
+ * or the rest (common/conf/warmup.h), and how far its calendar is. The budget is lent like any quota (quota.h).
  *
  * Owns: the text `why`. Thread: any. Errors: PR_EPARSE, PR_EVERSION from decode. */
 #ifndef PR_SCHEDULER_CORE_WARMUP_H
@@ -14,9 +13,8 @@
 #include "common/base/clock.h"
 #include "common/base/err.h"
 
-enum { WARMUP_WHY_MAX = 300, WARMUP_SHARDS_MAX = 64 };
-/* Nothing is lent in the last moments of a day, so that no message leaves with a ticket of the day before. */
-static const uint64_t warmup_day_ms = 24ULL * 3600 * 1000, warmup_rest_ms = 10 * 1000;
+enum { WARMUP_WHY_MAX = 300 };
+static const uint64_t warmup_day_ms = 24ULL * 3600 * 1000;
 
 struct warmup_record {
     uint64_t first_day; /* of the calendar; another one begins anew */
@@ -25,11 +23,6 @@ struct warmup_record {
     uint64_t repeated;  /* days before that one which did not go well: each was followed by one with the same budget */
     bool bad;           /* a host complained on that day, or the source was suspended */
     char why[WARMUP_WHY_MAX + 1];
-    /* What each shard got last on that day, and for which question, so that a later keeper gives the same answer. */
-    struct warmup_gift {
-        uint64_t serial;
-        uint32_t n;
-    } gifts[WARMUP_SHARDS_MAX];
 };
 
 /* Another day has begun, or another calendar counts. False: neither. Another leader's clock may be behind by less than a day, which does not
@@ -39,8 +32,6 @@ bool sched_warmup_turn(struct warmup_record *r, uint64_t first_day, pr_wall now)
 uint64_t sched_warmup_step(const struct warmup_record *r);
 /* UINT64_MAX: the calendar is over. */
 uint64_t sched_warmup_budget(const struct warmup_record *r, const unsigned *days, size_t n_days);
-/* Adds to `lent` what a shard gets that wants so many, and returns it. It is a small part of what is left, because it may be lost. */
-uint32_t sched_warmup_lend(struct warmup_record *r, uint64_t budget, uint32_t want, uint32_t n_shards, pr_wall now);
 /* The day is not over, but it did not go well. False: that was known. */
 bool sched_warmup_spoil(struct warmup_record *r, struct pr_slice why);
 

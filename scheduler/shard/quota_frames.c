@@ -2,18 +2,20 @@
 
 #include "common/base/alloc.h"
 
-enum { VERSION = 1, ASK = 1, GRANT = 2, ASK_ITEM_MIN = 2 + 1 + 3 * 4 + 3 * 8 + 4 + 4 * 8, GRANT_ITEM = 16 };
+enum { OLD_VERSION = 1, VERSION = 2, ASK = 1, GRANT = 2, ASK_ITEM_MIN = 2 + 1 + 3 * 4 + 3 * 8 + 4 + 4 * 8, GRANT_ITEM_MIN = 16 };
 
 bool sched_is_quota_frame(struct pr_slice frame)
 {
-    return frame.len > 0 && frame.ptr[0] == QUOTA_FRAME_MARK;
+    return frame.len > 0 && (frame.ptr[0] == QUOTA_FRAME_MARK || frame.ptr[0] == QUOTA_OLD_WARMUP_MARK);
 }
 
-static void put_head(struct pr_buf *out, char type, const struct quota_ask *h)
+static void put_head(struct pr_buf *out, const struct quota_frame *f, const struct quota_ask *h)
 {
     pr_buf_char(out, QUOTA_FRAME_MARK);
-    pr_buf_char(out, VERSION);
-    pr_buf_char(out, type);
+    pr_buf_char(out, f->old ? OLD_VERSION : VERSION);
+    if (!f->old)
+        pr_buf_char(out, f->relayed);
+    pr_buf_char(out, f->asks ? ASK : GRANT);
     pr_buf_le32(out, h->keeper);
     pr_buf_le32(out, h->shard);
     pr_buf_le64(out, h->epoch);
@@ -22,73 +24,119 @@ static void put_head(struct pr_buf *out, char type, const struct quota_ask *h)
     pr_buf_le32(out, (uint32_t)h->n);
 }
 
-void sched_quota_ask_encode(const struct quota_ask *ask, struct pr_buf *out)
+static void put_ask_item(struct pr_buf *out, const struct quota_ask_item *it, bool old)
 {
-    put_head(out, ASK, ask);
-    for (size_t i = 0; i < ask->n; i++) {
-        const struct quota_ask_item *it = &ask->items[i];
-        pr_buf_len16(out, it->name);
-        pr_buf_char(out, it->gone);
-        pr_buf_le64(out, it->serial);
-        pr_buf_le32(out, it->busy);
-        pr_buf_le32(out, it->spare);
-        pr_buf_le32(out, it->want);
-        pr_buf_le64(out, it->seen);
-        pr_buf_le64(out, it->back);
-        pr_buf_le32(out, it->limit.connections);
-        pr_buf_le64(out, it->limit.rate_count);
-        pr_buf_le64(out, it->limit.rate_per_ms);
-        pr_buf_le64(out, it->limit.budget);
-        pr_buf_le64(out, it->limit.budget_ms);
-    }
+    pr_buf_len16(out, it->name);
+    pr_buf_char(out, it->gone);
+    pr_buf_le64(out, it->serial);
+    pr_buf_le32(out, it->busy);
+    pr_buf_le32(out, it->spare);
+    pr_buf_le32(out, it->want);
+    pr_buf_le64(out, it->seen);
+    pr_buf_le64(out, it->back);
+    pr_buf_le32(out, it->limit.connections);
+    pr_buf_le64(out, it->limit.rate_count);
+    pr_buf_le64(out, it->limit.rate_per_ms);
+    pr_buf_le64(out, it->limit.budget);
+    pr_buf_le64(out, it->limit.budget_ms);
+    if (old)
+        return;
+    pr_buf_le64(out, it->limit.reserve);
+    pr_buf_char(out, it->limit.calendar);
+    pr_buf_char(out, (char)it->class_);
+    pr_buf_char(out, it->empty);
 }
 
-void sched_quota_grant_encode(const struct quota_grant *g, struct pr_buf *out)
+static void put_grant_item(struct pr_buf *out, const struct quota_grant_item *it, bool old)
 {
-    put_head(out, GRANT, &(struct quota_ask){.keeper = g->keeper, .epoch = g->epoch, .shard = g->shard, .session = g->session, .seq = g->seq, .n = g->n});
-    for (size_t i = 0; i < g->n; i++) {
-        pr_buf_le64(out, g->items[i].serial);
-        pr_buf_le64(out, g->items[i].total);
-    }
+    pr_buf_le64(out, it->serial);
+    pr_buf_le64(out, it->total);
+    if (old)
+        return;
+    pr_buf_le32(out, it->use_ms);
+    pr_buf_char(out, it->empty);
+    pr_buf_char(out, it->recall);
 }
 
-static int get_ask_item(struct pr_slice *in, struct quota_ask_item *it)
+void sched_quota_frame_encode(const struct quota_frame *f, struct pr_buf *out)
 {
-    uint8_t gone = 0;
-    if (pr_get_len16(in, &it->name) != 0 || pr_get_u8(in, &gone) != 0 || gone > 1 || pr_get_le64(in, &it->serial) != 0 ||
+    const struct quota_grant *g = &f->grant;
+    const struct quota_ask h =
+        f->asks ? f->ask
+                : (struct quota_ask){.keeper = g->keeper, .epoch = g->epoch, .shard = g->shard, .session = g->session, .seq = g->seq, .n = g->n, .sent = g->asked};
+    put_head(out, f, &h);
+    for (size_t i = 0; i < h.n; i++) {
+        if (f->asks)
+            put_ask_item(out, &h.items[i], f->old);
+        else
+            put_grant_item(out, &g->items[i], f->old);
+    }
+    if (!f->old)
+        pr_buf_le64(out, h.sent.ms);
+    if (!f->old && f->asks)
+        pr_buf_len16(out, h.complaint);
+}
+
+static bool get_bool(struct pr_slice *in, bool *ret)
+{
+    uint8_t octet = 0;
+    if (pr_get_u8(in, &octet) != 0 || octet > 1)
+        return false;
+    *ret = octet != 0;
+    return true;
+}
+
+static bool get_ask_item(struct pr_slice *in, bool old, struct quota_ask_item *it)
+{
+    const struct sched_quota *q = &it->limit;
+    uint8_t class_ = MAIL_CLASS_NORMAL;
+    if (pr_get_len16(in, &it->name) != 0 || !get_bool(in, &it->gone) || pr_get_le64(in, &it->serial) != 0 ||
         pr_get_le32(in, &it->busy) != 0 || pr_get_le32(in, &it->spare) != 0 || pr_get_le32(in, &it->want) != 0 ||
         pr_get_le64(in, &it->seen) != 0 || pr_get_le64(in, &it->back) != 0 || pr_get_le32(in, &it->limit.connections) != 0 ||
         pr_get_le64(in, &it->limit.rate_count) != 0 || pr_get_le64(in, &it->limit.rate_per_ms) != 0 ||
         pr_get_le64(in, &it->limit.budget) != 0 || pr_get_le64(in, &it->limit.budget_ms) != 0)
-        return PR_EPARSE;
-    it->gone = gone != 0;
-    return (it->limit.rate_count != 0 && it->limit.rate_per_ms == 0) || (it->limit.budget != 0 && it->limit.budget_ms == 0) ? PR_EPARSE : 0;
+        return false;
+    if (!old && (pr_get_le64(in, &it->limit.reserve) != 0 || !get_bool(in, &it->limit.calendar) || pr_get_u8(in, &class_) != 0 ||
+                 class_ >= MAIL_CLASS_NR || !get_bool(in, &it->empty)))
+        return false;
+    it->class_ = (enum mail_class)class_;
+    return (q->rate_count == 0 || q->rate_per_ms != 0) && (q->budget == 0 || q->budget_ms != 0) && (!q->calendar || q->budget_ms == warmup_day_ms);
 }
 
-int sched_quota_frame_decode(struct pr_slice in, struct pr_arena *arena, bool *ret_asks, struct quota_ask *ret_ask,
-                             struct quota_grant *ret_grant)
+static bool get_grant_item(struct pr_slice *in, bool old, struct quota_grant_item *it)
+{
+    it->use_ms = QUOTA_USE_MS;
+    return pr_get_le64(in, &it->serial) == 0 && pr_get_le64(in, &it->total) == 0 &&
+           (old || (pr_get_le32(in, &it->use_ms) == 0 && get_bool(in, &it->empty) && get_bool(in, &it->recall)));
+}
+
+int sched_quota_frame_decode(struct pr_slice in, struct pr_arena *arena, struct quota_frame *ret)
 {
     uint8_t mark, version, type;
     uint32_t n;
-    struct quota_ask h = {0};
+    struct quota_frame f = {0};
+    struct quota_ask *h = &f.ask;
     if (pr_get_u8(&in, &mark) != 0 || mark != QUOTA_FRAME_MARK || pr_get_u8(&in, &version) != 0)
         return PR_EPARSE;
-    if (version != VERSION)
+    if (version != VERSION && version != OLD_VERSION)
         return PR_EVERSION;
-    if (pr_get_u8(&in, &type) != 0 || (type != ASK && type != GRANT) || pr_get_le32(&in, &h.keeper) != 0 || pr_get_le32(&in, &h.shard) != 0 ||
-        pr_get_le64(&in, &h.epoch) != 0 || pr_get_le64(&in, &h.session) != 0 || pr_get_le64(&in, &h.seq) != 0 || pr_get_le32(&in, &n) != 0 ||
-        n > in.len / (type == ASK ? ASK_ITEM_MIN : GRANT_ITEM))
+    f.old = version == OLD_VERSION;
+    if ((!f.old && !get_bool(&in, &f.relayed)) || pr_get_u8(&in, &type) != 0 || (type != ASK && type != GRANT) ||
+        pr_get_le32(&in, &h->keeper) != 0 || pr_get_le32(&in, &h->shard) != 0 || pr_get_le64(&in, &h->epoch) != 0 ||
+        pr_get_le64(&in, &h->session) != 0 || pr_get_le64(&in, &h->seq) != 0 || pr_get_le32(&in, &n) != 0 ||
+        n > in.len / (type == ASK ? ASK_ITEM_MIN : GRANT_ITEM_MIN))
         return PR_EPARSE;
-    struct quota_ask_item *asks = type == ASK ? pr_arena_zalloc(arena, (n + 1) * sizeof *asks) : NULL;
-    struct quota_grant_item *grants = type == GRANT ? pr_arena_zalloc(arena, (n + 1) * sizeof *grants) : NULL;
+    f.asks = type == ASK;
+    struct quota_ask_item *asks = f.asks ? pr_arena_zalloc(arena, (n + 1) * sizeof *asks) : NULL;
+    struct quota_grant_item *grants = f.asks ? NULL : pr_arena_zalloc(arena, (n + 1) * sizeof *grants);
     for (uint32_t i = 0; i < n; i++)
-        if (type == ASK ? get_ask_item(&in, &asks[i]) != 0
-                        : pr_get_le64(&in, &grants[i].serial) != 0 || pr_get_le64(&in, &grants[i].total) != 0)
+        if (f.asks ? !get_ask_item(&in, f.old, &asks[i]) : !get_grant_item(&in, f.old, &grants[i]))
             return PR_EPARSE;
-    h.items = asks;
-    h.n = n;
-    *ret_asks = type == ASK;
-    *ret_ask = h;
-    *ret_grant = (struct quota_grant){h.keeper, h.epoch, h.shard, h.session, h.seq, grants, n};
+    if (!f.old && (pr_get_le64(&in, &h->sent.ms) != 0 || (f.asks && pr_get_len16(&in, &h->complaint) != 0)))
+        return PR_EPARSE;
+    h->items = asks;
+    h->n = n;
+    f.grant = (struct quota_grant){h->keeper, h->epoch, h->shard, h->session, h->seq, grants, n, h->sent};
+    *ret = f;
     return in.len == 0 ? 0 : PR_EPARSE;
 }

@@ -335,9 +335,6 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
         case SHARD_POST_PEER:
             sched_shard_on_peer(s, p->frame);
             break;
-        case SHARD_POST_WARMUP:
-            sched_shard_warmup_frame(s, pr_buf_slice(&p->warmup));
-            break;
         case SHARD_POST_HELD:
             sched_shard_held_put(s, p);
             break;
@@ -484,7 +481,6 @@ int sched_shard_start(const struct shard_options *o, struct shard **ret, struct 
     pr_map_init(&s->warnings, pr_rng_next(&s->rng));
     core_config(s, &sc);
     s->sched = sched_new(&sc, &sched_shard_sched_actions, s);
-    sched_tickets_by(s->sched, sched_shard_tickets);
     s->history = sched_history_new((size_t)(o->config->admin.history_bytes / o->n_shards));
     (void)mkdir(o->dir, 0750);
     (void)snprintf(name, sizeof name, "shard-%u", o->id);

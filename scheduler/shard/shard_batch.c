@@ -145,9 +145,6 @@ static void waiter_fail(struct shard *s, struct waiter *w, int status)
     case WAIT_HELD:
         sched_shard_held_done(s, false);
         break;
-    case WAIT_WARMUP:
-        sched_shard_warmup_stored(s, w, false);
-        break;
     case WAIT_CLUSTER:
         s->map_open = false;
         if (w->admin != NULL)
@@ -327,8 +324,6 @@ static void apply_effect(struct shard *s, struct entry *e, const struct fsm_effe
             sched_shard_member_done(s, w, true);
         else if (w->kind == WAIT_HELD)
             sched_shard_held_done(s, true);
-        else if (w->kind == WAIT_WARMUP)
-            sched_shard_warmup_stored(s, w, true);
         else if (w->kind == WAIT_CLUSTER)
             cluster_written(s, w);
         else if (w->kind == WAIT_FLOW)

@@ -54,12 +54,12 @@ enum { ISSUE_REFS_MAX = 16, SHARD_HISTORY_GROUPS = 1000, SHARD_HISTORY_REPLIES =
 
 /* What to do when a command has been applied. */
 enum waiter_kind { WAIT_NONE, WAIT_ENQUEUE, WAIT_PART, WAIT_ISSUE, WAIT_RESULT, WAIT_CHECK, WAIT_ADMIN, WAIT_MEMBER,
-                   WAIT_CLUSTER, WAIT_AGAIN, WAIT_REPORT, WAIT_FLOW, WAIT_SILENCE, WAIT_HELD, WAIT_WARMUP, WAIT_NOTES,
+                   WAIT_CLUSTER, WAIT_AGAIN, WAIT_REPORT, WAIT_FLOW, WAIT_SILENCE, WAIT_HELD, WAIT_NOTES,
                    WAIT_TLS_REPORT, WAIT_SWITCH /* of the event log */,
                    WAIT_WRITE /* admin: a reference, or NULL; key and seq: heard items and their length, or NULL */,
                    WAIT_HEARD /* the same, answered like an ENQUEUE */,
                    WAIT_KEEPER /* seq: the shard; msg_id: its epoch */,
-                   WAIT_BUDGET /* msg_id: id of the account; ref: period and amount */ };
+                   WAIT_BUDGET /* msg_id: id of the account; ref: period and amount. Or msg_id 0, seq: the shard whose bounds are stored */ };
 struct waiter {
     enum waiter_kind kind;
     struct peer peer;        /* ENQUEUE, PART, RESULT: who gets the answer */
@@ -74,7 +74,7 @@ struct waiter {
     size_t n_reserved;
     uint64_t msg_id;         /* CHECK, ADMIN; REPORT: the message that it reports on; RESULT: check this message afterwards, 0 for none */
     struct admin_request *admin; /* ADMIN: a reference; SILENCE: one, or NULL */
-    char *key;                   /* SILENCE: of its row; WARMUP: of the account; owned */
+    char *key;                   /* SILENCE: of its row; owned */
     uint32_t lane_id;        /* MEMBER */
     uint32_t flow_id;        /* FLOW */
     enum cmd_type again;     /* AGAIN: RELEASE_LEASE of ref, or HOLD of its message; SILENCE: GATE_PUT or GATE_DEL */
@@ -128,6 +128,7 @@ struct flow_entry {
     struct pr_list of_home;
     struct pr_list of_warmup; /* shard_warmup.c */
     uint64_t warmup_turn;
+    struct pr_slice tried; /* the day and new source of its mail's earlier attempt; empty: none */
     bool dropping; /* a command to drop it is on its way: no job may be reserved for it */
 };
 
@@ -353,14 +354,18 @@ void sched_shard_warmup_end(struct shard *s);
 void sched_shard_warmup_configure(struct shard *s);
 void sched_shard_warmup_turn(struct shard *s);
 void sched_shard_warmup_second(struct shard *s);
-void sched_shard_warmup_frame(struct shard *s, struct pr_slice frame);
-void sched_shard_warmup_stored(struct shard *s, const struct waiter *w, bool ok);
 /* A remote host refuses one of our sources. */
 void sched_shard_warmup_heard(struct shard *s, const struct silence *x);
 /* struct sched_actions */
-struct sched_tickets *sched_shard_tickets(void *data, const struct sched_dest_ref *dest);
-/* No more mail may leave from the source for this destination today. */
-bool sched_shard_warmup_spent(struct shard *s, const struct pr_conf_source *source, const char *destination);
+bool sched_shard_warmup_of(void *data, const struct sched_dest_ref *dest, struct pr_buf *ret_name, uint32_t *ret_keeper);
+/* No more of the flow's mail may leave from the source for this destination today. */
+bool sched_shard_warmup_spent(struct shard *s, const struct flow_entry *f, const struct pr_conf_source *source, const char *destination);
+/* The pool of the flow in which mail waits that a host has deferred when it came from this source. Empty: the one that it has. */
+struct pr_slice sched_shard_warmup_pool(struct shard *s, uint32_t flow_id, struct pr_slice source);
+/* Sets the flow's `pool` and `tried` from such a text. */
+void sched_shard_warmup_parse(struct flow_entry *f, struct pr_slice pool);
+/* Today's budget of this source has counted the flow's mail. */
+bool sched_shard_warmup_counted(struct shard *s, const struct flow_entry *f, const char *source);
 /* depends: the flow's source depends on what may leave from a new one. */
 void sched_shard_warmup_list(struct shard *s, struct flow_entry *f, bool depends);
 

@@ -141,6 +141,7 @@ const struct sched_actions sched_shard_sched_actions = {
     .group = sched_shard_provider_of,
     .quota = sched_shard_quota_of,
     .quota_ask = sched_shard_quota_ask,
+    .warmup = sched_shard_warmup_of,
 };
 
 static void flush_demands(struct shard *s)

@@ -1,19 +1,19 @@
-/* Quotas of tenants (scheduler/core/quota.h). The core of each leader borrows tickets; the leader of the shard that a quota hashes to
- * also keeps them. This file passes their frames on, to the other shards of this node and to other nodes, and stores the epochs of
- * keepers before the core hears of them, and what keepers have lent of budgets.
+/* Quotas of tenants and warm-up budgets (scheduler/core/quota.h). The core of each leader borrows tickets; the leader of the shard that a
+ * quota hashes to also keeps them. This file passes their frames on, to the other shards of this node and to other nodes, and stores the
+ * epoch of each keeper (row "keeper/N") before the core hears of it.
  *
- *   rows   "keeper/N"      epoch of the keeper on shard N
- *          "budget/NAME"   length of the period, its number, messages
- *
- * Whoever may lead a shard is asked as long as nobody has answered, then only that node. */
+ * Whoever may lead a shard is asked as long as nobody has answered, then only the node that the first answer came from. A node that
+ * does not lead the shard passes a frame on to the leader, once. So two leaders whose link is down talk through a third node. */
 #include "common/base/alloc.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/quota_frames.h"
+#include "scheduler/shard/quota_rows.h"
 #include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_warmup.h"
 #include "scheduler/shard/silence_book.h"
 
-enum { HERE = 0 /* no member has this id */, ALL = UINT32_MAX };
-static const char fence_prefix[] = "keeper/", budget_prefix[] = "budget/";
+enum { HERE = 0 /* no member has this id */, RESERVE_PERCENT = 10 };
+static const char fence_prefix[] = "keeper/";
 
 /* Exists while this node leads the shard. */
 struct shard_quotas {
@@ -21,7 +21,9 @@ struct shard_quotas {
     bool in_use;                 /* all members know quotas */
     uint64_t fences[WIRE_SHARDS_MAX], fences_open[WIRE_SHARDS_MAX];
     bool known_keeper[WIRE_SHARDS_MAX], known_borrower[WIRE_SHARDS_MAX];
-    uint64_t keeper_at[WIRE_SHARDS_MAX], borrower_at[WIRE_SHARDS_MAX]; /* nodes that were heard last */
+    uint64_t keeper_at[WIRE_SHARDS_MAX], borrower_at[WIRE_SHARDS_MAX]; /* the nodes to send to */
+    uint64_t keeper_epochs[WIRE_SHARDS_MAX];                           /* that answered through them */
+    const uint64_t *asker; /* during an ask: the node that it came from */
 };
 
 /* ---- frames ---- */
@@ -35,8 +37,13 @@ static void send_here(struct shard *s, uint32_t shard, struct pr_slice frame)
         sched_shard_post_free(item);
 }
 
-static void send_frame(struct shard *s, uint32_t shard, const uint64_t *node, struct pr_slice frame)
+/* node NULL: to all. */
+static void send_frame(struct shard *s, uint32_t shard, const uint64_t *node, struct quota_frame *f)
 {
+    struct pr_buf out = {0};
+    f->old = !f->relayed && !sched_shard_may_use(s, WIRE_LEVEL_ISOLATION);
+    sched_quota_frame_encode(f, &out);
+    struct pr_slice frame = pr_buf_slice(&out);
     if (node == NULL || *node == HERE)
         send_here(s, shard, frame);
     if (node != NULL && *node != HERE && s->o.to_peer != NULL)
@@ -44,87 +51,80 @@ static void send_frame(struct shard *s, uint32_t shard, const uint64_t *node, st
     for (size_t i = 0; node == NULL && s->o.to_peer != NULL && s->map != NULL && i < s->map->c.n; i++)
         if (s->map->c.members[i].id != s->o.raft_id)
             s->o.to_peer(s->o.data, s->map->c.members[i].id, PR_PEER_RAFT, shard, frame);
+    pr_buf_fini(&out);
+}
+
+static void relay(struct shard *s, uint64_t from, struct quota_frame *f)
+{
+    uint64_t term, leader = s->raft == NULL ? 0 : pr_raft_host_leader(s->raft, &term);
+    if (f->old || f->relayed || from == HERE || leader == 0 || leader == from || leader == s->o.raft_id)
+        return;
+    f->relayed = true;
+    send_frame(s, s->o.id, &leader, f);
 }
 
 void sched_shard_quota_ask(void *data, const struct quota_ask *ask)
 {
     struct shard *s = data;
-    struct pr_buf frame = {0};
     struct shard_quotas *q = s->quotas;
-    bool known = ask->epoch != 0 && q->known_keeper[ask->keeper];
-    sched_quota_ask_encode(ask, &frame);
-    send_frame(s, ask->keeper, known ? &q->keeper_at[ask->keeper] : NULL, pr_buf_slice(&frame));
-    pr_buf_fini(&frame);
+    if (ask->epoch == 0 && ask->complaint.len == 0)
+        q->known_keeper[ask->keeper] = false;
+    /* A shard that has nothing would not notice that its listing is lost. */
+    bool known = ask->epoch != 0 && q->known_keeper[ask->keeper] && (ask->seq > 1 || ask->n > 0);
+    send_frame(s, ask->keeper, known ? &q->keeper_at[ask->keeper] : NULL, &(struct quota_frame){.asks = true, .ask = *ask});
 }
 
 static void on_grant(void *data, const struct quota_grant *g)
 {
     struct shard *s = data;
-    struct pr_buf frame = {0};
-    struct shard_quotas *q = s->quotas;
-    bool known = g->session != 0 && q->known_borrower[g->shard];
-    sched_quota_grant_encode(g, &frame);
-    send_frame(s, g->shard, known ? &q->borrower_at[g->shard] : NULL, pr_buf_slice(&frame));
-    pr_buf_fini(&frame);
+    const struct shard_quotas *q = s->quotas;
+    const uint64_t *node = g->session != 0 && q->known_borrower[g->shard] ? &q->borrower_at[g->shard] : NULL;
+    send_frame(s, g->shard, q->asker != NULL ? q->asker : node, &(struct quota_frame){.grant = *g});
 }
 
-/* ---- budgets ---- */
-
-static bool on_store(void *data, uint64_t id, const struct quota_spent *spent)
-{
-    struct shard *s = data;
-    struct pr_buf key = {0}, value = {0};
-    struct waiter w = {.kind = WAIT_BUDGET, .msg_id = id, .ref = {.msg_id = spent->period, .attempt_id = spent->spent}};
-    pr_buf_str(&key, budget_prefix);
-    pr_buf_add(&key, spent->name);
-    pr_buf_le64(&value, spent->budget_ms);
-    pr_buf_le64(&value, spent->period);
-    pr_buf_le64(&value, spent->spent);
-    struct cmd c = {.type = spent->spent == 0 ? CMD_GATE_DEL : CMD_GATE_PUT, .gate = {pr_buf_slice(&key), pr_buf_slice(&value)}};
-    bool ok = sched_shard_propose(s, &c, &w) == 0;
-    pr_buf_fini(&key);
-    pr_buf_fini(&value);
-    return ok;
-}
+/* ---- the keeper ---- */
 
 void sched_shard_budget_stored(struct shard *s, const struct waiter *w, bool committed)
 {
-    if (s->quotas != NULL && s->quotas->keeper != NULL)
+    if (s->quotas == NULL || s->quotas->keeper == NULL)
+        return;
+    if (w->msg_id == 0)
+        sched_quota_keeper_bounds_stored(s->quotas->keeper, sched_shard_now(s), w->seq, committed);
+    else
         sched_quota_keeper_stored(s->quotas->keeper, sched_shard_now(s), w->msg_id, w->ref.msg_id, w->ref.attempt_id, committed);
 }
 
-static bool on_row(void *data, struct pr_slice key, struct pr_slice value)
+struct quota_keeper *sched_shard_keeper(struct shard *s)
 {
-    struct quota_spent spent = {.name = pr_slice_from(key, sizeof budget_prefix - 1)};
-    if (pr_get_le64(&value, &spent.budget_ms) == 0 && pr_get_le64(&value, &spent.period) == 0 && pr_get_le64(&value, &spent.spent) == 0)
-        sched_quota_keeper_spent(data, &spent);
-    return true;
-}
-
-static struct quota_keeper *keeper_new(struct shard *s)
-{
-    static const struct quota_keeper_actions actions = {.grant = on_grant, .store = on_store};
-    struct quota_keeper *k = sched_quota_keeper_new(s->o.id, s->term, s->o.n_shards, sched_shard_now(s), &actions, s);
-    if (pr_qread_gates(s->stage, pr_slice_str(budget_prefix), on_row, k) == 0)
-        return k;
-    sched_quota_keeper_free(k);
-    return NULL;
+    static const struct quota_keeper_actions actions = {.grant = on_grant, .store = sched_shard_quota_store, .store_bounds = sched_shard_quota_store_bounds,
+                                                        .calendar = sched_shard_warmup_calendar, .tell = sched_shard_warmup_tell};
+    if (s->quotas->keeper != NULL)
+        return s->quotas->keeper;
+    struct quota_keeper *k = sched_quota_keeper_new(s->o.id, s->term, s->o.n_shards, s->led_since, &actions, s);
+    if (sched_shard_quota_rows(s, k) != 0) {
+        sched_quota_keeper_free(k);
+        return NULL;
+    }
+    return s->quotas->keeper = k;
 }
 
 static void ask_came(struct shard *s, uint64_t from, const struct quota_ask *ask)
 {
     struct shard_quotas *q = s->quotas;
-    if (ask->keeper != s->o.id || ask->shard >= s->o.n_shards)
+    struct quota_keeper *k = ask->keeper == s->o.id && ask->shard < s->o.n_shards ? sched_shard_keeper(s) : NULL;
+    if (k == NULL) /* the shard asks again */
         return;
-    if (ask->session != 0) {
+    if (sched_shard_may_use(s, WIRE_LEVEL_ISOLATION))
+        sched_quota_keeper_record(k);
+    q->asker = &from;
+    if (sched_quota_keeper_ask(k, sched_shard_now(s), ask)) {
         q->known_borrower[ask->shard] = true;
         q->borrower_at[ask->shard] = from;
     }
-    if (q->keeper == NULL)
-        q->keeper = keeper_new(s);
-    if (q->keeper != NULL) /* otherwise the database cannot be read, and the shard asks again */
-        sched_quota_keeper_ask(q->keeper, sched_shard_now(s), ask);
+    q->asker = NULL;
 }
+
+/* ---- the borrower ---- */
 
 static void fence_key(uint32_t keeper, struct pr_buf *out) { pr_buf_printf(out, "%s%u", fence_prefix, keeper); }
 
@@ -160,8 +160,11 @@ static void grant_came(struct shard *s, uint64_t from, const struct quota_grant 
     struct shard_quotas *q = s->quotas;
     if (g->shard != s->o.id || g->keeper >= s->o.n_shards || g->epoch < q->fences[g->keeper] || g->epoch == 0)
         return;
-    q->known_keeper[g->keeper] = true;
-    q->keeper_at[g->keeper] = from;
+    if (!q->known_keeper[g->keeper] || g->epoch > q->keeper_epochs[g->keeper]) {
+        q->known_keeper[g->keeper] = true;
+        q->keeper_at[g->keeper] = from;
+        q->keeper_epochs[g->keeper] = g->epoch;
+    }
     if (g->epoch == q->fences[g->keeper])
         sched_quota_grant(s->sched, sched_shard_now(s), g);
     else if (q->fences_open[g->keeper] < g->epoch)
@@ -170,15 +173,15 @@ static void grant_came(struct shard *s, uint64_t from, const struct quota_grant 
 
 void sched_shard_quota_frame(struct shard *s, uint64_t from, struct pr_slice frame)
 {
-    bool asks;
-    struct quota_ask ask;
-    struct quota_grant grant;
-    if (!s->leading || sched_quota_frame_decode(frame, &s->turn, &asks, &ask, &grant) != 0)
+    struct quota_frame f;
+    if (sched_quota_frame_decode(frame, &s->turn, &f) != 0)
         return;
-    if (asks)
-        ask_came(s, from, &ask);
+    if (!s->leading)
+        relay(s, from, &f);
+    else if (f.asks)
+        ask_came(s, from, &f.ask);
     else
-        grant_came(s, from, &grant);
+        grant_came(s, from, &f.grant);
 }
 
 /* ---- what the configuration allows ---- */
@@ -200,6 +203,8 @@ bool sched_shard_quota_of(void *data, struct pr_slice tenant, struct pr_slice de
         const struct pr_conf_tenant *t = pr_config_tenant(c, tenant);
         if (t != NULL)
             *ret = (struct sched_quota){.budget = t->quota.count, .budget_ms = t->quota.per_ms};
+        if (ret->budget > 1)
+            ret->reserve = (ret->budget * RESERVE_PERCENT + 99) / 100;
     }
     return ret->connections != 0 || ret->rate_count != 0 || ret->budget != 0;
 }
@@ -246,7 +251,8 @@ void sched_shard_quotas_turn(struct shard *s)
 
 pr_mono sched_shard_quotas_deadline(const struct shard *s)
 {
-    return s->quotas->keeper == NULL ? PR_MONO_NEVER : sched_quota_keeper_deadline(s->quotas->keeper);
+    pr_mono keeper = s->quotas->keeper == NULL ? PR_MONO_NEVER : sched_quota_keeper_deadline(s->quotas->keeper);
+    return (pr_mono){PR_MIN(keeper.ms, sched_quotas_deadline(s->sched).ms)};
 }
 
 void sched_shard_quotas_second(struct shard *s)

@@ -3,7 +3,6 @@
 #include "scheduler/shard/quota_frames.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/shard_internal.h"
-#include "scheduler/shard/warmup_frames.h"
 
 static void on_raft_fatal(void *data, const char *text) { sched_shard_fatal(data, text); }
 
@@ -107,10 +106,6 @@ void sched_shard_on_peer(struct shard *s, const struct pr_peer_frame *f)
 {
     if (s->raft == NULL || (f->channel == PR_PEER_RAFT && sched_shard_walls_frame(s, f->from, f->bytes)))
         return;
-    if (f->channel == PR_PEER_RAFT && sched_is_warmup_frame(f->bytes)) {
-        sched_shard_warmup_frame(s, f->bytes);
-        return;
-    }
     if (f->channel == PR_PEER_BULK)
         pr_raft_host_receive_bulk(s->raft, f->from, f->bytes);
     else if (sched_is_quota_frame(f->bytes))

@@ -255,6 +255,8 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
                                .local = in->local,
                                .tls = in->tls,
                                .stage = in->stage}};
+    if (w.n_pending > 0 && !r.unheard)
+        c.result.pool = sched_shard_warmup_pool(s, w.group.flow_id, in->source);
     sched_shard_note_result(s, &c.result, w.group.flow_id, decision.expire);
     waiter.bounce = c.result.bounce != NULL;
     waiter.null_sender = w.null_sender;

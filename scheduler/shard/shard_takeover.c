@@ -61,15 +61,24 @@ static bool can_be_used(void *data, const struct pr_conf_source *source)
         return false;
     x->depends = x->depends || source->warmup.later != NULL;
     return x->s->has_source[source - x->s->config->sources] != 0 && !sched_shard_is_unwanted(x->s, x->f, x->destination, source->name) &&
-           !sched_shard_warmup_spent(x->s, source, x->destination);
+           !sched_shard_warmup_spent(x->s, x->f, source, x->destination);
 }
 
+static bool has_counted(void *data, const struct pr_conf_source *source)
+{
+    const struct search *x = data;
+    return can_be_used(data, source) && sched_shard_warmup_counted(x->s, x->f, source->name);
+}
+
+/* A host that greylists takes a message only from the address that has tried it before. */
 static const char *source_for(struct shard *s, struct flow_entry *f, const char *destination)
 {
     struct search x = {s, f, destination, false};
-    const struct pr_conf_source *source = pr_config_source(s->config, f->pool, f->domain, can_be_used, &x);
-    sched_shard_warmup_list(s, f, x.depends);
-    if (source != NULL && sched_shard_warmup_spent(s, source, destination))
+    const struct pr_conf_source *source = f->tried.len == 0 ? NULL : pr_config_source(s->config, f->pool, f->domain, has_counted, &x);
+    if (source == NULL || !has_counted(&x, source))
+        source = pr_config_source(s->config, f->pool, f->domain, can_be_used, &x);
+    sched_shard_warmup_list(s, f, x.depends || f->tried.len > 0);
+    if (source != NULL && sched_shard_warmup_spent(s, f, source, destination))
         source = source->warmup.later;
     return source == NULL ? "" : source->name;
 }
@@ -92,7 +101,7 @@ void sched_shard_flow_added(struct shard *s, const struct pr_fsm_flow *flow, boo
     struct flow_entry *f = pr_new(struct flow_entry);
     f->flow_id = flow->flow_id;
     f->domain = flow->domain;
-    f->pool = flow->pool;
+    sched_shard_warmup_parse(f, flow->pool);
     f->tenant = flow->tenant;
     f->class_ = flow->class_;
     pr_list_init(&f->of_home);
@@ -109,6 +118,8 @@ void sched_shard_flow_added(struct shard *s, const struct pr_fsm_flow *flow, boo
         .cold = cold,
     };
     sched_flow_added(s->sched, sched_shard_now(s), &spec);
+    if (sched_shard_warmup_counted(s, f, f->source))
+        sched_flow_counted(s->sched, sched_shard_now(s), f->flow_id, true);
     if (!cold)
         sched_shard_site_use(s, f);
 }
@@ -151,8 +162,13 @@ bool sched_shard_flow_arrange(struct shard *s, struct flow_entry *f)
     f->destination = now.destination;
     f->source = now.source;
     f->refusing = now.refusing;
+    bool counted = sched_shard_warmup_counted(s, f, f->source);
+    if (f->tried.len > 0 && !counted) /* before it reaches a source that has not counted it */
+        sched_flow_counted(s->sched, sched_shard_now(s), f->flow_id, false);
     if (moved)
         sched_flow_moved(s->sched, sched_shard_now(s), f->flow_id, pr_slice_str(f->destination), pr_slice_str(f->source));
+    if (counted)
+        sched_flow_counted(s->sched, sched_shard_now(s), f->flow_id, true);
     return moved;
 }
 

@@ -11,7 +11,6 @@ void sched_shard_post_free(struct sched_shard_post *p)
         pr_bus_msg_free(p->bus_msg);
     if (p->config != NULL)
         pr_config_unref(p->config);
-    pr_buf_fini(&p->warmup);
     if (p->frame != NULL)
         pr_peer_frame_free(p->frame);
     pr_free(p->held);

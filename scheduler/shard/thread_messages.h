@@ -44,7 +44,6 @@ enum shard_post_kind {
     SHARD_POST_LANE_DOWN,
     SHARD_POST_CONFIG,
     SHARD_POST_ADMIN,
-    SHARD_POST_WARMUP, /* a frame of another shard on this node (warmup_frames.h) */
     SHARD_POST_PEER,  /* a frame of another replica */
     SHARD_POST_HELD,  /* the gate wants these records stored */
     SHARD_POST_QUOTA, /* a frame of another shard on this node (quota_frames.h) */
@@ -63,7 +62,6 @@ struct sched_shard_post {
     struct pr_config *config;       /* CONFIG: a reference */
     struct admin_request *admin;    /* ADMIN: borrowed until completed */
     struct pr_peer_frame *frame;    /* PEER: owned */
-    struct pr_buf warmup;           /* WARMUP */
     /* HELD; see gate_actions.record. */
     uint64_t term;
     struct gate_record *held; /* owned */

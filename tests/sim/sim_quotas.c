@@ -1,9 +1,15 @@
 /* sim_quotas [--seeds N] [--from N] [--mutate NAME]
  *
- * Limits for tenants (scheduler/core/quota.h) while everything changes: shards whose leaders come and go, keepers that go on for a
- * while after they were replaced, frames that are lost or late. Checked in each step: what is on its way of a tenant, over all shards,
- * is never more than its quota allows, at a destination and everywhere, nor what left in any time more than its rate, or in a period
- * more than its budget. In the end all mail has left, also that of a tenant without a quota, which nothing may hold up.
+ * Limits for tenants and warm-up budgets (scheduler/core/quota.h). Each history has two parts.
+ *
+ * First everything changes: shards whose leaders come and go, keepers that go on for a while after they were replaced, frames that are
+ * lost or late, and a day that ends. All mail must leave. Then one thing fails for good while tickets are out: a shard, its link to the
+ * keepers in either direction, or a deliverer; in half of the histories all keepers are replaced as well. New mail of the other shards
+ * must leave in time: at once where the lost part had no tickets, and otherwise when its loans end. Without a failure, a login code must
+ * pass the newsletter of its tenant.
+ *
+ * Checked in each step: what is on its way of a tenant, over all shards, is never more than its quota allows, at a destination and
+ * everywhere, nor what left in any time more than its rate, or in a period more than its budget.
  *
  * A run without arguments also checks the check: with each mutation some seed must fail. */
 #include <inttypes.h>
@@ -14,28 +20,46 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/rng.h"
+#include "scheduler/core/quota_bounds.h"
 #include "scheduler/core/sched.h"
 #include "tests/sim/seeds.h"
 
 enum {
-    SHARDS = 3, TENANTS = 4, DESTS = 2, FLOWS = TENANTS * DESTS, MAILS = 320, TRIES = 2 * MAILS, FRAMES = 4000, STEP_MS = 5, WORK_MS = 200, AWAY_MS = 800,
-    ITEMS_MAX = 64, FAULTS_MS = 15000, END_MS = 60000, PERIOD_MS = 2000,
+    SHARDS = 3, DESTS = 2, MAILS = 240, TRIES = 2 * MAILS, ROWS = TRIES + 200, FRAMES = 4000, STEP_MS = 5, WORK_MS = 200, AWAY_MS = 800,
+    ITEMS_MAX = 64, FAULTS_MS = 15000, CALM_MS = 60000, END_MS = 170000, PERIOD_MS = 2000, MIDNIGHT_MS = 8000, FIRST_DAY = 20000,
+    SLOW_MS = 80000, /* a transaction of the lost part may take so long */
 };
+enum tenant { SLOTS, RATE, FREE, BUDGET, WARM /* its source is new */, LATE /* it sends only after the failure */, TENANTS };
+enum { FLOWS = TENANTS * DESTS * 2 /* bulk and transactional */ };
+enum failure { NO_FAILURE, DEAD_SHARD, NO_ASKS, NO_GRANTS, LOST_LANE, FAILURES };
 
-enum mutation { MUT_NONE, MUT_NO_FENCE, MUT_EARLY, MUT_FORGET_BUSY, MUT_FORGET_SPENT, MUT_NR };
+enum mutation { MUT_NONE, MUT_NO_FENCE, MUT_NO_BOUNDS, MUT_ANY_BOUNDS, MUT_FORGET_BUSY, MUT_FORGET_SPENT, MUT_NO_CLASS, MUT_NR };
 static const char *const mutation_names[MUT_NR] = {
     [MUT_NONE] = "none",
-    [MUT_NO_FENCE] = "no-fence",       /* a new leader listens to a keeper that was replaced */
-    [MUT_EARLY] = "early",             /* a new keeper lends before all shards have listed */
-    [MUT_FORGET_BUSY] = "forget-busy", /* a new leader does not list what is on its way */
+    [MUT_NO_FENCE] = "no-fence",         /* a new leader listens to a keeper that was replaced */
+    [MUT_NO_BOUNDS] = "no-bounds",       /* a new keeper believes that shards which have not listed have nothing */
+    [MUT_ANY_BOUNDS] = "any-bounds",     /* or that they may have anything, so it waits for all */
+    [MUT_FORGET_BUSY] = "forget-busy",   /* a new leader does not list what is on its way */
     [MUT_FORGET_SPENT] = "forget-spent", /* a new keeper begins with a whole budget */
+    [MUT_NO_CLASS] = "no-class",         /* keepers are not told the class */
+};
+
+/* What a keeper's shard has stored. */
+struct rows {
+    struct quota_spent spent[2]; /* of BUDGET, and of WARM */
+    struct warmup_record warmup;
+    char bounds[SHARDS][QUOTA_PLACES];
+    bool has_bounds[SHARDS];
 };
 
 struct mail {
     struct sched_row row;
     struct sched_issue issue;
     bool filed, leased, done;
+    bool lost;        /* with its deliverer */
+    uint64_t sent_ms;
     uint64_t ends_ms; /* 0: not on its way */
+    uint64_t by_ms;   /* it must have left by then; 0: at any time */
 };
 
 struct frame {
@@ -56,8 +80,8 @@ struct keeper {
     uint32_t shard;
     unsigned at; /* its place in world.keepers */
     uint64_t ends_ms;
-    struct quota_spent storing; /* at most one, because one tenant has a budget */
-    uint64_t storing_id;        /* 0: none */
+    struct rows storing;
+    uint64_t storing_id[2]; /* 0: none */
 };
 
 struct shard {
@@ -65,11 +89,12 @@ struct shard {
     uint32_t id;
     struct sched *sched;
     uint64_t term, away_until, fence[SHARDS];
-    struct sched_ref issued[TRIES];
+    struct sched_ref issued[ROWS];
     size_t n_issued;
     uint32_t connection;
-    struct mail mails[TRIES];
-    size_t n_mails, n_new;
+    uint64_t holder;
+    struct mail mails[ROWS];
+    size_t n_mails, n_new, oldest; /* all before the oldest are done */
 };
 
 struct world {
@@ -82,15 +107,20 @@ struct world {
     struct frame *frames, lost;
     size_t n_frames;
     uint64_t lines[SHARDS][2 * SHARDS][2]; /* latest arrival, so that frames keep their order */
-    uint64_t sent_ms[TRIES * SHARDS];      /* of the tenant with a rate */
+    uint64_t sent_ms[ROWS * SHARDS];       /* of the tenant with a rate */
     size_t n_sent;
-    struct quota_spent rows[SHARDS];
-    uint64_t delivered[END_MS / PERIOD_MS + 2]; /* of the tenant with a budget, in each period */
+    struct rows rows[SHARDS];
+    uint64_t counted[END_MS / PERIOD_MS + 2][2]; /* of BUDGET, in each period: all, and bulk */
+    uint64_t warmed[2];                          /* of WARM, on each day */
+    enum failure failure;                        /* of shard 0, once it has happened */
 };
 
-static const struct sched_quota everywhere[TENANTS] = {{.connections = 3}, {.rate_count = 20, .rate_per_ms = 1000}, {0}, {.budget = 25, .budget_ms = PERIOD_MS}};
-static const struct sched_quota at_dest[TENANTS] = {{.connections = 2}, {.connections = 4}, {0}, {0}};
-static const char *const tenants[TENANTS] = {"slots", "rate", "free", "budget"};
+static const struct sched_quota everywhere[TENANTS] = {[SLOTS] = {.connections = 3},
+                                                       [RATE] = {.rate_count = 20, .rate_per_ms = 1000},
+                                                       [BUDGET] = {.budget = 25, .budget_ms = PERIOD_MS, .reserve = 5}};
+static const struct sched_quota at_dest[TENANTS] = {[SLOTS] = {.connections = 2}, [RATE] = {.connections = 4}, [LATE] = {.connections = 1, .rate_count = 20, .rate_per_ms = 1000}};
+static const unsigned calendar[] = {25, 600};
+static const char *const tenants[TENANTS] = {"slots", "rate", "free", "budget", "warm", "late"};
 static const char *const dests[DESTS] = {"a.example", "b.example"};
 
 static _Noreturn void broken(const struct world *w, const char *what, uint64_t a, uint64_t b)
@@ -100,9 +130,12 @@ static _Noreturn void broken(const struct world *w, const char *what, uint64_t a
     exit(1);
 }
 
-static struct pr_now now_of(const struct world *w) { return (struct pr_now){{w->ms + 1000}, {w->ms + 1700000000000}}; }
+static struct pr_now now_of(const struct world *w) { return (struct pr_now){{w->ms + 1000}, {w->ms + (FIRST_DAY + 1) * warmup_day_ms - MIDNIGHT_MS}}; }
+static uint32_t flow_of(unsigned tenant, unsigned dest, bool urgent) { return 1 + tenant + TENANTS * (dest + DESTS * urgent); }
 static unsigned tenant_of(uint32_t flow) { return (flow - 1) % TENANTS; }
-static unsigned dest_of(uint32_t flow) { return (flow - 1) / TENANTS; }
+static unsigned dest_of(uint32_t flow) { return (flow - 1) / TENANTS % DESTS; }
+static bool is_urgent(uint32_t flow) { return (flow - 1) / TENANTS / DESTS != 0; }
+static struct pr_slice source_of(unsigned tenant) { return pr_slice_str(tenant == WARM ? "new" : ""); }
 static bool chance(struct world *w, unsigned of) { return pr_rng_below(&w->rng, of) == 0; }
 
 /* ---- the network ---- */
@@ -110,12 +143,12 @@ static bool chance(struct world *w, unsigned of) { return pr_rng_below(&w->rng, 
 static struct frame *frame_new(struct world *w, uint32_t shard, unsigned keeper, bool ask)
 {
     uint64_t *line = &w->lines[shard][keeper][ask];
-    if (chance(w, 50) && w->ms < FAULTS_MS)
+    if ((chance(w, 50) && w->ms < FAULTS_MS) || (shard == 0 && w->failure == (ask ? NO_ASKS : NO_GRANTS)))
         return &w->lost;
     if (w->n_frames == FRAMES)
         broken(w, "too many frames", w->n_frames, 0);
     struct frame *f = &w->frames[w->n_frames++];
-    uint64_t at = w->ms + 1 + pr_rng_below(&w->rng, chance(w, 30) ? 800 : 10);
+    uint64_t at = w->ms + 1 + pr_rng_below(&w->rng, chance(w, 30) && w->ms < FAULTS_MS ? 800 : 10);
     *line = PR_MAX(*line, at);
     f->ask = ask;
     f->at_ms = *line;
@@ -138,6 +171,8 @@ static void on_ask(void *data, const struct quota_ask *ask)
             f->items[i] = ask->items[i];
             if (w->mutation == MUT_FORGET_BUSY && ask->seq == 1)
                 f->items[i].busy = 0;
+            if (w->mutation == MUT_NO_CLASS && ask->items[i].limit.budget == 0)
+                f->items[i].class_ = MAIL_CLASS_NORMAL;
             memcpy(f->names[i], ask->items[i].name.ptr == NULL ? "" : ask->items[i].name.ptr, ask->items[i].name.len);
         }
     }
@@ -161,7 +196,7 @@ static void on_scan(void *data, const struct sched_scan *scan, struct sched_row 
 {
     const struct shard *s = data;
     *ret = (struct sched_scan_end){0, UINT64_MAX};
-    for (size_t i = 0; i < s->n_mails; i++) {
+    for (size_t i = s->oldest; i < s->n_mails; i++) {
         const struct mail *m = &s->mails[i];
         const struct sched_key *k = &m->row.key;
         if (!m->filed || m->done || m->row.flow != scan->flow || k->due_ms < scan->from.due_ms ||
@@ -186,13 +221,32 @@ static void on_issue(void *data, const struct sched_issue *issue)
     s->issued[s->n_issued++] = issue->ref;
 }
 
+/* A message counts in the period in which it left. */
+static void count(struct world *w, const struct mail *m, int by)
+{
+    uint64_t *counted = w->counted[m->sent_ms / PERIOD_MS];
+    const struct sched_quota *q = &everywhere[BUDGET];
+    bool day = m->sent_ms >= MIDNIGHT_MS;
+    if (tenant_of(m->row.flow) == WARM && (w->warmed[day] += (uint64_t)by) > calendar[day])
+        broken(w, "more has left from the new source than its budget", w->warmed[day], day);
+    if (tenant_of(m->row.flow) != BUDGET)
+        return;
+    counted[0] += (uint64_t)by;
+    counted[1] += is_urgent(m->row.flow) ? 0 : (uint64_t)by;
+    if (counted[0] > q->budget || counted[1] > q->budget - q->reserve)
+        broken(w, "more has left than the budget allows", counted[0], counted[1]);
+}
+
 static void on_send(void *data, const struct sched_issue *issue)
 {
     struct shard *s = data;
     struct world *w = s->world;
     struct mail *m = &s->mails[issue->ref.msg_id - 1];
     m->ends_ms = w->ms + 1 + pr_rng_below(&w->rng, WORK_MS);
-    if (tenant_of(issue->row.flow) == 1)
+    m->sent_ms = w->ms;
+    m->by_ms = 0;
+    count(w, m, 1);
+    if (tenant_of(issue->row.flow) == RATE)
         w->sent_ms[w->n_sent++] = w->ms;
 }
 
@@ -211,7 +265,15 @@ static bool on_quota(void *data, struct pr_slice tenant, struct pr_slice destina
     return ret->connections != 0 || ret->rate_count != 0 || ret->budget != 0;
 }
 
-static void mail_comes(struct shard *s, uint32_t flow)
+static bool on_warmup(void *data, const struct sched_dest_ref *dest, struct pr_buf *ret_name, uint32_t *ret_keeper)
+{
+    (void)data;
+    pr_buf_str(ret_name, "new/other");
+    *ret_keeper = 1;
+    return dest->pool.len > 0;
+}
+
+static struct mail *mail_comes(struct shard *s, uint32_t flow)
 {
     struct world *w = s->world;
     struct mail *m = &s->mails[s->n_mails];
@@ -219,6 +281,7 @@ static void mail_comes(struct shard *s, uint32_t flow)
     m->filed = true;
     s->n_mails++;
     sched_row_filed(s->sched, now_of(w), &m->row);
+    return m;
 }
 
 static void mail_ends(struct shard *s, struct mail *m)
@@ -227,9 +290,10 @@ static void mail_ends(struct shard *s, struct mail *m)
     struct sched_result r = {.ref = m->issue.ref, .lane = s->connection};
     struct sched_decision d;
     uint32_t flow = m->row.flow;
-    r.pending_left = s->n_mails < TRIES && chance(w, 5);
-    if (tenant_of(flow) == 3 && !r.pending_left && ++w->delivered[w->ms / PERIOD_MS] > everywhere[3].budget)
-        broken(w, "more was delivered than the budget allows", w->delivered[w->ms / PERIOD_MS], 0);
+    r.pending_left = s->n_mails < TRIES && w->ms < FAULTS_MS && chance(w, 5);
+    r.unheard = r.pending_left && chance(w, 2);
+    if (tenant_of(flow) == WARM ? r.unheard : r.pending_left)
+        count(w, m, -1);
     if (sched_result(s->sched, now_of(s->world), &r, &d) != 0 || !d.current)
         broken(s->world, "a result is not current", s->id, m->issue.ref.msg_id);
     m->done = true;
@@ -237,7 +301,7 @@ static void mail_ends(struct shard *s, struct mail *m)
     sched_row_gone(s->sched, now_of(s->world), m->row.flow, &m->row.key);
     sched_result_done(s->sched, now_of(s->world), &r.ref, true);
     if (r.pending_left)
-        mail_comes(s, flow); /* as another one, so that all are in order of time */
+        (void)mail_comes(s, flow); /* as another one, so that all are in order of time */
 }
 
 static void shard_settle(struct shard *s)
@@ -248,14 +312,25 @@ static void shard_settle(struct shard *s)
     }
 }
 
+static void lane_start(struct shard *s, const struct sched_inventory_item *items, size_t n)
+{
+    struct pr_now now = now_of(s->world);
+    sched_lane_up(s->sched, now, ++s->connection, s->holder, 1, 1000);
+    sched_inventory(s->sched, now, s->connection, items, n, true);
+    for (unsigned d = 0; d < DESTS; d++) {
+        sched_credit(s->sched, now, s->connection, pr_slice_str(dests[d]), source_of(FREE), 1000000);
+        sched_credit(s->sched, now, s->connection, pr_slice_str(dests[d]), source_of(WARM), 1000000);
+    }
+}
+
 static void shard_start(struct shard *s)
 {
     static const struct sched_actions actions = {.scan = on_scan, .issue = on_issue, .send_job = on_send, .cancel = on_cancel,
                                                  .free_lease = on_free, .demand = on_demand, .check = on_check,
-                                                 .quarantine = on_quarantine, .quota = on_quota, .quota_ask = on_ask};
+                                                 .quarantine = on_quarantine, .quota = on_quota, .quota_ask = on_ask, .warmup = on_warmup};
     struct world *w = s->world;
     struct pr_now now = now_of(w);
-    struct sched_inventory_item items[TRIES];
+    struct sched_inventory_item items[ROWS];
     size_t n = 0;
     if (s->sched == NULL) {
         struct sched_config c;
@@ -266,13 +341,14 @@ static void shard_start(struct shard *s)
     }
     sched_start(s->sched, now, ++s->term);
     for (uint32_t f = 1; f <= FLOWS; f++) {
-        struct sched_flow_spec spec = {.flow = f, .tenant = pr_slice_str(tenants[tenant_of(f)]), .class_ = MAIL_CLASS_NORMAL,
+        struct sched_flow_spec spec = {.flow = f, .tenant = pr_slice_str(tenants[tenant_of(f)]), .pool = source_of(tenant_of(f)),
+                                       .class_ = is_urgent(f) ? MAIL_CLASS_TRANSACTIONAL : MAIL_CLASS_BULK,
                                        .destination = pr_slice_str(dests[dest_of(f)]), .cold = true};
         sched_flow_added(s->sched, now, &spec);
     }
     for (size_t i = 0; i < s->n_mails; i++) {
         const struct mail *m = &s->mails[i];
-        struct sched_lease lease = {m->row, m->issue.ref.attempt_id, 1, 1};
+        struct sched_lease lease = {m->row, m->issue.ref.attempt_id, s->holder, 1};
         if (!m->leased)
             continue;
         sched_lease_found(s->sched, now, &lease);
@@ -286,10 +362,7 @@ static void shard_start(struct shard *s)
             sched_quota_keeper_known(s->sched, now, k, s->fence[k]);
     }
     sched_leases_done(s->sched, now);
-    sched_lane_up(s->sched, now, ++s->connection, 1, 1, 1000);
-    sched_inventory(s->sched, now, s->connection, items, n, true);
-    for (unsigned d = 0; d < DESTS; d++)
-        sched_credit(s->sched, now, s->connection, pr_slice_str(dests[d]), pr_slice("", 0), 1000000);
+    lane_start(s, items, n);
 }
 
 static void shard_step(struct shard *s)
@@ -301,18 +374,23 @@ static void shard_step(struct shard *s)
         s->away_until = 0;
         shard_start(s);
     }
-    if (s->n_new < MAILS && s->n_mails < TRIES && chance(w, 5)) {
+    if (s->n_new < MAILS && w->ms < FAULTS_MS && chance(w, 8)) {
         s->n_new++;
-        mail_comes(s, 1 + (uint32_t)pr_rng_below(&w->rng, FLOWS));
+        (void)mail_comes(s, flow_of((unsigned)pr_rng_below(&w->rng, LATE), chance(w, 2), chance(w, 4)));
     }
-    for (size_t i = 0; i < s->n_mails; i++)
-        if (s->mails[i].leased && s->mails[i].ends_ms != 0 && s->mails[i].ends_ms <= w->ms)
-            mail_ends(s, &s->mails[i]);
+    for (size_t i = s->oldest; i < s->n_mails; i++) {
+        struct mail *m = &s->mails[i];
+        if (m->leased && !m->lost && m->ends_ms != 0 && m->ends_ms <= w->ms)
+            mail_ends(s, m);
+        if (m->by_ms != 0 && w->ms > m->by_ms)
+            broken(w, "mail has not left in time; tenant and failure", tenant_of(m->row.flow), w->failure);
+        s->oldest += m->done && i == s->oldest;
+    }
     if (sched_deadline(s->sched).ms <= now_of(w).mono.ms)
         sched_tick(s->sched, now_of(w));
     sched_quotas_ask(s->sched, now_of(w));
     shard_settle(s);
-    if (w->ms % 100 == 0)
+    if (w->ms % 500 == 0)
         sched_check_invariants(s->sched);
     if (w->ms < FAULTS_MS && chance(w, 400)) {
         sched_stop(s->sched);
@@ -325,25 +403,71 @@ static void shard_step(struct shard *s)
 static bool on_store(void *data, uint64_t id, const struct quota_spent *spent)
 {
     struct keeper *k = data;
-    if (k->storing_id != 0 || chance(k->world, 20))
+    bool warm = spent->warmup != NULL;
+    if (k->storing_id[warm] != 0 || (k->world->ms < FAULTS_MS && chance(k->world, 20)))
         return false;
-    k->storing_id = id;
-    k->storing = *spent;
-    k->storing.name = pr_slice_str("budget\x1d");
+    k->storing_id[warm] = id;
+    k->storing.spent[warm] = *spent;
+    k->storing.spent[warm].name = pr_slice_str(warm ? "new/other" : "budget\x1d");
+    if (warm)
+        k->storing.warmup = *spent->warmup;
     return true;
 }
+
+static bool on_store_bounds(void *data, uint32_t shard, struct pr_slice bounds)
+{
+    struct keeper *k = data;
+    memcpy(k->storing.bounds[shard], bounds.ptr, bounds.len);
+    return k->storing.has_bounds[shard] = k->world->ms >= FAULTS_MS || !chance(k->world, 20);
+}
+
+static bool on_calendar(void *data, struct pr_slice name, struct quota_calendar *ret)
+{
+    (void)data, (void)name;
+    *ret = (struct quota_calendar){.days = calendar, .n_days = PR_ARRAY_LEN(calendar), .first_day = FIRST_DAY};
+    return true;
+}
+
+static void on_tell(void *data, struct pr_slice name, const struct warmup_record *r, uint64_t budget) { (void)data, (void)name, (void)r, (void)budget; }
 
 /* What a replaced leader wants stored is not committed. */
 static void store_step(struct world *w, struct keeper *k)
 {
-    uint64_t id = k->storing_id;
-    bool present = k->at == k->shard;
-    if (id == 0 || !chance(w, 4))
+    struct rows unstored, *rows = k->at == k->shard ? &w->rows[k->shard] : &unstored;
+    if (!chance(w, 3))
         return;
-    if (present)
-        w->rows[k->shard] = k->storing;
-    k->storing_id = 0;
-    sched_quota_keeper_stored(k->core, now_of(w), id, k->storing.period, k->storing.spent, present);
+    for (int warm = 0; warm < 2; warm++) {
+        uint64_t id = k->storing_id[warm];
+        if (id == 0)
+            continue;
+        rows->spent[warm] = k->storing.spent[warm];
+        if (warm)
+            rows->warmup = k->storing.warmup;
+        k->storing_id[warm] = 0;
+        sched_quota_keeper_stored(k->core, now_of(w), id, rows->spent[warm].period, rows->spent[warm].spent, rows != &unstored);
+    }
+    for (uint32_t s = 0; s < SHARDS; s++) {
+        if (!k->storing.has_bounds[s])
+            continue;
+        memcpy(rows->bounds[s], k->storing.bounds[s], QUOTA_PLACES);
+        rows->has_bounds[s] = true;
+        k->storing.has_bounds[s] = false;
+        sched_quota_keeper_bounds_stored(k->core, now_of(w), s, rows != &unstored);
+    }
+}
+
+static void read_rows(const struct world *w, struct keeper *k)
+{
+    static const char nothing[QUOTA_PLACES];
+    const struct rows *rows = &w->rows[k->shard];
+    for (int warm = 0; warm < 2 && w->mutation != MUT_FORGET_SPENT; warm++) {
+        struct quota_spent row = rows->spent[warm];
+        row.warmup = warm ? &rows->warmup : NULL;
+        sched_quota_keeper_spent(k->core, &row);
+    }
+    for (uint32_t s = 0; s < SHARDS && w->mutation != MUT_ANY_BOUNDS; s++)
+        if (rows->has_bounds[s])
+            sched_quota_keeper_bounds(k->core, s, pr_slice(w->mutation == MUT_NO_BOUNDS ? nothing : rows->bounds[s], QUOTA_PLACES));
 }
 
 static void keeper_free(struct keeper *k)
@@ -355,7 +479,7 @@ static void keeper_free(struct keeper *k)
 
 static void keeper_start(struct world *w, uint32_t shard)
 {
-    static const struct quota_keeper_actions actions = {.grant = on_grant, .store = on_store};
+    static const struct quota_keeper_actions actions = {.grant = on_grant, .store = on_store, .store_bounds = on_store_bounds, .calendar = on_calendar, .tell = on_tell};
     struct keeper *k = pr_new(struct keeper), *old = w->keepers[shard];
     keeper_free(w->keepers[SHARDS + shard]);
     w->keepers[SHARDS + shard] = old;
@@ -365,11 +489,9 @@ static void keeper_start(struct world *w, uint32_t shard)
     }
     *k = (struct keeper){.world = w, .shard = shard, .at = shard};
     w->keepers[shard] = k;
-    k->core = sched_quota_keeper_new(shard, ++w->epochs[shard], SHARDS, now_of(w), &actions, k);
-    if (w->rows[shard].spent > 0 && w->mutation != MUT_FORGET_SPENT)
-        sched_quota_keeper_spent(k->core, &w->rows[shard]);
-    for (uint32_t s = 0; s < SHARDS && w->mutation == MUT_EARLY; s++)
-        sched_quota_keeper_ask(k->core, now_of(w), &(struct quota_ask){.keeper = shard, .epoch = w->epochs[shard], .shard = s, .session = 1, .seq = 1});
+    k->core = sched_quota_keeper_new(shard, ++w->epochs[shard], SHARDS, now_of(w).mono, &actions, k);
+    sched_quota_keeper_record(k->core);
+    read_rows(w, k);
 }
 
 static void keepers_step(struct world *w)
@@ -385,7 +507,7 @@ static void keepers_step(struct world *w)
         }
         store_step(w, k);
         sched_quota_keeper_tick(k->core, now_of(w));
-        if (w->ms % 100 == 0)
+        if (w->ms % 500 == 0)
             sched_quota_keeper_check(k->core);
     }
     if (w->ms < FAULTS_MS && chance(w, 100))
@@ -410,7 +532,9 @@ static void grant_comes(struct shard *s, const struct quota_grant *g)
 static void frames_step(struct world *w)
 {
     size_t n = w->n_frames, kept = 0;
-    struct frame *now = pr_calloc(n + 1, sizeof *now);
+    if (n == 0)
+        return;
+    struct frame *now = pr_malloc(n * sizeof *now);
     size_t due = 0;
     for (size_t i = 0; i < n; i++) {
         if (w->frames[i].at_ms <= w->ms)
@@ -439,7 +563,7 @@ static void check_slots(const struct world *w)
 {
     unsigned busy[TENANTS][DESTS] = {{0}};
     for (unsigned s = 0; s < SHARDS; s++)
-        for (size_t i = 0; i < w->shards[s].n_mails; i++) {
+        for (size_t i = w->shards[s].oldest; i < w->shards[s].n_mails; i++) {
             const struct mail *m = &w->shards[s].mails[i];
             busy[tenant_of(m->row.flow)][dest_of(m->row.flow)] += !m->done && m->leased && m->ends_ms > w->ms;
         }
@@ -455,26 +579,97 @@ static void check_slots(const struct world *w)
 /* Some may come at once: what the rate allows in 100 ms, and one in its place. */
 static void check_rate(const struct world *w)
 {
-    const struct sched_quota *q = &everywhere[1];
+    const struct sched_quota *q = &everywhere[RATE];
     for (size_t i = 0; i < w->n_sent; i++)
         for (size_t k = i + 1; k < w->n_sent; k++)
             if ((k - i) * q->rate_per_ms > (w->sent_ms[k] - w->sent_ms[i] + 100 + 2 * STEP_MS) * q->rate_count)
                 broken(w, "more has left than the rate allows", k - i, w->sent_ms[k] - w->sent_ms[i]);
 }
 
-static size_t left(const struct world *w, unsigned tenant)
+/* Mail that is not done. timed: only that with a deadline. */
+static size_t left(const struct world *w, bool timed)
 {
     size_t n = 0;
     for (unsigned s = 0; s < SHARDS; s++)
-        for (size_t i = 0; i < w->shards[s].n_mails; i++)
-            n += !w->shards[s].mails[i].done && tenant_of(w->shards[s].mails[i].row.flow) == tenant;
+        for (size_t i = w->shards[s].oldest; i < w->shards[s].n_mails; i++)
+            n += timed ? w->shards[s].mails[i].by_ms != 0 : !w->shards[s].mails[i].done;
     return n;
+}
+
+/* ---- histories ---- */
+
+static void run_for(struct world *w, uint64_t ms, uint64_t step_ms)
+{
+    for (uint64_t end = w->ms + ms; w->ms < end; w->ms += step_ms) {
+        frames_step(w);
+        for (unsigned s = 0; s < SHARDS; s++)
+            shard_step(&w->shards[s]);
+        keepers_step(w);
+        check_slots(w);
+    }
+}
+
+static void mailing(struct shard *s, unsigned tenant, unsigned n)
+{
+    for (unsigned i = 0; i < n; i++)
+        (void)mail_comes(s, flow_of(tenant, 0, false));
+}
+
+static void login_code(struct world *w, unsigned tenant, uint64_t within_ms)
+{
+    mail_comes(&w->shards[1], flow_of(tenant, 0, true))->by_ms = w->ms + within_ms;
+}
+
+/* All that is on its way at shard 0 takes long. */
+static void fail(struct world *w, enum failure failure)
+{
+    struct shard *s = &w->shards[0];
+    w->failure = failure;
+    for (size_t i = s->oldest; i < s->n_mails; i++) {
+        struct mail *m = &s->mails[i];
+        m->lost = m->leased && failure == LOST_LANE;
+        if (m->leased)
+            m->ends_ms = w->ms + SLOW_MS;
+    }
+    if (failure == DEAD_SHARD)
+        s->away_until = UINT64_MAX;
+    if (failure == LOST_LANE) {
+        sched_lane_down(s->sched, now_of(w), s->connection);
+        s->holder++;
+        lane_start(s, NULL, 0);
+    }
+    for (uint32_t k = 0; k < SHARDS && w->seed / FAILURES % 2 != 0; k++)
+        keeper_start(w, k);
+}
+
+static void second_part(struct world *w, enum failure failure)
+{
+    for (unsigned t = 0; t < LATE; t++)
+        mailing(&w->shards[0], t, failure == NO_FAILURE ? 0 : 20);
+    for (unsigned s = 0; s < SHARDS && failure == NO_FAILURE; s++)
+        for (unsigned i = 0; i < 60; i++)
+            (void)mail_comes(&w->shards[s], flow_of(i % 2 ? SLOTS : RATE, i / 2 % DESTS, false));
+    run_for(w, 300 + pr_rng_below(&w->rng, 300), STEP_MS);
+    if (failure == NO_FAILURE) {
+        login_code(w, RATE, 2 * WORK_MS + 100);
+        login_code(w, SLOTS, 2 * WORK_MS + 100);
+    } else {
+        fail(w, failure);
+        login_code(w, FREE, 100);
+        login_code(w, LATE, 2000);
+        login_code(w, WARM, 2000);
+        login_code(w, BUDGET, 2000 + PERIOD_MS);
+        mail_comes(&w->shards[1], flow_of(RATE, 1, true))->by_ms = w->ms + QUOTA_LOAN_MS + 2000;
+        login_code(w, SLOTS, QUOTA_LOAN_MS + 2000);
+    }
+    run_for(w, 2000, STEP_MS);
+    while (left(w, true) > 0)
+        run_for(w, 1000, 10 * STEP_MS);
 }
 
 static void run_seed(void *data, uint64_t seed)
 {
     struct world *w = pr_new(struct world);
-    uint64_t end = 0;
     w->seed = seed;
     w->mutation = *(const enum mutation *)data;
     w->frames = pr_calloc(FRAMES, sizeof *w->frames);
@@ -482,22 +677,17 @@ static void run_seed(void *data, uint64_t seed)
     for (uint32_t s = 0; s < SHARDS; s++) {
         w->shards[s].world = w;
         w->shards[s].id = s;
+        w->shards[s].holder = 1;
         shard_start(&w->shards[s]);
         keeper_start(w, s);
     }
-    for (; end == 0 || w->ms < end; w->ms += STEP_MS) {
-        frames_step(w);
-        for (unsigned s = 0; s < SHARDS; s++)
-            shard_step(&w->shards[s]);
-        keepers_step(w);
-        check_slots(w);
-        if (end == 0 && w->ms > FAULTS_MS + AWAY_MS && left(w, 0) + left(w, 1) + left(w, 2) + left(w, 3) == 0)
-            end = w->ms + 1;
-        if (w->ms > FAULTS_MS + AWAY_MS + 2000 && left(w, 2) > 0)
-            broken(w, "mail without a quota waits", left(w, 2), 0);
-        if (w->ms > END_MS)
-            broken(w, "mail is stranded", left(w, 0) + left(w, 1), left(w, 3));
+    run_for(w, FAULTS_MS + 2 * AWAY_MS + 2000, STEP_MS);
+    while (left(w, false) > 0) {
+        if (w->ms > CALM_MS)
+            broken(w, "mail is stranded", left(w, false), 0);
+        run_for(w, 500, STEP_MS);
     }
+    second_part(w, (enum failure)(seed % FAILURES));
     check_rate(w);
     for (uint32_t i = 0; i < 2 * SHARDS; i++)
         keeper_free(w->keepers[i]);

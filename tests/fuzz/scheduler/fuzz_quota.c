@@ -1,4 +1,4 @@
-/* What schedulers say to each other about quotas of tenants: any octets are read or refused, and what is read is written the same way. A
+/* What schedulers say to each other about quotas: any octets are read or refused, and what is read is written the same way. A
  * keeper bears whatever it is asked. */
 #include <stdlib.h>
 #include <string.h>
@@ -16,13 +16,29 @@ static bool on_store(void *data, uint64_t id, const struct quota_spent *spent)
     return spent->spent % 2 == 0;
 }
 
+static bool on_store_bounds(void *data, uint32_t shard, struct pr_slice bounds)
+{
+    (void)data, (void)shard, (void)bounds;
+    return true;
+}
+
+static bool on_calendar(void *data, struct pr_slice name, struct quota_calendar *ret)
+{
+    static const unsigned days[] = {5};
+    (void)data;
+    *ret = (struct quota_calendar){.days = days, .n_days = 1, .first_day = 1700000000000 / warmup_day_ms};
+    return name.len % 2 != 0;
+}
+
+static void on_tell(void *data, struct pr_slice name, const struct warmup_record *r, uint64_t budget) { (void)data, (void)name, (void)r, (void)budget; }
+
 static void ask_keeper(const struct quota_ask *ask)
 {
-    static const struct quota_keeper_actions actions = {on_grant, on_store};
+    static const struct quota_keeper_actions actions = {on_grant, on_store, on_store_bounds, on_calendar, on_tell};
     struct pr_now now = {{1000}, {1700000000000}};
     size_t granted = 0;
     struct quota_ask a = *ask;
-    struct quota_keeper *k = sched_quota_keeper_new(0, 1, 1, now, &actions, &granted);
+    struct quota_keeper *k = sched_quota_keeper_new(0, 1, 1, now.mono, &actions, &granted);
     a.keeper = a.shard = 0;
     a.epoch = a.session = a.seq = 1;
     sched_quota_keeper_ask(k, now, &a);
@@ -30,6 +46,9 @@ static void ask_keeper(const struct quota_ask *ask)
     sched_quota_keeper_ask(k, now, &a);
     now.mono.ms += 500;
     sched_quota_keeper_tick(k, now);
+    now.mono.ms += QUOTA_LOAN_MS;
+    sched_quota_keeper_tick(k, now);
+    sched_quota_keeper_check(k);
     sched_quota_keeper_free(k);
 }
 
@@ -38,18 +57,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct pr_arena arena = {0};
     struct pr_slice in = pr_slice((const char *)data, size);
     struct pr_buf out = {0};
-    struct quota_ask ask;
-    struct quota_grant grant;
-    bool asks;
-    if (sched_is_quota_frame(in) && sched_quota_frame_decode(in, &arena, &asks, &ask, &grant) == 0) {
-        if (asks)
-            sched_quota_ask_encode(&ask, &out);
-        else
-            sched_quota_grant_encode(&grant, &out);
+    struct quota_frame f;
+    if (sched_is_quota_frame(in) && sched_quota_frame_decode(in, &arena, &f) == 0) {
+        sched_quota_frame_encode(&f, &out);
         if (!pr_slice_eq(in, pr_buf_slice(&out)))
             abort();
-        if (asks)
-            ask_keeper(&ask);
+        if (f.asks)
+            ask_keeper(&f.ask);
     }
     pr_buf_fini(&out);
     pr_arena_fini(&arena);

@@ -23,7 +23,8 @@ struct fuzz {
     bool reserved[PENDING];
     uint32_t connection[LANES], next_connection;
     bool check;
-    struct sched_tickets tickets; /* for c */
+    uint64_t session, grants, given; /* of the warm-up budget for c */
+    uint64_t serial;
 };
 
 static int by_key(const void *a, const void *b)
@@ -113,9 +114,8 @@ static void on_quarantine(void *data, const struct sched_row *row, uint32_t loss
 static void lead(struct fuzz *f)
 {
     static const char *const names[FLOWS] = {"a", "b", "a", "c"};
-    sched_tickets_init(&f->tickets);
     sched_start(f->sched, f->now, ++f->term);
-    sched_tickets_give(f->sched, f->now, &f->tickets, 20, 0, pr_mono_add(f->now.mono, 60000));
+    sched_quota_keeper_known(f->sched, f->now, 0, 1);
     for (uint32_t i = 1; i <= FLOWS; i++) {
         struct sched_flow_spec spec = {.flow = i, .tenant = PR_SLICE_LIT("t"), .class_ = (enum mail_class)(i % 3),
                                        .pool = PR_SLICE_LIT("p"), .destination = pr_slice_str(names[i - 1]),
@@ -294,7 +294,8 @@ static void step(struct fuzz *f, const uint8_t *e)
         if (e[1] == 7)
             depose(f);
         else if (e[1] == 8)
-            sched_tickets_give(f->sched, f->now, &f->tickets, e[2], e[3] % 3, pr_mono_add(f->now.mono, 5000));
+            sched_quota_grant(f->sched, f->now, &(struct quota_grant){.epoch = 1, .session = f->session, .seq = ++f->grants, .n = 1,
+                              .items = &(struct quota_grant_item){f->serial, f->given += e[2], QUOTA_USE_MS, e[3] & 1, e[3] & 2}});
         else if (f->there[msg])
             sched_retry_row(f->sched, f->now, &f->rows[msg]);
         break;
@@ -307,17 +308,32 @@ static unsigned on_group(void *data, struct pr_slice destination)
     return (unsigned)(pr_hash(destination, 0) % 3);
 }
 
-static struct sched_tickets *on_tickets(void *data, const struct sched_dest_ref *dest)
+static bool on_warmup(void *data, const struct sched_dest_ref *dest, struct pr_buf *ret_name, uint32_t *ret_keeper)
+{
+    (void)data;
+    pr_buf_str(ret_name, "new/other");
+    *ret_keeper = 0;
+    return pr_slice_eq_str(dest->destination, "c");
+}
+
+static void on_ask(void *data, const struct quota_ask *ask)
 {
     struct fuzz *f = data;
-    return pr_slice_eq_str(dest->destination, "c") ? &f->tickets : NULL;
+    if (ask->seq == 1) {
+        f->session = ask->session;
+        f->grants = 0;
+    }
+    if (ask->n > 0) {
+        f->serial = ask->items[0].serial;
+        f->given = ask->items[0].seen;
+    }
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const struct sched_actions actions = {
         .scan = on_scan, .issue = on_issue, .send_job = on_send, .cancel = on_cancel, .free_lease = on_free, .demand = on_demand,
-        .check = on_check, .quarantine = on_quarantine, .group = on_group};
+        .check = on_check, .quarantine = on_quarantine, .group = on_group, .quota_ask = on_ask, .warmup = on_warmup};
     struct fuzz *f = pr_new(struct fuzz);
     struct sched_config c;
     sched_config_default(&c);
@@ -329,10 +345,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     c.hold_time_ms = 20000;
     f->now = (struct pr_now){{1000}, {1700000000000}};
     f->sched = sched_new(&c, &actions, f);
-    sched_tickets_by(f->sched, on_tickets);
     lead(f);
     for (size_t i = 0; i + 4 <= size && i / 4 < EVENTS_MAX; i += 4) {
         step(f, data + i);
+        sched_quotas_ask(f->sched, f->now);
         sched_check_invariants(f->sched);
     }
     sched_free(f->sched);

@@ -17,7 +17,6 @@ struct shell {
     struct sched_issue issues[SHELL_ISSUES]; /* since shell_clear */
     struct sched_issue sent; /* the last one */
     size_t n_issues, n_sent, n_freed, n_demands, n_scans, n_scanned;
-    struct sched_tickets tickets; /* for destinations whose name begins with "few" */
 };
 
 static inline int shell_by_key(const void *a, const void *b)
@@ -106,24 +105,17 @@ static inline void shell_quarantine(void *data, const struct sched_row *row, uin
     (void)losses;
 }
 
-static inline struct sched_tickets *shell_tickets(void *data, const struct sched_dest_ref *dest)
-{
-    struct shell *sh = data;
-    return pr_slice_starts(dest->destination, PR_SLICE_LIT("few")) ? &sh->tickets : NULL;
-}
-
 /* config NULL: the defaults. Leading, term 1. */
 static inline struct shell *shell_new(const struct sched_config *config)
 {
-    static const struct sched_actions actions = {shell_scan, shell_issue, shell_send, shell_cancel,
-                                                 shell_free_lease, shell_demand, shell_check, shell_quarantine, NULL, NULL, NULL};
+    static const struct sched_actions actions = {.scan = shell_scan, .issue = shell_issue, .send_job = shell_send, .cancel = shell_cancel,
+                                                 .free_lease = shell_free_lease, .demand = shell_demand, .check = shell_check,
+                                                 .quarantine = shell_quarantine};
     struct shell *sh = pr_new(struct shell);
     struct sched_config c;
     sched_config_default(&c);
     sh->now = (struct pr_now){{1000}, {1700000000000}};
-    sched_tickets_init(&sh->tickets);
     sh->sched = sched_new(config == NULL ? &c : config, &actions, sh);
-    sched_tickets_by(sh->sched, shell_tickets);
     sched_start(sh->sched, sh->now, 1);
     sched_leases_done(sh->sched, sh->now);
     return sh;

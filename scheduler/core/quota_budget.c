@@ -1,0 +1,149 @@
+/* quota_budget.c - quotas for an hour or a day. An upper bound of what was lent is stored before it is lent, and the
+ * next keeper begins there. Only a small part is stored ahead, because it is lost with the keeper. */
+#include "scheduler/core/quota_keeper.h"
+
+enum { AHEAD_PART = 64, LOOK_MS = 10000 /* the wall clock may be set, or the source suspended */ };
+
+static bool is_limited(const struct quota_account *a)
+{
+    return a->limit.budget_ms != 0 && a->budget.amount != UINT64_MAX;
+}
+
+static uint64_t left_ms(const struct quota_keeper *k, const struct quota_account *a)
+{
+    uint64_t end = (a->budget.period + 1) * a->limit.budget_ms;
+    return end > k->now.wall.ms ? end - k->now.wall.ms : 0;
+}
+
+static void put_row(struct quota_keeper *k, struct quota_account *a, uint64_t spent)
+{
+    struct quota_budget *b = &a->budget;
+    const struct quota_spent row = {a->name, a->limit.budget_ms, b->period, spent, b->warmup};
+    if (b->warmup != NULL)
+        b->warmup->lent = spent;
+    b->storing = k->act->store(k->data, a->id, &row);
+    b->has_row = b->has_row || b->storing;
+    b->unsaved = b->unsaved && !b->storing;
+    if (!b->storing)
+        sched_account_wake(k, a, QUOTA_AGAIN_MS);
+}
+
+void sched_budget_spoil(struct quota_keeper *k, struct quota_account *a, struct pr_slice why)
+{
+    struct quota_budget *b = &a->budget;
+    if (b->warmup == NULL || !is_limited(a) || !sched_warmup_spoil(b->warmup, why))
+        return;
+    b->unsaved = true;
+    k->act->tell(k->data, a->name, b->warmup, b->amount);
+}
+
+/* Returns the present day. */
+static uint64_t read_calendar(struct quota_keeper *k, struct quota_account *a)
+{
+    struct quota_budget *b = &a->budget;
+    struct quota_calendar c = {0};
+    if (b->warmup == NULL)
+        b->warmup = pr_new(struct warmup_record);
+    b->amount = UINT64_MAX;
+    if (!k->act->calendar(k->data, a->name, &c))
+        return b->period;
+    bool turned = sched_warmup_turn(b->warmup, c.first_day, k->now.wall);
+    b->amount = sched_warmup_budget(b->warmup, c.days, c.n_days);
+    if (turned)
+        k->act->tell(k->data, a->name, b->warmup, b->amount);
+    if (c.trouble.len > 0)
+        sched_budget_spoil(k, a, c.trouble);
+    return b->warmup->day;
+}
+
+void sched_budget_settle(struct quota_keeper *k, struct quota_account *a)
+{
+    struct quota_budget *b = &a->budget;
+    if (a->limit.budget_ms == 0)
+        return;
+    uint64_t period = k->now.wall.ms / a->limit.budget_ms;
+    b->amount = a->limit.budget == 0 ? UINT64_MAX : a->limit.budget;
+    if (a->limit.calendar)
+        period = read_calendar(k, a);
+    /* Clocks of leaders differ, which does not bring back the period before. One that was far ahead was wrong. */
+    if (period != b->period && period + 1 != b->period) {
+        b->period = period;
+        b->spent = a->out; /* what is on its way may end in this period, or come back */
+        b->bound = 0;
+        b->turned = true;
+    }
+}
+
+bool sched_budget_empty(const struct quota_account *a, enum mail_class class_)
+{
+    uint64_t reserve = class_ == MAIL_CLASS_TRANSACTIONAL ? 0 : PR_MIN(a->limit.reserve, a->budget.amount);
+    return is_limited(a) && a->budget.spent >= a->budget.amount - reserve;
+}
+
+uint64_t sched_budget_ahead(const struct quota_account *a)
+{
+    return is_limited(a) ? PR_MAX(a->budget.amount / AHEAD_PART, (uint64_t)1) : UINT64_MAX;
+}
+
+bool sched_budget_covered(struct quota_keeper *k, struct quota_account *a)
+{
+    const struct quota_budget *b = &a->budget;
+    if (!is_limited(a) || b->spent < b->bound)
+        return true;
+    if (!b->storing)
+        put_row(k, a, b->spent + PR_MIN(sched_budget_ahead(a), b->amount - b->spent));
+    return false;
+}
+
+uint32_t sched_budget_use_ms(const struct quota_keeper *k, const struct quota_account *a)
+{
+    return is_limited(a) ? (uint32_t)PR_MIN(left_ms(k, a), (uint64_t)QUOTA_USE_MS) : QUOTA_USE_MS;
+}
+
+bool sched_budget_keep(struct quota_keeper *k, struct quota_account *a)
+{
+    const struct quota_budget *b = &a->budget;
+    if (a->limit.budget_ms == 0)
+        return false;
+    if (b->unsaved && !b->storing)
+        put_row(k, a, b->bound);
+    if (b->warmup != NULL || b->storing || b->bound > 0 || !pr_list_empty(&a->loans)) {
+        uint64_t left = left_ms(k, a);
+        sched_account_wake(k, a, left > 0 && left < LOOK_MS ? left : LOOK_MS);
+        return true;
+    }
+    if (b->has_row)
+        (void)k->act->store(k->data, a->id, &(struct quota_spent){.name = a->name});
+    return false;
+}
+
+void sched_quota_keeper_spent(struct quota_keeper *k, const struct quota_spent *row)
+{
+    const struct sched_quota limit = {
+        .budget = row->spent, .budget_ms = row->budget_ms, .calendar = row->warmup != NULL};
+    if (row->budget_ms == 0 || pr_map_get_str(&k->accounts, row->name) != NULL)
+        return;
+    struct quota_account *a = sched_account_get(k, row->name, &limit);
+    a->budget = (struct quota_budget){.period = row->period, .spent = row->spent, .bound = row->spent, .has_row = true};
+    if (row->warmup != NULL)
+        a->budget.warmup = pr_memdup(row->warmup, sizeof *row->warmup);
+    sched_account_wake(k, a, LOOK_MS);
+}
+
+void sched_quota_keeper_stored(struct quota_keeper *k, struct pr_now now, uint64_t id, uint64_t period, uint64_t spent,
+                               bool ok)
+{
+    struct quota_account *a = pr_map_get(&k->by_id, id);
+    if (a == NULL)
+        return;
+    struct quota_budget *b = &a->budget;
+    k->now = now;
+    b->storing = false;
+    b->unsaved = b->unsaved || (!ok && b->warmup != NULL);
+    if (ok && period == b->period)
+        b->bound = PR_MAX(b->bound, spent);
+    if (ok)
+        sched_account_serve(k, a);
+    else
+        sched_account_wake(k, a, QUOTA_AGAIN_MS);
+}

@@ -1,0 +1,440 @@
+/* quota_purse.c - queues and jobs whose mail needs tickets (quota.h).
+ *
+ * Such a queue has a wallet with up to three purses: for its tenant at this destination, for its tenant everywhere, and
+ * for its new source. When its turn comes and a purse has no ticket, the queue is parked there: it leaves the ring of
+ * its class, so all others go on, and the lanes give their credit to them. A ticket brings it back.
+ *
+ * Other queues have no wallet, and cost one look at a pointer. */
+#include "scheduler/core/quota_purse.h"
+
+#include <string.h>
+
+enum {
+    WALLET_MAX = 3,
+    WANT_MAX = 1000,
+    NAME_MARK = 0x1d, /* between tenant and destination, which is empty for "everywhere" */
+    TOLD_EACH = 8,
+    SOON_MS = 5000,
+    UNANSWERED_MS = 3000,
+};
+
+/* Shared by a queue and its jobs on their way, which keep it when their flow moves. */
+struct wallet {
+    uint32_t refs, n;
+    struct purse *purses[WALLET_MAX];
+};
+
+/* ---- purses ---- */
+
+void sched_purse_touch(struct sched *s, struct purse *p)
+{
+    if (!pr_list_linked(&p->dirty))
+        pr_list_push_back(&s->quotas->sessions[p->keeper].dirty, &p->dirty);
+}
+
+void sched_purse_return_spares(struct sched *s, struct purse *p)
+{
+    if (p->spare == 0)
+        return;
+    p->back += p->spare;
+    p->spare = 0;
+    pr_list_remove(&p->spares);
+    sched_purse_touch(s, p);
+}
+
+static struct purse *purse_new(struct sched *s, struct pr_slice key, uint32_t keeper, enum mail_class class_)
+{
+    struct purse *p = pr_calloc(1, sizeof *p + key.len);
+    p->key = pr_slice(memcpy(p + 1, key.ptr, key.len), key.len);
+    p->name = pr_slice_head(p->key, key.len - 1);
+    p->class_ = class_;
+    p->serial = ++s->quotas->serials;
+    p->keeper = keeper;
+    pr_list_init(&p->parked);
+    pr_list_init(&p->dirty);
+    pr_list_init(&p->spares);
+    pr_list_init(&p->unused);
+    pr_list_init(&p->of_calendars);
+    (void)pr_map_put_str(&s->quotas->purses, p->key, p);
+    (void)pr_map_put(&s->quotas->by_serial, p->serial, p);
+    s->quotas->sessions[keeper].n_purses++;
+    s->quotas->active = true;
+    return p;
+}
+
+void sched_purse_free(struct sched *s, struct purse *p)
+{
+    s->quotas->sessions[p->keeper].n_purses--;
+    (void)pr_map_del(&s->quotas->by_serial, p->serial);
+    (void)pr_map_del_str(&s->quotas->purses, p->key);
+    pr_list_remove(&p->dirty);
+    pr_list_remove(&p->spares);
+    pr_list_remove(&p->unused);
+    pr_list_remove(&p->of_calendars);
+    pr_free(p);
+}
+
+static bool same_limit(const struct sched_quota *a, const struct sched_quota *b)
+{
+    return a->connections == b->connections && a->rate_count == b->rate_count && a->rate_per_ms == b->rate_per_ms &&
+           a->budget == b->budget && a->budget_ms == b->budget_ms && a->reserve == b->reserve;
+}
+
+bool sched_quota_spent(const struct sched *s, struct pr_slice name, enum mail_class class_)
+{
+    struct pr_buf key = {0};
+    pr_buf_add(&key, name);
+    pr_buf_char(&key, (char)class_);
+    const struct purse *p = pr_map_get_str(&s->quotas->purses, pr_buf_slice(&key));
+    pr_buf_fini(&key);
+    return p != NULL && p->spent;
+}
+
+/* ---- wallets ---- */
+
+/* Clears the name. */
+static void wallet_add(struct sched *s, struct wallet *w, struct pr_buf *name, uint32_t keeper, enum mail_class class_,
+                       const struct sched_quota *limit)
+{
+    pr_buf_char(name, (char)class_);
+    struct purse *p = pr_map_get_str(&s->quotas->purses, pr_buf_slice(name));
+    if (p == NULL)
+        p = purse_new(s, pr_buf_slice(name), keeper, class_);
+    pr_buf_clear(name);
+    if (!same_limit(&p->limit, limit))
+        sched_purse_touch(s, p);
+    if (limit->calendar && !pr_list_linked(&p->of_calendars))
+        pr_list_push_back(&s->quotas->calendars, &p->of_calendars);
+    p->limit = *limit;
+    p->refs++;
+    pr_list_remove(&p->unused);
+    w->purses[w->n++] = p;
+}
+
+/* NULL: such mail needs no tickets. The scarcest purse comes first, because its ticket is held while the others are
+ * asked for. */
+static struct wallet *wallet_new(struct sched *s, const struct queue *q, const struct dest *d)
+{
+    struct pr_slice tenant = pr_slice(q->tenant->whole->name, q->tenant->whole->name_len);
+    const struct pr_slice places[] = {d->ref.destination, PR_SLICE_LIT("")};
+    enum mail_class class_ = (enum mail_class)q->class_;
+    struct wallet w = {.refs = 1};
+    struct pr_buf name = {0};
+    uint32_t keeper;
+    for (size_t i = 0; s->act->quota != NULL && i < PR_ARRAY_LEN(places); i++) {
+        struct sched_quota limit = {0};
+        if (!s->act->quota(s->data, tenant, places[i], &limit))
+            continue;
+        pr_buf_add(&name, tenant);
+        pr_buf_char(&name, NAME_MARK);
+        pr_buf_add(&name, places[i]);
+        wallet_add(s, &w, &name, (uint32_t)(pr_hash(pr_buf_slice(&name), 0) % s->cfg.n_shards), class_, &limit);
+    }
+    if (!q->counted && s->act->warmup != NULL && s->act->warmup(s->data, &d->ref, &name, &keeper))
+        wallet_add(s, &w, &name, keeper, class_, &(struct sched_quota){.budget_ms = warmup_day_ms, .calendar = true});
+    pr_buf_fini(&name);
+    return w.n == 0 ? NULL : pr_memdup(&w, sizeof w);
+}
+
+static void wallet_unref(struct sched *s, struct wallet *w)
+{
+    if (w == NULL || --w->refs > 0)
+        return;
+    for (uint32_t i = 0; i < w->n; i++)
+        if (--w->purses[i]->refs == 0)
+            pr_list_push_back(&s->quotas->unused, &w->purses[i]->unused);
+    pr_free(w);
+}
+
+/* ---- queues ---- */
+
+/* Lanes are told of no more than the quota lets pass soon, so that they keep their connections for others. But the gate
+ * opens fewer connections than there are messages, and some for lanes that have none of the tenant's: so of several for
+ * each. */
+static uint64_t useful(const struct sched_quota *l)
+{
+    uint64_t n = l->connections == 0 ? UINT64_MAX : TOLD_EACH * (uint64_t)l->connections;
+    return l->rate_count == 0 ? n : PR_MIN(n, 1 + l->rate_count * SOON_MS / l->rate_per_ms);
+}
+
+/* While all that a tenant may have are on their way, lanes go on to hear of more, or those would share fewer
+ * connections. */
+static bool comes_soon(const struct purse *p) { return p->limit.connections != 0 || p->limit.calendar; }
+
+void sched_queue_tell(struct sched *s, struct queue *q)
+{
+    uint64_t backlog = q->parked_at == NULL || comes_soon(q->parked_at) ? q->backlog : 0;
+    for (uint32_t i = 0; q->wallet != NULL && i < q->wallet->n; i++)
+        backlog = PR_MIN(backlog, useful(&q->wallet->purses[i]->limit));
+    backlog = PR_MIN(backlog, (uint64_t)UINT32_MAX);
+    if (backlog == q->told)
+        return;
+    q->dest->backlog += backlog - q->told;
+    q->dest->group->backlog += backlog - q->told;
+    q->told = (uint32_t)backlog;
+    sched_dest_touch(s, q->dest);
+}
+
+void sched_quota_open(struct sched *s, struct queue *q) { q->wallet = wallet_new(s, q, q->dest); }
+
+void sched_quota_unpark(struct sched *s, struct queue *q)
+{
+    if (q->parked_at == NULL)
+        return;
+    q->parked_at->want -= q->want;
+    sched_purse_touch(s, q->parked_at);
+    q->parked_at = NULL;
+    pr_list_remove(&q->link);
+    pr_list_remove(&q->parked_link);
+}
+
+void sched_quota_close(struct sched *s, struct queue *q)
+{
+    sched_quota_unpark(s, q);
+    wallet_unref(s, q->wallet);
+    q->wallet = NULL;
+}
+
+/* The purse to wait for; NULL: each has a ticket. A budget that is used up comes first, so that no other ticket is
+ * asked for. */
+static struct purse *lacking(struct sched *s, const struct wallet *w)
+{
+    struct purse *first = NULL;
+    for (uint32_t i = 0; i < w->n; i++) {
+        struct purse *p = w->purses[i];
+        if (s->now.mono.ms >= p->spare_until.ms)
+            sched_purse_return_spares(s, p);
+        if (p->spare == 0 && (first == NULL || (p->empty && !first->empty)))
+            first = p;
+    }
+    return first;
+}
+
+bool sched_quota_may(struct sched *s, struct queue *q)
+{
+    struct purse *p = lacking(s, q->wallet);
+    if (p == NULL)
+        return true;
+    uint64_t want = PR_MIN(q->backlog, q->dest->avail);
+    q->want = want == 0 ? 1 : want > WANT_MAX ? WANT_MAX : (uint16_t)want;
+    q->parked_at = p;
+    p->want += q->want;
+    sched_purse_touch(s, p);
+    pr_list_remove(&q->link);
+    pr_list_push_back(&p->parked, &q->link);
+    pr_list_push_back(&s->quotas->parked, &q->parked_link);
+    sched_queue_tell(s, q);
+    return false;
+}
+
+void sched_purse_wake(struct sched *s, struct purse *p)
+{
+    size_t n = 0;
+    for (const struct pr_list *it = p->parked.next; it != &p->parked && n < p->spare; it = it->next)
+        n++;
+    for (; n > 0 && p->spare > 0 && !pr_list_empty(&p->parked); n--) {
+        struct queue *q = pr_list_entry(p->parked.next, struct queue, link);
+        sched_quota_unpark(s, q);
+        sched_queue_join(q);
+        sched_queue_tell(s, q);
+        sched_dispatch(s, q->dest);
+    }
+}
+
+/* Their mail must not fill the memory that others need. */
+bool sched_quota_evict(struct sched *s)
+{
+    struct pr_list *n = pr_list_pop_front(&s->quotas->parked), *it, *tmp;
+    if (n == NULL)
+        return false;
+    const struct queue *q = pr_list_entry(n, struct queue, parked_link);
+    pr_list_foreach (it, tmp, &q->dest->loaded) {
+        struct flow *f = pr_list_entry(it, struct flow, loaded);
+        if (f->queue != q)
+            continue;
+        sched_flow_unload(s, f);
+        sched_flow_update(s, f);
+    }
+    return true;
+}
+
+/* ---- jobs ---- */
+
+static void count(struct sched *s, const struct wallet *w, int by)
+{
+    for (uint32_t i = 0; w != NULL && i < w->n; i++) {
+        w->purses[i]->busy += (uint32_t)by;
+        sched_purse_touch(s, w->purses[i]);
+    }
+}
+
+void sched_quota_job_begins(struct sched *s, struct job *j)
+{
+    const struct queue *q = j->flow->queue;
+    if (pr_map_count(&s->quotas->purses) == 0)
+        return;
+    struct wallet *w = q->dest == j->dest ? q->wallet : wallet_new(s, q, j->dest);
+    if (w == NULL)
+        return;
+    w->refs += w == q->wallet;
+    j->wallet = w;
+    j->ticket = j->state == SCHED_ISSUING; /* others are on their way already */
+    j->unheard = j->deferred = false;
+    count(s, w, 1);
+    for (uint32_t i = 0; j->ticket && i < w->n; i++) {
+        pr_assert(w->purses[i]->spare > 0);
+        if (--w->purses[i]->spare == 0)
+            pr_list_remove(&w->purses[i]->spares);
+    }
+}
+
+/* A tenant's quota counts a message when it is done. A warm-up budget counts it when the host has heard of it. */
+static bool comes_back(const struct purse *p, const struct job *j)
+{
+    return j->unsent || (p->limit.calendar ? j->unheard : p->limit.budget != 0 && j->deferred);
+}
+
+void sched_quota_job_ends(struct sched *s, struct job *j)
+{
+    struct wallet *w = j->wallet;
+    count(s, w, -1);
+    for (uint32_t i = 0; j->ticket && i < w->n; i++)
+        w->purses[i]->back += comes_back(w->purses[i], j);
+    j->wallet = NULL;
+    j->ticket = false;
+    wallet_unref(s, w);
+}
+
+void sched_quota_lane_lost(struct sched *s, struct lane *l)
+{
+    struct pr_list *it, *tmp;
+    pr_list_foreach (it, tmp, &l->held) {
+        struct job *j = pr_list_entry(it, struct job, link);
+        if (j->wallet != NULL)
+            sched_quota_job_ends(s, j);
+    }
+}
+
+/* ---- other limits apply ---- */
+
+static bool same_purses(const struct wallet *a, const struct wallet *b)
+{
+    return a != NULL && b != NULL && a->n == b->n && memcmp(a->purses, b->purses, a->n * sizeof a->purses[0]) == 0;
+}
+
+static void recount(struct sched *s, const struct pr_list *jobs)
+{
+    struct pr_list *it, *tmp;
+    pr_list_foreach (it, tmp, (struct pr_list *)(uintptr_t)jobs) {
+        struct job *j = pr_list_entry(it, struct job, link);
+        if (j->dest == NULL)
+            continue;
+        struct wallet *w = wallet_new(s, j->flow->queue, j->dest);
+        j->ticket = j->ticket && same_purses(w, j->wallet);
+        count(s, w, 1);
+        count(s, j->wallet, -1);
+        wallet_unref(s, j->wallet);
+        j->wallet = w;
+    }
+}
+
+void sched_quotas_configure(struct sched *s, struct pr_now now)
+{
+    size_t it = 0;
+    sched_step_begin(s, now);
+    for (struct queue *q; (q = pr_map_next(&s->queues, &it, NULL)) != NULL;) {
+        bool parked = q->parked_at != NULL;
+        sched_quota_close(s, q);
+        sched_quota_open(s, q);
+        if (parked)
+            sched_queue_join(q);
+        sched_queue_tell(s, q);
+    }
+    for (const struct pr_list *n = s->lanes.next; n != &s->lanes; n = n->next) {
+        const struct lane *l = pr_list_entry(n, const struct lane, link);
+        recount(s, &l->jobs);
+        if (now.mono.ms < l->tickets_until.ms)
+            recount(s, &l->held);
+    }
+    for (size_t i = 0; i < s->n_dests; i++)
+        if (s->dests[i] != NULL)
+            sched_dispatch(s, s->dests[i]);
+    sched_step_end(s);
+}
+
+/* ---- life ---- */
+
+void sched_quotas_init(struct sched *s)
+{
+    struct quotas *q = s->quotas = pr_calloc(1, sizeof *q + s->cfg.n_shards * sizeof q->sessions[0]);
+    pr_map_init(&q->purses, s->cfg.seed);
+    pr_map_init(&q->by_serial, 0);
+    pr_list_init(&q->parked);
+    pr_list_init(&q->spares);
+    pr_list_init(&q->unused);
+    pr_list_init(&q->calendars);
+    for (uint32_t i = 0; i < s->cfg.n_shards; i++)
+        pr_list_init(&q->sessions[i].dirty);
+}
+
+static void drop_wallets(struct sched *s, const struct pr_list *jobs)
+{
+    for (const struct pr_list *it = jobs->next; it != jobs; it = it->next)
+        wallet_unref(s, pr_list_entry(it, const struct job, link)->wallet);
+}
+
+void sched_quotas_fini(struct sched *s)
+{
+    size_t it = 0;
+    for (struct queue *q; (q = pr_map_next(&s->queues, &it, NULL)) != NULL;)
+        wallet_unref(s, q->wallet);
+    for (const struct pr_list *n = s->lanes.next; n != &s->lanes; n = n->next) {
+        drop_wallets(s, &pr_list_entry(n, const struct lane, link)->jobs);
+        drop_wallets(s, &pr_list_entry(n, const struct lane, link)->held);
+    }
+    drop_wallets(s, &s->refused);
+    it = 0;
+    for (struct purse *p; (p = pr_map_next(&s->quotas->purses, &it, NULL)) != NULL;)
+        pr_free(p);
+    pr_map_fini(&s->quotas->purses);
+    pr_map_fini(&s->quotas->by_serial);
+    for (uint32_t i = 0; i < s->cfg.n_shards; i++)
+        pr_free(s->quotas->sessions[i].gone);
+    pr_free(s->quotas);
+}
+
+/* ---- looking in ---- */
+
+bool sched_quota_alone(const struct queue *q)
+{
+    bool alone = false;
+    for (uint32_t i = 0; q->wallet != NULL && i < q->wallet->n; i++)
+        alone = alone || q->wallet->purses[i]->limit.connections != 0;
+    return alone;
+}
+
+bool sched_quota_waits(const struct sched *s, const struct queue *q, struct quota_wait *ret)
+{
+    const struct purse *p = q->parked_at;
+    struct pr_slice destination;
+    if (p == NULL || p->limit.calendar) /* such mail soon has a ticket, or another source */
+        return false;
+    ret->tenant = pr_slice_cut(p->name, NAME_MARK, &destination);
+    ret->everywhere = destination.len == 0;
+    ret->unanswered = sched_purse_unanswered_ms(s, p) >= UNANSWERED_MS;
+    return true;
+}
+
+void sched_quotas_check(const struct sched *s)
+{
+    size_t it = 0;
+    for (const struct purse *p; (p = pr_map_next(&s->quotas->purses, &it, NULL)) != NULL;) {
+        uint64_t want = 0;
+        for (const struct pr_list *n = p->parked.next; n != &p->parked; n = n->next) {
+            const struct queue *q = pr_list_entry(n, const struct queue, link);
+            pr_assert(q->parked_at == p && q->root != NULL && (q->told == 0 || comes_soon(p)));
+            want += q->want;
+        }
+        pr_assert(want == p->want && pr_list_linked(&p->spares) == (p->spare > 0) && (p->refs > 0 || p->busy == 0));
+    }
+}

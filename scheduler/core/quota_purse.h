@@ -1,0 +1,57 @@
+/* quota_purse.h - the borrower's data (quota.h), private to quota_purse.c and quota_session.c. */
+#ifndef PR_SCHEDULER_CORE_QUOTA_PURSE_H
+#define PR_SCHEDULER_CORE_QUOTA_PURSE_H
+
+#include "scheduler/core/internal.h"
+
+/* The tickets of one quota for one class of this shard's mail. */
+struct purse {
+    struct sched_quota limit;
+    enum mail_class class_;
+    uint64_t serial;
+    uint32_t keeper, refs; /* refs: wallets */
+    uint32_t busy, spare, want;
+    uint64_t seen, back;
+    pr_mono spare_until;
+    bool empty;      /* the keeper has no more, or for a calendar: does not answer */
+    bool spent;      /* a calendar: its flows should use other sources */
+    pr_mono renewed; /* when they were last called back */
+    struct pr_list parked, dirty, spares, unused, of_calendars;
+    struct pr_slice key, name; /* key: the name and an octet for the class */
+};
+
+/* What this shard has told one keeper, and heard from it. */
+struct quota_session {
+    uint64_t epoch, session; /* 0: none yet */
+    uint64_t sent, got;      /* frames */
+    bool list, greeted;      /* a new session is due; the keeper wants to hear from us */
+    pr_mono beat_at;
+    pr_mono asked; /* the first frame that is still without an answer; 0: none */
+    size_t n_purses;
+    struct pr_list dirty;
+    uint64_t *gone; /* serials */
+    size_t n_gone, cap_gone;
+};
+
+struct quotas {
+    struct pr_map purses, by_serial;
+    bool active; /* there is something to say */
+    uint64_t serials, listings;
+    uint64_t moves;                           /* changes of `spent` */
+    struct pr_list parked;                    /* queues that may have mail in memory */
+    struct pr_list spares, unused, calendars; /* purses: with unused tickets; without a wallet; with a calendar */
+    struct quota_session sessions[];          /* by shard */
+};
+
+/* quota_purse.c */
+/* The keeper hears of it with the next frame. */
+void sched_purse_touch(struct sched *s, struct purse *p);
+void sched_purse_return_spares(struct sched *s, struct purse *p);
+/* Gives the queues that wait for it their turn. */
+void sched_purse_wake(struct sched *s, struct purse *p);
+void sched_purse_free(struct sched *s, struct purse *p);
+
+/* quota_session.c: for how long the keeper has left a frame unanswered. */
+uint64_t sched_purse_unanswered_ms(const struct sched *s, const struct purse *p);
+
+#endif

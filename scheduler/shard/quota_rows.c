@@ -1,0 +1,92 @@
+#include "scheduler/shard/quota_rows.h"
+
+#include "common/base/alloc.h"
+#include "common/conf/warmup.h"
+
+enum { KEPT_DAYS = 30 /* the row of a source that is no longer new */ };
+static const char budget_prefix[] = "budget/", warmup_prefix[] = "warmup/", bounds_prefix[] = "lent/";
+
+bool sched_shard_quota_store(void *data, uint64_t id, const struct quota_spent *spent)
+{
+    struct pr_buf key = {0}, value = {0};
+    struct waiter w = {.kind = WAIT_BUDGET, .msg_id = id, .ref = {.msg_id = spent->period, .attempt_id = spent->spent}};
+    pr_buf_str(&key, spent->warmup != NULL ? warmup_prefix : budget_prefix);
+    pr_buf_add(&key, spent->name);
+    if (spent->warmup != NULL) {
+        sched_warmup_encode(spent->warmup, &value);
+    } else {
+        pr_buf_le64(&value, spent->budget_ms);
+        pr_buf_le64(&value, spent->period);
+        pr_buf_le64(&value, spent->spent);
+    }
+    struct cmd c = {.type = spent->spent == 0 && spent->warmup == NULL ? CMD_GATE_DEL : CMD_GATE_PUT,
+                    .gate = {pr_buf_slice(&key), pr_buf_slice(&value)}};
+    bool ok = sched_shard_propose(data, &c, &w) == 0;
+    pr_buf_fini(&key);
+    pr_buf_fini(&value);
+    return ok;
+}
+
+bool sched_shard_quota_store_bounds(void *data, uint32_t shard, struct pr_slice bounds)
+{
+    struct pr_buf key = {0};
+    struct waiter w = {.kind = WAIT_BUDGET, .seq = shard};
+    pr_buf_printf(&key, "%s%u", bounds_prefix, shard);
+    struct cmd c = {.type = CMD_GATE_PUT, .gate = {pr_buf_slice(&key), bounds}};
+    bool ok = sched_shard_propose(data, &c, &w) == 0;
+    pr_buf_fini(&key);
+    return ok;
+}
+
+struct reading {
+    struct shard *s;
+    struct quota_keeper *k;
+};
+
+static bool on_budget(void *data, struct pr_slice key, struct pr_slice value)
+{
+    const struct reading *x = data;
+    struct quota_spent spent = {.name = pr_slice_from(key, sizeof budget_prefix - 1)};
+    if (pr_get_le64(&value, &spent.budget_ms) == 0 && pr_get_le64(&value, &spent.period) == 0 &&
+        pr_get_le64(&value, &spent.spent) == 0)
+        sched_quota_keeper_spent(x->k, &spent);
+    return true;
+}
+
+static bool on_warmup(void *data, struct pr_slice key, struct pr_slice value)
+{
+    const struct reading *x = data;
+    struct warmup_record r;
+    struct pr_warmup w;
+    struct pr_slice budget, name = pr_slice_from(key, sizeof warmup_prefix - 1),
+                            source = pr_slice_cut(name, '/', &budget);
+    uint64_t today = sched_shard_now(x->s).wall.ms / warmup_day_ms;
+    if (sched_warmup_decode(value, &r) != 0) /* of a newer version: nothing more is sent on this day */
+        r = (struct warmup_record){.day = today, .lent = UINT64_MAX / 2};
+    if (r.day + KEPT_DAYS < today && !pr_config_warmup_named(x->s->config, source, budget, &w)) {
+        const struct waiter nobody = {.kind = WAIT_NONE};
+        struct cmd c = {.type = CMD_GATE_DEL, .gate = {key, PR_SLICE_LIT("")}};
+        (void)!sched_shard_propose(x->s, &c, &nobody);
+        return true;
+    }
+    sched_quota_keeper_spent(x->k, &(struct quota_spent){name, warmup_day_ms, r.day, r.lent, &r});
+    return true;
+}
+
+static bool on_bounds(void *data, struct pr_slice key, struct pr_slice value)
+{
+    const struct reading *x = data;
+    uint32_t shard;
+    if (pr_parse_u32(pr_slice_from(key, sizeof bounds_prefix - 1), UINT32_MAX, &shard) == 0)
+        sched_quota_keeper_bounds(x->k, shard, value);
+    return true;
+}
+
+int sched_shard_quota_rows(struct shard *s, struct quota_keeper *k)
+{
+    struct reading x = {s, k};
+    int rc = pr_qread_gates(s->stage, pr_slice_str(budget_prefix), on_budget, &x);
+    if (rc == 0)
+        rc = pr_qread_gates(s->stage, pr_slice_str(warmup_prefix), on_warmup, &x);
+    return rc != 0 ? rc : pr_qread_gates(s->stage, pr_slice_str(bounds_prefix), on_bounds, &x);
+}

@@ -1,0 +1,20 @@
+/* quota_rows.h - what the keeper of quotas (scheduler/core/quota.h) stores in its shard.
+ *
+ *   "budget/NAME"           a tenant's quota: length of the period, its number, messages
+ *   "warmup/SOURCE/BUDGET"  a warm-up budget: struct warmup_record
+ *   "lent/N"                upper bounds of what shard N may have (scheduler/core/quota_bounds.h), from
+ * WIRE_LEVEL_ISOLATION on
+ *
+ * Thread: the shard's. */
+#ifndef PR_SCHEDULER_SHARD_QUOTA_ROWS_H
+#define PR_SCHEDULER_SHARD_QUOTA_ROWS_H
+
+#include "scheduler/shard/shard_internal.h"
+
+/* Actions of the keeper; data is the shard. */
+bool sched_shard_quota_store(void *data, uint64_t id, const struct quota_spent *spent);
+bool sched_shard_quota_store_bounds(void *data, uint32_t shard, struct pr_slice bounds);
+/* Gives a new keeper all rows. An error of the store. */
+PR_MUST_USE int sched_shard_quota_rows(struct shard *s, struct quota_keeper *k);
+
+#endif

@@ -1,0 +1,337 @@
+/* The keeper of quotas, one rule at a time, and its frames. All rules together, under faults: tests/sim/sim_quotas.c.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "common/base/alloc.h"
+#include "scheduler/core/quota_bounds.h"
+#include "scheduler/shard/quota_frames.h"
+
+enum { SHARDS = 2, DAY = 20000, NOON_MS = 12 * 3600 * 1000 };
+static const unsigned days[] = {3, 50};
+static const struct sched_quota by_calendar = {.budget_ms = 24ULL * 3600 * 1000, .calendar = true};
+
+/* Each shard has one purse of each class, whose serial is the class. Rows are stored at once. */
+struct rig {
+    struct quota_keeper *keeper;
+    struct pr_now now;
+    struct sched_quota limit;
+    uint64_t seq[SHARDS];
+    struct quota_grant_item got[SHARDS][MAIL_CLASS_NR];
+    uint64_t storing_id;
+    struct quota_spent row;
+    struct warmup_record record;
+    bool storing_bounds[SHARDS];
+    unsigned bounds_written;
+};
+
+static void on_grant(void *data, const struct quota_grant *g)
+{
+    struct rig *r = data;
+    for (size_t i = 0; i < g->n; i++)
+        r->got[g->shard][g->items[i].serial] = g->items[i];
+}
+
+static bool on_store(void *data, uint64_t id, const struct quota_spent *spent)
+{
+    struct rig *r = data;
+    r->storing_id = id;
+    r->row = *spent;
+    if (spent->warmup != NULL)
+        r->record = *spent->warmup;
+    return true;
+}
+
+static bool on_store_bounds(void *data, uint32_t shard, struct pr_slice bounds)
+{
+    struct rig *r = data;
+    assert_int_equal(bounds.len, QUOTA_PLACES);
+    r->bounds_written++;
+    return r->storing_bounds[shard] = true;
+}
+
+static bool on_calendar(void *data, struct pr_slice name, struct quota_calendar *ret)
+{
+    (void)data, (void)name;
+    *ret = (struct quota_calendar){.days = days, .n_days = PR_ARRAY_LEN(days), .first_day = DAY};
+    return true;
+}
+
+static void on_tell(void *data, struct pr_slice name, const struct warmup_record *r, uint64_t budget)
+{
+    (void)data, (void)name, (void)r, (void)budget;
+}
+
+static void pass(struct rig *r, uint64_t ms)
+{
+    r->now.mono.ms += ms;
+    r->now.wall.ms += ms;
+    for (bool more = true; more;) {
+        sched_quota_keeper_tick(r->keeper, r->now);
+        uint64_t id = r->storing_id;
+        r->storing_id = 0;
+        more = id != 0 || r->storing_bounds[0] || r->storing_bounds[1];
+        if (id != 0)
+            sched_quota_keeper_stored(r->keeper, r->now, id, r->row.period, r->row.spent, true);
+        for (uint32_t s = 0; s < SHARDS; s++) {
+            if (r->storing_bounds[s])
+                sched_quota_keeper_bounds_stored(r->keeper, r->now, s, true);
+            r->storing_bounds[s] = false;
+        }
+    }
+    sched_quota_keeper_check(r->keeper);
+}
+
+static void say(struct rig *r, uint32_t shard, const struct quota_ask_item *it)
+{
+    const struct quota_ask ask = {.epoch = 1,
+                                  .shard = shard,
+                                  .session = 1,
+                                  .seq = ++r->seq[shard],
+                                  .items = it,
+                                  .n = it != NULL,
+                                  .sent = r->now.mono};
+    assert_true(sched_quota_keeper_ask(r->keeper, r->now, &ask));
+    pass(r, 0);
+}
+
+/* The purse has taken all that it was given. Returns the tickets that it gets now. */
+static uint64_t state(struct rig *r, uint32_t shard, enum mail_class class_, struct quota_ask_item it)
+{
+    it.name = PR_SLICE_LIT("q");
+    it.serial = it.class_ = class_;
+    it.limit = r->limit;
+    it.seen = r->got[shard][class_].total;
+    it.empty = r->got[shard][class_].empty;
+    say(r, shard, &it);
+    return r->got[shard][class_].total - it.seen;
+}
+
+/* Sends mail until there are no more tickets, and returns how much. */
+static uint64_t use_up(struct rig *r, enum mail_class class_)
+{
+    uint64_t sum = 0;
+    for (uint64_t n; (n = state(r, 0, class_, (struct quota_ask_item){.want = 100})) > 0;)
+        sum += n;
+    return sum;
+}
+
+static struct rig *rig_new(struct sched_quota limit, const struct quota_spent *row, uint32_t listed)
+{
+    static const struct quota_keeper_actions actions = {on_grant, on_store, on_store_bounds, on_calendar, on_tell};
+    struct rig *r = pr_new(struct rig);
+    r->now = (struct pr_now){{1000}, {DAY * warmup_day_ms + NOON_MS}};
+    r->limit = limit;
+    r->keeper = sched_quota_keeper_new(0, 1, SHARDS, r->now.mono, &actions, r);
+    sched_quota_keeper_record(r->keeper);
+    if (row != NULL)
+        sched_quota_keeper_spent(r->keeper, row);
+    for (uint32_t s = 0; s < listed; s++)
+        say(r, s, NULL);
+    return r;
+}
+
+static void rig_free(struct rig *r)
+{
+    sched_quota_keeper_free(r->keeper);
+    pr_free(r);
+}
+
+static void test_a_reserve_is_left_for_transactional_mail(void **unused)
+{
+    struct rig *r = rig_new((struct sched_quota){.budget = 20, .budget_ms = warmup_day_ms, .reserve = 2}, NULL, 1);
+    (void)unused;
+    assert_int_equal(use_up(r, MAIL_CLASS_BULK), 18);
+    assert_true(r->got[0][MAIL_CLASS_BULK].empty);
+    assert_int_equal(use_up(r, MAIL_CLASS_NORMAL), 0);
+    assert_int_equal(use_up(r, MAIL_CLASS_TRANSACTIONAL), 2);
+    rig_free(r);
+}
+
+static void test_stored_rows_count(void **unused)
+{
+    const struct warmup_record record = {.first_day = DAY, .day = DAY, .lent = 2};
+    struct quota_spent row = {PR_SLICE_LIT("q"), warmup_day_ms, DAY, 2, NULL};
+    struct rig *r = rig_new((struct sched_quota){.budget = 10, .budget_ms = warmup_day_ms}, &row, 1);
+    (void)unused;
+    assert_int_equal(use_up(r, MAIL_CLASS_NORMAL), 8);
+    rig_free(r);
+    row.warmup = &record;
+    r = rig_new(by_calendar, &row, 1);
+    assert_int_equal(use_up(r, MAIL_CLASS_NORMAL), 1);
+    assert_int_equal(r->record.lent, 3);
+    rig_free(r);
+}
+
+static void test_a_quota_recovers_from_a_clock_that_was_ahead(void **unused)
+{
+    const struct quota_spent row = {PR_SLICE_LIT("q"), warmup_day_ms, DAY + 8, 10, NULL};
+    struct rig *r = rig_new((struct sched_quota){.budget = 10, .budget_ms = warmup_day_ms}, &row, 1);
+    (void)unused;
+    assert_int_equal(use_up(r, MAIL_CLASS_NORMAL), 10);
+    rig_free(r);
+}
+
+static void test_a_complaint_repeats_the_day(void **unused)
+{
+    const struct quota_ask_item item = {.name = PR_SLICE_LIT("q")};
+    struct rig *r = rig_new(by_calendar, NULL, 1);
+    (void)unused;
+    assert_int_equal(use_up(r, MAIL_CLASS_BULK), 3);
+    (void)sched_quota_keeper_ask(r->keeper, r->now,
+                                 &(struct quota_ask){.items = &item, .n = 1, .complaint = PR_SLICE_LIT("421 no")});
+    pass(r, 0);
+    assert_string_equal(r->record.why, "421 no");
+    assert_int_equal(r->record.lent, 3);
+    for (unsigned day = 0; day < 2; day++) {
+        assert_int_equal(state(r, 0, MAIL_CLASS_BULK, (struct quota_ask_item){0}), 0);
+        r->now.wall.ms += warmup_day_ms;
+        pass(r, 10000);
+        assert_false(r->got[0][MAIL_CLASS_BULK].empty); /* it is told without asking */
+        assert_int_equal(use_up(r, MAIL_CLASS_BULK), days[day]);
+    }
+    rig_free(r);
+}
+
+static void test_tickets_end_with_their_day(void **unused)
+{
+    struct rig *r = rig_new(by_calendar, NULL, 1);
+    (void)unused;
+    pass(r, NOON_MS - 700);
+    assert_int_equal(state(r, 0, MAIL_CLASS_BULK, (struct quota_ask_item){.want = 1}), 1);
+    assert_int_equal(r->got[0][MAIL_CLASS_BULK].use_ms, 700);
+    rig_free(r);
+}
+
+static void test_the_loan_of_a_silent_shard_ends(void **unused)
+{
+    struct rig *r = rig_new((struct sched_quota){.connections = 2}, NULL, SHARDS);
+    (void)unused;
+    assert_int_equal(state(r, 1, MAIL_CLASS_BULK, (struct quota_ask_item){.want = 2}),
+                     1); /* its bounds are raised for the other */
+    assert_int_equal(state(r, 1, MAIL_CLASS_BULK, (struct quota_ask_item){.busy = 1, .want = 1}), 1);
+    for (uint64_t ms = 0; ms < QUOTA_LOAN_MS; ms += 1000) {
+        assert_int_equal(state(r, 0, MAIL_CLASS_BULK, (struct quota_ask_item){.want = 1}), 0);
+        pass(r, 1000);
+    }
+    assert_int_equal(r->got[0][MAIL_CLASS_BULK].total, 1);
+    rig_free(r);
+}
+
+static void test_a_silent_shard_does_not_hold_up_a_rate(void **unused)
+{
+    struct rig *r = rig_new((struct sched_quota){.rate_count = 1, .rate_per_ms = 1000}, NULL, SHARDS);
+    (void)unused;
+    pass(r, 1000);
+    assert_int_equal(state(r, 1, MAIL_CLASS_BULK, (struct quota_ask_item){.want = 50}), 1);
+    for (uint64_t ms = 0; ms < QUOTA_USE_MS + 2000; ms += 1000) {
+        assert_int_equal(state(r, 0, MAIL_CLASS_BULK, (struct quota_ask_item){.want = 1}), 0);
+        pass(r, 1000);
+    }
+    assert_int_equal(r->got[0][MAIL_CLASS_BULK].total, 1);
+    assert_int_equal(r->got[1][MAIL_CLASS_BULK].total, 1);
+    rig_free(r);
+}
+
+static void test_transactional_mail_recalls_unused_tickets(void **unused)
+{
+    struct rig *r = rig_new((struct sched_quota){.connections = 1}, NULL, SHARDS);
+    (void)unused;
+    assert_int_equal(state(r, 1, MAIL_CLASS_BULK, (struct quota_ask_item){.want = 1}), 1);
+    assert_int_equal(state(r, 1, MAIL_CLASS_BULK, (struct quota_ask_item){.spare = 1}), 0);
+    assert_false(r->got[1][MAIL_CLASS_BULK].recall);
+    assert_int_equal(state(r, 0, MAIL_CLASS_TRANSACTIONAL, (struct quota_ask_item){.want = 1}), 0);
+    assert_true(r->got[1][MAIL_CLASS_BULK].recall);
+    assert_int_equal(state(r, 1, MAIL_CLASS_BULK, (struct quota_ask_item){.back = 1, .want = 1}), 0);
+    assert_int_equal(r->got[0][MAIL_CLASS_TRANSACTIONAL].total, 1);
+    rig_free(r);
+}
+
+static void test_steady_mail_writes_nothing(void **unused)
+{
+    struct rig *r = rig_new((struct sched_quota){.connections = 1}, NULL, SHARDS);
+    (void)unused;
+    assert_int_equal(state(r, 0, MAIL_CLASS_BULK, (struct quota_ask_item){.want = 1}), 1);
+    unsigned before = r->bounds_written;
+    for (int i = 0; i < 1000; i++) {
+        assert_int_equal(state(r, 0, MAIL_CLASS_BULK, (struct quota_ask_item){.want = 1}), 1);
+        pass(r, 1000);
+    }
+    assert_int_equal(r->bounds_written, before);
+    rig_free(r);
+}
+
+static void test_bounds(void **unused)
+{
+    struct quota_bounds b = {0};
+    struct pr_slice row;
+    (void)unused;
+    assert_int_equal(sched_bounds_get(&b, 7), UINT32_MAX);
+    assert_false(sched_bounds_cover(&b, 7, 5));
+    assert_true(sched_bounds_write(&b, &row));
+    assert_false(sched_bounds_cover(&b, 7, 5));
+    sched_bounds_written(&b, true);
+    assert_true(sched_bounds_cover(&b, 7, 6));
+    assert_int_equal(sched_bounds_get(&b, 7), 6);
+    sched_bounds_lower(&b);
+    assert_false(sched_bounds_write(&b, &row));
+    sched_bounds_lower(&b);
+    assert_true(sched_bounds_write(&b, &row));
+    sched_bounds_written(&b, false); /* the log may have the lower one nevertheless */
+    assert_false(sched_bounds_cover(&b, 7, 1));
+}
+
+/* The layout that older members read, octet for octet. */
+static void test_frames_for_older_members(void **unused)
+{
+    static const char old[] = "Q\1\2"
+                              "\1\0\0\0"
+                              "\2\0\0\0"
+                              "\3\0\0\0\0\0\0\0"
+                              "\4\0\0\0\0\0\0\0"
+                              "\5\0\0\0\0\0\0\0"
+                              "\1\0\0\0"
+                              "\6\0\0\0\0\0\0\0"
+                              "\7\0\0\0\0\0\0\0";
+    const struct quota_grant_item item = {.serial = 6, .total = 7, .use_ms = 9, .empty = true};
+    struct quota_frame f = {.old = true, .grant = {1, 3, 2, 4, 5, &item, 1, {8}}}, back;
+    struct pr_arena arena = {0};
+    struct pr_buf b = {0};
+    (void)unused;
+    sched_quota_frame_encode(&f, &b);
+    assert_true(pr_slice_eq(pr_buf_slice(&b), pr_slice(old, sizeof old - 1)));
+    assert_int_equal(sched_quota_frame_decode(pr_buf_slice(&b), &arena, &back), 0);
+    assert_true(back.old && back.grant.items[0].use_ms == QUOTA_USE_MS && back.grant.asked.ms == 0);
+    f.old = false;
+    pr_buf_clear(&b);
+    sched_quota_frame_encode(&f, &b);
+    assert_int_equal(sched_quota_frame_decode(pr_buf_slice(&b), &arena, &back), 0);
+    assert_true(!back.old && back.grant.items[0].use_ms == 9 && back.grant.items[0].empty && back.grant.asked.ms == 8);
+    for (size_t n = 0; n < b.len; n++)
+        assert_int_equal(sched_quota_frame_decode(pr_slice(b.ptr, n), &arena, &back), PR_EPARSE);
+    assert_true(sched_is_quota_frame(PR_SLICE_LIT("W\1"))); /* so Raft does not get it */
+    pr_buf_fini(&b);
+    pr_arena_fini(&arena);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_reserve_is_left_for_transactional_mail),
+        cmocka_unit_test(test_stored_rows_count),
+        cmocka_unit_test(test_a_quota_recovers_from_a_clock_that_was_ahead),
+        cmocka_unit_test(test_a_complaint_repeats_the_day),
+        cmocka_unit_test(test_tickets_end_with_their_day),
+        cmocka_unit_test(test_the_loan_of_a_silent_shard_ends),
+        cmocka_unit_test(test_a_silent_shard_does_not_hold_up_a_rate),
+        cmocka_unit_test(test_transactional_mail_recalls_unused_tickets),
+        cmocka_unit_test(test_steady_mail_writes_nothing),
+        cmocka_unit_test(test_bounds),
+        cmocka_unit_test(test_frames_for_older_members),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
