@@ -5,7 +5,8 @@
 #include "common/conf/config_values.h"
 
 /* What a refusal by another host means; see common/replies. */
-enum pr_reply_about { PR_ABOUT_RECIPIENT, PR_ABOUT_MESSAGE, PR_ABOUT_SENDER, PR_ABOUT_SOURCE, PR_ABOUT_SITE, PR_ABOUT_TENANT, PR_ABOUT_DKIM };
+enum pr_reply_about { PR_ABOUT_RECIPIENT, PR_ABOUT_MESSAGE, PR_ABOUT_SENDER, PR_ABOUT_SOURCE, PR_ABOUT_SITE, PR_ABOUT_TENANT, PR_ABOUT_DKIM,
+                      PR_ABOUT_DOMAIN, PR_ABOUT_CAMPAIGN };
 enum pr_reply_then { PR_REPLY_RETRY, PR_REPLY_WAIT, PR_REPLY_BOUNCE, PR_REPLY_HOLD, PR_REPLY_SLOW, PR_REPLY_ALERT, PR_REPLY_OTHER_SOURCE };
 struct pr_conf_reply {
     char *name;
@@ -15,6 +16,8 @@ struct pr_conf_reply {
     enum pr_reply_then then;
     uint64_t for_ms; /* if pr_conf_reply_lasts */
     struct pr_rate rate; /* for PR_REPLY_SLOW */
+    uint32_t threshold;  /* refused messages before a back-off begins */
+    uint32_t domains;    /* refused recipient domains before it applies to a destination that has many */
     char *sample, *seen; /* seen: NULL or text for people */
 };
 

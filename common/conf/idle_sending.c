@@ -45,6 +45,10 @@ static void check_rule(const struct check *k, const struct pr_conf_reply *r)
         conf_warning(k->report, origin(k, "replies[].for", r)->mark, "then: wait", "for counts with wait, slow, other_source and alert only");
     if (r->then != PR_REPLY_SLOW && origin(k, "replies[].rate", r) != NULL)
         conf_warning(k->report, origin(k, "replies[].rate", r)->mark, "then: slow", "rate counts with `then: slow` only");
+    if ((!pr_conf_reply_lasts(r) || r->then == PR_REPLY_ALERT) && origin(k, "replies[].threshold", r) != NULL)
+        conf_warning(k->report, origin(k, "replies[].threshold", r)->mark, "then: wait", "threshold counts with wait, slow and other_source only");
+    if (r->about != PR_ABOUT_SOURCE && r->about != PR_ABOUT_SITE && origin(k, "replies[].domains", r) != NULL)
+        conf_warning(k->report, origin(k, "replies[].domains", r)->mark, "about: source", "domains counts for what is about source or site only");
     if (name != NULL && !pr_conf_is_name(r->name))
         conf_warning(k->report, name->mark, "like partner-night", "the name of a rule has letters, digits, hyphens, dots and underscores");
     if (match != NULL && strstr(r->match, "(?<domain>") != NULL && r->about != PR_ABOUT_SENDER && r->about != PR_ABOUT_DKIM)

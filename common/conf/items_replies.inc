@@ -10,10 +10,10 @@
      .help = "Regular expression (PCRE2) for the reply as one line: code, status, text. Letter case does not matter. With about: "
              "sender or dkim a group (?<domain>...) takes the domain from the reply."},
     {.path = "replies[].about", .type = CONF_ENUM, .flags = CONF_F_REQUIRED, REPLY(about),
-     .choices = "recipient|message|sender|source|site|tenant|dkim",
+     .choices = "recipient|message|sender|source|site|tenant|dkim|domain|campaign",
      .help = "What the refusal is about. recipient: this address. message: its content. sender: the domain that it is from. source: "
              "the address that we send from. site: the other host, or all that we send to it. tenant: all mail of its tenant. "
-             "dkim: the domain that has signed it."},
+             "dkim: the domain that has signed it. domain: the recipient's domain. campaign: the campaign of the message."},
     {.path = "replies[].then", .type = CONF_ENUM, .flags = CONF_F_REQUIRED, REPLY(then), .choices = "retry|wait|bounce|hold|slow|alert|other_source",
      .help = "retry: the message is tried again later, even after a 5yz reply. wait (not for message): the same, and for a while no "
              "such mail is sent there; after a source or site has waited, one connection is opened, then one more at a time. slow (not "
@@ -25,6 +25,12 @@
      .help = "For wait, slow, other_source and alert: how long."},
     {.path = "replies[].rate", .type = CONF_RATE, REPLY(rate), .def = "unlimited",
      .help = "For slow: the most of such mail that the destination gets from the whole cluster. A lower rate in limits still holds."},
+    {.path = "replies[].threshold", .type = CONF_UINT, REPLY(threshold), .def = "1", .min = 1, .max = 20,
+     .help = "For wait, slow and other_source: how many different messages one deliverer must see refused, within the time in `for`, "
+             "before the back-off begins. Until then each message is only deferred."},
+    {.path = "replies[].domains", .type = CONF_UINT, REPLY(domains), .def = "3", .min = 1, .max = 20,
+     .help = "For source and site, where many domains share a destination: how many recipient domains must refuse in a row before the "
+             "back-off applies to all of them. Until then it applies to each of those domains alone. A refusal before RCPT applies to all at once."},
     {.path = "replies[].sample", .type = CONF_STRING, .flags = CONF_F_REQUIRED, REPLY(sample), .max = 1000,
      .help = "A reply that the rule is meant for, as it is written in the log. It shows that the rule works."},
     {.path = "replies[].seen", .type = CONF_STRING, REPLY(seen), .max = 200,

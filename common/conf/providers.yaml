@@ -19,7 +19,8 @@ limits:
   - {destination: orange, connections: 3}
 
 # The first rule that matches decides; those of the configuration come before these. Each is tried on its sample when it is loaded.
-# Samples keep the code and the words that the rule looks for; the rest is shortened.
+# Samples keep the code and the words that the rule looks for; the rest is shortened. `domains: 1` marks replies that only the provider
+# itself gives, never one of its customers.
 replies:
   # Google: "Gmail SMTP errors and codes", support.google.com/a/answer/3726730
   - name: gmail-recipient-rate
@@ -36,16 +37,24 @@ replies:
     sample: "421 4.7.28 Gmail has detected an unusual rate of unsolicited email originating from your DKIM domain [example.com 35] - gsmtp"
     seen: "2026-02-15, Google"
   - name: gmail-content-rate
-    match: '^421 4\.7\.28 .*(URL domains|same Message-ID)'
+    match: '^421 4\.7\.28 .*URL domain'
+    about: campaign
+    then: wait
+    for: 10m
+    sample: "421 4.7.28 Gmail has detected an unusual rate of unsolicited email containing one of your URL domains - gsmtp"
+    seen: "2026-02-15, Google"
+  - name: gmail-message-rate
+    match: '^421 4\.7\.28 .*same Message-ID'
     about: message
     then: retry
-    sample: "421 4.7.28 Gmail has detected an unusual rate of unsolicited email containing one of your URL domains - gsmtp"
+    sample: "421 4.7.28 Gmail has detected an unusual rate of email with the same Message-ID - gsmtp"
     seen: "2026-02-15, Google"
   - name: gmail-rate
     match: '^421 4\.7\.28 '
     about: source
     then: wait
     for: 10m
+    domains: 1
     sample: "421 4.7.28 Gmail has detected an unusual rate of email originating from your IP address [192.0.2.1 15] - gsmtp"
     seen: "2026-02-15, Google"
   - name: gmail-ptr
@@ -53,6 +62,7 @@ replies:
     about: source
     then: wait
     for: 1h
+    domains: 1
     sample: "451 4.7.23 The sending IP address for this message doesn't have a PTR record - gsmtp"
     seen: "2026-02-15, Google"
   - name: gmail-authentication
@@ -67,6 +77,7 @@ replies:
     about: source
     then: wait
     for: 1h
+    domains: 1
     sample: "550 5.7.1 This message is likely suspicious due to the very low reputation of the sending IP address - gsmtp"
     seen: "2026-02-15, Google"
   - name: gmail-domain-reputation
@@ -83,6 +94,7 @@ replies:
     about: source
     then: wait
     for: 10m
+    domains: 1
     sample: "421 RP-001 (BAY004-MC1F59) Unfortunately, some messages from 192.0.2.1 weren't sent"
     seen: "2025-12-03, Microsoft"
   - name: microsoft-throttled
@@ -92,6 +104,14 @@ replies:
     for: 10m
     sample: "451 4.7.650 The mail server [192.0.2.1] has been temporarily rate limited due to IP reputation"
     seen: "2025-12-03, in logs"
+  - name: microsoft-customer-list
+    match: '^550 5\.7\.513 '
+    about: source
+    then: wait
+    for: 2h
+    domains: 20
+    sample: "550 5.7.513 Service unavailable, Client host [192.0.2.1] blocked by firm.example using Customer Block list (AS16012607)"
+    seen: "2025-12-03, Microsoft"
   - name: microsoft-blocked
     match: '^550 (5\.7\.1 .*\(S(?!8002)\d{4}\)|(5\.\d\.\d+ )?.*\b(SC|DY|OU)-00\d\b|5\.7\.(511|60[6-9]|6[1-4]\d) )'
     about: source
@@ -119,6 +139,7 @@ replies:
     about: source
     then: wait
     for: 2h
+    domains: 1
     sample: "421 4.7.0 [TSS04] Messages from 192.0.2.1 temporarily deferred due to unexpected volume or user complaints"
     seen: "2026-02-15, Yahoo"
   - name: yahoo-blocked
@@ -126,6 +147,7 @@ replies:
     about: source
     then: wait
     for: 4h
+    domains: 1
     sample: "553 5.7.1 [BL21] Connections will not be accepted from 192.0.2.1, because the ip is in Spamhaus's list"
     seen: "2026-02-15, Yahoo"
   - name: yahoo-busy
@@ -165,6 +187,7 @@ replies:
     about: source
     then: wait
     for: 2h
+    domains: 1
     sample: "554 IP=192.0.2.1 - A problem (BL)"
     seen: "2025-12-10, sisimai/set-of-emails"
 

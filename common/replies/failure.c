@@ -280,6 +280,7 @@ static enum pr_failure by_rule(const struct pr_conf_reply *rule, uint16_t code, 
     switch (rule->about) {
     case PR_ABOUT_SOURCE:
     case PR_ABOUT_TENANT:
+    case PR_ABOUT_CAMPAIGN:
         return f == PR_FAILURE_RATE || rule->then == PR_REPLY_SLOW || (code < 500 && f != PR_FAILURE_BLOCKED) ? PR_FAILURE_RATE
                                                                                                               : PR_FAILURE_BLOCKED;
     case PR_ABOUT_SENDER:
@@ -288,6 +289,7 @@ static enum pr_failure by_rule(const struct pr_conf_reply *rule, uint16_t code, 
             return f;
         return rule->then == PR_REPLY_SLOW ? PR_FAILURE_RATE : PR_FAILURE_BLOCKED;
     case PR_ABOUT_SITE:
+    case PR_ABOUT_DOMAIN:
         return f == PR_FAILURE_RATE || f == PR_FAILURE_NETWORK ? f : PR_FAILURE_SYSTEM;
     case PR_ABOUT_MESSAGE:
         return pr_failure_is_dead_address(f) ? PR_FAILURE_OTHER : f;

@@ -16,7 +16,7 @@
  * mail waits meanwhile, so only the beginning of a long one is looked at. */
 enum { MATCH_LIMIT = 100000, MATCHED_MAX = 2048 };
 
-const char *const pr_reply_abouts[] = {"recipient", "message", "sender", "source", "site", "tenant", "dkim"};
+const char *const pr_reply_abouts[] = {"recipient", "message", "sender", "source", "site", "tenant", "dkim", "domain", "campaign"};
 const char *const pr_reply_thens[] = {"retry", "wait", "bounce", "hold", "slow", "alert", "other_source"};
 
 #define DOMAIN_GROUP "domain" /* the domain that a reply names: (?<domain>...) */
@@ -108,7 +108,7 @@ static const char *fault_of(const struct pr_replies *r, const struct rule *rule)
     if (c->then == PR_REPLY_WAIT && c->about == PR_ABOUT_MESSAGE)
         return "`then: wait` is not for what is about one message: use retry or hold";
     if (c->then == PR_REPLY_SLOW && (c->about < PR_ABOUT_SENDER || c->rate.count == 0))
-        return "`then: slow` is for what is about sender, dkim, tenant, source or site, and needs a rate, such as `rate: 10/min`";
+        return "`then: slow` is for what is about sender, dkim, tenant, source, site, domain or campaign, and needs a rate, such as `rate: 10/min`";
     if (c->then == PR_REPLY_OTHER_SOURCE && c->about != PR_ABOUT_SOURCE)
         return "`then: other_source` is for what is about source";
     return shows_itself(r, rule) ? NULL : "`match` does not match its own `sample`: correct one of them";
@@ -116,7 +116,7 @@ static const char *fault_of(const struct pr_replies *r, const struct rule *rule)
 
 static uint64_t mark_with(uint64_t h, const struct pr_conf_reply *c)
 {
-    const uint64_t numbers[] = {c->about, c->then, c->for_ms, c->rate.count, c->rate.per_ms};
+    const uint64_t numbers[] = {c->about, c->then, c->for_ms, c->rate.count, c->rate.per_ms, c->threshold, c->domains};
     h = pr_hash(pr_slice_str(c->name), pr_hash(pr_slice_str(c->host), pr_hash(pr_slice_str(c->match), h)));
     return pr_hash(pr_slice(numbers, sizeof numbers), h);
 }

@@ -78,8 +78,9 @@ struct pr_slice dlv_verdict_diagnostic(const struct dlv_verdict *v, struct pr_ar
 /* If a host asks for several things in one transaction, the one that holds back most counts. */
 static unsigned weight(enum mail_silence about, enum mail_heed_how how)
 {
-    static const unsigned widths[MAIL_SILENCE_NR] = {[MAIL_SILENCE_RECIPIENT] = 1, [MAIL_SILENCE_DKIM] = 2,   [MAIL_SILENCE_SENDER] = 3,
-                                                     [MAIL_SILENCE_TENANT] = 4,    [MAIL_SILENCE_SOURCE] = 5, [MAIL_SILENCE_SITE] = 6};
+    static const unsigned widths[MAIL_SILENCE_NR] = {[MAIL_SILENCE_RECIPIENT] = 1, [MAIL_SILENCE_CAMPAIGN] = 2, [MAIL_SILENCE_DKIM] = 3,
+                                                     [MAIL_SILENCE_SENDER] = 4,    [MAIL_SILENCE_TENANT] = 5,   [MAIL_SILENCE_DOMAIN] = 6,
+                                                     [MAIL_SILENCE_SOURCE] = 7,    [MAIL_SILENCE_SITE] = 8};
     return 2 * widths[about] + (how != MAIL_HEED_SLOW);
 }
 

@@ -263,6 +263,15 @@ static void decide_doubted(struct txn *t, const struct dlv_verdict *v)
             dlv_mail_decide(t->mail, t->rcpts[i], &unknown, diagnostic);
 }
 
+/* A reply that a rule has explained would be the same on another connection. But one to the end of the content is about the mail before
+ * this one, whose sender or domain may be another. */
+static bool may_go_elsewhere(const struct txn *t, const struct dlv_verdict *v)
+{
+    if (v->rule.len > 0)
+        return v->stage == MAIL_STAGE_BODY && !t->replied;
+    return v->outcome == MAIL_OUTCOME_TEMP;
+}
+
 void dlv_txn_lost(struct dlv_client *c, struct txn *t, const struct dlv_verdict *v)
 {
     if (t->state == TXN_FREE)
@@ -270,7 +279,7 @@ void dlv_txn_lost(struct dlv_client *c, struct txn *t, const struct dlv_verdict 
     t->pending = 0;
     if (t->doubted)
         decide_doubted(t, v);
-    else if (v->outcome == MAIL_OUTCOME_TEMP && v->rule.len == 0 && t->state == TXN_ENVELOPE && nothing_decided(t->mail)) {
+    else if (t->state == TXN_ENVELOPE && nothing_decided(t->mail) && may_go_elsewhere(t, v)) {
         requeue(c, t);
         return;
     }

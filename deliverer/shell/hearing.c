@@ -15,6 +15,8 @@ static enum mail_scope scope_of(enum pr_reply_about about)
     case PR_ABOUT_SENDER:
     case PR_ABOUT_DKIM:
     case PR_ABOUT_TENANT:
+    case PR_ABOUT_DOMAIN:
+    case PR_ABOUT_CAMPAIGN:
         return MAIL_SCOPE_MESSAGE;
     case PR_ABOUT_RECIPIENT:
         break;
@@ -33,6 +35,7 @@ static void ask(struct conn *c, const struct pr_conf_reply *r, struct dlv_verdic
     static const enum mail_silence abouts[] = {
         [PR_ABOUT_RECIPIENT] = MAIL_SILENCE_RECIPIENT, [PR_ABOUT_SENDER] = MAIL_SILENCE_SENDER, [PR_ABOUT_DKIM] = MAIL_SILENCE_DKIM,
         [PR_ABOUT_TENANT] = MAIL_SILENCE_TENANT,       [PR_ABOUT_SOURCE] = MAIL_SILENCE_SOURCE, [PR_ABOUT_SITE] = MAIL_SILENCE_SITE,
+        [PR_ABOUT_DOMAIN] = MAIL_SILENCE_DOMAIN,       [PR_ABOUT_CAMPAIGN] = MAIL_SILENCE_CAMPAIGN,
     };
     v->wait_ms = r->for_ms;
     v->about = r->then == PR_REPLY_ALERT ? MAIL_SILENCE_ALERT : abouts[r->about];

@@ -7,7 +7,7 @@
 #include "common/base/assert.h"
 #include "common/mail/routing_key.h"
 #include "deliverer/core/deadline.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/charging.h"
 
 struct in_hand_work dlv_job_work(const struct job *job)
 {
@@ -268,6 +268,8 @@ void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
     if (job->journal_slot != DLV_JOURNAL_NO_SLOT)
         journal(w, job);
     dlv_report_delivery(w, job);
+    if (conn != NULL)
+        dlv_charge(w, job);
     enum dlv_site site = site_of(job, &error);
     if (conn != NULL && conn->proxy_failed) {
         site = DLV_SITE_UNTOUCHED;

@@ -52,6 +52,13 @@ static uint64_t again_ms(const struct job *job)
     return m->about == MAIL_SILENCE_SOURCE || m->about == MAIL_SILENCE_SITE || m->about == MAIL_SILENCE_ALERT ? 0 : m->wait_ms;
 }
 
+static bool is_source_refused(const struct job *job)
+{
+    const struct dlv_mail *m = &job->mail;
+    bool waits = m->wait_ms > 0 ? m->heed.how != MAIL_HEED_SLOW : job->again_ms > 0;
+    return waits && (m->about == MAIL_SILENCE_SOURCE || m->about == MAIL_SILENCE_DOMAIN);
+}
+
 static void put_result(struct pr_arena *arena, const struct job *job, struct wire_result *out)
 {
     size_t n = 0;
@@ -83,7 +90,7 @@ static void put_result(struct pr_arena *arena, const struct job *job, struct wir
         .local = job->left_from,
         .duration_ms = job->duration_ms,
         .hold = job->mail.hold,
-        .source_refused = job->mail.wait_ms > 0 && job->mail.about == MAIL_SILENCE_SOURCE && job->mail.heed.how != MAIL_HEED_SLOW,
+        .source_refused = is_source_refused(job),
         .again_ms = again_ms(job),
     };
 }

@@ -1,6 +1,7 @@
 /* The process. Start: journals (the lock proves that an earlier process is gone), workers, HTTP. A worker wakes the
  * main loop when its old results are acknowledged, and when it has ended. When all workers have settled, the old
  * journals are removed; when all have ended, the process ends. */
+#include "deliverer/core/charges.h"
 #include "deliverer/core/quiet.h"
 #include "deliverer/shell/process.h"
 
@@ -159,6 +160,7 @@ static void clear(struct process *p)
     pr_dialogues_free(p->node.dialogues);
     (void)pthread_mutex_destroy(&p->node.quiet_lock);
     pr_free(p->node.quiet);
+    dlv_charges_free(p->node.charges);
     dlv_signing_unref(p->node.signing);
     pr_checks_unref(p->node.rules.checks);
     pr_config_unref(p->node.config);
@@ -274,6 +276,7 @@ static int on_start(struct pr_daemon *d, void *data)
     p->node.metrics = dlv_dm_metrics_new();
     (void)pthread_mutex_init(&p->node.quiet_lock, NULL);
     p->node.quiet = pr_new(struct dlv_quiet);
+    p->node.charges = dlv_charges_new();
     p->node.dialogues = pr_dialogues_new();
     p->node.signing = dlv_signing_new(p->node.config, p->node.log);
     p->watch = pr_filewatch_new(pr_daemon_loop(d), FILES_POLL_MS, on_rules_changed, p);

@@ -21,6 +21,7 @@ struct dlv_rules {
 };
 struct dialogues;
 
+struct dlv_charges;
 struct dlv_quiet;
 
 struct dlv_node {
@@ -38,6 +39,8 @@ struct dlv_node {
     pthread_mutex_t quiet_lock;
     struct dlv_quiet *quiet; /* mail that hosts do not want now; the lanes share it */
     uint64_t quiet_until_ms; /* the last of those about a sender or tenant ends; atomic, so that other mail needs no lock */
+    struct dlv_charges *charges; /* what has failed lately; under quiet_lock */
+    bool has_charges;            /* atomic */
     struct in_hand *in_hand; /* messages that the lanes work on, one slot for each; see in_hand.h */
     /* Called on a worker's thread, when it has ended or its old records are settled. */
     void (*on_worker_event)(struct dlv_node *node);

@@ -10,7 +10,7 @@
 #include "common/dkim/verify.h"
 #include "common/mail/address.h"
 #include "deliverer/core/quiet.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/charging.h"
 
 enum { AGAIN_MS = 2000, REPLY_MAX = 500, SIGNERS_MAX = 8 };
 
@@ -44,6 +44,7 @@ static struct pr_slice domain_of(struct pr_slice address)
 struct signers {
     struct pr_buf all[SIGNERS_MAX];
     size_t n;
+    struct pr_buf author;      /* the domain in From */
     struct pr_slice of_author; /* the first that covers the From field (RFC 7489 3.1.1, relaxed); or empty */
 };
 
@@ -73,22 +74,20 @@ static void add_signers(struct pr_slice header, struct pr_slice author, struct s
 /* Our own signatures are in front of the content, once they are made. */
 static void signers_init(struct signers *s, const struct job *job)
 {
-    struct dkim_header h = {0};
-    struct pr_buf author = {0};
     struct pr_slice header = pr_slice_head(job->mail.content, pr_dkim_header_end(job->mail.content));
     *s = (struct signers){.n = 0};
-    if (pr_dkim_header_split(header, &h) == 0 && pr_dkim_author_domain(&h, &author) == 0) {
-        add_signers(job->mail.prefix, pr_buf_slice(&author), s);
-        add_signers(header, pr_buf_slice(&author), s);
-    }
-    pr_buf_fini(&author);
-    pr_dkim_header_fini(&h);
+    dlv_author_of(header, &s->author);
+    if (s->author.len == 0)
+        return;
+    add_signers(job->mail.prefix, pr_buf_slice(&s->author), s);
+    add_signers(header, pr_buf_slice(&s->author), s);
 }
 
 static void signers_fini(struct signers *s)
 {
     for (size_t i = 0; i < s->n; i++)
         pr_buf_fini(&s->all[i]);
+    pr_buf_fini(&s->author);
 }
 
 static bool has_signed(const struct signers *s, struct pr_slice domain)
@@ -103,6 +102,21 @@ static struct pr_slice sender_of(const struct job *job, struct pr_buf *scratch)
 {
     pr_buf_clear(scratch);
     pr_mail_domain_normalize(domain_of(job->envelope.sender), scratch);
+    return pr_buf_slice(scratch);
+}
+
+/* The domain that SPF is checked for, where return paths have one of their own; otherwise empty. */
+static struct pr_slice path_of(const struct dlv_worker *w, const struct job *job)
+{
+    bool has = job->envelope.verp && job->envelope.sender.len > 0 && job->group.n_rcpts == 1;
+    return has ? pr_slice_str(w->set->config->feedback.verp.domain) : PR_SLICE_LIT("");
+}
+
+static struct pr_slice campaign_of(const struct job *job, struct pr_buf *scratch)
+{
+    pr_buf_clear(scratch);
+    if (job->envelope.campaign.len > 0)
+        pr_buf_printf(scratch, "%.*s/%.*s", PR_SLICE_ARG(job->envelope.tenant), PR_SLICE_ARG(job->envelope.campaign));
     return pr_buf_slice(scratch);
 }
 
@@ -132,7 +146,7 @@ static void tell(struct dlv_worker *w, const struct dlv_quiet_of *of, const stru
 
 static bool is_put_off_here(enum mail_silence about)
 {
-    return about == MAIL_SILENCE_SENDER || about == MAIL_SILENCE_DKIM || about == MAIL_SILENCE_RECIPIENT || about == MAIL_SILENCE_TENANT;
+    return about != MAIL_SILENCE_SOURCE && about != MAIL_SILENCE_SITE && about != MAIL_SILENCE_ALERT;
 }
 
 static uint64_t gap_us(const struct mail_heed *h) { return h->rate_per_ms * 1000 / h->rate_count; }
@@ -152,17 +166,67 @@ static bool note(struct dlv_node *node, const struct dlv_quiet_of *of, const str
     return news;
 }
 
-static void name_domain(const struct job *job, const struct signers *s, struct pr_buf *scratch, struct dlv_quiet_of *of)
+static bool is_of_name(char c) { return pr_is_digit(c) || (pr_lower(c) >= 'a' && pr_lower(c) <= 'z') || c == '-' || c == '.'; }
+
+static bool mentions(struct pr_slice text, struct pr_slice word)
 {
-    struct pr_slice named = job->mail.named, sender = sender_of(job, scratch);
+    for (size_t at = 1; word.len > 0 && at + word.len <= text.len; at++)
+        if (!is_of_name(text.ptr[at - 1]) && pr_slice_ieq(pr_slice(text.ptr + at, word.len), word))
+            return true;
+    return false;
+}
+
+/* The name is always one that look_for_domains finds in this very message. */
+static struct pr_slice name_domain(const struct dlv_worker *w, struct job *job, const struct signers *s, struct pr_buf *scratch)
+{
+    struct dlv_mail *m = &job->mail;
+    struct pr_slice named = m->named, sender = sender_of(job, scratch), author = pr_buf_slice(&s->author);
+    bool of_envelope = named.len > 0 && (pr_slice_eq(named, sender) || pr_slice_ieq(named, path_of(w, job)));
     /* A service that signs for its customers is not the sender of their mail. */
-    if (has_signed(s, named) && !pr_slice_eq(named, s->of_author) && !pr_slice_eq(named, sender))
-        of->about = MAIL_SILENCE_DKIM;
-    of->name = named.len > 0 ? named : s->of_author;
-    if (of->name.len == 0 && of->about == MAIL_SILENCE_SENDER)
-        of->name = sender;
-    else if (of->name.len == 0 && s->n > 0)
-        of->name = pr_buf_slice(&s->all[0]);
+    if (has_signed(s, named) && !pr_slice_eq(named, s->of_author) && !of_envelope)
+        m->about = MAIL_SILENCE_DKIM;
+    if (m->about == MAIL_SILENCE_DKIM)
+        return has_signed(s, named) ? named : s->of_author.len > 0 || s->n == 0 ? s->of_author : pr_buf_slice(&s->all[0]);
+    if (of_envelope && (job->envelope.submitted || !pr_slice_eq(named, author)))
+        return named;
+    /* Anybody can write our domain into From, so mail of others must not stop our own. */
+    if (!job->envelope.submitted) {
+        m->about = MAIL_SILENCE_FORWARDED;
+        return author;
+    }
+    if (s->of_author.len > 0)
+        return s->of_author;
+    bool of_author = mentions(m->refusal, author) || (author.len > 0 && mentions(m->refusal, PR_SLICE_LIT("DMARC")));
+    return of_author && sender.len > 0 ? author : sender;
+}
+
+void dlv_wait_name(struct dlv_worker *w, struct job *job)
+{
+    struct dlv_mail *m = &job->mail;
+    if (m->wait_ms == 0)
+        return;
+    struct pr_buf scratch = {0};
+    struct signers signers = {.n = 0};
+    struct pr_slice name = PR_SLICE_LIT("");
+    if (m->about == MAIL_SILENCE_SOURCE) {
+        name = dlv_dest_pool(job->core.dest);
+    } else if (m->about == MAIL_SILENCE_TENANT) {
+        name = job->envelope.tenant;
+    } else if (m->about == MAIL_SILENCE_RECIPIENT) {
+        name = mailbox_of(m->named, &scratch);
+    } else if (m->about == MAIL_SILENCE_ALERT) {
+        name = m->rule;
+    } else if (m->about == MAIL_SILENCE_DOMAIN) {
+        name = job->group.domain;
+    } else if (m->about == MAIL_SILENCE_CAMPAIGN) {
+        name = campaign_of(job, &scratch);
+    } else if (m->about != MAIL_SILENCE_SITE) {
+        signers_init(&signers, job);
+        name = name_domain(w, job, &signers, &scratch);
+    }
+    m->named = pr_arena_dup(&job->arena, name);
+    signers_fini(&signers);
+    pr_buf_fini(&scratch);
 }
 
 void dlv_wait(struct dlv_worker *w, const struct job *job)
@@ -171,29 +235,13 @@ void dlv_wait(struct dlv_worker *w, const struct job *job)
     if (m->wait_ms == 0)
         return;
     pr_mono now = pr_clock_now().mono;
-    struct pr_buf scratch = {0};
-    struct signers signers = {.n = 0};
-    struct dlv_quiet_of of = {.about = m->about, .name = PR_SLICE_LIT(""), .destination = dlv_dest_name(job->core.dest)};
+    struct dlv_quiet_of of = {.about = m->about, .name = m->named, .destination = dlv_dest_name(job->core.dest)};
     bool of_gate = m->about == MAIL_SILENCE_SOURCE || m->about == MAIL_SILENCE_SITE;
     if (of_gate && m->heed.how != MAIL_HEED_SLOW)
         dlv_lane_silence(w->lane, job->core.dest, m->wait_ms, m->about == MAIL_SILENCE_SITE, now);
-    if (m->about == MAIL_SILENCE_SOURCE) {
-        of.name = dlv_dest_pool(job->core.dest);
-    } else if (m->about == MAIL_SILENCE_TENANT) {
-        of.name = job->envelope.tenant;
-    } else if (m->about == MAIL_SILENCE_RECIPIENT) {
-        of.name = mailbox_of(m->named, &scratch);
-    } else if (m->about == MAIL_SILENCE_ALERT) {
-        of.name = m->rule;
-    } else if (m->about != MAIL_SILENCE_SITE) {
-        signers_init(&signers, job);
-        name_domain(job, &signers, &scratch, &of);
-    }
     bool named = of_gate || of.name.len > 0; /* a report of a failure has no sender, and always goes */
     if (named && note(w->node, &of, &m->heed, m->rule, m->wait_ms, false))
         tell(w, &of, job, pr_mono_add(now, m->wait_ms));
-    signers_fini(&signers);
-    pr_buf_fini(&scratch);
 }
 
 /* ---- mail that must wait ---- */
@@ -204,6 +252,7 @@ struct look {
     pr_mono now;
     bool slow, goes; /* looks for rates; the message is about to be sent */
     const struct dlv_quiet_item *found;
+    enum mail_silence about;
     const char *whose;
     uint64_t again_ms;
 };
@@ -213,6 +262,7 @@ static void look_for(struct look *l, enum mail_silence about, struct pr_slice na
     struct dlv_quiet_of of = {about, name, l->destination};
     if (l->found != NULL || name.len == 0)
         return;
+    l->about = about;
     l->whose = whose;
     if (l->slow)
         l->found = dlv_quiet_turn(l->quiet, &of, l->now, l->goes, &l->again_ms);
@@ -220,11 +270,25 @@ static void look_for(struct look *l, enum mail_silence about, struct pr_slice na
         l->again_ms = l->found->until.ms - l->now.ms;
 }
 
-static void look_for_domains(struct look *l, const struct signers *s, struct pr_slice sender)
+/* Each name is looked up once, because a rate counts the message each time. */
+static void look_for_senders(struct look *l, const struct pr_slice *names, size_t n)
 {
-    look_for(l, MAIL_SILENCE_SENDER, s->of_author, "from this sender's domain");
-    if (!pr_slice_eq(sender, s->of_author))
-        look_for(l, MAIL_SILENCE_SENDER, sender, "from this sender's domain");
+    for (size_t i = 0; i < n; i++) {
+        size_t first = 0;
+        while (!pr_slice_ieq(names[first], names[i]))
+            first++;
+        if (first == i)
+            look_for(l, MAIL_SILENCE_SENDER, names[i], "from this sender's domain");
+    }
+}
+
+static void look_for_domains(struct look *l, const struct dlv_worker *w, const struct job *job, const struct signers *s, struct pr_slice sender)
+{
+    struct pr_slice author = pr_buf_slice(&s->author);
+    const struct pr_slice names[] = {sender, path_of(w, job), s->of_author, sender.len > 0 ? author : sender};
+    look_for_senders(l, names, PR_ARRAY_LEN(names));
+    if (!job->envelope.submitted)
+        look_for(l, MAIL_SILENCE_FORWARDED, author, "that is forwarded from this domain");
     for (size_t i = 0; i < s->n; i++) {
         size_t first = 0; /* a domain may sign twice, with two kinds of keys */
         while (!pr_slice_eq(pr_buf_slice(&s->all[first]), pr_buf_slice(&s->all[i])))
@@ -247,37 +311,64 @@ static void look_for_recipients(struct look *l, const struct job *job, struct pr
     }
 }
 
-bool dlv_must_wait(struct dlv_worker *w, struct job *job, struct dlv_verdict *ret)
+static void look_for_mailing(struct look *l, const struct job *job, struct pr_buf *scratch)
+{
+    struct pr_slice source = dlv_dest_pool(job->core.dest);
+    look_for(l, MAIL_SILENCE_CAMPAIGN, campaign_of(job, scratch), "of this campaign");
+    look_for(l, MAIL_SILENCE_DOMAIN, job->group.domain, "for this domain");
+    pr_buf_clear(scratch);
+    pr_mail_silence_of_domain(job->group.domain, source, scratch);
+    if (source.len > 0)
+        look_for(l, MAIL_SILENCE_DOMAIN, pr_buf_slice(scratch), "for this domain from this source");
+}
+
+static bool is_silenced(struct dlv_worker *w, struct job *job, struct pr_buf *why)
 {
     struct dlv_node *node = w->node;
     pr_mono now = pr_clock_now().mono;
     if (now.ms >= __atomic_load_n(&node->quiet_until_ms, __ATOMIC_RELAXED))
         return false;
     struct look l = {.quiet = node->quiet, .destination = dlv_dest_name(job->core.dest), .now = now, .goes = job->conn != NULL};
-    struct pr_buf text = {0}, domain = {0}, scratch = {0};
+    struct pr_buf domain = {0}, scratch = {0};
     struct pr_slice sender = sender_of(job, &domain);
     struct signers signers;
     signers_init(&signers, job);
     (void)pthread_mutex_lock(&node->quiet_lock);
     look_for_recipients(&l, job, &scratch);
-    look_for_domains(&l, &signers, sender);
+    look_for_mailing(&l, job, &scratch);
+    look_for_domains(&l, w, job, &signers, sender);
     look_for(&l, MAIL_SILENCE_TENANT, job->envelope.tenant, "from this tenant");
     l.slow = l.found == NULL;
-    look_for_domains(&l, &signers, sender);
+    look_for_mailing(&l, job, &scratch);
+    look_for_domains(&l, w, job, &signers, sender);
     job->again_ms = l.found == NULL ? 0 : l.again_ms;
+    if (l.found != NULL && !l.slow)
+        job->mail.about = l.about;
     if (l.found != NULL)
-        pr_buf_printf(&text, "not tried: the host wants %s mail %s for another %llu s (rule %s)", l.slow ? "less" : "no", l.whose,
+        pr_buf_printf(why, "the host wants %s mail %s for another %llu s (rule %s)", l.slow ? "less" : "no", l.whose,
                       (unsigned long long)((l.found->until.ms - now.ms) / 1000 + 1), l.found->rule);
     (void)pthread_mutex_unlock(&node->quiet_lock);
     signers_fini(&signers);
     pr_buf_fini(&domain);
     pr_buf_fini(&scratch);
-    if (text.len == 0)
-        return false;
+    return l.found != NULL;
+}
+
+static bool not_tried(struct job *job, struct pr_buf *why, struct dlv_verdict *ret)
+{
+    struct pr_buf text = {0};
+    pr_buf_printf(&text, MAIL_NOT_TRIED "%s", pr_buf_cstr(why));
     *ret = dlv_verdict_own(MAIL_OUTCOME_TEMP, MAIL_SCOPE_MESSAGE, MAIL_STAGE_CONNECT, "4.7.0", "");
     ret->text = pr_arena_dup(&job->arena, pr_buf_slice(&text));
     pr_buf_fini(&text);
+    pr_buf_fini(why);
     return true;
+}
+
+bool dlv_must_wait(struct dlv_worker *w, struct job *job, struct dlv_verdict *ret)
+{
+    struct pr_buf why = {0};
+    return (is_silenced(w, job, &why) || dlv_pauses(w, job, &why)) && not_tried(job, &why, ret);
 }
 
 /* ---- the queue's record ---- */

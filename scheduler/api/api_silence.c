@@ -141,12 +141,12 @@ static int read_one(json_t *body, const char *destination, struct pr_buf *key, s
     while (i < MAIL_SILENCE_NR && strcmp(pr_mail_silences[i], about) != 0)
         i++;
     if (i == MAIL_SILENCE_NR) {
-        pr_http_error(out, 400, "bad_about", "about is source, site, sender, dkim, tenant, recipient or alert");
+        pr_http_error(out, 400, "bad_about", "about is source, site, sender, dkim, tenant, recipient, domain, campaign, forwarded or alert");
         return PR_EPARSE;
     }
     x.about = (enum mail_silence)i;
     struct pr_buf normal = {0};
-    if (x.about == MAIL_SILENCE_SENDER || x.about == MAIL_SILENCE_DKIM)
+    if (x.about == MAIL_SILENCE_SENDER || x.about == MAIL_SILENCE_DKIM || x.about == MAIL_SILENCE_FORWARDED)
         pr_mail_domain_normalize(x.name, &normal);
     else if (x.about == MAIL_SILENCE_RECIPIENT)
         pr_mail_mailbox_normalize(x.name, &normal);

@@ -6,6 +6,7 @@
  * Only the flow moves, in memory; the message keeps the source that was drawn for it. */
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
+#include "common/mail/routing_key.h"
 #include "scheduler/shard/shard_internal.h"
 #include "scheduler/shard/silence_book.h"
 
@@ -17,14 +18,30 @@ enum {
 };
 static const uint64_t again_max_ms = 7ULL * 24 * 3600 * 1000;
 
-static bool is_refused(const struct shard *s, const char *destination, const char *source)
+typedef bool (*question_fn)(struct silence_book *b, struct pr_slice destination, struct pr_slice source);
+
+/* The whole destination may refuse the source, or the flow's domain alone. */
+static bool ask(const struct shard *s, question_fn question, const struct flow_entry *f, const char *destination, const char *source)
 {
-    return sched_silence_book_has(s->o.silences, pr_slice_str(destination), pr_slice_str(source));
+    if (s->o.silences == NULL)
+        return false;
+    struct pr_buf name = {0};
+    struct pr_slice to = pr_slice_str(destination), domain = pr_mail_key_domain(f->domain);
+    pr_mail_silence_of_domain(domain, pr_slice_str(source), &name);
+    bool yes = question(s->o.silences, to, pr_slice_str(source)) || question(s->o.silences, to, pr_buf_slice(&name)) ||
+               question(s->o.silences, to, domain);
+    pr_buf_fini(&name);
+    return yes;
 }
 
-static bool is_lasting(const struct shard *s, const char *destination, const char *source)
+static bool is_refused(const struct shard *s, const struct flow_entry *f, const char *destination, const char *source)
 {
-    return sched_silence_book_lasts(s->o.silences, pr_slice_str(destination), pr_slice_str(source));
+    return ask(s, sched_silence_book_has, f, destination, source);
+}
+
+static bool is_lasting(const struct shard *s, const struct flow_entry *f, const char *destination, const char *source)
+{
+    return ask(s, sched_silence_book_lasts, f, destination, source);
 }
 
 static bool may_be_relayed(const struct pr_config *c, enum mail_class class_)
@@ -38,9 +55,9 @@ static bool may_be_relayed(const struct pr_config *c, enum mail_class class_)
 bool sched_shard_is_unwanted(const struct shard *s, const struct flow_entry *f, const char *destination, const char *source)
 {
     if (f->class_ == MAIL_CLASS_TRANSACTIONAL)
-        return is_refused(s, destination, source);
+        return is_refused(s, f, destination, source);
     return sched_silence_mark_part(s->silence_mark, SILENCE_MARK_MOVES) != 0 &&
-           sched_silence_book_moves(s->o.silences, pr_slice_str(destination), pr_slice_str(source));
+           ask(s, sched_silence_book_moves, f, destination, source);
 }
 
 struct search {
@@ -57,7 +74,7 @@ static bool is_usable(const struct search *x, const struct pr_conf_source *sourc
 static bool can_serve(void *data, const struct pr_conf_source *source)
 {
     const struct search *x = data;
-    return is_usable(x, source) && !is_lasting(x->s, x->destination, source->name);
+    return is_usable(x, source) && !is_lasting(x->s, x->f, x->destination, source->name);
 }
 
 static const char *relay_of(const struct shard *s, const struct flow_entry *f, const char *destination)
@@ -71,7 +88,7 @@ const char *sched_shard_relay(const struct shard *s, const struct flow_entry *f,
 {
     struct search x = {s, f, destination};
     const char *relay = relay_of(s, f, destination);
-    if (relay == NULL || !is_lasting(s, destination, source))
+    if (relay == NULL || !is_lasting(s, f, destination, source))
         return NULL;
     const struct pr_conf_source *other = pr_config_source(s->config, f->pool, f->domain, can_serve, &x);
     return other != NULL && can_serve(&x, other) ? NULL : relay;
@@ -86,14 +103,14 @@ static bool is_another(void *data, const struct pr_conf_source *source)
 static bool is_better(void *data, const struct pr_conf_source *source)
 {
     const struct search *x = data;
-    return is_another(data, source) && !is_refused(x->s, x->destination, source->name);
+    return is_another(data, source) && !is_refused(x->s, x->f, x->destination, source->name);
 }
 
 /* The flow may have moved while the message was on its way; then its present source is another than the one that was refused. */
 static bool has_other_source(const struct shard *s, const struct flow_entry *f)
 {
     struct search x = {s, f, f->destination};
-    pr_source_has_fn fits = is_refused(s, f->destination, f->source) ? is_better : is_another;
+    pr_source_has_fn fits = is_refused(s, f, f->destination, f->source) ? is_better : is_another;
     const struct pr_conf_source *other = pr_config_source(s->config, f->pool, f->domain, fits, &x);
     return f->class_ == MAIL_CLASS_TRANSACTIONAL && other != NULL && fits(&x, other);
 }
@@ -175,12 +192,18 @@ static bool on_group(void *data, const struct pr_qread_group *g)
     struct search x = {w->s, f, destination};
     const struct pr_conf_source *drawn = pr_config_source(w->s->config, f->pool, f->domain, is_there, &x);
     struct pr_slice first = pr_slice_str(drawn == NULL ? "" : drawn->name);
-    if (!sched_silence_book_read(w->s->o.silences, pr_slice_str(destination), first, &r->edit_arena, &way->refusal))
+    struct pr_buf name = {0};
+    pr_mail_silence_of_domain(pr_mail_key_domain(f->domain), first, &name);
+    bool found = sched_silence_book_read(w->s->o.silences, pr_slice_str(destination), first, &r->edit_arena, &way->refusal) ||
+                 sched_silence_book_read(w->s->o.silences, pr_slice_str(destination), pr_buf_slice(&name), &r->edit_arena, &way->refusal);
+    pr_buf_fini(&name);
+    if (!found)
         return true;
+    way->refusal.name = pr_arena_dup(&r->edit_arena, first);
     way->domain = pr_arena_dup(&r->edit_arena, f->domain);
     way->source = pr_arena_dup(&r->edit_arena, pr_slice_str(f->source));
     way->relay = f->refusing == NULL ? PR_SLICE_LIT("") : pr_arena_dup(&r->edit_arena, pr_slice_str(f->destination));
-    way->waits = f->refusing == NULL && is_refused(w->s, destination, f->source);
+    way->waits = f->refusing == NULL && is_refused(w->s, f, destination, f->source);
     return ++r->n_ways < WAYS_MAX;
 }
 

@@ -17,7 +17,8 @@ void sched_silence_say(const struct silence *x, struct pr_buf *out)
     static const char *const words[MAIL_SILENCE_NR] = {
         [MAIL_SILENCE_SOURCE] = "mail from the source ", [MAIL_SILENCE_SITE] = "mail",          [MAIL_SILENCE_SENDER] = "mail of ",
         [MAIL_SILENCE_TENANT] = "mail of the tenant ",   [MAIL_SILENCE_DKIM] = "mail signed by ", [MAIL_SILENCE_RECIPIENT] = "mail for ",
-        [MAIL_SILENCE_ALERT] = "the rule ",
+        [MAIL_SILENCE_ALERT] = "the rule ",              [MAIL_SILENCE_DOMAIN] = "mail for ",     [MAIL_SILENCE_CAMPAIGN] = "mail of the campaign ",
+        [MAIL_SILENCE_FORWARDED] = "forwarded mail of ",
     };
     pr_buf_str(out, x->about == MAIL_SILENCE_SOURCE && x->name.len == 0 ? "mail from our address" : words[x->about]);
     pr_buf_add(out, x->name);

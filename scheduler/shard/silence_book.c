@@ -31,13 +31,15 @@ void sched_silence_book_free(struct silence_book *b)
     pr_free(b);
 }
 
+static bool is_of_source(const struct silence *x) { return x->about == MAIL_SILENCE_SOURCE || x->about == MAIL_SILENCE_DOMAIN; }
+
 /* One that an operator has ended is not remembered. */
 static void remember(struct silences *next, const struct silences *before, uint64_t now_ms)
 {
     size_t it = 0;
     for (const struct silence *x; (x = sched_silences_next(before, &it)) != NULL;) {
         struct silence old = *x;
-        if (x->about != MAIL_SILENCE_SOURCE || x->until_ms > now_ms || now_ms - x->until_ms > remember_ms || pr_map_count(&next->map) >= REMEMBERED_MAX ||
+        if (!is_of_source(x) || x->until_ms > now_ms || now_ms - x->until_ms > remember_ms || pr_map_count(&next->map) >= REMEMBERED_MAX ||
             sched_silences_find(next, x->about, x->name, x->destination) != NULL)
             continue;
         old.stored = false;
@@ -61,7 +63,7 @@ void sched_silence_book_set(struct silence_book *b, const struct silences *l, ui
             sched_silences_put(&next, x);
             mark ^= mark_of(x, x->heed.rate_count ^ x->heed.rate_per_ms << 24, SILENCE_MARK_RATES);
         }
-        if (x->about != MAIL_SILENCE_SOURCE || x->heed.how == MAIL_HEED_SLOW)
+        if (!is_of_source(x) || x->heed.how == MAIL_HEED_SLOW)
             continue;
         const struct silence *before = sched_silences_find(&b->list, x->about, x->name, x->destination);
         now.since_ms = before == NULL ? x->since_ms : PR_MIN(x->since_ms, before->since_ms);
@@ -84,6 +86,8 @@ void sched_silence_book_set(struct silence_book *b, const struct silences *l, ui
 static const struct silence *find(const struct silence_book *b, struct pr_slice destination, struct pr_slice source)
 {
     const struct silence *x = sched_silences_find(&b->list, MAIL_SILENCE_SOURCE, source, destination);
+    if (x == NULL)
+        x = sched_silences_find(&b->list, MAIL_SILENCE_DOMAIN, source, destination);
     return x != NULL && x->stored ? x : NULL;
 }
 

@@ -14,7 +14,8 @@ void sched_silence_book_free(struct silence_book *b);
 /* Replaces all by the sources in l. A source that is refused again within a day counts as refused since the first time. after_ms: see
  * sched_silence_book_lasts. */
 void sched_silence_book_set(struct silence_book *b, const struct silences *l, uint64_t now_ms, uint64_t after_ms);
-/* b may be NULL: false. True until SILENCE_AFTER_MS after the end, so that other mail finds out whether the source is wanted again. */
+/* In all questions `source` may also be the name of a silence of one domain (pr_mail_silence_of_domain).
+ * b may be NULL: false. True until SILENCE_AFTER_MS after the end, so that other mail finds out whether the source is wanted again. */
 bool sched_silence_book_has(struct silence_book *b, struct pr_slice destination, struct pr_slice source);
 /* The same, and it has been refused for after_ms. */
 bool sched_silence_book_lasts(struct silence_book *b, struct pr_slice destination, struct pr_slice source);

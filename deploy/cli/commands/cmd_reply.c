@@ -133,11 +133,13 @@ static void say_rule(const struct pr_conf_reply *r, const char *where, struct pr
         [PR_ABOUT_SITE] = "the other host",
         [PR_ABOUT_TENANT] = "the tenant whose message it is",
         [PR_ABOUT_DKIM] = "the domain that has signed the message",
+        [PR_ABOUT_DOMAIN] = "the recipient's domain",
+        [PR_ABOUT_CAMPAIGN] = "the campaign of the message",
     };
     static const char *const whose[] = {
         [PR_ABOUT_RECIPIENT] = " for that recipient", [PR_ABOUT_MESSAGE] = "", [PR_ABOUT_SENDER] = " from that domain",
         [PR_ABOUT_SOURCE] = " from this address",     [PR_ABOUT_SITE] = "",    [PR_ABOUT_TENANT] = " of that tenant",
-        [PR_ABOUT_DKIM] = " with that signature",
+        [PR_ABOUT_DKIM] = " with that signature",   [PR_ABOUT_DOMAIN] = " for that domain", [PR_ABOUT_CAMPAIGN] = " of that campaign",
     };
     pr_buf_printf(out, "Rule %s (%s): this is about %s.\n", r->name, where == NULL ? "shipped" : where, about[r->about]);
     if (r->then == PR_REPLY_BOUNCE) {
@@ -163,6 +165,11 @@ static void say_rule(const struct pr_conf_reply *r, const char *where, struct pr
     }
     add_time(r, out);
     pr_buf_str(out, pr_conf_reply_lasts(r) ? "." : "");
+    bool backs_off = pr_conf_reply_lasts(r) && r->then != PR_REPLY_ALERT;
+    if (backs_off && r->threshold > 1)
+        pr_buf_printf(out, "\nThe back-off begins when %u messages have been refused.", r->threshold);
+    if (backs_off && r->domains > 1 && (r->about == PR_ABOUT_SOURCE || r->about == PR_ABOUT_SITE))
+        pr_buf_printf(out, "\nWhere domains share a destination, only the recipient's domain backs off until %u domains have refused.", r->domains);
     pr_buf_char(out, '\n');
 }
 

@@ -82,6 +82,8 @@ static enum class class_of(const struct pr_replies *rules, const struct sample *
     case PR_ABOUT_RECIPIENT:
     case PR_ABOUT_MESSAGE:
     case PR_ABOUT_TENANT:
+    case PR_ABOUT_DOMAIN:
+    case PR_ABOUT_CAMPAIGN:
         break;
     }
     return LATER;

@@ -55,7 +55,7 @@ static void test_shipped(void **state)
         {"421 4.7.28 an unusual rate of unsolicited mail from your\n4.7.28 DKIM domain [example.org   35]. - gsmtp", "gmail-domain-rate"},
         {"421 4.7.28 an unusual rate of unsolicited mail from your SPF\n4.7.28 domain [example.org 36]. - gsmtp", "gmail-domain-rate"},
         {"421 4.7.28 many mails with one of your URL domains - gsmtp", "gmail-content-rate"},
-        {"421 4.7.28 more messages than allowed with the same Message-ID: - gsmtp", "gmail-content-rate"},
+        {"421 4.7.28 more messages than allowed with the same Message-ID: - gsmtp", "gmail-message-rate"},
         {"421 4.7.26 This email is unauthenticated: SPF [example.org] did not pass - gsmtp", "gmail-authentication"},
         {"550 5.7.26 Your email has been blocked because the sender is unauthenticated - gsmtp", "gmail-authentication"},
         {"421 5.7.32 From: is not aligned with SPF or DKIM - gsmtp", "gmail-authentication"},

@@ -1,0 +1,209 @@
+#include "deliverer/shell/charging.h"
+
+#include "common/base/alloc.h"
+#include "common/dkim/author.h"
+#include "common/replies/replies.h"
+#include "deliverer/core/charges.h"
+
+void dlv_author_of(struct pr_slice content, struct pr_buf *out)
+{
+    struct dkim_header h = {0};
+    if (pr_dkim_header_split(pr_slice_head(content, pr_dkim_header_end(content)), &h) != 0 ||
+        pr_dkim_author_domain(&h, out) != 0)
+        pr_buf_clear(out);
+    pr_dkim_header_fini(&h);
+}
+
+static uint64_t place_of(const struct job *job)
+{
+    return dlv_charges_place(dlv_dest_name(job->core.dest), dlv_dest_pool(job->core.dest));
+}
+
+/* A site, a provider, a smarthost or an LMTP server. */
+static bool is_shared(const struct job *job) { return !pr_slice_ieq(dlv_dest_name(job->core.dest), job->group.domain); }
+
+static bool is_deferred(const struct dlv_result *r)
+{
+    return r->decided && (r->outcome == MAIL_OUTCOME_TEMP || r->outcome == MAIL_OUTCOME_UNKNOWN);
+}
+
+static bool is_delivered(const struct dlv_result *r) { return r->decided && r->outcome == MAIL_OUTCOME_DELIVERED; }
+static bool is_answered(const struct dlv_result *r) { return r->decided && r->code != 0; }
+
+/* The first recipient with such a result; n_rcpts: none. */
+static size_t first(const struct job *job, bool (*is)(const struct dlv_result *))
+{
+    size_t i = 0;
+    while (i < job->group.n_rcpts && !is(&job->mail.results[i]))
+        i++;
+    return i;
+}
+
+static uint64_t author_of(const struct job *job)
+{
+    struct pr_buf from = {0};
+    struct pr_slice sender = job->envelope.sender;
+    if (job->mail.complete)
+        dlv_author_of(job->mail.content, &from);
+    uint64_t value =
+        pr_blame_value(from.len > 0 ? pr_buf_slice(&from) : pr_slice_from(sender, pr_slice_rfind(sender, '@') + 1));
+    pr_buf_fini(&from);
+    return value;
+}
+
+static struct blame_mail traits_of(const struct job *job, size_t rcpt)
+{
+    const struct mail_envelope *e = &job->envelope;
+    uint64_t tenant = pr_slice_eq_str(e->tenant, "default") ? BLAME_NONE : pr_blame_value(e->tenant);
+    return (struct blame_mail){{
+        [BLAME_RECIPIENT] = pr_blame_value(job->group.rcpts[rcpt].address),
+        [BLAME_MESSAGE] = pr_hash_u64(pr_hash_u64(job->core.ref.msg_id) + job->core.shard) | 2,
+        [BLAME_DOMAIN] = is_shared(job) ? pr_blame_value(job->group.domain) : BLAME_UNKNOWN,
+        [BLAME_CAMPAIGN] = e->campaign.len == 0 ? BLAME_NONE : pr_hash(e->campaign, tenant) | 2,
+        /* With the class, so that login codes do not pause with the newsletter of the same address. */
+        [BLAME_SENDER] = pr_hash_u64(pr_blame_value(e->sender) + e->class_) | 2,
+        [BLAME_AUTHOR] = author_of(job),
+        [BLAME_TENANT] = tenant,
+    }};
+}
+
+static bool knows(struct dlv_node *node, uint64_t place)
+{
+    if (!__atomic_load_n(&node->has_charges, __ATOMIC_RELAXED))
+        return false;
+    (void)pthread_mutex_lock(&node->quiet_lock);
+    bool known = dlv_charges_knows(node->charges, place);
+    (void)pthread_mutex_unlock(&node->quiet_lock);
+    return known;
+}
+
+static const struct pr_conf_reply *rule_named(const struct pr_replies *rules, struct pr_slice name)
+{
+    const char *where;
+    for (size_t i = 0; i < pr_replies_count(rules); i++)
+        if (pr_slice_eq_str(name, pr_replies_at(rules, i, &where)->name))
+            return pr_replies_at(rules, i, &where);
+    return NULL;
+}
+
+static struct dlv_claim claim_of(const struct dlv_worker *w, const struct job *job)
+{
+    const struct dlv_mail *m = &job->mail;
+    const struct pr_conf_reply *rule = rule_named(w->set->replies, m->rule);
+    /* Once it knows the recipient, a host with many domains may answer for that domain alone. */
+    bool of_customer = rule != NULL && is_shared(job) && m->stage >= MAIL_STAGE_RCPT;
+    return (struct dlv_claim){.complaint = pr_hash(m->rule, pr_blame_value(m->named)),
+                              .for_ms = m->wait_ms,
+                              .wide = m->about == MAIL_SILENCE_SOURCE || m->about == MAIL_SILENCE_SITE,
+                              .stops = m->heed.how != MAIL_HEED_SLOW,
+                              .threshold = rule == NULL ? 1 : rule->threshold,
+                              .domains = of_customer ? rule->domains : 1};
+}
+
+static void narrow_to_domain(struct job *job)
+{
+    struct pr_buf name = {0};
+    struct pr_slice source = job->mail.about == MAIL_SILENCE_SOURCE ? dlv_dest_pool(job->core.dest) : PR_SLICE_LIT("");
+    pr_mail_silence_of_domain(job->group.domain, source, &name);
+    job->mail.about = MAIL_SILENCE_DOMAIN;
+    job->mail.named = pr_arena_dup(&job->arena, pr_buf_slice(&name));
+    pr_buf_fini(&name);
+}
+
+/* True: a back-off follows, for the mail that job->mail names now. */
+static bool judge_claim(struct dlv_worker *w, struct job *job, const struct blame_mail *traits, pr_mono now)
+{
+    struct dlv_claim claim = claim_of(w, job);
+    bool renews_itself = job->mail.about == MAIL_SILENCE_RECIPIENT && claim.threshold == 1;
+    enum blame_trait charged =
+        renews_itself ? BLAME_PLACE : dlv_charges_refused(w->node->charges, place_of(job), traits, &claim, now);
+    if (charged == BLAME_DOMAIN)
+        narrow_to_domain(job);
+    if (charged != BLAME_PLACE)
+        job->mail.scope = PR_MIN(job->mail.scope, MAIL_SCOPE_MESSAGE);
+    return charged == BLAME_PLACE || charged == BLAME_DOMAIN;
+}
+
+static void note_answer(struct dlv_worker *w, const struct job *job, size_t rcpt, pr_mono now)
+{
+    if (rcpt == job->group.n_rcpts || !knows(w->node, place_of(job)))
+        return;
+    struct blame_mail traits = traits_of(job, rcpt);
+    bool delivered = is_delivered(&job->mail.results[rcpt]) && !job->envelope.callout;
+    (void)pthread_mutex_lock(&w->node->quiet_lock);
+    dlv_charges_answered(w->node->charges, place_of(job), &traits, delivered, job->started, now);
+    (void)pthread_mutex_unlock(&w->node->quiet_lock);
+}
+
+static bool backs_off(const struct dlv_mail *m) { return m->wait_ms > 0 && m->about != MAIL_SILENCE_ALERT; }
+
+static void note_failure(struct dlv_worker *w, struct job *job, size_t rcpt, pr_mono now)
+{
+    struct dlv_mail *m = &job->mail;
+    struct blame_mail traits = traits_of(job, rcpt);
+    (void)pthread_mutex_lock(&w->node->quiet_lock);
+    __atomic_store_n(&w->node->has_charges, true, __ATOMIC_RELAXED);
+    /* Without a name there is no back-off to list, such as for a newsletter that is no campaign. Such mail can still
+     * pause. */
+    bool nameless = m->about != MAIL_SILENCE_SOURCE && m->about != MAIL_SILENCE_SITE && m->named.len == 0;
+    if (backs_off(m) && (nameless || !judge_claim(w, job, &traits, now)))
+        m->wait_ms = 0;
+    if (!backs_off(m) && dlv_charges_failed(w->node->charges, place_of(job), &traits, now) != BLAME_PLACE)
+        m->scope = PR_MIN(m->scope, MAIL_SCOPE_MESSAGE);
+    (void)pthread_mutex_unlock(&w->node->quiet_lock);
+}
+
+/* The host has seen nothing of the mail, so only the rule's threshold stands between its refusal and a back-off. */
+static void count_refused_session(struct dlv_worker *w, struct job *job, pr_mono now)
+{
+    struct dlv_claim claim = claim_of(w, job);
+    struct blame_mail traits = {{[BLAME_MESSAGE] = pr_hash_u64(job->core.ref.attempt_id) | 2}};
+    if (claim.threshold == 1)
+        return;
+    (void)pthread_mutex_lock(&w->node->quiet_lock);
+    if (dlv_charges_refused(w->node->charges, place_of(job), &traits, &claim, now) != BLAME_PLACE)
+        job->mail.wait_ms = 0;
+    (void)pthread_mutex_unlock(&w->node->quiet_lock);
+}
+
+void dlv_charge(struct dlv_worker *w, struct job *job)
+{
+    struct dlv_mail *m = &job->mail;
+    pr_mono now = pr_clock_now().mono;
+    size_t none = job->group.n_rcpts, delivered = first(job, is_delivered), deferred = first(job, is_deferred);
+    dlv_wait_name(w, job);
+    if (m->stage < MAIL_STAGE_MAIL) {
+        if (backs_off(m))
+            count_refused_session(w, job, now);
+    } else if (delivered != none) { /* so the host works, and takes mail from this source */
+        m->scope = PR_MIN(m->scope, MAIL_SCOPE_MESSAGE);
+        if (m->about == MAIL_SILENCE_SOURCE || m->about == MAIL_SILENCE_SITE)
+            m->wait_ms = 0;
+        note_answer(w, job, delivered, now);
+    } else if (deferred != none && (backs_off(m) || m->scope == MAIL_SCOPE_SITE)) {
+        note_failure(w, job, deferred, now);
+    } else {
+        note_answer(w, job, first(job, is_answered), now);
+    }
+}
+
+bool dlv_pauses(struct dlv_worker *w, struct job *job, struct pr_buf *why)
+{
+    size_t rcpt = 0;
+    while (rcpt < job->group.n_rcpts && !dlv_mail_open(&job->mail, rcpt))
+        rcpt++;
+    if (rcpt == job->group.n_rcpts || !knows(w->node, place_of(job)))
+        return false;
+    struct blame_mail traits = traits_of(job, rcpt);
+    (void)pthread_mutex_lock(&w->node->quiet_lock);
+    struct blame_pause pause =
+        dlv_charges_pause(w->node->charges, place_of(job), &traits, job->conn != NULL, pr_clock_now().mono);
+    (void)pthread_mutex_unlock(&w->node->quiet_lock);
+    job->again_ms = pause.ms;
+    if (pause.ms > 0 && pause.trait == BLAME_PLACE)
+        pr_buf_str(why, "a back-off has ended, and other mail is tried first");
+    else if (pause.ms > 0)
+        pr_buf_printf(why, "mail with the same %s keeps failing at this destination; next probe in %llu s",
+                      pr_blame_names[pause.trait], (unsigned long long)(pause.ms / 1000 + 1));
+    return pause.ms > 0;
+}

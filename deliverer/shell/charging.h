@@ -1,0 +1,21 @@
+/* charging.h - brings the results of jobs to the evidence that the lanes share (deliverer/core/charges.h), and narrows
+ * what a failure holds back to what the evidence supports.
+ *
+ * Owns: nothing. Thread: a lane's. Errors: none. */
+#ifndef PR_DELIVERER_SHELL_CHARGING_H
+#define PR_DELIVERER_SHELL_CHARGING_H
+
+#include "deliverer/shell/worker_internal.h"
+
+/* Appends the domain in From; nothing if it cannot be read. */
+void dlv_author_of(struct pr_slice content, struct pr_buf *out);
+
+/* Call this when a host has decided the job. It may lower the scope in job->mail, and narrow or remove its back-off. */
+void dlv_charge(struct dlv_worker *w, struct job *job);
+/* Mail like this keeps failing, or gives way to a probe: sets job->again_ms and appends the reason. */
+bool dlv_pauses(struct dlv_worker *w, struct job *job, struct pr_buf *why);
+
+/* silences.c: settles which mail the back-off in job->mail is about, in `about` and `named`. */
+void dlv_wait_name(struct dlv_worker *w, struct job *job);
+
+#endif
