@@ -7,11 +7,15 @@
  * Choice of a server (choose): the first that has not failed. A failed one gets another chance after RETRY_MS; if all have failed,
  * after AGAIN_MS. The thread that takes the chance marks it as failed anew, so the others do not wait for a dead host too.
  *
+ * A server that answers with an error is left for the next. The error counts against it only if another server then answers, because
+ * the key may be the cause: it is then asked last for RETRY_MS.
+ *
  * Closing: nobody waits for a thread that waits for a server. The last one to leave, user or thread, frees the memory. */
 #include "common/table/remote.h"
 
 #include <pthread.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -57,11 +61,20 @@ struct remote {
     unsigned users, threads, busy; /* busy: threads with a job */
     bool closed;
     uint64_t *failed_ms; /* of each server; 0: it works, or nobody knows */
+    uint64_t *erred_ms;  /* when it answered with an error and another one did not; 0: it has not */
     uint64_t down_ms;    /* since when no server works; 0: one does */
     struct pr_buf why;   /* the last of them failed */
 };
 
 static uint64_t now_ms(void) { return PR_MAX(pr_clock_now().mono.ms, (uint64_t)1); }
+
+const char *pr_remote_authorities(const struct remote_settings *s)
+{
+    const char *named = getenv("SSL_CERT_FILE"); /* as OpenSSL does for SMTP */
+    if (s->tls_ca != NULL || s->tls != PR_TABLE_TLS_VERIFIED)
+        return s->tls_ca;
+    return named != NULL && named[0] != '\0' ? named : "/etc/ssl/certs/ca-certificates.crt";
+}
 
 uint64_t pr_remote_left_ms(uint64_t deadline_ms)
 {
@@ -109,19 +122,27 @@ static void blame(const struct remote *r, size_t server, struct pr_slice reason,
                   PR_SLICE_ARG(pr_slice_trim(pr_slice_cut(pr_slice_trim(reason), '\n', &rest))));
 }
 
-/* Returns SIZE_MAX if none may be tried now. */
-static size_t choose(struct remote *r)
+static bool is_recent(uint64_t then_ms, uint64_t now) { return then_ms != 0 && now < then_ms + RETRY_MS; }
+
+/* Returns SIZE_MAX if none may be tried now. erred: for each server, whether it has answered this look-up with an error; NULL: none has. */
+static size_t choose(struct remote *r, const bool *erred)
 {
     uint64_t now = now_ms();
-    size_t oldest = SIZE_MAX, found = SIZE_MAX;
+    size_t oldest = SIZE_MAX, erring = SIZE_MAX, found = SIZE_MAX;
     (void)pthread_mutex_lock(&r->lock);
     for (size_t i = 0; i < r->set.n_servers && found == SIZE_MAX; i++) {
-        if (r->failed_ms[i] == 0 || now - r->failed_ms[i] >= RETRY_MS)
+        if (erred != NULL && erred[i])
+            continue;
+        if (is_recent(r->failed_ms[i], now))
+            oldest = oldest == SIZE_MAX || r->failed_ms[i] < r->failed_ms[oldest] ? i : oldest;
+        else if (is_recent(r->erred_ms[i], now))
+            erring = PR_MIN(erring, i);
+        else
             found = i;
-        else if (oldest == SIZE_MAX || r->failed_ms[i] < r->failed_ms[oldest])
-            oldest = i;
     }
-    if (found == SIZE_MAX && now - r->failed_ms[oldest] >= AGAIN_MS)
+    if (found == SIZE_MAX)
+        found = erring;
+    if (found == SIZE_MAX && erred == NULL && now >= r->failed_ms[oldest] + AGAIN_MS)
         found = oldest;
     if (found != SIZE_MAX && r->failed_ms[found] != 0)
         r->failed_ms[found] = now;
@@ -163,11 +184,25 @@ static void leave_server(const struct remote *r, struct remote_link *l)
     l->lost = false;
 }
 
-/* Half of the time is for this server if there are others. */
-static uint64_t share(const struct remote *r, uint64_t deadline_ms)
+/* The server has answered the look-up that others may have answered with an error. */
+static void set_erred(struct remote *r, size_t server, const bool *erred)
 {
-    uint64_t left = pr_remote_left_ms(deadline_ms);
-    return deadline_ms - (r->set.n_servers > 1 ? left / 2 : 0);
+    (void)pthread_mutex_lock(&r->lock);
+    for (size_t i = 0; erred != NULL && i < r->set.n_servers; i++)
+        r->erred_ms[i] = erred[i] ? now_ms() : r->erred_ms[i];
+    r->erred_ms[server] = 0;
+    (void)pthread_mutex_unlock(&r->lock);
+}
+
+/* Half of the time is for this server if another one could be asked after it. */
+static uint64_t share(struct remote *r, size_t server, const bool *erred, uint64_t deadline_ms)
+{
+    bool other = false;
+    (void)pthread_mutex_lock(&r->lock);
+    for (size_t i = 0; i < r->set.n_servers; i++)
+        other = other || (i != server && (erred == NULL || !erred[i]) && !is_recent(r->failed_ms[i], now_ms()));
+    (void)pthread_mutex_unlock(&r->lock);
+    return deadline_ms - (other ? pr_remote_left_ms(deadline_ms) / 2 : 0);
 }
 
 static bool enter_server(struct remote *r, struct remote_link *l, size_t server, uint64_t deadline_ms, struct pr_buf *why)
@@ -193,9 +228,10 @@ static void prefer_earlier(struct remote *r, struct remote_link *l, uint64_t dea
     struct pr_buf why = {0};
     if (l->handle == NULL || l->server == 0)
         return;
-    size_t server = choose(r);
+    size_t server = choose(r, NULL);
+    uint64_t probe_ms = PR_MIN(pr_remote_left_ms(deadline_ms) / 2, (uint64_t)PROBE_MS);
     other.handle = NULL;
-    if (server < l->server && enter_server(r, &other, server, PR_MIN(deadline_ms, now_ms() + PROBE_MS), &why)) {
+    if (server < l->server && enter_server(r, &other, server, now_ms() + probe_ms, &why)) {
         leave_server(r, l);
         *l = other;
     }
@@ -220,13 +256,13 @@ static enum pr_table_status find_spelled(struct remote *r, struct remote_link *l
 }
 
 /* False: no server can be asked now. */
-static bool reach_server(struct remote *r, struct remote_link *l, uint64_t deadline_ms, struct pr_buf *why)
+static bool reach_server(struct remote *r, struct remote_link *l, const bool *erred, uint64_t deadline_ms, struct pr_buf *why)
 {
     while (l->handle == NULL && pr_remote_left_ms(deadline_ms) > 0) {
-        size_t server = choose(r);
+        size_t server = choose(r, erred);
         if (server != SIZE_MAX)
-            (void)enter_server(r, l, server, share(r, deadline_ms), why);
-        else if (!l->refused && worth_waiting(r))
+            (void)enter_server(r, l, server, share(r, server, erred, deadline_ms), why);
+        else if (erred == NULL && !l->refused && worth_waiting(r))
             (void)usleep(NAP_MS * 1000);
         else
             break;
@@ -237,22 +273,36 @@ static bool reach_server(struct remote *r, struct remote_link *l, uint64_t deadl
 static enum pr_table_status ask_servers(struct remote *r, struct remote_link *l, const struct table_ask *ask, struct pr_buf *scratch,
                                         struct pr_slice *ret_value)
 {
-    struct pr_buf why = {0};
-    bool used = l->handle != NULL;
+    struct pr_buf why = {0}, error = {0};
+    enum pr_table_status status = PR_TABLE_FAILED;
+    bool *erred = NULL, used = l->handle != NULL;
     prefer_earlier(r, l, ask->deadline_ms);
-    while (reach_server(r, l, ask->deadline_ms, &why)) {
-        l->deadline_ms = share(r, ask->deadline_ms);
-        enum pr_table_status status = find_spelled(r, l, ask, scratch, ret_value);
-        if (!l->lost) {
-            pr_buf_fini(&why);
-            return status;
+    while (reach_server(r, l, erred, ask->deadline_ms, &why)) {
+        l->deadline_ms = share(r, l->server, erred, ask->deadline_ms);
+        status = find_spelled(r, l, ask, scratch, ret_value);
+        if (status != PR_TABLE_FAILED) {
+            set_erred(r, l->server, erred);
+            break;
         }
-        blame(r, l->server, *ret_value, &why);
-        /* An old connection may have ended because nobody used it. */
-        if (!used || pr_remote_left_ms(l->deadline_ms) == 0)
+        blame(r, l->server, *ret_value, l->lost ? &why : &error);
+        if (!l->lost) {
+            erred = erred != NULL ? erred : pr_calloc(r->set.n_servers, sizeof *erred);
+            erred[l->server] = true;
+        } else if (!used || pr_remote_left_ms(l->deadline_ms) == 0) { /* an old connection may have ended because nobody used it */
             set_failed(r, l->server, pr_buf_slice(&why));
+        }
         leave_server(r, l);
         used = false;
+    }
+    pr_free(erred);
+    if (error.len > 0) { /* it tells more than that another server is down */
+        pr_buf_clear(&why);
+        pr_buf_add(&why, pr_buf_slice(&error));
+    }
+    pr_buf_fini(&error);
+    if (status != PR_TABLE_FAILED) {
+        pr_buf_fini(&why);
+        return status;
     }
     if (why.len == 0) { /* no server was worth a try */
         (void)pthread_mutex_lock(&r->lock);
@@ -286,6 +336,7 @@ static void remote_free(struct remote *r)
     pr_arena_fini(&r->arena);
     pr_buf_fini(&r->why);
     pr_free(r->failed_ms);
+    pr_free(r->erred_ms);
     pr_free(r);
 }
 
@@ -481,6 +532,7 @@ int pr_remote_open(const struct pr_conf_table *conf, const struct remote_type *t
         return rc;
     }
     r->failed_ms = pr_calloc(r->set.n_servers, sizeof *r->failed_ms);
+    r->erred_ms = pr_calloc(r->set.n_servers, sizeof *r->erred_ms);
     r->mark = pr_remote_mark(&r->set);
     *ret = shared(conf->shared, r);
     return 0;

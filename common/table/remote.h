@@ -6,7 +6,7 @@
  *
  * Several servers: the first one that works is used. One that fails is left alone for RETRY_MS, then one thread tries it again.
  * Every look-up has its deadline; within it, a look-up that lost its connection is repeated, so nobody notices the restart of a
- * server. */
+ * server. After an error that a server answers with, the look-up goes to each of the others once. */
 #ifndef PR_TABLE_REMOTE_H
 #define PR_TABLE_REMOTE_H
 
@@ -89,6 +89,8 @@ enum pr_table_status pr_remote_found(const struct remote_values *v, struct pr_sl
 /* The answer when pr_remote_value was false. */
 enum pr_table_status pr_remote_too_many(struct remote_values *v, struct pr_slice *ret_value);
 uint64_t pr_remote_left_ms(uint64_t deadline_ms);
+/* The file of trusted authorities: tls_ca, or with `tls: verified` the system's, which the client libraries do not use by themselves; or NULL. */
+const char *pr_remote_authorities(const struct remote_settings *s);
 
 /* ---- for tables.c ---- */
 

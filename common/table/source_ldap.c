@@ -2,7 +2,9 @@
  *
  * Groups: an attribute of `members` holds names (or URLs) of other entries, which are read too, each once. The names of the attributes
  * and which of them count in which entry are as in Postfix (ldap_table(5)). */
+#include <errno.h>
 #include <ldap.h>
+#include <poll.h>
 #include <sys/time.h>
 
 #include "common/base/alloc.h"
@@ -17,7 +19,7 @@ enum { ENTRIES_MAX = 10000, DEPTH_MAX = 100, ATTRIBUTES_MAX = 60, ENTRY_BYTES_MA
     X(ldap_initialize) X(ldap_set_option) X(ldap_get_option) X(ldap_start_tls_s) X(ldap_sasl_bind_s) X(ldap_search_ext_s)         \
     X(ldap_first_entry) X(ldap_next_entry) X(ldap_get_values_len) X(ldap_value_free_len) X(ldap_get_dn) X(ldap_memfree)          \
     X(ldap_msgfree) X(ldap_unbind_ext_s) X(ldap_err2string) X(ldap_is_ldap_url) X(ldap_url_parse) X(ldap_free_urldesc)     \
-    X(ber_sockbuf_ctrl)
+    X(ber_sockbuf_ctrl) X(ber_sockbuf_add_io) X(ldap_connect)
 #define MEMBER(f) __typeof__(&f) f;
 #define SYMBOL(f) {#f, offsetof(struct functions, f)},
 struct functions {
@@ -102,7 +104,59 @@ static bool is_lost(int rc)
 
 /* ---- connecting ---- */
 
-static void disconnect(struct remote_link *l) { (void)lib_of(l)->ldap_unbind_ext_s(l->handle, NULL, NULL); }
+struct connection {
+    const struct functions *lib;
+    LDAP *ld;
+    uint64_t deadline_ms; /* for its reads and writes */
+};
+
+static LDAP *ld_of(const struct remote_link *l) { return ((const struct connection *)l->handle)->ld; }
+
+static void hang_up(struct connection *c)
+{
+    c->deadline_ms = 0;
+    if (c->ld != NULL)
+        (void)c->lib->ldap_unbind_ext_s(c->ld, NULL, NULL);
+}
+
+static void disconnect(struct remote_link *l)
+{
+    hang_up(l->handle);
+    pr_free(l->handle);
+}
+
+/* The library's time-outs do not cover a TLS handshake, in which it spins, nor half a TLS record. So a layer between its socket and its
+ * TLS waits before each read and write, and fails at the deadline. */
+static bool layer_wait(const Sockbuf_IO_Desc *d, short events)
+{
+    const struct connection *c = d->sbiod_pvt;
+    struct pollfd p = {.fd = -1, .events = events};
+    (void)c->lib->ber_sockbuf_ctrl(d->sbiod_sb, LBER_SB_OPT_GET_FD, &p.fd);
+    int n = poll(&p, 1, (int)PR_MIN(pr_remote_left_ms(c->deadline_ms), (uint64_t)INT32_MAX));
+    if (n == 0)
+        errno = ETIMEDOUT;
+    return n > 0;
+}
+
+static ber_slen_t layer_read(Sockbuf_IO_Desc *d, void *to, ber_len_t len)
+{
+    return layer_wait(d, POLLIN) ? LBER_SBIOD_READ_NEXT(d, to, len) : -1;
+}
+
+static ber_slen_t layer_write(Sockbuf_IO_Desc *d, void *from, ber_len_t len)
+{
+    return layer_wait(d, POLLOUT) ? LBER_SBIOD_WRITE_NEXT(d, from, len) : -1;
+}
+
+static int layer_control(Sockbuf_IO_Desc *d, int option, void *value) { return LBER_SBIOD_CTRL_NEXT(d, option, value); }
+
+static int layer_setup(Sockbuf_IO_Desc *d, void *connection)
+{
+    d->sbiod_pvt = connection;
+    return 0;
+}
+
+static const Sockbuf_IO layer = {.sbi_setup = layer_setup, .sbi_ctrl = layer_control, .sbi_read = layer_read, .sbi_write = layer_write};
 
 static void add_url(const struct remote_server *s, struct pr_buf *out)
 {
@@ -118,8 +172,10 @@ static void add_url(const struct remote_server *s, struct pr_buf *out)
     }
 }
 
-static int set_options(const struct remote_link *l, LDAP *ld)
+static int set_options(const struct remote_link *l, struct connection *c)
 {
+    LDAP *ld = c->ld;
+    const char *authorities = pr_remote_authorities(l->set);
     const struct functions *lib = lib_of(l);
     const struct remote_settings *s = l->set;
     struct timeval t = left(l);
@@ -133,8 +189,10 @@ static int set_options(const struct remote_link *l, LDAP *ld)
     ber_len_t longest = ENTRY_BYTES_MAX;
     if (rc == 0 && (rc = lib->ldap_get_option(ld, LDAP_OPT_SOCKBUF, &stream)) == 0)
         (void)lib->ber_sockbuf_ctrl(stream, LBER_SB_OPT_SET_MAX_INCOMING, &longest);
-    if (s->tls_ca != NULL)
-        rc = rc != 0 ? rc : lib->ldap_set_option(ld, LDAP_OPT_X_TLS_CACERTFILE, s->tls_ca);
+    if (rc == 0 && lib->ber_sockbuf_add_io(stream, (Sockbuf_IO *)(uintptr_t)&layer, LBER_SBIOD_LEVEL_PROVIDER + 1, c) != 0)
+        rc = LDAP_NO_MEMORY;
+    if (authorities != NULL)
+        rc = rc != 0 ? rc : lib->ldap_set_option(ld, LDAP_OPT_X_TLS_CACERTFILE, authorities);
     return rc != 0 ? rc : lib->ldap_set_option(ld, LDAP_OPT_X_TLS_NEWCTX, &client);
 }
 
@@ -154,16 +212,19 @@ static int log_in(const struct remote_link *l, LDAP *ld, const char *dn, struct 
     return lib_of(l)->ldap_sasl_bind_s(ld, dn, LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
 }
 
-/* *ret may be set when this fails. */
-static int reach(const struct remote_link *l, LDAP **ret)
+/* c needs hang_up also when this fails. */
+static int reach(const struct remote_link *l, struct connection *c)
 {
     const struct functions *lib = lib_of(l);
     struct pr_buf url = {0};
     add_url(&l->set->servers[l->server], &url);
-    int rc = lib->ldap_initialize(ret, pr_buf_cstr(&url));
-    rc = rc != 0 ? rc : set_options(l, *ret);
+    *c = (struct connection){.lib = lib, .deadline_ms = l->deadline_ms};
+    int rc = lib->ldap_initialize(&c->ld, pr_buf_cstr(&url));
+    rc = rc != 0 ? rc : set_options(l, c);
+    if (rc == 0 && lib->ldap_connect(c->ld) != 0)
+        rc = LDAP_SERVER_DOWN;
     if (rc == 0 && l->set->tls != PR_TABLE_TLS_AUTO && pr_slice_starts(pr_buf_slice(&url), PR_SLICE_LIT("ldap://")))
-        rc = lib->ldap_start_tls_s(*ret, NULL, NULL);
+        rc = lib->ldap_start_tls_s(c->ld, NULL, NULL);
     pr_buf_fini(&url);
     return rc;
 }
@@ -171,18 +232,19 @@ static int reach(const struct remote_link *l, LDAP **ret)
 static bool connect_ldap(struct remote_link *l, struct pr_buf *reterr_why)
 {
     const struct functions *lib = lib_of(l);
-    LDAP *ld = NULL;
-    int rc = reach(l, &ld);
+    struct connection *c = l->handle = pr_new(struct connection);
+    int rc = reach(l, c);
     if (rc == 0 && l->set->user != NULL)
-        rc = log_in(l, ld, l->set->user, pr_slice_str(l->set->password));
-    if (rc == 0) {
-        l->handle = ld;
+        rc = log_in(l, c->ld, l->set->user, pr_slice_str(l->set->password));
+    if (rc == 0)
         return true;
-    }
     l->refused = !is_lost(rc);
-    explain(lib, ld, rc, reterr_why);
-    if (ld != NULL)
-        (void)lib->ldap_unbind_ext_s(ld, NULL, NULL);
+    if (pr_remote_left_ms(l->deadline_ms) == 0)
+        pr_buf_str(reterr_why, "no answer in time");
+    else
+        explain(lib, c->ld, rc, reterr_why);
+    disconnect(l);
+    l->handle = NULL;
     return false;
 }
 
@@ -231,7 +293,7 @@ static int read_attributes(struct search *s, LDAPMessage *entry, const struct re
     const struct functions *lib = lib_of(s->link);
     int rc = LDAP_SUCCESS;
     for (size_t i = 0; i < names->n && rc == 0; i++) {
-        struct berval **values = lib->ldap_get_values_len(s->link->handle, entry, names->items[i]);
+        struct berval **values = lib->ldap_get_values_len(ld_of(s->link), entry, names->items[i]);
         for (size_t k = 0; values != NULL && values[k] != NULL && rc == 0; k++) {
             *ret_any = true;
             if (members)
@@ -250,7 +312,7 @@ static int read_entry(struct search *s, LDAPMessage *entry)
     const struct functions *lib = lib_of(s->link);
     const struct remote_settings *set = s->link->set;
     bool terminal = false, group = false, any = false;
-    char *dn = lib->ldap_get_dn(s->link->handle, entry);
+    char *dn = lib->ldap_get_dn(ld_of(s->link), entry);
     bool seen = dn != NULL && pr_map_get_str(&s->seen, pr_slice_str(dn)) != NULL;
     if (dn != NULL && !seen)
         (void)pr_map_put_str(&s->seen, pr_slice_str(dn), s);
@@ -276,27 +338,32 @@ static int search_at(struct search *s, const char *base, int scope, const char *
     const struct prepared *p = s->link->prepared;
     struct timeval t = left(s->link);
     LDAPMessage *found = NULL;
-    int rc = lib->ldap_search_ext_s(s->link->handle, base, scope, filter, (char **)(uintptr_t)p->attributes, 0, NULL, NULL, &t, ENTRIES_MAX,
+    int rc = lib->ldap_search_ext_s(ld_of(s->link), base, scope, filter, (char **)(uintptr_t)p->attributes, 0, NULL, NULL, &t, ENTRIES_MAX,
                                     &found);
-    for (LDAPMessage *e = rc == 0 ? lib->ldap_first_entry(s->link->handle, found) : NULL; e != NULL && rc == 0;
-         e = lib->ldap_next_entry(s->link->handle, e))
+    for (LDAPMessage *e = rc == 0 ? lib->ldap_first_entry(ld_of(s->link), found) : NULL; e != NULL && rc == 0;
+         e = lib->ldap_next_entry(ld_of(s->link), e))
         rc = read_entry(s, e);
     if (found != NULL)
         (void)lib->ldap_msgfree(found);
     return rc;
 }
 
+/* With the key in it, a base that does not exist is like an entry that does not exist. So is one that cannot: dc= takes ASCII only. */
+static bool lacks_base(const struct remote_link *l, struct pr_slice key, int rc)
+{
+    return (rc == LDAP_NO_SUCH_OBJECT || (rc == LDAP_INVALID_DN_SYNTAX && !pr_is_ascii(key))) && pr_template_varies(pr_slice_str(l->set->base));
+}
+
 static enum pr_table_status conclude(struct search *s, int rc, struct pr_slice *ret_value)
 {
     struct pr_buf why = {0};
-    /* With the key in it, a base that does not exist is like an entry that does not exist. */
-    if (rc == 0 || (rc == LDAP_NO_SUCH_OBJECT && pr_template_varies(pr_slice_str(s->link->set->base))))
+    if (rc == 0 || lacks_base(s->link, s->values.key, rc))
         return pr_remote_found(&s->values, ret_value);
     if (rc == LDAP_SIZELIMIT_EXCEEDED && s->values.n > 0)
         return pr_remote_too_many(&s->values, ret_value);
     s->link->lost = is_lost(rc);
     if (s->fault == NULL)
-        explain(lib_of(s->link), s->link->handle, rc, &why);
+        explain(lib_of(s->link), ld_of(s->link), rc, &why);
     enum pr_table_status status = pr_table_failed(s->values.out, ret_value, "%s", s->fault != NULL ? s->fault : pr_buf_cstr(&why));
     pr_buf_fini(&why);
     return status;
@@ -307,6 +374,7 @@ static enum pr_table_status find(struct remote_link *l, const struct table_ask *
     struct search s = {.link = l, .values = {.set = l->set, .key = ask->key, .out = scratch}};
     struct pr_buf base = {0}, filter = {0};
     enum pr_table_status status = PR_TABLE_NOT_FOUND;
+    ((struct connection *)l->handle)->deadline_ms = l->deadline_ms;
     if (pr_template_fill(pr_slice_str(l->set->base), ask->key, pr_encode_ldap_dn, &base) &&
         pr_template_fill(pr_slice_str(l->set->query), ask->key, pr_encode_ldap_filter, &filter)) {
         pr_map_init(&s.seen, 0);
@@ -336,11 +404,11 @@ static char *find_user(struct remote_link *l, struct pr_slice login, struct remo
     bool any = false;
     if (pr_template_fill(pr_slice_str(l->set->base), login, pr_encode_ldap_dn, &base) &&
         pr_template_fill(pr_slice_str(l->set->query), login, pr_encode_ldap_filter, &filter))
-        *ret_rc = lib->ldap_search_ext_s(l->handle, pr_buf_cstr(&base), scopes[l->set->scope], pr_buf_cstr(&filter),
+        *ret_rc = lib->ldap_search_ext_s(ld_of(l), pr_buf_cstr(&base), scopes[l->set->scope], pr_buf_cstr(&filter),
                                          (char **)(uintptr_t)((const struct prepared *)l->prepared)->attributes, 0, NULL, NULL, &t, 2, &found);
-    LDAPMessage *entry = *ret_rc == 0 ? lib->ldap_first_entry(l->handle, found) : NULL;
-    if (entry != NULL && lib->ldap_next_entry(l->handle, entry) == NULL) {
-        dn = lib->ldap_get_dn(l->handle, entry);
+    LDAPMessage *entry = *ret_rc == 0 ? lib->ldap_first_entry(ld_of(l), found) : NULL;
+    if (entry != NULL && lib->ldap_next_entry(ld_of(l), entry) == NULL) {
+        dn = lib->ldap_get_dn(ld_of(l), entry);
         (void)read_attributes(&s, entry, &l->set->attributes, false, &any);
         *v = s.values;
     }
@@ -356,20 +424,20 @@ static enum pr_table_status find_login(struct remote_link *l, const struct table
     const struct functions *lib = lib_of(l);
     struct remote_values v = {.set = l->set, .key = ask->key, .out = scratch};
     struct pr_buf why = {0};
-    LDAP *ld = NULL;
+    struct connection own = {0};
     int rc = LDAP_SUCCESS;
+    ((struct connection *)l->handle)->deadline_ms = l->deadline_ms;
     if (ask->secret.len == 0) /* a bind without a password succeeds for every name (RFC 4513 5.1.2) */
         return PR_TABLE_NOT_FOUND;
     char *dn = find_user(l, ask->key, &v, &rc);
     bool known = dn != NULL;
-    if (known && (rc = reach(l, &ld)) == 0)
-        rc = log_in(l, ld, dn, ask->secret);
+    if (known && (rc = reach(l, &own)) == 0)
+        rc = log_in(l, own.ld, dn, ask->secret);
     bool wrong = (known && (rc == LDAP_INVALID_CREDENTIALS || rc == LDAP_INAPPROPRIATE_AUTH || rc == LDAP_NO_SUCH_OBJECT)) ||
-                 (!known && (rc == LDAP_SUCCESS || rc == LDAP_SIZELIMIT_EXCEEDED || rc == LDAP_NO_SUCH_OBJECT));
+                 (!known && (rc == LDAP_SUCCESS || rc == LDAP_SIZELIMIT_EXCEEDED || lacks_base(l, ask->key, rc)));
     if (rc != 0 && !wrong)
-        explain(lib, known ? ld : l->handle, rc, &why);
-    if (ld != NULL)
-        (void)lib->ldap_unbind_ext_s(ld, NULL, NULL);
+        explain(lib, known ? own.ld : ld_of(l), rc, &why);
+    hang_up(&own);
     if (dn != NULL)
         lib->ldap_memfree(dn);
     l->lost = !wrong && is_lost(rc);

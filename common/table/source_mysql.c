@@ -18,7 +18,7 @@ enum { PORT = 3306, COLUMNS_MAX = 16, CELL_BYTES = 1024 };
     X(mysql_errno) X(mysql_stmt_init) X(mysql_stmt_prepare) X(mysql_stmt_param_count) X(mysql_stmt_bind_param)                   \
     X(mysql_stmt_execute) X(mysql_stmt_field_count) X(mysql_stmt_bind_result) X(mysql_stmt_fetch) X(mysql_stmt_fetch_column)     \
     X(mysql_stmt_next_result) X(mysql_stmt_free_result) X(mysql_stmt_close) X(mysql_stmt_error) X(mysql_stmt_errno)              \
-    X(mysql_ssl_set) X(mysql_client_register_plugin)
+    X(mysql_ssl_set) X(mysql_client_register_plugin) X(mysql_ping)
 #define MEMBER(f) __typeof__(&f) f;
 #define SYMBOL(f) {#f, offsetof(struct functions, f)},
 struct functions {
@@ -103,20 +103,22 @@ static bool connect_mysql(struct remote_link *l, struct pr_buf *reterr_why)
     const struct remote_server *to = &s->servers[l->server];
     struct connection *c = pr_new(struct connection);
     unsigned seconds = (unsigned)(pr_remote_left_ms(l->deadline_ms) / 1000 + 1);
-    unsigned reading = (unsigned)(s->timeout_ms / (s->n_servers > 1 ? 2000 : 1000) + 1);
+    unsigned reading = (unsigned)((s->timeout_ms - 1) / (s->n_servers > 1 ? 2000 : 1000) + 1);
     c->db = lib->mysql_init(NULL);
     pr_assert(c->db != NULL);
     (void)lib->mysql_options(c->db, MYSQL_OPT_CONNECT_TIMEOUT, &seconds);
     (void)lib->mysql_options(c->db, MYSQL_OPT_READ_TIMEOUT, &reading);
     (void)lib->mysql_options(c->db, MYSQL_OPT_WRITE_TIMEOUT, &reading);
     (void)lib->mysql_options(c->db, MYSQL_SET_CHARSET_NAME, "utf8mb4");
+    /* Always said: from version 3.4 on the library verifies by default, and so demands TLS. */
+    my_bool yes = 1, verify = s->tls != PR_TABLE_TLS_AUTO && to->path == NULL;
+    (void)lib->mysql_options(c->db, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verify);
     if (s->tls != PR_TABLE_TLS_AUTO) {
-        my_bool yes = 1, verify = s->tls == PR_TABLE_TLS_VERIFIED || to->path == NULL;
         if (verify && s->tls != PR_TABLE_TLS_VERIFIED)
             (void)lib->mysql_options(c->db, MYSQL_DEFAULT_AUTH, any_certificate.name);
         (void)lib->mysql_options(c->db, MYSQL_OPT_SSL_ENFORCE, &yes);
-        (void)lib->mysql_options(c->db, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verify);
-        (void)lib->mysql_ssl_set(c->db, NULL, NULL, s->tls_ca, NULL, NULL);
+        /* Unless it is given authorities, version 3.4 accepts any certificate on loopback. */
+        (void)lib->mysql_ssl_set(c->db, NULL, NULL, pr_remote_authorities(s), NULL, NULL);
     }
     if (lib->mysql_real_connect(c->db, to->host, s->user, s->password, s->database, to->port != 0 ? to->port : PORT, to->path, 0) == NULL) {
         pr_buf_str(reterr_why, lib->mysql_error(c->db));
@@ -141,8 +143,16 @@ static void disconnect(struct remote_link *l)
 
 static void thread_end(const void *prepared) { ((const struct prepared *)prepared)->lib.mysql_thread_end(); }
 
-/* Prepares the query if needed, and sends it with these values. */
-static bool execute(struct connection *c, const struct prepared *p, const struct pr_buf *values)
+static unsigned highest_octet(const struct pr_buf *value)
+{
+    unsigned highest = 0;
+    for (size_t i = 0; i < value->len; i++)
+        highest = PR_MAX(highest, (unsigned)(unsigned char)value->ptr[i]);
+    return highest;
+}
+
+/* Prepares the query if needed, and sends it with these values; NULL in place of those with an octet from `limit` up. */
+static bool execute(struct connection *c, const struct prepared *p, const struct pr_buf *values, unsigned limit)
 {
     const struct functions *lib = &p->lib;
     MYSQL_BIND binds[SQL_VALUES_MAX] = {0};
@@ -156,6 +166,8 @@ static bool execute(struct connection *c, const struct prepared *p, const struct
     for (unsigned i = 0; i < p->query.n; i++) {
         lengths[i] = values[i].len;
         binds[i] = (MYSQL_BIND){.buffer_type = MYSQL_TYPE_STRING, .buffer = values[i].ptr, .buffer_length = lengths[i], .length = &lengths[i]};
+        if (highest_octet(&values[i]) >= limit)
+            binds[i] = (MYSQL_BIND){.buffer_type = MYSQL_TYPE_NULL};
     }
     return !lib->mysql_stmt_bind_param(c->query, binds) && lib->mysql_stmt_execute(c->query) == 0;
 }
@@ -202,39 +214,75 @@ static enum reading read_rows(const struct functions *lib, MYSQL_STMT *query, st
     return reading == READ && rc != MYSQL_NO_DATA ? BROKEN : reading;
 }
 
+static enum reading run_query(struct connection *c, const struct prepared *p, const struct pr_buf *values, unsigned limit,
+                              struct remote_values *v)
+{
+    enum reading reading = execute(c, p, values, limit) ? READ : BROKEN;
+    int rc;
+    if (reading == READ && p->lib.mysql_stmt_field_count(c->query) > 0)
+        reading = read_rows(&p->lib, c->query, v);
+    if (reading != READ)
+        return reading;
+    /* CALL has a second result, without rows. It may be an error. */
+    while ((rc = p->lib.mysql_stmt_next_result(c->query)) == 0)
+        (void)p->lib.mysql_stmt_free_result(c->query);
+    if (rc > 0 && p->lib.mysql_stmt_errno(c->query) != 0)
+        return BROKEN;
+    (void)p->lib.mysql_stmt_free_result(c->query);
+    return READ;
+}
+
+/* Could a text not be converted to the character set of a column or parameter? */
+static bool is_unconvertible(unsigned code)
+{
+    enum { MYSQL_CANNOT_CONVERT_STRING = 3854, MYSQL_IMPOSSIBLE_STRING_CONVERSION = 3988 };
+    return code == ER_CANT_AGGREGATE_2COLLATIONS || code == ER_CANT_AGGREGATE_3COLLATIONS || code == ER_CANT_AGGREGATE_NCOLLATIONS ||
+           code == ER_TRUNCATED_WRONG_VALUE_FOR_FIELD || code == ER_INVALID_CHARACTER_STRING || code == ER_CANNOT_CONVERT_CHARACTER ||
+           code == MYSQL_CANNOT_CONVERT_STRING || code == MYSQL_IMPOSSIBLE_STRING_CONVERSION;
+}
+
+/* A value that a column cannot hold is sent again as NULL, which equals nothing. The rest of the query then still finds its rows (a
+ * catch-all by the domain), and a query that fails whatever the key still fails. The server does not say which value it was. */
+static enum reading run_narrowing(struct connection *c, const struct prepared *p, const struct pr_buf *values, struct remote_values *v)
+{
+    static const unsigned limits[] = {0x100, 0xf0, 0xc4, 0x80}; /* in UTF-8: none; beyond utf8mb3, beyond Latin-1, beyond ASCII */
+    enum reading reading = run_query(c, p, values, limits[0], v);
+    for (size_t k = 1; k < PR_ARRAY_LEN(limits) && reading == BROKEN && is_unconvertible(p->lib.mysql_stmt_errno(c->query)); k++) {
+        bool differs = false;
+        for (unsigned i = 0; i < p->query.n; i++)
+            differs = differs || (highest_octet(&values[i]) >= limits[k] && highest_octet(&values[i]) < limits[k - 1]);
+        if (!differs)
+            continue;
+        (void)p->lib.mysql_stmt_close(c->query);
+        c->query = NULL;
+        pr_buf_clear(v->out);
+        v->n = 0;
+        reading = run_query(c, p, values, limits[k], v);
+    }
+    return reading;
+}
+
 static enum pr_table_status find(struct remote_link *l, const struct table_ask *ask, struct pr_buf *scratch, struct pr_slice *ret_value)
 {
     const struct prepared *p = l->prepared;
     struct connection *c = l->handle;
     struct pr_buf values[SQL_VALUES_MAX] = {0};
     struct remote_values v = {.set = l->set, .key = ask->key, .out = scratch};
-    enum reading reading = READ;
-    bool sensible = pr_sql_values(&p->query, ask->key, values);
-    if (sensible)
-        reading = execute(c, p, values) ? READ : BROKEN;
+    enum reading reading = pr_sql_values(&p->query, ask->key, values) ? run_narrowing(c, p, values, &v) : READ;
     for (unsigned i = 0; i < SQL_VALUES_MAX; i++)
         pr_buf_fini(&values[i]);
-    if (!sensible)
-        return PR_TABLE_NOT_FOUND;
-    if (reading == READ && p->lib.mysql_stmt_field_count(c->query) > 0)
-        reading = read_rows(&p->lib, c->query, &v);
-    if (reading == READ) {
-        /* CALL has a second result, without rows. */
-        while (p->lib.mysql_stmt_next_result(c->query) == 0)
-            (void)p->lib.mysql_stmt_free_result(c->query);
-        (void)p->lib.mysql_stmt_free_result(c->query);
+    if (reading == READ)
         return pr_remote_found(&v, ret_value);
-    }
     if (reading == TOO_MANY) {
         enum pr_table_status status = pr_remote_too_many(&v, ret_value);
         disconnect(l); /* rather than read the rest */
         l->handle = NULL;
         return status;
     }
-    l->lost = is_lost(p->lib.mysql_stmt_errno(c->query));
+    unsigned code = p->lib.mysql_stmt_errno(c->query);
     enum pr_table_status status = pr_table_failed(scratch, ret_value, "%s", p->lib.mysql_stmt_error(c->query));
-    (void)p->lib.mysql_stmt_close(c->query); /* the next look-up prepares it anew: tables may have changed */
-    c->query = NULL;
+    /* A server or proxy may say why it closes a connection, as MySQL does with error 4031 after wait_timeout. */
+    l->lost = is_lost(code) || p->lib.mysql_ping(c->db) != 0;
     return status;
 }
 

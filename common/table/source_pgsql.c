@@ -1,6 +1,8 @@
 /* source_pgsql.c - PostgreSQL. The key is sent as a value (sql.h), and rows are read one by one. The library is used without
  * blocking calls, so each step ends at its deadline. */
 #include <poll.h>
+#include <stdlib.h>
+#include <unistd.h>
 #include <libpq-fe.h>
 
 #include "common/base/alloc.h"
@@ -90,6 +92,17 @@ static void add_socket(struct words *w, const struct remote_server *s, struct pr
     add(w, "port", pr_buf_cstr(port));
 }
 
+/* Whether the library has been given authorities in one of its own ways. */
+static bool has_own_authorities(void)
+{
+    struct pr_buf path = {0};
+    const char *home = getenv("HOME");
+    pr_buf_printf(&path, "%s/.postgresql/root.crt", home == NULL ? "" : home);
+    bool has = getenv("PGSSLROOTCERT") != NULL || access(pr_buf_cstr(&path), R_OK) == 0;
+    pr_buf_fini(&path);
+    return has;
+}
+
 static PGconn *begin(const struct remote_link *l)
 {
     const struct remote_settings *s = l->set;
@@ -111,7 +124,7 @@ static PGconn *begin(const struct remote_link *l)
     add(&w, "user", s->user);
     add(&w, "password", s->password);
     add(&w, "sslmode", modes[s->tls]);
-    add(&w, "sslrootcert", s->tls_ca);
+    add(&w, "sslrootcert", has_own_authorities() || strstr(to->text, "sslrootcert=") != NULL ? s->tls_ca : pr_remote_authorities(s));
     add(&w, "client_encoding", "UTF8");
     add(&w, "fallback_application_name", "postrider");
     PGconn *c = lib_of(l)->PQconnectStartParams(w.names, w.values, 1);
@@ -167,34 +180,52 @@ static bool add_rows(const struct functions *lib, const PGresult *r, struct remo
     return true;
 }
 
-/* typed: says that the values are texts, for the few queries in which the server cannot tell. */
-static bool send_query(struct remote_link *l, const struct pr_buf *values, bool typed)
+/* typed: says that the values are texts, for the few queries in which the server cannot tell. nulls: a bit for each value
+ * that is sent as NULL. */
+static bool send_query(struct remote_link *l, const struct pr_buf *values, bool typed, uint64_t nulls)
 {
     const struct prepared *p = l->prepared;
     const char *texts[SQL_VALUES_MAX];
     Oid types[SQL_VALUES_MAX];
     for (unsigned i = 0; i < p->query.n; i++) {
-        texts[i] = values[i].ptr;
+        texts[i] = (nulls >> i & 1) != 0 ? NULL : values[i].ptr;
         types[i] = typed ? TEXT_OID : 0;
     }
     return p->lib.PQsendQueryParams(l->handle, p->query.text.ptr, (int)p->query.n, types, texts, NULL, NULL, 0) == 1 &&
            p->lib.PQsetSingleRowMode(l->handle) == 1;
 }
 
-enum outcome { ANSWERED, UNTYPED, WRONG, LOST, TOO_MANY };
+enum outcome { ANSWERED, UNTYPED, UNFIT, WRONG, LOST, TOO_MANY };
 
-static enum outcome judge(const struct functions *lib, const PGresult *r, struct pr_buf *why)
+/* The bit of the value that the server could not convert to its encoding, or to the type of a column (inet, integer, a domain); or 0. The
+ * context of that error is one line that names the parameter, in the server's language: "unnamed portal parameter $1". */
+static uint64_t unfit_value(const char *code, const char *context)
+{
+    const char *at = context == NULL || strchr(context, '\n') != NULL ? NULL : strchr(context, '$');
+    if (at == NULL || code == NULL || (strncmp(code, "22", 2) != 0 && strcmp(code, "23514") != 0))
+        return 0;
+    if (memchr(context, ':', (size_t)(at - context)) != NULL) /* "portal with parameters: $1 = ...": an error of the query itself */
+        return 0;
+    unsigned long n = strtoul(at + 1, NULL, 10);
+    return n >= 1 && n <= SQL_VALUES_MAX ? (uint64_t)1 << (n - 1) : 0;
+}
+
+static enum outcome judge(const struct functions *lib, const PGresult *r, uint64_t *nulls, struct pr_buf *why)
 {
     const char *code = lib->PQresultErrorField(r, PG_DIAG_SQLSTATE), *text = lib->PQresultErrorField(r, PG_DIAG_MESSAGE_PRIMARY);
     pr_buf_clear(why);
     pr_buf_str(why, text != NULL ? text : lib->PQresultErrorMessage(r));
     if (code != NULL && (strcmp(code, "42P18") == 0 || strcmp(code, "42P08") == 0))
         return UNTYPED;
+    uint64_t unfit = unfit_value(code, lib->PQresultErrorField(r, PG_DIAG_CONTEXT)) & ~*nulls;
+    *nulls |= unfit;
+    if (unfit != 0)
+        return UNFIT;
     /* 57P: the server stops or starts; 08: the connection */
     return code == NULL || strncmp(code, "57P", 3) == 0 || strncmp(code, "08", 2) == 0 ? LOST : WRONG;
 }
 
-static enum outcome read_results(struct remote_link *l, struct remote_values *v, struct pr_buf *why)
+static enum outcome read_results(struct remote_link *l, struct remote_values *v, uint64_t *nulls, struct pr_buf *why)
 {
     const struct functions *lib = lib_of(l);
     enum outcome outcome = ANSWERED;
@@ -204,7 +235,7 @@ static enum outcome read_results(struct remote_link *l, struct remote_values *v,
         if (status == PGRES_SINGLE_TUPLE || status == PGRES_TUPLES_OK)
             outcome = outcome == ANSWERED && !add_rows(lib, r, v) ? TOO_MANY : outcome;
         else if (status != PGRES_COMMAND_OK && outcome == ANSWERED)
-            outcome = judge(lib, r, why);
+            outcome = judge(lib, r, nulls, why);
     }
     if (late) {
         pr_buf_clear(why);
@@ -219,12 +250,14 @@ static enum pr_table_status find(struct remote_link *l, const struct table_ask *
     struct pr_buf values[SQL_VALUES_MAX] = {0}, why = {0};
     struct remote_values v = {.set = l->set, .key = ask->key, .out = scratch};
     enum pr_table_status status = PR_TABLE_NOT_FOUND;
-    enum outcome outcome = UNTYPED;
+    enum outcome outcome = WRONG;
+    uint64_t nulls = 0; /* NULL equals nothing, as does a value that a column cannot hold */
     bool sensible = pr_sql_values(&p->query, ask->key, values);
     for (unsigned i = 0; i < p->query.n; i++)
         (void)pr_buf_cstr(&values[i]);
-    for (unsigned typed = 0; sensible && typed < 2 && outcome == UNTYPED; typed++) {
-        outcome = send_query(l, values, typed > 0) ? read_results(l, &v, &why) : LOST;
+    for (bool again = sensible, typed = false; again; typed = typed || outcome == UNTYPED) {
+        outcome = send_query(l, values, typed, nulls) ? read_results(l, &v, &nulls, &why) : LOST;
+        again = outcome == UNFIT || (outcome == UNTYPED && !typed);
         if (outcome == LOST && why.len == 0)
             pr_buf_str(&why, p->lib.PQerrorMessage(l->handle));
     }

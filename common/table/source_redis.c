@@ -1,7 +1,9 @@
 /* source_redis.c - Redis and Valkey. The query is a command, such as GET alias:%s or SMEMBERS list:%u. It is cut into words before the
  * parts of the key are filled in, so a key with blanks or line ends stays one word.
  *
- * hiredis only parses the replies: its own connections have no deadline for a whole reply, and no limit for its size. */
+ * hiredis only parses the replies: its own connections have no deadline for a whole reply, and no limit for its size.
+ *
+ * A node of a cluster names another one for a key that it does not have (MOVED, ASK). That one is then asked, and its connection kept. */
 #include <hiredis.h>
 #include <unistd.h>
 
@@ -11,7 +13,7 @@
 #include "common/table/remote.h"
 #include "common/table/template.h"
 
-enum { PORT = 6379, WORDS_MAX = 16, REPLY_MAX = 8 * PR_TABLE_VALUE_MAX };
+enum { PORT = 6379, WORDS_MAX = 16, NODES_MAX = 16, REDIRECTS_MAX = 5, REPLY_MAX = 8 * PR_TABLE_VALUE_MAX };
 
 #define FUNCTIONS(X) X(redisReaderCreate) X(redisReaderFeed) X(redisReaderGetReply) X(redisReaderFree) X(freeReplyObject)
 #define MEMBER(f) __typeof__(&f) f;
@@ -60,21 +62,38 @@ static int prepare(const struct remote_settings *s, void **ret, struct pr_buf *r
 
 static const struct functions *lib_of(const struct remote_link *l) { return &((const struct prepared *)l->prepared)->lib; }
 
-struct line {
+struct node {
+    char *address; /* host:port; NULL: this place is free */
     int fd;
 };
 
+struct line {
+    int fd;
+    struct node nodes[NODES_MAX];
+    unsigned next; /* the place of the next new node */
+};
+
+static void drop_node(struct node *n)
+{
+    if (n->address != NULL)
+        (void)close(n->fd);
+    pr_free(n->address);
+    n->address = NULL;
+}
+
 static void disconnect(struct remote_link *l)
 {
-    (void)close(((struct line *)l->handle)->fd);
-    pr_free(l->handle);
+    struct line *line = l->handle;
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        drop_node(&line->nodes[i]);
+    (void)close(line->fd);
+    pr_free(line);
 }
 
 /* Sends a command and reads its reply. NULL: the connection is of no use any more. */
-static redisReply *exchange(const struct remote_link *l, const struct pr_slice *words, int n, struct pr_buf *reterr_why)
+static redisReply *exchange(const struct remote_link *l, int fd, const struct pr_slice *words, int n, struct pr_buf *reterr_why)
 {
     const struct functions *lib = lib_of(l);
-    int fd = ((const struct line *)l->handle)->fd;
     struct pr_buf b = {0};
     void *reply = NULL;
     redisReader *reader = lib->redisReaderCreate();
@@ -111,7 +130,7 @@ static bool is_busy(const char *error)
 }
 
 /* True if the server accepts the command. */
-static bool command(struct remote_link *l, const char *const *words, struct pr_buf *why)
+static bool command(struct remote_link *l, int fd, const char *const *words, struct pr_buf *why)
 {
     const struct functions *lib = lib_of(l);
     struct pr_slice argv[3];
@@ -119,7 +138,7 @@ static bool command(struct remote_link *l, const char *const *words, struct pr_b
     for (int i = 0; i < 3; i++)
         if (words[i] != NULL)
             argv[n++] = pr_slice_str(words[i]);
-    redisReply *r = exchange(l, argv, n, why);
+    redisReply *r = exchange(l, fd, argv, n, why);
     bool ok = r != NULL && r->type != REDIS_REPLY_ERROR;
     if (!ok && r != NULL)
         pr_buf_str(why, r->str);
@@ -129,20 +148,88 @@ static bool command(struct remote_link *l, const char *const *words, struct pr_b
     return ok;
 }
 
-static bool connect_redis(struct remote_link *l, struct pr_buf *reterr_why)
+static bool enter(struct remote_link *l, const struct remote_server *to, int *ret_fd, struct pr_buf *reterr_why)
 {
     const struct remote_settings *s = l->set;
+    if (pr_dial(to, PORT, l->deadline_ms, ret_fd, reterr_why) != 0)
+        return false;
+    if ((s->password == NULL || command(l, *ret_fd, (const char *const[]){"AUTH", s->user, s->password}, reterr_why)) &&
+        (s->database == NULL || command(l, *ret_fd, (const char *const[]){"SELECT", s->database, NULL}, reterr_why)))
+        return true;
+    (void)close(*ret_fd);
+    return false;
+}
+
+static bool connect_redis(struct remote_link *l, struct pr_buf *reterr_why)
+{
     int fd;
-    if (pr_dial(&s->servers[l->server], PORT, l->deadline_ms, &fd, reterr_why) != 0)
+    if (!enter(l, &l->set->servers[l->server], &fd, reterr_why))
         return false;
     struct line *line = l->handle = pr_new(struct line);
     line->fd = fd;
-    if ((s->password == NULL || command(l, (const char *const[]){"AUTH", s->user, s->password}, reterr_why)) &&
-        (s->database == NULL || command(l, (const char *const[]){"SELECT", s->database, NULL}, reterr_why)))
-        return true;
-    disconnect(l);
-    l->handle = NULL;
-    return false;
+    return true;
+}
+
+/* A new connection to host:port. Without a host it is that of the server that was asked. */
+static struct node *add_node(struct remote_link *l, struct pr_slice address, struct pr_buf *reterr_why)
+{
+    struct line *line = l->handle;
+    struct node *n = &line->nodes[line->next++ % NODES_MAX];
+    size_t colon = pr_slice_rfind(address, ':');
+    uint32_t port;
+    if (colon == SIZE_MAX || pr_parse_u32(pr_slice_from(address, colon + 1), UINT16_MAX, &port) != 0 || l->set->tls != PR_TABLE_TLS_AUTO) {
+        pr_buf_str(reterr_why, l->set->tls != PR_TABLE_TLS_AUTO ? "tls is set, but it would be asked in clear" : "not an address");
+        return NULL;
+    }
+    char *host = pr_strndup(address.ptr, colon);
+    struct remote_server to = {.host = colon > 0 ? host : l->set->servers[l->server].host, .port = (uint16_t)port};
+    drop_node(n);
+    if (enter(l, &to, &n->fd, reterr_why))
+        n->address = pr_strndup(address.ptr, address.len);
+    pr_free(host);
+    return n->address != NULL ? n : NULL;
+}
+
+/* NULL, with the reason: the node cannot be asked. asking: the key's slot is on its way to it. */
+static redisReply *ask_node(struct remote_link *l, struct pr_slice address, bool asking, const struct pr_slice *words, int n_words,
+                            struct pr_buf *reterr_why)
+{
+    struct line *line = l->handle;
+    struct node *n = NULL;
+    struct pr_buf why = {0};
+    redisReply *r = NULL;
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        if (line->nodes[i].address != NULL && pr_slice_eq_str(address, line->nodes[i].address))
+            n = &line->nodes[i];
+    /* A kept connection may have ended because nobody used it. */
+    for (unsigned tries = n != NULL ? 2 : 1; tries > 0 && r == NULL; tries--, n = NULL) {
+        pr_buf_clear(&why);
+        if (n == NULL && (n = add_node(l, address, &why)) == NULL)
+            break;
+        if (!asking || command(l, n->fd, (const char *const[]){"ASKING", NULL, NULL}, &why))
+            r = exchange(l, n->fd, words, n_words, &why);
+        if (r == NULL)
+            drop_node(n);
+    }
+    if (r == NULL)
+        pr_buf_printf(reterr_why, "cluster node %.*s: %s", PR_SLICE_ARG(pr_slice_head(address, 300)), pr_buf_cstr(&why));
+    pr_buf_fini(&why);
+    return r;
+}
+
+/* Follows "MOVED SLOT HOST:PORT" and "ASK SLOT HOST:PORT". Takes r, and returns the last reply. */
+static redisReply *follow(struct remote_link *l, redisReply *r, const struct pr_slice *words, int n_words, struct pr_buf *reterr_why)
+{
+    for (unsigned i = 0; i < REDIRECTS_MAX && r != NULL && r->type == REDIS_REPLY_ERROR; i++) {
+        struct pr_slice rest, verb = pr_slice_cut(pr_slice(r->str, r->len), ' ', &rest);
+        if (!pr_slice_eq_str(verb, "MOVED") && !pr_slice_eq_str(verb, "ASK"))
+            break;
+        (void)pr_slice_cut(rest, ' ', &rest);
+        redisReply *next = ask_node(l, rest, pr_slice_eq_str(verb, "ASK"), words, n_words, reterr_why);
+        lib_of(l)->freeReplyObject(r);
+        r = next;
+    }
+    return r;
 }
 
 static bool add_reply(struct remote_values *v, const redisReply *r)
@@ -174,8 +261,11 @@ static redisReply *ask_redis(struct remote_link *l, struct pr_slice key, bool *r
         *ret_sensible = *ret_sensible && pr_template_fill(p->words[i], key, NULL, &words[i]);
         argv[i] = pr_buf_slice(&words[i]);
     }
-    if (*ret_sensible)
-        r = exchange(l, argv, p->n, reterr_why);
+    if (*ret_sensible) {
+        r = exchange(l, ((const struct line *)l->handle)->fd, argv, p->n, reterr_why);
+        l->lost = r == NULL || (r->type == REDIS_REPLY_ERROR && is_busy(r->str)); /* another node's failure is not this server's */
+        r = follow(l, r, argv, p->n, reterr_why);
+    }
     for (int i = 0; i < p->n; i++)
         pr_buf_fini(&words[i]);
     return r;
@@ -190,12 +280,10 @@ static enum pr_table_status find(struct remote_link *l, const struct table_ask *
     if (!sensible)
         return PR_TABLE_NOT_FOUND;
     if (r == NULL) {
-        l->lost = true;
         *ret_value = pr_buf_slice(scratch);
         return PR_TABLE_FAILED;
     }
     if (r->type == REDIS_REPLY_ERROR) {
-        l->lost = is_busy(r->str);
         status = pr_table_failed(scratch, ret_value, "%s", r->str);
     } else {
         status = add_reply(&v, r) ? pr_remote_found(&v, ret_value) : pr_remote_too_many(&v, ret_value);

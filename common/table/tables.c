@@ -17,6 +17,7 @@
 #include "common/base/assert.h"
 #include "common/base/map.h"
 #include "common/base/timerq.h"
+#include "common/conf/lost.h"
 #include "common/net/clock.h"
 #include "common/net/filewatch.h"
 #include "common/table/cache.h"
@@ -336,7 +337,8 @@ static void load(struct table *x)
 {
     x->opened = NULL;
     pr_table_notes_fini(&x->opened_notes);
-    x->opened_rc = source_open(x->conf, &x->opened, &x->opened_notes);
+    bool lost = pr_table_is_lost(x->owner->config, x->conf, &x->opened_notes);
+    x->opened_rc = lost ? PR_EPARSE : source_open(x->conf, &x->opened, &x->opened_notes);
 }
 
 static void load_in_pool(uv_work_t *w) { load(w->data); }

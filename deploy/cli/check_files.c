@@ -226,7 +226,7 @@ void cli_check_table(const struct pr_config *c, const struct pr_conf_table *t, c
 {
     struct judging j = {.config = c, .table = t, .access = decides_access(c, t->name), .fn = fn, .data = data};
     struct pr_table_notes notes = {0};
-    int rc = pr_table_check(t, &notes);
+    int rc = pr_table_is_lost(c, t, &notes) ? PR_EPARSE : pr_table_check(t, &notes);
     struct pr_slice rest = pr_buf_slice(&notes.text), line;
     struct pr_buf text = {0};
     while (rest.len > 0) {

@@ -9,6 +9,7 @@ import threading
 import pytest
 import yaml
 
+from harness import tls
 from harness.box import Box, Plain
 from harness.cli import Cli
 from harness.databases import MariaDb, Postgres
@@ -69,8 +70,8 @@ class Tables:
             yaml.dump({"hostname": "mx.example.com", "tables": tables}, f, Dumper=Plain, allow_unicode=True)
         self.box = type("Here", (), {"dir": str(directory), "config_path": self.path})
 
-    def run(self, *words):
-        return Cli(self.box).run(*words)
+    def run(self, *words, **kw):
+        return Cli(self.box).run(*words, **kw)
 
     def get(self, name, key):
         """The value; None: not found; a failure is an error."""
@@ -118,6 +119,97 @@ def test_keys_are_data(server, tmp_path):
     # GBK: 0xbf 0x27 and 0xbf 0x5c are characters there
     for key in [b"\xbf' or 1=1 -- ", b"\xbf\\", b"\xff\xfe"]:
         assert t.get("aliases", os.fsdecode(key)) is None
+
+
+def test_keys_that_a_column_cannot_hold(server, tmp_path):
+    """They are not there. The rest of the query still counts, and an error that is not the key's stays an error."""
+    rows = "INSERT INTO old VALUES ('jörg@shop.example', 'j@dest.example', '192.0.2.1'), ('@all.example', 'all@dest.example', NULL);"
+    more = {}
+    if server.type == "mysql":
+        server.sql("USE postfix; CREATE TABLE old (address varchar(99), goto text, ip text) CHARACTER SET latin1;" + rows +
+                   "CREATE TABLE german (address varchar(99)) COLLATE latin1_german1_ci;")
+        broken = "SELECT goto FROM old, german WHERE old.address = german.address AND goto = '%s'"
+    else:
+        server.sql("CREATE DATABASE old TEMPLATE template0 ENCODING 'LATIN1' LOCALE 'C';")
+        server.sql("SET client_encoding = 'UTF8'; CREATE TABLE old (address varchar(99), goto text, ip inet); GRANT SELECT ON old TO postfix;"
+                   + rows, "old")
+        broken, more = "SELECT goto::int FROM old WHERE address = '%s' OR ip IS NULL", {"database": "old"}
+    t = Tables(tmp_path, [table(server, "aliases", "SELECT goto FROM old WHERE address = '%s' OR address = '@%d'", **more),
+                          table(server, "clients", "SELECT goto FROM old WHERE ip = '%s'", **more), table(server, "broken", broken, **more)])
+    keys = ["иван@shop.example", "ivan@xn--e1afmkfd.example", "😀@shop.example", "jörg@shop.example", "иван@all.example"]
+    assert [a.get("value", a) for a in json.loads(t.run("table", "query", "aliases", *keys, "-o", "json").stdout)] == \
+        [None, None, None, "j@dest.example", "all@dest.example"]
+    assert t.get("clients", "mail.shop.example") is None and t.get("clients", "192.0.2.1") == "j@dest.example"
+    assert t.run("table", "query", "broken", "иван@shop.example").returncode == 5
+
+
+def test_a_server_that_errs_is_left(server, tmp_path):
+    """The query fails on the unix socket and works by TCP."""
+    query = {"pgsql": "SELECT 1 / count(inet_client_port()) WHERE '%s' <> ''",
+             "mysql": "SELECT (SELECT 1 FROM domain, information_schema.processlist WHERE id = connection_id() AND '%s' <> '' "
+                      "AND (domain = 'shop.example' OR instr(host, ':') = 0))"}[server.type]
+    one = table(server, "one", query)
+    t = Tables(tmp_path, [one, {**one, "name": "two", "servers": one["servers"] + [f"127.0.0.1:{server.port}"]}])
+    assert t.run("table", "query", "one", "a").returncode == 5
+    assert t.get("two", "a") == "1"
+
+
+def test_an_error_after_an_empty_result(server, tmp_path):
+    if server.type == "mysql":
+        server.sql("USE postfix;\nDELIMITER //\nCREATE PROCEDURE late(a text) BEGIN SELECT 1 FROM domain WHERE domain = a; "
+                   "SIGNAL SQLSTATE '45000' SET MESSAGE_TEXT = 'too late'; END//\nGRANT EXECUTE ON postfix.* TO postfix@localhost//")
+    else:
+        server.sql("CREATE FUNCTION late(a text) RETURNS SETOF int LANGUAGE plpgsql AS $$ BEGIN RETURN QUERY SELECT 1 WHERE a = ''; "
+                   "RAISE 'too late'; END $$", "postfix")
+    r = Tables(tmp_path, [table(server, "t", "CALL late('%s')" if server.type == "mysql" else "SELECT late('%s')")]).run("table", "query", "t", "a")
+    assert r.returncode == 5 and "too late" in r.stderr, r.stderr
+
+
+def test_a_server_that_says_why_it_closes(server, tmp_path):
+    """MySQL sends error 4031 after wait_timeout, PostgreSQL 57P05. Here a relay does, in answer to the second look-up."""
+    def farewell():
+        if server.type == "mysql":
+            error = b"\xff" + (4031).to_bytes(2, "little") + b"#HY000idle for too long"
+            return len(error).to_bytes(3, "little") + b"\1" + error
+        error = b"SFATAL\0C57P05\0Midle for too long\0\0"
+        return b"E" + (len(error) + 4).to_bytes(4, "big") + error
+
+    def relay():
+        for last in (False, True):
+            with between.accept()[0] as client, socket.create_connection(("127.0.0.1", server.port)) as far:
+                while data := (source := select.select([client, far], [], [])[0][0]).recv(65536):
+                    if b"@all.example" in data and not last:
+                        client.sendall(farewell())
+                        break
+                    (far if source is client else client).sendall(data)
+
+    with socket.create_server(("127.0.0.1", 0)) as between:
+        threading.Thread(target=relay, daemon=True).start()
+        t = Tables(tmp_path, [table(server, "t", ALIASES, servers=[f"127.0.0.1:{between.getsockname()[1]}"], connections=1, timeout="30s")])
+        r = t.run("table", "query", "t", "info@shop.example", "@all.example")
+    assert r.returncode == 0 and len(r.stdout.splitlines()) == 2, r.stdout + r.stderr
+
+
+def test_verified_by_the_authorities_of_the_system(server, tmp_path):
+    certificate, key = server.certificate()
+    other = tls.make(tmp_path)[0]
+    secure = table(server, "system", ALIASES, servers=[f"127.0.0.1:{server.port}"], tls="verified")
+    t = Tables(tmp_path, [secure, {**secure, "name": "private", "tls_ca": other}, {**secure, "name": "any", "tls": "required"}])
+
+    def restart(*options):
+        server.stop()
+        server.options = options
+        server.start()
+
+    def good(name, system):
+        return f"{name}: warning" not in t.run("table", "check", name, env={"SSL_CERT_FILE": system}).stderr
+
+    restart(*{"mysql": [f"--ssl-cert={certificate}", f"--ssl-key={key}"],
+              "pgsql": ["--ssl=on", f"--ssl_cert_file={certificate}", f"--ssl_key_file={key}"]}[server.type])
+    try:
+        assert [good("system", certificate), good("system", other), good("private", certificate), good("any", other)] == [True, False, False, True]
+    finally:
+        restart()
 
 
 def test_files_of_postfix(server, tmp_path):

@@ -1,7 +1,10 @@
 """Tables in LDAP directories, Redis, behind HTTP and socketmap."""
 import json
 import os
+import shutil
+import socket
 import socketserver
+import subprocess
 import threading
 import urllib.parse
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -9,10 +12,12 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import pytest
 import yaml
 
-from harness.box import Plain
+from harness import tls
+from harness.box import Plain, program
 from harness.cli import Cli
-from harness.databases import Redis, Slapd
+from harness.databases import Redis, RedisNode, Slapd
 from harness.ports import free_port
+from harness.wait import wait_until
 
 
 class Tables:
@@ -24,8 +29,8 @@ class Tables:
             yaml.dump({"hostname": "mx.example.com", "tables": tables}, f, Dumper=Plain, allow_unicode=True)
         self.box = type("Here", (), {"dir": str(directory), "config_path": path})
 
-    def run(self, *words):
-        return Cli(self.box).run(*words)
+    def run(self, *words, **kw):
+        return Cli(self.box).run(*words, **kw)
 
     def get(self, name, key):
         """The value; None: not found; a failure is an error."""
@@ -128,6 +133,63 @@ def test_ldap_file_of_postfix(slapd, tmp_path):
     assert t.run("table", "check").returncode == 0
 
 
+def test_ldap_base_that_cannot_have_the_key(slapd, tmp_path):
+    t = Tables(tmp_path, [ldap(slapd, "t", base="dc=%2,dc=%1"), ldap(slapd, "wrong", base="nonsense=%2")])
+    assert t.get("t", "ivan@xn--e1afmkfd.example") is None
+    assert "Invalid DN" in t.fails("wrong", "anna@shop.example")
+
+
+def test_ldap_verified_by_the_authorities_of_the_system(slapd, tmp_path):
+    other = tls.make(tmp_path)[0]
+    for server in (f"127.0.0.1:{slapd.port}", f"ldaps://127.0.0.1:{slapd.secure_port}"):
+        t = Tables(tmp_path, [ldap(slapd, "system", servers=[server], tls="verified"),
+                              ldap(slapd, "private", servers=[server], tls="verified", tls_ca=other)])
+        assert ["warning" in t.run("table", "check", name, env={"SSL_CERT_FILE": system}).stderr
+                for name, system in (("system", slapd.authority), ("system", other), ("private", slapd.authority))] == [False, True, True]
+
+
+def test_ldaps_server_that_says_nothing(slapd, tmp_path):
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        servers = [f"ldaps://127.0.0.1:{port}" for port in (silent.getsockname()[1], slapd.secure_port)]
+        t = Tables(tmp_path, [ldap(slapd, "t", servers=servers, timeout="8s")])
+        assert t.get("t", "info@shop.example") == "anna@dest.example"
+        r = Tables(tmp_path, [ldap(slapd, "t", servers=servers[:1], timeout="300ms")]).run("config", "check")
+        assert r.returncode == 0 and "no answer in time" in r.stdout + r.stderr, r.stdout + r.stderr
+
+
+def test_a_mistake_in_the_settings_is_named(tmp_path):
+    t = Tables(tmp_path, [{"name": "t", "type": "redis", "servers": [f"unix:{tmp_path}/none"], "query": "GET %s", "expansion_limit": "many"}])
+    for text in (t.fails("t", "a"), t.run("table", "check").stderr):
+        assert "tables.yaml:" in text and "expansion_limit" in text, text
+
+
+def test_redis_cluster(tmp_path):
+    """The keys b and f are in the lower half of the slots, a in the upper one."""
+    one, two = RedisNode(), RedisNode()
+    try:
+        one.command("CLUSTER", "ADDSLOTSRANGE", "0", "8191")
+        two.command("CLUSTER", "ADDSLOTSRANGE", "8192", "16383")
+        one.command("CLUSTER", "MEET", "127.0.0.1", str(two.port), str(two.bus_port))
+        wait_until(lambda: all("cluster_state:ok" in d.command("CLUSTER", "INFO") for d in (one, two)), 60)
+        one.command("SET", "b", "here")
+        two.command("SET", "a", "moved")
+        slot = one.command("CLUSTER", "KEYSLOT", "f").strip()
+        two.command("CLUSTER", "SETSLOT", slot, "IMPORTING", one.command("CLUSTER", "MYID").strip())
+        one.command("CLUSTER", "SETSLOT", slot, "MIGRATING", two.command("CLUSTER", "MYID").strip())
+        two.run("redis-cli", "-s", two.path, text="ASKING\nSET f moving\n")
+        for d in (one, two):
+            d.command("CONFIG", "SET", "requirepass", "secret")
+        t = Tables(tmp_path, [{"name": "t", "type": "redis", "servers": [f"127.0.0.1:{one.port}"], "query": "GET %s", "password": "secret"}])
+        r = t.run("table", "query", "t", "a", "b", "f", "{a}none")
+        assert (r.returncode, r.stdout) == (0, "a\tmoved\nb\there\nf\tmoving\n"), r.stderr
+        two.close()
+        r = t.run("table", "query", "t", "a", "b")
+        assert r.returncode == 5 and f"cluster node 127.0.0.1:{two.port}" in r.stderr and r.stdout == "b\there\n", r.stderr
+    finally:
+        one.close()
+        two.close()
+
+
 def test_redis(tmp_path):
     d = Redis()
     d.command("SET", "alias:info@shop.example", "anna@dest.example")
@@ -188,6 +250,64 @@ def test_http(tmp_path):
     assert t.get("path", "anna") == "" and t.get("path", "..") is None  # that would be the page above
     server.shutdown()
     server.server_close()
+
+
+class Counted(BaseHTTPRequestHandler):
+    """/SERVER/KEY fails if the key contains the name of the server."""
+
+    def do_GET(self):
+        self.server.asked.append(self.path)
+        server, key = self.path.split("/")[-2:]
+        self.send_response(500 if server in key else 200)
+        self.end_headers()
+
+    def log_message(self, *args):
+        pass
+
+
+@pytest.fixture
+def web():
+    with ThreadingHTTPServer(("127.0.0.1", 0), Counted) as server:
+        server.asked, server.handle_error = [], lambda *args: None
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        yield server
+        server.shutdown()
+
+
+def test_an_error_counts_against_a_server_only_if_another_answers(web, tmp_path):
+    t = Tables(tmp_path, [{"name": "t", "type": "http", "servers": [f"http://127.0.0.1:{web.server_port}/{s}/%s" for s in "ab"], "connections": 1}])
+    r = t.run("table", "query", "t", "ab", "x", "a", "y", "b")
+    assert r.returncode == 5 and r.stdout.split() == ["x", "a", "y", "b"], r.stdout + r.stderr
+    assert web.asked == ["/a/ab", "/b/ab", "/a/x", "/a/a", "/b/a", "/b/y", "/b/b", "/a/b"]
+
+
+def test_a_proxy_is_used_only_by_name(web, tmp_path):
+    """A proxy sees the whole URL."""
+    url = f"http://127.0.0.1:{web.server_port}"
+    t = Tables(tmp_path, [{"name": "t", "type": "http", "servers": [url + "/a/%s"]}])
+    for name in ("http_proxy", "all_proxy", "POSTRIDER_HTTP_PROXY"):
+        assert t.run("table", "query", "t", "x", env={name: url, "no_proxy": "", "NO_PROXY": ""}).returncode == 0
+    assert web.asked == ["/a/x", "/a/x", url + "/a/x"]
+
+
+def test_a_private_authority_replaces_those_of_the_system(tmp_path):
+    """Webhooks and routes to a URL set libcurl up by the same function. The system's authority is one only in a mount namespace."""
+    (tmp_path / "system").mkdir()
+    public, private = tls.make(tmp_path, "localhost"), tls.make(tmp_path)[0]
+    digest = subprocess.check_output(["openssl", "x509", "-hash", "-noout", "-in", public[0]], text=True).strip()
+    for name in ("ca-certificates.crt", digest + ".0"):
+        shutil.copy(public[0], tmp_path / "system" / name)
+    inside = ["unshare", "-m" if os.getuid() == 0 else "-rm", "sh", "-c", 'mount --bind "$0" /etc/ssl/certs && exec "$@"', tmp_path / "system"]
+    if subprocess.run([*inside, "true"], capture_output=True, check=False).returncode != 0:
+        pytest.skip("no mount namespaces")
+    with ThreadingHTTPServer(("127.0.0.1", 0), Counted) as server:
+        server.asked, server.socket = [], tls.server_context(*public).wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
+        http = {"type": "http", "servers": [f"https://localhost:{server.server_port}/a/%s"]}
+        t = Tables(tmp_path, [{**http, "name": "system"}, {**http, "name": "private", "tls_ca": private}])
+        r = subprocess.run([*inside, program("postrider"), "-c", t.box.config_path, "table", "check"], capture_output=True, text=True, check=False)
+        server.shutdown()
+    assert "system: warning" not in r.stderr and "private: warning" in r.stderr and len(server.asked) == 1, r.stderr
 
 
 def test_servers_that_cannot_have_tls(tmp_path):

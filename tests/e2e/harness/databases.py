@@ -18,6 +18,7 @@ USER = {"user": "nobody", "group": "nogroup", "extra_groups": []} if os.getuid()
 class Server:
     """Subclasses say which programs they need, how the server is prepared in self.dir, and how it is started."""
     needs = ()
+    options = ()  # added to its command line at the next start
 
     def __init__(self):
         self.dir = tempfile.mkdtemp(prefix="db-", dir="/var/tmp")
@@ -43,6 +44,12 @@ class Server:
         os.chmod(path, 0o644)
         return path
 
+    def certificate(self):
+        """One for 127.0.0.1 that signs itself, and its key."""
+        self.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=127.0.0.1",
+                 "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", "tls.key", "-out", "tls.crt")
+        return f"{self.dir}/tls.crt", f"{self.dir}/tls.key"
+
     def run(self, *argv, text=None):
         """A program that ends; its output."""
         r = subprocess.run([shutil.which(argv[0], path=PATH), *argv[1:]], input=text, capture_output=True, text=True, timeout=300,
@@ -54,7 +61,7 @@ class Server:
         pass
 
     def start(self):
-        argv = self.argv()
+        argv = [*self.argv(), *self.options]
         with open(os.path.join(self.dir, "log"), "ab") as out:
             self.process = subprocess.Popen([shutil.which(argv[0], path=PATH), *argv[1:]], stdin=subprocess.DEVNULL, stdout=out,
                                             stderr=out, cwd=self.dir, env={"PATH": PATH, "HOME": self.dir, "LC_ALL": "C"},
@@ -149,11 +156,14 @@ class Slapd(Server):
         os.makedirs(os.path.join(self.dir, "data"))
         if USER:
             shutil.chown(os.path.join(self.dir, "data"), "nobody")
+        self.secure_port, (self.authority, key) = free_port(), self.certificate()
         schemas = "".join(f"include /etc/ldap/schema/{n}.schema\n" for n in ("core", "cosine", "inetorgperson", "nis"))
         self.conf = self.write("slapd.conf", schemas + f"""
 modulepath /usr/lib/ldap
 moduleload back_mdb
 pidfile @DIR@/pid
+TLSCertificateFile {self.authority}
+TLSCertificateKeyFile {key}
 attributetype ( 1.3.6.1.4.1.4203.666.1.200 NAME 'maildrop' EQUALITY caseIgnoreIA5Match SYNTAX 1.3.6.1.4.1.1466.115.121.1.26 )
 objectclass ( 1.3.6.1.4.1.4203.666.3.200 NAME 'mailUser' AUXILIARY MAY ( maildrop $ mail $ userPassword ) )
 access to attrs=userPassword by anonymous auth by * none
@@ -169,7 +179,7 @@ index mail,uid eq
         self.run("slapadd", "-q", "-f", self.conf, text="dn: dc=example\nobjectClass: domain\ndc: example\n\n" + self.ldif)
 
     def argv(self):
-        return ["slapd", "-d", "0", "-f", self.conf, "-h", f"{self.url} ldap://127.0.0.1:{self.port}"]
+        return ["slapd", "-d", "0", "-f", self.conf, "-h", f"{self.url} ldap://127.0.0.1:{self.port} ldaps://127.0.0.1:{self.secure_port}"]
 
 
 class Redis(Server):
@@ -183,6 +193,15 @@ class Redis(Server):
 
     def command(self, *words):
         return self.run("redis-cli", "-s", self.path, *words)
+
+
+class RedisNode(Redis):
+    """One of a cluster."""
+
+    def prepare(self):
+        super().prepare()
+        self.bus_port = free_port()
+        self.options = ["--cluster-enabled", "yes", "--cluster-port", str(self.bus_port)]
 
 
 class Saslauthd(Server):
