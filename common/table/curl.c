@@ -70,14 +70,9 @@ bool pr_curl_connect(struct remote_link *l, struct pr_buf *reterr_why)
     const struct pr_libcurl *lib = l->prepared;
     struct connection *c = pr_new(struct connection);
     (void)reterr_why;
-    c->curl = lib->curl_easy_init();
+    c->curl = pr_libcurl_handle(lib, l->set->tls_ca);
     pr_assert(c->curl != NULL);
-    (void)lib->curl_easy_setopt(c->curl, CURLOPT_NOSIGNAL, 1L);
-    (void)lib->curl_easy_setopt(c->curl, CURLOPT_PROTOCOLS_STR, "http,https");
-    (void)lib->curl_easy_setopt(c->curl, CURLOPT_USERAGENT, "postrider");
     (void)lib->curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_body);
-    if (l->set->tls_ca != NULL)
-        (void)lib->curl_easy_setopt(c->curl, CURLOPT_CAINFO, l->set->tls_ca);
     set_login(lib, c, l->set);
     l->handle = c;
     return true;

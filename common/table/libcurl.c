@@ -1,5 +1,7 @@
 #include "common/table/libcurl.h"
 
+#include <stdlib.h>
+
 #include "common/base/alloc.h"
 #include "common/table/library.h"
 
@@ -16,4 +18,34 @@ int pr_libcurl_load(struct pr_libcurl *ret, struct pr_buf *reterr_why)
 {
     static const struct library library = {"libcurl.so.4", "libcurl4", symbols, PR_ARRAY_LEN(symbols), start};
     return pr_library_load(&library, ret, reterr_why);
+}
+
+/* libcurl has a directory of authorities beside the file, which would count as well. Also, it keeps the authorities of a file only if
+ * it has no directory: reading the system's for each request takes 60 ms and a megabyte. */
+static void trust(const struct pr_libcurl *lib, CURL *e, const char *ca_file)
+{
+    char *of_system = NULL;
+#if CURL_AT_LEAST_VERSION(7, 87, 0)
+    (void)lib->curl_easy_setopt(e, CURLOPT_CA_CACHE_TIMEOUT, 60L); /* a changed file would otherwise count after a day */
+    (void)lib->curl_easy_getinfo(e, CURLINFO_CAINFO, &of_system);
+#endif
+    if (ca_file != NULL)
+        (void)lib->curl_easy_setopt(e, CURLOPT_CAINFO, ca_file);
+    if (ca_file != NULL || of_system != NULL)
+        (void)lib->curl_easy_setopt(e, CURLOPT_CAPATH, (char *)NULL);
+}
+
+CURL *pr_libcurl_handle(const struct pr_libcurl *lib, const char *ca_file)
+{
+    const char *proxy = getenv("POSTRIDER_HTTP_PROXY");
+    CURL *e = lib->curl_easy_init();
+    if (e == NULL)
+        return NULL;
+    (void)lib->curl_easy_setopt(e, CURLOPT_NOSIGNAL, 1L);
+    (void)lib->curl_easy_setopt(e, CURLOPT_PROTOCOLS_STR, "http,https");
+    (void)lib->curl_easy_setopt(e, CURLOPT_USERAGENT, "postrider");
+    /* http_proxy and the like are often set for a whole machine, and that proxy would get tokens and mail. */
+    (void)lib->curl_easy_setopt(e, CURLOPT_PROXY, proxy == NULL ? "" : proxy);
+    trust(lib, e, ca_file);
+    return e;
 }

@@ -22,5 +22,8 @@ struct pr_libcurl {
 
 /* Loads and initializes the library. PR_EIO: it is missing or too old; the text names its package. */
 int pr_libcurl_load(struct pr_libcurl *ret, struct pr_buf *reterr_why);
+/* A handle as all our requests need it; NULL: out of memory. It trusts the authorities in ca_file alone (NULL: the system's), and uses
+ * no proxy but the one in POSTRIDER_HTTP_PROXY. */
+CURL *pr_libcurl_handle(const struct pr_libcurl *lib, const char *ca_file);
 
 #endif

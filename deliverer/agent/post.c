@@ -42,14 +42,12 @@ static size_t on_answer(char *bytes, size_t size, size_t n, void *data)
 static struct poster *poster_new(const struct agent_options *o, struct pr_buf *reterr_why)
 {
     struct poster *p = pr_new(struct poster);
-    if (pr_libcurl_load(&p->lib, reterr_why) != 0 || (p->curl = p->lib.curl_easy_init()) == NULL) {
+    if (pr_libcurl_load(&p->lib, reterr_why) != 0 || (p->curl = pr_libcurl_handle(&p->lib, o->ca_file[0] != '\0' ? o->ca_file : NULL)) == NULL) {
         pr_free(p);
         return NULL;
     }
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_URL, o->target);
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_POST, 1L);
-    (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_NOSIGNAL, 1L);
-    (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_USERAGENT, "postrider");
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_TIMEOUT_MS, (long)o->timeout_ms);
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_READFUNCTION, on_read);
@@ -58,8 +56,6 @@ static struct poster *poster_new(const struct agent_options *o, struct pr_buf *r
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_SEEKDATA, p);
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_WRITEFUNCTION, on_answer);
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_WRITEDATA, p);
-    if (o->ca_file[0] != '\0')
-        (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_CAINFO, o->ca_file);
     return p;
 }
 

@@ -76,40 +76,22 @@ static size_t on_body(char *bytes, size_t size, size_t n, void *data)
     return size * n;
 }
 
-/* libcurl keeps the authorities of a file only if it has no directory of them as well. Reading the system's for each request takes
- * 60 ms and a megabyte. */
-static void trust(const struct pr_libcurl *lib, CURL *e, const char *ca_file)
-{
-    char *of_system = NULL;
-#if CURL_AT_LEAST_VERSION(7, 87, 0)
-    (void)lib->curl_easy_setopt(e, CURLOPT_CA_CACHE_TIMEOUT, 60L); /* a changed file would otherwise count after a day */
-    (void)lib->curl_easy_getinfo(e, CURLINFO_CAINFO, &of_system);
-#endif
-    if (ca_file != NULL)
-        (void)lib->curl_easy_setopt(e, CURLOPT_CAINFO, ca_file);
-    if (ca_file != NULL || of_system != NULL)
-        (void)lib->curl_easy_setopt(e, CURLOPT_CAPATH, (char *)NULL);
-}
-
 static void begin_transfer(struct dlv_https *h, struct call *c)
 {
     const struct pr_libcurl *lib = &h->lib;
-    CURL *e = c->curl = lib->curl_easy_init();
+    CURL *e = c->curl = pr_libcurl_handle(lib, c->config->delivery.tls_ca_file);
     pr_assert(e != NULL);
     c->resolve = lib->curl_slist_append(NULL, pr_buf_cstr(&c->addresses));
     (void)lib->curl_easy_setopt(e, CURLOPT_PRIVATE, c);
     (void)lib->curl_easy_setopt(e, CURLOPT_URL, pr_buf_cstr(&c->url));
     (void)lib->curl_easy_setopt(e, CURLOPT_RESOLVE, c->resolve);
-    (void)lib->curl_easy_setopt(e, CURLOPT_PROXY, ""); /* not that of the environment, which would look the name up itself */
+    (void)lib->curl_easy_setopt(e, CURLOPT_PROXY, ""); /* a proxy would look the name up itself */
     (void)lib->curl_easy_setopt(e, CURLOPT_PROTOCOLS_STR, "https");
     (void)lib->curl_easy_setopt(e, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
-    (void)lib->curl_easy_setopt(e, CURLOPT_NOSIGNAL, 1L);
     (void)lib->curl_easy_setopt(e, CURLOPT_FORBID_REUSE, 1L);
-    (void)lib->curl_easy_setopt(e, CURLOPT_USERAGENT, "postrider");
     (void)lib->curl_easy_setopt(e, CURLOPT_TIMEOUT_MS, (long)c->timeout_ms);
     (void)lib->curl_easy_setopt(e, CURLOPT_WRITEFUNCTION, on_body);
     (void)lib->curl_easy_setopt(e, CURLOPT_WRITEDATA, c);
-    trust(lib, e, c->config->delivery.tls_ca_file);
     if (c->post.len > 0) {
         c->fields = lib->curl_slist_append(lib->curl_slist_append(NULL, pr_buf_cstr(&c->field)), "Expect:");
         (void)lib->curl_easy_setopt(e, CURLOPT_HTTPHEADER, c->fields);

@@ -45,7 +45,7 @@ static int prepare(struct webhook *w, struct pr_buf *why)
 {
     const struct pr_conf_consumer *k = w->s.conf;
     PR_TRY(pr_libcurl_load(&w->lib, why));
-    w->curl = w->lib.curl_easy_init();
+    w->curl = pr_libcurl_handle(&w->lib, k->webhook.ca_file);
     w->multi = w->lib.curl_multi_init();
     if (w->curl == NULL || w->multi == NULL) {
         disconnect(w);
@@ -53,14 +53,9 @@ static int prepare(struct webhook *w, struct pr_buf *why)
         return PR_ENOMEM;
     }
     (void)w->lib.curl_easy_setopt(w->curl, CURLOPT_URL, k->webhook.url);
-    (void)w->lib.curl_easy_setopt(w->curl, CURLOPT_PROTOCOLS_STR, "http,https");
-    (void)w->lib.curl_easy_setopt(w->curl, CURLOPT_NOSIGNAL, 1L);
-    (void)w->lib.curl_easy_setopt(w->curl, CURLOPT_USERAGENT, "postrider");
     (void)w->lib.curl_easy_setopt(w->curl, CURLOPT_TIMEOUT_MS, (long)k->timeout_ms);
     (void)w->lib.curl_easy_setopt(w->curl, CURLOPT_WRITEFUNCTION, on_answer);
     (void)w->lib.curl_easy_setopt(w->curl, CURLOPT_WRITEDATA, w);
-    if (k->webhook.ca_file != NULL)
-        (void)w->lib.curl_easy_setopt(w->curl, CURLOPT_CAINFO, k->webhook.ca_file);
     return 0;
 }
 
