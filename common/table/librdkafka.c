@@ -3,6 +3,8 @@
 #include "common/base/alloc.h"
 #include "common/table/library.h"
 
+enum { LINGER_MAX_MS = 900000 /* the library's limit */ };
+
 #define SYMBOL(f) {#f, offsetof(struct pr_librdkafka, f)},
 static const struct library_symbol symbols[] = {PR_LIBRDKAFKA_FUNCTIONS(SYMBOL)};
 
@@ -52,6 +54,9 @@ rd_kafka_conf_t *pr_librdkafka_properties(const struct pr_librdkafka *lib, const
     set_text(&s, "bootstrap.servers", pr_buf_cstr(&brokers));
     set_text(&s, "message.timeout.ms", pr_buf_cstr(&timeout));
     set_text(&s, "acks", "all");
+    pr_buf_clear(&timeout);
+    pr_buf_u64(&timeout, PR_MIN(k->timeout_ms / 2, (uint64_t)LINGER_MAX_MS));
+    set_text(&s, "linger.ms", pr_buf_cstr(&timeout)); /* records leave together, when the outlet flushes them */
     set_text(&s, "sasl.password", k->kafka.password);
     set_text(&s, "ssl.key.password", k->kafka.key_password);
     set_text(&s, "sasl.oauthbearer.client.secret", k->kafka.client_secret);

@@ -1,9 +1,14 @@
 /* outlet_kafka.c - produces a record for each event, and waits until the brokers have acknowledged all of a batch. After a failure
- * the producer is made anew, so nothing of an earlier attempt is left in it, and its fatal errors need no case of their own. */
+ * the producer is made anew, so nothing of an earlier attempt is left in it, and its fatal errors need no case of their own.
+ *
+ * The library sends a partition's next request also if the one before is refused, which would put later events before earlier ones. So it
+ * is given no more records at a time than fit into one request: a broker takes or refuses that as a whole. */
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
 #include "common/table/librdkafka.h"
 #include "scheduler/events/outlet.h"
+
+enum { REQUEST_OVERHEAD = 1024, RECORD_OVERHEAD = 40 /* more than Kafka's format adds */ };
 
 struct kafka {
     struct outlet_setup s;
@@ -11,6 +16,7 @@ struct kafka {
     rd_kafka_t *producer; /* NULL until a batch needs it */
     rd_kafka_topic_t *topic;
     size_t open; /* records without an answer */
+    uint64_t request_records, request_bytes; /* what fits into one request */
     rd_kafka_resp_err_t error;
     struct pr_buf cause; /* what the library has last said about its connections */
 };
@@ -57,6 +63,22 @@ static void disconnect(struct kafka *k)
     pr_buf_clear(&k->cause);
 }
 
+static uint64_t number_of(const struct kafka *k, const rd_kafka_conf_t *conf, const char *property)
+{
+    char text[32];
+    size_t size = sizeof text;
+    uint64_t n;
+    bool known = k->lib.rd_kafka_conf_get(conf, property, text, &size) == RD_KAFKA_CONF_OK && pr_parse_u64(pr_slice_str(text), UINT64_MAX, &n) == 0;
+    return known && n > 0 ? n : UINT64_MAX;
+}
+
+static void note_limits(struct kafka *k, const rd_kafka_conf_t *conf)
+{
+    uint64_t batch = number_of(k, conf, "batch.size"), request = number_of(k, conf, "message.max.bytes");
+    k->request_bytes = PR_MIN(batch, request);
+    k->request_records = number_of(k, conf, "batch.num.messages");
+}
+
 static int prepare(struct kafka *k, struct pr_buf *why)
 {
     char error[400] = "";
@@ -64,6 +86,7 @@ static int prepare(struct kafka *k, struct pr_buf *why)
     rd_kafka_conf_t *conf = pr_librdkafka_properties(&k->lib, k->s.conf, why);
     if (conf == NULL)
         return PR_EINVAL;
+    note_limits(k, conf);
     k->lib.rd_kafka_conf_set_opaque(conf, k);
     k->lib.rd_kafka_conf_set_dr_msg_cb(conf, on_report);
     k->lib.rd_kafka_conf_set_error_cb(conf, on_error);
@@ -81,13 +104,19 @@ static int prepare(struct kafka *k, struct pr_buf *why)
 
 static bool goes_on(const struct kafka *k) { return k->error == RD_KAFKA_RESP_ERR_NO_ERROR && !atomic_load(k->s.interrupt); }
 
+static void drain(struct kafka *k)
+{
+    while (goes_on(k) && k->open > 0)
+        (void)k->lib.rd_kafka_flush(k->producer, OUTLET_LOOK_MS);
+}
+
 static void produce(struct kafka *k, struct pr_slice key, struct pr_slice value)
 {
     while (k->lib.rd_kafka_produce(k->topic, RD_KAFKA_PARTITION_UA, RD_KAFKA_MSG_F_COPY, (void *)(uintptr_t)value.ptr, value.len,
                                    key.len == 0 ? NULL : key.ptr, key.len, NULL) != 0) {
         rd_kafka_resp_err_t error = k->lib.rd_kafka_last_error();
         if (error == RD_KAFKA_RESP_ERR__QUEUE_FULL && k->open > 0)
-            (void)k->lib.rd_kafka_poll(k->producer, OUTLET_LOOK_MS);
+            drain(k);
         else
             k->error = error;
         if (!goes_on(k))
@@ -101,10 +130,18 @@ static int transfer(struct kafka *k, const struct outlet_batch *b, struct pr_buf
     struct pr_slice lines = pr_buf_slice(&b->lines), keys = pr_buf_slice(&b->keys), key;
     k->open = 0;
     k->error = RD_KAFKA_RESP_ERR_NO_ERROR;
-    while (goes_on(k) && pr_get_len16(&keys, &key) == 0)
-        produce(k, key, pr_slice_cut(lines, '\n', &lines));
-    while (goes_on(k) && k->open > 0)
-        (void)k->lib.rd_kafka_poll(k->producer, OUTLET_LOOK_MS);
+    for (uint64_t bytes = REQUEST_OVERHEAD; goes_on(k) && pr_get_len16(&keys, &key) == 0;) {
+        struct pr_slice value = pr_slice_cut(lines, '\n', &lines);
+        uint64_t size = key.len + value.len + RECORD_OVERHEAD;
+        if (k->open >= k->request_records || bytes + size > k->request_bytes) {
+            drain(k);
+            bytes = REQUEST_OVERHEAD;
+        }
+        bytes += size;
+        if (goes_on(k))
+            produce(k, key, value);
+    }
+    drain(k);
     if (goes_on(k)) {
         pr_buf_clear(&k->cause);
         return 0;

@@ -343,6 +343,23 @@ def test_kafka(feed):
     feed.configure()
 
 
+def test_kafka_keeps_the_order_after_a_refusal(feed):
+    """The events of one message need several requests, and the first is refused as too large."""
+    kafka = Kafka(feed.box.dir)
+    feed.closing.append(kafka)
+    consumer = {"name": feed.name, "type": "kafka", **FAST,
+                "kafka": {"brokers": kafka.brokers, "topic": kafka.topic, "properties": ["batch.size=4000"]}}
+    feed.configure(consumer)
+    feed.send()
+    feed.caught_up()
+    kafka.refuse(10)
+    id_ = feed.send(50)
+    wait_until(lambda: len(once(kafka.events())) == 102)
+    numbers = list(once(e for e in kafka.events() if e["id"] == id_))
+    assert numbers == sorted(numbers)
+    feed.configure()
+
+
 def test_kafka_with_tls_and_sasl(feed):
     home, password = feed.box.dir, "what only the broker knows"
     server, stranger, (cert, plain_key) = tls.make(home, "localhost"), tls.make(home, "stranger.example"), tls.make(home, "producer.example")
