@@ -6,7 +6,7 @@
 #include "common/mail/addrlist.h"
 #include "common/mailauth/authres.h"
 
-enum { HASHES_MAX = DKIM_VERIFY_MAX + 1, NAME_MAX_LEN = 253 };
+enum { HASHES_MAX = DKIM_VERIFY_MAX + 1, NAME_MAX_LEN = 253, KEYS_MAX = 4 /* tried for one signature */ };
 
 /* One hash of the body serves all signatures with the same canonicalization and limit. */
 struct body_hash {
@@ -201,27 +201,15 @@ static void finish_hashes(struct mailauth *m)
 
 /* --- DKIM and ARC --- */
 
-/* Sets *ret to the key, or *ret_verdict to what is wrong. False: pending. */
-static bool fetch_key(const struct dkim_signature *s, policy_ask_fn ask, void *data, struct dkim_record **ret,
-                      struct dkim_verdict *ret_verdict)
+/* The records at the name of the signature's key. NULL: pending. */
+static const struct policy_answer *fetch_keys(const struct dkim_signature *s, policy_ask_fn ask, void *data)
 {
     static const struct policy_answer impossible = {.status = POLICY_NO_NAME};
     struct pr_buf name = {0};
     pr_dkim_signature_name(s, &name);
     const struct policy_answer *a = name.len > NAME_MAX_LEN ? &impossible : ask(data, POLICY_TXT, pr_buf_slice(&name));
     pr_buf_fini(&name);
-    *ret = NULL;
-    if (a == NULL)
-        return false;
-    /* RFC 6376 6.1.2: a missing key is a permanent error, a missing answer a temporary one. */
-    if (a->status == POLICY_FAILED)
-        *ret_verdict = (struct dkim_verdict){DKIM_TEMPERROR, "the DNS does not answer"};
-    else if (a->n != 1)
-        *ret_verdict = (struct dkim_verdict){DKIM_PERMERROR,
-                                             a->n == 0 ? "there is no key record" : "there are several key records"};
-    else
-        (void)pr_dkim_record_parse(a->texts[0], s, ret, ret_verdict);
-    return true;
+    return a;
 }
 
 static struct dkim_verdict verify(const struct mailauth *m, const struct dkim_signature *s, size_t hash,
@@ -233,19 +221,46 @@ static struct dkim_verdict verify(const struct mailauth *m, const struct dkim_si
     return pr_dkim_verify(s, r, &m->header, h->digest, h->octets, m->now_s);
 }
 
+/* Tries each record that is a key, until one verifies (RFC 6376 6.1.2). seal: its place in the ARC chain; SIZE_MAX: s
+ * signs the message, whose body has this hash. *ret_key: the key that the verdict is about, or NULL; free it. */
+static struct dkim_verdict try_keys(const struct mailauth *m, const struct dkim_signature *s, size_t hash, size_t seal,
+                                    const struct policy_answer *a, struct dkim_record **ret_key)
+{
+    /* A missing key is a permanent error, a missing answer a temporary one. */
+    struct dkim_verdict best = {DKIM_PERMERROR, "there is no key record"}, v;
+    *ret_key = NULL;
+    if (a->status == POLICY_FAILED)
+        return (struct dkim_verdict){DKIM_TEMPERROR, "the DNS does not answer"};
+    for (size_t i = 0, tried = 0; i < a->n && tried < KEYS_MAX; i++) {
+        struct dkim_record *key = NULL;
+        if (!pr_dkim_record_parse(a->texts[i], s, &key, &v)) {
+            best = tried == 0 ? v : best;
+            continue;
+        }
+        tried++;
+        best = seal == SIZE_MAX ? verify(m, s, hash, key) : pr_arc_verify_seal(&m->results.arc.chain, seal, key);
+        pr_dkim_record_free(*ret_key);
+        *ret_key = key;
+        if (best.result != DKIM_FAIL)
+            break;
+    }
+    return best;
+}
+
 static bool judge_signature(struct mailauth *m, struct mailauth_signature *s, policy_ask_fn ask, void *data)
 {
+    const struct policy_answer *a = s->done ? NULL : fetch_keys(&s->s, ask, data);
     struct dkim_record *key;
-    if (!s->done && fetch_key(&s->s, ask, data, &key, &s->verdict)) {
-        s->done = true;
-        if (key != NULL) {
-            s->verdict = verify(m, &s->s, s->hash, key);
-            s->bits = pr_dkim_record_bits(key);
-            s->testing = pr_dkim_record_testing(key);
-        }
-        pr_dkim_record_free(key);
+    if (a == NULL)
+        return s->done;
+    s->done = true;
+    s->verdict = try_keys(m, &s->s, s->hash, SIZE_MAX, a, &key);
+    if (key != NULL) {
+        s->bits = pr_dkim_record_bits(key);
+        s->testing = pr_dkim_record_testing(key);
     }
-    return s->done;
+    pr_dkim_record_free(key);
+    return true;
 }
 
 /* Verifies the newest signature over the message (at == n) or the seal sets[at]. False: pending. */
@@ -253,11 +268,11 @@ static bool judge_arc_part(const struct mailauth *m, size_t at, policy_ask_fn as
 {
     const struct arc_chain *c = &m->results.arc.chain;
     const struct dkim_signature *s = at == c->n ? &c->sets[at - 1].message : &c->sets[at].seal;
+    const struct policy_answer *a = fetch_keys(s, ask, data);
     struct dkim_record *key;
-    if (!fetch_key(s, ask, data, &key, ret))
+    if (a == NULL)
         return false;
-    if (key != NULL)
-        *ret = at == c->n ? verify(m, s, m->arc_hash, key) : pr_arc_verify_seal(c, at, key);
+    *ret = try_keys(m, s, m->arc_hash, at == c->n ? SIZE_MAX : at, a, &key);
     pr_dkim_record_free(key);
     return true;
 }
@@ -276,11 +291,8 @@ static bool judge_arc(struct mailauth *m, policy_ask_fn ask, void *data)
         arc->why = v.why;
     }
     /* Learn of all keys at once, not one after the other. */
-    for (size_t i = 0; !m->arc_done && i < arc->chain.n - PR_MIN(arc->sealed, arc->chain.n); i++) {
-        struct dkim_record *key;
-        (void)fetch_key(&arc->chain.sets[i].seal, ask, data, &key, &v);
-        pr_dkim_record_free(key);
-    }
+    for (size_t i = 0; !m->arc_done && i < arc->chain.n - PR_MIN(arc->sealed, arc->chain.n); i++)
+        (void)fetch_keys(&arc->chain.sets[i].seal, ask, data);
     return m->arc_done;
 }
 
@@ -332,7 +344,7 @@ static bool judge_dmarc(struct mailauth *m, bool identified, policy_ask_fn ask, 
     for (size_t i = 0; i < m->n_authors; i++) {
         pr_dmarc_check(m->authors[i], ids, n, ask, data, &v);
         if (v.result == DMARC_IS_FAIL && may_have_passed(&m->results, &v.found))
-            v.result = DMARC_IS_TEMPERROR;
+            v.result = v.found.above == DMARC_PENDING ? DMARC_IS_PENDING : DMARC_IS_TEMPERROR;
         if (i > 0 && gravity(v.result, v.policy) <= gravity(dmarc->result, dmarc->policy))
             continue;
         *dmarc = (struct mailauth_dmarc){.result = v.result,

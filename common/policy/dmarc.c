@@ -39,6 +39,14 @@ static enum dmarc_policy take_policy(struct pr_slice value, struct dmarc_record 
     return p;
 }
 
+static void take_pct(struct pr_slice value, struct dmarc_record *r)
+{
+    r->has_pct = true;
+    r->pct_zero = value.len > 0;
+    for (size_t i = 0; i < value.len; i++)
+        r->pct_zero = r->pct_zero && value.ptr[i] == '0';
+}
+
 static void take_tag(struct pr_slice name, struct pr_slice value, struct dmarc_record *r)
 {
     if (pr_slice_ieq_str(name, "p"))
@@ -56,7 +64,7 @@ static void take_tag(struct pr_slice name, struct pr_slice value, struct dmarc_r
     else if (pr_slice_ieq_str(name, "t"))
         r->testing = pr_slice_ieq_str(value, "y");
     else if (pr_slice_ieq_str(name, "pct"))
-        r->has_pct = true;
+        take_pct(value, r);
     else if (pr_slice_ieq_str(name, "psd") && value.len == 1 && strchr("ynu", pr_lower(value.ptr[0])) != NULL)
         r->psd = pr_lower(value.ptr[0]);
 }
@@ -168,26 +176,41 @@ static void look_for_domain(struct pr_slice domain, policy_ask_fn ask, void *dat
         f->missing = a->status == POLICY_NO_NAME;
 }
 
-void pr_dmarc_find(struct pr_slice domain, policy_ask_fn ask, void *data, struct dmarc_found *ret)
+void pr_dmarc_walk(struct pr_slice domain, policy_ask_fn ask, void *data, struct dmarc_found *ret)
 {
     struct step steps[STEPS_MAX] = {0};
-    size_t n = 0;
-    *ret = (struct dmarc_found){.organization = domain};
+    size_t n = 0, known = 0; /* known: the steps before the first one without an answer */
+    bool any = false;
+    *ret = (struct dmarc_found){.organization = domain, .widest = domain};
     for (struct pr_slice at = domain; at.len > 0 && n < STEPS_MAX; at = parent(at)) {
         steps[n].domain = at;
         enum dmarc_status status = look_up(&steps[n++], ask, data);
         if (status == DMARC_PENDING || status == DMARC_FAILED) {
-            ret->status = status;
-            return;
+            if (!any) {
+                ret->status = status;
+                return;
+            }
+            ret->above = ret->above == DMARC_PENDING ? DMARC_PENDING : status;
+            steps[n - 1] = (struct step){at, true, {.psd = 'u'}}; /* it may have a record */
         }
+        known += ret->above == DMARC_ABSENT;
+        any = any || status == DMARC_FOUND;
         if (status == DMARC_SEVERAL && n == 1)
             ret->status = status;
         if (status == DMARC_FOUND && steps[n - 1].record.psd != 'u')
             break;
     }
-    ret->organization = organization(steps, n, domain);
-    choose(steps, n, ret);
+    ret->organization = organization(steps, known, domain);
+    ret->widest = organization(steps, n, domain);
+    choose(steps, known, ret);
     look_for_domain(domain, ask, data, ret);
+}
+
+void pr_dmarc_find(struct pr_slice domain, policy_ask_fn ask, void *data, struct dmarc_found *ret)
+{
+    pr_dmarc_walk(domain, ask, data, ret);
+    if (ret->above != DMARC_ABSENT && ret->status != DMARC_PENDING)
+        ret->status = ret->above;
 }
 
 bool pr_dmarc_applies(const struct dmarc_found *f)

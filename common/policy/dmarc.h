@@ -1,7 +1,7 @@
 /* dmarc.h - the DMARC policy of a domain, and the organization it belongs to (RFC 9989). No I/O: see ask.h.
  *
- * The organization is found by a walk up the DNS tree (RFC 9989 4.10), not by a list of public suffixes. pct, rf and ri
- * of older records have no meaning any more.
+ * The organization is found by a walk up the DNS tree (RFC 9989 4.10), not by a list of public suffixes. Of older records,
+ * pct=0 counts as t=y, which has taken its place; other values of pct, and rf and ri, have no meaning any more.
  *
  * Owns: nothing; all domains in results are parts of the domain asked for. Thread: any, no state. */
 #ifndef PR_POLICY_DMARC_H
@@ -17,7 +17,7 @@ struct dmarc_record {
     bool strict_dkim, strict_spf; /* adkim=s, aspf=s: the same domain, not only the same organization */
     char psd;                     /* y: a public suffix, n: an organization, u: not said */
     bool testing;                 /* t=y */
-    bool has_pct;
+    bool has_pct, pct_zero;
     bool faulty;  /* p= is missing or wrong, or sp= or np= is wrong */
     bool reports; /* rua= has an address for reports */
 };
@@ -38,7 +38,14 @@ struct dmarc_found {
     struct pr_slice at;         /* the domain that has it */
     struct pr_slice organization;
     bool missing; /* the domain asked for does not exist, and np= says something about that */
+    /* DMARC_FAILED or DMARC_PENDING: a name above a record has no answer. The organization is then `organization`,
+     * `widest` or a domain between them. Otherwise DMARC_ABSENT, and the two are the same. */
+    enum dmarc_status above;
+    struct pr_slice widest;
 };
+/* Tells what is known although a name above a record has no answer. */
+void pr_dmarc_walk(struct pr_slice domain, policy_ask_fn ask, void *data, struct dmarc_found *ret);
+/* The same, but `status` also says that. */
 void pr_dmarc_find(struct pr_slice domain, policy_ask_fn ask, void *data, struct dmarc_found *ret);
 /* Does DMARC apply? Not without a record, nor with a faulty one that wants no reports (RFC 9989 4.10.1). */
 bool pr_dmarc_applies(const struct dmarc_found *f);

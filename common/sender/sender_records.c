@@ -253,7 +253,9 @@ static void report_policy(struct sender_run *r, const struct dmarc_found *f)
     else
         pr_sender_find(r, SENDER_DMARC, SENDER_GOOD, NULL, NULL, "the policy at _dmarc.%.*s is %s%s", PR_SLICE_ARG(f->at),
                        pr_dmarc_policy_names[pr_dmarc_policy(f, domain)],
-                       f->record.has_pct ? "; pct= has no meaning any more (RFC 9989)" : "");
+                       f->record.pct_zero  ? "; pct=0 asks for the next milder treatment, which RFC 9989 writes as t=y"
+                       : f->record.has_pct ? "; pct= has no meaning any more (RFC 9989)"
+                                           : "");
     pr_buf_fini(&line);
 }
 

@@ -20,7 +20,11 @@ static const char pem[] = "-----BEGIN PRIVATE KEY-----\n"
 static const char *const zone[] = {
     "a.test TXT v=spf1 ip4:192.0.2.1 -all exp=why.a.test",
     "why.a.test TXT %{i} is not ours",
+    /* What is left of earlier attempts stands before and after the key: no key at all, another key, a revoked one. */
+    "s._domainkey.a.test TXT IaaPcHURo=",
+    "s._domainkey.a.test TXT k=ed25519; p=PUAXw+hDiVqStwqnTRt+vJyYLM8uxJaMwM1V8Sr0Zgw=",
     "s._domainkey.a.test TXT " KEY,
+    "s._domainkey.a.test TXT k=ed25519; p=",
     "_dmarc.a.test TXT v=DMARC1; p=reject",
     "b.test TXT v=spf1 +all",
     "_dmarc.b.test TXT v=DMARC1; p=quarantine",

@@ -31,6 +31,10 @@ static const char *const zone[] = {
     "_dmarc.mute.relaxed.example FAILED",
     "_dmarc.faulty.example TXT v=DMARC1; p=reject; sp=maybe",
     "_dmarc.reported.example TXT v=DMARC1; p=reject; sp=maybe; rua=mailto:d@reported.example",
+    "_dmarc.news.dead.example TXT v=DMARC1; p=reject",
+    "_dmarc.news.later.example TXT v=DMARC1; p=reject",
+    "_dmarc.zero.example TXT v=DMARC1; pct=0; p=reject; sp=quarantine; t=n",
+    "_dmarc.ten.example TXT v=DMARC1; p=reject; pct=10",
     NULL,
 };
 
@@ -98,6 +102,19 @@ static void test_alignment(void **state)
         {"odd.example", "odd.example", true, DMARC_IS_NONE, DMARC_NOT_SAID},
         {"faulty.example", "", true, DMARC_IS_NONE, DMARC_NOT_SAID},
         {"reported.example", "", true, DMARC_IS_FAIL, DMARC_NO_ACTION},
+        {"zero.example", "", true, DMARC_IS_FAIL, DMARC_QUARANTINE},
+        {"a.zero.example", "", true, DMARC_IS_FAIL, DMARC_NO_ACTION},
+        {"ten.example", "", true, DMARC_IS_FAIL, DMARC_REJECT},
+        /* A name above a record has no answer: that matters only if it could change the result. */
+        {"news.dead.example", "news.dead.example", false, DMARC_IS_PASS, DMARC_REJECT},
+        {"news.later.example", "news.later.example", false, DMARC_IS_PASS, DMARC_REJECT},
+        {"news.dead.example", "bounce.news.dead.example", false, DMARC_IS_PASS, DMARC_REJECT},
+        {"a.news.dead.example", "b.news.dead.example", true, DMARC_IS_PASS, DMARC_REJECT},
+        {"news.dead.example", "relaxed.example", true, DMARC_IS_FAIL, DMARC_REJECT},
+        {"news.dead.example", "", true, DMARC_IS_FAIL, DMARC_REJECT},
+        {"news.dead.example", "shop.dead.example", true, DMARC_IS_TEMPERROR, DMARC_REJECT},
+        {"news.later.example", "shop.later.example", true, DMARC_IS_PENDING, DMARC_REJECT},
+        {"a.news.dead.example", "", true, DMARC_IS_TEMPERROR, DMARC_REJECT},
     };
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
