@@ -224,6 +224,26 @@ def test_deliverers_on_the_network_of_nodes():
 
 
 @needs_helm
+def test_a_pool_overrides_with_empty_values():
+    docs = render({"deliverer": {"hostNetwork": True, "autoscaling": {"enabled": True}, "tolerations": [{"key": "mail"}], "pools": [
+        {"name": "a", "hostNetwork": False, "autoscaling": {"enabled": False}, "replicas": 0, "tolerations": []}, {"name": "b"}]}})
+    a, b = (d["spec"] for d in docs if d["kind"] == "Deployment" and "deliverer" in d["metadata"]["name"])
+    assert a["replicas"] == 0 and not {"hostNetwork", "tolerations"} & set(a["template"]["spec"])
+    assert "replicas" not in b and {"hostNetwork", "tolerations"} <= set(b["template"]["spec"])
+    assert [d["metadata"]["name"][-1] for d in docs if d["kind"] == "ScaledObject"] == ["b"]
+
+
+@needs_helm
+def test_deliverers_may_fetch_mta_sts_policies():
+    def ports(values):
+        policy = next(d for d in render(values) if d["kind"] == "NetworkPolicy" and d["metadata"]["name"].endswith("deliverer"))
+        return [p["port"] for p in policy["spec"]["egress"][0]["ports"]]
+
+    sts, few = {"config": {"delivery": {"mta_sts": {"enabled": True}}}}, {"networkPolicy": {"delivererPorts": [25]}}
+    assert [ports(values).count(443) for values in ({}, sts, few, {**sts, **few})] == [1, 1, 0, 1]
+
+
+@needs_helm
 def test_exposure():
     """The balancer's PROXY header gives the true client address only if no node replaces it by its own."""
     for exposure, policy in (("cluster", "Cluster"), ("local", "Local"), ("proxy", "Local")):

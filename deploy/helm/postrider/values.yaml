@@ -108,7 +108,7 @@ networkPolicy:
   admin: []
   # Who may read metrics. They are on the port of the admin API.
   monitoring: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]
-  delivererPorts: [25, 465, 587, 24] # ports that mail leaves to; for a Service, name the port of its pods
+  delivererPorts: [25, 465, 587, 24, 443] # ports that mail leaves to, and HTTPS for MTA-STS; for a Service, name the port of its pods
 
 monitoring:
   podMonitor: true            # made if the cluster knows this kind (monitoring.coreos.com/v1)

@@ -119,6 +119,7 @@ spec:
         - {port: 465}
         - {port: 587}
         - {port: 24}
+        - {port: 443}
     - to:
         - podSelector:
             matchLabels:

@@ -29,7 +29,8 @@ volumes:
 {{- /* One Deployment, or one for each of deliverer.pools, whose own values override those for all. */}}
 {{- range $pool := .Values.deliverer.pools | default (list dict) }}
 {{- $v := mergeOverwrite (deepCopy $.Values.deliverer) (deepCopy $pool) }}
-{{- $root := merge (dict "Values" (merge (dict "deliverer" $v) $.Values)) $ }}
+{{- /* Not with merge, which would take a pool's false, 0 or [] for a missing value. */}}
+{{- $root := set (omit $ "Values") "Values" (set (omit $.Values "deliverer") "deliverer" $v) }}
 {{- $name := printf "%s-deliverer%s" (include "postrider.fullname" $) ($pool.name | empty | ternary "" (printf "-%s" $pool.name)) }}
 ---
 apiVersion: apps/v1

@@ -1,7 +1,7 @@
 {{- if .Values.networkPolicy.enabled }}
 {{- $full := include "postrider.fullname" . }}
-{{- $onNodes := .Values.deliverer.hostNetwork }}
-{{- range .Values.deliverer.pools }}{{ if .hostNetwork }}{{ $onNodes = true }}{{ end }}{{ end }}
+{{- $onNodes := false }}
+{{- range .Values.deliverer.pools | default (list dict) }}{{ if dig "hostNetwork" $.Values.deliverer.hostNetwork . }}{{ $onNodes = true }}{{ end }}{{ end }}
 {{- $admin := concat .Values.networkPolicy.admin .Values.networkPolicy.monitoring }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -99,6 +99,11 @@ spec:
         - {port: 5353, protocol: TCP}
         {{- range .Values.networkPolicy.delivererPorts }}
         - {port: {{ . }}}
+        {{- end }}
+        {{- $sts := dig "delivery" "mta_sts" dict (.Values.config | default dict) }}
+        {{- $port := toString ($sts.port | default 443) }}
+        {{- if and $sts.enabled (not (has $port (toStrings .Values.networkPolicy.delivererPorts))) }}
+        - {port: {{ $port }}}
         {{- end }}
     - to:
         - podSelector:
