@@ -63,7 +63,7 @@ static int add_label(struct name *n, const char *label, size_t len)
         n->text[n->len++] = '.';
     for (size_t i = 0; i < len; i++) {
         char c = label[i];
-        n->odd = n->odd || c <= ' ' || c > '~' || c == '.';
+        n->odd = n->odd || c < ' ' || c > '~' || c == '.';
         n->text[n->len++] = pr_lower(c);
     }
     return 0;
@@ -199,7 +199,7 @@ static int add_host(const struct packet *p, const struct rr *rr, struct pr_dns_r
     if (rr->len <= front || read_data_name(p, rr, &at, &host) != 0 || (at != rr->at + rr->len && rr->type != PR_DNS_SOA))
         return PR_EPARSE;
     struct pr_slice text = pr_slice(host.text, host.len);
-    if (host.len > 0 && (host.odd || !pr_dns_host_valid(text)))
+    if (host.len > 0 && (host.odd || !(r->any_host ? pr_dns_name_valid(text) : pr_dns_host_valid(text))))
         return 0; /* no host can have that name, so ignore the record */
     uint16_t preference = front == 0 ? 0 : read_u16(p, rr->at);
     r->mx[r->n++] = (struct pr_dns_mx){.preference = preference, .host = pr_arena_cstr(&r->arena, text)};
@@ -343,8 +343,13 @@ static void negative(const struct packet *p, struct pr_dns_reply *r, bool chaine
 
 void pr_dns_parse(struct pr_slice packet, struct pr_slice name, enum pr_dns_type type, struct pr_dns_reply *ret)
 {
+    pr_dns_parse_as(packet, name, type, false, ret);
+}
+
+void pr_dns_parse_as(struct pr_slice packet, struct pr_slice name, enum pr_dns_type type, bool any_host, struct pr_dns_reply *ret)
+{
     struct packet p;
-    *ret = (struct pr_dns_reply){.status = PR_DNS_OK, .ttl_s = INT32_MAX};
+    *ret = (struct pr_dns_reply){.status = PR_DNS_OK, .ttl_s = INT32_MAX, .any_host = any_host};
     const char *bad = open_packet(&p, packet, name, type);
     unsigned rcode = p.flags & 15;
     if (bad == NULL && rcode != RCODE_NOERROR && rcode != RCODE_NXDOMAIN)
@@ -371,6 +376,7 @@ void pr_dns_parse(struct pr_slice packet, struct pr_slice name, enum pr_dns_type
             negative(&p, ret, links > 0);
             return;
         }
+        target->odd = target->odd || memchr(target->text, ' ', target->len) != NULL;
         if (links == PR_DNS_CNAMES_MAX || target->odd) {
             dns_packet_refuse(ret, target->odd ? "malformed CNAME" : "CNAME chain is too long or a loop");
             return;
@@ -397,7 +403,7 @@ static bool labels_valid(struct pr_slice name, bool host)
             if (label == 0)
                 return false;
             label = 0;
-        } else if ((host ? !pr_is_alnum(c) && c != '-' && c != '_' : c <= ' ' || c > '~' || c == '\\') || ++label > LABEL_MAX) {
+        } else if ((host ? !pr_is_alnum(c) && c != '-' && c != '_' : c < ' ' || c > '~' || c == '\\') || ++label > LABEL_MAX) {
             return false;
         }
     }

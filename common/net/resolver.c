@@ -24,6 +24,7 @@ enum {
     TTL_MAX_DEFAULT_MS = 86400000,
     TICK_MIN_MS = 10,
     TICK_MAX_MS = 100,
+    KEY_ANY_MX = 127, /* in place of the type in a key: MX records whatever their hosts are called */
 };
 
 #define RESOLV_CONF "/etc/resolv.conf"
@@ -193,12 +194,11 @@ static const char *type_name(enum pr_dns_type type)
     pr_unreachable();
 }
 
-/* Results of c-ares without a packet. It answers some names itself, always with a refusal: .onion (RFC 7686), and invalid names. */
+/* Results of c-ares without a packet. It answers some names itself, always with a refusal: .onion (RFC 7686). */
 static struct pr_dns_reply reply_of_ares(int status)
 {
     switch (status) {
     case ARES_ENOTFOUND:
-    case ARES_EBADNAME:
         return (struct pr_dns_reply){.status = PR_DNS_NXDOMAIN};
     case ARES_ENODATA:
         return (struct pr_dns_reply){.status = PR_DNS_NODATA};
@@ -239,6 +239,11 @@ static void question_done(struct question *q, struct pr_dns_reply *reply)
     send_waiting(r);
 }
 
+static void parse_reply(const struct question *q, struct pr_slice packet, struct pr_dns_reply *ret)
+{
+    pr_dns_parse_as(packet, pr_slice(q->key + 1, q->key_len - 1), q->type, q->key[0] == KEY_ANY_MX, ret);
+}
+
 static void send_question(struct question *q);
 
 static void on_reply(void *arg, int status, int timeouts, unsigned char *bytes, int n)
@@ -256,13 +261,30 @@ static void on_reply(void *arg, int status, int timeouts, unsigned char *bytes, 
         send_question(q);
         return;
     }
+    if ((status == ARES_EBADNAME || status == ARES_ETIMEOUT) && pr_resolver_direct_ask(q))
+        return;
     /* A refusal (NXDOMAIN, NODATA, SERVFAIL ...) may come with its packet, which says more than the status. */
     if (bytes != NULL && n > 0)
-        pr_dns_parse(pr_slice(bytes, (size_t)n), pr_slice(q->key + 1, q->key_len - 1), q->type, &reply);
+        parse_reply(q, pr_slice(bytes, (size_t)n), &reply);
     else
         reply = reply_of_ares(status);
     question_done(q, &reply);
     pr_dns_reply_fini(&reply);
+}
+
+void pr_resolver_direct_done(struct question *q, struct pr_slice packet)
+{
+    struct pr_dns_reply reply = reply_of_ares(ARES_ETIMEOUT);
+    if (q->resolver->closing) {
+        pr_free(q);
+    } else if (q->trusting != q->resolver->trusted) {
+        send_question(q);
+    } else {
+        if (packet.len > 0)
+            parse_reply(q, packet, &reply);
+        question_done(q, &reply);
+        pr_dns_reply_fini(&reply);
+    }
 }
 
 /* A server tells whether it has validated only if the question has the AD bit (RFC 6840 5.7), which ares_query cannot set. */
@@ -381,6 +403,8 @@ static void start_part(struct pr_resolver *r, struct query *q, size_t i, struct 
 {
     char key[DNS_KEY_MAX];
     struct pr_slice k = make_key(key, name, type);
+    if (type == PR_DNS_MX && !q->for_hosts)
+        key[0] = KEY_ANY_MX;
     struct dns_record *rec = pr_dns_cache_get(&r->cache, k, pr_clock_now().mono.ms);
     if (rec != NULL)
         part_done(r, &q->parts[i], rec, true);
@@ -395,11 +419,13 @@ static void refuse_part(struct pr_resolver *r, struct part *p)
     pr_dns_record_unref(rec);
 }
 
-/* valid: the name is worth asking for. */
-static uint64_t start_query(struct pr_resolver *r, struct pr_slice name, bool valid, const enum pr_dns_type *types, unsigned n,
+/* for_hosts: the name, and those in MX records, must be names of hosts. */
+static uint64_t start_query(struct pr_resolver *r, struct pr_slice name, bool for_hosts, const enum pr_dns_type *types, unsigned n,
                             pr_dns_fn fn, void *data)
 {
     struct query *q = pr_new(struct query);
+    bool valid = for_hosts ? pr_dns_host_valid(name) : pr_dns_name_valid(name) || (name.len == 0 && types[0] == PR_DNS_SOA);
+    q->for_hosts = for_hosts;
     q->id = ++r->next_id;
     q->fn = fn;
     q->data = data;
@@ -421,7 +447,7 @@ static uint64_t start_query(struct pr_resolver *r, struct pr_slice name, bool va
 uint64_t pr_resolver_mx(struct pr_resolver *r, struct pr_slice name, pr_dns_fn fn, void *data)
 {
     const enum pr_dns_type types[] = {PR_DNS_MX};
-    return start_query(r, name, pr_dns_host_valid(name), types, 1, fn, data);
+    return start_query(r, name, true, types, 1, fn, data);
 }
 
 bool pr_resolver_forget_mx(struct pr_resolver *r, struct pr_slice name, uint64_t age_ms)
@@ -442,8 +468,8 @@ uint64_t pr_resolver_addr(struct pr_resolver *r, struct pr_slice name, int want,
 {
     const enum pr_dns_type both[] = {PR_DNS_AAAA, PR_DNS_A};
     if (want == AF_UNSPEC)
-        return start_query(r, name, pr_dns_host_valid(name), both, 2, fn, data);
-    return start_query(r, name, pr_dns_host_valid(name), want == AF_INET6 ? &both[0] : &both[1], 1, fn, data);
+        return start_query(r, name, true, both, 2, fn, data);
+    return start_query(r, name, true, want == AF_INET6 ? &both[0] : &both[1], 1, fn, data);
 }
 
 void pr_dns_reverse(const struct in6_addr *addr, struct pr_slice zone, struct pr_buf *out)
@@ -469,13 +495,13 @@ uint64_t pr_resolver_ptr(struct pr_resolver *r, const struct in6_addr *addr, pr_
 
 uint64_t pr_resolver_records(struct pr_resolver *r, enum pr_dns_type type, struct pr_slice name, pr_dns_fn fn, void *data)
 {
-    return start_query(r, name, pr_dns_name_valid(name), &type, 1, fn, data);
+    return start_query(r, name, false, &type, 1, fn, data);
 }
 
 uint64_t pr_resolver_root(struct pr_resolver *r, pr_dns_fn fn, void *data)
 {
     const enum pr_dns_type types[] = {PR_DNS_SOA};
-    return start_query(r, PR_SLICE_LIT(""), true, types, 1, fn, data);
+    return start_query(r, PR_SLICE_LIT(""), false, types, 1, fn, data);
 }
 
 void pr_resolver_trust(struct pr_resolver *r, bool trusted)
@@ -550,6 +576,7 @@ void pr_resolver_close(struct pr_resolver *r, void (*on_closed)(void *data), voi
     size_t it = 0;
     for (struct query *q; (q = pr_map_next(&r->queries, &it, NULL)) != NULL;)
         query_free(q);
+    pr_resolver_direct_close(r);
     ares_destroy(r->channel); /* also frees the questions that were sent, and closes the sockets */
     for (struct pr_list *n; (n = pr_list_pop_front(&r->waiting)) != NULL;)
         pr_free(pr_list_entry(n, struct question, link));

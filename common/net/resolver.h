@@ -74,7 +74,7 @@ bool pr_resolver_forget_mx(struct pr_resolver *r, struct pr_slice name, uint64_t
 uint64_t pr_resolver_addr(struct pr_resolver *r, struct pr_slice name, int want, pr_dns_fn fn, void *data);
 /* Names of an address (RFC 1035 3.5, RFC 3596 2.5). The owner of the address can enter any name. */
 uint64_t pr_resolver_ptr(struct pr_resolver *r, const struct in6_addr *addr, pr_dns_fn fn, void *data);
-/* The records of one type, whatever it is. The labels of the name may have any graphic ASCII but a backslash. */
+/* The records of one type, whatever it is. The labels of the name may have any printable ASCII but a backslash. */
 uint64_t pr_resolver_records(struct pr_resolver *r, enum pr_dns_type type, struct pr_slice name, pr_dns_fn fn, void *data);
 /* The SOA record of the root: servers that validate say that it is secure. */
 uint64_t pr_resolver_root(struct pr_resolver *r, pr_dns_fn fn, void *data);

@@ -7,8 +7,6 @@
 
 enum {
     RECEIVE_BYTES = 1024 * 1024,
-    TIMEOUT_DEFAULT_MS = 2000,
-    TRIES_DEFAULT = 3,
     LOOK_MS = 200, /* how often the system's list of name servers is checked while there are questions */
 };
 
@@ -103,6 +101,18 @@ static int set_servers(ares_channel channel, const struct pr_resolver_options *o
     return rc;
 }
 
+/* From version 1.31 on, c-ares has a cache, which knows nothing of our limits for TTLs. This option with the value 0 turns it off. The
+ * library may be newer than its header, so the options are followed by zeros; older versions ignore the bit. */
+enum { OPT_QUERY_CACHE = 1 << 21 };
+
+static int init_options(ares_channel *ret, const struct ares_options *a, int mask)
+{
+    struct ares_options padded[2];
+    memset(padded, 0, sizeof padded);
+    memcpy(padded, a, sizeof *a);
+    return ares_init_options(ret, padded, mask | OPT_QUERY_CACHE);
+}
+
 static int init_channel(struct pr_resolver *r, int flags)
 {
     const struct pr_resolver_options *o = &r->o;
@@ -121,7 +131,7 @@ static int init_channel(struct pr_resolver *r, int flags)
     int mask = ARES_OPT_FLAGS | ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_EDNSPSZ | ARES_OPT_SOCK_RCVBUF |
                ARES_OPT_SOCK_STATE_CB |
                (r->resolv_conf == NULL ? 0 : ARES_OPT_RESOLVCONF) | (o->port == 0 ? 0 : ARES_OPT_UDP_PORT | ARES_OPT_TCP_PORT);
-    int rc = ares_init_options(&r->channel, &a, mask);
+    int rc = init_options(&r->channel, &a, mask);
     if (rc != ARES_SUCCESS)
         return rc;
     rc = set_servers(r->channel, o);

@@ -10,7 +10,7 @@
 #include "common/net/dns_cache.h"
 #include "common/net/resolver.h"
 
-enum { PARTS_MAX = 2, EDNS_BYTES = 1232 };
+enum { PARTS_MAX = 2, EDNS_BYTES = 1232, TIMEOUT_DEFAULT_MS = 2000, TRIES_DEFAULT = 3 };
 
 struct query;
 struct part {
@@ -24,6 +24,7 @@ struct query {
     uint64_t id;
     pr_dns_fn fn;
     void *data;
+    bool for_hosts;
     unsigned n_parts, waiting;
     struct part parts[PARTS_MAX]; /* for both families: AAAA, then A */
     struct pr_list ready;
@@ -52,6 +53,7 @@ struct stamp {
 struct pr_resolver {
     uv_loop_t *loop;
     ares_channel channel;
+    struct resolver_direct *direct; /* NULL: it has no questions */
     struct pr_resolver_options o;
     struct dns_cache cache;
     struct pr_map questions; /* by type and name */
@@ -84,5 +86,13 @@ void pr_resolver_note_servers(struct pr_resolver *r);
 void pr_resolver_look_for_servers(struct pr_resolver *r);
 /* A handle has closed. The last one frees the resolver. */
 void pr_resolver_handle_closed(struct pr_resolver *r);
+
+/* resolver_direct.c */
+/* Takes a question that c-ares has given up. False: its time is up. */
+bool pr_resolver_direct_ask(struct question *q);
+/* Ends its questions without a reply. */
+void pr_resolver_direct_close(struct pr_resolver *r);
+/* resolver.c: the end of such a question. reply: empty if none has come. */
+void pr_resolver_direct_done(struct question *q, struct pr_slice reply);
 
 #endif

@@ -1,14 +1,10 @@
 #include "deploy/cli/dns_book.h"
 
-#include <ares.h>
-#include <ares_nameser.h>
-#include <netdb.h>
-
 #include "common/base/alloc.h"
 #include "deploy/cli/cli.h"
 #include "deploy/cli/dns_txt.h"
 
-enum { RECORDS_MAX = 128, QUESTION_MS = 10000 };
+enum { RECORDS_MAX = PR_DNS_RECORDS_MAX, QUESTION_MS = 10000 };
 
 struct entry {
     struct policy_answer answer;
@@ -33,131 +29,34 @@ void cli_dns_book_fini(struct cli_dns_book *b)
     pr_map_fini(&b->answers);
 }
 
-static void add_text(struct entry *e, struct pr_slice text)
+static void take(void *entry, const struct pr_dns_answer *answer)
 {
-    if (e->answer.n < RECORDS_MAX)
-        e->texts[e->answer.n++] = pr_slice(pr_strndup(text.ptr == NULL ? "" : text.ptr, text.len), text.len);
-}
-
-/* --- one function for each type; each returns a status of c-ares --- */
-
-static int take_txt(struct entry *e, const unsigned char *packet, int len)
-{
-    struct ares_txt_ext *list = NULL;
-    struct pr_buf text = {0};
-    int status = ares_parse_txt_reply_ext(packet, len, &list);
-    for (const struct ares_txt_ext *t = list; t != NULL; t = t->next) {
-        pr_buf_append(&text, t->txt, t->length);
-        if (t->next != NULL && t->next->record_start == 0)
+    struct entry *e = entry;
+    e->answer.n = answer->n;
+    for (size_t i = 0; i < answer->n; i++) {
+        if (answer->addrs != NULL) {
+            e->addrs[i] = answer->addrs[i];
             continue;
-        add_text(e, pr_buf_slice(&text));
-        pr_buf_clear(&text);
+        }
+        struct pr_slice text = answer->texts != NULL ? answer->texts[i] : pr_slice_str(answer->mx[i].host);
+        e->texts[i] = pr_slice(pr_strndup(text.ptr == NULL ? "" : text.ptr, text.len), text.len);
     }
-    if (list != NULL)
-        ares_free_data(list);
-    pr_buf_fini(&text);
-    return status;
 }
-
-static int take_mx(struct entry *e, const unsigned char *packet, int len)
-{
-    struct ares_mx_reply *list = NULL;
-    int status = ares_parse_mx_reply(packet, len, &list);
-    for (const struct ares_mx_reply *m = list; m != NULL; m = m->next)
-        add_text(e, pr_slice_str(m->host));
-    if (list != NULL)
-        ares_free_data(list);
-    return status;
-}
-
-static int take_soa(struct entry *e, const unsigned char *packet, int len)
-{
-    struct ares_soa_reply *soa = NULL;
-    int status = ares_parse_soa_reply(packet, len, &soa);
-    if (soa != NULL) {
-        add_text(e, pr_slice_str(soa->nsname));
-        ares_free_data(soa);
-    }
-    return status;
-}
-
-static int take_ptr(struct entry *e, const unsigned char *packet, int len)
-{
-    struct hostent *host = NULL;
-    int status = ares_parse_ptr_reply(packet, len, NULL, 0, AF_INET, &host);
-    if (status != ARES_SUCCESS)
-        return status;
-    for (char **name = host->h_aliases; *name != NULL; name++) /* all of them, also the first */
-        add_text(e, pr_slice_str(*name));
-    ares_free_hostent(host);
-    return status;
-}
-
-static int take_addresses(struct entry *e, const unsigned char *packet, int len, bool v6)
-{
-    struct hostent *host = NULL;
-    int status =
-        v6 ? ares_parse_aaaa_reply(packet, len, &host, NULL, NULL) : ares_parse_a_reply(packet, len, &host, NULL, NULL);
-    if (status != ARES_SUCCESS)
-        return status;
-    for (char **a = host->h_addr_list; *a != NULL && e->answer.n < RECORDS_MAX; a++) {
-        struct in6_addr *to = &e->addrs[e->answer.n++];
-        *to = (struct in6_addr){.s6_addr = {[10] = 0xff, [11] = 0xff}};
-        memcpy(v6 ? &to->s6_addr[0] : &to->s6_addr[12], *a, v6 ? 16 : 4);
-    }
-    ares_free_hostent(host);
-    return status;
-}
-
-static int take(struct entry *e, enum policy_type type, struct pr_slice packet)
-{
-    const unsigned char *p = (const unsigned char *)packet.ptr;
-    int len = (int)packet.len;
-    switch (type) {
-    case POLICY_TXT:
-        return take_txt(e, p, len);
-    case POLICY_MX:
-        return take_mx(e, p, len);
-    case POLICY_SOA:
-        return take_soa(e, p, len);
-    case POLICY_PTR:
-        return take_ptr(e, p, len);
-    case POLICY_A:
-    case POLICY_AAAA:
-    case POLICY_TYPE_NR:
-        break;
-    }
-    return take_addresses(e, p, len, type == POLICY_AAAA);
-}
-
-/* --- questions --- */
 
 static void look_up(struct cli_dns_book *b, enum policy_type type, const char *name, struct entry *e)
 {
-    static const int types[POLICY_TYPE_NR] = {T_TXT, T_A, T_AAAA, T_MX, T_PTR, T_SOA};
-    struct pr_buf packet = {0};
+    static const enum pr_dns_type types[POLICY_TYPE_NR] = {PR_DNS_TXT, PR_DNS_A, PR_DNS_AAAA, PR_DNS_MX, PR_DNS_PTR, PR_DNS_SOA};
     uint64_t now = cli_now_ms();
     const char *why = "no answer in time";
-    bool no_name = false;
-    int rc = PR_ETIMEOUT;
+    enum pr_dns_status status = PR_DNS_TEMP;
     if (now < b->deadline_ms)
-        rc = cli_dns_packet(b->servers, name, types[type], PR_MIN(b->deadline_ms - now, (uint64_t)QUESTION_MS), &packet,
-                            &no_name, &why);
-    if (rc == 0) {
-        /* Answers with other records only, such as an alias without an address, count as empty. */
-        int status = take(e, type, pr_buf_slice(&packet));
-        if (status != ARES_SUCCESS && status != ARES_ENODATA && !(type == POLICY_SOA && status == ARES_EBADRESP)) {
-            rc = PR_EUNAVAIL;
-            why = ares_strerror(status);
-        }
-    }
-    if (rc != 0 && rc != PR_ENOTFOUND) {
+        status = cli_dns_ask(b->servers, types[type], name, PR_MIN(b->deadline_ms - now, (uint64_t)QUESTION_MS), take, e, &why);
+    if (status == PR_DNS_TEMP) {
         e->answer.status = POLICY_FAILED;
         e->answer.why = why;
-    } else if (no_name) {
+    } else if (status == PR_DNS_NXDOMAIN) {
         e->answer.status = POLICY_NO_NAME;
     }
-    pr_buf_fini(&packet);
 }
 
 const struct policy_answer *cli_dns_book_ask(void *book, enum policy_type type, struct pr_slice name)

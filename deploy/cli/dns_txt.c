@@ -1,202 +1,126 @@
 #include "deploy/cli/dns_txt.h"
 
-#include <ares.h>
-#include <ares_nameser.h>
 #include <arpa/inet.h>
-#include <netdb.h>
-#include <poll.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/cli.h"
 
-enum { TRY_MS = 3000, TRIES = 3, SOCKETS_MAX = 8 };
+enum { TRY_MS = 3000 };
 
-struct answer {
+struct asking {
+    cli_dns_take_fn take;
+    void *data;
     bool done;
-    int rc;
+    enum pr_dns_status status;
     const char *why;
-    struct pr_buf *out;
-    bool v6, no_name;
-    int (*take)(struct answer *a, const unsigned char *packet, int len); /* returns a status of c-ares */
 };
 
-static void take_records(struct answer *a, const struct ares_txt_ext *list)
+static void on_answer(void *data, uint64_t id, const struct pr_dns_answer *answer)
 {
-    size_t records = 0;
-    for (const struct ares_txt_ext *t = list; t != NULL; t = t->next) {
-        records += t->record_start != 0;
-        if (records == 1 && a->out->len + t->length <= DNS_TXT_MAX)
-            pr_buf_append(a->out, t->txt, t->length);
-    }
-    a->rc = records == 1 ? 0 : records == 0 ? PR_ENOTFOUND : PR_ECONFLICT;
-    a->why = records == 1 ? "" : records == 0 ? "no TXT record" : "several TXT records";
-}
-
-static int take_txt(struct answer *a, const unsigned char *packet, int len)
-{
-    struct ares_txt_ext *list = NULL;
-    int status = ares_parse_txt_reply_ext(packet, len, &list);
-    if (status == ARES_SUCCESS)
-        take_records(a, list);
-    if (list != NULL)
-        ares_free_data(list);
-    return status;
-}
-
-static int take_name(struct answer *a, const unsigned char *packet, int len)
-{
-    struct hostent *host = NULL;
-    int status = ares_parse_ptr_reply(packet, len, NULL, 0, AF_INET, &host);
-    if (status != ARES_SUCCESS)
-        return status;
-    pr_buf_str(a->out, host->h_name);
-    a->rc = 0;
-    a->why = "";
-    ares_free_hostent(host);
-    return status;
-}
-
-static int take_addresses(struct answer *a, const unsigned char *packet, int len)
-{
-    struct hostent *host = NULL;
-    char text[INET6_ADDRSTRLEN];
-    int status = a->v6 ? ares_parse_aaaa_reply(packet, len, &host, NULL, NULL) : ares_parse_a_reply(packet, len, &host, NULL, NULL);
-    if (status != ARES_SUCCESS)
-        return status;
-    for (char **p = host->h_addr_list; *p != NULL; p++)
-        if (inet_ntop(host->h_addrtype, *p, text, sizeof text) != NULL)
-            pr_buf_printf(a->out, "%s%s", p == host->h_addr_list ? "" : " ", text);
-    a->rc = 0;
-    a->why = "";
-    ares_free_hostent(host);
-    return status;
-}
-
-static int take_packet(struct answer *a, const unsigned char *packet, int len)
-{
-    pr_buf_append(a->out, packet, (size_t)len);
-    a->rc = 0;
-    a->why = "";
-    return ARES_SUCCESS;
-}
-
-static void on_answer(void *data, int status, int timeouts, unsigned char *packet, int len)
-{
-    struct answer *a = data;
-    (void)timeouts;
-    if (status == ARES_EDESTRUCTION)
-        return;
+    struct asking *a = data;
+    (void)id;
     a->done = true;
-    if (status == ARES_SUCCESS)
-        status = a->take(a, packet, len);
-    if (status == ARES_SUCCESS)
-        return;
-    if (status == ARES_ENOTFOUND || status == ARES_ENODATA) {
-        a->rc = PR_ENOTFOUND;
-        a->no_name = status == ARES_ENOTFOUND;
-        a->why = status == ARES_ENOTFOUND ? "no such name" : "no such record";
-    } else {
-        a->rc = status == ARES_ETIMEOUT ? PR_ETIMEOUT : PR_EUNAVAIL;
-        a->why = ares_strerror(status);
-    }
+    a->status = answer->status;
+    a->why = answer->status == PR_DNS_TEMP       ? answer->error
+             : answer->status == PR_DNS_NXDOMAIN ? "no such name"
+             : answer->status == PR_DNS_NODATA   ? "no such record"
+                                                 : "";
+    if (answer->status == PR_DNS_OK)
+        a->take(a->data, answer);
 }
 
-static void wait_once(ares_channel channel, uint64_t left_ms)
+static void on_late(uv_timer_t *t)
 {
-    ares_socket_t sockets[SOCKETS_MAX];
-    struct pollfd fds[SOCKETS_MAX];
-    struct timeval max = {(time_t)(left_ms / 1000), (suseconds_t)(left_ms % 1000 * 1000)}, tv;
-    int bits = ares_getsock(channel, sockets, SOCKETS_MAX);
-    nfds_t n = 0;
-    for (unsigned i = 0; i < SOCKETS_MAX; i++) {
-        short events =
-            (short)((ARES_GETSOCK_READABLE(bits, i) ? POLLIN : 0) | (ARES_GETSOCK_WRITABLE(bits, i) ? POLLOUT : 0));
-        if (events != 0)
-            fds[n++] = (struct pollfd){.fd = sockets[i], .events = events};
-    }
-    const struct timeval *wait = ares_timeout(channel, &max, &tv);
-    (void)poll(fds, n, (int)(wait->tv_sec * 1000 + wait->tv_usec / 1000 + 1));
-    for (nfds_t i = 0; i < n; i++) {
-        bool in = (fds[i].revents & ~POLLOUT) != 0, out = (fds[i].revents & POLLOUT) != 0;
-        if (in || out)
-            ares_process_fd(channel, in ? fds[i].fd : ARES_SOCKET_BAD, out ? fds[i].fd : ARES_SOCKET_BAD);
-    }
-    ares_process_fd(channel, ARES_SOCKET_BAD, ARES_SOCKET_BAD); /* lets c-ares handle time-outs */
+    ((struct asking *)t->data)->done = true;
+    uv_stop(t->loop);
 }
 
-static int ask(const char *servers, const char *name, int type, uint64_t timeout_ms, struct answer *a, const char **reterr_text)
+enum pr_dns_status cli_dns_ask(const char *servers, enum pr_dns_type type, const char *name, uint64_t timeout_ms, cli_dns_take_fn take,
+                               void *data, const char **reterr_text)
 {
-    struct ares_options o = {.timeout = TRY_MS, .tries = TRIES};
-    uint64_t deadline = cli_now_ms() + timeout_ms;
-    ares_channel channel;
-    a->rc = PR_ETIMEOUT;
-    a->why = "no answer in time";
+    struct pr_resolver_options o = {.servers = &servers, .n_servers = servers != NULL, .timeout_ms = TRY_MS, .cache_entries = 1};
+    struct asking a = {take, data, .status = PR_DNS_TEMP, .why = "no answer in time"};
+    struct pr_slice asked = pr_slice_str(name);
+    struct pr_resolver *r;
+    char *text = NULL;
+    uv_loop_t loop;
+    uv_timer_t late = {0};
     *reterr_text = "the resolver cannot be set up";
-    if (ares_library_init(ARES_LIB_INIT_ALL) != ARES_SUCCESS)
-        return PR_EUNAVAIL;
-    if (ares_init_options(&channel, &o, ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES) != ARES_SUCCESS) {
-        ares_library_cleanup();
-        return PR_EUNAVAIL;
+    if (uv_loop_init(&loop) != 0)
+        return PR_DNS_TEMP;
+    if (pr_resolver_new(&loop, &o, &r, &text) == 0) {
+        (void)uv_timer_init(&loop, &late);
+        late.data = &a;
+        (void)uv_timer_start(&late, on_late, timeout_ms, 0);
+        asked.len -= asked.len > 0 && name[asked.len - 1] == '.';
+        (void)pr_resolver_records(r, type, asked, on_answer, &a);
+        while (!a.done)
+            (void)uv_run(&loop, UV_RUN_ONCE);
+        uv_close((uv_handle_t *)&late, NULL);
+        pr_resolver_close(r, NULL, NULL);
+        (void)uv_run(&loop, UV_RUN_DEFAULT);
+        *reterr_text = a.why;
+    } else if (servers != NULL) {
+        *reterr_text = "not the address of a name server";
     }
-    if (servers == NULL || ares_set_servers_ports_csv(channel, servers) == ARES_SUCCESS)
-        ares_query(channel, name, C_IN, type, on_answer, a);
-    else
-        *a = (struct answer){.done = true, .rc = PR_EUNAVAIL, .why = "not the address of a name server"};
-    for (uint64_t now; !a->done && (now = cli_now_ms()) < deadline;)
-        wait_once(channel, deadline - now);
-    ares_destroy(channel);
-    ares_library_cleanup();
-    *reterr_text = a->why;
-    return a->rc;
+    pr_free(text);
+    (void)uv_loop_close(&loop);
+    return a.status;
+}
+
+static int code_of(enum pr_dns_status status) { return status == PR_DNS_OK ? 0 : status == PR_DNS_TEMP ? PR_EUNAVAIL : PR_ENOTFOUND; }
+
+struct texts {
+    struct pr_buf *out;
+    size_t n;
+};
+
+static void take_text(void *data, const struct pr_dns_answer *answer)
+{
+    struct texts *t = data;
+    t->n = answer->n;
+    pr_buf_add(t->out, answer->texts[0]);
 }
 
 int cli_dns_txt(const char *servers, const char *name, uint64_t timeout_ms, struct pr_buf *out,
                 const char **reterr_text)
 {
-    struct answer a = {.out = out, .take = take_txt};
-    return ask(servers, name, T_TXT, timeout_ms, &a, reterr_text);
+    struct texts t = {out, 0};
+    int rc = code_of(cli_dns_ask(servers, PR_DNS_TXT, name, timeout_ms, take_text, &t, reterr_text));
+    if (t.n > 1)
+        *reterr_text = "several TXT records";
+    return t.n > 1 ? PR_ECONFLICT : rc;
 }
 
-/* 1.2.0.192.in-addr.arpa; nibbles and ip6.arpa (RFC 1035 3.5, RFC 3596 2.5). */
-static bool reverse(const char *address, struct pr_buf *out)
-{
-    unsigned char b[16];
-    if (inet_pton(AF_INET, address, b) == 1) {
-        pr_buf_printf(out, "%u.%u.%u.%u.in-addr.arpa", b[3], b[2], b[1], b[0]);
-        return true;
-    }
-    if (inet_pton(AF_INET6, address, b) != 1)
-        return false;
-    for (size_t i = sizeof b; i-- > 0;)
-        pr_buf_printf(out, "%x.%x.", b[i] & 15U, (unsigned)b[i] >> 4);
-    pr_buf_str(out, "ip6.arpa");
-    return true;
-}
+static void take_name(void *out, const struct pr_dns_answer *answer) { pr_buf_str(out, answer->mx[0].host); }
 
 int cli_dns_name_of(const char *servers, const char *address, uint64_t timeout_ms, struct pr_buf *out,
                     const char **reterr_text)
 {
-    struct answer a = {.out = out, .take = take_name};
+    struct in6_addr a = {.s6_addr = {[10] = 0xff, [11] = 0xff}};
     struct pr_buf name = {0};
     *reterr_text = "no address";
-    int rc = reverse(address, &name) ? ask(servers, pr_buf_cstr(&name), T_PTR, timeout_ms, &a, reterr_text) : PR_EPARSE;
+    if (inet_pton(AF_INET, address, &a.s6_addr[12]) != 1 && inet_pton(AF_INET6, address, &a) != 1)
+        return PR_EPARSE;
+    pr_dns_reverse(&a, IN6_IS_ADDR_V4MAPPED(&a) ? PR_SLICE_LIT("in-addr.arpa") : PR_SLICE_LIT("ip6.arpa"), &name);
+    int rc = code_of(cli_dns_ask(servers, PR_DNS_PTR, pr_buf_cstr(&name), timeout_ms, take_name, out, reterr_text));
     pr_buf_fini(&name);
     return rc;
+}
+
+static void take_addresses(void *out, const struct pr_dns_answer *answer)
+{
+    char text[INET6_ADDRSTRLEN];
+    for (size_t i = 0; i < answer->n; i++) {
+        const struct in6_addr *a = &answer->addrs[i];
+        bool four = IN6_IS_ADDR_V4MAPPED(a);
+        if (inet_ntop(four ? AF_INET : AF_INET6, &a->s6_addr[four ? 12 : 0], text, sizeof text) != NULL)
+            pr_buf_printf(out, "%s%s", i == 0 ? "" : " ", text);
+    }
 }
 
 int cli_dns_addresses_of(const char *servers, const char *name, const char *like, uint64_t timeout_ms,
                          struct pr_buf *out, const char **reterr_text)
 {
-    struct answer a = {.out = out, .take = take_addresses, .v6 = strchr(like, ':') != NULL};
-    return ask(servers, name, a.v6 ? T_AAAA : T_A, timeout_ms, &a, reterr_text);
-}
-
-int cli_dns_packet(const char *servers, const char *name, int type, uint64_t timeout_ms, struct pr_buf *out, bool *ret_no_name,
-                   const char **reterr_text)
-{
-    struct answer a = {.out = out, .take = take_packet};
-    int rc = ask(servers, name, type, timeout_ms, &a, reterr_text);
-    *ret_no_name = a.no_name;
-    return rc;
+    return code_of(cli_dns_ask(servers, strchr(like, ':') != NULL ? PR_DNS_AAAA : PR_DNS_A, name, timeout_ms, take_addresses, out, reterr_text));
 }

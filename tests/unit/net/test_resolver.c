@@ -1,5 +1,7 @@
 /* The resolver against a DNS server in the same loop: cache, merging, both families, failures, cancel and close. */
+#include <ares.h>
 #include <arpa/inet.h>
+#include <dlfcn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -734,6 +736,56 @@ static void test_other_servers(void **state)
     (void)unlink(path);
 }
 
+/* Takes the place of the library's function, and refuses what c-ares 1.34 refuses: it gives up slow names early, and sends no odd ones. */
+void ares_query(ares_channel channel, const char *name, int class_, int type, ares_callback fn, void *data)
+{
+    void (*real)(ares_channel, const char *, int, int, ares_callback, void *);
+    void *symbol = dlsym(RTLD_NEXT, "ares_query");
+    memcpy(&real, &symbol, sizeof real);
+    if (strpbrk(name, "+=") != NULL || strncmp(name, "slow.", 5) == 0)
+        fn(data, name[0] == 's' ? ARES_ETIMEOUT : ARES_EBADNAME, 0, NULL, 0);
+    else
+        real(channel, name, class_, type, fn, data);
+}
+
+static struct got ask_text(struct fixture *f, const char *name)
+{
+    struct got g = {0};
+    (void)pr_resolver_records(f->r, PR_DNS_TXT, pr_slice_str(name), on_answer, &g);
+    RUN_UNTIL(&f->loop, g.n_calls > 0);
+    return g;
+}
+
+static void test_what_the_library_gives_up_is_asked_directly(void **state)
+{
+    struct fixture f;
+    struct got g = {0};
+    (void)state;
+    start(&f, (struct pr_resolver_options){.timeout_ms = 100, .tries = 9});
+    assert_int_equal(ask_text(&f, "bounce+17=a._spf.example").a.status, PR_DNS_OK);
+    assert_string_equal(f.names[0], "bounce+17=a._spf.example");
+    f.flags = 0x8183;
+    assert_int_equal(ask_text(&f, "no+such.example").a.status, PR_DNS_NXDOMAIN);
+    f.flags = 0x8182;
+    assert_string_equal(ask_text(&f, "fails+.example").error, "server failed (SERVFAIL)");
+    f.flags = 0;
+    f.silent = true;
+    f.asked = 0;
+    (void)pr_resolver_mx(f.r, PR_SLICE_LIT("slow.example"), on_answer, &g);
+    RUN_UNTIL(&f.loop, f.asked >= 2);
+    assert_int_equal(g.n_calls, 0);
+    f.silent = false;
+    RUN_UNTIL(&f.loop, g.n_calls > 0);
+    assert_string_equal(g.hosts[0], "mx1.example");
+    (void)pr_resolver_mx(f.r, PR_SLICE_LIT("slow.open.example"), on_answer, &g); /* still on its way at the end */
+    end(&f);
+    assert_int_equal(g.n_calls, 1);
+    start(&f, (struct pr_resolver_options){.timeout_ms = 20, .tries = 2});
+    f.silent = true;
+    assert_int_equal(ask_text(&f, "a+b.example").a.status, PR_DNS_TEMP);
+    end(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -755,6 +807,7 @@ int main(void)
         cmocka_unit_test(test_names_that_are_never_there),
         cmocka_unit_test(test_server_restarts),
         cmocka_unit_test(test_other_servers),
+        cmocka_unit_test(test_what_the_library_gives_up_is_asked_directly),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,230 @@
+/* resolver_direct.c - asks the name servers by UDP without c-ares, where its newer versions (1.34 in Debian 13) give
+ * up:
+ *
+ * - They neither send nor return a name with other characters than a host's, such as the + and = that SPF macros
+ * produce.
+ * - They derive their time-outs from a server's earlier answers, and no option prevents that. After quick answers from
+ * its cache, a server has less than two seconds for a name that it must look up.
+ *
+ * A question goes to all servers at once, and again after pauses that double. The sockets are open only while there are
+ * questions. */
+#include "common/base/alloc.h"
+#include "common/net/clock.h"
+#include "common/net/resolver_internal.h"
+
+enum { HEADER_BYTES = 12, OPT_BYTES = 11, SERVERS_MAX = 8, DNS_PORT = 53, TICK_MS = 50 };
+
+struct exchange {
+    struct pr_list link;
+    struct question *question;
+    struct pr_buf packet;
+    uint16_t id;
+    uint64_t next_ms, pause_ms, deadline_ms;
+    unsigned failed; /* a bit for each server that has answered with an error */
+};
+
+struct resolver_direct {
+    struct pr_resolver *resolver;
+    uv_udp_t sockets[2]; /* IPv4, IPv6 */
+    uv_timer_t tick;
+    unsigned handles;
+    struct pr_list exchanges;
+    struct pr_map ids;
+    char datagram[4096];
+};
+
+union address {
+    struct sockaddr any;
+    struct sockaddr_in four;
+    struct sockaddr_in6 six;
+};
+
+static size_t list_servers(const struct pr_resolver *r, union address ret[SERVERS_MAX])
+{
+    struct ares_addr_port_node *list = NULL;
+    size_t n = 0;
+    if (ares_get_servers_ports(r->channel, &list) != ARES_SUCCESS)
+        return 0;
+    for (const struct ares_addr_port_node *s = list; s != NULL && n < SERVERS_MAX; s = s->next, n++) {
+        uint16_t port = htons(s->udp_port != 0 ? (uint16_t)s->udp_port : r->o.port != 0 ? r->o.port : DNS_PORT);
+        if (s->family == AF_INET) {
+            ret[n].four = (struct sockaddr_in){.sin_family = AF_INET, .sin_port = port, .sin_addr = s->addr.addr4};
+        } else {
+            ret[n].six = (struct sockaddr_in6){.sin6_family = AF_INET6, .sin6_port = port};
+            memcpy(&ret[n].six.sin6_addr, &s->addr.addr6, sizeof(struct in6_addr));
+        }
+    }
+    ares_free_data(list);
+    return n;
+}
+
+static bool is_same(const union address *a, const union address *b)
+{
+    if (a->any.sa_family != b->any.sa_family)
+        return false;
+    if (a->any.sa_family == AF_INET)
+        return a->four.sin_port == b->four.sin_port && a->four.sin_addr.s_addr == b->four.sin_addr.s_addr;
+    return a->six.sin6_port == b->six.sin6_port && IN6_ARE_ADDR_EQUAL(&a->six.sin6_addr, &b->six.sin6_addr);
+}
+
+/* RFC 1035 4.1, with the OPT record of RFC 6891 6.1.2. */
+static void write_packet(struct exchange *x)
+{
+    enum { RECURSION_DESIRED = 0x0100, AUTHENTIC_DATA = 0x0020, CLASS_IN = 1, TYPE_OPT = 41 };
+    const struct question *q = x->question;
+    const uint16_t header[] = {x->id, (uint16_t)(RECURSION_DESIRED | (q->trusting ? AUTHENTIC_DATA : 0)), 1, 0, 0, 1};
+    const uint16_t opt[] = {TYPE_OPT, EDNS_BYTES, 0, 0, 0};
+    for (size_t i = 0; i < PR_ARRAY_LEN(header); i++)
+        pr_buf_be16(&x->packet, header[i]);
+    for (struct pr_slice rest = pr_slice(q->key + 1, q->key_len - 1); rest.len > 0;) {
+        struct pr_slice label = pr_slice_cut(rest, '.', &rest);
+        pr_buf_char(&x->packet, (char)label.len);
+        pr_buf_add(&x->packet, label);
+    }
+    pr_buf_char(&x->packet, 0);
+    pr_buf_be16(&x->packet, (uint16_t)q->type);
+    pr_buf_be16(&x->packet, CLASS_IN);
+    pr_buf_char(&x->packet, 0);
+    for (size_t i = 0; i < PR_ARRAY_LEN(opt); i++)
+        pr_buf_be16(&x->packet, opt[i]);
+}
+
+static void send_packet(struct resolver_direct *d, struct exchange *x, uint64_t now_ms)
+{
+    union address servers[SERVERS_MAX];
+    uv_buf_t bytes = uv_buf_init(x->packet.ptr, (unsigned)x->packet.len);
+    for (size_t i = 0, n = list_servers(d->resolver, servers); i < n; i++)
+        if ((x->failed >> i & 1) == 0)
+            (void)uv_udp_try_send(&d->sockets[servers[i].any.sa_family == AF_INET6], &bytes, 1, &servers[i].any);
+    x->next_ms = now_ms + x->pause_ms;
+    x->pause_ms *= 2;
+}
+
+static void finish(struct resolver_direct *d, struct exchange *x, struct pr_slice reply)
+{
+    struct question *q = x->question;
+    (void)pr_map_del(&d->ids, x->id);
+    pr_list_remove(&x->link);
+    pr_buf_fini(&x->packet);
+    pr_free(x);
+    pr_resolver_direct_done(q, reply);
+}
+
+static bool answers(const struct exchange *x, struct pr_slice reply)
+{
+    struct pr_slice asked = pr_slice(x->packet.ptr + HEADER_BYTES, x->packet.len - HEADER_BYTES - OPT_BYTES);
+    return (reply.ptr[2] & 0x80) != 0 && pr_slice_istarts(pr_slice_from(reply, HEADER_BYTES), asked);
+}
+
+static void on_alloc(uv_handle_t *h, size_t wanted, uv_buf_t *ret)
+{
+    struct resolver_direct *d = h->data;
+    (void)wanted;
+    *ret = uv_buf_init(d->datagram, sizeof d->datagram);
+}
+
+static void on_datagram(uv_udp_t *h, ssize_t len, const uv_buf_t *buf, const struct sockaddr *from, unsigned flags)
+{
+    enum { NOERROR = 0, NXDOMAIN = 3 };
+    struct resolver_direct *d = h->data;
+    union address servers[SERVERS_MAX];
+    if (len < HEADER_BYTES || from == NULL || (flags & UV_UDP_PARTIAL) != 0)
+        return;
+    const unsigned char *header = (const unsigned char *)buf->base;
+    struct pr_slice reply = pr_slice(buf->base, (size_t)len);
+    struct exchange *x = pr_map_get(&d->ids, (uint64_t)header[0] << 8 | header[1]);
+    if (x == NULL || !answers(x, reply))
+        return;
+    size_t i = 0, n = list_servers(d->resolver, servers);
+    while (i < n && !is_same(&servers[i], (const union address *)(const void *)from))
+        i++;
+    if (i == n)
+        return;
+    unsigned rcode = header[3] & 15U;
+    x->failed |= 1U << i;
+    if (rcode == NOERROR || rcode == NXDOMAIN || x->failed == (1U << n) - 1)
+        finish(d, x, reply);
+}
+
+static void on_tick(uv_timer_t *t)
+{
+    struct resolver_direct *d = t->data;
+    uint64_t now_ms = pr_clock_now().mono.ms;
+    struct pr_list *it, *tmp;
+    pr_list_foreach (it, tmp, &d->exchanges) {
+        struct exchange *x = pr_list_entry(it, struct exchange, link);
+        if (now_ms >= x->deadline_ms)
+            finish(d, x, pr_slice(NULL, 0));
+        else if (now_ms >= x->next_ms)
+            send_packet(d, x, now_ms);
+    }
+    if (pr_list_empty(&d->exchanges))
+        pr_resolver_direct_close(d->resolver);
+}
+
+static struct resolver_direct *direct_new(struct pr_resolver *r)
+{
+    struct resolver_direct *d = pr_new(struct resolver_direct);
+    const union address anywhere[] = {{.four = {.sin_family = AF_INET}}, {.six = {.sin6_family = AF_INET6}}};
+    d->resolver = r;
+    pr_list_init(&d->exchanges);
+    pr_map_init(&d->ids, pr_random_seed());
+    for (size_t i = 0; i < PR_ARRAY_LEN(d->sockets); i++) {
+        (void)uv_udp_init(r->loop, &d->sockets[i]);
+        d->sockets[i].data = d;
+        if (uv_udp_bind(&d->sockets[i], &anywhere[i].any, 0) == 0) /* otherwise its questions time out */
+            (void)uv_udp_recv_start(&d->sockets[i], on_alloc, on_datagram);
+    }
+    (void)uv_timer_init(r->loop, &d->tick);
+    d->tick.data = d;
+    (void)uv_timer_start(&d->tick, on_tick, TICK_MS, TICK_MS);
+    d->handles = PR_ARRAY_LEN(d->sockets) + 1;
+    r->handles++;
+    return d;
+}
+
+bool pr_resolver_direct_ask(struct question *q)
+{
+    struct pr_resolver *r = q->resolver;
+    uint64_t now_ms = pr_clock_now().mono.ms, pause_ms = r->o.timeout_ms == 0 ? TIMEOUT_DEFAULT_MS : r->o.timeout_ms;
+    unsigned tries = r->o.tries == 0 ? TRIES_DEFAULT : PR_MIN(r->o.tries, 10U);
+    uint64_t deadline_ms = q->sent_ms + (pause_ms << tries) - pause_ms;
+    if (now_ms + pause_ms / 2 >= deadline_ms)
+        return false;
+    struct resolver_direct *d = r->direct = r->direct != NULL ? r->direct : direct_new(r);
+    struct exchange *x = pr_new(struct exchange);
+    *x = (struct exchange){.question = q, .pause_ms = pause_ms, .deadline_ms = deadline_ms};
+    do
+        pr_random_bytes(&x->id, sizeof x->id);
+    while (pr_map_get(&d->ids, x->id) != NULL);
+    (void)pr_map_put(&d->ids, x->id, x);
+    pr_list_init(&x->link);
+    pr_list_push_back(&d->exchanges, &x->link);
+    write_packet(x);
+    send_packet(d, x, now_ms);
+    return true;
+}
+
+static void on_closed(uv_handle_t *h)
+{
+    struct resolver_direct *d = h->data;
+    struct pr_resolver *r = d->resolver;
+    if (--d->handles > 0)
+        return;
+    pr_free(d);
+    pr_resolver_handle_closed(r);
+}
+
+void pr_resolver_direct_close(struct pr_resolver *r)
+{
+    struct resolver_direct *d = r->direct;
+    if (d == NULL)
+        return;
+    r->direct = NULL;
+    for (struct pr_list *it; (it = pr_list_first(&d->exchanges)) != NULL;)
+        finish(d, pr_list_entry(it, struct exchange, link), pr_slice(NULL, 0));
+    pr_map_fini(&d->ids);
+    for (size_t i = 0; i < PR_ARRAY_LEN(d->sockets); i++)
+        uv_close((uv_handle_t *)&d->sockets[i], on_closed);
+    uv_close((uv_handle_t *)&d->tick, on_closed);
+}
