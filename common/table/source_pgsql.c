@@ -206,8 +206,8 @@ static uint64_t unfit_value(const char *code, const char *context)
         return 0;
     if (memchr(context, ':', (size_t)(at - context)) != NULL) /* "portal with parameters: $1 = ...": an error of the query itself */
         return 0;
-    unsigned long n = strtoul(at + 1, NULL, 10);
-    return n >= 1 && n <= SQL_VALUES_MAX ? (uint64_t)1 << (n - 1) : 0;
+    uint64_t n;
+    return pr_parse_u64(pr_slice(at + 1, strspn(at + 1, "0123456789")), SQL_VALUES_MAX, &n) == 0 && n > 0 ? (uint64_t)1 << (n - 1) : 0;
 }
 
 static enum outcome judge(const struct functions *lib, const PGresult *r, uint64_t *nulls, struct pr_buf *why)
