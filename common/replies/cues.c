@@ -79,7 +79,7 @@ static const char *const *const phrases[CUE_NR] = {
         "trop gros", "demasiado grande", "troppo grande", "too heavy", "oversize", "te groot", "muito grande", "za duz", "for stor",
         "слишком больш", "大きすぎ", "过大", "太大"),
     [CUE_LATER] = PHRASES("not found try again", "temporar", "try again later", "try later", "for now", "currently",
-        "vorubergehend", "временно", "一時的", "暂时"),
+        "vorubergehend", "временно", "一時的", "暂时", "in progress"),
     [CUE_MAYBE] = PHRASES("may not", "might ", "possibly", "perhaps", "moglicherweise", "可能", "probably", "may be ", "may have",
         "might be", "il se peut", "peut etre", "quiza", "puede que", "возможно"),
     [CUE_BY_OPERATOR] = PHRASES("returned by the postmaster"),
@@ -114,7 +114,7 @@ static const char *const *const phrases[CUE_NR] = {
         "message limit", "send limit", "receiving limit", "hourly quota", "daily quota", "too many requests", "troppi ", "troppe ",
         "te veel", "слишком много", "频率", "rate that", "outbound quota", "outgoing quota", "submission rate", "message rate",
         "mail rate", "delivery rate", "too many deliveries", "too many transactions", "session limit", "hourly", "burst", "slower",
-        "numerous attempts"),
+        "numerous attempts", "unusual sending", "unusual activity", "sending activity"),
     [CUE_SIZE] = PHRASES("message size", "size limit", "size exceed", "maximum size", "max size", "maximum allowed size",
         "message length", "exceeds the size", "maximum message", "max message size", "maximum incoming", "maximum permitted size",
         "size of the message", "size of your message", "size restriction", "size of message", "exceeds the maximum length",
@@ -133,7 +133,7 @@ static const char *const *const phrases[CUE_NR] = {
         "sends spam", "sending spam", "spammer", "spam abuse", "abuse detected", "harvest", "dictionary attack", "namespace mining",
         "bounce attack", "dynamic pool", "dynamically assigned", "permanently deferred", "before greeting", "pregreet",
         "early talker", "tarpit", "snowshoe", "botnet", "zombie", "nameserver query", "unresolvable relay", "unresolvable client",
-        "unresolvable host", "no valid recipients from", "regulariser"),
+        "unresolvable host", "no valid recipients from", "regulariser", "bad hosts", "bad senders", "listed on"),
     [CUE_SPAM] = PHRASES("spam", "phishing", "message filtered", "junk", "unsolicited", "ube ", "uce ", "bulk mail", "bulk email",
         "supamu", "спам", "垃圾", "antispam", "dspam", "mcspam", "mass mail", "suspicious", "scam", "fraud", "courrier indesirable",
         "posta indesiderata", "correo no deseado", "unerwunscht", "迷惑メール", "스팸", "gtube", "spm "),
@@ -144,7 +144,7 @@ static const char *const *const phrases[CUE_NR] = {
         "sender verif", "verify sender", "verify the sender", "sender address rejected", "sender rejected", "sender refused",
         "sender denied", "sender callout", "domain of sender", "address is not verified", "from domain", "valid from",
         "senders domain", "sender domain", "invalid return path", "sender callback", "sender address verif", "badmailfrom",
-        "backscatter", "batv", "bogus mail from"),
+        "backscatter", "batv", "bogus mail from", "to send as"),
     [CUE_TLS] = PHRASES("tls", "starttls", "ssl", "certificate", "handshake", "encryption", "requiretls", "mta sts", "dane ",
         "tlsa", "unencrypted", "encrypted connection", "secure connection", "cipher"),
     [CUE_LOOP] = PHRASES("loop", "too many hops", "hop count", "too many received", "no route to domain", "unable to route",
@@ -181,7 +181,7 @@ static const char *const *const phrases[CUE_NR] = {
         "rejected by this user", "refused by recipient", "refused by the recipient", "transport rule", "mail flow rule", "sieve",
         "politique", "politica", "beleid", "политик", "by administrator", "by the administrator", "by an administrator", "by admin",
         "by the operator", "by operator", "group member", "arent permitted", "isnt permitted", "isnt allowed", "arent allowed",
-        "or access"),
+        "or access", "opted out", "unsubscribed", "does not want", "doesnt want", "refuses to"),
     [CUE_NETWORK] = PHRASES("timed out", "timeout", "time out", "connection refused", "connection died", "no route to host",
         "unreachable", "not reachable", "establish an smtp connection", "did not accept our requests to connect",
         "name service error", "dns error", "dns failure", "dns lookup", "lookup failure", "servfail", "network error",
@@ -205,7 +205,8 @@ static const char *const *const phrases[CUE_NR] = {
     [CUE_CONTENT] = PHRASES("content", "attachment", "anhang", "file type", "header", "mime ", "subject", "8 bit", "8bit",
         "encoding", "malformed message", "executable", "file name", "filename", "file extension", "banned file", "macro", "keyword",
         "profan", "offensive", "piece jointe", "allegat", "adjunto", "anexo", "bijlage", "inhalt", "contenu", "contenido",
-        "conteudo", "вложени", "添付", "附件", "内容", "exe ", "zip ", "docm ", "archive ", "body ", "phrase", "word "),
+        "conteudo", "вложени", "添付", "附件", "内容", "exe ", "zip ", "docm ", "archive ", "body ", "phrase", "word ", "charset",
+        "character set"),
     [CUE_UNAVAILABLE] = PHRASES("mailbox unavailable", "mailbox is unavailable", "mailbox not available", "recipient rejected",
         "recipient unavailable", "undeliverable address", "no longer accepts mail", "not accepting mail for",
         "no longer accepting mail", "no longer receives"),
@@ -214,7 +215,8 @@ static const char *const *const phrases[CUE_NR] = {
     [CUE_NOT_STORED] = PHRASES("couldnt create", "could not create", "cannot create", "cant create", "unable to create",
         "error while writing", "error writing", "lock failure", "unable to lock", "no such file", "cannot update mailbox",
         "cannot append", "cannot write", "cant write", "unable to write", "failed to write", "failed to save", "failed to store",
-        "cannot open file", "cant open file", "unable to open file", "command not found", "maildir permission denied"),
+        "cannot open file", "cant open file", "unable to open file", "command not found", "maildir permission denied",
+        "another process", "lock file", "lockfile"),
     [CUE_USING] = PHRASES("blocked using", "rejected using"),
     [CUE_STOCK] = PHRASES("has too many mess", "has too many mail", "has too much mail", "holds too many", "contains too many",
         "hat zuviele", "hat zu viele"),
@@ -254,7 +256,8 @@ static const char *const *const phrases[CUE_NR] = {
         "sender ip", "source ip", "client ip", "connecting ip", "originating ip", "ip based", "ip range"),
     [CUE_HELO] = PHRASES("helo ", "ehlo "),
     [CUE_TURNED_AWAY] = PHRASES("no access", "not accepting connections", "service refus", "not welcome", "no smtp service",
-        "closing transmission channel", "requires confirmation", "confirm this mail server", "refused see", "to submit messages"),
+        "closing transmission channel", "requires confirmation", "confirm this mail server", "refused see", "to submit messages",
+        "not wanted"),
     [CUE_CONTAINS] = PHRASES("contain", "in the message", "in your message", "in message", "enthalt", "contient"),
     [CUE_HELD] = PHRASES("quarantin", "quarantan", "quarantaine", "cuarentena", "content filter", "mail filter", "message filter",
         "held for", "moderat", "карантин"),
@@ -276,11 +279,13 @@ static const char *const *const phrases[CUE_NR] = {
     [CUE_ABSENT] = PHRASES("not exist", "doesnt exist", "nexiste", "existiert nicht", "no existe", "non esiste", "nao existe",
         "bestaat niet"),
     [CUE_OWN_QUOTA] = PHRASES("submission quota", "send quota", "sender quota", "senders quota", "sending quota"),
+    [CUE_FORWARD] = PHRASES("forwarding target", "forwarding address", "forward address", "forwarding destination", "forwarded to",
+        "list member", "members of"),
     [CUE_AT_HELO] = PHRASES("in reply to helo", "in reply to ehlo", "in reply to the connection", "after initial connection"),
     [CUE_AT_MAIL] = PHRASES("in reply to mail from"),
 };
 
-enum { WORDS_MAX = 255, LAST_BIT = 63, SLOTS = 1024 };
+enum { WORDS_MAX = 255, LAST_BIT = 63, SLOTS = 1024, TERSE_WORDS = 4 };
 
 /* The text as phrases see it. Words are chained by their first two octets, so most phrases cost one look at `first`. */
 struct words {
@@ -451,7 +456,7 @@ void pr_cues_find(struct pr_slice text, struct pr_cues *ret)
     at[CUE_BARRED] &= ~(at[CUE_NOT] << 1);
     at[CUE_UNKNOWN] &= ~(at[CUE_THING] >> 1);                 /* "unknown error" */
     at[CUE_STORE] &= ~(at[CUE_IN] << 1 | at[CUE_IN] << 2);    /* "could not find it in our database" */
-    if ((at[CUE_MAILBOX] | at[CUE_ADDRESS] | at[CUE_SENDER] | at[CUE_MESSAGE] | at[CUE_CONTENT] | at[CUE_POLICY]) == 0)
+    if (w.n <= TERSE_WORDS && (at[CUE_MAILBOX] | at[CUE_ADDRESS] | at[CUE_SENDER] | at[CUE_MESSAGE] | at[CUE_CONTENT] | at[CUE_POLICY]) == 0)
         at[CUE_NO_SUBJECT] = UINT64_MAX;
 }
 

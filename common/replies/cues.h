@@ -14,7 +14,7 @@ enum pr_cue {
     /* Who or what is spoken of. */
     CUE_MAILBOX, CUE_ADDRESS, CUE_DOMAIN, CUE_SENDER, CUE_CLIENT, CUE_NUMBER /* an IPv4 address */, CUE_LINK, CUE_RELAY, CUE_MESSAGE,
     CUE_SPACE, CUE_OCTETS, CUE_PERIOD, CUE_DURATION, CUE_EXCHANGE, CUE_CONNECTION, CUE_HERE,
-    CUE_OUR_IP, CUE_HELO, CUE_STORE, CUE_DESTINATION, CUE_MISTAKES, CUE_THING /* that can be invalid, and is not an address */,
+    CUE_OUR_IP, CUE_HELO, CUE_STORE, CUE_DESTINATION, CUE_FORWARD, CUE_MISTAKES, CUE_THING /* that can be invalid, and is not an address */,
     /* What is said of it. */
     CUE_UNKNOWN, CUE_CLOSED, CUE_FILLED, CUE_STOCK, CUE_BARRED, CUE_REFUSED, CUE_BIG, CUE_LATER, CUE_MAYBE, CUE_EXCESS,
     CUE_ILL_FAMED, CUE_GIVEN_UP, CUE_POINTS, CUE_BROKEN, CUE_COUNTED, CUE_LIMITED, CUE_CONTAINS, CUE_UNSOUND, CUE_NOT, CUE_IN, CUE_ABSENT,
@@ -25,7 +25,7 @@ enum pr_cue {
     CUE_FAULT, CUE_DNSSEC, CUE_NOBODY_LEFT, CUE_BARE_UNKNOWN, CUE_OWN_QUOTA,
     /* What was refused, as a report tells it. */
     CUE_AT_HELO, CUE_AT_MAIL, CUE_AT_CONTENT,
-    CUE_NO_SUBJECT, /* it has no phrases: neither a mailbox nor the sender nor the message is spoken of */
+    CUE_NO_SUBJECT, /* it has no phrases: the text is a few words, none of them about a mailbox, sender or message */
     CUE_NR,
 };
 

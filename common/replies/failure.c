@@ -93,6 +93,7 @@ static const struct row rows[] = {
     STATUS(BLOCKED, 7, 606, 649),
     STATUS(BLOCKED, 7, 700, 799),
     STATUS(TLS, 7, 321, 325), /* DANE */
+    NEAR(BLOCKED, COUNTED, UNKNOWN, 4), /* of our earlier mail: it says nothing about this address */
     NEAR(RELAY, RELAY, REFUSED, 3),
     SAYS(RELAY, NO_RELAY),
     NEAR(CONTENT, FOR_SPAM, PROOF, 0), /* SPF is only part of the advice */
@@ -102,7 +103,6 @@ static const struct row rows[] = {
     NEAR(FULL, MAILBOX, STOCK, 4),
     NEAR(CONTENT, COUNTED, CONTENT, 3),
     NEAR(TOO_LARGE, RATE, OCTETS, 3),
-    NEAR(BLOCKED, COUNTED, UNKNOWN, 4), /* of our earlier mail: it says nothing about this address */
     BOTH(TOO_LARGE, 3, 4, 4, MESSAGE),
     SAYS(RATE, RATE),
     NEAR(RATE, EXCESS, PERIOD, 7),
@@ -143,6 +143,7 @@ static const struct row rows[] = {
     NEAR(SYSTEM, STORE, BROKEN, 4),
     NEAR(SYSTEM, STORE, UNSOUND, 3),
     SAYS(NETWORK, DNSSEC),
+    NEAR(OTHER, FORWARD, UNKNOWN, 4),
     ALL(BAD_MAILBOX, 1, 1, MAILBOX, UNKNOWN, 2), /* some hosts name the client in every reply */
     NEAR(BLOCKED, CLIENT, REFUSED, 6),
     NEAR(BLOCKED, CLIENT, UNKNOWN, 2),
@@ -157,6 +158,7 @@ static const struct row rows[] = {
     NEAR(ROUTING, EXCHANGE, POINTS, 3),
     NEAR(NETWORK, CONNECTION, CLOSED, 2),
 
+    NEAR(CONTENT, CONTENT, UNKNOWN, 1),
     BOTH(BAD_MAILBOX, 1, 1, 1, MAYBE),
     NEAR(OTHER, MAYBE, UNKNOWN, 4), /* the host only guesses */
     BOTH(BAD_MAILBOX, 1, 1, 1, NO_USER),
@@ -288,8 +290,11 @@ static enum pr_failure by_rule(const struct pr_conf_reply *rule, uint16_t code, 
         if (f == PR_FAILURE_AUTHENTICATION || f == PR_FAILURE_RATE || f == PR_FAILURE_SENDER)
             return f;
         return rule->then == PR_REPLY_SLOW ? PR_FAILURE_RATE : PR_FAILURE_BLOCKED;
-    case PR_ABOUT_SITE:
     case PR_ABOUT_DOMAIN:
+        if (f == PR_FAILURE_BLOCKED)
+            return f;
+        return f == PR_FAILURE_RATE || f == PR_FAILURE_NETWORK ? f : PR_FAILURE_SYSTEM;
+    case PR_ABOUT_SITE:
         return f == PR_FAILURE_RATE || f == PR_FAILURE_NETWORK ? f : PR_FAILURE_SYSTEM;
     case PR_ABOUT_MESSAGE:
         return pr_failure_is_dead_address(f) ? PR_FAILURE_OTHER : f;

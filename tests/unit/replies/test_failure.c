@@ -231,6 +231,10 @@ static void test_class_decides_the_action(void **state)
         {"bounce", "550 Unknown error for this recipient"},
         {"bounce", "550 Domain not found"}, /* whose? */
         {"bounce", "550 The domain in your email address does not exist"},
+        {"bounce", "554 5.7.0 Reject, id=7-01 - BANNED: application/x-msdownload"},
+        {"bounce", "550 5.2.1 This recipient has opted out"},
+        {"bounce", "550 The user's forwarding address does not exist"},
+        {"bounce", "550 Invalid attachment for this mailbox"},
         {"bounce", "554 No valid recipients"},
         {"bounce", "550 Unknown user a@x.example (in reply to end of DATA)"},
         {"suppress", "550 Unknown user a@x.example"},
