@@ -12,6 +12,12 @@ enum { LINE_START, LINE_CR /* CR as first octet of a line */, NAME, TLS_REQUIRED
 
 void pr_mail_header_scan_init(struct pr_mail_header_scan *s) { *s = (struct pr_mail_header_scan){.state = LINE_START}; }
 
+void pr_mail_header_scan_resume(struct pr_mail_header_scan *s)
+{
+    s->junk = s->done = false;
+    s->state = LINE_START;
+}
+
 #define KNOWN(text, bit) {.name = (text), .len = sizeof(text) - 1, .seen = (bit)}
 static const struct {
     const char *name;
@@ -67,6 +73,7 @@ static void start_field(struct pr_mail_header_scan *s)
 {
     s->field_len = 0;
     s->name_len = 0;
+    s->gap = false;
     s->state = NAME;
 }
 
@@ -89,6 +96,17 @@ static void after_cr(struct pr_mail_header_scan *s, char c)
     s->state = c == '\n' ? DONE : REST;
     if (s->state == REST)
         count_field(s, 1);
+}
+
+/* RFC 5322 3.6.8 and 4.5: printable characters, perhaps blanks, a colon. */
+static bool continues_name(struct pr_mail_header_scan *s, char c)
+{
+    enum { NAME_MAX_OCTETS = 998 };
+    bool blank = c == ' ' || c == '\t';
+    s->gap = s->gap || blank;
+    if (c == ':')
+        return s->field_len > 0;
+    return s->field_len < NAME_MAX_OCTETS && (blank || (!s->gap && c > ' ' && c <= '~'));
 }
 
 static void take_name(struct pr_mail_header_scan *s, char c)
@@ -124,6 +142,12 @@ static void take_octet(struct pr_mail_header_scan *s, char c)
         after_cr(s, c);
     else if (s->state == TLS_REQUIRED)
         take_tls_required(s, c);
+    if (s->state == NAME && s->strict && !continues_name(s, c)) {
+        s->header_bytes -= s->field_len;
+        s->junk = s->done = true;
+        s->state = DONE;
+        return;
+    }
     if (s->state == NAME)
         take_name(s, c);
     s->header_bytes++;

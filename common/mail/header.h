@@ -51,10 +51,15 @@ struct pr_mail_header_scan {
     size_t longest_field; /* octets with line ends, for the limit of one header field */
     size_t field_len;     /* of the field being read */
     bool done;            /* header ended */
+    bool strict; /* set after init: a line that is no field ends the header, and header_bytes is where it begins */
+    bool junk;   /* that has happened */
+    bool gap;    /* private: a blank has followed the name */
 };
 
 void pr_mail_header_scan_init(struct pr_mail_header_scan *s);
 void pr_mail_header_scan(struct pr_mail_header_scan *s, struct pr_slice in);
+/* After junk: the scan continues at the beginning of that line. */
+void pr_mail_header_scan_resume(struct pr_mail_header_scan *s);
 /* Number of octets at the end of what was scanned that may be the beginning of a known name, or of the empty line. */
 size_t pr_mail_header_undecided(const struct pr_mail_header_scan *s);
 

@@ -121,9 +121,9 @@ static bool end_look(struct job *job, struct dlv_verdict *v)
         pr_mail_transcoder_free(job->coder);
         job->coder = NULL;
     }
-    if (lost && job->envelope.smtputf8)
+    if (lost)
         *v = dlv_job_unfit();
-    return !lost || !job->envelope.smtputf8;
+    return !lost;
 }
 
 static void end_hash(struct fetch *f)

@@ -77,7 +77,7 @@ static bool fit_content(struct job *job, unsigned to)
     m->facts.known = false;
     pr_buf_fini(&header);
     pr_buf_fini(&out);
-    return !lost || !job->envelope.smtputf8;
+    return !lost;
 }
 
 bool dlv_job_fit(struct conn *c, struct job *job, struct dlv_verdict *ret_verdict)

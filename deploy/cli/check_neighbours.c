@@ -96,9 +96,6 @@ static void check_hosted(const struct check *k)
         warn(k, "ingress.hosted.tables", NULL, "mail for these domains would come back to this server, and be returned: set ingress.hosted.route");
     else if (route != NULL && pr_config_route(c, pr_slice_str(route))->kind == PR_ROUTE_MX)
         warn(k, "ingress.hosted.route", NULL, "routes has no entry for %s, so mail for all these domains goes to the mail exchangers of that name", route);
-    else if (route != NULL && pr_config_filter(c, PR_SLICE_LIT("reports")) == NULL)
-        warn(k, "ingress.hosted.route", NULL,
-             "reports to senders in these domains are lost: add a route for \"filter:reports\" to a private listener (docs/tables.md, Reports and copies)");
 }
 
 /* ---- filters ---- */

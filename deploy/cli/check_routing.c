@@ -1,7 +1,6 @@
-/* config check for the tables of `routing`, and for the ways that notices and URLs take. */
+/* config check for the tables of `routing`, and for the ways that URLs take. */
 #include "common/base/alloc.h"
 #include "common/conf/policy.h"
-#include "common/conf/reports.h"
 #include "common/conf/transport.h"
 #include "common/mail/address.h"
 #include "common/table/table.h"
@@ -53,58 +52,6 @@ static void on_line(void *data, unsigned line, struct pr_slice key, struct pr_sl
     pr_buf_fini(&text);
 }
 
-/* ---- notices: the queue makes them, and it asks no table ---- */
-
-struct notice {
-    struct pr_slice address, domain;
-    bool in_table;
-};
-
-static void on_notice_line(void *data, unsigned line, struct pr_slice key, struct pr_slice value)
-{
-    struct notice *n = data;
-    (void)line;
-    (void)value;
-    n->in_table = n->in_table || pr_slice_ieq(key, n->address) || pr_slice_eq_str(key, "*") || pr_mail_domain_match(n->domain, key);
-}
-
-static bool is_own(const struct pr_config *c, struct pr_slice domain)
-{
-    for (size_t i = 0; i < c->ingress.n_own_domains; i++)
-        if (pr_mail_domain_match(domain, pr_slice_str(c->ingress.own_domains[i])))
-            return true;
-    return false;
-}
-
-static bool goes_astray(const struct pr_config *c, struct pr_slice address)
-{
-    struct notice n = {address, pr_slice_from(address, pr_slice_rfind(address, '@') + 1), false};
-    const struct pr_conf_route *route = pr_config_route(c, n.domain);
-    if (strcmp(route->domain, "*") != 0)
-        return false;
-    each_entry(c, &c->routing.recipient_tables, on_notice_line, &n);
-    return n.in_table || (route->kind == PR_ROUTE_MX && is_own(c, n.domain));
-}
-
-static void check_notices(const struct pr_config *c, struct pr_conf_errors *e)
-{
-    static const enum pr_notice notices[] = {PR_NOTICE_BOUNCE, PR_NOTICE_DOUBLE_BOUNCE, PR_NOTICE_DELAY};
-    struct pr_buf to = {0}, text = {0};
-    if (pr_config_filter(c, PR_SLICE_LIT("reports")) != NULL)
-        return;
-    for (size_t i = 0; i < PR_ARRAY_LEN(notices) && text.len == 0; i++) {
-        pr_buf_clear(&to);
-        pr_config_notice_recipient(c, notices[i], &to);
-        if (pr_config_notifies(c, notices[i]) && goes_astray(c, pr_buf_slice(&to)))
-            pr_buf_printf(&text, "notices to %s pass no aliases and no routing tables, and can be lost: give the domain an entry in routes",
-                          pr_buf_cstr(&to));
-    }
-    if (text.len > 0)
-        cli_finding_at(c, "reports.notify", NULL, PR_CONF_WARNING, pr_buf_slice(&text), e);
-    pr_buf_fini(&to);
-    pr_buf_fini(&text);
-}
-
 /* ---- URLs ---- */
 
 static void check_url(const struct pr_config *c, const struct pr_conf_route *r, struct pr_conf_errors *e)
@@ -119,7 +66,6 @@ void cli_check_routing(const struct pr_config *c, struct pr_conf_errors *e)
 {
     each_entry(c, &c->routing.recipient_tables, on_line, &(struct lines){c, e, false, 0});
     each_entry(c, &c->routing.sender_tables, on_line, &(struct lines){c, e, true, 0});
-    check_notices(c, e);
     for (size_t i = 0; i < c->n_routes; i++)
         check_url(c, &c->routes[i], e);
 }

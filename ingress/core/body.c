@@ -208,6 +208,7 @@ enum ing_refusal_id ing_body_open(struct ing_session *s)
     tx->open = true;
     pr_mail_header_scan_init(&tx->header);
     tx->header.marks = ing_session_submits(s) ? s->o->mark_fields : NULL;
+    tx->header.strict = true;
     tx->id = pr_arena_dup(&tx->arena, id);
     tx->complete = s->o->complete || (s->o->complete_submitted && ing_session_submits(s));
     add_trace(s, id);
@@ -336,7 +337,7 @@ static void complete(struct ing_session *s, size_t header_len)
         pr_buf_str(&out, "\r\n");
     int rc = PR_ENOTFOUND;
     if (s->o->origin.len > 0 && out.len == fields)
-        rc = pr_mail_header_add_origin(header, s->o->origin, amend_max(s) - PR_MIN(fields, amend_max(s)), &out);
+        rc = pr_mail_header_add_origin(header, s->o->origin, amend_max(s) - PR_MIN(fields + SLACK, amend_max(s)), &out);
     if (rc == 0 || out.len > 0)
         splice(tx, tx->trace_bytes, rc == 0 ? header_len : 0, pr_buf_slice(&out));
     pr_buf_fini(&out);
@@ -411,6 +412,30 @@ static void amend(struct ing_session *s)
         complete(s, header_len);
 }
 
+/* Scans the last n octets of the chunk. As in Postfix, the first line of an mbox file becomes a field, and any other line that is no field
+ * begins the body. The next host would see it so, and would break our signature by adding the empty line. Mail of others keeps such lines,
+ * for the sake of its own signatures. */
+static void scan_header(struct ing_session *s, size_t n)
+{
+    struct ing_tx *tx = s->tx;
+    struct pr_mail_header_scan *h = &tx->header;
+    h->strict = h->strict && !tx->cut && (!tx->discard || ing_session_submits(s));
+    pr_mail_header_scan(h, pr_slice(tx->chunk.ptr + tx->chunk.len - n, n));
+    if (!h->junk || tx->discard)
+        return;
+    size_t at = tx->trace_bytes + h->header_bytes;
+    struct pr_slice line = pr_slice_from(pr_buf_slice(&tx->chunk), at);
+    bool first = h->header_bytes == 0;
+    bool mbox = first && (pr_slice_starts(line, PR_SLICE_LIT("From ")) || pr_slice_starts(line, PR_SLICE_LIT(">From ")));
+    if (mbox)
+        splice(tx, at, 0, PR_SLICE_LIT("X-Mailbox-Line: "));
+    else if (ing_session_submits(s))
+        splice(tx, at, 0, PR_SLICE_LIT("\r\n"));
+    pr_mail_header_scan_resume(h);
+    h->strict = ing_session_submits(s);
+    scan_header(s, tx->chunk.len - at);
+}
+
 /* After some octets were decoded to the chunk from `before` on. */
 static void inspect(struct ing_session *s, size_t before, size_t used)
 {
@@ -422,7 +447,7 @@ static void inspect(struct ing_session *s, size_t before, size_t used)
     tx->wire_bytes += used;
     tx->total_bytes += fresh.len;
     if (!tx->header.done)
-        pr_mail_header_scan(&tx->header, fresh);
+        scan_header(s, fresh.len);
     if (tx->header.done && !tx->amended)
         amend(s);
     enum ing_refusal_id id = fault(s);
@@ -507,6 +532,8 @@ static void end_chunk(struct ing_session *s)
         size_t before = tx->chunk.len;
         pr_mail_crlf_finish(&tx->crlf, &tx->chunk);
         tx->total_bytes += tx->chunk.len - before;
+        if (!tx->header.done)
+            scan_header(s, tx->chunk.len - before);
     }
     enum ing_refusal_id id = fault(s);
     if (tx->last) {

@@ -3,6 +3,7 @@
 #include "ingress/core/milter_message.h"
 
 #include "common/base/alloc.h"
+#include "common/mail/dot.h"
 #include "common/mail/header_rewrite.h"
 #include "common/mail/mime.h"
 
@@ -67,6 +68,8 @@ static void remember(struct ing_milter_message *m)
 void ing_milter_message_keep(struct ing_milter_message *m)
 {
     if (m->new_begun) {
+        if (!m->binary)
+            pr_mail_crlf_finish(&m->crlf, &m->new_body);
         pr_buf_fini(&m->body);
         m->body = m->new_body;
         m->body_changed = true;
@@ -233,8 +236,13 @@ static int change_body(struct ing_milter_message *m, struct pr_slice piece, size
 {
     if (m->new_body.len + piece.len > max)
         return PR_ETOOBIG;
+    if (!m->new_begun)
+        pr_mail_crlf_encoder_init(&m->crlf);
     m->new_begun = true;
-    pr_buf_add(&m->new_body, piece);
+    if (m->binary)
+        pr_buf_add(&m->new_body, piece);
+    else
+        pr_mail_crlf_encode(&m->crlf, piece, &m->new_body);
     return 0;
 }
 

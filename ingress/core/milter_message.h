@@ -11,6 +11,7 @@
 #include <stdbool.h>
 
 #include "common/base/arena.h"
+#include "common/mail/dot.h"
 #include "ingress/core/milter_packet.h"
 
 enum { ING_MILTER_CHANGES_MAX = 20000, ING_MILTER_GROWTH_MAX = 2 << 20 };
@@ -45,6 +46,8 @@ struct ing_milter_message {
     size_t cap_rcpts;
     bool body_changed;
     struct pr_buf body; /* replaces the content behind the header and its empty line */
+    bool binary; /* set after init. Otherwise a new body gets the line ends that it will be sent with, and signed with */
+    struct mail_crlf_encoder crlf;
     bool new_begun;
     struct pr_buf new_body; /* what the present milter has sent of another one */
 };

@@ -98,19 +98,21 @@ static void put_macros(const struct ing_talk *t, const struct ing_talk_source *s
     if (stage == ING_TALK_RCPT)
         f.rcpt = address_of(s->rcpts[t->n_rcpts]);
     if (stage == ING_TALK_END)
-        f.message_id = ing_milter_message_value(s->message, PR_SLICE_LIT("Message-ID"));
+        f.message_id = pr_slice_head(ing_milter_message_value(s->message, PR_SLICE_LIT("Message-ID")), MAIL_LINE_MAX);
     ing_milter_put_macros(&f, step->macros, t->options->macros[step->macros], step->command, out);
 }
 
 /* One header field; false: there are no more. */
 static bool put_field(struct ing_talk *t, const struct ing_milter_message *m, struct pr_buf *out)
 {
+    enum { PACKET_HEAD = 5 }; /* length and command */
     while (t->field < m->now.n && m->now.fields[t->field].ours)
         t->field++;
     if (t->field == m->now.n)
         return false;
     size_t at = ing_milter_packet_begin(out, ING_MILTER_HEADER);
     ing_milter_field_put(&m->now.fields[t->field++], (t->options->steps & ING_MILTER_LEADING_SPACE) != 0, out);
+    t->told_long |= out->len - at > PACKET_HEAD + ING_MILTER_BODY_MAX;
     ing_milter_packet_end(out, at);
     return true;
 }
@@ -400,6 +402,7 @@ void ing_talk_rewind(struct ing_talk *t, enum ing_talk_stage stage, struct pr_bu
         ing_milter_packet(out, ING_MILTER_ABORT, pr_slice("", 0));
     t->said = t->said > stage ? stage : t->said;
     t->n_rcpts = t->field = t->piece = t->at = 0;
+    t->told_long = false;
     if (t->verdict.kind != ING_TALK_ACCEPT_CLIENT)
         t->verdict.kind = ING_TALK_GO_ON;
     t->verdict.close = false;

@@ -69,6 +69,7 @@ struct ing_talk {
     enum ing_talk_stage waits; /* for the answer to that; NOTHING: for none */
     size_t n_rcpts, field, piece, at; /* told so far of recipients, header, body */
     bool told_unknown;
+    bool told_long; /* a field of this message was longer than libmilter takes */
     bool rests; /* the last word was its `continue` at the end of a message: only then does libmilter accept another client */
     struct ing_talk_verdict verdict;
 };

@@ -469,6 +469,11 @@ bool ing_session_submits(const struct ing_session *s)
     return ing_relays(s) && (!s->o->filtered || pr_slice_ieq_str(s->forwarded.of[MAIL_FORWARD_SOURCE], "LOCAL"));
 }
 
+struct pr_slice ing_session_sender(const struct ing_session *s)
+{
+    return s->tx->sender;
+}
+
 struct pr_slice ing_session_login(const struct ing_session *s)
 {
     return s->login;

@@ -355,6 +355,8 @@ unsigned ing_session_accepted(const struct ing_session *s);
 bool ing_session_submits(const struct ing_session *s);
 /* The authenticated login; empty: none. Borrowed until the next step. */
 struct pr_slice ing_session_login(const struct ing_session *s);
+/* Of the transaction under way. */
+struct pr_slice ing_session_sender(const struct ing_session *s);
 bool ing_session_tls(const struct ing_session *s);
 /* The message under way was announced with SMTPUTF8. */
 bool ing_session_utf8(const struct ing_session *s);

@@ -160,6 +160,18 @@ static void do_abort(void *data)
     pr_list_remove(&c->starved);
 }
 
+/* One of our own reports, which the route filter:reports leads to this listener. It quotes what a filter may have refused. */
+static bool is_own_report(const struct connection *c)
+{
+    const struct pr_config *config = c->policy->config;
+    struct pr_slice sender = ing_session_sender(c->session);
+    if (sender.len > 0 && !pr_slice_istarts(sender, PR_SLICE_LIT("double-bounce@")))
+        return false;
+    const char *route = pr_config_filter(config, PR_SLICE_LIT("reports"));
+    return route != NULL && ing_session_submits(c->session) && ing_session_login(c->session).len == 0 &&
+           pr_config_route(config, pr_slice_str(route))->next_hop.port == c->listener->conf->address.port;
+}
+
 static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_slice *ret_id)
 {
     struct connection *c = data;
@@ -176,7 +188,10 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
         ing_upload_hash(c->upload, (enum dkim_canon)c->policy->config->dkim.body_canon);
     if (ing_session_submits(c->session))
         ing_upload_canonical(c->upload, c->lookups, ing_session_utf8(c->session));
-    if (!c->listener->conf->filtered) {
+    bool report = is_own_report(c);
+    if (report && !c->listener->conf->filtered) {
+        ing_upload_copy(c->upload, c->lookups);
+    } else if (!c->listener->conf->filtered) {
         ing_upload_check(c->upload, c->lookups, c->policy->checks, pr_slice_str(c->addr_text));
         ing_upload_copy(c->upload, c->lookups);
         ing_upload_filter(c->upload, c->lookups->content_filter);
@@ -184,8 +199,8 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
         ing_upload_find_hosted(c->upload, c->lookups);
     }
     ing_upload_route(c->upload, c->lookups, c->listener->conf->name);
-    const char *filter = c->listener->proxy_filter;
-    if (!ing_verify_open(c) || (c->milters != NULL && !ing_milter_content(c)) ||
+    const char *filter = report ? NULL : c->listener->proxy_filter;
+    if (!ing_verify_open(c) || (c->milters != NULL && !report && !ing_milter_content(c)) ||
         (c->rewriting.reports && !ing_upload_hear(c->upload, c->lookups)) ||
         (filter != NULL && !ing_upload_proxy(c->upload, c->lookups, filter))) {
         do_abort(c);

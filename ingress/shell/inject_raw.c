@@ -45,16 +45,27 @@ static bool begins_with_field(struct pr_slice text)
     return line.len == 0 || (rest.ptr != NULL && pr_mail_field_name_valid(pr_slice_trim(name)) && line.ptr[0] > ' ');
 }
 
+static void begin_body(struct pr_buf *raw, size_t at)
+{
+    (void)pr_buf_reserve(raw, 2);
+    memmove(raw->ptr + at + 2, raw->ptr + at, raw->len - at);
+    memcpy(raw->ptr + at, "\r\n", 2);
+    raw->len += 2;
+}
+
 static bool check_raw(struct inject_request *r)
 {
     struct pr_mail_header_scan scan;
     pr_mail_header_scan_init(&scan);
     scan.marks = r->limits.mark_fields;
+    scan.strict = true;
     pr_mail_header_scan(&scan, pr_buf_slice(&r->raw));
     if (scan.received > r->limits.hops_max)
         return ing_inject_fail(r, 422, "more than %u Received fields: a mail loop", r->limits.hops_max);
     if (!begins_with_field(pr_buf_slice(&r->raw)))
         return ing_inject_fail(r, 422, "the message does not begin with a header field");
+    if (scan.junk) /* as in SMTP, a line that is no field begins the body */
+        begin_body(&r->raw, scan.header_bytes);
     r->raw_seen = scan.seen;
     /* A missing From field will be made from the sender. */
     r->from = (scan.seen & MAIL_HEADER_FROM) == 0 ? r->sender : find_from(r, pr_slice_head(pr_buf_slice(&r->raw), scan.header_bytes));

@@ -297,10 +297,23 @@ static void on_drained(struct milter_call *c)
         next_part(p->all);
 }
 
+/* libmilter hangs up on such a field. The default action would defer the message for ever, or let it pass unseen. */
+static void refuse_long_field(struct part *p, const char *why)
+{
+    p->talking = false;
+    ing_milter_message_undo(p->all->source.message);
+    refuse(p, (struct mail_reply){552, "5.3.4", "A header field is too long for our mail filter"}, false);
+    count(p, IM_MILTER_REJECTED);
+    say(p, "reject", pr_slice_str(why));
+}
+
 static void on_lost(struct milter_call *c, const char *why)
 {
     struct part *p = pr_container_of(c, struct part, call);
-    fall_back(p, why);
+    if (p->talking && p->talk.told_long && p->all->source.message != NULL)
+        refuse_long_field(p, why);
+    else
+        fall_back(p, why);
     next_part(p->all);
 }
 

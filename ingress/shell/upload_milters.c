@@ -245,6 +245,7 @@ void ing_upload_judge_commit(struct upload *u, const struct mail_envelope *envel
     const struct kept *k = j->pieces.content;
     struct pr_slice content = pr_buf_slice(&k->pieces[0]);
     ing_milter_message_init(&j->message, content, !u->trace_gone && pr_slice_istarts(content, PR_SLICE_LIT("Received:")));
+    j->message.binary = envelope->body == MAIL_BODY_BINARYMIME;
     j->body = pr_calloc(k->n, sizeof *j->body);
     for (size_t i = 0; i < k->n; i++)
         j->body[i] = pr_buf_slice(&k->pieces[i]);

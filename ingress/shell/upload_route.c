@@ -7,6 +7,7 @@
 #include "common/mail/address.h"
 #include "common/table/transport_search.h"
 #include "ingress/shell/lookups.h"
+#include "ingress/shell/report_ways.h"
 #include "ingress/shell/spool_internal.h"
 
 enum { ASK_SENDER, ASK_RETURN, ASK_RCPTS /* and one more for each */ };
@@ -16,6 +17,7 @@ struct upload_route {
     struct lookups *lookups;
     struct pr_slice listener;
     struct pr_transport_search search;
+    struct report_ways *reports; /* NULL: not needed */
     size_t next;
     struct mail_rcpt *rcpts; /* the way of each is the domain of its group at first */
     size_t n_rcpts;
@@ -26,7 +28,7 @@ struct upload_route {
 
 void ing_upload_route(struct upload *u, struct lookups *lookups, const char *listener)
 {
-    if (!pr_config_has_transports(lookups->config))
+    if (!pr_config_has_transports(lookups->config) && !ing_report_ways_needed(lookups))
         return;
     u->route = pr_new(struct upload_route);
     *u->route = (struct upload_route){.upload = u, .lookups = ing_lookups_ref(lookups)};
@@ -39,6 +41,7 @@ void ing_upload_route_free(struct upload *u)
     if (r == NULL)
         return;
     u->route = NULL;
+    ing_report_ways_free(r->reports);
     pr_transport_search_fini(&r->search);
     pr_buf_fini(&r->last);
     pr_buf_fini(&r->key);
@@ -105,7 +108,7 @@ static enum pr_search_state advance(struct upload_route *r)
         if (!take(r))
             return PR_SEARCH_FAILED;
     }
-    return PR_SEARCH_DONE;
+    return r->reports == NULL || ing_report_ways_find(r->reports) ? PR_SEARCH_DONE : PR_SEARCH_WAITS;
 }
 
 static void pass_on(struct upload_route *r)
@@ -114,9 +117,13 @@ static void pass_on(struct upload_route *r)
     pr_buf_init(&r->last);
     budget_give(r->upload->spool->o.budget, last.cap);
     r->upload->held -= last.cap;
+    if (r->reports != NULL)
+        r->envelope.returns = ing_report_ways_text(r->reports);
     pr_mail_envelope_group(&r->envelope, r->rcpts, r->n_rcpts, pr_slice_str(r->lookups->config->hostname), &r->arena);
     ing_upload_pass_last(r->upload, UPLOAD_ROUTED, &r->envelope, &last);
 }
+
+static void on_reports_routed(void *data) { pass_on(data); }
 
 static void tell_failure(struct upload *u) { ing_upload_finish(u, ING_SPOOL_LOOKUP, 0); }
 
@@ -153,6 +160,8 @@ void ing_upload_route_commit(struct upload *u, const struct mail_envelope *envel
     budget_force(u->spool->o.budget, r->last.cap);
     u->held += r->last.cap;
     list_rcpts(r, envelope);
+    if (ing_report_ways_needed(r->lookups))
+        r->reports = ing_report_ways_new(r->lookups, envelope->sender, on_reports_routed, r);
     enum pr_search_state state = advance(r);
     if (state == PR_SEARCH_DONE)
         pass_on(r);

@@ -5,7 +5,9 @@
 #include "common/base/alloc.h"
 #include "common/base/plant.h"
 #include "common/conf/reports.h"
+#include "common/conf/transport.h"
 #include "common/mail/address.h"
+#include "common/mail/returns.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/shard/shard_timing.h"
 
@@ -29,10 +31,12 @@ static struct pr_slice read_content(struct shard *s, const struct qread_msg *msg
 }
 
 /* The report is sent from the same source as the message, unless a route for the report's recipient names another one. */
-static struct pr_slice source_of(struct shard *s, const struct qread_msg *msg, const struct cmd_group *g, struct pr_slice envelope)
+static struct pr_slice source_of(struct shard *s, const struct qread_msg *msg, const struct cmd_enqueue *c)
 {
-    struct wire_enqueue_group to = {.domain = g->domain, .encoded = g->encoded, .n_rcpts = 1};
-    struct wire_enqueue_item it = {.tenant = msg->tenant, .envelope = envelope, .groups = &to, .n_groups = 1};
+    struct wire_enqueue_group *to = pr_arena_zalloc(&s->turn, c->n_groups * sizeof *to);
+    for (uint32_t g = 0; g < c->n_groups; g++)
+        to[g] = (struct wire_enqueue_group){.domain = c->groups[g].domain, .encoded = c->groups[g].encoded, .n_rcpts = c->groups[g].n_rcpts};
+    struct wire_enqueue_item it = {.tenant = msg->tenant, .envelope = c->envelope, .groups = to, .n_groups = c->n_groups};
     struct pr_slice drawn = sched_shard_draw_sources(s, &it), routes;
     struct pr_buf b = {0};
     (void)pr_slice_cut(drawn, ',', &routes);
@@ -46,33 +50,73 @@ static struct pr_slice source_of(struct shard *s, const struct qread_msg *msg, c
     return out;
 }
 
-/* Appends the routing key of a report. Only an ingress knows aliases and the domains in tables, so a route may lead reports there. */
-static void report_key(const struct shard *s, struct pr_slice to, struct pr_slice transport, struct pr_buf *out)
+/* key: what the recipient's address has led to. Without a transport in it, the report's own one applies as for other mail. */
+static struct mail_rcpt report_rcpt(struct shard *s, const struct mail_envelope *e, struct pr_slice to, struct pr_slice key)
 {
     const char *by = pr_config_filter(s->config, PR_SLICE_LIT("reports"));
-    size_t at = pr_slice_rfind(to, '@');
-    struct pr_buf domain = {0};
-    pr_mail_domain_normalize(at == SIZE_MAX ? pr_slice_str(s->config->hostname) : pr_slice_from(to, at + 1), &domain);
+    const struct pr_conf_route *general = pr_config_transport_for(s->config, &(struct pr_transport_ask){.sender = e->sender, .tenant = e->tenant});
+    struct pr_buf address = {0}, way = {0};
     if (by != NULL)
-        pr_buf_str(out, by);
-    else if (!pr_mail_key_make(pr_buf_slice(&domain), transport, out))
-        pr_buf_add(out, pr_buf_slice(&domain));
-    pr_buf_fini(&domain);
+        pr_buf_str(&way, by);
+    else if (!pr_config_routing_key(s->config, pr_mail_key_domain(key), pr_mail_key_transport(key),
+                                    pr_slice_str(general == NULL ? NULL : general->domain), &way))
+        pr_buf_add(&way, pr_mail_key_domain(key));
+    if (pr_mail_mailbox_ascii(to, &address) != 0)
+        pr_buf_add(&address, to);
+    struct mail_rcpt r = {.way = pr_arena_dup(&s->turn, pr_buf_slice(&way)),
+                          .address = pr_arena_dup(&s->turn, pr_buf_slice(&address)),
+                          .notify = MAIL_NOTIFY_NEVER};
+    pr_buf_fini(&address);
+    pr_buf_fini(&way);
+    return r;
+}
+
+/* Gives the report its recipients: those whom the ingress has found for the address, or else the address itself. */
+static void address_report(struct shard *s, const struct mail_dsn *d, struct mail_envelope *e)
+{
+    struct pr_slice to = d->postmaster.len > 0 ? d->postmaster : d->original->sender, rest;
+    struct mail_return r;
+    size_t n = 0;
+    for (rest = d->original->returns; pr_mail_returns_next(&rest, to, &r);)
+        n++;
+    struct mail_rcpt *rcpts = pr_arena_zalloc(&s->turn, (n + 1) * sizeof *rcpts);
+    for (n = 0, rest = d->original->returns; pr_mail_returns_next(&rest, to, &r);)
+        rcpts[n++] = report_rcpt(s, e, r.address, r.key);
+    if (n == 0) {
+        size_t at = pr_slice_rfind(to, '@');
+        struct pr_buf key = {0};
+        pr_mail_domain_normalize(at == SIZE_MAX ? pr_slice_str(s->config->hostname) : pr_slice_from(to, at + 1), &key);
+        if (d->postmaster.len == 0 && d->original->return_transport.len > 0)
+            pr_buf_printf(&key, " %.*s", PR_SLICE_ARG(d->original->return_transport));
+        rcpts[n++] = report_rcpt(s, e, to, pr_buf_slice(&key));
+        pr_buf_fini(&key);
+    }
+    pr_mail_envelope_group(e, rcpts, n, pr_slice_str(s->config->hostname), &s->turn);
+}
+
+static struct cmd_group *encode_groups(struct shard *s, const struct mail_envelope *e, uint64_t due_ms)
+{
+    struct cmd_group *groups = pr_arena_zalloc(&s->turn, e->n_groups * sizeof *groups);
+    struct pr_buf b = {0};
+    for (size_t g = 0; g < e->n_groups; g++) {
+        pr_buf_clear(&b);
+        pr_wire_group_encode(&e->groups[g], &b);
+        groups[g] = (struct cmd_group){.domain = e->groups[g].domain,
+                                       .encoded = pr_arena_dup(&s->turn, pr_buf_slice(&b)),
+                                       .n_rcpts = (uint32_t)e->groups[g].n_rcpts,
+                                       .due_ms = due_ms};
+    }
+    pr_buf_fini(&b);
+    return groups;
 }
 
 static struct cmd_enqueue *dsn_command(struct shard *s, const struct qread_msg *msg, const struct mail_dsn *d, struct pr_slice content)
 {
     const struct mail_envelope *original = d->original;
     struct pr_now now = sched_shard_now(s);
-    struct pr_buf address = {0}, domain = {0}, envelope = {0}, group = {0}, sender = {0};
-    struct pr_slice to = d->postmaster.len > 0 ? d->postmaster : original->sender;
-    report_key(s, to, d->postmaster.len > 0 ? pr_slice(NULL, 0) : original->return_transport, &domain);
-    if (pr_mail_mailbox_ascii(to, &address) != 0)
-        pr_buf_add(&address, to);
+    struct pr_buf envelope = {0}, sender = {0};
     if (d->postmaster.len > 0)
         pr_buf_printf(&sender, DOUBLE_BOUNCE "%s", s->config->hostname);
-    struct mail_rcpt rcpt = {.address = pr_buf_slice(&address), .notify = MAIL_NOTIFY_NEVER};
-    struct mail_group g = {pr_buf_slice(&domain), &rcpt, 1};
     struct mail_envelope e = {.sender = pr_buf_slice(&sender),
                               .tenant = original->tenant,
                               .class_ = original->class_,
@@ -84,14 +128,10 @@ static struct cmd_enqueue *dsn_command(struct shard *s, const struct qread_msg *
                               .protocol = PR_SLICE_LIT("local"),
                               .arrival = pr_clock_now().wall,
                               .submitted = true,
+                              .returns = original->returns, /* for the notice, if the report fails */
                               .size_bytes = content.len};
     pr_wire_envelope_encode(&e, &envelope);
-    pr_wire_group_encode(&g, &group);
-    struct cmd_group *cg = pr_arena_zalloc(&s->turn, sizeof *cg);
-    *cg = (struct cmd_group){.domain = pr_arena_dup(&s->turn, pr_buf_slice(&domain)),
-                             .encoded = pr_arena_dup(&s->turn, pr_buf_slice(&group)),
-                             .n_rcpts = 1,
-                             .due_ms = now.wall.ms};
+    address_report(s, d, &e);
     struct cmd_enqueue *c = pr_arena_zalloc(&s->turn, sizeof *c);
     *c = (struct cmd_enqueue){.msg_id = sched_shard_next_id(s, now.wall),
                               .received_ms = now.wall.ms,
@@ -102,14 +142,11 @@ static struct cmd_enqueue *dsn_command(struct shard *s, const struct qread_msg *
                               .envelope = pr_arena_dup(&s->turn, pr_buf_slice(&envelope)),
                               .size_bytes = content.len,
                               .body = content,
-                              .groups = cg,
-                              .n_groups = 1};
-    c->pool = source_of(s, msg, cg, c->envelope);
-    pr_buf_fini(&address);
+                              .groups = encode_groups(s, &e, now.wall.ms),
+                              .n_groups = (uint32_t)e.n_groups};
+    c->pool = source_of(s, msg, c);
     pr_buf_fini(&sender);
-    pr_buf_fini(&domain);
     pr_buf_fini(&envelope);
-    pr_buf_fini(&group);
     return c;
 }
 

@@ -5,9 +5,10 @@ import pytest
 
 from harness import users
 from harness.box import Box
-from harness.milter import CONTINUE, Milter, change_header
+from harness.milter import CONTINUE, Drop, Milter, body, change_header, delete_rcpt
 from harness.ports import free_port
 from harness.smtp import Smtp, mail
+from harness.wait import wait_until
 
 from test_content_filters import Filter
 from test_dkim import Keys, signatures, verified_by_dkimpy
@@ -28,14 +29,23 @@ def start(box, sender_login, milter, scanner):
     with open(rules, "w", encoding="ascii") as f:
         f.write(f"/^Subject: scan/ FILTER smtp:[127.0.0.1]:{scanner.port}\n")
     logins = [{"login": name, "tenant": name, "senders": [f"@{name}.example"]} for name in ("shop", "bank")]
-    box.start(config={**box.keys.config(), "routes": [{"domain": "filter:scan", "via": f"[127.0.0.1]:{scanner.port}"}], "ingress": {
-        "listeners": [{"name": "main", "address": f"127.0.0.1:{box.listen_port}", "auth": "optional", "auth_in_clear": True},
-                      {"name": "back", "kind": "private", "address": f"127.0.0.1:{scanner.back}", "filtered": True,
-                       "xforward_networks": ["127.0.0.1"], "trusted_networks": ["127.0.0.1"]}],
-        "auth": {"users": os.path.join(box.dir, "users"), "sender_login": sender_login, "logins": logins},
-        "http": {"address": f"127.0.0.1:{box.http_port}", "tokens": os.path.join(box.dir, "tokens")},
-        "checks": {"header": [rules]},
-        "milters": [{"name": "m", "address": milter.address}]}})
+    box.other = box.new_sink(host=box.host(), extensions=["PIPELINING"])
+    other = f"[{box.other.host}]:{box.other.port}"
+    aliases = ["info@src.example ann@src.example, bob@branch.example", "pm@ours.example chief@src.example"]
+    box.start(config={
+        **box.keys.config(),
+        "routes": [{"domain": "filter:scan", "via": f"[127.0.0.1]:{scanner.port}"}, {"domain": "old.example", "via": other}],
+        "tables": [{"name": "aliases", "entries": aliases}, {"name": "ways", "entries": [f"branch.example smtp:{other}"]}],
+        "rewrite": {"virtual_aliases": ["aliases"]}, "routing": {"recipient_tables": ["ways"]},
+        "reports": {"notify": ["2bounce"], "postmaster": "pm@ours.example"},
+        "ingress": {
+            "listeners": [{"name": "main", "address": f"127.0.0.1:{box.listen_port}", "auth": "optional", "auth_in_clear": True},
+                          {"name": "back", "kind": "private", "address": f"127.0.0.1:{scanner.back}", "filtered": True,
+                           "xforward_networks": ["127.0.0.1"], "trusted_networks": ["127.0.0.1"]}],
+            "auth": {"users": os.path.join(box.dir, "users"), "sender_login": sender_login, "logins": logins},
+            "http": {"address": f"127.0.0.1:{box.http_port}", "tokens": os.path.join(box.dir, "tokens")},
+            "checks": {"header": [rules]},
+            "milters": [{"name": "m", "address": milter.address}]}})
 
 
 @pytest.fixture(scope="module")
@@ -131,3 +141,88 @@ def test_a_report_is_signed_for_the_domain_above_the_host(site, lines):
     site.submit("user@nowhere.example", mail(body="0123456789abcd\r\n" * lines), sender=sender, params=" RET=FULL")
     content = site.sink.one(sender).content
     assert b"MAILER-DAEMON@mx.test.example" in content and signers(site, content) == ["test.example"]
+
+
+def test_reports_pass_aliases_and_routing_tables(site):
+    site.submit("user@nowhere.example", sender="info@src.example")
+    for report in (site.sink.one("ann@src.example"), site.other.one("bob@branch.example")):
+        assert report.sender == "" and signers(site, report.content) == ["test.example"]
+    assert not site.sink.all("info@src.example")
+    site.submit("user@nowhere.example", sender="gone@nowhere.example")
+    assert site.sink.one("chief@src.example").sender == "double-bounce@mx.test.example"
+
+
+def test_a_report_that_is_led_through_a_listener_passes_no_filter(box):
+    port, keys = free_port(), Keys(box)
+    keys.new("e1", "test.example", "ed25519")
+    with Milter() as milter, Filter(free_port(), eod="554 5.7.0 spam") as scanner:
+        box.start(config={**keys.config(by="sender"), "routes": [
+            {"domain": "filter:scan", "via": f"[127.0.0.1]:{scanner.port}"}, {"domain": "filter:reports", "via": f"[127.0.0.1]:{port}"}],
+            "ingress": {"content_filter": "scan", "milters": [{"name": "m", "address": milter.address}], "listeners": [
+                {"name": "main", "address": f"127.0.0.1:{box.listen_port}"},
+                {"name": "reports", "kind": "private", "address": f"127.0.0.1:{port}", "trusted_networks": ["127.0.0.1"]},
+                {"name": "back", "kind": "private", "address": f"127.0.0.1:{scanner.back}", "filtered": True}]}})
+        for sender in ("ann@src.example", "bob@src.example"):
+            box.submit(sender=sender)
+            report = box.sink.one(sender).content
+            assert b"554 5.7.0 spam" in report
+            verified_by_dkimpy(keys, report, 1)
+        assert milter.commands().count("E") == 2
+
+
+HEAD = b"From: news@shop.example\r\nSubject: hi\r\n"
+MBOX = b"From news@shop.example Sat Nov 21 10:00:00 2026\r\n"
+
+
+def test_lines_that_are_no_fields(site):
+    for i, (sent, expected) in enumerate([
+            (HEAD + b"The backup has failed: look.\r\n", HEAD + b"\r\nThe backup has failed: look.\r\n"),
+            (HEAD + b"broken\r\nTo: a@dest.example\r\n\r\nx\r\n", HEAD + b"\r\nbroken\r\nTo: a@dest.example\r\n\r\nx\r\n"),
+            (HEAD + b"text\r\n" * 60000, HEAD + b"\r\n" + b"text\r\n" * 60000),
+            (MBOX + HEAD + b"text\r\n", b"X-Mailbox-Line: " + MBOX + HEAD + b"\r\ntext\r\n")]):
+        content = as_shop(site, f"junk{i}@dest.example", sent)
+        assert content.endswith(expected) and signers(site, content) == ["shop.example"]
+    Api(site.http_port, site.token).ok(HEAD + b"broken\r\n\r\nx\r\n", kind="message/rfc822",
+                                       query="?from=news@shop.example&to=junk-http@dest.example")
+    content = site.sink.one("junk-http@dest.example").content
+    assert content.endswith(b"\r\n\r\nbroken\r\n\r\nx\r\n") and signers(site, content) == ["shop.example"]
+
+
+@pytest.mark.parametrize("lines", [1, 40000])
+def test_a_milters_body_with_line_feeds(site, lines):
+    site.milter.answers = {"E": [*body(b"one\r"), *body(b"\ntwo\r"), *body(b"line \n" * lines + b"end"), CONTINUE]}
+    content = as_shop(site, f"footer{lines}@dest.example", HEAD + b"\r\nx\r\n")
+    assert b"\r\n\r\none\r\ntwo\r\n" in content and content.endswith(b"end\r\n") and signers(site, content) == ["shop.example"]
+
+
+def test_a_milter_removes_only_the_recipient_that_it_names(site):
+    site.milter.answers = {"E": [delete_rcpt("<away@dest.example>"), delete_rcpt("<pm@ours.example>"), CONTINUE]}
+    with site.smtp() as c:
+        c.expect("MAIL FROM:<s@src.example>", 250)
+        for rcpt in ("away@dest.example", "deputy@dest.example", "pm@ours.example"):
+            c.expect(f"RCPT TO:<{rcpt}> ORCPT=rfc822;away@dest.example", 250)
+        assert c.data(mail("orcpt")) == 250
+    site.sink.one("deputy@dest.example")
+    site.queue_empty()
+    assert [t.rcpts for t in site.sink.all() if b"Subject: orcpt" in t.content] == [["deputy@dest.example"]]
+
+
+def test_a_field_that_is_too_long_for_libmilter(site):
+    def as_libmilter(_, data):
+        if len(data) > 65535:
+            raise Drop()
+        return CONTINUE
+
+    site.milter.answers = {"L": as_libmilter}
+    with site.smtp() as c:
+        for names, code in ((3500, 552), (2500, 250)):
+            c.envelope("s@src.example", "long@dest.example")
+            assert c.data(HEAD + b"To: " + b",\r\n ".join([b"someone@dest.example"] * names) + b"\r\n\r\nx\r\n") == code
+
+
+@pytest.mark.parametrize("lines", [1, 30000])
+def test_an_address_in_the_header_is_never_garbled(site, lines):
+    sender = f"umlaut{lines}@src.example"
+    site.submit(f"u{lines}@old.example", mail(extra="Reply-To: jörg@src.example\r\n", body="0123456789\r\n" * lines), sender=sender)
+    wait_until(lambda: site.sink.all(sender) or site.other.all(f"u{lines}@old.example"), 30, "returned or delivered")
+    assert not site.other.all(f"u{lines}@old.example") and b"Status: 5.6.7" in site.sink.one(sender).content
