@@ -8,11 +8,12 @@ enum {
     VARIED = 4,           /* failures with so many values of a trait do not depend on it */
     NEW_PAUSE_MS = 2000,  /* the longest pause of mail for a domain, or of a sender, that has not failed yet */
 };
-#define SINGLE (BLAME_BIT(BLAME_RECIPIENT) | BLAME_BIT(BLAME_MESSAGE))
+/* Traits that may be new with each message. */
+#define SINGLE (BLAME_BIT(BLAME_RECIPIENT) | BLAME_BIT(BLAME_MESSAGE) | BLAME_BIT(BLAME_CONTENT))
 
-const char *const pr_blame_names[BLAME_PLACE + 1] = {"recipient", "message",       "recipient domain", "campaign",
-                                                     "sender",    "author domain", "tenant",           "source",
-                                                     "deliverer", "destination"};
+const char *const pr_blame_names[BLAME_PLACE + 1] = {"recipient", "message",   "content",       "recipient domain",
+                                                     "campaign",  "sender",    "author domain", "tenant",
+                                                     "source",    "deliverer", "destination"};
 
 struct blame_failure {
     struct blame_mail mail;

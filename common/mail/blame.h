@@ -17,7 +17,8 @@
 enum blame_trait {
     BLAME_RECIPIENT,
     BLAME_MESSAGE,
-    BLAME_DOMAIN, /* of the recipient */
+    BLAME_CONTENT, /* the same for the messages of one mailing, whether or not it names a campaign */
+    BLAME_DOMAIN,  /* of the recipient */
     BLAME_CAMPAIGN,
     BLAME_SENDER, /* the address in the envelope */
     BLAME_AUTHOR, /* the domain in From */

@@ -91,7 +91,9 @@ enum blame_trait dlv_charges_refused(struct dlv_charges *c, uint64_t place, cons
     bool by_domain = claim->wide && claim->domains > 1;
     const struct blame_question q = {.complaint = claim->complaint,
                                      .apart = by_domain ? BLAME_BIT(BLAME_DOMAIN) : SINGLE,
-                                     .suspects = claim->wide ? BLAME_ALL : SINGLE,
+                                     .suspects = by_domain     ? BLAME_ALL & ~BLAME_BIT(BLAME_CONTENT)
+                                                 : claim->wide ? BLAME_ALL
+                                                               : SINGLE,
                                      .threshold = by_domain ? claim->domains : 1,
                                      .burst_ms = PR_MIN(claim->for_ms / 2, (uint64_t)BURST_MS)};
     bool enough = pr_blame_others(&p->refusals, m, claim->complaint, claim->for_ms, now) + 1 >= claim->threshold;

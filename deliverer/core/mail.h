@@ -37,6 +37,7 @@ struct dlv_mail {
     const struct mail_group *group; /* n_rcpts <= DLV_RCPTS_MAX */
     bool complete;                  /* content holds the whole message; otherwise it is requested chunk by chunk */
     struct pr_slice content;
+    struct pr_slice header; /* of a content in chunks, once its first chunk has come */
     struct pr_slice prefix; /* header fields of ours that precede the content; fixed when its first part is given */
     struct pr_slice return_path; /* for MAIL, in place of the envelope's sender; empty: none */
     uint64_t size_bytes;    /* of the content; 0: unknown */

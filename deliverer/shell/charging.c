@@ -51,6 +51,22 @@ static uint64_t author_of(const struct job *job)
     return value;
 }
 
+/* The subject and roughly the size. Those of different senders have nothing to do with each other. */
+static uint64_t content_of(const struct job *job)
+{
+    struct dkim_header h = {0};
+    struct pr_slice content = job->mail.complete ? job->mail.content : PR_SLICE_LIT("");
+    uint64_t value = pr_blame_value(job->envelope.sender);
+    for (uint64_t size = job->envelope.size_bytes; size > 1024; size -= size / 4)
+        value++;
+    if (pr_dkim_header_split(pr_slice_head(content, pr_dkim_header_end(content)), &h) == 0)
+        for (size_t i = 0; i < h.n; i++)
+            if (pr_slice_ieq(h.fields[i].name, PR_SLICE_LIT("Subject")))
+                value = pr_hash(h.fields[i].value, value);
+    pr_dkim_header_fini(&h);
+    return pr_hash_u64(value) | 2;
+}
+
 static struct blame_mail traits_of(const struct job *job, size_t rcpt)
 {
     const struct mail_envelope *e = &job->envelope;
@@ -58,6 +74,7 @@ static struct blame_mail traits_of(const struct job *job, size_t rcpt)
     return (struct blame_mail){{
         [BLAME_RECIPIENT] = pr_blame_value(job->group.rcpts[rcpt].address),
         [BLAME_MESSAGE] = pr_hash_u64(pr_hash_u64(job->core.ref.msg_id) + job->core.shard) | 2,
+        [BLAME_CONTENT] = content_of(job),
         [BLAME_DOMAIN] = is_shared(job) ? pr_blame_value(job->group.domain) : BLAME_UNKNOWN,
         [BLAME_CAMPAIGN] = e->campaign.len == 0 ? BLAME_NONE : pr_hash(e->campaign, tenant) | 2,
         /* With the class, so that login codes do not pause with the newsletter of the same address. */

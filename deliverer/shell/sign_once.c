@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/charging.h"
 
 enum { REMEMBERED_MS = 30000 };
 
@@ -88,7 +88,7 @@ static void add_arc_set(struct dlv_worker *w, struct job *job, struct pr_slice h
     not_signed(w, job, &o);
 }
 
-bool dlv_job_seal(struct dlv_worker *w, struct job *job, struct pr_slice head, bool whole, struct dlv_verdict *ret_verdict)
+static bool seal_once(struct dlv_worker *w, struct job *job, struct pr_slice head, bool whole, struct dlv_verdict *ret_verdict)
 {
     struct pr_now now = pr_clock_now();
     if (job->sealed)
@@ -107,4 +107,9 @@ bool dlv_job_seal(struct dlv_worker *w, struct job *job, struct pr_slice head, b
                                    o.lasting ? "5.6.0" : "4.7.5", "");
     ret_verdict->text = pr_arena_dup(&job->arena, pr_slice_str(o.text));
     return false;
+}
+
+bool dlv_job_seal(struct dlv_worker *w, struct job *job, struct pr_slice head, bool whole, struct dlv_verdict *ret_verdict)
+{
+    return seal_once(w, job, head, whole, ret_verdict) && (job->mail.complete || !dlv_header_must_wait(w, job, head, ret_verdict));
 }

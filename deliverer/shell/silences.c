@@ -74,7 +74,7 @@ static void add_signers(struct pr_slice header, struct pr_slice author, struct s
 /* Our own signatures are in front of the content, once they are made. */
 static void signers_init(struct signers *s, const struct job *job)
 {
-    struct pr_slice header = pr_slice_head(job->mail.content, pr_dkim_header_end(job->mail.content));
+    struct pr_slice header = job->mail.complete ? pr_slice_head(job->mail.content, pr_dkim_header_end(job->mail.content)) : job->mail.header;
     *s = (struct signers){.n = 0};
     dlv_author_of(header, &s->author);
     if (s->author.len == 0)
@@ -252,6 +252,7 @@ struct look {
     pr_mono now;
     bool slow, goes; /* looks for rates; the message is about to be sent */
     const struct dlv_quiet_item *found;
+    bool header_only; /* the envelope has been looked at before */
     enum mail_silence about;
     const char *whose;
     uint64_t again_ms;
@@ -273,7 +274,8 @@ static void look_for(struct look *l, enum mail_silence about, struct pr_slice na
 /* Each name is looked up once, because a rate counts the message each time. */
 static void look_for_senders(struct look *l, const struct pr_slice *names, size_t n)
 {
-    for (size_t i = 0; i < n; i++) {
+    enum { OF_ENVELOPE = 2 };
+    for (size_t i = l->header_only ? OF_ENVELOPE : 0; i < n; i++) {
         size_t first = 0;
         while (!pr_slice_ieq(names[first], names[i]))
             first++;
@@ -314,6 +316,8 @@ static void look_for_recipients(struct look *l, const struct job *job, struct pr
 static void look_for_mailing(struct look *l, const struct job *job, struct pr_buf *scratch)
 {
     struct pr_slice source = dlv_dest_pool(job->core.dest);
+    if (l->header_only)
+        return;
     look_for(l, MAIL_SILENCE_CAMPAIGN, campaign_of(job, scratch), "of this campaign");
     look_for(l, MAIL_SILENCE_DOMAIN, job->group.domain, "for this domain");
     pr_buf_clear(scratch);
@@ -322,13 +326,14 @@ static void look_for_mailing(struct look *l, const struct job *job, struct pr_bu
         look_for(l, MAIL_SILENCE_DOMAIN, pr_buf_slice(scratch), "for this domain from this source");
 }
 
-static bool is_silenced(struct dlv_worker *w, struct job *job, struct pr_buf *why)
+static bool is_silenced(struct dlv_worker *w, struct job *job, bool header_only, struct pr_buf *why)
 {
     struct dlv_node *node = w->node;
     pr_mono now = pr_clock_now().mono;
     if (now.ms >= __atomic_load_n(&node->quiet_until_ms, __ATOMIC_RELAXED))
         return false;
-    struct look l = {.quiet = node->quiet, .destination = dlv_dest_name(job->core.dest), .now = now, .goes = job->conn != NULL};
+    struct look l = {.quiet = node->quiet, .destination = dlv_dest_name(job->core.dest), .now = now, .goes = job->conn != NULL,
+                     .header_only = header_only};
     struct pr_buf domain = {0}, scratch = {0};
     struct pr_slice sender = sender_of(job, &domain);
     struct signers signers;
@@ -368,7 +373,14 @@ static bool not_tried(struct job *job, struct pr_buf *why, struct dlv_verdict *r
 bool dlv_must_wait(struct dlv_worker *w, struct job *job, struct dlv_verdict *ret)
 {
     struct pr_buf why = {0};
-    return (is_silenced(w, job, &why) || dlv_pauses(w, job, &why)) && not_tried(job, &why, ret);
+    return (is_silenced(w, job, false, &why) || dlv_pauses(w, job, &why)) && not_tried(job, &why, ret);
+}
+
+bool dlv_header_must_wait(struct dlv_worker *w, struct job *job, struct pr_slice head, struct dlv_verdict *ret)
+{
+    struct pr_buf why = {0};
+    job->mail.header = pr_arena_dup(&job->arena, pr_slice_head(head, pr_dkim_header_end(head)));
+    return is_silenced(w, job, true, &why) && not_tried(job, &why, ret);
 }
 
 /* ---- the queue's record ---- */

@@ -217,7 +217,7 @@ groups:
           runbook_url: docs/runbooks.md#a-source-has-no-deliverer
       - alert: PostriderSourceBlocked
         expr: >-
-          sum by (namespace) (postrider_silences{about="source"}) > 0
+          sum by (namespace) (postrider_silences{about=~"source|domain"}) > 0
         for: 15m
         labels:
           severity: warning

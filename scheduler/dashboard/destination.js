@@ -82,7 +82,8 @@ function limitsOf(d) {
 }
 
 const silentAbout = s => ({ source: s.name ? `mail from our source ${s.name}` : 'mail from our address', site: 'mail', sender: `mail of ${s.name}`,
-  dkim: `mail signed by ${s.name}`, tenant: `mail of the tenant ${s.name}`, recipient: `mail for ${s.name}` })[s.about];
+  dkim: `mail signed by ${s.name}`, tenant: `mail of the tenant ${s.name}`, recipient: `mail for ${s.name}`,
+  domain: `mail for ${s.name.replace('/', ' from our source ')}`, campaign: `mail of the campaign ${s.name}`, forwarded: `forwarded mail of ${s.name}` })[s.about];
 const askedFor = s => s.about === 'alert' ? 'An alert for you' : s.rate ? `At most ${s.rate} of ${silentAbout(s)}`
   : `No ${silentAbout(s)}${s.then === 'other_source' ? '; it leaves from other sources' : ''}`;
 

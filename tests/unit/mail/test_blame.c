@@ -137,6 +137,21 @@ static void test_one_mailbox_pauses_alone(void **state)
     assert_int_equal(pause_ms(p, mail(p, 1, 1)), 0);
 }
 
+static void test_one_mailing_pauses_alone(void **state)
+{
+    struct place *p = *state;
+    struct blame_mail m;
+    for (unsigned i = 0; i < 20; i++) {
+        m = mail(p, 1, 1);
+        m.is[BLAME_CONTENT] = 7;
+        (void)fails(p, m);
+    }
+    assert_int_not_equal(pause_ms(p, m), 0);
+    m = mail(p, 1, 1);
+    m.is[BLAME_CONTENT] = 8;
+    assert_int_equal(pause_ms(p, m), 0);
+}
+
 static void test_other_mail_probes_after_a_back_off(void **state)
 {
     struct place *p = *state;
@@ -174,6 +189,7 @@ int main(void)
         TEST(test_the_cause_of_a_back_off_cannot_renew_it),
         TEST(test_only_mail_like_that_which_fails_pauses),
         TEST(test_one_mailbox_pauses_alone),
+        TEST(test_one_mailing_pauses_alone),
         TEST(test_other_mail_probes_after_a_back_off),
         TEST(test_other_messages_are_counted_once),
     };
