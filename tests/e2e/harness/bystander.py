@@ -1,0 +1,230 @@
+"""A cluster with every feature on, steady unrelated mail, and one thing after the other that goes bad.
+
+Three schedulers and two deliverers run in network namespaces of their own; the ingress, the name server and two sites are in
+the hub. Each fault is a generator: it breaks its part, yields what the operator must be told (or None), and repairs it."""
+import contextlib
+import datetime
+import itertools
+import os
+import subprocess
+import threading
+import time
+from dataclasses import dataclass, field
+
+import yaml
+
+from . import netns
+from .box import Plain, merge
+from .cluster import Cluster
+from .dns import Dns
+from .sink import Drop, Slow
+from .smtp import mail
+from .wait import wait_until
+
+QUEUES, OUTS = ["queue-1", "queue-2", "queue-3"], ["out-1", "out-2"]
+SITES, RESOLVER = ["10.78.0.1", "10.78.0.2"], "10.79.0.1"
+GOOD = [f"good{i}.example" for i in range(6)]
+SOURCES = {"old": 2, "new": 3, "risky": 4}  # the last octet of each deliverer's addresses
+CODE_EVERY = 10
+
+
+@dataclass
+class Traffic:
+    """Recipient -> the time of its 250."""
+    bulk: dict = field(default_factory=dict)
+    codes: dict = field(default_factory=dict)
+    ended: float = 0.0
+
+
+class World(Cluster):
+    def __init__(self, network):
+        super().__init__("bystander", keys=True, network=network)
+        del self.processes["deliverer"]
+        self.numbers, self.noise = itertools.count(), None
+        self.allow(self.new_key("ingress", "edge-1", "roles"))
+        for address in (*SITES, RESOLVER):
+            netns.ip("addr", "add", address + "/32", "dev", "lo")
+        self.dns.close()
+        self.dns = Dns(RESOLVER)
+        self.sites = [self.new_sink(host=host, strict=False) for host in SITES]
+        for i, domain in enumerate([*GOOD, "bad.example", "src.example"]):
+            self.dns.mx(domain, (10, f"mx{i % 2}.example", SITES[i % 2]))
+        for name in OUTS:
+            self.new_deliverer(name)
+            self.processes[name].netns = network.path(name)
+            self.allow(self.new_key("deliverer", name, name))
+            for kind in ("new", "risky"):
+                netns.ip("-n", network.of(name), "addr", "add", self.source(kind, name) + "/24", "dev", "eth0")
+        self.overrides = self.everything_on()
+
+    def source(self, kind, out):
+        return f"{self.network.hosts[out].rsplit('.', 1)[0]}.{SOURCES[kind]}"
+
+    def everything_on(self):
+        key = os.path.join(self.dir, "dkim.pem")
+        subprocess.run(["openssl", "genpkey", "-algorithm", "ed25519", "-out", key], check=True)
+        warmup = {"warmup": {"start": str(datetime.date.today() - datetime.timedelta(days=2)), "days": [100000] * 5}}
+        return {
+            "log": {"level": "info"},
+            "queue": {"shards": 3},
+            "delivery": {"ipv6": False, "timeouts": {"connect": "3s"}},
+            "limits": [{"destination": "*", "connections": 12}, {"destination": "mx:*", "connections": 12}],
+            "sources": [{"name": f"{kind}-{out}", "ipv4": self.source(kind, out), **(warmup if kind == "new" else {})}
+                        for kind in SOURCES for out in OUTS],
+            "pools": [{"name": "default", "sources": [f"{kind}-{out}" for kind in ("old", "new") for out in OUTS]},
+                      {"name": "risky", "sources": [f"risky-{out}" for out in OUTS]}],
+            "tenants": [{"name": "*", "connections": 4, "rate": "200/s", "quota": "1000000/d"}],
+            "dkim": {"keys": [{"domain": "src.example", "selector": "s1", "key_file": key}]},
+            "events": {"enabled": True},
+            "suppression": {"enabled": True},
+        }
+
+    def write_config(self, extra=None):
+        config = super().write_config(extra)
+        for name in OUTS:
+            with open(self.config_of(name), encoding="utf-8") as f:
+                own = merge(yaml.safe_load(f), {"cluster": {"keys": self.keys_of(name)}})
+            with open(self.config_of(name), "w", encoding="utf-8") as f:
+                yaml.dump(own, f, Plain)
+        return config
+
+    def send(self, client, rcpt, tenant, class_, sender="news@src.example", pool="default"):
+        marks = f"X-Tenant: {tenant}\r\nX-Class: {class_}\r\nX-Virtual-MTA: {pool}\r\n"
+        client.message(sender, rcpt, mail(sender=sender, to=rcpt, extra=marks))
+
+    def traffic(self, n, rate):
+        """Sends n unrelated messages, login codes among them; before every third, one of `noise`."""
+        t, pace, began = Traffic(), threading.Event(), time.monotonic()
+        with self.smtp(timeout=60) as client:
+            for i in range(n):
+                pace.wait(began + i / rate - time.monotonic())
+                rcpt = f"r{next(self.numbers)}@{GOOD[(i + i // CODE_EVERY) % len(GOOD)]}"
+                is_code = i % CODE_EVERY == CODE_EVERY - 1
+                with contextlib.suppress(AssertionError):  # a refusal counts as a message that did not arrive
+                    if self.noise and i % 3 == 0:
+                        self.noise(client, next(self.numbers))
+                    self.send(client, rcpt, "shop", "transactional" if is_code else "bulk")
+                    (t.codes if is_code else t.bulk)[rcpt] = time.time()
+        t.ended = time.time()
+        return t
+
+    def arrived(self):
+        """Recipient -> the time of its first copy."""
+        found = sorted(((t.ended, r) for site in self.sites for t in site.all() for r in t.rcpts), reverse=True)
+        return {rcpt: at for at, rcpt in found}
+
+    def problems(self):
+        return [p for name in self.running() for p in self.admin(name).get("/api/v1/status")["problems"]]
+
+    def settle(self):
+        """Waits until all is well again, and both deliverers send."""
+        self.wait_ready(list(self.processes))
+        self.wait_leaders()
+
+        def both_send():
+            t = self.traffic(20, 40)
+            wait_until(lambda: t.bulk.keys() <= self.arrived().keys(), 5)
+            peers = {x.session.peer[0].split(".")[2] for site in self.sites for x in site.all() if x.rcpts[0] in t.bulk}
+            return len(peers) == len(OUTS)
+        wait_until(lambda: not self.problems() and both_send(), 120, self.problems, poll=0.5)
+
+
+@contextlib.contextmanager
+def world():
+    network = netns.Network(QUEUES + OUTS)
+    try:
+        w = World(network)
+        try:
+            yield w.start()
+        finally:
+            network.heal()
+            w.close()
+    finally:
+        network.close()
+
+
+# ---- what goes bad
+
+
+def hosts_say(w, noise, **rules):
+    w.noise = noise
+    for site in w.sites:
+        site.rules = rules
+    yield None
+    w.noise = None
+
+
+def domain(w):
+    """One customer of a site defers all its mail."""
+    yield from hosts_say(w, lambda c, n: w.send(c, f"x{n}@bad.example", "shop", "bulk"),
+                         rcpt=lambda _, to: "451 4.3.0 mailbox store is down" if "@bad." in to else None)
+
+
+def sender(w):
+    yield from hosts_say(w, lambda c, n: w.send(c, f"x{n}@{GOOD[n % 6]}", "shop", "bulk", sender="x@spam.example"),
+                         mail=lambda _, of: "550 5.7.1 sender domain is on our block list" if "@spam." in of else None)
+
+
+def message(w):
+    """The hosts hang up on certain messages."""
+    yield from hosts_say(w, lambda c, n: w.send(c, f"poison{n}@{GOOD[0]}", "shop", "bulk"),
+                         rcpt=lambda _, to: Drop() if "poison" in to else None)
+
+
+def tenant(w):
+    """A tenant sends more than its connections can carry."""
+    def flood(client, n):
+        for i in range(3):
+            w.send(client, f"slow{n}-{i}@{GOOD[i]}", "flood", "bulk")
+    yield from hosts_say(w, flood, rcpt=lambda _, to: Slow(2) if "slow" in to else None)
+    for site in w.sites:
+        site.rules = {}
+
+
+def source(w):
+    bad = {w.source("risky", out) for out in OUTS}
+    yield from hosts_say(w, lambda c, n: w.send(c, f"x{n}@{GOOD[n % 6]}", "other", "bulk", pool="risky"),
+                         connect=lambda session, _: "554 5.7.1 your IP is listed at a block list" if session.peer[0] in bad else None)
+
+
+def no_answers(w, from_):
+    rule = ("from", from_, "to", w.network.hosts[OUTS[0]] + "/24", "blackhole")
+    netns.ip("rule", "add", *rule)
+    yield "deliverer_failing"
+    netns.ip("rule", "del", *rule)
+
+
+def deliverer(w):
+    """A firewall drops a deliverer's new connections to the sites; its old ones have ended."""
+    steps = no_answers(w, SITES[0] + "/24")
+    subprocess.run(["ss", "-K", "-N", w.network.of(OUTS[0]), "dst", SITES[0] + "/24"], capture_output=True, check=False)
+    yield from steps
+
+
+def resolver(w):
+    yield from no_answers(w, RESOLVER)
+
+
+def link(sender_, receiver):
+    def cut(w):
+        w.network.cut(sender_, receiver)
+        yield "link_down"
+        w.network.heal()
+    return cut
+
+
+def machine(w):
+    """A scheduler and a deliverer lose power and network together."""
+    lost = (QUEUES[0], OUTS[0])
+    for name in lost:
+        w.network.unplug(name)
+        w.kill(name)
+    yield None
+    w.network.heal()
+    for name in lost:
+        w.run(name)
+
+
+LINKS = [(a, b) for a, b in itertools.permutations(QUEUES + OUTS, 2) if a in QUEUES or b in QUEUES]
+FAULTS = {f.__name__: f for f in (domain, sender, message, tenant, source, deliverer, resolver, machine)}
+FAULTS.update({f"{a}-to-{b}": link(a, b) for a, b in LINKS})
