@@ -104,7 +104,8 @@ target_sources(sim_cluster PRIVATE ${CMAKE_SOURCE_DIR}/deploy/cli/trial/sink_pro
 target_link_options(sim_cluster PRIVATE -Wl,--allow-multiple-definition) # the first one counts: its own
 add_test(NAME sim_cluster_crowd COMMAND sim_cluster --crowd)
 add_test(NAME sim_cluster_strict COMMAND sim_cluster --strict)
-set_tests_properties(sim_cluster_crowd sim_cluster_strict PROPERTIES LABELS sim TIMEOUT 600 ENVIRONMENT "${ubsan_env}")
+add_test(NAME sim_cluster_bystander COMMAND sim_cluster --bystander)
+set_tests_properties(sim_cluster_crowd sim_cluster_strict sim_cluster_bystander PROPERTIES LABELS sim TIMEOUT 600 ENVIRONMENT "${ubsan_env}")
 
 # The loader of tests/bench.
 pr_program(queue_bench tests/bench/queue_bench.c raft store)

@@ -76,6 +76,7 @@ void pr_bus_msg_free(struct pr_bus_msg *m)
     (void)zmq_msg_close(&m->peer);
     for (size_t i = 0; i < FRAMES_MAX; i++)
         (void)zmq_msg_close(&m->frames[i]);
+    pr_free(m->on_behalf);
     pr_free(m);
 }
 

@@ -81,6 +81,9 @@ bool pr_bus_msg_sender(const struct pr_bus_msg *m, enum pr_role *ret_role, struc
 /* May the holder of that key use this node_id? It must be the node that the key is bound to, alone or followed by
  * "/MACHINE". True on a socket that is not secured. */
 bool pr_bus_msg_is_from(const struct pr_bus_msg *m, enum pr_role role, struct pr_slice node_id);
+/* The routing id under which a scheduler passes this message on to another one. There it counts as sent with the key that
+ * it has here, which must be listed there too. Different senders need different numbers. */
+void pr_bus_msg_stand_in(const struct pr_bus_msg *m, uint64_t number, struct pr_buf *out);
 void pr_bus_msg_free(struct pr_bus_msg *m);
 
 struct pr_bus;

@@ -240,6 +240,12 @@ static bool take_token(struct pr_bus *b, struct bus_sender *s)
 /* Splits the user id "KEY ROLE NODE", which zap.c has set. */
 static bool split_user(const struct pr_bus_msg *m, struct pr_slice *ret_key, enum pr_role *ret_role, struct pr_slice *ret_node)
 {
+    if (m->on_behalf != NULL) {
+        *ret_key = pr_slice(m->on_behalf->key, PR_KEY_TEXT);
+        *ret_role = m->on_behalf->role;
+        *ret_node = pr_slice_str(m->on_behalf->node);
+        return true;
+    }
     zmq_msg_t *frame = (zmq_msg_t *)(uintptr_t)&m->frames[0]; /* there is no const form */
     struct pr_slice rest = pr_slice_str(zmq_msg_gets(frame, "User-Id"));
     *ret_key = pr_slice_cut(rest, ' ', &rest);
@@ -262,7 +268,32 @@ bool pr_bus_msg_is_from(const struct pr_bus_msg *m, enum pr_role role, struct pr
     return bound == role && pr_slice_starts(node_id, node) && (node_id.len == node.len || node_id.ptr[node.len] == '/');
 }
 
-bool pr_bus_guard_admits(struct pr_bus *b, const struct pr_bus_msg *m)
+static const char stand_in_prefix[] = "for:";
+
+void pr_bus_msg_stand_in(const struct pr_bus_msg *m, uint64_t number, struct pr_buf *out)
+{
+    struct pr_slice key, node;
+    enum pr_role role;
+    pr_buf_str(out, stand_in_prefix);
+    if (split_user(m, &key, &role, &node))
+        pr_buf_add(out, key);
+    pr_buf_printf(out, "%016llx", (unsigned long long)number);
+}
+
+/* The lane whose message a scheduler passes on. NULL: it is refused. */
+static struct bus_sender *find_lane(struct pr_bus *b, struct pr_bus_msg *m)
+{
+    struct pr_slice key = pr_slice_head(pr_slice_from(pr_bus_msg_peer(m), sizeof stand_in_prefix - 1), PR_KEY_TEXT);
+    struct bus_sender *s = find_sender(b, key);
+    if (!s->admitted || s->who.role == PR_ROLE_SCHEDULER) {
+        pr_ctx_refuse(b->ctx, PR_BUS_REFUSED_UNKNOWN_KEY, b->address, NULL);
+        return NULL;
+    }
+    m->on_behalf = pr_memdup(&s->who, sizeof s->who);
+    return s;
+}
+
+bool pr_bus_guard_admits(struct pr_bus *b, struct pr_bus_msg *m)
 {
     struct pr_slice key, node;
     enum pr_role role;
@@ -278,6 +309,10 @@ bool pr_bus_guard_admits(struct pr_bus *b, const struct pr_bus_msg *m)
         pr_ctx_refuse(b->ctx, PR_BUS_REFUSED_REVOKED, b->address, s->admitted ? &s->who : NULL);
         return false;
     }
+    if (role == PR_ROLE_SCHEDULER && pr_slice_starts(pr_bus_msg_peer(m), pr_slice_str(stand_in_prefix)))
+        s = find_lane(b, m);
+    if (s == NULL)
+        return false;
     if (!take_token(b, s)) {
         pr_ctx_refuse(b->ctx, PR_BUS_REFUSED_FLOOD, b->address, &s->who);
         return false;

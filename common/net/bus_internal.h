@@ -55,6 +55,7 @@ void pr_zap_join(struct zap *z);
 
 struct pr_bus_msg {
     zmq_msg_t peer, frames[2];
+    struct pr_allowed *on_behalf; /* the lane whose message a scheduler has passed on; or NULL */
 };
 
 enum bus_state { BUS_CONNECTING, BUS_REFUSED, BUS_UP };
@@ -137,7 +138,7 @@ PR_MUST_USE int pr_bus_guard_start(struct pr_bus *b, uv_loop_t *loop);
 void pr_bus_guard_drain(struct pr_bus *b);
 void pr_bus_connect_anew(struct pr_bus *b);
 /* May this message pass? If not, it is counted and reported. */
-bool pr_bus_guard_admits(struct pr_bus *b, const struct pr_bus_msg *m);
+bool pr_bus_guard_admits(struct pr_bus *b, struct pr_bus_msg *m);
 void pr_bus_guard_close(struct pr_bus *b, uv_close_cb on_closed);
 void pr_bus_guard_free(struct pr_bus *b);
 

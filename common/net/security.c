@@ -65,7 +65,7 @@ static int bar(struct pr_security *s, const struct pr_conf_node *n, unsigned lan
     int rc = pr_key_pair_make(PR_ROLE_SCHEDULER, PR_SLICE_LIT("nobody"), &nobody);
     if (rc != 0)
         return rc;
-    pr_security_endpoint(s, n->address, nobody.public_key, lanes);
+    pr_security_endpoint(s, n->address, nobody.public_key, lanes | schedulers);
     pr_security_endpoint(s, n->bulk_address, nobody.public_key, lanes | schedulers);
     pr_security_endpoint(s, n->peer_address, nobody.public_key, schedulers);
     pr_key_pair_clear(&nobody);
@@ -93,7 +93,7 @@ static int add_nodes(struct pr_security *s, const struct pr_config *c, struct pr
         memcpy(a.node, n->name, strlen(n->name));
         if (pr_security_allow(s, &a) != 0)
             return conflict(&a, reterr);
-        pr_security_endpoint(s, n->address, n->key, lanes);
+        pr_security_endpoint(s, n->address, n->key, lanes | schedulers);
         pr_security_endpoint(s, n->bulk_address, n->key, lanes | schedulers);
         pr_security_endpoint(s, n->peer_address, n->key, schedulers);
     }

@@ -82,6 +82,11 @@ const char *pr_stream_error_text(const struct pr_stream *s)
     return s->uv_error == 0 ? "" : uv_strerror(s->uv_error);
 }
 
+bool pr_stream_lacked_means(const struct pr_stream *s)
+{
+    return s->uv_error == UV_EMFILE || s->uv_error == UV_ENFILE || s->uv_error == UV_ENOBUFS || s->uv_error == UV_ENOMEM;
+}
+
 /* --- input --- */
 
 void pr_stream_deliver(struct pr_stream *s, struct pr_slice data)

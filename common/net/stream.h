@@ -82,6 +82,8 @@ void pr_stream_flush(struct pr_stream *s);
 size_t pr_stream_queued(const struct pr_stream *s);
 /* The system's text for the last error ("connection refused"), or "": for logs. Static. */
 const char *pr_stream_error_text(const struct pr_stream *s);
+/* That error was a lack of files or memory on this machine. */
+bool pr_stream_lacked_means(const struct pr_stream *s);
 
 void pr_stream_pause(struct pr_stream *s);
 void pr_stream_resume(struct pr_stream *s);

@@ -34,6 +34,7 @@ static void req_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
         p->items[i]->site_failures = w->site_failures;
         p->items[i]->last_error = pb_from(pr_slice_head(w->last_error, ERROR_MAX));
         p->items[i]->silence_ms = w->silence_ms;
+        p->items[i]->reach = w->reach;
         p->items[i]->silence_all = w->silence_all;
         p->items[i]->urgent = w->urgent;
     }
@@ -60,6 +61,7 @@ static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
             .site_failures = w->site_failures,
             .last_error = pb_slice(w->last_error),
             .silence_ms = w->silence_ms,
+            .reach = w->reach < MAIL_REACH_NR ? (enum mail_reach)w->reach : MAIL_REACH_FAILING,
             .silence_all = w->silence_all,
             .urgent = w->urgent,
         };
@@ -87,6 +89,7 @@ static void grant_encode(struct wire_encoder *e, const struct wire_msg *m, Postr
         p->items[i]->slots = s->slots;
         p->items[i]->messages_per_connection = s->messages_per_connection;
         p->items[i]->recipients_per_message = s->recipients_per_message;
+        p->items[i]->standing = s->standing;
         p->items[i]->rate_count = s->rate_count;
         p->items[i]->rate_per_ms = s->rate_per_ms;
         p->items[i]->idle_ms = s->idle_ms;
@@ -111,6 +114,7 @@ static int grant_decode(struct wire_decoder *d, const Postrider__Frame *frame, s
             .slots = s->slots,
             .messages_per_connection = s->messages_per_connection,
             .recipients_per_message = s->recipients_per_message,
+            .standing = s->standing < MAIL_STANDING_NR ? (enum mail_standing)s->standing : MAIL_STANDING_ALONE,
             .rate_count = s->rate_count,
             .rate_per_ms = s->rate_per_ms,
             .idle_ms = s->idle_ms,

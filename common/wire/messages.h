@@ -19,6 +19,7 @@
 #include "common/base/slice.h"
 #include "common/mail/classify.h"
 #include "common/mail/envelope.h"
+#include "common/mail/reach.h"
 #include "common/mail/silence.h"
 
 /* WIRE_DESCRIBED_MIN: the envelope says what a content above this size contains, because schedulers of earlier versions do not send it along
@@ -360,6 +361,7 @@ struct wire_gate_want {
     uint32_t silence_ms; /* the remote host asked for silence, and so much of it is left */
     bool silence_all;    /* from all pools, not only from this one */
     bool urgent;         /* transactional mail waits */
+    enum mail_reach reach;
 };
 struct wire_gate_req {
     uint32_t shard;      /* shard whose gate is asked; it lists only that gate's destinations */
@@ -379,6 +381,7 @@ struct wire_gate_slot {
     uint64_t rate_count, rate_per_ms; /* this lane's share; 0: unlimited */
     uint32_t idle_ms; /* other sources wait for connections: idle ones close after this time at the latest; 0: nobody waits */
     bool withheld;    /* a limit, suspension or back-off keeps the path from getting connections */
+    enum mail_standing standing;
 };
 struct wire_gate_grant {
     uint32_t shard;

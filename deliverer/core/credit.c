@@ -166,6 +166,8 @@ static uint32_t capacity(const struct dlv_lane *l, const struct dlv_dest *d, pr_
     if (l->drained || l->full || !dest_fresh(d, now) || l->n_jobs >= l->o.jobs_max)
         return 0;
     uint64_t slots = PR_MIN(d->slots, l->o.connections_max);
+    if (dlv_reach_holds_back(l, d))
+        slots = PR_MIN(slots, (uint64_t)dlv_reach_working(d));
     /* Jobs for a host that does not answer stay here for minutes. */
     uint64_t most = d->idle + d->busy == 0 ? UNPROVEN_JOBS : l->o.jobs_max;
     uint64_t ahead = PR_MAX(slots * (1 + l->o.prefetch), PR_MIN((uint64_t)d->pace, slots * QUICK_JOBS));

@@ -90,6 +90,7 @@ void dlv_dest_free(struct dlv_lane *l, struct dlv_dest *d)
     while ((node = pr_list_first(&d->accounts)) != NULL)
         dlv_account_free(pr_list_entry(node, struct dlv_account, of_dest));
     (void)pr_map_del_str(&l->dests, pr_buf_slice(&d->key));
+    dlv_reach_dest_free(l, d);
     pr_timerq_cancel(&l->timers, &d->timer);
     pr_list_remove(&d->all);
     pr_list_remove(&d->dirty);
@@ -105,6 +106,8 @@ bool dlv_dest_unused(const struct dlv_dest *d, pr_mono now)
 {
     if (now.ms < d->silent_until.ms)
         return false; /* a new gate asks the lanes for it */
+    if (d->reach.failing || d->reach.told != MAIL_REACH_FINE)
+        return false;
     if (dest_open(d) > 0 || d->n_ready > 0 || d->n_running > 0 || d->told_wants > 0 || d->ok > 0 || d->failures > 0)
         return false;
     const struct pr_list *it;
@@ -203,7 +206,8 @@ void dlv_lane_open(struct dlv_lane *l, struct dlv_conn *conn, struct dlv_dest *d
     pr_list_init(&conn->link);
     pr_list_init(&conn->greeted);
     pr_list_push_front(&d->conns, &conn->link);
-    struct dlv_way *w = d->turn != NULL ? d->turn : dlv_way_next_to_open(d, (pr_mono){0});
+    dlv_reach_opened(l, conn);
+    struct dlv_way *w = conn->probe ? NULL : d->turn != NULL ? d->turn : dlv_way_next_to_open(d, (pr_mono){0});
     dlv_way_add_conn(w != NULL ? w : dlv_way_get(d, 0), conn);
     d->turn = NULL;
     d->opening++;
@@ -232,6 +236,7 @@ bool dlv_places_give(struct dlv_lane *l, pr_mono now)
 void dlv_lane_ready(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now)
 {
     conn->made = now;
+    dlv_reach_ready(l, conn, now);
     if (conn->state == DLV_CONN_OPENING && !pr_list_linked(&conn->greeted)) {
         pr_list_push_back(&l->greeted, &conn->greeted);
         l->n_greeted++;
@@ -271,6 +276,7 @@ void dlv_lane_closed(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now)
     l->open--;
     pr_list_remove(&conn->link);
     dlv_way_remove_conn(conn);
+    dlv_reach_closed(l, conn);
     conn->dest = NULL;
     dlv_dest_touch(l, d);
     crowd_look(l);
@@ -462,8 +468,16 @@ static bool may_open(const struct dlv_lane *l, const struct dlv_dest *d)
            (pr_list_empty(&l->crowd) || l->crowd.next == &d->crowd);
 }
 
+static bool plan_probe(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now)
+{
+    bool lent = dest_fresh(d, now) && dest_open(d) < d->slots && now.ms + l->o.grant_margin_ms < d->gate->lease.ms;
+    return dlv_reach_wants_probe(l, d) && lent && dest_act(ret, DLV_LANE_OPEN, d, NULL);
+}
+
 static bool plan_open(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now)
 {
+    if (dlv_reach_holds_back(l, d))
+        return plan_probe(l, d, ret, now);
     struct dlv_way *w = d->n_ready == 0 ? NULL : dlv_way_next_to_open(d, now);
     if (w == NULL)
         return false;
@@ -506,7 +520,7 @@ bool dlv_dest_plan(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_actio
 {
     uint32_t slots = dest_fresh(d, now) ? d->slots : 0;
     d->needs_room = false;
-    if (plan_cut(l, d, ret, now) || plan_shrink(d, slots, ret, now))
+    if (dlv_reach_plan(l, d, ret, now) || plan_cut(l, d, ret, now) || plan_shrink(d, slots, ret, now))
         return true;
     if (slots == 0)
         dlv_dest_return_ready(l, d, l->drained ? DLV_RETURN_DRAINING : DLV_RETURN_NO_SLOT);
@@ -516,5 +530,8 @@ bool dlv_dest_plan(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_actio
         crowd_leave(l, d);
     if (d->n_ready > 0 && dlv_gcra_next(&d->rate).ms > now.ms)
         pr_timerq_set(&l->timers, &d->timer, dlv_gcra_next(&d->rate).ms);
+    pr_mono due = dlv_reach_deadline(l, d);
+    if (due.ms != UINT64_MAX && (!pr_timer_armed(&d->timer) || due.ms < d->timer.due_ms))
+        pr_timerq_set(&l->timers, &d->timer, due.ms);
     return false;
 }

@@ -66,6 +66,7 @@ uint32_t dlv_gate_wants(const struct dlv_lane *l, const struct dlv_dest *d)
     if (l->drained || d->barred)
         return 0;
     uint64_t need = (uint64_t)d->n_ready + d->n_running + dlv_credit_backlog(d);
+    need = dlv_reach_wants(l, d, need);
     /* An idle connection keeps its slot until it is closed. */
     need = PR_MAX(need, (uint64_t)dest_staying(d));
     return (uint32_t)PR_MIN(need, (uint64_t)l->o.connections_max);
@@ -89,12 +90,13 @@ void dlv_gate_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
         d->acked_seq = d->seq;
     bool more = wants > d->told_wants && (d->told_wants <= d->slots || wants / 2 >= d->told_wants);
     bool none = wants == 0 && d->told_wants > 0;
+    bool reach = dlv_reach_state(l, d, wants) != d->reach.told;
     bool shrunk = d->acked_seq != d->told_ack && d->told_open > d->slots;
     bool feedback = d->told_seq == 0 && (d->ok > 0 || d->failures > 0 || d->silence_new);
     /* After a suspension the gate doubles the slots when each has had a success. */
     bool proven = feedback && d->growing && wants > d->slots && d->ok >= d->slots;
     bool urgent = dlv_credit_urgent(d);
-    if ((urgent && !d->told_urgent && d->slots == 0) || more || none || shrunk || proven || (feedback && (d->failures > 0 || d->silence_new)))
+    if ((urgent && !d->told_urgent && d->slots == 0) || more || none || reach || shrunk || proven || (feedback && (d->failures > 0 || d->silence_new)))
         note(d, true);
     else if (urgent != d->told_urgent || wants != d->told_wants || dest_open(d) != d->told_open || d->acked_seq != d->told_ack || feedback)
         note(d, false);
@@ -129,6 +131,7 @@ static void fill(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_want *
     d->told_wants = dlv_gate_wants(l, d);
     d->told_open = dest_open(d);
     d->told_ack = d->acked_seq;
+    d->reach.told = dlv_reach_state(l, d, d->told_wants);
     d->told_urgent = dlv_credit_urgent(d);
     pr_list_remove(&d->news);
     *w = (struct dlv_want){
@@ -137,6 +140,7 @@ static void fill(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_want *
         .open = d->told_open,
         .wants = d->told_wants,
         .acked_seq = d->acked_seq,
+        .reach = d->reach.told,
         .urgent = d->told_urgent,
     };
     bool again = d->told_seq != 0 && pr_mono_since(now, d->told_at) >= GATE_REPORT_MS;
@@ -157,7 +161,8 @@ static void fill(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_want *
 
 bool dlv_gate_blank(const struct dlv_lane *l, const struct dlv_dest *d)
 {
-    return dlv_gate_wants(l, d) == 0 && dest_open(d) == 0 && d->slots == 0 && d->ok == 0 && d->failures == 0 && !d->silence_new;
+    return dlv_gate_wants(l, d) == 0 && dest_open(d) == 0 && d->slots == 0 && d->ok == 0 && d->failures == 0 && !d->silence_new &&
+           !d->reach.failing && d->reach.told == MAIL_REACH_FINE;
 }
 
 static size_t fill_table(struct dlv_lane *l, const struct dlv_gate *g, struct dlv_want *items, size_t max, pr_mono now)
@@ -286,6 +291,7 @@ static void apply(struct dlv_lane *l, const struct dlv_gate *from, const struct 
     d->idle_ms = g->idle_ms;
     if (g->withheld)
         dlv_credit_explain(l, d);
+    d->reach.standing = g->standing;
     d->mails_max = g->mails_per_connection;
     d->rcpts_max = g->rcpts_per_mail;
     dlv_gcra_set(&d->rate, g->rate_count, g->rate_per_ms, now);

@@ -219,6 +219,7 @@ void dlv_lane_done(struct dlv_lane *l, struct dlv_job *job, enum dlv_site site, 
     if (site == DLV_SITE_OK) {
         d->ok++;
         d->taken++;
+        d->reach.moved = true;
         d->streak = 0;
     } else if (site == DLV_SITE_FAILED) {
         d->failures++;

@@ -32,6 +32,7 @@ struct dlv_lane *dlv_lane_new(const struct dlv_lane_options *o, pr_mono now)
     pr_list_init(&l->dirty);
     pr_list_init(&l->credits);
     pr_list_init(&l->returns);
+    dlv_reach_init(l);
     pr_timerq_init(&l->timers, now.ms);
     l->next_tick = pr_mono_add(now, DLV_TICK_MS);
     return l;
@@ -51,6 +52,7 @@ void dlv_lane_free(struct dlv_lane *l)
         pr_free(l->shards[i]);
         pr_free(l->gates[i]);
     }
+    dlv_reach_fini(l);
     pr_map_fini(&l->index);
     pr_map_fini(&l->dests);
     pr_free(l);
@@ -127,6 +129,7 @@ void dlv_lane_tick(struct dlv_lane *l, pr_mono now)
         return;
     l->next_tick = pr_mono_add(now, DLV_TICK_MS);
     dlv_shards_tick(l, now);
+    dlv_reach_tick(l, now);
     struct pr_list *it, *tmp;
     pr_list_foreach(it, tmp, &l->all)
     {

@@ -25,6 +25,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/list.h"
+#include "common/mail/reach.h"
 #include "deliverer/core/gcra.h"
 #include "deliverer/core/journal.h"
 #include "deliverer/core/route.h"
@@ -89,6 +90,9 @@ struct dlv_conn {
     bool aborted;   /* DLV_LANE_ABORT was returned for it */
     bool dot;       /* waits for the reply to a final dot: never cut */
     bool placed;    /* counts in connections_max; before that it is OPENING */
+    bool probe;     /* it is made without a job (reach.h) */
+    bool answered;  /* a host has accepted its TCP connection */
+    bool gave_way;  /* it is aborted because it got no answer, so that other deliverers try */
     unsigned jobs;  /* on it now */
     bool alone;     /* the latest one must be */
     pr_mono since;  /* when the present state began */
@@ -233,6 +237,7 @@ struct dlv_want {
     uint32_t silence_ms; /* of what dlv_lane_silence was told, so much is left; 0: nothing new */
     bool silence_all;
     bool urgent;
+    enum mail_reach reach;
 };
 struct dlv_grant {
     struct pr_slice destination, pool;
@@ -241,6 +246,7 @@ struct dlv_grant {
     uint64_t rate_count, rate_per_ms;
     uint32_t idle_ms; /* idle connections close after this time at the latest; 0: as configured */
     bool withheld;    /* there are no slots because of a limit, suspension or back-off */
+    enum mail_standing standing;
 };
 /* True when a request should be sent now: something has changed, or the period is over. */
 bool dlv_lane_gate_due(const struct dlv_lane *l, uint32_t shard, pr_mono now);

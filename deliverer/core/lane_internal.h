@@ -1,6 +1,6 @@
 /* lane_internal.h - the inside of the lane, shared by its files:
  *   lane.c (life, ticks, what to do next), shard.c (terms, index, results), job.c (phases), dest.c (connections of a
- *   destination), way.c (which of them a job may use), credit.c (shares of the shards), gate.c (slots). */
+ *   destination), way.c (which of them a job may use), credit.c (shares of the shards), gate.c (slots), reach.c (own failures). */
 #ifndef PR_DELIVERER_CORE_LANE_INTERNAL_H
 #define PR_DELIVERER_CORE_LANE_INTERNAL_H
 
@@ -8,6 +8,7 @@
 #include "common/base/map.h"
 #include "common/base/timerq.h"
 #include "deliverer/core/lane.h"
+#include "deliverer/core/reach_internal.h"
 
 enum {
     DLV_SHARDS_MAX = 64,
@@ -129,6 +130,7 @@ struct dlv_dest {
     struct pr_buf last_error;
     pr_mono silent_until; /* the remote host asked for silence */
     bool silent_all, silence_new; /* new: the gate has not acknowledged it */
+    struct dest_reach reach;
     /* lane */
     struct pr_timer timer; /* rate */
     struct pr_list all, dirty, news;
@@ -165,6 +167,7 @@ struct dlv_lane {
     void *way_of_data;
     dlv_has_source_fn has_source;           /* NULL: all sources can be used */
     void *has_source_data;
+    struct lane_reach reach;
     unsigned result_turn;        /* the next shard to look at for results */
 };
 

@@ -15,6 +15,7 @@
 #include "common/mail/site.h"
 #include "deliverer/shell/agents.h"
 #include "deliverer/shell/attempt_internal.h"
+#include "deliverer/shell/own_faults.h"
 #include "deliverer/shell/ways.h"
 
 enum {
@@ -35,6 +36,7 @@ void dlv_attempt_free(struct conn *c)
     pr_buf_fini(&a->recipient_domain);
     pr_buf_fini(&a->domain);
     pr_buf_fini(&a->site);
+    pr_buf_fini(&a->route);
     pr_buf_fini(&a->text);
     pr_free(a);
     c->attempt = NULL;
@@ -96,14 +98,17 @@ void dlv_attempt_give_up(struct conn *c)
         v.scope = MAIL_SCOPE_SITE;
         v.enhanced = PR_SLICE_LIT("4.3.5");
     }
+    enum dlv_fault fault = dlv_attempt_fault(c, &v);
     if (v.stage == MAIL_STAGE_DNS && a->lookup.route.n_hosts == 0 && pr_mail_is_site(pr_buf_slice(&a->site)))
         v.scope = MAIL_SCOPE_RCPT; /* the domain's name servers failed, not the exchangers that it shares with others */
     dlv_report_failed(c, &v);
-    if (own || dlv_ways_own_failure(c->w, pr_buf_slice(&a->recipient_domain), a->conf, v.stage == MAIL_STAGE_STARTTLS))
+    if (own || fault == DLV_FAULT_OWN || dlv_ways_own_failure(c->w, pr_buf_slice(&a->recipient_domain), a->conf, v.stage == MAIL_STAGE_STARTTLS))
         c->proxy_failed = true;
-    struct dlv_job *core = dlv_lane_failed(c->w->lane, &c->core, pr_clock_now().mono);
+    struct dlv_job *core = fault == DLV_FAULT_UNKNOWN ? NULL : dlv_lane_failed(c->w->lane, &c->core, pr_clock_now().mono);
     if (core != NULL) {
         job_of(core)->conn = c;
+        if (fault == DLV_FAULT_OWN)
+            job_of(core)->again_ms = DLV_OWN_FAULT_AGAIN_MS;
         dlv_mail_decide_rest(&job_of(core)->mail, &v);
         dlv_job_report(c->w, job_of(core), c);
     }
@@ -154,6 +159,7 @@ static void connect_target(struct conn *c)
     c->streams++;
     c->stream = pr_stream_connect(c->w->loop, to_what, from_where, &dlv_conn_stream_ops, c);
     c->local[0] = c->left_from[0] = '\0';
+    dlv_attempt_tries(c);
     set_deadline(c, timeout);
 }
 
@@ -243,7 +249,8 @@ static void connect_failed(struct conn *c, const char *reason, bool silent)
     struct dlv_verdict v = dlv_verdict_make(MAIL_STAGE_CONNECT, 0, pr_buf_slice(&text));
     dlv_attempt_keep_verdict(c->attempt, &v);
     pr_buf_fini(&text);
-    mark_dead(c, silent);
+    if (!c->attempt->lacks_means)
+        mark_dead(c, silent);
     dlv_visit_heard(c, silent ? DLV_HEARD_NOTHING : DLV_HEARD_ANSWER);
     dlv_attempt_next_target(c);
 }
@@ -334,6 +341,7 @@ void dlv_attempt_timeout(struct conn *c)
 void dlv_attempt_connected(struct conn *c)
 {
     c->attempt->sessions++;
+    dlv_lane_answered(&c->core);
     dlv_conn_talk(c);
 }
 
@@ -348,6 +356,7 @@ void dlv_conn_on_connect(struct pr_stream *s, int status)
     }
     const char *text = pr_stream_error_text(s)[0] == '\0' ? pr_strerror(status) : pr_stream_error_text(s);
     c->stream = NULL;
+    c->attempt->lacks_means = pr_stream_lacked_means(s);
     if (dlv_conn_proxy(c) != NULL) {
         proxy_failed(c, text);
         return;

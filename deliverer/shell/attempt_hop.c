@@ -1,7 +1,9 @@
 /* The beginning of an attempt, and of each of its next hops: login, TLS policy, addresses. */
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
+#include "common/mail/routing_key.h"
 #include "deliverer/shell/attempt_internal.h"
+#include "deliverer/shell/own_faults.h"
 #include "deliverer/shell/sites.h"
 #include "deliverer/shell/tls_table.h"
 
@@ -170,6 +172,7 @@ static void on_security(struct conn *c, const char *failure)
         pr_buf_str(&a->domain, hop->next_hop.host);
     }
     bool mx = hop->kind == PR_ROUTE_MX || hop->mx_of_host;
+    dlv_attempt_tries(c);
     dlv_lookup_start(&a->lookup, pr_buf_slice(&a->domain), mx, hop->kind == PR_ROUTE_MX ? 0 : hop->next_hop.port);
 }
 
@@ -178,7 +181,7 @@ static void enter_hop(struct conn *c)
     dlv_hop_tls_enter(c, pr_buf_slice(&c->attempt->recipient_domain), c->attempt->conf, on_security);
 }
 
-static struct attempt *attempt_new(struct conn *c, struct pr_slice domain)
+static struct attempt *attempt_new(struct conn *c)
 {
     struct attempt *a = c->attempt = pr_new(struct attempt);
     a->options = c->set->route;
@@ -186,13 +189,12 @@ static struct attempt *attempt_new(struct conn *c, struct pr_slice domain)
         a->options.source_lacks_ipv4 = c->source->conf->ipv4 == NULL;
         a->options.source_lacks_ipv6 = c->source->conf->ipv6 == NULL;
     }
-    pr_mail_domain_normalize(domain, &a->recipient_domain);
     return a;
 }
 
 void dlv_attempt_again(struct conn *c, struct pr_slice domain, const struct pr_conf_route *hop)
 {
-    (void)attempt_new(c, domain);
+    pr_mail_domain_normalize(domain, &attempt_new(c)->recipient_domain);
     dlv_attempt_try_hop(c, hop);
 }
 
@@ -211,7 +213,7 @@ void dlv_conn_open(struct dlv_worker *w, struct dlv_dest *dest)
 {
     struct conn *c = pr_new(struct conn);
     struct dlv_job *first = dlv_dest_peek(dest);
-    struct pr_slice domain = first == NULL ? dlv_dest_name(dest) : job_of(first)->group.domain;
+    struct pr_slice key, site;
     c->w = w;
     c->set = dlv_settings_ref(w->set);
     pr_list_init(&c->link);
@@ -219,9 +221,12 @@ void dlv_conn_open(struct dlv_worker *w, struct dlv_dest *dest)
     pr_list_push_back(&w->conns, &c->link);
     pr_timer_init(&c->timer);
     dlv_lane_open(w->lane, &c->core, dest, pr_clock_now().mono);
+    first = c->core.probe ? NULL : first;
     c->source = dlv_source_find(c->set, dlv_dest_pool(dest));
     c->wish = first == NULL ? DLV_WISH_NOTHING : dlv_wish_of(c->set->config, &job_of(first)->envelope);
-    struct attempt *a = attempt_new(c, domain);
-    pr_buf_add(&a->site, first == NULL ? PR_SLICE_LIT("") : job_of(first)->site);
-    dlv_attempt_try_hop(c, dlv_hops_of(c->set->config, first == NULL ? domain : job_of(first)->key, dlv_dest_name(dest), &a->fallback, &a->n_fallback));
+    struct attempt *a = attempt_new(c);
+    dlv_attempt_route(c, first == NULL ? NULL : job_of(first), &key, &site);
+    pr_mail_domain_normalize(pr_mail_key_domain(key), &a->recipient_domain);
+    pr_buf_add(&a->site, site);
+    dlv_attempt_try_hop(c, dlv_hops_of(c->set->config, key, dlv_dest_name(dest), &a->fallback, &a->n_fallback));
 }

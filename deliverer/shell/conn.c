@@ -365,6 +365,8 @@ void dlv_conn_abort(struct conn *c)
         return;
     }
     c->core.aborted = true;
+    if (c->core.gave_way && c->phase == CONN_CONNECTING && c->has_target) /* the next connection tries other addresses first */
+        dlv_dead_mark(dlv_conn_dead(c), &c->target.addr, c->target.port, pr_mono_add(pr_clock_now().mono, DEAD_HOST_MS));
     if (c->client != NULL)
         dlv_conn_event(c, &ev);
     else

@@ -64,14 +64,18 @@ static void close_buses(struct link *l)
     l->control = l->bulk = NULL;
 }
 
-static int connect_one(struct link *l, const char *address, bool bulk, struct pr_bus **ret)
+static int connect_one(struct link *l, bool detour, bool bulk, struct pr_bus **ret)
 {
     struct dlv_worker *w = l->w;
+    const struct link *to = detour ? &w->links[l->detour.via] : l;
+    const char *address = bulk ? to->bulk_address : to->address;
     struct pr_buf id = {0};
     char *text = NULL;
-    /* Routing ids must be short: a long node name is cut off; the boot id makes the id unique. */
-    pr_buf_printf(&id, "d:%.*s:%016" PRIx64 ":%u:%u%s", NODE_IN_IDENTITY, w->node->node_id, w->node->boot_id, w->index,
-                  l->session, bulk ? ":bulk" : "");
+    if (detour || ret == &l->scout)
+        pr_wire_detour_identity(detour ? l->name : NULL, pr_random_seed(), &id);
+    else /* Routing ids must be short: a long node name is cut off; the boot id makes the id unique. */
+        pr_buf_printf(&id, "d:%.*s:%016" PRIx64 ":%u:%u%s", NODE_IN_IDENTITY, w->node->node_id, w->node->boot_id, w->index,
+                      l->session, bulk ? ":bulk" : "");
     int rc = pr_bus_connect(w->node->bus, w->loop, address, pr_buf_slice(&id), dlv_link_on_message, l, ret, &text);
     if (rc != 0)
         pr_error(w->node->log, EV_FAILED, PR_S("address", address), PR_S("error", text == NULL ? pr_strerror(rc) : text));
@@ -85,10 +89,28 @@ static int connect_one(struct link *l, const char *address, bool bulk, struct pr
 static int open_buses(struct link *l)
 {
     l->session++;
-    int rc = connect_one(l, l->address, false, &l->control);
+    int rc = l->control != NULL ? 0 : connect_one(l, l->detour.taken, false, &l->control);
     if (rc == 0)
-        rc = connect_one(l, l->bulk_address, true, &l->bulk);
+        rc = connect_one(l, l->detour.taken, true, &l->bulk);
     return rc;
+}
+
+void dlv_link_open_scout(struct link *l)
+{
+    (void)connect_one(l, !l->detour.taken, false, &l->scout);
+}
+
+void dlv_link_close_scout(struct link *l)
+{
+    if (l->scout != NULL)
+        pr_bus_close(l->scout, on_bus_closed, l->w);
+    l->scout = NULL;
+}
+
+static void forget_detour(struct link *l)
+{
+    dlv_link_close_scout(l);
+    l->detour = (struct wire_detour){.taken = false};
 }
 
 static void set_addresses(struct link *l, const struct pr_conf_node *n)
@@ -127,8 +149,10 @@ int dlv_links_open(struct dlv_worker *w)
 
 void dlv_links_close(struct dlv_worker *w)
 {
-    for (uint32_t i = 0; i < w->n_links; i++)
+    for (uint32_t i = 0; i < w->n_links; i++) {
         close_buses(&w->links[i]);
+        forget_detour(&w->links[i]);
+    }
 }
 
 void dlv_links_free(struct dlv_worker *w)
@@ -176,10 +200,11 @@ void dlv_link_lost(struct link *l)
     l->broken = true;
 }
 
-static void new_session(struct link *l, pr_mono now)
+void dlv_link_new_session(struct link *l, struct pr_bus *control, pr_mono now)
 {
     pr_warn(l->w->node->log, EV_LANE_LOST, PR_U("lane", l->w->index), PR_S("node", l->name));
     close_buses(l);
+    l->control = control;
     dlv_link_begin_anew(l, now);
     l->heard = l->last_beat = now;
     if (open_buses(l) != 0)
@@ -210,11 +235,12 @@ void dlv_links_configure(struct dlv_worker *w, const struct pr_config *c, pr_mon
         const struct pr_conf_node *n = node_named(c, l->name);
         if (n != NULL && !l->gone && strcmp(n->address, l->address) == 0 && strcmp(n->bulk_address, l->bulk_address) == 0)
             continue;
+        forget_detour(l);
         if (n != NULL)
             set_addresses(l, n);
         if (n != NULL) {
             l->gone = false;
-            new_session(l, now);
+            dlv_link_new_session(l, NULL, now);
         } else if (!l->gone) {
             pr_info(w->node->log, EV_LANE_LOST, PR_U("lane", w->index), PR_S("node", l->name), PR_S("reason", "not listed any more"));
             l->gone = true;
@@ -256,10 +282,11 @@ static void send_heartbeat(struct link *l)
 
 static void tick(struct link *l, pr_mono now)
 {
+    dlv_link_detour_tick(l, now);
     bool silent = l->registered && pr_mono_since(now, l->heard) > SILENCE_MS;
     bool slept = l->registered && pr_mono_since(now, l->last_beat) > SILENCE_MS;
     if (l->broken || silent || slept)
-        new_session(l, now);
+        dlv_link_new_session(l, NULL, now);
     if (!l->registered && now.ms >= l->next_hello.ms) {
         l->next_hello = pr_mono_add(now, HELLO_MS);
         (void)say_hello(l, false);
@@ -292,6 +319,7 @@ pr_mono dlv_links_deadline(const struct dlv_worker *w)
         if (l->gone)
             continue;
         due.ms = PR_MIN(due.ms, PR_MIN(hello, l->next_heartbeat.ms));
+        due.ms = PR_MIN(due.ms, pr_wire_detour_deadline(&l->detour).ms);
     }
     return due;
 }

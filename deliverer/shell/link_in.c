@@ -50,6 +50,7 @@ static void on_hello_ok(struct link *l, const struct wire_hello_ok *h, pr_mono n
     }
     l->heard = now;
     l->level = h->feature_level;
+    pr_wire_detour_node(&l->detour, h->boot_id, h->feature_level);
     w->n_shards = (uint32_t)h->n_shards;
     dlv_lane_gates(w->lane, (uint32_t)h->n_shards, pr_wire_gate_shard);
     for (size_t i = 0; i < h->n_shards; i++) {
@@ -106,6 +107,7 @@ static void on_grant(struct dlv_worker *w, const struct wire_gate_grant *g, pr_m
                 .slots = s->slots,
                 .mails_per_connection = s->messages_per_connection,
                 .rcpts_per_mail = s->recipients_per_message,
+                .standing = s->standing,
                 .rate_count = s->rate_count,
                 .rate_per_ms = s->rate_per_ms,
                 .idle_ms = s->idle_ms,
@@ -182,7 +184,7 @@ void dlv_link_on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg)
     struct pr_arena arena;
     struct wire_msg m;
     pr_mono now = pr_clock_now().mono;
-    if (w->closing || (bus != l->control && bus != l->bulk)) {
+    if (w->closing || (bus != l->control && bus != l->bulk && bus != l->scout)) {
         pr_bus_msg_free(msg);
         return;
     }
@@ -195,9 +197,15 @@ void dlv_link_on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg)
         return;
     }
     pr_metric_inc2(w->node->metrics, DM_BUS_MESSAGES, 0, m.type);
+    if (bus == l->control)
+        pr_wire_detour_heard(&l->detour, now);
     if (bus == l->control && m.type != WIRE_HELLO_OK)
         l->received++; /* on_hello_ok counts those itself */
-    if (m.type == WIRE_BODY_CHUNK && bus == l->bulk) {
+    if (bus == l->scout) {
+        if (m.type == WIRE_HELLO_OK)
+            pr_wire_detour_scout_answered(&l->detour, m.hello_ok.boot_id, now);
+        pr_bus_msg_free(msg);
+    } else if (m.type == WIRE_BODY_CHUNK && bus == l->bulk) {
         dlv_fetch_arrived(l, msg, &m.body_chunk);
     } else if (m.type == WIRE_JOB && bus == l->control) {
         dlv_jobs_received(l, msg, &m.jobs);

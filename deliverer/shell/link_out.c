@@ -190,6 +190,7 @@ static void ask_gate(struct dlv_worker *w, uint32_t shard, pr_mono now)
             .site_failures = wants[i].site_failures,
             .last_error = wants[i].last_error,
             .silence_ms = wants[i].silence_ms,
+            .reach = wants[i].reach,
             .silence_all = wants[i].silence_all,
             .urgent = wants[i].urgent,
         };

@@ -10,6 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "deliverer/shell/agents.h"
+#include "deliverer/shell/own_faults.h"
 #include "deliverer/shell/proxy.h"
 #include "deliverer/shell/sites.h"
 #include "deliverer/shell/ways.h"
@@ -69,6 +70,7 @@ static void run_timers(struct dlv_worker *w, pr_mono now)
     w->next_second = pr_mono_add(now, SECOND_MS);
     if (now.ms >= w->next_sources.ms)
         dlv_sources_check(w, now);
+    dlv_resolver_watch_second(&w->resolver_watch, w->resolver, w->node->log);
     dlv_fetch_tick(w, now);
     dlv_sts_tick(w->sts);
     dlv_tls_counts_tick(w, now);
@@ -186,6 +188,7 @@ static void on_turn(uv_prepare_t *p)
     dlv_lane_behind(w->lane, pr_stream_handshakes_waiting(w->loop) >= HANDSHAKES_BEHIND);
     while (dlv_lane_next(w->lane, &a, now))
         perform(w, &a);
+    dlv_own_faults_tell(w);
     dlv_notes_flush(w->notes, now);
     dlv_links_flush(w, now);
     maybe_stopped(w, now);
@@ -199,6 +202,7 @@ static void on_query(void *data, const char *type, enum pr_dns_status status, ui
 {
     struct dlv_worker *w = data;
     unsigned t = strcmp(type, "a") == 0 ? 0 : strcmp(type, "aaaa") == 0 ? 1 : strcmp(type, "mx") == 0 ? 2 : 3;
+    dlv_resolver_watch_note(&w->resolver_watch, status);
     pr_metric_inc2(w->node->metrics, DM_DNS_QUERIES, t, (unsigned)status);
     pr_metric_observe(w->node->metrics, DM_DNS_DURATION, t, 0, 0, duration_us);
 }

@@ -28,6 +28,7 @@
 #include "common/net/resolver.h"
 #include "common/net/stream.h"
 #include "common/table/table.h"
+#include "common/wire/detour.h"
 #include "common/wire/messages.h"
 #include "common/sys/in_hand.h"
 #include "deliverer/core/client.h"
@@ -39,6 +40,7 @@
 #include "deliverer/shell/lookup.h"
 #include "deliverer/shell/metrics.h"
 #include "deliverer/shell/notes.h"
+#include "deliverer/shell/resolver_watch.h"
 #include "deliverer/shell/signing.h"
 #include "deliverer/shell/tls_reports.h"
 #include "deliverer/shell/ways.h"
@@ -218,7 +220,8 @@ struct link {
     struct dlv_worker *w;
     uint32_t node; /* index, which the lane uses as the node's number */
     char *name, *address, *bulk_address;
-    struct pr_bus *control, *bulk;
+    struct pr_bus *control, *bulk, *scout;
+    struct wire_detour detour;
     unsigned session;
     bool registered;    /* HELLO_OK has arrived */
     bool bulk_up;       /* on bulk too; until then the node drops requests there */
@@ -246,6 +249,7 @@ struct dlv_worker {
     struct dlv_habits habits;
     struct pr_rng rng;
     struct pr_resolver *resolver;
+    struct dlv_resolver_watch resolver_watch;
     struct pr_tables *tables; /* NULL: no table of logins or of TLS policies */
     unsigned n_tables;        /* tables not closed yet, including former ones */
     struct dlv_notes *notes;
@@ -401,6 +405,14 @@ void dlv_link_registered(struct link *l, uint64_t node_boot, pr_mono now);
 void dlv_link_lost(struct link *l);
 /* Starts again with HELLO; both sides count from zero. */
 void dlv_link_begin_anew(struct link *l, pr_mono now);
+
+/* Replaces the sockets. control: one that is connected already, or NULL. */
+void dlv_link_new_session(struct link *l, struct pr_bus *control, pr_mono now);
+void dlv_link_open_scout(struct link *l);
+void dlv_link_close_scout(struct link *l);
+
+/* link_detour.c */
+void dlv_link_detour_tick(struct link *l, pr_mono now);
 
 /* link_in.c */
 void dlv_link_on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg);

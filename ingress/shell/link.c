@@ -142,6 +142,7 @@ static void on_hello_ok(struct spool_link *l, const struct wire_hello_ok *h)
         return;
     }
     l->received++;
+    pr_wire_detour_node(&l->detour, h->boot_id, h->feature_level);
     l->counts_rates = h->counts_rates;
     l->holds = h->holds;
     l->keeps_times = h->feature_level >= WIRE_LEVEL_ANYWHERE;
@@ -189,11 +190,16 @@ static void on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg)
     bool bulk = bus == l->bulk;
     if (pr_wire_decode(pr_bus_msg_header(msg), pr_bus_msg_payload(msg), &arena, &m) != 0) {
         pr_metric_inc1(l->spool->o.metrics, IM_BUS_DROPPED, IM_DROP_DECODE);
-        l->received += !bulk;
+        l->received += bus == l->control;
+    } else if (bus == l->scout) {
+        if (m.type == WIRE_HELLO_OK)
+            pr_wire_detour_scout_answered(&l->detour, m.hello_ok.boot_id, pr_clock_now().mono);
     } else {
         pr_metric_inc2(l->spool->o.metrics, IM_BUS_MESSAGES, 0, (unsigned)m.type);
-        if (!bulk)
+        if (!bulk) {
             l->last_sign = pr_clock_now().mono;
+            pr_wire_detour_heard(&l->detour, l->last_sign);
+        }
         l->received += !bulk && m.type != WIRE_HELLO_OK; /* on_hello_ok counts those itself */
         dispatch(l, bulk, &m);
     }
@@ -223,6 +229,7 @@ void ing_link_tick(struct spool_link *l, pr_mono now)
 {
     if (l->control == NULL || l->bulk == NULL)
         return;
+    ing_link_detour_tick(l, now);
     if (l->up && pr_mono_since(now, l->last_sign) > SPOOL_SILENT_MS)
         ing_link_down(l, "silent", false);
     if (!l->up || !l->bulk_up || pr_mono_since(now, l->last_hello) >= SPOOL_HELLO_MS) {
@@ -244,20 +251,27 @@ void ing_link_close(struct spool_link *l)
         pr_bus_close(l->control, ing_spool_on_socket_closed, l->spool);
     if (l->bulk != NULL)
         pr_bus_close(l->bulk, ing_spool_on_socket_closed, l->spool);
-    l->control = l->bulk = NULL;
+    if (l->scout != NULL)
+        pr_bus_close(l->scout, ing_spool_on_socket_closed, l->spool);
+    l->control = l->bulk = l->scout = NULL;
+    l->detour = (struct wire_detour){.taken = false};
 }
 
 /* The routing id is "i:node:boot:lane[:bulk]", at most 64 octets. */
-static int open_socket(struct spool_link *l, uv_loop_t *loop, bool bulk, struct pr_bus **ret)
+int ing_link_socket(struct spool_link *l, bool bulk, bool detour, bool lasting, struct pr_bus **ret)
 {
     enum { NODE_MAX = 30 };
     struct spool *sp = l->spool;
     struct pr_buf id = {NULL, 0, 0};
     char *text = NULL;
-    const char *address = bulk ? l->bulk_address : l->address;
-    pr_buf_printf(&id, "i:%.*s:%016llx:%u%s", NODE_MAX, sp->node_id, (unsigned long long)sp->o.boot_id, sp->o.lane,
-                  bulk ? ":bulk" : "");
-    int rc = pr_bus_connect(sp->o.ctx, loop, address, pr_buf_slice(&id), on_message, l, ret, &text);
+    const struct spool_link *to = detour ? &sp->links[l->detour.via] : l;
+    const char *address = bulk ? to->bulk_address : to->address;
+    if (lasting)
+        pr_buf_printf(&id, "i:%.*s:%016llx:%u%s", NODE_MAX, sp->node_id, (unsigned long long)sp->o.boot_id, sp->o.lane,
+                      bulk ? ":bulk" : "");
+    else
+        pr_wire_detour_identity(detour ? l->name : NULL, pr_random_seed(), &id);
+    int rc = pr_bus_connect(sp->o.ctx, sp->loop, address, pr_buf_slice(&id), on_message, l, ret, &text);
     if (rc == 0)
         sp->open_sockets++;
     else
@@ -267,11 +281,11 @@ static int open_socket(struct spool_link *l, uv_loop_t *loop, bool bulk, struct 
     return rc;
 }
 
-int ing_link_open(struct spool_link *l, uv_loop_t *loop)
+int ing_link_open(struct spool_link *l)
 {
-    int rc = open_socket(l, loop, false, &l->control);
+    int rc = ing_link_socket(l, false, false, true, &l->control);
     if (rc == 0)
-        rc = open_socket(l, loop, true, &l->bulk);
+        rc = ing_link_socket(l, true, false, true, &l->bulk);
     if (rc != 0)
         ing_link_close(l);
     return rc;

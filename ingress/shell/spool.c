@@ -222,7 +222,7 @@ static int add_link(struct spool *sp, const struct spool_node *n)
     l->node = sp->n_links++;
     l->name = pr_strdup(n->name);
     set_addresses(l, n);
-    return ing_link_open(l, sp->loop);
+    return ing_link_open(l);
 }
 
 static const struct spool_node *node_named(const struct spool_node *nodes, size_t n, const char *name)
@@ -247,7 +247,7 @@ void ing_spool_set_nodes(struct spool *sp, const struct spool_node *nodes, size_
         }
         if (l->control == NULL && now != NULL) {
             set_addresses(l, now);
-            (void)!ing_link_open(l, sp->loop); /* link_open has logged the error */
+            (void)!ing_link_open(l); /* link_open has logged the error */
         }
     }
     for (size_t i = 0; i < n; i++)

@@ -10,6 +10,7 @@
 #include "common/base/shared.h"
 #include "common/mail/dot.h"
 #include "common/mail/heard.h"
+#include "common/wire/detour.h"
 #include "common/wire/messages.h"
 #include "ingress/shell/spool.h"
 
@@ -129,6 +130,8 @@ struct spool_link {
     uint32_t node; /* index */
     char *name, *address, *bulk_address;
     struct pr_bus *control, *bulk; /* NULL: the node is no longer listed */
+    struct pr_bus *scout;          /* of the detour */
+    struct wire_detour detour;
     bool up;
     bool bulk_up; /* the node knows our bulk socket too; until then it drops what arrives there */
     bool counts_rates; /* it understands RATE_REQ */
@@ -172,7 +175,7 @@ void ing_spool_news(struct spool *sp);
 void ing_spool_on_socket_closed(void *data);
 
 /* link.c */
-PR_MUST_USE int ing_link_open(struct spool_link *l, uv_loop_t *loop);
+PR_MUST_USE int ing_link_open(struct spool_link *l);
 void ing_link_close(struct spool_link *l);
 /* False: the node cannot be reached now. Takes payload, which may be NULL. */
 bool ing_link_send(struct spool_link *l, bool bulk, const struct wire_msg *m, struct pr_buf *payload);
@@ -180,6 +183,11 @@ bool ing_link_send(struct spool_link *l, bool bulk, const struct wire_msg *m, st
 bool ing_link_send_shared(struct spool_link *l, bool bulk, const struct wire_msg *m, struct pr_shared *payload);
 void ing_link_down(struct spool_link *l, const char *why, bool restarted);
 void ing_link_tick(struct spool_link *l, pr_mono now);
+/* Opens a socket to the node: through the node of l->detour, or direct. Without `lasting` it gets a routing id that is used once. */
+PR_MUST_USE int ing_link_socket(struct spool_link *l, bool bulk, bool detour, bool lasting, struct pr_bus **ret);
+
+/* link_detour.c */
+void ing_link_detour_tick(struct spool_link *l, pr_mono now);
 
 /* batch.c */
 void ing_batch_add(struct upload *u);

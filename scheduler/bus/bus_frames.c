@@ -134,7 +134,8 @@ static void on_frame(struct bus_server *b, struct sched_shard_post *item)
         return;
     }
     if (l == NULL) {
-        pr_metric_inc1(b->o.metrics, SM_BUS_DROPPED, SM_DROP_UNKNOWN_PEER);
+        if (item->msg.type != WIRE_HEARTBEAT || item->msg.heartbeat.frames != 0) /* not a scout (common/wire/detour.h) */
+            pr_metric_inc1(b->o.metrics, SM_BUS_DROPPED, SM_DROP_UNKNOWN_PEER);
         sched_bus_hello_ok(b, &item->from);
         sched_shard_post_free(item);
         return;
@@ -167,6 +168,8 @@ void sched_bus_on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg
     struct bus_server *b = data;
     struct pr_slice routing = pr_bus_msg_peer(msg);
     if (bus == b->bulk && b->o.take_peer != NULL && b->o.take_peer(b->o.data, msg))
+        return;
+    if (sched_relay_take(b->relay, bus, bus == b->bulk, msg))
         return;
     struct sched_shard_post *item = pr_new(struct sched_shard_post);
     item->kind = SHARD_POST_MSG;

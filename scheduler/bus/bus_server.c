@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/wire/detour.h"
 #include "common/wire/unsent.h"
 #include "scheduler/bus/bus_server_internal.h"
 
@@ -68,8 +69,9 @@ static void on_tick(uv_timer_t *timer)
     pthread_mutex_unlock(&b->lock);
     sched_bus_send_all(b, post);
     sched_bus_drop_silent_lanes(b, now.mono);
+    sched_relay_tick(b->relay, now.mono);
     if (now.mono.ms >= b->next_hello.ms) {
-        b->next_hello = pr_mono_add(now.mono, HELLO_OK_EVERY_MS);
+        b->next_hello = pr_mono_add(now.mono, sched_relay_has_peers(b->relay) ? WIRE_CLUSTER_BEAT_MS : HELLO_OK_EVERY_MS);
         sched_bus_hello_ok_to_all(b);
     }
 }
@@ -169,6 +171,8 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
         on_gate_post(b, p);
         break;
     case BUS_POST_CONFIG:
+        if (b->relay != NULL)
+            sched_relay_configure(b->relay, p->config);
         pthread_mutex_lock(&b->lock);
         sched_gate_set_config(b->gates, p->config, pr_clock_now());
         pthread_mutex_unlock(&b->lock);
@@ -209,6 +213,7 @@ static int on_start(struct pr_worker *w, uv_loop_t *loop, void *data)
     int rc = open_sockets(b);
     if (rc != 0)
         return rc;
+    b->relay = sched_relay_new(b->o.ctx, loop, b->o.config);
     (void)uv_timer_init(loop, &b->timer);
     b->timer.data = b;
     (void)uv_timer_start(&b->timer, on_tick, TICK_MS, TICK_MS);
@@ -223,6 +228,8 @@ static void on_stop(struct pr_worker *w, void *data)
         return;
     b->stopping = true;
     uv_close((uv_handle_t *)&b->timer, NULL);
+    sched_relay_free(b->relay);
+    b->relay = NULL;
     pr_bus_close(b->control, NULL, NULL);
     pr_bus_close(b->bulk, NULL, NULL);
     b->control = b->bulk = NULL;

@@ -14,6 +14,7 @@
 #include "scheduler/bus/gate_set.h"
 #include "scheduler/shard/metrics.h"
 #include "scheduler/bus/rate_set.h"
+#include "scheduler/bus/relay.h"
 
 enum { EARLY_MAX = WIRE_SHARDS_MAX };
 
@@ -40,6 +41,7 @@ struct bus_server {
     uint32_t n_shards;
     struct gate_set *gates;
     struct rate_set *rates;
+    struct relay *relay; /* NULL while it has no sockets */
     struct wire_shard_state shards[WIRE_SHARDS_MAX];
     struct wire_shard_state closed[WIRE_SHARDS_MAX]; /* states reported before `open` */
     uint32_t next_lane_id;

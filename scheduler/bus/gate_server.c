@@ -94,6 +94,7 @@ static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct g
             .slots = items[i].slots,
             .messages_per_connection = items[i].messages_per_connection,
             .recipients_per_message = items[i].recipients_per_message,
+            .standing = items[i].standing,
             .rate_count = items[i].rate_count,
             .rate_per_ms = items[i].rate_per_ms,
             .idle_ms = items[i].idle_ms,
@@ -231,6 +232,7 @@ void sched_gate_server_request(struct gate_server *g, const struct lane_facts *l
             .site_failures = req->items[i].site_failures,
             .last_error = req->items[i].last_error,
             .silence_ms = req->items[i].silence_ms,
+            .reach = req->items[i].reach,
             .silence_all = req->items[i].silence_all,
             .urgent = req->items[i].urgent,
         };

@@ -215,6 +215,7 @@ static void grant_lane(struct gate *g, struct glane *l)
             .destination = e->path->destination, .pool = e->path->pool, .seq = e->seq, .slots = e->slots,
             .messages_per_connection = limit->messages_per_connection,
             .recipients_per_message = limit->recipients_per_message,
+            .standing = e->reach.standing,
             .rate_count = e->rate, .rate_per_ms = e->rate == 0 ? 0 : limit->rate_per_ms,
             .idle_ms = e->path->site->idle_ms, .withheld = e->slots == 0 && e->wants > 0 && sched_path_withheld(g, e->path),
         };
@@ -227,11 +228,12 @@ static void grant_lane(struct gate *g, struct glane *l)
 static void settle(struct gate *g, struct path *p)
 {
     struct pr_list *it, *tmp;
+    sched_reach_judge(g, p);
     sched_site_share(g, p->site);
     sched_path_allocate(g, p);
     pr_list_foreach(it, tmp, &p->entries) {
         struct entry *e = pr_list_entry(it, struct entry, of_path);
-        if (e->acked && e->slots == 0 && e->charged == 0 && e->wants == 0 && !pr_list_linked(&e->out))
+        if (e->acked && e->slots == 0 && e->charged == 0 && e->wants == 0 && e->reach.state == MAIL_REACH_FINE && !pr_list_linked(&e->out))
             entry_free(g, e);
     }
     if (p->n_entries > 0 || p->resting > 0)
@@ -381,6 +383,7 @@ static void request_item(struct gate *g, struct glane *l, const struct gate_want
         sched_path_silence(g, p, w->silence_ms, w->silence_all, w->last_error);
     else
         sched_path_feedback(g, p, w->ok, w->site_failures, w->last_error);
+    sched_reach_report(g, e, w);
     sched_path_flag(g, p);
     sched_entry_push(e);
 }

@@ -34,6 +34,7 @@
 #include "common/base/clock.h"
 #include "common/base/err.h"
 #include "common/base/slice.h"
+#include "common/mail/reach.h"
 
 enum { GATE_GRANT_BATCH = 64, GATE_ERROR_MAX = 200, GATE_PROVIDER_MAX = 40 };
 
@@ -75,6 +76,7 @@ struct gate_slot {
     uint64_t rate_count, rate_per_ms; /* share of this lane; 0: unlimited */
     uint32_t idle_ms; /* other sources wait for connections: idle ones close after this time at the latest; 0: nobody waits */
     bool withheld;    /* a limit, suspension or back-off keeps the path from getting connections */
+    enum mail_standing standing;
 };
 
 /* A part of what one lane may hold at most, for the next gate. */
@@ -129,6 +131,7 @@ struct gate_want {
     uint32_t silence_ms; /* 0: none */
     bool silence_all;    /* for all pools of the destination */
     bool urgent;         /* transactional mail waits */
+    enum mail_reach reach;
 };
 /* Handles GATE_REQ. The answer renews the paths in the request. Ignored if epoch or boot id are not current. */
 void sched_gate_request(struct gate *g, struct pr_now now, uint64_t holder, uint64_t boot_id, uint64_t epoch_seen, uint64_t t_seq,

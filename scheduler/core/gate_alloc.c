@@ -45,11 +45,6 @@ void sched_entry_set(struct gate *g, struct entry *e, uint32_t slots, uint64_t r
     sched_entry_push(e);
 }
 
-uint32_t sched_entry_wants(const struct entry *e)
-{
-    return e->lane->silent ? 0 : e->wants;
-}
-
 uint32_t sched_connections_for(uint32_t limit, uint64_t n)
 {
     /* e^-0.023 with 32 fractional bits, raised to the power n by squaring. */
@@ -66,13 +61,18 @@ uint32_t sched_connections_for(uint32_t limit, uint64_t n)
     return (uint32_t)PR_MIN(wanted, n);
 }
 
-/* Entries with slots first, the largest first; then by holder id, so that equal states give an equal order. */
+/* Entries with slots first, the largest first; then the one that failed longest ago; then by holder id, so that equal states give an
+ * equal order. A probe comes before all. */
 static bool before(const struct entry *a, const struct entry *b)
 {
+    if (a->reach.probes != b->reach.probes)
+        return a->reach.probes;
     if (a->slots != b->slots)
         return a->slots > b->slots;
     if (a->charged != b->charged)
         return a->charged > b->charged;
+    if (a->reach.failed_at.ms != b->reach.failed_at.ms)
+        return a->reach.failed_at.ms < b->reach.failed_at.ms;
     return a->lane->holder < b->lane->holder;
 }
 
@@ -106,10 +106,10 @@ static uint32_t goal_of(const struct gate *g, const struct path *p, size_t n)
 {
     uint32_t allowed = allows(p);
     uint64_t jobs = 0;
+    uint64_t probing = 0; /* connections of lanes that probe: they need all that they ask for */
     for (size_t i = 0; i < n; i++)
-        jobs += sched_entry_wants(g->scratch[i]);
-    uint32_t wanted = sched_connections_for(p->limit.connections, jobs);
-    return wanted < allowed ? wanted : allowed;
+        *(g->scratch[i]->reach.probes ? &probing : &jobs) += sched_entry_wants(g->scratch[i]);
+    return (uint32_t)PR_MIN(sched_connections_for(p->limit.connections, jobs) + probing, (uint64_t)allowed);
 }
 
 /* Chooses holders among the n entries in scratch and moves them to the front; returns their number. */
@@ -124,7 +124,7 @@ static size_t choose(struct gate *g, const struct path *p, size_t n, uint32_t go
             continue;
         memmove(&g->scratch[chosen + 1], &g->scratch[chosen], (i - chosen) * sizeof *g->scratch);
         g->scratch[chosen++] = e;
-        wanted += e->wants;
+        wanted += sched_entry_wants(e);
     }
     return chosen;
 }
@@ -140,12 +140,12 @@ static void share(struct gate *g, size_t holders, uint32_t goal)
         hungry = 0;
         for (size_t i = 0; i < holders && goal > 0; i++) {
             struct entry *e = g->scratch[i];
-            uint32_t give = e->wants - e->target;
+            uint32_t give = sched_entry_wants(e) - e->target;
             give = give < each ? give : each;
             give = give < goal ? give : goal;
             e->target += give;
             goal -= give;
-            hungry += e->target < e->wants;
+            hungry += e->target < sched_entry_wants(e);
         }
     }
 }
@@ -171,7 +171,7 @@ static void lower(struct gate *g, const struct path *p, size_t n, size_t holders
             continue; /* what it had counts until its lease has ended, or it comes back to it */
         uint64_t rate = holder ? rate_share(p, holders, i) : 0;
         uint32_t slots = e->slots;
-        if (slots > e->target && (scarce || e->wants == 0 || (!holder && p->limit.rate_count != 0)))
+        if (slots > e->target && (scarce || e->wants == 0 || e->reach.aside || (!holder && p->limit.rate_count != 0)))
             slots = e->target;
         /* A rate of 0 would mean unlimited, which is more than any share. */
         if (slots == 0)

@@ -89,6 +89,16 @@ struct path {
 /* Those that failed stay for a day, and a mailing may leave a million of them. */
 static_assert(sizeof(struct path) <= 512, "without its texts a path is small");
 
+/* Whether a lane reaches a path's destination (gate_reach.c). */
+struct gate_reach {
+    enum mail_reach state;
+    enum mail_standing standing;
+    bool aside;  /* it gets no more slots than it has connections */
+    bool probes; /* but one for a probe, before all others */
+    bool blamed; /* it has reported site failures, and no success since */
+    pr_mono failed_at, outdone_until;
+};
+
 /* What one lane has of one path. */
 struct entry {
     struct path *path;
@@ -101,6 +111,7 @@ struct entry {
     bool acked, urgent;
     pr_mono sent;           /* the grant, last */
     struct pr_list unacked; /* in the lane's list, while !acked */
+    struct gate_reach reach;
     uint32_t target; /* used during an allocation */
 };
 
@@ -221,6 +232,12 @@ void sched_held_arrived(struct gate *g, bool ok);
 void sched_held_tick(struct gate *g);
 uint64_t sched_held_next(const struct gate *g);
 void sched_held_check(const struct gate *g);
+
+/* gate_reach.c */
+/* Call it after the feedback of the same item. */
+void sched_reach_report(struct gate *g, struct entry *e, const struct gate_want *w);
+/* Decides which lanes are set aside, and queues grants for those whose standing has changed. */
+void sched_reach_judge(const struct gate *g, struct path *p);
 
 /* gate_alloc.c */
 void sched_path_allocate(struct gate *g, struct path *p);

@@ -11,6 +11,7 @@ void sched_sites_init(struct site_book *b)
     pr_map_init(&b->sites, 0);
     pr_list_init(&b->due);
     pr_list_init(&b->asked);
+    pr_list_init(&b->awaited);
 }
 
 void sched_sites_fini(struct site_book *b)
@@ -67,6 +68,7 @@ struct site_domain *sched_sites_join(struct site_book *b, struct pr_slice domain
         d = pr_new(struct site_domain);
         d->name = pr_slice(pr_strndup(domain.ptr, domain.len), domain.len);
         pr_list_init(&d->link);
+        pr_list_init(&d->late);
         pr_list_init(&d->flows);
         (void)pr_map_put_str(&b->domains, domain, d);
     }
@@ -79,6 +81,7 @@ static void settle(struct site_book *b, struct site_domain *d)
 {
     b->n_asked -= d->tries > 0;
     d->tries = 0;
+    pr_list_remove(&d->late);
     pr_list_remove(&d->link);
 }
 
@@ -121,7 +124,22 @@ struct site_domain *sched_sites_next(struct site_book *b, pr_mono now)
     d->asked = now;
     pr_list_remove(&d->link);
     pr_list_push_back(&b->asked, &d->link);
+    pr_list_remove(&d->late);
+    if (d->tries == 1 && !d->known)
+        pr_list_push_back(&b->awaited, &d->late);
     return d;
+}
+
+pr_mono sched_sites_deadline(const struct site_book *b)
+{
+    if (pr_list_empty(&b->awaited))
+        return PR_MONO_NEVER;
+    return pr_mono_add(pr_list_entry(b->awaited.next, const struct site_domain, late)->asked, SITE_LATE_MS);
+}
+
+struct site_domain *sched_sites_late(struct site_book *b, pr_mono now)
+{
+    return now.ms < sched_sites_deadline(b).ms ? NULL : pr_list_entry(pr_list_pop_front(&b->awaited), struct site_domain, late);
 }
 
 struct site_domain *sched_sites_given_up(struct site_book *b, pr_mono now)

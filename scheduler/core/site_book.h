@@ -17,6 +17,7 @@ enum {
     SITE_HOSTS_MAX = 64,
     SITE_ASKED_MAX = 512,       /* open questions */
     SITE_AGAIN_MS = 5000,       /* a question without an answer goes to another lane after so long */
+    SITE_LATE_MS = 400,         /* mail waits for the answer: other deliverers are asked too */
     SITE_TRIES = 4,             /* then the domain is treated as one without a site */
     SITE_FRESH_MIN_MS = 5000,   /* an answer is used for its TTL within these limits */
     SITE_FRESH_MAX_MS = 3600000,
@@ -40,6 +41,8 @@ struct site_domain {
     uint8_t tries, changes;
     uint32_t users;
     pr_mono fresh_until, asked, changed;
+    uint64_t asked_of;    /* for the caller */
+    struct pr_list late;  /* in `awaited` */
     struct pr_list link;  /* due or asked */
     struct pr_list flows; /* of the caller */
 };
@@ -47,6 +50,7 @@ struct site_domain {
 struct site_book {
     struct pr_map domains, sites;
     struct pr_list due, asked;
+    struct pr_list awaited; /* asked for the first time, oldest first */
     size_t n_asked;
 };
 
@@ -61,6 +65,9 @@ struct site_domain *sched_sites_find(const struct site_book *b, struct pr_slice 
 void sched_sites_use(struct site_book *b, struct site_domain *d, pr_mono now);
 /* The next domain to ask for now; NULL: none. */
 struct site_domain *sched_sites_next(struct site_book *b, pr_mono now);
+/* The next domain whose first answer is late; each is returned once. */
+struct site_domain *sched_sites_late(struct site_book *b, pr_mono now);
+pr_mono sched_sites_deadline(const struct site_book *b);
 /* The next domain for which no lane has an answer. It counts as one without a site until it is asked for again. */
 struct site_domain *sched_sites_given_up(struct site_book *b, pr_mono now);
 /* An answer; n 0: no exchanger was found, so a domain keeps the site that it has. The hosts are sorted in place. True: the

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_links.h"
 
 enum {
     CHANGE_GAP_MS = 1000,
@@ -285,6 +286,7 @@ void sched_shard_cluster_second(struct shard *s)
     }
     if (s->edit != NULL)
         try_edit(s);
+    sched_shard_links_second(s);
     take_step(s);
 }
 

@@ -174,6 +174,26 @@ static const struct lane_facts *next_lane(struct shard *s)
     return first;
 }
 
+/* The resolver of the deliverer that was asked may be dead. */
+static void ask_others(struct shard *s, pr_mono now)
+{
+    enum { OTHERS = 3 };
+    const struct site_domain *late[WIRE_BATCH_MAX];
+    struct pr_slice names[WIRE_BATCH_MAX];
+    size_t n = 0, it = 0, asked = 0;
+    while (n < WIRE_BATCH_MAX && (late[n] = sched_sites_late(&s->sites, now)) != NULL)
+        n++;
+    for (const struct lane_facts *l; n > 0 && asked < OTHERS && (l = pr_map_next(&s->lanes, &it, NULL)) != NULL;) {
+        struct wire_msg m = {.type = WIRE_DEMAND, .demand = {.shard = s->o.id, .term = s->term, .find = names}};
+        for (size_t i = 0; l->role == WIRE_ROLE_DELIVERER && l->lane == 0 && i < n; i++)
+            if (late[i]->asked_of != l->boot_id)
+                names[m.demand.n_find++] = late[i]->name;
+        asked += m.demand.n_find > 0;
+        if (m.demand.n_find > 0)
+            sched_bus_post_add(sched_shard_out(s), &l->control, &m);
+    }
+}
+
 void sched_shard_sites_flush(struct shard *s)
 {
     struct pr_slice names[WIRE_BATCH_MAX];
@@ -185,10 +205,13 @@ void sched_shard_sites_flush(struct shard *s)
         pr_metric_inc1(s->o.metrics, SM_SITE_LOOKUPS, SM_SITE_UNANSWERED);
         arrange(s, d);
     }
+    ask_others(s, now);
     const struct lane_facts *lane = next_lane(s);
     struct wire_msg m = {.type = WIRE_DEMAND, .demand = {.shard = s->o.id, .term = s->term, .find = names}};
-    while (lane != NULL && m.demand.n_find < WIRE_BATCH_MAX && (d = sched_sites_next(&s->sites, now)) != NULL)
+    while (lane != NULL && m.demand.n_find < WIRE_BATCH_MAX && (d = sched_sites_next(&s->sites, now)) != NULL) {
         names[m.demand.n_find++] = d->name;
+        d->asked_of = lane->boot_id;
+    }
     if (m.demand.n_find > 0)
         sched_bus_post_add(sched_shard_out(s), &lane->control, &m);
 }

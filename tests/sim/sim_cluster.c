@@ -1,4 +1,4 @@
-/* sim_cluster [--crowd [--hours N] | --strict] [--seeds N] [--from N] [--seed N] [--mutate NAME] [--trace] [--verbose]
+/* sim_cluster [--crowd [--hours N] | --strict | --bystander [--trouble NAME]] [--seeds N] [--from N] [--seed N] [--mutate NAME] [--trace] [--verbose]
  *
  * The whole queue in virtual time: one to five scheduler nodes with their shards, deliverers, ingresses, senders and
  * destinations, all in this one thread; what is real and what is a model stands in cluster/world.h. Until the end of the
@@ -13,7 +13,7 @@
  * the check: with each of the mutations (rules that a model breaks) some seed must fail. */
 #include <stdlib.h>
 
-#include "cluster/world.h"
+#include "cluster/bystander.h"
 #include "common/conf/load.h"
 #include "scheduler/shard/metrics.h"
 #include "seeds.h"
@@ -63,7 +63,7 @@ static struct pr_config *make_config(struct world *w)
     struct pr_buf text = {0};
     struct pr_config *c;
     struct pr_conf_errors *errors = NULL;
-    pr_buf_str(&text, w->seed % 2 == 0 ? "events: {enabled: true}\n" : "");
+    pr_buf_str(&text, w->seed % 2 == 0 && !w->plan.bystander ? "events: {enabled: true}\n" : "");
     pr_buf_printf(&text,
                   "hostname: sim.test\ndata_dir: /nonexistent\n"
                   "bus:\n  address: ipc:///nonexistent/control\n  bulk_address: ipc:///nonexistent/bulk\n"
@@ -79,6 +79,8 @@ static struct pr_config *make_config(struct world *w)
     for (unsigned i = 0; i < SINKS && !w->plan.sites; i++)
         pr_buf_printf(&text, "  - destination: %s\n    connections: %u\n    messages_per_connection: %u\n",
                       w->ledger->sinks[i].name, w->ledger->sinks[i].limit, (unsigned)between(w, 1, 20));
+    if (w->plan.bystander)
+        bystander_config(w, &text);
     if (pr_config_parse(pr_buf_slice(&text), "sim", &c, &errors) != 0) {
         struct pr_buf out = {0};
         pr_conf_errors_render(errors, &out);
@@ -97,7 +99,7 @@ static void name_proc(struct world *w, unsigned id, const char *what, unsigned i
     p->clock = (struct clock_of){.base_us = between(w, 0, 1000000) * 1000, .ppm = (int64_t)between(w, 0, 2000) - 1000};
 }
 
-enum kind { KIND_USUAL, KIND_CROWD, KIND_STRICT };
+enum kind { KIND_USUAL, KIND_CROWD, KIND_STRICT, KIND_BYSTANDER };
 
 static struct world *world_new(uint64_t seed, enum mutation mutation, bool tracing, enum kind kind, uint32_t rate)
 {
@@ -105,6 +107,7 @@ static struct world *world_new(uint64_t seed, enum mutation mutation, bool traci
     w->seed = seed;
     w->mutation = mutation;
     w->tracing = tracing;
+    w->options = kind == KIND_BYSTANDER ? "--bystander " : kind == KIND_STRICT ? "--strict " : kind == KIND_CROWD ? "--crowd " : "";
     w->faults = true;
     pr_rng_init(&w->rng, seed);
     world_set(w);
@@ -115,12 +118,17 @@ static struct world *world_new(uint64_t seed, enum mutation mutation, bool traci
         plan_crowd(w, rate);
     else if (kind == KIND_STRICT)
         plan_strict(w);
+    else if (kind == KIND_BYSTANDER)
+        bystander_plan(w);
     ledger_init(w);
     raft_init_world(w);
     w->config = make_config(w);
     strict_new(w);
-    for (unsigned i = 0; i < w->plan.nodes; i++) {
+    for (unsigned i = 0; i < w->plan.nodes; i++)
         name_proc(w, PROC_NODE + i, "queue", i);
+    if (kind == KIND_USUAL || kind == KIND_BYSTANDER)
+        nodes_list(w);
+    for (unsigned i = 0; i < w->plan.nodes; i++) {
         node_new(w, i);
         node_start(w, i);
     }
@@ -151,6 +159,7 @@ static void world_free(struct world *w)
     raft_fini_world(w);
     ledger_fini(w);
     strict_free(w);
+    bystander_free(w);
     pr_config_unref(w->config);
     pr_metrics_free(w->metrics);
     pr_free(w->heap);
@@ -307,6 +316,23 @@ static void run_strict(uint64_t seed, bool tracing)
     world_free(w);
 }
 
+/* One thing is bad, and other mail must not notice (cluster/bystander.c). */
+static void run_bystander(uint64_t seed, const char *trouble, bool tracing, bool verbose)
+{
+    struct world *w = world_new(seed, MUT_NONE, tracing, KIND_BYSTANDER, 0);
+    uint64_t next_check = UINT64_MAX;
+    bystander_run(w, trouble, verbose);
+    for (uint64_t limit = w->us + SETTLE_US; !is_settled(w);) {
+        if (w->us >= limit) {
+            print_left(w);
+            broken("the queue does not empty: %zu left", queue_left(w));
+        }
+        run_until(w, w->us + SECOND_US, &next_check);
+    }
+    check_end(w);
+    world_free(w);
+}
+
 static void run_mutated(void *mutation, uint64_t seed) { run_seed(seed, *(enum mutation *)mutation, false, false); }
 
 static enum mutation mutation_named(const char *name)
@@ -320,9 +346,10 @@ static enum mutation mutation_named(const char *name)
 
 int main(int argc, char **argv)
 {
-    uint64_t seeds = 200, from = 1, mutated_seeds = 0, hours = 0;
+    uint64_t seeds = 0, from = 1, mutated_seeds = 0, hours = 0;
     enum mutation mutation = MUT_NONE;
-    bool verbose = false, tracing = false, crowd = false, strict = false;
+    bool verbose = false, tracing = false, crowd = false, strict = false, bystander = false;
+    const char *trouble = NULL;
     for (int i = 1; i < argc; i++) {
         const char *value = i + 1 < argc ? argv[i + 1] : NULL;
         if (strcmp(argv[i], "--verbose") == 0) {
@@ -334,6 +361,11 @@ int main(int argc, char **argv)
             i++;
         } else if (strcmp(argv[i], "--strict") == 0) {
             strict = true;
+        } else if (strcmp(argv[i], "--bystander") == 0) {
+            bystander = true;
+        } else if (strcmp(argv[i], "--trouble") == 0) {
+            trouble = value;
+            i++;
         } else if (strcmp(argv[i], "--trace") == 0) {
             tracing = true;
         } else if (strcmp(argv[i], "--seeds") == 0) {
@@ -353,11 +385,17 @@ int main(int argc, char **argv)
             mutated_seeds = seeds_number(value);
             i++;
         } else {
-            fprintf(stderr, "usage: sim_cluster [--crowd [--hours N] | --strict] [--seeds N] [--from N] [--seed N] [--mutate NAME] [--mutations SEEDS] "
+            fprintf(stderr, "usage: sim_cluster [--crowd [--hours N] | --strict | --bystander [--trouble NAME]] [--seeds N] [--from N] [--seed N] [--mutate NAME] [--mutations SEEDS] "
                             "[--trace] [--verbose]\n");
             return 2;
         }
     }
+    if (seeds == 0)
+        seeds = !bystander ? 200 : trouble == NULL ? n_troubles : 1;
+    for (uint64_t s = from; bystander && s < from + seeds; s++)
+        run_bystander(s, trouble, tracing, verbose);
+    if (bystander)
+        return 0;
     if (strict) {
         run_strict(from, tracing);
         return 0;

@@ -1,6 +1,8 @@
 /* attempts.c - what a deliverer does with its jobs: the journal, and connections that behave as the seed decides. */
 #include "deliverer.h"
 
+#include "common/mail/blame.h"
+
 /* --- journal --- */
 
 static void journal_put(struct lane *l, struct lane_job *j)
@@ -138,7 +140,8 @@ static struct conn *conn_by(struct lane *l, uint64_t value)
 
 static void conn_free(struct lane *l, struct conn *c)
 {
-    sink_closed(l->w, c->sink);
+    if (c->at_sink)
+        sink_closed(l->w, c->sink);
     pr_list_remove(&c->link);
     pr_free(c);
 }
@@ -199,10 +202,13 @@ void lane_conn_open(struct lane *l, struct dlv_dest *dest)
     struct conn *c = pr_new(struct conn);
     struct dlv_job *first = dlv_dest_peek(dest);
     unsigned sink = sink_named(l->w, dlv_dest_name(dest));
+    dlv_lane_open(l->core, &c->core, dest, now_of(l));
+    first = c->core.probe ? NULL : first;
     if (l->w->plan.sites && first != NULL)
         sink = domain_sink(l->w, job_of(first)->group.domain);
-    dlv_lane_open(l->core, &c->core, dest, now_of(l));
-    if (moved(l, dest, first == NULL ? NULL : job_of(first))) {
+    bool resolves = l->ill != ILL_RESOLVER_SILENT && l->ill != ILL_RESOLVER_REFUSES && l->ill != ILL_NO_FILES;
+    bool astray = c->core.probe && l->w->plan.sites && !pr_slice_starts(dlv_dest_name(dest), PR_SLICE_LIT("mx:"));
+    if (resolves && (astray || moved(l, dest, first == NULL ? NULL : job_of(first)))) {
         dlv_lane_closed(l->core, &c->core, now_of(l));
         pr_free(c);
         return;
@@ -213,6 +219,17 @@ void lane_conn_open(struct lane *l, struct dlv_dest *dest)
     pr_list_init(&c->link);
     pr_list_push_back(&l->conns, &c->link);
     trace("opens a connection to %.*s", PR_SLICE_ARG(dlv_dest_name(dest)));
+    const struct sink *s = &l->w->ledger->sinks[sink];
+    struct pr_slice host = resolves || first == NULL ? pr_slice_str(s->name) : job_of(first)->group.domain;
+    struct dlv_try t = {.host = pr_blame_value(host), .one_domain = !resolves && l->w->plan.sites};
+    dlv_lane_tries(l->core, &c->core, &t, now_of(l));
+    c->at_sink = l->ill == ILL_NONE;
+    if (!c->at_sink) {
+        conn_after(l, c, l->ill == ILL_PORT_DROPS ? 30000000 : l->ill == ILL_RESOLVER_SILENT ? 14000000 : 500);
+        return;
+    }
+    if (s->up)
+        dlv_lane_answered(&c->core);
     sink_opened(l->w, c->sink);
     conn_after(l, c, pace(l->w, c->sink));
 }
@@ -231,6 +248,7 @@ void lane_conn_give(struct lane *l, struct conn *c, struct lane_job *j)
     }
     c->job = j;
     c->mails++;
+    l->begun++;
     c->phase = CONN_ENVELOPE;
     trace("job %" PRIx64 " of shard %u starts", j->core.ref.attempt_id, j->core.shard);
     sink_begun(l->w, c->sink);
@@ -264,18 +282,20 @@ static void conn_next(struct lane *l, struct conn *c)
 static void on_opened(struct lane *l, struct conn *c)
 {
     const struct sink *s = &l->w->ledger->sinks[c->sink];
-    if (s->up && !(s->kind == SINK_FLAPPING && chance(l->w, l->w->faults ? 100000 : 0))) {
+    if (c->at_sink && s->up && !(s->kind == SINK_FLAPPING && chance(l->w, l->w->faults ? 100000 : 0))) {
         c->phase = CONN_READY;
         dlv_lane_ready(l->core, &c->core, now_of(l));
         if (c->quit)
             lane_conn_close(l, c);
         return;
     }
-    struct dlv_job *payer = dlv_lane_failed(l->core, &c->core, now_of(l));
+    enum dlv_fault fault = dlv_lane_unreached(l->core, &c->core, l->ill == ILL_NO_FILES, PR_SLICE_LIT("simulated"), now_of(l));
+    struct dlv_job *payer = fault == DLV_FAULT_UNKNOWN ? NULL : dlv_lane_failed(l->core, &c->core, now_of(l));
     if (payer != NULL) {
         struct lane_job *j = job_of(payer);
         job_began(l, j);
-        j->scope = MAIL_SCOPE_SITE;
+        j->scope = fault == DLV_FAULT_OWN ? MAIL_SCOPE_MESSAGE : MAIL_SCOPE_SITE;
+        j->again_ms = fault == DLV_FAULT_OWN ? DLV_OWN_FAULT_AGAIN_MS : 0;
         j->stage = MAIL_STAGE_CONNECT;
         decide_all(j, MAIL_OUTCOME_TEMP, 0, "4.4.1");
         job_done(l, j);
@@ -289,8 +309,8 @@ static void on_envelope(struct lane *l, struct conn *c)
     bool any = false;
     j->stage = MAIL_STAGE_RCPT;
     j->scope = MAIL_SCOPE_RCPT;
-    if (!l->w->ledger->sinks[c->sink].up) { /* connections to a sink that is down break */
-        if (dlv_lane_requeue(l->core, &j->core, false, now_of(l))) {
+    if (!l->w->ledger->sinks[c->sink].up || l->ill == ILL_PORT_REJECTS || l->ill == ILL_PORT_DROPS) { /* connections to a sink that is down break */
+        if (dlv_lane_requeue(l->core, &j->core, l->ill != ILL_NONE, now_of(l))) {
             attempt_ended(l->w, j->core.shard, j->core.ref.msg_id, j->core.ref.group);
             j->running = false;
         } else {
@@ -413,9 +433,16 @@ static void on_conn(struct world *w, void *ptr, uint64_t value)
     lane_turn(l);
 }
 
+void lane_set_ill(struct world *w, unsigned index, enum lane_ill ill) { w->lanes[index]->ill = ill; }
+
 void lane_conn_abort(struct lane *l, struct conn *c)
 {
     pr_assert(c->phase != CONN_DOT && c->phase != CONN_REPLY);
+    if (c->phase == CONN_OPENING && !c->core.aborted) { /* it has waited for long enough */
+        if (!c->core.answered)
+            conn_after(l, c, 1);
+        return;
+    }
     if (c->job != NULL) {
         decide_all(c->job, MAIL_OUTCOME_ABORTED, 0, "4.3.2");
         job_done(l, c->job);

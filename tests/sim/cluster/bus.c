@@ -84,10 +84,16 @@ bool pr_bus_msg_is_from(const struct pr_bus_msg *m, enum pr_role role, struct pr
     return true; /* not secured */
 }
 
-/* Frames between nodes do not come this way: raft_host.c. */
+void pr_bus_msg_stand_in(const struct pr_bus_msg *m, uint64_t number, struct pr_buf *out)
+{
+    (void)m;
+    pr_buf_printf(out, "for:%016" PRIx64, number);
+}
+
+/* Frames between nodes do not come this way: raft_host.c, members.c. */
 void pr_peer_frame_free(struct pr_peer_frame *f)
 {
-    pr_assert(f == NULL);
+    pr_free(f);
 }
 
 void pr_bus_spoofed(struct pr_bus *b, const struct pr_bus_msg *m)

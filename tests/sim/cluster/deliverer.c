@@ -1,100 +1,17 @@
 /* A deliverer: the real book of a lane (deliverer/core/lane) and the real journal records, and a link to each node that does
- * what deliverer/shell/link.c does. Its connections: attempts.c. */
+ * what deliverer/shell/link.c does (link.c). Its connections: attempts.c. */
 #include "deliverer.h"
 
+#include "bystander.h"
+
 /* --- links --- */
-
-static void on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg);
-
-static void open_link(struct link *k)
-{
-    struct lane *l = k->lane;
-    char id[48], address[48];
-    int len = snprintf(id, sizeof id, "d:%s:%016" PRIx64 ":0:%u", l->proc->name, l->boot, ++k->session_no);
-    bus_address(k->node, false, address, sizeof address);
-    if (pr_bus_connect(NULL, NULL, address, pr_slice(id, (size_t)len), on_message, k, &k->bus, NULL) != 0)
-        broken("no socket");
-}
-
-static void begin_anew(struct link *k, pr_mono now)
-{
-    k->registered = k->broken = false;
-    k->owed = k->sent = k->received = 0;
-    k->next_hello = now;
-    dlv_lane_lost(k->lane->core, k->node, now);
-}
-
-static void new_session(struct link *k, pr_mono now)
-{
-    trace("new session with node %u", k->node);
-    pr_bus_close(k->bus, NULL, NULL);
-    begin_anew(k, now);
-    k->heard = now;
-    open_link(k);
-}
-
-static bool try_send(struct link *k, const struct wire_msg *m)
-{
-    struct pr_buf header = {0};
-    pr_wire_encode(m, &header, NULL);
-    int rc = pr_bus_send(k->bus, (struct pr_slice){NULL, 0}, pr_buf_slice(&header), NULL);
-    pr_buf_fini(&header);
-    k->sent += rc == 0 && m->type != WIRE_HELLO;
-    return rc == 0;
-}
-
-static void link_send(struct link *k, const struct wire_msg *m)
-{
-    if (!try_send(k, m) && k->registered && m->type != WIRE_RESULT)
-        k->broken = true;
-}
-
-static struct link *leader_of(struct lane *l, uint32_t shard)
-{
-    uint32_t node = dlv_lane_leader(l->core, shard);
-    return node < NODES_MAX && l->links[node].registered ? &l->links[node] : NULL;
-}
-
-void lane_shard_send(struct lane *l, uint32_t shard, const struct wire_msg *m)
-{
-    struct link *k = leader_of(l, shard);
-    if (k != NULL)
-        link_send(k, m);
-}
-
-static void say_hello(struct link *k)
-{
-    const struct wire_msg m = {.type = WIRE_HELLO,
-                               .hello = {.role = WIRE_ROLE_DELIVERER,
-                                         .node_id = pr_slice_str(k->lane->proc->name),
-                                         .boot_id = k->lane->boot,
-                                         .lane = 0,
-                                         .max_jobs = 200}};
-    (void)try_send(k, &m);
-}
-
-static void link_tick(struct link *k, pr_mono now)
-{
-    const struct wire_msg beat = {.type = WIRE_HEARTBEAT, .heartbeat = {.frames = k->sent}};
-    if (k->broken || (k->registered && pr_mono_since(now, k->heard) > SILENCE_MS))
-        new_session(k, now);
-    if (!k->registered && now.ms >= k->next_hello.ms) {
-        k->next_hello = pr_mono_add(now, HELLO_MS);
-        say_hello(k);
-    }
-    if (now.ms < k->next_beat.ms)
-        return;
-    k->next_beat = pr_mono_add(now, BEAT_MS);
-    if (k->registered)
-        link_send(k, &beat);
-}
 
 static void on_hello_ok(struct link *k, const struct wire_hello_ok *h)
 {
     struct lane *l = k->lane;
     pr_mono now = now_of(l);
     if (k->registered && h->boot_id != k->boot) {
-        begin_anew(k, now); /* the node has restarted and does not know this lane */
+        lane_link_begin_anew(k, now); /* the node has restarted and does not know this lane */
         return;
     }
     if (h->unknown) { /* the node has given this lane up; if the lane was still registered, it must connect again */
@@ -114,6 +31,7 @@ static void on_hello_ok(struct link *k, const struct wire_hello_ok *h)
         return;
     }
     k->boot = h->boot_id;
+    pr_wire_detour_node(&k->detour, h->boot_id, h->feature_level);
     k->heard = now;
     dlv_lane_gates(l->core, (uint32_t)h->n_shards, pr_wire_gate_shard);
     for (size_t i = 0; i < h->n_shards; i++) {
@@ -197,6 +115,7 @@ static void on_grant(struct lane *l, const struct wire_gate_grant *g)
                                       .slots = s->slots,
                                       .mails_per_connection = s->messages_per_connection,
                                       .rcpts_per_mail = s->recipients_per_message,
+                                      .standing = s->standing,
                                       .rate_count = s->rate_count,
                                       .rate_per_ms = s->rate_per_ms,
                                       .idle_ms = s->idle_ms,
@@ -229,9 +148,10 @@ static void on_demand(struct lane *l, const struct wire_demand *d)
         dlv_lane_demand_marks(l->core, d->shard, d->items[i].destination, d->items[i].pool, d->items[i].urgent,
                               d->items[i].asks_why, now_of(l));
     lane_told_silences(l, d);
-    for (size_t i = 0; i < d->n_find; i++)
+    for (size_t i = 0; i < d->n_find && l->ill != ILL_RESOLVER_SILENT; i++)
         if (!l->w->faults || !chance(l->w, 50000)) /* a lost answer is asked for again */
-            lane_tell_site(l, d->shard, d->term, d->find[i], l->w->faults && chance(l->w, 100000));
+            lane_tell_site(l, d->shard, d->term, d->find[i],
+                           l->ill == ILL_RESOLVER_REFUSES || l->ill == ILL_NO_FILES || (l->w->faults && chance(l->w, 100000)));
 }
 
 static void dispatch(struct link *k, const struct wire_msg *m)
@@ -256,7 +176,7 @@ static void dispatch(struct link *k, const struct wire_msg *m)
     }
 }
 
-static void on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg)
+void lane_on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg)
 {
     struct link *k = data;
     struct pr_arena arena;
@@ -264,7 +184,10 @@ static void on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg)
     pr_arena_init(&arena);
     if (pr_wire_decode(pr_bus_msg_header(msg), pr_bus_msg_payload(msg), &arena, &m) != 0)
         broken("a frame for a deliverer cannot be decoded");
+    if (k->scout == bus && m.type == WIRE_HELLO_OK)
+        pr_wire_detour_scout_answered(&k->detour, m.hello_ok.boot_id, now_of(k->lane));
     if (k->bus == bus) {
+        pr_wire_detour_heard(&k->detour, now_of(k->lane));
         k->received += m.type != WIRE_HELLO_OK; /* HELLO_OK is counted where it is processed */
         dispatch(k, &m);
     }
@@ -334,7 +257,7 @@ static void send_inventory(struct link *k, uint32_t shard)
             (struct wire_inventory_item){ref_of(j), j->phase == DLV_PHASE_DONE ? WIRE_PHASE_DONE : WIRE_PHASE_STARTED};
     }
     trace("inventory of shard %u: %zu jobs", shard, m.inventory.n);
-    link_send(k, &m);
+    lane_link_send(k, &m);
 }
 
 static void flush_inventories(struct lane *l)
@@ -362,7 +285,7 @@ static void flush_gate(struct lane *l, uint32_t shard)
     struct dlv_want wants[64];
     struct wire_gate_want items[64];
     struct wire_msg m = {.type = WIRE_GATE_REQ, .gate_req = {.shard = shard, .items = items}};
-    if (leader_of(l, shard) == NULL || !dlv_lane_gate_due(l->core, shard, now_of(l)))
+    if (lane_link_to(l, shard) == NULL || !dlv_lane_gate_due(l->core, shard, now_of(l)))
         return;
     struct wire_gate_req *r = &m.gate_req;
     r->n = dlv_lane_gate_request(l->core, shard, wants, PR_ARRAY_LEN(wants), &r->gate_epoch, &r->t_seq, &r->full, now_of(l));
@@ -379,6 +302,7 @@ static void flush_gate(struct lane *l, uint32_t shard)
                                            .ok = wants[i].ok,
                                            .site_failures = wants[i].site_failures,
                                            .last_error = wants[i].last_error,
+                                           .reach = wants[i].reach,
                                            .silence_ms = wants[i].silence_ms,
                                            .silence_all = wants[i].silence_all,
                                            .urgent = wants[i].urgent};
@@ -427,6 +351,7 @@ static void set_wake(struct lane *l)
     for (unsigned n = 0; n < l->w->plan.nodes; n++) {
         const struct link *k = &l->links[n];
         due.ms = PR_MIN(due.ms, k->registered && !k->broken ? k->next_beat.ms : k->next_hello.ms);
+        due.ms = PR_MIN(due.ms, pr_wire_detour_deadline(&k->detour).ms);
     }
     uint64_t at = proc_when(l->proc, due.ms);
     at = PR_MAX(at, l->w->us + 1000);
@@ -436,15 +361,31 @@ static void set_wake(struct lane *l)
     after(l->w, l->proc, at - l->w->us, on_wake, l, at);
 }
 
+static void note_trouble(struct lane *l)
+{
+    struct dlv_trouble t;
+    if (!dlv_lane_next_trouble(l->core, &t))
+        return;
+    l->troubled = t.extent != DLV_TROUBLE_OVER;
+    trace("%s at %.*s", l->troubled ? "is in trouble" : "is well again", PR_SLICE_ARG(t.destination));
+    if (l->troubled)
+        bystander_named(l->w, PR_PROBLEM_DELIVERER_FAILING);
+}
+
+bool lane_is_troubled(const struct world *w, unsigned index) { return w->lanes[index]->troubled; }
+
+uint64_t lane_begun(const struct world *w, unsigned index) { return w->lanes[index]->begun; }
+
 void lane_turn(struct lane *l)
 {
     if (l->in_turn)
         return;
     l->in_turn = true;
     for (unsigned n = 0; n < l->w->plan.nodes; n++)
-        link_tick(&l->links[n], now_of(l));
+        lane_link_tick(&l->links[n], now_of(l));
     dlv_lane_tick(l->core, now_of(l));
     act(l);
+    note_trouble(l);
     flush_returns(l);
     flush_results(l);
     flush_inventories(l);
@@ -520,7 +461,7 @@ void lane_start(struct world *w, unsigned index)
     take_journal(l);
     for (unsigned n = 0; n < w->plan.nodes; n++) {
         l->links[n] = (struct link){.lane = l, .node = n, .heard = now_of(l)};
-        open_link(&l->links[n]);
+        lane_link_open(&l->links[n]);
     }
     lane_turn(l);
     leave(before);
@@ -560,11 +501,9 @@ void lane_crash(struct world *w, unsigned index, bool with_host)
     struct lane *l = w->lanes[index];
     struct proc *before = dlv_client_enter(l->proc);
     trace("dies%s", with_host ? " with its machine" : "");
-    for (unsigned n = 0; n < w->plan.nodes; n++) {
-        pr_bus_close(l->links[n].bus, NULL, NULL);
-        l->links[n].bus = NULL;
-        l->links[n].registered = false;
-    }
+    for (unsigned n = 0; n < w->plan.nodes; n++)
+        lane_link_close(&l->links[n]);
+    l->troubled = false;
     flush_returns(l); /* clears the list: returns that were not sent are lost */
     forget_jobs(l, with_host);
     while (!pr_list_empty(&l->conns))

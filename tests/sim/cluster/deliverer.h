@@ -3,9 +3,11 @@
 #define SIM_CLUSTER_DELIVERER_H
 
 #include "common/net/bus.h"
+#include "common/wire/detour.h"
 #include "deliverer/core/lane.h"
 #include "deliverer/core/mail.h"
 #include "deliverer/core/quiet.h"
+#include "deliverer/core/reach.h"
 #include "world.h"
 
 enum { HELLO_MS = 100, BEAT_MS = 1000, SILENCE_MS = 4000, BATCH = 256, SLOTS = 256, NO_SLOT = UINT32_MAX };
@@ -33,6 +35,7 @@ struct conn {
     enum conn_phase phase;
     struct lane_job *job;
     bool quit;
+    bool at_sink; /* it counts there */
     uint64_t step; /* events for earlier steps are ignored */
     struct pr_list link;
 };
@@ -40,7 +43,8 @@ struct conn {
 struct link {
     struct lane *lane;
     unsigned node, session_no;
-    struct pr_bus *bus;
+    struct pr_bus *bus, *scout;
+    struct wire_detour detour;
     bool registered, broken;
     uint64_t boot, owed;
     uint64_t sent, received; /* counted by both ends */
@@ -65,6 +69,9 @@ struct lane {
     struct pr_list conns;
     uint64_t next_conn, wake_us;
     bool in_turn;
+    enum lane_ill ill;
+    bool troubled;
+    uint64_t begun;
     struct dlv_quiet quiet;
     struct lane_heard heard[16];
     size_t n_heard;
@@ -88,6 +95,17 @@ static inline struct lane_job *job_of(struct dlv_job *j)
 
 /* deliverer.c: tells the shard the domain's mail exchangers; failed: that they are not known */
 void lane_tell_site(struct lane *l, uint32_t shard, uint64_t term, struct pr_slice domain, bool failed);
+
+/* link.c */
+void lane_link_open(struct link *k);
+void lane_link_close(struct link *k);
+void lane_link_begin_anew(struct link *k, pr_mono now);
+void lane_link_send(struct link *k, const struct wire_msg *m);
+void lane_link_tick(struct link *k, pr_mono now);
+/* NULL: the shard has no leader that the lane is registered at. */
+struct link *lane_link_to(struct lane *l, uint32_t shard);
+/* deliverer.c */
+void lane_on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg);
 
 void lane_shard_send(struct lane *l, uint32_t shard, const struct wire_msg *m);
 

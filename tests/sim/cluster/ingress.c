@@ -5,7 +5,8 @@
 #include "ingress/shell/spool.h"
 
 #include "common/net/daemon.h"
-#include "world.h"
+#include "common/net/problems.h"
+#include "bystander.h"
 
 enum { COMMIT_MS = 30000, TICK_MS = 100 };
 
@@ -37,6 +38,7 @@ static void emit(struct pr_log *log, enum pr_log_level level, const char *event,
 {
     (void)log;
     (void)level;
+    bystander_logged(the_world(), event, fields);
     trace("%s%.*s", event, PR_SLICE_ARG(fields));
 }
 
@@ -92,7 +94,7 @@ static void make_envelope(struct ingress *in, const struct mail *m, struct pr_ar
     char text[96], tenant[8] = "default";
     if (in->w->plan.strict)
         (void)snprintf(tenant, sizeof tenant, "t%u", strict_tenant(m->id));
-    (void)snprintf(text, sizeof text, "s.m%" PRIu64 "@bounce.test", m->id);
+    (void)snprintf(text, sizeof text, "s.m%" PRIu64 "@%sbounce.test", m->id, m->sender_domain);
     *e = (struct mail_envelope){.sender = keep(a, text),
                                 .tenant = keep(a, tenant),
                                 .pool = PR_SLICE_LIT("default"),
@@ -101,11 +103,17 @@ static void make_envelope(struct ingress *in, const struct mail *m, struct pr_ar
                                 .arrival = proc_now(in->proc).wall,
                                 .groups = pr_arena_zalloc(a, m->n_groups * sizeof *e->groups),
                                 .n_groups = m->n_groups};
+    if (m->tenant != NULL) {
+        e->tenant = pr_slice_str(m->tenant);
+        e->pool = pr_slice_str(m->pool);
+        e->campaign = pr_slice_str(m->campaign);
+        e->class_ = m->class_;
+    }
     for (unsigned g = 0; g < m->n_groups; g++) {
         unsigned number = m->groups[g].rcpts[0].sink;
         char sink[64];
         if (in->w->plan.sites)
-            domain_write(in->w, number, m->id, sink, sizeof sink);
+            domain_write(in->w, number, m->tenant != NULL ? m->domain : m->id, sink, sizeof sink);
         else
             (void)snprintf(sink, sizeof sink, "%s", in->w->ledger->sinks[number].name);
         struct mail_rcpt *rcpts = pr_arena_zalloc(a, m->groups[g].n * sizeof *rcpts);
@@ -117,14 +125,14 @@ static void make_envelope(struct ingress *in, const struct mail *m, struct pr_ar
     }
 }
 
-static void send_mail(struct ingress *in)
+static void send_mail(struct ingress *in, struct mail *m)
 {
     struct sender *s = pr_new(struct sender);
     struct pr_arena arena = {0};
     struct pr_buf body = {0};
     struct mail_envelope e;
     s->in = in;
-    s->mail = mail_new(in->w);
+    s->mail = m;
     s->begun = proc_now(in->proc).mono;
     pr_list_init(&s->link);
     pr_list_push_back(&in->senders, &s->link);
@@ -140,6 +148,13 @@ static void send_mail(struct ingress *in)
     loop_kick(in->loop);
 }
 
+void ingress_send(struct world *w, unsigned index, struct mail *m)
+{
+    struct proc *before = dlv_client_enter(w->ingresses[index]->proc);
+    send_mail(w->ingresses[index], m);
+    leave(before);
+}
+
 static void on_mail(struct world *w, void *ptr, uint64_t value)
 {
     struct ingress *in = ptr;
@@ -148,7 +163,7 @@ static void on_mail(struct world *w, void *ptr, uint64_t value)
         return;
     /* A real ingress refuses MAIL while the queue accepts nothing. */
     if (w->ledger->n_mails < w->plan.mails && (in->intake == ING_INTAKE_OPEN || chance(w, 200000)))
-        send_mail(in);
+        send_mail(in, mail_new(w));
     after(w, in->proc, between(w, 1, 2 * w->plan.mail_gap_us), on_mail, in, 0);
 }
 
@@ -237,7 +252,7 @@ void ingress_new(struct world *w, unsigned index)
     in->w = w;
     in->proc = &w->procs[PROC_INGRESS + index];
     in->table = ing_im_table_new(w->config);
-    in->log = (struct pr_log){.level = w->tracing ? PR_LOG_DEBUG : PR_LOG_ERROR, .emit = emit};
+    in->log = (struct pr_log){.level = w->tracing ? PR_LOG_DEBUG : PR_LOG_WARN, .emit = emit, .problems = pr_problems_new()};
     budget_set_limit(&in->budget, 64 * 1024 * 1024);
     pr_list_init(&in->senders);
 }
@@ -253,7 +268,8 @@ void ingress_start(struct world *w, unsigned index)
     in->intake = ING_INTAKE_NO_LEADER;
     if (pr_worker_start(&ops, in, in->proc->name, &in->worker) != 0)
         broken("%s does not start", in->proc->name);
-    after(w, in->proc, between(w, 1, 2000000), on_mail, in, 0);
+    if (!w->plan.bystander)
+        after(w, in->proc, between(w, 1, 2000000), on_mail, in, 0);
     leave(before);
 }
 
@@ -281,6 +297,7 @@ void ingress_free(struct world *w, unsigned index)
     struct ingress *in = w->ingresses[index];
     if (in->proc->up)
         ingress_crash(w, index);
+    pr_problems_free(in->log.problems);
     ing_im_table_free(in->table);
     pr_free(in);
 }

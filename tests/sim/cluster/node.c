@@ -3,7 +3,8 @@
  * lose what was not synced. */
 #include "scheduler/bus/bus_server.h"
 #include "scheduler/shard/shard_internal.h"
-#include "world.h"
+#include "common/net/problems.h"
+#include "bystander.h"
 
 struct node {
     struct world *w;
@@ -19,6 +20,7 @@ static void emit(struct pr_log *log, enum pr_log_level level, const char *event,
 {
     (void)log;
     (void)level;
+    bystander_logged(the_world(), event, fields);
     trace("%s%.*s", event, PR_SLICE_ARG(fields));
 }
 
@@ -70,8 +72,13 @@ static void start_shard(struct node *n, uint32_t s)
                               .to_bus = to_bus,
                               .on_fatal = on_fatal,
                               .data = n};
+    if (n->w->plan.bystander) {
+        o.to_shard = to_shard;
+        members_join(n->w, n->index, &o);
+    }
     if (sched_shard_start(&o, &n->shards[s], &text) != 0)
         broken("node %u, shard %u does not start: %s", n->index, s, pr_buf_cstr(&text));
+    sched_cluster_map_unref(o.founding);
     pr_buf_fini(&text);
 }
 
@@ -101,13 +108,14 @@ void node_new(struct world *w, unsigned index)
     n->w = w;
     n->index = index;
     n->proc = &w->procs[PROC_NODE + index];
-    n->log = (struct pr_log){.level = w->tracing ? PR_LOG_DEBUG : PR_LOG_ERROR, .emit = emit};
+    n->log = (struct pr_log){.level = w->tracing ? PR_LOG_DEBUG : PR_LOG_WARN, .emit = emit, .problems = pr_problems_new()};
 }
 
 void node_free(struct world *w, unsigned index)
 {
     if (w->procs[PROC_NODE + index].up)
         node_crash(w, index);
+    pr_problems_free(w->nodes[index]->log.problems);
     pr_free(w->nodes[index]);
 }
 
@@ -152,6 +160,18 @@ void node_crash(struct world *w, unsigned index)
     bus_reset(w, n->proc, NULL);
     raft_crash(w, index);
     leave(before);
+}
+
+void nodes_list(struct world *w)
+{
+    for (unsigned n = 0; n < w->plan.nodes; n++) {
+        bus_address(n, false, w->addresses[n][0], sizeof w->addresses[n][0]);
+        bus_address(n, true, w->addresses[n][1], sizeof w->addresses[n][1]);
+        w->listed[n] = (struct pr_conf_node){
+            .name = w->procs[PROC_NODE + n].name, .address = w->addresses[n][0], .bulk_address = w->addresses[n][1]};
+    }
+    w->config->cluster.nodes = w->listed;
+    w->config->cluster.n_nodes = w->plan.nodes;
 }
 
 struct shard *node_shard(struct world *w, unsigned node, uint32_t shard)

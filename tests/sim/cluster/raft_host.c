@@ -476,8 +476,15 @@ void pr_raft_host_receive_bulk(struct raft_host *h, uint64_t from_node, struct p
 
 void pr_raft_host_members(const struct raft_host *h, struct raft_members *ret)
 {
-    (void)h;
-    *ret = (struct raft_members){.n = 0};
+    *ret = (struct raft_members){.n = h->r->w->plan.bystander ? h->rm.n : 0};
+    for (unsigned i = 0; i < ret->n; i++) {
+        bool known = h->rm.role == RM_LEADER && i != h->rm.me;
+        ret->items[i] = (struct raft_member){.node = i + 1,
+                                             .role = RAFT_MEMBER_VOTER,
+                                             .is_self = i == h->rm.me,
+                                             .is_leader = i == h->rm.leader,
+                                             .contact_ms = known ? host_local_ms(h) - h->rm.contact_ms[i] : 0};
+    }
 }
 
 int pr_raft_host_change(struct raft_host *h, enum raft_change_op op, uint64_t node, raft_host_changed_fn on_done,
@@ -493,6 +500,8 @@ int pr_raft_host_transfer(struct raft_host *h, uint64_t node, raft_host_changed_
 {
     (void)on_done;
     (void)data;
+    if (h->r->w->plan.bystander)
+        return PR_EUNAVAIL; /* the model cannot hand over, so leaders stay where they were elected */
     broken("node %u is to hand over to %" PRIu64, h->r->node, node);
 }
 

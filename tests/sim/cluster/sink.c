@@ -5,7 +5,7 @@
  *   integrity       what is delivered is what was sent;
  *   duplicates      only as often as a reply, or our record of one, was lost with a connection or a machine;
  *   connections     never more than the destination's limit. */
-#include "world.h"
+#include "bystander.h"
 
 static const struct {
     const char *name;
@@ -127,6 +127,13 @@ static bool parse(struct world *w, struct pr_slice address, struct mail **ret_ma
     return g < (*ret_mail)->n_groups && r < (*ret_mail)->groups[g].n;
 }
 
+struct mail *mail_for(struct world *w, struct pr_slice address)
+{
+    struct mail *m;
+    struct copy_state *c;
+    return parse(w, address, &m, &c) ? m : NULL;
+}
+
 /* --- connections and transactions --- */
 
 enum { RATE_AHEAD_US = 2000000 };
@@ -202,6 +209,11 @@ unsigned sink_answers(struct world *w, unsigned sink, struct pr_slice address, u
     struct copy_state *c;
     if (!parse(w, address, &m, &c))
         broken("a recipient nobody has named: %.*s", PR_SLICE_ARG(address));
+    unsigned code = c == NULL ? 250 : bystander_reply(w, m);
+    if (code != 250) {
+        c->refused = c->refused || code >= 500;
+        return code;
+    }
     switch (s->kind) {
     case SINK_REFUSING:
         if (c != NULL && m->id % 3 != 0) {
@@ -268,6 +280,7 @@ void sink_took(struct world *w, unsigned sink, struct pr_slice address, struct p
         broken("%.*s: the content is not what was sent", PR_SLICE_ARG(address));
     if (m->fate == FATE_REFUSED)
         broken("%.*s is delivered, and was refused", PR_SLICE_ARG(address));
+    m->taken_us = m->taken_us == 0 ? w->us : m->taken_us;
     w->n.delivered += c->copies == 0;
     w->n.duplicates += c->copies > 0;
     if (++c->copies > 1 + c->excused)

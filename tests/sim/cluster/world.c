@@ -42,7 +42,7 @@ void broken(const char *fmt, ...)
     fprintf(stderr, "seed %" PRIu64 " at %" PRIu64 ".%06" PRIu64 " s: ", w->seed, w->us / 1000000, w->us % 1000000);
     vfprintf(stderr, fmt, ap);
     va_end(ap);
-    fprintf(stderr, "\nreplay: sim_cluster --seed %" PRIu64 "%s%s --trace\n", w->seed,
+    fprintf(stderr, "\nreplay: sim_cluster %s--seed %" PRIu64 "%s%s --trace\n", w->options, w->seed,
             w->mutation == MUT_NONE ? "" : " --mutate ", w->mutation == MUT_NONE ? "" : mutation_names[w->mutation]);
     fflush(NULL);
     _Exit(1);

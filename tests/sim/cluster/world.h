@@ -69,6 +69,7 @@ struct ingress;
 struct sink;
 struct ledger;
 struct strict;
+struct bystander;
 
 struct happening {
     uint64_t at_us, seq;
@@ -93,11 +94,13 @@ struct plan {
     bool crowd;       /* much mail, one recipient each, and all sinks are fast */
     uint32_t rate;    /* messages a second that a sink may get; 0: any number */
     bool strict;      /* some sinks have quotas that nobody knows: strict.c */
+    bool bystander;   /* steady mail with every feature on, and one thing is bad: bystander.c */
 };
 
 struct world {
     uint64_t seed;
     enum mutation mutation;
+    const char *options; /* of the command line, for a replay */
     bool tracing, faults;
     struct pr_rng rng; /* of the world; processes have their own, made from it */
     uint64_t us, seq, steps;
@@ -115,6 +118,9 @@ struct world {
     struct ledger *ledger;
     struct raft_world *raft;
     struct strict *strict;
+    struct bystander *bystander;
+    struct pr_conf_node listed[NODES_MAX]; /* cluster.nodes of the configuration */
+    char addresses[NODES_MAX][2][48];
 
     bool cut[PROC_NR][PROC_NR]; /* nothing passes from, to */
     uint64_t loss_ppm;          /* of Raft frames */
@@ -194,6 +200,13 @@ struct mail {
     bool never;       /* NOTIFY=NEVER: failures are not reported */
     uint64_t body_hash;
     unsigned reports, reports_excused; /* reports_excused: those that may be repeated */
+    /* bystander.c */
+    const char *tenant, *pool, *campaign; /* tenant NULL: all is as in other runs */
+    char sender_domain[32];
+    uint64_t domain;                      /* number of the recipient's domain at its sink */
+    enum mail_class class_;
+    bool related;                         /* to the thing that is bad */
+    uint64_t given_us, taken_us;          /* to an ingress; by the sink */
     size_t n_groups;
     struct {
         size_t n;
@@ -211,6 +224,8 @@ void ledger_init(struct world *w);
 void ledger_fini(struct world *w);
 struct mail *mail_new(struct world *w);
 struct mail *mail_of(struct world *w, uint64_t id);
+/* The mail that a recipient's address belongs to. */
+struct mail *mail_for(struct world *w, struct pr_slice address);
 /* Writes the mail's content, which is the same every time. */
 void mail_content(const struct mail *m, struct pr_buf *out);
 unsigned sink_named(struct world *w, struct pr_slice name);
@@ -268,7 +283,17 @@ void node_crash(struct world *w, unsigned index);
 struct shard;
 struct shard *node_shard(struct world *w, unsigned node, uint32_t shard); /* NULL when down */
 
+/* Gives the nodes a list of each other, so that they pass on frames of lanes. */
+void nodes_list(struct world *w);
+
 /* --- deliverer.c, ingress.c --- */
+/* What is wrong on a deliverer's machine. */
+enum lane_ill { ILL_NONE, ILL_PORT_DROPS, ILL_PORT_REJECTS, ILL_RESOLVER_SILENT, ILL_RESOLVER_REFUSES, ILL_NO_FILES };
+void lane_set_ill(struct world *w, unsigned index, enum lane_ill ill);
+/* It tells the operator that it fails where others succeed. */
+bool lane_is_troubled(const struct world *w, unsigned index);
+/* Transactions that it has begun. */
+uint64_t lane_begun(const struct world *w, unsigned index);
 void lane_new(struct world *w, unsigned index);
 void lane_free(struct world *w, unsigned index);
 void lane_print(struct world *w, unsigned index);
@@ -279,6 +304,7 @@ void ingress_new(struct world *w, unsigned index);
 void ingress_free(struct world *w, unsigned index);
 void ingress_start(struct world *w, unsigned index);
 void ingress_crash(struct world *w, unsigned index);
+void ingress_send(struct world *w, unsigned index, struct mail *m);
 size_t ingress_pending(struct world *w);
 
 /* --- faults.c, check.c --- */

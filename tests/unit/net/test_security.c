@@ -83,7 +83,7 @@ static void test_tables(void **state)
     struct pr_security *s;
     start(&b);
     assert_int_equal(load(&b, PR_ROLE_SCHEDULER, &s), 0);
-    assert_int_equal(roles_at(s, "tcp://127.0.0.1:7101", b.q1.public_key), ROLES_LANES);
+    assert_int_equal(roles_at(s, "tcp://127.0.0.1:7101", b.q1.public_key), ROLES_LANES | ROLES_PEERS);
     assert_int_equal(roles_at(s, "tcp://127.0.0.1:7102", b.q1.public_key), ROLES_LANES | ROLES_PEERS);
     assert_int_equal(roles_at(s, "tcp://127.0.0.1:7103", b.q1.public_key), ROLES_PEERS);
     assert_int_equal(roles_at(s, "tcp://127.0.0.1:7203", b.q2.public_key), ROLES_PEERS);

@@ -198,20 +198,22 @@ static void test_session_and_gate(void **state)
     assert_int_equal(out.hello_ok.frames, 4711);
     assert_true(out.hello_ok.unknown);
 
-    struct wire_gate_want want = {PR_SLICE_LIT("d"), PR_SLICE_LIT("p"), 3, 20, 11, 5, 1, PR_SLICE_LIT("refused"), 90000, true, true};
+    struct wire_gate_want want = {PR_SLICE_LIT("d"), PR_SLICE_LIT("p"), 3, 20, 11, 5, 1, PR_SLICE_LIT("refused"), 90000, true, true, MAIL_REACH_PROBING};
     in = (struct wire_msg){.type = WIRE_GATE_REQ, .gate_req = {11, 1ULL << 40, 6, true, &want, 1}};
     assert_int_equal(round_trip(&w, &in, &out), 0);
     assert_int_equal(out.gate_req.shard, 11);
+    assert_int_equal(out.gate_req.items[0].reach, MAIL_REACH_PROBING);
     assert_int_equal(out.gate_req.gate_epoch, 1ULL << 40);
     assert_int_equal(out.gate_req.items[0].wants, 20);
     assert_slice(out.gate_req.items[0].last_error, want.last_error);
     in.gate_req.shard = WIRE_SHARDS_MAX;
     assert_int_equal(round_trip(&w, &in, &out), PR_EPARSE);
 
-    struct wire_gate_slot slot = {PR_SLICE_LIT("d"), PR_SLICE_LIT("p"), 12, 10, 100, 50, 100, 1000, 7, true};
+    struct wire_gate_slot slot = {PR_SLICE_LIT("d"), PR_SLICE_LIT("p"), 12, 10, 100, 50, 100, 1000, 7, true, MAIL_STANDING_OUTDONE};
     in = (struct wire_msg){.type = WIRE_GATE_GRANT, .gate_grant = {11, 1ULL << 40, 6, 30000, &slot, 1}};
     assert_int_equal(round_trip(&w, &in, &out), 0);
     assert_int_equal(out.gate_grant.items[0].rate_per_ms, 1000);
+    assert_int_equal(out.gate_grant.items[0].standing, MAIL_STANDING_OUTDONE);
     assert_int_equal(out.gate_grant.shard, 11);
     assert_int_equal(out.gate_grant.gate_epoch, 1ULL << 40);
     wire_fini(&w);

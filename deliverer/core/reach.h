@@ -1,0 +1,49 @@
+/* reach.h - whose fault it is when a new connection gets no answer: the destination's, or this deliverer's.
+ *
+ * The lane cannot tell by itself. So where there are other deliverers it steps back: it gives its jobs back without an
+ * attempt, opens nothing more, and tells the gate, which lets the others try (scheduler/core/gate_reach.c). Only when
+ * they have failed too does a failure count against the destination. If they succeed, the lane probes the destination
+ * with a connection that carries no mail, until one passes.
+ *
+ * A lane that fails at several hosts which are known to work, with no success in between, reaches nothing. It steps
+ * back everywhere. Where no other deliverer can take over it goes on trying, with pauses, and blames no destination.
+ *
+ * Part of the lane (lane.h), and pure like it. */
+#ifndef PR_DELIVERER_CORE_REACH_H
+#define PR_DELIVERER_CORE_REACH_H
+
+#include "deliverer/core/lane.h"
+
+/* What a new connection is trying. Slices are borrowed until return. */
+struct dlv_try {
+    uint64_t host;         /* pr_blame_value of the name that it looks up, or of the address that it connects to */
+    bool one_domain;       /* a failure may concern one domain only, of the many that the destination has */
+    struct pr_slice route; /* the caller's note of how to make such a connection without a job */
+};
+/* The connection begins to wait for a name server or for the TCP handshake. After a while that counts as a failure. */
+void dlv_lane_tries(struct dlv_lane *l, struct dlv_conn *conn, const struct dlv_try *t, pr_mono now);
+/* The host has accepted the TCP connection. */
+void dlv_lane_answered(struct dlv_conn *conn);
+
+enum dlv_fault {
+    DLV_FAULT_SITE,    /* fail a job, and blame the destination */
+    DLV_FAULT_OWN,     /* fail a job, blame nobody, and have it tried again after DLV_OWN_FAULT_AGAIN_MS */
+    DLV_FAULT_UNKNOWN, /* fail no job: other deliverers try */
+};
+enum { DLV_OWN_FAULT_AGAIN_MS = 30000 };
+/* The connection has failed, and no host has said anything. local: the cause is known to be on this machine. */
+enum dlv_fault dlv_lane_unreached(struct dlv_lane *l, struct dlv_conn *conn, bool local, struct pr_slice error,
+                                  pr_mono now);
+
+/* For a connection that is a probe: the route of dlv_try. Valid until the next call into the lane. */
+struct pr_slice dlv_dest_route(const struct dlv_dest *d);
+
+/* For the operator. Slices are valid until the next call into the lane. */
+struct dlv_trouble {
+    enum { DLV_TROUBLE_OVER, DLV_TROUBLE_HERE, DLV_TROUBLE_EVERYWHERE } extent;
+    struct pr_slice destination, error; /* of the last failure */
+};
+/* False: no news. A trouble that lasts is told again with each failure. */
+bool dlv_lane_next_trouble(struct dlv_lane *l, struct dlv_trouble *ret);
+
+#endif

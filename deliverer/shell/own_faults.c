@@ -1,0 +1,80 @@
+#include "deliverer/shell/own_faults.h"
+
+#include "common/mail/blame.h"
+#include "common/mail/site.h"
+#include "common/net/problems.h"
+#include "deliverer/shell/attempt_internal.h"
+
+enum { PROBLEM_MS = 5 * 60 * 1000 };
+
+void dlv_attempt_route(struct conn *c, const struct job *first, struct pr_slice *ret_key, struct pr_slice *ret_site)
+{
+    struct pr_buf *route = &c->attempt->route;
+    if (c->core.probe) {
+        pr_buf_add(route, dlv_dest_route(c->core.dest));
+    } else {
+        pr_buf_add(route, first == NULL ? PR_SLICE_LIT("") : first->site);
+        pr_buf_char(route, '\0');
+        pr_buf_add(route, first == NULL ? dlv_dest_name(c->core.dest) : first->key);
+    }
+    *ret_site = pr_slice_cut(pr_buf_slice(route), '\0', ret_key);
+}
+
+static void note_try(struct conn *c)
+{
+    const struct attempt *a = c->attempt;
+    struct pr_slice host = c->has_target ? pr_slice(&c->target.addr, sizeof c->target.addr) : pr_buf_slice(&a->domain);
+    const struct dlv_try t = {.host = pr_blame_value(host),
+                              .one_domain = !c->has_target && pr_mail_is_site(pr_buf_slice(&a->site)),
+                              .route = pr_buf_slice(&a->route)};
+    dlv_lane_tries(c->w->lane, &c->core, &t, pr_clock_now().mono);
+}
+
+/* Not for a second host of a mail that the first one has answered, nor for a proxy, which has its own probes. */
+static bool is_judged(const struct conn *c)
+{
+    return c->other_host == NULL && c->core.state == DLV_CONN_OPENING &&
+           (c->source == NULL || c->source->proxy == NULL);
+}
+
+void dlv_attempt_tries(struct conn *c)
+{
+    if (is_judged(c) && !c->core.answered)
+        note_try(c);
+}
+
+static bool is_unreached(const struct dlv_verdict *v)
+{
+    bool early = v->stage == MAIL_STAGE_DNS || v->stage == MAIL_STAGE_CONNECT || v->stage == MAIL_STAGE_GREETING;
+    return early && v->code == 0 && v->outcome == MAIL_OUTCOME_TEMP && v->scope == MAIL_SCOPE_SITE;
+}
+
+enum dlv_fault dlv_attempt_fault(struct conn *c, const struct dlv_verdict *v)
+{
+    if (!is_judged(c) || !is_unreached(v))
+        return c->core.probe ? DLV_FAULT_UNKNOWN : DLV_FAULT_SITE;
+    if (!c->has_target)
+        note_try(c); /* a local socket or an agent fails without having waited */
+    bool local = c->attempt->lacks_means || (v->stage == MAIL_STAGE_DNS && c->w->resolver_watch.dead);
+    return dlv_lane_unreached(c->w->lane, &c->core, local, v->text, pr_clock_now().mono);
+}
+
+void dlv_own_faults_tell(struct dlv_worker *w)
+{
+    const struct pr_slice subject = PR_SLICE_LIT("outgoing connections");
+    struct dlv_trouble t;
+    if (!dlv_lane_next_trouble(w->lane, &t))
+        return;
+    if (t.extent == DLV_TROUBLE_OVER)
+        pr_problem_end(w->node->log, PR_PROBLEM_DELIVERER_FAILING, subject);
+    else if (t.extent == DLV_TROUBLE_HERE)
+        pr_problem(
+            w->node->log, PR_PROBLEM_DELIVERER_FAILING, subject, PROBLEM_MS,
+            "This deliverer cannot reach %.*s, though others can (%.*s). They send that mail until a probe passes.",
+            PR_SLICE_ARG(t.destination), PR_SLICE_ARG(t.error));
+    else
+        pr_problem(
+            w->node->log, PR_PROBLEM_DELIVERER_FAILING, subject, PROBLEM_MS,
+            "This deliverer reaches no destination (%.*s: %.*s). Other deliverers, if there are any, send the mail.",
+            PR_SLICE_ARG(t.destination), PR_SLICE_ARG(t.error));
+}

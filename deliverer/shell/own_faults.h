@@ -1,0 +1,18 @@
+/* own_faults.h - the shell's part of core/reach.h: what a new connection is trying, whether its failure may be this
+ * deliverer's own, and the problem that the operator sees. */
+#ifndef PR_DELIVERER_SHELL_OWN_FAULTS_H
+#define PR_DELIVERER_SHELL_OWN_FAULTS_H
+
+#include "deliverer/core/reach.h"
+#include "deliverer/shell/worker_internal.h"
+
+/* The routing key and the site that a connection is made for: those of its first job, or of the failure that it probes.
+ * Both are copied into the attempt, and borrowed from there. */
+void dlv_attempt_route(struct conn *c, const struct job *first, struct pr_slice *ret_key, struct pr_slice *ret_site);
+/* It begins to look up its hosts, or to connect to its target. */
+void dlv_attempt_tries(struct conn *c);
+/* The attempt has ended with this verdict. */
+enum dlv_fault dlv_attempt_fault(struct conn *c, const struct dlv_verdict *v);
+void dlv_own_faults_tell(struct dlv_worker *w);
+
+#endif

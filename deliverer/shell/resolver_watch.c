@@ -1,0 +1,43 @@
+#include "deliverer/shell/resolver_watch.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "common/net/clock.h"
+#include "common/net/problems.h"
+
+enum { SUSPECT_AFTER = 3, PROBLEM_MS = 5000 };
+
+void dlv_resolver_watch_note(struct dlv_resolver_watch *w, enum pr_dns_status status)
+{
+    if (status != PR_DNS_TEMP)
+        *w = (struct dlv_resolver_watch){.named = w->named, .asking = w->asking};
+    else if (w->failures < SUSPECT_AFTER)
+        w->failures++;
+}
+
+static void on_probe(void *data, uint64_t query_id, const struct pr_dns_answer *answer)
+{
+    struct dlv_resolver_watch *w = data;
+    (void)query_id;
+    w->asking = false;
+    w->dead = answer->status == PR_DNS_TEMP && w->failures == SUSPECT_AFTER;
+}
+
+void dlv_resolver_watch_second(struct dlv_resolver_watch *w, struct pr_resolver *resolver, struct pr_log *log)
+{
+    const struct pr_slice subject = PR_SLICE_LIT("resolver");
+    if (w->dead)
+        pr_problem(
+            log, PR_PROBLEM_DELIVERER_FAILING, subject, PROBLEM_MS,
+            "The name servers of this deliverer answer no query. Other deliverers, if there are any, send the mail.");
+    else if (w->named)
+        pr_problem_end(log, PR_PROBLEM_DELIVERER_FAILING, subject);
+    w->named = w->dead;
+    if (w->failures < SUSPECT_AFTER || w->asking)
+        return;
+    char name[40];
+    (void)snprintf(name, sizeof name, "postrider-probe-%016" PRIx64, pr_random_seed());
+    w->asking = true;
+    (void)pr_resolver_records(resolver, PR_DNS_TXT, pr_slice_str(name), on_probe, w);
+}

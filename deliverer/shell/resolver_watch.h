@@ -1,0 +1,21 @@
+/* resolver_watch.h - tells a resolver that is dead from domains whose name servers are. After a few failures in a row
+ * it asks for a name that cannot exist and is in no cache. Any resolver that works denies it.
+ *
+ * Owns: nothing; all zero is a resolver that works. Thread: that of the resolver. */
+#ifndef PR_DELIVERER_SHELL_RESOLVER_WATCH_H
+#define PR_DELIVERER_SHELL_RESOLVER_WATCH_H
+
+#include "common/base/log.h"
+#include "common/net/resolver.h"
+
+struct dlv_resolver_watch {
+    bool dead, named;
+    bool asking;
+    unsigned failures; /* in a row */
+};
+
+/* Call this for each query that has ended. */
+void dlv_resolver_watch_note(struct dlv_resolver_watch *w, enum pr_dns_status status);
+void dlv_resolver_watch_second(struct dlv_resolver_watch *w, struct pr_resolver *resolver, struct pr_log *log);
+
+#endif

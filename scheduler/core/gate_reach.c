@@ -1,0 +1,116 @@
+/* gate_reach.c - whose fault it is when a lane cannot reach a destination.
+ *
+ * A deliverer that reports a failure is set aside with all its lanes, as long as another deliverer that has not failed
+ * wants the path. It keeps the connections that work, and gets one more slot for a probe. If none is left, it tries
+ * again, and from then on its failures are the destination's. Lanes with the same boot id are one deliverer. */
+#include "scheduler/core/gate_internal.h"
+
+enum {
+    OUTDONE_MS = 10 * 60 * 1000, /* how long a success of another deliverer counts as evidence */
+    PROBE_FROM = 4,              /* a smaller limit has no slot to spare for a probe while mail waits */
+};
+
+#define foreach_entry(e, p)                                                                                            \
+    for (struct entry *e = pr_list_entry((p)->entries.next, struct entry, of_path); &e->of_path != &(p)->entries;      \
+         e = pr_list_entry(e->of_path.next, struct entry, of_path))
+
+static bool fails(const struct entry *e) { return e->reach.state != MAIL_REACH_FINE && !e->lane->silent; }
+
+static bool same_deliverer(const struct entry *a, const struct entry *b)
+{
+    return a->lane->boot_id == b->lane->boot_id;
+}
+
+void sched_reach_report(struct gate *g, struct entry *e, const struct gate_want *w)
+{
+    struct gate_reach *r = &e->reach;
+    struct path *p = e->path;
+    bool begins = r->state == MAIL_REACH_FINE && w->reach != MAIL_REACH_FINE;
+    if (begins || w->site_failures > 0)
+        r->failed_at = g->now.mono;
+    if (w->reach == MAIL_REACH_FINE)
+        r->outdone_until = (pr_mono){0};
+    r->state = w->reach;
+    r->blamed = w->site_failures > 0 || (r->blamed && w->ok == 0);
+    /* It blamed the destination before it knew that it reaches nobody. */
+    if (r->blamed && w->reach == MAIL_REACH_NOTHING && !p->asked) {
+        r->blamed = false;
+        (void)sched_path_flush(g, p);
+    }
+    if (w->ok == 0 || w->reach != MAIL_REACH_FINE)
+        return;
+    r->failed_at = (pr_mono){0};
+    foreach_entry(other, p) if (fails(other) && !same_deliverer(other, e)) other->reach.outdone_until =
+        pr_mono_add(g->now.mono, OUTDONE_MS);
+}
+
+static bool knows_others(const struct gate *g, const struct glane *l)
+{
+    for (const struct pr_list *it = g->all_lanes.next; it != &g->all_lanes; it = it->next)
+        if (pr_list_entry(it, const struct glane, link)->boot_id != l->boot_id)
+            return true;
+    return false;
+}
+
+/* What the lanes with a failure on the path say, as seen from one entry. */
+struct failures {
+    bool own;    /* of its deliverer */
+    bool hungry; /* and such a lane has mail to try again with */
+    bool others;
+};
+
+static struct failures failures_at(const struct entry *e)
+{
+    struct failures f = {false, false, false};
+    foreach_entry(x, e->path)
+    {
+        bool own = fails(x) && same_deliverer(x, e);
+        f.own = f.own || own;
+        f.hungry = f.hungry || (own && x->reach.state != MAIL_REACH_PROBING && x->wants > 0);
+        f.others = f.others || (fails(x) && !own);
+    }
+    return f;
+}
+
+/* While its connections work, the destination does not hinder it, unless others cannot open more either. */
+static bool is_last_resort(const struct entry *e, const struct failures *f)
+{
+    bool tries = e->reach.standing == MAIL_STANDING_ALONE;
+    return e->reach.state != MAIL_REACH_PROBING && e->wants > 0 && (tries || e->open == 0 || f->others);
+}
+
+static void judge(const struct gate *g, struct entry *e, const struct failures *f, bool rival_wants)
+{
+    struct gate_reach *r = &e->reach;
+    enum mail_standing standing = MAIL_STANDING_ONE_OF_MANY;
+    if (!knows_others(g, e->lane) || (fails(e) && !rival_wants && is_last_resort(e, f)))
+        standing = MAIL_STANDING_ALONE;
+    else if (g->now.mono.ms < r->outdone_until.ms)
+        standing = MAIL_STANDING_OUTDONE;
+    r->aside = f->own && standing != MAIL_STANDING_ALONE && (fails(e) || rival_wants || !f->hungry);
+    r->probes =
+        fails(e) && r->state == MAIL_REACH_PROBING && (!rival_wants || sched_path_allows(e->path) >= PROBE_FROM);
+    if (standing != r->standing)
+        sched_entry_push(e);
+    r->standing = standing;
+}
+
+void sched_reach_judge(const struct gate *g, struct path *p)
+{
+    const struct failures none = {false, false, false};
+    bool any = false, rival_wants = false;
+    foreach_entry(e, p) any = any || fails(e);
+    foreach_entry(e, p) rival_wants = rival_wants || (any && e->wants > 0 && !e->lane->silent && !failures_at(e).own);
+    foreach_entry(e, p)
+    {
+        const struct failures f = any ? failures_at(e) : none;
+        judge(g, e, &f, rival_wants);
+    }
+}
+
+uint32_t sched_entry_wants(const struct entry *e)
+{
+    if (e->lane->silent)
+        return 0;
+    return e->reach.aside && !e->reach.probes ? PR_MIN(e->wants, e->open) : e->wants;
+}

@@ -1,0 +1,149 @@
+/* What can go bad while bystanders watch (bystander.h). Each function hits where it hurts most. */
+#include "bystander.h"
+#include "scheduler/shard/shard_internal.h"
+
+static unsigned busiest_lane(const struct world *w)
+{
+    unsigned best = 0;
+    for (unsigned i = 1; i < w->plan.lanes; i++)
+        best = lane_begun(w, i) > lane_begun(w, best) ? i : best;
+    return best;
+}
+
+static unsigned leader_of(struct world *w, uint32_t shard)
+{
+    for (unsigned n = 0; n < w->plan.nodes; n++)
+        if (node_shard(w, n, shard) != NULL && sched_shard_leads(node_shard(w, n, shard)))
+            return n;
+    broken("shard %u has no leader", shard);
+}
+
+static unsigned some_leader(struct world *w) { return leader_of(w, (uint32_t)pr_rng_below(&w->rng, w->plan.shards)); }
+
+/* --- deliverers --- */
+
+static void sicken(struct world *w, int ill)
+{
+    w->bystander->who = busiest_lane(w);
+    lane_set_ill(w, w->bystander->who, (enum lane_ill)ill);
+}
+
+/* Its caches hide a dead resolver, and its connections a lack of files, until it is started again. */
+static void sicken_at_once(struct world *w, int ill)
+{
+    sicken(w, ill);
+    lane_crash(w, w->bystander->who, false);
+    lane_start(w, w->bystander->who);
+}
+
+/* --- links --- */
+
+static void cut_link(struct world *w, unsigned a, unsigned b)
+{
+    uint64_t ways = between(w, 1, 3);
+    w->cut[a][b] = (ways & 1) != 0;
+    w->cut[b][a] = (ways & 2) != 0;
+    trace("cut: %s %s %s", w->procs[a].name, ways == 1 ? "to" : ways == 2 ? "from" : "and", w->procs[b].name);
+}
+
+static void cut_deliverer(struct world *w, int arg)
+{
+    (void)arg;
+    cut_link(w, PROC_LANE + busiest_lane(w), PROC_NODE + some_leader(w));
+}
+
+static void cut_ingress(struct world *w, int arg)
+{
+    (void)arg;
+    cut_link(w, PROC_INGRESS + (unsigned)pr_rng_below(&w->rng, w->plan.ingresses), PROC_NODE + some_leader(w));
+}
+
+/* Between two leaders, if there are two. */
+static void cut_schedulers(struct world *w, int arg)
+{
+    unsigned a = some_leader(w), b = (a + 1) % w->plan.nodes;
+    (void)arg;
+    for (uint32_t s = 0; s < w->plan.shards; s++)
+        b = leader_of(w, s) != a ? leader_of(w, s) : b;
+    cut_link(w, PROC_NODE + a, PROC_NODE + b);
+}
+
+/* --- a machine, with a leader, the busiest deliverer and an ingress: nobody gets a word --- */
+
+static void lose_machine(struct world *w, int arg)
+{
+    (void)arg;
+    sicken(w, ILL_PORT_DROPS);
+    const unsigned lost[] = {PROC_NODE + some_leader(w), PROC_LANE + w->bystander->who, PROC_INGRESS};
+    for (size_t i = 0; i < PR_ARRAY_LEN(lost); i++)
+        for (unsigned p = 0; p < PROC_NR; p++)
+            w->cut[lost[i]][p] = w->cut[p][lost[i]] = true;
+    w->bystander->no_ingress = 1;
+}
+
+static bool excuse_lease(void *data, const struct pr_qread_lease *l)
+{
+    struct shard *s = data;
+    struct world *w = the_world();
+    struct pr_arena arena = {0};
+    struct pr_qread_group stored;
+    struct mail_group group;
+    if (pr_slice_eq_str(l->node_id, w->procs[PROC_LANE + w->bystander->who].name) &&
+        pr_qread_group(s->stage, l->msg_id, l->group, &arena, &stored) == 0 &&
+        pr_qread_group_decode(&stored, &arena, &group) == 0)
+        mail_for(w, group.rcpts[0].address)->related = true;
+    pr_arena_fini(&arena);
+    return true;
+}
+
+/* What the lost deliverer may have sent waits for the hold time, and what the lost ingress had got no 250. */
+static void excuse_lost(struct world *w)
+{
+    for (unsigned n = 0; n < w->plan.nodes; n++)
+        for (uint32_t i = 0; i < w->plan.shards; i++) {
+            struct shard *s = node_shard(w, n, i);
+            struct qread_lease_cursor cursor = {0};
+            for (bool more = s->leading; more;)
+                if (pr_qread_leases(s->stage, &cursor, 1000, excuse_lease, s, &more) != 0)
+                    broken("the leases cannot be read");
+        }
+    for (size_t i = 0; i < w->ledger->n_mails; i++) {
+        struct mail *m = w->ledger->mails[i];
+        m->related = m->related || (m->fate != FATE_ACCEPTED && m->given_us < w->bystander->began_us + 3000000);
+    }
+}
+
+/* --- others --- */
+
+static void set_clock(struct world *w, int days)
+{
+    w->procs[PROC_NODE + some_leader(w)].clock.wall_ms = days * 86400000LL;
+}
+
+/* One tenant sends four times what its limit allows, to the site that has login codes and the others' mail too. */
+static void greedy_tenant(struct world *w, struct mail *m)
+{
+    (void)w;
+    m->tenant = "greedy";
+    m->groups[0].rcpts[0].sink = BUSY_SINK + 1;
+}
+
+#define FAILING NAMED(PR_PROBLEM_DELIVERER_FAILING)
+#define LINK NAMED(PR_PROBLEM_LINK_DOWN)
+
+const struct trouble troubles[] = {
+    {.name = "port-drops", .begin = sicken, .arg = ILL_PORT_DROPS, .problem = FAILING},
+    {.name = "port-rejects", .begin = sicken, .arg = ILL_PORT_REJECTS, .problem = FAILING},
+    /* The shell names a dead resolver, and is not simulated. */
+    {.name = "resolver-silent", .begin = sicken_at_once, .arg = ILL_RESOLVER_SILENT},
+    {.name = "resolver-refuses", .begin = sicken_at_once, .arg = ILL_RESOLVER_REFUSES},
+    {.name = "no-files", .begin = sicken_at_once, .arg = ILL_NO_FILES, .problem = FAILING},
+    {.name = "deliverer-link", .begin = cut_deliverer, .problem = LINK},
+    {.name = "ingress-link", .begin = cut_ingress, .problem = LINK},
+    {.name = "scheduler-link", .begin = cut_schedulers, .problem = LINK},
+    {.name = "machine", .begin = lose_machine, .excuse = excuse_lost, .grace_s = 91, .problem = LINK},
+    {.name = "tenant", .bad_mail = greedy_tenant},
+    {.name = "clock-ahead", .begin = set_clock, .arg = 8},
+    {.name = "clock-behind", .begin = set_clock, .arg = -8},
+};
+const size_t n_troubles = PR_ARRAY_LEN(troubles);
