@@ -107,6 +107,11 @@ uint64_t pr_bulk_fetch_index(const struct bulk_fetch *f) { return f->index; }
 
 static uint64_t now_of(const struct bulk_fetch *f) { return uv_now(f->config.loop); }
 
+bool pr_bulk_fetch_is_unanswered(const struct bulk_fetch *f, uint64_t for_ms)
+{
+    return pr_sm_state(&f->sm) == OPENING && now_of(f) - f->progress_ms >= for_ms;
+}
+
 static void tell(struct bulk_fetch *f, struct bulk_frame *frame)
 {
     frame->fetch = f->config.nonce;

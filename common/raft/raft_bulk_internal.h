@@ -146,6 +146,8 @@ void pr_bulk_fetch_receive(struct bulk_fetch *f, uint64_t from_node, const struc
 void pr_bulk_fetch_stop(struct bulk_fetch *f);
 /* Does the partial directory stay after a fetch ended with this status? */
 bool pr_bulk_fetch_stays(int status);
+/* True if no checkpoint was offered for so long. */
+bool pr_bulk_fetch_is_unanswered(const struct bulk_fetch *f, uint64_t for_ms);
 /* Log index of the checkpoint being fetched; 0 while unknown. */
 uint64_t pr_bulk_fetch_index(const struct bulk_fetch *f);
 

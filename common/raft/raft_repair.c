@@ -4,15 +4,17 @@
  *   damaged   some rows cannot be read, but entries are still applied
  *   lost      an entry could not be applied, or the store could not be opened: entries are only noted
  *
- * In both cases the member fetches a checkpoint that includes what it has applied, from each other member in turn. The
- * fetch verifies every row, and only then does the checkpoint replace the store. The entries that were committed
- * meanwhile are applied to it from the log.
+ * In both cases the member fetches a checkpoint that includes what it has applied, from the leader or else from each
+ * other member in turn. The fetch verifies every row, and only then does the checkpoint replace the store. The entries
+ * that were committed meanwhile are applied to it from the log.
  *
  * Such a member may still win an election, because it may be the only one with the whole log. It then serves nobody,
  * and hands over to a member whose store is in better health. If there is none, a damaged store is better than no
  * leader. */
 #include "common/base/alloc.h"
 #include "common/raft/raft_internal.h"
+
+enum { ANSWER_MS = 5000 }; /* until the next member is asked */
 
 static struct kv *kv_of(const struct raft_host *h) { return pr_stage_kv(pr_fsm_stage(h->fsm)); }
 
@@ -157,14 +159,18 @@ static void fetch(struct raft_host *h)
     struct raft_repair *r = &h->repair;
     if (is_alone(h))
         return;
-    const struct raft_server *s = &c->servers[r->asked % c->n];
-    uint64_t applied = raft_last_applied(&h->raft);
-    if (s->id == h->settings.node_id) {
+    uint64_t applied = raft_last_applied(&h->raft), term, node = pr_raft_host_leader(h, &term);
+    /* Every other attempt goes to the leader, which is known to be there. */
+    bool in_turn = r->attempts % 2 == 1 || node == 0 || node == h->settings.node_id;
+    if (c->servers[r->asked % c->n].id == h->settings.node_id)
         r->asked++;
-    } else if (pr_raft_install_ask(h, s->id, PR_MAX(applied, pr_fsm_applied(h->fsm)))) {
-        r->asked++;
-        pr_raft_repair_restart(h, applied);
-    }
+    if (in_turn)
+        node = c->servers[r->asked % c->n].id;
+    if (!pr_raft_install_ask(h, node, PR_MAX(applied, pr_fsm_applied(h->fsm))))
+        return;
+    r->attempts++;
+    r->asked += in_turn;
+    pr_raft_repair_restart(h, applied);
 }
 
 static bool store_is_free(const struct raft_host *h)
@@ -199,12 +205,16 @@ void pr_raft_repair_turn(struct raft_host *h)
     h->repair.resigning = h->repair.resigning && h->led_term != 0;
     if (h->repair.keeping == sound)
         pr_raft_repair_restart(h, raft_last_applied(&h->raft));
-    if (sound)
+    if (sound) {
+        h->repair.attempts = 0;
         return;
+    }
     uint64_t to = raft_state(&h->raft) == RAFT_LEADER ? successor(h) : 0;
     if (to != 0)
         pr_raft_members_yield(h, to);
-    if (pr_sm_state(&in->sm) == INSTALL_IDLE)
+    if (in->fetch != NULL && !in->held && pr_bulk_fetch_is_unanswered(in->fetch, ANSWER_MS))
+        pr_bulk_fetch_stop(in->fetch);
+    else if (pr_sm_state(&in->sm) == INSTALL_IDLE)
         fetch(h);
     else if (pr_sm_state(&in->sm) != INSTALL_STAGED || in->held)
         return;

@@ -19,7 +19,7 @@ struct raft_repair {
     bool keeping;
     bool resigning;            /* the owner was told that on_follower follows */
     uint64_t led_term, led_ms; /* the last term that this node has won, and when */
-    unsigned asked;            /* members are asked in turn */
+    unsigned attempts, asked;  /* members are asked in turn */
     bool alone_at_start;       /* the log names no other voter */
 };
 

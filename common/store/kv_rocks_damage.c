@@ -61,7 +61,7 @@ void pr_kv_rocks_note_damage(struct kv_rocks *r, const char *text)
 {
     enum kv_health sound = KV_SOUND;
     pthread_mutex_lock(&r->error_lock);
-    bool table = has(text, ".sst") && !atomic_exchange(&r->bad_table, true);
+    bool table = (has(text, ".sst") || has(text, ".ldb")) && !atomic_exchange(&r->bad_table, true);
     bool first = atomic_load(&r->base.health) == KV_SOUND;
     if (first)
         (void)snprintf(r->error, sizeof r->error, "%s", text);

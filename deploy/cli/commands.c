@@ -291,12 +291,13 @@ const struct cli_command cli_commands[] = {
      "quorum-plus-one: every group has one up-to-date voter more than a majority needs; a rolling restart waits for this\n"
      "between two nodes. drained NODE: other nodes lead every shard, so you may stop this one; `drain` starts that.\n"
      "--timeout limits the time (default 2m), exit code 124.\n"},
-    {"snapshot", "save", "DIR", 1, 1, CLI_HAS(CLI_NODE) | CLI_HAS(CLI_ROTATE), false, cli_cmd_snapshot_save, "back up the queue while it runs, into a new directory",
+    {"snapshot", "save", "DIR", 1, 1, CLI_HAS(CLI_NODE) | CLI_HAS(CLI_ROTATE) | CLI_HAS(CLI_DAMAGED), false, cli_cmd_snapshot_save, "back up the queue while it runs, into a new directory",
      "Saves the state of each shard at one moment, which includes all mail accepted before the command began. In a cluster\n"
      "it reads from the node that leads the fewest shards, or from --node, which also works without a majority. DIR must be\n"
-     "empty or missing. It contains mail, so only its owner can read it.\n"},
+     "empty or missing. It contains mail, so only its owner can read it.\n"
+     "Every message of the copy is read. If one is damaged the command fails, and --rotate keeps the older backups.\n"},
     {"snapshot", "check", "DIR", 1, 1, 0, false, cli_cmd_snapshot_check, "check that a backup is complete and undamaged", NULL},
-    {"restore", NULL, "DIR", 1, 1, CLI_HAS(CLI_NEW_CLUSTER) | CLI_HAS(CLI_IF_EMPTY) | CLI_HAS(CLI_USER), false, cli_cmd_restore,
+    {"restore", NULL, "DIR", 1, 1, CLI_HAS(CLI_NEW_CLUSTER) | CLI_HAS(CLI_IF_EMPTY) | CLI_HAS(CLI_DAMAGED) | CLI_HAS(CLI_USER), false, cli_cmd_restore,
      "start a new cluster with the mail of a backup",
      "The daemons must be stopped, and data_dir must not contain a queue (exit code 4: there is one). At first this node is\n"
      "the only member. Others start with empty directories and are added with `member add`. Nodes of the old cluster cannot\n"

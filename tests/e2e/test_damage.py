@@ -1,0 +1,184 @@
+"""Damaged files of the queue: a replica is rebuilt from the others, a single node sends what it can read, and no backup hides the damage."""
+import glob
+import os
+
+import pytest
+
+from harness.cli import Cli
+from harness.cluster import Cluster
+from harness.smtp import mail
+from harness.wait import wait_until
+
+SOAK = bool(os.environ.get("POSTRIDER_SOAK"))
+SMALL, LARGE, CHUNKED = 2000, 20000, 300000  # in a table, in a blob file, in several chunks that deliverers fetch
+ONE_SHARD = {"queue": {"shards": 1, "scrub_rate": 0}, "log": {"level": "info"}}
+
+
+def cut(path):
+    os.truncate(path, os.path.getsize(path) // 2)
+
+
+def flip(path):
+    with open(path, "r+b") as f:
+        f.seek(os.path.getsize(path) // 2)
+        octet = f.read(1)[0]
+        f.seek(-1, os.SEEK_CUR)
+        f.write(bytes([octet ^ 4]))
+
+
+def largest(data_dir, pattern):
+    return max(glob.glob(os.path.join(data_dir, "queue", "shard-00", "db", "db-*", pattern)), key=os.path.getsize)
+
+
+def table_of(data_dir, family):
+    """A table names its column family among its properties."""
+    def matches(path):
+        with open(path, "rb") as f:
+            return b"name" + family.encode() in f.read()
+    return max(filter(matches, glob.glob(os.path.join(data_dir, "queue", "shard-00", "db", "db-*", "*.sst"))), key=os.path.getsize)
+
+
+def submit(box, name, count, size):
+    """Recipient -> queue id."""
+    content = mail(body=("x" * 70 + "\r\n") * (size // 72))
+    with box.smtp() as c:
+        return {r: c.message("sender@src.example", r, content) for r in (f"{name}{i}@dest.example" for i in range(count))}
+
+
+def problems(admin):
+    return {p["kind"] for p in admin.get("/api/v1/status")["problems"]}
+
+
+def suspend(box, verb="suspend"):
+    wait_until(lambda: Cli(box).run("dest", verb, "dest.example").returncode == 0, 30, verb)
+
+
+def arrived(box):
+    return {rcpt for t in box.sink.all() for rcpt in t.rcpts}
+
+
+@pytest.fixture(scope="module")
+def cluster():
+    c = Cluster("damage", {**ONE_SHARD, "queue": {**ONE_SHARD["queue"], "shards": 2}})
+    try:
+        c.start()
+        yield c
+        c.stop()
+    finally:
+        c.close()
+
+
+def repairs(c, name):
+    return c.admin(name).metrics().sum("postrider_replica_repairs_total")
+
+
+def test_leader_with_a_flipped_body(cluster):
+    """The leader finds the damage when it builds a job."""
+    c = cluster
+    suspend(c)
+    sent = submit(c, "leader", 30, LARGE)
+    c.wait_spread()
+    bad = c.leaders()[0]
+    assert c.nodes[bad].stop() == 0  # writes the bodies to files
+    c.run(bad)
+    c.wait_spread()
+    pid = c.nodes[bad].pid
+    flip(largest(c.data_of(bad), "*.blob"))
+    suspend(c, "resume")
+    wait_until(lambda: arrived(c) >= set(sent), 60)
+    wait_until(lambda: repairs(c, bad) == 1 and not problems(c.admin(bad)), 60)
+    c.wait_equal()
+    assert c.log(bad).events("problem", kind="replica_damaged") and c.nodes[bad].pid == pid
+    assert not any(c.log(name).events("message_quarantined") for name in c.nodes)
+
+
+AT_START = [("*.sst", cut), ("MANIFEST-*", os.remove)]
+AT_START += [("*.sst", os.remove), ("MANIFEST-*", flip), ("MANIFEST-*", cut), ("CURRENT", os.remove), ("../current", cut)] * SOAK
+
+
+@pytest.mark.parametrize("pattern, harm", AT_START)
+def test_damage_found_at_start(cluster, pattern, harm):
+    c = cluster
+    suspend(c)
+    sent = submit(c, f"start{AT_START.index((pattern, harm))}-", 20, SMALL)
+    bad = c.wait_leaders()[0]
+    assert c.nodes[bad].stop() == 0
+    harm(largest(c.data_of(bad), pattern))
+    c.run(bad)
+    wait_until(lambda: repairs(c, bad) == 1, 60, c.log(bad).tail)
+    c.wait_equal()
+    suspend(c, "resume")
+    wait_until(lambda: arrived(c) >= set(sent), 60)
+
+
+ALONE = [(LARGE, "*.blob", cut), (CHUNKED, "*.blob", flip), (SMALL, "*.sst", flip)]
+ALONE += [(LARGE, "*.blob", flip), (LARGE, "*.blob", os.remove), (SMALL, "*.sst", cut), (SMALL, "*.sst", os.remove)] * SOAK
+
+
+@pytest.mark.parametrize("size, pattern, harm", ALONE)
+def test_single_node_sends_the_rest(box, size, pattern, harm):
+    box.start(config=ONE_SHARD)
+    suspend(box)
+    old = submit(box, "old", 3 if size == CHUNKED else 20, size)
+    assert box.processes["scheduler"].stop() == 0
+    path = largest(box.config["data_dir"], pattern)
+    with open(path, "rb") as f:
+        whole = f.read()
+    harm(path)
+    box.processes["scheduler"].start()
+    box.wait_ready()
+    new = submit(box, "new", 3, size)
+    suspend(box, "resume")
+
+    def held():
+        return {m["id"] for m in box.messages() if m["state"] == "held"}
+
+    wait_until(lambda: arrived(box) >= set(new) and {id_ for r, id_ in old.items() if r not in arrived(box)} == held(), 60, box.messages)
+    assert len(held()) in (range(1, 4) if harm is flip else [len(old)])
+    wait_until(lambda: problems(box.api) == {"replica_damaged", "message_damaged"})
+    assert "damaged" in box.api.get(f"/api/v1/messages/{held().pop()}")["quarantine"]
+    if pattern == "*.blob" and harm is cut:
+        check_backups(box, os.path.basename(path))
+        with open(path, "wb") as f:
+            f.write(whole)
+        wait_until(lambda: arrived(box) >= set(old) and not problems(box.api), 60, "the held mail leaves once it can be read")
+
+
+def check_backups(box, file):
+    cli, series, forced = Cli(box), os.path.join(box.dir, "series"), os.path.join(box.dir, "forced")
+    good = os.path.join(series, "20200101T000000Z")
+    os.makedirs(good)
+    with open(os.path.join(good, "manifest"), "w", encoding="utf-8"):
+        pass
+    r = cli.run("snapshot", "save", series, "--rotate", "1")
+    assert r.returncode == 1 and file in r.stderr and os.path.exists(good), r
+    assert "damaged" in cli.ok("snapshot", "save", forced, "--allow-damage")
+    for words in (("snapshot", "check", forced), ("restore", "--new-cluster", forced)):
+        r = cli.run(*words)
+        assert r.returncode == 1 and file in r.stderr, r
+
+
+def test_single_node_with_damaged_records(box):
+    """Such messages cannot even be held."""
+    box.start(config=ONE_SHARD)
+    suspend(box)
+    old = submit(box, "old", 150, 100)
+    assert box.processes["scheduler"].stop() == 0
+    flip(table_of(box.config["data_dir"], "msg"))
+    box.processes["scheduler"].start()
+    box.wait_ready()
+    new = submit(box, "new", 3, SMALL)
+    suspend(box, "resume")
+    wait_until(lambda: arrived(box) >= set(new) and problems(box.api) == {"replica_damaged", "message_damaged"}, 60, box.log("scheduler").tail)
+    assert len(old) // 2 < len(arrived(box) & set(old)) < len(old)
+
+
+def test_scrub_finds_damage_that_no_mail_needs_yet(box):
+    box.start(config={**ONE_SHARD, "queue": {"shards": 1, "scrub_interval": "1s"}})
+    suspend(box)
+    submit(box, "waits", 10, LARGE)
+    box.api.post("/api/v1/backup", {"shard": 0})
+    wait_until(lambda: box.api.metrics().sum("postrider_scrub_bytes_total") > 10 * LARGE)
+    assert box.api.metrics().sum("postrider_scrub_passes_total") > 0 and not problems(box.api)
+    flip(largest(box.config["data_dir"], "*.blob"))
+    wait_until(lambda: problems(box.api) == {"replica_damaged"})
