@@ -145,10 +145,14 @@ static int select_listed(struct node *n, json_t *ids, struct selection *x, struc
             continue;
         (void)json_object_set_new(seen, text, json_true());
         struct api_row row;
-        if (sched_api_holds(n, shard) && pr_qread_message(sched_shard_stage(n->shards[shard]), id, &arena, &msg) == 0 &&
-            sched_api_read_row(n, shard, &msg, &arena, &row) == 0)
+        int read = sched_api_holds(n, shard) ? pr_qread_message(sched_shard_stage(n->shards[shard]), id, &arena, &msg) : PR_ENOTFOUND;
+        if (read == 0 && (read = sched_api_read_row(n, shard, &msg, &arena, &row)) == 0)
             (void)on_row(x, &row);
         pr_arena_fini(&arena);
+        if (read == PR_ECORRUPT || read == PR_EIO) {
+            sched_api_error_reply(out, rc = read);
+            break;
+        }
     }
     json_decref(seen);
     return rc;

@@ -129,7 +129,7 @@ static bool on_group(void *data, const struct pr_qread_group *g)
 static bool is_under_way(struct shard *s, uint64_t msg_id)
 {
     struct way w = {.s = s};
-    return pr_qread_groups(s->stage, msg_id, on_group, &w) == 0 && w.under;
+    return pr_qread_groups(s->stage, msg_id, on_group, &w) != 0 || w.under; /* unreadable: it may be */
 }
 
 /* While this is not 0, the waiter holds a reference to the request. */

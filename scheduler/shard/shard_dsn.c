@@ -9,6 +9,7 @@
 #include "common/mail/address.h"
 #include "common/mail/returns.h"
 #include "common/mail/routing_key.h"
+#include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_timing.h"
 
 #define DOUBLE_BOUNCE "double-bounce@"
@@ -24,8 +25,11 @@ static struct pr_slice read_content(struct shard *s, const struct qread_msg *msg
 {
     struct pr_buf body = {0};
     struct pr_slice out = {NULL, 0};
-    if (pr_qread_body(s->stage, msg->body_id, 0, &body) == 0)
+    int rc = pr_qread_body(s->stage, msg->body_id, 0, &body);
+    if (rc == 0)
         out = pr_arena_dup(&s->turn, pr_buf_slice(&body));
+    else if (rc == PR_ECORRUPT)
+        sched_shard_read_failed(s); /* without another copy, the report goes without the content */
     pr_buf_fini(&body);
     return out;
 }

@@ -6,6 +6,7 @@
 #include "common/policy/sts.h"
 #include "common/policy/tls_report.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_internal.h"
 
 enum {
@@ -130,8 +131,12 @@ static struct wire_note look_up(struct shard *s, struct pr_slice key, uint64_t n
     if (x != NULL) {
         found = (struct pr_qread_note){x->written_ms, x->until_ms};
         answer.value = x->value;
-    } else if (pr_qread_note(s->stage, key, now_ms, &value, &found) == 0) {
-        answer.value = pr_arena_dup(&s->turn, pr_buf_slice(&value));
+    } else {
+        int rc = pr_qread_note(s->stage, key, now_ms, &value, &found);
+        if (rc == 0)
+            answer.value = pr_arena_dup(&s->turn, pr_buf_slice(&value));
+        else if (rc != PR_ENOTFOUND)
+            answer.key = pr_slice(NULL, 0); /* there is no answer */
     }
     pr_buf_fini(&value);
     if (found.until_ms > now_ms) {
@@ -172,8 +177,11 @@ void sched_shard_on_notes(struct shard *s, const struct peer *from, const struct
     for (size_t i = 0; i < m->n_learned && !out.notes.closed; i++)
         if (is_about_tls(m->learned[i].key) == deliverer)
             sched_shard_note(s, m->learned[i].key, m->learned[i].value, m->learned[i].age_ms, m->learned[i].left_ms);
-    for (size_t i = 0; i < m->n_asked; i++)
+    for (size_t i = 0; i < m->n_asked; i++) {
         out.notes.items[i] = answer(s, m->asked[i], now_ms, deliverer);
+        if (out.notes.items[i].key.len != m->asked[i].len || sched_shard_is_lost(s))
+            return; /* a failed read must not look like "nothing known" */
+    }
     if (m->n_asked > 0)
         sched_bus_post_add(sched_shard_out(s), from, &out);
 }

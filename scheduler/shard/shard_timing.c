@@ -1,3 +1,4 @@
+#include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_timing.h"
 
 #include "common/base/alloc.h"
@@ -24,7 +25,7 @@ uint64_t sched_shard_earliest(struct shard *s, uint64_t msg_id)
 {
     struct qread_msg msg;
     uint64_t now = sched_shard_now(s).wall.ms;
-    if (pr_qread_message(s->stage, msg_id, &s->turn, &msg) != 0)
+    if (sched_shard_read_message(s, msg_id, &msg) != 0)
         return now;
     uint64_t release = sched_shard_times(s, msg.envelope, msg.received_ms).release_ms;
     return PR_MAX(now, release);

@@ -1,4 +1,4 @@
-"""Damaged files of the queue: a replica is rebuilt from the others, a single node sends what it can read, and no backup hides the damage."""
+"""Damaged queue files: a replica is rebuilt from the others, a single node sends what it can read, and no backup hides the damage."""
 import glob
 import os
 
@@ -169,7 +169,7 @@ def test_single_node_with_damaged_records(box):
     box.wait_ready()
     new = submit(box, "new", 3, SMALL)
     suspend(box, "resume")
-    wait_until(lambda: arrived(box) >= set(new) and problems(box.api) == {"replica_damaged", "message_damaged"}, 60, box.log("scheduler").tail)
+    wait_until(lambda: arrived(box) >= set(new) and problems(box.api) == {"replica_damaged", "message_damaged"}, 60)
     assert len(old) // 2 < len(arrived(box) & set(old)) < len(old)
 
 

@@ -200,7 +200,8 @@ static void test_damage_found_by_a_compaction(void **state)
     struct node *n = a_follower(&g);
     flip(n, "*.sst", "namebody");
     act_on_message(&g, CMD_DELETE, 10);
-    write_files(&g, n); /* a second table within the keys of the first starts a compaction */
+    g.ids[10].status = PR_EUNKNOWN; /* group_check must not miss it */
+    write_files(&g, n);             /* a second table within the keys of the first starts a compaction */
     assert_true(group_run_until(&g, is_rebuilt, n));
     group_load(&g, 10);
     group_check(&g);
