@@ -331,10 +331,11 @@ int pr_tls_server_new(const char *certificate_pem, const char *key_pem, struct p
 int64_t pr_tls_not_after(const struct pr_tls_ctx *c, size_t i)
 {
     int days, seconds;
-    if (i >= c->n_ssl_ctxs)
+    const SSL_CTX *ctx = i == 0 ? c->ssl_ctx : i < c->n_ssl_ctxs ? c->ssl_ctxs[i] : NULL;
+    if (ctx == NULL || SSL_CTX_get0_certificate(ctx) == NULL)
         return 0;
     ASN1_TIME *epoch = ASN1_TIME_set(NULL, 0);
-    int ok = ASN1_TIME_diff(&days, &seconds, epoch, X509_get0_notAfter(SSL_CTX_get0_certificate(c->ssl_ctxs[i])));
+    int ok = ASN1_TIME_diff(&days, &seconds, epoch, X509_get0_notAfter(SSL_CTX_get0_certificate(ctx)));
     ASN1_TIME_free(epoch);
     return ok == 1 ? (int64_t)days * 86400 + seconds : 0;
 }

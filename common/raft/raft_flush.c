@@ -118,6 +118,11 @@ static void flush_done(uv_work_t *work, int status)
     raft_set_snapshot_threshold(&h->raft, 1);
 }
 
+bool pr_raft_flush_is_behind(const struct raft_host *h)
+{
+    return h->applied_bytes >= h->settings.unflushed_bytes && (h->flushing || h->snapshot_running || pr_fsm_spill_held(h->fsm));
+}
+
 void pr_raft_flush_maybe(struct raft_host *h)
 {
     bool due = h->flush_wanted || h->checkpoint_wanted || h->applied_bytes >= h->settings.flush_bytes;

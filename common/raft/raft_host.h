@@ -40,6 +40,7 @@ struct raft_host_settings {
     uint32_t max_inflight;         /* 1..32 unconfirmed entries on their way to a member; must be equal on all members */
     uint32_t disk_retry_ms;        /* 10..60000 */
     uint64_t flush_bytes;          /* applied bytes between two flushes, 1 MB..1 GB; held in memory by libraft */
+    uint64_t unflushed_bytes;      /* applied bytes at which the log takes no entries until the running flush has ended; >= flush_bytes */
     uint64_t left_least;           /* smaller bodies are written by the next flush, larger ones by the one after it; 1 byte..1 GB */
     uint64_t trailing_bytes;       /* log kept before a snapshot's index, 1 MB..1 GB; also held in memory */
     uint64_t fetch_log_bytes;      /* log kept for a member that fetches a checkpoint, so that it can continue from there; 1 MB..4 GB */

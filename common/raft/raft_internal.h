@@ -298,6 +298,8 @@ void pr_raft_compact_maybe(struct raft_host *h);
 void pr_raft_compact_stop(struct raft_host *h);
 
 /* raft_flush.c */
+/* True while so much waits for the disk that further entries would exceed the memory. It ends without them. */
+bool pr_raft_flush_is_behind(const struct raft_host *h);
 void pr_raft_flush_maybe(struct raft_host *h);
 /* Called once a second. */
 void pr_raft_flush_watch(struct raft_host *h);

@@ -177,9 +177,19 @@ static unsigned next_change(const struct raft_append_entries *a, unsigned from)
     return from;
 }
 
+/* What remains is a heartbeat. The leader sends the entries again when a later frame does not fit the log. */
+static void refuse_entries(struct raft_message *m)
+{
+    struct raft_append_entries *a = &m->append_entries;
+    pr_raft_codec_drop(m);
+    a->leader_commit = PR_MIN(a->leader_commit, a->prev_log_index);
+}
+
 static void give_entries(struct raft_host *h, struct raft_message *m)
 {
     const struct raft_append_entries *a = &m->append_entries;
+    if (a->n_entries > 0 && pr_raft_flush_is_behind(h))
+        refuse_entries(m);
     if (a->n_entries == 0 || next_change(a, 1) == a->n_entries) {
         pr_raft_net_give(h, m);
         return;

@@ -59,7 +59,7 @@ static int submit(struct raft_host *h, struct proposal *p)
 
 /* Committed entries may be applied before our own disk has them. Their number is limited here, so that the next start
  * can tell this case from a log that has lost its end. */
-static bool room_in_log(const struct raft_host *h) { return h->appends < h->settings.max_inflight; }
+static bool room_in_log(const struct raft_host *h) { return h->appends < h->settings.max_inflight && !pr_raft_flush_is_behind(h); }
 
 void pr_raft_propose_waiting(struct raft_host *h)
 {

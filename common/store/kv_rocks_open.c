@@ -50,6 +50,7 @@ static rocksdb_options_t *base_options(const struct kv_rocks_settings *s, const 
     rocksdb_options_set_db_write_buffer_size(o, s->write_buffer_bytes);
     rocksdb_options_set_max_background_jobs(o, s->max_background_jobs);
     rocksdb_options_set_max_open_files(o, s->max_open_files);
+    rocksdb_options_set_table_cache_numshardbits(o, 2); /* each part keeps a file open, whatever the limit */
     rocksdb_options_set_stats_dump_period_sec(o, 0);
     rocksdb_options_set_info_log_level(o, 2 /* warnings */);
     rocksdb_options_set_max_log_file_size(o, 4 * MB);

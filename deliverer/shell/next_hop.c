@@ -5,9 +5,10 @@
 #include "common/base/assert.h"
 #include "common/conf/policy.h"
 #include "deliverer/shell/ways.h"
+#include "common/net/tls_expiry.h"
 #include "deliverer/shell/worker_internal.h"
 
-enum { SESSIONS_MAX = 1000 };
+enum { EXPIRED_MS = 10 * 60 * 1000, SESSIONS_MAX = 1000 };
 
 static void context_key(const struct pr_conf_tls *t, struct pr_buf *out)
 {
@@ -99,6 +100,8 @@ static struct security make_policy(struct settings *s, const struct pr_conf_tls 
     context = next_hop_find(s, context_key, t);
     if (context == NULL)
         context = make_context(s, t, log);
+    if (t->certificate != NULL && !context->broken)
+        pr_tls_expiry_look(log, t->certificate, pr_tls_not_after(context->ctx, 0), EXPIRED_MS, "Replace the file and reload.");
     if (context->broken)
         policy->policy.mode = PR_MAX(t->mode, PR_TLS_VERIFIED); /* so that the mail does not go in clear instead */
     return (struct security){.tls = &policy->policy, .ctx = context->ctx};

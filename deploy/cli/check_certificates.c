@@ -1,3 +1,4 @@
+#include <time.h>
 #include <unistd.h>
 
 #include "common/base/alloc.h"
@@ -33,6 +34,17 @@ static void say(const struct place *at, const char *file, const char *why)
     pr_buf_fini(&text);
 }
 
+/* Only a warning: the daemons start with it, and most mail servers do not verify it. */
+static void check_expiry(const struct place *at, const char *file, int64_t not_after_s)
+{
+    struct pr_buf text = {0};
+    if (not_after_s > time(NULL))
+        return;
+    pr_buf_printf(&text, "%s: the certificate has expired, so peers that verify it refuse the connection", file);
+    cli_finding_at(at->config, at->setting, at->element, PR_CONF_WARNING, pr_buf_slice(&text), at->errors);
+    pr_buf_fini(&text);
+}
+
 /* As the daemons do it. */
 static void check_pair(struct place at, const char *certificate, const char *key)
 {
@@ -51,6 +63,8 @@ static void check_pair(struct place at, const char *certificate, const char *key
     }
     if (good && pr_tls_server_new(texts[0].ptr, texts[1].ptr, &tls, &error) != 0)
         say(&at, strstr(error, "bad key") != NULL ? key : certificate, error);
+    else if (good)
+        check_expiry(&at, certificate, pr_tls_not_after(tls, 0));
     pr_free(error);
     pr_tls_unref(tls);
     pr_buf_fini(&texts[0]);

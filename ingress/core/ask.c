@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "ingress/core/session_internal.h"
+#include "ingress/core/waiting.h"
 
 enum { KEEP_HELD = 512, HOLD_MAX = 500, PREPEND_MAX = 8 * 1024 };
 
@@ -160,6 +161,11 @@ void ing_ask_drop(struct ing_session *s)
     s->ops->ask_abort(s->data);
     pr_free(s->ask);
     s->ask = NULL;
+}
+
+bool ing_session_waits(const struct ing_session *s)
+{
+    return ing_state(s) == ING_ASK || ing_state(s) == ING_CHECKING || ing_state(s) == ING_COMMIT;
 }
 
 enum ing_stage ing_ask_stage(const struct ing_session *s)

@@ -71,6 +71,7 @@ struct connection {
     struct pr_buf signers; /* of the message under way */
     struct mail_reply sender_reply;
     char auth_login[64]; /* login of the last failed attempt, for the log; shortened */
+    uint32_t held_up_ms; /* see drain.h */
     size_t reserved;
     bool core_pauses, output_full, closing;
     enum ing_close_reason reason;

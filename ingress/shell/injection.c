@@ -164,6 +164,12 @@ static void give_up(struct injection *in)
     end(in, in->committed ? ING_SPOOL_UNKNOWN : ING_SPOOL_UNAVAILABLE);
 }
 
+void ing_injection_withdraw(struct injection *in)
+{
+    in->committed = false;
+    give_up(in);
+}
+
 void ing_injections_expire(struct worker *w)
 {
     struct pr_list *it, *tmp;

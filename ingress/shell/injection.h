@@ -68,6 +68,7 @@ struct injection {
     } names;
     size_t at; /* octets of the body that the spool has */
     bool committed;
+    uint32_t held_up_ms; /* see drain.h */
     pr_mono deadline;
 };
 
@@ -87,6 +88,8 @@ PR_MUST_USE bool ing_injection_judge(struct injection *in);
 /* For worker.c, on its thread. */
 void ing_injection_begin(struct worker *w, struct injection *in);
 void ing_injections_expire(struct worker *w);
+/* Ends one that has not reached the queue. */
+void ing_injection_withdraw(struct injection *in);
 void ing_injections_cut(struct worker *w);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "common/http/http.h"
 #include "common/net/filewatch.h"
+#include "ingress/shell/expiry.h"
 #include "ingress/shell/inject.h"
 #include "ingress/shell/unsubscribe.h"
 #include "ingress/shell/worker.h"
@@ -11,6 +12,7 @@
 enum { NODE_WORKERS_MAX = 64 };
 
 struct node {
+    struct http_expiry expiry;
     struct pr_daemon *daemon;
     struct shared shared;
     struct policy *policy;

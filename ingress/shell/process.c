@@ -133,6 +133,7 @@ static void on_second(uv_timer_t *t)
     struct node *n = t->data;
     limit_content(n);
     watch_pressure(n);
+    ing_expiry_look(n->policy, &n->expiry, n->shared.log);
     if (atomic_load(&n->stopping) && pr_clock_now().mono.ms >= n->drain_at.ms)
         begin_drain(n);
 }
@@ -265,6 +266,8 @@ static void show_certificates(struct node *n)
 static void start_inject(struct node *n)
 {
     n->inject_failed = ing_inject_start(&n->shared, n->policy, n->workers, n->n_workers, &n->inject) != 0;
+    if (n->inject != NULL)
+        n->expiry.inject_s = ing_expiry_of_files(n->policy->config->ingress.http.certificate, n->policy->config->ingress.http.key);
     if (n->inject_failed)
         pr_error(n->shared.log, "http_off", PR_S("hint", "mend what the line before names, then reload: postrider config apply"));
 }
@@ -273,6 +276,8 @@ static void start_inject(struct node *n)
 static void start_unsubscribe(struct node *n)
 {
     n->unsubscribe_failed = ing_unsubscribe_start(&n->shared, n->policy->config, n->workers, n->n_workers, &n->unsubscribe) != 0;
+    if (n->unsubscribe != NULL)
+        n->expiry.unsubscribe_s = ing_expiry_of_files(n->policy->config->feedback.unsubscribe.certificate, n->policy->config->feedback.unsubscribe.key);
     if (n->unsubscribe_failed)
         pr_error(n->shared.log, "unsubscribe_off", PR_S("hint", "mend what the line before names, then reload: postrider config apply"));
 }
@@ -352,6 +357,7 @@ static int start(struct pr_daemon *d, void *data)
         release(n);
         return rc;
     }
+    ing_expiry_look(n->policy, &n->expiry, n->shared.log);
     (void)uv_timer_start(&n->timer, on_second, SECOND_MS, SECOND_MS);
     pr_info(n->shared.log, "started", PR_U("threads", n->n_workers), PR_S("bus", config->bus.address));
     return 0;

@@ -14,6 +14,7 @@
 #include "common/base/alloc.h"
 #include "common/net/clock.h"
 #include "ingress/shell/auth.h"
+#include "ingress/shell/drain.h"
 #include "ingress/shell/injection.h"
 #include "ingress/shell/milters.h"
 #include "ingress/shell/notes.h"
@@ -109,6 +110,8 @@ static void on_tick(uv_timer_t *t)
     ing_injections_expire(w);
     ing_clicks_expire(w, false);
     publish(w);
+    if (w->draining && !w->stopping)
+        ing_drain_tick(w, TICK_MS);
     if (w->draining && !w->stopping && pr_clock_now().mono.ms >= w->drain_until.ms)
         end_drain(w);
 }

@@ -323,6 +323,24 @@ static void check_certificate(struct doctor *d, const struct pr_conf_certificate
     pr_buf_fini(&key);
 }
 
+static void check_pair(struct doctor *d, char *certificate, char *key)
+{
+    if (certificate != NULL && key != NULL)
+        check_certificate(d, &(struct pr_conf_certificate){.certificate = certificate, .key = key});
+}
+
+static void check_certificates(struct doctor *d, const struct pr_config *c)
+{
+    for (size_t i = 0; i < c->ingress.n_certificates; i++)
+        check_certificate(d, &c->ingress.certificates[i]);
+    for (size_t i = 0; i < c->ingress.n_listeners; i++)
+        check_pair(d, c->ingress.listeners[i].tls_certificate, c->ingress.listeners[i].tls_key);
+    check_pair(d, c->ingress.http.certificate, c->ingress.http.key);
+    check_pair(d, c->feedback.unsubscribe.certificate, c->feedback.unsubscribe.key);
+    for (size_t i = 0; i < c->delivery.n_tls_policies; i++)
+        check_pair(d, c->delivery.tls_policies[i].certificate, c->delivery.tls_policies[i].key);
+}
+
 /* Faults of ours that messages had in the last day: receivers may refuse them, or show them as spam. */
 static void check_senders(struct doctor *d)
 {
@@ -398,6 +416,5 @@ void cli_doctor_check(struct doctor *d)
     check_keys(d);
     for (size_t i = 0; i < c->n_tables; i++)
         check_table(d, &c->tables[i]);
-    for (size_t i = 0; i < c->ingress.n_certificates; i++)
-        check_certificate(d, &c->ingress.certificates[i]);
+    check_certificates(d, c);
 }

@@ -369,6 +369,36 @@ static void test_lost_log_is_refused(void **state)
     group_fini(&g);
 }
 
+/* While its flush cannot begin, a member takes no more than its share into memory, and afterwards it catches up. */
+static void test_slow_flush_bounds_the_log(void **state)
+{
+    struct group g;
+    (void)state;
+    group_init(&g, 3, 12);
+    for (size_t i = 0; i < g.n; i++)
+        g.nodes[i].settings.unflushed_bytes = MB;
+    group_start(&g);
+    assert_true(group_run_until(&g, has_leader, NULL));
+    struct raft_host *slow = a_follower(&g)->host;
+    pr_fsm_hold_spill(slow->fsm, true);
+    group_load(&g, 300);
+    assert_in_range(slow->log.bytes, 1, 2 * MB);
+    pr_fsm_hold_spill(slow->fsm, false);
+    group_check(&g);
+
+    assert_true(group_run_until(&g, has_leader, NULL));
+    struct node *leader = group_leader(&g);
+    pr_fsm_hold_spill(leader->host->fsm, true);
+    for (int i = 0; i < 400; i++)
+        assert_true(group_propose_to(&g, leader));
+    group_run_ms(&g, 500);
+    assert_in_range(leader->host->applied_bytes, 0, 2 * MB);
+    pr_fsm_hold_spill(leader->host->fsm, false);
+    group_load(&g, 400);
+    group_check(&g);
+    group_fini(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -383,6 +413,7 @@ int main(void)
         cmocka_unit_test(test_unsafe_changes_are_refused),
         cmocka_unit_test(test_transfer_under_load),
         cmocka_unit_test(test_lost_log_is_refused),
+        cmocka_unit_test(test_slow_flush_bounds_the_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
