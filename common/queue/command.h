@@ -90,6 +90,7 @@ struct cmd_enqueue {
     uint64_t msg_id;
     struct cmd_token token; /* all zero: no dedup (mail made by the queue itself) */
     uint64_t request;       /* fingerprint of what the token stands for; 0: not known. From WIRE_LEVEL_REQUEST on */
+    bool request_row;       /* with request: see fsm_requests.h. From WIRE_LEVEL_ISOLATION on */
     uint64_t received_ms, expiry_ms;
     uint64_t check_ms; /* when the leader must check it next, for a delay warning or expiry */
     enum mail_class class_;

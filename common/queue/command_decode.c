@@ -53,16 +53,17 @@ static int get_groups(struct pr_slice *in, struct pr_arena *arena, struct cmd_en
     return 0;
 }
 
-/* The class, and with bit 0x80 the fingerprint of the request. */
+/* The class, and with bit 0x80 the fingerprint of the request; bit 0x40 is request_row. */
 static int get_class(struct pr_slice *in, struct cmd_enqueue *e)
 {
     uint8_t class_;
     PR_TRY(pr_get_u8(in, &class_));
-    if ((class_ & 0x7f) >= MAIL_CLASS_NR)
+    if ((class_ & 0x3f) >= MAIL_CLASS_NR)
         return PR_EPARSE;
-    e->class_ = (enum mail_class)(class_ & 0x7f);
+    e->class_ = (enum mail_class)(class_ & 0x3f);
+    e->request_row = (class_ & 0x40) != 0;
     if ((class_ & 0x80) == 0)
-        return 0;
+        return e->request_row ? PR_EPARSE : 0;
     PR_TRY(pr_get_le64(in, &e->request));
     return e->request == 0 ? PR_EPARSE : 0;
 }

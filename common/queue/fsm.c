@@ -14,6 +14,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/queue/fsm_internal.h"
+#include "common/queue/fsm_requests.h"
 
 const char *const pr_fsm_status_names[FSM_STATUS_NR] = {
     [FSM_OK] = "ok",     [FSM_DUPLICATE] = "duplicate", [FSM_GONE] = "gone",         [FSM_STALE] = "stale",
@@ -21,7 +22,7 @@ const char *const pr_fsm_status_names[FSM_STATUS_NR] = {
     [FSM_TAKEN] = "taken",
 };
 
-enum { SPILL_BYTES = 16 * 1024 * 1024, SPILL_ROWS = 16 * 1024 };
+enum { SPILL_BYTES = 16 * 1024 * 1024 };
 
 void pr_fsm_effects_fini(struct fsm_effects *e)
 {
@@ -149,7 +150,7 @@ int pr_fsm_open(struct kv *kv, struct fsm **ret_fsm, struct pr_buf *reterr)
     struct fsm *f = pr_new(struct fsm);
     f->kv = kv;
     f->spill_bytes = SPILL_BYTES;
-    f->spill_rows = SPILL_ROWS;
+    f->spill_rows = FSM_SPILL_ROWS;
     pr_map_init(&f->flows, 0);
     pr_map_init(&f->flow_names, 0);
     int err = pr_stage_open(kv, &f->stage);
@@ -255,14 +256,16 @@ static int apply_command(struct fsm *f, const struct cmd *c)
 }
 
 /* The window never moves back, even if a new leader's clock is behind. */
-static void begin_dedup(struct fsm *f)
+static int begin_dedup(struct fsm *f)
 {
     struct rec_counters *c = &f->counters;
     pr_buf_clear(&f->dedup_row);
-    if (f->now.ms <= c->dedup_ms)
-        return;
+    uint64_t before_ms = c->dedup_ms;
+    if (f->now.ms <= before_ms)
+        return 0;
     c->dedup_ms = f->now.ms;
     pr_dedup_expire(&f->dedup, c->dedup_ms);
+    return pr_fsm_requests_expire(f, before_ms);
 }
 
 /* Removes the rows whose tokens have all left the window. Waits until there are many, because each range deletion slows
@@ -310,7 +313,9 @@ static int apply_entry(struct fsm *f, uint64_t index, struct pr_slice entry)
     f->now = reader.now;
     f->index = index;
     f->command = 0;
-    begin_dedup(f);
+    err = begin_dedup(f);
+    if (err != 0)
+        return err;
     for (bool more = true; more; f->command++) {
         struct cmd c;
         if (reader.left > 0 && f->watch.begin != NULL && !f->watch.begin(f->watch.data, index, f->command)) {

@@ -23,6 +23,7 @@ enum {
      * (30 s). All replicas must agree on these numbers: changing them needs a new command version. */
     FSM_DEDUP_MS = 10 * 60 * 1000,
     FSM_DEDUP_MAX = 512 * 1024,
+    FSM_SPILL_ROWS = 16 * 1024,
 };
 
 enum fsm_status {

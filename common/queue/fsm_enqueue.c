@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/plant.h"
-#include "common/queue/fsm_internal.h"
+#include "common/queue/fsm_requests.h"
 
 static bool has_token(const struct cmd_token *t)
 {
@@ -140,6 +140,8 @@ static void remember_token(struct fsm *f, const struct cmd_enqueue *e)
         return;
     pr_buf_append(&f->dedup_row, e->token.bytes, sizeof e->token.bytes);
     pr_buf_le64(&f->dedup_row, e->request);
+    if (e->request_row)
+        pr_fsm_request_store(f, e);
 }
 
 bool pr_fsm_take_token(struct fsm *f, const struct cmd_token *token)
@@ -169,6 +171,12 @@ int pr_fsm_do_enqueue(struct fsm *f, const struct cmd_enqueue *e, bool nested, e
 {
     bool token = has_token(&e->token);
     const struct dedup_entry *first = token ? pr_dedup_find(&f->dedup, &e->token) : NULL;
+    struct dedup_entry stored;
+    int err = token && first == NULL && e->request_row ? pr_fsm_request_find(f, &e->token, &stored) : PR_ENOTFOUND;
+    if (err == 0)
+        first = &stored;
+    else if (err != PR_ENOTFOUND)
+        return err;
     if (first != NULL) {
         *ret_status = first->request != 0 && e->request != 0 && first->request != e->request ? FSM_TAKEN : FSM_DUPLICATE;
         f->counters.shown.duplicates += *ret_status == FSM_DUPLICATE;
@@ -176,7 +184,7 @@ int pr_fsm_do_enqueue(struct fsm *f, const struct cmd_enqueue *e, bool nested, e
         return 0;
     }
     struct rec_upload upload = {0};
-    int err = check_enqueue(f, e, &upload, ret_status);
+    err = check_enqueue(f, e, &upload, ret_status);
     if (err != 0)
         return err;
     emit_stored(f, e, nested, *ret_status);

@@ -9,6 +9,7 @@
  *   expq   minute u32, kind u8, id u64            -> nothing
  *   body   body u64, chunk u32                    -> bytes
  *   dedup  log index u64                          -> time, (token, msg or request)* of one entry
+ *   dedup  0xff 'k' ...                           -> tokens of requests; common/queue/fsm_requests.h has their keys
  *   dedup  0xff 'n' key                           -> a note: what an ingress has learned
  *   dedup  0xff 'u' until_ms u64, key             -> nothing: notes in the order in which they end
  *   dedup  0xff 's' ...                           -> the suppression list; common/queue/suppress_row.h has its keys

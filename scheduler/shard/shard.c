@@ -55,6 +55,7 @@ void sched_shard_tell_bus_state(struct shard *s)
         .leader = s->leading,
         .admission = (uint8_t)atomic_load_explicit(&s->admission, memory_order_relaxed),
         .queued = pr_fsm_counters(s->fsm)->messages,
+        .window_bytes = s->shares.window_bytes,
     };
     s->told_admission = p->state.admission;
     s->o.to_bus(s->o.data, p);
@@ -286,6 +287,8 @@ static void core_config(struct shard *s, struct sched_config *ret)
 {
     sched_shard_sched_config(s->config, pr_rng_next(&s->rng), ret);
     ret->poison_limit = LOSSES_MAX;
+    ret->jobs_max = (size_t)s->shares.jobs;
+    ret->inflight_max = ret->jobs_max / 4;
     ret->shard = s->o.id;
     ret->n_shards = s->o.n_shards;
 }
@@ -407,13 +410,16 @@ static int open_store(struct shard *s, struct pr_buf *reterr)
     struct kv_rocks_settings settings;
     char *dir = path_of(s->o.dir, "db");
     pr_kv_rocks_settings_default(&settings);
-    settings.write_buffer_bytes = s->config->queue.memtable_bytes / s->o.n_shards;
-    settings.cache_bytes = s->config->queue.cache_bytes / s->o.n_shards;
+    settings.write_buffer_bytes = s->shares.memtable_bytes;
+    settings.cache_bytes = s->shares.cache_bytes;
+    settings.max_open_files = s->shares.files;
     int rc = sched_shard_open_state(s, dir, &settings, reterr);
     pr_free(dir);
-    if (rc == 0)
-        s->stage = pr_fsm_stage(s->fsm);
-    return rc;
+    if (rc != 0)
+        return rc;
+    s->stage = pr_fsm_stage(s->fsm);
+    pr_fsm_set_spill(s->fsm, (size_t)s->shares.stage_bytes, FSM_SPILL_ROWS);
+    return 0;
 }
 
 static void shard_free(struct shard *s)
@@ -466,6 +472,7 @@ int sched_shard_start(const struct shard_options *o, struct shard **ret, struct 
     char name[16];
     s->o = *o;
     s->config = pr_config_ref(o->config);
+    s->shares = pr_shares_of_shard(o->config, o->n_shards);
     s->o.founding = o->founding == NULL ? NULL : sched_cluster_map_ref(o->founding);
     s->log_dir = path_of(o->dir, "log");
     s->flush_dir = path_of(o->dir, "flush");
@@ -481,7 +488,7 @@ int sched_shard_start(const struct shard_options *o, struct shard **ret, struct 
     pr_map_init(&s->warnings, pr_rng_next(&s->rng));
     core_config(s, &sc);
     s->sched = sched_new(&sc, &sched_shard_sched_actions, s);
-    s->history = sched_history_new((size_t)(o->config->admin.history_bytes / o->n_shards));
+    s->history = sched_history_new((size_t)s->shares.history_bytes);
     (void)mkdir(o->dir, 0750);
     (void)snprintf(name, sizeof name, "shard-%u", o->id);
     int rc = open_store(s, reterr);

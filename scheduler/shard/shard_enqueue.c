@@ -7,8 +7,6 @@
 #include "common/wire/version.h"
 #include "scheduler/shard/shard_timing.h"
 
-/* Limit of collected but unproposed bytes. Above it the disk is too slow, and the ingress must wait. */
-static const size_t GATHERED_MAX = 64u * 1024 * 1024;
 static const uint64_t UPLOAD_LIFETIME_MS = 60 * 60 * 1000;
 
 static bool peer_eq(const struct peer *a, const struct peer *b)
@@ -73,7 +71,7 @@ static enum wire_ack_status refusal(const struct shard *s, const struct wire_enq
         return WIRE_ACK_NOT_LEADER;
     if (level >= 4)
         return WIRE_ACK_FULL;
-    if (level >= 3 || (level >= 2 && it->class_ == MAIL_CLASS_BULK) || s->gathered_bytes > GATHERED_MAX)
+    if (level >= 3 || (level >= 2 && it->class_ == MAIL_CLASS_BULK) || s->gathered_bytes > s->shares.gathered_bytes)
         return WIRE_ACK_BUSY;
     if (it->body.len > CMD_BODY_CHUNK_MAX || it->n_groups > CMD_GROUPS_MAX || it->envelope.len > CMD_ENVELOPE_MAX)
         return WIRE_ACK_INVALID;
@@ -188,6 +186,7 @@ static void enqueue_item(struct shard *s, const struct peer *from, const struct 
                                 .groups = groups,
                                 .n_groups = (uint32_t)it->n_groups,
                                 .request = sched_shard_may_use(s, WIRE_LEVEL_REQUEST) ? it->request : 0}};
+    c.enqueue.request_row = c.enqueue.request != 0 && sched_shard_may_use(s, WIRE_LEVEL_ISOLATION);
     memcpy(c.enqueue.token.bytes, it->token.bytes, sizeof c.enqueue.token.bytes);
     sched_shard_schedule(s, &times, now.wall.ms, lifetime_of(s, it), &c.enqueue, groups);
     sched_shard_note_received(s, &c.enqueue);

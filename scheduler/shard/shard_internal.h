@@ -37,6 +37,7 @@
 
 #include "common/base/map.h"
 #include "common/base/rng.h"
+#include "common/conf/shares.h"
 #include "common/raft/raft_host.h"
 #include "common/mail/dsn.h"
 #include "common/net/clock.h"
@@ -205,6 +206,7 @@ struct shard {
     size_t gathered_bytes;
     bool same_entry;   /* the next command must join the one before */
     size_t entry_room; /* likely size of an entry, reserved so that it need not move while it grows */
+    struct pr_shard_shares shares;
     uint64_t enqueue_bytes; /* acknowledged so far, for windows */
 
     struct bus_post *out; /* sent at the end of the turn; NULL when empty */

@@ -3,7 +3,7 @@
  * A large body that is still in memory as the bus brought it is not copied: its job travels alone.
  *
  * When a queue for thousands of domains is flushed, all their jobs leave in one turn, long before a connection is ready. Reading their
- * bodies would stop the shard for seconds and take gigabytes. So beyond TURN_BODIES_MAX jobs go bare, and the lane fetches the body. */
+ * bodies would stop the shard for seconds and take gigabytes. So beyond their share of memory jobs go bare, and the lane fetches the body. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/plant.h"
@@ -13,7 +13,7 @@
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_internal.h"
 
-enum { JOBS_PER_MESSAGE = 64, PAYLOAD_SOFT_MAX = 1024 * 1024, TURN_BODIES_MAX = 16 * 1024 * 1024, BARE_MIN = 8 * 1024 };
+enum { JOBS_PER_MESSAGE = 64, PAYLOAD_SOFT_MAX = 1024 * 1024, BARE_MIN = 8 * 1024 };
 
 struct scan_rows {
     struct sched_row *rows;
@@ -167,7 +167,7 @@ static void flush_demands(struct shard *s)
 
 static bool goes_bare(const struct shard *s, const struct lane_facts *lane, const struct sched_issue *issue)
 {
-    return lane->fetches && s->turn_bodies >= TURN_BODIES_MAX && issue->row.size_bytes >= BARE_MIN;
+    return lane->fetches && s->turn_bodies >= s->shares.bodies_bytes && issue->row.size_bytes >= BARE_MIN;
 }
 
 /* ret->inlined is also set for a body that could have come along, but is left out. */

@@ -72,8 +72,10 @@ int sched_shard_raft_start(struct shard *s)
     };
     pr_raft_host_settings_default(&c.settings);
     c.settings.node_id = s->o.raft_id;
-    c.settings.flush_bytes = s->config->queue.snapshot_bytes;
-    c.settings.trailing_bytes = s->config->queue.trailing_bytes;
+    c.settings.flush_bytes = s->shares.snapshot_bytes;
+    c.settings.trailing_bytes = s->shares.trailing_bytes;
+    c.settings.unflushed_bytes = s->shares.unflushed_bytes;
+    c.settings.fetch_log_bytes = s->shares.fetch_log_bytes;
     c.settings.low_bytes = s->config->queue.free_space_low + s->config->queue.free_space_low / 4; /* reached before mail is refused */
     c.settings.floor_bytes = s->config->queue.free_space_floor;
     c.settings.scrub_bytes_per_s = (s->config->queue.scrub_bytes_per_s + s->o.n_shards - 1) / s->o.n_shards;

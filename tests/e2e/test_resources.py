@@ -64,7 +64,8 @@ def test_connections_to_the_bus_leave_the_scheduler_its_files(box):
 def test_reload_leaves_what_needs_a_restart(box):
     box.start()
     node = {"name": "q1", "address": f"tcp://127.0.0.1:{free_port()}"}
-    reload(box, {"hostname": "new.test.example", "cluster": {"node": "q1", "nodes": [node]}, "ingress": {"limits": {"message_size": "1MiB"}}})
+    reload(box, {"hostname": "new.test.example", "cluster": {"node": "q1", "nodes": [node]},
+                 "ingress": {"limits": {"message_size": "1MiB"}}})
     with box.smtp() as c:
         assert c.extensions["SIZE"] == [str(MIB)]
         c.message("s@src.example", "a@dest.example", mail())

@@ -1,0 +1,135 @@
+#!/usr/bin/env python3
+"""memory_cap.py [--size BYTES] [--total MB] [--limit SIZE]: a large backlog under the memory limits of the Helm chart.
+
+Runs each daemon in a cgroup with the chart's limit, queues mail for a suspended destination, kills and starts the scheduler,
+delivers the mail, and prints the highest anonymous memory of each daemon. It fails if the kernel ended one, or if mail is missing.
+Needs root. POSTRIDER_BIN: the daemons to measure."""
+import argparse
+import json
+import os
+import struct
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+
+import yaml
+
+ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
+sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
+
+from harness.box import Box  # noqa: E402
+from harness.cli import Cli  # noqa: E402
+from harness.ports import free_port  # noqa: E402
+from harness.wait import wait_until  # noqa: E402
+
+UNITS = {"Mi": 1 << 20, "Gi": 1 << 30}
+
+
+def read(path):
+    with open(path, encoding="ascii") as f:
+        return f.read()
+
+
+def write(path, value):
+    with open(path, "w", encoding="ascii") as f:
+        f.write(str(value))
+
+
+class Cgroup:
+    """With version 1 it is made below our own. Version 2 allows that only at the root, or below BENCH_CGROUP."""
+
+    def __init__(self, name, limit):
+        own = dict(line.split(":", 2)[1:] for line in read("/proc/self/cgroup").splitlines())
+        v1 = "memory" in own
+        parent = os.environ.get("BENCH_CGROUP") or ("/sys/fs/cgroup/memory" + own["memory"] if v1 else "/sys/fs/cgroup")
+        self.path = os.path.join(parent, f"postrider-{os.getpid()}-{name}")
+        self.key, self.limit, self.peak = "rss" if v1 else "anon", limit, 0
+        os.mkdir(self.path)
+        write(os.path.join(self.path, "memory.limit_in_bytes" if v1 else "memory.max"), limit)
+        if os.path.exists(swap := os.path.join(self.path, "memory.swappiness" if v1 else "memory.swap.max")):
+            write(swap, 0)
+
+    def hold(self, process):
+        prepare = process.prepare
+        process.prepare = lambda: (prepare(), write(os.path.join(self.path, "cgroup.procs"), os.getpid()))
+
+    def look(self):
+        stat = dict(line.split() for line in read(os.path.join(self.path, "memory.stat")).splitlines())
+        self.peak = max(self.peak, int(stat[self.key]))
+
+
+def build(directory, name):
+    path = os.path.join(directory, name)
+    base = [os.path.join(ROOT, "common", "base", f"{f}.c") for f in ("alloc", "buf", "err", "slice")]
+    subprocess.run(["gcc", "-std=c17", "-D_GNU_SOURCE", "-O2", "-I", ROOT, "-o", path, os.path.join(ROOT, "tests", "bench", name + ".c"),
+                    *base, "-lssl", "-lcrypto"], check=True)
+    return path
+
+
+def measure(box, options, directory, port):
+    def alive():
+        assert all(p.running() for p in box.processes.values()), box.report()
+        return True
+
+    status, count = os.path.join(directory, "status"), options.total * 1000000 // options.size
+    with subprocess.Popen([build(directory, "bench_sink"), status, os.path.join(directory, "result"), f"127.0.0.1:{port}"]) as sink:
+        try:
+            Cli(box).ok("dest", "suspend", "*")
+            load = subprocess.run([build(directory, "bench_load"), "127.0.0.1", str(box.listen_port), str(options.sessions), str(count),
+                                   str(options.size), "1", "0", "0", "dest.example"], check=False, capture_output=True, text=True)
+            queued = json.loads(load.stdout)
+            print(f"queued: {load.stdout.strip()}", flush=True)
+            alive()
+            box.processes["scheduler"].kill()
+            box.processes["scheduler"].start()
+            box.wait_ready(timeout=300)
+            began = time.time()
+            Cli(box).ok("dest", "resume", "*")
+            with open(status, "rb") as f:
+                wait_until(lambda: alive() and struct.unpack("Q", os.pread(f.fileno(), 8, 0))[0] >= queued["accepted"], 3600, "all mail")
+            assert queued["accepted"] == count, queued
+            return {"messages": count, "bytes": options.size, "delivery_s": round(time.time() - began)}
+        finally:
+            sink.terminate()
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
+    parser.add_argument("--size", type=int, default=1000000)
+    parser.add_argument("--total", type=int, default=10000)
+    parser.add_argument("--sessions", type=int, default=50)
+    parser.add_argument("--limit", help="of the scheduler, such as 512Mi, instead of the chart's")
+    options = parser.parse_args()
+    chart = yaml.safe_load(read(os.path.join(ROOT, "deploy", "helm", "postrider", "values.yaml")))
+    port, groups, done = free_port(), {}, threading.Event()
+    box = Box("memory_cap", {"log": {"level": "warn"}, "queue": {"shards": chart["scheduler"]["shards"]},
+                             "routes": [{"domain": "*", "via": f"[127.0.0.1]:{port}"}]}, sink=False)
+
+    def watch():
+        while not done.wait(0.05):
+            for g in groups.values():
+                g.look()
+
+    watcher = threading.Thread(target=watch)
+    try:
+        for role, process in box.processes.items():
+            limit = role == "scheduler" and options.limit or chart[role]["resources"]["limits"]["memory"]
+            groups[role] = Cgroup(role, int(limit[:-2]) * UNITS[limit[-2:]])
+            groups[role].hold(process)
+        watcher.start()
+        with tempfile.TemporaryDirectory() as directory:
+            print(json.dumps(measure(box.start(), options, directory, port)))
+    finally:
+        done.set()
+        for role, g in groups.items():
+            short = len(box.log(role).events("problem", kind="memory_low"))
+            print(f"{role}: at most {g.peak >> 20} MiB of {g.limit >> 20} MiB; short of memory {short} times")
+        box.close()
+        for g in groups.values():
+            os.rmdir(g.path)
+
+
+if __name__ == "__main__":
+    main()
