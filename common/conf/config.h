@@ -138,6 +138,7 @@ struct pr_conf_tenant {
     unsigned connections; /* at each destination; 0: any number */
     struct pr_rate rate;  /* likewise */
     struct pr_rate quota; /* to all together, in an hour or day of UTC */
+    unsigned quota_reserve_percent;
 };
 
 /* What a tenant may use of a destination: the lower one of limits[].connections_per_tenant and tenants[].connections, and so on. */
@@ -347,6 +348,8 @@ const struct pr_conf_limit *pr_config_limit(const struct pr_config *c, struct pr
 /* --- tenants.c --- */
 /* NULL: no entry. */
 const struct pr_conf_tenant *pr_config_tenant(const struct pr_config *c, struct pr_slice name);
+/* The last so many messages of its quota are for transactional mail. */
+uint64_t pr_config_tenant_reserve(const struct pr_conf_tenant *t);
 void pr_config_tenant_share(const struct pr_config *c, struct pr_slice tenant, struct pr_slice destination, struct pr_tenant_share *ret);
 /* The lifetime of mail; class_: enum mail_class. */
 uint64_t pr_config_lifetime(const struct pr_config *c, struct pr_slice tenant, unsigned class_);

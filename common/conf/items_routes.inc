@@ -151,3 +151,5 @@
      .help = "Number of its messages to a destination in a period."},
     {.path = "tenants[].quota", .type = CONF_RATE, TENANT(quota), .def = "unlimited",
      .help = "Number of its messages to all destinations in an hour or a day of UTC, like 500/h or 10000/d. The others wait for the next."},
+    {.path = "tenants[].quota_reserve", .type = CONF_PERCENT, TENANT(quota_reserve_percent), .def = "10%", .max = 90,
+     .help = "Share of the quota that only transactional mail may use, so that a newsletter cannot keep login codes waiting until the next hour or day."},

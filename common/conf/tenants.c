@@ -66,6 +66,11 @@ const struct pr_conf_tenant *pr_config_tenant(const struct pr_config *c, struct 
     return t != NULL || map->count == 0 ? t : pr_map_get_str(map, PR_SLICE_LIT("*"));
 }
 
+uint64_t pr_config_tenant_reserve(const struct pr_conf_tenant *t)
+{
+    return t->quota.count == 0 ? 0 : PR_MIN(((uint64_t)t->quota.count * t->quota_reserve_percent + 99) / 100, (uint64_t)t->quota.count - 1);
+}
+
 static bool is_lower(const struct pr_rate *a, const struct pr_rate *b)
 {
     return a->count != 0 && (b->count == 0 || (double)a->count / (double)a->per_ms < (double)b->count / (double)b->per_ms);

@@ -26,7 +26,7 @@ struct destination {
     uint64_t most;
     uint64_t limited, limited_most; /* part of rows: those that wait for a quota of their tenant */
     const char *limited_tenant;     /* the one with most of them */
-    bool limited_everywhere;
+    bool limited_everywhere, limited_unanswered;
     uint64_t n_lost; /* part of ready: those whose source no deliverer can use */
     const struct pr_conf_source *lost;
     /* From the gate, if this node runs it; summed over several pools. */
@@ -109,6 +109,7 @@ static void add_limited(struct view *v, struct destination *d, const struct admi
     d->limited_most = a->limited;
     d->limited_tenant = pr_arena_cstr(&v->arena, pr_slice_str(a->limited_tenant));
     d->limited_everywhere = a->limited_everywhere;
+    d->limited_unanswered = a->unanswered > a->limited / 2;
 }
 
 /* Adds mail without a usable source. If its pool had another usable source, the mail would have moved to that. */
@@ -389,6 +390,7 @@ static void write_why(const struct view *v, const struct destination *d, const s
         .limited = d->limited,
         .limited_tenant = d->limited_tenant,
         .limited_everywhere = d->limited_everywhere,
+        .limited_unanswered = d->limited_unanswered,
         .asked = d->asked,
         .last_error = error,
         .no_deliverer = v->no_deliverer,

@@ -216,12 +216,18 @@ static void say_limited(const struct why *w, struct pr_buf *out)
     const struct pr_conf_tenant *t = pr_config_tenant(w->config, tenant);
     struct pr_tenant_share here;
     pr_config_tenant_share(w->config, tenant, w->destination, &here);
+    if (w->limited_unanswered) {
+        pr_buf_printf(out, "%s shard that keeps the limits of the tenant %s does not answer (`postrider status`)", out->len == 0 ? "The" : "the", w->limited_tenant);
+        return;
+    }
     pr_buf_printf(out, "%s %s may send ", out->len == 0 ? "The tenant" : "the tenant", w->limited_tenant);
     if (w->limited_everywhere && t != NULL) {
         pr_conf_rate_text(&t->quota, out);
         pr_buf_str(out, " in all (");
         put_tenant_limit(w, "quota", t, out);
         pr_buf_char(out, ')');
+        if (pr_config_tenant_reserve(t) > 0)
+            pr_buf_printf(out, ", the last %" PRIu64 " for transactional mail only (tenants[].quota_reserve)", pr_config_tenant_reserve(t));
         return;
     }
     if (here.connections == 0 && here.rate.count == 0)

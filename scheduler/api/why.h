@@ -27,6 +27,7 @@ struct why {
     uint64_t limited;                          /* further mail that waits for a quota of its tenant ... */
     const char *limited_tenant;                /* ... most of it of this one ... */
     bool limited_everywhere;                   /* ... for its quota for all destinations */
+    bool limited_unanswered;                   /* ... or for an answer of the shard that keeps it */
     const struct silence *asked;               /* of what the host has asked for and the state does not show, what ends last; or NULL */
     struct pr_slice last_error;
     bool no_deliverer;

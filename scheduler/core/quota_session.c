@@ -21,6 +21,16 @@ uint64_t sched_purse_unanswered_ms(const struct sched *s, const struct purse *p)
     return unanswered_ms(s, &s->quotas->sessions[p->keeper]);
 }
 
+uint64_t sched_quotas_unanswered_ms(const struct sched *s, uint32_t keeper)
+{
+    uint64_t ms = unanswered_ms(s, &s->quotas->sessions[keeper]);
+    size_t it = 0;
+    for (const struct purse *p; ms > BEAT_MS && (p = pr_map_next(&s->quotas->purses, &it, NULL)) != NULL;)
+        if (p->keeper == keeper && p->want > 0)
+            return ms;
+    return 0;
+}
+
 /* ---- hearing ---- */
 
 void sched_quota_keeper_known(struct sched *s, struct pr_now now, uint32_t keeper, uint64_t epoch)

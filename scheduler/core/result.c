@@ -25,6 +25,12 @@ static void decide(const struct sched *s, const struct sched_result *r, uint32_t
     ret->next_due_ms = pr_wall_add(s->now.wall, delay).ms;
 }
 
+struct pr_slice sched_attempt_source(const struct sched *s, const struct sched_ref *ref)
+{
+    const struct job *j = sched_job_find(s, ref->msg_id, ref->group);
+    return j == NULL || j->attempt_id != ref->attempt_id || j->dest == NULL ? PR_SLICE_LIT("") : j->dest->ref.pool;
+}
+
 int sched_result(struct sched *s, struct pr_now now, const struct sched_result *result,
                  struct sched_decision *ret_decision)
 {

@@ -238,6 +238,8 @@ struct sched_decision {
     bool expire;         /* the message has expired: bounce its pending recipients instead of deferring them */
     uint64_t next_due_ms; /* for the new row, if a recipient stays pending; includes the jitter */
 };
+/* The source of the current attempt, wherever its flow has moved since; empty: none. Borrowed until the next event. */
+struct pr_slice sched_attempt_source(const struct sched *s, const struct sched_ref *ref);
 /* 0: propose the result with *ret_decision; report the effects (row_gone, row_filed), then call sched_result_done.
  * PR_EEXIST: a result of this attempt is already being committed: drop this copy, its acknowledgement will follow.
  * PR_ECLOSED: the journal says that the process died before it began to send. The job counts as lost once, and is ready
@@ -279,6 +281,8 @@ void sched_quota_grant(struct sched *s, struct pr_now now, const struct quota_gr
 /* Call it after each batch of events, and at its deadline: asks for what is wanted, and gives back what is not. */
 void sched_quotas_ask(struct sched *s, struct pr_now now);
 pr_mono sched_quotas_deadline(const struct sched *s);
+/* For how long mail has waited for tickets without an answer from the keeper on this shard. */
+uint64_t sched_quotas_unanswered_ms(const struct sched *s, uint32_t keeper);
 /* No ticket of this warm-up budget can be had for now, so such mail should use other sources. The number changes with any answer. */
 bool sched_quota_spent(const struct sched *s, struct pr_slice name, enum mail_class class_);
 uint64_t sched_quotas_moves(const struct sched *s);

@@ -8,6 +8,16 @@ enum {
     ASKS_MAX = 512,
 };
 
+/* All its mail is parked at quotas, whose tickets other shards may have. A keeper that does not answer is reported by
+ * itself. */
+static bool waits_for_tickets(const struct dest *d)
+{
+    for (int c = 0; c < MAIL_CLASS_NR; c++)
+        if (!pr_list_empty(&d->classes[c].queues))
+            return false;
+    return d->active == 0;
+}
+
 static bool is_overdue(const struct sched *s, struct dest *d, sched_skip_fn has_reason, void *data)
 {
     pr_mono now = s->now.mono;
@@ -17,7 +27,7 @@ static bool is_overdue(const struct sched *s, struct dest *d, sched_skip_fn has_
     }
     if (pr_mono_since(now, d->watch.since) < SCHED_STUCK_MS - ANSWER_MS)
         return false;
-    if (!has_reason(data, &d->ref))
+    if (!waits_for_tickets(d) && !has_reason(data, &d->ref))
         return true;
     d->watch = (struct dest_watch){0};
     return false;

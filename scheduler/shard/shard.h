@@ -147,6 +147,7 @@ struct admin_destination {
     uint64_t stopped;     /* see sched_dest_info */
     char *stopped_tenant; /* owned */
     uint64_t limited;     /* likewise */
+    uint64_t unanswered;  /* likewise */
     char *limited_tenant; /* owned */
     bool limited_everywhere;
 };

@@ -31,6 +31,7 @@ static void add_up(struct admin_destination *d, const struct sched_dest_info *fr
     d->backlog += from->backlog;
     d->stopped += from->stopped;
     d->limited += from->limited;
+    d->unanswered += from->unanswered;
     d->inflight += from->inflight;
     d->held += from->held;
     d->next_due_ms = PR_MIN(d->next_due_ms, from->next_due_ms);

@@ -5,6 +5,7 @@
  * Whoever may lead a shard is asked as long as nobody has answered, then only the node that the first answer came from. A node that
  * does not lead the shard passes a frame on to the leader, once. So two leaders whose link is down talk through a third node. */
 #include "common/base/alloc.h"
+#include "common/net/problems.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/quota_frames.h"
 #include "scheduler/shard/quota_rows.h"
@@ -12,7 +13,7 @@
 #include "scheduler/shard/shard_warmup.h"
 #include "scheduler/shard/silence_book.h"
 
-enum { HERE = 0 /* no member has this id */, RESERVE_PERCENT = 10 };
+enum { HERE = 0 /* no member has this id */, STUCK_MS = 60000, PROBLEM_MS = 5000 };
 static const char fence_prefix[] = "keeper/";
 
 /* Exists while this node leads the shard. */
@@ -202,9 +203,7 @@ bool sched_shard_quota_of(void *data, struct pr_slice tenant, struct pr_slice de
     } else {
         const struct pr_conf_tenant *t = pr_config_tenant(c, tenant);
         if (t != NULL)
-            *ret = (struct sched_quota){.budget = t->quota.count, .budget_ms = t->quota.per_ms};
-        if (ret->budget > 1)
-            ret->reserve = (ret->budget * RESERVE_PERCENT + 99) / 100;
+            *ret = (struct sched_quota){.budget = t->quota.count, .budget_ms = t->quota.per_ms, .reserve = pr_config_tenant_reserve(t)};
     }
     return ret->connections != 0 || ret->rate_count != 0 || ret->budget != 0;
 }
@@ -255,8 +254,21 @@ pr_mono sched_shard_quotas_deadline(const struct shard *s)
     return (pr_mono){PR_MIN(keeper.ms, sched_quotas_deadline(s->sched).ms)};
 }
 
+static void report_silent_keepers(struct shard *s)
+{
+    char subject[40];
+    for (uint32_t k = 0; k < s->o.n_shards; k++) {
+        if (sched_quotas_unanswered_ms(s->sched, k) < STUCK_MS)
+            continue;
+        (void)snprintf(subject, sizeof subject, "limits kept by shard %u", k);
+        pr_problem(s->o.log, PR_PROBLEM_MAIL_STUCK, pr_slice_str(subject), PROBLEM_MS,
+                   "Shard %u has not answered for a minute. It keeps limits of tenants, and their mail waits until it has a leader that can be reached.", k);
+    }
+}
+
 void sched_shard_quotas_second(struct shard *s)
 {
+    report_silent_keepers(s);
     if (s->quotas->in_use || !may_use(s))
         return;
     s->quotas->in_use = true;

@@ -226,6 +226,9 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
                              .unheard = is_unheard(in),
                              .site_failure = in->scope == MAIL_SCOPE_SITE && w.n_pending > 0,
                              .expiry = {sched_shard_spared_ms(s) > 0 || w.msg.held || aborted ? 0 : w.msg.expiry_ms}};
+    struct pr_slice pool = {0};
+    if (w.n_pending > 0 && !r.unheard)
+        pool = sched_shard_warmup_pool(s, w.group.flow_id, sched_attempt_source(s->sched, &ref));
     int rc = sched_result(s->sched, sched_shard_now(s), &r, &decision);
     if (rc == PR_ECLOSED)
         acknowledge(s, from, &ref); /* the job was lost with its lane and is ready again, so there is nothing to commit */
@@ -254,9 +257,8 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
                                .source = in->source,
                                .local = in->local,
                                .tls = in->tls,
+                               .pool = pool,
                                .stage = in->stage}};
-    if (w.n_pending > 0 && !r.unheard)
-        c.result.pool = sched_shard_warmup_pool(s, w.group.flow_id, in->source);
     sched_shard_note_result(s, &c.result, w.group.flow_id, decision.expire);
     waiter.bounce = c.result.bounce != NULL;
     waiter.null_sender = w.null_sender;

@@ -6,6 +6,7 @@ import time
 
 import pytest
 
+from harness import netns
 from harness.box import SIGHUP, Box
 from harness.cli import Cli
 from harness.cluster import Cluster
@@ -20,7 +21,8 @@ CONFIG = {
     "ingress": {"http": {"address": f"127.0.0.1:{PORT}", "tokens": "/nonexistent"}},
     "delivery": {"threads": 3},
     "limits": [{"destination": "*", "connections": 20, "connections_per_tenant": 2}, {"destination": "slow.example", "rate_per_tenant": "5/s"}],
-    "tenants": [{"name": "many", "connections": 1}, {"name": "daily", "quota": "2/d"}],
+    "tenants": [{"name": "many", "connections": 1}, {"name": "daily", "quota": "2/d"}, {"name": "paced", "rate": "60/min"},
+                {"name": "capped", "quota": "20/d", "connections": 2}],
 }
 
 
@@ -31,7 +33,9 @@ def prepare(box):
 
 @pytest.fixture(scope="module")
 def box():
-    b = Box("test_tenant_limits", CONFIG)
+    sources = [{"name": f"s{i}", "ipv4": f"127.0.9.{i + 1}"} for i in range(7)]
+    pools = [{"name": "news", "sources": [s["name"] for s in sources[1:]]}, {"name": "default", "sources": ["s0"]}]
+    b = Box("test_tenant_limits", {**CONFIG, "sources": sources, "pools": pools})
     prepare(b)
     b.start()
     yield b
@@ -42,6 +46,12 @@ def send(box, tenant, n, domain, port=PORT):
     api = Api(port, box.tokens[tenant])
     for i in range(n):
         api.ok({"from": f"{tenant}@src.example", "to": [f"{tenant}{i}@{domain}"], "subject": "x", "text": "x"})
+
+
+def submit(box, tenant, kind, addresses, pool="default"):
+    with box.smtp() as c:
+        for to in addresses:
+            c.message(f"{tenant}@src.example", to, f"X-Tenant: {tenant}\r\nX-Class: {kind}\r\nX-Pool: {pool}\r\n\r\nx\r\n".encode())
 
 
 def at_once(transactions):
@@ -124,6 +134,34 @@ def test_rates(box, mx):
     assert max(t.started for t in of(sink, "acme")) - began > 24 / 5 - 0.2
 
 
+def test_a_login_code_passes_the_newsletter_of_its_tenant(box, mx, domain):
+    sink = mx(box)
+    box.dns.mx(domain, (10, f"m.{domain}", sink.host))
+    submit(box, "paced", "bulk", [f"reader{i}@{domain}" for i in range(100)], "news")
+    wait_until(lambda: len(sink.all()) >= 2, 60, "the newsletter begins")
+    submit(box, "paced", "transactional", [f"code@{domain}"])
+    before = len(sink.all())
+    wait_until(lambda: len(sink.all()) > before + 12 or any(t.rcpts == [f"code@{domain}"] for t in sink.all()), 60, "more mail")
+    assert [f"code@{domain}"] in [t.rcpts for t in sink.all()]
+
+
+def test_a_newsletter_leaves_a_reserve_of_the_quota(box, mx, domain):
+    def explained():
+        return Cli(box).ok("explain", "--to", f"code@{domain}", "--tenant", "capped")
+
+    def why():
+        return box.api.get(f"/api/v1/destinations/{domain}")["why"]
+
+    wait_until(lambda: time.time() % 86400 < 86400 - 120, 150, "the day does not end during the test")
+    sink = mx(box)
+    box.dns.mx(domain, (10, f"m.{domain}", sink.host))
+    submit(box, "capped", "bulk", [f"reader{i}@{domain}" for i in range(30)], "news")
+    wait_until(lambda: len(sink.all()) == 18 and "the last 2 for transactional mail only" in why(), 60, why)
+    submit(box, "capped", "transactional", [f"code{i}@{domain}" for i in range(3)])
+    wait_until(lambda: len(sink.all()) == 20 and "The tenant capped may send 20/d in all" in explained(), 60, explained)
+    assert sum(t.rcpts[0].startswith("code") for t in sink.all()) == 2
+
+
 def test_a_used_up_quota_says_why(box, mx, domain):
     sink = mx(box)
     box.dns.mx(domain, (10, f"m.{domain}", sink.host))
@@ -163,3 +201,26 @@ def test_leaders_come_and_go(mx):
         assert at_once(limited) <= 2, crowd(limited, 3)
     finally:
         box.close()
+
+
+@pytest.mark.deadline(240)
+def test_leaders_whose_link_is_down_talk_through_a_third_node():
+    if why := netns.why_not():
+        pytest.skip(why)
+    network = netns.Network(["queue-1", "queue-2", "queue-3"])
+    box = None
+    try:
+        box = Cluster("test_tenant_limits_link", {"queue": {"shards": 3}, "tenants": [{"name": "*", "connections": 1}]}, keys=True, network=network)
+        box.allow(box.new_key("ingress", "edge-1", "roles"))
+        box.allow(box.new_key("deliverer", "out-1", "roles"))
+        box.start()
+        box.wait_spread()
+        network.cut("queue-1", "queue-2")
+        for i in range(12):  # so that each shard borrows from each other one
+            submit(box, f"tenant{i}", "normal", [f"u{i}-{k}@dest.example" for k in range(6)])
+        wait_until(lambda: len({t.rcpts[0] for t in box.sink.all()}) == 72, 60, lambda: len(box.sink.all()))
+    finally:
+        network.heal()
+        if box is not None:
+            box.close()
+        network.close()

@@ -26,7 +26,7 @@ def warming(request):
     b.start(config={
         "queue": {"shards": 4, "retry": ["1s"], "delay_warning": "0s"},
         "replies": [{"name": "enough", "match": "enough from you", "about": "source", "then": "wait", "for": "1h", "sample": REFUSAL}],
-        "providers": [{"name": "bigmail", "domains": ["bigmail.example"]}],
+        "providers": [{"name": "bigmail", "domains": ["bigmail.example"]}, {"name": "grey", "domains": ["grey.example"]}],
         "sources": [{"name": "new", "ipv4": NEW, "warmup": {"start": start, "days": [5, BUDGET, 1000]}},
                     {"name": "alone", "ipv4": ALONE, "warmup": {"start": start, "days": [1, 5, 1000], "own": ["bigmail=1 3"]}},
                     {"name": "old", "ipv4": OLD}],
@@ -62,6 +62,22 @@ def test_most_mail_leaves_from_known_sources(warming):
     submit(b, 80, "bigmail.example")
     wait_until(lambda: len(sent(b, NEW, "bigmail.example") + sent(b, OLD, "bigmail.example")) == 80, 60, "80 messages")
     assert len(sent(b, NEW, "bigmail.example")) == BUDGET
+
+
+def test_deferred_mail_comes_again_from_the_new_source(warming):
+    b, tried = warming, set()
+
+    def greylist(session, to):
+        known = (session.peer[0], to) in tried
+        tried.add((session.peer[0], to))
+        return "250 ok" if known else "450 4.2.0 Greylisted, try again later"
+
+    grey = b.new_sink(host=b.host(), rules={"rcpt": greylist})
+    b.dns.mx("grey.example", (10, "mx.grey.example", grey.host))
+    submit(b, 80, "grey.example")
+    wait_until(lambda: len(grey.all()) == 80, 90, lambda: len(grey.all()))
+    assert sum(client == NEW for client, _ in tried) == BUDGET
+    assert sum(t.session.peer[0] == NEW for t in grey.all()) == BUDGET
 
 
 def test_mail_without_another_source_waits(warming):
