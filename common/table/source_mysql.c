@@ -151,8 +151,8 @@ static unsigned highest_octet(const struct pr_buf *value)
     return highest;
 }
 
-/* Prepares the query if needed, and sends it with these values; NULL in place of those with an octet from `limit` up. */
-static bool execute(struct connection *c, const struct prepared *p, const struct pr_buf *values, unsigned limit)
+/* Prepares the query if needed, and sends it with these values; nulls has a bit for each that is sent as NULL. */
+static bool execute(struct connection *c, const struct prepared *p, const struct pr_buf *values, uint64_t nulls)
 {
     const struct functions *lib = &p->lib;
     MYSQL_BIND binds[SQL_VALUES_MAX] = {0};
@@ -166,7 +166,7 @@ static bool execute(struct connection *c, const struct prepared *p, const struct
     for (unsigned i = 0; i < p->query.n; i++) {
         lengths[i] = values[i].len;
         binds[i] = (MYSQL_BIND){.buffer_type = MYSQL_TYPE_STRING, .buffer = values[i].ptr, .buffer_length = lengths[i], .length = &lengths[i]};
-        if (highest_octet(&values[i]) >= limit)
+        if ((nulls >> i & 1) != 0)
             binds[i] = (MYSQL_BIND){.buffer_type = MYSQL_TYPE_NULL};
     }
     return !lib->mysql_stmt_bind_param(c->query, binds) && lib->mysql_stmt_execute(c->query) == 0;
@@ -214,10 +214,10 @@ static enum reading read_rows(const struct functions *lib, MYSQL_STMT *query, st
     return reading == READ && rc != MYSQL_NO_DATA ? BROKEN : reading;
 }
 
-static enum reading run_query(struct connection *c, const struct prepared *p, const struct pr_buf *values, unsigned limit,
+static enum reading run_query(struct connection *c, const struct prepared *p, const struct pr_buf *values, uint64_t nulls,
                               struct remote_values *v)
 {
-    enum reading reading = execute(c, p, values, limit) ? READ : BROKEN;
+    enum reading reading = execute(c, p, values, nulls) ? READ : BROKEN;
     int rc;
     if (reading == READ && p->lib.mysql_stmt_field_count(c->query) > 0)
         reading = read_rows(&p->lib, c->query, v);
@@ -241,23 +241,64 @@ static bool is_unconvertible(unsigned code)
            code == MYSQL_CANNOT_CONVERT_STRING || code == MYSQL_IMPOSSIBLE_STRING_CONVERSION;
 }
 
+static enum reading run_again(struct connection *c, const struct prepared *p, const struct pr_buf *values, uint64_t nulls,
+                              struct remote_values *v)
+{
+    (void)p->lib.mysql_stmt_close(c->query);
+    c->query = NULL;
+    pr_buf_clear(v->out);
+    v->n = 0;
+    return run_query(c, p, values, nulls, v);
+}
+
+/* The same error comes if a routine's parameter is too short for the key, and if its variable is too short for a row. Only the first
+ * also comes with other values of the same lengths. */
+static bool is_key_too_long(struct connection *c, const struct prepared *p, const struct pr_buf *values, uint64_t nulls,
+                            struct remote_values *v)
+{
+    struct pr_buf fillers[SQL_VALUES_MAX] = {0};
+    for (unsigned i = 0; i < p->query.n; i++)
+        for (size_t k = 0; k < values[i].len; k++)
+            if ((values[i].ptr[k] & 0xc0) != 0x80) /* one for each character */
+                pr_buf_char(&fillers[i], 'x');
+    bool same = run_again(c, p, fillers, nulls, v) == BROKEN && p->lib.mysql_stmt_errno(c->query) == ER_DATA_TOO_LONG;
+    for (unsigned i = 0; i < p->query.n; i++)
+        pr_buf_fini(&fillers[i]);
+    return same;
+}
+
+/* The server does not say which value it could not take. These are the bits of the most likely ones that are left: the longest, or those
+ * with characters beyond utf8mb3, else beyond Latin-1, else beyond ASCII. */
+static uint64_t suspects(const struct pr_buf *values, unsigned n, uint64_t nulls, bool by_length)
+{
+    uint64_t found = 0;
+    size_t worst = 1;
+    for (unsigned i = 0; i < n; i++) {
+        unsigned octet = highest_octet(&values[i]);
+        size_t rank = by_length ? values[i].len : octet >= 0xf0 ? 3 : octet >= 0xc4 ? 2 : octet >= 0x80;
+        if ((nulls >> i & 1) != 0 || rank < worst)
+            continue;
+        found = (rank > worst ? 0 : found) | (uint64_t)1 << i;
+        worst = rank;
+    }
+    return found;
+}
+
 /* A value that a column cannot hold is sent again as NULL, which equals nothing. The rest of the query then still finds its rows (a
- * catch-all by the domain), and a query that fails whatever the key still fails. The server does not say which value it was. */
+ * catch-all by the domain), and a query that fails whatever the key still fails. */
 static enum reading run_narrowing(struct connection *c, const struct prepared *p, const struct pr_buf *values, struct remote_values *v)
 {
-    static const unsigned limits[] = {0x100, 0xf0, 0xc4, 0x80}; /* in UTF-8: none; beyond utf8mb3, beyond Latin-1, beyond ASCII */
-    enum reading reading = run_query(c, p, values, limits[0], v);
-    for (size_t k = 1; k < PR_ARRAY_LEN(limits) && reading == BROKEN && is_unconvertible(p->lib.mysql_stmt_errno(c->query)); k++) {
-        bool differs = false;
-        for (unsigned i = 0; i < p->query.n; i++)
-            differs = differs || (highest_octet(&values[i]) >= limits[k] && highest_octet(&values[i]) < limits[k - 1]);
-        if (!differs)
-            continue;
-        (void)p->lib.mysql_stmt_close(c->query);
-        c->query = NULL;
-        pr_buf_clear(v->out);
-        v->n = 0;
-        reading = run_query(c, p, values, limits[k], v);
+    uint64_t nulls = 0;
+    enum reading reading = run_query(c, p, values, nulls, v);
+    while (reading == BROKEN) {
+        unsigned code = p->lib.mysql_stmt_errno(c->query);
+        uint64_t more = code == ER_DATA_TOO_LONG || is_unconvertible(code) ? suspects(values, p->query.n, nulls, code == ER_DATA_TOO_LONG) : 0;
+        if (more == 0)
+            break;
+        if (code == ER_DATA_TOO_LONG && !is_key_too_long(c, p, values, nulls, v))
+            return run_again(c, p, values, nulls, v); /* for its error */
+        nulls |= more;
+        reading = run_again(c, p, values, nulls, v);
     }
     return reading;
 }

@@ -143,6 +143,19 @@ def test_keys_that_a_column_cannot_hold(server, tmp_path):
     assert t.run("table", "query", "broken", "иван@shop.example").returncode == 5
 
 
+def test_a_key_too_long_for_a_parameter(server, tmp_path):
+    """It is not there; but a row that is too long for a variable of the routine is an error."""
+    if server.type == "mysql":
+        server.sql("USE postfix;\nDELIMITER //\nCREATE PROCEDURE short(a varchar(20)) BEGIN DECLARE found varchar(20); "
+                   "SELECT goto INTO found FROM alias WHERE address = a; SELECT found; END//\nGRANT EXECUTE ON postfix.* TO postfix@localhost//")
+    else:
+        server.sql("CREATE DOMAIN brief AS text CHECK (length(VALUE) <= 20); CREATE FUNCTION short(a brief) RETURNS brief LANGUAGE sql "
+                   "AS 'SELECT goto FROM alias WHERE address = a'", "postfix")
+    t = Tables(tmp_path, [table(server, "t", "CALL short('%s')" if server.type == "mysql" else "SELECT short('%s')")])
+    r = t.run("table", "query", "t", "off@shop.example", "x" * 30 + "@shop.example", "info@shop.example", "-o", "json")
+    assert [a["status"] for a in json.loads(r.stdout)] == ["found", "not_found", "failed"], r.stdout
+
+
 def test_a_server_that_errs_is_left(server, tmp_path):
     """The query fails on the unix socket and works by TCP."""
     query = {"pgsql": "SELECT 1 / count(inet_client_port()) WHERE '%s' <> ''",
