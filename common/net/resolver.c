@@ -261,7 +261,7 @@ static void on_reply(void *arg, int status, int timeouts, unsigned char *bytes, 
         send_question(q);
         return;
     }
-    if ((status == ARES_EBADNAME || status == ARES_ETIMEOUT) && pr_resolver_direct_ask(q))
+    if ((status == ARES_EBADNAME || status == ARES_ETIMEOUT || (status == ARES_EBADRESP && bytes == NULL)) && pr_resolver_direct_ask(q))
         return;
     /* A refusal (NXDOMAIN, NODATA, SERVFAIL ...) may come with its packet, which says more than the status. */
     if (bytes != NULL && n > 0)
