@@ -12,6 +12,9 @@
 char **dlv_agent_arguments(const struct pr_config *c, const struct pr_conf_route *hop, struct pr_arena *arena);
 char **dlv_agent_environment(const struct pr_conf_route *hop, struct pr_arena *arena);
 
+/* How the agent for a URL passes on the field Retry-After: "HTTP status 429, retry after 120 s". */
+#define DLV_AGENT_RETRY_AFTER ", retry after "
+
 /* For main: was this process started as an agent? */
 bool dlv_agent_is_meant(int argc, char **argv);
 int dlv_agent_run(char **argv);

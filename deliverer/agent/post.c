@@ -3,9 +3,10 @@
 
 #include "common/base/alloc.h"
 #include "common/table/libcurl.h"
+#include "deliverer/agent/agent.h"
 #include "deliverer/agent/delivery.h"
 
-enum { ANSWER_KEPT = 200, CONNECT_MS = 30000 };
+enum { ANSWER_KEPT = 200, CONNECT_MS = 30000, RETRY_AFTER_MAX_S = 3600 };
 
 struct poster {
     struct pr_libcurl lib;
@@ -109,6 +110,20 @@ static const char *status_of(long code)
     }
 }
 
+static void say_answer(struct poster *p, long code, struct pr_buf *out)
+{
+    struct pr_buf wait = {0};
+    curl_off_t after_s = 0;
+    const char *status = status_of(code);
+    (void)p->lib.curl_easy_getinfo(p->curl, CURLINFO_RETRY_AFTER, &after_s);
+    if (code == 413 && after_s > 0) /* too large only for now (RFC 9110 15.5.14) */
+        status = "4.3.4";
+    if (status[0] == '4' && after_s > 0)
+        pr_buf_printf(&wait, DLV_AGENT_RETRY_AFTER "%u s", (unsigned)PR_MIN(after_s, RETRY_AFTER_MAX_S));
+    dlv_agent_say(out, status, "HTTP status %ld%s%s%.*s", code, pr_buf_cstr(&wait), p->answer.len > 0 ? ": " : "", PR_SLICE_ARG(pr_buf_slice(&p->answer)));
+    pr_buf_fini(&wait);
+}
+
 void dlv_post_deliver(const struct agent_delivery *d, struct pr_buf *out)
 {
     struct pr_buf why = {0};
@@ -131,5 +146,5 @@ void dlv_post_deliver(const struct agent_delivery *d, struct pr_buf *out)
     if (rc != CURLE_OK && code < 400) /* a server may refuse, and close, before it has the whole body */
         dlv_agent_say(out, "4.4.1", "The request failed: %s", p->lib.curl_easy_strerror(rc));
     else
-        dlv_agent_say(out, status_of(code), "HTTP status %ld%s%.*s", code, p->answer.len > 0 ? ": " : "", PR_SLICE_ARG(pr_buf_slice(&p->answer)));
+        say_answer(p, code, out);
 }

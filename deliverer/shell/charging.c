@@ -3,7 +3,10 @@
 #include "common/base/alloc.h"
 #include "common/dkim/author.h"
 #include "common/replies/replies.h"
+#include "deliverer/agent/agent.h"
 #include "deliverer/core/charges.h"
+
+#define RETRY_AFTER "Retry-After" /* in place of the name of a rule */
 
 void dlv_author_of(struct pr_slice content, struct pr_buf *out)
 {
@@ -109,12 +112,13 @@ static struct dlv_claim claim_of(const struct dlv_worker *w, const struct job *j
     const struct pr_conf_reply *rule = rule_named(w->set->replies, m->rule);
     /* Once it knows the recipient, a host with many domains may answer for that domain alone. */
     bool of_customer = rule != NULL && is_shared(job) && m->stage >= MAIL_STAGE_RCPT;
+    unsigned domains = of_customer ? rule->domains : pr_slice_eq_str(m->rule, RETRY_AFTER) && is_shared(job) ? 2 : 1;
     return (struct dlv_claim){.complaint = pr_hash(m->rule, pr_blame_value(m->named)),
                               .for_ms = m->wait_ms,
                               .wide = m->about == MAIL_SILENCE_SOURCE || m->about == MAIL_SILENCE_SITE,
                               .stops = m->heed.how != MAIL_HEED_SLOW,
                               .threshold = rule == NULL ? 1 : rule->threshold,
-                              .domains = of_customer ? rule->domains : 1};
+                              .domains = domains};
 }
 
 static void narrow_to_domain(struct job *job)
@@ -183,12 +187,35 @@ static void count_refused_session(struct dlv_worker *w, struct job *job, pr_mono
     (void)pthread_mutex_unlock(&w->node->quiet_lock);
 }
 
+/* Lets the Retry-After of a URL's answer for this recipient, if it had one, ask for a back-off. Only answers that say
+ * that the server is busy (421 from the agent) can speak for other mail. */
+static void heed_retry_after(struct dlv_worker *w, struct job *job, size_t rcpt, bool for_others)
+{
+    struct dlv_mail *m = &job->mail;
+    if (rcpt == job->group.n_rcpts || job->conn == NULL || job->conn->hop == NULL ||
+        job->conn->hop->agent != PR_AGENT_HTTP)
+        return;
+    struct pr_slice text = m->results[rcpt].diagnostic, rest, words = PR_SLICE_LIT(DLV_AGENT_RETRY_AFTER);
+    size_t at = pr_slice_find_slice(pr_slice_cut(text, ':', &rest), words);
+    uint64_t seconds;
+    if (at == SIZE_MAX ||
+        pr_parse_u64(pr_slice_cut(pr_slice_from(text, at + words.len), ' ', &rest), UINT32_MAX, &seconds) != 0)
+        return;
+    m->wait_ms = seconds * 1000;
+    m->rule = PR_SLICE_LIT(RETRY_AFTER);
+    m->refusal = text;
+    m->about = for_others && m->results[rcpt].code == 421 ? MAIL_SILENCE_SITE : MAIL_SILENCE_RECIPIENT;
+    m->named = job->group.rcpts[rcpt].address;
+    dlv_wait_name(w, job);
+}
+
 void dlv_charge(struct dlv_worker *w, struct job *job)
 {
     struct dlv_mail *m = &job->mail;
     pr_mono now = pr_clock_now().mono;
     size_t none = job->group.n_rcpts, delivered = first(job, is_delivered), deferred = first(job, is_deferred);
     dlv_wait_name(w, job);
+    heed_retry_after(w, job, deferred, true);
     if (m->stage < MAIL_STAGE_MAIL) {
         if (backs_off(m))
             count_refused_session(w, job, now);
@@ -202,6 +229,8 @@ void dlv_charge(struct dlv_worker *w, struct job *job)
     } else {
         note_answer(w, job, first(job, is_answered), now);
     }
+    if (m->wait_ms == 0) /* the recipient waits even if the evidence is too little to hold back others */
+        heed_retry_after(w, job, deferred, false);
 }
 
 bool dlv_pauses(struct dlv_worker *w, struct job *job, struct pr_buf *why)

@@ -7,6 +7,7 @@ import random
 import stat
 import subprocess
 import threading
+import time
 import types
 
 import pytest
@@ -48,8 +49,10 @@ class Hook(http.server.BaseHTTPRequestHandler):
 
     def do_POST(self):
         body = self.rfile.read(int(self.headers["Content-Length"]))
-        self.server.got.append(types.SimpleNamespace(path=self.path, headers=self.headers, body=body))
+        self.server.got.append(types.SimpleNamespace(path=self.path, headers=self.headers, body=body, time=time.monotonic()))
         self.send_response(int(self.headers["Postrider-Recipient"][1:4]))
+        if "-wait" in self.headers["Postrider-Recipient"]:
+            self.send_header("Retry-After", self.headers["Postrider-Recipient"].split("-wait")[1].split("@")[0])
         self.send_header("Location", "/elsewhere")
         self.send_header("Content-Length", "9")
         self.end_headers()
@@ -103,6 +106,8 @@ def site():
         "hook": {"via": f"https://localhost:{b.hook.server_port}/in?x=1", "token": "very-secret-token"},
         "misnamed": {"via": f"https://127.0.0.1:{b.hook.server_port}/in"},
         "clear": {"via": f"http://127.0.0.1:{b.plain.server_port}/"},
+        "busy": {"via": f"http://127.0.0.1:{b.plain.server_port}/busy"},
+        "calm": {"via": f"http://127.0.0.1:{b.plain.server_port}/busy"},
         "bank": {"via": f"http://127.0.0.1:{b.plain.server_port}/"},
         "listed": {"via": f"http://127.0.0.1:{b.plain.server_port}/"},
         "void": {"via": "discard"},
@@ -308,6 +313,23 @@ def test_a_server_that_is_down_defers_all_recipients(site):
     assert waits(site, id_).startswith("4.4.1")
     assert [r["status"] for m in site.messages() if m["id"] == id_ for r in m["recipients"]] == ["pending", "pending"]
     assert "Authorization" not in site.plain.got[0].headers
+
+
+def test_retry_after(site):
+    """It decides in place of the schedule, which has an hour here, and holds back the domain's other mail but not that of another domain."""
+    def posts(rcpt):
+        return [r.time for r in site.plain.got if r.headers["Postrider-Recipient"] == f"<{rcpt}>"]
+
+    ids = [site.submit(f"{code}-wait2@calm.example") for code in (500, 413)]
+    for code in (500, 413):
+        first, second = wait_until(lambda: len(found := posts(f"{code}-wait2@calm.example")) > 1 and found[:2], 60)
+        assert second - first >= 2
+    for id_ in ids:
+        Cli(site).ok("msg", "delete", id_)
+    assert "HTTP status 429, retry after 3600 s: one" in waits(site, site.submit("429-wait86400@busy.example"))
+    held = site.submit("200-held@busy.example")
+    gone(site, site.submit("200@calm.example"))
+    assert "Retry-After" in waits(site, held) and not posts("200-held@busy.example")
 
 
 def test_no_post_without_the_tls_that_is_wanted(site):
