@@ -268,7 +268,7 @@ static void submit_waiting(struct raft_host *h)
 static void watch_leadership(struct raft_host *h)
 {
     struct world *w = h->r->w;
-    bool leads = h->rm.role == RM_LEADER;
+    bool leads = h->rm.role == RM_LEADER && !h->r->resigning;
     uint64_t term = h->rm.disk->term;
     if (h->led_term != 0 && (!leads || term != h->led_term)) {
         fail_open(h, PR_EUNKNOWN);
@@ -397,7 +397,7 @@ void pr_raft_host_stop(struct raft_host *h, void (*on_stopped)(void *data), void
 static int propose(struct raft_host *h, struct pr_slice entry, raft_host_done_fn on_done, void *data)
 {
     struct world *w = h->r->w;
-    if (h->led_term == 0 || (h->rm.role != RM_LEADER && !h->calls))
+    if (h->led_term == 0 || h->r->resigning || (h->rm.role != RM_LEADER && !h->calls))
         return PR_ENOTLEADER;
     if (w->raft->full[h->r->node])
         return PR_ENOSPC;
@@ -503,12 +503,6 @@ int pr_raft_host_transfer(struct raft_host *h, uint64_t node, raft_host_changed_
     if (h->r->w->plan.bystander)
         return PR_EUNAVAIL; /* the model cannot hand over, so leaders stay where they were elected */
     broken("node %u is to hand over to %" PRIu64, h->r->node, node);
-}
-
-bool pr_raft_host_unreadable(struct raft_host *h, bool vital)
-{
-    (void)vital;
-    broken("node %u cannot read its store", h->r->node);
 }
 
 int pr_raft_host_hash(struct raft_host *h, raft_host_hash_fn on_done, void *data)

@@ -327,6 +327,8 @@ void rm_tick(struct rm *r, uint64_t now)
     ask(r, RM_PRE_VOTE, now);
 }
 
+void rm_take_over(struct rm *r, uint64_t now) { stand(r, now); }
+
 uint64_t rm_deadline(const struct rm *r)
 {
     return r->role == RM_LEADER ? r->beat_ms : r->timeout_ms;

@@ -117,6 +117,8 @@ struct rm {
 void rm_start(struct rm *r, struct rm_disk *disk, const struct rm_io *io, unsigned me, unsigned n, uint64_t commit,
               uint64_t seed, uint64_t now_ms);
 void rm_tick(struct rm *r, uint64_t now_ms);
+/* The leader has asked this follower to stand for election at once. */
+void rm_take_over(struct rm *r, uint64_t now_ms);
 uint64_t rm_deadline(const struct rm *r);
 /* Borrows the message. */
 void rm_receive(struct rm *r, const struct rm_msg *m, uint64_t now_ms);

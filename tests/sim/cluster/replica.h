@@ -23,6 +23,9 @@ struct replica {
     struct pr_buf last_applied;
     struct raft_host *host;    /* NULL: the process is down */
     bool image_coming;
+    /* damage.c */
+    int (*sound_get)(struct kv *kv, enum kv_cf cf, struct pr_slice key, struct pr_buf *out);
+    bool resigning;
 };
 
 struct proposal {
@@ -67,6 +70,9 @@ struct raft_world {
 struct replica *replica_at(const char *dir);
 void replica_checkpoint(struct replica *r);
 void replica_need_image(void *data, unsigned to);
+
+/* damage.c: no body of this replica can be read until it is rebuilt. */
+void replica_damage(struct replica *r);
 
 /* raft_host.c: its clock; sets the timer of what is due next; a message comes in. */
 uint64_t host_local_ms(const struct raft_host *h);
