@@ -139,6 +139,7 @@ struct api_row {
     struct mail_group *groups;
     size_t n_groups;
     enum api_state state;
+    uint64_t arrival_ms; /* for people; msg.received_ms gives the age by the queue's clock */
     uint64_t due_ms;
     uint32_t attempts;
 };

@@ -81,7 +81,7 @@ static void write_row(struct pr_buf *b, const struct node *n, const struct api_r
     pr_buf_printf(b, "{\"id\":\"%s\"", id);
     field(b, "sender", row->envelope.sender);
     pr_buf_printf(b, ",\"size\":%llu,\"arrival_ms\":%llu,\"expiry_ms\":%llu", (unsigned long long)row->msg.size_bytes,
-                  (unsigned long long)row->msg.received_ms, (unsigned long long)row->msg.expiry_ms);
+                  (unsigned long long)row->arrival_ms, (unsigned long long)row->msg.expiry_ms);
     field(b, "state", pr_slice_str(sched_api_state_names[row->state]));
     write_reason(b, n, row);
     if (row->due_ms != UINT64_MAX)

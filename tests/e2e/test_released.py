@@ -67,7 +67,10 @@ def stored(b):
 
 def test_queue_opens_whole(released):
     with open(os.path.join(released.release, "messages.json"), encoding="utf-8") as f:
-        assert stored(released) == json.load(f)
+        then, now = json.load(f), stored(released)
+    for id_ in then.keys() & now.keys():  # an outage of days does not count towards a message's lifetime
+        assert now[id_].pop("expiry_ms") >= then[id_].pop("expiry_ms")
+    assert now == then
 
 
 def test_configuration_is_good(released):

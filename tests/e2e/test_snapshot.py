@@ -93,7 +93,7 @@ def test_restore_gives_away_nothing_else(box):
     shutil.copy(program("postrider"), bin_)
     scheduler = os.path.join(bin_, "postrider-scheduler")
     with open(scheduler, "w", encoding="ascii") as f:
-        f.write(f"#!/bin/sh\nln -s {victim} {box.base()['data_dir']}/queue\n")
+        f.write(f"#!/bin/sh\n[ $1 = verify ] || ln -s {victim} {box.base()['data_dir']}/queue\n")
     os.chmod(scheduler, 0o755)
     backup = os.path.join(box.dir, "backup")
     os.makedirs(os.path.join(backup, "shard-00"))
