@@ -25,6 +25,7 @@ struct quota_session {
     uint64_t epoch, session; /* 0: none yet */
     uint64_t sent, got;      /* frames */
     bool list, greeted;      /* a new session is due; the keeper wants to hear from us */
+    bool deaf;               /* its answers do not arrive, so we ask for nothing: the tickets would be lost to others */
     pr_mono beat_at;
     pr_mono asked; /* the first frame that is still without an answer; 0: none */
     size_t n_purses;

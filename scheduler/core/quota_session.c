@@ -68,6 +68,15 @@ static void take(struct sched *s, struct purse *p, const struct quota_grant_item
     }
 }
 
+static void want_again(struct sched *s, uint32_t keeper)
+{
+    size_t it = 0;
+    s->quotas->sessions[keeper].deaf = false;
+    for (struct purse *p; (p = pr_map_next(&s->quotas->purses, &it, NULL)) != NULL;)
+        if (p->keeper == keeper && p->want > 0)
+            sched_purse_touch(s, p);
+}
+
 static void hear(struct sched *s, struct quota_session *x, const struct quota_grant *g)
 {
     if (g->session == 0) {
@@ -78,6 +87,8 @@ static void hear(struct sched *s, struct quota_session *x, const struct quota_gr
         return;
     x->list = g->seq != ++x->got;
     x->asked.ms = 0;
+    if (x->deaf)
+        want_again(s, g->keeper);
     for (size_t i = 0; i < g->n && !x->list; i++) {
         struct purse *p = pr_map_get(&s->quotas->by_serial, g->items[i].serial);
         if (p != NULL)
@@ -97,7 +108,7 @@ void sched_quota_grant(struct sched *s, struct pr_now now, const struct quota_gr
 
 /* ---- saying ---- */
 
-static struct quota_ask_item item_of(const struct purse *p)
+static struct quota_ask_item item_of(const struct quota_session *x, const struct purse *p)
 {
     return (struct quota_ask_item){.name = p->name,
                                    .serial = p->serial,
@@ -105,7 +116,7 @@ static struct quota_ask_item item_of(const struct purse *p)
                                    .class_ = p->class_,
                                    .busy = p->busy,
                                    .spare = p->spare,
-                                   .want = p->want,
+                                   .want = x->deaf ? 0 : p->want,
                                    .seen = p->seen,
                                    .back = p->back,
                                    .empty = p->empty};
@@ -134,7 +145,7 @@ static void list(struct sched *s, uint32_t keeper)
     size_t n = 0, it = 0;
     for (const struct purse *p; (p = pr_map_next(&s->quotas->purses, &it, NULL)) != NULL;)
         if (p->keeper == keeper && (p->busy + p->spare + p->want > 0 || p->limit.budget_ms != 0))
-            items[n++] = item_of(p);
+            items[n++] = item_of(x, p);
     while (pr_list_pop_front(&x->dirty) != NULL)
         continue;
     x->list = x->greeted = false;
@@ -154,7 +165,7 @@ static void tell_changes(struct sched *s, uint32_t keeper)
         while (n < ASK_MAX && x->n_gone > 0)
             items[n++] = (struct quota_ask_item){.serial = x->gone[--x->n_gone], .gone = true};
         while (n < ASK_MAX && (d = pr_list_pop_front(&x->dirty)) != NULL)
-            items[n++] = item_of(pr_list_entry(d, struct purse, dirty));
+            items[n++] = item_of(x, pr_list_entry(d, struct purse, dirty));
         say(s, keeper, items, n);
     }
 }
@@ -244,7 +255,10 @@ void sched_quotas_ask(struct sched *s, struct pr_now now)
     pr_list_foreach (it, tmp, &q->calendars)
         look_at_calendar(s, pr_list_entry(it, struct purse, of_calendars));
     for (uint32_t k = 0; k < s->cfg.n_shards; k++) {
-        if (q->sessions[k].list && q->sessions[k].epoch != 0)
+        struct quota_session *x = &q->sessions[k];
+        if (!x->deaf && unanswered_ms(s, x) >= QUOTA_USE_MS)
+            x->deaf = x->list = true; /* a listing frees the tickets that never arrived */
+        if (x->list && x->epoch != 0)
             list(s, k);
         tell_changes(s, k);
     }

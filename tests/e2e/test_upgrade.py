@@ -1,5 +1,6 @@
 """From an earlier version to this one while mail flows, process by process, with real programs of both. tests/upgrade.sh builds the
 earlier one; without it there is nothing to test."""
+import datetime
 import os
 import subprocess
 
@@ -10,6 +11,7 @@ from harness.admin import ApiError
 from harness.box import program, root_option
 from harness.cluster import Cluster
 from harness.faults import Trial
+from harness.sink import Slow
 from harness.wait import wait_until
 
 OLD = os.environ.get("POSTRIDER_OLD_BIN")
@@ -105,3 +107,37 @@ def test_rolling_upgrade(cluster):
     assert [s["destination"] for s in c.api.get("/api/v1/suspensions")["suspensions"]] == closed
     assert limits(c) == 1
     t.judge()
+
+
+def test_limits_hold_during_an_upgrade(cluster):
+    """Old and new schedulers lend each other a tenant's connections, and a quota or warm-up budget is not granted twice."""
+    c, new_address, today = cluster, "127.0.9.1", str(datetime.datetime.now(datetime.timezone.utc).date())
+    c.write_config({"tenants": [{"name": "shop", "connections": 2}, {"name": "daily", "quota": "5/d"}],
+                    "sources": [{"name": "new", "ipv4": new_address, "warmup": {"start": today, "days": [8, 8]}}, {"name": "old", "ipv4": "127.0.9.2"}],
+                    "pools": [{"name": "default", "sources": ["new", "old"]}]})
+    if not fit(c.config_of("queue-1"), old=True) or subprocess.run(
+            [os.path.join(OLD, "postrider-scheduler"), "-c", c.config_of("queue-1"), "--check"] + root_option(), capture_output=True).returncode != 0:
+        pytest.skip("the earlier version has no limits for tenants")
+    for d in (c.config["data_dir"], c.config["runtime_dir"]):
+        os.makedirs(d, mode=0o700, exist_ok=True)
+    for name in c.processes:
+        restart(c, name, old=name in c.nodes)
+    c.wait_ready(list(c.processes))
+    c.wait_spread()
+    c.sink.rules["eod"] = lambda session, _: Slow(0.1)
+
+    def of(tenant):
+        return [t for t in c.sink.all() if t.sender.startswith(tenant)]
+
+    for step, name in enumerate([None, *c.nodes], 1):
+        if name is not None:
+            restart(c, name, old=False)
+            c.wait_ready(list(c.processes))
+            c.wait_spread()
+        with c.smtp() as client:
+            for i, tenant in enumerate(["shop"] * 40 + ["daily"] * 6):
+                client.message(f"{tenant}@src.example", f"u{step}-{i}@dest.example", f"X-Tenant: {tenant}\r\n\r\nx\r\n".encode())
+        wait_until(lambda: len(of("shop")) >= 40 * step, 60, lambda: f"mail moves after {name}: {len(of('shop'))}")
+    assert max(sum(o.started <= t.started < o.ended for o in of("shop")) for t in of("shop")) <= 2
+    assert 0 < len(of("daily")) <= 5
+    assert 0 < sum(t.session.peer[0] == new_address for t in c.sink.all()) <= 8

@@ -163,4 +163,14 @@ change "a job is sent without its content" deliverer/core/job.c 'dlv_way_lacking
 change "a content that does not come is not asked for again" deliverer/core/dest.c 'job->ask_again = pr_mono_add(now, FETCH_AGAIN_MS);' 'job->ask_again.ms = UINT64_MAX;' unit_deliverer_test_ways
 change "a connection loses its place while the content comes" deliverer/core/dest.c 'conn->since) < FETCH_AGAIN_MS;' 'conn->since) == UINT64_MAX;' unit_deliverer_test_ways
 change "white space stays before the end of a line" common/dkim/canon.c "equals(octets_at(p + 2), '\\n')" "equals(octets_at(p + 2), 0)" unit_dkim_test_canon
+change "the loans of a silent shard never end" scheduler/core/quota_keeper.c 'b->silent ? QUOTA_LOAN_MS :' 'b->silent ? 9 * QUOTA_LOAN_MS :' sim_quotas
+change "a new keeper waits for a dead shard for ever" scheduler/core/quota_keeper.c 'return pr_mono_add(k->since, QUOTA_LOAN_MS);' 'return pr_mono_add(k->since, UINT32_MAX);' sim_quotas
+change "the loans of a silent shard end too soon" scheduler/core/quota_keeper.c 'b->silent ? QUOTA_LOAN_MS :' 'b->silent ? 2 * SILENT_MS :' sim_quotas
+change "a lost deliverer keeps its tickets for the hold time" scheduler/core/lane.c 'sched_quota_lane_lost(s, l);' '' sim_quotas
+change "a ticket is used at any time" scheduler/core/quota_session.c ': s->now.mono, it->use_ms);' ': s->now.mono, 100 * QUOTA_USE_MS);' unit_scheduler_test_sched_quota
+change "bulk uses the reserve of a quota" scheduler/core/quota_budget.c 'a->budget.amount - reserve;' 'a->budget.amount - reserve * 0;' sim_quotas
+change "tickets are lent before their bounds are stored" scheduler/core/quota_account.c '!sched_loan_cover(l, 1) && k->records' '!sched_loan_cover(l, 1) && !k->records' unit_scheduler_test_quota
+change "a silent shard holds up a rate" scheduler/core/quota_keeper.h 'l->of->silent ? 0 : ' '' unit_scheduler_test_quota
+change "bulk keeps the tickets that a login code waits for" scheduler/core/quota_account.c 'l->recalled = true;' '' unit_scheduler_test_quota
+change "a shard that hears no keeper goes on asking" scheduler/core/quota_session.c 'x->deaf = x->list = true;' 'x->deaf = false;' unit_scheduler_test_sched_quota
 exit $bad

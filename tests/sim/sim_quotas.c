@@ -665,6 +665,9 @@ static void second_part(struct world *w, enum failure failure)
     run_for(w, 2000, STEP_MS);
     while (left(w, true) > 0)
         run_for(w, 1000, 10 * STEP_MS);
+    run_for(w, 2000, 10 * STEP_MS);
+    login_code(w, SLOTS, 2000); /* the lost part has not taken the tickets again */
+    run_for(w, 2500, 10 * STEP_MS);
 }
 
 static void run_seed(void *data, uint64_t seed)

@@ -45,6 +45,17 @@ static void test_the_lower_limit_counts(void **state)
     pr_config_unref(c);
 }
 
+static void test_reserves(void **state)
+{
+    static const uint64_t reserves[] = {100, 2, 0, 0, 250};
+    struct pr_config *c = load("tenants: [{name: a, quota: 1000/d}, {name: b, quota: 11/h}, {name: c, quota: 1/d},\n"
+                               "  {name: d, quota: 1000/d, quota_reserve: 0%}, {name: e, quota: 1000/d, quota_reserve: 25%}]\n");
+    (void)state;
+    for (size_t i = 0; i < PR_ARRAY_LEN(reserves); i++)
+        assert_int_equal(pr_config_tenant_reserve(&c->tenants[i]), reserves[i]);
+    pr_config_unref(c);
+}
+
 static void test_lifetimes(void **state)
 {
     static const struct {
@@ -98,7 +109,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_lower_limit_counts),
-        cmocka_unit_test(test_lifetimes),
+        cmocka_unit_test(test_reserves), cmocka_unit_test(test_lifetimes),
         cmocka_unit_test(test_errors),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -28,6 +28,8 @@ static const struct {
 } cases[] = {
     {{.state = "normal"}, "Nothing waits."},
     {{.state = "normal", .on_hold = true}, "Nothing waits; mail on hold is in `postrider queue list --state held`."},
+    {{.state = "normal", .limited = 3, .limited_tenant = "shop", .limited_unanswered = true},
+     "The shard that keeps the limits of the tenant shop does not answer (`postrider status`)."},
     {{.state = "normal", .held = 2}, "The deliverer that has this mail is silent; another one gets it after queue.hold_time, the default."},
     {{.state = "normal", .ready = 1, .no_deliverer = true},
      "No deliverer is connected to the scheduler: is postrider-deliverer running?"},
