@@ -178,6 +178,7 @@ replies:
     about: source
     then: wait
     for: 2h
+    threshold: 2 # it may be about one message's content
     sample: "550 5.7.1 [CS01] Message rejected due to local policy"
     seen: "2025, in logs"
 
