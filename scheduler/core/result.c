@@ -18,7 +18,7 @@ uint64_t sched_retry_delay(const struct sched *s, uint64_t msg_id, uint32_t grou
 static void decide(const struct sched *s, const struct sched_result *r, uint32_t attempts_made,
                    struct sched_decision *ret)
 {
-    uint64_t delay = sched_retry_delay(s, r->ref.msg_id, r->ref.group, attempts_made);
+    uint64_t delay = sched_retry_delay(s, r->ref.msg_id, r->ref.group, attempts_made - r->untried);
     if (r->aborted)
         delay = SCHED_ABORTED_MS;
     ret->expire = r->pending_left && r->expiry.ms != 0 && s->now.wall.ms >= r->expiry.ms;
@@ -55,7 +55,8 @@ int sched_result(struct sched *s, struct pr_now now, const struct sched_result *
         if (!result->aborted)
             d->watch = (struct dest_watch){0};
         sched_job_move(s, j, SCHED_COMMITTING, l);
-        sched_dest_result(s, d, result->site_failure || result->aborted, j->size_bytes);
+        if (!result->untried)
+            sched_dest_result(s, d, result->site_failure || result->aborted, j->size_bytes);
         sched_flow_update(s, f);
         sched_dispatch(s, d);
     } else {

@@ -57,6 +57,7 @@ struct sched_row {
     uint32_t attempt; /* attempts made so far */
     uint32_t n_rcpts;
     uint64_t size_bytes;
+    bool untried; /* in the scans of a flush: it has had no attempt, and waits for a back-off, not for its release */
 };
 struct sched_ref {
     uint64_t msg_id;
@@ -229,6 +230,7 @@ struct sched_result {
     uint32_t lane;
     bool pending_left;   /* some recipient is neither delivered nor failed */
     bool aborted;        /* every recipient is ABORTED: nothing was decided, and nothing is in doubt */
+    bool untried;        /* the lane has kept it from the host, which counts as no attempt */
     bool site_failure;   /* scope SITE: the failure concerns the whole destination */
     bool unheard;        /* the host has answered nothing about the message */
     pr_wall expiry;      /* expiry of the message, {0}: unknown */

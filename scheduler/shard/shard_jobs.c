@@ -11,7 +11,7 @@
 #include "common/mail/routing_key.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/shard_damage.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_timing.h"
 
 enum { JOBS_PER_MESSAGE = 64, PAYLOAD_SOFT_MAX = 1024 * 1024, BARE_MIN = 8 * 1024 };
 
@@ -37,6 +37,10 @@ static void do_scan(void *data, const struct sched_scan *scan, struct sched_row 
     if (pr_qread_sched(s->stage, scan->flow, &cursor, scan->until_due_ms, (uint32_t)scan->limit, on_scan_row, &out,
                        &next_due) != 0)
         sched_shard_read_failed(s);
+    uint64_t now_ms = sched_shard_now(s).wall.ms;
+    for (size_t i = 0; scan->until_due_ms == UINT64_MAX && i < out.n; i++)
+        rows[i].untried = rows[i].attempt == 0 && rows[i].key.due_ms > now_ms &&
+                          sched_shard_earliest(s, rows[i].key.msg_id) <= sched_shard_now(s).wall.ms;
     *ret = (struct sched_scan_end){out.n, next_due};
 }
 

@@ -52,7 +52,7 @@ struct work {
     bool readable; /* the envelope */
     struct cmd_rcpt_result *out;
     size_t n_open;   /* recipients it decides: those still pending in the store */
-    size_t n_pending, n_aborted, n_failed;
+    size_t n_pending, n_aborted, n_failed, n_untried;
     bool null_sender; /* set when a recipient failed */
 };
 
@@ -63,6 +63,11 @@ static int read_group(struct shard *s, struct work *w)
     PR_TRY(pr_qread_message(s->stage, ref->msg_id, &s->turn, &w->msg));
     PR_TRY(pr_qread_group(s->stage, ref->msg_id, (uint16_t)ref->group, &s->turn, &w->group));
     return pr_qread_group_decode(&w->group, &s->turn, &w->rcpts) == 0 ? 0 : PR_ENOTFOUND;
+}
+
+static bool is_untried(const struct wire_rcpt_result *r)
+{
+    return r->outcome == MAIL_OUTCOME_TEMP && r->code == 0 && pr_slice_starts(r->diagnostic, PR_SLICE_LIT(MAIL_NOT_TRIED));
 }
 
 /* Copies the recipients' outcomes; ignores recipients that are no longer pending. */
@@ -92,6 +97,10 @@ static bool take_outcomes(struct shard *s, struct work *w)
         w->n_pending += outcome == MAIL_OUTCOME_TEMP || outcome == MAIL_OUTCOME_ABORTED;
         w->n_aborted += outcome == MAIL_OUTCOME_ABORTED;
         w->n_failed += outcome == MAIL_OUTCOME_PERM;
+        if (outcome == MAIL_OUTCOME_TEMP && is_untried(r)) {
+            w->out[i].outcome = MAIL_OUTCOME_ABORTED; /* the queue counts no attempt and writes no event */
+            w->n_untried++;
+        }
     }
     return true;
 }
@@ -223,6 +232,7 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
                              .lane = from->lane_id,
                              .pending_left = w.n_pending > 0,
                              .aborted = aborted,
+                             .untried = w.n_untried > 0 && w.n_untried == w.n_open,
                              .unheard = is_unheard(in),
                              .site_failure = in->scope == MAIL_SCOPE_SITE && w.n_pending > 0,
                              .expiry = {sched_shard_spared_ms(s) > 0 || w.msg.held || aborted ? 0 : w.msg.expiry_ms}};

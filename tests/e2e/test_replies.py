@@ -96,5 +96,5 @@ def test_a_sender_that_is_not_wanted(shared, mx, domain):
     ids = [shared.submit(f"u{i}@{domain}", sender="news@bad.example") for i in range(1, 6)]
     shared.submit(f"other@{domain}", sender="someone@good.example")
     s.one(f"other@{domain}")
-    wait_until(lambda: all(shared.api.get(f"/api/v1/messages/{i}")["attempts"] for i in ids), 20, "all put off")
+    wait_until(lambda: all("not tried" in str(shared.api.get(f"/api/v1/messages/{i}")) for i in ids), 20, "all put off")
     assert len(asked) <= 2 and "gmail-domain-rate" in str(shared.api.get(f"/api/v1/messages/{ids[0]}"))

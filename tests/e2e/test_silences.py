@@ -111,7 +111,7 @@ def test_flush_ends_silence(shared, mx, domain):
     id_ = shared.submit(f"u1@{domain}")
     shared.submit(f"{domain}@dest.example")
     shared.sink.one(f"{domain}@dest.example")
-    wait_until(lambda: shared.api.get(f"/api/v1/messages/{id_}")["attempts"], 20, "put off")
+    wait_until(lambda: "not tried" in str(shared.api.get(f"/api/v1/messages/{id_}")), 20, "put off")
     assert len(asked) == 1 and "this tenant" in str(shared.api.get(f"/api/v1/messages/{id_}"))
     assert shared.api.metrics().sum("postrider_silences", about="tenant") == 1
     open_.append(True)
