@@ -8,6 +8,7 @@ enum {
     FAILING_MS = 60000,    /* a failure is forgotten when the destination has had no mail for so long */
     MOVING_MS = 1000,
     HUNG_MS = 5000,
+    LOOKS_MAX = 32,
     HOSTS_FOR_AILING = 3,
     PAUSE_FIRST_MS = 2000,
     PAUSE_LAST_MS = 15000,
@@ -29,8 +30,16 @@ static bool is_failing(const struct dlv_lane *l, const struct dlv_dest *d)
 {
     return d->reach.failing || l->reach.ailing;
 }
-static bool is_alone(const struct dlv_dest *d) { return d->reach.standing == MAIL_STANDING_ALONE; }
 static bool is_outdone(const struct dlv_dest *d) { return d->reach.standing == MAIL_STANDING_OUTDONE; }
+
+/* A lane that is outdone gets slots if nobody else has its source. A broken domain must then fail, or it blocks the
+ * others. */
+static bool is_alone(const struct dlv_dest *d)
+{
+    const struct lane_reach *r = &d->lane->reach;
+    return d->reach.standing == MAIL_STANDING_ALONE ||
+           (is_outdone(d) && d->reach.one_domain && d->slots > 0 && !r->ailing && r->probed != d);
+}
 
 static uint32_t connected(const struct dlv_dest *d) { return d->idle + d->busy - d->draining; }
 
@@ -105,6 +114,20 @@ bool dlv_lane_next_trouble(struct dlv_lane *l, struct dlv_trouble *ret)
                                              : DLV_TROUBLE_HERE,
                                 pr_buf_slice(&r->destination), pr_buf_slice(&r->error)};
     return true;
+}
+
+bool dlv_lane_is_useless(const struct dlv_lane *l, pr_mono now)
+{
+    const struct lane_reach *r = &l->reach;
+    if (!r->ailing && pr_mono_since(now, r->moved_at) < MOVING_MS)
+        return false;
+    unsigned looks = 0;
+    for (const struct pr_list *it = r->failing.next; it != &r->failing && looks++ < LOOKS_MAX; it = it->next) {
+        const struct dlv_dest *d = pr_list_entry(it, const struct dlv_dest, reach.link);
+        if (is_outdone(d) && (r->ailing || !d->reach.one_domain))
+            return true;
+    }
+    return false;
 }
 
 /* --- failures and their end --- */
@@ -361,7 +384,7 @@ bool dlv_reach_plan(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_acti
 {
     struct dest_reach *r = &d->reach;
     if (r->moved)
-        r->moved_at = now;
+        r->moved_at = l->reach.moved_at = now;
     r->moved = false;
     r->moving = r->moved_at.ms != 0 && pr_mono_since(now, r->moved_at) < MOVING_MS;
     if (r->stalls_at.ms != 0 && now.ms >= r->stalls_at.ms) {

@@ -38,6 +38,9 @@ enum dlv_fault dlv_lane_unreached(struct dlv_lane *l, struct dlv_conn *conn, boo
 /* For a connection that is a probe: the route of dlv_try. Valid until the next call into the lane. */
 struct pr_slice dlv_dest_route(const struct dlv_dest *d);
 
+/* It fails where others succeed, and sends nothing else. Mail for sources that only it has should leave from others. */
+bool dlv_lane_is_useless(const struct dlv_lane *l, pr_mono now);
+
 /* For the operator. Slices are valid until the next call into the lane. */
 struct dlv_trouble {
     enum { DLV_TROUBLE_OVER, DLV_TROUBLE_HERE, DLV_TROUBLE_EVERYWHERE } extent;

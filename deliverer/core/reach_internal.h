@@ -27,9 +27,9 @@ struct dest_reach {
 };
 
 struct lane_reach {
-    bool ailing;           /* it reaches nothing */
-    struct blame evidence; /* hosts that work, and have failed since the last success */
-    pr_mono succeeded;
+    bool ailing;                 /* it reaches nothing */
+    struct blame evidence;       /* hosts that work, and have failed since the last success */
+    pr_mono succeeded, moved_at; /* a connection; a job */
     struct {
         uint64_t name;
         pr_mono at;

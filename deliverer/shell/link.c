@@ -11,7 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "common/net/problems.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/own_faults.h"
 
 enum { HELLO_MS = 100, HEARTBEAT_MS = 1000, SILENCE_MS = 4000, NODE_IN_IDENTITY = 20, NODES_MAX = 32 };
 
@@ -256,6 +256,9 @@ void dlv_links_configure(struct dlv_worker *w, const struct pr_config *c, pr_mon
 static bool say_hello(struct link *l, bool bulk)
 {
     struct dlv_worker *w = l->w;
+    struct pr_arena arena = {0};
+    size_t n_sources;
+    struct pr_slice *sources = dlv_sources_to_offer(w, &arena, &n_sources);
     const struct wire_msg m = {.type = WIRE_HELLO,
                                .hello = {.role = WIRE_ROLE_DELIVERER,
                                          .node_id = pr_slice_str(w->node->node_id),
@@ -264,10 +267,12 @@ static bool say_hello(struct link *l, bool bulk)
                                          .bulk = bulk,
                                          .max_jobs = w->set->lane.jobs_max,
                                          .fetches = true,
-                                         .sources = w->has,
-                                         .n_sources = w->n_has,
+                                         .sources = sources,
+                                         .n_sources = n_sources,
                                          .http = pr_slice_str(w->node->http_address)}};
-    return try_send(l, bulk, &m);
+    bool sent = try_send(l, bulk, &m);
+    pr_arena_fini(&arena);
+    return sent;
 }
 
 static void send_heartbeat(struct link *l)

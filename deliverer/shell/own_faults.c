@@ -1,11 +1,13 @@
 #include "deliverer/shell/own_faults.h"
 
+#include <stdio.h>
+
 #include "common/mail/blame.h"
 #include "common/mail/site.h"
 #include "common/net/problems.h"
 #include "deliverer/shell/attempt_internal.h"
 
-enum { PROBLEM_MS = 5 * 60 * 1000 };
+enum { PROBLEM_MS = 5 * 60 * 1000, WITHDRAWN_MS = 2000 };
 
 void dlv_attempt_route(struct conn *c, const struct job *first, struct pr_slice *ret_key, struct pr_slice *ret_site)
 {
@@ -59,8 +61,38 @@ enum dlv_fault dlv_attempt_fault(struct conn *c, const struct dlv_verdict *v)
     return dlv_lane_unreached(c->w->lane, &c->core, local, v->text, pr_clock_now().mono);
 }
 
-void dlv_own_faults_tell(struct dlv_worker *w)
+static bool withdraws(const struct dlv_worker *w, pr_mono now)
 {
+    return now.ms < __atomic_load_n(&w->node->withdrawn_until_ms, __ATOMIC_RELAXED);
+}
+
+struct pr_slice *dlv_sources_to_offer(struct dlv_worker *w, struct pr_arena *arena, size_t *ret_n)
+{
+    *ret_n = w->n_has;
+    if (!withdraws(w, pr_clock_now().mono))
+        return w->has;
+    struct pr_slice *marked = pr_arena_alloc(arena, w->n_has * sizeof *marked);
+    *ret_n = 0;
+    for (size_t i = 0; i < w->n_has; i++) {
+        char name[WIRE_SOURCE_NAME_MAX + 1];
+        int len = snprintf(name, sizeof name, "!%.*s", (int)w->has[i].len, w->has[i].ptr);
+        if (len <= WIRE_SOURCE_NAME_MAX) /* otherwise the schedulers miss it after a while */
+            marked[(*ret_n)++] = pr_arena_dup(arena, pr_slice_str(name));
+    }
+    return marked;
+}
+
+static void withdraw_sources(struct dlv_worker *w, pr_mono now)
+{
+    for (uint32_t i = 0; i < w->n_links && !withdraws(w, now); i++)
+        w->links[i].next_bulk_hello = now;
+    __atomic_store_n(&w->node->withdrawn_until_ms, now.ms + WITHDRAWN_MS, __ATOMIC_RELAXED);
+}
+
+void dlv_own_faults_tell(struct dlv_worker *w, pr_mono now)
+{
+    if (w->n_has > 0 && dlv_lane_is_useless(w->lane, now))
+        withdraw_sources(w, now);
     const struct pr_slice subject = PR_SLICE_LIT("outgoing connections");
     struct dlv_trouble t;
     if (!dlv_lane_next_trouble(w->lane, &t))

@@ -13,6 +13,9 @@ void dlv_attempt_route(struct conn *c, const struct job *first, struct pr_slice 
 void dlv_attempt_tries(struct conn *c);
 /* The attempt has ended with this verdict. */
 enum dlv_fault dlv_attempt_fault(struct conn *c, const struct dlv_verdict *v);
-void dlv_own_faults_tell(struct dlv_worker *w);
+/* At the end of each turn. */
+void dlv_own_faults_tell(struct dlv_worker *w, pr_mono now);
+/* The sources for HELLO: those of w->has, each marked as withdrawn while a lane of this process is useless. */
+struct pr_slice *dlv_sources_to_offer(struct dlv_worker *w, struct pr_arena *arena, size_t *ret_n);
 
 #endif

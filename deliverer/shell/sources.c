@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/lost.h"
+#include "common/net/problems.h"
 #include "deliverer/shell/worker_internal.h"
 
 const struct sockaddr *dlv_socket_address(const struct in6_addr *addr, uint16_t port, struct sockaddr_storage *out)
@@ -87,6 +88,11 @@ static void sources_look(struct dlv_worker *w, struct source *s, pr_mono now)
         return;
     }
     s->has = allowed && has_addresses(s);
+    if (s->has && !had && w->index == 0)
+        pr_problem_end(w->node->log, PR_PROBLEM_DELIVERER_FAILING, pr_slice_str(s->conf->name));
+    if (had && !s->has && w->index == 0) /* only for a while: the address may have moved on purpose */
+        pr_problem(w->node->log, PR_PROBLEM_DELIVERER_FAILING, pr_slice_str(s->conf->name), 2 * 60 * 1000,
+                   "This machine no longer has the address of this source. Other deliverers or sources send its mail.");
     if (had && !s->has && w->index == 0)
         pr_warn(w->node->log, EV_SOURCE_LOST, PR_S("source", s->conf->name),
                 PR_S("hint", "this machine no longer has the address: other deliverers or sources take over its mail"));

@@ -188,7 +188,7 @@ static void on_turn(uv_prepare_t *p)
     dlv_lane_behind(w->lane, pr_stream_handshakes_waiting(w->loop) >= HANDSHAKES_BEHIND);
     while (dlv_lane_next(w->lane, &a, now))
         perform(w, &a);
-    dlv_own_faults_tell(w);
+    dlv_own_faults_tell(w, now);
     dlv_notes_flush(w->notes, now);
     dlv_links_flush(w, now);
     maybe_stopped(w, now);

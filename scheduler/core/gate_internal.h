@@ -37,6 +37,7 @@ struct site {
     uint64_t rate;        /* 0: unlimited */
     uint64_t step;        /* step in which it was last distributed */
     uint32_t idle_ms;     /* as in gate_slot */
+    bool has_failing;     /* a lane may be failing on one of its paths */
     uint16_t place;       /* in the records of what lanes may hold */
 };
 
@@ -93,6 +94,7 @@ static_assert(sizeof(struct path) <= 512, "without its texts a path is small");
 struct gate_reach {
     enum mail_reach state;
     enum mail_standing standing;
+    bool last_resort; /* it fails, but no other deliverer wants the path */
     bool aside;  /* it gets no more slots than it has connections */
     bool probes; /* but one for a probe, before all others */
     bool blamed; /* it has reported site failures, and no success since */

@@ -1,12 +1,14 @@
 /* gate_reach.c - whose fault it is when a lane cannot reach a destination.
  *
  * A deliverer that reports a failure is set aside with all its lanes, as long as another deliverer that has not failed
- * wants the path. It keeps the connections that work, and gets one more slot for a probe. If none is left, it tries
- * again, and from then on its failures are the destination's. Lanes with the same boot id are one deliverer. */
+ * wants the path. It keeps the connections that work, and gets one more slot for a probe. If none is left, it gets
+ * slots again, and its failures are the destination's, unless others succeed there from other sources. Lanes with the
+ * same boot id are one deliverer. */
 #include "scheduler/core/gate_internal.h"
 
 enum {
     OUTDONE_MS = 10 * 60 * 1000, /* how long a success of another deliverer counts as evidence */
+    REPORT_AGE_MS = 1500,        /* a success that is reported so soon after a failure may have come before it */
     PROBE_FROM = 4,              /* a smaller limit has no slot to spare for a probe while mail waits */
 };
 
@@ -21,13 +23,33 @@ static bool same_deliverer(const struct entry *a, const struct entry *b)
     return a->lane->boot_id == b->lane->boot_id;
 }
 
+/* What one deliverer finds says something about all others that fail at the destination, from whichever source. */
+static void tell_others(const struct gate *g, const struct entry *e, bool succeeded)
+{
+    struct site *s = e->path->site;
+    s->has_failing = false;
+    for (struct pr_list *it = s->paths.next; it != &s->paths; it = it->next)
+        foreach_entry(other, pr_list_entry(it, struct path, of_site))
+        {
+            struct gate_reach *r = &other->reach;
+            s->has_failing = s->has_failing || r->state != MAIL_REACH_FINE;
+            if (!fails(other) || same_deliverer(other, e))
+                continue;
+            uint64_t for_ms = pr_mono_since(g->now.mono, r->failed_at) < REPORT_AGE_MS ? REPORT_AGE_MS : OUTDONE_MS;
+            r->outdone_until = succeeded ? pr_mono_add(g->now.mono, for_ms) : (pr_mono){0};
+        }
+}
+
 void sched_reach_report(struct gate *g, struct entry *e, const struct gate_want *w)
 {
     struct gate_reach *r = &e->reach;
     struct path *p = e->path;
     bool begins = r->state == MAIL_REACH_FINE && w->reach != MAIL_REACH_FINE;
+    bool succeeds = w->ok > 0 && w->reach == MAIL_REACH_FINE;
     if (begins || w->site_failures > 0)
         r->failed_at = g->now.mono;
+    else if (succeeds)
+        r->failed_at = (pr_mono){0};
     if (w->reach == MAIL_REACH_FINE)
         r->outdone_until = (pr_mono){0};
     r->state = w->reach;
@@ -37,11 +59,8 @@ void sched_reach_report(struct gate *g, struct entry *e, const struct gate_want 
         r->blamed = false;
         (void)sched_path_flush(g, p);
     }
-    if (w->ok == 0 || w->reach != MAIL_REACH_FINE)
-        return;
-    r->failed_at = (pr_mono){0};
-    foreach_entry(other, p) if (fails(other) && !same_deliverer(other, e)) other->reach.outdone_until =
-        pr_mono_add(g->now.mono, OUTDONE_MS);
+    if (begins || (succeeds && p->site->has_failing))
+        tell_others(g, e, succeeds);
 }
 
 static bool knows_others(const struct gate *g, const struct glane *l)
@@ -75,19 +94,18 @@ static struct failures failures_at(const struct entry *e)
 /* While its connections work, the destination does not hinder it, unless others cannot open more either. */
 static bool is_last_resort(const struct entry *e, const struct failures *f)
 {
-    bool tries = e->reach.standing == MAIL_STANDING_ALONE;
-    return e->reach.state != MAIL_REACH_PROBING && e->wants > 0 && (tries || e->open == 0 || f->others);
+    return e->reach.state != MAIL_REACH_PROBING && e->wants > 0 && (e->reach.last_resort || e->open == 0 || f->others);
 }
 
 static void judge(const struct gate *g, struct entry *e, const struct failures *f, bool rival_wants)
 {
     struct gate_reach *r = &e->reach;
-    enum mail_standing standing = MAIL_STANDING_ONE_OF_MANY;
-    if (!knows_others(g, e->lane) || (fails(e) && !rival_wants && is_last_resort(e, f)))
-        standing = MAIL_STANDING_ALONE;
-    else if (g->now.mono.ms < r->outdone_until.ms)
-        standing = MAIL_STANDING_OUTDONE;
-    r->aside = f->own && standing != MAIL_STANDING_ALONE && (fails(e) || rival_wants || !f->hungry);
+    bool lone = !knows_others(g, e->lane);
+    r->last_resort = fails(e) && (lone || (!rival_wants && is_last_resort(e, f)));
+    enum mail_standing standing = g->now.mono.ms < r->outdone_until.ms ? MAIL_STANDING_OUTDONE
+                                  : lone || r->last_resort             ? MAIL_STANDING_ALONE
+                                                                       : MAIL_STANDING_ONE_OF_MANY;
+    r->aside = f->own && !lone && !r->last_resort && (fails(e) || rival_wants || !f->hungry);
     r->probes =
         fails(e) && r->state == MAIL_REACH_PROBING && (!rival_wants || sched_path_allows(e->path) >= PROBE_FROM);
     if (standing != r->standing)

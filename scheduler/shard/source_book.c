@@ -60,12 +60,35 @@ static void drop_stale(struct source_book *b, pr_mono now)
     }
 }
 
+static void withdraw(struct source_book *b, struct pr_slice source, struct pr_slice key)
+{
+    struct pair *gone = pr_map_del_str(&b->pairs, key), *best = NULL;
+    size_t it = 0;
+    if (gone == NULL)
+        return;
+    for (struct pair *p; (p = pr_map_next(&b->pairs, &it, NULL)) != NULL;)
+        if (pr_slice_eq(pr_slice(p->text, p->source_len), source) && (best == NULL || p->seen.ms > best->seen.ms))
+            best = p;
+    if (best != NULL)
+        (void)pr_map_put_str(&b->latest, source, best);
+    else
+        (void)pr_map_del_str(&b->latest, source);
+    pr_free(gone);
+}
+
 static void hear_one(struct source_book *b, struct pr_slice source, struct pr_slice node, pr_mono now)
 {
     struct pr_buf key = {0};
+    bool withdrawn = pr_slice_starts(source, PR_SLICE_LIT("!"));
+    source = pr_slice_from(source, withdrawn);
     pr_buf_add(&key, source);
     pr_buf_char(&key, '\0');
     pr_buf_add(&key, node);
+    if (withdrawn) {
+        withdraw(b, source, pr_buf_slice(&key));
+        pr_buf_fini(&key);
+        return;
+    }
     struct pair *p = pr_map_get_str(&b->pairs, pr_buf_slice(&key));
     if (p == NULL && pr_map_count(&b->pairs) >= SOURCE_BOOK_MAX)
         drop_stale(b, now);

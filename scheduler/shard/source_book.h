@@ -1,7 +1,8 @@
 /* source_book.h - which deliverers can send from which source. Their lanes report it once a second.
  *
  * A source not reported for SOURCE_LOST_MS has no deliverer. During SOURCE_LEARN_MS after the start every source counts
- * as usable, because deliverers need a moment to connect.
+ * as usable, because deliverers need a moment to connect. A deliverer that fails where others succeed reports "!NAME": then
+ * it has lost the source at once.
  * Owns: copies of the names. Thread: any; it has a lock. Bounds: SOURCE_BOOK_MAX pairs, more are ignored. */
 #ifndef PR_SCHEDULER_SHARD_SOURCE_BOOK_H
 #define PR_SCHEDULER_SHARD_SOURCE_BOOK_H

@@ -141,7 +141,8 @@ const struct trouble troubles[] = {
     {.name = "deliverer-link", .begin = cut_deliverer, .problem = LINK},
     {.name = "ingress-link", .begin = cut_ingress, .problem = LINK},
     {.name = "scheduler-link", .begin = cut_schedulers, .problem = LINK},
-    {.name = "machine", .begin = lose_machine, .excuse = excuse_lost, .grace_s = 91, .problem = LINK},
+    /* The election of the next gate, the time that it waits for the lost deliverer, and the code itself. */
+    {.name = "machine", .begin = lose_machine, .excuse = excuse_lost, .grace_s = 2 + 91 + 2, .problem = LINK},
     {.name = "tenant", .bad_mail = greedy_tenant},
     {.name = "clock-ahead", .begin = set_clock, .arg = 8},
     {.name = "clock-behind", .begin = set_clock, .arg = -8},

@@ -170,6 +170,40 @@ static void test_right_key(void **state)
     end(&s);
 }
 
+/* A scheduler that passes a lane's message on names the lane's key in its routing id. */
+static void test_passed_on(void **state)
+{
+    (void)state;
+    struct server s;
+    const struct pr_key_pair peer = make_keys(PR_ROLE_SCHEDULER, "q2"), unlisted = make_keys(PR_ROLE_DELIVERER, "out-9"),
+                             listed = make_keys(PR_ROLE_DELIVERER, "out-1");
+    make_server(&s);
+    struct pr_security *sec = server_security(&s);
+    pr_security_endpoint(sec, listen_address, s.keys.public_key, ROLES_LANES | ROLES_PEERS);
+    allow(sec, &peer);
+    allow(sec, &listed);
+    start_with(&s, sec);
+    const struct {
+        const struct pr_key_pair *by, *of;
+        const char *counts_as; /* NULL: refused */
+    } rows[] = {{&peer, &s.ingress, "edge-1"}, {&peer, &unlisted, NULL}, {&peer, &peer, NULL}, {&listed, &s.ingress, "out-1"}};
+    for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
+        struct lane l = {.ctx = pr_bus_ctx_new(1)};
+        char *text = NULL, id[PR_BUS_PEER_MAX];
+        uint64_t before = refused(&s, PR_BUS_REFUSED_UNKNOWN_KEY), n = s.n;
+        (void)snprintf(id, sizeof id, "for:%s%u", rows[i].of->public_key, (unsigned)i % 10);
+        assert_int_equal(pr_bus_ctx_secure(l.ctx, lane_security(s.address, s.keys.public_key, rows[i].by)), 0);
+        assert_int_equal(pr_bus_connect(l.ctx, &s.loop.uv, s.address, pr_slice_str(id), on_answer, &l, &l.bus, &text), 0);
+        RUN_UNTIL(&s.loop, say(&l, "hello") == 0);
+        RUN_UNTIL(&s.loop, s.n > n || refused(&s, PR_BUS_REFUSED_UNKNOWN_KEY) > before);
+        assert_int_equal(s.n - n, rows[i].counts_as != NULL);
+        if (rows[i].counts_as != NULL)
+            assert_string_equal(s.last_node, rows[i].counts_as);
+        close_lane(&s, &l);
+    }
+    end(&s);
+}
+
 /* --- strangers: plain sockets of ZeroMQ --- */
 
 enum mechanism { M_NULL, M_PLAIN, M_CURVE };
@@ -417,6 +451,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_right_key),
+        cmocka_unit_test(test_passed_on),
         cmocka_unit_test(test_refusals),
         cmocka_unit_test(test_unknown_endpoint),
         cmocka_unit_test(test_lane_comes_when_its_key_is_listed),

@@ -65,6 +65,21 @@ static void test_asks_once_and_again_when_the_answer_is_old(void **state)
     sched_sites_leave(&book, a);
 }
 
+static void test_a_late_first_answer_is_asked_of_others_once(void **state)
+{
+    struct site_domain *a = join("a.example"), *b = join("b.example");
+    (void)state;
+    sched_sites_use(&book, a, (pr_mono){0});
+    sched_sites_use(&book, b, (pr_mono){0});
+    assert_true(sched_sites_next(&book, (pr_mono){0}) == a && sched_sites_next(&book, (pr_mono){0}) == b);
+    assert_true(answer(a, "mx.example", 1));
+    assert_null(sched_sites_late(&book, (pr_mono){SITE_LATE_MS - 1}));
+    assert_ptr_equal(sched_sites_late(&book, (pr_mono){SITE_LATE_MS}), b);
+    assert_null(sched_sites_late(&book, (pr_mono){SITE_LATE_MS}));
+    sched_sites_leave(&book, a);
+    sched_sites_leave(&book, b);
+}
+
 static void test_gives_up_when_nobody_answers(void **state)
 {
     struct site_domain *a = join("a.example");
@@ -140,6 +155,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_domains_with_one_exchanger_share_a_site),
         TEST(test_asks_once_and_again_when_the_answer_is_old),
+        TEST(test_a_late_first_answer_is_asked_of_others_once),
         TEST(test_gives_up_when_nobody_answers),
         TEST(test_open_questions_are_limited),
         TEST(test_compact),

@@ -71,8 +71,25 @@ static void test_is_bounded(void **state)
     sched_source_book_free(b);
 }
 
+static void test_withdrawn_at_once(void **state)
+{
+    pr_mono t = {1000};
+    (void)state;
+    struct source_book *b = sched_source_book_new(t);
+    t.ms += SOURCE_LEARN_MS;
+    hear(b, "a.example/1", "s1", t);
+    hear(b, "b.example/1", "s1", t);
+    hear(b, "b.example/1", "!s1", t);
+    assert_true(sched_source_book_has(b, PR_SLICE_LIT("s1"), t));
+    hear(b, "a.example/1", "!s1", t);
+    assert_false(sched_source_book_has(b, PR_SLICE_LIT("s1"), t));
+    hear(b, "a.example/1", "s1", t);
+    assert_true(sched_source_book_has(b, PR_SLICE_LIT("s1"), t));
+    sched_source_book_free(b);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_book), cmocka_unit_test(test_is_bounded)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_book), cmocka_unit_test(test_is_bounded), cmocka_unit_test(test_withdrawn_at_once)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

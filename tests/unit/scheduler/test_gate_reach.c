@@ -1,0 +1,164 @@
+/* Who gets the slots of a destination that some deliverers cannot reach, and whose fault it is. */
+#include "scheduler/core/gate.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+/* A2 is a second lane of the deliverer A. */
+enum holder { A = 1, A2, B, C, HOLDERS };
+
+struct bench {
+    struct gate *gate;
+    struct pr_now now;
+    uint64_t t_seq;
+    struct gate_slot given[HOLDERS];
+    const char *pool[HOLDERS];
+};
+
+static void on_limit(void *data, struct pr_slice destination, struct pr_slice pool, struct gate_limit *ret)
+{
+    (void)data;
+    (void)destination;
+    (void)pool;
+    *ret = (struct gate_limit){.connections = 4};
+}
+
+static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct gate_slot *items, size_t n)
+{
+    struct bench *b = data;
+    (void)t_seq;
+    if (n > 0)
+        b->given[holder] = items[n - 1];
+}
+
+static uint64_t boot_of(enum holder h) { return h == A2 ? A : h; }
+
+static void begin(struct bench *b, enum holder last)
+{
+    static const struct gate_actions actions = {.limit = on_limit, .grant = on_grant};
+    struct gate_config c;
+    sched_gate_config_default(&c);
+    *b = (struct bench){.now = {{1000}, {1700000000000}}};
+    b->gate = sched_gate_new(&c, &actions, b, b->now, 3, NULL, 0, true);
+    for (enum holder h = A; h <= last; h++)
+        sched_gate_lane_up(b->gate, b->now, h, boot_of(h));
+}
+
+/* The second request acknowledges the answer to the first. */
+static void report(struct bench *b, enum holder h, struct gate_want w)
+{
+    w.destination = PR_SLICE_LIT("a");
+    w.pool = pr_slice_str(b->pool[h]);
+    for (int i = 0; i < 2; i++, w.ok = w.site_failures = 0) {
+        w.acked_seq = b->given[h].seq;
+        sched_gate_request(b->gate, b->now, h, boot_of(h), 3, ++b->t_seq, false, &w, 1);
+    }
+    sched_gate_check_invariants(b->gate);
+}
+
+static void wants(struct bench *b, enum holder h, uint32_t n, enum mail_reach reach)
+{
+    report(b, h, (struct gate_want){.wants = n, .reach = reach});
+}
+
+static void succeeds(struct bench *b, enum holder h) { report(b, h, (struct gate_want){.wants = 100, .ok = 1}); }
+
+static void test_the_next_deliverer_tries_until_none_is_left(void **state)
+{
+    struct bench b;
+    (void)state;
+    begin(&b, C);
+    for (enum holder h = A; h <= C; h++)
+        wants(&b, h, 100, MAIL_REACH_FINE);
+    assert_true(b.given[A].slots == 4 && b.given[A].standing == MAIL_STANDING_ONE_OF_MANY);
+    wants(&b, A, 100, MAIL_REACH_FAILING);
+    assert_true(b.given[A].slots + b.given[A2].slots == 0 && b.given[B].slots == 4);
+    wants(&b, B, 100, MAIL_REACH_FAILING);
+    assert_true(b.given[C].slots == 4 && b.given[A].standing == MAIL_STANDING_ONE_OF_MANY);
+    wants(&b, A2, 0, MAIL_REACH_FINE);
+    wants(&b, C, 100, MAIL_REACH_FAILING);
+    assert_true(b.given[C].slots == 4 && b.given[C].standing == MAIL_STANDING_ALONE);
+    sched_gate_free(b.gate);
+}
+
+static void test_a_lone_deliverer_keeps_its_slots(void **state)
+{
+    struct bench b;
+    (void)state;
+    begin(&b, A2);
+    wants(&b, A, 100, MAIL_REACH_NOTHING);
+    assert_true(b.given[A].slots == 4 && b.given[A].standing == MAIL_STANDING_ALONE);
+    sched_gate_free(b.gate);
+}
+
+static void test_a_probe_gets_a_slot_of_a_busy_destination(void **state)
+{
+    struct bench b;
+    (void)state;
+    begin(&b, B);
+    wants(&b, A, 0, MAIL_REACH_FAILING);
+    succeeds(&b, B);
+    assert_true(b.given[B].slots == 4 && b.given[A].standing == MAIL_STANDING_OUTDONE);
+    wants(&b, A, 1, MAIL_REACH_PROBING);
+    succeeds(&b, B);
+    assert_true(b.given[B].slots == 3 && b.given[A].slots == 1);
+    sched_gate_free(b.gate);
+}
+
+static void test_a_success_from_before_the_destination_died_accuses_nobody(void **state)
+{
+    struct bench b;
+    (void)state;
+    begin(&b, B);
+    wants(&b, A, 0, MAIL_REACH_FAILING);
+    succeeds(&b, B);
+    b.now.mono.ms += 2000;
+    wants(&b, A, 0, MAIL_REACH_FAILING);
+    assert_int_equal(b.given[A].standing, MAIL_STANDING_ONE_OF_MANY);
+    succeeds(&b, B);
+    assert_int_equal(b.given[A].standing, MAIL_STANDING_OUTDONE);
+    wants(&b, B, 0, MAIL_REACH_FAILING);
+    assert_int_equal(b.given[A].standing, MAIL_STANDING_ONE_OF_MANY);
+    sched_gate_free(b.gate);
+}
+
+static void test_a_success_from_another_source_counts(void **state)
+{
+    struct bench b;
+    (void)state;
+    begin(&b, B);
+    b.pool[A] = "of-a";
+    b.pool[B] = "of-b";
+    wants(&b, A, 100, MAIL_REACH_FAILING);
+    assert_int_equal(b.given[A].standing, MAIL_STANDING_ALONE);
+    succeeds(&b, B);
+    assert_int_equal(b.given[A].standing, MAIL_STANDING_OUTDONE);
+    sched_gate_free(b.gate);
+}
+
+static void test_a_suspension_ends_when_the_fault_turns_out_to_be_ours(void **state)
+{
+    struct bench b;
+    (void)state;
+    begin(&b, A);
+    report(&b, A, (struct gate_want){.wants = 100, .site_failures = 30});
+    assert_int_equal(b.given[A].slots, 0);
+    wants(&b, A, 100, MAIL_REACH_NOTHING);
+    assert_int_equal(b.given[A].slots, 1);
+    sched_gate_free(b.gate);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_next_deliverer_tries_until_none_is_left),
+        cmocka_unit_test(test_a_lone_deliverer_keeps_its_slots),
+        cmocka_unit_test(test_a_probe_gets_a_slot_of_a_busy_destination),
+        cmocka_unit_test(test_a_success_from_before_the_destination_died_accuses_nobody),
+        cmocka_unit_test(test_a_success_from_another_source_counts),
+        cmocka_unit_test(test_a_suspension_ends_when_the_fault_turns_out_to_be_ours),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
