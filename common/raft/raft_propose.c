@@ -90,7 +90,7 @@ static int may_propose(const struct raft_host *h, size_t len)
 {
     if (h->dead || h->stopping)
         return PR_ECLOSED;
-    if (h->led_term == 0 || pr_raft_repair_is_lost(h))
+    if (h->led_term == 0 || h->repair.resigning || pr_raft_repair_is_lost(h)) /* the entry may rest on a failed read */
         return PR_ENOTLEADER;
     return len == 0 || len % 8 != 0 || len > CMD_ENTRY_HARD_MAX ? PR_ETOOBIG : 0;
 }
