@@ -72,18 +72,19 @@ def repairs(c, name):
     return c.admin(name).metrics().sum("postrider_replica_repairs_total")
 
 
-def test_leader_with_a_flipped_body(cluster):
+@pytest.mark.parametrize("harm", [flip] + [cut, os.remove] * SOAK)
+def test_leader_with_a_damaged_body(cluster, harm):
     """The leader finds the damage when it builds a job."""
     c = cluster
     suspend(c)
-    sent = submit(c, "leader", 30, LARGE)
+    sent = submit(c, f"leader-{harm.__name__}", 30, LARGE)
     c.wait_spread()
     bad = c.leaders()[0]
     assert c.nodes[bad].stop() == 0  # writes the bodies to files
     c.run(bad)
     c.wait_spread()
     pid = c.nodes[bad].pid
-    flip(largest(c.data_of(bad), "*.blob"))
+    harm(largest(c.data_of(bad), "*.blob"))
     suspend(c, "resume")
     wait_until(lambda: arrived(c) >= set(sent), 60)
     wait_until(lambda: repairs(c, bad) == 1 and not problems(c.admin(bad)), 60)
