@@ -156,13 +156,15 @@ static void set_aside(struct shard *s, uint64_t msg_id)
         sched_shard_quarantine(s, msg_id, 0, REASON);
 }
 
-bool sched_shard_chunk_unread(struct shard *s, uint64_t msg_id, int error)
+bool sched_shard_chunk_unread(struct shard *s, const struct wire_body_get *m, int error)
 {
+    struct qread_msg msg;
     if (error == PR_ENOTFOUND && !s->leading)
         return true; /* deliverers believe only the leader */
-    if (error == PR_EIO || leaves_it_to_others(s))
+    if (error == PR_EIO || (error != PR_ENOTFOUND && leaves_it_to_others(s)))
         return false;
-    set_aside(s, msg_id);
+    if (sched_shard_read_message(s, m->msg_id, &msg) == 0 && msg.body_id == m->body_id && m->seq < msg.n_chunks)
+        set_aside(s, m->msg_id);
     return true;
 }
 

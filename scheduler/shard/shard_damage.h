@@ -36,7 +36,7 @@ PR_MUST_USE bool sched_shard_can_issue(struct shard *s, const struct sched_issue
 /* The job could not be built, and was not sent. */
 void sched_shard_job_unread(struct shard *s, const struct sched_issue *issue, int error);
 /* A chunk that a deliverer wants could not be read. True: tell the deliverer to give up; false: it will ask again. */
-PR_MUST_USE bool sched_shard_chunk_unread(struct shard *s, uint64_t msg_id, int error);
+PR_MUST_USE bool sched_shard_chunk_unread(struct shard *s, const struct wire_body_get *m, int error);
 
 /* Is this the reason in the quarantine record of a damaged message? */
 bool sched_is_damage_reason(struct pr_slice reason);

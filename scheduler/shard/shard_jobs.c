@@ -318,7 +318,7 @@ void sched_shard_on_body_get(struct shard *s, const struct peer *from, const str
     }
     struct bus_out *o = pr_new(struct bus_out);
     int rc = pr_qread_body(s->stage, m->body_id, m->seq, &o->payload);
-    if (rc != 0 && !sched_shard_chunk_unread(s, m->msg_id, rc)) {
+    if (rc != 0 && !sched_shard_chunk_unread(s, m, rc)) {
         pr_free(o);
         return;
     }
