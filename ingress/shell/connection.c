@@ -221,9 +221,12 @@ static void do_commit(void *data, const struct mail_envelope *envelope, struct p
     ing_hosted_route(&c->hosted, c->policy->config, envelope->groups, envelope->n_groups);
     struct mail_envelope e = *envelope;
     struct pr_slice login = ing_session_login(c->session);
-    if (login.len > 0 && !c->listener->conf->filtered) {
+    if (e.submitted && !c->listener->conf->filtered) {
         pr_buf_clear(&c->signers);
-        ing_signers_of_login(c->policy->config, login, e.tenant, c->sender_is_own ? e.sender : pr_slice("", 0), &c->signers);
+        if (login.len == 0)
+            ing_signers_of_listener(c->listener->options.party, e.tenant, &c->signers);
+        else
+            ing_signers_of_login(c->policy->config, login, e.tenant, c->sender_is_own ? e.sender : pr_slice("", 0), &c->signers);
         e.signers = pr_buf_slice(&c->signers);
     }
     ing_orders_commit(c, &e, last);

@@ -554,7 +554,7 @@ void ing_inject_handle(struct delivery *d, const struct pr_http_request *req, st
     if (!read_request(d, req) || !ing_inject_decide_marks(r, d->token, d->policy->config, &d->marked))
         say_error(r, out);
     else if (may_send(d, out) && begin_key(d, out)) {
-        ing_signers_of_token(d->token->senders, &d->signers);
+        ing_signers_of_token(d->token->senders, d->marked.marks.of[MAIL_MARK_TENANT], &d->signers);
         bool stored = deliver(d, out);
         pr_buf_fini(&d->signers);
         end_key(d, stored);

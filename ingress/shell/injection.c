@@ -133,7 +133,9 @@ void ing_injection_named(struct injection *in)
         end(in, in->trouble == INJECTION_NO_USER || in->trouble == INJECTION_SUPPRESSED ? ING_SPOOL_INVALID : ING_SPOOL_UNAVAILABLE);
         return;
     }
-    in->envelope.signers = pr_mail_signers_with(in->envelope.signers, in->envelope.sender, &in->arena); /* it may be rewritten */
+    /* A token with senders may use this one, which may have been rewritten into another domain. */
+    if (pr_slice_starts(in->envelope.signers, PR_SLICE_LIT(MAIL_SIGNERS_ONLY)))
+        in->envelope.signers = pr_mail_signers_with(in->envelope.signers, in->envelope.sender, &in->arena);
     in->upload = ing_upload_open(w->spool, in, in->body.len);
     ing_upload_own(in->upload, &owner_ops);
     if (in->has_token && !ing_upload_bind(in->upload, &in->token, in->request)) {

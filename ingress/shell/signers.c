@@ -29,8 +29,10 @@ void ing_signers_of_login(const struct pr_config *c, struct pr_slice login, stru
         pr_mail_signers_add(pr_slice_str(l->senders[i]), out);
 }
 
-void ing_signers_of_token(struct pr_slice senders, struct pr_buf *out)
+void ing_signers_of_token(struct pr_slice senders, struct pr_slice tenant, struct pr_buf *out)
 {
+    if (senders.len == 0 && !pr_slice_eq_str(tenant, "default"))
+        pr_buf_str(out, MAIL_SIGNERS_NOT_OTHERS);
     for (size_t at = 0, start = 0; at <= senders.len; at++) {
         if (at < senders.len && (unsigned char)senders.ptr[at] > ' ')
             continue;
@@ -44,4 +46,11 @@ void ing_signers_of_token(struct pr_slice senders, struct pr_buf *out)
             pr_buf_str(out, MAIL_SIGNERS_ONLY);
         pr_mail_signers_add(word, out);
     }
+}
+
+/* A client who may name any tenant is the operator's own. */
+void ing_signers_of_listener(const struct ing_party *listener, struct pr_slice tenant, struct pr_buf *out)
+{
+    if ((ing_marks_may(listener, NULL) & 1u << MAIL_MARK_TENANT) == 0 && !pr_slice_eq_str(tenant, "default"))
+        pr_buf_str(out, MAIL_SIGNERS_NOT_OTHERS);
 }

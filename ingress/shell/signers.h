@@ -1,4 +1,4 @@
-/* signers.h - which domains the mail of a login or token may be signed for (common/mail/signers.h).
+/* signers.h - which domains the mail of a login, token or listener may be signed for (common/mail/signers.h).
  *
  * Owns: nothing. Thread: any. Errors: none. */
 #ifndef PR_INGRESS_SHELL_SIGNERS_H
@@ -6,11 +6,14 @@
 
 #include "common/base/buf.h"
 #include "common/conf/config.h"
+#include "ingress/core/marks.h"
 
 /* own_sender: the envelope sender after rewriting, if the login may use the one that it gave; otherwise empty. */
 void ing_signers_of_login(const struct pr_config *c, struct pr_slice login, struct pr_slice tenant,
                           struct pr_slice own_sender, struct pr_buf *out);
 /* senders: the words in the token's line. */
-void ing_signers_of_token(struct pr_slice senders, struct pr_buf *out);
+void ing_signers_of_token(struct pr_slice senders, struct pr_slice tenant, struct pr_buf *out);
+/* For a trusted client without a login. */
+void ing_signers_of_listener(const struct ing_party *listener, struct pr_slice tenant, struct pr_buf *out);
 
 #endif

@@ -24,6 +24,7 @@ def start(box, sender_login, milter, scanner):
     box.keys.entries.append({**box.keys.entries[-1], "domain": ".bank.example"})
     box.keys.new("e1", "test.example", "ed25519")
     box.token, box.http_port = new_token(box, "app", "shop", "@shop.example"), free_port()
+    box.open_token, box.shop_port = new_token(box, "open", "shop"), free_port()
     users.add(box, os.path.join(box.dir, "users"), "shop", PASSWORD)
     rules = os.path.join(box.dir, "header_checks")
     with open(rules, "w", encoding="ascii") as f:
@@ -40,6 +41,7 @@ def start(box, sender_login, milter, scanner):
         "reports": {"notify": ["2bounce"], "postmaster": "pm@ours.example"},
         "ingress": {
             "listeners": [{"name": "main", "address": f"127.0.0.1:{box.listen_port}", "auth": "optional", "auth_in_clear": True},
+                          {"name": "shop", "address": f"127.0.0.1:{box.shop_port}", "tenant": "shop", "may_set": ["class"]},
                           {"name": "back", "kind": "private", "address": f"127.0.0.1:{scanner.back}", "filtered": True,
                            "xforward_networks": ["127.0.0.1"], "trusted_networks": ["127.0.0.1"]}],
             "auth": {"users": os.path.join(box.dir, "users"), "sender_login": sender_login, "logins": logins},
@@ -125,6 +127,16 @@ def test_through_a_content_filter(site, domain, expected):
     content = as_shop(site, f"scanned.{domain}@dest.example", mail("scan", sender="a@" + domain, extra=forged))
     assert b"X-Filtered" in content and b"X-Postrider-Signers" not in content
     assert signers(site, content) == expected
+
+
+@pytest.mark.parametrize("domain, expected", [("shop.example", ["shop.example"]), ("bank.example", [])])
+def test_a_tenants_listener_and_its_token_without_senders(site, domain, expected):
+    with Smtp(("127.0.0.1", site.shop_port)) as c:
+        c.envelope("a@" + domain, f"listener.{domain}@dest.example")
+        assert c.data(mail(sender="a@" + domain)) == 250
+    Api(site.http_port, site.open_token).ok({"from": "a@" + domain, "to": [f"token.{domain}@dest.example"], "subject": "hi", "text": "x"})
+    for door in ("listener", "token"):
+        assert signers(site, site.sink.one(f"{door}.{domain}@dest.example").content) == expected
 
 
 def test_without_a_limit_on_senders(box):
