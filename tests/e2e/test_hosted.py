@@ -25,8 +25,7 @@ def hosting():
     b, d = Box("hosted"), Postgres()
     d.sql(SCHEMA)
     b.database, b.mailboxes = d, b.new_sink(path=os.path.join(b.dir, "lmtp"), lmtp=True)
-    b.http_port, b.reports = free_port(), free_port()
-    reports = b.reports
+    b.http_port, b.inside = free_port(), free_port()
     b.token = Cli(b).ok("token", "new", "--file", os.path.join(b.dir, "tokens"), "shop", "default", config=False).strip()
 
     def table(name, query):
@@ -40,10 +39,9 @@ def hosting():
         "ingress": {"http": {"address": f"127.0.0.1:{b.http_port}", "tokens": os.path.join(b.dir, "tokens")}, "trusted_networks": [],
                     "hosted": {"tables": ["domains"], "route": "mailboxes.internal"}, "own_recipients": ["users"],
                     "listeners": [{"name": "main", "address": f"127.0.0.1:{b.listen_port}"},
-                                  {"name": "reports", "kind": "private", "address": f"127.0.0.1:{reports}", "trusted_networks": ["127.0.0.1"]}]},
+                                  {"name": "inside", "kind": "private", "address": f"127.0.0.1:{b.inside}", "trusted_networks": ["127.0.0.1"]}]},
         "rewrite": {"virtual_aliases": ["aliases"], "sender_bcc": ["copies"]},
-        "routes": [{"domain": "mailboxes.internal", "via": f"lmtp:unix:{b.mailboxes.path}"},
-                   {"domain": "filter:reports", "via": f"[127.0.0.1]:{reports}"}]})
+        "routes": [{"domain": "mailboxes.internal", "via": f"lmtp:unix:{b.mailboxes.path}"}]})
     yield b
     b.close()
     d.close()
@@ -122,7 +120,7 @@ def test_redirected_mail_finds_the_way(hosting, fresh):
 
 def test_reports_reach_our_senders(hosting, fresh):
     """The sender is an alias in a domain of the database."""
-    with Smtp(("127.0.0.1", hosting.reports)) as c:
+    with Smtp(("127.0.0.1", hosting.inside)) as c:
         c.message("info@shop.example", "x@nowhere.example", mail("for " + fresh))
 
     def reports():
