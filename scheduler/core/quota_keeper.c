@@ -109,6 +109,9 @@ static struct quota_loan *take_item(struct quota_keeper *k, struct quota_borrowe
     if (it->seen > l->given || it->back < l->back || !pr_slice_eq(it->name, a->name))
         return NULL;
     set_limit(k, a, &it->limit);
+    if (l->class_ != it->class_) /* frames for older members have none */
+        pr_list_remove(&l->wanting);
+    l->class_ = it->class_;
     uint64_t back = it->back - l->back;
     sched_loan_count(l, -1);
     l->busy = it->busy;

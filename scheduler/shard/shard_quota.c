@@ -20,6 +20,7 @@ static const char fence_prefix[] = "keeper/";
 struct shard_quotas {
     struct quota_keeper *keeper; /* NULL until somebody asks */
     bool in_use;                 /* all members know quotas */
+    bool all_new;                /* all members know version 2 of the frames */
     uint64_t fences[WIRE_SHARDS_MAX], fences_open[WIRE_SHARDS_MAX];
     bool known_keeper[WIRE_SHARDS_MAX], known_borrower[WIRE_SHARDS_MAX];
     uint64_t keeper_at[WIRE_SHARDS_MAX], borrower_at[WIRE_SHARDS_MAX]; /* the nodes to send to */
@@ -42,7 +43,7 @@ static void send_here(struct shard *s, uint32_t shard, struct pr_slice frame)
 static void send_frame(struct shard *s, uint32_t shard, const uint64_t *node, struct quota_frame *f)
 {
     struct pr_buf out = {0};
-    f->old = !f->relayed && !sched_shard_may_use(s, WIRE_LEVEL_ISOLATION);
+    f->old = !f->relayed && !s->quotas->all_new && !sched_shard_may_use(s, WIRE_LEVEL_ISOLATION);
     sched_quota_frame_encode(f, &out);
     struct pr_slice frame = pr_buf_slice(&out);
     if (node == NULL || *node == HERE)
@@ -172,11 +173,23 @@ static void grant_came(struct shard *s, uint64_t from, const struct quota_grant 
         store_fence(s, g->keeper, g->epoch);
 }
 
+/* Shards learn the feature level one by one, and a frame of version 2 must not be answered with less than it asks. What was said in
+ * version 1 lacked the classes, so it is said again. */
+static void all_are_new(struct shard *s)
+{
+    if (s->quotas->all_new)
+        return;
+    s->quotas->all_new = true;
+    sched_quotas_configure(s->sched, sched_shard_now(s));
+}
+
 void sched_shard_quota_frame(struct shard *s, uint64_t from, struct pr_slice frame)
 {
     struct quota_frame f;
     if (sched_quota_frame_decode(frame, &s->turn, &f) != 0)
         return;
+    if (s->leading && !f.old)
+        all_are_new(s);
     if (!s->leading)
         relay(s, from, &f);
     else if (f.asks)
@@ -216,6 +229,7 @@ void sched_shard_quotas_lead(struct shard *s)
 {
     s->quotas = pr_new(struct shard_quotas);
     s->quotas->in_use = may_use(s);
+    s->quotas->all_new = sched_shard_may_use(s, WIRE_LEVEL_ISOLATION);
 }
 
 void sched_shard_quotas_led(struct shard *s)
@@ -269,6 +283,8 @@ static void report_silent_keepers(struct shard *s)
 void sched_shard_quotas_second(struct shard *s)
 {
     report_silent_keepers(s);
+    if (sched_shard_may_use(s, WIRE_LEVEL_ISOLATION))
+        all_are_new(s);
     if (s->quotas->in_use || !may_use(s))
         return;
     s->quotas->in_use = true;

@@ -152,6 +152,20 @@ static void test_a_reserve_is_left_for_transactional_mail(void **unused)
     rig_free(r);
 }
 
+static void test_a_purse_learns_its_class_after_an_upgrade(void **unused)
+{
+    struct rig *r = rig_new((struct sched_quota){.budget = 2, .budget_ms = warmup_day_ms, .reserve = 1}, NULL, 1);
+    struct quota_ask_item it = {.name = PR_SLICE_LIT("q"), .limit = r->limit, .class_ = MAIL_CLASS_NORMAL, .want = 1};
+    (void)unused;
+    assert_int_equal(use_up(r, MAIL_CLASS_BULK), 1);
+    say(r, 0, &it);
+    assert_int_equal(r->got[0][it.serial].total, 0);
+    it.class_ = MAIL_CLASS_TRANSACTIONAL;
+    say(r, 0, &it);
+    assert_int_equal(r->got[0][it.serial].total, 1);
+    rig_free(r);
+}
+
 static void test_stored_rows_count(void **unused)
 {
     const struct warmup_record record = {.first_day = DAY, .day = DAY, .lent = 2};
@@ -322,6 +336,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_reserve_is_left_for_transactional_mail),
+        cmocka_unit_test(test_a_purse_learns_its_class_after_an_upgrade),
         cmocka_unit_test(test_stored_rows_count),
         cmocka_unit_test(test_a_quota_recovers_from_a_clock_that_was_ahead),
         cmocka_unit_test(test_a_complaint_repeats_the_day),
