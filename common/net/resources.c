@@ -12,7 +12,7 @@
 #include "common/sys/heap.h"
 #include "common/sys/memory_limit.h"
 
-enum { LOOK_MS = 500, PROBLEM_MS = 10 * 1000, MIB = 1024 * 1024, OTHER_FILES = 512 };
+enum { LOOK_MS = 500, PROBLEM_MS = 10 * 1000, MIB = 1024 * 1024, OF_MACHINE_MIB = 3072, OTHER_FILES = 512 };
 enum { TRIM_PERCENT = 70, LOW_PERCENT = 90, RELIEVED_PERCENT = 85 };
 
 /* For the databases of a scheduler, or the connections of a deliverer. In one process both must fit into what the
@@ -40,7 +40,10 @@ void pr_resources_init(struct pr_resources *r, const struct pr_config *c, unsign
         .process_bytes = seated ? all : own,
         .log = log,
     };
-    pr_info(log, "memory_budget", PR_U("bytes", own), PR_U("of_bytes", all),
+    /* Other programs need the machine too. */
+    if (!set && limit.source == PR_MEMORY_OF_MACHINE)
+        r->budget.memory_bytes = PR_MIN(own, (uint64_t)OF_MACHINE_MIB * MIB);
+    pr_info(log, "memory_budget", PR_U("bytes", r->budget.memory_bytes), PR_U("of_bytes", all),
             PR_S("from", set ? "setting" : sources[limit.source]));
     if (limit.bytes > 0 && all > limit.bytes)
         pr_warn(log, "memory_above_limit", PR_U("limit_bytes", limit.bytes),

@@ -20,15 +20,23 @@ static void ask(struct conn *c, uint32_t seq)
     dlv_link_send(dlv_link_leader(c->w, job->core.shard), true, &m);
 }
 
-static void ask_ahead(struct conn *c)
+/* True if so many large contents are being sent that each gets one chunk at a time. */
+static bool is_crowded(const struct dlv_worker *w)
+{
+    return w->n_fetches * ((FETCH_AHEAD + 1) * WIRE_CHUNK_MAX + OUTPUT_MAX) > w->set->shares.ahead_bytes;
+}
+
+static void ask_for(struct conn *c, uint32_t chunks)
 {
     struct fetch *f = &c->fetch;
-    while (f->asked < f->job->n_chunks && f->asked < f->next + FETCH_AHEAD) {
+    while (f->asked < f->job->n_chunks && f->asked < f->next + chunks) {
         f->asked_at = pr_clock_now().mono;
         f->tries = 0;
         ask(c, f->asked++);
     }
 }
+
+static void ask_ahead(struct conn *c) { ask_for(c, is_crowded(c->w) ? 0 : FETCH_AHEAD); }
 
 /* ---- from chunks to the bytes to send ---- */
 
@@ -179,8 +187,10 @@ void dlv_fetch_stop(struct conn *c)
     for (size_t i = 0; i < FETCH_AHEAD; i++)
         if (f->ready[i].msg != NULL)
             pr_bus_msg_free(f->ready[i].msg);
-    if (f->job != NULL)
+    if (f->job != NULL) {
         pr_list_remove(&f->link);
+        c->w->n_fetches--;
+    }
     pr_buf_fini(&f->head);
     pr_buf_fini(&f->masked);
     pr_buf_fini(&f->coded);
@@ -199,6 +209,7 @@ void dlv_fetch_want(struct conn *c, struct job *job, uint32_t seq)
         f->job = job;
         f->next = f->asked = seq;
         pr_list_push_back(&c->w->fetches, &f->link);
+        c->w->n_fetches++;
         if (seq == 0)
             begin_pass(c);
     }
@@ -271,12 +282,16 @@ void dlv_fetch_feed(struct conn *c)
     struct fetch *f = &c->fetch;
     if (f->feeding)
         return;
-    while (f->job != NULL && f->wanted && c->client != NULL && pr_stream_queued(c->stream) < OUTPUT_MAX) {
+    size_t output_max = is_crowded(c->w) ? PR_STREAM_LOW_MARK + 1 : OUTPUT_MAX;
+    while (f->job != NULL && f->wanted && c->client != NULL && pr_stream_queued(c->stream) < output_max) {
         struct pr_bus_msg *msg;
         struct dlv_verdict v;
         struct dlv_client_event ev = {.type = DLV_EV_CHUNK, .mail = &f->job->mail};
-        if (!next_chunk(c, &ev.bytes, &ev.last, &msg))
+        if (!next_chunk(c, &ev.bytes, &ev.last, &msg)) {
+            if (f->job != NULL)
+                ask_for(c, 1);
             return;
+        }
         if (ev.last && f->checking != NULL && f->pass == FETCH_SEND)
             dlv_checking_log(f->checking, f->job);
         enum readiness readiness = prepare(c, &ev.bytes, ev.last, &v);

@@ -8,8 +8,6 @@
 #include "scheduler/bus/bus_server_internal.h"
 
 enum { TICK_MS = 100, HELLO_OK_EVERY_MS = 1000 };
-/* Limit of unacknowledged enqueue bytes for one ingress lane at one shard. */
-static const uint64_t WINDOW_BYTES = 16u * 1024 * 1024;
 
 /* The socket has refused the frame, so no deliverer can have its jobs: another may take them without waiting for the hold time.
  * The lane gets no further ones. If it is still there, it notices the loss and begins a new session. */
@@ -98,7 +96,6 @@ static void on_state(struct bus_server *b, const struct wire_shard_state *s)
     struct wire_shard_state *mine = &b->shards[s->shard];
     bool news = mine->leader != s->leader || mine->term != s->term || mine->admission != s->admission;
     *mine = *s;
-    mine->window_bytes = WINDOW_BYTES;
     if (!s->leader) {
         pthread_mutex_lock(&b->lock);
         sched_gate_set_end(b->gates, s->shard);

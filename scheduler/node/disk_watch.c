@@ -2,6 +2,7 @@
  * in an orderly way. */
 #include <sys/statvfs.h>
 
+#include "common/conf/shares.h"
 #include "common/store/kv.h"
 #include "common/store/stage.h"
 #include "scheduler/shard/metrics.h"
@@ -9,11 +10,18 @@
 
 enum { ADMIT = 0, REFUSE_BUSY = 3, REFUSE_FULL = 4 };
 
+/* Settings that do not fit the budget would keep the memory high without any mail, and mail out for ever. */
+static bool lacks_memory(const struct node *n)
+{
+    return pr_daemon_memory_low(n->daemon) && n->n_shards > 0 &&
+           pr_shares_scheduler_needs(n->config, n->n_shards) <= n->config->budget.memory_bytes;
+}
+
 static unsigned level_of(struct node *n, bool stalled)
 {
     if (n->free_bytes < n->config->queue.free_space_low)
         return REFUSE_FULL;
-    return stalled || pr_daemon_memory_low(n->daemon) ? REFUSE_BUSY : ADMIT;
+    return stalled || lacks_memory(n) ? REFUSE_BUSY : ADMIT;
 }
 
 /* Adds new errors to the metric; the store counts them from the time it was opened. */

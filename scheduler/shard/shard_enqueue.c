@@ -71,7 +71,9 @@ static enum wire_ack_status refusal(const struct shard *s, const struct wire_enq
         return WIRE_ACK_NOT_LEADER;
     if (level >= 4)
         return WIRE_ACK_FULL;
-    if (level >= 3 || (level >= 2 && it->class_ == MAIL_CLASS_BULK) || s->gathered_bytes > s->shares.gathered_bytes)
+    /* A message whose body is stored already adds little, and cannot go to another shard. */
+    bool crowded = it->body_id == 0 && s->gathered_bytes > s->shares.gathered_bytes;
+    if (level >= 3 || (level >= 2 && it->class_ == MAIL_CLASS_BULK) || crowded)
         return WIRE_ACK_BUSY;
     if (it->body.len > CMD_BODY_CHUNK_MAX || it->n_groups > CMD_GROUPS_MAX || it->envelope.len > CMD_ENVELOPE_MAX)
         return WIRE_ACK_INVALID;

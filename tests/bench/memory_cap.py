@@ -25,6 +25,7 @@ from harness.ports import free_port  # noqa: E402
 from harness.wait import wait_until  # noqa: E402
 
 UNITS = {"Mi": 1 << 20, "Gi": 1 << 30}
+BATCH_BYTES = 1000000000  # the load generator gives up after ten minutes
 
 
 def read(path):
@@ -68,7 +69,7 @@ def build(directory, name):
     return path
 
 
-def measure(box, options, directory, port):
+def measure(box, groups, options, directory, port):
     def alive():
         assert all(p.running() for p in box.processes.values()), box.report()
         return True
@@ -77,20 +78,23 @@ def measure(box, options, directory, port):
     with subprocess.Popen([build(directory, "bench_sink"), status, os.path.join(directory, "result"), f"127.0.0.1:{port}"]) as sink:
         try:
             Cli(box).ok("dest", "suspend", "*")
-            load = subprocess.run([build(directory, "bench_load"), "127.0.0.1", str(box.listen_port), str(options.sessions), str(count),
-                                   str(options.size), "1", "0", "0", "dest.example"], check=False, capture_output=True, text=True)
-            queued = json.loads(load.stdout)
-            print(f"queued: {load.stdout.strip()}", flush=True)
-            alive()
+            load, batch = build(directory, "bench_load"), max(1, BATCH_BYTES // options.size)
+            queued = deferred = 0
+            while queued < count:
+                n = min(batch, count - queued)
+                out = subprocess.run([load, "127.0.0.1", str(box.listen_port), str(options.sessions), str(n), str(options.size),
+                                      "1", "0", "0", "dest.example"], check=False, capture_output=True, text=True).stdout
+                queued, deferred = queued + json.loads(out)["accepted"], deferred + json.loads(out)["failed"]
+                print(f"{queued} queued, scheduler at most {groups['scheduler'].peak >> 20} MiB: {out.strip()}", flush=True)
+                assert alive() and json.loads(out)["accepted"] > 0
             box.processes["scheduler"].kill()
             box.processes["scheduler"].start()
             box.wait_ready(timeout=300)
             began = time.time()
             Cli(box).ok("dest", "resume", "*")
             with open(status, "rb") as f:
-                wait_until(lambda: alive() and struct.unpack("Q", os.pread(f.fileno(), 8, 0))[0] >= queued["accepted"], 3600, "all mail")
-            assert queued["accepted"] == count, queued
-            return {"messages": count, "bytes": options.size, "delivery_s": round(time.time() - began)}
+                wait_until(lambda: alive() and struct.unpack("Q", os.pread(f.fileno(), 8, 0))[0] >= count, 3600, "all mail")
+            return {"messages": count, "bytes": options.size, "deferred": deferred, "delivery_s": round(time.time() - began)}
         finally:
             sink.terminate()
 
@@ -120,7 +124,7 @@ def main():
             groups[role].hold(process)
         watcher.start()
         with tempfile.TemporaryDirectory() as directory:
-            print(json.dumps(measure(box.start(), options, directory, port)))
+            print(json.dumps(measure(box.start(), groups, options, directory, port)))
     finally:
         done.set()
         for role, g in groups.items():
