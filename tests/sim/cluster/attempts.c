@@ -1,6 +1,7 @@
 /* attempts.c - what a deliverer does with its jobs: the journal, and connections that behave as the seed decides. */
 #include "deliverer.h"
 
+#include "bystander.h"
 #include "common/mail/blame.h"
 
 /* --- journal --- */
@@ -77,6 +78,7 @@ static void decide_all(struct lane_job *j, enum mail_outcome outcome, uint16_t c
 static void job_began(struct lane *l, struct lane_job *j)
 {
     j->running = true;
+    j->started = now_of(l);
     attempt_began(l->w, j->core.shard, j->core.ref.msg_id, j->core.ref.group, l->index);
 }
 
@@ -96,7 +98,8 @@ static void job_done(struct lane *l, struct lane_job *j)
         journal_put(l, j);
     trace("job %" PRIx64 " of shard %u done: %s", j->core.ref.attempt_id, j->core.shard,
           delivered ? "delivered" : aborted ? "aborted" : "not delivered");
-    enum dlv_site site = aborted || j->again_ms > 0 ? DLV_SITE_UNTOUCHED
+    bool own = lane_charge(l, j);
+    enum dlv_site site = aborted || own || j->again_ms > 0 ? DLV_SITE_UNTOUCHED
                          : j->scope == MAIL_SCOPE_SITE && !delivered ? DLV_SITE_FAILED : DLV_SITE_OK;
     dlv_lane_done(l->core, &j->core, site, PR_SLICE_LIT("simulated"));
 }
@@ -333,7 +336,7 @@ static void on_envelope(struct lane *l, struct conn *c)
     for (size_t i = 0; i < j->group.n_rcpts; i++) {
         if (!open_rcpt(j, i))
             continue;
-        unsigned code = sink_answers(l->w, c->sink, j->group.rcpts[i].address, j->attempt);
+        unsigned code = bystander_blocks(l->w, c->sink, dlv_dest_pool(j->core.dest)) ? 421 : sink_answers(l->w, c->sink, j->group.rcpts[i].address, j->attempt);
         if (code == 250) {
             j->results[i].in_doubt = true;
             any = true;

@@ -36,6 +36,8 @@ struct bystander {
     unsigned who;        /* for the row's functions: the deliverer, machine or sink that the seed has chosen */
     unsigned no_ingress; /* one bit for each that clients cannot reach */
     unsigned named;      /* problems that the operator has been told of */
+    const char *blocked; /* the source that one sink refuses; NULL: none */
+    unsigned refusals;   /* of that source */
     uint64_t began_us;
 };
 
@@ -47,6 +49,7 @@ void bystander_free(struct world *w);
 
 /* For the models. They do nothing in other kinds of run. */
 unsigned bystander_reply(struct world *w, const struct mail *m);
+bool bystander_blocks(struct world *w, unsigned sink, struct pr_slice source);
 void bystander_named(struct world *w, enum pr_problem_kind kind);
 void bystander_logged(struct world *w, const char *event, struct pr_slice fields);
 

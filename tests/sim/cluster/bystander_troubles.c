@@ -128,6 +128,83 @@ static void greedy_tenant(struct world *w, struct mail *m)
     m->groups[0].rcpts[0].sink = BUSY_SINK + 1;
 }
 
+/* --- mail that a site with good mail refuses (charging.c) --- */
+
+enum { SHARED_SINK = BUSY_SINK + 1, BAD_DOMAIN = 7 };
+
+static void bad_domain(struct world *w, struct mail *m)
+{
+    (void)w;
+    m->groups[0].rcpts[0].sink = SHARED_SINK;
+    m->domain = BAD_DOMAIN;
+}
+
+static void excuse_domain(struct world *w)
+{
+    for (size_t i = 0; i < w->ledger->n_mails; i++) {
+        struct mail *m = w->ledger->mails[i];
+        m->related = m->related || (m->groups[0].rcpts[0].sink == SHARED_SINK && m->domain == BAD_DOMAIN);
+    }
+}
+
+static void bad_sender(struct world *w, struct mail *m)
+{
+    (void)w;
+    m->groups[0].rcpts[0].sink = BUSY_SINK;
+    (void)snprintf(m->sender_domain, sizeof m->sender_domain, "bad.");
+}
+
+/* One message to many, of a tenant whose other mail is good. */
+static void bad_message(struct world *w, struct mail *m)
+{
+    (void)w;
+    m->groups[0].rcpts[0].sink = BUSY_SINK;
+    m->tenant = "ann";
+    m->campaign = "poison";
+    (void)snprintf(m->sender_domain, sizeof m->sender_domain, "ann.");
+}
+
+static unsigned fails(struct world *w, const struct mail *m)
+{
+    (void)w, (void)m;
+    return 451;
+}
+
+static unsigned blocks(struct world *w, const struct mail *m)
+{
+    (void)w, (void)m;
+    return 421;
+}
+
+static void block_source(struct world *w, int arg)
+{
+    (void)arg;
+    w->bystander->blocked = "out1";
+}
+
+bool bystander_blocks(struct world *w, unsigned sink, struct pr_slice source)
+{
+    struct bystander *b = w->bystander;
+    bool refused =
+        b != NULL && b->bad && b->blocked != NULL && sink == SHARED_SINK && pr_slice_eq_str(source, b->blocked);
+    if (refused)
+        b->refusals++;
+    return refused;
+}
+
+/* A block by all domains must be heeded after a few refusals. The site's mail waits, because the other source is new.
+ */
+static void excuse_source(struct world *w)
+{
+    const struct bystander *b = w->bystander;
+    for (size_t i = 0; i < w->ledger->n_mails; i++) {
+        struct mail *m = w->ledger->mails[i];
+        m->related = m->related || m->groups[0].rcpts[0].sink == SHARED_SINK;
+    }
+    if (b->refusals == 0 || b->refusals > 4 * w->plan.lanes)
+        broken("source: it is refused %u times", b->refusals);
+}
+
 #define FAILING NAMED(PR_PROBLEM_DELIVERER_FAILING)
 #define LINK NAMED(PR_PROBLEM_LINK_DOWN)
 
@@ -144,6 +221,11 @@ const struct trouble troubles[] = {
     /* The election of the next gate, the time that it waits for the lost deliverer, and the code itself. */
     {.name = "machine", .begin = lose_machine, .excuse = excuse_lost, .grace_s = 2 + 91 + 2, .problem = LINK},
     {.name = "tenant", .bad_mail = greedy_tenant},
+    {.name = "domain", .bad_mail = bad_domain, .reply = fails, .excuse = excuse_domain},
+    {.name = "customer-block", .bad_mail = bad_domain, .reply = blocks, .excuse = excuse_domain},
+    {.name = "sender", .bad_mail = bad_sender, .reply = fails},
+    {.name = "message", .bad_mail = bad_message, .reply = fails},
+    {.name = "source", .begin = block_source, .excuse = excuse_source},
     {.name = "clock-ahead", .begin = set_clock, .arg = 8},
     {.name = "clock-behind", .begin = set_clock, .arg = -8},
 };

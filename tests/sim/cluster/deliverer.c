@@ -66,6 +66,8 @@ static void on_job(struct lane *l, const struct wire_jobs *jobs, const struct wi
     if (pr_wire_group_decode(recipients, &j->arena, &j->group) != 0 || j->group.n_rcpts > PR_ARRAY_LEN(j->results))
         broken("a job cannot be decoded");
     enum dlv_admit admit = dlv_lane_add(l->core, &j->core, in->destination, in->pool, now_of(l));
+    if (l->w->bystander != NULL)
+        lane_job_traits(j, in->envelope);
     if (l->w->strict != NULL) {
         struct mail_envelope e;
         if (pr_wire_envelope_decode(pr_arena_dup(&j->arena, in->envelope), &j->arena, &e) != 0)
@@ -456,6 +458,7 @@ void lane_start(struct world *w, unsigned index)
     l->core = dlv_lane_new(&o, now_of(l));
     l->next_conn += 1;
     l->quiet = (struct dlv_quiet){.items = {{0}}};
+    l->charges = dlv_charges_new();
     memset(l->heard, 0, sizeof l->heard);
     l->wake_us = 0;
     take_journal(l);
@@ -509,6 +512,7 @@ void lane_crash(struct world *w, unsigned index, bool with_host)
     while (!pr_list_empty(&l->conns))
         lane_conn_gone(l, pr_list_entry(l->conns.next, struct conn, link));
     dlv_lane_free(l->core);
+    dlv_charges_free(l->charges);
     l->core = NULL;
     l->proc->up = false;
     l->proc->paused_us = 0;

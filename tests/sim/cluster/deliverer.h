@@ -4,6 +4,7 @@
 
 #include "common/net/bus.h"
 #include "common/wire/detour.h"
+#include "deliverer/core/charges.h"
 #include "deliverer/core/lane.h"
 #include "deliverer/core/mail.h"
 #include "deliverer/core/quiet.h"
@@ -23,6 +24,8 @@ struct lane_job {
     uint32_t attempt, slot;
     unsigned tenant;   /* strict.c */
     uint64_t again_ms; /* the host wants it again after this time */
+    struct blame_mail traits; /* charging.c */
+    pr_mono started;
     bool running; /* the book counts it as a running attempt */
     bool taken;   /* the sink has the mail, but the reply has not arrived */
 };
@@ -73,6 +76,7 @@ struct lane {
     bool troubled;
     uint64_t begun;
     struct dlv_quiet quiet;
+    struct dlv_charges *charges;
     struct lane_heard heard[16];
     size_t n_heard;
     /* survives the process, but not the machine */
@@ -116,6 +120,15 @@ bool lane_is_refused(struct lane *l, struct conn *c);
 bool lane_must_wait(struct lane *l, struct lane_job *j);
 void lane_told_silences(struct lane *l, const struct wire_demand *d);
 void lane_report_silences(struct lane *l);
+/* The lane keeps to a silence of a minute, and reports it. */
+void lane_hear(struct lane *l, struct dlv_dest *dest, enum mail_silence about, struct pr_slice name);
+
+/* charging.c */
+void lane_job_traits(struct lane_job *j, struct pr_slice envelope);
+/* Mail like this keeps failing, or its domain backs off. */
+bool lane_pauses(struct lane *l, struct lane_job *j);
+/* Notes the result, and sets the job's scope. True: it has failed, and that says nothing about the site. */
+bool lane_charge(struct lane *l, struct lane_job *j);
 
 /* attempts.c */
 /* Ends the job without an attempt. */

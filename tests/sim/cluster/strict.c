@@ -158,7 +158,7 @@ void lane_told_silences(struct lane *l, const struct wire_demand *d)
     }
 }
 
-static void hear(struct lane *l, struct dlv_dest *dest, enum mail_silence about, struct pr_slice name)
+void lane_hear(struct lane *l, struct dlv_dest *dest, enum mail_silence about, struct pr_slice name)
 {
     struct dlv_quiet_of of = {about, name, dlv_dest_name(dest)};
     if (about == MAIL_SILENCE_SOURCE || about == MAIL_SILENCE_SITE)
@@ -185,11 +185,11 @@ bool lane_is_refused(struct lane *l, struct conn *c)
     pr_buf_fini(&text);
     c->job->again_ms = rule->about == PR_ABOUT_SENDER ? QUIET_MS : 0;
     if (rule->about == PR_ABOUT_SENDER)
-        hear(l, c->core.dest, MAIL_SILENCE_SENDER, domain_of(c->job->tenant, domain));
+        lane_hear(l, c->core.dest, MAIL_SILENCE_SENDER, domain_of(c->job->tenant, domain));
     else if (rule->about == PR_ABOUT_SITE)
-        hear(l, c->core.dest, MAIL_SILENCE_SITE, PR_SLICE_LIT(""));
+        lane_hear(l, c->core.dest, MAIL_SILENCE_SITE, PR_SLICE_LIT(""));
     else
-        hear(l, c->core.dest, MAIL_SILENCE_SOURCE, dlv_dest_pool(c->core.dest));
+        lane_hear(l, c->core.dest, MAIL_SILENCE_SOURCE, dlv_dest_pool(c->core.dest));
     return true;
 }
 
@@ -197,7 +197,7 @@ bool lane_must_wait(struct lane *l, struct lane_job *j)
 {
     char domain[16];
     if (l->w->strict == NULL)
-        return false;
+        return l->w->bystander != NULL && lane_pauses(l, j);
     struct dlv_quiet_of of = {MAIL_SILENCE_SENDER, domain_of(j->tenant, domain), dlv_dest_name(j->core.dest)};
     const struct dlv_quiet_item *q = dlv_quiet_get(&l->quiet, &of, now_of(l));
     j->again_ms = q == NULL ? 0 : q->until.ms - now_of(l).ms;
