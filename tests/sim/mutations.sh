@@ -175,4 +175,6 @@ change "tickets are lent before their bounds are stored" scheduler/core/quota_ac
 change "a silent shard holds up a rate" scheduler/core/quota_keeper.h 'l->of->silent ? 0 : ' '' unit_scheduler_test_quota
 change "bulk keeps the tickets that a login code waits for" scheduler/core/quota_account.c 'l->recalled = true;' '' unit_scheduler_test_quota
 change "a shard that hears no keeper goes on asking" scheduler/core/quota_session.c 'x->deaf = x->list = true;' 'x->deaf = false;' unit_scheduler_test_sched_quota
+change "a single clock is believed that days have passed" scheduler/core/queue_clock.c 'past->confirmed ? last' '!past->confirmed ? last' unit_scheduler_test_queue_clock
+change "a wrong clock is not outvoted" scheduler/core/queue_clock.c '{agree(own, median) ? own : median,' '{own,' unit_scheduler_test_queue_clock
 exit $bad
