@@ -39,7 +39,7 @@ verdict() { # NAME COMMAND...: the command must fail, by what it found
     fi
 }
 
-# change NAME FILE FROM TO [TEST]: FROM is a fixed string. TEST: a program of tests/unit, else the simulation
+# change NAME FILE FROM TO [TEST [ARGUMENT...]]: FROM is a fixed string. TEST: a test program, else the simulation
 change() {
     local name=$1 file=$work/tree/$2
     cp "$file" "$work/saved"
@@ -48,8 +48,8 @@ change() {
         exit 2
     }
     build "${5:-sim_cluster}"
-    if [ $# = 5 ]; then
-        verdict "$name" "$work/build/tests/$5"
+    if [ $# -ge 5 ]; then
+        verdict "$name" "$work/build/tests/$5" "${@:6}"
     else
         verdict "$name" "$work/build/tests/sim_cluster" --seeds "$seeds"
     fi
@@ -177,4 +177,5 @@ change "bulk keeps the tickets that a login code waits for" scheduler/core/quota
 change "a shard that hears no keeper goes on asking" scheduler/core/quota_session.c 'x->deaf = x->list = true;' 'x->deaf = false;' unit_scheduler_test_sched_quota
 change "a single clock is believed that days have passed" scheduler/core/queue_clock.c 'past->confirmed ? last' '!past->confirmed ? last' unit_scheduler_test_queue_clock
 change "a wrong clock is not outvoted" scheduler/core/queue_clock.c '{agree(own, median) ? own : median,' '{own,' unit_scheduler_test_queue_clock
+change "an unreadable body is taken for deleted" scheduler/shard/shard_damage.c 'if (records == PR_ENOTFOUND)' 'if (records == PR_ENOTFOUND || records == 0)' sim_cluster --bystander --trouble disk-file
 exit $bad

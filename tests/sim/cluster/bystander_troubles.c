@@ -1,5 +1,6 @@
 /* What can go bad while bystanders watch (bystander.h). Each function hits where it hurts most. */
 #include "bystander.h"
+#include "replica.h"
 #include "scheduler/shard/shard_internal.h"
 
 static unsigned busiest_lane(const struct world *w)
@@ -115,6 +116,13 @@ static void excuse_lost(struct world *w)
 
 /* --- others --- */
 
+static void damage_file(struct world *w, int arg)
+{
+    uint32_t shard = (uint32_t)pr_rng_below(&w->rng, w->plan.shards);
+    (void)arg;
+    replica_damage(&w->raft->replicas[leader_of(w, shard)][shard]);
+}
+
 static void set_clock(struct world *w, int days)
 {
     w->procs[PROC_NODE + some_leader(w)].clock.wall_ms = days * 86400000LL;
@@ -226,7 +234,8 @@ const struct trouble troubles[] = {
     {.name = "sender", .bad_mail = bad_sender, .reply = fails},
     {.name = "message", .bad_mail = bad_message, .reply = fails},
     {.name = "source", .begin = block_source, .excuse = excuse_source},
-    {.name = "clock-ahead", .begin = set_clock, .arg = 8},
-    {.name = "clock-behind", .begin = set_clock, .arg = -8},
+    {.name = "disk-file", .begin = damage_file, .problem = NAMED(PR_PROBLEM_REPLICA_DAMAGED)},
+    {.name = "clock-ahead", .begin = set_clock, .arg = 8, .problem = NAMED(PR_PROBLEM_CLOCK_WRONG)},
+    {.name = "clock-behind", .begin = set_clock, .arg = -8, .problem = NAMED(PR_PROBLEM_CLOCK_WRONG)},
 };
 const size_t n_troubles = PR_ARRAY_LEN(troubles);
