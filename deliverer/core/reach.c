@@ -285,8 +285,8 @@ void dlv_reach_closed(struct dlv_lane *l, const struct dlv_conn *conn)
         conn->dest->reach.stalls_at = (pr_mono){0};
     if (l->reach.probe != conn)
         return;
-    if (!conn->aborted) /* it has not failed: a host has refused it, or the domain has moved */
-        forgive(l, conn->dest);
+    if (!conn->aborted) /* it got an answer: a host has refused it, or the domain has moved */
+        recover(l);
     end_probe(l);
 }
 

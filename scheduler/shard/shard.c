@@ -145,6 +145,7 @@ static void set_timer(struct shard *s)
         due_ms = PR_MIN(due_ms, sched_shard_notes_deadline(s).ms);
         due_ms = PR_MIN(due_ms, sched_shard_suppress_deadline(s).ms);
         due_ms = PR_MIN(due_ms, sched_shard_tls_reports_deadline(s).ms);
+        due_ms = PR_MIN(due_ms, sched_sites_deadline(&s->sites).ms);
         wait = due_ms <= now.ms ? 0 : PR_MIN(due_ms - now.ms, (uint64_t)TIMER_MAX_MS);
     }
     (void)uv_timer_start(&s->timer, on_timer, wait, 0);

@@ -481,6 +481,8 @@ static void forget_jobs(struct lane *l, bool with_host)
             bool noted = j->slot != NO_SLOT && !with_host;
             if (j->taken || (core->phase == DLV_PHASE_DONE && !noted))
                 lane_excuse(l, j);
+            if (l->w->bystander != NULL && core->phase != DLV_PHASE_READY) /* it may be in doubt, and then it is deferred */
+                mail_for(l->w, j->group.rcpts[0].address)->related = true;
             uint32_t slot = j->slot;
             if (core->phase == DLV_PHASE_READY) {
                 (void)dlv_lane_cancel(l->core, core);

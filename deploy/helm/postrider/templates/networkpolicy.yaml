@@ -19,8 +19,9 @@ spec:
             matchLabels: {{- include "postrider.selector" (list $ $role) | nindent 14 }}
       ports:
         - {port: 7102}
-        - {port: {{ eq $role "scheduler" | ternary 7103 7101 }}}
+        - {port: 7101}
         {{- if eq $role "scheduler" }}
+        - {port: 7103}
         - {port: 7104}
         {{- end }}
     {{- end }}
