@@ -491,9 +491,21 @@ void sched_api_actions(void *data, const struct pr_http_request *req, struct pr_
 /* ---- flush ---- */
 
 /* Counts the messages in the shards that this node leads. */
+/* Before the mail is tried, or deliverers would still keep it back. */
+static void lift_first(struct node *n, const char *destination)
+{
+    char *site = destination == NULL ? NULL : sched_api_site_of(n, destination);
+    sched_api_lift_silences(n, destination);
+    if (site != NULL)
+        sched_api_lift_silences(n, site);
+    pr_free(site);
+}
+
 static int flush(struct node *n, const char *destination, bool dry_run, uint64_t *ret_messages)
 {
     int rc = 0;
+    if (!dry_run)
+        lift_first(n, destination);
     for (uint32_t s = 0; s < n->n_shards && rc == 0; s++) {
         if (!sched_api_holds(n, s))
             continue;
