@@ -182,4 +182,16 @@ change "each failure of a bad sender is the site's" deliverer/core/charges.c '{0
 change "one customer's block stops the site" deliverer/core/charges.c 'claim->wide && claim->domains > 1' 'false' sim_cluster --bystander --trouble customer-block
 change "a block by all customers does not stop the source" deliverer/core/charges.c 'by_domain ? claim->domains : 1' 'by_domain ? 99 : 1' sim_cluster --bystander --trouble source
 change "the cause of a back-off renews it" common/mail/blame.c 'q->threshold + known' 'q->threshold + (known && false)' unit_mail_test_blame
+
+# bystander TROUBLE NAME FILE FROM TO: unrelated mail must suffer from that trouble, or the operator not be told of it
+bystander() { change "$2" "$3" "$4" "$5" sim_cluster --bystander --trouble "$1" --seeds 3; }
+bystander port-drops "a connection without an answer keeps its jobs" deliverer/core/reach.c 'STALL_MS = 700,' 'STALL_MS = 70000,'
+bystander port-rejects "a deliverer's failure is the destination's" scheduler/core/gate_reach.c 'bool lone = !knows_others(g, e->lane);' 'bool lone = !knows_others(g, e->lane) || true;'
+bystander port-drops "a deliverer that fails keeps its slots" scheduler/core/gate_reach.c 'e->reach.aside && !e->reach.probes ?' 'false ?'
+bystander port-rejects "a deliverer that has failed never probes" deliverer/core/dest.c 'dlv_reach_wants_probe(l, d) && lent' 'dlv_reach_wants_probe(l, d) && !lent && lent'
+bystander resolver-silent "mail waits for one deliverer's resolver" scheduler/shard/shard_sites.c '    ask_others(s, now);' ''
+bystander deliverer-link "no node passes frames on" scheduler/bus/relay.c 'address == NULL || pr_map' 'address != NULL || pr_map'
+bystander ingress-link "an ingress takes no detour" ingress/shell/link.c '    ing_link_detour_tick(l, now);' ''
+bystander scheduler-link "a silent member is not named" scheduler/shard/shard_cluster.c '    sched_shard_links_second(s);' ''
+change "a lone deliverer blames destinations for its own failure" deliverer/core/reach.c '    return DLV_FAULT_OWN;' '    return DLV_FAULT_SITE;' unit_deliverer_test_reach
 exit $bad
