@@ -76,5 +76,8 @@ void sched_queue_clock_lead(struct queue_clock *c, pr_mono boot, pr_wall real, c
     uint64_t last = past->last.ms, time = sched_queue_clock_now(c, boot, real).ms;
     if (!c->running && !past->empty)
         time = after_standstill(past, real.ms);
+    /* A follower is behind by the age of the entry that it has heard last. Each takeover would prolong all waits by that. */
+    if (past->confirmed && real.ms > time && agree(real, (pr_wall){time}))
+        time = real.ms;
     *c = (struct queue_clock){.at = boot, .time = {time < last ? last : time}, .running = true};
 }

@@ -126,7 +126,7 @@ static struct world *world_new(uint64_t seed, enum mutation mutation, bool traci
     strict_new(w);
     for (unsigned i = 0; i < w->plan.nodes; i++)
         name_proc(w, PROC_NODE + i, "queue", i);
-    if (kind == KIND_USUAL || kind == KIND_BYSTANDER)
+    if (kind != KIND_CROWD)
         nodes_list(w);
     for (unsigned i = 0; i < w->plan.nodes; i++) {
         node_new(w, i);

@@ -72,7 +72,7 @@ static void start_shard(struct node *n, uint32_t s)
                               .to_bus = to_bus,
                               .on_fatal = on_fatal,
                               .data = n};
-    if (n->w->plan.bystander) {
+    if (n->w->plan.bystander || n->w->plan.strict) {
         o.to_shard = to_shard;
         members_join(n->w, n->index, &o);
     }

@@ -476,7 +476,7 @@ void pr_raft_host_receive_bulk(struct raft_host *h, uint64_t from_node, struct p
 
 void pr_raft_host_members(const struct raft_host *h, struct raft_members *ret)
 {
-    *ret = (struct raft_members){.n = h->r->w->plan.bystander ? h->rm.n : 0};
+    *ret = (struct raft_members){.n = h->r->w->plan.bystander || h->r->w->plan.strict ? h->rm.n : 0};
     for (unsigned i = 0; i < ret->n; i++) {
         bool known = h->rm.role == RM_LEADER && i != h->rm.me;
         ret->items[i] = (struct raft_member){.node = i + 1,
@@ -500,7 +500,7 @@ int pr_raft_host_transfer(struct raft_host *h, uint64_t node, raft_host_changed_
 {
     (void)on_done;
     (void)data;
-    if (h->r->w->plan.bystander)
+    if (h->r->w->plan.bystander || h->r->w->plan.strict)
         return PR_EUNAVAIL; /* the model cannot hand over, so leaders stay where they were elected */
     broken("node %u is to hand over to %" PRIu64, h->r->node, node);
 }
