@@ -206,6 +206,11 @@ replies:
     then: retry
     sample: "550 5.7.1 MailFrom domain is listed (S8002)"
     seen: "2025-02-10, smtp-field-manual"
+  - name: sender-listed # a block list of senders, not of IP addresses: other senders go on
+    match: '^5\d\d (?!5\.1\.1 )(?!.*(\bIPs?\b|(\d+\.){3}\d|[0-9a-f]{4}:[0-9a-f]*:|client|\b(host|server|network|recipient|user)\b|(sender|e?mail|from an) address))(?=.*\b(sender|domain|mail ?from)\b).*(\b(black|block) ?list|blocked using|listed (at|by|in|on) \S+\.\S)'
+    about: sender
+    then: retry
+    sample: "550 5.7.1 Sender domain is on our block list"
   - name: no-ptr
     match: '^5\d\d (?!.*(gr[ae]y.?list|relay)).*(\b(PTR|rDNS)\b|reverse (DNS|hostname|lookup)|find your hostname|name lookup failed|mismatches client ip)'
     about: source
