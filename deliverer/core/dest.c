@@ -516,6 +516,15 @@ static bool plan_idle(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_ac
     return (l->drained || pr_mono_since(now, conn->since) >= l->o.idle_ms) && quit(conn, ret, now);
 }
 
+/* A few jobs share a connection, which is right only while each of them is quick. */
+static void look_for_slow(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
+{
+    bool waits = d->n_ready > 0 && d->busy > 0 && dlv_gcra_next(&d->rate).ms <= now.ms;
+    d->held_up = waits && pr_mono_since(now, d->last_take) >= SLOW_MS;
+    if (waits && !d->held_up && !pr_timer_armed(&d->timer))
+        pr_timerq_set(&l->timers, &d->timer, d->last_take.ms + SLOW_MS);
+}
+
 bool dlv_dest_plan(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now)
 {
     uint32_t slots = dest_fresh(d, now) ? d->slots : 0;
@@ -528,6 +537,7 @@ bool dlv_dest_plan(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_actio
         return true;
     if (!d->needs_room)
         crowd_leave(l, d);
+    look_for_slow(l, d, now);
     if (d->n_ready > 0 && dlv_gcra_next(&d->rate).ms > now.ms)
         pr_timerq_set(&l->timers, &d->timer, dlv_gcra_next(&d->rate).ms);
     pr_mono due = dlv_reach_deadline(l, d);

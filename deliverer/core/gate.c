@@ -66,6 +66,8 @@ uint32_t dlv_gate_wants(const struct dlv_lane *l, const struct dlv_dest *d)
     if (l->drained || d->barred)
         return 0;
     uint64_t need = (uint64_t)d->n_ready + d->n_running + dlv_credit_backlog(d);
+    if (d->held_up)
+        need *= 2; /* the gate lends one connection for two jobs */
     need = dlv_reach_wants(l, d, need);
     /* An idle connection keeps its slot until it is closed. */
     need = PR_MAX(need, (uint64_t)dest_staying(d));

@@ -180,6 +180,7 @@ struct dlv_job *dlv_lane_take(struct dlv_lane *l, struct dlv_conn *conn, pr_mono
     struct dlv_job *job = start_head(l, conn->way);
     job->conn = conn;
     conn->alone = job->alone;
+    d->last_take = now;
     conn->jobs++;
     dlv_conn_move(d, conn, DLV_CONN_BUSY, now);
     dlv_dest_touch(l, d);

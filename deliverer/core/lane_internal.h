@@ -30,6 +30,7 @@ enum {
     SILENT_MS = 1000,  /* a way whose connections have got no answer for this time opens no more */
     UNPROVEN_JOBS = 12, /* most jobs in hand for a destination without a working connection */
     PATIENCE_MS = 10000, /* a host that says nothing may take this long where others wait for its place */
+    SLOW_MS = 300,  /* jobs that wait so long behind others ask for connections of their own */
     TURN_MS = 1000, /* a connection is kept for its own way this long, though jobs of another way wait for its slot */
 };
 
@@ -110,6 +111,8 @@ struct dlv_dest {
     struct pr_list accounts;
     uint32_t pace, taken; /* jobs that the host has taken: in the PACE_MS before pace_since, and since then */
     pr_mono pace_since;
+    pr_mono last_take; /* of a job, by any connection */
+    bool held_up;      /* jobs wait behind slow transactions */
     /* gate */
     struct dlv_gate *gate;
     bool barred;    /* mail cannot leave from its source now */

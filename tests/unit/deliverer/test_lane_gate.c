@@ -1,4 +1,5 @@
 /* The lane's part of the contract with the gate. */
+#include "deliverer/core/lane_internal.h"
 #include <stdio.h>
 
 #include "common/base/rng.h"
@@ -365,6 +366,48 @@ static void test_no_slots_no_jobs(void **state)
     world_end(&w);
 }
 
+static uint32_t wants_now(struct world *w)
+{
+    return dlv_gate_wants(w->lane, dlv_dest_find(w->lane, DEST, POOL));
+}
+
+static void test_job_behind_a_slow_one_wants_its_own_connection(void **state)
+{
+    struct world w;
+    (void)state;
+    world_begin(&w);
+    world_open(&w, 1);
+    dlv_lane_demand(w.lane, 0, 5, DEST, POOL, 0, 1, w.now);
+    (void)job_send(&w, 0, 5);
+    (void)job_send(&w, 0, 5);
+    turn(&w);
+    pass(&w, SLOW_MS - 1);
+    assert_int_equal(wants_now(&w), 2);
+    pass(&w, 1);
+    assert_int_equal(wants_now(&w), 4);
+    world_end(&w);
+}
+
+static void test_idle_connection_gives_way_to_other_sources(void **state)
+{
+    struct world w;
+    (void)state;
+    world_begin(&w);
+    world_open(&w, 1);
+    struct dlv_job *job = job_send(&w, 0, 5);
+    turn(&w);
+    job_finish(&w, job);
+    dlv_lane_demand(w.lane, 0, 5, DEST, POOL, 0, 1, w.now);
+    pass(&w, 100);
+    assert_int_equal(wants_now(&w), 1);
+    ask_gate(&w);
+    struct dlv_grant g = {.destination = DEST, .pool = POOL, .seq = ++w.next_seq, .slots = 1, .idle_ms = 1};
+    assert_true(dlv_lane_gate_grant(w.lane, 0, w.epoch, w.t_seq, 30000, &g, 1, w.now));
+    turn(&w);
+    assert_int_equal(wants_now(&w), 0);
+    world_end(&w);
+}
+
 static void test_rate(void **state)
 {
     struct world w;
@@ -531,6 +574,8 @@ int main(void)
         cmocka_unit_test(test_successes_are_told_at_once_while_slots_grow),
         cmocka_unit_test(test_failures_in_a_row),
         cmocka_unit_test(test_no_slots_no_jobs),
+        cmocka_unit_test(test_job_behind_a_slow_one_wants_its_own_connection),
+        cmocka_unit_test(test_idle_connection_gives_way_to_other_sources),
         cmocka_unit_test(test_rate),
         cmocka_unit_test(test_source_comes_and_goes),
         cmocka_unit_test(test_whatever_happens),
