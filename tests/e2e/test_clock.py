@@ -1,44 +1,10 @@
 """One wall clock is days wrong: nothing ends early, and the node is named."""
-import os
-import subprocess
-
-import pytest
-
 from harness.cli import Cli
+from harness.clock import Clock
 from harness.cluster import Cluster
 from harness.wait import stays, wait_until
 
-# libfaketime hangs with AddressSanitizer. The length of the file is the number of days.
-SHIFTED = """
-#include <sys/stat.h>
-#include <sys/syscall.h>
-#include <time.h>
-#include <unistd.h>
-int clock_gettime(clockid_t id, struct timespec *t)
-{
-    struct stat days;
-    int rc = syscall(SYS_clock_gettime, id, t);
-    if (id == CLOCK_REALTIME && syscall(SYS_newfstatat, -100, "%s", &days, 0) == 0)
-        t->tv_sec += days.st_size * 86400;
-    return rc;
-}
-"""
 CONFIG = {"queue": {"shards": 1}, "events": {"enabled": True}, "log": {"level": "info"}}
-
-
-class Clock:
-    def __init__(self, directory):
-        self.file, self.library = os.path.join(directory, "days"), os.path.join(directory, "shifted.so")
-        subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", self.library], input=SHIFTED % self.file, text=True, check=True)
-
-    def ahead(self, days):
-        with open(self.file, "wb") as f:
-            f.truncate(days)
-
-    def start(self, process):
-        with pytest.MonkeyPatch.context() as m:
-            m.setenv("LD_PRELOAD", self.library)
-            process.start()
 
 
 def prepare(box):

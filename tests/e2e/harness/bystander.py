@@ -4,6 +4,7 @@ Three schedulers and two deliverers run in network namespaces of their own; the 
 the hub. Each fault is a generator: it breaks its part, yields what the operator must be told (or None), and repairs it."""
 import contextlib
 import datetime
+import glob
 import itertools
 import os
 import subprocess
@@ -15,6 +16,8 @@ import yaml
 
 from . import netns
 from .box import Plain, merge
+from .cli import Cli
+from .clock import Clock
 from .cluster import Cluster
 from .dns import Dns
 from .sink import Drop, Slow
@@ -46,8 +49,9 @@ class World(Cluster):
             netns.ip("addr", "add", address + "/32", "dev", "lo")
         self.dns.close()
         self.dns = Dns(RESOLVER)
+        self.dns.servers[0].handle_error = lambda *_: None  # it cannot answer while the resolver is the fault
         self.sites = [self.new_sink(host=host, strict=False) for host in SITES]
-        for i, domain in enumerate([*GOOD, "bad.example", "src.example"]):
+        for i, domain in enumerate([*GOOD, "bad.example", "src.example", "cold.example"]):
             self.dns.mx(domain, (10, f"mx{i % 2}.example", SITES[i % 2]))
         for name in OUTS:
             self.new_deliverer(name)
@@ -67,7 +71,7 @@ class World(Cluster):
         return {
             "log": {"level": "info"},
             "queue": {"shards": 3},
-            "delivery": {"ipv6": False, "timeouts": {"connect": "3s"}},
+            "delivery": {"ipv6": False, "timeouts": {"connect": "3s"}, "dns": {"ttl_max": "2s"}},
             "limits": [{"destination": "*", "connections": 12}, {"destination": "mx:*", "connections": 12}],
             "sources": [{"name": f"{kind}-{out}", "ipv4": self.source(kind, out), **(warmup if kind == "new" else {})}
                         for kind in SOURCES for out in OUTS],
@@ -126,7 +130,7 @@ class World(Cluster):
             wait_until(lambda: t.bulk.keys() <= self.arrived().keys(), 5)
             peers = {x.session.peer[0].split(".")[2] for site in self.sites for x in site.all() if x.rcpts[0] in t.bulk}
             return len(peers) == len(OUTS)
-        wait_until(lambda: not self.problems() and both_send(), 120, self.problems, poll=0.5)
+        wait_until(lambda: not self.problems() and both_send(), 60, self.problems, poll=0.5)
 
 
 @contextlib.contextmanager
@@ -188,6 +192,10 @@ def source(w):
 
 
 def no_answers(w, from_):
+    """A firewall drops what comes from there to a deliverer. Its connections have ended, so it needs new ones."""
+    for site in w.sites:
+        site.down()
+        site.up()
     rule = ("from", from_, "to", w.network.hosts[OUTS[0]] + "/24", "blackhole")
     netns.ip("rule", "add", *rule)
     yield "deliverer_failing"
@@ -195,14 +203,38 @@ def no_answers(w, from_):
 
 
 def deliverer(w):
-    """A firewall drops a deliverer's new connections to the sites; its old ones have ended."""
-    steps = no_answers(w, SITES[0] + "/24")
-    subprocess.run(["ss", "-K", "-N", w.network.of(OUTS[0]), "dst", SITES[0] + "/24"], capture_output=True, check=False)
-    yield from steps
+    yield from no_answers(w, SITES[0] + "/24")
 
 
 def resolver(w):
     yield from no_answers(w, RESOLVER)
+
+
+def disk(w):
+    """A scheduler's files of waiting bodies are cut off."""
+    bad, cli = w.nodes[QUEUES[0]], Cli(w)
+    cli.ok("dest", "suspend", "cold.example")
+    for _ in range(30):
+        w.submit(f"x{next(w.numbers)}@cold.example", mail(body=("x" * 70 + "\r\n") * 300))
+    assert bad.stop() == 0  # writes the bodies to files
+    bad.start()
+    w.wait_spread()
+    files = glob.glob(os.path.join(w.data_of(bad.name), "queue", "*", "db", "db-*", "*.blob"))
+    assert files
+    for path in files:
+        os.truncate(path, os.path.getsize(path) // 2)
+    wait_until(lambda: cli.run("dest", "resume", "cold.example").returncode == 0)
+    yield None
+
+
+def clock(w):
+    bad, wall = w.nodes[QUEUES[0]], Clock(w.dir)
+    assert bad.stop() == 0
+    wall.start(bad)
+    w.wait_spread()
+    wall.ahead(8)
+    yield "clock_wrong"
+    wall.ahead(0)
 
 
 def link(sender_, receiver):
@@ -226,5 +258,5 @@ def machine(w):
 
 
 LINKS = [(a, b) for a, b in itertools.permutations(QUEUES + OUTS, 2) if a in QUEUES or b in QUEUES]
-FAULTS = {f.__name__: f for f in (domain, sender, message, tenant, source, deliverer, resolver, machine)}
+FAULTS = {f.__name__: f for f in (domain, sender, message, tenant, source, deliverer, resolver, disk, clock, machine)}
 FAULTS.update({f"{a}-to-{b}": link(a, b) for a, b in LINKS})
