@@ -13,7 +13,7 @@ from harness.box import BIN, Box, program  # noqa: E402
 from harness.wait import patience  # noqa: E402
 
 # Files that take longest start first, so that the workers end together.
-LONG_FIRST = ["test_chart", "test_cluster", "test_kill", "test_power", "test_big", "test_delivery_limits", "test_delivery_broken", "test_corrupt", "test_dsn"]
+LONG_FIRST = ["test_bystander", "test_chart", "test_cluster", "test_kill", "test_power", "test_big", "test_delivery_limits", "test_delivery_broken", "test_corrupt", "test_dsn"]
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -246,11 +246,14 @@ def link(sender_, receiver):
 
 
 def machine(w):
-    """A scheduler and a deliverer lose power and network together."""
+    """A scheduler and a deliverer lose power and network together. Mail that the deliverer is given before that is noticed waits
+    for queue.hold_time, because it may have been sent; so the measurement begins afterwards."""
     lost = (QUEUES[0], OUTS[0])
     for name in lost:
         w.network.unplug(name)
         w.kill(name)
+    wait_until(lambda: not any(peer["node"].startswith(OUTS[0]) for name in w.running()
+                               for peer in w.admin(name).get("/api/v1/status")["peers"]))
     yield None
     w.network.heal()
     for name in lost:
