@@ -189,7 +189,7 @@ bystander port-drops "a connection without an answer keeps its jobs" deliverer/c
 bystander port-rejects "a deliverer's failure is the destination's" scheduler/core/gate_reach.c 'bool lone = !knows_others(g, e->lane);' 'bool lone = !knows_others(g, e->lane) || true;'
 bystander port-drops "a deliverer that fails keeps its slots" scheduler/core/gate_reach.c 'e->reach.aside && !e->reach.probes ?' 'false ?'
 bystander port-rejects "a deliverer that has failed never probes" deliverer/core/dest.c 'dlv_reach_wants_probe(l, d) && lent' 'dlv_reach_wants_probe(l, d) && !lent && lent'
-bystander resolver-silent "mail waits for one deliverer's resolver" scheduler/shard/shard_sites.c '    ask_others(s, now);' ''
+bystander resolver-silent "mail waits for one deliverer's resolver" scheduler/core/site_book.c '->asked, SITE_LATE_MS)' '->asked, SITE_AGAIN_MS)'
 bystander deliverer-link "no node passes frames on" scheduler/bus/relay.c 'address == NULL || pr_map' 'address != NULL || pr_map'
 bystander ingress-link "an ingress takes no detour" ingress/shell/link.c '    ing_link_detour_tick(l, now);' ''
 bystander scheduler-link "a silent member is not named" scheduler/shard/shard_cluster.c '    sched_shard_links_second(s);' ''
