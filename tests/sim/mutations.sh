@@ -194,4 +194,9 @@ bystander deliverer-link "no node passes frames on" scheduler/bus/relay.c 'addre
 bystander ingress-link "an ingress takes no detour" ingress/shell/link.c '    ing_link_detour_tick(l, now);' ''
 bystander scheduler-link "a silent member is not named" scheduler/shard/shard_cluster.c '    sched_shard_links_second(s);' ''
 change "a lone deliverer blames destinations for its own failure" deliverer/core/reach.c '    return DLV_FAULT_OWN;' '    return DLV_FAULT_SITE;' unit_deliverer_test_reach
+change "urgent sources wait in line" scheduler/core/gate_site.c '{urgent, for_urgent}' '{urgent_with_turn, for_urgent}' unit_scheduler_test_gate_site
+change "an idle connection keeps its place" deliverer/core/gate.c 'd->idle_ms = g->idle_ms;' '' unit_deliverer_test_lane_gate
+change "mail waits behind a slow transaction" deliverer/core/gate.c 'need *= 2;' 'need *= 1;' unit_deliverer_test_lane_gate
+change "the watchdog takes an answer for granted" scheduler/core/watchdog.c '!has_reason(data, &d->ref)' 'has_reason(data, &d->ref)' \
+    scenario_scheduler "$root/tests/scenario/scheduler/watchdog.scn"
 exit $bad
