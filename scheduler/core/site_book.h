@@ -38,6 +38,7 @@ struct site_domain {
     char *provider;    /* that the addresses of its exchangers belong to; or NULL */
     bool known;              /* there was an answer */
     bool unsteady;           /* name servers disagree: deliverers must not return its mail because of its exchangers */
+    bool withheld;           /* for the caller */
     uint8_t tries, changes;
     uint32_t users;
     pr_mono fresh_until, asked, changed;

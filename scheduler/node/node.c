@@ -20,6 +20,7 @@
 #include "scheduler/api/api.h"
 #include "scheduler/api/rules.h"
 #include "scheduler/events/retention.h"
+#include "scheduler/node/books.h"
 #include "scheduler/shard/metrics.h"
 #include "scheduler/shard/silence_book.h"
 #include "scheduler/shard/stop_book.h"
@@ -93,26 +94,6 @@ static int serve_http(struct node *n, const struct pr_hostport *at, struct pr_ht
     return rc;
 }
 
-/* Reads the suspensions and overrides of the whole cluster, because this node has a copy of every shard. */
-static void note_stops(struct node *n)
-{
-    for (unsigned of = 0; of < SUSPENSION_OF_NR; of++) {
-        struct suspensions stops;
-        (void)!sched_api_suspensions_read(n, (enum suspension_of)of, &stops); /* the shard logs the error */
-        sched_stop_book_set(n->stops, &stops);
-    }
-}
-
-/* The same for what remote hosts have asked for. */
-static void note_silences(struct node *n)
-{
-    struct silences l = {.map = {0}};
-    for (uint32_t s = 0; s < n->n_shards; s++)
-        (void)!sched_silences_read(&l, sched_shard_stage(n->shards[s]), sched_shard_ahead_ms(n->shards[s]));
-    sched_silence_book_set(n->silences, &l, pr_clock_now().wall.ms, n->config->delivery.blocked_after_ms);
-    sched_silences_fini(&l);
-}
-
 /* Every shard has the suspensions of sources, so one is enough. */
 static void count_sources(struct node *n)
 {
@@ -140,8 +121,7 @@ static int start_http(struct node *n)
 static void on_second(uv_timer_t *t)
 {
     struct node *n = t->data;
-    note_stops(n);
-    note_silences(n);
+    sched_node_books_update(n);
     count_sources(n);
     sched_node_watch_disk(n);
     sched_node_expire_backups(n);

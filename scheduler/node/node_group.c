@@ -14,6 +14,7 @@
 #include "common/wire/version.h"
 #include "scheduler/shard/metrics.h"
 #include "scheduler/api/context.h"
+#include "scheduler/node/books.h"
 
 static bool clustered(const struct node *n)
 {
@@ -368,6 +369,7 @@ int sched_node_group_serve(struct node *n)
     if (rc != 0)
         return rc;
     atomic_store(&n->n_shards, shards);
+    sched_node_books_update(n); /* before any mail can leave */
     n->consumers = sched_consumers_start(sched_node_shards(n), n->config, n->log);
     n->suppressor = sched_suppressor_start(sched_node_shards(n), n->config, n->log, n->metrics);
     tell_bus(n, BUS_POST_OPEN, shards);

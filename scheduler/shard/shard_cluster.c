@@ -8,6 +8,7 @@
 #include "common/wire/version.h"
 #include "scheduler/shard/shard_internal.h"
 #include "scheduler/shard/shard_links.h"
+#include "scheduler/shard/stop_book.h"
 
 enum {
     CHANGE_GAP_MS = 1000,
@@ -156,6 +157,12 @@ static bool could_lead(const struct raft_member *m, uint64_t last_index)
     return !m->is_self && m->role == RAFT_MEMBER_VOTER && is_there(m) && m->match_index + LAG_MAX >= last_index;
 }
 
+/* A node that cannot read one of its replicas misses suspensions and back-offs that concern the mail of all shards. */
+static bool lacks_rows(const struct shard *s, uint64_t member)
+{
+    return member == s->o.raft_id ? sched_stop_book_unread(s->o.stops) != 0 : sched_shard_walls_lacks_rows(s, member);
+}
+
 /* A member that can lead instead of the preferred one. A drained node does not wait until that one is back, and chooses
  * different members for different shards. */
 static uint64_t stand_in(const struct shard *s, const struct raft_members *group, uint64_t last_index)
@@ -167,10 +174,10 @@ static uint64_t stand_in(const struct shard *s, const struct raft_members *group
         const struct wire_member *m = sched_cluster_by_id(&s->map->c, group->items[i].node);
         if (m != NULL && group->items[i].is_self)
             drained = m->drained;
-        else if (m != NULL && m->voter && !m->drained && could_lead(&group->items[i], last_index))
+        else if (m != NULL && m->voter && !m->drained && could_lead(&group->items[i], last_index) && !lacks_rows(s, m->id))
             able[n++] = m->id;
     }
-    return drained && n > 0 ? able[s->o.id % n] : 0;
+    return (drained || lacks_rows(s, s->o.raft_id)) && n > 0 ? able[s->o.id % n] : 0;
 }
 
 /* The member that should lead, if it can take over at once. */
@@ -180,7 +187,7 @@ static uint64_t successor(struct shard *s, const struct raft_members *group)
     struct pr_raft_host_stats stats;
     pr_raft_host_stats(s->raft, &stats);
     for (size_t i = 0; i < group->n; i++)
-        if (group->items[i].node == want && is_there(&group->items[i]))
+        if (group->items[i].node == want && is_there(&group->items[i]) && !lacks_rows(s, want))
             return could_lead(&group->items[i], stats.last_index) ? want : 0;
     return stand_in(s, group, stats.last_index);
 }
@@ -199,7 +206,7 @@ static void take_step(struct shard *s)
         change(s, &step);
     } else if (step.type == CLUSTER_STEP_TRANSFER) {
         transfer(s, 0);
-    } else if (pr_mono_since(now, s->led_since) >= LED_MIN_MS) {
+    } else if (pr_mono_since(now, s->led_since) >= LED_MIN_MS || lacks_rows(s, s->o.raft_id)) {
         uint64_t to = successor(s, &group);
         if (to != 0)
             transfer(s, to);

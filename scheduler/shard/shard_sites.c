@@ -3,7 +3,8 @@
  * mail for it.
  *
  * A domain that an operator has suspended, or given other limits for a time, has a destination of its own, so that the
- * others of its site go on. */
+ * others of its site go on. If this node cannot read the shard that would have such a row, the demand is withheld as well, until
+ * the replica is rebuilt or another member leads (shard_cluster.c). */
 #include "common/base/alloc.h"
 #include "common/conf/site.h"
 #include "common/mail/address.h"
@@ -40,6 +41,11 @@ static void settle(struct shard *s, struct flow_entry *f, struct pr_slice domain
     }
 }
 
+static bool has_unread_rows(const struct shard *s, struct pr_slice domain)
+{
+    return (sched_stop_book_unread(s->o.stops) >> pr_wire_gate_shard(domain, s->o.n_shards) & 1) != 0;
+}
+
 char *sched_shard_destination(struct shard *s, struct flow_entry *f)
 {
     struct pr_buf scratch = {0}, name = {0};
@@ -48,7 +54,10 @@ char *sched_shard_destination(struct shard *s, struct flow_entry *f)
     const struct site *site = f->home == NULL ? NULL : f->home->site;
     const struct pr_conf_provider *p =
         site == NULL || f->home->provider == NULL ? NULL : pr_config_provider_named(s->config, pr_slice_str(f->home->provider));
-    f->by_site = site != NULL && !sched_stop_book_has_destination(s->o.stops, domain);
+    bool withheld = site != NULL && has_unread_rows(s, domain);
+    f->by_site = site != NULL && !withheld && !sched_stop_book_has_destination(s->o.stops, domain);
+    if (f->home != NULL)
+        f->home->withheld = withheld;
     if (!f->by_site)
         pr_buf_add(&name, pr_config_destination(s->config, pr_mail_key_transport(f->domain).len > 0 ? f->domain : domain));
     else if (p != NULL && p->n_networks > 0)
@@ -81,7 +90,7 @@ struct pr_slice sched_shard_site_of(const struct flow_entry *f)
 bool sched_shard_site_awaited(struct shard *s, struct pr_slice destination)
 {
     struct site_domain *d = sched_sites_find(&s->sites, destination);
-    if (d == NULL || d->known)
+    if (d == NULL || (d->known && !d->withheld))
         return false;
     sched_sites_use(&s->sites, d, sched_shard_now(s).mono);
     return true;
@@ -128,6 +137,10 @@ void sched_shard_sites_second(struct shard *s)
     if (stops == s->site_stops)
         return;
     s->site_stops = stops;
+    size_t it = 0;
+    for (struct site_domain *d; (d = pr_map_next(&s->sites.domains, &it, NULL)) != NULL;)
+        if (sched_stop_book_has_destination(s->o.stops, d->name))
+            arrange(s, d); /* its demand may have been withheld, and its flows do not move */
     sched_shard_flows_configure(s);
 }
 

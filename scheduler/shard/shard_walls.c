@@ -1,10 +1,11 @@
-/* A frame is the octet 'C' and the sender's wall clock in milliseconds, little-endian. */
+/* A frame is the octet 'C', the sender's wall clock in milliseconds, little-endian, and an octet of flags. */
 #include "scheduler/shard/shard_walls.h"
 
 #include "common/wire/version.h"
 #include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/stop_book.h"
 
-enum { FRAME_MARK = 'C', TELL_MS = 900, FRESH_MS = 30 * 1000 };
+enum { FRAME_MARK = 'C', FLAG_LACKS_ROWS = 1, TELL_MS = 900, FRESH_MS = 30 * 1000 };
 
 /* A new member takes the place that was used least recently. */
 static struct member_wall *place_of(struct shard *s, uint64_t member)
@@ -30,6 +31,7 @@ static void tell(struct shard *s, struct member_wall *w, pr_mono now)
         return;
     pr_buf_char(&frame, FRAME_MARK);
     pr_buf_le64(&frame, pr_clock_now().wall.ms);
+    pr_buf_char(&frame, sched_stop_book_unread(s->o.stops) != 0 ? FLAG_LACKS_ROWS : 0);
     s->o.to_peer(s->o.data, w->member, PR_PEER_RAFT, s->o.id, pr_buf_slice(&frame));
     pr_buf_fini(&frame);
 }
@@ -42,8 +44,10 @@ bool sched_shard_walls_frame(struct shard *s, uint64_t from, struct pr_slice fra
     if (frame.len == 0 || frame.ptr[0] != FRAME_MARK)
         return false;
     struct pr_slice rest = pr_slice_from(frame, 1);
-    if (pr_get_le64(&rest, &w->wall.ms) == 0)
-        w->heard = now;
+    if (pr_get_le64(&rest, &w->wall.ms) != 0)
+        return true;
+    w->heard = now;
+    w->lacks_rows = rest.len > 0 && (rest.ptr[0] & FLAG_LACKS_ROWS) != 0;
     return true;
 }
 
@@ -68,4 +72,12 @@ size_t sched_shard_walls_now(const struct shard *s, pr_wall ret[RAFT_MEMBERS_MAX
             ret[n++] = pr_wall_add(w->wall, pr_mono_since(now, w->heard));
     }
     return n;
+}
+
+bool sched_shard_walls_lacks_rows(const struct shard *s, uint64_t member)
+{
+    for (size_t i = 0; i < RAFT_MEMBERS_MAX; i++)
+        if (s->walls.items[i].member == member)
+            return s->walls.items[i].lacks_rows;
+    return false;
 }

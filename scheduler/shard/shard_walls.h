@@ -1,5 +1,6 @@
 /* shard_walls.h - the wall clocks of a shard's members. They tell each other their time once a second, so that one
- * wrong clock is outvoted (queue_clock.h). Thread: the shard's. */
+ * wrong clock is outvoted (queue_clock.h). The same frame says whether the sender's node lacks the rows of a shard
+ * (stop_book.h), and so should not lead. Thread: the shard's. */
 #ifndef PR_SCHEDULER_SHARD_SHARD_WALLS_H
 #define PR_SCHEDULER_SHARD_SHARD_WALLS_H
 
@@ -11,6 +12,7 @@ struct member_wall {
     uint64_t member; /* 0: free */
     pr_wall wall;    /* 0: not heard */
     pr_mono heard, told;
+    bool lacks_rows;
 };
 struct shard_walls {
     struct member_wall items[RAFT_MEMBERS_MAX];
@@ -21,5 +23,7 @@ bool sched_shard_walls_frame(struct shard *s, uint64_t from, struct pr_slice fra
 void sched_shard_walls_second(struct shard *s);
 /* What the clocks of the other members show now; returns their number. */
 size_t sched_shard_walls_now(const struct shard *s, pr_wall ret[RAFT_MEMBERS_MAX]);
+/* What another member said last. */
+bool sched_shard_walls_lacks_rows(const struct shard *s, uint64_t member);
 
 #endif

@@ -7,6 +7,7 @@
 struct stop_book {
     pthread_mutex_t lock;
     struct suspensions list, limits;
+    uint64_t unread[SUSPENSION_OF_NR], unread_changes;
 };
 
 struct stop_book *sched_stop_book_new(void)
@@ -26,14 +27,26 @@ void sched_stop_book_free(struct stop_book *b)
     pr_free(b);
 }
 
-void sched_stop_book_set(struct stop_book *b, struct suspensions *l)
+void sched_stop_book_set(struct stop_book *b, struct suspensions *l, uint64_t unread)
 {
     struct suspensions old, *at = l->of == SUSPENSION_OF_LIMITS ? &b->limits : &b->list;
     (void)pthread_mutex_lock(&b->lock);
     old = *at;
     *at = *l;
+    b->unread_changes += unread != b->unread[l->of];
+    b->unread[l->of] = unread;
     (void)pthread_mutex_unlock(&b->lock);
     sched_suspensions_fini(&old);
+}
+
+uint64_t sched_stop_book_unread(struct stop_book *b)
+{
+    if (b == NULL)
+        return 0;
+    (void)pthread_mutex_lock(&b->lock);
+    uint64_t unread = b->unread[SUSPENSION_OF_MAIL] | b->unread[SUSPENSION_OF_LIMITS];
+    (void)pthread_mutex_unlock(&b->lock);
+    return unread;
 }
 
 bool sched_stop_book_has_source(struct stop_book *b, struct pr_slice source)
@@ -69,7 +82,7 @@ uint64_t sched_stop_book_destinations(struct stop_book *b)
     if (b == NULL)
         return 0;
     (void)pthread_mutex_lock(&b->lock);
-    uint64_t mark = mark_of(&b->list) ^ mark_of(&b->limits);
+    uint64_t mark = mark_of(&b->list) ^ mark_of(&b->limits) ^ b->unread_changes;
     (void)pthread_mutex_unlock(&b->lock);
     return mark;
 }

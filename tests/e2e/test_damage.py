@@ -1,6 +1,7 @@
 """Damaged queue files: a replica is rebuilt from the others, a single node sends what it can read, and no backup hides the damage."""
 import glob
 import os
+import shutil
 
 import pytest
 
@@ -26,8 +27,8 @@ def flip(path):
         f.write(bytes([octet ^ 4]))
 
 
-def largest(data_dir, pattern):
-    return max(glob.glob(os.path.join(data_dir, "queue", "shard-00", "db", "db-*", pattern)), key=os.path.getsize)
+def largest(data_dir, pattern, shard=0):
+    return max(glob.glob(os.path.join(data_dir, "queue", f"shard-{shard:02}", "db", "db-*", pattern)), key=os.path.getsize)
 
 
 def table_of(data_dir, family):
@@ -110,6 +111,66 @@ def test_damage_found_at_start(cluster, pattern, harm):
     c.wait_equal()
     suspend(c, "resume")
     wait_until(lambda: arrived(c) >= set(sent), 60)
+
+
+def lose_replica(c, name, shard):
+    """Returns the file that prevents the rebuild: it stands where the copy would be put."""
+    obstacle = os.path.join(c.data_of(name), "queue", f"shard-{shard:02}", "flush")
+    assert c.nodes[name].stop() == 0
+    os.remove(largest(c.data_of(name), "MANIFEST-*", shard))
+    shutil.rmtree(obstacle)
+    with open(obstacle, "w", encoding="utf-8"):
+        pass
+    c.run(name)
+    c.wait_ready([name])
+    return obstacle
+
+
+def allow_rebuild(obstacle):
+    os.remove(obstacle)
+    os.mkdir(obstacle)
+
+
+def test_suspension_holds_while_its_shard_is_rebuilt(mx):
+    """The domains share a site. Shard 0 has the rows about `stopped` and `neighbour`, shard 1 those about `other`."""
+    stopped, neighbour, other = "a.example", "c.example", "b.example"
+    c = Cluster("rebuild", {"queue": {"shards": 2}, "limits": [{"destination": "mx:*", "connections": 3}], "log": {"level": "info"}})
+
+    def send(domain):
+        with c.smtp() as client:
+            for i in range(20):
+                client.message("sender@src.example", f"u{i}@{domain}", mail())
+
+    def count(domain):
+        return len({r for t in site.all() for r in t.rcpts if r.endswith("@" + domain)})
+
+    try:
+        c.start()
+        site = mx(c)
+        for domain in (stopped, neighbour, other):
+            c.dns.mx(domain, (10, "mx.big.example", site.host))
+        wait_until(lambda: Cli(c).run("dest", "suspend", stopped).returncode == 0, 30, "suspend")
+        c.wait_equal()
+        # Each node lacks one shard, so whoever leads shard 1 cannot read the suspension.
+        obstacles = [lose_replica(c, name, shard) for name, shard in (("queue-1", 0), ("queue-2", 0), ("queue-3", 1))]
+        c.wait_leaders(60)
+        for domain in (stopped, neighbour, other):
+            send(domain)
+        wait_until(lambda: count(other) + count(neighbour) > 0, 60, "a leader sends the mail that it knows to be free")
+
+        allow_rebuild(obstacles.pop())
+        wait_until(lambda: count(other) == count(neighbour) == 20, 90, "the intact node takes over")
+        assert count(stopped) == 0
+        wait_until(lambda: Cli(c).run("dest", "resume", stopped).returncode == 0, 30, "resume")
+        wait_until(lambda: count(stopped) == 20, 60)
+        assert c.leaders() == {0: "queue-3", 1: "queue-3"}
+
+        for obstacle in obstacles:
+            allow_rebuild(obstacle)
+        c.wait_spread(90)
+        c.stop()
+    finally:
+        c.close()
 
 
 ALONE = [(LARGE, "*.blob", cut), (CHUNKED, "*.blob", flip), (SMALL, "*.sst", flip)]
