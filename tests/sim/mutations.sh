@@ -179,6 +179,7 @@ change "a single clock is believed that days have passed" scheduler/core/queue_c
 change "a wrong clock is not outvoted" scheduler/core/queue_clock.c '{agree(own, median) ? own : median,' '{own,' unit_scheduler_test_queue_clock
 change "an unreadable body is taken for deleted" scheduler/shard/shard_damage.c 'if (records == PR_ENOTFOUND)' 'if (records == PR_ENOTFOUND || records == 0)' sim_cluster --bystander --trouble disk-file
 change "each failure of a bad sender is the site's" deliverer/core/charges.c '{0, BLAME_ALL, BLAME_ALL, DLV_CHARGES_INDEPENDENT,' '{0, 0, 0, 1,' sim_cluster --bystander --trouble sender
+change "each failure of a bad domain is the site's" deliverer/core/charges.c '{0, BLAME_ALL, BLAME_ALL, DLV_CHARGES_INDEPENDENT,' '{0, 0, 0, 1,' sim_cluster --bystander --trouble domain
 change "one customer's block stops the site" deliverer/core/charges.c 'claim->wide && claim->domains > 1' 'false' sim_cluster --bystander --trouble customer-block
 change "a block by all customers does not stop the source" deliverer/core/charges.c 'by_domain ? claim->domains : 1' 'by_domain ? 99 : 1' sim_cluster --bystander --trouble source
 change "the cause of a back-off renews it" common/mail/blame.c 'q->threshold + known' 'q->threshold + (known && false)' unit_mail_test_blame

@@ -147,13 +147,23 @@ static void bad_domain(struct world *w, struct mail *m)
     m->domain = BAD_DOMAIN;
 }
 
-static void excuse_domain(struct world *w)
+/* Only a site that needs all its connections shows it when they are cut back. */
+static void bad_busy_domain(struct world *w, struct mail *m)
+{
+    bad_domain(w, m);
+    m->groups[0].rcpts[0].sink = BUSY_SINK;
+}
+
+static void excuse_domain_at(struct world *w, unsigned sink)
 {
     for (size_t i = 0; i < w->ledger->n_mails; i++) {
         struct mail *m = w->ledger->mails[i];
-        m->related = m->related || (m->groups[0].rcpts[0].sink == SHARED_SINK && m->domain == BAD_DOMAIN);
+        m->related = m->related || (m->groups[0].rcpts[0].sink == sink && m->domain == BAD_DOMAIN);
     }
 }
+
+static void excuse_domain(struct world *w) { excuse_domain_at(w, SHARED_SINK); }
+static void excuse_busy_domain(struct world *w) { excuse_domain_at(w, BUSY_SINK); }
 
 static void bad_sender(struct world *w, struct mail *m)
 {
@@ -229,7 +239,7 @@ const struct trouble troubles[] = {
     /* The election of the next gate, the time that it waits for the lost deliverer, and the code itself. */
     {.name = "machine", .begin = lose_machine, .excuse = excuse_lost, .grace_s = 2 + 91 + 2, .problem = LINK},
     {.name = "tenant", .bad_mail = greedy_tenant},
-    {.name = "domain", .bad_mail = bad_domain, .reply = fails, .excuse = excuse_domain},
+    {.name = "domain", .bad_mail = bad_busy_domain, .reply = fails, .excuse = excuse_busy_domain},
     {.name = "customer-block", .bad_mail = bad_domain, .reply = blocks, .excuse = excuse_domain},
     {.name = "sender", .bad_mail = bad_sender, .reply = fails},
     {.name = "message", .bad_mail = bad_message, .reply = fails},
