@@ -207,6 +207,10 @@ static void tell_replica(struct shard *s, struct pr_slice subject)
 {
     struct shard_damage *d = s->damage;
     if (!sched_shard_is_damaged(s)) {
+        /* A rebuild may begin and end between two calls. The disk should be checked all the same. */
+        if (s->view.raft.repairs > d->told[2])
+            pr_problem(s->o.log, PR_PROBLEM_REPLICA_DAMAGED, subject, 0,
+                       "The queue database on this node was damaged, and has been rebuilt from another node.");
         pr_buf_clear(&d->not_open);
         pr_problem_end(s->o.log, PR_PROBLEM_REPLICA_DAMAGED, subject);
         return;

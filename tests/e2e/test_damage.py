@@ -90,7 +90,7 @@ def test_leader_with_a_damaged_body(cluster, harm):
     wait_until(lambda: arrived(c) >= set(sent), 60)
     wait_until(lambda: repairs(c, bad) == 1 and not problems(c.admin(bad)), 60)
     c.wait_equal()
-    assert c.log(bad).events("problem", kind="replica_damaged") and c.nodes[bad].pid == pid
+    assert c.log(bad).wait("problem", kind="replica_damaged") and c.nodes[bad].pid == pid
     assert not any(c.log(name).events("message_quarantined") for name in c.nodes)
 
 
@@ -106,8 +106,10 @@ def test_damage_found_at_start(cluster, pattern, harm):
     bad = c.wait_leaders()[0]
     assert c.nodes[bad].stop() == 0
     harm(largest(c.data_of(bad), pattern))
+    told = len(c.log(bad).events("problem", kind="replica_damaged"))
     c.run(bad)
     wait_until(lambda: repairs(c, bad) == 1, 60, c.log(bad).tail)
+    c.log(bad).wait("problem", told + 1, kind="replica_damaged")
     c.wait_equal()
     suspend(c, "resume")
     wait_until(lambda: arrived(c) >= set(sent), 60)
