@@ -43,6 +43,7 @@ spec:
               app.kubernetes.io/component: scheduler
       ports:
         - {port: 7102}
+        - {port: 7101}
         - {port: 7103}
         - {port: 7104}
     - from:
