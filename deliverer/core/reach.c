@@ -138,6 +138,8 @@ static void fail(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
     r->stalls_at = (pr_mono){0};
     r->witnessed = false;
     witness(l, d, now);
+    if (r->one_domain && !l->reach.ailing && is_known_to_work(l, d, now))
+        l->reach.doubts_resolver = true;
     dlv_dest_touch(l, d);
     if (is_alone(d) && !is_failing(l, d))
         return;
@@ -149,6 +151,20 @@ static void fail(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
         rest(d, OTHERS_FIRST_MS, now);
     r->failing = true;
     r->failing_until = pr_mono_add(now, FAILING_MS);
+}
+
+bool dlv_lane_doubts_resolver(struct dlv_lane *l)
+{
+    bool doubts = l->reach.doubts_resolver;
+    l->reach.doubts_resolver = false;
+    return doubts;
+}
+
+void dlv_lane_lacks_resolver(struct dlv_lane *l, bool lacks)
+{
+    l->reach.lacks_resolver = lacks;
+    if (lacks)
+        ail(l);
 }
 
 static void end_probe(struct dlv_lane *l)
@@ -177,6 +193,8 @@ static void recover(struct dlv_lane *l)
 {
     struct lane_reach *r = &l->reach;
     struct pr_list *first;
+    if (r->lacks_resolver)
+        return;
     while ((first = pr_list_first(&r->failing)) != NULL)
         forgive(l, pr_list_entry(first, struct dlv_dest, reach.link));
     if (r->ailing)

@@ -35,6 +35,11 @@ enum { DLV_OWN_FAULT_AGAIN_MS = 30000 };
 enum dlv_fault dlv_lane_unreached(struct dlv_lane *l, struct dlv_conn *conn, bool local, struct pr_slice error,
                                   pr_mono now);
 
+/* True once after the look-up for a site that is known to work has stalled: the domain's fault, or the resolver's. */
+bool dlv_lane_doubts_resolver(struct dlv_lane *l);
+/* While it lacks one it reaches nothing, whatever it can still do with cached answers. */
+void dlv_lane_lacks_resolver(struct dlv_lane *l, bool lacks);
+
 /* For a connection that is a probe: the route of dlv_try. Valid until the next call into the lane. */
 struct pr_slice dlv_dest_route(const struct dlv_dest *d);
 

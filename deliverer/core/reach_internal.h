@@ -40,6 +40,7 @@ struct lane_reach {
     pr_mono next_probe;
     uint8_t probes; /* that have failed in a row */
     bool troubled, news;
+    bool doubts_resolver, lacks_resolver;
     struct pr_buf destination, error;
 };
 

@@ -89,8 +89,15 @@ static void withdraw_sources(struct dlv_worker *w, pr_mono now)
     __atomic_store_n(&w->node->withdrawn_until_ms, now.ms + WITHDRAWN_MS, __ATOMIC_RELAXED);
 }
 
+void dlv_own_faults_look(struct dlv_worker *w, pr_mono now)
+{
+    dlv_lane_lacks_resolver(w->lane, dlv_resolver_watch_is_silent(&w->resolver_watch, now));
+}
+
 void dlv_own_faults_tell(struct dlv_worker *w, pr_mono now)
 {
+    if (dlv_lane_doubts_resolver(w->lane))
+        dlv_resolver_watch_doubt(&w->resolver_watch, w->resolver, now);
     if (w->n_has > 0 && dlv_lane_is_useless(w->lane, now))
         withdraw_sources(w, now);
     const struct pr_slice subject = PR_SLICE_LIT("outgoing connections");

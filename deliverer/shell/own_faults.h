@@ -13,6 +13,8 @@ void dlv_attempt_route(struct conn *c, const struct job *first, struct pr_slice 
 void dlv_attempt_tries(struct conn *c);
 /* The attempt has ended with this verdict. */
 enum dlv_fault dlv_attempt_fault(struct conn *c, const struct dlv_verdict *v);
+/* At the beginning of each turn. */
+void dlv_own_faults_look(struct dlv_worker *w, pr_mono now);
 /* At the end of each turn. */
 void dlv_own_faults_tell(struct dlv_worker *w, pr_mono now);
 /* The sources for HELLO: those of w->has, each marked as withdrawn while a lane of this process is useless. */

@@ -82,6 +82,8 @@ static void set_timer(struct dlv_worker *w, pr_mono now)
 {
     uint64_t due = PR_MIN(pr_timerq_next(&w->timers), dlv_lane_deadline(w->lane).ms);
     due = PR_MIN(due, PR_MIN(dlv_links_deadline(w).ms, w->next_second.ms));
+    if (w->resolver_watch.silent_at.ms > now.ms)
+        due = PR_MIN(due, w->resolver_watch.silent_at.ms);
     if (uv_is_active((uv_handle_t *)&w->timer) && w->timer_due.ms <= due && w->timer_due.ms > now.ms)
         return;
     w->timer_due.ms = due;
@@ -186,6 +188,7 @@ static void on_turn(uv_prepare_t *p)
     run_timers(w, now);
     dlv_conns_bury(w);
     dlv_lane_behind(w->lane, pr_stream_handshakes_waiting(w->loop) >= HANDSHAKES_BEHIND);
+    dlv_own_faults_look(w, now);
     while (dlv_lane_next(w->lane, &a, now))
         perform(w, &a);
     dlv_own_faults_tell(w, now);

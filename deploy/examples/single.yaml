@@ -173,6 +173,9 @@ queue:
   # snapshot: 32MiB
   # trailing: 8MiB
   # commit_in_flight: 4
+  # The background scrub that looks for damaged files: bytes per second, and the time from one pass to the next.
+  # scrub_rate: 4MiB
+  # scrub_interval: 6h
 
 # --- Sending -----------------------------------------------------------------------------------------------------------
 

@@ -48,7 +48,7 @@ pools:
 
 # What each may use of our way out. "*" is each one without an entry, by itself.
 tenants:
-  - {name: "*", connections: 10, quota: 50000/d}
+  - {name: "*", connections: 10, quota: 50000/d, quota_reserve: 10%}
   - {name: shop, connections: 4, rate: 100/min}
 # At one destination.
 limits:

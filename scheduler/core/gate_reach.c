@@ -40,11 +40,26 @@ static void tell_others(const struct gate *g, const struct entry *e, bool succee
         }
 }
 
+/* Another deliverer has connections to the destination from another source, and no complaint. */
+static bool rival_is_connected(const struct entry *e)
+{
+    const struct site *s = e->path->site;
+    for (struct pr_list *it = s->paths.next; it != &s->paths; it = it->next)
+        foreach_entry(x, pr_list_entry(it, struct path, of_site))
+        {
+            if (x->path != e->path && x->open > 0 && x->reach.state == MAIL_REACH_FINE && !x->lane->silent &&
+                !same_deliverer(x, e))
+                return true;
+        }
+    return false;
+}
+
 void sched_reach_report(struct gate *g, struct entry *e, const struct gate_want *w)
 {
     struct gate_reach *r = &e->reach;
     struct path *p = e->path;
     bool begins = r->state == MAIL_REACH_FINE && w->reach != MAIL_REACH_FINE;
+    bool worsens = begins || (r->state == MAIL_REACH_FAILING && w->reach == MAIL_REACH_NOTHING);
     bool succeeds = w->ok > 0 && w->reach == MAIL_REACH_FINE;
     if (begins || w->site_failures > 0)
         r->failed_at = g->now.mono;
@@ -61,6 +76,9 @@ void sched_reach_report(struct gate *g, struct entry *e, const struct gate_want 
     }
     if (begins || (succeeds && p->site->has_failing))
         tell_others(g, e, succeeds);
+    /* The rival cannot prove itself while this lane's jobs hold all that their tenant may have on the way. */
+    if (worsens && rival_is_connected(e))
+        r->outdone_until.ms = PR_MAX(r->outdone_until.ms, g->now.mono.ms + REPORT_AGE_MS);
 }
 
 static bool knows_others(const struct gate *g, const struct glane *l)

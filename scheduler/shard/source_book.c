@@ -17,6 +17,7 @@ struct source_book {
     pr_mono born;
     struct pr_map pairs;  /* by text */
     struct pr_map latest; /* source -> its pair with the latest report */
+    struct pr_map withdrawn; /* sources, while the book is still learning: they get no benefit of the doubt */
 };
 
 struct source_book *sched_source_book_new(pr_mono now)
@@ -26,6 +27,7 @@ struct source_book *sched_source_book_new(pr_mono now)
     b->born = now;
     pr_map_init(&b->pairs, 0);
     pr_map_init(&b->latest, 0);
+    pr_map_init(&b->withdrawn, 0);
     return b;
 }
 
@@ -38,6 +40,7 @@ void sched_source_book_free(struct source_book *b)
         pr_free(p);
     pr_map_fini(&b->pairs);
     pr_map_fini(&b->latest);
+    pr_map_fini(&b->withdrawn);
     (void)pthread_mutex_destroy(&b->lock);
     pr_free(b);
 }
@@ -85,6 +88,8 @@ static void hear_one(struct source_book *b, struct pr_slice source, struct pr_sl
     pr_buf_char(&key, '\0');
     pr_buf_add(&key, node);
     if (withdrawn) {
+        if (pr_mono_since(now, b->born) < SOURCE_LEARN_MS && pr_map_count(&b->withdrawn) < SOURCE_BOOK_MAX)
+            (void)pr_map_put_str(&b->withdrawn, source, b);
         withdraw(b, source, pr_buf_slice(&key));
         pr_buf_fini(&key);
         return;
@@ -119,11 +124,10 @@ void sched_source_book_hear(struct source_book *b, const struct wire_hello *hell
 
 bool sched_source_book_has(struct source_book *b, struct pr_slice source, pr_mono now)
 {
-    if (pr_mono_since(now, b->born) < SOURCE_LEARN_MS)
-        return true;
     pthread_mutex_lock(&b->lock);
+    bool presumed = pr_mono_since(now, b->born) < SOURCE_LEARN_MS && pr_map_get_str(&b->withdrawn, source) == NULL;
     const struct pair *p = pr_map_get_str(&b->latest, source);
-    bool found = p != NULL && is_fresh(p, now);
+    bool found = presumed || (p != NULL && is_fresh(p, now));
     pthread_mutex_unlock(&b->lock);
     return found;
 }

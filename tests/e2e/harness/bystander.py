@@ -207,7 +207,12 @@ def deliverer(w):
 
 
 def resolver(w):
+    """A deliverer needs its resolver only for new connections, so the sites take few messages on each."""
+    for site in w.sites:
+        site.close_after = 3
     yield from no_answers(w, RESOLVER)
+    for site in w.sites:
+        site.close_after = None
 
 
 def disk(w):

@@ -138,6 +138,21 @@ static void test_a_success_from_another_source_counts(void **state)
     sched_gate_free(b.gate);
 }
 
+static void test_a_connected_rival_goes_first_before_it_has_delivered(void **state)
+{
+    struct bench b;
+    (void)state;
+    begin(&b, B);
+    b.pool[A] = "of-a";
+    b.pool[B] = "of-b";
+    report(&b, B, (struct gate_want){.wants = 1, .open = 1});
+    wants(&b, A, 100, MAIL_REACH_FAILING);
+    assert_int_equal(b.given[A].standing, MAIL_STANDING_OUTDONE);
+    wants(&b, B, 1, MAIL_REACH_FAILING);
+    assert_int_equal(b.given[A].standing, MAIL_STANDING_ALONE);
+    sched_gate_free(b.gate);
+}
+
 static void test_a_suspension_ends_when_the_fault_turns_out_to_be_ours(void **state)
 {
     struct bench b;
@@ -158,6 +173,7 @@ int main(void)
         cmocka_unit_test(test_a_probe_gets_a_slot_of_a_busy_destination),
         cmocka_unit_test(test_a_success_from_before_the_destination_died_accuses_nobody),
         cmocka_unit_test(test_a_success_from_another_source_counts),
+        cmocka_unit_test(test_a_connected_rival_goes_first_before_it_has_delivered),
         cmocka_unit_test(test_a_suspension_ends_when_the_fault_turns_out_to_be_ours),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
