@@ -420,7 +420,7 @@ static void scan_header(struct ing_session *s, size_t n)
     struct ing_tx *tx = s->tx;
     struct pr_mail_header_scan *h = &tx->header;
     h->strict = h->strict && !tx->cut && (!tx->discard || ing_session_submits(s));
-    pr_mail_header_scan(h, pr_slice(tx->chunk.ptr + tx->chunk.len - n, n));
+    pr_mail_header_scan(h, pr_slice_from(pr_buf_slice(&tx->chunk), tx->chunk.len - n));
     if (!h->junk || tx->discard)
         return;
     size_t at = tx->trace_bytes + h->header_bytes;

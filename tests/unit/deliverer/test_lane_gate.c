@@ -375,7 +375,6 @@ static void test_job_behind_a_slow_one_wants_its_own_connection(void **state)
 {
     struct world w;
     (void)state;
-    world_begin(&w);
     world_open(&w, 1);
     dlv_lane_demand(w.lane, 0, 5, DEST, POOL, 0, 1, w.now);
     (void)job_send(&w, 0, 5);
@@ -392,7 +391,6 @@ static void test_idle_connection_gives_way_to_other_sources(void **state)
 {
     struct world w;
     (void)state;
-    world_begin(&w);
     world_open(&w, 1);
     struct dlv_job *job = job_send(&w, 0, 5);
     turn(&w);

@@ -31,6 +31,8 @@ static void test_book(void **state)
     struct source_book *b = sched_source_book_new(t);
     /* At first every source counts as had. */
     assert_true(sched_source_book_has(b, PR_SLICE_LIT("s2"), t));
+    hear(b, "a.example/1234", "!s3", t);
+    assert_false(sched_source_book_has(b, PR_SLICE_LIT("s3"), t)); /* unless it was withdrawn */
     t.ms += SOURCE_LEARN_MS;
     hear(b, "a.example/1234", "s1", t);
     hear(b, "a.example/9999", "s1", t);
