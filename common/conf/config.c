@@ -203,7 +203,7 @@ static struct pr_config *load_text(struct pr_slice text, const char *file, const
     struct conf_decoder d = {&pr_conf_schema, &impl->arena, report, dir, &impl->origins};
     pr_conf_decode(&d, root, c);
     if (running != NULL)
-        pr_conf_keep_running(c, running);
+        pr_conf_keep_running(c, report->readers, running);
     pr_conf_derive(c);
     pr_conf_tables_derive(c, report);
     pr_conf_tables_share(c);

@@ -90,7 +90,7 @@ struct pr_conf_running;
 /* Joining a cluster or leaving it changes what the node is. */
 bool pr_conf_cluster_needs_restart(const struct pr_config *a, const struct pr_config *b);
 /* After the decoding, before anything is derived. */
-void pr_conf_keep_running(struct pr_config *c, const struct pr_conf_running *running);
+void pr_conf_keep_running(struct pr_config *c, unsigned readers, const struct pr_conf_running *running);
 /* pr_config_load_by; running may be NULL. */
 int pr_conf_load_running(unsigned readers, const char *path, const struct pr_conf_running *running, struct pr_config **ret,
                          struct pr_conf_errors **reterr_errors);

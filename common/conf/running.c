@@ -81,7 +81,15 @@ bool pr_conf_cluster_needs_restart(const struct pr_config *a, const struct pr_co
     return (a->cluster.n_listed > 0) != (b->cluster.n_listed > 0);
 }
 
-void pr_conf_keep_running(struct pr_config *c, const struct pr_conf_running *running)
+/* Other daemons have no half-changed state to fear from the ingress' ports, and must not refuse a reload for them. */
+static bool is_foreign(const struct conf_item *item, unsigned readers)
+{
+    struct pr_slice path = pr_slice_str(item->path);
+    return (readers & PR_CONF_BY_INGRESS) == 0 && (pr_slice_starts(path, PR_SLICE_LIT("ingress.http.")) ||
+                                                   pr_slice_starts(path, PR_SLICE_LIT("feedback.unsubscribe.")));
+}
+
+void pr_conf_keep_running(struct pr_config *c, unsigned readers, const struct pr_conf_running *running)
 {
     const struct pr_config *old = running->config;
     bool clustered = old->cluster.n_listed > 0;
@@ -91,7 +99,8 @@ void pr_conf_keep_running(struct pr_config *c, const struct pr_conf_running *run
         keep_own_addresses(c, &old->cluster.nodes[old->cluster.self]);
     for (size_t i = 0; i < pr_conf_schema.n; i++) {
         const struct conf_item *item = &pr_conf_schema.items[i];
-        if (item->reload == PR_CONF_RESTART && (running->unused == NULL || !running->unused(running->data, item->path)))
+        if (item->reload == PR_CONF_RESTART && !is_foreign(item, readers) &&
+            (running->unused == NULL || !running->unused(running->data, item->path)))
             keep(c, old, item);
     }
     if (clustered) /* they follow from the list */
