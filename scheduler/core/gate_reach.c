@@ -126,7 +126,7 @@ static void judge(const struct gate *g, struct entry *e, const struct failures *
     r->aside = f->own && !lone && !r->last_resort && (fails(e) || rival_wants || !f->hungry);
     r->probes =
         fails(e) && r->state == MAIL_REACH_PROBING && (!rival_wants || sched_path_allows(e->path) >= PROBE_FROM);
-    if (standing != r->standing)
+    if (standing != r->standing && (e->wants > 0 || e->slots > 0 || r->state != MAIL_REACH_FINE))
         sched_entry_push(e);
     r->standing = standing;
 }

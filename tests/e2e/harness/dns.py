@@ -1,4 +1,5 @@
 """A real DNS server (UDP and TCP) on loopback with zones a test can programme."""
+import contextlib
 import socket
 import socketserver
 import struct
@@ -52,6 +53,13 @@ class Dns:
 
         class UdpServer(socketserver.ThreadingUDPServer):
             daemon_threads = True
+
+            def server_bind(self):
+                """Hundreds of questions come at once, and their repetitions too. Root may go beyond the system's limit (SO_RCVBUFFORCE)."""
+                self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 << 20)
+                with contextlib.suppress(PermissionError):
+                    self.socket.setsockopt(socket.SOL_SOCKET, 33, 4 << 20)
+                super().server_bind()
 
         class TcpServer(socketserver.ThreadingTCPServer):
             daemon_threads = allow_reuse_address = True

@@ -87,6 +87,7 @@ static void test_reads(void **state)
     s->stage = pr_fsm_stage(w->fsm);
     (void)pthread_mutex_init(&s->lock, NULL);
     s->view.leader = true;
+    s->boot_to_queue_ms = pr_clock_now().wall.ms - pr_clock_boot().ms;
     n->metrics = sched_sm_metrics_new();
     n->node_id = pr_strdup("queue-1");
     n->shards[0] = s; /* without a thread: asking it would never end */
