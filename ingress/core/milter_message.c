@@ -183,7 +183,7 @@ void ing_milter_field_put(const struct ing_milter_field *f, bool spaced, struct 
     struct pr_slice value = pr_slice_from(f->text, f->name_len + 1);
     while (value.len > 0 && (value.ptr[value.len - 1] == '\n' || value.ptr[value.len - 1] == '\r'))
         value.len--;
-    while (!spaced && value.len > 0 && (value.ptr[0] == ' ' || value.ptr[0] == '\t'))
+    if (!spaced && value.len > 0 && value.ptr[0] == ' ') /* the one that the milter puts back */
         value = pr_slice_from(value, 1);
     ing_milter_text(out, name_of(f));
     for (size_t i = 0; i < value.len; i++)

@@ -305,6 +305,8 @@ static int take_verdict(struct ing_talk *t, const struct ing_milter_reply *r)
     case ING_MILTER_SAYS_CONTINUE:
         break;
     case ING_MILTER_SAYS_SKIP:
+        if (t->waits == ING_TALK_RCPT) /* as in Postfix: the recipient is accepted */
+            break;
         if (t->waits != ING_TALK_HEADER && t->waits != ING_TALK_BODY)
             return PR_EPARSE;
         t->said = t->waits;

@@ -197,6 +197,10 @@ def test_discard_skip_shutdown(box):
         assert send(box, content=MAIL + b"x\r\n" * 100000) == 250
         assert len(m.said("B")) == 1 and m.commands().count("E") == 1
         box.sink.one("a@dest.example")
+        m.answers = {"R": SKIP}
+        assert send(box, content=b"X-Blanks:   three\r\nX-Tab:\tone\r\n\r\nx\r\n", rcpts=("skip@dest.example",)) == 250
+        assert m.said("L")[-2:] == [b"X-Blanks\0  three\0", b"X-Tab\0\tone\0"]
+        box.sink.one("skip@dest.example")
         m.answers = {"R": DISCARD}
         assert send(box, rcpts=("gone@dest.example",)) == 250
         m.answers = {"E": DISCARD}
