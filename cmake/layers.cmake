@@ -1,8 +1,17 @@
-# pr_layer(NAME FOLDER DEPENDENCIES...): the static library pr_NAME of all sources in and below FOLDER, but for a program's main.c. Dependencies named dep_* or
-# pr_* are taken as they are, others are layers.
+# pr_layer(NAME FOLDER DEPENDENCIES...): the static library pr_NAME of all sources in and below FOLDER, except a program's main.c and
+# sub-folders that are layers themselves. Dependencies named dep_* or pr_* are taken as they are, others are layers.
+file(STRINGS ${CMAKE_SOURCE_DIR}/CMakeLists.txt layer_folders REGEX "^pr_layer\\(")
+list(TRANSFORM layer_folders REPLACE "^pr_layer\\([^ ]+ ([^ )]+).*" "\\1")
+
 function(pr_layer name folder)
-    file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${folder}/*.c)
+    file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/${folder}/*.c)
     list(FILTER sources EXCLUDE REGEX "/main\\.c$")
+    foreach(other ${layer_folders})
+        if(other MATCHES "^${folder}/")
+            list(FILTER sources EXCLUDE REGEX "^${other}/")
+        endif()
+    endforeach()
+    list(TRANSFORM sources PREPEND ${CMAKE_SOURCE_DIR}/)
     if(NOT sources)
         message(FATAL_ERROR "no sources in ${folder}")
     endif()

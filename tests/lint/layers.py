@@ -51,6 +51,7 @@ PURE_HEADERS = {
     "assert.h", "inttypes.h", "limits.h", "stdalign.h", "stdarg.h", "stdatomic.h", "stdbool.h", "stddef.h", "stdint.h",
     "stdio.h", "stdlib.h", "string.h", "netinet/in.h", "emmintrin.h", "immintrin.h",
 }
+PURE_LAYERS = {"base", "mail", "mime", "rewrite", "dsn", "smtp", "ingress_protocol", "ingress_cluster", "scheduler_gate", "deliverer_client"}
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.M)
 
 
@@ -94,11 +95,11 @@ class Table:
 
 
 def is_pure(name):
-    return name in ("base", "mail") or name.endswith("_core")
+    return name in PURE_LAYERS or name.endswith("_core")
 
 
 def is_shell(name):
-    return name.endswith("_shell") or (name.startswith("scheduler_") and not is_pure(name))
+    return name.endswith(("_shell", "_nexthop", "_inject")) or (name.startswith("scheduler_") and not is_pure(name))
 
 
 def is_program(name):
