@@ -8,7 +8,7 @@
 #include <openssl/rsa.h>
 
 #include "common/base/alloc.h"
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 
 enum { KEYS_MAX = 100, RSA_BITS_MIN = 2048 };
 

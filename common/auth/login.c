@@ -8,7 +8,7 @@
 
 #include "common/auth/scram.h"
 #include "common/base/alloc.h"
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 
 enum { NONCE_BYTES = 18, TEXT_MAX = 1024 };
 

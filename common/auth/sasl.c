@@ -12,7 +12,7 @@
 #include "common/auth/password.h"
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 #include "common/mail/text.h"
 
 enum { NONCE_BYTES = 18, MESSAGE_MAX = 4096 };

@@ -5,7 +5,7 @@
 #include <openssl/rand.h>
 
 #include "common/base/assert.h"
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 #include "common/mail/text.h"
 
 enum { NEW_SALT_BYTES = 16, NAME_MAX_BYTES = 255, TYPE_MAX = 32 };

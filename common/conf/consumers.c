@@ -8,7 +8,7 @@
 #include "common/conf/impl.h"
 #include "common/conf/schema.h"
 #include "common/conf/value.h"
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 
 #define LIST "events.consumers"
 #define KEY LIST "[]."

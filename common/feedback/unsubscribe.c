@@ -2,7 +2,7 @@
 
 #include <openssl/evp.h>
 
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 
 enum { VERSION = 1, TAG_LEN = 16, PLAIN_MIN = 23, PLAIN_MAX = UNSUBSCRIBE_TOKEN_MAX / 4 * 3 - TAG_LEN };
 

@@ -5,7 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 #include "common/mail/dot.h"
 #include "common/mail/header_rewrite.h"
 #include "common/mail/lex.h"

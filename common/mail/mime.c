@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
 #include "common/mail/addrlist.h"
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 #include "common/mail/dot.h"
 #include "common/mail/header.h"
 #include "common/mail/text.h"

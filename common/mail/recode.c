@@ -2,7 +2,7 @@
  * 6.8). */
 #include "common/mail/recode.h"
 
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 
 enum {
     LINE = 76,

@@ -1,7 +1,7 @@
 #include "common/mail/word_decode.h"
 
 #include "common/base/alloc.h"
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 #include "common/mail/text.h"
 
 static bool is_space(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }

@@ -1,7 +1,7 @@
 /* The report as JSON (RFC 8460 4.4), as mail (5.3), and as a message that a deliverer posts (5.4). */
 #include "common/base/alloc.h"
 #include "common/base/text.h"
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 #include "common/mail/header.h"
 #include "common/policy/tls_report.h"
 

@@ -8,7 +8,7 @@
  * Any failure is a temporary failure of the site, because the mail is not at fault and an operator can correct the
  * login. A server that does not offer a usable mechanism gets no mail either: it would refuse it permanently, as from
  * an unknown client. */
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 #include "deliverer/core/client_internal.h"
 
 enum { STEPS_MAX = 4 };

@@ -10,7 +10,7 @@
  * session. The session overwrites what a client said as soon as the host has seen it. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 #include "ingress/core/session_internal.h"
 
 bool ing_auth_offered(const struct ing_session *s, struct pr_slice *ret_mechanisms)

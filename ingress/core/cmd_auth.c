@@ -1,7 +1,7 @@
 /* AUTH mechanism [initial-response] (RFC 4954 section 4); any number of blanks may separate them. Refused without TLS
  * (unless auth_in_clear allows it), within a transaction, and after a successful AUTH. AUTH that is switched off gets
  * the same reply in every state, so this verb has one handler for all states. The exchange itself is in auth.c. */
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 #include "ingress/core/session_internal.h"
 
 /* Is the name one of the list? Names hold letters, digits, "-" and "_" (RFC 4422 3.1). */

@@ -1,6 +1,6 @@
 #include "ingress/core/dovecot.h"
 
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 
 /* ---- reading ---- */
 

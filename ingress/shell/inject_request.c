@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/suggest.h"
 #include "common/base/text.h"
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 #include "common/mail/mime.h"
 #include "common/mail/text.h"
 #include "ingress/shell/inject_members.h"

@@ -12,7 +12,7 @@
 #include "common/auth/login.h"
 #include "common/auth/scram.h"
 #include "common/base/alloc.h"
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 
 static struct pr_login *make(const char *name, const char *password)
 {

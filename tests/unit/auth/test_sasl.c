@@ -9,7 +9,7 @@
 
 #include "common/auth/sasl.h"
 #include "common/base/alloc.h"
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 
 #define YESCRYPT_X "$y$j9T$F5Jx5fExrKuPp53xLKQ..1$6foLM1JhGupouWKMU70wxK61Kw9ZnecbACjJwRadqM2" /* of "x" */
 

@@ -10,7 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
 #include "common/feedback/report.h"
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 #include "common/mail/header.h"
 #include "common/replies/failure.h"
 #include "common/replies/replies.h"

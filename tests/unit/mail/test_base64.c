@@ -7,7 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
-#include "common/mail/base64.h"
+#include "common/base/base64.h"
 
 static void vectors(void **state)
 {
