@@ -1,5 +1,5 @@
 /* clock.h - the two kinds of time. They have different types and never mix. Nothing in common/base or a core reads a
- * clock: time arrives as a field of the event. (Reading them: common/net/clock.h.) */
+ * clock: time arrives as a field of the event. (Reading them: common/sys/clock.h.) */
 #ifndef PR_BASE_CLOCK_H
 #define PR_BASE_CLOCK_H
 

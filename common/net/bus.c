@@ -14,7 +14,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/net/bus_internal.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 
 enum {
     TURN_MESSAGES = 256,

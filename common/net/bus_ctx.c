@@ -5,7 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/net/bus_internal.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 
 /* A deliverer has several sockets for each thread and node: 64 threads and 5 nodes need more than the library's default of 1,023. */
 enum { REPORT_EVERY_MS = 1000, SOCKETS_MAX = 16384 };

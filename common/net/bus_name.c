@@ -9,7 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/net/bus_internal.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 
 enum { FOUND_MS = 1000, FAILED_MS = 2000, ADDRESS_MS = 3000, HOSTS_MAX = 8, HOST_LEN = 64 };
 

@@ -21,7 +21,7 @@
 #include "common/base/assert.h"
 #include "common/conf/running.h"
 #include "common/keys/keys.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/filewatch.h"
 #include "common/net/logfd.h"
 #include "common/net/notify.h"

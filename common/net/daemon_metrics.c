@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 
 const char *const pr_log_level_labels[] = {"error", "warn", "info", "debug", NULL};
 const char *const pr_direction_labels[] = {"in", "out", NULL};

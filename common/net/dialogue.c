@@ -5,7 +5,7 @@
 #include <stdatomic.h>
 
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 
 enum { WATCH_MS = 10000, ANSWER_LINES = 1000 };
 

@@ -21,7 +21,7 @@
 #include "common/base/assert.h"
 #include "common/base/clock.h"
 #include "common/base/log_postfix.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 
 enum {
     RING_BYTES = 4 * 1024 * 1024,

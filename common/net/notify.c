@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/buf.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 
 static void notify(struct pr_slice state)
 {

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 
 const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1] = {
     [PR_PROBLEM_MAIL_STUCK] = "mail_stuck",

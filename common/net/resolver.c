@@ -11,7 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/buf.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 
 enum {
     TEMP_TTL_MS = 5000, /* for failures, and for negative answers without a lifetime */

@@ -3,7 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 
 enum {
     RECEIVE_BYTES = 1024 * 1024,

@@ -4,7 +4,7 @@
  * a loop that served them all would not look at its bus, its timers or other mail for many seconds. So a turn of the loop has a
  * number of steps, and the other streams wait without reading. Those that have begun go first: otherwise all would end at the
  * same time, with the last one. */
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/stream_internal.h"
 
 enum { STEPS_PER_TURN = 32, STEPS_FOR_NEW = 4 /* at least, so that peers who send in small pieces keep nobody out */ };

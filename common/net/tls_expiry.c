@@ -1,6 +1,6 @@
 #include "common/net/tls_expiry.h"
 
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/problems.h"
 
 void pr_tls_expiry_look(struct pr_log *log, const char *file, int64_t not_after_s, uint64_t for_ms, const char *cure)

@@ -16,7 +16,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/daemon.h"
 
 enum { HEARTBEAT_MS = 1000 };

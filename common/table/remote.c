@@ -23,7 +23,7 @@
 #include "common/base/list.h"
 #include "common/conf/shared.h"
 #include "common/mail/address.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/tls_thread.h"
 #include "common/table/inbox.h"
 #include "common/table/template.h"

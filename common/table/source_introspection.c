@@ -1,6 +1,6 @@
 /* source_introspection.c - asks the endpoint of an OAuth server whether a token is good (RFC 7662). */
 #include "common/auth/claims.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/table/curl.h"
 #include "common/table/template.h"
 

@@ -2,7 +2,7 @@
 #include "common/auth/claims.h"
 #include "common/auth/jwks.h"
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/sys/file.h"
 #include "common/table/source.h"
 

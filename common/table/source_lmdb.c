@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/table/source.h"
 
 enum { LOCK_PAUSE_US = 5000 };

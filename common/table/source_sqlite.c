@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/table/source.h"
 
 enum { STEPS_BETWEEN_LOOKS = 10000, OPEN_BUSY_MS = 5000 };

@@ -18,7 +18,7 @@
 #include "common/base/map.h"
 #include "common/base/timerq.h"
 #include "common/conf/lost.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/filewatch.h"
 #include "common/table/cache.h"
 #include "common/table/inbox.h"

@@ -13,7 +13,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/buf.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "deliverer/shell/events.h"
 
 enum { FILE_MAX = 64 * 1024 * 1024 };

@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/clock.h"
 #include "common/mail/site.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 
 enum { OWN_MAX = 256 };
 

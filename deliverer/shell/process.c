@@ -15,7 +15,7 @@
 #include "common/net/dialogue.h"
 #include "common/http/exposition.h"
 #include "common/http/probes.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/filewatch.h"
 #include "common/net/logfd.h"
 #include "common/net/problems.h"

@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/problems.h"
 
 enum { SUSPECT_AFTER = 3, PROBLEM_MS = 5000, ANSWER_MS = 500 };

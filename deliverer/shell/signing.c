@@ -16,7 +16,7 @@
 #include "common/mail/address.h"
 #include "common/mail/signers.h"
 #include "common/mailauth/seal.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "deliverer/shell/events.h"
 
 struct dlv_signing {

@@ -6,7 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "deliverer/shell/events.h"
 
 enum {

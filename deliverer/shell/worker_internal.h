@@ -22,7 +22,7 @@
 #include "common/conf/shares.h"
 #include "common/dkim/hash.h"
 #include "common/mail/transcode.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/daemon_metrics.h"
 #include "common/net/dialogue.h"
 #include "common/net/resolver.h"

@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 
 struct auth *ing_auth_new(uv_loop_t *loop, struct pr_log *log, uint64_t seed, void (*answer)(void *owner, const struct auth_answer *a))
 {

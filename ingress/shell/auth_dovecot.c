@@ -9,7 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/text.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/stream.h"
 #include "ingress/core/dovecot.h"
 #include "ingress/shell/auth_internal.h"

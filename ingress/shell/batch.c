@@ -5,7 +5,7 @@
  * A large content leaves alone and is not copied: the bus and the upload share it, because it may be needed again. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/shell/spool_internal.h"
 
 static struct upload *upload_of(struct ing_item *it)

@@ -11,7 +11,7 @@
 #include "common/base/assert.h"
 #include "common/base/map.h"
 #include "common/mail/address.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/core/callout.h"
 #include "ingress/shell/upload_route.h"
 #include "ingress/shell/worker_internal.h"

@@ -1,7 +1,7 @@
 #include "ingress/shell/checks.h"
 
 #include "common/base/assert.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/core/refusals.h"
 #include "ingress/core/sender.h"
 #include "ingress/shell/connection_internal.h"

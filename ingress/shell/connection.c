@@ -10,7 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/base/plant.h"
 #include "common/base/assert.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/shell/connection_internal.h"
 #include "ingress/shell/marks.h"
 #include "ingress/shell/milter_check.h"

@@ -10,7 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/conf/value.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/descriptors.h"
 #include "ingress/core/proxy.h"
 #include "ingress/shell/connection_internal.h"

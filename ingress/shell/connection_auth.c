@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/shell/connection_internal.h"
 #include "ingress/shell/marks.h"
 

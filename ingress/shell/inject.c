@@ -1,7 +1,7 @@
 /* The HTTP server for mail. Checks the token, and whether the request can be served now (connections, requests of this
  * token under way, memory, the queue). inject_delivery.c handles the request. */
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/stream.h"
 #include "ingress/shell/http_door.h"
 #include "ingress/shell/inject_internal.h"

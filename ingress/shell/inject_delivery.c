@@ -11,7 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/header.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/stream.h"
 #include "ingress/shell/inject_internal.h"
 #include "ingress/shell/marks.h"

@@ -6,7 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/signers.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/shell/milters.h"
 #include "ingress/shell/upload_checks.h"
 #include "ingress/shell/upload_copies.h"

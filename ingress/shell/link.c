@@ -8,7 +8,7 @@
  *      The same happens when the node does not know this client any more, or when frames were lost with a connection
  *      that was restored by itself. */
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/problems.h"
 #include "common/wire/version.h"
 #include "ingress/shell/spool_internal.h"

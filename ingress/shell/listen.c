@@ -6,7 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/lost.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/descriptors.h"
 #include "ingress/shell/sendmail_folder.h"
 #include "ingress/shell/worker_internal.h"

@@ -8,7 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/core/delegation.h"
 #include "ingress/shell/milter_board.h"
 #include "ingress/shell/worker_internal.h"

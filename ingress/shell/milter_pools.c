@@ -1,6 +1,6 @@
 /* The connections of a configuration, for all clients of the thread: to the milters, and behind them to the policy servers. */
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/shell/milters.h"
 #include "ingress/shell/worker_internal.h"
 

@@ -1,7 +1,7 @@
 #include "ingress/shell/notes.h"
 
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/shell/worker_internal.h"
 
 enum { ENTRIES_MAX = 16384 };

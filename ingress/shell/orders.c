@@ -1,7 +1,7 @@
 #include "ingress/shell/orders.h"
 
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/shell/connection_internal.h"
 #include "ingress/shell/spool_internal.h"
 #include "ingress/shell/upload_copies.h"

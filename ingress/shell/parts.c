@@ -10,7 +10,7 @@
  *      parts. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/shell/spool_internal.h"
 
 static unsigned in_flight(const struct upload *u)

@@ -5,7 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/feedback.h"
 #include "common/base/text.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/stream.h"
 #include "ingress/shell/checks.h"
 #include "ingress/shell/marks.h"

@@ -12,7 +12,7 @@
 #include "common/sys/in_hand.h"
 #include "common/net/daemon_bus.h"
 #include "common/net/daemon_metrics.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/logfd.h"
 #include "ingress/shell/milter_board.h"
 #include "ingress/shell/sendmail_folder.h"

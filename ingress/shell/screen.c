@@ -2,7 +2,7 @@
 
 #include "common/access/access.h"
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/core/screen.h"
 #include "ingress/shell/connection_internal.h"
 #include "ingress/shell/notes.h"

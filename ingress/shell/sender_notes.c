@@ -1,6 +1,6 @@
 /* sender_notes.c - the faults that messages had: for the log, for replies, and for `postrider doctor`. */
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/wire/messages.h"
 #include "ingress/shell/senders_internal.h"
 

@@ -6,7 +6,7 @@
  * Waits end after WAIT_MS in any case: mail is taken when name servers are slow. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/shell/senders_internal.h"
 #include "ingress/shell/worker.h"
 

@@ -2,7 +2,7 @@
  * ones go. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/shell/spool_internal.h"
 
 /* ---- intake ---- */

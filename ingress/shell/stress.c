@@ -1,6 +1,6 @@
 #include "ingress/shell/stress.h"
 
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/shell/connection_internal.h"
 #include "ingress/shell/screen.h"
 

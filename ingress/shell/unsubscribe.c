@@ -6,7 +6,7 @@
 #include "common/conf/feedback.h"
 #include "common/feedback/unsubscribe.h"
 #include "common/http/route.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/shell/http_door.h"
 #include "ingress/shell/telling.h"
 #include "ingress/shell/worker_internal.h"

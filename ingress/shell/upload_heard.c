@@ -13,7 +13,7 @@
 #include "common/conf/feedback.h"
 #include "common/feedback/report.h"
 #include "common/feedback/unsubscribe.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/shell/pieces.h"
 #include "ingress/shell/telling.h"
 #include "ingress/shell/upload_copies.h"

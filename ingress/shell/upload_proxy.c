@@ -15,7 +15,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/conf/marks.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/stream.h"
 #include "deliverer/core/client.h"
 #include "ingress/core/refusals.h"

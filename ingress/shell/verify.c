@@ -15,7 +15,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/header_rewrite.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/shell/connection_internal.h"
 #include "ingress/shell/kept.h"
 

@@ -12,7 +12,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/shell/auth.h"
 #include "ingress/shell/drain.h"
 #include "ingress/shell/injection.h"

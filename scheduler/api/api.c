@@ -9,7 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/net/daemon_bus.h"
 #include "common/queue/queue_read.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/logfd.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/metrics.h"

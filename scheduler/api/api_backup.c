@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 
 enum { PIECE_BYTES = 4 << 20, IDLE_S = 600, LOOK_MS = 60 * 1000, ID_LEN = 16, NAME_MAX_LEN = 64 };

@@ -8,7 +8,7 @@
 #include "common/conf/site.h"
 #include "common/mail/address.h"
 #include "common/mail/classify.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/dest_replies.h"
 #include "scheduler/api/largest.h"

@@ -13,7 +13,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/lost.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/forward.h"
 

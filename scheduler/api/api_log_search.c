@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/queue/event_read.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/rules.h"

@@ -3,7 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/http/probes.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 
 /* BEHIND_MAX: a follower that lags more would block its shard for a while if it became the leader. */

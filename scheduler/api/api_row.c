@@ -3,7 +3,7 @@
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
 #include "common/mail/site.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/core/queue_clock.h"
 #include "scheduler/api/site_names.h"

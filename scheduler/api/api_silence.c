@@ -7,7 +7,7 @@
 #include "common/conf/load.h"
 #include "common/conf/value.h"
 #include "common/mail/address.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/shard/silence.h"
 

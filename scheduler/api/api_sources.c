@@ -1,6 +1,6 @@
 /* GET /api/v1/sources: the sources, the deliverers that can use each one, the mail that waits for it, and what may leave today if it is new. */
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/warmups.h"
 

@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
 #include "common/mail/address.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/queue/event_read.h"
 #include "common/queue/suppress_read.h"
 #include "scheduler/api/api.h"

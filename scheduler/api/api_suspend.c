@@ -9,7 +9,7 @@
 #include "common/conf/site.h"
 #include "common/mail/address.h"
 #include "common/mail/site.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/conf/transport.h"
 #include "scheduler/api/api.h"
 #include "scheduler/shard/readdress.h"

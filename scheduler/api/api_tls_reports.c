@@ -3,7 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/shard/shard_tls_reports.h"
 

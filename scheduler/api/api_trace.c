@@ -8,7 +8,7 @@
 #include "common/base/map.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 
 enum { BATCH = 500, SHOWN_RCPTS = 20, SHOWN_GROUPS = 16, KEEPALIVE_MS = 10000 };

@@ -3,7 +3,7 @@
 #include <pthread.h>
 
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 
 enum { WHO, ACT, TARGET, REASON, TEXTS };
 static const char *const names[TEXTS] = {"who", "act", "target", "reason"};

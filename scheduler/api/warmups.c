@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "common/conf/warmup.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/core/warmup.h"
 

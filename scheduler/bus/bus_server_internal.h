@@ -9,7 +9,7 @@
 #include <pthread.h>
 
 #include "common/base/map.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "scheduler/bus/bus_server.h"
 #include "scheduler/bus/gate_set.h"
 #include "scheduler/shard/metrics.h"

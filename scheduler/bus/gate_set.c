@@ -1,7 +1,7 @@
 #include "scheduler/bus/gate_set.h"
 
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "scheduler/bus/gate_server.h"
 #include "scheduler/shard/metrics.h"
 

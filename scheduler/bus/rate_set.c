@@ -1,7 +1,7 @@
 #include "scheduler/bus/rate_set.h"
 
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "scheduler/core/rate_count.h"
 #include "scheduler/shard/metrics.h"
 

@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/wire/detour.h"
 
 enum {

@@ -1,7 +1,7 @@
 #include "scheduler/events/batch.h"
 
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/queue/event_read.h"
 #include "scheduler/events/event_csv.h"
 

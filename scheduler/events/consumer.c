@@ -9,7 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/consumers.h"
 #include "common/conf/lost.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/tls_thread.h"
 #include "common/replies/replies.h"
 #include "scheduler/events/batch.h"

@@ -1,7 +1,7 @@
 #include "scheduler/events/consumers.h"
 
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/queue/event_read.h"
 #include "common/replies/replies.h"
 #include "scheduler/events/consumer.h"

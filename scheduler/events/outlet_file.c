@@ -11,7 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/consumers.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "scheduler/events/closed_files.h"
 #include "scheduler/events/event_csv.h"
 #include "scheduler/events/outlet.h"

@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/consumers.h"
 #include "common/base/base64.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/table/libcurl.h"
 #include "scheduler/events/outlet.h"
 

@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/map.h"
 #include "common/base/rng.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/wire/version.h"
 
 enum { ASK_MS = 200, ASK_PLACED_MS = 5000, FRESH_MS = 3000, PENDING_MS = 15000, TELL_MS = 10000, GONE_MS = 12000 };

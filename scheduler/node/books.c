@@ -1,6 +1,6 @@
 #include "scheduler/node/books.h"
 
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/silence_book.h"

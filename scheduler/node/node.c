@@ -15,7 +15,7 @@
 #include "common/base/alloc.h"
 #include "common/net/daemon_bus.h"
 #include "common/net/daemon_metrics.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/logfd.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/rules.h"

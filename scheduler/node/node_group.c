@@ -9,7 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/shares.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/sys/in_hand.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/metrics.h"

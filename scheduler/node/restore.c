@@ -16,7 +16,7 @@
 #include "common/base/alloc.h"
 #include "common/raft/raft_seed.h"
 #include "common/conf/load.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/store/kv_rocks.h"
 #include "scheduler/events/position.h"
 #include "scheduler/member/identity.h"

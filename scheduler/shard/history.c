@@ -9,7 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/classify.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "scheduler/shard/last_replies.h"
 
 enum { BYTES_MIN = 64 * 1024, BUCKETS = 1 << 15, PAD = 255, ALIGN = 8 };

@@ -40,7 +40,7 @@
 #include "common/conf/shares.h"
 #include "common/raft/raft_host.h"
 #include "common/mail/dsn.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/daemon.h"
 #include "common/net/daemon_metrics.h"
 #include "scheduler/core/queue_clock.h"

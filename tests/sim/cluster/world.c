@@ -3,7 +3,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 
 /* Start of the wall clock and of the monotonic clocks: far from zero, like real ones. */
 static const uint64_t WALL0_MS = 1700000000000, MONO0_US = 5000000000;
@@ -189,7 +189,7 @@ void leave(struct proc *before)
     the_world()->running = before;
 }
 
-/* --- what common/net/clock.h promises, in virtual time --- */
+/* --- what common/sys/clock.h promises, in virtual time --- */
 
 struct pr_now pr_clock_now(void)
 {

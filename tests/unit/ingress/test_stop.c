@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "common/conf/load.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "ingress/shell/worker.h"
 #include "tests/unit/ingress/fake_node.h"
 

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 #include <uv.h>
 
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 
 enum { WAIT_MS = 20000 };
 

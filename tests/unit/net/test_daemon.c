@@ -19,7 +19,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/daemon.h"
 
 enum { WAIT_MS = 20000, ARGS_MAX = 10 };

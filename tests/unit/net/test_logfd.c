@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/logfd.h"
 
 struct fixture {

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/problems.h"
 
 struct heard {

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 #include "common/net/daemon.h"
 
 enum { WAIT_MS = 20000, POSTERS = 4, PER_POSTER = 20000 };

@@ -1,4 +1,4 @@
-#include "common/net/clock.h"
+#include "common/sys/clock.h"
 
 #include <errno.h>
 #include <stdlib.h>
