@@ -1,7 +1,7 @@
 /* orders.c - what actions order for a message, added up over rules and lists. */
 #include "common/access/access_internal.h"
 
-#include "common/mail/mime.h"
+#include "common/mail/mime/mime.h"
 
 enum { TEXTS_MAX = 8 * 1024 /* of header fields, and of addresses for copies */ };
 

@@ -15,7 +15,7 @@
 
 #include "common/base/buf.h"
 #include "common/base/err.h"
-#include "common/mail/marks.h"
+#include "common/mail/mime/marks.h"
 
 enum { PR_TOKEN_HASH_LEN = 32, PR_TOKENS_FILE_MAX = 16 << 20 };
 

@@ -14,8 +14,8 @@
 #include "common/base/arena.h"
 #include "common/base/assert.h"
 #include "common/checks/checks_internal.h"
-#include "common/mail/boundaries.h"
-#include "common/mail/mime.h"
+#include "common/mail/mime/boundaries.h"
+#include "common/mail/mime/mime.h"
 #include "common/mail/reply.h"
 
 enum {

@@ -2,7 +2,7 @@
 #include "common/base/assert.h"
 #include "common/checks/checks_internal.h"
 #include "common/mail/address.h"
-#include "common/mail/mime.h"
+#include "common/mail/mime/mime.h"
 
 const char *const pr_checks_act_names[PR_CHECKS_ACT_NR + 1] = {
     "dunno", "bcc", "discard", "filter", "hold", "ignore", "info", "pass", "prepend", "redirect", "reject", "replace", "strip", "warn",

@@ -19,7 +19,7 @@
 #include "common/conf/config_suppression.h"
 #include "common/conf/config_tables.h"
 #include "common/conf/config_values.h"
-#include "common/mail/marks.h"
+#include "common/mail/mime/marks.h"
 #include "common/mail/rewrite.h"
 
 /* From the weakest to the strictest. DANE is opportunistic towards hosts without TLSA records. */

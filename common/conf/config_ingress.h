@@ -4,7 +4,7 @@
 
 #include "common/base/slice.h"
 #include "common/conf/config_values.h"
-#include "common/mail/marks.h"
+#include "common/mail/mime/marks.h"
 
 /* The purpose of a listener; decides what AUTO means in the other settings. */
 enum pr_listener_kind { PR_LISTENER_SMTP, PR_LISTENER_SUBMISSION, PR_LISTENER_SUBMISSIONS, PR_LISTENER_PRIVATE };
@@ -25,7 +25,7 @@ struct pr_conf_certificate {
     char *certificate, *key; /* PEM files */
 };
 
-/* The marks (common/mail/marks.h) that a listener or login gives its mail; NULL: none. */
+/* The marks (common/mail/mime/marks.h) that a listener or login gives its mail; NULL: none. */
 struct pr_conf_marks {
     char *tenant, *class_, *campaign, *pool;
     char **may_set; /* those that clients may name; NULL: the default of ing_marks_may */

@@ -5,9 +5,9 @@
 
 #include "common/conf/impl.h"
 #include "common/conf/schema.h"
-#include "common/mail/compose.h"
-#include "common/mail/mime.h"
-#include "common/mail/signers.h"
+#include "common/mail/mime/compose.h"
+#include "common/mail/mime/mime.h"
+#include "common/mail/mime/signers.h"
 
 struct check {
     const struct pr_config *c;

@@ -2,7 +2,7 @@
 
 #include "common/base/text.h"
 #include "common/feedback/report_internal.h"
-#include "common/mail/header_rewrite.h"
+#include "common/mail/mime/header_rewrite.h"
 
 static bool is_word(struct pr_slice s)
 {

@@ -2,8 +2,8 @@
  * end, and a multipart without its boundary is text. */
 #include "common/base/alloc.h"
 #include "common/feedback/report_internal.h"
-#include "common/mail/entity.h"
-#include "common/mail/header.h"
+#include "common/mail/mime/entity.h"
+#include "common/mail/mime/header.h"
 
 enum { DEPTH_MAX = 5, PARTS_MAX = 64, NOTICE_MAX = 16 * 1024, MARKER_LINE_MAX = 120 };
 /* The reader runs on a loop thread, and pays for each line and tag. These bounds are far above what real reports have. */

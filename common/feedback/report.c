@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/feedback/report_internal.h"
-#include "common/mail/header.h"
+#include "common/mail/mime/header.h"
 
 enum { GATEWAYS_MAX = 2 };
 

@@ -3,8 +3,8 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/mail/field_mend.h"
-#include "common/mail/header_rewrite.h"
+#include "common/mail/mime/field_mend.h"
+#include "common/mail/mime/header_rewrite.h"
 
 /* More addresses than any real header has. With tables that answer at once the loop would block its thread for too
  * long. */

@@ -75,7 +75,7 @@ struct mail_envelope {
     bool tls_optional; /* its header says TLS-Required: No */
     bool callout;      /* it only asks the next hop whether its recipient exists, and ends after RCPT */
     bool long_lines; /* the content has lines of more than 998 octets */
-    bool needs_words; /* see common/mail/header_words.h; only for a content sent in parts, as long_lines */
+    bool needs_words; /* see common/mail/mime/header_words.h; only for a content sent in parts, as long_lines */
     struct pr_slice tenant; /* "default": none was named */
     struct pr_slice sharer; /* whose mail it is, if there is no tenant: a login, a token, or "@" and the sender's domain. Not stored
                              * here: see pr_mail_flow_tenant */

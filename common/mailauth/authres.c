@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
-#include "common/mail/header_rewrite.h"
+#include "common/mail/mime/header_rewrite.h"
 
 enum token { TOKEN_END, TOKEN_WORD, TOKEN_SIGN /* one of ; = / */, TOKEN_WRONG };
 

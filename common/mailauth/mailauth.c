@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/base/arena.h"
 #include "common/mail/address.h"
-#include "common/mail/addrlist.h"
+#include "common/mail/mime/addrlist.h"
 #include "common/mailauth/authres.h"
 
 enum { HASHES_MAX = DKIM_VERIFY_MAX + 1, NAME_MAX_LEN = 253, KEYS_MAX = 4 /* tried for one signature */ };

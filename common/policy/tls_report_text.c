@@ -2,7 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/base/text.h"
 #include "common/base/base64.h"
-#include "common/mail/header.h"
+#include "common/mail/mime/header.h"
 #include "common/policy/tls_report.h"
 
 #define URI_FIELD "TLS-Report-URI: "

@@ -1,7 +1,7 @@
 /* Finds out what a content requires of the next host, and what must be converted if the host does not support that. */
 #include "common/mail/dot.h"
-#include "common/mail/header_words.h"
-#include "common/mail/transcode.h"
+#include "common/mail/mime/header_words.h"
+#include "common/mail/mime/transcode.h"
 #include "deliverer/core/client.h"
 
 /* Binary content: more than line ends would have to change. */

@@ -4,7 +4,7 @@
  * This happens before signing, because the signature must cover what is sent. A converted message stays so for the next
  * hosts of the attempt, because every host accepts it. The queue keeps the message as it arrived. */
 #include "common/mail/address.h"
-#include "common/mail/header_rewrite.h"
+#include "common/mail/mime/header_rewrite.h"
 #include "deliverer/shell/worker_internal.h"
 
 /* Writes the domain in ASCII if the whole address is ASCII then; otherwise leaves the address unchanged. */

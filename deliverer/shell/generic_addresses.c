@@ -4,9 +4,9 @@
  * The changes apply to one attempt; the queue keeps the original. Tables of rewrite.generic are in memory, so look-ups
  * return at once. If a table cannot be used, the mail is deferred. */
 #include "common/base/alloc.h"
-#include "common/mail/field_mend.h"
-#include "common/mail/header_rewrite.h"
-#include "common/mail/signers.h"
+#include "common/mail/mime/field_mend.h"
+#include "common/mail/mime/header_rewrite.h"
+#include "common/mail/mime/signers.h"
 #include "common/table/table.h"
 #include "deliverer/shell/worker_internal.h"
 

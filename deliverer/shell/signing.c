@@ -14,7 +14,7 @@
 #include "common/dkim/ring.h"
 #include "common/dkim/sign.h"
 #include "common/mail/address.h"
-#include "common/mail/signers.h"
+#include "common/mail/mime/signers.h"
 #include "common/mailauth/seal.h"
 #include "common/sys/clock.h"
 #include "deliverer/shell/events.h"

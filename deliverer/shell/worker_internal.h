@@ -21,7 +21,7 @@
 #include "common/checks/checks.h"
 #include "common/conf/shares.h"
 #include "common/dkim/hash.h"
-#include "common/mail/transcode.h"
+#include "common/mail/mime/transcode.h"
 #include "common/sys/clock.h"
 #include "common/net/daemon_metrics.h"
 #include "common/net/dialogue.h"

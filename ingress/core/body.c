@@ -12,10 +12,10 @@
  * not count against the peer's rate. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/mail/addrlist.h"
-#include "common/mail/header_rewrite.h"
-#include "common/mail/mime.h"
-#include "common/mail/signers.h"
+#include "common/mail/mime/addrlist.h"
+#include "common/mail/mime/header_rewrite.h"
+#include "common/mail/mime/mime.h"
+#include "common/mail/mime/signers.h"
 #include "ingress/core/session_internal.h"
 
 enum {

@@ -1,4 +1,4 @@
-/* marks.h - decides the marks of a message (common/mail/marks.h): whose mail it is.
+/* marks.h - decides the marks of a message (common/mail/mime/marks.h): whose mail it is.
  *
  * For each mark the most specific party counts: the client, by header field or HTTP request, then its login or token, then the listener.
  * What the client may not name, or nobody knows, is passed over, with a reason for the log: the message is taken all the same.
@@ -8,7 +8,7 @@
 #define PR_INGRESS_CORE_MARKS_H
 
 #include "common/mail/envelope.h"
-#include "common/mail/marks.h"
+#include "common/mail/mime/marks.h"
 
 /* A listener, login or token: the marks of its mail, and those that its clients may name themselves. */
 struct ing_party {

@@ -4,8 +4,8 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/dot.h"
-#include "common/mail/header_rewrite.h"
-#include "common/mail/mime.h"
+#include "common/mail/mime/header_rewrite.h"
+#include "common/mail/mime/mime.h"
 
 static struct ing_milter_field *make_room(struct ing_milter_state *m, size_t at)
 {

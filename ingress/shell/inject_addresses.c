@@ -2,7 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/base/text.h"
 #include "common/mail/address.h"
-#include "common/mail/addrlist.h"
+#include "common/mail/mime/addrlist.h"
 #include "common/mail/text.h"
 #include "ingress/shell/inject_members.h"
 

@@ -10,7 +10,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
-#include "common/mail/header.h"
+#include "common/mail/mime/header.h"
 #include "common/sys/clock.h"
 #include "common/net/stream.h"
 #include "ingress/shell/inject_internal.h"

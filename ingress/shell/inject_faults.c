@@ -1,6 +1,6 @@
 /* inject_faults.c - ingress.sender_faults for messages by HTTP. */
 #include "common/base/alloc.h"
-#include "common/mail/header.h"
+#include "common/mail/mime/header.h"
 #include "ingress/shell/inject_internal.h"
 #include "ingress/shell/sender_check.h"
 

@@ -2,11 +2,11 @@
 #include "common/base/alloc.h"
 #include "common/base/suggest.h"
 #include "common/base/text.h"
-#include "common/mail/addrlist.h"
+#include "common/mail/mime/addrlist.h"
 #include "common/mail/dot.h"
-#include "common/mail/header.h"
-#include "common/mail/header_rewrite.h"
-#include "common/mail/mime.h"
+#include "common/mail/mime/header.h"
+#include "common/mail/mime/header_rewrite.h"
+#include "common/mail/mime/mime.h"
 #include "ingress/shell/inject_members.h"
 
 /* Returns the only address of the From field, to check what the token may send as. Empty: no address, several, or one

@@ -1,6 +1,6 @@
 /* Writes the octets of each message of a request: replaces names by their values, then composes the message. */
 #include "common/base/alloc.h"
-#include "common/mail/mime.h"
+#include "common/mail/mime/mime.h"
 #include "common/mail/text.h"
 #include "ingress/shell/inject_members.h"
 

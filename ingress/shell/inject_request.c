@@ -7,7 +7,7 @@
 #include "common/base/suggest.h"
 #include "common/base/text.h"
 #include "common/base/base64.h"
-#include "common/mail/mime.h"
+#include "common/mail/mime/mime.h"
 #include "common/mail/text.h"
 #include "ingress/shell/inject_members.h"
 

@@ -10,7 +10,7 @@
 
 #include "common/auth/tokens.h"
 #include "common/base/arena.h"
-#include "common/mail/compose.h"
+#include "common/mail/mime/compose.h"
 #include "common/mail/envelope.h"
 #include "common/mail/timing.h"
 #include "ingress/core/marks.h"

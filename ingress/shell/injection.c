@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
-#include "common/mail/signers.h"
+#include "common/mail/mime/signers.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/milters.h"
 #include "ingress/shell/upload_checks.h"

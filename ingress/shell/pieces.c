@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/mail/header.h"
+#include "common/mail/mime/header.h"
 
 struct kept *ing_kept_ref(struct kept *k)
 {

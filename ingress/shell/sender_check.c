@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/feedback.h"
-#include "common/mail/header.h"
+#include "common/mail/mime/header.h"
 #include "ingress/shell/connection_internal.h"
 
 enum {

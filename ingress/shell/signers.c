@@ -1,6 +1,6 @@
 #include "ingress/shell/signers.h"
 
-#include "common/mail/signers.h"
+#include "common/mail/mime/signers.h"
 
 static bool limits_senders(const struct pr_config *c)
 {

@@ -1,4 +1,4 @@
-/* signers.h - which domains the mail of a login, token or listener may be signed for (common/mail/signers.h).
+/* signers.h - which domains the mail of a login, token or listener may be signed for (common/mail/mime/signers.h).
  *
  * Owns: nothing. Thread: any. Errors: none. */
 #ifndef PR_INGRESS_SHELL_SIGNERS_H

@@ -3,7 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/mail/header_words.h"
+#include "common/mail/mime/header_words.h"
 #include "common/sys/clock.h"
 
 _Static_assert((int)MAIL_BODY_HASH_LEN == (int)DKIM_HASH_LEN, "the envelope carries what DKIM needs");

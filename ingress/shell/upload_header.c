@@ -10,7 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/canonical.h"
-#include "common/mail/header.h"
+#include "common/mail/mime/header.h"
 #include "ingress/shell/lookups.h"
 #include "ingress/shell/spool_internal.h"
 

@@ -1,7 +1,7 @@
 /* upload_kept.c - keeps a message until its sender has been verified, because the result is written at its top. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/mail/header_rewrite.h"
+#include "common/mail/mime/header_rewrite.h"
 #include "common/mailauth/authres.h"
 #include "ingress/shell/pieces.h"
 

@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/command.h"
-#include "common/mail/header.h"
+#include "common/mail/mime/header.h"
 #include "ingress/shell/milters.h"
 #include "ingress/shell/pieces.h"
 #include "ingress/shell/upload_copies.h"

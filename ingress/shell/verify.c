@@ -14,7 +14,7 @@
 #include "common/answers/answers.h"
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/mail/header_rewrite.h"
+#include "common/mail/mime/header_rewrite.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/connection_internal.h"
 #include "ingress/shell/kept.h"

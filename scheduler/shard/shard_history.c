@@ -1,5 +1,5 @@
 /* Passes events of messages to the history (history.h). Makes no decisions. */
-#include "common/mail/header.h"
+#include "common/mail/mime/header.h"
 #include "scheduler/shard/shard_internal.h"
 
 static struct history_event event(enum history_kind kind, uint64_t msg_id)

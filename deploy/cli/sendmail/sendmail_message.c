@@ -11,11 +11,11 @@
 #include "common/base/alloc.h"
 #include "common/base/text.h"
 #include "common/mail/address.h"
-#include "common/mail/addrlist.h"
+#include "common/mail/mime/addrlist.h"
 #include "common/mail/dot.h"
-#include "common/mail/header.h"
-#include "common/mail/header_rewrite.h"
-#include "common/mail/mime.h"
+#include "common/mail/mime/header.h"
+#include "common/mail/mime/header_rewrite.h"
+#include "common/mail/mime/mime.h"
 #include "deploy/cli/sendmail/sendmail.h"
 
 enum { ADDRESS_PARSE = MAIL_ADDRESS_BARE | MAIL_ADDRESS_ALLOW_UTF8, RCPTS_MAX = 100000 };

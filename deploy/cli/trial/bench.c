@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/mail/header.h"
+#include "common/mail/mime/header.h"
 #include "deploy/cli/cli.h"
 #include "deploy/cli/trial/load_client.h"
 #include "deploy/cli/net.h"

@@ -5,7 +5,7 @@
 #include <sys/random.h>
 
 #include "common/base/alloc.h"
-#include "common/mail/header.h"
+#include "common/mail/mime/header.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/smtp_client.h"
 #include "deploy/cli/table.h"

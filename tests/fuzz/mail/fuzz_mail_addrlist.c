@@ -3,7 +3,7 @@
 #include <stdint.h>
 
 #include "common/base/assert.h"
-#include "common/mail/addrlist.h"
+#include "common/mail/mime/addrlist.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

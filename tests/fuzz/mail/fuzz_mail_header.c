@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
-#include "common/mail/header.h"
+#include "common/mail/mime/header.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

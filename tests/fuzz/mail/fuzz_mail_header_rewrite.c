@@ -4,7 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/mail/address.h"
-#include "common/mail/header_rewrite.h"
+#include "common/mail/mime/header_rewrite.h"
 
 static void same(void *data, struct pr_slice address, struct pr_buf *out)
 {

@@ -6,7 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/mail/header_rewrite.h"
+#include "common/mail/mime/header_rewrite.h"
 #include "common/mailauth/authres.h"
 #include "common/mailauth/mailauth.h"
 

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/mail/transcode.h"
+#include "common/mail/mime/transcode.h"
 #include "deliverer/core/client.h"
 
 enum { OLD = 0, MODERN = DLV_CAP_8BITMIME | DLV_CAP_SMTPUTF8, ALL = MODERN | DLV_CAP_CHUNKING | DLV_CAP_BINARYMIME };

@@ -11,7 +11,7 @@
 #include "common/conf/load.h"
 #include "common/feedback/report.h"
 #include "common/base/base64.h"
-#include "common/mail/header.h"
+#include "common/mail/mime/header.h"
 #include "common/replies/failure.h"
 #include "common/replies/replies.h"
 

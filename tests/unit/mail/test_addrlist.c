@@ -5,7 +5,7 @@
 #include <setjmp.h>
 #include <cmocka.h>
 
-#include "common/mail/addrlist.h"
+#include "common/mail/mime/addrlist.h"
 
 /* All of a list as "address|name;"; "!" at the end: malformed. */
 static void read_all(const char *list, struct pr_buf *out)

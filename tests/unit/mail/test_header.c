@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "common/mail/header.h"
+#include "common/mail/mime/header.h"
 #include "tests/unit/mail/exact.h"
 
 #define BYTES(s)                                                                                                       \

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/mail/header_rewrite.h"
+#include "common/mail/mime/header_rewrite.h"
 
 static void mark(void *data, struct pr_slice address, struct pr_buf *out)
 {

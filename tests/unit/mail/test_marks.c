@@ -5,8 +5,8 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "common/mail/header.h"
-#include "common/mail/word_decode.h"
+#include "common/mail/mime/header.h"
+#include "common/mail/mime/word_decode.h"
 #include "tests/unit/mail/exact.h"
 
 static void make_fields(struct mail_mark_fields *f)

@@ -8,10 +8,10 @@
 #include <string.h>
 
 #include "common/base/rng.h"
-#include "common/mail/compose.h"
+#include "common/mail/mime/compose.h"
 #include "common/mail/dot.h"
-#include "common/mail/header.h"
-#include "common/mail/mime.h"
+#include "common/mail/mime/header.h"
+#include "common/mail/mime/mime.h"
 
 #define S(text) PR_SLICE_LIT(text)
 

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "common/mail/dot.h"
-#include "common/mail/field_mend.h"
-#include "common/mail/transcode.h"
+#include "common/mail/mime/field_mend.h"
+#include "common/mail/mime/transcode.h"
 #include "tests/unit/mail/exact.h"
 
 /* In pieces of `step` octets. False: nothing had to change. */

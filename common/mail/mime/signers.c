@@ -1,7 +1,7 @@
-#include "common/mail/signers.h"
+#include "common/mail/mime/signers.h"
 
 #include "common/mail/address.h"
-#include "common/mail/header_rewrite.h"
+#include "common/mail/mime/header_rewrite.h"
 
 enum { SIGNERS_MAX = 16 * 1024, TAKEN_MAX = SIGNERS_MAX + 1024 };
 

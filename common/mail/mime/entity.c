@@ -1,6 +1,6 @@
-#include "common/mail/entity.h"
+#include "common/mail/mime/entity.h"
 
-#include "common/mail/lex.h"
+#include "common/mail/mime/lex.h"
 
 enum { BOUNDARY_MAX = 255 }; /* RFC 2046 5.1.1 allows 70 */
 

@@ -1,4 +1,4 @@
-#include "common/mail/boundaries.h"
+#include "common/mail/mime/boundaries.h"
 
 #include "common/base/assert.h"
 

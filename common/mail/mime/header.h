@@ -12,7 +12,7 @@
 #include "common/base/buf.h"
 #include "common/base/clock.h"
 #include "common/base/slice.h"
-#include "common/mail/marks.h"
+#include "common/mail/mime/marks.h"
 
 enum mail_header_seen {
     MAIL_HEADER_DATE = 1,

@@ -3,7 +3,7 @@
  * Scanning goes line by line: what matters is the first octet of a line (a continuation, the empty line, or a new
  * field), then the name up to its colon; the rest of a line is skipped with memchr. A line ends at LF, so that a header
  * in BINARYMIME content cannot hide its Received fields behind bare LF. Each octet is looked at once. */
-#include "common/mail/header.h"
+#include "common/mail/mime/header.h"
 
 #include "common/mail/address.h"
 #include "common/mail/text.h"

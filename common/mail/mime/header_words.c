@@ -1,9 +1,9 @@
-#include "common/mail/header_words.h"
+#include "common/mail/mime/header_words.h"
 
 #include "common/mail/address.h"
-#include "common/mail/header.h"
-#include "common/mail/header_rewrite.h"
-#include "common/mail/transcode.h"
+#include "common/mail/mime/header.h"
+#include "common/mail/mime/header_rewrite.h"
+#include "common/mail/mime/transcode.h"
 
 static void add_ascii(void *data, struct pr_slice address, struct pr_buf *out)
 {

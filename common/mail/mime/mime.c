@@ -1,11 +1,11 @@
-#include "common/mail/mime.h"
+#include "common/mail/mime/mime.h"
 
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
-#include "common/mail/addrlist.h"
+#include "common/mail/mime/addrlist.h"
 #include "common/base/base64.h"
 #include "common/mail/dot.h"
-#include "common/mail/header.h"
+#include "common/mail/mime/header.h"
 #include "common/mail/text.h"
 
 enum {

@@ -1,7 +1,7 @@
 /* Reads each list element in one pass, keeping track of the context: plain text, <>, "", () or []. The address is the
  * text in <>, or else the plain text. After <> only comments belong to the element; other text begins the next one. So
  * in `Ann <ann@a.example> Bob <bob@b.example>`, where the comma is missing, both get the mail. */
-#include "common/mail/addrlist.h"
+#include "common/mail/mime/addrlist.h"
 
 struct element {
     struct pr_buf *address, *name;

@@ -1,8 +1,8 @@
-#include "common/mail/marks.h"
+#include "common/mail/mime/marks.h"
 
 #include "common/base/alloc.h"
-#include "common/mail/header_rewrite.h"
-#include "common/mail/word_decode.h"
+#include "common/mail/mime/header_rewrite.h"
+#include "common/mail/mime/word_decode.h"
 
 const char *const pr_mail_mark_names[MAIL_MARK_NR] = {
     [MAIL_MARK_TENANT] = "tenant", [MAIL_MARK_CLASS] = "class", [MAIL_MARK_CAMPAIGN] = "campaign", [MAIL_MARK_POOL] = "pool"};

@@ -1,4 +1,4 @@
-#include "common/mail/word_decode.h"
+#include "common/mail/mime/word_decode.h"
 
 #include "common/base/alloc.h"
 #include "common/base/base64.h"

@@ -10,15 +10,15 @@
  *    5.1.1), so each line end is held back until the next line is known.
  *
  * Lines end at LF, with or without CR, as in the parsers of mail programs. */
-#include "common/mail/transcode.h"
+#include "common/mail/mime/transcode.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/mail/boundaries.h"
+#include "common/mail/mime/boundaries.h"
 #include "common/mail/dot.h"
-#include "common/mail/field_mend.h"
-#include "common/mail/mime.h"
-#include "common/mail/recode.h"
+#include "common/mail/mime/field_mend.h"
+#include "common/mail/mime/mime.h"
+#include "common/mail/mime/recode.h"
 
 enum {
     PARTS_MAX = 1 << 20,             /* further parts become base64 where that is allowed */

@@ -1,4 +1,4 @@
-#include "common/mail/lex.h"
+#include "common/mail/mime/lex.h"
 
 #include "common/base/alloc.h"
 

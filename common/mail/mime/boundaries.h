@@ -4,7 +4,7 @@
 #ifndef PR_MAIL_BOUNDARIES_H
 #define PR_MAIL_BOUNDARIES_H
 
-#include "common/mail/entity.h"
+#include "common/mail/mime/entity.h"
 
 enum {
     MAIL_MULTIPART_DEPTH = 100,           /* Postfix: mime_nesting_limit; a multipart nested more deeply counts as text */

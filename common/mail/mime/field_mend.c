@@ -1,15 +1,15 @@
 /* A field with octets above 127 is read with all its folded lines and written again, in the way its name requires: as
  * text, addresses, parameters, links, or data for software. A field with only long lines is folded and otherwise
  * unchanged. */
-#include "common/mail/field_mend.h"
+#include "common/mail/mime/field_mend.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/base64.h"
 #include "common/mail/dot.h"
-#include "common/mail/header_rewrite.h"
-#include "common/mail/lex.h"
-#include "common/mail/mime.h"
+#include "common/mail/mime/header_rewrite.h"
+#include "common/mail/mime/lex.h"
+#include "common/mail/mime/mime.h"
 #include "common/mail/text.h"
 
 enum {

@@ -1,10 +1,10 @@
-#include "common/mail/compose.h"
+#include "common/mail/mime/compose.h"
 
 #include "common/base/alloc.h"
 #include "common/base/text.h"
 #include "common/mail/dot.h"
-#include "common/mail/header.h"
-#include "common/mail/mime.h"
+#include "common/mail/mime/header.h"
+#include "common/mail/mime/mime.h"
 #include "common/mail/text.h"
 
 /* ---- header ---- */

@@ -1,5 +1,5 @@
 /* header_rewrite.c - finds addresses field by field: the text around an @ outside of quotes and comments. */
-#include "common/mail/header_rewrite.h"
+#include "common/mail/mime/header_rewrite.h"
 
 #include "common/base/alloc.h"
 #include "common/mail/address.h"

@@ -1,6 +1,6 @@
 /* Two encoders and two converters with one interface. Lines that we begin are at most 76 octets long (RFC 2045 6.7,
  * 6.8). */
-#include "common/mail/recode.h"
+#include "common/mail/mime/recode.h"
 
 #include "common/base/base64.h"
 
