@@ -3,7 +3,7 @@
 #define PR_CONF_FEEDBACK_H
 
 #include "common/conf/config.h"
-#include "common/feedback/verp.h"
+#include "common/delivery/feedback/verp.h"
 #include "common/mail/envelope.h"
 
 enum { PR_FEEDBACK_RCPTS_MAX = 4096 }; /* the queue takes no message with more groups */

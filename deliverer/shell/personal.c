@@ -1,7 +1,7 @@
 #include "deliverer/shell/personal.h"
 
 #include "common/conf/feedback.h"
-#include "common/feedback/unsubscribe.h"
+#include "common/delivery/feedback/unsubscribe.h"
 
 static struct verp_name name_of(const struct job *job) { return (struct verp_name){job->core.shard, job->core.ref.msg_id, job->core.ref.group, 0}; }
 

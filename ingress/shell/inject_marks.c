@@ -1,7 +1,7 @@
 /* inject_marks.c - the marks (common/mail/mime/marks.h) of messages by HTTP: members and parameters, then header fields, then the token.
  *
  * A member that cannot be used refuses the request, because its author reads the answer. A header field is passed over, as in SMTP. */
-#include "common/feedback/facts.h"
+#include "common/delivery/feedback/facts.h"
 #include "ingress/shell/inject_members.h"
 #include "ingress/shell/marks.h"
 

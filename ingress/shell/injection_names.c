@@ -2,7 +2,7 @@
  * later; on_found then continues. */
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
-#include "common/feedback/facts.h"
+#include "common/delivery/feedback/facts.h"
 #include "ingress/shell/injection.h"
 #include "ingress/shell/suppressed.h"
 #include "ingress/shell/worker_internal.h"

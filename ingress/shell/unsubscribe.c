@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/feedback.h"
-#include "common/feedback/unsubscribe.h"
+#include "common/delivery/feedback/unsubscribe.h"
 #include "common/http/route.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/http_door.h"

@@ -2,7 +2,7 @@
  * return path and a link of its own. It sees the header as it is stored, after all stages that may change it. */
 #include "common/base/alloc.h"
 #include "common/conf/feedback.h"
-#include "common/feedback/facts.h"
+#include "common/delivery/feedback/facts.h"
 #include "common/mail/gather.h"
 #include "ingress/shell/spool_internal.h"
 

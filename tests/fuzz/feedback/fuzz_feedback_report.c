@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
-#include "common/feedback/report.h"
+#include "common/delivery/feedback/report.h"
 #include "common/mail/text.h"
 #include "common/replies/failure.h"
 

@@ -2,9 +2,9 @@
  * from its token. */
 #include <stdlib.h>
 
-#include "common/feedback/facts.h"
-#include "common/feedback/unsubscribe.h"
-#include "common/feedback/verp.h"
+#include "common/delivery/feedback/facts.h"
+#include "common/delivery/feedback/unsubscribe.h"
+#include "common/delivery/feedback/verp.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -9,7 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
-#include "common/feedback/report.h"
+#include "common/delivery/feedback/report.h"
 #include "common/base/base64.h"
 #include "common/mail/mime/header.h"
 #include "common/replies/failure.h"

@@ -5,8 +5,8 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "common/feedback/facts.h"
-#include "common/feedback/unsubscribe.h"
+#include "common/delivery/feedback/facts.h"
+#include "common/delivery/feedback/unsubscribe.h"
 
 static const struct feedback_keys keys = {{{"new", 3}, {"old", 3}}, 2}, old = {{{"old", 3}}, 1};
 static const struct unsubscribe_wish ann = {3, 77, 5, MAIL_CLASS_BULK, {"shop", 4}, {"news", 4}, {"may", 3}, {"ann@dest.example", 16}};

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "common/feedback/verp.h"
+#include "common/delivery/feedback/verp.h"
 
 static const uint64_t DAY = 86400000;
 static const struct verp_rules rules = {{{{"new", 3}, {"old", 3}}, 2}, {"a-prefix-of-most-length", VERP_PREFIX_MAX}, 30 * 86400000ULL};

@@ -1,4 +1,4 @@
-#include "common/feedback/unsubscribe.h"
+#include "common/delivery/feedback/unsubscribe.h"
 
 #include <openssl/evp.h>
 

@@ -1,4 +1,4 @@
-#include "common/feedback/keys.h"
+#include "common/delivery/feedback/keys.h"
 
 #include <openssl/hmac.h>
 

@@ -1,6 +1,6 @@
 #include "common/base/alloc.h"
 #include "common/base/text.h"
-#include "common/feedback/report_internal.h"
+#include "common/delivery/feedback/report_internal.h"
 #include "common/mail/text.h"
 
 enum { NAME_MAX_OCTETS = 76, ADDRESS_MAX = 320 };

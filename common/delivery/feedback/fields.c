@@ -1,5 +1,5 @@
 /* The parts of a report that are written for programs: RFC 3464 and 6533, RFC 5965. */
-#include "common/feedback/report_internal.h"
+#include "common/delivery/feedback/report_internal.h"
 #include "common/mail/address.h"
 #include "common/mail/evidence.h"
 

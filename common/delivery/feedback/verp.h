@@ -9,7 +9,7 @@
 #define PR_FEEDBACK_VERP_H
 
 #include "common/base/clock.h"
-#include "common/feedback/keys.h"
+#include "common/delivery/feedback/keys.h"
 #include "common/mail/address.h"
 
 enum { VERP_TOKEN_LEN = 40, VERP_PREFIX_MAX = 64 - 1 - VERP_TOKEN_LEN };

@@ -1,7 +1,7 @@
-#include "common/feedback/facts.h"
+#include "common/delivery/feedback/facts.h"
 
 #include "common/base/text.h"
-#include "common/feedback/report_internal.h"
+#include "common/delivery/feedback/report_internal.h"
 #include "common/mail/mime/header_rewrite.h"
 
 static bool is_word(struct pr_slice s)

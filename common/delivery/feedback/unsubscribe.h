@@ -7,7 +7,7 @@
 #ifndef PR_FEEDBACK_UNSUBSCRIBE_H
 #define PR_FEEDBACK_UNSUBSCRIBE_H
 
-#include "common/feedback/keys.h"
+#include "common/delivery/feedback/keys.h"
 #include "common/mail/envelope.h"
 
 /* Together they fit one line of a header (RFC 5322 2.1.1). */

@@ -1,7 +1,7 @@
 /* Takes a mail apart. Systems that return mail break MIME in many ways, so nothing is refused: a part that never ends lasts to the
  * end, and a multipart without its boundary is text. */
 #include "common/base/alloc.h"
-#include "common/feedback/report_internal.h"
+#include "common/delivery/feedback/report_internal.h"
 #include "common/mail/mime/entity.h"
 #include "common/mail/mime/header.h"
 

@@ -1,9 +1,9 @@
 /* Decides what a mail is. Fields for programs decide first. Without them, a mail is a delivery report only if a mail system has
  * written it and it speaks of delivery: a person's automatic reply may have a null sender, and may quote any subject. */
-#include "common/feedback/report.h"
+#include "common/delivery/feedback/report.h"
 
 #include "common/base/alloc.h"
-#include "common/feedback/report_internal.h"
+#include "common/delivery/feedback/report_internal.h"
 #include "common/mail/mime/header.h"
 
 enum { GATEWAYS_MAX = 2 };

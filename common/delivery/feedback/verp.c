@@ -1,4 +1,4 @@
-#include "common/feedback/verp.h"
+#include "common/delivery/feedback/verp.h"
 
 enum { NAME_LEN = 15, SIGNATURE_LEN = 10, RAW_LEN = NAME_LEN + SIGNATURE_LEN, DAY_MS = 24 * 60 * 60 * 1000 };
 _Static_assert(RAW_LEN * 8 == VERP_TOKEN_LEN * 5, "no bit of a token is unsigned");

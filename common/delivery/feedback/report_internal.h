@@ -3,7 +3,7 @@
 #define PR_FEEDBACK_REPORT_INTERNAL_H
 
 #include "common/base/buf.h"
-#include "common/feedback/report.h"
+#include "common/delivery/feedback/report.h"
 
 #define PHRASES(...) ((const char *const[]){__VA_ARGS__, NULL})
 

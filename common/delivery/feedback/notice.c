@@ -1,7 +1,7 @@
 /* Recipients and reasons in a text for people. The systems differ in their sentences, but nearly all begin a line with each failed
  * address and put its reason behind it. So there is one reader for all, and none for a single product. */
 #include "common/base/alloc.h"
-#include "common/feedback/report_internal.h"
+#include "common/delivery/feedback/report_internal.h"
 #include "common/mail/mime/header.h"
 
 static struct pr_slice between(const char *start, const char *end) { return pr_slice(start, (size_t)(end - start)); }
