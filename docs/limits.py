@@ -53,8 +53,8 @@ TABLES = [
     ]),
     ("Delivery", [
         ("Hosts of a domain; addresses that one attempt tries", [("deliverer/core/route.h", "DLV_HOSTS_MAX"), ("deliverer/core/route.h", "DLV_TARGETS_MAX")], "the best are tried", "as Postfix"),
-        ("Header of a message that is signed", ("common/dkim/field.h", "DKIM_HEADER_MAX*"), "returned, or sent unsigned with `dkim.on_error: send_unsigned`", ""),
-        ("Fields in it", ("common/dkim/field.h", "DKIM_FIELDS_MAX"), "the same", ""),
+        ("Header of a message that is signed", ("common/mailauth/dkim/field.h", "DKIM_HEADER_MAX*"), "returned, or sent unsigned with `dkim.on_error: send_unsigned`", ""),
+        ("Fields in it", ("common/mailauth/dkim/field.h", "DKIM_FIELDS_MAX"), "the same", ""),
         ("Text of another server's reply", ("common/mail/reply.h", "MAIL_REPLY_TEXT_MAX*"), "the rest is left out", "RFC 5321 has 512 octets for a line"),
         ("A reply of another server", ("common/mail/reply.h", "MAIL_REPLY_MAX*"), "the connection is closed, the mail tried again", ""),
     ]),

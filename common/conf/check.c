@@ -11,7 +11,7 @@
 #include "common/conf/reports.h"
 #include "common/conf/schema.h"
 #include "common/conf/value.h"
-#include "common/dkim/key.h"
+#include "common/mailauth/dkim/key.h"
 #include "common/mail/address.h"
 
 struct check {

@@ -4,7 +4,7 @@
 
 #include "common/conf/impl.h"
 #include "common/conf/schema.h"
-#include "common/dkim/key.h"
+#include "common/mailauth/dkim/key.h"
 #include "common/mail/address.h"
 
 enum { SECRET_MIN = 16 };

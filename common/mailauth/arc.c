@@ -3,7 +3,7 @@
 #include "common/mailauth/arc.h"
 
 #include "common/base/alloc.h"
-#include "common/dkim/tags.h"
+#include "common/mailauth/dkim/tags.h"
 
 const char *const pr_arc_result_names[ARC_RESULT_NR] = {"none", "pass", "fail", "temperror"};
 

@@ -4,7 +4,7 @@
 #ifndef PR_MAILAUTH_ARC_H
 #define PR_MAILAUTH_ARC_H
 
-#include "common/dkim/verify.h"
+#include "common/mailauth/dkim/verify.h"
 
 enum { ARC_SETS_MAX = 50 }; /* RFC 8617 4.2.1 */
 

@@ -76,7 +76,7 @@ void pr_mailauth_free(struct mailauth *m);
 
 /* False: an answer is still to come. */
 bool pr_mailauth_spf(struct mailauth *m, policy_ask_fn ask, void *data);
-/* header: with or without the empty line. A header beyond the limits of common/dkim/field.h counts as unsigned and
+/* header: with or without the empty line. A header beyond the limits of common/mailauth/dkim/field.h counts as unsigned and
  * without an author. */
 void pr_mailauth_header(struct mailauth *m, struct pr_slice header);
 void pr_mailauth_body(struct mailauth *m, struct pr_slice bytes);

@@ -1,6 +1,6 @@
 #include "common/mailauth/seal.h"
 
-#include "common/dkim/tags.h"
+#include "common/mailauth/dkim/tags.h"
 #include "common/mailauth/arc.h"
 #include "common/mailauth/authres.h"
 

@@ -1,11 +1,11 @@
 /* seal.h - adds a set to the ARC chain of a message that we forward (RFC 8617 5.1).
  *
  * Owns: nothing. Thread: any. Errors: PR_ECLOSED: the chain is malformed or full, or its last seal reports a failure, so nothing may be
- * added; otherwise those of common/dkim/sign.h. */
+ * added; otherwise those of common/mailauth/dkim/sign.h. */
 #ifndef PR_MAILAUTH_SEAL_H
 #define PR_MAILAUTH_SEAL_H
 
-#include "common/dkim/sign.h"
+#include "common/mailauth/dkim/sign.h"
 
 struct arc_sealing {
     const struct dkim_plan *plan;

@@ -1,7 +1,7 @@
 #include "common/mailauth/srs.h"
 
 #include "common/base/alloc.h"
-#include "common/dkim/hmac.h"
+#include "common/mailauth/dkim/hmac.h"
 
 enum { DAY_MS = 86400000, DAYS = 1024 /* two digits of base 32 */, TAG_LEN = 4, EARLIER_DAYS_MAX = 4 };
 static const char base32[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";

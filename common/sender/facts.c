@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/value.h"
-#include "common/dkim/key.h"
+#include "common/mailauth/dkim/key.h"
 #include "common/mail/address.h"
 
 struct gathering {

@@ -1,7 +1,7 @@
 /* sender_records.c - SPF, DKIM and DMARC. */
 #include "common/base/alloc.h"
-#include "common/dkim/tags.h"
-#include "common/dkim/verify.h"
+#include "common/mailauth/dkim/tags.h"
+#include "common/mailauth/dkim/verify.h"
 #include "common/policy/dmarc.h"
 #include "common/policy/spf.h"
 #include "common/sender/sender_internal.h"

@@ -5,7 +5,7 @@
  * A content that must be converted for this host is fetched up to three times: to find out what changes, to hash the
  * converted body (if the message is signed), and to send it. Only a plan is kept in between, not the content. */
 #include "common/base/alloc.h"
-#include "common/dkim/field.h"
+#include "common/mailauth/dkim/field.h"
 #include "deliverer/shell/worker_internal.h"
 
 enum { RETRY_MS = 5000, TRIES_MAX = 12 };

@@ -1,7 +1,7 @@
 #include "deliverer/shell/charging.h"
 
 #include "common/base/alloc.h"
-#include "common/dkim/author.h"
+#include "common/mailauth/dkim/author.h"
 #include "common/replies/replies.h"
 #include "deliverer/agent/agent.h"
 #include "deliverer/core/charges.h"

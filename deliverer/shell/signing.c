@@ -10,9 +10,9 @@
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
-#include "common/dkim/author.h"
-#include "common/dkim/ring.h"
-#include "common/dkim/sign.h"
+#include "common/mailauth/dkim/author.h"
+#include "common/mailauth/dkim/ring.h"
+#include "common/mailauth/dkim/sign.h"
 #include "common/mail/address.h"
 #include "common/mail/mime/signers.h"
 #include "common/mailauth/seal.h"

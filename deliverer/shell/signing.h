@@ -11,7 +11,7 @@
 #include "common/base/log.h"
 #include "common/base/metrics.h"
 #include "common/conf/config.h"
-#include "common/dkim/canon.h"
+#include "common/mailauth/dkim/canon.h"
 #include "common/mail/envelope.h"
 #include "deliverer/shell/metrics.h"
 

@@ -6,8 +6,8 @@
  * A silence or a rate for a source or a site is kept by the gate, a rate for a tenant by its quota. All other such mail is put off here:
  * when it arrives, and again before it is sent, because only then its signature is known. */
 #include "common/base/alloc.h"
-#include "common/dkim/author.h"
-#include "common/dkim/verify.h"
+#include "common/mailauth/dkim/author.h"
+#include "common/mailauth/dkim/verify.h"
 #include "common/mail/address.h"
 #include "deliverer/core/quiet.h"
 #include "deliverer/shell/charging.h"

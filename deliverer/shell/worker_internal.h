@@ -20,7 +20,7 @@
 #include "common/base/timerq.h"
 #include "common/checks/checks.h"
 #include "common/conf/shares.h"
-#include "common/dkim/hash.h"
+#include "common/mailauth/dkim/hash.h"
 #include "common/mail/mime/transcode.h"
 #include "common/sys/clock.h"
 #include "common/net/daemon_metrics.h"

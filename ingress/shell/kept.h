@@ -7,7 +7,7 @@
 #define PR_INGRESS_SHELL_KEPT_H
 
 #include "common/base/buf.h"
-#include "common/dkim/field.h"
+#include "common/mailauth/dkim/field.h"
 
 /* Our own Received field and the largest header that can be checked. */
 enum { KEPT_HEADER_MAX = DKIM_HEADER_MAX + 4096 };

@@ -15,7 +15,7 @@
 #include <uv.h>
 
 #include "common/base/log.h"
-#include "common/dkim/hash.h"
+#include "common/mailauth/dkim/hash.h"
 #include "common/net/bus.h"
 #include "common/wire/messages.h"
 #include "ingress/core/handover.h"

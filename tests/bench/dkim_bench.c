@@ -10,8 +10,8 @@
 #include <time.h>
 
 #include "common/base/alloc.h"
-#include "common/dkim/author.h"
-#include "common/dkim/sign.h"
+#include "common/mailauth/dkim/author.h"
+#include "common/mailauth/dkim/sign.h"
 
 static double cpu_s(void)
 {

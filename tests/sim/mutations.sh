@@ -164,7 +164,7 @@ change "a content that does not come is not asked for again" deliverer/core/dest
 change "a connection loses its place while the content comes" deliverer/core/dest.c 'conn->since) < FETCH_AGAIN_MS;' 'conn->since) == UINT64_MAX;' unit_deliverer_test_ways
 change "the log grows while its flush is behind" common/raft/raft_flush.c 'h->applied_bytes >= h->settings.unflushed_bytes &&' 'false &&' unit_raft_test_raft_group
 change "other mail pushes a request's token out" common/queue/fsm_enqueue.c 'first == NULL && e->request_row ?' 'false ?' unit_queue_test_requests
-change "white space stays before the end of a line" common/dkim/canon.c "equals(octets_at(p + 2), '\\n')" "equals(octets_at(p + 2), 0)" unit_dkim_test_canon
+change "white space stays before the end of a line" common/mailauth/dkim/canon.c "equals(octets_at(p + 2), '\\n')" "equals(octets_at(p + 2), 0)" unit_dkim_test_canon
 change "the loans of a silent shard never end" scheduler/core/quota_keeper.c 'b->silent ? QUOTA_LOAN_MS :' 'b->silent ? 9 * QUOTA_LOAN_MS :' sim_quotas
 change "a new keeper waits for a dead shard for ever" scheduler/core/quota_keeper.c 'return pr_mono_add(k->since, QUOTA_LOAN_MS);' 'return pr_mono_add(k->since, UINT32_MAX);' sim_quotas
 change "the loans of a silent shard end too soon" scheduler/core/quota_keeper.c 'b->silent ? QUOTA_LOAN_MS :' 'b->silent ? 2 * SILENT_MS :' sim_quotas

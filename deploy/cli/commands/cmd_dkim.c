@@ -9,7 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
 #include "common/conf/lost.h"
-#include "common/dkim/key.h"
+#include "common/mailauth/dkim/key.h"
 #include "common/mail/address.h"
 #include "common/sender/facts.h"
 #include "deploy/cli/commands.h"

@@ -7,7 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/text.h"
-#include "common/dkim/verify.h"
+#include "common/mailauth/dkim/verify.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/commands/dkim_records.h"

@@ -1,8 +1,8 @@
 #include "deploy/cli/commands/dkim_records.h"
 
 #include "common/base/alloc.h"
-#include "common/dkim/key.h"
-#include "common/dkim/tags.h"
+#include "common/mailauth/dkim/key.h"
+#include "common/mailauth/dkim/tags.h"
 #include "common/sender/sender.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/dns_txt.h"

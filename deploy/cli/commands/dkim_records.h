@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "common/dkim/key.h"
+#include "common/mailauth/dkim/key.h"
 #include "deploy/cli/cli.h"
 
 struct dkim_records {

@@ -6,7 +6,7 @@
 #define PR_DEPLOY_CLI_COMMANDS_DKIM_ROTATION_H
 
 #include "common/base/arena.h"
-#include "common/dkim/key.h"
+#include "common/mailauth/dkim/key.h"
 #include "deploy/cli/cli.h"
 
 struct rotation_key {

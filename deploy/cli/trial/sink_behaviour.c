@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "common/dkim/verify.h"
+#include "common/mailauth/dkim/verify.h"
 
 enum {
     THROTTLE_CONNECTIONS = 4,

@@ -6,10 +6,10 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
-#include "common/dkim/author.h"
-#include "common/dkim/sign.h"
-#include "common/dkim/tags.h"
-#include "common/dkim/verify.h"
+#include "common/mailauth/dkim/author.h"
+#include "common/mailauth/dkim/sign.h"
+#include "common/mailauth/dkim/tags.h"
+#include "common/mailauth/dkim/verify.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,9 +7,9 @@
 #include <cmocka.h>
 
 #include "common/base/rng.h"
-#include "common/dkim/author.h"
-#include "common/dkim/hash.h"
-#include "common/dkim/tags.h"
+#include "common/mailauth/dkim/author.h"
+#include "common/mailauth/dkim/hash.h"
+#include "common/mailauth/dkim/tags.h"
 #include "tests/unit/mail/exact.h"
 
 static void collect(void *data, const void *bytes, size_t n) { pr_buf_append(data, bytes, n); }

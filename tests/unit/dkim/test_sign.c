@@ -12,9 +12,9 @@
 
 #include <cmocka.h>
 
-#include "common/dkim/ring.h"
-#include "common/dkim/sign.h"
-#include "common/dkim/verify.h"
+#include "common/mailauth/dkim/ring.h"
+#include "common/mailauth/dkim/sign.h"
+#include "common/mailauth/dkim/verify.h"
 #include "tests/unit/mail/exact.h"
 
 struct keys {

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "common/dkim/verify.h"
+#include "common/mailauth/dkim/verify.h"
 #include "tests/unit/mail/exact.h"
 
 /* RFC 6376 A.2, C: the key was published in RFC 6376 C. */

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/base/rng.h"
-#include "common/dkim/sign.h"
+#include "common/mailauth/dkim/sign.h"
 #include "common/mailauth/mailauth.h"
 #include "tests/unit/policy/zone.h"
 

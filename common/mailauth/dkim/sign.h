@@ -6,8 +6,8 @@
 #ifndef PR_DKIM_SIGN_H
 #define PR_DKIM_SIGN_H
 
-#include "common/dkim/hash.h"
-#include "common/dkim/key.h"
+#include "common/mailauth/dkim/hash.h"
+#include "common/mailauth/dkim/key.h"
 
 enum { DKIM_SIGNED_MAX = 500, DKIM_COLUMNS = 78 };
 

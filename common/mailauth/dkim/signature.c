@@ -1,7 +1,7 @@
 /* signature.c - strict parsing of the DKIM-Signature field: RFC 6376 3.5, 6.1.1. */
 #include "common/base/alloc.h"
-#include "common/dkim/tags.h"
-#include "common/dkim/verify.h"
+#include "common/mailauth/dkim/tags.h"
+#include "common/mailauth/dkim/verify.h"
 #include "common/mail/address.h"
 
 enum { FIELD_MAX = 64 * 1024, NAMES_MAX = 1000, SIGNATURE_MAX = 1024, INSTANCE_MAX = 50 /* RFC 8617 4.2.1 */ };

@@ -5,7 +5,7 @@
 #define PR_DKIM_AUTHOR_H
 
 #include "common/base/buf.h"
-#include "common/dkim/field.h"
+#include "common/mailauth/dkim/field.h"
 
 /* Appends the domain of the first address in the value of an address field, lower case. Comments, quoted strings,
  * display names, groups and routes are handled. PR_EPARSE if there is no well-formed address. */

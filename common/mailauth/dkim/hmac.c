@@ -1,8 +1,8 @@
-#include "common/dkim/hmac.h"
+#include "common/mailauth/dkim/hmac.h"
 
 #include <openssl/hmac.h>
 
-#include "common/dkim/tags.h"
+#include "common/mailauth/dkim/tags.h"
 
 bool pr_dkim_hmac_sha1(struct pr_slice key, struct pr_slice text, struct pr_buf *out)
 {

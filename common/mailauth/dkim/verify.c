@@ -1,4 +1,4 @@
-#include "common/dkim/verify.h"
+#include "common/mailauth/dkim/verify.h"
 
 #include <openssl/crypto.h>
 #include <openssl/err.h>
@@ -6,8 +6,8 @@
 #include <openssl/rsa.h>
 
 #include "common/base/alloc.h"
-#include "common/dkim/record.h"
-#include "common/dkim/tags.h"
+#include "common/mailauth/dkim/record.h"
+#include "common/mailauth/dkim/tags.h"
 
 const char *const pr_dkim_result_names[DKIM_RESULT_NR] = {"pass", "fail", "policy", "permerror", "temperror"};
 

@@ -1,4 +1,4 @@
-#include "common/dkim/tags.h"
+#include "common/mailauth/dkim/tags.h"
 
 bool pr_dkim_is_fws(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
 

@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "common/dkim/key.h"
+#include "common/mailauth/dkim/key.h"
 
 struct dkim_ring_spec {
     const char *pattern; /* example.com, .example.com (below it), or "*"; lower case */

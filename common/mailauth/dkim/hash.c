@@ -1,4 +1,4 @@
-#include "common/dkim/hash.h"
+#include "common/mailauth/dkim/hash.h"
 
 #include <openssl/evp.h>
 

@@ -1,13 +1,13 @@
 /* record.c - key records: RFC 6376 3.6.1, 6.1.2; RFC 8301 3.2; RFC 8463 4. */
-#include "common/dkim/record.h"
+#include "common/mailauth/dkim/record.h"
 
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/x509.h>
 
 #include "common/base/alloc.h"
-#include "common/dkim/tags.h"
-#include "common/dkim/verify.h"
+#include "common/mailauth/dkim/tags.h"
+#include "common/mailauth/dkim/verify.h"
 
 enum { ED25519_KEY_LEN = 32 };
 

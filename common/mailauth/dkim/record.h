@@ -1,4 +1,4 @@
-/* record.h - the parsed key record; private to common/dkim. */
+/* record.h - the parsed key record; private to common/mailauth/dkim. */
 #ifndef PR_DKIM_RECORD_H
 #define PR_DKIM_RECORD_H
 

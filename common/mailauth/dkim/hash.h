@@ -4,7 +4,7 @@
 #ifndef PR_DKIM_HASH_H
 #define PR_DKIM_HASH_H
 
-#include "common/dkim/canon.h"
+#include "common/mailauth/dkim/canon.h"
 
 enum { DKIM_HASH_LEN = 32 };
 #define DKIM_NO_LIMIT UINT64_MAX

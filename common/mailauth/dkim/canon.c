@@ -1,5 +1,5 @@
 /* canon.c - canonical forms. Body octets are collected in a stage, so that the sink (a digest) gets large pieces. */
-#include "common/dkim/canon.h"
+#include "common/mailauth/dkim/canon.h"
 
 #ifdef __SSE2__
 #include <emmintrin.h>

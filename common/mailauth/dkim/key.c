@@ -1,4 +1,4 @@
-#include "common/dkim/key.h"
+#include "common/mailauth/dkim/key.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/dkim/tags.h"
+#include "common/mailauth/dkim/tags.h"
 #include "common/sys/file.h"
 
 enum { FILE_MAX = 64 * 1024, SIGNATURE_MAX = 1024, ED25519_KEY_LEN = 32 };

@@ -1,7 +1,7 @@
 /* author.c - one pass over the value. Comments and white space are dropped; the content of quoted strings is ignored.
  * An angle bracket starts the address again, because the text before it was a display name; so does a colon (group name
  * or route). A comma, a semicolon or the closing bracket ends the address. */
-#include "common/dkim/author.h"
+#include "common/mailauth/dkim/author.h"
 
 #include "common/mail/address.h"
 

@@ -1,11 +1,11 @@
 /* sign.c - the field is written with an empty b=, hashed after the fields that it signs, and then completed. So exactly
  * the octets that were hashed are sent (RFC 6376 3.7). */
-#include "common/dkim/sign.h"
+#include "common/mailauth/dkim/sign.h"
 
 #include <openssl/evp.h>
 
 #include "common/base/alloc.h"
-#include "common/dkim/tags.h"
+#include "common/mailauth/dkim/tags.h"
 
 static void add_name(struct dkim_plan *p, struct pr_slice name, bool over)
 {

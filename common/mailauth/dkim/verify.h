@@ -11,8 +11,8 @@
 #ifndef PR_DKIM_VERIFY_H
 #define PR_DKIM_VERIFY_H
 
-#include "common/dkim/hash.h"
-#include "common/dkim/key.h"
+#include "common/mailauth/dkim/hash.h"
+#include "common/mailauth/dkim/key.h"
 
 enum { DKIM_VERIFY_MAX = 10, DKIM_RECORD_MAX = 8192 };
 

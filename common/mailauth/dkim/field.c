@@ -1,5 +1,5 @@
 /* field.c - lines end only at CRLF. A bare CR or LF stays in the value, where signer and verifier hash it alike. */
-#include "common/dkim/field.h"
+#include "common/mailauth/dkim/field.h"
 
 #include "common/base/alloc.h"
 

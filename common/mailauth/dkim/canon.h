@@ -8,7 +8,7 @@
 #include <stdbool.h>
 
 #include "common/base/buf.h"
-#include "common/dkim/field.h"
+#include "common/mailauth/dkim/field.h"
 
 enum dkim_canon { DKIM_SIMPLE, DKIM_RELAXED, DKIM_CANON_NR };
 extern const char *const pr_dkim_canon_names[DKIM_CANON_NR];

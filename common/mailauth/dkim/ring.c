@@ -1,4 +1,4 @@
-#include "common/dkim/ring.h"
+#include "common/mailauth/dkim/ring.h"
 
 #include <stdatomic.h>
 
