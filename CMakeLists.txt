@@ -26,13 +26,14 @@ add_subdirectory(proto)
 # The layer table (ARCHITECTURE.md): one static library per folder; what a folder may use is what it links.
 pr_layer(base common/base)
 pr_layer(mime common/mail/mime base mail)
+pr_layer(rewrite common/mail/rewrite base mail mime)
 pr_layer(mail common/mail base mime dep_idn2)
 pr_layer(sys common/sys base)
 pr_layer(wire common/wire base mail pr_proto)
 pr_layer(store common/store base dep_rocksdb)
 pr_layer(dkim common/mailauth/dkim base sys mail dep_openssl)
 pr_layer(auth common/auth base sys mail mime dep_openssl dep_crypt dep_jansson)
-pr_layer(conf common/conf base sys mail mime feedback dkim auth dep_yaml dep_pcre2)
+pr_layer(conf common/conf base sys mail mime feedback dkim auth rewrite dep_yaml dep_pcre2)
 pr_layer(policy common/policy base mail mime)
 pr_layer(mailauth common/mailauth base mail mime dkim policy)
 pr_layer(feedback common/delivery/feedback base mail mime dep_openssl)
@@ -41,8 +42,8 @@ pr_layer(keys common/keys base sys dep_zmq)
 pr_layer(net common/net base sys conf keys dep_uv dep_zmq dep_openssl dep_cares)
 target_compile_definitions(pr_net PRIVATE POSTRIDER_VERSION="${PROJECT_VERSION}") # --version of the daemons
 pr_layer(answers common/answers base net policy)
-pr_layer(table common/table base sys mail auth conf net dep_uv dep_pcre2 dep_sqlite dep_cdb dep_lmdb
-         dep_mariadb dep_pq dep_ldap dep_hiredis dep_curl dep_rdkafka)
+pr_layer(table common/table base sys mail auth rewrite conf net dep_uv dep_pcre2 dep_sqlite dep_cdb dep_lmdb dep_mariadb dep_pq dep_ldap dep_hiredis
+         dep_curl dep_rdkafka)
 pr_layer(checks common/checks base mail mime conf table)
 pr_layer(replies common/replies base mail conf dep_pcre2)
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)
@@ -57,10 +58,11 @@ pr_layer(raft common/raft base wire store queue raftlog dep_raft dep_uv dep_xxha
 pr_layer(ingress_core ingress/core base mail mime)
 pr_layer(scheduler_core scheduler/core base mail)
 pr_layer(deliverer_core deliverer/core base mail mime)
-pr_layer(ingress_shell ingress/shell base sys mail mime feedback dkim auth conf policy mailauth answers net table access checks http wire sender
-         deliverer_core ingress_core)
+pr_layer(ingress_shell ingress/shell base sys mail mime feedback dkim auth rewrite conf policy mailauth answers net table access checks http wire
+         sender deliverer_core ingress_core)
 pr_layer(scheduler_member scheduler/member sys raft queue net wire)
-pr_layer(scheduler_shard scheduler/shard base sys mail mime conf policy net table http wire store queue raft scheduler_core scheduler_member dep_zlib)
+pr_layer(scheduler_shard scheduler/shard base sys mail mime rewrite conf policy net table http wire store queue raft scheduler_core scheduler_member
+         dep_zlib)
 pr_layer(scheduler_bus scheduler/bus base sys conf net wire scheduler_core scheduler_shard)
 pr_layer(scheduler_events scheduler/events scheduler_shard sys queue store net wire conf mail replies table dep_zlib dep_openssl dep_curl dep_rdkafka)
 pr_layer(scheduler_api scheduler/api sys scheduler_core scheduler_member scheduler_shard scheduler_bus scheduler_events queue net http wire conf mail table policy replies)

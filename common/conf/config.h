@@ -20,7 +20,7 @@
 #include "common/conf/config_tables.h"
 #include "common/conf/config_values.h"
 #include "common/mail/mime/marks.h"
-#include "common/mail/rewrite.h"
+#include "common/mail/rewrite/rewrite.h"
 
 /* From the weakest to the strictest. DANE is opportunistic towards hosts without TLSA records. */
 enum pr_tls_mode { PR_TLS_NONE, PR_TLS_OPPORTUNISTIC, PR_TLS_DANE, PR_TLS_REQUIRED, PR_TLS_VERIFIED, PR_TLS_DANE_ONLY, PR_TLS_MODE_NR };

@@ -5,7 +5,7 @@
 #ifndef PR_TABLE_ASK_H
 #define PR_TABLE_ASK_H
 
-#include "common/mail/rewrite.h"
+#include "common/mail/rewrite/rewrite.h"
 #include "common/table/table.h"
 #include "common/table/transport_search.h"
 

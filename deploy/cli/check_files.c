@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/text.h"
 #include "common/checks/checks.h"
-#include "common/mail/rewrite.h"
+#include "common/mail/rewrite/rewrite.h"
 #include "common/replies/replies.h"
 #include "common/table/ask.h"
 #include "common/table/values.h"

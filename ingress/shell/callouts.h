@@ -14,7 +14,7 @@
 #define PR_INGRESS_SHELL_CALLOUTS_H
 
 #include "common/mail/callout.h"
-#include "common/mail/rewrite.h"
+#include "common/mail/rewrite/rewrite.h"
 #include "ingress/shell/notes.h"
 
 struct callouts;

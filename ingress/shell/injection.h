@@ -7,7 +7,7 @@
 #define PR_INGRESS_SHELL_INJECTION_H
 
 #include "common/base/arena.h"
-#include "common/mail/rewrite.h"
+#include "common/mail/rewrite/rewrite.h"
 #include "common/wire/messages.h"
 #include "ingress/shell/hosted.h"
 #include "ingress/shell/known.h"

@@ -8,7 +8,7 @@
 
 #include "common/access/access.h"
 #include "common/conf/virtual.h"
-#include "common/mail/rewrite.h"
+#include "common/mail/rewrite/rewrite.h"
 #include "common/table/table.h"
 
 struct milter_pool;

@@ -1,6 +1,6 @@
 /* rewriting.c - the check that replaces addresses: canonical forms at MAIL, SRS, canonical forms and aliases at RCPT. Our own return
  * paths and complaint addresses stay as they are.
- * common/mail/rewrite.c decides about an address; this file looks its questions up in the tables.
+ * common/mail/rewrite/rewrite.c decides about an address; this file looks its questions up in the tables.
  *
  * Aliases are resolved at RCPT and not at the end of data, because there each recipient has its own reply: an unknown
  * user is refused, and one whose table is down gets a temporary failure, without affecting the others and before any

@@ -2,7 +2,7 @@
 #ifndef PR_INGRESS_SHELL_REWRITING_H
 #define PR_INGRESS_SHELL_REWRITING_H
 
-#include "common/mail/rewrite.h"
+#include "common/mail/rewrite/rewrite.h"
 #include "ingress/shell/checks.h"
 
 struct rewriting {

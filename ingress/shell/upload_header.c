@@ -2,14 +2,14 @@
  * sent to the queue.
  *
  *   1. The first chunk is held back. It must contain the whole header; a larger header is refused.
- *   2. The tables are asked for one address after the other (common/mail/canonical.c). A slow table delays this message
+ *   2. The tables are asked for one address after the other (common/mail/rewrite/canonical.c). A slow table delays this message
  *      only: its owner is told that there is no space, or waits for the answer to its commit anyway.
  *   3. The chunk continues with the new header, and the upload becomes an ordinary one.
  *
  * This does not change the body, nor its DKIM hash, which is computed later. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/mail/canonical.h"
+#include "common/mail/rewrite/canonical.h"
 #include "common/mail/mime/header.h"
 #include "ingress/shell/lookups.h"
 #include "ingress/shell/spool_internal.h"

@@ -8,7 +8,7 @@
 #define PR_SCHEDULER_SHARD_READDRESS_H
 
 #include "common/conf/config.h"
-#include "common/mail/rewrite.h"
+#include "common/mail/rewrite/rewrite.h"
 
 struct readdress;
 struct readdress *sched_readdress_new(struct pr_config *config);

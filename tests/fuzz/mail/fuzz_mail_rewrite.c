@@ -5,7 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/address.h"
-#include "common/mail/rewrite.h"
+#include "common/mail/rewrite/rewrite.h"
 
 enum { EXPANSION_MAX = 20, DEPTH_MAX = 5, KEYS = 5, MAPS = 4 };
 

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/mail/canonical.h"
+#include "common/mail/rewrite/canonical.h"
 
 static char names[3][12] = {"senders", "recipients", "all"};
 static char *const senders[] = {names[0]}, *const recipients[] = {names[1]}, *const all[] = {names[2]};

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/mail/rewrite.h"
+#include "common/mail/rewrite/rewrite.h"
 
 /* A row of a table; the table is named after the map. */
 struct row {

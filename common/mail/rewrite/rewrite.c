@@ -6,7 +6,7 @@
  *
  * A loop is found when a result equals one of the addresses it came from. An address that is in the list for another
  * reason is not added twice. Both checks are linear in the list, which expansion_max limits. */
-#include "common/mail/rewrite.h"
+#include "common/mail/rewrite/rewrite.h"
 
 #include "common/base/alloc.h"
 #include "common/base/arena.h"

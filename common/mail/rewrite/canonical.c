@@ -1,5 +1,5 @@
 /* canonical.c - visits the addresses one by one. The text between them is copied only once an address has changed. */
-#include "common/mail/canonical.h"
+#include "common/mail/rewrite/canonical.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"

@@ -10,7 +10,7 @@
 #ifndef PR_MAIL_CANONICAL_H
 #define PR_MAIL_CANONICAL_H
 
-#include "common/mail/rewrite.h"
+#include "common/mail/rewrite/rewrite.h"
 
 struct mail_canonical;
 /* content: a header, perhaps followed by its empty line and a body. */
