@@ -60,8 +60,8 @@ TABLES = [
     ]),
     ("Queue and reports", [
         ("Shards", "queue.shards", "refused by `config check`", "two for each node are enough"),
-        ("A delivery report", ("common/mail/dsn.h", "MAIL_DSN_MAX*"), "replies are shortened, later recipients counted", ""),
-        ("Content that a report returns", ("common/mail/dsn.h", "MAIL_DSN_CONTENT_MAX*"), "the header alone is returned", "as Postfix"),
+        ("A delivery report", ("common/mail/dsn/dsn.h", "MAIL_DSN_MAX*"), "replies are shortened, later recipients counted", ""),
+        ("Content that a report returns", ("common/mail/dsn/dsn.h", "MAIL_DSN_CONTENT_MAX*"), "the header alone is returned", "as Postfix"),
         ("Body of a request to the admin API", ("common/http/http.c", "BODY_MAX*"), "413", ""),
     ]),
     ("The configuration", [

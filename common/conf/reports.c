@@ -6,7 +6,7 @@
 #include "common/conf/impl.h"
 #include "common/conf/schema.h"
 #include "common/mail/address.h"
-#include "common/mail/dsn_template.h"
+#include "common/mail/dsn/dsn_template.h"
 #include "common/sys/file.h"
 
 enum { TEMPLATE_FILE_MAX = 256 * 1024, TEXT_LINE_MAX = 900 };

@@ -3,7 +3,7 @@
 #define PR_CONF_REPORTS_H
 
 #include "common/conf/config.h"
-#include "common/mail/dsn.h"
+#include "common/mail/dsn/dsn.h"
 
 enum pr_notice { PR_NOTICE_BOUNCE, PR_NOTICE_DOUBLE_BOUNCE, PR_NOTICE_DELAY };
 bool pr_config_notifies(const struct pr_config *c, enum pr_notice notice);

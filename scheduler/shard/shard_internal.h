@@ -39,7 +39,7 @@
 #include "common/base/rng.h"
 #include "common/conf/shares.h"
 #include "common/raft/raft_host.h"
-#include "common/mail/dsn.h"
+#include "common/mail/dsn/dsn.h"
 #include "common/sys/clock.h"
 #include "common/net/daemon.h"
 #include "common/net/daemon_metrics.h"

@@ -3,7 +3,7 @@
  * delay warnings, expiry, and the removal of unused uploads. Each command states exactly what it reports. If the state
  * has changed meanwhile, the state machine refuses it, and the next check tries again. */
 #include "common/base/alloc.h"
-#include "common/mail/dsn.h"
+#include "common/mail/dsn/dsn.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/shard_timing.h"

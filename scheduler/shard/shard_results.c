@@ -2,7 +2,7 @@
  * next attempt, or the end of the message with a DSN in the same entry. It is acknowledged after the commit. Results
  * for attempts or messages that no longer exist are acknowledged at once, because their end is already committed. */
 #include "common/base/alloc.h"
-#include "common/mail/dsn.h"
+#include "common/mail/dsn/dsn.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_timing.h"
 

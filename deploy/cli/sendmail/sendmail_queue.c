@@ -14,7 +14,7 @@
 #include "common/base/alloc.h"
 #include "common/mail/command.h"
 #include "common/mail/address.h"
-#include "common/mail/dsn.h"
+#include "common/mail/dsn/dsn.h"
 #include "deploy/cli/cli.h"
 #include "deploy/cli/sendmail/maildrop.h"
 #include "deploy/cli/sendmail/sendmail.h"

@@ -6,7 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/dot.h"
-#include "common/mail/dsn.h"
+#include "common/mail/dsn/dsn.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,7 +1,7 @@
 /* The input as a file of templates, and as a header that asks for languages: no field can have a line end. */
 #include <stdlib.h>
 
-#include "common/mail/dsn_template.h"
+#include "common/mail/dsn/dsn_template.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

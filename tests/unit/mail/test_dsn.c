@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "common/base/rng.h"
-#include "common/mail/dsn.h"
+#include "common/mail/dsn/dsn.h"
 #include "tests/unit/mail/exact.h"
 
 #define BYTES(s)                                                                                                       \

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/mail/dsn_template.h"
+#include "common/mail/dsn/dsn_template.h"
 
 static void a_file(void **state)
 {

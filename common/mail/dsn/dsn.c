@@ -10,11 +10,11 @@
  *
  * No input can add a line end: texts are cleaned and folded, the original goes through the CRLF encoder, and addresses
  * are cleaned again although a parser has accepted them. */
-#include "common/mail/dsn.h"
+#include "common/mail/dsn/dsn.h"
 
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
-#include "common/mail/dsn_internal.h"
+#include "common/mail/dsn/dsn_internal.h"
 #include "common/mail/mime/header.h"
 #include "common/mail/mime/mime.h"
 #include "common/mail/reply.h"

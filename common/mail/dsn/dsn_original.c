@@ -1,5 +1,5 @@
 /* The third part of a report: the original, or its header. */
-#include "common/mail/dsn_internal.h"
+#include "common/mail/dsn/dsn_internal.h"
 #include "common/mail/mime/transcode.h"
 
 /* RFC 3461 4.3: RET=FULL applies to failures only. Without RET small messages are returned whole, as people expect. */

@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/dot.h"
-#include "common/mail/dsn.h"
+#include "common/mail/dsn/dsn.h"
 
 enum { RETURNED_SLACK = 4 * 1024 };
 

@@ -1,4 +1,4 @@
-#include "common/mail/dsn_template.h"
+#include "common/mail/dsn/dsn_template.h"
 
 #include "common/base/alloc.h"
 #include "common/mail/mime/header.h"

@@ -4,7 +4,7 @@
 #ifndef PR_MAIL_DSN_TEMPLATE_H
 #define PR_MAIL_DSN_TEMPLATE_H
 
-#include "common/mail/dsn.h"
+#include "common/mail/dsn/dsn.h"
 
 /* As it is written; whatever is not there is empty. */
 struct mail_template {
