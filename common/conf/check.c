@@ -10,7 +10,7 @@
 #include "common/conf/impl.h"
 #include "common/conf/reports.h"
 #include "common/conf/schema.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 #include "common/mailauth/dkim/key.h"
 #include "common/mail/address.h"
 

@@ -17,7 +17,7 @@
 #include "common/conf/load.h"
 #include "common/conf/schema.h"
 #include "common/conf/shared.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 
 static struct pr_config *config_new(void)
 {

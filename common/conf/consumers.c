@@ -7,7 +7,7 @@
 #include "common/conf/changed.h"
 #include "common/conf/impl.h"
 #include "common/conf/schema.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 #include "common/base/base64.h"
 
 #define LIST "events.consumers"

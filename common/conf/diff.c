@@ -5,7 +5,7 @@
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
 #include "common/conf/schema.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 
 struct leaf {
     char *path, *text;

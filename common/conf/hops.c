@@ -3,7 +3,7 @@
  * spelling are also stored under that text. */
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 
 void pr_conf_hop_key(struct pr_slice text, struct pr_buf *out)
 {

@@ -7,8 +7,8 @@
 #include "common/base/arena.h"
 #include "common/base/map.h"
 #include "common/conf/config.h"
-#include "common/conf/decode.h"
-#include "common/conf/lost.h"
+#include "common/conf/parse/decode.h"
+#include "common/conf/parse/lost.h"
 
 struct conf_impl {
     atomic_uint refs;

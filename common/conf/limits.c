@@ -1,6 +1,6 @@
 /* limits.c - parses single settings of limits[], for limits that are set outside the file. */
 #include "common/conf/load.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 
 static const struct conf_item *item_of(const char *key)
 {

@@ -1,6 +1,6 @@
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 
 enum { DRAWN_MAX = 255, WEIGHT_MAX = 1000 };
 

@@ -2,7 +2,7 @@
  * With sites it is one destination itself (site.c). */
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 #include "common/conf/schema.h"
 #include "common/mail/site.h"
 

@@ -2,7 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
 #include "common/conf/schema.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 #include "common/mail/reply.h"
 

@@ -2,7 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
 #include "common/conf/schema.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 
 static void range_text(const struct conf_item *item, uint64_t v, struct pr_buf *out)
 {

@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
 #include "common/conf/schema.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 
 struct check {
     const struct pr_config *c;

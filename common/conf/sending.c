@@ -6,7 +6,7 @@
 #include "common/conf/impl.h"
 #include "common/conf/policy.h"
 #include "common/conf/schema.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 #include "common/mail/site.h"
 

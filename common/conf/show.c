@@ -4,7 +4,7 @@
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
 #include "common/conf/schema.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 
 struct show {
     const struct pr_config *c;

@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
 

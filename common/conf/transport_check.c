@@ -7,7 +7,7 @@
 #include "common/conf/impl.h"
 #include "common/conf/schema.h"
 #include "common/conf/transport.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 
 static const struct conf_origin *origin(const struct pr_config *c, const char *path, const void *element)

@@ -9,7 +9,7 @@
 
 #include "common/base/buf.h"
 #include "common/base/log.h"
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 
 struct pr_daemon;
 struct pr_seat;

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 #include "common/conf/shares.h"
 #include "common/net/descriptors.h"
 #include "common/net/problems.h"

@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/map.h"
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 #include "common/conf/site.h"
 #include "common/mail/address.h"
 #include "common/mail/reply.h"

@@ -1,7 +1,7 @@
 #include "common/sender/facts.h"
 
 #include "common/base/alloc.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 #include "common/mailauth/dkim/key.h"
 #include "common/mail/address.h"
 

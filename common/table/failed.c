@@ -1,6 +1,6 @@
 #include "common/table/source.h"
 
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 
 enum pr_table_status pr_table_failed(struct pr_buf *scratch, struct pr_slice *ret_value, const char *fmt, ...)
 {

@@ -12,7 +12,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/text.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 #include "common/sys/file.h"
 #include "deliverer/agent/delivery.h"
 

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 #include "common/net/problems.h"
 #include "deliverer/shell/worker_internal.h"
 

@@ -1,7 +1,7 @@
 #include "deploy/cli/api.h"
 
 #include "common/base/alloc.h"
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 
 enum { DEFAULT_TIMEOUT_MS = 30000 };
 

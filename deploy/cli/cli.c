@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 #include "deploy/cli/screen.h"
 #include "deploy/cli/sendmail/sendmail.h"
 #include "deploy/cli/yaml.h"

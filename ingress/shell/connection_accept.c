@@ -9,7 +9,7 @@
  * reset. These count as probes and are not logged. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 #include "common/sys/clock.h"
 #include "common/net/descriptors.h"
 #include "ingress/core/proxy.h"

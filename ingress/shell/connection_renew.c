@@ -1,7 +1,7 @@
 /* A reload reaches open sessions. Before its next command, a session without a message under way takes over the present
  * policy. Where it would not have come so far under that policy, it ends with 421 and the client connects again: the
  * listener is gone, the client is trusted no longer (or only now), its user has another password. */
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/connection_internal.h"
 #include "ingress/shell/marks.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 #include "common/sys/clock.h"
 #include "common/net/descriptors.h"
 #include "ingress/shell/sendmail_folder.h"

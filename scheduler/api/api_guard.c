@@ -12,7 +12,7 @@
 #include <inttypes.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/forward.h"

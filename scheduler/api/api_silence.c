@@ -5,7 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"

@@ -9,7 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/base/clock.h"
 #include "common/conf/load.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 
 static void put_time(const char *before, uint64_t ms, uint64_t now_ms, struct pr_buf *out)
 {

@@ -8,7 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/consumers.h"
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 #include "common/sys/clock.h"
 #include "common/net/tls_thread.h"
 #include "common/replies/replies.h"

@@ -7,7 +7,7 @@
  * A rate does not end at once: its row is replaced by one with twice the rate, some times. */
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 #include "scheduler/shard/shard_internal.h"
 
 enum { EASE_STEPS = 4, EASE_PART = 8, EASE_MIN_MS = 3000, EASE_AHEAD_MS = 1500, EASE_AT_ONCE = 64 };

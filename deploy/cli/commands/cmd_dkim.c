@@ -8,7 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 #include "common/mailauth/dkim/key.h"
 #include "common/mail/address.h"
 #include "common/sender/facts.h"

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 #include "common/mail/callout.h"
 #include "common/net/stream.h"
 #include "deploy/cli/api.h"

@@ -1,6 +1,6 @@
 /* cmd_reply.c - reply list, explain, shipped: the rules for refusals by other hosts, with the code that the deliverers use. */
 #include "common/conf/site.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 #include "common/replies/failure.h"
 #include "common/replies/replies.h"
 

@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 #include "common/keys/keys.h"
 #include "common/net/tls.h"
 #include "common/sys/file.h"

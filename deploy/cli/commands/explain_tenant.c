@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "common/conf/load.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 #include "deploy/cli/commands/explain.h"
 
 struct share {

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/sendmail/sendmail.h"
 

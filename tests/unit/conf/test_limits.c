@@ -10,7 +10,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
-#include "common/conf/yaml_tree.h"
+#include "common/conf/parse/yaml_tree.h"
 
 enum { RSS_MAX_KB = 1500 * 1024 /* with what the sanitizer keeps */ };
 

@@ -13,7 +13,7 @@
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
 #include "common/conf/schema.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 
 #define HOST "hostname: mail.example.com\n"
 #define POOL "pools: [{name: default, sources: [a]}]\n"

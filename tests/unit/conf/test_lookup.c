@@ -7,7 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "tests/unit/conf/load_fixture.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 
 static const char yaml[] = "hostname: mail.example.com\n"
                            "ingress: {trusted_networks: [192.0.2.0/24, \"2001:db8::/32\"]}\n"

@@ -12,7 +12,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 #include "common/conf/schema.h"
 
 #define LOST "${file:/nonexistent/value}"

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 #include "common/conf/running.h"
 #include "common/conf/schema.h"
 #include "tests/unit/conf/load_fixture.h"

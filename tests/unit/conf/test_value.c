@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 
 union field {
     bool b;

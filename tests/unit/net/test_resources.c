@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 #include "common/net/resources.h"
 #include "common/sys/heap.h"
 

@@ -1,4 +1,4 @@
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 
 #include <stdlib.h>
 
@@ -11,7 +11,7 @@
 #include "common/base/suggest.h"
 #include "common/conf/impl.h"
 #include "common/conf/transport.h"
-#include "common/conf/yaml_tree.h"
+#include "common/conf/parse/yaml_tree.h"
 #include "common/mail/address.h"
 
 void pr_conf_fault_fini(struct conf_fault *f)

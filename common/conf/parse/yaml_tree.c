@@ -1,4 +1,4 @@
-#include "common/conf/yaml_tree.h"
+#include "common/conf/parse/yaml_tree.h"
 
 #include <yaml.h>
 

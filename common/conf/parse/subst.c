@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/file.h"
-#include "common/conf/yaml_tree.h"
+#include "common/conf/parse/yaml_tree.h"
 
 struct subst {
     const char *dir;

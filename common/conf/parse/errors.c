@@ -1,4 +1,4 @@
-#include "common/conf/errors.h"
+#include "common/conf/parse/errors.h"
 
 #include <stdlib.h>
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 
 static const struct word {
     const char *name, *ours;

@@ -2,7 +2,7 @@
 #include <arpa/inet.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 
 enum { SUN_PATH_MAX = 107 };

@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "common/conf/impl.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 
 static bool is_blank(char c) { return c == ' ' || c == '\t' || c == '\n' || c == '\r'; }
 

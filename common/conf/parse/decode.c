@@ -2,7 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/suggest.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 
 #define SECRET_FILE PR_SLICE_LIT("file:")
 

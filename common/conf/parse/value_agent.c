@@ -1,6 +1,6 @@
 /* value_agent.c - reads next hops that are no mail servers: maildir:, program:, a URL, discard, error: and retry:. */
 #include "common/base/alloc.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 #include "common/mail/reply.h"
 
 enum { TARGET_MAX = 200 }; /* the text names a destination */

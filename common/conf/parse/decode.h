@@ -5,7 +5,7 @@
 #define PR_CONF_DECODE_H
 
 #include "common/base/map.h"
-#include "common/conf/yaml_tree.h"
+#include "common/conf/parse/yaml_tree.h"
 #include "common/conf/schema.h"
 
 /* Where a value was set, for the checks that involve several items and for `show --non-default`. */

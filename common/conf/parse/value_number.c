@@ -1,6 +1,6 @@
 /* value_number.c - durations, sizes and rates: numbers with a unit. */
 #include "common/base/alloc.h"
-#include "common/conf/value.h"
+#include "common/conf/parse/value.h"
 
 struct unit {
     const char *name;

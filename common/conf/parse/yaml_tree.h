@@ -11,7 +11,7 @@
 #include <stddef.h>
 
 #include "common/base/arena.h"
-#include "common/conf/errors.h"
+#include "common/conf/parse/errors.h"
 
 enum { CONF_FILE_MAX = 4 << 20, CONF_DEPTH_MAX = 32, CONF_NODES_MAX = 500000 };
 

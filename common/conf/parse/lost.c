@@ -1,5 +1,5 @@
 /* lost.c - what becomes of a setting whose value could not be read. */
-#include "common/conf/lost.h"
+#include "common/conf/parse/lost.h"
 
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
