@@ -106,10 +106,10 @@ def constant(path: str, name: str) -> str:
 def items() -> dict[str, dict[str, str]]:
     """Path of a setting -> what its line in the table says."""
     out = {}
-    for name in sorted(os.listdir(os.path.join(ROOT, "common/conf"))):
+    for name in sorted(os.listdir(os.path.join(ROOT, "common/conf/schema"))):
         if not name.endswith(".inc"):
             continue
-        for item in re.split(r"(?=\{\.path = )", re.sub(r'"\s*\n\s*"', "", read(f"common/conf/{name}"))):
+        for item in re.split(r"(?=\{\.path = )", re.sub(r'"\s*\n\s*"', "", read(f"common/conf/schema/{name}"))):
             path = re.match(r'\{\.path = "([^"]+)"', item)
             if path:
                 out[path[1]] = {k: v for k, v in re.findall(r'\.(def|max|type|flags) = ("[^"]*"|[\w()*. ]+)', item)}

@@ -2,7 +2,7 @@
  * is reported here, with its line and a correction. */
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 
 const char *const pr_access_stage_names[] = {"connect", "helo", "mail", "rcpt", "data", "end_of_data", NULL};
 #define NAME(id, name) name,

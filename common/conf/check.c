@@ -9,7 +9,7 @@
 #include "common/conf/consumers.h"
 #include "common/conf/impl.h"
 #include "common/conf/reports.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"
 #include "common/mailauth/dkim/key.h"
 #include "common/mail/address.h"

@@ -2,7 +2,7 @@
  * without the list, and checks it. */
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"
 
 #define TCP PR_SLICE_LIT("tcp://")

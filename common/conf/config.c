@@ -15,7 +15,7 @@
 #include "common/base/text.h"
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/conf/shared.h"
 #include "common/conf/parse/value.h"
 

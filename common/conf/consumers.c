@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/changed.h"
 #include "common/conf/impl.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"
 #include "common/base/base64.h"
 

@@ -4,7 +4,7 @@
 #include "common/base/map.h"
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"
 
 struct leaf {

@@ -3,7 +3,7 @@
 
 #include "common/conf/feedback.h"
 #include "common/conf/impl.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"
 
 enum { SECRET_MIN = 16 };

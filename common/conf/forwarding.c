@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "common/conf/impl.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/mailauth/dkim/key.h"
 #include "common/mail/address.h"
 

@@ -1,6 +1,6 @@
 /* idle.c - warns about settings that have no effect, though each is right by itself. */
 #include "common/conf/impl.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/mail/address.h"
 #include "common/mail/site.h"
 

@@ -4,7 +4,7 @@
  * substitution. */
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 
 static void json_str(struct pr_buf *out, const char *s) { pr_buf_json(out, pr_slice_str(s)); }
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "common/conf/impl.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/mail/mime/compose.h"
 #include "common/mail/mime/mime.h"
 #include "common/mail/mime/signers.h"

@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"
 
 enum { SUN_PATH_MAX = 107 };

@@ -2,7 +2,7 @@
  * from a more general entry. */
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/conf/transport.h"
 
 struct check {

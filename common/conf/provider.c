@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
 #include "common/conf/parse/lost.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/mail/site.h"
 
 void pr_conf_providers_index(struct pr_config *c)

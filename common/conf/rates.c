@@ -1,7 +1,7 @@
 /* rates.c - checks the limits for incoming mail; the valid values of `match` depend on `by`. */
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 #include "common/mail/reply.h"

@@ -1,7 +1,7 @@
 /* reference.c - writes the reference page of the configuration from the schema table. */
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"
 
 static void range_text(const struct conf_item *item, uint64_t v, struct pr_buf *out)

@@ -2,7 +2,7 @@
  * fallbacks to the host that could not be reached. */
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"
 
 struct check {

@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/mail/address.h"
 #include "common/mail/dsn/dsn_template.h"
 #include "common/sys/file.h"

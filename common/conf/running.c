@@ -2,7 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/conf/impl.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 
 static char *copy_text(struct pr_arena *arena, const char *text)
 {

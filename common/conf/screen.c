@@ -1,6 +1,6 @@
 /* screen.c - ingress.screen and ingress.greylist: names of tests, and what does not fit together. */
 #include "common/conf/impl.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 
 const char *const pr_screen_test_names[] = {"denied", "early_talkers", "dnsbl", "commands", "bare_newlines", "pipelining", NULL};
 const char *const pr_screen_then_names[] = {"off", "ignore", "enforce", "drop", NULL};

@@ -1,7 +1,7 @@
 /* setting_place.c - finds the line in the file that sets a value, to explain a decision. */
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/mail/site.h"
 
 static bool write_place(const struct pr_config *c, const struct conf_item *item, const void *element, struct pr_buf *out)

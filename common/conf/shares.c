@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 
 #define KIB UINT64_C(1024)
 #define MIB (1024 * KIB)

@@ -2,7 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/config.h"
 #include "common/conf/impl.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/mail/envelope.h"
 
 static const struct pr_conf_lifetime *lifetime_named(const struct pr_map *map, struct pr_slice tenant, unsigned class_,

@@ -5,7 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/base/text.h"
 #include "common/conf/impl.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 #include "common/sys/file.h"

@@ -6,7 +6,7 @@
 
 #include "common/base/map.h"
 #include "common/conf/parse/yaml_tree.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 
 /* Where a value was set, for the checks that involve several items and for `show --non-default`. */
 struct conf_origin {

@@ -3,7 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 
 #define I PR_CONF_BY_INGRESS
 #define D PR_CONF_BY_DELIVERER

@@ -7,7 +7,7 @@
 
 #include "common/base/arena.h"
 #include "common/conf/config.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 
 struct conf_fault {
     struct pr_buf message, hint; /* hint may be empty */

@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 #include "common/conf/load.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 
 #define EXAMPLES TEST_SOURCE_DIR "/../deploy/examples/"
 

@@ -9,7 +9,7 @@
 
 #include "common/conf/load.h"
 #include "common/conf/postfix_names.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 
 static const char *explain(struct pr_buf *b, const char *name)
 {

@@ -12,7 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"
 
 #define HOST "hostname: mail.example.com\n"

@@ -13,7 +13,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
 #include "common/conf/parse/lost.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 
 #define LOST "${file:/nonexistent/value}"
 #define KEY "\"rq:rM>}U?@Lns47E1%kR.o@n%FcmmsX/@{H8]yEF\""

@@ -10,7 +10,7 @@
 
 #include "common/conf/parse/lost.h"
 #include "common/conf/running.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 #include "tests/unit/conf/load_fixture.h"
 
 #define NODE(name, port) "{name: " name ", address: \"tcp://127.0.0.1:" port "\"}"

@@ -7,7 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 
 static struct pr_config *load(struct pr_slice yaml)
 {

@@ -1,5 +1,5 @@
 /* types.c - descriptions of the value types, for people and editors. */
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 
 /* U+00A1 to U+FFFD: names may have U-labels. */
 #define LETTERS "A-Za-z0-9\xc2\xa1-\xef\xbf\xbd"

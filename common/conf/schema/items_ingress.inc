@@ -364,9 +364,9 @@
      .choices = "accept|refuse",
      .help = "What to do if no queue node reports the remaining amount within 2 s. accept: each thread of an ingress applies "
              "the limits on its own; refuse: answers 451 4.7.1."},
-#include "common/conf/items_milters.inc"
-#include "common/conf/items_content.inc"
-#include "common/conf/items_screen.inc"
+#include "common/conf/schema/items_milters.inc"
+#include "common/conf/schema/items_content.inc"
+#include "common/conf/schema/items_screen.inc"
     SECTION("ingress.http", "Messages over HTTP, for applications: POST /api/v1/messages."),
     {.path = "ingress.http.address", .type = CONF_HOSTPORT, FIELD(ingress.http.address), .def_help = "none: off",
      .reload = PR_CONF_RESTART, .help = "Address to listen on: IP address and port, or unix:/path."},

@@ -3,7 +3,7 @@
  *
  * To add an item, add a field in config.h and one line in the items_*.inc of its section, at its place in the
  * configuration file. The macros for those lines are here. */
-#include "common/conf/schema.h"
+#include "common/conf/schema/schema.h"
 
 #include "common/base/alloc.h"
 
@@ -107,18 +107,18 @@
      .help = "Names of the listeners that the rule applies to."}
 
 static const struct conf_item items[] = {
-#include "common/conf/items_general.inc"
-#include "common/conf/items_ingress.inc"
-#include "common/conf/items_queue.inc"
-#include "common/conf/items_events.inc"
-#include "common/conf/items_consumers.inc"
-#include "common/conf/items_suppression.inc"
-#include "common/conf/items_feedback.inc"
-#include "common/conf/items_delivery.inc"
-#include "common/conf/items_dkim.inc"
-#include "common/conf/items_routes.inc"
-#include "common/conf/items_replies.inc"
-#include "common/conf/items_tables.inc"
+#include "common/conf/schema/items_general.inc"
+#include "common/conf/schema/items_ingress.inc"
+#include "common/conf/schema/items_queue.inc"
+#include "common/conf/schema/items_events.inc"
+#include "common/conf/schema/items_consumers.inc"
+#include "common/conf/schema/items_suppression.inc"
+#include "common/conf/schema/items_feedback.inc"
+#include "common/conf/schema/items_delivery.inc"
+#include "common/conf/schema/items_dkim.inc"
+#include "common/conf/schema/items_routes.inc"
+#include "common/conf/schema/items_replies.inc"
+#include "common/conf/schema/items_tables.inc"
 };
 
 const struct pr_conf_schema pr_conf_schema = {items, PR_ARRAY_LEN(items)};
