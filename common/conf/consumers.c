@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/changed.h"
+#include "common/conf/tools/changed.h"
 #include "common/conf/impl.h"
 #include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"

@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
-#include "common/conf/changed.h"
+#include "common/conf/tools/changed.h"
 #include "deploy/cli/check_files.h"
 
 struct check {

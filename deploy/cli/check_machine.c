@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/changed.h"
+#include "common/conf/tools/changed.h"
 #include "common/keys/keys.h"
 #include "deploy/cli/check_consumers.h"
 #include "deploy/cli/check_files.h"

@@ -3,7 +3,7 @@
 #include <stdarg.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/changed.h"
+#include "common/conf/tools/changed.h"
 #include "common/mail/address.h"
 #include "deploy/cli/check_files.h"
 

@@ -10,7 +10,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/clock.h"
-#include "common/conf/edit_key.h"
+#include "common/conf/tools/edit_key.h"
 #include "common/conf/load.h"
 #include "common/sender/facts.h"
 #include "common/sender/sender.h"

@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
-#include "common/conf/postfix_names.h"
+#include "common/conf/tools/postfix_names.h"
 #include "common/conf/schema/schema.h"
 
 static const struct conf_postfix_name *find_among(const char *name, bool patterns)

@@ -1,6 +1,6 @@
 /* show.c - writes the effective configuration as YAML or JSON. */
 #include "common/base/alloc.h"
-#include "common/conf/changed.h"
+#include "common/conf/tools/changed.h"
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
 #include "common/conf/schema/schema.h"

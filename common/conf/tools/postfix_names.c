@@ -1,6 +1,6 @@
 /* postfix_names.c - parameters of Postfix and the corresponding settings, sorted by subject. Complete names come before
  * those with a *, of which the first match counts. */
-#include "common/conf/postfix_names.h"
+#include "common/conf/tools/postfix_names.h"
 
 #include "common/base/alloc.h"
 

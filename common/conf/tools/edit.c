@@ -7,7 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/suggest.h"
-#include "common/conf/edit_key.h"
+#include "common/conf/tools/edit_key.h"
 #include "common/conf/schema/schema.h"
 
 enum { DEPTH_MAX = 8, INDENT = 2 };
