@@ -35,7 +35,8 @@ pr_layer(store common/store base dep_rocksdb)
 pr_layer(dkim common/mailauth/dkim base sys mail dep_openssl)
 pr_layer(auth common/auth base sys mail mime dep_openssl dep_crypt dep_jansson)
 pr_layer(conf common/conf base sys mail mime feedback dkim auth rewrite dsn dep_yaml dep_pcre2)
-pr_layer(policy common/policy base mail mime)
+pr_layer(policy common/mailauth/policy base mail)
+pr_layer(tls_policy common/policy base mail mime)
 pr_layer(mailauth common/mailauth base mail mime dkim policy)
 pr_layer(feedback common/delivery/feedback base mail mime dep_openssl)
 pr_layer(sender common/sender base mail dkim policy conf)
@@ -48,7 +49,7 @@ pr_layer(table common/table base sys mail auth rewrite conf net dep_uv dep_pcre2
 pr_layer(checks common/checks base mail mime conf table)
 pr_layer(replies common/replies base mail conf dep_pcre2)
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)
-pr_layer(access common/access base sys mail mime conf policy mailauth answers net table dep_uv)
+pr_layer(access common/access base sys mail mime conf mailauth answers net table dep_uv)
 pr_layer(http common/http base sys dep_microhttpd dep_jansson)
 pr_layer(queue common/queue base mail wire store)
 pr_layer(raftlog common/raftlog base queue dep_raft dep_uv dep_xxhash)
@@ -59,21 +60,22 @@ pr_layer(raft common/raft base wire store queue raftlog dep_raft dep_uv dep_xxha
 pr_layer(ingress_core ingress/core base mail mime)
 pr_layer(scheduler_core scheduler/core base mail)
 pr_layer(deliverer_core deliverer/core base mail mime)
-pr_layer(ingress_shell ingress/shell base sys mail mime feedback dkim auth rewrite conf policy mailauth answers net table access checks http wire
-         sender deliverer_core ingress_core)
+pr_layer(ingress_shell ingress/shell base sys mail mime feedback dkim auth rewrite conf mailauth answers net table access checks http wire sender
+         deliverer_core ingress_core)
 pr_layer(scheduler_member scheduler/member sys raft queue net wire)
-pr_layer(scheduler_shard scheduler/shard base sys mail mime rewrite dsn conf policy net table http wire store queue raft scheduler_core
+pr_layer(scheduler_shard scheduler/shard base sys mail mime rewrite dsn conf tls_policy net table http wire store queue raft scheduler_core
          scheduler_member dep_zlib)
 pr_layer(scheduler_bus scheduler/bus base sys conf net wire scheduler_core scheduler_shard)
 pr_layer(scheduler_events scheduler/events scheduler_shard sys queue store net wire conf mail replies table dep_zlib dep_openssl dep_curl dep_rdkafka)
-pr_layer(scheduler_api scheduler/api sys scheduler_core scheduler_member scheduler_shard scheduler_bus scheduler_events queue net http wire conf mail table policy replies)
+pr_layer(scheduler_api scheduler/api base sys mail conf net table http wire queue replies scheduler_core scheduler_member scheduler_shard
+         scheduler_events scheduler_bus)
 pr_layer(scheduler_node scheduler/node sys scheduler_core scheduler_member scheduler_shard scheduler_bus scheduler_events scheduler_api raft store net http wire conf)
 set(page ${CMAKE_SOURCE_DIR}/scheduler/dashboard)
 file(GLOB scripts CONFIGURE_DEPENDS ${page}/*.js)
 pr_embed(pr_scheduler_api sched_page ${page}/index.html ${page}/app.css ${page}/icon.svg ${page}/openapi.json ${scripts})
 pr_layer(deliverer_agent deliverer/agent sys mail conf table dep_curl)
-pr_layer(deliverer_shell deliverer/shell base sys mail mime feedback dkim auth conf policy mailauth net table checks http wire replies deliverer_agent
-         deliverer_core dep_curl)
+pr_layer(deliverer_shell deliverer/shell base sys mail mime feedback dkim auth conf tls_policy mailauth net table checks http wire replies
+         deliverer_agent deliverer_core dep_curl)
 
 foreach(source ingress/shell/metrics.c scheduler/shard/metrics.c deliverer/shell/metrics.c)
     pr_names_commit(${CMAKE_SOURCE_DIR}/${source})

@@ -10,7 +10,7 @@
 #define PR_ANSWERS_ANSWERS_H
 
 #include "common/net/resolver.h"
-#include "common/policy/ask.h"
+#include "common/mailauth/policy/ask.h"
 
 /* What RFC 7208 4.6.4 allows for one message, and keys and policies. */
 enum { ANSWERS_MAX = 300 };

@@ -5,7 +5,7 @@
  *   2. pr_mailauth_header with the whole header, pr_mailauth_body with the body in any pieces.
  *   3. pr_mailauth_judge until it returns true. What is known by then is not computed again.
  *
- * The DNS is asked by the caller's function (common/policy/ask.h), which says NULL for what it does not know yet. The
+ * The DNS is asked by the caller's function (common/mailauth/policy/ask.h), which says NULL for what it does not know yet. The
  * same code thus serves a command that blocks and a daemon that must not. To end a wait, answer POLICY_FAILED.
  *
  * Owns: its results. Borrows: the header, until pr_mailauth_free. Thread: one at a time, any. Errors: none, they are
@@ -14,8 +14,8 @@
 #define PR_MAILAUTH_MAILAUTH_H
 
 #include "common/mailauth/arc.h"
-#include "common/policy/dmarc.h"
-#include "common/policy/spf.h"
+#include "common/mailauth/policy/dmarc.h"
+#include "common/mailauth/policy/spf.h"
 
 enum { MAILAUTH_AUTHORS_MAX = 4 };
 

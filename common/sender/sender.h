@@ -1,5 +1,5 @@
 /* sender.h - do large receivers take mail of this domain? Compares what the DNS publishes with the addresses and keys
- * that its mail is sent with, and proposes the lines to publish. No I/O: it asks as common/policy/ask.h says.
+ * that its mail is sent with, and proposes the lines to publish. No I/O: it asks as common/mailauth/policy/ask.h says.
  *
  * Owns: a report owns its texts. Borrows: the facts, until the call returns. Thread: any, no state. Errors: none, they
  * are findings. */
@@ -8,7 +8,7 @@
 
 #include "common/base/arena.h"
 #include "common/base/buf.h"
-#include "common/policy/ask.h"
+#include "common/mailauth/policy/ask.h"
 
 enum sender_check {
     SENDER_DOMAIN,  /* it exists, and its zone has an SOA record */

@@ -2,8 +2,8 @@
 #include "common/base/alloc.h"
 #include "common/mailauth/dkim/tags.h"
 #include "common/mailauth/dkim/verify.h"
-#include "common/policy/dmarc.h"
-#include "common/policy/spf.h"
+#include "common/mailauth/policy/dmarc.h"
+#include "common/mailauth/policy/spf.h"
 #include "common/sender/sender_internal.h"
 
 enum { NAMED_MAX = 5 }; /* addresses in a text */

@@ -5,7 +5,7 @@
 #define PR_DEPLOY_CLI_DNS_BOOK_H
 
 #include "common/base/map.h"
-#include "common/policy/ask.h"
+#include "common/mailauth/policy/ask.h"
 
 struct cli_dns_book {
     const char *servers;  /* as in dns_txt.h; NULL: those of this machine */

@@ -6,8 +6,8 @@
 
 #include "common/base/assert.h"
 #include "common/base/buf.h"
-#include "common/policy/dmarc.h"
-#include "common/policy/spf.h"
+#include "common/mailauth/policy/dmarc.h"
+#include "common/mailauth/policy/spf.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

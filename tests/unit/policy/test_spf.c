@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "common/policy/spf.h"
+#include "common/mailauth/policy/spf.h"
 #include "tests/unit/policy/zone.h"
 
 static const char *const zone[] = {

@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "common/base/buf.h"
-#include "common/policy/ask.h"
+#include "common/mailauth/policy/ask.h"
 
 enum { ZONE_RECORDS = 64, ZONE_ANSWERS = 256 };
 

@@ -2,7 +2,7 @@
 #include <arpa/inet.h>
 
 #include "common/base/alloc.h"
-#include "common/policy/spf_term.h"
+#include "common/mailauth/policy/spf_term.h"
 
 enum { PARTS_MAX = 128, DIGITS_MAX = 3 };
 #define DELIMITERS ".-+,/_="

@@ -1,5 +1,5 @@
 /* dmarc_check.c - alignment: has the author's domain, or its organization, authenticated the message? */
-#include "common/policy/dmarc.h"
+#include "common/mailauth/policy/dmarc.h"
 
 const char *const pr_dmarc_result_names[DMARC_RESULT_NR] = {"none",      "pass",      "fail",
                                                             "temperror", "permerror", "pending"};

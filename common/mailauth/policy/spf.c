@@ -7,13 +7,13 @@
  *
  * include and redirect evaluate another domain. How deep that goes is bounded by the limit of look-ups, and when the
  * whole record is counted by WHOLE_MAX. */
-#include "common/policy/spf.h"
+#include "common/mailauth/policy/spf.h"
 
 #include <stdio.h>
 
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
-#include "common/policy/spf_term.h"
+#include "common/mailauth/policy/spf_term.h"
 
 enum { WHOLE_MAX = 60, NAME_MAX_LEN = 253 };
 

@@ -1,4 +1,4 @@
-#include "common/policy/spf_term.h"
+#include "common/mailauth/policy/spf_term.h"
 
 #include <arpa/inet.h>
 

@@ -6,7 +6,7 @@
 #ifndef PR_POLICY_SPF_H
 #define PR_POLICY_SPF_H
 
-#include "common/policy/ask.h"
+#include "common/mailauth/policy/ask.h"
 
 enum spf_result {
     SPF_NONE, /* the domain has no record */

@@ -1,4 +1,4 @@
-#include "common/policy/dmarc.h"
+#include "common/mailauth/policy/dmarc.h"
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"

@@ -2,7 +2,7 @@
 #include <arpa/inet.h>
 
 #include "common/base/alloc.h"
-#include "common/policy/spf_term.h"
+#include "common/mailauth/policy/spf_term.h"
 
 static bool has_term(struct pr_slice record, struct pr_slice term)
 {

@@ -7,7 +7,7 @@
 #ifndef PR_POLICY_DMARC_H
 #define PR_POLICY_DMARC_H
 
-#include "common/policy/ask.h"
+#include "common/mailauth/policy/ask.h"
 
 enum dmarc_policy { DMARC_NOT_SAID, DMARC_NO_ACTION /* p=none */, DMARC_QUARANTINE, DMARC_REJECT, DMARC_POLICY_NR };
 extern const char *const pr_dmarc_policy_names[DMARC_POLICY_NR];

@@ -3,7 +3,7 @@
 #define PR_POLICY_SPF_TERM_H
 
 #include "common/base/buf.h"
-#include "common/policy/spf.h"
+#include "common/mailauth/policy/spf.h"
 
 enum spf_kind {
     SPF_ALL,
