@@ -41,15 +41,15 @@ pr_layer(mailauth common/mailauth base mail mime dkim policy)
 pr_layer(feedback common/delivery/feedback base mail mime dep_openssl)
 pr_layer(sender common/sender base mail dkim policy conf)
 pr_layer(keys common/keys base sys dep_zmq)
-pr_layer(net common/net base sys conf keys dep_uv dep_zmq dep_openssl dep_cares)
+pr_layer(net common/net base sys conf keys dep_uv dep_zmq dep_openssl)
 target_compile_definitions(pr_net PRIVATE POSTRIDER_VERSION="${PROJECT_VERSION}") # --version of the daemons
-pr_layer(answers common/answers base net policy)
+pr_layer(dns common/net/dns base sys policy dep_uv dep_cares)
 pr_layer(table common/table base sys mail auth rewrite conf net dep_uv dep_pcre2 dep_sqlite dep_cdb dep_lmdb dep_mariadb dep_pq dep_ldap dep_hiredis
          dep_curl dep_rdkafka)
 pr_layer(checks common/checks base mail mime conf table)
 pr_layer(replies common/replies base mail conf dep_pcre2)
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)
-pr_layer(access common/access base sys mail mime conf mailauth answers net table dep_uv)
+pr_layer(access common/access base sys mail mime conf mailauth dns table dep_uv)
 pr_layer(http common/http base sys dep_microhttpd dep_jansson)
 pr_layer(queue common/queue base mail wire store)
 pr_layer(raftlog common/raftlog base queue dep_raft dep_uv dep_xxhash)
@@ -60,7 +60,7 @@ pr_layer(raft common/raft base wire store queue raftlog dep_raft dep_uv dep_xxha
 pr_layer(ingress_core ingress/core base mail mime)
 pr_layer(scheduler_core scheduler/core base mail)
 pr_layer(deliverer_core deliverer/core base mail mime)
-pr_layer(ingress_shell ingress/shell base sys mail mime feedback dkim auth rewrite conf mailauth answers net table access checks http wire sender
+pr_layer(ingress_shell ingress/shell base sys mail mime feedback dkim auth rewrite conf mailauth dns net table access checks http wire sender
          deliverer_core ingress_core)
 pr_layer(scheduler_member scheduler/member sys raft queue net wire)
 pr_layer(scheduler_shard scheduler/shard base sys mail mime rewrite dsn conf tls_policy net table http wire store queue raft scheduler_core
@@ -74,7 +74,7 @@ set(page ${CMAKE_SOURCE_DIR}/scheduler/dashboard)
 file(GLOB scripts CONFIGURE_DEPENDS ${page}/*.js)
 pr_embed(pr_scheduler_api sched_page ${page}/index.html ${page}/app.css ${page}/icon.svg ${page}/openapi.json ${scripts})
 pr_layer(deliverer_agent deliverer/agent sys mail conf table dep_curl)
-pr_layer(deliverer_shell deliverer/shell base sys mail mime feedback dkim auth conf tls_policy mailauth net table checks http wire replies
+pr_layer(deliverer_shell deliverer/shell base sys mail mime feedback dkim auth conf tls_policy mailauth dns net table checks http wire replies
          deliverer_agent deliverer_core dep_curl)
 
 foreach(source ingress/shell/metrics.c scheduler/shard/metrics.c deliverer/shell/metrics.c)

@@ -5,8 +5,8 @@
 #define PR_ACCESS_ACCESS_INTERNAL_H
 
 #include "common/access/access.h"
-#include "common/answers/answers.h"
-#include "common/net/resolver.h"
+#include "common/net/dns/answers.h"
+#include "common/net/dns/resolver.h"
 
 enum answer {
     ANSWER_NO,

@@ -7,7 +7,7 @@
 #define PR_DELIVERER_SHELL_HTTPS_H
 
 #include "common/conf/config.h"
-#include "common/net/resolver.h"
+#include "common/net/dns/resolver.h"
 
 struct dlv_https;
 struct dlv_https_request {

@@ -7,7 +7,7 @@
 
 #include "common/base/arena.h"
 #include "common/conf/config.h"
-#include "common/net/resolver.h"
+#include "common/net/dns/resolver.h"
 #include "deliverer/core/route.h"
 
 /* All mail exchangers that DNS names for a domain, also those that are not tried. */

@@ -7,7 +7,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
-#include "common/net/resolver.h"
+#include "common/net/dns/resolver.h"
 
 struct dlv_resolver_watch {
     bool dead, named;

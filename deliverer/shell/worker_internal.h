@@ -25,7 +25,7 @@
 #include "common/sys/clock.h"
 #include "common/net/daemon_metrics.h"
 #include "common/net/dialogue.h"
-#include "common/net/resolver.h"
+#include "common/net/dns/resolver.h"
 #include "common/net/stream.h"
 #include "common/table/table.h"
 #include "common/wire/detour.h"

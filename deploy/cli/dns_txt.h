@@ -4,7 +4,7 @@
 #define PR_DEPLOY_CLI_DNS_TXT_H
 
 #include "common/base/buf.h"
-#include "common/net/resolver.h"
+#include "common/net/dns/resolver.h"
 
 /* The only TXT record at name, its strings joined. servers: "address" or "address:port", separated by commas; NULL: the
  * name servers of this machine. PR_ENOTFOUND: there is none; PR_ECONFLICT: there are several; PR_EUNAVAIL:

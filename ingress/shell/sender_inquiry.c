@@ -1,6 +1,6 @@
 #include "ingress/shell/sender_inquiry.h"
 
-#include "common/answers/answers.h"
+#include "common/net/dns/answers.h"
 #include "common/base/alloc.h"
 
 enum { QUESTIONS_MAX = 4096 }; /* a pool may have many sources, and each has a name and a place in the SPF record */

@@ -5,7 +5,7 @@
 #ifndef PR_INGRESS_SHELL_SENDER_INQUIRY_H
 #define PR_INGRESS_SHELL_SENDER_INQUIRY_H
 
-#include "common/net/resolver.h"
+#include "common/net/dns/resolver.h"
 #include "common/sender/facts.h"
 
 struct inquiry;

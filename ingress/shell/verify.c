@@ -11,7 +11,7 @@
 
 #include <uv.h>
 
-#include "common/answers/answers.h"
+#include "common/net/dns/answers.h"
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/mime/header_rewrite.h"

@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
-#include "common/net/dns_packet.h"
+#include "common/net/dns/dns_packet.h"
 #include "dns_build.h"
 
 static struct pr_dns_reply reply_of(const struct pr_buf *b, const char *name, enum pr_dns_type type)

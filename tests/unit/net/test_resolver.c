@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/net/resolver.h"
+#include "common/net/dns/resolver.h"
 #include "dns_build.h"
 #include "loop.h"
 

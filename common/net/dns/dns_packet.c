@@ -1,4 +1,4 @@
-#include "common/net/dns_packet.h"
+#include "common/net/dns/dns_packet.h"
 
 #include <string.h>
 

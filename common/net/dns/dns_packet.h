@@ -8,7 +8,7 @@
 #define PR_NET_DNS_PACKET_H
 
 #include "common/base/arena.h"
-#include "common/net/resolver.h"
+#include "common/net/dns/resolver.h"
 
 enum { PR_DNS_NAME_MAX = 253, PR_DNS_RRS_MAX = 512, PR_DNS_CNAMES_MAX = 10 };
 

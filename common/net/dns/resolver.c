@@ -4,7 +4,7 @@
  *   3. the question's reply is parsed (dns_packet.c), cached (dns_cache.c) and given to every part that waits for it;
  *   4. a query with no waiting part is put on the ready list; the idle handle calls the callbacks in the next turn, so
  *      that none is called from inside a call, or from inside c-ares. */
-#include "common/net/resolver_internal.h"
+#include "common/net/dns/resolver_internal.h"
 
 #include <string.h>
 

@@ -10,7 +10,7 @@
  * questions. */
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
-#include "common/net/resolver_internal.h"
+#include "common/net/dns/resolver_internal.h"
 
 enum { HEADER_BYTES = 12, OPT_BYTES = 11, SERVERS_MAX = 8, DNS_PORT = 53, TICK_MS = 50 };
 

@@ -1,4 +1,4 @@
-#include "common/net/dns_cache.h"
+#include "common/net/dns/dns_cache.h"
 
 #include <string.h>
 

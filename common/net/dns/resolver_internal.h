@@ -7,8 +7,8 @@
 
 #include "common/base/list.h"
 #include "common/base/map.h"
-#include "common/net/dns_cache.h"
-#include "common/net/resolver.h"
+#include "common/net/dns/dns_cache.h"
+#include "common/net/dns/resolver.h"
 
 enum { PARTS_MAX = 2, EDNS_BYTES = 1232, TIMEOUT_DEFAULT_MS = 2000, TRIES_DEFAULT = 3 };
 

@@ -9,7 +9,7 @@
 #ifndef PR_ANSWERS_ANSWERS_H
 #define PR_ANSWERS_ANSWERS_H
 
-#include "common/net/resolver.h"
+#include "common/net/dns/resolver.h"
 #include "common/mailauth/policy/ask.h"
 
 /* What RFC 7208 4.6.4 allows for one message, and keys and policies. */

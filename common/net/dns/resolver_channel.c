@@ -1,5 +1,5 @@
 /* resolver_channel.c - the resolver's side of c-ares: its sockets on the loop, its options, and the system's list of name servers. */
-#include "common/net/resolver_internal.h"
+#include "common/net/dns/resolver_internal.h"
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"

@@ -1,4 +1,4 @@
-#include "common/answers/answers.h"
+#include "common/net/dns/answers.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"

@@ -7,7 +7,7 @@
 
 #include "common/base/list.h"
 #include "common/base/map.h"
-#include "common/net/dns_packet.h"
+#include "common/net/dns/dns_packet.h"
 
 /* Reference-counted, because the cache and waiting queries share them. */
 struct dns_record {
