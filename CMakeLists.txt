@@ -44,13 +44,14 @@ pr_layer(keys common/keys base sys dep_zmq)
 pr_layer(net common/net base sys conf keys dep_uv dep_zmq dep_openssl)
 target_compile_definitions(pr_net PRIVATE POSTRIDER_VERSION="${PROJECT_VERSION}") # --version of the daemons
 pr_layer(dns common/net/dns base sys policy dep_uv dep_cares)
-pr_layer(table common/table base sys mail auth rewrite conf net dep_uv dep_pcre2 dep_sqlite dep_cdb dep_lmdb dep_mariadb dep_pq dep_ldap dep_hiredis
-         dep_curl dep_rdkafka)
+pr_layer(table common/table base sys mail auth rewrite conf client net dep_uv dep_pcre2 dep_sqlite dep_cdb dep_lmdb dep_mariadb dep_pq dep_ldap
+         dep_hiredis)
 pr_layer(checks common/checks base mail mime conf table)
 pr_layer(replies common/replies base mail conf dep_pcre2)
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)
 pr_layer(access common/access base sys mail mime conf mailauth dns table dep_uv)
-pr_layer(http common/http base sys dep_microhttpd dep_jansson)
+pr_layer(client common/net/client base conf dep_curl dep_rdkafka)
+pr_layer(http common/http base sys dep_microhttpd)
 pr_layer(queue common/queue base mail wire store)
 pr_layer(raftlog common/raftlog base queue dep_raft dep_uv dep_xxhash)
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
@@ -63,18 +64,20 @@ pr_layer(deliverer_core deliverer/core base mail mime)
 pr_layer(ingress_shell ingress/shell base sys mail mime feedback dkim auth rewrite conf mailauth dns net table access checks http wire sender
          deliverer_core ingress_core)
 pr_layer(scheduler_member scheduler/member sys raft queue net wire)
-pr_layer(scheduler_shard scheduler/shard base sys mail mime rewrite dsn conf tls_policy net table http wire store queue raft scheduler_core
+pr_layer(scheduler_shard scheduler/shard base sys mail mime rewrite dsn conf tls_policy net table wire store queue raft scheduler_core
          scheduler_member dep_zlib)
 pr_layer(scheduler_bus scheduler/bus base sys conf net wire scheduler_core scheduler_shard)
-pr_layer(scheduler_events scheduler/events scheduler_shard sys queue store net wire conf mail replies table dep_zlib dep_openssl dep_curl dep_rdkafka)
-pr_layer(scheduler_api scheduler/api base sys mail conf net table http wire queue replies scheduler_core scheduler_member scheduler_shard
+pr_layer(scheduler_events scheduler/events base sys mail conf client net wire store queue replies scheduler_shard dep_zlib dep_openssl dep_curl
+         dep_rdkafka)
+pr_layer(scheduler_api scheduler/api base sys mail conf client net http wire queue replies scheduler_core scheduler_member scheduler_shard
          scheduler_events scheduler_bus)
-pr_layer(scheduler_node scheduler/node sys scheduler_core scheduler_member scheduler_shard scheduler_bus scheduler_events scheduler_api raft store net http wire conf)
+pr_layer(scheduler_node scheduler/node base sys conf net wire store raft scheduler_core scheduler_member scheduler_shard scheduler_events
+         scheduler_bus scheduler_api)
 set(page ${CMAKE_SOURCE_DIR}/scheduler/dashboard)
 file(GLOB scripts CONFIGURE_DEPENDS ${page}/*.js)
 pr_embed(pr_scheduler_api sched_page ${page}/index.html ${page}/app.css ${page}/icon.svg ${page}/openapi.json ${scripts})
-pr_layer(deliverer_agent deliverer/agent sys mail conf table dep_curl)
-pr_layer(deliverer_shell deliverer/shell base sys mail mime feedback dkim auth conf tls_policy mailauth dns net table checks http wire replies
+pr_layer(deliverer_agent deliverer/agent base sys mail conf client dep_curl)
+pr_layer(deliverer_shell deliverer/shell base sys mail mime feedback dkim auth conf tls_policy mailauth dns client net table checks http wire replies
          deliverer_agent deliverer_core dep_curl)
 
 foreach(source ingress/shell/metrics.c scheduler/shard/metrics.c deliverer/shell/metrics.c)

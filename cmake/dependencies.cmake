@@ -31,7 +31,7 @@ pr_dependency(xxhash libxxhash)
 pr_dependency(zlib zlib)
 pr_dependency(cmocka cmocka)
 
-# Only the headers: a table that needs the library loads it (common/table/library.h).
+# Only the headers: a table that needs the library loads it (common/net/client/library.h).
 function(pr_headers name spec)
     pkg_check_modules(${name} REQUIRED "${spec}")
     add_library(dep_${name} INTERFACE)

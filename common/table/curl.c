@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/table/libcurl.h"
+#include "common/net/client/libcurl.h"
 
 struct connection {
     CURL *curl;

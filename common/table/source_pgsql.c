@@ -7,7 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/table/library.h"
+#include "common/net/client/library.h"
 #include "common/table/remote.h"
 #include "common/table/sql.h"
 

@@ -9,7 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/table/dial.h"
-#include "common/table/library.h"
+#include "common/net/client/library.h"
 #include "common/table/remote.h"
 #include "common/table/template.h"
 

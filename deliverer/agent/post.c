@@ -2,7 +2,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/table/libcurl.h"
+#include "common/net/client/libcurl.h"
 #include "deliverer/agent/agent.h"
 #include "deliverer/agent/delivery.h"
 

@@ -7,7 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/list.h"
 #include "common/net/stream.h"
-#include "common/table/libcurl.h"
+#include "common/net/client/libcurl.h"
 
 enum { CALLS_MAX = 1024, ADDRESSES_MAX = 8, POLL_MS = 60000 };
 

@@ -7,8 +7,8 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/consumers.h"
-#include "common/table/libcurl.h"
-#include "common/table/librdkafka.h"
+#include "common/net/client/libcurl.h"
+#include "common/net/client/librdkafka.h"
 #include "deploy/cli/check_files.h"
 
 /* root may write anywhere, but the scheduler runs as the owner of data_dir. It may be in other groups, so only the owner's and

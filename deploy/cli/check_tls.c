@@ -1,7 +1,7 @@
 /* config check for delivery.tls_table, MTA-STS and TLS reports. */
 #include "common/conf/policy.h"
 #include "common/mail/address.h"
-#include "common/table/libcurl.h"
+#include "common/net/client/libcurl.h"
 #include "common/table/table.h"
 #include "deploy/cli/check_files.h"
 

@@ -7,7 +7,7 @@ for program in postrider postrider-ingress postrider-scheduler postrider-deliver
     install -m 755 "$bin/$program" "$out/usr/bin/"
     ldd "$bin/$program"
 done >"$out.libraries"
-# Tables in databases load the client library themselves (common/table/library.h).
+# Tables in databases load the client library themselves (common/net/client/library.h).
 for name in libmariadb.so.3 libpq.so.5 'libldap[-.0-9]*.so.[02]' 'libhiredis.so[.0-9]*' libcurl.so.4 librdkafka.so.1 \
     libmariadb3/plugin/{caching_sha2_password,sha256_password,client_ed25519,parsec}.so; do
     for library in /usr/lib/*-linux-gnu/$name; do

@@ -1,7 +1,7 @@
 #include "scheduler/api/forward.h"
 
 #include "common/base/alloc.h"
-#include "common/http/call.h"
+#include "common/net/client/call.h"
 
 /* Timeouts: a question can be repeated after a short time. An action may affect many messages, so it gets as long as on
  * the other node. */

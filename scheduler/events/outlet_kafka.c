@@ -5,7 +5,7 @@
  * is given no more records at a time than fit into one request: a broker takes or refuses that as a whole. */
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
-#include "common/table/librdkafka.h"
+#include "common/net/client/librdkafka.h"
 #include "scheduler/events/outlet.h"
 
 enum { REQUEST_OVERHEAD = 1024, RECORD_OVERHEAD = 40 /* more than Kafka's format adds */ };

@@ -7,7 +7,7 @@
 #include "common/conf/consumers.h"
 #include "common/base/base64.h"
 #include "common/sys/clock.h"
-#include "common/table/libcurl.h"
+#include "common/net/client/libcurl.h"
 #include "scheduler/events/outlet.h"
 
 enum { ANSWER_MAX = 64 << 10, RETRY_AFTER_MAX_S = 3600 };

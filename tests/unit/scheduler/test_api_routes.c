@@ -10,7 +10,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
-#include "common/http/call.h"
+#include "common/net/client/call.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/page.h"
 

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "common/conf/load.h"
-#include "common/http/call.h"
+#include "common/net/client/call.h"
 #include "common/net/daemon_metrics.h"
 #include "common/store/kv_mem.h"
 #include "scheduler/api/api.h"

@@ -1,4 +1,4 @@
-#include "common/table/library.h"
+#include "common/net/client/library.h"
 
 #include <dlfcn.h>
 #include <pthread.h>

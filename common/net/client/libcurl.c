@@ -1,9 +1,9 @@
-#include "common/table/libcurl.h"
+#include "common/net/client/libcurl.h"
 
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
-#include "common/table/library.h"
+#include "common/net/client/library.h"
 
 #define SYMBOL(f) {#f, offsetof(struct pr_libcurl, f)},
 static const struct library_symbol symbols[] = {PR_LIBCURL_FUNCTIONS(SYMBOL)};

@@ -1,5 +1,5 @@
 /* call.c - uses HTTP/1.0, so that the answer is not chunked and ends with the connection. */
-#include "common/http/call.h"
+#include "common/net/client/call.h"
 
 #include <errno.h>
 #include <netdb.h>

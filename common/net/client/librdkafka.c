@@ -1,7 +1,7 @@
-#include "common/table/librdkafka.h"
+#include "common/net/client/librdkafka.h"
 
 #include "common/base/alloc.h"
-#include "common/table/library.h"
+#include "common/net/client/library.h"
 
 enum { LINGER_MAX_MS = 900000 /* the library's limit */ };
 
