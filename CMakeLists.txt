@@ -49,7 +49,7 @@ pr_layer(table common/table base sys mail auth rewrite conf client net dep_uv de
 pr_layer(checks common/checks base mail mime conf table)
 pr_layer(replies common/replies base mail conf dep_pcre2)
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)
-pr_layer(access common/access base sys mail mime conf mailauth dns table dep_uv)
+pr_layer(access common/filter/access base sys mail mime conf mailauth dns table dep_uv)
 pr_layer(client common/net/client base conf dep_curl dep_rdkafka)
 pr_layer(http common/http base sys dep_microhttpd)
 pr_layer(queue common/queue base mail wire store)

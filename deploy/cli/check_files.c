@@ -2,7 +2,7 @@
 
 #include <unistd.h>
 
-#include "common/access/access.h"
+#include "common/filter/access/access.h"
 #include "common/auth/login.h"
 #include "common/base/alloc.h"
 #include "common/base/text.h"

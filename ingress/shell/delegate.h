@@ -4,7 +4,7 @@
 #ifndef PR_INGRESS_SHELL_DELEGATE_H
 #define PR_INGRESS_SHELL_DELEGATE_H
 
-#include "common/access/access.h"
+#include "common/filter/access/access.h"
 
 struct connection;
 /* As pr_access_ops.ask. */

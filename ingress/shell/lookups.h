@@ -6,7 +6,7 @@
 #ifndef PR_INGRESS_SHELL_LOOKUPS_H
 #define PR_INGRESS_SHELL_LOOKUPS_H
 
-#include "common/access/access.h"
+#include "common/filter/access/access.h"
 #include "common/conf/virtual.h"
 #include "common/mail/rewrite/rewrite.h"
 #include "common/table/table.h"

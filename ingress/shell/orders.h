@@ -5,7 +5,7 @@
 #ifndef PR_INGRESS_SHELL_ORDERS_H
 #define PR_INGRESS_SHELL_ORDERS_H
 
-#include "common/access/access.h"
+#include "common/filter/access/access.h"
 #include "ingress/core/session.h"
 
 struct connection;

@@ -1,4 +1,4 @@
-/* restrict.h - the check that applies the restriction lists of the configuration (common/access). Thread: the
+/* restrict.h - the check that applies the restriction lists of the configuration (common/filter/access). Thread: the
  * connection's. */
 #ifndef PR_INGRESS_SHELL_RESTRICT_H
 #define PR_INGRESS_SHELL_RESTRICT_H

@@ -1,6 +1,6 @@
 #include "ingress/shell/screen.h"
 
-#include "common/access/access.h"
+#include "common/filter/access/access.h"
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "ingress/core/screen.h"

@@ -1,9 +1,9 @@
 /* cmd_explain.c - explain: goes through the stages of an SMTP dialogue without holding one. It uses the code of the
- * ingress: relay table, sender rule for logins, and restriction lists (common/access) on its own loop. */
+ * ingress: relay table, sender rule for logins, and restriction lists (common/filter/access) on its own loop. */
 #include <arpa/inet.h>
 #include <uv.h>
 
-#include "common/access/access.h"
+#include "common/filter/access/access.h"
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/conf/suppression.h"

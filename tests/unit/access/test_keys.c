@@ -5,7 +5,7 @@
 #include <setjmp.h>
 #include <cmocka.h>
 
-#include "common/access/access_internal.h"
+#include "common/filter/access/access_internal.h"
 #include "common/base/alloc.h"
 
 static void expect(struct access_keys *k, const char *wanted)

@@ -5,7 +5,7 @@
 #include <setjmp.h>
 #include <cmocka.h>
 
-#include "common/access/access.h"
+#include "common/filter/access/access.h"
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
 

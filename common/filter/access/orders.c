@@ -1,5 +1,5 @@
 /* orders.c - what actions order for a message, added up over rules and lists. */
-#include "common/access/access_internal.h"
+#include "common/filter/access/access_internal.h"
 
 #include "common/mail/mime/mime.h"
 

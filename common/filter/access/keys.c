@@ -1,5 +1,5 @@
 /* The keys to look up in tables, in Postfix's order (access(5)), and the meaning of the values. */
-#include "common/access/access_internal.h"
+#include "common/filter/access/access_internal.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"

@@ -9,11 +9,11 @@
  *
  * A rule, or the value of a table, may name a class. Then the rules of that class come next, and after them the rule behind
  * the one that named it. */
-#include "common/access/access.h"
+#include "common/filter/access/access.h"
 
 #include <stdio.h>
 
-#include "common/access/access_internal.h"
+#include "common/filter/access/access_internal.h"
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/reply.h"

@@ -1,6 +1,6 @@
 /* Conditions about results of SPF, DKIM, ARC and DMARC. SPF needs only the envelope, so it is evaluated here when a
  * rule asks for it; the others are known at the end of the message, when the host has checked it. */
-#include "common/access/access_internal.h"
+#include "common/filter/access/access_internal.h"
 #include "common/sys/clock.h"
 
 static enum answer one_of(struct pr_access_run *r, const struct pr_conf_rule *rule, const char *result, const char *why)

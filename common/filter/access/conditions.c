@@ -1,5 +1,5 @@
 /* One function per condition. One that has to wait is called again for the same rule; `step` records its progress. */
-#include "common/access/access_internal.h"
+#include "common/filter/access/access_internal.h"
 
 #include <arpa/inet.h>
 

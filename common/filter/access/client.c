@@ -2,7 +2,7 @@
  *
  * Name: whoever holds the address controls its reverse zone, so a name counts only if it resolves back to the address.
  * Score: all lists are asked at once; a list that fails, or answers that it refuses our queries, adds nothing. */
-#include "common/access/access_internal.h"
+#include "common/filter/access/access_internal.h"
 
 #include "common/base/alloc.h"
 

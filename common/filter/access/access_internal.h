@@ -4,7 +4,7 @@
 #ifndef PR_ACCESS_ACCESS_INTERNAL_H
 #define PR_ACCESS_ACCESS_INTERNAL_H
 
-#include "common/access/access.h"
+#include "common/filter/access/access.h"
 #include "common/net/dns/answers.h"
 #include "common/net/dns/resolver.h"
 
