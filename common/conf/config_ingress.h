@@ -178,7 +178,7 @@ struct pr_conf_milter {
 /* What happens to mail while a filter before the queue does not answer. */
 enum pr_filter_default { PR_FILTER_ACCEPT, PR_FILTER_TEMPFAIL, PR_FILTER_REJECT, PR_FILTER_QUEUE /* it gets the mail later */ };
 
-/* Files of rules for the content of messages; see common/checks. */
+/* Files of rules for the content of messages; see common/filter/content. */
 enum pr_checks_part { PR_CHECKS_HEADER, PR_CHECKS_MIME, PR_CHECKS_NESTED, PR_CHECKS_BODY, PR_CHECKS_PART_NR };
 struct pr_conf_checks {
     struct {

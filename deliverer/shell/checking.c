@@ -1,4 +1,4 @@
-/* checking.c - rules about content (common/checks) for mail that leaves by SMTP. Mailbox servers (LMTP) get the message
+/* checking.c - rules about content (common/filter/content) for mail that leaves by SMTP. Mailbox servers (LMTP) get the message
  * unchanged.
  *
  * A thread of libuv's pool compares the chunks of a content, one after the other, on their way to the client (body.c). A

@@ -9,7 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/text.h"
-#include "common/checks/checks.h"
+#include "common/filter/content/checks.h"
 #include "common/net/daemon_bus.h"
 #include "common/net/daemon_metrics.h"
 #include "common/net/dialogue.h"

@@ -18,7 +18,7 @@
 #include "common/base/map.h"
 #include "common/base/rng.h"
 #include "common/base/timerq.h"
-#include "common/checks/checks.h"
+#include "common/filter/content/checks.h"
 #include "common/conf/shares.h"
 #include "common/mailauth/dkim/hash.h"
 #include "common/mail/mime/transcode.h"

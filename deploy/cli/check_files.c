@@ -6,7 +6,7 @@
 #include "common/auth/login.h"
 #include "common/base/alloc.h"
 #include "common/base/text.h"
-#include "common/checks/checks.h"
+#include "common/filter/content/checks.h"
 #include "common/mail/rewrite/rewrite.h"
 #include "common/replies/replies.h"
 #include "common/table/ask.h"

@@ -1,7 +1,7 @@
 #include "ingress/shell/metrics.h"
 
 #include "common/base/alloc.h"
-#include "common/checks/checks.h"
+#include "common/filter/content/checks.h"
 #include "common/net/daemon_metrics.h"
 #include "common/net/bus.h"
 #include "common/mail/command.h"

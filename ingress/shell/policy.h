@@ -10,7 +10,7 @@
 #include "common/auth/tokens.h"
 #include "common/auth/users.h"
 #include "common/base/log.h"
-#include "common/checks/checks.h"
+#include "common/filter/content/checks.h"
 #include "common/conf/config.h"
 #include "common/conf/virtual.h"
 #include "common/net/tls.h"

@@ -1,4 +1,4 @@
-/* upload_checks.c - rules about content (common/checks), applied while a message arrives.
+/* upload_checks.c - rules about content (common/filter/content), applied while a message arrives.
  *
  *   1. Octets wait here while a thread of libuv's pool compares them, because a pattern may take long. Then they go on, so
  *      nothing is kept of a large message. Once no rule can apply any more, octets pass without a thread.
@@ -10,7 +10,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/checks/checks.h"
+#include "common/filter/content/checks.h"
 #include "ingress/core/refusals.h"
 #include "ingress/shell/lookups.h"
 #include "ingress/shell/pieces.h"

@@ -5,7 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/checks/checks.h"
+#include "common/filter/content/checks.h"
 
 static const char busy[] = "/^a: (.*)/ REPLACE b: $1\n/^c/ IGNORE\n/^d/ PREPEND e: 1\n/^content-type/ WARN\n/[\\x80-\\xff]/ INFO\n/^--/ WARN\n"
                            "/^(\\w)x/ REPLACE $1\n/^y/ STRIP\n/z/ HOLD\n/^bcc: (.*)/ BCC $1\n/^pass/ PASS\n/^no/ REJECT $0\n/^stop/ REJECT 4.1.1 x\n";

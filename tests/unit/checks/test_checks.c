@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/checks/checks.h"
+#include "common/filter/content/checks.h"
 
 struct fixture {
     struct pr_checks_rules *rules;

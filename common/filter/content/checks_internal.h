@@ -4,7 +4,7 @@
 
 #include <stdatomic.h>
 
-#include "common/checks/checks.h"
+#include "common/filter/content/checks.h"
 #include "common/table/patterns.h"
 
 struct pr_checks_rules {

@@ -1,6 +1,6 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/checks/checks_internal.h"
+#include "common/filter/content/checks_internal.h"
 #include "common/mail/address.h"
 #include "common/mail/mime/mime.h"
 

@@ -6,14 +6,14 @@
  *
  * Header lines are collected into fields, because a folded field is one text. A line that needs no collecting is compared
  * where it is. What a rule writes is not compared again. */
-#include "common/checks/checks.h"
+#include "common/filter/content/checks.h"
 
 #include <stdio.h>
 
 #include "common/base/alloc.h"
 #include "common/base/arena.h"
 #include "common/base/assert.h"
-#include "common/checks/checks_internal.h"
+#include "common/filter/content/checks_internal.h"
 #include "common/mail/mime/boundaries.h"
 #include "common/mail/mime/mime.h"
 #include "common/mail/reply.h"
