@@ -195,7 +195,7 @@ struct pr_config {
 
     struct {
         char *node; /* our name among the nodes; NULL: this machine is none of them */
-        char *keys; /* directory, see common/keys/keys.h; NULL: no CURVE */
+        char *keys; /* directory, see common/net/bus/keys.h; NULL: no CURVE */
         uint64_t replace_after_ms; /* 0: never automatically */
         struct pr_conf_node *listed;
         size_t n_listed; /* 0: no `cluster` */

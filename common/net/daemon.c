@@ -20,7 +20,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/conf/running.h"
-#include "common/keys/keys.h"
+#include "common/net/bus/keys.h"
 #include "common/sys/clock.h"
 #include "common/net/filewatch.h"
 #include "common/net/logfd.h"

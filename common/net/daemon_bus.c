@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/net/bus_internal.h"
+#include "common/net/bus/bus_internal.h"
 
 static void on_refused(void *data, const struct pr_bus_refusal *r)
 {

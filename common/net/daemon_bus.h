@@ -5,7 +5,7 @@
 #define PR_NET_DAEMON_BUS_H
 
 #include "common/base/metrics.h"
-#include "common/net/bus.h"
+#include "common/net/bus/bus.h"
 #include "common/net/daemon.h"
 
 /* NULL: the keys cannot be used; the reason is logged. */

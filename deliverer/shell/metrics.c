@@ -1,7 +1,7 @@
 #include "deliverer/shell/metrics.h"
 
 #include "common/base/alloc.h"
-#include "common/net/bus.h"
+#include "common/net/bus/bus.h"
 #include "common/net/daemon_metrics.h"
 #include "common/wire/messages.h"
 

@@ -7,7 +7,7 @@
 #include <pthread.h>
 
 #include "common/base/metrics.h"
-#include "common/net/bus.h"
+#include "common/net/bus/bus.h"
 #include "common/net/daemon.h"
 #include "deliverer/shell/journal_file.h"
 

@@ -11,7 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/tools/changed.h"
-#include "common/keys/keys.h"
+#include "common/net/bus/keys.h"
 #include "deploy/cli/check_consumers.h"
 #include "deploy/cli/check_files.h"
 

@@ -10,7 +10,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/slice.h"
-#include "common/net/bus.h"
+#include "common/net/bus/bus.h"
 #include "common/net/notify.h"
 #include "common/net/seat.h"
 #include "common/sys/heap.h"

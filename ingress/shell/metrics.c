@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/filter/content/checks.h"
 #include "common/net/daemon_metrics.h"
-#include "common/net/bus.h"
+#include "common/net/bus/bus.h"
 #include "common/mail/command.h"
 #include "common/wire/messages.h"
 #include "ingress/core/greylist.h"

@@ -16,7 +16,7 @@
 
 #include "common/base/log.h"
 #include "common/mailauth/dkim/hash.h"
-#include "common/net/bus.h"
+#include "common/net/bus/bus.h"
 #include "common/wire/messages.h"
 #include "ingress/core/handover.h"
 #include "ingress/core/note_book.h"

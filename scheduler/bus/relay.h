@@ -10,7 +10,7 @@
 
 #include "common/base/clock.h"
 #include "common/conf/config.h"
-#include "common/net/bus.h"
+#include "common/net/bus/bus.h"
 
 struct relay;
 struct relay *sched_relay_new(struct pr_bus_ctx *ctx, uv_loop_t *loop, struct pr_config *config);

@@ -12,7 +12,7 @@
 #define PR_SCHEDULER_MEMBER_JOIN_H
 
 #include "common/base/log.h"
-#include "common/net/bus.h"
+#include "common/net/bus/bus.h"
 #include "common/net/daemon.h"
 #include "scheduler/member/cluster_map.h"
 #include "scheduler/member/identity.h"

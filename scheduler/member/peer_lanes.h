@@ -1,5 +1,5 @@
 /* peer_lanes.h - the thread that carries frames between this node's shards and their replicas on other nodes: Raft
- * frames on one socket, checkpoints on another (common/net/peers.h).
+ * frames on one socket, checkpoints on another (common/net/bus/peers.h).
  *
  * Owns: thread, sockets. Thread: start, set, stop and join from the main thread; send and take from any. Errors: only
  * from sched_peer_lanes_start; a frame that cannot be sent is dropped, and Raft repeats it. */
@@ -8,7 +8,7 @@
 
 #include "common/base/log.h"
 #include "common/net/daemon.h"
-#include "common/net/peers.h"
+#include "common/net/bus/peers.h"
 #include "scheduler/member/cluster_map.h"
 
 struct peer_lanes;

@@ -10,7 +10,7 @@
 #include "common/base/buf.h"
 #include "common/base/list.h"
 #include "common/conf/config.h"
-#include "common/net/peers.h"
+#include "common/net/bus/peers.h"
 #include "common/wire/messages.h"
 #include "scheduler/shard/silence.h"
 #include "scheduler/core/gate.h"

@@ -107,7 +107,7 @@ change "bodies that are left to the log are not listed" common/store/stage.c \
     's->kv->ops->batch_put(s->batch, KV_FLOW, LEFT_ROW, pr_buf_slice(&s->scratch));' ''
 change "the log is dropped before its bodies are in the store" common/raft/raft_machine.c 'PR_MIN(h->durable + 1, h->store_needs)' \
     'h->durable + 1' unit_raft_test_raft_host
-change "a content is freed while the bus still sends it" common/net/bus.c 'unref_payload, pr_shared_ref(payload))' \
+change "a content is freed while the bus still sends it" common/net/bus/bus.c 'unref_payload, pr_shared_ref(payload))' \
     'unref_payload, payload)' unit_net_test_bus
 change "any body of the same length is a twin" common/store/stage.c 's->entry + s->twins[i].at == body.ptr && ' '' unit_store_test_stage
 change "the shorter queue gets all large mail" ingress/core/pick.c '!far_apart(a->queued, b->queued) &&' 'far_apart(0, 0) &&' unit_ingress_test_pick

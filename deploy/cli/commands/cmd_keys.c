@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/keys/keys.h"
+#include "common/net/bus/keys.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/inspect.h"
 #include "deploy/cli/table.h"

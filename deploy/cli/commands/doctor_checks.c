@@ -11,7 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/parse/lost.h"
-#include "common/keys/keys.h"
+#include "common/net/bus/keys.h"
 #include "common/net/tls.h"
 #include "common/sys/file.h"
 #include "deploy/cli/dns_txt.h"

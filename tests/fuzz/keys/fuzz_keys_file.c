@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/keys/keys.h"
+#include "common/net/bus/keys.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

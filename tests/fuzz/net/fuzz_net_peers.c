@@ -1,6 +1,6 @@
 /* The header of frames between schedulers: what is taken is encoded again to the same octets. */
 #include "common/base/assert.h"
-#include "common/net/peers_header.h"
+#include "common/net/bus/peers_header.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,10 +1,10 @@
 /* bus.c - the bus between processes, with ZeroMQ's behaviour. Each connection keeps the order and never repeats a
  * message, but messages may be lost with their connection although the send succeeded. A DEALER reconnects by itself
  * under the same identity, and may not notice that it lost its connection. A cut network holds frames back until it is
- * healed or the connection is given up. These definitions replace common/net/bus.c when the program is linked. */
-#include "common/net/bus.h"
+ * healed or the connection is given up. These definitions replace common/net/bus/bus.c when the program is linked. */
+#include "common/net/bus/bus.h"
 
-#include "common/net/peers.h"
+#include "common/net/bus/peers.h"
 
 #include "world.h"
 

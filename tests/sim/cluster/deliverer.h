@@ -2,7 +2,7 @@
 #ifndef SIM_CLUSTER_DELIVERER_H
 #define SIM_CLUSTER_DELIVERER_H
 
-#include "common/net/bus.h"
+#include "common/net/bus/bus.h"
 #include "common/wire/detour.h"
 #include "deliverer/core/charges.h"
 #include "deliverer/core/lane.h"

@@ -1,6 +1,6 @@
 /* A cluster of fixed members, and the frames that its shards send each other besides those of Raft. */
 #include "bystander.h"
-#include "common/net/peers.h"
+#include "common/net/bus/peers.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/shard.h"
 

@@ -11,7 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/map.h"
-#include "common/net/bus.h"
+#include "common/net/bus/bus.h"
 #include "common/wire/messages.h"
 
 enum { FAKE_SHARDS = 2, FAKE_MESSAGES_MAX = 4096, FAKE_PARTS_MAX = 64 };

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/keys/keys.h"
+#include "common/net/bus/keys.h"
 
 struct dir {
     char path[32], file[64];

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/net/bus.h"
-#include "common/net/security.h"
+#include "common/net/bus/bus.h"
+#include "common/net/bus/security.h"
 
 #define ROLES_LANES (PR_ROLE_BIT(PR_ROLE_INGRESS) | PR_ROLE_BIT(PR_ROLE_DELIVERER))
 #define ROLES_PEERS PR_ROLE_BIT(PR_ROLE_SCHEDULER)

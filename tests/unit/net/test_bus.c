@@ -9,7 +9,7 @@
 #include <zmq.h>
 
 #include "common/base/alloc.h"
-#include "common/net/bus_internal.h"
+#include "common/net/bus/bus_internal.h"
 #include "loop.h"
 
 struct fixture {

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/net/bus_internal.h"
+#include "common/net/bus/bus_internal.h"
 #include "loop.h"
 
 enum { BODY = 100000 };

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/net/bus_internal.h"
+#include "common/net/bus/bus_internal.h"
 #include "loop.h"
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;

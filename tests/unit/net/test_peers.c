@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "common/net/peers.h"
+#include "common/net/bus/peers.h"
 #include "secure.h"
 
 enum { NODES = 3, CLUSTER = 77 };

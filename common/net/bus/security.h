@@ -7,7 +7,7 @@
 
 #include "common/base/map.h"
 #include "common/conf/config.h"
-#include "common/keys/keys.h"
+#include "common/net/bus/keys.h"
 
 /* A socket address: the key of the node that listens there, and the roles that it accepts. */
 struct pr_secured_endpoint {

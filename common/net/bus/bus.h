@@ -20,7 +20,7 @@
 #include "common/base/err.h"
 #include "common/base/shared.h"
 #include "common/base/slice.h"
-#include "common/keys/keys.h"
+#include "common/net/bus/keys.h"
 
 struct pr_security; /* security.h */
 

@@ -3,7 +3,7 @@
  * The way of a frame: the sending thread copies it once, after a record of the account that its bytes count against,
  * and queues it under the lock. The loop passes it to the DEALER of its lane. ZeroMQ's thread frees it, which releases
  * the bytes from the account. A frame that cannot be sent is freed by the same function. */
-#include "common/net/peers.h"
+#include "common/net/bus/peers.h"
 
 #include <inttypes.h>
 #include <pthread.h>
@@ -13,9 +13,9 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/net/bus_internal.h"
+#include "common/net/bus/bus_internal.h"
 #include "common/sys/clock.h"
-#include "common/net/peers_header.h"
+#include "common/net/bus/peers_header.h"
 
 enum {
     HEARTBEAT_MS = 500, /* frames queued for a peer that is gone are freed within two seconds */

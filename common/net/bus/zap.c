@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/net/bus_internal.h"
+#include "common/net/bus/bus_internal.h"
 
 enum { FRAMES = 7, FRAME_MAX = 255, KEY_BYTES = 32 };
 

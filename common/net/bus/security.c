@@ -1,4 +1,4 @@
-#include "common/net/security.h"
+#include "common/net/bus/security.h"
 
 #include <string.h>
 

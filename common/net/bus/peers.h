@@ -17,7 +17,7 @@
 
 #include <uv.h>
 
-#include "common/net/bus.h"
+#include "common/net/bus/bus.h"
 
 enum pr_peer_channel {
     PR_PEER_RAFT, /* to peer_address: replication */

@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/net/bus_internal.h"
+#include "common/net/bus/bus_internal.h"
 #include "common/sys/clock.h"
 
 /* A deliverer has several sockets for each thread and node: 64 threads and 5 nodes need more than the library's default of 1,023. */

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/keys/keys.h"
+#include "common/net/bus/keys.h"
 #include "common/sys/file.h"
 
 enum { FILE_MAX = 256 * 1024 };

@@ -5,7 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/net/bus_internal.h"
+#include "common/net/bus/bus_internal.h"
 #include "common/sys/clock.h"
 #include "common/sys/unix_path.h"
 

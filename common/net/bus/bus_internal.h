@@ -7,8 +7,8 @@
 #include <zmq.h>
 
 #include "common/base/list.h"
-#include "common/net/bus.h"
-#include "common/net/security.h"
+#include "common/net/bus/bus.h"
+#include "common/net/bus/security.h"
 
 struct zap;
 

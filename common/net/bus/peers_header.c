@@ -1,4 +1,4 @@
-#include "common/net/peers_header.h"
+#include "common/net/bus/peers_header.h"
 
 enum { MAGIC_0 = 0, MAGIC_1 = 'P' };
 

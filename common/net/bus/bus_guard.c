@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/net/bus_internal.h"
+#include "common/net/bus/bus_internal.h"
 #include "common/sys/clock.h"
 
 enum { WATCH_MS = 250, RETRY_REFUSED_MS = 1000, RETRY_ABSENT_MS = 5000, SENDERS_MAX = PR_ALLOWED_MAX + 256, MILLI = 1000, GUARD_HANDLES = 2 };

@@ -1,5 +1,5 @@
 /* keys.c - parses key files and allow-lists; keys_file.c reads and writes the files. */
-#include "common/keys/keys.h"
+#include "common/net/bus/keys.h"
 
 #include <string.h>
 #include <zmq.h>

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/net/bus_internal.h"
+#include "common/net/bus/bus_internal.h"
 #include "common/sys/clock.h"
 
 enum { FOUND_MS = 1000, FAILED_MS = 2000, ADDRESS_MS = 3000, HOSTS_MAX = 8, HOST_LEN = 64 };
