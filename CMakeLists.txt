@@ -28,9 +28,10 @@ pr_layer(base common/base)
 pr_layer(mime common/mail/mime base mail)
 pr_layer(rewrite common/mail/rewrite base mail mime)
 pr_layer(dsn common/mail/dsn base mail mime)
+pr_layer(smtp common/mail/smtp base mail)
 pr_layer(mail common/mail base dep_idn2)
 pr_layer(sys common/sys base)
-pr_layer(wire common/wire base mail pr_proto)
+pr_layer(wire common/wire base mail smtp pr_proto)
 pr_layer(store common/store base dep_rocksdb)
 pr_layer(dkim common/mailauth/dkim base sys mail dep_openssl)
 pr_layer(auth common/auth base sys mail mime dep_openssl dep_crypt dep_jansson)
@@ -47,37 +48,37 @@ pr_layer(dns common/net/dns base sys policy dep_uv dep_cares)
 pr_layer(table common/table base sys mail auth rewrite conf client net dep_uv dep_pcre2 dep_sqlite dep_cdb dep_lmdb dep_mariadb dep_pq dep_ldap
          dep_hiredis)
 pr_layer(checks common/filter/content base mail mime conf table)
-pr_layer(replies common/replies base mail conf dep_pcre2)
+pr_layer(replies common/replies base mail conf smtp dep_pcre2)
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)
 pr_layer(access common/filter/access base sys mail mime conf mailauth dns table dep_uv)
 pr_layer(client common/net/client base conf dep_curl dep_rdkafka)
 pr_layer(http common/http base sys dep_microhttpd)
-pr_layer(queue common/queue base mail wire store)
+pr_layer(queue common/queue base mail smtp wire store)
 pr_layer(raftlog common/raftlog base queue dep_raft dep_uv dep_xxhash)
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
     set_source_files_properties(common/raftlog/checksum_wide.c PROPERTIES COMPILE_OPTIONS -mavx2)
 endif()
 pr_layer(raft common/raft base wire store queue raftlog dep_raft dep_uv dep_xxhash)
-pr_layer(ingress_core ingress/core base mail mime)
-pr_layer(scheduler_core scheduler/core base mail)
-pr_layer(deliverer_core deliverer/core base mail mime)
-pr_layer(ingress_shell ingress/shell base sys mail mime feedback dkim auth rewrite conf mailauth dns net table access checks http bus wire sender
+pr_layer(ingress_core ingress/core base mail mime smtp)
+pr_layer(scheduler_core scheduler/core base mail smtp)
+pr_layer(deliverer_core deliverer/core base mail mime smtp)
+pr_layer(ingress_shell ingress/shell base sys mail mime feedback dkim auth rewrite conf mailauth dns net table access checks http bus smtp wire sender
          deliverer_core ingress_core)
 pr_layer(scheduler_member scheduler/member base sys net bus wire queue raft)
-pr_layer(scheduler_shard scheduler/shard base sys mail mime rewrite dsn conf tls_policy net table bus wire store queue raft scheduler_core
+pr_layer(scheduler_shard scheduler/shard base sys mail mime rewrite dsn conf tls_policy net table bus smtp wire store queue raft scheduler_core
          scheduler_member dep_zlib)
 pr_layer(scheduler_bus scheduler/bus base sys conf net bus wire scheduler_core scheduler_shard)
 pr_layer(scheduler_events scheduler/events base sys mail conf client net wire store queue replies scheduler_shard dep_zlib dep_openssl dep_curl
          dep_rdkafka)
-pr_layer(scheduler_api scheduler/api base sys mail conf client net http wire queue replies scheduler_core scheduler_member scheduler_shard
+pr_layer(scheduler_api scheduler/api base sys mail conf client net http smtp wire queue replies scheduler_core scheduler_member scheduler_shard
          scheduler_events scheduler_bus)
 pr_layer(scheduler_node scheduler/node base sys conf net wire store raft scheduler_core scheduler_member scheduler_shard scheduler_events
          scheduler_bus scheduler_api)
 set(page ${CMAKE_SOURCE_DIR}/scheduler/dashboard)
 file(GLOB scripts CONFIGURE_DEPENDS ${page}/*.js)
 pr_embed(pr_scheduler_api sched_page ${page}/index.html ${page}/app.css ${page}/icon.svg ${page}/openapi.json ${scripts})
-pr_layer(deliverer_agent deliverer/agent base sys mail conf client dep_curl)
-pr_layer(deliverer_shell deliverer/shell base sys mail mime feedback dkim auth conf tls_policy mailauth dns client net table checks http bus wire
+pr_layer(deliverer_agent deliverer/agent base sys mail conf client smtp dep_curl)
+pr_layer(deliverer_shell deliverer/shell base sys mail mime feedback dkim auth conf tls_policy mailauth dns client net table checks http bus smtp wire
          replies deliverer_agent deliverer_core dep_curl)
 
 foreach(source ingress/shell/metrics.c scheduler/shard/metrics.c deliverer/shell/metrics.c)

@@ -23,7 +23,7 @@
 #include "common/base/arena.h"
 #include "common/base/buf.h"
 #include "common/base/slice.h"
-#include "common/mail/classify.h"
+#include "common/mail/smtp/classify.h"
 #include "common/mail/envelope.h"
 
 enum {

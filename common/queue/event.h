@@ -2,7 +2,7 @@
 #ifndef PR_QUEUE_EVENT_H
 #define PR_QUEUE_EVENT_H
 
-#include "common/mail/classify.h"
+#include "common/mail/smtp/classify.h"
 #include "common/mail/heard.h"
 
 /* Something that happened to one recipient. */

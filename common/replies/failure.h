@@ -5,7 +5,7 @@
 #ifndef PR_REPLIES_FAILURE_H
 #define PR_REPLIES_FAILURE_H
 
-#include "common/mail/classify.h"
+#include "common/mail/smtp/classify.h"
 
 struct pr_replies;
 

@@ -17,9 +17,9 @@
 #include "common/base/arena.h"
 #include "common/base/buf.h"
 #include "common/base/slice.h"
-#include "common/mail/classify.h"
+#include "common/mail/smtp/classify.h"
 #include "common/mail/envelope.h"
-#include "common/mail/reach.h"
+#include "common/mail/smtp/reach.h"
 #include "common/mail/silence.h"
 
 /* WIRE_DESCRIBED_MIN: the envelope says what a content above this size contains, because schedulers of earlier versions do not send it along

@@ -6,9 +6,9 @@
 
 #include "common/base/alloc.h"
 #include "common/base/arena.h"
-#include "common/mail/command.h"
+#include "common/mail/smtp/command.h"
 #include "common/mail/dot.h"
-#include "common/mail/forward.h"
+#include "common/mail/smtp/forward.h"
 #include "deliverer/agent/delivery.h"
 
 enum { READ_BYTES = 64 * 1024, COMMAND_MAX = 8192, EXTENSIONS = MAIL_EXT_8BITMIME | MAIL_EXT_SMTPUTF8 | MAIL_FORGIVE_UTF8 };

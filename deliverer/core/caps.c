@@ -1,6 +1,6 @@
 /* The reply to EHLO: one extension a line after the first (RFC 5321 4.1.1.1). */
 #include "common/base/alloc.h"
-#include "common/mail/forward.h"
+#include "common/mail/smtp/forward.h"
 #include "deliverer/core/client.h"
 
 struct keyword {

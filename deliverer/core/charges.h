@@ -1,4 +1,4 @@
-/* charges.h - the evidence that a deliverer has about each destination and source (common/mail/blame.h), and what
+/* charges.h - the evidence that a deliverer has about each destination and source (common/mail/smtp/blame.h), and what
  * follows from it. Only failures within a transaction belong here: before MAIL a host knows nothing of the mail, so
  * those are the destination's. Bounded: the place that has not failed for longest is forgotten.
  *
@@ -6,7 +6,7 @@
 #ifndef PR_DELIVERER_CORE_CHARGES_H
 #define PR_DELIVERER_CORE_CHARGES_H
 
-#include "common/mail/blame.h"
+#include "common/mail/smtp/blame.h"
 
 enum {
     DLV_CHARGES_PLACES_MAX = 4096,

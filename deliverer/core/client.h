@@ -76,7 +76,7 @@ struct dlv_caps {
     uint32_t mail_max;
     uint32_t by_min_s; /* RFC 2852 3 */
     unsigned auth; /* one bit per enum dlv_mechanism that the client knows */
-    unsigned forward; /* attributes of XFORWARD (common/mail/forward.h) */
+    unsigned forward; /* attributes of XFORWARD (common/mail/smtp/forward.h) */
 };
 /* Parses the reply to EHLO (lines joined by \
  * ). Malformed keywords are ignored. */

@@ -1,7 +1,7 @@
 /* Writes each command. */
 #include "common/base/assert.h"
 #include "common/mail/address.h"
-#include "common/mail/forward.h"
+#include "common/mail/smtp/forward.h"
 #include "deliverer/core/client_internal.h"
 #include "deliverer/core/deadline.h"
 

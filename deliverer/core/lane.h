@@ -25,7 +25,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/list.h"
-#include "common/mail/reach.h"
+#include "common/mail/smtp/reach.h"
 #include "deliverer/core/gcra.h"
 #include "deliverer/core/journal.h"
 #include "deliverer/core/route.h"

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 
 #include "common/base/arena.h"
-#include "common/mail/classify.h"
+#include "common/mail/smtp/classify.h"
 #include "common/mail/envelope.h"
 #include "common/mail/silence.h"
 

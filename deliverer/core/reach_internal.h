@@ -3,7 +3,7 @@
 #define PR_DELIVERER_CORE_REACH_INTERNAL_H
 
 #include "common/base/buf.h"
-#include "common/mail/blame.h"
+#include "common/mail/smtp/blame.h"
 #include "deliverer/core/reach.h"
 
 enum { REACH_REMEMBERED = 1024 };

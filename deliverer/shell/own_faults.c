@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "common/mail/blame.h"
+#include "common/mail/smtp/blame.h"
 #include "common/mail/site.h"
 #include "common/net/problems.h"
 #include "deliverer/shell/attempt_internal.h"

@@ -4,7 +4,7 @@
 #ifndef PR_INGRESS_CORE_MILTER_ENVELOPE_H
 #define PR_INGRESS_CORE_MILTER_ENVELOPE_H
 
-#include "common/mail/command.h"
+#include "common/mail/smtp/command.h"
 
 void ing_milter_put_mail(const struct mail_from *from, struct pr_buf *out);
 void ing_milter_put_rcpt(const struct mail_to *to, struct pr_buf *out);

@@ -8,7 +8,7 @@
 
 #include "common/base/arena.h"
 #include "common/base/sm.h"
-#include "common/mail/forward.h"
+#include "common/mail/smtp/forward.h"
 #include "common/mail/mime/header.h"
 #include "ingress/core/refusals.h"
 #include "ingress/core/session.h"

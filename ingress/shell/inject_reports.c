@@ -1,5 +1,5 @@
 /* Which delivery reports the sender wants (RFC 3461), in the same words as in SMTP. */
-#include "common/mail/command.h"
+#include "common/mail/smtp/command.h"
 #include "common/mail/text.h"
 #include "ingress/shell/inject_members.h"
 

@@ -4,7 +4,7 @@
 #include "common/filter/content/checks.h"
 #include "common/net/daemon_metrics.h"
 #include "common/net/bus/bus.h"
-#include "common/mail/command.h"
+#include "common/mail/smtp/command.h"
 #include "common/wire/messages.h"
 #include "ingress/core/greylist.h"
 #include "ingress/core/rate_rules.h"

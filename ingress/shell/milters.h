@@ -9,7 +9,7 @@
 #ifndef PR_INGRESS_SHELL_MILTERS_H
 #define PR_INGRESS_SHELL_MILTERS_H
 
-#include "common/mail/command.h"
+#include "common/mail/smtp/command.h"
 #include "ingress/core/session.h"
 #include "ingress/shell/lookups.h"
 #include "ingress/shell/milter_pool.h"

@@ -6,7 +6,7 @@
  *      the milters left them. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/mail/command.h"
+#include "common/mail/smtp/command.h"
 #include "common/mail/mime/header.h"
 #include "ingress/shell/milters.h"
 #include "ingress/shell/pieces.h"

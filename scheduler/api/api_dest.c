@@ -7,7 +7,7 @@
 #include "common/base/map.h"
 #include "common/conf/site.h"
 #include "common/mail/address.h"
-#include "common/mail/classify.h"
+#include "common/mail/smtp/classify.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/dest_replies.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/mail/classify.h"
+#include "common/mail/smtp/classify.h"
 #include "scheduler/api/api.h"
 
 static void add_seen(struct replies *into, const struct reply_seen *s)

@@ -34,7 +34,7 @@
 #include "common/base/clock.h"
 #include "common/base/err.h"
 #include "common/base/slice.h"
-#include "common/mail/reach.h"
+#include "common/mail/smtp/reach.h"
 
 enum { GATE_GRANT_BATCH = 64, GATE_ERROR_MAX = 200, GATE_PROVIDER_MAX = 40 };
 

@@ -8,7 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/mail/classify.h"
+#include "common/mail/smtp/classify.h"
 #include "common/sys/clock.h"
 #include "scheduler/shard/last_replies.h"
 

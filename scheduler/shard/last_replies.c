@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/base/list.h"
 #include "common/base/map.h"
-#include "common/mail/classify.h"
+#include "common/mail/smtp/classify.h"
 
 struct entry {
     struct pr_list link; /* the latest is first */

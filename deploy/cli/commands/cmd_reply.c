@@ -6,7 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
-#include "common/mail/classify.h"
+#include "common/mail/smtp/classify.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/duration.h"
 #include "deploy/cli/table.h"

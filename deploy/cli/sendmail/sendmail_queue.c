@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/mail/command.h"
+#include "common/mail/smtp/command.h"
 #include "common/mail/address.h"
 #include "common/mail/dsn/dsn.h"
 #include "deploy/cli/cli.h"

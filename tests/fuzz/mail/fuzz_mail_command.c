@@ -4,7 +4,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "common/mail/command.h"
+#include "common/mail/smtp/command.h"
 #include "common/mail/text.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

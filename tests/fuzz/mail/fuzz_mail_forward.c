@@ -1,6 +1,6 @@
 /* Attributes of XFORWARD and XCLIENT: whatever is read is written so that it reads the same. */
 #include "common/base/assert.h"
-#include "common/mail/forward.h"
+#include "common/mail/smtp/forward.h"
 
 static void run(struct pr_slice in, unsigned allowed)
 {

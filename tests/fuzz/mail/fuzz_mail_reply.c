@@ -4,7 +4,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "common/mail/classify.h"
+#include "common/mail/smtp/classify.h"
 #include "common/mail/reply.h"
 #include "common/mail/text.h"
 

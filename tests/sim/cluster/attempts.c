@@ -2,7 +2,7 @@
 #include "deliverer.h"
 
 #include "bystander.h"
-#include "common/mail/blame.h"
+#include "common/mail/smtp/blame.h"
 
 /* --- journal --- */
 

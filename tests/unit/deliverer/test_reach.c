@@ -1,5 +1,5 @@
 /* Whose fault it is when a new connection gets no answer, as the lane sees it. */
-#include "common/mail/blame.h"
+#include "common/mail/smtp/blame.h"
 #include "deliverer/core/reach.h"
 #include "lane_world.h"
 

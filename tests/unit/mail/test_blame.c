@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "common/mail/blame.h"
+#include "common/mail/smtp/blame.h"
 
 enum { MINUTE_MS = 60000 };
 static const struct blame_question usual = {0, BLAME_ALL, BLAME_ALL, 3, MINUTE_MS};

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "common/mail/classify.h"
+#include "common/mail/smtp/classify.h"
 #include "common/mail/reply.h"
 #include "tests/unit/mail/exact.h"
 

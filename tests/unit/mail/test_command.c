@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <cmocka.h>
 
-#include "common/mail/command.h"
+#include "common/mail/smtp/command.h"
 #include "tests/unit/mail/exact.h"
 
 #define BYTES(s)                                                                                                       \

@@ -8,7 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
-#include "common/mail/classify.h"
+#include "common/mail/smtp/classify.h"
 #include "common/mail/reply.h"
 #include "common/replies/failure.h"
 #include "common/replies/replies.h"

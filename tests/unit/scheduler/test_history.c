@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/mail/classify.h"
+#include "common/mail/smtp/classify.h"
 #include "scheduler/shard/history.h"
 
 enum { SMALL = 64 * 1024 };

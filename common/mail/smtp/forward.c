@@ -1,4 +1,4 @@
-#include "common/mail/forward.h"
+#include "common/mail/smtp/forward.h"
 
 #include "common/mail/address.h"
 

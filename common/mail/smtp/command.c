@@ -3,7 +3,7 @@
  * MAIL and RCPT have the same form: keyword, path, then parameters. Each parameter is one row of a table: its name, the
  * extension it belongs to, and a handler that checks and stores the value. Unknown parameters are refused with 555,
  * repeated ones and bad values with 501 (RFC 5321 4.1.1.11, 3461 4, 1870 6, 4954 5). */
-#include "common/mail/command.h"
+#include "common/mail/smtp/command.h"
 
 #include "common/mail/text.h"
 

@@ -3,7 +3,7 @@
  * The order is: 421 concerns the host at any stage (RFC 5321 3.8). Without a reply, an attempt has failed before the
  * final dot, and is in doubt after it (RFC 5321 4.5.3.2.6 and 6.1: deferred, never bounced). For all other replies the
  * stage tells what the refusal concerns. */
-#include "common/mail/classify.h"
+#include "common/mail/smtp/classify.h"
 
 #include "common/mail/reply.h"
 

@@ -1,4 +1,4 @@
-#include "common/mail/blame.h"
+#include "common/mail/smtp/blame.h"
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
