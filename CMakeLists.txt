@@ -42,8 +42,8 @@ pr_layer(mailauth common/mailauth base mail mime dkim policy)
 pr_layer(feedback common/delivery/feedback base mail mime dep_openssl)
 pr_layer(sender common/sender base mail dkim policy conf)
 pr_layer(bus common/net/bus base sys conf dep_uv dep_zmq)
-pr_layer(net common/net base sys conf bus dep_uv dep_openssl)
-target_compile_definitions(pr_net PRIVATE POSTRIDER_VERSION="${PROJECT_VERSION}") # --version of the daemons
+pr_layer(daemon common/daemon base sys conf net bus dep_uv)
+pr_layer(net common/net base sys conf dep_uv dep_openssl)
 pr_layer(dns common/net/dns base sys policy dep_uv dep_cares)
 pr_layer(table common/table base sys mail auth rewrite conf client net dep_uv dep_pcre2 dep_sqlite dep_cdb dep_lmdb dep_mariadb dep_pq dep_ldap
          dep_hiredis)
@@ -62,24 +62,24 @@ pr_layer(raft common/raft base wire store queue raftlog dep_raft dep_uv dep_xxha
 pr_layer(ingress_core ingress/core base mail mime smtp)
 pr_layer(scheduler_core scheduler/core base mail smtp)
 pr_layer(deliverer_core deliverer/core base mail mime smtp)
-pr_layer(ingress_shell ingress/shell base sys mail mime feedback dkim auth rewrite conf mailauth dns net table access checks http bus smtp wire sender
-         deliverer_core ingress_core)
-pr_layer(scheduler_member scheduler/member base sys net bus wire queue raft)
-pr_layer(scheduler_shard scheduler/shard base sys mail mime rewrite dsn conf tls_policy net table bus smtp wire store queue raft scheduler_core
+pr_layer(ingress_shell ingress/shell base sys mail mime feedback dkim auth rewrite conf mailauth dns net table access checks http bus smtp daemon wire
+         sender deliverer_core ingress_core)
+pr_layer(scheduler_member scheduler/member base sys bus daemon wire queue raft)
+pr_layer(scheduler_shard scheduler/shard base sys mail mime rewrite dsn conf tls_policy net table bus smtp daemon wire store queue raft scheduler_core
          scheduler_member dep_zlib)
-pr_layer(scheduler_bus scheduler/bus base sys conf net bus wire scheduler_core scheduler_shard)
+pr_layer(scheduler_bus scheduler/bus base sys conf bus daemon wire scheduler_core scheduler_shard)
 pr_layer(scheduler_events scheduler/events base sys mail conf client net wire store queue replies scheduler_shard dep_zlib dep_openssl dep_curl
          dep_rdkafka)
-pr_layer(scheduler_api scheduler/api base sys mail conf client net http smtp wire queue replies scheduler_core scheduler_member scheduler_shard
+pr_layer(scheduler_api scheduler/api base sys mail conf client net http smtp daemon wire queue replies scheduler_core scheduler_member scheduler_shard
          scheduler_events scheduler_bus)
-pr_layer(scheduler_node scheduler/node base sys conf net wire store raft scheduler_core scheduler_member scheduler_shard scheduler_events
+pr_layer(scheduler_node scheduler/node base sys conf daemon wire store raft scheduler_core scheduler_member scheduler_shard scheduler_events
          scheduler_bus scheduler_api)
 set(page ${CMAKE_SOURCE_DIR}/scheduler/dashboard)
 file(GLOB scripts CONFIGURE_DEPENDS ${page}/*.js)
 pr_embed(pr_scheduler_api sched_page ${page}/index.html ${page}/app.css ${page}/icon.svg ${page}/openapi.json ${scripts})
 pr_layer(deliverer_agent deliverer/agent base sys mail conf client smtp dep_curl)
-pr_layer(deliverer_shell deliverer/shell base sys mail mime feedback dkim auth conf tls_policy mailauth dns client net table checks http bus smtp wire
-         replies deliverer_agent deliverer_core dep_curl)
+pr_layer(deliverer_shell deliverer/shell base sys mail mime feedback dkim auth conf tls_policy mailauth dns client net table checks http bus smtp
+         daemon wire replies deliverer_agent deliverer_core dep_curl)
 
 foreach(source ingress/shell/metrics.c scheduler/shard/metrics.c deliverer/shell/metrics.c)
     pr_names_commit(${CMAKE_SOURCE_DIR}/${source})

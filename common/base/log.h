@@ -1,5 +1,5 @@
 /* log.h - structured log lines: `event key=value ...`, one line per fact. This is only the formatter; where lines go is
- * a sink given by the shell (common/net/logfd.h). Library folders and cores do not log; shells do.
+ * a sink given by the shell (common/daemon/logfd.h). Library folders and cores do not log; shells do.
  *
  * Values are quoted when they hold anything but graphic ASCII; control bytes and non-UTF-8 are escaped, so that no peer's
  * text can forge a line. Secrets are never passed here.

@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/net/bus/bus.h"
-#include "common/net/daemon_metrics.h"
+#include "common/daemon/daemon_metrics.h"
 #include "common/wire/messages.h"
 
 static const double attempt_buckets[] = {0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 30, 60, 300, 600};

@@ -8,7 +8,7 @@
 
 #include "common/base/metrics.h"
 #include "common/net/bus/bus.h"
-#include "common/net/daemon.h"
+#include "common/daemon/daemon.h"
 #include "deliverer/shell/journal_file.h"
 
 struct dlv_signing;

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/net/resources.h"
+#include "common/daemon/resources.h"
 #include "deploy/cli/sendmail/maildrop.h"
 
 int cli_node_user(const char *name, struct cli_node_user *ret)

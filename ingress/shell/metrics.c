@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/filter/content/checks.h"
-#include "common/net/daemon_metrics.h"
+#include "common/daemon/daemon_metrics.h"
 #include "common/net/bus/bus.h"
 #include "common/mail/smtp/command.h"
 #include "common/wire/messages.h"

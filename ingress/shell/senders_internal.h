@@ -6,7 +6,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/map.h"
-#include "common/net/daemon.h"
+#include "common/daemon/daemon.h"
 #include "ingress/shell/sender_inquiry.h"
 #include "ingress/shell/senders.h"
 

@@ -9,8 +9,8 @@
 
 #include "common/base/list.h"
 #include "common/base/timerq.h"
-#include "common/net/daemon.h"
-#include "common/net/dialogue.h"
+#include "common/daemon/daemon.h"
+#include "common/daemon/dialogue.h"
 #include "ingress/shell/budget.h"
 #include "ingress/shell/auth_failures.h"
 #include "ingress/shell/limits.h"

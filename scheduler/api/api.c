@@ -7,10 +7,10 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
-#include "common/net/daemon_bus.h"
+#include "common/daemon/daemon_bus.h"
 #include "common/queue/queue_read.h"
 #include "common/sys/clock.h"
-#include "common/net/logfd.h"
+#include "common/daemon/logfd.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/metrics.h"
 

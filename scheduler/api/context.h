@@ -8,7 +8,7 @@
 #include <uv.h>
 
 #include "common/http/http.h"
-#include "common/net/daemon.h"
+#include "common/daemon/daemon.h"
 #include "scheduler/api/audit.h"
 #include "scheduler/bus/bus_server.h"
 #include "scheduler/api/flow_samples.h"

@@ -10,7 +10,7 @@
 
 #include "common/base/log.h"
 #include "common/base/metrics.h"
-#include "common/net/daemon.h"
+#include "common/daemon/daemon.h"
 #include "scheduler/shard/thread_messages.h"
 #include "scheduler/shard/source_book.h"
 

@@ -3,7 +3,7 @@
 #ifndef PR_SCHEDULER_BUS_GATE_SERVER_H
 #define PR_SCHEDULER_BUS_GATE_SERVER_H
 
-#include "common/net/daemon_metrics.h"
+#include "common/daemon/daemon_metrics.h"
 #include "scheduler/bus/bus_server.h"
 #include "scheduler/shard/metrics.h"
 

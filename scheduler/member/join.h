@@ -13,7 +13,7 @@
 
 #include "common/base/log.h"
 #include "common/net/bus/bus.h"
-#include "common/net/daemon.h"
+#include "common/daemon/daemon.h"
 #include "scheduler/member/cluster_map.h"
 #include "scheduler/member/identity.h"
 

@@ -7,7 +7,7 @@
 #define PR_SCHEDULER_MEMBER_PEER_LANES_H
 
 #include "common/base/log.h"
-#include "common/net/daemon.h"
+#include "common/daemon/daemon.h"
 #include "common/net/bus/peers.h"
 #include "scheduler/member/cluster_map.h"
 

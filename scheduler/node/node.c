@@ -13,10 +13,10 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/net/daemon_bus.h"
-#include "common/net/daemon_metrics.h"
+#include "common/daemon/daemon_bus.h"
+#include "common/daemon/daemon_metrics.h"
 #include "common/sys/clock.h"
-#include "common/net/logfd.h"
+#include "common/daemon/logfd.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/rules.h"
 #include "scheduler/events/retention.h"

@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/mail/silence.h"
 #include "common/net/bus/bus.h"
-#include "common/net/daemon_metrics.h"
+#include "common/daemon/daemon_metrics.h"
 #include "common/net/bus/peers.h"
 #include "common/wire/messages.h"
 #include "scheduler/shard/suspension.h"

@@ -1,6 +1,6 @@
 /* Metrics of the mail that waits for each provider. The core keeps the sums of its shard. Once a second the changes are added to the metrics,
  * which hold the total of all shards of the process. */
-#include "common/net/daemon_metrics.h"
+#include "common/daemon/daemon_metrics.h"
 #include "scheduler/shard/shard_internal.h"
 
 _Static_assert((int)PR_PROVIDER_LABELS < (int)SCHED_GROUPS_MAX, "a group for each label");

@@ -4,7 +4,7 @@
  * otherwise a definite refusal. */
 #include "ingress/shell/spool.h"
 
-#include "common/net/daemon.h"
+#include "common/daemon/daemon.h"
 #include "common/net/problems.h"
 #include "bystander.h"
 

@@ -2,9 +2,9 @@
  *
  * A turn of a loop runs due timers, posted items, the hook (Raft), check handles, timers that have become due
  * meanwhile, and prepare handles. It starts some microseconds after a post or kick, or when a timer is due, so the seed
- * decides the order in which threads run. These definitions replace those in libuv and common/net/worker.c when the
+ * decides the order in which threads run. These definitions replace those in libuv and common/daemon/worker.c when the
  * program is linked. */
-#include "common/net/daemon.h"
+#include "common/daemon/daemon.h"
 #include "world.h"
 
 enum { HANDLES_MAX = 16 };

@@ -20,7 +20,7 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
-#include "common/net/daemon.h"
+#include "common/daemon/daemon.h"
 
 enum { WAIT_MS = 20000, ARGS_MAX = 10 };
 

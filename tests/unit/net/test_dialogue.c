@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-#include "common/net/dialogue.h"
+#include "common/daemon/dialogue.h"
 
 static size_t cut; /* bytes at a time; 0: all at once */
 

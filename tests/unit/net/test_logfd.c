@@ -14,7 +14,7 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
-#include "common/net/logfd.h"
+#include "common/daemon/logfd.h"
 
 struct fixture {
     struct pr_log *log;

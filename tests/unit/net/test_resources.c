@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "common/conf/parse/lost.h"
-#include "common/net/resources.h"
+#include "common/daemon/resources.h"
 #include "common/sys/heap.h"
 
 #define MIB (UINT64_C(1) << 20)

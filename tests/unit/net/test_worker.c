@@ -9,7 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
-#include "common/net/daemon.h"
+#include "common/daemon/daemon.h"
 
 enum { WAIT_MS = 20000, POSTERS = 4, PER_POSTER = 20000 };
 

@@ -11,7 +11,7 @@
 
 #include "common/conf/load.h"
 #include "common/net/client/call.h"
-#include "common/net/daemon_metrics.h"
+#include "common/daemon/daemon_metrics.h"
 #include "common/store/kv_mem.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/largest.h"

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/conf/load.h"
-#include "common/net/daemon_metrics.h"
+#include "common/daemon/daemon_metrics.h"
 #include "scheduler/api/api.h"
 #include "scheduler/shard/metrics.h"
 #include "scheduler/shard/shard_internal.h"

@@ -1,4 +1,4 @@
-#include "common/net/seat.h"
+#include "common/daemon/seat.h"
 
 #include <pthread.h>
 

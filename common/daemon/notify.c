@@ -1,4 +1,4 @@
-#include "common/net/notify.h"
+#include "common/daemon/notify.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "common/net/daemon_metrics.h"
+#include "common/daemon/daemon_metrics.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "common/net/dialogue.h"
+#include "common/daemon/dialogue.h"
 
 #include <inttypes.h>
 #include <pthread.h>

@@ -1,4 +1,4 @@
-#include "common/net/daemon_bus.h"
+#include "common/daemon/daemon_bus.h"
 
 #include <string.h>
 #include <unistd.h>

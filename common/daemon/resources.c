@@ -1,4 +1,4 @@
-#include "common/net/resources.h"
+#include "common/daemon/resources.h"
 
 #include <inttypes.h>
 #include <malloc.h>

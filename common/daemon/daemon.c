@@ -5,7 +5,7 @@
  *   4. ops->start; READY=1; the loop runs. SIGHUP or a changed file (reload_on_change) reloads; SIGTERM and SIGINT stop;
  *   5. pr_daemon_stopped ends the loop; handles that the program left open get CLOSE_WAIT_MS to close.
  * A reload that fails changes nothing and logs each error. A second signal to stop ends the process at once. */
-#include "common/net/daemon.h"
+#include "common/daemon/daemon.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -23,12 +23,12 @@
 #include "common/net/bus/keys.h"
 #include "common/sys/clock.h"
 #include "common/net/filewatch.h"
-#include "common/net/logfd.h"
-#include "common/net/notify.h"
+#include "common/daemon/logfd.h"
+#include "common/daemon/notify.h"
 #include "common/net/problems.h"
-#include "common/net/reload.h"
-#include "common/net/resources.h"
-#include "common/net/seat.h"
+#include "common/daemon/reload.h"
+#include "common/daemon/resources.h"
+#include "common/daemon/seat.h"
 
 #ifndef POSTRIDER_VERSION
 #error "POSTRIDER_VERSION is set by the build"

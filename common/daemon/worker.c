@@ -17,7 +17,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/sys/clock.h"
-#include "common/net/daemon.h"
+#include "common/daemon/daemon.h"
 
 enum { HEARTBEAT_MS = 1000 };
 

@@ -6,7 +6,7 @@
 
 #include "common/base/metrics.h"
 #include "common/net/bus/bus.h"
-#include "common/net/daemon.h"
+#include "common/daemon/daemon.h"
 
 /* NULL: the keys cannot be used; the reason is logged. */
 struct pr_bus_ctx *pr_daemon_bus_new(struct pr_daemon *d, const struct pr_config *c, enum pr_role role,

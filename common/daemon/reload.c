@@ -1,4 +1,4 @@
-#include "common/net/reload.h"
+#include "common/daemon/reload.h"
 
 #include <time.h>
 

@@ -5,7 +5,7 @@
  * reader of our descriptor hangs, mail must still flow.
  * When the unwritten bytes reach RING_BYTES, lines below warn are dropped; warn and error may use RESERVE_BYTES more.
  * If the descriptor accepts nothing for STALL_MS while we stop, the rest is lost. */
-#include "common/net/logfd.h"
+#include "common/daemon/logfd.h"
 
 #include <errno.h>
 #include <limits.h>
