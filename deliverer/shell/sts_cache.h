@@ -9,8 +9,8 @@
 
 #include "common/base/list.h"
 #include "common/base/log.h"
-#include "common/policy/sts.h"
-#include "common/policy/tls_report.h"
+#include "common/delivery/tls_policy/sts.h"
+#include "common/delivery/tls_policy/tls_report.h"
 #include "common/wire/messages.h"
 #include "deliverer/shell/https.h"
 

@@ -1,11 +1,11 @@
-/* tls_reports.h - a lane's part in TLS reports (common/policy/tls_report.h): it counts sessions, and posts the reports that the queue
+/* tls_reports.h - a lane's part in TLS reports (common/delivery/tls_policy/tls_report.h): it counts sessions, and posts the reports that the queue
  * has made for https: addresses.
  *
  * Owns: the counts, bounded. Thread: the worker's. */
 #ifndef PR_DELIVERER_SHELL_TLS_REPORTS_H
 #define PR_DELIVERER_SHELL_TLS_REPORTS_H
 
-#include "common/policy/tls_report.h"
+#include "common/delivery/tls_policy/tls_report.h"
 
 struct dlv_worker;
 struct dlv_tls_counts;

@@ -1,4 +1,4 @@
-/* dns_book.h - the DNS for common/policy: waits for answers and keeps them, so that each question is asked once.
+/* dns_book.h - the DNS for common/delivery/tls_policy: waits for answers and keeps them, so that each question is asked once.
  *
  * Owns: all answers, until cli_dns_book_fini. Thread: main. */
 #ifndef PR_DEPLOY_CLI_DNS_BOOK_H

@@ -3,8 +3,8 @@
  * leader is told again by the ingress nodes (ingress/core/note_book.h). Deliverers hear only what is stored, and tell a note
  * again until they do (deliverer/shell/notes.h). */
 #include "common/base/alloc.h"
-#include "common/policy/sts.h"
-#include "common/policy/tls_report.h"
+#include "common/delivery/tls_policy/sts.h"
+#include "common/delivery/tls_policy/tls_report.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_internal.h"

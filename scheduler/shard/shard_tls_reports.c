@@ -8,7 +8,7 @@
 #include "common/base/assert.h"
 #include "common/conf/policy.h"
 #include "common/mail/address.h"
-#include "common/policy/sts.h"
+#include "common/delivery/tls_policy/sts.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/shard_internal.h"
 

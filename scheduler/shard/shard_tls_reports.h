@@ -1,10 +1,10 @@
-/* shard_tls_reports.h - TLS reports (RFC 8460) from the counts that deliverers keep as notes of this shard (common/policy/tls_report.h).
+/* shard_tls_reports.h - TLS reports (RFC 8460) from the counts that deliverers keep as notes of this shard (common/delivery/tls_policy/tls_report.h).
  *
  * Thread: the shard's, except for sched_tls_tally_next. */
 #ifndef PR_SCHEDULER_SHARD_SHARD_TLS_REPORTS_H
 #define PR_SCHEDULER_SHARD_SHARD_TLS_REPORTS_H
 
-#include "common/policy/tls_report.h"
+#include "common/delivery/tls_policy/tls_report.h"
 #include "scheduler/shard/shard.h"
 
 /* Reads the next day and domain from *cursor on, and moves it on; begin with an empty one. domain: normalised; empty: any. *ret: zeroed,

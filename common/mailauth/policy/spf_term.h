@@ -1,4 +1,4 @@
-/* spf_term.h - the terms of an SPF record, and their macros; private to common/policy. */
+/* spf_term.h - the terms of an SPF record, and their macros; private to common/delivery/tls_policy. */
 #ifndef PR_POLICY_SPF_TERM_H
 #define PR_POLICY_SPF_TERM_H
 

@@ -1,4 +1,4 @@
-/* answers.h - the DNS for common/policy and common/mailauth in a daemon: notes what an evaluation asks for, and gets it
+/* answers.h - the DNS for common/delivery/tls_policy and common/mailauth in a daemon: notes what an evaluation asks for, and gets it
  * from the resolver while nobody waits.
  *
  *   for (;;) { evaluate with pr_answers_ask; if it is done, stop; pr_answers_fetch; continue in its callback }

@@ -2,8 +2,8 @@
  * character reaches a note, an address or a report. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/policy/sts.h"
-#include "common/policy/tls_report.h"
+#include "common/delivery/tls_policy/sts.h"
+#include "common/delivery/tls_policy/tls_report.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

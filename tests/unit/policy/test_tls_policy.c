@@ -7,8 +7,8 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
-#include "common/policy/sts.h"
-#include "common/policy/tls_report.h"
+#include "common/delivery/tls_policy/sts.h"
+#include "common/delivery/tls_policy/tls_report.h"
 
 static void sts_records(void **state)
 {

@@ -1,9 +1,9 @@
 /* The record, and counts as notes. */
-#include "common/policy/tls_report.h"
+#include "common/delivery/tls_policy/tls_report.h"
 
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
-#include "common/policy/sts.h"
+#include "common/delivery/tls_policy/sts.h"
 
 enum { DAY_LEN = 8, REASON_MAX = 100 };
 

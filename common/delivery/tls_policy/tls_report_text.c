@@ -3,7 +3,7 @@
 #include "common/base/text.h"
 #include "common/base/base64.h"
 #include "common/mail/mime/header.h"
-#include "common/policy/tls_report.h"
+#include "common/delivery/tls_policy/tls_report.h"
 
 #define URI_FIELD "TLS-Report-URI: "
 

@@ -1,4 +1,4 @@
-#include "common/policy/sts.h"
+#include "common/delivery/tls_policy/sts.h"
 
 #include "common/base/alloc.h"
 #include "common/base/text.h"
