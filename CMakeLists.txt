@@ -32,7 +32,7 @@ pr_layer(smtp common/mail/smtp base mail)
 pr_layer(mail common/mail base dep_idn2)
 pr_layer(sys common/sys base)
 pr_layer(wire common/wire base mail smtp pr_proto)
-pr_layer(store common/store base dep_rocksdb)
+pr_layer(store scheduler/storage/store base dep_rocksdb)
 pr_layer(dkim common/mailauth/dkim base sys mail dep_openssl)
 pr_layer(auth common/auth base sys mail mime dep_openssl dep_crypt dep_jansson)
 pr_layer(conf common/conf base sys mail mime feedback dkim auth rewrite dsn dep_yaml dep_pcre2)
@@ -68,8 +68,7 @@ pr_layer(scheduler_member scheduler/member base sys bus daemon wire queue raft)
 pr_layer(scheduler_shard scheduler/shard base sys mail mime rewrite dsn conf tls_policy net table bus smtp daemon wire store queue raft scheduler_core
          scheduler_member dep_zlib)
 pr_layer(scheduler_bus scheduler/bus base sys conf bus daemon wire scheduler_core scheduler_shard)
-pr_layer(scheduler_events scheduler/events base sys mail conf client net wire store queue replies scheduler_shard dep_zlib dep_openssl dep_curl
-         dep_rdkafka)
+pr_layer(scheduler_events scheduler/events base sys mail conf client net wire queue replies scheduler_shard dep_zlib dep_openssl dep_curl dep_rdkafka)
 pr_layer(scheduler_api scheduler/api base sys mail conf client net http smtp daemon wire queue replies scheduler_core scheduler_member scheduler_shard
          scheduler_events scheduler_bus)
 pr_layer(scheduler_node scheduler/node base sys conf daemon wire store raft scheduler_core scheduler_member scheduler_shard scheduler_events

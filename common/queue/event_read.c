@@ -4,7 +4,7 @@
 #include "common/base/arena.h"
 #include "common/queue/command.h"
 #include "common/queue/event_rows.h"
-#include "common/store/keyspace.h"
+#include "scheduler/storage/store/keyspace.h"
 #include "common/wire/messages.h"
 
 enum {

@@ -6,7 +6,7 @@
 #define PR_QUEUE_EVENT_READ_H
 
 #include "common/queue/event.h"
-#include "common/store/stage.h"
+#include "scheduler/storage/store/stage.h"
 
 PR_MUST_USE int pr_events_head(struct stage *s, struct event_head *ret);
 

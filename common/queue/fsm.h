@@ -16,7 +16,7 @@
 #include "common/base/arena.h"
 #include "common/queue/command.h"
 #include "common/queue/event.h"
-#include "common/store/stage.h"
+#include "scheduler/storage/store/stage.h"
 
 enum {
     /* Tokens are remembered for ten minutes, at most half a million of them. That is far longer than an ingress resends

@@ -7,7 +7,7 @@
 
 #include "common/base/map.h"
 #include "common/queue/records.h"
-#include "common/store/keyspace.h"
+#include "scheduler/storage/store/keyspace.h"
 
 /* The window of remembered tokens: a ring in order of arrival and an index into it by token. */
 struct dedup_entry {

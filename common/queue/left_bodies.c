@@ -2,8 +2,8 @@
 
 #include "common/base/alloc.h"
 #include "common/queue/command.h"
-#include "common/store/keyspace.h"
-#include "common/store/left.h"
+#include "scheduler/storage/store/keyspace.h"
+#include "scheduler/storage/store/left.h"
 
 static bool has_key(uint64_t body_id, uint32_t chunk, struct pr_slice key)
 {

@@ -4,7 +4,7 @@
 #ifndef PR_QUEUE_LEFT_BODIES_H
 #define PR_QUEUE_LEFT_BODIES_H
 
-#include "common/store/stage.h"
+#include "scheduler/storage/store/stage.h"
 
 /* The entry with this index, or an empty slice. */
 typedef struct pr_slice (*left_entry_fn)(void *data, uint64_t index);

@@ -16,7 +16,7 @@
 #include "common/base/shared.h"
 #include "common/queue/fsm.h"
 #include "common/mail/envelope.h"
-#include "common/store/keyspace.h"
+#include "scheduler/storage/store/keyspace.h"
 
 struct qread_msg {
     uint64_t msg_id;

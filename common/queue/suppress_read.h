@@ -6,7 +6,7 @@
 #define PR_QUEUE_SUPPRESS_READ_H
 
 #include "common/queue/suppress_row.h"
-#include "common/store/stage.h"
+#include "scheduler/storage/store/stage.h"
 
 PR_MUST_USE int pr_suppress_read_counts(struct stage *s, struct suppress_counts *ret);
 

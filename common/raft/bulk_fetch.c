@@ -27,7 +27,7 @@
 #include "common/base/map.h"
 #include "common/base/sm.h"
 #include "common/raft/raft_bulk_internal.h"
-#include "common/store/kv.h"
+#include "scheduler/storage/store/kv.h"
 
 enum {
     SLOTS = 3,      /* files at a time: most are small, and each is synced */

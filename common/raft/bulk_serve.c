@@ -18,7 +18,7 @@
 #include "common/base/assert.h"
 #include "common/base/sm.h"
 #include "common/raft/raft_bulk_internal.h"
-#include "common/store/kv.h"
+#include "scheduler/storage/store/kv.h"
 
 enum {
     FETCHERS_MAX = 8,

@@ -7,7 +7,7 @@
 #include <sys/statvfs.h>
 
 #include "common/raft/raft_internal.h"
-#include "common/store/stage.h"
+#include "scheduler/storage/store/stage.h"
 
 enum { LOOK_MS = 5 * 1000, PAUSE_MS = 10 * 60 * 1000, SCARCE_DEAD = 16 * 1024 * 1024 };
 

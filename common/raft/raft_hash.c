@@ -4,7 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/raft/raft_internal.h"
-#include "common/store/kv.h"
+#include "scheduler/storage/store/kv.h"
 
 struct hash_job {
     uv_work_t work;

@@ -29,8 +29,8 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/raft/raft_internal.h"
-#include "common/store/kv_rocks.h"
-#include "common/store/stage.h"
+#include "scheduler/storage/store/kv_rocks.h"
+#include "scheduler/storage/store/stage.h"
 
 enum {
     PAUSE_MS = 1000, /* wait after a failed fetch; doubles with each further failure */

@@ -9,7 +9,7 @@
 #include "common/base/assert.h"
 #include "common/queue/left_bodies.h"
 #include "common/raft/raft_internal.h"
-#include "common/store/kv.h"
+#include "scheduler/storage/store/kv.h"
 
 #define NEVER_SNAPSHOT (1U << 30)
 

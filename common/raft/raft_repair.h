@@ -2,7 +2,7 @@
 #ifndef PR_RAFT_RAFT_REPAIR_H
 #define PR_RAFT_RAFT_REPAIR_H
 
-#include "common/store/kv.h"
+#include "scheduler/storage/store/kv.h"
 
 struct raft_host;
 

@@ -4,7 +4,7 @@
 
 #include <uv.h>
 
-#include "common/store/kv.h"
+#include "scheduler/storage/store/kv.h"
 
 struct raft_host;
 

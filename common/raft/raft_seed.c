@@ -13,7 +13,7 @@
 #include "common/queue/fsm.h"
 #include "common/raft/raft_codec.h"
 #include "common/raft/raft_host.h"
-#include "common/store/kv_rocks.h"
+#include "scheduler/storage/store/kv_rocks.h"
 
 /* -------------------------------------------------------------------------------------------------------- the state */
 

@@ -8,7 +8,7 @@
 
 #include "common/base/buf.h"
 #include "common/queue/command.h"
-#include "common/store/stage.h"
+#include "scheduler/storage/store/stage.h"
 
 enum {
     /* Terms of the new group start this much above those of the backup. The old group may have gone on for a while, and

@@ -3,8 +3,8 @@
 #include <sys/statvfs.h>
 
 #include "common/conf/shares.h"
-#include "common/store/kv.h"
-#include "common/store/stage.h"
+#include "scheduler/storage/store/kv.h"
+#include "scheduler/storage/store/stage.h"
 #include "scheduler/shard/metrics.h"
 #include "scheduler/api/context.h"
 

@@ -17,7 +17,7 @@
 #include "common/raft/raft_seed.h"
 #include "common/conf/load.h"
 #include "common/sys/clock.h"
-#include "common/store/kv_rocks.h"
+#include "scheduler/storage/store/kv_rocks.h"
 #include "scheduler/events/position.h"
 #include "scheduler/member/identity.h"
 #include "scheduler/member/join.h"

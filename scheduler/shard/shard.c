@@ -8,7 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/store/kv_rocks.h"
+#include "scheduler/storage/store/kv_rocks.h"
 #include "common/sys/in_hand.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/shard_damage.h"

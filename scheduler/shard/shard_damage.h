@@ -9,7 +9,7 @@
 #ifndef PR_SCHEDULER_SHARD_SHARD_DAMAGE_H
 #define PR_SCHEDULER_SHARD_SHARD_DAMAGE_H
 
-#include "common/store/kv_rocks.h"
+#include "scheduler/storage/store/kv_rocks.h"
 #include "scheduler/shard/shard.h"
 
 /* Opens store and state machine. In a cluster, an empty placeholder stands in for a database that is too damaged. */

@@ -10,7 +10,7 @@
 #include "common/base/map.h"
 #include "common/conf/config_values.h"
 #include "common/mail/silence.h"
-#include "common/store/stage.h"
+#include "scheduler/storage/store/stage.h"
 
 enum {
     SILENCES_MAX = 1000, /* in one shard */

@@ -14,7 +14,7 @@
 #include "common/base/err.h"
 #include "common/base/map.h"
 #include "common/conf/config.h"
-#include "common/store/stage.h"
+#include "scheduler/storage/store/stage.h"
 
 enum { SUSPENSION_TEXT_MAX = 500, SUSPENSION_NAME_MAX = 255, SUSPENSIONS_MAX = 1000 };
 

@@ -19,7 +19,7 @@
 #include "common/base/rng.h"
 #include "common/queue/queue_read.h"
 #include "common/raft/raft_host.h"
-#include "common/store/kv_rocks.h"
+#include "scheduler/storage/store/kv_rocks.h"
 #include "common/wire/messages.h"
 
 enum { SAMPLES = 200000 };

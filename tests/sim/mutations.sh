@@ -101,15 +101,15 @@ change "the applied index written after the data" common/queue/fsm.c \
     int err = pr_stage_spill(f->stage);' \
     '    int err = pr_stage_spill(f->stage);
     stamp(f);'
-change "bodies are left to a log that does not have them on the disk" common/store/stage.c ' || b->index > log->stored' '' \
+change "bodies are left to a log that does not have them on the disk" scheduler/storage/store/stage.c ' || b->index > log->stored' '' \
     unit_store_test_stage
-change "bodies that are left to the log are not listed" common/store/stage.c \
+change "bodies that are left to the log are not listed" scheduler/storage/store/stage.c \
     's->kv->ops->batch_put(s->batch, KV_FLOW, LEFT_ROW, pr_buf_slice(&s->scratch));' ''
 change "the log is dropped before its bodies are in the store" common/raft/raft_machine.c 'PR_MIN(h->durable + 1, h->store_needs)' \
     'h->durable + 1' unit_raft_test_raft_host
 change "a content is freed while the bus still sends it" common/net/bus/bus.c 'unref_payload, pr_shared_ref(payload))' \
     'unref_payload, payload)' unit_net_test_bus
-change "any body of the same length is a twin" common/store/stage.c 's->entry + s->twins[i].at == body.ptr && ' '' unit_store_test_stage
+change "any body of the same length is a twin" scheduler/storage/store/stage.c 's->entry + s->twins[i].at == body.ptr && ' '' unit_store_test_stage
 change "the shorter queue gets all large mail" ingress/core/pick.c '!far_apart(a->queued, b->queued) &&' 'far_apart(0, 0) &&' unit_ingress_test_pick
 change "tokens are not looked up" common/queue/fsm_enqueue.c 'token ? pr_dedup_find(&f->dedup, &e->token) : NULL' 'NULL'
 change "jobs leave before their ISSUE is committed" scheduler/shard/shard_jobs.c \
@@ -150,12 +150,12 @@ change "a quick host gets any number of jobs ahead" deliverer/core/credit.c 'slo
 change "a small flow is counted like a full page" scheduler/core/internal.h 'SCHED_SEEK_ROWS = 32' 'SCHED_SEEK_ROWS = 512' unit_scheduler_test_sched_flow
 change "a busy log removes files that it soon needs" common/raftlog/disk_keeper.c '? DISK_SPARES_BUSY :' '? DISK_SPARES :' unit_raftlog_test_disk
 change "a log that rests keeps all its files" common/raftlog/disk_keeper.c 'if (d->n_spares > DISK_SPARES)' 'if (d->n_spares > DISK_SPARES_BUSY)' unit_raftlog_test_disk
-change "the stage keeps all flows" common/store/stage.c 'cf == KV_META || cf == KV_LEASE' 'cf == KV_META || cf == KV_FLOW || cf == KV_LEASE' unit_store_test_stage
+change "the stage keeps all flows" scheduler/storage/store/stage.c 'cf == KV_META || cf == KV_LEASE' 'cf == KV_META || cf == KV_FLOW || cf == KV_LEASE' unit_store_test_stage
 change "a destination with mail is forgotten" common/queue/fsm_flow.c '*ret = w->rows > 0;' '*ret = false;' unit_queue_test_fsm_admin
 change "a connection for one message stays while places are scarce" deliverer/core/dest.c 'l->scarce_until = pr_mono_add(now, l->o.idle_ms);' '' unit_deliverer_test_ways
 change "a destination with more mail loses its connection" deliverer/core/dest.c 'dlv_credit_backlog(job->dest) <= 1' 'dlv_credit_backlog(job->dest) <= 9' unit_deliverer_test_ways
 change "a destination that had mail lately loses its connection" deliverer/core/dest.c 'job->dest->received == 1 && ' '' unit_deliverer_test_ways
-change "a family with removed ranges gets the insert hint" common/store/kv_rocks_open.c 'kv_cf_ranged(cf) ? o : ' '' unit_store_test_kv_conformance
+change "a family with removed ranges gets the insert hint" scheduler/storage/store/kv_rocks_open.c 'kv_cf_ranged(cf) ? o : ' '' unit_store_test_kv_conformance
 change "all handshakes run in one turn" common/net/stream_handshakes.c 'STEPS_PER_TURN = 32' 'STEPS_PER_TURN = 32000' unit_net_test_stream_handshakes
 change "handshakes that have begun wait behind new ones" common/net/stream_handshakes.c 't->begun ? &l->begun : &l->new_ones' '&l->new_ones' unit_net_test_stream_handshakes
 change "a lane that is behind opens more connections" deliverer/core/dest.c ' && !l->behind &&' ' &&' unit_deliverer_test_ways

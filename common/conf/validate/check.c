@@ -341,7 +341,7 @@ static void check_ingress(const struct check *k)
                 c->hostname);
 }
 
-/* The databases of the queue write at most this much before they free any space (common/store/kv_rocks_open.c:
+/* The databases of the queue write at most this much before they free any space (scheduler/storage/store/kv_rocks_open.c:
  * max_compaction_bytes). */
 enum { CLEAN_UP_BYTES = 64 * 1024 * 1024 };
 

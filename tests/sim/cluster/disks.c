@@ -1,10 +1,10 @@
-/* disks.c - the replicas' disks: the store in memory behind the interface of common/store/kv_rocks.h, and images of it
+/* disks.c - the replicas' disks: the store in memory behind the interface of scheduler/storage/store/kv_rocks.h, and images of it
  * for followers. They survive their process. These definitions replace the real ones when the program is linked. */
 #include "replica.h"
 
-#include "common/store/keyspace.h"
-#include "common/store/kv_mem.h"
-#include "common/store/kv_rocks.h"
+#include "scheduler/storage/store/keyspace.h"
+#include "scheduler/storage/store/kv_mem.h"
+#include "scheduler/storage/store/kv_rocks.h"
 
 static void keep_open(struct kv *kv)
 {

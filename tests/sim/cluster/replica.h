@@ -3,7 +3,7 @@
 #define SIM_CLUSTER_REPLICA_H
 
 #include "common/raft/raft_host.h"
-#include "common/store/kv.h"
+#include "scheduler/storage/store/kv.h"
 #include "world.h"
 
 struct image {

@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
 #include "common/queue/queue_read.h"
-#include "common/store/kv_mem.h"
+#include "scheduler/storage/store/kv_mem.h"
 #include "common/wire/messages.h"
 
 struct world {

@@ -12,7 +12,7 @@
 #include "common/base/map.h"
 #include "common/queue/event_read.h"
 #include "common/queue/records.h"
-#include "common/store/kv_rocks.h"
+#include "scheduler/storage/store/kv_rocks.h"
 #include "tests/unit/queue/fsm_fixture.h"
 
 enum { LIVE_MAX = 64, UPLOADS_MAX = 4 };

@@ -11,7 +11,7 @@
 
 #include "common/base/assert.h"
 #include "common/raft/raft_bulk.h"
-#include "common/store/keyspace.h"
+#include "scheduler/storage/store/keyspace.h"
 #include "host_fixture.h"
 
 enum { NODES_MAX = 5, FLIGHT_MAX = 8192, IDS_MAX = 1 << 16 };

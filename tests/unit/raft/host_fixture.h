@@ -11,7 +11,7 @@
 #include "common/base/rng.h"
 #include "common/queue/queue_read.h"
 #include "common/raft/raft_host.h"
-#include "common/store/kv_rocks.h"
+#include "scheduler/storage/store/kv_rocks.h"
 
 #define MB (1024ULL * 1024)
 

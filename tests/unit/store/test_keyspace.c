@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/base/rng.h"
-#include "common/store/keyspace.h"
+#include "scheduler/storage/store/keyspace.h"
 
 static int cmp(struct key a, struct key b)
 {

@@ -12,9 +12,9 @@
 
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
-#include "common/store/kv_mem.h"
-#include "common/store/kv_rocks.h"
-#include "common/store/table.h"
+#include "scheduler/storage/store/kv_mem.h"
+#include "scheduler/storage/store/kv_rocks.h"
+#include "scheduler/storage/store/table.h"
 
 struct twin {
     bool rocks;

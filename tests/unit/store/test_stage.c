@@ -9,10 +9,10 @@
 
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
-#include "common/store/kv_mem.h"
-#include "common/store/left.h"
-#include "common/store/stage.h"
-#include "common/store/table.h"
+#include "scheduler/storage/store/kv_mem.h"
+#include "scheduler/storage/store/left.h"
+#include "scheduler/storage/store/stage.h"
+#include "scheduler/storage/store/table.h"
 
 static struct stage *new_stage(struct kv *kv)
 {

@@ -1,4 +1,4 @@
-#include "common/store/kv.h"
+#include "scheduler/storage/store/kv.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -5,7 +5,7 @@
 #include <pthread.h>
 #include <rocksdb/c.h>
 
-#include "common/store/kv_rocks.h"
+#include "scheduler/storage/store/kv_rocks.h"
 
 struct rocks_database {
     rocksdb_t *db;

@@ -6,14 +6,14 @@
  *
  * `base` says whether the store has (or may have) a value under the key. Removing a live row without base drops it from
  * the table, so the store never sees it: that is what the stage is for. */
-#include "common/store/stage.h"
+#include "scheduler/storage/store/stage.h"
 
 #include <pthread.h>
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/store/left.h"
-#include "common/store/table.h"
+#include "scheduler/storage/store/left.h"
+#include "scheduler/storage/store/table.h"
 
 /* LEFT: a body that the next spills may leave to the log; it is live, dirty and without base. */
 enum { LIVE = 1, DIRTY = 2, BASE = 4, LEFT = 8 };

@@ -3,7 +3,7 @@
 #ifndef PR_STORE_KV_MEM_H
 #define PR_STORE_KV_MEM_H
 
-#include "common/store/kv.h"
+#include "scheduler/storage/store/kv.h"
 
 struct kv *pr_kv_mem_new(void);
 /* Simulates a crash: forgets everything since the last checkpoint. */

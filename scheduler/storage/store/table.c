@@ -1,4 +1,4 @@
-#include "common/store/table.h"
+#include "scheduler/storage/store/table.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"

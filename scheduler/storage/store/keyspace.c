@@ -1,4 +1,4 @@
-#include "common/store/keyspace.h"
+#include "scheduler/storage/store/keyspace.h"
 
 #include "common/base/assert.h"
 

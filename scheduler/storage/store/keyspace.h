@@ -27,7 +27,7 @@
 
 #include <stdint.h>
 
-#include "common/store/kv.h"
+#include "scheduler/storage/store/kv.h"
 
 enum { KEY_MAX = 32 };
 

@@ -1,7 +1,7 @@
 /* stage_hash.c - a hash of all rows, by which replicas are compared. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/store/stage.h"
+#include "scheduler/storage/store/stage.h"
 
 #define HASH_SEED 0x9e3779b97f4a7c15ULL
 

@@ -2,7 +2,7 @@
  *
  * RocksDB reports errors as allocated strings. pr_kv_rocks_take_error turns one into a code and keeps only the first text,
  * because later errors usually follow from the first. */
-#include "common/store/kv_rocks_internal.h"
+#include "scheduler/storage/store/kv_rocks_internal.h"
 
 #include <stdio.h>
 #include <string.h>

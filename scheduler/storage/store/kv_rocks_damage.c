@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/store/kv_rocks_internal.h"
+#include "scheduler/storage/store/kv_rocks_internal.h"
 
 enum { VERIFY_STEP_BYTES = 16 * 1024 * 1024, ROW_COST = 64 };
 

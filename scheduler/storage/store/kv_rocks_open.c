@@ -13,7 +13,7 @@
  *
  * A number above the one in `current` exists only between steps 1 and 2. A start that finds one completes the adoption,
  * because the log that the old content needs may be gone already. */
-#include "common/store/kv_rocks_internal.h"
+#include "scheduler/storage/store/kv_rocks_internal.h"
 
 #include <dirent.h>
 #include <errno.h>

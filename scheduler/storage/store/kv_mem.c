@@ -3,13 +3,13 @@
  *
  * Single-delete families also remember every key ever put: putting a key twice is a bug that RocksDB would show only
  * much later, as a row that returns after a crash. */
-#include "common/store/kv_mem.h"
+#include "scheduler/storage/store/kv_mem.h"
 
 #include <pthread.h>
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/store/table.h"
+#include "scheduler/storage/store/table.h"
 
 struct image {
     struct table live[KV_CF_NR];

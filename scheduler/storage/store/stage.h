@@ -20,7 +20,7 @@
 #include <stdbool.h>
 
 #include "common/base/shared.h"
-#include "common/store/kv.h"
+#include "scheduler/storage/store/kv.h"
 
 struct stage;
 struct stage_iter;

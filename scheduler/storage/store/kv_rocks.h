@@ -6,7 +6,7 @@
 #ifndef PR_STORE_KV_ROCKS_H
 #define PR_STORE_KV_ROCKS_H
 
-#include "common/store/kv.h"
+#include "scheduler/storage/store/kv.h"
 
 struct kv_rocks_settings {
     uint64_t write_buffer_bytes; /* all memtables of this shard together */

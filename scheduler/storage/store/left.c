@@ -1,4 +1,4 @@
-#include "common/store/left.h"
+#include "scheduler/storage/store/left.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
