@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "common/queue/command.h"
+#include "scheduler/storage/queue/command.h"
 #include "common/raft/raft_host.h"
 
 enum { FRAME_VERSION = 1, MANIFEST_MAGIC = 0x50524d46, MANIFEST_VERSION = 2, MEMBERS_FORMAT = 1 };

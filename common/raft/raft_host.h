@@ -20,7 +20,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "common/queue/fsm.h"
+#include "scheduler/storage/queue/fsm.h"
 
 struct uv_loop_s;
 struct raft_host;

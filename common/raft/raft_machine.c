@@ -7,7 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/queue/left_bodies.h"
+#include "scheduler/storage/queue/left_bodies.h"
 #include "common/raft/raft_internal.h"
 #include "scheduler/storage/store/kv.h"
 

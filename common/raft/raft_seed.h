@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "common/base/buf.h"
-#include "common/queue/command.h"
+#include "scheduler/storage/queue/command.h"
 #include "scheduler/storage/store/stage.h"
 
 enum {

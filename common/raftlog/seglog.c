@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/queue/command.h"
+#include "scheduler/storage/queue/command.h"
 #include "common/raftlog/seglog_internal.h"
 
 static const char *const advice =

@@ -8,7 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/daemon/daemon_bus.h"
-#include "common/queue/queue_read.h"
+#include "scheduler/storage/queue/queue_read.h"
 #include "common/sys/clock.h"
 #include "common/daemon/logfd.h"
 #include "common/wire/version.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
-#include "common/queue/event_read.h"
+#include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
 #include "scheduler/events/event_json.h"
 

@@ -5,7 +5,7 @@
 #include <jansson.h>
 
 #include "common/base/alloc.h"
-#include "common/queue/event_read.h"
+#include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
 
 struct listing {

@@ -1,6 +1,6 @@
 /* GET /api/v1/log: the events of all shards from a position on, oldest first. Any node answers, from its own replicas. */
 #include "common/base/alloc.h"
-#include "common/queue/event_read.h"
+#include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/rules.h"
 #include "scheduler/events/event_json.h"

@@ -5,7 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
-#include "common/queue/event_read.h"
+#include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/rules.h"
 #include "scheduler/events/event_json.h"

@@ -2,7 +2,7 @@
 #include <jansson.h>
 
 #include "common/base/alloc.h"
-#include "common/queue/queue_read.h"
+#include "scheduler/storage/queue/queue_read.h"
 #include "scheduler/api/api.h"
 
 enum { LIMIT = 100, LIMIT_MAX = 10000 };

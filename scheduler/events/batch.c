@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
-#include "common/queue/event_read.h"
+#include "scheduler/storage/queue/event_read.h"
 #include "scheduler/events/event_csv.h"
 
 enum {

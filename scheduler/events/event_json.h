@@ -2,7 +2,7 @@
 #ifndef PR_SCHEDULER_EVENTS_EVENT_JSON_H
 #define PR_SCHEDULER_EVENTS_EVENT_JSON_H
 
-#include "common/queue/event.h"
+#include "scheduler/storage/queue/event.h"
 #include "common/replies/failure.h"
 
 /* PR_FAILURE_NONE for an event that is no failure. rules may be NULL. */

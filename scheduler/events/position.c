@@ -1,7 +1,7 @@
 #include "scheduler/events/position.h"
 
 #include "common/base/alloc.h"
-#include "common/queue/event_read.h"
+#include "scheduler/storage/queue/event_read.h"
 
 #define ROWS "position/"
 

@@ -5,7 +5,7 @@
 #ifndef PR_SCHEDULER_EVENTS_POSITION_H
 #define PR_SCHEDULER_EVENTS_POSITION_H
 
-#include "common/queue/command.h"
+#include "scheduler/storage/queue/command.h"
 #include "scheduler/events/say.h"
 
 #define POSITION_OF_SUPPRESSION "/suppression"

@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
-#include "common/queue/event_read.h"
+#include "scheduler/storage/queue/event_read.h"
 #include "scheduler/events/position.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_suppress.h"

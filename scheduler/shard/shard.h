@@ -10,7 +10,7 @@
 
 #include "common/base/log.h"
 #include "common/base/metrics.h"
-#include "common/queue/queue_read.h"
+#include "scheduler/storage/queue/queue_read.h"
 #include "scheduler/core/sched.h"
 #include "common/raft/raft_bulk.h"
 #include "scheduler/member/cluster_map.h"

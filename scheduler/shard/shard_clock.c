@@ -1,7 +1,7 @@
 /* The shard's own time (queue_clock.h). Everything on the shard's thread that stores, checks or stamps mail uses it.
  * Dates in bounces, which people read, use the wall clock. */
 #include "common/net/problems.h"
-#include "common/queue/suppress_read.h"
+#include "scheduler/storage/queue/suppress_read.h"
 #include "scheduler/shard/shard_internal.h"
 
 enum { SPARED_MS = 15 * 60 * 1000, PROBLEM_MS = 5000, UNCONFIRMED_SHOWN_MS = 60 * 60 * 1000 };

@@ -1,8 +1,8 @@
-/* The leader's part of the event log (common/queue/README.md): turns it on and off as the settings say, commits what ingress nodes have heard,
+/* The leader's part of the event log (scheduler/storage/queue/README.md): turns it on and off as the settings say, commits what ingress nodes have heard,
  * and commands that other threads have made. */
 #include "common/mail/evidence.h"
 #include "common/base/alloc.h"
-#include "common/queue/event_read.h"
+#include "scheduler/storage/queue/event_read.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/shard_internal.h"
 

@@ -2,7 +2,7 @@
  * are dropped. The others of the group are due again at once, and no attempt is counted. */
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
-#include "common/queue/suppress_read.h"
+#include "scheduler/storage/queue/suppress_read.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_internal.h"
 #include "scheduler/shard/shard_take_back.h"

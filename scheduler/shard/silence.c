@@ -1,7 +1,7 @@
 #include "scheduler/shard/silence.h"
 
 #include "common/base/alloc.h"
-#include "common/queue/queue_read.h"
+#include "scheduler/storage/queue/queue_read.h"
 
 enum { VERSION = 1, VERSION_HEED = 2 /* only for what is no plain silence, so that older versions read those */, TEXT_MAX = 1024 };
 #define PREFIX "silence/"

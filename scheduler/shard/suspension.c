@@ -1,7 +1,7 @@
 #include "scheduler/shard/suspension.h"
 
 #include "common/base/alloc.h"
-#include "common/queue/queue_read.h"
+#include "scheduler/storage/queue/queue_read.h"
 #include "common/conf/load.h"
 #include "common/mail/envelope.h"
 

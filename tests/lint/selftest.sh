@@ -27,7 +27,7 @@ tree() {
 pr_layer(base common/base)
 pr_layer(mail common/mail base)
 pr_layer(net common/net base dep_uv dep_zmq)
-pr_layer(queue common/queue base)
+pr_layer(queue scheduler/storage/queue base)
 pr_layer(raft common/raft base dep_raft)
 pr_layer(ingress_core ingress/core base mail)
 pr_layer(ingress_shell ingress/shell ingress_core net)

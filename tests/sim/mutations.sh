@@ -96,7 +96,7 @@ change "250 before the commit" scheduler/shard/shard_enqueue.c \
     if (sched_shard_propose(s, &c, &w) != 0) {
         sched_shard_enqueue_done'
 change "no check of the term of a job" deliverer/core/job.c 'job->term < s->term' 'false'
-change "the applied index written after the data" common/queue/fsm.c \
+change "the applied index written after the data" scheduler/storage/queue/fsm.c \
     '    stamp(f);
     int err = pr_stage_spill(f->stage);' \
     '    int err = pr_stage_spill(f->stage);
@@ -111,7 +111,7 @@ change "a content is freed while the bus still sends it" common/net/bus/bus.c 'u
     'unref_payload, payload)' unit_net_test_bus
 change "any body of the same length is a twin" scheduler/storage/store/stage.c 's->entry + s->twins[i].at == body.ptr && ' '' unit_store_test_stage
 change "the shorter queue gets all large mail" ingress/core/pick.c '!far_apart(a->queued, b->queued) &&' 'far_apart(0, 0) &&' unit_ingress_test_pick
-change "tokens are not looked up" common/queue/fsm_enqueue.c 'token ? pr_dedup_find(&f->dedup, &e->token) : NULL' 'NULL'
+change "tokens are not looked up" scheduler/storage/queue/fsm_enqueue.c 'token ? pr_dedup_find(&f->dedup, &e->token) : NULL' 'NULL'
 change "jobs leave before their ISSUE is committed" scheduler/shard/shard_jobs.c \
     '    if (sched_shard_propose(s, &c, &w) != 0)
         pr_unreachable();
@@ -151,7 +151,7 @@ change "a small flow is counted like a full page" scheduler/core/internal.h 'SCH
 change "a busy log removes files that it soon needs" common/raftlog/disk_keeper.c '? DISK_SPARES_BUSY :' '? DISK_SPARES :' unit_raftlog_test_disk
 change "a log that rests keeps all its files" common/raftlog/disk_keeper.c 'if (d->n_spares > DISK_SPARES)' 'if (d->n_spares > DISK_SPARES_BUSY)' unit_raftlog_test_disk
 change "the stage keeps all flows" scheduler/storage/store/stage.c 'cf == KV_META || cf == KV_LEASE' 'cf == KV_META || cf == KV_FLOW || cf == KV_LEASE' unit_store_test_stage
-change "a destination with mail is forgotten" common/queue/fsm_flow.c '*ret = w->rows > 0;' '*ret = false;' unit_queue_test_fsm_admin
+change "a destination with mail is forgotten" scheduler/storage/queue/fsm_flow.c '*ret = w->rows > 0;' '*ret = false;' unit_queue_test_fsm_admin
 change "a connection for one message stays while places are scarce" deliverer/core/dest.c 'l->scarce_until = pr_mono_add(now, l->o.idle_ms);' '' unit_deliverer_test_ways
 change "a destination with more mail loses its connection" deliverer/core/dest.c 'dlv_credit_backlog(job->dest) <= 1' 'dlv_credit_backlog(job->dest) <= 9' unit_deliverer_test_ways
 change "a destination that had mail lately loses its connection" deliverer/core/dest.c 'job->dest->received == 1 && ' '' unit_deliverer_test_ways
@@ -163,7 +163,7 @@ change "a job is sent without its content" deliverer/core/job.c 'dlv_way_lacking
 change "a content that does not come is not asked for again" deliverer/core/dest.c 'job->ask_again = pr_mono_add(now, FETCH_AGAIN_MS);' 'job->ask_again.ms = UINT64_MAX;' unit_deliverer_test_ways
 change "a connection loses its place while the content comes" deliverer/core/dest.c 'conn->since) < FETCH_AGAIN_MS;' 'conn->since) == UINT64_MAX;' unit_deliverer_test_ways
 change "the log grows while its flush is behind" common/raft/raft_flush.c 'h->applied_bytes >= h->settings.unflushed_bytes &&' 'false &&' unit_raft_test_raft_group
-change "other mail pushes a request's token out" common/queue/fsm_enqueue.c 'first == NULL && e->request_row ?' 'false ?' unit_queue_test_requests
+change "other mail pushes a request's token out" scheduler/storage/queue/fsm_enqueue.c 'first == NULL && e->request_row ?' 'false ?' unit_queue_test_requests
 change "white space stays before the end of a line" common/mailauth/dkim/canon.c "equals(octets_at(p + 2), '\\n')" "equals(octets_at(p + 2), 0)" unit_dkim_test_canon
 change "the loans of a silent shard never end" scheduler/core/quota_keeper.c 'b->silent ? QUOTA_LOAN_MS :' 'b->silent ? 9 * QUOTA_LOAN_MS :' sim_quotas
 change "a new keeper waits for a dead shard for ever" scheduler/core/quota_keeper.c 'return pr_mono_add(k->since, QUOTA_LOAN_MS);' 'return pr_mono_add(k->since, UINT32_MAX);' sim_quotas

@@ -9,12 +9,12 @@
  *   expq   minute u32, kind u8, id u64            -> nothing
  *   body   body u64, chunk u32                    -> bytes
  *   dedup  log index u64                          -> time, (token, msg or request)* of one entry
- *   dedup  0xff 'k' ...                           -> tokens of requests; common/queue/fsm_requests.h has their keys
+ *   dedup  0xff 'k' ...                           -> tokens of requests; scheduler/storage/queue/fsm_requests.h has their keys
  *   dedup  0xff 'n' key                           -> a note: what an ingress has learned
  *   dedup  0xff 'u' until_ms u64, key             -> nothing: notes in the order in which they end
- *   dedup  0xff 's' ...                           -> the suppression list; common/queue/suppress_row.h has its keys
+ *   dedup  0xff 's' ...                           -> the suppression list; scheduler/storage/queue/suppress_row.h has its keys
  *   gate   name                                   -> the gate's own bytes
- *   event  last number u64                        -> events (common/queue/event_rows.h)
+ *   event  last number u64                        -> events (scheduler/storage/queue/event_rows.h)
  *
  * sched keys end in a sequence number of the group (not the attempt number). So each time a row
  * is filed, also by an operator's retry or release, its key is new, as single deletes require.

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
-#include "common/queue/fsm.h"
+#include "scheduler/storage/queue/fsm.h"
 #include "scheduler/storage/store/kv_mem.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,5 +1,5 @@
 /* check.c - checks of the nodes, at any time and at the end. (sink.c checks each delivered copy, raft_host.c each log entry.) */
-#include "common/queue/event_read.h"
+#include "scheduler/storage/queue/event_read.h"
 #include "scheduler/shard/shard_internal.h"
 #include "world.h"
 

@@ -7,7 +7,7 @@
  *
  * Checked here: one leader per term; what was committed once never changes, on no replica; nothing is committed that a
  * majority of disks does not have. */
-#include "common/queue/left_bodies.h"
+#include "scheduler/storage/queue/left_bodies.h"
 #include "replica.h"
 
 /* --- checks --- */

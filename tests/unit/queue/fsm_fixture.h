@@ -1,11 +1,11 @@
-/* fsm_fixture.h - a state machine on the memory twin, driven command by command; for the unit tests of common/queue.
+/* fsm_fixture.h - a state machine on the memory twin, driven command by command; for the unit tests of scheduler/storage/queue.
  * Included by test programs only, after <cmocka.h>. */
 #ifndef TESTS_CLUSTER_FSM_FIXTURE_H
 #define TESTS_CLUSTER_FSM_FIXTURE_H
 
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
-#include "common/queue/queue_read.h"
+#include "scheduler/storage/queue/queue_read.h"
 #include "scheduler/storage/store/kv_mem.h"
 #include "common/wire/messages.h"
 

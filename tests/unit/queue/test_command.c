@@ -9,7 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
 #include "common/mail/heard.h"
-#include "common/queue/command.h"
+#include "scheduler/storage/queue/command.h"
 
 static struct cmd_group groups[] = {
     {PR_SLICE_LIT("a.example"), PR_SLICE_LIT("one"), 3, 77, 0},

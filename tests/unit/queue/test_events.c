@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "common/queue/event_read.h"
+#include "scheduler/storage/queue/event_read.h"
 #include "tests/unit/queue/fsm_fixture.h"
 
 static void turn(struct world *w, enum cmd_events_op op) { world_do(w, &(struct cmd){.type = CMD_EVENTS, .events = {.op = op}}); }

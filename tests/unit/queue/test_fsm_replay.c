@@ -10,8 +10,8 @@
 #include <cmocka.h>
 
 #include "common/base/map.h"
-#include "common/queue/event_read.h"
-#include "common/queue/records.h"
+#include "scheduler/storage/queue/event_read.h"
+#include "scheduler/storage/queue/records.h"
 #include "scheduler/storage/store/kv_rocks.h"
 #include "tests/unit/queue/fsm_fixture.h"
 

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <cmocka.h>
 
-#include "common/queue/suppress_read.h"
+#include "scheduler/storage/queue/suppress_read.h"
 #include "fsm_fixture.h"
 
 #define S PR_SLICE_LIT

@@ -5,7 +5,7 @@
 #include <glob.h>
 #include <sys/stat.h>
 
-#include "common/queue/queue_read.h"
+#include "scheduler/storage/queue/queue_read.h"
 #include "common/raft/raft_internal.h"
 
 static enum kv_health health(const struct node *n) { return atomic_load(&n->kv->health); }

@@ -7,7 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
-#include "common/queue/command.h"
+#include "scheduler/storage/queue/command.h"
 #include "common/raftlog/seglog.h"
 
 struct segment_writer {

@@ -1,0 +1,114 @@
+#include "scheduler/storage/queue/suppress_read.h"
+
+#include "common/base/alloc.h"
+#include "scheduler/storage/queue/queue_read_internal.h"
+
+int pr_suppress_read_counts(struct stage *s, struct suppress_counts *ret)
+{
+    struct pr_slice row;
+    *ret = (struct suppress_counts){0};
+    pr_stage_lock(s);
+    int err = pr_stage_peek(s, KV_META, PR_SLICE_LIT(SUPPRESS_COUNTS), &row);
+    if (err == 0)
+        err = pr_suppress_counts_decode(row, ret);
+    pr_stage_unlock(s);
+    return err == PR_ENOTFOUND ? 0 : err;
+}
+
+static int find_in(struct stage *s, struct pr_slice key, const struct mail_suppress_query *q, const struct mail_suppress_rules *rules,
+                   uint64_t now_ms, enum mail_cause *ret)
+{
+    struct pr_slice row;
+    struct mail_suppression e = {.cause = MAIL_CAUSE_MANUAL};
+    bool found = false;
+    pr_stage_lock(s);
+    int err = pr_stage_peek(s, KV_DEDUP, key, &row);
+    if (err == 0)
+        err = pr_suppress_key_parse(key, &e);
+    while (err == 0 && !found && row.len > 0) {
+        err = pr_suppress_row_next(&row, &e);
+        found = err == 0 && pr_mail_suppression_stops(&e, q, rules, now_ms);
+    }
+    pr_stage_unlock(s);
+    *ret = e.cause;
+    return err == 0 && !found ? PR_ENOTFOUND : err;
+}
+
+int pr_suppress_find(struct stage *s, const struct mail_suppress_query *q, const struct mail_suppress_rules *rules, bool of_all,
+                     uint64_t now_ms, enum mail_cause *ret)
+{
+    struct pr_buf key = {0};
+    pr_suppress_key(q->address, q->tenant, &key);
+    int err = find_in(s, pr_buf_slice(&key), q, rules, now_ms, ret);
+    if (err == PR_ENOTFOUND && of_all && q->tenant.len > 0) {
+        key.len = pr_slice_find(pr_buf_slice(&key), '\0') + 1;
+        err = find_in(s, pr_buf_slice(&key), q, rules, now_ms, ret);
+    }
+    pr_buf_fini(&key);
+    return err;
+}
+
+int pr_suppress_latest(struct stage *s, struct pr_slice address, struct pr_slice tenant, uint64_t *ret_ms)
+{
+    struct pr_buf key = {0};
+    struct pr_slice row;
+    *ret_ms = 0;
+    pr_suppress_key(address, tenant, &key);
+    pr_stage_lock(s);
+    int err = pr_stage_peek(s, KV_DEDUP, pr_buf_slice(&key), &row);
+    while (err == 0 && row.len > 0) {
+        struct mail_suppression e = {.at_ms = 0};
+        err = pr_suppress_row_next(&row, &e);
+        *ret_ms = PR_MAX(*ret_ms, e.at_ms);
+    }
+    pr_stage_unlock(s);
+    pr_buf_fini(&key);
+    return err == PR_ENOTFOUND ? 0 : err;
+}
+
+static int tell_row(struct qread_row row, uint64_t now_ms, suppress_entry_fn fn, void *data, bool *ret_go_on)
+{
+    struct mail_suppression e;
+    int err = pr_suppress_key_parse(row.key, &e);
+    while (err == 0 && row.value.len > 0) {
+        err = pr_suppress_row_next(&row.value, &e);
+        if (err == 0 && !e.removed && (e.until_ms == 0 || e.until_ms > now_ms) && !fn(data, &e))
+            *ret_go_on = false;
+    }
+    return err;
+}
+
+int pr_suppress_scan(struct stage *s, struct pr_slice address, struct pr_buf *cursor, size_t max_rows, uint64_t now_ms,
+                     suppress_entry_fn fn, void *data)
+{
+    struct pr_buf upper = {0};
+    bool go_on = true, end = false;
+    int err = 0;
+    if (address.len > 0)
+        pr_suppress_key(address, PR_SLICE_LIT(""), &upper);
+    else
+        pr_buf_str(&upper, SUPPRESS_ROWS);
+    if (!pr_slice_starts(pr_buf_slice(cursor), pr_buf_slice(&upper))) {
+        pr_buf_clear(cursor);
+        pr_buf_add(cursor, pr_buf_slice(&upper));
+    }
+    upper.ptr[upper.len - 1]++;
+    for (size_t seen = 0; err == 0 && go_on && !end && seen < max_rows;) {
+        struct qread_row rows[QREAD_STEP];
+        struct pr_arena arena = {0};
+        size_t n = 0, i = 0;
+        err = pr_qread_rows(s, KV_DEDUP, pr_buf_slice(cursor), pr_buf_slice(&upper), QREAD_STEP, &arena, rows, &n);
+        while (err == 0 && go_on && i < n)
+            err = tell_row(rows[i++], now_ms, fn, data, &go_on);
+        end = i == n && n < QREAD_STEP;
+        seen += i;
+        pr_buf_clear(cursor);
+        if (!end && i > 0) {
+            pr_buf_add(cursor, rows[i - 1].key);
+            pr_buf_char(cursor, '\0');
+        }
+        pr_arena_fini(&arena);
+    }
+    pr_buf_fini(&upper);
+    return err;
+}
