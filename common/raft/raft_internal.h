@@ -27,7 +27,7 @@
 
 #include "common/base/list.h"
 #include "common/base/sm.h"
-#include "common/raftlog/disk.h"
+#include "scheduler/storage/raftlog/disk.h"
 #include "common/raft/raft_bulk_internal.h"
 #include "common/raft/raft_codec.h"
 #include "common/raft/raft_host.h"

@@ -8,7 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/raftlog/disk.h"
+#include "scheduler/storage/raftlog/disk.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/fsm.h"
 #include "common/raft/raft_codec.h"

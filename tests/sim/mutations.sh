@@ -65,7 +65,7 @@ for m in ack-before-sync applied-apart stale-jobs early-250 no-inventory; do
     verdict "model: $m" "$work/build/tests/sim_cluster" --seeds "$seeds" --mutate "$m"
 done
 
-change "entries are acknowledged before they are written" common/raftlog/disk_writer.c \
+change "entries are acknowledged before they are written" scheduler/storage/raftlog/disk_writer.c \
     '    if (!put_on_disk(d, &s, buffer, n, w->at))
         return 0;
     uv_mutex_lock(&d->lock);
@@ -80,9 +80,9 @@ change "entries are acknowledged before they are written" common/raftlog/disk_wr
     uv_mutex_unlock(&d->lock);
     uv_async_send(&d->async);
     return put_on_disk(d, &s, buffer, n, at) ? n : 0;' unit_raftlog_test_disk
-change "a write that was complete may be missing" common/raftlog/seglog_scan.c \
+change "a write that was complete may be missing" scheduler/storage/raftlog/seglog_scan.c \
     ' || stamp.write_no - stamp.behind > next' '' unit_raftlog_test_seglog
-change "writes of the log are not synced" common/raftlog/disk_segment.c \
+change "writes of the log are not synced" scheduler/storage/raftlog/disk_segment.c \
     'open_named(d, name, O_DSYNC, &ret->fd);
     if (err == 0)
         return finish' \
@@ -148,8 +148,8 @@ change "slots grow only ten times a second" deliverer/core/gate.c 'shrunk || pro
 change "successes are told at once at the limit too" deliverer/core/gate.c '        d->growing = false;' '' unit_deliverer_test_lane_gate
 change "a quick host gets any number of jobs ahead" deliverer/core/credit.c 'slots * QUICK_JOBS' 'UINT64_MAX' unit_deliverer_test_lane_credit
 change "a small flow is counted like a full page" scheduler/core/internal.h 'SCHED_SEEK_ROWS = 32' 'SCHED_SEEK_ROWS = 512' unit_scheduler_test_sched_flow
-change "a busy log removes files that it soon needs" common/raftlog/disk_keeper.c '? DISK_SPARES_BUSY :' '? DISK_SPARES :' unit_raftlog_test_disk
-change "a log that rests keeps all its files" common/raftlog/disk_keeper.c 'if (d->n_spares > DISK_SPARES)' 'if (d->n_spares > DISK_SPARES_BUSY)' unit_raftlog_test_disk
+change "a busy log removes files that it soon needs" scheduler/storage/raftlog/disk_keeper.c '? DISK_SPARES_BUSY :' '? DISK_SPARES :' unit_raftlog_test_disk
+change "a log that rests keeps all its files" scheduler/storage/raftlog/disk_keeper.c 'if (d->n_spares > DISK_SPARES)' 'if (d->n_spares > DISK_SPARES_BUSY)' unit_raftlog_test_disk
 change "the stage keeps all flows" scheduler/storage/store/stage.c 'cf == KV_META || cf == KV_LEASE' 'cf == KV_META || cf == KV_FLOW || cf == KV_LEASE' unit_store_test_stage
 change "a destination with mail is forgotten" scheduler/storage/queue/fsm_flow.c '*ret = w->rows > 0;' '*ret = false;' unit_queue_test_fsm_admin
 change "a connection for one message stays while places are scarce" deliverer/core/dest.c 'l->scarce_until = pr_mono_add(now, l->o.idle_ms);' '' unit_deliverer_test_ways

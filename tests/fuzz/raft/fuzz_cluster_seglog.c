@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/raftlog/seglog.h"
+#include "scheduler/storage/raftlog/seglog.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

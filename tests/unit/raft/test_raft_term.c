@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "common/raft/raft_internal.h"
-#include "common/raftlog/seglog.h"
+#include "scheduler/storage/raftlog/seglog.h"
 #include "tests/unit/raft/host_fixture.h"
 
 enum { NEW_TERM = 9, NEW_INDEX = 1000 };

@@ -23,8 +23,8 @@
 
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
-#include "common/raftlog/disk.h"
-#include "common/raftlog/disk_format.h"
+#include "scheduler/storage/raftlog/disk.h"
+#include "scheduler/storage/raftlog/disk_format.h"
 
 #define MB (1024ULL * 1024)
 enum { MODEL_MAX = 20000 };

@@ -8,7 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
 #include "scheduler/storage/queue/command.h"
-#include "common/raftlog/seglog.h"
+#include "scheduler/storage/raftlog/seglog.h"
 
 struct segment_writer {
     struct disk_header header;

@@ -8,7 +8,7 @@
 #include <xxhash.h>
 
 #include "common/base/rng.h"
-#include "common/raftlog/checksum.h"
+#include "scheduler/storage/raftlog/checksum.h"
 
 static void test_same_as_the_library(void **state)
 {

@@ -1,4 +1,4 @@
-#include "common/raftlog/checksum.h"
+#include "scheduler/storage/raftlog/checksum.h"
 
 /* Not xxh_x86dispatch.h: it uses AVX-512, for which some processors lower their clock, and then all mail is a fifth slower. */
 #include <xxhash.h>

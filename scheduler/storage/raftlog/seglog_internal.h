@@ -6,7 +6,7 @@
 #ifndef PR_RAFTLOG_SEGLOG_INTERNAL_H
 #define PR_RAFTLOG_SEGLOG_INTERNAL_H
 
-#include "common/raftlog/seglog.h"
+#include "scheduler/storage/raftlog/seglog.h"
 
 /* Entries from this index on have this term. */
 struct term_run {

@@ -1,12 +1,12 @@
 /* disk_format.c - encoding and decoding of the disk format. */
-#include "common/raftlog/disk_format.h"
+#include "scheduler/storage/raftlog/disk_format.h"
 
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/read_ahead.h"
-#include "common/raftlog/checksum.h"
+#include "scheduler/storage/raftlog/checksum.h"
 
 /* A sector's stamp holds the segment number (14 bits) and the write number (18 bits). That is enough, because a reused
  * file contains sectors of one earlier segment only, and that is just a few numbers back. */

@@ -5,7 +5,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "common/raftlog/disk_internal.h"
+#include "scheduler/storage/raftlog/disk_internal.h"
 
 /* Overwrites an existing file in place, which syncs one block and no directory. */
 static int store_one(const struct disk *d, const char *name, struct pr_slice content)

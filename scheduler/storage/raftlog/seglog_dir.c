@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/raftlog/seglog_internal.h"
+#include "scheduler/storage/raftlog/seglog_internal.h"
 
 enum { SMALL_FILE_MAX = 16 * 1024 * 1024, NAMES_MAX = 1000000 };
 

@@ -13,7 +13,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/raftlog/disk_internal.h"
+#include "scheduler/storage/raftlog/disk_internal.h"
 
 static struct disk_segment *current(struct disk *d)
 {

@@ -1,5 +1,5 @@
 /* The library's code once more, which CMakeLists.txt compiles for AVX2. Nothing else may stand in this file. */
-#include "common/raftlog/checksum.h"
+#include "scheduler/storage/raftlog/checksum.h"
 
 #include "common/base/read_ahead.h"
 

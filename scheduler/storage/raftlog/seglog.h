@@ -20,7 +20,7 @@
 #include <stdint.h>
 
 #include "common/base/buf.h"
-#include "common/raftlog/disk_format.h"
+#include "scheduler/storage/raftlog/disk_format.h"
 
 enum seglog_end { SEGLOG_CLEAN, SEGLOG_TORN, SEGLOG_DAMAGED };
 

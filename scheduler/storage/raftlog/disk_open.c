@@ -12,7 +12,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/raftlog/disk_internal.h"
+#include "scheduler/storage/raftlog/disk_internal.h"
 
 /* ---------------------------------------------------------------------------------------------------------------- read */
 

@@ -10,7 +10,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/raftlog/disk_internal.h"
+#include "scheduler/storage/raftlog/disk_internal.h"
 
 /* Small pieces, because a write of the log has to wait for the piece that is under way. Large ones (DISK_NOW) when the
  * log waits for the whole file, because on a busy machine each write takes its time, whatever its size. */

@@ -18,9 +18,9 @@
 
 #include "common/base/list.h"
 #include "common/base/rng.h"
-#include "common/raftlog/disk.h"
-#include "common/raftlog/disk_format.h"
-#include "common/raftlog/seglog.h"
+#include "scheduler/storage/raftlog/disk.h"
+#include "scheduler/storage/raftlog/disk_format.h"
+#include "scheduler/storage/raftlog/seglog.h"
 
 /* A snapshot frees several segments at once: with the default settings four or five, and twice as many when its flush was late. A file that is removed
  * must later be filled with zeros again, so a busy log keeps DISK_SPARES_BUSY, until it has needed none for DISK_BUSY_MS. */

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/raftlog/seglog.h"
+#include "scheduler/storage/raftlog/seglog.h"
 
 struct scan {
     struct pr_slice file;

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/raftlog/disk_internal.h"
+#include "scheduler/storage/raftlog/disk_internal.h"
 
 /* ---------------------------------------------------------------------------------------------------------- the jobs */
 

@@ -9,7 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/raftlog/disk_internal.h"
+#include "scheduler/storage/raftlog/disk_internal.h"
 
 char *pr_disk_alloc_blocks(size_t blocks)
 {

@@ -5,7 +5,7 @@
  *   3. read each segment up to the end that the next one's START names; only the last may end with an incomplete write;
  *   4. the entries must be consecutive, start right after the snapshot or earlier, and reach as far as the database;
  *      the term files must be as new as the entries. */
-#include "common/raftlog/seglog.h"
+#include "scheduler/storage/raftlog/seglog.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -14,7 +14,7 @@
 
 #include "common/base/alloc.h"
 #include "scheduler/storage/queue/command.h"
-#include "common/raftlog/seglog_internal.h"
+#include "scheduler/storage/raftlog/seglog_internal.h"
 
 static const char *const advice =
     "nothing was changed. Restore the log and the queue database of this shard from the same backup, or, with other "

@@ -8,7 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/raftlog/disk_internal.h"
+#include "scheduler/storage/raftlog/disk_internal.h"
 
 struct disk *pr_disk_new(const struct disk_config *config)
 {
