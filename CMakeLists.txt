@@ -58,7 +58,7 @@ pr_layer(raftlog scheduler/storage/raftlog base queue dep_uv dep_raft dep_xxhash
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
     set_source_files_properties(scheduler/storage/raftlog/checksum_wide.c PROPERTIES COMPILE_OPTIONS -mavx2)
 endif()
-pr_layer(raft common/raft base wire store queue raftlog dep_raft dep_uv dep_xxhash)
+pr_layer(raft scheduler/storage/raft base store queue raftlog dep_uv dep_raft)
 pr_layer(ingress_core ingress/core base mail mime smtp)
 pr_layer(scheduler_core scheduler/core base mail smtp)
 pr_layer(deliverer_core deliverer/core base mail mime smtp)

@@ -7,7 +7,7 @@
 
 #include <stdatomic.h>
 
-#include "common/raft/raft_host.h"
+#include "scheduler/storage/raft/raft_host.h"
 #include "common/wire/messages.h"
 
 enum { CLUSTER_VOTERS_MAX = 5 };

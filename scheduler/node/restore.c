@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/raft/raft_seed.h"
+#include "scheduler/storage/raft/raft_seed.h"
 #include "common/conf/load.h"
 #include "common/sys/clock.h"
 #include "scheduler/storage/store/kv_rocks.h"

@@ -12,7 +12,7 @@
 #include "common/base/metrics.h"
 #include "scheduler/storage/queue/queue_read.h"
 #include "scheduler/core/sched.h"
-#include "common/raft/raft_bulk.h"
+#include "scheduler/storage/raft/raft_bulk.h"
 #include "scheduler/member/cluster_map.h"
 #include "scheduler/shard/metrics.h"
 #include "scheduler/shard/thread_messages.h"

@@ -1,6 +1,6 @@
 /* shard_damage.h - what a shard does when its store cannot be read. A failed read never means that a row is gone.
  *
- * If another replica can take over, this one stops leading and the Raft host rebuilds it (common/raft/raft_repair.c).
+ * If another replica can take over, this one stops leading and the Raft host rebuilds it (scheduler/storage/raft/raft_repair.c).
  * Otherwise, as on a single node, the shard does without the messages that it cannot read, and sends the others:
  *   - one whose content is unreadable is held, with a quarantine record, until the store is sound again;
  *   - one whose records are unreadable cannot even be held, so it is left out of the schedule in memory.

@@ -38,7 +38,7 @@
 #include "common/base/map.h"
 #include "common/base/rng.h"
 #include "common/conf/shares.h"
-#include "common/raft/raft_host.h"
+#include "scheduler/storage/raft/raft_host.h"
 #include "common/mail/dsn/dsn.h"
 #include "common/sys/clock.h"
 #include "common/daemon/daemon.h"

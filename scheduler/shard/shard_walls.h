@@ -4,7 +4,7 @@
 #ifndef PR_SCHEDULER_SHARD_SHARD_WALLS_H
 #define PR_SCHEDULER_SHARD_SHARD_WALLS_H
 
-#include "common/raft/raft_host.h"
+#include "scheduler/storage/raft/raft_host.h"
 #include "scheduler/core/queue_clock.h"
 #include "scheduler/shard/shard.h"
 

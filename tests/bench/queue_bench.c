@@ -18,7 +18,7 @@
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
 #include "scheduler/storage/queue/queue_read.h"
-#include "common/raft/raft_host.h"
+#include "scheduler/storage/raft/raft_host.h"
 #include "scheduler/storage/store/kv_rocks.h"
 #include "common/wire/messages.h"
 

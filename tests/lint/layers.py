@@ -45,7 +45,7 @@ LIBRARY_HEADERS = {
 # The shells turn libuv callbacks into events and write the JSON of the admin API.
 SHELL_LIBRARIES = {"dep_uv", "dep_jansson"}
 # Files that may see libraft: the host and its disk.
-RAFT_FILES = re.compile(r"(common/raft/raft|scheduler/storage/raftlog/disk)_\w+\.[ch]")
+RAFT_FILES = re.compile(r"scheduler/storage/(raft/raft|raftlog/disk)_\w+\.[ch]")
 # For base, mail and the cores (their symbols are checked as well: core_symbols.sh).
 PURE_HEADERS = {
     "assert.h", "inttypes.h", "limits.h", "stdalign.h", "stdarg.h", "stdatomic.h", "stdbool.h", "stddef.h", "stdint.h",
@@ -118,7 +118,7 @@ def check_library(path, name, deps, header):
         if not allowed:
             return f"{dep} is not for {name}"
         if dep == "dep_raft" and not RAFT_FILES.fullmatch(path):
-            return "raft.h stays in the Raft host and its disk (common/raft/raft_*.[ch], scheduler/storage/raftlog/disk_*.[ch])"
+            return "raft.h stays in the Raft host and its disk (scheduler/storage/raft/raft_*.[ch], scheduler/storage/raftlog/disk_*.[ch])"
         return None
     return False  # not a library we know
 

@@ -22,13 +22,13 @@ expect() {
 
 tree() {
     rm -rf "$tmp/t"
-    mkdir -p "$tmp"/t/{common/{base,mail,net,queue,raft},ingress/{core,shell},cmake}
+    mkdir -p "$tmp"/t/{common/{base,mail,net},scheduler/storage/{queue,raft},ingress/{core,shell},cmake}
     cat >"$tmp/t/CMakeLists.txt" <<'CMAKE'
 pr_layer(base common/base)
 pr_layer(mail common/mail base)
 pr_layer(net common/net base dep_uv dep_zmq)
 pr_layer(queue scheduler/storage/queue base)
-pr_layer(raft common/raft base dep_raft)
+pr_layer(raft scheduler/storage/raft base dep_raft)
 pr_layer(ingress_core ingress/core base mail)
 pr_layer(ingress_shell ingress/shell ingress_core net)
 pr_program(postrider-ingress ingress/main.c ingress_shell)
@@ -36,7 +36,7 @@ CMAKE
     echo '#include <string.h>' >"$tmp/t/common/base/a.h"
     echo '#include "common/base/a.h"' >"$tmp/t/common/mail/m.h"
     echo '#include <zmq.h>' >"$tmp/t/common/net/n.h"
-    echo '#include <raft.h>' >"$tmp/t/common/raft/raft_host.c"
+    echo '#include <raft.h>' >"$tmp/t/scheduler/storage/raft/raft_host.c"
     printf '#include "common/mail/m.h"\n#include "common/base/a.h"\n' >"$tmp/t/ingress/core/c.h"
     printf '#include <uv.h>\n#include "ingress/core/c.h"\n' >"$tmp/t/ingress/shell/s.c"
     echo '#include "common/net/n.h"' >"$tmp/t/ingress/main.c"
@@ -59,8 +59,8 @@ plant layers ingress/core/c.h '#include <uv.h>' 'dep_uv is not for ingress_core'
 plant layers ingress/core/c.h '#include <time.h>' 'not for a pure folder'
 plant layers ingress/core/c.h '#include <sys/socket.h>' 'not for a pure folder'
 plant layers ingress/shell/s.c '#include <zmq.h>' 'dep_zmq is not for'
-plant layers ingress/main.c '#include "common/raft/x.h"' 'may not use raft'
-plant layers common/raft/bulk_dir.c '#include <raft.h>' 'Raft host'
+plant layers ingress/main.c '#include "scheduler/storage/raft/x.h"' 'may not use raft'
+plant layers scheduler/storage/raft/bulk_dir.c '#include <raft.h>' 'Raft host'
 plant layers common/net/n.h '#include <rocksdb/c.h>' 'dep_rocksdb is not for net'
 plant layers common/net/n.h '#include "bus.pb-c.h"' 'pr_proto is not for net'
 

@@ -105,7 +105,7 @@ change "bodies are left to a log that does not have them on the disk" scheduler/
     unit_store_test_stage
 change "bodies that are left to the log are not listed" scheduler/storage/store/stage.c \
     's->kv->ops->batch_put(s->batch, KV_FLOW, LEFT_ROW, pr_buf_slice(&s->scratch));' ''
-change "the log is dropped before its bodies are in the store" common/raft/raft_machine.c 'PR_MIN(h->durable + 1, h->store_needs)' \
+change "the log is dropped before its bodies are in the store" scheduler/storage/raft/raft_machine.c 'PR_MIN(h->durable + 1, h->store_needs)' \
     'h->durable + 1' unit_raft_test_raft_host
 change "a content is freed while the bus still sends it" common/net/bus/bus.c 'unref_payload, pr_shared_ref(payload))' \
     'unref_payload, payload)' unit_net_test_bus
@@ -162,7 +162,7 @@ change "a lane that is behind opens more connections" deliverer/core/dest.c ' &&
 change "a job is sent without its content" deliverer/core/job.c 'dlv_way_lacking(conn->way) != NULL || ' '' unit_deliverer_test_ways
 change "a content that does not come is not asked for again" deliverer/core/dest.c 'job->ask_again = pr_mono_add(now, FETCH_AGAIN_MS);' 'job->ask_again.ms = UINT64_MAX;' unit_deliverer_test_ways
 change "a connection loses its place while the content comes" deliverer/core/dest.c 'conn->since) < FETCH_AGAIN_MS;' 'conn->since) == UINT64_MAX;' unit_deliverer_test_ways
-change "the log grows while its flush is behind" common/raft/raft_flush.c 'h->applied_bytes >= h->settings.unflushed_bytes &&' 'false &&' unit_raft_test_raft_group
+change "the log grows while its flush is behind" scheduler/storage/raft/raft_flush.c 'h->applied_bytes >= h->settings.unflushed_bytes &&' 'false &&' unit_raft_test_raft_group
 change "other mail pushes a request's token out" scheduler/storage/queue/fsm_enqueue.c 'first == NULL && e->request_row ?' 'false ?' unit_queue_test_requests
 change "white space stays before the end of a line" common/mailauth/dkim/canon.c "equals(octets_at(p + 2), '\\n')" "equals(octets_at(p + 2), 0)" unit_dkim_test_canon
 change "the loans of a silent shard never end" scheduler/core/quota_keeper.c 'b->silent ? QUOTA_LOAN_MS :' 'b->silent ? 9 * QUOTA_LOAN_MS :' sim_quotas

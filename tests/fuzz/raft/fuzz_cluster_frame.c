@@ -4,8 +4,8 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "common/raft/raft_bulk_internal.h"
-#include "common/raft/raft_codec.h"
+#include "scheduler/storage/raft/raft_bulk_internal.h"
+#include "scheduler/storage/raft/raft_codec.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

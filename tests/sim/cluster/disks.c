@@ -169,7 +169,7 @@ void raft_full(struct world *w, unsigned node, bool full)
 
 /* --- images for followers that have fallen behind the log --- */
 
-/* As in common/raft/raft_install.c: the state machine takes over the store, and the log starts anew after it. If the
+/* As in scheduler/storage/raft/raft_install.c: the state machine takes over the store, and the log starts anew after it. If the
  * process dies right then, both are on its disk. */
 static void install(struct replica *r, struct shipment *s)
 {

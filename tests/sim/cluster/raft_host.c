@@ -1,4 +1,4 @@
-/* The replicas: Raft's model behind the interface of common/raft/raft_host.h. These definitions take the place of the real
+/* The replicas: Raft's model behind the interface of scheduler/storage/raft/raft_host.h. These definitions take the place of the real
  * ones when the program is linked. Their disks: disks.c.
  *
  * As in the real host, callbacks come from turns of the shard's loop; proposals made inside one wait for its end; an entry
@@ -333,7 +333,7 @@ static void on_turn(void *data)
     host_arm(h);
 }
 
-/* --- common/raft/raft_host.h --- */
+/* --- scheduler/storage/raft/raft_host.h --- */
 
 void pr_raft_host_settings_default(struct raft_host_settings *s) { *s = (struct raft_host_settings){.node_id = 1}; }
 

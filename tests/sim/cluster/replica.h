@@ -2,7 +2,7 @@
 #ifndef SIM_CLUSTER_REPLICA_H
 #define SIM_CLUSTER_REPLICA_H
 
-#include "common/raft/raft_host.h"
+#include "scheduler/storage/raft/raft_host.h"
 #include "scheduler/storage/store/kv.h"
 #include "world.h"
 
@@ -51,7 +51,7 @@ struct raft_host {
     bool syncing;
     uint64_t sync_index, sync_term;
     uint64_t next_spill_us;
-    uint64_t generation, store_needs; /* as in common/raft/raft_internal.h */
+    uint64_t generation, store_needs; /* as in scheduler/storage/raft/raft_internal.h */
 };
 
 struct committed {

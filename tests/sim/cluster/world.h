@@ -265,7 +265,7 @@ const struct strict_counts *strict_counts(const struct world *w);
 /* The first tenant sends most. */
 unsigned strict_tenant(uint64_t mail);
 
-/* --- raft_host.c: common/raft/raft_host.h over raft_model.h, and the disks of the replicas --- */
+/* --- raft_host.c: scheduler/storage/raft/raft_host.h over raft_model.h, and the disks of the replicas --- */
 void raft_init_world(struct world *w);
 void raft_fini_world(struct world *w);
 /* The process has ended, or its machine has lost power; then everything that was not synced is lost. */

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "common/base/assert.h"
-#include "common/raft/raft_bulk.h"
+#include "scheduler/storage/raft/raft_bulk.h"
 #include "scheduler/storage/store/keyspace.h"
 #include "host_fixture.h"
 

@@ -14,7 +14,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
-#include "common/raft/raft_bulk_internal.h"
+#include "scheduler/storage/raft/raft_bulk_internal.h"
 
 enum { SERVER = 1, CLIENT = 2, FLIGHT_MAX = 4096, INDEX = 1000, SMALL_MAX = 20000 };
 

@@ -9,8 +9,8 @@
 
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
-#include "common/raft/raft_codec.h"
-#include "common/raft/raft_host.h"
+#include "scheduler/storage/raft/raft_codec.h"
+#include "scheduler/storage/raft/raft_host.h"
 
 enum { ENTRIES_MAX = 32, FROM = 7 };
 

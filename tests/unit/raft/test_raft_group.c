@@ -1,8 +1,8 @@
 /* Several hosts of one group: elections, loss, partitions, restarts, transfer, refusals. */
 #include "group_fixture.h"
 
-#include "common/raft/raft_codec.h"
-#include "common/raft/raft_internal.h"
+#include "scheduler/storage/raft/raft_codec.h"
+#include "scheduler/storage/raft/raft_internal.h"
 
 static void test_three_agree(void **state)
 {

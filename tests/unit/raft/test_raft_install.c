@@ -1,7 +1,7 @@
 /* Members that need a checkpoint, because they lag behind the log or are new; changes of the members. */
 #include "group_fixture.h"
 
-#include "common/raft/raft_internal.h"
+#include "scheduler/storage/raft/raft_internal.h"
 
 static bool has_installed(struct group *g, void *data)
 {

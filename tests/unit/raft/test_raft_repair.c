@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 
 #include "scheduler/storage/queue/queue_read.h"
-#include "common/raft/raft_internal.h"
+#include "scheduler/storage/raft/raft_internal.h"
 
 static enum kv_health health(const struct node *n) { return atomic_load(&n->kv->health); }
 

@@ -9,7 +9,7 @@
 #include <signal.h>
 #include <sys/resource.h>
 
-#include "common/raft/raft_seed.h"
+#include "scheduler/storage/raft/raft_seed.h"
 #include "tests/unit/raft/host_fixture.h"
 
 enum { FIRST = 5, LATE = 2 };

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "common/raft/raft_internal.h"
+#include "scheduler/storage/raft/raft_internal.h"
 #include "scheduler/storage/raftlog/seglog.h"
 #include "tests/unit/raft/host_fixture.h"
 

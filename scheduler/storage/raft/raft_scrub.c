@@ -3,7 +3,7 @@
  *
  * A damaged store that nobody can replace is read as well: once the damaged messages are deleted, it is sound again. */
 #include "common/base/assert.h"
-#include "common/raft/raft_internal.h"
+#include "scheduler/storage/raft/raft_internal.h"
 
 enum { FIRST_MS = 10 * 1000, DAMAGED_MS = 10 * 1000, HURRIED_BYTES_PER_S = 32 * 1024 * 1024 };
 

@@ -5,7 +5,7 @@
  * describes the queue, the request types and their fields. This runs in each turn of the loop, never inside another
  * call of libraft. */
 #include "common/base/assert.h"
-#include "common/raft/raft_internal.h"
+#include "scheduler/storage/raft/raft_internal.h"
 
 #if RAFT_VERSION_NUMBER >= 2300
 #error "compare the queue of completed requests (src/legacy.c) with that of 0.22 before using a later libraft"

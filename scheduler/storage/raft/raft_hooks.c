@@ -4,7 +4,7 @@
  * important failure is caught here and ends in pr_raft_host_fatal. The network functions are replaced in raft_net.c. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/raft/raft_internal.h"
+#include "scheduler/storage/raft/raft_internal.h"
 
 static struct raft_host *of(struct raft_io *io)
 {

@@ -6,7 +6,7 @@
  *
  * Proposals made inside one of libraft's callbacks wait for the next turn of the loop, because libraft is not re-entrant. */
 #include "common/base/alloc.h"
-#include "common/raft/raft_internal.h"
+#include "scheduler/storage/raft/raft_internal.h"
 
 void pr_raft_host_answer(struct proposal *p, int status, uint64_t index, const struct fsm_effects *effects)
 {

@@ -1,7 +1,7 @@
 /* raft_ring.c - sizes and terms of the entries that libraft holds, because libraft does not report them. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/raft/raft_internal.h"
+#include "scheduler/storage/raft/raft_internal.h"
 
 void pr_log_ring_fini(struct log_ring *r)
 {

@@ -1,4 +1,4 @@
-#include "common/raft/raft_seed.h"
+#include "scheduler/storage/raft/raft_seed.h"
 
 #include <errno.h>
 #include <raft.h>
@@ -11,8 +11,8 @@
 #include "scheduler/storage/raftlog/disk.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/fsm.h"
-#include "common/raft/raft_codec.h"
-#include "common/raft/raft_host.h"
+#include "scheduler/storage/raft/raft_codec.h"
+#include "scheduler/storage/raft/raft_host.h"
 #include "scheduler/storage/store/kv_rocks.h"
 
 /* -------------------------------------------------------------------------------------------------------- the state */

@@ -3,7 +3,7 @@
  * checkpoint, during which nothing spills (fsm.h). One job at a time. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/raft/raft_internal.h"
+#include "scheduler/storage/raft/raft_internal.h"
 #include "scheduler/storage/store/kv.h"
 
 struct hash_job {

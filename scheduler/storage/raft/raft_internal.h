@@ -28,11 +28,11 @@
 #include "common/base/list.h"
 #include "common/base/sm.h"
 #include "scheduler/storage/raftlog/disk.h"
-#include "common/raft/raft_bulk_internal.h"
-#include "common/raft/raft_codec.h"
-#include "common/raft/raft_host.h"
-#include "common/raft/raft_repair.h"
-#include "common/raft/raft_scrub.h"
+#include "scheduler/storage/raft/raft_bulk_internal.h"
+#include "scheduler/storage/raft/raft_codec.h"
+#include "scheduler/storage/raft/raft_host.h"
+#include "scheduler/storage/raft/raft_repair.h"
+#include "scheduler/storage/raft/raft_scrub.h"
 
 /* Sizes and terms of the entries that libraft keeps in memory: a ring with one slot per index. */
 struct log_slot {

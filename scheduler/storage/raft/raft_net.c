@@ -12,7 +12,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/raft/raft_internal.h"
+#include "scheduler/storage/raft/raft_internal.h"
 
 /* A follower tells its leader the health of its store in two bits of `features` that libraft does not look at. */
 enum { HEALTH_SHIFT = 14, FEATURES_MASK = (1 << HEALTH_SHIFT) - 1 };

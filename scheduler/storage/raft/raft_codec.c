@@ -1,5 +1,5 @@
 /* raft_codec.c - encoding and decoding of Raft frames, manifests and membership entries. */
-#include "common/raft/raft_codec.h"
+#include "scheduler/storage/raft/raft_codec.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -7,7 +7,7 @@
 
 #include "common/base/assert.h"
 #include "scheduler/storage/queue/command.h"
-#include "common/raft/raft_host.h"
+#include "scheduler/storage/raft/raft_host.h"
 
 enum { FRAME_VERSION = 1, MANIFEST_MAGIC = 0x50524d46, MANIFEST_VERSION = 2, MEMBERS_FORMAT = 1 };
 /* Higher than any real log index, and low enough that sums do not overflow. */

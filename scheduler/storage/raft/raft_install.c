@@ -28,7 +28,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/raft/raft_internal.h"
+#include "scheduler/storage/raft/raft_internal.h"
 #include "scheduler/storage/store/kv_rocks.h"
 #include "scheduler/storage/store/stage.h"
 

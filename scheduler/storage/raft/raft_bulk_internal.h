@@ -5,7 +5,7 @@
 #include <stdatomic.h>
 #include <uv.h>
 
-#include "common/raft/raft_bulk.h"
+#include "scheduler/storage/raft/raft_bulk.h"
 
 /* ---------------------------------------------------------------------------------------------------------- budget */
 

@@ -8,7 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "scheduler/storage/queue/left_bodies.h"
-#include "common/raft/raft_internal.h"
+#include "scheduler/storage/raft/raft_internal.h"
 #include "scheduler/storage/store/kv.h"
 
 #define NEVER_SNAPSHOT (1U << 30)

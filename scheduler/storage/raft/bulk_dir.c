@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/raft/raft_bulk_internal.h"
+#include "scheduler/storage/raft/raft_bulk_internal.h"
 
 /* ---- mark ---- */
 

@@ -17,7 +17,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/sm.h"
-#include "common/raft/raft_bulk_internal.h"
+#include "scheduler/storage/raft/raft_bulk_internal.h"
 #include "scheduler/storage/store/kv.h"
 
 enum {

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "common/raft/raft_bulk_internal.h"
+#include "scheduler/storage/raft/raft_bulk_internal.h"
 
 enum { FRAME_VERSION = 1 };
 #define SIZE_MAX_FILE (1ULL << 48)

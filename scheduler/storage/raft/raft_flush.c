@@ -19,7 +19,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/raft/raft_internal.h"
+#include "scheduler/storage/raft/raft_internal.h"
 #include "scheduler/storage/store/stage.h"
 
 enum { LEFT_MS = 60 * 1000 };

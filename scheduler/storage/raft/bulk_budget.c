@@ -3,7 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/raft/raft_bulk_internal.h"
+#include "scheduler/storage/raft/raft_bulk_internal.h"
 
 #define MB (1024ULL * 1024)
 

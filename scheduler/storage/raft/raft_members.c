@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "common/raft/raft_internal.h"
+#include "scheduler/storage/raft/raft_internal.h"
 
 enum { CHANGE_MAX_MS = 120 * 1000, TRANSFER_ELECTIONS = 5 };
 

@@ -6,7 +6,7 @@
  * It runs in a thread of its own, because it may take minutes, and libuv's thread pool also works for the log. */
 #include <sys/statvfs.h>
 
-#include "common/raft/raft_internal.h"
+#include "scheduler/storage/raft/raft_internal.h"
 #include "scheduler/storage/store/stage.h"
 
 enum { LOOK_MS = 5 * 1000, PAUSE_MS = 10 * 60 * 1000, SCARCE_DEAD = 16 * 1024 * 1024 };

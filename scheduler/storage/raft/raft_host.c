@@ -6,7 +6,7 @@
  *
  * Stop: first timers and proposals end, then raft_close (which answers open proposals), the disk backend, our handles,
  * and a flush that still runs in the thread pool. pr_raft_host_maybe_stopped checks what is still open. */
-#include "common/raft/raft_host.h"
+#include "scheduler/storage/raft/raft_host.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -16,7 +16,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/raft/raft_internal.h"
+#include "scheduler/storage/raft/raft_internal.h"
 
 enum { WATCH_MS = 1000, STALL_MS = 5000, PROBE_MS = 2 };
 

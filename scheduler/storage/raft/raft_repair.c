@@ -12,7 +12,7 @@
  * and hands over to a member whose store is in better health. If there is none, a damaged store is better than no
  * leader. */
 #include "common/base/alloc.h"
-#include "common/raft/raft_internal.h"
+#include "scheduler/storage/raft/raft_internal.h"
 
 enum { ANSWER_MS = 5000 }; /* until the next member is asked */
 

@@ -1,6 +1,6 @@
 /* raft_settings.c - the settings of a host: defaults, and what is possible. */
 #include "common/base/alloc.h"
-#include "common/raft/raft_host.h"
+#include "scheduler/storage/raft/raft_host.h"
 
 #define MB (1024ULL * 1024)
 
