@@ -48,7 +48,7 @@ pr_layer(dns common/net/dns base sys policy dep_uv dep_cares)
 pr_layer(table common/table base sys mail auth rewrite conf client net dep_uv dep_pcre2 dep_sqlite dep_cdb dep_lmdb dep_mariadb dep_pq dep_ldap
          dep_hiredis)
 pr_layer(checks common/filter/content base mail mime conf table)
-pr_layer(replies common/replies base mail conf smtp dep_pcre2)
+pr_layer(replies common/delivery/replies base mail conf smtp dep_pcre2)
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)
 pr_layer(access common/filter/access base sys mail mime conf mailauth dns table dep_uv)
 pr_layer(client common/net/client base conf dep_curl dep_rdkafka)

@@ -4,7 +4,7 @@
 
 #include "common/conf/config_values.h"
 
-/* What a refusal by another host means; see common/replies. */
+/* What a refusal by another host means; see common/delivery/replies. */
 enum pr_reply_about { PR_ABOUT_RECIPIENT, PR_ABOUT_MESSAGE, PR_ABOUT_SENDER, PR_ABOUT_SOURCE, PR_ABOUT_SITE, PR_ABOUT_TENANT, PR_ABOUT_DKIM,
                       PR_ABOUT_DOMAIN, PR_ABOUT_CAMPAIGN };
 enum pr_reply_then { PR_REPLY_RETRY, PR_REPLY_WAIT, PR_REPLY_BOUNCE, PR_REPLY_HOLD, PR_REPLY_SLOW, PR_REPLY_ALERT, PR_REPLY_OTHER_SOURCE };

@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/mailauth/dkim/author.h"
-#include "common/replies/replies.h"
+#include "common/delivery/replies/replies.h"
 #include "deliverer/agent/agent.h"
 #include "deliverer/core/charges.h"
 

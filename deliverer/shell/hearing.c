@@ -1,7 +1,7 @@
-/* hearing.c - what a host means by a refusal, where the rules for replies say more than its code does (common/replies). A
+/* hearing.c - what a host means by a refusal, where the rules for replies say more than its code does (common/delivery/replies). A
  * refusal that is about us, like a block of our address, never returns a message to its sender, whatever its code. */
-#include "common/replies/failure.h"
-#include "common/replies/replies.h"
+#include "common/delivery/replies/failure.h"
+#include "common/delivery/replies/replies.h"
 #include "deliverer/core/quiet.h"
 #include "deliverer/shell/worker_internal.h"
 

@@ -1,5 +1,5 @@
 #include "common/base/alloc.h"
-#include "common/replies/replies.h"
+#include "common/delivery/replies/replies.h"
 #include "deliverer/shell/worker_internal.h"
 
 enum { TLS_HANDSHAKE_MS = 60000, PREFETCH = 2, JOBS_MAX = 32768, OPENS_PER_TURN = 128 };

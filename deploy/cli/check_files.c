@@ -8,7 +8,7 @@
 #include "common/base/text.h"
 #include "common/filter/content/checks.h"
 #include "common/mail/rewrite/rewrite.h"
-#include "common/replies/replies.h"
+#include "common/delivery/replies/replies.h"
 #include "common/table/ask.h"
 #include "common/table/values.h"
 

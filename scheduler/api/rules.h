@@ -3,7 +3,7 @@
 #ifndef PR_SCHEDULER_API_RULES_H
 #define PR_SCHEDULER_API_RULES_H
 
-#include "common/replies/replies.h"
+#include "common/delivery/replies/replies.h"
 
 struct node;
 /* A reference. */

@@ -11,7 +11,7 @@
 #include "common/conf/parse/lost.h"
 #include "common/sys/clock.h"
 #include "common/net/tls_thread.h"
-#include "common/replies/replies.h"
+#include "common/delivery/replies/replies.h"
 #include "scheduler/events/batch.h"
 
 enum {

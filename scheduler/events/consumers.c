@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "scheduler/storage/queue/event_read.h"
-#include "common/replies/replies.h"
+#include "common/delivery/replies/replies.h"
 #include "scheduler/events/consumer.h"
 
 enum { STOP_MS = 2000 };

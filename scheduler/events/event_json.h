@@ -3,7 +3,7 @@
 #define PR_SCHEDULER_EVENTS_EVENT_JSON_H
 
 #include "scheduler/storage/queue/event.h"
-#include "common/replies/failure.h"
+#include "common/delivery/replies/failure.h"
 
 /* PR_FAILURE_NONE for an event that is no failure. rules may be NULL. */
 enum pr_failure sched_event_failure(const struct pr_replies *rules, const struct event *e);

@@ -9,7 +9,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/suppress_read.h"
-#include "common/replies/replies.h"
+#include "common/delivery/replies/replies.h"
 #include "scheduler/events/event_json.h"
 #include "scheduler/events/position.h"
 #include "scheduler/shard/shard_suppress.h"

@@ -1,8 +1,8 @@
 /* cmd_reply.c - reply list, explain, shipped: the rules for refusals by other hosts, with the code that the deliverers use. */
 #include "common/conf/site.h"
 #include "common/conf/parse/value.h"
-#include "common/replies/failure.h"
-#include "common/replies/replies.h"
+#include "common/delivery/replies/failure.h"
+#include "common/delivery/replies/replies.h"
 
 #include "common/base/alloc.h"
 #include "common/mail/address.h"

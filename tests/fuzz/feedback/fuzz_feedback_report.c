@@ -4,7 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/delivery/feedback/report.h"
 #include "common/mail/text.h"
-#include "common/replies/failure.h"
+#include "common/delivery/replies/failure.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

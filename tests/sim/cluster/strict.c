@@ -3,7 +3,7 @@
  * Postrider say from their replies whose mail must wait; lanes keep that as deliverer/shell/silences.c does. Counted here, by what hosts see:
  *   after a refusal at most one attempt comes within the silence, besides what was on its way;
  *   nine tenths of a quota are used again soon after the silence. */
-#include "common/replies/replies.h"
+#include "common/delivery/replies/replies.h"
 #include "deliverer.h"
 #include "deploy/cli/trial/sink_provider.h"
 

@@ -8,7 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
-#include "common/replies/replies.h"
+#include "common/delivery/replies/replies.h"
 #include "deploy/cli/trial/sink_behaviour.h"
 
 enum { START_MS = 1000000 };

@@ -12,8 +12,8 @@
 #include "common/delivery/feedback/report.h"
 #include "common/base/base64.h"
 #include "common/mail/mime/header.h"
-#include "common/replies/failure.h"
-#include "common/replies/replies.h"
+#include "common/delivery/replies/failure.h"
+#include "common/delivery/replies/replies.h"
 
 #define OUR_ID "00112233445566778899aabbccddeeff"
 

@@ -10,8 +10,8 @@
 #include "common/conf/load.h"
 #include "common/mail/smtp/classify.h"
 #include "common/mail/reply.h"
-#include "common/replies/failure.h"
-#include "common/replies/replies.h"
+#include "common/delivery/replies/failure.h"
+#include "common/delivery/replies/replies.h"
 
 static void on_fault(void *data, const struct pr_conf_reply *rule, const char *file, const char *text)
 {

@@ -1,4 +1,4 @@
-/* replies.txt: what hosts answer, and the class that the shipped rules (common/replies) and the code (common/mail/smtp/classify.c)
+/* replies.txt: what hosts answer, and the class that the shipped rules (common/delivery/replies) and the code (common/mail/smtp/classify.c)
  * give it together, as the deliverer joins them.
  *
  * At most one in a hundred may come out wrong. A refusal of our address is never returned to the sender, and an unknown
@@ -15,8 +15,8 @@
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
 #include "common/mail/smtp/classify.h"
-#include "common/replies/failure.h"
-#include "common/replies/replies.h"
+#include "common/delivery/replies/failure.h"
+#include "common/delivery/replies/replies.h"
 
 enum class { RETURNED, LATER, SENDER, SOURCE, SITE, CLASS_NR };
 static const char *const class_names[] = {"returned", "later", "sender", "source", "site"};

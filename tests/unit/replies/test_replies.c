@@ -11,7 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
-#include "common/replies/replies.h"
+#include "common/delivery/replies/replies.h"
 
 struct faults {
     unsigned n;

@@ -1,4 +1,4 @@
-#include "common/replies/cues.h"
+#include "common/delivery/replies/cues.h"
 
 #include "common/base/alloc.h"
 

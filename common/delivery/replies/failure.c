@@ -1,8 +1,8 @@
-#include "common/replies/failure.h"
+#include "common/delivery/replies/failure.h"
 
 #include "common/base/alloc.h"
-#include "common/replies/cues.h"
-#include "common/replies/replies.h"
+#include "common/delivery/replies/cues.h"
+#include "common/delivery/replies/replies.h"
 
 const char *const pr_failure_names[PR_FAILURE_NR] = {
     "none", "bad_mailbox", "bad_domain", "inactive", "full", "blocked", "rate", "greylisted", "content", "virus", "authentication",

@@ -1,4 +1,4 @@
-#include "common/replies/replies.h"
+#include "common/delivery/replies/replies.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
