@@ -1,4 +1,4 @@
-/* sender_inquiry.h - judges one sending domain (common/sender) without blocking: asks the resolver, and begins again when
+/* sender_inquiry.h - judges one sending domain (common/delivery/sender) without blocking: asks the resolver, and begins again when
  * the answers are there.
  *
  * Owns: the answers. Borrows: resolver and configuration, until ing_inquiry_free. Thread: the resolver's loop. */
@@ -6,7 +6,7 @@
 #define PR_INGRESS_SHELL_SENDER_INQUIRY_H
 
 #include "common/net/dns/resolver.h"
-#include "common/sender/facts.h"
+#include "common/delivery/sender/facts.h"
 
 struct inquiry;
 /* Borrows the report until return; NULL: it took too many questions. May free the inquiry. Never called from inside

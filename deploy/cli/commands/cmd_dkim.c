@@ -11,7 +11,7 @@
 #include "common/conf/parse/lost.h"
 #include "common/mailauth/dkim/key.h"
 #include "common/mail/address.h"
-#include "common/sender/facts.h"
+#include "common/delivery/sender/facts.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/commands/dkim_records.h"
 #include "deploy/cli/daemons.h"

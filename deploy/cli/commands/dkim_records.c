@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/mailauth/dkim/key.h"
 #include "common/mailauth/dkim/tags.h"
-#include "common/sender/sender.h"
+#include "common/delivery/sender/sender.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/dns_txt.h"
 

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/sender/sender.h"
+#include "common/delivery/sender/sender.h"
 #include "deploy/cli/commands/dkim_records.h"
 #include "deploy/cli/dns_txt.h"
 #include "deploy/cli/file.h"

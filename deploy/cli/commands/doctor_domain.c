@@ -1,8 +1,8 @@
 /* doctor_domain.c - doctor --domain: asks the DNS what receivers ask it, compares that with the configuration
- * (common/sender), and prints what to publish. */
+ * (common/delivery/sender), and prints what to publish. */
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
-#include "common/sender/facts.h"
+#include "common/delivery/sender/facts.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/commands/dkim_records.h"
 #include "deploy/cli/commands/doctor.h"

@@ -8,7 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
-#include "common/sender/sender.h"
+#include "common/delivery/sender/sender.h"
 #include "tests/unit/policy/zone.h"
 
 #define RECORD "v=DKIM1; k=rsa; p=" RSA

@@ -4,7 +4,7 @@
 #define PR_SENDER_FACTS_H
 
 #include "common/conf/config.h"
-#include "common/sender/sender.h"
+#include "common/delivery/sender/sender.h"
 
 struct sender_mail {
     struct pr_slice domain;       /* as struct sender_facts has it */

@@ -2,7 +2,7 @@
 #ifndef PR_SENDER_SENDER_INTERNAL_H
 #define PR_SENDER_SENDER_INTERNAL_H
 
-#include "common/sender/sender.h"
+#include "common/delivery/sender/sender.h"
 
 struct sender_run {
     const struct sender_facts *f;

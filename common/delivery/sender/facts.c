@@ -1,4 +1,4 @@
-#include "common/sender/facts.h"
+#include "common/delivery/sender/facts.h"
 
 #include "common/base/alloc.h"
 #include "common/conf/parse/value.h"

@@ -4,7 +4,7 @@
 #include "common/mailauth/dkim/verify.h"
 #include "common/mailauth/policy/dmarc.h"
 #include "common/mailauth/policy/spf.h"
-#include "common/sender/sender_internal.h"
+#include "common/delivery/sender/sender_internal.h"
 
 enum { NAMED_MAX = 5 }; /* addresses in a text */
 

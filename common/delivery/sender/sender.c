@@ -1,8 +1,8 @@
 /* The domain, its way back for replies, and the names of the sources. SPF, DKIM and DMARC are in sender_records.c. */
-#include "common/sender/sender.h"
+#include "common/delivery/sender/sender.h"
 
 #include "common/base/alloc.h"
-#include "common/sender/sender_internal.h"
+#include "common/delivery/sender/sender_internal.h"
 
 const char *const pr_sender_check_names[SENDER_CHECK_NR] = {
     "domain", "replies", "source", "spf", "spf source", "dkim", "dmarc", "alignment", "name",
