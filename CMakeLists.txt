@@ -61,9 +61,10 @@ endif()
 pr_layer(raft scheduler/storage/raft base store queue raftlog dep_uv dep_raft)
 pr_layer(ingress_core ingress/core base mail mime smtp)
 pr_layer(scheduler_core scheduler/core base mail smtp)
-pr_layer(deliverer_core deliverer/core base mail mime smtp)
+pr_layer(deliverer_client common/mail/client base mail mime smtp)
+pr_layer(deliverer_core deliverer/core base mail smtp deliverer_client)
 pr_layer(ingress_shell ingress/shell base sys mail mime feedback dkim auth rewrite conf mailauth dns net table access checks http bus smtp daemon wire
-         sender deliverer_core ingress_core)
+         sender deliverer_client ingress_core)
 pr_layer(scheduler_member scheduler/member base sys bus daemon wire raft)
 pr_layer(scheduler_shard scheduler/shard base sys mail mime rewrite dsn conf tls_policy net table bus smtp daemon wire store queue raft scheduler_core
          scheduler_member dep_zlib)
@@ -77,8 +78,8 @@ set(page ${CMAKE_SOURCE_DIR}/scheduler/dashboard)
 file(GLOB scripts CONFIGURE_DEPENDS ${page}/*.js)
 pr_embed(pr_scheduler_api sched_page ${page}/index.html ${page}/app.css ${page}/icon.svg ${page}/openapi.json ${scripts})
 pr_layer(deliverer_agent deliverer/agent base sys mail conf client smtp dep_curl)
-pr_layer(deliverer_shell deliverer/shell base sys mail mime feedback dkim auth conf tls_policy mailauth dns client net table checks http bus smtp
-         daemon wire replies deliverer_agent deliverer_core dep_curl)
+pr_layer(deliverer_shell deliverer/shell base sys mail mime feedback dkim auth conf mailauth dns client net table checks http bus smtp daemon
+         tls_policy wire replies deliverer_agent deliverer_client deliverer_core dep_curl)
 
 foreach(source ingress/shell/metrics.c scheduler/shard/metrics.c deliverer/shell/metrics.c)
     pr_names_commit(${CMAKE_SOURCE_DIR}/${source})

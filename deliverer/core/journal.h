@@ -7,7 +7,7 @@
 #ifndef PR_DELIVERER_CORE_JOURNAL_H
 #define PR_DELIVERER_CORE_JOURNAL_H
 
-#include "deliverer/core/mail.h"
+#include "common/mail/client/mail.h"
 
 struct dlv_ref {
     uint64_t msg_id;

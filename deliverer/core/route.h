@@ -13,7 +13,7 @@
 #include "common/base/clock.h"
 #include "common/base/rng.h"
 #include "deliverer/core/dead.h"
-#include "deliverer/core/mail.h"
+#include "common/mail/client/mail.h"
 
 enum { DLV_HOSTS_MAX = 5, DLV_TARGETS_MAX = 10, DLV_ADDRS_MAX = 16, DLV_SESSIONS_MAX = 2 };
 

@@ -7,7 +7,7 @@
 #include "common/conf/marks.h"
 #include "common/base/assert.h"
 #include "common/base/plant.h"
-#include "deliverer/core/deadline.h"
+#include "common/mail/client/deadline.h"
 #include "deliverer/shell/forwarded.h"
 #include "deliverer/shell/personal.h"
 #include "deliverer/shell/worker_internal.h"

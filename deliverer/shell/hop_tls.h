@@ -7,7 +7,7 @@
 #define PR_DELIVERER_SHELL_HOP_TLS_H
 
 #include "common/net/stream.h"
-#include "deliverer/core/client.h"
+#include "common/mail/client/client.h"
 #include "deliverer/shell/lookup.h"
 
 struct conn;

@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/routing_key.h"
-#include "deliverer/core/deadline.h"
+#include "common/mail/client/deadline.h"
 #include "deliverer/shell/charging.h"
 
 struct in_hand_work dlv_job_work(const struct job *job)

@@ -31,7 +31,7 @@
 #include "common/wire/detour.h"
 #include "common/wire/messages.h"
 #include "common/sys/in_hand.h"
-#include "deliverer/core/client.h"
+#include "common/mail/client/client.h"
 #include "deliverer/core/habits.h"
 #include "deliverer/core/lane.h"
 #include "deliverer/core/tunnel.h"

@@ -17,7 +17,7 @@
 #include "common/conf/marks.h"
 #include "common/sys/clock.h"
 #include "common/net/stream.h"
-#include "deliverer/core/client.h"
+#include "common/mail/client/client.h"
 #include "ingress/core/refusals.h"
 #include "ingress/shell/lookups.h"
 #include "ingress/shell/pieces.h"

@@ -138,8 +138,8 @@ change "members of the gate overwrite each other" scheduler/shard/shard_members.
 change "the next gate does not know what lanes may hold" scheduler/shard/shard_held.c \
     'memcpy(r.steps, value.ptr, value.len);' ''
 change "all connections try a host that was silent" deliverer/core/dead.c 'if (item->visitor == NULL) {' 'if (item->at.port != 0) {' unit_deliverer_test_dead
-change "a surplus reply leaves its decisions standing" deliverer/core/in_step.c '(code < 400 || t->accepted > 0)' '(code == 0)' unit_deliverer_test_in_step
-change "the replies to BDAT need no proof" deliverer/core/in_step.c 't->plan.bdat || (c->o.lmtp' '(c->o.lmtp' unit_deliverer_test_in_step
+change "a surplus reply leaves its decisions standing" common/mail/client/in_step.c '(code < 400 || t->accepted > 0)' '(code == 0)' unit_deliverer_test_in_step
+change "the replies to BDAT need no proof" common/mail/client/in_step.c 't->plan.bdat || (c->o.lmtp' '(c->o.lmtp' unit_deliverer_test_in_step
 change "silent hosts keep the places that others need" deliverer/core/lane.c ' || dlv_making_free(l, ret, now)' '' unit_deliverer_test_ways
 change "each request repeats all small changes" deliverer/core/gate.c 'soon ? &d->gate->news : &d->gate->later' '&d->gate->news' unit_deliverer_test_lane_gate
 change "requests put the period off" deliverer/core/gate.c '    g->sent = now;' '    g->sent = now, g->period = pr_mono_add(now, GATE_PERIOD_MS);' unit_deliverer_test_lane_gate

@@ -7,7 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "deliverer/core/client.h"
+#include "common/mail/client/client.h"
 
 enum { MAILS = 3, RCPTS = 3, STEPS_MAX = 20000 };
 

@@ -3,7 +3,7 @@
 #define SCENARIO_DELIVERER_SCRIPT_H
 
 #include "common/base/alloc.h"
-#include "deliverer/core/client.h"
+#include "common/mail/client/client.h"
 #include "deliverer/core/route.h"
 
 enum { MAILS = 8, RCPTS = 100, LIST = 64 };

@@ -6,7 +6,7 @@
 #include "common/wire/detour.h"
 #include "deliverer/core/charges.h"
 #include "deliverer/core/lane.h"
-#include "deliverer/core/mail.h"
+#include "common/mail/client/mail.h"
 #include "deliverer/core/quiet.h"
 #include "deliverer/core/reach.h"
 #include "world.h"

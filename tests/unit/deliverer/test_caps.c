@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "deliverer/core/client.h"
+#include "common/mail/client/client.h"
 
 static void test_capabilities(void **state)
 {

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "deliverer/core/client.h"
+#include "common/mail/client/client.h"
 
 enum { MAILS = 3, RCPTS = 2 };
 enum manner { PIPELINED = 1, LMTP = 2, BINARY = 4, ONE_BY_ONE = 8, MANNERS = 16 };

@@ -7,7 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/mime/transcode.h"
-#include "deliverer/core/client.h"
+#include "common/mail/client/client.h"
 
 enum { OLD = 0, MODERN = DLV_CAP_8BITMIME | DLV_CAP_SMTPUTF8, ALL = MODERN | DLV_CAP_CHUNKING | DLV_CAP_BINARYMIME };
 enum { SEVEN = MAIL_TO_7BIT | MAIL_TO_TEXT, TEXT = MAIL_TO_TEXT | MAIL_TO_LINES };

@@ -1,4 +1,4 @@
-#include "deliverer/core/mail.h"
+#include "common/mail/client/mail.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"

@@ -8,8 +8,8 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/evidence.h"
-#include "deliverer/core/client_internal.h"
-#include "deliverer/core/deadline.h"
+#include "common/mail/client/client_internal.h"
+#include "common/mail/client/deadline.h"
 
 /* Addresses were parsed strictly when the message was accepted; this check protects the SMTP dialogue in any case. */
 static bool address_fits(struct pr_slice a)

@@ -5,7 +5,7 @@
  *    unanswered command. It counts from the last whole reply, so a peer that sends single bytes does not extend it. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "deliverer/core/client_internal.h"
+#include "common/mail/client/client_internal.h"
 
 static const char *const lost_texts[MAIL_STAGE_NR] = {
     [MAIL_STAGE_DNS] = "connection lost",

@@ -6,7 +6,7 @@
  *   - After BDAT, and after LMTP's replies for several recipients, the host is greeted again. The mail is reported when
  *     the host has answered with its name.
  * If a transaction turns out to be out of step, what its replies decided is withdrawn. */
-#include "deliverer/core/client_internal.h"
+#include "common/mail/client/client_internal.h"
 
 static uint64_t name_hash(struct pr_slice text)
 {

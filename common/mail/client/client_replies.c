@@ -3,7 +3,7 @@
  * 421 ends the connection at any time (RFC 5321 3.8). A reply of an unexpected class means that commands and replies no
  * longer match. The connection ends then too, because the next reply could be taken for the answer to another command. */
 #include "common/base/assert.h"
-#include "deliverer/core/client_internal.h"
+#include "common/mail/client/client_internal.h"
 
 struct reply {
     uint16_t code;

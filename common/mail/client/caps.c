@@ -1,7 +1,7 @@
 /* The reply to EHLO: one extension a line after the first (RFC 5321 4.1.1.1). */
 #include "common/base/alloc.h"
 #include "common/mail/smtp/forward.h"
-#include "deliverer/core/client.h"
+#include "common/mail/client/client.h"
 
 struct keyword {
     const char *name;

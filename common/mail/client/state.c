@@ -1,5 +1,5 @@
 /* The states of the connection; the diagram is in client_internal.h. */
-#include "deliverer/core/client_internal.h"
+#include "common/mail/client/client_internal.h"
 
 const struct pr_sm_state dlv_client_states[ST_NR] = {
     [ST_CONNECTING] = {"connecting", PR_SM_TO(ST_GREETING) | PR_SM_TO(ST_TLS) | PR_SM_TO(ST_CLOSED), PR_SM_INITIAL},

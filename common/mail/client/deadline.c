@@ -1,4 +1,4 @@
-#include "deliverer/core/deadline.h"
+#include "common/mail/client/deadline.h"
 
 #include "common/base/alloc.h"
 #include "common/mail/timing.h"

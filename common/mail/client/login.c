@@ -9,7 +9,7 @@
  * login. A server that does not offer a usable mechanism gets no mail either: it would refuse it permanently, as from
  * an unknown client. */
 #include "common/base/base64.h"
-#include "deliverer/core/client_internal.h"
+#include "common/mail/client/client_internal.h"
 
 enum { STEPS_MAX = 4 };
 

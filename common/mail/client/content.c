@@ -4,7 +4,7 @@
  * (dlv_mail_needs). Content that could not be converted fails permanently: 8-bit content without 8BITMIME (5.6.3, RFC
  * 6152), binary content without BINARYMIME (5.6.1, RFC 3030), UTF-8 addresses or headers without SMTPUTF8 (5.6.7, RFC
  * 6531). */
-#include "deliverer/core/client_internal.h"
+#include "common/mail/client/client_internal.h"
 
 static bool content_refuse(const char *enhanced, const char *text, struct dlv_verdict *ret)
 {

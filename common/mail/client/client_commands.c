@@ -2,8 +2,8 @@
 #include "common/base/assert.h"
 #include "common/mail/address.h"
 #include "common/mail/smtp/forward.h"
-#include "deliverer/core/client_internal.h"
-#include "deliverer/core/deadline.h"
+#include "common/mail/client/client_internal.h"
+#include "common/mail/client/deadline.h"
 
 static void say_hello(struct dlv_client *c, const char *verb, struct pr_buf *out)
 {

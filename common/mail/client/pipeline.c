@@ -1,7 +1,7 @@
 /* Two cursors over one list of commands: sent and answered. Without PIPELINING one command at a time is under way. With
  * it a whole envelope is, and the next one after a final dot (RFC 2920 3.1: DATA ends a group, the dot begins one). */
 #include "common/base/assert.h"
-#include "deliverer/core/client_internal.h"
+#include "common/mail/client/client_internal.h"
 
 static bool of_txn(enum cmd_kind kind)
 {

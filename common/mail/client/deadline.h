@@ -2,7 +2,7 @@
 #ifndef PR_DELIVERER_CORE_DEADLINE_H
 #define PR_DELIVERER_CORE_DEADLINE_H
 
-#include "deliverer/core/client.h"
+#include "common/mail/client/client.h"
 
 /* Sets m->by_mono_ms. False: the message is to be returned because its deadline has passed, and *ret_verdict says so. */
 bool dlv_deadline_begin(struct dlv_mail *m, struct pr_now now, struct dlv_verdict *ret_verdict);

@@ -2,7 +2,7 @@
 #include "common/mail/dot.h"
 #include "common/mail/mime/header_words.h"
 #include "common/mail/mime/transcode.h"
-#include "deliverer/core/client.h"
+#include "common/mail/client/client.h"
 
 /* Binary content: more than line ends would have to change. */
 static bool is_binary(struct pr_slice s)

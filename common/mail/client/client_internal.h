@@ -8,7 +8,7 @@
 #include "common/base/sm.h"
 #include "common/mail/dot.h"
 #include "common/mail/reply.h"
-#include "deliverer/core/client.h"
+#include "common/mail/client/client.h"
 
 /* CONNECTING -> GREETING -> HELLO [-> AUTH] -> READY -> QUIT -> CLOSED
  *        |          ^           |  ^

@@ -12,7 +12,7 @@
 
 #include "common/base/buf.h"
 #include "common/base/clock.h"
-#include "deliverer/core/mail.h"
+#include "common/mail/client/mail.h"
 
 enum dlv_tls_mode {
     DLV_TLS_NEVER,
