@@ -78,8 +78,9 @@ set(page ${CMAKE_SOURCE_DIR}/scheduler/dashboard)
 file(GLOB scripts CONFIGURE_DEPENDS ${page}/*.js)
 pr_embed(pr_scheduler_api sched_page ${page}/index.html ${page}/app.css ${page}/icon.svg ${page}/openapi.json ${scripts})
 pr_layer(deliverer_agent deliverer/agent base sys mail conf client smtp dep_curl)
-pr_layer(deliverer_shell deliverer/shell base sys mail mime feedback dkim auth conf mailauth dns client net table checks http bus smtp daemon
-         tls_policy wire replies deliverer_agent deliverer_client deliverer_core dep_curl)
+pr_layer(deliverer_nexthop deliverer/nexthop base sys mail conf dns client net table tls_policy wire deliverer_core)
+pr_layer(deliverer_shell deliverer/shell base sys mail mime feedback dkim auth conf mailauth dns net table checks http bus smtp daemon tls_policy wire
+         replies deliverer_agent deliverer_client deliverer_core deliverer_nexthop)
 
 foreach(source ingress/shell/metrics.c scheduler/shard/metrics.c deliverer/shell/metrics.c)
     pr_names_commit(${CMAKE_SOURCE_DIR}/${source})

@@ -9,7 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/policy.h"
 #include "deliverer/agent/agent.h"
-#include "deliverer/shell/tls_table.h"
+#include "deliverer/nexthop/tls_table.h"
 
 struct agent {
     struct pr_list link;

@@ -5,7 +5,7 @@
 #include "deliverer/shell/attempt_internal.h"
 #include "deliverer/shell/own_faults.h"
 #include "deliverer/shell/sites.h"
-#include "deliverer/shell/tls_table.h"
+#include "deliverer/nexthop/tls_table.h"
 
 static void targets_known(void *data)
 {

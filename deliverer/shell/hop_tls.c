@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
-#include "deliverer/shell/published.h"
-#include "deliverer/shell/tls_table.h"
+#include "deliverer/nexthop/published.h"
+#include "deliverer/nexthop/tls_table.h"
 #include "deliverer/shell/worker_internal.h"
 
 enum {

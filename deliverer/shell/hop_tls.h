@@ -8,7 +8,7 @@
 
 #include "common/net/stream.h"
 #include "common/mail/client/client.h"
-#include "deliverer/shell/lookup.h"
+#include "deliverer/nexthop/lookup.h"
 
 struct conn;
 struct dlv_worker;

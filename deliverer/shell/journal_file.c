@@ -14,7 +14,7 @@
 #include "common/base/assert.h"
 #include "common/base/buf.h"
 #include "common/sys/clock.h"
-#include "deliverer/shell/events.h"
+#include "deliverer/nexthop/events.h"
 
 enum { FILE_MAX = 64 * 1024 * 1024 };
 

@@ -7,7 +7,7 @@
 #ifndef PR_DELIVERER_SHELL_NOTES_H
 #define PR_DELIVERER_SHELL_NOTES_H
 
-#include "deliverer/shell/sts_cache.h"
+#include "deliverer/nexthop/sts_cache.h"
 
 struct dlv_worker;
 struct dlv_notes;

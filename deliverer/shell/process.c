@@ -20,7 +20,7 @@
 #include "common/daemon/logfd.h"
 #include "common/net/problems.h"
 #include "common/sys/in_hand.h"
-#include "deliverer/shell/events.h"
+#include "deliverer/nexthop/events.h"
 #include "deliverer/shell/metrics.h"
 #include "deliverer/shell/signing.h"
 #include "deliverer/shell/worker.h"

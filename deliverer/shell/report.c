@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "deliverer/shell/published.h"
+#include "deliverer/nexthop/published.h"
 #include "deliverer/shell/worker_internal.h"
 
 static const char *const statuses[MAIL_OUTCOME_NR] = {

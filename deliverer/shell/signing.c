@@ -17,7 +17,7 @@
 #include "common/mail/mime/signers.h"
 #include "common/mailauth/seal.h"
 #include "common/sys/clock.h"
-#include "deliverer/shell/events.h"
+#include "deliverer/nexthop/events.h"
 
 struct dlv_signing {
     atomic_uint refs;

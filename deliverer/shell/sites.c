@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
 #include "common/mail/site.h"
-#include "deliverer/shell/site_provider.h"
+#include "deliverer/nexthop/site_provider.h"
 #include "deliverer/shell/worker_internal.h"
 
 enum {

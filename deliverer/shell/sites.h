@@ -10,7 +10,7 @@
 
 #include "common/wire/messages.h"
 #include "deliverer/core/lane.h"
-#include "deliverer/shell/lookup.h"
+#include "deliverer/nexthop/lookup.h"
 
 struct conn;
 struct dlv_worker;

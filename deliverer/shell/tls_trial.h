@@ -3,7 +3,7 @@
 #ifndef PR_DELIVERER_SHELL_TLS_TRIAL_H
 #define PR_DELIVERER_SHELL_TLS_TRIAL_H
 
-#include "deliverer/shell/sts_cache.h"
+#include "deliverer/nexthop/sts_cache.h"
 
 struct dlv_trial_options {
     struct pr_config *config;

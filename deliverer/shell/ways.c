@@ -7,7 +7,7 @@
 #include "common/conf/policy.h"
 #include "common/mail/routing_key.h"
 #include "common/mail/site.h"
-#include "deliverer/shell/tls_table.h"
+#include "deliverer/nexthop/tls_table.h"
 #include "common/delivery/replies/replies.h"
 #include "deliverer/shell/ways.h"
 #include "deliverer/shell/worker_internal.h"

@@ -1,13 +1,13 @@
 /* One check of a domain runs at a time: the record, then the cluster, then the server. Those who ask are answered as soon as the rest of
  * the check is only a refresh. */
-#include "deliverer/shell/sts_cache.h"
+#include "deliverer/nexthop/sts_cache.h"
 
 #include <stdio.h>
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
 #include "common/sys/clock.h"
-#include "deliverer/shell/events.h"
+#include "deliverer/nexthop/events.h"
 
 enum {
     BYTES_MAX = 16 << 20,

@@ -1,4 +1,4 @@
-#include "deliverer/shell/published.h"
+#include "deliverer/nexthop/published.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-#include "deliverer/shell/lookup.h"
+#include "deliverer/nexthop/lookup.h"
 
 #include <string.h>
 #include <uv.h>

@@ -12,7 +12,7 @@
 #include "common/delivery/tls_policy/sts.h"
 #include "common/delivery/tls_policy/tls_report.h"
 #include "common/wire/messages.h"
-#include "deliverer/shell/https.h"
+#include "deliverer/nexthop/https.h"
 
 /* note NULL: the cluster did not answer. left_ms 0: it has none. */
 typedef void (*dlv_note_fn)(void *data, const struct wire_note *note);

@@ -1,5 +1,5 @@
 /* A call belongs to the loop while its name is looked up, then to the thread (`asked`, libcurl), then to the loop again (`answered`). */
-#include "deliverer/shell/https.h"
+#include "deliverer/nexthop/https.h"
 
 #include <pthread.h>
 

@@ -9,8 +9,8 @@
 #define PR_DELIVERER_SHELL_PUBLISHED_H
 
 #include "common/net/tls.h"
-#include "deliverer/shell/lookup.h"
-#include "deliverer/shell/sts_cache.h"
+#include "deliverer/nexthop/lookup.h"
+#include "deliverer/nexthop/sts_cache.h"
 
 enum dlv_tlsa_state { DLV_TLSA_UNSIGNED, DLV_TLSA_ABSENT, DLV_TLSA_FAILED, DLV_TLSA_UNUSABLE, DLV_TLSA_USABLE };
 struct dlv_tlsa {

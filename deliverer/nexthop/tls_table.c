@@ -1,4 +1,4 @@
-#include "deliverer/shell/tls_table.h"
+#include "deliverer/nexthop/tls_table.h"
 
 bool dlv_is_clear_url(const struct pr_conf_route *hop) { return hop->agent == PR_AGENT_HTTP && strncmp(hop->target, "https:", 6) != 0; }
 

@@ -1,4 +1,4 @@
-#include "deliverer/shell/site_provider.h"
+#include "deliverer/nexthop/site_provider.h"
 
 #include "common/base/alloc.h"
 #include "common/conf/site.h"

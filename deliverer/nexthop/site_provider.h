@@ -5,7 +5,7 @@
 #ifndef PR_DELIVERER_SHELL_SITE_PROVIDER_H
 #define PR_DELIVERER_SHELL_SITE_PROVIDER_H
 
-#include "deliverer/shell/lookup.h"
+#include "deliverer/nexthop/lookup.h"
 
 struct dlv_site_provider {
     const struct pr_conf_provider *found; /* the result, or NULL */
