@@ -7,7 +7,7 @@
 #include "common/base/assert.h"
 #include "common/mail/routing_key.h"
 #include "common/mail/client/deadline.h"
-#include "deliverer/shell/charging.h"
+#include "deliverer/shell/connect/charging.h"
 
 struct in_hand_work dlv_job_work(const struct job *job)
 {

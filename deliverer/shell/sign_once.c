@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
-#include "deliverer/shell/charging.h"
+#include "deliverer/shell/connect/charging.h"
 
 enum { REMEMBERED_MS = 30000 };
 

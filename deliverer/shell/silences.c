@@ -10,7 +10,7 @@
 #include "common/mailauth/dkim/verify.h"
 #include "common/mail/address.h"
 #include "deliverer/core/quiet.h"
-#include "deliverer/shell/charging.h"
+#include "deliverer/shell/connect/charging.h"
 
 enum { AGAIN_MS = 2000, REPLY_MAX = 500, SIGNERS_MAX = 8 };
 

@@ -9,11 +9,11 @@
  * The rest is cut; sockets, resolver and handles close; the loop ends by itself. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "deliverer/shell/agents.h"
+#include "deliverer/shell/connect/agents.h"
 #include "deliverer/shell/own_faults.h"
-#include "deliverer/shell/proxy.h"
+#include "deliverer/shell/connect/proxy.h"
 #include "deliverer/shell/sites.h"
-#include "deliverer/shell/ways.h"
+#include "deliverer/shell/connect/ways.h"
 #include "deliverer/shell/worker_internal.h"
 
 enum { SECOND_MS = 1000, DNS_TIMEOUT_MS = 2000, DNS_TRIES = 3, DNS_CACHE = 20000, HANDSHAKES_BEHIND = 128 };

@@ -36,14 +36,14 @@
 #include "deliverer/core/lane.h"
 #include "deliverer/core/tunnel.h"
 #include "deliverer/nexthop/events.h"
-#include "deliverer/shell/hop_tls.h"
+#include "deliverer/shell/connect/hop_tls.h"
 #include "deliverer/nexthop/lookup.h"
 #include "deliverer/shell/metrics.h"
 #include "deliverer/shell/notes.h"
 #include "deliverer/shell/resolver_watch.h"
 #include "deliverer/shell/signing.h"
 #include "deliverer/shell/tls_reports.h"
-#include "deliverer/shell/ways.h"
+#include "deliverer/shell/connect/ways.h"
 #include "deliverer/shell/worker.h"
 
 enum {

@@ -1,7 +1,7 @@
-/* postrider tls DOMAIN: prints what deliverer/shell/tls_trial.c finds. */
+/* postrider tls DOMAIN: prints what deliverer/shell/connect/tls_trial.c finds. */
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
-#include "deliverer/shell/tls_trial.h"
+#include "deliverer/shell/connect/tls_trial.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/fanout.h"
 #include "deploy/cli/table.h"

@@ -4,7 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/conf/policy.h"
-#include "deliverer/shell/ways.h"
+#include "deliverer/shell/connect/ways.h"
 #include "common/net/tls_expiry.h"
 #include "deliverer/shell/worker_internal.h"
 

@@ -1,6 +1,6 @@
 #include <unistd.h>
 
-#include "deliverer/shell/hop_tls.h"
+#include "deliverer/shell/connect/hop_tls.h"
 
 #include <stdio.h>
 

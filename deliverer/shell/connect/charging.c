@@ -1,4 +1,4 @@
-#include "deliverer/shell/charging.h"
+#include "deliverer/shell/connect/charging.h"
 
 #include "common/base/alloc.h"
 #include "common/mailauth/dkim/author.h"

@@ -1,4 +1,4 @@
-#include "deliverer/shell/tls_trial.h"
+#include "deliverer/shell/connect/tls_trial.h"
 
 #include <stdio.h>
 

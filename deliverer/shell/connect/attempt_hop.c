@@ -2,7 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
-#include "deliverer/shell/attempt_internal.h"
+#include "deliverer/shell/connect/attempt_internal.h"
 #include "deliverer/shell/own_faults.h"
 #include "deliverer/shell/sites.h"
 #include "deliverer/nexthop/tls_table.h"

@@ -9,7 +9,7 @@
 #include "common/mail/site.h"
 #include "deliverer/nexthop/tls_table.h"
 #include "common/delivery/replies/replies.h"
-#include "deliverer/shell/ways.h"
+#include "deliverer/shell/connect/ways.h"
 #include "deliverer/shell/worker_internal.h"
 
 struct ways {

@@ -13,10 +13,10 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/site.h"
-#include "deliverer/shell/agents.h"
-#include "deliverer/shell/attempt_internal.h"
+#include "deliverer/shell/connect/agents.h"
+#include "deliverer/shell/connect/attempt_internal.h"
 #include "deliverer/shell/own_faults.h"
-#include "deliverer/shell/ways.h"
+#include "deliverer/shell/connect/ways.h"
 
 enum {
     CONNECT_NOT_LAST_MS = 10000,

@@ -1,4 +1,4 @@
-#include "deliverer/shell/agents.h"
+#include "deliverer/shell/connect/agents.h"
 
 #include <errno.h>
 #include <signal.h>

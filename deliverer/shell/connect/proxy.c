@@ -6,7 +6,7 @@
  * reports about a destination concern that destination, as seen from the proxy. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "deliverer/shell/proxy.h"
+#include "deliverer/shell/connect/proxy.h"
 #include "deliverer/shell/worker_internal.h"
 
 enum { ADDRESSES = 8, HANG_UPS = 3 };
