@@ -10,9 +10,9 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "deliverer/shell/connect/agents.h"
-#include "deliverer/shell/own_faults.h"
+#include "deliverer/shell/link/own_faults.h"
 #include "deliverer/shell/connect/proxy.h"
-#include "deliverer/shell/sites.h"
+#include "deliverer/shell/link/sites.h"
 #include "deliverer/shell/connect/ways.h"
 #include "deliverer/shell/worker_internal.h"
 

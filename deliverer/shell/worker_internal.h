@@ -39,10 +39,10 @@
 #include "deliverer/shell/connect/hop_tls.h"
 #include "deliverer/nexthop/lookup.h"
 #include "deliverer/shell/metrics.h"
-#include "deliverer/shell/notes.h"
-#include "deliverer/shell/resolver_watch.h"
+#include "deliverer/shell/link/notes.h"
+#include "deliverer/shell/link/resolver_watch.h"
 #include "deliverer/shell/signing.h"
-#include "deliverer/shell/tls_reports.h"
+#include "deliverer/shell/link/tls_reports.h"
 #include "deliverer/shell/connect/ways.h"
 #include "deliverer/shell/worker.h"
 

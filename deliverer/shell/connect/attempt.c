@@ -15,7 +15,7 @@
 #include "common/mail/site.h"
 #include "deliverer/shell/connect/agents.h"
 #include "deliverer/shell/connect/attempt_internal.h"
-#include "deliverer/shell/own_faults.h"
+#include "deliverer/shell/link/own_faults.h"
 #include "deliverer/shell/connect/ways.h"
 
 enum {

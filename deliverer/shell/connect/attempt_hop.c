@@ -3,8 +3,8 @@
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
 #include "deliverer/shell/connect/attempt_internal.h"
-#include "deliverer/shell/own_faults.h"
-#include "deliverer/shell/sites.h"
+#include "deliverer/shell/link/own_faults.h"
+#include "deliverer/shell/link/sites.h"
 #include "deliverer/nexthop/tls_table.h"
 
 static void targets_known(void *data)

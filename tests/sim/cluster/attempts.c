@@ -172,7 +172,7 @@ static uint64_t pace(struct world *w, unsigned sink)
     return between(w, 5, 120) * 1000;
 }
 
-/* The domain has other exchangers than the queue believes: its jobs go back (deliverer/shell/sites.c). */
+/* The domain has other exchangers than the queue believes: its jobs go back (deliverer/shell/link/sites.c). */
 static bool moved(struct lane *l, const struct dlv_dest *dest, const struct lane_job *first)
 {
     char site[80];

@@ -1,6 +1,6 @@
 /* Hosts with quotas that they do not announce: each of the first sinks is one of the large providers of the trial, with a longer span and
  * silence. They refuse what exceeds a quota of our address, of a sender's domain or of all, and expect silence. The rules that come with
- * Postrider say from their replies whose mail must wait; lanes keep that as deliverer/shell/silences.c does. Counted here, by what hosts see:
+ * Postrider say from their replies whose mail must wait; lanes keep that as deliverer/shell/link/silences.c does. Counted here, by what hosts see:
  *   after a refusal at most one attempt comes within the silence, besides what was on its way;
  *   nine tenths of a quota are used again soon after the silence. */
 #include "common/delivery/replies/replies.h"

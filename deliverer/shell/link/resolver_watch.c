@@ -1,4 +1,4 @@
-#include "deliverer/shell/resolver_watch.h"
+#include "deliverer/shell/link/resolver_watch.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
  * inventory. */
 #include "common/base/alloc.h"
 #include "common/wire/version.h"
-#include "deliverer/shell/sites.h"
+#include "deliverer/shell/link/sites.h"
 #include "deliverer/shell/worker_internal.h"
 
 enum { VERSION_LOG_EVERY_MS = 10000 };

@@ -1,4 +1,4 @@
-#include "deliverer/shell/notes.h"
+#include "deliverer/shell/link/notes.h"
 
 #include "common/base/alloc.h"
 #include "common/wire/version.h"

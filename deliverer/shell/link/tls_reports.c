@@ -1,4 +1,4 @@
-#include "deliverer/shell/tls_reports.h"
+#include "deliverer/shell/link/tls_reports.h"
 
 #include "common/base/alloc.h"
 #include "deliverer/shell/worker_internal.h"

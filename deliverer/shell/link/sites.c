@@ -1,4 +1,4 @@
-#include "deliverer/shell/sites.h"
+#include "deliverer/shell/link/sites.h"
 
 #include "common/base/alloc.h"
 #include "common/mail/address.h"

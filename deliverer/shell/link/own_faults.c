@@ -1,4 +1,4 @@
-#include "deliverer/shell/own_faults.h"
+#include "deliverer/shell/link/own_faults.h"
 
 #include <stdio.h>
 
