@@ -22,7 +22,7 @@
 #include "common/sys/in_hand.h"
 #include "deliverer/nexthop/events.h"
 #include "deliverer/shell/metrics.h"
-#include "deliverer/shell/signing.h"
+#include "deliverer/shell/message/signing.h"
 #include "deliverer/shell/worker.h"
 
 enum { LANES_MAX = 64, SIGNING_LANES_MAX = 8, ALIVE_MS = 10000, RELOAD_MS = 20000, BUS_IO_THREADS = 1, FILES_POLL_MS = 60000 };

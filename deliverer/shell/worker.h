@@ -5,7 +5,7 @@
 #define PR_DELIVERER_SHELL_WORKER_H
 
 #include "deliverer/shell/process.h"
-#include "deliverer/shell/signing.h"
+#include "deliverer/shell/message/signing.h"
 
 struct dlv_worker;
 

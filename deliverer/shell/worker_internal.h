@@ -41,7 +41,7 @@
 #include "deliverer/shell/metrics.h"
 #include "deliverer/shell/link/notes.h"
 #include "deliverer/shell/link/resolver_watch.h"
-#include "deliverer/shell/signing.h"
+#include "deliverer/shell/message/signing.h"
 #include "deliverer/shell/link/tls_reports.h"
 #include "deliverer/shell/connect/ways.h"
 #include "deliverer/shell/worker.h"

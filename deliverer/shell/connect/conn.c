@@ -8,8 +8,8 @@
 #include "common/base/assert.h"
 #include "common/base/plant.h"
 #include "common/mail/client/deadline.h"
-#include "deliverer/shell/forwarded.h"
-#include "deliverer/shell/personal.h"
+#include "deliverer/shell/message/forwarded.h"
+#include "deliverer/shell/message/personal.h"
 #include "deliverer/shell/worker_internal.h"
 
 #define TUNNEL_LOST "the proxy closed the connection"

@@ -1,4 +1,4 @@
-#include "deliverer/shell/personal.h"
+#include "deliverer/shell/message/personal.h"
 
 #include "common/conf/feedback.h"
 #include "common/delivery/feedback/unsubscribe.h"

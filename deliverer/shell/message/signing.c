@@ -2,7 +2,7 @@
  *    most specific entry. 3. Takes the body hash from the envelope if the ingress made it (large messages); otherwise
  *    computes it from the content. 4. Writes one field per key. If any key of a domain fails, the message counts as
  *    failed. */
-#include "deliverer/shell/signing.h"
+#include "deliverer/shell/message/signing.h"
 
 #include <stdatomic.h>
 #include <stdio.h>

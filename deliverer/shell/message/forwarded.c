@@ -1,4 +1,4 @@
-#include "deliverer/shell/forwarded.h"
+#include "deliverer/shell/message/forwarded.h"
 
 #include "common/conf/forwarding.h"
 #include "common/mailauth/srs.h"
