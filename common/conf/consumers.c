@@ -1,4 +1,4 @@
-/* consumers.c - checks `events.consumers`. What depends on the machine is in deploy/cli/check_consumers.c. */
+/* consumers.c - checks `events.consumers`. What depends on the machine is in deploy/cli/check/check_consumers.c. */
 #include "common/conf/consumers.h"
 
 #include <unistd.h>

@@ -7,7 +7,7 @@
 #include "common/conf/load.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
-#include "deploy/cli/inspect.h"
+#include "deploy/cli/check/inspect.h"
 
 /* The file may also be given as an argument: `config check f.yaml`. */
 static const char *file_of(const struct cli *c, struct pr_buf *scratch)

@@ -9,10 +9,10 @@
 #include "common/conf/load.h"
 #include "common/conf/site.h"
 #include "deploy/cli/api.h"
-#include "deploy/cli/check_files.h"
+#include "deploy/cli/check/check_files.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/file.h"
-#include "deploy/cli/inspect.h"
+#include "deploy/cli/check/inspect.h"
 #include "deploy/cli/table.h"
 
 enum { FILE_MAX = 4 << 20 };

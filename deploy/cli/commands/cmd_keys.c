@@ -8,7 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/net/bus/keys.h"
 #include "deploy/cli/commands.h"
-#include "deploy/cli/inspect.h"
+#include "deploy/cli/check/inspect.h"
 #include "deploy/cli/table.h"
 
 static const char default_dir[] = "/etc/postrider/keys";

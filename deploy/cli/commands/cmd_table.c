@@ -5,7 +5,7 @@
 #include "common/base/text.h"
 #include "common/mail/address.h"
 #include "common/table/ask.h"
-#include "deploy/cli/check_files.h"
+#include "deploy/cli/check/check_files.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/file.h"
 #include "deploy/cli/table.h"

@@ -15,7 +15,7 @@
 #include "common/net/tls.h"
 #include "common/sys/file.h"
 #include "deploy/cli/dns_txt.h"
-#include "deploy/cli/check_files.h"
+#include "deploy/cli/check/check_files.h"
 #include "deploy/cli/commands/doctor.h"
 #include "deploy/cli/duration.h"
 #include "deploy/cli/file.h"

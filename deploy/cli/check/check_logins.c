@@ -8,7 +8,7 @@
 #include "common/base/map.h"
 #include "common/base/text.h"
 #include "common/mail/address.h"
-#include "deploy/cli/check_files.h"
+#include "deploy/cli/check/check_files.h"
 
 /* Files that cannot be read are reported by pr_config_load. */
 static bool is_there(const char *file) { return file != NULL && access(file, R_OK) == 0; }

@@ -1,4 +1,4 @@
-#include "deploy/cli/inspect.h"
+#include "deploy/cli/check/inspect.h"
 
 #include <errno.h>
 #include <grp.h>
@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/check_files.h"
+#include "deploy/cli/check/check_files.h"
 #include "deploy/cli/daemons.h"
 #include "deploy/cli/file.h"
 

@@ -5,7 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/tools/changed.h"
 #include "common/mail/address.h"
-#include "deploy/cli/check_files.h"
+#include "deploy/cli/check/check_files.h"
 
 struct check {
     const struct pr_config *c;

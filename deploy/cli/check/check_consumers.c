@@ -1,5 +1,5 @@
 /* What this machine lacks is a warning: one file may serve several machines, and a consumer that cannot work only waits. */
-#include "deploy/cli/check_consumers.h"
+#include "deploy/cli/check/check_consumers.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -9,7 +9,7 @@
 #include "common/conf/consumers.h"
 #include "common/net/client/libcurl.h"
 #include "common/net/client/librdkafka.h"
-#include "deploy/cli/check_files.h"
+#include "deploy/cli/check/check_files.h"
 
 /* root may write anywhere, but the scheduler runs as the owner of data_dir. It may be in other groups, so only the owner's and
  * everybody's rights are certain. */

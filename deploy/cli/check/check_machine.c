@@ -12,8 +12,8 @@
 #include "common/base/alloc.h"
 #include "common/conf/tools/changed.h"
 #include "common/net/bus/keys.h"
-#include "deploy/cli/check_consumers.h"
-#include "deploy/cli/check_files.h"
+#include "deploy/cli/check/check_consumers.h"
+#include "deploy/cli/check/check_files.h"
 
 struct check {
     const struct pr_config *c;

@@ -4,7 +4,7 @@
 #include "common/conf/transport.h"
 #include "common/mail/address.h"
 #include "common/table/table.h"
-#include "deploy/cli/check_files.h"
+#include "deploy/cli/check/check_files.h"
 
 enum { FINDINGS_MAX = 20 };
 

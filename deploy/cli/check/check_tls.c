@@ -3,7 +3,7 @@
 #include "common/mail/address.h"
 #include "common/net/client/libcurl.h"
 #include "common/table/table.h"
-#include "deploy/cli/check_files.h"
+#include "deploy/cli/check/check_files.h"
 
 enum { FINDINGS_MAX = 20 };
 

@@ -4,7 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/net/tls.h"
 #include "common/sys/file.h"
-#include "deploy/cli/check_files.h"
+#include "deploy/cli/check/check_files.h"
 
 enum { PEM_MAX = 1 << 20 };
 

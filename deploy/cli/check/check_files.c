@@ -1,4 +1,4 @@
-#include "deploy/cli/check_files.h"
+#include "deploy/cli/check/check_files.h"
 
 #include <unistd.h>
 
