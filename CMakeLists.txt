@@ -63,8 +63,9 @@ pr_layer(ingress_core ingress/core base mail mime smtp)
 pr_layer(scheduler_core scheduler/core base mail smtp)
 pr_layer(deliverer_client common/mail/client base mail mime smtp)
 pr_layer(deliverer_core deliverer/core base mail smtp deliverer_client)
+pr_layer(ingress_inject ingress/inject base mail mime feedback auth conf smtp ingress_core dep_jansson)
 pr_layer(ingress_shell ingress/shell base sys mail mime feedback dkim auth rewrite conf mailauth dns net table access checks http bus smtp daemon wire
-         sender deliverer_client ingress_core)
+         sender deliverer_client ingress_core ingress_inject)
 pr_layer(scheduler_member scheduler/member base sys bus daemon wire raft)
 pr_layer(scheduler_shard scheduler/shard base sys mail mime rewrite dsn conf tls_policy net table bus smtp daemon wire store queue raft scheduler_core
          scheduler_member dep_zlib)

@@ -12,7 +12,7 @@
 #include "common/base/assert.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/connection_internal.h"
-#include "ingress/shell/marks.h"
+#include "ingress/inject/marks.h"
 #include "ingress/shell/milter_check.h"
 #include "ingress/shell/milters.h"
 #include "ingress/shell/orders.h"

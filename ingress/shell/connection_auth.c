@@ -4,7 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/connection_internal.h"
-#include "ingress/shell/marks.h"
+#include "ingress/inject/marks.h"
 
 /* ---- TLS ---- */
 

@@ -4,7 +4,7 @@
 #include "common/conf/parse/lost.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/connection_internal.h"
-#include "ingress/shell/marks.h"
+#include "ingress/inject/marks.h"
 #include "ingress/shell/milter_check.h"
 #include "ingress/shell/orders.h"
 #include "ingress/shell/restrict.h"

@@ -14,7 +14,7 @@
 #include "common/sys/clock.h"
 #include "common/net/stream.h"
 #include "ingress/shell/inject_internal.h"
-#include "ingress/shell/marks.h"
+#include "ingress/inject/marks.h"
 #include "ingress/shell/rates.h"
 #include "ingress/shell/signers.h"
 

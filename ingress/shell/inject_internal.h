@@ -7,8 +7,8 @@
 #include "common/base/map.h"
 #include "common/http/http.h"
 #include "ingress/shell/inject.h"
-#include "ingress/shell/inject_keys.h"
-#include "ingress/shell/inject_request.h"
+#include "ingress/inject/inject_keys.h"
+#include "ingress/inject/inject_request.h"
 #include "ingress/shell/injection.h"
 #include "ingress/shell/policy_internal.h"
 

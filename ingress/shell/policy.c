@@ -8,7 +8,7 @@
 #include "common/sys/clock.h"
 #include "common/net/stream.h"
 #include "ingress/shell/checks.h"
-#include "ingress/shell/marks.h"
+#include "ingress/inject/marks.h"
 #include "ingress/shell/milters.h"
 #include "ingress/shell/policy_internal.h"
 #include "ingress/shell/sender_check.h"

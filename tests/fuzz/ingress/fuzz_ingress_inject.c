@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/address.h"
-#include "ingress/shell/inject_request.h"
+#include "ingress/inject/inject_request.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

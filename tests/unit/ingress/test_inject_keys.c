@@ -5,7 +5,7 @@
 #include <setjmp.h>
 #include <cmocka.h>
 
-#include "ingress/shell/inject_keys.h"
+#include "ingress/inject/inject_keys.h"
 
 static void test_another_request(void **state)
 {

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "ingress/shell/inject_request.h"
+#include "ingress/inject/inject_request.h"
 
 static const struct inject_limits limits = {.message_size_max = 1 << 20, .recipients_max = 5, .hops_max = 100};
 

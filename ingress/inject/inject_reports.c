@@ -1,7 +1,7 @@
 /* Which delivery reports the sender wants (RFC 3461), in the same words as in SMTP. */
 #include "common/mail/smtp/command.h"
 #include "common/mail/text.h"
-#include "ingress/shell/inject_members.h"
+#include "ingress/inject/inject_members.h"
 
 enum { ENVID_MAX = 100 };
 

@@ -1,4 +1,4 @@
-#include "ingress/shell/inject_keys.h"
+#include "ingress/inject/inject_keys.h"
 
 #include "common/base/alloc.h"
 

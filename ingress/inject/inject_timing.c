@@ -1,5 +1,5 @@
 /* When the messages of a request may leave, by when they must arrive, and how urgent they are (common/mail/timing.h). */
-#include "ingress/shell/inject_members.h"
+#include "ingress/inject/inject_members.h"
 
 static bool read_time(struct inject_request *r, const char *name, struct pr_slice text, pr_wall *ret)
 {

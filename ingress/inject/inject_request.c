@@ -9,7 +9,7 @@
 #include "common/base/base64.h"
 #include "common/mail/mime/mime.h"
 #include "common/mail/text.h"
-#include "ingress/shell/inject_members.h"
+#include "ingress/inject/inject_members.h"
 
 enum { LINE_TEXT_MAX = 10000, EXTRAS_MAX = 100, ATTACHMENTS_MAX = 100, TAGS_MAX = 20, TAG_MAX = 64, VALUES_MAX = 1000,
        VALUES_PER_RECIPIENT = 200 };

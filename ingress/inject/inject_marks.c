@@ -2,8 +2,8 @@
  *
  * A member that cannot be used refuses the request, because its author reads the answer. A header field is passed over, as in SMTP. */
 #include "common/delivery/feedback/facts.h"
-#include "ingress/shell/inject_members.h"
-#include "ingress/shell/marks.h"
+#include "ingress/inject/inject_members.h"
+#include "ingress/inject/marks.h"
 
 bool ing_inject_read_mark(struct inject_request *r, enum mail_mark mark, struct pr_slice value)
 {

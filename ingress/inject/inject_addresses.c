@@ -4,7 +4,7 @@
 #include "common/mail/address.h"
 #include "common/mail/mime/addrlist.h"
 #include "common/mail/text.h"
-#include "ingress/shell/inject_members.h"
+#include "ingress/inject/inject_members.h"
 
 enum { ADDRESS_TEXT_MAX = 1000 };
 

@@ -7,7 +7,7 @@
 #include "common/mail/mime/header.h"
 #include "common/mail/mime/header_rewrite.h"
 #include "common/mail/mime/mime.h"
-#include "ingress/shell/inject_members.h"
+#include "ingress/inject/inject_members.h"
 
 /* Returns the only address of the From field, to check what the token may send as. Empty: no address, several, or one
  * that cannot be parsed. */

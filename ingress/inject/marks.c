@@ -1,4 +1,4 @@
-#include "ingress/shell/marks.h"
+#include "ingress/inject/marks.h"
 
 void ing_marks_fields(const struct pr_config *c, struct mail_mark_fields *ret)
 {

@@ -2,7 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/mail/mime/mime.h"
 #include "common/mail/text.h"
-#include "ingress/shell/inject_members.h"
+#include "ingress/inject/inject_members.h"
 
 struct values {
     const json_t *own, *common;

@@ -4,7 +4,7 @@
 #define PR_INGRESS_SHELL_INJECT_MEMBERS_H
 
 #include "common/mail/text.h"
-#include "ingress/shell/inject_request.h"
+#include "ingress/inject/inject_request.h"
 
 /* Sets status and error; returns false, for the caller to return. */
 bool ing_inject_fail(struct inject_request *r, unsigned status, const char *fmt, ...) PR_PRINTF(3, 4);
