@@ -12,7 +12,7 @@
 #include "common/conf/parse/value.h"
 #include "common/sys/clock.h"
 #include "common/net/descriptors.h"
-#include "ingress/core/proxy.h"
+#include "ingress/protocol/proxy.h"
 #include "ingress/shell/connection_internal.h"
 #include "ingress/shell/milter_check.h"
 #include "ingress/shell/screen.h"

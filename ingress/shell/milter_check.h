@@ -2,7 +2,7 @@
 #ifndef PR_INGRESS_SHELL_MILTER_CHECK_H
 #define PR_INGRESS_SHELL_MILTER_CHECK_H
 
-#include "ingress/core/milter_macros.h"
+#include "ingress/protocol/milter_macros.h"
 #include "ingress/shell/checks.h"
 
 unsigned ing_milter_stages(const struct pr_config *config, const struct pr_conf_listener *listener);

@@ -12,7 +12,7 @@
 #include "common/base/clock.h"
 #include "common/base/list.h"
 #include "common/conf/config.h"
-#include "ingress/core/milter_talk.h"
+#include "ingress/protocol/milter_talk.h"
 
 struct worker;
 struct milter_pool;

@@ -3,7 +3,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "ingress/core/dovecot.h"
+#include "ingress/protocol/dovecot.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

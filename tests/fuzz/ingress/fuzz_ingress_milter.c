@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
-#include "ingress/core/milter_talk.h"
+#include "ingress/protocol/milter_talk.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

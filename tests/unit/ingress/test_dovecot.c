@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "ingress/core/dovecot.h"
+#include "ingress/protocol/dovecot.h"
 
 static void read_lines(void **state)
 {

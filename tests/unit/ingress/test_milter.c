@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "ingress/core/milter_talk.h"
+#include "ingress/protocol/milter_talk.h"
 
 static const char content[] = "Received: us\r\nSubject: a\r\nSubject: b\r\nX: long\r\n\tvalue\r\n\r\nbody\r\n";
 

@@ -10,7 +10,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
-#include "ingress/core/proxy.h"
+#include "ingress/protocol/proxy.h"
 
 /* 0 or PR_EPARSE; every proper prefix of a good header asks for more. */
 static int parse(struct pr_slice in, struct ing_proxy *ret, size_t *used)

@@ -4,7 +4,7 @@
 #ifndef PR_INGRESS_CORE_MILTER_MACROS_H
 #define PR_INGRESS_CORE_MILTER_MACROS_H
 
-#include "ingress/core/milter_packet.h"
+#include "ingress/protocol/milter_packet.h"
 
 /* Texts are empty when unknown; such macros are not sent. */
 struct ing_milter_facts {

@@ -12,7 +12,7 @@
 
 #include "common/base/arena.h"
 #include "common/mail/dot.h"
-#include "ingress/core/milter_packet.h"
+#include "ingress/protocol/milter_packet.h"
 
 enum { ING_MILTER_CHANGES_MAX = 20000, ING_MILTER_GROWTH_MAX = 2 << 20 };
 

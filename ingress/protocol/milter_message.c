@@ -1,6 +1,6 @@
 /* Fields end where a line is no field, as in other mail servers: from there on everything is body, so that a scanner sees
  * every octet either way. */
-#include "ingress/core/milter_message.h"
+#include "ingress/protocol/milter_message.h"
 
 #include "common/base/alloc.h"
 #include "common/mail/dot.h"

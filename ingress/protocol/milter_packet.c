@@ -1,4 +1,4 @@
-#include "ingress/core/milter_packet.h"
+#include "ingress/protocol/milter_packet.h"
 
 #include <stdbool.h>
 

@@ -1,4 +1,4 @@
-#include "ingress/core/milter_talk.h"
+#include "ingress/protocol/milter_talk.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"

@@ -10,8 +10,8 @@
 #define PR_INGRESS_CORE_MILTER_TALK_H
 
 #include "common/mail/reply.h"
-#include "ingress/core/milter_macros.h"
-#include "ingress/core/milter_message.h"
+#include "ingress/protocol/milter_macros.h"
+#include "ingress/protocol/milter_message.h"
 
 /* In the order in which a milter hears of them. */
 enum ing_talk_stage {

@@ -1,4 +1,4 @@
-#include "ingress/core/milter_macros.h"
+#include "ingress/protocol/milter_macros.h"
 
 #include <stdbool.h>
 

@@ -1,4 +1,4 @@
-#include "ingress/core/dovecot.h"
+#include "ingress/protocol/dovecot.h"
 
 #include "common/base/base64.h"
 

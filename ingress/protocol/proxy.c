@@ -1,4 +1,4 @@
-#include "ingress/core/proxy.h"
+#include "ingress/protocol/proxy.h"
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"

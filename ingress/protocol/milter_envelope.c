@@ -1,7 +1,7 @@
-#include "ingress/core/milter_envelope.h"
+#include "ingress/protocol/milter_envelope.h"
 
 #include "common/base/alloc.h"
-#include "ingress/core/milter_packet.h"
+#include "ingress/protocol/milter_packet.h"
 
 static void put_path(struct pr_buf *b, struct pr_slice address)
 {
