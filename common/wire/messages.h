@@ -418,7 +418,7 @@ struct wire_cluster {
 void pr_wire_cluster_encode(const struct wire_cluster *c, struct pr_buf *out);
 PR_MUST_USE int pr_wire_cluster_decode(struct pr_slice in, struct pr_arena *arena, struct wire_cluster *ret);
 
-/* Limits for incoming mail (ingress/core/rate_book.h, scheduler/core/rate_count.h). The leader of shard
+/* Limits for incoming mail (ingress/cluster/rate_book.h, scheduler/core/rate_count.h). The leader of shard
  * pr_wire_gate_shard(name) counts a name. It does not answer frames for another term. */
 enum { WIRE_RATE_NAME_MAX = 400 };
 struct wire_rate_item {
@@ -446,7 +446,7 @@ struct wire_rate_grant {
     size_t n;
 };
 
-/* What ingress lanes have learned (ingress/core/note_book.h). The leader of shard pr_wire_gate_shard(key) keeps a note. It
+/* What ingress lanes have learned (ingress/cluster/note_book.h). The leader of shard pr_wire_gate_shard(key) keeps a note. It
  * does not answer frames for another term. */
 enum { WIRE_NOTE_KEY_MAX = 128, WIRE_NOTE_VALUE_MAX = 1024, WIRE_NOTES_MAX = 256 };
 struct wire_note {

@@ -12,7 +12,7 @@
 #include "common/base/map.h"
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
-#include "ingress/core/callout.h"
+#include "ingress/cluster/callout.h"
 #include "ingress/shell/upload_route.h"
 #include "ingress/shell/worker_internal.h"
 

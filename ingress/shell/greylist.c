@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
-#include "ingress/core/greylist.h"
+#include "ingress/cluster/greylist.h"
 #include "ingress/shell/connection_internal.h"
 #include "ingress/shell/notes.h"
 

@@ -1,5 +1,5 @@
 /* greylist.h - applies ingress.greylist for rules with `if: greylist`: asks what the cluster remembers, and remembers what follows
- * (ingress/core/greylist.h).
+ * (ingress/cluster/greylist.h).
  *
  * Owns: one question for each client. Thread: that of the worker. Errors: if nobody remembers, the mail is accepted. */
 #ifndef PR_INGRESS_SHELL_GREYLIST_H

@@ -6,8 +6,8 @@
 #include "common/net/bus/bus.h"
 #include "common/mail/smtp/command.h"
 #include "common/wire/messages.h"
-#include "ingress/core/greylist.h"
-#include "ingress/core/rate_rules.h"
+#include "ingress/cluster/greylist.h"
+#include "ingress/cluster/rate_rules.h"
 #include "ingress/core/session.h"
 
 enum { MILTERS_MAX = 16, LISTENERS_MAX = 16, CERTIFICATES_MAX = 64 + LISTENERS_MAX };

@@ -1,5 +1,5 @@
 /* notes.h - what ingress nodes learn about clients, shared by the cluster, for one loop thread. A note is a short value by
- * key that ends by itself (ingress/core/note_book.h has the rules and limits):
+ * key that ends by itself (ingress/cluster/note_book.h has the rules and limits):
  *
  *   struct ing_note_ask ask = {.answered = on_answer, .owner = me};    // embedded in what lives until the answer
  *   if (ing_notes_ask(w->notes, key, &ask) != ING_NOTE_WAIT)
@@ -15,7 +15,7 @@
 #define PR_INGRESS_SHELL_NOTES_H
 
 #include "common/wire/messages.h"
-#include "ingress/core/note_book.h"
+#include "ingress/cluster/note_book.h"
 
 struct notes;
 struct worker;

@@ -14,7 +14,7 @@
 #include "common/conf/config.h"
 #include "common/conf/virtual.h"
 #include "common/net/tls.h"
-#include "ingress/core/rate_rules.h"
+#include "ingress/cluster/rate_rules.h"
 #include "ingress/core/session.h"
 #include "ingress/shell/checks.h"
 #include "ingress/shell/metrics.h"

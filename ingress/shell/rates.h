@@ -1,12 +1,12 @@
 /* rates.h - applies ingress.rates to the connections of one loop thread: what each stage of the dialogue uses of which
- * limit, the refusals, and the messages to the queue nodes that keep the counts (ingress/core/rate_book.h).
+ * limit, the refusals, and the messages to the queue nodes that keep the counts (ingress/cluster/rate_book.h).
  *
  * Owns: the book. Thread: the worker's. */
 #ifndef PR_INGRESS_SHELL_RATES_H
 #define PR_INGRESS_SHELL_RATES_H
 
 #include "common/wire/messages.h"
-#include "ingress/core/rate_book.h"
+#include "ingress/cluster/rate_book.h"
 #include "ingress/shell/checks.h"
 
 struct rates;

@@ -18,9 +18,9 @@
 #include "common/mailauth/dkim/hash.h"
 #include "common/net/bus/bus.h"
 #include "common/wire/messages.h"
-#include "ingress/core/handover.h"
-#include "ingress/core/note_book.h"
-#include "ingress/core/rate_book.h"
+#include "ingress/cluster/handover.h"
+#include "ingress/cluster/note_book.h"
+#include "ingress/cluster/rate_book.h"
 #include "ingress/core/session.h"
 #include "ingress/shell/budget.h"
 #include "ingress/shell/metrics.h"
@@ -89,10 +89,10 @@ void ing_spool_flush(struct spool *sp);
 /* Call this about ten times a second: heartbeats, resends, silent nodes. */
 void ing_spool_tick(struct spool *sp);
 
-/* The shard that counts a name, and the node that leads it (ingress/core/rate_book.h). */
+/* The shard that counts a name, and the node that leads it (ingress/cluster/rate_book.h). */
 uint32_t ing_spool_rate_shard(const struct spool *sp, struct pr_slice name);
 enum ing_rate_tally ing_spool_rate_tally(const struct spool *sp, uint32_t shard, uint64_t *ret_term);
-/* For ingress/core/note_book.h. */
+/* For ingress/cluster/note_book.h. */
 enum ing_note_leader ing_spool_note_leader(const struct spool *sp, uint32_t shard, uint64_t *ret_term);
 void ing_spool_notes_send(struct spool *sp, const struct wire_notes_req *req);
 void ing_spool_rate_send(struct spool *sp, const struct wire_rate_req *req);

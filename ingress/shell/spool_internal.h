@@ -1,6 +1,6 @@
 /* spool_internal.h - shared by the files of the spool: spool.c life and intake, link.c a scheduler node, upload.c one
  * message, upload_STAGE.c what happens to it before it is stored, parts.c its large body, batch.c hand-overs and their answers. The book
- * (ingress/core/handover.h) decides where each message goes and when it is sent again. */
+ * (ingress/cluster/handover.h) decides where each message goes and when it is sent again. */
 #ifndef PR_INGRESS_SHELL_SPOOL_INTERNAL_H
 #define PR_INGRESS_SHELL_SPOOL_INTERNAL_H
 

@@ -1,5 +1,5 @@
 /* rate_count.h - counts incoming mail for the whole cluster: it has the buckets of the names that hash to one shard, on that
- * shard's leader. ingress/core/rate_book.h describes what the lanes of an ingress do.
+ * shard's leader. ingress/cluster/rate_book.h describes what the lanes of an ingress do.
  *
  * As in the gate, nothing is stored on disk. Lanes tell a new tally the levels that they heard last.
  *

@@ -1,5 +1,5 @@
 /* run_handover SCRIPT: replays a text file against the ingress' book of messages on their way to the queue
- * (ingress/core/handover.h). What is sent and not expected, and what is expected and not sent, fails.
+ * (ingress/cluster/handover.h). What is sent and not expected, and what is expected and not sent, fails.
  *
  *   UP NODE | DOWN NODE [restarted]
  *   SAY NODE SHARD leads TERM [queued=N] [window=N] [admission=N]     what a node says of a shard
@@ -20,7 +20,7 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/slice.h"
-#include "ingress/core/handover.h"
+#include "ingress/cluster/handover.h"
 
 enum { ITEMS = 64, WORDS = 8, TICK_MS = 100 };
 

@@ -15,7 +15,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/rng.h"
-#include "ingress/core/rate_book.h"
+#include "ingress/cluster/rate_book.h"
 #include "scheduler/core/rate_count.h"
 
 enum { SHARDS = 3, LANES = 4, NAMES = 6, ASKS = 64, FRAMES = 4096, END_MS = 20 * 1000 };

@@ -5,7 +5,7 @@
 #include <setjmp.h>
 #include <cmocka.h>
 
-#include "ingress/core/callout.h"
+#include "ingress/cluster/callout.h"
 
 static void test_ages(void **state)
 {

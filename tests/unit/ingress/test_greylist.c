@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "ingress/core/greylist.h"
+#include "ingress/cluster/greylist.h"
 
 enum { MINUTE = 60000, DAY = 24 * 60 * MINUTE };
 static const struct ing_greylist_rules rules = {

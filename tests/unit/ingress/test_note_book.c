@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "ingress/core/note_book.h"
+#include "ingress/cluster/note_book.h"
 
 enum { SHARD = ING_SHARDS_MAX - 1, SENT_MAX = 256 };
 

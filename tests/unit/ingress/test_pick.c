@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "ingress/core/pick.h"
+#include "ingress/cluster/pick.h"
 
 enum { WINDOW = 1000, ROUNDS = 4000 };
 

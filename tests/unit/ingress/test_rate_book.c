@@ -5,7 +5,7 @@
 #include <setjmp.h>
 #include <cmocka.h>
 
-#include "ingress/core/rate_book.h"
+#include "ingress/cluster/rate_book.h"
 
 static uint32_t on_shard(void *data, struct pr_slice name)
 {

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "ingress/core/rate_rules.h"
+#include "ingress/cluster/rate_rules.h"
 
 static void address(const char *text, uint8_t out[16])
 {

@@ -8,7 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
-#include "ingress/core/shards.h"
+#include "ingress/cluster/shards.h"
 
 enum { NODES = 5, ROUNDS = 20000 };
 

@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "ingress/core/pick.h"
+#include "ingress/cluster/pick.h"
 
 enum { ING_SHARDS_MAX = 64, ING_NODES_MAX = 32 };
 #define ING_NO_NODE UINT32_MAX

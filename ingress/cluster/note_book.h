@@ -17,7 +17,7 @@
 #include "common/base/clock.h"
 #include "common/base/list.h"
 #include "common/base/slice.h"
-#include "ingress/core/shards.h"
+#include "ingress/cluster/shards.h"
 
 enum {
     ING_NOTE_KEY_MAX = 128, /* longer keys are cut, so put what matters first or use a hash */

@@ -4,12 +4,12 @@
  * much. An ask is granted when its last need is served, and refused with the first refusal.
  *
  * The book calls `decided` only after it has finished with its lists, because the caller may ask again from inside it. */
-#include "ingress/core/rate_book.h"
+#include "ingress/cluster/rate_book.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/map.h"
-#include "ingress/core/rate_key.h"
+#include "ingress/cluster/rate_key.h"
 
 enum {
     OWN_KEYS = 16384,

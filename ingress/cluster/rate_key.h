@@ -5,7 +5,7 @@
 #ifndef PR_INGRESS_CORE_RATE_KEY_H
 #define PR_INGRESS_CORE_RATE_KEY_H
 
-#include "ingress/core/rate_book.h"
+#include "ingress/cluster/rate_book.h"
 
 struct ing_rate_key {
     struct pr_list used;    /* the key used last is at the end */

@@ -1,4 +1,4 @@
-#include "ingress/core/shards.h"
+#include "ingress/cluster/shards.h"
 
 #include "common/base/assert.h"
 

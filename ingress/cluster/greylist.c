@@ -1,7 +1,7 @@
-#include "ingress/core/greylist.h"
+#include "ingress/cluster/greylist.h"
 
 #include "common/base/alloc.h"
-#include "ingress/core/rate_rules.h"
+#include "ingress/cluster/rate_rules.h"
 
 enum { RENEW_MS = 24 * 60 * 60 * 1000 }; /* what is in use is written again after this time, not with each message */
 

@@ -1,4 +1,4 @@
-#include "ingress/core/pick.h"
+#include "ingress/cluster/pick.h"
 
 #include "common/base/alloc.h"
 

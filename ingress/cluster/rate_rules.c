@@ -1,7 +1,7 @@
 /* One table of rules. Its key combines what is limited, the side it is counted from, and the name that is matched. A
  * look-up tries the keys from the most specific one to "*". Of networks it tries only the prefix lengths that occur in
  * rules, so its cost does not depend on the number of rules. */
-#include "ingress/core/rate_rules.h"
+#include "ingress/cluster/rate_rules.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"

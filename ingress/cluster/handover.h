@@ -20,7 +20,7 @@
 #include "common/base/clock.h"
 #include "common/base/list.h"
 #include "common/base/rng.h"
-#include "ingress/core/shards.h"
+#include "ingress/cluster/shards.h"
 
 enum {
     ING_RESEND_MS = 10000, /* resend after this time without an answer on a working link */

@@ -10,7 +10,7 @@
 
 #include "common/base/buf.h"
 #include "common/mail/address.h"
-#include "ingress/core/note_book.h"
+#include "ingress/cluster/note_book.h"
 
 struct ing_greylist_rules {
     uint64_t delay_ms, retry_window_ms, max_age_ms;

@@ -1,6 +1,6 @@
 /* One entry for each key that is asked, known or learned lately. Entries with news are in a list per shard until the next
  * flush. If a shard gets another leader, all that waits for it, or was learned in the last seconds, becomes news again. */
-#include "ingress/core/note_book.h"
+#include "ingress/cluster/note_book.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"

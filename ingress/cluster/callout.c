@@ -1,4 +1,4 @@
-#include "ingress/core/callout.h"
+#include "ingress/cluster/callout.h"
 
 enum ing_callout_then ing_callout_judge(enum mail_callout says, uint64_t age_ms, const struct ing_callout_ages *ages, uint64_t waited_ms)
 {

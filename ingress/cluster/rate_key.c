@@ -1,4 +1,4 @@
-#include "ingress/core/rate_key.h"
+#include "ingress/cluster/rate_key.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"

@@ -1,4 +1,4 @@
-#include "ingress/core/handover.h"
+#include "ingress/cluster/handover.h"
 
 #include "common/base/assert.h"
 

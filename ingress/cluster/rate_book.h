@@ -22,8 +22,8 @@
 #define PR_INGRESS_CORE_RATE_BOOK_H
 
 #include "common/base/list.h"
-#include "ingress/core/rate_rules.h"
-#include "ingress/core/shards.h"
+#include "ingress/cluster/rate_rules.h"
+#include "ingress/cluster/shards.h"
 
 enum {
     ING_RATE_LEASE_MS = 2000,
