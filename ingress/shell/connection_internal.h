@@ -3,7 +3,7 @@
 #define PR_INGRESS_SHELL_CONNECTION_INTERNAL_H
 
 #include "common/sys/in_hand.h"
-#include "ingress/shell/auth.h"
+#include "ingress/shell/auth/auth.h"
 #include "ingress/shell/checks.h"
 #include "ingress/shell/dead_end.h"
 #include "ingress/shell/exists.h"

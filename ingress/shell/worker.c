@@ -13,7 +13,7 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
-#include "ingress/shell/auth.h"
+#include "ingress/shell/auth/auth.h"
 #include "ingress/shell/drain.h"
 #include "ingress/shell/injection.h"
 #include "ingress/shell/milters.h"

@@ -7,7 +7,7 @@
 
 #include <arpa/inet.h>
 
-#include "ingress/shell/auth_failures.h"
+#include "ingress/shell/auth/auth_failures.h"
 
 static const struct pr_rate rate = {.count = 3, .per_ms = 30000}; /* one drains in 10 s */
 

@@ -6,7 +6,7 @@
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "common/table/table.h"
-#include "ingress/shell/auth.h"
+#include "ingress/shell/auth/auth.h"
 
 struct auth_backend {
     void (*start)(struct auth_request *r, const struct auth_client *c, struct pr_slice initial);

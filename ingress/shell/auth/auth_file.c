@@ -3,7 +3,7 @@
  * is quick and runs at once. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "ingress/shell/auth_internal.h"
+#include "ingress/shell/auth/auth_internal.h"
 
 enum { RUNNING_MAX = 2, WAITING_MAX = 256 };
 

@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/address.h"
-#include "ingress/shell/auth_internal.h"
+#include "ingress/shell/auth/auth_internal.h"
 #include "ingress/shell/lookups.h"
 
 static const char *table_name(const struct auth_request *r) { return r->lookups->config->ingress.auth.tables[r->table]; }

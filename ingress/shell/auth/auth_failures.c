@@ -1,4 +1,4 @@
-#include "ingress/shell/auth_failures.h"
+#include "ingress/shell/auth/auth_failures.h"
 
 #include <pthread.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* Requests and their answers; a backend checks them. An answer waits in `ready` until the end of the loop turn, so that
  * no session is stepped from inside a step. */
-#include "ingress/shell/auth_internal.h"
+#include "ingress/shell/auth/auth_internal.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"

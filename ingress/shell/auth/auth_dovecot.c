@@ -12,7 +12,7 @@
 #include "common/sys/clock.h"
 #include "common/net/stream.h"
 #include "ingress/protocol/dovecot.h"
-#include "ingress/shell/auth_internal.h"
+#include "ingress/shell/auth/auth_internal.h"
 
 enum { HELD_MAX = 256, GREETING_MS = 5000, RETRY_MIN_MS = 200, RETRY_MAX_MS = 10000, QUEUED_MAX = 1 << 20 };
 
