@@ -1,4 +1,4 @@
-/* callout.h - is a remembered answer about an address still good? Pure; ingress/shell/callouts.c asks. */
+/* callout.h - is a remembered answer about an address still good? Pure; ingress/shell/checks/callouts.c asks. */
 #ifndef PR_INGRESS_CORE_CALLOUT_H
 #define PR_INGRESS_CORE_CALLOUT_H
 

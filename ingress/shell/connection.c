@@ -15,17 +15,17 @@
 #include "ingress/inject/marks.h"
 #include "ingress/shell/milter_check.h"
 #include "ingress/shell/milters.h"
-#include "ingress/shell/orders.h"
-#include "ingress/shell/restrict.h"
+#include "ingress/shell/checks/orders.h"
+#include "ingress/shell/checks/restrict.h"
 #include "ingress/shell/screen.h"
 #include "ingress/shell/signers.h"
-#include "ingress/shell/suppressed_check.h"
+#include "ingress/shell/checks/suppressed_check.h"
 #include "ingress/shell/upload_checks.h"
 #include "ingress/shell/upload_copies.h"
 #include "ingress/shell/upload_heard.h"
 #include "ingress/shell/upload_proxy.h"
 #include "ingress/shell/upload_route.h"
-#include "ingress/shell/verify.h"
+#include "ingress/shell/checks/verify.h"
 
 enum {
     LINGER_MS = 2000,

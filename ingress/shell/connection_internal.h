@@ -4,12 +4,12 @@
 
 #include "common/sys/in_hand.h"
 #include "ingress/shell/auth/auth.h"
-#include "ingress/shell/checks.h"
-#include "ingress/shell/dead_end.h"
-#include "ingress/shell/exists.h"
-#include "ingress/shell/hosted.h"
-#include "ingress/shell/recipients.h"
-#include "ingress/shell/rewriting.h"
+#include "ingress/shell/checks/checks.h"
+#include "ingress/shell/checks/dead_end.h"
+#include "ingress/shell/checks/exists.h"
+#include "ingress/shell/checks/hosted.h"
+#include "ingress/shell/checks/recipients.h"
+#include "ingress/shell/checks/rewriting.h"
 #include "ingress/shell/worker_internal.h"
 
 struct connection {

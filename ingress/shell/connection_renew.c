@@ -6,8 +6,8 @@
 #include "ingress/shell/connection_internal.h"
 #include "ingress/inject/marks.h"
 #include "ingress/shell/milter_check.h"
-#include "ingress/shell/orders.h"
-#include "ingress/shell/restrict.h"
+#include "ingress/shell/checks/orders.h"
+#include "ingress/shell/checks/restrict.h"
 #include "ingress/shell/stress.h"
 
 static bool is_same_text(const char *a, const char *b)

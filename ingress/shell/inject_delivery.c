@@ -15,7 +15,7 @@
 #include "common/net/stream.h"
 #include "ingress/shell/inject_internal.h"
 #include "ingress/inject/marks.h"
-#include "ingress/shell/rates.h"
+#include "ingress/shell/checks/rates.h"
 #include "ingress/shell/signers.h"
 
 enum { WINDOW_BYTES = 4 << 20, WINDOW_MESSAGES = 256, KEY_MAX = 255, ID_LEN = 32 };

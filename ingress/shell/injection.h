@@ -9,8 +9,8 @@
 #include "common/base/arena.h"
 #include "common/mail/rewrite/rewrite.h"
 #include "common/wire/messages.h"
-#include "ingress/shell/hosted.h"
-#include "ingress/shell/known.h"
+#include "ingress/shell/checks/hosted.h"
+#include "ingress/shell/checks/known.h"
 #include "ingress/shell/lookups.h"
 #include "ingress/shell/worker.h"
 

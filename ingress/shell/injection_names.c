@@ -4,7 +4,7 @@
 #include "common/conf/suppression.h"
 #include "common/delivery/feedback/facts.h"
 #include "ingress/shell/injection.h"
-#include "ingress/shell/suppressed.h"
+#include "ingress/shell/checks/suppressed.h"
 #include "ingress/shell/worker_internal.h"
 
 enum { RCPTS_MAX = 100000, ASKED_MAX = 10000 /* the queue checks the others */ };

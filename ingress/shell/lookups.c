@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "ingress/shell/milters.h"
-#include "ingress/shell/restrict.h"
+#include "ingress/shell/checks/restrict.h"
 #include "ingress/shell/worker_internal.h"
 
 static void count_wrong(const struct lookups *l)

@@ -3,7 +3,7 @@
 #define PR_INGRESS_SHELL_MILTER_CHECK_H
 
 #include "ingress/protocol/milter_macros.h"
-#include "ingress/shell/checks.h"
+#include "ingress/shell/checks/checks.h"
 
 unsigned ing_milter_stages(const struct pr_config *config, const struct pr_conf_listener *listener);
 enum check_answer ing_milter_ask(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict);

@@ -7,7 +7,7 @@
 #include "common/base/text.h"
 #include "common/sys/clock.h"
 #include "common/net/stream.h"
-#include "ingress/shell/checks.h"
+#include "ingress/shell/checks/checks.h"
 #include "ingress/inject/marks.h"
 #include "ingress/shell/milters.h"
 #include "ingress/shell/policy_internal.h"

@@ -16,7 +16,7 @@
 #include "common/net/tls.h"
 #include "ingress/cluster/rate_rules.h"
 #include "ingress/core/session.h"
-#include "ingress/shell/checks.h"
+#include "ingress/shell/checks/checks.h"
 #include "ingress/shell/metrics.h"
 
 struct policy_listener {

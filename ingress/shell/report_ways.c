@@ -8,7 +8,7 @@
 #include "common/mail/returns.h"
 #include "common/mail/routing_key.h"
 #include "common/table/transport_search.h"
-#include "ingress/shell/hosted.h"
+#include "ingress/shell/checks/hosted.h"
 #include "ingress/shell/worker_internal.h"
 
 static const enum pr_notice notices[] = {PR_NOTICE_BOUNCE, PR_NOTICE_DOUBLE_BOUNCE, PR_NOTICE_DELAY};

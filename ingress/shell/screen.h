@@ -12,7 +12,7 @@
 #define PR_INGRESS_SHELL_SCREEN_H
 
 #include "common/base/slice.h"
-#include "ingress/shell/checks.h"
+#include "ingress/shell/checks/checks.h"
 
 /* True: the connection waits, without a session; ing_connection_screened will be called, or it is closed. */
 bool ing_screen_start(struct connection *c);

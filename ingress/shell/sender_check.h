@@ -3,7 +3,7 @@
 #ifndef PR_INGRESS_SHELL_SENDER_CHECK_H
 #define PR_INGRESS_SHELL_SENDER_CHECK_H
 
-#include "ingress/shell/checks.h"
+#include "ingress/shell/checks/checks.h"
 #include "ingress/shell/senders.h"
 
 unsigned ing_sender_check_stages(const struct pr_config *config, const struct pr_conf_listener *listener);

@@ -3,7 +3,7 @@
  * one after the other, when the content is complete: first in the aliases, then its domain in ingress.hosted. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "ingress/shell/hosted.h"
+#include "ingress/shell/checks/hosted.h"
 #include "ingress/shell/lookups.h"
 #include "ingress/shell/spool_internal.h"
 #include "ingress/shell/upload_copies.h"

@@ -6,7 +6,7 @@
  *
  * Drain: listening sockets close, and sessions get SHUTDOWN and end by themselves; the rest is closed at the deadline.
  * Stop: all connections are closed, then the spool, then the handles; the loop ends when none is left. */
-#include "ingress/shell/callouts.h"
+#include "ingress/shell/checks/callouts.h"
 #include "ingress/shell/worker.h"
 
 #include <stdio.h>
@@ -18,7 +18,7 @@
 #include "ingress/shell/injection.h"
 #include "ingress/shell/milters.h"
 #include "ingress/shell/notes.h"
-#include "ingress/shell/rates.h"
+#include "ingress/shell/checks/rates.h"
 #include "ingress/shell/sender_check.h"
 #include "ingress/shell/senders.h"
 #include "ingress/shell/stress.h"

@@ -1,17 +1,17 @@
-#include "ingress/shell/checks.h"
+#include "ingress/shell/checks/checks.h"
 
 #include "common/base/assert.h"
 #include "common/sys/clock.h"
 #include "ingress/core/refusals.h"
 #include "ingress/core/sender.h"
 #include "ingress/shell/connection_internal.h"
-#include "ingress/shell/hosted_check.h"
+#include "ingress/shell/checks/hosted_check.h"
 #include "ingress/shell/milter_check.h"
-#include "ingress/shell/rates.h"
-#include "ingress/shell/restrict.h"
+#include "ingress/shell/checks/rates.h"
+#include "ingress/shell/checks/restrict.h"
 #include "ingress/shell/screen.h"
-#include "ingress/shell/suppressed_check.h"
-#include "ingress/shell/verify.h"
+#include "ingress/shell/checks/suppressed_check.h"
+#include "ingress/shell/checks/verify.h"
 #include "ingress/shell/sender_check.h"
 
 /* ---- senders: which ones a login may use ---- */

@@ -1,10 +1,10 @@
 /* With the present recipient we ask about those whose RCPT commands wait behind it, so a pipeline costs one round trip. */
-#include "ingress/shell/suppressed_check.h"
+#include "ingress/shell/checks/suppressed_check.h"
 
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
 #include "ingress/shell/connection_internal.h"
-#include "ingress/shell/suppressed.h"
+#include "ingress/shell/checks/suppressed.h"
 
 enum { AHEAD_MAX = 255 };
 

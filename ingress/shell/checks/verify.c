@@ -7,7 +7,7 @@
  *   3. The verdict: accepted with a field that has the results, kept on hold, or refused.
  *
  * If the client goes away meanwhile, the thread ends its step, and then everything is freed. */
-#include "ingress/shell/verify.h"
+#include "ingress/shell/checks/verify.h"
 
 #include <uv.h>
 

@@ -1,4 +1,4 @@
-#include "ingress/shell/dead_end.h"
+#include "ingress/shell/checks/dead_end.h"
 
 #include <stdio.h>
 

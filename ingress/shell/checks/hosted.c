@@ -1,4 +1,4 @@
-#include "ingress/shell/hosted.h"
+#include "ingress/shell/checks/hosted.h"
 
 enum { DOMAINS_MAX = 10000 };
 

@@ -2,7 +2,7 @@
 #ifndef PR_INGRESS_SHELL_HOSTED_CHECK_H
 #define PR_INGRESS_SHELL_HOSTED_CHECK_H
 
-#include "ingress/shell/checks.h"
+#include "ingress/shell/checks/checks.h"
 
 /* For the table of checks: first ask_given, and ask_results after the aliases. */
 unsigned ing_hosted_stages(const struct pr_config *config, const struct pr_conf_listener *listener);

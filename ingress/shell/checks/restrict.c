@@ -1,12 +1,12 @@
-#include "ingress/shell/restrict.h"
+#include "ingress/shell/checks/restrict.h"
 
 #include "common/base/assert.h"
 #include "ingress/core/sender.h"
 #include "ingress/shell/connection_internal.h"
-#include "ingress/shell/delegate.h"
-#include "ingress/shell/greylist.h"
-#include "ingress/shell/orders.h"
-#include "ingress/shell/verify.h"
+#include "ingress/shell/checks/delegate.h"
+#include "ingress/shell/checks/greylist.h"
+#include "ingress/shell/checks/orders.h"
+#include "ingress/shell/checks/verify.h"
 
 _Static_assert((int)PR_ACCESS_STAGE_NR == (int)ING_STAGE_NR && (int)PR_ACCESS_RCPT == (int)ING_AT_RCPT, "the same stages");
 

@@ -3,7 +3,7 @@
 #define PR_INGRESS_SHELL_EXISTS_H
 
 #include "common/mail/address.h"
-#include "ingress/shell/callouts.h"
+#include "ingress/shell/checks/callouts.h"
 
 struct connection;
 struct exists {

@@ -1,4 +1,4 @@
-#include "ingress/shell/delegate.h"
+#include "ingress/shell/checks/delegate.h"
 
 #include <stdio.h>
 

@@ -1,4 +1,4 @@
-#include "ingress/shell/greylist.h"
+#include "ingress/shell/checks/greylist.h"
 
 #include <stdio.h>
 

@@ -3,7 +3,7 @@
  * Tables list the recipients (Postfix: local_recipient_maps, relay_recipient_maps); only the keys count, not the
  * values. Keys are those of aliases: user+ext@domain, user@domain, in own domains user+ext and user, and @domain, which
  * accepts every name. postmaster is always there (RFC 5321 4.5.1). */
-#include "ingress/shell/known.h"
+#include "ingress/shell/checks/known.h"
 
 #include <string.h>
 

@@ -6,7 +6,7 @@
 
 #include "common/base/map.h"
 #include "common/mail/envelope.h"
-#include "ingress/shell/known.h"
+#include "ingress/shell/checks/known.h"
 
 struct hosted {
     struct pr_map domains; /* normalised name -> enum known_state */

@@ -2,7 +2,7 @@
  * are known. MAIL also checks that the announced size fits, so that a client over its limit does not send the message
  * first. A message refused later for another reason has been counted (as in Postfix' anvil). A recipient refused by
  * another check has not, because recipients are counted last. */
-#include "ingress/shell/rates.h"
+#include "ingress/shell/checks/rates.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"

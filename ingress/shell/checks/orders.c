@@ -1,4 +1,4 @@
-#include "ingress/shell/orders.h"
+#include "ingress/shell/checks/orders.h"
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"

@@ -3,7 +3,7 @@
 #define PR_INGRESS_SHELL_REWRITING_H
 
 #include "common/mail/rewrite/rewrite.h"
-#include "ingress/shell/checks.h"
+#include "ingress/shell/checks/checks.h"
 
 struct rewriting {
     struct mail_rewrite_rules rules;

@@ -7,7 +7,7 @@
 
 #include "common/wire/messages.h"
 #include "ingress/cluster/rate_book.h"
-#include "ingress/shell/checks.h"
+#include "ingress/shell/checks/checks.h"
 
 struct rates;
 struct worker;

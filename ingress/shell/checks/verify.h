@@ -6,7 +6,7 @@
 #define PR_INGRESS_SHELL_VERIFY_H
 
 #include "common/mailauth/mailauth.h"
-#include "ingress/shell/checks.h"
+#include "ingress/shell/checks/checks.h"
 
 struct verify;
 

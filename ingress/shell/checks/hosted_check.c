@@ -1,6 +1,6 @@
 /* hosted_check.c - at RCPT: is the domain that the client gave one of ingress.hosted? Then it is no relaying. And after the aliases: are
  * those of the results, whose mail then takes the way of hosted domains? */
-#include "ingress/shell/hosted_check.h"
+#include "ingress/shell/checks/hosted_check.h"
 
 #include "ingress/shell/connection_internal.h"
 

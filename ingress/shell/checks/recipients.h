@@ -3,8 +3,8 @@
 #ifndef PR_INGRESS_SHELL_RECIPIENTS_H
 #define PR_INGRESS_SHELL_RECIPIENTS_H
 
-#include "ingress/shell/checks.h"
-#include "ingress/shell/known.h"
+#include "ingress/shell/checks/checks.h"
+#include "ingress/shell/checks/known.h"
 
 /* For the table of checks. */
 unsigned ing_recipients_stages(const struct pr_config *config, const struct pr_conf_listener *listener);

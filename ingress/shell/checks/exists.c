@@ -1,6 +1,6 @@
 /* exists.c - does the address in MAIL or RCPT exist? Aliases come first, because the next hop is asked about the address that mail
  * would be sent to. An address with several of them exists. */
-#include "ingress/shell/exists.h"
+#include "ingress/shell/checks/exists.h"
 
 #include "ingress/shell/connection_internal.h"
 

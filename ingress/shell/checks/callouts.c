@@ -5,7 +5,7 @@
  *   young enough, or newer than the ask  its answer counts
  *   yes, but old                         yes; a callout renews it meanwhile
  *   no, but old; or none                 a callout, and the ask waits for it, at most ingress.callouts.wait */
-#include "ingress/shell/callouts.h"
+#include "ingress/shell/checks/callouts.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"

@@ -3,7 +3,7 @@
 #ifndef PR_INGRESS_SHELL_RESTRICT_H
 #define PR_INGRESS_SHELL_RESTRICT_H
 
-#include "ingress/shell/checks.h"
+#include "ingress/shell/checks/checks.h"
 
 unsigned ing_restrict_stages(const struct pr_config *config, const struct pr_conf_listener *listener);
 enum check_answer ing_restrict_ask(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict);

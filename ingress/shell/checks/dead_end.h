@@ -4,7 +4,7 @@
 #define PR_INGRESS_SHELL_DEAD_END_H
 
 #include "common/table/transport_search.h"
-#include "ingress/shell/checks.h"
+#include "ingress/shell/checks/checks.h"
 
 /* A zeroed struct is valid. */
 struct dead_end {

@@ -5,7 +5,7 @@
  * Aliases are resolved at RCPT and not at the end of data, because there each recipient has its own reply: an unknown
  * user is refused, and one whose table is down gets a temporary failure, without affecting the others and before any
  * content is sent. */
-#include "ingress/shell/rewriting.h"
+#include "ingress/shell/checks/rewriting.h"
 
 #include "common/conf/feedback.h"
 #include "common/mailauth/srs.h"

@@ -2,7 +2,7 @@
  * returned later, mostly to people whose address was forged. Addresses with an alias or a canonical form are accepted;
  * known.c looks up the others. Where no table lists the recipients, the next hop is asked, if routes names one. While it does not
  * say for certain, mail is accepted, as it would be without this check. */
-#include "ingress/shell/recipients.h"
+#include "ingress/shell/checks/recipients.h"
 
 #include "ingress/shell/connection_internal.h"
 

@@ -1,4 +1,4 @@
-#include "ingress/shell/suppressed.h"
+#include "ingress/shell/checks/suppressed.h"
 
 #include "common/base/alloc.h"
 #include "ingress/shell/notes.h"
