@@ -2,7 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/mail/mime/header.h"
 #include "ingress/shell/inject_internal.h"
-#include "ingress/shell/sender_check.h"
+#include "ingress/shell/deliverability/sender_check.h"
 
 static bool leaves(const struct delivery *d, const struct inject_message *m)
 {

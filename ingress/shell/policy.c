@@ -11,7 +11,7 @@
 #include "ingress/inject/marks.h"
 #include "ingress/shell/milters.h"
 #include "ingress/shell/policy_internal.h"
-#include "ingress/shell/sender_check.h"
+#include "ingress/shell/deliverability/sender_check.h"
 #include "ingress/shell/upload_proxy.h"
 
 enum { GREET_DELAY_MS = 20, FLOOD_LINES = 16, SWALLOW_MIN = 1 << 20, SPACE_TIMEOUT_MAX_MS = 60000 };

@@ -9,7 +9,7 @@
 #include "common/net/problems.h"
 #include "ingress/shell/milter_board.h"
 #include "ingress/shell/node_internal.h"
-#include "ingress/shell/senders.h"
+#include "ingress/shell/deliverability/senders.h"
 
 enum { ALIVE_MS = 10000, RELOAD_MS = 20000, COMMIT_MAX_US = 5000000 };
 

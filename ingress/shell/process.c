@@ -17,7 +17,7 @@
 #include "ingress/shell/milter_board.h"
 #include "ingress/shell/sendmail_folder.h"
 #include "ingress/shell/node_internal.h"
-#include "ingress/shell/senders.h"
+#include "ingress/shell/deliverability/senders.h"
 
 enum { DRAIN_MS = 30000, SECOND_MS = 1000, WORKERS_DEFAULT_MAX = 4, SLOW_COMMIT_US = 1000000, FILES_POLL_MS = 60000 };
 

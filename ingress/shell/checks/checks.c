@@ -12,7 +12,7 @@
 #include "ingress/shell/screen.h"
 #include "ingress/shell/checks/suppressed_check.h"
 #include "ingress/shell/checks/verify.h"
-#include "ingress/shell/sender_check.h"
+#include "ingress/shell/deliverability/sender_check.h"
 
 /* ---- senders: which ones a login may use ---- */
 

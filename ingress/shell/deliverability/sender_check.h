@@ -4,7 +4,7 @@
 #define PR_INGRESS_SHELL_SENDER_CHECK_H
 
 #include "ingress/shell/checks/checks.h"
-#include "ingress/shell/senders.h"
+#include "ingress/shell/deliverability/senders.h"
 
 unsigned ing_sender_check_stages(const struct pr_config *config, const struct pr_conf_listener *listener);
 enum check_answer ing_sender_check_ask(struct connection *c, const struct ing_question *question, struct ing_verdict *verdict);

@@ -7,8 +7,8 @@
 #include "common/base/clock.h"
 #include "common/base/map.h"
 #include "common/daemon/daemon.h"
-#include "ingress/shell/sender_inquiry.h"
-#include "ingress/shell/senders.h"
+#include "ingress/shell/deliverability/sender_inquiry.h"
+#include "ingress/shell/deliverability/senders.h"
 
 /* A fault that messages of the domain have. */
 struct sender_note {

@@ -1,4 +1,4 @@
-#include "ingress/shell/sender_check.h"
+#include "ingress/shell/deliverability/sender_check.h"
 
 #include "common/base/alloc.h"
 #include "common/conf/feedback.h"

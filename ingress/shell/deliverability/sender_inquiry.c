@@ -1,4 +1,4 @@
-#include "ingress/shell/sender_inquiry.h"
+#include "ingress/shell/deliverability/sender_inquiry.h"
 
 #include "common/net/dns/answers.h"
 #include "common/base/alloc.h"

@@ -2,7 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "common/wire/messages.h"
-#include "ingress/shell/senders_internal.h"
+#include "ingress/shell/deliverability/senders_internal.h"
 
 enum { LOG_AGAIN_MS = 3600000, LISTED_MS = 86400000, LISTED_MAX = 1000, LISTED_BYTES = WIRE_FAULTS_MAX - 64 * 1024, REPLY_LINE = 400 };
 
