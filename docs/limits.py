@@ -37,7 +37,7 @@ TABLES = [
         ("Fields in `headers`", ("ingress/inject/inject_request.c", "EXTRAS_MAX"), "422", ""),
         ("A subject; a value in `headers`", ("ingress/inject/inject_request.c", "LINE_TEXT_MAX*"), "422", ""),
         ("Tags; octets of a tag", [("ingress/inject/inject_request.c", "TAGS_MAX"), ("ingress/inject/inject_request.c", "TAG_MAX")], "422", ""),
-        ("`Idempotency-Key`", ("ingress/shell/inject_delivery.c", "KEY_MAX*"), "400", ""),
+        ("`Idempotency-Key`", ("ingress/shell/http/inject_delivery.c", "KEY_MAX*"), "400", ""),
         ("Applications: file of tokens", ("common/auth/tokens.h", "PR_TOKENS_FILE_MAX*"), "the last good file stays", "a hundred thousand of them"),
     ]),
     ("Users and tables", [

@@ -2,7 +2,7 @@
 
 #include "ingress/core/waiting.h"
 #include "ingress/shell/connection_internal.h"
-#include "ingress/shell/injection.h"
+#include "ingress/shell/http/injection.h"
 #include "ingress/shell/spool_internal.h"
 
 enum { PATIENCE_MS = 3000 };

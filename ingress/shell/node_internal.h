@@ -5,8 +5,8 @@
 #include "common/http/http.h"
 #include "common/net/filewatch.h"
 #include "ingress/shell/expiry.h"
-#include "ingress/shell/inject.h"
-#include "ingress/shell/unsubscribe.h"
+#include "ingress/shell/http/inject.h"
+#include "ingress/shell/http/unsubscribe.h"
 #include "ingress/shell/worker.h"
 
 enum { NODE_WORKERS_MAX = 64 };

@@ -15,14 +15,14 @@
 #include "common/sys/clock.h"
 #include "ingress/shell/auth/auth.h"
 #include "ingress/shell/drain.h"
-#include "ingress/shell/injection.h"
+#include "ingress/shell/http/injection.h"
 #include "ingress/shell/milters.h"
 #include "ingress/shell/notes.h"
 #include "ingress/shell/checks/rates.h"
 #include "ingress/shell/deliverability/sender_check.h"
 #include "ingress/shell/deliverability/senders.h"
 #include "ingress/shell/stress.h"
-#include "ingress/shell/unsubscribe.h"
+#include "ingress/shell/http/unsubscribe.h"
 #include "ingress/shell/worker_internal.h"
 
 enum { TICK_MS = 100 };

@@ -6,10 +6,10 @@
 
 #include "common/base/map.h"
 #include "common/http/http.h"
-#include "ingress/shell/inject.h"
+#include "ingress/shell/http/inject.h"
 #include "ingress/inject/inject_keys.h"
 #include "ingress/inject/inject_request.h"
-#include "ingress/shell/injection.h"
+#include "ingress/shell/http/injection.h"
 #include "ingress/shell/policy_internal.h"
 
 struct inject {

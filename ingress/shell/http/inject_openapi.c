@@ -1,5 +1,5 @@
 /* The OpenAPI 3.1 description of the API, with ' in place of "; tests/e2e/test_inject.py compares it with real answers. */
-#include "ingress/shell/inject.h"
+#include "ingress/shell/http/inject.h"
 
 const char ing_inject_openapi[] =
     "{'openapi':'3.1.0',\n"

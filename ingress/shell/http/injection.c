@@ -1,6 +1,6 @@
 /* An injection plays the part of an SMTP connection without the dialogue: it opens an upload, appends pieces, commits,
  * and gets the answer. */
-#include "ingress/shell/injection.h"
+#include "ingress/shell/http/injection.h"
 
 #include <stdio.h>
 

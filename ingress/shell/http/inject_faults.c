@@ -1,7 +1,7 @@
 /* inject_faults.c - ingress.sender_faults for messages by HTTP. */
 #include "common/base/alloc.h"
 #include "common/mail/mime/header.h"
-#include "ingress/shell/inject_internal.h"
+#include "ingress/shell/http/inject_internal.h"
 #include "ingress/shell/deliverability/sender_check.h"
 
 static bool leaves(const struct delivery *d, const struct inject_message *m)

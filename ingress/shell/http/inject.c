@@ -3,8 +3,8 @@
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "common/net/stream.h"
-#include "ingress/shell/http_door.h"
-#include "ingress/shell/inject_internal.h"
+#include "ingress/shell/http/http_door.h"
+#include "ingress/shell/http/inject_internal.h"
 
 enum { TOKENS_RETRY_S = 30 }; /* while the file of tokens cannot be read */
 

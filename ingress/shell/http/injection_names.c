@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
 #include "common/delivery/feedback/facts.h"
-#include "ingress/shell/injection.h"
+#include "ingress/shell/http/injection.h"
 #include "ingress/shell/checks/suppressed.h"
 #include "ingress/shell/worker_internal.h"
 

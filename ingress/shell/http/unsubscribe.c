@@ -1,4 +1,4 @@
-#include "ingress/shell/unsubscribe.h"
+#include "ingress/shell/http/unsubscribe.h"
 
 #include <pthread.h>
 
@@ -7,7 +7,7 @@
 #include "common/delivery/feedback/unsubscribe.h"
 #include "common/http/route.h"
 #include "common/sys/clock.h"
-#include "ingress/shell/http_door.h"
+#include "ingress/shell/http/http_door.h"
 #include "ingress/shell/telling.h"
 #include "ingress/shell/worker_internal.h"
 

@@ -1,4 +1,4 @@
-#include "ingress/shell/http_door.h"
+#include "ingress/shell/http/http_door.h"
 
 #include "common/base/alloc.h"
 #include "ingress/shell/policy_internal.h"

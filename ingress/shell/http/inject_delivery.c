@@ -13,7 +13,7 @@
 #include "common/mail/mime/header.h"
 #include "common/sys/clock.h"
 #include "common/net/stream.h"
-#include "ingress/shell/inject_internal.h"
+#include "ingress/shell/http/inject_internal.h"
 #include "ingress/inject/marks.h"
 #include "ingress/shell/checks/rates.h"
 #include "ingress/shell/signers.h"
