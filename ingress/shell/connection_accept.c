@@ -14,7 +14,7 @@
 #include "common/net/descriptors.h"
 #include "ingress/protocol/proxy.h"
 #include "ingress/shell/connection_internal.h"
-#include "ingress/shell/milter_check.h"
+#include "ingress/shell/milter/milter_check.h"
 #include "ingress/shell/screen.h"
 #include "ingress/shell/stress.h"
 

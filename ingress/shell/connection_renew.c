@@ -5,7 +5,7 @@
 #include "common/sys/clock.h"
 #include "ingress/shell/connection_internal.h"
 #include "ingress/inject/marks.h"
-#include "ingress/shell/milter_check.h"
+#include "ingress/shell/milter/milter_check.h"
 #include "ingress/shell/checks/orders.h"
 #include "ingress/shell/checks/restrict.h"
 #include "ingress/shell/stress.h"

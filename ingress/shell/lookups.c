@@ -1,7 +1,7 @@
 #include "ingress/shell/lookups.h"
 
 #include "common/base/alloc.h"
-#include "ingress/shell/milters.h"
+#include "ingress/shell/milter/milters.h"
 #include "ingress/shell/checks/restrict.h"
 #include "ingress/shell/worker_internal.h"
 

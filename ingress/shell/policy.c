@@ -9,7 +9,7 @@
 #include "common/net/stream.h"
 #include "ingress/shell/checks/checks.h"
 #include "ingress/inject/marks.h"
-#include "ingress/shell/milters.h"
+#include "ingress/shell/milter/milters.h"
 #include "ingress/shell/policy_internal.h"
 #include "ingress/shell/deliverability/sender_check.h"
 #include "ingress/shell/upload_proxy.h"

@@ -14,7 +14,7 @@
 #include "common/daemon/daemon_metrics.h"
 #include "common/sys/clock.h"
 #include "common/daemon/logfd.h"
-#include "ingress/shell/milter_board.h"
+#include "ingress/shell/milter/milter_board.h"
 #include "ingress/shell/sendmail_folder.h"
 #include "ingress/shell/node_internal.h"
 #include "ingress/shell/deliverability/senders.h"

@@ -8,7 +8,7 @@
 #include "common/base/assert.h"
 #include "common/mail/smtp/command.h"
 #include "common/mail/mime/header.h"
-#include "ingress/shell/milters.h"
+#include "ingress/shell/milter/milters.h"
 #include "ingress/shell/pieces.h"
 #include "ingress/shell/upload_copies.h"
 

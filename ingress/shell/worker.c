@@ -16,7 +16,7 @@
 #include "ingress/shell/auth/auth.h"
 #include "ingress/shell/drain.h"
 #include "ingress/shell/http/injection.h"
-#include "ingress/shell/milters.h"
+#include "ingress/shell/milter/milters.h"
 #include "ingress/shell/notes.h"
 #include "ingress/shell/checks/rates.h"
 #include "ingress/shell/deliverability/sender_check.h"

@@ -6,7 +6,7 @@
 #include "ingress/core/sender.h"
 #include "ingress/shell/connection_internal.h"
 #include "ingress/shell/checks/hosted_check.h"
-#include "ingress/shell/milter_check.h"
+#include "ingress/shell/milter/milter_check.h"
 #include "ingress/shell/checks/rates.h"
 #include "ingress/shell/checks/restrict.h"
 #include "ingress/shell/screen.h"

@@ -5,8 +5,8 @@
 #include "common/base/alloc.h"
 #include "ingress/core/delegation.h"
 #include "ingress/shell/connection_internal.h"
-#include "ingress/shell/milter_check.h"
-#include "ingress/shell/milters.h"
+#include "ingress/shell/milter/milter_check.h"
+#include "ingress/shell/milter/milters.h"
 
 struct delegate {
     struct connection *client;

@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/mail/mime/signers.h"
 #include "common/sys/clock.h"
-#include "ingress/shell/milters.h"
+#include "ingress/shell/milter/milters.h"
 #include "ingress/shell/upload_checks.h"
 #include "ingress/shell/upload_copies.h"
 #include "ingress/shell/upload_route.h"

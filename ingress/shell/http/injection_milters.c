@@ -1,7 +1,7 @@
 /* Milters judge a message by HTTP as they do mail by SMTP: they are told the dialogue that it would have had. */
 #include "common/conf/parse/value.h"
 #include "ingress/shell/http/injection.h"
-#include "ingress/shell/milters.h"
+#include "ingress/shell/milter/milters.h"
 #include "ingress/shell/worker_internal.h"
 
 bool ing_injection_judge(struct injection *in)

@@ -1,6 +1,6 @@
 /* A milter can be told everything at any time (ing_talk). So it is asked only when it has something to answer, and a
  * connection that was lost, or lent to another client, is replaced when it is needed. */
-#include "ingress/shell/milters.h"
+#include "ingress/shell/milter/milters.h"
 
 #include <stdio.h>
 

@@ -4,13 +4,13 @@
  *
  * A milter that does not answer must not hold up mail: after silence or a refused connection, calls fail at once for a
  * moment; then one of them tries again, and the others follow when it is answered. */
-#include "ingress/shell/milter_pool.h"
+#include "ingress/shell/milter/milter_pool.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/sys/clock.h"
 #include "ingress/core/delegation.h"
-#include "ingress/shell/milter_board.h"
+#include "ingress/shell/milter/milter_board.h"
 #include "ingress/shell/worker_internal.h"
 
 enum {

@@ -12,7 +12,7 @@
 #include "common/mail/smtp/command.h"
 #include "ingress/core/session.h"
 #include "ingress/shell/lookups.h"
-#include "ingress/shell/milter_pool.h"
+#include "ingress/shell/milter/milter_pool.h"
 
 struct milters;
 

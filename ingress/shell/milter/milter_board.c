@@ -1,4 +1,4 @@
-#include "ingress/shell/milter_board.h"
+#include "ingress/shell/milter/milter_board.h"
 
 #include <pthread.h>
 

@@ -1,7 +1,7 @@
 /* The connections of a configuration, for all clients of the thread: to the milters, and behind them to the policy servers. */
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
-#include "ingress/shell/milters.h"
+#include "ingress/shell/milter/milters.h"
 #include "ingress/shell/worker_internal.h"
 
 struct milter_pool *ing_milters_pool(struct lookups *l, size_t i)
