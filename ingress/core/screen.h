@@ -1,5 +1,5 @@
 /* screen.h - the screen before SMTP: which tests a stranger still has to pass, and what gives away a client that does not speak
- * SMTP. Pure; the waiting, the DNS lists and the memory of the cluster are in ingress/shell/screen.c.
+ * SMTP. Pure; the waiting, the DNS lists and the memory of the cluster are in ingress/shell/smtp/screen.c.
  *
  * Owns: nothing. Thread: any. Errors: what cannot be read of a memory counts as not passed. */
 #ifndef PR_INGRESS_CORE_SCREEN_H

@@ -1,7 +1,7 @@
 #include "ingress/shell/drain.h"
 
 #include "ingress/core/waiting.h"
-#include "ingress/shell/connection_internal.h"
+#include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/http/injection.h"
 #include "ingress/shell/spool_internal.h"
 

@@ -21,7 +21,7 @@
 #include "ingress/shell/checks/rates.h"
 #include "ingress/shell/deliverability/sender_check.h"
 #include "ingress/shell/deliverability/senders.h"
-#include "ingress/shell/stress.h"
+#include "ingress/shell/smtp/stress.h"
 #include "ingress/shell/http/unsubscribe.h"
 #include "ingress/shell/worker_internal.h"
 

@@ -13,7 +13,7 @@
 #include "common/daemon/dialogue.h"
 #include "ingress/shell/budget.h"
 #include "ingress/shell/auth/auth_failures.h"
-#include "ingress/shell/limits.h"
+#include "ingress/shell/smtp/limits.h"
 #include "ingress/shell/policy.h"
 #include "ingress/shell/spool.h"
 

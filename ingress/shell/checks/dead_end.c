@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "common/conf/transport.h"
-#include "ingress/shell/connection_internal.h"
+#include "ingress/shell/smtp/connection_internal.h"
 
 unsigned ing_dead_end_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {

@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "ingress/core/delegation.h"
-#include "ingress/shell/connection_internal.h"
+#include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/milter/milter_check.h"
 #include "ingress/shell/milter/milters.h"
 

@@ -2,7 +2,7 @@
  * would be sent to. An address with several of them exists. */
 #include "ingress/shell/checks/exists.h"
 
-#include "ingress/shell/connection_internal.h"
+#include "ingress/shell/smtp/connection_internal.h"
 
 static void say(struct connection *c, struct pr_slice action)
 {

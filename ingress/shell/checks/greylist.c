@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "ingress/cluster/greylist.h"
-#include "ingress/shell/connection_internal.h"
+#include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/notes.h"
 
 enum { VALUE_MAX = 16 };

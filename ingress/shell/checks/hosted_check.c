@@ -2,7 +2,7 @@
  * those of the results, whose mail then takes the way of hosted domains? */
 #include "ingress/shell/checks/hosted_check.h"
 
-#include "ingress/shell/connection_internal.h"
+#include "ingress/shell/smtp/connection_internal.h"
 
 unsigned ing_hosted_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {

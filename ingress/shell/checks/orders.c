@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
-#include "ingress/shell/connection_internal.h"
+#include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/spool_internal.h"
 #include "ingress/shell/upload_copies.h"
 

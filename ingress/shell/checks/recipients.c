@@ -4,7 +4,7 @@
  * say for certain, mail is accepted, as it would be without this check. */
 #include "ingress/shell/checks/recipients.h"
 
-#include "ingress/shell/connection_internal.h"
+#include "ingress/shell/smtp/connection_internal.h"
 
 unsigned ing_recipients_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {

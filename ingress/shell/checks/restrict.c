@@ -2,7 +2,7 @@
 
 #include "common/base/assert.h"
 #include "ingress/core/sender.h"
-#include "ingress/shell/connection_internal.h"
+#include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/checks/delegate.h"
 #include "ingress/shell/checks/greylist.h"
 #include "ingress/shell/checks/orders.h"

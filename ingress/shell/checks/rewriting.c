@@ -10,7 +10,7 @@
 #include "common/conf/feedback.h"
 #include "common/mailauth/srs.h"
 #include "common/sys/clock.h"
-#include "ingress/shell/connection_internal.h"
+#include "ingress/shell/smtp/connection_internal.h"
 
 unsigned ing_rewriting_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {

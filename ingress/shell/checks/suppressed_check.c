@@ -3,7 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
-#include "ingress/shell/connection_internal.h"
+#include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/checks/suppressed.h"
 
 enum { AHEAD_MAX = 255 };

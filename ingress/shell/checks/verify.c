@@ -16,7 +16,7 @@
 #include "common/base/assert.h"
 #include "common/mail/mime/header_rewrite.h"
 #include "common/sys/clock.h"
-#include "ingress/shell/connection_internal.h"
+#include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/kept.h"
 
 struct verify {

@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/feedback.h"
 #include "common/mail/mime/header.h"
-#include "ingress/shell/connection_internal.h"
+#include "ingress/shell/smtp/connection_internal.h"
 
 enum {
     OF_AUTHOR = 1u << PR_FAULT_DOMAIN | 1u << PR_FAULT_DKIM | 1u << PR_FAULT_DMARC | 1u << PR_FAULT_NAMES,

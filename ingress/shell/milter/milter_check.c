@@ -1,6 +1,6 @@
 #include "ingress/shell/milter/milter_check.h"
 
-#include "ingress/shell/connection_internal.h"
+#include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/milter/milters.h"
 
 unsigned ing_milter_stages(const struct pr_config *config, const struct pr_conf_listener *listener)

@@ -1,6 +1,6 @@
 /* ingress.c - an ingress: senders that come and go, and the real way to the queue (ingress/shell/spool and
  * ingress/core/handover) on a virtual loop. The sender's reply follows from the spool's answer as in
- * ingress/shell/connection.c: 250 for OK; 451 after a timeout or an unknown outcome, when the mail may still be stored;
+ * ingress/shell/smtp/connection.c: 250 for OK; 451 after a timeout or an unknown outcome, when the mail may still be stored;
  * otherwise a definite refusal. */
 #include "ingress/shell/spool.h"
 

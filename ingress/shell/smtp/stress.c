@@ -1,8 +1,8 @@
-#include "ingress/shell/stress.h"
+#include "ingress/shell/smtp/stress.h"
 
 #include "common/sys/clock.h"
-#include "ingress/shell/connection_internal.h"
-#include "ingress/shell/screen.h"
+#include "ingress/shell/smtp/connection_internal.h"
+#include "ingress/shell/smtp/screen.h"
 
 static bool is_stressed(const struct worker *w, const struct policy_listener *l)
 {

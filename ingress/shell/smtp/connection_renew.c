@@ -3,12 +3,12 @@
  * listener is gone, the client is trusted no longer (or only now), its user has another password. */
 #include "common/conf/parse/lost.h"
 #include "common/sys/clock.h"
-#include "ingress/shell/connection_internal.h"
+#include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/inject/marks.h"
 #include "ingress/shell/milter/milter_check.h"
 #include "ingress/shell/checks/orders.h"
 #include "ingress/shell/checks/restrict.h"
-#include "ingress/shell/stress.h"
+#include "ingress/shell/smtp/stress.h"
 
 static bool is_same_text(const char *a, const char *b)
 {

@@ -13,10 +13,10 @@
 #include "common/sys/clock.h"
 #include "common/net/descriptors.h"
 #include "ingress/protocol/proxy.h"
-#include "ingress/shell/connection_internal.h"
+#include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/milter/milter_check.h"
-#include "ingress/shell/screen.h"
-#include "ingress/shell/stress.h"
+#include "ingress/shell/smtp/screen.h"
+#include "ingress/shell/smtp/stress.h"
 
 enum { PROXY_MS = 5000 };
 

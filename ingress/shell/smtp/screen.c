@@ -1,12 +1,12 @@
-#include "ingress/shell/screen.h"
+#include "ingress/shell/smtp/screen.h"
 
 #include "common/filter/access/access.h"
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "ingress/core/screen.h"
-#include "ingress/shell/connection_internal.h"
+#include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/notes.h"
-#include "ingress/shell/stress.h"
+#include "ingress/shell/smtp/stress.h"
 
 enum { LINGER_MS = 1000, LISTS_MS = 2000 /* for DNS lists, after the wait for the greeting */ };
 #define SCREEN_LIMIT "/screen" /* no name of a listener */

@@ -3,7 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
-#include "ingress/shell/connection_internal.h"
+#include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/inject/marks.h"
 
 /* ---- TLS ---- */

@@ -1,4 +1,4 @@
-#include "ingress/shell/limits.h"
+#include "ingress/shell/smtp/limits.h"
 
 #include <pthread.h>
 
