@@ -3,7 +3,7 @@
 #include "ingress/core/waiting.h"
 #include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/http/injection.h"
-#include "ingress/shell/spool_internal.h"
+#include "ingress/shell/spool/spool_internal.h"
 
 enum { PATIENCE_MS = 3000 };
 

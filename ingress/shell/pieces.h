@@ -8,7 +8,7 @@
 #define PR_INGRESS_SHELL_PIECES_H
 
 #include "ingress/shell/kept.h"
-#include "ingress/shell/spool_internal.h"
+#include "ingress/shell/spool/spool_internal.h"
 
 struct pieces {
     struct upload *upload;

@@ -5,7 +5,7 @@
 #include "common/base/assert.h"
 #include "ingress/shell/checks/hosted.h"
 #include "ingress/shell/lookups.h"
-#include "ingress/shell/spool_internal.h"
+#include "ingress/shell/spool/spool_internal.h"
 #include "ingress/shell/upload_copies.h"
 #include "ingress/shell/worker_internal.h"
 

@@ -4,7 +4,7 @@
 #include "common/conf/feedback.h"
 #include "common/delivery/feedback/facts.h"
 #include "common/mail/gather.h"
-#include "ingress/shell/spool_internal.h"
+#include "ingress/shell/spool/spool_internal.h"
 
 static bool is_on(const struct spool *sp) { return sp->config != NULL && pr_config_events_on(sp->config); }
 

@@ -2,7 +2,7 @@
  * instead of the domains of its recipients. The filter returns it to a listener of ours that does not send it there again. */
 #include "common/base/alloc.h"
 #include "common/mail/gather.h"
-#include "ingress/shell/spool_internal.h"
+#include "ingress/shell/spool/spool_internal.h"
 
 struct upload_filter {
     const char *route; /* filter:NAME, of the configuration */

@@ -12,7 +12,7 @@
 #include "common/mail/rewrite/canonical.h"
 #include "common/mail/mime/header.h"
 #include "ingress/shell/lookups.h"
-#include "ingress/shell/spool_internal.h"
+#include "ingress/shell/spool/spool_internal.h"
 
 enum { HEADER_MAX = WIRE_CHUNK_MAX / 8 * 7 }; /* leaves room for folding */
 

@@ -15,7 +15,7 @@
 #include "common/delivery/feedback/unsubscribe.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/pieces.h"
-#include "ingress/shell/telling.h"
+#include "ingress/shell/spool/telling.h"
 #include "ingress/shell/upload_copies.h"
 
 struct upload_heard {

@@ -8,7 +8,7 @@
 #include "common/table/transport_search.h"
 #include "ingress/shell/lookups.h"
 #include "ingress/shell/report_ways.h"
-#include "ingress/shell/spool_internal.h"
+#include "ingress/shell/spool/spool_internal.h"
 
 enum { ASK_SENDER, ASK_RETURN, ASK_RCPTS /* and one more for each */ };
 

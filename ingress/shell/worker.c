@@ -17,7 +17,7 @@
 #include "ingress/shell/drain.h"
 #include "ingress/shell/http/injection.h"
 #include "ingress/shell/milter/milters.h"
-#include "ingress/shell/notes.h"
+#include "ingress/shell/spool/notes.h"
 #include "ingress/shell/checks/rates.h"
 #include "ingress/shell/deliverability/sender_check.h"
 #include "ingress/shell/deliverability/senders.h"

@@ -11,11 +11,11 @@
 #include "common/base/timerq.h"
 #include "common/daemon/daemon.h"
 #include "common/daemon/dialogue.h"
-#include "ingress/shell/budget.h"
+#include "ingress/shell/spool/budget.h"
 #include "ingress/shell/auth/auth_failures.h"
 #include "ingress/shell/smtp/limits.h"
 #include "ingress/shell/policy.h"
-#include "ingress/shell/spool.h"
+#include "ingress/shell/spool/spool.h"
 
 struct milter_board;
 /* Shared by the threads; outlives them. */

@@ -15,7 +15,7 @@
 
 #include "common/mail/callout.h"
 #include "common/mail/rewrite/rewrite.h"
-#include "ingress/shell/notes.h"
+#include "ingress/shell/spool/notes.h"
 
 struct callouts;
 struct worker;

@@ -5,7 +5,7 @@
 #include "common/base/alloc.h"
 #include "ingress/cluster/greylist.h"
 #include "ingress/shell/smtp/connection_internal.h"
-#include "ingress/shell/notes.h"
+#include "ingress/shell/spool/notes.h"
 
 enum { VALUE_MAX = 16 };
 

@@ -1,7 +1,7 @@
 #include "ingress/shell/checks/suppressed.h"
 
 #include "common/base/alloc.h"
-#include "ingress/shell/notes.h"
+#include "ingress/shell/spool/notes.h"
 #include "ingress/shell/worker_internal.h"
 
 struct question {

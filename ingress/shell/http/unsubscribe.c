@@ -8,7 +8,7 @@
 #include "common/http/route.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/http/http_door.h"
-#include "ingress/shell/telling.h"
+#include "ingress/shell/spool/telling.h"
 #include "ingress/shell/worker_internal.h"
 
 enum { BODY_MAX = 8 * 1024, WAIT_MAX_MS = 10000, RETRY_S = 5 };

@@ -5,7 +5,7 @@
 #include "common/sys/clock.h"
 #include "ingress/core/screen.h"
 #include "ingress/shell/smtp/connection_internal.h"
-#include "ingress/shell/notes.h"
+#include "ingress/shell/spool/notes.h"
 #include "ingress/shell/smtp/stress.h"
 
 enum { LINGER_MS = 1000, LISTS_MS = 2000 /* for DNS lists, after the wait for the greeting */ };

@@ -2,7 +2,7 @@
  * ingress/core/handover) on a virtual loop. The sender's reply follows from the spool's answer as in
  * ingress/shell/smtp/connection.c: 250 for OK; 451 after a timeout or an unknown outcome, when the mail may still be stored;
  * otherwise a definite refusal. */
-#include "ingress/shell/spool.h"
+#include "ingress/shell/spool/spool.h"
 
 #include "common/daemon/daemon.h"
 #include "common/net/problems.h"

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "ingress/shell/budget.h"
+#include "ingress/shell/spool/budget.h"
 #include "ingress/shell/smtp/limits.h"
 
 static struct in6_addr address(unsigned char last)

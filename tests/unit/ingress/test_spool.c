@@ -10,7 +10,7 @@
 
 #include "common/conf/load.h"
 #include "common/sys/clock.h"
-#include "ingress/shell/spool.h"
+#include "ingress/shell/spool/spool.h"
 #include "tests/unit/ingress/fake_node.h"
 
 enum { MESSAGES_MAX = 200, DEADLINE_MS = 20000, NODES = 2 };

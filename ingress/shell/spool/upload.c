@@ -1,5 +1,5 @@
 /* One message on its way to the queue: encoded when its owner commits it, kept until the answer is known. */
-#include "ingress/shell/spool_internal.h"
+#include "ingress/shell/spool/spool_internal.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"

@@ -22,7 +22,7 @@
 #include "ingress/cluster/note_book.h"
 #include "ingress/cluster/rate_book.h"
 #include "ingress/core/session.h"
-#include "ingress/shell/budget.h"
+#include "ingress/shell/spool/budget.h"
 #include "ingress/shell/metrics.h"
 
 struct spool;

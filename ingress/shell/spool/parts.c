@@ -11,7 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/sys/clock.h"
-#include "ingress/shell/spool_internal.h"
+#include "ingress/shell/spool/spool_internal.h"
 
 static unsigned in_flight(const struct upload *u)
 {

@@ -6,7 +6,7 @@
 #define PR_INGRESS_SHELL_TELLING_H
 
 #include "common/mail/heard.h"
-#include "ingress/shell/spool.h"
+#include "ingress/shell/spool/spool.h"
 
 struct telling;
 

@@ -12,7 +12,7 @@
 #include "common/mail/heard.h"
 #include "common/wire/detour.h"
 #include "common/wire/messages.h"
-#include "ingress/shell/spool.h"
+#include "ingress/shell/spool/spool.h"
 
 enum {
     SPOOL_PARTS_MAX = 4, /* parts of one upload under way */

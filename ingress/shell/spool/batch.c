@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/sys/clock.h"
-#include "ingress/shell/spool_internal.h"
+#include "ingress/shell/spool/spool_internal.h"
 
 static struct upload *upload_of(struct ing_item *it)
 {

@@ -1,4 +1,4 @@
-#include "ingress/shell/notes.h"
+#include "ingress/shell/spool/notes.h"
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"

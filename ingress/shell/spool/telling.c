@@ -1,7 +1,7 @@
-#include "ingress/shell/telling.h"
+#include "ingress/shell/spool/telling.h"
 
 #include "common/base/alloc.h"
-#include "ingress/shell/spool_internal.h"
+#include "ingress/shell/spool/spool_internal.h"
 
 struct telling {
     struct spool *spool;

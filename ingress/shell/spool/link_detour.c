@@ -1,6 +1,6 @@
 /* A link that goes through another node while the direct one is cut (common/wire/detour.h). */
 #include "common/net/problems.h"
-#include "ingress/shell/spool_internal.h"
+#include "ingress/shell/spool/spool_internal.h"
 
 enum { PROBLEM_MS = 3000 };
 

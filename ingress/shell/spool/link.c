@@ -11,7 +11,7 @@
 #include "common/sys/clock.h"
 #include "common/net/problems.h"
 #include "common/wire/version.h"
-#include "ingress/shell/spool_internal.h"
+#include "ingress/shell/spool/spool_internal.h"
 
 enum { VERSION_LOG_EVERY_MS = 10000, FAULTS_EVERY_MS = 5000 };
 

@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/sys/clock.h"
-#include "ingress/shell/spool_internal.h"
+#include "ingress/shell/spool/spool_internal.h"
 
 /* ---- intake ---- */
 
