@@ -12,7 +12,7 @@
 #include "ingress/shell/milter/milters.h"
 #include "ingress/shell/policy_internal.h"
 #include "ingress/shell/deliverability/sender_check.h"
-#include "ingress/shell/upload_proxy.h"
+#include "ingress/shell/stages/upload_proxy.h"
 
 enum { GREET_DELAY_MS = 20, FLOOD_LINES = 16, SWALLOW_MIN = 1 << 20, SPACE_TIMEOUT_MAX_MS = 60000 };
 

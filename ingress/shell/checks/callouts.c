@@ -13,7 +13,7 @@
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
 #include "ingress/cluster/callout.h"
-#include "ingress/shell/upload_route.h"
+#include "ingress/shell/stages/upload_route.h"
 #include "ingress/shell/worker_internal.h"
 
 enum { OPEN_MAX = 1000, PAUSE_MIN_MS = 50, PAUSE_MAX_MS = 2000 };

@@ -4,7 +4,7 @@
 #include "common/sys/clock.h"
 #include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/spool/spool_internal.h"
-#include "ingress/shell/upload_copies.h"
+#include "ingress/shell/stages/upload_copies.h"
 
 /* At MAIL, the orders for the message begin as those of connect and EHLO. */
 struct orders {

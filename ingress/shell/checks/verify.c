@@ -17,7 +17,7 @@
 #include "common/mail/mime/header_rewrite.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/smtp/connection_internal.h"
-#include "ingress/shell/kept.h"
+#include "ingress/shell/stages/kept.h"
 
 struct verify {
     struct connection *c;    /* NULL: nobody waits any more */

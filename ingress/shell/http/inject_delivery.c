@@ -16,7 +16,7 @@
 #include "ingress/shell/http/inject_internal.h"
 #include "ingress/inject/marks.h"
 #include "ingress/shell/checks/rates.h"
-#include "ingress/shell/signers.h"
+#include "ingress/shell/stages/signers.h"
 
 enum { WINDOW_BYTES = 4 << 20, WINDOW_MESSAGES = 256, KEY_MAX = 255, ID_LEN = 32 };
 

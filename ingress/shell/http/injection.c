@@ -8,9 +8,9 @@
 #include "common/mail/mime/signers.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/milter/milters.h"
-#include "ingress/shell/upload_checks.h"
-#include "ingress/shell/upload_copies.h"
-#include "ingress/shell/upload_route.h"
+#include "ingress/shell/stages/upload_checks.h"
+#include "ingress/shell/stages/upload_copies.h"
+#include "ingress/shell/stages/upload_route.h"
 #include "ingress/shell/worker_internal.h"
 
 enum { PIECE = 256 * 1024 };

@@ -3,7 +3,7 @@
 #include "common/base/assert.h"
 #include "common/mail/mime/header_rewrite.h"
 #include "common/mailauth/authres.h"
-#include "ingress/shell/pieces.h"
+#include "ingress/shell/stages/pieces.h"
 
 enum { SEALED_MAX = 16 * 1024 }; /* the size of an envelope is limited */
 

@@ -6,7 +6,7 @@
 #include "ingress/shell/checks/hosted.h"
 #include "ingress/shell/lookups.h"
 #include "ingress/shell/spool/spool_internal.h"
-#include "ingress/shell/upload_copies.h"
+#include "ingress/shell/stages/upload_copies.h"
 #include "ingress/shell/worker_internal.h"
 
 struct ask {

@@ -1,4 +1,4 @@
-#include "ingress/shell/signers.h"
+#include "ingress/shell/stages/signers.h"
 
 #include "common/mail/mime/signers.h"
 

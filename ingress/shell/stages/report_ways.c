@@ -1,6 +1,6 @@
 /* Each address passes what a recipient passes: canonical forms and aliases, then for each result the domains of
  * ingress.hosted and the routing tables. */
-#include "ingress/shell/report_ways.h"
+#include "ingress/shell/stages/report_ways.h"
 
 #include "common/base/alloc.h"
 #include "common/conf/reports.h"

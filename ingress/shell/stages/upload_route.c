@@ -1,13 +1,13 @@
 /* The last stage before the queue, so it also sees recipients that rules and milters have added. It asks, one after the other: for the
  * sender's transport, for the way of reports back to the sender, and for each recipient's. */
-#include "ingress/shell/upload_route.h"
+#include "ingress/shell/stages/upload_route.h"
 
 #include "common/base/alloc.h"
 #include "common/conf/transport.h"
 #include "common/mail/address.h"
 #include "common/table/transport_search.h"
 #include "ingress/shell/lookups.h"
-#include "ingress/shell/report_ways.h"
+#include "ingress/shell/stages/report_ways.h"
 #include "ingress/shell/spool/spool_internal.h"
 
 enum { ASK_SENDER, ASK_RETURN, ASK_RCPTS /* and one more for each */ };

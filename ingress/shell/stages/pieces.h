@@ -7,7 +7,7 @@
 #ifndef PR_INGRESS_SHELL_PIECES_H
 #define PR_INGRESS_SHELL_PIECES_H
 
-#include "ingress/shell/kept.h"
+#include "ingress/shell/stages/kept.h"
 #include "ingress/shell/spool/spool_internal.h"
 
 struct pieces {

@@ -1,4 +1,4 @@
-#include "ingress/shell/pieces.h"
+#include "ingress/shell/stages/pieces.h"
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"

@@ -13,9 +13,9 @@
 #include "common/filter/content/checks.h"
 #include "ingress/core/refusals.h"
 #include "ingress/shell/lookups.h"
-#include "ingress/shell/pieces.h"
-#include "ingress/shell/upload_checks.h"
-#include "ingress/shell/upload_copies.h"
+#include "ingress/shell/stages/pieces.h"
+#include "ingress/shell/stages/upload_checks.h"
+#include "ingress/shell/stages/upload_copies.h"
 #include "ingress/shell/worker_internal.h"
 
 struct upload_checks {

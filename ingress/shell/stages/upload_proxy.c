@@ -8,7 +8,7 @@
  *   4. A filter that does not answer, or not in the manner of SMTP: ingress.proxy_filter.default_action.
  *
  * The SMTP client is that of the deliverer. If the client goes away meanwhile, the connection is closed, and then all is freed. */
-#include "ingress/shell/upload_proxy.h"
+#include "ingress/shell/stages/upload_proxy.h"
 
 #include <stdio.h>
 
@@ -20,7 +20,7 @@
 #include "common/mail/client/client.h"
 #include "ingress/core/refusals.h"
 #include "ingress/shell/lookups.h"
-#include "ingress/shell/pieces.h"
+#include "ingress/shell/stages/pieces.h"
 #include "ingress/shell/worker_internal.h"
 
 enum { ANSWERS = 3, OUTPUT_MAX = 512 * 1024, GOODBYE_MS = 1000 };

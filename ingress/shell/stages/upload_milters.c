@@ -9,8 +9,8 @@
 #include "common/mail/smtp/command.h"
 #include "common/mail/mime/header.h"
 #include "ingress/shell/milter/milters.h"
-#include "ingress/shell/pieces.h"
-#include "ingress/shell/upload_copies.h"
+#include "ingress/shell/stages/pieces.h"
+#include "ingress/shell/stages/upload_copies.h"
 
 struct upload_judge {
     struct upload *upload;
