@@ -62,21 +62,22 @@ pr_layer(raft scheduler/storage/raft base store queue raftlog dep_uv dep_raft)
 pr_layer(ingress_protocol ingress/protocol base mail mime smtp)
 pr_layer(ingress_cluster ingress/cluster base mail)
 pr_layer(ingress_core ingress/core base mail mime smtp)
-pr_layer(scheduler_core scheduler/core base mail smtp)
+pr_layer(scheduler_gate scheduler/gate base smtp)
+pr_layer(scheduler_core scheduler/core base mail scheduler_gate)
 pr_layer(deliverer_client common/mail/client base mail mime smtp)
 pr_layer(deliverer_core deliverer/core base mail smtp deliverer_client)
 pr_layer(ingress_inject ingress/inject base mail mime feedback auth conf smtp ingress_core dep_jansson)
 pr_layer(ingress_shell ingress/shell base sys mail mime feedback dkim auth rewrite conf mailauth dns net table access checks http bus smtp daemon wire
          sender deliverer_client ingress_core ingress_inject ingress_protocol ingress_cluster)
 pr_layer(scheduler_member scheduler/member base sys bus daemon wire raft)
-pr_layer(scheduler_shard scheduler/shard base sys mail mime rewrite dsn conf tls_policy net table bus smtp daemon wire store queue raft scheduler_core
-         scheduler_member dep_zlib)
-pr_layer(scheduler_bus scheduler/bus base sys conf bus daemon wire scheduler_core scheduler_shard)
+pr_layer(scheduler_shard scheduler/shard base sys mail mime rewrite dsn conf net table bus smtp daemon tls_policy wire store queue raft scheduler_gate
+         scheduler_core scheduler_member dep_zlib)
+pr_layer(scheduler_bus scheduler/bus base sys conf bus daemon wire scheduler_gate scheduler_shard)
 pr_layer(scheduler_events scheduler/events base sys mail conf client net wire queue replies scheduler_shard dep_zlib dep_openssl dep_curl dep_rdkafka)
 pr_layer(scheduler_api scheduler/api base sys mail conf client net http smtp daemon wire queue replies scheduler_core scheduler_member scheduler_shard
          scheduler_events scheduler_bus)
-pr_layer(scheduler_node scheduler/node base sys conf daemon wire store raft scheduler_core scheduler_member scheduler_shard scheduler_events
-         scheduler_bus scheduler_api)
+pr_layer(scheduler_node scheduler/node base sys conf daemon wire store raft scheduler_member scheduler_shard scheduler_events scheduler_bus
+         scheduler_api)
 set(page ${CMAKE_SOURCE_DIR}/scheduler/dashboard)
 file(GLOB scripts CONFIGURE_DEPENDS ${page}/*.js)
 pr_embed(pr_scheduler_api sched_page ${page}/index.html ${page}/app.css ${page}/icon.svg ${page}/openapi.json ${scripts})

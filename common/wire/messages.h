@@ -418,7 +418,7 @@ struct wire_cluster {
 void pr_wire_cluster_encode(const struct wire_cluster *c, struct pr_buf *out);
 PR_MUST_USE int pr_wire_cluster_decode(struct pr_slice in, struct pr_arena *arena, struct wire_cluster *ret);
 
-/* Limits for incoming mail (ingress/cluster/rate_book.h, scheduler/core/rate_count.h). The leader of shard
+/* Limits for incoming mail (ingress/cluster/rate_book.h, scheduler/gate/rate_count.h). The leader of shard
  * pr_wire_gate_shard(name) counts a name. It does not answer frames for another term. */
 enum { WIRE_RATE_NAME_MAX = 400 };
 struct wire_rate_item {

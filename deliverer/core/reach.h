@@ -1,7 +1,7 @@
 /* reach.h - whose fault it is when a new connection gets no answer: the destination's, or this deliverer's.
  *
  * The lane cannot tell by itself. So where there are other deliverers it steps back: it gives its jobs back without an
- * attempt, opens nothing more, and tells the gate, which lets the others try (scheduler/core/gate_reach.c). Only when
+ * attempt, opens nothing more, and tells the gate, which lets the others try (scheduler/gate/gate_reach.c). Only when
  * they have failed too does a failure count against the destination. If they succeed, the lane probes the destination
  * with a connection that carries no mail, until one passes.
  *

@@ -1,5 +1,5 @@
 /* rate_book.h - how much one ingress lane may still use of each limit. The counts are kept by the queue nodes (the
- * leader of the shard a name hashes to, scheduler/core/rate_count.h), so that they hold for all lanes of all ingress nodes
+ * leader of the shard a name hashes to, scheduler/gate/rate_count.h), so that they hold for all lanes of all ingress nodes
  * together. Pure.
  *
  *   take -> enough is left of what the tally granted: taken at once

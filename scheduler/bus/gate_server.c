@@ -4,7 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/map.h"
 #include "common/conf/site.h"
-#include "scheduler/core/gate.h"
+#include "scheduler/gate/gate.h"
 #include "scheduler/shard/shard.h"
 
 struct gate_server {

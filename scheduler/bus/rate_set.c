@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
-#include "scheduler/core/rate_count.h"
+#include "scheduler/gate/rate_count.h"
 #include "scheduler/shard/metrics.h"
 
 /* Limits of names over all shards, for a node that leads all of them; about 200 octets each. */

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "scheduler/core/internal.h"
-#include "scheduler/core/path_key.h"
+#include "scheduler/gate/path_key.h"
 
 enum { TENANT_MASK = 0x1fffffff }; /* the bits of a queue's key that hold the tenant's number */
 

@@ -2,7 +2,7 @@
  * shard, so that the gate of a new leader knows whom to wait for. The gate hears of a lane only after its record is
  * committed. A lane that did not come back before its slots must have expired is left out with the next change. */
 #include "common/base/alloc.h"
-#include "scheduler/core/gate.h"
+#include "scheduler/gate/gate.h"
 #include "scheduler/shard/shard_internal.h"
 
 enum { MEMBERS_MAX = 4096 };

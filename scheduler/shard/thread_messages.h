@@ -13,7 +13,7 @@
 #include "common/net/bus/peers.h"
 #include "common/wire/messages.h"
 #include "scheduler/shard/silence.h"
-#include "scheduler/core/gate.h"
+#include "scheduler/gate/gate.h"
 #include "scheduler/shard/suspension.h"
 
 /* The receiver of an answer. A lane id is never reused during the life of a process. */

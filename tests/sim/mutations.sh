@@ -187,15 +187,15 @@ change "the cause of a back-off renews it" common/mail/smtp/blame.c 'q->threshol
 # bystander TROUBLE NAME FILE FROM TO: unrelated mail must suffer from that trouble, or the operator not be told of it
 bystander() { change "$2" "$3" "$4" "$5" sim_cluster --bystander --trouble "$1" --seeds 3; }
 bystander port-drops "a connection without an answer keeps its jobs" deliverer/core/reach.c 'STALL_MS = 700,' 'STALL_MS = 70000,'
-bystander port-rejects "a deliverer's failure is the destination's" scheduler/core/gate_reach.c 'bool lone = !knows_others(g, e->lane);' 'bool lone = !knows_others(g, e->lane) || true;'
-bystander port-drops "a deliverer that fails keeps its slots" scheduler/core/gate_reach.c 'e->reach.aside && !e->reach.probes ?' 'false ?'
+bystander port-rejects "a deliverer's failure is the destination's" scheduler/gate/gate_reach.c 'bool lone = !knows_others(g, e->lane);' 'bool lone = !knows_others(g, e->lane) || true;'
+bystander port-drops "a deliverer that fails keeps its slots" scheduler/gate/gate_reach.c 'e->reach.aside && !e->reach.probes ?' 'false ?'
 bystander port-rejects "a deliverer that has failed never probes" deliverer/core/dest.c 'dlv_reach_wants_probe(l, d) && lent' 'dlv_reach_wants_probe(l, d) && !lent && lent'
 bystander resolver-silent "mail waits for one deliverer's resolver" scheduler/core/site_book.c '->asked, SITE_LATE_MS)' '->asked, SITE_AGAIN_MS)'
 bystander deliverer-link "no node passes frames on" scheduler/bus/relay.c 'address == NULL || pr_map' 'address != NULL || pr_map'
 bystander ingress-link "an ingress takes no detour" ingress/shell/spool/link.c '    ing_link_detour_tick(l, now);' ''
 bystander scheduler-link "a silent member is not named" scheduler/shard/shard_cluster.c '    sched_shard_links_second(s);' ''
 change "a lone deliverer blames destinations for its own failure" deliverer/core/reach.c '    return DLV_FAULT_OWN;' '    return DLV_FAULT_SITE;' unit_deliverer_test_reach
-change "urgent sources wait in line" scheduler/core/gate_site.c '{urgent, for_urgent}' '{urgent_with_turn, for_urgent}' unit_scheduler_test_gate_site
+change "urgent sources wait in line" scheduler/gate/gate_site.c '{urgent, for_urgent}' '{urgent_with_turn, for_urgent}' unit_scheduler_test_gate_site
 change "an idle connection keeps its place" deliverer/core/gate.c 'd->idle_ms = g->idle_ms;' '' unit_deliverer_test_lane_gate
 change "mail waits behind a slow transaction" deliverer/core/gate.c 'need *= 2;' 'need *= 1;' unit_deliverer_test_lane_gate
 change "the watchdog takes an answer for granted" scheduler/core/watchdog.c '!has_reason(data, &d->ref)' 'has_reason(data, &d->ref)' \

@@ -16,7 +16,7 @@
 #include "common/base/assert.h"
 #include "common/base/rng.h"
 #include "ingress/cluster/rate_book.h"
-#include "scheduler/core/rate_count.h"
+#include "scheduler/gate/rate_count.h"
 
 enum { SHARDS = 3, LANES = 4, NAMES = 6, ASKS = 64, FRAMES = 4096, END_MS = 20 * 1000 };
 

@@ -9,7 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
-#include "scheduler/core/gate.h"
+#include "scheduler/gate/gate.h"
 #include "scheduler/core/sched.h"
 
 enum { ROWS_MAX = 4096, ATTEMPTS_MAX = 1024, ACTIONS_MAX = 4096, PATHS_MAX = 64, WORDS_MAX = 24 };

@@ -11,7 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/rng.h"
-#include "scheduler/core/gate.h"
+#include "scheduler/gate/gate.h"
 #include "scheduler/core/sched.h"
 
 enum {

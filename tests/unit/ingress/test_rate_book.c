@@ -75,7 +75,7 @@ static enum ing_rate_tally on_good_tally(void *data, uint32_t shard, uint64_t *r
     return shard == ING_SHARDS_MAX - 1 ? ING_RATE_TALLY_OK : ING_RATE_TALLY_NONE;
 }
 
-/* As scheduler/core/rate_count.c. */
+/* As scheduler/gate/rate_count.c. */
 static void on_question(void *data, uint32_t shard, uint64_t term, pr_mono now, const struct ing_rate_item *items, size_t n)
 {
     struct tally *t = data;

@@ -1,5 +1,5 @@
 /* Shares of a path: max-min fair, whole, few holders, and never more than the limit, whatever arrives in what order. */
-#include "scheduler/core/gate_internal.h"
+#include "scheduler/gate/gate_internal.h"
 
 #include "common/base/alloc.h"
 #include "common/base/rng.h"

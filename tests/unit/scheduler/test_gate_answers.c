@@ -1,5 +1,5 @@
 /* What an answer of the gate holds: with thousands of destinations it must not grow with all that a lane has. */
-#include "scheduler/core/gate_internal.h"
+#include "scheduler/gate/gate_internal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* What a gate records of what lanes may hold, and what the next gate makes of it. */
-#include "scheduler/core/gate_internal.h"
+#include "scheduler/gate/gate_internal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /* Who gets the slots of a destination that some deliverers cannot reach, and whose fault it is. */
-#include "scheduler/core/gate.h"
+#include "scheduler/gate/gate.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

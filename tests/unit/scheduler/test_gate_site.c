@@ -1,6 +1,6 @@
 /* Several sources toward one destination: each within its own limit, all of them within that of the destination, at any
  * moment and whatever arrives in what order; and nobody is forgotten. */
-#include "scheduler/core/gate_internal.h"
+#include "scheduler/gate/gate_internal.h"
 
 #include "common/base/alloc.h"
 #include "common/base/rng.h"

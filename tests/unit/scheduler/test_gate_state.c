@@ -1,5 +1,5 @@
 /* States of a path: what moves them, and how long they last. */
-#include "scheduler/core/gate_internal.h"
+#include "scheduler/gate/gate_internal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

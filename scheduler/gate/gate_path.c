@@ -1,8 +1,8 @@
 /* Paths (destination x pool): their registry and limits. */
 #include <string.h>
 
-#include "scheduler/core/gate_internal.h"
-#include "scheduler/core/path_key.h"
+#include "scheduler/gate/gate_internal.h"
+#include "scheduler/gate/path_key.h"
 
 struct path *sched_path_find(const struct gate *g, struct pr_slice destination, struct pr_slice pool)
 {

@@ -1,5 +1,5 @@
 /* gate_view.c - what the gate tells about its paths, and checks of its data. */
-#include "scheduler/core/gate_internal.h"
+#include "scheduler/gate/gate_internal.h"
 
 static void describe(const struct path *p, struct pr_now now, struct gate_path_info *ret)
 {

@@ -4,7 +4,7 @@
  * wants the path. It keeps the connections that work, and gets one more slot for a probe. If none is left, it gets
  * slots again, and its failures are the destination's, unless others succeed there from other sources. Lanes with the
  * same boot id are one deliverer. */
-#include "scheduler/core/gate_internal.h"
+#include "scheduler/gate/gate_internal.h"
 
 enum {
     OUTDONE_MS = 10 * 60 * 1000, /* how long a success of another deliverer counts as evidence */

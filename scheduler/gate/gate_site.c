@@ -4,7 +4,7 @@
  * what still counts as held on another one (sched_site_room), so the sum always stays within the limit; the parts only decide
  * which path gives way. If there are fewer connections, or messages in the rate, than paths, the paths wait in line for a turn. It
  * lasts until the path has no more mail, at most a minute; paths with transactional mail go first. */
-#include "scheduler/core/gate_internal.h"
+#include "scheduler/gate/gate_internal.h"
 
 enum { TURN_MS = 60 * 1000, FAVOUR_MS = 10 * 1000, IDLE_WITHOUT_TURN_MS = 1, IDLE_SHORT_MS = 1000 };
 

@@ -13,7 +13,7 @@
  *      when acknowledgements arrive or leases end, or a record has been stored (gate_held.c). While learning, nothing is raised. */
 #include <string.h>
 
-#include "scheduler/core/gate_internal.h"
+#include "scheduler/gate/gate_internal.h"
 
 void sched_entry_push(struct entry *e)
 {

@@ -23,7 +23,7 @@
 #include <string.h>
 
 #include "common/base/sm.h"
-#include "scheduler/core/gate_internal.h"
+#include "scheduler/gate/gate_internal.h"
 
 const char *const sched_gate_state_names[GATE_STATE_NR] = {
     [GATE_NORMAL] = "normal", [GATE_THROTTLED] = "throttled", [GATE_SUSPENDED] = "suspended",

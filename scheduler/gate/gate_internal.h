@@ -13,7 +13,7 @@
 #include "common/base/map.h"
 #include "common/base/rng.h"
 #include "common/base/timerq.h"
-#include "scheduler/core/gate.h"
+#include "scheduler/gate/gate.h"
 
 enum {
     GATE_WANTS_MAX = 65535,

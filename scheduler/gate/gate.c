@@ -10,7 +10,7 @@
  * only what a lane has open. Learning ends when all members have sent their whole table and acknowledged the answer, so
  * that no older grant is in use, or when every old lease must have expired. With records (gate_held.c) it lends the rest before
  * that: all but what they allow the lanes that are still missing. */
-#include "scheduler/core/gate_internal.h"
+#include "scheduler/gate/gate_internal.h"
 
 void sched_gate_config_default(struct gate_config *c)
 {

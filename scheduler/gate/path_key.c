@@ -1,4 +1,4 @@
-#include "scheduler/core/path_key.h"
+#include "scheduler/gate/path_key.h"
 
 #include <string.h>
 

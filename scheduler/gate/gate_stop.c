@@ -1,7 +1,7 @@
 /* gate_stop.c - suspensions by the operator. A suspension does not change the state that failures gave a path: when it
  * ends, the path continues in that state. It writes nothing and touches no job; lanes just get no slots. The shell
  * stores suspensions and replicates them. They end at their time, or when the shell ends them. */
-#include "scheduler/core/gate_internal.h"
+#include "scheduler/gate/gate_internal.h"
 
 struct stop {
     pr_mono until;

@@ -11,7 +11,7 @@
  * `safe` is never above either of them, nor above what will be sent next (`want`). */
 #include <string.h>
 
-#include "scheduler/core/gate_internal.h"
+#include "scheduler/gate/gate_internal.h"
 
 enum { STEP_MAX = 120, RETRY_MS = 1000, ROWS = GATE_RECORD_PARTS, RATES_FROM = GATE_HELD_PLACES / 2 };
 static const uint64_t HOUR_MS = 3600 * 1000;

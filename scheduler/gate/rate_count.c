@@ -1,4 +1,4 @@
-#include "scheduler/core/rate_count.h"
+#include "scheduler/gate/rate_count.h"
 
 #include "common/base/alloc.h"
 
