@@ -70,14 +70,15 @@ pr_layer(ingress_inject ingress/inject base mail mime feedback auth conf smtp in
 pr_layer(ingress_shell ingress/shell base sys mail mime feedback dkim auth rewrite conf mailauth dns net table access checks http bus smtp daemon wire
          sender deliverer_client ingress_core ingress_inject ingress_protocol ingress_cluster)
 pr_layer(scheduler_member scheduler/member base sys bus daemon wire raft)
-pr_layer(scheduler_shard scheduler/shard base sys mail mime rewrite dsn conf net table bus smtp daemon tls_policy wire store queue raft scheduler_gate
-         scheduler_core scheduler_member dep_zlib)
-pr_layer(scheduler_bus scheduler/bus base sys conf bus daemon wire scheduler_gate scheduler_shard)
+pr_layer(scheduler_state scheduler/state base sys mail rewrite conf table bus smtp daemon wire store queue scheduler_core)
+pr_layer(scheduler_shard scheduler/shard base sys mail mime dsn conf net bus daemon tls_policy wire store queue raft scheduler_gate scheduler_core
+         scheduler_state scheduler_member dep_zlib)
+pr_layer(scheduler_bus scheduler/bus base sys conf bus daemon wire scheduler_gate scheduler_state scheduler_shard)
 pr_layer(scheduler_events scheduler/events base sys mail conf client net wire queue replies scheduler_shard dep_zlib dep_openssl dep_curl dep_rdkafka)
-pr_layer(scheduler_api scheduler/api base sys mail conf client net http smtp daemon wire queue replies scheduler_core scheduler_member scheduler_shard
-         scheduler_events scheduler_bus)
-pr_layer(scheduler_node scheduler/node base sys conf daemon wire store raft scheduler_member scheduler_shard scheduler_events scheduler_bus
-         scheduler_api)
+pr_layer(scheduler_api scheduler/api base sys mail conf client net http smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member
+         scheduler_shard scheduler_events scheduler_bus)
+pr_layer(scheduler_node scheduler/node base sys conf daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
+         scheduler_bus scheduler_api)
 set(page ${CMAKE_SOURCE_DIR}/scheduler/dashboard)
 file(GLOB scripts CONFIGURE_DEPENDS ${page}/*.js)
 pr_embed(pr_scheduler_api sched_page ${page}/index.html ${page}/app.css ${page}/icon.svg ${page}/openapi.json ${scripts})
@@ -86,7 +87,7 @@ pr_layer(deliverer_nexthop deliverer/nexthop base sys mail conf dns client net t
 pr_layer(deliverer_shell deliverer/shell base sys mail mime feedback dkim auth conf mailauth dns net table checks http bus smtp daemon tls_policy wire
          replies deliverer_agent deliverer_client deliverer_core deliverer_nexthop)
 
-foreach(source ingress/shell/metrics.c scheduler/shard/metrics.c deliverer/shell/metrics.c)
+foreach(source ingress/shell/metrics.c scheduler/state/metrics.c deliverer/shell/metrics.c)
     pr_names_commit(${CMAKE_SOURCE_DIR}/${source})
 endforeach()
 

@@ -12,7 +12,7 @@
 #include "common/sys/clock.h"
 #include "common/daemon/logfd.h"
 #include "common/wire/version.h"
-#include "scheduler/shard/metrics.h"
+#include "scheduler/state/metrics.h"
 
 enum { LANES_VIEW = 256, SILENT_MS = 10000 };
 

@@ -7,7 +7,7 @@
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/api/api.h"
-#include "scheduler/shard/readdress.h"
+#include "scheduler/state/readdress.h"
 
 enum { SAMPLE = 5, DOMAINS = 32, SCAN_ALL = UINT32_MAX, REDIRECT_MAX = 100, REQUEUE_PIECE = 1000 };
 

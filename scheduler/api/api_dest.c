@@ -12,7 +12,7 @@
 #include "scheduler/api/api.h"
 #include "scheduler/api/dest_replies.h"
 #include "scheduler/api/largest.h"
-#include "scheduler/shard/suspension.h"
+#include "scheduler/state/suspension.h"
 #include "scheduler/api/why.h"
 
 enum { GATE_VIEW = 10000, LANES_VIEW = 256 };

@@ -7,7 +7,7 @@
 #include "common/http/exposition.h"
 #include "common/net/problems.h"
 #include "scheduler/api/api.h"
-#include "scheduler/shard/metrics.h"
+#include "scheduler/state/metrics.h"
 
 enum { TOP_DEFAULT = 50, TOP_MAX = 200, SPARE = 4, LANES_VIEW = 256 };
 

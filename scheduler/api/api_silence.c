@@ -9,7 +9,7 @@
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
-#include "scheduler/shard/silence.h"
+#include "scheduler/state/silence.h"
 
 static void write_one(const struct silence *x, struct pr_buf *b)
 {

@@ -12,7 +12,7 @@
 #include "common/sys/clock.h"
 #include "common/conf/transport.h"
 #include "scheduler/api/api.h"
-#include "scheduler/shard/readdress.h"
+#include "scheduler/state/readdress.h"
 
 enum { TENANT_MAX = 100 };
 static const long long FOR_MAX_S = 10LL * 366 * 24 * 3600;

@@ -4,7 +4,7 @@
 #define PR_SCHEDULER_API_DEST_REPLIES_H
 
 #include "common/base/buf.h"
-#include "scheduler/shard/history.h"
+#include "scheduler/state/history.h"
 
 struct node;
 

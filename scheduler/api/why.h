@@ -4,8 +4,8 @@
 #define PR_SCHEDULER_API_WHY_H
 
 #include "common/conf/config.h"
-#include "scheduler/shard/silence.h"
-#include "scheduler/shard/suspension.h"
+#include "scheduler/state/silence.h"
+#include "scheduler/state/suspension.h"
 
 struct why {
     const struct pr_config *config;

@@ -12,7 +12,7 @@
 #include "common/base/metrics.h"
 #include "common/daemon/daemon.h"
 #include "scheduler/shard/thread_messages.h"
-#include "scheduler/shard/source_book.h"
+#include "scheduler/state/source_book.h"
 
 struct bus_server;
 

@@ -12,7 +12,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/bus/bus_server.h"
 #include "scheduler/bus/gate_set.h"
-#include "scheduler/shard/metrics.h"
+#include "scheduler/state/metrics.h"
 #include "scheduler/bus/rate_set.h"
 #include "scheduler/bus/relay.h"
 

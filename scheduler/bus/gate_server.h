@@ -5,7 +5,7 @@
 
 #include "common/daemon/daemon_metrics.h"
 #include "scheduler/bus/bus_server.h"
-#include "scheduler/shard/metrics.h"
+#include "scheduler/state/metrics.h"
 
 struct gate_server;
 

@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "scheduler/bus/gate_server.h"
-#include "scheduler/shard/metrics.h"
+#include "scheduler/state/metrics.h"
 
 struct gate_set {
     struct gate_server *gates[WIRE_SHARDS_MAX]; /* NULL: another node leads the shard */

@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "scheduler/gate/rate_count.h"
-#include "scheduler/shard/metrics.h"
+#include "scheduler/state/metrics.h"
 
 /* Limits of names over all shards, for a node that leads all of them; about 200 octets each. */
 enum { NAMES_MAX = 1 << 19, NAMES_MIN = 1 << 14 };

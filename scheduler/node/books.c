@@ -3,8 +3,8 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/shard/shard_damage.h"
-#include "scheduler/shard/silence_book.h"
-#include "scheduler/shard/stop_book.h"
+#include "scheduler/state/silence_book.h"
+#include "scheduler/state/stop_book.h"
 
 _Static_assert(NODE_SHARDS_MAX <= 64, "a stop_book has one bit for each shard");
 

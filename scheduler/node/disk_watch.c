@@ -5,7 +5,7 @@
 #include "common/conf/shares.h"
 #include "scheduler/storage/store/kv.h"
 #include "scheduler/storage/store/stage.h"
-#include "scheduler/shard/metrics.h"
+#include "scheduler/state/metrics.h"
 #include "scheduler/api/context.h"
 
 enum { ADMIT = 0, REFUSE_BUSY = 3, REFUSE_FULL = 4 };

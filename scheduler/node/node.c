@@ -21,9 +21,9 @@
 #include "scheduler/api/rules.h"
 #include "scheduler/events/retention.h"
 #include "scheduler/node/books.h"
-#include "scheduler/shard/metrics.h"
-#include "scheduler/shard/silence_book.h"
-#include "scheduler/shard/stop_book.h"
+#include "scheduler/state/metrics.h"
+#include "scheduler/state/silence_book.h"
+#include "scheduler/state/stop_book.h"
 
 enum { SECOND_MS = 1000, LEAVE_MS = 5000, LEAVE_LOOK_MS = 20, HTTP_THREADS = 4, HTTP_WORKERS = 16 };
 

@@ -12,7 +12,7 @@
 #include "common/sys/clock.h"
 #include "common/sys/in_hand.h"
 #include "common/wire/version.h"
-#include "scheduler/shard/metrics.h"
+#include "scheduler/state/metrics.h"
 #include "scheduler/api/context.h"
 #include "scheduler/node/books.h"
 

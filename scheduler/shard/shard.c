@@ -15,7 +15,7 @@
 #include "scheduler/shard/shard_internal.h"
 #include "scheduler/shard/shard_watchdog.h"
 #include "scheduler/shard/shard_tls_reports.h"
-#include "scheduler/shard/stop_book.h"
+#include "scheduler/state/stop_book.h"
 
 /* When a message makes deliverers fail, a deliverer identifies it after three failures. The limit is higher, because
  * other messages present at the time are not to blame. */

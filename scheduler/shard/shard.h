@@ -14,9 +14,9 @@
 #include "scheduler/core/sched.h"
 #include "scheduler/storage/raft/raft_bulk.h"
 #include "scheduler/member/cluster_map.h"
-#include "scheduler/shard/metrics.h"
+#include "scheduler/state/metrics.h"
 #include "scheduler/shard/thread_messages.h"
-#include "scheduler/shard/history.h"
+#include "scheduler/state/history.h"
 
 struct shard;
 

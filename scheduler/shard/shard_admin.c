@@ -3,7 +3,7 @@
  * when all are committed. */
 #include "common/base/alloc.h"
 #include "common/wire/version.h"
-#include "scheduler/shard/readdress.h"
+#include "scheduler/state/readdress.h"
 #include "scheduler/shard/shard_timing.h"
 #include "scheduler/shard/shard_tls_reports.h"
 #include "scheduler/shard/shard_routed.h"

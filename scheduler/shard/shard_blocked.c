@@ -8,7 +8,7 @@
 #include "common/conf/load.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/shard/shard_internal.h"
-#include "scheduler/shard/silence_book.h"
+#include "scheduler/state/silence_book.h"
 
 enum {
     AGAIN_MS = 1000, /* by then all shards know of the refusal */

@@ -8,7 +8,7 @@
 #include "common/wire/version.h"
 #include "scheduler/shard/shard_internal.h"
 #include "scheduler/shard/shard_links.h"
-#include "scheduler/shard/stop_book.h"
+#include "scheduler/state/stop_book.h"
 
 enum {
     CHANGE_GAP_MS = 1000,

@@ -45,11 +45,11 @@
 #include "common/daemon/daemon_metrics.h"
 #include "scheduler/core/queue_clock.h"
 #include "scheduler/core/site_book.h"
-#include "scheduler/shard/metrics.h"
+#include "scheduler/state/metrics.h"
 #include "scheduler/shard/shard.h"
 #include "scheduler/shard/shard_suppress.h"
 #include "scheduler/shard/shard_walls.h"
-#include "scheduler/shard/silence.h"
+#include "scheduler/state/silence.h"
 
 enum { ISSUE_REFS_MAX = 16, SHARD_HISTORY_GROUPS = 1000, SHARD_HISTORY_REPLIES = 16 };
 

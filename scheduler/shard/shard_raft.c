@@ -1,6 +1,6 @@
 /* The shard's Raft host: its start, and the frames to and from the replicas on other nodes. */
 #include "common/base/alloc.h"
-#include "scheduler/shard/quota_frames.h"
+#include "scheduler/state/quota_frames.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/shard_internal.h"
 

@@ -7,7 +7,7 @@
 #include "common/mail/address.h"
 #include "common/mail/gather.h"
 #include "scheduler/shard/shard_damage.h"
-#include "scheduler/shard/readdress.h"
+#include "scheduler/state/readdress.h"
 #include "scheduler/shard/shard_timing.h"
 
 enum { RCPTS_MAX = 100000 };

@@ -10,7 +10,7 @@
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/shard/shard_internal.h"
-#include "scheduler/shard/stop_book.h"
+#include "scheduler/state/stop_book.h"
 
 /* Earlier versions stored domains as the sender wrote them. Normalise them, so that they do not become separate
  * destinations. */

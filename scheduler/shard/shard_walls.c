@@ -3,7 +3,7 @@
 
 #include "common/wire/version.h"
 #include "scheduler/shard/shard_internal.h"
-#include "scheduler/shard/stop_book.h"
+#include "scheduler/state/stop_book.h"
 
 enum { FRAME_MARK = 'C', FLAG_LACKS_ROWS = 1, TELL_MS = 900, FRESH_MS = 30 * 1000 };
 

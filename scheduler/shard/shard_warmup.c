@@ -13,7 +13,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/warmup.h"
 #include "common/wire/version.h"
-#include "scheduler/shard/stop_book.h"
+#include "scheduler/state/stop_book.h"
 
 enum { FLOWS_PER_TURN = 256, FLOWS_PER_SECOND = 20000, REMIND_MS = 10000, TRIED_MARK = 0x1d };
 

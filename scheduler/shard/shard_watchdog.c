@@ -7,7 +7,7 @@
 #include "common/wire/version.h"
 #include "scheduler/core/watchdog.h"
 #include "scheduler/shard/shard_internal.h"
-#include "scheduler/shard/stop_book.h"
+#include "scheduler/state/stop_book.h"
 
 enum { LASTS_S = 3 };
 

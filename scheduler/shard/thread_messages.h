@@ -12,9 +12,9 @@
 #include "common/conf/config.h"
 #include "common/net/bus/peers.h"
 #include "common/wire/messages.h"
-#include "scheduler/shard/silence.h"
+#include "scheduler/state/silence.h"
 #include "scheduler/gate/gate.h"
-#include "scheduler/shard/suspension.h"
+#include "scheduler/state/suspension.h"
 
 /* The receiver of an answer. A lane id is never reused during the life of a process. */
 struct peer {

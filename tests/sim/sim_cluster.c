@@ -15,7 +15,7 @@
 
 #include "cluster/bystander.h"
 #include "common/conf/load.h"
-#include "scheduler/shard/metrics.h"
+#include "scheduler/state/metrics.h"
 #include "seeds.h"
 
 enum { SECOND_US = 1000000, SITE_LIMIT = 3, CROWD_LIMIT = 10, CROWD_RATE = 40, CROWD_KILLS = 50 };

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "scheduler/shard/quota_frames.h"
+#include "scheduler/state/quota_frames.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

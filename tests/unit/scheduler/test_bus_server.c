@@ -12,7 +12,7 @@
 #include "common/wire/messages.h"
 #include "common/wire/version.h"
 #include "scheduler/bus/bus_server.h"
-#include "scheduler/shard/metrics.h"
+#include "scheduler/state/metrics.h"
 
 enum { LANES = 8 };
 

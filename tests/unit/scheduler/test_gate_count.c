@@ -10,7 +10,7 @@
 #include "common/conf/load.h"
 #include "common/wire/messages.h"
 #include "scheduler/bus/gate_set.h"
-#include "scheduler/shard/metrics.h"
+#include "scheduler/state/metrics.h"
 
 enum { DESTS = 40000, TERM = 5 };
 

@@ -8,7 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/smtp/classify.h"
-#include "scheduler/shard/history.h"
+#include "scheduler/state/history.h"
 
 enum { SMALL = 64 * 1024 };
 

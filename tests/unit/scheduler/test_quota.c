@@ -9,7 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "scheduler/core/quota_bounds.h"
-#include "scheduler/shard/quota_frames.h"
+#include "scheduler/state/quota_frames.h"
 
 enum { SHARDS = 2, DAY = 20000, NOON_MS = 12 * 3600 * 1000 };
 static const unsigned days[] = {3, 50};

@@ -9,7 +9,7 @@
 #include "common/conf/load.h"
 #include "common/daemon/daemon_metrics.h"
 #include "scheduler/api/api.h"
-#include "scheduler/shard/metrics.h"
+#include "scheduler/state/metrics.h"
 #include "scheduler/shard/shard_internal.h"
 #include "tests/unit/queue/fsm_fixture.h"
 

@@ -5,7 +5,7 @@
 #include <setjmp.h>
 #include <cmocka.h>
 
-#include "scheduler/shard/silence_book.h"
+#include "scheduler/state/silence_book.h"
 
 #define S(x) PR_SLICE_LIT(x)
 

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "scheduler/shard/source_book.h"
+#include "scheduler/state/source_book.h"
 
 static void hear(struct source_book *b, const char *node, const char *source, pr_mono now)
 {

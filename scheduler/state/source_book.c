@@ -1,4 +1,4 @@
-#include "scheduler/shard/source_book.h"
+#include "scheduler/state/source_book.h"
 
 #include <pthread.h>
 

@@ -1,4 +1,4 @@
-#include "scheduler/shard/silence.h"
+#include "scheduler/state/silence.h"
 
 #include "common/base/alloc.h"
 #include "scheduler/storage/queue/queue_read.h"

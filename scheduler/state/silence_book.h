@@ -6,7 +6,7 @@
 #define PR_SCHEDULER_SHARD_SILENCE_BOOK_H
 
 #include "common/base/arena.h"
-#include "scheduler/shard/silence.h"
+#include "scheduler/state/silence.h"
 
 struct silence_book;
 struct silence_book *sched_silence_book_new(void);

@@ -1,4 +1,4 @@
-#include "scheduler/shard/quota_frames.h"
+#include "scheduler/state/quota_frames.h"
 
 #include "common/base/alloc.h"
 

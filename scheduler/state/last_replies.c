@@ -1,4 +1,4 @@
-#include "scheduler/shard/last_replies.h"
+#include "scheduler/state/last_replies.h"
 
 #include "common/base/alloc.h"
 #include "common/base/list.h"

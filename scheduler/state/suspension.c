@@ -1,4 +1,4 @@
-#include "scheduler/shard/suspension.h"
+#include "scheduler/state/suspension.h"
 
 #include "common/base/alloc.h"
 #include "scheduler/storage/queue/queue_read.h"

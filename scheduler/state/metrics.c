@@ -1,4 +1,4 @@
-#include "scheduler/shard/metrics.h"
+#include "scheduler/state/metrics.h"
 
 #include "common/base/alloc.h"
 #include "common/mail/silence.h"
@@ -6,7 +6,7 @@
 #include "common/daemon/daemon_metrics.h"
 #include "common/net/bus/peers.h"
 #include "common/wire/messages.h"
-#include "scheduler/shard/suspension.h"
+#include "scheduler/state/suspension.h"
 
 static const double latency_buckets[] = {0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5};
 static const double lateness_buckets[] = {0.001, 0.01, 0.1, 0.5, 1, 5, 10, 30, 60, 300, 900, 3600};

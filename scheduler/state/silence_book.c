@@ -1,4 +1,4 @@
-#include "scheduler/shard/silence_book.h"
+#include "scheduler/state/silence_book.h"
 
 #include <pthread.h>
 

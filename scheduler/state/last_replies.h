@@ -3,7 +3,7 @@
 #ifndef PR_SCHEDULER_SHARD_LAST_REPLIES_H
 #define PR_SCHEDULER_SHARD_LAST_REPLIES_H
 
-#include "scheduler/shard/history.h"
+#include "scheduler/state/history.h"
 
 enum { REPLIES_DESTINATIONS_MAX = 2048 };
 

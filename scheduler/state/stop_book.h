@@ -6,7 +6,7 @@
 #define PR_SCHEDULER_SHARD_STOP_BOOK_H
 
 #include "common/conf/config.h"
-#include "scheduler/shard/suspension.h"
+#include "scheduler/state/suspension.h"
 
 struct stop_book;
 struct stop_book *sched_stop_book_new(void);

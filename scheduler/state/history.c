@@ -2,7 +2,7 @@
  * of kind PAD fills the remaining bytes). Positions count all bytes ever written. A hash table by message id points to
  * the latest record with that hash, and each record to the previous one. A chain ends where it leaves the ring, so
  * nothing needs to be removed from the table. */
-#include "scheduler/shard/history.h"
+#include "scheduler/state/history.h"
 
 #include <pthread.h>
 
@@ -10,7 +10,7 @@
 #include "common/base/assert.h"
 #include "common/mail/smtp/classify.h"
 #include "common/sys/clock.h"
-#include "scheduler/shard/last_replies.h"
+#include "scheduler/state/last_replies.h"
 
 enum { BYTES_MIN = 64 * 1024, BUCKETS = 1 << 15, PAD = 255, ALIGN = 8 };
 

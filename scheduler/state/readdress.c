@@ -1,4 +1,4 @@
-#include "scheduler/shard/readdress.h"
+#include "scheduler/state/readdress.h"
 
 #include "common/base/alloc.h"
 #include "common/base/arena.h"

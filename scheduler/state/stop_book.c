@@ -1,4 +1,4 @@
-#include "scheduler/shard/stop_book.h"
+#include "scheduler/state/stop_book.h"
 
 #include <pthread.h>
 
