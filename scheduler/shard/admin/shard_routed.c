@@ -1,4 +1,4 @@
-#include "scheduler/shard/shard_routed.h"
+#include "scheduler/shard/admin/shard_routed.h"
 
 #include "common/mail/routing_key.h"
 
