@@ -48,7 +48,7 @@
 #include "scheduler/state/metrics.h"
 #include "scheduler/shard/shard.h"
 #include "scheduler/shard/shard_suppress.h"
-#include "scheduler/shard/shard_walls.h"
+#include "scheduler/shard/limits/shard_walls.h"
 #include "scheduler/state/silence.h"
 
 enum { ISSUE_REFS_MAX = 16, SHARD_HISTORY_GROUPS = 1000, SHARD_HISTORY_REPLIES = 16 };

@@ -130,12 +130,12 @@ change "a lease that could not be released is forgotten" scheduler/shard/shard_b
     '    case WAIT_AGAIN:
         sched_shard_again(s, w);' \
     '    case WAIT_AGAIN:'
-change "members of the gate overwrite each other" scheduler/shard/shard_members.c \
+change "members of the gate overwrite each other" scheduler/shard/limits/shard_members.c \
     '        if (l->role == WIRE_ROLE_DELIVERER)
             add_member' \
     '        if (l->role == WIRE_ROLE_DELIVERER && out->len == 0 && n == 0)
             add_member'
-change "the next gate does not know what lanes may hold" scheduler/shard/shard_held.c \
+change "the next gate does not know what lanes may hold" scheduler/shard/limits/shard_held.c \
     'memcpy(r.steps, value.ptr, value.len);' ''
 change "all connections try a host that was silent" deliverer/core/dead.c 'if (item->visitor == NULL) {' 'if (item->at.port != 0) {' unit_deliverer_test_dead
 change "a surplus reply leaves its decisions standing" common/mail/client/in_step.c '(code < 400 || t->accepted > 0)' '(code == 0)' unit_deliverer_test_in_step

@@ -1,4 +1,4 @@
-/* explain_refused.c - sources that a destination refuses, and what becomes of mail there (scheduler/shard/shard_blocked.c). */
+/* explain_refused.c - sources that a destination refuses, and what becomes of mail there (scheduler/shard/limits/shard_blocked.c). */
 #include <string.h>
 
 #include "common/conf/load.h"

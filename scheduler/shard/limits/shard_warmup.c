@@ -6,7 +6,7 @@
  *
  * A message that a host has deferred is filed in a flow whose pool also names the day and the source. For the rest of that day the flow
  * stays with the source and needs no ticket. Without new sources nothing of this exists. */
-#include "scheduler/shard/shard_warmup.h"
+#include "scheduler/shard/limits/shard_warmup.h"
 
 #include <inttypes.h>
 

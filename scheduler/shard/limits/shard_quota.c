@@ -8,9 +8,9 @@
 #include "common/net/problems.h"
 #include "common/wire/version.h"
 #include "scheduler/state/quota_frames.h"
-#include "scheduler/shard/quota_rows.h"
+#include "scheduler/shard/limits/quota_rows.h"
 #include "scheduler/shard/shard_internal.h"
-#include "scheduler/shard/shard_warmup.h"
+#include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/state/silence_book.h"
 
 enum { HERE = 0 /* no member has this id */, STUCK_MS = 60000, PROBLEM_MS = 5000 };

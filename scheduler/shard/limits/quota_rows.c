@@ -1,4 +1,4 @@
-#include "scheduler/shard/quota_rows.h"
+#include "scheduler/shard/limits/quota_rows.h"
 
 #include "common/base/alloc.h"
 #include "common/conf/warmup.h"

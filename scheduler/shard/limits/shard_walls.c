@@ -1,5 +1,5 @@
 /* A frame is the octet 'C', the sender's wall clock in milliseconds, little-endian, and an octet of flags. */
-#include "scheduler/shard/shard_walls.h"
+#include "scheduler/shard/limits/shard_walls.h"
 
 #include "common/wire/version.h"
 #include "scheduler/shard/shard_internal.h"
