@@ -13,7 +13,7 @@
 #include "scheduler/api/api.h"
 #include "scheduler/api/forward.h"
 #include "scheduler/events/position.h"
-#include "scheduler/shard/shard_suppress.h"
+#include "scheduler/shard/reports/shard_suppress.h"
 
 enum {
     LIMIT = 100,

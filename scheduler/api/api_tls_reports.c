@@ -5,7 +5,7 @@
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
-#include "scheduler/shard/shard_tls_reports.h"
+#include "scheduler/shard/reports/shard_tls_reports.h"
 
 enum { LIMIT = 100, LIMIT_MAX = 10000 };
 

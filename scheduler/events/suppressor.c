@@ -12,7 +12,7 @@
 #include "common/delivery/replies/replies.h"
 #include "scheduler/events/event_json.h"
 #include "scheduler/events/position.h"
-#include "scheduler/shard/shard_suppress.h"
+#include "scheduler/shard/reports/shard_suppress.h"
 
 enum {
     PAUSE_MS = 100,

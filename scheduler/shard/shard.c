@@ -14,7 +14,7 @@
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_internal.h"
 #include "scheduler/shard/shard_watchdog.h"
-#include "scheduler/shard/shard_tls_reports.h"
+#include "scheduler/shard/reports/shard_tls_reports.h"
 #include "scheduler/state/stop_book.h"
 
 /* When a message makes deliverers fail, a deliverer identifies it after three failures. The limit is higher, because

@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "scheduler/shard/shard_internal.h"
-#include "scheduler/shard/shard_tls_reports.h"
+#include "scheduler/shard/reports/shard_tls_reports.h"
 
 enum { REFUSED_MS = 50, RESULTS_WAIT_MS = 10, FULL_IN_FLIGHT = 32 /* all that Raft lets travel */ };
 

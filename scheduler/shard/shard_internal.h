@@ -47,7 +47,7 @@
 #include "scheduler/core/site_book.h"
 #include "scheduler/state/metrics.h"
 #include "scheduler/shard/shard.h"
-#include "scheduler/shard/shard_suppress.h"
+#include "scheduler/shard/reports/shard_suppress.h"
 #include "scheduler/shard/limits/shard_walls.h"
 #include "scheduler/state/silence.h"
 

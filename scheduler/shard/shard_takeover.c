@@ -7,7 +7,7 @@
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_internal.h"
-#include "scheduler/shard/shard_tls_reports.h"
+#include "scheduler/shard/reports/shard_tls_reports.h"
 #include "scheduler/state/source_book.h"
 
 enum { LEASE_SCAN_ROWS = 1024 };

@@ -5,7 +5,7 @@
 #include "common/wire/version.h"
 #include "scheduler/state/readdress.h"
 #include "scheduler/shard/shard_timing.h"
-#include "scheduler/shard/shard_tls_reports.h"
+#include "scheduler/shard/reports/shard_tls_reports.h"
 #include "scheduler/shard/admin/shard_routed.h"
 
 enum { OPEN_MAX = 512, BOUNCES_OPEN_MAX = 32 };

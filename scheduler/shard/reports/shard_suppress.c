@@ -5,7 +5,7 @@
 #include "scheduler/storage/queue/suppress_read.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_internal.h"
-#include "scheduler/shard/shard_take_back.h"
+#include "scheduler/shard/reports/shard_take_back.h"
 
 struct shard_suppress {
     struct mail_suppress_rules rules;

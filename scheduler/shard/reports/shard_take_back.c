@@ -3,7 +3,7 @@
  *
  * The search for such jobs begins in the turn that answers the unsubscribe, unless the last search was too recent for what it cost. To keep it
  * cheap, each address has one of SLOTS slots, a job is read once to learn its slots, and only jobs with a slot that has changed are checked. */
-#include "scheduler/shard/shard_take_back.h"
+#include "scheduler/shard/reports/shard_take_back.h"
 
 #include "common/base/alloc.h"
 #include "scheduler/shard/shard_internal.h"

@@ -1,6 +1,6 @@
 /* The leader passes over the counts, a few domains at a time. A report goes into the queue in the same entry of the log that marks its
  * sessions as reported, and the pass goes on when that is applied. So whichever node is lost, each session is reported once. */
-#include "scheduler/shard/shard_tls_reports.h"
+#include "scheduler/shard/reports/shard_tls_reports.h"
 
 #include <zlib.h>
 
