@@ -5,9 +5,9 @@ from harness.box import Box
 from harness.cli import Cli
 from harness.ports import free_port
 
-from test_content_filters import Filter
-from test_milters import MAIL, header_of, talk
-from test_policy_services import Server
+from harness.content_filter import Filter
+from harness.milter_talk import MAIL, header_of, talk
+from harness.policy_server import Server
 
 
 @pytest.fixture(scope="module")

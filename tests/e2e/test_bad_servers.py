@@ -9,7 +9,7 @@ import pytest
 from harness.box import Background, Box
 from harness.ports import free_port
 from harness.wait import wait_until
-from test_directories import Tables
+from harness.directories import Tables
 
 QUERIES = {"mysql": {"query": "SELECT '%s'", "user": "u", "database": "d"}, "pgsql": {"query": "SELECT '%s'", "user": "u", "database": "d"},
            "ldap": {"query": "(mail=%s)", "ldap": {"base": "dc=example"}}, "redis": {"query": "GET %s"}, "socketmap": {"query": "map"}, "http": {}}

@@ -9,8 +9,8 @@ from harness.cli import Cli
 from harness.ports import free_port
 from harness.smtp import mail
 from harness.wait import wait_until
-from test_dkim import Keys, verified_by_dkimpy
-from test_inject import Api, new_token
+from harness.dkim_keys import Keys, verified_by_dkimpy
+from harness.inject import Api, new_token
 
 PORT = free_port()
 LONG = ("x" * 76 + "\r\n") * 5000  # in chunks

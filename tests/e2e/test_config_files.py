@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 from harness.box import program
-from test_config_check import NOBODY, check, errors, folder, write  # noqa: F401 (folder is a fixture)
+from harness.config_files import NOBODY, check, errors, folder, write  # noqa: F401 (folder is a fixture)
 
 
 def test_files_of_tokens_and_passwords(folder):

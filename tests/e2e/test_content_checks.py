@@ -7,8 +7,8 @@ from harness.postfix import Postfix
 from harness.smtp import Smtp
 from harness.wait import wait_until
 
-from test_inject import Api, new_token
-from test_milters import header_of, start as start_milters
+from harness.inject import Api, new_token
+from harness.milter_talk import header_of, start as start_milters
 
 MAIL = (b"Subject: hello\r\n\tworld\r\nFrom: a@src.example\r\nX-Old: 1\r\nX-Old: 2\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n"
         b"Content-Disposition: attachment; filename=run.exe\r\n\r\nfirst line\r\nsecond line\r\n--b--\r\n")

@@ -4,37 +4,12 @@ import pytest
 from harness.cli import Cli
 from harness.filters import Amavis
 from harness.ports import free_port
-from harness.sink import DEFAULT_EXTENSIONS, Drop, Hang, Raw, Sink
+from harness.sink import Drop, Hang, Raw
 from harness.smtp import Smtp, queue_id
 from harness.wait import wait_until
+from harness.content_filter import Filter
 
 MAIL = b"Subject: x\r\nFrom: a@src.example\r\n\r\nhello\r\n"
-
-
-class Filter:
-    """Marks mail and returns it, as its rules allow."""
-
-    def __init__(self, back, **rules):
-        self.back = back
-        self.seen = []
-        self.sink = Sink(host="127.0.0.1", port=0, name="filter.example", extensions=[*(e for e in DEFAULT_EXTENSIONS if e != "CHUNKING"), "XFORWARD NAME ADDR PROTO HELO IDENT SOURCE"],
-                         rules={"eod": self.give_back, **rules})
-        self.port = self.sink.port
-
-    def give_back(self, session, t):
-        self.seen.append((t, dict(session.forwarded)))
-        with Smtp(("127.0.0.1", self.back)) as c:
-            forwarded = " ".join(f"{k}={v}" for k, v in session.forwarded.items())
-            assert not forwarded or c.cmd(f"XFORWARD {forwarded}") == 250
-            c.envelope(t.sender, t.rcpts)
-            reply = c.data(b"X-Filtered: yes\r\n" + t.content)
-            return f"{reply.code} 2.0.0 from MTA: {reply.code} {reply.text}"
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *exc):
-        self.sink.close()
 
 
 def start(box, port, back, **ingress):

@@ -5,14 +5,9 @@ import pytest
 
 from harness.sink import Slow
 from harness.wait import stays, wait_until
+from harness.many import submit_many
 
 RETRY = {"queue": {"retry": ["1s", "2s"], "retry_jitter": "10%", "delay_warning": "0s"}, "log": {"level": "info"}}
-
-
-def submit_many(box, domain, n, prefix="u"):
-    with box.smtp() as c:
-        for i in range(n):
-            c.message("s@src.example", f"{prefix}{i}@{domain}", b"Subject: x\r\n\r\n" + b"y" * 70 + b"\r\n")
 
 
 def throttled(box, limit):

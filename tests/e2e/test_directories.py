@@ -1,5 +1,4 @@
 """Tables in LDAP directories, Redis, behind HTTP and socketmap."""
-import json
 import os
 import shutil
 import socket
@@ -10,38 +9,13 @@ import urllib.parse
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
-import yaml
 
 from harness import tls
-from harness.box import Plain, program
-from harness.cli import Cli
+from harness.box import program
 from harness.databases import Redis, RedisNode, Slapd
 from harness.ports import free_port
 from harness.wait import wait_until
-
-
-class Tables:
-    """`postrider table` with these tables."""
-
-    def __init__(self, directory, tables):
-        path = os.path.join(directory, "tables.yaml")
-        with open(path, "w", encoding="utf-8") as f:
-            yaml.dump({"hostname": "mx.example.com", "tables": tables}, f, Dumper=Plain, allow_unicode=True)
-        self.box = type("Here", (), {"dir": str(directory), "config_path": path})
-
-    def run(self, *words, **kw):
-        return Cli(self.box).run(*words, **kw)
-
-    def get(self, name, key):
-        """The value; None: not found; a failure is an error."""
-        answer = json.loads(self.run("table", "query", name, key, "-o", "json").stdout)
-        assert answer["status"] != "failed", answer
-        return answer["value"]
-
-    def fails(self, name, key):
-        r = self.run("table", "query", name, key)
-        assert r.returncode == 5, r.stdout + r.stderr
-        return r.stderr
+from harness.directories import Tables
 
 
 PEOPLE = """

@@ -3,25 +3,15 @@ import json
 import os
 
 import pytest
-from dnslib import RR
 
 from harness.cli import Cli
 from harness.dns import Dns, Rule
+from harness.sending_domain import DOMAIN, publish
 
-DOMAIN = "shop.example"
 SOURCES = {"sources": [{"name": "a", "ipv4": "192.0.2.10", "ipv6": "2001:db8::10", "ehlo": "a.shop.example"},
                        {"name": "b", "ipv4": "192.0.2.11", "ehlo": "b.shop.example"},
                        {"name": "other", "ipv4": "192.0.2.99"}],
            "pools": [{"name": "default", "sources": ["other"]}, {"name": "shop", "sources": ["a", "b"], "senders": [DOMAIN]}]}
-
-
-def publish(dns, lines):
-    """Adds lines of a zone file. A TXT record replaces the one at the same name."""
-    for line in lines.splitlines():
-        name, _, kind, _ = line.split(maxsplit=3)
-        if kind == "TXT":
-            dns.remove(name.rstrip("."), "TXT")
-        dns.add(name, kind, RR.fromZone(line, ttl=60)[0])
 
 
 def examine(cli, *options, domain=DOMAIN):

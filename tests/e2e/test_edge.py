@@ -16,8 +16,8 @@ from harness.published import World
 from harness.smtp import Smtp, mail
 from harness.users import plain
 from harness.wait import wait_until
-from test_dkim import Keys, verified_by_dkimpy
-from test_milter_programs import needed
+from harness.dkim_keys import Keys, verified_by_dkimpy
+from harness.neighbours import needed
 
 ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 ANNA, BOB, SECRET = "anna@example.com", "bob@example.com", "seven dwarfs"

@@ -14,7 +14,7 @@ from harness.ports import free_port
 from harness.receivers import SECRET, Webhook
 from harness.smtp import mail
 from harness.wait import wait_until
-from test_feedback import CLICK, STRANGER, complaint, events, web
+from harness.feedback import CLICK, STRANGER, complaint, events, web
 
 NEWS = "X-Class: bulk\r\nList-Id: The news <news.src.example>\r\n"
 SOON = {"batch": {"wait": "20ms"}}

@@ -7,9 +7,9 @@ from harness.box import Box
 from harness.exim import EXIM, Exim
 from harness.published import World
 from harness.smtp import mail
-from test_convert import MESSAGES, read
-from test_dkim import Keys, verified_by_dkimpy
-from test_dsn import Report
+from harness.eight_bit import MESSAGES, read
+from harness.dkim_keys import Keys, verified_by_dkimpy
+from harness.dsn import Report
 
 pytestmark = pytest.mark.skipif(not os.path.exists(EXIM), reason="needs tests/exim.sh")
 

@@ -1,7 +1,6 @@
 """What comes back after delivery: bounces of a real Postfix to signed return paths, complaints, and one-click unsubscribes."""
 import base64
 import hmac
-import http.client
 import re
 import signal
 import ssl
@@ -17,13 +16,12 @@ from harness.ports import free_port
 from harness.postfix import Postfix
 from harness.smtp import Smtp, mail
 from harness.wait import wait_until
-from test_content_filters import Filter
-from test_inject import Api, new_token
-from test_sendmail import Family
+from harness.content_filter import Filter
+from harness.inject import Api, new_token
+from harness.sendmail import Family
+from harness.feedback import CLICK, OLD_SECRET, SECRET, STRANGER, complaint, events, status, web
 
-SECRET, OLD_SECRET, STRANGER = "what nobody can guess", "the secret of last year", "127.0.0.9"
 FBL, URL, BULK = "fbl@loops.example", "https://u.ours.example/leave", "X-Class: bulk\r\n"
-CLICK = "List-Unsubscribe=One-Click"
 
 
 @pytest.fixture(scope="module")
@@ -69,10 +67,6 @@ transport_maps = inline:{{bounces.example=smtp:[127.0.0.1]:{b.listen_port}}}
         b.close()
 
 
-def events(b, kind, **fields):
-    return [e for e in b.api.get("/api/v1/log", limit=1000)["events"] if e["event"] == kind and fields.items() <= e.items()]
-
-
 def counted(b, result):
     return b.admin("ingress").metrics().sum("postrider_feedback_messages_total", result=result)
 
@@ -94,20 +88,6 @@ def come_back(b, to, content, sender=""):
 
 def forwarded(b, word):
     return [t for t in b.sink.all("desk@dest.example") if word.encode() in t.content]
-
-
-def report(kind, fields, original):
-    return (f'From: <daemon@dest.example>\r\nSubject: report\r\nMIME-Version: 1.0\r\nContent-Type: multipart/report; report-type={kind}; boundary=b\r\n\r\n'
-            f"--b\r\nContent-Type: text/plain\r\n\r\nSee below.\r\n--b\r\nContent-Type: message/{kind}\r\n\r\n{fields}\r\n"
-            "--b\r\nContent-Type: message/rfc822\r\n\r\n").encode() + original + b"\r\n--b--\r\n"
-
-
-def status(to, action, code, original=b"Subject: x\r\n\r\n"):
-    return report("delivery-status", f"Reporting-MTA: dns; dest.example\r\n\r\nFinal-Recipient: rfc822; {to}\r\nAction: {action}\r\nStatus: {code}\r\n", original)
-
-
-def complaint(original):
-    return report("feedback-report", "Feedback-Type: abuse\r\nUser-Agent: loop/1\r\nVersion: 1\r\n", original)
 
 
 def return_path(secret=SECRET, days_ago=0, domain="bounces.example", shard=0):
@@ -285,17 +265,6 @@ def test_complaint_without_our_signature(b, fresh):
 
 def link(t):
     return re.search(rb"(?m)^List-Unsubscribe: <https://[^/]+(/.*)>\r$", t.header)[1].decode()
-
-
-def web(port, method, path, body=None, kind="application/x-www-form-urlencoded", context=None):
-    c = http.client.HTTPSConnection("127.0.0.1", port, timeout=60, context=context) if context else http.client.HTTPConnection("127.0.0.1", port, timeout=60)
-    try:
-        c.request(method, path, body, {"Content-Type": kind} if body else {})
-        r = c.getresponse()
-        assert "Set-Cookie" not in r.headers and "Location" not in r.headers
-        return r.status, r.read().decode()
-    finally:
-        c.close()
 
 
 @pytest.mark.parametrize("lines", [1, 60000])

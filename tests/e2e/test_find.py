@@ -8,7 +8,7 @@ from harness.box import Background
 from harness.cli import Cli
 from harness.smtp import mail
 from harness.wait import wait_until
-from test_delivery_limits import submit_many
+from harness.many import submit_many
 
 CONFIG = {"queue": {"retry": ["1h"]}, "ingress": {"own_domains": ["ours.example"]},
           "tables": [{"name": "aliases", "type": "inline", "entries": ["info@ours.example ann@dest.example, ben@dest.example"]}],

@@ -141,7 +141,7 @@ def test_forms(kind, tmp_path):
 
 
 def test_json():
-    from test_inject import Api, new_token
+    from harness.inject import Api, new_token
     port, box = free_port(), Box("forms")
     try:
         secret = new_token(box, "shop")

@@ -8,8 +8,8 @@ import pytest
 from harness.box import Box
 from harness.cli import Cli
 from harness.smtp import mail
-from test_dsn import Report
-from test_mailauth import DOMAIN, Keys, examine, seal
+from harness.dsn import Report
+from harness.mailauth import DOMAIN, Keys, examine, seal
 
 SECRET, OLD_SECRET, STRANGER = "what nobody can guess", "the secret of last year", "127.0.0.9"
 PLAIN = "127.0.0.3"  # a host without 8BITMIME

@@ -8,7 +8,7 @@ import pytest
 from harness.box import Box
 from harness.smtp import mail
 from harness.wait import wait_until
-from test_dkim import Keys, verified_by_dkimpy
+from harness.dkim_keys import Keys, verified_by_dkimpy
 
 
 @pytest.fixture(scope="module")

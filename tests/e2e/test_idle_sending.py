@@ -1,7 +1,7 @@
 """config check names what has no effect among rules for replies, providers, tenants and sources, and is silent about their right neighbours."""
 import pytest
 
-from test_config_check import check, folder  # noqa: F401
+from harness.config_files import check, folder  # noqa: F401
 
 SOURCES = "sources: [{name: a, ipv4: 127.0.0.1%s}, {name: b, ipv4: 127.0.0.2}]\npools: [{name: default, sources: [a, b]%s}]\n"
 RELAY = "routes: [{domain: '*', via: '[r.example]'}]\n"

@@ -2,6 +2,7 @@
 import pytest
 
 from harness.smtp import mail
+from harness.addresses import FOREIGN, SENDERS
 
 CONFIG = {
     "ingress": {"trusted_networks": ["127.0.0.1/32"], "own_domains": ["ours.example", "mx.test.example"],
@@ -128,12 +129,6 @@ def test_postmaster_without_domain(shared):
 
 # ---- relay
 
-SENDERS = ["<>", "<u@ours.example>", "<s@far.example>", "<s@[192.0.2.1]>"]
-FOREIGN = ["<u@victim.example>", "<u%victim.example@victim.example>", '<"u@ours.example"@victim.example>', "<@ours.example:u@victim.example>",
-           "<u@victim.example.ours>", "<u@[192.0.2.7]>", "<u@[127.0.0.1]>", "<u@notours.example>", "<u@ours.example.victim.example>",
-           "<ours.example!u@victim.example>", '<"ours.example!u"@victim.example>', "<u@sub.ours.example>", "<u@sub.example>",
-           "<u@xsub.example>", "<u@a.relayed.example>", "<u@ours.example@victim.example>", "<u>", "<u@>", "<u%victim.example>",
-           "<u@ours.example\x00.victim.example>"]
 OURS = ["<u@ours.example>", "<u@ours.example >", "<U@OURS.Example>", '<"u@victim.example"@ours.example>', "<u%victim.example@ours.example>",
         "<victim.example!u@ours.example>", "<@victim.example:u@ours.example>", "<u@relayed.example>", "<u@a.sub.example>"]
 

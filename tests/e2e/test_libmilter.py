@@ -12,7 +12,7 @@ from harness.smtp import Closed, insecure
 from harness.users import plain
 from harness.wait import wait_until
 
-from test_milters import MAIL, header_of, talk
+from harness.milter_talk import MAIL, header_of, talk
 
 pytestmark = pytest.mark.skipif(libmilter.missing(), reason="libmilter is not installed")
 WHOLE = "envfrom envrcpt data header header header eoh body eom"

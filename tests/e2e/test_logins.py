@@ -4,8 +4,7 @@ import json
 import os
 import threading
 import time
-import urllib.parse
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import ThreadingHTTPServer
 
 import pytest
 from cryptography.hazmat.primitives import hashes
@@ -16,12 +15,10 @@ from harness.box import Box
 from harness.cli import Cli
 from harness.databases import Postgres, Saslauthd, Slapd
 from harness.smtp import mail
-from harness.users import add, b64, plain
+from harness.users import b64, plain
 from harness.wait import wait_until
+from harness.logins import ALICE, Provider, SECRET, hashed
 
-ALICE, SECRET = "alice@src.example", "seven dwarfs"
-TOKENS = {"good-token": {"active": True, "username": ALICE, "scope": "smtp mail"}, "other-scope": {"active": True, "username": ALICE, "scope": "x"},
-          "old": {"active": True, "username": ALICE, "scope": "smtp", "exp": 1}, "revoked": {"active": False}}
 
 PEOPLE = f"""
 dn: uid=bob,dc=example
@@ -32,22 +29,6 @@ sn: B
 mail: bob@src.example
 userPassword: {SECRET}
 """
-
-
-class Provider(BaseHTTPRequestHandler):
-    """The endpoint for token introspection (RFC 7662)."""
-
-    def do_POST(self):
-        form = urllib.parse.parse_qs(self.rfile.read(int(self.headers["Content-Length"])).decode())
-        known = self.headers.get("Authorization") == "Basic " + b64("postrider:client-secret")
-        body = json.dumps(TOKENS.get(form["token"][0], {"active": False})).encode()
-        self.send_response(200 if known else 401)
-        self.send_header("Content-Length", str(len(body)))
-        self.end_headers()
-        self.wfile.write(body)
-
-    def log_message(self, *args):
-        pass
 
 
 def url64(data):
@@ -78,14 +59,6 @@ class Keys:
         else:
             signature = self.rsa.sign(text.encode(), padding.PKCS1v15(), hashes.SHA256())
         return text + "." + url64(signature)
-
-
-def hashed(b, password):
-    """As `postrider passwd` writes it."""
-    path = os.path.join(b.dir, "hash")
-    add(b, path, "x", password)
-    with open(path, encoding="utf-8") as f:
-        return f.read().split(":")[1]
 
 
 @pytest.fixture(scope="module")

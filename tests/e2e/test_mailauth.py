@@ -1,26 +1,15 @@
 """postrider mailauth: is a message from whom it says? SPF by the test suite of RFC 7208; DKIM and ARC as python3-dkim sees them."""
-import json
 import os
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 import dkim
-import dnslib
 import pytest
 
 from harness import spf_suite
-from harness.box import program, sanitizer_env
-from harness.cli import Cli
 from harness.dns import Rule
+from harness.mailauth import DOMAIN, Keys, examine, seal
 
 MESSAGE = b"From: a@nowhere.invalid\r\n\r\nhello\r\n"
-
-
-def examine(box, content, *options, dns=None):
-    """(exit code, JSON)"""
-    argv = [program("postrider"), "-c", box.config_path, "mailauth", "-", "-o", "json", "--dns", (dns or box.dns).address, *options]
-    r = subprocess.run(argv, input=content, capture_output=True, timeout=120, env=sanitizer_env(box.dir, "postrider"), cwd=box.dir)
-    return r.returncode, json.loads(r.stdout) if r.stdout else r.stderr.decode()
 
 
 def spf_differs(box, dns, name, test):
@@ -51,7 +40,6 @@ def test_spf_suite(box):
 
 # --- agreement with python3-dkim ---
 
-DOMAIN = "odd.example"
 HEAD = b"From: Joe <joe@odd.example>\r\nTo: x@y.example\r\nSubject: odd\r\nDate: Mon, 1 Jan 2024 00:00:00 +0000\r\n"
 MESSAGES = {
     "plain": HEAD + b"\r\nhello\r\n",
@@ -86,32 +74,6 @@ CHANGES = {
 }
 
 
-class Keys:
-    """An RSA key and its record, in the box's DNS and for python3-dkim."""
-
-    def __init__(self, box):
-        path = os.path.join(box.dir, "odd.pem")
-        made = json.loads(Cli(box).ok("dkim", "new", path, "--domain", DOMAIN, "--selector", "s", "-o", "json", config=False))
-        with open(path, "rb") as f:
-            self.pem = f.read()
-        self.text = "".join(made["strings"])
-        name = made["name"]
-        box.dns.add(name, "TXT", dnslib.RR(name + ".", dnslib.QTYPE.TXT, ttl=60, rdata=dnslib.TXT(made["strings"])))
-
-    def txt(self, name, timeout=5):
-        return self.text.encode() if name.rstrip(b".") == b"s._domainkey.odd.example" else None
-
-    def sign(self, message):
-        """With each canonicalization, and once with l=."""
-        fields = b""
-        names = [b"from", b"to", b"subject", b"date", b"x-note", b"x-note", b"x-name", b"x-empty", b"x-blank"]
-        for header in (b"simple", b"relaxed"):
-            for body in (b"simple", b"relaxed"):
-                fields += dkim.sign(message, b"s", DOMAIN.encode(), self.pem, canonicalize=(header, body), include_headers=names)
-        fields += dkim.sign(message, b"s", DOMAIN.encode(), self.pem, include_headers=names, length=True)
-        return fields + message
-
-
 def theirs(keys, message, i):
     try:
         return bool(dkim.DKIM(message).verify(idx=i, dnsfunc=keys.txt))
@@ -139,14 +101,6 @@ def test_dkim_agrees(box):
     with ThreadPoolExecutor(4) as pool:
         wrong = [w for w in pool.map(lambda c: dkim_differs(box, keys, c), cases) if w]
     assert not wrong, "\n".join(wrong)
-
-
-def seal(keys, message, found=b"none"):
-    """Adds a set, as a forwarder does who has found this about the chain."""
-    checked = b"Authentication-Results: odd.example; arc=" + found + b"; dmarc=pass header.from=odd.example\r\n" + message
-    fields = dkim.arc_sign(checked, b"s", DOMAIN.encode(), keys.pem, b"odd.example")
-    assert fields
-    return b"".join(fields) + message
 
 
 def swap(message, old, new, count=1):

@@ -11,7 +11,7 @@ from harness.dns import Rule
 from harness.smtp import Smtp
 from harness.wait import wait_until
 
-from test_mailauth import DOMAIN, Keys, seal
+from harness.mailauth import DOMAIN, Keys, seal
 
 GOOD, BAD, FRIEND, TRUSTED = "192.0.2.1", "192.0.2.2", "192.0.2.3", "10.0.0.1"
 FORGED = "Authentication-Results: mx.test.example; dmarc=pass\r\n"

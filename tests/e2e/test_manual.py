@@ -16,7 +16,7 @@ from harness.cli import Cli
 from harness.manual import PAGES, blocks_of, typed
 from harness.ports import free_port
 from harness.smtp import mail
-from test_inject import Api
+from harness.inject import Api
 
 pytestmark = pytest.mark.deadline(400)
 ENDED = 124

@@ -10,8 +10,8 @@ from harness.cli import Cli
 from harness.ports import free_port
 from harness.smtp import Smtp
 from harness.users import add, plain
-from test_inject import Api, new_token
-from test_sendmail import Family
+from harness.inject import Api, new_token
+from harness.sendmail import Family
 
 SECRET = "a-long-secret"
 HELD = "held.example"

@@ -11,7 +11,7 @@ from harness.box import Box
 from harness.cli import Cli
 from harness.smtp import mail
 from harness.wait import wait_until
-from test_dsn import Report
+from harness.dsn import Report
 
 GERMAN = """# in Latin-1
 failure_template = <<ENDE

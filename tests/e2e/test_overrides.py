@@ -9,7 +9,7 @@ from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.sink import Hold, Slow
 from harness.wait import wait_until
-from test_delivery_limits import submit_many
+from harness.many import submit_many
 
 CONFIG = {
     "queue": {"shards": 4, "retry": ["1s"], "delay_warning": "0s"},

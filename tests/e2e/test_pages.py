@@ -20,8 +20,8 @@ from harness.ports import free_port
 from harness.smtp import Smtp, mail
 from harness.users import b64, plain
 from harness.wait import wait_until
-from test_content_filters import Filter
-from test_logins import Provider, hashed
+from harness.content_filter import Filter
+from harness.logins import Provider, hashed
 
 STRANGER = "127.0.0.9"
 

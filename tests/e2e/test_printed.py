@@ -19,8 +19,8 @@ from harness.published import World
 from harness.sink import Hold
 from harness.smtp import Smtp, mail
 from harness.wait import wait_until
-from test_trial import Trial
-from test_warmup import sent, submit, today
+from harness.trial import Trial
+from harness.warmup import sent, submit, today
 
 STRANGER = "192.0.2.99"
 

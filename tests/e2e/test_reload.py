@@ -4,30 +4,13 @@ import socket
 
 import yaml
 
-from harness.box import ROLES, SIGHUP
+from harness.box import ROLES
 from harness.cli import Cli
 from harness.ports import free_port
 from harness.smtp import Smtp, mail
 from harness.users import add, passwd, plain
 from harness.wait import wait_until
-
-
-def hup(box, roles=ROLES):
-    for r in roles:
-        box.processes[r].signal(SIGHUP)
-
-
-def reloads(box, role, result):
-    return box.admin(role).metrics().sum("postrider_config_reloads_total", result=result)
-
-
-def reload(box, extra):
-    """Writes a configuration and waits until each role uses it."""
-    before = {r: reloads(box, r, "ok") for r in ROLES}
-    box.write_config(extra)
-    hup(box)
-    for r in ROLES:
-        wait_until(lambda: reloads(box, r, "ok") == before[r] + 1, 20, f"{r} reloaded:\n{box.log(r).tail(10)}")
+from harness.reload import hup, reload, reloads
 
 
 def test_open_sessions_live_on(box):

@@ -11,8 +11,8 @@ from harness.ports import free_port
 from harness.smtp import Smtp, mail
 from harness.wait import wait_until
 
-from test_policy_services import Server
-from test_reload import reload
+from harness.policy_server import Server
+from harness.reload import reload
 
 MIB = 1 << 20
 

@@ -9,7 +9,7 @@ from harness.ports import free_port
 from harness.smtp import Closed, Smtp, mail
 from harness.wait import wait_until
 
-from test_ingress_params import FOREIGN, SENDERS
+from harness.addresses import FOREIGN, SENDERS
 
 CLEAN, LISTED, TWICE, SHUNNED, LIAR = "192.0.2.10", "192.0.2.20", "192.0.2.21", "192.0.2.30", "192.0.2.40"
 WELL_KNOWN, SICK, PARTNER, SILENT, BANNED = "192.0.2.50", "192.0.2.60", "192.0.2.70", "192.0.2.80", "192.0.2.90"

@@ -13,8 +13,8 @@ from harness.dns import Rule
 from harness.ports import free_port
 from harness.smtp import mail
 from harness.wait import wait_until
-from test_doctor_domain import DOMAIN, publish
-from test_rates import Pair
+from harness.sending_domain import DOMAIN, publish
+from harness.rates import Pair
 
 SOURCES = {"sources": [{"name": "a", "ipv4": "192.0.2.10", "gateway": True, "ehlo": "a.shop.example"}],
            "pools": [{"name": "shop", "sources": ["a"], "senders": [DOMAIN]}]}

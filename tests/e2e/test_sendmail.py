@@ -16,36 +16,10 @@ from harness.box import program, sanitizer_env
 from harness.cli import Cli, supervised
 from harness.sink import Drop
 from harness.wait import wait_until
+from harness.sendmail import Family
 
 CONFIG = {"queue": {"retry": ["1h"], "delay_warning": "0s"}}
 EX_USAGE, EX_DATAERR, EX_NOUSER, EX_TEMPFAIL, EX_CONFIG = 64, 65, 67, 75, 78
-
-
-class Family:
-    """The commands as links, as a package installs them."""
-
-    def __init__(self, box):
-        self.box = box
-        self.dir = os.path.join(box.dir, "links")
-        os.makedirs(self.dir, exist_ok=True)
-        for name in ("sendmail", "mailq", "newaliases", "postqueue", "postsuper"):
-            if not os.path.lexists(os.path.join(self.dir, name)):
-                os.symlink(program("postrider"), os.path.join(self.dir, name))
-
-    def run(self, name, *args, text="", **kw):
-        env = sanitizer_env(self.box.dir, name)
-        env["POSTRIDER_CONFIG"] = self.box.config_path
-        if isinstance(text, str):
-            text = text.encode()
-        r = subprocess.run([os.path.join(self.dir, name), *args], input=text, capture_output=True, env=env, timeout=60,
-                           cwd=self.box.dir, **kw)
-        r.out, r.err = r.stdout.decode(), r.stderr.decode()
-        return r
-
-    def ok(self, name, *args, **kw):
-        r = self.run(name, *args, **kw)
-        assert r.returncode == 0, f"{name} {args}: {r.returncode}\n{r.out}\n{r.err}"
-        return r.out
 
 
 @pytest.fixture(scope="module")

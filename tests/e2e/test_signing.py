@@ -10,9 +10,9 @@ from harness.ports import free_port
 from harness.smtp import Smtp, mail
 from harness.wait import wait_until
 
-from test_content_filters import Filter
-from test_dkim import Keys, signatures, verified_by_dkimpy
-from test_inject import Api, new_token
+from harness.content_filter import Filter
+from harness.dkim_keys import Keys, signatures, verified_by_dkimpy
+from harness.inject import Api, new_token
 
 PASSWORD = "a password of the test"
 

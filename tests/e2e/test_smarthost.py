@@ -12,7 +12,7 @@ from harness.dovecot import Dovecot
 from harness.ports import free_port
 from harness.postfix import Postfix
 from harness.wait import wait_until
-from test_reload import reload
+from harness.reload import reload
 
 PASSWORD = "s3cret with spaces"
 

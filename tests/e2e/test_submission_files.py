@@ -8,7 +8,7 @@ from harness.ports import free_port
 from harness.smtp import Smtp, mail
 from harness.users import add, plain
 from harness.wait import wait_until
-from test_inject import Api, new_token
+from harness.inject import Api, new_token
 
 
 def test_a_missing_file_of_users_keeps_nobodys_mail_away():

@@ -14,7 +14,7 @@ from harness.ports import free_port
 from harness.sink import Hold
 from harness.smtp import mail
 from harness.wait import wait_until
-from test_inject import Api, new_token, simple
+from harness.inject import Api, new_token, simple
 
 PATH = "/api/v1/suppressions"
 REFUSALS = {"dead": "550 5.1.1 no such user", "blocked": "550 5.7.1 your address is listed at a blocklist", "full": "552 5.2.2 mailbox full",

@@ -11,7 +11,7 @@ from harness.cluster import Cluster
 from harness.ports import free_port
 from harness.sink import Slow
 from harness.wait import wait_until
-from test_inject import Api, new_token
+from harness.inject import Api, new_token
 
 SOAK = bool(os.environ.get("POSTRIDER_SOAK"))
 QUEUED, LEAVERS = (100000, 1000) if SOAK else (2000, 50)
@@ -66,7 +66,7 @@ def test_any_node_takes_a_change(c):
 
 
 def test_later_bounces_and_complaints(c):
-    from test_feedback import complaint, status
+    from harness.feedback import complaint, status
     send(c, ["gone@dest.example", "shut@dest.example", "angry@dest.example"], "feedback")
     gone, shut, angry = (c.sink.one(f"{name}@dest.example") for name in ("gone", "shut", "angry"))
     c.submit(shut.sender, status("shut@dest.example", "failed", "5.7.1"), sender="", source="127.0.0.9")

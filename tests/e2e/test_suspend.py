@@ -8,7 +8,7 @@ from harness.box import Box
 from harness.cli import Cli
 from harness.ports import free_port
 from harness.wait import wait_until
-from test_inject import Api, new_token
+from harness.inject import Api, new_token
 
 PORT = free_port()
 SOURCES = {"out1": "127.0.9.1", "out2": "127.0.9.2", "news": "127.0.9.3"}

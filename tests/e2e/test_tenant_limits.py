@@ -13,7 +13,7 @@ from harness.cluster import Cluster
 from harness.ports import free_port
 from harness.sink import Hold, Slow
 from harness.wait import wait_until
-from test_inject import Api, new_token
+from harness.inject import Api, new_token
 
 PORT = free_port()
 CONFIG = {

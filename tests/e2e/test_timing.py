@@ -14,8 +14,8 @@ from harness.ports import free_port
 from harness.sink import DEFAULT_EXTENSIONS
 from harness.smtp import mail
 from harness.wait import wait_until
-from test_dsn import Report
-from test_inject import Api, new_token
+from harness.dsn import Report
+from harness.inject import Api, new_token
 
 TIMING = {"future_release": True, "deliver_by": True, "priority": True, "release_max": "2d", "deliver_by_min": "2s"}
 ABLE = (*DEFAULT_EXTENSIONS, "DELIVERBY", "MT-PRIORITY")

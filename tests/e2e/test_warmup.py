@@ -7,16 +7,10 @@ from harness.box import Box
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.wait import wait_until
+from harness.warmup import sent, submit, today
 
 NEW, OLD, ALONE = "127.0.9.1", "127.0.9.2", "127.0.9.3"
 BUDGET, REFUSAL = 12, "421 4.7.0 enough from you"
-
-
-def today():
-    """Not in the last minutes of a day, because the next one has another budget."""
-    now = lambda: datetime.datetime.now(datetime.timezone.utc)
-    wait_until(lambda: (now().hour, now().minute) < (23, 56), 300, "another day")
-    return now().date()
 
 
 @pytest.fixture(scope="module")
@@ -38,18 +32,8 @@ def warming(request):
     b.close()
 
 
-def sent(b, address, domain=""):
-    return [t for t in b.sink.all() if t.session.peer[0] == address and t.rcpts[0].endswith(domain)]
-
-
 def budget(b, source, name="other"):
     return {w["for"]: w for s in b.api.get("/api/v1/sources") if s["source"] == source for w in s["warmup"]}[name]
-
-
-def submit(b, n, domain, sender="s@src.example", prefix="u"):
-    with b.smtp() as c:
-        for i in range(n):
-            c.message(sender, f"{prefix}{i}@{domain}", b"Subject: x\r\n\r\nx\r\n")
 
 
 def test_most_mail_leaves_from_known_sources(warming):

@@ -8,7 +8,7 @@ from harness.box import Box
 from harness.cli import Cli
 from harness.ports import free_port
 from harness.wait import wait_until
-from test_reload import reload
+from harness.reload import reload
 
 
 @pytest.fixture(scope="module")
