@@ -16,6 +16,7 @@ from harness.admin import Admin, ApiError
 from harness.box import ROOT, program
 from harness.chart import CHART, HELM, HELMS, Release, helm, pods, render
 from harness.smtp import Smtp, mail
+from harness.manual import PAGES
 from harness.wait import wait_until
 
 KUSTOMIZE = f"{ROOT}/deploy/kustomize"
@@ -140,7 +141,7 @@ def test_examples(path, tmp_path):
 @needs_helm
 def test_values_of_the_manual(tmp_path):
     """The least for real use, as kubernetes.md prints it."""
-    values = yaml.safe_load(re.search(r"```yaml\n(image:.*?)```", read(ROOT, "docs", "kubernetes.md"), re.S)[1])
+    values = yaml.safe_load(re.search(r"```yaml\n(image:.*?)```", read(PAGES["kubernetes.md"]), re.S)[1])
     docs = render(values)
     judge(docs)
     check_configuration(configuration(docs), tmp_path)

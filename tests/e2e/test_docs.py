@@ -23,7 +23,7 @@ def test_generated_pages_are_fresh(tmp_path):
         assert read(f"{folder}/{name}") == read(tmp_path / name), "run docs/generate.sh"
 
 
-PAGES = [f"{ROOT}/README.md", f"{ROOT}/ARCHITECTURE.md", f"{ROOT}/HACKING.md", *glob.glob(f"{DOCS}/*.md"),
+PAGES = [f"{ROOT}/README.md", f"{ROOT}/ARCHITECTURE.md", f"{ROOT}/HACKING.md", *glob.glob(f"{DOCS}/**/*.md", recursive=True),
          *(p for top in ("common", "ingress", "scheduler", "deliverer", "tests") for p in glob.glob(f"{ROOT}/{top}/**/*.md", recursive=True))]
 CODE = re.compile(r"^ *```.*?^ *```", re.M | re.S)
 

@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from harness import tls
-from harness.box import Box
+from harness.box import ROOT, Box
 from harness.cli import Cli
 from harness.databases import MariaDb
 from harness.dovecot import Mailboxes
@@ -15,11 +15,11 @@ from harness.ports import free_port
 from harness.published import World
 from harness.smtp import Smtp, mail
 from harness.users import plain
+from harness.manual import PAGES
 from harness.wait import wait_until
 from harness.dkim_keys import Keys, verified_by_dkimpy
 from harness.neighbours import needed
 
-ROOT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
 ANNA, BOB, SECRET = "anna@example.com", "bob@example.com", "seven dwarfs"
 STRANGER, LISTED = "198.51.100.7", "198.51.100.66"
 
@@ -35,7 +35,7 @@ def edge():
     b.neighbours = [Mailboxes({ANNA: SECRET, BOB: SECRET}, port=free_port()), Postgrey("--delay=1"), Amavis(("127.0.0.1", b.ports["back"])),
                     MariaDb()]
     b.dovecot, b.postgrey, b.amavis, b.database = b.neighbours
-    with open(os.path.join(ROOT, "docs", "edge.md"), encoding="utf-8") as f:
+    with open(PAGES["edge.md"], encoding="utf-8") as f:
         b.database.sql(re.search(r"```sql\n(.*?)```", f.read(), re.S)[1])
     b.keys = Keys(b)
     b.keys.new("s1", domain="example.com")

@@ -2,6 +2,7 @@
 with `postrider` run on one machine that has the names of the pages; its folder takes the place of /etc/postrider, /var/lib/postrider,
 /backup and /tmp. Lines that begin with `curl` and blocks of JSON go to its ports, with its tokens. A line with a word in capitals is a pattern, not an example: test_docs.py looks at its command and options.
 Every other block is named in BLOCKS.md."""
+import glob
 import json
 import os
 import re
@@ -106,7 +107,7 @@ def test_each_block_is_run_or_named():
         assert len(found) == 1, f"BLOCKS.md: {len(found)} blocks of {page} that are not run have {words}"
         left.remove(found[0])
         for file, test in re.findall(r"`(test_\w+\.py)::(\w+)`", how):
-            with open(f"{ROOT}/tests/e2e/{file}", encoding="utf-8") as f:
+            with open(glob.glob(f"{ROOT}/tests/e2e/**/{file}", recursive=True)[0], encoding="utf-8") as f:
                 source = f.read()
             assert f"def {test}(" in source and page in source, f"{file} has no {test} that reads {page}"
     assert not left, "run these in a test, or name the reason in tests/e2e/BLOCKS.md"

@@ -9,9 +9,10 @@ import yaml
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
 from harness.admin import Metrics
-from harness.box import ROLES, ROOT
+from harness.box import ROLES
 from harness.ports import free_port
 from harness.smtp import mail, stuff
+from harness.manual import PAGES
 from harness.wait import wait_until
 
 CONFIG = {"queue": {"retry": ["1s"], "retry_jitter": "0%"}, "providers": [{"name": "big", "domains": ["dest.example"]}]}
@@ -57,7 +58,7 @@ def test_names_and_cardinality(used, role):
 
 @pytest.mark.parametrize("name, page", [("postrider_bus_refused_total", "cluster.md"), ("postrider_ingress_backpressure", "runbooks.md")])
 def test_reasons_are_explained(used, name, page):
-    with open(f"{ROOT}/docs/{page}", encoding="utf-8") as f:
+    with open(PAGES[page], encoding="utf-8") as f:
         text = f.read()
     reasons = {labels["reason"] for n, labels, _ in used.admin("ingress").metrics().samples if n == name}
     assert reasons and not [r for r in reasons if f"`{r}`" not in text]

@@ -11,7 +11,7 @@ import jsonschema
 import pytest
 
 from harness.admin import Admin, ApiError
-from harness.box import SIGHUP, Background
+from harness.box import ROOT, SIGHUP, Background
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.ports import free_port
@@ -438,7 +438,7 @@ def test_probes_beside_a_silent_node(neighbour):
     assert {a.result() for a in asked} == {504}
 
 
-PROMISES = os.path.join(os.path.dirname(__file__), "..", "released", "0bec4a6", "promises.txt")
+PROMISES = os.path.join(ROOT, "tests", "released", "0bec4a6", "promises.txt")
 
 
 def test_a_whole_number_may_have_a_point(shared):

@@ -12,10 +12,10 @@ import pytest
 import yaml
 
 from harness import tls
-from harness.box import ROOT, merge, program, sanitizer_env
+from harness.box import merge, program, sanitizer_env
 from harness.cli import Cli
 from harness.databases import MariaDb, Saslauthd, Slapd
-from harness.manual import BLOCK
+from harness.manual import PAGES, BLOCK
 from harness.ports import free_port
 from harness.smtp import Smtp, mail
 from harness.users import b64, plain
@@ -29,7 +29,7 @@ STRANGER = "127.0.0.9"
 class Page:
     def __init__(self, name, box, changes=None):
         self.box = box
-        with open(f"{ROOT}/docs/{name}", encoding="utf-8") as f:
+        with open(PAGES[name], encoding="utf-8") as f:
             text = f.read()
         for theirs, ours in {"/etc/postrider": box.dir, "/etc/postfix": box.dir, **(changes or {})}.items():
             assert theirs in text or theirs.startswith("/etc"), theirs
