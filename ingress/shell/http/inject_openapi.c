@@ -1,4 +1,4 @@
-/* The OpenAPI 3.1 description of the API, with ' in place of "; tests/e2e/test_inject.py compares it with real answers. */
+/* The OpenAPI 3.1 description of the API, with ' in place of "; tests/e2e/receiving/test_inject.py compares it with real answers. */
 #include "ingress/shell/http/inject.h"
 
 const char ing_inject_openapi[] =

@@ -1,4 +1,4 @@
-/* Runs that need no name server; those with one are tests/e2e/test_restrictions.py. */
+/* Runs that need no name server; those with one are tests/e2e/receiving/test_restrictions.py. */
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
