@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """What programs around Postrider may rely on, as lines of text, read from what a release says of itself.
 
-tests/e2e/test_released.py holds today's programs against the lines of each folder beside this file.
+tests/e2e/packaging/test_released.py holds today's programs against the lines of each folder beside this file.
 """
 import re
 from collections.abc import Iterable, Iterator
