@@ -1,4 +1,4 @@
-/* Signed return paths: their edges of time and size. tests/e2e/test_feedback.py makes them by a second implementation. */
+/* Signed return paths: their edges of time and size. tests/e2e/events/test_feedback.py makes them by a second implementation. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
