@@ -1,4 +1,4 @@
-/* SRS: the edges of time and length. tests/e2e/test_forwarding.py compares addresses with those of Mail::SRS. */
+/* SRS: the edges of time and length. tests/e2e/delivery/test_forwarding.py compares addresses with those of Mail::SRS. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
