@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """bystander.py [--seconds N] [--rate N] [FAULT...]: what unrelated mail suffers while one thing is bad (root).
 
-Uses the cluster of tests/e2e/test_bystander.py and the programs in POSTRIDER_BIN. For each fault it prints the share of the offered
+Uses the cluster of tests/e2e/cluster/test_bystander.py and the programs in POSTRIDER_BIN. For each fault it prints the share of the offered
 mail that arrived while the fault lasted, the slowest login code, and what the operator was told. Exit 1 if the share is below 90 %,
 or a code takes more than 2 s (91 s after a machine is lost)."""
 import argparse
