@@ -68,7 +68,7 @@ def metrics(role: str, text: str) -> set[str]:
 
 
 def events(fields: dict[str, list[str]]) -> set[str]:
-    """As docs/log_events.py --json prints them."""
+    """As docs/tools/log_events.py --json prints them."""
     return {line for event, names in fields.items() for line in (f"event {event}", *(f"event {event} {n}" for n in names))}
 
 

@@ -16,11 +16,11 @@ def read(path):
 
 
 def test_generated_pages_are_fresh(tmp_path):
-    subprocess.run([f"{DOCS}/generate.sh", str(tmp_path)], env={**os.environ, "POSTRIDER": program("postrider")}, check=True, timeout=60)
+    subprocess.run([f"{DOCS}/tools/generate.sh", str(tmp_path)], env={**os.environ, "POSTRIDER": program("postrider")}, check=True, timeout=60)
     for name, folder in (("configuration.md", DOCS), ("from-postfix.md", DOCS), ("log-events.md", DOCS), ("limits.md", DOCS),
                          ("postrider.schema.json", f"{ROOT}/deploy/examples"),
                          ("restart-settings.txt", f"{ROOT}/deploy/helm/postrider/files")):
-        assert read(f"{folder}/{name}") == read(tmp_path / name), "run docs/generate.sh"
+        assert read(f"{folder}/{name}") == read(tmp_path / name), "run docs/tools/generate.sh"
 
 
 PAGES = [f"{ROOT}/README.md", f"{ROOT}/ARCHITECTURE.md", f"{ROOT}/HACKING.md", *glob.glob(f"{DOCS}/**/*.md", recursive=True),

@@ -184,7 +184,7 @@ def test_keys_need_no_postrider(tmp_path):
 def test_schema_knows_all_settings():
     made = json.loads(subprocess.run([program("postrider"), "config", "schema"], capture_output=True, text=True, check=True, timeout=60).stdout)
     values = json.loads(read(CHART, "values.schema.json"))
-    assert values["properties"]["config"]["properties"] == made["properties"] and values["$defs"] == made["$defs"], "run docs/generate.sh"
+    assert values["properties"]["config"]["properties"] == made["properties"] and values["$defs"] == made["$defs"], "run docs/tools/generate.sh"
 
 
 def templates(values):

@@ -123,7 +123,7 @@ def commands(cli):
 
 def test_interfaces_stay(released):
     cli = Cli(released)
-    events = subprocess.run([sys.executable, os.path.join(ROOT, "docs", "log_events.py"), "--json"], capture_output=True, text=True, check=True)
+    events = subprocess.run([sys.executable, os.path.join(ROOT, "docs", "tools", "log_events.py"), "--json"], capture_output=True, text=True, check=True)
     parts = [promises.settings(json.loads(cli.ok("config", "schema", config=False))),
              promises.routes(released.api.get("/api/v1/openapi.json")), promises.routes(openapi(released)),
              promises.events(json.loads(events.stdout))]

@@ -3,7 +3,7 @@
 # editors, and for the Helm chart the schema of `config` in its values and the list of settings that take effect at the next start; and
 # log-events.md and limits.md from the source. POSTRIDER: the command, default build/asan/bin/postrider.
 set -euo pipefail
-cd "$(dirname "$0")"
+cd "$(dirname "$0")/.."
 postrider=${POSTRIDER:-../build/asan/bin/postrider} out=${1:-}
 "$postrider" config reference >"${out:-.}/configuration.md"
 awk -F'`' '/^## /{section = substr($0, 4) "."} /\*Restart\.\* \|$/{name = section $2; gsub(/\[\]/, "", name); print name}' \
@@ -19,5 +19,5 @@ echo "$text" >"${out:-../deploy/helm/postrider}/values.schema.json"
 text=$(sed '/^<!-- made by generate.sh -->$/q' from-postfix.md)
 { echo "$text"; echo; "$postrider" config explain; } >"${out:-.}/from-postfix.md.new"
 mv "${out:-.}/from-postfix.md.new" "${out:-.}/from-postfix.md"
-/usr/bin/python3 log_events.py >"${out:-.}/log-events.md"
-/usr/bin/python3 limits.py >"${out:-.}/limits.md"
+/usr/bin/python3 tools/log_events.py >"${out:-.}/log-events.md"
+/usr/bin/python3 tools/limits.py >"${out:-.}/limits.md"

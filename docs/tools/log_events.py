@@ -6,7 +6,7 @@ import os
 import re
 from collections.abc import Iterator
 
-ROOT = os.path.normpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+ROOT = os.path.normpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
 PROGRAMS = {"ingress": "Ingress", "scheduler": "Scheduler", "deliverer": "Deliverer", "common": "All daemons", "deploy": "`postrider run` and commands"}
 LEVELS = ["error", "warn", "info", "debug"]
 CALL = re.compile(r"\bpr_(error|warn|info|debug|log_at)\(")
