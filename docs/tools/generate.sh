@@ -16,8 +16,8 @@ text=$(sed '/^    "config": /,$d' $chart
     "$postrider" config schema | sed '1,/^"\$defs"/d' | sed '1s/\["object", "null"\]/"object"/; $s/$/,/'
     sed -n '/^    "scheduler": /,$p' $chart)
 echo "$text" >"${out:-../deploy/helm/postrider}/values.schema.json"
-text=$(sed '/^<!-- made by generate.sh -->$/q' from-postfix.md)
-{ echo "$text"; echo; "$postrider" config explain; } >"${out:-.}/from-postfix.md.new"
-mv "${out:-.}/from-postfix.md.new" "${out:-.}/from-postfix.md"
+text=$(sed '/^<!-- made by generate.sh -->$/q' start/from-postfix.md)
+{ echo "$text"; echo; "$postrider" config explain; } >"${out:-start}/from-postfix.md.new"
+mv "${out:-start}/from-postfix.md.new" "${out:-start}/from-postfix.md"
 /usr/bin/python3 tools/log_events.py >"${out:-.}/log-events.md"
 /usr/bin/python3 tools/limits.py >"${out:-.}/limits.md"

@@ -25,7 +25,7 @@ const panel = (title, read, ...content) => h('div', { class: 'panel' }, h('div',
 
 /* May one be stopped? Leaders alone know how far the others are. */
 function advice(views) {
-  if (!views.length) return 'One scheduler keeps the queue. Three would stand the loss of one: see docs/cluster.md.';
+  if (!views.length) return 'One scheduler keeps the queue. Three would stand the loss of one: see docs/start/cluster.md.';
   const shards = views.flatMap(v => v.value.shards.filter(s => s.leads));
   const late = [...new Set(shards.flatMap(s => s.members.filter(m => m.lag > 1000 || !m.heard).map(m => m.name)))];
   if (late.length) return `${late.join(', ')} behind or silent: stop no other one.`;

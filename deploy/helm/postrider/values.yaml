@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=./values.schema.json
-# Settings of the chart. docs/kubernetes.md tells how to begin.
+# Settings of the chart. docs/start/kubernetes.md tells how to begin.
 
 # The name of this server in the greeting, EHLO, Received fields and bounces. The outgoing address must resolve to it, and it to that address.
 hostname: mail.example.com
@@ -95,7 +95,7 @@ backup:
   keep: 7
   existingClaim: ""           # default: the chart makes one, which stays when the release is removed
   storage: {size: 20Gi, className: ""}
-  restore: false              # true: the scheduler starts a new cluster from the newest backup: docs/kubernetes.md
+  restore: false              # true: the scheduler starts a new cluster from the newest backup: docs/start/kubernetes.md
   resources: {requests: {cpu: 100m, memory: 64Mi}, limits: {memory: 256Mi}}
 
 # Mounted in every pod, for instance for Secrets with DKIM keys.

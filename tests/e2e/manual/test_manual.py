@@ -157,7 +157,7 @@ def test_commands(box):
 
 def test_before_port_25_opens():
     """install.md asks the configuration that it has installed whom it lets in."""
-    with open(f"{ROOT}/docs/install.md", encoding="utf-8") as f:
+    with open(f"{ROOT}/docs/start/install.md", encoding="utf-8") as f:
         command, answer = re.search(r"`sudo postrider (explain [^`]+)` says `([^`]+)`", f.read()).groups()
     for words, expected in ((command, answer), (command.replace("two.example", "example.com"), "taken")):
         r = subprocess.run([program("postrider"), "-c", f"{ROOT}/deploy/examples/single.yaml", *words.split()], capture_output=True, text=True, timeout=60)

@@ -78,7 +78,7 @@ def test_whole_install(tmp_path):
                 assert os.access(tmp_path / program.lstrip("/"), os.X_OK), f"{unit}: there is no {program}"
     assert run(str(usr / "bin/postrider"), "version").stdout.startswith("postrider ")
     assert os.path.realpath(usr / "sbin/sendmail") == str(usr / "bin/postrider")
-    for name in ("share/man/man1/postrider.1", "share/doc/postrider/docs/install.md", "share/doc/postrider/examples/single.yaml",
+    for name in ("share/man/man1/postrider.1", "share/doc/postrider/docs/start/install.md", "share/doc/postrider/examples/single.yaml",
                  "share/bash-completion/completions/postrider", "share/zsh/vendor-completions/_postrider"):
         assert (usr / name).stat().st_size > 1000, name
     pages = usr / "share/doc/postrider"
