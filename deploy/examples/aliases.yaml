@@ -93,7 +93,7 @@ rewrite:
   # expansion_max: 1000
   # depth_max: 20
 
-# Mail that aliases send on to other providers (docs/forwarding.md). Sealing needs ingress.mailauth and a key in dkim.keys.
+# Mail that aliases send on to other providers (docs/send/forwarding.md). Sealing needs ingress.mailauth and a key in dkim.keys.
 # forwarding:
 #   seal_as: example.com
 #   srs:

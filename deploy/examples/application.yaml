@@ -19,7 +19,7 @@ ingress:
       address: 0.0.0.0:2525
       complete_headers: always
 
-  # What large providers refuse mail for; docs/sender-faults.md. Each can be ignore, warn, hold or refuse.
+  # What large providers refuse mail for; docs/send/sender-faults.md. Each can be ignore, warn, hold or refuse.
   sender_faults:
     domain: warn
     spf: warn

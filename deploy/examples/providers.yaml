@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=postrider.schema.json
-# The large mailbox providers, each with all domains that it hosts, and what they say about limits. docs/sites.md explains them.
+# The large mailbox providers, each with all domains that it hosts, and what they say about limits. docs/send/sites.md explains them.
 #
 #   postrider config check providers.yaml
 #   postrider explain --to ann@example.net

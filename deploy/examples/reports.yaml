@@ -10,7 +10,7 @@ ingress:
       address: 127.0.0.1:2525
   trusted_networks: [127.0.0.1/32]
 
-# SMTP clients may say when a message leaves, by when it must arrive, and how urgent it is (docs/timing.md).
+# SMTP clients may say when a message leaves, by when it must arrive, and how urgent it is (docs/send/timing.md).
 timing:
   future_release: true
   deliver_by: true
@@ -18,7 +18,7 @@ timing:
   release_max: 30d
   deliver_by_min: 1m
 
-# What the postmaster is told, and your own texts for reports (docs/reports.md).
+# What the postmaster is told, and your own texts for reports (docs/send/reports.md).
 reports:
   notify: [2bounce, bounce, delay]
   postmaster: mail-admin@example.com

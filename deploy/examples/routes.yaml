@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=postrider.schema.json
-# Next hops of all kinds, chosen by recipient, by sender and by a table. docs/routes.md explains them.
+# Next hops of all kinds, chosen by recipient, by sender and by a table. docs/send/routes.md explains them.
 #
 #   postrider config check routes.yaml
 #   postrider explain --from invoices@billing.example.com --to anna@example.org

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=postrider.schema.json
-# Whose mail it is: tenant, class, campaign and pool of messages. docs/tenants.md explains them.
+# Whose mail it is: tenant, class, campaign and pool of messages. docs/send/tenants.md explains them.
 #
 #   postrider config check tenants.yaml
 #   postrider explain --to ann@example.net --listener apps

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=postrider.schema.json
-# Follows what domains publish about their TLS, and reports to them. docs/tls.md explains it.
+# Follows what domains publish about their TLS, and reports to them. docs/send/tls.md explains it.
 #
 #   postrider config check tls.yaml
 #   postrider tls example.org

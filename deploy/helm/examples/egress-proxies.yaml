@@ -1,6 +1,6 @@
 # Deliverers run on any node, and mail leaves from two fixed addresses of a proxy, which makes the connections. Here the proxy is
 # HAProxy on a machine that the cluster reaches at 10.0.0.5, with deploy/examples/egress/haproxy.cfg. For SOCKS5 with a login see
-# docs/sources.md, and mount the password from a Secret with extraVolumes and extraVolumeMounts.
+# docs/send/sources.md, and mount the password from a Secret with extraVolumes and extraVolumeMounts.
 deliverer:
   replicas: 3
 networkPolicy:
