@@ -19,5 +19,5 @@ echo "$text" >"${out:-../deploy/helm/postrider}/values.schema.json"
 text=$(sed '/^<!-- made by generate.sh -->$/q' start/from-postfix.md)
 { echo "$text"; echo; "$postrider" config explain; } >"${out:-start}/from-postfix.md.new"
 mv "${out:-start}/from-postfix.md.new" "${out:-start}/from-postfix.md"
-/usr/bin/python3 tools/log_events.py >"${out:-.}/log-events.md"
-/usr/bin/python3 tools/limits.py >"${out:-.}/limits.md"
+/usr/bin/python3 tools/log_events.py >"${out:-reference}/log-events.md"
+/usr/bin/python3 tools/limits.py >"${out:-reference}/limits.md"

@@ -122,7 +122,7 @@ def setting(known: dict[str, dict[str, str]], path: str) -> str:
     if default.isdigit():
         default = f"{int(default):,}"
     most = number(evaluate(item["max"]), "SIZE" in item["type"])
-    return f"{re.sub(r'(?<=[0-9])(?=[A-Z])', ' ', default)} ({most}): [`{path}`](configuration.md)"
+    return f"{re.sub(r'(?<=[0-9])(?=[A-Z])', ' ', default)} ({most}): [`{path}`](../configuration.md)"
 
 
 def entries(known: dict[str, dict[str, str]]) -> list[str]:

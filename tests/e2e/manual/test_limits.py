@@ -1,4 +1,4 @@
-"""docs/limits.md, tried: what may be as large as that is taken, ten times as much is refused at once; nothing is lost, and memory stays bounded.
+"""docs/reference/limits.md, tried: what may be as large as that is taken, ten times as much is refused at once; nothing is lost, and memory stays bounded.
 Sizes of mail and counts of commands have tests in test_ingress_limits.py, files in tests/unit/*/test_limits.c."""
 import http.client
 import json
