@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=postrider.schema.json
-# Lookup tables, and aliases that use them. docs/tables.md explains both.
+# Lookup tables, and aliases that use them. docs/receive/tables.md explains both.
 #
 #   postrider table check -c aliases.yaml
 #   postrider table expand postmaster@example.com -c aliases.yaml

@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=./postrider.schema.json
 #
 # A relay for mail that applications send to the Internet. They submit it
-#   - with the sendmail command, on this machine: this needs no configuration (docs/sendmail.md);
+#   - with the sendmail command, on this machine: this needs no configuration (docs/receive/sendmail.md);
 #   - by SMTP without a password, from the networks listed: 10.0.0.5:25 or 127.0.0.1:2525;
-#   - by HTTP with a token: POST /api/v1/messages (docs/inject.md).
+#   - by HTTP with a token: POST /api/v1/messages (docs/receive/inject.md).
 #
 #   postrider token new --file /etc/postrider/tokens shop      prints a token for the application "shop"
 #   postrider run -c application.yaml

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=./postrider.schema.json
 #
-# A mail server whose domains, mailboxes, aliases and passwords are in a database, as PostfixAdmin and others keep them. docs/databases.md
+# A mail server whose domains, mailboxes, aliases and passwords are in a database, as PostfixAdmin and others keep them. docs/receive/databases.md
 # explains it. single.yaml has the other settings.
 #
 #   postrider table check -c databases.yaml                    connects to each server and tries each query

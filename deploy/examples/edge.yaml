@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./postrider.schema.json
 #
 # The mail edge of an organisation: everything around its mailboxes, which are Dovecot's. Domains, mailboxes and aliases are rows in MariaDB.
-# docs/edge.md walks through it.
+# docs/receive/edge.md walks through it.
 #
 #   postrider config check -c edge.yaml
 #   postrider explain -c edge.yaml --client 192.0.2.20 --helo mx.example.org --from a@example.org --to anna@example.com

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=postrider.schema.json
-# Rules about content, copies, and Amavis as a filter before the queue. docs/filters.md explains them.
+# Rules about content, copies, and Amavis as a filter before the queue. docs/receive/filters.md explains them.
 #
 #   postrider config check filters.yaml
 hostname: mx.example.com

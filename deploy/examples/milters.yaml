@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=postrider.schema.json
-# Mail filters, asked in this order. docs/milters.md explains them.
+# Mail filters, asked in this order. docs/receive/milters.md explains them.
 #
 #   postrider config check milters.yaml
 hostname: mx.example.com

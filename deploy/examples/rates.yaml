@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=postrider.schema.json
-# Limits for incoming mail and connections. docs/rates.md explains them.
+# Limits for incoming mail and connections. docs/receive/rates.md explains them.
 #
 #   postrider config check rates.yaml
 #   postrider rates

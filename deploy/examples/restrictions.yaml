@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./postrider.schema.json
 #
 # A server that accepts mail for its own domain from the Internet and refuses unwanted mail. single.yaml explains the settings that are
-# not here, and docs/restrictions.md explains each rule.
+# not here, and docs/receive/restrictions.md explains each rule.
 #
 #   postrider config check -c restrictions.yaml
 #   postrider explain -c restrictions.yaml --client 192.0.2.20 --helo mx.example.org --from a@example.org --to user@example.com
@@ -33,7 +33,7 @@ ingress:
   listeners:
     - name: mx
       address: 0.0.0.0:25
-      # Strangers are tested before they may speak SMTP (docs/screen.md).
+      # Strangers are tested before they may speak SMTP (docs/receive/screen.md).
       screen: true
   own_domains: [example.com]
   trusted_networks: [10.20.0.0/16]
@@ -77,7 +77,7 @@ ingress:
     prefix_v4: 24
     prefix_v6: 64
 
-  # Is mail from whom it says? mark only tells the reader; docs/mailauth.md has the other policies.
+  # Is mail from whom it says? mark only tells the reader; docs/receive/mailauth.md has the other policies.
   mailauth:
     policy: mark
     # exempt_networks: [192.0.2.0/28] # forwarders

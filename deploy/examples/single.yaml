@@ -99,7 +99,7 @@ ingress:
     - example.com
   relay_domains: []
   # Tables with the users of these domains. Mail for other recipients is refused at once; otherwise it would be returned later, often
-  # to a forged sender (docs/tables.md).
+  # to a forged sender (docs/receive/tables.md).
   # own_recipients: []
   # relay_recipients: []
 

@@ -388,7 +388,7 @@ static void on_table(void *data, enum pr_conf_severity severity, const char *tex
     struct table_findings *f = data;
     f->n++;
     cli_doctor_find(f->d, "tables", severity == PR_CONF_ERROR ? DOCTOR_BAD : DOCTOR_WARNING,
-                    "look-ups there fail, and clients get 451: see docs/databases.md", "table %s: %s", f->table, text);
+                    "look-ups there fail, and clients get 451: see docs/receive/databases.md", "table %s: %s", f->table, text);
 }
 
 /* Asks the servers of a table. `config check` reads those in files. */

@@ -171,7 +171,7 @@ def test_the_command_agrees(edge):
 
 
 def test_a_dead_filter_and_a_dead_database_lose_nothing(edge):
-    """As the table in docs/edge.md says. This ends the neighbours, so it comes last."""
+    """As the table in docs/receive/edge.md says. This ends the neighbours, so it comes last."""
     edge.postgrey.close()
     edge.amavis.close()
     assert send(edge, ANNA, mail("waits for the filter")) == 250

@@ -75,8 +75,8 @@ def test_opendkim_verifies_for_opendmarc(box, tmp_path):
 
 
 def printed(heading):
-    """Blocks of that section of docs/milters.md: (language, text)."""
-    with open(f"{ROOT}/docs/milters.md", encoding="utf-8") as f:
+    """Blocks of that section of docs/receive/milters.md: (language, text)."""
+    with open(f"{ROOT}/docs/receive/milters.md", encoding="utf-8") as f:
         section = f.read().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     return re.findall(r"^```(\w*)\n(.*?)^```", section, re.M | re.S)
 
