@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=postrider.schema.json
-# Files, a webhook and a Kafka topic that get the events of the log (docs/consumers.md).
+# Files, a webhook and a Kafka topic that get the events of the log (docs/events/consumers.md).
 #
 #   postrider config check consumers.yaml
 hostname: mail.example.com

@@ -1,4 +1,4 @@
-# A sender of newsletters that hears of later bounces, complaints and unsubscriptions. See docs/feedback.md.
+# A sender of newsletters that hears of later bounces, complaints and unsubscriptions. See docs/events/feedback.md.
 hostname: mail.example.com
 
 ingress:

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=postrider.schema.json
-# No more mail to dead addresses, and to recipients who have complained or unsubscribed. See docs/suppression.md.
+# No more mail to dead addresses, and to recipients who have complained or unsubscribed. See docs/events/suppression.md.
 hostname: mail.example.com
 
 suppression:

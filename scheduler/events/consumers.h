@@ -1,4 +1,4 @@
-/* consumers.h - the consumers of the event log (docs/consumers.md). Each has a thread on every node, and runs on the one that leads its home
+/* consumers.h - the consumers of the event log (docs/events/consumers.md). Each has a thread on every node, and runs on the one that leads its home
  * shard (position.h). Thread: start, configure and stop on the daemon's main loop; the others on any that may wait, until the stop. */
 #ifndef PR_SCHEDULER_EVENTS_CONSUMERS_H
 #define PR_SCHEDULER_EVENTS_CONSUMERS_H

@@ -1,4 +1,4 @@
-/* event_json.h - an event as all consumers and the API show it (docs/events.md). Thread: any. */
+/* event_json.h - an event as all consumers and the API show it (docs/events/events.md). Thread: any. */
 #ifndef PR_SCHEDULER_EVENTS_EVENT_JSON_H
 #define PR_SCHEDULER_EVENTS_EVENT_JSON_H
 

@@ -1,5 +1,5 @@
 /* failure.h - the class of a failure, from its codes, its words and the rules for replies. It is the same for a reply in a
- * session, for one that a report quotes, and for our own diagnostics. docs/failures.md describes the classes.
+ * session, for one that a report quotes, and for our own diagnostics. docs/events/failures.md describes the classes.
  *
  * Owns: nothing. Thread: any. Errors: none; what cannot be told is PR_FAILURE_OTHER. */
 #ifndef PR_REPLIES_FAILURE_H

@@ -1,4 +1,4 @@
-"""Consumers of events on one node (docs/consumers.md). All tests share the daemons, and each has its own consumers, by a reload."""
+"""Consumers of events on one node (docs/events/consumers.md). All tests share the daemons, and each has its own consumers, by a reload."""
 import csv
 import io
 import itertools
