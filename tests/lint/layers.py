@@ -70,6 +70,9 @@ class Table:
     def read(self, text, base):
         for words in re.findall(r"\bpr_layer\(([^)]*)\)", text):
             name, folder, *deps = words.split()
+            for dep in deps:
+                if dep not in self.names and dep not in LIBRARY_HEADERS:
+                    sys.exit(f"layers: {name} names {dep}, which no earlier line defines")
             self.folders[folder] = (name, deps)
             self.names[name] = folder
         # A program's main file lives in its folder and uses what the line names, and what those name.

@@ -63,6 +63,7 @@ plant layers ingress/main.c '#include "scheduler/storage/raft/x.h"' 'may not use
 plant layers scheduler/storage/raft/bulk_dir.c '#include <raft.h>' 'Raft host'
 plant layers common/net/n.h '#include <rocksdb/c.h>' 'dep_rocksdb is not for net'
 plant layers common/net/n.h '#include "bus.pb-c.h"' 'pr_proto is not for net'
+plant layers CMakeLists.txt 'pr_layer(a common/a b) pr_layer(b common/b a)' 'no earlier line'
 
 plant banned common/net/x.c 'void f(void) { rocksdb_flush_cf(a); }' 'column family'
 plant banned common/net/x.c 'int n = atoi(s);' 'strictly'
