@@ -18,7 +18,7 @@
 enum {
     WIRE_VERSION = 1,        /* the version that we send */
     WIRE_VERSION_OLDEST = 1, /* the oldest version that we accept */
-    WIRE_FEATURE_LEVEL = 10,
+    WIRE_FEATURE_LEVEL = 11,
 };
 
 /* Features that need a level. */
@@ -34,6 +34,7 @@ enum {
     WIRE_LEVEL_ANYWHERE = 8, /* queue: times and priorities of mail, counts for TLS reports */
     WIRE_LEVEL_EVENTS = 9,   /* queue: the event log and the suppression lists */
     WIRE_LEVEL_ISOLATION = 10, /* scopes of back-offs, loans of allowances, repair of replicas */
+    WIRE_LEVEL_TYPED_FRAMES = 11, /* frames between schedulers are protobuf messages with a type */
 };
 
 bool pr_wire_version_supported(uint32_t version);
