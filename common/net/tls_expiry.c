@@ -1,7 +1,7 @@
 #include "common/net/tls_expiry.h"
 
-#include "common/sys/clock.h"
 #include "common/net/problems.h"
+#include "common/sys/clock.h"
 
 void pr_tls_expiry_look(struct pr_log *log, const char *file, int64_t not_after_s, uint64_t for_ms, const char *cure)
 {

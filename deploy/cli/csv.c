@@ -35,7 +35,7 @@ static bool read_quoted(struct pr_slice s, size_t *at, const char *separators, s
 bool cli_csv_next(struct pr_slice *text, const char *separators, struct cli_csv *ret)
 {
     struct pr_slice s = *text, line;
-    size_t ends[CLI_CSV_FIELDS_MAX], at = 0;
+    size_t ends[CLI_CSV_FIELDS_MAX] = {0}, at = 0;
     pr_buf_clear(&ret->room);
     (void)pr_buf_reserve(&ret->room, 1);
     ret->n = 0;

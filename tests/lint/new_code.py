@@ -1,55 +1,104 @@
 #!/usr/bin/python3
-"""new_code.py [--fix] [--quick] [FILE...]: runs the usual linters on the files that were added after 1607ea1.
+"""new_code.py [--fix] [--build DIR] [--only LINTER] [FILE...]: runs the usual linters on files that old_files.txt does not name.
 
-C: clang-format and cppcheck. Python: flake8, and mypy outside tests/. Shell: shellcheck. Older files, also when moved,
-are left as they are."""
+C: clang-format and clang-tidy. Python: ruff, and mypy outside tests/. Shell: shellcheck. `list` checks old_files.txt itself.
+Exit 0: no findings; 1: findings; 3: none, but a linter is not installed."""
 import argparse
+import json
 import os
+import re
+import shutil
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
-ROOT = os.path.normpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
-BASE = "1607ea19"
-CPPCHECK = ["cppcheck", "--quiet", "--error-exitcode=1", "--enable=warning,performance,portability", "--inline-suppr",
-            "--std=c11", "--language=c", "--suppress=unknownMacro", f"-j{os.cpu_count()}"]
-MYPY = ["mypy", "--disallow-untyped-defs", "--ignore-missing-imports", "--follow-imports=silent", "--cache-dir=/dev/null"]
+LIST = "tests/lint/old_files.txt"
+LINTERS = ["list", "clang-format", "clang-tidy", "ruff", "mypy", "shellcheck"]
+MYPY = ["--disallow-untyped-defs", "--ignore-missing-imports", "--follow-imports=silent", "--cache-dir=/dev/null"]
 
 
-def git(*args: str) -> list[str]:
-    out = subprocess.run(["git", *args], cwd=ROOT, check=True, capture_output=True, text=True).stdout
-    return [name for name in out.split("\0") if name]
+def git(*args: str) -> str:
+    return subprocess.run(["git", *args], capture_output=True, text=True, check=False).stdout
+
+
+def old_files() -> list[str]:
+    with open(LIST, encoding="utf-8") as f:
+        return [line.strip() for line in f if not line.startswith("#")]
 
 
 def new_files() -> list[str]:
-    added = git("diff", "-z", "--name-only", "--find-renames", "-l0", "--diff-filter=A", BASE)
-    return sorted(added + git("ls-files", "-z", "--others", "--exclude-standard"))
+    found = set()
+    for folder, folders, names in os.walk("."):
+        folders[:] = [d for d in folders if d not in (".git", "build", "corpus", "out")]
+        found |= {os.path.normpath(os.path.join(folder, name)) for name in names}
+    return sorted(found - set(old_files()))
+
+
+def list_is_sound() -> bool:
+    faults = [f"{name} is gone: change the line if it has moved, else delete it" for name in old_files() if not os.path.exists(name)]
+    changes = git("diff", "--numstat", "HEAD", "--", LIST) + git("log", "--numstat", "--format=", "--diff-filter=M", "--", LIST)
+    if any(int(added) > int(deleted) for added, deleted in re.findall(r"^(\d+)\t(\d+)", changes, re.M)):
+        faults.append("it has grown: new files pass the linters")
+    for fault in faults:
+        print(f"{LIST}: {fault}")
+    return not faults
+
+
+def passes(*command: str) -> bool:
+    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    if done.returncode != 0:
+        print(done.stdout, end="")
+    return done.returncode == 0
+
+
+def tidy(program: str, build: str, files: list[str]) -> bool:
+    """A header is parsed by itself, with the flags of a neighbouring source file."""
+    with open(f"{build}/compile_commands.json", encoding="utf-8") as f:
+        commands = {os.path.relpath(e["file"]): e["command"] for e in json.load(f)}
+
+    def one(name: str) -> bool:
+        nearest = max(commands, key=lambda other: (other == name, len(os.path.commonprefix([name, other]))))
+        flags = re.findall(r" (-[ID]\S+|-isystem \S+|-std=\S+|-m\S+)", commands[nearest].replace('\\"', '"'))
+        return passes(program, "--quiet", name, "--", "-xc", *" ".join(flags).split())
+
+    with ThreadPoolExecutor(int(os.environ.get("JOBS", os.cpu_count() or 1))) as pool:
+        return all(list(pool.map(one, files)))
+
+
+def lint(linter: str, files: list[str], args: argparse.Namespace) -> bool | None:
+    """None: it is not installed."""
+    if linter == "list":
+        return list_is_sound()
+    suffixes = {"clang-format": (".c", ".h"), "clang-tidy": (".c", ".h"), "ruff": ".py", "mypy": ".py", "shellcheck": ".sh"}[linter]
+    names = [f for f in files if f.endswith(suffixes) and not (linter == "mypy" and f.startswith("tests/"))]
+    program = shutil.which(linter, path=f"build/tools:{os.environ['PATH']}")
+    if program is None:
+        return None
+    if not names:
+        return True
+    if linter == "clang-tidy":
+        return tidy(program, args.build, names)
+    options = {"clang-format": ["-i"] if args.fix else ["--dry-run", "--Werror"],
+               "ruff": ["check", "--no-cache", "--config", os.path.join(os.path.dirname(__file__), "ruff.toml")],
+               "mypy": MYPY, "shellcheck": []}
+    return passes(program, *options[linter], *names)
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--fix", action="store_true", help="format the C files")
-    parser.add_argument("--quick", action="store_true", help="leave out mypy")
+    parser.add_argument("--build", default="build/dev", help="a build with its generated headers, for clang-tidy (default: %(default)s)")
+    parser.add_argument("--only", choices=LINTERS, help="one linter")
+    parser.add_argument("--root", default=os.path.join(os.path.dirname(__file__), "..", ".."), help="the top of the tree")
     parser.add_argument("files", nargs="*", help="only these, as paths from the top of the tree")
     args = parser.parse_args()
-    try:
-        files = [f for f in new_files() if not args.files or f in args.files]
-    except (OSError, subprocess.CalledProcessError):
-        print(f"new_code: skipped, because this is not a git clone that has {BASE}")
-        return 0
-
-    def ending(*suffixes: str) -> list[str]:
-        return [f for f in files if f.endswith(suffixes)]
-
-    linters = [
-        (["clang-format", "-i"] if args.fix else ["clang-format", "--dry-run", "--Werror"], ending(".c", ".h")),
-        (CPPCHECK, ending(".c")),
-        (["/usr/bin/python3", "-m", "flake8", "--max-line-length=140"], ending(".py")),
-        (MYPY, [f for f in ending(".py") if not args.quick and not f.startswith("tests/")]),
-        (["shellcheck"], ending(".sh")),
-    ]
-    failed = sum(subprocess.run(command + names, cwd=ROOT, check=False).returncode != 0 for command, names in linters if names)
-    print(f"new_code: {len(files)} files, {failed} linters with findings")
-    return 1 if failed else 0
+    os.chdir(args.root)
+    files = [f for f in new_files() if not args.files or f in args.files]
+    results = {linter: lint(linter, files, args) for linter in ([args.only] if args.only else LINTERS)}
+    for linter, result in results.items():
+        if not result:
+            print(f"new_code: {linter} " + ("is not installed" if result is None else "has findings"))
+    return 1 if False in results.values() else 3 if None in results.values() else 0
 
 
 if __name__ == "__main__":

@@ -9,8 +9,8 @@
  * A question goes to all servers at once, and again after pauses that double. The sockets are open only while there are
  * questions. */
 #include "common/base/alloc.h"
-#include "common/sys/clock.h"
 #include "common/net/dns/resolver_internal.h"
+#include "common/sys/clock.h"
 
 enum { HEADER_BYTES = 12, OPT_BYTES = 11, SERVERS_MAX = 8, DNS_PORT = 53, TICK_MS = 50 };
 

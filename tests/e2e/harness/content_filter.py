@@ -1,4 +1,5 @@
 """A content filter that hands mail back."""
+
 from .sink import DEFAULT_EXTENSIONS, Sink
 from .smtp import Smtp
 
@@ -9,8 +10,13 @@ class Filter:
     def __init__(self, back, **rules):
         self.back = back
         self.seen = []
-        self.sink = Sink(host="127.0.0.1", port=0, name="filter.example", extensions=[*(e for e in DEFAULT_EXTENSIONS if e != "CHUNKING"), "XFORWARD NAME ADDR PROTO HELO IDENT SOURCE"],
-                         rules={"eod": self.give_back, **rules})
+        self.sink = Sink(
+            host="127.0.0.1",
+            port=0,
+            name="filter.example",
+            extensions=[*(e for e in DEFAULT_EXTENSIONS if e != "CHUNKING"), "XFORWARD NAME ADDR PROTO HELO IDENT SOURCE"],
+            rules={"eod": self.give_back, **rules},
+        )
         self.port = self.sink.port
 
     def give_back(self, session, t):

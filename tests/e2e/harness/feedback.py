@@ -1,4 +1,5 @@
 """Complaints, bounces and clicks on unsubscribe links."""
+
 import http.client
 
 SECRET, OLD_SECRET, STRANGER = "what nobody can guess", "the secret of last year", "127.0.0.9"
@@ -10,13 +11,24 @@ def events(b, kind, **fields):
 
 
 def report(kind, fields, original):
-    return (f'From: <daemon@dest.example>\r\nSubject: report\r\nMIME-Version: 1.0\r\nContent-Type: multipart/report; report-type={kind}; boundary=b\r\n\r\n'
+    return (
+        (
+            f"From: <daemon@dest.example>\r\nSubject: report\r\nMIME-Version: 1.0\r\n"
+            f"Content-Type: multipart/report; report-type={kind}; boundary=b\r\n\r\n"
             f"--b\r\nContent-Type: text/plain\r\n\r\nSee below.\r\n--b\r\nContent-Type: message/{kind}\r\n\r\n{fields}\r\n"
-            "--b\r\nContent-Type: message/rfc822\r\n\r\n").encode() + original + b"\r\n--b--\r\n"
+            "--b\r\nContent-Type: message/rfc822\r\n\r\n"
+        ).encode()
+        + original
+        + b"\r\n--b--\r\n"
+    )
 
 
 def status(to, action, code, original=b"Subject: x\r\n\r\n"):
-    return report("delivery-status", f"Reporting-MTA: dns; dest.example\r\n\r\nFinal-Recipient: rfc822; {to}\r\nAction: {action}\r\nStatus: {code}\r\n", original)
+    return report(
+        "delivery-status",
+        f"Reporting-MTA: dns; dest.example\r\n\r\nFinal-Recipient: rfc822; {to}\r\nAction: {action}\r\nStatus: {code}\r\n",
+        original,
+    )
 
 
 def complaint(original):
@@ -24,7 +36,11 @@ def complaint(original):
 
 
 def web(port, method, path, body=None, kind="application/x-www-form-urlencoded", context=None):
-    c = http.client.HTTPSConnection("127.0.0.1", port, timeout=60, context=context) if context else http.client.HTTPConnection("127.0.0.1", port, timeout=60)
+    c = (
+        http.client.HTTPSConnection("127.0.0.1", port, timeout=60, context=context)
+        if context
+        else http.client.HTTPConnection("127.0.0.1", port, timeout=60)
+    )
     try:
         c.request(method, path, body, {"Content-Type": kind} if body else {})
         r = c.getresponse()

@@ -1,4 +1,5 @@
 """An OAuth provider, and password hashes."""
+
 import json
 import os
 import urllib.parse
@@ -7,8 +8,12 @@ from http.server import BaseHTTPRequestHandler
 from .users import add, b64
 
 ALICE, SECRET = "alice@src.example", "seven dwarfs"
-TOKENS = {"good-token": {"active": True, "username": ALICE, "scope": "smtp mail"}, "other-scope": {"active": True, "username": ALICE, "scope": "x"},
-          "old": {"active": True, "username": ALICE, "scope": "smtp", "exp": 1}, "revoked": {"active": False}}
+TOKENS = {
+    "good-token": {"active": True, "username": ALICE, "scope": "smtp mail"},
+    "other-scope": {"active": True, "username": ALICE, "scope": "x"},
+    "old": {"active": True, "username": ALICE, "scope": "smtp", "exp": 1},
+    "revoked": {"active": False},
+}
 
 
 class Provider(BaseHTTPRequestHandler):

@@ -9,7 +9,7 @@ class Server:
     def __init__(self, answers="DUNNO", once=False, port=0):
         self.answers, self.once, self.asked, self.connections = answers, once, [], 0
         self.socket = socket.create_server(("127.0.0.1", port))
-        self.address = "inet:127.0.0.1:%d" % self.socket.getsockname()[1]
+        self.address = f"inet:127.0.0.1:{self.socket.getsockname()[1]}"
         self.sockets = [self.socket]
         threading.Thread(target=self.serve, daemon=True).start()
 

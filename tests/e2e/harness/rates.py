@@ -1,4 +1,5 @@
 """Two ingress nodes that share rate limits."""
+
 import os
 
 import yaml
@@ -25,13 +26,29 @@ class Pair(Box):
     """A second ingress process on the same queue."""
 
     def __init__(self):
-        super().__init__("rates", {"ingress": {"trusted_networks": ["127.0.0.0/8"], "rates": RATES,
-                                               "limits": {"message_size": "64KiB"},
-                                               "restrictions": {"rcpt": [{"if": "recipient_table", "table": "closed"}]}},
-                                   "tables": [{"name": "aliases", "entries": ["one@aliases.example one@dest.example", "a@loop.example b@loop.example",
-                                                                              "b@loop.example a@loop.example"]},
-                                              {"name": "closed", "entries": ["closed.example REJECT", "later.example DEFER"]}],
-                                   "rewrite": {"virtual_domains": ["aliases.example"], "virtual_aliases": ["aliases"]}})
+        super().__init__(
+            "rates",
+            {
+                "ingress": {
+                    "trusted_networks": ["127.0.0.0/8"],
+                    "rates": RATES,
+                    "limits": {"message_size": "64KiB"},
+                    "restrictions": {"rcpt": [{"if": "recipient_table", "table": "closed"}]},
+                },
+                "tables": [
+                    {
+                        "name": "aliases",
+                        "entries": [
+                            "one@aliases.example one@dest.example",
+                            "a@loop.example b@loop.example",
+                            "b@loop.example a@loop.example",
+                        ],
+                    },
+                    {"name": "closed", "entries": ["closed.example REJECT", "later.example DEFER"]},
+                ],
+                "rewrite": {"virtual_domains": ["aliases.example"], "virtual_aliases": ["aliases"]},
+            },
+        )
         self.second_port = free_port()
         self.second_config = os.path.join(self.dir, "second.yaml")
         argv = [program("postrider-ingress"), "-c", self.second_config] + root_option()
@@ -39,8 +56,13 @@ class Pair(Box):
 
     def write_config(self, extra=None):
         config = super().write_config(extra)
-        second = merge(config, {"admin": {"ingress": "unix:" + os.path.join(self.dir, "second.http")},
-                                "ingress": {"listeners": [{"name": "main", "address": f"127.0.0.1:{self.second_port}"}]}})
+        second = merge(
+            config,
+            {
+                "admin": {"ingress": "unix:" + os.path.join(self.dir, "second.http")},
+                "ingress": {"listeners": [{"name": "main", "address": f"127.0.0.1:{self.second_port}"}]},
+            },
+        )
         with open(self.second_config, "w", encoding="utf-8") as f:
             yaml.dump(second, f, Plain, sort_keys=False)
         return config

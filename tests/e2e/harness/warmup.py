@@ -6,9 +6,8 @@ from .wait import wait_until
 
 def today():
     """Not in the last minutes of a day, because the next one has another budget."""
-    now = lambda: datetime.datetime.now(datetime.timezone.utc)
-    wait_until(lambda: (now().hour, now().minute) < (23, 56), 300, "another day")
-    return now().date()
+    wait_until(lambda: datetime.datetime.now(datetime.UTC).time() < datetime.time(23, 56), 300, "another day")
+    return datetime.datetime.now(datetime.UTC).date()
 
 
 def sent(b, address, domain=""):

@@ -1,6 +1,6 @@
 /* charging.c - whose failure it is, while bystanders watch. The evidence is the program's own
- * (deliverer/core/charges.h); lanes use it as deliverer/shell/connect/charging.c does. A sink's 451 stands for a failure that
- * may be the host's own, its 421 for a block of our source. */
+ * (deliverer/core/charges.h); lanes use it as deliverer/shell/connect/charging.c does. A sink's 451 stands for a
+ * failure that may be the host's own, its 421 for a block of our source. */
 #include "bystander.h"
 #include "deliverer.h"
 

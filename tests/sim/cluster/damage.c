@@ -1,5 +1,6 @@
-/* A replica whose files of bodies cannot be read. The shard's part is the real one. What scheduler/storage/raft/raft_repair.c does
- * is modelled: the replica hands over when its shard has told it of a failed read, and is rebuilt a little later. */
+/* A replica whose files of bodies cannot be read. The shard's part is the real one. What
+ * scheduler/storage/raft/raft_repair.c does is modelled: the replica hands over when its shard has told it of a failed
+ * read, and is rebuilt a little later. */
 #include "replica.h"
 
 enum { LOOK_US = 1000, REBUILD_US = 5000000 };

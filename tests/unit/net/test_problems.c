@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "common/sys/clock.h"
 #include "common/net/problems.h"
+#include "common/sys/clock.h"
 
 struct heard {
     struct pr_log log;
