@@ -107,6 +107,25 @@ enum cli_output { CLI_TABLE, CLI_JSON, CLI_JSONL, CLI_NAME };
 /* Variants of the formats: a table with more columns, JSON written as YAML, the queue as sendmail prints it. */
 enum cli_variant { CLI_PLAIN, CLI_WIDE, CLI_YAML, CLI_MAILQ };
 
+/* The sections of help, in their order. */
+enum cli_group {
+    CLI_SETUP,
+    CLI_MONITOR,
+    CLI_QUEUE,
+    CLI_SHAPING,
+    CLI_SUPPRESSION,
+    CLI_EVENTS,
+    CLI_SECURITY,
+    CLI_CLIENTS,
+    CLI_CLUSTER,
+    CLI_BACKUP,
+    CLI_TESTING,
+    CLI_POSTFIX,
+    CLI_ABOUT,
+    CLI_UNLISTED,
+};
+extern const char *const cli_group_titles[CLI_UNLISTED];
+
 struct cli;
 struct cli_command {
     const char *noun;
@@ -114,13 +133,25 @@ struct cli_command {
     const char *args;    /* as shown in help: "ID..." */
     unsigned min_args, max_args;
     cli_option_set options; /* CLI_HAS bits, besides --help, --config, --output, --timeout */
-    bool hidden;         /* not listed in help */
+    enum cli_group group;
     int (*run)(struct cli *c);
     const char *summary; /* one line */
     const char *details; /* more lines, or NULL */
 };
 extern const struct cli_command cli_commands[];
 extern const size_t cli_n_commands;
+
+/* The names that can be typed: first those of cli_commands, then the aliases. */
+struct cli_name {
+    const char *noun, *verb;
+    const struct cli_command *command;
+};
+extern const size_t cli_n_names;
+struct cli_name cli_name_at(size_t i);
+/* By name or alias; NULL: there is none. */
+const struct cli_command *cli_find_command(const char *noun, const char *verb);
+/* The arguments for "%s%s%s" that print the name of a cli_command or cli_name. */
+#define CLI_NAME_ARG(n) (n)->noun, (n)->verb == NULL ? "" : " ", (n)->verb == NULL ? "" : (n)->verb
 
 struct cli {
     const struct cli_command *command;
@@ -152,6 +183,8 @@ extern const struct cli_option_info cli_options[CLI_OPTION_NR];
 
 /* Appends the help for a noun, a command (verb not NULL), or everything (noun NULL). False: no such command. */
 bool cli_help(const char *noun, const char *verb, struct pr_buf *out);
+/* Appends a line for each alias of the command. */
+void cli_help_aliases(const struct cli_command *cmd, struct pr_buf *out);
 
 /* Prints "postrider: " and the text on standard error; returns code. */
 int cli_fail(int code, const char *fmt, ...) PR_PRINTF(2, 3);

@@ -1,5 +1,7 @@
-/* commands.c - every command of postrider. */
+/* commands.c - every command of postrider, in the order of its help. */
 #include "deploy/cli/commands.h"
+
+#include <string.h>
 
 #include "common/base/alloc.h"
 
@@ -19,427 +21,495 @@
 #define ANY_ARGS 100000
 
 #define SELECTOR \
-    "Select messages by their ids, by --state, --domain, --sender, --recipient, --tenant, --campaign and --older-than\n" \
-    "together, or with --all. With --dry-run nothing changes: only the number of messages and some of their ids are printed.\n"
-static const char selector[] = SELECTOR;
+    "Select messages by id, by any combination of --state, --domain, --sender, --recipient, --tenant, --campaign and\n" \
+    "--older-than, or with --all. --dry-run changes nothing and prints the number of matches and some of their ids.\n"
+
+const char *const cli_group_titles[CLI_UNLISTED] = {
+    [CLI_SETUP] = "Running and configuring",
+    [CLI_MONITOR] = "Monitoring and troubleshooting",
+    [CLI_QUEUE] = "Queue and messages",
+    [CLI_SHAPING] = "Traffic shaping and back-off",
+    [CLI_SUPPRESSION] = "Suppression list",
+    [CLI_EVENTS] = "Events and auditing",
+    [CLI_SECURITY] = "DKIM, DMARC and TLS",
+    [CLI_CLIENTS] = "Users, tokens and client limits",
+    [CLI_CLUSTER] = "Cluster",
+    [CLI_BACKUP] = "Backup and restore",
+    [CLI_TESTING] = "Sandbox and testing",
+    [CLI_POSTFIX] = "Sendmail and Postfix compatibility",
+    [CLI_ABOUT] = "Help and version",
+};
 
 const struct cli_command cli_commands[] = {
-    {"run", NULL, "", 0, 0, CLI_HAS(CLI_USER), false, cli_cmd_run, "run scheduler, ingress and deliverer on this machine",
-     "Starts the three daemons with the same configuration, restarts one that ends, and stops them in order on SIGTERM or\n"
-     "SIGINT. SIGHUP makes them read the configuration again. Their log lines go to standard error.\n"
+    {"run", NULL, "", 0, 0, CLI_HAS(CLI_USER), CLI_SETUP, cli_cmd_run, "run the scheduler, ingress and deliverer on this machine",
+     "Starts the three daemons with the same configuration, restarts any that exits, and stops them in order on SIGTERM or\n"
+     "SIGINT. SIGHUP reloads the configuration. Logs go to standard error.\n"
      "When started as root, it runs the daemons as user postrider (or nobody), or as the user given by --user.\n"},
-    {"dev", NULL, "", 0, 0,
-     CLI_HAS(CLI_ONCE) | CLI_HAS(CLI_KEEP) | CLI_HAS(CLI_NODES) | CLI_HAS(CLI_BEHAVE) | CLI_HAS(CLI_SMTP_PORT) |
-         CLI_HAS(CLI_SINK_PORT) | CLI_HAS(CLI_DASHBOARD_PORT),
-     false, cli_cmd_dev,
-     "try everything on loopback, with a sink that catches all mail",
-     "Needs no configuration and no root rights. Its data is in a temporary folder that is deleted on exit. Sends a message\n"
-     "through all daemons and shows each step with its time. With --once it stops after that; exit code 0 means that the\n"
+    {"config", "check", "[FILE]", 0, 1, CLI_HAS(CLI_STRICT) | CLI_HAS(CLI_USER), CLI_SETUP, cli_cmd_config_check,
+     "check the configuration and report errors and warnings by line",
+     "An error would stop a daemon, or make it reject or delay mail. Files named in settings are checked too. As root, it\n"
+     "checks with the permissions of the daemons' user: --user, else the owner of data_dir, else postrider.\n"
+     "Exit code 0: no errors, 1: errors, 2: usage. With --strict, warnings count as errors.\n"},
+    {"config", "show", "[FILE]", 0, 1, CLI_HAS(CLI_NON_DEFAULT), CLI_SETUP, cli_cmd_config_show,
+     "print the effective settings, including defaults (postconf)", "Prints YAML, or JSON with -o json. Secrets are hidden.\n"},
+    {"config", "diff", "[FILE]", 0, 1, CLI_HAS(CLI_NO_HEADERS), CLI_SETUP, cli_cmd_config_diff,
+     "show what a reload would change, and what needs a restart",
+     "Compares FILE with the running scheduler's configuration, including defaults. For a secret it shows only that it has\n"
+     "changed. Changes from an earlier reload that still need a restart are listed too.\n"
+     "Exit code 0: no differences, 1: differences, 2: errors in FILE, 5: no scheduler is running.\n"},
+    {"config", "set", "KEY VALUE [FILE]", 1, 3, CLI_HAS(CLI_DRY_RUN) | CLI_HAS(CLI_NO_HEADERS), CLI_SETUP, cli_cmd_config_set,
+     "change one setting in the file (postconf -e)",
+     "Preserves comments and formatting. KEY is a path like queue.lifetime; separate list items with commas. The result is\n"
+     "checked before it atomically replaces the file. Running daemons use it after their next reload.\n"
+     "Use an editor for list entries (routes, limits, listeners ...), multi-line values, and lists that contain comments.\n"},
+    {"config", "apply", "[FILE]", 0, 1, CLI_HAS(CLI_DRY_RUN) | CLI_HAS(CLI_REASON) | CLI_HAS(CLI_NO_HEADERS) | CLI_HAS(CLI_USER),
+     CLI_SETUP, cli_cmd_config_apply, "reload the daemons on this machine (postfix reload)",
+     "Refuses a file that fails `config check`. Shows what has changed and what needs a restart. With FILE, its text first\n"
+     "replaces the file that the daemons read (--config). A daemon that finds an error keeps its old configuration.\n"
+     "--dry-run is the same as `config diff`.\n"
+     "Exit code 0: done, 1: errors, or a daemon refused, 5: no daemon is running here.\n"},
+    {"config", "explain", "[NAME]", 0, 1, 0, CLI_SETUP, cli_cmd_config_explain, "explain a setting, by its Postrider or Postfix name",
+     "NAME is a Postrider setting (queue.retry) or a Postfix parameter (maximal_backoff_time). Without NAME it prints all\n"
+     "known Postfix parameters as Markdown.\n"
+     "Exit code 3: unknown name.\n"},
+    {"config", "schema", "", 0, 0, 0, CLI_SETUP, cli_cmd_config_schema, "print the configuration's JSON Schema, for editors", NULL},
+    {"config", "reference", "", 0, 0, 0, CLI_SETUP, cli_cmd_config_reference, "print the reference of all settings as Markdown", NULL},
+    {"table", "list", "", 0, 0, CLI_HAS(CLI_NO_HEADERS), CLI_SETUP, cli_cmd_table_list, "list the configured lookup tables", NULL},
+    {"table", "query", "NAME KEY...", 2, ANY_ARGS, 0, CLI_SETUP, cli_cmd_table_query, "look up keys in a table (postmap -q)",
+     "Looks up the key as the daemons do and prints the value. With several keys, it prints each key found, a tab, and its\n"
+     "value. If KEY is -, keys are read from standard input, one per line.\n"
+     "Exit code 0: something was found, 3: nothing was found, 5: a lookup failed temporarily, 2: unknown table.\n"},
+    {"table", "check", "[NAME...]", 0, ANY_ARGS, 0, CLI_SETUP, cli_cmd_table_check, "load tables and report errors in them",
+     "Exit code 1: a table is unusable; the first error is printed with its file and line.\n"},
+    {"table", "expand", "[ADDRESS]", 0, 1, CLI_HAS(CLI_FROM) | CLI_HAS(CLI_HEADER) | CLI_HAS(CLI_NO_HEADERS), CLI_SETUP,
+     cli_cmd_table_expand, "show how a recipient, or with --from a sender, is rewritten (sendmail -bv)",
+     "Shows each step that the ingress applies to the envelope address. With --header it shows the rewriting of To and Cc\n"
+     "(with --from: From and similar fields) in mail from clients that may relay; see `rewrite` in the configuration. -o\n"
+     "name prints only the results.\n"
+     "Exit code 0: done, 3: unknown user in a virtual domain, 4: a loop, or a table value is not an address, 5: a table is\n"
+     "unavailable.\n"},
+    {"status", NULL, "", 0, 0, TABLE, CLI_MONITOR, cli_cmd_status, "show the health of the daemons and the size of the queue",
+     "Exit code 5: something is not ready.\n"},
+    {"top", NULL, "", 0, 0, CLI_HAS(CLI_ONCE) | CLI_HAS(CLI_TOP), CLI_MONITOR, cli_cmd_top,
+     "show live rates, queue size and the busiest destinations",
+     "Refreshes every two seconds until Ctrl-C. With --once it prints once and exits.\n"},
+    {"doctor", NULL, "[DIR]", 0, 1, CLI_HAS(CLI_DOMAIN) | CLI_HAS(CLI_DNS) | CLI_HAS(CLI_NO_HEADERS), CLI_MONITOR, cli_cmd_doctor,
+     "diagnose this machine or a sending domain; create a support bundle",
+     "Checks this machine and prints advice on the configuration, schedulers, ports, disk, clock, DNS, reverse DNS of source\n"
+     "IPs, limits and keys. Exit code 1: it found a problem.\n"
+     "With DIR it also writes a support bundle to DIR and DIR.tar.gz: versions, settings without secrets, status, cluster,\n"
+     "destinations, metrics, recent events and log lines. The bundle contains addresses but no message content; review it\n"
+     "before you share it.\n"
+     "With --domain it checks instead whether mail from that domain, sent with this configuration, meets the sender\n"
+     "requirements of Gmail, Yahoo, Microsoft and Apple: SPF, DKIM, DMARC, reverse DNS, and a working return path. For each\n"
+     "problem it prints the fix and the DNS record to publish. Exit code 5: DNS is unavailable.\n"},
+    {"explain", NULL, "", 0, 0, CLI_HAS(CLI_CLIENT) | CLI_HAS(CLI_HELO) | CLI_HAS(CLI_FROM) | CLI_HAS(CLI_TO) | CLI_HAS(CLI_LOGIN) |
+     CLI_HAS(CLI_LISTENER) | CLI_HAS(CLI_TENANT) | CLI_HAS(CLI_NO_HEADERS), CLI_MONITOR, cli_cmd_explain,
+     "show how mail would be routed, or with --client whether it is accepted",
+     "Sends nothing. With only --to, it prints the next hops, their addresses, TLS policy, sources and limits, each with the\n"
+     "setting responsible, and the destination's current state. --from, --login and --tenant select the source pool and the\n"
+     "tenant's limits. Exit code 0: the mail can be sent, 4: it would bounce, 5: it would be deferred because no next hop\n"
+     "can be found now.\n"
+     "With --client, it prints each ingress rule with its reply code and its DNS and table lookups, and marks the rule that\n"
+     "decides; later rules are shown too. Exit code 0: accepted, 4: rejected.\n"},
+    {"trace", "ingress", "[PEER]", 0, 1, CLI_HAS(CLI_LIMIT), CLI_MONITOR, cli_cmd_trace_ingress,
+     "show live transcripts of incoming SMTP sessions",
+     "Shows sessions that start from now on. PEER is part of the client's address. Message content is only counted, and the\n"
+     "client's AUTH lines are shown as `***`. Works with the ingress on this machine, through its unix socket.\n"},
+    {"trace", "egress", "[PEER]", 0, 1, CLI_HAS(CLI_LIMIT), CLI_MONITOR, cli_cmd_trace_egress,
+     "show live transcripts of outgoing SMTP sessions",
+     "Shows connections made from now on. PEER is part of the remote host's name or address. Works with the deliverer on\n"
+     "this machine, through its unix socket.\n"},
+    {"queue", "list", "", 0, 0, LISTING | FILTER, CLI_QUEUE, cli_cmd_queue_list, "list queued messages (mailq, postqueue -p)",
+     "-o name prints only ids, -o jsonl one object per line, -o mailq the format of sendmail's mailq.\n"},
+    {"queue", "shape", "", 0, 0, SORTED | CLI_HAS(CLI_TOP), CLI_QUEUE, cli_cmd_queue_shape,
+     "count messages by destination and age (qshape)", NULL},
+    {"queue", "flush", "[DESTINATION]", 0, 1, WISHES | CLI_HAS(CLI_CAMPAIGN) | CLI_HAS(CLI_TENANT), CLI_QUEUE, cli_cmd_queue_flush,
+     "retry deferred mail and suspended destinations now (postqueue -f, -s)",
+     "A suspended destination is probed with a single message first. Without DESTINATION, all destinations are flushed. With\n"
+     "--campaign or --tenant, only that mail is retried, and DESTINATION must be a domain.\n"},
+    {"msg", "find", "", 0, 0, LISTING | CLI_HAS(CLI_SORT_BY) | CLI_HAS(CLI_RECIPIENT) | CLI_HAS(CLI_DOMAIN) | CLI_HAS(CLI_SENDER) |
+     CLI_HAS(CLI_MESSAGE_ID) | CLI_HAS(CLI_TENANT) | CLI_HAS(CLI_CAMPAIGN) | CLI_HAS(CLI_SINCE), CLI_QUEUE, cli_cmd_msg_find,
+     "search queued and delivered mail by address, Message-ID or campaign",
+     "Searches the event log, if it is enabled, and the in-memory history (admin.history), newest first. The log has no\n"
+     "index, so use --since to search a long one quickly. A message must match all the options given. A search for an alias\n"
+     "also finds mail to its members. `msg trace` shows a message's full history.\n"
+     "Exit code 3: nothing was found.\n"},
+    {"msg", "get", "ID", 1, 1, CLI_HAS(CLI_WATCH), CLI_QUEUE, cli_cmd_msg_get,
+     "show a message's envelope, recipients and delivery attempts", NULL},
+    {"msg", "cat", "ID", 1, 1, 0, CLI_QUEUE, cli_cmd_msg_cat, "print a message's content (postcat -q)", NULL},
+    {"msg", "trace", "ID", 1, 1, CLI_HAS(CLI_WATCH), CLI_QUEUE, cli_cmd_msg_trace, "show a message's history, even after delivery",
+     "The history comes from memory (admin.history) and from the event log, on every node that has led the message's shard.\n"
+     "ID is a queue id, a Message-ID, or the text after `id` in the Received field that Postrider added. To search by\n"
+     "recipient or sender, use `msg find`.\n"},
+    {"msg", "retry", "[ID...]", 0, ANY_ARGS, CHANGE, CLI_QUEUE, cli_cmd_msg_retry, "retry messages now (postqueue -i)", SELECTOR},
+    {"msg", "hold", "[ID...]", 0, ANY_ARGS, CHANGE, CLI_QUEUE, cli_cmd_msg_hold, "put messages on hold (postsuper -h)", SELECTOR},
+    {"msg", "release", "[ID...]", 0, ANY_ARGS, CHANGE, CLI_QUEUE, cli_cmd_msg_release, "release messages from hold (postsuper -H)",
+     SELECTOR},
+    {"msg", "delete", "[ID...]", 0, ANY_ARGS, CHANGE, CLI_QUEUE, cli_cmd_msg_delete,
+     "delete messages without notifying the sender (postsuper -d)", SELECTOR},
+    {"msg", "bounce", "[ID...]", 0, ANY_ARGS, CHANGE, CLI_QUEUE, cli_cmd_msg_bounce, "bounce messages now",
+     "The bounce contains the text of --reason. No bounce is sent to the null sender or if the sender asked for none\n"
+     "(NOTIFY=NEVER). Messages in delivery are skipped: try again when the attempt has finished.\n"
+     "\n" SELECTOR},
+    {"msg", "redirect", "[ID...]", 0, ANY_ARGS, CHANGE | CLI_HAS(CLI_TO), CLI_QUEUE, cli_cmd_msg_redirect,
+     "replace the recipients of messages (--to)",
+     "The comma-separated addresses in --to replace all pending recipients, even if the filter matches only some of them, so\n"
+     "try --dry-run first. Ids and content are kept. The lifetime and attempt count are reset, and any hold is released.\n"
+     "Messages in delivery are skipped: hold them first.\n"
+     "\n" SELECTOR},
+    {"msg", "requeue", "[ID...]", 0, ANY_ARGS, CHANGE, CLI_QUEUE, cli_cmd_msg_requeue,
+     "requeue messages: rewrite addresses, choose new sources (postsuper -r)",
+     "Looks up the addresses again in the `rewrite` tables of the scheduler's current configuration and chooses new sources.\n"
+     "Ids are kept. The lifetime and attempt count are reset, and any hold is released. Restrictions are not checked again,\n"
+     "because they apply to clients. Messages in delivery are skipped: try again when the attempt has finished.\n"
+     "\n" SELECTOR},
+    {"dest", "list", "", 0, 0, LISTING | SORTED, CLI_SHAPING, cli_cmd_dest_list,
+     "list destinations with their queued mail, connections and delays", NULL},
+    {"dest", "show", "DESTINATION", 1, 1, CLI_HAS(CLI_WATCH), CLI_SHAPING, cli_cmd_dest_show,
+     "show one destination and its latest replies", "A destination is a domain, or a next hop as written in routes; see `dest list`.\n"},
+    {"dest", "suspend", "DESTINATION", 1, 1, SUSPEND, CLI_SHAPING, cli_cmd_suspend,
+     "pause delivery to a destination (Postfix: defer_transports)",
+     "Applies to the whole cluster and survives leader changes. Deliveries in progress are completed. Other mail stays\n"
+     "queued and is sent when the suspension ends; `queue flush` does not end it. `'*'` means all destinations.\n"},
+    {"dest", "resume", "DESTINATION", 1, 1, WISHES, CLI_SHAPING, cli_cmd_resume, "resume delivery to a destination", NULL},
+    {"dest", "set", "DESTINATION", 1, 1, SET_LIMITS, CLI_SHAPING, cli_cmd_set_limits,
+     "override a destination's limits temporarily (pmta set queue --mode=backoff)",
+     "The new limits may be lower or higher than the configured ones. They apply to the whole cluster and survive leader\n"
+     "changes. Limits that you do not give stay as configured. Each `set` replaces the previous one. Connections above a\n"
+     "lowered limit close after their current message.\n"},
+    {"dest", "unset", "DESTINATION", 1, 1, WISHES, CLI_SHAPING, cli_cmd_unset_limits, "restore a destination's configured limits", NULL},
+    {"provider", "suspend", "PROVIDER", 1, 1, SUSPEND, CLI_SHAPING, cli_cmd_suspend, "pause delivery to all domains of a provider",
+     "PROVIDER is a name under `providers` in the configuration. Otherwise works like `dest suspend`.\n"},
+    {"provider", "resume", "PROVIDER", 1, 1, WISHES, CLI_SHAPING, cli_cmd_resume, "resume delivery to a provider", NULL},
+    {"provider", "set", "PROVIDER", 1, 1, SET_LIMITS, CLI_SHAPING, cli_cmd_set_limits,
+     "override the limits of each of a provider's destinations temporarily",
+     "The limits apply to each of the provider's domains separately, not to their total. Limits from `dest set` take\n"
+     "precedence. Otherwise works like `dest set`.\n"},
+    {"provider", "unset", "PROVIDER", 1, 1, WISHES, CLI_SHAPING, cli_cmd_unset_limits, "restore a provider's configured limits", NULL},
+    {"tenant", "suspend", "TENANT", 1, 1, SUSPEND, CLI_SHAPING, cli_cmd_suspend, "pause delivery of a tenant's mail",
+     "Other tenants' mail to the same destinations is still sent, and new mail from this tenant is still accepted. Otherwise\n"
+     "works like `dest suspend`.\n"},
+    {"tenant", "resume", "TENANT", 1, 1, WISHES, CLI_SHAPING, cli_cmd_resume, "resume delivery of a tenant's mail", NULL},
+    {"campaign", "suspend", "CAMPAIGN", 1, 1, SUSPEND | CLI_HAS(CLI_TENANT), CLI_SHAPING, cli_cmd_suspend, "pause delivery of a campaign",
+     "CAMPAIGN is the name that its messages were submitted with. With --tenant, only that tenant's campaign is paused;\n"
+     "without it, campaigns of that name are paused for all tenants. Otherwise works like `dest suspend`.\n"},
+    {"campaign", "resume", "CAMPAIGN", 1, 1, WISHES | CLI_HAS(CLI_TENANT), CLI_SHAPING, cli_cmd_resume, "resume delivery of a campaign",
+     "Give --tenant if the campaign was suspended with it.\n"},
+    {"sources", NULL, "", 0, 0, SORTED, CLI_SHAPING, cli_cmd_sources,
+     "list source IPs and the deliverers that have them (smtp_bind_address)",
+     "Exit code 5: a source has no deliverer, because none of the machines allowed to use it has its addresses.\n"},
+    {"sources", "suspend", "SOURCE", 1, 1, SUSPEND, CLI_SHAPING, cli_cmd_suspend, "pause sending from a source IP",
+     "Its mail uses the pool's other sources until the suspension ends. If the pool has no other source, the mail stays\n"
+     "queued. Otherwise works like `dest suspend`.\n"},
+    {"sources", "resume", "SOURCE", 1, 1, WISHES, CLI_SHAPING, cli_cmd_resume, "resume sending from a source IP", NULL},
+    {"suspensions", NULL, "", 0, 0, TABLE, CLI_SHAPING, cli_cmd_suspensions, "list suspensions, with expiry, operator and reason", NULL},
+    {"overrides", NULL, "", 0, 0, TABLE, CLI_SHAPING, cli_cmd_overrides, "list limit overrides, with expiry, operator and reason", NULL},
+    {"backoff", "list", "[DESTINATION]", 0, 1, TABLE, CLI_SHAPING, cli_cmd_reply_heard, "list active back-offs, with reason and expiry",
+     "A rejection that matches a reply rule can pause or throttle delivery for one source IP, sender domain, tenant or\n"
+     "recipient, or for all mail to the destination. All deliverers obey it. Alerts raised by rules are listed too. Logs,\n"
+     "metrics and the API call a back-off a silence.\n"},
+    {"backoff", "clear", "DESTINATION [ABOUT [NAME]]", 1, 3, WISHES, CLI_SHAPING, cli_cmd_reply_forget, "end a back-off now",
+     "Clears all back-offs of the destination, or the one given by ABOUT and NAME as shown by `backoff list`. Mail that is\n"
+     "due is sent again, starting with a single message; `queue flush` also retries deferred mail.\n"},
+    {"reply", "list", "", 0, 0, CLI_HAS(CLI_NO_HEADERS), CLI_SHAPING, cli_cmd_reply_list,
+     "list the rules that classify remote rejections, in order", NULL},
+    {"reply", "explain", "REPLY [HOST]", 1, 2, 0, CLI_SHAPING, cli_cmd_reply_explain,
+     "show which rule matches a remote rejection, and its effect",
+     "REPLY is the rejection as it appears in the log, in quotes. HOST is the remote host's name, for rules that apply to\n"
+     "one host only.\n"
+     "Exit code 0: a rule matches, 3: no rule matches, so the reply code decides.\n"},
+    {"reply", "shipped", "", 0, 0, 0, CLI_SHAPING, cli_cmd_reply_shipped, "print the built-in providers, limits and reply rules as YAML",
+     "Copy what you want to change into the configuration, or save the whole output and name the file in provider_file.\n"},
+    {"suppress", "list", "[TEXT]", 0, 1, LISTING | OF_ENTRY | CLI_HAS(CLI_CAUSE), CLI_SUPPRESSION, cli_cmd_suppress_list,
+     "list suppressed addresses",
+     "TEXT is part of an address, like @example.com. With --tenant, entries that apply to all tenants are shown too.\n"},
+    {"suppress", "show", "ADDRESS", 1, 1, TABLE | CLI_HAS(CLI_TENANT), CLI_SUPPRESSION, cli_cmd_suppress_show,
+     "show why an address is suppressed", "Exit code 3: the address is not on the suppression list.\n"},
+    {"suppress", "add", "ADDRESS...", 1, ANY_ARGS, NEW_ENTRY, CLI_SUPPRESSION, cli_cmd_suppress_add,
+     "add addresses to the suppression list",
+     "Without --tenant the entry applies to all tenants, and without --list to all their mail. Queued mail is dropped when\n"
+     "it becomes due. The default cause is manual, which blocks all classes of mail, permanently unless you give --for.\n"},
+    {"suppress", "rm", "ADDRESS...", 1, ANY_ARGS, WISHES | OF_ENTRY, CLI_SUPPRESSION, cli_cmd_suppress_rm,
+     "remove addresses from the suppression list",
+     "Removes all entries for the address, or only those that match --tenant and --list.\n"
+     "Exit code 3: there was no such entry.\n"},
+    {"suppress", "import", "FILE", 1, 1, NEW_ENTRY, CLI_SUPPRESSION, cli_cmd_suppress_import,
+     "import addresses from a file into the suppression list",
+     "FILE has one address per line, or is a CSV or JSON export from a mail service; - is standard input. Columns may be\n"
+     "named address (or email, recipient), tenant, list, cause and reason. The options supply values that a line lacks, as\n"
+     "in `suppress add`.\n"
+     "Exit code 7: invalid or ambiguous lines were reported and skipped.\n"},
+    {"events", "list", "", 0, 0, CLI_HAS(CLI_LIMIT) | CLI_HAS(CLI_EVENT) | CLI_HAS(CLI_TENANT) | CLI_HAS(CLI_CAMPAIGN) |
+     CLI_HAS(CLI_POSITION) | CLI_HAS(CLI_SINCE) | CLI_HAS(CLI_FOLLOW), CLI_EVENTS, cli_cmd_events_list,
+     "print the event log, oldest first",
+     "Needs events.enabled. Starts with the oldest retained event, or with --follow from now. Times are UTC. -o jsonl prints\n"
+     "events as consumers receive them; -o json adds the position at which the next call should continue.\n"},
+    {"events", "tail", "", 0, 0, CLI_HAS(CLI_LIMIT), CLI_EVENTS, cli_cmd_events_tail, "show live events of all messages",
+     "Use -o jsonl for programs. Stops after --limit events, after --timeout, or on Ctrl-C.\n"},
+    {"consumers", NULL, "", 0, 0, SORTED, CLI_EVENTS, cli_cmd_consumers, "list event consumers (files, webhooks, Kafka) and their lag",
+     "BEHIND counts all events after the consumer's position, including those that it filters out. LAG is the age of the\n"
+     "oldest of them. MISSED counts events that the log dropped before the consumer read them. -o wide adds where the events\n"
+     "are sent.\n"},
+    {"consumers", "move", "NAME PLACE", 2, 2, WISHES, CLI_EVENTS, cli_cmd_consumers_move,
+     "move a consumer's position to replay or skip events",
+     "PLACE is oldest, now, an age such as 2h, or a position as shown by `postrider consumers`. The old position is printed\n"
+     "so that you can return to it.\n"},
+    {"audit", NULL, "", 0, 0, LISTING, CLI_EVENTS, cli_cmd_audit, "show the recipient balance and recent changes by operators",
+     "Shows `audit balance` if the event log is enabled, then the latest changes since the schedulers started, with who made\n"
+     "them and why. The schedulers' logs have all changes (event `audit`).\n"},
+    {"audit", "balance", "", 0, 0, TABLE | CLI_HAS(CLI_TENANT), CLI_EVENTS, cli_cmd_audit_balance,
+     "account for every accepted recipient, per tenant",
+     "At any moment, accepted = delivered + bounced + expired + deleted + waiting. Needs the event log (events.enabled) and\n"
+     "counts only mail accepted since it was enabled.\n"
+     "Exit code 1: the figures do not balance.\n"},
+    {"dkim", "new", "[FILE]", 0, 1, CLI_HAS(CLI_DOMAIN) | CLI_HAS(CLI_SELECTOR) | CLI_HAS(CLI_TYPE) | CLI_HAS(CLI_BITS) |
+     CLI_HAS(CLI_USER), CLI_SECURITY, cli_cmd_dkim_new, "generate a DKIM key and print its DNS record",
+     "Writes SELECTOR.DOMAIN.pem (or FILE), readable only by its owner; when run as root, the owner is the daemons' user.\n"
+     "Never overwrites a file: use `postrider dkim rotate` to replace a key.\n"
+     "Every receiver can verify RSA. An additional Ed25519 key adds a second signature.\n"},
+    {"dkim", "dns", "[FILE]", 0, 1, CLI_HAS(CLI_DOMAIN) | CLI_HAS(CLI_SELECTOR) | CLI_HAS(CLI_PUBLISHED) | CLI_HAS(CLI_DNS), CLI_SECURITY,
+     cli_cmd_dkim_dns, "print the DNS records of the configured keys, or of a key file",
+     "Prints zone file lines with strings of at most 255 bytes; --output json has each record in one piece. With FILE,\n"
+     "--domain and --selector name the record; without it, they select among the configured keys. With --published, each\n"
+     "record is looked up instead of printed.\n"
+     "Exit code 0: all records are published with the right key, 1: one is not, 5: DNS is unavailable.\n"},
+    {"dkim", "rotate", "[OLD-SELECTOR]", 0, 1, CLI_HAS(CLI_DOMAIN) | CLI_HAS(CLI_SELECTOR) | CLI_HAS(CLI_TYPE) | CLI_HAS(CLI_BITS) |
+     CLI_HAS(CLI_DNS) | CLI_HAS(CLI_NO_WAIT) | CLI_HAS(CLI_OLDER_THAN) | CLI_HAS(CLI_YES), CLI_SECURITY, cli_cmd_dkim_rotate,
+     "rotate a domain's DKIM key without breaking signatures",
+     "Generates a new key next to the old one, prints its record, runs dkim.rotation.program, waits until the record is in\n"
+     "DNS, then edits the configuration file and reloads. Run it again after dkim.rotation.keep to retire the old record. It\n"
+     "is safe to interrupt; the next run continues.\n"
+     "--selector names the new key (default: the date). If the domain has several keys, choose one with --type or\n"
+     "OLD-SELECTOR. --older-than starts a rotation only if the key is at least that old. In a cluster, --yes confirms that\n"
+     "all deliverers have the new key.\n"
+     "Exit code 0: nothing more to do now, 7: waiting for DNS (--no-wait) or for you, 124: the record did not appear within\n"
+     "--timeout (1h).\n"},
+    {"dkim", "check", "FILE", 1, 1, CLI_HAS(CLI_RECORDS) | CLI_HAS(CLI_DNS) | CLI_HAS(CLI_NO_HEADERS), CLI_SECURITY, cli_cmd_dkim_check,
+     "verify a message's DKIM signatures (- is standard input)",
+     "Fetches the keys from DNS, using the configured name servers, or reads them from --records. A signature whose l= tag\n"
+     "leaves the end of the body unsigned is invalid, because anyone could have appended that part.\n"
+     "Exit code 0: all signatures are valid, 7: some are, 1: none is, 3: the message is unsigned, 5: no key could be\n"
+     "fetched.\n"},
+    {"mailauth", NULL, "FILE", 1, 1, CLI_HAS(CLI_CLIENT) | CLI_HAS(CLI_HELO) | CLI_HAS(CLI_FROM) | CLI_HAS(CLI_DNS) |
+     CLI_HAS(CLI_NO_HEADERS), CLI_SECURITY, cli_cmd_mailauth, "check a message's SPF, DKIM, ARC and DMARC (- is standard input)",
+     "Checks the message as the ingress does and prints the Authentication-Results field that it would add. SPF needs\n"
+     "--client; --from is the envelope sender (default: the address in Return-Path).\n"
+     "Exit code 0: DMARC passes, 1: it fails, 3: the From domain has no DMARC policy, 5: DNS is unavailable.\n"},
+    {"tls", NULL, "DOMAIN", 1, 1, CLI_HAS(CLI_NO_HEADERS), CLI_SECURITY, cli_cmd_tls,
+     "test TLS, DANE and MTA-STS with a domain's mail servers",
+     "Looks up TLSA records and the MTA-STS policy as a deliverer would, and connects to each host from this machine's own\n"
+     "address. It sends no mail and does not log in. For TLS reports, see `postrider tls reports` and `postrider tls\n"
+     "send-reports`.\n"
+     "Exit code 0: mail would be sent, 5: it would be deferred, 4: it would bounce.\n"},
+    {"tls", "reports", "[DOMAIN]", 0, 1, SORTED | CLI_HAS(CLI_TOP), CLI_SECURITY, cli_cmd_tls_reports,
+     "list session counts for TLS reports, by day and domain",
+     "Needs delivery.tls_reports.from. With -o json, each row includes the report that would be sent now.\n"},
+    {"tls", "send-reports", "[DOMAIN]", 0, 1, WISHES, CLI_SECURITY, cli_cmd_tls_reports_send, "send TLS reports now",
+     "Reports all sessions not yet reported, including today's. Later sessions go into another report.\n"
+     "Exit code 3: there is nothing to report.\n"},
+    {"passwd", "set", "LOGIN", 1, 1, CLI_HAS(CLI_FILE) | CLI_HAS(CLI_NO_SCRAM), CLI_CLIENTS, cli_cmd_passwd_set,
+     "add an SMTP AUTH user, or change a password",
+     "Prompts for the password on the terminal, or reads it from the first line of standard input. Stores a yescrypt hash\n"
+     "and SCRAM-SHA-256 keys. A running ingress picks up the change. --file defaults to ingress.auth.users.\n"},
+    {"passwd", "delete", "LOGIN", 1, 1, CLI_HAS(CLI_FILE), CLI_CLIENTS, cli_cmd_passwd_delete, "remove an SMTP AUTH user", NULL},
+    {"passwd", "verify", "LOGIN", 1, 1, CLI_HAS(CLI_FILE), CLI_CLIENTS, cli_cmd_passwd_verify, "check a user's password",
+     "Exit code 0: correct, 6: wrong, 3: unknown login.\n"},
+    {"passwd", "list", "", 0, 0, CLI_HAS(CLI_FILE), CLI_CLIENTS, cli_cmd_passwd_list, "list SMTP AUTH users", NULL},
+    {"token", "new", "NAME [TENANT] [SETTING...] [SENDER...]", 1, ANY_ARGS, CLI_HAS(CLI_FILE), CLI_CLIENTS, cli_cmd_token_new,
+     "create an API token for sending over HTTP",
+     "Prints the token, which is not stored, and appends a line with its name, tenant and hash to the file. SETTING is\n"
+     "class=bulk, campaign=NAME, pool=NAME, or may_set=pool for what a request may choose. SENDER is an address that the\n"
+     "token may send from, or @example.com. You can also add both to the line later.\n"
+     "To revoke a token, delete its line. A running ingress picks up either change. --file defaults to ingress.http.tokens.\n"},
+    {"token", "list", "", 0, 0, CLI_HAS(CLI_FILE) | CLI_HAS(CLI_NO_HEADERS), CLI_CLIENTS, cli_cmd_token_list,
+     "list API tokens for sending over HTTP", NULL},
+    {"rates", NULL, "[LIMIT [BY]]", 0, 2, SORTED | CLI_HAS(CLI_TOP), CLI_CLIENTS, cli_cmd_rates,
+     "list the counters closest to their limits in ingress.rates",
+     "LIMIT is messages, recipients, connections or bytes; BY is client, sender, sender_domain, login or tenant.\n"},
+    {"rates", "reset", "LIMIT BY WHO", 3, 3, WISHES, CLI_CLIENTS, cli_cmd_rates_reset, "reset a rate limit counter",
+     "Give the counter as `postrider rates` lists it: `postrider rates reset messages client 192.0.2.1`\n"},
+    {"cache", NULL, "[PREFIX]", 0, 1, SORTED | CLI_HAS(CLI_TOP), CLI_CLIENTS, cli_cmd_notes,
+     "list the shared cache: greylist, pre-greeting tests, MTA-STS policies",
+     "PREFIX selects the keys that start with it, like greylist/192.0.2., screen/ or mta-sts/. Logs, metrics and the API\n"
+     "call cache entries notes.\n"},
+    {"cache", "forget", "KEY", 1, 1, WISHES, CLI_CLIENTS, cli_cmd_notes_forget, "remove an entry from the shared cache",
+     "Give the key as `postrider cache` lists it, in quotes if it contains spaces. Ingress nodes may use the entry for\n"
+     "another ten seconds.\n"},
+    {"cluster", "status", "", 0, 0, TABLE | CLI_HAS(CLI_HASH), CLI_CLUSTER, cli_cmd_cluster_status,
+     "show the cluster's members and each shard's leader",
+     "Queries every node in cluster.nodes.\n"
+     "Exit code 5: something is not ready, 7: a node does not respond.\n"},
+    {"cluster", "check", "[OLD]", 0, 1, 0, CLI_CLUSTER, cli_cmd_cluster_check, "check that the configuration lists every cluster member",
+     "Compares cluster.nodes with the members of the running cluster. OLD is the file about to be replaced: with it, the\n"
+     "schedulers are queried only if the new configuration drops one of its nodes, and need not be running otherwise.\n"
+     "Exit code 4: a member is missing from the list (the output gives the command that removes it from the cluster), 5: no\n"
+     "scheduler responds.\n"},
+    {"member", "add", "NODE", 1, 1, MEMBERS | CLI_HAS(CLI_LEARNER), CLI_CLUSTER, cli_cmd_member_add,
+     "add a node; it becomes a voter once it has caught up",
+     "Start the node first, listed in its own cluster.nodes. `cluster status` then shows that it is asking to join.\n"},
+    {"member", "promote", "NODE", 1, 1, MEMBERS, CLI_CLUSTER, cli_cmd_member_promote, "make a learner a voter once it has caught up",
+     NULL},
+    {"member", "demote", "NODE", 1, 1, MEMBERS, CLI_CLUSTER, cli_cmd_member_demote, "make a voter a learner", NULL},
+    {"member", "remove", "NODE", 1, 1, MEMBERS, CLI_CLUSTER, cli_cmd_member_remove, "remove a node from the cluster",
+     "Refused (exit code 4) if the remaining reachable nodes would not be a majority.\n"},
+    {"member", "replace", "NODE", 1, 1, MEMBERS, CLI_CLUSTER, cli_cmd_member_replace,
+     "replace a node that lost its disk, keeping its name",
+     "Start the node with an empty data directory first. It gets a new id, and the old id can never vote again. With\n"
+     "cluster.replace_after this happens automatically.\n"},
+    {"leader", "transfer", "SHARD NODE", 2, 2, MEMBERS, CLI_CLUSTER, cli_cmd_leader_transfer,
+     "make a node the preferred leader of a shard", NULL},
+    {"shard", "move", "SHARD NODE", 2, 2, MEMBERS, CLI_CLUSTER, cli_cmd_leader_transfer, "move the leadership of a shard to a node",
+     "Every voter already has a replica of every shard, so no data is copied.\n"},
+    {"shard", "rebalance", "", 0, 0, MEMBERS, CLI_CLUSTER, cli_cmd_shard_rebalance, "spread shard leadership evenly over the nodes",
+     NULL},
+    {"drain", NULL, "NODE", 1, 1, MEMBERS, CLI_CLUSTER, cli_cmd_drain, "move all leadership off a node before you stop it", NULL},
+    {"undrain", NULL, "NODE", 1, 1, MEMBERS, CLI_CLUSTER, cli_cmd_undrain, "let a drained node lead its shards again", NULL},
+    {"wait", NULL, "ready|quorum-plus-one|drained NODE|leaders", 1, 2, 0, CLI_CLUSTER, cli_cmd_wait,
+     "wait until the cluster is ready, can lose a node, or a node is drained",
+     "ready: every member is serving. leaders: every shard has a leader, so mail flows, though a node may be down.\n"
+     "quorum-plus-one: every shard has one more up-to-date voter than a majority needs; wait for this between the nodes of a\n"
+     "rolling restart. drained NODE: other nodes lead every shard after `drain`, so you can stop this one.\n"
+     "Exit code 124: not reached within --timeout (default 2m).\n"},
+    {"keys", "new", "", 0, 0, CLI_HAS(CLI_NODE) | CLI_HAS(CLI_ROLE) | CLI_HAS(CLI_DIR), CLI_CLUSTER, cli_cmd_keys_new,
+     "generate this machine's bus key for ROLE",
+     "Writes DIR/ROLE.key, which must never leave the machine, and prints a line with the public key. For a scheduler, the\n"
+     "line's first word is the value of `cluster.nodes[].key`. For other roles, pass the line to `postrider keys allow` on\n"
+     "each scheduler. An existing key is never overwritten: move it away first.\n"},
+    {"keys", "show", "", 0, 0, CLI_HAS(CLI_NO_HEADERS) | CLI_HAS(CLI_DIR), CLI_CLUSTER, cli_cmd_keys_show,
+     "print this machine's public bus keys", NULL},
+    {"keys", "allow", "KEY ROLE NODE", 3, 3, CLI_HAS(CLI_DIR), CLI_CLUSTER, cli_cmd_keys_allow,
+     "allow the holder of KEY to connect as ROLE on NODE",
+     "Takes effect when the schedulers on this machine reload (SIGHUP). A node may have two keys during a rotation.\n"},
+    {"keys", "deny", "KEY", 1, 1, CLI_HAS(CLI_DIR), CLI_CLUSTER, cli_cmd_keys_deny, "revoke a bus key",
+     "After the next reload, messages from the holder of this key are ignored, even on open connections.\n"},
+    {"keys", "list", "", 0, 0, CLI_HAS(CLI_NO_HEADERS) | CLI_HAS(CLI_DIR), CLI_CLUSTER, cli_cmd_keys_list,
+     "list allowed bus keys, other than those in cluster.nodes", NULL},
+    {"keys", "check", "", 0, 0, CLI_HAS(CLI_DIR) | CLI_HAS(CLI_USER), CLI_CLUSTER, cli_cmd_keys_check,
+     "check the permissions and contents of the key directory",
+     "As root, it checks with the permissions of the daemons' user: --user, else the owner of data_dir, else postrider.\n"},
+    {"snapshot", "save", "DIR", 1, 1, CLI_HAS(CLI_NODE) | CLI_HAS(CLI_ROTATE) | CLI_HAS(CLI_DAMAGED), CLI_BACKUP, cli_cmd_snapshot_save,
+     "back up the running queue into a new directory",
+     "Saves a consistent state of each shard, including all mail accepted before the command started. In a cluster it reads\n"
+     "from the node that leads the fewest shards, or from --node, which also works without a majority. DIR must be empty or\n"
+     "not exist. It contains mail, so only its owner can read it.\n"
+     "Every message in the copy is verified. If one is damaged, the command fails and --rotate keeps the older backups.\n"},
+    {"snapshot", "check", "DIR", 1, 1, 0, CLI_BACKUP, cli_cmd_snapshot_check, "check that a backup is complete and undamaged", NULL},
+    {"restore", NULL, "DIR", 1, 1, CLI_HAS(CLI_NEW_CLUSTER) | CLI_HAS(CLI_IF_EMPTY) | CLI_HAS(CLI_DAMAGED) | CLI_HAS(CLI_USER),
+     CLI_BACKUP, cli_cmd_restore, "start a new cluster from a backup",
+     "The daemons must be stopped, and data_dir must not contain a queue (exit code 4 if it does). This node becomes the\n"
+     "only member. Start the others with empty directories and add them with `member add`; nodes of the old cluster cannot\n"
+     "join.\n"
+     "If DIR holds several backups (`snapshot save --rotate`), the newest is used. When run as root, the files are owned by\n"
+     "user postrider (or nobody), or by the user given by --user.\n"},
+    {"dev", NULL, "", 0, 0, CLI_HAS(CLI_ONCE) | CLI_HAS(CLI_KEEP) | CLI_HAS(CLI_NODES) | CLI_HAS(CLI_BEHAVE) | CLI_HAS(CLI_SMTP_PORT) |
+     CLI_HAS(CLI_SINK_PORT) | CLI_HAS(CLI_DASHBOARD_PORT), CLI_TESTING, cli_cmd_dev,
+     "run a sandbox on loopback, with a sink that catches all mail",
+     "Needs neither a configuration nor root. Data is kept in a temporary directory that is deleted on exit. Sends one\n"
+     "message through all daemons and shows each step with its timing. With --once it then exits; exit code 0 means that the\n"
      "message arrived.\n"
-     "--behave makes the sink as difficult as some real servers are; `sink behave` changes that while it runs.\n"},
-    {"bench", NULL, "", 0, 0,
-     CLI_HAS(CLI_MESSAGES) | CLI_HAS(CLI_CONNECTIONS) | CLI_HAS(CLI_SIZE) | CLI_HAS(CLI_TO) | CLI_HAS(CLI_LISTEN) |
-         CLI_HAS(CLI_NO_WAIT) | CLI_HAS(CLI_YES),
-     false, cli_cmd_bench, "send many messages through a trial and report what happened to them",
-     "Needs a running `postrider dev`, whose sink counts the messages: accepted, delivered, returned, lost, duplicated. Exit\n"
-     "code 1: a message was lost, 7: it was stopped before all had ended. With any other ingress the mail would really be\n"
-     "sent, so the command refuses that (exit code 4), unless you name one address for all messages with --to and confirm\n"
-     "with --yes. Then it counts only accepted messages.\n"},
-    {"chaos", "kill-leader", "", 0, 0, 0, false, cli_cmd_chaos_kill_leader,
-     "kill -9 the scheduler that leads the most shards, in a trial",
+     "--behave makes the sink imitate a difficult server; `sink behave` changes the mode while it runs.\n"},
+    {"send", "test", "", 0, 0, CLI_HAS(CLI_TO) | CLI_HAS(CLI_FROM) | CLI_HAS(CLI_SUBJECT) | CLI_HAS(CLI_LISTEN) | CLI_HAS(CLI_NO_WAIT),
+     CLI_TESTING, cli_cmd_send_test, "send a test message and follow its delivery",
+     "Prints the SMTP transcript and each step with its timing. Use --listen if the ingress is not the first listener in the\n"
+     "configuration.\n"},
+    {"bench", NULL, "", 0, 0, CLI_HAS(CLI_MESSAGES) | CLI_HAS(CLI_CONNECTIONS) | CLI_HAS(CLI_SIZE) | CLI_HAS(CLI_TO) |
+     CLI_HAS(CLI_LISTEN) | CLI_HAS(CLI_NO_WAIT) | CLI_HAS(CLI_YES), CLI_TESTING, cli_cmd_bench,
+     "load-test the sandbox and account for every message",
+     "Needs a running `postrider dev`, whose sink counts the messages: accepted, delivered, returned, lost, duplicated. Any\n"
+     "other ingress would really send the mail, so the command refuses it (exit code 4) unless you give one recipient for\n"
+     "all messages with --to and confirm with --yes. It then counts only accepted messages.\n"
+     "Exit code 1: a message was lost, 7: it was stopped before all messages had finished.\n"},
+    {"sink", "behave", "[MODE]", 0, 1, CLI_HAS(CLI_HTTP), CLI_TESTING, cli_cmd_sink_behave,
+     "show or change how the sandbox's sink treats mail",
+     "The modes are:\n"
+     "  good         accepts everything at once\n"
+     "  throttle     allows four connections; others get 421\n"
+     "  greylist     accepts the second attempt\n"
+     "  bounce       rejects one in a hundred recipients as unknown\n"
+     "  full         reports one in ten mailboxes as full\n"
+     "  slow         replies after 2 s\n"
+     "  busy         refuses four of five connections\n"
+     "  broken-tls   offers STARTTLS and then disconnects\n"
+     "  gmail, outlook, yahoo, apple, blocked\n"
+     "               imitate a large provider, with an unannounced quota for each source IP\n"
+     "`dest list`, `top` and the dashboard show the effect. Without MODE it also shows the number of rejections.\n"},
+    {"chaos", "kill-leader", "", 0, 0, 0, CLI_TESTING, cli_cmd_chaos_kill_leader,
+     "kill -9 the sandbox's scheduler that leads the most shards",
      "Needs a running `postrider dev --nodes 3`. Reports the time until mail was accepted again, until every shard had a\n"
      "leader, and until the node was back. Run `postrider bench` in another terminal at the same time to see that nothing is\n"
      "lost.\n"},
-    {"chaos", "kill", "PROCESS", 1, 1, 0, false, cli_cmd_chaos_kill, "kill -9 one process of a trial",
-     "PROCESS is ingress, deliverer, sink, or a scheduler: node-1, node-2 ... `postrider dev` starts it again. Messages that\n"
-     "a killed deliverer had sent, but that the other server had not yet answered, may arrive twice.\n"},
-    {"status", NULL, "", 0, 0, TABLE, false, cli_cmd_status, "health of the daemons and size of the queue",
-     "Exit code 5 when something is not ready.\n"},
-    {"queue", "list", "", 0, 0, LISTING | FILTER, false, cli_cmd_queue_list, "messages in the queue (mailq, postqueue -p)",
-     "-o name prints only ids, -o jsonl one object per line, -o mailq the format of sendmail's mailq.\n"},
-    {"queue", "shape", "", 0, 0, SORTED | CLI_HAS(CLI_TOP), false, cli_cmd_queue_shape,
-     "messages by destination and age (qshape)", NULL},
-    {"queue", "flush", "[DESTINATION]", 0, 1, WISHES | CLI_HAS(CLI_CAMPAIGN) | CLI_HAS(CLI_TENANT), false, cli_cmd_queue_flush,
-     "try deferred mail and suspended destinations now (postqueue -f, -s)",
-     "A suspended destination first gets a single message as a test. Without DESTINATION this applies to all of them. With\n"
-     "--campaign or --tenant only their mail is tried; then DESTINATION is a domain.\n"},
-    {"top", NULL, "", 0, 0, CLI_HAS(CLI_ONCE) | CLI_HAS(CLI_TOP), false, cli_cmd_top, "rates, queue and busiest destinations, live",
-     "Updates the display every two seconds until Ctrl-C; with --once it prints a single time.\n"},
-    {"dest", "list", "", 0, 0, LISTING | SORTED, false, cli_cmd_dest_list,
-     "destinations with waiting mail, connections, and why mail waits", NULL},
-    {"dest", "show", "DESTINATION", 1, 1, CLI_HAS(CLI_WATCH), false, cli_cmd_dest_show, "one destination, with its last replies",
-     "A destination is a domain, or a next hop as written in routes: see `dest list`.\n"},
-    {"dest", "get", "DESTINATION", 1, 1, CLI_HAS(CLI_WATCH), true, cli_cmd_dest_show, "the same as dest show", NULL},
-    {"dest", "suspend", "DESTINATION", 1, 1, SUSPEND, false, cli_cmd_suspend,
-     "stop sending to a destination for a while (postfix: defer_transports)",
-     "Applies to the whole cluster, even if leaders change. Deliveries under way are finished. Waiting mail stays in the\n"
-     "queue, and is sent when the time is over. `queue flush` does not end a suspension. '*' means all destinations.\n"},
-    {"dest", "resume", "DESTINATION", 1, 1, WISHES, false, cli_cmd_resume, "end a suspension now", NULL},
-    {"dest", "set", "DESTINATION", 1, 1, SET_LIMITS, false, cli_cmd_set_limits,
-     "replace limits of the configuration for a while (pmta set queue --mode=backoff)",
-     "The new limits may be lower or higher. They apply to the whole cluster, even if leaders change. Limits not given here\n"
-     "stay as configured. The next `set` replaces this one. Connections above a lower limit close after their present\n"
-     "message.\n"},
-    {"dest", "unset", "DESTINATION", 1, 1, WISHES, false, cli_cmd_unset_limits, "return to the limits of the configuration", NULL},
-    {"provider", "set", "PROVIDER", 1, 1, SET_LIMITS, false, cli_cmd_set_limits,
-     "replace limits for a while, at each destination of a provider",
-     "The limits apply to each domain of the provider separately, not to all together. Limits from `dest set` have\n"
-     "precedence. Everything else is as in `dest set`.\n"},
-    {"provider", "unset", "PROVIDER", 1, 1, WISHES, false, cli_cmd_unset_limits, "return to the limits of the configuration", NULL},
-    {"overrides", "list", "", 0, 0, TABLE, true, cli_cmd_overrides, "the same as overrides", NULL},
-    {"overrides", NULL, "", 0, 0, TABLE, false, cli_cmd_overrides, "limits replaced for a time: until when, by whom and why", NULL},
-    {"provider", "suspend", "PROVIDER", 1, 1, SUSPEND, false, cli_cmd_suspend, "stop sending to all domains of a provider for a while",
-     "PROVIDER is a name in providers of the configuration. Everything else is as in `dest suspend`.\n"},
-    {"provider", "resume", "PROVIDER", 1, 1, WISHES, false, cli_cmd_resume, "end a suspension now", NULL},
-    {"tenant", "suspend", "TENANT", 1, 1, SUSPEND, false, cli_cmd_suspend, "stop sending mail of a tenant for a while",
-     "Mail of other tenants to the same destinations is still sent, and new mail of the tenant is still accepted. Everything\n"
-     "else is as in `dest suspend`.\n"},
-    {"tenant", "resume", "TENANT", 1, 1, WISHES, false, cli_cmd_resume, "end a suspension now", NULL},
-    {"campaign", "suspend", "CAMPAIGN", 1, 1, SUSPEND | CLI_HAS(CLI_TENANT), false, cli_cmd_suspend, "stop sending mail of a campaign for a while",
-     "CAMPAIGN is the name that its messages were sent with. With --tenant only that tenant's campaign stops, otherwise those of all\n"
-     "tenants. Everything else is as in `dest suspend`.\n"},
-    {"campaign", "resume", "CAMPAIGN", 1, 1, WISHES | CLI_HAS(CLI_TENANT), false, cli_cmd_resume, "end a suspension now",
-     "With --tenant if it was suspended so.\n"},
-    {"suspensions", NULL, "", 0, 0, TABLE, false, cli_cmd_suspensions,
-     "suspensions: until when, by whom and why", NULL},
-    {"sources", "suspend", "SOURCE", 1, 1, SUSPEND, false, cli_cmd_suspend, "stop sending from a source for a while",
-     "Its mail uses other sources of its pool meanwhile, and returns to it afterwards. If the pool has no other source, the\n"
-     "mail waits. Everything else is as in `dest suspend`.\n"},
-    {"sources", "list", "", 0, 0, SORTED, true, cli_cmd_sources, "the same as sources", NULL},
-    {"sources", "resume", "SOURCE", 1, 1, WISHES, false, cli_cmd_resume, "end a suspension now", NULL},
-    {"sources", NULL, "", 0, 0, SORTED, false, cli_cmd_sources,
-     "addresses that mail leaves from, and the deliverers that have them (smtp_bind_address)",
-     "Exit code 5: a source has no deliverer, because no machine that may use it has its addresses.\n"},
-    {"msg", "get", "ID", 1, 1, CLI_HAS(CLI_WATCH), false, cli_cmd_msg_get, "envelope, recipients and attempts of a message", NULL},
-    {"msg", "show", "ID", 1, 1, CLI_HAS(CLI_WATCH), true, cli_cmd_msg_get, "the same as msg get", NULL},
-    {"msg", "cat", "ID", 1, 1, 0, false, cli_cmd_msg_cat, "content of a message (postcat -q)", NULL},
-    {"msg", "find", "", 0, 0,
-     LISTING | CLI_HAS(CLI_SORT_BY) | CLI_HAS(CLI_RECIPIENT) | CLI_HAS(CLI_DOMAIN) | CLI_HAS(CLI_SENDER) | CLI_HAS(CLI_MESSAGE_ID) |
-         CLI_HAS(CLI_TENANT) | CLI_HAS(CLI_CAMPAIGN) | CLI_HAS(CLI_SINCE), false,
-     cli_cmd_msg_find, "messages by recipient, sender, Message-ID or campaign, also after delivery",
-     "Searches the event log, if it is on, and the history in memory (admin.history), and prints the latest messages first. The log\n"
-     "has no index: --since keeps the search of a long one short. With several options a\n"
-     "message must match all of them. For an alias it also finds mail to the members. `msg trace` shows the whole history of a message.\n"
-     "Exit code 3: nothing was found.\n"},
-    {"msg", "trace", "ID", 1, 1, CLI_HAS(CLI_WATCH), false, cli_cmd_msg_trace, "history of a message, also after delivery",
-     "The history comes from memory (admin.history) and from the event log. Every node that has led the message's shard contributes\n"
-     "its part. ID may also be the Message-ID, or the text after `id` in our Received field of a delivered mail. To search by\n"
-     "recipient or sender, use `msg find`.\n"},
-    {"msg", "retry", "[ID...]", 0, ANY_ARGS, CHANGE, false, cli_cmd_msg_retry, "deliver now (postqueue -i)", selector},
-    {"msg", "hold", "[ID...]", 0, ANY_ARGS, CHANGE, false, cli_cmd_msg_hold, "keep messages and do not deliver them (postsuper -h)", selector},
-    {"msg", "release", "[ID...]", 0, ANY_ARGS, CHANGE, false, cli_cmd_msg_release, "end a hold (postsuper -H)", selector},
-    {"msg", "delete", "[ID...]", 0, ANY_ARGS, CHANGE, false, cli_cmd_msg_delete,
-     "delete messages without telling the sender (postsuper -d)", selector},
-    {"msg", "bounce", "[ID...]", 0, ANY_ARGS, CHANGE, false, cli_cmd_msg_bounce, "return messages to their senders now",
-     "The report to the sender contains the text of --reason. No report is sent to the null sender, or if the sender asked\n"
-     "for none (NOTIFY=NEVER). Messages that are being delivered are not changed: try again when that has ended.\n"
-     "\n" SELECTOR},
-    {"msg", "redirect", "[ID...]", 0, ANY_ARGS, CHANGE | CLI_HAS(CLI_TO), false, cli_cmd_msg_redirect,
-     "replace the recipients of messages (--to)",
-     "The addresses in --to, separated by commas, replace all recipients that still wait, even if the filter matches only some of\n"
-     "them: try --dry-run first. Ids and content stay. Lifetime and attempts start again, and a hold ends. Messages that are being\n"
-     "delivered are not changed: hold them first.\n"
-     "\n" SELECTOR},
-    {"msg", "requeue", "[ID...]", 0, ANY_ARGS, CHANGE, false, cli_cmd_msg_requeue,
-     "handle messages like new ones: tables, sources, lifetime (postsuper -r)",
-     "Looks up the addresses again in the tables of `rewrite`, with the scheduler's present configuration, and chooses new\n"
-     "sources. Lifetime and attempts start again, and a hold ends. Restrictions are not checked again, because they apply to\n"
-     "clients. Ids stay. Messages that are being delivered are not changed: try again when that has ended.\n"
-     "\n" SELECTOR},
-    {"events", "list", "", 0, 0,
-     CLI_HAS(CLI_LIMIT) | CLI_HAS(CLI_EVENT) | CLI_HAS(CLI_TENANT) | CLI_HAS(CLI_CAMPAIGN) | CLI_HAS(CLI_POSITION) | CLI_HAS(CLI_SINCE) |
-         CLI_HAS(CLI_FOLLOW),
-     false, cli_cmd_events_list, "the event log: what has happened to each recipient, oldest first",
-     "Needs events.enabled. Begins with the oldest event that is kept, or with --follow now. Times are UTC. -o jsonl prints the\n"
-     "events as consumers get them; -o json adds the position from which the next call goes on.\n"},
-    {"events", "tail", "", 0, 0, CLI_HAS(CLI_LIMIT), false, cli_cmd_events_tail, "events of all messages, live",
-     "Use -o jsonl for programs. Ends after --limit events, after --timeout, or with Ctrl-C.\n"},
-    {"trace", "ingress", "[PEER]", 0, 1, CLI_HAS(CLI_LIMIT), false, cli_cmd_trace_ingress, "dialogues of incoming SMTP sessions, live",
-     "Shows sessions that begin from now on. PEER is part of the client's address. Content is only counted, and the client's\n"
-     "lines in AUTH are shown as ***. Works for the ingress of this machine, through its unix socket.\n"},
-    {"trace", "egress", "[PEER]", 0, 1, CLI_HAS(CLI_LIMIT), false, cli_cmd_trace_egress, "dialogues of outgoing SMTP sessions, live",
-     "Shows connections that are made from now on. PEER is part of the remote host's name or address. Works for the\n"
-     "deliverer of this machine, through its unix socket.\n"},
-    {"audit", "balance", "", 0, 0, TABLE | CLI_HAS(CLI_TENANT), false, cli_cmd_audit_balance, "what has become of all recipients, per tenant",
-     "Accepted = delivered + bounced + expired + deleted + waiting, at any instant. Needs the event log (events.enabled), and\n"
-     "counts the mail that came after it was turned on. Exit code 1: there is a difference.\n"},
-    {"audit", NULL, "", 0, 0, LISTING, false, cli_cmd_audit, "the balance of recipients; who changed what, and why",
-     "Shows `audit balance` if the event log is on, and the latest changes since the schedulers started. Their logs have all of\n"
-     "them (event `audit`).\n"},
-    {"send", "test", "", 0, 0,
-     CLI_HAS(CLI_TO) | CLI_HAS(CLI_FROM) | CLI_HAS(CLI_SUBJECT) | CLI_HAS(CLI_LISTEN) | CLI_HAS(CLI_NO_WAIT), false,
-     cli_cmd_send_test, "send a message to the ingress and follow it",
-     "Prints the dialogue and each step with its time. Use --listen if the ingress is not the first listener of the\n"
-     "configuration.\n"},
-    {"config", "check", "[FILE]", 0, 1, CLI_HAS(CLI_STRICT) | CLI_HAS(CLI_USER), false, cli_cmd_config_check,
-     "check the configuration: errors and warnings, with line and hint",
-     "Errors are faults that would stop a daemon, or make it refuse or delay mail. Files named in settings are checked too.\n"
-     "As root it checks with the rights of the daemons' user: --user, else the owner of data_dir, else postrider.\n"
-     "Exit code 0: no errors, 1: errors, 2: usage. With --strict warnings count as errors.\n"},
-    {"config", "show", "[FILE]", 0, 1, CLI_HAS(CLI_NON_DEFAULT), false, cli_cmd_config_show,
-     "effective values, including defaults (postconf)", "YAML, or JSON with -o json. Secrets are hidden.\n"},
-    {"config", "diff", "[FILE]", 0, 1, CLI_HAS(CLI_NO_HEADERS), false, cli_cmd_config_diff,
-     "what a reload would change in the running scheduler, and what needs a restart",
-     "Compares FILE with the configuration in use, including defaults. For a secret it shows only that it has changed.\n"
-     "Changes that wait for a restart since an earlier reload are listed too. Exit code 0: no difference, 1: differences, 2:\n"
-     "errors in FILE, 5: no scheduler runs.\n"},
-    {"config", "set", "KEY VALUE [FILE]", 1, 3, CLI_HAS(CLI_DRY_RUN) | CLI_HAS(CLI_NO_HEADERS), false, cli_cmd_config_set,
-     "change one setting in the file (postconf -e)",
-     "Comments and formatting of the file stay. KEY is a path like queue.lifetime; separate the members of a list with\n"
-     "commas. The new text is checked first, and then replaces the file in one step. Running daemons use it after their next\n"
-     "reload.\n"
-     "Use an editor for entries of lists (routes, limits, listeners ...), values over several lines, and lists that contain\n"
-     "comments.\n"},
-    {"config", "apply", "[FILE]", 0, 1, CLI_HAS(CLI_DRY_RUN) | CLI_HAS(CLI_REASON) | CLI_HAS(CLI_NO_HEADERS) | CLI_HAS(CLI_USER), false, cli_cmd_config_apply,
-     "make the daemons of this machine use the configuration now (postfix reload)",
-     "Refuses a file with errors that `config check` finds, and shows what has changed and what needs a restart. With FILE,\n"
-     "its text first replaces the file that the daemons read (--config).\n"
-     "A daemon that finds an error keeps its old configuration. --dry-run is the same as `config diff`.\n"
-     "Exit code 0: done, 1: errors, or a daemon refused, 5: no daemon runs here.\n"},
-    {"config", "schema", "", 0, 0, 0, false, cli_cmd_config_schema, "JSON Schema of the file, for editors", NULL},
-    {"config", "reference", "", 0, 0, 0, false, cli_cmd_config_reference, "every setting, as Markdown", NULL},
-    {"config", "explain", "[NAME]", 0, 1, 0, false, cli_cmd_config_explain, "explain a setting, found by its own name or by Postfix's",
-     "NAME is a setting of Postrider (queue.retry) or a parameter of Postfix (maximal_backoff_time). Without NAME it prints\n"
-     "all known parameters of Postfix, as Markdown. Exit code 3: no such name.\n"},
-    {"keys", "new", "", 0, 0, CLI_HAS(CLI_NODE) | CLI_HAS(CLI_ROLE) | CLI_HAS(CLI_DIR), false, cli_cmd_keys_new,
-     "make this machine's bus key for ROLE",
-     "Writes DIR/ROLE.key, which must never leave the machine, and prints a line with the public key. For a scheduler, its\n"
-     "first word is the value of cluster.nodes[].key. For other roles, use the line with `postrider keys allow` on each\n"
-     "scheduler. An existing key is not overwritten: move it away first.\n"},
-    {"keys", "show", "", 0, 0, CLI_HAS(CLI_NO_HEADERS) | CLI_HAS(CLI_DIR), false, cli_cmd_keys_show,
-     "public keys of this machine", NULL},
-    {"keys", "allow", "KEY ROLE NODE", 3, 3, CLI_HAS(CLI_DIR), false, cli_cmd_keys_allow,
-     "allow the holder of KEY to connect as ROLE on NODE",
-     "Takes effect when the schedulers of this machine read their configuration again (SIGHUP). A node may have two keys\n"
-     "while one replaces the other.\n"},
-    {"keys", "deny", "KEY", 1, 1, CLI_HAS(CLI_DIR), false, cli_cmd_keys_deny, "remove KEY from the list",
-     "After the next reload messages from the holder of this key are ignored, even on open connections.\n"},
-    {"keys", "list", "", 0, 0, CLI_HAS(CLI_NO_HEADERS) | CLI_HAS(CLI_DIR), false, cli_cmd_keys_list,
-     "keys that may connect, except those of the configuration's nodes", NULL},
-    {"keys", "check", "", 0, 0, CLI_HAS(CLI_DIR) | CLI_HAS(CLI_USER), false, cli_cmd_keys_check,
-     "check modes and contents of the key directory",
-     "As root it checks with the rights of the daemons' user: --user, else the owner of data_dir, else postrider.\n"},
-    {"dkim", "new", "[FILE]", 0, 1,
-     CLI_HAS(CLI_DOMAIN) | CLI_HAS(CLI_SELECTOR) | CLI_HAS(CLI_TYPE) | CLI_HAS(CLI_BITS) | CLI_HAS(CLI_USER), false,
-     cli_cmd_dkim_new, "make a key for signing mail, and print its DNS record",
-     "Writes SELECTOR.DOMAIN.pem (or FILE), which only its owner can read; as root, that is the daemons' user. Never\n"
-     "overwrites a file. `postrider dkim rotate` replaces a key.\n"
-     "Every server can verify RSA. An Ed25519 key in addition\n"
-     "makes a second signature.\n"},
-    {"dkim", "dns", "[FILE]", 0, 1,
-     CLI_HAS(CLI_DOMAIN) | CLI_HAS(CLI_SELECTOR) | CLI_HAS(CLI_PUBLISHED) | CLI_HAS(CLI_DNS), false, cli_cmd_dkim_dns,
-     "print the DNS records of the configured keys, or of a key file",
-     "Prints lines of a zone file, with strings of at most 255 octets; --output json has each text in one piece. With FILE,\n"
-     "--domain and --selector say where its record belongs; without it, they select keys of the configuration. With\n"
-     "--published each record is looked up instead of printed. Exit code 0: all records exist with the right key, 1: one\n"
-     "does not, 5: the DNS does not answer.\n"},
-    {"dkim", "rotate", "[OLD-SELECTOR]", 0, 1,
-     CLI_HAS(CLI_DOMAIN) | CLI_HAS(CLI_SELECTOR) | CLI_HAS(CLI_TYPE) | CLI_HAS(CLI_BITS) | CLI_HAS(CLI_DNS) | CLI_HAS(CLI_NO_WAIT) |
-         CLI_HAS(CLI_OLDER_THAN) | CLI_HAS(CLI_YES),
-     false, cli_cmd_dkim_rotate, "replace the key of a domain, so that every signature can be verified all the time",
-     "Makes a key beside the old one, prints its record and runs dkim.rotation.program, waits until the DNS has the record,\n"
-     "changes the configuration file and reloads. Run it again after dkim.rotation.keep: it retires the old record. It can be\n"
-     "interrupted at any time; the next run goes on. --selector names the new key (default: the date). --type or OLD-SELECTOR\n"
-     "says which key, if the domain has several. --older-than begins only if the key is that old. In a cluster, --yes confirms\n"
-     "that all deliverers have the new key. Exit code 0: nothing is left to do now, 7: it waits for the DNS (--no-wait) or\n"
-     "for you, 124: the record has not appeared within --timeout (1h).\n"},
-    {"dkim", "check", "FILE", 1, 1, CLI_HAS(CLI_RECORDS) | CLI_HAS(CLI_DNS) | CLI_HAS(CLI_NO_HEADERS), false, cli_cmd_dkim_check,
-     "verify the signatures of a message (- is standard input)",
-     "Gets the keys from the DNS (with the name servers of the configuration), or from --records. Exit code 0: all\n"
-     "signatures are valid, 7: some, 1: none, 3: the message has none, 5: no key could be fetched. A signature with l= is not\n"
-     "valid if it leaves out the end of the body, because anybody can have appended that.\n"},
-    {"mailauth", NULL, "FILE", 1, 1,
-     CLI_HAS(CLI_CLIENT) | CLI_HAS(CLI_HELO) | CLI_HAS(CLI_FROM) | CLI_HAS(CLI_DNS) | CLI_HAS(CLI_NO_HEADERS), false, cli_cmd_mailauth,
-     "is a message from whom it says? SPF, DKIM, ARC and DMARC (- is standard input)",
-     "Checks the message as the ingress does, and prints the field that it would add. SPF needs --client; --from is the\n"
-     "envelope sender (default: that in Return-Path). Exit code 0: DMARC passes, 1: it fails, 3: the domain in From has no\n"
-     "DMARC policy, 5: the DNS does not answer.\n"},
-    {"cluster", "status", "", 0, 0, TABLE | CLI_HAS(CLI_HASH), false, cli_cmd_cluster_status,
-     "members of the cluster, and the leader of each shard",
-     "Asks every node of cluster.nodes. Exit code 5: something is not ready, 7: a node does not answer.\n"},
-    {"cluster", "check", "[OLD]", 0, 1, 0, false, cli_cmd_cluster_check,
-     "check whether nodes can be left out of the configuration",
-     "Compares cluster.nodes with the members of the running cluster. Exit code 4: a member is missing in the list (the\n"
-     "output names the command that removes it from the cluster), 5: no scheduler answers. With OLD, the file to be\n"
-     "replaced, the schedulers are asked only if OLD has nodes that the new configuration lacks. So in all other cases the\n"
-     "check does not need them.\n"},
-    {"member", "add", "NODE", 1, 1, MEMBERS | CLI_HAS(CLI_LEARNER), false, cli_cmd_member_add,
-     "add a node that asks to join; it votes after it has caught up",
-     "First start the node, with itself in cluster.nodes of its configuration. `cluster status` then shows that it asks to\n"
-     "join.\n"},
-    {"member", "promote", "NODE", 1, 1, MEMBERS, false, cli_cmd_member_promote, "give a learner a vote, after it has caught up",
-     NULL},
-    {"member", "demote", "NODE", 1, 1, MEMBERS, false, cli_cmd_member_demote, "a voter becomes a learner", NULL},
-    {"member", "remove", "NODE", 1, 1, MEMBERS, false, cli_cmd_member_remove, "remove a node from the cluster",
-     "Refused (exit code 4) if the remaining nodes that respond would not be a majority.\n"},
-    {"member", "replace", "NODE", 1, 1, MEMBERS, false, cli_cmd_member_replace,
-     "give a node that lost its disk its old place, under the same name",
-     "First start the node with an empty data directory. It gets a new id, and the old one can never vote again. With\n"
-     "cluster.replace_after this happens automatically.\n"},
-    {"leader", "transfer", "SHARD NODE", 2, 2, MEMBERS, false, cli_cmd_leader_transfer,
-     "make this node the leader of a shard, now and later", NULL},
-    {"shard", "move", "SHARD NODE", 2, 2, MEMBERS, false, cli_cmd_leader_transfer,
-     "move the leadership of a shard to this node",
-     "Every voter already has a replica of every shard, so no data is copied.\n"},
-    {"shard", "rebalance", "", 0, 0, MEMBERS, false, cli_cmd_shard_rebalance, "distribute the shards over the nodes again", NULL},
-    {"drain", NULL, "NODE", 1, 1, MEMBERS, false, cli_cmd_drain, "move all leadership away from a node, before you stop it",
-     NULL},
-    {"undrain", NULL, "NODE", 1, 1, MEMBERS, false, cli_cmd_undrain, "end a drain", NULL},
-    {"wait", NULL, "ready|quorum-plus-one|drained NODE|leaders", 1, 2, 0, false, cli_cmd_wait,
-     "wait until the cluster is ready, could lose one more node, or a node leads nothing",
-     "ready: every member of the cluster serves. leaders: every shard has a leader, so mail goes on, though a node may be missing.\n"
-     "quorum-plus-one: every group has one up-to-date voter more than a majority needs; a rolling restart waits for this\n"
-     "between two nodes. drained NODE: other nodes lead every shard, so you may stop this one; `drain` starts that.\n"
-     "--timeout limits the time (default 2m), exit code 124.\n"},
-    {"snapshot", "save", "DIR", 1, 1, CLI_HAS(CLI_NODE) | CLI_HAS(CLI_ROTATE) | CLI_HAS(CLI_DAMAGED), false, cli_cmd_snapshot_save, "back up the queue while it runs, into a new directory",
-     "Saves the state of each shard at one moment, which includes all mail accepted before the command began. In a cluster\n"
-     "it reads from the node that leads the fewest shards, or from --node, which also works without a majority. DIR must be\n"
-     "empty or missing. It contains mail, so only its owner can read it.\n"
-     "Every message of the copy is read. If one is damaged the command fails, and --rotate keeps the older backups.\n"},
-    {"snapshot", "check", "DIR", 1, 1, 0, false, cli_cmd_snapshot_check, "check that a backup is complete and undamaged", NULL},
-    {"restore", NULL, "DIR", 1, 1, CLI_HAS(CLI_NEW_CLUSTER) | CLI_HAS(CLI_IF_EMPTY) | CLI_HAS(CLI_DAMAGED) | CLI_HAS(CLI_USER), false, cli_cmd_restore,
-     "start a new cluster with the mail of a backup",
-     "The daemons must be stopped, and data_dir must not contain a queue (exit code 4: there is one). At first this node is\n"
-     "the only member. Others start with empty directories and are added with `member add`. Nodes of the old cluster cannot\n"
-     "join.\n"
-     "If the folder has several backups (snapshot save --rotate), the newest one is used.\n"
-     "As root, the files are given to user postrider (or nobody), or to the one of --user.\n"},
-    {"passwd", "set", "LOGIN", 1, 1, CLI_HAS(CLI_FILE) | CLI_HAS(CLI_NO_SCRAM), false, cli_cmd_passwd_set,
-     "add a user of the ingress, or change a password",
-     "Asks for the password on the terminal, or reads it from the first line of standard input. It stores a yescrypt hash,\n"
-     "and keys for SCRAM-SHA-256. A running ingress notices the change. Without --file it uses ingress.auth.users of the\n"
-     "configuration.\n"},
-    {"passwd", "delete", "LOGIN", 1, 1, CLI_HAS(CLI_FILE), false, cli_cmd_passwd_delete, "remove a user of the ingress", NULL},
-    {"passwd", "verify", "LOGIN", 1, 1, CLI_HAS(CLI_FILE), false, cli_cmd_passwd_verify, "check a password",
-     "Exit code 0: yes, 6: no, 3: there is no such login.\n"},
-    {"passwd", "list", "", 0, 0, CLI_HAS(CLI_FILE), false, cli_cmd_passwd_list, "users of the ingress", NULL},
-    {"table", "list", "", 0, 0, CLI_HAS(CLI_NO_HEADERS), false, cli_cmd_table_list, "lookup tables of the configuration", NULL},
-    {"table", "query", "NAME KEY...", 2, ANY_ARGS, 0, false, cli_cmd_table_query, "look up keys in a table (postmap -q)",
-     "Looks up the key as the daemons do, and prints the value; of several keys each that is found, a tab, and its value. With -\n"
-     "as KEY it reads them from standard input, one a line. Exit code 0: something was found, 3: nothing, 5: a key got no answer\n"
-     "now, 2: there is no such table.\n"},
-    {"table", "check", "[NAME...]", 0, ANY_ARGS, 0, false, cli_cmd_table_check, "read tables and report errors in them",
-     "Exit code 1: a table cannot be used; the first error is printed, with file and line.\n"},
-    {"table", "expand", "[ADDRESS]", 0, 1, CLI_HAS(CLI_FROM) | CLI_HAS(CLI_HEADER) | CLI_HAS(CLI_NO_HEADERS), false,
-     cli_cmd_table_expand,
-     "show step by step how a recipient, or with --from a sender, is rewritten (sendmail -bv)",
-     "Shows what the ingress does with the address in the envelope. With --header it shows To and Cc (with --from: From and\n"
-     "the like) in mail from clients who may relay; see `rewrite` in the configuration. -o name prints only the results.\n"
-     "Exit code 0: done, 3: unknown user of a virtual domain, 4: a loop, or a value in a table is not an address, 5: a table\n"
-     "does not answer.\n"},
-    {"explain", NULL, "", 0, 0,
-     CLI_HAS(CLI_CLIENT) | CLI_HAS(CLI_HELO) | CLI_HAS(CLI_FROM) | CLI_HAS(CLI_TO) | CLI_HAS(CLI_LOGIN) | CLI_HAS(CLI_LISTENER) |
-         CLI_HAS(CLI_TENANT) | CLI_HAS(CLI_NO_HEADERS),
-     false, cli_cmd_explain, "how would this mail be sent? with --client: would the ingress accept it?",
-     "Sends nothing. With only --to: prints next hops, their addresses, TLS, sources and limits, each with the setting that\n"
-     "decides, and what the scheduler reports about the destination now. --from, --login and --tenant select the pool of sources\n"
-     "and the limits of the tenant. Exit code 0: the mail can be sent, 4: it would return to its sender, 5: it would wait, because no\n"
-     "next hop can be found now.\n"
-     "With --client: prints each rule of the ingress, with its code and its DNS and table look-ups, and which rule decides;\n"
-     "later rules are shown too. Exit code 0: accepted, 4: refused.\n"},
-    {"tls", "send-reports", "[DOMAIN]", 0, 1, WISHES, false, cli_cmd_tls_reports_send, "send TLS reports now",
-     "Reports all sessions that are counted and not reported yet, today's too. Later ones come in another report. Exit code 3:\n"
-     "there are none.\n"},
-    {"tls", "reports", "[DOMAIN]", 0, 1, SORTED | CLI_HAS(CLI_TOP), false, cli_cmd_tls_reports, "sessions counted for TLS reports, by day and domain",
-     "Needs delivery.tls_reports.from. With -o json each row has the report that would be sent now.\n"},
-    {"tls", NULL, "DOMAIN", 1, 1, CLI_HAS(CLI_NO_HEADERS), false, cli_cmd_tls, "try TLS with the hosts of a domain: what would happen to mail, and why",
-     "Looks up TLSA records and the MTA-STS policy as a deliverer would, and connects to each host from this machine's own address.\n"
-     "It sends no mail and does not log in. Exit code 0: mail would be sent, 5: it would wait, 4: it would be returned.\n"
-     "For TLS reports see `postrider tls reports` and `postrider tls send-reports`.\n"},
-    {"reply", "list", "", 0, 0, CLI_HAS(CLI_NO_HEADERS), false, cli_cmd_reply_list, "rules for refusals by other hosts, in their order", NULL},
-    {"reply", "explain", "REPLY [HOST]", 1, 2, 0, false, cli_cmd_reply_explain, "what follows from a refusal by another host?",
-     "REPLY is a refusal as it is in the log, in quotes. HOST is the name of the host, for rules that are for one host only. Exit\n"
-     "code 0: a rule matches, 3: none does, so the code of the reply decides.\n"},
-    {"reply", "heard", "[DESTINATION]", 0, 1, TABLE, false, cli_cmd_reply_heard, "what other hosts want no mail from now, why and until when",
-     "A refusal can ask for silence or for a rate: from one of our sources, of a sender's domain, of a tenant, for a recipient, or\n"
-     "from all. All deliverers keep to it. Alerts of rules are listed too.\n"},
-    {"reply", "forget", "DESTINATION [ABOUT [NAME]]", 1, 3, WISHES, false, cli_cmd_reply_forget, "end such a silence now",
-     "Ends all of the destination, or one: ABOUT and NAME are as in `reply heard`. Mail that is due goes there again, one message\n"
-     "first; `queue flush` also tries what was put off.\n"},
-    {"reply", "shipped", "", 0, 0, 0, false, cli_cmd_reply_shipped, "print the providers, limits and rules that come with Postrider, as YAML",
-     "Copy what you want to change into the configuration, or save all of it and name the file in provider_file.\n"},
-    {"rates", "reset", "LIMIT BY WHO", 3, 3, WISHES, false, cli_cmd_rates_reset,
-     "reset a count, so that its owner may send again",
-     "Write the name as in the list: postrider rates reset messages client 192.0.2.1\n"},
-    {"rates", NULL, "[LIMIT [BY]]", 0, 2, SORTED | CLI_HAS(CLI_TOP), false, cli_cmd_rates,
-     "counts closest to their limits in ingress.rates",
-     "LIMIT is messages, recipients, connections or bytes; BY is client, sender, sender_domain, login or tenant.\n"},
-    {"consumers", "move", "NAME PLACE", 2, 2, WISHES, false, cli_cmd_consumers_move, "let a consumer repeat or skip events",
-     "PLACE is oldest, now, a time ago such as 2h, or a position as `postrider consumers` shows it. The old position is printed, so\n"
-     "you can go back to it.\n"},
-    {"consumers", NULL, "", 0, 0, SORTED, false, cli_cmd_consumers, "files, webhooks and Kafka topics that get the events, and how far they are",
-     "BEHIND counts all events after the position, also those that the consumer leaves out. LAG is the age of the oldest one.\n"
-     "MISSED counts events that the log dropped before the consumer had them. -o wide adds where the events go.\n"},
-    {"notes", "forget", "KEY", 1, 1, WISHES, false, cli_cmd_notes_forget, "forget what is known about a client",
-     "Write the key as in the list, in quotes if it has blanks. Ingress nodes may use it for another ten seconds.\n"},
-    {"notes", NULL, "[PREFIX]", 0, 1, SORTED | CLI_HAS(CLI_TOP), false, cli_cmd_notes,
-     "what the cluster has learned: greylist, screen, MTA-STS policies",
-     "PREFIX is the beginning of the keys: greylist/192.0.2., screen/ or mta-sts/\n"},
-    {"suppress", "list", "[TEXT]", 0, 1, LISTING | OF_ENTRY | CLI_HAS(CLI_CAUSE), false, cli_cmd_suppress_list, "addresses that get no more mail",
-     "TEXT is a part of the address, like @example.com. With --tenant the entries for all tenants are shown too.\n"},
-    {"suppress", "show", "ADDRESS", 1, 1, TABLE | CLI_HAS(CLI_TENANT), false, cli_cmd_suppress_show, "why an address gets no more mail",
-     "Exit code 3: it is not on the suppression list.\n"},
-    {"suppress", "add", "ADDRESS...", 1, ANY_ARGS, NEW_ENTRY, false, cli_cmd_suppress_add, "send no more mail to these addresses",
-     "Without --tenant the entry is for all tenants, and without --list for all their mail. Queued mail is dropped when its turn\n"
-     "comes. The cause is manual unless you name another: that stops all classes of mail, for ever unless you give --for.\n"},
-    {"suppress", "rm", "ADDRESS...", 1, ANY_ARGS, WISHES | OF_ENTRY, false, cli_cmd_suppress_rm, "send mail to these addresses again",
-     "Removes all entries of the address, or only those of --tenant and --list. Exit code 3: there was none.\n"},
-    {"suppress", "import", "FILE", 1, 1, NEW_ENTRY, false, cli_cmd_suppress_import, "add the addresses of a file to the suppression list",
-     "FILE has an address on each line, or is CSV or JSON as mail services export it; - is standard input. Columns may be named\n"
-     "address (or email, recipient), tenant, list, cause and reason; the options fill in what a line leaves out, as for\n"
-     "`suppress add`. Bad or ambiguous lines are named and skipped: exit code 7.\n"},
-    {"token", "new", "NAME [TENANT] [SETTING...] [SENDER...]", 1, ANY_ARGS, CLI_HAS(CLI_FILE), false, cli_cmd_token_new, "allow an application to send over HTTP",
-     "Prints the token, which is stored nowhere, and adds a line with its hash to the file: name, tenant, hash. SETTING is\n"
-     "class=bulk, campaign=NAME, pool=NAME, or may_set=pool for what requests may name; SENDER is an address that the token can\n"
-     "use, or @example.com. You may also add them to the line later. To revoke a token, delete its line. A running ingress\n"
-     "notices both changes. Without --file it uses ingress.http.tokens of the configuration.\n"},
-    {"token", "list", "", 0, 0, CLI_HAS(CLI_FILE) | CLI_HAS(CLI_NO_HEADERS), false, cli_cmd_token_list,
-     "applications that may send over HTTP", NULL},
-    {"sendmail", NULL, "[RECIPIENT...]", 0, ANY_ARGS, 0, false, cli_cmd_family,
-     "send a message from standard input (compatible with sendmail)",
-     "Called by this name through a link, or as `postrider sendmail`. Its options:\n"
-     "  -t              recipients from To, Cc and Bcc; Bcc is removed\n"
-     "  -f ADDRESS      envelope sender (default: who calls); -F NAME for the From field\n"
-     "  -i, -oi         a dot alone does not end the message\n"
-     "  -N never|success,failure,delay   -R full|hdrs   -V ID   reports (RFC 3461)\n"
+    {"chaos", "kill", "PROCESS", 1, 1, 0, CLI_TESTING, cli_cmd_chaos_kill, "kill -9 one process of the sandbox",
+     "PROCESS is ingress, deliverer, sink, or a scheduler: node-1, node-2 ... `postrider dev` restarts it. A message may\n"
+     "arrive twice if the killed deliverer had sent it but not yet received the reply.\n"},
+    {"sendmail", NULL, "[RECIPIENT...]", 0, ANY_ARGS, 0, CLI_POSTFIX, cli_cmd_family, "send a message from standard input, like sendmail",
+     "Run it through a link of this name, or as `postrider sendmail`. Its options are:\n"
+     "  -t              take recipients from To, Cc and Bcc; Bcc is removed\n"
+     "  -f ADDRESS      envelope sender (default: the calling user); -F NAME for the From field\n"
+     "  -i, -oi         a line with a single dot does not end the message\n"
+     "  -N never|success,failure,delay   -R full|hdrs   -V ID   DSN options (RFC 3461)\n"
      "  -bs             speak SMTP on standard input and output\n"
-     "  -bv             ask whether recipients are taken, send nothing\n"
+     "  -bv             verify the recipients and send nothing\n"
      "  -bp             list the queue (mailq)\n"
-     "  -q              hand over what waited for an ingress, and try deferred mail now; -q5s: hand over every 5 s\n"
-     "  -C FILE         configuration;   -v: show the dialogue\n"
-     "Exit codes are those of sysexits.h: 0 means that the message is on a disk, 64 usage, 65 bad message or address, 67 no\n"
-     "such user, 69 refused, 75 try again, 77 not permitted, 78 configuration.\n"},
-    {"mailq", NULL, "", 0, 0, 0, false, cli_cmd_family, "the queue as Postfix prints it", NULL},
-    {"postqueue", NULL, "-p|-j|-f|-i ID|-s SITE", 0, ANY_ARGS, 0, false, cli_cmd_family, "list or flush the queue, as Postfix does",
-     "-p list, -j the same as JSON lines, -f try all deferred mail, -i one message, -s one destination; -c FILE configuration.\n"},
-    {"postsuper", NULL, "-d|-h|-H|-r ID...", 0, ANY_ARGS, 0, false, cli_cmd_family, "change messages, like Postfix's postsuper",
-     "-d delete, -h hold, -H release, -r requeue. ID: a queue id; - for a list on standard input; ALL for all messages, or\n"
-     "for those of the queues named after it: deferred, active, incoming, hold. -c FILE configuration.\n"},
-    {"sink", "behave", "[MANNER]", 0, 1, CLI_HAS(CLI_HTTP), false, cli_cmd_sink_behave,
-     "show or change how the sink of `postrider dev` treats mail",
-     "good: accepts everything at once; throttle: allows four connections, others get 421; greylist: accepts the second\n"
-     "attempt; bounce: one in a hundred recipients is unknown; full: one in ten mailboxes is full; slow: answers after 2 s;\n"
-     "busy: refuses four of five connections; broken-tls: offers STARTTLS and then hangs up; gmail, outlook, yahoo, apple,\n"
-     "blocked: as a large provider, with a quota for each address that it does not announce. `dest list`, `top` and the\n"
-     "dashboard show the effect. Without MANNER it also shows how many refusals there were.\n"},
-    {"sink", "run", "", 0, 0, CLI_HAS(CLI_LISTEN) | CLI_HAS(CLI_HTTP) | CLI_HAS(CLI_BEHAVE), true, cli_cmd_sink_run,
-     "accept all mail by SMTP and keep the latest in memory", NULL},
-    {"sink", "list", "", 0, 0, LISTING | CLI_HAS(CLI_HTTP), true, cli_cmd_sink_list, "messages in the sink of `postrider dev`", NULL},
-    {"sink", "cat", "N", 1, 1, CLI_HAS(CLI_HTTP), true, cli_cmd_sink_cat, "content of a message in the sink", NULL},
-    {"doctor", NULL, "[DIR]", 0, 1, CLI_HAS(CLI_DOMAIN) | CLI_HAS(CLI_DNS) | CLI_HAS(CLI_NO_HEADERS), false, cli_cmd_doctor,
-     "find problems on this machine or in a domain, and collect facts for support",
-     "Checks this machine and prints advice: configuration, schedulers, ports, disk, clock, DNS, names of our addresses,\n"
-     "limits, keys. With DIR it also writes a report there and to DIR.tar.gz, which you can send to whoever helps you:\n"
-     "versions, settings without secrets, status, cluster, destinations, metrics, latest events and log lines. It contains\n"
-     "no message content, but it does contain addresses, so read it first. Exit code 1: something is wrong.\n"
-     "With --domain it checks instead whether large providers (Gmail, Yahoo, Microsoft, Apple) accept mail from that\n"
-     "domain, sent with this configuration: SPF, DKIM, DMARC, names of our addresses, a way back for replies. For each fault\n"
-     "it says what to do, and prints the line to publish in the DNS. Exit code 5: the DNS does not answer.\n"},
-    {"completion", NULL, "bash|zsh|fish", 1, 1, 0, false, cli_cmd_completion, "completion script for a shell",
-     "Run source <(postrider completion bash), or put the output where your shell looks for it; an installed package has\n"
-     "done that.\n"},
-    {"man", NULL, "[PAGE]", 0, 1, 0, true, cli_cmd_man, "a manual page in troff; without PAGE the list of pages", NULL},
-    {"version", NULL, "", 0, 0, 0, false, cli_cmd_version, "print the version", NULL},
-    {"help", NULL, "[NOUN [VERB]]", 0, 2, 0, false, cli_cmd_help, "print help", NULL},
+     "  -q              submit mail spooled while the ingress was down, and retry deferred mail; -q5s: submit every 5 s\n"
+     "  -C FILE         configuration file\n"
+     "  -v              show the SMTP transcript\n"
+     "Exit codes follow sysexits.h: 0 the message is on disk, 64 usage, 65 bad message or address, 67 unknown user, 69\n"
+     "rejected, 75 try again, 77 not permitted, 78 configuration.\n"},
+    {"mailq", NULL, "", 0, 0, 0, CLI_POSTFIX, cli_cmd_family, "list the queue in Postfix's format", NULL},
+    {"postqueue", NULL, "-p|-j|-f|-i ID|-s SITE", 0, ANY_ARGS, 0, CLI_POSTFIX, cli_cmd_family,
+     "list or flush the queue, like Postfix's postqueue",
+     "-p lists the queue, -j lists it as JSON lines, -f retries all deferred mail, -i one message, -s one destination. -c\n"
+     "FILE names the configuration.\n"},
+    {"postsuper", NULL, "-d|-h|-H|-r ID...", 0, ANY_ARGS, 0, CLI_POSTFIX, cli_cmd_family,
+     "delete, hold, release or requeue messages, like Postfix's postsuper",
+     "-d deletes, -h holds, -H releases, -r requeues. ID is a queue id, - for a list on standard input, or ALL for all\n"
+     "messages. ALL may be followed by queue names: deferred, active, incoming, hold. -c FILE names the configuration.\n"},
+    {"help", NULL, "[NOUN [VERB]]", 0, 2, 0, CLI_ABOUT, cli_cmd_help, "print help", NULL},
+    {"completion", NULL, "bash|zsh|fish", 1, 1, 0, CLI_ABOUT, cli_cmd_completion, "print a shell completion script",
+     "Run `source <(postrider completion bash)`, or save the output where your shell looks for it. The package installs it\n"
+     "there.\n"},
+    {"version", NULL, "", 0, 0, 0, CLI_ABOUT, cli_cmd_version, "print the version", NULL},
+    {"help", "reference", "", 0, 0, 0, CLI_UNLISTED, cli_cmd_help_reference, "print the reference of all commands as Markdown", NULL},
+    {"man", NULL, "[PAGE]", 0, 1, 0, CLI_UNLISTED, cli_cmd_man, "print a manual page in troff; without PAGE, list the pages", NULL},
+    {"sink", "run", "", 0, 0, CLI_HAS(CLI_LISTEN) | CLI_HAS(CLI_HTTP) | CLI_HAS(CLI_BEHAVE), CLI_UNLISTED, cli_cmd_sink_run,
+     "accept all mail by SMTP and keep the latest messages in memory", NULL},
+    {"sink", "list", "", 0, 0, LISTING | CLI_HAS(CLI_HTTP), CLI_UNLISTED, cli_cmd_sink_list, "list the messages in the sandbox's sink",
+     NULL},
+    {"sink", "cat", "N", 1, 1, CLI_HAS(CLI_HTTP), CLI_UNLISTED, cli_cmd_sink_cat, "print a message from the sandbox's sink", NULL},
 };
 const size_t cli_n_commands = PR_ARRAY_LEN(cli_commands);
+
+/* A name that has been released stays here when its command is renamed. */
+static const struct {
+    const char *noun, *verb, *of_noun, *of_verb;
+} aliases[] = {
+    {"cache", "list", "cache", NULL},
+    {"dest", "get", "dest", "show"},
+    {"msg", "show", "msg", "get"},
+    {"notes", NULL, "cache", NULL},
+    {"notes", "forget", "cache", "forget"},
+    {"overrides", "list", "overrides", NULL},
+    {"reply", "forget", "backoff", "clear"},
+    {"reply", "heard", "backoff", "list"},
+    {"sources", "list", "sources", NULL},
+};
+const size_t cli_n_names = PR_ARRAY_LEN(cli_commands) + PR_ARRAY_LEN(aliases);
+
+struct cli_name cli_name_at(size_t i)
+{
+    if (i < cli_n_commands)
+        return (struct cli_name){cli_commands[i].noun, cli_commands[i].verb, &cli_commands[i]};
+    i -= cli_n_commands;
+    return (struct cli_name){aliases[i].noun, aliases[i].verb, cli_find_command(aliases[i].of_noun, aliases[i].of_verb)};
+}
+
+const struct cli_command *cli_find_command(const char *noun, const char *verb)
+{
+    for (size_t i = 0; i < cli_n_names; i++) {
+        struct cli_name n = cli_name_at(i);
+        if (strcmp(n.noun, noun) == 0 && (n.verb == NULL || verb == NULL ? n.verb == verb : strcmp(n.verb, verb) == 0))
+            return n.command;
+    }
+    return NULL;
+}

@@ -115,5 +115,6 @@ int cli_cmd_completion(struct cli *c);
 int cli_cmd_man(struct cli *c);
 int cli_cmd_version(struct cli *c);
 int cli_cmd_help(struct cli *c);
+int cli_cmd_help_reference(struct cli *c);
 
 #endif

@@ -1,41 +1,73 @@
-/* help.c - help at every level, from the table of commands. */
+/* help.c - help at every level and the command reference, from the table of commands. */
 #include <stdio.h>
 #include <string.h>
 
 #include "common/wire/version.h"
 #include "deploy/cli/commands.h"
 
-static void summary_line(const struct cli_command *cmd, struct pr_buf *out)
+enum { NAME_WIDTH = 26 };
+
+/* Empties `name`. One that is too long gets a line of its own. */
+static void two_columns(struct pr_buf *name, const char *text, struct pr_buf *out)
 {
-    struct pr_buf name = {0};
-    pr_buf_printf(&name, "%s%s%s%s%s", cmd->noun, cmd->verb == NULL ? "" : " ", cmd->verb == NULL ? "" : cmd->verb,
-                  cmd->args[0] == '\0' ? "" : " ", cmd->args);
-    pr_buf_printf(out, "  %-26s %s\n", pr_buf_cstr(&name), cmd->summary);
-    pr_buf_fini(&name);
+    if (name->len > NAME_WIDTH) {
+        pr_buf_printf(out, "  %s\n", pr_buf_cstr(name));
+        pr_buf_clear(name);
+    }
+    pr_buf_printf(out, "  %-*s  %s\n", NAME_WIDTH, pr_buf_cstr(name), text);
+    pr_buf_fini(name);
+}
+
+static void summary_line(size_t i, struct pr_buf *out)
+{
+    struct cli_name n = cli_name_at(i);
+    struct pr_buf name = {0}, text = {0};
+    pr_buf_printf(&name, "%s%s%s", CLI_NAME_ARG(&n));
+    if (i >= cli_n_commands)
+        pr_buf_printf(&text, "same as %s%s%s", CLI_NAME_ARG(n.command));
+    else if (n.command->args[0] != '\0')
+        pr_buf_printf(&name, " %s", n.command->args);
+    two_columns(&name, text.len > 0 ? pr_buf_cstr(&text) : n.command->summary, out);
+    pr_buf_fini(&text);
+}
+
+static void option_name(const struct cli_option_info *o, struct pr_buf *out)
+{
+    if (o->letter != 0)
+        pr_buf_printf(out, "-%c, ", o->letter);
+    pr_buf_printf(out, "--%s%s%s", o->name, o->metavar == NULL ? "" : " ", o->metavar == NULL ? "" : o->metavar);
 }
 
 static void option_line(const struct cli_option_info *o, struct pr_buf *out)
 {
     struct pr_buf name = {0};
-    if (o->letter != 0)
-        pr_buf_printf(&name, "-%c, ", o->letter);
-    pr_buf_printf(&name, "--%s%s%s", o->name, o->metavar == NULL ? "" : " ", o->metavar == NULL ? "" : o->metavar);
-    pr_buf_printf(out, "  %-26s %s\n", pr_buf_cstr(&name), o->help);
-    pr_buf_fini(&name);
+    option_name(o, &name);
+    two_columns(&name, o->help, out);
 }
 
-static void exit_codes(struct pr_buf *out)
+void cli_help_aliases(const struct cli_command *cmd, struct pr_buf *out)
 {
-    pr_buf_str(out, "\nexit codes: 0 ok, 1 failed, 2 usage, 3 nothing matched, 4 refused, 5 unavailable (try again),\n"
-                    "6 authentication, 7 partly done, 124 timeout\n");
+    for (size_t i = cli_n_commands; i < cli_n_names; i++) {
+        struct cli_name n = cli_name_at(i);
+        if (n.command == cmd)
+            pr_buf_printf(out, "Alias: `%s%s%s`.\n", CLI_NAME_ARG(&n));
+    }
+}
+
+static const char exit_codes[] = "0 ok, 1 failed, 2 usage, 3 nothing matched, 4 refused, 5 unavailable (try again),\n"
+                                 "6 authentication, 7 partly done, 124 timeout";
+
+static void usage(const struct cli_command *cmd, struct pr_buf *out)
+{
+    pr_buf_printf(out, "postrider %s%s%s [options]%s%s\n", CLI_NAME_ARG(cmd), cmd->args[0] == '\0' ? "" : " ", cmd->args);
 }
 
 static void command_help(const struct cli_command *cmd, struct pr_buf *out)
 {
-    pr_buf_printf(out, "usage: postrider %s%s%s [options]%s%s\n\n%s\n", cmd->noun, cmd->verb == NULL ? "" : " ",
-                  cmd->verb == NULL ? "" : cmd->verb, cmd->args[0] == '\0' ? "" : " ", cmd->args, cmd->summary);
-    if (cmd->details != NULL)
-        pr_buf_str(out, cmd->details);
+    pr_buf_str(out, "usage: ");
+    usage(cmd, out);
+    pr_buf_printf(out, "\n%s\n%s", cmd->summary, cmd->details == NULL ? "" : cmd->details);
+    cli_help_aliases(cmd, out);
     pr_buf_str(out, "\noptions:\n");
     for (unsigned i = 0; i < CLI_OPTION_NR; i++)
         if (cmd->options & CLI_HAS(i))
@@ -47,42 +79,97 @@ static void command_help(const struct cli_command *cmd, struct pr_buf *out)
 static bool noun_help(const char *noun, struct pr_buf *out)
 {
     bool any = false;
-    for (size_t i = 0; i < cli_n_commands; i++) {
-        const struct cli_command *cmd = &cli_commands[i];
-        if (strcmp(cmd->noun, noun) != 0)
+    for (size_t i = 0; i < cli_n_names; i++) {
+        if (strcmp(cli_name_at(i).noun, noun) != 0)
             continue;
         if (!any)
             pr_buf_printf(out, "usage: postrider %s VERB [options]\n\n", noun);
         any = true;
-        summary_line(cmd, out);
+        summary_line(i, out);
     }
     if (any)
-        pr_buf_printf(out, "\npostrider %s VERB --help tells more.\n", noun);
+        pr_buf_printf(out, "\nRun postrider %s VERB --help for details.\n", noun);
     return any;
+}
+
+static void overview(struct pr_buf *out)
+{
+    pr_buf_str(out, "usage: postrider COMMAND [options]\n");
+    for (enum cli_group g = 0; g < CLI_UNLISTED; g++) {
+        pr_buf_printf(out, "\n%s:\n", cli_group_titles[g]);
+        for (size_t i = 0; i < cli_n_commands; i++)
+            if (cli_commands[i].group == g)
+                summary_line(i, out);
+    }
+    pr_buf_str(out, "\nAliases:\n");
+    for (size_t i = cli_n_commands; i < cli_n_names; i++)
+        summary_line(i, out);
+    pr_buf_str(out, "\nOptions of all commands:\n");
+    for (unsigned i = CLI_HELP; i <= CLI_TIMEOUT_OPT; i++)
+        option_line(&cli_options[i], out);
+    pr_buf_printf(out, "\nExit codes: %s\n", exit_codes);
 }
 
 bool cli_help(const char *noun, const char *verb, struct pr_buf *out)
 {
-    if (noun == NULL) {
-        pr_buf_str(out, "usage: postrider COMMAND [options]\n\n");
-        for (size_t i = 0; i < cli_n_commands; i++)
-            if (!cli_commands[i].hidden)
-                summary_line(&cli_commands[i], out);
-        pr_buf_str(out, "\noptions of all commands:\n");
-        for (unsigned i = CLI_HELP; i <= CLI_TIMEOUT_OPT; i++)
-            option_line(&cli_options[i], out);
-        exit_codes(out);
-        return true;
+    const struct cli_command *cmd = noun == NULL ? NULL : cli_find_command(noun, verb);
+    if (noun == NULL)
+        overview(out);
+    else if (cmd != NULL)
+        command_help(cmd, out);
+    else
+        return verb == NULL && noun_help(noun, out);
+    return true;
+}
+
+/* Indented lines of the details become a code block. */
+static void reference_entry(const struct cli_command *cmd, struct pr_buf *out)
+{
+    pr_buf_printf(out, "\n### %s%s%s\n\n```\n", CLI_NAME_ARG(cmd));
+    usage(cmd, out);
+    pr_buf_printf(out, "```\n\n%c%s.\n", cmd->summary[0] - 'a' + 'A', cmd->summary + 1);
+    bool in_block = false;
+    for (struct pr_slice rest = pr_slice_str(cmd->details == NULL ? "" : cmd->details); rest.len > 0;) {
+        struct pr_slice line = pr_slice_cut(rest, '\n', &rest);
+        bool indented = line.len > 0 && line.ptr[0] == ' ';
+        pr_buf_printf(out, "%s%.*s\n", indented == in_block ? "" : indented ? "\n```\n" : "```\n\n", PR_SLICE_ARG(line));
+        in_block = indented;
     }
-    for (size_t i = 0; i < cli_n_commands; i++) {
-        const struct cli_command *cmd = &cli_commands[i];
-        if (strcmp(cmd->noun, noun) == 0 &&
-            (cmd->verb == NULL ? verb == NULL : verb != NULL && strcmp(cmd->verb, verb) == 0)) {
-            command_help(cmd, out);
-            return true;
+    cli_help_aliases(cmd, out);
+    const char *before = "\n[Options](#options): ";
+    for (unsigned i = 0; i < CLI_OPTION_NR; i++)
+        if (cmd->options & CLI_HAS(i)) {
+            pr_buf_printf(out, "%s`--%s`", before, cli_options[i].name);
+            before = ", ";
         }
+    pr_buf_str(out, cmd->options != 0 ? "\n" : "");
+}
+
+int cli_cmd_help_reference(struct cli *c)
+{
+    (void)c;
+    struct pr_buf b = {0};
+    pr_buf_printf(&b,
+                  "# Command reference\n\n<!-- Generated from deploy/cli/commands.c by docs/tools/generate.sh. -->\n\n"
+                  "Data goes to standard output, messages to standard error. [Options](#options) may appear anywhere on the line;\n"
+                  "every command takes `--help`, `--config`, `--output` and `--timeout`.\n\n"
+                  "Exit codes, unless a command says otherwise: %s.\n",
+                  exit_codes);
+    for (enum cli_group g = 0; g < CLI_UNLISTED; g++) {
+        pr_buf_printf(&b, "\n## %s\n", cli_group_titles[g]);
+        for (size_t i = 0; i < cli_n_commands; i++)
+            if (cli_commands[i].group == g)
+                reference_entry(&cli_commands[i], &b);
     }
-    return verb == NULL && noun_help(noun, out);
+    pr_buf_str(&b, "\n## Options\n\n| option | meaning |\n|---|---|\n");
+    for (unsigned i = 0; i < CLI_OPTION_NR; i++) {
+        pr_buf_str(&b, "| `");
+        option_name(&cli_options[i], &b);
+        pr_buf_printf(&b, "` | %s |\n", cli_options[i].help);
+    }
+    int code = cli_print(&b);
+    pr_buf_fini(&b);
+    return code;
 }
 
 int cli_cmd_help(struct cli *c)

@@ -7,78 +7,78 @@
 #include "deploy/cli/duration.h"
 
 const struct cli_option_info cli_options[CLI_OPTION_NR] = {
-    [CLI_HELP] = {"help", 'h', NULL, "print help on the command"},
+    [CLI_HELP] = {"help", 'h', NULL, "print help for the command"},
     [CLI_CONFIG] = {"config", 'c', "FILE", "configuration file; default: $POSTRIDER_CONFIG, or else /etc/postrider/postrider.yaml"},
     [CLI_OUTPUT] = {"output", 'o', "FORM", "table, wide (more columns), json, jsonl (one object per line), yaml or name (only ids)"},
     [CLI_TIMEOUT_OPT] = {"timeout", 0, "TIME", "give up after this time, like 30s"},
-    [CLI_NO_HEADERS] = {"no-headers", 0, NULL, "tables without their first line"},
-    [CLI_LIMIT] = {"limit", 0, "N", "largest number of lines, 0: all (default 50, and the rest is counted; all of what is live)"},
-    [CLI_STRICT] = {"strict", 0, NULL, "warnings are errors"},
+    [CLI_NO_HEADERS] = {"no-headers", 0, NULL, "omit the header line of tables"},
+    [CLI_LIMIT] = {"limit", 0, "N", "maximum number of lines, 0 for all (default 50, with a count of the rest; live output is unlimited)"},
+    [CLI_STRICT] = {"strict", 0, NULL, "treat warnings as errors"},
     [CLI_NON_DEFAULT] = {"non-default", 0, NULL, "only values that differ from the defaults"},
     [CLI_STATE] = {"state", 0, "STATE", "ready, scheduled, inflight or held"},
-    [CLI_DOMAIN] = {"domain", 0, "DOMAIN", "domain of a recipient; for dkim and doctor: the domain that signs or sends"},
+    [CLI_DOMAIN] = {"domain", 0, "DOMAIN", "recipient domain; for dkim and doctor, the signing or sending domain"},
     [CLI_SENDER] = {"sender", 0, "ADDRESS", "envelope sender; \"\" for bounces"},
     [CLI_RECIPIENT] = {"recipient", 0, "ADDRESS", "envelope recipient"},
     [CLI_OLDER_THAN] = {"older-than", 0, "TIME", "in the queue longer than this, like 2h"},
-    [CLI_TENANT] = {"tenant", 0, "TENANT", "whose mail it is"},
+    [CLI_TENANT] = {"tenant", 0, "TENANT", "tenant that the mail belongs to"},
     [CLI_CAMPAIGN] = {"campaign", 0, "NAME", "campaign that the mail belongs to"},
-    [CLI_ALL] = {"all", 0, NULL, "every message"},
-    [CLI_FOR] = {"for", 0, "TIME", "how long it lasts; ever: until you end it (default: 1h, but for suppress that of the cause)"},
+    [CLI_ALL] = {"all", 0, NULL, "select all messages"},
+    [CLI_FOR] = {"for", 0, "TIME", "duration, or ever for no expiry (default 1h; for suppress it depends on the cause)"},
     [CLI_REASON] = {"reason", 0, "TEXT", "reason, for the audit log and for other operators"},
     [CLI_DRY_RUN] = {"dry-run", 'n', NULL, "only show what would change"},
-    [CLI_YES] = {"yes", 'y', NULL, "do not ask"},
+    [CLI_YES] = {"yes", 'y', NULL, "do not ask for confirmation"},
     [CLI_TOP] = {"top", 0, "N", "number of lines (default 20)"},
     [CLI_TO] = {"to", 0, "ADDRESS", "recipient; for `msg redirect` also several, separated by commas"},
-    [CLI_FROM] = {"from", 0, "ADDRESS", "sender (default postmaster@<hostname>)"},
+    [CLI_FROM] = {"from", 0, "ADDRESS", "sender (default postmaster@HOSTNAME)"},
     [CLI_SUBJECT] = {"subject", 0, "TEXT", "subject"},
-    [CLI_NO_WAIT] = {"no-wait", 0, NULL, "end when it is accepted, before it is done"},
+    [CLI_NO_WAIT] = {"no-wait", 0, NULL, "exit once the request is accepted, without waiting for it to finish"},
     [CLI_NODES] = {"nodes", 0, "N", "number of schedulers that replicate the queue (default 1)"},
-    [CLI_HASH] = {"hash", 0, NULL, "the hash of each shard's rows, to compare replicas"},
-    [CLI_ONCE] = {"once", 0, NULL, "do it once, then end"},
+    [CLI_HASH] = {"hash", 0, NULL, "show a hash of each shard's rows, to compare replicas"},
+    [CLI_ONCE] = {"once", 0, NULL, "run once and exit"},
     [CLI_KEEP] = {"keep", 0, NULL, "keep the data on exit"},
-    [CLI_USER] = {"user", 0, "NAME", "user that runs the daemons, or that gets a new key (only as root)"},
+    [CLI_USER] = {"user", 0, "NAME", "user that runs the daemons, or that owns a new key (only as root)"},
     [CLI_LISTEN] = {"listen", 0, "ADDRESS", "address:port of the SMTP server"},
     [CLI_FILE] = {"file", 0, "FILE", "file of users, or of tokens"},
-    [CLI_NO_SCRAM] = {"no-scram", 0, NULL, "store only the hash; then SCRAM is not offered to any user"},
-    [CLI_HTTP] = {"http", 0, "PATH", "unix socket of the sink's list"},
-    [CLI_NODE] = {"node", 0, "NAME", "name of a node in cluster.nodes; a key of another role may have any name"},
+    [CLI_NO_SCRAM] = {"no-scram", 0, NULL, "store only the hash; SCRAM is then not offered to any user"},
+    [CLI_HTTP] = {"http", 0, "PATH", "unix socket of the sink's HTTP API"},
+    [CLI_NODE] = {"node", 0, "NAME", "name of a node in cluster.nodes; keys for other roles may use any name"},
     [CLI_ROLE] = {"role", 0, "ROLE", "scheduler, ingress, deliverer or admin"},
     [CLI_DIR] = {"dir", 0, "DIR", "directory of keys (default cluster.keys, or /etc/postrider/keys)"},
     [CLI_SELECTOR] = {"selector", 0, "NAME", "selector of a DKIM key: its record is at NAME._domainkey.DOMAIN"},
     [CLI_TYPE] = {"type", 0, "TYPE", "type of the key: rsa (default) or ed25519"},
     [CLI_BITS] = {"bits", 0, "N", "length of an RSA key, 2048 (default) to 4096"},
-    [CLI_RECORDS] = {"records", 0, "FILE", "read key records from a file with lines NAME TEXT (as printed by dkim dns), not from the DNS"},
-    [CLI_PUBLISHED] = {"published", 0, NULL, "check that each record is in the DNS"},
+    [CLI_RECORDS] = {"records", 0, "FILE", "read key records from a file with lines NAME TEXT (as printed by dkim dns), not from DNS"},
+    [CLI_PUBLISHED] = {"published", 0, NULL, "check that each record is published in DNS"},
     [CLI_ROTATE] = {"rotate", 0, "N", "DIR holds several backups: add one, named by its time, and keep the newest N"},
     [CLI_LEARNER] = {"learner", 0, NULL, "the node gets a copy of the queue, but no vote until `member promote`"},
     [CLI_NEW_CLUSTER] = {"new-cluster", 0, NULL, "confirm that the backup starts a new cluster, with this node as its only member"},
-    [CLI_DAMAGED] = {"allow-damage", 0, NULL, "go on although some of the queue cannot be read"},
-    [CLI_IF_EMPTY] = {"if-empty", 0, NULL, "succeed without doing anything if there is a queue already"},
+    [CLI_DAMAGED] = {"allow-damage", 0, NULL, "continue even if part of the queue is unreadable"},
+    [CLI_IF_EMPTY] = {"if-empty", 0, NULL, "succeed without doing anything if a queue already exists"},
     [CLI_CLIENT] = {"client", 0, "ADDRESS", "IP address of the client"},
     [CLI_HELO] = {"helo", 0, "NAME", "name that the client gives in EHLO"},
     [CLI_LOGIN] = {"login", 0, "LOGIN", "login of the client (default none)"},
     [CLI_LISTENER] = {"listener", 0, "NAME", "name of the listener (default: the first one; with --login the first one with AUTH)"},
     [CLI_WATCH] = {"watch", 'w', NULL, "repeat every two seconds, until Ctrl-C or --timeout"},
-    [CLI_SORT_BY] = {"sort-by", 0, "KEY", "member of the JSON output, like ready; the largest numbers come first"},
+    [CLI_SORT_BY] = {"sort-by", 0, "KEY", "sort by a field of the JSON output, like ready; largest numbers first"},
     [CLI_HEADER] = {"header", 0, NULL, "for an address in a header field instead of the envelope"},
     [CLI_MESSAGES] = {"messages", 0, "N", "number of messages (default 10000)"},
     [CLI_CONNECTIONS] = {"connections", 0, "N", "number of simultaneous connections (bench: 20; dest set: replaces limits[].connections)"},
     [CLI_SIZE] = {"size", 0, "SIZE", "size of each message (default 4KiB)"},
-    [CLI_BEHAVE] = {"behave", 0, "MANNER", "behaviour of the sink: good (default), throttle, greylist, bounce, full, slow, busy, "
-                                           "broken-tls, gmail, outlook, yahoo, apple, blocked"},
-    [CLI_RATE] = {"rate", 0, "RATE", "messages in a period, like 10/min or unlimited; replaces limits[].rate"},
+    [CLI_BEHAVE] = {"behave", 0, "MODE", "mode of the sink: good (default), throttle, greylist, bounce, full, slow, busy, "
+                                         "broken-tls, gmail, outlook, yahoo, apple, blocked"},
+    [CLI_RATE] = {"rate", 0, "RATE", "messages per period, like 10/min or unlimited; replaces limits[].rate"},
     [CLI_MESSAGE_ID] = {"message-id", 0, "ID", "Message-ID field of the message"},
-    [CLI_SMTP_PORT] = {"smtp-port", 0, "PORT", "port on 127.0.0.1 where the trial accepts mail (default 2525, or another free one)"},
-    [CLI_SINK_PORT] = {"sink-port", 0, "PORT", "port of the trial's sink, which receives all mail (default 2500, or another free one)"},
+    [CLI_SMTP_PORT] = {"smtp-port", 0, "PORT", "port on 127.0.0.1 where the sandbox accepts mail (default 2525, or another free one)"},
+    [CLI_SINK_PORT] = {"sink-port", 0, "PORT", "port of the sandbox's sink, which receives all mail (default 2500, or another free one)"},
     [CLI_DASHBOARD_PORT] = {"dashboard-port", 0, "PORT", "port of the dashboard (default 8080, or another free one); further schedulers "
                                                               "use the next ports"},
     [CLI_DNS] = {"dns", 0, "SERVERS", "name servers: address or address:port, separated by commas"},
-    [CLI_LIST] = {"list", 0, "LIST", "the list that the recipient has left"},
+    [CLI_LIST] = {"list", 0, "LIST", "mailing list that the recipient unsubscribed from"},
     [CLI_CAUSE] = {"cause", 0, "CAUSE", "bounce, complaint, unsubscribe or manual"},
-    [CLI_EVENT] = {"event", 0, "KINDS", "kinds of events, separated by commas, like bounced,complained"},
-    [CLI_POSITION] = {"position", 0, "POSITION", "place in the event log: oldest, now, or the next number in each shard, like 17.1.204.9"},
-    [CLI_SINCE] = {"since", 0, "TIME", "begin so long ago, like 2h"},
-    [CLI_FOLLOW] = {"follow", 'f', NULL, "wait for more, until Ctrl-C or --timeout"},
+    [CLI_EVENT] = {"event", 0, "KINDS", "event types, separated by commas, like bounced,complained"},
+    [CLI_POSITION] = {"position", 0, "POSITION", "position in the event log: oldest, now, or the next number in each shard, like 17.1.204.9"},
+    [CLI_SINCE] = {"since", 0, "TIME", "start this long ago, like 2h"},
+    [CLI_FOLLOW] = {"follow", 'f', NULL, "wait for new events, until Ctrl-C or --timeout"},
 };
 
 static const cli_option_set everywhere =
@@ -140,9 +140,11 @@ static int no_command(const char *noun, const char *verb)
 {
     struct pr_suggest s;
     pr_suggest_init(&s, pr_slice_str(verb != NULL ? verb : noun));
-    for (size_t i = 0; i < cli_n_commands; i++)
-        if (verb == NULL || strcmp(cli_commands[i].noun, noun) == 0)
-            pr_suggest_try(&s, verb == NULL || cli_commands[i].verb == NULL ? cli_commands[i].noun : cli_commands[i].verb);
+    for (size_t i = 0; i < cli_n_names; i++) {
+        struct cli_name n = cli_name_at(i);
+        if (verb == NULL || strcmp(n.noun, noun) == 0)
+            pr_suggest_try(&s, verb == NULL || n.verb == NULL ? n.noun : n.verb);
+    }
     const char *blank = verb == NULL ? "" : " ", *word = verb == NULL ? "" : verb;
     if (s.best != NULL)
         return cli_fail(CLI_USAGE, "no command \"%s%s%s\": did you mean %s?", noun, blank, word, s.best);
@@ -151,8 +153,8 @@ static int no_command(const char *noun, const char *verb)
 
 static bool is_noun(const char *word)
 {
-    for (size_t i = 0; i < cli_n_commands; i++)
-        if (strcmp(cli_commands[i].noun, word) == 0)
+    for (size_t i = 0; i < cli_n_names; i++)
+        if (strcmp(cli_name_at(i).noun, word) == 0)
             return true;
     return false;
 }
@@ -182,30 +184,22 @@ static int choose_command(struct cli *c)
     const char *noun = c->args[0], *verb = c->n_args > 1 ? c->args[1] : NULL;
     if (!is_noun(noun))
         return no_command(noun, NULL);
-    for (size_t i = 0; i < cli_n_commands; i++) {
-        const struct cli_command *cmd = &cli_commands[i];
-        if (strcmp(cmd->noun, noun) != 0 || (cmd->verb != NULL && (verb == NULL || strcmp(cmd->verb, verb) != 0)))
-            continue;
-        unsigned words = cmd->verb == NULL ? 1 : 2;
-        c->command = cmd;
-        c->args += words;
-        c->n_args -= words;
-        return help ? show_help(noun, cmd->verb, true) : -1;
-    }
-    if (verb == NULL)
-        return show_help(noun, NULL, help);
-    return no_command(noun, verb);
+    unsigned words = verb != NULL && cli_find_command(noun, verb) != NULL ? 2 : 1;
+    c->command = cli_find_command(noun, words == 2 ? verb : NULL);
+    if (c->command == NULL)
+        return verb == NULL ? show_help(noun, NULL, help) : no_command(noun, verb);
+    c->args += words;
+    c->n_args -= words;
+    return help ? show_help(c->command->noun, c->command->verb, true) : -1;
 }
 
 static int check_options(struct cli *c)
 {
     for (unsigned i = 0; i < CLI_OPTION_NR; i++)
         if (c->values[i] != NULL && !((c->command->options | everywhere) & CLI_HAS(i)))
-            return cli_fail(CLI_USAGE, "%s%s%s has no option --%s", c->command->noun, c->command->verb == NULL ? "" : " ",
-                            c->command->verb == NULL ? "" : c->command->verb, cli_options[i].name);
+            return cli_fail(CLI_USAGE, "%s%s%s has no option --%s", CLI_NAME_ARG(c->command), cli_options[i].name);
     if (c->n_args < c->command->min_args)
-        return cli_fail(CLI_USAGE, "usage: postrider %s%s%s %s", c->command->noun, c->command->verb == NULL ? "" : " ",
-                        c->command->verb == NULL ? "" : c->command->verb, c->command->args);
+        return cli_fail(CLI_USAGE, "usage: postrider %s%s%s %s", CLI_NAME_ARG(c->command), c->command->args);
     if (c->n_args > c->command->max_args)
         return cli_fail(CLI_USAGE, "unexpected argument \"%s\"", c->args[c->command->max_args]);
     return -1;

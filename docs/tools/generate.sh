@@ -1,7 +1,7 @@
 #!/bin/bash
 # generate.sh [DIR]: writes anew what is made from the table of settings: configuration.md, the table in from-postfix.md, the schema for
 # editors, and for the Helm chart the schema of `config` in its values and the list of settings that take effect at the next start; and
-# log-events.md and limits.md from the source. POSTRIDER: the command, default build/asan/bin/postrider.
+# commands.md, log-events.md and limits.md from the source. POSTRIDER: the command, default build/asan/bin/postrider.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 postrider=${POSTRIDER:-../build/asan/bin/postrider} out=${1:-}
@@ -19,5 +19,6 @@ echo "$text" >"${out:-../deploy/helm/postrider}/values.schema.json"
 text=$(sed '/^<!-- made by generate.sh -->$/q' start/from-postfix.md)
 { echo "$text"; echo; "$postrider" config explain; } >"${out:-start}/from-postfix.md.new"
 mv "${out:-start}/from-postfix.md.new" "${out:-start}/from-postfix.md"
+"$postrider" help reference >"${out:-reference}/commands.md"
 /usr/bin/python3 tools/log_events.py >"${out:-reference}/log-events.md"
 /usr/bin/python3 tools/limits.py >"${out:-reference}/limits.md"

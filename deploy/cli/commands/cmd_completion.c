@@ -14,7 +14,7 @@ static const struct {
     {"STATE", "echo ready scheduled inflight held"},
     {"FORM", "echo table wide json jsonl yaml name"},
     {"ROLE", "echo scheduler ingress deliverer admin"},
-    {"MANNER", "echo good throttle greylist bounce full slow busy broken-tls gmail outlook yahoo apple blocked"},
+    {"MODE", "echo good throttle greylist bounce full slow busy broken-tls gmail outlook yahoo apple blocked"},
     {"PROCESS", "echo ingress deliverer sink node-1 node-2 node-3"},
     {"bash|zsh|fish", "echo bash zsh fish"},
     {"ready|quorum-plus-one", "echo ready leaders quorum-plus-one drained"},
@@ -36,16 +36,20 @@ static bool has_option(const struct cli_command *c, unsigned o)
 
 static bool first_of_noun(size_t i)
 {
-    return i == 0 || strcmp(cli_commands[i].noun, cli_commands[i - 1].noun) != 0;
+    for (size_t k = 0; k < i; k++)
+        if (strcmp(cli_name_at(k).noun, cli_name_at(i).noun) == 0)
+            return false;
+    return true;
 }
 
 /* ---- bash, and zsh through its bashcompinit ---- */
 
-static void bash_command(const struct cli_command *c, struct pr_buf *out)
+static void bash_command(struct cli_name n, struct pr_buf *out)
 {
+    const struct cli_command *c = n.command;
     const char *source = source_of(c->args);
     bool files = strstr(c->args, "FILE") != NULL || strstr(c->args, "DIR") != NULL;
-    pr_buf_printf(out, "    '%s%s%s') options='", c->noun, c->verb == NULL ? "" : " ", c->verb == NULL ? "" : c->verb);
+    pr_buf_printf(out, "    '%s%s%s') options='", CLI_NAME_ARG(&n));
     for (unsigned o = 0; o < CLI_OPTION_NR; o++)
         if (has_option(c, o))
             pr_buf_printf(out, "--%s ", cli_options[o].name);
@@ -73,22 +77,24 @@ static void bash(struct pr_buf *out)
             pr_buf_printf(out, ") COMPREPLY=($(compgen -W \"$(%s)\" -- \"$word\")); return ;;\n", source);
     }
     pr_buf_str(out, "  esac\n  case ${words[0]} in\n");
-    for (size_t i = 0; i < cli_n_commands; i++) {
-        if (cli_commands[i].verb == NULL || !first_of_noun(i))
+    for (size_t i = 0; i < cli_n_names; i++) {
+        const char *noun = cli_name_at(i).noun;
+        if (!first_of_noun(i))
             continue;
-        pr_buf_printf(out, "    %s) verbs='", cli_commands[i].noun);
-        for (size_t k = i; k < cli_n_commands && strcmp(cli_commands[k].noun, cli_commands[i].noun) == 0; k++)
-            pr_buf_printf(out, "%s ", cli_commands[k].verb == NULL ? "" : cli_commands[k].verb);
+        pr_buf_printf(out, "    %s) verbs='", noun);
+        for (size_t k = i; k < cli_n_names; k++)
+            if (strcmp(cli_name_at(k).noun, noun) == 0 && cli_name_at(k).verb != NULL)
+                pr_buf_printf(out, "%s ", cli_name_at(k).verb);
         pr_buf_str(out, "' ;;\n");
     }
     pr_buf_str(out, "  esac\n  w=${words[0]}\n"
                     "  [[ -n ${words[1]} && \" $verbs \" == *\" ${words[1]} \"* ]] && w+=\" ${words[1]}\"\n  case $w in\n");
-    for (size_t i = 0; i < cli_n_commands; i++)
-        bash_command(&cli_commands[i], out);
+    for (size_t i = 0; i < cli_n_names; i++)
+        bash_command(cli_name_at(i), out);
     pr_buf_str(out, "  esac\n  if (( ${#words[@]} == 0 )); then\n    COMPREPLY=($(compgen -W '");
-    for (size_t i = 0; i < cli_n_commands; i++)
-        if (first_of_noun(i) && !cli_commands[i].hidden)
-            pr_buf_printf(out, "%s ", cli_commands[i].noun);
+    for (size_t i = 0; i < cli_n_names; i++)
+        if (first_of_noun(i) && cli_name_at(i).command->group != CLI_UNLISTED)
+            pr_buf_printf(out, "%s ", cli_name_at(i).noun);
     pr_buf_str(out, "' -- \"$word\"))\n"
                     "  elif [[ $word == -* ]]; then\n    COMPREPLY=($(compgen -W \"$options\" -- \"$word\"))\n"
                     "  elif [[ -n $verbs ]] && (( ${#words[@]} == 1 )); then\n    COMPREPLY=($(compgen -W \"$verbs\" -- \"$word\"))\n"
@@ -143,24 +149,25 @@ static void make_fish(struct pr_buf *out)
     pr_buf_str(out, "# postrider completion fish\n");
     for (unsigned o = 0; o <= CLI_TIMEOUT_OPT; o++)
         fish_option(&cli_options[o], "", out);
-    for (size_t i = 0; i < cli_n_commands; i++) {
-        const struct cli_command *c = &cli_commands[i];
+    for (size_t i = 0; i < cli_n_names; i++) {
+        struct cli_name n = cli_name_at(i);
+        const struct cli_command *c = n.command;
         struct pr_buf when = {0};
         const char *source = c->args[0] == '\0' ? NULL : source_of(c->args);
-        if (first_of_noun(i) && !c->hidden) {
-            pr_buf_printf(out, "complete -c postrider -f -n __fish_use_subcommand -a %s -d ", c->noun);
-            quoted(c->verb == NULL ? c->summary : "", out);
+        if (first_of_noun(i) && c->group != CLI_UNLISTED) {
+            pr_buf_printf(out, "complete -c postrider -f -n __fish_use_subcommand -a %s -d ", n.noun);
+            quoted(n.verb == NULL ? c->summary : "", out);
             pr_buf_char(out, '\n');
         }
-        if (c->verb != NULL) {
+        if (n.verb != NULL) {
             pr_buf_printf(out, "complete -c postrider -f -n '__fish_seen_subcommand_from %s; and test (count (commandline -poc)) -eq 2' -a %s -d ",
-                          c->noun, c->verb);
+                          n.noun, n.verb);
             quoted(c->summary, out);
             pr_buf_char(out, '\n');
         }
-        pr_buf_printf(&when, "-n '__fish_seen_subcommand_from %s", c->noun);
-        if (c->verb != NULL)
-            pr_buf_printf(&when, "; and __fish_seen_subcommand_from %s", c->verb);
+        pr_buf_printf(&when, "-n '__fish_seen_subcommand_from %s", n.noun);
+        if (n.verb != NULL)
+            pr_buf_printf(&when, "; and __fish_seen_subcommand_from %s", n.verb);
         pr_buf_char(&when, '\'');
         if (source != NULL)
             pr_buf_printf(out, "complete -c postrider -f %s -a '(%s | string split \" \")'\n", pr_buf_cstr(&when), source);

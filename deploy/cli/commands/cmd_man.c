@@ -74,7 +74,7 @@ static void option(const struct cli_option_info *o, struct pr_buf *out)
 
 static void command(const struct cli_command *c, struct pr_buf *out)
 {
-    pr_buf_printf(out, ".TP\n\\fB%s%s%s\\fR", c->noun, c->verb == NULL ? "" : " ", c->verb == NULL ? "" : c->verb);
+    pr_buf_printf(out, ".TP\n\\fB%s%s%s\\fR", CLI_NAME_ARG(c));
     if (c->args[0] != '\0') {
         pr_buf_char(out, ' ');
         words(c->args, out);
@@ -93,13 +93,14 @@ static void command(const struct cli_command *c, struct pr_buf *out)
         pr_buf_str(out, ".sp\n");
         paragraph(c->details, out);
     }
+    cli_help_aliases(c, out);
 }
 
 static void files(struct pr_buf *out)
 {
     pr_buf_str(out, ".SH FILES\n.TP\n/etc/postrider/postrider.yaml\nThe configuration of all programs.\n"
-                    ".SH ENVIRONMENT\n.TP\nPOSTRIDER_CONFIG\nAnother configuration.\n"
-                    ".TP\nPOSTRIDER_TOKEN\nThe token to call the admin API with over TCP.\n");
+                    ".SH ENVIRONMENT\n.TP\nPOSTRIDER_CONFIG\nThe path of another configuration file.\n"
+                    ".TP\nPOSTRIDER_TOKEN\nThe token for calling the admin API over TCP.\n");
 }
 
 static void also(const char *list, struct pr_buf *out)
@@ -113,11 +114,16 @@ static void command_page(const char *name, struct pr_buf *out)
 {
     head(name, 1, "operate the Postrider mail system", out);
     pr_buf_str(out, "\\fBpostrider\\fR \\fICOMMAND\\fR [options]\n.SH DESCRIPTION\n"
-                    "One command for the queue, destinations, the cluster and the configuration. Data goes to standard output, talk to\n"
-                    "standard error. Options may stand anywhere.\n.SH COMMANDS\n");
-    for (size_t i = 0; i < cli_n_commands; i++)
-        if (!cli_commands[i].hidden && cli_commands[i].run != cli_cmd_family)
-            command(&cli_commands[i], out);
+                    "Manages the queue, destinations, the cluster and the configuration. Data goes to standard output, messages to\n"
+                    "standard error. Options may appear anywhere on the line.\n.SH COMMANDS\n");
+    for (enum cli_group g = 0; g < CLI_UNLISTED; g++) {
+        if (g == CLI_POSTFIX) /* these have their own pages */
+            continue;
+        pr_buf_printf(out, ".SS %s\n", cli_group_titles[g]);
+        for (size_t i = 0; i < cli_n_commands; i++)
+            if (cli_commands[i].group == g)
+                command(&cli_commands[i], out);
+    }
     pr_buf_str(out, ".SH OPTIONS\n");
     for (unsigned i = 0; i < CLI_OPTION_NR; i++)
         option(&cli_options[i], out);
@@ -129,21 +135,14 @@ static void command_page(const char *name, struct pr_buf *out)
 
 static void family_page(const char *name, struct pr_buf *out)
 {
-    for (size_t i = 0; i < cli_n_commands; i++) {
-        const struct cli_command *c = &cli_commands[i];
-        if (c->run != cli_cmd_family || strcmp(c->noun, name) != 0)
-            continue;
-        head(name, 1, c->summary, out);
-        pr_buf_printf(out, "\\fB%s\\fR ", name);
-        words(strcmp(name, "sendmail") == 0 ? "[options] [recipient...]" : c->args, out);
-        pr_buf_str(out, "\n.SH DESCRIPTION\n");
-        if (c->details != NULL)
-            paragraph(c->details, out);
-        else
-            pr_buf_str(out, "Lists the messages that wait, in the form of Postfix.\n");
-        files(out);
-        also("postrider(1)", out);
-    }
+    const struct cli_command *c = cli_find_command(name, NULL);
+    head(name, 1, c->summary, out);
+    pr_buf_printf(out, "\\fB%s\\fR ", name);
+    words(strcmp(name, "sendmail") == 0 ? "[options] [recipient...]" : c->args, out);
+    pr_buf_str(out, "\n.SH DESCRIPTION\n");
+    paragraph(c->details != NULL ? c->details : "Lists the queued messages in Postfix's format.\n", out);
+    files(out);
+    also("postrider(1)", out);
 }
 
 static const struct {
@@ -153,7 +152,7 @@ static const struct {
      "Keeps the queue, alone or together with other schedulers, and decides what may be sent now. Serves the admin API, the\n"
      "dashboard and metrics.\n"},
     {"postrider-ingress", "accepts mail for the Postrider mail system",
-     "Speaks SMTP and HTTP with clients and writes each message to the queue before it says 250. Keeps nothing itself.\n"},
+     "Speaks SMTP and HTTP with clients and writes each message to the queue before it replies 250.\n"},
     {"postrider-deliverer", "sends the mail of the Postrider mail system",
      "Takes jobs from the schedulers and speaks SMTP or LMTP with other servers.\n"},
     {"postrider-node", "the three daemons of the Postrider mail system in one process",
@@ -169,11 +168,11 @@ static void daemon_page(const char *name, struct pr_buf *out)
         head(name, 8, daemons[i].summary, out);
         pr_buf_printf(out, "\\fB%s\\fR [\\-c \\fIFILE\\fR] [\\-\\-check] [\\-\\-allow\\-root] [\\-\\-version]\n.SH DESCRIPTION\n", name);
         paragraph(daemons[i].details, out);
-        pr_buf_str(out, ".SH OPTIONS\n.TP\n\\fB\\-c\\fR, \\fB\\-\\-config\\fR \\fIFILE\\fR\nThe configuration; without it the defaults.\n"
+        pr_buf_str(out, ".SH OPTIONS\n.TP\n\\fB\\-c\\fR, \\fB\\-\\-config\\fR \\fIFILE\\fR\nThe configuration file; without it, the defaults apply.\n"
                         ".TP\n\\fB\\-\\-check\\fR\nRead the configuration, report every error, exit.\n"
-                        ".TP\n\\fB\\-\\-allow\\-root\\fR\nRun although started as root.\n"
+                        ".TP\n\\fB\\-\\-allow\\-root\\fR\nRun even if started as root.\n"
                         ".TP\n\\fB\\-\\-version\\fR\nPrint the version.\n"
-                        ".SH SIGNALS\nSIGHUP reads the configuration again. SIGTERM stops in order, a second one at once.\n");
+                        ".SH SIGNALS\nSIGHUP reloads the configuration. SIGTERM stops gracefully; a second one stops at once.\n");
         files(out);
         also("postrider(1)", out);
     }

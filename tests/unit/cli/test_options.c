@@ -150,6 +150,43 @@ static void test_help_is_complete(void **state)
     pr_buf_fini(&b);
 }
 
+static void test_aliases(void **state)
+{
+    (void)state;
+    static const char *const same[][2] = {
+        {"reply heard a.example -w", "backoff list a.example -w"},
+        {"reply forget a.example source ip-1 -n", "backoff clear a.example source ip-1 -n"},
+        {"notes screen/ --top 3", "cache screen/ --top 3"},
+        {"notes", "cache list"},
+        {"notes forget key", "cache forget key"},
+        {"dest get a.example", "dest show a.example"},
+        {"msg show 1", "msg get 1"},
+        {"overrides list", "overrides"},
+        {"sources list", "sources"},
+    };
+    for (size_t i = 0; i < PR_ARRAY_LEN(same); i++) {
+        struct cli c[2];
+        char *argv[2][ARGS_MAX], copy[2][100];
+        for (size_t k = 0; k < 2; k++)
+            assert_int_equal(parse(same[i][k], &c[k], argv[k], copy[k]), -1);
+        assert_ptr_equal(c[0].command, c[1].command);
+        assert_int_equal(c[0].n_args, c[1].n_args);
+    }
+    /* No name hides another, and the overview shows each that is listed. */
+    struct pr_buf help = {0}, line = {0};
+    assert_true(cli_help(NULL, NULL, &help));
+    for (size_t i = 0; i < cli_n_names; i++) {
+        struct cli_name n = cli_name_at(i);
+        assert_non_null(n.command);
+        assert_ptr_equal(cli_find_command(n.noun, n.verb), n.command);
+        pr_buf_printf(&line, "\n  %s%s%s ", CLI_NAME_ARG(&n));
+        assert_int_equal(strstr(pr_buf_cstr(&help), pr_buf_cstr(&line)) != NULL, n.command->group != CLI_UNLISTED);
+        pr_buf_fini(&line);
+    }
+    assert_true(strstr(pr_buf_cstr(&help), "backoff list") < strstr(pr_buf_cstr(&help), "reply heard"));
+    pr_buf_fini(&help);
+}
+
 static void test_durations(void **state)
 {
     (void)state;
@@ -251,7 +288,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_good),       cmocka_unit_test(test_usage_errors), cmocka_unit_test(test_common_values),
-        cmocka_unit_test(test_help_is_complete), cmocka_unit_test(test_durations), cmocka_unit_test(test_sizes),
+        cmocka_unit_test(test_help_is_complete), cmocka_unit_test(test_aliases),
+        cmocka_unit_test(test_durations), cmocka_unit_test(test_sizes),
         cmocka_unit_test(test_table),       cmocka_unit_test(test_table_fits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
