@@ -223,7 +223,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} times another host wants no mail from one of our addresses"
-          description: "`postrider reply heard` lists them with the refusals. Nothing is returned to senders because of it: transactional mail leaves from another source of its pool, and all other mail waits."
+          description: "`postrider backoff list` lists them with the refusals. Nothing is returned to senders because of it: transactional mail leaves from another source of its pool, and all other mail waits."
           runbook_url: docs/runbooks.md#blocked-by-policy
       - alert: PostriderReplyAlert
         expr: >-
@@ -233,7 +233,7 @@ groups:
           severity: warning
         annotations:
           summary: "Another host has given a reply that you want to hear of"
-          description: "A rule with `then: alert` has matched. `postrider reply heard` lists it with the reply, `postrider reply forget` ends the alert."
+          description: "A rule with `then: alert` has matched. `postrider backoff list` lists it with the reply, `postrider backoff clear` ends the alert."
           runbook_url: docs/runbooks.md#blocked-by-policy
       - alert: PostriderConfigSkew
         expr: >-

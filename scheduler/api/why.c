@@ -281,7 +281,7 @@ static void say_asked(const struct why *w, struct pr_buf *out)
         pr_conf_rate_text(&(struct pr_rate){x->heed.rate_count, x->heed.rate_per_ms}, out);
     }
     put_time(" until ", x->until_ms, w->now_ms, out);
-    pr_buf_printf(out, " (rule %.*s; `postrider reply heard`).", PR_SLICE_ARG(x->rule));
+    pr_buf_printf(out, " (rule %.*s; `postrider backoff list`).", PR_SLICE_ARG(x->rule));
 }
 
 static bool is_stopped(const struct why *w) { return w->suspension != NULL; }

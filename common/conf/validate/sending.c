@@ -120,10 +120,10 @@ static void check_policy_counts(const struct check *k, const struct pr_conf_tls 
     if (r == NULL)
         return;
     if (t->mode < PR_TLS_REQUIRED)
-        warn_at(k, at, "name the next hop as destination", "mail for %s goes by %s, whose policy counts: this one has no effect", t->destination, r->text);
+        warn_at(k, at, "name the next hop as destination", "mail for %s goes by %s, whose TLS policy applies: this one has no effect", t->destination, r->text);
     else if (t->n_names > 0)
         warn_at(k, place(k, "delivery.tls_policies[].names", t), "names in an entry for the next hop",
-                "mail for %s goes by %s: these names have no effect there, its own count", t->destination, r->text);
+                "mail for %s goes by %s: these names are ignored; the next hop's TLS policy applies", t->destination, r->text);
 }
 
 static void check_dane(const struct check *k, struct conf_mark at, enum pr_tls_mode mode)
@@ -169,7 +169,7 @@ static void check_tls_reports(const struct check *k)
                     "set delivery.tls_reports.from", "this has no effect: no reports are sent");
     } else if (pr_mail_address_parse(pr_slice_str(c->delivery.tls_reports.from), MAIL_ADDRESS_BARE, &from, &rest) != 0 ||
                from.kind != MAIL_ADDRESS_DOMAIN) {
-        error_at(k, at, "like tls-reports@example.com", "this is no mail address in ASCII");
+        error_at(k, at, "like tls-reports@example.com", "this is not an ASCII mail address");
     } else if (!counts) {
         warn_at(k, at, "delivery.tls: dane, or delivery.mta_sts.enabled: true", "without DANE or MTA-STS there is nothing to report");
     }
@@ -305,7 +305,7 @@ static void check_source_address(const struct check *k, const char *item, const 
 {
     struct in6_addr a;
     if (text != NULL && (!pr_conf_parse_address(pr_slice_str(text), &a) || IN6_IS_ADDR_V4MAPPED(&a) != v4))
-        error_at(k, place(k, item, s), v4 ? "like 192.0.2.10" : "like 2001:db8::10", "\"%s\" is no %s address", text,
+        error_at(k, place(k, item, s), v4 ? "like 192.0.2.10" : "like 2001:db8::10", "\"%s\" is not an %s address", text,
                  v4 ? "IPv4" : "IPv6");
 }
 
@@ -318,7 +318,7 @@ static void check_proxy(const struct check *k, const struct pr_conf_source *s)
     if (s->gateway && p->address.host != NULL)
         error_at(k, place(k, "sources[].gateway", s), "leave out one of them", "the source %s has a gateway and a proxy", s->name);
     if (p->address.unix_path != NULL)
-        error_at(k, place(k, "sources[].proxy.address", s), "like 192.0.2.9:1080", "a proxy is reached over TCP alone");
+        error_at(k, place(k, "sources[].proxy.address", s), "like 192.0.2.9:1080", "a proxy can only be reached over TCP");
     else if (p->address.host == NULL && (p->login != NULL || p->password != NULL || p->protocol != PR_PROXY_SOCKS5))
         error_at(k, place(k, "sources", s), "add proxy.address", "the proxy of the source %s has no address", s->name);
     else if (p->address.host == NULL && origin(k, "sources[].proxy.protocol", s) != NULL)
@@ -341,7 +341,7 @@ static void check_sources(const struct check *k)
     for (size_t i = 0; i < k->c->n_sources; i++) {
         const struct pr_conf_source *s = &k->c->sources[i];
         if (s->name != NULL && !pr_conf_is_name(s->name))
-            error_at(k, place(k, "sources[].name", s), "like ip-1", "\"%s\" is no name of a source", s->name);
+            error_at(k, place(k, "sources[].name", s), "like ip-1", "\"%s\" is not a valid source name", s->name);
         if (pr_config_lacks(k->c, s))
             continue;
         if (s->name != NULL && s->ipv4 == NULL && s->ipv6 == NULL)
@@ -356,7 +356,7 @@ static void check_sources(const struct check *k)
 static void check_pool(const struct check *k, const struct pr_conf_pool *p, const struct pr_map *sources)
 {
     if (p->name != NULL && !pr_conf_is_name(p->name))
-        error_at(k, place(k, "pools[].name", p), "like newsletters", "\"%s\" is no name of a pool", p->name);
+        error_at(k, place(k, "pools[].name", p), "like newsletters", "\"%s\" is not a valid pool name", p->name);
     if (p->name != NULL && p->n_sources == 0 && !refused(k, "pools[].sources", p))
         warn_at(k, place(k, "pools[].sources", p), "name one of `sources`", "the pool %s has no sources: its mail waits", p->name);
     for (size_t i = 0; i < p->n_sources; i++) {
@@ -364,7 +364,7 @@ static void check_pool(const struct check *k, const struct pr_conf_pool *p, cons
         unsigned weight;
         if (!pr_conf_pool_member(pr_slice_str(p->sources[i]), &name, &weight))
             error_at(k, member_place(k, "pools[].sources", p, i), "NAME, or NAME:WEIGHT with a weight of 1 to 1000",
-                     "\"%s\" is no source with its weight", p->sources[i]);
+                     "\"%s\" is not a source with a valid weight", p->sources[i]);
         else if (pr_map_get_str(sources, name) == NULL)
             error_at(k, member_place(k, "pools[].sources", p, i), "name it in sources", "there is no source \"%.*s\"",
                      PR_SLICE_ARG(name));
@@ -406,12 +406,12 @@ static void note_hops(struct hops *h, const struct pr_conf_route *list, size_t n
     pr_buf_fini(&key);
 }
 
-/* The recipient's own host would get the mail back that it has refused. */
+/* A fallback to MX would resend the mail to the host that blocked it. */
 static void check_relays(const struct check *k, const char *path, const void *element, const struct pr_conf_route *list, size_t n)
 {
     for (size_t i = 0; i < n; i++)
         if (list[i].text != NULL && list[i].kind != PR_ROUTE_HOST)
-            error_at(k, member_place(k, path, element, i), "like \"[smtp.example.com]:587\"", "\"%s\" is no relay", list[i].text);
+            error_at(k, member_place(k, path, element, i), "like \"[smtp.example.com]:587\"", "\"%s\" is not a valid relay", list[i].text);
 }
 
 void pr_conf_sending_check(const struct pr_config *c, struct pr_conf_report *report)

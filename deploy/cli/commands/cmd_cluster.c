@@ -46,7 +46,7 @@ static void progress_cell(const struct cluster_view *v, uint64_t id, struct cli_
     }
     cli_table_cell(t, "%u", leads);
     cli_table_cell(t, "%llu", (unsigned long long)lag);
-    cli_table_cell(t, "%s", silent > 0 ? "not heard of" : fetching > 0 ? "fetches a checkpoint" : "");
+    cli_table_cell(t, "%s", silent > 0 ? "no contact" : fetching > 0 ? "fetching a checkpoint" : "");
 }
 
 static void member_rows(const struct cluster_view *v, struct cli_table *t)
@@ -149,7 +149,7 @@ int cli_cmd_cluster_status(struct cli *c)
             print_data(c, &v, &out);
         code = cli_print(&out);
         if (json_array_size(json_object_get(v.newest, "members")) == 0)
-            cli_note("there is no cluster yet: it begins when all nodes of cluster.nodes run and reach each other");
+            cli_note("there is no cluster yet: it forms when all nodes in cluster.nodes are running and can reach each other");
         if (code == CLI_OK && a.missing == 0 && !cli_cluster_view_ready(&a, &v))
             code = cli_fail(CLI_UNAVAILABLE, "not ready");
         code = cli_api_end(&a, code);
@@ -231,7 +231,7 @@ static int wait_alone(struct api *a, const char *word, uint64_t wait_ms)
 {
     uint64_t until = cli_now_ms() + wait_ms;
     if (strcmp(word, "quorum-plus-one") == 0)
-        return cli_fail(CLI_REFUSED, "this node is alone: its configuration has no cluster that could do without it");
+        return cli_fail(CLI_REFUSED, "this is a single node; the condition needs a cluster");
     a->quiet = true;
     for (;;) {
         json_t *o = NULL;
@@ -259,11 +259,11 @@ static int say_late(struct api *a, const char *word)
     const char *absent = cli_cluster_view_get(a, false, true, &v) == CLI_OK ? cli_cluster_view_absent(&v) : NULL;
     bool small = strcmp(word, "quorum-plus-one") == 0 && count_voters(&v) < 3;
     int code =
-        small ? cli_fail(CLI_TIMEOUT, "%zu voters cannot lose one, whatever their state: add more nodes", count_voters(&v))
+        small ? cli_fail(CLI_TIMEOUT, "%zu voters cannot tolerate a failure: add more nodes", count_voters(&v))
         : absent != NULL && cli_cluster_view_led(&v)
             ? cli_fail(
                   CLI_TIMEOUT,
-                  "not %s in time: %s is missing. Every shard has a leader, so mail goes on (postrider wait leaders)",
+                  "not %s in time: %s is missing. Every shard has a leader, so mail still flows (postrider wait leaders)",
                   word, absent)
             : cli_fail(CLI_TIMEOUT, "not %s in time: see postrider cluster status", word);
     cli_cluster_view_fini(&v);
@@ -440,7 +440,7 @@ static int post_change(struct api *a, const struct change *what, const struct ta
     }
     pr_free(text);
     return cli_fail(CLI_UNAVAILABLE,
-                    "no node leads shard 0, which keeps the record of members: a majority of its voters must be up");
+                    "no node leads shard 0, which stores the membership: a majority of its voters must be up");
 }
 
 /* Prints as JSON what was asked for, and whether the groups have followed. */
@@ -454,9 +454,9 @@ static int say_done(const struct cli *c, const struct change *what, const char *
     } else if (c->output == CLI_NAME) {
         pr_buf_printf(&out, "%s%s", name, name[0] == '\0' ? "" : "\n");
     } else if (dry_run) {
-        pr_buf_str(&out, "it would be done; nothing was changed\n");
+        pr_buf_str(&out, "the change would be made; nothing was changed\n");
     } else {
-        pr_buf_printf(&out, "%s%s%s\n", name, name[0] == '\0' ? "" : " ", no_wait ? "is written down" : what->done);
+        pr_buf_printf(&out, "%s%s%s\n", name, name[0] == '\0' ? "" : " ", no_wait ? "(change recorded)" : what->done);
     }
     int code = cli_print(&out);
     pr_buf_fini(&out);
@@ -477,7 +477,7 @@ static int change(struct cli *c, const struct change *what, const char *name, js
         (void)json_object_set_new(body, "vote", json_true());
     cli_api_add_wishes(c, body);
     bool dry_run = cli_has(c, CLI_DRY_RUN);
-    int code = json_object_get(body, "name") == NULL ? cli_fail(CLI_USAGE, "the name is not UTF-8")
+    int code = json_object_get(body, "name") == NULL ? cli_fail(CLI_USAGE, "the name is not valid UTF-8")
                : c->n_args > 0 && name[0] == '\0'    ? cli_fail(CLI_USAGE, "the name of the node is empty")
                                                      : cli_api_init(&a, c);
     a.timeout_ms = PR_MIN(a.timeout_ms, (uint64_t)10000);
@@ -493,7 +493,7 @@ static int change(struct cli *c, const struct change *what, const char *name, js
         code = wait_for(&a, what->goal, &t, deadline > now ? deadline - now : 0);
         if (code == CLI_TIMEOUT)
             code = cli_fail(CLI_TIMEOUT,
-                            "written down, but not all groups have followed in time: see postrider cluster status");
+                            "change recorded; timed out waiting for all shards to apply it: see postrider cluster status");
     }
     if (code == CLI_OK)
         code = say_done(c, what, name, body);
@@ -504,14 +504,14 @@ static int change(struct cli *c, const struct change *what, const char *name, js
 
 int cli_cmd_member_add(struct cli *c)
 {
-    static const struct change voter = {"add", true, goal_voter, "has joined, and votes"};
+    static const struct change voter = {"add", true, goal_voter, "has joined as a voter"};
     static const struct change learner = {"add", false, goal_added, "has joined as a learner"};
     return change(c, cli_has(c, CLI_LEARNER) ? &learner : &voter, c->args[0], NULL);
 }
 
 int cli_cmd_member_promote(struct cli *c)
 {
-    static const struct change promote = {"promote", false, goal_voter, "votes"};
+    static const struct change promote = {"promote", false, goal_voter, "is a voter"};
     return change(c, &promote, c->args[0], NULL);
 }
 
@@ -523,25 +523,25 @@ int cli_cmd_member_demote(struct cli *c)
 
 int cli_cmd_member_remove(struct cli *c)
 {
-    static const struct change drop = {"remove", false, goal_removed, "is no member any more"};
+    static const struct change drop = {"remove", false, goal_removed, "is no longer a member"};
     return change(c, &drop, c->args[0], NULL);
 }
 
 int cli_cmd_member_replace(struct cli *c)
 {
-    static const struct change replace = {"replace", false, goal_replaced, "is replaced, and votes"};
+    static const struct change replace = {"replace", false, goal_replaced, "has been replaced and is a voter"};
     return change(c, &replace, c->args[0], NULL);
 }
 
 int cli_cmd_drain(struct cli *c)
 {
-    static const struct change drain = {"drain", false, goal_leads_nothing, "leads nothing and may be stopped"};
+    static const struct change drain = {"drain", false, goal_leads_nothing, "leads no shards and can be stopped"};
     return change(c, &drain, c->args[0], NULL);
 }
 
 int cli_cmd_undrain(struct cli *c)
 {
-    static const struct change undrain = {"undrain", false, goal_preferred, "leads again what falls to it"};
+    static const struct change undrain = {"undrain", false, goal_preferred, "is undrained and leads its shards again"};
     return change(c, &undrain, c->args[0], NULL);
 }
 
@@ -556,6 +556,6 @@ int cli_cmd_leader_transfer(struct cli *c)
 
 int cli_cmd_shard_rebalance(struct cli *c)
 {
-    static const struct change rebalance = {"rebalance", false, goal_preferred, "shards are led as spread by rule"};
+    static const struct change rebalance = {"rebalance", false, goal_preferred, "shard leadership is rebalanced"};
     return change(c, &rebalance, "", NULL);
 }

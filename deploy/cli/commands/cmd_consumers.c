@@ -101,7 +101,7 @@ int cli_cmd_consumers_move(struct cli *c)
     bool ago = place[strspn(place, "0123456789.")] != '\0' && cli_parse_duration(place, &ago_ms);
     json_t *o = NULL, *body = ago ? json_pack("{s:s,s:I}", "name", c->args[0], "ago_ms", (json_int_t)ago_ms) : json_pack("{s:s,s:s}", "name", c->args[0], "to", place);
     if (body == NULL)
-        return cli_fail(CLI_USAGE, "that is no text in UTF-8");
+        return cli_fail(CLI_USAGE, "the name is not valid UTF-8");
     int code = cli_api_init(&a, c);
     cli_api_add_wishes(c, body);
     if (code == CLI_OK)

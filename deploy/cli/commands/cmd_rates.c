@@ -113,14 +113,14 @@ int cli_cmd_rates_reset(struct cli *c)
     json_t *o = NULL;
     pr_buf_printf(&name, "%s %s %s", c->args[0], c->args[1], c->args[2]);
     json_t *body = json_pack("{s:s}", "reset", pr_buf_cstr(&name));
-    int code = body == NULL ? cli_fail(CLI_USAGE, "that is no text in UTF-8") : cli_api_init(&a, c);
+    int code = body == NULL ? cli_fail(CLI_USAGE, "the name is not valid UTF-8") : cli_api_init(&a, c);
     cli_api_add_wishes(c, body);
     if (code == CLI_OK)
         code = cli_api_all(&a, "POST", "/api/v1/rates", body, cli_api_merge_sum, &o);
     if (code == CLI_OK && cli_api_num(o, "reset") == 0)
-        code = cli_fail(a.missing > 0 ? CLI_PARTIAL : CLI_NOTHING, "nothing is counted as %s", pr_buf_cstr(&name));
+        code = cli_fail(a.missing > 0 ? CLI_PARTIAL : CLI_NOTHING, "there is no counter %s", pr_buf_cstr(&name));
     if (code == CLI_OK && cli_has(c, CLI_DRY_RUN))
-        cli_note("it would be forgotten; nothing was changed");
+        cli_note("the counter would be reset; nothing was changed");
     if (code == CLI_OK)
         code = cli_api_end(&a, code);
     json_decref(body);

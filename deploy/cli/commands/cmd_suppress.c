@@ -142,7 +142,7 @@ static int set_text(const struct cli *c, enum cli_option o, json_t *body)
 {
     if (!cli_has(c, o) || json_object_set_new(body, cli_options[o].name, json_string(c->values[o])) == 0)
         return CLI_OK;
-    return cli_fail(CLI_USAGE, "--%s is no text in UTF-8", cli_options[o].name);
+    return cli_fail(CLI_USAGE, "--%s is not valid UTF-8", cli_options[o].name);
 }
 
 static int begin(const struct cli *c, const char *action, struct changing *x)

@@ -254,7 +254,7 @@ static int change(struct cli *c, const struct act *act)
     struct api a = {0};
     json_t *o = NULL, *body = json_pack("{s:s, s:s}", "action", act->action, scope_of(c), c->args[0]);
     bool bad = body == NULL || (cli_has(c, CLI_TENANT) && json_object_set_new(body, "tenant", json_string(c->values[CLI_TENANT])) != 0);
-    int code = bad ? cli_fail(CLI_USAGE, "that is no text in UTF-8") : CLI_OK;
+    int code = bad ? cli_fail(CLI_USAGE, "an argument is not valid UTF-8") : CLI_OK;
     if (code == CLI_OK)
         cli_api_add_wishes(c, body);
     if (code == CLI_OK && act->begins)

@@ -101,7 +101,7 @@ static int choose_target(struct job *j)
     if (!j->trial && (!cli_has(c, CLI_TO) || !cli_has(c, CLI_YES)))
         return cli_fail(CLI_REFUSED,
                         "%s is not the ingress of a running `postrider dev`: these messages would really be sent.\n"
-                        "Start a trial with `postrider dev`, or say --to ADDRESS --yes to send all %llu of them there.",
+                        "Start a sandbox with `postrider dev`, or say --to ADDRESS --yes to send all %llu of them there.",
                         j->to.unix_path != NULL ? j->to.unix_path
                         : j->to.host == NULL    ? "this"
                                                 : j->to.host,

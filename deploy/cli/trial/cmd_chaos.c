@@ -25,7 +25,7 @@ struct chaos {
 
 static int no_trial(void)
 {
-    return cli_fail(CLI_REFUSED, "chaos is for a trial on this machine: start one with `postrider dev --nodes 3`");
+    return cli_fail(CLI_REFUSED, "chaos needs a sandbox on this machine: start one with `postrider dev --nodes 3`");
 }
 
 static int begin(struct cli *c, struct chaos *x)
@@ -143,7 +143,7 @@ static int strike(struct chaos *x, const char *name)
     if (rc != PR_OK)
         return no_trial();
     if (pid == 0)
-        return cli_fail(CLI_NOTHING, "the trial runs no process \"%s\"", name);
+        return cli_fail(CLI_NOTHING, "the sandbox runs no process \"%s\"", name);
     (void)json_object_set_new(x->result, "killed", json_string(name));
     (void)json_object_set_new(x->result, "pid", json_integer((json_int_t)pid));
     cli_trial_step(&x->steps, elapsed(x), "killed", "%s, process %llu, with SIGKILL", name, (unsigned long long)pid);

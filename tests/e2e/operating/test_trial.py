@@ -78,7 +78,7 @@ def test_kill_others(trial, process):
 def test_chaos_hits_children_only(trial):
     for name in ("scheduler", "node-4", "", "1", "postrider"):
         r = trial.run("chaos", "kill", name)
-        assert r.returncode == 3 and "the trial runs no process" in r.stderr, (name, r.stderr)
+        assert r.returncode == 3 and "the sandbox runs no process" in r.stderr, (name, r.stderr)
 
 
 def test_manners(trial):

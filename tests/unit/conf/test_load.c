@@ -271,14 +271,14 @@ static const struct row rows[] = {
      {"no route has the next hop [h.example]:25: this policy has no effect"}},
     {HOST "routes: [{domain: a.example, via: \"[h.example]:25\"}]\n"
           "delivery: {tls_policies: [{destination: a.example, mode: none}]}\n", 1, true,
-     {"mail for a.example goes by [h.example]:25, whose policy counts: this one has no effect"}},
+     {"mail for a.example goes by [h.example]:25, whose TLS policy applies: this one has no effect"}},
     {HOST "routes: [{domain: a.example, via: \"[h.example]:25\"}]\n"
           "delivery: {tls_policies: [{destination: a.example, mode: required}, {destination: b.example, mode: none}]}\n", 0, true, {NULL}},
     {HOST "routes: [{domain: a.example, via: \"[h.example]:25\", fallback: [mx]}]\n"
           "delivery: {tls_policies: [{destination: a.example, mode: none}]}\n", 0, true, {NULL}},
     {HOST "routes: [{domain: a.example, via: \"[h.example]:25\"}]\n"
           "delivery: {tls_policies: [{destination: a.example, mode: verified, names: [x.example]}]}\n", 1, true,
-     {"these names have no effect there"}},
+     {"these names are ignored"}},
     {HOST "routes: [{domain: a.example, via: \"[h.example]:25\"}]\n"
           "delivery: {tls_policies: [{destination: h.example, mode: required}]}\n", 1, true,
      {"h.example means mail for that domain, not the next hop [h.example]:25"}},
@@ -323,7 +323,7 @@ static const struct row rows[] = {
     {HOST "sources: [{name: a, ipv4: 192.0.2.1, proxy: {protocol: proxy_v2}}]\n" POOL, 1, false,
      {"2:11: error: the proxy of the source a has no address", "add proxy.address"}},
     {HOST "sources: [{name: a, ipv4: 192.0.2.1, proxy: {address: \"unix:/run/x\"}}]\n" POOL,
-     1, false, {"a proxy is reached over TCP alone"}},
+     1, false, {"a proxy can only be reached over TCP"}},
     {HOST "sources: [{name: a, ipv4: 192.0.2.1, proxy: {address: \"proxy:1080\"}}]\n" POOL, 1, true,
      {"warning: \"proxy\" is looked up without search domains"}},
     {HOST "sources: [{name: a, ipv4: 192.0.2.1, proxy: {address: \"192.0.2.9:1080\", login: mail}}]\n" POOL,
