@@ -4,7 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "deliverer/nexthop/published.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/report.h"
 
 static const char *const statuses[MAIL_OUTCOME_NR] = {
     [MAIL_OUTCOME_DELIVERED] = "delivered", [MAIL_OUTCOME_TEMP] = "deferred",   [MAIL_OUTCOME_PERM] = "bounced",

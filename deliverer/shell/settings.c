@@ -1,6 +1,9 @@
 #include "common/base/alloc.h"
 #include "common/delivery/replies/replies.h"
-#include "deliverer/shell/worker_internal.h"
+#include "common/filter/content/checks.h"
+#include "deliverer/shell/connect/proxy.h"
+#include "deliverer/shell/message/signing.h"
+#include "deliverer/shell/settings.h"
 
 enum { TLS_HANDSHAKE_MS = 60000, PREFETCH = 2, JOBS_MAX = 32768, OPENS_PER_TURN = 128 };
 

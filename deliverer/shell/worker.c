@@ -9,13 +9,30 @@
  * The rest is cut; sockets, resolver and handles close; the loop ends by itself. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/filter/content/checks.h"
 #include "deliverer/shell/connect/agents.h"
+#include "deliverer/shell/connect/attempt.h"
+#include "deliverer/shell/connect/hop_tls.h"
+#include "deliverer/shell/link/jobs.h"
+#include "deliverer/shell/link/link.h"
+#include "deliverer/shell/link/notes.h"
 #include "deliverer/shell/link/own_faults.h"
 #include "deliverer/shell/connect/proxy.h"
+#include "deliverer/shell/link/silences.h"
 #include "deliverer/shell/link/sites.h"
 #include "deliverer/shell/connect/ways.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/link/tls_reports.h"
+#include "deliverer/shell/message/contents.h"
+#include "deliverer/shell/message/generic_addresses.h"
+#include "deliverer/shell/message/sign_once.h"
+#include "deliverer/shell/message/signing.h"
+#include "deliverer/shell/report.h"
+#include "deliverer/shell/worker.h"
 
+enum {
+    STOP_RUNNING_MS = 35000, /* longest time for running transactions after a request to stop */
+    STOP_ACKS_MS = 5000,     /* longest time for the acknowledgement of their results */
+};
 enum { SECOND_MS = 1000, DNS_TIMEOUT_MS = 2000, DNS_TRIES = 3, DNS_CACHE = 20000, HANDSHAKES_BEHIND = 128 };
 
 static void on_idle(uv_idle_t *h)

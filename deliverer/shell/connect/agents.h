@@ -2,7 +2,7 @@
 #ifndef PR_DELIVERER_SHELL_AGENTS_H
 #define PR_DELIVERER_SHELL_AGENTS_H
 
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/connect/conn.h"
 
 /* A stream to a new agent for the next hop of a domain; it ends when the stream does. NULL: *reterr_text, which is static, says why not. */
 struct pr_stream *dlv_agents_start(struct conn *c, const struct pr_conf_route *hop, struct pr_slice domain, const char **reterr_text);

@@ -13,10 +13,19 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/site.h"
+#include "common/table/table.h"
+#include "deliverer/core/tunnel.h"
 #include "deliverer/shell/connect/agents.h"
 #include "deliverer/shell/connect/attempt_internal.h"
+#include "deliverer/shell/connect/hop_tls.h"
+#include "deliverer/shell/connect/other_host.h"
+#include "deliverer/shell/connect/proxy.h"
+#include "deliverer/shell/connect/visits.h"
+#include "deliverer/shell/link/hearing.h"
+#include "deliverer/shell/link/jobs.h"
 #include "deliverer/shell/link/own_faults.h"
 #include "deliverer/shell/connect/ways.h"
+#include "deliverer/shell/report.h"
 
 enum {
     CONNECT_NOT_LAST_MS = 10000,

@@ -3,9 +3,12 @@
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
 #include "deliverer/shell/connect/attempt_internal.h"
+#include "deliverer/shell/connect/hop_tls.h"
+#include "deliverer/shell/connect/proxy.h"
 #include "deliverer/shell/link/own_faults.h"
 #include "deliverer/shell/link/sites.h"
 #include "deliverer/nexthop/tls_table.h"
+#include "deliverer/shell/report.h"
 
 static void targets_known(void *data)
 {

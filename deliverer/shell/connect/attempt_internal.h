@@ -2,7 +2,7 @@
 #ifndef PR_DELIVERER_SHELL_ATTEMPT_INTERNAL_H
 #define PR_DELIVERER_SHELL_ATTEMPT_INTERNAL_H
 
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/connect/attempt.h"
 
 struct attempt {
     struct dlv_lookup lookup;

@@ -1,10 +1,12 @@
 #include "deliverer/shell/connect/charging.h"
 
 #include "common/base/alloc.h"
-#include "common/mailauth/dkim/author.h"
 #include "common/delivery/replies/replies.h"
+#include "common/mailauth/dkim/author.h"
 #include "deliverer/agent/agent.h"
 #include "deliverer/core/charges.h"
+#include "deliverer/shell/connect/conn.h"
+#include "deliverer/shell/link/silences.h"
 
 #define RETRY_AFTER "Retry-After" /* in place of the name of a rule */
 

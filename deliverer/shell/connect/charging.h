@@ -5,7 +5,8 @@
 #ifndef PR_DELIVERER_SHELL_CHARGING_H
 #define PR_DELIVERER_SHELL_CHARGING_H
 
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/job.h"
+#include "deliverer/shell/worker_state.h"
 
 /* Appends the domain in From; nothing if it cannot be read. */
 void dlv_author_of(struct pr_slice content, struct pr_buf *out);
@@ -14,11 +15,5 @@ void dlv_author_of(struct pr_slice content, struct pr_buf *out);
 void dlv_charge(struct dlv_worker *w, struct job *job);
 /* Mail like this keeps failing, or gives way to a probe: sets job->again_ms and appends the reason. */
 bool dlv_pauses(struct dlv_worker *w, struct job *job, struct pr_buf *why);
-
-/* silences.c: settles which mail the back-off in job->mail is about, in `about` and `named`. */
-void dlv_wait_name(struct dlv_worker *w, struct job *job);
-/* silences.c: like dlv_must_wait, for a content in chunks, whose author and signatures are known only when its head has
- * come. */
-bool dlv_header_must_wait(struct dlv_worker *w, struct job *job, struct pr_slice head, struct dlv_verdict *ret);
 
 #endif

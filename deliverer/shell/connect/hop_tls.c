@@ -7,7 +7,10 @@
 #include "common/base/alloc.h"
 #include "deliverer/nexthop/published.h"
 #include "deliverer/nexthop/tls_table.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/connect/attempt.h"
+#include "deliverer/shell/link/notes.h"
+#include "deliverer/shell/link/tls_reports.h"
+#include "deliverer/shell/worker_state.h"
 
 enum {
     PUBLISHED_FOR_MS = 300000, /* how long a connection takes mail; then the next one sees what is published by then */

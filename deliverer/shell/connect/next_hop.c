@@ -4,9 +4,11 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/conf/policy.h"
+#include "common/table/table.h"
+#include "deliverer/shell/connect/attempt.h"
 #include "deliverer/shell/connect/ways.h"
 #include "common/net/tls_expiry.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/connect/next_hop.h"
 
 enum { EXPIRED_MS = 10 * 60 * 1000, SESSIONS_MAX = 1000 };
 

@@ -12,7 +12,10 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/connect/attempt.h"
+#include "deliverer/shell/connect/other_host.h"
+#include "deliverer/shell/connect/proxy.h"
+#include "deliverer/shell/link/jobs.h"
 
 enum { GOODBYE_MS = 1000 };
 

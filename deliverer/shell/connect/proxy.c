@@ -6,8 +6,10 @@
  * reports about a destination concern that destination, as seen from the proxy. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "deliverer/core/tunnel.h"
+#include "deliverer/shell/connect/attempt.h"
 #include "deliverer/shell/connect/proxy.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/worker_state.h"
 
 enum { ADDRESSES = 8, HANG_UPS = 3 };
 

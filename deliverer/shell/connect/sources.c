@@ -7,7 +7,10 @@
 #include "common/base/alloc.h"
 #include "common/conf/parse/lost.h"
 #include "common/net/problems.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/connect/proxy.h"
+#include "deliverer/shell/connect/sources.h"
+
+enum { SOURCES_EVERY_MS = 5000 };
 
 const struct sockaddr *dlv_socket_address(const struct in6_addr *addr, uint16_t port, struct sockaddr_storage *out)
 {

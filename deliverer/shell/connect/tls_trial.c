@@ -2,12 +2,17 @@
 
 #include <stdio.h>
 
+#include "common/auth/login.h"
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/conf/load.h"
 #include "deliverer/nexthop/published.h"
 #include "deliverer/nexthop/tls_table.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/connect/hop_tls.h"
+#include "deliverer/shell/connect/next_hop.h"
+#include "deliverer/shell/connect/sources.h"
+#include "deliverer/shell/connect/ways.h"
+#include "deliverer/shell/worker_state.h"
 
 struct trial {
     const struct dlv_trial_options *o;

@@ -1,6 +1,8 @@
 /* Hosts that were silent lately are tried by one connection at a time, for all domains behind the same address; see core/dead.h. The others
  * keep their slot, but have no socket. Proxies are not asked to wait: what they find about a host reaches only those who use them. */
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/connect/attempt.h"
+#include "deliverer/shell/connect/proxy.h"
+#include "deliverer/shell/connect/visits.h"
 
 bool dlv_visit_must_wait(struct conn *c)
 {

@@ -9,8 +9,11 @@
 #include "common/mail/site.h"
 #include "deliverer/nexthop/tls_table.h"
 #include "common/delivery/replies/replies.h"
+#include "deliverer/shell/connect/next_hop.h"
+#include "deliverer/shell/connect/sources.h"
 #include "deliverer/shell/connect/ways.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/job.h"
+#include "deliverer/shell/worker_state.h"
 
 struct ways {
     struct dlv_worker *worker;

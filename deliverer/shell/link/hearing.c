@@ -3,7 +3,8 @@
 #include "common/delivery/replies/failure.h"
 #include "common/delivery/replies/replies.h"
 #include "deliverer/core/quiet.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/connect/conn.h"
+#include "deliverer/shell/link/hearing.h"
 
 static enum mail_scope scope_of(enum pr_reply_about about)
 {

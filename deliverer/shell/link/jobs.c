@@ -5,9 +5,17 @@
  * decided: log line, metrics, the lane keeps the result. 5. Acknowledged: freed. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/mail/mime/transcode.h"
 #include "common/mail/routing_key.h"
 #include "common/mail/client/deadline.h"
 #include "deliverer/shell/connect/charging.h"
+#include "deliverer/shell/connect/proxy.h"
+#include "deliverer/shell/link/jobs.h"
+#include "deliverer/shell/link/link.h"
+#include "deliverer/shell/link/silences.h"
+#include "deliverer/shell/link/tls_reports.h"
+#include "deliverer/shell/message/contents.h"
+#include "deliverer/shell/report.h"
 
 struct in_hand_work dlv_job_work(const struct job *job)
 {

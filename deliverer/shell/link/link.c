@@ -11,6 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "common/net/problems.h"
+#include "deliverer/shell/link/link.h"
 #include "deliverer/shell/link/own_faults.h"
 
 enum { HELLO_MS = 100, HEARTBEAT_MS = 1000, SILENCE_MS = 4000, NODE_IN_IDENTITY = 20, NODES_MAX = 32 };

@@ -1,6 +1,6 @@
 /* A link that goes through another node while the direct one is cut (common/wire/detour.h). */
 #include "common/net/problems.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/link/link.h"
 
 enum { PROBLEM_MS = 3000 };
 

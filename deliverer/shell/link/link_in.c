@@ -2,8 +2,12 @@
  * inventory. */
 #include "common/base/alloc.h"
 #include "common/wire/version.h"
+#include "deliverer/shell/link/jobs.h"
+#include "deliverer/shell/link/notes.h"
+#include "deliverer/shell/link/silences.h"
 #include "deliverer/shell/link/sites.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/link/link.h"
+#include "deliverer/shell/message/body.h"
 
 enum { VERSION_LOG_EVERY_MS = 10000 };
 

@@ -1,8 +1,10 @@
 /* Sends what is due to the scheduler nodes at the end of each turn: sites of domains, jobs given back, results, inventories, credits,
  * requests to the gates. Each goes to the leader of its shard, in this order. */
 #include "common/base/alloc.h"
+#include "deliverer/shell/link/jobs.h"
+#include "deliverer/shell/link/silences.h"
 #include "deliverer/shell/link/sites.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/link/link.h"
 
 enum { BATCH = 256, GATE_ITEMS = WIRE_BATCH_MAX };
 

@@ -2,7 +2,8 @@
 
 #include "common/base/alloc.h"
 #include "common/wire/version.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/link/link.h"
+#include "deliverer/shell/worker_state.h"
 
 enum {
     AGAIN_MS = 500,

@@ -2,10 +2,11 @@
 
 #include <stdio.h>
 
-#include "common/mail/smtp/blame.h"
 #include "common/mail/site.h"
+#include "common/mail/smtp/blame.h"
 #include "common/net/problems.h"
 #include "deliverer/shell/connect/attempt_internal.h"
+#include "deliverer/shell/link/link.h"
 
 enum { PROBLEM_MS = 5 * 60 * 1000, WITHDRAWN_MS = 2000 };
 

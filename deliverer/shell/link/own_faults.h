@@ -4,7 +4,7 @@
 #define PR_DELIVERER_SHELL_OWN_FAULTS_H
 
 #include "deliverer/core/reach.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/connect/conn.h"
 
 /* The routing key and the site that a connection is made for: those of its first job, or of the failure that it probes.
  * Both are copied into the attempt, and borrowed from there. */

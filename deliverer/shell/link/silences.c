@@ -11,6 +11,8 @@
 #include "common/mail/address.h"
 #include "deliverer/core/quiet.h"
 #include "deliverer/shell/connect/charging.h"
+#include "deliverer/shell/link/link.h"
+#include "deliverer/shell/link/silences.h"
 
 enum { AGAIN_MS = 2000, REPLY_MAX = 500, SIGNERS_MAX = 8 };
 

@@ -4,7 +4,9 @@
 #include "common/mail/address.h"
 #include "common/mail/site.h"
 #include "deliverer/nexthop/site_provider.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/connect/conn.h"
+#include "deliverer/shell/link/link.h"
+#include "deliverer/shell/worker_state.h"
 
 enum {
     ANSWERS = 64, /* in one message */

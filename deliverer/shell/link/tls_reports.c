@@ -1,7 +1,10 @@
 #include "deliverer/shell/link/tls_reports.h"
 
 #include "common/base/alloc.h"
-#include "deliverer/shell/worker_internal.h"
+#include "common/conf/policy.h"
+#include "deliverer/shell/link/jobs.h"
+#include "deliverer/shell/link/notes.h"
+#include "deliverer/shell/worker_state.h"
 
 enum {
     COUNTERS_MAX = 50000,

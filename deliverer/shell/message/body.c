@@ -5,8 +5,18 @@
  * A content that must be converted for this host is fetched up to three times: to find out what changes, to hash the
  * converted body (if the message is signed), and to send it. Only a plan is kept in between, not the content. */
 #include "common/base/alloc.h"
+#include "common/mail/mime/transcode.h"
 #include "common/mailauth/dkim/field.h"
-#include "deliverer/shell/worker_internal.h"
+#include "common/mailauth/dkim/hash.h"
+#include "deliverer/shell/connect/conn.h"
+#include "deliverer/shell/link/link.h"
+#include "deliverer/shell/message/body.h"
+#include "deliverer/shell/message/checking.h"
+#include "deliverer/shell/message/contents.h"
+#include "deliverer/shell/message/convert.h"
+#include "deliverer/shell/message/generic_addresses.h"
+#include "deliverer/shell/message/sign_once.h"
+#include "deliverer/shell/message/signing.h"
 
 enum { RETRY_MS = 5000, TRIES_MAX = 12 };
 

@@ -6,7 +6,9 @@
  * compares it again. If the connection ends meanwhile, the thread ends its step, and then everything is freed. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "deliverer/shell/worker_internal.h"
+#include "common/filter/content/checks.h"
+#include "deliverer/shell/connect/conn.h"
+#include "deliverer/shell/message/checking.h"
 
 struct checking {
     struct dlv_worker *w;

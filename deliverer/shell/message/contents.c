@@ -5,7 +5,8 @@
  * content is fetched from the queue; so it is for a job that came without. A job that has been on a connection keeps it: it
  * may have been converted. */
 #include "common/base/alloc.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/link/link.h"
+#include "deliverer/shell/message/contents.h"
 
 /* A message of the bus whose contents are in use. */
 struct batch {

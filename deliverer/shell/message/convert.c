@@ -5,7 +5,9 @@
  * hosts of the attempt, because every host accepts it. The queue keeps the message as it arrived. */
 #include "common/mail/address.h"
 #include "common/mail/mime/header_rewrite.h"
-#include "deliverer/shell/worker_internal.h"
+#include "common/mail/mime/transcode.h"
+#include "deliverer/shell/connect/conn.h"
+#include "deliverer/shell/message/convert.h"
 
 /* Writes the domain in ASCII if the whole address is ASCII then; otherwise leaves the address unchanged. */
 static void add_ascii(void *data, struct pr_slice address, struct pr_buf *out)

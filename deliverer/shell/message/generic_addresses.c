@@ -8,7 +8,7 @@
 #include "common/mail/mime/header_rewrite.h"
 #include "common/mail/mime/signers.h"
 #include "common/table/table.h"
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/message/generic_addresses.h"
 
 /* ---- the tables: opened by the first mail that needs them, kept until the next configuration ---- */
 

@@ -3,7 +3,8 @@
 #ifndef PR_DELIVERER_SHELL_PERSONAL_H
 #define PR_DELIVERER_SHELL_PERSONAL_H
 
-#include "deliverer/shell/worker_internal.h"
+#include "deliverer/shell/job.h"
+#include "deliverer/shell/worker_state.h"
 
 /* Sets job->own_fields. Call it before rewrite.generic changes the recipient: the link must name the address that the queue has. */
 void dlv_job_own_fields(const struct dlv_worker *w, struct job *job);

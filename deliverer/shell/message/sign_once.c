@@ -7,6 +7,10 @@
 
 #include "common/base/alloc.h"
 #include "deliverer/shell/connect/charging.h"
+#include "deliverer/shell/connect/conn.h"
+#include "deliverer/shell/link/silences.h"
+#include "deliverer/shell/message/sign_once.h"
+#include "deliverer/shell/message/signing.h"
 
 enum { REMEMBERED_MS = 30000 };
 

@@ -1,0 +1,51 @@
+/* job.h - a job while a lane has it: its message, and what its result will say. */
+#ifndef PR_DELIVERER_SHELL_JOB_H
+#define PR_DELIVERER_SHELL_JOB_H
+
+#include "common/base/arena.h"
+#include "common/mail/client/client.h"
+#include "common/mail/envelope.h"
+#include "deliverer/core/lane.h"
+
+struct job {
+    struct dlv_job core; /* first */
+    struct dlv_mail mail;
+    struct mail_envelope envelope;
+    struct mail_group group;
+    struct pr_arena arena;
+    size_t held;            /* size of the content, counted in the worker's held */
+    struct batch *batch;    /* holds the content, or */
+    void *copy;             /* this does; neither if it comes in chunks or was dropped */
+    struct pr_list in_line; /* in worker->droppable or worker->asked */
+    struct conn *conn;
+    uint64_t body_id;
+    uint32_t n_chunks, attempt;
+    uint32_t journal_slot;
+    struct pr_slice site; /* to which the queue believes the domain to belong; empty: this need not be checked */
+    struct pr_slice key;  /* decides its route (common/mail/routing_key.h); group.domain is the domain in it */
+    bool leftover;        /* a result of an earlier process */
+    bool masked;          /* the addresses of rewrite.generic have been applied */
+    bool checked;         /* rules about content apply to it */
+    struct pr_slice
+        here; /* a content that came with the job but is sent as a chunk; empty: it did not, or is sent at once */
+    struct pr_slice
+        own_fields; /* header fields for its one recipient (personal.h); they become the end of mail.prefix */
+    bool sealed;    /* signed, or known to stay unsigned: mail.prefix is final */
+    struct mail_transcoder *coder; /* converts a content in chunks as mail.fit says; NULL: not begun, or not needed */
+    bool looked;                   /* it has read the content once */
+    bool hashed;                   /* the envelope has the hash of the converted body */
+    pr_mono started;
+    /* for the result */
+    struct pr_slice remote, tls, cipher;
+    struct pr_slice proxy, local;           /* empty: sent without a proxy */
+    bool for_events;                        /* the event log is on, so the result has the next two and all replies */
+    struct pr_slice source_name, left_from; /* our address as the host saw it */
+    bool verified;
+    uint32_t duration_ms;
+    uint64_t again_ms; /* so long a silence keeps it from being tried */
+};
+
+static inline struct job *job_of(struct dlv_job *core) { return pr_container_of(core, struct job, core); }
+static inline struct job *job_of_mail(struct dlv_mail *mail) { return pr_container_of(mail, struct job, mail); }
+
+#endif

@@ -1,0 +1,15 @@
+/* convert.h - converts a message for hosts that lack an extension. */
+#ifndef PR_DELIVERER_SHELL_CONVERT_H
+#define PR_DELIVERER_SHELL_CONVERT_H
+
+#include "deliverer/shell/job.h"
+
+/* Converts addresses and content as far as the connection's host lacks extensions. A content in chunks is converted
+ * while it is sent. False: the message cannot be sent to this host, and *ret_verdict says why. */
+bool dlv_job_fit(struct conn *c, struct job *job, struct dlv_verdict *ret_verdict);
+/* Writes the header with domains in ASCII; clears out first. */
+void dlv_job_fit_header(struct pr_slice head, struct pr_buf *out);
+/* The verdict for a message with an address that has no ASCII form. */
+struct dlv_verdict dlv_job_unfit(void);
+
+#endif
