@@ -12,6 +12,7 @@
 #include "common/base/buf.h"
 #include "common/base/clock.h"
 #include "common/base/slice.h"
+#include "common/mail/kind.h"
 
 enum mail_body_type { MAIL_BODY_7BIT, MAIL_BODY_8BITMIME, MAIL_BODY_BINARYMIME };
 enum { MAIL_BODY_HASH_LEN = 32 };
@@ -66,6 +67,7 @@ struct mail_timing {
 };
 
 struct mail_envelope {
+    enum mail_kind kind;
     struct pr_slice sender; /* reverse-path without <>, empty = null sender */
     struct pr_slice envid;  /* decoded xtext, empty if none */
     enum mail_ret ret;

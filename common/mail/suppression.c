@@ -66,7 +66,7 @@ bool pr_mail_suppression_stops(const struct mail_suppression *e, const struct ma
            (e->list.len == 0 || pr_slice_ieq(e->list, pr_slice_head(q->list, MAIL_SUPPRESS_NAME_MAX)));
 }
 
-bool pr_mail_suppression_applies(const struct mail_envelope *e) { return e->submitted && e->sender.len > 0 && !e->callout; }
+bool pr_mail_suppression_applies(const struct mail_envelope *e) { return e->submitted && e->sender.len > 0 && pr_mail_kind(e->kind)->suppressible; }
 
 void pr_mail_suppression_address(struct pr_slice mailbox, struct pr_buf *out)
 {

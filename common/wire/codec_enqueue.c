@@ -2,6 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/mail/heard.h"
 #include "common/wire/codec.h"
+#include "common/wire/old_callout.h"
 
 enum { GROUPS_MAX = 10000, NAME_MAX_LEN = 255 };
 
@@ -11,6 +12,7 @@ static void put_item(struct wire_encoder *e, const struct wire_enqueue_item *it,
     p->tenant = pb_from(it->tenant);
     p->pool = pb_from(it->pool);
     p->mail_class = it->class_;
+    p->kind = it->kind;
     p->envelope = pb_from(it->envelope);
     p->n_groups = it->n_groups;
     p->groups = PB_ARRAY(e->arena, Postrider__EnqueueGroup, postrider__enqueue_group__init, it->n_groups);
@@ -58,13 +60,21 @@ static int get_groups(struct wire_decoder *d, const Postrider__EnqueueItem *p, s
     return 0;
 }
 
+/* An ingress of 0.2.0 states no kind. Only the envelope of an item as small as a callout needs to be read. */
+static enum mail_kind kind_of(struct wire_decoder *d, const Postrider__EnqueueItem *p)
+{
+    struct mail_envelope e;
+    bool may_be_old = p->kind == MAIL_KIND_MESSAGE && pr_wire_kind_by_size(p->size_bytes) == MAIL_KIND_CALLOUT;
+    return may_be_old && pr_wire_envelope_decode(pb_slice(p->envelope), d->arena, &e) == 0 ? e.kind : (enum mail_kind)p->kind;
+}
+
 static int get_item(struct wire_decoder *d, const Postrider__EnqueueItem *p, struct wire_enqueue_item *it)
 {
     WIRE_TRY(pr_wire_get_token(p->token, &it->token));
     WIRE_TRY(pr_wire_get_payload(d, p->body, &it->body));
     WIRE_TRY(get_groups(d, p, it));
     WIRE_CHECK(p->mail_class < MAIL_CLASS_NR && p->tenant.len <= NAME_MAX_LEN && p->pool.len <= NAME_MAX_LEN &&
-                   p->campaign.len <= NAME_MAX_LEN,
+                   p->campaign.len <= NAME_MAX_LEN && p->kind < MAIL_KIND_NR,
                PR_EPARSE);
     /* Exactly one of inline body and parts; an empty message is inline with size 0. */
     WIRE_CHECK((p->body_id == 0) == (p->n_chunks == 0), PR_EPARSE);
@@ -72,6 +82,7 @@ static int get_item(struct wire_decoder *d, const Postrider__EnqueueItem *p, str
     it->tenant = pb_slice(p->tenant);
     it->pool = pb_slice(p->pool);
     it->class_ = (enum mail_class)p->mail_class;
+    it->kind = kind_of(d, p);
     it->envelope = pb_slice(p->envelope);
     it->body_id = p->body_id;
     it->n_chunks = p->n_chunks;

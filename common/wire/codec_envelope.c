@@ -3,6 +3,7 @@
 #include "common/mail/timing.h"
 #include "common/wire/envelope_timing.h"
 #include "common/wire/messages.h"
+#include "common/wire/old_callout.h"
 #include "queue.pb-c.h"
 
 static ProtobufCBinaryData bytes_of(struct pr_slice s)
@@ -25,10 +26,6 @@ static void arena_free(void *arena, void *p)
     (void)arena;
     (void)p;
 }
-
-/* A callout has this in the place of RET. A deliverer that does not know callouts takes the job for malformed, instead of sending
- * an empty message. */
-enum { RET_CALLOUT = 120 };
 
 static void put_timing(const struct mail_timing *t, Postrider__Timing *p)
 {
@@ -60,7 +57,8 @@ void pr_wire_envelope_encode(const struct mail_envelope *e, struct pr_buf *out)
     Postrider__Envelope p = POSTRIDER__ENVELOPE__INIT;
     p.sender = bytes_of(e->sender);
     p.envid = bytes_of(e->envid);
-    p.ret = e->callout ? RET_CALLOUT : (uint32_t)e->ret;
+    p.kind = e->callout ? MAIL_KIND_CALLOUT : e->kind;
+    p.ret = p.kind == MAIL_KIND_CALLOUT ? WIRE_CALLOUT_RET : (uint32_t)e->ret;
     p.body = e->body;
     p.smtputf8 = e->smtputf8;
     p.tenant = bytes_of(e->tenant);
@@ -104,14 +102,16 @@ int pr_wire_envelope_decode(struct pr_slice in, struct pr_arena *arena, struct m
 {
     ProtobufCAllocator allocator = {arena_alloc, arena_free, arena};
     const Postrider__Envelope *p = postrider__envelope__unpack(&allocator, in.len, (const uint8_t *)in.ptr);
-    if (p == NULL || (p->ret > MAIL_RET_HDRS && p->ret != RET_CALLOUT) || p->body > MAIL_BODY_BINARYMIME || p->mail_class >= MAIL_CLASS_NR ||
+    if (p == NULL || (p->ret > MAIL_RET_HDRS && p->ret != WIRE_CALLOUT_RET) || p->kind >= MAIL_KIND_NR ||
+        p->body > MAIL_BODY_BINARYMIME || p->mail_class >= MAIL_CLASS_NR ||
         (p->body_hash.len != 0 && p->body_hash.len != MAIL_BODY_HASH_LEN))
         return PR_EPARSE;
     *ret = (struct mail_envelope){
         .sender = slice_of(p->sender),
         .envid = slice_of(p->envid),
-        .ret = p->ret == RET_CALLOUT ? MAIL_RET_DEFAULT : (enum mail_ret)p->ret,
-        .callout = p->ret == RET_CALLOUT,
+        .ret = p->ret == WIRE_CALLOUT_RET ? MAIL_RET_DEFAULT : (enum mail_ret)p->ret,
+        .callout = p->ret == WIRE_CALLOUT_RET,
+        .kind = p->ret == WIRE_CALLOUT_RET ? MAIL_KIND_CALLOUT : (enum mail_kind)p->kind,
         .body = (enum mail_body_type)p->body,
         .smtputf8 = p->smtputf8,
         .tenant = slice_of(p->tenant),

@@ -122,6 +122,7 @@ struct wire_enqueue_item {
     struct pr_slice tenant, pool;  /* as in the envelope; with class and domain they select the flow */
     struct pr_slice campaign;      /* likewise */
     enum mail_class class_;
+    enum mail_kind kind;      /* as in the envelope */
     struct pr_slice envelope; /* encoded by pr_wire_envelope_encode (without groups); stored as it is */
     struct wire_enqueue_group *groups;
     size_t n_groups;

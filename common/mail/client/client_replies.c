@@ -283,7 +283,7 @@ static void on_rcpt(struct dlv_client *c, struct txn *t, size_t slot, const stru
     t->answered++;
     if (t->rcpt_states[slot] == RCPT_DONE)
         return;
-    if (positive(r) && t->mail->envelope->callout) {
+    if (positive(r) && !pr_mail_kind(t->mail->envelope->kind)->has_content) {
         struct dlv_verdict v = verdict_of(c, MAIL_STAGE_BODY, r); /* here, too, it is the reply that counts */
         v.stage = MAIL_STAGE_RCPT;
         t->rcpt_states[slot] = RCPT_DONE;

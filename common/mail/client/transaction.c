@@ -70,7 +70,7 @@ static void queue_commands(struct dlv_client *c, struct txn *t)
     dlv_pipeline_push(c, CMD_MAIL, t, 0);
     for (size_t i = 0; i < t->n; i++)
         dlv_pipeline_push(c, CMD_RCPT, t, i);
-    if (!t->mail->envelope->callout && !t->plan.bdat)
+    if (pr_mail_kind(t->mail->envelope->kind)->has_content && !t->plan.bdat)
         dlv_pipeline_push(c, CMD_DATA, t, 0);
 }
 

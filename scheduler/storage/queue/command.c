@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/mail/heard.h"
+#include "common/wire/old_callout.h"
 
 const char *const pr_cmd_type_names[CMD_TYPE_NR] = {
     [CMD_NONE] = "none",
@@ -27,7 +28,7 @@ const char *const pr_cmd_type_names[CMD_TYPE_NR] = {
     [CMD_HEARD] = "heard",
 };
 
-enum { HEADER_LEN = 24, NOW_AT = 8, ACKED_AT = 16, PAD = 8, HAS_REQUEST = 0x80, REQUEST_ROW = 0x40 };
+enum { HEADER_LEN = 24, NOW_AT = 8, ACKED_AT = 16, PAD = 8, HAS_REQUEST = 0x80, REQUEST_ROW = 0x40, HAS_KIND = 0x20 };
 
 static bool name_ok(struct pr_slice s)
 {
@@ -61,7 +62,10 @@ static int put_enqueue(struct pr_buf *b, const struct cmd_enqueue *e)
     pr_buf_le64(b, e->received_ms);
     pr_buf_le64(b, e->expiry_ms);
     pr_buf_le64(b, e->check_ms);
-    pr_buf_u8(b, (unsigned)e->class_ | (e->request == 0 ? 0 : e->request_row ? HAS_REQUEST | REQUEST_ROW : HAS_REQUEST));
+    unsigned has_kind = e->states_kind && e->kind != pr_wire_kind_by_size(e->size_bytes) ? HAS_KIND : 0;
+    pr_buf_u8(b, (unsigned)e->class_ | has_kind | (e->request == 0 ? 0 : e->request_row ? HAS_REQUEST | REQUEST_ROW : HAS_REQUEST));
+    if (has_kind != 0)
+        pr_buf_u8(b, e->kind);
     if (e->request != 0)
         pr_buf_le64(b, e->request);
     pr_buf_len16(b, e->tenant);

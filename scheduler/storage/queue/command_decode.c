@@ -3,6 +3,7 @@
  * The bytes were written by one of our leaders, but they come back from disks and peers, and a replica that misreads
  * one entry differs from the others for ever. */
 #include "common/mail/heard.h"
+#include "common/wire/old_callout.h"
 #include "scheduler/storage/queue/command.h"
 
 static int get_str(struct pr_slice *in, size_t max, struct pr_slice *ret)
@@ -53,14 +54,18 @@ static int get_groups(struct pr_slice *in, struct pr_arena *arena, struct cmd_en
     return 0;
 }
 
-/* The class, and with bit 0x80 the fingerprint of the request; bit 0x40 is request_row. */
+/* The class, and with bit 0x80 the fingerprint of the request; bit 0x40 is request_row; with bit 0x20 the kind comes first. */
 static int get_class(struct pr_slice *in, struct cmd_enqueue *e)
 {
-    uint8_t class_;
+    uint8_t class_, kind = 0;
     PR_TRY(pr_get_u8(in, &class_));
-    if ((class_ & 0x3f) >= MAIL_CLASS_NR)
+    e->states_kind = (class_ & 0x20) != 0;
+    if (e->states_kind)
+        PR_TRY(pr_get_u8(in, &kind));
+    if ((class_ & 0x1f) >= MAIL_CLASS_NR || kind >= MAIL_KIND_NR)
         return PR_EPARSE;
-    e->class_ = (enum mail_class)(class_ & 0x3f);
+    e->class_ = (enum mail_class)(class_ & 0x1f);
+    e->kind = (enum mail_kind)kind;
     e->request_row = (class_ & 0x40) != 0;
     if ((class_ & 0x80) == 0)
         return e->request_row ? PR_EPARSE : 0;
@@ -82,6 +87,10 @@ static int get_enqueue(struct pr_slice *in, struct pr_arena *arena, struct cmd_e
     PR_TRY(get_str(in, CMD_NAME_MAX, &e->pool));
     PR_TRY(get_blob(in, CMD_ENVELOPE_MAX, &e->envelope));
     PR_TRY(pr_get_le64(in, &e->size_bytes));
+    if (!e->states_kind)
+        e->kind = pr_wire_kind_by_size(e->size_bytes);
+    else if (e->kind == pr_wire_kind_by_size(e->size_bytes))
+        return PR_EPARSE; /* each command has one encoding */
     PR_TRY(pr_get_le64(in, &e->body_id));
     PR_TRY(pr_get_le32(in, &e->n_chunks));
     if (e->n_chunks > CMD_CHUNKS_MAX)

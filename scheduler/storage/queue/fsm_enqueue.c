@@ -100,6 +100,7 @@ static struct fsm_msg new_message(const struct cmd_enqueue *e)
 {
     struct fsm_msg m = {.id = e->msg_id};
     m.rec = (struct rec_msg){
+        .kind = e->kind,
         .class_ = e->class_,
         .received_ms = e->received_ms,
         .expiry_ms = e->expiry_ms,

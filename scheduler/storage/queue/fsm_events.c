@@ -3,7 +3,7 @@
 #include "scheduler/storage/queue/event_rows.h"
 #include "scheduler/storage/queue/fsm_internal.h"
 
-enum { ROW_BYTES = 64 * 1024 /* a row takes no further block */, CALLOUT_BYTES_MAX = 2 };
+enum { ROW_BYTES = 64 * 1024 /* a row takes no further block */ };
 
 int pr_fsm_events_load(struct fsm *f)
 {
@@ -21,8 +21,7 @@ void pr_fsm_events_fini(struct fsm *f)
     pr_buf_fini(&f->log.record);
 }
 
-/* A callout is no mail; mail has a Received field at least. */
-static bool is_logged(const struct fsm *f, const struct fsm_msg *m) { return f->log.head.on && m->rec.size_bytes > CALLOUT_BYTES_MAX; }
+static bool is_logged(const struct fsm *f, const struct fsm_msg *m) { return f->log.head.on && pr_mail_kind(m->rec.kind)->has_events; }
 
 /* ---- balances ---- */
 

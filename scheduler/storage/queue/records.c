@@ -2,6 +2,8 @@
 
 #include <stddef.h>
 
+#include "common/wire/old_callout.h"
+
 enum { REC_VERSION = 1 };
 
 #define READ(call)                \
@@ -40,12 +42,13 @@ static int end(struct pr_slice in)
 
 /* --------------------------------------------------------------------------------------------------------- message */
 
-enum { MSG_HELD = 1, MSG_WARNED = 2 };
+enum { MSG_HELD = 1, MSG_WARNED = 2, MSG_KIND = 4 /* it ends with its kind; only after a command that states it */ };
 
 void pr_rec_msg_encode(const struct rec_msg *m, struct pr_buf *out)
 {
+    bool has_kind = m->kind != pr_wire_kind_by_size(m->size_bytes);
     begin(out);
-    pr_buf_u8(out, (m->held ? MSG_HELD : 0U) | (m->delay_warned ? MSG_WARNED : 0U));
+    pr_buf_u8(out, (m->held ? MSG_HELD : 0U) | (m->delay_warned ? MSG_WARNED : 0U) | (has_kind ? MSG_KIND : 0U));
     pr_buf_u8(out, (unsigned)m->class_);
     pr_buf_le64(out, m->received_ms);
     pr_buf_le64(out, m->expiry_ms);
@@ -61,6 +64,8 @@ void pr_rec_msg_encode(const struct rec_msg *m, struct pr_buf *out)
     pr_buf_len16(out, m->tenant);
     pr_buf_len16(out, m->pool);
     pr_buf_len32(out, m->envelope);
+    if (has_kind)
+        pr_buf_u8(out, m->kind);
 }
 
 int pr_rec_msg_decode(struct pr_slice in, struct rec_msg *m)
@@ -68,7 +73,7 @@ int pr_rec_msg_decode(struct pr_slice in, struct rec_msg *m)
     uint8_t flags;
     READ(get_version(&in));
     READ(pr_get_u8(&in, &flags));
-    if ((flags & ~(MSG_HELD | MSG_WARNED)) != 0)
+    if ((flags & ~(MSG_HELD | MSG_WARNED | MSG_KIND)) != 0)
         return PR_ECORRUPT;
     m->held = (flags & MSG_HELD) != 0;
     m->delay_warned = (flags & MSG_WARNED) != 0;
@@ -87,7 +92,11 @@ int pr_rec_msg_decode(struct pr_slice in, struct rec_msg *m)
     READ(pr_get_len16(&in, &m->tenant));
     READ(pr_get_len16(&in, &m->pool));
     READ(pr_get_len32(&in, &m->envelope));
-    return end(in);
+    uint8_t kind = (uint8_t)pr_wire_kind_by_size(m->size_bytes);
+    if ((flags & MSG_KIND) != 0)
+        READ(pr_get_u8(&in, &kind));
+    m->kind = (enum mail_kind)kind;
+    return kind < MAIL_KIND_NR ? end(in) : PR_ECORRUPT;
 }
 
 /* ----------------------------------------------------------------------------------------------------------- group */

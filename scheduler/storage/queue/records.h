@@ -10,6 +10,7 @@
 
 struct rec_msg {
     bool held, delay_warned;
+    enum mail_kind kind;
     enum mail_class class_;
     uint64_t received_ms, expiry_ms, check_ms, size_bytes, body_id;
     uint32_t n_chunks;

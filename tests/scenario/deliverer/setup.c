@@ -137,7 +137,7 @@ void on_mail_setup(struct run *r, struct pr_slice rest)
         else if (pr_slice_eq_str(name, "requiretls"))
             m->envelope.requiretls = true;
         else if (pr_slice_eq_str(name, "callout"))
-            m->envelope.callout = true;
+            m->envelope.kind = MAIL_KIND_CALLOUT;
         else if (pr_slice_eq_str(name, "ret"))
             m->envelope.ret = pr_slice_eq_str(value, "full") ? MAIL_RET_FULL : MAIL_RET_HDRS;
         else if (pr_slice_eq_str(name, "envid"))

@@ -296,7 +296,7 @@ static void check_message(struct world *w, uint64_t id, const struct rec_msg *m,
         assert_true(!m->held || g.n_pending == 0 || g.parked || has_row(w, KV_LEASE, pr_key_lease(id, i)));
         assert_true(m->held || !g.parked);
         left += g.n_pending > 0;
-        t->pending[pr_slice_eq_str(m->tenant, "other")] += id > pr_fsm_events(w->fsm)->since_id && m->size_bytes > 2 /* no callout */ ? g.n_pending : 0;
+        t->pending[pr_slice_eq_str(m->tenant, "other")] += id > pr_fsm_events(w->fsm)->since_id && m->kind == MAIL_KIND_MESSAGE ? g.n_pending : 0;
         unreported += g.n_unreported > 0;
         pr_arena_fini(&arena);
     }
