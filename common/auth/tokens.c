@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/arena.h"
+#include "common/base/hex.h"
 #include "common/base/map.h"
 #include "common/base/text.h"
 #include "common/mail/address.h"
@@ -61,19 +62,6 @@ static struct pr_slice all_words(struct pr_slice s)
     for (; word.len > 0; word = take_word(&s))
         all.len = (size_t)(word.ptr + word.len - all.ptr);
     return all;
-}
-
-static bool read_hash(struct pr_slice s, unsigned char ret[PR_TOKEN_HASH_LEN])
-{
-    if (s.len != (size_t)2 * PR_TOKEN_HASH_LEN)
-        return false;
-    for (size_t i = 0; i < PR_TOKEN_HASH_LEN; i++) {
-        uint64_t v;
-        if (pr_parse_hex64(pr_slice(s.ptr + 2 * i, 2), &v) != 0)
-            return false;
-        ret[i] = (unsigned char)v;
-    }
-    return true;
 }
 
 const char *pr_token_set(struct pr_token *t, struct pr_slice word, bool *ret_is)
@@ -135,7 +123,7 @@ static const char *add_line(struct pr_tokens *t, struct pr_map *names, struct pr
         return fault->text;
     if (!word_valid(token.name) || !word_valid(token.tenant))
         return "a name and a tenant are words of letters, digits, dots, hyphens and underscores";
-    if (!read_hash(hash, token.hash))
+    if (!pr_hex_read(hash, PR_TOKEN_HASH_LEN, token.hash))
         return "the third word is no SHA-256 in hexadecimal";
     if (wrong != NULL)
         return wrong;
@@ -261,14 +249,12 @@ int pr_token_make(struct pr_slice name, struct pr_slice tenant, struct pr_buf *r
     if (RAND_bytes(bytes, sizeof bytes) != 1)
         return PR_EIO;
     pr_buf_str(ret_secret, "prt_");
-    for (size_t i = 0; i < sizeof bytes; i++)
-        pr_buf_printf(ret_secret, "%02x", bytes[i]);
+    pr_hex_encode(pr_slice(bytes, sizeof bytes), ret_secret);
     pr_wipe(bytes, sizeof bytes);
     if (!digest(pr_buf_slice(ret_secret), hash))
         return PR_EIO;
     pr_buf_printf(ret_line, "%.*s %.*s ", PR_SLICE_ARG(name), PR_SLICE_ARG(tenant));
-    for (size_t i = 0; i < sizeof hash; i++)
-        pr_buf_printf(ret_line, "%02x", hash[i]);
+    pr_hex_encode(pr_slice(hash, sizeof hash), ret_line);
     pr_buf_char(ret_line, '\n');
     return 0;
 }

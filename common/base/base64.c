@@ -17,15 +17,15 @@ void pr_mail_base64_encode(struct pr_slice in, struct pr_buf *out)
     }
 }
 
-static unsigned value_of(char c)
+int pr_base64_digit(char c)
 {
     if (c >= 'A' && c <= 'Z')
-        return (unsigned)(c - 'A');
+        return c - 'A';
     if (c >= 'a' && c <= 'z')
-        return (unsigned)(c - 'a') + 26;
+        return c - 'a' + 26;
     if (pr_is_digit(c))
-        return (unsigned)(c - '0') + 52;
-    return c == '+' ? 62 : c == '/' ? 63 : 64;
+        return c - '0' + 52;
+    return c == '+' ? 62 : c == '/' ? 63 : -1;
 }
 
 /* Decodes one group of four characters, `pad` of which are padding. */
@@ -33,10 +33,10 @@ static bool decode_group(const char *p, unsigned pad, struct pr_buf *out)
 {
     unsigned v = 0;
     for (unsigned i = 0; i < 4; i++) {
-        unsigned bits = i < 4 - pad ? value_of(p[i]) : 0;
-        if (bits > 63)
+        int bits = i < 4 - pad ? pr_base64_digit(p[i]) : 0;
+        if (bits < 0)
             return false;
-        v = v << 6 | bits;
+        v = v << 6 | (unsigned)bits;
     }
     if ((v & ((1U << 8 * pad) - 1)) != 0)
         return false; /* unused bits must be zero */

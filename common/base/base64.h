@@ -9,5 +9,7 @@ void pr_mail_base64_encode(struct pr_slice in, struct pr_buf *out);
 /* Appends the decoded octets. PR_EPARSE: out is unchanged. Only one text is accepted for each octet string, so encoding
  * the result gives the same text. */
 PR_MUST_USE int pr_mail_base64_decode(struct pr_slice in, struct pr_buf *out);
+/* The value of a digit; -1: c is none. */
+int pr_base64_digit(char c);
 
 #endif

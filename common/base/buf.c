@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/hex.h"
 
 void pr_buf_init(struct pr_buf *b)
 {
@@ -225,7 +226,6 @@ static bool is_plain_json(char c) { return (unsigned char)c >= ' ' && (unsigned 
 
 void pr_buf_json(struct pr_buf *b, struct pr_slice s)
 {
-    static const char hex[] = "0123456789abcdef";
     pr_buf_char(b, '"');
     while (s.len > 0) {
         char c = s.ptr[0];
@@ -240,8 +240,7 @@ void pr_buf_json(struct pr_buf *b, struct pr_slice s)
             pr_buf_char(b, c);
         } else if (pr_is_ctl(c)) {
             pr_buf_str(b, "\\u00");
-            pr_buf_char(b, hex[(unsigned char)c >> 4]);
-            pr_buf_char(b, hex[c & 15]);
+            pr_hex_encode(pr_slice(&c, 1), b);
         } else {
             pr_buf_append(b, s.ptr, n);
         }

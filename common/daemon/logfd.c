@@ -22,6 +22,7 @@
 #include "common/base/clock.h"
 #include "common/base/log_postfix.h"
 #include "common/sys/clock.h"
+#include "common/sys/cond.h"
 
 enum {
     RING_BYTES = 4 * 1024 * 1024,
@@ -161,22 +162,9 @@ static void add_line(struct logfd *l, enum pr_log_level level, const char *event
     l->by_level[level]++;
 }
 
-static struct timespec deadline_in(unsigned ms)
-{
-    struct timespec t;
-    (void)clock_gettime(CLOCK_MONOTONIC, &t);
-    t.tv_sec += ms / 1000;
-    t.tv_nsec += (long)(ms % 1000) * 1000000;
-    if (t.tv_nsec >= 1000000000) {
-        t.tv_nsec -= 1000000000;
-        t.tv_sec++;
-    }
-    return t;
-}
-
 static void wait_written(struct logfd *l, uint64_t upto)
 {
-    struct timespec deadline = deadline_in(ERROR_WAIT_MS);
+    struct timespec deadline = pr_cond_deadline(ERROR_WAIT_MS);
     while (l->done < upto && !l->stalled)
         if (pthread_cond_timedwait(&l->written, &l->lock, &deadline) != 0)
             l->stalled = true;
@@ -242,7 +230,7 @@ static void wait_for_lines(struct logfd *l)
         pthread_cond_wait(&l->wake, &l->lock);
     }
     l->waiting = false;
-    struct timespec deadline = deadline_in(BATCH_WAIT_MS);
+    struct timespec deadline = pr_cond_deadline(BATCH_WAIT_MS);
     while (!l->urgent && !l->stopping && l->pending.len < BATCH_BYTES)
         if (pthread_cond_timedwait(&l->wake, &l->lock, &deadline) != 0)
             break;
@@ -302,13 +290,9 @@ struct pr_log *pr_logfd_new(const struct pr_logfd_options *o)
         (void)memcpy(l->host, "localhost", sizeof "localhost");
     struct stat st;
     l->regular = fstat(o->fd, &st) == 0 && S_ISREG(st.st_mode);
-    pthread_condattr_t attr;
-    pthread_condattr_init(&attr);
-    pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
     pthread_mutex_init(&l->lock, NULL);
-    pthread_cond_init(&l->wake, &attr);
-    pthread_cond_init(&l->written, &attr);
-    pthread_condattr_destroy(&attr);
+    pr_cond_init(&l->wake);
+    pr_cond_init(&l->written);
     start_writer(l);
     return &l->log;
 }

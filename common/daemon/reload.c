@@ -3,16 +3,13 @@
 #include <time.h>
 
 #include "common/base/assert.h"
+#include "common/sys/cond.h"
 
 void pr_reload_init(struct pr_reload *r)
 {
-    pthread_condattr_t attr;
     *r = (struct pr_reload){.begun = 0};
     (void)pthread_mutex_init(&r->lock, NULL);
-    (void)pthread_condattr_init(&attr);
-    (void)pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-    (void)pthread_cond_init(&r->cond, &attr);
-    (void)pthread_condattr_destroy(&attr);
+    pr_cond_init(&r->cond);
 }
 
 void pr_reload_fini(struct pr_reload *r)
@@ -62,10 +59,8 @@ void pr_reload_close(struct pr_reload *r)
 
 int pr_reload_wait(struct pr_reload *r, uint64_t timeout_ms, struct pr_buf *out)
 {
-    struct timespec until;
+    struct timespec until = pr_cond_deadline(timeout_ms);
     int rc = 0;
-    (void)clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_sec += (time_t)(timeout_ms / 1000);
     (void)pthread_mutex_lock(&r->lock);
     /* A reload that is already running may have read the old file. */
     uint64_t wanted = r->begun + 1;

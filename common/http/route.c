@@ -2,14 +2,12 @@
 
 #include <string.h>
 
+#include "common/base/hex.h"
+
 /* Decodes the %XX at the front. False: it is no valid escape, or %00. */
 static bool escape(struct pr_slice s, char *ret)
 {
-    uint64_t v;
-    if (s.len < 3 || s.ptr[0] != '%' || pr_parse_hex64(pr_slice(s.ptr + 1, 2), &v) != 0 || v == 0)
-        return false;
-    *ret = (char)(unsigned char)v;
-    return true;
+    return !pr_slice_starts(s, PR_SLICE_LIT("%00")) && pr_hex_unescape('%', s, ret);
 }
 
 void pr_http_unescape(struct pr_slice s, struct pr_buf *out)

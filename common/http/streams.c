@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/list.h"
+#include "common/sys/cond.h"
 
 enum { WAKE_MS = 200, BLOCK = 16 * 1024 };
 
@@ -31,12 +32,8 @@ struct stream {
 struct http_streams *pr_http_streams_new(void)
 {
     struct http_streams *all = pr_new(struct http_streams);
-    pthread_condattr_t attr;
     (void)pthread_mutex_init(&all->lock, NULL);
-    (void)pthread_condattr_init(&attr);
-    (void)pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-    (void)pthread_cond_init(&all->cond, &attr);
-    (void)pthread_condattr_destroy(&attr);
+    pr_cond_init(&all->cond);
     pr_list_init(&all->waiting);
     return all;
 }
@@ -54,11 +51,7 @@ static void *run(void *data)
     struct http_streams *all = data;
     (void)pthread_mutex_lock(&all->lock);
     while (!all->stopping) {
-        struct timespec t;
-        (void)clock_gettime(CLOCK_MONOTONIC, &t);
-        t.tv_nsec += WAKE_MS * 1000000L;
-        t.tv_sec += t.tv_nsec / 1000000000L;
-        t.tv_nsec %= 1000000000L;
+        struct timespec t = pr_cond_deadline(WAKE_MS);
         if (all->open == 0)
             (void)pthread_cond_wait(&all->cond, &all->lock);
         else

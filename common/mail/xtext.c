@@ -1,16 +1,10 @@
 /* xtext (RFC 3461 section 4): printable ASCII with "+XX" for the rest. Addresses of type utf-8 (RFC 6533 section 3) are
  * written with "\x{HEX}" instead. */
 #include "common/base/alloc.h"
+#include "common/base/hex.h"
 #include "common/base/text.h"
 #include "common/mail/address.h"
 #include "common/mail/text.h"
-
-static int upper_hex(char c)
-{
-    if (pr_is_digit(c))
-        return c - '0';
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
 
 /* Raw bytes of xtext: %d33-126 except "+" and "=". UTF-8 passes here because utf-8-addr-unitext (RFC 6533 section 3) is
  * carried in the same parameter; the command parser refuses it where it is not allowed. */
@@ -27,12 +21,8 @@ static size_t decode_one(struct pr_slice in, char *ret_c)
         *ret_c = in.ptr[0];
         return xchar(in.ptr[0]) ? 1 : 0;
     }
-    if (in.len < 3)
+    if (!pr_hex_unescape('+', in, ret_c) || in.ptr[1] >= 'a' || in.ptr[2] >= 'a') /* upper case only: RFC 3461 4 */
         return 0;
-    int high = upper_hex(in.ptr[1]), low = upper_hex(in.ptr[2]);
-    if (high < 0 || low < 0)
-        return 0;
-    *ret_c = (char)(unsigned char)(high << 4 | low);
     return pr_is_ctl(*ret_c) ? 0 : 3;
 }
 
@@ -59,15 +49,12 @@ int pr_mail_xtext_decode(struct pr_slice in, struct pr_buf *out)
 
 void pr_mail_xtext_encode(struct pr_slice in, struct pr_buf *out)
 {
-    static const char hex[] = "0123456789ABCDEF";
     for (size_t i = 0; i < in.len; i++) {
         unsigned char c = (unsigned char)in.ptr[i];
         if (c < 0x80 && xchar(in.ptr[i])) {
             pr_buf_char(out, in.ptr[i]);
         } else {
-            pr_buf_char(out, '+');
-            pr_buf_char(out, hex[c >> 4]);
-            pr_buf_char(out, hex[c & 15]);
+            pr_hex_escape('+', in.ptr[i], out);
         }
     }
 }

@@ -25,6 +25,7 @@
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
 #include "common/net/tls_thread.h"
+#include "common/sys/cond.h"
 #include "common/table/inbox.h"
 #include "common/table/template.h"
 
@@ -340,20 +341,10 @@ static void remote_free(struct remote *r)
     pr_free(r);
 }
 
-static struct timespec after_ms(uint64_t ms)
-{
-    struct timespec t;
-    (void)clock_gettime(CLOCK_MONOTONIC, &t);
-    uint64_t ns = (uint64_t)t.tv_nsec + ms % 1000 * 1000000;
-    t.tv_sec += (time_t)(ms / 1000 + ns / 1000000000);
-    t.tv_nsec = (long)(ns % 1000000000);
-    return t;
-}
-
 /* Called with the lock. NULL: nothing to do for a long time, or the table is closed. */
 static struct job *next_job(struct remote *r)
 {
-    struct timespec until = after_ms(IDLE_MS);
+    struct timespec until = pr_cond_deadline(IDLE_MS);
     int rc = 0;
     while (pr_list_empty(&r->jobs) && !r->closed && rc == 0)
         rc = pthread_cond_timedwait(&r->work, &r->lock, &until);
@@ -467,7 +458,7 @@ static void *ref(struct remote *r)
 
 void pr_remote_close(struct remote *r)
 {
-    struct timespec until = after_ms(FAREWELL_MS);
+    struct timespec until = pr_cond_deadline(FAREWELL_MS);
     int rc = 0;
     (void)pthread_mutex_lock(&r->lock);
     if (r->users == 1) {
@@ -511,17 +502,13 @@ int pr_remote_open(const struct pr_conf_table *conf, const struct remote_type *t
 {
     struct remote *r = pr_new(struct remote);
     struct pr_buf why = {0};
-    pthread_condattr_t attr;
     r->type = type;
     r->users = 1;
     pr_list_init(&r->jobs);
     pr_arena_init(&r->arena);
-    (void)pthread_condattr_init(&attr);
-    (void)pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
     (void)pthread_mutex_init(&r->lock, NULL);
-    (void)pthread_cond_init(&r->work, &attr);
-    (void)pthread_cond_init(&r->left, &attr);
-    (void)pthread_condattr_destroy(&attr);
+    pr_cond_init(&r->work);
+    pr_cond_init(&r->left);
     int rc = pr_remote_settings(conf, type, &r->arena, &r->set, notes);
     if (rc == 0 && (rc = type->prepare(&r->set, &r->prepared, &why)) != 0)
         pr_buf_printf(&notes->text, "%s%s: %s", notes->text.len > 0 ? "\n" : "", conf->file != NULL ? conf->file : conf->name,

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "common/base/hex.h"
+
 const char *pr_template_fault(struct pr_slice text)
 {
     for (size_t i = 0; i < text.len; i++) {
@@ -80,24 +82,20 @@ bool pr_template_result(struct pr_slice text, struct pr_slice key, struct pr_sli
     return false;
 }
 
-/* Appends octets as they are if `plain` allows, otherwise as prefix and two hexadecimal digits. */
-static void escape(struct pr_slice s, bool (*plain)(char c), char prefix, struct pr_buf *out)
+/* Appends octets as they are if `plain` allows, otherwise as a backslash and two hexadecimal digits. */
+static void escape(struct pr_slice s, bool (*plain)(char c), struct pr_buf *out)
 {
     for (size_t i = 0; i < s.len; i++)
         if (plain(s.ptr[i]))
             pr_buf_char(out, s.ptr[i]);
         else
-            pr_buf_printf(out, "%c%02X", prefix, (unsigned)(unsigned char)s.ptr[i]);
+            pr_hex_escape('\\', s.ptr[i], out);
 }
 
 static bool plain_filter(char c) { return (unsigned char)c >= 0x20 && (unsigned char)c < 0x7f && strchr("*()\\", c) == NULL; }
 
 static bool plain_dn(char c) { return pr_is_alnum(c) || (c != '\0' && strchr("@.-_", c) != NULL); }
 
-static bool plain_url(char c) { return pr_is_alnum(c) || (c != '\0' && strchr("-._~", c) != NULL); }
+void pr_encode_ldap_filter(struct pr_slice s, struct pr_buf *out) { escape(s, plain_filter, out); }
 
-void pr_encode_ldap_filter(struct pr_slice s, struct pr_buf *out) { escape(s, plain_filter, '\\', out); }
-
-void pr_encode_ldap_dn(struct pr_slice s, struct pr_buf *out) { escape(s, plain_dn, '\\', out); }
-
-void pr_encode_url(struct pr_slice s, struct pr_buf *out) { escape(s, plain_url, '%', out); }
+void pr_encode_ldap_dn(struct pr_slice s, struct pr_buf *out) { escape(s, plain_dn, out); }

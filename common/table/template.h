@@ -24,9 +24,8 @@ bool pr_template_fill(struct pr_slice text, struct pr_slice key, pr_template_enc
 /* The same for a value found. False: the value is skipped. */
 bool pr_template_result(struct pr_slice text, struct pr_slice key, struct pr_slice value, struct pr_buf *out);
 
-/* RFC 4515 3, RFC 4514 2.4, RFC 3986 2.1 */
+/* RFC 4515 3, RFC 4514 2.4 */
 void pr_encode_ldap_filter(struct pr_slice s, struct pr_buf *out);
 void pr_encode_ldap_dn(struct pr_slice s, struct pr_buf *out);
-void pr_encode_url(struct pr_slice s, struct pr_buf *out);
 
 #endif

@@ -15,6 +15,7 @@
 #include "common/base/alloc.h"
 #include "common/base/arena.h"
 #include "common/mail/reply.h"
+#include "common/sys/clock.h"
 #include "deliverer/agent/delivery.h"
 
 enum { OUTPUT_KEPT = 400, LOOK_MS = 20 };
@@ -77,13 +78,6 @@ static _Noreturn void become(const struct agent_delivery *d, int input, int outp
     _exit(EX_TEMPFAIL);
 }
 
-static uint64_t now_ms(void)
-{
-    struct timespec t;
-    (void)clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
-}
-
 /* Keeps the beginning. Returns what read does. */
 static ssize_t read_output(int output, struct pr_buf *said)
 {
@@ -97,11 +91,11 @@ static ssize_t read_output(int output, struct pr_buf *said)
 /* False: its time ran out. The end of its output says nothing: children that it leaves behind may keep that open. */
 static bool await(pid_t child, int output, uint64_t timeout_ms, struct pr_buf *said, int *ret_status)
 {
-    uint64_t deadline = now_ms() + timeout_ms;
+    uint64_t deadline = pr_clock_now().mono.ms + timeout_ms;
     int pause_ms = LOOK_MS;
     struct pollfd p = {.fd = output, .events = POLLIN};
     while (waitpid(child, ret_status, WNOHANG) != child) {
-        if (now_ms() >= deadline) {
+        if (pr_clock_now().mono.ms >= deadline) {
             (void)kill(-child, SIGKILL);
             (void)kill(child, SIGKILL);
             (void)waitpid(child, ret_status, 0);

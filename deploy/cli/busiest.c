@@ -61,7 +61,7 @@ void cli_busiest_complete(struct api *a, json_t *list)
     a->quiet = true; /* the errors would be the same again */
     for (i = 0; i < n && ok; i++) {
         pr_buf_printf(&path, "%s%s", path.len == 0 ? path_of_all : "", path.len == 0 ? "?names=" : ",");
-        cli_http_escape(pr_slice_str(cli_api_str(json_array_get(list, i), "destination")), &path);
+        pr_percent_encode(pr_slice_str(cli_api_str(json_array_get(list, i), "destination")), &path);
         if (path.len < QUESTION_MAX && i + 1 < n)
             continue;
         ok = ask(a, pr_buf_cstr(&path), found);

@@ -6,27 +6,12 @@
 #include "common/base/alloc.h"
 #include "deploy/cli/net.h"
 
-void cli_http_escape(struct pr_slice s, struct pr_buf *out)
-{
-    static const char hex[] = "0123456789ABCDEF";
-    for (size_t i = 0; i < s.len; i++) {
-        unsigned char c = (unsigned char)s.ptr[i];
-        if (pr_is_alnum(s.ptr[i]) || c == '-' || c == '.' || c == '_' || c == '~') {
-            pr_buf_char(out, s.ptr[i]);
-        } else {
-            pr_buf_char(out, '%');
-            pr_buf_char(out, hex[c >> 4]);
-            pr_buf_char(out, hex[c & 15]);
-        }
-    }
-}
-
 void cli_http_parameter(const char *name, const char *value, struct pr_buf *out)
 {
     if (value == NULL)
         return;
     pr_buf_printf(out, "&%s=", name);
-    cli_http_escape(pr_slice_str(value), out);
+    pr_percent_encode(pr_slice_str(value), out);
 }
 
 /* "HTTP/1.1 200 OK" */

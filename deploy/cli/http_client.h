@@ -5,6 +5,7 @@
 #define PR_DEPLOY_CLI_HTTP_CLIENT_H
 
 #include "common/base/buf.h"
+#include "common/base/hex.h"
 #include "common/conf/config.h"
 
 enum { HTTP_HEAD_MAX = 64 << 10 };
@@ -27,8 +28,6 @@ PR_MUST_USE int cli_http_request(const struct pr_hostport *to, const char *metho
                                  struct pr_slice body, uint64_t deadline_ms, struct http_response *ret,
                                  const char **reterr_text);
 
-/* Appends s as a part of a path or query: everything but unreserved characters as %XX. */
-void cli_http_escape(struct pr_slice s, struct pr_buf *out);
 /* Appends "&name=value"; nothing if value is NULL. */
 void cli_http_parameter(const char *name, const char *value, struct pr_buf *out);
 

@@ -55,7 +55,7 @@ int cli_select_query(const struct cli *c, struct pr_buf *out)
         if (json_is_integer(value))
             pr_buf_u64(out, (uint64_t)json_integer_value(value));
         else
-            cli_http_escape(pr_slice(json_string_value(value), json_string_length(value)), out);
+            pr_percent_encode(pr_slice(json_string_value(value), json_string_length(value)), out);
     }
     json_decref(o);
     return CLI_OK;

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "common/base/alloc.h"
+#include "common/base/hex.h"
 #include "common/conf/suppression.h"
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
@@ -84,9 +85,7 @@ static bool on_entry(void *data, const struct mail_suppression *e)
 
 static bool read_cursor(struct pr_slice text, struct pr_buf *out)
 {
-    for (uint64_t octet; text.len >= 2 && pr_parse_hex64(pr_slice_head(text, 2), &octet) == 0; text = pr_slice_from(text, 2))
-        pr_buf_u8(out, (unsigned)octet);
-    return text.len == 0 && (out->len == 0 || pr_slice_starts(pr_buf_slice(out), PR_SLICE_LIT(SUPPRESS_ROWS)));
+    return pr_hex_decode(text, out) && (out->len == 0 || pr_slice_starts(pr_buf_slice(out), PR_SLICE_LIT(SUPPRESS_ROWS)));
 }
 
 /* A whole domain may have any spelling. */
@@ -117,8 +116,7 @@ static int write_list(struct node *n, struct pr_slice address, struct listing *l
     pr_buf_printf(l->out, "],\"enabled\":%s,\"total\":%" PRIu64 ",\"next\":%s", pr_conf_suppression_on(c) ? "true" : "false", total,
                   cursor->len == 0 ? "null" : "\"");
     pr_config_unref(c);
-    for (size_t i = 0; i < cursor->len; i++)
-        pr_buf_printf(l->out, "%02x", (unsigned char)cursor->ptr[i]);
+    pr_hex_encode(pr_buf_slice(cursor), l->out);
     pr_buf_str(l->out, cursor->len == 0 ? "}\n" : "\"}\n");
     return 0;
 }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
+#include "common/base/hex.h"
 #include "common/base/map.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
@@ -154,13 +155,7 @@ static bool parse_token(struct pr_slice text, char out[sizeof(struct wire_token)
     if (pr_slice_starts(text, PR_SLICE_LIT("<")))
         text = pr_slice_from(text, 1);
     text = pr_slice_cut(text, '@', &rest);
-    bool good = text.len == 2 * sizeof(struct wire_token);
-    for (size_t i = 0; good && i < sizeof(struct wire_token); i++) {
-        uint64_t octet;
-        good = pr_parse_hex64(pr_slice(text.ptr + 2 * i, 2), &octet) == 0;
-        out[i] = (char)octet;
-    }
-    return good;
+    return pr_hex_read(text, sizeof(struct wire_token), out);
 }
 
 /* ---- search by recipient, sender and Message-ID ---- */

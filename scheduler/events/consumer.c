@@ -12,6 +12,7 @@
 #include "common/sys/clock.h"
 #include "common/net/tls_thread.h"
 #include "common/delivery/replies/replies.h"
+#include "common/sys/cond.h"
 #include "scheduler/events/batch.h"
 
 enum {
@@ -305,18 +306,10 @@ static void turn(struct run *r)
     pr_buf_fini(&f.why);
 }
 
-static struct timespec time_in(uint64_t ms)
-{
-    struct timespec t;
-    (void)clock_gettime(CLOCK_MONOTONIC, &t);
-    uint64_t ns = (uint64_t)t.tv_nsec + ms * 1000000;
-    return (struct timespec){.tv_sec = t.tv_sec + (time_t)(ns / 1000000000), .tv_nsec = (long)(ns % 1000000000)};
-}
-
 /* Ends early when the thread is interrupted. */
 static void pause_for(struct consumer *k, uint64_t ms)
 {
-    struct timespec until = time_in(ms);
+    struct timespec until = pr_cond_deadline(ms);
     pthread_mutex_lock(&k->lock);
     while (ms > 0 && !atomic_load(&k->interrupt) && pthread_cond_timedwait(&k->wake, &k->lock, &until) == 0)
         ;
@@ -395,7 +388,6 @@ static void start_thread(struct consumer *k)
 struct consumer *sched_consumer_start(const struct consumer_options *o)
 {
     struct consumer *k = pr_new(struct consumer);
-    pthread_condattr_t monotonic;
     atomic_init(&k->refs, 1);
     k->config = pr_config_ref(o->config);
     k->conf = o->conf;
@@ -407,10 +399,7 @@ struct consumer *sched_consumer_start(const struct consumer_options *o)
     (void)pr_buf_cstr(&k->target);
     (void)pthread_mutex_init(&k->node_lock, NULL);
     (void)pthread_mutex_init(&k->lock, NULL);
-    (void)pthread_condattr_init(&monotonic);
-    (void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    (void)pthread_cond_init(&k->wake, &monotonic);
-    (void)pthread_condattr_destroy(&monotonic);
+    pr_cond_init(&k->wake);
     if (o->before != NULL) {
         k->before = sched_consumer_ref(o->before);
         pthread_mutex_lock(&o->before->lock);
@@ -504,7 +493,7 @@ void sched_consumer_dismiss(struct consumer *k, bool retired)
 
 bool sched_consumer_join(struct consumer *k, pr_mono until)
 {
-    struct timespec t = time_in(pr_mono_since(until, pr_clock_now().mono));
+    struct timespec t = pr_cond_deadline(pr_mono_since(until, pr_clock_now().mono));
     if (!k->has_thread)
         return true;
     pthread_mutex_lock(&k->lock);

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
 #include "common/sys/clock.h"
+#include "common/sys/cond.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/suppress_read.h"
 #include "common/delivery/replies/replies.h"
@@ -192,11 +193,7 @@ static bool feed_all(struct suppressor *x)
 /* False: the thread ends. */
 static bool rest(struct suppressor *x, bool more)
 {
-    struct timespec until;
-    clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_nsec += more ? 0 : PAUSE_MS * 1000000L;
-    until.tv_sec += until.tv_nsec / 1000000000L;
-    until.tv_nsec %= 1000000000L;
+    struct timespec until = pr_cond_deadline(more ? 0 : PAUSE_MS);
     pthread_mutex_lock(&x->lock);
     if (!x->stopping && x->next_config == NULL && pr_conf_suppression_on(x->config))
         (void)pthread_cond_timedwait(&x->wake, &x->lock, &until);
@@ -240,15 +237,11 @@ void sched_suppressor_configure(struct suppressor *x, struct pr_config *config)
 struct suppressor *sched_suppressor_start(struct event_shards shards, struct pr_config *config, struct pr_log *log, struct pr_metrics *metrics)
 {
     struct suppressor *x = pr_new(struct suppressor);
-    pthread_condattr_t attr;
     x->shards = shards;
     x->log = log;
     x->metrics = metrics;
     pthread_mutex_init(&x->lock, NULL);
-    pthread_condattr_init(&attr);
-    pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-    pthread_cond_init(&x->wake, &attr);
-    pthread_condattr_destroy(&attr);
+    pr_cond_init(&x->wake);
     sched_suppressor_configure(x, config);
     return x;
 }

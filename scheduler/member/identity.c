@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/hex.h"
 #include "common/sys/file.h"
 #include "common/base/map.h"
 
@@ -43,8 +44,7 @@ static void print(const struct identity *id, struct pr_buf *b)
     pr_buf_str(b, head);
     pr_buf_printf(b, "incarnation %016" PRIx64 "\ncluster %016" PRIx64 "\nid %" PRIu64 "\nadded %u\nstarted %u\nname %s\nfounding ",
                   id->incarnation, id->cluster_id, id->id, (unsigned)id->added, (unsigned)id->started, id->name == NULL ? "" : id->name);
-    for (size_t i = 0; i < id->founding.len; i++)
-        pr_buf_printf(b, "%02x", (unsigned)(unsigned char)id->founding.ptr[i]);
+    pr_hex_encode(pr_slice(id->founding.ptr, id->founding.len), b);
     pr_buf_char(b, '\n');
     pr_buf_printf(b, "hash %016" PRIx64 "\n", pr_hash(pr_buf_slice(b), 0));
 }
@@ -101,23 +101,11 @@ static int next_line(struct pr_slice *rest, const char *key, struct pr_slice *re
     return 0;
 }
 
-static int digit(char c)
-{
-    return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 static int hex_line(struct pr_slice *rest, const char *key, uint64_t *ret)
 {
     struct pr_slice v;
-    if (next_line(rest, key, &v) != 0 || v.len != 16)
+    if (next_line(rest, key, &v) != 0 || v.len != 16 || pr_parse_hex64(v, ret) != 0)
         return PR_ECORRUPT;
-    *ret = 0;
-    for (size_t i = 0; i < v.len; i++) {
-        int d = digit(v.ptr[i]);
-        if (d < 0)
-            return PR_ECORRUPT;
-        *ret = *ret << 4 | (uint64_t)d;
-    }
     return 0;
 }
 
@@ -132,14 +120,8 @@ static int number_line(struct pr_slice *rest, const char *key, uint64_t max, uin
 static int bytes_line(struct pr_slice *rest, const char *key, struct pr_buf *out)
 {
     struct pr_slice v;
-    if (next_line(rest, key, &v) != 0 || v.len % 2 != 0)
+    if (next_line(rest, key, &v) != 0 || !pr_hex_decode(v, out))
         return PR_ECORRUPT;
-    for (size_t i = 0; i < v.len; i += 2) {
-        int high = digit(v.ptr[i]), low = digit(v.ptr[i + 1]);
-        if (high < 0 || low < 0)
-            return PR_ECORRUPT;
-        pr_buf_char(out, (char)(high << 4 | low));
-    }
     return 0;
 }
 

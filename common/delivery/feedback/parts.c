@@ -1,6 +1,8 @@
 /* Takes a mail apart. Systems that return mail break MIME in many ways, so nothing is refused: a part that never ends lasts to the
  * end, and a multipart without its boundary is text. */
 #include "common/base/alloc.h"
+#include "common/base/base64.h"
+#include "common/base/hex.h"
 #include "common/delivery/feedback/report_internal.h"
 #include "common/mail/mime/entity.h"
 #include "common/mail/mime/header.h"
@@ -16,8 +18,6 @@ struct walk {
     unsigned n_parts, n_markup;
 };
 
-static int hex_of(char c) { return pr_is_digit(c) ? c - '0' : pr_lower(c) >= 'a' && pr_lower(c) <= 'f' ? pr_lower(c) - 'a' + 10 : -1; }
-
 static void decode_quoted(struct pr_slice s, struct pr_buf *out)
 {
     struct pr_slice line;
@@ -25,9 +25,9 @@ static void decode_quoted(struct pr_slice s, struct pr_buf *out)
         bool soft = line.len > 0 && line.ptr[line.len - 1] == '=';
         line.len -= soft;
         for (size_t i = 0; i < line.len; i++) {
-            bool coded = line.ptr[i] == '=' && i + 2 < line.len && hex_of(line.ptr[i + 1]) >= 0 && hex_of(line.ptr[i + 2]) >= 0;
-            pr_buf_char(out, coded ? (char)(hex_of(line.ptr[i + 1]) * 16 + hex_of(line.ptr[i + 2])) : line.ptr[i]);
-            i += coded ? 2 : 0;
+            char c = line.ptr[i];
+            i += pr_hex_unescape('=', pr_slice_from(line, i), &c) ? 2 : 0;
+            pr_buf_char(out, c);
         }
         if (!soft)
             pr_buf_char(out, '\n');
@@ -42,9 +42,7 @@ static void decode_base64(struct pr_slice s, struct pr_buf *out)
     char *to = pr_buf_reserve(out, s.len + 1);
     for (size_t i = 0; i < s.len; i++) {
         char c = s.ptr[i];
-        int v = c >= 'A' && c <= 'Z' ? c - 'A' : c >= 'a' && c <= 'z' ? c - 'a' + 26 : pr_is_digit(c) ? c - '0' + 52 : c == '+' ? 62
-                : c == '/'           ? 63
-                                     : -1;
+        int v = pr_base64_digit(c);
         n = c == '=' ? 0 : n;
         if (v < 0)
             continue;

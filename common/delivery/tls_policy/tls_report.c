@@ -2,6 +2,7 @@
 #include "common/delivery/tls_policy/tls_report.h"
 
 #include "common/base/alloc.h"
+#include "common/base/hex.h"
 #include "common/mail/address.h"
 #include "common/delivery/tls_policy/sts.h"
 
@@ -18,10 +19,9 @@ static bool add_mailbox(struct pr_slice text, struct pr_buf *out)
     struct pr_slice rest;
     text = pr_slice_cut(text, '?', &rest);
     for (size_t i = 0; i < text.len; i++) {
-        uint64_t octet = (unsigned char)text.ptr[i];
-        if (octet == '%' && text.len - i > 2 && pr_parse_hex64(pr_slice(text.ptr + i + 1, 2), &octet) == 0)
-            i += 2;
-        pr_buf_char(&plain, (char)octet);
+        char c = text.ptr[i];
+        i += pr_hex_unescape('%', pr_slice_from(text, i), &c) ? 2 : 0;
+        pr_buf_char(&plain, c);
     }
     bool ok = pr_mail_address_parse(pr_buf_slice(&plain), MAIL_ADDRESS_BARE, &a, &rest) == 0 && a.kind == MAIL_ADDRESS_DOMAIN && !a.utf8;
     if (ok)

@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/base64.h"
+#include "common/base/hex.h"
 #include "common/mail/dot.h"
 #include "common/mail/mime/header_rewrite.h"
 #include "common/mail/mime/lex.h"
@@ -259,7 +260,7 @@ static void write_links(struct writer *w, struct pr_slice s)
         if ((unsigned char)s.ptr[i] < 0x80)
             pr_buf_char(&b, s.ptr[i]);
         else
-            pr_buf_printf(&b, "%%%02X", (unsigned)(unsigned char)s.ptr[i]);
+            pr_hex_escape('%', s.ptr[i], &b);
     }
     for (size_t at = 0; at < b.len;) {
         struct pr_slice all = pr_buf_slice(&b), blanks = pr_slice(b.ptr + at, blanks_at(all, at));

@@ -1,6 +1,7 @@
 #include "common/mail/mime/mime.h"
 
 #include "common/base/alloc.h"
+#include "common/base/hex.h"
 #include "common/mail/address.h"
 #include "common/mail/mime/addrlist.h"
 #include "common/base/base64.h"
@@ -263,7 +264,6 @@ void pr_mail_field_plain(const char *name, struct pr_slice value, struct pr_buf 
 /* RFC 2231 4.1: splits the value into pieces, percent-encodes each, and gives the character set in the first. */
 static void extended_parameter(const char *name, struct pr_slice s, struct pr_buf *out)
 {
-    static const char hex[] = "0123456789ABCDEF";
     enum { PIECE = 45 };
     unsigned piece = 0;
     for (size_t i = 0; i < s.len || piece == 0; piece++) {
@@ -273,9 +273,7 @@ static void extended_parameter(const char *name, struct pr_slice s, struct pr_bu
             if (pr_is_alnum(c) || c == '.' || c == '-' || c == '_') {
                 pr_buf_char(out, c);
             } else {
-                pr_buf_char(out, '%');
-                pr_buf_char(out, hex[(unsigned char)c >> 4]);
-                pr_buf_char(out, hex[(unsigned char)c & 15]);
+                pr_hex_escape('%', c, out);
             }
         }
     }
@@ -315,7 +313,6 @@ static size_t line_end(struct pr_slice s, size_t i)
 
 void pr_mail_quoted_printable(struct pr_slice text, struct pr_buf *out)
 {
-    static const char hex[] = "0123456789ABCDEF";
     size_t column = 0;
     for (size_t i = 0; i < text.len;) {
         size_t end = line_end(text, i);
@@ -339,9 +336,7 @@ void pr_mail_quoted_printable(struct pr_slice text, struct pr_buf *out)
         if (plain) {
             pr_buf_char(out, c);
         } else {
-            pr_buf_char(out, '=');
-            pr_buf_char(out, hex[(unsigned char)c >> 4]);
-            pr_buf_char(out, hex[(unsigned char)c & 15]);
+            pr_hex_escape('=', c, out);
         }
         column += needs;
     }

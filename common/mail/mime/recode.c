@@ -3,6 +3,7 @@
 #include "common/mail/mime/recode.h"
 
 #include "common/base/base64.h"
+#include "common/base/hex.h"
 
 enum {
     LINE = 76,
@@ -20,14 +21,6 @@ static void soft_break(struct mail_recoder *r, struct pr_buf *out)
     r->soft = true;
 }
 
-static void put_hex(char c, struct pr_buf *out)
-{
-    static const char hex[] = "0123456789ABCDEF";
-    pr_buf_char(out, '=');
-    pr_buf_char(out, hex[(unsigned char)c >> 4]);
-    pr_buf_char(out, hex[(unsigned char)c & 15]);
-}
-
 static void recode_put(struct mail_recoder *r, char c, bool plain, struct pr_buf *out)
 {
     if (r->column + (plain ? 1 : 3) > LINE - 1)
@@ -39,7 +32,7 @@ static void recode_put(struct mail_recoder *r, char c, bool plain, struct pr_buf
     if (plain)
         pr_buf_char(out, c);
     else
-        put_hex(c, out);
+        pr_hex_escape('=', c, out);
     r->column += plain ? 1 : 3;
 }
 
@@ -75,7 +68,7 @@ static void mend_qp_text(struct mail_recoder *r, struct pr_slice text, struct pr
         if (plain)
             pr_buf_char(out, c);
         else
-            put_hex(c, out);
+            pr_hex_escape('=', c, out);
         r->column += plain ? 1 : 3;
         if (c == '=')
             r->escaped = 2;

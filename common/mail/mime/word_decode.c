@@ -2,20 +2,17 @@
 
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
+#include "common/base/hex.h"
 #include "common/mail/text.h"
 
 static bool is_space(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
 
 static void decode_q(struct pr_slice s, struct pr_buf *out)
 {
-    uint64_t octet;
     for (size_t i = 0; i < s.len; i++) {
-        if (s.ptr[i] == '=' && s.len - i > 2 && pr_parse_hex64(pr_slice(s.ptr + i + 1, 2), &octet) == 0) {
-            pr_buf_char(out, (char)octet);
-            i += 2;
-        } else {
-            pr_buf_char(out, s.ptr[i] == '_' ? ' ' : s.ptr[i]);
-        }
+        char c = s.ptr[i] == '_' ? ' ' : s.ptr[i];
+        i += pr_hex_unescape('=', pr_slice_from(s, i), &c) ? 2 : 0;
+        pr_buf_char(out, c);
     }
 }
 

@@ -2,6 +2,7 @@
 
 #include <openssl/hmac.h>
 
+#include "common/base/base64.h"
 #include "common/mailauth/dkim/tags.h"
 
 bool pr_dkim_hmac_sha1(struct pr_slice key, struct pr_slice text, struct pr_buf *out)
@@ -10,6 +11,6 @@ bool pr_dkim_hmac_sha1(struct pr_slice key, struct pr_slice text, struct pr_buf 
     unsigned len = 0;
     if (HMAC(EVP_sha1(), key.ptr, (int)key.len, (const unsigned char *)text.ptr, text.len, mac, &len) == NULL)
         return false;
-    pr_dkim_base64_encode(mac, len, out);
+    pr_mail_base64_encode(pr_slice(mac, len), out);
     return true;
 }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/base64.h"
 #include "common/mailauth/dkim/tags.h"
 #include "common/sys/file.h"
 
@@ -177,14 +178,14 @@ int pr_dkim_key_record(const struct dkim_key *k, struct pr_buf *out)
         size_t n = sizeof raw;
         if (EVP_PKEY_get_raw_public_key(k->pkey, raw, &n) != 1)
             return PR_EIO;
-        pr_dkim_base64_encode(raw, n, out);
+        pr_mail_base64_encode(pr_slice(raw, n), out);
         return 0;
     }
     unsigned char *der = NULL;
     int n = i2d_PUBKEY(k->pkey, &der);
     if (n <= 0)
         return PR_EIO;
-    pr_dkim_base64_encode(der, (size_t)n, out);
+    pr_mail_base64_encode(pr_slice(der, (size_t)n), out);
     OPENSSL_free(der);
     return 0;
 }

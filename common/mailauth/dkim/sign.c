@@ -5,6 +5,7 @@
 #include <openssl/evp.h>
 
 #include "common/base/alloc.h"
+#include "common/base/base64.h"
 #include "common/mailauth/dkim/tags.h"
 
 static void add_name(struct dkim_plan *p, struct pr_slice name, bool over)
@@ -166,7 +167,7 @@ static int add_signature(EVP_MD_CTX *md, enum dkim_canon canon, const struct dki
     }
     if (rc == 0) {
         pr_buf_clear(&scratch);
-        pr_dkim_base64_encode(signature.ptr, signature.len, &scratch);
+        pr_mail_base64_encode(pr_slice(signature.ptr, signature.len), &scratch);
         add_base64(l, pr_buf_slice(&scratch));
         pr_buf_append(l->out, "\r\n", 2);
     }
@@ -190,7 +191,7 @@ static int write_tags(const struct dkim_plan *p, enum dkim_canon body_canon, con
         add_number(l, "x", now_s + p->expire_s);
     int rc = add_names(l, p, h);
     pr_buf_clear(&text);
-    pr_dkim_base64_encode(body, DKIM_HASH_LEN, &text);
+    pr_mail_base64_encode(pr_slice(body, DKIM_HASH_LEN), &text);
     add_tag(l, "bh", pr_buf_slice(&text));
     pr_buf_fini(&text);
     return rc;

@@ -1,5 +1,7 @@
 #include "common/mailauth/dkim/tags.h"
 
+#include "common/base/base64.h"
+
 bool pr_dkim_is_fws(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
 
 struct pr_slice pr_dkim_fws_trim(struct pr_slice s)
@@ -69,54 +71,18 @@ bool pr_dkim_colon_has(struct pr_slice list, const char *word)
     return false;
 }
 
-static int digit(char c)
-{
-    if (c >= 'A' && c <= 'Z')
-        return c - 'A';
-    if (c >= 'a' && c <= 'z')
-        return c - 'a' + 26;
-    if (c >= '0' && c <= '9')
-        return c - '0' + 52;
-    return c == '+' ? 62 : c == '/' ? 63 : -1;
-}
-
 int pr_dkim_base64_decode(struct pr_slice in, struct pr_buf *out)
 {
-    uint32_t bits = 0;
-    unsigned n = 0, pad = 0;
+    char group[4] = {0};
+    size_t n = 0;
     for (size_t i = 0; i < in.len; i++) {
-        char c = in.ptr[i];
-        int v = digit(c);
-        if (pr_dkim_is_fws(c))
+        if (pr_dkim_is_fws(in.ptr[i]))
             continue;
-        if (c == '=' && n % 4 >= 2) {
-            pad++;
-        } else if (v < 0 || pad > 0) {
+        if (n > 0 && n % 4 == 0 && group[3] == '=') /* nothing follows the padding */
             return PR_EPARSE;
-        }
-        bits = bits << 6 | (c == '=' ? 0 : (uint32_t)v);
-        if (++n % 4 != 0)
-            continue;
-        /* RFC 4648 3.5: the bits that padding leaves unused must be zero. */
-        if ((pad == 1 && (bits & 0xff) != 0) || (pad == 2 && (bits & 0xffff) != 0))
-            return PR_EPARSE;
-        const char bytes[3] = {(char)(bits >> 16 & 0xff), (char)(bits >> 8 & 0xff), (char)(bits & 0xff)};
-        pr_buf_append(out, bytes, 3 - pad);
-        bits = 0;
+        group[n++ % 4] = in.ptr[i];
+        if (n % 4 == 0)
+            PR_TRY(pr_mail_base64_decode(pr_slice(group, 4), out));
     }
     return n % 4 == 0 ? 0 : PR_EPARSE;
-}
-
-void pr_dkim_base64_encode(const void *bytes, size_t n, struct pr_buf *out)
-{
-    static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    const uint8_t *p = bytes;
-    for (size_t i = 0; i < n; i += 3) {
-        size_t left = n - i;
-        uint32_t v = (uint32_t)p[i] << 16 | (left > 1 ? (uint32_t)p[i + 1] << 8 : 0) | (left > 2 ? p[i + 2] : 0);
-        pr_buf_char(out, alphabet[v >> 18]);
-        pr_buf_char(out, alphabet[v >> 12 & 63]);
-        pr_buf_char(out, left > 1 ? alphabet[v >> 6 & 63] : '=');
-        pr_buf_char(out, left > 2 ? alphabet[v & 63] : '=');
-    }
 }

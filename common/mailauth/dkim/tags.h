@@ -32,6 +32,5 @@ bool pr_dkim_colon_has(struct pr_slice list, const char *word);
 
 /* Skips folding white space; everything else must be canonical base64 with padding. */
 PR_MUST_USE int pr_dkim_base64_decode(struct pr_slice in, struct pr_buf *out);
-void pr_dkim_base64_encode(const void *bytes, size_t n, struct pr_buf *out);
 
 #endif

@@ -2,6 +2,7 @@
 #include <arpa/inet.h>
 
 #include "common/base/alloc.h"
+#include "common/base/hex.h"
 #include "common/mailauth/policy/spf_term.h"
 
 enum { PARTS_MAX = 128, DIGITS_MAX = 3 };
@@ -179,16 +180,6 @@ static void add_value(const struct spf_macros *m, char letter, struct pr_buf *ou
     }
 }
 
-/* RFC 3986 2.3: all but unreserved characters. */
-static void add_escaped(struct pr_slice s, bool escape, struct pr_buf *out)
-{
-    for (size_t i = 0; i < s.len; i++)
-        if (!escape || pr_is_alnum(s.ptr[i]) || (s.ptr[i] != '\0' && strchr("-._~", s.ptr[i]) != NULL))
-            pr_buf_char(out, s.ptr[i]);
-        else
-            pr_buf_printf(out, "%%%02X", (unsigned char)s.ptr[i]);
-}
-
 /* Splits the value, reverses its parts, keeps the last ones, and joins them with dots (RFC 7208 7.3). */
 static void add_transformed(const struct macro *m, struct pr_slice value, struct pr_buf *out)
 {
@@ -203,7 +194,10 @@ static void add_transformed(const struct macro *m, struct pr_slice value, struct
     for (size_t i = skip; i < n; i++) {
         if (i > skip)
             pr_buf_char(out, '.');
-        add_escaped(parts[m->reverse ? n - 1 - i : i], m->letter >= 'A' && m->letter <= 'Z', out);
+        if (m->letter >= 'A' && m->letter <= 'Z')
+            pr_percent_encode(parts[m->reverse ? n - 1 - i : i], out);
+        else
+            pr_buf_add(out, parts[m->reverse ? n - 1 - i : i]);
     }
 }
 

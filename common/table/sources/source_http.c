@@ -1,5 +1,6 @@
 /* source_http.c - look-ups by HTTP: GET on a URL with parts of the key in it. 200: the body has the values, one a line; a key without
  * a value has an empty body. 404 and 204: not found. Everything else is a failure. */
+#include "common/base/hex.h"
 #include "common/base/text.h"
 #include "common/table/curl.h"
 #include "common/table/template.h"
@@ -54,7 +55,7 @@ static enum pr_table_status find(struct remote_link *l, const struct table_ask *
     struct pr_buf url = {0}, body = {0};
     enum pr_table_status status = PR_TABLE_NOT_FOUND;
     struct pr_slice written = pr_slice_str(l->set->servers[l->server].text);
-    if (pr_template_fill(written, ask->key, pr_encode_url, &url) && (!leaves_path(pr_buf_slice(&url)) || leaves_path(written))) {
+    if (pr_template_fill(written, ask->key, pr_percent_encode, &url) && (!leaves_path(pr_buf_slice(&url)) || leaves_path(written))) {
         long code = pr_curl_ask(l, pr_buf_cstr(&url), NULL, &body);
         if (code == CURL_FAILED)
             status = pr_table_failed(scratch, ret_value, "%s", pr_buf_cstr(&body));

@@ -1,5 +1,6 @@
 /* source_introspection.c - asks the endpoint of an OAuth server whether a token is good (RFC 7662). */
 #include "common/auth/claims.h"
+#include "common/base/hex.h"
 #include "common/sys/clock.h"
 #include "common/table/curl.h"
 #include "common/table/template.h"
@@ -11,7 +12,7 @@ static enum pr_table_status find(struct remote_link *l, const struct table_ask *
     struct pr_claims_rules rules = pr_remote_claims(l->set);
     rules.introspected = true;
     pr_buf_str(&form, "token_type_hint=access_token&token=");
-    pr_encode_url(ask->secret, &form);
+    pr_percent_encode(ask->secret, &form);
     long code = pr_curl_ask(l, l->set->servers[l->server].text, pr_buf_cstr(&form), &body);
     pr_buf_wipe(&form);
     pr_buf_clear(scratch);

@@ -8,6 +8,7 @@
 #include <sys/time.h>
 
 #include "common/base/alloc.h"
+#include "common/base/hex.h"
 #include "common/base/map.h"
 #include "common/net/client/library.h"
 #include "common/table/remote.h"
@@ -162,7 +163,7 @@ static void add_url(const struct remote_server *s, struct pr_buf *out)
 {
     if (s->path != NULL) {
         pr_buf_str(out, "ldapi://");
-        pr_encode_url(pr_slice_str(s->path), out);
+        pr_percent_encode(pr_slice_str(s->path), out);
     } else if (s->host == NULL) {
         pr_buf_str(out, s->text);
     } else {

@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/hex.h"
 
 enum { PIECE = 1 << 20, MANIFEST_MAX = 64 << 20 };
 static const char head[] = "postrider-backup 1\n";
@@ -63,15 +64,11 @@ EVP_MD_CTX *cli_backup_hash_new(void)
 
 void cli_backup_hash_end(EVP_MD_CTX *h, char ret_hex[BACKUP_HASH_LEN + 1])
 {
-    static const char digits[] = "0123456789abcdef";
     unsigned char out[EVP_MAX_MD_SIZE];
     unsigned len = 0;
     pr_assert(EVP_DigestFinal_ex(h, out, &len) == 1 && len * 2 == BACKUP_HASH_LEN);
     EVP_MD_CTX_free(h);
-    for (unsigned i = 0; i < len; i++) {
-        ret_hex[2 * i] = digits[out[i] >> 4];
-        ret_hex[2 * i + 1] = digits[out[i] & 15];
-    }
+    pr_hex_write(out, len, ret_hex);
     ret_hex[BACKUP_HASH_LEN] = '\0';
 }
 

@@ -48,7 +48,7 @@ static int fetch_balance(struct api *a, const struct cli *c, json_t **ret)
 {
     struct pr_buf path = {0};
     pr_buf_str(&path, "/api/v1/balance?tenant=");
-    cli_http_escape(pr_slice_str(c->values[CLI_TENANT]), &path);
+    pr_percent_encode(pr_slice_str(c->values[CLI_TENANT]), &path);
     int code = cli_api_one(a, "GET", pr_buf_cstr(&path), NULL, ret);
     pr_buf_fini(&path);
     return code;

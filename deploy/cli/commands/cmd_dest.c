@@ -188,7 +188,7 @@ int cli_cmd_dest_show(struct cli *c)
     json_t *o = NULL;
     struct pr_buf path = {0}, out = {0};
     pr_buf_str(&path, "/api/v1/destinations/");
-    cli_http_escape(pr_slice_str(c->args[0]), &path);
+    pr_percent_encode(pr_slice_str(c->args[0]), &path);
     int code = c->args[0][0] == '\0' ? cli_fail(CLI_USAGE, "the name of the destination is empty") : cli_api_init(&a, c);
     if (code == CLI_OK)
         code = cli_api_any(&a, pr_buf_cstr(&path), cli_api_merge_destination, &o);

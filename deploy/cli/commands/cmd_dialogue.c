@@ -32,7 +32,7 @@ static int follow(const struct cli *c, struct api *a, const struct pr_hostport *
         json_t *o = NULL, *l;
         size_t i;
         pr_buf_printf(&path, "/api/v1/dialogue?after=%llu&peer=", (unsigned long long)next);
-        cli_http_escape(pr_slice_str(c->n_args > 0 ? c->args[0] : ""), &path);
+        pr_percent_encode(pr_slice_str(c->n_args > 0 ? c->args[0] : ""), &path);
         code = cli_api_call_node(a, to, "GET", pr_buf_cstr(&path), NULL, &o);
         if (cli_api_bool(o, "lost"))
             (void)fprintf(stderr, "some lines came too fast\n");

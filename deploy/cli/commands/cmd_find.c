@@ -231,7 +231,7 @@ static int query_of(const struct cli *c, struct pr_buf *out)
         if (value[0] == '\0')
             return cli_fail(CLI_USAGE, "--%s is empty: leave it out to mean any", cli_options[asked[i].option].name);
         pr_buf_printf(out, "%s%s=", out->len == 0 ? "" : "&", asked[i].key);
-        cli_http_escape(pr_slice_str(value), out);
+        pr_percent_encode(pr_slice_str(value), out);
     }
     return out->len > 0 ? CLI_OK
                         : cli_fail(CLI_USAGE, "say what to look for: --recipient, --domain, --sender, --message-id, --campaign or --tenant");

@@ -43,7 +43,7 @@ static void destination_of(struct cli *c, const char *name, struct pr_buf *out)
     struct pr_buf path = {0};
     json_t *o = NULL;
     pr_buf_str(&path, "/api/v1/destinations/");
-    cli_http_escape(pr_slice_str(name), &path);
+    pr_percent_encode(pr_slice_str(name), &path);
     bool known = name[0] != '\0' && cli_api_init(&a, c) == CLI_OK;
     a.quiet = a.may_lack = true;
     known = known && pr_config_has_sites(a.config) && cli_api_any(&a, pr_buf_cstr(&path), cli_api_merge_destination, &o) == CLI_OK;
@@ -61,7 +61,7 @@ int cli_cmd_reply_heard(struct cli *c)
         pr_buf_str(&path, "?destination=");
         struct pr_buf name = {0};
         destination_of(c, c->args[0], &name);
-        cli_http_escape(pr_buf_slice(&name), &path);
+        pr_percent_encode(pr_buf_slice(&name), &path);
         pr_buf_fini(&name);
     }
     const struct cli_view v = {.path = pr_buf_cstr(&path),

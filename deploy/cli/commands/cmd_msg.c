@@ -17,7 +17,7 @@ static int message_path(const struct cli *c, const char *tail, struct api *a, st
     if (c->args[0][0] == '\0')
         return cli_fail(CLI_USAGE, "the id is empty");
     pr_buf_str(out, "/api/v1/messages/");
-    cli_http_escape(pr_slice_str(c->args[0]), out);
+    pr_percent_encode(pr_slice_str(c->args[0]), out);
     pr_buf_str(out, tail);
     return cli_api_init(a, c);
 }

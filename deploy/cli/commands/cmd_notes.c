@@ -63,7 +63,7 @@ int cli_cmd_notes(struct cli *c)
         return CLI_USAGE;
     pr_buf_printf(&path, "/api/v1/notes?limit=%u&prefix=", PR_MIN(top, ASKED_MAX));
     if (c->n_args > 0)
-        cli_http_escape(pr_slice_str(c->args[0]), &path);
+        pr_percent_encode(pr_slice_str(c->args[0]), &path);
     const struct cli_view v = {.path = pr_buf_cstr(&path),
                                .merge = cli_api_merge_sum,
                                .rows = "notes",

@@ -83,7 +83,7 @@ int cli_listing_fetch(struct api *a, const char *query, uint64_t want, struct li
     pr_buf_printf(&path, "/api/v1/messages?limit=%llu%s", (unsigned long long)want, query);
     if (!first) {
         pr_buf_str(&path, "&cursor=");
-        cli_http_escape(pr_buf_slice(&l->cursor), &path);
+        pr_percent_encode(pr_buf_slice(&l->cursor), &path);
     }
     int code = cli_api_call_node(a, c->cluster.n_nodes == 1 ? &c->admin.scheduler : &n->admin, "GET",
                                  pr_buf_cstr(&path), NULL, ret);

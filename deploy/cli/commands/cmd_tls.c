@@ -38,7 +38,7 @@ static void ask_cluster(void *data, struct pr_slice key, dlv_note_fn fn, void *f
     json_t *o = NULL, *one;
     size_t i;
     pr_buf_str(&path, "/api/v1/notes?limit=1&prefix=");
-    cli_http_escape(key, &path);
+    pr_percent_encode(key, &path);
     if (cli_api_any(&a, pr_buf_cstr(&path), cli_api_merge_sum, &o) != CLI_OK)
         cli_note("no scheduler answers, so an MTA-STS policy that the cluster keeps is not considered");
     json_array_foreach(json_object_get(o, "notes"), i, one)

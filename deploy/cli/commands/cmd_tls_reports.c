@@ -60,7 +60,7 @@ int cli_cmd_tls_reports(struct cli *c)
     pr_buf_printf(&path, "/api/v1/tls-reports?limit=%u", PR_MIN(top, ASKED_MAX));
     if (c->n_args > 0) {
         pr_buf_str(&path, "&domain=");
-        cli_http_escape(pr_slice_str(c->args[0]), &path);
+        pr_percent_encode(pr_slice_str(c->args[0]), &path);
     }
     const struct cli_view v = {.path = pr_buf_cstr(&path),
                                .merge = cli_api_merge_sum,

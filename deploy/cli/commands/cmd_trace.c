@@ -74,7 +74,7 @@ static int fetch(struct api *a, const char *id, json_t **ret)
 {
     struct pr_buf path = {0};
     pr_buf_str(&path, "/api/v1/messages/");
-    cli_http_escape(pr_slice_str(id), &path);
+    pr_percent_encode(pr_slice_str(id), &path);
     pr_buf_str(&path, "/trace");
     int code = cli_api_all(a, "GET", pr_buf_cstr(&path), NULL, merge, ret);
     pr_buf_fini(&path);
@@ -174,7 +174,7 @@ static struct cli_search add_logged(const struct api *a, const char *asked, json
     pr_buf_str(&id, cli_api_str(json_array_get(remembered, 0), "id"));
     if (id.len == 0 && strchr(asked, '@') != NULL) {
         pr_buf_str(&query, "limit=1&message_id=");
-        cli_http_escape(pr_slice_str(asked), &query);
+        pr_percent_encode(pr_slice_str(asked), &query);
         s = cli_search_log(a, pr_buf_cstr(&query), on_first, &id);
     } else if (id.len == 0) {
         pr_buf_str(&id, asked);
@@ -182,7 +182,7 @@ static struct cli_search add_logged(const struct api *a, const char *asked, json
     if (id.len > 0) {
         pr_buf_clear(&query);
         pr_buf_str(&query, "limit=1000&id=");
-        cli_http_escape(pr_buf_slice(&id), &query);
+        pr_percent_encode(pr_buf_slice(&id), &query);
         s = cli_search_log(a, pr_buf_cstr(&query), on_logged, logged);
     }
     for (size_t i = json_array_size(logged); i-- > 0;) {

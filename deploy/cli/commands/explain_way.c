@@ -309,10 +309,10 @@ static bool say_now(struct way *w, struct pr_slice destination, const struct pr_
     struct pr_buf path = {0};
     json_t *o = NULL;
     pr_buf_str(&path, "/api/v1/destinations/");
-    cli_http_escape(destination, &path);
+    pr_percent_encode(destination, &path);
     for (size_t i = 0; pool != NULL && i < pool->n_members; i++) {
         pr_buf_str(&path, i == 0 ? "?sources=" : ",");
-        cli_http_escape(pr_slice_str(pool->members[i].source->name), &path);
+        pr_percent_encode(pr_slice_str(pool->members[i].source->name), &path);
     }
     int code = cli_api_any(&a, pr_buf_cstr(&path), cli_api_merge_destination, &o);
     say_overrides(w, o);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/sys/clock.h"
 #include "deploy/cli/cli.h"
 #include "deploy/cli/sendmail/sendmail.h"
 #include "ingress/core/session.h"
@@ -116,18 +117,13 @@ static const struct ing_ops ops = {
     .spool_abort = on_abort,
 };
 
-static struct pr_now now(void)
-{
-    return (struct pr_now){{cli_now_ms()}, {cli_wall_ms()}};
-}
-
 static void hand_over(struct server *s)
 {
     struct pr_buf text = {0};
     int code = cli_sendmail_submit(s->config, &s->envelope, pr_buf_slice(&s->content), false, &text);
     static const struct mail_reply later = {451, "4.3.0", "The message cannot be taken now"},
                                    never = {554, "5.7.1", "The mail system refuses this message"};
-    struct ing_event ev = {.kind = ING_EV_COMMITTED, .now = now(), .id = PR_SLICE_LIT("sendmail")};
+    struct ing_event ev = {.kind = ING_EV_COMMITTED, .now = pr_clock_now(), .id = PR_SLICE_LIT("sendmail")};
     if (code != 0)
         ev.reply = code == EX_TEMPFAIL ? &later : &never;
     if (code != 0)
@@ -141,7 +137,7 @@ static void hand_over(struct server *s)
 
 static void step(struct server *s, enum ing_event_kind kind, struct pr_slice bytes)
 {
-    struct ing_event ev = {.kind = kind, .now = now(), .bytes = bytes};
+    struct ing_event ev = {.kind = kind, .now = pr_clock_now(), .bytes = bytes};
     ing_session_step(s->session, &ev);
     while (s->due)
         hand_over(s);

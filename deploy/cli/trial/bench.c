@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/mime/header.h"
+#include "common/sys/clock.h"
 #include "deploy/cli/cli.h"
 #include "deploy/cli/trial/load_client.h"
 #include "deploy/cli/net.h"
@@ -44,13 +45,6 @@ struct bench {
 };
 
 void cli_bench_result_fini(struct bench_result *r) { pr_buf_fini(&r->refusal); }
-
-static uint64_t now_us(void)
-{
-    struct timespec t;
-    (void)clock_gettime(CLOCK_MONOTONIC, &t);
-    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
-}
 
 static void make_body(size_t size, struct pr_buf *out)
 {
@@ -132,7 +126,7 @@ static void on_taken(struct bench *b, struct slot *s)
 {
     struct bench_result *r = b->result;
     uint64_t now = cli_now_ms();
-    cli_percentiles_add(&r->us, now_us() - s->sent_us);
+    cli_percentiles_add(&r->us, pr_clock_us() - s->sent_us);
     r->taken++;
     r->pause_ms = PR_MAX(r->pause_ms, now - b->taken_ms);
     b->taken_ms = now;
@@ -188,7 +182,7 @@ static void write_some(struct bench *b, struct slot *s)
         pr_buf_consume(&c->out, (size_t)n);
     }
     if (s->sent_us == 0 && cli_load_client_unsure(c))
-        s->sent_us = now_us();
+        s->sent_us = pr_clock_us();
 }
 
 static void serve(struct bench *b, struct slot *s, short events)

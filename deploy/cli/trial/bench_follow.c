@@ -58,7 +58,7 @@ static bool node_is_empty(const struct bench_follow *f, const struct pr_hostport
     bool empty = status == 200 && cli_api_bool(o, "ready");
     json_decref(o);
     pr_buf_str(&path, "/api/v1/messages?limit=1&domain=");
-    cli_http_escape(pr_slice_str(domain), &path);
+    pr_percent_encode(pr_slice_str(domain), &path);
     if (empty) {
         o = peek(node, token, "GET", pr_buf_cstr(&path), (struct pr_slice){NULL, 0}, &status);
         const json_t *messages = json_object_get(o, "messages");

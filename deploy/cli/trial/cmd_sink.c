@@ -251,7 +251,7 @@ int cli_cmd_sink_cat(struct cli *c)
     struct pr_buf path = {0};
     struct http_response r = {0};
     pr_buf_str(&path, "/api/v1/inbox/");
-    cli_http_escape(pr_slice_str(c->args[0]), &path);
+    pr_percent_encode(pr_slice_str(c->args[0]), &path);
     int code = sink_request(c, "GET", pr_buf_cstr(&path), (struct pr_slice){NULL, 0}, &r);
     if (code == CLI_OK) {
         code = cli_print(&r.body);

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/sys/clock.h"
 #include "deploy/cli/cli.h"
 #include "ingress/core/session.h"
 
@@ -39,11 +40,6 @@ struct sink {
     uint64_t sequence; /* of queue ids */
     unsigned manner;   /* the manner that the connections have */
 };
-
-static struct pr_now now(void)
-{
-    return (struct pr_now){{cli_now_ms()}, {cli_wall_ms()}};
-}
 
 static void on_send(void *data, struct pr_slice bytes)
 {
@@ -176,7 +172,7 @@ static void commit(struct conn *c)
     struct caught *m = c->message;
     const struct ing_verdict *v = cli_manners_judge_content(c->sink->parts.manners, pr_buf_slice(&m->content), cli_wall_ms());
     if (v->reply != NULL) {
-        struct ing_event no = {.kind = ING_EV_COMMITTED, .now = now(), .status = ING_SPOOL_INVALID, .reply = v->reply};
+        struct ing_event no = {.kind = ING_EV_COMMITTED, .now = pr_clock_now(), .status = ING_SPOOL_INVALID, .reply = v->reply};
         on_spool_abort(c);
         ing_session_step(c->session, &no);
         return;
@@ -184,7 +180,7 @@ static void commit(struct conn *c)
     c->commit_due = false;
     c->message = NULL;
     pr_buf_printf(&id, "sink-%llu", (unsigned long long)++c->sink->sequence);
-    struct ing_event ev = {.kind = ING_EV_COMMITTED, .now = now(), .status = ING_SPOOL_OK, .id = pr_buf_slice(&id)};
+    struct ing_event ev = {.kind = ING_EV_COMMITTED, .now = pr_clock_now(), .status = ING_SPOOL_OK, .id = pr_buf_slice(&id)};
     c->reply = &reply;
     ing_session_step(c->session, &ev);
     c->reply = NULL;
@@ -205,7 +201,7 @@ static void commit_when_due(struct conn *c)
 
 static void step(struct conn *c, enum ing_event_kind kind, struct pr_slice bytes)
 {
-    struct ing_event ev = {.kind = kind, .now = now(), .bytes = bytes};
+    struct ing_event ev = {.kind = kind, .now = pr_clock_now(), .bytes = bytes};
     ing_session_step(c->session, &ev);
     commit_when_due(c);
 }
@@ -270,7 +266,7 @@ static void write_some(struct conn *c)
 
 static void serve_conn(struct conn *c, short events)
 {
-    if (!c->closing && now().mono.ms >= ing_session_deadline(c->session).ms)
+    if (!c->closing && pr_clock_now().mono.ms >= ing_session_deadline(c->session).ms)
         step(c, ING_EV_DEADLINE, (struct pr_slice){NULL, 0});
     commit_when_due(c);
     if (!c->closing && !c->paused && (events & (POLLIN | POLLHUP | POLLERR)))

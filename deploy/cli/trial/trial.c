@@ -128,7 +128,7 @@ static void look_into_sink(struct trial *t)
     struct pr_buf path = {0};
     unsigned status;
     pr_buf_str(&path, "/api/v1/inbox?message_id=");
-    cli_http_escape(pr_buf_slice(&t->message_id), &path);
+    pr_percent_encode(pr_buf_slice(&t->message_id), &path);
     json_t *o = peek(t->sink, NULL, pr_buf_cstr(&path), &status);
     const json_t *m = json_array_get(json_object_get(o, "messages"), 0);
     if (m != NULL) {
@@ -215,7 +215,7 @@ static void look_into_queue(struct trial *t)
     struct pr_buf path = {0};
     unsigned status;
     pr_buf_str(&path, "/api/v1/messages/");
-    cli_http_escape(pr_buf_slice(&t->id), &path);
+    pr_percent_encode(pr_buf_slice(&t->id), &path);
     json_t *o = ask_nodes(t, pr_buf_cstr(&path), &status);
     const json_t *r = json_array_get(json_object_get(o, "recipients"), 0);
     uint64_t attempts = cli_api_num(o, "attempts");

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/sys/clock.h"
+#include "common/sys/cond.h"
 #include "ingress/shell/deliverability/senders_internal.h"
 #include "ingress/shell/worker.h"
 
@@ -316,7 +317,7 @@ int ing_senders_new(struct pr_log *log, struct pr_config *config, struct senders
     pr_list_init(&s->waits);
     pr_map_init(&s->entries, pr_random_seed());
     pthread_mutex_init(&s->lock, NULL);
-    pthread_cond_init(&s->judged, NULL);
+    pr_cond_init(&s->judged);
     int rc = pr_worker_start(&ops, s, "senders", &s->thread);
     if (rc != 0) {
         s->thread = NULL;
@@ -403,11 +404,9 @@ unsigned ing_senders_faults(struct senders *s, const struct sender_party *p, boo
 
 unsigned ing_senders_faults_await(struct senders *s, const struct sender_party *p)
 {
-    struct timespec until;
+    struct timespec until = pr_cond_deadline(WAIT_MS);
     unsigned faults = 0;
     int rc = 0;
-    (void)clock_gettime(CLOCK_REALTIME, &until);
-    until.tv_sec += WAIT_MS / 1000;
     pthread_mutex_lock(&s->lock);
     while (rc == 0 && !s->stopped && s->asks) {
         struct sender_entry *e = ing_sender_entry(s, p, true);

@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
+#include "common/base/hex.h"
 #include "common/mail/mime/header.h"
 #include "common/sys/clock.h"
 #include "common/net/stream.h"
@@ -46,8 +47,8 @@ static void make_name(const struct delivery *d, size_t i, struct wire_token *ret
     pr_random_bytes(ret->bytes, sizeof ret->bytes);
     if (d->key.len > 0 && pr_token_derive(d->token, d->key, i, hash))
         memcpy(ret->bytes, hash, sizeof ret->bytes);
-    for (size_t k = 0; k < sizeof ret->bytes; k++)
-        (void)snprintf(ret_text + 2 * k, 3, "%02x", ret->bytes[k]);
+    pr_hex_write(ret->bytes, sizeof ret->bytes, ret_text);
+    ret_text[2 * sizeof ret->bytes] = '\0';
 }
 
 static bool make_content(struct delivery *d, size_t i, struct pr_slice id, struct pr_buf *out)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/base/hex.h"
 #include "common/table/netstring.h"
 #include "common/table/sql.h"
 #include "common/table/template.h"
@@ -38,7 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_sql(SQL_PGSQL, query, key);
     check_encoding(key, pr_encode_ldap_filter, "*()");
     check_encoding(key, pr_encode_ldap_dn, ",+\"<>;=# ");
-    check_encoding(key, pr_encode_url, "/?#& ");
+    check_encoding(key, pr_percent_encode, "/?#& ");
     struct pr_slice text;
     if (pr_netstring_parse(pr_slice(data, size), 100, &text) == 0)
         pr_assert(text.len <= 100 && text.len + 3 <= size);

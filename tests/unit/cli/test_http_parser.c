@@ -80,7 +80,7 @@ static void test_escape(void **state)
 {
     (void)state;
     struct pr_buf b = {0};
-    cli_http_escape(PR_SLICE_LIT("a-Z_0.~ /?&=%\xc3\xa9"), &b);
+    pr_percent_encode(PR_SLICE_LIT("a-Z_0.~ /?&=%\xc3\xa9"), &b);
     assert_string_equal(pr_buf_cstr(&b), "a-Z_0.~%20%2F%3F%26%3D%25%C3%A9");
     pr_buf_fini(&b);
 }

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/base64.h"
 #include "common/base/rng.h"
 #include "common/mailauth/dkim/author.h"
 #include "common/mailauth/dkim/hash.h"
@@ -120,7 +121,7 @@ static void hash_text(enum dkim_canon canon, uint64_t limit, struct pr_slice mes
         pr_dkim_hash_message(h, pr_slice_head(pr_slice_from(message, at), step));
     assert_int_equal(pr_dkim_hash_finish(h, hash, NULL), 0);
     pr_dkim_hash_free(h);
-    pr_dkim_base64_encode(hash, sizeof hash, &text);
+    pr_mail_base64_encode(pr_slice(hash, sizeof hash), &text);
     assert_string_equal(pr_buf_cstr(&text), expected);
     pr_buf_fini(&text);
 }
@@ -306,7 +307,7 @@ static void base64(void **state)
             fail_msg("%s: %d", rows[i].text, rc);
         if (rc == 0) {
             assert_string_equal(pr_buf_cstr(&out), rows[i].bytes);
-            pr_dkim_base64_encode(out.ptr, out.len, &again);
+            pr_mail_base64_encode(pr_slice(out.ptr, out.len), &again);
             pr_buf_clear(&out);
             assert_int_equal(pr_dkim_base64_decode(pr_buf_slice(&again), &out), 0);
             assert_string_equal(pr_buf_cstr(&out), rows[i].bytes);

@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 
+#include "common/base/hex.h"
 #include "common/table/sql.h"
 #include "common/table/template.h"
 
@@ -55,7 +56,7 @@ static void test_encodings(void **state)
     (void)state;
     assert_string_equal(filled("(mail=%s)", "*)(uid=*\\", pr_encode_ldap_filter).text, "(mail=\\2A\\29\\28uid=\\2A\\5C)");
     assert_string_equal(filled("ou=%s", "a,dc=x+\"#", pr_encode_ldap_dn).text, "ou=a\\2Cdc\\3Dx\\2B\\22\\23");
-    assert_string_equal(filled("/u/%s?d=%d", "a/../b&c@x.test", pr_encode_url).text, "/u/a%2F..%2Fb%26c%40x.test?d=x.test");
+    assert_string_equal(filled("/u/%s?d=%d", "a/../b&c@x.test", pr_percent_encode).text, "/u/a%2F..%2Fb%26c%40x.test?d=x.test");
     struct pr_buf out = {0};
     pr_encode_ldap_filter(pr_slice("a\0\xff", 3), &out);
     assert_string_equal(pr_buf_cstr(&out), "a\\00\\FF");
