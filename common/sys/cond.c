@@ -14,5 +14,6 @@ struct timespec pr_cond_deadline(uint64_t ms)
     struct timespec t;
     (void)clock_gettime(CLOCK_MONOTONIC, &t);
     uint64_t ns = (uint64_t)t.tv_nsec + ms % 1000 * 1000000;
-    return (struct timespec){.tv_sec = t.tv_sec + (time_t)(ms / 1000 + ns / 1000000000), .tv_nsec = (long)(ns % 1000000000)};
+    return (struct timespec){.tv_sec = t.tv_sec + (time_t)(ms / 1000 + ns / 1000000000),
+                             .tv_nsec = (long)(ns % 1000000000)};
 }

@@ -70,9 +70,8 @@ bool pr_curl_connect(struct remote_link *l, struct pr_buf *reterr_why)
     const struct pr_libcurl *lib = l->prepared;
     struct connection *c = pr_new(struct connection);
     (void)reterr_why;
-    c->curl = pr_libcurl_handle(lib, l->set->tls_ca);
+    c->curl = pr_curl_new(lib, &(struct pr_curl_options){.ca_file = l->set->tls_ca, .on_answer = on_body});
     pr_assert(c->curl != NULL);
-    (void)lib->curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_body);
     set_login(lib, c, l->set);
     l->handle = c;
     return true;

@@ -103,4 +103,10 @@ void pr_remote_ask(struct remote *r, struct remote_inbox *b, uint64_t id, struct
 /* Asks each server once and notes what is wrong. */
 void pr_remote_try(struct remote *r, struct pr_table_notes *notes);
 
+/* Connects to a server of a type whose protocol we speak ourselves. port: the type's default. */
+bool pr_remote_dial(const struct remote_link *l, const struct remote_server *to, uint16_t port, int *ret_fd, struct pr_buf *reterr_why);
+/* For struct remote_type, if the handle is only a pointer to the descriptor. */
+bool pr_remote_socket_connect(struct remote_link *l, struct pr_buf *reterr_why);
+void pr_remote_socket_disconnect(struct remote_link *l);
+
 #endif

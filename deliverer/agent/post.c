@@ -43,20 +43,18 @@ static size_t on_answer(char *bytes, size_t size, size_t n, void *data)
 static struct poster *poster_new(const struct agent_options *o, struct pr_buf *reterr_why)
 {
     struct poster *p = pr_new(struct poster);
-    if (pr_libcurl_load(&p->lib, reterr_why) != 0 || (p->curl = pr_libcurl_handle(&p->lib, o->ca_file[0] != '\0' ? o->ca_file : NULL)) == NULL) {
+    const struct pr_curl_options options = {
+        .url = o->target, .ca_file = o->ca_file[0] != '\0' ? o->ca_file : NULL, .timeout_ms = o->timeout_ms, .on_answer = on_answer, .data = p};
+    if (pr_libcurl_load(&p->lib, reterr_why) != 0 || (p->curl = pr_curl_new(&p->lib, &options)) == NULL) {
         pr_free(p);
         return NULL;
     }
-    (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_URL, o->target);
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_POST, 1L);
-    (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_TIMEOUT_MS, (long)o->timeout_ms);
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_READFUNCTION, on_read);
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_READDATA, p);
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_SEEKFUNCTION, on_seek);
     (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_SEEKDATA, p);
-    (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_WRITEFUNCTION, on_answer);
-    (void)p->lib.curl_easy_setopt(p->curl, CURLOPT_WRITEDATA, p);
     return p;
 }
 

@@ -79,19 +79,15 @@ static size_t on_body(char *bytes, size_t size, size_t n, void *data)
 static void begin_transfer(struct dlv_https *h, struct call *c)
 {
     const struct pr_libcurl *lib = &h->lib;
-    CURL *e = c->curl = pr_libcurl_handle(lib, c->config->delivery.tls_ca_file);
+    const struct pr_curl_options options = {.url = pr_buf_cstr(&c->url), .ca_file = c->config->delivery.tls_ca_file,
+                                            .timeout_ms = c->timeout_ms, .on_answer = on_body, .data = c, .https_only = true,
+                                            .no_proxy = true /* it would look the name up itself */};
+    CURL *e = c->curl = pr_curl_new(lib, &options);
     pr_assert(e != NULL);
     c->resolve = lib->curl_slist_append(NULL, pr_buf_cstr(&c->addresses));
     (void)lib->curl_easy_setopt(e, CURLOPT_PRIVATE, c);
-    (void)lib->curl_easy_setopt(e, CURLOPT_URL, pr_buf_cstr(&c->url));
     (void)lib->curl_easy_setopt(e, CURLOPT_RESOLVE, c->resolve);
-    (void)lib->curl_easy_setopt(e, CURLOPT_PROXY, ""); /* a proxy would look the name up itself */
-    (void)lib->curl_easy_setopt(e, CURLOPT_PROTOCOLS_STR, "https");
-    (void)lib->curl_easy_setopt(e, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
     (void)lib->curl_easy_setopt(e, CURLOPT_FORBID_REUSE, 1L);
-    (void)lib->curl_easy_setopt(e, CURLOPT_TIMEOUT_MS, (long)c->timeout_ms);
-    (void)lib->curl_easy_setopt(e, CURLOPT_WRITEFUNCTION, on_body);
-    (void)lib->curl_easy_setopt(e, CURLOPT_WRITEDATA, c);
     if (c->post.len > 0) {
         c->fields = lib->curl_slist_append(lib->curl_slist_append(NULL, pr_buf_cstr(&c->field)), "Expect:");
         (void)lib->curl_easy_setopt(e, CURLOPT_HTTPHEADER, c->fields);

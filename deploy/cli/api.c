@@ -1,5 +1,7 @@
 #include "deploy/cli/api.h"
 
+#include <stdlib.h>
+
 #include "common/base/alloc.h"
 #include "common/conf/parse/lost.h"
 
@@ -94,7 +96,7 @@ int cli_api_transport_error(const struct pr_hostport *to, int rc, const char *te
 }
 
 /* {"error":{"code":..,"message":..}} */
-int cli_api_report_error(const struct http_response *r)
+int cli_api_report_error(const struct http_answer *r)
 {
     json_t *o = json_loadb(r->body.ptr == NULL ? "" : r->body.ptr, r->body.len, 0, NULL);
     const char *message = cli_api_str(json_object_get(o, "error"), "message");
@@ -104,12 +106,35 @@ int cli_api_report_error(const struct http_response *r)
     return code;
 }
 
+void cli_http_parameter(const char *name, const char *value, struct pr_buf *out)
+{
+    if (value == NULL)
+        return;
+    pr_buf_printf(out, "&%s=", name);
+    pr_percent_encode(pr_slice_str(value), out);
+}
+
+int cli_http_request(const struct pr_hostport *to, const char *token, const char *method, const char *path, struct pr_slice body,
+                     uint64_t timeout_ms, struct http_answer *ret, const char **reterr_text)
+{
+    const char *env = getenv("POSTRIDER_TOKEN");
+    struct pr_buf headers = {0};
+    if (env != NULL && env[0] != '\0')
+        token = env;
+    if (token != NULL && to->unix_path == NULL)
+        pr_buf_printf(&headers, "Authorization: Bearer %s\r\n", token);
+    const struct pr_http_call call = {.to = PR_SOCKET_OURS(to), .method = pr_slice_str(method), .target = pr_slice_str(path),
+                                      .headers = pr_buf_slice(&headers), .body = body, .deadline_ms = cli_now_ms() + timeout_ms};
+    int rc = pr_http_call(&call, ret, reterr_text);
+    pr_buf_fini(&headers);
+    return rc;
+}
+
 static int request(const struct api *a, const struct pr_hostport *to, const char *method, const char *path,
-                   struct pr_slice body, struct http_response *ret)
+                   struct pr_slice body, struct http_answer *ret)
 {
     const char *text = "";
-    int rc =
-        cli_http_request_as(to, cli_api_token(a->config), method, path, body, cli_now_ms() + a->timeout_ms, ret, &text);
+    int rc = cli_http_request(to, cli_api_token(a->config), method, path, body, a->timeout_ms, ret, &text);
     if (rc != PR_OK)
         return a->quiet ? transport_code(rc) : cli_api_transport_error(to, rc, text);
     if (ret->status / 100 == 2)
@@ -120,15 +145,15 @@ static int request(const struct api *a, const struct pr_hostport *to, const char
     return code;
 }
 
-int cli_api_try_node(const struct api *a, const struct pr_hostport *to, const char *path, struct http_response *ret)
+int cli_api_try_node(const struct api *a, const struct pr_hostport *to, const char *path, struct http_answer *ret)
 {
     const char *text = "";
-    int rc = cli_http_request_as(to, cli_api_token(a->config), "GET", path, (struct pr_slice){NULL, 0},
-                                 cli_now_ms() + a->timeout_ms, ret, &text);
+    int rc = cli_http_request(to, cli_api_token(a->config), "GET", path, (struct pr_slice){NULL, 0},
+                              a->timeout_ms, ret, &text);
     return rc == PR_OK ? CLI_OK : cli_api_transport_error(to, rc, text);
 }
 
-int cli_api_parse(const struct http_response *r, json_t **ret)
+int cli_api_parse(const struct http_answer *r, json_t **ret)
 {
     json_error_t error;
     *ret = json_loadb(r->body.ptr == NULL ? "" : r->body.ptr, r->body.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
@@ -139,7 +164,7 @@ int cli_api_parse(const struct http_response *r, json_t **ret)
     return cli_fail(CLI_FAILED, "the scheduler's answer is not JSON: %s", error.text);
 }
 
-void cli_api_note_shards(struct api *a, const struct http_response *r)
+void cli_api_note_shards(struct api *a, const struct http_answer *r)
 {
     a->shards |= r->shards;
     a->n_shards = PR_MAX(a->n_shards, r->n_shards);
@@ -149,7 +174,7 @@ int cli_api_call_node(struct api *a, const struct pr_hostport *to, const char *m
                       json_t **ret)
 {
     char *text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT);
-    struct http_response r = {0};
+    struct http_answer r = {0};
     int code = request(a, to, method, path, pr_slice_str(text), &r);
     if (code == CLI_OK)
         code = cli_api_parse(&r, ret);
@@ -167,7 +192,7 @@ int cli_api_call(struct api *a, const char *method, const char *path, json_t *bo
 
 int cli_api_fetch(const struct api *a, const char *path, struct pr_buf *ret_body)
 {
-    struct http_response r = {0};
+    struct http_answer r = {0};
     int code = request(a, &a->config->admin.scheduler, "GET", path, (struct pr_slice){NULL, 0}, &r);
     if (code == CLI_OK)
         *ret_body = r.body;

@@ -6,8 +6,9 @@
 
 #include <jansson.h>
 
+#include "common/base/hex.h"
+#include "common/net/client/call.h"
 #include "deploy/cli/cli.h"
-#include "deploy/cli/http_client.h"
 
 enum { CLI_API_NOT_HERE = 421 }; /* the node has nothing to do with the request: another may */
 
@@ -39,16 +40,22 @@ int cli_api_fetch(const struct api *a, const char *path, struct pr_buf *ret_body
 int cli_api_call_node(struct api *a, const struct pr_hostport *to, const char *method, const char *path, json_t *body,
                       json_t **ret);
 /* Notes the shards that this answer covers. */
-void cli_api_note_shards(struct api *a, const struct http_response *r);
+void cli_api_note_shards(struct api *a, const struct http_answer *r);
 /* CLI_OK for any answer, even one with an error status; the caller interprets it. */
-int cli_api_try_node(const struct api *a, const struct pr_hostport *to, const char *path, struct http_response *ret);
-int cli_api_parse(const struct http_response *r, json_t **ret);
+int cli_api_try_node(const struct api *a, const struct pr_hostport *to, const char *path, struct http_answer *ret);
+int cli_api_parse(const struct http_answer *r, json_t **ret);
 /* Prints the message of an answer with an error status; returns the exit code. */
-int cli_api_report_error(const struct http_response *r);
+int cli_api_report_error(const struct http_answer *r);
 /* Exit code for an HTTP status that is an error. */
 int cli_api_exit_code(unsigned status);
 /* Prints the error of a request that got no answer; returns the exit code. */
 int cli_api_transport_error(const struct pr_hostport *to, int rc, const char *text);
+
+/* pr_http_call that prints nothing. Over TCP it sends the token of $POSTRIDER_TOKEN, or else `token` (NULL: none). */
+PR_MUST_USE int cli_http_request(const struct pr_hostport *to, const char *token, const char *method, const char *path,
+                                 struct pr_slice body, uint64_t timeout_ms, struct http_answer *ret, const char **reterr_text);
+/* Appends "&name=value"; nothing if value is NULL. */
+void cli_http_parameter(const char *name, const char *value, struct pr_buf *out);
 
 /* These return a default if the member is missing or has another type. */
 const char *cli_api_str(const json_t *o, const char *key);

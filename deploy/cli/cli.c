@@ -12,6 +12,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/parse/lost.h"
+#include "common/sys/clock.h"
 #include "deploy/cli/screen.h"
 #include "deploy/cli/sendmail/sendmail.h"
 #include "deploy/cli/yaml.h"
@@ -136,16 +137,9 @@ int cli_load_config(const struct cli *c, bool dev, struct pr_config **ret)
     return rc == PR_OK ? CLI_OK : CLI_FAILED;
 }
 
-static uint64_t clock_ms(clockid_t id)
-{
-    struct timespec t;
-    (void)clock_gettime(id, &t);
-    return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
-}
+uint64_t cli_now_ms(void) { return pr_clock_now().mono.ms; }
 
-uint64_t cli_now_ms(void) { return clock_ms(CLOCK_MONOTONIC); }
-
-uint64_t cli_wall_ms(void) { return clock_ms(CLOCK_REALTIME); }
+uint64_t cli_wall_ms(void) { return pr_clock_now().wall.ms; }
 
 void cli_sleep_ms(uint64_t ms)
 {

@@ -6,7 +6,7 @@
 
 static json_t *ask(struct api *a, const struct pr_conf_node *n, const char *path, bool quiet)
 {
-    struct http_response r = {0};
+    struct http_answer r = {0};
     const char *text;
     json_t *o = NULL;
     if (n->admin.host == NULL && n->admin.unix_path == NULL) {
@@ -14,8 +14,8 @@ static json_t *ask(struct api *a, const struct pr_conf_node *n, const char *path
             (void)cli_fail(CLI_UNAVAILABLE, "cluster.nodes has no admin address for %s", n->name);
         return NULL;
     }
-    int rc = cli_http_request_as(&n->admin, cli_api_token(a->config), "GET", path, (struct pr_slice){NULL, 0},
-                                 cli_now_ms() + a->timeout_ms, &r, &text);
+    int rc = cli_http_request(&n->admin, cli_api_token(a->config), "GET", path, (struct pr_slice){NULL, 0},
+                              a->timeout_ms, &r, &text);
     if (rc == PR_OK && r.status / 100 == 2)
         o = json_loadb(r.body.ptr == NULL ? "" : r.body.ptr, r.body.len, 0, NULL);
     else if (rc == PR_OK && !quiet)

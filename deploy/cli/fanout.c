@@ -81,14 +81,14 @@ int cli_api_all(struct api *a, const char *method, const char *path, json_t *bod
 int cli_api_any(struct api *a, const char *path, api_merge_fn merge, json_t **ret)
 {
     const struct pr_config *c = a->config;
-    struct http_response last = {0};
+    struct http_answer last = {0};
     int code = CLI_UNAVAILABLE;
     *ret = NULL;
     a->shards = a->n_shards = 0;
     for (size_t i = 0; i < c->cluster.n_nodes; i++) {
         const struct pr_conf_node *n = &c->cluster.nodes[i];
         const struct pr_hostport *to = c->cluster.n_nodes == 1 ? &c->admin.scheduler : &n->admin;
-        struct http_response r = {0};
+        struct http_answer r = {0};
         json_t *answer = NULL;
         int rc = c->cluster.n_nodes == 1 || has_admin(n)
                      ? cli_api_try_node(a, to, path, &r)
@@ -121,14 +121,14 @@ int cli_api_any(struct api *a, const char *path, api_merge_fn merge, json_t **re
 }
 
 /* Sends one GET to each node in turn, until one has the answer. Prints an error only if none has. */
-static int first(struct api *a, const char *path, struct http_response *ret)
+static int first(struct api *a, const char *path, struct http_answer *ret)
 {
     const struct pr_config *c = a->config;
-    struct http_response last = {0};
+    struct http_answer last = {0};
     int code = CLI_UNAVAILABLE;
     for (size_t i = 0; i < c->cluster.n_nodes; i++) {
         const struct pr_conf_node *n = &c->cluster.nodes[i];
-        struct http_response r = {0};
+        struct http_answer r = {0};
         int rc = has_admin(n) ? cli_api_try_node(a, &n->admin, path, &r)
                               : cli_fail(CLI_UNAVAILABLE, "cluster.nodes has no admin address for %s", n->name);
         if (rc != CLI_OK) {
@@ -158,7 +158,7 @@ static int first(struct api *a, const char *path, struct http_response *ret)
 
 int cli_api_first(struct api *a, const char *path, json_t **ret)
 {
-    struct http_response r = {0};
+    struct http_answer r = {0};
     if (a->config->cluster.n_nodes == 1)
         return cli_api_call(a, "GET", path, NULL, ret);
     int code = first(a, path, &r);
@@ -171,7 +171,7 @@ int cli_api_first(struct api *a, const char *path, json_t **ret)
 
 int cli_api_first_fetch(struct api *a, const char *path, struct pr_buf *ret_body)
 {
-    struct http_response r = {0};
+    struct http_answer r = {0};
     if (a->config->cluster.n_nodes == 1)
         return cli_api_fetch(a, path, ret_body);
     int code = first(a, path, &r);

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "deploy/cli/api.h"
 #include "deploy/cli/duration.h"
-#include "deploy/cli/http_client.h"
 
 int cli_select_filter(const struct cli *c, json_t **ret)
 {

@@ -1,15 +1,19 @@
 #include "deploy/cli/smtp_client.h"
 
+#include <unistd.h>
+
 #include "common/base/alloc.h"
 #include "common/mail/dot.h"
 #include "common/mail/reply.h"
+#include "common/net/client/socket.h"
 #include "deploy/cli/cli.h"
-#include "deploy/cli/net.h"
 
 struct dialogue {
     const struct smtp_job *job;
     struct smtp_result *result;
-    struct cli_conn conn;
+    int fd;
+    uint64_t deadline_ms;
+    const char *why;
     struct pr_buf in; /* received, not yet parsed */
     uint64_t patience_ms; /* timeout for each step; 0: one deadline for all */
 };
@@ -54,7 +58,7 @@ static int read_reply(struct dialogue *d)
         pr_buf_consume(&d->in, used);
         if (rc != PR_OK || p.done)
             break;
-        rc = cli_receive(&d->conn, &d->in);
+        rc = pr_socket_receive(d->fd, &d->in, d->deadline_ms, &d->why);
     }
     if (rc == PR_OK)
         note_reply(d, &p);
@@ -65,7 +69,7 @@ static int read_reply(struct dialogue *d)
 static void begin_step(struct dialogue *d)
 {
     if (d->patience_ms > 0)
-        d->conn.deadline_ms = cli_now_ms() + d->patience_ms;
+        d->deadline_ms = cli_now_ms() + d->patience_ms;
 }
 
 /* Sends a line and reads its reply. True if the reply has the wanted class. */
@@ -81,7 +85,7 @@ static int command(struct dialogue *d, const char *stage, unsigned want_class, c
     begin_step(d);
     say_lines(d, true, pr_buf_slice(&line));
     pr_buf_str(&line, "\r\n");
-    int rc = cli_send(&d->conn, pr_buf_slice(&line));
+    int rc = pr_socket_send(d->fd, pr_buf_slice(&line), d->deadline_ms, &d->why);
     if (rc == PR_OK)
         rc = read_reply(d);
     pr_buf_fini(&line);
@@ -103,7 +107,7 @@ static int send_content(struct dialogue *d)
     for (struct pr_slice left = pr_buf_slice(&wire); rc == PR_OK && left.len > 0;) {
         size_t n = PR_MIN(left.len, (size_t)PIECE);
         begin_step(d);
-        rc = cli_send(&d->conn, pr_slice_head(left, n));
+        rc = pr_socket_send(d->fd, pr_slice_head(left, n), d->deadline_ms, &d->why);
         left = pr_slice_from(left, n);
     }
     pr_buf_fini(&wire);
@@ -157,24 +161,24 @@ static int talk(struct dialogue *d)
     d->result->accepted = rc == PR_OK && d->result->code / 100 == 2;
     /* Send QUIT; the reply does not matter. */
     if (rc == PR_OK || rc == PR_EDENIED)
-        (void)!cli_send(&d->conn, PR_SLICE_LIT("QUIT\r\n"));
+        (void)!pr_socket_send(d->fd, PR_SLICE_LIT("QUIT\r\n"), d->deadline_ms, &d->why);
     return rc == PR_EDENIED ? PR_OK : rc;
 }
 
 int cli_smtp_send(const struct smtp_job *job, struct smtp_result *ret)
 {
     *ret = (struct smtp_result){.stage = "connect", .why = ""};
-    struct dialogue d = {.job = job, .result = ret};
+    struct dialogue d = {.job = job, .result = ret, .deadline_ms = job->deadline_ms};
     uint64_t now = cli_now_ms();
     if (job->envelope != NULL && job->deadline_ms > now)
         d.patience_ms = job->deadline_ms - now;
-    int rc = cli_connect(job->to, job->deadline_ms, &d.conn, &ret->why);
+    int rc = pr_socket_connect(PR_SOCKET_OURS(job->to), job->deadline_ms, &d.fd, &ret->why);
     if (rc != PR_OK)
         return rc;
     rc = talk(&d);
     if (rc != PR_OK)
         ret->why = rc == PR_ECLOSED ? "the server hung up" : pr_strerror(rc);
-    cli_close(&d.conn);
+    (void)close(d.fd);
     pr_buf_fini(&d.in);
     return rc;
 }

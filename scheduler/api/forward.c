@@ -2,10 +2,12 @@
 
 #include "common/base/alloc.h"
 #include "common/net/client/call.h"
+#include "common/sys/clock.h"
 
 /* Timeouts: a question can be repeated after a short time. An action may affect many messages, so it gets as long as on
  * the other node. */
-enum { ASK_MS = 5000, ACT_MS = API_TIMEOUT_MS + 5000 };
+enum { ASK_MS = 5000, ACT_MS = API_TIMEOUT_MS + 5000, CONNECT_MS = 5000 /* a machine that is switched off does not answer */ };
+enum { ANSWER_MAX = 64 << 20 };
 
 /* Content types must be static texts, so only those that the API itself sends are accepted. */
 static const char *static_type(struct pr_slice type)
@@ -19,19 +21,23 @@ static const char *static_type(struct pr_slice type)
 
 static void call(const struct pr_hostport *to, struct pr_http_call *c, const char *whom, struct pr_http_response *out)
 {
-    struct pr_buf type = {0};
-    c->unix_path = to->unix_path;
-    c->host = to->host;
-    c->port = to->port;
+    struct http_answer answer;
+    const char *why;
     bool acts = pr_slice_eq_str(c->method, "POST");
-    c->timeout_ms = acts ? ACT_MS : ASK_MS;
-    int rc = pr_http_call(c, &out->status, &type, &out->body);
-    if (rc != 0)
+    c->to = PR_SOCKET_OURS(to);
+    c->deadline_ms = pr_clock_now().mono.ms + (acts ? ACT_MS : ASK_MS);
+    c->connect_ms = CONNECT_MS;
+    c->body_max = ANSWER_MAX;
+    int rc = pr_http_call(c, &answer, &why);
+    if (rc != 0) {
         pr_http_error(out, rc == PR_ETIMEOUT ? 504 : 503, "no_answer", "%s does not answer%s", whom,
                       rc == PR_ETIMEOUT && acts ? " in time: it may still do what was asked" : "");
-    else
-        out->content_type = static_type(pr_buf_slice(&type));
-    pr_buf_fini(&type);
+        return;
+    }
+    pr_buf_fini(&out->body);
+    out->body = answer.body;
+    out->status = answer.status;
+    out->content_type = static_type(pr_slice_str(answer.type));
 }
 
 /* Writes the target without its parameter `node`. */

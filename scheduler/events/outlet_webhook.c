@@ -45,17 +45,15 @@ static int prepare(struct webhook *w, struct pr_buf *why)
 {
     const struct pr_conf_consumer *k = w->s.conf;
     PR_TRY(pr_libcurl_load(&w->lib, why));
-    w->curl = pr_libcurl_handle(&w->lib, k->webhook.ca_file);
+    const struct pr_curl_options options = {
+        .url = k->webhook.url, .ca_file = k->webhook.ca_file, .timeout_ms = k->timeout_ms, .on_answer = on_answer, .data = w};
+    w->curl = pr_curl_new(&w->lib, &options);
     w->multi = w->lib.curl_multi_init();
     if (w->curl == NULL || w->multi == NULL) {
         disconnect(w);
         pr_buf_str(why, "libcurl could not be set up");
         return PR_ENOMEM;
     }
-    (void)w->lib.curl_easy_setopt(w->curl, CURLOPT_URL, k->webhook.url);
-    (void)w->lib.curl_easy_setopt(w->curl, CURLOPT_TIMEOUT_MS, (long)k->timeout_ms);
-    (void)w->lib.curl_easy_setopt(w->curl, CURLOPT_WRITEFUNCTION, on_answer);
-    (void)w->lib.curl_easy_setopt(w->curl, CURLOPT_WRITEDATA, w);
     return 0;
 }
 

@@ -1,24 +1,43 @@
-/* call.h - sends one request to another of our HTTP servers and waits for the answer, with a deadline. Call it only on threads that may
- * block, such as the server's pool. Answers above 64 MiB are refused. Owns: nothing; the answer is appended to *ret_body. Thread: any. */
+/* call.h - sends one request to one of our own HTTP servers and waits for the answer, with a deadline. Other servers are asked with
+ * libcurl.h. Owns: nothing; the caller frees the answer's body. Thread: any that may block. */
 #ifndef PR_HTTP_CALL_H
 #define PR_HTTP_CALL_H
 
-#include <stdint.h>
+#include "common/net/client/socket.h"
 
-#include "common/base/buf.h"
-#include "common/base/err.h"
-#include "common/base/slice.h"
+enum { HTTP_HEAD_MAX = 64 << 10, HTTP_BODY_MAX = 1 << 30 };
 
 struct pr_http_call {
-    const char *unix_path; /* or NULL: then host and port */
-    const char *host;
-    uint16_t port;
+    struct pr_socket_address to;
     struct pr_slice method, target; /* as written in the request line */
     struct pr_slice headers;        /* complete lines, each with its CRLF */
     struct pr_slice body;           /* JSON */
-    uint64_t timeout_ms;            /* for everything, of which at most 5 s to connect */
+    uint64_t deadline_ms;
+    uint64_t connect_ms; /* the longest wait for the connection; 0: until the deadline */
+    size_t body_max;     /* of the answer; 0: HTTP_BODY_MAX */
 };
-/* PR_EUNAVAIL: no connection; PR_ETIMEOUT; PR_EPARSE: not HTTP; PR_ETOOBIG. Appends the value of Content-Type to ret_type. */
-PR_MUST_USE int pr_http_call(const struct pr_http_call *c, unsigned *ret_status, struct pr_buf *ret_type, struct pr_buf *ret_body);
+
+struct http_answer {
+    unsigned status;
+    char type[64]; /* Content-Type, cut to fit */
+    struct pr_buf body;
+    uint64_t shards;   /* from a scheduler: the shards that the answer covers, one bit each */
+    unsigned n_shards; /* number of all shards; 0: not stated */
+};
+
+/* The errors of socket.h; PR_EPARSE: not HTTP; PR_EVERSION: chunked; PR_ETOOBIG. */
+PR_MUST_USE int pr_http_call(const struct pr_http_call *c, struct http_answer *ret, const char **reterr_text);
+
+/* Parses an answer, which may arrive in pieces of any size. */
+struct http_parser {
+    size_t body_max;
+    struct pr_buf head;
+    bool no_body, head_done, done, has_length;
+    uint64_t length;
+    struct http_answer answer;
+};
+PR_MUST_USE int pr_http_answer_parse(struct http_parser *p, struct pr_slice in);
+/* Call this when the connection has ended. PR_ECLOSED: the answer is incomplete. */
+PR_MUST_USE int pr_http_answer_parse_end(struct http_parser *p);
 
 #endif

@@ -35,17 +35,22 @@ static void trust(const struct pr_libcurl *lib, CURL *e, const char *ca_file)
         (void)lib->curl_easy_setopt(e, CURLOPT_CAPATH, (char *)NULL);
 }
 
-CURL *pr_libcurl_handle(const struct pr_libcurl *lib, const char *ca_file)
+CURL *pr_curl_new(const struct pr_libcurl *lib, const struct pr_curl_options *o)
 {
-    const char *proxy = getenv("POSTRIDER_HTTP_PROXY");
+    const char *proxy = o->no_proxy ? NULL : getenv("POSTRIDER_HTTP_PROXY");
     CURL *e = lib->curl_easy_init();
     if (e == NULL)
         return NULL;
     (void)lib->curl_easy_setopt(e, CURLOPT_NOSIGNAL, 1L);
-    (void)lib->curl_easy_setopt(e, CURLOPT_PROTOCOLS_STR, "http,https");
+    (void)lib->curl_easy_setopt(e, CURLOPT_PROTOCOLS_STR, o->https_only ? "https" : "http,https");
+    (void)lib->curl_easy_setopt(e, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
+    (void)lib->curl_easy_setopt(e, CURLOPT_URL, o->url);
+    (void)lib->curl_easy_setopt(e, CURLOPT_TIMEOUT_MS, (long)o->timeout_ms);
+    (void)lib->curl_easy_setopt(e, CURLOPT_WRITEFUNCTION, o->on_answer);
+    (void)lib->curl_easy_setopt(e, CURLOPT_WRITEDATA, o->data);
     (void)lib->curl_easy_setopt(e, CURLOPT_USERAGENT, "postrider");
     /* http_proxy and the like are often set for a whole machine, and that proxy would get tokens and mail. */
     (void)lib->curl_easy_setopt(e, CURLOPT_PROXY, proxy == NULL ? "" : proxy);
-    trust(lib, e, ca_file);
+    trust(lib, e, o->ca_file);
     return e;
 }

@@ -22,8 +22,16 @@ struct pr_libcurl {
 
 /* Loads and initializes the library. PR_EIO: it is missing or too old; the text names its package. */
 int pr_libcurl_load(struct pr_libcurl *ret, struct pr_buf *reterr_why);
-/* A handle as all our requests need it; NULL: out of memory. It trusts the authorities in ca_file alone (NULL: the system's), and uses
- * no proxy but the one in POSTRIDER_HTTP_PROXY. */
-CURL *pr_libcurl_handle(const struct pr_libcurl *lib, const char *ca_file);
+
+struct pr_curl_options {
+    const char *url;     /* NULL: set for each request */
+    const char *ca_file; /* the only authorities that are trusted; NULL: the system's */
+    uint64_t timeout_ms; /* for a whole request; 0: none */
+    bool https_only, no_proxy;
+    curl_write_callback on_answer;
+    void *data;
+};
+/* A handle for HTTP and HTTPS alone, with TLS 1.2 or later. It uses no proxy but the one in POSTRIDER_HTTP_PROXY. NULL: out of memory. */
+CURL *pr_curl_new(const struct pr_libcurl *lib, const struct pr_curl_options *o);
 
 #endif

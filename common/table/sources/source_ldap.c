@@ -11,6 +11,7 @@
 #include "common/base/hex.h"
 #include "common/base/map.h"
 #include "common/net/client/library.h"
+#include "common/net/client/socket.h"
 #include "common/table/remote.h"
 #include "common/table/template.h"
 
@@ -131,12 +132,12 @@ static void disconnect(struct remote_link *l)
 static bool layer_wait(const Sockbuf_IO_Desc *d, short events)
 {
     const struct connection *c = d->sbiod_pvt;
-    struct pollfd p = {.fd = -1, .events = events};
-    (void)c->lib->ber_sockbuf_ctrl(d->sbiod_sb, LBER_SB_OPT_GET_FD, &p.fd);
-    int n = poll(&p, 1, (int)PR_MIN(pr_remote_left_ms(c->deadline_ms), (uint64_t)INT32_MAX));
-    if (n == 0)
-        errno = ETIMEDOUT;
-    return n > 0;
+    int fd = -1;
+    (void)c->lib->ber_sockbuf_ctrl(d->sbiod_sb, LBER_SB_OPT_GET_FD, &fd);
+    if (pr_socket_wait(fd, events, c->deadline_ms))
+        return true;
+    errno = ETIMEDOUT;
+    return false;
 }
 
 static ber_slen_t layer_read(Sockbuf_IO_Desc *d, void *to, ber_len_t len)

@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/net/client/library.h"
+#include "common/net/client/socket.h"
 #include "common/table/remote.h"
 #include "common/table/sql.h"
 
@@ -56,9 +57,7 @@ static const struct functions *lib_of(const struct remote_link *l) { return &((c
 /* False: the time is up. */
 static bool wait_for(const struct remote_link *l, int fd, short events)
 {
-    struct pollfd p = {.fd = fd, .events = events};
-    uint64_t left = pr_remote_left_ms(l->deadline_ms);
-    return fd >= 0 && left > 0 && poll(&p, 1, (int)PR_MIN(left, (uint64_t)INT32_MAX)) > 0;
+    return fd >= 0 && pr_remote_left_ms(l->deadline_ms) > 0 && pr_socket_wait(fd, events, l->deadline_ms);
 }
 
 /* ---- connecting ---- */

@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/table/dial.h"
 #include "common/net/client/library.h"
+#include "common/net/client/socket.h"
 #include "common/table/remote.h"
 #include "common/table/template.h"
 
@@ -96,6 +96,7 @@ static redisReply *exchange(const struct remote_link *l, int fd, const struct pr
     const struct functions *lib = lib_of(l);
     struct pr_buf b = {0};
     void *reply = NULL;
+    const char *why = NULL;
     redisReader *reader = lib->redisReaderCreate();
     pr_buf_printf(&b, "*%d\r\n", n);
     for (int i = 0; i < n; i++) {
@@ -103,16 +104,16 @@ static redisReply *exchange(const struct remote_link *l, int fd, const struct pr
         pr_buf_add(&b, words[i]);
         pr_buf_str(&b, "\r\n");
     }
-    bool ok = reader != NULL && pr_dial_send(fd, pr_buf_slice(&b), l->deadline_ms, reterr_why);
+    bool ok = reader != NULL && pr_socket_send(fd, pr_buf_slice(&b), l->deadline_ms, &why) == 0;
     for (size_t got = 0; ok && reply == NULL; got += b.len) {
         pr_buf_clear(&b);
         if (got > REPLY_MAX)
-            pr_buf_str(reterr_why, "its answer is too long");
-        ok = got <= REPLY_MAX && pr_dial_receive(fd, &b, l->deadline_ms, reterr_why) && lib->redisReaderFeed(reader, b.ptr, b.len) == REDIS_OK &&
-             lib->redisReaderGetReply(reader, &reply) == REDIS_OK;
+            why = "its answer is too long";
+        ok = got <= REPLY_MAX && pr_socket_receive(fd, &b, l->deadline_ms, &why) == 0 &&
+             lib->redisReaderFeed(reader, b.ptr, b.len) == REDIS_OK && lib->redisReaderGetReply(reader, &reply) == REDIS_OK;
     }
     if (!ok && reterr_why->len == 0)
-        pr_buf_str(reterr_why, reader != NULL ? reader->errstr : "out of memory");
+        pr_buf_str(reterr_why, why != NULL ? why : reader != NULL ? reader->errstr : "out of memory");
     if (reader != NULL)
         lib->redisReaderFree(reader);
     pr_buf_fini(&b);
@@ -151,7 +152,7 @@ static bool command(struct remote_link *l, int fd, const char *const *words, str
 static bool enter(struct remote_link *l, const struct remote_server *to, int *ret_fd, struct pr_buf *reterr_why)
 {
     const struct remote_settings *s = l->set;
-    if (pr_dial(to, PORT, l->deadline_ms, ret_fd, reterr_why) != 0)
+    if (!pr_remote_dial(l, to, PORT, ret_fd, reterr_why))
         return false;
     if ((s->password == NULL || command(l, *ret_fd, (const char *const[]){"AUTH", s->user, s->password}, reterr_why)) &&
         (s->database == NULL || command(l, *ret_fd, (const char *const[]){"SELECT", s->database, NULL}, reterr_why)))

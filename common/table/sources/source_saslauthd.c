@@ -2,14 +2,8 @@
  *
  * The question is four texts, each behind its length in two octets: login, password, service, realm. The answer is one such text, OK or
  * NO. As the SASL library does it, what follows the @ in a login is sent as the realm. */
-#include <unistd.h>
-
-#include "common/base/alloc.h"
-#include "common/table/dial.h"
-
-struct connection {
-    int fd;
-};
+#include "common/net/client/socket.h"
+#include "common/table/remote.h"
 
 static int prepare(const struct remote_settings *s, void **ret, struct pr_buf *reterr_why)
 {
@@ -20,23 +14,6 @@ static int prepare(const struct remote_settings *s, void **ret, struct pr_buf *r
             return PR_EPARSE;
         }
     return 0;
-}
-
-static bool connect_saslauthd(struct remote_link *l, struct pr_buf *reterr_why)
-{
-    struct connection c = {-1};
-    if (pr_dial(&l->set->servers[l->server], 0, l->deadline_ms, &c.fd, reterr_why) != 0)
-        return false;
-    l->handle = pr_memdup(&c, sizeof c);
-    return true;
-}
-
-static void disconnect(struct remote_link *l)
-{
-    const struct connection *c = l->handle;
-    (void)close(c->fd);
-    pr_free(l->handle);
-    l->handle = NULL;
 }
 
 static void add_text(struct pr_buf *out, struct pr_slice s)
@@ -65,17 +42,18 @@ static void add_question(const struct remote_settings *s, const struct table_ask
 
 static enum pr_table_status find(struct remote_link *l, const struct table_ask *ask, struct pr_buf *scratch, struct pr_slice *ret_value)
 {
-    const struct connection *c = l->handle;
-    struct pr_buf question = {0}, in = {0}, why = {0};
+    const int *fd = l->handle;
+    const char *text = "";
+    struct pr_buf question = {0}, in = {0};
     struct pr_slice answer = {0};
     enum pr_table_status status = PR_TABLE_NOT_FOUND;
     add_question(l->set, ask, &question);
-    bool ok = pr_dial_send(c->fd, pr_buf_slice(&question), l->deadline_ms, &why);
+    bool ok = pr_socket_send(*fd, pr_buf_slice(&question), l->deadline_ms, &text) == 0;
     while (ok && !is_whole(pr_buf_slice(&in), &answer))
-        ok = pr_dial_receive(c->fd, &in, l->deadline_ms, &why);
+        ok = pr_socket_receive(*fd, &in, l->deadline_ms, &text) == 0;
     l->lost = !ok;
     if (!ok)
-        status = pr_table_failed(scratch, ret_value, "%s", pr_buf_cstr(&why));
+        status = pr_table_failed(scratch, ret_value, "%s", text);
     else if (pr_slice_starts(answer, PR_SLICE_LIT("OK"))) {
         pr_buf_clear(scratch);
         pr_buf_add(scratch, ask->key);
@@ -83,13 +61,13 @@ static enum pr_table_status find(struct remote_link *l, const struct table_ask *
         status = PR_TABLE_FOUND;
     }
     if (ok)
-        disconnect(l); /* the server has closed it */
+        pr_remote_socket_disconnect(l); /* the server has closed it */
     pr_buf_wipe(&question);
     pr_buf_fini(&in);
-    pr_buf_fini(&why);
     return status;
 }
 
-static const struct remote_type type = {.prepare = prepare, .connect = connect_saslauthd, .find = find, .disconnect = disconnect};
+static const struct remote_type type = {.prepare = prepare, .connect = pr_remote_socket_connect, .find = find,
+                                        .disconnect = pr_remote_socket_disconnect};
 
 const struct table_ops pr_table_saslauthd_ops = {.logins = true, .remote = &type};

@@ -1,14 +1,8 @@
 /* source_socketmap.c - look-ups by the socketmap protocol (Postfix: socketmap_table(5); Sendmail has it too). The query is the name
  * of the map on the server. */
-#include <unistd.h>
-
-#include "common/base/alloc.h"
-#include "common/table/dial.h"
+#include "common/net/client/socket.h"
 #include "common/table/netstring.h"
-
-struct connection {
-    int fd;
-};
+#include "common/table/remote.h"
 
 static int prepare(const struct remote_settings *s, void **ret, struct pr_buf *reterr_why)
 {
@@ -24,34 +18,19 @@ static int prepare(const struct remote_settings *s, void **ret, struct pr_buf *r
     return PR_EPARSE;
 }
 
-static bool connect_socketmap(struct remote_link *l, struct pr_buf *reterr_why)
-{
-    struct connection c = {-1};
-    if (pr_dial(&l->set->servers[l->server], 0, l->deadline_ms, &c.fd, reterr_why) != 0)
-        return false;
-    l->handle = pr_memdup(&c, sizeof c);
-    return true;
-}
-
-static void disconnect(struct remote_link *l)
-{
-    const struct connection *c = l->handle;
-    (void)close(c->fd);
-    pr_free(l->handle);
-}
-
 /* Appends the reply to `in`; PR_E* with the reason. */
 static int talk(struct remote_link *l, struct pr_slice request, struct pr_buf *in, struct pr_slice *ret_reply, struct pr_buf *why)
 {
-    const struct connection *c = l->handle;
-    int rc = pr_dial_send(c->fd, request, l->deadline_ms, why) ? PR_EAGAIN : PR_EIO;
+    const int *fd = l->handle;
+    const char *text = "";
+    int rc = pr_socket_send(*fd, request, l->deadline_ms, &text) == 0 ? PR_EAGAIN : PR_EIO;
     while (rc == PR_EAGAIN) {
-        rc = pr_dial_receive(c->fd, in, l->deadline_ms, why) ? 0 : PR_EIO;
+        rc = pr_socket_receive(*fd, in, l->deadline_ms, &text) == 0 ? 0 : PR_EIO;
         if (rc == 0)
             rc = pr_netstring_parse(pr_buf_slice(in), PR_TABLE_VALUE_MAX, ret_reply);
     }
-    if (rc == PR_EPARSE)
-        pr_buf_str(why, "the reply is no netstring, or too long");
+    if (rc != 0)
+        pr_buf_str(why, rc == PR_EPARSE ? "the reply is no netstring, or too long" : text);
     return rc;
 }
 
@@ -81,6 +60,7 @@ static enum pr_table_status find(struct remote_link *l, const struct table_ask *
     return status;
 }
 
-static const struct remote_type type = {.prepare = prepare, .connect = connect_socketmap, .find = find, .disconnect = disconnect};
+static const struct remote_type type = {.prepare = prepare, .connect = pr_remote_socket_connect, .find = find,
+                                        .disconnect = pr_remote_socket_disconnect};
 
 const struct table_ops pr_table_socketmap_ops = {.folds = true, .remote = &type};

@@ -416,12 +416,12 @@ static int post_change(struct api *a, const struct change *what, const struct ta
     while (again) {
         for (size_t i = 0; i < c->cluster.n_nodes; i++) {
             const struct pr_conf_node *n = &c->cluster.nodes[i];
-            struct http_response r = {0};
+            struct http_answer r = {0};
             const char *why;
             int rc = n->admin.host == NULL && n->admin.unix_path == NULL
                          ? PR_EUNAVAIL
-                         : cli_http_request_as(&n->admin, cli_api_token(a->config), "POST", "/api/v1/cluster",
-                                               pr_slice_str(text), cli_now_ms() + a->timeout_ms, &r, &why);
+                         : cli_http_request(&n->admin, cli_api_token(a->config), "POST", "/api/v1/cluster",
+                                            pr_slice_str(text), a->timeout_ms, &r, &why);
             bool elsewhere = rc != PR_OK || r.status == 421 || r.status == 503 ||
                              (r.status == 404 && cli_now_ms() < deadline_ms && asks_to_join(a, what, t->name));
             int code = elsewhere                                                        ? CLI_UNAVAILABLE

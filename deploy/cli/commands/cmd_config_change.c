@@ -332,13 +332,13 @@ static void say_messages(const json_t *answer)
 /* Reloads one daemon of this machine. Adds its answer to `all`, and its changes to those of the others. */
 static int apply_to(const struct api *a, const char *role, const struct pr_hostport *at, json_t *body, json_t *all, json_t *changes)
 {
-    struct http_response r = {0};
+    struct http_answer r = {0};
     const char *why = NULL;
     json_t *answer = NULL, *x, *known;
     size_t i, k;
     char *text = json_dumps(body, JSON_COMPACT);
-    int rc = cli_http_request_as(at, cli_api_token(a->config), "POST", "/api/v1/config", pr_slice_str(text),
-                                 cli_now_ms() + APPLY_MS, &r, &why);
+    int rc = cli_http_request(at, cli_api_token(a->config), "POST", "/api/v1/config", pr_slice_str(text),
+                              APPLY_MS, &r, &why);
     free(text);
     if (rc == PR_EUNAVAIL) {
         cli_note("no %s runs here", role);

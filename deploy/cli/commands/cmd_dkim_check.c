@@ -11,7 +11,7 @@
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/commands/dkim_records.h"
-#include "deploy/cli/dns_txt.h"
+#include "deploy/cli/dns.h"
 #include "deploy/cli/file.h"
 #include "deploy/cli/message_file.h"
 #include "deploy/cli/table.h"
@@ -101,7 +101,7 @@ static bool fetch_record(const struct checking *k, const struct dkim_signature *
     if (cli_has(k->c, CLI_RECORDS))
         rc = find_in_file(k, pr_buf_cstr(&name), out) ? 0 : PR_ENOTFOUND;
     else
-        rc = cli_dns_txt(k->servers.len == 0 ? NULL : k->servers.ptr, pr_buf_cstr(&name),
+        rc = cli_dns_txt(k->servers.len == 0 ? "" : k->servers.ptr, pr_buf_cstr(&name),
                          k->c->timeout_ms != 0 ? k->c->timeout_ms : (uint64_t)DNS_MS, out, &why);
     pr_buf_fini(&name);
     /* RFC 6376 6.1.2: a missing key is a permanent error, a missing answer a temporary one. */

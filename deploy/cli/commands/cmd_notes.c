@@ -9,7 +9,6 @@
 #include "deploy/cli/commands.h"
 #include "deploy/cli/duration.h"
 #include "deploy/cli/fanout.h"
-#include "deploy/cli/http_client.h"
 #include "deploy/cli/merged_list.h"
 #include "deploy/cli/table.h"
 

@@ -98,10 +98,10 @@ static int make(struct save *s, uint32_t shard, json_t **ret)
     int code = -1;
     pr_buf_printf(&body, "{\"shard\":%u,\"applied\":%" PRIu64 "}", shard, needed(s, shard));
     while (code < 0) {
-        struct http_response r = {0};
+        struct http_answer r = {0};
         const char *why;
-        int rc = cli_http_request_as(s->from, cli_api_token(s->api.config), "POST", "/api/v1/backup",
-                                     pr_buf_slice(&body), cli_now_ms() + s->api.timeout_ms, &r, &why);
+        int rc = cli_http_request(s->from, cli_api_token(s->api.config), "POST", "/api/v1/backup",
+                                  pr_buf_slice(&body), s->api.timeout_ms, &r, &why);
         bool again = rc == PR_OK && r.status == 503 && cli_now_ms() < until;
         if (again)
             cli_sleep_ms(AGAIN_MS);
@@ -118,12 +118,12 @@ static int make(struct save *s, uint32_t shard, json_t **ret)
 static void release(struct save *s, uint32_t shard, const char *id)
 {
     struct pr_buf body = {0};
-    struct http_response r = {0};
+    struct http_answer r = {0};
     const char *why;
     pr_buf_printf(&body, "{\"shard\":%u,\"done\":\"%s\"}", shard, id);
     /* If this message is lost, the node frees the backup by itself later. */
-    (void)!cli_http_request_as(s->from, cli_api_token(s->api.config), "POST", "/api/v1/backup", pr_buf_slice(&body),
-                               cli_now_ms() + s->api.timeout_ms, &r, &why);
+    (void)!cli_http_request(s->from, cli_api_token(s->api.config), "POST", "/api/v1/backup", pr_buf_slice(&body),
+                            s->api.timeout_ms, &r, &why);
     pr_buf_fini(&r.body);
     pr_buf_fini(&body);
 }
@@ -143,11 +143,11 @@ static void show(struct save *s, uint32_t shard, uint32_t shards, uint64_t done,
 static int piece(struct save *s, const char *id, const struct backup_file *f, uint64_t offset, struct pr_buf *ret)
 {
     struct pr_buf path = {0};
-    struct http_response r = {0};
+    struct http_answer r = {0};
     const char *why;
     pr_buf_printf(&path, "/api/v1/backup/%s?shard=%u&file=%s&offset=%" PRIu64, id, f->shard, f->name, offset);
-    int rc = cli_http_request_as(s->from, cli_api_token(s->api.config), "GET", pr_buf_cstr(&path), pr_slice(NULL, 0),
-                                 cli_now_ms() + PIECE_MS, &r, &why);
+    int rc = cli_http_request(s->from, cli_api_token(s->api.config), "GET", pr_buf_cstr(&path), pr_slice(NULL, 0),
+                              PIECE_MS, &r, &why);
     int code = rc != PR_OK           ? cli_api_transport_error(s->from, rc, why)
                : r.status / 100 != 2 ? cli_api_report_error(&r)
                                      : CLI_OK;

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
-#include "deploy/cli/http_client.h"
 #include "deploy/cli/merged_list.h"
 #include "deploy/cli/table.h"
 

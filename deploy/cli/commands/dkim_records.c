@@ -5,7 +5,7 @@
 #include "common/mailauth/dkim/tags.h"
 #include "common/delivery/sender/sender.h"
 #include "deploy/cli/api.h"
-#include "deploy/cli/dns_txt.h"
+#include "deploy/cli/dns.h"
 
 enum { STRING_MAX = 255, DNS_MS = 10000 };
 
@@ -90,7 +90,7 @@ static const char *look_up(struct dkim_records *r, const char *name, struct pr_s
     struct pr_buf found = {0};
     const char *why = "published";
     uint64_t timeout_ms = r->c->timeout_ms != 0 ? r->c->timeout_ms : (uint64_t)DNS_MS;
-    int rc = cli_dns_txt(r->servers.len == 0 ? NULL : r->servers.ptr, name, timeout_ms, &found, &why);
+    int rc = cli_dns_txt(pr_buf_cstr(&r->servers), name, timeout_ms, &found, &why);
     if (rc != 0 && rc != PR_ENOTFOUND && rc != PR_ECONFLICT)
         r->silent++;
     else if (rc != 0)

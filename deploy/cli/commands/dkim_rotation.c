@@ -11,7 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/delivery/sender/sender.h"
 #include "deploy/cli/commands/dkim_records.h"
-#include "deploy/cli/dns_txt.h"
+#include "deploy/cli/dns.h"
 #include "deploy/cli/file.h"
 
 enum { PROGRESS_MAX = 64 * 1024, LOOK_UP_MS = 5000, PROGRAM_MS = 120000 };
@@ -104,7 +104,7 @@ enum rotation_seen cli_rotation_look_up(struct rotation *r, const struct rotatio
     enum rotation_seen all = ROTATION_UNSURE;
     *ret_why = "";
     if (cli_dkim_servers(r->c, &servers) == CLI_OK && servers.len == 0)
-        all = ask_server(NULL, name, k->record, ret_why);
+        all = ask_server("", name, k->record, ret_why);
     for (struct pr_slice rest = pr_buf_slice(&servers); rest.len > 0;) {
         bool first = rest.len == servers.len;
         enum rotation_seen one = ask_server(pr_arena_cstr(&r->arena, pr_slice_cut(rest, ',', &rest)), name, k->record, ret_why);

@@ -13,7 +13,7 @@ enum doctor_verdict { DOCTOR_GOOD, DOCTOR_WARNING, DOCTOR_BAD, DOCTOR_VERDICT_NR
 struct doctor {
     const struct cli *cli;
     struct api api;        /* config is NULL if it has errors */
-    struct pr_buf servers; /* name servers in the form of dns_txt.h; empty: those of this machine */
+    struct pr_buf servers; /* name servers in the form of dns.h; empty: those of this machine */
     json_t *findings;      /* array of {"check", "verdict", "text", "advice"} */
     unsigned bad;
 };

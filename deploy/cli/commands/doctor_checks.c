@@ -14,7 +14,7 @@
 #include "common/net/bus/keys.h"
 #include "common/net/tls.h"
 #include "common/sys/file.h"
-#include "deploy/cli/dns_txt.h"
+#include "deploy/cli/dns.h"
 #include "deploy/cli/check/check_files.h"
 #include "deploy/cli/commands/doctor.h"
 #include "deploy/cli/duration.h"
@@ -77,25 +77,18 @@ static void check_schedulers(struct doctor *d)
  * cannot open one. */
 static bool ingress_runs(const struct doctor *d)
 {
-    struct cli_conn conn;
     const char *why;
-    int rc = cli_connect(&d->api.config->admin.ingress, cli_now_ms() + WAIT_MS, &conn, &why);
-    if (rc == PR_OK)
-        cli_close(&conn);
-    return rc != PR_EUNAVAIL;
+    return cli_probe(&d->api.config->admin.ingress, WAIT_MS, &why) != PR_EUNAVAIL;
 }
 
 static void check_listener(struct doctor *d, const struct pr_conf_listener *l)
 {
-    struct cli_conn conn;
     const char *why = "";
     if (pr_config_lacks(d->api.config, l)) {
         cli_doctor_find(d, "listener", DOCTOR_BAD, "postrider config check says which", "%s is closed: a value cannot be read", l->name);
         return;
     }
-    int rc = cli_connect(&l->address, cli_now_ms() + WAIT_MS, &conn, &why);
-    if (rc == PR_OK)
-        cli_close(&conn);
+    int rc = cli_probe(&l->address, WAIT_MS, &why);
     if (rc == PR_OK && !ingress_runs(d))
         cli_doctor_find(d, "listener", DOCTOR_BAD, "ss -ltnp shows which program it is: stop that, then start the ingress",
                         "another program has the port of %s, and the ingress does not run", l->name);
@@ -171,7 +164,7 @@ static bool has_address(struct pr_slice list, const char *address)
  * back to the address (RFC 1912 2.1). */
 static void check_address(struct doctor *d, const char *address, const char *ehlo)
 {
-    const char *servers = d->servers.len == 0 ? NULL : pr_buf_cstr(&d->servers), *why;
+    const char *servers = pr_buf_cstr(&d->servers), *why;
     struct pr_buf name = {0}, back = {0};
     int rc = cli_dns_name_of(servers, address, WAIT_MS, &name, &why);
     if (rc == PR_ENOTFOUND)
@@ -200,7 +193,7 @@ static void check_address(struct doctor *d, const char *address, const char *ehl
 static void check_names(struct doctor *d)
 {
     const struct pr_config *c = d->api.config;
-    const char *servers = d->servers.len == 0 ? NULL : pr_buf_cstr(&d->servers), *why, *ehlo = c->delivery.ehlo == NULL ? c->hostname : c->delivery.ehlo;
+    const char *servers = pr_buf_cstr(&d->servers), *why, *ehlo = c->delivery.ehlo == NULL ? c->hostname : c->delivery.ehlo;
     struct pr_buf address = {0};
     int rc = cli_dns_addresses_of(servers, ehlo, "", WAIT_MS, &address, &why);
     if (rc == 0)

@@ -6,7 +6,7 @@
 #include "deploy/cli/commands.h"
 #include "deploy/cli/commands/dkim_records.h"
 #include "deploy/cli/commands/doctor.h"
-#include "deploy/cli/dns_book.h"
+#include "deploy/cli/dns.h"
 #include "deploy/cli/table.h"
 
 enum { TIMEOUT_MS = 30000, SOURCE_MS = 1000 };
@@ -69,15 +69,15 @@ static int check_all(struct doctor *d, struct pr_slice domain)
 {
     const struct cli *c = d->cli;
     const struct pr_config *config = d->api.config;
-    struct cli_dns_book book;
+    struct cli_dns dns;
     struct pr_arena arena = {0};
     struct sender_facts facts;
     struct sender_report report;
     pr_sender_facts(config, &(struct sender_mail){.domain = domain}, &arena, &facts);
     uint64_t timeout_ms = c->timeout_ms != 0 ? c->timeout_ms : TIMEOUT_MS + SOURCE_MS * (uint64_t)config->n_sources;
-    cli_dns_book_init(&book, d->servers.len == 0 ? NULL : pr_buf_cstr(&d->servers), timeout_ms);
-    facts.ask = cli_dns_book_ask;
-    facts.data = &book;
+    cli_dns_init(&dns, pr_buf_cstr(&d->servers), timeout_ms);
+    facts.ask = cli_dns_ask;
+    facts.data = &dns;
     pr_sender_check(&facts, &report);
     for (size_t i = 0; i < report.n; i++)
         take(d, &report.findings[i]);
@@ -85,7 +85,7 @@ static int check_all(struct doctor *d, struct pr_slice domain)
     if (code == CLI_OK)
         code = report.bad > 0 ? CLI_FAILED : report.silent > 0 ? CLI_UNAVAILABLE : CLI_OK;
     pr_sender_report_fini(&report);
-    cli_dns_book_fini(&book);
+    cli_dns_fini(&dns);
     pr_arena_fini(&arena);
     return code;
 }

@@ -89,10 +89,10 @@ static void put_metrics(struct report *r)
                    {"metrics-ingress.txt", &c->admin.ingress},
                    {"metrics-deliverer.txt", &c->admin.deliverer}};
     for (size_t i = 0; i < PR_ARRAY_LEN(daemons); i++) {
-        struct http_response answer = {0};
+        struct http_answer answer = {0};
         const char *why;
-        if (cli_http_request_as(daemons[i].at, cli_api_token(c), "GET", "/metrics", (struct pr_slice){NULL, 0},
-                                cli_now_ms() + 5000, &answer, &why) == PR_OK)
+        if (cli_http_request(daemons[i].at, cli_api_token(c), "GET", "/metrics", (struct pr_slice){NULL, 0},
+                             5000, &answer, &why) == PR_OK)
             doctor_report_put(r, daemons[i].file, pr_buf_slice(&answer.body));
         pr_buf_fini(&answer.body);
     }

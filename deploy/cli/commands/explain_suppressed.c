@@ -1,8 +1,8 @@
 /* explain_suppressed.c - asks the queue whether the suppression list stops a mail. */
 #include "common/conf/suppression.h"
+#include "deploy/cli/api.h"
 #include "deploy/cli/commands/explain.h"
 #include "deploy/cli/fanout.h"
-#include "deploy/cli/http_client.h"
 
 enum { API_MS = 5000 };
 

@@ -8,10 +8,10 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/mime/header.h"
+#include "common/net/client/socket.h"
 #include "common/sys/clock.h"
 #include "deploy/cli/cli.h"
 #include "deploy/cli/trial/load_client.h"
-#include "deploy/cli/net.h"
 #include "deploy/cli/trial/tally.h"
 
 enum {
@@ -97,13 +97,11 @@ static void hang_up(struct bench *b, struct slot *s)
 
 static void connect_slot(struct bench *b, struct slot *s)
 {
-    struct cli_conn conn;
     const char *why;
-    if (cli_connect(b->plan->to, PR_MIN(b->plan->deadline_ms, cli_now_ms() + CONNECT_MS), &conn, &why) != PR_OK) {
+    if (pr_socket_connect(PR_SOCKET_OURS(b->plan->to), PR_MIN(b->plan->deadline_ms, cli_now_ms() + CONNECT_MS), &s->fd, &why) != PR_OK) {
         s->at_ms = cli_now_ms() + RETRY_MS;
         return;
     }
-    s->fd = conn.fd;
     s->at_ms = cli_now_ms() + REPLY_MS;
     cli_load_client_init(&s->client);
 }

@@ -10,10 +10,10 @@ enum { LOOK_MS = 100, EMPTY_LOOKS = 3, ASK_MS = 5000 };
 static json_t *peek(const struct pr_hostport *to, const char *token, const char *method, const char *path,
                     struct pr_slice body, unsigned *ret_status)
 {
-    struct http_response r = {0};
+    struct http_answer r = {0};
     const char *why;
     *ret_status = 0;
-    if (cli_http_request_as(to, token, method, path, body, cli_now_ms() + ASK_MS, &r, &why) != PR_OK)
+    if (cli_http_request(to, token, method, path, body, ASK_MS, &r, &why) != PR_OK)
         return NULL;
     *ret_status = r.status;
     json_t *o = json_loadb(r.body.ptr == NULL ? "" : r.body.ptr, r.body.len, 0, NULL);

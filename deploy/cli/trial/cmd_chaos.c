@@ -58,10 +58,10 @@ static bool is_alone(const struct chaos *x) { return x->api.config->cluster.n_no
 
 static bool look_at_one(struct chaos *x, struct pr_buf *out)
 {
-    struct http_response r = {0};
+    struct http_answer r = {0};
     const char *why;
-    bool ready = cli_http_request(&x->api.config->admin.scheduler, "GET", "/api/v1/status", (struct pr_slice){NULL, 0},
-                                  cli_now_ms() + CONTROL_MS, &r, &why) == PR_OK;
+    bool ready = cli_http_request(&x->api.config->admin.scheduler, NULL, "GET", "/api/v1/status", (struct pr_slice){NULL, 0},
+                                  CONTROL_MS, &r, &why) == PR_OK;
     json_t *o = ready ? json_loadb(r.body.ptr == NULL ? "" : r.body.ptr, r.body.len, 0, NULL) : NULL;
     ready = cli_api_bool(o, "ready");
     pr_buf_str(out, "all shards by the one scheduler there is");
@@ -72,9 +72,9 @@ static bool look_at_one(struct chaos *x, struct pr_buf *out)
 
 static bool answers(const struct pr_hostport *to, const char *path, unsigned status)
 {
-    struct http_response r = {0};
+    struct http_answer r = {0};
     const char *why;
-    bool answered = cli_http_request(to, "GET", path, (struct pr_slice){NULL, 0}, cli_now_ms() + CONTROL_MS, &r, &why) == PR_OK &&
+    bool answered = cli_http_request(to, NULL, "GET", path, (struct pr_slice){NULL, 0}, CONTROL_MS, &r, &why) == PR_OK &&
                     (status == 0 || r.status == status);
     pr_buf_fini(&r.body);
     return answered;

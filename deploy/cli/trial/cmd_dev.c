@@ -270,9 +270,9 @@ static bool dev_idle(void *data, uint64_t ms)
 
 static bool scheduler_ready(const struct pr_hostport *admin)
 {
-    struct http_response r = {0};
+    struct http_answer r = {0};
     const char *why;
-    if (cli_http_request(admin, "GET", "/api/v1/status", (struct pr_slice){NULL, 0}, cli_now_ms() + 2000, &r, &why) !=
+    if (cli_http_request(admin, NULL, "GET", "/api/v1/status", (struct pr_slice){NULL, 0}, 2000, &r, &why) !=
         PR_OK)
         return false;
     json_t *o = r.status == 200 ? json_loadb(r.body.ptr == NULL ? "" : r.body.ptr, r.body.len, 0, NULL) : NULL;
@@ -298,12 +298,8 @@ static bool schedulers_ready(const struct dev *d)
 
 static bool accepts(const struct pr_hostport *at)
 {
-    struct cli_conn conn;
     const char *why;
-    if (cli_connect(at, cli_now_ms() + 1000, &conn, &why) != PR_OK)
-        return false;
-    cli_close(&conn);
-    return true;
+    return cli_probe(at, 1000, &why) == PR_OK;
 }
 
 static int wait_ready(struct dev *d, uint64_t deadline_ms)

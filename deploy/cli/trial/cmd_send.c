@@ -53,12 +53,12 @@ static int result_json(const struct trial *t, int code)
 /* Finds the sink of `postrider dev`, if one is running. */
 static bool find_sink(const struct pr_config *config, struct pr_buf *path, struct pr_hostport *ret)
 {
-    struct http_response r = {0};
+    struct http_answer r = {0};
     const char *why;
     pr_buf_printf(path, "%s/sink.http", config->runtime_dir);
     (void)pr_buf_cstr(path);
     *ret = (struct pr_hostport){NULL, 0, path->ptr};
-    bool there = cli_http_request(ret, "GET", "/api/v1/inbox?limit=1", (struct pr_slice){NULL, 0}, cli_now_ms() + 2000,
+    bool there = cli_http_request(ret, NULL, "GET", "/api/v1/inbox?limit=1", (struct pr_slice){NULL, 0}, 2000,
                                   &r, &why) == PR_OK;
     pr_buf_fini(&r.body);
     return there;

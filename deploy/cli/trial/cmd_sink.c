@@ -163,7 +163,7 @@ int cli_cmd_sink_run(struct cli *c)
 }
 
 /* The socket of --http, or the one beside that of the scheduler. */
-static int sink_request(const struct cli *c, const char *method, const char *path, struct pr_slice body, struct http_response *ret)
+static int sink_request(const struct cli *c, const char *method, const char *path, struct pr_slice body, struct http_answer *ret)
 {
     struct api a;
     struct pr_buf socket_path = {0};
@@ -174,7 +174,7 @@ static int sink_request(const struct cli *c, const char *method, const char *pat
     char *unix_path = pr_strdup(cli_has(c, CLI_HTTP) ? c->values[CLI_HTTP] : pr_buf_cstr(&socket_path));
     struct pr_hostport to = {NULL, 0, unix_path};
     const char *text = "";
-    int rc = cli_http_request(&to, method, path, body, cli_now_ms() + a.timeout_ms, ret, &text);
+    int rc = cli_http_request(&to, NULL, method, path, body, a.timeout_ms, ret, &text);
     if (rc != PR_OK)
         code = cli_fail(rc == PR_ETIMEOUT ? CLI_TIMEOUT : CLI_UNAVAILABLE, "no sink at %s: only `postrider dev` has one",
                         unix_path);
@@ -222,7 +222,7 @@ int cli_cmd_sink_list(struct cli *c)
 {
     static const char *const headers[] = {"N", "RECEIVED (UTC)", ">SIZE", "SENDER", "RECIPIENT", "SUBJECT", NULL};
     struct pr_buf path = {0}, out = {0};
-    struct http_response r = {0};
+    struct http_answer r = {0};
     pr_buf_printf(&path, "/api/v1/inbox?limit=%llu", (unsigned long long)c->limit);
     int code = sink_request(c, "GET", pr_buf_cstr(&path), (struct pr_slice){NULL, 0}, &r);
     if (code == CLI_OK) {
@@ -249,7 +249,7 @@ int cli_cmd_sink_list(struct cli *c)
 int cli_cmd_sink_cat(struct cli *c)
 {
     struct pr_buf path = {0};
-    struct http_response r = {0};
+    struct http_answer r = {0};
     pr_buf_str(&path, "/api/v1/inbox/");
     pr_percent_encode(pr_slice_str(c->args[0]), &path);
     int code = sink_request(c, "GET", pr_buf_cstr(&path), (struct pr_slice){NULL, 0}, &r);
@@ -275,7 +275,7 @@ static void show_manner(const json_t *o, bool counts, struct pr_buf *out)
 int cli_cmd_sink_behave(struct cli *c)
 {
     struct pr_buf body = {0}, out = {0};
-    struct http_response r = {0};
+    struct http_answer r = {0};
     bool change = c->n_args > 0;
     if (change && cli_sink_manner(c->args[0]) == MANNER_NR)
         return CLI_USAGE;

@@ -106,10 +106,10 @@ int cli_trial_send(struct trial *t, bool patience)
  * no answer. */
 static json_t *peek(const struct pr_hostport *to, const char *token, const char *path, unsigned *ret_status)
 {
-    struct http_response r = {0};
+    struct http_answer r = {0};
     const char *why;
     *ret_status = 0;
-    if (cli_http_request_as(to, token, "GET", path, (struct pr_slice){NULL, 0}, cli_now_ms() + 5000, &r, &why) != PR_OK)
+    if (cli_http_request(to, token, "GET", path, (struct pr_slice){NULL, 0}, 5000, &r, &why) != PR_OK)
         return NULL;
     *ret_status = r.status;
     json_t *o = json_loadb(r.body.ptr == NULL ? "" : r.body.ptr, r.body.len, 0, NULL);

@@ -26,12 +26,10 @@ static char any_host[] = "::", v4_host[] = "127.0.0.1";
 static void reach(char *host, uint16_t port)
 {
     const struct pr_hostport to = {host, port, NULL};
-    struct cli_conn c;
     const char *why = "";
     assert_int_not_equal(port, 0);
-    if (cli_connect(&to, cli_now_ms() + WAIT_MS, &c, &why) != PR_OK)
+    if (cli_probe(&to, WAIT_MS, &why) != PR_OK)
         fail_msg("%s: %s", host, why);
-    cli_close(&c);
 }
 
 static void on_accept(void *data, uv_stream_t *server)

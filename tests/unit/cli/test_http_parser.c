@@ -6,7 +6,8 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/http_client.h"
+#include "common/base/hex.h"
+#include "common/net/client/call.h"
 
 struct row {
     const char *in;
@@ -42,19 +43,19 @@ static void parse(const struct row *r, size_t piece)
     int rc = PR_OK;
     while (rc == PR_OK && rest.len > 0 && !p.done) {
         struct pr_slice part = pr_slice_head(rest, piece);
-        rc = cli_http_parse(&p, part);
+        rc = pr_http_answer_parse(&p, part);
         rest = pr_slice_from(rest, part.len);
     }
     if (rc == PR_OK && !p.done)
-        rc = cli_http_parse_end(&p);
+        rc = pr_http_answer_parse_end(&p);
     if (rc != r->rc)
         fail_msg("%s in pieces of %zu gives %s", r->in, piece, pr_errname(rc));
     if (rc == PR_OK) {
-        assert_int_equal(p.response.status, r->status);
-        assert_true(pr_slice_eq_str(pr_buf_slice(&p.response.body), r->body));
+        assert_int_equal(p.answer.status, r->status);
+        assert_true(pr_slice_eq_str(pr_buf_slice(&p.answer.body), r->body));
     }
     pr_buf_fini(&p.head);
-    pr_buf_fini(&p.response.body);
+    pr_buf_fini(&p.answer.body);
 }
 
 static void test_rows(void **state)
@@ -69,11 +70,24 @@ static void test_endless_head(void **state)
 {
     (void)state;
     struct http_parser p = {0};
-    int rc = cli_http_parse(&p, PR_SLICE_LIT("HTTP/1.1 200 OK\r\n"));
+    int rc = pr_http_answer_parse(&p, PR_SLICE_LIT("HTTP/1.1 200 OK\r\n"));
     while (rc == PR_OK && p.head.len < 10 * HTTP_HEAD_MAX)
-        rc = cli_http_parse(&p, PR_SLICE_LIT("X-Header: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa\r\n"));
+        rc = pr_http_answer_parse(&p, PR_SLICE_LIT("X-Header: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa\r\n"));
     assert_int_equal(rc, PR_ETOOBIG);
     pr_buf_fini(&p.head);
+}
+
+static void test_head_request_and_limit(void **state)
+{
+    (void)state;
+    const struct pr_slice head = PR_SLICE_LIT("HTTP/1.1 200 OK\r\nContent-Type: message/rfc822\r\nContent-Length: 5\r\n\r\n");
+    struct http_parser to_head = {.no_body = true, .body_max = 4}, to_get = {.body_max = 4};
+    assert_int_equal(pr_http_answer_parse(&to_head, head), PR_OK);
+    assert_true(to_head.done);
+    assert_string_equal(to_head.answer.type, "message/rfc822");
+    assert_int_equal(pr_http_answer_parse(&to_get, head), PR_ETOOBIG);
+    pr_buf_fini(&to_head.head);
+    pr_buf_fini(&to_get.head);
 }
 
 static void test_escape(void **state)
@@ -97,10 +111,10 @@ static void test_shards(void **state)
         struct http_parser p = {0};
         struct pr_buf text = {0};
         pr_buf_printf(&text, "HTTP/1.1 200 OK\r\nPostrider-Shards: %s\r\nContent-Length: 0\r\n\r\n", cases[i].value);
-        assert_int_equal(cli_http_parse(&p, pr_buf_slice(&text)), PR_OK);
-        assert_int_equal(p.response.n_shards, cases[i].n);
+        assert_int_equal(pr_http_answer_parse(&p, pr_buf_slice(&text)), PR_OK);
+        assert_int_equal(p.answer.n_shards, cases[i].n);
         if (cases[i].n > 0)
-            assert_true(p.response.shards == cases[i].shards);
+            assert_true(p.answer.shards == cases[i].shards);
         pr_buf_fini(&text);
         pr_buf_fini(&p.head);
     }
@@ -112,6 +126,7 @@ int main(void)
         cmocka_unit_test(test_rows),
         cmocka_unit_test(test_shards),
         cmocka_unit_test(test_endless_head),
+        cmocka_unit_test(test_head_request_and_limit),
         cmocka_unit_test(test_escape),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -82,14 +82,13 @@ static void test_not_yet(void **state)
         fail_msg("%s", error);
     for (size_t i = 0; i < PR_ARRAY_LEN(asked); i++) {
         const struct pr_http_call call = {
-            .unix_path = path, .method = pr_slice_str(asked[i].method), .target = pr_slice_str(asked[i].path), .timeout_ms = 20000};
-        struct pr_buf type = {0}, body = {0};
-        unsigned status;
-        assert_int_equal(pr_http_call(&call, &status, &type, &body), 0);
-        assert_int_equal(status, 503);
-        assert_non_null(strstr(pr_buf_cstr(&body), "\"starting\""));
-        pr_buf_fini(&type);
-        pr_buf_fini(&body);
+            .to.path = path, .method = pr_slice_str(asked[i].method), .target = pr_slice_str(asked[i].path), .deadline_ms = UINT64_MAX};
+        struct http_answer a;
+        const char *why;
+        assert_int_equal(pr_http_call(&call, &a, &why), 0);
+        assert_int_equal(a.status, 503);
+        assert_non_null(strstr(pr_buf_cstr(&a.body), "\"starting\""));
+        pr_buf_fini(&a.body);
     }
     pr_http_stop(http);
     pr_config_unref(n->config);

@@ -123,14 +123,13 @@ static int setup(void **state)
 static char *get(const struct world *w, const char *target, unsigned status)
 {
     const struct pr_http_call call = {
-        .unix_path = w->path, .method = PR_SLICE_LIT("GET"), .target = pr_slice_str(target), .timeout_ms = 300000};
-    struct pr_buf type = {0}, body = {0};
-    unsigned got;
-    assert_int_equal(pr_http_call(&call, &got, &type, &body), 0);
-    if (got != status)
-        fail_msg("%s: %u %s", target, got, pr_buf_cstr(&body));
-    pr_buf_fini(&type);
-    return pr_buf_steal(&body, NULL);
+        .to.path = w->path, .method = PR_SLICE_LIT("GET"), .target = pr_slice_str(target), .deadline_ms = UINT64_MAX};
+    struct http_answer a;
+    const char *why;
+    assert_int_equal(pr_http_call(&call, &a, &why), 0);
+    if (a.status != status)
+        fail_msg("%s: %u %s", target, a.status, pr_buf_cstr(&a.body));
+    return pr_buf_steal(&a.body, NULL);
 }
 
 static int teardown(void **state)
