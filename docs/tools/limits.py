@@ -6,66 +6,67 @@ import re
 ROOT = os.path.normpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", ".."))
 UNITS = {"KIB": 1 << 10, "MIB": 1 << 20, "GIB": 1 << 30}
 
-HEAD = """# Limits
+HEAD = """# Size and count limits
 
-What a Postrider takes at most. None of these should ever be met by mail that people send; each is there so that nothing from outside can
-use up memory, disk or time. Past a limit there is an answer at once, and what was accepted before stays.
+These limits keep clients and remote servers from exhausting memory, disk or time. Ordinary mail does not reach them. Postrider answers
+at once when a limit is exceeded, and keeps what it accepted before.
 
-Where a setting is named it has the value given here by default, and the value in brackets at most. The others are fixed.
+Where a setting is named, the first value is its default and the value in parentheses is its maximum. The other limits are fixed.
+For sending limits, see [connection and rate limits](../send/sites.md).
 """
 
 # what, its value (a setting; or file and name of a constant, * for octets), the answer past it, why it is high enough
 TABLES = [
     ("Mail by SMTP", [
-        ("Size of a message", "ingress.limits.message_size", "552 5.3.4, from SIZE already", "what Gmail and Microsoft take"),
+        ("Size of a message", "ingress.limits.message_size", "552 5.3.4, at MAIL if SIZE is given", "as at Gmail and Microsoft"),
         ("Recipients of a message", "ingress.limits.recipients", "452 4.5.3: clients send the others in a second message", "RFC 5321 asks for 100"),
-        ("Octets of a message's recipients, three for each of an address", ("ingress/core/transaction.c", "RCPT_BYTES_MAX*"), "452 4.5.3, as above", "a thousand of 150 octets"),
+        ("Total size of recipient addresses (each byte counts three times)", ("ingress/core/transaction.c", "RCPT_BYTES_MAX*"), "452 4.5.3, as above", "enough for 1,000 addresses of 150 bytes"),
         ("Recipients of a message with return paths or unsubscribe links", ("common/conf/feedback.h", "PR_FEEDBACK_RCPTS_MAX"),
-         "it leaves without them, and the log says `feedback_left_out`", "each is a transaction of its own"),
-        ("A header field", "ingress.limits.header_field", "552 5.3.4", "a thousand addresses in To"),
-        ("Received fields", "ingress.limits.hops", "554 5.4.6, a mail loop", "a long way has ten"),
-        ("A command line", "ingress.limits.command_line", "500 5.5.2; 421 4.7.0 if its end does not come at all", "RFC 5321 asks for 512 octets"),
-        ("A line of AUTH", ("ingress/core/input.c", "AUTH_LINE_MAX*"), "500 5.5.6; 421 4.7.0 if its end does not come at all", "as RFC 4954 has it"),
-        ("A local part", ("common/mail/address.h", "MAIL_LOCAL_MAX"), "553 5.1.3 or 5.1.7", "RFC 5321 has 64; VERP and SRS need more"),
-        ("A domain", ("common/mail/address.h", "MAIL_DOMAIN_MAX"), "553 5.1.3 or 5.1.7", "the DNS has no longer ones"),
+         "the message is sent without them, and the log says `feedback_left_out`", "each needs its own transaction"),
+        ("A header field", "ingress.limits.header_field", "552 5.3.4", "enough for 1,000 addresses in To"),
+        ("Received fields", "ingress.limits.hops", "554 5.4.6, a mail loop", "a long path has about ten"),
+        ("A command line", "ingress.limits.command_line", "500 5.5.2; 421 4.7.0 if the line never ends", "RFC 5321 asks for 512 octets"),
+        ("An AUTH line", ("ingress/core/input.c", "AUTH_LINE_MAX*"), "500 5.5.6; 421 4.7.0 if the line never ends", "as in RFC 4954"),
+        ("A local part", ("common/mail/address.h", "MAIL_LOCAL_MAX"), "553 5.1.3 or 5.1.7", "RFC 5321 asks for 64; VERP and SRS need more"),
+        ("A domain", ("common/mail/address.h", "MAIL_DOMAIN_MAX"), "553 5.1.3 or 5.1.7", "the limit of DNS"),
         ("Messages in one connection", "ingress.limits.messages_per_connection", "421 4.7.0", "0: no limit"),
-        ("Connections of a listener", "ingress.listeners[].max_connections", "421 4.7.0, the client comes back", ""),
-        ("Memory for content that comes in", "ingress.limits.memory", "452 4.3.1, the client comes back", "content above 256 KiB is passed on while it comes"),
+        ("Connections of a listener", "ingress.listeners[].max_connections", "421 4.7.0, the client retries", ""),
+        ("Memory for incoming content", "ingress.limits.memory", "452 4.3.1, the client retries", "content above 256 KiB is streamed to the queue"),
     ]),
     ("Mail by HTTP", [
         ("Attachments", ("ingress/inject/inject_request.c", "ATTACHMENTS_MAX"), "422", ""),
         ("Fields in `headers`", ("ingress/inject/inject_request.c", "EXTRAS_MAX"), "422", ""),
         ("A subject; a value in `headers`", ("ingress/inject/inject_request.c", "LINE_TEXT_MAX*"), "422", ""),
-        ("Tags; octets of a tag", [("ingress/inject/inject_request.c", "TAGS_MAX"), ("ingress/inject/inject_request.c", "TAG_MAX")], "422", ""),
+        ("Number of tags; bytes in a tag", [("ingress/inject/inject_request.c", "TAGS_MAX"), ("ingress/inject/inject_request.c", "TAG_MAX")], "422", ""),
         ("`Idempotency-Key`", ("ingress/shell/http/inject_delivery.c", "KEY_MAX*"), "400", ""),
-        ("Applications: file of tokens", ("common/auth/tokens.h", "PR_TOKENS_FILE_MAX*"), "the last good file stays", "a hundred thousand of them"),
+        ("Token file", ("common/auth/tokens.h", "PR_TOKENS_FILE_MAX*"), "the last good file stays in use", "enough for 100,000 tokens"),
     ]),
     ("Users and tables", [
-        ("File of users", ("common/auth/users.h", "PR_USERS_FILE_MAX*"), "the last good file stays", "a quarter of a million users with SCRAM keys"),
-        ("A line of that file", ("common/auth/users.h", "PR_USERS_LINE_MAX*"), "the line is skipped, with a warning", "a hash, SCRAM keys and Dovecot's fields"),
-        ("A login", ("common/auth/users.h", "PR_LOGIN_MAX"), "the line is skipped, with a warning", "an address"),
-        ("A password", ("common/auth/password.h", "PR_PASSWORD_MAX"), "501 5.5.2", "all that crypt(3) takes"),
-        ("File of a table", ("common/table/text.h", "TABLE_FILE_MAX*"), "the last good file stays", "millions of lines; for more there are CDB, LMDB and SQLite"),
-        ("A line of a table", ("common/table/text.h", "TABLE_LINE_MAX*"), "the line is skipped, with a warning", "thirty thousand members of a list"),
-        ("A key that is looked up", ("common/table/table.h", "PR_TABLE_KEY_MAX*"), "it is not found", "an address has 511"),
-        ("Recipients that one address becomes", "rewrite.expansion_max", "451 4.3.5, and a line in the log that names the address", ""),
-        ("Aliases of aliases", "rewrite.depth_max", "451 4.3.5, and a line in the log that names the address", ""),
+        ("Users file", ("common/auth/users.h", "PR_USERS_FILE_MAX*"), "the last good file stays in use", "enough for 250,000 users with SCRAM keys"),
+        ("A line of that file", ("common/auth/users.h", "PR_USERS_LINE_MAX*"), "the line is skipped, with a warning", "enough for a hash, SCRAM keys and Dovecot's fields"),
+        ("A login", ("common/auth/users.h", "PR_LOGIN_MAX"), "the line is skipped, with a warning", "enough for an address"),
+        ("A password", ("common/auth/password.h", "PR_PASSWORD_MAX"), "501 5.5.2", "the limit of crypt(3)"),
+        ("Table file", ("common/table/text.h", "TABLE_FILE_MAX*"), "the last good file stays in use", "for larger tables use CDB, LMDB or SQLite"),
+        ("A line of a table", ("common/table/text.h", "TABLE_LINE_MAX*"), "the line is skipped, with a warning", "enough for a list of 30,000 members"),
+        ("A lookup key", ("common/table/table.h", "PR_TABLE_KEY_MAX*"), "it is not found", "an address has at most 511 bytes"),
+        ("Recipients after expanding one alias", "rewrite.expansion_max", "451 4.3.5, and the address is logged", ""),
+        ("Nesting depth of aliases", "rewrite.depth_max", "451 4.3.5, and the address is logged", ""),
     ]),
     ("Delivery", [
-        ("Hosts of a domain; addresses that one attempt tries", [("deliverer/core/route.h", "DLV_HOSTS_MAX"), ("deliverer/core/route.h", "DLV_TARGETS_MAX")], "the best are tried", "as Postfix"),
-        ("Header of a message that is signed", ("common/mailauth/dkim/field.h", "DKIM_HEADER_MAX*"), "returned, or sent unsigned with `dkim.on_error: send_unsigned`", ""),
+        ("MX hosts of a domain; IP addresses tried in one attempt", [("deliverer/core/route.h", "DLV_HOSTS_MAX"), ("deliverer/core/route.h", "DLV_TARGETS_MAX")], "the most preferred are tried", "as in Postfix"),
+        ("Header of a message that is signed", ("common/mailauth/dkim/field.h", "DKIM_HEADER_MAX*"), "bounced, or sent unsigned with `dkim.on_error: send_unsigned`", ""),
         ("Fields in it", ("common/mailauth/dkim/field.h", "DKIM_FIELDS_MAX"), "the same", ""),
-        ("Text of another server's reply", ("common/mail/reply.h", "MAIL_REPLY_TEXT_MAX*"), "the rest is left out", "RFC 5321 has 512 octets for a line"),
-        ("A reply of another server", ("common/mail/reply.h", "MAIL_REPLY_MAX*"), "the connection is closed, the mail tried again", ""),
+        ("Text of a remote server's reply", ("common/mail/reply.h", "MAIL_REPLY_TEXT_MAX*"), "the rest is dropped", "RFC 5321 allows 512 octets per line"),
+        ("A remote server's whole reply", ("common/mail/reply.h", "MAIL_REPLY_MAX*"), "the connection is closed and the mail is deferred", ""),
     ]),
-    ("Queue and reports", [
+    ("Queue and bounces", [
         ("Shards", "queue.shards", "refused by `config check`", "two for each node are enough"),
-        ("A delivery report", ("common/mail/dsn/dsn.h", "MAIL_DSN_MAX*"), "replies are shortened, later recipients counted", ""),
-        ("Content that a report returns", ("common/mail/dsn/dsn.h", "MAIL_DSN_CONTENT_MAX*"), "the header alone is returned", "as Postfix"),
+        ("A bounce (DSN)", ("common/mail/dsn/dsn.h", "MAIL_DSN_MAX*"), "replies are shortened, and further recipients are only counted", ""),
+        ("Original message included in a bounce", ("common/mail/dsn/dsn.h", "MAIL_DSN_CONTENT_MAX*"), "only its header is included", "as in Postfix"),
         ("Body of a request to the admin API", ("common/http/http.c", "BODY_MAX*"), "413", ""),
     ]),
     ("The configuration", [
-        ("The file", ("common/conf/parse/yaml_tree.h", "CONF_FILE_MAX*"), "refused; the last good one stays", ""),
+        ("The file", ("common/conf/parse/yaml_tree.h", "CONF_FILE_MAX*"), "refused; the last good one stays in use", ""),
         ("Values in it", ("common/conf/parse/yaml_tree.h", "CONF_NODES_MAX"), "refused", "tables may have files of their own"),
         ("A value from `${file:...}`", ("common/conf/parse/yaml_tree.h", "CONF_VALUE_FILE_MAX*"), "refused", "keys and certificates are named, not included"),
     ]),
@@ -91,7 +92,7 @@ def number(n: int, octets: bool) -> str:
         for unit, size in (("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)):
             if n >= size and n % size == 0:
                 return f"{n // size} {unit}"
-        return f"{n:,} octets"
+        return f"{n:,} bytes"
     return f"{n:,}"
 
 
@@ -137,7 +138,7 @@ def main() -> None:
     known = items()
     print(HEAD)
     for title, rows in TABLES:
-        print(f"## {title}\n\n| what | at most | past it | room for |\n|---|---|---|---|")
+        print(f"## {title}\n\n| what | limit | when exceeded | note |\n|---|---|---|---|")
         for what, source, answer, why in rows:
             if isinstance(source, str):
                 value = setting(known, source)

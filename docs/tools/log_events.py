@@ -70,9 +70,9 @@ def events() -> dict[tuple[str, str], dict[str, list[str]]]:
 
 def page(found: dict[tuple[str, str], dict[str, list[str]]]) -> str:
     out = ["# Log events", "",
-           "Every line of a log is `event key=value ...` (or one JSON object, with `log.format: json`). Names of events and fields stay as",
-           "they are from one version to the next; new ones may come. A field that has no value is left out. [finding.md](../operate/finding.md)",
-           "follows single messages, [runbooks.md](../runbooks.md) says what to do.", ""]
+           "Every log line is `event key=value ...`, or one JSON object with `log.format: json`. Event and field names stay the same from one",
+           "version to the next, and new ones may be added. Fields without a value are omitted. The [glossary](glossary.md) explains names",
+           "such as `silence` and `lane`. See also [message tracking](../operate/finding.md) and the [runbooks](../runbooks.md).", ""]
     for top, title in PROGRAMS.items():
         rows = sorted((event, e) for (t, event), e in found.items() if t == top)
         if rows:

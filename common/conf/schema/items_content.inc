@@ -1,5 +1,5 @@
 /* items_content.inc - rules about the content of incoming mail; part of items_ingress.inc. */
-    SECTION("ingress.checks", "Rules for the header fields and lines of all incoming mail: files as Postfix has them, of type pcre or regexp, with "
+    SECTION("ingress.checks", "Rules for the header fields and lines of all incoming mail: Postfix files of type pcre or regexp, with "
                               "lines `/pattern/ ACTION text`. The first line that matches counts. A changed file is read again."),
     CHECKS("ingress.checks.header", ingress.checks, PR_CHECKS_HEADER, "none",
            "Files for the fields at the top of a message (Postfix: header_checks)."),
@@ -19,7 +19,7 @@
     SECTION("ingress.proxy_filter", "For the filters that listeners name in proxy_filter."),
     {.path = "ingress.proxy_filter.default_action", .type = CONF_ENUM, FIELD(ingress.proxy_filter.default_action), .def = "tempfail",
      .choices = "accept|tempfail|reject|queue",
-     .help = "What happens to mail while the proxy_filter of a listener does not answer. accept: go on without it. tempfail: 451 4.3.0. reject: 550 "
-             "5.7.1. queue: accept the mail, and give it to the filter as soon as that answers."},
+     .help = "What happens to mail while the proxy_filter of a listener does not answer. accept: continue without it. tempfail: 451 "
+             "4.3.0. reject: 550 5.7.1. queue: accept the mail, and give it to the filter as soon as that answers."},
     {.path = "ingress.proxy_filter.timeout", .type = CONF_DURATION, FIELD(ingress.proxy_filter.timeout_ms), .def = "1m40s", MS, .min = 100, .max = HOUR,
      .help = "For each answer of such a filter (Postfix: smtpd_proxy_timeout)."},

@@ -1,7 +1,7 @@
 /* items_delivery.inc - sending mail. */
     SECTION("delivery", "Sending mail."),
     {.path = "delivery.threads", .type = CONF_UINT, FIELD(delivery.threads), .def = "0", .max = 64,
-     .reload = PR_CONF_RESTART, .help = "Number of loop threads; 0: as many as are useful on this machine."},
+     .reload = PR_CONF_RESTART, .help = "Number of worker threads; 0: as many as are useful on this machine."},
     {.path = "delivery.ehlo", .type = CONF_FQDN, FIELD(delivery.ehlo), .def_help = "hostname",
      .help = "Name of this server in EHLO, if it differs from hostname."},
     {.path = "delivery.smtp_port", .type = CONF_UINT, FIELD(delivery.smtp_port), .def = "25", .min = 1, .max = 65535,
@@ -18,10 +18,10 @@
      .help = "PEM file with the trusted certificate authorities."},
     {.path = "delivery.tls_policies", .type = CONF_ENTRIES, FIELDS(delivery.tls_policies, delivery.n_tls_policies),
      .max = 20000,
-     .help = "TLS for destinations that need another mode than delivery.tls (Postfix: smtp_tls_policy_maps). The most specific "
-             "entry counts. Requirements for a domain apply whichever next hop its mail uses."},
+     .help = "TLS for destinations that need a mode other than delivery.tls (Postfix: smtp_tls_policy_maps). The most specific "
+             "entry applies. Requirements for a domain apply whichever next hop its mail uses."},
     {.path = "delivery.tls_policies[].destination", .type = CONF_DEST, .flags = CONF_F_KEY, TLS(destination),
-     .help = "Domain, .domain for all below it, \"*\" for all others, or a next hop as written in routes."},
+     .help = "Domain, .domain for all subdomains, \"*\" for all others, or a next hop as written in routes."},
     {.path = "delivery.tls_policies[].mode", .type = CONF_ENUM, .flags = CONF_F_REQUIRED, TLS(mode),
      .choices = "none|opportunistic|dane|required|verified|dane-only",
      .help = "The same values as delivery.tls (Postfix: none, may, dane, encrypt, verify or secure, dane-only)."},
@@ -85,7 +85,7 @@
      FIELDS(delivery.dns_servers, delivery.n_dns_servers), .def = "", .def_help = "/etc/resolv.conf",
      .reload = PR_CONF_RESTART, .help = "Name servers: address or address:port. Without any, the system's, which are read again when they change."},
     {.path = "delivery.dns.trusted", .type = CONF_BOOL, FIELD(delivery.dns_trusted), .def = "false",
-     .help = "The name servers validate DNSSEC, and nobody can forge their answers on the way here. DANE needs this (Postfix: "
+     .help = "The name servers validate DNSSEC, and the path to them is secure. DANE needs this (Postfix: "
              "smtp_dns_support_level = dnssec)."},
     {.path = "delivery.dns.ttl_min", .type = CONF_DURATION, FIELD(delivery.dns_ttl_min_ms), .def = "5s", MS, .max = HOUR,
      .help = "Shortest time for which answers are kept."},
@@ -100,11 +100,11 @@
      .help = "Port of the servers that have the policies."},
     {.path = "delivery.mta_sts.timeout", .type = CONF_DURATION, FIELD(delivery.mta_sts.timeout_ms), .def = "1m", MS, .min = 100,
      .max = 5 * MINUTE, .help = "How long the first mail for a domain waits for its policy."},
-    SECTION("delivery.tls_reports", "Daily reports to domains that ask how TLS with their hosts went (RFC 8460)."),
+    SECTION("delivery.tls_reports", "Daily TLS reports to domains that ask for them (RFC 8460)."),
     {.path = "delivery.tls_reports.from", .type = CONF_STRING, FIELD(delivery.tls_reports.from), .max = 254, .def_help = "no reports",
      .help = "Sender of the reports. Receivers accept them only with a DKIM signature of its domain."},
     {.path = "delivery.tls_reports.organization", .type = CONF_STRING, FIELD(delivery.tls_reports.organization), .max = 200,
-     .def_help = "the domain of from", .help = "Who reports."},
+     .def_help = "the domain of from", .help = "Name of the reporting organization."},
     {.path = "delivery.tls_reports.contact", .type = CONF_STRING, FIELD(delivery.tls_reports.contact), .max = 254, .def_help = "from",
      .help = "Address for questions about the reports."},
     {.path = "delivery.tls_reports.delay", .type = CONF_DURATION, FIELD(delivery.tls_reports.delay_ms), .def = "4h", MS, .min = SECOND,

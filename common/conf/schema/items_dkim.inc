@@ -1,13 +1,13 @@
 /* items_dkim.inc - signing. */
-    SECTION("dkim", "Signatures for mail that Postrider writes, or that is submitted by clients who may relay (RFC 6376, RFC "
+    SECTION("dkim", "Signatures for mail that Postrider writes, or that is submitted by clients that may relay (RFC 6376, RFC "
                     "8463)."),
     {.path = "dkim.by", .type = CONF_ENUM, FIELD(dkim.by), .def = "from", .choices = "from|sender|from_or_sender",
-     .help = "The domain that selects the keys: that of the From field, that of the envelope sender, or that of From and, if "
-             "it has no keys, that of the sender."},
+     .help = "The domain that selects the keys: the From domain, the envelope sender's domain, or the From domain if it has "
+             "keys and otherwise the sender's."},
     {.path = "dkim.on_error", .type = CONF_ENUM, FIELD(dkim.send_unsigned), .def = "defer",
      .choices = "defer|send_unsigned", .help = "What happens to a message when there is a key but signing fails."},
     {.path = "dkim.header_canonicalization", .type = CONF_ENUM, FIELD(dkim.header_canon), .def = "relaxed",
-     .choices = "simple|relaxed", .help = "relaxed signatures stay valid when white space or folding changes on the way."},
+     .choices = "simple|relaxed", .help = "relaxed signatures stay valid when white space or folding changes in transit."},
     {.path = "dkim.body_canonicalization", .type = CONF_ENUM, FIELD(dkim.body_canon), .def = "relaxed",
      .choices = "simple|relaxed",
      .help = "relaxed signatures stay valid when white space within or at the end of lines changes."},
@@ -24,11 +24,11 @@
      .help = "Fields that are signed even if they are missing, so that nobody can add one of that name. From is always among "
              "them."},
     {.path = "dkim.keys", .type = CONF_ENTRIES, FIELDS(dkim.keys, dkim.n_keys), .max = 20000,
-     .help = "Keys by domain. The most specific entry counts: the domain, then .domain above it, then \"*\". Several keys for "
+     .help = "Keys by domain. The most specific entry applies: the domain, then .domain above it, then \"*\". Several keys for "
              "the same entry make several signatures (RSA and Ed25519). `postrider dkim new` makes a key, and `postrider dkim "
              "dns` prints the records to publish."},
     {.path = "dkim.keys[].domain", .type = CONF_PATTERN, .flags = CONF_F_KEY, DKIM_KEY(domain),
-     .help = "example.com, .example.com for all below it (signed as example.com), or \"*\" for all others."},
+     .help = "example.com, .example.com for all subdomains (signed as example.com), or \"*\" for all others."},
     {.path = "dkim.keys[].selector", .type = CONF_STRING, .flags = CONF_F_KEY, DKIM_KEY(selector), .max = 120,
      .help = "The record is at SELECTOR._domainkey.DOMAIN."},
     {.path = "dkim.keys[].key_file", .type = CONF_PATH, .flags = CONF_F_REQUIRED, DKIM_KEY(key_file),
@@ -50,13 +50,13 @@
     {.path = "dkim.rotation.settle", .type = CONF_DURATION, FIELD(dkim.rotation.settle_ms), .def = "15m", MS, .max = 30 * DAY,
      .help = "How long the new record must be visible before its key signs, so that all name servers of the domain have it."},
     {.path = "dkim.rotation.keep", .type = CONF_DURATION, FIELD(dkim.rotation.keep_ms), .def = "7d", MS, .max = 365 * DAY,
-     .help = "How long the old record stays after that, for mail that is still on its way."},
+     .help = "How long the old record stays after that, for mail that is still in transit."},
 
-    SECTION("forwarding", "Mail from strangers that leaves again, for example through an alias."),
+    SECTION("forwarding", "Mail from untrusted clients that is forwarded, for example through an alias."),
     {.path = "forwarding.seal_as", .type = CONF_DOMAIN, FIELD(dkim.forwarding.seal_as), .def_help = "no seals",
      .help = "Seal what ingress.mailauth has found (ARC, RFC 8617) with the RSA key that dkim.keys has for this domain, so that "
              "receivers who trust us need not refuse forwarded mail."},
-    SECTION("forwarding.srs", "Forwarded mail gets an envelope sender of ours, so that it passes SPF (Sender Rewriting Scheme)."),
+    SECTION("forwarding.srs", "Forwarded mail gets an envelope sender in your domain, so that it passes SPF (Sender Rewriting Scheme)."),
     {.path = "forwarding.srs.domain", .type = CONF_DOMAIN, FIELD(dkim.forwarding.srs.domain), .def_help = "senders stay as they are",
      .help = "Domain of these senders: one of our own, whose SPF record covers our addresses."},
     {.path = "forwarding.srs.secret", .type = CONF_SECRET, FIELD(dkim.forwarding.srs.secret),
@@ -68,6 +68,6 @@
     {.path = "forwarding.srs.max_age", .type = CONF_DURATION, FIELD(dkim.forwarding.srs.max_age_ms), .def = "21d", MS, .min = DAY,
      .max = 365 * DAY, .help = "Mail to an older address is refused. Whole days, from the arrival of the forwarded message."},
     {.path = "forwarding.srs.submitted", .type = CONF_BOOL, FIELD(dkim.forwarding.srs.submitted), .def = "false",
-     .help = "Also rewrite foreign senders of clients who may relay, such as a mailbox server that redirects mail."},
+     .help = "Also rewrite foreign senders of clients that may relay, such as a mailbox server that redirects mail."},
     {.path = "forwarding.srs.exempt", .type = CONF_DOMAIN, .flags = CONF_F_LIST, FIELDS(dkim.forwarding.srs.exempt, dkim.forwarding.srs.n_exempt),
      .def_help = "none", .help = "Senders in these domains stay as they are, like those in our own domains."},

@@ -8,7 +8,8 @@
      .reload = PR_CONF_RESTART, .help = "Sockets of the bus and the admin API."},
     {.path = "one_process", .type = CONF_BOOL, FIELD(one_process), .def = "false", .reload = PR_CONF_RESTART,
      .help = "`postrider run` runs all three roles in one process. Mail then passes between them without a copy, which saves up to a "
-             "third of the processor time. But if one role fails, all three start again. With cluster.keys they encrypt what they send to each other all the same, and little is saved."},
+             "third of the CPU time. If one role fails, all three restart. With cluster.keys their traffic is still encrypted, so little "
+             "is saved."},
     {.path = "memory", .type = CONF_SIZE, .flags = CONF_F_RARE, FIELD(memory_bytes), .def = "0", .max = GIB(65536),
      .reload = PR_CONF_RESTART,
      .help = "Memory budget of a daemon, or under `postrider run` of all three together. Buffers, caches and the log in memory "
@@ -36,7 +37,7 @@
      .def_help = "ipc://<runtime_dir>/bus-bulk", .reload = PR_CONF_RESTART,
      .help = "A separate address for message bodies, so that they never delay control messages."},
 
-    SECTION("cluster", "Several schedulers that keep the queue together. Without this section there is one, at bus.address. "
+    SECTION("cluster", "Several schedulers that replicate the queue. Without this section there is one, at bus.address. "
                        "Use the same section on every machine, except for node."),
     {.path = "cluster.node", .type = CONF_FQDN, FIELD(cluster.node), .max = 63, .def_help = "the machine's name",
      .reload = PR_CONF_RESTART, .help = "The name in nodes that belongs to this machine's scheduler."},
@@ -64,8 +65,8 @@
     {.path = "cluster.replace_after", .type = CONF_DURATION, FIELD(cluster.replace_after_ms), .def = "0", MS, .max = DAY,
      .help = "After this time a node that has lost its disk takes its old place automatically. The node must have asked for "
              "its place, and the member of that name must have been silent, for this long, and the other members must be a "
-             "majority in every shard. 0: the node waits for `postrider member replace`, so that a disk that is only not "
-             "mounted is not given up. Use 1m where a disk cannot be missing by mistake, as with volumes of Kubernetes."},
+             "majority in every shard. 0: the node waits for `postrider member replace`, so that a disk that is merely "
+             "unmounted is not abandoned. Use 1m where a disk cannot be missing by mistake, as with Kubernetes volumes."},
     {.path = "cluster.keys", .type = CONF_PATH, FIELD(cluster.keys), .reload = PR_CONF_RESTART,
      .help = "Directory with this machine's secret keys (one per role) and the list of public keys that may connect; see "
              "`postrider keys`. A reload reads the list again. Without this setting the bus is not secured."},
@@ -82,9 +83,9 @@
      .def_help = "unix:<runtime_dir>/deliverer.http", .reload = PR_CONF_RESTART,
      .help = "Health and metrics of the deliverer."},
     {.path = "admin.dashboard", .type = CONF_HOSTPORT, FIELD(admin.dashboard), .def_help = "none", .reload = PR_CONF_RESTART,
-     .help = "A second address of the scheduler's admin API, for browsers: 127.0.0.1:8080. The dashboard is its page /."},
+     .help = "A second address of the scheduler's admin API, for browsers: 127.0.0.1:8080. The dashboard is served at /."},
     {.path = "admin.inbox", .type = CONF_HOSTPORT, FIELD(admin.inbox), .def_help = "none", .reload = PR_CONF_RESTART,
-     .help = "Address of a trial sink (`postrider sink run --http`) whose messages the dashboard shows."},
+     .help = "Address of a test sink (`postrider sink run --http`) whose messages the dashboard shows."},
     {.path = "admin.tokens", .type = CONF_ENTRIES, FIELDS(admin.tokens, admin.n_tokens), .max = 1000,
      .help = "Tokens for the scheduler's admin API over TCP. Metrics and probes need none."},
     {.path = "admin.tokens[].name", .type = CONF_STRING, .flags = CONF_F_KEY, TOKEN(name), .max = 60,

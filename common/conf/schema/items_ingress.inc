@@ -1,7 +1,7 @@
 /* items_ingress.inc - receiving mail: by SMTP, by HTTP, from the sendmail command. */
     SECTION("ingress", "Receiving mail by SMTP."),
     {.path = "ingress.threads", .type = CONF_UINT, FIELD(ingress.threads), .def = "0", .max = 64,
-     .reload = PR_CONF_RESTART, .help = "Number of loop threads; 0: as many as are useful on this machine."},
+     .reload = PR_CONF_RESTART, .help = "Number of worker threads; 0: as many as are useful on this machine."},
     {.path = "ingress.shutdown_delay", .type = CONF_DURATION, FIELD(ingress.shutdown_delay_ms), .def = "0", MS, .max = 5 * MINUTE,
      .help = "After SIGTERM the ingress accepts connections for this time while /readyz answers 503, so that load balancers "
              "choose another server; then it closes its listeners. The Helm chart sets 15s. TimeoutStopSec of a systemd unit "
@@ -63,15 +63,16 @@
      .help = "Here a content filter returns mail. It has been checked already: no filter, milter, rule about content, alias or copy applies "
              "again (Postfix: content_filter=, receive_override_options). Only for kind private."},
     {.path = "ingress.listeners[].proxy_filter", .type = CONF_STRING, LISTENER(proxy_filter), .max = 64, .def_help = "none",
-     .help = "Filter that mail passes while the client waits, so that spam is refused and not returned (Postfix: smtpd_proxy_filter). routes "
-             "says where it is: domain filter:NAME. What it accepts it returns to a listener with filtered: true."},
+     .help = "Filter that mail passes while the client waits, so that spam is rejected instead of bounced (Postfix: smtpd_proxy_filter). "
+             "routes says where it is: domain filter:NAME. It returns accepted mail to a listener with filtered: true."},
     {.path = "ingress.listeners[].xforward_networks", .type = CONF_CIDR, .flags = CONF_F_LIST,
      LIST_IN(pr_conf_listener, xforward_networks, n_xforward_networks), .def_help = "none",
-     .help = "Filters that may say by XFORWARD from whom mail came first, for logs and reports (Postfix: smtpd_authorized_xforward_hosts). On a "
-             "listener with filtered: true it also decides whether the mail is ours, and gets signed."},
+     .help = "Filters that may pass on the original client with XFORWARD, for logs and bounces (Postfix: "
+             "smtpd_authorized_xforward_hosts). On a listener with filtered: true it also decides whether the mail counts as submitted, "
+             "and is signed."},
     {.path = "ingress.listeners[].xclient_networks", .type = CONF_CIDR, .flags = CONF_F_LIST,
      LIST_IN(pr_conf_listener, xclient_networks, n_xclient_networks), .def_help = "none",
-     .help = "Clients that may speak for others by XCLIENT: the client that they name then counts for trust, rules and limits (Postfix: "
+     .help = "Proxies that may use XCLIENT. The client that they name is then used for trust, rules and limits (Postfix: "
              "smtpd_authorized_xclient_hosts)."},
     {.path = "ingress.listeners[].line_endings", .type = CONF_ENUM, LISTENER(normalize_line_endings), .def = "normalize",
      .choices = "reject|normalize",
@@ -87,23 +88,24 @@
     {.path = "ingress.listeners[].dsn", .type = CONF_BOOL, LISTENER(dsn), .def = "true", .help = "Offer DSN (RFC 3461)."},
     {.path = "ingress.listeners[].requiretls", .type = CONF_BOOL, LISTENER(requiretls), .def = "true",
      .help = "Offer REQUIRETLS (RFC 8689) to clients with TLS: such mail goes only to servers with a valid certificate that offer it "
-             "too, or is returned."},
+             "too, or bounces."},
     {.path = "ingress.listeners[].pipelining", .type = CONF_BOOL, LISTENER(pipelining), .def = "true",
      .help = "Offer PIPELINING (RFC 2920)."},
     {.path = "ingress.listeners[].screen", .type = CONF_BOOL, LISTENER(screen), .def = "false",
-     .help = "Strangers must pass the tests of ingress.screen first (Postfix: postscreen). For port 25 only."},
+     .help = "Untrusted clients must pass the tests of ingress.screen first (Postfix: postscreen). For port 25 only."},
     {.path = "ingress.listeners[].complete_headers", .type = CONF_ENUM, LISTENER(complete), .def = "auto",
      .choices = "auto|always|never",
      .help = "Add Date, Message-ID and From to messages that lack them (RFC 6409 8; Postfix: always_add_missing_headers), and "
-             "rewrite.origin to addresses without a domain (append_at_myorigin). auto: for clients who may send to any domain, "
+             "rewrite.origin to addresses without a domain (append_at_myorigin). auto: for clients that may send to any domain, "
              "and on submission, submissions and private listeners."},
     {.path = "ingress.listeners[].sender_faults", .type = CONF_ENUM, LISTENER(faults_max), .def = "refuse",
      .choices = "ignore|warn|hold|refuse",
      .help = "The strictest action of ingress.sender_faults on this listener: with warn all its mail is sent, with ignore none is "
              "checked."},
     MARKS("ingress.listeners[]", pr_conf_listener, "Tenant of the mail of this listener, unless the login, token or header names another.",
-          "all for clients without a login; class, campaign and tenant for logins, but for the tenant if the login has one",
-          "What clients who may send to any domain can name in the header (ingress.header_fields). Logins with a setting of their own use that."),
+          "all for clients without a login; class, campaign and tenant for logins, except tenant if the login has one",
+          "What clients that may send to any domain can name in the header (ingress.header_fields). Logins with a setting of their own "
+             "use that."),
 
     {.path = "ingress.certificates", .type = CONF_ENTRIES, FIELDS(ingress.certificates, ingress.n_certificates), .max = 64,
      .help = "Certificates for the listeners. When a file changes, new connections use the new certificate. If it is invalid, "
@@ -151,7 +153,7 @@
     {.path = "ingress.auth.logins[].login", .type = CONF_STRING, .flags = CONF_F_KEY, IN(pr_conf_login, login), .max = 255,
      .help = "Name as the client sends it."},
     MARKS("ingress.auth.logins[]", pr_conf_login, "Tenant whose share of the queue the login's mail uses.",
-          "that of the listener",
+          "the listener's",
           "What the login can name in the header (ingress.header_fields). With tenant in this list, its own tenant is only the default."),
     {.path = "ingress.auth.logins[].senders", .type = CONF_STRING, .flags = CONF_F_LIST,
      LIST_IN(pr_conf_login, senders, n_senders), .max = 320, .def_help = "none",
@@ -159,7 +161,7 @@
 
     SECTION("ingress.header_fields",
             "Header fields in which clients name the tenant, class, campaign and pool of a message. Letter case does not matter. They are "
-            "removed from all mail of clients who may send to any domain, and believed as far as may_set allows."),
+            "removed from all mail of clients that may send to any domain, and honoured as far as may_set allows."),
     MARK_FIELDS("tenant", MAIL_MARK_TENANT, "X-Tenant", "Whose mail it is."),
     MARK_FIELDS("class", MAIL_MARK_CLASS, "X-Class", "transactional, normal or bulk."),
     MARK_FIELDS("campaign", MAIL_MARK_CAMPAIGN, "X-Campaign, X-Job", "The mailing that the message belongs to (PowerMTA: x-job)."),
@@ -181,7 +183,7 @@
      .help = "Tables whose keys are more own domains (Postfix: virtual_mailbox_domains). Values are ignored. own_recipients counts for "
              "them too, with whole addresses."},
     {.path = "ingress.hosted.route", .type = CONF_DOMAIN, FIELD(ingress.hosted.route), .def_help = "that of each domain",
-     .help = "Their mail takes the way that routes have for this name, which need not exist (Postfix: virtual_transport)."},
+     .help = "Their mail takes the entry of routes for this name, which need not be a real domain (Postfix: virtual_transport)."},
     {.path = "ingress.own_recipients", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(ingress.own_recipients, ingress.n_own_recipients), .max = 64, .def = "",
      .help = "Tables of the users of own_domains (Postfix: local_recipient_maps, virtual_mailbox_maps). A recipient that is in "
@@ -209,23 +211,23 @@
      .help = "The class that the rule belongs to."},
 
     SECTION("ingress.callouts",
-            "Asking a next hop whether an address exists: it gets MAIL and RCPT, but no message. All ingress nodes remember the answers."),
+            "Address verification: a next hop gets MAIL and RCPT, but no message. All ingresses share the cached results."),
     {.path = "ingress.callouts.recipients", .type = CONF_ENUM, FIELD(ingress.callouts.off), .def = "auto", .choices = "auto|off",
-     .help = "auto: recipients in own_domains and relay_domains that no table lists are asked about if routes names a next hop for the domain, "
-             "such as Dovecot by LMTP. Those that it does not know are refused at RCPT."},
+     .help = "auto: recipients in own_domains and relay_domains that no table lists are verified if routes names a next hop for the "
+             "domain, such as Dovecot by LMTP. Those that it does not know are refused at RCPT."},
     {.path = "ingress.callouts.sender", .type = CONF_STRING, .flags = CONF_F_EMPTY, FIELD(ingress.callouts.sender), .max = 254, .def = "",
-     .help = "Sender in MAIL; \"\": the null sender (Postfix: address_verify_sender). Mail to another one is always accepted, because the "
-             "next hop may ask us about it."},
+     .help = "Sender in MAIL; \"\": the null sender (Postfix: address_verify_sender). Mail to this address is always accepted, because the "
+             "next hop may verify it in turn."},
     {.path = "ingress.callouts.wait", .type = CONF_DURATION, FIELD(ingress.callouts.wait_ms), .def = "6s", MS, .min = 100, .max = 25000,
      .help = "How long a client waits for an answer (Postfix: address_verify_poll_count times address_verify_poll_delay). After it, rules defer "
              "with 450, and recipients of our own domains are accepted."},
     {.path = "ingress.callouts.positive_refresh", .type = CONF_DURATION, FIELD(ingress.callouts.positive_refresh_ms), .def = "7d", MS,
-     .min = 1000, .max = 400 * DAY, .help = "Age at which an address that exists is asked about again, while mail for it is accepted."},
+     .min = 1000, .max = 400 * DAY, .help = "Age at which an existing address is verified again. Mail for it is accepted meanwhile."},
     {.path = "ingress.callouts.positive_expire", .type = CONF_DURATION, FIELD(ingress.callouts.positive_expire_ms), .def = "31d", MS,
      .min = 1000, .max = 400 * DAY, .help = "Age at which that answer is forgotten."},
     {.path = "ingress.callouts.negative_refresh", .type = CONF_DURATION, FIELD(ingress.callouts.negative_refresh_ms), .def = "3h", MS,
      .min = 1000, .max = 400 * DAY,
-     .help = "Age at which an address that does not exist is asked about again; for our own domains that is one minute at most."},
+     .help = "Age at which an address that does not exist is verified again; at most one minute for your own domains."},
     {.path = "ingress.callouts.negative_expire", .type = CONF_DURATION, FIELD(ingress.callouts.negative_expire_ms), .def = "3d", MS,
      .min = 1000, .max = 400 * DAY, .help = "Age at which that answer is forgotten."},
 
@@ -300,7 +302,7 @@
     {.path = "ingress.stress.harmless_commands", .type = CONF_UINT, FIELD(ingress.stress.harmless_max), .def = "1", .min = 1,
      .max = 100000, .help = "Replaces limits.harmless_commands."},
 
-    SECTION("ingress.mailauth", "Is mail of strangers from whom it says? SPF, DKIM, ARC and DMARC."),
+    SECTION("ingress.mailauth", "Verification of SPF, DKIM, ARC and DMARC for mail from untrusted clients."),
     {.path = "ingress.mailauth.policy", .type = CONF_ENUM, FIELD(ingress.mailauth.policy), .def = "off", .choices = "off|mark|quarantine|reject",
      .help = "mark: add the field Authentication-Results, and remove forged ones. quarantine: also keep mail on hold if it fails DMARC and the "
              "domain in From asks for quarantine or reject. reject: refuse it (550 5.7.26) if the domain asks for reject."},
@@ -308,32 +310,32 @@
      .help = "Our name in Authentication-Results. Several servers of one organization should have the same."},
     {.path = "ingress.mailauth.trusted_sealers", .type = CONF_DOMAIN, .flags = CONF_F_LIST,
      FIELDS(ingress.mailauth.trusted_sealers, ingress.mailauth.n_trusted_sealers), .max = 1000, .def_help = "none",
-     .help = "Domains of forwarders and mailing lists (d= of their ARC-Seal) that are believed if they say that mail passed DMARC when it "
-             "reached them. .example.com means all domains below."},
+     .help = "Domains of forwarders and mailing lists (d= of their ARC-Seal) that are trusted if they say that mail passed DMARC when it "
+             "reached them. .example.com means all subdomains."},
     {.path = "ingress.mailauth.exempt_networks", .type = CONF_CIDR, .flags = CONF_F_LIST,
      FIELDS(ingress.mailauth.exempt_networks, ingress.mailauth.n_exempt_networks), .def_help = "none",
-     .help = "Clients whose mail is only marked, such as forwarders without ARC."},
+     .help = "Clients thatse mail is only marked, such as forwarders without ARC."},
     {.path = "ingress.mailauth.exempt_domains", .type = CONF_DOMAIN, .flags = CONF_F_LIST,
      FIELDS(ingress.mailauth.exempt_domains, ingress.mailauth.n_exempt_domains), .max = 1000, .def_help = "none",
-     .help = "Domains in From whose mail is only marked. .example.com means all domains below."},
+     .help = "Domains in From whose mail is only marked. .example.com means all subdomains."},
     {.path = "ingress.mailauth.timeout", .type = CONF_DURATION, FIELD(ingress.mailauth.timeout_ms), .def = "15s", MS, .min = 100, .max = 25000,
-     .help = "For all answers of the DNS about one message. Later ones count as temperror, which refuses nothing."},
+     .help = "For all DNS lookups of one message. Later answers count as temperror, which rejects nothing."},
     SECTION("ingress.sender_faults",
-            "Faults for which Gmail, Yahoo, Microsoft and others refuse mail, looked for when clients who may send to any domain "
-            "hand it in. ignore: does not check. warn: takes the mail, and logs each fault of a domain once an hour; `postrider "
-            "doctor` lists them. hold: takes the mail, but it waits until an operator releases it. refuse: answers 550 with what to "
+            "Sender requirements of Gmail, Yahoo, Microsoft and others, checked on mail from clients that may "
+            "relay. ignore: does not check. warn: accepts the mail, and logs each fault of a domain once an hour; `postrider "
+            "doctor` lists them. hold: accepts the mail and holds it until an operator releases it. refuse: answers 550 with what to "
             "publish."),
-    FAULT("domain", PR_FAULT_DOMAIN, "The domain in From does not exist, has no SOA record, or takes no replies."),
+    FAULT("domain", PR_FAULT_DOMAIN, "The domain in From does not exist, has no SOA record, or accepts no replies."),
     FAULT("spf", PR_FAULT_SPF, "The SPF record of the envelope sender is missing or wrong, or does not cover each source of its pool."),
     FAULT("dkim", PR_FAULT_DKIM, "No key of dkim.keys signs mail of the domain in From, or its record is not published."),
-    FAULT("dmarc", PR_FAULT_DMARC, "The domain in From has no DMARC record, or the signatures are of another domain."),
-    FAULT("names", PR_FAULT_NAMES, "A source has no name in the reverse DNS, or says another one in EHLO."),
+    FAULT("dmarc", PR_FAULT_DMARC, "The domain in From has no DMARC record, or the signatures are not aligned with it."),
+    FAULT("names", PR_FAULT_NAMES, "A source IP has no forward-confirmed reverse DNS, or uses a different name in EHLO."),
     FAULT("header", PR_FAULT_HEADER, "A field that may occur once, such as From or Subject, occurs twice; or From, Date or Message-ID is missing."),
     FAULT("unsubscribe", PR_FAULT_UNSUBSCRIBE, "Mail of class bulk without List-Unsubscribe and List-Unsubscribe-Post (RFC 8058)."),
 
     {.path = "ingress.rates", .type = CONF_ENTRIES, FIELDS(ingress.rates, ingress.n_rates), .max = 20000,
      .help = "Limits for incoming mail, over all ingress nodes together. Of several entries with the same limit and by, the "
-             "most specific match counts. `postrider rates` shows the counts."},
+             "most specific match applies. `postrider rates` shows the counts."},
     {.path = "ingress.rates[].limit", .type = CONF_ENUM, .flags = CONF_F_KEY, RATE(of),
      .choices = "messages|recipients|connections|bytes",
      .help = "messages: MAIL commands (Postfix: smtpd_client_message_rate_limit), 450 4.7.1. recipients: RCPT commands "
@@ -341,10 +343,10 @@
              "4.7.0. bytes: of messages, 450 4.7.1."},
     {.path = "ingress.rates[].by", .type = CONF_ENUM, .flags = CONF_F_KEY, RATE(by), .def = "client",
      .choices = "client|sender|sender_domain|login|tenant",
-     .help = "What the limit is counted for. sender: the envelope sender; login: the authenticated user; tenant: that of "
-             "the login or the listener."},
+     .help = "What the limit is counted for. sender: the envelope sender; login: the authenticated user; tenant: the "
+             "login's or the listener's tenant."},
     {.path = "ingress.rates[].match", .type = CONF_STRING, .flags = CONF_F_KEY, RATE(match), .def = "*", .max = 320,
-     .help = "client: a network or address; sender: an address; sender_domain: example.com, or .example.com for all below it; "
+     .help = "client: a network or address; sender: an address; sender_domain: example.com, or .example.com for all subdomains; "
              "login: a login; tenant: a tenant. \"*\" matches any, and each is counted separately. With by client, \"*\" does "
              "not include trusted networks (Postfix: smtpd_client_event_limit_exceptions), which need their own entry."},
     {.path = "ingress.rates[].each", .type = CONF_BOOL, RATE(each), .def = "false",
@@ -362,7 +364,7 @@
      .help = "Refuse nothing; only log and count what would be refused."},
     {.path = "ingress.rates_unanswered", .type = CONF_ENUM, FIELD(ingress.rates_refuse), .def = "accept",
      .choices = "accept|refuse",
-     .help = "What to do if no queue node reports the remaining amount within 2 s. accept: each thread of an ingress applies "
+     .help = "What to do if no scheduler reports the remaining allowance within 2 s. accept: each thread of an ingress applies "
              "the limits on its own; refuse: answers 451 4.7.1."},
 #include "common/conf/schema/items_milters.inc"
 #include "common/conf/schema/items_content.inc"

@@ -7,11 +7,11 @@
      .help = "Where it listens: inet:HOST:PORT or unix:/PATH."},
     {.path = "ingress.milters[].listeners", .type = CONF_STRING, .flags = CONF_F_LIST, LIST_IN(pr_conf_milter, listeners, n_listeners),
      .max = 32, .def_help = "all, and sendmail and http",
-     .help = "Whose mail it is asked about: names of listeners, sendmail for the sendmail command, http for messages by HTTP."},
+     .help = "Which mail it sees: names of listeners, sendmail for the sendmail command, http for messages by HTTP."},
     {.path = "ingress.milters[].default_action", .type = CONF_ENUM, MILTER(default_action), .def = "tempfail",
      .choices = "accept|tempfail|reject|quarantine",
-     .help = "What happens to mail while the milter does not answer (Postfix: milter_default_action). accept: go on without it. tempfail: 451 "
-             "4.7.1. reject: 550 5.7.1. quarantine: accept the message and keep it on hold."},
+     .help = "What happens to mail while the milter does not answer (Postfix: milter_default_action). accept: continue without it. "
+             "tempfail: 451 4.7.1. reject: 550 5.7.1. quarantine: accept the message and keep it on hold."},
     {.path = "ingress.milters[].connect_timeout", .type = CONF_DURATION, MILTER(connect_timeout_ms), .def = "30s", MS, .min = 100,
      .max = 10 * MINUTE, .help = "For a connection and the agreement on options (Postfix: milter_connect_timeout)."},
     {.path = "ingress.milters[].command_timeout", .type = CONF_DURATION, MILTER(command_timeout_ms), .def = "30s", MS, .min = 100,
@@ -37,4 +37,4 @@
     {.path = "ingress.policy_services[].timeout", .type = CONF_DURATION, MILTER(command_timeout_ms), .def = "1m40s", MS, .min = 100,
      .max = 10 * MINUTE, .help = "For an answer (Postfix: smtpd_policy_service_timeout)."},
     {.path = "ingress.policy_services[].connections", .type = CONF_UINT, MILTER(connections_max), .def = "100", .min = 1, .max = 10000,
-     .help = "Largest number of connections of each thread of the ingress to the server. Further questions wait for a free one."},
+     .help = "Largest number of connections of each thread of the ingress to the server. Further queries wait for a free one."},

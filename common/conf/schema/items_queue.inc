@@ -8,8 +8,8 @@
      .max = 100 * DAY,
      .help = "A message that is not delivered within this time is returned to its sender (Postfix: maximal_queue_lifetime)."},
     {.path = "queue.lifetimes", .type = CONF_ENTRIES, FIELDS(queue.lifetimes, queue.n_lifetimes), .max = 100000,
-     .help = "Other lifetimes for classes and tenants. An entry with both goes before one with the tenant, that before one with the "
-             "class. What a message asks for itself (lifetime, by HTTP) goes before all."},
+     .help = "Other lifetimes for classes and tenants. An entry with both takes precedence, then one with the tenant, then one with "
+             "the class. A message's own deadline can only shorten its lifetime."},
     {.path = "queue.lifetimes[].lifetime", .type = CONF_DURATION, .flags = CONF_F_REQUIRED, IN(pr_conf_lifetime, lifetime_ms), MS,
      .min = SECOND, .max = 100 * DAY, .help = "Like queue.lifetime. A login code is worth nothing after 10m."},
     {.path = "queue.lifetimes[].class", .type = CONF_ENUM, IN(pr_conf_lifetime, class_), .def = "any",
@@ -22,9 +22,9 @@
      .max = 100 * DAY, .help = "The sender gets one warning when a message has waited this long; 0: never."},
     {.path = "queue.retry", .type = CONF_DURATION, .flags = CONF_F_LIST, FIELDS(queue.retry_ms, queue.n_retry),
      .def = "5m, 10m, 20m, 40m, 1h, 1h, 2h, 4h", MS, .min = 100, .max = 30 * DAY,
-     .help = "Pauses between the attempts for a message; the last one repeats."},
+     .help = "Intervals between delivery attempts; the last one repeats."},
     {.path = "queue.retry_jitter", .type = CONF_PERCENT, FIELD(queue.retry_jitter_percent), .def = "25%", .max = 90,
-     .help = "Each pause is lengthened at random by up to this share, so that messages that failed together are not all tried "
+     .help = "Each interval is lengthened at random by up to this share, so that messages that failed together are not all tried "
              "again at the same time."},
     {.path = "queue.hold_time", .type = CONF_DURATION, FIELD(queue.hold_time_ms), .def = "15m", MS, .min = SECOND,
      .max = DAY,
@@ -58,37 +58,37 @@
 
     SECTION("timing", "Senders may say when a message is to leave, by when it must arrive, and how urgent it is. HTTP requests always may."),
     {.path = "timing.future_release", .type = CONF_BOOL, FIELD(queue.timing.future_release), .def = "false",
-     .help = "Offer FUTURERELEASE (RFC 4865) to SMTP clients who may relay."},
+     .help = "Offer FUTURERELEASE (RFC 4865) to SMTP clients that may relay."},
     {.path = "timing.deliver_by", .type = CONF_BOOL, FIELD(queue.timing.deliver_by), .def = "false",
      .help = "Offer DELIVERBY (RFC 2852) to SMTP clients."},
     {.path = "timing.priority", .type = CONF_BOOL, FIELD(queue.timing.priority), .def = "false",
-     .help = "Offer MT-PRIORITY (RFC 6710) to SMTP clients. Above 0 means the class transactional, below 0 bulk, for clients who may "
+     .help = "Offer MT-PRIORITY (RFC 6710) to SMTP clients. Above 0 means the class transactional, below 0 bulk, for clients that may "
              "name the class."},
     {.path = "timing.release_max", .type = CONF_DURATION, FIELD(queue.timing.release_max_ms), .def = "30d", MS, .min = SECOND,
      .max = 400 * DAY, .help = "The longest time that a message may wait for its release. Its lifetime begins afterwards."},
     {.path = "timing.deliver_by_min", .type = CONF_DURATION, FIELD(queue.timing.deliver_by_min_ms), .def = "0", MS, .max = 100 * DAY,
-     .help = "A message that is to be returned if it takes longer than a time below this one is refused."},
+     .help = "Shortest deadline accepted for mail that bounces when it is late."},
 
-    SECTION("reports", "Delivery reports: their texts, and what the postmaster is told."),
+    SECTION("reports", "Bounces and other delivery status notifications (DSNs): templates and postmaster notifications."),
     {.path = "reports.notify", .type = CONF_CHOICE, .flags = CONF_F_LIST, FIELDS(queue.reports.notify, queue.reports.n_notify),
      .choices = "bounce|2bounce|delay", .def_help = "none",
-     .help = "bounce, delay: the postmaster gets a copy of each such report, with the header of the message only. 2bounce: mail with "
+     .help = "bounce, delay: the postmaster gets a copy of each such DSN, with the header of the message only. 2bounce: mail with "
              "the null sender that cannot be delivered goes to the postmaster instead of being dropped (Postfix: notify_classes)."},
     {.path = "reports.postmaster", .type = CONF_STRING, FIELD(queue.reports.postmaster), .max = 254,
      .def_help = "postmaster at the first own domain, or at hostname",
-     .help = "Who gets these notices. Aliases do not apply to this address."},
+     .help = "Who gets these notices. Aliases and routing tables apply to this address."},
     {.path = "reports.bounce_recipient", .type = CONF_STRING, FIELD(queue.reports.bounce_recipient), .max = 254,
-     .def_help = "reports.postmaster", .help = "Who gets those of the class bounce (Postfix: bounce_notice_recipient)."},
+     .def_help = "reports.postmaster", .help = "Recipient of notifications of the class bounce (Postfix: bounce_notice_recipient)."},
     {.path = "reports.double_bounce_recipient", .type = CONF_STRING, FIELD(queue.reports.double_bounce_recipient), .max = 254,
-     .def_help = "reports.postmaster", .help = "Who gets those of the class 2bounce (Postfix: 2bounce_notice_recipient)."},
+     .def_help = "reports.postmaster", .help = "Recipient of notifications of the class 2bounce (Postfix: 2bounce_notice_recipient)."},
     {.path = "reports.delay_recipient", .type = CONF_STRING, FIELD(queue.reports.delay_recipient), .max = 254,
-     .def_help = "reports.postmaster", .help = "Who gets those of the class delay (Postfix: delay_notice_recipient)."},
+     .def_help = "reports.postmaster", .help = "Recipient of notifications of the class delay (Postfix: delay_notice_recipient)."},
     {.path = "reports.templates", .type = CONF_ENTRIES, FIELDS(queue.reports.templates, queue.reports.n_templates), .max = 1000,
-     .help = "Own texts for reports. The language that the message asks for decides; otherwise the first entry for the sender's "
+     .help = "Custom templates for DSNs. The language that the message asks for decides; otherwise the first entry for the sender's "
              "domain, then the first with neither language nor senders."},
     {.path = "reports.templates[].file", .type = CONF_PATH, .flags = CONF_F_REQUIRED, IN(pr_conf_template, file),
      .help = "Texts in the format of Postfix's bounce_template_file. A reload reads it again."},
     {.path = "reports.templates[].language", .type = CONF_STRING, IN(pr_conf_template, language), .max = 35, .def_help = "none",
      .help = "Language of the texts, like de or pt-BR. It is compared with Accept-Language and Content-Language of the message."},
     {.path = "reports.templates[].senders", .type = CONF_DOMAIN, .flags = CONF_F_LIST, LIST_IN(pr_conf_template, senders, n_senders),
-     .def_help = "all", .help = "Only for senders in these domains: example.com, or .de for all below it."},
+     .def_help = "all", .help = "Only for senders in these domains: example.com, or .de for all subdomains."},

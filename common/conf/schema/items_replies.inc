@@ -1,11 +1,11 @@
 /* items_replies.inc - what refusals of other hosts mean. */
     {.path = "replies", .type = CONF_ENTRIES, FIELDS(replies, n_replies), .max = 1000,
-     .help = "Rules for refusals by other hosts. The first rule that matches decides what the refusal is about and what follows. "
-             "These rules come before those of reply_file. A rule that does not match its own sample is left out, with an error."},
+     .help = "Traffic shaping rules for SMTP replies. The first rule that matches decides what the reply is about and which action "
+             "follows. These rules come before those of reply_file. A rule that does not match its own sample is left out, with an error."},
     {.path = "replies[].name", .type = CONF_STRING, .flags = CONF_F_KEY, REPLY(name), .max = 40,
      .help = "Letters, digits, hyphens, dots and underscores. A rule replaces the one of the same name in reply_file."},
     {.path = "replies[].host", .type = CONF_PATTERN, REPLY(host), .def = "*",
-     .help = "Name of the host that replied: mx.example.com, .example.com for all below it, or \"*\"."},
+     .help = "Name of the host that replied: mx.example.com, .example.com for all subdomains, or \"*\"."},
     {.path = "replies[].match", .type = CONF_REGEX, .flags = CONF_F_REQUIRED, REPLY(match), .max = 1000,
      .help = "Regular expression (PCRE2) for the reply as one line: code, status, text. Letter case does not matter. With about: "
              "sender or dkim a group (?<domain>...) takes the domain from the reply."},
@@ -18,13 +18,13 @@
      .help = "retry: the message is tried again later, even after a 5yz reply. wait (not for message): the same, and for a while no "
              "such mail is sent there; after a source or site has waited, one connection is opened, then one more at a time. slow (not "
              "for message and recipient): such mail is sent at `rate` for a while, then the rate doubles in steps. other_source (for "
-             "source): like wait, but mail of all classes leaves from the other sources of its pool. bounce: the message is returned, "
+             "source): like wait, but mail of all classes leaves from the other sources of its pool. bounce: the message bounces, "
              "even after a 4yz reply. hold: it waits until an operator releases it. alert: operators are told; the code decides about "
              "a recipient or message, all else is tried again later."},
     {.path = "replies[].for", .type = CONF_DURATION, REPLY(for_ms), .def = "10m", MS, .min = SECOND, .max = 7 * DAY,
      .help = "For wait, slow, other_source and alert: how long."},
     {.path = "replies[].rate", .type = CONF_RATE, REPLY(rate), .def = "unlimited",
-     .help = "For slow: the most of such mail that the destination gets from the whole cluster. A lower rate in limits still holds."},
+     .help = "For slow: the highest rate of such mail to the destination, for the whole cluster. A lower rate in limits still applies."},
     {.path = "replies[].threshold", .type = CONF_UINT, REPLY(threshold), .def = "1", .min = 1, .max = 20,
      .help = "For wait, slow and other_source: how many different messages one deliverer must see refused, within the time in `for`, "
              "before the back-off begins. Until then each message is only deferred."},
@@ -39,4 +39,4 @@
      .help = "File with other rules, written like replies. `postrider reply shipped` prints the ones that come with Postrider."},
     {.path = "provider_file", .type = CONF_STRING, FIELD(provider_file), .max = 4000, .def_help = "none",
      .help = "shipped: the providers and limits that come with Postrider, which `postrider reply shipped` prints. Or a file like that: "
-             "its providers and limits are added to those here, which go first, and its replies replace the shipped rules."},
+             "its providers and limits are added to those here, which take precedence, and its replies replace the shipped rules."},

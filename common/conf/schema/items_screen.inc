@@ -1,14 +1,14 @@
 /* items_screen.inc - greylisting, and the tests of strangers before they may speak SMTP; part of items_ingress.inc. */
-    SECTION("ingress.greylist", "For rules with `if: greylist`: the first message of a stranger is deferred (450 4.2.0) and accepted when the client tries "
-                                "again. What was learned is shared by the whole cluster."),
+    SECTION("ingress.greylist", "For rules with `if: greylist`: the first message from an untrusted client is deferred (450 4.2.0) and "
+                                "accepted when the client tries again. The greylist is shared by the whole cluster."),
     {.path = "ingress.greylist.delay", .type = CONF_DURATION, FIELD(ingress.greylist.delay_ms), .def = "5m", MS, .min = 1000, .max = DAY,
      .help = "Time after which the same client, sender and recipient are accepted (postgrey: --delay)."},
     {.path = "ingress.greylist.retry_window", .type = CONF_DURATION, FIELD(ingress.greylist.retry_window_ms), .def = "2d", MS, .min = 1000,
-     .max = 30 * DAY, .help = "The client must come again within this time (postgrey: --retry-window)."},
+     .max = 30 * DAY, .help = "The client must retry within this time (postgrey: --retry-window)."},
     {.path = "ingress.greylist.max_age", .type = CONF_DURATION, FIELD(ingress.greylist.max_age_ms), .def = "35d", MS, .min = 1000,
-     .max = 365 * DAY, .help = "Whoever has passed is remembered for this time after the last message (postgrey: --max-age)."},
+     .max = 365 * DAY, .help = "A client that has passed is remembered for this time after the last message (postgrey: --max-age)."},
     {.path = "ingress.greylist.auto_pass", .type = CONF_UINT, FIELD(ingress.greylist.auto_pass), .def = "5", .max = 10000,
-     .help = "A client that has passed so often is no longer delayed (postgrey: --auto-whitelist-clients). 0: never."},
+     .help = "A client that has passed this many times is no longer delayed (postgrey: --auto-whitelist-clients). 0: never."},
     {.path = "ingress.greylist.prefix_v4", .type = CONF_UINT, FIELD(ingress.greylist.prefix_v4), .def = "24", .min = 8, .max = 32,
      .help = "Addresses with the same first bits, as many as given here, count as one client, because large senders try again from another "
              "address."},
@@ -16,26 +16,28 @@
      .help = "The same for IPv6."},
 
 #define SCREEN_THEN(test) FIELD(ingress.screen.then[test]), .choices = "off|ignore|enforce|drop"
-    SECTION("ingress.screen", "Tests of strangers on listeners with `screen: true`, before they may speak SMTP. Who has passed is remembered by the "
-                              "whole cluster. Results: ignore: only log it. enforce: refuse all recipients. drop: 521, and close."),
+    SECTION("ingress.screen", "Pre-greeting tests (postscreen) of untrusted clients on listeners with `screen: true`. The whole cluster "
+                              "remembers the clients that have passed. Results: ignore: only log it. enforce: refuse all recipients. "
+             "drop: 521, and close."),
     {.path = "ingress.screen.tables", .type = CONF_STRING, .flags = CONF_F_LIST, FIELDS(ingress.screen.tables, ingress.screen.n_tables), .max = 16,
      .help = "Permanent lists of client networks: names of cidr tables with the values permit, reject or dunno (Postfix: "
              "postscreen_access_list). Trusted networks are always permitted."},
     {.path = "ingress.screen.denied", .type = CONF_ENUM, FIELD(ingress.screen.then[PR_SCREEN_DENIED]), .def = "drop", .choices = "off|ignore|enforce|drop",
      .help = "For clients that those lists reject (postscreen_denylist_action)."},
     {.path = "ingress.screen.greet_wait", .type = CONF_DURATION, FIELD(ingress.screen.greet_wait_ms), .def = "6s", MS, .max = MINUTE,
-     .help = "Time between the first and the last line of the greeting (postscreen_greet_wait). While a listener is nearly full it is a third."},
+     .help = "Time between the first and the last line of the greeting (postscreen_greet_wait). It drops to a third while a listener is "
+             "nearly full."},
     {.path = "ingress.screen.early_talkers", .type = CONF_ENUM, SCREEN_THEN(PR_SCREEN_EARLY), .def = "enforce",
      .help = "For clients that send before the greeting is complete (postscreen_greet_action)."},
     {.path = "ingress.screen.dnsbl", .type = CONF_ENUM, SCREEN_THEN(PR_SCREEN_DNSBL), .def = "enforce",
-     .help = "For clients whose score in ingress.dnsbl is at least dnsbl_score (postscreen_dnsbl_action)."},
+     .help = "For clients thatse score in ingress.dnsbl is at least dnsbl_score (postscreen_dnsbl_action)."},
     {.path = "ingress.screen.dnsbl_score", .type = CONF_UINT, FIELD(ingress.screen.dnsbl_score), .def = "1", .min = 1, .max = 1000000,
      .help = "See dnsbl (postscreen_dnsbl_threshold)."},
     {.path = "ingress.screen.dnswl_score", .type = CONF_UINT, FIELD(ingress.screen.dnswl_score), .def = "1", .max = 1000000,
-     .help = "A client whose score is so far below zero passes without further tests (postscreen_dnsbl_allowlist_threshold). 0: never."},
+     .help = "A client whose score is this far below zero passes without further tests (postscreen_dnsbl_allowlist_threshold). 0: never."},
     {.path = "ingress.screen.commands", .type = CONF_ENUM, SCREEN_THEN(PR_SCREEN_COMMANDS), .def = "off",
      .help = "For clients that send commands of other protocols, like GET or CONNECT (postscreen_non_smtp_command_action). If this or one of "
-             "the next two tests is on, a client that passes gets 450 at its first recipient and is accepted when it comes again."},
+             "the next two tests is on, a client that passes gets 450 at its first recipient and is accepted when it retries."},
     {.path = "ingress.screen.bare_newlines", .type = CONF_ENUM, SCREEN_THEN(PR_SCREEN_NEWLINES), .def = "off",
      .help = "For clients that end a command with LF alone (postscreen_bare_newline_action)."},
     {.path = "ingress.screen.pipelining", .type = CONF_ENUM, SCREEN_THEN(PR_SCREEN_PIPELINING), .def = "off",

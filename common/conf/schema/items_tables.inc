@@ -15,7 +15,7 @@
      LIST_IN(pr_conf_table, entries, n_entries), .max = KIB(60), .def_help = "none",
      .help = "Lines as in a file, for inline, cidr and pcre."},
     {.path = "tables[].file", .type = CONF_PATH, TABLE(file), 
-     .help = "File with the entries, if they are not given here. For types with servers: a file as Postfix has it (mysql_table(5)), "
+     .help = "File with the entries, if they are not given here. For types with servers: a Postfix table file (mysql_table(5)), "
              "instead of the settings here."},
     {.path = "tables[].query", .type = CONF_STRING, TABLE(query), .max = KIB(16),
      .help = "For sqlite: a SELECT of one column. :key is the key, :user and :domain are its parts before and after the @. "
@@ -25,8 +25,8 @@
     {.path = "tables[].servers", .type = CONF_STRING, .flags = CONF_F_LIST, LIST_IN(pr_conf_table, servers, n_servers), .max = 1000,
      .def_help = "none",
      .help = "Servers with the same data: host, host:port or unix:/path; for ldap also ldaps://host; for http a URL such as "
-             "https://host/aliases/%s; for oauth the URL of token introspection. The first one that works is asked, and an earlier one "
-             "again when it is back."},
+             "https://host/aliases/%s; for oauth the URL of token introspection. The first one in the list that works is "
+             "used."},
     {.path = "tables[].user", .type = CONF_STRING, TABLE(user), .max = 1000, .help = "Login for the servers."},
     {.path = "tables[].password", .type = CONF_SECRET, TABLE(password), .help = "Password for this login."},
     {.path = "tables[].database", .type = CONF_STRING, TABLE(database), .max = 1000, .help = "Name of the database on the servers."},
@@ -41,10 +41,10 @@
     {.path = "tables[].domains", .type = CONF_STRING, .flags = CONF_F_LIST, LIST_IN(pr_conf_table, domains, n_domains), .max = 255,
      .def_help = "all keys", .help = "Look up only addresses in these domains (Postfix: domain)."},
     {.path = "tables[].expansion_limit", .type = CONF_UINT, TABLE(expansion_limit), .def = "0", .max = 1000000,
-     .help = "With more values than this the look-up has failed; 0: no limit."},
+     .help = "With more values than this the lookup has failed; 0: no limit."},
     {.path = "tables[].connections", .type = CONF_UINT, TABLE(connections), .def = "4", .min = 1, .max = 100,
      .help = "Largest number of connections from one process to the servers of this table. They are opened when needed and closed after "
-             "a minute without work."},
+             "an idle minute."},
     SECTION("tables[].ldap", "Where types ldap and ldap_login search, and what they read."),
     {.path = "tables[].ldap.base", .type = CONF_STRING, TABLE(ldap.base), .max = 1000,
      .help = "Entry below which the search begins: dc=example,dc=com. It may contain %d and the like, as the query (Postfix: search_base)."},
@@ -67,9 +67,9 @@
     {.path = "tables[].oauth.scope", .type = CONF_STRING, TABLE(oauth.scope), .max = 1000, .def_help = "any",
      .help = "Tokens must have this scope. Clients are told about it."},
     {.path = "tables[].oauth.discovery", .type = CONF_STRING, TABLE(oauth.discovery), .max = 1000, .def_help = "none",
-     .help = "URL of the OpenID configuration, for clients whose token was refused."},
+     .help = "URL of the OpenID configuration, for clients thatse token was refused."},
     {.path = "tables[].timeout", .type = CONF_DURATION, TABLE(timeout_ms), .def = "5s", MS, .min = 10, .max = 5 * MINUTE,
-     .help = "Longest time for an answer. After it the look-up has failed temporarily: clients get 451, and mail in the queue "
+     .help = "Longest time for an answer. After it the lookup has failed temporarily: clients get 451, and mail in the queue "
              "waits."},
     SECTION("tables[].cache", "Answers are kept for a while, except those from memory (inline, text, cidr). A changed file empties the cache."),
     {.path = "tables[].cache.ttl", .type = CONF_DURATION, TABLE(cache_ttl_ms), .def = "1m", MS, .max = DAY,
@@ -77,7 +77,7 @@
     {.path = "tables[].cache.negative_ttl", .type = CONF_DURATION, TABLE(cache_negative_ttl_ms), .def = "10s", MS, .max = DAY,
      .help = "How long the absence of a key is remembered; 0: not at all."},
     {.path = "tables[].cache.entries", .type = CONF_UINT, TABLE(cache_entries), .def = "10000", .max = 10000000,
-     .help = "Largest number per loop thread; the entry unused for longest is dropped first."},
+     .help = "Largest number per worker thread; the entry unused for longest is dropped first."},
 
     SECTION("rewrite", "Changes of addresses, in this order. Each setting names tables. Aliases change only the envelope, "
                        "canonical forms also the header. `postrider table expand ADDRESS` shows each step."),
@@ -95,7 +95,7 @@
      .def = "envelope_sender, envelope_recipient, header_sender, header_recipient",
      .choices = "envelope_sender|envelope_recipient|header_sender|header_recipient",
      .help = "Where the three settings above apply. header_sender means From, Sender, Reply-To and the like; header_recipient "
-             "means To, Cc and Bcc. Headers are changed only for clients who may relay, before the mail is signed (Postfix: "
+             "means To, Cc and Bcc. Headers are changed only for clients that may relay, before the mail is signed (Postfix: "
              "canonical_classes)."},
     {.path = "rewrite.masquerade_domains", .type = CONF_DOMAIN, .flags = CONF_F_LIST | CONF_F_NOT,
      FIELDS(rewrite.masquerade_domains, rewrite.n_masquerade_domains), .max = 1000, .def = "",
@@ -126,7 +126,7 @@
      .help = "Replace addresses in mail that leaves by SMTP, in envelope and header, by one other: hides names that are valid "
              "only inside your network (Postfix: smtp_generic_maps). Tables of type inline or text."},
     {.path = "rewrite.always_bcc", .type = CONF_STRING, FIELD(rewrite.always_bcc), .max = 320, .def_help = "none",
-     .help = "Address that gets a copy of all incoming mail (Postfix: always_bcc). Nobody is told if a copy cannot be delivered."},
+     .help = "Address that gets a copy of all incoming mail (Postfix: always_bcc). No bounce is sent if a copy cannot be delivered."},
     {.path = "rewrite.sender_bcc", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(rewrite.maps[MAIL_MAP_SENDER_BCC].tables, rewrite.maps[MAIL_MAP_SENDER_BCC].n), .max = 64, .def_help = "none",
      .help = "Who gets a copy of mail from a sender or domain: one address (Postfix: sender_bcc_maps)."},

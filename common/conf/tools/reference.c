@@ -111,7 +111,7 @@ void pr_conf_reference(struct pr_buf *out)
     pr_buf_str(out, "\nEvery value may contain `${env:NAME}`, `${env:NAME:-default}` and `${file:PATH}`; `$${` is a literal "
                     "`${`.\n\n"
                     "A wrong value, and one whose file or variable cannot be read, is an error of `postrider config check`, and `config "
-                    "apply` refuses the file. Daemons start all the same if they can safely do without it, and log `value_invalid` or "
+                    "apply` refuses the file. Daemons still start if they can safely do without it, and log `value_invalid` or "
                     "`value_unreadable` with the effect: the machine's name is used instead of `hostname`, nobody has access with that "
                     "token, that listener is closed, that source is not used.\n\n"
                     "No daemon starts without a valid `data_dir`, `bus` and `cluster` (with its keys), or with a misspelt key at the top "
