@@ -1,7 +1,9 @@
 /* The end of a callout: a message that only asks the next hop whether an address exists. Whatever the answer is, it is final: it becomes
  * a note for the ingress nodes, and the message ends without a report. */
+#include "scheduler/shard/shard_callouts.h"
+
 #include "common/mail/callout.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_notes.h"
 
 enum { LATER_MS = 60 * 1000 };
 

@@ -1,17 +1,31 @@
 /* The shard's own time (queue_clock.h). Everything on the shard's thread that stores, checks or stamps mail uses it.
  * Dates in bounces, which people read, use the wall clock. */
+#include "scheduler/shard/shard_clock.h"
+
 #include "common/net/problems.h"
+#include "scheduler/core/queue_clock.h"
+#include "scheduler/shard/limits/shard_walls.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_parts.h"
 #include "scheduler/storage/queue/suppress_read.h"
-#include "scheduler/shard/shard_internal.h"
 
 enum { SPARED_MS = 15 * 60 * 1000, PROBLEM_MS = 5000, UNCONFIRMED_SHOWN_MS = 60 * 60 * 1000 };
 
-static pr_wall agreed_wall(const struct shard *s) { return (pr_wall){pr_clock_now().wall.ms - s->outvoted_ms}; }
+struct shard_clock {
+    struct queue_clock queue;
+    uint64_t heard_ms;    /* time of the latest entry, as read a second ago */
+    pr_mono beat_next;    /* earliest time of the next one */
+    pr_mono spared_until; /* until then expired mail is tried before it is returned */
+    uint64_t outvoted_ms; /* this node's wall clock minus that of the majority; modulo 2^64 */
+    pr_mono was_set;      /* since when the wall clock differs from the queue's; 0: it does not */
+};
+
+static pr_wall agreed_wall(const struct shard *s) { return (pr_wall){pr_clock_now().wall.ms - s->clock->outvoted_ms}; }
 
 struct pr_now sched_shard_now(struct shard *s)
 {
     struct pr_now now = pr_clock_now();
-    now.wall = sched_queue_clock_now(&s->clock, pr_clock_boot(), (pr_wall){now.wall.ms - s->outvoted_ms});
+    now.wall = sched_queue_clock_now(&s->clock->queue, pr_clock_boot(), (pr_wall){now.wall.ms - s->clock->outvoted_ms});
     return now;
 }
 
@@ -19,9 +33,9 @@ struct pr_now sched_shard_now(struct shard *s)
 static bool vote(struct shard *s)
 {
     pr_wall others[RAFT_MEMBERS_MAX], own = pr_clock_now().wall;
-    pr_wall queue = s->clock.running ? sched_shard_now(s).wall : (pr_wall){pr_fsm_time(s->fsm)};
+    pr_wall queue = s->clock->queue.running ? sched_shard_now(s).wall : (pr_wall){pr_fsm_time(s->fsm)};
     struct queue_clock_vote v = sched_queue_clock_vote(own, others, sched_shard_walls_now(s, others), queue);
-    s->outvoted_ms = own.ms - v.wall.ms;
+    s->clock->outvoted_ms = own.ms - v.wall.ms;
     return v.confirmed;
 }
 
@@ -60,7 +74,7 @@ static void start_clock(struct shard *s, struct queue_clock *c)
 /* Until the clock runs, other threads get the time that it would start with. */
 static void publish(struct shard *s)
 {
-    struct queue_clock c = s->clock;
+    struct queue_clock c = s->clock->queue;
     if (!c.running)
         start_clock(s, &c);
     pr_mono boot = pr_clock_boot();
@@ -71,9 +85,8 @@ static void publish(struct shard *s)
 static void beat(struct shard *s)
 {
     struct cmd c = {.type = CMD_EPOCH, .epoch = {.term = s->term, .ahead_ms = agreed_wall(s).ms - sched_shard_now(s).wall.ms}};
-    struct waiter w = {.kind = WAIT_NONE};
-    if (sched_shard_propose(s, &c, &w) == 0)
-        s->beat_next = pr_mono_add(pr_clock_now().mono, QUEUE_CLOCK_BEAT_MS);
+    if (sched_shard_propose(s, &c, NULL, NULL) == 0)
+        s->clock->beat_next = pr_mono_add(pr_clock_now().mono, QUEUE_CLOCK_BEAT_MS);
 }
 
 void sched_shard_clock_start(struct shard *s) { publish(s); }
@@ -82,9 +95,9 @@ void sched_shard_clock_lead(struct shard *s)
 {
     /* Mail that expired during an outage is tried once more before it is returned. The outage was not its fault, and
      * the wall clock that measured it may be wrong. */
-    bool stood = !s->clock.running && pr_fsm_counters(s->fsm)->messages > 0;
-    s->spared_until = stood ? pr_mono_add(pr_clock_now().mono, SPARED_MS) : (pr_mono){0};
-    start_clock(s, &s->clock);
+    bool stood = !s->clock->queue.running && pr_fsm_counters(s->fsm)->messages > 0;
+    s->clock->spared_until = stood ? pr_mono_add(pr_clock_now().mono, SPARED_MS) : (pr_mono){0};
+    start_clock(s, &s->clock->queue);
     publish(s);
     beat(s);
 }
@@ -102,37 +115,36 @@ static void tell_operator(struct shard *s, bool confirmed)
 {
     int64_t ahead = sched_shard_ahead_ms(s);
     pr_mono now = pr_clock_now().mono;
-    if ((ahead != 0) != (s->was_set.ms != 0)) {
-        s->was_set = ahead != 0 ? now : (pr_mono){0};
+    if ((ahead != 0) != (s->clock->was_set.ms != 0)) {
+        s->clock->was_set = ahead != 0 ? now : (pr_mono){0};
         if (s->leading)
             pr_warn(s->o.log, ahead != 0 ? "clock_was_set" : "clock_is_right", PR_U("shard", s->o.id), PR_I("ahead_ms", ahead));
     }
     if (s->o.id != 0)
         return;
-    if (s->outvoted_ms != 0)
-        name_clock(s, (int64_t)s->outvoted_ms, "the other nodes", "The queue ignores it; correct it.");
-    else if (ahead != 0 && !confirmed && s->clock.running && pr_mono_since(now, s->was_set) < UNCONFIRMED_SHOWN_MS)
+    if (s->clock->outvoted_ms != 0)
+        name_clock(s, (int64_t)s->clock->outvoted_ms, "the other nodes", "The queue ignores it; correct it.");
+    else if (ahead != 0 && !confirmed && s->clock->queue.running && pr_mono_since(now, s->clock->was_set) < UNCONFIRMED_SHOWN_MS)
         name_clock(s, ahead, "the queue's clock", "Check it; the queue follows it only slowly.");
 }
 
-void sched_shard_clock_second(struct shard *s)
+static void watch(struct shard *s)
 {
     uint64_t last = pr_fsm_time(s->fsm), term;
     /* Entries applied before another leader is known come from the node's own log and may be old, so they do not set
      * the clock. */
     uint64_t leader = s->raft == NULL ? 0 : pr_raft_host_leader(s->raft, &term);
-    if (last != s->heard_ms && leader != 0 && leader != s->o.raft_id)
-        sched_queue_clock_heard(&s->clock, pr_clock_boot(), (pr_wall){last});
-    s->heard_ms = last;
-    sched_shard_walls_second(s);
+    if (last != s->clock->heard_ms && leader != 0 && leader != s->o.raft_id)
+        sched_queue_clock_heard(&s->clock->queue, pr_clock_boot(), (pr_wall){last});
+    s->clock->heard_ms = last;
     bool confirmed = vote(s);
     publish(s);
-    if (s->leading && pr_clock_now().mono.ms >= s->beat_next.ms)
+    if (s->leading && pr_clock_now().mono.ms >= s->clock->beat_next.ms)
         beat(s);
     tell_operator(s, confirmed);
 }
 
-uint64_t sched_shard_spared_ms(const struct shard *s) { return pr_mono_since(s->spared_until, pr_clock_now().mono); }
+uint64_t sched_shard_spared_ms(const struct shard *s) { return pr_mono_since(s->clock->spared_until, pr_clock_now().mono); }
 
 static int64_t ahead_of_queue(const struct shard *s, pr_wall wall)
 {
@@ -147,3 +159,5 @@ uint64_t sched_shard_stored_now_ms(const struct shard *s)
     pr_wall wall = pr_clock_now().wall;
     return wall.ms - (uint64_t)ahead_of_queue(s, wall);
 }
+
+const struct shard_part sched_shard_clock_part = {SHARD_STATE(clock), .watch = watch};

@@ -4,10 +4,14 @@
  * column family. The leader of every other shard copies it when shard 0 on its own node knows a newer one, and uses
  * only this copy. So a group never goes back to an older record, whoever leads it. Once a second the leader takes the
  * next step towards the record. When all steps are done and another member should lead, it hands over the leadership. */
+#include "scheduler/shard/shard_cluster.h"
+
 #include "common/base/alloc.h"
+#include "common/net/problems.h"
 #include "common/wire/version.h"
-#include "scheduler/shard/shard_internal.h"
-#include "scheduler/shard/shard_links.h"
+#include "scheduler/shard/limits/shard_walls.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/stop_book.h"
 
 enum {
@@ -17,9 +21,21 @@ enum {
     HEARD_MS = 2000,
     LAG_MAX = 32,
     EDIT_WAIT_MS = 3000,
-    LOST_GAP_MS = 10000
+    LOST_GAP_MS = 10000,
+    SILENT_MS = 10000, /* longer than a restart takes */
+    PROBLEM_MS = 3000,
 };
 static const char record_key[] = "cluster";
+
+struct shard_cluster {
+    bool map_open;              /* a newer record has been proposed */
+    bool changing;              /* a change of members, or a transfer, is under way */
+    bool leaving;
+    pr_mono change_next;        /* earliest time of the next change */
+    uint64_t change_wait_ms;
+    struct admin_request *edit; /* an edit that removes a voter: waits until the remaining ones have answered; a reference, or NULL */
+    pr_mono edit_asked;
+};
 
 static bool lone(const struct shard *s) { return s->o.to_peer == NULL; }
 
@@ -45,30 +61,43 @@ static void read_record(struct shard *s)
         s->o.on_cluster(s->o.data, sched_cluster_map_ref(m));
 }
 
-static int propose_record(struct shard *s, const struct wire_cluster *c, const struct waiter *w)
+static void record_ended(struct shard *s, void *data, int error)
 {
+    struct admin_request *r = *(struct admin_request **)data;
+    s->cluster->map_open = false;
+    if (error == 0)
+        read_record(s);
+    if (r != NULL)
+        sched_shard_admin_finish(r, error);
+    sched_admin_request_unref(r);
+}
+
+/* r: the request that waits for it, or NULL. */
+static void propose_record(struct shard *s, const struct wire_cluster *c, struct admin_request *r)
+{
+    static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .ended = record_ended};
     struct pr_buf value = {0};
     pr_wire_cluster_encode(c, &value);
     struct cmd cmd = {.type = CMD_GATE_PUT, .gate = {pr_slice_str(record_key), pr_buf_slice(&value)}};
-    int rc = sched_shard_propose(s, &cmd, w);
+    r = sched_admin_request_ref(r);
+    s->cluster->map_open = true;
+    if (sched_shard_propose(s, &cmd, &ops, &r) != 0)
+        record_ended(s, &r, PR_EUNAVAIL);
     pr_buf_fini(&value);
-    return rc;
 }
 
 static void copy_record(struct shard *s, const struct wire_cluster *c)
 {
-    const struct waiter w = {.kind = WAIT_CLUSTER};
-    if (s->map_open || (s->map != NULL && s->map->c.revision >= c->revision))
+    if (s->cluster->map_open || (s->map != NULL && s->map->c.revision >= c->revision))
         return;
-    s->map_open = propose_record(s, c, &w) == 0;
+    propose_record(s, c, NULL);
 }
 
 /* Shard 0: allows the features that all members support. */
 static void raise_level(struct shard *s)
 {
-    const struct waiter w = {.kind = WAIT_CLUSTER};
     uint32_t levels[WIRE_MEMBERS_MAX];
-    if (s->map == NULL || s->map_open)
+    if (s->map == NULL || s->cluster->map_open)
         return;
     struct wire_cluster next = s->map->c;
     for (size_t i = 0; i < next.n; i++)
@@ -77,7 +106,7 @@ static void raise_level(struct shard *s)
     if (next.feature_level == s->map->c.feature_level)
         return;
     next.revision++;
-    s->map_open = propose_record(s, &next, &w) == 0;
+    propose_record(s, &next, NULL);
     pr_info(s->o.log, "cluster_level", PR_U("level", next.feature_level));
 }
 
@@ -92,24 +121,11 @@ static bool counts_on(void *data, uint64_t member)
 /* Shard 0: forgets removed members when every group has applied the change, so that they can no longer connect. */
 static void forget_removed(struct shard *s)
 {
-    const struct waiter w = {.kind = WAIT_CLUSTER};
     struct wire_member members[WIRE_MEMBERS_MAX];
     struct wire_cluster next;
-    if (s->map != NULL && !s->map_open && !s->changing &&
+    if (s->map != NULL && !s->cluster->map_open && !s->cluster->changing &&
         sched_cluster_forget(&s->map->c, counts_on, s, members, &next))
-        s->map_open = propose_record(s, &next, &w) == 0;
-}
-
-bool sched_shard_may_use(const struct shard *s, uint32_t level)
-{
-    const struct cluster_map *known = s->map != NULL ? s->map : s->o.founding;
-    return lone(s) || (known != NULL && known->c.feature_level >= level);
-}
-
-void sched_shard_cluster_done(struct shard *s)
-{
-    s->map_open = false;
-    read_record(s);
+        propose_record(s, &next, NULL);
 }
 
 /* ---- steps ---- */
@@ -117,9 +133,9 @@ void sched_shard_cluster_done(struct shard *s)
 static void on_changed(void *data, int status)
 {
     struct shard *s = data;
-    s->changing = false;
-    s->change_wait_ms = status == 0 ? CHANGE_GAP_MS : PR_MIN(s->change_wait_ms * 2, (uint64_t)CHANGE_GAP_MAX_MS);
-    s->change_next = pr_mono_add(pr_clock_now().mono, s->change_wait_ms);
+    s->cluster->changing = false;
+    s->cluster->change_wait_ms = status == 0 ? CHANGE_GAP_MS : PR_MIN(s->cluster->change_wait_ms * 2, (uint64_t)CHANGE_GAP_MAX_MS);
+    s->cluster->change_next = pr_mono_add(pr_clock_now().mono, s->cluster->change_wait_ms);
     if (status != 0 && status != PR_ECLOSED)
         pr_info(s->o.log, "shard_change_undone", PR_U("shard", s->o.id), PR_S("reason", pr_strerror(status)));
 }
@@ -130,7 +146,7 @@ static void change(struct shard *s, const struct cluster_step *step)
                                         [RAFT_CHANGE_PROMOTE] = "promote",
                                         [RAFT_CHANGE_DEMOTE] = "demote",
                                         [RAFT_CHANGE_REMOVE] = "remove"};
-    s->changing = true;
+    s->cluster->changing = true;
     pr_info(s->o.log, "shard_change", PR_U("shard", s->o.id), PR_S("op", names[step->op]), PR_U("member", step->id));
     int rc = pr_raft_host_change(s->raft, step->op, step->id, on_changed, s);
     if (rc != 0)
@@ -139,7 +155,7 @@ static void change(struct shard *s, const struct cluster_step *step)
 
 static void transfer(struct shard *s, uint64_t to)
 {
-    s->changing = true;
+    s->cluster->changing = true;
     int rc = pr_raft_host_transfer(s->raft, to, on_changed, s);
     if (rc != 0)
         on_changed(s, rc);
@@ -198,7 +214,7 @@ static void take_step(struct shard *s)
 {
     pr_mono now = pr_clock_now().mono;
     struct raft_members group;
-    if (s->map == NULL || s->changing || s->leaving || s->map_open || now.ms < s->change_next.ms)
+    if (s->map == NULL || s->cluster->changing || s->cluster->leaving || s->cluster->map_open || now.ms < s->cluster->change_next.ms)
         return;
     pr_raft_host_members(s->raft, &group);
     struct cluster_step step = sched_cluster_next_step(&s->map->c, &group);
@@ -213,11 +229,11 @@ static void take_step(struct shard *s)
     }
 }
 
-void sched_shard_cluster_lead(struct shard *s)
+static void take_over(struct shard *s)
 {
-    s->changing = s->map_open = false;
-    s->change_wait_ms = CHANGE_GAP_MS;
-    s->change_next = (pr_mono){0};
+    s->cluster->changing = s->cluster->map_open = false;
+    s->cluster->change_wait_ms = CHANGE_GAP_MS;
+    s->cluster->change_next = (pr_mono){0};
     if (!lone(s))
         read_record(s);
 }
@@ -254,8 +270,8 @@ static void replace_lost(struct shard *s)
 {
     pr_mono now = pr_clock_now().mono;
     uint64_t after = s->config->cluster.replace_after_ms;
-    if (after == 0 || pr_mono_since(now, s->led_since) < after || pr_mono_since(now, s->edit_asked) < LOST_GAP_MS ||
-        s->map == NULL || s->map_open || s->changing || s->edit != NULL)
+    if (after == 0 || pr_mono_since(now, s->led_since) < after || pr_mono_since(now, s->cluster->edit_asked) < LOST_GAP_MS ||
+        s->map == NULL || s->cluster->map_open || s->cluster->changing || s->cluster->edit != NULL)
         return;
     struct admin_request *r = sched_admin_request_new(ADMIN_CLUSTER);
     pr_arena_init(&r->edit_arena);
@@ -268,7 +284,26 @@ static void replace_lost(struct shard *s)
     sched_admin_request_unref(r);
 }
 
-void sched_shard_cluster_second(struct shard *s)
+static void name_silent_members(struct shard *s)
+{
+    struct raft_members group;
+    if (s->map == NULL || pr_mono_since(pr_clock_now().mono, s->led_since) < SILENT_MS)
+        return;
+    pr_raft_host_members(s->raft, &group);
+    for (size_t i = 0; i < group.n; i++) {
+        const struct raft_member *m = &group.items[i];
+        const struct wire_member *listed = sched_cluster_by_id(&s->map->c, m->node);
+        if (m->is_self || m->role == RAFT_MEMBER_SPARE || m->contact_ms < SILENT_MS || listed == NULL ||
+            listed->leaving || listed->drained)
+            continue;
+        pr_problem(s->o.log, PR_PROBLEM_LINK_DOWN, listed->name, PROBLEM_MS,
+                   "This scheduler hears nothing from the scheduler %.*s: that node is down, or the link to it. "
+                   "Mail moves, but with one copy fewer.",
+                   PR_SLICE_ARG(listed->name));
+    }
+}
+
+static void watch(struct shard *s)
 {
     if (s->raft != NULL && sched_shard_may_use(s, WIRE_LEVEL_LOG))
         pr_raft_host_write_ahead(s->raft);
@@ -277,7 +312,7 @@ void sched_shard_cluster_second(struct shard *s)
     read_record(s);
     if (!s->leading)
         return;
-    if (s->leaving) {
+    if (s->cluster->leaving) {
         sched_shard_leave(s); /* try again, in case the last attempt failed */
         return;
     }
@@ -286,21 +321,21 @@ void sched_shard_cluster_second(struct shard *s)
         raise_level(s);
         forget_removed(s);
         replace_lost(s);
-    } else if (!s->changing) { /* take a new record only when no change from the previous one is under way */
+    } else if (!s->cluster->changing) { /* take a new record only when no change from the previous one is under way */
         struct cluster_map *map = s->o.cluster(s->o.data);
         copy_record(s, &map->c);
         sched_cluster_map_unref(map);
     }
-    if (s->edit != NULL)
+    if (s->cluster->edit != NULL)
         try_edit(s);
-    sched_shard_links_second(s);
+    name_silent_members(s);
     take_step(s);
 }
 
 void sched_shard_leave(struct shard *s)
 {
-    s->leaving = true;
-    if (!lone(s) && s->leading && s->raft != NULL && !s->changing)
+    s->cluster->leaving = true;
+    if (!lone(s) && s->leading && s->raft != NULL && !s->cluster->changing)
         transfer(s, 0);
 }
 
@@ -314,19 +349,11 @@ static bool takes_a_voter(enum cluster_edit_op op)
 
 static void commit_edit(struct shard *s, struct admin_request *r, const struct wire_cluster *next)
 {
-    if (r->dry_run) {
-        r->revision = s->map->c.revision;
+    r->revision = r->dry_run ? s->map->c.revision : next->revision;
+    if (r->dry_run)
         sched_shard_admin_finish(r, 0);
-        return;
-    }
-    struct waiter w = {.kind = WAIT_CLUSTER, .admin = sched_admin_request_ref(r)};
-    r->revision = next->revision;
-    s->map_open = true;
-    if (propose_record(s, next, &w) != 0) {
-        s->map_open = false;
-        sched_admin_request_unref(r);
-        sched_shard_admin_finish(r, PR_EUNAVAIL);
-    }
+    else
+        propose_record(s, next, r);
 }
 
 /* The members of the group with what they have sent since the edit was requested. The member named in the edit keeps
@@ -354,11 +381,11 @@ static void note_replace(struct shard *s, const struct admin_request *r, int rc)
  * counted, and the last working voter might be removed. */
 static void try_edit(struct shard *s)
 {
-    struct admin_request *r = s->edit;
+    struct admin_request *r = s->cluster->edit;
     struct raft_members group;
     struct wire_cluster next;
-    uint64_t waited_ms = pr_mono_since(pr_clock_now().mono, s->edit_asked);
-    if (s->map_open)
+    uint64_t waited_ms = pr_mono_since(pr_clock_now().mono, s->cluster->edit_asked);
+    if (s->cluster->map_open)
         return;
     group_since(s, r, waited_ms, &group);
     const struct wire_member *named = sched_cluster_by_name(&s->map->c, r->edit.name);
@@ -368,7 +395,7 @@ static void try_edit(struct shard *s)
     /* A group that has just lost its majority needs a moment to notice that it has no leader. */
     if ((rc == PR_EUNAVAIL || (rc == 0 && replace)) && waited_ms < EDIT_WAIT_MS)
         return;
-    s->edit = NULL;
+    s->cluster->edit = NULL;
     if (r->by_itself)
         note_replace(s, r, rc);
     if (rc == 0)
@@ -382,13 +409,13 @@ void sched_shard_cluster_edit(struct shard *s, struct admin_request *r)
 {
     struct raft_members group;
     struct wire_cluster next;
-    if (!s->leading || s->map == NULL || s->map_open || s->edit != NULL) {
-        sched_shard_admin_finish(r, s->leading ? PR_EAGAIN : PR_ENOTLEADER);
+    if (s->map == NULL || s->cluster->map_open || s->cluster->edit != NULL) {
+        sched_shard_admin_finish(r, PR_EAGAIN);
         return;
     }
     if (takes_a_voter(r->edit.op)) {
-        s->edit = sched_admin_request_ref(r);
-        s->edit_asked = pr_clock_now().mono;
+        s->cluster->edit = sched_admin_request_ref(r);
+        s->cluster->edit_asked = pr_clock_now().mono;
         return;
     }
     pr_raft_host_members(s->raft, &group);
@@ -399,11 +426,19 @@ void sched_shard_cluster_edit(struct shard *s, struct admin_request *r)
         sched_shard_admin_finish(r, rc);
 }
 
-void sched_shard_cluster_follow(struct shard *s)
+static void step_down(struct shard *s)
 {
-    if (s->edit == NULL)
+    if (s->cluster->edit == NULL)
         return;
-    sched_shard_admin_finish(s->edit, PR_ENOTLEADER);
-    sched_admin_request_unref(s->edit);
-    s->edit = NULL;
+    sched_shard_admin_finish(s->cluster->edit, PR_ENOTLEADER);
+    sched_admin_request_unref(s->cluster->edit);
+    s->cluster->edit = NULL;
 }
+
+const struct shard_part sched_shard_cluster_part = {
+    SHARD_STATE(cluster),
+    .fini = step_down,
+    .watch = watch,
+    .take_over = take_over,
+    .step_down = step_down,
+};

@@ -1,68 +1,148 @@
 /* Mail from ingresses. ENQUEUE items become commands: this makes the ids and reserves capacity with the core, so that
  * the jobs are issued in the same entry. PARTs of large bodies are handled likewise. Acknowledgements are sent after
  * the commit, one message per lane and turn. Refusals are answered at once, before anything is stored. */
+#include "scheduler/shard/shard_enqueue.h"
+
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/address.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/reports/shard_events.h"
+#include "scheduler/shard/reports/shard_expanded.h"
+#include "scheduler/shard/reports/shard_history.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_flows.h"
+#include "scheduler/shard/shard_parts.h"
+#include "scheduler/shard/shard_quarantine.h"
+#include "scheduler/shard/shard_repeat.h"
 #include "scheduler/shard/shard_timing.h"
 
+enum { ISSUE_REFS_MAX = 16 };
 static const uint64_t UPLOAD_LIFETIME_MS = 60 * 60 * 1000;
+
+/* For one lane, sent together at the end of the turn. */
+struct ack_list {
+    struct peer peer;
+    SHARD_ARRAY(struct wire_enqueue_ack_item) acks;
+    uint64_t bytes;
+};
+
+struct shard_enqueue {
+    SHARD_ARRAY(struct ack_list) lists;
+    uint64_t bytes; /* acknowledged so far, for windows */
+};
+
+static const enum wire_ack_status ack_of[FSM_STATUS_NR] = {
+    [FSM_OK] = WIRE_ACK_OK,       [FSM_DUPLICATE] = WIRE_ACK_OK,    [FSM_GONE] = WIRE_ACK_BUSY,
+    [FSM_STALE] = WIRE_ACK_BUSY,  [FSM_HELD] = WIRE_ACK_BUSY,       [FSM_LEASED] = WIRE_ACK_BUSY,
+    [FSM_CONFLICT] = WIRE_ACK_BUSY, [FSM_INVALID] = WIRE_ACK_INVALID,
+    [FSM_TAKEN] = WIRE_ACK_TAKEN,
+};
+
+enum wire_ack_status sched_shard_ack_of_error(int error)
+{
+    return error == PR_ENOSPC       ? WIRE_ACK_FULL
+           : error == PR_ENOTLEADER ? WIRE_ACK_NOT_LEADER
+           : error == PR_EUNKNOWN   ? WIRE_ACK_UNKNOWN
+                                    : WIRE_ACK_BUSY;
+}
 
 static bool peer_eq(const struct peer *a, const struct peer *b)
 {
     return a->bulk == b->bulk && a->routing_len == b->routing_len && memcmp(a->routing, b->routing, a->routing_len) == 0;
 }
 
-static struct ack_list *acks_of(struct shard *s, const struct peer *to)
+static struct ack_list *acks_of(struct shard_enqueue *e, const struct peer *to)
 {
-    for (size_t i = 0; i < s->n_acks; i++)
-        if (peer_eq(&s->acks[i].peer, to))
-            return &s->acks[i];
-    if (s->n_acks == s->cap_acks) {
-        s->cap_acks = s->cap_acks == 0 ? 4 : s->cap_acks * 2;
-        s->acks = pr_realloc(s->acks, s->cap_acks * sizeof *s->acks);
-    }
-    s->acks[s->n_acks] = (struct ack_list){.peer = *to};
-    return &s->acks[s->n_acks++];
+    for (size_t i = 0; i < e->lists.n; i++)
+        if (peer_eq(&e->lists.items[i].peer, to))
+            return &e->lists.items[i];
+    struct ack_list *a = SHARD_APPEND(e->lists);
+    *a = (struct ack_list){.peer = *to};
+    return a;
 }
 
-static void acknowledge(struct shard *s, const struct peer *to, const struct wire_token *token,
-                        enum wire_ack_status status, uint64_t msg_id, uint64_t bytes)
+void sched_shard_acknowledge(struct shard *s, const struct shard_asker *to, enum wire_ack_status status, uint64_t msg_id)
 {
-    struct ack_list *a = acks_of(s, to);
-    if (a->n == a->cap) {
-        a->cap = a->cap == 0 ? 64 : a->cap * 2;
-        a->items = pr_realloc(a->items, a->cap * sizeof *a->items);
-    }
-    a->items[a->n++] = (struct wire_enqueue_ack_item){*token, status, msg_id};
-    a->bytes += bytes;
+    struct ack_list *a = acks_of(s->enqueue, &to->peer);
+    *SHARD_APPEND(a->acks) = (struct wire_enqueue_ack_item){to->token, status, msg_id};
+    a->bytes += to->size_bytes;
 }
 
-void sched_shard_flush_acks(struct shard *s)
+static void flush_acks(struct shard *s)
 {
-    for (size_t i = 0; i < s->n_acks; i++) {
-        struct ack_list *a = &s->acks[i];
-        s->enqueue_bytes += a->bytes;
-        for (size_t at = 0; at < a->n; at += WIRE_BATCH_MAX) {
+    struct shard_enqueue *e = s->enqueue;
+    for (size_t i = 0; i < e->lists.n; i++) {
+        struct ack_list *a = &e->lists.items[i];
+        e->bytes += a->bytes;
+        for (size_t at = 0; at < a->acks.n; at += WIRE_BATCH_MAX) {
             struct wire_msg m = {.type = WIRE_ENQUEUE_ACK,
-                                 .enqueue_ack = {s->o.id, s->enqueue_bytes, a->items + at,
-                                                 PR_MIN(a->n - at, (size_t)WIRE_BATCH_MAX)}};
+                                 .enqueue_ack = {s->o.id, e->bytes, a->acks.items + at,
+                                                 PR_MIN(a->acks.n - at, (size_t)WIRE_BATCH_MAX)}};
             sched_bus_post_add(sched_shard_out(s), &a->peer, &m);
         }
-        pr_free(a->items);
+        pr_free(a->acks.items);
     }
-    s->n_acks = 0;
+    e->lists.n = 0;
 }
 
-void sched_shard_enqueue_done(struct shard *s, struct waiter *w, enum wire_ack_status status, uint64_t msg_id)
+static void fini(struct shard *s)
 {
-    if (s->leading)
-        for (size_t i = 0; i < w->n_reserved; i++)
-            sched_propose_abort(s->sched, sched_shard_now(s), &w->reserved[i]);
-    w->n_reserved = 0;
-    acknowledge(s, &w->peer, &w->token, status, msg_id, w->size_bytes);
+    for (size_t i = 0; i < s->enqueue->lists.n; i++)
+        pr_free(s->enqueue->lists.items[i].acks.items);
+    pr_free(s->enqueue->lists.items);
 }
+
+/* ---- messages ---- */
+
+struct enqueue_wait {
+    struct shard_asker asker;
+    bool api;                   /* arrived over HTTP */
+    bool callout;               /* a question to the next hop, which counts as no mail */
+    struct sched_ref *reserved; /* attempts reserved by sched_propose; owned */
+    size_t n_reserved;
+};
+
+static void not_stored(struct shard *s, const struct enqueue_wait *w, enum wire_ack_status status, uint64_t msg_id)
+{
+    for (size_t i = 0; s->leading && i < w->n_reserved; i++)
+        sched_propose_abort(s->sched, sched_shard_now(s), &w->reserved[i]);
+    pr_free(w->reserved);
+    sched_shard_acknowledge(s, &w->asker, status, msg_id);
+}
+
+static void enqueue_applied(struct shard *s, void *data, const struct fsm_effect *f)
+{
+    struct enqueue_wait *w = data;
+    if (f->status != FSM_OK) {
+        not_stored(s, w, ack_of[f->status], f->msg.msg_id);
+        return;
+    }
+    sched_shard_note_queued(s, f->msg.msg_id);
+    if (!w->callout)
+        pr_metric_inc1(s->o.metrics, SM_ENQUEUED, w->api ? SM_ORIGIN_API : SM_ORIGIN_SMTP);
+    pr_free(w->reserved);
+    sched_shard_acknowledge(s, &w->asker, WIRE_ACK_OK, f->msg.msg_id);
+}
+
+/* A reserved attempt has begun. */
+static void enqueue_caused(struct shard *s, void *data, const struct fsm_effect *f)
+{
+    (void)data;
+    if (f->type != FSM_ISSUED)
+        return;
+    struct pr_now now = sched_shard_now(s);
+    const struct sched_row row = sched_shard_row(&f->attempt.row);
+    const struct sched_ref ref = {f->attempt.ref.msg_id, f->attempt.ref.group, f->attempt.ref.attempt_id};
+    sched_row_filed(s->sched, now, &row);
+    sched_issue_done(s->sched, now, &ref, f->status == FSM_OK);
+}
+
+static void enqueue_failed(struct shard *s, void *data, int error) { not_stored(s, data, sched_shard_ack_of_error(error), 0); }
+
+static const struct waiter_ops enqueue_ops = {
+    .size = sizeof(struct enqueue_wait), .applied = enqueue_applied, .caused = enqueue_caused, .failed = enqueue_failed};
 
 static enum wire_ack_status refusal(const struct shard *s, const struct wire_enqueue_item *it)
 {
@@ -72,7 +152,7 @@ static enum wire_ack_status refusal(const struct shard *s, const struct wire_enq
     if (level >= 4)
         return WIRE_ACK_FULL;
     /* A message whose body is stored already adds little, and cannot go to another shard. */
-    bool crowded = it->body_id == 0 && s->gathered_bytes > s->shares.gathered_bytes;
+    bool crowded = it->body_id == 0 && sched_shard_batch_bytes(s) > s->shares.gathered_bytes;
     if (level >= 3 || (level >= 2 && it->class_ == MAIL_CLASS_BULK) || crowded)
         return WIRE_ACK_BUSY;
     if (it->body.len > CMD_BODY_CHUNK_MAX || it->n_groups > CMD_GROUPS_MAX || it->envelope.len > CMD_ENVELOPE_MAX)
@@ -82,7 +162,7 @@ static enum wire_ack_status refusal(const struct shard *s, const struct wire_enq
 
 /* Reserves capacity for groups that can be sent at once. All groups issued in one command must go to the same lane,
  * because the command names one holder. */
-static void reserve(struct shard *s, const struct wire_enqueue_item *it, struct cmd_enqueue *c, struct waiter *w,
+static void reserve(struct shard *s, const struct wire_enqueue_item *it, struct cmd_enqueue *c, struct enqueue_wait *w,
                     struct pr_now now)
 {
     struct sched_ref refs[ISSUE_REFS_MAX];
@@ -126,47 +206,21 @@ static uint64_t lifetime_of(struct shard *s, const struct wire_enqueue_item *it)
     return e.sender.len == 0 ? c->queue.bounce_lifetime_ms : lifetime;
 }
 
-/* The envelope is decoded only if there are pools. */
-struct pr_slice sched_shard_draw_sources(struct shard *s, const struct wire_enqueue_item *it)
-{
-    struct mail_envelope e;
-    struct pr_buf drawn = {0};
-    struct pr_pool_ask ask = {.pool = it->pool, .tenant = pr_mail_tenant_of(it->tenant), .n_domains = it->n_groups, .random = pr_rng_next(&s->rng)};
-    if (s->config->n_pools == 0)
-        return it->pool;
-    struct pr_slice *domains = pr_arena_alloc(&s->turn, it->n_groups * sizeof *domains);
-    for (size_t g = 0; g < it->n_groups; g++)
-        domains[g] = it->groups[g].domain;
-    ask.domains = domains;
-    if (pr_wire_envelope_decode(it->envelope, &s->turn, &e) == 0) {
-        size_t at = pr_slice_rfind(e.sender, '@');
-        struct pr_buf domain = {0};
-        if (at != SIZE_MAX)
-            pr_mail_domain_normalize(pr_slice_from(e.sender, at + 1), &domain);
-        ask.sender_domain = pr_arena_dup(&s->turn, pr_buf_slice(&domain));
-        pr_buf_fini(&domain);
-    }
-    pr_config_draw(s->config, &ask, &drawn);
-    struct pr_slice kept = pr_arena_dup(&s->turn, pr_buf_slice(&drawn));
-    pr_buf_fini(&drawn);
-    return kept;
-}
-
 /* In the same entry of the log, so that the message is never seen without its hold. */
 static void hold_at_once(struct shard *s, uint64_t msg_id)
 {
     const struct cmd_attempt_ref ref = {.msg_id = msg_id};
-    s->same_entry = true;
+    sched_shard_batch_join(s, true);
     sched_shard_again_propose(s, CMD_HOLD, &ref);
-    s->same_entry = false;
+    sched_shard_batch_join(s, false);
 }
 
-static void enqueue_item(struct shard *s, const struct peer *from, const struct wire_enqueue_item *it, struct pr_shared *large)
+static void enqueue_item(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it, struct pr_shared *large)
 {
     struct pr_now now = sched_shard_now(s);
     struct cmd_group *groups = pr_arena_zalloc(&s->turn, it->n_groups * sizeof *groups);
-    struct waiter w = {.kind = WAIT_ENQUEUE, .peer = *from, .token = it->token, .size_bytes = it->size_bytes, .api = it->api,
-                       .callout = it->size_bytes <= 2 /* an empty line; mail has a Received field at least */};
+    struct enqueue_wait w = {.asker = *asker, .api = it->api,
+                             .callout = it->size_bytes <= 2 /* an empty line; mail has a Received field at least */};
     for (size_t g = 0; g < it->n_groups; g++)
         groups[g] = (struct cmd_group){.domain = it->groups[g].domain,
                                        .encoded = it->groups[g].encoded,
@@ -194,9 +248,8 @@ static void enqueue_item(struct shard *s, const struct peer *from, const struct 
     sched_shard_note_received(s, &c.enqueue);
     if (!it->hold && times.release_ms == 0)
         reserve(s, it, &c.enqueue, &w, now);
-    if (sched_shard_propose(s, &c, &w) != 0) {
-        sched_shard_enqueue_done(s, &w, WIRE_ACK_INVALID, 0);
-        pr_free(w.reserved);
+    if (sched_shard_propose(s, &c, &enqueue_ops, &w) != 0) {
+        not_stored(s, &w, WIRE_ACK_INVALID, 0);
     } else {
         sched_shard_batch_twin(s, large);
         if (it->hold)
@@ -205,32 +258,37 @@ static void enqueue_item(struct shard *s, const struct peer *from, const struct 
     }
 }
 
-struct pr_slice sched_shard_flow_tenant(struct shard *s, struct pr_slice tenant, struct pr_slice campaign)
-{
-    struct pr_buf both = {0};
-    if (campaign.len == 0 || !sched_shard_may_use(s, WIRE_LEVEL_CAMPAIGN))
-        return tenant;
-    pr_mail_flow_campaign(tenant, campaign, &both);
-    struct pr_slice kept = pr_arena_dup(&s->turn, pr_buf_slice(&both));
-    pr_buf_fini(&both);
-    return kept;
-}
-
 void sched_shard_on_enqueue(struct shard *s, const struct peer *from, const struct wire_enqueue *m, struct pr_shared *large)
 {
     for (size_t i = 0; i < m->n; i++) {
-        m->items[i].tenant = sched_shard_flow_tenant(s, m->items[i].tenant, m->items[i].campaign);
-        enum wire_ack_status no = refusal(s, &m->items[i]);
+        struct wire_enqueue_item *it = &m->items[i];
+        const struct shard_asker asker = {*from, it->token, it->size_bytes};
+        if (!sched_shard_begin_enqueue(s, &it->token)) {
+            sched_shard_acknowledge(s, &asker, WIRE_ACK_INVALID, 0);
+            continue;
+        }
+        it->tenant = sched_shard_flow_tenant(s, it->tenant, it->campaign);
+        enum wire_ack_status no = refusal(s, it);
         if (no != WIRE_ACK_OK)
-            acknowledge(s, from, &m->items[i].token, no, 0, m->items[i].size_bytes);
-        else if (m->items[i].heard.len > 0)
-            sched_shard_take_heard(s, from, &m->items[i]);
+            sched_shard_acknowledge(s, &asker, no, 0);
+        else if (it->heard.len > 0)
+            sched_shard_take_heard(s, &asker, it->heard);
         else
-            enqueue_item(s, from, &m->items[i], large);
+            enqueue_item(s, &asker, it, large);
+        sched_shard_end_work(s);
     }
 }
 
-void sched_shard_part_done(struct shard *s, const struct waiter *w, enum wire_ack_status status)
+/* ---- parts of large bodies ---- */
+
+struct part_wait {
+    struct peer peer;
+    struct wire_token token;
+    uint64_t body_id;
+    uint32_t seq;
+};
+
+static void answer_part(struct shard *s, const struct part_wait *w, enum wire_ack_status status)
 {
     struct wire_msg m = {.type = WIRE_PART_ACK,
                          .part_ack = {.shard = s->o.id, .token = w->token, .body_id = w->body_id, .seq = w->seq,
@@ -238,14 +296,19 @@ void sched_shard_part_done(struct shard *s, const struct waiter *w, enum wire_ac
     sched_bus_post_add(sched_shard_out(s), &w->peer, &m);
 }
 
+static void part_applied(struct shard *s, void *data, const struct fsm_effect *f) { answer_part(s, data, ack_of[f->status]); }
+
+static void part_failed(struct shard *s, void *data, int error) { answer_part(s, data, sched_shard_ack_of_error(error)); }
+
 void sched_shard_on_part(struct shard *s, const struct peer *from, const struct wire_part *m, struct pr_shared *large)
 {
+    static const struct waiter_ops ops = {.size = sizeof(struct part_wait), .applied = part_applied, .failed = part_failed};
     struct pr_now now = sched_shard_now(s);
-    struct waiter w = {.kind = WAIT_PART, .peer = *from, .token = m->token, .body_id = m->body_id, .seq = m->seq};
+    struct part_wait w = {.peer = *from, .token = m->token, .body_id = m->body_id, .seq = m->seq};
     struct wire_enqueue_item probe = {.class_ = MAIL_CLASS_NORMAL};
     enum wire_ack_status no = refusal(s, &probe);
     if (no != WIRE_ACK_OK) {
-        sched_shard_part_done(s, &w, no);
+        answer_part(s, &w, no);
         return;
     }
     if (w.body_id == 0)
@@ -257,8 +320,10 @@ void sched_shard_on_part(struct shard *s, const struct peer *from, const struct 
                              .seq = m->seq,
                              .reap_ms = now.wall.ms + UPLOAD_LIFETIME_MS,
                              .bytes = m->bytes}};
-    if (sched_shard_propose(s, &c, &w) != 0)
-        sched_shard_part_done(s, &w, WIRE_ACK_INVALID);
+    if (sched_shard_propose(s, &c, &ops, &w) != 0)
+        answer_part(s, &w, WIRE_ACK_INVALID);
     else
         sched_shard_batch_twin(s, large);
 }
+
+const struct shard_part sched_shard_enqueue_part = {SHARD_STATE(enqueue), .fini = fini, .flush = flush_acks};

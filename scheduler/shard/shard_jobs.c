@@ -4,16 +4,34 @@
  *
  * When a queue for thousands of domains is flushed, all their jobs leave in one turn, long before a connection is ready. Reading their
  * bodies would stop the shard for seconds and take gigabytes. So beyond their share of memory jobs go bare, and the lane fetches the body. */
+#include "scheduler/shard/shard_jobs.h"
+
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/plant.h"
 #include "common/conf/policy.h"
 #include "common/mail/routing_key.h"
-#include "scheduler/shard/shard_quarantine.h"
+#include "scheduler/shard/limits/shard_sites.h"
+#include "scheduler/shard/reports/shard_history.h"
+#include "scheduler/shard/reports/shard_suppress.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
+#include "scheduler/shard/shard_flows.h"
+#include "scheduler/shard/shard_parts.h"
+#include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/shard_timing.h"
+#include "scheduler/shard/shard_unread.h"
 
 enum { JOBS_PER_MESSAGE = 64, PAYLOAD_SOFT_MAX = 1024 * 1024, BARE_MIN = 8 * 1024 };
+
+/* What leaves at the end of the turn. */
+struct shard_jobs {
+    SHARD_ARRAY(struct sched_issue) list;
+    SHARD_ARRAY(struct wire_demand_item) demands;
+    struct pr_arena pools, demand_names;
+    size_t turn_bodies; /* octets that have left with jobs in this turn */
+};
 
 struct scan_rows {
     struct sched_row *rows;
@@ -27,7 +45,7 @@ static bool on_scan_row(void *data, const struct fsm_row *row)
     return true;
 }
 
-static void do_scan(void *data, const struct sched_scan *scan, struct sched_row *rows, struct sched_scan_end *ret)
+void sched_shard_scan(void *data, const struct sched_scan *scan, struct sched_row *rows, struct sched_scan_end *ret)
 {
     struct shard *s = data;
     struct scan_rows out = {rows, 0};
@@ -44,14 +62,26 @@ static void do_scan(void *data, const struct sched_scan *scan, struct sched_row 
     *ret = (struct sched_scan_end){out.n, next_due};
 }
 
-static void do_issue(void *data, const struct sched_issue *issue)
+static void issue_applied(struct shard *s, void *ref, const struct fsm_effect *f)
 {
+    sched_issue_done(s->sched, sched_shard_now(s), ref, f->status == FSM_OK);
+}
+
+static void issue_failed(struct shard *s, void *ref, int error)
+{
+    (void)error;
+    if (s->leading)
+        sched_issue_done(s->sched, sched_shard_now(s), ref, false);
+}
+
+void sched_shard_issue(void *data, const struct sched_issue *issue)
+{
+    static const struct waiter_ops ops = {.size = sizeof issue->ref, .applied = issue_applied, .failed = issue_failed};
     struct shard *s = data;
     struct lane_facts *lane = pr_map_get(&s->lanes, issue->lane);
     pr_assert(lane != NULL);
     if (!sched_shard_can_issue(s, issue))
         return;
-    struct waiter w = {.kind = WAIT_ISSUE, .ref = issue->ref};
     struct cmd c = {.type = CMD_ISSUE,
                     .issue = {.msg_id = issue->ref.msg_id,
                               .group = (uint16_t)issue->ref.group,
@@ -62,58 +92,34 @@ static void do_issue(void *data, const struct sched_issue *issue)
                               .boot_id = issue->boot_id,
                               .lane = lane->lane,
                               .issued_ms = issue->issued.ms}};
-    if (sched_shard_propose(s, &c, &w) != 0)
+    if (sched_shard_propose(s, &c, &ops, &issue->ref) != 0)
         pr_unreachable();
 }
 
-static void do_send_job(void *data, const struct sched_issue *issue)
+void sched_shard_send_job(void *data, const struct sched_issue *issue)
 {
     struct shard *s = data;
     uint64_t now = sched_shard_now(s).wall.ms;
     if (sched_shard_suppress_withholds(s, issue))
         return;
-    if (s->n_jobs == s->cap_jobs) {
-        s->cap_jobs = s->cap_jobs == 0 ? 64 : s->cap_jobs * 2;
-        s->jobs = pr_realloc(s->jobs, s->cap_jobs * sizeof *s->jobs);
-    }
-    s->jobs[s->n_jobs] = *issue;
-    s->jobs[s->n_jobs++].pool = issue->pool.len == 0 ? PR_SLICE_LIT("") : pr_arena_dup(&s->job_arena, issue->pool);
+    struct sched_issue *job = SHARD_APPEND(s->jobs->list);
+    *job = *issue;
+    job->pool = issue->pool.len == 0 ? PR_SLICE_LIT("") : pr_arena_dup(&s->jobs->pools, issue->pool);
     sched_shard_note_sent(s, issue);
     pr_metric_inc1(s->o.metrics, SM_DISPATCHES, SM_DISPATCH_OK);
     pr_metric_observe(s->o.metrics, SM_LATENESS, 0, 0, 0,
                       now > issue->row.key.due_ms ? (now - issue->row.key.due_ms) * 1000 : 0);
 }
 
-static void do_cancel(void *data, uint32_t lane_id, const struct sched_ref *ref)
-{
-    struct shard *s = data;
-    struct lane_facts *lane = pr_map_get(&s->lanes, lane_id);
-    struct wire_attempt_ref item = {ref->msg_id, ref->group, ref->attempt_id};
-    struct wire_msg m = {.type = WIRE_CANCEL, .refs = {s->o.id, s->term, &item, 1}};
-    if (lane != NULL)
-        sched_bus_post_add(sched_shard_out(s), &lane->control, &m);
-}
-
-static void do_free_lease(void *data, const struct sched_ref *ref)
-{
-    struct shard *s = data;
-    struct cmd_attempt_ref lease = {ref->msg_id, (uint16_t)ref->group, ref->attempt_id};
-    sched_shard_again_propose(s, CMD_RELEASE_LEASE, &lease);
-}
-
-static void do_demand(void *data, const struct sched_dest_ref *dest, uint32_t backlog, uint32_t weight)
+void sched_shard_demand(void *data, const struct sched_dest_ref *dest, uint32_t backlog, uint32_t weight)
 {
     struct shard *s = data;
     if (sched_shard_site_awaited(s, dest->destination))
         return;
-    if (s->n_demands == s->cap_demands) {
-        s->cap_demands = s->cap_demands == 0 ? 16 : s->cap_demands * 2;
-        s->demands = pr_realloc(s->demands, s->cap_demands * sizeof *s->demands);
-    }
     struct sched_demand_marks marks = sched_demand_marks(s->sched, dest);
-    s->demands[s->n_demands++] = (struct wire_demand_item){
-        .destination = pr_arena_dup(&s->demand_arena, dest->destination),
-        .pool = pr_arena_dup(&s->demand_arena, dest->pool),
+    *SHARD_APPEND(s->jobs->demands) = (struct wire_demand_item){
+        .destination = pr_arena_dup(&s->jobs->demand_names, dest->destination),
+        .pool = pr_arena_dup(&s->jobs->demand_names, dest->pool),
         .backlog = backlog,
         .weight = weight,
         .urgent = marks.urgent,
@@ -121,57 +127,28 @@ static void do_demand(void *data, const struct sched_dest_ref *dest, uint32_t ba
     };
 }
 
-static void do_check(void *data, pr_wall until)
-{
-    struct shard *s = data;
-    s->check_wanted = true;
-    s->check_until = until;
-}
-
-static void do_quarantine(void *data, const struct sched_row *row, uint32_t losses)
-{
-    sched_shard_quarantine(data, row->key.msg_id, losses, "each deliverer that had this message ended");
-}
-
-const struct sched_actions sched_shard_sched_actions = {
-    .scan = do_scan,
-    .issue = do_issue,
-    .send_job = do_send_job,
-    .cancel = do_cancel,
-    .free_lease = do_free_lease,
-    .demand = do_demand,
-    .check = do_check,
-    .quarantine = do_quarantine,
-    .group = sched_shard_provider_of,
-    .quota = sched_shard_quota_of,
-    .quota_ask = sched_shard_quota_ask,
-    .warmup = sched_shard_warmup_of,
-};
-
 static void flush_demands(struct shard *s)
 {
     size_t it = 0;
-    if (s->n_demands == 0)
+    if (s->jobs->demands.n == 0)
         return;
-    for (struct lane_facts *l; (l = pr_map_next(&s->lanes, &it, NULL)) != NULL;) {
-        if (l->role != WIRE_ROLE_DELIVERER)
-            continue;
-        for (size_t at = 0; at < s->n_demands; at += WIRE_BATCH_MAX) {
+    for (const struct lane_facts *l; (l = sched_shard_next_deliverer(s, &it)) != NULL;) {
+        for (size_t at = 0; at < s->jobs->demands.n; at += WIRE_BATCH_MAX) {
             struct wire_msg m = {.type = WIRE_DEMAND,
                                  .demand = {.shard = s->o.id,
                                             .term = s->term,
-                                            .items = s->demands + at,
-                                            .n = PR_MIN(s->n_demands - at, (size_t)WIRE_BATCH_MAX)}};
+                                            .items = s->jobs->demands.items + at,
+                                            .n = PR_MIN(s->jobs->demands.n - at, (size_t)WIRE_BATCH_MAX)}};
             sched_bus_post_add(sched_shard_out(s), &l->control, &m);
         }
     }
-    s->n_demands = 0;
-    pr_arena_fini(&s->demand_arena);
+    s->jobs->demands.n = 0;
+    pr_arena_fini(&s->jobs->demand_names);
 }
 
 static bool goes_bare(const struct shard *s, const struct lane_facts *lane, const struct sched_issue *issue)
 {
-    return lane->fetches && s->turn_bodies >= s->shares.bodies_bytes && issue->row.size_bytes >= BARE_MIN;
+    return lane->fetches && s->jobs->turn_bodies >= s->shares.bodies_bytes && issue->row.size_bytes >= BARE_MIN;
 }
 
 /* ret->inlined is also set for a body that could have come along, but is left out. */
@@ -221,7 +198,7 @@ static int build_job(struct shard *s, const struct sched_issue *issue, bool bare
         .body = q.shared != NULL ? q.shared->bytes : (struct pr_slice){NULL, payload->len - at},
         .alone = issue->alone,
     };
-    s->turn_bodies += job->body.len;
+    s->jobs->turn_bodies += job->body.len;
     *ret_at = at;
     *ret_shared = q.shared;
     pr_buf_fini(&recipients);
@@ -248,9 +225,9 @@ static void send_jobs(struct shard *s, const struct lane_facts *lane, struct wir
 static size_t payload_room(const struct shard *s, uint32_t lane_id, size_t first)
 {
     size_t n = 0;
-    for (size_t i = first; i < s->n_jobs && n <= PAYLOAD_SOFT_MAX; i++)
-        if (s->jobs[i].lane == lane_id && s->jobs[i].row.size_bytes <= WIRE_INLINE_BODY_MAX)
-            n += s->jobs[i].row.size_bytes;
+    for (size_t i = first; i < s->jobs->list.n && n <= PAYLOAD_SOFT_MAX; i++)
+        if (s->jobs->list.items[i].lane == lane_id && s->jobs->list.items[i].row.size_bytes <= WIRE_INLINE_BODY_MAX)
+            n += s->jobs->list.items[i].row.size_bytes;
     return n;
 }
 
@@ -261,24 +238,24 @@ static void flush_lane(struct shard *s, uint32_t lane_id, size_t first)
     struct wire_job jobs[JOBS_PER_MESSAGE];
     size_t at[JOBS_PER_MESSAGE], n = 0;
     struct pr_buf payload = {0};
-    for (size_t i = first; i < s->n_jobs; i++) {
-        if (s->jobs[i].lane != lane_id)
+    for (size_t i = first; i < s->jobs->list.n; i++) {
+        if (s->jobs->list.items[i].lane != lane_id)
             continue;
-        bool bare = lane != NULL && goes_bare(s, lane, &s->jobs[i]);
+        bool bare = lane != NULL && goes_bare(s, lane, &s->jobs->list.items[i]);
         if (payload.cap == 0 && !bare)
             (void)pr_buf_reserve(&payload, payload_room(s, lane_id, i));
         /* Skip the job if its lane is gone or this node is about to stop leading. The core knows that, or learns it from
          * the inventory. */
         struct pr_shared *shared = NULL;
-        if (lane != NULL && !sched_shard_is_lost(s) && sched_shard_begin_message(s, s->jobs[i].ref.msg_id)) {
-            int rc = build_job(s, &s->jobs[i], bare, &payload, &jobs[n], &at[n], &shared);
+        if (lane != NULL && !sched_shard_is_lost(s) && sched_shard_begin_message(s, s->jobs->list.items[i].ref.msg_id)) {
+            int rc = build_job(s, &s->jobs->list.items[i], bare, &payload, &jobs[n], &at[n], &shared);
             if (rc == 0)
                 n++;
             else
-                sched_shard_job_unread(s, &s->jobs[i], rc);
+                sched_shard_job_unread(s, &s->jobs->list.items[i], rc);
             sched_shard_end_work(s);
         }
-        s->jobs[i].lane = 0;
+        s->jobs->list.items[i].lane = 0;
         if (shared != NULL) {
             struct wire_msg alone = {.type = WIRE_JOB, .jobs = {s->o.id, s->term, &jobs[--n], 1}};
             if (n > 0) /* those before it stay before it */
@@ -295,15 +272,14 @@ static void flush_lane(struct shard *s, uint32_t lane_id, size_t first)
     pr_buf_fini(&payload);
 }
 
-void sched_shard_flush_jobs(struct shard *s)
+static void flush_jobs(struct shard *s)
 {
     flush_demands(s);
-    sched_shard_sites_flush(s);
-    for (size_t i = 0; i < s->n_jobs; i++)
-        if (s->jobs[i].lane != 0)
-            flush_lane(s, s->jobs[i].lane, i);
-    s->n_jobs = s->turn_bodies = 0;
-    pr_arena_fini(&s->job_arena);
+    for (size_t i = 0; i < s->jobs->list.n; i++)
+        if (s->jobs->list.items[i].lane != 0)
+            flush_lane(s, s->jobs->list.items[i].lane, i);
+    s->jobs->list.n = s->jobs->turn_bodies = 0;
+    pr_arena_fini(&s->jobs->pools);
 }
 
 void sched_shard_on_body_get(struct shard *s, const struct peer *from, const struct wire_body_get *m)
@@ -328,3 +304,27 @@ void sched_shard_on_body_get(struct shard *s, const struct peer *from, const str
     pr_wire_encode(&reply, &o->header, &o->payload);
     pr_list_push_back(&sched_shard_out(s)->out, &o->link);
 }
+
+static void on_credit(struct shard *s, const struct peer *from, const struct wire_credit *m)
+{
+    for (size_t i = 0; i < m->n; i++)
+        sched_credit(s->sched, sched_shard_now(s), from->lane_id, m->items[i].destination, m->items[i].pool,
+                     m->items[i].jobs_allowed);
+}
+
+static void forget(struct shard *s)
+{
+    pr_free(s->jobs->list.items);
+    pr_free(s->jobs->demands.items);
+    pr_arena_fini(&s->jobs->pools);
+    pr_arena_fini(&s->jobs->demand_names);
+    *s->jobs = (struct shard_jobs){0};
+}
+
+const struct shard_part sched_shard_jobs_part = {
+    SHARD_STATE(jobs),
+    .fini = forget,
+    .step_down = forget,
+    .turn = flush_jobs,
+    .credit = on_credit,
+};

@@ -2,12 +2,17 @@
  * command with them is on its way at a time. Until it is applied, questions are answered from here. What is lost with a
  * leader is told again by the ingress nodes (ingress/cluster/note_book.h). Deliverers hear only what is stored, and tell a note
  * again until they do (deliverer/shell/link/notes.h). */
+#include "scheduler/shard/shard_notes.h"
+
 #include "common/base/alloc.h"
 #include "common/delivery/tls_policy/sts.h"
 #include "common/delivery/tls_policy/tls_report.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/reports/shard_suppress.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_parts.h"
 
 enum {
     GATHER_MS = 200,
@@ -24,6 +29,7 @@ struct open_note {
     uint64_t written_ms, until_ms; /* 0: forgotten */
 };
 
+/* Exists from the first note on, while this node leads. */
 struct shard_notes {
     struct pr_map open;              /* key -> struct open_note */
     struct pr_list gathering, proposed;
@@ -49,7 +55,7 @@ static void drop(struct shard_notes *n, struct open_note *x)
     pr_free(x);
 }
 
-void sched_shard_notes_end(struct shard *s)
+static void end(struct shard *s)
 {
     struct shard_notes *n = s->notes;
     if (n == NULL)
@@ -89,16 +95,27 @@ void sched_shard_note(struct shard *s, struct pr_slice key, struct pr_slice valu
     (void)pr_map_put_str(&n->open, x->key, x);
 }
 
-pr_mono sched_shard_notes_deadline(const struct shard *s)
+static pr_mono deadline(const struct shard *s)
 {
     const struct shard_notes *n = s->notes;
     return n == NULL || pr_list_empty(&n->gathering) || !pr_list_empty(&n->proposed) ? PR_MONO_NEVER : n->due;
 }
 
-void sched_shard_notes_turn(struct shard *s)
+/* The proposed notes are applied, or lost. */
+static void proposal_ended(struct shard *s, void *data, int error)
 {
     struct shard_notes *n = s->notes;
-    if (sched_shard_notes_deadline(s).ms > pr_clock_now().mono.ms)
+    (void)data;
+    (void)error;
+    for (struct pr_list *it; n != NULL && (it = pr_list_first(&n->proposed)) != NULL;)
+        drop(n, pr_list_entry(it, struct open_note, link));
+}
+
+static void turn(struct shard *s)
+{
+    static const struct waiter_ops ops = {.patient = true, .ended = proposal_ended};
+    struct shard_notes *n = s->notes;
+    if (deadline(s).ms > pr_clock_now().mono.ms)
         return;
     struct cmd c = {.type = CMD_NOTES, .notes = {.keep = KEEP_ALL / PR_MAX(s->o.n_shards, 1U)}};
     size_t bytes = 0;
@@ -109,15 +126,8 @@ void sched_shard_notes_turn(struct shard *s)
         bytes += x->key.len + x->value.len;
         pr_list_push_back(&n->proposed, it);
     }
-    if (sched_shard_propose(s, &c, &(struct waiter){.kind = WAIT_NOTES}) != 0)
-        sched_shard_notes_done(s);
-}
-
-void sched_shard_notes_done(struct shard *s)
-{
-    struct shard_notes *n = s->notes;
-    for (struct pr_list *it; n != NULL && (it = pr_list_first(&n->proposed)) != NULL;)
-        drop(n, pr_list_entry(it, struct open_note, link));
+    if (sched_shard_propose(s, &c, &ops, NULL) != 0)
+        proposal_ended(s, NULL, PR_ETOOBIG);
 }
 
 /* ---- answers ---- */
@@ -200,3 +210,5 @@ void sched_shard_note_forget(struct shard *s, struct admin_request *r)
         sched_shard_note(s, key, PR_SLICE_LIT(""), 0, 0);
     sched_shard_admin_finish(r, 0);
 }
+
+const struct shard_part sched_shard_notes_part = {.fini = end, .step_down = end, .turn = turn, .deadline = deadline};

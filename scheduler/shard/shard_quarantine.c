@@ -9,8 +9,10 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/in_hand.h"
+#include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_damage.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_parts.h"
+#include "scheduler/shard/shard_repeat.h"
 
 enum work_kind { WORK_COMMAND = 1, WORK_MESSAGE, WORK_TOKEN };
 enum stage_of_message { STAGE_JOB, STAGE_RESULT }; /* success at one stage proves nothing about the other */
@@ -76,7 +78,6 @@ void sched_quarantine_each(struct stage *stage, quarantine_fn fn, void *data)
 void sched_shard_quarantine(struct shard *s, uint64_t msg_id, uint32_t losses, const char *reason)
 {
     char id[WIRE_QUEUE_ID_LEN + 1], key[KEY_LEN];
-    const struct waiter nobody = {.kind = WAIT_NONE};
     struct cmd_attempt_ref ref = {.msg_id = msg_id};
     struct cmd row = {.type = CMD_GATE_PUT, .gate = {key_of(msg_id, key), pr_slice_str(reason)}};
     pr_wire_queue_id_format(s->o.id, msg_id, id);
@@ -84,13 +85,17 @@ void sched_shard_quarantine(struct shard *s, uint64_t msg_id, uint32_t losses, c
              PR_S("hint", "look at it with msg get, and release or delete it"));
     s->o.has_quarantine = true;
     sched_shard_again_propose(s, CMD_HOLD, &ref);
-    (void)!sched_shard_propose(s, &row, &nobody);
+    (void)!sched_shard_propose(s, &row, NULL, NULL);
+}
+
+void sched_shard_quarantine_lost(void *data, const struct sched_row *row, uint32_t losses)
+{
+    sched_shard_quarantine(data, row->key.msg_id, losses, "each deliverer that had this message ended");
 }
 
 /* Removes records of messages that are gone, or that an operator has released. */
 static void sweep(struct shard *s)
 {
-    const struct waiter nobody = {.kind = WAIT_NONE};
     struct ids x = {.n = 0};
     if (pr_qread_gates(s->stage, pr_slice_str(PREFIX), on_row, &x) != 0)
         return;
@@ -100,11 +105,11 @@ static void sweep(struct shard *s)
         struct cmd c = {.type = CMD_GATE_DEL, .gate = {.key = key_of(x.ids[i], key)}};
         int rc = sched_shard_read_message(s, x.ids[i], &msg);
         if (rc == PR_ENOTFOUND || (rc == 0 && !msg.held))
-            (void)!sched_shard_propose(s, &c, &nobody);
+            (void)!sched_shard_propose(s, &c, NULL, NULL);
     }
 }
 
-void sched_shard_aside_look(struct shard *s)
+static void look(struct shard *s)
 {
     struct in_hand_work list[IN_HAND_KEPT];
     size_t n = pr_in_hand_list(s->o.in_hand, list);
@@ -152,49 +157,25 @@ bool sched_shard_begin_message(struct shard *s, uint64_t msg_id)
 
 void sched_shard_end_work(struct shard *s) { pr_in_hand_back(s->o.in_hand, THE_SLOT, NOTHING); }
 
-void sched_shard_guard_enqueue(struct shard *s, const struct peer *from, const struct wire_enqueue *m, struct pr_shared *large)
+bool sched_shard_begin_enqueue(struct shard *s, const struct wire_token *token)
 {
-    for (size_t i = 0; i < m->n; i++) {
-        struct wire_enqueue_item *it = &m->items[i];
-        struct waiter refused = {.kind = WAIT_ENQUEUE, .peer = *from, .token = it->token, .size_bytes = it->size_bytes};
-        const struct wire_enqueue one = {m->shard, it, 1};
-        struct cmd_token token;
-        memcpy(token.bytes, it->token.bytes, sizeof token.bytes);
-        if (!begin(s, token_work(&token))) {
-            sched_shard_enqueue_done(s, &refused, WIRE_ACK_INVALID, 0);
-            continue;
-        }
-        sched_shard_on_enqueue(s, from, &one, large);
-        sched_shard_end_work(s);
-    }
+    struct cmd_token t;
+    memcpy(t.bytes, token->bytes, sizeof t.bytes);
+    return begin(s, token_work(&t));
 }
 
 static bool is_aside(struct shard *s, uint64_t msg_id)
 {
     struct pr_buf reason = {0};
     bool yes = s->o.has_quarantine && sched_quarantine_reason(s->stage, msg_id, &reason) == 0 &&
-               !sched_is_damage_reason(pr_buf_slice(&reason));
+               !pr_slice_eq_str(pr_buf_slice(&reason), SHARD_DAMAGE_REASON);
     pr_buf_fini(&reason);
     return yes || pr_in_hand_harmful(s->o.in_hand, (struct in_hand_work){WORK_MESSAGE, msg_id, STAGE_JOB});
 }
 
-static bool is_harmful(const struct wire_result *r)
+bool sched_shard_begin_result(struct shard *s, uint64_t msg_id)
 {
-    return r->n_rcpts > 0 && r->rcpts[0].code == 0 && pr_slice_eq(r->rcpts[0].diagnostic, PR_SLICE_LIT(WIRE_HARMFUL));
-}
-
-void sched_shard_guard_results(struct shard *s, const struct peer *from, const struct wire_results *m)
-{
-    for (size_t i = 0; i < m->n; i++) {
-        const struct wire_results one = {m->shard, m->term, &m->items[i], 1};
-        uint64_t msg_id = m->items[i].ref.msg_id;
-        if (is_aside(s, msg_id) || !begin(s, (struct in_hand_work){WORK_MESSAGE, msg_id, STAGE_RESULT}))
-            continue; /* the result is repeated until the message is released or gone */
-        sched_shard_on_results(s, from, &one);
-        sched_shard_end_work(s);
-        if (s->leading && is_harmful(&m->items[i]))
-            sched_shard_quarantine(s, msg_id, IN_HAND_ENDS, WIRE_HARMFUL);
-    }
+    return !is_aside(s, msg_id) && begin(s, (struct in_hand_work){WORK_MESSAGE, msg_id, STAGE_RESULT});
 }
 
 /* ---- the log ---- */
@@ -231,7 +212,7 @@ static void left_out(void *data, uint64_t index, uint32_t command, enum cmd_type
     struct shard *s = data;
     struct pr_buf path = {0};
     uint64_t msg_id = pr_cmd_subject(type, payload);
-    pr_buf_printf(&path, "%s-set-aside", s->log_dir);
+    pr_buf_printf(&path, "%s/log-set-aside", s->o.dir);
     (void)mkdir(pr_buf_cstr(&path), 0700);
     pr_buf_printf(&path, "/%" PRIu64 "-%u-%s", index, command, pr_cmd_type_names[type]);
     int rc = keep_octets(pr_buf_cstr(&path), payload);
@@ -253,3 +234,5 @@ void sched_shard_aside_watch(struct shard *s)
     if (s->o.in_hand != NULL)
         pr_fsm_set_watch(s->fsm, &w);
 }
+
+const struct shard_part sched_shard_quarantine_part = {.watch = look, .taken_over = look};

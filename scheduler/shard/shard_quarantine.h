@@ -12,21 +12,20 @@
 
 #include "scheduler/shard/shard.h"
 
-struct in_hand_work;
+#define SHARD_DAMAGE_REASON "its content cannot be read: a file of the queue is damaged"
 
 /* Call this before the log is applied. */
 void sched_shard_aside_watch(struct shard *s);
-/* Call this when the node becomes leader, before it issues any job; then once a second, also on followers. */
-void sched_shard_aside_look(struct shard *s);
 /* Holds the message and records the reason. */
 void sched_shard_quarantine(struct shard *s, uint64_t msg_id, uint32_t losses, const char *reason);
+/* An action of the core; data is the shard. */
+void sched_shard_quarantine_lost(void *data, const struct sched_row *row, uint32_t losses);
 
 /* Call these before and after work on one message. False: the message must not be handled. */
 PR_MUST_USE bool sched_shard_begin_message(struct shard *s, uint64_t msg_id);
+PR_MUST_USE bool sched_shard_begin_enqueue(struct shard *s, const struct wire_token *token);
+PR_MUST_USE bool sched_shard_begin_result(struct shard *s, uint64_t msg_id);
 void sched_shard_end_work(struct shard *s);
-/* Handle incoming mail and results one by one. */
-void sched_shard_guard_enqueue(struct shard *s, const struct peer *from, const struct wire_enqueue *m, struct pr_shared *large);
-void sched_shard_guard_results(struct shard *s, const struct peer *from, const struct wire_results *m);
 
 /* Appends the reason; PR_ENOTFOUND: not in quarantine. Any thread. */
 PR_MUST_USE int sched_quarantine_reason(struct stage *stage, uint64_t msg_id, struct pr_buf *out);

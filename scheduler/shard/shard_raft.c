@@ -1,8 +1,21 @@
 /* The shard's Raft host: its start, and the frames to and from the replicas on other nodes. */
+#include "scheduler/shard/shard_raft.h"
+
 #include "common/base/alloc.h"
-#include "scheduler/state/quota_frames.h"
+#include "scheduler/shard/limits/shard_quota.h"
+#include "scheduler/shard/limits/shard_walls.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_parts.h"
 #include "scheduler/shard/shard_quarantine.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_stats.h"
+#include "scheduler/shard/shard_takeover.h"
+#include "scheduler/state/quota_frames.h"
+
+struct shard_raft {
+    struct raft_link link, bulk;
+    struct pr_buf log_dir, flush_dir;
+};
 
 static void on_raft_fatal(void *data, const char *text) { sched_shard_fatal(data, text); }
 
@@ -36,24 +49,14 @@ static void on_log_write(void *data, uint64_t took_us)
     pr_metric_observe(s->o.metrics, SM_RAFT_FSYNC_DURATION, 0, 0, 0, took_us);
 }
 
-/* Notes the entries that the log has and the store has not. */
-static void note_replay(struct shard *s)
-{
-    struct pr_raft_host_stats stats;
-    pr_raft_host_stats(s->raft, &stats);
-    s->replay_until = stats.last_index;
-}
-
-int sched_shard_raft_start(struct shard *s)
+int sched_shard_raft_start(struct shard *s, uv_loop_t *loop)
 {
     struct pr_buf text = {0};
     bool lone = s->o.to_peer == NULL;
-    s->link = (struct raft_link){s, send_raft};
-    s->bulk = (struct raft_link){s, send_bulk};
     struct raft_host_config c = {
-        .loop = s->loop,
-        .dir = s->log_dir,
-        .flush_dir = s->flush_dir,
+        .loop = loop,
+        .dir = pr_buf_cstr(&s->host->log_dir),
+        .flush_dir = pr_buf_cstr(&s->host->flush_dir),
         .fsm = s->fsm,
         .callbacks = {.data = s,
                       .on_leader = sched_shard_on_leader,
@@ -63,8 +66,8 @@ int sched_shard_raft_start(struct shard *s)
                       .on_installed = on_installed,
                       .on_apply = sched_shard_batch_offer,
                       .on_log_write = on_log_write},
-        .link = lone ? NULL : &s->link,
-        .bulk = lone ? NULL : &s->bulk,
+        .link = lone ? NULL : &s->host->link,
+        .bulk = lone ? NULL : &s->host->bulk,
         .budget = s->o.budget,
         .voters = s->o.voters,
         .n_voters = s->o.n_voters,
@@ -81,27 +84,16 @@ int sched_shard_raft_start(struct shard *s)
     c.settings.scrub_bytes_per_s = (s->config->queue.scrub_bytes_per_s + s->o.n_shards - 1) / s->o.n_shards;
     c.settings.scrub_interval_ms = s->config->queue.scrub_interval_ms;
     c.settings.groups = s->o.n_shards;
-    s->replay_from = pr_fsm_applied(s->fsm);
+    uint64_t stored = pr_fsm_applied(s->fsm);
     sched_shard_aside_watch(s);
     int rc = pr_raft_host_start(&c, &s->raft, &text);
     if (rc != 0)
         sched_shard_fatal(s, pr_buf_cstr(&text));
     else
-        note_replay(s);
+        sched_shard_note_replay(s, stored);
     sched_shard_clock_start(s);
     pr_buf_fini(&text);
     return rc;
-}
-
-void sched_shard_raft_count(struct shard *s, const struct sched_shard_view *v)
-{
-    const struct pr_raft_host_stats *r = &v->raft;
-    sched_shard_add_growth(s, SM_RAFT_SNAPSHOTS, 0, 0, r->snapshots, &s->told_snapshots[0]);
-    sched_shard_add_growth(s, SM_RAFT_SNAPSHOTS, 0, 1, r->snapshots_failed, &s->told_snapshots[1]);
-    sched_shard_add_growth(s, SM_RAFT_SNAPSHOTS, 1, 0, r->installs, &s->told_snapshots[2]);
-    sched_shard_add_growth(s, SM_RAFT_SNAPSHOTS, 1, 1, r->fetches_failed, &s->told_snapshots[3]);
-    sched_shard_add_growth(s, SM_RAFT_LOG_WRITTEN, 0, 0, r->log_written_bytes, &s->told_written);
-    sched_shard_add_growth(s, SM_RAFT_LOG_WRITTEN, 1, 0, r->log_prepared_bytes, &s->told_prepared);
 }
 
 void sched_shard_on_peer(struct shard *s, const struct pr_peer_frame *f)
@@ -116,11 +108,17 @@ void sched_shard_on_peer(struct shard *s, const struct pr_peer_frame *f)
         pr_raft_host_receive(s->raft, f->from, f->bytes);
 }
 
-void sched_shard_raft_view(struct shard *s, struct sched_shard_view *v)
+static void init(struct shard *s)
 {
-    if (s->raft == NULL)
-        return;
-    v->leader_id = pr_raft_host_leader(s->raft, &v->term);
-    pr_raft_host_stats(s->raft, &v->raft);
-    pr_raft_host_members(s->raft, &v->members);
+    *s->host = (struct shard_raft){.link = {s, send_raft}, .bulk = {s, send_bulk}};
+    pr_buf_printf(&s->host->log_dir, "%s/log", s->o.dir);
+    pr_buf_printf(&s->host->flush_dir, "%s/flush", s->o.dir);
 }
+
+static void fini(struct shard *s)
+{
+    pr_buf_fini(&s->host->log_dir);
+    pr_buf_fini(&s->host->flush_dir);
+}
+
+const struct shard_part sched_shard_raft_part = {SHARD_STATE(host), .init = init, .fini = fini};

@@ -1,55 +1,66 @@
 /* Some commands must be repeated here if their entry was not accepted, for instance because the log was full, because
  * nothing else would trigger them again: the release of a lease (without it this leader could never issue the row
- * again), the hold of a message in quarantine, and the record of a lane. They are proposed again about a second later,
- * as long as this node leads. A new leader finds the leases and lanes by itself. */
+ * again) and the hold of a message. They are proposed again about a second later, as long as this node leads. A new
+ * leader finds the leases by itself. */
+#include "scheduler/shard/shard_repeat.h"
+
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_parts.h"
 
-void sched_shard_again(struct shard *s, const struct waiter *w)
+struct again {
+    enum cmd_type type;
+    struct cmd_attempt_ref ref;
+};
+
+struct shard_repeat {
+    SHARD_ARRAY(struct again) list;
+};
+
+static void failed(struct shard *s, void *data, int error)
 {
-    if (!s->leading)
-        return;
-    if (s->n_again == s->cap_again) {
-        s->cap_again = s->cap_again == 0 ? 16 : s->cap_again * 2;
-        s->again = pr_realloc(s->again, s->cap_again * sizeof *s->again);
-    }
-    s->again[s->n_again++] = *w;
+    (void)error;
+    if (s->leading)
+        *SHARD_APPEND(s->repeat->list) = *(const struct again *)data;
 }
 
 void sched_shard_again_propose(struct shard *s, enum cmd_type type, const struct cmd_attempt_ref *ref)
 {
-    struct waiter w = {.kind = WAIT_AGAIN, .again = type, .ref = {ref->msg_id, ref->group, ref->attempt_id}};
+    static const struct waiter_ops ops = {.size = sizeof(struct again), .failed = failed};
     struct cmd c = {.type = type};
     if (type == CMD_RELEASE_LEASE)
         c.release = *ref;
     else
         c.admin.msg_id = ref->msg_id;
-    if (sched_shard_propose(s, &c, &w) != 0)
+    if (sched_shard_propose(s, &c, &ops, &(struct again){type, *ref}) != 0)
         pr_unreachable(); /* these commands always fit */
 }
 
-void sched_shard_again_second(struct shard *s)
+void sched_shard_free_lease(void *data, const struct sched_ref *ref)
 {
-    struct waiter *list = s->again;
-    size_t n = s->n_again;
-    s->again = NULL;
-    s->n_again = s->cap_again = 0;
-    for (size_t i = 0; i < n; i++) {
-        const struct waiter *w = &list[i];
-        const struct lane_facts *lane = w->kind == WAIT_MEMBER ? pr_map_get(&s->lanes, w->lane_id) : NULL;
-        struct cmd_attempt_ref ref = {w->ref.msg_id, (uint16_t)w->ref.group, w->ref.attempt_id};
-        if (lane != NULL)
-            sched_shard_member_up(s, lane);
-        else if (w->kind == WAIT_AGAIN)
-            sched_shard_again_propose(s, w->again, &ref);
-    }
-    pr_free(list);
+    struct cmd_attempt_ref lease = {ref->msg_id, (uint16_t)ref->group, ref->attempt_id};
+    sched_shard_again_propose(data, CMD_RELEASE_LEASE, &lease);
 }
 
-void sched_shard_again_forget(struct shard *s)
+size_t sched_shard_again_count(const struct shard *s) { return s->repeat->list.n; }
+
+static void forget(struct shard *s)
 {
-    pr_free(s->again);
-    s->again = NULL;
-    s->n_again = s->cap_again = 0;
+    pr_free(s->repeat->list.items);
+    *s->repeat = (struct shard_repeat){0};
 }
+
+static void second(struct shard *s)
+{
+    for (size_t i = 0; i < s->repeat->list.n; i++)
+        sched_shard_again_propose(s, s->repeat->list.items[i].type, &s->repeat->list.items[i].ref);
+    forget(s);
+}
+
+const struct shard_part sched_shard_repeat_part = {
+    SHARD_STATE(repeat),
+    .fini = forget,
+    .step_down = forget,
+    .second = second,
+};

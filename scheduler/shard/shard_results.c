@@ -1,45 +1,131 @@
 /* Messages from deliverers about their jobs. A RESULT becomes a command together with its consequences: the time of the
  * next attempt, or the end of the message with a DSN in the same entry. It is acknowledged after the commit. Results
  * for attempts or messages that no longer exist are acknowledged at once, because their end is already committed. */
+#include "scheduler/shard/shard_results.h"
+
 #include "common/base/alloc.h"
 #include "common/mail/dsn/dsn.h"
+#include "common/sys/in_hand.h"
+#include "scheduler/shard/limits/shard_blocked.h"
+#include "scheduler/shard/limits/shard_warmup.h"
+#include "scheduler/shard/reports/shard_dsn.h"
+#include "scheduler/shard/reports/shard_history.h"
+#include "scheduler/shard/reports/shard_reports.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_callouts.h"
+#include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
+#include "scheduler/shard/shard_parts.h"
+#include "scheduler/shard/shard_quarantine.h"
+#include "scheduler/shard/shard_repeat.h"
 #include "scheduler/shard/shard_timing.h"
+
+/* For one lane, sent together at the end of the turn. */
+struct ref_list {
+    struct peer peer;
+    SHARD_ARRAY(struct wire_attempt_ref) refs;
+};
+
+struct shard_results {
+    SHARD_ARRAY(struct ref_list) acks;
+};
 
 static void acknowledge(struct shard *s, const struct peer *to, const struct sched_ref *ref)
 {
     struct ref_list *list = NULL;
-    for (size_t i = 0; i < s->n_result_acks && list == NULL; i++)
-        if (s->result_acks[i].peer.lane_id == to->lane_id)
-            list = &s->result_acks[i];
+    for (size_t i = 0; i < s->results->acks.n && list == NULL; i++)
+        if (s->results->acks.items[i].peer.lane_id == to->lane_id)
+            list = &s->results->acks.items[i];
     if (list == NULL) {
-        if (s->n_result_acks == s->cap_result_acks) {
-            s->cap_result_acks = s->cap_result_acks == 0 ? 4 : s->cap_result_acks * 2;
-            s->result_acks = pr_realloc(s->result_acks, s->cap_result_acks * sizeof *s->result_acks);
-        }
-        list = &s->result_acks[s->n_result_acks++];
+        list = SHARD_APPEND(s->results->acks);
         *list = (struct ref_list){.peer = *to};
     }
-    if (list->n == list->cap) {
-        list->cap = list->cap == 0 ? 64 : list->cap * 2;
-        list->items = pr_realloc(list->items, list->cap * sizeof *list->items);
-    }
-    list->items[list->n++] = (struct wire_attempt_ref){ref->msg_id, ref->group, ref->attempt_id};
+    *SHARD_APPEND(list->refs) = (struct wire_attempt_ref){ref->msg_id, ref->group, ref->attempt_id};
 }
 
-void sched_shard_flush_result_acks(struct shard *s)
+static void flush_acks(struct shard *s)
 {
-    for (size_t i = 0; i < s->n_result_acks; i++) {
-        struct ref_list *l = &s->result_acks[i];
-        for (size_t at = 0; at < l->n; at += WIRE_BATCH_MAX) {
+    for (size_t i = 0; i < s->results->acks.n; i++) {
+        struct ref_list *l = &s->results->acks.items[i];
+        for (size_t at = 0; at < l->refs.n; at += WIRE_BATCH_MAX) {
             struct wire_msg m = {
                 .type = WIRE_RESULT_ACK,
-                .refs = {s->o.id, s->term, l->items + at, PR_MIN(l->n - at, (size_t)WIRE_BATCH_MAX)}};
+                .refs = {s->o.id, s->term, l->refs.items + at, PR_MIN(l->refs.n - at, (size_t)WIRE_BATCH_MAX)}};
             sched_bus_post_add(sched_shard_out(s), &l->peer, &m);
         }
-        pr_free(l->items);
+        pr_free(l->refs.items);
     }
-    s->n_result_acks = 0;
+    s->results->acks.n = 0;
+}
+
+static void fini(struct shard *s)
+{
+    for (size_t i = 0; i < s->results->acks.n; i++)
+        pr_free(s->results->acks.items[i].refs.items);
+    pr_free(s->results->acks.items);
+}
+
+struct result_wait {
+    struct peer peer;
+    struct sched_ref ref;
+    enum sm_end end; /* how the message ends, if this ends it */
+    bool withheld;   /* the leader's own result, for a job that it has not sent to peer.lane_id */
+    bool callout;    /* a question to the next hop, which counts as no mail */
+    bool failed;     /* some recipients */
+    bool bounce;     /* the command contains a DSN */
+    bool check;      /* the message's check time has passed */
+};
+
+static void result_applied(struct shard *s, void *data, const struct fsm_effect *f)
+{
+    const struct result_wait *w = data;
+    struct sched_row row = sched_shard_row(&f->result.row);
+    /* A late DELIVERED of an older attempt may also end a group. */
+    if (f->status == FSM_OK || f->result.group_done)
+        sched_row_gone(s->sched, sched_shard_now(s), row.flow, &row.key);
+    if (w->bounce && !f->result.bounce_dropped)
+        pr_metric_inc1(s->o.metrics, SM_DSN, 0);
+}
+
+static void result_caused(struct shard *s, void *data, const struct fsm_effect *f)
+{
+    const struct result_wait *w = data;
+    sched_shard_note_effect(s, f, w->ref.msg_id, w->end, !w->callout);
+}
+
+/* The core must hear of a result after the rows that it stored. */
+static void result_ended(struct shard *s, void *data, int error)
+{
+    const struct result_wait *w = data;
+    if (s->leading)
+        sched_result_done(s->sched, sched_shard_now(s), &w->ref, error == 0);
+    if (error != 0) {
+        if (s->leading && w->withheld) /* no lane has the job, so none will repeat the result */
+            sched_returned(s->sched, sched_shard_now(s), w->peer.lane_id, &w->ref, 1, SCHED_RETURN_NO_SLOT);
+        return;
+    }
+    if (w->check)
+        sched_shard_check_now(s, w->ref.msg_id);
+    if (w->failed && !w->bounce)
+        sched_shard_report_later(s, w->ref.msg_id);
+    if (!w->withheld)
+        acknowledge(s, &w->peer, &w->ref);
+}
+
+static bool propose(struct shard *s, const struct cmd *c, struct result_wait *w)
+{
+    static const struct waiter_ops ops = {
+        .size = sizeof *w, .patient = true, .applied = result_applied, .caused = result_caused, .ended = result_ended};
+    int rc = sched_shard_propose(s, c, &ops, w);
+    if (rc != 0)
+        result_ended(s, w, rc);
+    return rc == 0;
+}
+
+void sched_shard_propose_withheld(struct shard *s, const struct sched_issue *issue, const struct cmd *result)
+{
+    struct result_wait w = {.peer.lane_id = issue->lane, .ref = issue->ref, .end = SM_END_DELETED, .withheld = true};
+    (void)propose(s, result, &w);
 }
 
 /* A result that is being turned into a command. */
@@ -250,12 +336,6 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
     report_success(s, &w, MAIL_TAKEN_DELIVERED, MAIL_DSN_DELIVERED);
     if (w.readable && w.envelope.timing.by_mode != MAIL_BY_NONE)
         report_success(s, &w, MAIL_TAKEN_TRACED, MAIL_DSN_RELAYED);
-    struct waiter waiter = {.kind = WAIT_RESULT,
-                            .peer = *from,
-                            .ref = ref,
-                            .callout = w.readable && w.envelope.callout,
-                            .failed = w.n_failed > 0,
-                            .expired = decision.expire && w.n_failed > 0};
     struct cmd c = {.type = CMD_RESULT,
                     .result = {.ref = {ref.msg_id, (uint16_t)ref.group, ref.attempt_id},
                                .rcpts = w.out,
@@ -270,40 +350,35 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
                                .pool = pool,
                                .stage = in->stage}};
     sched_shard_note_result(s, &c.result, w.group.flow_id, decision.expire);
-    waiter.bounce = c.result.bounce != NULL;
-    waiter.null_sender = w.null_sender;
-    waiter.msg_id = w.n_pending > 0 && sched_shard_now(s).wall.ms >= w.msg.check_ms ? ref.msg_id : 0;
-    if (sched_shard_propose(s, &c, &waiter) != 0)
-        sched_shard_result_failed(s, &waiter);
-    else if (in->hold && w.n_pending > 0)
+    enum sm_end failure = decision.expire ? SM_END_EXPIRED : w.null_sender ? SM_END_DISCARDED : SM_END_BOUNCED;
+    struct result_wait wait = {.peer = *from,
+                               .ref = ref,
+                               .end = w.n_failed > 0 ? failure : SM_END_DELIVERED,
+                               .callout = w.readable && w.envelope.callout,
+                               .failed = w.n_failed > 0,
+                               .bounce = c.result.bounce != NULL,
+                               .check = w.n_pending > 0 && sched_shard_now(s).wall.ms >= w.msg.check_ms};
+    if (propose(s, &c, &wait) && in->hold && w.n_pending > 0)
         sched_shard_again_propose(s, CMD_HOLD, &c.result.ref); /* a rule for replies says so; msg show has the reply */
 }
 
+static bool is_harmful(const struct wire_result *r)
+{
+    return r->n_rcpts > 0 && r->rcpts[0].code == 0 && pr_slice_eq(r->rcpts[0].diagnostic, PR_SLICE_LIT(WIRE_HARMFUL));
+}
+
+/* Deliverers repeat a result until there is a leader, and that of a message in quarantine until it is released or gone. */
 void sched_shard_on_results(struct shard *s, const struct peer *from, const struct wire_results *m)
 {
-    if (!s->leading)
-        return; /* deliverers repeat them until there is a leader */
-    for (size_t i = 0; i < m->n; i++)
-        on_result(s, from, &m->items[i]);
-}
-
-void sched_shard_result_committed(struct shard *s, const struct waiter *w)
-{
-    sched_result_done(s->sched, sched_shard_now(s), &w->ref, true);
-    if (w->msg_id != 0)
-        sched_shard_check_now(s, w->msg_id);
-    if (w->failed && !w->bounce)
-        sched_shard_report_later(s, w->ref.msg_id);
-    if (!w->withheld)
-        acknowledge(s, &w->peer, &w->ref);
-}
-
-void sched_shard_result_failed(struct shard *s, const struct waiter *w)
-{
-    if (s->leading)
-        sched_result_done(s->sched, sched_shard_now(s), &w->ref, false);
-    if (s->leading && w->withheld) /* no lane has the job, so none will repeat the result */
-        sched_returned(s->sched, sched_shard_now(s), w->lane_id, &w->ref, 1, SCHED_RETURN_NO_SLOT);
+    for (size_t i = 0; i < m->n && s->leading; i++) {
+        const struct wire_result *r = &m->items[i];
+        if (!sched_shard_begin_result(s, r->ref.msg_id))
+            continue;
+        on_result(s, from, r);
+        sched_shard_end_work(s);
+        if (s->leading && is_harmful(r))
+            sched_shard_quarantine(s, r->ref.msg_id, IN_HAND_ENDS, WIRE_HARMFUL);
+    }
 }
 
 void sched_shard_on_return(struct shard *s, const struct peer *from, const struct wire_return *m)
@@ -326,17 +401,6 @@ void sched_shard_on_return(struct shard *s, const struct peer *from, const struc
     sched_returned(s->sched, sched_shard_now(s), from->lane_id, refs, m->n, reasons[m->reason]);
 }
 
-void sched_shard_on_credit(struct shard *s, const struct peer *from, const struct wire_credit *m)
-{
-    if (!s->leading || m->term != s->term)
-        return;
-    for (size_t i = 0; i < m->n; i++)
-        sched_credit(s->sched, sched_shard_now(s), from->lane_id, m->items[i].destination, m->items[i].pool,
-                     m->items[i].jobs_allowed);
-    sched_shard_on_sites(s, m);
-    sched_shard_on_silences(s, from, m);
-}
-
 void sched_shard_on_inventory(struct shard *s, const struct peer *from, const struct wire_inventory *m)
 {
     struct sched_inventory_item *items = pr_arena_alloc(&s->turn, m->n * sizeof *items);
@@ -348,3 +412,5 @@ void sched_shard_on_inventory(struct shard *s, const struct peer *from, const st
             .done = m->items[i].phase == WIRE_PHASE_DONE};
     sched_inventory(s->sched, sched_shard_now(s), from->lane_id, items, m->n, m->last);
 }
+
+const struct shard_part sched_shard_results_part = {SHARD_STATE(results), .fini = fini, .flush = flush_acks};

@@ -1,43 +1,54 @@
 /* Drops flows that have had no mail for a while, so that a mailing to a million domains does not fill the memory for good. The
  * leader checks some of them each second. Once it has proposed to drop a flow, it reserves no jobs for it, because their rows
  * would belong to another flow. If mail arrives before the command is applied, the flow stays. */
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_flows.h"
+#include "scheduler/shard/shard_parts.h"
 
 enum { UNUSED_MS = 60 * 1000, ROUND_MS = 10 * 1000, LOOKS = 16384, DROPS = 2048 };
 
-void sched_shard_flow_kept(struct shard *s, uint32_t flow_id)
+struct shard_sweep {
+    size_t cursor; /* position in flow_ids */
+    pr_mono next;
+};
+
+static void drop_ended(struct shard *s, void *flow_id, int error)
 {
-    struct flow_entry *f = pr_map_get(&s->flow_ids, flow_id);
+    struct flow_entry *f = pr_map_get(&s->flow_ids, *(const uint32_t *)flow_id);
+    (void)error;
     if (f != NULL)
         f->dropping = false;
 }
 
 static bool drop(struct shard *s, struct flow_entry *f)
 {
-    struct waiter w = {.kind = WAIT_FLOW, .flow_id = f->flow_id};
+    static const struct waiter_ops ops = {.size = sizeof f->flow_id, .ended = drop_ended};
     struct cmd c = {.type = CMD_FLOW_DROP, .flow_id = f->flow_id};
-    f->dropping = sched_shard_propose(s, &c, &w) == 0;
+    f->dropping = sched_shard_propose(s, &c, &ops, &f->flow_id) == 0;
     return f->dropping;
 }
 
-void sched_shard_sweep_second(struct shard *s)
+static void second(struct shard *s)
 {
     struct pr_now now = sched_shard_now(s);
     size_t drops = 0;
     if (sched_shard_is_damaged(s))
         return; /* a flow whose rows cannot be read only looks empty */
-    if (s->sweep_cursor == 0 && now.mono.ms < s->next_sweep.ms)
+    if (s->sweep->cursor == 0 && now.mono.ms < s->sweep->next.ms)
         return;
-    if (s->sweep_cursor == 0)
-        s->next_sweep = pr_mono_add(now.mono, ROUND_MS);
+    if (s->sweep->cursor == 0)
+        s->sweep->next = pr_mono_add(now.mono, ROUND_MS);
     for (size_t i = 0; i < LOOKS && drops < DROPS; i++) {
-        struct flow_entry *f = pr_map_next(&s->flow_ids, &s->sweep_cursor, NULL);
+        struct flow_entry *f = pr_map_next(&s->flow_ids, &s->sweep->cursor, NULL);
         if (f == NULL) {
-            s->sweep_cursor = 0;
+            s->sweep->cursor = 0;
             return;
         }
         if (!f->dropping && sched_flow_unused(s->sched, now, f->flow_id, UNUSED_MS))
             drops += drop(s, f);
     }
 }
+
+const struct shard_part sched_shard_sweep_part = {SHARD_STATE(sweep), .second = second};

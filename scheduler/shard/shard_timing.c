@@ -1,8 +1,9 @@
-#include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_timing.h"
 
 #include "common/base/alloc.h"
 #include "common/wire/envelope_timing.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_damage.h"
 
 struct shard_times sched_shard_times(struct shard *s, struct pr_slice envelope, uint64_t received_ms)
 {

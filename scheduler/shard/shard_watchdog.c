@@ -1,12 +1,12 @@
-#include "scheduler/shard/shard_watchdog.h"
-
+/* Reports mail of a leading shard that is stuck (core/watchdog.h). */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "common/net/problems.h"
 #include "common/wire/version.h"
 #include "scheduler/core/watchdog.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/stop_book.h"
 
 enum { LASTS_S = 3 };
@@ -23,8 +23,8 @@ static bool has_reason(void *data, const struct sched_dest_ref *dest)
 static bool all_can_explain(const struct shard *s)
 {
     size_t it = 0;
-    for (const struct lane_facts *l; (l = pr_map_next(&s->lanes, &it, NULL)) != NULL;)
-        if (l->role == WIRE_ROLE_DELIVERER && !l->explains)
+    for (const struct lane_facts *l; (l = sched_shard_next_deliverer(s, &it)) != NULL;)
+        if (!l->explains)
             return false;
     return sched_shard_may_use(s, WIRE_LEVEL_ISOLATION);
 }
@@ -44,10 +44,10 @@ static void describe(const struct sched_stuck *x, struct pr_buf *out)
                       x->held, x->held == 1 ? "message is" : "messages are");
 }
 
-void sched_shard_watchdog_second(struct shard *s)
+static void second(struct shard *s)
 {
     struct sched_stuck stuck;
-    if (!s->leading || !all_can_explain(s))
+    if (!all_can_explain(s))
         return;
     sched_watch(s->sched, sched_shard_now(s), has_reason, s, &stuck);
     if (stuck.paths == 0 && stuck.held == 0)
@@ -61,9 +61,12 @@ void sched_shard_watchdog_second(struct shard *s)
     pr_buf_fini(&text);
 }
 
-void sched_shard_watchdog_credit(struct shard *s, const struct wire_credit *m)
+static void on_credit(struct shard *s, const struct peer *from, const struct wire_credit *m)
 {
-    for (size_t i = 0; s->leading && m->term == s->term && i < m->n; i++)
+    (void)from;
+    for (size_t i = 0; i < m->n; i++)
         if (m->items[i].explained)
             sched_watch_explained(s->sched, m->items[i].destination, m->items[i].pool);
 }
+
+const struct shard_part sched_shard_watchdog_part = {.second = second, .credit = on_credit};

@@ -90,11 +90,9 @@ change "writes of the log are not synced" scheduler/storage/raftlog/disk_segment
     if (err == 0)
         return finish' unit_raftlog_test_disk
 change "250 before the commit" scheduler/shard/shard_enqueue.c \
-    '    if (sched_shard_propose(s, &c, &w) != 0) {
-        sched_shard_enqueue_done' \
-    '    acknowledge(s, from, &it->token, WIRE_ACK_OK, c.enqueue.msg_id, 0);
-    if (sched_shard_propose(s, &c, &w) != 0) {
-        sched_shard_enqueue_done'
+    '    if (sched_shard_propose(s, &c, &enqueue_ops, &w) != 0) {' \
+    '    sched_shard_acknowledge(s, &(struct shard_asker){asker->peer, asker->token, 0}, WIRE_ACK_OK, c.enqueue.msg_id);
+    if (sched_shard_propose(s, &c, &enqueue_ops, &w) != 0) {'
 change "no check of the term of a job" deliverer/core/job.c 'job->term < s->term' 'false'
 change "the applied index written after the data" scheduler/storage/queue/fsm.c \
     '    stamp(f);
@@ -113,28 +111,16 @@ change "any body of the same length is a twin" scheduler/storage/store/stage.c '
 change "the shorter queue gets all large mail" ingress/cluster/pick.c '!far_apart(a->queued, b->queued) &&' 'far_apart(0, 0) &&' unit_ingress_test_pick
 change "tokens are not looked up" scheduler/storage/queue/fsm_enqueue.c 'token ? pr_dedup_find(&f->dedup, &e->token) : NULL' 'NULL'
 change "jobs leave before their ISSUE is committed" scheduler/shard/shard_jobs.c \
-    '    if (sched_shard_propose(s, &c, &w) != 0)
-        pr_unreachable();
-}
-
-static void do_send_job' \
-    '    if (sched_shard_propose(s, &c, &w) != 0)
-        pr_unreachable();
-    sched_shard_sched_actions.send_job(s, issue);
-}
-
-static void do_send_job'
+    '        pr_unreachable();' \
+    '        pr_unreachable();
+    sched_shard_send_job(s, issue);'
 change "a result that was partly delivered counts as none" scheduler/shard/shard_results.c \
     'w.n_open == w.n_aborted' 'w.n_pending == w.n_aborted'
-change "a lease that could not be released is forgotten" scheduler/shard/shard_batch.c \
-    '    case WAIT_AGAIN:
-        sched_shard_again(s, w);' \
-    '    case WAIT_AGAIN:'
+change "a lease that could not be released is forgotten" scheduler/shard/shard_repeat.c '.failed = failed}' '.failed = false ? failed : NULL}'
 change "members of the gate overwrite each other" scheduler/shard/limits/shard_members.c \
-    '        if (l->role == WIRE_ROLE_DELIVERER)
-            add_member' \
-    '        if (l->role == WIRE_ROLE_DELIVERER && out->len == 0 && n == 0)
-            add_member'
+    '        add_member(out, sched_shard_holder(' \
+    '        if (out->len == 0 && n == 0)
+            add_member(out, sched_shard_holder('
 change "the next gate does not know what lanes may hold" scheduler/shard/limits/shard_held.c \
     'memcpy(r.steps, value.ptr, value.len);' ''
 change "all connections try a host that was silent" deliverer/core/dead.c 'if (item->visitor == NULL) {' 'if (item->at.port != 0) {' unit_deliverer_test_dead
@@ -177,7 +163,7 @@ change "bulk keeps the tickets that a login code waits for" scheduler/core/quota
 change "a shard that hears no keeper goes on asking" scheduler/core/quota_session.c 'x->deaf = x->list = true;' 'x->deaf = false;' unit_scheduler_test_sched_quota
 change "a single clock is believed that days have passed" scheduler/core/queue_clock.c 'past->confirmed ? last' '!past->confirmed ? last' unit_scheduler_test_queue_clock
 change "a wrong clock is not outvoted" scheduler/core/queue_clock.c '{agree(own, median) ? own : median,' '{own,' unit_scheduler_test_queue_clock
-change "an unreadable body is taken for deleted" scheduler/shard/shard_damage.c 'if (records == PR_ENOTFOUND)' 'if (records == PR_ENOTFOUND || records == 0)' sim_cluster --bystander --trouble disk-file
+change "an unreadable body is taken for deleted" scheduler/shard/shard_unread.c 'if (records == PR_ENOTFOUND)' 'if (records == PR_ENOTFOUND || records == 0)' sim_cluster --bystander --trouble disk-file
 change "each failure of a bad sender is the site's" deliverer/core/charges.c '{0, BLAME_ALL, BLAME_ALL, DLV_CHARGES_INDEPENDENT,' '{0, 0, 0, 1,' sim_cluster --bystander --trouble sender
 change "each failure of a bad domain is the site's" deliverer/core/charges.c '{0, BLAME_ALL, BLAME_ALL, DLV_CHARGES_INDEPENDENT,' '{0, 0, 0, 1,' sim_cluster --bystander --trouble domain
 change "one customer's block stops the site" deliverer/core/charges.c 'claim->wide && claim->domains > 1' 'false' sim_cluster --bystander --trouble customer-block
@@ -193,7 +179,7 @@ bystander port-rejects "a deliverer that has failed never probes" deliverer/core
 bystander resolver-silent "mail waits for one deliverer's resolver" scheduler/core/site_book.c '->asked, SITE_LATE_MS)' '->asked, SITE_AGAIN_MS)'
 bystander deliverer-link "no node passes frames on" scheduler/bus/relay.c 'address == NULL || pr_map' 'address != NULL || pr_map'
 bystander ingress-link "an ingress takes no detour" ingress/shell/spool/link.c '    ing_link_detour_tick(l, now);' ''
-bystander scheduler-link "a silent member is not named" scheduler/shard/shard_cluster.c '    sched_shard_links_second(s);' ''
+bystander scheduler-link "a silent member is not named" scheduler/shard/shard_cluster.c '    name_silent_members(s);' '    (void)name_silent_members;'
 change "a lone deliverer blames destinations for its own failure" deliverer/core/reach.c '    return DLV_FAULT_OWN;' '    return DLV_FAULT_SITE;' unit_deliverer_test_reach
 change "urgent sources wait in line" scheduler/gate/gate_site.c '{urgent, for_urgent}' '{urgent_with_turn, for_urgent}' unit_scheduler_test_gate_site
 change "an idle connection keeps its place" deliverer/core/gate.c 'd->idle_ms = g->idle_ms;' '' unit_deliverer_test_lane_gate

@@ -1,116 +1,28 @@
 /* Actions of operators. Each message is changed by a command. At most a few hundred are open at a time, so that a
  * request for a million messages does not use too much memory or delay others in the log. The waiting thread is told
  * when all are committed. */
+#include "scheduler/shard/admin/shard_admin.h"
+
 #include "common/base/alloc.h"
 #include "common/wire/version.h"
-#include "scheduler/state/readdress.h"
-#include "scheduler/shard/shard_timing.h"
-#include "scheduler/shard/reports/shard_tls_reports.h"
+#include "scheduler/shard/admin/shard_replace.h"
 #include "scheduler/shard/admin/shard_routed.h"
+#include "scheduler/shard/limits/shard_blocked.h"
+#include "scheduler/shard/limits/shard_silence.h"
+#include "scheduler/shard/limits/shard_sites.h"
+#include "scheduler/shard/limits/shard_suspend.h"
+#include "scheduler/shard/reports/shard_events.h"
+#include "scheduler/shard/reports/shard_history.h"
+#include "scheduler/shard/reports/shard_reports.h"
+#include "scheduler/shard/reports/shard_tls_reports.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_cluster.h"
+#include "scheduler/shard/shard_notes.h"
+#include "scheduler/shard/shard_timing.h"
+#include "scheduler/state/readdress.h"
 
 enum { OPEN_MAX = 512, BOUNCES_OPEN_MAX = 32 };
-
-struct admin_request *sched_admin_request_new(enum admin_action action)
-{
-    struct admin_request *r = pr_new(struct admin_request);
-    pthread_condattr_t attr;
-    r->action = action;
-    r->refs = 1;
-    pthread_mutex_init(&r->lock, NULL);
-    pthread_condattr_init(&attr);
-    pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-    pthread_cond_init(&r->cond, &attr);
-    pthread_condattr_destroy(&attr);
-    return r;
-}
-
-struct admin_request *sched_admin_request_ref(struct admin_request *r)
-{
-    pthread_mutex_lock(&r->lock);
-    r->refs++;
-    pthread_mutex_unlock(&r->lock);
-    return r;
-}
-
-void sched_admin_request_unref(struct admin_request *r)
-{
-    if (r == NULL)
-        return;
-    pthread_mutex_lock(&r->lock);
-    bool last = --r->refs == 0;
-    pthread_mutex_unlock(&r->lock);
-    if (!last)
-        return;
-    for (size_t i = 0; i < r->n_destinations; i++) {
-        pr_free(r->destinations[i].destination);
-        pr_free(r->destinations[i].source);
-        pr_free(r->destinations[i].stopped_tenant);
-        pr_free(r->destinations[i].limited_tenant);
-    }
-    pr_free(r->destinations);
-    pr_free(r->sizes);
-    pr_free(r->only);
-    pr_free(r->where);
-    pr_free(r->ids);
-    pr_free(r->destination);
-    pr_free(r->site);
-    pr_free(r->path);
-    pr_free(r->by);
-    pr_free(r->reason);
-    pr_free(r->limits);
-    pr_free(r->silence);
-    sched_readdress_free(r->readdress);
-    pr_arena_fini(&r->edit_arena);
-    pthread_cond_destroy(&r->cond);
-    pthread_mutex_destroy(&r->lock);
-    pr_free(r);
-}
-
-int sched_admin_request_start(struct shard *s, struct admin_request *r)
-{
-    struct sched_shard_post *item = pr_new(struct sched_shard_post);
-    item->kind = SHARD_POST_ADMIN;
-    item->admin = sched_admin_request_ref(r);
-    int rc = sched_shard_post(s, item);
-    if (rc != 0) {
-        sched_admin_request_unref(r);
-        sched_shard_post_free(item);
-    }
-    return rc;
-}
-
-int sched_admin_request_wait(struct admin_request *r, uint64_t timeout_ms)
-{
-    struct timespec until;
-    int rc = 0;
-    (void)clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_sec += (time_t)(timeout_ms / 1000);
-    pthread_mutex_lock(&r->lock);
-    while (!r->done && rc == 0)
-        if (pthread_cond_timedwait(&r->cond, &r->lock, &until) != 0)
-            rc = PR_ETIMEOUT;
-    if (r->done)
-        rc = r->status;
-    pthread_mutex_unlock(&r->lock);
-    return rc;
-}
-
-int sched_admin_request_run(struct shard *s, struct admin_request *r, uint64_t timeout_ms)
-{
-    int rc = sched_admin_request_start(s, r);
-    return rc != 0 ? rc : sched_admin_request_wait(r, timeout_ms);
-}
-
-void sched_shard_admin_finish(struct admin_request *r, int status)
-{
-    pthread_mutex_lock(&r->lock);
-    if (!r->done) {
-        r->status = status;
-        r->done = true;
-        pthread_cond_broadcast(&r->cond);
-    }
-    pthread_mutex_unlock(&r->lock);
-}
 
 struct way {
     const struct shard *s;
@@ -132,8 +44,73 @@ static bool is_under_way(struct shard *s, uint64_t msg_id)
     return pr_qread_groups(s->stage, msg_id, on_group, &w) != 0 || w.under; /* unreadable: it may be */
 }
 
-/* While this is not 0, the waiter holds a reference to the request. */
-static int propose(struct shard *s, struct waiter *w)
+struct admin_wait {
+    struct admin_request *request; /* a reference */
+    uint64_t msg_id;
+    enum sm_end end; /* how the message ends, if this ends it */
+    bool more;       /* it has more recipients than fit in one command */
+};
+
+static int propose(struct shard *s, struct admin_request *r, uint64_t msg_id);
+
+static void go_on(struct shard *s, struct admin_request *r)
+{
+    /* The limit for bounces is lower, because each contains a copy of its message. */
+    size_t open_max = r->action == ADMIN_BOUNCE ? BOUNCES_OPEN_MAX : OPEN_MAX;
+    while (r->next < r->n_ids && r->open < open_max) {
+        int rc = propose(s, r, r->ids[r->next++]); /* after an error the message stays unchanged */
+        r->open += rc == 0;
+        r->busy += rc == PR_EAGAIN;
+    }
+    if (r->open == 0)
+        sched_shard_admin_finish(r, 0);
+}
+
+static void applied(struct shard *s, void *data, const struct fsm_effect *f)
+{
+    const struct admin_wait *w = data;
+    struct admin_request *r = w->request;
+    if (f->status == FSM_OK)
+        sched_shard_note_act(s, r, w->msg_id);
+    if (f->status == FSM_OK && w->more && propose(s, r, w->msg_id) == 0)
+        return;
+    r->open--;
+    r->changed += f->status == FSM_OK;
+    r->busy += f->status == FSM_LEASED;
+    if (!r->done)
+        go_on(s, r);
+}
+
+static void caused(struct shard *s, void *data, const struct fsm_effect *f)
+{
+    const struct admin_wait *w = data;
+    sched_shard_note_effect(s, f, w->msg_id, w->end, true);
+}
+
+static void ended(struct shard *s, void *data, int error)
+{
+    const struct admin_wait *w = data;
+    (void)s;
+    if (error != 0)
+        sched_shard_admin_finish(w->request, error);
+    sched_admin_request_unref(w->request);
+}
+
+static const struct waiter_ops ops = {.size = sizeof(struct admin_wait), .applied = applied, .caused = caused, .ended = ended};
+
+static int propose_return(struct shard *s, struct admin_wait *w)
+{
+    struct shard_return x;
+    PR_TRY(sched_shard_return(s, w->msg_id, pr_slice_str(w->request->reason), &x));
+    w->end = x.unreported ? SM_END_DISCARDED : SM_END_BOUNCED;
+    w->more = x.more;
+    PR_TRY(sched_shard_propose(s, &x.command, &ops, w));
+    if (x.command.report.dsn != NULL)
+        pr_metric_inc1(s->o.metrics, SM_DSN, 0);
+    return 0;
+}
+
+static int propose_change(struct shard *s, const struct admin_wait *w)
 {
     static const enum cmd_type commands[] = {
         [ADMIN_RETRY] = CMD_RETRY,
@@ -141,52 +118,24 @@ static int propose(struct shard *s, struct waiter *w)
         [ADMIN_RELEASE] = CMD_UNHOLD,
         [ADMIN_DELETE] = CMD_DELETE,
     };
-    if (w->admin->action == ADMIN_BOUNCE)
-        return sched_shard_return(s, w->msg_id, w);
-    if (w->admin->action == ADMIN_REDIRECT || w->admin->action == ADMIN_REQUEUE)
-        return sched_shard_replace(s, w->msg_id, w);
-    if (w->admin->action == ADMIN_DELETE && is_under_way(s, w->msg_id))
+    enum admin_action action = w->request->action;
+    if (action == ADMIN_DELETE && is_under_way(s, w->msg_id))
         return PR_EAGAIN;
-    if (w->admin->action == ADMIN_RELEASE)
+    if (action == ADMIN_RELEASE)
         sched_shard_grant_try(s, w->msg_id);
-    bool files = w->admin->action == ADMIN_RETRY || w->admin->action == ADMIN_RELEASE;
-    struct cmd c = {.type = commands[w->admin->action],
+    bool files = action == ADMIN_RETRY || action == ADMIN_RELEASE;
+    struct cmd c = {.type = commands[action],
                     .admin = {.msg_id = w->msg_id, .due_ms = files ? sched_shard_earliest(s, w->msg_id) : sched_shard_now(s).wall.ms}};
-    return sched_shard_propose(s, &c, w);
+    return sched_shard_propose(s, &c, &ops, w);
 }
 
-static void go_on(struct shard *s, struct admin_request *r)
+static int propose(struct shard *s, struct admin_request *r, uint64_t msg_id)
 {
-    /* The limit for bounces is lower, because each contains a copy of its message. */
-    size_t open_max = r->action == ADMIN_BOUNCE ? BOUNCES_OPEN_MAX : OPEN_MAX;
-    while (r->next < r->n_ids && r->open < open_max) {
-        struct waiter w = {.kind = WAIT_ADMIN, .admin = sched_admin_request_ref(r), .msg_id = r->ids[r->next++]};
-        int rc = propose(s, &w);
-        r->open += rc == 0;
-        r->busy += rc == PR_EAGAIN;
-        if (rc != 0)
-            sched_admin_request_unref(r); /* the message stays unchanged */
-    }
-    if (r->open == 0)
-        sched_shard_admin_finish(r, 0);
-}
-
-void sched_shard_admin_done(struct shard *s, const struct waiter *w, enum fsm_status status)
-{
-    struct admin_request *r = w->admin;
-    if (status == FSM_OK && w->more) {
-        struct waiter rest = {.kind = WAIT_ADMIN, .admin = sched_admin_request_ref(r), .msg_id = w->msg_id};
-        if (propose(s, &rest) == 0)
-            return;
-        sched_admin_request_unref(r);
-    }
-    r->open--;
-    r->changed += status == FSM_OK;
-    r->busy += status == FSM_LEASED;
-    if (r->action == ADMIN_SUSPEND || r->action == ADMIN_RESUME)
-        sched_shard_suspend_done(s, r);
-    if (!r->done)
-        go_on(s, r);
+    struct admin_wait w = {.request = r, .msg_id = msg_id, .end = SM_END_DELETED};
+    bool replaces = r->action == ADMIN_REDIRECT || r->action == ADMIN_REQUEUE;
+    PR_TRY(replaces ? sched_shard_replace(s, r, msg_id, &ops, &w) : r->action == ADMIN_BOUNCE ? propose_return(s, &w) : propose_change(s, &w));
+    (void)sched_admin_request_ref(r);
+    return 0;
 }
 
 static void on_hashed(void *data, int status, uint64_t applied, uint64_t hash)
@@ -220,74 +169,55 @@ static void flush(struct shard *s, struct admin_request *r)
     if (d != NULL) {
         r->site = sched_shard_site_shared(d);
         r->changed += sched_shard_site_flush(s, d, r->dry_run);
-        return;
+    } else {
+        r->changed += sched_waiting(s->sched, pr_slice_str(r->destination));
+        if (!r->dry_run)
+            sched_flush(s->sched, sched_shard_now(s), pr_slice_str(r->destination));
     }
-    r->changed += sched_waiting(s->sched, pr_slice_str(r->destination));
-    if (!r->dry_run)
-        sched_flush(s->sched, sched_shard_now(s), pr_slice_str(r->destination));
+    sched_shard_admin_finish(r, 0);
 }
+
+static void find_where(struct shard *s, struct admin_request *r)
+{
+    r->where = pr_calloc(r->n_ids, sizeof *r->where);
+    for (size_t i = 0; i < r->n_ids; i++)
+        r->where[i] = sched_where(s->sched, r->ids[i], 0);
+    sched_shard_admin_finish(r, 0);
+}
+
+static const struct {
+    void (*start)(struct shard *s, struct admin_request *r); /* finishes the request, now or later */
+    uint32_t level;                                          /* that all members must have; 0: none */
+    bool on_followers;
+} actions[ADMIN_ACTION_NR] = {
+    [ADMIN_RETRY] = {.start = go_on},
+    [ADMIN_HOLD] = {.start = go_on},
+    [ADMIN_RELEASE] = {.start = go_on},
+    [ADMIN_DELETE] = {.start = go_on},
+    [ADMIN_BOUNCE] = {.start = go_on, .level = WIRE_LEVEL_REPLACE},
+    [ADMIN_REDIRECT] = {.start = go_on, .level = WIRE_LEVEL_REPLACE},
+    [ADMIN_REQUEUE] = {.start = go_on, .level = WIRE_LEVEL_REPLACE},
+    [ADMIN_FLUSH] = {.start = flush},
+    [ADMIN_SUSPEND] = {.start = sched_shard_suspend_edit},
+    [ADMIN_RESUME] = {.start = sched_shard_suspend_edit},
+    [ADMIN_FORGET] = {.start = sched_shard_silences_forget},
+    [ADMIN_FORGET_NOTE] = {.start = sched_shard_note_forget},
+    [ADMIN_TLS_REPORTS] = {.start = sched_shard_tls_reports_now},
+    [ADMIN_DESTINATIONS] = {.start = sched_shard_list},
+    [ADMIN_WRITE] = {.start = sched_shard_write},
+    [ADMIN_WHERE] = {.start = find_where},
+    [ADMIN_WAYS] = {.start = sched_shard_ways},
+    [ADMIN_CLUSTER] = {.start = sched_shard_cluster_edit},
+    [ADMIN_HASH] = {.start = read_state, .on_followers = true},
+    [ADMIN_BACKUP] = {.start = read_state, .on_followers = true},
+};
 
 void sched_shard_on_admin(struct shard *s, struct admin_request *r)
 {
-    if (r->action == ADMIN_HASH || r->action == ADMIN_BACKUP) {
-        read_state(s, r);
-        return;
-    }
-    if (!s->leading) {
+    if (!s->leading && !actions[r->action].on_followers)
         sched_shard_admin_finish(r, PR_ENOTLEADER);
-        return;
-    }
-    switch (r->action) {
-    case ADMIN_RETRY:
-    case ADMIN_HOLD:
-    case ADMIN_RELEASE:
-    case ADMIN_DELETE:
-        go_on(s, r);
-        return;
-    case ADMIN_BOUNCE:
-    case ADMIN_REDIRECT:
-    case ADMIN_REQUEUE:
-        if (sched_shard_may_use(s, WIRE_LEVEL_REPLACE))
-            go_on(s, r);
-        else
-            sched_shard_admin_finish(r, PR_EVERSION);
-        return;
-    case ADMIN_FLUSH:
-        flush(s, r);
-        break;
-    case ADMIN_SUSPEND:
-    case ADMIN_RESUME:
-        sched_shard_suspend_edit(s, r);
-        return;
-    case ADMIN_FORGET_NOTE:
-        sched_shard_note_forget(s, r);
-        break;
-    case ADMIN_TLS_REPORTS:
-        sched_shard_tls_reports_now(s, r);
-        return;
-    case ADMIN_FORGET:
-        sched_shard_silences_forget(s, r);
-        return;
-    case ADMIN_DESTINATIONS:
-        sched_shard_list(s, r);
-        return;
-    case ADMIN_WRITE:
-        sched_shard_write(s, r);
-        return;
-    case ADMIN_WHERE:
-        r->where = pr_calloc(r->n_ids, sizeof *r->where);
-        for (size_t i = 0; i < r->n_ids; i++)
-            r->where[i] = sched_where(s->sched, r->ids[i], 0);
-        break;
-    case ADMIN_WAYS:
-        sched_shard_ways(s, r);
-        return;
-    case ADMIN_CLUSTER:
-        sched_shard_cluster_edit(s, r);
-        return;
-    case ADMIN_HASH:
-    case ADMIN_BACKUP:
-        break; /* handled above */
-    }
-    sched_shard_admin_finish(r, 0);
+    else if (actions[r->action].level != 0 && !sched_shard_may_use(s, actions[r->action].level))
+        sched_shard_admin_finish(r, PR_EVERSION);
+    else
+        actions[r->action].start(s, r);
 }

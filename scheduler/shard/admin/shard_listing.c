@@ -3,7 +3,9 @@
  * Changes during that time may or may not be included. */
 #include "common/base/alloc.h"
 #include "common/mail/routing_key.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/limits/shard_sites.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_flows.h"
 
 /* A flow costs little. And after a start each turn takes long, because the leader reads its flows, so there must be few turns. */
 enum { PAGE = 256, PAGES_PER_TURN = 16, PAGES_OF_FLOWS_PER_TURN = 256 };
@@ -189,22 +191,10 @@ static bool list_slice(struct shard *s, struct admin_request *r)
     return false;
 }
 
-static void list_sites(struct shard *s, struct admin_request *r)
-{
-    size_t it = 0;
-    r->sites = pr_arena_zalloc(&r->edit_arena, (pr_map_count(&s->sites.domains) + 1) * sizeof *r->sites);
-    for (const struct site_domain *d; (d = pr_map_next(&s->sites.domains, &it, NULL)) != NULL;) {
-        const struct flow_entry *f = pr_list_entry(d->flows.next, const struct flow_entry, of_home);
-        r->sites[r->n_sites++] = (struct admin_site){pr_arena_dup(&r->edit_arena, d->name),
-                                                     pr_arena_dup(&r->edit_arena, pr_slice_str(f->refusing != NULL ? f->refusing : f->destination))};
-    }
-    sched_shard_admin_finish(r, 0);
-}
-
 void sched_shard_list(struct shard *s, struct admin_request *r)
 {
     if (r->sites_only) {
-        list_sites(s, r);
+        sched_shard_sites_list(s, r);
         return;
     }
     if (r->site == NULL && r->destination != NULL)
@@ -215,12 +205,6 @@ void sched_shard_list(struct shard *s, struct admin_request *r)
         sched_shard_admin_finish(r, 0);
         return;
     }
-    struct sched_shard_post *item = pr_new(struct sched_shard_post);
-    item->kind = SHARD_POST_ADMIN;
-    item->admin = sched_admin_request_ref(r);
-    if (sched_shard_post(s, item) == 0)
-        return;
-    sched_admin_request_unref(r);
-    sched_shard_post_free(item);
-    sched_shard_admin_finish(r, PR_ECLOSED);
+    if (sched_admin_request_start(s, r) != 0)
+        sched_shard_admin_finish(r, PR_ECLOSED);
 }

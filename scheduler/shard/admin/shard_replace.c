@@ -2,13 +2,19 @@
  * make of the present ones (requeue). Like a new message it gets sources, a lifetime and an immediate attempt; its id
  * and content stay. The command contains the state it was based on, which is checked when it is applied. So if a result
  * changes that state first, the operator only has to repeat the request. */
+#include "scheduler/shard/admin/shard_replace.h"
+
 #include "common/base/alloc.h"
 #include "common/conf/transport.h"
 #include "common/mail/address.h"
 #include "common/mail/gather.h"
+#include "scheduler/shard/reports/shard_history.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
-#include "scheduler/state/readdress.h"
+#include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_timing.h"
+#include "scheduler/state/readdress.h"
 
 enum { RCPTS_MAX = 100000 };
 
@@ -159,7 +165,7 @@ static void encode_groups(struct shard *s, const struct mail_envelope *e, struct
 }
 
 static int propose(struct shard *s, const struct qread_msg *msg, const struct mail_envelope *e, uint32_t n_pending,
-                   const struct waiter *w)
+                   const struct waiter_ops *ops, const void *data)
 {
     struct pr_buf envelope = {0};
     struct wire_enqueue_group *groups = pr_arena_zalloc(&s->turn, e->n_groups * sizeof *groups);
@@ -187,15 +193,14 @@ static int propose(struct shard *s, const struct qread_msg *msg, const struct ma
                              .n_groups = (uint32_t)e->n_groups};
     sched_shard_schedule(s, &times, sched_shard_now(s).wall.ms, lifetime, &by, commands);
     struct cmd c = {.type = CMD_REPLACE, .replace = {msg->n_groups, n_pending, &by}};
-    int rc = sched_shard_propose(s, &c, w);
+    int rc = sched_shard_propose(s, &c, ops, data);
     if (rc == 0)
         sched_shard_note_replaced(s, &by, msg->n_groups);
     return rc;
 }
 
-int sched_shard_replace(struct shard *s, uint64_t msg_id, const struct waiter *w)
+int sched_shard_replace(struct shard *s, const struct admin_request *r, uint64_t msg_id, const struct waiter_ops *ops, const void *data)
 {
-    const struct admin_request *r = w->admin;
     struct waiting from = {.arena = &s->turn, .hosted = pr_slice_str(s->config->ingress.hosted.route)}, to = {.arena = &s->turn};
     struct mail_envelope *e = pr_arena_zalloc(&s->turn, sizeof *e);
     struct qread_msg msg;
@@ -214,5 +219,5 @@ int sched_shard_replace(struct shard *s, uint64_t msg_id, const struct waiter *w
         pr_mail_envelope_gather(e, from.filter, &s->turn);
     else if (e->verp || e->unsubscribe)
         (void)pr_mail_envelope_separate(e, CMD_GROUPS_MAX, &s->turn);
-    return propose(s, &msg, e, (uint32_t)from.n, w);
+    return propose(s, &msg, e, (uint32_t)from.n, ops, data);
 }

@@ -1,6 +1,8 @@
 #include "scheduler/shard/admin/shard_routed.h"
 
 #include "common/mail/routing_key.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_flows.h"
 
 enum { LISTED_MAX = 64 }; /* further ones are flushed too, but a suspended one is not probed early */
 

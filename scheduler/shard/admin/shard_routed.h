@@ -4,7 +4,7 @@
 #ifndef PR_SCHEDULER_SHARD_SHARD_ROUTED_H
 #define PR_SCHEDULER_SHARD_SHARD_ROUTED_H
 
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/limits/shard_sites.h"
 
 /* Flushes it for r->destination, and lists those destinations in r->sites. site: what the caller flushes itself, or NULL.
  * Returns the number of messages. */

@@ -4,10 +4,14 @@
  * configured classes goes to a relay (delivery.when_blocked).
  *
  * Only the flow moves, in memory; the message keeps the source that was drawn for it. */
+#include "scheduler/shard/limits/shard_blocked.h"
+
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
 #include "common/mail/routing_key.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_flows.h"
+#include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/silence_book.h"
 
 enum {
@@ -17,6 +21,13 @@ enum {
     HASTENED_MS = 10000,
 };
 static const uint64_t again_max_ms = 7ULL * 24 * 3600 * 1000;
+
+struct shard_blocked {
+    struct pr_list movable; /* flows whose mail may go another way when it is refused; those arranged last are at the end */
+    uint64_t mark, turn;    /* of the silence book, and how often that has changed */
+    pr_mono hastened_since;
+    unsigned hastened;
+};
 
 typedef bool (*question_fn)(struct silence_book *b, struct pr_slice destination, struct pr_slice source);
 
@@ -56,8 +67,13 @@ bool sched_shard_is_unwanted(const struct shard *s, const struct flow_entry *f, 
 {
     if (f->class_ == MAIL_CLASS_TRANSACTIONAL)
         return is_refused(s, f, destination, source);
-    return sched_silence_mark_part(s->silence_mark, SILENCE_MARK_MOVES) != 0 &&
+    return sched_silence_mark_part(s->blocked->mark, SILENCE_MARK_MOVES) != 0 &&
            ask(s, sched_silence_book_moves, f, destination, source);
+}
+
+bool sched_shard_rate_asked(const struct shard *s, struct pr_slice destination, struct pr_slice tenant, struct mail_heed *ret)
+{
+    return sched_silence_mark_part(s->blocked->mark, SILENCE_MARK_RATES) != 0 && sched_silence_book_rate(s->o.silences, destination, tenant, ret);
 }
 
 struct search {
@@ -66,15 +82,10 @@ struct search {
     const char *destination;
 };
 
-static bool is_usable(const struct search *x, const struct pr_conf_source *source)
-{
-    return !source->nobody && x->s->has_source[source - x->s->config->sources] != 0;
-}
-
 static bool can_serve(void *data, const struct pr_conf_source *source)
 {
     const struct search *x = data;
-    return is_usable(x, source) && !is_lasting(x->s, x->f, x->destination, source->name);
+    return sched_shard_has_source(x->s, source) && !is_lasting(x->s, x->f, x->destination, source->name);
 }
 
 static const char *relay_of(const struct shard *s, const struct flow_entry *f, const char *destination)
@@ -97,7 +108,7 @@ const char *sched_shard_relay(const struct shard *s, const struct flow_entry *f,
 static bool is_another(void *data, const struct pr_conf_source *source)
 {
     const struct search *x = data;
-    return is_usable(x, source) && strcmp(source->name, x->f->source) != 0;
+    return sched_shard_has_source(x->s, source) && strcmp(source->name, x->f->source) != 0;
 }
 
 static bool is_better(void *data, const struct pr_conf_source *source)
@@ -126,11 +137,11 @@ static bool has_other_way(const struct shard *s, const struct flow_entry *f)
 static bool may_hasten(struct shard *s)
 {
     pr_mono now = sched_shard_now(s).mono;
-    if (pr_mono_since(now, s->hastened_since) >= HASTENED_MS) {
-        s->hastened_since = now;
-        s->hastened = 0;
+    if (pr_mono_since(now, s->blocked->hastened_since) >= HASTENED_MS) {
+        s->blocked->hastened_since = now;
+        s->blocked->hastened = 0;
     }
-    return s->hastened++ < HASTENED_MAX;
+    return s->blocked->hastened++ < HASTENED_MAX;
 }
 
 uint64_t sched_shard_due(struct shard *s, uint32_t flow_id, const struct wire_result *r, uint64_t due_ms)
@@ -146,24 +157,24 @@ uint64_t sched_shard_due(struct shard *s, uint32_t flow_id, const struct wire_re
 void sched_shard_flow_list(struct shard *s, struct flow_entry *f)
 {
     pr_list_remove(&f->of_movable);
-    f->turn = s->silence_turn;
+    f->turn = s->blocked->turn;
     if (f->class_ == MAIL_CLASS_TRANSACTIONAL || may_be_relayed(s->config, f->class_))
-        pr_list_push_back(&s->movable, &f->of_movable);
+        pr_list_push_back(&s->blocked->movable, &f->of_movable);
 }
 
-void sched_shard_blocked_second(struct shard *s)
+static void second(struct shard *s)
 {
     uint64_t mark = sched_silence_book_mark(s->o.silences);
-    uint64_t changed = mark ^ s->silence_mark;
-    s->silence_turn += sched_silence_mark_part(changed, SILENCE_MARK_SOURCES) != 0;
-    s->silence_mark = mark;
+    uint64_t changed = mark ^ s->blocked->mark;
+    s->blocked->turn += sched_silence_mark_part(changed, SILENCE_MARK_SOURCES) != 0;
+    s->blocked->mark = mark;
     if (sched_silence_mark_part(changed, SILENCE_MARK_MOVES) != 0)
         sched_shard_flows_configure(s);
     if (sched_silence_mark_part(changed, SILENCE_MARK_RATES) != 0)
         sched_quotas_configure(s->sched, sched_shard_now(s));
-    for (unsigned i = 0; i < ARRANGED_MAX && !pr_list_empty(&s->movable); i++) {
-        struct flow_entry *f = pr_list_entry(s->movable.next, struct flow_entry, of_movable);
-        if (f->turn == s->silence_turn)
+    for (unsigned i = 0; i < ARRANGED_MAX && !pr_list_empty(&s->blocked->movable); i++) {
+        struct flow_entry *f = pr_list_entry(s->blocked->movable.next, struct flow_entry, of_movable);
+        if (f->turn == s->blocked->turn)
             break;
         (void)sched_shard_flow_arrange(s, f);
     }
@@ -178,7 +189,7 @@ struct ways {
     struct admin_request *r;
 };
 
-static bool is_there(void *data, const struct pr_conf_source *source) { return is_usable(data, source); }
+static bool is_there(void *data, const struct pr_conf_source *source) { return sched_shard_has_source(((const struct search *)data)->s, source); }
 
 static bool on_group(void *data, const struct pr_qread_group *g)
 {
@@ -213,3 +224,7 @@ void sched_shard_ways(struct shard *s, struct admin_request *r)
     r->ways = pr_arena_zalloc(&r->edit_arena, WAYS_MAX * sizeof *r->ways);
     sched_shard_admin_finish(r, pr_qread_groups(s->stage, r->ids[0], on_group, &w));
 }
+
+static void init(struct shard *s) { pr_list_init(&s->blocked->movable); }
+
+const struct shard_part sched_shard_blocked_part = {SHARD_STATE(blocked), .init = init, .second = second};

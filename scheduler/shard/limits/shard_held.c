@@ -3,12 +3,21 @@
  * A mark says that the rows cover all that was lent. It has the term of the leader that set it. It holds only if no other leader came
  * after that one, because a leader of an older version lends without records. A leader that finds it valid sets it again in the
  * entry that announces its own term. */
+#include "scheduler/shard/limits/shard_held.h"
+
 #include "common/base/alloc.h"
 #include "common/wire/version.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_parts.h"
 
 static const char mark_key[] = "held", row_prefix[] = "held/";
 enum { ROW_KEY_MAX = 32, KEY_DIGITS = 18 };
+
+struct shard_held {
+    bool told;   /* the gate keeps records */
+    size_t open; /* number of its records not yet committed */
+    bool failed;
+};
 
 static struct pr_slice row_key(const struct gate_record *r, char *buf)
 {
@@ -33,13 +42,12 @@ static bool on_row(void *data, struct pr_slice key, struct pr_slice value)
     return true;
 }
 
-static int put_mark(struct shard *s, enum waiter_kind kind)
+static int put_mark(struct shard *s, const struct waiter_ops *ops)
 {
     struct pr_buf value = {0};
-    const struct waiter w = {.kind = kind};
     pr_buf_le64(&value, s->term);
     struct cmd c = {.type = CMD_GATE_PUT, .gate = {pr_slice_str(mark_key), pr_buf_slice(&value)}};
-    int rc = sched_shard_propose(s, &c, &w);
+    int rc = sched_shard_propose(s, &c, ops, NULL);
     pr_buf_fini(&value);
     return rc;
 }
@@ -60,69 +68,71 @@ static bool is_marked(struct shard *s)
 
 static void tell_gate(struct shard *s, bool covered)
 {
-    struct bus_post *p = sched_bus_post_new(BUS_POST_KEEP);
-    p->shard = s->o.id;
-    p->term = s->term;
+    struct bus_post *p = sched_shard_gate_post(s, BUS_POST_KEEP);
     p->covered = covered;
     if (pr_qread_gates(s->stage, pr_slice_str(row_prefix), on_row, p) != 0)
         p->covered = false;
-    s->held_told = true;
+    s->held->told = true;
     s->o.to_bus(s->o.data, p);
 }
 
-void sched_shard_held_lead(struct shard *s)
+/* Passes the stored records to the gate, before the leader's own entries are applied and before lanes are known. */
+static void taken_over(struct shard *s)
 {
-    s->held_told = false;
+    s->held->told = false;
     if (!sched_shard_may_use(s, WIRE_LEVEL_HELD))
         return;
     bool covered = is_marked(s);
-    tell_gate(s, covered && put_mark(s, WAIT_NONE) == 0);
+    tell_gate(s, covered && put_mark(s, NULL) == 0);
 }
 
-void sched_shard_held_second(struct shard *s)
+/* Tells the gate to keep records as soon as all members know them. */
+static void second(struct shard *s)
 {
-    if (s->leading && !s->held_told && sched_shard_may_use(s, WIRE_LEVEL_HELD))
+    if (!s->held->told && sched_shard_may_use(s, WIRE_LEVEL_HELD))
         tell_gate(s, false);
 }
 
-void sched_shard_held_done(struct shard *s, bool ok)
+static void record_ended(struct shard *s, void *data, int error)
 {
-    s->held_failed = s->held_failed || !ok;
-    if (--s->held_open > 0)
+    (void)data;
+    s->held->failed = s->held->failed || error != 0;
+    if (--s->held->open > 0)
         return;
-    struct bus_post *p = sched_bus_post_new(BUS_POST_RECORDED);
-    p->shard = s->o.id;
-    p->term = s->term;
-    p->ok = !s->held_failed;
-    s->held_failed = false;
+    struct bus_post *p = sched_shard_gate_post(s, BUS_POST_RECORDED);
+    p->ok = !s->held->failed;
+    s->held->failed = false;
     s->o.to_bus(s->o.data, p);
 }
 
+static const struct waiter_ops record_ops = {.patient = true, .ended = record_ended};
+
 static int put_row(struct shard *s, const struct gate_record *r)
 {
-    const struct waiter w = {.kind = WAIT_HELD};
     char key[ROW_KEY_MAX];
     size_t len = GATE_RECORD_STEPS;
     while (len > 0 && r->steps[len - 1] == 0)
         len--;
     struct cmd c = {.type = len == 0 ? CMD_GATE_DEL : CMD_GATE_PUT, .gate = {row_key(r, key), pr_slice((const char *)r->steps, len)}};
-    return sched_shard_propose(s, &c, &w);
+    return sched_shard_propose(s, &c, &record_ops, NULL);
 }
 
 void sched_shard_held_put(struct shard *s, const struct sched_shard_post *p)
 {
     if (!s->leading || p->term != s->term)
         return; /* that gate has ended */
-    s->held_open++; /* so that no answer is sent before all are proposed */
+    s->held->open++; /* so that no answer is sent before all are proposed */
     for (size_t i = 0; i < p->n_held; i++) {
-        s->held_open++;
+        s->held->open++;
         if (put_row(s, &p->held[i]) != 0)
-            sched_shard_held_done(s, false);
+            record_ended(s, NULL, PR_ETOOBIG);
     }
     if (p->covered) {
-        s->held_open++;
-        if (put_mark(s, WAIT_HELD) != 0)
-            sched_shard_held_done(s, false);
+        s->held->open++;
+        if (put_mark(s, &record_ops) != 0)
+            record_ended(s, NULL, PR_ETOOBIG);
     }
-    sched_shard_held_done(s, true);
+    record_ended(s, NULL, 0);
 }
+
+const struct shard_part sched_shard_held_part = {SHARD_STATE(held), .taken_over = taken_over, .second = second};

@@ -1,12 +1,23 @@
 /* The deliverers' lanes that may have connection slots of this shard's gate, by holder id. The list is stored in the
  * shard, so that the gate of a new leader knows whom to wait for. The gate hears of a lane only after its record is
  * committed. A lane that did not come back before its slots must have expired is left out with the next change. */
+#include "scheduler/shard/limits/shard_members.h"
+
 #include "common/base/alloc.h"
 #include "scheduler/gate/gate.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/limits/shard_silence.h"
+#include "scheduler/shard/limits/shard_suspend.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_parts.h"
 
 enum { MEMBERS_MAX = 4096 };
 static const char members_key[] = "members";
+
+struct shard_members {
+    struct pr_map gone;          /* holder -> when it was lost (monotonic ms) */
+    size_t open;                 /* number of records not yet committed */
+    SHARD_ARRAY(uint32_t) again; /* lanes whose record was not accepted; nothing else would propose it again */
+};
 
 static size_t read_members(struct stage *stage, uint64_t *out, size_t max)
 {
@@ -23,20 +34,18 @@ static size_t read_members(struct stage *stage, uint64_t *out, size_t max)
 
 static void tell_bus(struct shard *s, uint32_t lane_id)
 {
-    struct bus_post *p = sched_bus_post_new(BUS_POST_MEMBER);
-    p->shard = s->o.id;
-    p->term = s->term;
+    struct bus_post *p = sched_shard_gate_post(s, BUS_POST_MEMBER);
     p->lane_id = lane_id;
     s->o.to_bus(s->o.data, p);
 }
 
-void sched_shard_members_lead(struct shard *s)
+/* Tells the bus that this node leads, and which lanes the gate has to wait for. */
+static void start_gate(struct shard *s)
 {
-    struct bus_post *p = sched_bus_post_new(BUS_POST_LEAD);
-    p->shard = s->o.id;
-    p->term = s->term;
+    struct bus_post *p = sched_shard_gate_post(s, BUS_POST_LEAD);
     p->members = pr_calloc(MEMBERS_MAX, sizeof *p->members);
     p->n_members = read_members(s->stage, p->members, MEMBERS_MAX);
+    s->members->again.n = 0;
     sched_shard_suspend_lead(s, p);
     sched_shard_silences_lead(s, p);
     s->o.to_bus(s->o.data, p);
@@ -45,8 +54,8 @@ void sched_shard_members_lead(struct shard *s)
 static bool is_connected(struct shard *s, uint64_t holder)
 {
     size_t it = 0;
-    for (struct lane_facts *l; (l = pr_map_next(&s->lanes, &it, NULL)) != NULL;)
-        if (l->role == WIRE_ROLE_DELIVERER && sched_shard_holder(pr_slice(l->node, l->node_len), l->lane) == holder)
+    for (const struct lane_facts *l; (l = sched_shard_next_deliverer(s, &it)) != NULL;)
+        if (sched_shard_holder(pr_slice(l->node, l->node_len), l->lane) == holder)
             return true;
     return false;
 }
@@ -56,7 +65,7 @@ static bool may_have_slots(struct shard *s, uint64_t holder)
 {
     struct gate_config c;
     sched_gate_config_default(&c);
-    uint64_t gone = (uint64_t)(uintptr_t)pr_map_get(&s->gone, holder), since = PR_MAX(s->led_since.ms, gone);
+    uint64_t gone = (uint64_t)(uintptr_t)pr_map_get(&s->members->gone, holder), since = PR_MAX(s->led_since.ms, gone);
     return is_connected(s, holder) ||
            pr_mono_since(pr_clock_now().mono, (pr_mono){since}) <= c.lease_ms + c.hold_ms + 1000;
 }
@@ -77,33 +86,42 @@ static void add_member(struct pr_buf *out, uint64_t holder)
 static void next_members(struct shard *s, const uint64_t *known, size_t n, struct pr_buf *out)
 {
     size_t it = 0;
-    for (struct lane_facts *l; (l = pr_map_next(&s->lanes, &it, NULL)) != NULL;)
-        if (l->role == WIRE_ROLE_DELIVERER)
-            add_member(out, sched_shard_holder(pr_slice(l->node, l->node_len), l->lane));
+    for (const struct lane_facts *l; (l = sched_shard_next_deliverer(s, &it)) != NULL;)
+        add_member(out, sched_shard_holder(pr_slice(l->node, l->node_len), l->lane));
     for (size_t i = 0; i < n; i++)
         if (may_have_slots(s, known[i]))
             add_member(out, known[i]);
 }
 
-void sched_shard_member_up(struct shard *s, const struct lane_facts *lane)
+static void record_ended(struct shard *s, void *data, int error)
+{
+    uint32_t lane_id = *(const uint32_t *)data;
+    s->members->open--;
+    if (error == 0)
+        tell_bus(s, lane_id);
+    else if (s->leading)
+        *SHARD_APPEND(s->members->again) = lane_id;
+}
+
+static void lane_up(struct shard *s, const struct lane_facts *lane)
 {
     uint64_t *known = pr_calloc(MEMBERS_MAX, sizeof *known);
     uint64_t holder = sched_shard_holder(pr_slice(lane->node, lane->node_len), lane->lane);
     size_t n = read_members(s->stage, known, MEMBERS_MAX);
     struct pr_buf value = {0};
     bool found = false;
-    (void)pr_map_del(&s->gone, holder);
+    (void)pr_map_del(&s->members->gone, holder);
     for (size_t i = 0; i < n; i++)
         found = found || known[i] == holder;
     /* Only if no record is under way, because that one might not contain the lane. */
-    if (found && s->members_open == 0) {
+    if (found && s->members->open == 0) {
         tell_bus(s, lane->lane_id);
     } else {
-        struct waiter w = {.kind = WAIT_MEMBER, .lane_id = lane->lane_id};
+        static const struct waiter_ops ops = {.size = sizeof lane->lane_id, .ended = record_ended};
         next_members(s, known, n, &value);
         struct cmd c = {.type = CMD_GATE_PUT, .gate = {pr_slice_str(members_key), pr_buf_slice(&value)}};
-        if (sched_shard_propose(s, &c, &w) == 0)
-            s->members_open++;
+        if (sched_shard_propose(s, &c, &ops, &lane->lane_id) == 0)
+            s->members->open++;
         else
             pr_error(s->o.log, "member_not_recorded", PR_SL("node", pr_slice(lane->node, lane->node_len)));
     }
@@ -114,14 +132,32 @@ void sched_shard_member_up(struct shard *s, const struct lane_facts *lane)
 void sched_shard_member_down(struct shard *s, const struct lane_facts *lane)
 {
     uint64_t holder = sched_shard_holder(pr_slice(lane->node, lane->node_len), lane->lane);
-    (void)pr_map_put(&s->gone, holder, (void *)(uintptr_t)(pr_clock_now().mono.ms | 1));
+    (void)pr_map_put(&s->members->gone, holder, (void *)(uintptr_t)(pr_clock_now().mono.ms | 1));
 }
 
-void sched_shard_member_done(struct shard *s, const struct waiter *w, bool committed)
+static void second(struct shard *s)
 {
-    s->members_open--;
-    if (committed)
-        tell_bus(s, w->lane_id);
-    else
-        sched_shard_again(s, w);
+    for (size_t i = 0; i < s->members->again.n; i++) {
+        const struct lane_facts *lane = pr_map_get(&s->lanes, s->members->again.items[i]);
+        if (lane != NULL)
+            lane_up(s, lane);
+    }
+    s->members->again.n = 0;
 }
+
+static void init(struct shard *s) { pr_map_init(&s->members->gone, pr_rng_next(&s->rng)); }
+
+static void fini(struct shard *s)
+{
+    pr_map_fini(&s->members->gone);
+    pr_free(s->members->again.items);
+}
+
+const struct shard_part sched_shard_members_part = {
+    SHARD_STATE(members),
+    .init = init,
+    .fini = fini,
+    .taken_over = start_gate,
+    .second = second,
+    .lane_up = lane_up,
+};

@@ -4,14 +4,18 @@
  *
  * Whoever may lead a shard is asked as long as nobody has answered, then only the node that the first answer came from. A node that
  * does not lead the shard passes a frame on to the leader, once. So two leaders whose link is down talk through a third node. */
+#include "scheduler/shard/limits/shard_quota.h"
+
 #include "common/base/alloc.h"
 #include "common/net/problems.h"
 #include "common/wire/version.h"
-#include "scheduler/state/quota_frames.h"
 #include "scheduler/shard/limits/quota_rows.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_warmup.h"
-#include "scheduler/state/silence_book.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_parts.h"
+#include "scheduler/state/quota_frames.h"
 
 enum { HERE = 0 /* no member has this id */, STUCK_MS = 60000, PROBLEM_MS = 5000 };
 static const char fence_prefix[] = "keeper/";
@@ -86,15 +90,7 @@ static void on_grant(void *data, const struct quota_grant *g)
 
 /* ---- the keeper ---- */
 
-void sched_shard_budget_stored(struct shard *s, const struct waiter *w, bool committed)
-{
-    if (s->quotas == NULL || s->quotas->keeper == NULL)
-        return;
-    if (w->msg_id == 0)
-        sched_quota_keeper_bounds_stored(s->quotas->keeper, sched_shard_now(s), w->seq, committed);
-    else
-        sched_quota_keeper_stored(s->quotas->keeper, sched_shard_now(s), w->msg_id, w->ref.msg_id, w->ref.attempt_id, committed);
-}
+struct quota_keeper *sched_shard_running_keeper(const struct shard *s) { return s->quotas == NULL ? NULL : s->quotas->keeper; }
 
 struct quota_keeper *sched_shard_keeper(struct shard *s)
 {
@@ -130,31 +126,37 @@ static void ask_came(struct shard *s, uint64_t from, const struct quota_ask *ask
 
 static void fence_key(uint32_t keeper, struct pr_buf *out) { pr_buf_printf(out, "%s%u", fence_prefix, keeper); }
 
+struct fence_wait {
+    uint32_t keeper;
+    uint64_t epoch;
+};
+
+static void fence_ended(struct shard *s, void *data, int error)
+{
+    const struct fence_wait *w = data;
+    struct shard_quotas *q = s->quotas;
+    if (q == NULL)
+        return;
+    if (q->fences_open[w->keeper] == w->epoch)
+        q->fences_open[w->keeper] = 0;
+    if (error != 0 || w->epoch < q->fences[w->keeper])
+        return; /* the keeper says it again */
+    q->fences[w->keeper] = w->epoch;
+    sched_quota_keeper_known(s->sched, sched_shard_now(s), w->keeper, w->epoch);
+}
+
 /* Later leaders of this shard must not listen to an earlier keeper. */
 static void store_fence(struct shard *s, uint32_t keeper, uint64_t epoch)
 {
     struct pr_buf key = {0}, value = {0};
-    struct waiter w = {.kind = WAIT_KEEPER, .seq = keeper, .msg_id = epoch};
+    static const struct waiter_ops ops = {.size = sizeof(struct fence_wait), .ended = fence_ended};
     fence_key(keeper, &key);
     pr_buf_le64(&value, epoch);
     struct cmd c = {.type = CMD_GATE_PUT, .gate = {pr_buf_slice(&key), pr_buf_slice(&value)}};
-    if (sched_shard_propose(s, &c, &w) == 0)
+    if (sched_shard_propose(s, &c, &ops, &(struct fence_wait){keeper, epoch}) == 0)
         s->quotas->fences_open[keeper] = epoch;
     pr_buf_fini(&key);
     pr_buf_fini(&value);
-}
-
-void sched_shard_quota_fenced(struct shard *s, const struct waiter *w, bool committed)
-{
-    struct shard_quotas *q = s->quotas;
-    if (q == NULL)
-        return;
-    if (q->fences_open[w->seq] == w->msg_id)
-        q->fences_open[w->seq] = 0;
-    if (!committed || w->msg_id < q->fences[w->seq])
-        return; /* the keeper says it again */
-    q->fences[w->seq] = w->msg_id;
-    sched_quota_keeper_known(s->sched, sched_shard_now(s), w->seq, w->msg_id);
 }
 
 static void grant_came(struct shard *s, uint64_t from, const struct quota_grant *g)
@@ -210,7 +212,7 @@ bool sched_shard_quota_of(void *data, struct pr_slice tenant, struct pr_slice de
         struct pr_tenant_share share;
         struct mail_heed asked;
         pr_config_tenant_share(c, tenant, destination, &share);
-        if (sched_silence_mark_part(s->silence_mark, SILENCE_MARK_RATES) != 0 && sched_silence_book_rate(s->o.silences, destination, tenant, &asked))
+        if (sched_shard_rate_asked(s, destination, tenant, &asked))
             sched_silence_slow_down(&asked, &share.rate);
         *ret = (struct sched_quota){.connections = share.connections, .rate_count = share.rate.count, .rate_per_ms = share.rate.per_ms};
     } else {
@@ -225,14 +227,14 @@ bool sched_shard_quota_of(void *data, struct pr_slice tenant, struct pr_slice de
 
 static bool may_use(const struct shard *s) { return s->o.to_shard != NULL && sched_shard_may_use(s, WIRE_LEVEL_CAMPAIGN); }
 
-void sched_shard_quotas_lead(struct shard *s)
+static void take_over(struct shard *s)
 {
     s->quotas = pr_new(struct shard_quotas);
     s->quotas->in_use = may_use(s);
     s->quotas->all_new = sched_shard_may_use(s, WIRE_LEVEL_ISOLATION);
 }
 
-void sched_shard_quotas_led(struct shard *s)
+static void read_fences(struct shard *s)
 {
     for (uint32_t k = 0; k < s->o.n_shards; k++) {
         struct pr_buf key = {0}, value = {0};
@@ -247,7 +249,7 @@ void sched_shard_quotas_led(struct shard *s)
     }
 }
 
-void sched_shard_quotas_end(struct shard *s)
+static void end(struct shard *s)
 {
     if (s->quotas != NULL)
         sched_quota_keeper_free(s->quotas->keeper);
@@ -255,14 +257,14 @@ void sched_shard_quotas_end(struct shard *s)
     s->quotas = NULL;
 }
 
-void sched_shard_quotas_turn(struct shard *s)
+static void turn(struct shard *s)
 {
     sched_quotas_ask(s->sched, sched_shard_now(s));
     if (s->quotas->keeper != NULL)
         sched_quota_keeper_tick(s->quotas->keeper, sched_shard_now(s));
 }
 
-pr_mono sched_shard_quotas_deadline(const struct shard *s)
+static pr_mono deadline(const struct shard *s)
 {
     pr_mono keeper = s->quotas->keeper == NULL ? PR_MONO_NEVER : sched_quota_keeper_deadline(s->quotas->keeper);
     return (pr_mono){PR_MIN(keeper.ms, sched_quotas_deadline(s->sched).ms)};
@@ -280,7 +282,7 @@ static void report_silent_keepers(struct shard *s)
     }
 }
 
-void sched_shard_quotas_second(struct shard *s)
+static void second(struct shard *s)
 {
     report_silent_keepers(s);
     if (sched_shard_may_use(s, WIRE_LEVEL_ISOLATION))
@@ -290,3 +292,13 @@ void sched_shard_quotas_second(struct shard *s)
     s->quotas->in_use = true;
     sched_quotas_configure(s->sched, sched_shard_now(s));
 }
+
+const struct shard_part sched_shard_quotas_part = {
+    .fini = end,
+    .take_over = take_over,
+    .taken_over = read_fences,
+    .step_down = end,
+    .second = second,
+    .turn = turn,
+    .deadline = deadline,
+};

@@ -5,13 +5,24 @@
  * rows, and tells its gate before that lends anything.
  *
  * A rate does not end at once: its row is replaced by one with twice the rate, some times. */
+#include "scheduler/shard/limits/shard_silence.h"
+
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
 #include "common/conf/parse/value.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/limits/shard_warmup.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_parts.h"
 
 enum { EASE_STEPS = 4, EASE_PART = 8, EASE_MIN_MS = 3000, EASE_AHEAD_MS = 1500, EASE_AT_ONCE = 64 };
 static const uint64_t left_max_ms = 7ULL * 24 * 3600 * 1000;
+
+struct shard_silences {
+    struct silences all; /* while this node leads */
+};
+
+const struct silences *sched_shard_silences(const struct shard *s) { return &s->silences->all; }
 
 /* The gate lends no connections; it does not know senders and tenants. */
 static bool is_for_gate(const struct silence *x) { return x->about == MAIL_SILENCE_SOURCE || x->about == MAIL_SILENCE_SITE; }
@@ -26,8 +37,8 @@ static uint64_t count_deliverers(const struct shard *s)
 {
     uint64_t n = 0;
     size_t it = 0;
-    for (const struct lane_facts *l; (l = pr_map_next(&s->lanes, &it, NULL)) != NULL;)
-        n += l->role == WIRE_ROLE_DELIVERER && l->lane == 0;
+    for (const struct lane_facts *l; (l = sched_shard_next_deliverer(s, &it)) != NULL;)
+        n += l->lane == 0;
     return PR_MAX(n, (uint64_t)1);
 }
 
@@ -59,9 +70,8 @@ static void add_to_post(struct shard *s, struct bus_post *post, const struct sil
 static void tell_lanes(struct shard *s, const struct silence *x)
 {
     size_t it = 0;
-    for (const struct lane_facts *l; (l = pr_map_next(&s->lanes, &it, NULL)) != NULL;)
-        if (l->role == WIRE_ROLE_DELIVERER)
-            tell_lane(s, &l->control, x);
+    for (const struct lane_facts *l; (l = sched_shard_next_deliverer(s, &it)) != NULL;)
+        tell_lane(s, &l->control, x);
 }
 
 static void tell_all(struct shard *s, const struct silence *x)
@@ -69,9 +79,7 @@ static void tell_all(struct shard *s, const struct silence *x)
     tell_lanes(s, x);
     if (!is_for_gate(x))
         return;
-    struct bus_post *p = sched_bus_post_new(BUS_POST_SILENCE);
-    p->shard = s->o.id;
-    p->term = s->term;
+    struct bus_post *p = sched_shard_gate_post(s, BUS_POST_SILENCE);
     add_to_post(s, p, x);
     s->o.to_bus(s->o.data, p);
 }
@@ -79,22 +87,22 @@ static void tell_all(struct shard *s, const struct silence *x)
 void sched_shard_silences_lead(struct shard *s, struct bus_post *lead)
 {
     size_t it = 0;
-    sched_silences_fini(&s->silences);
-    if (sched_silences_read(&s->silences, s->stage, 0) != 0) {
+    sched_silences_fini(&s->silences->all);
+    if (sched_silences_read(&s->silences->all, s->stage, 0) != 0) {
         sched_shard_fatal(s, kv_error(s->kv));
         return;
     }
-    for (struct silence *x; (x = sched_silences_next(&s->silences, &it)) != NULL;) {
+    for (struct silence *x; (x = sched_silences_next(&s->silences->all, &it)) != NULL;) {
         x->stored = true;
         if (is_for_gate(x))
             add_to_post(s, lead, x);
     }
 }
 
-void sched_shard_silences_tell(struct shard *s, const struct lane_facts *lane)
+static void lane_up(struct shard *s, const struct lane_facts *lane)
 {
     size_t it = 0;
-    for (const struct silence *x; (x = sched_silences_next(&s->silences, &it)) != NULL;) {
+    for (const struct silence *x; (x = sched_silences_next(&s->silences->all, &it)) != NULL;) {
         if (!x->stored || left_ms(s, x) == 0)
             continue;
         if (x->heed.how == MAIL_HEED_SLOW && lane->lane == 0)
@@ -105,6 +113,63 @@ void sched_shard_silences_tell(struct shard *s, const struct lane_facts *lane)
 
 /* ---- changes ---- */
 
+static void say(struct shard *s, const struct silence *x)
+{
+    struct pr_buf rate = {0};
+    if (x->heed.how == MAIL_HEED_SLOW)
+        pr_conf_rate_text(&(struct pr_rate){x->heed.rate_count, x->heed.rate_per_ms}, &rate);
+    pr_warn(s->o.log, "silence", PR_S("about", pr_mail_silences[x->about]), PR_SL_IF("name", x->name), PR_SL("dest", x->destination),
+            PR_U("for_ms", left_ms(s, x)), PR_SL_IF("rate", pr_buf_slice(&rate)), PR_SL("rule", x->rule), PR_SL("reply", x->reply));
+    pr_buf_fini(&rate);
+}
+
+static void added(struct shard *s, struct silence *x, bool committed)
+{
+    if (!committed) {
+        sched_silences_remove(&s->silences->all, x); /* deliverers report it again */
+        return;
+    }
+    x->stored = true;
+    say(s, x);
+    tell_all(s, x);
+    sched_shard_warmup_heard(s, x);
+}
+
+static void removed(struct shard *s, struct silence *x, bool committed)
+{
+    x->gone = committed;
+    if (!committed)
+        return;
+    tell_all(s, x);
+    sched_silences_remove(&s->silences->all, x);
+}
+
+struct row_wait {
+    enum cmd_type type;
+    char *key;                   /* owned */
+    struct admin_request *admin; /* a reference, or NULL */
+};
+
+static void row_ended(struct shard *s, void *data, int error)
+{
+    const struct row_wait *w = data;
+    bool committed = error == 0;
+    struct silence *x = pr_map_get_str(&s->silences->all.map, pr_slice_str(w->key));
+    struct admin_request *r = w->admin;
+    /* Another command for the same row may have been proposed since. */
+    if (x != NULL && w->type == CMD_GATE_DEL && x->gone)
+        removed(s, x, committed);
+    else if (x != NULL && w->type == CMD_GATE_PUT && !x->gone && !x->stored)
+        added(s, x, committed);
+    pr_free(w->key);
+    if (r == NULL)
+        return;
+    r->changed += committed;
+    if (--r->open == 0 || !committed)
+        sched_shard_admin_finish(r, committed ? 0 : PR_EUNKNOWN);
+    sched_admin_request_unref(r);
+}
+
 static int propose(struct shard *s, enum cmd_type type, const struct silence *x, struct admin_request *r)
 {
     struct pr_buf key = {0}, value = {0};
@@ -112,11 +177,9 @@ static int propose(struct shard *s, enum cmd_type type, const struct silence *x,
     if (type == CMD_GATE_PUT)
         sched_silence_encode(x, &value);
     struct cmd c = {.type = type, .gate = {pr_buf_slice(&key), pr_buf_slice(&value)}};
-    struct waiter w = {.kind = WAIT_SILENCE,
-                       .again = type,
-                       .key = pr_strndup(key.ptr, key.len),
-                       .admin = r == NULL ? NULL : sched_admin_request_ref(r)};
-    int rc = sched_shard_propose(s, &c, &w);
+    static const struct waiter_ops ops = {.size = sizeof(struct row_wait), .ended = row_ended};
+    const struct row_wait w = {type, pr_strndup(key.ptr, key.len), sched_admin_request_ref(r)};
+    int rc = sched_shard_propose(s, &c, &ops, &w);
     if (rc != 0) {
         pr_free(w.key);
         sched_admin_request_unref(w.admin);
@@ -147,7 +210,7 @@ static void make_room(struct shard *s)
 {
     struct silence *first = NULL;
     size_t it = 0, n = 0;
-    for (struct silence *x; (x = sched_silences_next(&s->silences, &it)) != NULL;) {
+    for (struct silence *x; (x = sched_silences_next(&s->silences->all, &it)) != NULL;) {
         n += !x->gone;
         if (!x->gone && (first == NULL || matters_less(x, first)))
             first = x;
@@ -159,7 +222,7 @@ static void make_room(struct shard *s)
 static void store(struct shard *s, const struct silence *x)
 {
     if (propose(s, CMD_GATE_PUT, x, NULL) == 0)
-        sched_silences_put(&s->silences, x);
+        sched_silences_put(&s->silences->all, x);
 }
 
 static bool read_slower(struct silence *x)
@@ -181,8 +244,8 @@ static void hear(struct shard *s, const struct peer *from, const struct wire_sil
                         .reply = in->reply, .since_ms = now_ms, .until_ms = now_ms + for_ms};
     if (for_ms == 0 || pr_wire_gate_shard(in->destination, s->o.n_shards) != s->o.id || (in->about == MAIL_SLOWER && !read_slower(&x)))
         return;
-    const struct silence *known = x.heed.how == MAIL_HEED_SLOW ? sched_silences_rate(&s->silences, x.about, x.name, x.destination)
-                                                               : sched_silences_find(&s->silences, x.about, x.name, x.destination);
+    const struct silence *known = x.heed.how == MAIL_HEED_SLOW ? sched_silences_rate(&s->silences->all, x.about, x.name, x.destination)
+                                                               : sched_silences_find(&s->silences->all, x.about, x.name, x.destination);
     if (known != NULL && !known->gone && known->until_ms > now_ms && !pr_mail_silence_is_news(known->until_ms, x.until_ms, for_ms)) {
         if (known->stored)
             tell_lane(s, from, known);
@@ -192,64 +255,17 @@ static void hear(struct shard *s, const struct peer *from, const struct wire_sil
     store(s, &x);
 }
 
-void sched_shard_on_silences(struct shard *s, const struct peer *from, const struct wire_credit *m)
+static void on_credit(struct shard *s, const struct peer *from, const struct wire_credit *m)
 {
     for (size_t i = 0; i < m->n_silences; i++)
         hear(s, from, &m->silences[i]);
-}
-
-static void say(struct shard *s, const struct silence *x)
-{
-    struct pr_buf rate = {0};
-    if (x->heed.how == MAIL_HEED_SLOW)
-        pr_conf_rate_text(&(struct pr_rate){x->heed.rate_count, x->heed.rate_per_ms}, &rate);
-    pr_warn(s->o.log, "silence", PR_S("about", pr_mail_silences[x->about]), PR_SL_IF("name", x->name), PR_SL("dest", x->destination),
-            PR_U("for_ms", left_ms(s, x)), PR_SL_IF("rate", pr_buf_slice(&rate)), PR_SL("rule", x->rule), PR_SL("reply", x->reply));
-    pr_buf_fini(&rate);
-}
-
-static void added(struct shard *s, struct silence *x, bool committed)
-{
-    if (!committed) {
-        sched_silences_remove(&s->silences, x); /* deliverers report it again */
-        return;
-    }
-    x->stored = true;
-    say(s, x);
-    tell_all(s, x);
-    sched_shard_warmup_heard(s, x);
-}
-
-static void removed(struct shard *s, struct silence *x, bool committed)
-{
-    x->gone = committed;
-    if (!committed)
-        return;
-    tell_all(s, x);
-    sched_silences_remove(&s->silences, x);
-}
-
-void sched_shard_silence_done(struct shard *s, const struct waiter *w, bool committed)
-{
-    struct silence *x = pr_map_get_str(&s->silences.map, pr_slice_str(w->key));
-    struct admin_request *r = w->admin;
-    /* Another command for the same row may have been proposed since. */
-    if (x != NULL && w->again == CMD_GATE_DEL && x->gone)
-        removed(s, x, committed);
-    else if (x != NULL && w->again == CMD_GATE_PUT && !x->gone && !x->stored)
-        added(s, x, committed);
-    if (r == NULL)
-        return;
-    r->changed += committed;
-    if (--r->open == 0 || !committed)
-        sched_shard_admin_finish(r, committed ? 0 : PR_EUNKNOWN);
 }
 
 void sched_shard_silences_forget(struct shard *s, struct admin_request *r)
 {
     size_t it = 0;
     struct pr_buf key = {0};
-    for (struct silence *x; (x = sched_silences_next(&s->silences, &it)) != NULL;) {
+    for (struct silence *x; (x = sched_silences_next(&s->silences->all, &it)) != NULL;) {
         pr_buf_clear(&key);
         sched_silence_key(&(struct silence){.about = x->about, .name = x->name, .destination = x->destination}, &key); /* also for its rate */
         bool meant = r->silence != NULL       ? pr_slice_eq_str(pr_buf_slice(&key), r->silence)
@@ -279,12 +295,12 @@ static void ease(struct shard *s, const struct silence *x, uint64_t now_ms)
     store(s, &next);
 }
 
-void sched_shard_silences_second(struct shard *s)
+static void second(struct shard *s)
 {
     const struct silence *ending[EASE_AT_ONCE];
     size_t it = 0, n = 0;
     uint64_t now_ms = sched_shard_now(s).wall.ms;
-    for (struct silence *x; (x = sched_silences_next(&s->silences, &it)) != NULL;) {
+    for (struct silence *x; (x = sched_silences_next(&s->silences->all, &it)) != NULL;) {
         bool slow = x->heed.how == MAIL_HEED_SLOW, eases = slow && x->eased < EASE_STEPS;
         if (!x->stored || x->gone)
             continue;
@@ -296,3 +312,13 @@ void sched_shard_silences_second(struct shard *s)
     for (size_t i = 0; i < n; i++)
         ease(s, ending[i], now_ms);
 }
+
+static void fini(struct shard *s) { sched_silences_fini(&s->silences->all); }
+
+const struct shard_part sched_shard_silences_part = {
+    SHARD_STATE(silences),
+    .fini = fini,
+    .second = second,
+    .lane_up = lane_up,
+    .credit = on_credit,
+};

@@ -5,12 +5,22 @@
  * A domain that an operator has suspended, or given other limits for a time, has a destination of its own, so that the
  * others of its site go on. If this node cannot read the shard that would have such a row, the demand is withheld as well, until
  * the replica is rebuilt or another member leads (shard_cluster.c). */
+#include "scheduler/shard/limits/shard_sites.h"
+
 #include "common/base/alloc.h"
 #include "common/conf/site.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_flows.h"
+#include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/stop_book.h"
+
+struct shard_sites {
+    struct site_book book;
+    size_t turn;    /* of the deliverer that gets the next question */
+    uint64_t stops; /* as last seen */
+};
 
 /* Earlier versions stored domains as the sender wrote them. Normalise them, so that they do not become separate
  * destinations. */
@@ -22,21 +32,21 @@ static struct pr_slice normal(struct pr_slice domain, struct pr_buf *scratch)
     return pr_buf_slice(scratch);
 }
 
-static void leave(struct shard *s, struct flow_entry *f)
+void sched_shard_site_leave(struct shard *s, struct flow_entry *f)
 {
     if (f->home == NULL)
         return;
     pr_list_remove(&f->of_home);
-    sched_sites_leave(&s->sites, f->home);
+    sched_sites_leave(&s->sites->book, f->home);
     f->home = NULL;
 }
 
 static void settle(struct shard *s, struct flow_entry *f, struct pr_slice domain)
 {
     if (!pr_config_by_site(s->config, f->domain)) {
-        leave(s, f);
+        sched_shard_site_leave(s, f);
     } else if (f->home == NULL) {
-        f->home = sched_sites_join(&s->sites, domain);
+        f->home = sched_sites_join(&s->sites->book, domain);
         pr_list_push_back(&f->home->flows, &f->of_home);
     }
 }
@@ -73,10 +83,8 @@ char *sched_shard_destination(struct shard *s, struct flow_entry *f)
 void sched_shard_site_use(struct shard *s, const struct flow_entry *f)
 {
     if (f != NULL && f->home != NULL)
-        sched_sites_use(&s->sites, f->home, sched_shard_now(s).mono);
+        sched_sites_use(&s->sites->book, f->home, sched_shard_now(s).mono);
 }
-
-void sched_shard_site_leave(struct shard *s, struct flow_entry *f) { leave(s, f); }
 
 struct pr_slice sched_shard_site_of(const struct flow_entry *f)
 {
@@ -89,10 +97,10 @@ struct pr_slice sched_shard_site_of(const struct flow_entry *f)
 
 bool sched_shard_site_awaited(struct shard *s, struct pr_slice destination)
 {
-    struct site_domain *d = sched_sites_find(&s->sites, destination);
+    struct site_domain *d = sched_sites_find(&s->sites->book, destination);
     if (d == NULL || (d->known && !d->withheld))
         return false;
-    sched_sites_use(&s->sites, d, sched_shard_now(s).mono);
+    sched_sites_use(&s->sites->book, d, sched_shard_now(s).mono);
     return true;
 }
 
@@ -110,7 +118,7 @@ static void arrange(struct shard *s, struct site_domain *d)
 static void learn(struct shard *s, struct site_domain *d, const struct wire_site *in)
 {
     bool before = d->site != NULL;
-    bool news = sched_sites_answer(&s->sites, d, in->hosts, in->n_hosts, (uint64_t)in->ttl_s * 1000, sched_shard_now(s).mono);
+    bool news = sched_sites_answer(&s->sites->book, d, in->hosts, in->n_hosts, (uint64_t)in->ttl_s * 1000, sched_shard_now(s).mono);
     pr_metric_inc1(s->o.metrics, SM_SITE_LOOKUPS, in->n_hosts == 0 ? SM_SITE_NONE : news && before ? SM_SITE_MOVED : SM_SITE_FOUND);
     if (in->n_hosts > 0 && sched_sites_provider(d, in->provider))
         news = true;
@@ -118,12 +126,13 @@ static void learn(struct shard *s, struct site_domain *d, const struct wire_site
         arrange(s, d);
 }
 
-void sched_shard_on_sites(struct shard *s, const struct wire_credit *m)
+static void on_credit(struct shard *s, const struct peer *from, const struct wire_credit *m)
 {
+    (void)from;
     for (size_t i = 0; i < m->n_sites; i++) {
         const struct wire_site *in = &m->sites[i];
         struct pr_buf scratch = {0};
-        struct site_domain *d = sched_sites_find(&s->sites, normal(in->domain, &scratch));
+        struct site_domain *d = sched_sites_find(&s->sites->book, normal(in->domain, &scratch));
         pr_buf_fini(&scratch);
         if (d != NULL)
             learn(s, d, in);
@@ -131,14 +140,14 @@ void sched_shard_on_sites(struct shard *s, const struct wire_credit *m)
 }
 
 /* Operators have suspended or resumed domains, or changed their limits. */
-void sched_shard_sites_second(struct shard *s)
+static void second(struct shard *s)
 {
-    uint64_t stops = pr_map_count(&s->sites.domains) == 0 ? 0 : sched_stop_book_destinations(s->o.stops);
-    if (stops == s->site_stops)
+    uint64_t stops = pr_map_count(&s->sites->book.domains) == 0 ? 0 : sched_stop_book_destinations(s->o.stops);
+    if (stops == s->sites->stops)
         return;
-    s->site_stops = stops;
+    s->sites->stops = stops;
     size_t it = 0;
-    for (struct site_domain *d; (d = pr_map_next(&s->sites.domains, &it, NULL)) != NULL;)
+    for (struct site_domain *d; (d = pr_map_next(&s->sites->book.domains, &it, NULL)) != NULL;)
         if (sched_stop_book_has_destination(s->o.stops, d->name))
             arrange(s, d); /* its demand may have been withheld, and its flows do not move */
     sched_shard_flows_configure(s);
@@ -146,7 +155,7 @@ void sched_shard_sites_second(struct shard *s)
 
 const struct site_domain *sched_shard_site_domain(struct shard *s, struct pr_slice domain)
 {
-    const struct site_domain *d = sched_sites_find(&s->sites, domain);
+    const struct site_domain *d = sched_sites_find(&s->sites->book, domain);
     const struct pr_list *first = d == NULL ? NULL : d->flows.next;
     return first != NULL && pr_list_entry(first, const struct flow_entry, of_home)->by_site ? d : NULL;
 }
@@ -169,21 +178,31 @@ uint64_t sched_shard_site_flush(struct shard *s, const struct site_domain *d, bo
     return n;
 }
 
+void sched_shard_sites_list(struct shard *s, struct admin_request *r)
+{
+    size_t it = 0;
+    r->sites = pr_arena_zalloc(&r->edit_arena, (pr_map_count(&s->sites->book.domains) + 1) * sizeof *r->sites);
+    for (const struct site_domain *d; (d = pr_map_next(&s->sites->book.domains, &it, NULL)) != NULL;) {
+        const struct flow_entry *f = pr_list_entry(d->flows.next, const struct flow_entry, of_home);
+        r->sites[r->n_sites++] = (struct admin_site){pr_arena_dup(&r->edit_arena, d->name),
+                                                     pr_arena_dup(&r->edit_arena, pr_slice_str(f->refusing != NULL ? f->refusing : f->destination))};
+    }
+    sched_shard_admin_finish(r, 0);
+}
+
 /* Each question goes to one deliverer, in turn; NULL: there is none. */
 static const struct lane_facts *next_lane(struct shard *s)
 {
     const struct lane_facts *first = NULL, *l;
-    size_t it = 0, turn = s->site_turn, n = 0;
-    while ((l = pr_map_next(&s->lanes, &it, NULL)) != NULL) {
-        if (l->role != WIRE_ROLE_DELIVERER)
-            continue;
+    size_t it = 0, turn = s->sites->turn, n = 0;
+    while ((l = sched_shard_next_deliverer(s, &it)) != NULL) {
         first = first == NULL ? l : first;
         if (n++ == turn) {
-            s->site_turn++;
+            s->sites->turn++;
             return l;
         }
     }
-    s->site_turn = 1;
+    s->sites->turn = 1;
     return first;
 }
 
@@ -194,7 +213,7 @@ static void ask_others(struct shard *s, pr_mono now)
     const struct site_domain *late[WIRE_BATCH_MAX];
     struct pr_slice names[WIRE_BATCH_MAX];
     size_t n = 0, it = 0, asked = 0;
-    while (n < WIRE_BATCH_MAX && (late[n] = sched_sites_late(&s->sites, now)) != NULL)
+    while (n < WIRE_BATCH_MAX && (late[n] = sched_sites_late(&s->sites->book, now)) != NULL)
         n++;
     for (const struct lane_facts *l; n > 0 && asked < OTHERS && (l = pr_map_next(&s->lanes, &it, NULL)) != NULL;) {
         struct wire_msg m = {.type = WIRE_DEMAND, .demand = {.shard = s->o.id, .term = s->term, .find = names}};
@@ -207,24 +226,40 @@ static void ask_others(struct shard *s, pr_mono now)
     }
 }
 
-void sched_shard_sites_flush(struct shard *s)
+static void send_questions(struct shard *s)
 {
     struct pr_slice names[WIRE_BATCH_MAX];
     struct site_domain *d;
     pr_mono now = sched_shard_now(s).mono;
-    if (pr_list_empty(&s->sites.due) && pr_list_empty(&s->sites.asked))
+    if (pr_list_empty(&s->sites->book.due) && pr_list_empty(&s->sites->book.asked))
         return;
-    while ((d = sched_sites_given_up(&s->sites, now)) != NULL) {
+    while ((d = sched_sites_given_up(&s->sites->book, now)) != NULL) {
         pr_metric_inc1(s->o.metrics, SM_SITE_LOOKUPS, SM_SITE_UNANSWERED);
         arrange(s, d);
     }
     ask_others(s, now);
     const struct lane_facts *lane = next_lane(s);
     struct wire_msg m = {.type = WIRE_DEMAND, .demand = {.shard = s->o.id, .term = s->term, .find = names}};
-    while (lane != NULL && m.demand.n_find < WIRE_BATCH_MAX && (d = sched_sites_next(&s->sites, now)) != NULL) {
+    while (lane != NULL && m.demand.n_find < WIRE_BATCH_MAX && (d = sched_sites_next(&s->sites->book, now)) != NULL) {
         names[m.demand.n_find++] = d->name;
         d->asked_of = lane->boot_id;
     }
     if (m.demand.n_find > 0)
         sched_bus_post_add(sched_shard_out(s), &lane->control, &m);
 }
+
+static void init(struct shard *s) { sched_sites_init(&s->sites->book); }
+
+static void fini(struct shard *s) { sched_sites_fini(&s->sites->book); }
+
+static pr_mono deadline(const struct shard *s) { return sched_sites_deadline(&s->sites->book); }
+
+const struct shard_part sched_shard_sites_part = {
+    SHARD_STATE(sites),
+    .init = init,
+    .fini = fini,
+    .second = second,
+    .turn = send_questions,
+    .deadline = deadline,
+    .credit = on_credit,
+};

@@ -5,9 +5,14 @@
  *
  * Rows use the queue's time, so a suspension does not end early when a clock is changed, or another leader's clock
  * differs. */
+#include "scheduler/shard/limits/shard_suspend.h"
+
 #include "common/base/alloc.h"
 #include "common/wire/version.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_flows.h"
+#include "scheduler/shard/shard_parts.h"
 
 struct gather {
     struct shard *shard;
@@ -81,7 +86,7 @@ static bool tell_core(void *data, const struct suspension *x)
     return true;
 }
 
-void sched_shard_suspend_tenants(struct shard *s)
+static void stop_tenants(struct shard *s)
 {
     struct gather g = {.shard = s, .now_ms = sched_shard_now(s).wall.ms};
     read_all(s, SUSPENSION_OF_MAIL, tell_core, &g);
@@ -125,21 +130,46 @@ static bool find_over(void *data, const struct suspension *x)
 static size_t sweep(struct shard *s, enum suspension_of of)
 {
     struct gather g = {.now_ms = sched_shard_now(s).wall.ms};
-    const struct waiter nobody = {.kind = WAIT_NONE};
     size_t gone = 0;
     read_all(s, of, find_over, &g);
     for (struct pr_slice rest = pr_buf_slice(&g.over); rest.len > 0; gone++) {
         struct cmd c = {.type = CMD_GATE_DEL, .gate = {.key = pr_slice_cut(rest, '\0', &rest)}};
-        (void)!sched_shard_propose(s, &c, &nobody);
+        (void)!sched_shard_propose(s, &c, NULL, NULL);
     }
     pr_buf_fini(&g.over);
     return g.n - gone;
 }
 
+static void put_in_force(struct shard *s, const struct admin_request *r)
+{
+    struct pr_slice name = pr_slice_str(r->destination);
+    uint64_t now_ms = sched_shard_now(s).wall.ms;
+    uint64_t until_ms = r->action != ADMIN_SUSPEND ? 0 : r->for_ms == UINT64_MAX ? UINT64_MAX : now_ms + r->for_ms;
+    if (r->of == SUSPENSION_OF_MAIL && is_of_core(r->scope)) {
+        stop_tenant(s, name, until_ms);
+        return;
+    }
+    struct bus_post *p = sched_shard_gate_post(s, BUS_POST_SUSPEND);
+    if (r->of == SUSPENSION_OF_LIMITS)
+        add_limits(s, p);
+    else
+        sched_bus_post_suspend(p, r->scope, name, until_ms == 0 ? (pr_mono){0} : end_of(s, until_ms));
+    s->o.to_bus(s->o.data, p);
+    if (r->of == SUSPENSION_OF_MAIL && r->scope == SUSPENSION_SOURCE)
+        sched_shard_sources_look(s);
+}
+
+static void row_applied(struct shard *s, void *data, const struct fsm_effect *f)
+{
+    struct admin_request *r = *(struct admin_request **)data;
+    r->changed += f->status == FSM_OK;
+    put_in_force(s, r);
+}
+
 static int edit_row(struct shard *s, struct admin_request *r)
 {
     struct pr_buf key = {0}, value = {0};
-    struct waiter w = {.kind = WAIT_ADMIN};
+    static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .applied = row_applied, .ended = sched_shard_admin_ended};
     uint64_t now_ms = sched_shard_now(s).wall.ms;
     struct suspension x = {r->of, r->scope, pr_slice_str(r->destination), now_ms,
                            r->for_ms == UINT64_MAX ? UINT64_MAX : now_ms + r->for_ms, pr_slice_str(r->by), pr_slice_str(r->reason),
@@ -148,11 +178,9 @@ static int edit_row(struct shard *s, struct admin_request *r)
     sched_suspension_encode(&x, &value);
     struct cmd c = {.type = r->action == ADMIN_SUSPEND ? CMD_GATE_PUT : CMD_GATE_DEL,
                     .gate = {pr_buf_slice(&key), pr_buf_slice(&value)}};
-    w.admin = sched_admin_request_ref(r);
-    r->open++;
-    int rc = sched_shard_propose(s, &c, &w);
-    if (rc != 0)
-        sched_admin_request_unref(r);
+    int rc = sched_shard_propose(s, &c, &ops, &r);
+    if (rc == 0)
+        (void)sched_admin_request_ref(r);
     pr_buf_fini(&key);
     pr_buf_fini(&value);
     return rc;
@@ -171,23 +199,4 @@ void sched_shard_suspend_edit(struct shard *s, struct admin_request *r)
         sched_shard_admin_finish(r, rc);
 }
 
-void sched_shard_suspend_done(struct shard *s, const struct admin_request *r)
-{
-    struct pr_slice name = pr_slice_str(r->destination);
-    uint64_t now_ms = sched_shard_now(s).wall.ms;
-    uint64_t until_ms = r->action != ADMIN_SUSPEND ? 0 : r->for_ms == UINT64_MAX ? UINT64_MAX : now_ms + r->for_ms;
-    if (r->of == SUSPENSION_OF_MAIL && is_of_core(r->scope)) {
-        stop_tenant(s, name, until_ms);
-        return;
-    }
-    struct bus_post *p = sched_bus_post_new(BUS_POST_SUSPEND);
-    p->shard = s->o.id;
-    p->term = s->term;
-    if (r->of == SUSPENSION_OF_LIMITS)
-        add_limits(s, p);
-    else
-        sched_bus_post_suspend(p, r->scope, name, until_ms == 0 ? (pr_mono){0} : end_of(s, until_ms));
-    s->o.to_bus(s->o.data, p);
-    if (r->of == SUSPENSION_OF_MAIL && r->scope == SUSPENSION_SOURCE && sched_shard_sources_look(s))
-        sched_shard_flows_configure(s);
-}
+const struct shard_part sched_shard_suspend_part = {.take_over = stop_tenants};

@@ -2,15 +2,25 @@
 #include "scheduler/shard/limits/shard_walls.h"
 
 #include "common/wire/version.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/stop_book.h"
 
 enum { FRAME_MARK = 'C', FLAG_LACKS_ROWS = 1, TELL_MS = 900, FRESH_MS = 30 * 1000 };
 
+struct member_wall {
+    uint64_t member; /* 0: free */
+    pr_wall wall;    /* 0: not heard */
+    pr_mono heard, told;
+    bool lacks_rows;
+};
+struct shard_walls {
+    struct member_wall items[RAFT_MEMBERS_MAX];
+};
+
 /* A new member takes the place that was used least recently. */
 static struct member_wall *place_of(struct shard *s, uint64_t member)
 {
-    struct member_wall *items = s->walls.items, *oldest = items;
+    struct member_wall *items = s->walls->items, *oldest = items;
     for (size_t i = 0; i < RAFT_MEMBERS_MAX; i++) {
         if (items[i].member == member)
             return &items[i];
@@ -51,7 +61,7 @@ bool sched_shard_walls_frame(struct shard *s, uint64_t from, struct pr_slice fra
     return true;
 }
 
-void sched_shard_walls_second(struct shard *s)
+static void watch(struct shard *s)
 {
     struct raft_members group;
     if (s->o.to_peer == NULL || s->raft == NULL)
@@ -67,7 +77,7 @@ size_t sched_shard_walls_now(const struct shard *s, pr_wall ret[RAFT_MEMBERS_MAX
     pr_mono now = pr_clock_boot();
     size_t n = 0;
     for (size_t i = 0; i < RAFT_MEMBERS_MAX; i++) {
-        const struct member_wall *w = &s->walls.items[i];
+        const struct member_wall *w = &s->walls->items[i];
         if (w->wall.ms != 0 && pr_mono_since(now, w->heard) < FRESH_MS)
             ret[n++] = pr_wall_add(w->wall, pr_mono_since(now, w->heard));
     }
@@ -77,7 +87,9 @@ size_t sched_shard_walls_now(const struct shard *s, pr_wall ret[RAFT_MEMBERS_MAX
 bool sched_shard_walls_lacks_rows(const struct shard *s, uint64_t member)
 {
     for (size_t i = 0; i < RAFT_MEMBERS_MAX; i++)
-        if (s->walls.items[i].member == member)
-            return s->walls.items[i].lacks_rows;
+        if (s->walls->items[i].member == member)
+            return s->walls->items[i].lacks_rows;
     return false;
 }
+
+const struct shard_part sched_shard_walls_part = {SHARD_STATE(walls), .watch = watch};

@@ -4,23 +4,11 @@
 #ifndef PR_SCHEDULER_SHARD_SHARD_WALLS_H
 #define PR_SCHEDULER_SHARD_SHARD_WALLS_H
 
-#include "scheduler/storage/raft/raft_host.h"
-#include "scheduler/core/queue_clock.h"
 #include "scheduler/shard/shard.h"
-
-struct member_wall {
-    uint64_t member; /* 0: free */
-    pr_wall wall;    /* 0: not heard */
-    pr_mono heard, told;
-    bool lacks_rows;
-};
-struct shard_walls {
-    struct member_wall items[RAFT_MEMBERS_MAX];
-};
+#include "scheduler/storage/raft/raft_host.h"
 
 /* Call it with each frame on the Raft channel, before the frame is answered. True: it was one of ours. */
 bool sched_shard_walls_frame(struct shard *s, uint64_t from, struct pr_slice frame);
-void sched_shard_walls_second(struct shard *s);
 /* What the clocks of the other members show now; returns their number. */
 size_t sched_shard_walls_now(const struct shard *s, pr_wall ret[RAFT_MEMBERS_MAX]);
 /* What another member said last. */

@@ -13,6 +13,11 @@
 #include "common/base/alloc.h"
 #include "common/conf/warmup.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/limits/shard_quota.h"
+#include "scheduler/shard/limits/shard_silence.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_flows.h"
+#include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/stop_book.h"
 
 enum { FLOWS_PER_TURN = 256, FLOWS_PER_SECOND = 20000, REMIND_MS = 10000, TRIED_MARK = 0x1d };
@@ -130,7 +135,7 @@ static void arrange(struct shard *s, unsigned max)
 
 /* ---- time ---- */
 
-void sched_shard_warmup_turn(struct shard *s)
+static void turn(struct shard *s)
 {
     struct shard_warmup *w = s->warmup;
     if (w == NULL)
@@ -166,11 +171,11 @@ void sched_shard_warmup_heard(struct shard *s, const struct silence *x)
 static void remind(struct shard *s)
 {
     size_t it = 0;
-    for (const struct silence *x; (x = sched_silences_next(&s->silences, &it)) != NULL;)
+    for (const struct silence *x; (x = sched_silences_next(sched_shard_silences(s), &it)) != NULL;)
         sched_shard_warmup_heard(s, x);
 }
 
-void sched_shard_warmup_second(struct shard *s)
+static void second(struct shard *s)
 {
     struct shard_warmup *w = s->warmup;
     struct pr_now now = sched_shard_now(s);
@@ -187,7 +192,7 @@ void sched_shard_warmup_second(struct shard *s)
 
 /* ---- life ---- */
 
-void sched_shard_warmup_lead(struct shard *s)
+static void begin(struct shard *s)
 {
     if (s->warmup != NULL || s->o.to_shard == NULL || !pr_config_warms(s->config))
         return;
@@ -196,15 +201,15 @@ void sched_shard_warmup_lead(struct shard *s)
     s->warmup->lent = is_lent(s);
 }
 
-void sched_shard_warmup_configure(struct shard *s)
+static void configure(struct shard *s)
 {
-    sched_shard_warmup_lead(s);
+    begin(s);
     struct quota_keeper *k = s->warmup == NULL || !is_lent(s) ? NULL : sched_shard_keeper(s);
     if (k != NULL)
         sched_quota_keeper_look(k, sched_shard_now(s));
 }
 
-void sched_shard_warmup_end(struct shard *s)
+static void end(struct shard *s)
 {
     struct pr_list *n;
     if (s->warmup == NULL)
@@ -214,3 +219,12 @@ void sched_shard_warmup_end(struct shard *s)
     pr_free(s->warmup);
     s->warmup = NULL;
 }
+
+const struct shard_part sched_shard_warmup_part = {
+    .fini = end,
+    .take_over = begin,
+    .step_down = end,
+    .configure = configure,
+    .second = second,
+    .turn = turn,
+};

@@ -1,14 +1,28 @@
-/* shard_warmup.h - what the quotas of a shard (shard_quota.c) and its new sources (shard_warmup.c) need of each other.
- */
+/* shard_warmup.h - what may leave from new sources each day. */
 #ifndef PR_SCHEDULER_SHARD_SHARD_WARMUP_H
 #define PR_SCHEDULER_SHARD_SHARD_WARMUP_H
 
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_flows.h"
 
-/* Actions of the keeper; data is the shard. */
+/* Actions of the keeper and of the core; data is the shard. */
 bool sched_shard_warmup_calendar(void *data, struct pr_slice name, struct quota_calendar *ret);
-void sched_shard_warmup_tell(void *data, struct pr_slice name, const struct warmup_record *r, uint64_t budget);
-/* This shard's keeper, which begins at the first call. NULL: the store cannot be read. */
-struct quota_keeper *sched_shard_keeper(struct shard *s);
+void sched_shard_warmup_tell(void *data, struct pr_slice name, const struct warmup_record *r, uint64_t allowed);
+bool sched_shard_warmup_of(void *data, const struct sched_dest_ref *dest, struct pr_buf *ret_name,
+                           uint32_t *ret_keeper);
+
+/* A remote host refuses one of our sources. */
+void sched_shard_warmup_heard(struct shard *s, const struct silence *x);
+/* No more of the flow's mail may leave from the source for this destination today. */
+bool sched_shard_warmup_spent(struct shard *s, const struct flow_entry *f, const struct pr_conf_source *source,
+                              const char *destination);
+/* The pool of the flow in which mail waits that a host has deferred when it came from this source. Empty: the one that
+ * it has. */
+struct pr_slice sched_shard_warmup_pool(struct shard *s, uint32_t flow_id, struct pr_slice source);
+/* Sets the flow's `pool` and `tried` from such a text. */
+void sched_shard_warmup_parse(struct flow_entry *f, struct pr_slice pool);
+/* Today's budget of this source has counted the flow's mail. */
+bool sched_shard_warmup_counted(struct shard *s, const struct flow_entry *f, const char *source);
+/* depends: the flow's source depends on what may leave from a new one. */
+void sched_shard_warmup_list(struct shard *s, struct flow_entry *f, bool depends);
 
 #endif

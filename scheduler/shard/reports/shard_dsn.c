@@ -2,6 +2,8 @@
  *
  * Notices to the postmaster come from double-bounce@HOSTNAME, as with Postfix. Mail from or to such an address causes no further notice,
  * so notices cannot go round in circles, even through other hosts. */
+#include "scheduler/shard/reports/shard_dsn.h"
+
 #include "common/base/alloc.h"
 #include "common/base/plant.h"
 #include "common/conf/reports.h"
@@ -9,7 +11,11 @@
 #include "common/mail/address.h"
 #include "common/mail/returns.h"
 #include "common/mail/routing_key.h"
+#include "scheduler/shard/reports/shard_history.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
+#include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_timing.h"
 
 #define DOUBLE_BOUNCE "double-bounce@"
@@ -191,12 +197,14 @@ static const struct cmd_enqueue *write_notice(struct shard *s, const struct qrea
     return c;
 }
 
-static bool propose_alone(struct shard *s, uint64_t about, const struct cmd_enqueue *report, const struct cmd_token *token)
+static void report_applied(struct shard *s, void *about, const struct fsm_effect *f) { sched_shard_note_report(s, f, *(const uint64_t *)about); }
+
+bool sched_shard_propose_report(struct shard *s, uint64_t about, const struct cmd_enqueue *report, const struct cmd_token *token)
 {
-    struct waiter w = {.kind = WAIT_REPORT, .msg_id = about};
+    static const struct waiter_ops ops = {.size = sizeof about, .applied = report_applied};
     struct cmd c = {.type = CMD_ENQUEUE, .enqueue = *report};
     c.enqueue.token = *token;
-    return sched_shard_propose(s, &c, &w) == 0;
+    return sched_shard_propose(s, &c, &ops, &about) == 0;
 }
 
 /* The copy is stored before the report. If the report is refused and made again, the token prevents a second copy. */
@@ -215,7 +223,7 @@ static void copy_to_postmaster(struct shard *s, const struct qread_msg *msg, con
     pr_buf_le64(&b, hash);
     memcpy(token.bytes, b.ptr, sizeof token.bytes);
     pr_buf_fini(&b);
-    (void)propose_alone(s, msg->msg_id, write_notice(s, msg, *d, notice), &token);
+    (void)sched_shard_propose_report(s, msg->msg_id, write_notice(s, msg, *d, notice), &token);
 }
 
 static const struct cmd_enqueue *make_dsn(struct shard *s, const struct qread_msg *msg, struct pr_slice body,
@@ -265,6 +273,6 @@ void sched_shard_report_success(struct shard *s, const struct qread_msg *msg, st
                                 enum mail_dsn_kind kind)
 {
     const struct cmd_enqueue *dsn = make_dsn(s, msg, body, rcpts, n, kind, kind != MAIL_DSN_EXPANDED);
-    if (dsn != NULL && propose_alone(s, msg->msg_id, dsn, token))
+    if (dsn != NULL && sched_shard_propose_report(s, msg->msg_id, dsn, token))
         pr_metric_inc1(s->o.metrics, SM_DSN, 2);
 }

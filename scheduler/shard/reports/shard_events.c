@@ -1,18 +1,36 @@
 /* The leader's part of the event log (scheduler/storage/queue/README.md): turns it on and off as the settings say, commits what ingress nodes have heard,
  * and commands that other threads have made. */
-#include "common/mail/evidence.h"
-#include "common/base/alloc.h"
-#include "scheduler/storage/queue/event_read.h"
-#include "common/wire/version.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/reports/shard_events.h"
 
-void sched_shard_events_configure(struct shard *s)
+#include "common/base/alloc.h"
+#include "common/mail/evidence.h"
+#include "common/wire/version.h"
+#include "scheduler/shard/reports/shard_suppress.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_enqueue.h"
+#include "scheduler/shard/shard_parts.h"
+#include "scheduler/storage/queue/event_read.h"
+
+struct shard_events {
+    bool switching;
+};
+
+static void switch_ended(struct shard *s, void *data, int error)
 {
+    (void)data;
+    (void)error;
+    s->events->switching = false;
+}
+
+static void configure(struct shard *s)
+{
+    static const struct waiter_ops ops = {.ended = switch_ended};
     bool wanted = pr_config_events_on(s->config);
-    if (s->events_switching || wanted == pr_fsm_events(s->fsm)->on || !sched_shard_may_use(s, WIRE_LEVEL_EVENTS))
+    if (s->events->switching || wanted == pr_fsm_events(s->fsm)->on || !sched_shard_may_use(s, WIRE_LEVEL_EVENTS))
         return;
     const struct cmd c = {.type = CMD_EVENTS, .events = {.op = wanted ? CMD_EVENTS_ON : CMD_EVENTS_OFF}};
-    s->events_switching = sched_shard_propose(s, &c, &(struct waiter){.kind = WAIT_SWITCH}) == 0;
+    s->events->switching = sched_shard_propose(s, &c, &ops, NULL) == 0;
 }
 
 /* ---- what was heard ---- */
@@ -50,9 +68,28 @@ static void look_up(struct shard *s, struct mail_heard *h)
         h->diagnostic = pr_mail_note_other(h->diagnostic, failed, &s->turn);
 }
 
-int sched_shard_propose_heard(struct shard *s, const struct cmd_token *token, struct pr_slice items, struct waiter *w)
+struct heard_wait {
+    struct pr_buf items;
+    struct admin_request *admin; /* a reference; NULL: an ingress waits */
+    struct shard_asker asker;
+};
+
+static void heard_ended(struct shard *s, void *data, int error)
 {
-    struct pr_buf whole = {0};
+    struct heard_wait *w = data;
+    if (error == 0 && w->items.len > 0)
+        sched_shard_suppress_heard(s, pr_buf_slice(&w->items));
+    pr_buf_fini(&w->items);
+    if (w->admin != NULL)
+        sched_shard_admin_ended(s, &w->admin, error);
+    else
+        sched_shard_acknowledge(s, &w->asker, error == 0 ? WIRE_ACK_OK : sched_shard_ack_of_error(error), 0);
+}
+
+/* PR_EVERSION, PR_EPARSE, PR_ETOOBIG. */
+static int propose_heard(struct shard *s, const struct cmd_token *token, struct pr_slice items, struct heard_wait *w)
+{
+    static const struct waiter_ops ops = {.size = sizeof *w, .ended = heard_ended};
     struct mail_heard h;
     if (!sched_shard_may_use(s, WIRE_LEVEL_EVENTS))
         return PR_EVERSION;
@@ -62,27 +99,25 @@ int sched_shard_propose_heard(struct shard *s, const struct cmd_token *token, st
         if (h.time_ms == 0)
             h.time_ms = sched_shard_now(s).wall.ms;
         sched_shard_suppress_prepare(s, &h);
-        pr_mail_heard_encode(&h, &whole);
+        pr_mail_heard_encode(&h, &w->items);
     }
-    const struct cmd c = {.type = CMD_HEARD, .heard = {*token, pr_buf_slice(&whole)}};
-    w->key = whole.ptr;
-    w->seq = (uint32_t)whole.len;
-    int rc = items.len > 0 ? PR_EPARSE : sched_shard_propose(s, &c, w);
+    const struct cmd c = {.type = CMD_HEARD, .heard = {*token, pr_buf_slice(&w->items)}};
+    int rc = items.len > 0 ? PR_EPARSE : sched_shard_propose(s, &c, &ops, w);
     if (rc != 0)
-        pr_buf_fini(&whole);
+        pr_buf_fini(&w->items);
     return rc;
 }
 
 /* While new settings spread, an ingress may take reports before the log is on. They would leave no event, so their senders must come again. */
-void sched_shard_take_heard(struct shard *s, const struct peer *from, const struct wire_enqueue_item *it)
+void sched_shard_take_heard(struct shard *s, const struct shard_asker *asker, struct pr_slice items)
 {
-    struct waiter w = {.kind = WAIT_HEARD, .peer = *from, .token = it->token, .size_bytes = it->size_bytes};
+    struct heard_wait w = {.asker = *asker};
     struct cmd_token token;
-    bool logs = pr_fsm_events(s->fsm)->on != s->events_switching;
-    memcpy(token.bytes, it->token.bytes, sizeof token.bytes);
-    int rc = logs ? sched_shard_propose_heard(s, &token, it->heard, &w) : PR_EAGAIN;
+    bool logs = pr_fsm_events(s->fsm)->on != s->events->switching;
+    memcpy(token.bytes, asker->token.bytes, sizeof token.bytes);
+    int rc = logs ? propose_heard(s, &token, items, &w) : PR_EAGAIN;
     if (rc != 0)
-        sched_shard_enqueue_done(s, &w, rc == PR_EAGAIN || rc == PR_EVERSION ? WIRE_ACK_BUSY : WIRE_ACK_INVALID, 0);
+        sched_shard_acknowledge(s, asker, rc == PR_EAGAIN || rc == PR_EVERSION ? WIRE_ACK_BUSY : WIRE_ACK_INVALID, 0);
 }
 
 /* ---- commands of other threads ---- */
@@ -90,22 +125,18 @@ void sched_shard_take_heard(struct shard *s, const struct peer *from, const stru
 void sched_shard_write(struct shard *s, struct admin_request *r)
 {
     const struct cmd *c = r->command;
-    struct waiter w = {.kind = WAIT_WRITE, .admin = sched_admin_request_ref(r)};
-    int rc = c->type == CMD_HEARD                         ? sched_shard_propose_heard(s, &c->heard.token, c->heard.items, &w)
+    static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .ended = sched_shard_admin_ended};
+    struct heard_wait w = {.admin = sched_admin_request_ref(r)};
+    int rc = c->type == CMD_HEARD                         ? propose_heard(s, &c->heard.token, c->heard.items, &w)
              : !sched_shard_may_use(s, WIRE_LEVEL_EVENTS) ? PR_EVERSION
-                                                          : sched_shard_propose(s, c, &w);
-    if (rc == 0)
-        return;
-    sched_admin_request_unref(r);
-    sched_shard_admin_finish(r, rc);
+                                                          : sched_shard_propose(s, c, &ops, &w.admin);
+    if (rc != 0)
+        sched_shard_admin_ended(s, &w.admin, rc);
 }
 
-void sched_shard_written(struct shard *s, struct waiter *w, int status)
-{
-    if (status == 0 && w->key != NULL)
-        sched_shard_suppress_heard(s, pr_slice(w->key, w->seq));
-    if (w->admin != NULL)
-        sched_shard_admin_finish(w->admin, status);
-    if (status == 0 && w->kind == WAIT_HEARD)
-        sched_shard_enqueue_done(s, w, WIRE_ACK_OK, 0);
-}
+const struct shard_part sched_shard_events_part = {
+    SHARD_STATE(events),
+    .take_over = configure,
+    .configure = configure,
+    .second = configure,
+};

@@ -1,8 +1,10 @@
 /* Mail to an alias with several members, when its sender asked for reports of success (RFC 3461 5.2.7.3). The sender
  * gets one report that the address was expanded, and none about deliveries to the members. The ingress gives each
  * member the alias as original recipient, so members are the recipients that share one. */
+#include "scheduler/shard/reports/shard_expanded.h"
+
 #include "common/base/alloc.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/reports/shard_dsn.h"
 
 /* A recipient with an original recipient, for whom a report of success was requested. */
 struct member {

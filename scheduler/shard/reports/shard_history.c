@@ -1,6 +1,10 @@
 /* Passes events of messages to the history (history.h). Makes no decisions. */
+#include "scheduler/shard/reports/shard_history.h"
+
 #include "common/mail/mime/header.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_flows.h"
+
+enum { SHARD_HISTORY_GROUPS = 1000, SHARD_HISTORY_REPLIES = 16 };
 
 static struct history_event event(enum history_kind kind, uint64_t msg_id)
 {
@@ -63,16 +67,19 @@ void sched_shard_note_replaced(struct shard *s, const struct cmd_enqueue *by, ui
         note_group(s, by, g, first + g);
 }
 
-void sched_shard_note_stored(struct shard *s, const struct waiter *w, const struct fsm_effect *f)
+void sched_shard_note_queued(struct shard *s, uint64_t msg_id)
 {
-    struct history_event e = event(HISTORY_QUEUED, f->msg.msg_id);
+    struct history_event e = event(HISTORY_QUEUED, msg_id);
+    sched_history_add(s->history, &e);
+}
+
+void sched_shard_note_report(struct shard *s, const struct fsm_effect *f, uint64_t about)
+{
+    struct history_event e = event(HISTORY_REPORTED, about);
+    pr_metric_inc1(s->o.metrics, SM_ENQUEUED, SM_ORIGIN_DSN);
     if (f->status != FSM_OK)
         return;
-    sched_history_add(s->history, &e);
-    uint64_t about = w->kind == WAIT_RESULT ? w->ref.msg_id : w->msg_id;
-    if ((!f->msg.nested && w->kind != WAIT_REPORT) || about == 0)
-        return;
-    e = event(HISTORY_REPORTED, about);
+    sched_shard_note_queued(s, f->msg.msg_id);
     e.number = f->msg.msg_id;
     sched_history_add(s->history, &e);
 }
@@ -125,7 +132,7 @@ void sched_shard_note_result(struct shard *s, const struct cmd_result *r, uint32
     }
 }
 
-void sched_shard_note_act(struct shard *s, const struct waiter *w)
+void sched_shard_note_act(struct shard *s, const struct admin_request *r, uint64_t msg_id)
 {
     static const struct {
         enum admin_action action;
@@ -134,25 +141,30 @@ void sched_shard_note_act(struct shard *s, const struct waiter *w)
                 {ADMIN_DELETE, HISTORY_DELETE},     {ADMIN_BOUNCE, HISTORY_BOUNCE}, {ADMIN_REDIRECT, HISTORY_REDIRECT},
                 {ADMIN_REQUEUE, HISTORY_REQUEUE}};
     for (size_t i = 0; i < PR_ARRAY_LEN(acts); i++) {
-        if (acts[i].action != w->admin->action)
+        if (acts[i].action != r->action)
             continue;
-        struct history_event e = event(HISTORY_ACT, w->msg_id);
+        struct history_event e = event(HISTORY_ACT, msg_id);
         e.code = (uint16_t)acts[i].act;
-        e.text[0] = pr_slice_str(w->admin->by);
-        e.text[1] = pr_slice_str(w->admin->reason);
+        e.text[0] = pr_slice_str(r->by);
+        e.text[1] = pr_slice_str(r->reason);
         sched_history_add(s->history, &e);
     }
 }
 
-void sched_shard_note_gone(struct shard *s, const struct waiter *w, uint64_t msg_id)
+void sched_shard_note_effect(struct shard *s, const struct fsm_effect *f, uint64_t msg_id, enum sm_end end, bool is_mail)
 {
-    struct history_event e = event(HISTORY_GONE, msg_id);
-    e.code = (w->kind == WAIT_ADMIN && !w->failed) || w->withheld ? HISTORY_DELETED
-             : w->expired          ? HISTORY_EXPIRED
-             : w->failed           ? HISTORY_BOUNCED
-             : w->kind == WAIT_RESULT ? HISTORY_DELIVERED
-                                      : HISTORY_BOUNCED;
+    static const enum sched_history_end ends[] = {
+        [SM_END_DELIVERED] = HISTORY_DELIVERED, [SM_END_BOUNCED] = HISTORY_BOUNCED,   [SM_END_EXPIRED] = HISTORY_EXPIRED,
+        [SM_END_DELETED] = HISTORY_DELETED,     [SM_END_DISCARDED] = HISTORY_BOUNCED};
+    if (f->type == FSM_MSG_STORED)
+        sched_shard_note_report(s, f, msg_id);
+    if (f->type != FSM_MSG_GONE)
+        return;
+    struct history_event e = event(HISTORY_GONE, f->gone.msg_id);
+    e.code = (uint16_t)ends[end];
     sched_history_add(s->history, &e);
+    if (is_mail)
+        pr_metric_inc1(s->o.metrics, SM_DEQUEUED, end);
 }
 
 struct history *sched_shard_history(struct shard *s) { return s->history; }

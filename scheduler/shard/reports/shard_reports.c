@@ -2,9 +2,16 @@
  * entry); a message that has ended with unreported failures (FSM_NEEDS_REPORT); and the check index, which triggers
  * delay warnings, expiry, and the removal of unused uploads. Each command states exactly what it reports. If the state
  * has changed meanwhile, the state machine refuses it, and the next check tries again. */
+#include "scheduler/shard/reports/shard_reports.h"
+
 #include "common/base/alloc.h"
 #include "common/mail/dsn/dsn.h"
+#include "scheduler/shard/reports/shard_dsn.h"
+#include "scheduler/shard/reports/shard_history.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
+#include "scheduler/shard/shard_parts.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/shard_timing.h"
 
@@ -17,6 +24,24 @@ struct late_report {
     struct pr_list link;
     uint64_t msg_id;
     pr_mono due;
+};
+
+struct shard_reports {
+    bool check_wanted;
+    pr_wall check_until;
+    size_t checks_open;     /* commands of this pass over the check index that are on their way */
+    bool checks_more;       /* the index has more rows */
+    struct pr_list late;    /* struct late_report, oldest first */
+    struct pr_map warnings; /* id of a message with a delay report under way -> the shard */
+};
+
+struct check_wait {
+    uint64_t msg_id;
+    enum cmd_report_kind kind; /* of the recipients that were gathered */
+    bool warning;              /* the command contains a delay report */
+    bool counted;              /* one of checks_open */
+    bool more;                 /* not all recipients fitted: */
+    uint32_t next;             /* position of the first one left out */
 };
 
 static enum mail_dsn_kind dsn_kind(enum cmd_report_kind kind)
@@ -130,27 +155,56 @@ static bool on_group(void *data, const struct pr_qread_group *group)
     return true;
 }
 
-static bool is_warning(const struct waiter *w) { return w->bounce && !w->failed && !w->expired; }
+static void report_rest(struct shard *s, const struct check_wait *w);
+
+static void check_done(struct shard *s, const struct check_wait *w, enum fsm_status status)
+{
+    if (status != FSM_OK && status != FSM_GONE)
+        pr_debug(s->o.log, "report_refused", PR_U("shard", s->o.id), PR_S("status", pr_fsm_status_names[status]));
+    if (w->warning)
+        (void)pr_map_del(&s->reports->warnings, w->msg_id);
+    if (status == FSM_OK && w->more && s->leading)
+        report_rest(s, w);
+    if (!w->counted || s->reports->checks_open == 0)
+        return;
+    if (--s->reports->checks_open == 0 && s->leading)
+        sched_checks_done(s->sched, sched_shard_now(s), s->reports->checks_more);
+}
+
+static void check_applied(struct shard *s, void *data, const struct fsm_effect *f) { check_done(s, data, f->status); }
+
+static void check_caused(struct shard *s, void *data, const struct fsm_effect *f)
+{
+    const struct check_wait *w = data;
+    sched_shard_note_effect(s, f, w->msg_id, w->kind == CMD_REPORT_EXPIRE ? SM_END_EXPIRED : SM_END_BOUNCED, true);
+}
+
+static void check_failed(struct shard *s, void *data, int error)
+{
+    (void)error;
+    check_done(s, data, FSM_CONFLICT);
+}
+
+static const struct waiter_ops check_ops = {
+    .size = sizeof(struct check_wait), .applied = check_applied, .caused = check_caused, .failed = check_failed};
 
 static void propose_report(struct shard *s, struct cmd_report *report, const struct gather *g, bool counted)
 {
-    struct waiter w = {.kind = WAIT_CHECK,
-                       .msg_id = report->msg_id,
-                       .bounce = report->dsn != NULL,
-                       .failed = report->kind == CMD_REPORT_FAILURE,
-                       .expired = g->kind == CMD_REPORT_EXPIRE,
-                       .more = g->more && report->kind != CMD_REPORT_NONE,
-                       .report_next = g->next,
-                       .counted = counted};
+    struct check_wait w = {.msg_id = report->msg_id,
+                           .kind = g->kind,
+                           .warning = report->dsn != NULL && g->kind == CMD_REPORT_DELAY,
+                           .counted = counted,
+                           .more = g->more && report->kind != CMD_REPORT_NONE,
+                           .next = g->next};
     struct cmd c = {.type = CMD_REPORT, .report = *report};
-    if (sched_shard_propose(s, &c, &w) != 0) {
+    if (sched_shard_propose(s, &c, &check_ops, &w) != 0) {
         pr_error(s->o.log, "report_too_big", PR_U("shard", s->o.id), PR_U("items", report->n_items));
         return;
     }
     if (counted)
-        s->checks_open++;
-    if (is_warning(&w))
-        (void)pr_map_put(&s->warnings, w.msg_id, s);
+        s->reports->checks_open++;
+    if (w.warning)
+        (void)pr_map_put(&s->reports->warnings, w.msg_id, s);
     if (report->dsn != NULL)
         pr_metric_inc1(s->o.metrics, SM_DSN, report->kind == CMD_REPORT_DELAY ? 1 : 0);
 }
@@ -198,17 +252,16 @@ static void report(struct shard *s, const struct qread_msg *msg, enum cmd_report
 
 /* Reports the recipients that did not fit in the last report. Failed ones are found by their state, delayed ones by
  * their position. */
-static void report_rest(struct shard *s, const struct waiter *w)
+static void report_rest(struct shard *s, const struct check_wait *w)
 {
     struct qread_msg msg;
-    enum cmd_report_kind kind = w->expired ? CMD_REPORT_EXPIRE : w->failed ? CMD_REPORT_FAILURE : CMD_REPORT_DELAY;
     if (sched_shard_read_message(s, w->msg_id, &msg) == 0)
-        report_from(s, &msg, kind, kind == CMD_REPORT_DELAY ? w->report_next : 0, 0, false);
+        report_from(s, &msg, w->kind, w->kind == CMD_REPORT_DELAY ? w->next : 0, 0, false);
 }
 
-int sched_shard_return(struct shard *s, uint64_t msg_id, struct waiter *w)
+int sched_shard_return(struct shard *s, uint64_t msg_id, struct pr_slice reason, struct shard_return *ret)
 {
-    struct gather g = {.s = s, .kind = CMD_REPORT_RETURN, .reason = pr_slice_str(w->admin->reason)};
+    struct gather g = {.s = s, .kind = CMD_REPORT_RETURN, .reason = reason};
     struct qread_msg msg;
     PR_TRY(sched_shard_read_message(s, msg_id, &msg));
     PR_TRY(gather(&g, &msg));
@@ -220,13 +273,8 @@ int sched_shard_return(struct shard *s, uint64_t msg_id, struct waiter *w)
                                .items = g.items,
                                .n_items = (uint32_t)g.n_items,
                                .dsn = sched_shard_make_dsn(s, &msg, g.wanted, g.n_wanted, MAIL_DSN_FAILURE, false)}};
-    w->failed = true;
-    w->null_sender = c.report.dsn == NULL || g.envelope.sender.len == 0;
-    w->more = g.more;
-    int rc = sched_shard_propose(s, &c, w);
-    if (rc == 0 && c.report.dsn != NULL)
-        pr_metric_inc1(s->o.metrics, SM_DSN, 0);
-    return rc;
+    *ret = (struct shard_return){c, c.report.dsn == NULL || g.envelope.sender.len == 0, g.more};
+    return 0;
 }
 
 void sched_shard_needs_report(struct shard *s, uint64_t msg_id)
@@ -279,7 +327,7 @@ static void check_message(struct shard *s, uint64_t msg_id, bool counted)
         report(s, &msg, CMD_REPORT_EXPIRE, 0, counted);
     else if (msg.groups_left == 0)
         report(s, &msg, CMD_REPORT_FAILURE, 0, counted);
-    else if (pr_map_get(&s->warnings, msg_id) == NULL)
+    else if (pr_map_get(&s->reports->warnings, msg_id) == NULL)
         check_delay(s, &msg, now, counted);
     if ((now < msg.expiry_ms || msg.held) && msg.groups_left > 0)
         report_unreported(s, msg_id); /* failures that were forgotten in a restart */
@@ -301,13 +349,13 @@ void sched_shard_report_later(struct shard *s, uint64_t msg_id)
     struct late_report *r = pr_new(struct late_report);
     r->msg_id = msg_id;
     r->due = pr_mono_add(pr_clock_now().mono, GATHER_MS);
-    pr_list_push_back(&s->late, &r->link);
+    pr_list_push_back(&s->reports->late, &r->link);
 }
 
-void sched_shard_report_late(struct shard *s)
+static void report_late(struct shard *s)
 {
     pr_mono now = pr_clock_now().mono;
-    for (struct pr_list *n; (n = pr_list_first(&s->late)) != NULL;) {
+    for (struct pr_list *n; (n = pr_list_first(&s->reports->late)) != NULL;) {
         struct late_report *r = pr_list_entry(n, struct late_report, link);
         if (r->due.ms > now.ms)
             return;
@@ -320,18 +368,18 @@ void sched_shard_report_late(struct shard *s)
     }
 }
 
-void sched_shard_forget_late(struct shard *s)
+static void forget_late(struct shard *s)
 {
-    for (struct pr_list *n; (n = pr_list_pop_front(&s->late)) != NULL;)
+    for (struct pr_list *n; (n = pr_list_pop_front(&s->reports->late)) != NULL;)
         pr_free(pr_list_entry(n, struct late_report, link));
 }
 
 static void reap_upload(struct shard *s, uint64_t body_id)
 {
-    struct waiter w = {.kind = WAIT_CHECK, .counted = true};
+    struct check_wait w = {.counted = true};
     struct cmd c = {.type = CMD_BODY_REAP, .body_id = body_id};
-    if (sched_shard_propose(s, &c, &w) == 0)
-        s->checks_open++;
+    if (sched_shard_propose(s, &c, &check_ops, &w) == 0)
+        s->reports->checks_open++;
 }
 
 struct check_rows {
@@ -346,18 +394,25 @@ static bool on_expq(void *data, const struct pr_key_expq *row)
     return true;
 }
 
-void sched_shard_run_checks(struct shard *s)
+void sched_shard_check_until(void *data, pr_wall until)
 {
-    if (!s->check_wanted || s->checks_open > 0)
+    struct shard *s = data;
+    s->reports->check_wanted = true;
+    s->reports->check_until = until;
+}
+
+static void run_checks(struct shard *s)
+{
+    if (!s->reports->check_wanted || s->reports->checks_open > 0)
         return;
     struct check_rows *found = pr_arena_zalloc(&s->turn, sizeof *found);
     uint32_t next = 0;
-    s->check_wanted = false;
+    s->reports->check_wanted = false;
     /* Rows of the present minute may still be in the future, so read only complete minutes. */
-    uint32_t minute = key_minute(s->check_until.ms);
+    uint32_t minute = key_minute(s->reports->check_until.ms);
     if (pr_qread_expq(s->stage, minute == 0 ? 0 : minute - 1, CHECK_ROWS, on_expq, found, &next) != 0)
         sched_shard_read_failed(s);
-    s->checks_more = found->n == CHECK_ROWS;
+    s->reports->checks_more = found->n == CHECK_ROWS;
     for (size_t i = 0; i < found->n; i++) {
         if (found->rows[i].kind == EXPQ_BODY) {
             reap_upload(s, found->rows[i].id);
@@ -366,20 +421,27 @@ void sched_shard_run_checks(struct shard *s)
             sched_shard_end_work(s);
         }
     }
-    if (s->checks_open == 0)
-        sched_checks_done(s->sched, sched_shard_now(s), s->checks_more);
+    if (s->reports->checks_open == 0)
+        sched_checks_done(s->sched, sched_shard_now(s), s->reports->checks_more);
 }
 
-void sched_shard_check_done(struct shard *s, const struct waiter *w, enum fsm_status status)
+static void init(struct shard *s)
 {
-    if (status != FSM_OK && status != FSM_GONE)
-        pr_debug(s->o.log, "report_refused", PR_U("shard", s->o.id), PR_S("status", pr_fsm_status_names[status]));
-    if (is_warning(w))
-        (void)pr_map_del(&s->warnings, w->msg_id);
-    if (status == FSM_OK && w->more && s->leading)
-        report_rest(s, w);
-    if (!w->counted || s->checks_open == 0)
-        return;
-    if (--s->checks_open == 0 && s->leading)
-        sched_checks_done(s->sched, sched_shard_now(s), s->checks_more);
+    pr_list_init(&s->reports->late);
+    pr_map_init(&s->reports->warnings, pr_rng_next(&s->rng));
 }
+
+static void fini(struct shard *s)
+{
+    forget_late(s);
+    pr_map_fini(&s->reports->warnings);
+}
+
+const struct shard_part sched_shard_reports_part = {
+    SHARD_STATE(reports),
+    .init = init,
+    .fini = fini,
+    .step_down = forget_late,
+    .second = report_late,
+    .turn = run_checks,
+};

@@ -1,18 +1,22 @@
 /* The check before each attempt. A job with a listed recipient is not sent: the leader commits its result itself, in which those recipients
  * are dropped. The others of the group are due again at once, and no attempt is counted. */
+#include "scheduler/shard/reports/shard_suppress.h"
+
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
-#include "scheduler/storage/queue/suppress_read.h"
-#include "scheduler/shard/shard_damage.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/reports/shard_take_back.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_damage.h"
+#include "scheduler/shard/shard_parts.h"
+#include "scheduler/shard/shard_results.h"
+#include "scheduler/storage/queue/suppress_read.h"
 
 struct shard_suppress {
     struct mail_suppress_rules rules;
     struct suppress_counts counts;
     struct take_back *take_back; /* NULL while the list is empty */
-    struct sched_issue *withheld;
-    size_t n_withheld, cap_withheld;
+    SHARD_ARRAY(struct sched_issue) withheld;
 };
 
 static void count_entries(struct shard *s, struct shard_suppress *x)
@@ -36,13 +40,13 @@ static struct shard_suppress *list_of(struct shard *s)
     return s->suppress->counts.rows > 0 ? s->suppress : NULL;
 }
 
-void sched_shard_suppress_end(struct shard *s)
+static void end(struct shard *s)
 {
     struct shard_suppress *x = s->suppress;
     if (x == NULL)
         return;
     sched_take_back_free(x->take_back);
-    pr_free(x->withheld);
+    pr_free(x->withheld.items);
     pr_free(x);
     s->suppress = NULL;
 }
@@ -122,11 +126,7 @@ bool sched_shard_suppress_withholds(struct shard *s, const struct sched_issue *i
     sched_shard_suppress_group(s, issue->ref.msg_id, issue->ref.group, &g);
     if (!sched_shard_suppress_any(s, &g))
         return false;
-    if (x->n_withheld == x->cap_withheld) {
-        x->cap_withheld = x->cap_withheld == 0 ? 64 : x->cap_withheld * 2;
-        x->withheld = pr_realloc(x->withheld, x->cap_withheld * sizeof *x->withheld);
-    }
-    x->withheld[x->n_withheld++] = *issue;
+    *SHARD_APPEND(x->withheld) = *issue;
     return true;
 }
 
@@ -152,29 +152,29 @@ static void drop_listed(struct shard *s, const struct sched_issue *issue)
                                                                      .diagnostic = pr_slice_str(pr_mail_cause_text(cause))};
         pr_metric_inc1(s->o.metrics, SM_SUPPRESSED, cause);
     }
-    const struct waiter w = {.kind = WAIT_RESULT, .ref = *ref, .lane_id = issue->lane, .withheld = true};
     sched_shard_note_result(s, &c.result, 0, false);
-    if (sched_shard_propose(s, &c, &w) != 0)
-        sched_shard_result_failed(s, &w);
+    sched_shard_propose_withheld(s, issue, &c);
 }
 
-void sched_shard_suppress_turn(struct shard *s)
+static void turn(struct shard *s)
 {
     (void)list_of(s);
     struct shard_suppress *x = s->suppress;
     if (x == NULL)
         return;
-    for (size_t i = 0; i < x->n_withheld; i++)
-        drop_listed(s, &x->withheld[i]);
-    x->n_withheld = 0;
+    for (size_t i = 0; i < x->withheld.n; i++)
+        drop_listed(s, &x->withheld.items[i]);
+    x->withheld.n = 0;
     struct mail_suppress_rules rules = pr_conf_suppression_rules(s->config);
     if (!pr_conf_suppression_on(s->config) || memcmp(&rules, &x->rules, sizeof rules) != 0)
-        sched_shard_suppress_end(s); /* the next turn begins like a new leader */
+        end(s); /* the next turn begins like a new leader */
     else if (x->take_back != NULL)
         sched_take_back_turn(x->take_back);
 }
 
-pr_mono sched_shard_suppress_deadline(const struct shard *s)
+static pr_mono deadline(const struct shard *s)
 {
     return s->suppress == NULL || s->suppress->take_back == NULL ? PR_MONO_NEVER : sched_take_back_deadline(s->suppress->take_back);
 }
+
+const struct shard_part sched_shard_suppress_part = {.fini = end, .step_down = end, .turn = turn, .deadline = deadline};

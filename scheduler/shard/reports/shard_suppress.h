@@ -1,5 +1,5 @@
 /* shard_suppress.h - the leader's part of the suppression list: no job leaves for a listed recipient, and deliverers give back those that
- * they have. A part of shard_internal.h. */
+ * they have. */
 #ifndef PR_SCHEDULER_SHARD_SHARD_SUPPRESS_H
 #define PR_SCHEDULER_SHARD_SHARD_SUPPRESS_H
 
@@ -16,11 +16,6 @@ void sched_shard_suppress_heard(struct shard *s, struct pr_slice items);
 
 /* For an action of the core. True: the job must not be sent; its listed recipients end with this turn. */
 bool sched_shard_suppress_withholds(struct shard *s, const struct sched_issue *issue);
-/* After the jobs of the turn are sent. */
-void sched_shard_suppress_turn(struct shard *s);
-pr_mono sched_shard_suppress_deadline(const struct shard *s);
-/* This node no longer leads. */
-void sched_shard_suppress_end(struct shard *s);
 
 /* MAIL_CAUSE_NR: the mail may be sent. */
 enum mail_cause sched_shard_suppress_find(struct shard *s, const struct mail_suppress_query *q);

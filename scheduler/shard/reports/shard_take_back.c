@@ -6,6 +6,7 @@
 #include "scheduler/shard/reports/shard_take_back.h"
 
 #include "common/base/alloc.h"
+#include "scheduler/shard/reports/shard_suppress.h"
 #include "scheduler/shard/shard_internal.h"
 
 enum { SLOTS = 65536, REPEAT_MS = 100, REST_FACTOR = 4, REST_MAX_MS = 250, LEASE_STEP = 256 };
@@ -95,7 +96,7 @@ static void cancel(struct shard *s, const struct pr_qread_lease *l)
     size_t it = 0;
     for (const struct lane_facts *lane; (lane = pr_map_next(&s->lanes, &it, NULL)) != NULL;)
         if (lane->role == WIRE_ROLE_DELIVERER && lane->lane == l->lane && pr_slice_eq(pr_slice(lane->node, lane->node_len), l->node_id))
-            sched_shard_sched_actions.cancel(s, lane->lane_id, &ref);
+            sched_shard_cancel(s, lane->lane_id, &ref);
 }
 
 static bool on_lease(void *data, const struct pr_qread_lease *l)

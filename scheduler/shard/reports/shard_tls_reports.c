@@ -7,10 +7,15 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/conf/policy.h"
-#include "common/mail/address.h"
 #include "common/delivery/tls_policy/sts.h"
+#include "common/mail/address.h"
 #include "common/wire/version.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/reports/shard_dsn.h"
+#include "scheduler/shard/reports/shard_history.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_flows.h"
+#include "scheduler/shard/shard_parts.h"
 
 enum {
     STEP_DOMAINS = 50,
@@ -20,6 +25,7 @@ enum {
     LIFETIME_MS = 86400000, /* RFC 8460 5.5 */
 };
 
+/* Exists while this node leads and sends reports. */
 struct shard_tls_reports {
     bool passing;
     struct pr_buf cursor;
@@ -133,7 +139,7 @@ static bool enqueue(struct shard *s, struct pr_slice from, struct pr_slice to, s
                                       .body = content,
                                       .groups = &g,
                                       .n_groups = 1}};
-    bool ok = sched_shard_propose(s, &c, &(struct waiter){.kind = WAIT_REPORT, .msg_id = c.enqueue.msg_id}) == 0;
+    bool ok = sched_shard_propose_report(s, c.enqueue.msg_id, &c.enqueue, &c.enqueue.token);
     if (ok)
         sched_shard_note_received(s, &c.enqueue);
     pr_buf_fini(&envelope);
@@ -158,16 +164,42 @@ static void send_to(struct shard *s, const struct pr_tlsrpt_tally *t, pr_wall da
         pr_tlsrpt_mail(t, day, &sender, pr_buf_slice(&to), gzip, pr_clock_now().wall, &content);
     }
     if (enqueue(s, sender.from, pr_buf_slice(&to), pr_buf_slice(&domain), pr_buf_slice(&content)))
-        s->same_entry = true;
+        sched_shard_batch_join(s, true);
     pr_buf_fini(&target);
     pr_buf_fini(&to);
     pr_buf_fini(&domain);
     pr_buf_fini(&content);
 }
 
+static void end_pass(struct shard *s, int status)
+{
+    struct shard_tls_reports *p = s->tls_reports;
+    struct pr_now now = pr_clock_now();
+    uint64_t delay_ms = s->config->delivery.tls_reports.delay_ms;
+    uint64_t wait_ms = PR_MIN(p->due_ms - PR_MIN(p->due_ms, now.wall.ms), PR_TLSRPT_DAY_MS - now.wall.ms % PR_TLSRPT_DAY_MS);
+    p->passing = false;
+    p->next = pr_mono_add(now.mono, PR_MAX(PR_MIN(wait_ms, PR_MIN(delay_ms, (uint64_t)PASS_MAX_MS)), PR_MIN(delay_ms, (uint64_t)PASS_MIN_MS)));
+    if (p->request != NULL)
+        sched_shard_admin_finish(p->request, status);
+    sched_admin_request_unref(p->request);
+    p->request = NULL;
+}
+
+/* A command without an effect of its own ends as "unknown" when it is applied. */
+static void marks_ended(struct shard *s, void *data, int status)
+{
+    (void)data;
+    if (s->tls_reports == NULL || s->tls_reports->open == 0)
+        return;
+    s->tls_reports->open--;
+    if (status != PR_EUNKNOWN)
+        end_pass(s, status);
+}
+
 /* The marks outlive the counts. Returns the number of sessions. */
 static uint64_t mark_reported(struct shard *s, const struct pr_tlsrpt_tally *t)
 {
+    static const struct waiter_ops ops = {.failed = marks_ended};
     struct cmd c = {.type = CMD_NOTES, .notes = {.keep = UINT32_MAX}};
     struct pr_buf text = {0};
     uint64_t now_ms = sched_shard_now(s).wall.ms, sessions = 0;
@@ -183,7 +215,7 @@ static uint64_t mark_reported(struct shard *s, const struct pr_tlsrpt_tally *t)
         sessions += t->rows[i].count - t->rows[i].sent;
     }
     pr_buf_fini(&text);
-    if (sched_shard_propose(s, &c, &(struct waiter){.kind = WAIT_TLS_REPORT}) == 0)
+    if (sched_shard_propose(s, &c, &ops, NULL) == 0)
         s->tls_reports->open++;
     return sessions;
 }
@@ -197,7 +229,7 @@ static void report(struct shard *s, const struct pr_tlsrpt_tally *t, pr_wall day
     for (unsigned i = 0; i < PR_TLSRPT_URIS_MAX && uris.len > 0; i++)
         send_to(s, t, day, pr_slice_cut(uris, '|', &uris), gzip);
     uint64_t sessions = mark_reported(s, t);
-    s->same_entry = false;
+    sched_shard_batch_join(s, false);
     pr_info(s->o.log, "tls_report", PR_U("shard", s->o.id), PR_SL("domain", t->domain), PR_U("sessions", sessions), PR_SL("to", t->uris));
     pr_buf_fini(&json);
 }
@@ -213,20 +245,6 @@ static void begin_pass(struct shard *s)
     p->due_ms = UINT64_MAX;
     p->next = pr_clock_now().mono;
     pr_buf_clear(&p->cursor);
-}
-
-static void end_pass(struct shard *s, int status)
-{
-    struct shard_tls_reports *p = s->tls_reports;
-    struct pr_now now = pr_clock_now();
-    uint64_t delay_ms = s->config->delivery.tls_reports.delay_ms;
-    uint64_t wait_ms = PR_MIN(p->due_ms - PR_MIN(p->due_ms, now.wall.ms), PR_TLSRPT_DAY_MS - now.wall.ms % PR_TLSRPT_DAY_MS);
-    p->passing = false;
-    p->next = pr_mono_add(now.mono, PR_MAX(PR_MIN(wait_ms, PR_MIN(delay_ms, (uint64_t)PASS_MAX_MS)), PR_MIN(delay_ms, (uint64_t)PASS_MIN_MS)));
-    if (p->request != NULL)
-        sched_shard_admin_finish(p->request, status);
-    sched_admin_request_unref(p->request);
-    p->request = NULL;
 }
 
 /* False: the step ends. */
@@ -276,19 +294,29 @@ static void step(struct shard *s)
         end_pass(s, rc == PR_ENOTFOUND ? 0 : rc);
 }
 
-pr_mono sched_shard_tls_reports_deadline(const struct shard *s)
+static pr_mono deadline(const struct shard *s)
 {
     return s->tls_reports == NULL || s->tls_reports->open > 0 ? PR_MONO_NEVER : s->tls_reports->next;
 }
 
-void sched_shard_tls_reports_turn(struct shard *s)
+static void end(struct shard *s)
+{
+    if (s->tls_reports == NULL)
+        return;
+    end_pass(s, PR_ENOTLEADER);
+    pr_buf_fini(&s->tls_reports->cursor);
+    pr_free(s->tls_reports);
+    s->tls_reports = NULL;
+}
+
+static void turn(struct shard *s)
 {
     if (s->tls_reports == NULL && is_on(s))
         s->tls_reports = pr_new(struct shard_tls_reports);
-    if (s->tls_reports == NULL || sched_shard_tls_reports_deadline(s).ms > pr_clock_now().mono.ms)
+    if (s->tls_reports == NULL || deadline(s).ms > pr_clock_now().mono.ms)
         return;
     if (!is_on(s)) {
-        sched_shard_tls_reports_end(s);
+        end(s);
         return;
     }
     if (!s->tls_reports->passing)
@@ -309,22 +337,9 @@ void sched_shard_tls_reports_now(struct shard *s, struct admin_request *r)
     begin_pass(s);
 }
 
-/* A command without an effect of its own ends as "unknown" when it is applied. */
-void sched_shard_tls_report_done(struct shard *s, int status)
-{
-    if (s->tls_reports == NULL || s->tls_reports->open == 0)
-        return;
-    s->tls_reports->open--;
-    if (status != PR_EUNKNOWN)
-        end_pass(s, status);
-}
-
-void sched_shard_tls_reports_end(struct shard *s)
-{
-    if (s->tls_reports == NULL)
-        return;
-    end_pass(s, PR_ENOTLEADER);
-    pr_buf_fini(&s->tls_reports->cursor);
-    pr_free(s->tls_reports);
-    s->tls_reports = NULL;
-}
+const struct shard_part sched_shard_tls_reports_part = {
+    .fini = end,
+    .step_down = end,
+    .turn = turn,
+    .deadline = deadline,
+};

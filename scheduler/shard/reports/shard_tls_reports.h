@@ -12,13 +12,7 @@
 PR_MUST_USE int sched_tls_tally_next(struct stage *stage, struct pr_slice domain, uint64_t now_ms, struct pr_buf *cursor, struct pr_tlsrpt_tally *ret);
 struct pr_tlsrpt_sender sched_tls_report_sender(const struct pr_config *c);
 
-/* While leading. */
-void sched_shard_tls_reports_turn(struct shard *s);
-pr_mono sched_shard_tls_reports_deadline(const struct shard *s);
 /* ADMIN_TLS_REPORTS */
 void sched_shard_tls_reports_now(struct shard *s, struct admin_request *r);
-/* WAIT_TLS_REPORT */
-void sched_shard_tls_report_done(struct shard *s, int status);
-void sched_shard_tls_reports_end(struct shard *s);
 
 #endif

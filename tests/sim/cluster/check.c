@@ -1,6 +1,7 @@
 /* check.c - checks of the nodes, at any time and at the end. (sink.c checks each delivered copy, raft_host.c each log entry.) */
 #include "scheduler/storage/queue/event_read.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_repeat.h"
 #include "world.h"
 
 struct tally {
@@ -72,7 +73,7 @@ static void check_balance(const struct shard *s, const struct tally *t)
 
 static bool quiet(const struct shard *s)
 {
-    return pr_raft_host_inflight(s->raft) == 0 && s->gathering.next == &s->gathering && s->n_again == 0;
+    return pr_raft_host_inflight(s->raft) == 0 && sched_shard_batch_bytes(s) == 0 && sched_shard_again_count(s) == 0;
 }
 
 static void check_shard(struct world *w, unsigned node, struct shard *s)

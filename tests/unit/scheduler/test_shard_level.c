@@ -6,7 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/wire/version.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/admin/shard_admin.h"
 
 #include <cmocka.h>
 

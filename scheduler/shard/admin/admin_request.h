@@ -1,0 +1,141 @@
+/* admin_request.h - an operator's action. It runs on the shard's thread while an HTTP thread waits. It is shared by
+ * reference, so after a timeout the HTTP thread can leave and the shard finish. */
+#ifndef PR_SCHEDULER_SHARD_ADMIN_REQUEST_H
+#define PR_SCHEDULER_SHARD_ADMIN_REQUEST_H
+
+#include <pthread.h>
+
+#include "scheduler/core/sched.h"
+#include "scheduler/member/cluster_map.h"
+#include "scheduler/state/silence.h"
+#include "scheduler/state/suspension.h"
+#include "scheduler/storage/queue/queue_read.h"
+
+struct shard;
+
+enum admin_action {
+    ADMIN_RETRY,
+    ADMIN_HOLD,
+    ADMIN_RELEASE,
+    ADMIN_DELETE,
+    ADMIN_BOUNCE,   /* return the message to its sender */
+    ADMIN_REDIRECT, /* send it to other recipients */
+    ADMIN_REQUEUE,  /* handle it like a new message */
+    ADMIN_FLUSH,
+    ADMIN_SUSPEND, /* see suspension.h */
+    ADMIN_RESUME,
+    ADMIN_FORGET,      /* silences: see silence.h */
+    ADMIN_FORGET_NOTE, /* the note with the key `destination` */
+    ADMIN_TLS_REPORTS, /* send them now: to the domain `destination`, or NULL for all */
+    ADMIN_DESTINATIONS,
+    ADMIN_WRITE, /* proposes `command` */
+    ADMIN_WHERE,
+    ADMIN_WAYS,    /* of one message, as far as its source is refused */
+    ADMIN_CLUSTER, /* on shard 0's leader: change the cluster's record */
+    ADMIN_HASH,    /* on any replica */
+    ADMIN_BACKUP,  /* on any replica that has applied entry `applied`, otherwise PR_EAGAIN */
+    ADMIN_ACTION_NR,
+};
+enum admin_by { ADMIN_BY_PATH, ADMIN_BY_SOURCE, ADMIN_BY_TENANT, ADMIN_BY_NR };
+enum admin_flows { ADMIN_NO_FLOWS, ADMIN_FLOWS_BY_DOMAIN, ADMIN_FLOWS_BY_DESTINATION };
+/* The mail of one path or flow, without the names that would need most of the time and memory when there are a million.
+ */
+struct admin_size {
+    uint64_t destination; /* sched_admin_hash of its name */
+    uint32_t rows, flow;
+};
+struct admin_destination {
+    char *destination, *source; /* owned; source is empty for none. With BY_SOURCE and BY_TENANT destination holds the
+                                 * name of the source or tenant */
+    uint64_t rows, later, backlog, inflight, held, next_due_ms, credit;
+    uint64_t stopped;     /* see sched_dest_info */
+    char *stopped_tenant; /* owned */
+    uint64_t limited;     /* likewise */
+    uint64_t unanswered;  /* likewise */
+    char *limited_tenant; /* owned */
+    bool limited_everywhere;
+};
+/* A message that waits or goes another way, because a destination refuses its source. The slices are in edit_arena. */
+struct admin_way {
+    struct pr_slice domain;
+    struct silence refusal;
+    struct pr_slice source, relay; /* it leaves from here, and goes there; an empty relay is none */
+    bool waits;
+};
+struct admin_request {
+    enum admin_action action;
+    uint64_t *ids; /* RETRY to REQUEUE, WHERE, WAYS; owned */
+    size_t n_ids;
+    char *path;        /* BACKUP: directory to create; owned */
+    char *destination; /* FLUSH: NULL for all; DESTINATIONS: a domain whose site is wanted, or NULL; SUSPEND, RESUME:
+                        * the name, of the kind in `scope`; owned */
+    enum suspension_of of; /* SUSPEND, RESUME */
+    enum suspension_scope scope;
+    uint64_t for_ms;   /* SUSPEND: UINT64_MAX for no end */
+    char *limits;      /* SUSPEND of limits: in the form of suspension.h; owned */
+    char *by, *reason; /* SUSPEND, RETRY to REQUEUE: owned */
+    char *silence;     /* FORGET: key of one; NULL: all of `destination`, and without one, all about sources and sites;
+                          owned */
+    struct pr_slice *to; /* REDIRECT: addresses; in edit_arena */
+    size_t n_to;
+    struct readdress *readdress; /* REQUEUE: look-ups for all their addresses; owned */
+    enum admin_by sum_by;        /* DESTINATIONS: what the sums are grouped by */
+    bool sizes_only;             /* DESTINATIONS: fill `sizes` instead */
+    enum admin_flows flows;      /* with sizes_only: those of flows, under this name; and `by_age` */
+    bool sites_only;             /* DESTINATIONS: fill `sites` instead */
+    uint64_t *only;              /* DESTINATIONS: list only those with these hashes, which ascend; NULL: all; owned */
+    size_t n_only;
+    size_t top;               /* only this number, those with the most mail; 0: all */
+    struct cluster_edit edit; /* CLUSTER: slices borrow from edit_arena */
+    struct pr_arena edit_arena;
+    const struct cmd *command; /* WRITE; in edit_arena */
+    bool dry_run;              /* CLUSTER: only check it; FLUSH, FORGET: only count */
+    bool by_itself;            /* CLUSTER: automatic, without an operator who waits */
+    /* Results, valid after sched_admin_request_run returned 0. */
+    size_t changed; /* number of messages changed; with FLUSH of messages waiting */
+    size_t busy;    /* messages left alone because they are being delivered */
+    char *site;     /* FLUSH, DESTINATIONS: the destination that the domain `destination` shares; NULL: none; owned */
+    struct admin_destination *destinations; /* DESTINATIONS */
+    size_t n_destinations;
+    struct admin_size *sizes;
+    size_t n_sizes;
+    uint64_t by_age[QREAD_SHAPE_BUCKETS]; /* messages */
+    uint64_t rows;                        /* of all flows, at the same moment as by_age; the sizes are older */
+    bool counted;                         /* false: the leader is new, and some sizes are still too small */
+    struct admin_way *ways;               /* WAYS; in edit_arena */
+    size_t n_ways;
+    struct admin_site {
+        struct pr_slice domain, destination;
+    } * sites; /* in edit_arena */
+    size_t n_sites;
+    enum sched_where *where; /* WHERE: state of group 0 for each id */
+    const char *refusal;     /* CLUSTER: the reason for a refusal; static. NULL: not refused */
+    uint64_t revision;       /* CLUSTER */
+    uint64_t applied, hash;  /* HASH, BACKUP */
+    /* private */
+    int status;
+    size_t next, open;
+    uint32_t cursor;
+    bool done;
+    int refs;
+    pthread_mutex_t lock;
+    pthread_cond_t cond;
+};
+uint64_t sched_admin_hash(struct pr_slice destination);
+struct admin_request *sched_admin_request_new(enum admin_action action);
+struct admin_request *sched_admin_request_ref(struct admin_request *r);
+void sched_admin_request_unref(struct admin_request *r);
+/* Posts to the shard and waits: PR_ETIMEOUT, PR_ENOTLEADER, PR_ECLOSED, PR_EIO. */
+PR_MUST_USE int sched_admin_request_start(struct shard *s, struct admin_request *r);
+PR_MUST_USE int sched_admin_request_wait(struct admin_request *r, uint64_t timeout_ms);
+/* Both. */
+PR_MUST_USE int sched_admin_request_run(struct shard *s, struct admin_request *r, uint64_t timeout_ms);
+
+/* shard_listing.c: ADMIN_DESTINATIONS */
+void sched_shard_list(struct shard *s, struct admin_request *r);
+/* For the shard: wakes the waiting thread. Only the first call counts. */
+void sched_shard_admin_finish(struct admin_request *r, int status);
+/* The `ended` of a waiter whose data is a reference to a request: finishes the request, and drops the reference. */
+void sched_shard_admin_ended(struct shard *s, void *data, int error);
+
+#endif

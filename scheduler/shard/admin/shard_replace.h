@@ -1,0 +1,12 @@
+/* shard_replace.h - other recipients for a message. */
+#ifndef PR_SCHEDULER_SHARD_SHARD_REPLACE_H
+#define PR_SCHEDULER_SHARD_SHARD_REPLACE_H
+
+#include "scheduler/shard/shard_batch.h"
+
+/* Proposes the command of ADMIN_REDIRECT or ADMIN_REQUEUE with this waiter. PR_EAGAIN: the message is being delivered.
+ */
+PR_MUST_USE int sched_shard_replace(struct shard *s, const struct admin_request *r, uint64_t msg_id,
+                                    const struct waiter_ops *ops, const void *data);
+
+#endif

@@ -1,0 +1,13 @@
+/* shard_silence.h - back-offs that remote hosts have asked for. */
+#ifndef PR_SCHEDULER_SHARD_SHARD_SILENCE_H
+#define PR_SCHEDULER_SHARD_SHARD_SILENCE_H
+
+#include "scheduler/shard/shard_internal.h"
+
+/* Passes the silences to the gate of a new leader. */
+void sched_shard_silences_lead(struct shard *s, struct bus_post *lead);
+const struct silences *sched_shard_silences(const struct shard *s);
+/* ADMIN_FORGET */
+void sched_shard_silences_forget(struct shard *s, struct admin_request *r);
+
+#endif

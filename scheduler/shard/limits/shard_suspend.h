@@ -1,0 +1,14 @@
+/* shard_suspend.h - suspensions and temporary limits that operators have set. */
+#ifndef PR_SCHEDULER_SHARD_SHARD_SUSPEND_H
+#define PR_SCHEDULER_SHARD_SHARD_SUSPEND_H
+
+#include "scheduler/shard/shard_internal.h"
+
+/* Passes them to the gate of a new leader. */
+void sched_shard_suspend_lead(struct shard *s, struct bus_post *lead);
+/* Clears the entries of suspended sources, by index in the configuration. */
+void sched_shard_suspend_sources(struct shard *s, uint8_t *usable);
+/* ADMIN_SUSPEND, ADMIN_RESUME: proposes the row, or answers the request. */
+void sched_shard_suspend_edit(struct shard *s, struct admin_request *r);
+
+#endif

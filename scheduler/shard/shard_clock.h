@@ -1,0 +1,16 @@
+/* shard_clock.h - the shard's time, which decides when mail is due and when it expires. */
+#ifndef PR_SCHEDULER_SHARD_SHARD_CLOCK_H
+#define PR_SCHEDULER_SHARD_SHARD_CLOCK_H
+
+#include "scheduler/shard/shard_internal.h"
+
+/* The time for everything that concerns mail: .wall is the queue's time, not the wall clock. */
+struct pr_now sched_shard_now(struct shard *s);
+void sched_shard_clock_start(struct shard *s);
+/* Before a new leader starts the core. */
+void sched_shard_clock_lead(struct shard *s);
+/* The remaining time in which no mail expires, because after an outage of all nodes mail is tried first. 0: mail
+ * expires normally. */
+uint64_t sched_shard_spared_ms(const struct shard *s);
+
+#endif

@@ -1,0 +1,42 @@
+/* shard_flows.h - the leader's flows: to which destination the mail of each goes, and from which source. */
+#ifndef PR_SCHEDULER_SHARD_SHARD_FLOWS_H
+#define PR_SCHEDULER_SHARD_SHARD_FLOWS_H
+
+#include "scheduler/shard/shard_internal.h"
+
+struct flow_entry {
+    uint32_t flow_id;
+    struct pr_slice domain, tenant, pool; /* borrowed from the fsm */
+    char *destination, *source;           /* names used in the core; source is empty for none */
+    char *refusing; /* the destination that refuses its mail, which goes to a relay; NULL: none does */
+    enum mail_class class_;
+    struct pr_list of_movable;
+    uint64_t turn;            /* shard_blocked.c */
+    struct site_domain *home; /* NULL: its mail exchangers do not matter */
+    bool by_site;             /* the destination is that of its site */
+    struct pr_list of_home;
+    struct pr_list of_warmup; /* shard_warmup.c */
+    uint64_t warmup_turn;
+    struct pr_slice tried; /* the day and new source of its mail's earlier attempt; empty: none */
+    bool dropping;         /* a command to drop it is on its way: no job may be reserved for it */
+};
+
+void sched_shard_flow_added(struct shard *s, const struct pr_fsm_flow *flow, bool cold);
+void sched_shard_flow_dropped(struct shard *s, const struct pr_fsm_flow *flow);
+/* Arranges all flows. */
+void sched_shard_flows_configure(struct shard *s);
+/* Finds the flow's destination and source again. False: they are the same. */
+bool sched_shard_flow_arrange(struct shard *s, struct flow_entry *f);
+struct flow_entry *sched_shard_flow_find(struct shard *s, enum mail_class class_, struct pr_slice tenant,
+                                         struct pr_slice pool, struct pr_slice domain);
+/* The tenant of the mail's flow, with its campaign once all members know that; in s->turn or borrowed. */
+struct pr_slice sched_shard_flow_tenant(struct shard *s, struct pr_slice tenant, struct pr_slice campaign);
+
+/* Arranges all flows if other sources can be used now. */
+void sched_shard_sources_look(struct shard *s);
+/* A deliverer had the source when the flows were last arranged, and it was not suspended. */
+bool sched_shard_has_source(const struct shard *s, const struct pr_conf_source *source);
+/* The sources that the message may leave from; see config.h. Allocated in s->turn. */
+struct pr_slice sched_shard_draw_sources(struct shard *s, const struct wire_enqueue_item *it);
+
+#endif

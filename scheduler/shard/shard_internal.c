@@ -1,0 +1,98 @@
+#include "scheduler/shard/shard_internal.h"
+
+void sched_shard_fatal(struct shard *s, const char *text)
+{
+    if (s->failed)
+        return;
+    s->failed = true;
+    s->leading = false;
+    s->o.on_fatal(s->o.data, text);
+}
+
+struct bus_post *sched_shard_out(struct shard *s)
+{
+    if (s->out == NULL)
+        s->out = sched_bus_post_new(BUS_POST_SEND);
+    return s->out;
+}
+
+void sched_shard_tell_bus_state(struct shard *s)
+{
+    struct bus_post *p = sched_bus_post_new(BUS_POST_STATE);
+    p->state = (struct wire_shard_state){
+        .shard = s->o.id,
+        .term = s->leading ? s->term : 0,
+        .leader = s->leading,
+        .admission = (uint8_t)atomic_load_explicit(&s->admission, memory_order_relaxed),
+        .queued = pr_fsm_counters(s->fsm)->messages,
+        .window_bytes = s->shares.window_bytes,
+    };
+    s->o.to_bus(s->o.data, p);
+}
+
+void sched_shard_add_growth(struct shard *s, enum sm_metric metric, unsigned l0, unsigned l1, uint64_t now,
+                            uint64_t *told)
+{
+    if (now > *told)
+        pr_metric_add(s->o.metrics, metric, l0, l1, 0, (int64_t)(now - *told));
+    *told = now;
+}
+
+int sched_shard_post(struct shard *s, struct sched_shard_post *item) { return pr_worker_post(s->worker, item); }
+
+uint64_t sched_shard_holder(struct pr_slice node, uint32_t lane)
+{
+    uint64_t h = pr_hash(node, 0x706f737472696465ULL) ^ pr_hash_u64(lane + 1);
+    return h == 0 ? 1 : h;
+}
+
+struct sched_row sched_shard_row(const struct fsm_row *row)
+{
+    return (struct sched_row){
+        .flow = row->flow_id,
+        .key = {.due_ms = row->due_ms, .msg_id = row->msg_id, .group = row->group},
+        .attempt = row->attempt,
+        .n_rcpts = row->n_rcpts,
+        .size_bytes = row->size_bytes,
+    };
+}
+
+bool sched_shard_may_use(const struct shard *s, uint32_t level)
+{
+    const struct cluster_map *known = s->map != NULL ? s->map : s->o.founding;
+    return s->o.to_peer == NULL || (known != NULL && known->c.feature_level >= level);
+}
+
+void sched_shard_cancel(void *data, uint32_t lane_id, const struct sched_ref *ref)
+{
+    struct shard *s = data;
+    struct lane_facts *lane = pr_map_get(&s->lanes, lane_id);
+    struct wire_attempt_ref item = {ref->msg_id, ref->group, ref->attempt_id};
+    struct wire_msg m = {.type = WIRE_CANCEL, .refs = {s->o.id, s->term, &item, 1}};
+    if (lane != NULL)
+        sched_bus_post_add(sched_shard_out(s), &lane->control, &m);
+}
+
+struct bus_post *sched_shard_gate_post(const struct shard *s, enum bus_post_kind kind)
+{
+    struct bus_post *p = sched_bus_post_new(kind);
+    p->shard = s->o.id;
+    p->term = s->term;
+    return p;
+}
+
+const struct lane_facts *sched_shard_next_deliverer(const struct shard *s, size_t *it)
+{
+    for (const struct lane_facts *l; (l = pr_map_next(&s->lanes, it, NULL)) != NULL;)
+        if (l->role == WIRE_ROLE_DELIVERER)
+            return l;
+    return NULL;
+}
+
+void *sched_shard_grow(void *items, size_t n, size_t *cap, size_t size)
+{
+    if (n < *cap)
+        return items;
+    *cap = PR_MAX(*cap * 2, (size_t)64);
+    return pr_realloc(items, *cap * size);
+}

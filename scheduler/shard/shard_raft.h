@@ -1,0 +1,10 @@
+/* shard_raft.h - the shard's Raft host, and the frames of other replicas. */
+#ifndef PR_SCHEDULER_SHARD_SHARD_RAFT_H
+#define PR_SCHEDULER_SHARD_SHARD_RAFT_H
+
+#include "scheduler/shard/shard_internal.h"
+
+PR_MUST_USE int sched_shard_raft_start(struct shard *s, uv_loop_t *loop);
+void sched_shard_on_peer(struct shard *s, const struct pr_peer_frame *f);
+
+#endif

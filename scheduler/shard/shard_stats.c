@@ -1,0 +1,97 @@
+#include "scheduler/shard/shard_stats.h"
+
+#include "common/daemon/daemon_metrics.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_parts.h"
+#include "scheduler/state/stop_book.h"
+
+enum { OLDEST_LOOKS = 4096 };
+
+struct shard_stats {
+    uint64_t told_released, told_written, told_prepared, told_snapshots[4]; /* values already added to the metrics */
+    int64_t told_providers[PR_PROVIDER_LABELS + 1][2];                      /* the same for ready and scheduled */
+    uint64_t by_age[SM_AGES], ready_age_ms, replay_from, replay_until;      /* for the view */
+    uint64_t oldest_due; /* among the destinations checked in this round */
+    uint32_t oldest_cursor;
+};
+
+void sched_shard_note_replay(struct shard *s, uint64_t stored)
+{
+    struct pr_raft_host_stats stats;
+    pr_raft_host_stats(s->raft, &stats);
+    s->stats->replay_from = stored;
+    s->stats->replay_until = stats.last_index;
+}
+
+static void count_raft(struct shard *s, const struct sched_shard_view *v)
+{
+    const struct pr_raft_host_stats *r = &v->raft;
+    sched_shard_add_growth(s, SM_RAFT_SNAPSHOTS, 0, 0, r->snapshots, &s->stats->told_snapshots[0]);
+    sched_shard_add_growth(s, SM_RAFT_SNAPSHOTS, 0, 1, r->snapshots_failed, &s->stats->told_snapshots[1]);
+    sched_shard_add_growth(s, SM_RAFT_SNAPSHOTS, 1, 0, r->installs, &s->stats->told_snapshots[2]);
+    sched_shard_add_growth(s, SM_RAFT_SNAPSHOTS, 1, 1, r->fetches_failed, &s->stats->told_snapshots[3]);
+    sched_shard_add_growth(s, SM_RAFT_LOG_WRITTEN, 0, 0, r->log_written_bytes, &s->stats->told_written);
+    sched_shard_add_growth(s, SM_RAFT_LOG_WRITTEN, 1, 0, r->log_prepared_bytes, &s->stats->told_prepared);
+}
+
+void sched_shard_update_view(struct shard *s)
+{
+    struct sched_shard_view v = {
+        .id = s->o.id,
+        .leader = s->leading,
+        .term = s->term,
+        .applied = pr_fsm_applied(s->fsm),
+        .revision = s->map == NULL ? 0 : s->map->c.revision,
+        .counters = *pr_fsm_counters(s->fsm),
+    };
+    if (s->raft != NULL) {
+        v.leader_id = pr_raft_host_leader(s->raft, &v.term);
+        pr_raft_host_stats(s->raft, &v.raft);
+        pr_raft_host_members(s->raft, &v.members);
+    }
+    if (s->leading) {
+        sched_stats(s->sched, &v.sched);
+        sched_shard_add_growth(s, SM_DISPATCHES, SM_DISPATCH_RELEASED, 0, v.sched.released, &s->stats->told_released);
+    }
+    count_raft(s, &v);
+    v.replay_from = s->stats->replay_from;
+    v.replay_until = s->stats->replay_until;
+    memcpy(v.by_age, s->stats->by_age, sizeof v.by_age);
+    v.ready_age_ms = s->leading ? s->stats->ready_age_ms : 0;
+    pthread_mutex_lock(&s->lock);
+    s->view = v;
+    pthread_mutex_unlock(&s->lock);
+    pr_metric_set(s->o.metrics, SM_RAFT_APPLIED, s->o.id, 0, 0, (int64_t)v.applied);
+}
+
+static bool is_stopped(void *data, const struct sched_dest_ref *dest)
+{
+    const struct shard *s = data;
+    return sched_stop_book_has(s->o.stops, s->config, dest->destination, dest->pool);
+}
+
+/* Checks some thousand destinations a second, so with more of them the result is older. */
+static void look_for_oldest(struct shard *s)
+{
+    uint64_t now_ms = sched_shard_now(s).wall.ms;
+    if (s->stats->oldest_cursor == 0)
+        s->stats->oldest_due = UINT64_MAX;
+    uint64_t due = sched_oldest_due(s->sched, &s->stats->oldest_cursor, OLDEST_LOOKS, is_stopped, s);
+    s->stats->oldest_due = PR_MIN(s->stats->oldest_due, due);
+    if (s->stats->oldest_cursor == 0)
+        s->stats->ready_age_ms = s->stats->oldest_due < now_ms ? now_ms - s->stats->oldest_due : 0;
+}
+
+static void tell_providers(struct shard *s) { sched_shard_providers_tell(s, s->stats->told_providers); }
+
+static void watch(struct shard *s)
+{
+    pr_fsm_by_age(s->fsm, sched_shard_now(s).wall.ms, sched_sm_age_below_ms, SM_AGES - 1, s->stats->by_age);
+    if (s->leading)
+        look_for_oldest(s);
+    sched_shard_update_view(s);
+    sched_shard_tell_bus_state(s);
+    tell_providers(s);
+}
+
+const struct shard_part sched_shard_stats_part = {SHARD_STATE(stats), .watch = watch, .step_down = tell_providers};
