@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-# libfaketime hangs with AddressSanitizer. The length of the file is the number of days.
+# libfaketime hangs with AddressSanitizer. The length of the file is the number of days, plus 10000.
 SHIFTED = """
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -15,7 +15,7 @@ int clock_gettime(clockid_t id, struct timespec *t)
     struct stat days;
     int rc = syscall(SYS_clock_gettime, id, t);
     if (id == CLOCK_REALTIME && syscall(SYS_newfstatat, -100, "%s", &days, 0) == 0)
-        t->tv_sec += days.st_size * 86400;
+        t->tv_sec += (days.st_size - 10000) * 86400;
     return rc;
 }
 """
@@ -27,8 +27,9 @@ class Clock:
         subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", self.library], input=SHIFTED % self.file, text=True, check=True)
 
     def ahead(self, days):
-        with open(self.file, "wb") as f:
-            f.truncate(days)
+        with open(self.file + ".new", "wb") as f:
+            f.truncate(10000 + days)
+        os.rename(self.file + ".new", self.file)
 
     def start(self, process):
         with pytest.MonkeyPatch.context() as m:

@@ -438,7 +438,7 @@ def test_probes_beside_a_silent_node(neighbour):
     assert {a.result() for a in asked} == {504}
 
 
-PROMISES = os.path.join(ROOT, "tests", "released", "0bec4a6", "promises.txt")
+PROMISES = os.path.join(ROOT, "tests", "released", "0.1.0", "promises.txt")
 
 
 def test_a_whole_number_may_have_a_point(shared):

@@ -1,7 +1,9 @@
 """What a release has promised: programs written against what it says of itself go on working, and what it stored opens whole.
 
-tests/released/COMMIT has a folder per release: promises.txt, a data directory (20 messages, ten of them on hold, a limit and a
-suspension set by hand), a configuration, a users file and an API token, and messages.json, what the release itself said of that queue."""
+tests/released/VERSION has promises.txt, a data directory (20 messages, a limit and a suspension set by hand; from 0.2.0 also events and
+suppressed addresses, left by a kill -9), a configuration, a users file and API tokens. messages.json, events.jsonl and release.json are what the
+release itself said about that data."""
+import datetime
 import glob
 import hashlib
 import json
@@ -14,11 +16,13 @@ import sys
 import tarfile
 
 import pytest
+import yaml
 
 from harness import tls
 from harness.admin import Admin
 from harness.box import ROLES, ROOT, Box
 from harness.cli import Cli
+from harness.clock import Clock
 from harness.ports import free_port
 from harness.wait import wait_until
 
@@ -26,7 +30,6 @@ sys.path.insert(0, os.path.join(ROOT, "tests", "released"))
 import promises  # noqa: E402
 
 RELEASES = sorted(os.path.dirname(p) for p in glob.glob(os.path.join(ROOT, "tests", "released", "*", "promises.txt")))
-TOKEN = "prt_e3140bc3e0d04ccd5f875ff0844c2f4c06cbee742fe5bda240df43367f15c359"
 RELAY = "[127.0.0.1]:20725"  # the next hop of the stored configuration; its limit and the failures in the queue name it
 
 
@@ -37,9 +40,17 @@ def released(request):
     b.release = request.param
     with tarfile.open(os.path.join(request.param, "data.tar.xz")) as f:
         f.extractall(b.dir)
+    with open(os.path.join(b.release, "release.json"), encoding="utf-8") as f:
+        b.said = json.load(f)
+    with open(os.path.join(b.release, "postrider.yaml"), encoding="utf-8") as f:
+        theirs = yaml.safe_load(f.read().replace("${env:REL}", b.release))
     cert, key = tls.make(b.dir)
     b.people, b.http = free_port(), free_port()
-    b.start(config={
+    # Messages, suspensions and events expire, so the daemons run on the day after the data was stored.
+    clock = Clock(b.dir)
+    clock.ahead((datetime.date.fromisoformat(b.said["date"]) - datetime.datetime.now(datetime.UTC).date()).days)
+    b.start([], config={
+        **{section: theirs[section] for section in ("events", "suppression", "feedback") if section in theirs},
         "hostname": "mail.example.org",
         "ingress": {
             "listeners": [{"name": "in", "address": f"127.0.0.1:{b.listen_port}"},
@@ -49,6 +60,9 @@ def released(request):
         "queue": {"shards": 2, "lifetime": "100d", "bounce_lifetime": "100d", "delay_warning": "0", "retry": ["30d"],
                   "memtable": "8MiB", "snapshot": "1MiB", "trailing": "1MiB"},
         "routes": [{"domain": "*", "via": RELAY}]})
+    for process in b.processes.values():
+        clock.start(process)
+    b.wait_ready()
     yield b
     b.close()
 
@@ -61,7 +75,7 @@ def stored(b):
         assert status == 200
         out[m["id"]] = {"sender": m["sender"], "size": m["size"], "arrival_ms": m["arrival_ms"], "expiry_ms": m["expiry_ms"],
                         "held": m["state"] == "held", "to": [r["address"] for r in m["recipients"]],
-                        "sha256": hashlib.sha256(content).hexdigest()}
+                        "sha256": hashlib.sha256(content).hexdigest(), **{k: m.get(k) for k in ("class", "tenant", "campaign")}}
     return out
 
 
@@ -70,14 +84,26 @@ def test_queue_opens_whole(released):
         then, now = json.load(f), stored(released)
     for id_ in then.keys() & now.keys():  # an outage of days does not count towards a message's lifetime
         assert now[id_].pop("expiry_ms") >= then[id_].pop("expiry_ms")
+        now[id_] = {field: now[id_][field] for field in then[id_]}
     assert now == then
+
+
+@pytest.mark.parametrize("released", [r for r in RELEASES if os.path.exists(f"{r}/events.jsonl")], ids=os.path.basename, indirect=True)
+def test_events_and_suppressions_open_whole(released):
+    cli = Cli(released)
+    with open(os.path.join(released.release, "events.jsonl"), encoding="utf-8") as f:
+        then = [json.loads(line) for line in f]
+    now = {(e["shard"], e["number"]): e for e in cli.lines("events", "list", "--limit", "1000")}
+    assert len(then) > 90 and [e for e in then if not e.items() <= now[e["shard"], e["number"]].items()] == []
+    assert cli.json("suppress", "list") == released.said["suppressed"]
+    assert cli.json("audit", "balance")["tenants"] == released.said["balance"]
 
 
 def test_configuration_is_good(released):
     """The release's own file, with what it names beside it."""
     folder = os.path.join(released.dir, "configuration")
     os.makedirs(folder)
-    for name in ("postrider.yaml", "users", "tokens"):
+    for name in {"postrider.yaml", "users", "tokens", "secret"} & set(os.listdir(released.release)):
         shutil.copy(os.path.join(released.release, name), folder)
         os.chmod(os.path.join(folder, name), 0o640)
     cert, key = tls.make(folder)
@@ -90,16 +116,17 @@ def test_configuration_is_good(released):
 def test_acts_of_operators_hold(released):
     cli = Cli(released)
     limit, = cli.json("overrides")
-    assert (limit["destination"], limit["limits"]) == (RELAY, {"connections": 3})
+    assert (limit["destination"], limit["limits"]) == (RELAY, released.said["limits"])
     stop, = cli.json("suspensions")
-    assert (stop["scope"], stop["tenant"], stop["reason"]) == ("tenant", "acme", "unpaid")
+    assert (stop["scope"], stop["tenant"], stop["reason"]) == ("tenant", released.said["suspended"], "unpaid")
 
 
 def test_logins_and_tokens_hold(released):
     with smtplib.SMTP("127.0.0.1", released.people) as c:
         c.starttls()
         assert c.login("ann@shop.example", "open sesame")[0] == 235
-    assert post(released, TOKEN) == 422 and post(released, TOKEN[:-1]) == 401
+    token = released.said["token"]
+    assert post(released, token) == 422 and post(released, token[:-1]) == 401
 
 
 def post(b, token):
@@ -142,7 +169,9 @@ def test_stored_mail_is_delivered(released):
     cli = Cli(released)
     cli.ok("config", "apply")
     held = [m["id"] for m in released.messages() if m["state"] == "held"]
-    cli.ok("msg", "release", *held)
+    if held:
+        cli.ok("msg", "release", *held)
+    cli.ok("tenant", "resume", released.said["suspended"])
     cli.run("msg", "retry", "--all", "--yes")
     wait_until(lambda: sorted(r for t in host.transactions for r in t.rcpts) == sorted(wanted), 60, lambda: f"{len(host.transactions)} came")
     released.queue_empty()
