@@ -4,6 +4,18 @@ add_library(pr_testlib INTERFACE)
 target_include_directories(pr_testlib INTERFACE ${CMAKE_SOURCE_DIR})
 target_link_libraries(pr_testlib INTERFACE dep_cmocka)
 target_compile_definitions(pr_testlib INTERFACE TEST_SOURCE_DIR="${CMAKE_SOURCE_DIR}/tests")
+find_program(MOLD mold) # links the 300 test programs in a fraction of the time
+if(MOLD)
+    target_link_options(pr_testlib INTERFACE -fuse-ld=mold)
+endif()
+
+# Unit tests that take long; tests/run.sh runs them only with --all.
+set(slow_units conf_test_limits raft_test_raft_group raft_test_raft_install raft_test_raft_repair)
+# Unit tests of code with threads; they run under ThreadSanitizer too.
+set(threaded_units base_test_metrics http_test_http net_test_bus net_test_bus_curve net_test_bus_hub net_test_bus_name net_test_daemon
+    net_test_logfd net_test_peers net_test_worker raft_test_raft_host raftlog_test_disk scheduler_test_bus_server scheduler_test_scrape)
+list(TRANSFORM threaded_units PREPEND unit_ OUTPUT_VARIABLE threaded_programs)
+add_custom_target(threaded_tests DEPENDS ${threaded_programs})
 
 # The layers that the tests of each area link.
 set(area_access access)
@@ -60,6 +72,14 @@ foreach(area ${unit_areas})
         pr_link_area(${name} ${area})
         add_test(NAME ${name} COMMAND ${name})
         set_tests_properties(${name} PROPERTIES LABELS unit TIMEOUT 300 ENVIRONMENT "${ubsan_env}")
+        target_compile_options(${name} PRIVATE -O0 -U_FORTIFY_SOURCE) # optimizing a test takes longer than running it
+        if(${area}_${stem} IN_LIST slow_units)
+            set_property(TEST ${name} APPEND PROPERTY LABELS slow)
+            set_tests_properties(${name} PROPERTIES COST 100)
+        endif()
+        if(${area}_${stem} IN_LIST threaded_units)
+            set_property(TEST ${name} APPEND PROPERTY LABELS threads)
+        endif()
     endforeach()
 endforeach()
 
@@ -126,7 +146,7 @@ target_link_options(sim_cluster PRIVATE -Wl,--allow-multiple-definition) # the f
 add_test(NAME sim_cluster_crowd COMMAND sim_cluster --crowd)
 add_test(NAME sim_cluster_strict COMMAND sim_cluster --strict)
 add_test(NAME sim_cluster_bystander COMMAND sim_cluster --bystander)
-set_tests_properties(sim_cluster_crowd sim_cluster_strict sim_cluster_bystander PROPERTIES LABELS sim TIMEOUT 600 ENVIRONMENT "${ubsan_env}")
+set_tests_properties(sim_cluster_crowd sim_cluster_strict sim_cluster_bystander PROPERTIES LABELS sim COST 100 TIMEOUT 600 ENVIRONMENT "${ubsan_env}")
 
 # The loader of tests/bench.
 pr_program(queue_bench tests/bench/queue_bench.c raft store)

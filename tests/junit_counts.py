@@ -1,32 +1,53 @@
-"""junit_counts.py FILE [--ids]: prints 'passed failed', then the names of what failed, from a JUnit file (ctest or
-pytest). --ids: only what failed, a line each, as pytest names it (test_x.py::test_y)."""
+"""junit_counts.py NAME FILE [RETRY]: prints 'passed failed skipped' for a JUnit file of ctest or pytest, then lines for the summary.
+junit_counts.py --unsteady FILE: prints the failed tests that tests/e2e/unsteady.txt names, as pytest names them.
+
+A test that passes in RETRY counts as passed only if that list names it."""
+import collections
+import os
 import sys
 import xml.etree.ElementTree as ET
 
-
-def bad(case):
-    return case.find("failure") is not None or case.find("error") is not None or case.get("status") == "fail"
+from e2e.harness.lists import names
 
 
 def pytest_id(case):
     """classname is the module's path with dots, for a test in a class with the class's name behind."""
-    module, _, rest = case.get("classname", "").partition("test_")
-    file, *classes = ("test_" + rest).split(".")
-    return "::".join([module.replace(".", "/") + file + ".py", *classes, case.get("name")])
+    folder, found, rest = case.get("classname", "").partition("test_")
+    if not found or case.get("status"):
+        return case.get("name")
+    file, *classes = (found + rest).split(".")
+    return "::".join([folder.replace(".", "/") + file + ".py", *classes, case.get("name")])
 
 
-def main():
-    cases = list(ET.parse(sys.argv[1]).getroot().iter("testcase"))
-    if not cases:
-        sys.exit("no test in " + sys.argv[1])
-    if "--ids" in sys.argv:
-        print("\n".join(pytest_id(c) for c in cases if bad(c)))
+def outcomes(path):
+    """Test -> None if it passed, else ("failed" or "skipped", why). pytest reports an error in a fixture as a second case."""
+    out = {}
+    for case in ET.parse(path).getroot().iter("testcase"):
+        skip = case.find("skipped")
+        if case.find("failure") is not None or case.find("error") is not None or case.get("status") in ("fail", "notrun"):
+            out[pytest_id(case)] = ("failed", "")
+        else:
+            out.setdefault(pytest_id(case), None if skip is None else ("skipped", skip.get("message", "")))
+    return out
+
+
+def main(name, path, retry=""):
+    first = outcomes(path)
+    if not first:
+        sys.exit("no test in " + path)
+    failed = [test for test, outcome in first.items() if outcome and outcome[0] == "failed"]
+    unsteady = [test for test in failed if names("unsteady", test)]
+    if name == "--unsteady":
+        sys.stdout.writelines(test + "\n" for test in unsteady)
         return
-    # A test that was skipped or could not run is not a pass.
-    failed = [c.get("name") for c in cases if bad(c)]
-    skipped = sum(1 for c in cases if c.find("skipped") is not None and not bad(c))
-    print(len(cases) - len(failed) - skipped, len(failed))
-    print(" ".join(failed))
+    second = outcomes(retry) if os.path.exists(retry) else {}
+    excused = [test for test in unsteady if second.get(test, "not run") is None]
+    skipped = collections.Counter(outcome[1] for outcome in first.values() if outcome and outcome[0] == "skipped")
+    print(len(first) - len(failed) - skipped.total() + len(excused), len(failed) - len(excused), skipped.total())
+    for test in failed:
+        print("UNSTEADY" if test in excused else "FAILED", f"{name}: {test}")
+    for why, n in skipped.items():
+        print(f"SKIPPED {name}: {n}: {' '.join(why.split())}")
 
 
-main()
+main(*sys.argv[1:])

@@ -1,161 +1,176 @@
 #!/bin/bash
-# run.sh [--lint] [--unit] [--e2e] [--soak] [--no-install]
-# Installs the packages, builds the asan and release presets (warnings are errors) and runs every test:
-#   --lint   layers, banned calls, symbols of the cores, linters on new files
-#   --unit   ctest on both builds: unit, scenario, simulation, fuzz corpora
-#   --e2e    real processes on loopback, on the asan build
-#   --soak   e2e with longer kill and load tests
+# run.sh [--all] [--lint] [--unit] [--e2e] [--threads] [--soak] [--no-install] [--strict]
+# Installs the packages, builds with warnings as errors and runs the tests.
+#   (no option)   the release build, without the slow tests: at most 15 minutes on two cores
+#   --all         adds the slow neighbours, the long runs and the sanitizers: at most 45 minutes
+#   --soak        --all, with longer kill and load tests, fresh Debian machines and Kubernetes
+# To run only some parts:
+#   --lint        layers, banned calls, symbols of the cores, linters on new files
+#   --unit        unit tests, scenarios, simulations, fuzz corpora
+#   --e2e         real processes on loopback
+#   --threads     the threaded paths under ThreadSanitizer (part of --all)
 #   --no-install  the packages are there already
-#   --strict  a test that fails once has failed
-# Without a choice all three run. Ends with one line 'N passed, N failed'; exit 0 when nothing failed.
-# Up to six tests that failed while the machine was busy with others run again, alone, at most twice. If one passes then, the
-# summary names it as UNSTEADY: a race in the test or in the product, to be found before anything else is built on it.
-# JOBS (default: processors) and E2E_WORKERS (default: processors + 2, at most 6) bound the parallelism.
+#   --strict      no retry, not even for the tests in tests/e2e/unsteady.txt
+# Ends with the line 'N passed, N failed, N skipped'; exit 0 when nothing failed.
+# JOBS (default: processors) and E2E_WORKERS (at most 8) bound the parallelism.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 2
 
-want_lint="" want_unit="" want_e2e="" soak="" install=1 strict=""
+want_lint="" want_unit="" want_e2e="" want_threads="" all="" soak="" install=1 strict=""
 while [ $# -gt 0 ]; do
     case $1 in
+    --all) all=1 ;;
     --lint) want_lint=1 ;;
     --unit) want_unit=1 ;;
     --e2e) want_e2e=1 ;;
-    --soak) soak=1 want_e2e=1 ;;
+    --threads) want_threads=1 ;;
+    --soak) soak=1 all=1 ;;
     --no-install) install="" ;;
     --strict) strict=1 ;;
-    -h | --help) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    -h | --help) sed -n '2,15s/^# \{0,1\}//p' "$0"; exit 0 ;;
     *) echo "run.sh: unknown option $1 (--help)" >&2; exit 2 ;;
     esac
     shift
 done
-[ -n "$want_lint$want_unit$want_e2e" ] || want_lint=1 want_unit=1 want_e2e=1
+[ -n "$want_lint$want_unit$want_e2e$want_threads" ] || want_lint=1 want_unit=1 want_e2e=1 want_threads=$all
 
 python=/usr/bin/python3 # the one Debian's packages serve, whatever comes first on PATH
 export PYTHONDONTWRITEBYTECODE=1
 jobs=${JOBS:-$(nproc)}
-workers=${E2E_WORKERS:-$((jobs + 2 > 6 ? 6 : jobs + 2))} # they wait more than they work
+workers=${E2E_WORKERS:-$((3 * jobs > 8 ? 8 : 3 * jobs))} # they wait more than they work
 results=build/test-results
-passed=0 failed=0
-failures=() unsteady=()
-again_max=6
+programs=(postrider postrider-ingress postrider-scheduler postrider-deliverer postrider-node)
+passed=0 failed=0 skipped=0
+notes=()
 
 stage() { printf '\n=== %s (%ss)\n' "$*" "$SECONDS"; }
-count() { passed=$((passed + $1)) failed=$((failed + $2)); }
+
 fail() {
-    count 0 1
-    failures+=("$1")
+    failed=$((failed + 1))
+    notes+=("FAILED $1")
 }
 
-# check NAME COMMAND...: one test by exit code.
+# check NAME COMMAND...: one test by exit code; 3 means that its tool is not installed.
 check() {
     local name=$1
     shift
-    if "$@"; then
-        echo "ok   $name"
-        count 1 0
-    else
-        echo "FAIL $name"
-        fail "$name"
-    fi
+    "$@"
+    case $? in
+    0) passed=$((passed + 1)) && echo "ok   $name" ;;
+    3) skipped=$((skipped + 1)) notes+=("SKIPPED $name: not installed") ;;
+    *) fail "$name" ;;
+    esac
 }
 
-# tally LABEL FILE AGAIN: adds the counts of a JUnit file; one failure when the run left none. AGAIN FILE RESULTS runs what failed
-# in it once more, alone.
+# tally NAME FILE [RETRY]: adds the results in a JUnit file, and those of its retry.
 tally() {
-    local file=$2 passes failing names left still round
-    if ! { read -r passes failing && read -r names; } < <("$python" tests/junit_counts.py "$file" 2>/dev/null); then
-        echo "FAIL $1: no results"
-        fail "$1: no results"
-        return
-    fi
-    for round in 1 2; do
-        [ "$failing" -gt 0 ] && [ "$failing" -le $again_max ] && [ -z "$strict" ] || break
-        stage "$1: once more, alone: $names"
-        "$3" "$file" "${2%.xml}-again-$round.xml"
-        file=${2%.xml}-again-$round.xml
-        { read -r _ left && read -r still; } < <("$python" tests/junit_counts.py "$file" 2>/dev/null) || break
-        [ "$left" = "$failing" ] || unsteady+=("$1: $names")
-        passes=$((passes + failing - left)) failing=$left names=$still
-    done
-    count "$passes" "$failing"
-    [ "$failing" = 0 ] || failures+=("$1: $names")
+    local lines p f s
+    mapfile -t lines < <("$python" tests/junit_counts.py "$@")
+    [ ${#lines[@]} -gt 0 ] || { fail "$1: no results"; return; }
+    read -r p f s <<<"${lines[0]}"
+    passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
+    notes+=("${lines[@]:1}")
+}
+
+# compile PRESET [TARGET...]
+compile() {
+    cmake --preset "$1" >"$results/configure-$1.log" 2>&1 || { cat "$results/configure-$1.log"; return 1; }
+    cmake --build "build/$1" -j "$jobs" -- --quiet "${@:2}"
 }
 
 build() {
     stage "build $1"
-    if cmake --preset "$1" >"$results/configure-$1.log" 2>&1 || { cat "$results/configure-$1.log"; false; } &&
-        cmake --build "build/$1" -j "$jobs" -- --quiet; then
-        return 0
-    fi
-    echo "FAIL build $1"
-    fail "build $1"
-    return 1
+    compile "$@" || { fail "build $1"; return 1; }
 }
 
-ctest_again() { # the preset is in the file's name
-    local preset=${1##*/ctest-}
-    preset=${preset%.xml}
-    ctest --test-dir "build/${preset%-again-*}" --rerun-failed --output-on-failure --no-tests=error --output-junit "$PWD/$2" | tail -100
-}
-
+# unit PRESET [CTEST OPTION...]: these are never retried.
 unit() {
+    local out=$PWD/$results/ctest-$1
     stage "ctest $1"
-    rm -f "$results/ctest-$1.xml"
-    ctest --test-dir "build/$1" -j "$jobs" --output-on-failure --no-tests=error --output-junit \
-        "$PWD/$results/ctest-$1.xml" >"$results/ctest-$1.log" 2>&1 || grep -v ' Passed ' "$results/ctest-$1.log" | tail -300
-    tail -4 "$results/ctest-$1.log" | grep 'tests passed'
-    tally "ctest $1" "$results/ctest-$1.xml" ctest_again
+    ctest --test-dir "build/$1" -j $((jobs + 1)) --output-on-failure --no-tests=error --output-junit "$out.xml" "${@:2}" >"$out.log" 2>&1 ||
+        grep -v ' Passed \| Start ' "$out.log" | tail -300
+    grep 'tests passed' "$out.log"
+    tally "ctest $1" "$out.xml"
 }
 
 run_pytest() {
-    POSTRIDER_BIN=$PWD/build/asan/bin POSTRIDER_SOAK=$soak "$python" -m pytest -q -p no:cacheprovider -ra "$@"
+    POSTRIDER_BIN=$PWD/build/$1/bin POSTRIDER_SOAK=$soak "$python" -m pytest -q -p no:cacheprovider -rfE "${@:2}"
 }
 
-e2e_again() {
-    local ids
-    mapfile -t ids < <("$python" tests/junit_counts.py "$1" --ids)
-    run_pytest "${ids[@]/#/tests/e2e/}" --junitxml "$2"
-}
-
+# e2e PRESET MARKERS
 e2e() {
-    stage "end to end, asan build, $workers workers"
-    rm -f "$results/e2e.xml"
-    # One file stays on one worker, which lets its tests share daemons; conftest.py starts the long files first.
-    run_pytest tests/e2e -n "$workers" --dist loadfile --junitxml "$results/e2e.xml" --durations=10
-    tally e2e "$results/e2e.xml" e2e_again
+    local out=$results/e2e-$1 again=()
+    stage "end to end, $1 build, $workers workers"
+    # One file stays on one worker, which lets its tests share daemons.
+    run_pytest "$1" tests/e2e -m "$2" -n "$workers" --dist loadfile --junitxml "$out.xml" --durations=10
+    [ -n "$strict" ] || mapfile -t again < <("$python" tests/junit_counts.py --unsteady "$out.xml")
+    if [ ${#again[@]} -gt 0 ]; then
+        stage "once more, alone: ${again[*]}"
+        run_pytest "$1" "${again[@]/#/tests/e2e/}" --junitxml "$out-retry.xml"
+    fi
+    tally "e2e $1" "$out.xml" "$out-retry.xml"
+}
+
+linter() {
+    if [ -e "$results/$1.passed" ]; then return; fi
+    "$python" tests/lint/new_code.py --build build/release --only "$1"
+}
+
+lint() {
+    local name
+    stage lint
+    check lint/layers "$python" tests/lint/layers.py
+    check lint/banned "$python" tests/lint/banned.py
+    check lint/selftest tests/lint/selftest.sh
+    check lint/core_symbols tests/lint/core_symbols.sh build/release
+    for name in list clang-format clang-tidy ruff mypy shellcheck; do
+        check "lint/$name" linter "$name"
+    done
+}
+
+# Uses the processor time that the end-to-end tests leave idle. Whatever fails here is done again, and reported, by its own stage.
+work_ahead() {
+    renice -n 19 $BASHPID && chrt --idle -p 0 $BASHPID
+    [ -z "$want_unit" ] || compile release
+    [ -z "$want_lint" ] || { linter clang-tidy && touch "$results/clang-tidy.passed"; }
+    [ -z "$want_unit" ] || [ -z "$all" ] || compile asan
+    [ -z "$want_threads" ] || compile tsan "${programs[@]}" threaded_tests
 }
 
 # In one piece, since bash reads a script while it runs: somebody may edit it meanwhile.
 {
     if [ -n "$install" ]; then
         stage install
-        deploy/install-deps.sh test || { echo "0 passed, 1 failed"; exit 1; }
+        deploy/install-deps.sh test || { echo "0 passed, 1 failed, 0 skipped"; exit 1; }
+        [ -z "$want_lint" ] || tests/lint/ruff.sh build/tools
         [ -z "$want_e2e" ] || tests/chart/tools.sh build/tools || echo "the tests that render the Helm chart are skipped"
         [ -z "$want_e2e" ] || tests/exim.sh build/tools || echo "the tests with Exim are skipped"
     fi
+    installed=$SECONDS
+    rm -rf "$results"
     mkdir -p "$results"
 
-    if [ -n "$want_lint" ]; then
-        stage lint
-        check lint/layers "$python" tests/lint/layers.py
-        check lint/banned "$python" tests/lint/banned.py
-        check lint/new_code "$python" tests/lint/new_code.py
-        check lint/selftest tests/lint/selftest.sh
+    if [ -n "$want_lint$want_unit$want_e2e" ] && build release "${programs[@]}"; then
+        if [ -n "$want_e2e" ] && { [ -z "$all" ] || build asan "${programs[@]}"; }; then
+            work_ahead >"$results/ahead.log" 2>&1 &
+            if [ -n "$all" ]; then e2e asan ""; else e2e release "not slow"; fi
+            stage "the other builds"
+            wait
+        fi
+        [ -z "$want_lint" ] || lint
+        [ -z "$want_unit" ] || { build release && unit release -LE slow; }
+        [ -z "$want_unit" ] || [ -z "$all" ] || { build asan && unit asan; }
     fi
-    if [ -n "$want_lint$want_unit" ] && build release; then
-        [ -z "$want_lint" ] || check lint/core_symbols tests/lint/core_symbols.sh build/release
-        [ -z "$want_unit" ] || unit release
-    fi
-    if [ -n "$want_unit$want_e2e" ] && build asan; then
-        [ -z "$want_unit" ] || unit asan
-        [ -z "$want_e2e" ] || e2e
+    if [ -n "$want_threads" ] && build tsan "${programs[@]}" threaded_tests; then
+        unit tsan -L threads
+        e2e tsan threads
     fi
 
     stage "summary"
-    for f in "${unsteady[@]}"; do echo "UNSTEADY $f"; done
-    for f in "${failures[@]}"; do echo "FAILED $f"; done
-    echo "lint:${want_lint:-0} unit:${want_unit:-0} e2e:${want_e2e:-0} in $((SECONDS / 60)) min $((SECONDS % 60)) s"
-    echo "$passed passed, $failed failed"
+    [ ${#notes[@]} = 0 ] || printf '%s\n' "${notes[@]}" | sort -r
+    [ -n "$all" ] || echo "slow tests and sanitizers were left out: tests/run.sh --all"
+    echo "$(((SECONDS - installed) / 60)) min $(((SECONDS - installed) % 60)) s, after $installed s for the packages"
+    echo "$passed passed, $failed failed, $skipped skipped"
     [ "$failed" = 0 ]
     exit
 }

@@ -6,14 +6,15 @@ import signal
 import sys
 
 import pytest
+import yaml
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
+from harness import lists  # noqa: E402
 from harness.box import BIN, Box, program  # noqa: E402
 from harness.wait import patience  # noqa: E402
 
-# Files that take longest start first, so that the workers end together.
-LONG_FIRST = ["test_bystander", "test_chart", "test_cluster", "test_kill", "test_power", "test_big", "test_delivery_limits", "test_delivery_broken", "test_corrupt", "test_dsn"]
+yaml.SafeLoader = yaml.CSafeLoader  # ten times as fast, which the rendered Helm charts need
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -24,12 +25,19 @@ def programs(request):
         pytest.exit(f"no programs in {BIN}: build them, or set POSTRIDER_BIN", returncode=3)
 
 
+@pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config, items):
+    long_files = [entry.partition("::")[0] for entry in lists.entries("slow")]
+
     def weight(item):
-        name = item.fspath.purebasename
-        return (LONG_FIRST.index(name) if name in LONG_FIRST else len(LONG_FIRST), name)
+        file = item.nodeid.partition("::")[0]
+        return (long_files.index(file) if file in long_files else len(long_files), file)
 
     items.sort(key=weight)
+    for item in items:
+        for name in ("slow", "threads"):
+            if lists.names(name, item.nodeid):
+                item.add_marker(name)
     if not os.environ.get("POSTRIDER_SOAK"):
         items[:] = [i for i in items if not i.get_closest_marker("soak")]
 

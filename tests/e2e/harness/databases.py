@@ -53,7 +53,7 @@ class Server:
     def run(self, *argv, text=None):
         """A program that ends; its output."""
         r = subprocess.run([shutil.which(argv[0], path=PATH), *argv[1:]], input=text, capture_output=True, text=True, timeout=300,
-                           check=False, cwd=self.dir, env={"PATH": PATH, "HOME": self.dir, "LC_ALL": "C"}, **USER)
+                           check=False, cwd=self.dir, env={"PATH": PATH, "HOME": self.dir, "TMPDIR": self.dir, "LC_ALL": "C"}, **USER)
         assert r.returncode == 0, f"{argv}: {r.stdout[-2000:]}{r.stderr[-2000:]}"
         return r.stdout
 
@@ -64,7 +64,7 @@ class Server:
         argv = [*self.argv(), *self.options]
         with open(os.path.join(self.dir, "log"), "ab") as out:
             self.process = subprocess.Popen([shutil.which(argv[0], path=PATH), *argv[1:]], stdin=subprocess.DEVNULL, stdout=out,
-                                            stderr=out, cwd=self.dir, env={"PATH": PATH, "HOME": self.dir, "LC_ALL": "C"},
+                                            stderr=out, cwd=self.dir, env={"PATH": PATH, "HOME": self.dir, "TMPDIR": self.dir, "LC_ALL": "C"},
                                             preexec_fn=die_with_parent, **USER)
         wait_until(self.answers, 90, lambda: f"{type(self).__name__}: {self.log()}")
 

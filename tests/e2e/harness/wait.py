@@ -27,7 +27,7 @@ def wait_until(condition, timeout=20.0, what=None, poll=0.02):
         if time.monotonic() - start >= timeout * patience():
             text = what() if callable(what) else what or getattr(condition, "__name__", "condition")
             raise Deadline(f"not within {time.monotonic() - start:.0f} s: {text} (last: {last!r})")
-        time.sleep(poll)
+        time.sleep(max(poll, min(0.1, (time.monotonic() - start) / 20)))  # a long wait should not take the daemons' processor time
 
 
 def stays(condition, seconds, what="condition"):
