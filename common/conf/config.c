@@ -1,25 +1,13 @@
-/* config.c - a load, from the file to the snapshot:
- *
- * 1. read the file (bounded), 2. YAML events to a tree with marks, 3. substitution in values, 4. decode by the schema
- * table, 5. what depends on other items, 6. checks across items, 7. the maps for look-ups.
- *
- * Steps 2 to 6 go on after an error where they can, so that one run shows every error. */
+/* config.c - the life of a loaded configuration; load/load.c fills it. */
 #include "common/conf/config.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include "common/base/alloc.h"
-#include "common/base/text.h"
 #include "common/conf/impl.h"
-#include "common/conf/load.h"
-#include "common/conf/schema/schema.h"
+#include "common/conf/running.h"
 #include "common/conf/shared.h"
-#include "common/conf/parse/value.h"
+#include "common/conf/site.h"
 
-static struct pr_config *config_new(void)
+struct pr_config *pr_conf_new(void)
 {
     struct pr_config *c = pr_new(struct pr_config);
     struct conf_impl *impl = pr_new(struct conf_impl);
@@ -88,251 +76,18 @@ void pr_config_unref(struct pr_config *c)
     pr_free(c);
 }
 
-char *pr_conf_arena_printf(struct pr_arena *arena, const char *fmt, ...)
-{
-    struct pr_buf b = {0};
-    va_list ap;
-    va_start(ap, fmt);
-    pr_buf_vprintf(&b, fmt, ap);
-    va_end(ap);
-    char *text = pr_arena_cstr(arena, pr_buf_slice(&b));
-    pr_buf_fini(&b);
-    return text;
-}
-
-/* Returns the unix socket of the role: its address, or a path beside it. */
-static char *derive_hostport(struct pr_config *c, struct pr_hostport *hp, const char *role)
-{
-    char *socket = pr_conf_arena_printf(&conf_impl(c)->arena, "%s/%s.http", c->runtime_dir, role);
-    if (hp->host == NULL && hp->unix_path == NULL)
-        hp->unix_path = socket;
-    return hp->unix_path != NULL ? hp->unix_path : socket;
-}
-
-static struct pr_conf_listener *new_listener(struct pr_config *c, struct pr_slice name)
-{
-    struct pr_arena *arena = &conf_impl(c)->arena;
-    struct pr_conf_listener *l = pr_arena_zalloc(arena, sizeof *l);
-    const struct conf_item *list = pr_conf_schema_find(&pr_conf_schema, "ingress.listeners");
-    struct conf_decoder d = {.schema = &pr_conf_schema, .arena = arena};
-    pr_conf_set_defaults(&d, list, l);
-    l->name = pr_arena_cstr(arena, name);
-    return l;
-}
-
-static void derive_listener(struct pr_config *c)
-{
-    struct pr_arena *arena = &conf_impl(c)->arena;
-    struct pr_conf_listener *l = new_listener(c, PR_SLICE_LIT("smtp"));
-    l->address = (struct pr_hostport){pr_arena_cstr(arena, PR_SLICE_LIT("127.0.0.1")), 2525, NULL};
-    c->ingress.listeners = l;
-    c->ingress.n_listeners = 1;
-}
-
-/* Makes the listener of the sendmail command, which is not in the file. */
-static void derive_local(struct pr_config *c)
-{
-    static const char system_data[] = "/var/lib/postrider", system_spool[] = "/var/spool/postrider";
-    struct pr_arena *arena = &conf_impl(c)->arena;
-    if (c->sendmail.spool == NULL)
-        c->sendmail.spool = strcmp(c->data_dir, system_data) == 0
-                                ? pr_arena_cstr(arena, pr_slice_str(system_spool))
-                                : pr_conf_arena_printf(arena, "%s/maildrop", c->data_dir);
-    if (!c->sendmail.enabled)
-        return;
-    struct pr_conf_listener *l = new_listener(c, PR_SLICE_LIT("sendmail"));
-    l->kind = PR_LISTENER_PRIVATE;
-    l->address.unix_path = pr_conf_arena_printf(arena, "%s/submit", c->sendmail.spool);
-    l->tls_mode = PR_LISTENER_TLS_NONE;
-    l->marks = c->sendmail.marks;
-    c->ingress.local = l;
-}
-
-void pr_conf_derive(struct pr_config *c)
-{
-    struct pr_arena *arena = &conf_impl(c)->arena;
-    if (c->hostname == NULL) {
-        struct pr_buf name = {0};
-        pr_conf_machine_name(&name);
-        c->hostname = pr_arena_cstr(arena, pr_buf_slice(&name));
-        pr_buf_fini(&name);
-    }
-    if (c->runtime_dir == NULL)
-        c->runtime_dir = pr_conf_arena_printf(arena, "%s/run", c->data_dir);
-    pr_conf_cluster_nodes(c);
-    if (c->bus.address == NULL)
-        c->bus.address = pr_conf_arena_printf(arena, "ipc://%s/bus", c->runtime_dir);
-    if (c->bus.bulk_address == NULL)
-        c->bus.bulk_address = pr_conf_arena_printf(arena, "ipc://%s/bus-bulk", c->runtime_dir);
-    (void)derive_hostport(c, &c->admin.scheduler, "scheduler");
-    c->admin.ingress_socket = derive_hostport(c, &c->admin.ingress, "ingress");
-    c->admin.deliverer_socket = derive_hostport(c, &c->admin.deliverer, "deliverer");
-    if (c->ingress.n_listeners == 0)
-        derive_listener(c);
-    derive_local(c);
-    pr_conf_milters_derive(c);
-    pr_conf_cluster_lone(c);
-    for (size_t i = 0; i < c->ingress.n_rates; i++)
-        c->ingress.rates_of |= c->ingress.rates[i].quota.count > 0 ? 1u << c->ingress.rates[i].of : 0;
-}
-
-const char *pr_conf_folder_of(const char *file, struct pr_arena *arena)
-{
-    struct pr_slice name = pr_slice_str(file);
-    size_t slash = file == NULL ? SIZE_MAX : pr_slice_rfind(name, '/');
-    if (slash == SIZE_MAX)
-        return NULL;
-    return slash == 0 ? "/" : pr_arena_cstr(arena, pr_slice_head(name, slash));
-}
-
-static struct pr_config *load_text(struct pr_slice text, const char *file, const struct pr_conf_running *running,
-                                   struct pr_conf_report *report)
-{
-    struct pr_config *c = config_new();
-    struct conf_impl *impl = conf_impl(c);
-    struct pr_arena nodes = {0};
-    impl->file = file == NULL ? NULL : pr_arena_cstr(&impl->arena, pr_slice_str(file));
-    const char *dir = pr_conf_folder_of(file, &nodes);
-    report->config = c;
-    struct conf_node *root = pr_conf_node_parse(text, &nodes, report);
-    /* Without a tree the defaults would only add further errors to the one reported. */
-    bool readable = report->errors->n_errors == 0 || root != NULL;
-    if (root != NULL)
-        pr_conf_node_substitute(root, dir, &nodes, report);
-    pr_conf_provider_file_add(c, root, dir, &nodes, report);
-    struct conf_decoder d = {&pr_conf_schema, &impl->arena, report, dir, &impl->origins};
-    pr_conf_decode(&d, root, c);
-    if (running != NULL)
-        pr_conf_keep_running(c, report->readers, running);
-    pr_conf_derive(c);
-    pr_conf_tables_derive(c, report);
-    pr_conf_tables_share(c);
-    report->checking = true;
-    if (readable)
-        pr_conf_check(c, report);
-    pr_conf_lost_parts(c);
-    pr_conf_index(c);
-    pr_conf_hops_index(c);
-    pr_conf_transports_index(c);
-    if (readable)
-        pr_conf_overruled_check(c, report);
-    c->text_hash = text.len == 0 ? 0 : pr_hash(text, 0);
-    pr_arena_fini(&nodes);
-    return c;
-}
-
-static int finish(struct pr_config *c, struct pr_conf_report *report, int rc, struct pr_config **ret,
-                  struct pr_conf_errors **reterr_errors)
-{
-    if (rc == PR_OK && report->errors->n_errors > 0)
-        rc = PR_EPARSE;
-    if (c != NULL)
-        pr_conf_hide_in_messages(c, report->text, report->errors);
-    struct pr_conf_errors *errors = pr_conf_report_finish(report);
-    if (reterr_errors != NULL)
-        *reterr_errors = errors;
-    else
-        pr_conf_errors_free(errors);
-    if (rc == PR_OK)
-        *ret = c;
-    else
-        pr_config_unref(c);
-    return rc;
-}
-
-static int parse(unsigned readers, struct pr_slice text, const char *name, const struct pr_conf_running *running,
-                 struct pr_config **ret, struct pr_conf_errors **reterr_errors)
-{
-    struct pr_conf_report report;
-    struct pr_text_fault fault;
-    struct pr_buf room = {0};
-    struct pr_slice opened = {NULL, 0};
-    int rc = pr_text_open(text, &room, &opened, &fault);
-    pr_conf_report_init(&report, name, opened);
-    report.readers = readers;
-    if (rc != 0)
-        conf_error(&report, ((struct conf_mark){.line = fault.line, .col = fault.column}), NULL, "%s", fault.text);
-    struct pr_config *c = rc == 0 ? load_text(opened, name, running, &report) : NULL;
-    rc = finish(c, &report, PR_OK, ret, reterr_errors);
-    pr_buf_wipe(&room);
-    return rc;
-}
-
-int pr_config_parse(struct pr_slice text, const char *name, struct pr_config **ret, struct pr_conf_errors **reterr_errors)
-{
-    return parse(PR_CONF_BY_ALL, text, name, NULL, ret, reterr_errors);
-}
-
-int pr_conf_read_file(const char *path, struct pr_buf *out)
-{
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return errno;
-    int err = 0;
-    for (;;) {
-        ssize_t n = read(fd, pr_buf_reserve(out, 16384), 16384);
-        if (n < 0 && errno == EINTR)
-            continue;
-        if (n < 0)
-            err = errno;
-        if (n <= 0)
-            break;
-        out->len += (size_t)n;
-        /* pr_conf_node_parse reports a larger file. */
-        if (out->len > CONF_FILE_MAX)
-            break;
-    }
-    (void)close(fd);
-    return err;
-}
-
-/* True if the text has only blanks and comments. Such a file is probably lost, or being written; loading it would reset
- * every setting to its default. */
-static bool says_nothing(struct pr_slice text)
-{
-    struct pr_slice line;
-    while (pr_text_line(&text, &line)) {
-        line = pr_slice_trim(line);
-        if (line.len > 0 && line.ptr[0] != '#' && !pr_slice_eq_str(line, "---") && !pr_slice_eq_str(line, "{}"))
-            return false;
-    }
-    return true;
-}
-
-int pr_config_load(const char *path, struct pr_config **ret, struct pr_conf_errors **reterr_errors)
-{
-    return pr_config_load_by(PR_CONF_BY_ALL, path, ret, reterr_errors);
-}
-
-int pr_config_load_by(unsigned readers, const char *path, struct pr_config **ret, struct pr_conf_errors **reterr_errors)
-{
-    return pr_conf_load_running(readers, path, NULL, ret, reterr_errors);
-}
-
-int pr_conf_load_running(unsigned readers, const char *path, const struct pr_conf_running *running, struct pr_config **ret,
-                         struct pr_conf_errors **reterr_errors)
-{
-    if (path == NULL)
-        return pr_config_parse((struct pr_slice){NULL, 0}, NULL, ret, reterr_errors);
-    struct pr_buf text = {0};
-    int err = pr_conf_read_file(path, &text);
-    int rc;
-    if (err == 0 && (strcmp(path, "/dev/null") == 0 || !says_nothing(pr_buf_slice(&text)))) {
-        rc = parse(readers, pr_buf_slice(&text), path, running, ret, reterr_errors);
-    } else {
-        struct pr_conf_report report;
-        pr_conf_report_init(&report, path, (struct pr_slice){NULL, 0});
-        if (err == 0)
-            conf_error(&report, CONF_NO_MARK, "without a file the defaults apply", "the file is empty");
-        else
-            conf_error(&report, CONF_NO_MARK, NULL, "cannot read the file: %s", strerrordesc_np(err));
-        rc = finish(NULL, &report, err == 0 ? PR_EPARSE : PR_EIO, ret, reterr_errors);
-    }
-    pr_buf_fini(&text);
-    return rc;
-}
-
 bool pr_config_events_on(const struct pr_config *c)
 {
     return c->events.enabled || c->events.n_consumers > 0 || c->suppression.enabled || c->feedback.n_keys > 0;
+}
+
+const struct pr_config *pr_config_written(const struct pr_config *c)
+{
+    return conf_impl(c)->written != NULL ? conf_impl(c)->written : c;
+}
+
+struct pr_config *pr_config_provider_rules(const struct pr_config *c)
+{
+    struct pr_config *file = conf_impl(c)->provider_file;
+    return file == NULL || file->n_replies == 0 ? NULL : pr_config_ref(file);
 }

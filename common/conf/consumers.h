@@ -14,8 +14,4 @@ void pr_conf_consumer_settings(const struct pr_conf_consumer *k, struct pr_buf *
 /* Appends the key that a webhook's secret stands for. PR_EPARSE: whsec_ is not followed by base64. */
 PR_MUST_USE int pr_conf_webhook_key(const char *secret, struct pr_buf *out);
 
-/* Inside common/conf only. */
-struct pr_conf_report;
-void pr_conf_consumers_check(const struct pr_config *c, struct pr_conf_report *report);
-
 #endif

@@ -25,8 +25,4 @@ enum pr_feedback_address pr_config_feedback_address(const struct pr_config *c, s
 /* Appends the address that gets what is not understood. */
 void pr_config_feedback_forward_to(const struct pr_config *c, struct pr_buf *out);
 
-/* feedback_check.c, for the load. */
-struct pr_conf_report;
-void pr_conf_feedback_check(const struct pr_config *c, struct pr_conf_report *report);
-
 #endif

@@ -7,8 +7,4 @@
 /* Is the sender replaced (SRS) when its mail leaves for this routing domain? Both domains are normalised. */
 bool pr_config_rewrites_sender(const struct pr_config *c, bool submitted, struct pr_slice sender_domain, struct pr_slice to_domain);
 
-/* For the load; also checks dkim.rotation. */
-struct pr_conf_report;
-void pr_conf_forwarding_check(const struct pr_config *c, struct pr_conf_report *report);
-
 #endif

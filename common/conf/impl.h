@@ -40,49 +40,32 @@ static inline struct conf_impl *conf_impl(const struct pr_config *c) { return c-
 
 /* The machine's name, with its domain if that is known without a network query; never empty. */
 void pr_conf_machine_name(struct pr_buf *out);
-/* Sets values that are not given and depend on other items. */
-void pr_conf_derive(struct pr_config *c);
+struct pr_config *pr_conf_new(void);
 /* Sets up the nodes of the cluster. Call it before the defaults of bus and admin.scheduler, which come from our own
  * node. */
 void pr_conf_cluster_nodes(struct pr_config *c);
 /* Makes the single node of a configuration without a cluster; call it after everything else is set. */
 void pr_conf_cluster_lone(struct pr_config *c);
-void pr_conf_cluster_check(const struct pr_config *c, struct pr_conf_report *report);
-/* Is there a table of that name? For settings that refer to one. */
-bool pr_conf_table_named(const struct pr_config *c, const char *name);
-/* addresses.c: addresses we listen on, and paths of unix sockets. */
-void pr_conf_addresses_check(const struct pr_config *c, struct pr_conf_report *report);
-/* The severity of a file that cannot be read. One configuration may serve several machines, which need not all have the
- * file. And only the daemons' user can tell which files the daemons can read. */
-enum pr_conf_severity pr_conf_missing_file(const struct pr_config *c, const char *path);
-void pr_conf_access_check(const struct pr_config *c, struct pr_conf_report *report);
-void pr_conf_tables_check(const struct pr_config *c, struct pr_conf_report *report);
+bool pr_conf_split_tcp(struct pr_slice endpoint, struct pr_slice *ret_host, uint32_t *ret_port);
+/* forwarding.c */
+bool pr_conf_domain_listed(struct pr_slice domain, char *const *patterns, size_t n);
+/* consumers.c */
+struct conf_url {
+    struct pr_slice scheme, server; /* host:port */
+    struct pr_slice host;
+};
+bool pr_conf_parse_url(const char *text, struct conf_url *ret);
 /* If the configuration has no virtual_domains, takes the domains that have their own line in virtual_aliases. Reads
  * those files. */
 void pr_conf_tables_derive(struct pr_config *c, struct pr_conf_report *report);
-/* Gives tables on other servers their place for what threads share. */
-void pr_conf_tables_share(struct pr_config *c);
-void pr_conf_rates_check(const struct pr_config *c, struct pr_conf_report *report);
-/* Does the text of a refusal begin with a code of its own, or (if `status` is set) with an enhanced status? Returns how
- * sure that is: "450 messages are enough" does not. */
-enum pr_conf_severity pr_conf_text_status(struct pr_slice text, bool status, bool *ret_has);
 void pr_conf_milters_derive(struct pr_config *c);
-void pr_conf_milters_check(const struct pr_config *c, struct pr_conf_report *report);
-void pr_conf_content_check(const struct pr_config *c, struct pr_conf_report *report);
+struct conf_fault;
+int pr_conf_parse_milter(struct pr_slice s, struct pr_arena *arena, struct pr_hostport *ret, struct conf_fault *f);
 char *pr_conf_arena_printf(struct pr_arena *arena, const char *fmt, ...) PR_PRINTF(2, 3);
-/* sending.c */
-void pr_conf_sending_check(const struct pr_config *c, struct pr_conf_report *report);
-void pr_conf_idle_check(const struct pr_config *c, struct pr_conf_report *report);
-void pr_conf_idle_sending_check(const struct pr_config *c, struct pr_conf_report *report);
-/* repeated.c; after all others, which may say more */
-void pr_conf_repeated_check(const struct pr_config *c, struct pr_conf_report *report);
-/* overruled.c; after pr_conf_index */
-void pr_conf_overruled_check(const struct pr_config *c, struct pr_conf_report *report);
-/* Letters, digits, hyphens, dots and underscores. */
-bool pr_conf_is_name(const char *s);
 /* tenants.c */
 void pr_conf_tenants_index(struct pr_config *c);
-void pr_conf_tenants_check(const struct pr_config *c, struct pr_conf_report *report);
+const struct pr_conf_lifetime *pr_conf_lifetime_named(const struct pr_map *map, struct pr_slice tenant, unsigned class_,
+                                                      const struct pr_conf_lifetime *put);
 /* The entry of the provider that this domain belongs to, which has the values that the domain's own entry does not set; NULL. */
 const struct pr_conf_limit *pr_conf_limit_of_provider(const struct pr_config *c, const struct pr_conf_limit *l);
 /* running.c */
@@ -102,13 +85,11 @@ const char *pr_conf_folder_of(const char *file, struct pr_arena *arena);
 void pr_conf_provider_file_add(struct pr_config *c, struct conf_node *root, const char *dir, struct pr_arena *arena, struct pr_conf_report *report);
 /* provider.c */
 void pr_conf_providers_index(struct pr_config *c);
-void pr_conf_providers_check(const struct pr_config *c, struct pr_conf_report *report);
 /* warmup.c; the index after that of pools */
 void pr_conf_warmup_index(struct pr_config *c);
-void pr_conf_warmup_check(const struct pr_config *c, struct pr_conf_report *report);
-/* marks.c */
-void pr_conf_screen_check(const struct pr_config *c, struct pr_conf_report *report);
-void pr_conf_marks_check(const struct pr_config *c, struct pr_conf_report *report);
+struct pr_conf_own_calendar;
+bool pr_conf_parse_calendar(struct pr_slice text, struct pr_arena *arena, struct pr_conf_own_calendar *ret);
+void pr_conf_calendar_name(const struct pr_config *c, struct pr_slice name, struct pr_buf *out);
 /* lost.c */
 enum conf_lost_as {
     CONF_LOST_DEFAULT, /* a list keeps its default too */
@@ -152,8 +133,6 @@ void pr_conf_transports_free(struct pr_config *c);
 const struct pr_conf_route *pr_conf_transport_route(const struct pr_config *c, struct pr_slice transport);
 /* As pr_config_next_hop, for one that a table may name. */
 int pr_conf_transport_hop(const struct pr_config *c, const struct pr_conf_route *hop, struct pr_slice *ret);
-/* transport_check.c */
-void pr_conf_transports_check(const struct pr_config *c, struct pr_conf_report *report);
 /* secrets.c */
 struct conf_item;
 /* element: the entry of a list of maps that contains the item, or NULL. */
@@ -162,8 +141,6 @@ bool pr_conf_is_secret(const struct pr_config *c, const struct conf_item *item, 
 void pr_conf_secret_entry_text(const char *entry, bool marks, struct pr_buf *out);
 /* Hides secrets in the messages of a load; c is the part that could be read. */
 void pr_conf_hide_in_messages(const struct pr_config *c, struct pr_slice file, struct pr_conf_errors *e);
-/* Checks that involve several items. */
-void pr_conf_check(const struct pr_config *c, struct pr_conf_report *report);
 /* pool.c: the members of the pools, and the maps to find pools. */
 void pr_conf_pools_index(struct pr_config *c);
 /* Parses NAME or NAME:WEIGHT; false: invalid. */

@@ -12,9 +12,6 @@ void pr_config_notice_recipient(const struct pr_config *c, enum pr_notice notice
 /* The words for a report about a message with this sender and header; NULL: Postrider's own. */
 const struct mail_dsn_text *pr_config_report_text(const struct pr_config *c, enum mail_dsn_kind kind, struct pr_slice sender,
                                                   struct pr_slice header);
-
-/* For the load: checks the section, and reads its files. */
-struct pr_conf_report;
-void pr_conf_reports_load(const struct pr_config *c, struct pr_conf_report *report);
+bool pr_conf_template_is_for(const struct pr_conf_template *t, enum mail_dsn_kind kind, struct pr_slice domain);
 
 #endif

@@ -2,10 +2,9 @@
 #include "common/base/alloc.h"
 #include "common/conf/config.h"
 #include "common/conf/impl.h"
-#include "common/conf/schema/schema.h"
 #include "common/mail/envelope.h"
 
-static const struct pr_conf_lifetime *lifetime_named(const struct pr_map *map, struct pr_slice tenant, unsigned class_,
+const struct pr_conf_lifetime *pr_conf_lifetime_named(const struct pr_map *map, struct pr_slice tenant, unsigned class_,
                                                      const struct pr_conf_lifetime *put)
 {
     struct pr_buf key = {0};
@@ -26,37 +25,8 @@ void pr_conf_tenants_index(struct pr_config *c)
     for (size_t i = 0; i < c->queue.n_lifetimes; i++) {
         const struct pr_conf_lifetime *l = &c->queue.lifetimes[i];
         if (l->lifetime_ms != 0)
-            (void)lifetime_named(&impl->lifetimes, pr_slice_str(l->tenant), l->class_, l);
+            (void)pr_conf_lifetime_named(&impl->lifetimes, pr_slice_str(l->tenant), l->class_, l);
     }
-}
-
-static void check_quotas(const struct pr_config *c, struct pr_conf_report *report)
-{
-    enum { HOUR_MS = 3600000 };
-    const struct conf_item *item = pr_conf_schema_find(&pr_conf_schema, "tenants[].quota");
-    for (size_t i = 0; i < c->n_tenants; i++) {
-        const struct conf_origin *o = pr_conf_origin_find(&conf_impl(c)->origins, item, &c->tenants[i]);
-        if (o != NULL && c->tenants[i].quota.count != 0 && c->tenants[i].quota.per_ms < HOUR_MS)
-            conf_error(report, o->mark, "like 500/h or 10000/d; shorter times are for rate", "a quota is for an hour or a day");
-    }
-}
-
-void pr_conf_tenants_check(const struct pr_config *c, struct pr_conf_report *report)
-{
-    check_quotas(c, report);
-    struct pr_map seen; /* built here, because the index does not exist yet */
-    pr_map_init(&seen, 0);
-    for (size_t i = 0; i < c->queue.n_lifetimes; i++) {
-        const struct pr_conf_lifetime *l = &c->queue.lifetimes[i];
-        const struct conf_origin *o =
-            pr_conf_origin_find(&conf_impl(c)->origins, pr_conf_schema_find(&pr_conf_schema, "queue.lifetimes[].lifetime"), l);
-        struct conf_mark mark = o == NULL ? CONF_NO_MARK : o->mark;
-        if (l->tenant == NULL && l->class_ == MAIL_CLASS_NR)
-            conf_fault_at(report, mark, "for all mail set queue.lifetime", "a lifetime here needs a class or a tenant");
-        else if (lifetime_named(&seen, pr_slice_str(l->tenant), l->class_, l) != NULL)
-            conf_fault_at(report, mark, "keep one of them", "there is a lifetime for this class and tenant already");
-    }
-    pr_map_fini(&seen);
 }
 
 const struct pr_conf_tenant *pr_config_tenant(const struct pr_config *c, struct pr_slice name)
@@ -96,10 +66,10 @@ uint64_t pr_config_lifetime(const struct pr_config *c, struct pr_slice tenant, u
     const struct pr_map *map = &conf_impl(c)->lifetimes;
     const struct pr_conf_lifetime *l = NULL;
     if (map->count > 0)
-        l = lifetime_named(map, tenant, class_, NULL);
+        l = pr_conf_lifetime_named(map, tenant, class_, NULL);
     if (map->count > 0 && l == NULL)
-        l = lifetime_named(map, tenant, MAIL_CLASS_NR, NULL);
+        l = pr_conf_lifetime_named(map, tenant, MAIL_CLASS_NR, NULL);
     if (map->count > 0 && l == NULL)
-        l = lifetime_named(map, pr_slice("", 0), class_, NULL);
+        l = pr_conf_lifetime_named(map, pr_slice("", 0), class_, NULL);
     return l == NULL ? c->queue.lifetime_ms : l->lifetime_ms;
 }

@@ -3,7 +3,6 @@
 #include "common/base/alloc.h"
 #include "common/base/clock.h"
 #include "common/conf/impl.h"
-#include "common/conf/schema/schema.h"
 #include "common/mail/address.h"
 #include "common/mail/site.h"
 
@@ -48,7 +47,7 @@ bool pr_config_warms(const struct pr_config *c)
 }
 
 /* "bigmail=careful", "small.example=10 20 40" */
-static bool parse_own(struct pr_slice text, struct pr_arena *arena, struct pr_conf_own_calendar *ret)
+bool pr_conf_parse_calendar(struct pr_slice text, struct pr_arena *arena, struct pr_conf_own_calendar *ret)
 {
     struct pr_slice rest;
     unsigned days[DAYS_MAX];
@@ -77,7 +76,7 @@ static bool parse_own(struct pr_slice text, struct pr_arena *arena, struct pr_co
 }
 
 /* The name as destinations and budgets have it: partner.example for Partner.Example. */
-static void own_name(const struct pr_config *c, struct pr_slice name, struct pr_buf *out)
+void pr_conf_calendar_name(const struct pr_config *c, struct pr_slice name, struct pr_buf *out)
 {
     const struct pr_conf_provider *p = pr_config_provider_named(c, name);
     if (p != NULL)
@@ -92,9 +91,9 @@ static void add_own(struct pr_config *c, struct pr_conf_warmup *w, const char *t
 {
     struct pr_conf_own_calendar *own = &w->own_calendars[w->n_own_calendars];
     struct pr_buf name = {0};
-    if (!parse_own(pr_slice_str(text), &conf_impl(c)->arena, own))
+    if (!pr_conf_parse_calendar(pr_slice_str(text), &conf_impl(c)->arena, own))
         return;
-    own_name(c, own->name, &name);
+    pr_conf_calendar_name(c, own->name, &name);
     own->name = pr_slice_str(pr_conf_arena_printf(&conf_impl(c)->arena, "%s", pr_buf_cstr(&name)));
     w->n_own_calendars++;
     pr_buf_fini(&name);
@@ -171,111 +170,4 @@ bool pr_config_warmup(const struct pr_config *c, struct pr_slice source, struct 
     else
         fill(w, p != NULL ? pr_slice_str(p->name) : PR_SLICE_LIT(PR_WARMUP_OTHER), ret);
     return true;
-}
-
-/* ---- checks ---- */
-
-struct check {
-    const struct pr_config *c;
-    struct pr_conf_report *report;
-    const struct pr_conf_source *s;
-};
-
-static const struct conf_origin *origin(const struct check *k, const char *path)
-{
-    return pr_conf_origin_find(&conf_impl(k->c)->origins, pr_conf_schema_find(&pr_conf_schema, path), k->s);
-}
-
-static struct conf_mark place(const struct check *k, const char *path, size_t i)
-{
-    const struct conf_origin *o = origin(k, path);
-    return o == NULL ? CONF_NO_MARK : o->member_marks != NULL && i != SIZE_MAX ? o->member_marks[i] : o->mark;
-}
-
-static void check_rising(const struct check *k, const char *path, size_t member, const unsigned *days, size_t n)
-{
-    for (size_t i = 1; i < n; i++)
-        if (days[i] < days[i - 1]) {
-            conf_warning(k->report, place(k, path, member == SIZE_MAX ? i : member), "a receiver trusts a source that grows slowly and steadily",
-                         "the calendar of the source %s falls: %u messages on day %zu, %u on day %zu", k->s->name, days[i - 1], i, days[i], i + 1);
-            return;
-        }
-}
-
-static bool is_destination(const struct pr_config *c, struct pr_slice name)
-{
-    return pr_slice_eq_str(name, PR_WARMUP_OTHER) || pr_config_provider_named(c, name) != NULL || pr_mail_is_site(name) ||
-           (pr_slice_find(name, '.') != SIZE_MAX && pr_mail_domain_valid(name, true));
-}
-
-/* With sites, only a domain that limits names is a destination of its own. */
-static bool is_of_a_site(const struct pr_config *c, struct pr_slice domain)
-{
-    for (size_t i = 0; i < c->n_limits; i++)
-        if (c->limits[i].destination != NULL && pr_mail_domain_match(domain, pr_slice_str(c->limits[i].destination)))
-            return false;
-    return pr_conf_names_sites(c);
-}
-
-/* What would have no effect. */
-static void check_use(const struct check *k, size_t i, struct pr_slice text)
-{
-    struct pr_buf name = {0}, other = {0};
-    own_name(k->c, text, &name);
-    for (size_t e = 0; e < i; e++) {
-        struct pr_slice rest;
-        pr_buf_clear(&other);
-        own_name(k->c, pr_slice_cut(pr_slice_str(k->s->warmup.own[e]), '=', &rest), &other);
-        if (pr_slice_eq(pr_buf_slice(&name), pr_buf_slice(&other)))
-            conf_error(k->report, place(k, "sources[].warmup.own", i), "remove one of them", "%s has a calendar already", pr_buf_cstr(&name));
-    }
-    if (pr_slice_find(text, '.') != SIZE_MAX && !pr_mail_is_site(text) && pr_config_provider_named(k->c, text) == NULL &&
-        is_of_a_site(k->c, pr_buf_slice(&name)))
-        conf_warning(k->report, place(k, "sources[].warmup.own", i), "name the provider or site, or add the domain to limits",
-                     "mail for %s counts with that of its mail exchangers: this calendar has no effect", pr_buf_cstr(&name));
-    pr_buf_fini(&name);
-    pr_buf_fini(&other);
-}
-
-static void check_own(const struct check *k, size_t i)
-{
-    struct pr_arena arena = {0};
-    struct pr_conf_own_calendar own = {{0}, NULL, 0};
-    const char *text = k->s->warmup.own[i];
-    if (!parse_own(pr_slice_str(text), &arena, &own))
-        conf_error(k->report, place(k, "sources[].warmup.own", i), "like bigmail=careful, or partner.example=20 40 80",
-                   "\"%s\" is no destination with its calendar", text);
-    else if (!is_destination(k->c, own.name))
-        conf_error(k->report, place(k, "sources[].warmup.own", i), "name a provider, a domain, or other",
-                   "there is no provider \"%.*s\"", PR_SLICE_ARG(own.name));
-    else {
-        check_use(k, i, own.name);
-        check_rising(k, "sources[].warmup.own", i, own.days, own.n);
-    }
-    pr_arena_fini(&arena);
-}
-
-static void check_source(const struct check *k)
-{
-    const struct pr_conf_warmup *w = &k->s->warmup;
-    const char *alone = origin(k, "sources[].warmup.days") != NULL ? "sources[].warmup.days" : "sources[].warmup.calendar";
-    uint64_t day;
-    if (w->start == NULL && (w->n_own > 0 || origin(k, alone) != NULL))
-        conf_error(k->report, place(k, w->n_own > 0 ? "sources[].warmup.own" : alone, SIZE_MAX), "add start: 2027-01-04",
-                   "the calendar of the source %s has no first day", k->s->name);
-    if (w->start != NULL && !pr_warmup_day(pr_slice_str(w->start), &day))
-        conf_error(k->report, place(k, "sources[].warmup.start", SIZE_MAX), "like 2027-01-04", "there is no day \"%s\"", w->start);
-    if (w->n_days == 0 && origin(k, "sources[].warmup.days") != NULL && !pr_conf_was_refused(&conf_impl(k->c)->origins, pr_conf_schema_find(&pr_conf_schema, "sources[].warmup.days"), k->s))
-        conf_error(k->report, place(k, "sources[].warmup.days", SIZE_MAX), "like [50, 100, 200], or remove the key to get the calendar",
-                   "the calendar of the source %s has no day", k->s->name);
-    check_rising(k, "sources[].warmup.days", SIZE_MAX, w->days, w->n_days);
-    for (size_t i = 0; i < w->n_own; i++)
-        check_own(k, i);
-}
-
-void pr_conf_warmup_check(const struct pr_config *c, struct pr_conf_report *report)
-{
-    for (size_t i = 0; i < c->n_sources; i++)
-        if (c->sources[i].name != NULL && !pr_config_lacks(c, &c->sources[i]))
-            check_source(&(struct check){c, report, &c->sources[i]});
 }

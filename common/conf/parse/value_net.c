@@ -297,3 +297,27 @@ int pr_conf_parse_route(struct pr_slice s, struct pr_arena *arena, struct pr_con
     }
     return rc;
 }
+
+struct network {
+    uint8_t bytes[16];
+    unsigned prefix;
+};
+
+#define V4(a, b, c, d) {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, a, b, c, d}
+/* Networks that never contain a stranger's address: RFC 1918, loopback, link-local, RFC 6598, unique local. */
+static const struct network private_networks[] = {
+    {V4(10, 0, 0, 0), 104},    {V4(172, 16, 0, 0), 108}, {V4(192, 168, 0, 0), 112},
+    {V4(127, 0, 0, 0), 104},   {V4(169, 254, 0, 0), 112}, {V4(100, 64, 0, 0), 106},
+    {{0xfc}, 7},               {{0xfe, 0x80}, 10},        {{[15] = 1}, 128},
+};
+
+bool pr_conf_is_private(const struct pr_cidr *c)
+{
+    for (size_t i = 0; i < PR_ARRAY_LEN(private_networks); i++) {
+        struct pr_cidr p = {.prefix = private_networks[i].prefix};
+        memcpy(&p.net, private_networks[i].bytes, sizeof p.net);
+        if (c->prefix >= p.prefix && pr_cidr_contains(&p, &c->net))
+            return true;
+    }
+    return false;
+}

@@ -8,8 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/impl.h"
-#include "common/conf/schema/schema.h"
+#include "common/conf/validate/check.h"
 #include "common/conf/parse/value.h"
 
 enum { SUN_PATH_MAX = 107 };
@@ -25,19 +24,10 @@ struct place_taken {
     struct pr_hostport at;
 };
 
-struct check {
-    const struct pr_config *c;
-    struct pr_conf_report *report;
+struct places {
     struct place_taken *taken;
     size_t n;
 };
-
-static struct conf_mark mark_of(const struct check *k, const char *path, const void *element)
-{
-    const struct conf_origin *o =
-        pr_conf_origin_find(&conf_impl(k->c)->origins, pr_conf_schema_find(&pr_conf_schema, path), element);
-    return o == NULL ? CONF_NO_MARK : o->mark;
-}
 
 /* ---- addresses used twice ---- */
 
@@ -56,7 +46,7 @@ static bool collide(const struct place_taken *a, const struct place_taken *b)
         !pr_conf_parse_address(pr_slice_str(a->at.host), &x) || !pr_conf_parse_address(pr_slice_str(b->at.host), &y))
         return false;
     if (a->smtp && b->smtp)
-        return false; /* check.c reports the same address */
+        return false; /* listeners.c reports the same address */
     if (memcmp(&x, &y, sizeof x) == 0)
         return true;
     /* [::] includes all of IPv4. */
@@ -77,9 +67,9 @@ enum pr_conf_severity pr_conf_missing_file(const struct pr_config *c, const char
     return several_machines(c) || (locked && strangers) ? PR_CONF_WARNING : PR_CONF_FAULT;
 }
 
-static void say_collision(const struct check *k, const struct place_taken *a, const struct place_taken *b)
+static void say_collision(const struct conf_check *k, const struct place_taken *a, const struct place_taken *b)
 {
-    struct conf_mark at = mark_of(k, b->path, b->element), other = mark_of(k, a->path, a->element);
+    struct conf_mark at = place(k, b->path, b->element), other = place(k, a->path, a->element);
     bool later = at.line < other.line || (at.line == other.line && at.col < other.col);
     const struct place_taken *first = later ? b : a, *second = later ? a : b;
     struct pr_buf address = {0}, line = {0};
@@ -98,45 +88,45 @@ static void say_collision(const struct check *k, const struct place_taken *a, co
     pr_buf_fini(&line);
 }
 
-static void addresses_take(struct check *k, enum role role, const char *path, const void *element, const struct pr_hostport *at)
+static void addresses_take(const struct conf_check *k, struct places *all, enum role role, const char *path, const void *element, const struct pr_hostport *at)
 {
-    struct place_taken *t = &k->taken[k->n];
+    struct place_taken *t = &all->taken[all->n];
     *t = (struct place_taken){role, element != NULL, path, element, *at};
     if (at->host == NULL && at->unix_path == NULL)
         return;
-    for (size_t i = 0; i < k->n; i++)
-        if (collide(&k->taken[i], t)) {
-            say_collision(k, &k->taken[i], t);
+    for (size_t i = 0; i < all->n; i++)
+        if (collide(&all->taken[i], t)) {
+            say_collision(k, &all->taken[i], t);
             break;
         }
-    k->n++;
+    all->n++;
 }
 
-static void check_collisions(struct check *k)
+static void check_collisions(const struct conf_check *k)
 {
     const struct pr_config *c = k->c;
     enum { OTHERS = 8 };
-    k->taken = pr_calloc(c->ingress.n_listeners + OTHERS, sizeof *k->taken);
+    struct places all = {.taken = pr_calloc(c->ingress.n_listeners + OTHERS, sizeof *all.taken)};
     for (size_t i = 0; i < c->ingress.n_listeners; i++)
-        addresses_take(k, INGRESS, "ingress.listeners[].address", &c->ingress.listeners[i], &c->ingress.listeners[i].address);
-    addresses_take(k, INGRESS, "ingress.http.address", NULL, &c->ingress.http.address);
-    addresses_take(k, INGRESS, "feedback.unsubscribe.address", NULL, &c->feedback.unsubscribe.address);
-    addresses_take(k, INGRESS, "admin.ingress", NULL, &c->admin.ingress);
-    addresses_take(k, DELIVERER, "admin.deliverer", NULL, &c->admin.deliverer);
-    addresses_take(k, SCHEDULER, "admin.scheduler", NULL, &c->admin.scheduler);
-    addresses_take(k, SCHEDULER, "admin.dashboard", NULL, &c->admin.dashboard);
-    pr_free(k->taken);
+        addresses_take(k, &all, INGRESS, "ingress.listeners[].address", &c->ingress.listeners[i], &c->ingress.listeners[i].address);
+    addresses_take(k, &all, INGRESS, "ingress.http.address", NULL, &c->ingress.http.address);
+    addresses_take(k, &all, INGRESS, "feedback.unsubscribe.address", NULL, &c->feedback.unsubscribe.address);
+    addresses_take(k, &all, INGRESS, "admin.ingress", NULL, &c->admin.ingress);
+    addresses_take(k, &all, DELIVERER, "admin.deliverer", NULL, &c->admin.deliverer);
+    addresses_take(k, &all, SCHEDULER, "admin.scheduler", NULL, &c->admin.scheduler);
+    addresses_take(k, &all, SCHEDULER, "admin.dashboard", NULL, &c->admin.dashboard);
+    pr_free(all.taken);
 }
 
 /* ---- paths made from folders; paths in settings are checked when they are read ---- */
 
-static void check_length(const struct check *k, const char *item, const char *hint, const char *path)
+static void check_length(const struct conf_check *k, const char *item, const char *hint, const char *path)
 {
     if (path != NULL && strlen(path) > SUN_PATH_MAX)
-        conf_error(k->report, mark_of(k, item, NULL), hint, "the path of a unix socket has at most %d bytes: %s", SUN_PATH_MAX, path);
+        conf_error(k->report, place(k, item, NULL), hint, "the path of a unix socket has at most %d bytes: %s", SUN_PATH_MAX, path);
 }
 
-static void check_endpoint(const struct check *k, const char *item, const char *endpoint)
+static void check_endpoint(const struct conf_check *k, const char *item, const char *endpoint)
 {
     if (strncmp(endpoint, "ipc://", 6) == 0)
         check_length(k, item, "choose a shorter runtime_dir", endpoint + 6);
@@ -144,10 +134,10 @@ static void check_endpoint(const struct check *k, const char *item, const char *
 
 /* Without its socket mail of the sendmail command would wait for ever. If the folder was not configured, that is no
  * reason to stop the server. */
-static void check_spool(const struct check *k)
+static void check_spool(const struct conf_check *k)
 {
     const struct pr_conf_listener *l = k->c->ingress.local;
-    struct conf_mark at = mark_of(k, "sendmail.spool", NULL);
+    struct conf_mark at = place(k, "sendmail.spool", NULL);
     if (at.line != 0 && l != NULL)
         check_length(k, "sendmail.spool", "choose a shorter sendmail.spool", l->address.unix_path);
     else if (l != NULL && strlen(l->address.unix_path) > SUN_PATH_MAX)
@@ -156,7 +146,7 @@ static void check_spool(const struct check *k)
                      l->address.unix_path);
 }
 
-static void check_paths(const struct check *k)
+static void check_paths(const struct conf_check *k)
 {
     const struct pr_config *c = k->c;
     check_endpoint(k, "bus.address", c->bus.address);
@@ -166,12 +156,11 @@ static void check_paths(const struct check *k)
     check_length(k, "admin.ingress", "choose a shorter runtime_dir", c->admin.ingress.unix_path);
     check_length(k, "admin.deliverer", "choose a shorter runtime_dir", c->admin.deliverer.unix_path);
     if (strcmp(c->bus.address, c->bus.bulk_address) == 0)
-        conf_error(k->report, mark_of(k, "bus.bulk_address", NULL), NULL, "address and bulk_address are the same");
+        conf_error(k->report, place(k, "bus.bulk_address", NULL), NULL, "address and bulk_address are the same");
 }
 
-void pr_conf_addresses_check(const struct pr_config *c, struct pr_conf_report *report)
+void pr_conf_addresses_check(const struct conf_check *k)
 {
-    struct check k = {.c = c, .report = report};
-    check_paths(&k);
-    check_collisions(&k);
+    check_paths(k);
+    check_collisions(k);
 }

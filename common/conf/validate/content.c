@@ -2,26 +2,20 @@
  * them. */
 #include <unistd.h>
 
-#include "common/conf/impl.h"
+#include "common/conf/validate/check.h"
 #include "common/conf/load.h"
 #include "common/mail/address.h"
 
-static struct conf_mark place(const struct pr_config *c, const char *path, const void *element)
-{
-    const struct conf_origin *o = pr_conf_origin_find(&conf_impl(c)->origins, pr_conf_schema_find(&pr_conf_schema, path), element);
-    return o == NULL ? CONF_NO_MARK : o->mark;
-}
-
-static void check_rules(const struct pr_config *c, const char *at, const struct pr_conf_checks *k, struct pr_conf_report *report)
+static void check_rules(const struct conf_check *k, const char *at, const struct pr_conf_checks *rules)
 {
     static const char *const keys[PR_CHECKS_PART_NR] = {"header", "mime_header", "nested_header", "body"};
     for (unsigned i = 0; i < PR_CHECKS_PART_NR; i++) {
         struct pr_buf path = {0};
         pr_buf_printf(&path, "%s.%s", at, keys[i]);
-        for (size_t j = 0; j < k->of[i].n; j++)
-            if (access(k->of[i].files[j], R_OK) != 0)
-                pr_conf_report(report, pr_conf_missing_file(c, k->of[i].files[j]), place(c, pr_buf_cstr(&path), NULL), NULL,
-                               "%s cannot be read", k->of[i].files[j]);
+        for (size_t j = 0; j < rules->of[i].n; j++)
+            if (access(rules->of[i].files[j], R_OK) != 0)
+                pr_conf_report(k->report, pr_conf_missing_file(k->c, rules->of[i].files[j]), place(k, pr_buf_cstr(&path), NULL), NULL,
+                               "%s cannot be read", rules->of[i].files[j]);
         pr_buf_fini(&path);
     }
 }
@@ -34,39 +28,41 @@ static bool returns(const struct pr_config *c)
     return false;
 }
 
-static void check_filter(const struct pr_config *c, struct pr_conf_report *report)
+static void check_filter(const struct conf_check *k)
 {
-    struct conf_mark at = place(c, "ingress.content_filter", NULL);
+    const struct pr_config *c = k->c;
+    struct conf_mark at = place(k, "ingress.content_filter", NULL);
     if (c->ingress.content_filter == NULL)
         return;
     if (pr_config_content_filter(c) == NULL)
-        conf_error(report, at, "routes: [{domain: \"filter:NAME\", via: \"[127.0.0.1]:10024\"}]", "no route has the filter \"%s\"",
+        conf_error(k->report, at, "routes: [{domain: \"filter:NAME\", via: \"[127.0.0.1]:10024\"}]", "no route has the filter \"%s\"",
                    c->ingress.content_filter);
     else if (!returns(c))
-        conf_warning(report, at, "a listener of kind private with filtered: true", "no listener takes mail back from the filter");
+        conf_warning(k->report, at, "a listener of kind private with filtered: true", "no listener takes mail back from the filter");
 }
 
-static void check_bcc(const struct pr_config *c, struct pr_conf_report *report)
+static void check_bcc(const struct conf_check *k)
 {
     struct mail_address a;
-    struct pr_slice rest, text = pr_slice_str(c->rewrite.always_bcc);
+    struct pr_slice rest, text = pr_slice_str(k->c->rewrite.always_bcc);
     if (text.len > 0 && (pr_mail_address_parse(text, MAIL_ADDRESS_BARE | MAIL_ADDRESS_ALLOW_UTF8, &a, &rest) != 0 || rest.len > 0 || a.domain.len == 0))
-        conf_error(report, place(c, "rewrite.always_bcc", NULL), "user@domain", "\"%s\" is no address", c->rewrite.always_bcc);
+        conf_error(k->report, place(k, "rewrite.always_bcc", NULL), "user@domain", "\"%s\" is no address", k->c->rewrite.always_bcc);
 }
 
-void pr_conf_content_check(const struct pr_config *c, struct pr_conf_report *report)
+void pr_conf_content_check(const struct conf_check *k)
 {
-    check_rules(c, "ingress.checks", &c->ingress.checks, report);
-    check_rules(c, "delivery.checks", &c->delivery.checks, report);
-    check_filter(c, report);
-    check_bcc(c, report);
+    const struct pr_config *c = k->c;
+    check_rules(k, "ingress.checks", &c->ingress.checks);
+    check_rules(k, "delivery.checks", &c->delivery.checks);
+    check_filter(k);
+    check_bcc(k);
     for (size_t i = 0; i < c->ingress.n_listeners; i++) {
         const struct pr_conf_listener *l = &c->ingress.listeners[i];
         if (l->proxy_filter != NULL && pr_config_filter(c, pr_slice_str(l->proxy_filter)) == NULL)
-            conf_error(report, place(c, "ingress.listeners[].proxy_filter", l), "routes: [{domain: \"filter:NAME\", via: \"[127.0.0.1]:10024\"}]",
+            conf_error(k->report, place(k, "ingress.listeners[].proxy_filter", l), "routes: [{domain: \"filter:NAME\", via: \"[127.0.0.1]:10024\"}]",
                        "no route has the filter \"%s\"", l->proxy_filter);
         if (l->filtered && l->kind != PR_LISTENER_PRIVATE)
-            conf_error(report, place(c, "ingress.listeners[].filtered", l), "kind: private",
+            conf_error(k->report, place(k, "ingress.listeners[].filtered", l), "kind: private",
                        "anybody could send mail past the filter: this listener is for the filter alone");
     }
 }

@@ -1,27 +1,10 @@
 /* idle.c - warns about settings that have no effect, though each is right by itself. */
-#include "common/conf/impl.h"
-#include "common/conf/schema/schema.h"
+#include "common/conf/validate/check.h"
 #include "common/mail/address.h"
 #include "common/mail/site.h"
 
-struct check {
-    const struct pr_config *c;
-    struct pr_conf_report *report;
-};
-
-static const struct conf_origin *origin(const struct check *k, const char *path, const void *element)
-{
-    return pr_conf_origin_find(&conf_impl(k->c)->origins, pr_conf_schema_find(&pr_conf_schema, path), element);
-}
-
-static struct conf_mark place(const struct check *k, const char *path, const void *element)
-{
-    const struct conf_origin *o = origin(k, path, element);
-    return o == NULL ? CONF_NO_MARK : o->mark;
-}
-
 /* Notes the senders or tenants of a pool. Those of an earlier pool use that one. */
-static void check_owners(const struct check *k, const struct pr_conf_pool *p, const char *path, char *const *names,
+static void check_owners(const struct conf_check *k, const struct pr_conf_pool *p, const char *path, char *const *names,
                          size_t n, struct pr_map *seen)
 {
     const struct conf_origin *o = origin(k, path, p);
@@ -37,7 +20,7 @@ static void check_owners(const struct check *k, const struct pr_conf_pool *p, co
 }
 
 /* Mail without a pool of its own uses the one with exactly this name. */
-static void check_default_pool(const struct check *k)
+static void check_default_pool(const struct conf_check *k)
 {
     const struct pr_conf_pool *similar = NULL;
     for (size_t i = 0; i < k->c->n_pools; i++) {
@@ -52,7 +35,7 @@ static void check_default_pool(const struct check *k)
                      "%s is a pool like others: the one for all other mail is called default", similar->name);
 }
 
-static void check_pools(const struct check *k)
+static void check_pools(const struct conf_check *k)
 {
     struct pr_map senders, tenants, used;
     pr_map_init(&senders, 0);
@@ -83,7 +66,7 @@ static void check_pools(const struct check *k)
 }
 
 /* In a domain one word is rare, in the name of a provider it is the rule. */
-static void check_provider_known(const struct check *k)
+static void check_provider_known(const struct conf_check *k)
 {
     for (size_t i = 0; i < k->c->n_limits; i++) {
         const char *name = k->c->limits[i].destination;
@@ -95,7 +78,7 @@ static void check_provider_known(const struct check *k)
 }
 
 /* A provider is a destination itself only where some setting is about mail exchangers (site.h). */
-static void check_provider_limits(const struct check *k)
+static void check_provider_limits(const struct conf_check *k)
 {
     const struct pr_config *c = k->c;
     bool sites = pr_conf_names_sites(c);
@@ -113,7 +96,7 @@ static void check_provider_limits(const struct check *k)
 }
 
 /* The first of two entries counts whose names are the same in another spelling. */
-static void check_spelling(const struct check *k, struct pr_map *seen, struct pr_slice name, const char *path, const void *element)
+static void check_spelling(const struct conf_check *k, struct pr_map *seen, struct pr_slice name, const char *path, const void *element)
 {
     const void *first = pr_map_get_str(seen, name);
     if (first == NULL)
@@ -123,7 +106,7 @@ static void check_spelling(const struct check *k, struct pr_map *seen, struct pr
                      place(k, path, first).line);
 }
 
-static void check_names(const struct check *k)
+static void check_names(const struct conf_check *k)
 {
     struct pr_map seen;
     struct pr_buf name = {0};
@@ -153,7 +136,7 @@ static void check_names(const struct check *k)
 }
 
 /* One message says it for all logins. */
-static void check_senders(const struct check *k)
+static void check_senders(const struct conf_check *k)
 {
     bool judged = k->c->ingress.auth.sender_login != PR_SENDER_LOGIN_OFF;
     for (unsigned stage = 0; stage < PR_ACCESS_LIST_NR; stage++)
@@ -168,7 +151,7 @@ static void check_senders(const struct check *k)
 }
 
 /* The last one decides what the caller may do. */
-static void check_tokens(const struct check *k)
+static void check_tokens(const struct conf_check *k)
 {
     struct pr_map seen;
     pr_map_init(&seen, 0);
@@ -186,15 +169,14 @@ static void check_tokens(const struct check *k)
     pr_map_fini(&seen);
 }
 
-void pr_conf_idle_check(const struct pr_config *c, struct pr_conf_report *report)
+void pr_conf_idle_check(const struct conf_check *k)
 {
-    const struct check k = {c, report};
-    check_pools(&k);
-    check_default_pool(&k);
-    check_provider_limits(&k);
-    check_provider_known(&k);
-    pr_conf_idle_sending_check(c, report);
-    check_tokens(&k);
-    check_names(&k);
-    check_senders(&k);
+    check_pools(k);
+    check_default_pool(k);
+    check_provider_limits(k);
+    check_provider_known(k);
+    pr_conf_idle_sending_check(k);
+    check_tokens(k);
+    check_names(k);
+    check_senders(k);
 }

@@ -3,25 +3,14 @@
 #include <pcre2.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/impl.h"
-#include "common/conf/schema/schema.h"
+#include "common/conf/validate/check.h"
 #include "common/mail/address.h"
 #include "common/mail/site.h"
 
 enum { RULES_COMPARED = 200 }; /* each with all before it */
 
-struct check {
-    const struct pr_config *c;
-    struct pr_conf_report *report;
-};
-
-static const struct conf_origin *origin(const struct check *k, const char *path, const void *element)
-{
-    return pr_conf_origin_find(&conf_impl(k->c)->origins, pr_conf_schema_find(&pr_conf_schema, path), element);
-}
-
 /* Says nothing about a setting that is not in the file. */
-static void no_effect(const struct check *k, const char *path, const void *element, const char *hint, const char *why, const char *name)
+static void no_effect(const struct conf_check *k, const char *path, const void *element, const char *hint, const char *why, const char *name)
 {
     const struct conf_origin *o = origin(k, path, element);
     if (o != NULL)
@@ -38,7 +27,7 @@ static bool has_other_source(const struct pr_config *c)
     return any;
 }
 
-static void check_rule(const struct check *k, const struct pr_conf_reply *r)
+static void check_rule(const struct conf_check *k, const struct pr_conf_reply *r)
 {
     const struct conf_origin *name = origin(k, "replies[].name", r), *match = origin(k, "replies[].match", r);
     if (!pr_conf_reply_lasts(r) && origin(k, "replies[].for", r) != NULL)
@@ -64,7 +53,7 @@ static bool covers_host(const struct pr_conf_reply *a, const struct pr_conf_repl
     return strcmp(a->host, "*") == 0 || strcmp(a->host, b->host) == 0 || pr_mail_domain_match(pr_slice_str(b->host), pr_slice_str(a->host));
 }
 
-static void check_order(const struct check *k)
+static void check_order(const struct conf_check *k)
 {
     size_t n = PR_MIN(k->c->n_replies, (size_t)RULES_COMPARED);
     bool said[RULES_COMPARED] = {false};
@@ -89,7 +78,7 @@ static void check_order(const struct check *k)
     }
 }
 
-static void check_replies(const struct check *k)
+static void check_replies(const struct conf_check *k)
 {
     const struct pr_config *file = conf_impl(k->c)->provider_file;
     for (size_t i = 0; i < k->c->n_replies; i++)
@@ -119,7 +108,7 @@ static bool has_network(const struct pr_conf_provider *p, const struct pr_cidr *
     return false;
 }
 
-static void say_taken(const struct check *k, const char *path, const struct pr_conf_provider *p, size_t member, const struct pr_conf_provider *first)
+static void say_taken(const struct conf_check *k, const char *path, const struct pr_conf_provider *p, size_t member, const struct pr_conf_provider *first)
 {
     const struct conf_origin *o = origin(k, path, p);
     if (o != NULL && o->member_marks != NULL)
@@ -127,7 +116,7 @@ static void say_taken(const struct check *k, const char *path, const struct pr_c
                      first->name);
 }
 
-static void check_pair(const struct check *k, const struct pr_conf_provider *first, const struct pr_conf_provider *p)
+static void check_pair(const struct conf_check *k, const struct pr_conf_provider *first, const struct pr_conf_provider *p)
 {
     const struct conf_origin *o = origin(k, "providers[].name", p);
     if (o != NULL && strcmp(first->name, p->name) != 0 && pr_slice_ieq(pr_slice_str(first->name), pr_slice_str(p->name)))
@@ -144,7 +133,7 @@ static void check_pair(const struct check *k, const struct pr_conf_provider *fir
             say_taken(k, "providers[].networks", p, i, first);
 }
 
-static void check_providers(const struct check *k)
+static void check_providers(const struct conf_check *k)
 {
     const struct pr_config *c = k->c;
     for (size_t i = 0; i < c->n_providers; i++)
@@ -161,7 +150,7 @@ static void check_providers(const struct check *k)
 
 /* ---- tenants, sources, relays ---- */
 
-static void check_tenants(const struct check *k)
+static void check_tenants(const struct conf_check *k)
 {
     static const char literal[] = "a star is part of the tenant's name here";
     const struct pr_config *c = k->c;
@@ -183,7 +172,7 @@ static void check_tenants(const struct check *k)
             no_effect(k, "pools[].tenants", &c->pools[i], "the pool for all other mail is called default", literal, "");
 }
 
-static void check_sources(const struct check *k)
+static void check_sources(const struct conf_check *k)
 {
     const struct pr_config *c = k->c;
     for (size_t i = 0; i < c->n_limits && c->n_sources == 0; i++) {
@@ -199,7 +188,7 @@ static void check_sources(const struct check *k)
         no_effect(k, "delivery.when_blocked", NULL, "when_blocked_classes: [transactional]", "when_blocked_classes is empty", "");
 }
 
-static void check_relayed(const struct check *k)
+static void check_relayed(const struct conf_check *k)
 {
     static const char *const faults[] = {"ingress.sender_faults.domain", "ingress.sender_faults.spf", "ingress.sender_faults.dkim",
                                          "ingress.sender_faults.dmarc", "ingress.sender_faults.names"};
@@ -219,12 +208,11 @@ static void check_relayed(const struct check *k)
     }
 }
 
-void pr_conf_idle_sending_check(const struct pr_config *c, struct pr_conf_report *report)
+void pr_conf_idle_sending_check(const struct conf_check *k)
 {
-    const struct check k = {c, report};
-    check_replies(&k);
-    check_providers(&k);
-    check_tenants(&k);
-    check_sources(&k);
-    check_relayed(&k);
+    check_replies(k);
+    check_providers(k);
+    check_tenants(k);
+    check_sources(k);
+    check_relayed(k);
 }

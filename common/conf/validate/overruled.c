@@ -1,19 +1,8 @@
 /* overruled.c - warns about values that another setting overrules. Runs after the indexes are made, because a value may come
  * from a more general entry. */
 #include "common/base/alloc.h"
-#include "common/conf/impl.h"
-#include "common/conf/schema/schema.h"
+#include "common/conf/validate/check.h"
 #include "common/conf/transport.h"
-
-struct check {
-    const struct pr_config *c;
-    struct pr_conf_report *report;
-};
-
-static const struct conf_origin *origin(const struct check *k, const char *path, const void *element)
-{
-    return pr_conf_origin_find(&conf_impl(k->c)->origins, pr_conf_schema_find(&pr_conf_schema, path), element);
-}
 
 /* ---- limits ---- */
 
@@ -24,7 +13,7 @@ static bool is_higher(const struct pr_rate *part, const struct pr_rate *all)
 }
 
 /* Only what the entry itself sets: a general entry may well allow more than a special one. */
-static void check_part(const struct check *k, const struct pr_conf_limit *l, const char *path, const char *all, bool higher)
+static void check_part(const struct conf_check *k, const struct pr_conf_limit *l, const char *path, const char *all, bool higher)
 {
     const struct conf_origin *o = origin(k, path, l);
     struct pr_buf value = {0};
@@ -34,7 +23,7 @@ static void check_part(const struct check *k, const struct pr_conf_limit *l, con
     pr_buf_fini(&value);
 }
 
-static void check_limits(const struct check *k)
+static void check_limits(const struct conf_check *k)
 {
     for (size_t i = 0; i < k->c->n_limits; i++) {
         const struct pr_conf_limit *l = &k->c->limits[i];
@@ -45,7 +34,7 @@ static void check_limits(const struct check *k)
     }
 }
 
-static void check_tenants(const struct check *k)
+static void check_tenants(const struct conf_check *k)
 {
     unsigned most = pr_config_limit(k->c, PR_SLICE_LIT("*"))->connections;
     for (size_t i = 0; i < k->c->n_limits; i++)
@@ -68,14 +57,14 @@ static bool may_be_raised(const struct pr_config *c, const struct pr_conf_tls *t
     return false;
 }
 
-static void check_unused(const struct check *k, const struct pr_conf_tls *t, const char *path, const char *needs)
+static void check_unused(const struct conf_check *k, const struct pr_conf_tls *t, const char *path, const char *needs)
 {
     const struct conf_origin *o = origin(k, path, t);
     if (o != NULL)
         conf_warning(k->report, o->mark, needs, "%s has no effect with this mode", strrchr(path, '.') + 1);
 }
 
-static void check_policy(const struct check *k, const struct pr_conf_tls *t)
+static void check_policy(const struct conf_check *k, const struct pr_conf_tls *t)
 {
     if (t->mode == PR_TLS_NONE && !may_be_raised(k->c, t)) {
         check_unused(k, t, "delivery.tls_policies[].min_version", "mode: required");
@@ -86,7 +75,7 @@ static void check_policy(const struct check *k, const struct pr_conf_tls *t)
 }
 
 /* Port 465, and smtps: */
-static void check_implicit(const struct check *k, const struct pr_conf_route *hops, size_t n, struct pr_map *found)
+static void check_implicit(const struct conf_check *k, const struct pr_conf_route *hops, size_t n, struct pr_map *found)
 {
     for (size_t i = 0; i < n; i++) {
         bool named;
@@ -99,7 +88,7 @@ static void check_implicit(const struct check *k, const struct pr_conf_route *ho
     }
 }
 
-static void check_policies(const struct check *k)
+static void check_policies(const struct conf_check *k)
 {
     const struct pr_config *c = k->c;
     struct pr_map implicit;
@@ -169,7 +158,7 @@ static bool is_hidden(const struct pr_config *c, const struct pr_conf_route *r, 
     return hidden;
 }
 
-static void check_transport(const struct check *k, const struct pr_conf_route *r, size_t *asks)
+static void check_transport(const struct conf_check *k, const struct pr_conf_route *r, size_t *asks)
 {
     static const char hint[] = "put the narrower transport first";
     if (!pr_conf_is_transport(pr_slice_str(r->domain)) || r->senders.n + r->logins.n + r->tenants.n + r->listeners.n == 0)
@@ -191,13 +180,12 @@ static void check_transport(const struct check *k, const struct pr_conf_route *r
     }
 }
 
-void pr_conf_overruled_check(const struct pr_config *c, struct pr_conf_report *report)
+void pr_conf_overruled_check(const struct conf_check *k)
 {
-    const struct check k = {c, report};
-    check_limits(&k);
-    check_tenants(&k);
-    check_policies(&k);
+    check_limits(k);
+    check_tenants(k);
+    check_policies(k);
     size_t asks = 0; /* combinations multiply, and a reload must not take long */
-    for (size_t i = 0; i < c->n_routes; i++)
-        check_transport(&k, &c->routes[i], &asks);
+    for (size_t i = 0; i < k->c->n_routes; i++)
+        check_transport(k, &k->c->routes[i], &asks);
 }

@@ -1,25 +1,9 @@
 /* rates.c - checks the limits for incoming mail; the valid values of `match` depend on `by`. */
 #include "common/base/alloc.h"
-#include "common/conf/impl.h"
-#include "common/conf/schema/schema.h"
+#include "common/conf/validate/check.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 #include "common/mail/reply.h"
-
-bool pr_conf_rate_network(const struct pr_conf_ingress_rate *r, struct pr_cidr *ret)
-{
-    struct conf_fault ignored = {0};
-    bool ok = r->by == PR_RATE_CLIENT && pr_conf_parse_cidr(pr_slice_str(r->match), ret, &ignored) == PR_OK;
-    pr_conf_fault_fini(&ignored);
-    return ok;
-}
-
-static struct conf_mark place(const struct pr_config *c, const char *path, const struct pr_conf_ingress_rate *r)
-{
-    const struct conf_origin *o =
-        pr_conf_origin_find(&conf_impl(c)->origins, pr_conf_schema_find(&pr_conf_schema, path), r);
-    return o == NULL ? CONF_NO_MARK : o->mark;
-}
 
 static bool is_mailbox(struct pr_slice s)
 {
@@ -29,32 +13,32 @@ static bool is_mailbox(struct pr_slice s)
            a.domain.len > 0;
 }
 
-static void check_match(const struct pr_config *c, const struct pr_conf_ingress_rate *r, struct pr_conf_report *report)
+static void check_match(const struct conf_check *k, const struct pr_conf_ingress_rate *r)
 {
-    struct conf_mark at = place(c, "ingress.rates[].match", r);
+    struct conf_mark at = place(k, "ingress.rates[].match", r);
     struct pr_slice match = pr_slice_str(r->match);
     struct conf_fault f = {0};
     struct pr_cidr network;
     if (pr_slice_eq_str(match, "*"))
         return;
     if (r->by == PR_RATE_CLIENT && pr_conf_parse_cidr(match, &network, &f) != PR_OK)
-        conf_error(report, at, f.hint.len > 0 ? pr_buf_cstr(&f.hint) : NULL, "%s", pr_buf_cstr(&f.message));
+        conf_error(k->report, at, f.hint.len > 0 ? pr_buf_cstr(&f.hint) : NULL, "%s", pr_buf_cstr(&f.message));
     else if (r->by == PR_RATE_SENDER && !is_mailbox(match))
-        conf_error(report, at, "like user@example.com, or by: sender_domain", "%s is not an address", r->match);
+        conf_error(k->report, at, "like user@example.com, or by: sender_domain", "%s is not an address", r->match);
     else if (r->by == PR_RATE_SENDER_DOMAIN && !pr_mail_domain_valid(pr_slice_from(match, match.ptr[0] == '.'), true))
-        conf_error(report, at, "like example.com, or .example.com for all below it", "%s is not a domain", r->match);
+        conf_error(k->report, at, "like example.com, or .example.com for all below it", "%s is not a domain", r->match);
     pr_conf_fault_fini(&f);
 }
 
-static void check_burst(const struct pr_config *c, const struct pr_conf_ingress_rate *r, struct pr_conf_report *report)
+static void check_burst(const struct conf_check *k, const struct pr_conf_ingress_rate *r)
 {
-    struct conf_mark at = place(c, "ingress.rates[].rate", r);
+    struct conf_mark at = place(k, "ingress.rates[].rate", r);
     if (r->quota.count == 0)
         return;
     if (r->quota.in_bytes && r->of != PR_RATE_BYTES)
-        conf_error(report, at, "a plain number, like 50/hour", "a size for a limit that counts something else");
-    if (r->of == PR_RATE_BYTES && r->quota.burst < c->ingress.message_size_max)
-        conf_warning(report, at, "add a burst of that size",
+        conf_error(k->report, at, "a plain number, like 50/hour", "a size for a limit that counts something else");
+    if (r->of == PR_RATE_BYTES && r->quota.burst < k->c->ingress.message_size_max)
+        conf_warning(k->report, at, "add a burst of that size",
                      "a message may be larger than what may come at once: it passes only after a pause");
 }
 
@@ -78,26 +62,26 @@ enum pr_conf_severity pr_conf_text_status(struct pr_slice text, bool status, boo
 }
 
 /* Code and status are always those of the limit. */
-static void check_reply(const struct pr_config *c, const struct pr_conf_ingress_rate *r, struct pr_conf_report *report)
+static void check_reply(const struct conf_check *k, const struct pr_conf_ingress_rate *r)
 {
     bool has;
     enum pr_conf_severity severity = pr_conf_text_status(pr_slice_str(r->reply), true, &has);
     if (has)
-        pr_conf_report(report, severity, place(c, "ingress.rates[].reply", r), "the text alone, like \"Slow down\"",
+        pr_conf_report(k->report, severity, place(k, "ingress.rates[].reply", r), "the text alone, like \"Slow down\"",
                        "the refusal would have two codes: this text follows %s", r->of == PR_RATE_CONNECTIONS ? "421 4.7.0" : "450 4.7.1");
 }
 
-void pr_conf_rates_check(const struct pr_config *c, struct pr_conf_report *report)
+void pr_conf_rates_check(const struct conf_check *k)
 {
-    for (size_t i = 0; i < c->ingress.n_rates; i++) {
-        const struct pr_conf_ingress_rate *r = &c->ingress.rates[i];
+    for (size_t i = 0; i < k->c->ingress.n_rates; i++) {
+        const struct pr_conf_ingress_rate *r = &k->c->ingress.rates[i];
         if (r->match == NULL || r->match[0] == '\0')
             continue; /* reported already */
-        check_match(c, r, report);
-        check_burst(c, r, report);
-        check_reply(c, r, report);
+        check_match(k, r);
+        check_burst(k, r);
+        check_reply(k, r);
         if (r->of == PR_RATE_CONNECTIONS && r->by != PR_RATE_CLIENT)
-            conf_error(report, place(c, "ingress.rates[].by", r), "by: client",
+            conf_error(k->report, place(k, "ingress.rates[].by", r), "by: client",
                        "connections are counted by client: nothing else is known when they begin");
     }
 }

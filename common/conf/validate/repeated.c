@@ -1,14 +1,8 @@
 /* repeated.c - warns about what is named a second time, and so has no effect: members of lists, sources of a pool, and
  * fallbacks to the host that could not be reached. */
 #include "common/base/alloc.h"
-#include "common/conf/impl.h"
-#include "common/conf/schema/schema.h"
+#include "common/conf/validate/check.h"
 #include "common/conf/parse/value.h"
-
-struct check {
-    const struct pr_config *c;
-    struct pr_conf_report *report;
-};
 
 /* Numbers may repeat; so may names of header fields, each of which signs one more field (RFC 6376 5.4.2), and the lines of
  * tables, which common/table checks. */
@@ -35,7 +29,7 @@ static void member_key(const struct conf_item *item, const void *field, struct p
 }
 
 /* Some lists have a check of their own, which says more. */
-static bool is_reported(const struct check *k, struct conf_mark at)
+static bool is_reported(const struct conf_check *k, struct conf_mark at)
 {
     const struct pr_conf_errors *e = k->report->errors;
     for (size_t i = 0; i < e->n; i++)
@@ -44,7 +38,7 @@ static bool is_reported(const struct check *k, struct conf_mark at)
     return false;
 }
 
-static void say_repeated(const struct check *k, const struct conf_item *item, const void *field, struct conf_mark at)
+static void say_repeated(const struct conf_check *k, const struct conf_item *item, const void *field, struct conf_mark at)
 {
     struct pr_buf text = {0};
     if (is_reported(k, at))
@@ -58,7 +52,7 @@ static void say_repeated(const struct check *k, const struct conf_item *item, co
     pr_buf_fini(&text);
 }
 
-static void check_list(const struct check *k, const struct conf_origin *o)
+static void check_list(const struct conf_check *k, const struct conf_origin *o)
 {
     const struct conf_item *item = o->mark.item;
     const char *base = o->mark.element != NULL ? o->mark.element : (const char *)k->c;
@@ -78,9 +72,9 @@ static void check_list(const struct check *k, const struct conf_origin *o)
 }
 
 /* The next hops of `path` are tried after this one. */
-static void check_after(const struct check *k, const struct pr_conf_route *r, const char *path, const struct pr_conf_route *others, size_t n)
+static void check_after(const struct conf_check *k, const struct pr_conf_route *r, const char *path, const struct pr_conf_route *others, size_t n)
 {
-    const struct conf_origin *o = pr_conf_origin_find(&conf_impl(k->c)->origins, pr_conf_schema_find(&pr_conf_schema, path), r);
+    const struct conf_origin *o = origin(k, path, r);
     struct pr_buf via = {0}, other = {0};
     pr_conf_hop_key(pr_slice_str(r->text), &via);
     for (size_t i = 0; i < n; i++) {
@@ -93,10 +87,10 @@ static void check_after(const struct check *k, const struct pr_conf_route *r, co
 }
 
 /* Next hops for all routes without their own list: each must be of use to one of them, or to mail without a route. */
-static void check_general(const struct check *k, const char *path, const struct pr_conf_route *hops, size_t n,
+static void check_general(const struct conf_check *k, const char *path, const struct pr_conf_route *hops, size_t n,
                           const struct pr_conf_route *(*list_of)(const struct pr_config *c, const struct pr_conf_route *route, size_t *ret_n))
 {
-    const struct conf_origin *o = pr_conf_origin_find(&conf_impl(k->c)->origins, pr_conf_schema_find(&pr_conf_schema, path), NULL);
+    const struct conf_origin *o = origin(k, path, NULL);
     struct pr_buf hop = {0}, via = {0};
     for (size_t i = 0; o != NULL && i < n; i++) {
         bool useful = false, all = false;
@@ -117,18 +111,18 @@ static void check_general(const struct check *k, const char *path, const struct 
     pr_buf_fini(&via);
 }
 
-void pr_conf_repeated_check(const struct pr_config *c, struct pr_conf_report *report)
+void pr_conf_repeated_check(const struct conf_check *k)
 {
-    const struct check k = {c, report};
+    const struct pr_config *c = k->c;
     const struct conf_origin *o;
     for (size_t i = 0; i < c->n_routes; i++)
         if (c->routes[i].text != NULL) {
-            check_after(&k, &c->routes[i], "routes[].fallback", c->routes[i].fallback, c->routes[i].n_fallback);
-            check_after(&k, &c->routes[i], "routes[].when_blocked", c->routes[i].when_blocked, c->routes[i].n_when_blocked);
+            check_after(k, &c->routes[i], "routes[].fallback", c->routes[i].fallback, c->routes[i].n_fallback);
+            check_after(k, &c->routes[i], "routes[].when_blocked", c->routes[i].when_blocked, c->routes[i].n_when_blocked);
         }
-    check_general(&k, "delivery.fallback_relays", c->delivery.fallback_relays, c->delivery.n_fallback_relays, pr_config_fallback);
-    check_general(&k, "delivery.when_blocked", c->delivery.when_blocked, c->delivery.n_when_blocked, pr_config_when_blocked);
+    check_general(k, "delivery.fallback_relays", c->delivery.fallback_relays, c->delivery.n_fallback_relays, pr_config_fallback);
+    check_general(k, "delivery.when_blocked", c->delivery.when_blocked, c->delivery.n_when_blocked, pr_config_when_blocked);
     for (size_t it = 0; (o = pr_map_next(&conf_impl(c)->origins, &it, NULL)) != NULL;)
         if (o->member_marks != NULL && !o->refused && !may_repeat(o->mark.item))
-            check_list(&k, o);
+            check_list(k, o);
 }

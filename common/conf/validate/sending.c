@@ -3,17 +3,11 @@
 
 #include "common/auth/login.h"
 #include "common/base/alloc.h"
-#include "common/conf/impl.h"
+#include "common/conf/validate/check.h"
 #include "common/conf/policy.h"
-#include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 #include "common/mail/site.h"
-
-struct check {
-    const struct pr_config *c;
-    struct pr_conf_report *report;
-};
 
 /* Built here, because the indexes do not exist yet. */
 struct hops {
@@ -23,33 +17,13 @@ struct hops {
     bool by_tables;       /* tables may name any other next hop */
 };
 
-static const struct conf_origin *origin(const struct check *k, const char *path, const void *element)
-{
-    return pr_conf_origin_find(&conf_impl(k->c)->origins, pr_conf_schema_find(&pr_conf_schema, path), element);
-}
-
-static struct conf_mark place(const struct check *k, const char *path, const void *element)
-{
-    const struct conf_origin *o = origin(k, path, element);
-    return o == NULL ? CONF_NO_MARK : o->mark;
-}
-
-static struct conf_mark member_place(const struct check *k, const char *path, const void *element, size_t i)
-{
-    const struct conf_origin *o = origin(k, path, element);
-    return o == NULL || o->member_marks == NULL ? CONF_NO_MARK : o->member_marks[i];
-}
-
 /* True if the item was invalid, so errors that only follow from its absence are not reported. */
-static bool refused(const struct check *k, const char *path, const void *element)
+static bool refused(const struct conf_check *k, const char *path, const void *element)
 {
     return pr_conf_was_refused(&conf_impl(k->c)->origins, pr_conf_schema_find(&pr_conf_schema, path), element);
 }
 
-#define error_at(k, mark, hint, ...) conf_error((k)->report, mark, hint, __VA_ARGS__)
-#define warn_at(k, mark, hint, ...) conf_warning((k)->report, mark, hint, __VA_ARGS__)
-
-static void check_readable(const struct check *k, const char *item, const void *element, const char *path)
+static void check_readable(const struct conf_check *k, const char *item, const void *element, const char *path)
 {
     if (conf_is_path(path))
         pr_conf_report_file(k->report, NULL, pr_slice_str(path));
@@ -60,7 +34,7 @@ static void check_readable(const struct check *k, const char *item, const void *
 
 /* The next hop to which a route sends the domain, or the pattern, of an entry. NULL: the mail goes to the domain's mail
  * exchangers, at least as a fallback. */
-static const struct pr_conf_route *relay_of(const struct check *k, const struct hops *h, const char *destination)
+static const struct pr_conf_route *relay_of(const struct conf_check *k, const struct hops *h, const char *destination)
 {
     const struct pr_conf_route *r = pr_conf_most_specific(&h->routes, pr_slice_str(destination));
     if (r == NULL || r->text == NULL || r->kind == PR_ROUTE_MX)
@@ -83,7 +57,7 @@ static bool is_next_hop(const struct hops *h, const char *destination)
 }
 
 /* Entries for one next hop in two spellings: seen has those before, by pr_conf_hop_key. */
-static void check_twice(const struct check *k, struct pr_map *seen, const char *item, const void *element, const char *name)
+static void check_twice(const struct conf_check *k, struct pr_map *seen, const char *item, const void *element, const char *name)
 {
     struct pr_buf key = {0};
     if (name == NULL || strpbrk(name, "[:/") == NULL)
@@ -96,7 +70,7 @@ static void check_twice(const struct check *k, struct pr_map *seen, const char *
 }
 
 /* The host of a next hop without the brackets and the port means a domain, so such an entry would silently miss the next hop. */
-static void check_host_alone(const struct check *k, const struct hops *h, const char *item, const void *element, const char *name)
+static void check_host_alone(const struct conf_check *k, const struct hops *h, const char *item, const void *element, const char *name)
 {
     const struct pr_conf_route *r = pr_map_get_str(&h->hosts, pr_slice_str(name));
     if (r != NULL && !is_next_hop(h, name) && relay_of(k, h, name) == NULL)
@@ -106,7 +80,7 @@ static void check_host_alone(const struct check *k, const struct hops *h, const 
 
 /* If the mail of a domain uses a next hop, the domain's entry can only demand `required` or `verified` there; its other
  * settings have no effect. */
-static void check_policy_counts(const struct check *k, const struct pr_conf_tls *t, const struct hops *h)
+static void check_policy_counts(const struct conf_check *k, const struct pr_conf_tls *t, const struct hops *h)
 {
     struct conf_mark at = place(k, "delivery.tls_policies[].destination", t);
     if (t->destination == NULL || strcmp(t->destination, "*") == 0 || is_next_hop(h, t->destination))
@@ -126,7 +100,7 @@ static void check_policy_counts(const struct check *k, const struct pr_conf_tls 
                 "mail for %s goes by %s: these names are ignored; the next hop's TLS policy applies", t->destination, r->text);
 }
 
-static void check_dane(const struct check *k, struct conf_mark at, enum pr_tls_mode mode)
+static void check_dane(const struct conf_check *k, struct conf_mark at, enum pr_tls_mode mode)
 {
     if ((mode == PR_TLS_DANE || mode == PR_TLS_DANE_ONLY) && !k->c->delivery.dns_trusted)
         error_at(k, at, "run a resolver such as unbound, name it in delivery.dns.servers, and set delivery.dns.trusted: true",
@@ -139,7 +113,7 @@ static bool is_loopback(const char *server)
     return strncmp(server, "127.", 4) == 0 || strncmp(server, "[::1]", 5) == 0 || strcmp(server, "::1") == 0;
 }
 
-static void check_published(const struct check *k)
+static void check_published(const struct conf_check *k)
 {
     const struct pr_config *c = k->c;
     check_dane(k, place(k, "delivery.tls", NULL), c->delivery.tls);
@@ -154,7 +128,7 @@ static void check_published(const struct check *k)
         error_at(k, place(k, "delivery.tls_table", NULL), "name it in tables", "there is no table \"%s\"", c->delivery.tls_table);
 }
 
-static void check_tls_reports(const struct check *k)
+static void check_tls_reports(const struct conf_check *k)
 {
     const struct pr_config *c = k->c;
     struct conf_mark at = place(k, "delivery.tls_reports.from", NULL);
@@ -175,7 +149,7 @@ static void check_tls_reports(const struct check *k)
     }
 }
 
-static void check_tls_policies(const struct check *k, const struct hops *h)
+static void check_tls_policies(const struct conf_check *k, const struct hops *h)
 {
     struct pr_map seen;
     pr_map_init(&seen, 0);
@@ -198,7 +172,7 @@ static void check_tls_policies(const struct check *k, const struct hops *h)
     pr_map_fini(&seen);
 }
 
-static void check_credentials_table(const struct check *k)
+static void check_credentials_table(const struct conf_check *k)
 {
     const char *name = k->c->delivery.credentials_table;
     if (name != NULL && !pr_conf_table_named(k->c, name))
@@ -206,7 +180,7 @@ static void check_credentials_table(const struct check *k)
 }
 
 /* Connections and rates are limited for the next hop, whichever of its domains the mail is for. */
-static void check_limits_count(const struct check *k, const struct hops *h)
+static void check_limits_count(const struct conf_check *k, const struct hops *h)
 {
     struct pr_map seen;
     pr_map_init(&seen, 0);
@@ -230,7 +204,7 @@ static void check_limits_count(const struct check *k, const struct hops *h)
 }
 
 /* The deliverer refuses such a file, and the mail for the next hop waits. */
-static void check_password_file(const struct check *k, const struct pr_conf_credentials *r)
+static void check_password_file(const struct conf_check *k, const struct pr_conf_credentials *r)
 {
     struct pr_login *login = NULL;
     const char *why = "";
@@ -258,7 +232,7 @@ static const struct pr_conf_tls *policy_of(const struct pr_map *policies, const 
     return t == NULL || strcmp(t->destination, "*") == 0 ? NULL : t;
 }
 
-static void check_credentials(const struct check *k, const struct hops *h)
+static void check_credentials(const struct conf_check *k, const struct hops *h)
 {
     struct pr_buf key = {0};
     struct pr_map policies, seen;
@@ -293,15 +267,7 @@ static void check_credentials(const struct check *k, const struct hops *h)
     pr_map_fini(&policies);
 }
 
-bool pr_conf_is_name(const char *s)
-{
-    for (; *s != '\0'; s++)
-        if (!pr_is_alnum(*s) && strchr("-._", *s) == NULL)
-            return false;
-    return true;
-}
-
-static void check_source_address(const struct check *k, const char *item, const struct pr_conf_source *s, const char *text, bool v4)
+static void check_source_address(const struct conf_check *k, const char *item, const struct pr_conf_source *s, const char *text, bool v4)
 {
     struct in6_addr a;
     if (text != NULL && (!pr_conf_parse_address(pr_slice_str(text), &a) || IN6_IS_ADDR_V4MAPPED(&a) != v4))
@@ -310,7 +276,7 @@ static void check_source_address(const struct check *k, const char *item, const 
 }
 
 /* Finds the first invalid setting of the proxy, and the reason. */
-static void check_proxy(const struct check *k, const struct pr_conf_source *s)
+static void check_proxy(const struct conf_check *k, const struct pr_conf_source *s)
 {
     const struct pr_conf_proxy *p = &s->proxy;
     if (refused(k, "sources[].proxy.address", s) || refused(k, "sources[].proxy.login", s) || refused(k, "sources[].proxy.password", s))
@@ -336,7 +302,7 @@ static void check_proxy(const struct check *k, const struct pr_conf_source *s)
         error_at(k, place(k, "sources[].proxy.password", s), NULL, "a password has 1 to %d octets", PR_PROXY_PASSWORD_MAX);
 }
 
-static void check_sources(const struct check *k)
+static void check_sources(const struct conf_check *k)
 {
     for (size_t i = 0; i < k->c->n_sources; i++) {
         const struct pr_conf_source *s = &k->c->sources[i];
@@ -353,7 +319,7 @@ static void check_sources(const struct check *k)
     }
 }
 
-static void check_pool(const struct check *k, const struct pr_conf_pool *p, const struct pr_map *sources)
+static void check_pool(const struct conf_check *k, const struct pr_conf_pool *p, const struct pr_map *sources)
 {
     if (p->name != NULL && !pr_conf_is_name(p->name))
         error_at(k, place(k, "pools[].name", p), "like newsletters", "\"%s\" is not a valid pool name", p->name);
@@ -371,7 +337,7 @@ static void check_pool(const struct check *k, const struct pr_conf_pool *p, cons
     }
 }
 
-static void check_pools(const struct check *k)
+static void check_pools(const struct conf_check *k)
 {
     struct pr_map sources, pools;
     pr_map_init(&sources, 0);
@@ -407,16 +373,16 @@ static void note_hops(struct hops *h, const struct pr_conf_route *list, size_t n
 }
 
 /* A fallback to MX would resend the mail to the host that blocked it. */
-static void check_relays(const struct check *k, const char *path, const void *element, const struct pr_conf_route *list, size_t n)
+static void check_relays(const struct conf_check *k, const char *path, const void *element, const struct pr_conf_route *list, size_t n)
 {
     for (size_t i = 0; i < n; i++)
         if (list[i].text != NULL && list[i].kind != PR_ROUTE_HOST)
             error_at(k, member_place(k, path, element, i), "like \"[smtp.example.com]:587\"", "\"%s\" is not a valid relay", list[i].text);
 }
 
-void pr_conf_sending_check(const struct pr_config *c, struct pr_conf_report *report)
+void pr_conf_sending_check(const struct conf_check *k)
 {
-    struct check k = {c, report};
+    const struct pr_config *c = k->c;
     struct hops h = {.by_tables = c->routing.recipient_tables.n + c->routing.sender_tables.n > 0};
     pr_map_init(&h.texts, 0);
     pr_map_init(&h.hosts, 0);
@@ -430,17 +396,17 @@ void pr_conf_sending_check(const struct pr_config *c, struct pr_conf_report *rep
         if (c->routes[i].domain != NULL)
             pr_map_put_str(&h.routes, pr_slice_str(c->routes[i].domain), &c->routes[i]);
     }
-    check_relays(&k, "delivery.when_blocked", NULL, c->delivery.when_blocked, c->delivery.n_when_blocked);
+    check_relays(k, "delivery.when_blocked", NULL, c->delivery.when_blocked, c->delivery.n_when_blocked);
     for (size_t i = 0; i < c->n_routes; i++)
-        check_relays(&k, "routes[].when_blocked", &c->routes[i], c->routes[i].when_blocked, c->routes[i].n_when_blocked);
-    check_tls_policies(&k, &h);
-    check_credentials(&k, &h);
-    check_credentials_table(&k);
-    check_published(&k);
-    check_tls_reports(&k);
-    check_limits_count(&k, &h);
-    check_sources(&k);
-    check_pools(&k);
+        check_relays(k, "routes[].when_blocked", &c->routes[i], c->routes[i].when_blocked, c->routes[i].n_when_blocked);
+    check_tls_policies(k, &h);
+    check_credentials(k, &h);
+    check_credentials_table(k);
+    check_published(k);
+    check_tls_reports(k);
+    check_limits_count(k, &h);
+    check_sources(k);
+    check_pools(k);
     pr_map_fini(&h.texts);
     pr_map_fini(&h.hosts);
     pr_map_fini(&h.routes);

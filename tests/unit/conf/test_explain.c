@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "common/conf/load.h"
-#include "common/conf/tools/postfix_names.h"
+#include "common/conf/schema/postfix_names.h"
 #include "common/conf/schema/schema.h"
 
 static const char *explain(struct pr_buf *b, const char *name)

@@ -3,19 +3,11 @@
 
 #include "common/base/alloc.h"
 #include "common/base/text.h"
-#include "common/conf/impl.h"
-#include "common/conf/schema/schema.h"
+#include "common/conf/validate/check.h"
 #include "common/conf/shared.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/virtual.h"
 #include "common/mail/address.h"
-
-static struct conf_mark place(const struct pr_config *c, const char *path, const void *element)
-{
-    const struct conf_origin *o =
-        pr_conf_origin_find(&conf_impl(c)->origins, pr_conf_schema_find(&pr_conf_schema, path), element);
-    return o == NULL ? CONF_NO_MARK : o->mark;
-}
 
 static bool name_valid(const char *s)
 {
@@ -60,7 +52,7 @@ void pr_conf_tables_share(struct pr_config *c)
         }
 }
 
-static void check_remote(const struct pr_config *c, const struct pr_conf_table *t, struct pr_conf_report *r)
+static void check_remote(const struct conf_check *k, const struct pr_conf_table *t)
 {
     bool remote = takes[t->type].remote;
     const struct {
@@ -73,17 +65,17 @@ static void check_remote(const struct pr_config *c, const struct pr_conf_table *
     };
     for (size_t i = 0; i < PR_ARRAY_LEN(only); i++)
         if (only[i].given && (!remote || t->file != NULL))
-            conf_error(r, place(c, only[i].path, t), remote ? "one of them" : "type: mysql, or another type of database",
+            conf_error(k->report, place(k, only[i].path, t), remote ? "one of them" : "type: mysql, or another type of database",
                        remote ? "table %s has a file, which says the same" : "table %s is not on a server", t->name);
     if (t->type == PR_TABLE_OAUTH && t->file != NULL && (t->oauth.issuer == NULL || t->oauth.audience == NULL))
-        conf_error(r, place(c, "tables", t), "oauth: {issuer: https://login.example.com, audience: mail}",
+        conf_error(k->report, place(k, "tables", t), "oauth: {issuer: https://login.example.com, audience: mail}",
                    "table %s would accept tokens that are not meant for it", t->name);
     if (remote && t->file == NULL && t->n_servers == 0)
-        conf_error(r, place(c, "tables", t), "servers: [db.example.com], or the file that Postfix has for it", "table %s has no servers",
+        conf_error(k->report, place(k, "tables", t), "servers: [db.example.com], or the file that Postfix has for it", "table %s has no servers",
                    t->name);
 }
 
-static void check_effects(const struct pr_config *c, const struct pr_conf_table *t, struct pr_conf_report *r)
+static void check_effects(const struct conf_check *k, const struct pr_conf_table *t)
 {
     bool ldap = t->type == PR_TABLE_LDAP || t->type == PR_TABLE_LDAP_LOGIN, described = takes[t->type].remote && t->file != NULL;
     const struct {
@@ -102,33 +94,33 @@ static void check_effects(const struct pr_config *c, const struct pr_conf_table 
         {"tables[].ldap.members", described && t->ldap.n_members > 0, "the file of the table decides"},
     };
     for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++)
-        if (rows[i].idle && place(c, rows[i].path, t).line > 0)
-            conf_warning(r, place(c, rows[i].path, t), NULL, "%s has no effect: %s", strchr(rows[i].path, '.') + 1, rows[i].why);
+        if (rows[i].idle && place(k, rows[i].path, t).line > 0)
+            conf_warning(k->report, place(k, rows[i].path, t), NULL, "%s has no effect: %s", strchr(rows[i].path, '.') + 1, rows[i].why);
 }
 
-static void check_table(const struct pr_config *c, const struct pr_conf_table *t, struct pr_conf_report *r)
+static void check_table(const struct conf_check *k, const struct pr_conf_table *t)
 {
-    struct conf_mark at = place(c, "tables", t);
+    struct conf_mark at = place(k, "tables", t);
     if (!name_valid(t->name))
-        conf_error(r, place(c, "tables[].name", t), "letters, digits, and - _ . between them", "\"%s\" is no name for a table", t->name);
+        conf_error(k->report, place(k, "tables[].name", t), "letters, digits, and - _ . between them", "\"%s\" is no name for a table", t->name);
     if (t->file != NULL && !takes[t->type].file)
-        conf_error(r, place(c, "tables[].file", t), "type: text, for a file of lines",
+        conf_error(k->report, place(k, "tables[].file", t), "type: text, for a file of lines",
                    "entries of this type are written in the configuration");
     if (t->n_entries > 0 && !takes[t->type].entries)
-        conf_error(r, place(c, "tables[].entries", t), "type: inline, for entries here",
+        conf_error(k->report, place(k, "tables[].entries", t), "type: inline, for entries here",
                    "entries of this type are in a file");
     if (t->query != NULL && !takes[t->type].query)
-        conf_error(r, place(c, "tables[].query", t), "type: sqlite, or another type of database", "only databases have a query");
-    check_remote(c, t, r);
-    check_effects(c, t, r);
+        conf_error(k->report, place(k, "tables[].query", t), "type: sqlite, or another type of database", "only databases have a query");
+    check_remote(k, t);
+    check_effects(k, t);
     if (t->query == NULL && takes[t->type].example != NULL && (t->file == NULL || !takes[t->type].remote))
-        conf_error(r, at, takes[t->type].example, "table %s has no query", t->name);
+        conf_error(k->report, at, takes[t->type].example, "table %s has no query", t->name);
     if (t->file != NULL && t->n_entries > 0)
-        conf_error(r, place(c, "tables[].entries", t), "one of them", "table %s has a file and entries", t->name);
+        conf_error(k->report, place(k, "tables[].entries", t), "one of them", "table %s has a file and entries", t->name);
     if (t->file == NULL && takes[t->type].file && !takes[t->type].entries && !takes[t->type].remote)
-        conf_error(r, at, "file: /etc/postrider/NAME", "table %s has no file", t->name);
+        conf_error(k->report, at, "file: /etc/postrider/NAME", "table %s has no file", t->name);
     if (conf_is_path(t->file) && access(t->file, R_OK) != 0)
-        pr_conf_report(r, pr_conf_missing_file(c, t->file), place(c, "tables[].file", t), NULL, "%s cannot be read",
+        pr_conf_report(k->report, pr_conf_missing_file(k->c, t->file), place(k, "tables[].file", t), NULL, "%s cannot be read",
                        t->file);
 }
 
@@ -140,58 +132,62 @@ bool pr_conf_table_named(const struct pr_config *c, const char *name)
     return false;
 }
 
-static void check_maps(const struct pr_config *c, struct pr_conf_report *r)
+static void check_maps(const struct conf_check *k)
 {
+    const struct pr_config *c = k->c;
     for (unsigned m = 0; m < MAIL_MAP_NR; m++) {
         struct pr_buf path = {0};
         pr_buf_printf(&path, "rewrite.%s", pr_mail_map_names[m]);
         for (size_t i = 0; i < c->rewrite.maps[m].n; i++)
             if (!pr_conf_table_named(c, c->rewrite.maps[m].tables[i]))
-                conf_error(r, place(c, pr_buf_cstr(&path), NULL), "name one of `tables`", "there is no table \"%s\"",
+                conf_error(k->report, place(k, pr_buf_cstr(&path), NULL), "name one of `tables`", "there is no table \"%s\"",
                            c->rewrite.maps[m].tables[i]);
         pr_buf_fini(&path);
     }
 }
 
 /* The deliverer cannot wait for slow tables, so rewrite.generic allows only tables in memory. */
-static void check_generic(const struct pr_config *c, struct pr_conf_report *r)
+static void check_generic(const struct conf_check *k)
 {
+    const struct pr_config *c = k->c;
     for (size_t i = 0; i < c->rewrite.maps[MAIL_MAP_GENERIC].n; i++)
         for (size_t j = 0; j < c->n_tables; j++)
             if (c->tables[j].name != NULL && c->tables[j].type != PR_TABLE_INLINE && c->tables[j].type != PR_TABLE_TEXT &&
                 strcmp(c->tables[j].name, c->rewrite.maps[MAIL_MAP_GENERIC].tables[i]) == 0)
-                conf_error(r, place(c, "rewrite.generic", NULL), "a table of type inline or text",
+                conf_error(k->report, place(k, "rewrite.generic", NULL), "a table of type inline or text",
                            "table %s is too slow for this", c->tables[j].name);
 }
 
 /* Mail for names without a domain would be sent to this domain's server. */
-static void check_origin(const struct pr_config *c, struct pr_conf_report *r)
+static void check_origin(const struct conf_check *k)
 {
+    const struct pr_config *c = k->c;
     if (c->rewrite.origin != NULL && c->ingress.n_own_domains > 0 && !pr_conf_owns(c, pr_slice_str(c->rewrite.origin)))
-        conf_warning(r, place(c, "rewrite.origin", NULL), "one of ingress.own_domains, or leave it out",
+        conf_warning(k->report, place(k, "rewrite.origin", NULL), "one of ingress.own_domains, or leave it out",
                      "%s is not one of our domains: mail for names without a domain is sent there", c->rewrite.origin);
 }
 
-static void check_rewrite(const struct pr_config *c, struct pr_conf_report *r)
+static void check_rewrite(const struct conf_check *k)
 {
-    struct conf_mark at = place(c, "rewrite.virtual_domains", NULL);
-    check_maps(c, r);
-    check_generic(c, r);
-    check_origin(c, r);
+    const struct pr_config *c = k->c;
+    struct conf_mark at = place(k, "rewrite.virtual_domains", NULL);
+    check_maps(k);
+    check_generic(k);
+    check_origin(k);
     if (c->rewrite.n_virtual_domains > 0 && c->rewrite.maps[MAIL_MAP_VIRTUAL_ALIASES].n == 0)
-        conf_error(r, at, "virtual_aliases: [aliases], and a table of that name",
+        conf_error(k->report, at, "virtual_aliases: [aliases], and a table of that name",
                    "virtual_domains without virtual_aliases: no address exists there");
     for (size_t i = 0; i < c->rewrite.n_virtual_domains; i++)
         for (size_t j = 0; j < c->ingress.n_own_domains; j++)
             if (strcmp(c->rewrite.virtual_domains[i], c->ingress.own_domains[j]) == 0)
-                conf_error(r, at, "keep it in own_domains when it has mailboxes too, else here",
+                conf_error(k->report, at, "keep it in own_domains when it has mailboxes too, else here",
                            "%s is one of ingress.own_domains as well", c->rewrite.virtual_domains[i]);
 }
 
-void pr_conf_tables_check(const struct pr_config *c, struct pr_conf_report *report)
+void pr_conf_tables_check(const struct conf_check *k)
 {
-    for (size_t i = 0; i < c->n_tables; i++)
-        if (c->tables[i].name != NULL)
-            check_table(c, &c->tables[i], report);
-    check_rewrite(c, report);
+    for (size_t i = 0; i < k->c->n_tables; i++)
+        if (k->c->tables[i].name != NULL)
+            check_table(k, &k->c->tables[i]);
+    check_rewrite(k);
 }

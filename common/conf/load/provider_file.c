@@ -11,12 +11,6 @@ extern const struct pr_embedded pr_conf_providers_yaml;
 
 struct pr_slice pr_config_shipped_providers(void) { return pr_slice(pr_conf_providers_yaml.bytes, pr_conf_providers_yaml.len); }
 
-struct pr_config *pr_config_provider_rules(const struct pr_config *c)
-{
-    struct pr_config *file = conf_impl(c)->provider_file;
-    return file == NULL || file->n_replies == 0 ? NULL : pr_config_ref(file);
-}
-
 /* ---- trees ---- */
 
 static struct conf_node *child(const struct conf_node *map, struct pr_slice key)

@@ -2,7 +2,7 @@
 #ifndef PR_CONF_POSTFIX_NAMES_H
 #define PR_CONF_POSTFIX_NAMES_H
 
-#include <stddef.h>
+#include "common/base/slice.h"
 
 struct conf_postfix_name {
     const char *name; /* with * for several names that have the same answer */
@@ -11,5 +11,6 @@ struct conf_postfix_name {
 };
 extern const struct conf_postfix_name pr_conf_postfix_names[];
 extern const size_t pr_conf_n_postfix_names;
+const struct conf_postfix_name *pr_conf_postfix_name_find(struct pr_slice name);
 
 #endif

@@ -1,8 +1,11 @@
 /* postfix_names.c - parameters of Postfix and the corresponding settings, sorted by subject. Complete names come before
  * those with a *, of which the first match counts. */
-#include "common/conf/tools/postfix_names.h"
+#include "common/conf/schema/postfix_names.h"
+
+#include <fnmatch.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/load.h"
 
 const struct conf_postfix_name pr_conf_postfix_names[] = {
     {"myhostname", "hostname", NULL},
@@ -537,3 +540,42 @@ const struct conf_postfix_name pr_conf_postfix_names[] = {
 };
 
 const size_t pr_conf_n_postfix_names = PR_ARRAY_LEN(pr_conf_postfix_names);
+
+static const struct conf_postfix_name *find_among(const char *name, bool patterns)
+{
+    for (size_t i = 0; i < pr_conf_n_postfix_names; i++) {
+        const struct conf_postfix_name *p = &pr_conf_postfix_names[i];
+        if ((strchr(p->name, '*') != NULL) == patterns && fnmatch(p->name, name, FNM_CASEFOLD) == 0)
+            return p;
+    }
+    return NULL;
+}
+
+/* LMTP parameters have the same names and meaning as those of SMTP. NULL: unknown. */
+const struct conf_postfix_name *pr_conf_postfix_name_find(struct pr_slice name)
+{
+    struct pr_buf text = {0};
+    pr_buf_add(&text, name);
+    const struct conf_postfix_name *p = find_among(pr_buf_cstr(&text), false);
+    if (p == NULL && pr_slice_istarts(name, PR_SLICE_LIT("lmtp_"))) {
+        memcpy(text.ptr, "smtp", 4);
+        p = find_among(text.ptr, false);
+        memcpy(text.ptr, "lmtp", 4);
+    }
+    if (p == NULL)
+        p = find_among(text.ptr, true);
+    pr_buf_fini(&text);
+    return p;
+}
+
+bool pr_conf_postfix_hint(struct pr_slice name, struct pr_buf *out)
+{
+    /* The name may be that of another setting of ours in the wrong place, so do not take every name for one of Postfix. */
+    const struct conf_postfix_name *p = pr_slice_find(name, '_') == SIZE_MAX && name.len < 6 ? NULL : pr_conf_postfix_name_find(name);
+    if (p == NULL || p->ours == NULL)
+        return false;
+    pr_buf_printf(out, "Postfix's %.*s is %s here", PR_SLICE_ARG(name), p->ours);
+    if (strcmp(p->ours, "routes[].via") == 0 && p->note != NULL && strncmp(p->note, "With domain", 11) == 0)
+        pr_buf_str(out, ", like routes: [{domain: \"*\", via: \"[relay.example]:587\"}]");
+    return true;
+}

@@ -76,11 +76,6 @@ static void keep_own_addresses(struct pr_config *c, const struct pr_conf_node *o
     }
 }
 
-bool pr_conf_cluster_needs_restart(const struct pr_config *a, const struct pr_config *b)
-{
-    return (a->cluster.n_listed > 0) != (b->cluster.n_listed > 0);
-}
-
 /* Other daemons have no half-changed state to fear from the ingress' ports, and must not refuse a reload for them. */
 static bool is_foreign(const struct conf_item *item, unsigned readers)
 {
@@ -128,9 +123,4 @@ int pr_config_until_restart(struct pr_config *written, unsigned readers, const s
     conf_impl(c)->written = pr_config_ref(written);
     *ret = c;
     return 0;
-}
-
-const struct pr_config *pr_config_written(const struct pr_config *c)
-{
-    return conf_impl(c)->written != NULL ? conf_impl(c)->written : c;
 }

@@ -1,0 +1,177 @@
+/* general.c - the small validators: host name, admin API, queue, delivery, routes and DKIM. */
+#include "common/base/alloc.h"
+#include "common/conf/parse/value.h"
+#include "common/conf/validate/check.h"
+#include "common/mail/address.h"
+#include "common/mailauth/dkim/key.h"
+
+void pr_conf_hostname_check(const struct conf_check *k)
+{
+    struct conf_mark at = place(k, "hostname", NULL);
+    /* After an error in the file the name may only be a placeholder. */
+    if (strchr(k->c->hostname, '.') == NULL && (at.line != 0 || k->report->errors->n_errors == 0))
+        warn_at(k, at, "hostname: mail.example.com",
+                "the host name \"%s\" is not fully qualified: other servers may refuse our mail", k->c->hostname);
+}
+
+/* The databases of the queue write at most this much before they free any space
+ * (scheduler/storage/store/kv_rocks_open.c: max_compaction_bytes). */
+enum { CLEAN_UP_BYTES = 64 * 1024 * 1024 };
+
+static void check_retry(const struct conf_check *k)
+{
+    const struct pr_config *c = k->c;
+    if (c->queue.n_retry == 0)
+        error_at(k, place(k, "queue.retry", NULL), "like [5m, 10m, 20m, 40m, 1h, 1h, 2h, 4h]",
+                 "no pause between attempts");
+    for (size_t i = 1; i < c->queue.n_retry; i++)
+        if (c->queue.retry_ms[i] < c->queue.retry_ms[i - 1])
+            warn_at(k, member_place(k, "queue.retry", NULL, i), "pauses usually grow",
+                    "this pause is shorter than the one before");
+    if (c->queue.n_retry > 0 && c->queue.retry_ms[0] >= c->queue.lifetime_ms)
+        warn_at(k, place(k, "queue.retry", NULL), NULL,
+                "the first pause is not shorter than lifetime: one attempt only");
+}
+
+void pr_conf_queue_check(const struct conf_check *k)
+{
+    const struct pr_config *c = k->c;
+    check_retry(k);
+    if (c->queue.delay_warning_ms >= c->queue.lifetime_ms && c->queue.delay_warning_ms != 0)
+        warn_at(k, place(k, "queue.delay_warning", NULL), "0 turns it off",
+                "no warning is sent: lifetime ends earlier");
+    if (c->queue.free_space_floor >= c->queue.free_space_low)
+        error_at(k, place(k, "queue.free_space.floor", NULL), "mail is refused below low, we stop below floor",
+                 "floor is not below low");
+    else if (c->queue.free_space_low - c->queue.free_space_floor < CLEAN_UP_BYTES)
+        conf_fault_at(k->report, place(k, "queue.free_space.low", NULL),
+                      "the space between them is needed to clean up the databases",
+                      "low is less than 64MiB above floor");
+    if (c->memory_bytes > 0 && c->memory_bytes < 64 * 1024 * 1024)
+        error_at(k, place(k, "memory", NULL), "like 2GiB, or 0 for the limit of the cgroup",
+                 "memory is less than 64MiB");
+    if (c->queue.trailing_bytes > c->queue.snapshot_bytes)
+        warn_at(k, place(k, "queue.trailing", NULL), "half of snapshot is usual",
+                "more log is kept after a cut than is written between two cuts");
+    if (c->queue.hold_time_ms < c->delivery.dot_timeout_ms)
+        warn_at(k, place(k, "queue.hold_time", NULL), "longer than delivery.timeouts.dot",
+                "hold_time is shorter than a transaction may take: mail may be sent twice");
+}
+
+void pr_conf_delivery_check(const struct conf_check *k)
+{
+    const struct pr_config *c = k->c;
+    if (!c->delivery.ipv4 && !c->delivery.ipv6)
+        error_at(k, place(k, "delivery.ipv6", NULL), NULL, "neither IPv4 nor IPv6: nothing can be delivered");
+    if (c->delivery.dns_ttl_min_ms > c->delivery.dns_ttl_max_ms)
+        error_at(k, place(k, "delivery.dns.ttl_min", NULL), NULL, "ttl_min is above ttl_max");
+    pr_conf_check_readable(k, "delivery.tls_ca_file", NULL, c->delivery.tls_ca_file);
+}
+
+void pr_conf_routes_check(const struct conf_check *k)
+{
+    const struct pr_config *c = k->c;
+    for (size_t i = 0; i < c->n_routes; i++) {
+        const struct pr_conf_route *r = &c->routes[i];
+        if (r->text == NULL)
+            continue;
+        bool reports =
+            r->domain != NULL && strcmp(r->domain, PR_FILTER_PREFIX "reports") == 0; /* they are meant to come back */
+        for (size_t j = 0; r->kind == PR_ROUTE_HOST && !reports && j < c->ingress.n_listeners; j++)
+            if (pr_conf_same_hostport(&r->next_hop, &c->ingress.listeners[j].address))
+                warn_at(k, place(k, "routes[].via", r), NULL, "mail loop: this is our own listener %s",
+                        c->ingress.listeners[j].name == NULL ? "" : c->ingress.listeners[j].name);
+        /* Only programs that use the pod's search domains can resolve such a name. */
+        if (r->next_hop.host != NULL && pr_slice_iends(pr_slice_str(r->next_hop.host), PR_SLICE_LIT(".svc")))
+            warn_at(k, place(k, "routes[].via", r),
+                    "write the whole name of the Service, like dovecot.mail.svc.cluster.local",
+                    "%s is looked up without search domains, and will not be found", r->next_hop.host);
+    }
+}
+
+/* RFC 6376 3.1: a selector is one or more labels. */
+static bool selector_valid(struct pr_slice s)
+{
+    while (s.ptr != NULL) {
+        struct pr_slice label = pr_slice_cut(s, '.', &s);
+        if (label.len == 0 || label.len > MAIL_LABEL_MAX || label.ptr[0] == '-' || label.ptr[label.len - 1] == '-')
+            return false;
+        for (size_t i = 0; i < label.len; i++)
+            if (!pr_is_alnum(label.ptr[i]) && label.ptr[i] != '-' && label.ptr[i] != '_')
+                return false;
+    }
+    return true;
+}
+
+/* The scheduler and the ingress need not be able to read keys, so this is only a warning; the deliverer must. */
+static void check_dkim_file(const struct conf_check *k, const struct pr_conf_dkim_key *key)
+{
+    struct conf_mark at = place(k, "dkim.keys[].key_file", key);
+    const char *why = "";
+    struct dkim_key *loaded = NULL;
+    if (!conf_is_path(key->key_file))
+        return;
+    pr_conf_report_file(k->report, NULL, pr_slice_str(key->key_file));
+    int rc = pr_dkim_key_load(key->key_file, &loaded, &why);
+    if (rc == PR_ENOTFOUND || rc == PR_EIO)
+        pr_conf_report(k->report, pr_conf_missing_file(k->c, key->key_file), at, "postrider dkim new makes a key",
+                       "%s cannot be read: %s", key->key_file, why);
+    else if (rc != 0)
+        pr_conf_report(k->report, PR_CONF_FAULT, at, "postrider dkim new makes a key", "%s: %s", key->key_file, why);
+    else if ((key->algorithm == PR_DKIM_RSA && pr_dkim_key_algorithm(loaded) != DKIM_RSA_SHA256) ||
+             (key->algorithm == PR_DKIM_ED25519 && pr_dkim_key_algorithm(loaded) != DKIM_ED25519_SHA256))
+        pr_conf_report(k->report, PR_CONF_FAULT, place(k, "dkim.keys[].algorithm", key), NULL, "the key is of type %s",
+                       pr_dkim_key_types[pr_dkim_key_algorithm(loaded)]);
+    pr_dkim_key_free(loaded);
+}
+
+static void check_field_names(const struct conf_check *k, const char *item, char *const *names, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        for (const char *c = names[i]; *c != '\0'; c++)
+            if (*c <= ' ' || *c > '~' || *c == ':' || *c == ';') {
+                error_at(k, member_place(k, item, NULL, i), "a name alone, like List-Unsubscribe",
+                         "\"%s\" is no field name", names[i]);
+                break;
+            }
+}
+
+void pr_conf_dkim_check(const struct conf_check *k)
+{
+    const struct pr_config *c = k->c;
+    check_field_names(k, "dkim.headers", c->dkim.headers, c->dkim.n_headers);
+    check_field_names(k, "dkim.oversign", c->dkim.oversign, c->dkim.n_oversign);
+    if (c->dkim.expire_ms != 0 && c->dkim.expire_ms < c->queue.lifetime_ms)
+        warn_at(k, place(k, "dkim.expire", NULL), "7d, or 0",
+                "signatures expire while mail may still wait at the next host");
+    for (size_t i = 0; i < c->dkim.n_keys; i++) {
+        const struct pr_conf_dkim_key *key = &c->dkim.keys[i];
+        if (key->domain == NULL || key->selector == NULL || key->key_file == NULL)
+            continue; /* reported already */
+        if (!pr_is_ascii(pr_slice_str(key->domain)))
+            error_at(k, place(k, "dkim.keys[].domain", key), "like xn--bcher-kva.example",
+                     "write the domain in its xn-- form");
+        if (key->signing_domain != NULL && !pr_is_ascii(pr_slice_str(key->signing_domain)))
+            error_at(k, place(k, "dkim.keys[].signing_domain", key), "like xn--bcher-kva.example",
+                     "write the domain in its xn-- form");
+        if (!selector_valid(pr_slice_str(key->selector)))
+            error_at(k, place(k, "dkim.keys[].selector", key), "like 2026-11 or mail", "\"%s\" is no selector",
+                     key->selector);
+        if (key->signing_domain != NULL && key->signing_domain[0] == '.')
+            error_at(k, place(k, "dkim.keys[].signing_domain", key), "like example.com", "d= is one domain");
+        check_dkim_file(k, key);
+    }
+}
+
+static bool is_tcp(const struct pr_hostport *at) { return at->host != NULL; }
+
+/* With a proxy on this machine, requests of strangers seem to come from here. */
+void pr_conf_loopback_check(const struct conf_check *k)
+{
+    const struct pr_config *c = k->c;
+    bool acts = c->admin.loopback == PR_ADMIN_OPERATOR || c->admin.loopback == PR_ADMIN_ADMIN;
+    if (acts && c->admin.n_tokens == 0 && (is_tcp(&c->admin.scheduler) || is_tcp(&c->admin.dashboard)))
+        warn_at(k, place(k, "admin.loopback", NULL), "tokens (admin.tokens), or viewer",
+                "whoever reaches the admin API on this machine may change and delete mail, also through a proxy that "
+                "runs here");
+}

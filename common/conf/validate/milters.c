@@ -1,0 +1,48 @@
+/* milters.c - the checks of milters and policy servers that need no connection. */
+#include <sys/stat.h>
+
+#include "common/base/alloc.h"
+#include "common/conf/parse/value.h"
+#include "common/conf/validate/check.h"
+
+static void check_address(const struct conf_check *k, const char *path, const struct pr_conf_milter *m)
+{
+    struct conf_mark at = place(k, path, m);
+    struct conf_fault f = {0};
+    struct pr_hostport ignored;
+    struct stat st;
+    if (pr_conf_parse_milter(pr_slice_str(m->address), &conf_impl(k->c)->arena, &ignored, &f) != 0)
+        error_at(k, at, pr_buf_cstr(&f.hint), "%s", pr_buf_cstr(&f.message));
+    else if (m->at.unix_path != NULL && stat(m->at.unix_path, &st) == 0 && !S_ISSOCK(st.st_mode))
+        error_at(k, at, "the socket that its own configuration names", "%s is no socket", m->at.unix_path);
+    else if (m->at.unix_path != NULL && stat(m->at.unix_path, &st) != 0)
+        warn_at(k, at, "start the program, or correct the path", "there is no socket %s now", m->at.unix_path);
+    pr_conf_fault_fini(&f);
+}
+
+static bool has_listener(const struct pr_config *c, const char *name)
+{
+    if (strcmp(name, "sendmail") == 0 || strcmp(name, "http") == 0)
+        return true;
+    for (size_t i = 0; i < c->ingress.n_listeners; i++)
+        if (c->ingress.listeners[i].name != NULL && strcmp(c->ingress.listeners[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+void pr_conf_milters_check(const struct conf_check *k)
+{
+    const struct pr_config *c = k->c;
+    for (size_t i = 0; i < c->ingress.n_milters; i++) {
+        const struct pr_conf_milter *m = &c->ingress.milters[i];
+        if (m->address != NULL && m->address[0] != '\0')
+            check_address(k, "ingress.milters[].address", m);
+        for (size_t j = 0; j < m->n_listeners; j++)
+            if (!has_listener(c, m->listeners[j]))
+                error_at(k, place(k, "ingress.milters[].listeners", m), "a name of ingress.listeners, sendmail or http",
+                         "there is no listener \"%s\"", m->listeners[j]);
+    }
+    for (size_t i = 0; i < c->ingress.n_services; i++)
+        if (c->ingress.services[i].address != NULL && c->ingress.services[i].address[0] != '\0')
+            check_address(k, "ingress.policy_services[].address", &c->ingress.services[i]);
+}
