@@ -1,5 +1,7 @@
 #include "common/base/log.h"
 
+#include "common/base/json.h"
+
 const char *const pr_log_level_names[PR_LOG_LEVEL_NR] = {"error", "warn", "info", "debug"};
 
 static bool is_plain(struct pr_slice v)
@@ -49,6 +51,17 @@ void pr_log_text(struct pr_buf *b, const struct pr_log_field *fields)
     for (; fields->type != PR_LOG_END; fields++)
         if (fields->type != PR_LOG_NOTHING)
             add_field(b, fields);
+}
+
+void pr_log_json(struct pr_buf *b, const char *program, enum pr_log_level level, const char *event, const struct pr_log_field *fields)
+{
+    pr_json(b, J_STR("level", pr_log_level_names[level]), J_STR("program", program), J_STR("event", event));
+    for (const struct pr_log_field *f = fields; f->type != PR_LOG_END; f++)
+        if (f->type == PR_LOG_U64 || f->type == PR_LOG_I64)
+            pr_json(b, f->type == PR_LOG_U64 ? J_UINT(f->key, f->u64) : J_INT(f->key, f->i64));
+        else if (f->type != PR_LOG_NOTHING)
+            pr_json(b, J_SLICE(f->key, f->type == PR_LOG_STR ? pr_slice_str(f->str) : f->slice));
+    pr_json(b, J_CLOSE_OBJECT, J_END_LINE);
 }
 
 void pr_log_fields(struct pr_log *log, enum pr_log_level level, const char *event, const struct pr_log_field *fields)

@@ -58,6 +58,8 @@ void pr_log_fields(struct pr_log *log, enum pr_log_level level, const char *even
 
 /* Appends " key=value" of each field, as emit gets them. */
 void pr_log_text(struct pr_buf *b, const struct pr_log_field *fields);
+/* Appends the rest of a JSON line to an object that is open and has its time. */
+void pr_log_json(struct pr_buf *b, const char *program, enum pr_log_level level, const char *event, const struct pr_log_field *fields);
 /* Appends one value in log syntax. */
 void pr_log_value(struct pr_buf *b, struct pr_slice v);
 
