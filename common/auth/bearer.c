@@ -1,6 +1,7 @@
 #include "common/auth/bearer.h"
 
 #include "common/auth/users.h"
+#include "common/base/json.h"
 #include "common/mail/text.h"
 
 static bool is_old(struct pr_slice mechanism) { return pr_slice_ieq_str(mechanism, "XOAUTH2"); }
@@ -76,14 +77,6 @@ int pr_bearer_parse(struct pr_slice mechanism, struct pr_slice message, struct p
 
 void pr_bearer_refuse(struct pr_slice mechanism, const char *scope, const char *discovery, struct pr_buf *out)
 {
-    pr_buf_printf(out, "{\"status\":\"%s\",\"schemes\":\"bearer\"", is_old(mechanism) ? "401" : "invalid_token");
-    if (scope != NULL) {
-        pr_buf_str(out, ",\"scope\":");
-        pr_buf_json(out, pr_slice_str(scope));
-    }
-    if (discovery != NULL) {
-        pr_buf_str(out, ",\"openid-configuration\":");
-        pr_buf_json(out, pr_slice_str(discovery));
-    }
-    pr_buf_char(out, '}');
+    pr_json(out, J_OBJECT(NULL, J_STR("status", is_old(mechanism) ? "401" : "invalid_token"), J_STR("schemes", "bearer"),
+                          J_IF(scope != NULL, J_STR("scope", scope)), J_IF(discovery != NULL, J_STR("openid-configuration", discovery))));
 }

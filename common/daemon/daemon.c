@@ -19,6 +19,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/json.h"
 #include "common/conf/running.h"
 #include "common/net/bus/keys.h"
 #include "common/sys/clock.h"
@@ -274,16 +275,15 @@ static int make_directory(const char *path)
 /* Logs the messages and adds them to the outcome. */
 static void tell_messages(struct pr_daemon *d, const struct pr_conf_errors *e, struct pr_buf *outcome)
 {
-    pr_buf_str(outcome, ",\"messages\":[");
+    pr_json(outcome, J_OPEN_ARRAY("messages"));
     for (size_t i = 0; e != NULL && i < e->n; i++) {
         const struct pr_conf_message *m = &e->items[i];
         pr_log_at(d->log, m->severity == PR_CONF_ERROR ? PR_LOG_ERROR : PR_LOG_WARN, "config_message",
                   PR_S("file", m->file == NULL ? "" : m->file), PR_U("line", m->line), PR_U("col", m->col),
                   PR_S("message", m->message), PR_S("hint", m->hint == NULL ? "" : m->hint));
-        pr_buf_str(outcome, i == 0 ? "" : ",");
         pr_conf_message_json(m, outcome);
     }
-    pr_buf_char(outcome, ']');
+    pr_json(outcome, J_CLOSE_ARRAY);
 }
 
 static const struct pr_conf_change *change_of(const struct pr_conf_diff *diff, const char *path)
@@ -297,9 +297,8 @@ static const struct pr_conf_change *change_of(const struct pr_conf_diff *diff, c
 /* Settings that need a restart are compared with their values at the start, so a value that was changed back is not reported. */
 static void tell_changes(struct pr_daemon *d, const struct pr_config *now, struct pr_buf *outcome)
 {
-    pr_buf_str(outcome, ",\"changes\":[");
+    pr_json(outcome, J_OPEN_ARRAY("changes"));
     struct pr_conf_diff *diff = pr_config_diff(pr_config_written(d->config), now), *since = pr_config_diff(d->first, now);
-    bool first = true;
     for (size_t i = 0; i < diff->n; i++) {
         const struct pr_conf_change *c = &diff->items[i];
         bool restart = c->reload == PR_CONF_RESTART;
@@ -308,11 +307,9 @@ static void tell_changes(struct pr_daemon *d, const struct pr_config *now, struc
         pr_log_at(d->log, restart ? PR_LOG_WARN : PR_LOG_INFO, restart ? "config_needs_restart" : "config_changed",
                   PR_S("path", c->path), PR_S("old", c->old_value == NULL ? "" : c->old_value),
                   PR_S("new", c->new_value == NULL ? "" : c->new_value));
-        pr_buf_str(outcome, first ? "" : ",");
         pr_conf_change_json(c, outcome);
-        first = false;
     }
-    pr_buf_char(outcome, ']');
+    pr_json(outcome, J_CLOSE_ARRAY);
     pr_conf_diff_free(diff);
     pr_conf_diff_free(since);
 }
@@ -366,8 +363,7 @@ static void reload(struct pr_daemon *d)
     pr_reload_begin(&d->reload);
     if (d->seat == NULL)
         pr_notify_reloading();
-    pr_buf_str(&outcome, "{\"file\":");
-    pr_buf_json(&outcome, pr_slice_str(d->options.config));
+    pr_json(&outcome, J_OPEN_OBJECT(NULL), J_STR("file", d->options.config));
     int rc = load(d, &now, &errors);
     tell_messages(d, errors, &outcome);
     pr_conf_errors_free(errors);
@@ -398,7 +394,7 @@ static void reload(struct pr_daemon *d)
     }
     if (d->seat == NULL)
         pr_notify_ready();
-    pr_buf_printf(&outcome, ",\"ok\":%s}\n", rc == 0 ? "true" : "false");
+    pr_json(&outcome, J_BOOL("ok", rc == 0), J_CLOSE_OBJECT, J_END_LINE);
     pr_reload_end(&d->reload, &outcome);
 }
 

@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/sys/clock.h"
 
 enum { WATCH_MS = 10000, ANSWER_LINES = 1000 };
@@ -212,16 +213,6 @@ void pr_dialogue_said(struct dialogues *d, struct dialogue *x, bool client, cons
         server_said(d, x, peer, bytes);
 }
 
-static void write_line(const struct line *l, bool first, struct pr_buf *out)
-{
-    pr_buf_printf(out, "%s{\"at_ms\":%" PRIu64 ",\"session\":%" PRIu64 ",\"client\":%s,\"peer\":", first ? "" : ",", l->at_ms,
-                  l->session, l->client ? "true" : "false");
-    pr_buf_json(out, pr_slice(l->peer, l->peer_len));
-    pr_buf_str(out, ",\"text\":");
-    pr_buf_json(out, pr_slice(l->text, l->len));
-    pr_buf_char(out, '}');
-}
-
 /* Names of hosts have no case. */
 static bool holds(struct pr_slice text, struct pr_slice part)
 {
@@ -235,21 +226,19 @@ static bool holds(struct pr_slice text, struct pr_slice part)
 
 void pr_dialogues_write(struct dialogues *d, uint64_t after, struct pr_slice peer, struct pr_buf *out)
 {
-    bool first = true;
     (void)pthread_mutex_lock(&d->lock);
     if (d->lines == NULL)
         d->lines = pr_calloc(DIALOGUE_LINES, sizeof *d->lines);
     atomic_store(&d->watched_until, pr_clock_now().mono.ms + WATCH_MS);
     uint64_t oldest = d->next > DIALOGUE_LINES ? d->next - DIALOGUE_LINES : 1;
     uint64_t from = after == 0 || after > d->next ? d->next : PR_MAX(after, oldest), end = PR_MIN(d->next, from + ANSWER_LINES);
-    pr_buf_str(out, "{\"lines\":[");
+    pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("lines"));
     for (uint64_t i = from; i < end; i++) {
         const struct line *l = &d->lines[i % DIALOGUE_LINES];
-        if (!holds(pr_slice(l->peer, l->peer_len), peer))
-            continue;
-        write_line(l, first, out);
-        first = false;
+        if (holds(pr_slice(l->peer, l->peer_len), peer))
+            pr_json(out, J_OBJECT(NULL, J_UINT("at_ms", l->at_ms), J_UINT("session", l->session), J_BOOL("client", l->client),
+                                  J_SLICE("peer", pr_slice(l->peer, l->peer_len)), J_SLICE("text", pr_slice(l->text, l->len))));
     }
-    pr_buf_printf(out, "],\"next\":%" PRIu64 ",\"lost\":%s}\n", end, after != 0 && after < oldest ? "true" : "false");
+    pr_json(out, J_CLOSE_ARRAY, J_UINT("next", end), J_BOOL("lost", after != 0 && after < oldest), J_CLOSE_OBJECT, J_END_LINE);
     (void)pthread_mutex_unlock(&d->lock);
 }

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "common/base/json.h"
+
 enum { NAME_SHOWN = 60 };
 
 struct exclusion {
@@ -69,11 +71,8 @@ void pr_http_probe(const struct pr_http_request *req, const struct pr_http_check
         pr_buf_str(&out->body, "ok\n");
         pr_http_params(req, on_unknown, &(struct misspelling){checks, n, &out->body});
     } else {
-        pr_buf_printf(&out->body, "{\"reason\":\"%s\",\"check\":\"%s\"", bad->reason, bad->name);
-        if (bad->text != NULL) {
-            pr_buf_str(&out->body, ",\"text\":");
-            pr_buf_json(&out->body, pr_slice_str(bad->text));
-        }
-        pr_buf_str(&out->body, "}\n");
+        pr_json(&out->body,
+                J_OBJECT(NULL, J_STR("reason", bad->reason), J_STR("check", bad->name), J_IF(bad->text != NULL, J_STR("text", bad->text))),
+                J_END_LINE);
     }
 }

@@ -1,4 +1,5 @@
 /* refuse.c - the form of errors, and two refusals that several daemons share. */
+#include "common/base/json.h"
 #include "common/http/http.h"
 
 void pr_http_error(struct pr_http_response *out, unsigned status, const char *code, const char *fmt, ...)
@@ -12,11 +13,7 @@ void pr_http_error(struct pr_http_response *out, unsigned status, const char *co
     out->status = status;
     out->content_type = "application/json";
     pr_buf_clear(&out->body);
-    pr_buf_str(&out->body, "{\"error\":{\"code\":");
-    pr_buf_json(&out->body, pr_slice_str(code));
-    pr_buf_str(&out->body, ",\"message\":");
-    pr_buf_json(&out->body, pr_buf_slice(&message));
-    pr_buf_str(&out->body, "}}\n");
+    pr_json(&out->body, J_OBJECT(NULL, J_OBJECT("error", J_STR("code", code), J_SLICE("message", pr_buf_slice(&message)))), J_END_LINE);
     pr_buf_fini(&message);
 }
 

@@ -1,12 +1,12 @@
 #include "common/net/problems.h"
 
-#include <inttypes.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/sys/clock.h"
 
 const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1] = {
@@ -161,16 +161,13 @@ void pr_problems_json(struct pr_log *log, struct pr_buf *out)
     size_t start = out->len;
     for (size_t i = 0; i < log->problems->n && out->len - start + ENTRY_MAX <= PR_PROBLEMS_JSON_MAX; i++) {
         const struct entry *e = log->problems->entries[i];
-        pr_buf_printf(out, "%c{\"kind\":\"%s\",\"age_ms\":%" PRIu64 ",\"subject\":", i == 0 ? '[' : ',',
-                      pr_problem_kinds[e->kind], now_ms - e->since_ms);
-        pr_buf_json(out, subject_of(e));
-        pr_buf_str(out, ",\"text\":");
-        pr_buf_json(out, pr_slice_str(e->text));
-        pr_buf_char(out, '}');
+        pr_json(out, J_IF(i == 0, J_OPEN_ARRAY(NULL)),
+                J_OBJECT(NULL, J_STR("kind", pr_problem_kinds[e->kind]), J_UINT("age_ms", now_ms - e->since_ms),
+                         J_SLICE("subject", subject_of(e)), J_STR("text", e->text)));
     }
     pthread_mutex_unlock(&log->problems->lock);
     if (out->len > start)
-        pr_buf_char(out, ']');
+        pr_json(out, J_CLOSE_ARRAY);
 }
 
 void pr_problems_metrics(struct pr_log *log, enum pr_metrics_format format, struct pr_buf *out)

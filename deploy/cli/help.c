@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/json.h"
 #include "common/wire/version.h"
 #include "deploy/cli/commands.h"
 
@@ -189,8 +190,10 @@ int cli_cmd_version(struct cli *c)
 {
     struct pr_buf b = {0};
     if (c->output == CLI_JSON || c->output == CLI_JSONL)
-        pr_buf_printf(&b, "{\"version\": \"%s\", \"commit\": \"%s\", \"protocol\": %d, \"feature_level\": %d}\n",
-                      POSTRIDER_VERSION, POSTRIDER_COMMIT, WIRE_VERSION, WIRE_FEATURE_LEVEL);
+        pr_json_spaced(&b,
+                       J_OBJECT(NULL, J_STR("version", POSTRIDER_VERSION), J_STR("commit", POSTRIDER_COMMIT), J_UINT("protocol", WIRE_VERSION),
+                                J_UINT("feature_level", WIRE_FEATURE_LEVEL)),
+                       J_END_LINE);
     else
         pr_buf_printf(&b, "%s%s\n", c->output == CLI_NAME ? "" : "postrider ", POSTRIDER_VERSION);
     int code = cli_print(&b);

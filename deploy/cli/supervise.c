@@ -18,6 +18,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/clock.h"
+#include "common/base/json.h"
 #include "common/base/log.h"
 #include "deploy/cli/cli.h"
 
@@ -55,21 +56,6 @@ uint64_t cli_supervisor_backoff(uint64_t last_ms, uint64_t ran_ms)
     return PR_MIN(last_ms * 2, (uint64_t)BACKOFF_MAX_MS);
 }
 
-static void json_line(struct pr_buf *b, const char *when, enum pr_log_level level, const char *event,
-                      const struct pr_log_field *fields)
-{
-    pr_buf_printf(b, "{\"time\":\"%s\",\"level\":\"%s\",\"program\":\"postrider\",\"event\":\"%s\"", when,
-                  pr_log_level_names[level], event);
-    for (; fields->type != PR_LOG_END; fields++) {
-        pr_buf_printf(b, ",\"%s\":", fields->key);
-        if (fields->type == PR_LOG_U64)
-            pr_buf_u64(b, fields->u64);
-        else
-            pr_buf_json(b, pr_slice_str(fields->str));
-    }
-    pr_buf_str(b, "}\n");
-}
-
 /* Writes one line in the log format of the daemons. */
 static void say_fields(const struct supervisor *s, enum pr_log_level level, const char *event,
                        const struct pr_log_field *fields)
@@ -82,7 +68,8 @@ static void say_fields(const struct supervisor *s, enum pr_log_level level, cons
     pr_buf_printf(&when, "%04d-%02d-%02dT%02d:%02d:%02d.%03uZ", t.year, t.month, t.day, t.hour, t.minute, t.second,
                   (unsigned)(now % 1000));
     if (s->o.json) {
-        json_line(&b, pr_buf_cstr(&when), level, event, fields);
+        pr_json(&b, J_OPEN_OBJECT(NULL), J_SLICE("time", pr_buf_slice(&when)));
+        pr_log_json(&b, "postrider", level, event, fields);
     } else {
         pr_buf_printf(&b, "%s %s postrider %s", pr_buf_cstr(&when), pr_log_level_names[level], event);
         pr_log_text(&b, fields);

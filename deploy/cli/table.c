@@ -4,6 +4,8 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/json.h"
+#include "deploy/cli/cli.h"
 #include "deploy/cli/screen.h"
 
 void cli_table_init(struct cli_table *t, const char *const *headers, bool with_headers)
@@ -155,4 +157,20 @@ void cli_table_print(const struct cli_table *t, struct pr_buf *out)
         print_row(t, head, widths, out);
     for (size_t i = 0; i + t->n_columns <= t->n_cells; i += t->n_columns)
         print_row(t, (const char *const *)t->cells + i, widths, out);
+}
+
+void cli_json_next_row(const struct cli *c, struct pr_buf *out)
+{
+    if (c->output == CLI_JSON)
+        pr_json(out, out->len == 0 ? J_OPEN_ARRAY(NULL) : J_BREAK);
+    else if (c->output == CLI_JSONL && out->len > 0)
+        pr_json(out, J_END_LINE);
+}
+
+void cli_json_end_rows(const struct cli *c, struct pr_buf *out)
+{
+    if (c->output == CLI_JSON)
+        pr_json(out, J_IF(out->len == 0, J_OPEN_ARRAY(NULL)), J_CLOSE_ARRAY, J_END_LINE);
+    else
+        cli_json_next_row(c, out);
 }

@@ -26,6 +26,12 @@ void cli_table_row(struct cli_table *t);
 void cli_table_cell(struct cli_table *t, const char *fmt, ...) PR_PRINTF(2, 3);
 void cli_table_print(const struct cli_table *t, struct pr_buf *out);
 
+/* The same rows for -o json (an array) and -o jsonl: call the first before writing each row and the second after the last.
+ * `out` holds nothing else. With other formats they do nothing. */
+struct cli;
+void cli_json_next_row(const struct cli *c, struct pr_buf *out);
+void cli_json_end_rows(const struct cli *c, struct pr_buf *out);
+
 /* Appends s with control bytes replaced. */
 void cli_clean(struct pr_slice s, struct pr_buf *out);
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/daemon/daemon_bus.h"
 #include "scheduler/storage/queue/queue_read.h"
 #include "common/sys/clock.h"
@@ -264,34 +265,28 @@ void sched_node_collect_metrics(struct node *n)
 
 static void write_shards(struct node *n, struct pr_buf *b)
 {
-    pr_buf_str(b, ",\"shards\":[");
+    pr_json(b, J_OPEN_ARRAY("shards"));
     for (uint32_t i = 0; i < n->n_shards; i++) {
         struct sched_shard_view v;
         sched_shard_view(n->shards[i], &v);
-        pr_buf_printf(b,
-                      "%s{\"shard\":%u,\"leader\":%s,\"term\":%llu,\"applied\":%llu,\"messages\":%llu,\"bytes\":%llu,"
-                      "\"leases\":%llu}",
-                      i == 0 ? "" : ",", v.id, v.leader ? "true" : "false", (unsigned long long)v.term,
-                      (unsigned long long)v.applied, (unsigned long long)v.counters.messages,
-                      (unsigned long long)v.counters.bytes, (unsigned long long)v.counters.leases);
+        pr_json(b, J_OBJECT(NULL, J_UINT("shard", v.id), J_BOOL("leader", v.leader), J_UINT("term", v.term), J_UINT("applied", v.applied),
+                            J_UINT("messages", v.counters.messages), J_UINT("bytes", v.counters.bytes), J_UINT("leases", v.counters.leases)));
     }
-    pr_buf_char(b, ']');
+    pr_json(b, J_CLOSE_ARRAY);
 }
 
 static void write_peers(struct node *n, struct pr_buf *b)
 {
     struct bus_lane_view *lanes = pr_calloc(LANES_VIEW, sizeof *lanes);
     size_t count = sched_bus_server_lanes(n->bus, lanes, LANES_VIEW);
-    pr_buf_str(b, ",\"peers\":[");
+    pr_json(b, J_OPEN_ARRAY("peers"));
     for (size_t i = 0; i < count; i++) {
         const struct lane_facts *f = &lanes[i].facts;
-        pr_buf_printf(b, "%s{\"role\":\"%s\",\"node\":", i == 0 ? "" : ",",
-                      f->role == WIRE_ROLE_INGRESS ? "ingress" : "deliverer");
-        pr_buf_json(b, pr_slice(f->node, f->node_len));
-        pr_buf_printf(b, ",\"boot\":\"%016llx\",\"lane\":%u,\"last_seen_ms\":%llu}", (unsigned long long)f->boot_id,
-                      f->lane, (unsigned long long)lanes[i].last_seen_ms);
+        pr_json(b, J_OBJECT(NULL, J_STR("role", f->role == WIRE_ROLE_INGRESS ? "ingress" : "deliverer"),
+                            J_SLICE("node", pr_slice(f->node, f->node_len)), J_HEX("boot", f->boot_id), J_UINT("lane", f->lane),
+                            J_UINT("last_seen_ms", lanes[i].last_seen_ms)));
     }
-    pr_buf_char(b, ']');
+    pr_json(b, J_CLOSE_ARRAY);
     pr_free(lanes);
 }
 
@@ -301,25 +296,20 @@ void sched_api_status(void *data, const struct pr_http_request *req, struct pr_h
     struct totals t = add_up(n);
     struct pr_buf *b = &out->body;
     (void)req;
-    pr_buf_printf(b, "{\"version\":\"%s\",\"role\":\"scheduler\",\"node\":", POSTRIDER_VERSION);
-    pr_buf_json(b, pr_slice_str(n->node_id));
-    pr_buf_printf(b, ",\"ready\":%s,\"admission\":%u,\"free_bytes\":%llu",
-                  t.ready_to_commit && n->admission < 4 ? "true" : "false", n->admission, (unsigned long long)n->free_bytes);
+    pr_json(b, J_OPEN_OBJECT(NULL), J_STR("version", POSTRIDER_VERSION), J_STR("role", "scheduler"), J_STR("node", n->node_id),
+            J_BOOL("ready", t.ready_to_commit && n->admission < 4), J_UINT("admission", n->admission), J_UINT("free_bytes", n->free_bytes));
     write_shards(n, b);
-    pr_buf_printf(b,
-                  ",\"queue\":{\"ready\":%llu,\"scheduled\":%llu,\"inflight\":%llu,\"held\":%llu,\"messages\":%llu,"
-                  "\"bytes\":%llu,\"due_ms\":%llu},\"commit_us\":%llu",
-                  (unsigned long long)t.ready, (unsigned long long)t.scheduled, (unsigned long long)t.inflight,
-                  (unsigned long long)t.held, (unsigned long long)t.messages, (unsigned long long)t.bytes,
-                  (unsigned long long)t.ready_age_ms, (unsigned long long)atomic_load(&n->commit_us));
+    pr_json(b,
+            J_OBJECT("queue", J_UINT("ready", t.ready), J_UINT("scheduled", t.scheduled), J_UINT("inflight", t.inflight),
+                     J_UINT("held", t.held), J_UINT("messages", t.messages), J_UINT("bytes", t.bytes), J_UINT("due_ms", t.ready_age_ms)),
+            J_UINT("commit_us", atomic_load(&n->commit_us)));
     write_peers(n, b);
-    pr_buf_str(b, ",\"problems\":");
+    pr_json(b, J_KEY(PR_SLICE_LIT("problems")));
     sched_api_write_problems(n, b);
     struct pr_config *c = sched_node_config(n);
     bool inbox = c->admin.inbox.host != NULL || c->admin.inbox.unix_path != NULL;
     pr_config_unref(c);
-    pr_buf_printf(b, ",\"cluster\":%s,\"inbox\":%s,\"quarantined\":%zu}\n", n->join != NULL ? "true" : "false", inbox ? "true" : "false",
-                  quarantined(n));
+    pr_json(b, J_BOOL("cluster", n->join != NULL), J_BOOL("inbox", inbox), J_UINT("quarantined", quarantined(n)), J_CLOSE_OBJECT, J_END_LINE);
 }
 
 void sched_node_sample_flow(struct node *n)

@@ -1,8 +1,8 @@
 /* POST /api/v1/actions and /api/v1/flush: operators' actions on messages. */
-#include <inttypes.h>
 #include <jansson.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/conf/site.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
@@ -267,15 +267,11 @@ static int api_actions_act(struct node *n, const struct act *a, const struct sel
 
 static void write_outcome(struct pr_buf *b, const struct selection *x, const struct outcome *o)
 {
-    pr_buf_printf(b, "{\"matched\":%zu,\"changed\":%zu,\"busy\":%zu,\"others\":%zu", x->total, o->changed, o->busy, x->others);
-    if (o->problem.len > 0) {
-        pr_buf_str(b, ",\"problem\":");
-        pr_buf_json(b, pr_buf_slice(&o->problem));
-    }
-    pr_buf_str(b, ",\"sample\":[");
+    pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("matched", x->total), J_UINT("changed", o->changed), J_UINT("busy", o->busy),
+            J_UINT("others", x->others), J_SLICE_IF("problem", pr_buf_slice(&o->problem)), J_OPEN_ARRAY("sample"));
     for (size_t i = 0; i < PR_MIN(x->total, (size_t)SAMPLE); i++)
-        pr_buf_printf(b, "%s\"%s\"", i == 0 ? "" : ",", x->sample[i]);
-    pr_buf_str(b, "]}\n");
+        pr_json(b, J_STR(NULL, x->sample[i]));
+    pr_json(b, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
 }
 
 static void probe(struct node *n, const char *domain)
@@ -532,7 +528,7 @@ static void run_flush(struct node *n, const struct pr_http_request *req, json_t 
     uint64_t messages = 0;
     int rc = flush(n, destination, dry_run, &messages);
     if (rc == 0)
-        pr_buf_printf(&out->body, "{\"messages\":%" PRIu64 "}\n", messages);
+        pr_json(&out->body, J_OBJECT(NULL, J_UINT("messages", messages)), J_END_LINE);
     else
         sched_api_error_reply(out, rc);
     if (!dry_run)

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 
@@ -46,7 +47,6 @@ static bool name_ok(const char *name)
 static int list_files(const char *path, struct pr_buf *b)
 {
     struct stat st;
-    unsigned n = 0;
     DIR *d = opendir(path);
     int rc = d == NULL ? PR_EIO : 0;
     for (struct dirent *e; rc == 0 && (e = readdir(d)) != NULL;) {
@@ -54,7 +54,8 @@ static int list_files(const char *path, struct pr_buf *b)
             continue;
         if (!name_ok(e->d_name) || fstatat(dirfd(d), e->d_name, &st, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(st.st_mode))
             rc = PR_EIO;
-        pr_buf_printf(b, "%s{\"name\":\"%s\",\"size\":%" PRIu64 "}", n++ == 0 ? "" : ",", e->d_name, (uint64_t)st.st_size);
+        else
+            pr_json(b, J_OBJECT(NULL, J_STR("name", e->d_name), J_UINT("size", st.st_size)));
     }
     if (d != NULL)
         (void)closedir(d);
@@ -73,12 +74,12 @@ static void make(struct node *n, uint32_t shard, uint64_t applied, struct pr_htt
     int rc = sched_admin_request_run(n->shards[shard], r, API_TIMEOUT_MS);
     if (rc == 0) {
         struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
-        pr_buf_printf(&out->body, "{\"id\":\"%s\",\"shard\":%u,\"shards\":%u,\"applied\":%" PRIu64 ",\"cluster\":\"%016" PRIx64 "\",\"files\":[",
-                      id, shard, atomic_load(&n->n_shards), r->applied,
-                      map != NULL ? map->c.cluster_id : n->identity.cluster_id);
+        pr_json(&out->body, J_OPEN_OBJECT(NULL), J_STR("id", id), J_UINT("shard", shard), J_UINT("shards", atomic_load(&n->n_shards)),
+                J_UINT("applied", r->applied), J_HEX("cluster", map != NULL ? map->c.cluster_id : n->identity.cluster_id),
+                J_OPEN_ARRAY("files"));
         sched_cluster_map_unref(map);
         rc = list_files(pr_buf_cstr(&path), &out->body);
-        pr_buf_str(&out->body, "]}\n");
+        pr_json(&out->body, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
     }
     if (rc != 0)
         pr_buf_clear(&out->body);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
 #include "scheduler/events/event_json.h"
@@ -40,9 +41,8 @@ static int read_shard(struct books *b, uint32_t id, struct stage *stage)
     PR_TRY(pr_events_mark(stage, EVENT_BY_NUMBER, head.first, &oldest));
     b->on = b->on && head.on;
     b->since_ms = PR_MAX(b->since_ms, head.since_ms);
-    pr_buf_printf(&b->shards, "%s{\"shard\":%u,\"first\":%llu,\"next\":%llu,\"bytes\":%llu,\"oldest_ms\":%llu}", id == 0 ? "" : ",", id,
-                  (unsigned long long)head.first, (unsigned long long)head.next, (unsigned long long)(head.written - head.dropped),
-                  (unsigned long long)oldest.time_ms);
+    pr_json(&b->shards, J_OBJECT(NULL, J_UINT("shard", id), J_UINT("first", head.first), J_UINT("next", head.next),
+                                 J_UINT("bytes", head.written - head.dropped), J_UINT("oldest_ms", oldest.time_ms)));
     return 0;
 }
 
@@ -62,18 +62,16 @@ static void add(struct account *to, const struct account *a)
 static void write_numbers(const struct account *a, struct pr_buf *out)
 {
     const struct event_balance *b = &a->balance;
-    pr_buf_printf(out, "\"accepted\":%llu,\"delivered\":%llu,\"bounced\":%llu,\"expired\":%llu,\"deleted\":%llu,\"waiting\":%lld,\"difference\":%llu",
-                  (unsigned long long)b->accepted, (unsigned long long)b->delivered, (unsigned long long)b->bounced, (unsigned long long)b->expired,
-                  (unsigned long long)b->deleted, (long long)b->waiting, (unsigned long long)a->difference);
+    pr_json(out, J_UINT("accepted", b->accepted), J_UINT("delivered", b->delivered), J_UINT("bounced", b->bounced),
+            J_UINT("expired", b->expired), J_UINT("deleted", b->deleted), J_INT("waiting", b->waiting), J_UINT("difference", a->difference));
 }
 
 static void write_books(struct books *b, struct pr_slice only, struct pr_buf *out)
 {
     struct account all = {0};
-    const char *between = "";
     if (b->n > 0)
         qsort(b->items, b->n, sizeof *b->items, by_tenant);
-    pr_buf_str(out, "{\"tenants\":[");
+    pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("tenants"));
     for (size_t i = 0; i < b->n;) {
         struct account one = {.tenant = b->items[i].tenant};
         for (; i < b->n && pr_slice_eq(b->items[i].tenant, one.tenant); i++)
@@ -81,17 +79,14 @@ static void write_books(struct books *b, struct pr_slice only, struct pr_buf *ou
         if (only.len > 0 && !pr_slice_eq(only, one.tenant))
             continue;
         add(&all, &one);
-        pr_buf_printf(out, "%s{\"tenant\":", between);
-        pr_buf_json(out, one.tenant);
-        pr_buf_char(out, ',');
+        pr_json(out, J_OPEN_OBJECT(NULL), J_SLICE("tenant", one.tenant));
         write_numbers(&one, out);
-        pr_buf_char(out, '}');
-        between = ",";
+        pr_json(out, J_CLOSE_OBJECT);
     }
-    pr_buf_str(out, "],");
+    pr_json(out, J_CLOSE_ARRAY);
     write_numbers(&all, out);
-    pr_buf_printf(out, ",\"on\":%s,\"since_ms\":%llu,\"shards\":[%s]}\n", b->on ? "true" : "false", (unsigned long long)b->since_ms,
-                  pr_buf_cstr(&b->shards));
+    pr_json(out, J_BOOL("on", b->on), J_UINT("since_ms", b->since_ms), J_ARRAY("shards", J_RAW(NULL, pr_buf_slice(&b->shards))),
+            J_CLOSE_OBJECT, J_END_LINE);
 }
 
 void sched_api_balance(void *data, const struct pr_http_request *req, struct pr_http_response *out)

@@ -1,19 +1,13 @@
 /* GET and POST /api/v1/cluster: shows the members and the shards' groups as this node sees them, and changes the
  * record. Only the leader of shard 0 makes changes; other nodes name that leader. */
-#include <inttypes.h>
 #include <jansson.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/wire/version.h"
 #include "scheduler/api/api.h"
 
 enum { HEARD_MS = 1500 };
-
-static void put_text(struct pr_buf *b, const char *key, struct pr_slice value)
-{
-    pr_buf_printf(b, ",\"%s\":", key);
-    pr_buf_json(b, value);
-}
 
 static struct pr_slice name_of(const struct cluster_map *map, uint64_t id)
 {
@@ -21,22 +15,11 @@ static struct pr_slice name_of(const struct cluster_map *map, uint64_t id)
     return m == NULL ? PR_SLICE_LIT("") : m->name;
 }
 
-static const char *yes_no(bool b)
-{
-    return b ? "true" : "false";
-}
-
 static void write_member(struct pr_buf *b, const struct wire_member *m)
 {
-    pr_buf_printf(b, "{\"id\":%" PRIu64, m->id);
-    put_text(b, "name", m->name);
-    pr_buf_printf(b, ",\"voter\":%s,\"drained\":%s,\"leaving\":%s,\"incarnation\":\"%016" PRIx64 "\"",
-                  yes_no(m->voter), yes_no(m->drained), yes_no(m->leaving), m->incarnation);
-    put_text(b, "address", m->address);
-    put_text(b, "bulk_address", m->bulk_address);
-    put_text(b, "peer_address", m->peer_address);
-    put_text(b, "admin", m->admin);
-    pr_buf_char(b, '}');
+    pr_json(b, J_OBJECT(NULL, J_UINT("id", m->id), J_SLICE("name", m->name), J_BOOL("voter", m->voter), J_BOOL("drained", m->drained),
+                        J_BOOL("leaving", m->leaving), J_HEX("incarnation", m->incarnation), J_SLICE("address", m->address),
+                        J_SLICE("bulk_address", m->bulk_address), J_SLICE("peer_address", m->peer_address), J_SLICE("admin", m->admin)));
 }
 
 static uint32_t level_of(struct node *n, uint64_t id)
@@ -55,13 +38,10 @@ uint32_t sched_api_cluster_level(struct node *n, const struct cluster_map *map)
 
 static void write_levels(struct node *n, const struct cluster_map *map, struct pr_buf *b)
 {
-    pr_buf_printf(b, ",\"feature_level\":%u,\"feature_levels\":{", sched_api_cluster_level(n, map));
-    for (size_t i = 0; i < map->c.n; i++) {
-        pr_buf_str(b, i == 0 ? "" : ",");
-        pr_buf_json(b, map->c.members[i].name);
-        pr_buf_printf(b, ":%u", level_of(n, map->c.members[i].id));
-    }
-    pr_buf_char(b, '}');
+    pr_json(b, J_UINT("feature_level", sched_api_cluster_level(n, map)), J_OPEN_OBJECT("feature_levels"));
+    for (size_t i = 0; i < map->c.n; i++)
+        pr_json(b, J_KEY(map->c.members[i].name), J_UINT(NULL, level_of(n, map->c.members[i].id)));
+    pr_json(b, J_CLOSE_OBJECT);
 }
 
 static void write_members(struct node *n, const struct cluster_map *map, struct pr_buf *b)
@@ -70,36 +50,31 @@ static void write_members(struct node *n, const struct cluster_map *map, struct 
     struct pr_arena arena;
     pr_arena_init(&arena);
     size_t count = sched_join_pending(n->join, 0, &arena, pending, JOIN_PENDING_MAX);
-    pr_buf_str(b, ",\"members\":[");
-    for (size_t i = 0; map != NULL && i < map->c.n; i++) {
-        pr_buf_str(b, i == 0 ? "" : ",");
+    pr_json(b, J_OPEN_ARRAY("members"));
+    for (size_t i = 0; map != NULL && i < map->c.n; i++)
         write_member(b, &map->c.members[i]);
-    }
-    pr_buf_str(b, "],\"pending\":[");
-    for (size_t i = 0; i < count; i++) {
-        pr_buf_str(b, i == 0 ? "" : ",");
+    pr_json(b, J_CLOSE_ARRAY, J_OPEN_ARRAY("pending"));
+    for (size_t i = 0; i < count; i++)
         write_member(b, &pending[i]);
-    }
-    pr_buf_char(b, ']');
+    pr_json(b, J_CLOSE_ARRAY);
     pr_arena_fini(&arena);
 }
 
 static void write_group(struct pr_buf *b, const struct cluster_map *map, const struct sched_shard_view *v)
 {
-    pr_buf_str(b, ",\"members\":[");
+    pr_json(b, J_OPEN_ARRAY("members"));
     for (size_t i = 0; i < v->members.n; i++) {
         const struct raft_member *m = &v->members.items[i];
-        pr_buf_printf(b, "%s{\"id\":%" PRIu64 ",\"role\":\"%s\"", i == 0 ? "" : ",", m->node,
-                      pr_raft_member_role_names[m->role]);
-        put_text(b, "name", name_of(map, m->node));
+        pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("id", m->node), J_STR("role", pr_raft_member_role_names[m->role]),
+                J_SLICE("name", name_of(map, m->node)));
         if (v->leader) {
             uint64_t lag = v->raft.last_index > m->match_index ? v->raft.last_index - m->match_index : 0;
-            pr_buf_printf(b, ",\"match\":%" PRIu64 ",\"lag\":%" PRIu64 ",\"heard\":%s,\"fetching\":%s", m->match_index,
-                          m->is_self ? 0 : lag, yes_no(m->is_self || m->contact_ms <= HEARD_MS), yes_no(m->fetching));
+            pr_json(b, J_UINT("match", m->match_index), J_UINT("lag", m->is_self ? 0 : lag),
+                    J_BOOL("heard", m->is_self || m->contact_ms <= HEARD_MS), J_BOOL("fetching", m->fetching));
         }
-        pr_buf_char(b, '}');
+        pr_json(b, J_CLOSE_OBJECT);
     }
-    pr_buf_char(b, ']');
+    pr_json(b, J_CLOSE_ARRAY);
 }
 
 /* Computes the state hash; leaves it out while the replica replaces its state, or computes a hash for another request. */
@@ -139,18 +114,15 @@ static void write_shard(struct node *n, const struct cluster_map *map, uint32_t 
     struct sched_shard_view v;
     uint64_t applied, value;
     sched_shard_view(n->shards[id], &v);
-    pr_buf_printf(b,
-                  "%s{\"shard\":%u,\"leads\":%s,\"leader_id\":%" PRIu64 ",\"term\":%" PRIu64 ",\"applied\":%" PRIu64
-                  ",\"commit\":%" PRIu64 ",\"last\":%" PRIu64 ",\"durable\":%" PRIu64 ",\"log_bytes\":%" PRIu64
-                  ",\"installs\":%" PRIu64 ",\"messages\":%" PRIu64 ",\"preferred\":%" PRIu64,
-                  id == 0 ? "" : ",", id, yes_no(v.leader), v.leader_id, v.term, v.applied, v.raft.commit_index,
-                  v.raft.last_index, v.raft.durable_index, v.raft.log_bytes, v.raft.installs, v.counters.messages,
-                  sched_cluster_leader_for(&map->c, id));
-    put_text(b, "leader", name_of(map, v.leader_id));
+    pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("shard", id), J_BOOL("leads", v.leader), J_UINT("leader_id", v.leader_id), J_UINT("term", v.term),
+            J_UINT("applied", v.applied), J_UINT("commit", v.raft.commit_index), J_UINT("last", v.raft.last_index),
+            J_UINT("durable", v.raft.durable_index), J_UINT("log_bytes", v.raft.log_bytes), J_UINT("installs", v.raft.installs),
+            J_UINT("messages", v.counters.messages), J_UINT("preferred", sched_cluster_leader_for(&map->c, id)),
+            J_SLICE("leader", name_of(map, v.leader_id)));
     write_group(b, map, &v);
     if (hash && hash_of(n->shards[id], &applied, &value) == 0)
-        pr_buf_printf(b, ",\"hash\":\"%016" PRIx64 "\",\"hash_applied\":%" PRIu64, value, applied);
-    pr_buf_char(b, '}');
+        pr_json(b, J_HEX("hash", value), J_UINT("hash_applied", applied));
+    pr_json(b, J_CLOSE_OBJECT);
     sum->ready = sum->ready && v.leader_id != 0;
     if (v.leader)
         sum->plus_one = sum->plus_one && spare(&v) >= 1;
@@ -164,26 +136,23 @@ void sched_api_cluster(void *data, const struct pr_http_request *req, struct pr_
     uint32_t shards = atomic_load(&n->n_shards);
     struct summary sum = {shards > 0, shards > 0};
     if (n->join == NULL) {
-        pr_http_error(out, 404, "no_cluster", "this node is alone: its configuration has no cluster");
+        pr_http_error(out, 404, "no_cluster", "this is a single node: its configuration has no cluster");
         return;
     }
     struct cluster_map *map = sched_join_known(n->join);
     uint64_t id, incarnation;
     sched_join_self(n->join, &id, &incarnation);
-    pr_buf_str(b, "{\"node\":");
-    pr_buf_json(b, pr_slice_str(n->node_id));
-    pr_buf_printf(b, ",\"id\":%" PRIu64 ",\"incarnation\":\"%016" PRIx64 "\",\"cluster\":\"%016" PRIx64 "\",\"revision\":%" PRIu64
-                  ",\"level\":%u",
-                  id, incarnation, map == NULL ? 0 : map->c.cluster_id,
-                  map == NULL ? 0 : map->c.revision, map == NULL ? 0 : map->c.feature_level);
+    pr_json(b, J_OPEN_OBJECT(NULL), J_STR("node", n->node_id), J_UINT("id", id), J_HEX("incarnation", incarnation),
+            J_HEX("cluster", map == NULL ? 0 : map->c.cluster_id), J_UINT("revision", map == NULL ? 0 : map->c.revision),
+            J_UINT("level", map == NULL ? 0 : map->c.feature_level));
     write_members(n, map, b);
     if (map != NULL)
         write_levels(n, map, b);
-    pr_buf_str(b, ",\"shards\":[");
+    pr_json(b, J_OPEN_ARRAY("shards"));
     for (uint32_t i = 0; map != NULL && i < shards; i++)
         write_shard(n, map, i, hash, b, &sum);
     /* quorum_plus_one covers the groups that this node leads. */
-    pr_buf_printf(b, "],\"ready\":%s,\"quorum_plus_one\":%s}\n", yes_no(map != NULL && sum.ready), yes_no(sum.plus_one));
+    pr_json(b, J_CLOSE_ARRAY, J_BOOL("ready", map != NULL && sum.ready), J_BOOL("quorum_plus_one", sum.plus_one), J_CLOSE_OBJECT, J_END_LINE);
     sched_cluster_map_unref(map);
 }
 
@@ -238,7 +207,7 @@ static void run_edit(struct node *n, struct admin_request *r, struct pr_http_res
         if (!r->dry_run)
             pr_info(n->log, "cluster_edit", PR_S("op", sched_cluster_edit_names[r->edit.op]),
                     PR_SL("node", r->edit.name), PR_U("revision", r->revision));
-        pr_buf_printf(&out->body, "{\"revision\":%" PRIu64 "}\n", r->revision);
+        pr_json(&out->body, J_OBJECT(NULL, J_UINT("revision", r->revision)), J_END_LINE);
     } else if (rc == PR_ENOTLEADER) {
         sched_api_say_leader(n, 0, out);
     } else if (rc != PR_ETIMEOUT && r->refusal != NULL) {

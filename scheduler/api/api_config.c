@@ -2,6 +2,7 @@
  * API cannot change the file; that takes write access on the machine. */
 #include <jansson.h>
 
+#include "common/base/json.h"
 #include "common/conf/running.h"
 #include "scheduler/api/api.h"
 
@@ -13,21 +14,13 @@ void sched_api_config(void *data, const struct pr_http_request *req, struct pr_h
     struct pr_config *config = sched_node_config(n);
     struct pr_buf yaml = {0};
     struct pr_conf_diff *since = pr_config_diff(n->first_config, pr_config_written(config));
-    bool first = true;
     (void)req;
     pr_config_show(pr_config_written(config), PR_CONF_SHOW_MARKS, &yaml);
-    pr_buf_str(&out->body, "{\"yaml\":");
-    pr_buf_json(&out->body, pr_buf_slice(&yaml));
-    pr_buf_str(&out->body, ",\"restart\":[");
-    for (size_t i = 0; i < since->n; i++) {
-        const struct pr_conf_change *c = &since->items[i];
-        if (c->reload != PR_CONF_RESTART)
-            continue;
-        pr_buf_str(&out->body, first ? "" : ",");
-        pr_conf_change_json(c, &out->body);
-        first = false;
-    }
-    pr_buf_str(&out->body, "]}\n");
+    pr_json(&out->body, J_OPEN_OBJECT(NULL), J_SLICE("yaml", pr_buf_slice(&yaml)), J_OPEN_ARRAY("restart"));
+    for (size_t i = 0; i < since->n; i++)
+        if (since->items[i].reload == PR_CONF_RESTART)
+            pr_conf_change_json(&since->items[i], &out->body);
+    pr_json(&out->body, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
     pr_conf_diff_free(since);
     pr_config_unref(config);
     pr_buf_fini(&yaml);

@@ -1,24 +1,23 @@
 /* Every node knows the positions of all consumers; only the one where a consumer runs knows its errors, and can move it. */
 #include "scheduler/api/api_consumers.h"
 
-#include <inttypes.h>
 #include <jansson.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
 
 struct listing {
     const struct node *node;
     struct pr_buf *out;
-    const char *between;
 };
 
 static void write_position(const char *key, const struct event_position *p, struct pr_buf *b)
 {
-    pr_buf_printf(b, "\"%s\":\"", key);
+    size_t begin = pr_json_begin_string(b, key);
     sched_position_format(p, b);
-    pr_buf_char(b, '"');
+    pr_json_end_string(b, begin);
 }
 
 static void on_consumer(void *data, const struct consumer_status *s)
@@ -26,32 +25,24 @@ static void on_consumer(void *data, const struct consumer_status *s)
     static const char *const types[PR_CONSUMER_TYPE_NR] = {"file", "webhook", "kafka"};
     struct listing *l = data;
     struct pr_buf *b = l->out;
-    pr_buf_printf(b, "%s{\"name\":", l->between);
-    pr_buf_json(b, pr_slice_str(s->name));
-    pr_buf_printf(b, ",\"type\":\"%s\",\"target\":", types[s->type]);
-    pr_buf_json(b, pr_slice_str(s->target));
-    pr_buf_printf(b, ",\"state\":\"%s\",\"shard\":%u,", !s->here ? "elsewhere" : s->failing ? "failing" : "running", s->home);
+    pr_json(b, J_OPEN_OBJECT(NULL), J_STR("name", s->name), J_STR("type", types[s->type]), J_STR("target", s->target),
+            J_STR("state", !s->here ? "elsewhere" : s->failing ? "failing" : "running"), J_UINT("shard", s->home));
     write_position("position", &s->position, b);
-    pr_buf_printf(b, ",\"behind\":%" PRIu64 ",\"lag_ms\":%" PRIu64 ",\"missed\":%" PRIu64, s->behind, s->lag_ms, s->missed);
-    if (s->here) {
-        pr_buf_printf(b, ",\"sent\":%" PRIu64 ",\"failures\":%" PRIu64 ",\"node\":", s->counts.sent, s->counts.failures);
-        pr_buf_json(b, pr_slice_str(l->node->node_id));
-    }
-    if (s->here && s->error_ms != 0) {
-        pr_buf_printf(b, ",\"error_ms\":%" PRIu64 ",\"error\":", s->error_ms);
-        pr_buf_json(b, pr_slice_str(s->error));
-    }
-    pr_buf_char(b, '}');
-    l->between = ",";
+    pr_json(b, J_UINT("behind", s->behind), J_UINT("lag_ms", s->lag_ms), J_UINT("missed", s->missed));
+    if (s->here)
+        pr_json(b, J_UINT("sent", s->counts.sent), J_UINT("failures", s->counts.failures), J_STR("node", l->node->node_id));
+    if (s->here && s->error_ms != 0)
+        pr_json(b, J_UINT("error_ms", s->error_ms), J_STR("error", s->error));
+    pr_json(b, J_CLOSE_OBJECT);
 }
 
 void sched_api_consumers(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
     (void)req;
-    pr_buf_str(&out->body, "{\"consumers\":[");
-    sched_consumers_each(n->consumers, on_consumer, &(struct listing){n, &out->body, ""});
-    pr_buf_str(&out->body, "]}\n");
+    pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("consumers"));
+    sched_consumers_each(n->consumers, on_consumer, &(struct listing){n, &out->body});
+    pr_json(&out->body, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
 }
 
 /* ---- moving one ---- */
@@ -84,11 +75,10 @@ static void write_move(const struct event_position *from, const struct event_pos
         skipped += to->next[i] - PR_MIN(from->next[i], to->next[i]);
         repeated += from->next[i] - PR_MIN(from->next[i], to->next[i]);
     }
-    pr_buf_char(b, '{');
+    pr_json(b, J_OPEN_OBJECT(NULL));
     write_position("before", from, b);
-    pr_buf_char(b, ',');
     write_position("position", to, b);
-    pr_buf_printf(b, ",\"skipped\":%" PRIu64 ",\"repeated\":%" PRIu64 "}\n", skipped, repeated);
+    pr_json(b, J_UINT("skipped", skipped), J_UINT("repeated", repeated), J_CLOSE_OBJECT, J_END_LINE);
 }
 
 static void move(struct node *n, const struct pr_http_request *req, const json_t *body, const char *name, struct pr_http_response *out)

@@ -1,9 +1,9 @@
 /* GET /api/v1/destinations, /api/v1/destinations/NAME. A destination's mail is spread over all shards, while one gate
  * keeps its limits. Each node reports its part, and the client that asks all nodes adds them up. */
-#include <inttypes.h>
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/base/map.h"
 #include "common/conf/site.h"
 #include "common/mail/address.h"
@@ -404,8 +404,7 @@ static void write_why(const struct view *v, const struct destination *d, const s
         w.apart_error = pr_slice_str(d->apart->last_error);
     }
     sched_why_write(&w, &text);
-    pr_buf_str(b, ",\"why\":");
-    pr_buf_json(b, pr_buf_slice(&text));
+    pr_json(b, J_SLICE("why", pr_buf_slice(&text)));
     pr_buf_fini(&text);
 }
 
@@ -417,23 +416,18 @@ static void write_overrides(const struct view *v, struct pr_slice name, struct p
         sched_suspensions_find(&v->limits, SUSPENSION_DESTINATION, name),
         p == NULL ? NULL : sched_suspensions_find(&v->limits, SUSPENSION_PROVIDER, pr_slice_str(p->name)),
     };
-    const char *between = "";
-    pr_buf_str(b, ",\"overrides\":[");
-    for (size_t i = 0; i < PR_ARRAY_LEN(all); i++) {
-        if (all[i] == NULL)
-            continue;
-        pr_buf_str(b, between);
-        sched_api_write_suspension(all[i], b);
-        between = ",";
-    }
-    pr_buf_char(b, ']');
+    pr_json(b, J_OPEN_ARRAY("overrides"));
+    for (size_t i = 0; i < PR_ARRAY_LEN(all); i++)
+        if (all[i] != NULL)
+            sched_api_write_suspension(all[i], b);
+    pr_json(b, J_CLOSE_ARRAY);
 }
 
 static void write_silences(const struct view *v, struct pr_slice name, struct pr_buf *b)
 {
     struct pr_buf list = {0};
     if (sched_api_write_silences(v->n, name, false, &list) == 0)
-        pr_buf_printf(b, ",\"silences\":%s", pr_buf_cstr(&list));
+        pr_json(b, J_RAW("silences", pr_buf_slice(&list)));
     pr_buf_fini(&list);
 }
 
@@ -443,33 +437,23 @@ static void write_destination(const struct view *v, const struct destination *d,
     const struct suspension *s = suspension_of(v, pr_slice_str(d->name));
     sched_dest_replies(v->n, pr_slice_str(d->name), r);
     struct pr_slice error = last_failure(d, r, false);
-    pr_buf_str(b, "{\"destination\":");
-    pr_buf_json(b, pr_slice_str(d->name));
-    pr_buf_printf(b, ",\"ready\":%" PRIu64 ",\"scheduled\":%" PRIu64 ",\"inflight\":%" PRIu64 ",\"held\":%" PRIu64 ",\"suspended\":%" PRIu64,
-                  waiting_of(d) - scheduled_of(d), scheduled_of(d), d->inflight, d->held, d->stopped);
-    if (d->next_due_ms != UINT64_MAX)
-        pr_buf_printf(b, ",\"next_due_ms\":%" PRIu64, d->next_due_ms);
-    pr_buf_printf(b, ",\"connections\":%u,\"limit\":%u,\"allowed\":%u,\"state\":\"%s\"", d->connections, d->limit, allowed(v, d),
-                  s != NULL ? "suspended" : d->state);
-    if (s == NULL && d->suspended_ms > 0)
-        pr_buf_printf(b, ",\"suspended_until_ms\":%" PRIu64, v->now_ms + d->suspended_ms);
-    else if (s != NULL && s->until_ms != UINT64_MAX)
-        pr_buf_printf(b, ",\"suspended_until_ms\":%" PRIu64, s->until_ms);
-    else
-        pr_buf_str(b, ",\"suspended_until_ms\":null");
-    pr_buf_str(b, ",\"suspension\":");
+    uint64_t until_ms = s != NULL ? s->until_ms : d->suspended_ms > 0 ? v->now_ms + d->suspended_ms : UINT64_MAX;
+    pr_json(b, J_OPEN_OBJECT(NULL), J_STR("destination", d->name), J_UINT("ready", waiting_of(d) - scheduled_of(d)),
+            J_UINT("scheduled", scheduled_of(d)), J_UINT("inflight", d->inflight), J_UINT("held", d->held), J_UINT("suspended", d->stopped),
+            J_IF(d->next_due_ms != UINT64_MAX, J_UINT("next_due_ms", d->next_due_ms)), J_UINT("connections", d->connections),
+            J_UINT("limit", d->limit), J_UINT("allowed", allowed(v, d)), J_STR("state", s != NULL ? "suspended" : d->state),
+            J_OR_NULL(until_ms != UINT64_MAX, J_UINT("suspended_until_ms", until_ms)), J_KEY(PR_SLICE_LIT("suspension")));
     if (s == NULL)
-        pr_buf_str(b, "null");
+        pr_json(b, J_NULL(NULL));
     else
         sched_api_write_suspension(s, b);
     write_overrides(v, pr_slice_str(d->name), b);
-    pr_buf_str(b, ",\"last_error\":");
-    pr_buf_json(b, error);
+    pr_json(b, J_SLICE("last_error", error));
     sched_dest_replies_write(r, all, b);
     if (all)
         write_silences(v, pr_slice_str(d->name), b);
     write_why(v, d, s, last_failure(d, r, true), b);
-    pr_buf_char(b, '}');
+    pr_json(b, J_CLOSE_OBJECT);
     pr_free(r);
 }
 
@@ -521,18 +505,15 @@ void sched_api_destinations(void *data, const struct pr_http_request *req, struc
         rc = sched_largest_choose(data, (size_t)top, &chosen);
     int opened = view_open(&v, data, NULL, NULL, some ? &chosen : NULL);
     struct destination **list = sorted(&v);
-    const char *between = "";
     rc = rc != 0 ? rc : opened;
-    pr_buf_char(&out->body, '[');
+    pr_json(&out->body, J_OPEN_ARRAY(NULL));
     for (size_t i = 0, n = 0; rc == 0 && list[i] != NULL && n < top; i++) {
         if (names != NULL && !sched_largest_has(&chosen, pr_slice_str(list[i]->name)))
             continue;
-        pr_buf_str(&out->body, between);
         write_destination(&v, list[i], false, &out->body);
-        between = ",";
         n++;
     }
-    pr_buf_str(&out->body, "]\n");
+    pr_json(&out->body, J_CLOSE_ARRAY, J_END_LINE);
     pr_free(list);
     view_close(&v);
     sched_largest_fini(&chosen);

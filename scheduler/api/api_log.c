@@ -1,5 +1,6 @@
 /* GET /api/v1/log: the events of all shards from a position on, oldest first. Any node answers, from its own replicas. */
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/rules.h"
@@ -37,6 +38,7 @@ static bool on_event(void *data, const struct event *e)
         (w->campaign.len > 0 && !pr_slice_eq(w->campaign, e->envelope->campaign)))
         return true;
     sched_event_json(w->rules, o->shard, e, &o->text);
+    pr_json(&o->text, J_END_LINE);
     o->items[o->n++] = (struct offered){e->number, e->time_ms, o->text.len};
     return o->n < w->limit;
 }
@@ -55,20 +57,22 @@ static void write_page(struct wish *w, struct offer *offers, struct pr_buf *out)
     uint64_t missed = 0;
     bool more = false;
     struct offer *o;
-    pr_buf_str(out, "{\"events\":[");
+    pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("events"));
     for (uint32_t i = 0; i < w->limit && (o = oldest_of(offers, w->at.n)) != NULL; i++) {
         size_t begin = o->taken == 0 ? 0 : o->items[o->taken - 1].end;
-        pr_buf_str(out, i == 0 ? "" : ",\n");
-        pr_buf_append(out, o->text.ptr + begin, o->items[o->taken++].end - begin);
+        struct pr_slice line = pr_slice(o->text.ptr + begin, o->items[o->taken++].end - begin - 1);
+        pr_json(out, J_IF(i > 0, J_BREAK), J_RAW(NULL, line));
     }
     for (o = offers; o < offers + w->at.n; o++) {
         w->at.next[o->shard] = o->taken < o->n ? o->items[o->taken].number : o->query.from;
         more = more || o->taken < o->n || o->query.more;
         missed += o->query.missed;
     }
-    pr_buf_str(out, "],\"position\":\"");
+    pr_json(out, J_CLOSE_ARRAY);
+    size_t position = pr_json_begin_string(out, "position");
     sched_position_format(&w->at, out);
-    pr_buf_printf(out, "\",\"more\":%s,\"missed\":%llu}\n", more ? "true" : "false", (unsigned long long)missed);
+    pr_json_end_string(out, position);
+    pr_json(out, J_BOOL("more", more), J_UINT("missed", missed), J_CLOSE_OBJECT, J_END_LINE);
 }
 
 static int read_page(struct event_shards shards, struct wish *w, struct pr_buf *out)

@@ -1,8 +1,8 @@
 /* GET /api/v1/log/search: the events of the mail that matches, newest first. There is no index, so a request reads a bounded part of
  * the logs and says where to go on. Numbers are the same in all replicas: any node can continue what another has begun. */
-#include <inttypes.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
 #include "scheduler/storage/queue/event_read.h"
@@ -113,11 +113,11 @@ struct writer {
 static bool on_hit(void *data, const struct event *e)
 {
     struct writer *w = data;
-    pr_buf_str(w->out, w->n++ == 0 ? "" : ",\n");
+    pr_json(w->out, J_IF(w->n++ > 0, J_BREAK));
     sched_event_json(w->rules, w->track->shard, e, w->out);
     w->out->len--; /* the object goes on */
-    pr_buf_printf(w->out, ",\"at_ms\":%" PRIu64 ",\"received_ms\":%" PRIu64 "}", wall_of(w->track, e->time_ms),
-                  wall_of(w->track, e->received_ms != 0 ? e->received_ms : e->msg_id >> CMD_ID_TIME_SHIFT));
+    pr_json(w->out, J_UINT("at_ms", wall_of(w->track, e->time_ms)),
+            J_UINT("received_ms", wall_of(w->track, e->received_ms != 0 ? e->received_ms : e->msg_id >> CMD_ID_TIME_SHIFT)), J_CLOSE_OBJECT);
     return false;
 }
 
@@ -195,13 +195,15 @@ static void write_end(struct track *tracks, uint32_t n, const struct coverage *c
 {
     const struct track *next = newest_of(tracks, n);
     struct event_position at = {.n = n};
-    pr_buf_printf(out, "],\"on\":%s,\"behind\":%s,\"since_ms\":%" PRIu64 ",\"searched_ms\":%" PRIu64 ",\"next\":\"", c->on ? "true" : "false",
-                  c->behind ? "true" : "false", c->since_ms, next == NULL ? c->since_ms : next_time(next));
+    pr_json(out, J_CLOSE_ARRAY, J_BOOL("on", c->on), J_BOOL("behind", c->behind), J_UINT("since_ms", c->since_ms),
+            J_UINT("searched_ms", next == NULL ? c->since_ms : next_time(next)));
+    size_t begin = pr_json_begin_string(out, "next");
     for (uint32_t i = 0; i < n; i++)
         at.next[i] = tracks[i].n > 0 ? tracks[i].hits[tracks[i].n - 1].number + 1 : tracks[i].until;
     if (next != NULL)
         sched_position_format(&at, out);
-    pr_buf_str(out, "\"}\n");
+    pr_json_end_string(out, begin);
+    pr_json(out, J_CLOSE_OBJECT, J_END_LINE);
 }
 
 static int search(struct node *n, const struct wanted *wanted, const struct event_position *from, struct pr_buf *out)
@@ -214,7 +216,7 @@ static int search(struct node *n, const struct wanted *wanted, const struct even
         tracks[i].shard = i;
         rc = begin_track(n, &tracks[i], from->next[i], &c);
     }
-    pr_buf_str(out, "{\"events\":[");
+    pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("events"));
     if (rc == 0 && newest_of(tracks, from->n) != NULL) {
         struct pr_replies *rules = sched_api_rules(n);
         rc = write_events(wanted, tracks, from->n, &(struct writer){.rules = rules, .out = out});

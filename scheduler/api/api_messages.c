@@ -1,5 +1,6 @@
 /* GET /api/v1/messages, /api/v1/messages/ID, /api/v1/messages/ID/content. */
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/api/api.h"
@@ -10,47 +11,30 @@ enum { LIMIT_DEFAULT = 50, LIMIT_MAX = 1000, SCAN_MAX = 100000 };
 static const char *const status_names[MAIL_RCPT_STATUS_NR] = {"pending", "delivered", "failed", "expired"};
 static const char *const notify_names[] = {"never", "success", "failure", "delay"};
 
-static void field(struct pr_buf *b, const char *name, struct pr_slice value)
-{
-    pr_buf_printf(b, ",\"%s\":", name);
-    pr_buf_json(b, value);
-}
-
 static void write_recipient(struct pr_buf *b, const struct mail_rcpt *r, struct pr_slice transport)
 {
-    pr_buf_str(b, "{\"address\":");
-    pr_buf_json(b, r->address);
-    field(b, "status", pr_slice_str(status_names[r->status]));
-    if (r->orcpt.len > 0)
-        field(b, "orcpt", r->orcpt);
-    if (transport.len > 0)
-        field(b, "transport", transport);
+    pr_json(b, J_OPEN_OBJECT(NULL), J_SLICE("address", r->address), J_STR("status", status_names[r->status]), J_SLICE_IF("orcpt", r->orcpt),
+            J_SLICE_IF("transport", transport));
     if (r->notify != 0) {
-        bool first = true;
-        pr_buf_str(b, ",\"notify\":[");
+        pr_json(b, J_OPEN_ARRAY("notify"));
         for (size_t i = 0; i < PR_ARRAY_LEN(notify_names); i++)
-            if ((r->notify & 1u << i) != 0) {
-                pr_buf_printf(b, "%s\"%s\"", first ? "" : ",", notify_names[i]);
-                first = false;
-            }
-        pr_buf_char(b, ']');
+            if ((r->notify & 1u << i) != 0)
+                pr_json(b, J_STR(NULL, notify_names[i]));
+        pr_json(b, J_CLOSE_ARRAY);
     }
-    pr_buf_printf(b, ",\"code\":%u", r->code);
-    field(b, "enhanced", r->enhanced);
-    field(b, "diagnostic", r->diagnostic);
-    field(b, "remote", r->remote);
-    pr_buf_char(b, '}');
+    pr_json(b, J_UINT("code", r->code), J_SLICE("enhanced", r->enhanced), J_SLICE("diagnostic", r->diagnostic), J_SLICE("remote", r->remote),
+            J_CLOSE_OBJECT);
 }
 
 /* For mail in quarantine, and mail that began on hold. */
 static void write_reason(struct pr_buf *b, const struct node *n, const struct api_row *row)
 {
     struct pr_buf reason = {0};
-    if (row->state == API_HELD && row->envelope.hold.len > 0)
-        field(b, "hold", row->envelope.hold);
-    if (row->state == API_HELD &&
-        sched_quarantine_reason(sched_shard_stage(n->shards[row->shard]), row->msg.msg_id, &reason) == 0)
-        field(b, "quarantine", pr_buf_slice(&reason));
+    if (row->state != API_HELD)
+        return;
+    pr_json(b, J_SLICE_IF("hold", row->envelope.hold));
+    if (sched_quarantine_reason(sched_shard_stage(n->shards[row->shard]), row->msg.msg_id, &reason) == 0)
+        pr_json(b, J_SLICE("quarantine", pr_buf_slice(&reason)));
     pr_buf_fini(&reason);
 }
 
@@ -64,48 +48,32 @@ static struct pr_slice pool_of(const struct api_row *row)
 static void write_timing(struct pr_buf *b, const struct mail_timing *t)
 {
     if (t->release.ms != 0)
-        pr_buf_printf(b, ",\"release_ms\":%llu", (unsigned long long)t->release.ms);
+        pr_json(b, J_UINT("release_ms", t->release.ms));
     if (t->by_mode != MAIL_BY_NONE)
-        pr_buf_printf(b, ",\"deliver_by_ms\":%llu,\"if_late\":\"%s\"", (unsigned long long)t->by.ms,
-                      t->by_mode == MAIL_BY_RETURN ? "return" : "notify");
+        pr_json(b, J_UINT("deliver_by_ms", t->by.ms), J_STR("if_late", t->by_mode == MAIL_BY_RETURN ? "return" : "notify"));
     if (t->priority != 0)
-        pr_buf_printf(b, ",\"priority\":%d", t->priority);
+        pr_json(b, J_INT("priority", t->priority));
 }
 
 /* The caller closes the object. */
 static void write_row(struct pr_buf *b, const struct node *n, const struct api_row *row)
 {
+    const struct mail_envelope *e = &row->envelope;
     char id[WIRE_QUEUE_ID_LEN + 1];
-    bool first = true;
     pr_wire_queue_id_format(row->shard, row->msg.msg_id, id);
-    pr_buf_printf(b, "{\"id\":\"%s\"", id);
-    field(b, "sender", row->envelope.sender);
-    pr_buf_printf(b, ",\"size\":%llu,\"arrival_ms\":%llu,\"expiry_ms\":%llu", (unsigned long long)row->msg.size_bytes,
-                  (unsigned long long)row->arrival_ms, (unsigned long long)row->msg.expiry_ms);
-    field(b, "state", pr_slice_str(sched_api_state_names[row->state]));
+    pr_json(b, J_OPEN_OBJECT(NULL), J_STR("id", id), J_SLICE("sender", e->sender), J_UINT("size", row->msg.size_bytes),
+            J_UINT("arrival_ms", row->arrival_ms), J_UINT("expiry_ms", row->msg.expiry_ms), J_STR("state", sched_api_state_names[row->state]));
     write_reason(b, n, row);
-    if (row->due_ms != UINT64_MAX)
-        pr_buf_printf(b, ",\"due_ms\":%llu", (unsigned long long)row->due_ms);
-    pr_buf_printf(b, ",\"attempts\":%u", row->attempts);
-    field(b, "class", pr_slice_str(pr_mail_class_names[row->msg.class_]));
-    field(b, "tenant", pr_mail_tenant_of(row->msg.tenant));
-    field(b, "campaign", row->envelope.campaign);
-    field(b, "pool", pool_of(row));
-    field(b, "client_address", row->envelope.client_address);
-    field(b, "client_name", row->envelope.client_name);
-    field(b, "helo", row->envelope.helo);
-    field(b, "protocol", row->envelope.protocol);
-    if (row->envelope.envid.len > 0)
-        field(b, "envid", row->envelope.envid);
-    write_timing(b, &row->envelope.timing);
-    pr_buf_str(b, ",\"recipients\":[");
+    pr_json(b, J_IF(row->due_ms != UINT64_MAX, J_UINT("due_ms", row->due_ms)), J_UINT("attempts", row->attempts),
+            J_STR("class", pr_mail_class_names[row->msg.class_]), J_SLICE("tenant", pr_mail_tenant_of(row->msg.tenant)),
+            J_SLICE("campaign", e->campaign), J_SLICE("pool", pool_of(row)), J_SLICE("client_address", e->client_address),
+            J_SLICE("client_name", e->client_name), J_SLICE("helo", e->helo), J_SLICE("protocol", e->protocol), J_SLICE_IF("envid", e->envid));
+    write_timing(b, &e->timing);
+    pr_json(b, J_OPEN_ARRAY("recipients"));
     for (size_t g = 0; g < row->n_groups; g++)
-        for (size_t i = 0; i < row->groups[g].n_rcpts; i++) {
-            pr_buf_str(b, first ? "" : ",");
+        for (size_t i = 0; i < row->groups[g].n_rcpts; i++)
             write_recipient(b, &row->groups[g].rcpts[i], pr_mail_key_transport(row->groups[g].domain));
-            first = false;
-        }
-    pr_buf_char(b, ']');
+    pr_json(b, J_CLOSE_ARRAY);
 }
 
 struct listing {
@@ -117,10 +85,8 @@ struct listing {
 static bool on_row(void *data, const struct api_row *row)
 {
     struct listing *l = data;
-    if (l->n > 0)
-        pr_buf_char(l->out, ',');
     write_row(l->out, l->node, row);
-    pr_buf_char(l->out, '}');
+    pr_json(l->out, J_CLOSE_OBJECT);
     return ++l->n < l->limit;
 }
 
@@ -190,7 +156,7 @@ void sched_api_messages(void *data, const struct pr_http_request *req, struct pr
         sched_site_names_read(&sites, n);
     f.sites = &sites;
     l.limit = limit;
-    pr_buf_str(&out->body, "{\"messages\":[");
+    pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("messages"));
     int rc = sched_api_scan(n, &at, &f, SCAN_MAX, on_row, &l);
     sched_site_names_fini(&sites);
     pr_config_unref(config);
@@ -200,12 +166,12 @@ void sched_api_messages(void *data, const struct pr_http_request *req, struct pr
         sched_api_error_reply(out, rc);
         return;
     }
-    pr_buf_str(&out->body, "],\"next\":");
+    pr_json(&out->body, J_CLOSE_ARRAY);
     if (at.end)
-        pr_buf_str(&out->body, "null");
+        pr_json(&out->body, J_NULL("next"));
     else
-        pr_buf_printf(&out->body, "\"%u.%llx\"", at.shard, (unsigned long long)at.msg_id);
-    pr_buf_printf(&out->body, ",\"total\":%llu}\n", (unsigned long long)total_messages(n));
+        pr_json_printf(&out->body, "next", "%u.%llx", at.shard, (unsigned long long)at.msg_id);
+    pr_json(&out->body, J_UINT("total", total_messages(n)), J_CLOSE_OBJECT, J_END_LINE);
 }
 
 /* Answers 404, and says how the message ended if that is known. */
@@ -240,21 +206,15 @@ static void write_ways(struct pr_buf *b, struct node *n, const struct api_row *r
     r->ids = pr_calloc(1, sizeof *r->ids);
     r->ids[r->n_ids++] = row->msg.msg_id;
     int rc = sched_admin_request_run(n->shards[row->shard], r, API_TIMEOUT_MS);
-    pr_buf_str(b, ",\"refused\":[");
+    pr_json(b, J_OPEN_ARRAY("refused"));
     for (size_t i = 0; rc == 0 && i < r->n_ways; i++) {
         const struct admin_way *w = &r->ways[i];
-        pr_buf_printf(b, "%s{\"waits\":%s,\"until_ms\":%llu", i == 0 ? "" : ",", w->waits ? "true" : "false",
-                      (unsigned long long)w->refusal.until_ms);
-        field(b, "domain", pr_mail_key_domain(w->domain));
-        field(b, "destination", w->refusal.destination);
-        field(b, "source", w->refusal.name);
-        field(b, "rule", w->refusal.rule);
-        field(b, "reply", w->refusal.reply);
-        field(b, "leaves_from", w->source);
-        field(b, "goes_to", w->relay);
-        pr_buf_char(b, '}');
+        pr_json(b, J_OBJECT(NULL, J_BOOL("waits", w->waits), J_UINT("until_ms", w->refusal.until_ms),
+                            J_SLICE("domain", pr_mail_key_domain(w->domain)), J_SLICE("destination", w->refusal.destination),
+                            J_SLICE("source", w->refusal.name), J_SLICE("rule", w->refusal.rule), J_SLICE("reply", w->refusal.reply),
+                            J_SLICE("leaves_from", w->source), J_SLICE("goes_to", w->relay)));
     }
-    pr_buf_char(b, ']');
+    pr_json(b, J_CLOSE_ARRAY);
     sched_admin_request_unref(r);
 }
 
@@ -274,7 +234,7 @@ void sched_api_message(void *data, const struct pr_http_request *req, struct pr_
     if (rc == 0) {
         write_row(&out->body, n, &row);
         write_ways(&out->body, n, &row);
-        pr_buf_str(&out->body, "}\n");
+        pr_json(&out->body, J_CLOSE_OBJECT, J_END_LINE);
     } else if (rc == PR_ENOTFOUND) {
         write_ended(n, shard, id, out);
     } else {

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/http/exposition.h"
 #include "common/net/problems.h"
 #include "scheduler/api/api.h"
@@ -173,13 +174,9 @@ void sched_api_metrics_detailed(void *data, const struct pr_http_request *req, s
 
 static void write_target(const char *role, struct pr_slice node, const char *address, struct pr_buf *b)
 {
-    if (address[0] == '\0')
-        return;
-    pr_buf_str(b, b->len > 1 ? ",{\"targets\":[" : "{\"targets\":[");
-    pr_buf_json(b, pr_slice_str(address));
-    pr_buf_printf(b, "],\"labels\":{\"__meta_postrider_role\":\"%s\",\"__meta_postrider_node\":", role);
-    pr_buf_json(b, node);
-    pr_buf_str(b, "}}");
+    if (address[0] != '\0')
+        pr_json(b, J_OBJECT(NULL, J_ARRAY("targets", J_STR(NULL, address)),
+                            J_OBJECT("labels", J_STR("__meta_postrider_role", role), J_SLICE("__meta_postrider_node", node))));
 }
 
 static void write_schedulers(const struct node *n, const struct pr_config *c, struct pr_buf *b)
@@ -208,13 +205,13 @@ void sched_api_targets(void *data, const struct pr_http_request *req, struct pr_
     struct bus_lane_view *lanes = pr_calloc(LANES_VIEW, sizeof *lanes);
     size_t count = sched_bus_server_lanes(n->bus, lanes, LANES_VIEW);
     (void)req;
-    pr_buf_char(&out->body, '[');
+    pr_json(&out->body, J_OPEN_ARRAY(NULL));
     write_schedulers(n, c, &out->body);
     for (size_t i = 0; i < count; i++)
         if (!told_before(lanes, i))
             write_target(lanes[i].facts.role == WIRE_ROLE_INGRESS ? "ingress" : "deliverer",
                          pr_slice(lanes[i].facts.node, lanes[i].facts.node_len), lanes[i].facts.http, &out->body);
-    pr_buf_str(&out->body, "]\n");
+    pr_json(&out->body, J_CLOSE_ARRAY, J_END_LINE);
     pr_free(lanes);
     pr_config_unref(c);
 }

@@ -2,6 +2,7 @@
 #include <jansson.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "scheduler/storage/queue/queue_read.h"
 #include "scheduler/api/api.h"
 
@@ -11,19 +12,13 @@ struct listing {
     struct pr_buf *out;
     uint32_t left;
     uint64_t now_ms;
-    const char *between;
 };
 
 static bool on_note(void *data, struct pr_slice key, struct pr_slice value, const struct pr_qread_note *n)
 {
     struct listing *l = data;
-    pr_buf_printf(l->out, "%s{\"key\":", l->between);
-    pr_buf_json(l->out, key);
-    pr_buf_str(l->out, ",\"value\":");
-    pr_buf_json(l->out, value);
-    pr_buf_printf(l->out, ",\"age_ms\":%llu,\"left_ms\":%llu}", (unsigned long long)(l->now_ms - PR_MIN(n->written_ms, l->now_ms)),
-                  (unsigned long long)(n->until_ms - l->now_ms));
-    l->between = ",";
+    pr_json(l->out, J_OBJECT(NULL, J_SLICE("key", key), J_SLICE("value", value), J_UINT("age_ms", l->now_ms - PR_MIN(n->written_ms, l->now_ms)),
+                             J_UINT("left_ms", n->until_ms - l->now_ms)));
     return --l->left > 0;
 }
 
@@ -37,8 +32,8 @@ void sched_api_notes(void *data, const struct pr_http_request *req, struct pr_ht
         pr_http_error(out, 400, "invalid", "limit is a number from 1 to %d", LIMIT_MAX);
         return;
     }
-    struct listing l = {.out = &out->body, .between = ""};
-    pr_buf_str(&out->body, "{\"notes\":[");
+    struct listing l = {.out = &out->body};
+    pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("notes"));
     for (uint32_t s = 0; rc == 0 && s < n->n_shards; s++) {
         if (!sched_api_holds(n, s))
             continue;
@@ -46,11 +41,9 @@ void sched_api_notes(void *data, const struct pr_http_request *req, struct pr_ht
         l.now_ms = sched_shard_stored_now_ms(n->shards[s]);
         rc = pr_qread_notes(sched_shard_stage(n->shards[s]), pr_slice_str(prefix), PR_SLICE_LIT(""), l.now_ms, on_note, &l);
     }
-    pr_buf_str(&out->body, "]}\n");
-    if (rc == 0)
-        return;
-    pr_buf_clear(&out->body);
-    sched_api_error_reply(out, rc);
+    pr_json(&out->body, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
+    if (rc != 0)
+        sched_api_error_reply(out, rc);
 }
 
 static int forget(struct node *n, const char *key, bool dry_run, size_t *ret_changed)
@@ -83,7 +76,7 @@ void sched_api_note_forget(void *data, const struct pr_http_request *req, struct
     }
     int rc = forget(data, key, dry_run, &changed);
     if (rc == 0)
-        pr_buf_printf(&out->body, "{\"forgotten\":%zu}\n", changed);
+        pr_json(&out->body, J_OBJECT(NULL, J_UINT("forgotten", changed)), J_END_LINE);
     else
         sched_api_error_reply(out, rc);
     if (rc == 0 && changed > 0 && !dry_run) /* all nodes are asked, but only one has it */

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/http/probes.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
@@ -96,6 +97,8 @@ void sched_api_startupz(void *data, const struct pr_http_request *req, struct pr
     pr_http_probe(req, &check, 1, out);
     if (!started && pr_http_query(req, "verbose") == NULL) {
         pr_buf_clear(&out->body);
-        pr_buf_printf(&out->body, "{\"reason\":\"replay\",\"percent\":%u,\"shards_open\":%u,\"shards\":%u}\n", percent, open, shards);
+        pr_json(&out->body,
+                J_OBJECT(NULL, J_STR("reason", "replay"), J_UINT("percent", percent), J_UINT("shards_open", open), J_UINT("shards", shards)),
+                J_END_LINE);
     }
 }

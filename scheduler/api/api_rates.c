@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "scheduler/api/api.h"
 
 enum { TOP = 20, TOP_MAX = 1000 };
@@ -13,26 +14,15 @@ static int by_share(const void *a, const void *b)
     return (x < y) - (x > y);
 }
 
-static void write_text(struct pr_buf *b, const char *key, struct pr_slice value)
-{
-    pr_buf_printf(b, "\"%s\":", key);
-    pr_buf_json(b, value);
-    pr_buf_char(b, ',');
-}
-
 /* "messages client 192.0.2.1" */
 static void write_rate(struct pr_buf *b, const struct bus_rate_view *v)
 {
     struct pr_slice who, by;
     struct pr_slice limit = pr_slice_cut(pr_slice_str(v->name), ' ', &by);
     by = pr_slice_cut(by, ' ', &who);
-    pr_buf_char(b, '{');
-    write_text(b, "limit", limit);
-    write_text(b, "by", by);
-    write_text(b, "who", who);
-    pr_buf_printf(b, "\"used\":%llu,\"burst\":%llu,\"count\":%llu,\"per_ms\":%llu,\"taken\":%llu,\"refused\":%llu}",
-                  (unsigned long long)v->level, (unsigned long long)v->burst, (unsigned long long)v->count,
-                  (unsigned long long)v->per_ms, (unsigned long long)v->taken, (unsigned long long)v->refused);
+    pr_json(b, J_OBJECT(NULL, J_SLICE("limit", limit), J_SLICE("by", by), J_SLICE("who", who), J_UINT("used", v->level),
+                        J_UINT("burst", v->burst), J_UINT("count", v->count), J_UINT("per_ms", v->per_ms), J_UINT("taken", v->taken),
+                        J_UINT("refused", v->refused)));
 }
 
 void sched_api_rates(void *data, const struct pr_http_request *req, struct pr_http_response *out)
@@ -56,12 +46,10 @@ void sched_api_rates(void *data, const struct pr_http_request *req, struct pr_ht
     size_t count = sched_bus_server_rates(n->bus, pr_buf_slice(&prefix), top, v, max);
     if (count > 0)
         qsort(v, count, sizeof *v, by_share);
-    pr_buf_str(&out->body, "{\"rates\":[");
-    for (size_t i = 0; i < PR_MIN(count, (size_t)top); i++) {
-        pr_buf_str(&out->body, i == 0 ? "" : ",");
+    pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("rates"));
+    for (size_t i = 0; i < PR_MIN(count, (size_t)top); i++)
         write_rate(&out->body, &v[i]);
-    }
-    pr_buf_str(&out->body, "]}\n");
+    pr_json(&out->body, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
     pr_buf_fini(&prefix);
     pr_free(v);
 }
@@ -91,7 +79,7 @@ void sched_api_rates_reset(void *data, const struct pr_http_request *req, struct
     } else {
         bool dry_run = json_is_true(json_object_get(body, "dry_run"));
         bool found = dry_run ? is_counted(n, name) : sched_bus_server_rate_reset(n->bus, pr_slice_str(name));
-        pr_buf_printf(&out->body, "{\"reset\":%d}\n", found);
+        pr_json(&out->body, J_OBJECT(NULL, J_UINT("reset", found)), J_END_LINE);
         if (found && !dry_run) /* all nodes are asked, but only one has the count */
             sched_api_audit(n, req, "reset rate", pr_slice_str(name), pr_slice_str(sched_api_text(body, "reason")),
                             out->status);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/base/map.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/api/api.h"
@@ -193,35 +194,23 @@ static int by_total(const void *a, const void *b)
 
 static void write_shape(struct pr_buf *b, const char *destination, const struct shape *s)
 {
-    pr_buf_str(b, "{\"destination\":");
-    pr_buf_json(b, pr_slice_str(destination));
-    pr_buf_printf(b, ",\"total\":%llu,\"ages\":[", (unsigned long long)s->total);
-    for (unsigned i = 0; i < QREAD_SHAPE_BUCKETS; i++) {
-        pr_buf_str(b, i == 0 ? "" : ",");
-        if (i < QREAD_SHAPE_BUCKETS - 1)
-            pr_buf_printf(b, "{\"le_min\":%u,", pr_qread_shape_minutes(i));
-        else
-            pr_buf_str(b, "{\"le_min\":null,");
-        pr_buf_printf(b, "\"count\":%llu}", (unsigned long long)s->count[i]);
-    }
-    pr_buf_char(b, ']');
-    if (unread(s) > 0)
-        pr_buf_printf(b, ",\"unread\":%llu", (unsigned long long)unread(s));
-    pr_buf_char(b, '}');
+    pr_json(b, J_OPEN_OBJECT(NULL), J_STR("destination", destination), J_UINT("total", s->total), J_OPEN_ARRAY("ages"));
+    for (unsigned i = 0; i < QREAD_SHAPE_BUCKETS; i++)
+        pr_json(b, J_OBJECT(NULL, i < QREAD_SHAPE_BUCKETS - 1 ? J_UINT("le_min", pr_qread_shape_minutes(i)) : J_NULL("le_min"),
+                            J_UINT("count", s->count[i])));
+    pr_json(b, J_CLOSE_ARRAY, J_IF(unread(s) > 0, J_UINT("unread", unread(s))), J_CLOSE_OBJECT);
 }
 
 static void write_shapes(struct pr_buf *b, struct shapes *x, uint64_t top)
 {
     if (x->n > 1)
         qsort(x->items, x->n, sizeof(struct shape *), by_total);
-    pr_buf_str(b, "{\"destinations\":[");
-    for (size_t i = 0; i < x->n && i < top && x->items[i]->total > 0; i++) {
-        pr_buf_str(b, i == 0 ? "" : ",");
+    pr_json(b, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("destinations"));
+    for (size_t i = 0; i < x->n && i < top && x->items[i]->total > 0; i++)
         write_shape(b, x->items[i]->name, x->items[i]);
-    }
-    pr_buf_str(b, "],\"all\":");
+    pr_json(b, J_CLOSE_ARRAY, J_KEY(PR_SLICE_LIT("all")));
     write_shape(b, "TOTAL", &x->all);
-    pr_buf_printf(b, ",\"complete\":%s}\n", x->complete ? "true" : "false");
+    pr_json(b, J_BOOL("complete", x->complete), J_CLOSE_OBJECT, J_END_LINE);
 }
 
 void sched_api_shape(void *data, const struct pr_http_request *req, struct pr_http_response *out)

@@ -1,9 +1,9 @@
 /* GET and POST /api/v1/silences: what remote hosts have asked for (shard/silence.h), in the shards that this node leads. Clients ask all
  * nodes. */
-#include <inttypes.h>
 #include <jansson.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/conf/load.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"
@@ -13,21 +13,15 @@
 
 static void write_one(const struct silence *x, struct pr_buf *b)
 {
-    pr_buf_printf(b, "{\"about\":\"%s\",\"name\":", pr_mail_silences[x->about]);
-    pr_buf_json(b, x->name);
-    pr_buf_printf(b, ",\"then\":\"%s\"", x->about == MAIL_SILENCE_ALERT ? "alert" : pr_mail_heeds[x->heed.how]);
+    pr_json(b, J_OPEN_OBJECT(NULL), J_STR("about", pr_mail_silences[x->about]), J_SLICE("name", x->name),
+            J_STR("then", x->about == MAIL_SILENCE_ALERT ? "alert" : pr_mail_heeds[x->heed.how]));
     if (x->heed.how == MAIL_HEED_SLOW) {
-        pr_buf_str(b, ",\"rate\":\"");
+        size_t begin = pr_json_begin_string(b, "rate");
         pr_conf_rate_text(&(struct pr_rate){x->heed.rate_count, x->heed.rate_per_ms}, b);
-        pr_buf_char(b, '"');
+        pr_json_end_string(b, begin);
     }
-    pr_buf_str(b, ",\"destination\":");
-    pr_buf_json(b, x->destination);
-    pr_buf_printf(b, ",\"since_ms\":%" PRIu64 ",\"until_ms\":%" PRIu64 ",\"rule\":", x->since_ms, x->until_ms);
-    pr_buf_json(b, x->rule);
-    pr_buf_str(b, ",\"reply\":");
-    pr_buf_json(b, x->reply);
-    pr_buf_char(b, '}');
+    pr_json(b, J_SLICE("destination", x->destination), J_UINT("since_ms", x->since_ms), J_UINT("until_ms", x->until_ms),
+            J_SLICE("rule", x->rule), J_SLICE("reply", x->reply), J_CLOSE_OBJECT);
 }
 
 static bool wanted(const struct silence *x, struct pr_slice destination, uint64_t now_ms)
@@ -38,25 +32,20 @@ static bool wanted(const struct silence *x, struct pr_slice destination, uint64_
 int sched_api_write_silences(struct node *n, struct pr_slice destination, bool led, struct pr_buf *b)
 {
     uint64_t now_ms = pr_clock_now().wall.ms;
-    const char *between = "";
     int rc = 0;
-    pr_buf_char(b, '[');
+    pr_json(b, J_OPEN_ARRAY(NULL));
     for (uint32_t s = 0; rc == 0 && s < n->n_shards; s++) {
         struct silences l = {.map = {0}};
         size_t it = 0;
         if (led && !sched_api_holds(n, s))
             continue;
         rc = sched_silences_read(&l, sched_shard_stage(n->shards[s]), sched_shard_ahead_ms(n->shards[s]));
-        for (const struct silence *x; rc == 0 && (x = sched_silences_next(&l, &it)) != NULL;) {
-            if (!wanted(x, destination, now_ms))
-                continue;
-            pr_buf_str(b, between);
-            write_one(x, b);
-            between = ",";
-        }
+        for (const struct silence *x; rc == 0 && (x = sched_silences_next(&l, &it)) != NULL;)
+            if (wanted(x, destination, now_ms))
+                write_one(x, b);
         sched_silences_fini(&l);
     }
-    pr_buf_char(b, ']');
+    pr_json(b, J_CLOSE_ARRAY);
     return rc;
 }
 
@@ -65,15 +54,13 @@ void sched_api_silences(void *data, const struct pr_http_request *req, struct pr
     struct pr_buf scratch = {0};
     struct pr_config *c = sched_node_config(data);
     struct pr_slice destination = sched_api_destination_plain(c, pr_slice_str(pr_http_query(req, "destination")), &scratch);
-    pr_buf_str(&out->body, "{\"silences\":");
+    pr_json(&out->body, J_OPEN_OBJECT(NULL), J_KEY(PR_SLICE_LIT("silences")));
     int rc = sched_api_write_silences(data, destination, true, &out->body);
-    pr_buf_str(&out->body, "}\n");
+    pr_json(&out->body, J_CLOSE_OBJECT, J_END_LINE);
     pr_buf_fini(&scratch);
     pr_config_unref(c);
-    if (rc == 0)
-        return;
-    pr_buf_clear(&out->body);
-    sched_api_error_reply(out, rc);
+    if (rc != 0)
+        sched_api_error_reply(out, rc);
 }
 
 /* Counts those that have just ended as well: a probe that is refused renews them, and one block makes one alert. */
@@ -175,7 +162,7 @@ void sched_api_silence_forget(void *data, const struct pr_http_request *req, str
         rc = forget(n, pr_wire_gate_shard(pr_buf_slice(&name), n->n_shards), pr_buf_cstr(&name), key.len == 0 ? NULL : pr_buf_cstr(&key), dry_run,
                     &done);
         if (rc == 0)
-            pr_buf_printf(&out->body, "{\"shards\":%zu,\"of\":1,\"changed\":%zu}\n", done.shards, done.changed);
+            pr_json(&out->body, J_OBJECT(NULL, J_UINT("shards", done.shards), J_UINT("of", 1), J_UINT("changed", done.changed)), J_END_LINE);
         else
             sched_api_error_reply(out, rc);
         if (!dry_run && (rc != 0 || done.changed > 0))

@@ -1,5 +1,6 @@
 /* GET /api/v1/sources: the sources, the deliverers that can use each one, the mail that waits for it, and what may leave today if it is new. */
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/warmups.h"
@@ -10,29 +11,14 @@ struct use {
     uint64_t connections, waiting;
 };
 
-static void write_text(struct pr_buf *b, const char *key, const char *text)
-{
-    pr_buf_printf(b, ",\"%s\":", key);
-    if (text == NULL)
-        pr_buf_str(b, "null");
-    else
-        pr_buf_json(b, pr_slice_str(text));
-}
-
 static void write_pools(struct pr_buf *b, const struct pr_config *c, const struct pr_conf_source *s)
 {
-    const char *comma = "";
-    pr_buf_str(b, ",\"pools\":[");
+    pr_json(b, J_OPEN_ARRAY("pools"));
     for (size_t i = 0; i < c->n_pools; i++)
-        for (size_t m = 0; m < c->pools[i].n_members; m++) {
-            if (c->pools[i].members[m].source != s)
-                continue;
-            pr_buf_printf(b, "%s{\"name\":", comma);
-            pr_buf_json(b, pr_slice_str(c->pools[i].name));
-            pr_buf_printf(b, ",\"weight\":%u}", c->pools[i].members[m].weight);
-            comma = ",";
-        }
-    pr_buf_char(b, ']');
+        for (size_t m = 0; m < c->pools[i].n_members; m++)
+            if (c->pools[i].members[m].source == s)
+                pr_json(b, J_OBJECT(NULL, J_STR("name", c->pools[i].name), J_UINT("weight", c->pools[i].members[m].weight)));
+    pr_json(b, J_CLOSE_ARRAY);
 }
 
 struct names {
@@ -43,28 +29,24 @@ struct names {
 static void write_deliverer(void *data, struct pr_slice deliverer)
 {
     struct names *names = data;
-    if (names->n++ > 0)
-        pr_buf_char(names->out, ',');
-    pr_buf_json(names->out, deliverer);
+    names->n++;
+    pr_json(names->out, J_SLICE(NULL, deliverer));
 }
 
 static void write_source(struct node *n, const struct pr_config *c, const struct pr_conf_source *s, const struct use *use,
                          bool suspended, struct pr_buf *b)
 {
     struct names names = {b, 0};
-    pr_buf_str(b, "{\"source\":");
-    pr_buf_json(b, pr_slice_str(s->name));
-    write_text(b, "ipv4", s->ipv4);
-    write_text(b, "ipv6", s->ipv6);
-    write_text(b, "ehlo", s->ehlo != NULL ? s->ehlo : c->delivery.ehlo != NULL ? c->delivery.ehlo : c->hostname);
-    write_text(b, "proxy", s->proxy.text);
+    const char *ehlo = s->ehlo != NULL ? s->ehlo : c->delivery.ehlo != NULL ? c->delivery.ehlo : c->hostname;
+    pr_json(b, J_OPEN_OBJECT(NULL), J_STR("source", s->name), J_STR_OR_NULL("ipv4", s->ipv4), J_STR_OR_NULL("ipv6", s->ipv6),
+            J_STR_OR_NULL("ehlo", ehlo), J_STR_OR_NULL("proxy", s->proxy.text));
     write_pools(b, c, s);
-    pr_buf_str(b, ",\"deliverers\":[");
+    pr_json(b, J_OPEN_ARRAY("deliverers"));
     sched_source_book_deliverers(n->sources, pr_slice_str(s->name), pr_clock_now().mono, write_deliverer, &names);
-    pr_buf_printf(b, "],\"state\":\"%s\",\"connections\":%llu,\"waiting\":%llu,\"warmup\":", suspended ? "suspended" : names.n > 0 ? "ok" : "no deliverer",
-                  (unsigned long long)use->connections, (unsigned long long)use->waiting);
+    pr_json(b, J_CLOSE_ARRAY, J_STR("state", suspended ? "suspended" : names.n > 0 ? "ok" : "no deliverer"),
+            J_UINT("connections", use->connections), J_UINT("waiting", use->waiting), J_KEY(PR_SLICE_LIT("warmup")));
     sched_api_write_warmups(n, c, s, b);
-    pr_buf_char(b, '}');
+    pr_json(b, J_CLOSE_OBJECT);
 }
 
 static struct use *use_of(const struct pr_config *c, struct use *uses, const char *name)
@@ -103,19 +85,14 @@ void sched_api_sources(void *data, const struct pr_http_request *req, struct pr_
     int rc = sched_api_suspensions_read(n, SUSPENSION_OF_MAIL, &stops);
     if (rc == 0)
         rc = count_waiting(n, c, uses);
-    pr_buf_char(&out->body, '[');
-    for (size_t i = 0; i < c->n_sources; i++) {
-        if (i > 0)
-            pr_buf_char(&out->body, ',');
+    pr_json(&out->body, J_OPEN_ARRAY(NULL));
+    for (size_t i = 0; i < c->n_sources; i++)
         write_source(n, c, &c->sources[i], &uses[i],
                      sched_suspensions_find(&stops, SUSPENSION_SOURCE, pr_slice_str(c->sources[i].name)) != NULL,
                      &out->body);
-    }
-    pr_buf_str(&out->body, "]\n");
-    if (rc != 0) {
-        pr_buf_clear(&out->body);
+    pr_json(&out->body, J_CLOSE_ARRAY, J_END_LINE);
+    if (rc != 0)
         sched_api_error_reply(out, rc);
-    }
     sched_suspensions_fini(&stops);
     pr_free(uses);
     pr_free(gate);

@@ -5,6 +5,7 @@
 #include <jansson.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/conf/load.h"
 #include "common/conf/site.h"
 #include "common/mail/address.h"
@@ -20,40 +21,24 @@ static const long long FOR_MAX_S = 10LL * 366 * 24 * 3600;
 static void write_limits(struct pr_slice rest, struct pr_buf *b)
 {
     struct pr_slice key, value;
-    const char *between = ",\"limits\":{";
+    pr_json(b, J_OPEN_OBJECT("limits"));
     while (sched_suspension_limit_next(&rest, &key, &value)) {
         uint64_t n;
-        pr_buf_printf(b, "%s\"%.*s\":", between, PR_SLICE_ARG(key));
-        if (pr_parse_u64(value, UINT64_MAX, &n) == 0)
-            pr_buf_u64(b, n);
-        else
-            pr_buf_json(b, value);
-        between = ",";
+        pr_json(b, J_KEY(key), pr_parse_u64(value, UINT64_MAX, &n) == 0 ? J_UINT(NULL, n) : J_SLICE(NULL, value));
     }
-    pr_buf_char(b, '}');
+    pr_json(b, J_CLOSE_OBJECT);
 }
 
 void sched_api_write_suspension(const struct suspension *x, struct pr_buf *b)
 {
     bool campaign = x->scope == SUSPENSION_CAMPAIGN;
-    pr_buf_printf(b, "{\"scope\":\"%s\",\"%s\":", sched_suspension_scopes[x->scope], sched_suspension_scopes[x->scope]);
-    pr_buf_json(b, campaign ? pr_mail_campaign_of(x->name) : x->name);
-    if (campaign && pr_mail_tenant_of(x->name).len > 0) {
-        pr_buf_str(b, ",\"tenant\":");
-        pr_buf_json(b, pr_mail_tenant_of(x->name));
-    }
-    pr_buf_printf(b, ",\"since_ms\":%" PRIu64 ",\"until_ms\":", x->since_ms);
-    if (x->until_ms == UINT64_MAX)
-        pr_buf_str(b, "null");
-    else
-        pr_buf_printf(b, "%" PRIu64, x->until_ms);
-    pr_buf_str(b, ",\"by\":");
-    pr_buf_json(b, x->by);
-    pr_buf_str(b, ",\"reason\":");
-    pr_buf_json(b, x->reason);
+    const char *scope = sched_suspension_scopes[x->scope];
+    pr_json(b, J_OPEN_OBJECT(NULL), J_STR("scope", scope), J_SLICE(scope, campaign ? pr_mail_campaign_of(x->name) : x->name),
+            J_IF(campaign, J_SLICE_IF("tenant", pr_mail_tenant_of(x->name))), J_UINT("since_ms", x->since_ms),
+            J_OR_NULL(x->until_ms != UINT64_MAX, J_UINT("until_ms", x->until_ms)), J_SLICE("by", x->by), J_SLICE("reason", x->reason));
     if (x->of == SUSPENSION_OF_LIMITS)
         write_limits(x->limits, b);
-    pr_buf_char(b, '}');
+    pr_json(b, J_CLOSE_OBJECT);
 }
 
 int sched_api_suspensions_add(struct node *n, uint32_t shard, struct suspensions *l)
@@ -76,17 +61,13 @@ static void list(struct node *n, enum suspension_of of, const char *name, struct
 {
     struct suspensions l;
     int rc = sched_api_suspensions_read(n, of, &l);
-    pr_buf_printf(&out->body, "{\"%s\":[", name);
-    for (size_t i = 0; i < l.n; i++) {
-        pr_buf_str(&out->body, i == 0 ? "" : ",");
+    pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY(name));
+    for (size_t i = 0; i < l.n; i++)
         sched_api_write_suspension(l.items[i], &out->body);
-    }
-    pr_buf_str(&out->body, "]}\n");
+    pr_json(&out->body, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
     sched_suspensions_fini(&l);
-    if (rc != 0) {
-        pr_buf_clear(&out->body);
+    if (rc != 0)
         sched_api_error_reply(out, rc);
-    }
 }
 
 void sched_api_suspensions(void *data, const struct pr_http_request *req, struct pr_http_response *out)
@@ -453,7 +434,7 @@ static int write_before(struct node *n, const struct wish *w, struct pr_buf *b)
     if (own)
         pr_buf_str(&shared, w->name);
     else if (name_before(n, c, w->name, &shared))
-        pr_buf_str(b, ",\"guessed\":true");
+        pr_json(b, J_BOOL("guessed", true));
     sched_suspensions_limits(&l, c, pr_buf_slice(&shared), &now);
     while (sched_suspension_limit_next(&rest, &name, &value)) {
         struct pr_buf key = {0};
@@ -463,10 +444,8 @@ static int write_before(struct node *n, const struct wish *w, struct pr_buf *b)
         pr_buf_fini(&key);
     }
     write_limits(pr_buf_slice(&text), b);
-    if (!pr_slice_eq_str(pr_buf_slice(&shared), w->name) && !pr_slice_eq_str(pr_buf_slice(&shared), "mx:*")) {
-        pr_buf_str(b, ",\"shared_with\":");
-        pr_buf_json(b, pr_buf_slice(&shared));
-    }
+    if (!pr_slice_eq_str(pr_buf_slice(&shared), w->name) && !pr_slice_eq_str(pr_buf_slice(&shared), "mx:*"))
+        pr_json(b, J_SLICE("shared_with", pr_buf_slice(&shared)));
     pr_buf_fini(&shared);
     pr_buf_fini(&text);
     pr_config_unref(c);
@@ -504,8 +483,10 @@ static void answer(struct node *n, const struct pr_http_request *req, const stru
         rc = w->dry_run ? api_suspend_look(n, w, &done) : edit(n, w, pr_buf_cstr(&c.who), &done);
     sched_api_caller_fini(&c);
     if (rc == 0)
-        pr_buf_printf(&out->body, "{\"shards\":%zu,\"of\":%zu,\"changed\":%zu%s}\n", done.shards, done.of, done.changed,
-                      pr_buf_cstr(&before));
+        pr_json(&out->body,
+                J_OBJECT(NULL, J_UINT("shards", done.shards), J_UINT("of", done.of), J_UINT("changed", done.changed),
+                         J_IF(before.len > 0, J_RAW(NULL, pr_buf_slice(&before)))),
+                J_END_LINE);
     else if (rc == PR_ETOOBIG)
         pr_http_error(out, 409, "too_many", "%d %s", SUSPENSIONS_MAX, kinds[w->of].too_many);
     else

@@ -2,6 +2,7 @@
 #include <jansson.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
@@ -13,20 +14,17 @@ static void add_tally(const struct pr_config *c, const struct pr_tlsrpt_tally *t
 {
     const struct pr_tlsrpt_sender sender = sched_tls_report_sender(c);
     struct pr_civil d = pr_civil_utc(day);
-    pr_buf_printf(out, "%s{\"day\":\"%04d-%02d-%02d\",\"domain\":", out->ptr[out->len - 1] == '[' ? "" : ",", d.year, d.month, d.day);
-    pr_buf_json(out, t->domain);
-    pr_buf_str(out, ",\"to\":[");
-    for (struct pr_slice uris = t->uris; uris.len > 0;) {
-        pr_buf_json(out, pr_slice_cut(uris, '|', &uris));
-        pr_buf_str(out, uris.len > 0 ? "," : "");
-    }
-    pr_buf_printf(out, "],\"successes\":%llu,\"failures\":%llu,\"reported\":%llu", (unsigned long long)t->successes,
-                  (unsigned long long)t->failures, (unsigned long long)t->reported);
+    pr_json(out, J_OPEN_OBJECT(NULL));
+    pr_json_printf(out, "day", "%04d-%02d-%02d", d.year, d.month, d.day);
+    pr_json(out, J_SLICE("domain", t->domain), J_OPEN_ARRAY("to"));
+    for (struct pr_slice uris = t->uris; uris.len > 0;)
+        pr_json(out, J_SLICE(NULL, pr_slice_cut(uris, '|', &uris)));
+    pr_json(out, J_CLOSE_ARRAY, J_UINT("successes", t->successes), J_UINT("failures", t->failures), J_UINT("reported", t->reported));
     if (t->n_rows > 0) {
-        pr_buf_str(out, ",\"report\":");
+        pr_json(out, J_KEY(PR_SLICE_LIT("report")));
         pr_tlsrpt_json(t, day, &sender, out);
     }
-    pr_buf_char(out, '}');
+    pr_json(out, J_CLOSE_OBJECT);
 }
 
 static int list_shard(struct shard *s, const struct pr_config *c, struct pr_slice domain, uint32_t limit, struct pr_buf *out)
@@ -59,17 +57,15 @@ void sched_api_tls_reports(void *data, const struct pr_http_request *req, struct
     }
     struct pr_config *c = sched_node_config(n);
     pr_mail_domain_normalize(pr_slice_str(pr_http_query(req, "domain")), &domain);
-    pr_buf_str(&out->body, "{\"reports\":[");
+    pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("reports"));
     for (uint32_t s = 0; rc == 0 && s < n->n_shards; s++)
         if (sched_api_holds(n, s))
             rc = list_shard(n->shards[s], c, pr_buf_slice(&domain), limit, &out->body);
-    pr_buf_str(&out->body, "]}\n");
+    pr_json(&out->body, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
     pr_buf_fini(&domain);
     pr_config_unref(c);
-    if (rc == 0)
-        return;
-    pr_buf_clear(&out->body);
-    sched_api_error_reply(out, rc);
+    if (rc != 0)
+        sched_api_error_reply(out, rc);
 }
 
 /* All shards work at once. Those that take longer than the caller waits still finish. */
@@ -113,7 +109,7 @@ void sched_api_tls_reports_send(void *data, const struct pr_http_request *req, s
     else if ((rc = send_now(data, pr_buf_slice(&domain), dry_run, &reports)) != 0)
         sched_api_error_reply(out, rc);
     else
-        pr_buf_printf(&out->body, "{\"reports\":%zu}\n", reports);
+        pr_json(&out->body, J_OBJECT(NULL, J_UINT("reports", reports)), J_END_LINE);
     if ((reports > 0 || rc == PR_ETIMEOUT) && !dry_run)
         sched_api_audit(data, req, "send tls reports", pr_buf_slice(&domain), pr_slice_str(sched_api_text(body, "reason")), out->status);
     pr_buf_fini(&domain);

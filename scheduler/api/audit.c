@@ -3,6 +3,7 @@
 #include <pthread.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/sys/clock.h"
 
 enum { WHO, ACT, TARGET, REASON, TEXTS };
@@ -59,17 +60,15 @@ void sched_audit_add(struct audit *a, struct pr_slice who, const char *act, stru
 
 void sched_audit_write(struct audit *a, struct pr_buf *out)
 {
-    pr_buf_str(out, "{\"audit\":[");
+    pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("audit"));
     (void)pthread_mutex_lock(&a->lock);
     for (uint64_t i = 0; i < PR_MIN(a->next, (uint64_t)AUDIT_MAX); i++) {
         const struct entry *e = &a->ring[(a->next - 1 - i) % AUDIT_MAX];
-        pr_buf_printf(out, "%s{\"at_ms\":%llu,\"status\":%u", i == 0 ? "" : ",", (unsigned long long)e->at_ms, e->status);
-        for (size_t k = 0; k < TEXTS; k++) {
-            pr_buf_printf(out, ",\"%s\":", names[k]);
-            pr_buf_json(out, pr_slice(e->text[k], e->len[k]));
-        }
-        pr_buf_char(out, '}');
+        pr_json(out, J_OPEN_OBJECT(NULL), J_UINT("at_ms", e->at_ms), J_UINT("status", e->status));
+        for (size_t k = 0; k < TEXTS; k++)
+            pr_json(out, J_SLICE(names[k], pr_slice(e->text[k], e->len[k])));
+        pr_json(out, J_CLOSE_OBJECT);
     }
     (void)pthread_mutex_unlock(&a->lock);
-    pr_buf_str(out, "]}\n");
+    pr_json(out, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
 }

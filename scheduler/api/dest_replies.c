@@ -1,9 +1,9 @@
 #include "scheduler/api/dest_replies.h"
 
-#include <inttypes.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/mail/smtp/classify.h"
 #include "scheduler/api/api.h"
 
@@ -53,19 +53,17 @@ void sched_dest_replies(const struct node *n, struct pr_slice name, struct repli
 void sched_dest_replies_write(const struct replies *r, bool all, struct pr_buf *b)
 {
     static const char letters[] = {'d', 't', 'p', 'a', 'u'};
-    pr_buf_str(b, ",\"outcomes\":\"");
+    size_t begin = pr_json_begin_string(b, "outcomes");
     for (size_t i = 0; i < r->n_strip; i++)
         pr_buf_char(b, letters[r->strip[i] % sizeof letters]);
-    pr_buf_char(b, '"');
+    pr_json_end_string(b, begin);
     if (!all)
         return;
-    pr_buf_str(b, ",\"replies\":[");
+    pr_json(b, J_OPEN_ARRAY("replies"));
     for (size_t i = 0; i < r->n; i++) {
         const struct reply_seen *s = &r->seen[i];
-        pr_buf_printf(b, "%s{\"at_ms\":%" PRIu64 ",\"count\":%u,\"outcome\":\"%s\",\"code\":%u,\"text\":",
-                      i == 0 ? "" : ",", s->at_ms, s->count, pr_mail_outcome_names[s->outcome], s->code);
-        pr_buf_json(b, pr_slice(s->text, s->len));
-        pr_buf_char(b, '}');
+        pr_json(b, J_OBJECT(NULL, J_UINT("at_ms", s->at_ms), J_UINT("count", s->count), J_STR("outcome", pr_mail_outcome_names[s->outcome]),
+                            J_UINT("code", s->code), J_SLICE("text", pr_slice(s->text, s->len))));
     }
-    pr_buf_char(b, ']');
+    pr_json(b, J_CLOSE_ARRAY);
 }

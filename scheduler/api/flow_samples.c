@@ -1,9 +1,9 @@
 #include "scheduler/api/flow_samples.h"
 
-#include <inttypes.h>
 #include <pthread.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 
 enum { RATE_S = 10 };
 
@@ -65,25 +65,26 @@ void sched_traffic_add(struct traffic *f, uint64_t now_ms, const struct traffic_
     (void)pthread_mutex_unlock(&f->lock);
 }
 
-static void write_sample(const struct sample *s, bool first, struct pr_buf *out)
+static void write_sample(const struct sample *s, struct pr_buf *out)
 {
-    pr_buf_str(out, first ? "[" : ",[");
+    pr_json(out, J_OPEN_ARRAY(NULL));
     for (size_t k = 0; k < TRAFFIC_COUNT_NR; k++)
-        pr_buf_printf(out, "%" PRIu64 ",", s->counts[k]);
-    pr_buf_printf(out, "%" PRIu64 "]", s->messages);
+        pr_json(out, J_UINT(NULL, s->counts[k]));
+    pr_json(out, J_UINT(NULL, s->messages), J_CLOSE_ARRAY);
 }
 
 static void write_rates(const struct traffic *f, struct pr_buf *out)
 {
     uint64_t n = PR_MIN(f->seconds, (uint64_t)RATE_S);
-    pr_buf_str(out, "],\"rates\":{");
+    pr_json(out, J_OPEN_OBJECT("rates"));
     for (size_t k = 0; k < TRAFFIC_COUNT_NR; k++) {
         uint64_t sum = 0;
         for (uint64_t i = 1; i <= n; i++)
             sum += f->fine[(f->seconds - i) % TRAFFIC_FINE].counts[k];
-        pr_buf_printf(out, "%s\"%s\":%.1f", k == 0 ? "" : ",", names[k], n == 0 ? 0.0 : (double)sum / (double)n);
+        pr_json(out, J_KEY(pr_slice_str(names[k])));
+        pr_buf_printf(out, "%.1f", n == 0 ? 0.0 : (double)sum / (double)n);
     }
-    pr_buf_str(out, "}}\n");
+    pr_json(out, J_CLOSE_OBJECT);
 }
 
 void sched_traffic_write(struct traffic *f, bool fine, struct pr_buf *out)
@@ -92,12 +93,14 @@ void sched_traffic_write(struct traffic *f, bool fine, struct pr_buf *out)
     uint64_t cap = fine ? TRAFFIC_FINE : TRAFFIC_COARSE;
     (void)pthread_mutex_lock(&f->lock);
     uint64_t steps = fine ? f->seconds : (f->seconds + TRAFFIC_STEP_S - 1) / TRAFFIC_STEP_S, n = PR_MIN(steps, cap);
-    pr_buf_printf(out, "{\"now_ms\":%" PRIu64 ",\"step_s\":%d,\"columns\":[", f->now_ms, fine ? 1 : TRAFFIC_STEP_S);
+    pr_json(out, J_OPEN_OBJECT(NULL), J_UINT("now_ms", f->now_ms), J_UINT("step_s", fine ? 1 : TRAFFIC_STEP_S), J_OPEN_ARRAY("columns"));
     for (size_t k = 0; k < TRAFFIC_COUNT_NR; k++)
-        pr_buf_printf(out, "\"%s\",", names[k]);
-    pr_buf_str(out, "\"messages\"],\"samples\":[");
+        pr_json(out, J_STR(NULL, names[k]));
+    pr_json(out, J_STR(NULL, "messages"), J_CLOSE_ARRAY, J_OPEN_ARRAY("samples"));
     for (uint64_t i = 0; i < n; i++)
-        write_sample(&ring[(steps - n + i) % cap], i == 0, out);
+        write_sample(&ring[(steps - n + i) % cap], out);
+    pr_json(out, J_CLOSE_ARRAY);
     write_rates(f, out);
+    pr_json(out, J_CLOSE_OBJECT, J_END_LINE);
     (void)pthread_mutex_unlock(&f->lock);
 }

@@ -1,7 +1,6 @@
 #include "scheduler/api/warmups.h"
 
-#include <inttypes.h>
-
+#include "common/base/json.h"
 #include "common/conf/warmup.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
@@ -53,27 +52,16 @@ static void write_one(void *data, const struct budget *b)
     struct pr_buf *out = data;
     const struct warmup_record *r = &b->record;
     bool over = b->allowed == UINT64_MAX;
-    pr_buf_str(out, out->ptr[out->len - 1] == '[' ? "{\"for\":" : ",{\"for\":");
-    pr_buf_json(out, b->name);
-    pr_buf_printf(out, ",\"day\":%" PRIu64, sched_warmup_step(r));
-    if (over)
-        pr_buf_str(out, ",\"budget\":null,\"used\":null");
-    else
-        pr_buf_printf(out, ",\"budget\":%" PRIu64 ",\"used\":%" PRIu64, b->allowed, PR_MIN(r->lent, b->allowed));
-    pr_buf_str(out, ",\"paused\":");
-    if (r->bad && !over)
-        pr_buf_json(out, pr_slice_str(r->why));
-    else
-        pr_buf_str(out, "null");
-    pr_buf_char(out, '}');
+    pr_json(out, J_OBJECT(NULL, J_SLICE("for", b->name), J_UINT("day", sched_warmup_step(r)), J_OR_NULL(!over, J_UINT("budget", b->allowed)),
+                          J_OR_NULL(!over, J_UINT("used", PR_MIN(r->lent, b->allowed))), J_OR_NULL(r->bad && !over, J_STR("paused", r->why))));
 }
 
 void sched_api_write_warmups(struct node *n, const struct pr_config *c, const struct pr_conf_source *s, struct pr_buf *out)
 {
-    pr_buf_char(out, '[');
+    pr_json(out, J_OPEN_ARRAY(NULL));
     if (s->warmup.later != NULL)
         each(n, c, s, write_one, out);
-    pr_buf_char(out, ']');
+    pr_json(out, J_CLOSE_ARRAY);
 }
 
 static void count_one(void *data, const struct budget *b) { *(int64_t *)data += b->record.bad && b->allowed != UINT64_MAX; }

@@ -1,13 +1,12 @@
 /* A consumer writes this twice for each message, so it uses neither printf nor gmtime. */
 #include "scheduler/events/event_json.h"
 
+#include "common/base/json.h"
 #include "common/conf/config.h"
 #include "common/mail/evidence.h"
 #include "common/wire/messages.h"
 
-#define TEXT(key, value) put_text(out, PR_SLICE_LIT(",\"" key "\":"), value)
-#define NUMBER(key, value) put_number(out, PR_SLICE_LIT(",\"" key "\":"), value)
-#define TIME(key, value) put_time(out, PR_SLICE_LIT(",\"" key "\":\""), value)
+#define NUMBER_IF(key, value) J_IF((value) != 0, J_UINT(key, value))
 
 static void put_digits(char *at, uint64_t v, unsigned n)
 {
@@ -32,29 +31,13 @@ void sched_event_time(uint64_t ms, struct pr_buf *out)
     pr_buf_append(out, text, sizeof text - 1);
 }
 
-static void put_text(struct pr_buf *out, struct pr_slice key, struct pr_slice value)
-{
-    if (value.len == 0)
-        return;
-    pr_buf_add(out, key);
-    pr_buf_json(out, value);
-}
-
-static void put_number(struct pr_buf *out, struct pr_slice key, uint64_t value)
-{
-    if (value == 0)
-        return;
-    pr_buf_add(out, key);
-    pr_buf_u64(out, value);
-}
-
-static void put_time(struct pr_buf *out, struct pr_slice key, uint64_t ms)
+static void put_time(struct pr_buf *out, const char *key, uint64_t ms)
 {
     if (ms == 0)
         return;
-    pr_buf_add(out, key);
+    size_t begin = pr_json_begin_string(out, key);
     sched_event_time(ms, out);
-    pr_buf_char(out, '"');
+    pr_json_end_string(out, begin);
 }
 
 enum pr_failure sched_event_failure(const struct pr_replies *rules, const struct event *e)
@@ -72,64 +55,42 @@ static void put_message(uint32_t shard, const struct event *e, struct pr_buf *ou
 {
     const struct mail_envelope *v = e->envelope;
     char id[WIRE_QUEUE_ID_LEN + 1];
-    TEXT("tenant", v->tenant);
-    TEXT("list", v->list);
+    pr_json(out, J_SLICE_IF("tenant", v->tenant), J_SLICE_IF("list", v->list));
     if (e->msg_id == 0)
         return;
     pr_wire_queue_id_format(shard, e->msg_id, id);
-    TEXT("id", pr_slice_str(id));
-    pr_buf_str(out, ",\"place\":\"");
+    pr_json(out, J_STR("id", id));
+    size_t begin = pr_json_begin_string(out, "place");
     pr_buf_u64(out, e->group);
     pr_buf_char(out, '.');
     pr_buf_u64(out, e->index);
-    pr_buf_char(out, '"');
+    pr_json_end_string(out, begin);
     bool heard = e->kind >= MAIL_EVENT_BOUNCED_LATER;
     if (heard && e->recipient.len == 0) /* the log had forgotten the message */
         return;
-    if (!heard || v->sender.len > 0) { /* an empty one would mean a report */
-        pr_buf_str(out, ",\"sender\":");
-        pr_buf_json(out, v->sender);
-    }
-    TEXT("class", pr_slice_str(pr_mail_class_names[v->class_]));
-    TEXT("campaign", v->campaign);
-    TEXT("pool", v->pool);
-    TEXT("message_id", v->message_id);
-    TEXT("envid", v->envid);
-    NUMBER("size", v->size_bytes);
-    TIME("received", e->received_ms);
+    bool has_sender = !heard || v->sender.len > 0; /* an empty one would mean a report */
+    pr_json(out, J_IF(has_sender, J_SLICE("sender", v->sender)), J_STR("class", pr_mail_class_names[v->class_]),
+            J_SLICE_IF("campaign", v->campaign), J_SLICE_IF("pool", v->pool), J_SLICE_IF("message_id", v->message_id),
+            J_SLICE_IF("envid", v->envid), NUMBER_IF("size", v->size_bytes));
+    put_time(out, "received", e->received_ms);
     if (e->kind == MAIL_EVENT_ACCEPTED)
-        TEXT("client", v->client_address);
+        pr_json(out, J_SLICE_IF("client", v->client_address));
 }
 
 void sched_event_json(const struct pr_replies *rules, uint32_t shard, const struct event *e, struct pr_buf *out)
 {
     enum pr_failure failure = sched_event_failure(rules, e);
-    pr_buf_str(out, "{\"shard\":");
-    pr_buf_u64(out, shard);
-    NUMBER("number", e->number);
-    TEXT("event", pr_slice_str(pr_mail_event_names[e->kind]));
-    TIME("time", e->time_ms);
-    TEXT("recipient", e->recipient);
-    TEXT("orcpt", e->orcpt);
+    pr_json(out, J_OPEN_OBJECT(NULL), J_UINT("shard", shard), NUMBER_IF("number", e->number), J_STR("event", pr_mail_event_names[e->kind]));
+    put_time(out, "time", e->time_ms);
+    pr_json(out, J_SLICE_IF("recipient", e->recipient), J_SLICE_IF("orcpt", e->orcpt));
     put_message(shard, e, out);
     if (pr_conf_is_filter(e->way))
-        TEXT("filter", pr_slice_from(e->way, strlen(PR_FILTER_PREFIX)));
-    NUMBER("attempt", e->attempt);
-    NUMBER("code", e->code);
-    TEXT("enhanced", e->enhanced);
-    TEXT("reply", e->diagnostic);
-    TEXT("remote", e->remote);
-    TEXT("source", e->source);
-    TEXT("local", e->local);
-    TEXT("tls", e->tls);
-    if (failure != PR_FAILURE_NONE)
-        TEXT("failure", pr_slice_str(pr_failure_names[failure]));
-    if (e->kind == MAIL_EVENT_SUPPRESSED)
-        TEXT("cause", pr_slice_str(pr_mail_cause_names[e->cause]));
-    if (e->kind == MAIL_EVENT_BOUNCED_LATER)
-        TEXT("reported_recipient", e->reason);
-    else
-        TEXT("reason", e->reason);
-    TIME("until", e->until_ms);
-    pr_buf_char(out, '}');
+        pr_json(out, J_SLICE_IF("filter", pr_slice_from(e->way, strlen(PR_FILTER_PREFIX))));
+    pr_json(out, NUMBER_IF("attempt", e->attempt), NUMBER_IF("code", e->code), J_SLICE_IF("enhanced", e->enhanced),
+            J_SLICE_IF("reply", e->diagnostic), J_SLICE_IF("remote", e->remote), J_SLICE_IF("source", e->source),
+            J_SLICE_IF("local", e->local), J_SLICE_IF("tls", e->tls), J_IF(failure != PR_FAILURE_NONE, J_STR("failure", pr_failure_names[failure])),
+            J_IF(e->kind == MAIL_EVENT_SUPPRESSED, J_STR("cause", pr_mail_cause_names[e->cause])),
+            J_SLICE_IF(e->kind == MAIL_EVENT_BOUNCED_LATER ? "reported_recipient" : "reason", e->reason));
+    put_time(out, "until", e->until_ms);
+    pr_json(out, J_CLOSE_OBJECT);
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/conf/impl.h"
 
 void pr_conf_report_init(struct pr_conf_report *r, const char *file, struct pr_slice text)
@@ -205,19 +206,7 @@ void pr_conf_errors_render(const struct pr_conf_errors *e, struct pr_buf *out)
 
 void pr_conf_message_json(const struct pr_conf_message *m, struct pr_buf *out)
 {
-    pr_buf_str(out, "{\"severity\": ");
-    pr_buf_str(out, m->severity == PR_CONF_ERROR ? "\"error\"" : "\"warning\"");
-    pr_buf_str(out, ", \"file\": ");
-    if (m->file == NULL)
-        pr_buf_str(out, "null");
-    else
-        pr_buf_json(out, pr_slice_str(m->file));
-    pr_buf_printf(out, ", \"line\": %u, \"column\": %u, \"message\": ", m->line, m->col);
-    pr_buf_json(out, pr_slice_str(m->message));
-    pr_buf_str(out, ", \"hint\": ");
-    if (m->hint == NULL)
-        pr_buf_str(out, "null");
-    else
-        pr_buf_json(out, pr_slice_str(m->hint));
-    pr_buf_char(out, '}');
+    pr_json_spaced(out, J_OBJECT(NULL, J_STR("severity", m->severity == PR_CONF_ERROR ? "error" : "warning"), J_STR_OR_NULL("file", m->file),
+                                 J_UINT("line", m->line), J_UINT("column", m->col), J_STR("message", m->message),
+                                 J_STR_OR_NULL("hint", m->hint)));
 }

@@ -1,6 +1,7 @@
 /* diff.c - finds what a reload changes. Both configurations become flat lists of (path, text). Entries of a list of
  * maps are identified by the text that names them, so a new order is no change. */
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/base/map.h"
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
@@ -185,21 +186,8 @@ void pr_conf_diff_free(struct pr_conf_diff *d)
     pr_free(d);
 }
 
-static void put_value(struct pr_buf *out, const char *name, const char *value)
-{
-    pr_buf_printf(out, ",\"%s\":", name);
-    if (value == NULL)
-        pr_buf_str(out, "null");
-    else
-        pr_buf_json(out, pr_slice_str(value));
-}
-
 void pr_conf_change_json(const struct pr_conf_change *c, struct pr_buf *out)
 {
-    pr_buf_str(out, "{\"path\":");
-    pr_buf_json(out, pr_slice_str(c->path));
-    put_value(out, "old", c->old_value);
-    put_value(out, "new", c->new_value);
-    put_value(out, "effect", c->reload == PR_CONF_RESTART ? "restart" : "reload");
-    pr_buf_char(out, '}');
+    pr_json(out, J_OBJECT(NULL, J_STR("path", c->path), J_STR_OR_NULL("old", c->old_value), J_STR_OR_NULL("new", c->new_value),
+                          J_STR("effect", c->reload == PR_CONF_RESTART ? "restart" : "reload")));
 }

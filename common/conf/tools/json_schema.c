@@ -3,17 +3,9 @@
  * It checks what patterns can express; `postrider config check` finds more errors. Every value may be a ${...}
  * substitution. */
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/conf/load.h"
 #include "common/conf/schema/schema.h"
-
-static void json_str(struct pr_buf *out, const char *s) { pr_buf_json(out, pr_slice_str(s)); }
-
-static void member(struct pr_buf *out, const char *name, const char *value)
-{
-    pr_buf_printf(out, "\"%s\": ", name);
-    json_str(out, value);
-    pr_buf_str(out, ", ");
-}
 
 /* In durations, sizes and rates 0 means "none", if the range allows it. */
 static bool takes_zero(const struct conf_item *item)
@@ -54,61 +46,46 @@ static bool takes_zero(const struct conf_item *item)
 static void scalar_forms(const struct conf_item *item, struct pr_buf *out)
 {
     const struct conf_type_info *info = &pr_conf_types[item->type];
+    pr_json_spaced(out, J_OPEN_ARRAY("anyOf"));
     if (item->type == CONF_BOOL) {
-        pr_buf_str(out, "{\"type\": \"boolean\"}, {\"enum\": [\"yes\", \"no\", \"on\", \"off\"]}");
+        pr_json_spaced(out, J_OBJECT(NULL, J_STR("type", "boolean")),
+                       J_OBJECT(NULL, J_ARRAY("enum", J_STR(NULL, "yes"), J_STR(NULL, "no"), J_STR(NULL, "on"), J_STR(NULL, "off"))));
     } else if (item->type == CONF_UINT) {
-        pr_buf_printf(out, "{\"type\": \"integer\", \"minimum\": %llu", (unsigned long long)item->min);
-        if (item->max != 0)
-            pr_buf_printf(out, ", \"maximum\": %llu", (unsigned long long)item->max);
-        pr_buf_char(out, '}');
+        pr_json_spaced(out, J_OBJECT(NULL, J_STR("type", "integer"), J_UINT("minimum", item->min),
+                                     J_IF(item->max != 0, J_UINT("maximum", item->max))));
     } else if (item->choices != NULL) {
-        pr_buf_str(out, "{\"enum\": [");
-        for (size_t i = 0; pr_conf_choice_at(item->choices, i).len > 0; i++) {
-            pr_buf_str(out, i == 0 ? "" : ", ");
-            pr_buf_json(out, pr_conf_choice_at(item->choices, i));
-        }
-        pr_buf_str(out, "]}");
+        pr_json_spaced(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("enum"));
+        for (size_t i = 0; pr_conf_choice_at(item->choices, i).len > 0; i++)
+            pr_json_spaced(out, J_SLICE(NULL, pr_conf_choice_at(item->choices, i)));
+        pr_json_spaced(out, J_CLOSE_ARRAY, J_CLOSE_OBJECT);
     } else {
-        pr_buf_str(out, "{\"type\": \"string\"");
-        if (info->pattern != NULL) {
-            pr_buf_str(out, ", \"pattern\": ");
-            json_str(out, info->pattern);
-        }
-        if (item->type == CONF_STRING && item->max != 0)
-            pr_buf_printf(out, ", \"maxLength\": %llu", (unsigned long long)item->max);
-        pr_buf_char(out, '}');
+        pr_json_spaced(out, J_OBJECT(NULL, J_STR("type", "string"), J_IF(info->pattern != NULL, J_STR("pattern", info->pattern)),
+                                     J_IF(item->type == CONF_STRING && item->max != 0, J_UINT("maxLength", item->max))));
     }
-    if (takes_zero(item))
-        pr_buf_str(out, ", {\"const\": 0}");
-    pr_buf_str(out, ", {\"$ref\": \"#/$defs/substitution\"}");
+    pr_json_spaced(out, J_IF(takes_zero(item), J_OBJECT(NULL, J_UINT("const", 0))), J_OBJECT(NULL, J_STR("$ref", "#/$defs/substitution")),
+                   J_CLOSE_ARRAY);
 }
 
 /* Writes the default as JSON. */
 static void scalar_default(const struct conf_item *item, struct pr_slice text, struct pr_buf *out)
 {
-    if (item->type == CONF_BOOL || item->type == CONF_UINT || (takes_zero(item) && pr_slice_eq_str(text, "0")))
-        pr_buf_add(out, text);
-    else
-        pr_buf_json(out, text);
+    bool bare = item->type == CONF_BOOL || item->type == CONF_UINT || (takes_zero(item) && pr_slice_eq_str(text, "0"));
+    pr_json_spaced(out, bare ? J_RAW(NULL, text) : J_SLICE(NULL, text));
 }
 
 static void default_member(const struct conf_item *item, struct pr_buf *out)
 {
     if (item->def == NULL)
         return;
-    pr_buf_str(out, "\"default\": ");
+    pr_json_spaced(out, J_KEY(PR_SLICE_LIT("default")));
     if (item->flags & CONF_F_LIST) {
-        pr_buf_char(out, '[');
-        struct pr_slice rest = pr_slice_str(item->def);
-        for (bool first = true; rest.len > 0; first = false) {
-            pr_buf_str(out, first ? "" : ", ");
+        pr_json_spaced(out, J_OPEN_ARRAY(NULL));
+        for (struct pr_slice rest = pr_slice_str(item->def); rest.len > 0;)
             scalar_default(item, pr_slice_trim(pr_slice_cut(rest, ',', &rest)), out);
-        }
-        pr_buf_char(out, ']');
+        pr_json_spaced(out, J_CLOSE_ARRAY);
     } else {
         scalar_default(item, pr_slice_str(item->def), out);
     }
-    pr_buf_str(out, ", ");
 }
 
 static void describe(const struct conf_item *item, struct pr_buf *out)
@@ -121,7 +98,7 @@ static void describe(const struct conf_item *item, struct pr_buf *out)
         pr_buf_printf(&text, " Default: %s.", item->def_help);
     if (item->reload == PR_CONF_RESTART)
         pr_buf_str(&text, " Takes effect at the next start.");
-    member(out, "description", pr_buf_cstr(&text));
+    pr_json_spaced(out, J_SLICE("description", pr_buf_slice(&text)));
     pr_buf_fini(&text);
 }
 
@@ -129,62 +106,48 @@ static void group_body(const struct conf_item *parent, struct pr_buf *out);
 
 static void item_schema(const struct conf_item *item, struct pr_buf *out)
 {
-    pr_buf_char(out, '{');
+    pr_json_spaced(out, J_BREAK, J_OPEN_OBJECT(pr_conf_item_key(item)));
     describe(item, out);
     default_member(item, out);
     if (item->type == CONF_SECTION) {
-        pr_buf_str(out, "\"type\": [\"object\", \"null\"], ");
+        pr_json_spaced(out, J_ARRAY("type", J_STR(NULL, "object"), J_STR(NULL, "null")));
         group_body(item, out);
     } else if (item->type == CONF_ENTRIES) {
-        pr_buf_printf(out, "\"type\": \"array\", \"minItems\": %llu, \"maxItems\": %llu, \"items\": {\"type\": \"object\", ",
-                      (unsigned long long)item->min, (unsigned long long)item->max);
+        pr_json_spaced(out, J_STR("type", "array"), J_UINT("minItems", item->min), J_UINT("maxItems", item->max), J_OPEN_OBJECT("items"),
+                       J_STR("type", "object"));
         group_body(item, out);
-        pr_buf_char(out, '}');
+        pr_json_spaced(out, J_CLOSE_OBJECT);
     } else if (item->flags & CONF_F_LIST) {
-        pr_buf_str(out, "\"type\": \"array\", \"items\": {\"anyOf\": [");
+        pr_json_spaced(out, J_STR("type", "array"), J_OPEN_OBJECT("items"));
         scalar_forms(item, out);
-        pr_buf_str(out, "]}");
+        pr_json_spaced(out, J_CLOSE_OBJECT);
     } else {
-        pr_buf_str(out, "\"anyOf\": [");
         scalar_forms(item, out);
-        pr_buf_char(out, ']');
     }
-    pr_buf_char(out, '}');
+    pr_json_spaced(out, J_CLOSE_OBJECT);
 }
 
 static void group_body(const struct conf_item *parent, struct pr_buf *out)
 {
-    pr_buf_str(out, "\"additionalProperties\": false, \"properties\": {");
-    bool first = true;
+    pr_json_spaced(out, J_BOOL("additionalProperties", false), J_OPEN_OBJECT("properties"));
+    for (size_t i = 0; i < pr_conf_schema.n; i++)
+        if (pr_conf_item_is_child(&pr_conf_schema.items[i], parent))
+            item_schema(&pr_conf_schema.items[i], out);
+    pr_json_spaced(out, J_CLOSE_OBJECT, J_OPEN_ARRAY("required"));
     for (size_t i = 0; i < pr_conf_schema.n; i++) {
         const struct conf_item *item = &pr_conf_schema.items[i];
-        if (!pr_conf_item_is_child(item, parent))
-            continue;
-        pr_buf_str(out, first ? "\n" : ",\n");
-        first = false;
-        json_str(out, pr_conf_item_key(item));
-        pr_buf_str(out, ": ");
-        item_schema(item, out);
+        if (pr_conf_item_is_child(item, parent) && conf_item_is_required(item))
+            pr_json_spaced(out, J_STR(NULL, pr_conf_item_key(item)));
     }
-    pr_buf_str(out, "}, \"required\": [");
-    first = true;
-    for (size_t i = 0; i < pr_conf_schema.n; i++) {
-        const struct conf_item *item = &pr_conf_schema.items[i];
-        if (!pr_conf_item_is_child(item, parent) || !conf_item_is_required(item))
-            continue;
-        pr_buf_str(out, first ? "" : ", ");
-        first = false;
-        json_str(out, pr_conf_item_key(item));
-    }
-    pr_buf_char(out, ']');
+    pr_json_spaced(out, J_CLOSE_ARRAY);
 }
 
 void pr_conf_json_schema(struct pr_buf *out)
 {
-    pr_buf_str(out, "{\"$schema\": \"https://json-schema.org/draft/2020-12/schema\",\n"
-                    "\"title\": \"Postrider configuration\",\n"
-                    "\"$defs\": {\"substitution\": {\"type\": \"string\", \"pattern\": \"\\\\$\\\\{(env|file):[^}]+\\\\}\"}},\n"
-                    "\"type\": [\"object\", \"null\"], ");
+    pr_json_spaced(out, J_OPEN_OBJECT(NULL), J_STR("$schema", "https://json-schema.org/draft/2020-12/schema"), J_BREAK,
+                   J_STR("title", "Postrider configuration"), J_BREAK,
+                   J_OBJECT("$defs", J_OBJECT("substitution", J_STR("type", "string"), J_STR("pattern", "\\$\\{(env|file):[^}]+\\}"))),
+                   J_BREAK, J_ARRAY("type", J_STR(NULL, "object"), J_STR(NULL, "null")));
     group_body(NULL, out);
-    pr_buf_str(out, "}\n");
+    pr_json_spaced(out, J_CLOSE_OBJECT, J_END_LINE);
 }

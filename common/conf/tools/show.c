@@ -1,5 +1,6 @@
 /* show.c - writes the effective configuration as YAML or JSON. */
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/conf/tools/changed.h"
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
@@ -252,7 +253,10 @@ static void show_group(const struct show *s, const struct conf_item *parent, con
         if (value.len > 0) {
             pr_buf_str(out, first ? "" : s->json ? ",\n" : "\n");
             indent(out, depth);
-            pr_buf_printf(out, s->json ? "\"%s\":" : "%s:", pr_conf_item_key(item));
+            if (s->json)
+                pr_json(out, J_KEY(pr_slice_str(pr_conf_item_key(item))));
+            else
+                pr_buf_printf(out, "%s:", pr_conf_item_key(item));
             if (value.ptr[0] != '\n')
                 pr_buf_char(out, ' ');
             pr_buf_add(out, pr_buf_slice(&value));

@@ -2,6 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/base/text.h"
 #include "common/base/base64.h"
+#include "common/base/json.h"
 #include "common/mail/mime/header.h"
 #include "common/delivery/tls_policy/tls_report.h"
 
@@ -25,15 +26,6 @@ static bool same_policy(const struct fields *a, const struct fields *b)
     return pr_slice_eq(a->policy, b->policy) && pr_slice_eq(a->lines, b->lines) && (!pr_slice_eq_str(a->policy, "tlsa") || pr_slice_eq(a->host, b->host));
 }
 
-/* Leaves an empty one out. */
-static void add_member(const char *name, struct pr_slice value, struct pr_buf *out)
-{
-    if (value.len == 0)
-        return;
-    pr_buf_printf(out, ",\"%s\":", name);
-    pr_buf_json(out, value);
-}
-
 /* Those of the lines that begin with `prefix`, without it. */
 static void add_list(const char *name, struct pr_slice lines, struct pr_slice prefix, struct pr_buf *out)
 {
@@ -42,25 +34,17 @@ static void add_list(const char *name, struct pr_slice lines, struct pr_slice pr
         struct pr_slice line = pr_slice_cut(lines, '|', &lines);
         if (!pr_slice_starts(line, prefix))
             continue;
-        if (any)
-            pr_buf_char(out, ',');
-        else
-            pr_buf_printf(out, ",\"%s\":[", name);
-        pr_buf_json(out, pr_slice_from(line, prefix.len));
+        pr_json(out, J_IF(!any, J_OPEN_ARRAY(name)), J_SLICE(NULL, pr_slice_from(line, prefix.len)));
         any = true;
     }
-    pr_buf_str(out, any ? "]" : "");
+    pr_json(out, J_IF(any, J_CLOSE_ARRAY));
 }
 
 static void add_failure(const struct fields *f, uint64_t count, struct pr_buf *out)
 {
-    pr_buf_str(out, "{\"result-type\":");
-    pr_buf_json(out, f->result);
-    add_member("sending-mta-ip", f->sending_ip, out);
-    add_member("receiving-mx-hostname", f->host, out);
-    add_member("receiving-ip", f->receiving_ip, out);
-    add_member("failure-reason-code", f->reason, out);
-    pr_buf_printf(out, ",\"failed-session-count\":%llu}", (unsigned long long)count);
+    pr_json(out, J_OBJECT(NULL, J_SLICE("result-type", f->result), J_SLICE_IF("sending-mta-ip", f->sending_ip),
+                          J_SLICE_IF("receiving-mx-hostname", f->host), J_SLICE_IF("receiving-ip", f->receiving_ip),
+                          J_SLICE_IF("failure-reason-code", f->reason), J_UINT("failed-session-count", count)));
 }
 
 /* The policy of row `first`, with all rows that have it too. */
@@ -69,12 +53,11 @@ static void add_policy(const struct pr_tlsrpt_tally *t, const struct fields *all
     const struct fields *f = &all[first];
     uint64_t successes = 0, failures = 0;
     bool tlsa = pr_slice_eq_str(f->policy, "tlsa");
-    pr_buf_str(out, "{\"policy\":{\"policy-type\":");
-    pr_buf_json(out, f->policy);
+    pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_OBJECT("policy"), J_SLICE("policy-type", f->policy));
     add_list("policy-string", f->lines, PR_SLICE_LIT(""), out);
-    add_member("policy-domain", t->domain, out);
+    pr_json(out, J_SLICE_IF("policy-domain", t->domain));
     add_list("mx-host", tlsa ? f->host : f->lines, pr_slice_str(tlsa ? "" : "mx: "), out);
-    pr_buf_str(out, "},\"failure-details\":[");
+    pr_json(out, J_CLOSE_OBJECT, J_OPEN_ARRAY("failure-details"));
     for (size_t i = first; i < t->n_rows; i++) {
         uint64_t count = t->rows[i].count - t->rows[i].sent;
         if (!same_policy(f, &all[i]))
@@ -84,12 +67,12 @@ static void add_policy(const struct pr_tlsrpt_tally *t, const struct fields *all
             successes += count;
             continue;
         }
-        pr_buf_str(out, failures > 0 ? "," : "");
         add_failure(&all[i], count, out);
         failures += count;
     }
-    pr_buf_printf(out, "],\"summary\":{\"total-successful-session-count\":%llu,\"total-failure-session-count\":%llu}}",
-                  (unsigned long long)successes, (unsigned long long)failures);
+    pr_json(out, J_CLOSE_ARRAY,
+            J_OBJECT("summary", J_UINT("total-successful-session-count", successes), J_UINT("total-failure-session-count", failures)),
+            J_CLOSE_OBJECT);
 }
 
 static struct pr_slice submitter(const struct pr_tlsrpt_sender *s)
@@ -114,22 +97,18 @@ void pr_tlsrpt_json(const struct pr_tlsrpt_tally *t, pr_wall day, const struct p
     bool done[PR_TLSRPT_ROWS_MAX] = {false};
     struct pr_buf id = {0};
     add_report_id(t, day, s, &id);
-    pr_buf_str(out, "{\"organization-name\":");
-    pr_buf_json(out, s->organization.len > 0 ? s->organization : submitter(s));
-    pr_buf_printf(out, ",\"date-range\":{\"start-datetime\":\"%04d-%02d-%02dT00:00:00Z\",\"end-datetime\":\"%04d-%02d-%02dT23:59:59Z\"}", c.year,
-                  c.month, c.day, c.year, c.month, c.day);
-    add_member("contact-info", s->contact.len > 0 ? s->contact : s->from, out);
-    add_member("report-id", pr_buf_slice(&id), out);
-    pr_buf_str(out, ",\"policies\":[");
+    pr_json(out, J_OPEN_OBJECT(NULL), J_SLICE("organization-name", s->organization.len > 0 ? s->organization : submitter(s)),
+            J_OPEN_OBJECT("date-range"));
+    pr_json_printf(out, "start-datetime", "%04d-%02d-%02dT00:00:00Z", c.year, c.month, c.day);
+    pr_json_printf(out, "end-datetime", "%04d-%02d-%02dT23:59:59Z", c.year, c.month, c.day);
+    pr_json(out, J_CLOSE_OBJECT, J_SLICE_IF("contact-info", s->contact.len > 0 ? s->contact : s->from),
+            J_SLICE_IF("report-id", pr_buf_slice(&id)), J_OPEN_ARRAY("policies"));
     for (size_t i = 0; i < t->n_rows; i++)
         all[i] = fields_of(&t->rows[i]);
-    for (size_t i = 0; i < t->n_rows; i++) {
-        if (done[i])
-            continue;
-        pr_buf_str(out, i > 0 ? "," : "");
-        add_policy(t, all, i, done, out);
-    }
-    pr_buf_str(out, "]}");
+    for (size_t i = 0; i < t->n_rows; i++)
+        if (!done[i])
+            add_policy(t, all, i, done, out);
+    pr_json(out, J_CLOSE_ARRAY, J_CLOSE_OBJECT);
     pr_buf_fini(&id);
 }
 

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/conf/load.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
@@ -18,16 +19,14 @@ static const char *file_of(const struct cli *c, struct pr_buf *scratch)
 static void messages_json(const struct pr_conf_errors *e, bool lines, struct pr_buf *out)
 {
     if (!lines)
-        pr_buf_printf(out, "{\"errors\": %zu, \"warnings\": %zu, \"messages\": [", e->n_errors, e->n_warnings);
+        pr_json_spaced(out, J_OPEN_OBJECT(NULL), J_UINT("errors", e->n_errors), J_UINT("warnings", e->n_warnings), J_OPEN_ARRAY("messages"));
     for (size_t i = 0; i < e->n; i++) {
-        if (!lines)
-            pr_buf_str(out, i == 0 ? "\n" : ",\n");
+        pr_json(out, J_IF(!lines, J_BREAK));
         pr_conf_message_json(&e->items[i], out);
-        if (lines)
-            pr_buf_char(out, '\n');
+        pr_json(out, J_IF(lines, J_END_LINE));
     }
     if (!lines)
-        pr_buf_str(out, "]}\n");
+        pr_json(out, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
 }
 
 struct telling {

@@ -6,6 +6,7 @@
 #include "common/filter/access/access.h"
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/json.h"
 #include "common/conf/suppression.h"
 #include "common/conf/virtual.h"
 #include "common/net/stream.h"
@@ -104,11 +105,9 @@ static void row(struct explain *x, const char *stage, size_t index, const char *
     cli_table_cell(&x->table, "%s", rule);
     cli_table_cell(&x->table, "%s%s", result, decides ? " (decides)" : "");
     cli_table_cell(&x->table, "%s", detail);
-    pr_buf_printf(&x->json, "%s{\"stage\": \"%s\", \"index\": %zu, \"rule\": \"%s\", \"result\": \"%s\", ",
-                  x->json.len > 0 ? ",\n  " : "", stage, index, rule, result);
-    pr_buf_printf(&x->json, "\"decides\": %s, \"detail\": ", decides ? "true" : "false");
-    pr_buf_json(&x->json, pr_slice_str(detail));
-    pr_buf_char(&x->json, '}');
+    pr_json_spaced(&x->json, J_IF(x->cli->output == CLI_JSON, J_BREAK),
+                   J_OBJECT(NULL, J_STR("stage", stage), J_UINT("index", index), J_STR("rule", rule), J_STR("result", result),
+                            J_BOOL("decides", decides), J_STR("detail", detail)));
 }
 
 static void always(struct explain *x, const char *rule, bool refuses, uint16_t code, const char *status, const char *text)
@@ -359,21 +358,13 @@ static void run(struct explain *x)
 static void print(struct explain *x, const char *marks, struct pr_buf *out)
 {
     if (x->cli->output == CLI_JSON || x->cli->output == CLI_JSONL) {
-        pr_buf_printf(out, "{\"accepted\": %s, \"listener\": ", x->refused ? "false" : "true");
-        pr_buf_json(out, pr_slice_str(x->listener->name));
-        if (x->refused) {
-            pr_buf_printf(out, ", \"code\": %u, \"status\": \"%s\", \"text\": ", x->code, pr_buf_cstr(&x->status));
-            pr_buf_json(out, pr_buf_slice(&x->text));
-            pr_buf_printf(out, ", \"decided_by\": \"%s\"", pr_buf_cstr(&x->by));
-        } else {
-            pr_buf_str(out, ", \"marks\": ");
-            pr_buf_json(out, pr_slice_str(marks));
-        }
-        pr_buf_printf(out, ",\n \"rules\": [\n  %s]}", pr_buf_cstr(&x->json));
-        for (size_t i = 0; x->cli->output == CLI_JSONL && i < out->len; i++)
-            if (out->ptr[i] == '\n') /* a line break between members; inside texts it is escaped */
-                out->ptr[i] = ' ';
-        pr_buf_char(out, '\n');
+        pr_json_spaced(out, J_OPEN_OBJECT(NULL), J_BOOL("accepted", !x->refused), J_STR("listener", x->listener->name));
+        if (x->refused)
+            pr_json_spaced(out, J_UINT("code", x->code), J_SLICE("status", pr_buf_slice(&x->status)), J_SLICE("text", pr_buf_slice(&x->text)),
+                           J_SLICE("decided_by", pr_buf_slice(&x->by)));
+        else
+            pr_json_spaced(out, J_STR("marks", marks));
+        pr_json_spaced(out, J_ARRAY("rules", J_RAW(NULL, pr_buf_slice(&x->json))), J_CLOSE_OBJECT, J_END_LINE);
         return;
     }
     if (x->cli->output != CLI_NAME) {

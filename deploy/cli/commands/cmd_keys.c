@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/net/bus/keys.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/check/inspect.h"
@@ -87,7 +88,8 @@ int cli_cmd_keys_new(struct cli *c)
     if (rc == 0) {
         (void)fprintf(stderr, "postrider: %s/%s.key\n", dir, pr_role_names[role]);
         if (c->output == CLI_JSON || c->output == CLI_JSONL)
-            pr_buf_printf(&out, "{\"role\": \"%s\", \"node\": \"%s\", \"key\": \"%s\"}\n", pr_role_names[role], k.node, k.public_key);
+            pr_json_spaced(&out, J_OBJECT(NULL, J_STR("role", pr_role_names[role]), J_STR("node", k.node), J_STR("key", k.public_key)),
+                           J_END_LINE);
         else
             pr_buf_printf(&out, "%s %s %s\n", k.public_key, pr_role_names[role], k.node);
         code = cli_print(&out);
@@ -106,20 +108,16 @@ static int print_list(const struct cli *c, const struct pr_allowed *items, size_
     static const char *const headers[] = {"KEY", "ROLE", "NODE", NULL};
     struct cli_table t;
     struct pr_buf out = {0};
-    bool lines = c->output == CLI_JSONL;
     cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
-    if (c->output == CLI_JSON)
-        pr_buf_char(&out, '[');
     for (size_t i = 0; i < n; i++) {
         const struct pr_allowed *a = &items[i];
         if (c->output == CLI_NAME) {
             pr_buf_printf(&out, "%s\n", a->key);
             continue;
         }
-        if (c->output == CLI_JSON || lines) {
-            /* No need to escape: Z85 contains no quote or backslash, and the others are plain words. */
-            pr_buf_printf(&out, "%s{\"key\": \"%s\", \"role\": \"%s\", \"node\": \"%s\"}%s", lines || i == 0 ? "" : ",\n", a->key,
-                          pr_role_names[a->role], a->node, lines ? "\n" : "");
+        if (c->output != CLI_TABLE) {
+            cli_json_next_row(c, &out);
+            pr_json_spaced(&out, J_OBJECT(NULL, J_STR("key", a->key), J_STR("role", pr_role_names[a->role]), J_STR("node", a->node)));
             continue;
         }
         cli_table_row(&t);
@@ -127,9 +125,8 @@ static int print_list(const struct cli *c, const struct pr_allowed *items, size_
         cli_table_cell(&t, "%s", pr_role_names[a->role]);
         cli_table_cell(&t, "%s", a->node);
     }
-    if (c->output == CLI_JSON)
-        pr_buf_str(&out, "]\n");
-    else if (c->output == CLI_TABLE)
+    cli_json_end_rows(c, &out);
+    if (c->output == CLI_TABLE)
         cli_table_print(&t, &out);
     int code = cli_print(&out);
     cli_table_fini(&t);

@@ -16,10 +16,12 @@
 #include "common/auth/password.h"
 #include "common/auth/users.h"
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/base/text.h"
 #include "common/mail/address.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/file.h"
+#include "deploy/cli/table.h"
 
 /* ---- the file ---- */
 
@@ -310,19 +312,13 @@ int cli_cmd_passwd_list(struct cli *c)
     bool json = c->output == CLI_JSON || c->output == CLI_JSONL;
     for (size_t i = 0; code == CLI_OK && i < pr_users_count(users); i++) {
         const struct pr_user *u = pr_users_at(users, i);
+        cli_json_next_row(c, &out);
         if (json)
-            pr_buf_str(&out, c->output == CLI_JSONL ? "{\"login\": " : i == 0 ? "[\n{\"login\": " : ",\n{\"login\": ");
-        if (json)
-            pr_buf_json(&out, u->login);
+            pr_json_spaced(&out, J_OBJECT(NULL, J_SLICE("login", u->login), J_BOOL("scram", u->has_scram)));
         else
-            pr_buf_add(&out, u->login);
-        if (json)
-            pr_buf_printf(&out, ", \"scram\": %s}%s", u->has_scram ? "true" : "false", c->output == CLI_JSONL ? "\n" : "");
-        else
-            pr_buf_str(&out, c->output == CLI_NAME || u->has_scram ? "\n" : "  (no SCRAM keys)\n");
+            pr_buf_printf(&out, "%.*s%s\n", PR_SLICE_ARG(u->login), c->output == CLI_NAME || u->has_scram ? "" : "  (no SCRAM keys)");
     }
-    if (code == CLI_OK && c->output == CLI_JSON)
-        pr_buf_str(&out, pr_users_count(users) == 0 ? "[]\n" : "\n]\n");
+    cli_json_end_rows(c, &out);
     if (code == CLI_OK)
         code = cli_print(&out);
     pr_buf_fini(&out);

@@ -5,6 +5,7 @@
 #include "common/delivery/replies/replies.h"
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/mail/address.h"
 #include "common/mail/smtp/classify.h"
 #include "deploy/cli/commands.h"
@@ -31,27 +32,15 @@ static int load(const struct cli *c, struct pr_replies **ret)
 
 static void add_rule(const struct pr_conf_reply *r, const char *where, enum pr_failure failure, struct pr_buf *out)
 {
-    pr_buf_str(out, "{\"name\": ");
-    pr_buf_json(out, pr_slice_str(r->name));
-    pr_buf_str(out, ", \"host\": ");
-    pr_buf_json(out, pr_slice_str(r->host));
-    pr_buf_str(out, ", \"match\": ");
-    pr_buf_json(out, pr_slice_str(r->match));
-    pr_buf_printf(out, ", \"about\": \"%s\", \"then\": \"%s\"", pr_reply_abouts[r->about], pr_reply_thens[r->then]);
-    if (pr_conf_reply_lasts(r))
-        pr_buf_printf(out, ", \"for_s\": %llu", (unsigned long long)(r->for_ms / 1000));
-    if (r->then == PR_REPLY_SLOW) {
-        pr_buf_str(out, ", \"rate\": \"");
-        pr_conf_rate_text(&r->rate, out);
-        pr_buf_char(out, '"');
-    }
-    pr_buf_str(out, ", \"seen\": ");
-    pr_buf_json(out, pr_slice_str(r->seen == NULL ? "" : r->seen));
-    pr_buf_str(out, ", \"sample\": ");
-    pr_buf_json(out, pr_slice_str(r->sample));
-    pr_buf_str(out, ", \"from\": ");
-    pr_buf_json(out, pr_slice_str(where == NULL ? "shipped" : where));
-    pr_buf_printf(out, ", \"failure\": \"%s\"}", pr_failure_names[failure]);
+    struct pr_buf rate = {0};
+    if (r->then == PR_REPLY_SLOW)
+        pr_conf_rate_text(&r->rate, &rate);
+    pr_json_spaced(out, J_OBJECT(NULL, J_STR("name", r->name), J_STR("host", r->host), J_STR("match", r->match),
+                                 J_STR("about", pr_reply_abouts[r->about]), J_STR("then", pr_reply_thens[r->then]),
+                                 J_IF(pr_conf_reply_lasts(r), J_UINT("for_s", r->for_ms / 1000)), J_SLICE_IF("rate", pr_buf_slice(&rate)),
+                                 J_STR("seen", r->seen), J_STR("sample", r->sample), J_STR("from", where == NULL ? "shipped" : where),
+                                 J_STR("failure", pr_failure_names[failure])));
+    pr_buf_fini(&rate);
 }
 
 static enum pr_failure failure_of(const struct pr_replies *rules, struct pr_slice host, const char *reply)
@@ -88,15 +77,12 @@ int cli_cmd_reply_list(struct cli *c)
     if (code != CLI_OK)
         return code;
     cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
-    if (c->output == CLI_JSON)
-        pr_buf_char(&out, '[');
     for (size_t i = 0; i < pr_replies_count(rules); i++) {
         const char *where;
         const struct pr_conf_reply *r = pr_replies_at(rules, i, &where);
         if (c->output == CLI_JSON || c->output == CLI_JSONL) {
-            pr_buf_str(&out, i > 0 && c->output == CLI_JSON ? ",\n" : "");
+            cli_json_next_row(c, &out);
             add_rule(r, where, failure_of_sample(rules, r), &out);
-            pr_buf_str(&out, c->output == CLI_JSONL ? "\n" : "");
         } else if (c->output == CLI_NAME) {
             pr_buf_printf(&out, "%s\n", r->name);
         } else {
@@ -111,9 +97,8 @@ int cli_cmd_reply_list(struct cli *c)
             cli_table_cell(&t, "%s", where == NULL ? "shipped" : where);
         }
     }
-    if (c->output == CLI_JSON)
-        pr_buf_str(&out, "]\n");
-    else if (c->output == CLI_TABLE)
+    cli_json_end_rows(c, &out);
+    if (c->output == CLI_TABLE)
         cli_table_print(&t, &out);
     code = cli_print(&out);
     cli_table_fini(&t);

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/base/text.h"
 #include "common/mail/suppression.h"
 #include "deploy/cli/address_list.h"
@@ -201,8 +202,8 @@ static int tell(const struct cli *c, const struct changing *x, const char *done)
 {
     struct pr_buf out = {0};
     if (c->output == CLI_JSON || c->output == CLI_JSONL)
-        pr_buf_printf(&out, "{\"changed\":%llu,\"refused\":%llu,\"dry_run\":%s}\n", (unsigned long long)x->changed, (unsigned long long)x->bad,
-                      cli_has(c, CLI_DRY_RUN) ? "true" : "false");
+        pr_json(&out, J_OBJECT(NULL, J_UINT("changed", x->changed), J_UINT("refused", x->bad), J_BOOL("dry_run", cli_has(c, CLI_DRY_RUN))),
+                J_END_LINE);
     else
         pr_buf_printf(&out, "%llu %s %s%s\n", (unsigned long long)x->changed, x->changed == 1 ? "entry" : "entries",
                       cli_has(c, CLI_DRY_RUN) ? "would be " : "", done);

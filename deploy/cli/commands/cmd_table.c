@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/base/text.h"
 #include "common/mail/address.h"
 #include "common/table/ask.h"
@@ -34,27 +35,19 @@ struct asking {
     const struct cli *c;
     struct pr_table_reader *reader;
     bool several; /* then each value stands behind its key */
-    unsigned found, failed, asked;
+    unsigned found, failed;
 };
 
 static void table_answer_json(const struct asking *q, struct pr_slice key, enum pr_table_status status, struct pr_slice value, struct pr_buf *out)
 {
     static const char *const names[] = {
         [PR_TABLE_FOUND] = "found", [PR_TABLE_NOT_FOUND] = "not_found", [PR_TABLE_FAILED] = "failed"};
-    bool list = q->several && q->c->output == CLI_JSON;
-    pr_buf_str(out, !list ? "" : q->asked == 0 ? "[" : ",\n");
-    pr_buf_printf(out, "{\"status\": \"%s\", ", names[status]);
-    if (q->several) {
-        pr_buf_str(out, "\"key\": ");
-        pr_buf_json(out, key);
-        pr_buf_str(out, ", ");
-    }
-    pr_buf_str(out, status == PR_TABLE_FAILED ? "\"reason\": " : "\"value\": ");
-    if (status == PR_TABLE_NOT_FOUND)
-        pr_buf_str(out, "null");
-    else
-        pr_buf_json(out, value);
-    pr_buf_str(out, list ? "}" : "}\n");
+    if (q->several)
+        cli_json_next_row(q->c, out);
+    pr_json_spaced(out,
+                   J_OBJECT(NULL, J_STR("status", names[status]), J_IF(q->several, J_SLICE("key", key)),
+                            J_OR_NULL(status != PR_TABLE_NOT_FOUND, J_SLICE(status == PR_TABLE_FAILED ? "reason" : "value", value))),
+                   J_IF(!q->several, J_END_LINE));
 }
 
 static void table_ask(struct asking *q, struct pr_slice key, struct pr_buf *out)
@@ -72,7 +65,6 @@ static void table_ask(struct asking *q, struct pr_slice key, struct pr_buf *out)
         pr_buf_printf(out, "%.*s\n", PR_SLICE_ARG(pr_buf_slice(&value)));
     q->found += status == PR_TABLE_FOUND;
     q->failed += status == PR_TABLE_FAILED;
-    q->asked++;
     pr_buf_fini(&value);
 }
 
@@ -105,8 +97,8 @@ int cli_cmd_table_query(struct cli *c)
         code = ask_lines(&q, &out);
     for (unsigned i = 1; code == CLI_OK && !lines && i < c->n_args; i++)
         table_ask(&q, pr_slice_str(c->args[i]), &out);
-    if (code == CLI_OK && q.several && c->output == CLI_JSON)
-        pr_buf_str(&out, q.asked > 0 ? "]\n" : "[]\n");
+    if (code == CLI_OK && q.several)
+        cli_json_end_rows(c, &out);
     if (code == CLI_OK)
         code = q.failed > 0 ? CLI_UNAVAILABLE : q.found > 0 ? CLI_OK : CLI_NOTHING;
     if (out.len > 0 && cli_print(&out) != CLI_OK)
@@ -131,16 +123,8 @@ int cli_cmd_table_list(struct cli *c)
     for (size_t i = 0; i < config->n_tables; i++) {
         const struct pr_conf_table *x = &config->tables[i];
         if (json) {
-            pr_buf_printf(&out, "%s{\"name\": \"%s\", \"type\": \"%s\", \"file\": ",
-                          c->output == CLI_JSONL ? ""
-                          : i == 0               ? "["
-                                                 : ",\n",
-                          x->name, type_names[x->type]);
-            if (x->file == NULL)
-                pr_buf_str(&out, "null");
-            else
-                pr_buf_json(&out, pr_slice_str(x->file));
-            pr_buf_str(&out, c->output == CLI_JSONL ? "}\n" : "}");
+            cli_json_next_row(c, &out);
+            pr_json_spaced(&out, J_OBJECT(NULL, J_STR("name", x->name), J_STR("type", type_names[x->type]), J_STR_OR_NULL("file", x->file)));
         } else if (c->output == CLI_NAME) {
             pr_buf_printf(&out, "%s\n", x->name);
         } else {
@@ -155,9 +139,8 @@ int cli_cmd_table_list(struct cli *c)
                 cli_table_cell(&t, "%zu entries of the configuration", x->n_entries);
         }
     }
-    if (c->output == CLI_JSON)
-        pr_buf_str(&out, config->n_tables == 0 ? "[]\n" : "]\n");
-    else if (c->output == CLI_TABLE)
+    cli_json_end_rows(c, &out);
+    if (c->output == CLI_TABLE)
         cli_table_print(&t, &out);
     code = cli_print(&out);
     cli_table_fini(&t);
@@ -215,30 +198,15 @@ static void steps_json(const struct mail_rewrite *w, struct pr_buf *out)
 {
     size_t n;
     const struct mail_rewrite_step *s = pr_mail_rewrite_steps(w, &n);
-    pr_buf_str(out, "{\"steps\": [");
-    for (size_t i = 0; i < n; i++) {
-        pr_buf_printf(out, "%s{\"stage\": \"%s\", \"table\": ", i == 0 ? "" : ", ", s[i].setting);
-        pr_buf_json(out, s[i].table);
-        pr_buf_str(out, ", \"address\": ");
-        pr_buf_json(out, s[i].address);
-        pr_buf_str(out, ", \"key\": ");
-        pr_buf_json(out, s[i].key);
-        pr_buf_str(out, ", \"value\": ");
-        pr_buf_json(out, s[i].value);
-        pr_buf_char(out, '}');
-    }
-    pr_buf_str(out, "], \"addresses\": [");
-    const struct pr_slice *a = pr_mail_rewrite_results(w, &n);
-    for (size_t i = 0; i < n; i++) {
-        pr_buf_str(out, i == 0 ? "" : ", ");
-        pr_buf_json(out, a[i]);
-    }
-    pr_buf_str(out, "], \"error\": ");
-    if (pr_mail_rewrite_why(w).len > 0)
-        pr_buf_json(out, pr_mail_rewrite_why(w));
-    else
-        pr_buf_str(out, "null");
-    pr_buf_str(out, "}\n");
+    pr_json_spaced(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("steps"));
+    for (size_t i = 0; i < n; i++)
+        pr_json_spaced(out, J_OBJECT(NULL, J_STR("stage", s[i].setting), J_SLICE("table", s[i].table), J_SLICE("address", s[i].address),
+                                     J_SLICE("key", s[i].key), J_SLICE("value", s[i].value)));
+    pr_json_spaced(out, J_CLOSE_ARRAY, J_OPEN_ARRAY("addresses"));
+    const struct pr_slice *a = pr_mail_rewrite_results(w, &n), why = pr_mail_rewrite_why(w);
+    for (size_t i = 0; i < n; i++)
+        pr_json_spaced(out, J_SLICE(NULL, a[i]));
+    pr_json_spaced(out, J_CLOSE_ARRAY, J_OR_NULL(why.len > 0, J_SLICE("error", why)), J_CLOSE_OBJECT, J_END_LINE);
 }
 
 static void steps_text(const struct cli *c, const struct mail_rewrite *w, struct pr_buf *out)

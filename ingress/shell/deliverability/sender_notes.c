@@ -1,5 +1,6 @@
 /* sender_notes.c - the faults that messages had: for the log, for replies, and for `postrider doctor`. */
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/sys/clock.h"
 #include "common/wire/messages.h"
 #include "ingress/shell/deliverability/senders_internal.h"
@@ -80,23 +81,12 @@ void ing_senders_explain(struct senders *s, const struct sender_party *p, enum p
     pthread_mutex_unlock(&s->lock);
 }
 
-static void add_field(const char *name, struct pr_slice value, struct pr_buf *out)
-{
-    pr_buf_printf(out, ",\"%s\":", name);
-    pr_buf_json(out, value);
-}
-
 static void add_note(const struct sender_entry *e, enum pr_fault fault, struct pr_buf *out)
 {
     const struct sender_note *n = &e->notes[fault];
-    pr_buf_str(out, "{\"domain\":");
-    pr_buf_json(out, e->party.domain);
-    add_field("tenant", e->party.tenant, out);
-    add_field("fault", pr_slice_str(pr_fault_names[fault]), out);
-    add_field("action", pr_slice_str(pr_fault_then_names[n->then]), out);
-    add_field("text", text_of(n->text), out);
-    add_field("publish", text_of(n->publish), out);
-    pr_buf_printf(out, ",\"messages\":%llu,\"last\":%llu}", (unsigned long long)n->messages, (unsigned long long)n->last.ms);
+    pr_json(out, J_OBJECT(NULL, J_SLICE("domain", e->party.domain), J_SLICE("tenant", e->party.tenant), J_STR("fault", pr_fault_names[fault]),
+                          J_STR("action", pr_fault_then_names[n->then]), J_SLICE("text", text_of(n->text)),
+                          J_SLICE("publish", text_of(n->publish)), J_UINT("messages", n->messages), J_UINT("last", n->last.ms)));
 }
 
 void ing_senders_list(struct senders *s, struct pr_buf *out)
@@ -104,18 +94,17 @@ void ing_senders_list(struct senders *s, struct pr_buf *out)
     struct pr_list *it, *tmp;
     uint64_t since = pr_clock_now().wall.ms - LISTED_MS;
     size_t n = 0;
-    pr_buf_str(out, "{\"faults\":[");
+    pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("faults"));
     pthread_mutex_lock(&s->lock);
     pr_list_foreach(it, tmp, &s->lru) {
         const struct sender_entry *e = pr_list_entry(it, struct sender_entry, lru);
         for (unsigned f = 0; f < PR_FAULT_NR && n < LISTED_MAX && out->len < LISTED_BYTES; f++) {
             if (e->notes[f].messages == 0 || e->notes[f].last.ms < since)
                 continue;
-            if (n++ > 0)
-                pr_buf_char(out, ',');
+            n++;
             add_note(e, (enum pr_fault)f, out);
         }
     }
     pthread_mutex_unlock(&s->lock);
-    pr_buf_str(out, "]}\n");
+    pr_json(out, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
 }

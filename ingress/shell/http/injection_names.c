@@ -1,6 +1,7 @@
 /* Rewrites one address after the other with the state machine of common/mail, the sender first. A table may answer
  * later; on_found then continues. */
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/conf/suppression.h"
 #include "common/delivery/feedback/facts.h"
 #include "ingress/shell/http/injection.h"
@@ -191,9 +192,7 @@ static bool leave_out_listed(struct injection *in, void (*done)(void *data))
             n->list[kept++] = n->list[i];
             continue;
         }
-        pr_buf_str(&in->suppressed, i > kept ? ",{\"address\":" : "{\"address\":");
-        pr_buf_json(&in->suppressed, n->list[i].address);
-        pr_buf_printf(&in->suppressed, ",\"cause\":\"%s\"}", pr_mail_cause_names[cause]);
+        pr_json(&in->suppressed, J_OBJECT(NULL, J_SLICE("address", n->list[i].address), J_STR("cause", pr_mail_cause_names[cause])));
     }
     if (kept == 0 && n->n > 0)
         in->trouble = INJECTION_SUPPRESSED;
