@@ -20,6 +20,7 @@ from harness.smtp import mail
 from harness.inject import Api
 
 pytestmark = pytest.mark.deadline(400)
+WITH_EXAMPLES = [page for page in PAGES if page != "commands.md"]  # its blocks are the synopses that the command prints
 ENDED = 124
 WRONG = (1, 2)  # failed, usage; "nothing matches", "refused" and "unavailable" are answers about this machine
 SHELL = ("", "console", "sh")
@@ -32,7 +33,7 @@ CONFIG = {"providers": [{"name": "google", "domains": ["gmail.com", "googlemail.
 
 
 def blocks(kind):
-    return [(page, text) for page in PAGES for language, text in blocks_of(page) if language in kind]
+    return [(page, text) for page in WITH_EXAMPLES for language, text in blocks_of(page) if language in kind]
 
 
 def settings_in(text):
@@ -99,7 +100,7 @@ def test_each_block_is_run_or_named():
         return language == "json" or language == "yaml" and settings_in(text) or \
             language in SHELL and all(runs_here(line.removeprefix("sudo ")) for line in typed(text))
 
-    left = [(page, text) for page in PAGES for language, text in blocks_of(page) if not is_run(language, text)]
+    left = [(page, text) for page in WITH_EXAMPLES for language, text in blocks_of(page) if not is_run(language, text)]
     with open(f"{ROOT}/tests/e2e/BLOCKS.md", encoding="utf-8") as f:
         rows = re.findall(r"^\| (\S+\.md) \| `([^`]+)` \| (\S.*) \|$", f.read(), re.M)
     for page, words, how in rows:
