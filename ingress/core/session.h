@@ -161,6 +161,9 @@ enum ing_spool_status {
     ING_SPOOL_STATUS_NR,
 };
 
+/* What the queue cannot do while it has nodes of an older version. */
+enum ing_spool_feature { ING_SPOOL_TIMES, ING_SPOOL_HOLD };
+
 /* What receivers judge a message by, beside its content. */
 struct ing_author {
     struct pr_slice domain; /* of the first address in From, as it will be sent: lower case, A-labels; empty: none is there */
@@ -292,6 +295,8 @@ struct ing_ops {
     /* Could the spool take a message of this size (0: unknown) now? Asked at MAIL, before the client has sent the
      * content. */
     enum ing_spool_status (*spool_check)(void *data, uint64_t size_bytes);
+    /* May be NULL: it has every feature. */
+    bool (*spool_has)(void *data, enum ing_spool_feature feature);
     /* A body begins. *ret_id: the name for the Received header, borrowed until return. */
     enum ing_spool_status (*spool_open)(void *data, uint64_t size_bytes, struct pr_slice *ret_id);
     /* Takes a full chunk of the body (the buffer is empty afterwards). False: taken, but send no more before

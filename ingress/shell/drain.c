@@ -1,8 +1,8 @@
 #include "ingress/shell/drain.h"
 
 #include "ingress/core/waiting.h"
-#include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/http/injection.h"
+#include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/spool/spool_internal.h"
 
 enum { PATIENCE_MS = 3000 };
@@ -19,7 +19,8 @@ static bool is_held_up(const struct connection *c)
 static void send_away(struct connection *c)
 {
     const struct ing_ops *ops = &ing_connection_session_ops;
-    pr_warn(c->worker->shared->log, "check_abandoned", PR_U("session", c->id), PR_S("client", c->addr_text));
+    pr_warn(c->worker->shared->log, "check_abandoned", PR_U("session", c->client.id),
+            PR_S("client", c->client.addr_text));
     ops->spool_abort(c);
     ops->send(c, PR_SLICE_LIT("421 4.3.2 Service not available now, connect again later\r\n"));
     ops->close(c, ING_CLOSE_SHUTDOWN);

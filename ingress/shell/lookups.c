@@ -2,8 +2,34 @@
 
 #include "common/base/alloc.h"
 #include "ingress/shell/milter/milters.h"
-#include "ingress/shell/checks/restrict.h"
 #include "ingress/shell/worker_internal.h"
+
+static bool names_table(const struct pr_conf_rule *r, const char *table)
+{
+    return r->table != NULL && (table == NULL || strcmp(r->table, table) == 0);
+}
+
+/* Classes may refer to others, so all of them count. */
+static bool classes_ask(const struct pr_config *config, const char *table)
+{
+    const struct pr_conf_rules *list = &config->ingress.restrictions[PR_ACCESS_CLASSES];
+    bool any = false;
+    for (size_t i = 0; i < list->n; i++)
+        any = any || names_table(&list->rules[i], table);
+    return any;
+}
+
+bool ing_lookups_judge_clients(const struct lookups *l, const struct pr_conf_listener *listener, const char *table)
+{
+    const struct pr_config *config = l->config;
+    for (unsigned s = PR_ACCESS_CONNECT; s <= PR_ACCESS_HELO; s++)
+        for (size_t i = 0; i < config->ingress.restrictions[s].n; i++) {
+            const struct pr_conf_rule *r = &config->ingress.restrictions[s].rules[i];
+            if ((names_table(r, table) || (r->if_ == PR_IF_CLASS && classes_ask(config, table))) && (listener == NULL || pr_conf_rule_applies(r, listener)))
+                return true;
+        }
+    return false;
+}
 
 static void count_wrong(const struct lookups *l)
 {
@@ -17,7 +43,7 @@ static void count_wrong(const struct lookups *l)
 static void on_report(void *data, bool failed, const char *table, const char *text)
 {
     struct lookups *l = data;
-    if (!failed && ing_restrict_judges_clients(l->config, table))
+    if (!failed && ing_lookups_judge_clients(l, NULL, table))
         l->revision = ++l->worker->revisions;
     if (failed)
         pr_error(l->worker->shared->log, "table_failed", PR_S("table", table), PR_S("error", text));

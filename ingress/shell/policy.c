@@ -11,7 +11,6 @@
 #include "ingress/inject/marks.h"
 #include "ingress/shell/milter/milters.h"
 #include "ingress/shell/policy_internal.h"
-#include "ingress/shell/deliverability/sender_check.h"
 #include "ingress/shell/stages/upload_proxy.h"
 
 enum { GREET_DELAY_MS = 20, FLOOD_LINES = 16, SWALLOW_MIN = 1 << 20, SPACE_TIMEOUT_MAX_MS = 60000 };
@@ -106,7 +105,7 @@ static void set_options(struct policy *p, struct policy_listener *l)
     o->asks = ing_checks_stages(c, l->conf, l->check_stages);
     o->ask_timeout_ms += ing_milters_command_ms(c, l->conf->name);
     o->judge_timeout_ms = ing_milters_content_ms(c, l->conf->name) + ing_proxy_filter_ms(c, l->conf);
-    o->judges = ing_sender_check_stages(c, l->conf) != 0;
+    o->judges = ing_check_sender_faults.stages(c, l->conf) != 0;
     o->complete = pr_conf_listener_completes(l->conf, false);
     o->complete_submitted = pr_conf_listener_completes(l->conf, true);
     struct mail_rewrite_rules rules;

@@ -26,7 +26,7 @@ struct policy_listener {
     struct ing_options stressed_options; /* replaces `options` while the listener is nearly full */
     struct ing_options screened_options; /* for strangers whose dialogue ends with a refusal in any case: see screen.h */
     struct ing_party party;
-    unsigned check_stages[ING_CHECKS_MAX];
+    unsigned check_stages[ING_CHECK_NR];
     struct pr_tls_ctx *tls;     /* NULL: no TLS, or its certificate cannot be used. In the second case clients that need
                                  * TLS get a temporary refusal */
     uint64_t tls_hash;          /* of the files it was made from */

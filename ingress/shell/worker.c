@@ -19,7 +19,6 @@
 #include "ingress/shell/milter/milters.h"
 #include "ingress/shell/spool/notes.h"
 #include "ingress/shell/checks/rates.h"
-#include "ingress/shell/deliverability/sender_check.h"
 #include "ingress/shell/deliverability/senders.h"
 #include "ingress/shell/smtp/stress.h"
 #include "ingress/shell/http/unsubscribe.h"
@@ -181,6 +180,13 @@ static void drain(struct worker *w, uint64_t deadline_ms)
     ing_worker_maybe_stopped(w);
 }
 
+static void end_wait(struct sender_wait *wait)
+{
+    if (wait->done != NULL)
+        wait->done(wait->data);
+    pr_free(wait);
+}
+
 static void on_post(struct pr_worker *thread, void *item, void *data)
 {
     struct worker *w = data;
@@ -195,7 +201,7 @@ static void on_post(struct pr_worker *thread, void *item, void *data)
     else if (p->kind == POST_CLICK)
         ing_click_begin(w, p->click);
     else if (p->kind == POST_SENDER)
-        ing_sender_check_known(p->sender);
+        end_wait(p->sender);
     else
         ing_rates_take_bulk(w->rates, p->rates);
     pr_free(p);

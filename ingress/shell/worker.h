@@ -61,7 +61,7 @@ void ing_worker_drain(struct worker *w, uint64_t deadline_ms);
 /* Call from any thread: runs rates_take_bulk on the worker's. False: the worker is stopping. */
 struct rates_bulk;
 PR_MUST_USE bool ing_worker_take_rates(struct worker *w, struct rates_bulk *b);
-/* Call from any thread: passes the wait to ing_sender_check_known on the worker's. False: the worker is stopping. */
+/* Call from any thread: ends the wait on the worker's, and frees it. False: the worker is stopping. */
 struct sender_wait;
 PR_MUST_USE bool ing_worker_sender_known(struct worker *w, struct sender_wait *wait);
 /* Call from any thread: passes it to ing_click_begin on the worker's. False: the worker is stopping. */

@@ -43,6 +43,9 @@ struct worker {
     bool drain_over; /* the drain deadline had passed at the last tick */
 };
 
+/* See stress.h. */
+static inline bool ing_worker_stressed(const struct worker *w, const struct policy_listener *l) { return (w->stressed >> l->label & 1) != 0; }
+
 /* A listening socket. */
 struct door {
     struct pr_list link;

@@ -1,27 +1,33 @@
-#include "ingress/shell/checks/dead_end.h"
-
+/* dead_end.c - refuses a recipient whose route is an error, so that no report has to go to a sender who may be forged. */
 #include <stdio.h>
 
 #include "common/conf/transport.h"
-#include "ingress/shell/smtp/connection_internal.h"
+#include "common/table/transport_search.h"
+#include "ingress/shell/worker_internal.h"
 
-unsigned ing_dead_end_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
+struct dead_end {
+    struct pr_transport_search search;
+    struct pr_buf domain;
+    struct mail_reply reply;
+    char status[16];
+};
+
+static unsigned stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     (void)listener;
     return pr_config_has_dead_ends(config) ? 1u << ING_AT_RCPT : 0;
 }
 
-static enum check_answer judge(struct connection *c, struct ing_verdict *verdict)
+static bool judge(struct check_context *x)
 {
-    static const struct mail_reply failed = {451, "4.3.0", "Address lookup failed, try again later"};
-    struct dead_end *d = &c->dead_end;
-    const struct pr_config *config = c->lookups->config;
+    struct dead_end *d = x->state;
+    const struct pr_config *config = x->lookups->config;
     if (d->search.state == PR_SEARCH_WAITS)
-        return ING_CHECK_WAIT;
+        return false;
     if (d->search.state == PR_SEARCH_FAILED) {
-        pr_warn(c->worker->shared->log, "rewrite_failed", PR_U("session", c->id), PR_S("where", "routing"), PR_SL("error", pr_buf_slice(&d->search.result)));
-        *verdict = (struct ing_verdict){.reply = &failed, .reason = ING_WHY_LOOKUP, .rule = PR_SLICE_LIT("routes")};
-        return ING_CHECK_REFUSE;
+        pr_warn(x->worker->shared->log, "rewrite_failed", PR_U("session", x->client->id), PR_S("where", "routing"), PR_SL("error", pr_buf_slice(&d->search.result)));
+        ing_verdict_refuse(&x->verdict, ING_R_LOOKUP, "routes");
+        return true;
     }
     struct pr_buf key = {0};
     bool fits = pr_config_routing_key(config, pr_buf_slice(&d->domain), pr_buf_slice(&d->search.result), PR_SLICE_LIT(""), &key);
@@ -29,38 +35,41 @@ static enum check_answer judge(struct connection *c, struct ing_verdict *verdict
     pr_buf_fini(&key);
     /* The sender's transport, which may take the place of the default route, is not known before the header has named the tenant. */
     if (r == NULL || r->agent != PR_AGENT_ERROR || r->target[0] != '5' || (strcmp(r->domain, "*") == 0 && pr_config_has_transports(config)))
-        return ING_CHECK_ACCEPT;
+        return true;
     struct pr_slice words, status = pr_slice_cut(pr_slice_str(r->target), ' ', &words);
     (void)snprintf(d->status, sizeof d->status, "%.*s", PR_SLICE_ARG(status));
     d->reply = (struct mail_reply){550, d->status, words.ptr};
-    *verdict = (struct ing_verdict){.reply = &d->reply, .reason = ING_WHY_USER, .rule = PR_SLICE_LIT("routes")};
-    return ING_CHECK_REFUSE;
+    x->verdict = (struct ing_verdict){.reply = &d->reply, .reason = ING_WHY_USER, .rule = PR_SLICE_LIT("routes")};
+    return true;
 }
 
 static void on_searched(void *data)
 {
-    struct connection *c = data;
-    ing_checks_go_on(c, judge(c, &c->verdict));
+    struct check_context *x = data;
+    if (judge(x))
+        x->resume(x);
 }
 
-enum check_answer ing_dead_end_ask(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict)
+static bool ask(struct check_context *x)
 {
-    struct dead_end *d = &c->dead_end;
-    const struct mail_address *a = &q->to->path;
+    struct dead_end *d = x->state;
+    const struct mail_address *a = &x->question->to->path;
     /* Aliases and hosted domains take other ways than that of the address. */
-    if (verdict->n_mailboxes > 0 || a->kind != MAIL_ADDRESS_DOMAIN ||
-        ing_hosted_find(&c->hosted, c->policy->config, c->policy->relay, c->lookups->tables, a, NULL, NULL) == KNOWN_YES)
-        return ING_CHECK_ACCEPT;
+    if (x->verdict.n_mailboxes > 0 || a->kind != MAIL_ADDRESS_DOMAIN || x->found.hosted)
+        return true;
     pr_buf_clear(&d->domain);
     pr_mail_domain_normalize(a->domain, &d->domain);
-    (void)pr_transport_search(&d->search, c->lookups->tables, c->lookups->config, PR_SEARCH_RECIPIENT, a->text, on_searched, c);
-    return judge(c, verdict);
+    (void)pr_transport_search(&d->search, x->lookups->tables, x->lookups->config, PR_SEARCH_RECIPIENT, a->text, on_searched, x);
+    return judge(x);
 }
 
-void ing_dead_end_abort(struct connection *c) { pr_transport_search_abort(&c->dead_end.search); }
+static void stop(struct check_context *x) { pr_transport_search_abort(&((struct dead_end *)x->state)->search); }
 
-void ing_dead_end_clear(struct dead_end *d)
+static void fini(struct check_context *x)
 {
+    struct dead_end *d = x->state;
     pr_transport_search_fini(&d->search);
     pr_buf_fini(&d->domain);
 }
+
+const struct check ing_check_dead_end = {.state_size = sizeof(struct dead_end), .stages = stages, .ask = ask, .abort = stop, .fini = fini};

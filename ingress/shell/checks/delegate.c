@@ -1,27 +1,28 @@
-#include "ingress/shell/checks/delegate.h"
-
+/* delegate.c - asks policy servers for the rules of restriction lists, one question at a time for each client. A server that does not
+ * answer is replaced by its default action. */
 #include <stdio.h>
 
 #include "common/base/alloc.h"
 #include "ingress/core/delegation.h"
-#include "ingress/shell/smtp/connection_internal.h"
+#include "ingress/shell/checks/restrict.h"
+#include "ingress/shell/worker_internal.h"
 #include "ingress/shell/milter/milter_check.h"
 #include "ingress/shell/milter/milters.h"
 
 struct delegate {
-    struct connection *client;
+    struct restrictions *r;
     struct milter_call call;
     struct pr_buf question;
 };
 
 static const struct pr_conf_milter *conf_of(const struct delegate *d) { return ing_milter_pool_conf(d->call.pool); }
 
-void ing_delegate_abort(struct connection *c)
+void ing_delegate_abort(struct restrictions *r)
 {
-    struct delegate *d = c->delegate;
+    struct delegate *d = r->delegate;
     if (d == NULL)
         return;
-    c->delegate = NULL;
+    r->delegate = NULL;
     ing_milter_call_end(&d->call, true);
     ing_milter_pool_unref(d->call.pool);
     pr_buf_fini(&d->question);
@@ -31,11 +32,11 @@ void ing_delegate_abort(struct connection *c)
 /* The run may ask the next question at once. */
 static void answer(struct delegate *d, struct pr_slice action)
 {
-    struct connection *c = d->client;
+    struct restrictions *r = d->r;
     struct pr_buf kept = {NULL, 0, 0};
     pr_buf_add(&kept, action);
-    ing_delegate_abort(c);
-    pr_access_said(c->access, pr_buf_slice(&kept));
+    ing_delegate_abort(r);
+    pr_access_said(r->run, pr_buf_slice(&kept));
     pr_buf_fini(&kept);
 }
 
@@ -45,7 +46,7 @@ static void fall_back(struct delegate *d, const char *why)
     static const struct pr_slice actions[] = {PR_SLICE_LIT("DUNNO"), PR_SLICE_LIT("451 4.3.5 Our policy server does not answer, try again later"),
                                               PR_SLICE_LIT("550 5.7.1 Our policy server does not answer")};
     const struct pr_conf_milter *m = conf_of(d);
-    pr_warn(d->client->worker->shared->log, "policy_service_default", PR_S("service", m->name), PR_S("action", names[m->default_action]),
+    pr_warn(d->r->x->worker->shared->log, "policy_service_default", PR_S("service", m->name), PR_S("action", names[m->default_action]),
             PR_S("error", why));
     answer(d, actions[m->default_action]);
 }
@@ -77,32 +78,32 @@ static const struct milter_call_ops call_ops = {.began = on_began, .packet = on_
 
 static void write_question(struct delegate *d, const struct pr_access_client *client)
 {
-    struct connection *c = d->client;
-    const struct ing_question *q = c->question;
+    const struct check_context *x = d->r->x;
+    const struct ing_question *q = x->question;
     struct ing_milter_facts tls = {.listener = pr_slice("", 0)};
     char instance[48];
     if (q->stage <= ING_AT_MAIL || (q->stage == ING_AT_RCPT && q->n_rcpts == 0))
-        c->instance++;
-    (void)snprintf(instance, sizeof instance, "%llx.%llx.%x", (unsigned long long)c->worker->shared->started.ms, (unsigned long long)c->id,
-                   c->instance);
-    ing_milter_tls(c, &tls);
+        d->r->instance++;
+    (void)snprintf(instance, sizeof instance, "%llx.%llx.%x", (unsigned long long)x->worker->shared->started.ms, (unsigned long long)x->client->id,
+                   d->r->instance);
+    ing_milter_tls(x->client, &tls);
     const struct ing_delegation facts = {
         .stage = q->stage,
         .protocol = PR_SLICE_LIT("ESMTP"),
-        .client_address = pr_slice_str(c->addr_text),
+        .client_address = pr_slice_str(x->client->addr_text),
         .client_name = pr_slice_str(client->name),
         .client_pointer = pr_slice_str(client->pointer),
-        .client_port = c->port,
-        .server_address = pr_slice_str(c->local_text),
-        .server_port = c->local_port,
+        .client_port = x->client->port,
+        .server_address = pr_slice_str(x->client->local_text),
+        .server_port = x->client->local_port,
         .helo = q->helo,
         .sender = q->from != NULL ? q->from->path.text : q->sender,
         .recipient = q->to == NULL ? pr_slice("", 0) : q->to->path.text,
         .n_rcpts = q->n_rcpts,
         .instance = pr_slice_str(instance),
         .size_bytes = q->size_bytes,
-        .login = ing_session_login(c->session),
-        .mechanism = ing_session_login(c->session).len > 0 ? pr_slice_str(c->auth_type) : pr_slice("", 0),
+        .login = ing_session_login(x->session),
+        .mechanism = ing_session_login(x->session).len > 0 ? pr_slice_str(x->client->auth_type) : pr_slice("", 0),
         .certificate = tls.certificate,
         .issuer = tls.issuer,
         .tls_version = tls.tls_version,
@@ -114,12 +115,12 @@ static void write_question(struct delegate *d, const struct pr_access_client *cl
 
 void ing_delegate_ask(void *data, const char *service, const struct pr_access_client *client)
 {
-    struct connection *c = data;
+    struct restrictions *r = data;
     struct delegate *d = pr_new(struct delegate);
-    ing_delegate_abort(c);
-    c->delegate = d;
-    d->client = c;
-    ing_milter_call_init(&d->call, ing_milter_pool_ref(ing_milters_service(c->lookups, service)), &call_ops);
+    ing_delegate_abort(r);
+    r->delegate = d;
+    d->r = r;
+    ing_milter_call_init(&d->call, ing_milter_pool_ref(ing_milters_service(r->x->lookups, service)), &call_ops);
     write_question(d, client);
     switch (ing_milter_call_begin(&d->call)) {
     case ING_MILTER_CALL_READY:

@@ -1,113 +1,87 @@
-/* exists.c - does the address in MAIL or RCPT exist? Aliases come first, because the next hop is asked about the address that mail
- * would be sent to. An address with several of them exists. */
-#include "ingress/shell/checks/exists.h"
+/* exists.c - the conditions unverified_sender and unverified_recipient. Aliases come first, because the next hop is asked about the
+ * address that mail would be sent to. */
+#include "ingress/shell/checks/restrict.h"
+#include "ingress/shell/worker_internal.h"
 
-#include "ingress/shell/smtp/connection_internal.h"
-
-static void say(struct connection *c, struct pr_slice action)
+static void say(struct restrictions *r, struct pr_slice action)
 {
-    pr_mail_rewrite_free(c->exists.machine);
-    c->exists.machine = NULL;
-    pr_access_said(c->access, action);
+    pr_mail_rewrite_free(r->exists.machine);
+    r->exists.machine = NULL;
+    pr_access_said(r->run, action);
 }
 
-/* As Postfix has them: 5.1.7 and 4.1.7 are about a sender (RFC 3463). */
-static void judge(struct connection *c)
+static void on_callout(void *owner)
 {
-    const struct mail_callout_answer *a = &c->callout.answer;
-    unsigned detail = c->exists.sender ? 7 : 1;
+    static const struct mail_callout_answer yes = {.says = MAIL_CALLOUT_YES};
+    struct restrictions *r = owner;
+    const struct callout_ask *a = &r->exists.callout;
     struct pr_buf action = {0};
-    if (c->callout.state == CALLOUT_YES)
-        pr_buf_str(&action, "DUNNO");
-    else if (c->callout.state == CALLOUT_NO)
-        pr_buf_printf(&action, "550 5.1.%u Undeliverable address: %.*s", detail, PR_SLICE_ARG(a->text));
-    else if (c->callout.state == CALLOUT_LATER)
-        pr_buf_printf(&action, "450 4.1.%u Unverified address: %.*s", detail, PR_SLICE_ARG(a->text));
-    else
-        pr_buf_printf(&action, "450 4.1.%u Unverified address: verification is in progress", detail);
-    say(c, pr_buf_slice(&action));
+    ing_unverified_callout(a->state == CALLOUT_UNKNOWN ? NULL : a->state == CALLOUT_YES ? &yes : &a->answer, r->exists.sender, &action);
+    say(r, pr_buf_slice(&action));
     pr_buf_fini(&action);
-}
-
-static void on_callout(void *owner) { judge(owner); }
-
-static void ask_hop(struct connection *c, struct pr_slice address)
-{
-    c->callout.done = on_callout;
-    c->callout.owner = c;
-    c->callout.negative_ms = 0;
-    if (ing_callout(c->worker->callouts, &c->callout, address) != CALLOUT_WAIT)
-        judge(c);
 }
 
 static void on_found(void *data, enum pr_table_status status, struct pr_slice value);
 
-static void advance(struct connection *c)
+static void advance(struct restrictions *r)
 {
-    struct exists *x = &c->exists;
+    struct exists *e = &r->exists;
     struct mail_rewrite_question q;
     enum mail_rewrite_state state;
     size_t n;
-    while ((state = pr_mail_rewrite_next(x->machine, &q)) == MAIL_REWRITE_ASK) {
-        x->asking = true;
-        x->lookup = pr_table_find(c->lookups->tables, q.table, q.key, on_found, c);
-        x->asking = false;
-        if (x->lookup != 0)
+    while ((state = pr_mail_rewrite_next(e->machine, &q)) == MAIL_REWRITE_ASK) {
+        e->asking = true;
+        e->lookup = pr_table_find(r->x->lookups->tables, q.table, q.key, on_found, r);
+        e->asking = false;
+        if (e->lookup != 0)
             return;
     }
-    const struct pr_slice *results = pr_mail_rewrite_results(x->machine, &n);
-    if (state == MAIL_REWRITE_DONE && n == 1)
-        ask_hop(c, results[0]);
-    else if (state == MAIL_REWRITE_DONE)
-        say(c, PR_SLICE_LIT("DUNNO"));
-    else if (state == MAIL_REWRITE_UNKNOWN)
-        say(c, c->exists.sender ? PR_SLICE_LIT("550 5.1.7 User unknown") : PR_SLICE_LIT("550 5.1.1 User unknown"));
-    else
-        say(c, PR_SLICE_LIT("451 4.3.0 Address lookup failed, try again later"));
+    const struct pr_slice *results = pr_mail_rewrite_results(e->machine, &n);
+    const char *action = ing_unverified_aliases(state, n, e->sender);
+    if (action != NULL)
+        say(r, pr_slice_str(action));
+    else if (ing_callout(r->x->worker->callouts, &e->callout, results[0]) != CALLOUT_WAIT)
+        on_callout(r);
 }
 
 static void on_found(void *data, enum pr_table_status status, struct pr_slice value)
 {
-    struct connection *c = data;
-    struct exists *x = &c->exists;
+    struct restrictions *r = data;
+    struct exists *e = &r->exists;
     if (status == PR_TABLE_FOUND)
-        pr_mail_rewrite_found(x->machine, value);
+        pr_mail_rewrite_found(e->machine, value);
     else if (status == PR_TABLE_NOT_FOUND)
-        pr_mail_rewrite_not_found(x->machine);
+        pr_mail_rewrite_not_found(e->machine);
     else
-        pr_mail_rewrite_failed(x->machine, value);
-    if (x->asking)
+        pr_mail_rewrite_failed(e->machine, value);
+    if (e->asking)
         return; /* the loop in advance continues */
-    x->lookup = 0;
-    advance(c);
-}
-
-/* Another server asks about the sender of our callouts. If we asked something back, both would wait for each other. */
-static bool is_about_us(const struct connection *c)
-{
-    const char *sender = c->policy->config->ingress.callouts.sender;
-    return sender != NULL && c->question->to != NULL && pr_slice_ieq_str(c->question->to->path.text, sender);
+    e->lookup = 0;
+    advance(r);
 }
 
 void ing_exists_ask(void *data, const struct mail_address *a, bool sender)
 {
-    struct connection *c = data;
-    c->exists.sender = sender;
-    if (a->kind != MAIL_ADDRESS_DOMAIN || is_about_us(c)) { /* or postmaster, or an address literal */
-        say(c, PR_SLICE_LIT("DUNNO"));
+    struct restrictions *r = data;
+    struct exists *e = &r->exists;
+    if (!ing_unverified_applies(a, r->x->question, r->x->policy->config->ingress.callouts.sender)) {
+        say(r, PR_SLICE_LIT("DUNNO"));
         return;
     }
-    ing_lookups_rules(c->lookups, &c->exists.rules);
-    c->exists.machine = pr_mail_rewrite_new(&c->exists.rules, MAIL_REWRITE_RECIPIENT, a->text, true);
-    advance(c);
+    e->sender = sender;
+    e->callout.done = on_callout;
+    e->callout.owner = r;
+    ing_lookups_rules(r->x->lookups, &e->rules);
+    e->machine = pr_mail_rewrite_new(&e->rules, MAIL_REWRITE_RECIPIENT, a->text, true);
+    advance(r);
 }
 
-void ing_exists_abort(struct connection *c)
+void ing_exists_abort(struct restrictions *r)
 {
-    if (c->exists.machine != NULL)
-        pr_table_cancel(c->lookups->tables, c->exists.lookup);
-    pr_mail_rewrite_free(c->exists.machine);
-    c->exists.machine = NULL;
-    c->exists.lookup = 0;
-    ing_callout_abort(&c->callout);
+    if (r->exists.machine != NULL)
+        pr_table_cancel(r->x->lookups->tables, r->exists.lookup);
+    pr_mail_rewrite_free(r->exists.machine);
+    r->exists.machine = NULL;
+    r->exists.lookup = 0;
+    ing_callout_abort(&r->exists.callout);
 }

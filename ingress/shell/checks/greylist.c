@@ -1,10 +1,11 @@
-#include "ingress/shell/checks/greylist.h"
-
+/* greylist.c - applies ingress.greylist for rules with `if: greylist`: asks what the cluster remembers, and remembers what follows
+ * (ingress/cluster/greylist.h). If nobody remembers, the mail is accepted. */
 #include <stdio.h>
 
 #include "common/base/alloc.h"
 #include "ingress/cluster/greylist.h"
-#include "ingress/shell/smtp/connection_internal.h"
+#include "ingress/shell/checks/restrict.h"
+#include "ingress/shell/worker_internal.h"
 #include "ingress/shell/spool/notes.h"
 
 enum { VALUE_MAX = 16 };
@@ -18,13 +19,13 @@ struct look {
 };
 
 struct greylist {
-    struct connection *client;
+    struct restrictions *r;
     struct look of_client, of_mail;
 };
 
-static struct ing_greylist_rules rules_of(const struct connection *c)
+static struct ing_greylist_rules rules_of(const struct check_context *x)
 {
-    const struct pr_config *config = c->policy->config;
+    const struct pr_config *config = x->policy->config;
     return (struct ing_greylist_rules){.delay_ms = config->ingress.greylist.delay_ms,
                                        .retry_window_ms = config->ingress.greylist.retry_window_ms,
                                        .max_age_ms = config->ingress.greylist.max_age_ms,
@@ -33,16 +34,16 @@ static struct ing_greylist_rules rules_of(const struct connection *c)
                                        .prefix_v6 = config->ingress.greylist.prefix_v6};
 }
 
-void ing_greylist_abort(struct connection *c)
+void ing_greylist_abort(struct restrictions *r)
 {
-    struct greylist *g = c->greylist;
+    struct greylist *g = r->greylist;
     if (g == NULL)
         return;
-    c->greylist = NULL;
+    r->greylist = NULL;
     struct look *looks[] = {&g->of_client, &g->of_mail};
     for (size_t i = 0; i < PR_ARRAY_LEN(looks); i++) {
         if (looks[i]->seen.state == ING_NOTE_WAIT)
-            ing_notes_cancel(c->worker->notes, &looks[i]->ask);
+            ing_notes_cancel(r->x->worker->notes, &looks[i]->ask);
         pr_buf_fini(&looks[i]->key);
     }
     pr_free(g);
@@ -50,7 +51,7 @@ void ing_greylist_abort(struct connection *c)
 
 static void remember(struct greylist *g, const struct ing_greylist_verdict *v)
 {
-    struct notes *notes = g->client->worker->notes;
+    struct notes *notes = g->r->x->worker->notes;
     char count[VALUE_MAX];
     if (v->value_ms > 0)
         ing_notes_learn(notes, pr_buf_slice(&g->of_mail.key), pr_slice_str(v->value), v->value_ms);
@@ -62,20 +63,21 @@ static void remember(struct greylist *g, const struct ing_greylist_verdict *v)
 /* The run may ask the next question at once. */
 static void greylist_decide(struct greylist *g)
 {
-    struct connection *c = g->client;
-    const struct shared *sh = c->worker->shared;
-    const struct ing_greylist_rules rules = rules_of(c);
+    struct restrictions *r = g->r;
+    const struct check_context *x = r->x;
+    const struct shared *sh = x->worker->shared;
+    const struct ing_greylist_rules rules = rules_of(x);
     struct ing_greylist_verdict v = ing_greylist_judge(&rules, &g->of_client.seen, &g->of_mail.seen);
     char action[80] = "DUNNO";
     remember(g, &v);
     pr_metric_inc1(sh->metrics, IM_GREYLIST, v.why);
     if (v.why == ING_GREYLIST_PASSED)
-        pr_info(sh->log, "greylist_passed", PR_U("session", c->id), PR_S("client", c->addr_text), PR_SL("from", c->access_sender.text),
-                PR_SL("to", c->question->to->path.text), PR_U("after_s", g->of_mail.seen.age_ms / 1000));
+        pr_info(sh->log, "greylist_passed", PR_U("session", x->client->id), PR_S("client", x->client->addr_text), PR_SL("from", r->sender.text),
+                PR_SL("to", x->question->to->path.text), PR_U("after_s", g->of_mail.seen.age_ms / 1000));
     if (v.wait_ms > 0)
         (void)snprintf(action, sizeof action, "450 4.2.0 Greylisted, try again in %llu s", (unsigned long long)(v.wait_ms + 999) / 1000);
-    ing_greylist_abort(c);
-    pr_access_said(c->access, pr_slice_str(action));
+    ing_greylist_abort(r);
+    pr_access_said(r->run, pr_slice_str(action));
 }
 
 static void take_answer(struct look *l)
@@ -102,19 +104,20 @@ static void on_answered(struct ing_note_ask *ask)
 static void look_up(struct greylist *g, struct look *l)
 {
     l->ask = (struct ing_note_ask){.answered = on_answered, .owner = g};
-    if (ing_notes_ask(g->client->worker->notes, pr_buf_slice(&l->key), &l->ask) != ING_NOTE_WAIT)
+    if (ing_notes_ask(g->r->x->worker->notes, pr_buf_slice(&l->key), &l->ask) != ING_NOTE_WAIT)
         take_answer(l);
 }
 
 void ing_greylist_ask(void *data)
 {
-    struct connection *c = data;
-    const struct ing_greylist_rules rules = rules_of(c);
+    struct restrictions *r = data;
+    const struct check_context *x = r->x;
+    const struct ing_greylist_rules rules = rules_of(x);
     struct greylist *g = pr_new(struct greylist);
-    g->client = c;
-    c->greylist = g;
-    ing_greylist_client_key(&rules, c->addr.s6_addr, &g->of_client.key);
-    ing_greylist_key(&rules, c->addr.s6_addr, &c->access_sender, &c->question->to->path, &g->of_mail.key);
+    g->r = r;
+    r->greylist = g;
+    ing_greylist_client_key(&rules, x->client->addr.s6_addr, &g->of_client.key);
+    ing_greylist_key(&rules, x->client->addr.s6_addr, &r->sender, &x->question->to->path, &g->of_mail.key);
     look_up(g, &g->of_client);
     look_up(g, &g->of_mail);
     if (both_known(g))

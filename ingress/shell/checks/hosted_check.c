@@ -1,71 +1,74 @@
 /* hosted_check.c - at RCPT: is the domain that the client gave one of ingress.hosted? Then it is no relaying. And after the aliases: are
  * those of the results, whose mail then takes the way of hosted domains? */
-#include "ingress/shell/checks/hosted_check.h"
+#include "ingress/shell/checks/hosted.h"
+#include "ingress/shell/worker_internal.h"
 
-#include "ingress/shell/smtp/connection_internal.h"
-
-unsigned ing_hosted_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
+static unsigned stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     (void)listener;
     return config->ingress.hosted.n_tables > 0 ? 1u << ING_AT_MAIL | 1u << ING_AT_RCPT : 0;
 }
 
-static enum known_state find(struct connection *c, const struct mail_address *a, void (*done)(void *data))
+static enum known_state find(struct check_context *x, const struct mail_address *a, void (*done)(void *data))
 {
-    return ing_hosted_find(&c->hosted, c->policy->config, c->policy->relay, c->lookups->tables, a, done, c);
+    enum known_state state = ing_hosted_find(x->state, x->policy->config, x->policy->relay, x->lookups->tables, a, done, x);
+    if (state == KNOWN_FAILED)
+        ing_verdict_refuse(&x->verdict, ING_R_LOOKUP, "hosted");
+    return state;
 }
 
-static enum check_answer answer(enum known_state state, struct ing_verdict *verdict)
-{
-    static const struct mail_reply failed = {451, "4.3.0", "Address lookup failed, try again later"};
-    if (state == KNOWN_SOUGHT)
-        return ING_CHECK_WAIT;
-    if (state != KNOWN_FAILED)
-        return ING_CHECK_ACCEPT;
-    verdict->rule = PR_SLICE_LIT("hosted");
-    verdict->reply = &failed;
-    verdict->reason = ING_WHY_LOOKUP;
-    return ING_CHECK_REFUSE;
-}
+static void clear(struct check_context *x) { ing_hosted_clear(x->state); }
 
-static void go_on(struct connection *c, enum check_answer answer)
+static void on_given(void *data);
+
+static bool ask_given(struct check_context *x)
 {
-    if (answer != ING_CHECK_WAIT) /* for another domain */
-        ing_checks_go_on(c, answer);
+    if (x->question->stage == ING_AT_MAIL) {
+        clear(x);
+        return true;
+    }
+    enum known_state state = find(x, &x->question->to->path, on_given);
+    x->found.hosted = state == KNOWN_YES;
+    x->verdict.relay = x->verdict.relay || x->found.hosted;
+    return state != KNOWN_SOUGHT;
 }
 
 static void on_given(void *data)
 {
-    struct connection *c = data;
-    go_on(c, ing_hosted_ask_given(c, c->question, &c->verdict));
+    struct check_context *x = data;
+    if (ask_given(x))
+        x->resume(x);
 }
 
-enum check_answer ing_hosted_ask_given(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict)
+static void on_results(void *data);
+
+static bool ask_results(struct check_context *x)
 {
-    if (q->stage == ING_AT_MAIL) {
-        ing_hosted_clear(&c->hosted);
-        return ING_CHECK_ACCEPT;
-    }
-    enum known_state state = find(c, &q->to->path, on_given);
-    verdict->relay = verdict->relay || state == KNOWN_YES;
-    return answer(state, verdict);
+    const struct ing_verdict *v = &x->verdict;
+    struct mail_address a;
+    struct pr_slice rest;
+    for (size_t i = 0; x->question->stage == ING_AT_RCPT && i < v->n_mailboxes && v->reply == NULL; i++)
+        if (pr_mail_address_parse(v->mailboxes[i], MAIL_ADDRESS_BARE | MAIL_ADDRESS_ALLOW_UTF8, &a, &rest) == 0 &&
+            find(x, &a, on_results) == KNOWN_SOUGHT)
+            return false;
+    return true;
 }
 
 static void on_results(void *data)
 {
-    struct connection *c = data;
-    go_on(c, ing_hosted_ask_results(c, c->question, &c->verdict));
+    struct check_context *x = data;
+    if (ask_results(x)) /* otherwise it waits for another domain */
+        x->resume(x);
 }
 
-enum check_answer ing_hosted_ask_results(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict)
+static void stop(struct check_context *x) { ing_hosted_abort(x->state); }
+
+static bool commit(struct check_context *x, const struct mail_envelope *envelope)
 {
-    struct mail_address a;
-    struct pr_slice rest;
-    enum known_state state = KNOWN_NO;
-    for (size_t i = 0; q->stage == ING_AT_RCPT && i < verdict->n_mailboxes && (state == KNOWN_NO || state == KNOWN_YES); i++)
-        if (pr_mail_address_parse(verdict->mailboxes[i], MAIL_ADDRESS_BARE | MAIL_ADDRESS_ALLOW_UTF8, &a, &rest) == 0)
-            state = find(c, &a, on_results);
-    return answer(state, verdict);
+    ing_hosted_route(x->state, x->policy->config, envelope->groups, envelope->n_groups);
+    return true;
 }
 
-void ing_hosted_abort_check(struct connection *c) { ing_hosted_abort(&c->hosted); }
+const struct check ing_check_hosted = {
+    .state_size = sizeof(struct hosted), .stages = stages, .ask = ask_given, .abort = stop, .commit = commit, .fini = clear};
+const struct check ing_check_hosted_aliases = {.shares = &ing_check_hosted, .stages = stages, .ask = ask_results, .abort = stop};

@@ -1,8 +1,9 @@
-#include "ingress/shell/checks/orders.h"
-
+/* orders.c - what access tables and policy servers order for the mail of one client beside accepting it: HOLD, PREPEND, DISCARD,
+ * REDIRECT, BCC and FILTER. An order at connect or EHLO counts for each message of the session; a later one counts for its message. */
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
-#include "ingress/shell/smtp/connection_internal.h"
+#include "ingress/shell/checks/restrict.h"
+#include "ingress/shell/worker_internal.h"
 #include "ingress/shell/spool/spool_internal.h"
 #include "ingress/shell/stages/upload_copies.h"
 
@@ -11,11 +12,13 @@ struct orders {
     struct pr_access_orders connect, helo, message;
 };
 
-void ing_orders_take(struct connection *c, enum pr_access_stage stage, const struct pr_access_orders *given, struct ing_verdict *verdict)
+void ing_orders_take(struct restrictions *r, const struct pr_access_orders *given)
 {
-    if (c->orders == NULL && pr_access_orders_any(given))
-        c->orders = pr_new(struct orders);
-    struct orders *o = c->orders;
+    enum pr_access_stage stage = r->stage;
+    struct ing_verdict *verdict = &r->x->verdict;
+    if (r->orders == NULL && pr_access_orders_any(given))
+        r->orders = pr_new(struct orders);
+    struct orders *o = r->orders;
     if (o == NULL)
         return;
     struct pr_access_orders *to = stage == PR_ACCESS_CONNECT ? &o->connect : stage == PR_ACCESS_HELO ? &o->helo : &o->message;
@@ -35,57 +38,56 @@ void ing_orders_take(struct connection *c, enum pr_access_stage stage, const str
     verdict->prepend = pr_buf_slice(&to->prepend);
 }
 
-void ing_orders_renew(struct connection *c)
+void ing_orders_renew(struct restrictions *r)
 {
-    const struct pr_conf_rules *lists = c->policy->config->ingress.restrictions;
-    if (c->orders == NULL)
+    if (r->orders == NULL)
         return;
+    const struct pr_conf_rules *lists = r->x->policy->config->ingress.restrictions;
     if (lists[PR_ACCESS_CONNECT].n == 0)
-        pr_access_orders_fini(&c->orders->connect);
+        pr_access_orders_fini(&r->orders->connect);
     if (lists[PR_ACCESS_HELO].n == 0)
-        pr_access_orders_fini(&c->orders->helo);
-    pr_access_orders_fini(&c->orders->message);
+        pr_access_orders_fini(&r->orders->helo);
+    pr_access_orders_fini(&r->orders->message);
 }
 
 static void tell_unavailable(struct upload *u) { ing_upload_finish(u, ING_SPOOL_UNAVAILABLE, 0); }
 
 /* The queue does not get the message. */
-static void end_here(struct upload *u, struct pr_buf *last, void (*tell)(struct upload *u))
+static void end_here(struct upload *u, void (*tell)(struct upload *u))
 {
-    pr_buf_fini(last);
     u->committed_us = pr_clock_us();
     ing_upload_later(u, tell);
 }
 
-void ing_orders_commit(struct connection *c, const struct mail_envelope *envelope, struct pr_buf *last)
+bool ing_orders_commit(struct check_context *x, const struct mail_envelope *envelope)
 {
-    struct upload *u = c->upload;
-    if (c->orders == NULL) {
-        ing_upload_commit(u, envelope, last);
-        return;
-    }
-    const struct pr_access_orders *o = &c->orders->message;
-    const char *filter = o->filter.len > 0 ? pr_config_filter(c->policy->config, pr_buf_slice(&o->filter)) : NULL;
+    const struct restrictions *r = x->state;
+    struct upload *u = x->upload;
+    (void)envelope;
+    if (r->orders == NULL)
+        return true;
+    const struct pr_access_orders *o = &r->orders->message;
+    const char *filter = o->filter.len > 0 ? pr_config_filter(x->policy->config, pr_buf_slice(&o->filter)) : NULL;
     if (o->discard || (o->filter.len > 0 && filter == NULL)) { /* a reload has removed its route since EHLO */
-        end_here(u, last, o->discard ? ing_upload_discard : tell_unavailable);
-        return;
+        end_here(u, o->discard ? ing_upload_discard : tell_unavailable);
+        return false;
     }
     for (struct pr_slice rest = pr_buf_slice(&o->bcc); rest.len > 0;)
-        ing_upload_copy_to(u, c->lookups, pr_slice_cut(rest, '\n', &rest));
+        ing_upload_copy_to(u, x->lookups, pr_slice_cut(rest, '\n', &rest));
     if (o->redirect.len > 0)
-        ing_upload_redirect(u, c->lookups, pr_buf_slice(&o->redirect));
+        ing_upload_redirect(u, x->lookups, pr_buf_slice(&o->redirect));
     if (o->redirect.len > 0 || filter != NULL) /* Postfix: REDIRECT overrides any filter */
         ing_upload_filter(u, o->redirect.len > 0 ? NULL : filter);
-    ing_upload_commit(u, envelope, last);
+    return true;
 }
 
-void ing_orders_free(struct connection *c)
+void ing_orders_free(struct restrictions *r)
 {
-    if (c->orders == NULL)
+    if (r->orders == NULL)
         return;
-    pr_access_orders_fini(&c->orders->connect);
-    pr_access_orders_fini(&c->orders->helo);
-    pr_access_orders_fini(&c->orders->message);
-    pr_free(c->orders);
-    c->orders = NULL;
+    pr_access_orders_fini(&r->orders->connect);
+    pr_access_orders_fini(&r->orders->helo);
+    pr_access_orders_fini(&r->orders->message);
+    pr_free(r->orders);
+    r->orders = NULL;
 }

@@ -5,9 +5,8 @@
 #include "ingress/shell/checks/rates.h"
 
 #include "common/base/alloc.h"
-#include "common/base/assert.h"
 #include "common/sys/clock.h"
-#include "ingress/shell/smtp/connection_internal.h"
+#include "ingress/shell/worker_internal.h"
 
 enum { KEYS_MAX = 65536 };
 
@@ -17,6 +16,11 @@ struct rates {
     struct ing_rate_ask *spare; /* kept for the next question */
     struct pr_buf text;
     struct ing_rate_counts told;
+};
+
+/* The state of the check. */
+struct rate_wait {
+    struct ing_rate_ask *ask; /* while it waits */
 };
 
 /* ---- called by the book ---- */
@@ -57,27 +61,27 @@ static void on_send(void *data, uint32_t shard, uint64_t term, pr_mono now, cons
 
 /* ---- verdicts ---- */
 
-static enum check_answer rates_answer(struct connection *c, const struct ing_rate_ask *ask, struct ing_verdict *verdict)
+static void rates_answer(struct check_context *x, const struct ing_rate_ask *ask)
 {
+    struct ing_verdict *verdict = &x->verdict;
     static const struct mail_reply unanswered = {451, "4.7.1", "Limits cannot be checked now, try again later"};
-    const struct shared *sh = c->worker->shared;
+    const struct shared *sh = x->worker->shared;
     const struct ing_rate_rule *w = ask->warned;
     if (w != NULL) {
         pr_metric_add(sh->metrics, IM_RATE_LIMITED, w->of, w->by, 1, 1);
-        pr_info(sh->log, "rate_warning", PR_U("session", c->id), PR_S("client", c->addr_text), PR_S("rule", w->label));
+        pr_info(sh->log, "rate_warning", PR_U("session", x->client->id), PR_S("client", x->client->addr_text), PR_S("rule", w->label));
     }
     if (ask->verdict == ING_RATE_OK)
-        return ING_CHECK_ACCEPT;
+        return;
     verdict->reason = ING_WHY_RATE;
     if (ask->verdict == ING_RATE_UNANSWERED) {
         verdict->reply = &unanswered;
         verdict->rule = PR_SLICE_LIT("rates_unanswered");
-        return ING_CHECK_REFUSE;
+        return;
     }
     pr_metric_add(sh->metrics, IM_RATE_LIMITED, ask->by->of, ask->by->by, 0, 1);
     verdict->reply = &ask->by->refusal;
     verdict->rule = pr_slice_str(ask->by->label);
-    return ING_CHECK_REFUSE;
 }
 
 /* Keeps the ask for the next question. */
@@ -111,22 +115,21 @@ static void on_decided(void *data, struct ing_rate_ask *ask)
         bulk_decided(data, ask->owner);
         return;
     }
-    struct connection *c = ask->owner;
-    c->rate_ask = NULL;
-    enum check_answer answer = rates_answer(c, ask, &c->verdict);
+    struct check_context *x = ask->owner;
+    rates_answer(x, ask);
     release(data, ask);
-    ing_checks_go_on(c, answer);
+    x->resume(x);
 }
 
 /* ---- the check ---- */
 
-unsigned ing_rates_stages_rcpt(const struct pr_config *config, const struct pr_conf_listener *listener)
+static unsigned recipient_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     (void)listener;
     return (config->ingress.rates_of >> PR_RATE_RECIPIENTS & 1) != 0 ? 1u << ING_AT_RCPT : 0;
 }
 
-unsigned ing_rates_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
+static unsigned other_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     static const unsigned stages[] = {
         [PR_RATE_MESSAGES] = 1u << ING_AT_MAIL,
@@ -148,57 +151,60 @@ static void need(struct rates *r, const struct policy *p, struct ing_rate_ask *a
     ing_rate_need(r->book, ask, matches, n, PR_MAX(amount, UINT64_C(1)), look, pr_clock_now().mono);
 }
 
-static struct ing_rate_subject subject_of(const struct connection *c, const struct ing_question *q)
+static struct ing_rate_subject subject_of(const struct check_context *x, const struct ing_question *q)
 {
-    struct pr_slice login = ing_session_login(c->session);
-    const struct pr_conf_login *l = login.len == 0 ? NULL : pr_config_login(c->policy->config, login);
+    struct pr_slice login = ing_session_login(x->session);
+    const struct pr_conf_login *l = login.len == 0 ? NULL : pr_config_login(x->policy->config, login);
     return (struct ing_rate_subject){
-        .client = c->has_addr ? c->addr.s6_addr : NULL,
-        .trusted = c->trusted,
+        .client = x->client->has_addr ? x->client->addr.s6_addr : NULL,
+        .trusted = x->client->trusted,
         .sender = q->stage == ING_AT_MAIL ? q->from->path.text : q->sender,
         .login = login,
-        .tenant = pr_slice_str(l != NULL && l->marks.tenant != NULL ? l->marks.tenant : c->listener->conf->marks.tenant),
+        .tenant = pr_slice_str(l != NULL && l->marks.tenant != NULL ? l->marks.tenant : x->listener->conf->marks.tenant),
     };
 }
 
-enum check_answer ing_rates_ask(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict)
+static bool ask_limits(struct check_context *x)
 {
-    if (q->relays && !verdict->relay)
-        return ING_CHECK_ACCEPT; /* the session will refuse it */
-    struct rates *r = c->worker->rates;
-    struct ing_rate_subject s = subject_of(c, q);
+    const struct ing_question *q = x->question;
+    if (q->relays && !x->verdict.relay)
+        return true; /* the session will refuse it */
+    struct rates *r = x->worker->rates;
+    struct ing_rate_subject s = subject_of(x, q);
     struct ing_rate_ask *ask = r->spare != NULL ? r->spare : pr_new(struct ing_rate_ask);
     r->spare = NULL;
     ing_rate_ask_init(ask);
-    ask->owner = c;
+    ask->owner = x;
     ask->bulk = false;
     if (q->stage == ING_AT_CONNECT) {
-        need(r, c->policy, ask, ING_RATE_CONNECTIONS, &s, 1, false);
+        need(r, x->policy, ask, ING_RATE_CONNECTIONS, &s, 1, false);
     } else if (q->stage == ING_AT_MAIL) {
-        need(r, c->policy, ask, ING_RATE_MESSAGES, &s, 1, false);
-        need(r, c->policy, ask, ING_RATE_BYTES, &s, q->size_bytes, true);
+        need(r, x->policy, ask, ING_RATE_MESSAGES, &s, 1, false);
+        need(r, x->policy, ask, ING_RATE_BYTES, &s, q->size_bytes, true);
     } else if (q->stage == ING_AT_RCPT) {
-        need(r, c->policy, ask, ING_RATE_RECIPIENTS, &s, 1, false);
+        need(r, x->policy, ask, ING_RATE_RECIPIENTS, &s, 1, false);
     } else if (q->stage == ING_AT_EOD) {
-        need(r, c->policy, ask, ING_RATE_BYTES, &s, q->size_bytes, false);
+        need(r, x->policy, ask, ING_RATE_BYTES, &s, q->size_bytes, false);
     }
     if (ask->n > 0 && ing_rate_take(r->book, ask, pr_clock_now().mono) == ING_RATE_WAIT) {
-        c->rate_ask = ask;
-        return ING_CHECK_WAIT;
+        ((struct rate_wait *)x->state)->ask = ask;
+        return false;
     }
-    enum check_answer answer = ask->n == 0 ? ING_CHECK_ACCEPT : rates_answer(c, ask, verdict);
+    if (ask->n > 0)
+        rates_answer(x, ask);
     release(r, ask);
-    return answer;
+    return true;
 }
 
-void ing_rates_abort(struct connection *c)
+static void stop(struct check_context *x)
 {
-    struct rates *r = c->worker->rates;
-    pr_assert(c->rate_ask != NULL);
-    ing_rate_cancel(r->book, c->rate_ask);
-    release(r, c->rate_ask);
-    c->rate_ask = NULL;
+    const struct rate_wait *w = x->state;
+    ing_rate_cancel(x->worker->rates->book, w->ask);
+    release(x->worker->rates, w->ask);
 }
+
+const struct check ing_check_rates = {.state_size = sizeof(struct rate_wait), .stages = other_stages, .ask = ask_limits, .abort = stop};
+const struct check ing_check_recipient_rates = {.shares = &ing_check_rates, .stages = recipient_stages, .ask = ask_limits, .abort = stop};
 
 void ing_rates_take_bulk(struct rates *r, struct rates_bulk *b)
 {

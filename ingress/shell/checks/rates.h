@@ -7,7 +7,6 @@
 
 #include "common/wire/messages.h"
 #include "ingress/cluster/rate_book.h"
-#include "ingress/shell/checks/checks.h"
 
 struct rates;
 struct worker;
@@ -35,12 +34,5 @@ struct rates_bulk {
     const char *refusal; /* result: NULL, or a text that lives as long as the policy */
 };
 void ing_rates_take_bulk(struct rates *r, struct rates_bulk *b);
-
-/* For the table of checks. */
-unsigned ing_rates_stages(const struct pr_config *config, const struct pr_conf_listener *listener);
-/* For recipients, which are counted after all other checks have accepted them. */
-unsigned ing_rates_stages_rcpt(const struct pr_config *config, const struct pr_conf_listener *listener);
-enum check_answer ing_rates_ask(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict);
-void ing_rates_abort(struct connection *c);
 
 #endif

@@ -2,11 +2,16 @@
  * returned later, mostly to people whose address was forged. Addresses with an alias or a canonical form are accepted;
  * known.c looks up the others. Where no table lists the recipients, the next hop is asked, if routes names one. While it does not
  * say for certain, mail is accepted, as it would be without this check. */
-#include "ingress/shell/checks/recipients.h"
+#include "ingress/shell/checks/callouts.h"
+#include "ingress/shell/checks/known.h"
+#include "ingress/shell/worker_internal.h"
 
-#include "ingress/shell/smtp/connection_internal.h"
+struct recipient {
+    struct callout_ask callout;
+    struct known known;
+};
 
-unsigned ing_recipients_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
+static unsigned stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     (void)listener;
     bool lists = config->ingress.n_own_recipients + config->ingress.n_relay_recipients > 0;
@@ -29,72 +34,71 @@ static bool has_next_hop(const struct pr_config *c, const struct ing_relay *rela
     return r->kind != PR_ROUTE_MX && r->domain != NULL && strcmp(r->domain, "*") != 0;
 }
 
-/* Only "no such user" counts: a full mailbox (5.2.2) may have room tomorrow. */
-static enum check_answer judge(const struct callout_ask *a, struct ing_verdict *verdict)
+static bool judge_callout(struct check_context *x)
 {
-    static const struct mail_reply unknown = {550, "5.1.1", "User unknown"};
-    struct pr_slice status = a->answer.enhanced;
-    if (a->state == CALLOUT_WAIT)
-        return ING_CHECK_WAIT;
-    if (a->state != CALLOUT_NO || (status.len > 0 && !pr_slice_starts(status, PR_SLICE_LIT("5.1."))))
-        return ING_CHECK_ACCEPT;
-    verdict->rule = PR_SLICE_LIT("recipients");
-    verdict->reply = &unknown;
-    verdict->reason = ING_WHY_USER;
-    return ING_CHECK_REFUSE;
+    const struct callout_ask *a = &((struct recipient *)x->state)->callout;
+    if (a->state != CALLOUT_WAIT)
+        ing_verdict_callout(&x->verdict, a->state == CALLOUT_UNKNOWN ? NULL : &a->answer);
+    return a->state != CALLOUT_WAIT;
 }
 
 static void on_callout(void *owner)
 {
-    struct connection *c = owner;
-    ing_checks_go_on(c, judge(&c->callout, &c->verdict));
+    struct check_context *x = owner;
+    if (judge_callout(x))
+        x->resume(x);
 }
 
-static enum check_answer ask_next_hop(struct connection *c, struct pr_slice address, struct ing_verdict *verdict)
+static bool ask_next_hop(struct check_context *x, struct callout_ask *a, struct pr_slice address)
 {
     enum { NEW_USER_MS = 60 * 1000 }; /* a mailbox that was made meanwhile */
-    c->callout.done = on_callout;
-    c->callout.owner = c;
-    c->callout.negative_ms = PR_MIN((uint64_t)NEW_USER_MS, c->policy->config->ingress.callouts.negative_refresh_ms);
-    (void)ing_callout(c->worker->callouts, &c->callout, address);
-    return judge(&c->callout, verdict);
+    a->done = on_callout;
+    a->owner = x;
+    a->negative_ms = PR_MIN((uint64_t)NEW_USER_MS, x->policy->config->ingress.callouts.negative_refresh_ms);
+    return ing_callout(x->worker->callouts, a, address) == CALLOUT_YES || judge_callout(x);
 }
 
 /* ---- by tables ---- */
 
-static enum check_answer answer(enum known_state state, struct ing_verdict *verdict)
+static bool judge_known(struct check_context *x)
 {
-    static const struct mail_reply unknown = {550, "5.1.1", "User unknown"},
-                                   failed = {451, "4.3.0", "Address lookup failed, try again later"};
-    if (state == KNOWN_SOUGHT)
-        return ING_CHECK_WAIT;
-    if (state == KNOWN_YES)
-        return ING_CHECK_ACCEPT;
-    verdict->rule = PR_SLICE_LIT("recipients");
-    verdict->reply = state == KNOWN_FAILED ? &failed : &unknown;
-    verdict->reason = state == KNOWN_FAILED ? ING_WHY_LOOKUP : ING_WHY_USER;
-    return ING_CHECK_REFUSE;
+    enum known_state state = ((struct recipient *)x->state)->known.state;
+    if (state == KNOWN_NO || state == KNOWN_FAILED)
+        ing_verdict_refuse(&x->verdict, state == KNOWN_NO ? ING_R_USER : ING_R_LOOKUP, "recipients");
+    return state != KNOWN_SOUGHT;
 }
 
 static void on_known(void *data)
 {
-    struct connection *c = data;
-    ing_checks_go_on(c, answer(c->recipient.state, &c->verdict));
+    struct check_context *x = data;
+    if (judge_known(x))
+        x->resume(x);
 }
 
-enum check_answer ing_recipients_ask(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict)
+static bool ask(struct check_context *x)
 {
-    if (verdict->n_mailboxes > 0)
-        return ING_CHECK_ACCEPT;
-    const struct mail_address *a = &q->to->path;
-    bool hosted = ing_hosted_find(&c->hosted, c->policy->config, c->policy->relay, c->lookups->tables, a, NULL, NULL) == KNOWN_YES;
-    if (!hosted && has_next_hop(c->policy->config, c->policy->relay, a))
-        return ask_next_hop(c, a->text, verdict);
-    return answer(ing_known_find(&c->recipient, c->policy->config, c->policy->relay, c->lookups->tables, a, hosted, on_known, c), verdict);
+    struct recipient *r = x->state;
+    const struct mail_address *a = &x->question->to->path;
+    if (x->verdict.n_mailboxes > 0)
+        return true;
+    if (!x->found.hosted && has_next_hop(x->policy->config, x->policy->relay, a))
+        return ask_next_hop(x, &r->callout, a->text);
+    (void)ing_known_find(&r->known, x->policy->config, x->policy->relay, x->lookups->tables, a, x->found.hosted, on_known, x);
+    return judge_known(x);
 }
 
-void ing_recipients_abort(struct connection *c)
+static void stop(struct check_context *x)
 {
-    ing_known_abort(&c->recipient);
-    ing_callout_abort(&c->callout);
+    struct recipient *r = x->state;
+    ing_known_abort(&r->known);
+    ing_callout_abort(&r->callout);
 }
+
+static void fini(struct check_context *x)
+{
+    struct recipient *r = x->state;
+    ing_known_fini(&r->known);
+    ing_callout_fini(&r->callout);
+}
+
+const struct check ing_check_recipients = {.state_size = sizeof(struct recipient), .stages = stages, .ask = ask, .abort = stop, .fini = fini};

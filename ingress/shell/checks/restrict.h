@@ -1,19 +1,50 @@
-/* restrict.h - the check that applies the restriction lists of the configuration (common/filter/access). Thread: the
- * connection's. */
+/* restrict.h - the state of the check that applies the restriction lists (common/filter/access), shared by restrict.c and the files that
+ * answer the questions of a run with pr_access_said. Each _ask is for pr_access_ops and takes the state as its data; each _abort is
+ * idempotent. Thread: the connection's. */
 #ifndef PR_INGRESS_SHELL_RESTRICT_H
 #define PR_INGRESS_SHELL_RESTRICT_H
 
-#include "ingress/shell/checks/checks.h"
+#include "common/filter/access/access.h"
+#include "ingress/shell/checks/callouts.h"
+#include "ingress/shell/checks/check.h"
 
-unsigned ing_restrict_stages(const struct pr_config *config, const struct pr_conf_listener *listener);
-enum check_answer ing_restrict_ask(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict);
-/* A client that came before a table of the lists for connect or helo changed is asked again at its next MAIL, by the three in this order. */
-unsigned ing_restrict_again_stages(const struct pr_config *config, const struct pr_conf_listener *listener);
-enum check_answer ing_restrict_ask_connect_again(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict);
-enum check_answer ing_restrict_ask_helo_again(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict);
-enum check_answer ing_restrict_passed_again(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict);
-/* Do these lists ask this table? */
-bool ing_restrict_judges_clients(const struct pr_config *config, const char *table);
-void ing_restrict_abort(struct connection *c);
+struct exists {
+    struct mail_rewrite_rules rules;
+    struct mail_rewrite *machine; /* NULL: no look-up of aliases is under way */
+    uint64_t lookup;              /* 0: none */
+    bool asking;                  /* inside pr_table_find */
+    bool sender;
+    struct callout_ask callout;
+};
+
+struct restrictions {
+    struct check_context *x;
+    struct pr_access_run *run;  /* for the last question */
+    enum pr_access_stage stage; /* of its list */
+    uint64_t judged_by;         /* revision of the lookups that let the client in */
+    struct mail_address sender;
+    struct mail_reply reply;
+    char rule[PR_ACCESS_PLACE_MAX];
+    struct delegate *delegate; /* NULL: no policy server is being asked */
+    unsigned instance;         /* number of the message, for policy servers */
+    struct greylist *greylist; /* NULL: the greylist is not being asked */
+    struct exists exists;
+    struct orders *orders; /* NULL: the lists have ordered nothing */
+};
+
+void ing_delegate_ask(void *data, const char *service, const struct pr_access_client *client);
+void ing_delegate_abort(struct restrictions *r);
+void ing_greylist_ask(void *data);
+void ing_greylist_abort(struct restrictions *r);
+void ing_exists_ask(void *data, const struct mail_address *a, bool sender);
+void ing_exists_abort(struct restrictions *r);
+
+/* A list has accepted the command. What the session itself does with a message goes into the verdict, which borrows it. */
+void ing_orders_take(struct restrictions *r, const struct pr_access_orders *given);
+/* Forgets the orders of lists that a reload has removed, and those for the last message. */
+void ing_orders_renew(struct restrictions *r);
+/* As check.commit: carries out the orders. */
+bool ing_orders_commit(struct check_context *x, const struct mail_envelope *envelope);
+void ing_orders_free(struct restrictions *r);
 
 #endif

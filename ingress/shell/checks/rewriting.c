@@ -5,14 +5,22 @@
  * Aliases are resolved at RCPT and not at the end of data, because there each recipient has its own reply: an unknown
  * user is refused, and one whose table is down gets a temporary failure, without affecting the others and before any
  * content is sent. */
-#include "ingress/shell/checks/rewriting.h"
-
 #include "common/conf/feedback.h"
 #include "common/mailauth/srs.h"
 #include "common/sys/clock.h"
-#include "ingress/shell/smtp/connection_internal.h"
+#include "ingress/shell/stages/upload_heard.h"
+#include "ingress/shell/worker_internal.h"
 
-unsigned ing_rewriting_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
+struct rewriting {
+    struct mail_rewrite_rules rules;
+    struct mail_rewrite *machine; /* of the latest question, whose verdict points into it; or NULL */
+    uint64_t lookup;              /* look-up under way; 0: none */
+    bool asking;                  /* inside pr_table_find */
+    bool reversed;                /* the machine began with the original of an SRS address */
+    bool reports;  /* a recipient of the transaction is a return path or complaint address of ours (upload_heard.h) */
+};
+
+static unsigned stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     struct mail_rewrite_rules rules;
     (void)listener;
@@ -23,59 +31,49 @@ unsigned ing_rewriting_stages(const struct pr_config *config, const struct pr_co
                 : 0);
 }
 
-void ing_rewriting_clear(struct rewriting *r)
+static void clear(struct check_context *x)
 {
+    struct rewriting *r = x->state;
     pr_mail_rewrite_free(r->machine);
     r->machine = NULL;
 }
 
-static enum check_answer rewriting_refuse(struct connection *c, enum mail_rewrite_state state,
-                                          struct ing_verdict *verdict)
-{
-    static const struct mail_reply unknown = {550, "5.1.1", "User unknown"},
-                                   failed = {451, "4.3.0", "Address lookup failed, try again later"},
-                                   broken = {451, "4.3.5", "The aliases of this address are broken, try again later"};
-    verdict->rule = PR_SLICE_LIT("rewrite");
-    verdict->reply = state == MAIL_REWRITE_UNKNOWN ? &unknown : state == MAIL_REWRITE_FAILED ? &failed : &broken;
-    verdict->reason = state == MAIL_REWRITE_UNKNOWN ? ING_WHY_USER : ING_WHY_LOOKUP;
-    if (state != MAIL_REWRITE_UNKNOWN)
-        pr_warn(c->worker->shared->log, "rewrite_failed", PR_U("session", c->id),
-                PR_SL("error", pr_mail_rewrite_why(c->rewriting.machine)));
-    return ING_CHECK_REFUSE;
-}
-
 static void on_found(void *data, enum pr_table_status status, struct pr_slice value);
 
-/* Runs until the machine has ended, or a table answers later. */
-static enum check_answer advance(struct connection *c, struct ing_verdict *verdict)
+/* Runs until the machine has ended. False: a table answers later. */
+static bool advance(struct check_context *x)
 {
-    struct rewriting *r = &c->rewriting;
+    struct ing_verdict *verdict = &x->verdict;
+    struct rewriting *r = x->state;
     struct mail_rewrite_question q;
     enum mail_rewrite_state state;
     while ((state = pr_mail_rewrite_next(r->machine, &q)) == MAIL_REWRITE_ASK) {
         r->asking = true;
-        r->lookup = pr_table_find(c->lookups->tables, q.table, q.key, on_found, c);
+        r->lookup = pr_table_find(x->lookups->tables, q.table, q.key, on_found, x);
         r->asking = false;
         if (r->lookup != 0)
-            return ING_CHECK_WAIT;
+            return false;
     }
+    ing_verdict_aliases(verdict, state);
+    if (state != MAIL_REWRITE_DONE && state != MAIL_REWRITE_UNKNOWN)
+        pr_warn(x->worker->shared->log, "rewrite_failed", PR_U("session", x->client->id), PR_SL("error", pr_mail_rewrite_why(r->machine)));
     if (state != MAIL_REWRITE_DONE)
-        return rewriting_refuse(c, state, verdict);
+        return true;
     if (pr_mail_rewrite_warning(r->machine).len > 0)
-        pr_warn(c->worker->shared->log, "rewrite_partly", PR_U("session", c->id),
+        pr_warn(x->worker->shared->log, "rewrite_partly", PR_U("session", x->client->id),
                 PR_SL("error", pr_mail_rewrite_warning(r->machine)));
     if (r->reversed || pr_mail_rewrite_changed(r->machine))
         verdict->mailboxes = pr_mail_rewrite_results(r->machine, &verdict->n_mailboxes);
     struct verp_name name;
-    for (size_t i = 0; i < verdict->n_mailboxes && c->question->stage == ING_AT_RCPT && !r->reports; i++)
-        r->reports = pr_config_feedback_address(c->policy->config, verdict->mailboxes[i], pr_clock_now().wall, &name) != PR_FEEDBACK_NONE;
-    return ING_CHECK_ACCEPT;
+    for (size_t i = 0; i < verdict->n_mailboxes && x->question->stage == ING_AT_RCPT && !r->reports; i++)
+        r->reports = pr_config_feedback_address(x->policy->config, verdict->mailboxes[i], pr_clock_now().wall, &name) != PR_FEEDBACK_NONE;
+    return true;
 }
 
 static void on_found(void *data, enum pr_table_status status, struct pr_slice value)
 {
-    struct connection *c = data;
-    struct rewriting *r = &c->rewriting;
+    struct check_context *x = data;
+    struct rewriting *r = x->state;
     if (status == PR_TABLE_FOUND)
         pr_mail_rewrite_found(r->machine, value);
     else if (status == PR_TABLE_NOT_FOUND)
@@ -85,9 +83,8 @@ static void on_found(void *data, enum pr_table_status status, struct pr_slice va
     if (r->asking)
         return; /* the loop in advance continues */
     r->lookup = 0;
-    enum check_answer answer = advance(c, &c->verdict);
-    if (answer != ING_CHECK_WAIT)
-        ing_checks_go_on(c, answer);
+    if (advance(x))
+        x->resume(x);
 }
 
 /* Appends the original sender if the recipient is an SRS address of ours. False: it is refused. */
@@ -107,58 +104,70 @@ static bool reverse(const struct pr_config *c, const struct mail_address *a, str
     return false;
 }
 
-static enum check_answer take_report(struct connection *c, const struct mail_address *a, enum pr_feedback_address is, struct ing_verdict *verdict)
+static bool take_report(struct check_context *x, const struct mail_address *a, enum pr_feedback_address is)
 {
+    struct ing_verdict *verdict = &x->verdict;
     static const struct mail_reply forged = {550, "5.1.1", "This return path is not valid"}, old = {550, "5.1.1", "This return path has expired"};
     if (is == PR_FEEDBACK_FORGED || is == PR_FEEDBACK_OLD) {
-        pr_metric_inc1(c->worker->shared->metrics, IM_FEEDBACK, is == PR_FEEDBACK_OLD ? IM_FEEDBACK_EXPIRED : IM_FEEDBACK_FORGED);
+        pr_metric_inc1(x->worker->shared->metrics, IM_FEEDBACK, is == PR_FEEDBACK_OLD ? IM_FEEDBACK_EXPIRED : IM_FEEDBACK_FORGED);
         verdict->rule = PR_SLICE_LIT("feedback");
         verdict->reply = is == PR_FEEDBACK_OLD ? &old : &forged;
         verdict->reason = ING_WHY_USER;
-        return ING_CHECK_REFUSE;
+        return true;
     }
-    c->rewriting.reports = true;
+    ((struct rewriting *)x->state)->reports = true;
     verdict->mailboxes = &a->text; /* as for an alias, later checks do not ask whether it exists */
     verdict->n_mailboxes = 1;
-    return ING_CHECK_ACCEPT;
+    return true;
 }
 
-enum check_answer ing_rewriting_ask(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict)
+static bool ask(struct check_context *x)
 {
+    const struct ing_question *q = x->question;
+    struct rewriting *r = x->state;
     bool sender = q->stage == ING_AT_MAIL;
     const struct mail_address *a = sender ? &q->from->path : &q->to->path;
-    const struct ing_options *o = &c->listener->options;
-    struct mail_rewrite_rules *rules = &c->rewriting.rules;
+    const struct ing_options *o = &x->listener->options;
     struct pr_buf text = {NULL, 0, 0};
-    ing_rewriting_clear(&c->rewriting);
+    clear(x);
     if (a->kind == MAIL_ADDRESS_NULL)
-        return ING_CHECK_ACCEPT;
+        return true;
     struct verp_name name;
-    enum pr_feedback_address is = sender ? PR_FEEDBACK_NONE : pr_config_feedback_address(c->policy->config, a->text, pr_clock_now().wall, &name);
+    enum pr_feedback_address is = sender ? PR_FEEDBACK_NONE : pr_config_feedback_address(x->policy->config, a->text, pr_clock_now().wall, &name);
     if (q->n_rcpts == 0)
-        c->rewriting.reports = false;
+        r->reports = false;
     if (is != PR_FEEDBACK_NONE)
-        return take_report(c, a, is, verdict);
-    ing_lookups_rules(c->lookups, rules);
-    if (!sender && !reverse(c->policy->config, a, &text, verdict)) {
+        return take_report(x, a, is);
+    ing_lookups_rules(x->lookups, &r->rules);
+    if (!sender && !reverse(x->policy->config, a, &text, &x->verdict)) {
         pr_buf_fini(&text);
-        return ING_CHECK_REFUSE;
+        return true;
     }
-    c->rewriting.reversed = text.len > 0;
+    r->reversed = text.len > 0;
     if (text.len == 0)
         pr_buf_add(&text, a->text);
     if (a->kind == MAIL_ADDRESS_LOCAL) {
         pr_buf_char(&text, '@');
         pr_buf_add(&text, o->postmaster_domain.len > 0 ? o->postmaster_domain : o->hostname);
     }
-    c->rewriting.machine = pr_mail_rewrite_new(rules, sender ? MAIL_REWRITE_SENDER : MAIL_REWRITE_RECIPIENT,
+    r->machine = pr_mail_rewrite_new(&r->rules, sender ? MAIL_REWRITE_SENDER : MAIL_REWRITE_RECIPIENT,
                                                pr_buf_slice(&text), q->smtputf8);
     pr_buf_fini(&text);
-    return advance(c, verdict);
+    return advance(x);
 }
 
-void ing_rewriting_abort(struct connection *c)
+static void stop(struct check_context *x)
 {
-    pr_table_cancel(c->lookups->tables, c->rewriting.lookup);
-    c->rewriting.lookup = 0;
+    struct rewriting *r = x->state;
+    pr_table_cancel(x->lookups->tables, r->lookup);
+    r->lookup = 0;
 }
+
+static bool open_content(struct check_context *x, bool own_report)
+{
+    (void)own_report;
+    return !((struct rewriting *)x->state)->reports || ing_upload_hear(x->upload, x->lookups);
+}
+
+const struct check ing_check_rewriting = {
+    .state_size = sizeof(struct rewriting), .stages = stages, .ask = ask, .abort = stop, .open = open_content, .fini = clear};

@@ -1,66 +1,62 @@
-/* With the present recipient we ask about those whose RCPT commands wait behind it, so a pipeline costs one round trip. */
-#include "ingress/shell/checks/suppressed_check.h"
-
-#include "common/base/alloc.h"
+/* suppressed_check.c - refuses recipients on the suppression list. With the present recipient we ask about those whose RCPT commands
+ * wait behind it, so a pipeline costs one round trip. */
+#include "common/base/arena.h"
 #include "common/conf/suppression.h"
-#include "ingress/shell/smtp/connection_internal.h"
+#include "ingress/shell/worker_internal.h"
 #include "ingress/shell/checks/suppressed.h"
 
 enum { AHEAD_MAX = 255 };
 
 struct suppressed_rcpts {
-    struct suppressed *answers;
+    struct suppressed *answers; /* NULL: the list was not asked in this transaction */
     struct pr_arena arena;
     struct pr_slice *addresses;
     size_t n, at; /* at: the one that the session has asked about last */
     struct mail_reply reply;
 };
 
-unsigned ing_suppressed_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
+static unsigned stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     (void)listener;
     return pr_conf_suppression_refuses(config) ? 1u << ING_AT_MAIL | 1u << ING_AT_RCPT : 0;
 }
 
-void ing_suppressed_abort(struct connection *c)
+static void forget(struct check_context *x)
 {
-    struct suppressed_rcpts *r = c->suppressed;
-    if (r == NULL)
-        return;
+    struct suppressed_rcpts *r = x->state;
     ing_suppressed_free(r->answers);
     pr_arena_fini(&r->arena);
-    pr_free(r);
-    c->suppressed = NULL;
+    *r = (struct suppressed_rcpts){0};
 }
 
-static enum check_answer judge(struct suppressed_rcpts *r, struct ing_verdict *verdict)
+static void judge(struct suppressed_rcpts *r, struct ing_verdict *verdict)
 {
     enum mail_cause cause = ing_suppressed_cause(r->answers, r->at);
     if (cause == MAIL_CAUSE_NR)
-        return ING_CHECK_ACCEPT;
+        return;
     r->reply = (struct mail_reply){550, pr_mail_cause_status(cause), pr_mail_cause_text(cause)};
     *verdict = (struct ing_verdict){.reply = &r->reply, .reason = ING_WHY_SUPPRESSED, .rule = PR_SLICE_LIT("suppression")};
-    return ING_CHECK_REFUSE;
 }
 
 static void on_answers(void *data)
 {
-    struct connection *c = data;
-    ing_checks_go_on(c, judge(c->suppressed, &c->verdict));
+    struct check_context *x = data;
+    judge(x->state, &x->verdict);
+    x->resume(x);
 }
 
-static void ask(struct connection *c, struct pr_slice address)
+static void ask_list(struct check_context *x, struct pr_slice address)
 {
     struct pr_slice addresses[1 + AHEAD_MAX] = {address};
     struct mail_suppress_query like;
-    ing_suppressed_abort(c);
-    struct suppressed_rcpts *r = c->suppressed = pr_new(struct suppressed_rcpts);
-    r->n = 1 + ing_session_rcpts_ahead(c->session, addresses + 1, AHEAD_MAX);
+    struct suppressed_rcpts *r = x->state;
+    forget(x);
+    r->n = 1 + ing_session_rcpts_ahead(x->session, addresses + 1, AHEAD_MAX);
     r->addresses = pr_arena_alloc(&r->arena, r->n * sizeof *r->addresses);
     for (size_t i = 0; i < r->n; i++)
         r->addresses[i] = pr_arena_dup(&r->arena, addresses[i]);
-    ing_session_foresee(c->session, &like);
-    r->answers = ing_suppressed_ask(c->worker, &like, r->addresses, r->n, on_answers, c);
+    ing_session_foresee(x->session, &like);
+    r->answers = ing_suppressed_ask(x->worker, &like, r->addresses, r->n, on_answers, x);
 }
 
 /* Other checks may have refused some in between. */
@@ -75,17 +71,26 @@ static bool move_to(struct suppressed_rcpts *r, struct pr_slice address)
     return false;
 }
 
-enum check_answer ing_suppressed_check(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict)
+static bool ask(struct check_context *x)
 {
+    const struct ing_question *q = x->question;
+    struct ing_verdict *verdict = &x->verdict;
+    struct suppressed_rcpts *r = x->state;
     if (q->stage == ING_AT_MAIL) {
-        ing_suppressed_abort(c);
-        return ING_CHECK_ACCEPT;
+        forget(x);
+        return true;
     }
     /* Of an alias for several, the queue drops those that are listed. */
-    if (q->sender.len == 0 || verdict->n_mailboxes > 1 || !ing_session_submits(c->session))
-        return ING_CHECK_ACCEPT;
+    if (q->sender.len == 0 || verdict->n_mailboxes > 1 || !ing_session_submits(x->session))
+        return true;
     struct pr_slice address = verdict->n_mailboxes == 1 ? verdict->mailboxes[0] : q->to->path.text;
-    if (c->suppressed == NULL || !move_to(c->suppressed, address))
-        ask(c, address);
-    return ing_suppressed_waits(c->suppressed->answers) ? ING_CHECK_WAIT : judge(c->suppressed, verdict);
+    if (!move_to(r, address))
+        ask_list(x, address);
+    if (ing_suppressed_waits(r->answers))
+        return false;
+    judge(r, verdict);
+    return true;
 }
+
+const struct check ing_check_suppressed = {
+    .state_size = sizeof(struct suppressed_rcpts), .stages = stages, .ask = ask, .abort = forget, .fini = forget};

@@ -1,4 +1,5 @@
-/* verify.c - the way of a check:
+/* verify.c - is the message of a stranger from whom it says? The check at the end of the data (common/mailauth), and what
+ * ingress.mailauth makes of its result:
  *
  *   1. The upload keeps the content (upload_kept.c), because the result is written at its top.
  *   2. At the end of the data a thread of libuv's pool hashes the body and verifies signatures. What it does not know
@@ -7,20 +8,20 @@
  *   3. The verdict: accepted with a field that has the results, kept on hold, or refused.
  *
  * If the client goes away meanwhile, the thread ends its step, and then everything is freed. */
-#include "ingress/shell/checks/verify.h"
-
 #include <uv.h>
 
 #include "common/net/dns/answers.h"
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/mime/header_rewrite.h"
+#include "common/mailauth/mailauth.h"
 #include "common/sys/clock.h"
-#include "ingress/shell/smtp/connection_internal.h"
+#include "ingress/shell/worker_internal.h"
 #include "ingress/shell/stages/kept.h"
 
+/* Of one message. It may outlive the connection, so the state of the check is only a pointer to it. */
 struct verify {
-    struct connection *c;    /* NULL: nobody waits any more */
+    struct check_context *x; /* NULL: nobody waits any more */
     struct lookups *lookups; /* also keep the worker until all is freed */
     struct budget *budget;
     struct mailauth *mail;
@@ -56,35 +57,32 @@ static void verify_destroy(struct verify *v)
     pr_free(v);
 }
 
-void ing_verify_free(struct verify *v)
+static void forget(struct check_context *x)
 {
+    struct verify **slot = x->state, *v = *slot;
+    *slot = NULL;
     if (v == NULL)
         return;
-    v->c = NULL;
+    v->x = NULL;
     if (!v->working)
         verify_destroy(v);
 }
 
-const struct mailauth_results *ing_verify_results(const struct verify *v)
+static bool open_content(struct check_context *x, bool own_report)
 {
-    return v == NULL || !v->done ? NULL : pr_mailauth_results(v->mail);
-}
-
-bool ing_verify_open(struct connection *c)
-{
-    ing_verify_free(c->verify);
-    c->verify = NULL;
-    if (!c->has_addr || ing_session_submits(c->session) ||
-        !pr_conf_needs_mailauth(c->policy->config, c->listener->conf))
+    (void)own_report;
+    forget(x);
+    if (!x->client->has_addr || ing_session_submits(x->session))
         return true;
-    if (!ing_upload_keep(c->upload))
+    if (!ing_upload_keep(x->upload))
         return false;
-    if (c->policy->config->dkim.forwarding.seal_as != NULL)
-        ing_upload_hash(c->upload, (enum dkim_canon)c->policy->config->dkim.body_canon);
-    c->verify = pr_new(struct verify);
-    c->verify->c = c;
-    c->verify->lookups = ing_lookups_ref(c->lookups);
-    c->verify->budget = (struct budget *)(uintptr_t)&c->worker->shared->budget;
+    if (x->policy->config->dkim.forwarding.seal_as != NULL)
+        ing_upload_hash(x->upload, (enum dkim_canon)x->policy->config->dkim.body_canon);
+    struct verify *v = pr_new(struct verify);
+    *(struct verify **)x->state = v;
+    v->x = x;
+    v->lookups = ing_lookups_ref(x->lookups);
+    v->budget = (struct budget *)(uintptr_t)&x->worker->shared->budget;
     return true;
 }
 
@@ -137,57 +135,58 @@ static void on_work(uv_work_t *w)
 
 /* ---- the verdict ---- */
 
-static bool is_exempt(const struct pr_config *c, const struct connection *conn, const struct mailauth_results *r)
+static bool is_exempt(const struct pr_config *c, const struct client *client, const struct mailauth_results *r)
 {
     for (size_t i = 0; i < c->ingress.mailauth.n_exempt_domains && !r->dmarc.several; i++)
         if (pr_mail_domain_match(r->dmarc.author, pr_slice_str(c->ingress.mailauth.exempt_domains[i])))
             return true;
-    return pr_cidrs_contain(c->ingress.mailauth.exempt_networks, c->ingress.mailauth.n_exempt_networks, &conn->addr) ||
+    return pr_cidrs_contain(c->ingress.mailauth.exempt_networks, c->ingress.mailauth.n_exempt_networks, &client->addr) ||
            pr_mailauth_vouched(r, (const char *const *)c->ingress.mailauth.trusted_sealers,
                                c->ingress.mailauth.n_trusted_sealers);
 }
 
 /* What the author's domain asks for, at most what the configuration allows. */
-static enum pr_mailauth_policy wanted(const struct connection *c, const struct mailauth_results *r)
+static enum pr_mailauth_policy wanted(const struct check_context *x, const struct mailauth_results *r)
 {
-    const struct pr_config *config = c->policy->config;
+    const struct pr_config *config = x->policy->config;
     enum pr_mailauth_policy most = config->ingress.mailauth.policy;
     if (r->dmarc.result != DMARC_IS_FAIL || r->dmarc.policy <= DMARC_NO_ACTION || most <= PR_MAILAUTH_MARK ||
-        is_exempt(config, c, r))
+        is_exempt(config, x->client, r))
         return PR_MAILAUTH_MARK;
     return r->dmarc.policy == DMARC_REJECT ? most : PR_MAILAUTH_QUARANTINE;
 }
 
-static void mark(struct connection *c, const struct mailauth_results *r)
+static void mark(struct check_context *x, const struct mailauth_results *r)
 {
-    const struct pr_config *config = c->policy->config;
+    const struct pr_config *config = x->policy->config;
     struct pr_slice name =
         pr_slice_str(config->ingress.mailauth.name == NULL ? config->hostname : config->ingress.mailauth.name);
     struct pr_buf field = {NULL, 0, 0};
-    if (config->ingress.mailauth.policy == PR_MAILAUTH_OFF || c->upload == NULL)
+    if (config->ingress.mailauth.policy == PR_MAILAUTH_OFF || x->upload == NULL)
         return;
     pr_mailauth_field(r, name, &field);
     /* A seal that says "fail" would end for good a chain that only could not be checked. */
-    ing_upload_head(c->upload, &field, name, config->dkim.forwarding.seal_as != NULL && r->arc.result != ARC_TEMPERROR);
+    ing_upload_head(x->upload, &field, name, config->dkim.forwarding.seal_as != NULL && r->arc.result != ARC_TEMPERROR);
 }
 
-static void log_failure(const struct connection *c, const struct mailauth_results *r, enum pr_mailauth_policy action)
+static void log_failure(const struct check_context *x, const struct mailauth_results *r, enum pr_mailauth_policy action)
 {
     static const char *const actions[] = {"off", "marked", "held", "refused"};
     if (r->dmarc.result == DMARC_IS_FAIL)
-        pr_info(c->worker->shared->log, "dmarc_failed", PR_U("session", c->id), PR_S("client", c->addr_text),
+        pr_info(x->worker->shared->log, "dmarc_failed", PR_U("session", x->client->id), PR_S("client", x->client->addr_text),
                 PR_SL("domain", r->dmarc.author), PR_S("policy", pr_dmarc_policy_names[r->dmarc.policy]),
                 PR_S("spf", pr_spf_result_names[r->spf.result]), PR_S("arc", pr_arc_result_names[r->arc.result]),
                 PR_S("action", actions[action]));
 }
 
-static enum check_answer judge(struct verify *v, struct ing_verdict *verdict)
+static void judge(struct verify *v)
 {
-    struct connection *c = v->c;
+    struct check_context *x = v->x;
+    struct ing_verdict *verdict = &x->verdict;
     const struct mailauth_results *r = pr_mailauth_results(v->mail);
-    enum pr_mailauth_policy action = wanted(c, r);
-    if (c->policy->config->ingress.mailauth.policy != PR_MAILAUTH_OFF)
-        log_failure(c, r, action);
+    enum pr_mailauth_policy action = wanted(x, r);
+    if (x->policy->config->ingress.mailauth.policy != PR_MAILAUTH_OFF)
+        log_failure(x, r, action);
     pr_buf_printf(&v->text, "DMARC: %.*s has not authenticated this message, and asks for %s",
                   PR_SLICE_ARG(r->dmarc.author), pr_dmarc_policy_names[r->dmarc.policy]);
     if (action == PR_MAILAUTH_REJECT) {
@@ -195,12 +194,12 @@ static enum check_answer judge(struct verify *v, struct ing_verdict *verdict)
         verdict->reply = &v->reply;
         verdict->reason = ING_WHY_POLICY;
         verdict->rule = PR_SLICE_LIT("dmarc");
-        return ING_CHECK_REFUSE;
+        return;
     }
-    mark(c, r);
+    x->found.mailauth = r;
+    mark(x, r);
     if (action == PR_MAILAUTH_QUARANTINE)
         verdict->hold = pr_buf_slice(&v->text);
-    return ING_CHECK_ACCEPT;
 }
 
 /* ---- on the loop ---- */
@@ -214,14 +213,14 @@ static void on_worked(uv_work_t *w, int status)
     struct verify *v = w->data;
     (void)status; /* never cancelled */
     v->working = false;
-    if (v->c == NULL) {
+    if (v->x == NULL) {
         verify_destroy(v);
     } else if (v->done) {
-        struct connection *c = v->c;
         uv_timer_stop(&v->timer);
         ing_kept_unref(v->content);
         v->content = NULL;
-        ing_checks_go_on(c, judge(v, &c->verdict));
+        judge(v);
+        v->x->resume(v->x);
     } else if (v->late) {
         pr_answers_give_up(v->answers);
         work(v);
@@ -234,7 +233,7 @@ static void work(struct verify *v)
 {
     v->working = true;
     v->work.data = v;
-    int rc = uv_queue_work(v->c->worker->loop, &v->work, on_work, on_worked);
+    int rc = uv_queue_work(v->x->worker->loop, &v->work, on_work, on_worked);
     pr_assert(rc == 0);
 }
 
@@ -242,11 +241,11 @@ static void on_late(uv_timer_t *t)
 {
     struct verify *v = t->data;
     v->late = true;
-    if (v->c != NULL && !v->working)
+    if (v->x != NULL && !v->working)
         pr_answers_give_up(v->answers);
 }
 
-unsigned ing_verify_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
+static unsigned stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     return pr_conf_needs_mailauth(config, listener) ? 1u << ING_AT_EOD : 0;
 }
@@ -263,38 +262,34 @@ static bool header_fits(const struct kept *content, struct pr_slice rest)
     return seen <= KEPT_HEADER_MAX;
 }
 
-enum check_answer ing_verify_ask(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict)
+static bool ask(struct check_context *x)
 {
-    static const struct mail_reply too_large = {552, "5.3.4", "Message header is larger than the limit"};
-    struct verify *v = c->verify;
+    const struct ing_question *q = x->question;
+    struct verify *v = *(struct verify **)x->state;
     if (v == NULL)
-        return ING_CHECK_ACCEPT;
+        return true;
     struct mailauth_envelope e = {.has_client = true,
-                                  .client = c->addr,
+                                  .client = x->client->addr,
                                   .helo = q->helo,
                                   .sender = q->sender,
-                                  .receiver = pr_slice_str(c->policy->config->hostname),
+                                  .receiver = pr_slice_str(x->policy->config->hostname),
                                   .now_s = pr_clock_now().wall.ms / 1000};
-    v->content = ing_kept_ref(ing_upload_kept(c->upload));
+    v->content = ing_kept_ref(ing_upload_kept(x->upload));
     if (!header_fits(v->content, q->rest)) {
-        verdict->reply = &too_large;
-        verdict->reason = ING_WHY_HEADER;
-        return ING_CHECK_REFUSE;
+        ing_verdict_refuse(&x->verdict, ING_R_HEADER, NULL);
+        return true;
     }
     pr_buf_add(&v->rest, q->rest);
     budget_force(v->budget, v->rest.cap);
     v->mail = pr_mailauth_new(&e);
-    v->answers = pr_answers_new(pr_access_resolver(c->lookups->access), ANSWERS_MAX);
-    uv_timer_init(c->worker->loop, &v->timer);
+    v->answers = pr_answers_new(pr_access_resolver(x->lookups->access), ANSWERS_MAX);
+    uv_timer_init(x->worker->loop, &v->timer);
     v->timer.data = v;
     v->timed = true;
-    uv_timer_start(&v->timer, on_late, c->policy->config->ingress.mailauth.timeout_ms, 0);
+    uv_timer_start(&v->timer, on_late, x->policy->config->ingress.mailauth.timeout_ms, 0);
     work(v);
-    return ING_CHECK_WAIT;
+    return false;
 }
 
-void ing_verify_abort(struct connection *c)
-{
-    ing_verify_free(c->verify);
-    c->verify = NULL;
-}
+const struct check ing_check_verify = {
+    .state_size = sizeof(struct verify *), .stages = stages, .ask = ask, .abort = forget, .open = open_content, .fini = forget};

@@ -1,9 +1,8 @@
 #include "ingress/shell/deliverability/sender_check.h"
 
-#include "common/base/alloc.h"
 #include "common/conf/feedback.h"
 #include "common/mail/mime/header.h"
-#include "ingress/shell/smtp/connection_internal.h"
+#include "ingress/shell/worker_internal.h"
 
 enum {
     OF_AUTHOR = 1u << PR_FAULT_DOMAIN | 1u << PR_FAULT_DKIM | 1u << PR_FAULT_DMARC | 1u << PR_FAULT_NAMES,
@@ -150,56 +149,60 @@ static enum pr_fault_then conclude(struct examination *x, struct pr_buf *out)
 
 /* --- SMTP --- */
 
-unsigned ing_sender_check_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
+struct sender_faults {
+    struct sender_wait *wait; /* NULL: no verdict on a domain is awaited */
+    struct pr_buf text;
+    struct mail_reply reply;
+};
+
+static unsigned stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     return with_action(config, listener->faults_max, PR_FAULT_WARN) != 0 ? 1u << ING_AT_EOD : 0;
 }
 
-static enum check_answer examine(struct connection *c, const struct ing_author *a, struct ing_verdict *verdict, bool may_wait)
+static void on_known(void *data);
+
+static bool examine(struct check_context *x, bool may_wait)
 {
-    struct examination x;
-    begin(&x, c->worker->shared, c->policy->config, c->listener->conf->faults_max, a);
-    if (!ask_domains(&x, c->worker, may_wait ? &c->sender_wait : NULL)) {
-        c->sender_wait->connection = c;
-        pr_buf_fini(&x.sender_domain);
-        return ING_CHECK_WAIT;
+    struct sender_faults *f = x->state;
+    struct examination e;
+    f->wait = NULL;
+    begin(&e, x->worker->shared, x->policy->config, x->listener->conf->faults_max, x->question->author);
+    if (!ask_domains(&e, x->worker, may_wait ? &f->wait : NULL)) {
+        f->wait->done = on_known;
+        f->wait->data = x;
+        pr_buf_fini(&e.sender_domain);
+        return false;
     }
-    pr_buf_clear(&c->sender_text);
-    enum pr_fault_then then = conclude(&x, &c->sender_text);
-    if (then == PR_FAULT_HOLD && verdict->hold.len == 0)
-        verdict->hold = pr_buf_slice(&c->sender_text);
-    if (then != PR_FAULT_REFUSE)
-        return ING_CHECK_ACCEPT;
-    c->sender_reply = (struct mail_reply){550, "5.7.1", pr_buf_cstr(&c->sender_text)};
-    verdict->reply = &c->sender_reply;
-    verdict->reason = ING_WHY_POLICY;
-    verdict->rule = PR_SLICE_LIT("sender_faults");
-    return ING_CHECK_REFUSE;
+    pr_buf_clear(&f->text);
+    enum pr_fault_then then = conclude(&e, &f->text);
+    if (then == PR_FAULT_HOLD && x->verdict.hold.len == 0)
+        x->verdict.hold = pr_buf_slice(&f->text);
+    if (then == PR_FAULT_REFUSE) {
+        f->reply = (struct mail_reply){550, "5.7.1", pr_buf_cstr(&f->text)};
+        x->verdict = (struct ing_verdict){.reply = &f->reply, .reason = ING_WHY_POLICY, .rule = PR_SLICE_LIT("sender_faults")};
+    }
+    return true;
 }
 
-enum check_answer ing_sender_check_ask(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict)
+static void on_known(void *data)
 {
-    const struct ing_author *a = q->author;
-    if (a == NULL || !a->leaves || c->worker->shared->senders == NULL)
-        return ING_CHECK_ACCEPT;
-    return examine(c, a, verdict, true);
+    struct check_context *x = data;
+    (void)examine(x, false);
+    x->resume(x);
 }
 
-void ing_sender_check_abort(struct connection *c)
+static bool ask(struct check_context *x)
 {
-    c->sender_wait->connection = NULL;
-    c->sender_wait = NULL;
+    const struct ing_author *a = x->question->author;
+    return a == NULL || !a->leaves || x->worker->shared->senders == NULL || examine(x, true);
 }
 
-void ing_sender_check_known(struct sender_wait *w)
-{
-    struct connection *c = w->connection;
-    pr_free(w);
-    if (c == NULL)
-        return;
-    c->sender_wait = NULL;
-    ing_checks_go_on(c, examine(c, c->question->author, &c->verdict, false));
-}
+static void stop(struct check_context *x) { ((struct sender_faults *)x->state)->wait->done = NULL; }
+
+static void fini(struct check_context *x) { pr_buf_fini(&((struct sender_faults *)x->state)->text); }
+
+const struct check ing_check_sender_faults = {.state_size = sizeof(struct sender_faults), .stages = stages, .ask = ask, .abort = stop, .fini = fini};
 
 /* --- others --- */
 

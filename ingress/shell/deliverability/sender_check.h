@@ -3,14 +3,8 @@
 #ifndef PR_INGRESS_SHELL_SENDER_CHECK_H
 #define PR_INGRESS_SHELL_SENDER_CHECK_H
 
-#include "ingress/shell/checks/checks.h"
+#include "ingress/shell/checks/check.h"
 #include "ingress/shell/deliverability/senders.h"
-
-unsigned ing_sender_check_stages(const struct pr_config *config, const struct pr_conf_listener *listener);
-enum check_answer ing_sender_check_ask(struct connection *c, const struct ing_question *question, struct ing_verdict *verdict);
-void ing_sender_check_abort(struct connection *c);
-/* A wait has ended. Thread: the worker's. */
-void ing_sender_check_known(struct sender_wait *w);
 
 struct shared;
 /* The same for a thread that may block. Returns what is to be done, and for hold and refuse the reason in out. most: the strictest

@@ -30,11 +30,12 @@ struct sender_party {
     struct pr_slice tenant, pool;
 };
 
-/* One who waits for the verdict on a domain. Only the worker's thread uses `connection`; NULL: nobody waits any more. */
+/* One who waits for the verdict on a domain. Only the worker's thread uses `done` and `data`. */
 struct sender_wait {
     struct pr_list by_domain, by_time;
     struct worker *worker;
-    void *connection;
+    void (*done)(void *data); /* NULL: nobody waits any more */
+    void *data;
     uint64_t until_ms;
 };
 

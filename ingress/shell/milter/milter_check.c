@@ -1,9 +1,10 @@
 #include "ingress/shell/milter/milter_check.h"
 
-#include "ingress/shell/smtp/connection_internal.h"
+#include "ingress/shell/worker_internal.h"
 #include "ingress/shell/milter/milters.h"
 
-unsigned ing_milter_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
+/* The state of the check is a pointer to the milters. After a reload or XCLIENT there are new ones, which are told everything anew. */
+static unsigned asked_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     for (size_t i = 0; i < config->ingress.n_milters; i++)
         if (pr_conf_milter_applies(&config->ingress.milters[i], listener->name))
@@ -12,14 +13,16 @@ unsigned ing_milter_stages(const struct pr_config *config, const struct pr_conf_
     return 0;
 }
 
-void ing_milter_begin(struct connection *c)
+static struct milters *milters_of(struct check_context *x)
 {
-    ing_milters_free(c->milters);
-    c->milters = c->listener->conf->filtered ? NULL : ing_milters_new(c->lookups, c->listener->conf->name, c->has_addr ? &c->addr : NULL);
+    struct milters **slot = x->state;
+    if (*slot == NULL)
+        *slot = ing_milters_new(x->lookups, x->listener->conf->name, x->client->has_addr ? &x->client->addr : NULL);
+    return *slot;
 }
 
 /* tls_text: "TLSv1.3 with cipher NAME, client certificate SUBJECT verified" */
-void ing_milter_tls(const struct connection *c, struct ing_milter_facts *f)
+void ing_milter_tls(const struct client *c, struct ing_milter_facts *f)
 {
     static const struct pr_slice with = PR_SLICE_LIT(" with cipher "), has = PR_SLICE_LIT(", client certificate "),
                                  good = PR_SLICE_LIT(" verified"), bad = PR_SLICE_LIT(" not verified");
@@ -40,70 +43,74 @@ void ing_milter_tls(const struct connection *c, struct ing_milter_facts *f)
     }
 }
 
-static void set_facts(struct connection *c, struct pr_slice helo)
+static void set_facts(struct check_context *x, struct pr_slice helo)
 {
-    struct ing_milter_facts *f = ing_milters_facts(c->milters);
-    f->client_port = c->port;
-    f->local_port = c->local_port;
-    f->local_address = pr_slice_str(c->local_text);
+    struct ing_milter_facts *f = ing_milters_facts(milters_of(x));
+    f->client_port = x->client->port;
+    f->local_port = x->client->local_port;
+    f->local_address = pr_slice_str(x->client->local_text);
     f->helo = helo;
     f->protocol = PR_SLICE_LIT("ESMTP");
-    f->login = ing_session_login(c->session);
-    f->auth_type = f->login.len > 0 ? pr_slice_str(c->auth_type) : pr_slice("", 0);
-    ing_milter_tls(c, f);
+    f->login = ing_session_login(x->session);
+    f->auth_type = f->login.len > 0 ? pr_slice_str(x->client->auth_type) : pr_slice("", 0);
+    ing_milter_tls(x->client, f);
 }
 
-bool ing_milter_content(struct connection *c)
+static bool open_content(struct check_context *x, bool own_report)
 {
-    set_facts(c, ing_session_helo(c->session));
-    ing_milters_facts(c->milters)->id = ing_upload_token(c->upload);
-    return ing_upload_judge(c->upload, c->milters, c->policy->config);
+    if (own_report)
+        return true;
+    set_facts(x, ing_session_helo(x->session));
+    ing_milters_facts(milters_of(x))->id = ing_upload_token(x->upload);
+    return ing_upload_judge(x->upload, milters_of(x), x->policy->config);
 }
 
-static enum check_answer answer(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict)
+static void take_verdict(struct check_context *x)
 {
-    const struct ing_verdict v = ing_milters_verdict(c->milters);
+    const struct ing_verdict v = ing_milters_verdict(milters_of(x));
     if (v.reply == NULL)
-        return ING_CHECK_ACCEPT;
-    *verdict = v;
-    if (q->stage == ING_AT_RCPT && q->command.len == 0)
-        ing_milters_drop_rcpt(c->milters);
-    return ING_CHECK_REFUSE;
+        return;
+    x->verdict = v;
+    if (x->question->stage == ING_AT_RCPT && x->question->command.len == 0)
+        ing_milters_drop_rcpt(milters_of(x));
 }
 
 static void on_done(void *data)
 {
-    struct connection *c = data;
-    ing_checks_go_on(c, answer(c, c->question, &c->verdict));
+    struct check_context *x = data;
+    take_verdict(x);
+    x->resume(x);
 }
 
-enum check_answer ing_milter_ask(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict)
+static bool ask(struct check_context *x)
 {
-    static const struct mail_reply full = {452, "4.3.1", "Insufficient system storage, try again later"};
     static const enum ing_talk_stage stages[ING_STAGE_NR] = {
         [ING_AT_CONNECT] = ING_TALK_CONNECT, [ING_AT_HELO] = ING_TALK_HELO, [ING_AT_MAIL] = ING_TALK_MAIL,
         [ING_AT_RCPT] = ING_TALK_RCPT,       [ING_AT_DATA] = ING_TALK_DATA, [ING_AT_EOD] = ING_TALK_DATA,
     };
-    if (c->milters == NULL || (q->stage == ING_AT_RCPT && q->relays && !verdict->relay))
-        return ING_CHECK_ACCEPT; /* the second is refused anyway */
-    if (q->command.len > 0) {
-        set_facts(c, ing_session_helo(c->session));
-        return ing_milters_unknown(c->milters, q->command, on_done, c) ? answer(c, q, verdict) : ING_CHECK_WAIT;
+    const struct ing_question *q = x->question;
+    struct milters *ms = milters_of(x);
+    bool unknown = q->command.len > 0;
+    if (q->stage == ING_AT_RCPT && q->relays && !x->verdict.relay)
+        return true; /* it is refused anyway */
+    set_facts(x, q->stage == ING_AT_HELO && !unknown ? q->helo : ing_session_helo(x->session));
+    if (q->stage == ING_AT_HELO && !unknown) {
+        ing_milters_greet(ms);
+    } else if (q->from != NULL) {
+        ing_milters_mail(ms, q->from);
+    } else if (q->to != NULL && !ing_milters_rcpt(ms, q->to)) {
+        ing_verdict_refuse(&x->verdict, ING_R_MEMORY, NULL);
+        return true;
     }
-    set_facts(c, q->stage == ING_AT_HELO ? q->helo : ing_session_helo(c->session));
-    if (q->stage == ING_AT_HELO) {
-        ing_milters_greet(c->milters);
-    } else if (q->stage == ING_AT_MAIL) {
-        ing_milters_mail(c->milters, q->from);
-    } else if (q->stage == ING_AT_RCPT && !ing_milters_rcpt(c->milters, q->to)) {
-        verdict->reply = &full;
-        verdict->reason = ING_WHY_MEMORY;
-        return ING_CHECK_REFUSE;
-    }
-    return ing_milters_run(c->milters, stages[q->stage], NULL, on_done, c) ? answer(c, q, verdict) : ING_CHECK_WAIT;
+    bool done = unknown ? ing_milters_unknown(ms, q->command, on_done, x) : ing_milters_run(ms, stages[q->stage], NULL, on_done, x);
+    if (done)
+        take_verdict(x);
+    return done;
 }
 
-void ing_milter_abort(struct connection *c)
-{
-    ing_milters_stop(c->milters);
-}
+static void stop(struct check_context *x) { ing_milters_stop(milters_of(x)); }
+
+static void fini(struct check_context *x) { ing_milters_free(*(struct milters **)x->state); }
+
+const struct check ing_check_milters = {
+    .state_size = sizeof(struct milters *), .stages = asked_stages, .ask = ask, .abort = stop, .open = open_content, .fini = fini};

@@ -13,19 +13,12 @@
 #include "common/sys/clock.h"
 #include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/inject/marks.h"
-#include "ingress/shell/milter/milter_check.h"
-#include "ingress/shell/milter/milters.h"
-#include "ingress/shell/checks/orders.h"
-#include "ingress/shell/checks/restrict.h"
 #include "ingress/shell/smtp/screen.h"
 #include "ingress/shell/stages/signers.h"
-#include "ingress/shell/checks/suppressed_check.h"
 #include "ingress/shell/stages/upload_checks.h"
 #include "ingress/shell/stages/upload_copies.h"
-#include "ingress/shell/stages/upload_heard.h"
 #include "ingress/shell/stages/upload_proxy.h"
 #include "ingress/shell/stages/upload_route.h"
-#include "ingress/shell/checks/verify.h"
 
 enum {
     LINGER_MS = 2000,
@@ -61,7 +54,7 @@ void ing_connection_step(struct connection *c, struct ing_event ev)
     if (ev.kind == ING_EV_BYTES && c->policy != c->worker->policy && !ing_connection_renew(c))
         ev.kind = ING_EV_SHUTDOWN;
     struct in_hand *in_hand = c->worker->shared->in_hand;
-    struct in_hand_work before = pr_in_hand_take(in_hand, c->worker->index, c->work);
+    struct in_hand_work before = pr_in_hand_take(in_hand, c->worker->index, c->checks.context.found.work);
     if (ev.kind == ING_EV_BYTES)
         pr_plant("ingress", ev.bytes);
     ing_session_step(c->session, &ev);
@@ -81,7 +74,7 @@ void ing_connection_step(struct connection *c, struct ing_event ev)
 static void do_send(void *data, struct pr_slice bytes)
 {
     struct connection *c = data;
-    pr_dialogue_said(c->worker->shared->dialogues, &c->dialogue, false, c->addr_text, bytes);
+    pr_dialogue_said(c->worker->shared->dialogues, &c->dialogue, false, c->client.addr_text, bytes);
     pr_stream_write(c->stream, bytes);
 }
 
@@ -151,12 +144,20 @@ static enum ing_spool_status do_check(void *data, uint64_t size_bytes)
     pr_unreachable();
 }
 
+static bool do_has(void *data, enum ing_spool_feature feature)
+{
+    const struct connection *c = data;
+    return feature == ING_SPOOL_HOLD ? ing_spool_can_hold(c->worker->spool) : ing_spool_keeps_times(c->worker->spool);
+}
+
+static void set_upload(struct connection *c, struct upload *u) { c->upload = c->checks.context.upload = u; }
+
 static void do_abort(void *data)
 {
     struct connection *c = data;
     if (c->upload != NULL)
         ing_upload_abort(c->upload);
-    c->upload = NULL;
+    set_upload(c, NULL);
     pr_list_remove(&c->starved);
 }
 
@@ -183,7 +184,7 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
         status = ING_SPOOL_OK; /* the session has reserved memory for the first piece already */
     if (status != ING_SPOOL_OK)
         return status;
-    c->upload = ing_upload_open(c->worker->spool, c, size_bytes);
+    set_upload(c, ing_upload_open(c->worker->spool, c, size_bytes));
     if (c->policy->config->dkim.n_keys > 0 && ing_session_submits(c->session))
         ing_upload_hash(c->upload, (enum dkim_canon)c->policy->config->dkim.body_canon);
     if (ing_session_submits(c->session))
@@ -192,7 +193,7 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
     if (report && !c->listener->conf->filtered) {
         ing_upload_copy(c->upload, c->lookups);
     } else if (!c->listener->conf->filtered) {
-        ing_upload_check(c->upload, c->lookups, c->policy->checks, pr_slice_str(c->addr_text));
+        ing_upload_check(c->upload, c->lookups, c->policy->checks, pr_slice_str(c->client.addr_text));
         ing_upload_copy(c->upload, c->lookups);
         ing_upload_filter(c->upload, c->lookups->content_filter);
     } else {
@@ -200,9 +201,7 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
     }
     ing_upload_route(c->upload, c->lookups, c->listener->conf->name);
     const char *filter = report ? NULL : c->listener->proxy_filter;
-    if (!ing_verify_open(c) || (c->milters != NULL && !report && !ing_milter_content(c)) ||
-        (c->rewriting.reports && !ing_upload_hear(c->upload, c->lookups)) ||
-        (filter != NULL && !ing_upload_proxy(c->upload, c->lookups, filter))) {
+    if (!ing_checks_open(&c->checks, report) || (filter != NULL && !ing_upload_proxy(c->upload, c->lookups, filter))) {
         do_abort(c);
         return ING_SPOOL_MEMORY;
     }
@@ -218,7 +217,6 @@ static bool do_append(void *data, struct pr_buf *chunk)
 static void do_commit(void *data, const struct mail_envelope *envelope, struct pr_buf *last)
 {
     struct connection *c = data;
-    ing_hosted_route(&c->hosted, c->policy->config, envelope->groups, envelope->n_groups);
     struct mail_envelope e = *envelope;
     struct pr_slice login = ing_session_login(c->session);
     if (e.submitted && !c->listener->conf->filtered) {
@@ -226,11 +224,21 @@ static void do_commit(void *data, const struct mail_envelope *envelope, struct p
         if (login.len == 0)
             ing_signers_of_listener(c->listener->options.party, e.tenant, &c->signers);
         else
-            ing_signers_of_login(c->policy->config, login, e.tenant, c->sender_is_own ? e.sender : pr_slice("", 0), &c->signers);
+            ing_signers_of_login(c->policy->config, login, e.tenant, c->checks.context.found.sender_is_own ? e.sender : pr_slice("", 0), &c->signers);
         e.signers = pr_buf_slice(&c->signers);
     }
-    ing_orders_commit(c, &e, last);
+    if (ing_checks_commit(&c->checks, &e))
+        ing_upload_commit(c->upload, &e, last);
+    else
+        pr_buf_fini(last);
 }
+
+static const struct ing_verdict *do_ask(void *data, const struct ing_question *question)
+{
+    return ing_checks_ask(&((struct connection *)data)->checks, question);
+}
+
+static void do_ask_abort(void *data) { ing_checks_abort(&((struct connection *)data)->checks); }
 
 /* ---- observations ---- */
 
@@ -238,7 +246,7 @@ static void note_rejected(struct connection *c, const struct ing_note *n)
 {
     const struct shared *sh = c->worker->shared;
     pr_metric_inc2(sh->metrics, IM_REJECTIONS, (unsigned)n->stage, (unsigned)n->reason);
-    pr_info(sh->log, "rejected", PR_U("session", c->id), PR_S("client", c->addr_text),
+    pr_info(sh->log, "rejected", PR_U("session", c->client.id), PR_S("client", c->client.addr_text),
             PR_SL("helo", ing_session_helo(c->session)), PR_S("stage", ing_stage_names[n->stage]),
             PR_S("reason", ing_reason_names[n->reason]), PR_U("code", n->code), PR_S("status", n->enhanced),
             PR_S("text", n->text), PR_SL("from", n->sender), PR_SL("subject", pr_slice_head(n->subject, 320)),
@@ -251,13 +259,13 @@ static void note_accepted(struct connection *c, const struct ing_note *n)
     unsigned label = c->listener->label;
     struct pr_slice login = ing_session_login(c->session);
     bool authenticated = login.len > 0;
-    pr_metric_inc2(sh->metrics, IM_ACCEPTED, label, authenticated ? IM_AUTH_SASL : c->trusted ? IM_AUTH_NETWORK : IM_AUTH_NONE);
+    pr_metric_inc2(sh->metrics, IM_ACCEPTED, label, authenticated ? IM_AUTH_SASL : c->client.trusted ? IM_AUTH_NETWORK : IM_AUTH_NONE);
     pr_metric_observe(sh->metrics, IM_MESSAGE_SIZE, 0, 0, 0, n->size_bytes);
     pr_metric_observe(sh->metrics, IM_TRANSACTION, label, 0, 0, n->duration_ms * 1000);
-    pr_info(sh->log, "accepted", PR_SL("id", n->id), PR_U("session", c->id), PR_S("client", c->addr_text),
+    pr_info(sh->log, "accepted", PR_SL("id", n->id), PR_U("session", c->client.id), PR_S("client", c->client.addr_text),
             PR_SL("helo", ing_session_helo(c->session)), PR_SL("from", n->sender), PR_SL("to", n->rcpts[0].address),
             PR_U("rcpts", n->n_rcpts), PR_U("size", n->size_bytes), PR_U("duration_ms", n->duration_ms),
-            PR_SL_IF("login", login), PR_SL_IF("submitter", n->submitter), PR_SL_IF("tls", pr_buf_slice(&c->tls_text)),
+            PR_SL_IF("login", login), PR_SL_IF("submitter", n->submitter), PR_SL_IF("tls", pr_buf_slice(&c->client.tls_text)),
             PR_SL("tenant", n->marked->marks.of[MAIL_MARK_TENANT]), PR_S("class", pr_mail_class_names[n->marked->class_]),
             PR_SL_IF("campaign", n->marked->marks.of[MAIL_MARK_CAMPAIGN]));
 }
@@ -280,7 +288,7 @@ static void on_note(void *data, const struct ing_note *n)
         ing_connection_note_auth(c, n);
         break;
     case ING_NOTE_MARK:
-        ing_marks_warn(c->worker->shared->log, n->id, c->addr_text, ing_session_login(c->session), n->mark, n->subject, n->text);
+        ing_marks_warn(c->worker->shared->log, n->id, c->client.addr_text, ing_session_login(c->session), n->mark, n->subject, n->text);
         break;
     }
 }
@@ -293,6 +301,7 @@ const struct ing_ops ing_connection_session_ops = {
     .close = do_close,
     .reserve = do_reserve,
     .spool_check = do_check,
+    .spool_has = do_has,
     .spool_open = do_open,
     .spool_append = do_append,
     .spool_commit = do_commit,
@@ -302,8 +311,8 @@ const struct ing_ops ing_connection_session_ops = {
     .auth_respond = ing_connection_auth_respond,
     .auth_abort = ing_connection_auth_abort,
     .stand_in = ing_connection_stand_in,
-    .ask = ing_checks_ask,
-    .ask_abort = ing_checks_abort,
+    .ask = do_ask,
+    .ask_abort = do_ask_abort,
     .note = on_note,
 };
 
@@ -323,16 +332,16 @@ static void on_committed(void *owner, enum ing_spool_status status, struct pr_sl
 {
     struct connection *c = owner;
     struct in_hand *in_hand = c->worker->shared->in_hand;
-    c->upload = NULL;
+    set_upload(c, NULL);
     if (status == ING_SPOOL_OK) /* the message did not make the process fail */
-        pr_in_hand_back(in_hand, c->worker->index, pr_in_hand_take(in_hand, c->worker->index, c->work));
+        pr_in_hand_back(in_hand, c->worker->index, pr_in_hand_take(in_hand, c->worker->index, c->checks.context.found.work));
     ing_connection_step(c, (struct ing_event){.kind = ING_EV_COMMITTED, .status = status, .id = id});
 }
 
 static void on_refused(void *owner, const struct ing_verdict *verdict)
 {
     struct connection *c = owner;
-    c->upload = NULL;
+    set_upload(c, NULL);
     ing_connection_step(c, (struct ing_event){.kind = ING_EV_COMMITTED, .status = ING_SPOOL_REFUSED, .verdict = verdict});
 }
 
@@ -347,8 +356,8 @@ const struct spool_owner ing_connection_spool_owner = {.space = on_space, .lost 
 
 void ing_connection_hear(struct connection *c, struct pr_slice bytes)
 {
-    pr_dialogue_said(c->worker->shared->dialogues, &c->dialogue, true, c->addr_text, bytes);
-    if (c->screen == NULL || ing_screen_dialogue(c, bytes))
+    pr_dialogue_said(c->worker->shared->dialogues, &c->dialogue, true, c->client.addr_text, bytes);
+    if (c->client.screen == NULL || ing_screen_dialogue(c->client.screen, bytes))
         ing_connection_step(c, (struct ing_event){.kind = ING_EV_BYTES, .bytes = bytes});
 }
 
@@ -357,16 +366,16 @@ static void on_data(struct pr_stream *s, struct pr_slice data)
     struct connection *c = pr_stream_data(s);
     if (c->session != NULL)
         ing_connection_hear(c, data);
-    else if (c->screen != NULL)
-        ing_screen_bytes(c, data);
-    else
+    else if (c->client.screen == NULL)
         ing_connection_proxy_bytes(c, data);
+    else if (!c->closing)
+        ing_screen_bytes(c->client.screen, data);
 }
 
 static void on_eof(struct pr_stream *s)
 {
     struct connection *c = pr_stream_data(s);
-    if (c->session == NULL && c->screen != NULL)
+    if (c->session == NULL && c->client.screen != NULL)
         pr_stream_close(s, 0);
     else if (c->session == NULL)
         ing_connection_proxy_ended(c);
@@ -382,7 +391,7 @@ static void on_tls(struct pr_stream *s, const struct pr_tls_info *info, const ch
     if (info == NULL) {
         pr_metric_add(sh->metrics, IM_TLS, c->listener->label, version, 1, 1);
         pr_metric_inc2(sh->metrics, IM_CONNECTIONS_TOTAL, c->listener->label, IM_CONN_TLS_FAILED);
-        pr_info(sh->log, "tls_failed", PR_U("session", c->id), PR_S("client", c->addr_text), PR_S("error", error_text));
+        pr_info(sh->log, "tls_failed", PR_U("session", c->client.id), PR_S("client", c->client.addr_text), PR_S("error", error_text));
         ing_connection_step(c, (struct ing_event){.kind = ING_EV_TLS_FAILED});
         return;
     }
@@ -392,7 +401,7 @@ static void on_tls(struct pr_stream *s, const struct pr_tls_info *info, const ch
         version = IM_TLS_1_3;
     pr_metric_add(sh->metrics, IM_TLS, c->listener->label, version, 0, 1);
     ing_connection_note_tls(c, info);
-    ing_connection_step(c, (struct ing_event){.kind = ING_EV_TLS_UP, .tls = pr_buf_slice(&c->tls_text)});
+    ing_connection_step(c, (struct ing_event){.kind = ING_EV_TLS_UP, .tls = pr_buf_slice(&c->client.tls_text)});
 }
 
 static void on_drain(struct pr_stream *s)
@@ -410,33 +419,23 @@ static void on_close(struct pr_stream *s, int reason)
     struct worker *w = c->worker;
     unsigned accepted = c->session == NULL ? 0 : ing_session_accepted(c->session);
     ing_session_free(c->session);
-    ing_screen_free(c);
+    ing_screen_free(c->client.screen);
     if (c->upload != NULL)
         ing_upload_abort(c->upload);
     pr_assert(c->reserved == 0 && c->auth == NULL);
-    pr_debug(w->shared->log, "disconnect", PR_U("session", c->id), PR_S("client", c->addr_text),
+    pr_debug(w->shared->log, "disconnect", PR_U("session", c->client.id), PR_S("client", c->client.addr_text),
              PR_S("reason", c->closing ? ing_close_names[c->reason] : pr_strerror(reason)), PR_U("messages", accepted),
-             PR_U("duration_ms", pr_mono_since(pr_clock_now().mono, c->since)));
+             PR_U("duration_ms", pr_mono_since(pr_clock_now().mono, c->client.since)));
     pr_metric_add(w->shared->metrics, IM_CONNECTIONS, c->listener->label, 0, 0, -1);
-    ing_limits_leave(w->shared->limits, c->listener->conf->name, c->has_addr ? &c->addr : NULL);
+    ing_limits_leave(w->shared->limits, c->listener->conf->name, c->client.has_addr ? &c->client.addr : NULL);
     pr_timerq_cancel(&w->timers, &c->timer);
     pr_list_remove(&c->starved);
     pr_list_remove(&c->link);
-    pr_buf_fini(&c->tls_text);
-    pr_buf_fini(&c->tls_issuer);
+    pr_buf_fini(&c->client.tls_text);
+    pr_buf_fini(&c->client.tls_issuer);
     pr_buf_fini(&c->proxy);
-    pr_buf_fini(&c->sender_text);
     pr_buf_fini(&c->signers);
-    ing_rewriting_clear(&c->rewriting);
-    ing_known_fini(&c->recipient);
-    ing_hosted_clear(&c->hosted);
-    ing_dead_end_clear(&c->dead_end);
-    ing_suppressed_abort(c);
-    ing_restrict_abort(c);
-    ing_orders_free(c);
-    ing_callout_fini(&c->callout);
-    ing_milters_free(c->milters);
-    ing_verify_free(c->verify);
+    ing_checks_fini(&c->checks);
     ing_lookups_unref(c->lookups);
     ing_policy_unref(c->policy);
     pr_free(c);
@@ -493,8 +492,8 @@ void ing_connections_expire(struct worker *w)
     uint64_t now = pr_clock_now().mono.ms;
     for (struct pr_timer *t; (t = pr_timerq_pop(&w->timers, now)) != NULL;) {
         struct connection *c = pr_container_of(t, struct connection, timer);
-        if (c->session == NULL && c->screen != NULL)
-            ing_screen_deadline(c);
+        if (c->session == NULL && c->client.screen != NULL)
+            ing_screen_deadline(c->client.screen);
         else if (c->session == NULL)
             ing_connection_proxy_failed(c, "no header in time");
         else if (ing_session_deadline(c->session).ms <= now)

@@ -10,15 +10,15 @@
 
 void ing_connection_note_tls(struct connection *c, const struct pr_tls_info *info)
 {
-    pr_buf_clear(&c->tls_text);
-    pr_buf_printf(&c->tls_text, "%s with cipher %s", info->version, info->cipher);
+    pr_buf_clear(&c->client.tls_text);
+    pr_buf_printf(&c->client.tls_text, "%s with cipher %s", info->version, info->cipher);
     if (info->client_subject != NULL)
-        pr_buf_printf(&c->tls_text, ", client certificate %s %s", info->client_subject,
+        pr_buf_printf(&c->client.tls_text, ", client certificate %s %s", info->client_subject,
                       info->client_verified ? "verified" : "not verified");
-    pr_buf_clear(&c->tls_issuer);
+    pr_buf_clear(&c->client.tls_issuer);
     if (info->client_verified)
-        pr_buf_str(&c->tls_issuer, info->client_issuer);
-    pr_debug(c->worker->shared->log, "tls", PR_U("session", c->id), PR_S("client", c->addr_text), PR_S("version", info->version),
+        pr_buf_str(&c->client.tls_issuer, info->client_issuer);
+    pr_debug(c->worker->shared->log, "tls", PR_U("session", c->client.id), PR_S("client", c->client.addr_text), PR_S("version", info->version),
              PR_S("cipher", info->cipher), PR_S("resumed", info->resumed ? "yes" : "no"), PR_S("name", info->server_name),
              PR_S("certificate", info->client_subject == NULL ? "" : info->client_subject),
              PR_S("verified", info->client_verified ? "yes" : "no"));
@@ -43,19 +43,19 @@ void ing_connection_auth_start(void *data, struct pr_slice mechanism, struct pr_
     struct connection *c = data;
     const struct pr_rate *rate = &c->policy->config->ingress.auth.failures_per_network;
     char binding[PR_STREAM_BINDING_BYTES], local[INET6_ADDRSTRLEN] = "";
-    if (c->has_local)
-        pr_addr_plain(&c->local_addr, local);
+    if (c->client.has_local)
+        pr_addr_plain(&c->client.local_addr, local);
     struct auth_client client = {
         .policy = c->policy,
         .lookups = c->lookups,
         .mechanism = mechanism,
         .secured = pr_stream_is_tls(c->stream),
-        .limited = c->has_addr && ing_guard_full(c->worker->shared->guard, &c->addr, rate, pr_clock_now().mono),
+        .limited = c->client.has_addr && ing_guard_full(c->worker->shared->guard, &c->client.addr, rate, pr_clock_now().mono),
         .binding = pr_slice(binding, get_binding(c, binding) ? sizeof binding : 0),
         .local_address = pr_slice_str(local),
-        .client_address = c->has_addr ? pr_slice_str(c->addr_text) : pr_slice("", 0),
-        .local_port = c->local_port,
-        .client_port = c->port,
+        .client_address = c->client.has_addr ? pr_slice_str(c->client.addr_text) : pr_slice("", 0),
+        .local_port = c->client.local_port,
+        .client_port = c->client.port,
     };
     c->auth_login[0] = '\0';
     c->auth = ing_auth_start(c->worker->auth, &client, initial, c);
@@ -94,8 +94,8 @@ void ing_connection_auth_answer(void *owner, const struct auth_answer *a)
         memcpy(c->auth_login, cut.ptr, cut.len);
         c->auth_login[cut.len] = '\0';
     }
-    if (a->status == ING_AUTH_FAILED && c->has_addr)
-        ing_guard_failed(c->worker->shared->guard, &c->addr, &c->policy->config->ingress.auth.failures_per_network, a->said,
+    if (a->status == ING_AUTH_FAILED && c->client.has_addr)
+        ing_guard_failed(c->worker->shared->guard, &c->client.addr, &c->policy->config->ingress.auth.failures_per_network, a->said,
                      pr_clock_now().mono);
     ing_connection_step(c, ev);
 }
@@ -105,10 +105,10 @@ void ing_connection_note_auth(struct connection *c, const struct ing_note *n)
 {
     const struct shared *sh = c->worker->shared;
     struct pr_slice login = ing_session_login(c->session);
-    (void)snprintf(c->auth_type, sizeof c->auth_type, "%.*s", PR_SLICE_ARG(n->mechanism));
+    (void)snprintf(c->client.auth_type, sizeof c->client.auth_type, "%.*s", PR_SLICE_ARG(n->mechanism));
     pr_metric_inc2(sh->metrics, IM_AUTH_ATTEMPTS, ing_im_mechanism(n->mechanism),
                    n->cancelled ? (unsigned)ING_AUTH_CHALLENGE : (unsigned)n->auth);
-    pr_info(sh->log, "auth", PR_U("session", c->id), PR_S("client", c->addr_text), PR_SL("mechanism", n->mechanism),
+    pr_info(sh->log, "auth", PR_U("session", c->client.id), PR_S("client", c->client.addr_text), PR_SL("mechanism", n->mechanism),
             PR_S("result", n->cancelled ? "cancelled" : ing_auth_status_names[n->auth]),
             PR_SL("login", login.len > 0 ? login : pr_slice_str(c->auth_login)));
 }

@@ -5,9 +5,6 @@
 #include "common/sys/clock.h"
 #include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/inject/marks.h"
-#include "ingress/shell/milter/milter_check.h"
-#include "ingress/shell/checks/orders.h"
-#include "ingress/shell/checks/restrict.h"
 #include "ingress/shell/smtp/stress.h"
 
 static bool is_same_text(const char *a, const char *b)
@@ -57,8 +54,8 @@ static bool may_stay(const struct connection *c, const struct policy *now, const
         return false;
     struct pr_slice login = ing_session_login(c->session);
     bool local = l->conf == now->config->ingress.local;
-    bool trusted = local || (c->has_addr && pr_conf_listener_trusts(now->config, l->conf, &c->addr));
-    if (trusted != c->trusted || (l->conf->kind == PR_LISTENER_PRIVATE && !trusted))
+    bool trusted = local || (c->client.has_addr && pr_conf_listener_trusts(now->config, l->conf, &c->client.addr));
+    if (trusted != c->client.trusted || (l->conf->kind == PR_LISTENER_PRIVATE && !trusted))
         return false;
     if (pr_conf_listener_tls(now->config, l->conf) == PR_LISTENER_TLS_IMPLICIT && !ing_session_tls(c->session))
         return false;
@@ -80,6 +77,14 @@ static void renew_login(struct connection *c, const struct pr_config *now)
     ing_session_belongs(c->session, party.marks.of[MAIL_MARK_TENANT], &party);
 }
 
+void ing_connection_use(struct connection *c, const struct policy_listener *listener)
+{
+    struct check_context *x = &c->checks.context;
+    x->policy = c->policy = ing_policy_ref(c->worker->policy);
+    x->lookups = c->lookups = ing_lookups_ref(c->worker->lookups);
+    x->listener = c->listener = listener;
+}
+
 bool ing_connection_renew(struct connection *c)
 {
     struct worker *w = c->worker;
@@ -88,16 +93,10 @@ bool ing_connection_renew(struct connection *c)
     const struct policy_listener *l = ing_policy_find(w->policy, c->listener->conf->name);
     if (!may_stay(c, w->policy, l))
         return false;
-    /* What is left of the last question points into the old tables. */
-    ing_restrict_abort(c);
-    ing_rewriting_clear(&c->rewriting);
     struct lookups *lookups = c->lookups;
     struct policy *policy = c->policy;
-    c->lookups = ing_lookups_ref(w->lookups);
-    c->policy = ing_policy_ref(w->policy);
-    c->listener = l;
-    ing_orders_renew(c);
-    ing_milter_begin(c);
+    ing_connection_use(c, l);
+    ing_checks_renew(&c->checks);
     ing_session_use(c->session, ing_stress_options(c), pr_clock_now().mono);
     if (ing_session_login(c->session).len > 0)
         renew_login(c, c->policy->config);

@@ -4,15 +4,14 @@
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "ingress/core/screen.h"
-#include "ingress/shell/smtp/connection_internal.h"
+#include "ingress/shell/worker_internal.h"
 #include "ingress/shell/spool/notes.h"
-#include "ingress/shell/smtp/stress.h"
 
-enum { LINGER_MS = 1000, LISTS_MS = 2000 /* for DNS lists, after the wait for the greeting */ };
+enum { LISTS_MS = 2000 /* for DNS lists, after the wait for the greeting */ };
 #define SCREEN_LIMIT "/screen" /* no name of a listener */
 
 struct screen {
-    struct connection *client;
+    struct screen_host host;
     struct pr_buf key; /* of its note */
 
     /* The permanent lists. */
@@ -37,7 +36,7 @@ struct screen {
     enum pr_screen_test failed; /* PR_SCREEN_TEST_NR: nothing */
 };
 
-static const struct pr_config *config_of(const struct screen *s) { return s->client->policy->config; }
+static const struct pr_config *config_of(const struct screen *s) { return s->host.x->policy->config; }
 
 static bool tests_dialogue(const struct pr_config *c)
 {
@@ -45,34 +44,34 @@ static bool tests_dialogue(const struct pr_config *c)
     return then[PR_SCREEN_COMMANDS] != PR_SCREEN_OFF || then[PR_SCREEN_NEWLINES] != PR_SCREEN_OFF || then[PR_SCREEN_PIPELINING] != PR_SCREEN_OFF;
 }
 
-static void count(const struct connection *c, enum im_screen what) { pr_metric_inc1(c->worker->shared->metrics, IM_SCREEN, what); }
+static void count(const struct check_context *x, enum im_screen what) { pr_metric_inc1(x->worker->shared->metrics, IM_SCREEN, what); }
 
 /* The client need not wait any longer, or has left. */
 static void stop_greeting(struct screen *s)
 {
-    struct connection *c = s->client;
+    const struct check_context *x = s->host.x;
     s->greeting = false;
-    pr_timerq_cancel(&c->worker->timers, &c->timer);
+    pr_timerq_cancel(&x->worker->timers, s->host.timer);
     pr_access_run_free(s->lists);
     s->lists = NULL;
     if (s->counted)
-        ing_limits_leave(c->worker->shared->limits, SCREEN_LIMIT, &c->addr);
+        ing_limits_leave(x->worker->shared->limits, SCREEN_LIMIT, &x->client->addr);
     s->counted = false;
 }
 
-void ing_screen_free(struct connection *c)
+void ing_screen_free(struct screen *s)
 {
-    struct screen *s = c->screen;
     if (s == NULL)
         return;
+    const struct check_context *x = s->host.x;
     if (s->greeting)
-        count(c, IM_SCREEN_LEFT);
+        count(x, IM_SCREEN_LEFT);
     stop_greeting(s);
-    c->screen = NULL;
+    s->host.client->screen = NULL;
     if (s->lookup != 0)
-        pr_table_cancel(c->lookups->tables, s->lookup);
+        pr_table_cancel(x->lookups->tables, s->lookup);
     if (s->asking)
-        ing_notes_cancel(c->worker->notes, &s->ask);
+        ing_notes_cancel(x->worker->notes, &s->ask);
     pr_buf_fini(&s->key);
     pr_buf_fini(&s->said);
     pr_free(s);
@@ -83,44 +82,37 @@ void ing_screen_free(struct connection *c)
 /* The client gets a session. The screen is freed unless there is something left to do for it. */
 static void let_in(struct screen *s)
 {
-    struct connection *c = s->client;
+    const struct screen_host host = s->host;
     struct pr_buf said = s->said;
     pr_buf_init(&s->said);
     stop_greeting(s);
     if (s->failed == PR_SCREEN_TEST_NR && !s->examines)
-        ing_screen_free(c);
-    pr_stream_resume(c->stream);
-    ing_connection_screened(c);
-    if (said.len > 0 && !c->closing)
-        ing_connection_hear(c, pr_buf_slice(&said));
+        ing_screen_free(s);
+    pr_stream_resume(host.stream);
+    host.let_in(host.data, pr_buf_slice(&said));
     pr_buf_fini(&said);
 }
 
-static void turn_away(struct connection *c, struct pr_slice reply)
+static void turn_away(struct screen *s, struct pr_slice reply)
 {
-    stop_greeting(c->screen);
-    ing_session_free(c->session); /* a check of it may be waiting, and must not answer any more */
-    c->session = NULL;
-    c->closing = true;
-    c->reason = ING_CLOSE_REFUSED;
-    pr_stream_write(c->stream, reply);
-    pr_stream_close(c->stream, LINGER_MS);
+    stop_greeting(s);
+    s->host.turn_away(s->host.data, reply);
 }
 
 /* True: the client is turned away. */
 static bool has_failed(struct screen *s, enum pr_screen_test test, struct pr_slice detail)
 {
-    struct connection *c = s->client;
+    const struct check_context *x = s->host.x;
     enum pr_screen_then then = config_of(s)->ingress.screen.then[test];
     if (then == PR_SCREEN_OFF)
         return false;
-    count(c, (enum im_screen)test);
-    pr_info(c->worker->shared->log, "screen_failed", PR_U("session", c->id), PR_S("client", c->addr_text), PR_S("test", pr_screen_test_names[test]),
+    count(x, (enum im_screen)test);
+    pr_info(x->worker->shared->log, "screen_failed", PR_U("session", x->client->id), PR_S("client", x->client->addr_text), PR_S("test", pr_screen_test_names[test]),
             PR_S("action", pr_screen_then_names[then]), PR_SL("detail", pr_slice_head(detail, 80)));
     if (then == PR_SCREEN_ENFORCE && s->failed == PR_SCREEN_TEST_NR)
         s->failed = test;
     if (then == PR_SCREEN_DROP)
-        turn_away(c, PR_SLICE_LIT("521 5.7.1 No service for you\r\n"));
+        turn_away(s, PR_SLICE_LIT("521 5.7.1 No service for you\r\n"));
     return then == PR_SCREEN_DROP;
 }
 
@@ -129,7 +121,7 @@ static void remember(const struct screen *s)
     struct pr_buf text = {0};
     uint64_t for_ms = ing_screen_write(&s->memory, &text);
     if (for_ms > 0)
-        ing_notes_learn(s->client->worker->notes, pr_buf_slice(&s->key), pr_buf_slice(&text), for_ms);
+        ing_notes_learn(s->host.x->worker->notes, pr_buf_slice(&s->key), pr_buf_slice(&text), for_ms);
     pr_buf_fini(&text);
 }
 
@@ -137,14 +129,14 @@ static void remember(const struct screen *s)
 
 static void end_greeting(struct screen *s)
 {
-    struct connection *c = s->client;
+    const struct check_context *x = s->host.x;
     if (s->failed == PR_SCREEN_TEST_NR && s->news) {
-        count(c, IM_SCREEN_PASSED);
-        pr_info(c->worker->shared->log, "screen_passed", PR_U("session", c->id), PR_S("client", c->addr_text),
-                PR_U("after_ms", pr_mono_since(pr_clock_now().mono, c->since)));
+        count(x, IM_SCREEN_PASSED);
+        pr_info(x->worker->shared->log, "screen_passed", PR_U("session", x->client->id), PR_S("client", x->client->addr_text),
+                PR_U("after_ms", pr_mono_since(pr_clock_now().mono, x->client->since)));
         remember(s);
     } else if (s->failed == PR_SCREEN_TEST_NR) {
-        count(c, IM_SCREEN_KNOWN);
+        count(x, IM_SCREEN_KNOWN);
     }
     let_in(s);
 }
@@ -177,7 +169,7 @@ static void ask_lists(struct screen *s)
     const struct pr_config *config = config_of(s);
     if (config->ingress.n_dnsbl == 0 || config->ingress.screen.then[PR_SCREEN_DNSBL] == PR_SCREEN_OFF || s->memory.left_ms[ING_SCREEN_DNSBL] > 0)
         return;
-    s->lists = pr_access_client_new(s->client->lookups->access, &s->client->addr, &ops, s);
+    s->lists = pr_access_client_new(s->host.x->lookups->access, &s->host.client->addr, &ops, s);
     if (pr_access_score_start(s->lists)) { /* nobody can be asked */
         pr_access_run_free(s->lists);
         s->lists = NULL;
@@ -193,7 +185,7 @@ static void tease(struct screen *s)
         pr_buf_printf(&line, "220-%s\r\n", config->ingress.banner);
     else
         pr_buf_printf(&line, "220-%s ESMTP Postrider\r\n", config->hostname);
-    pr_stream_write(s->client->stream, pr_buf_slice(&line));
+    pr_stream_write(s->host.stream, pr_buf_slice(&line));
     pr_buf_fini(&line);
     s->waits = true;
 }
@@ -205,7 +197,7 @@ static bool talked_early(struct screen *s)
     s->waits = false;
     if (has_failed(s, PR_SCREEN_EARLY, pr_slice_head(said, PR_MIN(pr_slice_find(said, '\r'), said.len))))
         return true;
-    s->client->talks_early = true;
+    s->host.client->talks_early = true;
     if (s->lists != NULL)
         return false;
     end_greeting(s);
@@ -214,7 +206,7 @@ static bool talked_early(struct screen *s)
 
 static void begin_greeting(struct screen *s)
 {
-    struct connection *c = s->client;
+    const struct check_context *x = s->host.x;
     const struct pr_config *config = config_of(s);
     uint64_t wait_ms = config->ingress.screen.greet_wait_ms;
     bool waits = config->ingress.screen.then[PR_SCREEN_EARLY] != PR_SCREEN_OFF && wait_ms > 0 && s->memory.left_ms[ING_SCREEN_GREET] == 0;
@@ -224,9 +216,9 @@ static void begin_greeting(struct screen *s)
         return;
     }
     s->greeting = s->counted = true;
-    if (!ing_limits_hold(c->worker->shared->limits, SCREEN_LIMIT, &c->addr, config->ingress.screen.connections_per_client)) {
-        pr_metric_inc2(c->worker->shared->metrics, IM_CONNECTIONS_TOTAL, c->listener->label, IM_CONN_LIMIT);
-        turn_away(c, PR_SLICE_LIT("421 4.7.0 Too many connections from your address\r\n"));
+    if (!ing_limits_hold(x->worker->shared->limits, SCREEN_LIMIT, &x->client->addr, config->ingress.screen.connections_per_client)) {
+        pr_metric_inc2(x->worker->shared->metrics, IM_CONNECTIONS_TOTAL, x->listener->label, IM_CONN_LIMIT);
+        turn_away(s, PR_SLICE_LIT("421 4.7.0 Too many connections from your address\r\n"));
         return;
     }
     if (waits && s->said.len > 0 && talked_early(s))
@@ -234,14 +226,13 @@ static void begin_greeting(struct screen *s)
     if (waits && s->said.len == 0)
         tease(s);
     else
-        pr_stream_pause(c->stream); /* only the lists are awaited */
-    wait_ms = !s->waits ? LISTS_MS : ing_stress_is_on(c) ? wait_ms / 3 : wait_ms;
-    pr_timerq_set(&c->worker->timers, &c->timer, pr_clock_now().mono.ms + wait_ms);
+        pr_stream_pause(s->host.stream); /* only the lists are awaited */
+    wait_ms = !s->waits ? LISTS_MS : ing_worker_stressed(x->worker, x->listener) ? wait_ms / 3 : wait_ms;
+    pr_timerq_set(&x->worker->timers, s->host.timer, pr_clock_now().mono.ms + wait_ms);
 }
 
-void ing_screen_deadline(struct connection *c)
+void ing_screen_deadline(struct screen *s)
 {
-    struct screen *s = c->screen;
     if (!s->greeting)
         return;
     if (s->waits) {
@@ -249,21 +240,18 @@ void ing_screen_deadline(struct connection *c)
         s->news = true;
         s->waits = false;
         if (s->lists != NULL) {
-            pr_stream_pause(c->stream);
-            pr_timerq_set(&c->worker->timers, &c->timer, pr_clock_now().mono.ms + LISTS_MS);
+            pr_stream_pause(s->host.stream);
+            pr_timerq_set(&s->host.x->worker->timers, s->host.timer, pr_clock_now().mono.ms + LISTS_MS);
             return;
         }
     }
     end_greeting(s);
 }
 
-void ing_screen_bytes(struct connection *c, struct pr_slice bytes)
+void ing_screen_bytes(struct screen *s, struct pr_slice bytes)
 {
-    struct screen *s = c->screen;
-    if (c->closing)
-        return;
     pr_buf_add(&s->said, bytes);
-    pr_stream_pause(c->stream);
+    pr_stream_pause(s->host.stream);
     if (s->waits) /* otherwise begin_greeting is still to come, or the session will judge it */
         (void)talked_early(s);
 }
@@ -289,7 +277,7 @@ static void on_recalled(struct ing_note_ask *ask)
 static void ask_memory(struct screen *s)
 {
     s->ask = (struct ing_note_ask){.answered = on_recalled, .owner = s};
-    s->asking = ing_notes_ask(s->client->worker->notes, pr_buf_slice(&s->key), &s->ask) == ING_NOTE_WAIT;
+    s->asking = ing_notes_ask(s->host.x->worker->notes, pr_buf_slice(&s->key), &s->ask) == ING_NOTE_WAIT;
     if (!s->asking)
         recall(s);
 }
@@ -311,12 +299,12 @@ static void on_value(void *data, enum pr_table_status status, struct pr_slice va
 
 static void look_in_lists(struct screen *s)
 {
-    struct connection *c = s->client;
+    const struct check_context *x = s->host.x;
     const struct pr_config *config = config_of(s);
     for (; s->table < config->ingress.screen.n_tables && s->says == PR_ACCESS_SCREEN_DUNNO; s->table++) {
         if (!s->heard) {
             s->looking = true;
-            s->lookup = pr_table_find(c->lookups->tables, pr_slice_str(config->ingress.screen.tables[s->table]), pr_slice_str(c->addr_text), on_value, s);
+            s->lookup = pr_table_find(x->lookups->tables, pr_slice_str(config->ingress.screen.tables[s->table]), pr_slice_str(x->client->addr_text), on_value, s);
             s->looking = false;
         }
         if (!s->heard)
@@ -326,41 +314,41 @@ static void look_in_lists(struct screen *s)
     if (s->says == PR_ACCESS_SCREEN_REJECT && has_failed(s, PR_SCREEN_DENIED, PR_SLICE_LIT("")))
         return;
     if (s->says == PR_ACCESS_SCREEN_PERMIT)
-        count(c, IM_SCREEN_PERMITTED);
+        count(x, IM_SCREEN_PERMITTED);
     if (s->says == PR_ACCESS_SCREEN_PERMIT || s->failed != PR_SCREEN_TEST_NR)
         let_in(s);
     else
         ask_memory(s);
 }
 
-bool ing_screen_start(struct connection *c)
+bool ing_screen_start(const struct screen_host *host)
 {
-    if (!c->listener->conf->screen || c->trusted || !c->has_addr || c->probe)
+    const struct check_context *x = host->x;
+    if (!x->listener->conf->screen || x->client->trusted || !x->client->has_addr || x->client->probe)
         return false;
     struct screen *s = pr_new(struct screen);
-    s->client = c;
+    s->host = *host;
     s->failed = PR_SCREEN_TEST_NR;
-    pr_buf_printf(&s->key, "screen/%s", c->addr_text);
-    c->screen = s;
+    pr_buf_printf(&s->key, "screen/%s", x->client->addr_text);
+    host->client->screen = s;
     look_in_lists(s);
     return true;
 }
 
 /* ---- the dialogue ---- */
 
-bool ing_screen_is_lenient(const struct connection *c)
+bool ing_screen_is_lenient(const struct client *c)
 {
     return c->talks_early || (c->screen != NULL && (c->screen->examines || c->screen->failed != PR_SCREEN_TEST_NR));
 }
 
-bool ing_screen_dialogue(struct connection *c, struct pr_slice bytes)
+bool ing_screen_dialogue(struct screen *s, struct pr_slice bytes)
 {
     static const struct {
         unsigned sign;
         enum pr_screen_test test;
     } signs[] = {{ING_SCREEN_COMMAND, PR_SCREEN_COMMANDS}, {ING_SCREEN_NEWLINE, PR_SCREEN_NEWLINES}, {ING_SCREEN_PIPELINING, PR_SCREEN_PIPELINING}};
-    struct screen *s = c->screen;
-    if (!s->examines || s->failed != PR_SCREEN_TEST_NR || ing_session_login(c->session).len > 0)
+    if (!s->examines || s->failed != PR_SCREEN_TEST_NR || ing_session_login(s->host.x->session).len > 0)
         return true;
     unsigned found = ing_screen_look(&s->lines, bytes);
     for (size_t i = 0; i < PR_ARRAY_LEN(signs) && s->failed == PR_SCREEN_TEST_NR; i++)
@@ -369,13 +357,13 @@ bool ing_screen_dialogue(struct connection *c, struct pr_slice bytes)
     return true;
 }
 
-unsigned ing_screen_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
+static unsigned stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     (void)config;
     return listener->screen ? 1u << ING_AT_RCPT : 0;
 }
 
-enum check_answer ing_screen_ask(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict)
+static bool ask(struct check_context *x)
 {
     static const struct mail_reply refusals[PR_SCREEN_TEST_NR] = {
         [PR_SCREEN_DENIED] = {550, "5.7.1", "No service for your address"},
@@ -386,23 +374,24 @@ enum check_answer ing_screen_ask(struct connection *c, const struct ing_question
         [PR_SCREEN_PIPELINING] = {550, "5.5.1", "You did not wait for a reply"},
     };
     static const struct mail_reply come_again = {450, "4.3.2", "We have not met: please try again, and your mail is accepted"};
-    struct screen *s = c->screen;
-    if (s == NULL || ing_session_login(c->session).len > 0)
-        return ING_CHECK_ACCEPT;
-    verdict->reason = ING_WHY_POLICY;
+    struct screen *s = x->client->screen;
+    if (s == NULL || ing_session_login(x->session).len > 0)
+        return true;
+    x->verdict.reason = ING_WHY_POLICY;
     if (s->failed != PR_SCREEN_TEST_NR) {
-        verdict->reply = &refusals[s->failed];
-        verdict->rule = pr_slice_str(pr_screen_test_names[s->failed]);
-        return ING_CHECK_REFUSE;
+        x->verdict.reply = &refusals[s->failed];
+        x->verdict.rule = pr_slice_str(pr_screen_test_names[s->failed]);
+        return true;
     }
     if (!s->examines)
-        return ING_CHECK_ACCEPT;
+        return true;
     if (s->memory.left_ms[ING_SCREEN_DIALOGUE] == 0) {
         s->memory.left_ms[ING_SCREEN_DIALOGUE] = config_of(s)->ingress.screen.remember_dialogue_ms;
         remember(s);
     }
-    (void)q;
-    verdict->reply = &come_again;
-    verdict->rule = PR_SLICE_LIT("screen");
-    return ING_CHECK_REFUSE;
+    x->verdict.reply = &come_again;
+    x->verdict.rule = PR_SLICE_LIT("screen");
+    return true;
 }
+
+const struct check ing_check_screen = {.stages = stages, .ask = ask};

@@ -11,23 +11,33 @@
 #ifndef PR_INGRESS_SHELL_SCREEN_H
 #define PR_INGRESS_SHELL_SCREEN_H
 
-#include "common/base/slice.h"
-#include "ingress/shell/checks/checks.h"
+#include "common/base/timerq.h"
+#include "common/net/stream.h"
+#include "ingress/shell/checks/check.h"
 
-/* True: the connection waits, without a session; ing_connection_screened will be called, or it is closed. */
-bool ing_screen_start(struct connection *c);
+/* What the screen borrows from the connection. */
+struct screen_host {
+    struct check_context *x;
+    struct client *client; /* has the screen while there is one */
+    struct pr_stream *stream;
+    struct pr_timer *timer; /* until there is a session */
+    /* The client gets its session. said: what it has sent too early. */
+    void (*let_in)(void *data, struct pr_slice said);
+    /* Ends its session, if it has one, with this reply. */
+    void (*turn_away)(void *data, struct pr_slice reply);
+    void *data;
+};
+
+/* True: the connection waits, without a session, for let_in or turn_away. */
+bool ing_screen_start(const struct screen_host *host);
 /* Events while it waits. */
-void ing_screen_bytes(struct connection *c, struct pr_slice bytes);
-void ing_screen_deadline(struct connection *c);
+void ing_screen_bytes(struct screen *s, struct pr_slice bytes);
+void ing_screen_deadline(struct screen *s);
 /* Commands on their way to the session. False: the connection is being closed. */
-bool ing_screen_dialogue(struct connection *c, struct pr_slice bytes);
+bool ing_screen_dialogue(struct screen *s, struct pr_slice bytes);
 /* Must its session accept what comes early? */
-bool ing_screen_is_lenient(const struct connection *c);
-/* Idempotent. */
-void ing_screen_free(struct connection *c);
-
-/* For the table of checks. */
-unsigned ing_screen_stages(const struct pr_config *config, const struct pr_conf_listener *listener);
-enum check_answer ing_screen_ask(struct connection *c, const struct ing_question *q, struct ing_verdict *verdict);
+bool ing_screen_is_lenient(const struct client *c);
+/* NULL is a no-op. */
+void ing_screen_free(struct screen *s);
 
 #endif

@@ -4,21 +4,14 @@
 #include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/smtp/screen.h"
 
-static bool is_stressed(const struct worker *w, const struct policy_listener *l)
-{
-    return (w->stressed >> l->label & 1) != 0;
-}
-
-bool ing_stress_is_on(const struct connection *c) { return is_stressed(c->worker, c->listener); }
-
 const struct ing_options *ing_stress_options(const struct connection *c)
 {
     const struct policy_listener *l = c->listener;
-    if (c->trusted)
+    if (c->client.trusted)
         return &l->trusted_options;
-    if (ing_screen_is_lenient(c))
+    if (ing_screen_is_lenient(&c->client))
         return &l->screened_options;
-    return is_stressed(c->worker, l) ? &l->stressed_options : &l->options;
+    return ing_worker_stressed(c->worker, l) ? &l->stressed_options : &l->options;
 }
 
 /* Applies the new options to every client of the listener at once, mainly because of the idle ones. */
@@ -27,7 +20,7 @@ static void change(struct worker *w, const struct policy_listener *l, size_t cou
     const struct shared *sh = w->shared;
     struct pr_list *it, *tmp;
     w->stressed ^= UINT64_C(1) << l->label;
-    bool on = is_stressed(w, l);
+    bool on = ing_worker_stressed(w, l);
     pr_list_foreach(it, tmp, &w->connections) {
         struct connection *c = pr_list_entry(it, struct connection, link);
         if (c->session == NULL || c->closing || c->listener->label != l->label)
@@ -53,7 +46,7 @@ void ing_stress_tick(struct worker *w)
         const struct policy_listener *l = &p->listeners[i];
         uint64_t begins = (uint64_t)ing_limits_most(l->conf) * percent / 100;
         size_t count = ing_limits_count(w->shared->limits, l->conf->name);
-        bool on = is_stressed(w, l);
+        bool on = ing_worker_stressed(w, l);
         bool should = percent > 0 && begins > 0 && (on ? count * 10 > begins * 9 : count >= begins);
         if (on != should)
             change(w, l, count);

@@ -8,7 +8,6 @@
 struct connection;
 /* The options that apply to the connection now. */
 const struct ing_options *ing_stress_options(const struct connection *c);
-bool ing_stress_is_on(const struct connection *c);
 /* Call this several times a second. */
 void ing_stress_tick(struct worker *w);
 
