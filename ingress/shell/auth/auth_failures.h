@@ -5,7 +5,7 @@
  * so the lock ends in time however often somebody tries. The same wrong password again does not count either: a device
  * with an old password must not lock out its whole office.
  *
- * Owns: its entries, NETWORKS_MAX at most; the least recently used are dropped first. Thread: any (a lock held for one
+ * Owns: a limited number of buckets; the least recently used are dropped first. Thread: any (a lock held for one
  * look-up). */
 #ifndef PR_INGRESS_SHELL_AUTH_FAILURES_H
 #define PR_INGRESS_SHELL_AUTH_FAILURES_H

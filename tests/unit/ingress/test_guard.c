@@ -82,7 +82,7 @@ static void the_same_again_does_not_count(void **state)
     fail_at(g, "192.0.2.1", 8, 100);
     fail_at(g, "192.0.2.1", 9, 100);
     assert_true(full(g, "192.0.2.1", 100));
-    /* Different passwords in turn count as guesses, because only a few are remembered. */
+    /* Different passwords in turn count as guesses. */
     for (unsigned i = 0; i < 40; i++)
         fail_at(g, "198.51.100.1", 100 + i % 20, 0);
     assert_true(full(g, "198.51.100.1", 0));
