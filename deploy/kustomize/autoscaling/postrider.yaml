@@ -358,7 +358,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      # Stores nothing: after SIGTERM it finishes the messages in progress and ends.
+      # Stores no mail: after SIGTERM it finishes the messages in progress and ends.
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints:
         - maxSkew: 1
@@ -465,7 +465,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      # Stores nothing: after SIGTERM it finishes the messages in progress and ends.
+      # Stores no mail: after SIGTERM it finishes the messages in progress and ends.
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints:
         - maxSkew: 1

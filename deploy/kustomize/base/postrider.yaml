@@ -359,7 +359,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      # Stores nothing: after SIGTERM it finishes the messages in progress and ends.
+      # Stores no mail: after SIGTERM it finishes the messages in progress and ends.
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints:
         - maxSkew: 1
@@ -467,7 +467,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      # Stores nothing: after SIGTERM it finishes the messages in progress and ends.
+      # Stores no mail: after SIGTERM it finishes the messages in progress and ends.
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints:
         - maxSkew: 1

@@ -351,7 +351,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      # Stores nothing: after SIGTERM it finishes the messages in progress and ends.
+      # Stores no mail: after SIGTERM it finishes the messages in progress and ends.
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints:
         - maxSkew: 1
@@ -459,7 +459,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      # Stores nothing: after SIGTERM it finishes the messages in progress and ends.
+      # Stores no mail: after SIGTERM it finishes the messages in progress and ends.
       terminationGracePeriodSeconds: 60
       topologySpreadConstraints:
         - maxSkew: 1

@@ -1,7 +1,7 @@
 {{- define "postrider.delivererPod" -}}
 {{- $v := .Values.deliverer }}
 {{ include "postrider.podSpec" (list . "deliverer" $v) | trim }}
-# Stores nothing: after SIGTERM it finishes the messages in progress and ends.
+# Stores no mail: after SIGTERM it finishes the messages in progress and ends.
 terminationGracePeriodSeconds: {{ $v.terminationGracePeriodSeconds }}
 {{- if $v.hostNetwork }}
 hostNetwork: true

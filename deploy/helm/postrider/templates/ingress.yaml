@@ -1,7 +1,7 @@
 {{- define "postrider.ingressPod" -}}
 {{- $v := .Values.ingress }}
 {{ include "postrider.podSpec" (list . "ingress" $v) | trim }}
-# Stores nothing: after SIGTERM it finishes the messages in progress and ends.
+# Stores no mail: after SIGTERM it finishes the messages in progress and ends.
 terminationGracePeriodSeconds: {{ $v.terminationGracePeriodSeconds }}
 topologySpreadConstraints:
   - maxSkew: 1
