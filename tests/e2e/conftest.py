@@ -12,6 +12,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 
 from harness import lists  # noqa: E402
 from harness.box import BIN, Box, program  # noqa: E402
+from harness.shared_queue import SharedQueue  # noqa: E402
 from harness.wait import patience  # noqa: E402
 
 yaml.SafeLoader = yaml.CSafeLoader  # ten times as fast, which the rendered Helm charts need
@@ -72,8 +73,20 @@ def pytest_runtest_protocol(item, nextitem):
     signal.signal(signal.SIGALRM, old)
 
 
+@pytest.fixture(scope="module")
+def shared_queue(request):
+    b = SharedQueue(request.module.__name__)
+    yield b
+    b.close()
+
+
 @pytest.fixture
 def box(request):
+    if request.node.get_closest_marker("shares_queue"):
+        b = request.getfixturevalue("shared_queue")
+        yield b
+        b.clear()
+        return
     b = Box(request.node.name)
     yield b
     b.close()

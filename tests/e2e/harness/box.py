@@ -21,7 +21,8 @@ from .wait import patience, wait_until
 
 ROLES = ("scheduler", "deliverer", "ingress")
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
-BIN = os.environ.get("POSTRIDER_BIN") or os.path.join(ROOT, "build", "asan", "bin")
+BUILDS = [os.path.join(ROOT, "build", preset, "bin") for preset in ("asan", "release")]
+BIN = os.environ.get("POSTRIDER_BIN") or next(filter(os.path.isdir, BUILDS), BUILDS[0])
 MX = "127.0.0.2"  # where mail for dest.example goes
 SANITIZER = ("ERROR: AddressSanitizer", "ERROR: LeakSanitizer", "runtime error:", "ThreadSanitizer", "Assertion `")
 
@@ -40,6 +41,7 @@ def sanitizer_env(directory, name):
     env["ASAN_OPTIONS"] = f"detect_leaks=1:abort_on_error=0:exitcode=99:log_path={directory}/sanitizer.{name}"
     env["UBSAN_OPTIONS"] = f"print_stacktrace=1:log_path={directory}/sanitizer.{name}"
     env["LSAN_OPTIONS"] = f"suppressions={os.path.join(ROOT, 'tests', 'e2e', 'lsan.supp')}:print_suppressions=0"
+    env["TSAN_OPTIONS"] = f"suppressions={os.path.join(ROOT, 'tests', 'tsan.supp')}:log_path={directory}/sanitizer.{name}"
     env["TZ"] = "UTC"
     return env
 

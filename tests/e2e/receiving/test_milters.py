@@ -15,6 +15,8 @@ from harness.inject import Api, new_token
 from harness.sendmail import Family
 from harness.milter_talk import MAIL, header_of, send, start, talk
 
+pytestmark = pytest.mark.shares_queue
+
 
 # ---- what a milter hears
 

@@ -13,7 +13,7 @@ from harness.neighbours import needed
 from harness.milter_talk import header_of, send, talk
 from harness.policy_server import Server
 
-pytestmark = pytest.mark.deadline(240)
+pytestmark = [pytest.mark.deadline(240), pytest.mark.shares_queue]
 
 
 def start(box, *servers, stages=("rcpt",), config=None, **settings):

@@ -14,6 +14,8 @@ from harness.smtp import Smtp, mail
 from harness.users import b64, plain
 from harness.wait import wait_until
 
+pytestmark = pytest.mark.shares_queue
+
 USERS = {"alice@src.example": "seven dwarfs", "bob": "x"}
 ALICE, SECRET = "alice@src.example", USERS["alice@src.example"]
 

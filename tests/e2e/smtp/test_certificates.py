@@ -12,6 +12,8 @@ from harness.ports import free_port
 from harness.smtp import Smtp, insecure, mail
 from harness.wait import wait_until
 
+pytestmark = pytest.mark.shares_queue
+
 
 def shown(port, name=None, context=None):
     """Subject of the certificate that the server shows for this name."""
