@@ -23,8 +23,3 @@ const char *pr_sm_name(const struct pr_sm *m)
 {
     return m->states[m->state].name;
 }
-
-bool pr_sm_is_final(const struct pr_sm *m)
-{
-    return (m->states[m->state].flags & PR_SM_FINAL) != 0;
-}

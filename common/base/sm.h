@@ -33,6 +33,5 @@ void pr_sm_init(struct pr_sm *m, const struct pr_sm_state *states, unsigned n, u
 void pr_sm_move(struct pr_sm *m, unsigned to, const char *reason);
 static inline unsigned pr_sm_state(const struct pr_sm *m) { return m->state; }
 const char *pr_sm_name(const struct pr_sm *m);
-bool pr_sm_is_final(const struct pr_sm *m);
 
 #endif

@@ -358,11 +358,6 @@ void *pr_stream_data(const struct pr_stream *s)
     return s->data;
 }
 
-void pr_stream_set_data(struct pr_stream *s, void *data)
-{
-    s->data = data;
-}
-
 bool pr_stream_is_tls(const struct pr_stream *s)
 {
     return s->tls != NULL && !s->tls->handshaking;
@@ -406,17 +401,4 @@ void pr_addr_plain(const struct in6_addr *addr, char out[INET6_ADDRSTRLEN])
     const char *text = IN6_IS_ADDR_V4MAPPED(addr) ? inet_ntop(AF_INET, &addr->s6_addr[12], out, INET6_ADDRSTRLEN)
                                                   : inet_ntop(AF_INET6, addr, out, INET6_ADDRSTRLEN);
     pr_assert(text != NULL);
-}
-
-void pr_addr_text(const struct in6_addr *addr, char out[INET6_ADDRSTRLEN])
-{
-    static const char tag[] = "IPv6:";
-    pr_addr_plain(addr, out);
-    if (IN6_IS_ADDR_V4MAPPED(addr))
-        return;
-    /* The longest form without an embedded IPv4 address has 39 characters, so there is room for the tag. */
-    size_t n = strlen(out);
-    pr_assert(n + sizeof tag <= INET6_ADDRSTRLEN);
-    memmove(out + sizeof tag - 1, out, n + 1);
-    memcpy(out, tag, sizeof tag - 1);
 }

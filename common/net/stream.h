@@ -64,14 +64,11 @@ struct pr_stream *pr_stream_connect_unix(uv_loop_t *loop, const char *path, cons
 struct pr_stream *pr_stream_adopt(uv_loop_t *loop, int fd, const struct pr_stream_ops *ops, void *data);
 
 void *pr_stream_data(const struct pr_stream *s);
-void pr_stream_set_data(struct pr_stream *s, void *data);
 /* Address of the peer, and our own; false for unix sockets. IPv4 is returned v4-mapped in in6_addr. */
 bool pr_stream_peer(const struct pr_stream *s, struct in6_addr *ret_addr, uint16_t *ret_port);
 bool pr_stream_local(const struct pr_stream *s, struct in6_addr *ret_addr, uint16_t *ret_port);
 /* 192.0.2.1 or 2001:db8::1. */
 void pr_addr_plain(const struct in6_addr *addr, char out[INET6_ADDRSTRLEN]);
-/* As in RFC 5321 address literals, without brackets: 192.0.2.1 or IPv6:2001:db8::1. */
-void pr_addr_text(const struct in6_addr *addr, char out[INET6_ADDRSTRLEN]);
 
 /* Copies the bytes into the output buffer. Outside on_data they are sent at pr_stream_flush or at the end of the loop turn. */
 void pr_stream_write(struct pr_stream *s, struct pr_slice bytes);

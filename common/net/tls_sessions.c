@@ -112,5 +112,3 @@ void pr_tls_sessions_done(SSL *ssl)
     pr_free(SSL_get_app_data(ssl));
     SSL_set_app_data(ssl, NULL);
 }
-
-size_t pr_tls_sessions_count(const struct tls_sessions *t) { return pr_map_count(&t->map); }

@@ -17,6 +17,5 @@ void pr_tls_sessions_free(struct tls_sessions *t);
 void pr_tls_sessions_use(struct tls_sessions *t, SSL *ssl, struct pr_slice key);
 /* Call it before SSL_free, for any connection. */
 void pr_tls_sessions_done(SSL *ssl);
-size_t pr_tls_sessions_count(const struct tls_sessions *t);
 
 #endif

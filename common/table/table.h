@@ -30,7 +30,6 @@ void pr_tables_close(struct pr_tables *t, void (*on_closed)(void *data), void *d
  * once in ten seconds for each table). text is borrowed until return. Set it right after pr_tables_new. */
 typedef void (*pr_table_report_fn)(void *data, bool failed, const char *table, const char *text);
 void pr_tables_on_report(struct pr_tables *t, pr_table_report_fn fn, void *data);
-bool pr_tables_has(const struct pr_tables *t, struct pr_slice table);
 
 /* Errors and warnings found while reading a table. A zeroed struct is valid and empty. */
 enum { PR_TABLE_NOTES_MAX = 50 };

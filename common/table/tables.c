@@ -532,11 +532,6 @@ void pr_tables_on_line(struct pr_tables *t, pr_table_line_fn fn, void *data)
 
 unsigned pr_tables_wrong(const struct pr_tables *t, size_t i) { return t->tables[i].notes.wrong; }
 
-bool pr_tables_has(const struct pr_tables *t, struct pr_slice table)
-{
-    return pr_map_get_str(&t->by_name, table) != NULL;
-}
-
 static bool from_cache(struct table *x, struct pr_slice key, pr_table_fn fn, void *data)
 {
     bool found;

@@ -38,7 +38,6 @@ enum ing_milter_action {
     ING_MILTER_MAY_QUARANTINE = 0x20,
     ING_MILTER_MAY_CHANGE_SENDER = 0x40,
     ING_MILTER_MAY_ADD_RCPT_ARGS = 0x80,
-    ING_MILTER_MAY_LIST_MACROS = 0x100,
 };
 
 /* What a milter does not want to hear, and what it will not answer. */
@@ -53,7 +52,6 @@ enum ing_milter_step {
     ING_MILTER_MUTE_HEADER = 0x80,
     ING_MILTER_NO_UNKNOWN = 0x100,
     ING_MILTER_NO_DATA = 0x200,
-    ING_MILTER_MAY_SKIP = 0x400,
     ING_MILTER_MUTE_CONNECT = 0x1000,
     ING_MILTER_MUTE_HELO = 0x2000,
     ING_MILTER_MUTE_MAIL = 0x4000,

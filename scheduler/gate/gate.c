@@ -320,20 +320,6 @@ void sched_gate_lane_up(struct gate *g, struct pr_now now, uint64_t holder, uint
     step_end(g);
 }
 
-void sched_gate_lane_gone(struct gate *g, struct pr_now now, uint64_t holder)
-{
-    step_begin(g, now);
-    struct glane *l = pr_map_get(&g->lanes, holder);
-    if (pr_map_del(&g->members, holder) != NULL && g->lends)
-        flag_all(g);
-    if (l != NULL) {
-        lane_clear(g, l);
-        lane_free(g, l);
-    }
-    learned(g);
-    step_end(g);
-}
-
 static void acknowledge(struct gate *g, struct entry *e, const struct gate_want *w)
 {
     if (w->acked_seq == e->seq)

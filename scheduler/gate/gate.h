@@ -119,8 +119,6 @@ bool sched_gate_learning(const struct gate *g);
 
 /* A lane says HELLO. If its boot id has changed, the old process and its sockets are gone, so its slots are free at once. */
 void sched_gate_lane_up(struct gate *g, struct pr_now now, uint64_t holder, uint64_t boot_id);
-/* The operator has unregistered the lane, and its process is gone: ends its lease at once. (Not for lost connections.) */
-void sched_gate_lane_gone(struct gate *g, struct pr_now now, uint64_t holder);
 
 struct gate_want {
     struct pr_slice destination, pool;

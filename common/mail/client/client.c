@@ -369,12 +369,6 @@ bool dlv_client_idle(const struct dlv_client *c)
     return pr_sm_state(&c->sm) == ST_READY && c->txns[c->front].state == TXN_FREE;
 }
 
-bool dlv_client_in_doubt(const struct dlv_client *c)
-{
-    const struct txn *front = &c->txns[c->front];
-    return front->state != TXN_FREE && front->doubted;
-}
-
 bool dlv_client_closed(const struct dlv_client *c)
 {
     return closed(c);
@@ -408,9 +402,4 @@ enum dlv_close_reason dlv_client_close_reason(const struct dlv_client *c)
 const struct dlv_verdict *dlv_client_verdict(const struct dlv_client *c)
 {
     return &c->verdict;
-}
-
-const char *dlv_client_state_name(const struct dlv_client *c)
-{
-    return pr_sm_name(&c->sm);
 }

@@ -156,8 +156,6 @@ pr_mono dlv_client_deadline(const struct dlv_client *c);
 bool dlv_client_can_take(const struct dlv_client *c);
 /* True when no mail is under way. */
 bool dlv_client_idle(const struct dlv_client *c);
-/* True while the reply to a final dot is awaited: the connection must not be closed. */
-bool dlv_client_in_doubt(const struct dlv_client *c);
 bool dlv_client_closed(const struct dlv_client *c);
 /* The handshake was completed at least once. */
 bool dlv_client_was_ready(const struct dlv_client *c);
@@ -169,6 +167,5 @@ unsigned dlv_client_without(const struct dlv_client *c);
  * client. */
 enum dlv_close_reason dlv_client_close_reason(const struct dlv_client *c);
 const struct dlv_verdict *dlv_client_verdict(const struct dlv_client *c);
-const char *dlv_client_state_name(const struct dlv_client *c);
 
 #endif

@@ -1,12 +1,9 @@
 #include "common/mailauth/dkim/ring.h"
 
-#include <stdatomic.h>
-
 #include "common/base/alloc.h"
 #include "common/base/map.h"
 
 struct dkim_ring {
-    atomic_uint refs;
     struct dkim_ring_key *keys;
     size_t n;
     struct pr_map by_pattern; /* pattern -> first key of its chain */
@@ -34,7 +31,6 @@ static void load(struct dkim_ring_key *k, const struct dkim_ring_spec *spec)
 struct dkim_ring *pr_dkim_ring_new(const struct dkim_ring_spec *specs, size_t n)
 {
     struct dkim_ring *r = pr_new(struct dkim_ring);
-    atomic_init(&r->refs, 1);
     r->keys = pr_calloc(n + 1, sizeof *r->keys);
     r->n = n;
     pr_map_init(&r->by_pattern, 0);
@@ -47,15 +43,9 @@ struct dkim_ring *pr_dkim_ring_new(const struct dkim_ring_spec *specs, size_t n)
     return r;
 }
 
-struct dkim_ring *pr_dkim_ring_ref(struct dkim_ring *r)
+void pr_dkim_ring_free(struct dkim_ring *r)
 {
-    atomic_fetch_add_explicit(&r->refs, 1, memory_order_relaxed);
-    return r;
-}
-
-void pr_dkim_ring_unref(struct dkim_ring *r)
-{
-    if (r == NULL || atomic_fetch_sub_explicit(&r->refs, 1, memory_order_acq_rel) > 1)
+    if (r == NULL)
         return;
     for (size_t i = 0; i < r->n; i++) {
         struct dkim_ring_key *k = &r->keys[i];

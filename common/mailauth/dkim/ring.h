@@ -27,8 +27,7 @@ struct dkim_ring_key {
 
 struct dkim_ring;
 struct dkim_ring *pr_dkim_ring_new(const struct dkim_ring_spec *specs, size_t n);
-struct dkim_ring *pr_dkim_ring_ref(struct dkim_ring *r);
-void pr_dkim_ring_unref(struct dkim_ring *r);
+void pr_dkim_ring_free(struct dkim_ring *r);
 size_t pr_dkim_ring_count(const struct dkim_ring *r);
 const struct dkim_ring_key *pr_dkim_ring_at(const struct dkim_ring *r, size_t i);
 /* Returns the first key of the most specific pattern (exact, then the longest suffix, then "*"); `next` has the others.

@@ -341,12 +341,7 @@ static void negative(const struct packet *p, struct pr_dns_reply *r, bool chaine
     r->ttl_s = !a.soa ? 0 : chained ? PR_MIN(r->ttl_s, a.ttl_s) : a.ttl_s;
 }
 
-void pr_dns_parse(struct pr_slice packet, struct pr_slice name, enum pr_dns_type type, struct pr_dns_reply *ret)
-{
-    pr_dns_parse_as(packet, name, type, false, ret);
-}
-
-void pr_dns_parse_as(struct pr_slice packet, struct pr_slice name, enum pr_dns_type type, bool any_host, struct pr_dns_reply *ret)
+void pr_dns_parse(struct pr_slice packet, struct pr_slice name, enum pr_dns_type type, bool any_host, struct pr_dns_reply *ret)
 {
     struct packet p;
     *ret = (struct pr_dns_reply){.status = PR_DNS_OK, .ttl_s = INT32_MAX, .any_host = any_host};

@@ -17,7 +17,7 @@ struct pr_dns_reply {
     const char *error; /* static, for TEMP */
     uint32_t ttl_s;    /* lowest TTL in the chain and the records; for a negative answer that of the SOA, 0 without one */
     bool authentic;    /* the server says that it has validated the answer (AD) */
-    bool any_host;     /* as given to pr_dns_parse_as */
+    bool any_host;     /* as given to pr_dns_parse */
     char alias[PR_DNS_NAME_MAX + 1]; /* the end of the chain; empty: there is none */
     size_t n;
     struct pr_dns_mx mx[PR_DNS_RECORDS_MAX];
@@ -27,10 +27,9 @@ struct pr_dns_reply {
     struct pr_arena arena;
 };
 
-/* name: as in the question, lower case, without trailing dot. Always fills *ret. */
-void pr_dns_parse(struct pr_slice packet, struct pr_slice name, enum pr_dns_type type, struct pr_dns_reply *ret);
-/* any_host: also keeps records whose host we would not connect to, but can look up: SPF's mx counts them. */
-void pr_dns_parse_as(struct pr_slice packet, struct pr_slice name, enum pr_dns_type type, bool any_host, struct pr_dns_reply *ret);
+/* name: as in the question, lower case, without trailing dot. Always fills *ret.
+ * any_host: also keeps records whose host we would not connect to, but can look up: SPF's mx counts them. */
+void pr_dns_parse(struct pr_slice packet, struct pr_slice name, enum pr_dns_type type, bool any_host, struct pr_dns_reply *ret);
 void pr_dns_reply_fini(struct pr_dns_reply *r);
 
 /* Host names that we look up and connect to: labels of 1-63 letters, digits, hyphens and underscores, 1-253 bytes in all. */

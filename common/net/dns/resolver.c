@@ -241,7 +241,7 @@ static void question_done(struct question *q, struct pr_dns_reply *reply)
 
 static void parse_reply(const struct question *q, struct pr_slice packet, struct pr_dns_reply *ret)
 {
-    pr_dns_parse_as(packet, pr_slice(q->key + 1, q->key_len - 1), q->type, q->key[0] == KEY_ANY_MX, ret);
+    pr_dns_parse(packet, pr_slice(q->key + 1, q->key_len - 1), q->type, q->key[0] == KEY_ANY_MX, ret);
 }
 
 static void send_question(struct question *q);

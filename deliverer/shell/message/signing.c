@@ -146,7 +146,7 @@ void dlv_signing_unref(struct dlv_signing *s)
 {
     if (s == NULL || atomic_fetch_sub_explicit(&s->refs, 1, memory_order_acq_rel) > 1)
         return;
-    pr_dkim_ring_unref(s->ring);
+    pr_dkim_ring_free(s->ring);
     pr_dkim_plan_fini(&s->plan);
     pr_dkim_plan_fini(&s->arc_plan);
     pr_free(s->seal_as);

@@ -23,21 +23,6 @@ enum {
 };
 static const char magic[] = "postrider-maildrop 1";
 
-bool cli_maildrop_make(const char *dir)
-{
-    struct stat st;
-    if (mkdir(dir, 0700) != 0 && errno != EEXIST)
-        return false;
-    if (stat(dir, &st) != 0)
-        return false;
-    if (!S_ISDIR(st.st_mode)) {
-        errno = ENOTDIR;
-        return false;
-    }
-    /* Leave a directory of another owner as it is. */
-    return st.st_uid != geteuid() || (st.st_mode & 07777) == MAILDROP_MODE || chmod(dir, MAILDROP_MODE) == 0;
-}
-
 /* ---- writing ---- */
 
 static void new_path(const char *dir, uint64_t since_ms, struct pr_buf *out)

@@ -17,9 +17,6 @@
 
 enum { MAILDROP_MODE = 03733 };
 
-/* Makes the directory if it is missing, with the required mode. False: errno says why. */
-bool cli_maildrop_make(const char *dir);
-
 /* since_ms: wall time from which its lifetime counts. PR_OK: the message is on disk. Otherwise PR_EDENIED, PR_ENOSPC,
  * PR_EIO, with errno. */
 PR_MUST_USE int cli_maildrop_add(const char *dir, const char *mail, const char *const *rcpts, size_t n_rcpts,

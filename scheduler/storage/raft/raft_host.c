@@ -103,9 +103,6 @@ static void watch_leadership(struct raft_host *h)
 
 void pr_raft_host_write_ahead(struct raft_host *h) { pr_disk_write_ahead(h->backend); }
 
-bool pr_raft_host_is_leader(const struct raft_host *h) { return h->led_term != 0; }
-uint64_t pr_raft_host_term(const struct raft_host *h) { return h->led_term; }
-
 /* ------------------------------------------------------------------------------------------------------------ loop */
 
 static void begin_stop(struct raft_host *h);
@@ -170,7 +167,6 @@ void pr_raft_host_stats(const struct raft_host *h, struct pr_raft_host_stats *re
     ret->durable_index = h->durable;
     ret->log_bytes = h->log.bytes;
     ret->inflight_bytes = h->inflight_bytes;
-    ret->bulk_bytes_sent = h->serve == NULL ? 0 : pr_bulk_serve_bytes(h->serve);
     if (h->backend == NULL)
         return;
     struct pr_disk_stats disk;
@@ -178,7 +174,6 @@ void pr_raft_host_stats(const struct raft_host *h, struct pr_raft_host_stats *re
     ret->log_writes = disk.writes;
     ret->log_written_bytes = disk.written_bytes;
     ret->log_prepared_bytes = disk.prepared_bytes;
-    ret->log_segments = disk.segments;
     ret->log_file_bytes = disk.file_bytes;
 }
 

@@ -29,7 +29,6 @@ struct bulk_budget;
 enum {
     RAFT_MEMBERS_MAX = 16,             /* of a group, of any role */
     RAFT_FRAME_MAX = 36 * 1024 * 1024, /* longest Raft frame: 32 of the longest entries, with headers */
-    RAFT_BULK_FRAME_MAX = 320 * 1024,  /* longest frame of the bulk link */
 };
 
 struct raft_host_settings {
@@ -53,8 +52,6 @@ struct raft_host_settings {
     uint32_t capacity_threshold_kb; /* proposals get PR_ENOSPC if the log has less free space than this */
 };
 void pr_raft_host_settings_default(struct raft_host_settings *s);
-/* PR_ERANGE with the name of the field. */
-PR_MUST_USE int pr_raft_host_settings_check(const struct raft_host_settings *s, const char **reterr_field);
 
 struct raft_host_callbacks {
     void *data;
@@ -124,10 +121,6 @@ uint32_t pr_raft_host_inflight(const struct raft_host *h);
 /* Lets the log have several writes on their way (pr_disk_write_ahead). */
 void pr_raft_host_write_ahead(struct raft_host *h);
 
-/* True between on_leader and on_follower. */
-bool pr_raft_host_is_leader(const struct raft_host *h);
-/* The term announced by on_leader, 0 when not leading. */
-uint64_t pr_raft_host_term(const struct raft_host *h);
 /* The leader as far as this node knows: an id or 0; *ret_term is the current term. If it is this node, wait for on_leader before acting. */
 uint64_t pr_raft_host_leader(const struct raft_host *h, uint64_t *ret_term);
 
@@ -197,19 +190,18 @@ struct pr_raft_host_stats {
     uint64_t term, last_index, commit_index, applied_index, durable_index;
     uint64_t group_commit; /* commit index of the group as the leader reports it; commit_index is limited by this node's own log */
     uint64_t log_bytes; /* entries kept in memory */
-    uint64_t appended_bytes, applied_entries, flushes, snapshots, snapshots_failed;
+    uint64_t appended_bytes, flushes, snapshots, snapshots_failed;
     uint64_t inflight_bytes;
     uint64_t compactions; /* forced compactions of bodies that were started */
     uint64_t log_writes, log_written_bytes; /* writes of the log; each is on the disk when it is counted */
     uint64_t log_prepared_bytes;            /* written to prepare its files, once per file */
-    uint64_t log_segments;                  /* files started */
     uint64_t log_file_bytes;                /* on the disk */
-    uint64_t frames_sent, frames_received;
+    uint64_t frames_sent;
     uint64_t frames_dropped; /* received, but malformed or unexpected */
     uint64_t snapshots_sent; /* manifests sent, including repeated ones */
     uint64_t installs;       /* checkpoints of other members that replaced this state */
     uint64_t fetches, fetches_failed;
-    uint64_t bulk_bytes_sent, bulk_bytes_received;
+    uint64_t bulk_bytes_received;
     uint64_t scrubbed_bytes, scrubs; /* scrubs: those that have read the whole store without an error */
     uint64_t repairs;                /* installs that replaced a damaged store */
     uint64_t installs_held; /* manifests that came while another one was being handled */

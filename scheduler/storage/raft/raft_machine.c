@@ -53,7 +53,6 @@ static int on_apply(struct raft_fsm *machine, const struct raft_buffer *buf, voi
         return h->dead ? RAFT_SHUTDOWN : 0;
     }
     h->applied_bytes += buf->len;
-    h->stats.applied_entries++;
     if (p != NULL) {
         h->calls++;
         pr_raft_host_answer(p, 0, index, &h->effects);

@@ -238,7 +238,6 @@ void pr_raft_host_receive(struct raft_host *h, uint64_t from_node, struct pr_sli
     if (h->dead || h->stopping || h->recv == NULL)
         return;
     pr_assert(h->calls == 0);
-    h->stats.frames_received++;
     if (from_node == h->settings.node_id || pr_raft_codec_decode(frame, from_node, h->settings.max_inflight, &m) != 0) {
         h->stats.frames_dropped++;
         return;

@@ -71,7 +71,7 @@ struct seglog {
     bool behind_install;  /* all entries in the files are void: the log begins after the snapshot */
     uint64_t file_next;   /* index after the last entry in the files; otherwise equal to next */
     struct disk_term term;
-    bool has_term, term_stale; /* term_stale: the two files differ */
+    bool has_term;
     struct pr_buf manifest;    /* the newest one, as a whole file; empty for none */
     uint64_t snapshot_index, snapshot_term;
     struct seglog_segment *segments; /* by seq */

@@ -125,7 +125,6 @@ static int read_terms(struct reader *r)
     bool second = !good[0] || (good[1] && t[1].version > t[0].version);
     r->log->has_term = true;
     r->log->term = t[second];
-    r->log->term_stale = !good[0] || !good[1] || t[0].version != t[1].version;
     return 0;
 }
 

@@ -34,7 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct pr_slice packet = pr_slice(data + 1, size - 1);
     size_t n = question_name(packet, name);
     enum pr_dns_type type = types[data[0] % PR_ARRAY_LEN(types)];
-    pr_dns_parse(packet, pr_slice(name, n), type, &r);
+    pr_dns_parse(packet, pr_slice(name, n), type, false, &r);
     assert(r.n <= PR_DNS_RECORDS_MAX);
     assert((r.status == PR_DNS_OK) == (r.n > 0));
     assert((r.status == PR_DNS_TEMP) == (r.error != NULL));

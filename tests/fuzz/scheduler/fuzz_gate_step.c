@@ -102,8 +102,6 @@ static void step(struct fuzz *f, const uint8_t *e)
             sched_gate_suspend(f->gate, f->now, (enum gate_stop)(e[2] % GATE_STOP_NR), name, pr_mono_add(f->now.mono, e[3] * 1000u));
         else if (name.len > 0 && e[2] % 8 == 4)
             sched_gate_resume(f->gate, f->now, (enum gate_stop)(e[2] % GATE_STOP_NR), name);
-        else
-            sched_gate_lane_gone(f->gate, f->now, e[2] % HOLDERS + 1u);
         break;
     default: request(f, e); break;
     }

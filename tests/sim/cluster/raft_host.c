@@ -427,10 +427,6 @@ uint32_t pr_raft_host_inflight(const struct raft_host *h) { return h->inflight; 
 
 void pr_raft_host_write_ahead(struct raft_host *h) { (void)h; /* this disk keeps several writes apart in any case */ }
 
-bool pr_raft_host_is_leader(const struct raft_host *h) { return h->led_term != 0; }
-
-uint64_t pr_raft_host_term(const struct raft_host *h) { return h->rm.disk->term; }
-
 bool raft_settled(struct world *w)
 {
     for (uint32_t s = 0; s < w->plan.shards; s++) {

@@ -37,10 +37,8 @@ static void legal_moves(void **state)
     pr_sm_move(&m, IDLE, "paused");
     pr_sm_move(&m, BUSY, "again");
     assert_string_equal(pr_sm_name(&m), "busy");
-    assert_false(pr_sm_is_final(&m));
     pr_sm_move(&m, DONE, "finished");
     assert_int_equal(pr_sm_state(&m), DONE);
-    assert_true(pr_sm_is_final(&m));
     assert_string_equal(pr_buf_cstr(&log), "77 busy->idle paused;77 idle->busy again;77 busy->done finished;");
     pr_buf_fini(&log);
 }

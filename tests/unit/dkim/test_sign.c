@@ -377,11 +377,10 @@ static void ring(void **state)
     x = pr_dkim_ring_find(r, PR_SLICE_LIT("notexample.com"));
     assert_string_equal(x->selector, "b");
     assert_null(x->domain);
-    pr_dkim_ring_unref(pr_dkim_ring_ref(r));
-    pr_dkim_ring_unref(r);
+    pr_dkim_ring_free(r);
     r = pr_dkim_ring_new(specs, 1);
     assert_null(pr_dkim_ring_find(r, PR_SLICE_LIT("www.example.com")));
-    pr_dkim_ring_unref(r);
+    pr_dkim_ring_free(r);
     (void)unlink(path);
 }
 

@@ -16,7 +16,7 @@ static struct pr_dns_reply reply_of(const struct pr_buf *b, const char *name, en
     struct pr_dns_reply r;
     /* An exact-size block lets the sanitizer see every overread. */
     char *exact = pr_memdup(b->ptr, b->len);
-    pr_dns_parse(pr_slice(exact, b->len), pr_slice_str(name), type, &r);
+    pr_dns_parse(pr_slice(exact, b->len), pr_slice_str(name), type, false, &r);
     pr_free(exact);
     return r;
 }

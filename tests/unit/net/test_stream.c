@@ -88,13 +88,11 @@ static void test_addresses(void **state)
     assert_true(pr_stream_local(t.client.s, &b, &port_b));
     assert_memory_equal(&a, &b, sizeof a);
     assert_int_equal(port_a, port_b);
-    pr_addr_text(&a, text);
+    pr_addr_plain(&a, text);
     assert_string_equal(text, "127.0.0.1");
     assert_true(pr_stream_local(t.server.s, &a, &port_a));
     assert_int_equal(port_a, pr_listener_port(t.listener));
     assert_int_equal(inet_pton(AF_INET6, "2001:db8:1:2:3:4:5:6", &a), 1);
-    pr_addr_text(&a, text);
-    assert_string_equal(text, "IPv6:2001:db8:1:2:3:4:5:6");
     pr_addr_plain(&a, text);
     assert_string_equal(text, "2001:db8:1:2:3:4:5:6");
     pair_close(&t);
@@ -254,7 +252,7 @@ static void test_source_address(void **state)
                                    &t.client);
     RUN_UNTIL(&t.loop, t.server.s != NULL);
     assert_true(pr_stream_peer(t.server.s, &a, &port));
-    pr_addr_text(&a, text);
+    pr_addr_plain(&a, text);
     assert_string_equal(text, "127.0.0.9");
     pair_close(&t);
 }

@@ -111,38 +111,15 @@ static int teardown(void **state)
 
 /* ---------------------------------------------------------------------------------------------------------- basics */
 
-static void test_settings(void **state)
-{
-    (void)state;
-    struct raft_host_settings s;
-    const char *field = NULL;
-    pr_raft_host_settings_default(&s);
-    assert_int_equal(pr_raft_host_settings_check(&s, &field), 0);
-    s.segment_bytes = MB;
-    assert_int_equal(pr_raft_host_settings_check(&s, &field), PR_ERANGE);
-    assert_string_equal(field, "segment_bytes");
-    s.segment_bytes = 16 * MB + 4096;
-    assert_int_equal(pr_raft_host_settings_check(&s, &field), PR_ERANGE);
-    pr_raft_host_settings_default(&s);
-    s.heartbeat_ms = s.election_timeout_ms;
-    assert_int_equal(pr_raft_host_settings_check(&s, &field), PR_ERANGE);
-    assert_string_equal(field, "heartbeat_ms");
-    pr_raft_host_settings_default(&s);
-    s.node_id = 0;
-    assert_int_equal(pr_raft_host_settings_check(&s, &field), PR_ERANGE);
-    pr_raft_host_settings_default(&s);
-    s.trailing_bytes = 0;
-    assert_int_equal(pr_raft_host_settings_check(&s, &field), PR_ERANGE);
-    assert_string_equal(field, "trailing_bytes");
-}
-
 static void test_propose_and_restart(void **state)
 {
     struct shard *s = *state;
     struct client c;
     start(s);
     uint64_t term = s->led_term;
-    assert_true(pr_raft_host_is_leader(s->host) && pr_raft_host_term(s->host) == term);
+    struct pr_raft_host_stats led;
+    pr_raft_host_stats(s->host, &led);
+    assert_int_equal(led.term, term);
     client_init(&c, s, 1000);
     enqueue_many(&c, 50);
     assert_true(pr_fsm_counters(s->fsm)->messages == 50);
@@ -770,7 +747,6 @@ static void test_lost_database_is_rebuilt_from_a_whole_log(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_settings),
         CASE(test_propose_and_restart),
         CASE(test_refused_proposals),
         CASE(test_stop_with_proposals_open),

@@ -15,7 +15,6 @@ static void test_inline(void **state)
     assert_string_equal(look(&w, "a", "other"), "-");
     assert_string_equal(look(&w, "a", ""), "-");
     assert_string_equal(look(&w, "b", "root"), "!there is no such table");
-    assert_true(pr_tables_has(w.tables, PR_SLICE_LIT("a")) && !pr_tables_has(w.tables, PR_SLICE_LIT("b")));
     assert_int_equal(w.failures, 0);
     world_end(&w);
 }
