@@ -9,6 +9,7 @@
 #include "common/auth/scram.h"
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
+#include "common/base/scan.h"
 
 enum { NONCE_BYTES = 18, TEXT_MAX = 1024 };
 
@@ -77,10 +78,7 @@ uint64_t pr_login_mark(const struct pr_login *l)
 
 static bool sayable(struct pr_slice s)
 {
-    for (size_t i = 0; i < s.len; i++)
-        if (pr_is_ctl(s.ptr[i]))
-            return false;
-    return s.len > 0 && s.len <= TEXT_MAX;
+    return pr_no_controls(s) && s.len > 0 && s.len <= TEXT_MAX;
 }
 
 int pr_login_parse(struct pr_slice text, struct pr_slice name, struct pr_login **ret)

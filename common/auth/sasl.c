@@ -13,6 +13,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/base64.h"
+#include "common/base/scan.h"
 #include "common/mail/text.h"
 
 enum { NONCE_BYTES = 18, MESSAGE_MAX = 4096 };
@@ -37,10 +38,7 @@ struct pr_sasl {
 
 enum pr_sasl_mechanism pr_sasl_mechanism(struct pr_slice name)
 {
-    unsigned m = 0;
-    while (m < PR_SASL_MECHANISM_NR && !pr_slice_ieq_str(name, pr_sasl_mechanism_names[m]))
-        m++;
-    return (enum pr_sasl_mechanism)m;
+    return (enum pr_sasl_mechanism)pr_name_iindex(name, pr_sasl_mechanism_names, PR_SASL_MECHANISM_NR);
 }
 
 struct pr_sasl *pr_sasl_new(const struct pr_sasl_options *o)

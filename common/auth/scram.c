@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/base64.h"
+#include "common/base/scan.h"
 #include "common/mail/text.h"
 
 enum { NEW_SALT_BYTES = 16, NAME_MAX_BYTES = 255, TYPE_MAX = 32 };
@@ -156,18 +157,12 @@ static int decode_name(struct pr_slice in, struct pr_buf *out)
 /* printable: %x21-2B / %x2D-7E */
 static bool nonce_valid(struct pr_slice s)
 {
-    for (size_t i = 0; i < s.len; i++)
-        if (s.ptr[i] <= ' ' || s.ptr[i] > '~' || s.ptr[i] == ',')
-            return false;
-    return s.len > 0 && s.len <= PR_SCRAM_NONCE_MAX;
+    return pr_all_printable(s, " ,") && s.len > 0 && s.len <= PR_SCRAM_NONCE_MAX;
 }
 
 static bool type_valid(struct pr_slice s)
 {
-    for (size_t i = 0; i < s.len; i++)
-        if (!pr_is_alnum(s.ptr[i]) && s.ptr[i] != '.' && s.ptr[i] != '-')
-            return false;
-    return s.len > 0 && s.len <= TYPE_MAX;
+    return pr_all_alnum(s, ".-") && s.len > 0 && s.len <= TYPE_MAX;
 }
 
 /* Takes the value of the first attribute, which must be `name`, and the comma after it. */

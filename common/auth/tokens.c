@@ -5,10 +5,11 @@
 #include <stdatomic.h>
 #include <string.h>
 
-#include "common/base/alloc.h"
 #include "common/base/arena.h"
+#include "common/base/array.h"
 #include "common/base/hex.h"
 #include "common/base/map.h"
+#include "common/base/scan.h"
 #include "common/base/text.h"
 #include "common/mail/address.h"
 #include "common/mail/envelope.h"
@@ -32,10 +33,7 @@ static bool digest(struct pr_slice s, unsigned char ret[PR_TOKEN_HASH_LEN])
 
 static bool word_valid(struct pr_slice s)
 {
-    for (size_t i = 0; i < s.len; i++)
-        if (!pr_is_alnum(s.ptr[i]) && s.ptr[i] != '-' && s.ptr[i] != '_' && s.ptr[i] != '.')
-            return false;
-    return s.len > 0 && s.len <= WORD_MAX;
+    return pr_all_alnum(s, "-_.") && s.len > 0 && s.len <= WORD_MAX;
 }
 
 static bool separates(char c) { return c == ' ' || c == '\t' || c == ','; }
@@ -130,10 +128,7 @@ static const char *add_line(struct pr_tokens *t, struct pr_map *names, struct pr
     if (pr_map_get_str(names, token.name) != NULL)
         return "the name is there already, and that line counts";
     (void)pr_map_put_str(names, token.name, t);
-    if (t->n == t->cap) {
-        t->cap = t->cap == 0 ? 16 : t->cap * 2;
-        t->list = pr_realloc(t->list, t->cap * sizeof *t->list);
-    }
+    PR_ARRAY_GROW(t->list, t->n, t->cap, 16);
     t->list[t->n++] = token;
     return NULL;
 }

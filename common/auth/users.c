@@ -4,8 +4,8 @@
 #include <stdatomic.h>
 
 #include "common/auth/password.h"
-#include "common/base/alloc.h"
 #include "common/base/arena.h"
+#include "common/base/array.h"
 #include "common/base/text.h"
 #include "common/sys/file.h"
 #include "common/base/map.h"
@@ -88,10 +88,7 @@ static struct pr_slice fold(struct pr_slice login, struct pr_buf *out)
 
 static void add_user(struct pr_users *u, const struct pr_user *user)
 {
-    if (u->n == u->cap) {
-        u->cap = u->cap == 0 ? 16 : u->cap * 2;
-        u->items = pr_realloc(u->items, u->cap * sizeof *u->items);
-    }
+    PR_ARRAY_GROW(u->items, u->n, u->cap, 16);
     u->items[u->n++] = *user;
     (void)pr_map_put_str(&u->by_login, user->login, (void *)(uintptr_t)u->n);
     struct pr_buf text = {0};

@@ -1,20 +1,13 @@
 #include "common/conf/feedback.h"
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/conf/impl.h"
-
-static bool is_among(struct pr_slice name, char *const *names, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        if (names[i] != NULL && pr_slice_eq_str(name, names[i]))
-            return true;
-    return false;
-}
 
 static bool in_scope(const struct pr_conf_feedback_scope *s, struct pr_slice tenant, enum mail_class class_)
 {
-    return is_among(pr_slice_str(pr_mail_class_names[class_]), s->classes, s->n_classes) &&
-           (s->n_tenants == 0 || is_among(tenant, s->tenants, s->n_tenants));
+    return pr_name_listed(pr_slice_str(pr_mail_class_names[class_]), s->classes, s->n_classes) &&
+           (s->n_tenants == 0 || pr_name_listed(tenant, s->tenants, s->n_tenants));
 }
 
 bool pr_config_wants_verp(const struct pr_config *c, struct pr_slice tenant, enum mail_class class_)

@@ -1,6 +1,7 @@
 #include "common/conf/policy.h"
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/mail/address.h"
 
 const char *const pr_tls_mode_names[PR_TLS_MODE_NR] = {"none", "opportunistic", "dane", "required", "verified", "dane-only"};
@@ -79,18 +80,6 @@ struct pr_policy pr_config_policy(const struct pr_config *c, struct pr_slice dom
 
 enum { NAMES_MAX = 32 };
 
-static struct pr_slice next_word(struct pr_slice *text)
-{
-    size_t from = 0, to;
-    while (from < text->len && memchr(" \t,", text->ptr[from], 3) != NULL)
-        from++;
-    for (to = from; to < text->len && memchr(" \t,", text->ptr[to], 3) == NULL;)
-        to++;
-    struct pr_slice word = pr_slice_head(pr_slice_from(*text, from), to - from);
-    *text = pr_slice_from(*text, to);
-    return word;
-}
-
 static enum pr_tls_mode mode_named(struct pr_slice word)
 {
     static const char *const postfix[PR_TLS_MODE_NR] = {"none", "may", "dane", "encrypt", "verify", "dane-only"};
@@ -153,7 +142,7 @@ static const char *read_attribute(struct pr_slice word, struct pr_slice nexthop,
 const char *pr_policy_parse(const struct pr_config *c, struct pr_slice key, struct pr_slice value, struct pr_arena *arena,
                             struct pr_conf_tls *ret)
 {
-    struct pr_slice word = next_word(&value), nexthop = host_of(key);
+    struct pr_slice word = pr_take_word(&value, " \t,"), nexthop = host_of(key);
     bool secure = pr_slice_ieq_str(word, "secure"), matches = false;
     const char *wrong = NULL;
     *ret = (struct pr_conf_tls){.destination = pr_arena_cstr(arena, key),
@@ -164,7 +153,7 @@ const char *pr_policy_parse(const struct pr_config *c, struct pr_slice key, stru
         return "the mode is none, opportunistic, dane, required, verified or dane-only; or may, encrypt, verify or secure";
     if (pr_policy_by_dane(ret) && !c->delivery.dns_trusted)
         return "DANE needs delivery.dns.trusted";
-    while (wrong == NULL && (word = next_word(&value)).len > 0)
+    while (wrong == NULL && (word = pr_take_word(&value, " \t,")).len > 0)
         wrong = read_attribute(word, nexthop, arena, ret, &matches);
     if (wrong == NULL && secure && !matches && !add_names(PR_SLICE_LIT("nexthop:dot-nexthop"), nexthop, arena, ret))
         return "secure needs a name: write match=NAME";

@@ -2,7 +2,7 @@
 
 #include <errno.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/text.h"
 #include "common/conf/impl.h"
 #include "common/conf/schema/schema.h"
@@ -66,10 +66,7 @@ char *const *pr_virtual_list(const struct pr_virtual *v, size_t *ret_n)
 
 static void add_domain(struct pr_virtual *v, struct pr_slice domain)
 {
-    if (v->n == v->cap) {
-        v->cap = v->cap == 0 ? 16 : v->cap * 2;
-        v->names = pr_realloc(v->names, v->cap * sizeof *v->names);
-    }
+    PR_ARRAY_GROW(v->names, v->n, v->cap, 16);
     v->names[v->n] = pr_arena_cstr(&v->arena, domain);
     (void)pr_map_put_str(&v->seen, domain, v->names[v->n++]);
 }

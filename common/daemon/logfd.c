@@ -11,7 +11,6 @@
 #include <limits.h>
 #include <poll.h>
 #include <pthread.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -22,7 +21,7 @@
 #include "common/base/clock.h"
 #include "common/base/log_postfix.h"
 #include "common/sys/clock.h"
-#include "common/sys/cond.h"
+#include "common/sys/thread.h"
 
 enum {
     RING_BYTES = 4 * 1024 * 1024,
@@ -269,12 +268,7 @@ static void *writer(void *arg)
 
 static void start_writer(struct logfd *l)
 {
-    /* Only the main thread handles signals, so the writer starts with all of them blocked. */
-    sigset_t all, old;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &old);
-    int rc = pthread_create(&l->thread, NULL, writer, l);
-    pthread_sigmask(SIG_SETMASK, &old, NULL);
+    int rc = pr_thread_start(&l->thread, NULL, writer, l);
     pr_assert(rc == 0);
     (void)pthread_setname_np(l->thread, "log");
 }

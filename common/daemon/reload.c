@@ -3,7 +3,7 @@
 #include <time.h>
 
 #include "common/base/assert.h"
-#include "common/sys/cond.h"
+#include "common/sys/thread.h"
 
 void pr_reload_init(struct pr_reload *r)
 {

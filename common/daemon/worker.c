@@ -10,14 +10,14 @@
 #include <errno.h>
 #include <pthread.h>
 #include <sched.h>
-#include <signal.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/sys/clock.h"
 #include "common/daemon/daemon.h"
+#include "common/sys/thread.h"
 
 enum { HEARTBEAT_MS = 1000 };
 
@@ -117,12 +117,7 @@ static void *run(void *arg)
 
 static int create_thread(struct pr_worker *w)
 {
-    /* Only the main thread handles signals, so the worker starts with all of them blocked. */
-    sigset_t all, old;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &old);
-    int rc = pthread_create(&w->thread, NULL, run, w);
-    pthread_sigmask(SIG_SETMASK, &old, NULL);
+    int rc = pr_thread_start(&w->thread, NULL, run, w);
     return rc == 0 ? 0 : PR_ENOMEM;
 }
 
@@ -198,10 +193,7 @@ int pr_worker_start(const struct pr_worker_ops *ops, void *data, const char *nam
 
 static void inbox_push(struct inbox *b, void *item)
 {
-    if (b->n == b->cap) {
-        b->cap = b->cap == 0 ? 64 : b->cap * 2;
-        b->items = pr_realloc(b->items, b->cap * sizeof *b->items);
-    }
+    PR_ARRAY_GROW(b->items, b->n, b->cap, 64);
     b->items[b->n++] = item;
 }
 

@@ -2,12 +2,11 @@
 
 #include <microhttpd.h>
 #include <pthread.h>
-#include <signal.h>
 #include <time.h>
 
 #include "common/base/alloc.h"
 #include "common/base/list.h"
-#include "common/sys/cond.h"
+#include "common/sys/thread.h"
 
 enum { WAKE_MS = 200, BLOCK = 16 * 1024 };
 
@@ -65,13 +64,9 @@ static void *run(void *data)
 /* The caller holds the lock. */
 static bool start_thread(struct http_streams *all)
 {
-    sigset_t every, old;
     if (all->running)
         return true;
-    (void)sigfillset(&every);
-    (void)pthread_sigmask(SIG_SETMASK, &every, &old);
-    all->running = pthread_create(&all->thread, NULL, run, all) == 0;
-    (void)pthread_sigmask(SIG_SETMASK, &old, NULL);
+    all->running = pr_thread_start(&all->thread, NULL, run, all) == 0;
     return all->running;
 }
 

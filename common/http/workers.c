@@ -2,9 +2,9 @@
 
 #include <microhttpd.h>
 #include <pthread.h>
-#include <signal.h>
 
 #include "common/base/alloc.h"
+#include "common/sys/thread.h"
 
 struct http_workers {
     pthread_mutex_t lock;
@@ -42,16 +42,11 @@ static void *work(void *data)
 struct http_workers *pr_http_workers_new(unsigned n)
 {
     struct http_workers *w = pr_calloc(1, sizeof *w + n * sizeof w->threads[0]);
-    sigset_t every, old;
     (void)pthread_mutex_init(&w->lock, NULL);
     (void)pthread_cond_init(&w->cond, NULL);
     pr_list_init(&w->jobs);
-    /* Only the main thread handles signals, so the workers start with all of them blocked. */
-    (void)sigfillset(&every);
-    (void)pthread_sigmask(SIG_SETMASK, &every, &old);
-    while (w->n < n && pthread_create(&w->threads[w->n], NULL, work, w) == 0)
+    while (w->n < n && pr_thread_start(&w->threads[w->n], NULL, work, w) == 0)
         w->n++;
-    (void)pthread_sigmask(SIG_SETMASK, &old, NULL);
     if (w->n > 0)
         return w;
     pr_http_workers_free(w);

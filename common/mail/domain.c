@@ -3,6 +3,7 @@
 
 #include <idn2.h>
 
+#include "common/base/scan.h"
 #include "common/mail/text.h"
 
 /* IDNA maps dots of other scripts to '.' (UTS 46) only after we have split the labels, so they must be refused: U+3002,
@@ -152,10 +153,7 @@ bool pr_mail_helo_valid(struct pr_slice name)
 
 bool pr_mail_helo_word(struct pr_slice name)
 {
-    for (size_t i = 0; i < name.len; i++)
-        if (name.ptr[i] <= ' ' || name.ptr[i] > '~')
-            return false;
-    return name.len > 0 && name.len <= MAIL_DOMAIN_MAX;
+    return pr_all_printable(name, " ") && name.len > 0 && name.len <= MAIL_DOMAIN_MAX;
 }
 
 static struct pr_slice without_dot(struct pr_slice domain)

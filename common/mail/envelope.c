@@ -5,6 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/base/arena.h"
 #include "common/base/map.h"
+#include "common/base/scan.h"
 #include "common/mail/address.h"
 
 const char *const pr_mail_class_names[MAIL_CLASS_NR] = {
@@ -15,10 +16,7 @@ const char *const pr_mail_class_names[MAIL_CLASS_NR] = {
 
 enum mail_class pr_mail_class_named(struct pr_slice name)
 {
-    unsigned i = 0;
-    while (i < MAIL_CLASS_NR && !pr_slice_ieq_str(name, pr_mail_class_names[i]))
-        i++;
-    return (enum mail_class)i;
+    return (enum mail_class)pr_name_iindex(name, pr_mail_class_names, MAIL_CLASS_NR);
 }
 
 /* The seed is fixed, because the result must be the same on every replica. The ingress limits the number of recipients. */

@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "common/base/scan.h"
 
 #define WORDS(...) ((const char *const[]){__VA_ARGS__, NULL})
 #define NOTE_SHARED ", for several recipients)"
@@ -50,18 +51,11 @@ bool pr_mail_same_mailbox(struct pr_slice a, struct pr_slice b)
            (is_alias_of(domain_of(a), domain_of(b)) || is_alias_of(domain_of(b), domain_of(a)));
 }
 
-static struct pr_slice whole_characters(struct pr_slice s, size_t max)
-{
-    while (max > 0 && max < s.len && ((unsigned char)s.ptr[max] & 0xc0) == 0x80)
-        max--;
-    return pr_slice_head(s, max);
-}
-
 static struct pr_slice noted(struct pr_slice refusal, const char *start, struct pr_slice rest, const char *end,
                              struct pr_arena *arena)
 {
     struct pr_buf text = {0};
-    pr_buf_add(&text, whole_characters(refusal, NOTED_MAX - strlen(start) - rest.len - strlen(end) - 1));
+    pr_buf_add(&text, pr_utf8_head(refusal, NOTED_MAX - strlen(start) - rest.len - strlen(end) - 1));
     pr_buf_printf(&text, "%s%s%.*s%s", text.len > 0 ? " " : "", start, PR_SLICE_ARG(rest), end);
     struct pr_slice kept = pr_arena_dup(arena, pr_buf_slice(&text));
     pr_buf_fini(&text);
@@ -75,7 +69,7 @@ struct pr_slice pr_mail_note_content(struct pr_slice refusal, size_t n_rcpts, st
 
 struct pr_slice pr_mail_note_other(struct pr_slice refusal, struct pr_slice address, struct pr_arena *arena)
 {
-    return noted(refusal, NOTE_OTHER, whole_characters(address, ADDRESS_SHOWN), ")", arena);
+    return noted(refusal, NOTE_OTHER, pr_utf8_head(address, ADDRESS_SHOWN), ")", arena);
 }
 
 static bool in_domain(char c) { return pr_is_alnum(c) || c == '.' || c == '-' || (unsigned char)c >= 0x80; }

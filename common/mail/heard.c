@@ -1,6 +1,7 @@
 #include "common/mail/heard.h"
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 
 const char *const pr_mail_event_names[MAIL_EVENT_NR] = {
     [MAIL_EVENT_ACCEPTED] = "accepted",
@@ -25,10 +26,7 @@ enum { QUIET = 1, LOOK_UP = 2 };
 
 enum mail_event pr_mail_event_named(struct pr_slice name)
 {
-    enum mail_event e = 0;
-    while (e < MAIL_EVENT_NR && !pr_slice_ieq_str(name, pr_mail_event_names[e]))
-        e++;
-    return e;
+    return (enum mail_event)pr_name_iindex(name, pr_mail_event_names, MAIL_EVENT_NR);
 }
 
 void pr_mail_heard_encode(const struct mail_heard *h, struct pr_buf *out)

@@ -1,15 +1,13 @@
 #include "common/mail/suppression.h"
 
+#include "common/base/scan.h"
 #include "common/mail/address.h"
 
 #define QUERY_PREFIX "suppress/"
 
 enum mail_cause pr_mail_cause_named(struct pr_slice name)
 {
-    unsigned i = 0;
-    while (i < MAIL_CAUSE_NR && !pr_slice_ieq_str(name, pr_mail_cause_names[i]))
-        i++;
-    return (enum mail_cause)i;
+    return (enum mail_cause)pr_name_iindex(name, pr_mail_cause_names, MAIL_CAUSE_NR);
 }
 
 const char *pr_mail_cause_status(enum mail_cause cause) { return cause == MAIL_CAUSE_BOUNCE ? "5.1.1" : "5.7.1"; }

@@ -13,6 +13,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/slice.h"
+#include "common/sys/file.h"
 
 enum { SETTLE_MS = 100, DIGEST_BYTES = 32, DIGEST_FILE_MAX = 16 << 20 };
 
@@ -170,17 +171,9 @@ static void watch(struct folder *f)
         unwatch(f);
 }
 
-static char *folder_of(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    if (slash == NULL)
-        return pr_strdup(".");
-    return slash == path ? pr_strdup("/") : pr_strndup(path, (size_t)(slash - path));
-}
-
 static void add_folder(struct pr_filewatch *w, const char *file)
 {
-    char *path = folder_of(file);
+    char *path = pr_file_dir_of(file);
     struct folder *f = w->folders;
     while (f != NULL && strcmp(f->path, path) != 0)
         f = f->next;

@@ -12,6 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/net/stream_internal.h"
+#include "common/sys/ip_text.h"
 
 static struct pr_stream *new_stream(uv_loop_t *loop, const struct pr_stream_ops *ops, void *data, bool pipe)
 {
@@ -396,9 +397,4 @@ bool pr_stream_local(const struct pr_stream *s, struct in6_addr *ret_addr, uint1
            take_address(&a, ret_addr, ret_port);
 }
 
-void pr_addr_plain(const struct in6_addr *addr, char out[INET6_ADDRSTRLEN])
-{
-    const char *text = IN6_IS_ADDR_V4MAPPED(addr) ? inet_ntop(AF_INET, &addr->s6_addr[12], out, INET6_ADDRSTRLEN)
-                                                  : inet_ntop(AF_INET6, addr, out, INET6_ADDRSTRLEN);
-    pr_assert(text != NULL);
-}
+void pr_addr_plain(const struct in6_addr *addr, char out[INET6_ADDRSTRLEN]) { (void)pr_ip_text(addr, out); }

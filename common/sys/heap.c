@@ -3,11 +3,11 @@
 #include <fcntl.h>
 #include <malloc.h>
 #include <pthread.h>
-#include <signal.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "common/base/slice.h"
+#include "common/sys/thread.h"
 
 enum { LOOK_EVERY_S = 30, GROWN_BYTES = 16 * 1024 * 1024, GROWN_PART = 16 };
 
@@ -65,12 +65,8 @@ void pr_heap_watch(void)
 {
     pthread_attr_t detached;
     pthread_t thread;
-    sigset_t all, before;
-    (void)sigfillset(&all); /* signals are for the main thread */
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     (void)pthread_attr_init(&detached);
     (void)pthread_attr_setdetachstate(&detached, PTHREAD_CREATE_DETACHED);
-    (void)pthread_create(&thread, &detached, watch, NULL); /* without it only memory is lost */
+    (void)pr_thread_start(&thread, &detached, watch, NULL); /* without it only memory is lost */
     (void)pthread_attr_destroy(&detached);
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 }

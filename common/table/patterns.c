@@ -3,7 +3,7 @@
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/table/blocks.h"
 
@@ -152,10 +152,7 @@ static size_t add_pattern(struct pr_patterns *s, unsigned line, struct pr_slice 
 {
     char text[160];
     uint32_t utf = s->use->octets ? 0 : PCRE2_UTF | PCRE2_MATCH_INVALID_UTF;
-    if (s->n == s->cap) {
-        s->cap = s->cap == 0 ? 16 : s->cap * 2;
-        s->patterns = pr_realloc(s->patterns, s->cap * sizeof *s->patterns);
-    }
+    PR_ARRAY_GROW(s->patterns, s->n, s->cap, 16);
     s->patterns[s->n] = (struct pattern){.line = line};
     const char *why = parse_pattern(pattern, utf, &s->patterns[s->n], text);
     if (why == NULL)

@@ -14,7 +14,6 @@
 #include "common/table/remote.h"
 
 #include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
@@ -25,7 +24,7 @@
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
 #include "common/net/tls_thread.h"
-#include "common/sys/cond.h"
+#include "common/sys/thread.h"
 #include "common/table/inbox.h"
 #include "common/table/template.h"
 
@@ -401,19 +400,15 @@ static void *run(void *data)
     return NULL;
 }
 
-/* Called with the lock. Signals belong to the main thread. */
+/* Called with the lock. */
 static void start_thread(struct remote *r)
 {
     pthread_attr_t attr;
     pthread_t thread;
-    sigset_t all, before;
-    (void)sigfillset(&all);
     (void)pthread_attr_init(&attr);
     (void)pthread_attr_setdetachstate(&attr, PTHREAD_CREATE_DETACHED);
     (void)pthread_attr_setstacksize(&attr, STACK_BYTES);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    r->threads += pthread_create(&thread, &attr, run, r) == 0;
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    r->threads += pr_thread_start(&thread, &attr, run, r) == 0;
     (void)pthread_attr_destroy(&attr);
 }
 

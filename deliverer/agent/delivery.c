@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "common/mail/address.h"
+#include "common/sys/file.h"
 
 enum { REPLY_MAX = 480 };
 
@@ -59,22 +60,11 @@ void dlv_agent_fill(const struct agent_delivery *d, struct pr_slice text, struct
             pr_buf_char(out, text.ptr[i]);
 }
 
-int dlv_agent_write(int fd, struct pr_slice bytes)
-{
-    while (bytes.len > 0) {
-        ssize_t n = write(fd, bytes.ptr, bytes.len);
-        if (n < 0 && errno != EINTR)
-            return errno;
-        bytes = pr_slice_from(bytes, n < 0 ? 0 : (size_t)n);
-    }
-    return 0;
-}
-
 int dlv_agent_write_message(const struct agent_delivery *d, int fd)
 {
     struct pr_buf head = {0};
     pr_buf_printf(&head, "Return-Path: <%.*s>\nDelivered-To: %.*s\n", PR_SLICE_ARG(d->sender), PR_SLICE_ARG(d->recipient));
-    int error = dlv_agent_write(fd, pr_buf_slice(&head));
+    int error = pr_file_write(fd, pr_buf_slice(&head));
     pr_buf_fini(&head);
     for (off_t at = 0; error == 0 && (uint64_t)at < d->size;) {
         ssize_t n = sendfile(fd, d->content, &at, d->size - (uint64_t)at);

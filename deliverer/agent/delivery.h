@@ -37,7 +37,6 @@ void dlv_agent_value(const struct agent_delivery *d, char letter, struct pr_buf 
 void dlv_agent_fill(const struct agent_delivery *d, struct pr_slice text, struct pr_buf *out);
 /* Writes Return-Path and Delivered-To (RFC 5321 4.4, RFC 9228), then the content. Returns 0 or an errno. */
 int dlv_agent_write_message(const struct agent_delivery *d, int fd);
-int dlv_agent_write(int fd, struct pr_slice bytes);
 
 /* session.c: answers on fd until the other side ends. */
 void dlv_agent_serve(const struct agent_options *o, int fd);

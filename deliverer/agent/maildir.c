@@ -1,6 +1,5 @@
 /* Delivers to a Maildir: the file is written in tmp, synced and renamed into new, which is synced too. A quota in the file maildirsize
  * (Maildir++, as Dovecot and maildrop keep it) is honoured and counted. */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -36,16 +35,7 @@ static bool names_are_safe(const struct agent_delivery *d)
     return safe;
 }
 
-static bool is_empty(const char *folder)
-{
-    DIR *dir = opendir(folder);
-    bool empty = true;
-    for (const struct dirent *e; dir != NULL && empty && (e = readdir(dir)) != NULL;)
-        empty = e->d_name[0] == '.' || strcmp(e->d_name, "lost+found") == 0;
-    if (dir != NULL)
-        (void)closedir(dir);
-    return empty;
-}
+static bool is_empty(const char *folder) { return pr_file_dir_empty(folder, true) != ENOTEMPTY; }
 
 bool dlv_maildir_check(const struct agent_delivery *d, struct pr_buf *out)
 {

@@ -9,6 +9,7 @@
 #include "common/mail/smtp/command.h"
 #include "common/mail/dot.h"
 #include "common/mail/smtp/forward.h"
+#include "common/sys/file.h"
 #include "deliverer/agent/delivery.h"
 
 enum { READ_BYTES = 64 * 1024, COMMAND_MAX = 8192, EXTENSIONS = MAIL_EXT_8BITMIME | MAIL_EXT_SMTPUTF8 | MAIL_FORGIVE_UTF8 };
@@ -25,7 +26,7 @@ struct session {
 /* Sends what is to be said. False: the deliverer has gone. */
 static bool flush(struct session *s)
 {
-    int error = dlv_agent_write(s->fd, pr_buf_slice(&s->out));
+    int error = pr_file_write(s->fd, pr_buf_slice(&s->out));
     pr_buf_clear(&s->out);
     return error == 0;
 }
@@ -123,7 +124,7 @@ static bool receive(struct session *s, int *ret_error)
         if (s->d.o->kind != PR_AGENT_HTTP)
             drop_carriage_returns(&piece);
         if (*ret_error == 0 && s->d.o->kind != PR_AGENT_DISCARD)
-            *ret_error = dlv_agent_write(s->d.content, pr_buf_slice(&piece));
+            *ret_error = pr_file_write(s->d.content, pr_buf_slice(&piece));
         s->d.size += piece.len;
     }
     pr_buf_fini(&piece);

@@ -3,6 +3,7 @@
 #include "deliverer/core/journal.h"
 
 #include "common/base/buf.h"
+#include "common/base/endian.h"
 
 enum { VERSION = 1, CHECK_AT = DLV_JOURNAL_RECORD - 4, DOUBT_AT = 45, TAKEN_AT = DOUBT_AT + DLV_JOURNAL_BITS - 1, TAKEN_SHIFT = 6 };
 _Static_assert((int)DLV_RCPTS_MAX <= DLV_JOURNAL_BITS * 8 - 2 && (int)MAIL_TAKEN_NR <= 4, "`taken` needs two bits");
@@ -21,20 +22,6 @@ bool dlv_journal_marked(const uint8_t bits[DLV_JOURNAL_BITS], size_t i)
     return (bits[i / 8] >> (i % 8) & 1) != 0;
 }
 
-static void journal_put(uint8_t *out, uint64_t v, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        out[i] = (uint8_t)(v >> (8 * i));
-}
-
-static uint64_t get(const uint8_t *in, size_t n)
-{
-    uint64_t v = 0;
-    for (size_t i = 0; i < n; i++)
-        v |= (uint64_t)in[i] << (8 * i);
-    return v;
-}
-
 static uint32_t check(const uint8_t *record)
 {
     return (uint32_t)pr_hash(pr_slice(record, CHECK_AT), VERSION);
@@ -42,17 +29,17 @@ static uint32_t check(const uint8_t *record)
 
 void dlv_journal_encode(const struct dlv_journal_record *r, uint8_t out[DLV_JOURNAL_RECORD])
 {
-    journal_put(out, r->ref.msg_id, 8);
-    journal_put(out + 8, r->ref.attempt_id, 8);
-    journal_put(out + 16, r->term, 8);
-    journal_put(out + 24, r->ref.group, 4);
-    journal_put(out + 28, r->shard, 4);
+    pr_store_le(out, r->ref.msg_id, 8);
+    pr_store_le(out + 8, r->ref.attempt_id, 8);
+    pr_store_le(out + 16, r->term, 8);
+    pr_store_le(out + 24, r->ref.group, 4);
+    pr_store_le(out + 28, r->shard, 4);
     memcpy(out + 32, r->delivered, DLV_JOURNAL_BITS);
     memcpy(out + DOUBT_AT, r->doubt, DLV_JOURNAL_BITS);
     out[TAKEN_AT] |= (uint8_t)((unsigned)r->taken << TAKEN_SHIFT);
     out[58] = r->n_rcpts;
     out[59] = VERSION;
-    journal_put(out + CHECK_AT, check(out), 4);
+    pr_store_le(out + CHECK_AT, check(out), 4);
 }
 
 int dlv_journal_decode(const uint8_t in[DLV_JOURNAL_RECORD], struct dlv_journal_record *ret)
@@ -61,12 +48,12 @@ int dlv_journal_decode(const uint8_t in[DLV_JOURNAL_RECORD], struct dlv_journal_
     if (memcmp(in, empty, sizeof empty) == 0)
         return PR_ENOTFOUND;
     unsigned taken = in[TAKEN_AT] >> TAKEN_SHIFT;
-    if (in[59] != VERSION || in[58] > DLV_RCPTS_MAX || taken >= MAIL_TAKEN_NR || get(in + CHECK_AT, 4) != check(in))
+    if (in[59] != VERSION || in[58] > DLV_RCPTS_MAX || taken >= MAIL_TAKEN_NR || pr_load_le(in + CHECK_AT, 4) != check(in))
         return PR_ECORRUPT;
     *ret = (struct dlv_journal_record){
-        .ref = {.msg_id = get(in, 8), .attempt_id = get(in + 8, 8), .group = (uint32_t)get(in + 24, 4)},
-        .term = get(in + 16, 8),
-        .shard = (uint32_t)get(in + 28, 4),
+        .ref = {.msg_id = pr_load_le(in, 8), .attempt_id = pr_load_le(in + 8, 8), .group = (uint32_t)pr_load_le(in + 24, 4)},
+        .term = pr_load_le(in + 16, 8),
+        .shard = (uint32_t)pr_load_le(in + 28, 4),
         .n_rcpts = in[58],
         .taken = (enum mail_taken)taken,
     };

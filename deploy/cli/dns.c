@@ -1,9 +1,8 @@
 #include "deploy/cli/dns.h"
 
-#include <arpa/inet.h>
-
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/sys/ip_text.h"
 
 static void on_deadline(uv_timer_t *t) { pr_answers_give_up(t->data); }
 
@@ -51,12 +50,8 @@ const struct policy_answer *cli_dns_ask(void *dns, enum policy_type type, struct
 static void add_addresses(const struct policy_answer *answer, struct pr_buf *out)
 {
     char text[INET6_ADDRSTRLEN];
-    for (size_t i = 0; i < answer->n; i++) {
-        const struct in6_addr *a = &answer->addrs[i];
-        bool four = IN6_IS_ADDR_V4MAPPED(a);
-        if (inet_ntop(four ? AF_INET : AF_INET6, &a->s6_addr[four ? 12 : 0], text, sizeof text) != NULL)
-            pr_buf_printf(out, "%s%s", i == 0 ? "" : " ", text);
-    }
+    for (size_t i = 0; i < answer->n; i++)
+        pr_buf_printf(out, "%s%s", i == 0 ? "" : " ", pr_ip_text(&answer->addrs[i], text));
 }
 
 static int look_up(const char *servers, enum policy_type type, const char *name, uint64_t timeout_ms,
@@ -94,10 +89,10 @@ int cli_dns_txt(const char *servers, const char *name, uint64_t timeout_ms, stru
 int cli_dns_name_of(const char *servers, const char *address, uint64_t timeout_ms, struct pr_buf *out,
                     const char **reterr_text)
 {
-    struct in6_addr a = {.s6_addr = {[10] = 0xff, [11] = 0xff}};
+    struct in6_addr a;
     struct pr_buf name = {0};
     *reterr_text = "no address";
-    if (inet_pton(AF_INET, address, &a.s6_addr[12]) != 1 && inet_pton(AF_INET6, address, &a) != 1)
+    if (!pr_ip_parse(pr_slice_str(address), &a))
         return PR_EPARSE;
     pr_policy_reverse(&a, &name);
     int rc = look_up(servers, POLICY_PTR, pr_buf_cstr(&name), timeout_ms, out, reterr_text);

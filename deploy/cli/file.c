@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/sys/file.h"
 
 int cli_read_file(const char *path, size_t max, struct pr_buf *out, struct stat *ret_st)
 {
@@ -39,8 +40,7 @@ static bool file_give(int fd, const char *path, const struct stat *old)
     if (old != NULL) {
         st = *old;
     } else {
-        const char *slash = strrchr(path, '/');
-        char *folder = slash == NULL ? pr_strdup(".") : slash == path ? pr_strdup("/") : pr_strndup(path, (size_t)(slash - path));
+        char *folder = pr_file_dir_of(path);
         int rc = stat(folder, &st);
         pr_free(folder);
         if (rc != 0)
@@ -58,14 +58,7 @@ int cli_replace_file(const char *path, struct pr_slice text, const struct stat *
     if (fd < 0) {
         err = errno;
     } else {
-        for (size_t at = 0; at < text.len && err == 0;) {
-            ssize_t n = write(fd, text.ptr + at, text.len - at);
-            if (n > 0)
-                at += (size_t)n;
-            else if (n < 0 && errno != EINTR)
-                err = errno;
-        }
-        if (err == 0 && (!file_give(fd, path, old) || fsync(fd) != 0))
+        if (pr_file_write(fd, text) != 0 || !file_give(fd, path, old) || fsync(fd) != 0)
             err = errno;
         if (close(fd) != 0 && err == 0)
             err = errno;

@@ -4,6 +4,7 @@
  *
  * Only CRLF ends a command line. A bare CR or LF is part of the line and makes it invalid. */
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "ingress/core/session_internal.h"
 
 /* ---- lines ---- */
@@ -61,10 +62,7 @@ static struct pr_slice strip_right(struct pr_slice line)
 
 static bool has_control(struct pr_slice line)
 {
-    for (size_t i = 0; i < line.len; i++)
-        if (pr_is_ctl(line.ptr[i]))
-            return true;
-    return false;
+    return !pr_no_controls(line);
 }
 
 static bool acceptable(struct ing_session *s, struct pr_slice line)

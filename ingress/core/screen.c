@@ -1,6 +1,7 @@
 #include "ingress/core/screen.h"
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 
 /* ---- memory ---- */
 
@@ -35,10 +36,7 @@ uint64_t ing_screen_write(const struct ing_screen_memory *m, struct pr_buf *out)
 static bool is_foreign_word(struct pr_slice word)
 {
     static const char *const foreign[] = {"CONNECT", "GET", "HEAD", "OPTIONS", "POST", "PUT"};
-    for (size_t i = 0; i < PR_ARRAY_LEN(foreign); i++)
-        if (pr_slice_ieq_str(word, foreign[i]))
-            return true;
-    return false;
+    return PR_IS_ONE_OF(word, foreign);
 }
 
 /* Called when the first word is complete. Answers to AUTH are base64, which has neither colons nor control characters. */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/base/suggest.h"
 #include "common/base/text.h"
 #include "common/base/base64.h"
@@ -182,10 +183,7 @@ static bool read_extras(struct inject_request *r, const json_t *o)
 
 static bool content_id_valid(struct pr_slice id)
 {
-    for (size_t i = 0; i < id.len; i++)
-        if (!pr_is_alnum(id.ptr[i]) && pr_slice_find(PR_SLICE_LIT("._-@+$"), id.ptr[i]) == SIZE_MAX)
-            return false;
-    return id.len <= TAG_MAX * 2;
+    return pr_all_alnum(id, "._-@+$") && id.len <= TAG_MAX * 2;
 }
 
 /* Accepts base64 in the forms programs write: in lines, with the URL alphabet (RFC 4648 5), without padding, as a data

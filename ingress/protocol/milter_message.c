@@ -2,17 +2,14 @@
  * every octet either way. */
 #include "ingress/protocol/milter_message.h"
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/mail/dot.h"
 #include "common/mail/mime/header_rewrite.h"
 #include "common/mail/mime/mime.h"
 
 static struct ing_milter_field *make_room(struct ing_milter_state *m, size_t at)
 {
-    if (m->n == m->cap) {
-        m->cap = m->cap == 0 ? 32 : m->cap * 2;
-        m->fields = pr_realloc(m->fields, m->cap * sizeof *m->fields);
-    }
+    PR_ARRAY_GROW(m->fields, m->n, m->cap, 32);
     memmove(m->fields + at + 1, m->fields + at, (m->n - at) * sizeof *m->fields);
     m->n++;
     return &m->fields[at];
@@ -212,10 +209,7 @@ static int change_rcpts(struct ing_milter_message *m, const struct ing_milter_re
     struct pr_slice address;
     if (!bare_address(r->name, false, &address))
         return PR_EPARSE;
-    if (m->now.n_rcpts == m->cap_rcpts) {
-        m->cap_rcpts = m->cap_rcpts == 0 ? 4 : m->cap_rcpts * 2;
-        m->rcpts = pr_realloc(m->rcpts, m->cap_rcpts * sizeof *m->rcpts);
-    }
+    PR_ARRAY_GROW(m->rcpts, m->now.n_rcpts, m->cap_rcpts, 4);
     m->rcpts[m->now.n_rcpts++] = (struct ing_milter_rcpt_change){
         r->word == ING_MILTER_SAYS_ADD_RCPT, pr_arena_dup(&m->arena, address), pr_arena_dup(&m->arena, r->value)};
     return 0;

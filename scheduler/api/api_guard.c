@@ -12,6 +12,7 @@
 #include <inttypes.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/conf/parse/lost.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
@@ -118,10 +119,7 @@ static bool names_this_machine(const char *host)
 {
     static const char *const names[] = {"localhost", "127.0.0.1", "[::1]"};
     struct pr_slice h = host == NULL ? (struct pr_slice){NULL, 0} : host_of(host);
-    for (size_t i = 0; i < PR_ARRAY_LEN(names); i++)
-        if (pr_slice_ieq_str(h, names[i]))
-            return true;
-    return false;
+    return PR_IS_ONE_OF(h, names);
 }
 
 /* True for "http://HOST" or "https://HOST" with the request's own Host. */

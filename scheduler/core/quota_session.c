@@ -1,6 +1,8 @@
 /* quota_session.c - what a shard's leader says to the keepers of its quotas, and hears from them (quota.h). */
 #include "scheduler/core/quota_purse.h"
 
+#include "common/base/array.h"
+
 enum {
     BEAT_MS = 1000,
     SEARCH_MS = 500, /* without an answer for so long, the keeper is sought on all nodes and through them */
@@ -234,10 +236,7 @@ static void drop_unused(struct sched *s)
         struct quota_session *x = &s->quotas->sessions[p->keeper];
         if (p->spent)
             continue;
-        if (x->n_gone == x->cap_gone) {
-            x->cap_gone = x->cap_gone == 0 ? 16 : x->cap_gone * 2;
-            x->gone = pr_realloc(x->gone, x->cap_gone * sizeof *x->gone);
-        }
+        PR_ARRAY_GROW(x->gone, x->n_gone, x->cap_gone, 16);
         if (x->session != 0)
             x->gone[x->n_gone++] = p->serial;
         sched_purse_free(s, p);

@@ -1,6 +1,7 @@
 #include "scheduler/events/batch.h"
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/sys/clock.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/events/event_csv.h"
@@ -42,10 +43,7 @@ struct filling {
 
 static bool wants_tenant(const struct pr_conf_consumer *conf, struct pr_slice tenant)
 {
-    for (size_t i = 0; i < conf->n_tenants; i++)
-        if (pr_slice_eq_str(tenant, conf->tenants[i]))
-            return true;
-    return conf->n_tenants == 0;
+    return pr_name_listed(tenant, conf->tenants, conf->n_tenants) || conf->n_tenants == 0;
 }
 
 /* The events of a message have one key, so they stay in order. */

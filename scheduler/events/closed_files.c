@@ -11,20 +11,10 @@
 
 #include "common/base/alloc.h"
 #include "common/base/clock.h"
+#include "common/sys/file.h"
 
 enum { PIECE = 256 << 10, GZIP_WINDOW = 15 + 16, MEMORY_LEVEL = 8 };
 #define STAMP "-00000000T000000000Z."
-
-int sched_file_write(int fd, struct pr_slice bytes)
-{
-    while (bytes.len > 0) {
-        ssize_t n = write(fd, bytes.ptr, bytes.len);
-        if (n < 0 && errno != EINTR)
-            return errno;
-        bytes = pr_slice_from(bytes, n < 0 ? 0 : (size_t)n);
-    }
-    return 0;
-}
 
 /* ---- names ---- */
 
@@ -121,7 +111,7 @@ static int deflate_all(int from, int to, const _Atomic bool *interrupt)
             z.next_out = out;
             z.avail_out = PIECE;
             (void)deflate(&z, n == 0 ? Z_FINISH : Z_NO_FLUSH);
-            rc = sched_file_write(to, pr_slice(out, PIECE - z.avail_out));
+            rc = pr_file_write(to, pr_slice(out, PIECE - z.avail_out));
         }
     }
     (void)deflateEnd(&z);

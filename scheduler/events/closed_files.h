@@ -19,7 +19,4 @@ PR_MUST_USE int sched_closed_files_add(struct closed_files *c, int dir, const ch
 /* Deletes the oldest beyond `keep`, and compresses one file. *ret_more: another one waits for that. ECANCELED: interrupted. */
 PR_MUST_USE int sched_closed_files_tidy(const struct closed_files *c, int dir, const _Atomic bool *interrupt, bool *ret_more);
 
-/* Writes all of it. */
-PR_MUST_USE int sched_file_write(int fd, struct pr_slice bytes);
-
 #endif

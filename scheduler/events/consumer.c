@@ -1,6 +1,5 @@
 #include "scheduler/events/consumer.h"
 
-#include <signal.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <time.h>
@@ -12,7 +11,7 @@
 #include "common/sys/clock.h"
 #include "common/net/tls_thread.h"
 #include "common/delivery/replies/replies.h"
-#include "common/sys/cond.h"
+#include "common/sys/thread.h"
 #include "scheduler/events/batch.h"
 
 enum {
@@ -373,11 +372,7 @@ static void *consume(void *data)
 
 static void start_thread(struct consumer *k)
 {
-    sigset_t all, old;
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &old);
-    int rc = pthread_create(&k->thread, NULL, consume, sched_consumer_ref(k));
-    (void)pthread_sigmask(SIG_SETMASK, &old, NULL);
+    int rc = pr_thread_start(&k->thread, NULL, consume, sched_consumer_ref(k));
     k->has_thread = rc == 0;
     if (rc == 0)
         return;

@@ -12,6 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/consumers.h"
 #include "common/sys/clock.h"
+#include "common/sys/file.h"
 #include "scheduler/events/closed_files.h"
 #include "scheduler/events/event_csv.h"
 #include "scheduler/events/outlet.h"
@@ -47,11 +48,7 @@ static int make_directory(struct files *f)
     if (mkdir(pr_buf_cstr(&f->directory), 0750) != 0)
         return errno == EEXIST ? 0 : errno;
     pr_buf_printf(&parent, "%s/..", pr_buf_cstr(&f->directory));
-    int fd = open(pr_buf_cstr(&parent), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd >= 0) {
-        (void)fsync(fd);
-        (void)close(fd);
-    }
+    (void)pr_file_sync_dir(pr_buf_cstr(&parent));
     pr_buf_fini(&parent);
     return 0;
 }
@@ -126,9 +123,9 @@ static bool crowds_queue(const struct files *f, int dir)
 
 static int append(const struct files *f, const struct held *h, struct pr_slice lines)
 {
-    int rc = h->size == 0 ? sched_file_write(h->file, f->header) : 0;
+    int rc = h->size == 0 ? pr_file_write(h->file, f->header) : 0;
     if (rc == 0)
-        rc = sched_file_write(h->file, lines);
+        rc = pr_file_write(h->file, lines);
     if (rc == 0 && (fdatasync(h->file) != 0 || (h->size == 0 && fsync(h->dir) != 0)))
         rc = errno;
     if (rc != 0) /* after a failed fsync nobody knows what the disk has */

@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
 #include "common/sys/clock.h"
-#include "common/sys/cond.h"
+#include "common/sys/thread.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/suppress_read.h"
 #include "common/delivery/replies/replies.h"

@@ -11,6 +11,7 @@
  * `safe` is never above either of them, nor above what will be sent next (`want`). */
 #include <string.h>
 
+#include "common/base/array.h"
 #include "scheduler/gate/gate_internal.h"
 
 enum { STEP_MAX = 120, RETRY_MS = 1000, ROWS = GATE_RECORD_PARTS, RATES_FROM = GATE_HELD_PLACES / 2 };
@@ -203,10 +204,7 @@ static void wait_for_record(struct gate *g, const struct path *p)
 {
     if (g->n_waiting > 0 && g->waiting[g->n_waiting - 1] == p->id)
         return;
-    if (g->n_waiting == g->cap_waiting) {
-        g->cap_waiting = g->cap_waiting == 0 ? 64 : g->cap_waiting * 2;
-        g->waiting = pr_realloc(g->waiting, g->cap_waiting * sizeof *g->waiting);
-    }
+    PR_ARRAY_GROW(g->waiting, g->n_waiting, g->cap_waiting, 64);
     g->waiting[g->n_waiting++] = p->id;
 }
 

@@ -3,7 +3,6 @@
 #include "scheduler/member/identity.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -49,38 +48,14 @@ static void print(const struct identity *id, struct pr_buf *b)
     pr_buf_printf(b, "hash %016" PRIx64 "\n", pr_hash(pr_buf_slice(b), 0));
 }
 
-static int sync_dir(const char *dir)
-{
-    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int rc = fd < 0 || fsync(fd) != 0 ? PR_EIO : 0;
-    if (fd >= 0)
-        (void)close(fd);
-    return rc;
-}
-
-static int write_file(const char *path, struct pr_slice text)
-{
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0640);
-    if (fd < 0)
-        return PR_EIO;
-    bool ok = write(fd, text.ptr, text.len) == (ssize_t)text.len && fsync(fd) == 0;
-    return close(fd) == 0 && ok ? 0 : PR_EIO;
-}
-
 int sched_identity_save(const char *dir, const struct identity *id, struct pr_buf *reterr)
 {
     struct pr_buf text = {0};
-    char *temp = path_of(dir, "identity.new"), *path = path_of(dir, "identity");
+    char *path = path_of(dir, "identity");
     print(id, &text);
-    int rc = write_file(temp, pr_buf_slice(&text));
-    if (rc == 0 && rename(temp, path) != 0)
-        rc = PR_EIO;
-    if (rc == 0)
-        rc = sync_dir(dir);
-    if (rc != 0)
-        rc = identity_fail(reterr, rc, path, strerror(errno));
+    int err = pr_file_replace(dir, "identity", 0640, pr_buf_slice(&text));
+    int rc = err == 0 ? 0 : identity_fail(reterr, PR_EIO, path, strerror(err));
     pr_buf_fini(&text);
-    pr_free(temp);
     pr_free(path);
     return rc;
 }

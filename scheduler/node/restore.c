@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/sys/file.h"
 #include "scheduler/storage/raft/raft_seed.h"
 #include "common/conf/load.h"
 #include "common/sys/clock.h"
@@ -53,14 +54,7 @@ static int make_dir(const char *path)
     return mkdir(path, 0750) == 0 ? 0 : restore_fail(EXIT_FAILED, path, strerror(errno));
 }
 
-static int sync_dir(const char *path)
-{
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool ok = fd >= 0 && fsync(fd) == 0;
-    if (fd >= 0)
-        (void)close(fd);
-    return ok ? 0 : restore_fail(EXIT_FAILED, path, strerror(errno));
-}
+static int sync_dir(const char *path) { return pr_file_sync_dir(path) == 0 ? 0 : restore_fail(EXIT_FAILED, path, strerror(errno)); }
 
 static bool copy_bytes(int in, int out, char *piece)
 {
@@ -68,9 +62,8 @@ static bool copy_bytes(int in, int out, char *piece)
         ssize_t n = read(in, piece, COPY_BYTES);
         if (n <= 0)
             return n == 0;
-        for (ssize_t done = 0, k; done < n; done += k)
-            if ((k = write(out, piece + done, (size_t)(n - done))) <= 0)
-                return false;
+        if (pr_file_write(out, pr_slice(piece, (size_t)n)) != 0)
+            return false;
     }
 }
 
@@ -218,12 +211,7 @@ static int check_room(const char *dir, uint64_t bytes)
 
 static int check_empty(const char *queue)
 {
-    DIR *d = opendir(queue);
-    bool empty = true;
-    for (struct dirent *e; d != NULL && (e = readdir(d)) != NULL;)
-        empty = empty && (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0);
-    if (d != NULL)
-        (void)closedir(d);
+    bool empty = pr_file_dir_empty(queue, false) != ENOTEMPTY;
     return empty ? 0 : restore_fail(EXIT_REFUSED, queue, "there is a queue already: move it away, or choose another data_dir");
 }
 

@@ -1,6 +1,6 @@
 #include "scheduler/state/suspension.h"
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "scheduler/storage/queue/queue_read.h"
 #include "common/conf/load.h"
 #include "common/mail/envelope.h"
@@ -160,10 +160,7 @@ static struct suspension *add(struct suspensions *l, const struct suspension *x)
     struct pr_buf key = {0};
     if (l->n == 0)
         pr_map_init(&l->map, 0);
-    if (l->n == l->cap) {
-        l->cap = l->cap == 0 ? 16 : l->cap * 2;
-        l->items = pr_realloc(l->items, l->cap * sizeof(struct suspension *));
-    }
+    PR_ARRAY_GROW(l->items, l->n, l->cap, 16);
     struct suspension *mine = l->items[l->n++] = pr_arena_zalloc(&l->arena, sizeof *mine);
     sched_suspension_key(x->of, x->scope, x->name, &key);
     (void)pr_map_put_str(&l->map, pr_buf_slice(&key), mine);

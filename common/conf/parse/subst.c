@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/sys/file.h"
 #include "common/conf/parse/yaml_tree.h"
 
@@ -61,10 +62,7 @@ int pr_conf_read_value_file(const char *dir, struct pr_slice path, struct pr_buf
 
 static bool env_name_valid(struct pr_slice name)
 {
-    for (size_t i = 0; i < name.len; i++)
-        if (!pr_is_alnum(name.ptr[i]) && name.ptr[i] != '_')
-            return false;
-    return name.len > 0 && !pr_is_digit(name.ptr[0]);
+    return pr_all_alnum(name, "_") && name.len > 0 && !pr_is_digit(name.ptr[0]);
 }
 
 /* Returns false, like the callers. */

@@ -6,6 +6,7 @@
 #include <pcre2.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/base/text.h"
 #include "common/base/assert.h"
 #include "common/base/suggest.h"
@@ -92,10 +93,7 @@ static int check_range(const struct conf_item *item, uint64_t v, struct pr_slice
 static bool yaml_word(struct pr_slice s)
 {
     static const char *const words[] = {"yes", "no", "on", "off", "true", "false", "null", "~", "y", "n"};
-    for (size_t i = 0; i < PR_ARRAY_LEN(words); i++)
-        if (pr_slice_ieq_str(s, words[i]))
-            return true;
-    return false;
+    return PR_IS_ONE_OF(s, words);
 }
 
 static int parse_bool(const struct conf_input *in, bool *ret, struct conf_fault *f)

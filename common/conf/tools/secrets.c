@@ -5,7 +5,7 @@
  *
  * Messages quote the file. An error may be in the very setting that would mark a value as secret, so values that look
  * like secrets are hidden too: the text after a key such as password or token, and the password of login:password@host. */
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
 #include "common/conf/schema/schema.h"
@@ -85,10 +85,7 @@ static void add(struct secrets *s, struct pr_slice secret)
 {
     if (secret.len < SHORTEST || pr_slice_starts(secret, PR_SLICE_LIT("(redacted")))
         return;
-    if (s->n == s->cap) {
-        s->cap = s->cap == 0 ? 16 : s->cap * 2;
-        s->items = pr_realloc(s->items, s->cap * sizeof *s->items);
-    }
+    PR_ARRAY_GROW(s->items, s->n, s->cap, 16);
     s->items[s->n++] = secret;
 }
 

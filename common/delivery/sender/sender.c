@@ -1,7 +1,7 @@
 /* The domain, its way back for replies, and the names of the sources. SPF, DKIM and DMARC are in sender_records.c. */
 #include "common/delivery/sender/sender.h"
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/delivery/sender/sender_internal.h"
 
 const char *const pr_sender_check_names[SENDER_CHECK_NR] = {
@@ -24,10 +24,7 @@ void pr_sender_find(struct sender_run *r, enum sender_check check, enum sender_v
     va_start(ap, fmt);
     pr_buf_vprintf(&text, fmt, ap);
     va_end(ap);
-    if (out->n == out->cap) {
-        out->cap = out->cap == 0 ? 16 : out->cap * 2;
-        out->findings = pr_realloc(out->findings, out->cap * sizeof *out->findings);
-    }
+    PR_ARRAY_GROW(out->findings, out->n, out->cap, 16);
     out->findings[out->n++] = (struct sender_finding){
         .check = check, .verdict = v, .text = keep(r, pr_buf_cstr(&text)), .advice = keep(r, advice), .publish = keep(r, publish)};
     out->bad += v == SENDER_BAD;

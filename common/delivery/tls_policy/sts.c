@@ -1,6 +1,7 @@
 #include "common/delivery/tls_policy/sts.h"
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/base/text.h"
 #include "common/mail/address.h"
 
@@ -60,10 +61,7 @@ bool pr_sts_record(const struct pr_slice *texts, size_t n, char ret_id[PR_STS_ID
 
 static enum pr_sts_mode sts_mode_named(struct pr_slice word)
 {
-    unsigned m = 0;
-    while (m < PR_STS_MODE_NR && !pr_slice_eq_str(word, pr_sts_mode_names[m]))
-        m++;
-    return (enum pr_sts_mode)m;
+    return (enum pr_sts_mode)pr_name_index(word, pr_sts_mode_names, PR_STS_MODE_NR);
 }
 
 static bool add_pattern(struct pr_sts_policy *p, struct pr_slice pattern)

@@ -3,6 +3,8 @@
 
 #include <arpa/inet.h>
 
+#include "common/sys/ip_text.h"
+
 /* ---- conditions without look-ups ---- */
 
 static enum answer yes_if(bool yes) { return yes ? ANSWER_YES : ANSWER_NO; }
@@ -198,10 +200,7 @@ static enum answer client_table(struct pr_access_run *r, const struct pr_conf_ru
         return ANSWER_WAIT;
     if (type != PR_TABLE_CIDR && r->name_state == NAME_TRUE)
         pr_access_keys_domain(&r->keys, pr_slice_str(r->names[r->name]), type == PR_TABLE_PCRE);
-    if (IN6_IS_ADDR_V4MAPPED(r->facts.address))
-        (void)inet_ntop(AF_INET, &r->facts.address->s6_addr[12], text, sizeof text);
-    else
-        (void)inet_ntop(AF_INET6, r->facts.address, text, sizeof text);
+    (void)pr_ip_text(r->facts.address, text);
     pr_access_keys_address(&r->keys, pr_slice_str(text), type == PR_TABLE_PCRE || type == PR_TABLE_CIDR);
     return ask_with_name(r, rule, type);
 }

@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/scan.h"
 #include "common/mail/reply.h"
 
 void dlv_mail_init(struct dlv_mail *m, const struct mail_envelope *e, const struct mail_group *g, struct pr_arena *arena)
@@ -49,19 +50,9 @@ struct dlv_verdict dlv_verdict_own(enum mail_outcome outcome, enum mail_scope sc
         .outcome = outcome, .scope = scope, .stage = stage, .enhanced = pr_slice_str(enhanced), .text = pr_slice_str(text)};
 }
 
-/* Cuts between characters, so that UTF-8 stays valid. */
-static struct pr_slice cut_text(struct pr_slice s, size_t max)
-{
-    if (s.len <= max)
-        return s;
-    while (max > 0 && ((unsigned char)s.ptr[max] & 0xc0) == 0x80)
-        max--;
-    return pr_slice_head(s, max);
-}
-
 struct pr_slice dlv_verdict_diagnostic(const struct dlv_verdict *v, struct pr_arena *arena)
 {
-    struct pr_slice text = cut_text(v->text, DLV_TEXT_MAX);
+    struct pr_slice text = pr_utf8_head(v->text, DLV_TEXT_MAX);
     size_t at = v->code == 0 ? 0 : 4;
     char *out = pr_arena_alloc(arena, at + text.len + 1);
     if (at > 0) {

@@ -7,6 +7,7 @@
  * without any decided recipient. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/scan.h"
 #include "common/mail/evidence.h"
 #include "common/mail/client/client_internal.h"
 #include "common/mail/client/deadline.h"
@@ -14,10 +15,7 @@
 /* Addresses were parsed strictly when the message was accepted; this check protects the SMTP dialogue in any case. */
 static bool address_fits(struct pr_slice a)
 {
-    for (size_t i = 0; i < a.len; i++)
-        if (pr_is_ctl(a.ptr[i]))
-            return false;
-    return a.len <= 1024;
+    return pr_no_controls(a) && a.len <= 1024;
 }
 
 static void decide_one(struct dlv_mail *m, size_t i, const struct dlv_verdict *v)

@@ -1,6 +1,7 @@
 #include "common/mail/dsn/dsn_template.h"
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/mail/mime/header.h"
 
 static bool is_space(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
@@ -153,10 +154,7 @@ void pr_mail_template_from(struct pr_slice from, struct pr_slice host, struct pr
 
 bool pr_mail_language_valid(struct pr_slice tag)
 {
-    for (size_t i = 0; i < tag.len; i++)
-        if (!pr_is_alnum(tag.ptr[i]) && tag.ptr[i] != '-')
-            return false;
-    return tag.len > 0 && pr_is_alpha(tag.ptr[0]);
+    return pr_all_alnum(tag, "-") && tag.len > 0 && pr_is_alpha(tag.ptr[0]);
 }
 
 /* q=0.8 in thousandths; 1000 if it is not there. */

@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/base64.h"
 #include "common/base/hex.h"
+#include "common/base/scan.h"
 #include "common/mail/dot.h"
 #include "common/mail/mime/header_rewrite.h"
 #include "common/mail/mime/lex.h"
@@ -62,13 +63,7 @@ static void field_mend_put(struct writer *w, struct pr_slice blanks, struct pr_s
 }
 
 /* Whole characters of UTF-8, at most max octets. */
-static size_t characters(struct pr_slice s, size_t max, bool utf8)
-{
-    size_t n = PR_MIN(s.len, max);
-    while (utf8 && n > 0 && n < s.len && ((unsigned char)s.ptr[n] & 0xc0) == 0x80)
-        n--;
-    return n;
-}
+static size_t characters(struct pr_slice s, size_t max, bool utf8) { return utf8 ? pr_utf8_head(s, max).len : PR_MIN(s.len, max); }
 
 /* Writes text as encoded words, after a blank unless a comment has just begun. Text that is not UTF-8 is labelled with
  * an unknown character set (RFC 1428). */

@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/hex.h"
+#include "common/base/scan.h"
 #include "common/mail/address.h"
 #include "common/mail/mime/addrlist.h"
 #include "common/base/base64.h"
@@ -18,20 +19,11 @@ enum {
 
 static bool is_plain(struct pr_slice s)
 {
-    for (size_t i = 0; i < s.len; i++)
-        if (s.ptr[i] < ' ' || s.ptr[i] > '~')
-            return false;
-    return true;
+    return pr_all_printable(s, "");
 }
 
 /* The longest prefix of whole characters within max octets; s must be valid UTF-8. */
-static size_t characters(struct pr_slice s, size_t max)
-{
-    size_t n = PR_MIN(s.len, max);
-    while (n > 0 && n < s.len && ((unsigned char)s.ptr[n] & 0xc0) == 0x80)
-        n--;
-    return n;
-}
+static size_t characters(struct pr_slice s, size_t max) { return pr_utf8_head(s, max).len; }
 
 static void encoded_words(struct pr_slice text, size_t *column, struct pr_buf *out)
 {
@@ -180,10 +172,7 @@ void pr_mail_mailbox(struct pr_slice name, struct pr_slice address, bool first, 
 
 bool pr_mail_field_name_valid(struct pr_slice name)
 {
-    for (size_t i = 0; i < name.len; i++)
-        if (name.ptr[i] <= ' ' || name.ptr[i] > '~' || name.ptr[i] == ':')
-            return false;
-    return name.len > 0 && name.len <= LINE;
+    return pr_all_printable(name, " :") && name.len > 0 && name.len <= LINE;
 }
 
 /* ---- fields without free text ---- */
@@ -193,10 +182,7 @@ static bool has_names(struct pr_slice name)
 {
     static const char *const fields[] = {"Disposition-Notification-To", "Return-Receipt-To", "Errors-To", "Mail-Reply-To",
                                          "Mail-Followup-To", "List-Id"};
-    for (size_t i = 0; i < PR_ARRAY_LEN(fields); i++)
-        if (pr_slice_ieq_str(name, fields[i]))
-            return true;
-    return false;
+    return PR_IS_ONE_OF(name, fields);
 }
 
 bool pr_mail_field_structured(struct pr_slice name)
@@ -204,10 +190,7 @@ bool pr_mail_field_structured(struct pr_slice name)
     static const char *const fields[] = {"In-Reply-To", "References",  "Archived-At", "Auto-Submitted", "Precedence",
                                          "Importance",  "Priority",    "Sensitivity", "Feedback-ID",    "Expires",
                                          "Supersedes",  "Autocrypt",   "BIMI-Selector", "Require-Recipient-Valid-Since"};
-    for (size_t i = 0; i < PR_ARRAY_LEN(fields); i++)
-        if (pr_slice_ieq_str(name, fields[i]))
-            return true;
-    return has_names(name) || pr_slice_istarts(name, PR_SLICE_LIT("List-"));
+    return PR_IS_ONE_OF(name, fields) || has_names(name) || pr_slice_istarts(name, PR_SLICE_LIT("List-"));
 }
 
 /* Does the longest word fit on a line of legal length? */

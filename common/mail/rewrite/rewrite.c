@@ -8,8 +8,8 @@
  * reason is not added twice. Both checks are linear in the list, which expansion_max limits. */
 #include "common/mail/rewrite/rewrite.h"
 
-#include "common/base/alloc.h"
 #include "common/base/arena.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/text.h"
 #include "common/mail/address.h"
@@ -158,10 +158,7 @@ static struct pr_slice normalized(struct mail_rewrite *w, struct pr_slice addres
 
 static void note_step(struct mail_rewrite *w, const char *setting, const char *table, struct pr_slice key, struct pr_slice value)
 {
-    if (w->n_steps == w->cap_steps) {
-        w->cap_steps = w->cap_steps == 0 ? 4 : w->cap_steps * 2;
-        w->steps = pr_realloc(w->steps, w->cap_steps * sizeof *w->steps);
-    }
+    PR_ARRAY_GROW(w->steps, w->n_steps, w->cap_steps, 4);
     w->changed = true;
     w->steps[w->n_steps++] =
         (struct mail_rewrite_step){setting, pr_slice_str(table), w->nodes[w->cursor].address, pr_arena_dup(&w->arena, key),
@@ -206,10 +203,7 @@ static void masquerade(struct mail_rewrite *w)
 
 static void add_node(struct mail_rewrite *w, struct node node)
 {
-    if (w->n == w->cap) {
-        w->cap = w->cap == 0 ? 4 : w->cap * 2;
-        w->nodes = pr_realloc(w->nodes, w->cap * sizeof *w->nodes);
-    }
+    PR_ARRAY_GROW(w->nodes, w->n, w->cap, 4);
     w->nodes[w->n++] = node;
 }
 

@@ -5,6 +5,7 @@
  * repeated ones and bad values with 501 (RFC 5321 4.1.1.11, 3461 4, 1870 6, 4954 5). */
 #include "common/mail/smtp/command.h"
 
+#include "common/base/scan.h"
 #include "common/mail/text.h"
 
 const char *const pr_mail_verb_names[MAIL_VERB_NR] = {
@@ -215,10 +216,7 @@ static bool set_notify(struct parse *p, struct pr_slice value, bool has_value)
 
 static bool atom_valid(struct pr_slice s)
 {
-    for (size_t i = 0; i < s.len; i++)
-        if (!pr_is_alnum(s.ptr[i]) && s.ptr[i] != '-')
-            return false;
-    return s.len > 0;
+    return pr_all_alnum(s, "-") && s.len > 0;
 }
 
 static bool orcpt_valid(struct pr_slice value)
@@ -423,20 +421,14 @@ bool pr_mail_command_foreign(struct pr_slice line)
     struct pr_slice word = pr_slice_cut(line, ' ', &rest);
     if (client_hello(line) || pr_slice_starts(line, PR_SLICE_LIT("SSH-")))
         return true;
-    for (size_t i = 0; i < sizeof foreign_words / sizeof foreign_words[0]; i++)
-        if (pr_slice_ieq_str(word, foreign_words[i]))
-            return true;
-    return false;
+    return PR_IS_ONE_OF(word, foreign_words);
 }
 
 bool pr_mail_command_other_protocol(struct pr_slice line)
 {
     struct pr_slice rest;
     struct pr_slice word = pr_slice_cut(line, ' ', &rest);
-    for (size_t i = 0; i < sizeof other_words / sizeof other_words[0]; i++)
-        if (pr_slice_ieq_str(word, other_words[i]))
-            return true;
-    return false;
+    return PR_IS_ONE_OF(word, other_words);
 }
 
 bool pr_mail_command_clean(struct pr_slice line, bool utf8)

@@ -1,5 +1,6 @@
 #include "common/mail/smtp/forward.h"
 
+#include "common/base/scan.h"
 #include "common/mail/address.h"
 
 static const char unknown[] = "[UNAVAILABLE]", for_now[] = "[TEMPUNAVAIL]", v6[] = "IPV6:";
@@ -10,10 +11,7 @@ const char *const pr_mail_forward_names[MAIL_FORWARD_NR] = {
 
 static unsigned attribute(struct pr_slice name)
 {
-    unsigned i = 0;
-    while (i < MAIL_FORWARD_NR && !pr_slice_ieq_str(name, pr_mail_forward_names[i]))
-        i++;
-    return i;
+    return (unsigned)pr_name_iindex(name, pr_mail_forward_names, MAIL_FORWARD_NR);
 }
 
 static bool is_address(unsigned which) { return which == MAIL_FORWARD_ADDR || which == MAIL_FORWARD_DESTADDR; }

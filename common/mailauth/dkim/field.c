@@ -1,7 +1,7 @@
 /* field.c - lines end only at CRLF. A bare CR or LF stays in the value, where signer and verifier hash it alike. */
 #include "common/mailauth/dkim/field.h"
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 
 size_t pr_dkim_header_end(struct pr_slice content)
 {
@@ -34,10 +34,7 @@ static int add(struct dkim_header *h, struct pr_slice line)
         return 0;
     if (h->n == DKIM_FIELDS_MAX)
         return PR_ETOOBIG;
-    if (h->n == h->cap) {
-        h->cap = h->cap == 0 ? 32 : h->cap * 2;
-        h->fields = pr_realloc(h->fields, h->cap * sizeof *h->fields);
-    }
+    PR_ARRAY_GROW(h->fields, h->n, h->cap, 32);
     h->fields[h->n++] = f;
     return 0;
 }

@@ -5,6 +5,7 @@
 #include <zmq.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/base/text.h"
 #include "common/base/map.h"
 
@@ -40,10 +41,7 @@ bool pr_key_node_valid(struct pr_slice node)
 {
     if (node.len == 0 || node.len > PR_KEY_NODE_MAX)
         return false;
-    for (size_t i = 0; i < node.len; i++)
-        if (!pr_is_alnum(node.ptr[i]) && node.ptr[i] != '-' && node.ptr[i] != '.' && node.ptr[i] != '_')
-            return false;
-    return true;
+    return pr_all_alnum(node, "-._");
 }
 
 static void copy_text(char *to, struct pr_slice s)
@@ -85,17 +83,6 @@ static bool next_line(struct pr_slice *text, struct pr_slice *ret, unsigned *lin
             return true;
     }
     return false;
-}
-
-static struct pr_slice next_word(struct pr_slice *rest)
-{
-    *rest = pr_slice_trim(*rest);
-    size_t n = 0;
-    while (n < rest->len && rest->ptr[n] != ' ' && rest->ptr[n] != '\t')
-        n++;
-    struct pr_slice word = pr_slice_head(*rest, n);
-    *rest = pr_slice_from(*rest, n);
-    return word;
 }
 
 static bool halves_match(const struct pr_key_pair *k)
@@ -148,7 +135,7 @@ int pr_key_pair_parse(struct pr_slice text, struct pr_key_pair *ret)
 
 int pr_allowed_parse(struct pr_slice line, struct pr_allowed *ret)
 {
-    struct pr_slice key = next_word(&line), role = next_word(&line), node = next_word(&line);
+    struct pr_slice key = pr_take_word(&line, " \t"), role = pr_take_word(&line, " \t"), node = pr_take_word(&line, " \t");
     struct pr_allowed a = {0};
     line = pr_slice_trim(line);
     if (!pr_key_valid(key) || key.ptr[0] == '#' || !pr_role_parse(role, &a.role) || !pr_key_node_valid(node) ||

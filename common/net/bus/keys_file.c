@@ -67,15 +67,7 @@ static int read_file(const char *path, mode_t forbidden, const char *why, struct
     return rc;
 }
 
-static int sync_dir(const char *dir, struct pr_buf *reterr)
-{
-    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0)
-        return fail_errno(reterr, dir);
-    int rc = fsync(fd) == 0 ? 0 : fail_errno(reterr, dir);
-    (void)close(fd);
-    return rc;
-}
+static int sync_dir(const char *dir, struct pr_buf *reterr) { return pr_file_sync_dir(dir) == 0 ? 0 : fail_errno(reterr, dir); }
 
 /* The daemons that read the file do not run as root, so it gets the owner of the directory. */
 static bool give_to_owner_of(int fd, const char *dir)
@@ -92,14 +84,7 @@ static int write_new(const char *dir, const char *path, mode_t mode, struct pr_s
         return fail_errno(reterr, path);
     /* independent of the umask */
     int rc = fchmod(fd, mode) == 0 && give_to_owner_of(fd, dir) ? 0 : fail_errno(reterr, path);
-    while (rc == 0 && text.len > 0) {
-        ssize_t n = write(fd, text.ptr, text.len);
-        if (n < 0 && errno != EINTR)
-            rc = fail_errno(reterr, path);
-        if (n > 0)
-            text = pr_slice_from(text, (size_t)n);
-    }
-    if (rc == 0 && fsync(fd) != 0)
+    if (rc == 0 && (pr_file_write(fd, text) != 0 || fsync(fd) != 0))
         rc = fail_errno(reterr, path);
     if (close(fd) != 0 && rc == 0)
         rc = fail_errno(reterr, path);

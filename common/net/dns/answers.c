@@ -1,6 +1,6 @@
 #include "common/net/dns/answers.h"
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/map.h"
 
@@ -71,10 +71,7 @@ const struct policy_answer *pr_answers_ask(void *answers, enum policy_type type,
         k = pr_new(struct known);
         *k = (struct known){.answers = a, .type = type, .wanted = true};
         k->name.ptr = pr_buf_steal(&key, &k->name.len);
-        if (a->n_wanted == a->cap_wanted) {
-            a->cap_wanted = a->cap_wanted == 0 ? 16 : a->cap_wanted * 2;
-            a->wanted = pr_realloc(a->wanted, a->cap_wanted * sizeof(struct known *));
-        }
+        PR_ARRAY_GROW(a->wanted, a->n_wanted, a->cap_wanted, 16);
         a->wanted[a->n_wanted++] = k;
         (void)pr_map_put_str(&a->all, k->name, k);
     }

@@ -6,7 +6,8 @@
  *   endif */
 #include <arpa/inet.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
+#include "common/sys/ip_text.h"
 #include "common/table/blocks.h"
 #include "common/table/source.h"
 #include "common/table/values.h"
@@ -37,19 +38,8 @@ static void close_cidr(void *source)
 /* IPv4 addresses are stored v4-mapped, as everywhere. */
 static bool parse_address(struct pr_slice s, struct in6_addr *ret, bool *ret_v4)
 {
-    char text[INET6_ADDRSTRLEN];
-    struct in_addr v4;
-    if (s.len == 0 || s.len >= sizeof text)
-        return false;
-    memcpy(text, s.ptr, s.len);
-    text[s.len] = '\0';
-    *ret_v4 = inet_pton(AF_INET, text, &v4) == 1;
-    if (!*ret_v4)
-        return inet_pton(AF_INET6, text, ret) == 1;
-    memset(ret, 0, sizeof *ret);
-    ret->s6_addr[10] = ret->s6_addr[11] = 0xff;
-    memcpy(&ret->s6_addr[12], &v4, 4);
-    return true;
+    *ret_v4 = pr_slice_find(s, ':') == SIZE_MAX;
+    return pr_ip_parse(s, ret);
 }
 
 /* Clears the bits after the prefix, and returns whether any was set. */
@@ -101,10 +91,7 @@ static size_t add_network(struct cidr_source *s, unsigned line, struct pr_slice 
     if (clear_host_bits(&n.cidr))
         pr_table_warning(&s->content, line, "%.*s has bits behind the prefix: it counts as the network that holds it",
                          PR_SLICE_ARG(network));
-    if (s->n == s->cap) {
-        s->cap = s->cap == 0 ? 64 : s->cap * 2;
-        s->networks = pr_realloc(s->networks, s->cap * sizeof *s->networks);
-    }
+    PR_ARRAY_GROW(s->networks, s->n, s->cap, 64);
     s->networks[s->n] = n;
     return s->n++;
 }

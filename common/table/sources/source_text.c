@@ -2,7 +2,7 @@
  * a million lines takes little more memory than its size, and is freed with two calls. */
 #include <stdlib.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/table/source.h"
 #include "common/table/text.h"
 
@@ -58,10 +58,7 @@ static void read_entries(struct text_source *s)
     unsigned bare = 0, first_bare = 0;
     pr_table_reader_init(&r, &s->content);
     while (pr_table_reader_next(&r, true, &l)) {
-        if (s->n == s->cap) {
-            s->cap = s->cap == 0 ? 64 : s->cap * 2;
-            s->entries = pr_realloc(s->entries, s->cap * sizeof *s->entries);
-        }
+        PR_ARRAY_GROW(s->entries, s->n, s->cap, 64);
         if (l.value.len == 0 && bare++ == 0)
             first_bare = l.line;
         s->entries[s->n++] = (struct entry){folded(&s->content.arena, l.key), l.value, l.line};

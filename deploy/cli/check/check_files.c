@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include "common/base/scan.h"
 #include "common/filter/access/access.h"
 #include "common/auth/login.h"
 #include "common/base/alloc.h"
@@ -47,10 +48,7 @@ static void say(struct judging *j, enum pr_conf_severity severity, unsigned line
 
 static bool names(const struct pr_config *c, enum mail_map map, const char *table)
 {
-    for (size_t i = 0; i < c->rewrite.maps[map].n; i++)
-        if (strcmp(c->rewrite.maps[map].tables[i], table) == 0)
-            return true;
-    return false;
+    return pr_name_listed(pr_slice_str(table), c->rewrite.maps[map].tables, c->rewrite.maps[map].n);
 }
 
 /* Writes an address that the key matches. False: there is none, as for the line of a domain in a virtual file. */
@@ -150,10 +148,7 @@ static void check_action(struct judging *j, unsigned line, const char *key, stru
 
 static bool screens(const struct pr_config *c, const char *table)
 {
-    for (size_t i = 0; i < c->ingress.screen.n_tables; i++)
-        if (strcmp(c->ingress.screen.tables[i], table) == 0)
-            return true;
-    return false;
+    return pr_name_listed(pr_slice_str(table), c->ingress.screen.tables, c->ingress.screen.n_tables);
 }
 
 /* Of a network or a pattern. */
@@ -216,10 +211,7 @@ static bool needs_no_values(const struct pr_config *c, const char *table)
     for (size_t i = 0; i < c->ingress.n_own_recipients; i++)
         if (strcmp(c->ingress.own_recipients[i], table) == 0)
             return true;
-    for (size_t i = 0; i < c->ingress.n_relay_recipients; i++)
-        if (strcmp(c->ingress.relay_recipients[i], table) == 0)
-            return true;
-    return false;
+    return pr_name_listed(pr_slice_str(table), c->ingress.relay_recipients, c->ingress.n_relay_recipients);
 }
 
 void cli_check_table(const struct pr_config *c, const struct pr_conf_table *t, cli_finding_fn fn, void *data)

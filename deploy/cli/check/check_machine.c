@@ -12,6 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/tools/changed.h"
 #include "common/net/bus/keys.h"
+#include "common/sys/file.h"
 #include "deploy/cli/check/check_consumers.h"
 #include "deploy/cli/check/check_files.h"
 
@@ -151,13 +152,8 @@ static void check_addresses(const struct check *k)
 /* Is there a queue? The check before an upgrade on Kubernetes has an empty folder, and no daemon's key. */
 static bool is_in_use(const char *data_dir)
 {
-    DIR *d = opendir(data_dir);
-    bool any = d == NULL && errno != ENOENT; /* a folder that only the daemons may read */
-    for (const struct dirent *e; d != NULL && !any && (e = readdir(d)) != NULL;)
-        any = e->d_name[0] != '.' && strcmp(e->d_name, "lost+found") != 0;
-    if (d != NULL)
-        (void)closedir(d);
-    return any;
+    int err = pr_file_dir_empty(data_dir, true);
+    return err != 0 && err != ENOENT; /* also a folder that only the daemons may read */
 }
 
 void cli_check_machine(const struct pr_config *c, struct pr_conf_errors *e)

@@ -6,9 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/hex.h"
+#include "common/sys/file.h"
 
 enum { PIECE = 1 << 20, MANIFEST_MAX = 64 << 20 };
 static const char head[] = "postrider-backup 1\n";
@@ -21,10 +22,7 @@ void cli_backup_fini(struct backup *b)
 
 void cli_backup_add(struct backup *b, const struct backup_file *f)
 {
-    if (b->n == b->cap) {
-        b->cap = b->cap == 0 ? 64 : b->cap * 2;
-        b->files = pr_realloc(b->files, b->cap * sizeof *b->files);
-    }
+    PR_ARRAY_GROW(b->files, b->n, b->cap, 64);
     b->files[b->n++] = *f;
     b->bytes += f->size;
 }
@@ -42,15 +40,6 @@ bool cli_backup_name_ok(const char *name)
     static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789.-_";
     size_t len = strlen(name);
     return len > 0 && len <= BACKUP_NAME_MAX && name[0] != '.' && strspn(name, letters) == len;
-}
-
-bool cli_backup_sync(const char *path)
-{
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool ok = fd >= 0 && fsync(fd) == 0;
-    if (fd >= 0)
-        (void)close(fd);
-    return ok;
 }
 
 /* ---- hashes ---- */
@@ -81,24 +70,9 @@ static void hash_text(struct pr_slice text, char ret_hex[BACKUP_HASH_LEN + 1])
 
 /* ---- the manifest ---- */
 
-static int write_text(const char *path, struct pr_slice text)
-{
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    bool ok = fd >= 0;
-    for (size_t done = 0; ok && done < text.len;) {
-        ssize_t n = write(fd, text.ptr + done, text.len - done);
-        ok = n > 0;
-        done += ok ? (size_t)n : 0;
-    }
-    ok = ok && fsync(fd) == 0;
-    if (fd >= 0)
-        ok = close(fd) == 0 && ok;
-    return ok ? CLI_OK : cli_fail(CLI_FAILED, "cannot write %s: %s", path, strerrordesc_np(errno));
-}
-
 int cli_backup_write(const char *dir, const struct backup *b)
 {
-    struct pr_buf text = {0}, temp = {0}, path = {0};
+    struct pr_buf text = {0};
     char hash[BACKUP_HASH_LEN + 1];
     size_t next = 0;
     pr_buf_printf(&text, "%scluster %s\ntaken %" PRIu64 "\n", head, b->cluster, b->taken_s);
@@ -109,15 +83,9 @@ int cli_backup_write(const char *dir, const struct backup *b)
     }
     hash_text(pr_buf_slice(&text), hash);
     pr_buf_printf(&text, "end %s\n", hash);
-    pr_buf_printf(&temp, "%s/manifest.new", dir);
-    pr_buf_printf(&path, "%s/manifest", dir);
-    int code = write_text(pr_buf_cstr(&temp), pr_buf_slice(&text));
-    if (code == CLI_OK && (rename(pr_buf_cstr(&temp), pr_buf_cstr(&path)) != 0 || !cli_backup_sync(dir)))
-        code = cli_fail(CLI_FAILED, "cannot write %s: %s", pr_buf_cstr(&path), strerrordesc_np(errno));
+    int err = pr_file_replace(dir, "manifest", 0600, pr_buf_slice(&text));
     pr_buf_fini(&text);
-    pr_buf_fini(&temp);
-    pr_buf_fini(&path);
-    return code;
+    return err == 0 ? CLI_OK : cli_fail(CLI_FAILED, "cannot write %s/manifest: %s", dir, strerrordesc_np(err));
 }
 
 static bool text_of(struct pr_slice s, size_t max, char *out)

@@ -49,7 +49,4 @@ int cli_backup_read(const char *dir, struct backup *ret);
 /* Checks that every file exists, with its size and hash. */
 int cli_backup_verify(const char *dir, const struct backup *b);
 
-/* Syncs the directory and its entries to disk. False: errno says why. */
-bool cli_backup_sync(const char *path);
-
 #endif

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/base/text.h"
 #include "common/mailauth/dkim/verify.h"
 #include "deploy/cli/api.h"
@@ -38,18 +39,6 @@ static int read_records(const char *path, struct pr_buf *out)
     return error == 0 ? CLI_OK : cli_fail(CLI_FAILED, "%s: %s", path, strerrordesc_np(error));
 }
 
-static struct pr_slice next_word(struct pr_slice *line)
-{
-    while (line->len > 0 && (line->ptr[0] == ' ' || line->ptr[0] == '\t'))
-        *line = pr_slice_from(*line, 1);
-    size_t n = 0;
-    while (n < line->len && line->ptr[n] != ' ' && line->ptr[n] != '\t')
-        n++;
-    struct pr_slice word = pr_slice_head(*line, n);
-    *line = pr_slice_from(*line, n);
-    return word;
-}
-
 /* Joins quoted strings, or takes the bare text. */
 static void add_text(struct pr_slice line, struct pr_buf *out)
 {
@@ -75,15 +64,15 @@ static bool find_in_file(const struct checking *k, const char *name, struct pr_b
         struct pr_slice line = pr_slice_cut(text, '\n', &text), rest;
         if (line.len > 0 && line.ptr[line.len - 1] == '\r')
             line.len--;
-        struct pr_slice word = next_word(&line);
+        struct pr_slice word = pr_take_word(&line, " \t");
         if (word.len > 0 && word.ptr[word.len - 1] == '.')
             word.len--;
         if (!pr_slice_ieq_str(word, name))
             continue;
         uint32_t ttl;
-        for (rest = line, word = next_word(&rest);
+        for (rest = line, word = pr_take_word(&rest, " \t");
              pr_slice_ieq_str(word, "IN") || pr_slice_ieq_str(word, "TXT") || pr_parse_u32(word, UINT32_MAX, &ttl) == 0;
-             word = next_word(&rest))
+             word = pr_take_word(&rest, " \t"))
             line = rest;
         add_text(line, out);
         return true;

@@ -1,10 +1,10 @@
 /* cmd_mailauth.c - mailauth: what the ingress would find about the sender of a message in a file. */
-#include <arpa/inet.h>
 #include <jansson.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/mailauth/mailauth.h"
+#include "common/sys/ip_text.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/dns.h"
@@ -44,11 +44,9 @@ static int read_config(struct asking *k)
 static int read_client(struct asking *k)
 {
     const char *text = k->c->values[CLI_CLIENT];
-    struct in6_addr *a = &k->envelope.client;
     if (text == NULL)
         return CLI_OK;
-    *a = (struct in6_addr){.s6_addr = {[10] = 0xff, [11] = 0xff}};
-    if (inet_pton(AF_INET, text, &a->s6_addr[12]) != 1 && inet_pton(AF_INET6, text, a) != 1)
+    if (!pr_ip_parse(pr_slice_str(text), &k->envelope.client))
         return cli_fail(CLI_USAGE, "--client takes an IP address, not %s", text);
     k->envelope.has_client = true;
     return CLI_OK;

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/sys/file.h"
 #include "deploy/cli/commands/backup.h"
 #include "deploy/cli/cluster_view.h"
 #include "deploy/cli/commands.h"
@@ -159,17 +160,6 @@ static int piece(struct save *s, const char *id, const struct backup_file *f, ui
     return code;
 }
 
-static bool write_all(int fd, struct pr_slice bytes)
-{
-    while (bytes.len > 0) {
-        ssize_t n = write(fd, bytes.ptr, bytes.len);
-        if (n <= 0)
-            return false;
-        bytes = pr_slice_from(bytes, (size_t)n);
-    }
-    return true;
-}
-
 struct part {
     uint32_t shards;
     uint64_t done, all; /* bytes of the shard */
@@ -189,7 +179,7 @@ static int fetch(struct save *s, const char *id, struct backup_file *f, struct p
             code = cli_fail(CLI_FAILED, "%s has another length than was said", f->name);
         if (code == CLI_OK) {
             (void)EVP_DigestUpdate(h, bytes.ptr, bytes.len);
-            ok = write_all(fd, pr_buf_slice(&bytes));
+            ok = pr_file_write(fd, pr_buf_slice(&bytes)) == 0;
             at += bytes.len;
             p->done += bytes.len;
             show(s, f->shard, p->shards, p->done, p->all);
@@ -242,7 +232,7 @@ static int save_shard(struct save *s, uint32_t shard, uint32_t *ret_shards)
             code = cli_fail(CLI_FAILED, "cannot make %s: %s", pr_buf_cstr(&path), strerrordesc_np(errno));
         if (code == CLI_OK)
             code = fetch_files(s, shard, made);
-        if (code == CLI_OK && !cli_backup_sync(pr_buf_cstr(&path)))
+        if (code == CLI_OK && pr_file_sync_dir(pr_buf_cstr(&path)) != 0)
             code = cli_fail(CLI_FAILED, "cannot write %s: %s", pr_buf_cstr(&path), strerrordesc_np(errno));
         release(s, shard, cli_api_str(made, "id"));
     }
@@ -257,15 +247,9 @@ static int save_shard(struct save *s, uint32_t shard, uint32_t *ret_shards)
 /* True for an empty directory. False with errno 0: it is not empty. */
 static bool is_empty(const char *dir)
 {
-    DIR *d = opendir(dir);
-    if (d == NULL)
-        return false;
-    bool empty = true;
-    for (struct dirent *e; (e = readdir(d)) != NULL;)
-        empty = empty && (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0);
-    (void)closedir(d);
-    errno = 0;
-    return empty;
+    int err = pr_file_dir_empty(dir, false);
+    errno = err == ENOTEMPTY ? 0 : err;
+    return err == 0;
 }
 
 static int prepare(const char *dir)

@@ -11,7 +11,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
+#include "common/sys/file.h"
 #include "deploy/cli/cli.h"
 
 enum {
@@ -33,29 +34,6 @@ static void new_path(const char *dir, uint64_t since_ms, struct pr_buf *out)
     pr_buf_printf(out, "%s/%013llx.%016llx", dir, (unsigned long long)since_ms, (unsigned long long)luck);
 }
 
-static bool write_all(int fd, struct pr_slice s)
-{
-    while (s.len > 0) {
-        ssize_t n = write(fd, s.ptr, s.len);
-        if (n < 0 && errno != EINTR)
-            return false;
-        if (n > 0)
-            s = pr_slice_from(s, (size_t)n);
-    }
-    return true;
-}
-
-/* Syncs the folder, if we may read it, so that the new name survives a crash. Without that right, journaling file
- * systems store the name with the file. */
-static void sync_dir(const char *dir)
-{
-    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd >= 0) {
-        (void)fsync(fd);
-        (void)close(fd);
-    }
-}
-
 static int error_of(int err)
 {
     if (err == ENOSPC || err == EDQUOT)
@@ -74,13 +52,13 @@ int cli_maildrop_add(const char *dir, const char *mail, const char *const *rcpts
     pr_buf_char(&head, '\n');
     new_path(dir, since_ms, &path);
     int fd = open(pr_buf_cstr(&path), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, WRITING);
-    bool ok = fd >= 0 && write_all(fd, pr_buf_slice(&head)) && write_all(fd, content) && fsync(fd) == 0 &&
+    bool ok = fd >= 0 && pr_file_write(fd, pr_buf_slice(&head)) == 0 && pr_file_write(fd, content) == 0 && fsync(fd) == 0 &&
               futimens(fd, (const struct timespec[]){since, since}) == 0 && fchmod(fd, WHOLE) == 0 && fsync(fd) == 0;
     int err = errno;
     if (fd >= 0)
         (void)close(fd);
     if (ok)
-        sync_dir(dir);
+        (void)pr_file_sync_dir(dir); /* without the right to read it, journaling file systems store the name with the file */
     else if (fd >= 0)
         (void)unlink(pr_buf_cstr(&path));
     pr_buf_fini(&path);
@@ -146,10 +124,7 @@ static bool parse(struct maildrop_file *f)
     while ((line = take_line(&rest)) != NULL && line[0] != '\0') {
         if (!begins(line, "RCPT TO:<") || f->n_rcpts == RCPTS_MAX)
             return false;
-        if (f->n_rcpts == cap) {
-            cap = cap == 0 ? 4 : cap * 2;
-            f->rcpts = pr_realloc(f->rcpts, cap * sizeof *f->rcpts);
-        }
+        PR_ARRAY_GROW(f->rcpts, f->n_rcpts, cap, 4);
         f->rcpts[f->n_rcpts++] = line;
     }
     f->content = rest;

@@ -8,7 +8,7 @@
  *   5. Lines longer than SMTP allows are folded, or the body becomes quoted-printable, which readers do not notice. */
 #include <string.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/text.h"
 #include "common/mail/address.h"
 #include "common/mail/mime/addrlist.h"
@@ -62,10 +62,7 @@ bool cli_sendmail_add_recipient(struct sendmail_message *m, struct pr_slice doma
         return false;
     if (pr_map_get_str(&m->seen, a.text) != NULL)
         return true;
-    if (m->n_rcpts == m->cap_rcpts) {
-        m->cap_rcpts = m->cap_rcpts == 0 ? 8 : m->cap_rcpts * 2;
-        m->rcpts = pr_realloc(m->rcpts, m->cap_rcpts * sizeof *m->rcpts);
-    }
+    PR_ARRAY_GROW(m->rcpts, m->n_rcpts, m->cap_rcpts, 8);
     m->rcpts[m->n_rcpts] = pr_arena_cstr(&m->arena, a.text);
     (void)pr_map_put_str(&m->seen, a.text, &m->rcpts[m->n_rcpts++]);
     m->utf8 |= a.utf8;

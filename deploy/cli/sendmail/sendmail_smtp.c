@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
+#include "common/sys/file.h"
 #include "deploy/cli/cli.h"
 #include "deploy/cli/sendmail/sendmail.h"
 #include "ingress/core/session.h"
@@ -26,11 +27,7 @@ struct server {
 static void on_send(void *data, struct pr_slice bytes)
 {
     struct server *s = data;
-    while (bytes.len > 0 && !s->broken) {
-        ssize_t n = write(STDOUT_FILENO, bytes.ptr, bytes.len);
-        s->broken = n < 0 && errno != EINTR;
-        bytes = pr_slice_from(bytes, n > 0 ? (size_t)n : 0);
-    }
+    s->broken = s->broken || pr_file_write(STDOUT_FILENO, bytes) != 0;
 }
 
 /* Never called, because STARTTLS is not offered. */

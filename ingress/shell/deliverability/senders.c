@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/sys/clock.h"
-#include "common/sys/cond.h"
+#include "common/sys/thread.h"
 #include "ingress/shell/deliverability/senders_internal.h"
 #include "ingress/shell/worker.h"
 

@@ -2,6 +2,7 @@
 #include "scheduler/storage/queue/command.h"
 
 #include "common/base/assert.h"
+#include "common/base/endian.h"
 #include "common/mail/heard.h"
 #include "common/wire/old_callout.h"
 
@@ -258,16 +259,9 @@ static int put_payload(struct pr_buf *b, const struct cmd *c)
     return PR_EINVAL;
 }
 
-/* The header and lengths are written as zeros first and filled in when they are known. */
-static void write_le(char *p, uint64_t v, unsigned n)
-{
-    for (unsigned i = 0; i < n; i++)
-        p[i] = (char)(unsigned char)(v >> (8 * i));
-}
-
 static void patch_le(struct pr_buf *b, size_t at, uint64_t v, unsigned n)
 {
-    write_le(b->ptr + at, v, n);
+    pr_store_le(b->ptr + at, v, n);
 }
 
 static void put_zeros(struct pr_buf *b, size_t n)
@@ -318,7 +312,7 @@ void pr_cmd_batch_clear(struct cmd_batch *b)
 void pr_cmd_entry_set_acked(char *entry, size_t len, uint64_t acked)
 {
     pr_assert(len >= HEADER_LEN);
-    write_le(entry + ACKED_AT, acked, 8);
+    pr_store_le(entry + ACKED_AT, acked, 8);
 }
 
 uint64_t pr_cmd_entry_acked(struct pr_slice entry)

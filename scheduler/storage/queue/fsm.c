@@ -11,7 +11,7 @@
 
 #include <limits.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "scheduler/storage/queue/fsm_internal.h"
 #include "scheduler/storage/queue/fsm_requests.h"
@@ -35,10 +35,7 @@ struct fsm_effect *pr_fsm_emit(struct fsm *f, enum fsm_effect_type type, enum fs
     struct fsm_effect *x = &f->sink;
     struct fsm_effects *e = f->effects;
     if (e != NULL) {
-        if (e->n == e->cap) {
-            e->cap = e->cap == 0 ? 64 : e->cap * 2;
-            e->items = pr_realloc(e->items, e->cap * sizeof *e->items);
-        }
+        PR_ARRAY_GROW(e->items, e->n, e->cap, 64);
         x = &e->items[e->n++];
     }
     memset(x, 0, sizeof *x);

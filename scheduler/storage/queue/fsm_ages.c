@@ -2,7 +2,7 @@
  * updated with each message. A row covers the minutes after the previous row's up to its own. When there are too many
  * rows, neighbours are merged as long as the merged row spans at most 1/32 of its age. All of it follows from the
  * commands alone, so all replicas have the same rows. */
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "scheduler/storage/queue/fsm_internal.h"
 
 enum { ROWS_MAX = 512, MINUTE_MS = 60000, PART_OF_AGE = 32 };
@@ -53,10 +53,7 @@ void pr_ages_add(struct ages *a, uint64_t received_ms)
         a->rows[at].messages++;
         return;
     }
-    if (a->n == a->cap) {
-        a->cap = a->cap == 0 ? 16 : a->cap * 2;
-        a->rows = pr_realloc(a->rows, a->cap * sizeof *a->rows);
-    }
+    PR_ARRAY_GROW(a->rows, a->n, a->cap, 16);
     memmove(&a->rows[at + 1], &a->rows[at], (a->n - at) * sizeof *a->rows);
     a->rows[at] = (struct age_row){minute, 1};
     if (++a->n > ROWS_MAX)

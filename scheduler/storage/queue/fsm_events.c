@@ -1,5 +1,6 @@
 /* fsm_events.c - writes the event log (event_rows.h) and the balances of tenants, in the entry that causes the events; EVENTS and HEARD. */
 #include "common/base/alloc.h"
+#include "common/base/endian.h"
 #include "scheduler/storage/queue/event_rows.h"
 #include "scheduler/storage/queue/fsm_internal.h"
 
@@ -91,20 +92,14 @@ static int forget_balances(struct fsm *f)
 
 /* ---- rows ---- */
 
-static void put_le(char *at, uint64_t v, unsigned n)
-{
-    for (unsigned i = 0; i < n; i++)
-        at[i] = (char)(unsigned char)(v >> (8 * i));
-}
-
 static void close_block(struct event_log *l)
 {
     if (l->block_events == 0)
         return;
     char *at = l->row.ptr + l->block_at;
-    put_le(at + 1, l->block_kinds, 2);
-    put_le(at + 3, l->block_events, 4);
-    put_le(at + 7, l->row.len - l->block_at - EVENT_BLOCK_HEAD, 4);
+    pr_store_le(at + 1, l->block_kinds, 2);
+    pr_store_le(at + 3, l->block_events, 4);
+    pr_store_le(at + 7, l->row.len - l->block_at - EVENT_BLOCK_HEAD, 4);
     l->block_events = l->block_kinds = 0;
 }
 

@@ -11,7 +11,7 @@
  * Such a member may still win an election, because it may be the only one with the whole log. It then serves nobody,
  * and hands over to a member whose store is in better health. If there is none, a damaged store is better than no
  * leader. */
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "scheduler/storage/raft/raft_internal.h"
 
 enum { ANSWER_MS = 5000 }; /* until the next member is asked */
@@ -47,10 +47,7 @@ void pr_raft_repair_keep(struct raft_host *h, uint64_t index, uint64_t term, str
     struct raft_repair *r = &h->repair;
     if (!r->keeping)
         return;
-    if (r->n == r->cap) {
-        r->cap = r->cap == 0 ? 256 : r->cap * 2;
-        r->entries = pr_realloc(r->entries, r->cap * sizeof *r->entries);
-    }
+    PR_ARRAY_GROW(r->entries, r->n, r->cap, 256);
     r->entries[r->n++] = (struct repair_entry){index, term, bytes};
     r->bytes += bytes.len;
 }

@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/endian.h"
 #include "common/base/read_ahead.h"
 #include "scheduler/storage/raftlog/checksum.h"
 
@@ -16,30 +17,13 @@ static const uint64_t term_magic = 0x314d524552545350;    /* "PSTRERM1" */
 static const uint64_t manifest_magic = 0x31414d4152545350;
 static const uint32_t write_magic = 0x45545257; /* "WRTE" */
 
-static void put32(char *p, uint32_t v)
-{
-    for (int i = 0; i < 4; i++)
-        p[i] = (char)(v >> (8 * i));
-}
+static void put32(char *p, uint32_t v) { pr_store_le(p, v, 4); }
 
-static void put64(char *p, uint64_t v)
-{
-    for (int i = 0; i < 8; i++)
-        p[i] = (char)(v >> (8 * i));
-}
+static void put64(char *p, uint64_t v) { pr_store_le(p, v, 8); }
 
-static uint32_t get32(const char *p)
-{
-    uint32_t v = 0;
-    for (unsigned i = 0; i < 4; i++)
-        v |= (uint32_t)(unsigned char)p[i] << (8 * i);
-    return v;
-}
+static uint32_t get32(const char *p) { return (uint32_t)pr_load_le(p, 4); }
 
-static uint64_t get64(const char *p)
-{
-    return get32(p) | (uint64_t)get32(p + 4) << 32;
-}
+static uint64_t get64(const char *p) { return pr_load_le(p, 8); }
 
 /* ----------------------------------------------------------------------------------------------------------- sectors */
 

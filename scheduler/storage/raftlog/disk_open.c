@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "scheduler/storage/raftlog/disk_internal.h"
 
@@ -231,10 +231,7 @@ static int take_blanks(struct disk *d)
 
 static void push_live(struct disk *d, const struct disk_segment *s)
 {
-    if (d->n_live == d->cap_live) {
-        d->cap_live = d->cap_live == 0 ? 16 : d->cap_live * 2;
-        d->live = pr_realloc(d->live, d->cap_live * sizeof *d->live);
-    }
+    PR_ARRAY_GROW(d->live, d->n_live, d->cap_live, 16);
     d->live[d->n_live++] = *s;
 }
 

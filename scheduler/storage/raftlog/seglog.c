@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "scheduler/storage/queue/command.h"
 #include "scheduler/storage/raftlog/seglog_internal.h"
 
@@ -46,10 +46,7 @@ static void push_term(struct reader *r, uint64_t index, uint64_t term)
 {
     if (r->n_runs > 0 && last_term(r) == term)
         return;
-    if (r->n_runs == r->cap_runs) {
-        r->cap_runs = r->cap_runs == 0 ? 16 : r->cap_runs * 2;
-        r->runs = pr_realloc(r->runs, r->cap_runs * sizeof *r->runs);
-    }
+    PR_ARRAY_GROW(r->runs, r->n_runs, r->cap_runs, 16);
     r->runs[r->n_runs++] = (struct term_run){index, term};
 }
 

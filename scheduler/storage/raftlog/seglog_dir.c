@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "scheduler/storage/raftlog/seglog_internal.h"
 
 enum { SMALL_FILE_MAX = 16 * 1024 * 1024, NAMES_MAX = 1000000 };
@@ -69,10 +69,7 @@ static void list_name(struct listing *l, struct pr_slice name)
 {
     uint64_t a, b;
     if (parse_name(name, PR_SLICE_LIT("log-"), &a, NULL)) {
-        if (l->n == l->cap) {
-            l->cap = l->cap == 0 ? 16 : l->cap * 2;
-            l->seqs = pr_realloc(l->seqs, l->cap * sizeof *l->seqs);
-        }
+        PR_ARRAY_GROW(l->seqs, l->n, l->cap, 16);
         l->seqs[l->n++] = a;
     } else if (parse_name(name, PR_SLICE_LIT("snapshot-"), &a, &b)) {
         if (b > l->snapshot_index || (b == l->snapshot_index && a > l->snapshot_term)) {

@@ -1,15 +1,12 @@
 #include "scheduler/storage/store/left.h"
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 
 void pr_store_left_push(struct left_list *l, struct pr_slice key, uint64_t index)
 {
     pr_assert(key.len == LEFT_KEY_LEN);
-    if (l->n == l->cap) {
-        l->cap = l->cap == 0 ? 64 : l->cap * 2;
-        l->items = pr_realloc(l->items, l->cap * sizeof *l->items);
-    }
+    PR_ARRAY_GROW(l->items, l->n, l->cap, 64);
     struct left_body *b = &l->items[l->n++];
     memcpy(b->key, key.ptr, LEFT_KEY_LEN);
     b->index = index;

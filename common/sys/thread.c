@@ -1,4 +1,16 @@
-#include "common/sys/cond.h"
+#include "common/sys/thread.h"
+
+#include <signal.h>
+
+int pr_thread_start(pthread_t *ret, const pthread_attr_t *attr, void *(*run)(void *data), void *data)
+{
+    sigset_t all, before;
+    (void)sigfillset(&all);
+    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+    int err = pthread_create(ret, attr, run, data);
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return err;
+}
 
 void pr_cond_init(pthread_cond_t *cond)
 {

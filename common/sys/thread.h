@@ -1,0 +1,16 @@
+/* thread.h - starts threads, and lets them wait for a limited time. Thread: any. */
+#ifndef PR_SYS_THREAD_H
+#define PR_SYS_THREAD_H
+
+#include <pthread.h>
+#include <stdint.h>
+
+/* pthread_create, with all signals blocked in the new thread: only the main thread handles them. */
+int pr_thread_start(pthread_t *ret, const pthread_attr_t *attr, void *(*run)(void *data), void *data);
+
+/* A condition variable that ignores changes of the time of day. */
+void pr_cond_init(pthread_cond_t *cond);
+/* The time ms from now, for pthread_cond_timedwait on such a variable. */
+struct timespec pr_cond_deadline(uint64_t ms);
+
+#endif
