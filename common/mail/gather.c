@@ -24,15 +24,21 @@ size_t pr_mail_envelope_separate(struct mail_envelope *e, size_t most, struct pr
     return n;
 }
 
-void pr_mail_envelope_gather(struct mail_envelope *e, struct pr_slice domain, struct pr_arena *arena)
+struct mail_rcpt *pr_mail_envelope_rcpts(const struct mail_envelope *e, size_t more, struct pr_arena *arena, size_t *ret_n)
 {
-    size_t n = count_rcpts(e);
-    struct mail_rcpt *all = pr_arena_alloc(arena, (n + 1) * sizeof *all);
-    struct mail_group *groups = pr_arena_alloc(arena, (n / MAIL_GROUP_RCPTS_MAX + 1) * sizeof *groups);
-    n = 0;
+    struct mail_rcpt *all = pr_arena_alloc(arena, (count_rcpts(e) + more + 1) * sizeof *all);
+    *ret_n = 0;
     for (size_t g = 0; g < e->n_groups; g++)
         for (size_t i = 0; i < e->groups[g].n_rcpts; i++)
-            all[n++] = e->groups[g].rcpts[i];
+            all[(*ret_n)++] = e->groups[g].rcpts[i];
+    return all;
+}
+
+void pr_mail_envelope_gather(struct mail_envelope *e, struct pr_slice domain, struct pr_arena *arena)
+{
+    size_t n;
+    struct mail_rcpt *all = pr_mail_envelope_rcpts(e, 0, arena, &n);
+    struct mail_group *groups = pr_arena_alloc(arena, (n / MAIL_GROUP_RCPTS_MAX + 1) * sizeof *groups);
     e->n_groups = 0;
     e->groups = groups;
     for (size_t at = 0; at < n; at += MAIL_GROUP_RCPTS_MAX)

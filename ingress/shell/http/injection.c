@@ -8,9 +8,7 @@
 #include "common/mail/mime/signers.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/milter/milters.h"
-#include "ingress/shell/stages/upload_checks.h"
-#include "ingress/shell/stages/upload_copies.h"
-#include "ingress/shell/stages/upload_route.h"
+#include "ingress/shell/stages/stages.h"
 #include "ingress/shell/worker_internal.h"
 
 enum { PIECE = 256 * 1024 };
@@ -144,14 +142,9 @@ void ing_injection_named(struct injection *in)
         end(in, ING_SPOOL_UNAVAILABLE);
         return;
     }
-    if (w->policy->config->dkim.n_keys > 0)
-        ing_upload_hash(in->upload, (enum dkim_canon)w->policy->config->dkim.body_canon);
-    ing_upload_canonical(in->upload, in->names.lookups, in->envelope.smtputf8);
-    ing_upload_check(in->upload, in->names.lookups, w->policy->checks, in->envelope.client_address);
-    ing_upload_copy(in->upload, in->names.lookups);
-    ing_upload_filter(in->upload, in->names.lookups->content_filter);
-    ing_upload_route(in->upload, in->names.lookups, "http");
-    if (ing_injection_judge(in)) {
+    const struct stage_origin origin = {.policy = w->policy, .lookups = in->names.lookups, .listener = "http",
+                                        .client = in->envelope.client_address, .submitted = true, .utf8 = in->envelope.smtputf8};
+    if (ing_stages_open(in->upload, &origin) && ing_injection_judge(in)) {
         feed(in);
     } else {
         ing_upload_abort(in->upload);

@@ -17,8 +17,8 @@ void ing_batch_add(struct upload *u)
 {
     struct spool *sp = u->spool;
     u->state = UPLOAD_BOOKED;
-    u->item.rooted = u->body_id != 0 || u->bound;
-    u->item.no_mail = u->tells;
+    u->item.rooted = u->parts.body_id != 0 || u->bound;
+    u->item.no_mail = u->meta.tells;
     ing_book_add(&sp->book, &u->item, pr_clock_now().mono);
     sp->dirty = true;
 }
@@ -27,31 +27,31 @@ void ing_batch_add(struct upload *u)
 
 static void fill_item(struct upload *u, struct pr_arena *arena, struct wire_enqueue_item *it)
 {
-    const char *meta = u->meta.ptr;
-    if (u->tells) {
-        *it = (struct wire_enqueue_item){.token = u->token, .class_ = MAIL_CLASS_TRANSACTIONAL, .heard = pr_buf_slice(&u->meta)};
+    const char *meta = u->meta.bytes.ptr;
+    if (u->meta.tells) {
+        *it = (struct wire_enqueue_item){.token = u->token, .class_ = MAIL_CLASS_TRANSACTIONAL, .heard = pr_buf_slice(&u->meta.bytes)};
         return;
     }
     *it = (struct wire_enqueue_item){
         .token = u->token,
         .request = u->request,
-        .tenant = pr_slice(meta + u->tenant_at, u->tenant_len),
-        .pool = pr_slice(meta + u->pool_at, u->pool_len),
-        .campaign = pr_slice(meta + u->campaign_at, u->campaign_len),
-        .class_ = u->class_,
-        .api = u->api,
-        .hold = u->hold,
-        .envelope = pr_slice(meta, u->envelope_len),
-        .groups = pr_arena_alloc(arena, u->n_groups * sizeof *it->groups),
-        .n_groups = u->n_groups,
+        .tenant = pr_slice(meta + u->meta.tenant_at, u->meta.tenant_len),
+        .pool = pr_slice(meta + u->meta.pool_at, u->meta.pool_len),
+        .campaign = pr_slice(meta + u->meta.campaign_at, u->meta.campaign_len),
+        .class_ = u->meta.class_,
+        .api = u->meta.api,
+        .hold = u->meta.hold,
+        .envelope = pr_slice(meta, u->meta.envelope_len),
+        .groups = pr_arena_alloc(arena, u->meta.n_groups * sizeof *it->groups),
+        .n_groups = u->meta.n_groups,
         .body = u->large != NULL ? u->large->bytes : pr_buf_slice(&u->body),
-        .body_id = u->body_id,
-        .n_chunks = u->body_id == 0 ? 0 : u->next_seq,
+        .body_id = u->parts.body_id,
+        .n_chunks = u->parts.body_id == 0 ? 0 : u->parts.next_seq,
         .size_bytes = u->item.bytes,
-        .lifetime_ms = u->callout ? ING_CALLOUT_LIFETIME_MS : 0,
+        .lifetime_ms = u->meta.callout ? ING_CALLOUT_LIFETIME_MS : 0,
     };
-    for (size_t i = 0; i < u->n_groups; i++) {
-        const struct upload_group *g = &u->groups[i];
+    for (size_t i = 0; i < u->meta.n_groups; i++) {
+        const struct upload_group *g = &u->meta.groups[i];
         it->groups[i] = (struct wire_enqueue_group){.domain = pr_slice(meta + g->domain_at, g->domain_len),
                                                     .encoded = pr_slice(meta + g->encoded_at, g->encoded_len),
                                                     .n_rcpts = g->n_rcpts};
@@ -67,7 +67,7 @@ static size_t gather(struct ing_book *b, uint32_t shard, struct pr_arena *arena,
     struct ing_item *it;
     while (n < SPOOL_BATCH_ITEMS && (it = ing_book_head(b, shard)) != NULL) {
         struct upload *u = upload_of(it);
-        size_t size = u->body.len + u->meta.len;
+        size_t size = u->body.len + u->meta.bytes.len;
         if (n > 0 && (bytes + size > SPOOL_BATCH_BYTES || u->large != NULL))
             break;
         fill_item(u, arena, &items[n++]);

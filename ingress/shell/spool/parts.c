@@ -16,18 +16,18 @@
 static unsigned in_flight(const struct upload *u)
 {
     unsigned n = 0;
-    for (unsigned i = 0; i < u->n_parts; i++)
-        n += u->parts[i].sent;
+    for (unsigned i = 0; i < u->parts.n; i++)
+        n += u->parts.list[i].sent;
     return n;
 }
 
 static void in_trouble(struct upload *u, pr_mono now)
 {
-    if (!u->trouble)
-        u->retry_at = pr_mono_add(now, SPOOL_PART_RETRY_MS);
-    u->trouble = true;
-    if (u->trouble_since.ms == 0)
-        u->trouble_since = now;
+    if (!u->parts.trouble)
+        u->parts.retry_at = pr_mono_add(now, SPOOL_PART_RETRY_MS);
+    u->parts.trouble = true;
+    if (u->parts.trouble_since.ms == 0)
+        u->parts.trouble_since = now;
 }
 
 static bool send_part(struct upload *u, struct spool_link *leader, struct part *p)
@@ -35,7 +35,7 @@ static bool send_part(struct upload *u, struct spool_link *leader, struct part *
     struct wire_msg m = {.type = WIRE_PART,
                          .part = {.shard = u->item.shard,
                                   .token = u->token,
-                                  .body_id = u->body_id,
+                                  .body_id = u->parts.body_id,
                                   .seq = p->seq,
                                   .bytes = p->content->bytes}};
     return ing_link_send_shared(leader, true, &m, p->content);
@@ -45,95 +45,84 @@ static void send_parts(struct upload *u)
 {
     struct spool *sp = u->spool;
     pr_mono now = pr_clock_now().mono;
-    if (u->trouble)
+    if (u->parts.trouble)
         return;
     if (u->item.shard == ING_NO_SHARD)
-        u->item.shard = ing_book_pick(&sp->book, PR_MAX(u->size_hint, (uint64_t)WIRE_CHUNK_MAX), now);
+        u->item.shard = ing_book_pick(&sp->book, PR_MAX(u->pipeline.context.size_hint, (uint64_t)WIRE_CHUNK_MAX), now);
     struct spool_link *leader = u->item.shard == ING_NO_SHARD ? NULL : ing_spool_leader(sp, u->item.shard);
     if (leader == NULL || !leader->bulk_up) {
         in_trouble(u, now);
         return;
     }
     if (in_flight(u) == 0) {
-        u->parts_node = leader->node;
-        u->parts_session = sp->book.session[leader->node];
+        u->parts.node = leader->node;
+        u->parts.session = sp->book.session[leader->node];
     }
-    for (unsigned i = 0; i < u->n_parts; i++) {
-        struct part *p = &u->parts[i];
+    for (unsigned i = 0; i < u->parts.n; i++) {
+        struct part *p = &u->parts.list[i];
         if (p->sent)
             continue;
-        if (u->body_id == 0 && p->seq > 0)
+        if (u->parts.body_id == 0 && p->seq > 0)
             return;
         if (!send_part(u, leader, p)) {
             in_trouble(u, now);
             return;
         }
         p->sent = true;
-        u->part_sign = now;
+        u->parts.last_sign = now;
     }
 }
 
 void ing_parts_add(struct upload *u, struct pr_buf *bytes)
 {
-    pr_assert(u->n_parts < PR_ARRAY_LEN(u->parts));
-    budget_force(u->spool->o.budget, bytes->len);
-    u->held += bytes->len;
-    u->parts[u->n_parts++] = (struct part){.content = pr_shared_of_buf(bytes), .seq = u->next_seq++};
-    if (!pr_list_linked(&u->parts_link))
-        pr_list_push_back(&u->spool->with_parts, &u->parts_link);
+    pr_assert(u->parts.n < PR_ARRAY_LEN(u->parts.list));
+    ing_upload_hold(u, bytes->len);
+    u->parts.list[u->parts.n++] = (struct part){.content = pr_shared_of_buf(bytes), .seq = u->parts.next_seq++};
+    if (!pr_list_linked(&u->parts.link))
+        pr_list_push_back(&u->spool->with_parts, &u->parts.link);
     send_parts(u);
 }
 
 static void drop_first(struct upload *u)
 {
-    struct part *p = &u->parts[0];
-    budget_give(u->spool->o.budget, p->content->bytes.len);
-    u->held -= p->content->bytes.len;
+    struct part *p = &u->parts.list[0];
+    ing_upload_release(u, p->content->bytes.len);
     pr_shared_unref(p->content);
-    u->n_parts--;
-    memmove(u->parts, u->parts + 1, u->n_parts * sizeof *p);
-    if (u->n_parts == 0)
-        pr_list_remove(&u->parts_link);
+    u->parts.n--;
+    memmove(u->parts.list, u->parts.list + 1, u->parts.n * sizeof *p);
+    if (u->parts.n == 0)
+        pr_list_remove(&u->parts.link);
 }
 
 void ing_parts_free(struct upload *u)
 {
-    while (u->n_parts > 0)
+    while (u->parts.n > 0)
         drop_first(u);
-}
-
-/* Tells the owner of an open upload, who then aborts it; ends a committed upload. */
-static void lose(struct upload *u, enum ing_spool_status status)
-{
-    if (u->state == UPLOAD_OPEN)
-        u->ops->lost(u->owner, status);
-    else
-        ing_upload_finish(u, status, 0);
 }
 
 static void part_stored(struct upload *u)
 {
     drop_first(u);
-    u->trouble_since.ms = 0;
+    u->parts.trouble_since.ms = 0;
     send_parts(u);
-    if (u->state == UPLOAD_PARTS && u->n_parts == 0) {
+    if (u->state == UPLOAD_PARTS && u->parts.n == 0) {
         ing_batch_add(u);
-    } else if (u->wants_space && u->n_parts < SPOOL_PARTS_MAX) {
-        u->wants_space = false;
-        u->ops->space(u->owner);
+    } else if (u->parts.wants_space && u->parts.n < SPOOL_PARTS_MAX) {
+        u->parts.wants_space = false;
+        ing_stage_space(u);
     }
 }
 
 static void part_refused(struct upload *u, struct part *p, enum wire_ack_status status)
 {
-    bool first = p == &u->parts[0];
+    bool first = p == &u->parts.list[0];
     p->sent = false;
     if (status == WIRE_ACK_FULL) {
-        lose(u, ING_SPOOL_DISK_FULL);
-    } else if (status == WIRE_ACK_INVALID && first && !u->trouble) {
-        lose(u, ING_SPOOL_INVALID);
+        ing_upload_lose(u, ING_SPOOL_DISK_FULL);
+    } else if (status == WIRE_ACK_INVALID && first && !u->parts.trouble) {
+        ing_upload_lose(u, ING_SPOOL_INVALID);
     } else {
-        if (u->body_id == 0 && !u->bound)
+        if (u->parts.body_id == 0 && !u->bound)
             u->item.shard = ING_NO_SHARD; /* the shard has stored nothing of it, so any other shard will do */
         in_trouble(u, pr_clock_now().mono);
     }
@@ -145,38 +134,38 @@ void ing_parts_on_ack(struct spool_link *from, const struct wire_part_ack *ack)
     unsigned i = 0;
     if (u == NULL || ack->shard != u->item.shard)
         return;
-    if (ack->status != WIRE_ACK_OK && from->node != u->parts_node)
+    if (ack->status != WIRE_ACK_OK && from->node != u->parts.node)
         return; /* from a leader that was replaced */
     if (ack->status == WIRE_ACK_NOT_LEADER || ack->status == WIRE_ACK_UNKNOWN)
         ing_shards_refused(&from->spool->book.shards, from->node, ack->shard);
-    u->part_sign = pr_clock_now().mono;
-    while (i < u->n_parts && u->parts[i].seq != ack->seq)
+    u->parts.last_sign = pr_clock_now().mono;
+    while (i < u->parts.n && u->parts.list[i].seq != ack->seq)
         i++;
-    if (i == u->n_parts || (u->body_id != 0 && ack->body_id != u->body_id && ack->status == WIRE_ACK_OK))
+    if (i == u->parts.n || (u->parts.body_id != 0 && ack->body_id != u->parts.body_id && ack->status == WIRE_ACK_OK))
         return; /* answer to a part that was sent twice */
     if (ack->status != WIRE_ACK_OK) {
-        if (u->parts[i].sent)
-            part_refused(u, &u->parts[i], ack->status);
+        if (u->parts.list[i].sent)
+            part_refused(u, &u->parts.list[i], ack->status);
     } else if (i == 0) {
-        u->body_id = ack->body_id;
+        u->parts.body_id = ack->body_id;
         part_stored(u);
     }
 }
 
 static void tick_one(struct upload *u, pr_mono now)
 {
-    if (in_flight(u) > 0 && pr_mono_since(now, u->part_sign) > SPOOL_PART_SILENT_MS) {
-        for (unsigned i = 0; i < u->n_parts; i++)
-            u->parts[i].sent = false;
+    if (in_flight(u) > 0 && pr_mono_since(now, u->parts.last_sign) > SPOOL_PART_SILENT_MS) {
+        for (unsigned i = 0; i < u->parts.n; i++)
+            u->parts.list[i].sent = false;
         in_trouble(u, now);
     }
-    if (!u->trouble || in_flight(u) > 0 || now.ms < u->retry_at.ms)
+    if (!u->parts.trouble || in_flight(u) > 0 || now.ms < u->parts.retry_at.ms)
         return;
-    if (pr_mono_since(now, u->trouble_since) > SPOOL_PARTS_TROUBLE_MS) {
-        lose(u, ING_SPOOL_UNAVAILABLE);
+    if (pr_mono_since(now, u->parts.trouble_since) > SPOOL_PARTS_TROUBLE_MS) {
+        ing_upload_lose(u, ING_SPOOL_UNAVAILABLE);
         return;
     }
-    u->trouble = false;
+    u->parts.trouble = false;
     send_parts(u);
 }
 
@@ -184,15 +173,15 @@ void ing_parts_tick(struct spool *sp, pr_mono now)
 {
     struct pr_list *it, *tmp;
     pr_list_foreach(it, tmp, &sp->with_parts)
-        tick_one(pr_list_entry(it, struct upload, parts_link), now);
+        tick_one(pr_list_entry(it, struct upload, parts.link), now);
 }
 
 static void send_all_again(struct upload *u, pr_mono now)
 {
-    for (unsigned i = 0; i < u->n_parts; i++)
-        u->parts[i].sent = false;
+    for (unsigned i = 0; i < u->parts.n; i++)
+        u->parts.list[i].sent = false;
     in_trouble(u, now);
-    u->retry_at = now;
+    u->parts.retry_at = now;
 }
 
 /* Marks parts under way to a former leader as not sent; the tick sends them again. */
@@ -200,9 +189,9 @@ void ing_parts_follow(struct spool *sp, pr_mono now)
 {
     struct pr_list *it, *tmp;
     pr_list_foreach(it, tmp, &sp->with_parts) {
-        struct upload *u = pr_list_entry(it, struct upload, parts_link);
+        struct upload *u = pr_list_entry(it, struct upload, parts.link);
         const struct spool_link *leader = u->item.shard == ING_NO_SHARD ? NULL : ing_spool_leader(sp, u->item.shard);
-        if (leader == NULL || (u->parts_node == leader->node && u->parts_session == sp->book.session[leader->node]))
+        if (leader == NULL || (u->parts.node == leader->node && u->parts.session == sp->book.session[leader->node]))
             continue;
         send_all_again(u, now);
     }
@@ -213,12 +202,12 @@ void ing_parts_on_bulk(struct spool_link *l, bool up)
     struct pr_list *it, *tmp;
     pr_mono now = pr_clock_now().mono;
     pr_list_foreach(it, tmp, &l->spool->with_parts) {
-        struct upload *u = pr_list_entry(it, struct upload, parts_link);
+        struct upload *u = pr_list_entry(it, struct upload, parts.link);
         bool ours = u->item.shard != ING_NO_SHARD && ing_spool_leader(l->spool, u->item.shard) == l;
         if (ours && !up) {
             send_all_again(u, now);
-        } else if (ours && u->trouble && in_flight(u) == 0) {
-            u->trouble = false;
+        } else if (ours && u->parts.trouble && in_flight(u) == 0) {
+            u->parts.trouble = false;
             send_parts(u);
         }
     }

@@ -27,7 +27,6 @@
 
 struct spool;
 struct upload;
-struct lookups;
 
 struct spool_owner {
     /* There is room for another chunk after upload_append returned false. */
@@ -68,7 +67,7 @@ struct spool_options {
 PR_MUST_USE int ing_spool_new(uv_loop_t *loop, const struct spool_options *o, struct spool **ret);
 /* Sets another list of nodes; links to nodes that stay are kept. */
 void ing_spool_set_nodes(struct spool *sp, const struct spool_node *nodes, size_t n);
-/* For what goes into envelopes (upload_events.c). Without it nothing does. Borrowed until the next call. */
+/* For what goes into envelopes (describe.c). Without it nothing does. Borrowed until the next call. */
 void ing_spool_set_config(struct spool *sp, const struct pr_config *config);
 /* No upload may be left. on_closed is called from the loop, after the spool is freed. */
 void ing_spool_close(struct spool *sp, void (*on_closed)(void *data), void *data);
@@ -112,9 +111,6 @@ struct pr_slice ing_upload_token(const struct upload *u);
 /* Call before the first byte: computes the body hash of DKIM (RFC 6376) on the way for a body too large to travel with
  * its jobs, so that the deliverer need not read it twice. */
 void ing_upload_hash(struct upload *u, enum dkim_canon canon);
-/* Call before the first byte: gives the addresses in the header their canonical forms, if the configuration has any.
- * utf8: they may hold UTF-8. What the envelope of upload_commit points to is then borrowed until the upload has ended. */
-void ing_upload_canonical(struct upload *u, struct lookups *lookups, bool utf8);
 /* Call before the first byte: the milters judge the message before the queue hears of it, and may change it. They must have
  * been told its envelope, and live as long as the upload. What the envelope of upload_commit points to is then borrowed until
  * the upload has ended. False: no memory for a message of the announced size. */
@@ -123,6 +119,10 @@ PR_MUST_USE bool ing_upload_judge(struct upload *u, struct milters *milters, con
 /* Call before the commit: the message goes to this content filter first, a domain of routes[] that begins with filter:. NULL: to none.
  * The last call counts. Borrowed until the upload has ended. */
 void ing_upload_filter(struct upload *u, const char *route);
+/* Instead of the commit: the message is accepted and nobody gets it (status OK), or it fails. */
+void ing_upload_drop(struct upload *u, enum ing_spool_status status);
+/* The message has passed all stages; only the queue's answer is missing. */
+bool ing_upload_is_queued(const struct upload *u);
 /* Takes the bytes. False: no more before owner.space. */
 bool ing_upload_append(struct upload *u, struct pr_buf *chunk);
 /* Takes the bytes; borrows the envelope until return. */

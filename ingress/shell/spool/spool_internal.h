@@ -1,5 +1,5 @@
 /* spool_internal.h - shared by the files of the spool: spool.c life and intake, link.c a scheduler node, upload.c one
- * message, upload_STAGE.c what happens to it before it is stored, parts.c its large body, batch.c hand-overs and their answers. The book
+ * message, pipeline.c its way through the stages, parts.c its large body, batch.c hand-overs and their answers. The book
  * (ingress/cluster/handover.h) decides where each message goes and when it is sent again. */
 #ifndef PR_INGRESS_SHELL_SPOOL_INTERNAL_H
 #define PR_INGRESS_SHELL_SPOOL_INTERNAL_H
@@ -12,7 +12,7 @@
 #include "common/mail/heard.h"
 #include "common/wire/detour.h"
 #include "common/wire/messages.h"
-#include "ingress/shell/spool/spool.h"
+#include "ingress/shell/stages/stage.h"
 
 enum {
     SPOOL_PARTS_MAX = 4, /* parts of one upload under way */
@@ -34,19 +34,6 @@ enum {
  */
 enum upload_state { UPLOAD_OPEN, UPLOAD_PARTS, UPLOAD_BOOKED };
 
-/* What a message passes before it is stored, in this order. */
-enum upload_stage {
-    UPLOAD_RECEIVED,
-    UPLOAD_ADDRESSES, /* upload_header.c: canonical forms in its header */
-    UPLOAD_VERIFIED,  /* upload_kept.c: is it from whom it says? */
-    UPLOAD_CHECKED,   /* upload_checks.c: rules about its content */
-    UPLOAD_JUDGED,    /* upload_milters.c */
-    UPLOAD_HEARD,     /* upload_heard.c: reports to our return paths */
-    UPLOAD_COPIED,    /* upload_copies.c: who else gets it */
-    UPLOAD_FILTERED,  /* upload_proxy.c: a content filter before the queue */
-    UPLOAD_ROUTED,    /* upload_route.c: transports */
-};
-
 struct part {
     struct pr_shared *content;
     uint32_t seq;
@@ -58,15 +45,53 @@ struct upload_group {
     uint32_t n_rcpts;
 };
 
-struct upload_checks;
-struct upload_copies;
-struct upload_filter;
-struct upload_header;
-struct upload_heard;
-struct upload_judge;
-struct upload_kept;
-struct upload_proxy;
-struct upload_route;
+/* pipeline.c */
+struct upload_pipeline {
+    struct stage_context context;
+    struct stage *stages[STAGE_NR];
+    bool committed; /* by its owner */
+    void (*space)(struct stage *s); /* see ing_stage_feed */
+    struct stage *feeder;
+    struct pr_list later_link;
+    void (*later)(struct upload *u);
+    enum ing_spool_status failure;
+};
+
+/* describe.c: what is known of a content that is sent in parts. */
+struct upload_facts {
+    struct dkim_hash *hash; /* NULL: not wanted */
+    struct pr_mail_line_check lines;
+    bool header_seen, utf8_header, needs_words;
+    struct pr_buf top; /* its header, while the event log is on */
+    bool top_complete;
+};
+
+/* parts.c */
+struct upload_parts {
+    struct pr_list link; /* in spool.with_parts while parts are not acknowledged */
+    struct part list[SPOOL_PARTS_MAX + 1];
+    unsigned n;
+    uint32_t next_seq; /* number of parts made so far */
+    uint64_t body_id;
+    uint32_t node;    /* that the parts under way went to */
+    uint64_t session; /* of the link they went over */
+    bool wants_space, trouble;
+    pr_mono trouble_since, retry_at, last_sign;
+};
+
+/* The envelope as batch.c sends it. */
+struct upload_meta {
+    struct pr_buf bytes; /* encoded envelope, groups and domains, tenant, pool */
+    size_t envelope_len, tenant_at, tenant_len, pool_at, pool_len, campaign_at, campaign_len;
+    struct upload_group *groups, one_group;
+    size_t n_groups;
+    enum mail_class class_;
+    bool api; /* arrived over HTTP */
+    bool callout;
+    bool tells; /* there is no message: the bytes are heard events */
+    bool hold;
+};
+
 struct upload {
     struct spool *spool;
     void *owner;
@@ -75,51 +100,15 @@ struct upload {
     struct wire_token token;
     char token_text[2 * sizeof(struct wire_token)];
     struct ing_item item; /* with parts, the first part sets its shard before it is in the book */
-    struct pr_list parts_link; /* in spool.with_parts while parts are not acknowledged */
-    uint64_t size_hint;
     bool bound; /* its token requires this shard */
     uint64_t request; /* see ing_upload_bind */
-    struct pr_list later_link;
-    void (*later)(struct upload *u);
-
-    struct upload_header *header; /* NULL: no addresses to change, or all are changed */
-    int64_t grown;                /* octets that this and the next three added to the content */
-    struct upload_kept *kept;     /* NULL: nobody verifies it */
-    struct upload_checks *checks; /* NULL: no rules */
-    struct upload_copies *copies; /* NULL: no further recipients */
-    struct upload_judge *judge;   /* NULL: no milters */
-    struct upload_heard *heard;   /* NULL: it is no report to us */
-    struct upload_proxy *proxy;   /* NULL: no filter before the queue */
-    struct upload_filter *filter; /* NULL: none after the queue */
-    struct upload_route *route;   /* NULL: the domains decide */
-    bool trace_gone;              /* our Received field is no longer at the top */
-    bool only_forwarded;          /* it is a report that only feedback.forward_to gets */
-    bool exempt;                  /* a rule spares it the milters */
+    const char *filter; /* see ing_upload_filter */
+    struct upload_pipeline pipeline;
+    struct upload_facts facts;
+    struct upload_parts parts;
+    struct upload_meta meta;
     struct pr_buf body;       /* a small inline content */
     struct pr_shared *large;  /* or a large one */
-    struct dkim_hash *hash; /* NULL: not wanted */
-    struct pr_mail_line_check lines; /* for a content sent in parts */
-    bool header_seen, utf8_header, needs_words; /* for a content sent in parts */
-    struct pr_buf top; /* the header of a content sent in parts, while the event log is on */
-    bool top_complete;
-    struct part parts[SPOOL_PARTS_MAX + 1];
-    unsigned n_parts;
-    uint32_t next_seq; /* number of parts made so far */
-    uint64_t body_id;
-    uint32_t parts_node;    /* node that the parts under way went to */
-    uint64_t parts_session; /* session of the link they went over */
-    bool wants_space, trouble;
-    pr_mono trouble_since, retry_at, part_sign;
-
-    struct pr_buf meta; /* encoded envelope, groups and domains, tenant, pool */
-    size_t envelope_len, tenant_at, tenant_len, pool_at, pool_len, campaign_at, campaign_len;
-    struct upload_group *groups, one_group;
-    size_t n_groups;
-    enum mail_class class_;
-    bool api; /* arrived over HTTP */
-    bool callout;
-    bool tells; /* there is no message: meta has heard events */
-    bool hold;
     uint64_t committed_us; /* when the owner committed it */
     size_t held; /* memory taken from the budget */
 };
@@ -156,7 +145,7 @@ struct spool {
     uint64_t resent; /* already added to the metrics */
     struct pr_map uploads; /* pending table: first half of the token -> struct upload */
     struct pr_list with_parts;
-    struct pr_list later; /* struct upload.later_link: their owners must still be told something */
+    struct pr_list later; /* struct upload_pipeline.later_link: their owners must still be told something */
     bool dirty; /* there may be something to send */
     struct wire_token fresh[SPOOL_TOKENS]; /* random tokens not yet used, so that one system call makes many */
     unsigned n_fresh;
@@ -194,51 +183,18 @@ void ing_batch_add(struct upload *u);
 void ing_batch_flush(struct spool *sp);
 void ing_batch_on_ack(struct spool_link *from, const struct wire_enqueue_ack *ack);
 
-/* upload_header.c */
-/* Takes the first chunk of an upload with a header to change; with an envelope it is the only one. Takes the bytes;
- * false: send no more before owner.space. */
-bool ing_upload_header_take(struct upload *u, struct pr_buf *chunk, const struct mail_envelope *envelope);
-void ing_upload_header_free(struct upload *u);
-
-/* upload_milters.c */
-void ing_upload_judge_append(struct upload *u, struct pr_buf *chunk);
-void ing_upload_judge_commit(struct upload *u, const struct mail_envelope *envelope, struct pr_buf *last);
-void ing_upload_judge_free(struct upload *u);
-
-/* upload_kept.c */
-void ing_upload_kept_append(struct upload *u, struct pr_buf *chunk);
-void ing_upload_kept_commit(struct upload *u, const struct mail_envelope *envelope, struct pr_buf *last);
-void ing_upload_kept_free(struct upload *u);
-
-/* upload_checks.c */
-/* Takes the next octets; with an envelope they are the last. False: no more before owner.space. */
-bool ing_upload_checks_take(struct upload *u, struct pr_buf *chunk, const struct mail_envelope *envelope);
-void ing_upload_checks_free(struct upload *u);
-
-/* upload_heard.c */
-void ing_upload_heard_append(struct upload *u, struct pr_buf *chunk);
-void ing_upload_heard_commit(struct upload *u, const struct mail_envelope *envelope, struct pr_buf *last);
-void ing_upload_heard_free(struct upload *u);
-
-/* upload_events.c */
+/* describe.c */
 /* Sees each part before it is sent. */
-void ing_upload_events_look(struct upload *u, struct pr_slice bytes);
-/* Changes the envelope that is stored; it then borrows from the upload, last and the arena. */
-void ing_upload_events_describe(struct upload *u, struct pr_slice last, struct mail_envelope *e, struct pr_arena *arena);
+void ing_describe_part(struct upload *u, struct pr_slice bytes);
+/* Completes the envelope that is stored; it then borrows from the upload, last, the arena and hash. */
+void ing_describe(struct upload *u, struct pr_slice last, struct mail_envelope *e, struct pr_arena *arena, uint8_t hash[DKIM_HASH_LEN]);
 
-/* upload_copies.c */
-void ing_upload_copies_commit(struct upload *u, const struct mail_envelope *envelope, struct pr_buf *last);
-void ing_upload_copies_free(struct upload *u);
-
-/* upload_proxy.c */
-void ing_upload_proxy_append(struct upload *u, struct pr_buf *chunk);
-void ing_upload_proxy_commit(struct upload *u, const struct mail_envelope *envelope, struct pr_buf *last);
-void ing_upload_proxy_free(struct upload *u);
-
-/* upload_filter.c */
-/* Changes the envelope that is stored. */
-void ing_upload_filter_route(struct upload *u, struct mail_envelope *e);
-void ing_upload_filter_free(struct upload *u);
+/* pipeline.c */
+void ing_pipeline_init(struct upload *u, uint64_t size_hint);
+void ing_pipeline_fini(struct upload *u);
+void ing_uploads_flush(struct spool *sp);
+/* From the loop only: ends a committed upload; tells the owner of an open one, who then aborts it. */
+void ing_upload_lose(struct upload *u, enum ing_spool_status status);
 
 /* parts.c */
 void ing_parts_add(struct upload *u, struct pr_buf *bytes);
@@ -251,26 +207,12 @@ void ing_parts_on_bulk(struct spool_link *l, bool up);
 void ing_parts_free(struct upload *u);
 
 /* upload.c */
-/* What ing_upload_append and ing_upload_commit do, for a message that has passed that stage. */
-bool ing_upload_pass(struct upload *u, enum upload_stage passed, struct pr_buf *chunk);
-void ing_upload_pass_last(struct upload *u, enum upload_stage passed, const struct mail_envelope *envelope, struct pr_buf *last);
+/* What ing_upload_append and ing_upload_commit do, for a message that has passed all stages. */
+bool ing_upload_store(struct upload *u, struct pr_buf *chunk);
+void ing_upload_store_last(struct upload *u, const struct mail_envelope *envelope, struct pr_buf *last);
 /* In place of content and commit: the shard gets only this event (telling.h). */
 void ing_upload_tell(struct upload *u, uint32_t shard, const struct mail_heard *h);
-void ing_upload_free(struct upload *u);
-/* The loop calls tell, which may free the upload: owners are never called from inside a call of theirs. */
-void ing_upload_later(struct upload *u, void (*tell)(struct upload *u));
-void ing_uploads_flush(struct spool *sp);
 /* Tells the owner the result and frees the upload. */
 void ing_upload_finish(struct upload *u, enum ing_spool_status status, uint64_t msg_id);
-/* The message is accepted, and somewhere else: id may be empty. */
-void ing_upload_accept(struct upload *u, struct pr_slice id);
-/* The message is accepted, and nobody gets it. */
-void ing_upload_discard(struct upload *u);
-/* Ends it with a refusal. The verdict must not point into the upload. */
-void ing_upload_refuse(struct upload *u, const struct ing_verdict *verdict);
-
-/* upload_route.c */
-void ing_upload_route_commit(struct upload *u, const struct mail_envelope *envelope, struct pr_buf *last);
-void ing_upload_route_free(struct upload *u);
 
 #endif

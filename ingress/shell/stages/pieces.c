@@ -20,32 +20,18 @@ void ing_kept_unref(struct kept *k)
     pr_free(k);
 }
 
-static void count(struct pieces *p, size_t bytes)
+void ing_pieces_init(struct pieces *p, const struct stage *stage)
 {
-    budget_force(p->upload->spool->o.budget, bytes);
-    p->upload->held += bytes;
-}
-
-static void give_back(struct pieces *p, size_t bytes)
-{
-    budget_give(p->upload->spool->o.budget, bytes);
-    p->upload->held -= bytes;
-}
-
-void ing_pieces_init(struct pieces *p, struct upload *u, enum upload_stage stage)
-{
-    *p = (struct pieces){.upload = u, .content = pr_new(struct kept), .stage = stage};
+    p->stage = *stage;
+    p->content = pr_new(struct kept);
     p->content->refs = 1;
 }
 
-bool ing_pieces_open(struct pieces *p, struct upload *u, enum upload_stage stage)
+void ing_pieces_join(struct pieces *p, struct upload *u, const struct stage_type *type)
 {
-    if (!budget_take(u->spool->o.budget, u->size_hint, false))
-        return false;
-    ing_pieces_init(p, u, stage);
-    u->held += u->size_hint;
-    p->ahead = u->size_hint;
-    return true;
+    ing_stage_join(&p->stage, u, type);
+    ing_pieces_init(p, &p->stage);
+    p->ahead = p->stage.context->size_hint;
 }
 
 void ing_pieces_fini(struct pieces *p)
@@ -62,29 +48,37 @@ void ing_pieces_add(struct pieces *p, struct pr_buf *piece)
         c->cap = c->cap == 0 ? 4 : c->cap * 2;
         c->pieces = pr_realloc(c->pieces, c->cap * sizeof *c->pieces);
     }
-    count(p, piece->cap - arrived);
+    ing_upload_hold(p->stage.upload, piece->cap - arrived);
     p->ahead -= arrived;
     c->pieces[c->n++] = *piece;
     pr_buf_init(piece);
 }
 
-void ing_pieces_complete(struct pieces *p)
+bool ing_pieces_keep(struct stage *s, struct pr_buf *chunk)
 {
-    give_back(p, p->ahead);
+    ing_pieces_add(pr_container_of(s, struct pieces, stage), chunk);
+    return true; /* the budget alone limits what the client may send */
+}
+
+void ing_pieces_complete(struct pieces *p, const struct mail_envelope *envelope, struct pr_buf *last)
+{
+    ing_pieces_add(p, last);
+    ing_upload_release(p->stage.upload, p->ahead);
     p->ahead = 0;
+    p->envelope = *envelope;
 }
 
 struct pr_buf ing_pieces_take(struct pieces *p, size_t i)
 {
     struct pr_buf piece = p->content->pieces[i];
-    give_back(p, piece.cap);
+    ing_upload_release(p->stage.upload, piece.cap);
     pr_buf_init(&p->content->pieces[i]);
     return piece;
 }
 
 void ing_pieces_put_first(struct pieces *p, struct pr_buf *piece)
 {
-    count(p, piece->cap);
+    ing_upload_hold(p->stage.upload, piece->cap);
     p->content->pieces[0] = *piece;
     pr_buf_init(piece);
 }
@@ -136,44 +130,24 @@ static struct pr_buf next_part(struct pieces *p)
     return part;
 }
 
-static void give_back_owner(struct pieces *p)
+static void feed(struct stage *s)
 {
-    p->upload->ops = p->ops;
-    p->upload->owner = p->owner;
-}
-
-static void feed(struct pieces *p)
-{
+    struct pieces *p = pr_container_of(s, struct pieces, stage);
     for (;;) {
         struct pr_buf part = next_part(p);
         if (p->next == p->content->n) {
-            give_back_owner(p);
-            ing_upload_pass_last(p->upload, p->stage, p->envelope, &part);
+            ing_stage_feed(s->upload, NULL, NULL);
+            ing_stage_pass_last(s, &p->envelope, &part);
             return;
         }
-        if (!ing_upload_pass(p->upload, p->stage, &part))
+        if (!ing_stage_pass(s, &part))
             return;
     }
 }
 
-static void on_space(void *owner) { feed(owner); }
-
-static void on_lost(void *owner, enum ing_spool_status status)
+void ing_pieces_go_on(struct pieces *p)
 {
-    struct pieces *p = owner;
-    give_back_owner(p);
-    ing_upload_finish(p->upload, status, 0);
-}
-
-void ing_pieces_go_on(struct pieces *p, const struct mail_envelope *envelope)
-{
-    static const struct spool_owner ops = {.space = on_space, .lost = on_lost};
-    struct upload *u = p->upload;
     pr_assert(p->next < p->content->n);
-    p->envelope = envelope;
-    p->ops = u->ops;
-    p->owner = u->owner;
-    u->ops = &ops;
-    u->owner = p;
-    feed(p);
+    ing_stage_feed(p->stage.upload, feed, &p->stage);
+    feed(&p->stage);
 }

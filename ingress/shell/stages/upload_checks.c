@@ -11,15 +11,12 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/filter/content/checks.h"
-#include "ingress/core/refusals.h"
-#include "ingress/shell/lookups.h"
 #include "ingress/shell/stages/pieces.h"
-#include "ingress/shell/stages/upload_checks.h"
 #include "ingress/shell/stages/upload_copies.h"
 #include "ingress/shell/worker_internal.h"
 
 struct upload_checks {
-    struct upload *upload;   /* NULL: nobody waits any more */
+    struct stage stage;      /* its upload is NULL when nobody waits any more */
     struct lookups *lookups; /* also keep the worker until all is freed */
     struct budget *budget;
     struct pr_checks *run;
@@ -30,22 +27,22 @@ struct upload_checks {
     size_t held;
     size_t logged; /* events in the log */
     char client[64];
-    struct mail_envelope envelope;
-    struct pieces pieces;
+    struct pieces pieces; /* has the envelope */
 };
 
-void ing_upload_check(struct upload *u, struct lookups *lookups, struct pr_checks_rules *rules, struct pr_slice client)
+static struct upload_checks *of(struct stage *s) { return pr_container_of(s, struct upload_checks, stage); }
+
+static bool on_open(struct upload *u, const struct stage_origin *origin)
 {
-    pr_assert(u->state == UPLOAD_OPEN && u->next_seq == 0 && u->checks == NULL);
-    if (rules == NULL)
-        return;
+    if (origin->policy->checks == NULL || origin->filtered || origin->own_report)
+        return true;
     struct upload_checks *c = pr_new(struct upload_checks);
-    c->upload = u;
-    c->lookups = ing_lookups_ref(lookups);
-    c->budget = u->spool->o.budget;
-    c->run = pr_checks_new(rules);
-    (void)snprintf(c->client, sizeof c->client, "%.*s", PR_SLICE_ARG(client));
-    u->checks = c;
+    ing_stage_join(&c->stage, u, &ing_stage_checks);
+    c->lookups = ing_lookups_ref(origin->lookups);
+    c->budget = c->stage.context->budget;
+    c->run = pr_checks_new(origin->policy->checks);
+    (void)snprintf(c->client, sizeof c->client, "%.*s", PR_SLICE_ARG(origin->client));
+    return true;
 }
 
 static void destroy(struct upload_checks *c)
@@ -59,13 +56,10 @@ static void destroy(struct upload_checks *c)
     pr_free(c);
 }
 
-void ing_upload_checks_free(struct upload *u)
+static void on_free(struct stage *s)
 {
-    struct upload_checks *c = u->checks;
-    if (c == NULL)
-        return;
-    u->checks = NULL;
-    c->upload = NULL;
+    struct upload_checks *c = of(s);
+    c->stage.upload = NULL;
     ing_pieces_fini(&c->pieces);
     if (!c->working)
         destroy(c);
@@ -85,11 +79,11 @@ static void count(struct upload_checks *c)
 static void log_events(struct upload_checks *c)
 {
     const struct pr_checks_result *r = pr_checks_result(c->run);
-    const struct spool_options *o = &c->upload->spool->o;
+    const struct stage_context *o = c->stage.context;
     for (; c->logged < r->n_events; c->logged++) {
         const struct pr_checks_event *e = &r->events[c->logged];
         pr_metric_inc1(o->metrics, IM_CHECKS, (unsigned)e->act);
-        pr_info(o->log, "content_check", PR_SL("upload", ing_upload_token(c->upload)), PR_S("client", c->client),
+        pr_info(o->log, "content_check", PR_SL("upload", ing_upload_token(c->stage.upload)), PR_S("client", c->client),
                 PR_S("action", pr_checks_act_names[e->act]), PR_S("where", pr_checks_part_names[e->part]), PR_SL("line", e->line),
                 PR_SL_IF("text", e->text));
     }
@@ -103,34 +97,26 @@ static bool is_over(const struct upload_checks *c)
 
 static void tell(struct upload *u)
 {
-    const struct pr_checks_result *r = pr_checks_result(u->checks->run);
-    struct pr_buf text = {NULL, 0, 0}, status = {NULL, 0, 0};
-    if (r->discarded) {
+    const struct pr_checks_result *r = pr_checks_result(of(ing_stage_find(u, STAGE_CHECKS))->run);
+    if (r->discarded)
         ing_upload_discard(u);
-        return;
-    }
-    pr_buf_add(&text, r->text);
-    pr_buf_add(&status, r->enhanced);
-    const struct mail_reply reply = {(uint16_t)r->code, pr_buf_cstr(&status), pr_buf_cstr(&text)};
-    const struct ing_verdict v = {.reply = &reply, .reason = ING_WHY_POLICY, .rule = PR_SLICE_LIT("content")};
-    ing_upload_refuse(u, &v);
-    pr_buf_fini(&text);
-    pr_buf_fini(&status);
+    else
+        ing_upload_refuse_with(u, "content", (uint16_t)r->code, r->enhanced, r->text);
 }
 
 static void change_envelope(struct upload_checks *c)
 {
     const struct pr_checks_result *r = pr_checks_result(c->run);
-    struct mail_envelope *e = &c->envelope;
+    struct mail_envelope *e = &c->pieces.envelope;
     if (r->hold.len > 0 && e->hold.len == 0)
         e->hold = r->hold;
     if (r->eight_bit && e->body == MAIL_BODY_7BIT)
         e->body = MAIL_BODY_8BITMIME;
     for (size_t i = 0; i < r->n_bcc; i++)
-        ing_upload_copy_to(c->upload, c->lookups, r->bcc[i]);
+        ing_upload_copy_to(c->stage.upload, c->lookups, r->bcc[i]);
     if (r->redirect.len > 0) { /* Postfix: this overrides any filter */
-        ing_upload_redirect(c->upload, c->lookups, r->redirect);
-        ing_upload_filter(c->upload, NULL);
+        ing_upload_redirect(c->stage.upload, c->lookups, r->redirect);
+        ing_upload_filter(c->stage.upload, NULL);
     }
 }
 
@@ -142,32 +128,29 @@ static bool find_filter(struct upload_checks *c)
         return true;
     const char *route = pr_config_filter(c->lookups->config, r->filter);
     if (route == NULL)
-        pr_error(c->upload->spool->o.log, "filter_unknown", PR_SL("upload", ing_upload_token(c->upload)), PR_SL("filter", r->filter),
+        pr_error(c->stage.context->log, "filter_unknown", PR_SL("upload", ing_upload_token(c->stage.upload)), PR_SL("filter", r->filter),
                  PR_S("hint", "add it to routes: domain: filter:NAME"));
-    ing_upload_filter(c->upload, route);
+    ing_upload_filter(c->stage.upload, route);
     return route != NULL;
 }
 
 /* ---- the way on ---- */
 
-static void tell_unavailable(struct upload *u) { ing_upload_finish(u, ING_SPOOL_UNAVAILABLE, 0); }
-
 /* All that is left goes on with the envelope. */
 static void finish(struct upload_checks *c, struct pr_buf *rest)
 {
-    struct upload *u = c->upload;
-    u->grown += (int64_t)rest->len;
+    c->stage.context->grown += (int64_t)rest->len;
     change_envelope(c);
-    if ((c->envelope.hold.len > 0 && !ing_spool_can_hold(u->spool)) || !find_filter(c)) {
-        ing_upload_later(u, tell_unavailable);
+    if ((c->pieces.envelope.hold.len > 0 && !ing_spool_can_hold(c->stage.context->spool)) || !find_filter(c)) {
+        ing_upload_fail(c->stage.upload, ING_SPOOL_UNAVAILABLE);
         pr_buf_fini(rest);
     } else if (rest->len <= WIRE_CHUNK_MAX) {
-        ing_upload_pass_last(u, UPLOAD_CHECKED, &c->envelope, rest);
+        ing_stage_pass_last(&c->stage, &c->pieces.envelope, rest);
     } else {
-        ing_pieces_init(&c->pieces, u, UPLOAD_CHECKED);
+        ing_pieces_init(&c->pieces, &c->stage);
         ing_pieces_append(&c->pieces, 0, pr_buf_slice(rest));
         pr_buf_fini(rest);
-        ing_pieces_go_on(&c->pieces, &c->envelope);
+        ing_pieces_go_on(&c->pieces);
     }
 }
 
@@ -177,10 +160,10 @@ static void work(struct upload_checks *c);
 static void go_on(struct upload_checks *c)
 {
     const struct pr_checks_result *r = pr_checks_result(c->run);
-    struct upload *u = c->upload;
+    struct upload *u = c->stage.upload;
     struct pr_buf part = {NULL, 0, 0};
-    u->trace_gone = r->first_gone;
-    u->exempt = r->passed;
+    c->stage.context->trace_gone = r->first_gone;
+    c->stage.context->exempt = r->passed;
     if (is_over(c) && c->last) {
         tell(u);
         return;
@@ -202,9 +185,9 @@ static void go_on(struct upload_checks *c)
         finish(c, &part);
         return;
     }
-    u->grown += (int64_t)part.len;
-    if (is_over(c) || part.len == 0 || ing_upload_pass(u, UPLOAD_CHECKED, &part))
-        u->ops->space(u->owner);
+    c->stage.context->grown += (int64_t)part.len;
+    if (is_over(c) || part.len == 0 || ing_stage_pass(&c->stage, &part))
+        ing_stage_space(u);
     pr_buf_fini(&part);
 }
 
@@ -221,7 +204,7 @@ static void on_worked(uv_work_t *w, int status)
     struct upload_checks *c = w->data;
     (void)status; /* never cancelled */
     c->working = false;
-    if (c->upload == NULL) {
+    if (c->stage.upload == NULL) {
         destroy(c);
         return;
     }
@@ -242,13 +225,13 @@ static void work(struct upload_checks *c)
     pr_assert(rc == 0);
 }
 
-bool ing_upload_checks_take(struct upload *u, struct pr_buf *chunk, const struct mail_envelope *envelope)
+/* With an envelope the octets are the last. */
+static bool take(struct upload_checks *c, const struct mail_envelope *envelope, struct pr_buf *chunk)
 {
-    struct upload_checks *c = u->checks;
-    u->grown -= (int64_t)chunk->len;
+    c->stage.context->grown -= (int64_t)chunk->len;
     c->last = envelope != NULL;
     if (c->last)
-        c->envelope = *envelope;
+        c->pieces.envelope = *envelope;
     if (c->working) { /* the stage before has cut its last piece in two */
         pr_buf_add(&c->waiting, pr_buf_slice(chunk));
         pr_buf_fini(chunk);
@@ -257,7 +240,7 @@ bool ing_upload_checks_take(struct upload *u, struct pr_buf *chunk, const struct
     if (is_over(c)) {
         pr_buf_fini(chunk);
         if (c->last)
-            ing_upload_later(u, tell);
+            ing_upload_later(c->stage.upload, tell);
         return true;
     }
     if (c->out.len == 0 && pr_checks_idle(c->run)) {
@@ -265,11 +248,17 @@ bool ing_upload_checks_take(struct upload *u, struct pr_buf *chunk, const struct
             finish(c, chunk);
             return true;
         }
-        u->grown += (int64_t)chunk->len;
-        return ing_upload_pass(u, UPLOAD_CHECKED, chunk);
+        c->stage.context->grown += (int64_t)chunk->len;
+        return ing_stage_pass(&c->stage, chunk);
     }
     c->waiting = *chunk;
     pr_buf_init(chunk);
     work(c);
     return false;
 }
+
+static bool on_take(struct stage *s, struct pr_buf *chunk) { return take(of(s), NULL, chunk); }
+
+static void on_finish(struct stage *s, const struct mail_envelope *envelope, struct pr_buf *last) { (void)take(of(s), envelope, last); }
+
+const struct stage_type ing_stage_checks = {STAGE_CHECKS, on_open, on_take, on_finish, on_free};

@@ -12,4 +12,9 @@ struct upload;
  * is then borrowed until the upload has ended. */
 void ing_upload_check(struct upload *u, struct lookups *lookups, struct pr_checks_rules *rules, struct pr_slice client);
 
+void ing_upload_canonical(struct upload *u, struct lookups *lookups, bool utf8);
+void ing_upload_copy(struct upload *u, struct lookups *lookups);
+void ing_upload_find_hosted(struct upload *u, struct lookups *lookups);
+bool ing_upload_proxy(struct upload *u, struct lookups *lookups, const char *filter);
+
 #endif

@@ -8,13 +8,9 @@
 struct lookups;
 struct upload;
 
-/* Those that the configuration names, if any. */
-void ing_upload_copy(struct upload *u, struct lookups *lookups);
 void ing_upload_copy_to(struct upload *u, struct lookups *lookups, struct pr_slice address);
 /* One that a milter adds. notify: as in mail_rcpt. */
 void ing_upload_add_rcpt(struct upload *u, struct lookups *lookups, struct pr_slice address, unsigned notify);
-/* For mail that returns from a filter: nobody is added, but nobody has looked for the domains of its recipients in ingress.hosted. */
-void ing_upload_find_hosted(struct upload *u, struct lookups *lookups);
 /* Instead of all recipients. */
 void ing_upload_redirect(struct upload *u, struct lookups *lookups, struct pr_slice address);
 

@@ -11,43 +11,42 @@ struct upload_kept {
     struct pieces pieces;
     struct pr_buf field, id;
     bool to_seal;
-    struct mail_envelope envelope;
 };
+
+static struct upload_kept *of(struct stage *s) { return pr_container_of(s, struct upload_kept, pieces.stage); }
 
 bool ing_upload_keep(struct upload *u)
 {
-    struct pieces p;
-    pr_assert(u->state == UPLOAD_OPEN && u->next_seq == 0 && u->kept == NULL);
-    if (!ing_pieces_open(&p, u, UPLOAD_VERIFIED))
+    if (!ing_upload_reserve(u))
         return false;
-    u->kept = pr_new(struct upload_kept);
-    u->kept->pieces = p;
+    struct upload_kept *k = pr_new(struct upload_kept);
+    ing_pieces_join(&k->pieces, u, &ing_stage_kept);
     return true;
 }
 
-struct kept *ing_upload_kept(const struct upload *u) { return u->kept == NULL ? NULL : u->kept->pieces.content; }
+struct kept *ing_upload_kept(const struct upload *u)
+{
+    struct stage *s = ing_stage_find(u, STAGE_KEPT);
+    return s == NULL ? NULL : of(s)->pieces.content;
+}
 
 void ing_upload_head(struct upload *u, struct pr_buf *field, struct pr_slice id, bool to_seal)
 {
-    u->kept->to_seal = to_seal && field->len <= SEALED_MAX;
-    u->kept->field = *field;
+    struct upload_kept *k = of(ing_stage_find(u, STAGE_KEPT));
+    k->to_seal = to_seal && field->len <= SEALED_MAX;
+    k->field = *field;
     pr_buf_init(field);
-    pr_buf_add(&u->kept->id, id);
+    pr_buf_add(&k->id, id);
 }
 
-void ing_upload_kept_free(struct upload *u)
+static void on_free(struct stage *s)
 {
-    struct upload_kept *k = u->kept;
-    if (k == NULL)
-        return;
-    u->kept = NULL;
+    struct upload_kept *k = of(s);
     ing_pieces_fini(&k->pieces);
     pr_buf_fini(&k->field);
     pr_buf_fini(&k->id);
     pr_free(k);
 }
-
-void ing_upload_kept_append(struct upload *u, struct pr_buf *chunk) { ing_pieces_add(&u->kept->pieces, chunk); }
 
 static void change_header(struct upload_kept *k)
 {
@@ -62,19 +61,19 @@ static void change_header(struct upload_kept *k)
     memmove(first.ptr + at + k->field.len, first.ptr + at, first.len - at);
     memcpy(first.ptr + at, k->field.ptr, k->field.len);
     first.len += k->field.len;
-    k->pieces.upload->grown += (int64_t)first.len - (int64_t)before;
+    k->pieces.stage.context->grown += (int64_t)first.len - (int64_t)before;
     ing_pieces_put_first(&k->pieces, &first);
 }
 
-void ing_upload_kept_commit(struct upload *u, const struct mail_envelope *envelope, struct pr_buf *last)
+static void on_finish(struct stage *s, const struct mail_envelope *envelope, struct pr_buf *last)
 {
-    struct upload_kept *k = u->kept;
-    ing_pieces_add(&k->pieces, last);
-    ing_pieces_complete(&k->pieces);
+    struct upload_kept *k = of(s);
+    ing_pieces_complete(&k->pieces, envelope, last);
     pr_assert(k->pieces.content->refs == 1);
-    k->envelope = *envelope;
     if (k->to_seal)
-        (void)pr_slice_cut(pr_buf_slice(&k->field), ':', &k->envelope.verified);
+        (void)pr_slice_cut(pr_buf_slice(&k->field), ':', &k->pieces.envelope.verified);
     change_header(k);
-    ing_pieces_go_on(&k->pieces, &k->envelope);
+    ing_pieces_go_on(&k->pieces);
 }
+
+const struct stage_type ing_stage_kept = {STAGE_KEPT, NULL, ing_pieces_keep, on_finish, on_free};

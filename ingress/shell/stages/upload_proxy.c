@@ -18,8 +18,7 @@
 #include "common/sys/clock.h"
 #include "common/net/stream.h"
 #include "common/mail/client/client.h"
-#include "ingress/core/refusals.h"
-#include "ingress/shell/lookups.h"
+#include "common/mail/gather.h"
 #include "ingress/shell/stages/pieces.h"
 #include "ingress/shell/worker_internal.h"
 
@@ -30,7 +29,6 @@ struct upload_proxy {
     struct lookups *lookups; /* also keep the worker until all is freed */
     const char *filter;      /* filter:NAME */
     struct pieces pieces;
-    struct mail_envelope envelope;
     struct pr_arena arena;
     struct mail_rcpt *rcpts;
     size_t n, next;          /* next: the first recipient that the filter has not heard of */
@@ -92,12 +90,11 @@ static void hang_up(struct upload_proxy *p)
     pr_stream_close(p->stream, rests ? GOODBYE_MS : 0);
 }
 
-void ing_upload_proxy_free(struct upload *u)
+static struct upload_proxy *of(struct stage *s) { return pr_container_of(s, struct upload_proxy, pieces.stage); }
+
+static void on_free(struct stage *s)
 {
-    struct upload_proxy *p = u->proxy;
-    if (p == NULL)
-        return;
-    u->proxy = NULL;
+    struct upload_proxy *p = of(s);
     p->upload = NULL;
     ing_pieces_fini(&p->pieces);
     if (p->until.ms > 0)
@@ -105,17 +102,17 @@ void ing_upload_proxy_free(struct upload *u)
     maybe_free(p);
 }
 
-bool ing_upload_proxy(struct upload *u, struct lookups *lookups, const char *filter)
+static bool on_open(struct upload *u, const struct stage_origin *origin)
 {
-    struct pieces pieces;
-    if (!ing_pieces_open(&pieces, u, UPLOAD_FILTERED))
+    if (origin->proxy_filter == NULL || origin->own_report)
+        return true;
+    if (!ing_upload_reserve(u))
         return false;
     struct upload_proxy *p = pr_new(struct upload_proxy);
     p->upload = u;
-    p->pieces = pieces;
-    p->lookups = ing_lookups_ref(lookups);
-    p->filter = filter;
-    u->proxy = p;
+    p->lookups = ing_lookups_ref(origin->lookups);
+    p->filter = origin->proxy_filter;
+    ing_pieces_join(&p->pieces, u, &ing_stage_proxy);
     return true;
 }
 
@@ -123,22 +120,8 @@ bool ing_upload_proxy(struct upload *u, struct lookups *lookups, const char *fil
 
 static void store(struct upload_proxy *p)
 {
-    struct upload *u = p->upload;
-    if (u->ops->agreed != NULL)
-        u->ops->agreed(u->owner);
-    ing_pieces_go_on(&p->pieces, &p->envelope);
-}
-
-static void refuse(struct upload_proxy *p, uint16_t code, struct pr_slice enhanced, struct pr_slice text)
-{
-    struct pr_buf a = {NULL, 0, 0}, b = {NULL, 0, 0};
-    pr_buf_add(&a, enhanced);
-    pr_buf_add(&b, text);
-    const struct mail_reply reply = {code, pr_buf_cstr(&a), pr_buf_cstr(&b)};
-    const struct ing_verdict v = {.reply = &reply, .reason = ING_WHY_POLICY, .rule = PR_SLICE_LIT("proxy_filter")};
-    ing_upload_refuse(p->upload, &v);
-    pr_buf_fini(&a);
-    pr_buf_fini(&b);
+    ing_stage_agreed(p->upload);
+    ing_pieces_go_on(&p->pieces);
 }
 
 /* The filter has not done its part. */
@@ -146,14 +129,14 @@ static void fall_back(struct upload_proxy *p, const char *why)
 {
     static const char *const names[] = {"accept", "tempfail", "reject", "queue"};
     enum pr_filter_default action = p->lookups->config->ingress.proxy_filter.default_action;
-    pr_warn(p->upload->spool->o.log, "proxy_filter_failed", PR_SL("upload", ing_upload_token(p->upload)),
+    pr_warn(p->pieces.stage.context->log, "proxy_filter_failed", PR_SL("upload", ing_upload_token(p->upload)),
             PR_S("filter", p->filter + sizeof PR_FILTER_PREFIX - 1), PR_S("action", names[action]), PR_S("error", why));
     if (action == PR_FILTER_TEMPFAIL) {
-        refuse(p, 451, PR_SLICE_LIT("4.3.0"), PR_SLICE_LIT("Our content filter does not answer, try again later"));
+        ing_upload_refuse_with(p->upload, "proxy_filter", 451, PR_SLICE_LIT("4.3.0"), PR_SLICE_LIT("Our content filter does not answer, try again later"));
         return;
     }
     if (action == PR_FILTER_REJECT) {
-        refuse(p, 550, PR_SLICE_LIT("5.7.1"), PR_SLICE_LIT("Our content filter does not answer"));
+        ing_upload_refuse_with(p->upload, "proxy_filter", 550, PR_SLICE_LIT("5.7.1"), PR_SLICE_LIT("Our content filter does not answer"));
         return;
     }
     if (action == PR_FILTER_QUEUE)
@@ -174,11 +157,11 @@ static void conclude(struct upload_proxy *p, const char *why)
     if (p->accepted == 0 && p->code == 0) {
         fall_back(p, why);
     } else if (p->accepted == 0) {
-        refuse(p, p->code, p->enhanced, p->text);
+        ing_upload_refuse_with(p->upload, "proxy_filter", p->code, p->enhanced, p->text);
     } else if (p->n_left == 0) {
         ing_upload_accept(p->upload, p->id);
     } else {
-        pr_mail_envelope_group(&p->envelope, p->left, p->n_left, pr_slice_str(p->lookups->config->hostname), &p->arena);
+        pr_mail_envelope_group(&p->pieces.envelope, p->left, p->n_left, pr_slice_str(p->lookups->config->hostname), &p->arena);
         ing_upload_filter(p->upload, p->filter);
         store(p);
     }
@@ -227,7 +210,7 @@ static bool next_mail(struct upload_proxy *p)
     p->next += n;
     p->chunk = 0;
     p->mail = (struct dlv_mail){.fit = 0};
-    dlv_mail_init(&p->mail, &p->envelope, &p->group, &p->arena);
+    dlv_mail_init(&p->mail, &p->pieces.envelope, &p->group, &p->arena);
     p->mail.ident = ing_upload_token(p->upload);
     p->mail.prefix = pr_buf_slice(&p->marks);
     p->mail.size_bytes = 0;
@@ -389,28 +372,18 @@ static void connect_filter(struct upload_proxy *p)
     pr_assert(rc == 0);
 }
 
-void ing_upload_proxy_append(struct upload *u, struct pr_buf *chunk) { ing_pieces_add(&u->proxy->pieces, chunk); }
-
-void ing_upload_proxy_commit(struct upload *u, const struct mail_envelope *envelope, struct pr_buf *last)
+static void on_finish(struct stage *s, const struct mail_envelope *envelope, struct pr_buf *last)
 {
     enum { TICK_MS = 250 };
-    struct upload_proxy *p = u->proxy;
-    ing_pieces_add(&p->pieces, last);
-    ing_pieces_complete(&p->pieces);
-    p->envelope = *envelope;
+    struct upload_proxy *p = of(s);
+    ing_pieces_complete(&p->pieces, envelope, last);
     if (envelope->hold.len > 0) { /* the filter gets it when it is released */
-        ing_upload_filter(u, p->filter);
-        ing_pieces_go_on(&p->pieces, &p->envelope);
+        ing_upload_filter(s->upload, p->filter);
+        ing_pieces_go_on(&p->pieces);
         return;
     }
-    for (size_t g = 0; g < envelope->n_groups; g++)
-        p->n += envelope->groups[g].n_rcpts;
-    p->rcpts = pr_arena_alloc(&p->arena, 2 * p->n * sizeof *p->rcpts);
-    p->left = p->rcpts + p->n;
-    p->n = 0;
-    for (size_t g = 0; g < envelope->n_groups; g++)
-        for (size_t i = 0; i < envelope->groups[g].n_rcpts; i++)
-            p->rcpts[p->n++] = envelope->groups[g].rcpts[i];
+    p->rcpts = pr_mail_envelope_rcpts(envelope, 0, &p->arena, &p->n);
+    p->left = pr_arena_alloc(&p->arena, (p->n + 1) * sizeof *p->left);
     pr_conf_marks_header(p->lookups->config, envelope, &p->marks);
     p->until = pr_mono_add(pr_clock_now().mono, ANSWERS * p->lookups->config->ingress.proxy_filter.timeout_ms);
     (void)uv_timer_init(p->lookups->worker->loop, &p->timer);
@@ -419,3 +392,5 @@ void ing_upload_proxy_commit(struct upload *u, const struct mail_envelope *envel
     (void)uv_timer_start(&p->timer, on_tick, TICK_MS, TICK_MS);
     connect_filter(p);
 }
+
+const struct stage_type ing_stage_proxy = {STAGE_PROXY, on_open, ing_pieces_keep, on_finish, on_free};

@@ -4,12 +4,6 @@
 
 #include "common/conf/config.h"
 
-struct lookups;
-struct upload;
-
-/* Call before the first byte. filter: a domain of routes[], borrowed until the upload has ended, as is what the envelope of the
- * commit points to. False: no memory for a message of the announced size. */
-PR_MUST_USE bool ing_upload_proxy(struct upload *u, struct lookups *lookups, const char *filter);
 /* How much longer a client of the listener may have to wait for that at the end of a message. */
 uint64_t ing_proxy_filter_ms(const struct pr_config *c, const struct pr_conf_listener *l);
 

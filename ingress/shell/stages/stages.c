@@ -1,0 +1,23 @@
+#include "ingress/shell/stages/stages.h"
+
+#include "ingress/shell/policy.h"
+#include "ingress/shell/stages/stage.h"
+
+static const struct stage_type *const types[STAGE_NR] = {
+#define STAGE(id, type) &(type),
+#include "ingress/shell/stages/stages.inc"
+#undef STAGE
+};
+
+bool ing_stages_open(struct upload *u, const struct stage_origin *origin)
+{
+    const struct pr_config *c = origin->policy->config;
+    if (c->dkim.n_keys > 0 && origin->submitted)
+        ing_upload_hash(u, (enum dkim_canon)c->dkim.body_canon);
+    if (!origin->filtered && !origin->own_report)
+        ing_upload_filter(u, origin->lookups->content_filter);
+    for (size_t i = 0; i < STAGE_NR; i++)
+        if (types[i]->open != NULL && !types[i]->open(u, origin))
+            return false;
+    return true;
+}
