@@ -81,7 +81,7 @@ static void run_timers(struct dlv_worker *w, pr_mono now)
         dlv_conn_timer(pr_container_of(t, struct conn, timer), now);
     if (now.ms >= dlv_lane_deadline(w->lane).ms)
         dlv_lane_tick(w->lane, now);
-    dlv_links_tick(w, now);
+    pr_links_tick(w->links, now);
     if (now.ms < w->next_second.ms)
         return;
     w->next_second = pr_mono_add(now, SECOND_MS);
@@ -98,7 +98,7 @@ static void run_timers(struct dlv_worker *w, pr_mono now)
 static void set_timer(struct dlv_worker *w, pr_mono now)
 {
     uint64_t due = PR_MIN(pr_timerq_next(&w->timers), dlv_lane_deadline(w->lane).ms);
-    due = PR_MIN(due, PR_MIN(dlv_links_deadline(w).ms, w->next_second.ms));
+    due = PR_MIN(due, PR_MIN(pr_links_deadline(w->links).ms, w->next_second.ms));
     if (w->resolver_watch.silent_at.ms > now.ms)
         due = PR_MIN(due, w->resolver_watch.silent_at.ms);
     if (uv_is_active((uv_handle_t *)&w->timer) && w->timer_due.ms <= due && w->timer_due.ms > now.ms)
@@ -149,7 +149,7 @@ static void close_all(struct dlv_worker *w)
     dlv_hop_tls_stop(w);
     dlv_links_flush(w, pr_clock_now().mono);
     w->closing = true;
-    dlv_links_close(w);
+    pr_links_close(w->links, NULL);
     dlv_tables_close(w);
     pr_resolver_close(w->resolver, on_resolver_closed, w);
     uv_close((uv_handle_t *)&w->idle, on_handle_closed);
@@ -170,7 +170,7 @@ static void on_end(uv_handle_t *h)
 static void finish_closing(struct dlv_worker *w)
 {
     dlv_conns_bury(w);
-    if (pr_list_empty(&w->conns) && w->buses == 0 && w->n_tables == 0 && !w->resolver_open && w->handles == 1 &&
+    if (pr_list_empty(&w->conns) && w->links->open_sockets == 0 && w->n_tables == 0 && !w->resolver_open && w->handles == 1 &&
         !uv_is_closing((uv_handle_t *)&w->prepare))
         uv_close((uv_handle_t *)&w->prepare, on_end);
 }
@@ -265,7 +265,7 @@ static void init_handles(struct dlv_worker *w)
 static void close_early(struct dlv_worker *w)
 {
     w->closing = true;
-    dlv_links_close(w);
+    pr_links_close(w->links, NULL);
     if (w->resolver_open)
         pr_resolver_close(w->resolver, on_resolver_closed, w);
     uv_close((uv_handle_t *)&w->prepare, on_handle_closed);
@@ -280,9 +280,10 @@ static int on_start(struct pr_worker *thread, uv_loop_t *loop, void *data)
     w->loop = loop;
     pr_mono now = pr_clock_now().mono;
     init_handles(w);
+    dlv_links_new(w);
     int rc = open_resolver(w);
     if (rc == 0)
-        rc = dlv_links_open(w);
+        rc = dlv_links_configure(w, w->node->config, now);
     if (rc != 0) {
         close_early(w);
         return rc;
@@ -332,7 +333,7 @@ static void on_post(struct pr_worker *thread, void *item, void *data)
         dlv_ways_changed(w);
         dlv_sources_check(w, pr_clock_now().mono);
         if (!w->closing)
-            dlv_links_configure(w, r->config, pr_clock_now().mono);
+            (void)dlv_links_configure(w, r->config, pr_clock_now().mono);
     }
     reload_free(r);
     dlv_worker_touch(w);
@@ -413,7 +414,6 @@ void dlv_worker_join(struct dlv_worker *w)
     dlv_silences_free(w);
     dlv_settings_unref(w->set);
     pr_buf_fini(&w->send);
-    pr_buf_fini(&w->header);
     pr_free(w);
 }
 

@@ -57,7 +57,6 @@ struct dlv_worker {
     struct pr_list questions, answers; /* sites.c */
     struct pr_list silences;           /* silences.c: what the queue does not know yet */
     struct pr_buf send;                /* output of a step */
-    struct pr_buf header;              /* header of a bus message */
     struct pr_tables *generic_tables;  /* tables of rewrite.generic; NULL: not needed yet */
     struct pr_config *generic_conf;    /* the configuration they were made from; referenced */
     struct dlv_journal_file journal;
@@ -75,10 +74,9 @@ struct dlv_worker {
         int64_t jobs[3], connections[PR_PROVIDER_LABELS + 1][DM_CONN_NR], capacity[PR_POOL_LABELS + 1];
     } told;
     /* bus */
-    struct link *links; /* room for the largest possible number */
-    uint32_t n_links;
+    struct pr_links *links;
+    uint64_t owed;     /* one bit per shard whose leader is due an inventory */
     uint32_t n_shards; /* 0: not known yet */
-    unsigned buses;    /* not closed */
     /* stopping */
     bool stopping, closing, resolver_open;
     pr_mono stop_deadline, drained_at;

@@ -178,7 +178,7 @@ bystander port-drops "a deliverer that fails keeps its slots" scheduler/gate/gat
 bystander port-rejects "a deliverer that has failed never probes" deliverer/core/dest.c 'dlv_reach_wants_probe(l, d) && lent' 'dlv_reach_wants_probe(l, d) && !lent && lent'
 bystander resolver-silent "mail waits for one deliverer's resolver" scheduler/core/site_book.c '->asked, SITE_LATE_MS)' '->asked, SITE_AGAIN_MS)'
 bystander deliverer-link "no node passes frames on" scheduler/bus/relay.c 'address == NULL || pr_map' 'address != NULL || pr_map'
-bystander ingress-link "an ingress takes no detour" ingress/shell/spool/link.c '    ing_link_detour_tick(l, now);' ''
+bystander ingress-link "an ingress takes no detour" common/link/link.c 'while (detour_step(l, now))' 'while (role->renews && detour_step(l, now))'
 bystander scheduler-link "a silent member is not named" scheduler/shard/shard_cluster.c '    name_silent_members(s);' '    (void)name_silent_members;'
 change "a lone deliverer blames destinations for its own failure" deliverer/core/reach.c '    return DLV_FAULT_OWN;' '    return DLV_FAULT_SITE;' unit_deliverer_test_reach
 change "urgent sources wait in line" scheduler/gate/gate_site.c '{urgent, for_urgent}' '{urgent_with_turn, for_urgent}' unit_scheduler_test_gate_site

@@ -66,7 +66,7 @@ static struct job *job_new(struct dlv_worker *w, struct batch *b, const struct w
     return job;
 }
 
-static void give_back(struct link *to, const struct wire_jobs *jobs, struct wire_attempt_ref *refs, size_t n,
+static void give_back(struct pr_link *to, const struct wire_jobs *jobs, struct wire_attempt_ref *refs, size_t n,
                       enum wire_return_reason reason)
 {
     if (n == 0)
@@ -87,9 +87,9 @@ static void put_off(struct dlv_worker *w, struct job *job)
     dlv_job_report(w, job, NULL);
 }
 
-void dlv_jobs_received(struct link *from, struct pr_bus_msg *msg, const struct wire_jobs *jobs)
+void dlv_jobs_received(struct pr_link *from, struct pr_bus_msg *msg, const struct wire_jobs *jobs)
 {
-    struct dlv_worker *w = from->w;
+    struct dlv_worker *w = from->set->data;
     struct wire_attempt_ref stale[WIRE_BATCH_MAX], refused[WIRE_BATCH_MAX];
     size_t n_stale = 0, n_refused = 0;
     pr_mono now = pr_clock_now().mono;

@@ -6,9 +6,9 @@
 #include "deliverer/shell/job.h"
 #include "deliverer/shell/worker_state.h"
 
-struct link;
+struct pr_link;
 
-void dlv_jobs_received(struct link *from, struct pr_bus_msg *msg, const struct wire_jobs *jobs);
+void dlv_jobs_received(struct pr_link *from, struct pr_bus_msg *msg, const struct wire_jobs *jobs);
 void dlv_jobs_cancelled(struct dlv_worker *w, const struct wire_refs *refs);
 void dlv_jobs_acknowledged(struct dlv_worker *w, const struct wire_refs *refs);
 void dlv_jobs_left_over(struct dlv_worker *w);

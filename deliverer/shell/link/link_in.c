@@ -1,7 +1,6 @@
 /* Handles messages from a scheduler node. A leader that speaks for the first time gets the waiting results and then the
  * inventory. */
 #include "common/base/alloc.h"
-#include "common/wire/version.h"
 #include "deliverer/shell/link/jobs.h"
 #include "deliverer/shell/link/notes.h"
 #include "deliverer/shell/link/silences.h"
@@ -9,52 +8,10 @@
 #include "deliverer/shell/link/link.h"
 #include "deliverer/shell/message/body.h"
 
-enum { VERSION_LOG_EVERY_MS = 10000 };
-
-/* The versions do not fit: the node refuses this one too, or will, so none of its reports count. */
-static void refuse_version(struct link *l, const struct wire_hello_ok *h, pr_mono now)
+void dlv_link_on_shards(void *data, struct pr_link *l, const struct wire_hello_ok *h)
 {
-    if (now.ms >= l->next_version_log.ms) {
-        l->next_version_log = pr_mono_add(now, VERSION_LOG_EVERY_MS);
-        pr_warn(l->w->node->log, EV_VERSION_REFUSED, PR_S("node", l->name), PR_U("version", h->version),
-                PR_U("oldest", WIRE_VERSION_OLDEST), PR_U("newest", WIRE_VERSION));
-    }
-    if (l->registered)
-        dlv_link_begin_anew(l, now);
-}
-
-static void on_hello_ok(struct link *l, const struct wire_hello_ok *h, pr_mono now)
-{
-    struct dlv_worker *w = l->w;
-    if (!pr_wire_version_supported(h->version)) {
-        refuse_version(l, h, now);
-        return;
-    }
-    if (l->registered && h->boot_id != l->node_boot) {
-        /* The node was restarted and knows nothing about this lane. */
-        dlv_link_begin_anew(l, now);
-        return;
-    }
-    if (h->unknown) {
-        /* The node has dropped this lane, or our HELLO is still on its way. */
-        if (l->registered)
-            dlv_link_lost(l);
-        return;
-    }
-    if (!l->registered) {
-        dlv_link_registered(l, h->boot_id, now);
-        l->received = h->frames;
-    }
-    bool lost = h->frames != 0 && h->frames != l->received;
-    l->received++;
-    if (lost) {
-        pr_metric_inc1(w->node->metrics, DM_BUS_DROPPED, DM_DROP_LOST);
-        dlv_link_lost(l);
-        return;
-    }
-    l->heard = now;
-    l->level = h->feature_level;
-    pr_wire_detour_node(&l->detour, h->boot_id, h->feature_level);
+    struct dlv_worker *w = data;
+    pr_mono now = pr_clock_now().mono;
     w->n_shards = (uint32_t)h->n_shards;
     dlv_lane_gates(w->lane, (uint32_t)h->n_shards, pr_wire_gate_shard);
     for (size_t i = 0; i < h->n_shards; i++) {
@@ -64,24 +21,18 @@ static void on_hello_ok(struct link *l, const struct wire_hello_ok *h, pr_mono n
             dlv_lane_gate_epoch(w->lane, s->shard, s->term, now);
         if (!first)
             continue;
-        l->owed |= 1ULL << s->shard;
+        w->owed |= 1ULL << s->shard;
         dlv_fetch_again(w, s->shard, now);
     }
 }
 
-/* Comes in answer to our HELLO, or to a message that the node dropped because it does not know this socket. Requests
- * for contents that were sent too early are sent again. */
-static void on_bulk_hello_ok(struct link *l, const struct wire_hello_ok *h, pr_mono now)
+/* Requests for contents that were sent before the node knew the bulk socket are sent again. */
+void dlv_link_on_bulk(void *data, struct pr_link *l)
 {
-    bool news = l->registered && h->boot_id == l->node_boot && l->bulk_up == h->unknown;
-    if (!news)
-        return;
-    l->bulk_up = !h->unknown;
-    if (h->unknown)
-        l->next_bulk_hello = now;
-    for (uint32_t s = 0; l->bulk_up && s < h->n_shards; s++)
-        if (dlv_lane_leader(l->w->lane, s) == l->node)
-            dlv_fetch_again(l->w, s, now);
+    struct dlv_worker *w = data;
+    for (uint32_t s = 0; l->bulk_up && s < w->n_shards; s++)
+        if (dlv_lane_leader(w->lane, s) == l->node)
+            dlv_fetch_again(w, s, pr_clock_now().mono);
 }
 
 static void on_demand(struct dlv_worker *w, const struct wire_demand *d, pr_mono now)
@@ -181,47 +132,14 @@ static void dispatch_control(struct dlv_worker *w, const struct wire_msg *m, pr_
     }
 }
 
-void dlv_link_on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg)
+void dlv_link_on_message(void *data, struct pr_link *l, bool bulk, const struct wire_msg *m, struct pr_bus_msg *frame)
 {
-    struct link *l = data;
-    struct dlv_worker *w = l->w;
-    struct pr_arena arena;
-    struct wire_msg m;
-    pr_mono now = pr_clock_now().mono;
-    if (w->closing || (bus != l->control && bus != l->bulk && bus != l->scout)) {
-        pr_bus_msg_free(msg);
-        return;
-    }
-    pr_arena_init(&arena);
-    if (pr_wire_decode(pr_bus_msg_header(msg), pr_bus_msg_payload(msg), &arena, &m) != 0) {
-        pr_metric_inc1(w->node->metrics, DM_BUS_DROPPED, DM_DROP_DECODE);
-        l->received += bus == l->control;
-        pr_bus_msg_free(msg);
-        pr_arena_fini(&arena);
-        return;
-    }
-    pr_metric_inc2(w->node->metrics, DM_BUS_MESSAGES, 0, m.type);
-    if (bus == l->control)
-        pr_wire_detour_heard(&l->detour, now);
-    if (bus == l->control && m.type != WIRE_HELLO_OK)
-        l->received++; /* on_hello_ok counts those itself */
-    if (bus == l->scout) {
-        if (m.type == WIRE_HELLO_OK)
-            pr_wire_detour_scout_answered(&l->detour, m.hello_ok.boot_id, now);
-        pr_bus_msg_free(msg);
-    } else if (m.type == WIRE_BODY_CHUNK && bus == l->bulk) {
-        dlv_fetch_arrived(l, msg, &m.body_chunk);
-    } else if (m.type == WIRE_JOB && bus == l->control) {
-        dlv_jobs_received(l, msg, &m.jobs);
+    if (m->type == WIRE_BODY_CHUNK && bulk) {
+        dlv_fetch_arrived(l, frame, &m->body_chunk);
+    } else if (m->type == WIRE_JOB && !bulk) {
+        dlv_jobs_received(l, frame, &m->jobs);
     } else {
-        if (m.type == WIRE_HELLO_OK && bus == l->control)
-            on_hello_ok(l, &m.hello_ok, now);
-        else if (m.type == WIRE_HELLO_OK)
-            on_bulk_hello_ok(l, &m.hello_ok, now);
-        else
-            dispatch_control(w, &m, now);
-        pr_bus_msg_free(msg);
+        dispatch_control(data, m, pr_clock_now().mono);
+        pr_bus_msg_free(frame);
     }
-    pr_arena_fini(&arena);
-    dlv_worker_touch(w);
 }

@@ -119,9 +119,8 @@ static void flush_results(struct dlv_worker *w, pr_mono now)
     pr_arena_fini(&arena);
 }
 
-static void send_inventory(struct link *l, uint32_t shard)
+static void send_inventory(struct dlv_worker *w, struct pr_link *l, uint32_t shard)
 {
-    struct dlv_worker *w = l->w;
     static const enum wire_phase phases[] = {
         [DLV_PHASE_READY] = WIRE_PHASE_QUEUED,
         [DLV_PHASE_STARTED] = WIRE_PHASE_STARTED,
@@ -146,12 +145,12 @@ static void send_inventory(struct link *l, uint32_t shard)
     dlv_link_send(l, false, &m);
 }
 
-static void flush_inventories(struct link *l)
+static void flush_inventories(struct dlv_worker *w)
 {
-    for (uint32_t shard = 0; l->owed != 0; shard++) {
-        if ((l->owed & 1) != 0 && dlv_link_leader(l->w, shard) == l)
-            send_inventory(l, shard);
-        l->owed >>= 1;
+    for (uint32_t shard = 0; w->owed != 0; shard++) {
+        if ((w->owed & 1) != 0 && dlv_link_leader(w, shard) != NULL)
+            send_inventory(w, dlv_link_leader(w, shard), shard);
+        w->owed >>= 1;
     }
 }
 
@@ -214,8 +213,7 @@ void dlv_links_flush(struct dlv_worker *w, pr_mono now)
     dlv_silences_flush(w, now);
     flush_returns(w);
     flush_results(w, now);
-    for (uint32_t i = 0; i < w->n_links; i++)
-        flush_inventories(&w->links[i]);
+    flush_inventories(w);
     flush_credits(w);
     flush_gates(w, now);
 }

@@ -159,7 +159,7 @@ void dlv_notes_flush(struct dlv_notes *n, pr_mono now)
     struct item *x;
     for (unsigned i = 0; i < PER_TURN && (x = next_due(n, now)) != NULL; i++) {
         uint32_t shard = w->n_shards == 0 ? 0 : pr_wire_gate_shard(pr_buf_slice(x->home.len > 0 ? &x->home : &x->key), w->n_shards);
-        const struct link *l = dlv_link_leader(w, shard);
+        const struct pr_link *l = dlv_link_leader(w, shard);
         bool older = l != NULL && l->level < WIRE_LEVEL_ANYWHERE; /* it keeps nothing for us; notes wait for its upgrade */
         if (now.ms >= x->until.ms || (older && x->fn != NULL)) {
             conclude(n, x, now.ms >= x->until.ms ? NULL : &(struct wire_note){.left_ms = 0});

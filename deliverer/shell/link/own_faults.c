@@ -85,8 +85,8 @@ struct pr_slice *dlv_sources_to_offer(struct dlv_worker *w, struct pr_arena *are
 
 static void withdraw_sources(struct dlv_worker *w, pr_mono now)
 {
-    for (uint32_t i = 0; i < w->n_links && !withdraws(w, now); i++)
-        w->links[i].next_bulk_hello = now;
+    if (!withdraws(w, now))
+        pr_links_hello_again(w->links, now);
     __atomic_store_n(&w->node->withdrawn_until_ms, now.ms + WITHDRAWN_MS, __ATOMIC_RELAXED);
 }
 

@@ -341,9 +341,9 @@ static bool waits_for(const struct fetch *f, const struct wire_body_chunk *k)
            k->seq >= f->next && k->seq < f->asked && f->ready[k->seq % FETCH_AHEAD].msg == NULL;
 }
 
-void dlv_fetch_arrived(struct link *from, struct pr_bus_msg *msg, const struct wire_body_chunk *chunk)
+void dlv_fetch_arrived(struct pr_link *from, struct pr_bus_msg *msg, const struct wire_body_chunk *chunk)
 {
-    struct dlv_worker *w = from->w;
+    struct dlv_worker *w = from->set->data;
     struct pr_list *it, *tmp;
     /* A replica that lags behind may not have the content yet; only the leader can tell that it is gone. */
     if (!chunk->found && dlv_link_leader(w, chunk->shard) != from) {

@@ -5,7 +5,7 @@
 #include "deliverer/shell/job.h"
 #include "deliverer/shell/worker_state.h"
 
-struct link;
+struct pr_link;
 
 /* A large content on its way from the queue to a connection. At most two chunks are requested ahead. */
 enum { FETCH_AHEAD = 2 };
@@ -38,7 +38,7 @@ void dlv_fetch_want(struct conn *c, struct job *job, uint32_t seq);
 void dlv_fetch_stop(struct conn *c);
 /* Call this when the output may have room. */
 void dlv_fetch_feed(struct conn *c);
-void dlv_fetch_arrived(struct link *from, struct pr_bus_msg *msg, const struct wire_body_chunk *chunk);
+void dlv_fetch_arrived(struct pr_link *from, struct pr_bus_msg *msg, const struct wire_body_chunk *chunk);
 /* The shard has a new leader: requests the missing chunks from it. */
 void dlv_fetch_again(struct dlv_worker *w, uint32_t shard, pr_mono now);
 void dlv_fetch_tick(struct dlv_worker *w, pr_mono now);

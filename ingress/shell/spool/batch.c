@@ -83,7 +83,7 @@ static size_t gather(struct ing_book *b, uint32_t shard, struct pr_arena *arena,
 }
 
 /* False: the leader cannot be reached. */
-static bool send_batch(struct spool *sp, struct spool_link *leader, uint32_t shard)
+static bool send_batch(struct spool *sp, struct pr_link *leader, uint32_t shard)
 {
     struct pr_arena arena = {NULL, 0, 0};
     struct pr_buf payload = {NULL, 0, 0};
@@ -93,10 +93,10 @@ static bool send_batch(struct spool *sp, struct spool_link *leader, uint32_t sha
     struct wire_msg m = {.type = WIRE_ENQUEUE, .enqueue = {.shard = shard, .items = items, .n = n}};
     bool ok;
     if (large != NULL) {
-        ok = ing_link_send_shared(leader, false, &m, large->large);
+        ok = pr_link_send_shared(leader, false, &m, large->large);
     } else {
         (void)pr_buf_reserve(&payload, bytes);
-        ok = ing_link_send(leader, false, &m, &payload);
+        ok = pr_link_send(leader, false, &m, &payload);
     }
     if (!ok)
         ing_book_unsent(&sp->book, shard, n);
@@ -110,9 +110,9 @@ void ing_batch_flush(struct spool *sp)
     sp->dirty = false;
     for (uint32_t shard = 0; shard < sp->book.shards.n; shard++)
         while (ing_book_head(&sp->book, shard) != NULL) {
-            struct spool_link *leader = ing_spool_leader(sp, shard);
+            struct pr_link *leader = ing_spool_leader(sp, shard);
             if (!send_batch(sp, leader, shard))
-                ing_link_down(leader, "disconnected", false); /* the node leads nothing now, so the head becomes NULL */
+                pr_link_lose(leader, PR_LINK_DISCONNECTED); /* the node leads nothing now, so the head becomes NULL */
         }
 }
 
@@ -136,9 +136,8 @@ static void finish(struct upload *u, enum ing_fate verdict, uint64_t msg_id)
         ing_upload_finish(u, statuses[verdict], msg_id);
 }
 
-void ing_batch_on_ack(struct spool_link *from, const struct wire_enqueue_ack *ack)
+void ing_batch_on_ack(struct spool *sp, const struct pr_link *from, const struct wire_enqueue_ack *ack)
 {
-    struct spool *sp = from->spool;
     pr_mono now = pr_clock_now().mono;
     for (size_t i = 0; i < ack->n; i++) {
         const struct wire_enqueue_ack_item *a = &ack->items[i];

@@ -30,7 +30,7 @@ static void in_trouble(struct upload *u, pr_mono now)
         u->parts.trouble_since = now;
 }
 
-static bool send_part(struct upload *u, struct spool_link *leader, struct part *p)
+static bool send_part(struct upload *u, struct pr_link *leader, struct part *p)
 {
     struct wire_msg m = {.type = WIRE_PART,
                          .part = {.shard = u->item.shard,
@@ -38,7 +38,7 @@ static bool send_part(struct upload *u, struct spool_link *leader, struct part *
                                   .body_id = u->parts.body_id,
                                   .seq = p->seq,
                                   .bytes = p->content->bytes}};
-    return ing_link_send_shared(leader, true, &m, p->content);
+    return pr_link_send_shared(leader, true, &m, p->content);
 }
 
 static void send_parts(struct upload *u)
@@ -49,7 +49,7 @@ static void send_parts(struct upload *u)
         return;
     if (u->item.shard == ING_NO_SHARD)
         u->item.shard = ing_book_pick(&sp->book, PR_MAX(u->pipeline.context.size_hint, (uint64_t)WIRE_CHUNK_MAX), now);
-    struct spool_link *leader = u->item.shard == ING_NO_SHARD ? NULL : ing_spool_leader(sp, u->item.shard);
+    struct pr_link *leader = u->item.shard == ING_NO_SHARD ? NULL : ing_spool_leader(sp, u->item.shard);
     if (leader == NULL || !leader->bulk_up) {
         in_trouble(u, now);
         return;
@@ -128,16 +128,16 @@ static void part_refused(struct upload *u, struct part *p, enum wire_ack_status 
     }
 }
 
-void ing_parts_on_ack(struct spool_link *from, const struct wire_part_ack *ack)
+void ing_parts_on_ack(struct spool *sp, const struct pr_link *from, const struct wire_part_ack *ack)
 {
-    struct upload *u = ing_spool_find(from->spool, &ack->token);
+    struct upload *u = ing_spool_find(sp, &ack->token);
     unsigned i = 0;
     if (u == NULL || ack->shard != u->item.shard)
         return;
     if (ack->status != WIRE_ACK_OK && from->node != u->parts.node)
         return; /* from a leader that was replaced */
     if (ack->status == WIRE_ACK_NOT_LEADER || ack->status == WIRE_ACK_UNKNOWN)
-        ing_shards_refused(&from->spool->book.shards, from->node, ack->shard);
+        ing_shards_refused(&sp->book.shards, from->node, ack->shard);
     u->parts.last_sign = pr_clock_now().mono;
     while (i < u->parts.n && u->parts.list[i].seq != ack->seq)
         i++;
@@ -190,21 +190,21 @@ void ing_parts_follow(struct spool *sp, pr_mono now)
     struct pr_list *it, *tmp;
     pr_list_foreach(it, tmp, &sp->with_parts) {
         struct upload *u = pr_list_entry(it, struct upload, parts.link);
-        const struct spool_link *leader = u->item.shard == ING_NO_SHARD ? NULL : ing_spool_leader(sp, u->item.shard);
+        const struct pr_link *leader = u->item.shard == ING_NO_SHARD ? NULL : ing_spool_leader(sp, u->item.shard);
         if (leader == NULL || (u->parts.node == leader->node && u->parts.session == sp->book.session[leader->node]))
             continue;
         send_all_again(u, now);
     }
 }
 
-void ing_parts_on_bulk(struct spool_link *l, bool up)
+void ing_parts_on_bulk(struct spool *sp, const struct pr_link *l)
 {
     struct pr_list *it, *tmp;
     pr_mono now = pr_clock_now().mono;
-    pr_list_foreach(it, tmp, &l->spool->with_parts) {
+    pr_list_foreach(it, tmp, &sp->with_parts) {
         struct upload *u = pr_list_entry(it, struct upload, parts.link);
-        bool ours = u->item.shard != ING_NO_SHARD && ing_spool_leader(l->spool, u->item.shard) == l;
-        if (ours && !up) {
+        bool ours = u->item.shard != ING_NO_SHARD && ing_spool_leader(sp, u->item.shard) == l;
+        if (ours && !l->bulk_up) {
             send_all_again(u, now);
         } else if (ours && u->parts.trouble && in_flight(u) == 0) {
             u->parts.trouble = false;

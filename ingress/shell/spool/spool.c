@@ -3,7 +3,10 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/sys/clock.h"
+#include "common/wire/version.h"
 #include "ingress/shell/spool/spool_internal.h"
+
+_Static_assert((int)PR_LINKS_MAX <= (int)ING_NODES_MAX, "the book knows a node by the index of its link");
 
 /* ---- intake ---- */
 
@@ -27,10 +30,10 @@ static void update_intake(struct spool *sp)
     sp->o.on_intake(sp->o.data, now);
 }
 
-struct spool_link *ing_spool_leader(const struct spool *sp, uint32_t shard)
+struct pr_link *ing_spool_leader(struct spool *sp, uint32_t shard)
 {
     uint32_t node = sp->book.shards.leader[shard];
-    return node == ING_NO_NODE ? NULL : &sp->links[node];
+    return node == ING_NO_NODE ? NULL : &sp->links.links[node];
 }
 
 void ing_spool_news(struct spool *sp)
@@ -50,9 +53,9 @@ uint32_t ing_spool_rate_shard(const struct spool *sp, struct pr_slice name)
     return n == 0 ? UINT32_MAX : pr_wire_gate_shard(name, (uint32_t)n);
 }
 
-enum ing_rate_tally ing_spool_rate_tally(const struct spool *sp, uint32_t shard, uint64_t *ret_term)
+enum ing_rate_tally ing_spool_rate_tally(struct spool *sp, uint32_t shard, uint64_t *ret_term)
 {
-    const struct spool_link *l = ing_spool_leader(sp, shard);
+    const struct pr_link *l = ing_spool_leader(sp, shard);
     if (l == NULL)
         return ING_RATE_TALLY_NONE;
     *ret_term = sp->book.shards.claims[shard][l->node].term;
@@ -62,14 +65,14 @@ enum ing_rate_tally ing_spool_rate_tally(const struct spool *sp, uint32_t shard,
 void ing_spool_rate_send(struct spool *sp, const struct wire_rate_req *req)
 {
     const struct wire_msg m = {.type = WIRE_RATE_REQ, .rate_req = *req};
-    struct spool_link *l = ing_spool_leader(sp, req->shard);
+    struct pr_link *l = ing_spool_leader(sp, req->shard);
     if (l != NULL)
-        (void)ing_link_send(l, false, &m, NULL); /* the book asks again */
+        (void)pr_link_send(l, false, &m, NULL); /* the book asks again */
 }
 
-enum ing_note_leader ing_spool_note_leader(const struct spool *sp, uint32_t shard, uint64_t *ret_term)
+enum ing_note_leader ing_spool_note_leader(struct spool *sp, uint32_t shard, uint64_t *ret_term)
 {
-    const struct spool_link *l = ing_spool_leader(sp, shard);
+    const struct pr_link *l = ing_spool_leader(sp, shard);
     if (l == NULL)
         return ING_NOTE_LEADER_NONE;
     *ret_term = sp->book.shards.claims[shard][l->node].term;
@@ -79,23 +82,23 @@ enum ing_note_leader ing_spool_note_leader(const struct spool *sp, uint32_t shar
 void ing_spool_notes_send(struct spool *sp, const struct wire_notes_req *req)
 {
     const struct wire_msg m = {.type = WIRE_NOTES_REQ, .notes_req = *req};
-    struct spool_link *l = ing_spool_leader(sp, req->shard);
+    struct pr_link *l = ing_spool_leader(sp, req->shard);
     if (l != NULL)
-        (void)ing_link_send(l, false, &m, NULL);
+        (void)pr_link_send(l, false, &m, NULL);
 }
 
 bool ing_spool_can_hold(const struct spool *sp)
 {
-    for (uint32_t i = 0; i < sp->n_links; i++)
-        if (sp->links[i].up && !sp->links[i].holds)
+    for (uint32_t i = 0; i < sp->links.n; i++)
+        if (sp->links.links[i].up && !sp->links.links[i].holds)
             return false;
     return true;
 }
 
 bool ing_spool_keeps_times(const struct spool *sp)
 {
-    for (uint32_t i = 0; i < sp->n_links; i++)
-        if (sp->links[i].up && !sp->links[i].keeps_times)
+    for (uint32_t i = 0; i < sp->links.n; i++)
+        if (sp->links.links[i].up && sp->links.links[i].level < WIRE_LEVEL_ANYWHERE)
             return false;
     return true;
 }
@@ -130,8 +133,7 @@ static void count_resent(struct spool *sp)
 void ing_spool_tick(struct spool *sp)
 {
     pr_mono now = pr_clock_now().mono;
-    for (uint32_t i = 0; i < sp->n_links; i++)
-        ing_link_tick(&sp->links[i], now);
+    pr_links_tick(&sp->links, now);
     ing_parts_tick(sp, now);
     ing_book_tick(&sp->book, now);
     update_intake(sp);
@@ -161,104 +163,37 @@ struct upload *ing_spool_find(struct spool *sp, const struct wire_token *token)
 
 /* ---- life ---- */
 
-static void destroy(struct spool *sp)
-{
-    for (uint32_t i = 0; i < sp->n_links; i++) {
-        pr_free(sp->links[i].name);
-        pr_free(sp->links[i].address);
-        pr_free(sp->links[i].bulk_address);
-    }
-    pr_free(sp->links);
-    pr_map_fini(&sp->uploads);
-    pr_buf_fini(&sp->header);
-    pr_free(sp->node_id);
-    pr_free(sp);
-}
-
-void ing_spool_on_socket_closed(void *data)
+static void on_links_closed(void *data)
 {
     struct spool *sp = data;
-    if (--sp->open_sockets > 0 || !sp->closing)
-        return;
     void (*on_closed)(void *) = sp->on_closed;
     void *on_closed_data = sp->on_closed_data;
-    destroy(sp);
+    pr_links_fini(&sp->links);
+    pr_map_fini(&sp->uploads);
+    pr_free(sp->node_id);
+    pr_free(sp);
     if (on_closed != NULL)
         on_closed(on_closed_data);
 }
 
-static void close_links(struct spool *sp)
+static int set_nodes(struct spool *sp, const struct spool_node *nodes, size_t n)
 {
-    /* Closing the last socket frees the spool, from the loop. */
-    for (uint32_t i = 0; i < sp->n_links; i++)
-        ing_link_close(&sp->links[i]);
-}
-
-static struct spool_link *link_named(struct spool *sp, const char *name)
-{
-    for (uint32_t i = 0; i < sp->n_links; i++)
-        if (strcmp(sp->links[i].name, name) == 0)
-            return &sp->links[i];
-    return NULL;
-}
-
-static void set_addresses(struct spool_link *l, const struct spool_node *n)
-{
-    pr_free(l->address);
-    pr_free(l->bulk_address);
-    l->address = pr_strdup(n->address);
-    l->bulk_address = pr_strdup(n->bulk_address);
-}
-
-/* A node keeps its index for ever, because the book identifies it by that. */
-static int add_link(struct spool *sp, const struct spool_node *n)
-{
-    if (sp->n_links == ING_NODES_MAX) {
-        pr_error(sp->o.log, "too_many_nodes", PR_S("node", n->name), PR_S("hint", "restart the ingress: it has seen 32 of them"));
-        return 0;
-    }
-    struct spool_link *l = &sp->links[sp->n_links];
-    l->spool = sp;
-    l->node = sp->n_links++;
-    l->name = pr_strdup(n->name);
-    set_addresses(l, n);
-    return ing_link_open(l);
-}
-
-static const struct spool_node *node_named(const struct spool_node *nodes, size_t n, const char *name)
-{
+    struct pr_conf_node list[PR_LINKS_MAX];
     for (size_t i = 0; i < n; i++)
-        if (strcmp(nodes[i].name, name) == 0)
-            return &nodes[i];
-    return NULL;
+        list[i] = (struct pr_conf_node){.name = (char *)(uintptr_t)nodes[i].name, .address = (char *)(uintptr_t)nodes[i].address,
+                                        .bulk_address = (char *)(uintptr_t)nodes[i].bulk_address};
+    return pr_links_set_nodes(&sp->links, list, n, pr_clock_now().mono);
 }
 
 void ing_spool_set_nodes(struct spool *sp, const struct spool_node *nodes, size_t n)
 {
-    if (sp->closing)
-        return;
-    for (uint32_t i = 0; i < sp->n_links; i++) {
-        struct spool_link *l = &sp->links[i];
-        const struct spool_node *now = node_named(nodes, n, l->name);
-        bool same = now != NULL && strcmp(now->address, l->address) == 0 && strcmp(now->bulk_address, l->bulk_address) == 0;
-        if (l->control != NULL && !same) {
-            ing_link_down(l, now == NULL ? "not listed any more" : "another address", false);
-            ing_link_close(l);
-        }
-        if (l->control == NULL && now != NULL) {
-            set_addresses(l, now);
-            (void)!ing_link_open(l); /* link_open has logged the error */
-        }
-    }
-    for (size_t i = 0; i < n; i++)
-        if (link_named(sp, nodes[i].name) == NULL)
-            (void)!add_link(sp, &nodes[i]);
+    if (!sp->closing)
+        (void)set_nodes(sp, nodes, n); /* logged, and tried again */
 }
 
 int ing_spool_new(uv_loop_t *loop, const struct spool_options *o, struct spool **ret)
 {
     struct spool *sp = pr_new(struct spool);
-    int rc = 0;
     sp->o = *o;
     sp->node_id = pr_strndup(o->node_id.ptr, o->node_id.len);
     sp->intake = ING_INTAKE_NO_LEADER;
@@ -266,19 +201,13 @@ int ing_spool_new(uv_loop_t *loop, const struct spool_options *o, struct spool *
     ing_book_init(&sp->book, pr_random_seed());
     pr_list_init(&sp->with_parts);
     pr_list_init(&sp->later);
-    sp->loop = loop;
-    sp->links = pr_calloc(ING_NODES_MAX, sizeof *sp->links); /* fixed size, because sockets point to the links */
-    for (size_t i = 0; i < o->n_nodes && rc == 0; i++)
-        rc = add_link(sp, &o->nodes[i]);
-    if (rc == 0) {
+    sp->links = (struct pr_links){.role = &ing_spool_role, .ctx = o->ctx, .loop = loop, .log = o->log, .metrics = o->metrics,
+                                  .node_id = pr_slice_str(sp->node_id), .http = o->http, .boot_id = o->boot_id, .lane = o->lane, .data = sp};
+    int rc = set_nodes(sp, o->nodes, o->n_nodes);
+    if (rc == 0)
         *ret = sp;
-        return 0;
-    }
-    sp->closing = true;
-    if (sp->open_sockets > 0)
-        close_links(sp);
     else
-        destroy(sp);
+        ing_spool_close(sp, NULL, NULL);
     return rc;
 }
 
@@ -290,7 +219,5 @@ void ing_spool_close(struct spool *sp, void (*on_closed)(void *data), void *data
     sp->closing = true;
     sp->on_closed = on_closed;
     sp->on_closed_data = data;
-    sp->open_sockets++; /* counts this function itself: all nodes may have been closed before */
-    close_links(sp);
-    ing_spool_on_socket_closed(sp);
+    pr_links_close(&sp->links, on_links_closed);
 }

@@ -15,6 +15,7 @@
 #include <uv.h>
 
 #include "common/base/log.h"
+#include "common/conf/config.h"
 #include "common/mailauth/dkim/hash.h"
 #include "common/net/bus/bus.h"
 #include "common/wire/messages.h"
@@ -90,9 +91,9 @@ void ing_spool_tick(struct spool *sp);
 
 /* The shard that counts a name, and the node that leads it (ingress/cluster/rate_book.h). */
 uint32_t ing_spool_rate_shard(const struct spool *sp, struct pr_slice name);
-enum ing_rate_tally ing_spool_rate_tally(const struct spool *sp, uint32_t shard, uint64_t *ret_term);
+enum ing_rate_tally ing_spool_rate_tally(struct spool *sp, uint32_t shard, uint64_t *ret_term);
 /* For ingress/cluster/note_book.h. */
-enum ing_note_leader ing_spool_note_leader(const struct spool *sp, uint32_t shard, uint64_t *ret_term);
+enum ing_note_leader ing_spool_note_leader(struct spool *sp, uint32_t shard, uint64_t *ret_term);
 void ing_spool_notes_send(struct spool *sp, const struct wire_notes_req *req);
 void ing_spool_rate_send(struct spool *sp, const struct wire_rate_req *req);
 

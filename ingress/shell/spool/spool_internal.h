@@ -1,4 +1,4 @@
-/* spool_internal.h - shared by the files of the spool: spool.c life and intake, link.c a scheduler node, upload.c one
+/* spool_internal.h - shared by the files of the spool: spool.c life and intake, link.c news from nodes, upload.c one
  * message, pipeline.c its way through the stages, parts.c its large body, batch.c hand-overs and their answers. The book
  * (ingress/cluster/handover.h) decides where each message goes and when it is sent again. */
 #ifndef PR_INGRESS_SHELL_SPOOL_INTERNAL_H
@@ -8,9 +8,9 @@
 #include "common/base/map.h"
 #include "common/base/rng.h"
 #include "common/base/shared.h"
+#include "common/link/link.h"
 #include "common/mail/dot.h"
 #include "common/mail/heard.h"
-#include "common/wire/detour.h"
 #include "common/wire/messages.h"
 #include "ingress/shell/stages/stage.h"
 
@@ -18,9 +18,6 @@ enum {
     SPOOL_PARTS_MAX = 4, /* parts of one upload under way */
     SPOOL_BATCH_BYTES = 1 << 20,
     SPOOL_BATCH_ITEMS = 256,
-    SPOOL_SILENT_MS = 3000,       /* after this time without a message from the node the link is down */
-    SPOOL_HEARTBEAT_MS = 1000,
-    SPOOL_HELLO_MS = 3000,        /* interval of HELLO on the bulk lane, also when all is well */
     SPOOL_PART_RETRY_MS = 200,
     SPOOL_PART_SILENT_MS = 5000,
     SPOOL_PARTS_TROUBLE_MS = 30000,
@@ -113,32 +110,12 @@ struct upload {
     size_t held; /* memory taken from the budget */
 };
 
-/* One scheduler node. */
-struct spool_link {
-    struct spool *spool;
-    uint32_t node; /* index */
-    char *name, *address, *bulk_address;
-    struct pr_bus *control, *bulk; /* NULL: the node is no longer listed */
-    struct pr_bus *scout;          /* of the detour */
-    struct wire_detour detour;
-    bool up;
-    bool bulk_up; /* the node knows our bulk socket too; until then it drops what arrives there */
-    bool counts_rates; /* it understands RATE_REQ */
-    bool holds;        /* and messages that begin on hold */
-    bool keeps_times;  /* and those with a release or a deadline */
-    bool keeps_notes;  /* and NOTES_REQ */
-    uint64_t boot_id; /* of the node; 0: not known yet */
-    uint64_t sent, received; /* frames on control: sent since our last HELLO; received since the node knows us */
-    pr_mono last_sign, last_hello, last_heartbeat, last_faults, next_version_log;
-};
-
 struct spool {
     struct spool_options o;
     const struct pr_config *config;
     char *node_id;
-    uv_loop_t *loop;
-    struct spool_link *links; /* ING_NODES_MAX */
-    uint32_t n_links;
+    struct pr_links links;
+    pr_mono faults_told[PR_LINKS_MAX]; /* when each node last got sender_faults */
     bool closing;
     enum ing_intake intake;
     struct ing_book book;
@@ -149,8 +126,6 @@ struct spool {
     bool dirty; /* there may be something to send */
     struct wire_token fresh[SPOOL_TOKENS]; /* random tokens not yet used, so that one system call makes many */
     unsigned n_fresh;
-    struct pr_buf header; /* scratch */
-    unsigned open_sockets;
     void (*on_closed)(void *data);
     void *on_closed_data;
 };
@@ -158,30 +133,17 @@ struct spool {
 /* spool.c */
 struct upload *ing_spool_find(struct spool *sp, const struct wire_token *token);
 /* The link to the leader of a shard, or NULL. */
-struct spool_link *ing_spool_leader(const struct spool *sp, uint32_t shard);
+struct pr_link *ing_spool_leader(struct spool *sp, uint32_t shard);
 /* Call this after news from nodes: updates intake, parts and hand-overs. */
 void ing_spool_news(struct spool *sp);
-void ing_spool_on_socket_closed(void *data);
 
 /* link.c */
-PR_MUST_USE int ing_link_open(struct spool_link *l);
-void ing_link_close(struct spool_link *l);
-/* False: the node cannot be reached now. Takes payload, which may be NULL. */
-bool ing_link_send(struct spool_link *l, bool bulk, const struct wire_msg *m, struct pr_buf *payload);
-/* The same for a message whose only content is that payload. */
-bool ing_link_send_shared(struct spool_link *l, bool bulk, const struct wire_msg *m, struct pr_shared *payload);
-void ing_link_down(struct spool_link *l, const char *why, bool restarted);
-void ing_link_tick(struct spool_link *l, pr_mono now);
-/* Opens a socket to the node: through the node of l->detour, or direct. Without `lasting` it gets a routing id that is used once. */
-PR_MUST_USE int ing_link_socket(struct spool_link *l, bool bulk, bool detour, bool lasting, struct pr_bus **ret);
-
-/* link_detour.c */
-void ing_link_detour_tick(struct spool_link *l, pr_mono now);
+extern const struct pr_link_role ing_spool_role;
 
 /* batch.c */
 void ing_batch_add(struct upload *u);
 void ing_batch_flush(struct spool *sp);
-void ing_batch_on_ack(struct spool_link *from, const struct wire_enqueue_ack *ack);
+void ing_batch_on_ack(struct spool *sp, const struct pr_link *from, const struct wire_enqueue_ack *ack);
 
 /* describe.c */
 /* Sees each part before it is sent. */
@@ -198,12 +160,12 @@ void ing_upload_lose(struct upload *u, enum ing_spool_status status);
 
 /* parts.c */
 void ing_parts_add(struct upload *u, struct pr_buf *bytes);
-void ing_parts_on_ack(struct spool_link *from, const struct wire_part_ack *ack);
+void ing_parts_on_ack(struct spool *sp, const struct pr_link *from, const struct wire_part_ack *ack);
 void ing_parts_tick(struct spool *sp, pr_mono now);
 /* Sends parts again that went to a former leader. */
 void ing_parts_follow(struct spool *sp, pr_mono now);
-/* up: the node knows our bulk socket now. Otherwise it does not know it any more and has dropped what arrived there. */
-void ing_parts_on_bulk(struct spool_link *l, bool up);
+/* l->bulk_up: the node knows our bulk socket now. Otherwise it does not know it any more and has dropped what arrived there. */
+void ing_parts_on_bulk(struct spool *sp, const struct pr_link *l);
 void ing_parts_free(struct upload *u);
 
 /* upload.c */

@@ -1,5 +1,5 @@
 /* A deliverer: the real book of a lane (deliverer/core/lane) and the real journal records, and a link to each node that does
- * what deliverer/shell/link/link.c does (link.c). Its connections: attempts.c. */
+ * what common/link/link.c does (link.c). Its connections: attempts.c. */
 #include "deliverer.h"
 
 #include "bystander.h"

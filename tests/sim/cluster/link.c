@@ -1,4 +1,4 @@
-/* A lane's link to one node, as in deliverer/shell/link/link.c and link_detour.c. */
+/* A lane's link to one node, as in common/link/link.c. */
 #include "bystander.h"
 #include "deliverer.h"
 
