@@ -70,7 +70,7 @@ void ing_greylist_key(const struct ing_greylist_rules *r, const uint8_t address[
     }
     pr_buf_char(out, ' ');
     pr_mail_mailbox_normalize(recipient->text, out);
-    if (out->len <= ING_NOTE_KEY_MAX)
+    if (out->len <= PR_NOTE_KEY_MAX)
         return;
     /* Too long to be shown: a hash stands for both addresses. */
     struct pr_slice both = pr_slice_from(pr_buf_slice(out), begin);
@@ -84,7 +84,7 @@ void ing_greylist_key(const struct ing_greylist_rules *r, const uint8_t address[
 static unsigned passed_of(const struct ing_greylist_seen *client)
 {
     uint64_t n;
-    return client->state == ING_NOTE_FOUND && pr_parse_u64(client->value, 1000000, &n) == 0 ? (unsigned)n : 0;
+    return client->state == PR_NOTE_FOUND && pr_parse_u64(client->value, 1000000, &n) == 0 ? (unsigned)n : 0;
 }
 
 static struct ing_greylist_verdict client_passes(const struct ing_greylist_rules *r, const struct ing_greylist_seen *client)
@@ -99,9 +99,9 @@ struct ing_greylist_verdict ing_greylist_judge(const struct ing_greylist_rules *
 {
     if (r->auto_pass > 0 && passed_of(client) >= r->auto_pass)
         return client_passes(r, client);
-    if (seen->state == ING_NOTE_UNKNOWN)
+    if (seen->state == PR_NOTE_UNKNOWN)
         return (struct ing_greylist_verdict){.why = ING_GREYLIST_UNKNOWN};
-    if (seen->state != ING_NOTE_FOUND)
+    if (seen->state != PR_NOTE_FOUND)
         return (struct ing_greylist_verdict){
             .why = ING_GREYLIST_NEW, .wait_ms = r->delay_ms, .value = "waits", .value_ms = r->retry_window_ms};
     if (pr_slice_eq_str(seen->value, "passed"))
@@ -113,5 +113,5 @@ struct ing_greylist_verdict ing_greylist_judge(const struct ing_greylist_rules *
                                          .value = "passed",
                                          .value_ms = r->max_age_ms,
                                          .passed = passed_of(client) + 1,
-                                         .passed_ms = client->state == ING_NOTE_UNKNOWN ? 0 : r->max_age_ms};
+                                         .passed_ms = client->state == PR_NOTE_UNKNOWN ? 0 : r->max_age_ms};
 }

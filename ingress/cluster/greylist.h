@@ -10,7 +10,7 @@
 
 #include "common/base/buf.h"
 #include "common/mail/address.h"
-#include "ingress/cluster/note_book.h"
+#include "common/notes/note_book.h"
 
 struct ing_greylist_rules {
     uint64_t delay_ms, retry_window_ms, max_age_ms;
@@ -25,7 +25,7 @@ void ing_greylist_key(const struct ing_greylist_rules *r, const uint8_t address[
 
 /* What an ask of the note book has answered. */
 struct ing_greylist_seen {
-    enum ing_note_state state;
+    enum pr_note_state state;
     struct pr_slice value;
     uint64_t age_ms;
 };

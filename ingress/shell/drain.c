@@ -3,7 +3,7 @@
 #include "ingress/core/waiting.h"
 #include "ingress/shell/http/injection.h"
 #include "ingress/shell/smtp/connection_internal.h"
-#include "ingress/shell/spool/spool_internal.h"
+#include "ingress/shell/spool/spool.h"
 
 enum { PATIENCE_MS = 3000 };
 
@@ -11,7 +11,7 @@ static bool is_held_up(const struct connection *c)
 {
     if (c->session == NULL || c->closing)
         return false;
-    if (c->upload != NULL && c->upload->state != UPLOAD_OPEN)
+    if (c->upload != NULL && ing_upload_is_queued(c->upload))
         return false; /* the queue has it, and only the queue's answer tells what to reply */
     return c->core_pauses || ing_session_waits(c->session);
 }
@@ -37,7 +37,7 @@ void ing_drain_tick(struct worker *w, uint32_t passed_ms)
     }
     pr_list_foreach (it, tmp, &w->injections) {
         struct injection *in = pr_list_entry(it, struct injection, link);
-        if (in->upload != NULL && in->upload->state != UPLOAD_OPEN)
+        if (in->upload != NULL && ing_upload_is_queued(in->upload))
             continue;
         in->held_up_ms += passed_ms;
         if (in->held_up_ms > PATIENCE_MS)

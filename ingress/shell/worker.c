@@ -17,7 +17,7 @@
 #include "ingress/shell/drain.h"
 #include "ingress/shell/http/injection.h"
 #include "ingress/shell/milter/milters.h"
-#include "ingress/shell/spool/notes.h"
+#include "common/link/notes.h"
 #include "ingress/shell/checks/rates.h"
 #include "ingress/shell/deliverability/senders.h"
 #include "ingress/shell/smtp/stress.h"
@@ -70,7 +70,7 @@ static void on_prepare(uv_prepare_t *p)
     ing_connections_feed(w);
     ing_milters_flush(w);
     ing_rates_flush(w->rates);
-    ing_notes_flush(w->notes);
+    pr_notes_flush(w->notes, pr_clock_now().mono);
     ing_spool_flush(w->spool);
     arm_timer(w);
 }
@@ -102,7 +102,7 @@ static void on_tick(uv_timer_t *t)
     ing_auth_tick(w->auth);
     ing_milters_tick(w);
     ing_rates_tick(w->rates);
-    ing_notes_tick(w->notes);
+    ing_spool_notes_tick(w->spool, w->notes);
     ing_callouts_tick(w->callouts);
     ing_stress_tick(w);
     ing_doors_tick(w);
@@ -133,30 +133,19 @@ static void on_rate_grant(void *data, const struct wire_rate_grant *grant)
 
 static void on_notes(void *data, const struct wire_notes *notes)
 {
-    ing_notes_answers(((struct worker *)data)->notes, notes);
+    pr_notes_answers(((struct worker *)data)->notes, notes);
 }
 
 /* ---- calls from other threads ---- */
 
-/* The result borrows from the configuration. */
-static size_t list_nodes(const struct pr_config *c, struct spool_node out[static ING_NODES_MAX])
-{
-    size_t n = PR_MIN(c->cluster.n_nodes, (size_t)ING_NODES_MAX);
-    for (size_t i = 0; i < n; i++)
-        out[i] = (struct spool_node){
-            c->cluster.nodes[i].name, c->cluster.nodes[i].address, c->cluster.nodes[i].bulk_address};
-    return n;
-}
-
 static void set_policy(struct worker *w, struct policy *p)
 {
-    struct spool_node nodes[ING_NODES_MAX];
     ing_policy_unref(w->policy);
     w->policy = p;
     if (w->spool != NULL)
         ing_spool_set_config(w->spool, p->config);
     if (w->spool != NULL && !w->closing)
-        ing_spool_set_nodes(w->spool, nodes, list_nodes(p->config, nodes));
+        ing_spool_set_nodes(w->spool, p->config->cluster.nodes, p->config->cluster.n_nodes);
     if (w->auth != NULL && !w->closing)
         ing_auth_set_policy(w->auth, p);
     if (w->lookups != NULL && w->lookups->config != p->config) {
@@ -288,12 +277,10 @@ static void list_faults(void *data, struct pr_buf *out)
 static int open_spool(struct worker *w)
 {
     const struct shared *sh = w->shared;
-    struct spool_node nodes[ING_NODES_MAX];
-    size_t n = list_nodes(w->policy->config, nodes);
     struct spool_options o = {
         .ctx = sh->bus,
-        .nodes = nodes,
-        .n_nodes = n,
+        .nodes = w->policy->config->cluster.nodes,
+        .n_nodes = w->policy->config->cluster.n_nodes,
         .node_id = sh->node_id,
         .http = sh->http,
         .boot_id = sh->boot_id,
@@ -333,7 +320,7 @@ static int on_start(struct pr_worker *thread, uv_loop_t *loop, void *data)
     ing_spool_set_config(w->spool, w->policy->config);
     w->rates = ing_rates_new(w);
     ing_rates_set_policy(w->rates, w->policy);
-    w->notes = ing_notes_new(w);
+    w->notes = ing_spool_notes_new(w->spool);
     w->callouts = ing_callouts_new(w);
     w->auth = ing_auth_new(loop, w->shared->log, pr_random_seed(), ing_connection_auth_answer);
     ing_auth_set_policy(w->auth, w->policy);
@@ -407,7 +394,7 @@ void ing_worker_join(struct worker *w)
     pr_worker_join(w->thread);
     ing_rates_free(w->rates);
     ing_callouts_free(w->callouts);
-    ing_notes_free(w->notes);
+    pr_notes_free(w->notes);
     ing_policy_unref(w->policy);
     pr_free(w);
 }

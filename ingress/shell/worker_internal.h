@@ -21,7 +21,7 @@ struct worker {
     size_t n_lookups;           /* sets in use, including those of older configurations */
     struct pr_list milter_pools; /* see milter_pool.h */
     struct rates *rates;
-    struct notes *notes;
+    struct pr_notes *notes;
     struct callouts *callouts;
     struct pr_list listeners;   /* struct door */
     struct pr_list connections; /* struct connection.link */

@@ -21,7 +21,7 @@ finding() {
 # The pure archives that belong with a core (PURE_LAYERS in layers.py).
 archives_of() {
     local name
-    for name in base mail mime rewrite dsn smtp "$1"_{core,protocol,cluster,gate,client}; do
+    for name in base mail mime rewrite dsn smtp notes "$1"_{core,protocol,cluster,gate,client}; do
         [ ! -e "$build/libpr_$name.a" ] || echo "$build/libpr_$name.a"
     done
 }

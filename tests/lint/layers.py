@@ -51,7 +51,7 @@ PURE_HEADERS = {
     "assert.h", "inttypes.h", "limits.h", "stdalign.h", "stdarg.h", "stdatomic.h", "stdbool.h", "stddef.h", "stdint.h",
     "stdio.h", "stdlib.h", "string.h", "netinet/in.h", "emmintrin.h", "immintrin.h",
 }
-PURE_LAYERS = {"base", "mail", "mime", "rewrite", "dsn", "smtp", "ingress_protocol", "ingress_cluster", "scheduler_gate", "deliverer_client"}
+PURE_LAYERS = {"base", "mail", "mime", "rewrite", "dsn", "smtp", "notes", "ingress_protocol", "ingress_cluster", "scheduler_gate", "deliverer_client"}
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.M)
 
 

@@ -1,9 +1,6 @@
-/* notes.h - notes of the cluster (scheduler/shard/shard_notes.c) for a lane: MTA-STS policies, and counts for TLS reports.
+/* notes.h - what a lane has the cluster keep (common/link/notes.h): MTA-STS policies, and counts for TLS reports.
  *
- * A shard tells deliverers only what it has stored. So a note is told, asked for, and told again until it comes back; after that it
- * survives the loss of any node.
- *
- * Owns: the notes and questions on their way, bounded. Thread: the worker's. */
+ * Owns: the questions on their way. Thread: the worker's. */
 #ifndef PR_DELIVERER_SHELL_NOTES_H
 #define PR_DELIVERER_SHELL_NOTES_H
 
@@ -15,7 +12,7 @@ struct dlv_notes *dlv_notes_new(struct dlv_worker *w);
 /* Questions are not answered any more. NULL is a no-op. */
 void dlv_notes_free(struct dlv_notes *n);
 
-/* One question for a key at a time. Calls back once, from the loop. */
+/* Calls back once, from the loop. */
 void dlv_notes_ask(struct dlv_notes *n, struct pr_slice key, dlv_note_fn fn, void *data);
 /* home: chooses the shard; empty: the key does, and other lanes may write it too, in which case the later note counts. */
 void dlv_notes_keep(struct dlv_notes *n, struct pr_slice home, const struct wire_note *note);

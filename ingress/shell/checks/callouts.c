@@ -126,7 +126,7 @@ static void close_answered(struct callouts *c, struct pr_slice key, uint64_t age
 
 /* ---- asks ---- */
 
-static void on_note(struct ing_note_ask *note);
+static void on_note(struct pr_note_ask *note);
 
 /* Sets the state from the note, or decides to wait. An old refusal never counts: the mailbox may be new. */
 static void hear(struct callout_ask *a)
@@ -139,16 +139,16 @@ static void hear(struct callout_ask *a)
     enum ing_callout_then then = ING_CALLOUT_ASK;
     pr_buf_clear(&a->text);
     pr_buf_add(&a->text, a->note.value);
-    if (a->note.state == ING_NOTE_FOUND && pr_mail_callout_parse(pr_buf_slice(&a->text), &a->answer)) {
+    if (a->note.state == PR_NOTE_FOUND && pr_mail_callout_parse(pr_buf_slice(&a->text), &a->answer)) {
         then = ing_callout_judge(a->answer.says, a->note.age_ms, &ages, a->called ? pr_mono_since(now, a->began) : 0);
         close_answered(a->of, pr_buf_slice(&a->key), a->note.age_ms, now);
     }
     a->state = then == ING_CALLOUT_ASK ? CALLOUT_WAIT : states[a->answer.says];
     if (then == ING_CALLOUT_USE)
         return;
-    if (!a->called && a->note.state != ING_NOTE_UNKNOWN)
+    if (!a->called && a->note.state != PR_NOTE_UNKNOWN)
         a->called = call(a->of, a, now);
-    if (a->state == CALLOUT_WAIT && (!a->called || a->note.state == ING_NOTE_UNKNOWN || now.ms >= a->until.ms))
+    if (a->state == CALLOUT_WAIT && (!a->called || a->note.state == PR_NOTE_UNKNOWN || now.ms >= a->until.ms))
         a->state = CALLOUT_UNKNOWN;
     a->next = pr_mono_add(now, a->pause_ms);
     a->pause_ms = PR_MIN(a->pause_ms * 2, (uint64_t)PAUSE_MAX_MS);
@@ -156,9 +156,9 @@ static void hear(struct callout_ask *a)
 
 static void look(struct callout_ask *a)
 {
-    a->note = (struct ing_note_ask){.answered = on_note, .owner = a, .fresh = a->called};
+    a->note = (struct pr_note_ask){.answered = on_note, .owner = a, .fresh = a->called};
     a->noting = true;
-    if (ing_notes_ask(a->of->worker->notes, pr_buf_slice(&a->key), &a->note) == ING_NOTE_WAIT)
+    if (pr_notes_ask(a->of->worker->notes, pr_buf_slice(&a->key), &a->note) == PR_NOTE_WAIT)
         return;
     a->noting = false;
     hear(a);
@@ -173,7 +173,7 @@ static void tell(struct callout_ask *a)
     a->done(a->owner);
 }
 
-static void on_note(struct ing_note_ask *note)
+static void on_note(struct pr_note_ask *note)
 {
     struct callout_ask *a = note->owner;
     a->noting = false;
@@ -220,7 +220,7 @@ void ing_callout_abort(struct callout_ask *a)
     if (a->of == NULL)
         return;
     if (a->noting)
-        ing_notes_cancel(a->of->worker->notes, &a->note);
+        pr_notes_cancel(a->of->worker->notes, &a->note);
     pr_list_remove(&a->link);
     a->noting = false;
     a->of = NULL;

@@ -15,7 +15,7 @@
 
 #include "common/mail/callout.h"
 #include "common/mail/rewrite/rewrite.h"
-#include "ingress/shell/spool/notes.h"
+#include "common/link/notes.h"
 
 struct callouts;
 struct worker;
@@ -44,7 +44,7 @@ struct callout_ask {
     /* private */
     struct callouts *of; /* NULL: nothing is under way */
     struct pr_list link;
-    struct ing_note_ask note;
+    struct pr_note_ask note;
     struct pr_buf address, key, text;
     bool called, noting;
     pr_mono began, until, next;

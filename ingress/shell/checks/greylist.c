@@ -6,13 +6,13 @@
 #include "ingress/cluster/greylist.h"
 #include "ingress/shell/checks/restrict.h"
 #include "ingress/shell/worker_internal.h"
-#include "ingress/shell/spool/notes.h"
+#include "common/link/notes.h"
 
 enum { VALUE_MAX = 16 };
 
 /* One of the two notes. */
 struct look {
-    struct ing_note_ask ask;
+    struct pr_note_ask ask;
     struct pr_buf key;
     struct ing_greylist_seen seen;
     char value[VALUE_MAX];
@@ -42,8 +42,8 @@ void ing_greylist_abort(struct restrictions *r)
     r->greylist = NULL;
     struct look *looks[] = {&g->of_client, &g->of_mail};
     for (size_t i = 0; i < PR_ARRAY_LEN(looks); i++) {
-        if (looks[i]->seen.state == ING_NOTE_WAIT)
-            ing_notes_cancel(r->x->worker->notes, &looks[i]->ask);
+        if (looks[i]->seen.state == PR_NOTE_WAIT)
+            pr_notes_cancel(r->x->worker->notes, &looks[i]->ask);
         pr_buf_fini(&looks[i]->key);
     }
     pr_free(g);
@@ -51,13 +51,13 @@ void ing_greylist_abort(struct restrictions *r)
 
 static void remember(struct greylist *g, const struct ing_greylist_verdict *v)
 {
-    struct notes *notes = g->r->x->worker->notes;
+    struct pr_notes *notes = g->r->x->worker->notes;
     char count[VALUE_MAX];
     if (v->value_ms > 0)
-        ing_notes_learn(notes, pr_buf_slice(&g->of_mail.key), pr_slice_str(v->value), v->value_ms);
+        pr_notes_learn(notes, pr_buf_slice(&g->of_mail.key), pr_slice_str(v->value), v->value_ms);
     (void)snprintf(count, sizeof count, "%u", v->passed);
     if (v->passed_ms > 0)
-        ing_notes_learn(notes, pr_buf_slice(&g->of_client.key), pr_slice_str(count), v->passed_ms);
+        pr_notes_learn(notes, pr_buf_slice(&g->of_client.key), pr_slice_str(count), v->passed_ms);
 }
 
 /* The run may ask the next question at once. */
@@ -90,10 +90,10 @@ static void take_answer(struct look *l)
 
 static bool both_known(const struct greylist *g)
 {
-    return g->of_client.seen.state != ING_NOTE_WAIT && g->of_mail.seen.state != ING_NOTE_WAIT;
+    return g->of_client.seen.state != PR_NOTE_WAIT && g->of_mail.seen.state != PR_NOTE_WAIT;
 }
 
-static void on_answered(struct ing_note_ask *ask)
+static void on_answered(struct pr_note_ask *ask)
 {
     struct greylist *g = ask->owner;
     take_answer(pr_container_of(ask, struct look, ask));
@@ -103,8 +103,8 @@ static void on_answered(struct ing_note_ask *ask)
 
 static void look_up(struct greylist *g, struct look *l)
 {
-    l->ask = (struct ing_note_ask){.answered = on_answered, .owner = g};
-    if (ing_notes_ask(g->r->x->worker->notes, pr_buf_slice(&l->key), &l->ask) != ING_NOTE_WAIT)
+    l->ask = (struct pr_note_ask){.answered = on_answered, .owner = g};
+    if (pr_notes_ask(g->r->x->worker->notes, pr_buf_slice(&l->key), &l->ask) != PR_NOTE_WAIT)
         take_answer(l);
 }
 

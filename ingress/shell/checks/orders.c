@@ -1,10 +1,9 @@
 /* orders.c - what access tables and policy servers order for the mail of one client beside accepting it: HOLD, PREPEND, DISCARD,
  * REDIRECT, BCC and FILTER. An order at connect or EHLO counts for each message of the session; a later one counts for its message. */
 #include "common/base/alloc.h"
-#include "common/sys/clock.h"
 #include "ingress/shell/checks/restrict.h"
 #include "ingress/shell/worker_internal.h"
-#include "ingress/shell/spool/spool_internal.h"
+#include "ingress/shell/spool/spool.h"
 #include "ingress/shell/stages/upload_copies.h"
 
 /* At MAIL, the orders for the message begin as those of connect and EHLO. */
@@ -50,15 +49,6 @@ void ing_orders_renew(struct restrictions *r)
     pr_access_orders_fini(&r->orders->message);
 }
 
-static void tell_unavailable(struct upload *u) { ing_upload_finish(u, ING_SPOOL_UNAVAILABLE, 0); }
-
-/* The queue does not get the message. */
-static void end_here(struct upload *u, void (*tell)(struct upload *u))
-{
-    u->committed_us = pr_clock_us();
-    ing_upload_later(u, tell);
-}
-
 bool ing_orders_commit(struct check_context *x, const struct mail_envelope *envelope)
 {
     const struct restrictions *r = x->state;
@@ -69,7 +59,7 @@ bool ing_orders_commit(struct check_context *x, const struct mail_envelope *enve
     const struct pr_access_orders *o = &r->orders->message;
     const char *filter = o->filter.len > 0 ? pr_config_filter(x->policy->config, pr_buf_slice(&o->filter)) : NULL;
     if (o->discard || (o->filter.len > 0 && filter == NULL)) { /* a reload has removed its route since EHLO */
-        end_here(u, o->discard ? ing_upload_discard : tell_unavailable);
+        ing_upload_drop(u, o->discard ? ING_SPOOL_OK : ING_SPOOL_UNAVAILABLE);
         return false;
     }
     for (struct pr_slice rest = pr_buf_slice(&o->bcc); rest.len > 0;)

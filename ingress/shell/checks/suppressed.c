@@ -1,17 +1,17 @@
 #include "ingress/shell/checks/suppressed.h"
 
 #include "common/base/alloc.h"
-#include "ingress/shell/spool/notes.h"
+#include "common/link/notes.h"
 #include "ingress/shell/worker_internal.h"
 
 struct question {
-    struct ing_note_ask ask;
+    struct pr_note_ask ask;
     bool waits;
     enum mail_cause cause;
 };
 
 struct suppressed {
-    struct notes *notes;
+    struct pr_notes *notes;
     void (*done)(void *data);
     void *data;
     size_t n, n_waiting;
@@ -21,10 +21,10 @@ struct suppressed {
 static void take_answer(struct question *q)
 {
     q->waits = false;
-    q->cause = q->ask.state == ING_NOTE_FOUND ? pr_mail_cause_named(q->ask.value) : MAIL_CAUSE_NR;
+    q->cause = q->ask.state == PR_NOTE_FOUND ? pr_mail_cause_named(q->ask.value) : MAIL_CAUSE_NR;
 }
 
-static void on_answered(struct ing_note_ask *ask)
+static void on_answered(struct pr_note_ask *ask)
 {
     struct suppressed *x = ask->owner;
     take_answer(pr_container_of(ask, struct question, ask));
@@ -43,9 +43,9 @@ struct suppressed *ing_suppressed_ask(struct worker *w, const struct mail_suppre
         struct question *q = &x->questions[i];
         query.address = addresses[i];
         /* Fresh, because whoever removes an entry sends the message again at once. */
-        q->ask = (struct ing_note_ask){.answered = on_answered, .owner = x, .fresh = true, .state = ING_NOTE_UNKNOWN};
-        q->waits = pr_mail_suppress_query_format(&query, ING_NOTE_KEY_MAX, &key) &&
-                   ing_notes_ask(w->notes, pr_buf_slice(&key), &q->ask) == ING_NOTE_WAIT;
+        q->ask = (struct pr_note_ask){.answered = on_answered, .owner = x, .fresh = true, .state = PR_NOTE_UNKNOWN};
+        q->waits = pr_mail_suppress_query_format(&query, PR_NOTE_KEY_MAX, &key) &&
+                   pr_notes_ask(w->notes, pr_buf_slice(&key), &q->ask) == PR_NOTE_WAIT;
         x->n_waiting += q->waits;
         if (!q->waits)
             take_answer(q);
@@ -62,6 +62,6 @@ void ing_suppressed_free(struct suppressed *x)
 {
     for (size_t i = 0; x != NULL && i < x->n; i++)
         if (x->questions[i].waits)
-            ing_notes_cancel(x->notes, &x->questions[i].ask);
+            pr_notes_cancel(x->notes, &x->questions[i].ask);
     pr_free(x);
 }

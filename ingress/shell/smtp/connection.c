@@ -15,10 +15,7 @@
 #include "ingress/inject/marks.h"
 #include "ingress/shell/smtp/screen.h"
 #include "ingress/shell/stages/signers.h"
-#include "ingress/shell/stages/upload_checks.h"
-#include "ingress/shell/stages/upload_copies.h"
-#include "ingress/shell/stages/upload_proxy.h"
-#include "ingress/shell/stages/upload_route.h"
+#include "ingress/shell/stages/stages.h"
 
 enum {
     LINGER_MS = 2000,
@@ -185,23 +182,11 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
     if (status != ING_SPOOL_OK)
         return status;
     set_upload(c, ing_upload_open(c->worker->spool, c, size_bytes));
-    if (c->policy->config->dkim.n_keys > 0 && ing_session_submits(c->session))
-        ing_upload_hash(c->upload, (enum dkim_canon)c->policy->config->dkim.body_canon);
-    if (ing_session_submits(c->session))
-        ing_upload_canonical(c->upload, c->lookups, ing_session_utf8(c->session));
-    bool report = is_own_report(c);
-    if (report && !c->listener->conf->filtered) {
-        ing_upload_copy(c->upload, c->lookups);
-    } else if (!c->listener->conf->filtered) {
-        ing_upload_check(c->upload, c->lookups, c->policy->checks, pr_slice_str(c->client.addr_text));
-        ing_upload_copy(c->upload, c->lookups);
-        ing_upload_filter(c->upload, c->lookups->content_filter);
-    } else {
-        ing_upload_find_hosted(c->upload, c->lookups);
-    }
-    ing_upload_route(c->upload, c->lookups, c->listener->conf->name);
-    const char *filter = report ? NULL : c->listener->proxy_filter;
-    if (!ing_checks_open(&c->checks, report) || (filter != NULL && !ing_upload_proxy(c->upload, c->lookups, filter))) {
+    const struct stage_origin origin = {.policy = c->policy, .lookups = c->lookups, .listener = c->listener->conf->name,
+                                        .proxy_filter = c->listener->proxy_filter, .client = pr_slice_str(c->client.addr_text),
+                                        .submitted = ing_session_submits(c->session), .utf8 = ing_session_utf8(c->session),
+                                        .filtered = c->listener->conf->filtered, .own_report = is_own_report(c)};
+    if (!ing_stages_open(c->upload, &origin) || !ing_checks_open(&c->checks, origin.own_report)) {
         do_abort(c);
         return ING_SPOOL_MEMORY;
     }

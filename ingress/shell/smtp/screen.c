@@ -5,7 +5,7 @@
 #include "common/sys/clock.h"
 #include "ingress/core/screen.h"
 #include "ingress/shell/worker_internal.h"
-#include "ingress/shell/spool/notes.h"
+#include "common/link/notes.h"
 
 enum { LISTS_MS = 2000 /* for DNS lists, after the wait for the greeting */ };
 #define SCREEN_LIMIT "/screen" /* no name of a listener */
@@ -20,7 +20,7 @@ struct screen {
     bool looking, heard;
     enum pr_access_screen says;
 
-    struct ing_note_ask ask;
+    struct pr_note_ask ask;
     bool asking;
     struct ing_screen_memory memory;
 
@@ -71,7 +71,7 @@ void ing_screen_free(struct screen *s)
     if (s->lookup != 0)
         pr_table_cancel(x->lookups->tables, s->lookup);
     if (s->asking)
-        ing_notes_cancel(x->worker->notes, &s->ask);
+        pr_notes_cancel(x->worker->notes, &s->ask);
     pr_buf_fini(&s->key);
     pr_buf_fini(&s->said);
     pr_free(s);
@@ -121,7 +121,7 @@ static void remember(const struct screen *s)
     struct pr_buf text = {0};
     uint64_t for_ms = ing_screen_write(&s->memory, &text);
     if (for_ms > 0)
-        ing_notes_learn(s->host.x->worker->notes, pr_buf_slice(&s->key), pr_buf_slice(&text), for_ms);
+        pr_notes_learn(s->host.x->worker->notes, pr_buf_slice(&s->key), pr_buf_slice(&text), for_ms);
     pr_buf_fini(&text);
 }
 
@@ -260,14 +260,14 @@ void ing_screen_bytes(struct screen *s, struct pr_slice bytes)
 
 static void recall(struct screen *s)
 {
-    if (s->ask.state == ING_NOTE_FOUND)
+    if (s->ask.state == PR_NOTE_FOUND)
         s->memory = ing_screen_recall(s->ask.value, s->ask.age_ms);
     /* Without a memory nobody could come again and be accepted. */
-    s->examines = tests_dialogue(config_of(s)) && s->memory.left_ms[ING_SCREEN_DIALOGUE] == 0 && s->ask.state != ING_NOTE_UNKNOWN;
+    s->examines = tests_dialogue(config_of(s)) && s->memory.left_ms[ING_SCREEN_DIALOGUE] == 0 && s->ask.state != PR_NOTE_UNKNOWN;
     begin_greeting(s);
 }
 
-static void on_recalled(struct ing_note_ask *ask)
+static void on_recalled(struct pr_note_ask *ask)
 {
     struct screen *s = ask->owner;
     s->asking = false;
@@ -276,8 +276,8 @@ static void on_recalled(struct ing_note_ask *ask)
 
 static void ask_memory(struct screen *s)
 {
-    s->ask = (struct ing_note_ask){.answered = on_recalled, .owner = s};
-    s->asking = ing_notes_ask(s->host.x->worker->notes, pr_buf_slice(&s->key), &s->ask) == ING_NOTE_WAIT;
+    s->ask = (struct pr_note_ask){.answered = on_recalled, .owner = s};
+    s->asking = pr_notes_ask(s->host.x->worker->notes, pr_buf_slice(&s->key), &s->ask) == PR_NOTE_WAIT;
     if (!s->asking)
         recall(s);
 }

@@ -70,22 +70,42 @@ void ing_spool_rate_send(struct spool *sp, const struct wire_rate_req *req)
         (void)pr_link_send(l, false, &m, NULL); /* the book asks again */
 }
 
-enum ing_note_leader ing_spool_note_leader(struct spool *sp, uint32_t shard, uint64_t *ret_term)
+/* ---- notes ---- */
+
+static uint32_t count_shards(void *data) { return (uint32_t)((struct spool *)data)->book.shards.n; }
+
+static struct pr_link *notes_leader(void *data, uint32_t shard, uint64_t *ret_term)
 {
-    const struct pr_link *l = ing_spool_leader(sp, shard);
-    if (l == NULL)
-        return ING_NOTE_LEADER_NONE;
-    *ret_term = sp->book.shards.claims[shard][l->node].term;
-    return l->keeps_notes ? ING_NOTE_LEADER_OK : ING_NOTE_LEADER_OLD;
+    struct spool *sp = data;
+    struct pr_link *l = ing_spool_leader(sp, shard);
+    if (l != NULL)
+        *ret_term = sp->book.shards.claims[shard][l->node].term;
+    return l;
 }
 
-void ing_spool_notes_send(struct spool *sp, const struct wire_notes_req *req)
+struct pr_notes *ing_spool_notes_new(struct spool *sp)
 {
-    const struct wire_msg m = {.type = WIRE_NOTES_REQ, .notes_req = *req};
-    struct pr_link *l = ing_spool_leader(sp, req->shard);
-    if (l != NULL)
-        (void)pr_link_send(l, false, &m, NULL);
+    return pr_notes_new(&(struct pr_notes_options){.rules = {.entries_max = 16384, .wait_ms = 1000}, .n_shards = count_shards,
+                                                   .leader = notes_leader, .data = sp});
 }
+
+static void count_asks(const struct spool *sp, enum im_note_ask what, uint64_t now, uint64_t told)
+{
+    if (now > told)
+        pr_metric_add(sp->o.metrics, IM_NOTE_ASKS, what, 0, 0, (int64_t)(now - told));
+}
+
+void ing_spool_notes_tick(struct spool *sp, struct pr_notes *n)
+{
+    pr_notes_tick(n, pr_clock_now().mono);
+    struct pr_note_counts c = pr_notes_counts(n);
+    count_asks(sp, IM_NOTE_AT_ONCE, c.at_once, sp->notes_told.at_once);
+    count_asks(sp, IM_NOTE_WAITED, c.waited, sp->notes_told.waited);
+    count_asks(sp, IM_NOTE_UNANSWERED, c.unanswered, sp->notes_told.unanswered);
+    sp->notes_told = c;
+}
+
+/* ---- messages ---- */
 
 bool ing_spool_can_hold(const struct spool *sp)
 {
@@ -176,19 +196,10 @@ static void on_links_closed(void *data)
         on_closed(on_closed_data);
 }
 
-static int set_nodes(struct spool *sp, const struct spool_node *nodes, size_t n)
-{
-    struct pr_conf_node list[PR_LINKS_MAX];
-    for (size_t i = 0; i < n; i++)
-        list[i] = (struct pr_conf_node){.name = (char *)(uintptr_t)nodes[i].name, .address = (char *)(uintptr_t)nodes[i].address,
-                                        .bulk_address = (char *)(uintptr_t)nodes[i].bulk_address};
-    return pr_links_set_nodes(&sp->links, list, n, pr_clock_now().mono);
-}
-
-void ing_spool_set_nodes(struct spool *sp, const struct spool_node *nodes, size_t n)
+void ing_spool_set_nodes(struct spool *sp, const struct pr_conf_node *nodes, size_t n)
 {
     if (!sp->closing)
-        (void)set_nodes(sp, nodes, n); /* logged, and tried again */
+        (void)pr_links_set_nodes(&sp->links, nodes, n, pr_clock_now().mono); /* logged, and tried again */
 }
 
 int ing_spool_new(uv_loop_t *loop, const struct spool_options *o, struct spool **ret)
@@ -203,7 +214,7 @@ int ing_spool_new(uv_loop_t *loop, const struct spool_options *o, struct spool *
     pr_list_init(&sp->later);
     sp->links = (struct pr_links){.role = &ing_spool_role, .ctx = o->ctx, .loop = loop, .log = o->log, .metrics = o->metrics,
                                   .node_id = pr_slice_str(sp->node_id), .http = o->http, .boot_id = o->boot_id, .lane = o->lane, .data = sp};
-    int rc = set_nodes(sp, o->nodes, o->n_nodes);
+    int rc = pr_links_set_nodes(&sp->links, o->nodes, o->n_nodes, pr_clock_now().mono);
     if (rc == 0)
         *ret = sp;
     else

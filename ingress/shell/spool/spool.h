@@ -16,11 +16,11 @@
 
 #include "common/base/log.h"
 #include "common/conf/config.h"
+#include "common/link/notes.h"
 #include "common/mailauth/dkim/hash.h"
 #include "common/net/bus/bus.h"
 #include "common/wire/messages.h"
 #include "ingress/cluster/handover.h"
-#include "ingress/cluster/note_book.h"
 #include "ingress/cluster/rate_book.h"
 #include "ingress/core/session.h"
 #include "ingress/shell/spool/budget.h"
@@ -42,13 +42,9 @@ struct spool_owner {
     void (*refused)(void *owner, const struct ing_verdict *verdict);
 };
 
-struct spool_node {
-    const char *name, *address, *bulk_address;
-};
-
 struct spool_options {
     struct pr_bus_ctx *ctx;
-    const struct spool_node *nodes; /* borrowed until return; at most ING_NODES_MAX */
+    const struct pr_conf_node *nodes; /* borrowed until return */
     size_t n_nodes;
     struct pr_slice node_id; /* borrowed until return */
     struct pr_slice http;    /* where this process serves its metrics; borrowed */
@@ -67,7 +63,7 @@ struct spool_options {
 
 PR_MUST_USE int ing_spool_new(uv_loop_t *loop, const struct spool_options *o, struct spool **ret);
 /* Sets another list of nodes; links to nodes that stay are kept. */
-void ing_spool_set_nodes(struct spool *sp, const struct spool_node *nodes, size_t n);
+void ing_spool_set_nodes(struct spool *sp, const struct pr_conf_node *nodes, size_t n);
 /* For what goes into envelopes (describe.c). Without it nothing does. Borrowed until the next call. */
 void ing_spool_set_config(struct spool *sp, const struct pr_config *config);
 /* No upload may be left. on_closed is called from the loop, after the spool is freed. */
@@ -92,9 +88,10 @@ void ing_spool_tick(struct spool *sp);
 /* The shard that counts a name, and the node that leads it (ingress/cluster/rate_book.h). */
 uint32_t ing_spool_rate_shard(const struct spool *sp, struct pr_slice name);
 enum ing_rate_tally ing_spool_rate_tally(struct spool *sp, uint32_t shard, uint64_t *ret_term);
-/* For ingress/cluster/note_book.h. */
-enum ing_note_leader ing_spool_note_leader(struct spool *sp, uint32_t shard, uint64_t *ret_term);
-void ing_spool_notes_send(struct spool *sp, const struct wire_notes_req *req);
+/* Borrows the spool. The caller passes it the answers of on_notes, and frees it. */
+struct pr_notes *ing_spool_notes_new(struct spool *sp);
+/* Call this about ten times a second. */
+void ing_spool_notes_tick(struct spool *sp, struct pr_notes *n);
 void ing_spool_rate_send(struct spool *sp, const struct wire_rate_req *req);
 
 struct upload *ing_upload_open(struct spool *sp, void *owner, uint64_t size_hint);

@@ -120,6 +120,7 @@ struct spool {
     enum ing_intake intake;
     struct ing_book book;
     uint64_t resent; /* already added to the metrics */
+    struct pr_note_counts notes_told; /* likewise */
     struct pr_map uploads; /* pending table: first half of the token -> struct upload */
     struct pr_list with_parts;
     struct pr_list later; /* struct upload_pipeline.later_link: their owners must still be told something */

@@ -17,7 +17,6 @@ struct stage_origin {
     bool utf8;                /* addresses may hold UTF-8 */
     bool filtered;            /* the message returns from a content filter */
     bool own_report;          /* we wrote it; it quotes what a filter may have refused */
-    bool feedback;            /* a recipient may be a return path or a complaint address of ours */
 };
 
 /* Call before the first byte. What the envelope of the commit points to is then borrowed until the upload has ended.

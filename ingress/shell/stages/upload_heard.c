@@ -6,6 +6,8 @@
  *      understood. If nobody is left, the client gets its 250 here.
  *
  * A client that gets a 451 after step 3 has begun sends the report again, so an event may be logged twice. */
+#include "ingress/shell/stages/upload_heard.h"
+
 #include "common/base/alloc.h"
 #include "common/conf/feedback.h"
 #include "common/delivery/feedback/match.h"
@@ -26,14 +28,12 @@ struct upload_heard {
 
 static struct upload_heard *of(struct stage *s) { return pr_container_of(s, struct upload_heard, pieces.stage); }
 
-static bool on_open(struct upload *u, const struct stage_origin *origin)
+bool ing_upload_hear(struct upload *u, struct lookups *lookups)
 {
-    if (!origin->feedback)
-        return true;
     if (!ing_upload_reserve(u))
         return false;
     struct upload_heard *h = pr_new(struct upload_heard);
-    h->lookups = ing_lookups_ref(origin->lookups);
+    h->lookups = ing_lookups_ref(lookups);
     ing_pieces_join(&h->pieces, u, &ing_stage_heard);
     return true;
 }
@@ -164,4 +164,4 @@ static void on_finish(struct stage *s, const struct mail_envelope *envelope, str
         ing_upload_later(s->upload, go_on);
 }
 
-const struct stage_type ing_stage_heard = {STAGE_HEARD, on_open, ing_pieces_keep, on_finish, on_free};
+const struct stage_type ing_stage_heard = {STAGE_HEARD, NULL, ing_pieces_keep, on_finish, on_free};

@@ -198,14 +198,14 @@ static void on_tick(uv_timer_t *t)
 static int on_start(struct pr_worker *worker, uv_loop_t *loop, void *data)
 {
     struct ingress *in = data;
-    struct spool_node nodes[NODES_MAX];
+    struct pr_conf_node nodes[NODES_MAX];
     char addresses[NODES_MAX][2][48];
     (void)worker;
     in->loop = loop;
     for (unsigned n = 0; n < in->w->plan.nodes; n++) {
         bus_address(n, false, addresses[n][0], sizeof addresses[n][0]);
         bus_address(n, true, addresses[n][1], sizeof addresses[n][1]);
-        nodes[n] = (struct spool_node){in->w->procs[PROC_NODE + n].name, addresses[n][0], addresses[n][1]};
+        nodes[n] = (struct pr_conf_node){.name = in->w->procs[PROC_NODE + n].name, .address = addresses[n][0], .bulk_address = addresses[n][1]};
     }
     struct spool_options o = {.nodes = nodes,
                               .n_nodes = in->w->plan.nodes,

@@ -56,7 +56,7 @@ static void test_long_key(void **state)
     struct mail_address x = address(from), y = address(to);
     ing_greylist_key(&rules, v4, &x, &y, &a);
     ing_greylist_key(&rules, v4, &y, &x, &b);
-    assert_true(a.len <= ING_NOTE_KEY_MAX && b.len == a.len);
+    assert_true(a.len <= PR_NOTE_KEY_MAX && b.len == a.len);
     assert_false(pr_slice_eq(pr_buf_slice(&a), pr_buf_slice(&b)));
     pr_buf_fini(&a);
     pr_buf_fini(&b);
@@ -72,16 +72,16 @@ static void test_verdicts(void **state)
         unsigned passed;
         uint64_t passed_ms;
     } cases[] = {
-        {{.state = ING_NOTE_NONE}, {.state = ING_NOTE_NONE}, ING_GREYLIST_NEW, 5 * MINUTE, 2 * DAY, 0, 0},
-        {{.state = ING_NOTE_NONE}, {ING_NOTE_FOUND, PR_SLICE_LIT("waits"), 5 * MINUTE - 1}, ING_GREYLIST_EARLY, 1, 0, 0, 0},
-        {{.state = ING_NOTE_NONE}, {ING_NOTE_FOUND, PR_SLICE_LIT("waits"), 5 * MINUTE}, ING_GREYLIST_PASSED, 0, 35ULL * DAY, 1, 35ULL * DAY},
-        {{ING_NOTE_FOUND, PR_SLICE_LIT("3"), DAY}, {ING_NOTE_FOUND, PR_SLICE_LIT("waits"), DAY}, ING_GREYLIST_PASSED, 0, 35ULL * DAY, 4, 35ULL * DAY},
-        {{ING_NOTE_FOUND, PR_SLICE_LIT("4"), DAY}, {ING_NOTE_FOUND, PR_SLICE_LIT("passed"), DAY}, ING_GREYLIST_KNOWN, 0, 0, 0, 0},
-        {{ING_NOTE_FOUND, PR_SLICE_LIT("4"), DAY}, {ING_NOTE_FOUND, PR_SLICE_LIT("passed"), DAY + 1}, ING_GREYLIST_KNOWN, 0, 35ULL * DAY, 0, 0},
-        {{ING_NOTE_FOUND, PR_SLICE_LIT("5"), DAY}, {.state = ING_NOTE_NONE}, ING_GREYLIST_CLIENT, 0, 0, 5, 0},
-        {{ING_NOTE_FOUND, PR_SLICE_LIT("5"), DAY + 1}, {.state = ING_NOTE_NONE}, ING_GREYLIST_CLIENT, 0, 0, 5, 35ULL * DAY},
-        {{.state = ING_NOTE_UNKNOWN}, {.state = ING_NOTE_UNKNOWN}, ING_GREYLIST_UNKNOWN, 0, 0, 0, 0},
-        {{ING_NOTE_FOUND, PR_SLICE_LIT("junk"), 0}, {.state = ING_NOTE_NONE}, ING_GREYLIST_NEW, 5 * MINUTE, 2 * DAY, 0, 0},
+        {{.state = PR_NOTE_NONE}, {.state = PR_NOTE_NONE}, ING_GREYLIST_NEW, 5 * MINUTE, 2 * DAY, 0, 0},
+        {{.state = PR_NOTE_NONE}, {PR_NOTE_FOUND, PR_SLICE_LIT("waits"), 5 * MINUTE - 1}, ING_GREYLIST_EARLY, 1, 0, 0, 0},
+        {{.state = PR_NOTE_NONE}, {PR_NOTE_FOUND, PR_SLICE_LIT("waits"), 5 * MINUTE}, ING_GREYLIST_PASSED, 0, 35ULL * DAY, 1, 35ULL * DAY},
+        {{PR_NOTE_FOUND, PR_SLICE_LIT("3"), DAY}, {PR_NOTE_FOUND, PR_SLICE_LIT("waits"), DAY}, ING_GREYLIST_PASSED, 0, 35ULL * DAY, 4, 35ULL * DAY},
+        {{PR_NOTE_FOUND, PR_SLICE_LIT("4"), DAY}, {PR_NOTE_FOUND, PR_SLICE_LIT("passed"), DAY}, ING_GREYLIST_KNOWN, 0, 0, 0, 0},
+        {{PR_NOTE_FOUND, PR_SLICE_LIT("4"), DAY}, {PR_NOTE_FOUND, PR_SLICE_LIT("passed"), DAY + 1}, ING_GREYLIST_KNOWN, 0, 35ULL * DAY, 0, 0},
+        {{PR_NOTE_FOUND, PR_SLICE_LIT("5"), DAY}, {.state = PR_NOTE_NONE}, ING_GREYLIST_CLIENT, 0, 0, 5, 0},
+        {{PR_NOTE_FOUND, PR_SLICE_LIT("5"), DAY + 1}, {.state = PR_NOTE_NONE}, ING_GREYLIST_CLIENT, 0, 0, 5, 35ULL * DAY},
+        {{.state = PR_NOTE_UNKNOWN}, {.state = PR_NOTE_UNKNOWN}, ING_GREYLIST_UNKNOWN, 0, 0, 0, 0},
+        {{PR_NOTE_FOUND, PR_SLICE_LIT("junk"), 0}, {.state = PR_NOTE_NONE}, ING_GREYLIST_NEW, 5 * MINUTE, 2 * DAY, 0, 0},
     };
     for (size_t i = 0; i < PR_ARRAY_LEN(cases); i++) {
         struct ing_greylist_verdict v = ing_greylist_judge(&rules, &cases[i].client, &cases[i].seen);
@@ -91,7 +91,7 @@ static void test_verdicts(void **state)
     }
     struct ing_greylist_rules no_clients = rules;
     no_clients.auto_pass = 0;
-    const struct ing_greylist_seen often = {ING_NOTE_FOUND, PR_SLICE_LIT("9"), 0}, new = {.state = ING_NOTE_NONE};
+    const struct ing_greylist_seen often = {PR_NOTE_FOUND, PR_SLICE_LIT("9"), 0}, new = {.state = PR_NOTE_NONE};
     assert_int_equal(ing_greylist_judge(&no_clients, &often, &new).why, ING_GREYLIST_NEW);
 }
 

@@ -135,11 +135,12 @@ static int setup(void **state)
     struct pr_conf_errors *errors = NULL;
     (void)snprintf(b->dir, sizeof b->dir, "/tmp/pr-spool-XXXXXX");
     assert_non_null(mkdtemp(b->dir));
-    struct spool_node nodes[NODES];
+    struct pr_conf_node nodes[NODES];
+    char first[] = "first", second[] = "second";
     for (unsigned i = 0; i < NODES; i++) {
         (void)snprintf(b->address[i], sizeof b->address[i], "ipc://%s/c%u", b->dir, i);
         (void)snprintf(b->bulk[i], sizeof b->bulk[i], "ipc://%s/b%u", b->dir, i);
-        nodes[i] = (struct spool_node){i == 0 ? "first" : "second", b->address[i], b->bulk[i]};
+        nodes[i] = (struct pr_conf_node){.name = i == 0 ? first : second, .address = b->address[i], .bulk_address = b->bulk[i]};
     }
     uv_loop_init(&b->loop);
     uv_timer_init(&b->loop, &b->tick);
