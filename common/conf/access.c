@@ -1,11 +1,23 @@
 /* access.c - restriction lists: names, and the listeners that a rule applies to. */
 #include "common/base/alloc.h"
+#include "common/conf/conditions.h"
 #include "common/conf/impl.h"
 
 const char *const pr_access_stage_names[] = {"connect", "helo", "mail", "rcpt", "data", "end_of_data", NULL};
-#define NAME(id, name) name,
-const char *const pr_access_if_names[] = {PR_ACCESS_IFS(NAME, NAME) NULL};
 const char *const pr_access_then_names[] = {"auto", "permit", "relay", "reject", "defer", "warn", NULL};
+
+const char *const pr_access_if_names[] = {
+#define CONDITION(id, name, ...) #name,
+#include "common/conf/conditions.inc"
+#undef CONDITION
+    NULL};
+
+const struct pr_condition pr_conditions[PR_IF_NR] = {
+#define CONDITION(id, name, stage, action, number, status, words, ...) \
+    {.from = PR_ACCESS_##stage, .then = PR_THEN_##action, .code = number, .enhanced = status, .text = words, __VA_ARGS__},
+#include "common/conf/conditions.inc"
+#undef CONDITION
+};
 
 bool pr_conf_rule_applies(const struct pr_conf_rule *r, const struct pr_conf_listener *l)
 {
@@ -52,7 +64,7 @@ static bool has_rule(const struct pr_config *c, enum pr_access_stage stage, cons
 
 static bool is_about_content(const struct pr_conf_rule *r)
 {
-    return r->if_ == PR_IF_DKIM || r->if_ == PR_IF_ARC || r->if_ == PR_IF_DMARC;
+    return pr_conditions[r->if_].from == PR_ACCESS_END;
 }
 
 bool pr_conf_needs_mailauth(const struct pr_config *c, const struct pr_conf_listener *l)

@@ -114,21 +114,13 @@ enum pr_access_stage {
 enum { PR_ACCESS_CLASSES = PR_ACCESS_STAGE_NR, PR_ACCESS_LIST_NR };
 extern const char *const pr_access_stage_names[PR_ACCESS_STAGE_NR + 1]; /* ends with NULL, like the arrays below */
 
-/* The conditions of rules; the names for the schema and for metrics are made from this list. */
-#define PR_ACCESS_IFS(FIRST, NEXT)                                                                                          \
-    FIRST(ANY, "any") NEXT(TRUSTED_NETWORK, "trusted_network") NEXT(AUTHENTICATED, "authenticated")                         \
-    NEXT(UNAUTH_DESTINATION, "unauth_destination") NEXT(NO_REVERSE_CLIENT, "no_reverse_client")                             \
-    NEXT(UNKNOWN_CLIENT, "unknown_client") NEXT(NON_FQDN_HELO, "non_fqdn_helo") NEXT(UNKNOWN_HELO, "unknown_helo")          \
-    NEXT(NON_FQDN_SENDER, "non_fqdn_sender") NEXT(UNKNOWN_SENDER_DOMAIN, "unknown_sender_domain")                           \
-    NEXT(SENDER_LOGIN_MISMATCH, "sender_login_mismatch") NEXT(NON_FQDN_RECIPIENT, "non_fqdn_recipient")                     \
-    NEXT(UNKNOWN_RECIPIENT_DOMAIN, "unknown_recipient_domain") NEXT(MULTI_RECIPIENT_BOUNCE, "multi_recipient_bounce")       \
-    NEXT(CLIENT_TABLE, "client_table") NEXT(HELO_TABLE, "helo_table") NEXT(SENDER_TABLE, "sender_table")                    \
-    NEXT(RECIPIENT_TABLE, "recipient_table") NEXT(DNSBL, "dnsbl") NEXT(DNSWL, "dnswl") NEXT(SPF, "spf")                     \
-    NEXT(DKIM, "dkim") NEXT(ARC, "arc") NEXT(DMARC, "dmarc") NEXT(POLICY_SERVICE, "policy_service")    \
-    NEXT(CLASS, "class") NEXT(UNVERIFIED_SENDER, "unverified_sender") NEXT(UNVERIFIED_RECIPIENT, "unverified_recipient") \
-    NEXT(GREYLIST, "greylist")
-#define PR_ACCESS_ENUM(id, name) PR_IF_##id,
-enum pr_access_if { PR_ACCESS_IFS(PR_ACCESS_ENUM, PR_ACCESS_ENUM) PR_IF_NR };
+/* The conditions of rules; see conditions.h. */
+enum pr_access_if {
+#define CONDITION(id, ...) PR_IF_##id,
+#include "common/conf/conditions.inc"
+#undef CONDITION
+    PR_IF_NR
+};
 extern const char *const pr_access_if_names[PR_IF_NR + 1];
 
 enum pr_access_then {

@@ -63,24 +63,19 @@
      .def_help = otherwise, .help = text}
 
 #define RULE(f) IN(pr_conf_rule, f)
-#define FIRST_NAME(id, name) name
-#define NEXT_NAME(id, name) "|" name
+static const char condition_choices[] =
+#define CONDITION(id, name, ...) "|" #name
+#include "common/conf/conditions.inc"
+#undef CONDITION
+    ;
 /* The items are the same for each stage; the help is shown with rcpt, where most rules belong. */
 #define RESTRICTIONS(stage, id, intro)                                                                                \
     {.path = "ingress.restrictions." stage, .type = CONF_ENTRIES,                                                     \
      FIELDS(ingress.restrictions[id].rules, ingress.restrictions[id].n), .max = 1000,                                 \
      .help = intro " The rules are tried in order; the first one that accepts or refuses ends the list."},            \
     {.path = "ingress.restrictions." stage "[].if", .type = CONF_ENUM, .flags = CONF_F_REQUIRED, RULE(if_),           \
-     .choices = PR_ACCESS_IFS(FIRST_NAME, NEXT_NAME),                                                                 \
-     .help = "Condition of the rule. Postfix: permit_mynetworks, permit_sasl_authenticated, "                         \
-             "reject_unauth_destination, reject_unknown_reverse_client_hostname, reject_unknown_client_hostname, "    \
-             "reject_non_fqdn_helo_hostname (with reject_invalid_helo_hostname), reject_unknown_helo_hostname, "      \
-             "reject_non_fqdn_sender, "                                                                               \
-             "reject_unknown_sender_domain, reject_sender_login_mismatch, reject_non_fqdn_recipient, "                \
-             "reject_unknown_recipient_domain, reject_multi_recipient_bounce, check_client_access, check_helo_access, " \
-             "check_sender_access, check_recipient_access, reject_rbl_client, permit_dnswl_client, "                   \
-             "check_policy_service; spf is like policyd-spf, greylist like postgrey, class like a name of smtpd_restriction_classes, and unverified_sender and unverified_recipient are "   \
-             "reject_unverified_sender and reject_unverified_recipient."},                                                       \
+     .choices = condition_choices + 1,                                                                                \
+     .help = "Condition of the rule. `postrider config explain NAME` gives the rule for a restriction of Postfix."},  \
     {.path = "ingress.restrictions." stage "[].then", .type = CONF_ENUM, RULE(then), .def = "auto",                   \
      .choices = "auto|permit|relay|reject|defer|warn",                                                                \
      .help = "permit: skip the rest of this list; this never allows an unknown client to relay. relay: the same, and the " \

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/conditions.h"
 #include "common/conf/load.h"
 #include "common/conf/schema/postfix_names.h"
 #include "common/conf/schema/schema.h"
@@ -31,7 +32,7 @@ static void describe(const struct conf_item *item, struct pr_buf *out)
         pr_buf_char(out, '\n');
 }
 
-/* What may stand in Postfix's restriction lists. */
+/* Restrictions of Postfix that are not simply one of our conditions (conditions.inc). */
 static const struct {
     const char *name;
     const char *rule; /* NULL: there is none */
@@ -43,53 +44,21 @@ static const struct {
     {"defer_if_permit", NULL, "Use `then: defer` in the rule, or DEFER_IF_PERMIT in an access table."},
     {"defer_if_reject", NULL, "Not supported: a rule that refuses does so with its own code."},
     {"sleep", NULL, "Not supported: ingress.limits.error_delay slows down clients that make errors."},
-    {"permit_mynetworks", "{if: trusted_network}", NULL},
-    {"permit_sasl_authenticated", "{if: authenticated}", NULL},
     {"permit_tls_clientcerts", "{if: client_table, table: NAME}", "Client certificates decide nothing: list the clients' addresses."},
     {"permit_tls_all_clientcerts", "{if: client_table, table: NAME}", "Client certificates decide nothing: list the clients' addresses."},
     {"permit_inet_interfaces", "{if: client_table, table: NAME}", "List this machine's addresses, or put them into trusted_networks."},
     {"permit_auth_destination", NULL, "Not needed: mail for our own and relayed domains is accepted unless a rule refuses it."},
     {"permit_mx_backup", NULL, "Not supported: list the domains in ingress.relay_domains."},
-    {"reject_unauth_destination", "{if: unauth_destination}", "Postrider always refuses such mail."},
     {"defer_unauth_destination", "{if: unauth_destination, then: defer}", NULL},
     {"reject_unauth_pipelining", NULL, "Not needed: clients that do not wait for the reply to EHLO or DATA are always refused."},
     {"reject_plaintext_session", NULL, "Set ingress.listeners[].tls.mode to required."},
-    {"reject_unknown_reverse_client_hostname", "{if: no_reverse_client}", NULL},
-    {"reject_unknown_client_hostname", "{if: unknown_client}", NULL},
-    {"reject_unknown_forward_client_hostname", "{if: unknown_client}", NULL},
-    {"reject_unknown_client", "{if: unknown_client}", NULL},
-    {"reject_invalid_helo_hostname", "{if: non_fqdn_helo}", NULL},
-    {"reject_invalid_hostname", "{if: non_fqdn_helo}", NULL},
-    {"reject_non_fqdn_helo_hostname", "{if: non_fqdn_helo}", NULL},
-    {"reject_non_fqdn_hostname", "{if: non_fqdn_helo}", NULL},
-    {"reject_unknown_helo_hostname", "{if: unknown_helo}", NULL},
-    {"reject_unknown_hostname", "{if: unknown_helo}", NULL},
-    {"reject_non_fqdn_sender", "{if: non_fqdn_sender}", NULL},
-    {"reject_non_fqdn_recipient", "{if: non_fqdn_recipient}", NULL},
-    {"reject_unknown_sender_domain", "{if: unknown_sender_domain}", NULL},
-    {"reject_unknown_recipient_domain", "{if: unknown_recipient_domain}", NULL},
-    {"reject_authenticated_sender_login_mismatch", "{if: sender_login_mismatch}", NULL},
-    {"reject_known_sender_login_mismatch", "{if: sender_login_mismatch}", NULL},
-    {"reject_sender_login_mismatch", "{if: sender_login_mismatch}", NULL},
     {"reject_unauthenticated_sender_login_mismatch", NULL, "Not supported: a stranger may use any sender. Rules with spf, or ingress.mailauth, check that."},
-    {"reject_unverified_sender", "{if: unverified_sender}", NULL},
-    {"reject_unverified_recipient", "{if: unverified_recipient}", "Recipients of our own domains are asked about without a rule: see ingress.callouts."},
     {"reject_unlisted_recipient", NULL, "Not needed: recipients that no table of ingress.own_recipients contains are always refused."},
     {"reject_unlisted_sender", NULL, "Not supported: senders are not looked up in lists of recipients."},
-    {"reject_multi_recipient_bounce", "{if: multi_recipient_bounce}", "In the list data."},
-    {"check_client_access", "{if: client_table, table: NAME}", NULL},
     {"check_reverse_client_hostname_access", "{if: client_table, table: NAME}", "The client's name counts if it leads back to the address."},
-    {"check_helo_access", "{if: helo_table, table: NAME}", NULL},
-    {"check_sender_access", "{if: sender_table, table: NAME}", NULL},
-    {"check_recipient_access", "{if: recipient_table, table: NAME}", NULL},
     {"check_sasl_access", NULL, "Not supported: set what a login may do in ingress.auth.logins."},
     {"check_ccert_access", NULL, "Not supported: client certificates decide nothing."},
     {"check_etrn_access", NULL, "ETRN is not supported."},
-    {"reject_rbl_client", "{if: dnsbl}", "With the list in ingress.dnsbl."},
-    {"reject_maps_rbl", "{if: dnsbl}", "With the list in ingress.dnsbl."},
-    {"permit_dnswl_client", "{if: dnswl}", "With the list in ingress.dnsbl and lists: good."},
-    {"check_policy_service", "{if: policy_service, service: NAME}", "With the server in ingress.policy_services."},
-    {"postgrey", "{if: greylist}", "With the settings in ingress.greylist."},
     {"warn_if_reject", "{if: ..., then: warn}", "`then: warn` works in any rule."},
 };
 
@@ -103,6 +72,24 @@ static const struct {
     {"check_*_mx_access", "Not supported: tables are asked about names and addresses as given, not about their DNS records."},
     {"check_*_ns_access", "Not supported: tables are asked about names and addresses as given, not about their DNS records."},
 };
+
+static bool explain_condition(struct pr_slice name, struct pr_buf *out)
+{
+    for (size_t i = 0; i < PR_IF_NR; i++) {
+        const struct pr_condition *c = &pr_conditions[i];
+        for (struct pr_slice rest = pr_slice_str(c->postfix); rest.len > 0;) {
+            struct pr_slice known = pr_slice_cut(rest, '|', &rest);
+            if (!pr_slice_ieq(name, known))
+                continue;
+            pr_buf_printf(out, "%.*s (Postfix): ingress.restrictions.rcpt\n  A rule in this list: {if: %s%s}\n", PR_SLICE_ARG(known),
+                          pr_access_if_names[i], c->table ? ", table: NAME" : i == PR_IF_POLICY_SERVICE ? ", service: NAME" : "");
+            if (c->postfix_note != NULL)
+                pr_buf_printf(out, "  %s\n", c->postfix_note);
+            return true;
+        }
+    }
+    return false;
+}
 
 static bool explain_restriction(struct pr_slice name, struct pr_buf *out)
 {
@@ -131,7 +118,7 @@ static bool explain_restriction(struct pr_slice name, struct pr_buf *out)
 
 bool pr_conf_explain(struct pr_slice name, struct pr_buf *out)
 {
-    if (explain_restriction(name, out))
+    if (explain_condition(name, out) || explain_restriction(name, out))
         return true;
     struct pr_buf path = {0};
     pr_buf_add(&path, name);

@@ -1,6 +1,7 @@
 /* show.c - writes the effective configuration as YAML or JSON. */
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "common/conf/conditions.h"
 #include "common/conf/tools/changed.h"
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
@@ -198,9 +199,9 @@ static bool is_not_of_rule(const struct conf_item *item, const void *element)
         return false;
     const char *key = pr_conf_item_key(item);
     if (strcmp(key, "results") == 0)
-        return r->if_ != PR_IF_SPF && r->if_ != PR_IF_DKIM && r->if_ != PR_IF_ARC && r->if_ != PR_IF_DMARC;
+        return pr_conditions[r->if_].results == NULL;
     if (strcmp(key, "score") == 0)
-        return r->if_ != PR_IF_DNSBL && r->if_ != PR_IF_DNSWL;
+        return !pr_conditions[r->if_].score;
     return strcmp(key, "code") == 0 && r->code == 0;
 }
 

@@ -1,5 +1,6 @@
 /* access.c - checks restriction lists. A rule that would open a relay is reported with its line and a correction. */
 #include "common/base/alloc.h"
+#include "common/conf/conditions.h"
 #include "common/conf/validate/check.h"
 
 struct listed_rule {
@@ -27,43 +28,6 @@ static struct conf_mark rule_place(const struct conf_check *k, const struct list
     return (o == NULL ? rule_origin(k, l, "if") : o)->mark;
 }
 
-/* The first stage at which each condition can be evaluated, and whether strangers can forge it. */
-static const struct {
-    enum pr_access_stage from, to;
-    bool table;
-    const char *forged; /* why it must not permit relaying; NULL: it may */
-} conditions[PR_IF_NR] = {
-    [PR_IF_ANY] = {PR_ACCESS_CONNECT, PR_ACCESS_END, false, "everybody is meant"},
-    [PR_IF_TRUSTED_NETWORK] = {PR_ACCESS_CONNECT, PR_ACCESS_END, false, NULL},
-    [PR_IF_AUTHENTICATED] = {PR_ACCESS_MAIL, PR_ACCESS_END, false, NULL},
-    [PR_IF_UNAUTH_DESTINATION] = {PR_ACCESS_RCPT, PR_ACCESS_RCPT, false, "everybody is meant"},
-    [PR_IF_NO_REVERSE_CLIENT] = {PR_ACCESS_CONNECT, PR_ACCESS_END, false, "anybody can have such an address"},
-    [PR_IF_UNKNOWN_CLIENT] = {PR_ACCESS_CONNECT, PR_ACCESS_END, false, "anybody can have such an address"},
-    [PR_IF_NON_FQDN_HELO] = {PR_ACCESS_HELO, PR_ACCESS_END, false, "a client says what it likes in EHLO"},
-    [PR_IF_UNKNOWN_HELO] = {PR_ACCESS_HELO, PR_ACCESS_END, false, "a client says what it likes in EHLO"},
-    [PR_IF_NON_FQDN_SENDER] = {PR_ACCESS_MAIL, PR_ACCESS_END, false, "anybody can write any sender"},
-    [PR_IF_UNKNOWN_SENDER_DOMAIN] = {PR_ACCESS_MAIL, PR_ACCESS_END, false, "anybody can write any sender"},
-    [PR_IF_SENDER_LOGIN_MISMATCH] = {PR_ACCESS_MAIL, PR_ACCESS_END, false, "anybody can write any sender"},
-    [PR_IF_NON_FQDN_RECIPIENT] = {PR_ACCESS_RCPT, PR_ACCESS_RCPT, false, "everybody is meant"},
-    [PR_IF_UNKNOWN_RECIPIENT_DOMAIN] = {PR_ACCESS_RCPT, PR_ACCESS_RCPT, false, "everybody is meant"},
-    [PR_IF_MULTI_RECIPIENT_BOUNCE] = {PR_ACCESS_DATA, PR_ACCESS_END, false, "everybody is meant"},
-    [PR_IF_CLIENT_TABLE] = {PR_ACCESS_CONNECT, PR_ACCESS_END, true, NULL},
-    [PR_IF_HELO_TABLE] = {PR_ACCESS_HELO, PR_ACCESS_END, true, "a client says what it likes in EHLO"},
-    [PR_IF_SENDER_TABLE] = {PR_ACCESS_MAIL, PR_ACCESS_END, true, "anybody can write any sender"},
-    [PR_IF_RECIPIENT_TABLE] = {PR_ACCESS_RCPT, PR_ACCESS_RCPT, true, NULL},
-    [PR_IF_SPF] = {PR_ACCESS_MAIL, PR_ACCESS_END, false, "anybody can pass SPF for a domain of his own"},
-    [PR_IF_DKIM] = {PR_ACCESS_END, PR_ACCESS_END, false, "anybody can sign"},
-    [PR_IF_ARC] = {PR_ACCESS_END, PR_ACCESS_END, false, "anybody can seal"},
-    [PR_IF_DMARC] = {PR_ACCESS_END, PR_ACCESS_END, false, "anybody can pass DMARC for a domain of his own"},
-    [PR_IF_DNSBL] = {PR_ACCESS_CONNECT, PR_ACCESS_END, false, "strangers are meant"},
-    [PR_IF_DNSWL] = {PR_ACCESS_CONNECT, PR_ACCESS_END, false, "a client with a good reputation is still a stranger"},
-    [PR_IF_POLICY_SERVICE] = {PR_ACCESS_CONNECT, PR_ACCESS_END, false, NULL},
-    [PR_IF_UNVERIFIED_SENDER] = {PR_ACCESS_MAIL, PR_ACCESS_END, false, "strangers have addresses, too"},
-    [PR_IF_UNVERIFIED_RECIPIENT] = {PR_ACCESS_RCPT, PR_ACCESS_RCPT, false, "everybody is meant"},
-    [PR_IF_CLASS] = {PR_ACCESS_CONNECT, PR_ACCESS_END, false, NULL},
-    [PR_IF_GREYLIST] = {PR_ACCESS_RCPT, PR_ACCESS_RCPT, false, "strangers are meant"},
-};
-
 /* Checks entries in the configuration only; files are not read for this. */
 static bool means_everybody(const struct pr_config *c, const char *table)
 {
@@ -86,10 +50,10 @@ static void check_relay(const struct conf_check *k, const struct listed_rule *l)
     if (l->stage != PR_ACCESS_RCPT && !in_class(l))
         error_at(k, rule_place(k, l, "then"), "put the rule into restrictions.rcpt",
                  "relay is decided at each recipient");
-    else if (conditions[l->rule->if_].forged != NULL)
+    else if (pr_conditions[l->rule->if_].forged != NULL)
         warn_at(k, rule_place(k, l, "then"),
                 "then: permit; and for those who may send anywhere ingress.trusted_networks, AUTH, or a client_table",
-                "open relay: %s may send to any domain, and %s", name, conditions[l->rule->if_].forged);
+                "open relay: %s may send to any domain, and %s", name, pr_conditions[l->rule->if_].forged);
     else if (l->rule->if_ == PR_IF_CLIENT_TABLE && means_everybody(k->c, l->rule->table))
         warn_at(k, rule_place(k, l, "then"), "list the hosts that send through us, like 192.0.2.10 or 10.1.2.0/24",
                 "open relay: the table %s holds the whole Internet", l->rule->table);
@@ -98,7 +62,8 @@ static void check_relay(const struct conf_check *k, const struct listed_rule *l)
 static void check_stage(const struct conf_check *k, const struct listed_rule *l)
 {
     const char *name = pr_access_if_names[l->rule->if_];
-    enum pr_access_stage from = conditions[l->rule->if_].from, to = conditions[l->rule->if_].to;
+    enum pr_access_stage from = pr_conditions[l->rule->if_].from,
+                         to = pr_conditions[l->rule->if_].only_there ? from : PR_ACCESS_END;
     if (in_class(l) || (l->stage >= from && l->stage <= to))
         return; /* a class may be used at several stages: where a condition is not known, its rule does not apply */
     struct pr_buf hint = {0};
@@ -166,26 +131,20 @@ static void check_class(const struct conf_check *k, const struct listed_rule *l)
 /* The results that each check can have. */
 static void check_results(const struct conf_check *k, const struct listed_rule *l)
 {
-    static const char *const known[PR_IF_NR] = {
-        [PR_IF_SPF] = "none|neutral|pass|fail|softfail|temperror|permerror",
-        [PR_IF_DKIM] = "none|pass|fail|policy|temperror|permerror",
-        [PR_IF_ARC] = "none|pass|fail|temperror",
-        [PR_IF_DMARC] = "none|pass|fail|temperror|permerror",
-    };
     const struct pr_conf_rule *r = l->rule;
     const struct conf_origin *o = rule_origin(k, l, "results");
-    if (o != NULL && known[r->if_] == NULL)
+    if (o != NULL && pr_conditions[r->if_].results == NULL)
         error_at(k, o->mark, "spf, dkim, arc, dmarc", "%s has no results", pr_access_if_names[r->if_]);
-    for (size_t i = 0; o != NULL && known[r->if_] != NULL && i < r->n_results; i++) {
-        struct pr_slice rest = pr_slice_str(known[r->if_]);
+    for (size_t i = 0; o != NULL && pr_conditions[r->if_].results != NULL && i < r->n_results; i++) {
+        struct pr_slice rest = pr_slice_str(pr_conditions[r->if_].results);
         while (rest.ptr != NULL && !pr_slice_eq_str(pr_slice_cut(rest, '|', &rest), r->results[i]))
             if (rest.ptr == NULL)
-                error_at(k, o->member_marks == NULL ? o->mark : o->member_marks[i], known[r->if_],
+                error_at(k, o->member_marks == NULL ? o->mark : o->member_marks[i], pr_conditions[r->if_].results,
                          "%s has no result \"%s\"", pr_access_if_names[r->if_], r->results[i]);
     }
 }
 
-static bool asks_lists(const struct pr_conf_rule *r) { return r->if_ == PR_IF_DNSBL || r->if_ == PR_IF_DNSWL; }
+static bool asks_lists(const struct pr_conf_rule *r) { return pr_conditions[r->if_].score; }
 
 /* Settings that count with other conditions or results only, and scores that no client can have. */
 static void check_effect(const struct conf_check *k, const struct listed_rule *l)
@@ -226,7 +185,7 @@ static bool ends_list(const struct conf_check *k, const struct listed_rule *l)
 static void check_rule(const struct conf_check *k, const struct listed_rule *l)
 {
     const struct pr_conf_rule *r = l->rule;
-    bool table = conditions[r->if_].table;
+    bool table = pr_conditions[r->if_].table;
     const char *name = pr_access_if_names[r->if_];
     if (table && r->table == NULL)
         error_at(k, rule_place(k, l, NULL), "table: NAME, and `tables` with that name", "%s needs a table", name);
@@ -237,7 +196,7 @@ static void check_rule(const struct conf_check *k, const struct listed_rule *l)
         error_at(k, rule_place(k, l, "table"), "name one of `tables`", "there is no table \"%s\"", r->table);
     if (r->if_ == PR_IF_ANY && r->then == PR_THEN_AUTO)
         error_at(k, rule_place(k, l, NULL), "then: reject, or another", "any needs `then`");
-    if ((r->if_ == PR_IF_DNSBL || r->if_ == PR_IF_DNSWL) && k->c->ingress.n_dnsbl == 0)
+    if (asks_lists(r) && k->c->ingress.n_dnsbl == 0)
         error_at(k, rule_place(k, l, NULL), "ingress.dnsbl: [{zone: zen.spamhaus.org}]",
                  "no DNS list is named in ingress.dnsbl");
     if (r->then == PR_THEN_DEFER && r->code >= 500)

@@ -18,6 +18,12 @@
 #include "common/base/assert.h"
 #include "common/mail/reply.h"
 
+static enum answer (*const evaluate[PR_IF_NR])(struct pr_access_run *r, const struct pr_conf_rule *rule) = {
+#define CONDITION(id, name, ...) pr_condition_##name,
+#include "common/conf/conditions.inc"
+#undef CONDITION
+};
+
 /* ---- life ---- */
 
 static bool needs_dns(const struct pr_config *c)
@@ -30,7 +36,7 @@ static bool needs_dns(const struct pr_config *c)
         return true;
     for (size_t s = 0; s < PR_ACCESS_LIST_NR; s++)
         for (size_t i = 0; i < c->ingress.restrictions[s].n; i++)
-            if (pr_access_conditions[c->ingress.restrictions[s].rules[i].if_].dns)
+            if (pr_conditions[c->ingress.restrictions[s].rules[i].if_].dns)
                 return true;
     return false;
 }
@@ -108,7 +114,7 @@ static bool null_mx_reply(struct pr_access_run *r, enum pr_access_if condition)
 
 static void access_refuse(struct pr_access_run *r, const struct pr_conf_rule *rule, const struct access_action *said, bool unsure)
 {
-    const struct access_condition *c = &pr_access_conditions[rule->if_];
+    const struct pr_condition *c = &pr_conditions[rule->if_];
     struct pr_access_result *res = &r->result;
     bool defer = res->then == PR_THEN_DEFER;
     uint16_t code = rule->code != 0 ? (uint16_t)rule->code : said->code != 0 ? said->code : c->code;
@@ -140,7 +146,7 @@ static enum pr_access_then wanted(struct pr_access_run *r, const struct pr_conf_
     *ret_unsure = answer == ANSWER_UNSURE;
     if (answer == ANSWER_NO)
         return PR_THEN_AUTO;
-    bool table = pr_access_conditions[rule->if_].then == PR_THEN_AUTO;
+    bool table = pr_conditions[rule->if_].then == PR_THEN_AUTO;
     if (answer == ANSWER_YES && table) {
         bool known = pr_access_action_read(r->access->config, pr_buf_slice(&r->value), said);
         if (known && said->then == PR_THEN_AUTO)
@@ -149,7 +155,7 @@ static enum pr_access_then wanted(struct pr_access_run *r, const struct pr_conf_
             then = said->then;
         *ret_unsure = !known && rule->then == PR_THEN_AUTO;
     } else if (then == PR_THEN_AUTO) {
-        then = pr_access_conditions[rule->if_].then;
+        then = pr_conditions[rule->if_].then;
     }
     return *ret_unsure && then != PR_THEN_WARN ? PR_THEN_DEFER : then;
 }
@@ -261,7 +267,7 @@ static struct pr_slice class_called(const struct pr_access_run *r, const struct 
     struct pr_slice value = pr_slice_trim(pr_buf_slice(&r->value));
     if (answer == ANSWER_YES && rule->if_ == PR_IF_CLASS)
         return pr_slice_str(rule->class_);
-    bool says = answer == ANSWER_YES && rule->then == PR_THEN_AUTO && pr_access_conditions[rule->if_].then == PR_THEN_AUTO;
+    bool says = answer == ANSWER_YES && rule->then == PR_THEN_AUTO && pr_conditions[rule->if_].then == PR_THEN_AUTO;
     return says && !pr_access_action_parse(value, &a) && pr_conf_has_class(r->access->config, value) ? value : pr_slice("", 0);
 }
 
@@ -289,7 +295,7 @@ static bool run(struct pr_access_run *r)
             next_rule(r);
             continue;
         }
-        enum answer answer = pr_access_conditions[rule->if_].answer(r, rule);
+        enum answer answer = evaluate[rule->if_](r, rule);
         if (answer == ANSWER_WAIT) {
             r->running = false;
             return false;

@@ -4,6 +4,7 @@
 #ifndef PR_ACCESS_ACCESS_INTERNAL_H
 #define PR_ACCESS_ACCESS_INTERNAL_H
 
+#include "common/conf/conditions.h"
 #include "common/filter/access/access.h"
 #include "common/net/dns/answers.h"
 #include "common/net/dns/resolver.h"
@@ -101,15 +102,10 @@ struct pr_access_run {
 /* access.c: call this when an answer has arrived; continues the run, unless it is running already. */
 void pr_access_heard(struct pr_access_run *r);
 
-/* conditions.c */
-struct access_condition {
-    enum answer (*answer)(struct pr_access_run *r, const struct pr_conf_rule *rule);
-    enum pr_access_then then; /* AUTO: the table's value decides */
-    uint16_t code;
-    const char *enhanced, *text;
-    bool dns;
-};
-extern const struct access_condition pr_access_conditions[PR_IF_NR];
+/* One function for each row of conditions.inc. What it has found may go into r->detail. */
+#define CONDITION(id, name, ...) enum answer pr_condition_##name(struct pr_access_run *r, const struct pr_conf_rule *rule);
+#include "common/conf/conditions.inc"
+#undef CONDITION
 
 /* client.c */
 /* WAIT, or the result is in name_state. */
@@ -118,11 +114,7 @@ enum answer pr_access_client_name(struct pr_access_run *r);
 enum answer pr_access_client_score(struct pr_access_run *r);
 void pr_access_client_fini(struct pr_access_run *r);
 
-/* sender.c: what SPF, DKIM, ARC and DMARC say. Each notes the result in r->detail. */
-enum answer pr_access_spf(struct pr_access_run *r, const struct pr_conf_rule *rule);
-enum answer pr_access_dkim(struct pr_access_run *r, const struct pr_conf_rule *rule);
-enum answer pr_access_arc(struct pr_access_run *r, const struct pr_conf_rule *rule);
-enum answer pr_access_dmarc(struct pr_access_run *r, const struct pr_conf_rule *rule);
+/* sender.c */
 void pr_access_sender_fini(struct pr_access_run *r);
 
 /* keys.c */

@@ -10,7 +10,7 @@
 static enum answer yes_if(bool yes) { return yes ? ANSWER_YES : ANSWER_NO; }
 
 #define KNOWN(name, expression)                                                                   \
-    static enum answer name(struct pr_access_run *r, const struct pr_conf_rule *rule)            \
+    enum answer pr_condition_##name(struct pr_access_run *r, const struct pr_conf_rule *rule)     \
     {                                                                                             \
         const struct pr_access_facts *f = &r->facts;                                              \
         (void)rule;                                                                               \
@@ -60,13 +60,13 @@ static enum answer of_name(struct pr_access_run *r, bool reverse_only)
     return yes_if(reverse_only ? r->n_names == 0 : r->name_state != NAME_TRUE);
 }
 
-static enum answer no_reverse_client(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_no_reverse_client(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     (void)rule;
     return of_name(r, true);
 }
 
-static enum answer unknown_client(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_unknown_client(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     (void)rule;
     return of_name(r, false);
@@ -113,7 +113,7 @@ static enum answer unknown_domain(struct pr_access_run *r, struct pr_slice domai
     return r->dns == PR_DNS_TEMP ? ANSWER_UNSURE : yes_if(r->dns != PR_DNS_OK || r->null_mx);
 }
 
-static enum answer unknown_helo(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_unknown_helo(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     (void)rule;
     return unknown_domain(r, r->facts.helo);
@@ -124,13 +124,13 @@ static enum answer unknown_of(struct pr_access_run *r, const struct mail_address
     return a == NULL || a->kind != MAIL_ADDRESS_DOMAIN ? ANSWER_NO : unknown_domain(r, a->domain);
 }
 
-static enum answer unknown_sender_domain(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_unknown_sender_domain(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     (void)rule;
     return unknown_of(r, r->facts.sender);
 }
 
-static enum answer unknown_recipient_domain(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_unknown_recipient_domain(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     (void)rule;
     return unknown_of(r, r->facts.recipient);
@@ -188,7 +188,7 @@ static enum answer ask_with_name(struct pr_access_run *r, const struct pr_conf_r
     return answer == ANSWER_NO && nameless ? ANSWER_UNSURE : answer;
 }
 
-static enum answer client_table(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_client_table(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     enum pr_table_type type = type_of(r, rule->table);
     char text[INET6_ADDRSTRLEN] = "";
@@ -205,7 +205,7 @@ static enum answer client_table(struct pr_access_run *r, const struct pr_conf_ru
     return ask_with_name(r, rule, type);
 }
 
-static enum answer helo_table(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_helo_table(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     if (r->keys.n == 0)
         pr_access_keys_domain(&r->keys, r->facts.helo, type_of(r, rule->table) == PR_TABLE_PCRE);
@@ -222,12 +222,12 @@ static enum answer mailbox_table(struct pr_access_run *r, const struct pr_conf_r
     return ask_table(r, rule);
 }
 
-static enum answer sender_table(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_sender_table(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     return mailbox_table(r, rule, r->facts.sender);
 }
 
-static enum answer recipient_table(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_recipient_table(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     return mailbox_table(r, rule, r->facts.recipient);
 }
@@ -243,12 +243,12 @@ static enum answer of_score(struct pr_access_run *r, int64_t at_least, int64_t a
     return yes_if(r->score >= at_least && r->score <= at_most);
 }
 
-static enum answer dnsbl(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_dnsbl(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     return of_score(r, rule->score, INT64_MAX);
 }
 
-static enum answer dnswl(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_dnswl(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     return of_score(r, INT64_MIN, -(int64_t)rule->score);
 }
@@ -257,7 +257,7 @@ static enum answer dnswl(struct pr_access_run *r, const struct pr_conf_rule *rul
 
 /* The host asks them: it knows more about the client, and whoever only explains the rules must not change what a server
  * remembers. */
-static enum answer policy_service(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_policy_service(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     if (r->ops->ask == NULL) {
         pr_buf_printf(&r->detail, "%s is asked only about mail", rule->service);
@@ -296,26 +296,26 @@ static enum answer unverified(struct pr_access_run *r, const struct mail_address
     return ANSWER_YES;
 }
 
-static enum answer unverified_sender(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_unverified_sender(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     (void)rule;
     return unverified(r, r->facts.sender, true);
 }
 
-static enum answer unverified_recipient(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_unverified_recipient(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     (void)rule;
     return unverified(r, r->facts.recipient, false);
 }
 
-static enum answer class_(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_class(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     pr_buf_str(&r->detail, rule->class_);
     return ANSWER_YES; /* the run goes on with the rules of the class */
 }
 
 /* Never for those who may relay, and not for mail that is refused anyway. */
-static enum answer greylist(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_greylist(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     const struct pr_access_facts *f = &r->facts;
     (void)rule;
@@ -334,48 +334,3 @@ static enum answer greylist(struct pr_access_run *r, const struct pr_conf_rule *
     pr_buf_add(&r->detail, pr_buf_slice(&r->value));
     return ANSWER_YES;
 }
-
-/* ---- table of all conditions ---- */
-
-const struct access_condition pr_access_conditions[PR_IF_NR] = {
-    [PR_IF_ANY] = {any, PR_THEN_REJECT, 554, "5.7.1", "Access denied", false},
-    [PR_IF_TRUSTED_NETWORK] = {trusted_network, PR_THEN_PERMIT, 554, "5.7.1", "Access denied", false},
-    [PR_IF_AUTHENTICATED] = {authenticated, PR_THEN_PERMIT, 554, "5.7.1", "Access denied", false},
-    [PR_IF_UNAUTH_DESTINATION] = {unauth_destination, PR_THEN_REJECT, 550, "5.7.1", "Relaying denied", false},
-    [PR_IF_NO_REVERSE_CLIENT] = {no_reverse_client, PR_THEN_REJECT, 550, "5.7.25",
-                                 "Your address has no name in the DNS", true},
-    [PR_IF_UNKNOWN_CLIENT] = {unknown_client, PR_THEN_REJECT, 550, "5.7.25",
-                              "Your address has no name in the DNS that leads back to it", true},
-    [PR_IF_NON_FQDN_HELO] = {non_fqdn_helo, PR_THEN_REJECT, 504, "5.5.2", "EHLO needs a fully qualified host name",
-                             false},
-    [PR_IF_UNKNOWN_HELO] = {unknown_helo, PR_THEN_REJECT, 550, "5.7.1", "The host name in your EHLO does not exist",
-                            true},
-    [PR_IF_NON_FQDN_SENDER] = {non_fqdn_sender, PR_THEN_REJECT, 504, "5.5.2",
-                               "The sender needs a fully qualified domain", false},
-    [PR_IF_UNKNOWN_SENDER_DOMAIN] = {unknown_sender_domain, PR_THEN_REJECT, 550, "5.1.8",
-                                     "The sender's domain takes no mail", true},
-    [PR_IF_SENDER_LOGIN_MISMATCH] = {sender_login_mismatch, PR_THEN_REJECT, 553, "5.7.1",
-                                     "Your login may not use this sender address", false},
-    [PR_IF_NON_FQDN_RECIPIENT] = {non_fqdn_recipient, PR_THEN_REJECT, 504, "5.5.2",
-                                  "The recipient needs a fully qualified domain", false},
-    [PR_IF_UNKNOWN_RECIPIENT_DOMAIN] = {unknown_recipient_domain, PR_THEN_REJECT, 550, "5.1.2",
-                                        "The recipient's domain takes no mail", true},
-    [PR_IF_MULTI_RECIPIENT_BOUNCE] = {multi_recipient_bounce, PR_THEN_REJECT, 550, "5.5.3",
-                                      "A report goes to one recipient", false},
-    [PR_IF_CLIENT_TABLE] = {client_table, PR_THEN_AUTO, 554, "5.7.1", "Client refused: access denied", true},
-    [PR_IF_HELO_TABLE] = {helo_table, PR_THEN_AUTO, 554, "5.7.1", "Host name refused: access denied", false},
-    [PR_IF_SENDER_TABLE] = {sender_table, PR_THEN_AUTO, 554, "5.7.1", "Sender refused: access denied", false},
-    [PR_IF_RECIPIENT_TABLE] = {recipient_table, PR_THEN_AUTO, 554, "5.7.1", "Recipient refused: access denied", false},
-    /* RFC 7372 */
-    [PR_IF_SPF] = {pr_access_spf, PR_THEN_REJECT, 550, "5.7.23", "The sender's domain does not allow your address (SPF)", true},
-    [PR_IF_DKIM] = {pr_access_dkim, PR_THEN_REJECT, 550, "5.7.20", "No signature of the message is valid (DKIM)", true},
-    [PR_IF_ARC] = {pr_access_arc, PR_THEN_REJECT, 550, "5.7.29", "The seals of the message are not valid (ARC)", true},
-    [PR_IF_DMARC] = {pr_access_dmarc, PR_THEN_REJECT, 550, "5.7.26", "The domain in From has not authenticated the message (DMARC)", true},
-    [PR_IF_DNSBL] = {dnsbl, PR_THEN_REJECT, 554, "5.7.1", "Your address is listed by", true},
-    [PR_IF_DNSWL] = {dnswl, PR_THEN_PERMIT, 554, "5.7.1", "Access denied", true},
-    [PR_IF_POLICY_SERVICE] = {policy_service, PR_THEN_AUTO, 554, "5.7.1", "Access denied", true},
-    [PR_IF_UNVERIFIED_SENDER] = {unverified_sender, PR_THEN_AUTO, 550, "5.1.7", "Undeliverable address", false},
-    [PR_IF_UNVERIFIED_RECIPIENT] = {unverified_recipient, PR_THEN_AUTO, 550, "5.1.1", "Undeliverable address", false},
-    [PR_IF_CLASS] = {class_, PR_THEN_REJECT, 554, "5.7.1", "Access denied", false},
-    [PR_IF_GREYLIST] = {greylist, PR_THEN_AUTO, 450, "4.2.0", "Greylisted, try again later", false},
-};

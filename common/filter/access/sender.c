@@ -39,7 +39,7 @@ static void begin_spf(struct pr_access_run *r)
     r->answers = pr_answers_new(r->access->resolver, ANSWERS_MAX);
 }
 
-enum answer pr_access_spf(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_spf(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     const struct mailauth_results *known = r->facts.mailauth;
     if (r->spf_asked)
@@ -60,7 +60,7 @@ enum answer pr_access_spf(struct pr_access_run *r, const struct pr_conf_rule *ru
     return one_of(r, rule, pr_spf_result_names[s->result], s->explanation[0] != '\0' ? s->explanation : s->why);
 }
 
-enum answer pr_access_dkim(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_dkim(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     const struct mailauth_results *known = r->facts.mailauth;
     if (known == NULL)
@@ -75,13 +75,13 @@ enum answer pr_access_dkim(struct pr_access_run *r, const struct pr_conf_rule *r
     return one_of(r, rule, pr_dkim_result_names[best->result], best->why);
 }
 
-enum answer pr_access_arc(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_arc(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     const struct mailauth_results *known = r->facts.mailauth;
     return known == NULL ? no_message(r) : one_of(r, rule, pr_arc_result_names[known->arc.result], known->arc.why);
 }
 
-enum answer pr_access_dmarc(struct pr_access_run *r, const struct pr_conf_rule *rule)
+enum answer pr_condition_dmarc(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
     const struct mailauth_results *known = r->facts.mailauth;
     return known == NULL ? no_message(r)
