@@ -151,6 +151,11 @@ static void arena_free(void *arena, void *p)
     (void)p;
 }
 
+ProtobufCAllocator pr_wire_allocator(struct pr_arena *arena)
+{
+    return (ProtobufCAllocator){arena_alloc, arena_free, arena};
+}
+
 void pr_wire_encode(const struct wire_msg *m, struct pr_buf *header, struct pr_buf *payload)
 {
     const struct wire_codec *codec = by_type(m->type);
@@ -170,7 +175,7 @@ void pr_wire_encode(const struct wire_msg *m, struct pr_buf *header, struct pr_b
 
 int pr_wire_decode(struct pr_slice header, struct pr_slice payload, struct pr_arena *arena, struct wire_msg *ret)
 {
-    ProtobufCAllocator allocator = {arena_alloc, arena_free, arena};
+    ProtobufCAllocator allocator = pr_wire_allocator(arena);
     WIRE_CHECK(header.len <= WIRE_HEADER_MAX, PR_ETOOBIG);
     const Postrider__Frame *frame = postrider__frame__unpack(&allocator, header.len, (const uint8_t *)header.ptr);
     WIRE_CHECK(frame != NULL, PR_EPARSE);

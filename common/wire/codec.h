@@ -37,6 +37,9 @@ static inline struct pr_slice pb_slice(pb_bytes b)
     return pr_slice(b.data, b.len);
 }
 
+/* Lets protobuf-c unpack into the arena. */
+ProtobufCAllocator pr_wire_allocator(struct pr_arena *arena);
+
 /* Array of n pointers to n initialised generated structs. */
 #define PB_ARRAY(arena, type, init_fn, n)                                                                              \
     ((type **)pr_wire_pb_array((arena), sizeof(type), (void (*)(void *))(init_fn), (n)))

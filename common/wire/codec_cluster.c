@@ -5,17 +5,6 @@
 
 enum { RECORD_MAX = 64 * 1024 };
 
-static void *arena_alloc(void *arena, size_t size)
-{
-    return pr_arena_alloc(arena, size);
-}
-
-static void arena_free(void *arena, void *p)
-{
-    (void)arena;
-    (void)p;
-}
-
 /* Members and nodes that want to join have the same fields for name and addresses, but protobuf-c has a separate type for each. */
 #define PLACE_PUT(p, from)                              \
     do {                                                \
@@ -85,7 +74,7 @@ static int member_decode(const Postrider__ClusterMember *p, struct wire_member *
 
 int pr_wire_cluster_decode(struct pr_slice in, struct pr_arena *arena, struct wire_cluster *ret)
 {
-    ProtobufCAllocator allocator = {arena_alloc, arena_free, arena};
+    ProtobufCAllocator allocator = pr_wire_allocator(arena);
     WIRE_CHECK(in.len <= RECORD_MAX, PR_ETOOBIG);
     const Postrider__ClusterRecord *p = postrider__cluster_record__unpack(&allocator, in.len, (const uint8_t *)in.ptr);
     WIRE_CHECK(p != NULL && p->cluster_id != 0 && p->n_members <= WIRE_MEMBERS_MAX, PR_EPARSE);

@@ -2,30 +2,9 @@
 #include "common/base/alloc.h"
 #include "common/mail/timing.h"
 #include "common/wire/envelope_timing.h"
-#include "common/wire/messages.h"
+#include "common/wire/codec.h"
 #include "common/wire/old_callout.h"
 #include "queue.pb-c.h"
-
-static ProtobufCBinaryData bytes_of(struct pr_slice s)
-{
-    return (ProtobufCBinaryData){s.len, (uint8_t *)(uintptr_t)s.ptr};
-}
-
-static struct pr_slice slice_of(ProtobufCBinaryData b)
-{
-    return pr_slice(b.data, b.len);
-}
-
-static void *arena_alloc(void *arena, size_t size)
-{
-    return pr_arena_alloc(arena, size);
-}
-
-static void arena_free(void *arena, void *p)
-{
-    (void)arena;
-    (void)p;
-}
 
 static void put_timing(const struct mail_timing *t, Postrider__Timing *p)
 {
@@ -55,37 +34,37 @@ bool pr_wire_envelope_may_be_timed(struct pr_slice in)
 void pr_wire_envelope_encode(const struct mail_envelope *e, struct pr_buf *out)
 {
     Postrider__Envelope p = POSTRIDER__ENVELOPE__INIT;
-    p.sender = bytes_of(e->sender);
-    p.envid = bytes_of(e->envid);
+    p.sender = pb_from(e->sender);
+    p.envid = pb_from(e->envid);
     p.kind = e->callout ? MAIL_KIND_CALLOUT : e->kind;
     p.ret = p.kind == MAIL_KIND_CALLOUT ? WIRE_CALLOUT_RET : (uint32_t)e->ret;
     p.body = e->body;
     p.smtputf8 = e->smtputf8;
-    p.tenant = bytes_of(e->tenant);
+    p.tenant = pb_from(e->tenant);
     p.mail_class = e->class_;
-    p.pool = bytes_of(e->pool);
-    p.transport = bytes_of(e->transport);
-    p.return_transport = bytes_of(e->return_transport);
-    p.client_name = bytes_of(e->client_name);
-    p.client_address = bytes_of(e->client_address);
-    p.helo = bytes_of(e->helo);
-    p.protocol = bytes_of(e->protocol);
+    p.pool = pb_from(e->pool);
+    p.transport = pb_from(e->transport);
+    p.return_transport = pb_from(e->return_transport);
+    p.client_name = pb_from(e->client_name);
+    p.client_address = pb_from(e->client_address);
+    p.helo = pb_from(e->helo);
+    p.protocol = pb_from(e->protocol);
     p.arrival_ms = e->arrival.ms;
     p.size_bytes = e->size_bytes;
     p.submitted = e->submitted;
-    p.signers = bytes_of(e->signers);
-    p.returns = bytes_of(e->returns);
-    p.body_hash = bytes_of(e->body_hash);
+    p.signers = pb_from(e->signers);
+    p.returns = pb_from(e->returns);
+    p.body_hash = pb_from(e->body_hash);
     p.body_canon = e->body_canon;
     p.long_lines = e->long_lines;
     p.needs_words = e->needs_words;
-    p.campaign = bytes_of(e->campaign);
-    p.hold = bytes_of(e->hold);
+    p.campaign = pb_from(e->campaign);
+    p.hold = pb_from(e->hold);
     p.requiretls = e->requiretls;
     p.tls_optional = e->tls_optional;
-    p.verified = bytes_of(e->verified);
-    p.message_id = bytes_of(e->message_id);
-    p.list = bytes_of(e->list);
+    p.verified = pb_from(e->verified);
+    p.message_id = pb_from(e->message_id);
+    p.list = pb_from(e->list);
     p.verp = e->verp;
     p.unsubscribe = e->unsubscribe;
     Postrider__Timing timing = POSTRIDER__TIMING__INIT;
@@ -100,45 +79,45 @@ void pr_wire_envelope_encode(const struct mail_envelope *e, struct pr_buf *out)
 
 int pr_wire_envelope_decode(struct pr_slice in, struct pr_arena *arena, struct mail_envelope *ret)
 {
-    ProtobufCAllocator allocator = {arena_alloc, arena_free, arena};
+    ProtobufCAllocator allocator = pr_wire_allocator(arena);
     const Postrider__Envelope *p = postrider__envelope__unpack(&allocator, in.len, (const uint8_t *)in.ptr);
     if (p == NULL || (p->ret > MAIL_RET_HDRS && p->ret != WIRE_CALLOUT_RET) || p->kind >= MAIL_KIND_NR ||
         p->body > MAIL_BODY_BINARYMIME || p->mail_class >= MAIL_CLASS_NR ||
         (p->body_hash.len != 0 && p->body_hash.len != MAIL_BODY_HASH_LEN))
         return PR_EPARSE;
     *ret = (struct mail_envelope){
-        .sender = slice_of(p->sender),
-        .envid = slice_of(p->envid),
+        .sender = pb_slice(p->sender),
+        .envid = pb_slice(p->envid),
         .ret = p->ret == WIRE_CALLOUT_RET ? MAIL_RET_DEFAULT : (enum mail_ret)p->ret,
         .callout = p->ret == WIRE_CALLOUT_RET,
         .kind = p->ret == WIRE_CALLOUT_RET ? MAIL_KIND_CALLOUT : (enum mail_kind)p->kind,
         .body = (enum mail_body_type)p->body,
         .smtputf8 = p->smtputf8,
-        .tenant = slice_of(p->tenant),
+        .tenant = pb_slice(p->tenant),
         .class_ = (enum mail_class)p->mail_class,
-        .pool = slice_of(p->pool),
-        .transport = slice_of(p->transport),
-        .return_transport = slice_of(p->return_transport),
-        .client_name = slice_of(p->client_name),
-        .client_address = slice_of(p->client_address),
-        .helo = slice_of(p->helo),
-        .protocol = slice_of(p->protocol),
+        .pool = pb_slice(p->pool),
+        .transport = pb_slice(p->transport),
+        .return_transport = pb_slice(p->return_transport),
+        .client_name = pb_slice(p->client_name),
+        .client_address = pb_slice(p->client_address),
+        .helo = pb_slice(p->helo),
+        .protocol = pb_slice(p->protocol),
         .arrival = {p->arrival_ms},
         .size_bytes = p->size_bytes,
         .submitted = p->submitted,
-        .signers = slice_of(p->signers),
-        .returns = slice_of(p->returns),
-        .body_hash = slice_of(p->body_hash),
+        .signers = pb_slice(p->signers),
+        .returns = pb_slice(p->returns),
+        .body_hash = pb_slice(p->body_hash),
         .body_canon = p->body_canon,
         .long_lines = p->long_lines,
         .needs_words = p->needs_words,
-        .campaign = slice_of(p->campaign),
-        .hold = slice_of(p->hold),
+        .campaign = pb_slice(p->campaign),
+        .hold = pb_slice(p->hold),
         .requiretls = p->requiretls,
         .tls_optional = p->tls_optional,
-        .verified = slice_of(p->verified),
-        .message_id = slice_of(p->message_id),
-        .list = slice_of(p->list),
+        .verified = pb_slice(p->verified),
+        .message_id = pb_slice(p->message_id),
+        .list = pb_slice(p->list),
         .verp = p->verp,
         .unsubscribe = p->unsubscribe,
     };
@@ -147,15 +126,15 @@ int pr_wire_envelope_decode(struct pr_slice in, struct pr_arena *arena, struct m
 
 static void put_rcpt(const struct mail_rcpt *r, Postrider__Recipient *p)
 {
-    p->address = bytes_of(r->address);
-    p->orcpt = bytes_of(r->orcpt);
+    p->address = pb_from(r->address);
+    p->orcpt = pb_from(r->orcpt);
     p->notify = r->notify;
     p->status = r->status;
     p->reported = r->reported;
     p->code = r->code;
-    p->enhanced = bytes_of(r->enhanced);
-    p->diagnostic = bytes_of(r->diagnostic);
-    p->remote = bytes_of(r->remote);
+    p->enhanced = pb_from(r->enhanced);
+    p->diagnostic = pb_from(r->diagnostic);
+    p->remote = pb_from(r->remote);
 }
 
 void pr_wire_group_encode(const struct mail_group *g, struct pr_buf *out)
@@ -168,7 +147,7 @@ void pr_wire_group_encode(const struct mail_group *g, struct pr_buf *out)
         put_rcpt(&g->rcpts[i], &rcpts[i]);
         pointers[i] = &rcpts[i];
     }
-    p.domain = bytes_of(g->domain);
+    p.domain = pb_from(g->domain);
     p.n_rcpts = g->n_rcpts;
     p.rcpts = pointers;
     size_t size = postrider__group__get_packed_size(&p);
@@ -184,22 +163,22 @@ static int get_rcpt(const Postrider__Recipient *p, struct mail_rcpt *r)
     if (p->address.len == 0 || p->status >= MAIL_RCPT_STATUS_NR || p->code > 999 || (p->notify & ~notify_bits) != 0)
         return PR_EPARSE;
     *r = (struct mail_rcpt){
-        .address = slice_of(p->address),
-        .orcpt = slice_of(p->orcpt),
+        .address = pb_slice(p->address),
+        .orcpt = pb_slice(p->orcpt),
         .notify = p->notify,
         .status = (enum mail_rcpt_status)p->status,
         .reported = p->reported,
         .code = (uint16_t)p->code,
-        .enhanced = slice_of(p->enhanced),
-        .diagnostic = slice_of(p->diagnostic),
-        .remote = slice_of(p->remote),
+        .enhanced = pb_slice(p->enhanced),
+        .diagnostic = pb_slice(p->diagnostic),
+        .remote = pb_slice(p->remote),
     };
     return 0;
 }
 
 int pr_wire_group_decode(struct pr_slice in, struct pr_arena *arena, struct mail_group *ret)
 {
-    ProtobufCAllocator allocator = {arena_alloc, arena_free, arena};
+    ProtobufCAllocator allocator = pr_wire_allocator(arena);
     const Postrider__Group *p = postrider__group__unpack(&allocator, in.len, (const uint8_t *)in.ptr);
     if (p == NULL || p->domain.len == 0 || p->n_rcpts == 0 || p->n_rcpts > MAIL_GROUP_RCPTS_MAX)
         return PR_EPARSE;
@@ -209,6 +188,6 @@ int pr_wire_group_decode(struct pr_slice in, struct pr_arena *arena, struct mail
         if (rc != 0)
             return rc;
     }
-    *ret = (struct mail_group){slice_of(p->domain), rcpts, p->n_rcpts};
+    *ret = (struct mail_group){pb_slice(p->domain), rcpts, p->n_rcpts};
     return 0;
 }

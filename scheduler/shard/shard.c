@@ -11,7 +11,6 @@
 #include "common/sys/in_hand.h"
 #include "scheduler/shard/admin/shard_admin.h"
 #include "scheduler/shard/limits/shard_held.h"
-#include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_cluster.h"
@@ -200,7 +199,7 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
             sched_shard_held_put(s, p);
             break;
         case SHARD_POST_QUOTA:
-            sched_shard_quota_frame(s, 0, pr_buf_slice(&p->quota));
+            sched_shard_on_peer_msg(s, 0, pr_buf_slice(&p->quota));
             break;
         case SHARD_POST_LEAVE:
             sched_shard_leave(s);

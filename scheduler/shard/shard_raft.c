@@ -10,7 +10,6 @@
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/shard_stats.h"
 #include "scheduler/shard/shard_takeover.h"
-#include "scheduler/state/quota_frames.h"
 
 struct shard_raft {
     struct raft_link link, bulk;
@@ -96,14 +95,28 @@ int sched_shard_raft_start(struct shard *s, uv_loop_t *loop)
     return rc;
 }
 
+void sched_shard_on_peer_msg(struct shard *s, uint64_t from, struct pr_slice frame)
+{
+    struct wire_peer_msg m;
+    if (pr_wire_peer_decode(frame, &s->turn, &m) != 0)
+        return;
+    if (m.type == WIRE_PEER_CLOCK)
+        sched_shard_walls_heard(s, from, &m.clock);
+    else
+        sched_shard_quota_heard(s, from, &m);
+}
+
 void sched_shard_on_peer(struct shard *s, const struct pr_peer_frame *f)
 {
-    if (s->raft == NULL || (f->channel == PR_PEER_RAFT && sched_shard_walls_frame(s, f->from, f->bytes)))
+    if (s->raft == NULL)
         return;
-    if (f->channel == PR_PEER_BULK)
+    if (f->channel == PR_PEER_BULK) {
         pr_raft_host_receive_bulk(s->raft, f->from, f->bytes);
-    else if (sched_is_quota_frame(f->bytes))
-        sched_shard_quota_frame(s, f->from, f->bytes);
+        return;
+    }
+    sched_shard_walls_tell(s, f->from); /* before the answer, so a candidate has the clocks of its voters before it leads */
+    if (pr_wire_is_peer_msg(f->bytes))
+        sched_shard_on_peer_msg(s, f->from, f->bytes);
     else
         pr_raft_host_receive(s->raft, f->from, f->bytes);
 }

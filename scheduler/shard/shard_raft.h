@@ -6,5 +6,7 @@
 
 PR_MUST_USE int sched_shard_raft_start(struct shard *s, uv_loop_t *loop);
 void sched_shard_on_peer(struct shard *s, const struct pr_peer_frame *f);
+/* A frame that is not Raft's. from: the member, 0 for a shard of this node. */
+void sched_shard_on_peer_msg(struct shard *s, uint64_t from, struct pr_slice frame);
 
 #endif

@@ -15,7 +15,6 @@
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
-#include "scheduler/state/quota_frames.h"
 
 enum { HERE = 0 /* no member has this id */, STUCK_MS = 60000, PROBLEM_MS = 5000 };
 static const char fence_prefix[] = "keeper/";
@@ -24,7 +23,7 @@ static const char fence_prefix[] = "keeper/";
 struct shard_quotas {
     struct quota_keeper *keeper; /* NULL until somebody asks */
     bool in_use;                 /* all members know quotas */
-    bool all_new;                /* all members know version 2 of the frames */
+    bool all_new;                /* all members know the frames of WIRE_LEVEL_ISOLATION */
     uint64_t fences[WIRE_SHARDS_MAX], fences_open[WIRE_SHARDS_MAX];
     bool known_keeper[WIRE_SHARDS_MAX], known_borrower[WIRE_SHARDS_MAX];
     uint64_t keeper_at[WIRE_SHARDS_MAX], borrower_at[WIRE_SHARDS_MAX]; /* the nodes to send to */
@@ -44,11 +43,14 @@ static void send_here(struct shard *s, uint32_t shard, struct pr_slice frame)
 }
 
 /* node NULL: to all. */
-static void send_frame(struct shard *s, uint32_t shard, const uint64_t *node, struct quota_frame *f)
+static void send_frame(struct shard *s, uint32_t shard, const uint64_t *node, struct wire_peer_msg *f)
 {
     struct pr_buf out = {0};
-    f->old = !f->relayed && !s->quotas->all_new && !sched_shard_may_use(s, WIRE_LEVEL_ISOLATION);
-    sched_quota_frame_encode(f, &out);
+    if (sched_shard_may_use(s, WIRE_LEVEL_TYPED_FRAMES))
+        f->level = WIRE_LEVEL_TYPED_FRAMES;
+    else if (!f->relayed)
+        f->level = s->quotas->all_new || sched_shard_may_use(s, WIRE_LEVEL_ISOLATION) ? WIRE_LEVEL_ISOLATION : WIRE_LEVEL_CAMPAIGN;
+    pr_wire_peer_encode(f, &out);
     struct pr_slice frame = pr_buf_slice(&out);
     if (node == NULL || *node == HERE)
         send_here(s, shard, frame);
@@ -60,10 +62,10 @@ static void send_frame(struct shard *s, uint32_t shard, const uint64_t *node, st
     pr_buf_fini(&out);
 }
 
-static void relay(struct shard *s, uint64_t from, struct quota_frame *f)
+static void relay(struct shard *s, uint64_t from, struct wire_peer_msg *f)
 {
     uint64_t term, leader = s->raft == NULL ? 0 : pr_raft_host_leader(s->raft, &term);
-    if (f->old || f->relayed || from == HERE || leader == 0 || leader == from || leader == s->o.raft_id)
+    if (f->level < WIRE_LEVEL_ISOLATION || f->relayed || from == HERE || leader == 0 || leader == from || leader == s->o.raft_id)
         return;
     f->relayed = true;
     send_frame(s, s->o.id, &leader, f);
@@ -77,7 +79,7 @@ void sched_shard_quota_ask(void *data, const struct quota_ask *ask)
         q->known_keeper[ask->keeper] = false;
     /* A shard that has nothing would not notice that its listing is lost. */
     bool known = ask->epoch != 0 && q->known_keeper[ask->keeper] && (ask->seq > 1 || ask->n > 0);
-    send_frame(s, ask->keeper, known ? &q->keeper_at[ask->keeper] : NULL, &(struct quota_frame){.asks = true, .ask = *ask});
+    send_frame(s, ask->keeper, known ? &q->keeper_at[ask->keeper] : NULL, &(struct wire_peer_msg){.type = WIRE_PEER_QUOTA_ASK, .ask = *ask});
 }
 
 static void on_grant(void *data, const struct quota_grant *g)
@@ -85,7 +87,7 @@ static void on_grant(void *data, const struct quota_grant *g)
     struct shard *s = data;
     const struct shard_quotas *q = s->quotas;
     const uint64_t *node = g->session != 0 && q->known_borrower[g->shard] ? &q->borrower_at[g->shard] : NULL;
-    send_frame(s, g->shard, q->asker != NULL ? q->asker : node, &(struct quota_frame){.grant = *g});
+    send_frame(s, g->shard, q->asker != NULL ? q->asker : node, &(struct wire_peer_msg){.type = WIRE_PEER_QUOTA_GRANT, .grant = *g});
 }
 
 /* ---- the keeper ---- */
@@ -175,8 +177,8 @@ static void grant_came(struct shard *s, uint64_t from, const struct quota_grant 
         store_fence(s, g->keeper, g->epoch);
 }
 
-/* Shards learn the feature level one by one, and a frame of version 2 must not be answered with less than it asks. What was said in
- * version 1 lacked the classes, so it is said again. */
+/* Shards learn the feature level one by one, and a newer frame must not be answered with less than it asks. What was said
+ * below WIRE_LEVEL_ISOLATION lacked the classes, so it is said again. */
 static void all_are_new(struct shard *s)
 {
     if (s->quotas->all_new)
@@ -185,19 +187,16 @@ static void all_are_new(struct shard *s)
     sched_quotas_configure(s->sched, sched_shard_now(s));
 }
 
-void sched_shard_quota_frame(struct shard *s, uint64_t from, struct pr_slice frame)
+void sched_shard_quota_heard(struct shard *s, uint64_t from, struct wire_peer_msg *m)
 {
-    struct quota_frame f;
-    if (sched_quota_frame_decode(frame, &s->turn, &f) != 0)
-        return;
-    if (s->leading && !f.old)
+    if (s->leading && m->level >= WIRE_LEVEL_ISOLATION)
         all_are_new(s);
     if (!s->leading)
-        relay(s, from, &f);
-    else if (f.asks)
-        ask_came(s, from, &f.ask);
+        relay(s, from, m);
+    else if (m->type == WIRE_PEER_QUOTA_ASK)
+        ask_came(s, from, &m->ask);
     else
-        grant_came(s, from, &f.grant);
+        grant_came(s, from, &m->grant);
 }
 
 /* ---- what the configuration allows ---- */

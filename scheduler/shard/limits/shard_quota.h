@@ -2,10 +2,11 @@
 #ifndef PR_SCHEDULER_SHARD_SHARD_QUOTA_H
 #define PR_SCHEDULER_SHARD_SHARD_QUOTA_H
 
+#include "common/wire/peer.h"
 #include "scheduler/shard/shard_internal.h"
 
 /* from: the member, 0 for this node. */
-void sched_shard_quota_frame(struct shard *s, uint64_t from, struct pr_slice frame);
+void sched_shard_quota_heard(struct shard *s, uint64_t from, struct wire_peer_msg *m);
 /* This shard's keeper, which begins at the first call. NULL: the store cannot be read. */
 struct quota_keeper *sched_shard_keeper(struct shard *s);
 /* NULL: it has not begun, or another node leads. */

@@ -1,11 +1,10 @@
-/* A frame is the octet 'C', the sender's wall clock in milliseconds, little-endian, and an octet of flags. */
 #include "scheduler/shard/limits/shard_walls.h"
 
 #include "common/wire/version.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/stop_book.h"
 
-enum { FRAME_MARK = 'C', FLAG_LACKS_ROWS = 1, TELL_MS = 900, FRESH_MS = 30 * 1000 };
+enum { TELL_MS = 900, FRESH_MS = 30 * 1000 };
 
 struct member_wall {
     uint64_t member; /* 0: free */
@@ -31,34 +30,31 @@ static struct member_wall *place_of(struct shard *s, uint64_t member)
     return oldest;
 }
 
-static void tell(struct shard *s, struct member_wall *w, pr_mono now)
+void sched_shard_walls_tell(struct shard *s, uint64_t member)
 {
+    struct member_wall *w = place_of(s, member);
+    pr_mono now = pr_clock_boot();
     struct pr_buf frame = {0};
     if (w->told.ms != 0 && pr_mono_since(now, w->told) < TELL_MS)
         return;
     w->told = now;
     if (s->o.level(s->o.data, w->member) < WIRE_LEVEL_ISOLATION)
         return;
-    pr_buf_char(&frame, FRAME_MARK);
-    pr_buf_le64(&frame, pr_clock_now().wall.ms);
-    pr_buf_char(&frame, sched_stop_book_unread(s->o.stops) != 0 ? FLAG_LACKS_ROWS : 0);
+    const struct wire_peer_msg m = {.type = WIRE_PEER_CLOCK,
+                                    .level = sched_shard_may_use(s, WIRE_LEVEL_TYPED_FRAMES) ? WIRE_LEVEL_TYPED_FRAMES
+                                                                                             : WIRE_LEVEL_ISOLATION,
+                                    .clock = {pr_clock_now().wall, sched_stop_book_unread(s->o.stops) != 0}};
+    pr_wire_peer_encode(&m, &frame);
     s->o.to_peer(s->o.data, w->member, PR_PEER_RAFT, s->o.id, pr_buf_slice(&frame));
     pr_buf_fini(&frame);
 }
 
-bool sched_shard_walls_frame(struct shard *s, uint64_t from, struct pr_slice frame)
+void sched_shard_walls_heard(struct shard *s, uint64_t from, const struct wire_peer_clock *clock)
 {
     struct member_wall *w = place_of(s, from);
-    pr_mono now = pr_clock_boot();
-    tell(s, w, now); /* so a candidate has the clocks of its voters before it leads */
-    if (frame.len == 0 || frame.ptr[0] != FRAME_MARK)
-        return false;
-    struct pr_slice rest = pr_slice_from(frame, 1);
-    if (pr_get_le64(&rest, &w->wall.ms) != 0)
-        return true;
-    w->heard = now;
-    w->lacks_rows = rest.len > 0 && (rest.ptr[0] & FLAG_LACKS_ROWS) != 0;
-    return true;
+    w->wall = clock->wall;
+    w->heard = pr_clock_boot();
+    w->lacks_rows = clock->lacks_rows;
 }
 
 static void watch(struct shard *s)
@@ -69,7 +65,7 @@ static void watch(struct shard *s)
     pr_raft_host_members(s->raft, &group);
     for (size_t i = 0; i < group.n; i++)
         if (!group.items[i].is_self)
-            tell(s, place_of(s, group.items[i].node), pr_clock_boot());
+            sched_shard_walls_tell(s, group.items[i].node);
 }
 
 size_t sched_shard_walls_now(const struct shard *s, pr_wall ret[RAFT_MEMBERS_MAX])

@@ -4,11 +4,13 @@
 #ifndef PR_SCHEDULER_SHARD_SHARD_WALLS_H
 #define PR_SCHEDULER_SHARD_SHARD_WALLS_H
 
+#include "common/wire/peer.h"
 #include "scheduler/shard/shard.h"
 #include "scheduler/storage/raft/raft_host.h"
 
-/* Call it with each frame on the Raft channel, before the frame is answered. True: it was one of ours. */
-bool sched_shard_walls_frame(struct shard *s, uint64_t from, struct pr_slice frame);
+/* Tells the member our time, unless that was less than a second ago. */
+void sched_shard_walls_tell(struct shard *s, uint64_t member);
+void sched_shard_walls_heard(struct shard *s, uint64_t from, const struct wire_peer_clock *clock);
 /* What the clocks of the other members show now; returns their number. */
 size_t sched_shard_walls_now(const struct shard *s, pr_wall ret[RAFT_MEMBERS_MAX]);
 /* What another member said last. */

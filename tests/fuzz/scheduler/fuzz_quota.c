@@ -4,7 +4,8 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "scheduler/state/quota_frames.h"
+#include "common/wire/peer.h"
+#include "scheduler/core/quota.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -56,16 +57,20 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct pr_arena arena = {0};
     struct pr_slice in = pr_slice((const char *)data, size);
-    struct pr_buf out = {0};
-    struct quota_frame f;
-    if (sched_is_quota_frame(in) && sched_quota_frame_decode(in, &arena, &f) == 0) {
-        sched_quota_frame_encode(&f, &out);
-        if (!pr_slice_eq(in, pr_buf_slice(&out)))
+    struct pr_buf out = {0}, again = {0};
+    struct wire_peer_msg f;
+    if (pr_wire_is_peer_msg(in) && pr_wire_peer_decode(in, &arena, &f) == 0) {
+        pr_wire_peer_encode(&f, &out);
+        if ((f.level < WIRE_LEVEL_TYPED_FRAMES && !pr_slice_eq(in, pr_buf_slice(&out))) || pr_wire_peer_decode(pr_buf_slice(&out), &arena, &f) != 0)
             abort();
-        if (f.asks)
+        pr_wire_peer_encode(&f, &again); /* protobuf has several spellings, but we have one */
+        if (!pr_slice_eq(pr_buf_slice(&out), pr_buf_slice(&again)))
+            abort();
+        if (f.type == WIRE_PEER_QUOTA_ASK)
             ask_keeper(&f.ask);
     }
     pr_buf_fini(&out);
+    pr_buf_fini(&again);
     pr_arena_fini(&arena);
     return 0;
 }

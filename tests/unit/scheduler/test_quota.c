@@ -1,4 +1,4 @@
-/* The keeper of quotas, one rule at a time, and its frames. All rules together, under faults: tests/sim/sim_quotas.c.
+/* The keeper of quotas, one rule at a time. All rules together, under faults: tests/sim/sim_quotas.c.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -8,8 +8,8 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
+#include "scheduler/core/quota.h"
 #include "scheduler/core/quota_bounds.h"
-#include "scheduler/state/quota_frames.h"
 
 enum { SHARDS = 2, DAY = 20000, NOON_MS = 12 * 3600 * 1000 };
 static const unsigned days[] = {3, 50};
@@ -299,39 +299,6 @@ static void test_bounds(void **unused)
     assert_false(sched_bounds_cover(&b, 7, 1));
 }
 
-/* The layout that older members read, octet for octet. */
-static void test_frames_for_older_members(void **unused)
-{
-    static const char old[] = "Q\1\2"
-                              "\1\0\0\0"
-                              "\2\0\0\0"
-                              "\3\0\0\0\0\0\0\0"
-                              "\4\0\0\0\0\0\0\0"
-                              "\5\0\0\0\0\0\0\0"
-                              "\1\0\0\0"
-                              "\6\0\0\0\0\0\0\0"
-                              "\7\0\0\0\0\0\0\0";
-    const struct quota_grant_item item = {.serial = 6, .total = 7, .use_ms = 9, .empty = true};
-    struct quota_frame f = {.old = true, .grant = {1, 3, 2, 4, 5, &item, 1, {8}}}, back;
-    struct pr_arena arena = {0};
-    struct pr_buf b = {0};
-    (void)unused;
-    sched_quota_frame_encode(&f, &b);
-    assert_true(pr_slice_eq(pr_buf_slice(&b), pr_slice(old, sizeof old - 1)));
-    assert_int_equal(sched_quota_frame_decode(pr_buf_slice(&b), &arena, &back), 0);
-    assert_true(back.old && back.grant.items[0].use_ms == QUOTA_USE_MS && back.grant.asked.ms == 0);
-    f.old = false;
-    pr_buf_clear(&b);
-    sched_quota_frame_encode(&f, &b);
-    assert_int_equal(sched_quota_frame_decode(pr_buf_slice(&b), &arena, &back), 0);
-    assert_true(!back.old && back.grant.items[0].use_ms == 9 && back.grant.items[0].empty && back.grant.asked.ms == 8);
-    for (size_t n = 0; n < b.len; n++)
-        assert_int_equal(sched_quota_frame_decode(pr_slice(b.ptr, n), &arena, &back), PR_EPARSE);
-    assert_true(sched_is_quota_frame(PR_SLICE_LIT("W\1"))); /* so Raft does not get it */
-    pr_buf_fini(&b);
-    pr_arena_fini(&arena);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -346,7 +313,6 @@ int main(void)
         cmocka_unit_test(test_transactional_mail_recalls_unused_tickets),
         cmocka_unit_test(test_steady_mail_writes_nothing),
         cmocka_unit_test(test_bounds),
-        cmocka_unit_test(test_frames_for_older_members),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

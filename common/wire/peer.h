@@ -1,0 +1,42 @@
+/* peer.h - what the replicas of a shard say to each other, besides Raft (proto/peer.proto).
+ *
+ * Borrows: decoded names point into the frame or the arena, arrays are in the arena. Thread: any.
+ * Errors: PR_EPARSE; PR_EVERSION for a frame that this version does not know. */
+#ifndef PR_WIRE_PEER_H
+#define PR_WIRE_PEER_H
+
+#include "common/base/arena.h"
+#include "common/base/buf.h"
+#include "common/base/err.h"
+#include "common/mail/quota.h"
+#include "common/wire/version.h"
+
+enum wire_peer_type { WIRE_PEER_CLOCK, WIRE_PEER_QUOTA_ASK, WIRE_PEER_QUOTA_GRANT };
+
+struct wire_peer_clock {
+    pr_wall wall;
+    bool lacks_rows; /* the sender's node cannot read one of its replicas */
+};
+
+struct wire_peer_msg {
+    enum wire_peer_type type;
+    uint32_t level; /* the feature level that its reader needs; below WIRE_LEVEL_TYPED_FRAMES see peer_legacy.c */
+    bool relayed;   /* a node that does not lead the shard has passed it on, so no other does */
+    union {
+        struct wire_peer_clock clock;
+        struct quota_ask ask;
+        struct quota_grant grant;
+    };
+};
+
+/* False: it is Raft's. Those frames begin with a number that is too small for a protobuf tag. */
+static inline bool pr_wire_is_peer_msg(struct pr_slice frame) { return frame.len > 0 && (uint8_t)frame.ptr[0] >= 8; }
+void pr_wire_peer_encode(const struct wire_peer_msg *m, struct pr_buf *out);
+PR_MUST_USE int pr_wire_peer_decode(struct pr_slice frame, struct pr_arena *arena, struct wire_peer_msg *ret);
+
+/* For peer.c. */
+bool pr_wire_peer_is_legacy(struct pr_slice frame);
+void pr_wire_peer_legacy_encode(const struct wire_peer_msg *m, struct pr_buf *out);
+PR_MUST_USE int pr_wire_peer_legacy_decode(struct pr_slice frame, struct pr_arena *arena, struct wire_peer_msg *ret);
+
+#endif
