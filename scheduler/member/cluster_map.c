@@ -448,3 +448,43 @@ int sched_cluster_edit_apply(const struct wire_cluster *c, const struct cluster_
         *ret = next;
     return rc;
 }
+
+enum { LEAD_HEARD_MS = 2000, LEAD_LAG_MAX = 32 };
+
+static bool is_near(const struct raft_member *m)
+{
+    return m->is_self || (m->contact_ms <= LEAD_HEARD_MS && !m->fetching);
+}
+
+static bool could_lead(const struct raft_member *m, uint64_t last_index)
+{
+    return !m->is_self && m->role == RAFT_MEMBER_VOTER && is_near(m) && m->match_index + LEAD_LAG_MAX >= last_index;
+}
+
+/* A member that can lead instead of the preferred one. A drained node does not wait until that one is back, and chooses
+ * different members for different shards. */
+static uint64_t stand_in(const struct wire_cluster *c, uint32_t shard, const struct raft_members *group, const bool *unfit,
+                         uint64_t last_index)
+{
+    uint64_t able[RAFT_MEMBERS_MAX];
+    size_t n = 0;
+    bool yields = false;
+    for (size_t i = 0; i < group->n; i++) {
+        const struct wire_member *m = sched_cluster_by_id(c, group->items[i].node);
+        if (group->items[i].is_self)
+            yields = unfit[i] || (m != NULL && m->drained);
+        else if (m != NULL && m->voter && !m->drained && could_lead(&group->items[i], last_index) && !unfit[i])
+            able[n++] = m->id;
+    }
+    return yields && n > 0 ? able[shard % n] : 0;
+}
+
+uint64_t sched_cluster_successor(const struct wire_cluster *c, uint32_t shard, const struct raft_members *group,
+                                 const bool *unfit, uint64_t last_index)
+{
+    uint64_t want = sched_cluster_leader_for(c, shard);
+    for (size_t i = 0; i < group->n; i++)
+        if (group->items[i].node == want && is_near(&group->items[i]) && !unfit[i])
+            return could_lead(&group->items[i], last_index) ? want : 0;
+    return stand_in(c, shard, group, unfit, last_index);
+}

@@ -76,6 +76,11 @@ struct cluster_step {
 };
 struct cluster_step sched_cluster_next_step(const struct wire_cluster *c, const struct raft_members *group);
 
+/* The member to which this leader should hand the shard over, if it can take over at once; otherwise 0. unfit: for each
+ * member of the group, whether it should not lead. last_index: of the leader's log. */
+uint64_t sched_cluster_successor(const struct wire_cluster *c, uint32_t shard, const struct raft_members *group,
+                                 const bool *unfit, uint64_t last_index);
+
 /* True if the group counts this member's vote, or may still do so because its last change may not be committed yet. */
 bool sched_cluster_counts_on(const struct raft_members *group, uint64_t id);
 /* Drops removed members whose vote no group counts any more (as `counts` says) from the record. False: there are none.

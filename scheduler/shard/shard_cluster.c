@@ -18,8 +18,6 @@ enum {
     CHANGE_GAP_MS = 1000,
     CHANGE_GAP_MAX_MS = 60000,
     LED_MIN_MS = 5000,
-    HEARD_MS = 2000,
-    LAG_MAX = 32,
     EDIT_WAIT_MS = 3000,
     LOST_GAP_MS = 10000,
     SILENT_MS = 10000, /* longer than a restart takes */
@@ -163,49 +161,20 @@ static void transfer(struct shard *s, uint64_t to)
         pr_info(s->o.log, "shard_transfer", PR_U("shard", s->o.id), PR_U("member", to));
 }
 
-static bool is_there(const struct raft_member *m)
-{
-    return m->is_self || (m->contact_ms <= HEARD_MS && !m->fetching);
-}
-
-static bool could_lead(const struct raft_member *m, uint64_t last_index)
-{
-    return !m->is_self && m->role == RAFT_MEMBER_VOTER && is_there(m) && m->match_index + LAG_MAX >= last_index;
-}
-
 /* A node that cannot read one of its replicas misses suspensions and back-offs that concern the mail of all shards. */
 static bool lacks_rows(const struct shard *s, uint64_t member)
 {
     return member == s->o.raft_id ? sched_stop_book_unread(s->o.stops) != 0 : sched_shard_walls_lacks_rows(s, member);
 }
 
-/* A member that can lead instead of the preferred one. A drained node does not wait until that one is back, and chooses
- * different members for different shards. */
-static uint64_t stand_in(const struct shard *s, const struct raft_members *group, uint64_t last_index)
-{
-    uint64_t able[RAFT_MEMBERS_MAX];
-    size_t n = 0;
-    bool drained = false;
-    for (size_t i = 0; i < group->n; i++) {
-        const struct wire_member *m = sched_cluster_by_id(&s->map->c, group->items[i].node);
-        if (m != NULL && group->items[i].is_self)
-            drained = m->drained;
-        else if (m != NULL && m->voter && !m->drained && could_lead(&group->items[i], last_index) && !lacks_rows(s, m->id))
-            able[n++] = m->id;
-    }
-    return (drained || lacks_rows(s, s->o.raft_id)) && n > 0 ? able[s->o.id % n] : 0;
-}
-
-/* The member that should lead, if it can take over at once. */
 static uint64_t successor(struct shard *s, const struct raft_members *group)
 {
-    uint64_t want = sched_cluster_leader_for(&s->map->c, s->o.id);
     struct pr_raft_host_stats stats;
+    bool unfit[RAFT_MEMBERS_MAX];
     pr_raft_host_stats(s->raft, &stats);
     for (size_t i = 0; i < group->n; i++)
-        if (group->items[i].node == want && is_there(&group->items[i]) && !lacks_rows(s, want))
-            return could_lead(&group->items[i], stats.last_index) ? want : 0;
-    return stand_in(s, group, stats.last_index);
+        unfit[i] = lacks_rows(s, group->items[i].node);
+    return sched_cluster_successor(&s->map->c, s->o.id, group, unfit, stats.last_index);
 }
 
 static void try_edit(struct shard *s);

@@ -227,7 +227,7 @@ static void enqueue_item(struct shard *s, const struct shard_asker *asker, const
                                        .n_rcpts = it->groups[g].n_rcpts};
     const struct mail_rcpt **originals = NULL;
     size_t n_originals = sched_shard_expand(s, it, groups, &originals);
-    struct shard_times times = sched_shard_times(s, it->envelope, now.wall.ms);
+    struct sched_times times = sched_shard_times(s, it->envelope, now.wall.ms);
     struct cmd c = {.type = CMD_ENQUEUE,
                     .enqueue = {.msg_id = sched_shard_next_id(s, now.wall),
                                 .received_ms = now.wall.ms,

@@ -295,8 +295,8 @@ static bool is_unheard(const struct wire_result *in)
 /* An attempt at the deadline makes its report punctual; the check index works only in whole minutes. */
 static uint64_t next_due(struct shard *s, const struct work *w, uint64_t usual_ms)
 {
-    struct shard_times t = sched_shard_times(s, w->msg.envelope, w->msg.received_ms);
-    return sched_shard_by_deadline(&t, sched_shard_now(s).wall.ms, sched_shard_due(s, w->group.flow_id, w->in, usual_ms));
+    struct sched_times t = sched_shard_times(s, w->msg.envelope, w->msg.received_ms);
+    return sched_times_by_deadline(&t, sched_shard_now(s).wall.ms, sched_shard_due(s, w->group.flow_id, w->in, usual_ms));
 }
 
 static void on_result(struct shard *s, const struct peer *from, const struct wire_result *in)

@@ -131,8 +131,6 @@ PR_MUST_USE int sched_admin_request_wait(struct admin_request *r, uint64_t timeo
 /* Both. */
 PR_MUST_USE int sched_admin_request_run(struct shard *s, struct admin_request *r, uint64_t timeout_ms);
 
-/* shard_listing.c: ADMIN_DESTINATIONS */
-void sched_shard_list(struct shard *s, struct admin_request *r);
 /* For the shard: wakes the waiting thread. Only the first call counts. */
 void sched_shard_admin_finish(struct admin_request *r, int status);
 /* The `ended` of a waiter whose data is a reference to a request: finishes the request, and drops the reference. */

@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/admin/shard_listing.h"
 #include "scheduler/shard/admin/shard_replace.h"
 #include "scheduler/shard/admin/shard_routed.h"
 #include "scheduler/shard/limits/shard_blocked.h"

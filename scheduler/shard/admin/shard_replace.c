@@ -180,7 +180,7 @@ static int propose(struct shard *s, const struct qread_msg *msg, const struct ma
                                    .envelope = keep(s, &envelope),
                                    .groups = groups,
                                    .n_groups = e->n_groups};
-    struct shard_times times = sched_shard_times(s, msg->envelope, msg->received_ms);
+    struct sched_times times = sched_shard_times(s, msg->envelope, msg->received_ms);
     uint64_t lifetime = e->sender.len == 0 ? s->config->queue.bounce_lifetime_ms : pr_config_lifetime(s->config, e->tenant, e->class_);
     struct cmd_enqueue by = {.msg_id = msg->msg_id,
                              .received_ms = msg->received_ms,

@@ -238,7 +238,7 @@ static const struct cmd_enqueue *make_dsn(struct shard *s, const struct qread_ms
     if (original.requiretls)
         original.ret = MAIL_RET_HDRS; /* RFC 8689 5 */
     struct pr_slice content = body.len > 0 ? body : read_content(s, msg);
-    struct shard_times times = sched_shard_times(s, msg->envelope, msg->received_ms);
+    struct sched_times times = sched_shard_times(s, msg->envelope, msg->received_ms);
     uint64_t deadline = PR_MAX(times.return_ms, times.notify_ms);
     struct mail_dsn d = {
         .kind = kind,

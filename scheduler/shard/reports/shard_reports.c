@@ -16,7 +16,7 @@
 #include "scheduler/shard/shard_timing.h"
 
 enum { CHECK_ROWS = 256, REPORT_ITEMS_MAX = 1000 };
-static const uint64_t CHECK_AGAIN_MS = 60000, GATHER_MS = 30000, HELD_AGAIN_MS = 3600000, LAST_TRY_MS = 3600000;
+static const uint64_t CHECK_AGAIN_MS = 60000, GATHER_MS = 30000, LAST_TRY_MS = 3600000;
 
 /* Failures of a message whose other groups are still being tried. They are reported after a while, unless an earlier
  * report includes them. */
@@ -291,44 +291,21 @@ static void report_unreported(struct shard *s, uint64_t msg_id)
         report(s, &msg, CMD_REPORT_FAILURE, 0, false);
 }
 
-/* A held message does not expire, and causes no warnings. */
-static void check_held(struct shard *s, const struct qread_msg *msg, uint64_t now, bool counted)
-{
-    uint64_t next = now + HELD_AGAIN_MS;
-    report(s, msg, CMD_REPORT_NONE, now < msg->expiry_ms ? PR_MIN(next, msg->expiry_ms) : next, counted);
-}
-
-/* The sender is warned once after queue.delay_warning, and once when a deadline has passed (RFC 2852 4.1.3). */
-static void check_delay(struct shard *s, const struct qread_msg *msg, uint64_t now, bool counted)
-{
-    struct shard_times t = sched_shard_times(s, msg->envelope, msg->received_ms);
-    uint64_t warning = s->config->queue.delay_warning_ms;
-    if (now < t.release_ms) { /* a hold has moved the check */
-        report(s, msg, CMD_REPORT_NONE, sched_shard_by_deadline(&t, now, PR_MIN(t.release_ms + warning, msg->expiry_ms)), counted);
-        return;
-    }
-    bool overdue = t.notify_ms != 0 && now >= t.notify_ms && msg->check_ms <= t.notify_ms;
-    report(s, msg, overdue || (!msg->delay_warned && warning != 0) ? CMD_REPORT_DELAY : CMD_REPORT_NONE,
-           sched_shard_by_deadline(&t, now, msg->expiry_ms), counted);
-}
-
 static void check_message(struct shard *s, uint64_t msg_id, bool counted)
 {
+    static const enum cmd_report_kind kinds[] = {[SCHED_CHECK_LATER] = CMD_REPORT_NONE, [SCHED_CHECK_WARN] = CMD_REPORT_DELAY,
+                                                 [SCHED_CHECK_EXPIRE] = CMD_REPORT_EXPIRE, [SCHED_CHECK_FAIL] = CMD_REPORT_FAILURE};
     struct qread_msg msg;
     uint64_t now = sched_shard_now(s).wall.ms;
     if (sched_shard_read_message(s, msg_id, &msg) != 0)
         return;
-    uint64_t spared_ms = sched_shard_spared_ms(s);
-    if (msg.held && msg.groups_left > 0)
-        check_held(s, &msg, now, counted);
-    else if (now >= msg.expiry_ms && spared_ms > 0 && msg.groups_left > 0)
-        report(s, &msg, CMD_REPORT_NONE, now + spared_ms, counted);
-    else if (now >= msg.expiry_ms)
-        report(s, &msg, CMD_REPORT_EXPIRE, 0, counted);
-    else if (msg.groups_left == 0)
-        report(s, &msg, CMD_REPORT_FAILURE, 0, counted);
-    else if (pr_map_get(&s->reports->warnings, msg_id) == NULL)
-        check_delay(s, &msg, now, counted);
+    const struct sched_checked m = {.times = sched_shard_times(s, msg.envelope, msg.received_ms),
+                                    .expiry_ms = msg.expiry_ms, .check_ms = msg.check_ms,
+                                    .pending = msg.groups_left > 0, .held = msg.held, .warned = msg.delay_warned,
+                                    .warning_open = pr_map_get(&s->reports->warnings, msg_id) != NULL};
+    struct sched_check c = sched_times_check(&m, now, s->config->queue.delay_warning_ms, sched_shard_spared_ms(s));
+    if (c.action != SCHED_CHECK_SKIP)
+        report(s, &msg, kinds[c.action], c.next_ms, counted);
     if ((now < msg.expiry_ms || msg.held) && msg.groups_left > 0)
         report_unreported(s, msg_id); /* failures that were forgotten in a restart */
 }

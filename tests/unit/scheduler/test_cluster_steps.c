@@ -304,10 +304,35 @@ static void test_groups_follow(void **state)
     }
 }
 
+/* Member 2 leads shard 0, which is member 1's by rule. */
+static void test_successor(void **state)
+{
+    struct wire_member members[] = {{.id = 1, .voter = true}, {.id = 2, .voter = true}, {.id = 3, .voter = true}};
+    const struct wire_cluster c = {.n_shards = 1, .members = members, .n = 3};
+    struct raft_members g = {.n = 3};
+    bool unfit[3] = {false};
+    (void)state;
+    for (unsigned i = 0; i < 3; i++)
+        g.items[i] = (struct raft_member){.node = i + 1, .role = RAFT_MEMBER_VOTER, .is_self = i == 1, .match_index = 100};
+    assert_int_equal(sched_cluster_successor(&c, 0, &g, unfit, 100), 1);
+    assert_int_equal(sched_cluster_successor(&c, 0, &g, unfit, 200), 0); /* not before it has caught up */
+    g.items[0].contact_ms = SILENT;
+    assert_int_equal(sched_cluster_successor(&c, 0, &g, unfit, 100), 0);
+    members[1].drained = true;
+    assert_int_equal(sched_cluster_successor(&c, 0, &g, unfit, 100), 3); /* a drained leader does not wait for it */
+    members[1].drained = false;
+    g.items[0].contact_ms = 0;
+    unfit[0] = unfit[1] = true;
+    assert_int_equal(sched_cluster_successor(&c, 0, &g, unfit, 100), 3);
+    unfit[2] = true;
+    assert_int_equal(sched_cluster_successor(&c, 0, &g, unfit, 100), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_groups_follow),
+        cmocka_unit_test(test_successor),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

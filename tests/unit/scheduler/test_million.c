@@ -15,7 +15,7 @@
 #include "scheduler/storage/store/kv_mem.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/largest.h"
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/admin/shard_listing.h"
 #include "tests/unit/scheduler/sched_shell.h"
 
 enum { MANY = 1000000, SERIES_MAX = 1500, LARGE = 3, CORE_BYTES = 1000 };

@@ -1,0 +1,59 @@
+#include "scheduler/core/message_times.h"
+
+#include "common/base/alloc.h"
+
+enum { HELD_AGAIN_MS = 3600000 };
+
+struct sched_times sched_times_of(const struct mail_envelope *e, uint64_t received_ms)
+{
+    struct sched_times t = {0};
+    uint64_t arrival = e->arrival.ms, by = e->timing.by.ms;
+    if (e->timing.release.ms > arrival)
+        t.release_ms = received_ms + (e->timing.release.ms - arrival);
+    if (e->timing.by_mode == MAIL_BY_RETURN)
+        t.return_ms = received_ms + (by > arrival ? by - arrival : 0);
+    /* If it was late when it arrived, the host before us has told the sender. */
+    if (e->timing.by_mode == MAIL_BY_NOTIFY && by > arrival)
+        t.notify_ms = received_ms + (by - arrival);
+    return t;
+}
+
+uint64_t sched_times_by_deadline(const struct sched_times *t, uint64_t now_ms, uint64_t at_ms)
+{
+    uint64_t deadline = PR_MAX(t->return_ms, t->notify_ms);
+    return deadline > now_ms ? PR_MIN(at_ms, deadline) : at_ms;
+}
+
+struct sched_plan sched_times_plan(const struct sched_times *t, uint64_t now_ms, uint64_t lifetime_ms,
+                                   uint64_t warning_ms)
+{
+    uint64_t due = PR_MAX(now_ms, t->release_ms);
+    uint64_t expiry = t->return_ms != 0 ? PR_MIN(due + lifetime_ms, t->return_ms) : due + lifetime_ms;
+    uint64_t check = warning_ms == 0 ? expiry : PR_MIN(due + warning_ms, expiry);
+    return (struct sched_plan){due, expiry, sched_times_by_deadline(t, now_ms, check)};
+}
+
+/* The sender is warned once after queue.delay_warning, and once when a deadline has passed (RFC 2852 4.1.3). */
+static struct sched_check check_delay(const struct sched_checked *m, uint64_t now_ms, uint64_t warning_ms)
+{
+    const struct sched_times *t = &m->times;
+    bool early = now_ms < t->release_ms; /* a hold has moved the check */
+    bool overdue = t->notify_ms != 0 && now_ms >= t->notify_ms && m->check_ms <= t->notify_ms;
+    bool warns = !early && (overdue || (!m->warned && warning_ms != 0));
+    uint64_t next = early ? PR_MIN(t->release_ms + warning_ms, m->expiry_ms) : m->expiry_ms;
+    return (struct sched_check){warns ? SCHED_CHECK_WARN : SCHED_CHECK_LATER, sched_times_by_deadline(t, now_ms, next)};
+}
+
+struct sched_check sched_times_check(const struct sched_checked *m, uint64_t now_ms, uint64_t warning_ms,
+                                     uint64_t spared_ms)
+{
+    bool expired = now_ms >= m->expiry_ms;
+    uint64_t again = now_ms + HELD_AGAIN_MS;
+    if (m->held && m->pending) /* it does not expire, and causes no warnings */
+        return (struct sched_check){SCHED_CHECK_LATER, expired ? again : PR_MIN(again, m->expiry_ms)};
+    if (expired && spared_ms > 0 && m->pending)
+        return (struct sched_check){SCHED_CHECK_LATER, now_ms + spared_ms};
+    if (expired || !m->pending)
+        return (struct sched_check){expired ? SCHED_CHECK_EXPIRE : SCHED_CHECK_FAIL, 0};
+    return m->warning_open ? (struct sched_check){SCHED_CHECK_SKIP, 0} : check_delay(m, now_ms, warning_ms);
+}

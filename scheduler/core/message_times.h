@@ -1,0 +1,46 @@
+/* message_times.h - when a message is due, when it expires, and what its sender is told at each check.
+ *
+ * All times are the queue's. A release and a deadline keep their distance from the message's arrival. So every leader
+ * finds the same values, whatever the clocks of the machines say, and nothing but the envelope needs to be stored.
+ *
+ * Pure functions. Thread: any. */
+#ifndef PR_SCHEDULER_CORE_MESSAGE_TIMES_H
+#define PR_SCHEDULER_CORE_MESSAGE_TIMES_H
+
+#include "common/mail/envelope.h"
+
+/* 0: there is none. */
+struct sched_times {
+    uint64_t release_ms;
+    uint64_t return_ms, notify_ms; /* the deadline, by its mode */
+};
+struct sched_times sched_times_of(const struct mail_envelope *e, uint64_t received_ms);
+/* The earlier one of at_ms and a deadline that is still ahead of now_ms. */
+uint64_t sched_times_by_deadline(const struct sched_times *t, uint64_t now_ms, uint64_t at_ms);
+
+struct sched_plan {
+    uint64_t due_ms, expiry_ms, check_ms;
+};
+/* For a new message. The lifetime begins with the release. warning_ms: queue.delay_warning; 0: none. */
+struct sched_plan sched_times_plan(const struct sched_times *t, uint64_t now_ms, uint64_t lifetime_ms,
+                                   uint64_t warning_ms);
+
+/* A message whose check is due. */
+struct sched_checked {
+    struct sched_times times;
+    uint64_t expiry_ms, check_ms;
+    bool pending; /* it has recipients that are not decided */
+    bool held;
+    bool warned;       /* its sender has had a delay warning */
+    bool warning_open; /* one is on its way to the log */
+};
+enum sched_check_action { SCHED_CHECK_SKIP, SCHED_CHECK_LATER, SCHED_CHECK_WARN, SCHED_CHECK_EXPIRE, SCHED_CHECK_FAIL };
+struct sched_check {
+    enum sched_check_action action;
+    uint64_t next_ms; /* LATER, WARN: the next check */
+};
+/* spared_ms: for so long no mail expires, because after an outage it is tried first. */
+struct sched_check sched_times_check(const struct sched_checked *m, uint64_t now_ms, uint64_t warning_ms,
+                                     uint64_t spared_ms);
+
+#endif

@@ -1,0 +1,63 @@
+/* When a message is due, expires and is checked, and what each check decides. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "common/base/alloc.h"
+#include "scheduler/core/message_times.h"
+
+enum { NOW = 1000000, WARNING = 500, HOUR = 3600000, FAR = NOW + 2 * HOUR };
+
+static void test_times_keep_their_distance_from_the_arrival(void **unused)
+{
+    struct mail_envelope e = {.arrival = {50}, .timing = {.release = {60}, .by_mode = MAIL_BY_RETURN, .by = {90}}};
+    (void)unused;
+    struct sched_times t = sched_times_of(&e, NOW);
+    struct sched_plan p = sched_times_plan(&t, NOW, HOUR, WARNING);
+    assert_true(p.due_ms == NOW + 10 && p.expiry_ms == NOW + 40 && p.check_ms == NOW + 40);
+    e.timing = (struct mail_timing){.release = {60}, .by_mode = MAIL_BY_NOTIFY, .by = {40}}; /* late on arrival */
+    t = sched_times_of(&e, NOW);
+    p = sched_times_plan(&t, NOW, HOUR, WARNING);
+    assert_true(t.notify_ms == 0 && p.expiry_ms == NOW + 10 + HOUR && p.check_ms == NOW + 10 + WARNING);
+    assert_int_equal(sched_times_plan(&t, NOW, HOUR, 0).check_ms, p.expiry_ms);
+}
+
+static void test_checks(void **unused)
+{
+    static const struct {
+        struct sched_checked m;
+        uint64_t spared_ms;
+        struct sched_check expected;
+    } cases[] = {
+        {{.expiry_ms = FAR, .pending = true}, 0, {SCHED_CHECK_WARN, FAR}},
+        {{.expiry_ms = FAR, .pending = true, .warned = true}, 0, {SCHED_CHECK_LATER, FAR}},
+        {{.expiry_ms = FAR, .pending = true, .warning_open = true}, 0, {SCHED_CHECK_SKIP, 0}},
+        {{.expiry_ms = FAR}, 0, {SCHED_CHECK_FAIL, 0}},
+        {{.expiry_ms = NOW, .pending = true}, 0, {SCHED_CHECK_EXPIRE, 0}},
+        {{.expiry_ms = NOW, .pending = true}, 7, {SCHED_CHECK_LATER, NOW + 7}},
+        {{.expiry_ms = NOW, .pending = true, .held = true}, 0, {SCHED_CHECK_LATER, NOW + HOUR}},
+        {{.expiry_ms = NOW + 7, .pending = true, .held = true}, 0, {SCHED_CHECK_LATER, NOW + 7}},
+        {{{.release_ms = NOW + 7}, FAR, .pending = true}, 0, {SCHED_CHECK_LATER, NOW + 7 + WARNING}},
+        {{{.notify_ms = NOW + 7}, FAR, .pending = true}, 0, {SCHED_CHECK_WARN, NOW + 7}},
+        {{{.notify_ms = NOW}, FAR, NOW, .pending = true, .warned = true}, 0, {SCHED_CHECK_WARN, FAR}},
+        {{{.notify_ms = NOW - 1}, FAR, NOW, .pending = true, .warned = true}, 0, {SCHED_CHECK_LATER, FAR}},
+    };
+    (void)unused;
+    for (size_t i = 0; i < PR_ARRAY_LEN(cases); i++) {
+        struct sched_check c = sched_times_check(&cases[i].m, NOW, WARNING, cases[i].spared_ms);
+        if (c.action != cases[i].expected.action || c.next_ms != cases[i].expected.next_ms)
+            fail_msg("case %zu: action %d, next check at %u", i, (int)c.action, (unsigned)c.next_ms);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_times_keep_their_distance_from_the_arrival),
+        cmocka_unit_test(test_checks),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
