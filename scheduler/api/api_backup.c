@@ -69,13 +69,13 @@ static void make(struct node *n, uint32_t shard, uint64_t applied, struct pr_htt
     struct admin_request *r = sched_admin_request_new(ADMIN_BACKUP);
     (void)snprintf(id, sizeof id, "%016" PRIx64, pr_random_seed());
     dir_of(n, shard, id, &path);
-    r->path = pr_strdup(pr_buf_cstr(&path));
-    r->applied = applied;
+    r->snapshot.path = pr_strdup(pr_buf_cstr(&path));
+    r->snapshot.applied = applied;
     int rc = sched_admin_request_run(n->shards[shard], r, API_TIMEOUT_MS);
     if (rc == 0) {
         struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
         pr_json(&out->body, J_OPEN_OBJECT(NULL), J_STR("id", id), J_UINT("shard", shard), J_UINT("shards", atomic_load(&n->n_shards)),
-                J_UINT("applied", r->applied), J_HEX("cluster", map != NULL ? map->c.cluster_id : n->identity.cluster_id),
+                J_UINT("applied", r->snapshot.applied), J_HEX("cluster", map != NULL ? map->c.cluster_id : n->identity.cluster_id),
                 J_OPEN_ARRAY("files"));
         sched_cluster_map_unref(map);
         rc = list_files(pr_buf_cstr(&path), &out->body);
@@ -88,7 +88,7 @@ static void make(struct node *n, uint32_t shard, uint64_t applied, struct pr_htt
     else if (rc != 0)
         sched_api_error_reply(out, rc);
     else
-        pr_info(n->log, "backup_made", PR_U("shard", shard), PR_S("id", id), PR_U("applied", r->applied));
+        pr_info(n->log, "backup_made", PR_U("shard", shard), PR_S("id", id), PR_U("applied", r->snapshot.applied));
     sched_admin_request_unref(r);
     pr_buf_fini(&path);
 }

@@ -83,8 +83,8 @@ static int hash_of(struct shard *s, uint64_t *ret_applied, uint64_t *ret_hash)
     struct admin_request *r = sched_admin_request_new(ADMIN_HASH);
     int rc = sched_admin_request_run(s, r, API_TIMEOUT_MS);
     if (rc == 0) {
-        *ret_applied = r->applied;
-        *ret_hash = r->hash;
+        *ret_applied = r->snapshot.applied;
+        *ret_hash = r->snapshot.hash;
     }
     sched_admin_request_unref(r);
     return rc;
@@ -171,19 +171,19 @@ static int read_edit(struct node *n, json_t *body, struct admin_request *r, stru
         pr_http_error(out, 400, "bad_op", "op is add, promote, demote, remove, replace, drain, undrain, prefer or rebalance");
         return PR_EPARSE;
     }
-    r->edit.op = (enum cluster_edit_op)i;
-    if (r->edit.op == CLUSTER_PREFER && (!json_is_integer(shard) || json_integer_value(shard) < 0 ||
+    r->cluster.edit.op = (enum cluster_edit_op)i;
+    if (r->cluster.edit.op == CLUSTER_PREFER && (!json_is_integer(shard) || json_integer_value(shard) < 0 ||
                                          json_integer_value(shard) >= WIRE_SHARDS_MAX)) {
         pr_http_error(out, 400, "bad_shard", "shard is a number");
         return PR_EPARSE;
     }
-    r->edit.shard = (uint32_t)json_integer_value(shard);
-    r->edit.vote = json_is_true(json_object_get(body, "vote"));
-    r->edit.name = pr_arena_dup(&r->edit_arena, pr_slice_str(name == NULL ? "" : name));
+    r->cluster.edit.shard = (uint32_t)json_integer_value(shard);
+    r->cluster.edit.vote = json_is_true(json_object_get(body, "vote"));
+    r->cluster.edit.name = pr_arena_dup(&r->edit_arena, pr_slice_str(name == NULL ? "" : name));
     size_t count = sched_join_pending(n->join, 0, &r->edit_arena, pending, JOIN_PENDING_MAX);
     for (size_t k = 0; k < count; k++)
-        if (pr_slice_eq(pending[k].name, r->edit.name))
-            r->edit.joining = pending[k];
+        if (pr_slice_eq(pending[k].name, r->cluster.edit.name))
+            r->cluster.edit.joining = pending[k];
     return 0;
 }
 
@@ -205,13 +205,13 @@ static void run_edit(struct node *n, struct admin_request *r, struct pr_http_res
     int rc = sched_admin_request_run(n->shards[0], r, API_TIMEOUT_MS);
     if (rc == 0) {
         if (!r->dry_run)
-            pr_info(n->log, "cluster_edit", PR_S("op", sched_cluster_edit_names[r->edit.op]),
-                    PR_SL("node", r->edit.name), PR_U("revision", r->revision));
-        pr_json(&out->body, J_OBJECT(NULL, J_UINT("revision", r->revision)), J_END_LINE);
+            pr_info(n->log, "cluster_edit", PR_S("op", sched_cluster_edit_names[r->cluster.edit.op]),
+                    PR_SL("node", r->cluster.edit.name), PR_U("revision", r->cluster.revision));
+        pr_json(&out->body, J_OBJECT(NULL, J_UINT("revision", r->cluster.revision)), J_END_LINE);
     } else if (rc == PR_ENOTLEADER) {
         sched_api_say_leader(n, 0, out);
-    } else if (rc != PR_ETIMEOUT && r->refusal != NULL) {
-        pr_http_error(out, rc == PR_ENOTFOUND ? 404 : 409, rc == PR_EUNAVAIL ? "no_quorum" : "refused", "%s", r->refusal);
+    } else if (rc != PR_ETIMEOUT && r->cluster.refusal != NULL) {
+        pr_http_error(out, rc == PR_ENOTFOUND ? 404 : 409, rc == PR_EUNAVAIL ? "no_quorum" : "refused", "%s", r->cluster.refusal);
     } else {
         sched_api_error_reply(out, rc);
     }
@@ -234,10 +234,10 @@ void sched_api_cluster_edit(void *data, const struct pr_http_request *req, struc
     if (read_edit(n, body, r, out) == 0) {
         struct pr_buf act = {0}, target = {0};
         run_edit(n, r, out);
-        pr_buf_printf(&act, "cluster %s", sched_cluster_edit_names[r->edit.op]);
-        pr_buf_add(&target, r->edit.name);
-        if (r->edit.op == CLUSTER_PREFER)
-            pr_buf_printf(&target, " for shard %u", r->edit.shard);
+        pr_buf_printf(&act, "cluster %s", sched_cluster_edit_names[r->cluster.edit.op]);
+        pr_buf_add(&target, r->cluster.edit.name);
+        if (r->cluster.edit.op == CLUSTER_PREFER)
+            pr_buf_printf(&target, " for shard %u", r->cluster.edit.shard);
         if (!r->dry_run)
             sched_api_audit(n, req, pr_buf_cstr(&act), pr_buf_slice(&target),
                             pr_slice_str(sched_api_text(body, "reason")), out->status);

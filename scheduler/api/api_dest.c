@@ -197,15 +197,15 @@ static int collect(struct view *v)
         struct admin_request *r = sched_admin_request_new(ADMIN_DESTINATIONS);
         r->destination = v->asked == NULL ? NULL : pr_strdup(v->asked);
         if (v->chosen != NULL) {
-            r->only = pr_calloc(v->chosen->n + 1, sizeof *r->only);
-            for (; r->n_only < v->chosen->n; r->n_only++)
-                r->only[r->n_only] = v->chosen->hashes[r->n_only];
+            r->listing.only = pr_calloc(v->chosen->n + 1, sizeof *r->listing.only);
+            for (; r->listing.n_only < v->chosen->n; r->listing.n_only++)
+                r->listing.only[r->listing.n_only] = v->chosen->hashes[r->listing.n_only];
         }
         int rc = sched_admin_request_run(n->shards[s], r, API_TIMEOUT_MS);
         if (rc == 0 && v->site == NULL && r->site != NULL)
             v->site = pr_strdup(r->site);
-        for (size_t i = 0; rc == 0 && i < r->n_destinations; i++) {
-            const struct admin_destination *a = &r->destinations[i];
+        for (size_t i = 0; rc == 0 && i < r->listing.n_destinations; i++) {
+            const struct admin_destination *a = &r->listing.destinations[i];
             if (!is_asked_for(v, a->source))
                 continue;
             struct destination *d = destination_of(&v->map, a->destination);

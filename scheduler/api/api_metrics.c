@@ -67,11 +67,11 @@ static int gather(struct node *n, enum admin_by by, size_t top, struct sums *s)
         if (!sched_api_holds(n, i))
             continue;
         struct admin_request *r = s->requests[i] = sched_admin_request_new(ADMIN_DESTINATIONS);
-        r->sum_by = by;
-        r->top = top * SPARE;
+        r->listing.sum_by = by;
+        r->listing.top = top * SPARE;
         rc = sched_admin_request_run(n->shards[i], r, API_TIMEOUT_MS);
-        for (size_t k = 0; rc == 0 && k < r->n_destinations; k++)
-            add_up(s, &r->destinations[k]);
+        for (size_t k = 0; rc == 0 && k < r->listing.n_destinations; k++)
+            add_up(s, &r->listing.destinations[k]);
         if (rc == PR_ENOTLEADER && n->join != NULL)
             rc = 0;
     }

@@ -64,8 +64,8 @@ static int count_waiting(struct node *n, const struct pr_config *c, struct use *
             continue;
         struct admin_request *r = sched_admin_request_new(ADMIN_DESTINATIONS);
         rc = sched_admin_request_run(n->shards[s], r, API_TIMEOUT_MS);
-        for (size_t i = 0; rc == 0 && i < r->n_destinations; i++)
-            use_of(c, uses, r->destinations[i].source)->waiting += r->destinations[i].rows - r->destinations[i].inflight;
+        for (size_t i = 0; rc == 0 && i < r->listing.n_destinations; i++)
+            use_of(c, uses, r->listing.destinations[i].source)->waiting += r->listing.destinations[i].rows - r->listing.destinations[i].inflight;
         sched_admin_request_unref(r);
     }
     return rc;

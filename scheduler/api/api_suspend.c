@@ -371,11 +371,11 @@ static int edit(struct node *n, const struct wish *w, const char *by, struct don
         if (!concerns(n, w, s) || !sched_api_holds(n, s))
             continue;
         struct admin_request *r = sched_admin_request_new(w->resume ? ADMIN_RESUME : ADMIN_SUSPEND);
-        r->of = w->of;
-        r->scope = w->scope;
+        r->suspension.of = w->of;
+        r->suspension.scope = w->scope;
         r->destination = pr_strdup(w->name);
-        r->for_ms = w->for_ms;
-        r->limits = w->limits == NULL ? NULL : pr_strdup(w->limits);
+        r->suspension.for_ms = w->for_ms;
+        r->suspension.limits = w->limits == NULL ? NULL : pr_strdup(w->limits);
         r->by = pr_strdup(by);
         r->reason = pr_strdup(w->reason);
         int rc = sched_admin_request_run(n->shards[s], r, API_TIMEOUT_MS);

@@ -100,14 +100,14 @@ static int ask(struct node *n, enum admin_flows flows, struct admin_request **re
         if (!sched_api_holds(n, s))
             continue;
         requests[s] = sched_admin_request_new(ADMIN_DESTINATIONS);
-        requests[s]->sizes_only = true;
-        requests[s]->flows = flows;
+        requests[s]->listing.sizes_only = true;
+        requests[s]->listing.flows = flows;
         failed = sched_admin_request_start(n->shards[s], requests[s]);
     }
     for (uint32_t s = 0; s < n->n_shards && failed == 0; s++) {
         int rc = requests[s] == NULL ? PR_ENOTLEADER : sched_admin_request_wait(requests[s], API_TIMEOUT_MS);
         if (rc == 0)
-            *ret_all += requests[s]->n_sizes;
+            *ret_all += requests[s]->listing.n_sizes;
         else if (requests[s] != NULL && (rc != PR_ENOTLEADER || n->join == NULL))
             failed = rc;
         if (rc != 0) { /* it may hold a part of its sizes */
@@ -124,10 +124,10 @@ static void choose_from(struct admin_request *const *requests, size_t all, size_
     struct sums t;
     sums_init(&t, all);
     for (uint32_t s = 0; s < NODE_SHARDS_MAX; s++)
-        for (size_t i = 0; requests[s] != NULL && i < requests[s]->n_sizes; i++) {
-            if (i + AHEAD < requests[s]->n_sizes)
-                __builtin_prefetch(&t.slots[requests[s]->sizes[i + AHEAD].destination & t.mask]);
-            sums_add(&t, &requests[s]->sizes[i]);
+        for (size_t i = 0; requests[s] != NULL && i < requests[s]->listing.n_sizes; i++) {
+            if (i + AHEAD < requests[s]->listing.n_sizes)
+                __builtin_prefetch(&t.slots[requests[s]->listing.sizes[i + AHEAD].destination & t.mask]);
+            sums_add(&t, &requests[s]->listing.sizes[i]);
         }
     choose(&t, top, ret);
     pr_free(t.slots);
@@ -148,8 +148,8 @@ int sched_largest_choose(struct node *n, size_t top, struct largest *ret)
 
 static void add_mail(struct largest_mail *l, const struct largest *chosen, uint32_t shard, const struct admin_request *r)
 {
-    for (size_t i = 0; i < r->n_sizes; i++) {
-        const struct admin_size *f = &r->sizes[i];
+    for (size_t i = 0; i < r->listing.n_sizes; i++) {
+        const struct admin_size *f = &r->listing.sizes[i];
         const uint64_t *at = bsearch(&f->destination, chosen->hashes, chosen->n, sizeof *at, by_hash);
         if (at == NULL)
             continue;
@@ -160,9 +160,9 @@ static void add_mail(struct largest_mail *l, const struct largest *chosen, uint3
         d->rows += f->rows;
     }
     for (size_t i = 0; i < QREAD_SHAPE_BUCKETS; i++)
-        l->by_age[i] += r->by_age[i];
-    l->rows += r->rows;
-    l->counted = l->counted && r->counted;
+        l->by_age[i] += r->listing.by_age[i];
+    l->rows += r->listing.rows;
+    l->counted = l->counted && r->listing.counted;
 }
 
 static int by_rows(const void *a, const void *b)

@@ -29,7 +29,7 @@ void sched_site_names_read(struct site_names *names, struct node *n)
         if (!sched_api_holds(n, s))
             continue;
         struct admin_request *r = sched_admin_request_new(ADMIN_DESTINATIONS);
-        r->sites_only = true;
+        r->listing.sites_only = true;
         int rc = sched_admin_request_run(n->shards[s], r, API_TIMEOUT_MS);
         for (size_t i = 0; rc == 0 && i < r->n_sites; i++)
             (void)pr_map_put_str(&names->map, r->sites[i].domain, pr_arena_cstr(&names->arena, r->sites[i].destination));

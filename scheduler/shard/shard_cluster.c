@@ -246,8 +246,8 @@ static void replace_lost(struct shard *s)
     pr_arena_init(&r->edit_arena);
     const struct wire_member *lost = find_lost(s, &r->edit_arena);
     if (lost != NULL) {
-        r->edit = (struct cluster_edit){.op = CLUSTER_REPLACE, .name = lost->name, .joining = *lost};
-        r->by_itself = true;
+        r->cluster.edit = (struct cluster_edit){.op = CLUSTER_REPLACE, .name = lost->name, .joining = *lost};
+        r->cluster.by_itself = true;
         sched_shard_cluster_edit(s, r);
     }
     sched_admin_request_unref(r);
@@ -318,7 +318,7 @@ static bool takes_a_voter(enum cluster_edit_op op)
 
 static void commit_edit(struct shard *s, struct admin_request *r, const struct wire_cluster *next)
 {
-    r->revision = r->dry_run ? s->map->c.revision : next->revision;
+    r->cluster.revision = r->dry_run ? s->map->c.revision : next->revision;
     if (r->dry_run)
         sched_shard_admin_finish(r, 0);
     else
@@ -329,7 +329,7 @@ static void commit_edit(struct shard *s, struct admin_request *r, const struct w
  * its older contact time, because it may be replaced only if it is silent. */
 static void group_since(struct shard *s, const struct admin_request *r, uint64_t waited_ms, struct raft_members *ret)
 {
-    const struct wire_member *named = sched_cluster_by_name(&s->map->c, r->edit.name);
+    const struct wire_member *named = sched_cluster_by_name(&s->map->c, r->cluster.edit.name);
     pr_raft_host_members(s->raft, ret);
     for (size_t i = 0; i < ret->n; i++) {
         struct raft_member *m = &ret->items[i];
@@ -341,9 +341,9 @@ static void group_since(struct shard *s, const struct admin_request *r, uint64_t
 static void note_replace(struct shard *s, const struct admin_request *r, int rc)
 {
     if (rc == 0)
-        pr_info(s->o.log, "member_replace", PR_SL("node", r->edit.name), PR_S("why", "its disk is new, and the old one silent"));
+        pr_info(s->o.log, "member_replace", PR_SL("node", r->cluster.edit.name), PR_S("why", "its disk is new, and the old one silent"));
     else
-        pr_warn(s->o.log, "member_not_replaced", PR_SL("node", r->edit.name), PR_S("reason", r->refusal));
+        pr_warn(s->o.log, "member_not_replaced", PR_SL("node", r->cluster.edit.name), PR_S("reason", r->cluster.refusal));
 }
 
 /* Decides about an edit after the members had time to answer. Otherwise a node that died a moment ago would still be
@@ -357,15 +357,15 @@ static void try_edit(struct shard *s)
     if (s->cluster->map_open)
         return;
     group_since(s, r, waited_ms, &group);
-    const struct wire_member *named = sched_cluster_by_name(&s->map->c, r->edit.name);
-    bool replace = r->edit.op == CLUSTER_REPLACE;
-    r->edit.unled = replace && named != NULL && !s->o.all_led(s->o.data, named->id);
-    int rc = sched_cluster_edit_apply(&s->map->c, &r->edit, &group, &s->turn, &next, &r->refusal);
+    const struct wire_member *named = sched_cluster_by_name(&s->map->c, r->cluster.edit.name);
+    bool replace = r->cluster.edit.op == CLUSTER_REPLACE;
+    r->cluster.edit.unled = replace && named != NULL && !s->o.all_led(s->o.data, named->id);
+    int rc = sched_cluster_edit_apply(&s->map->c, &r->cluster.edit, &group, &s->turn, &next, &r->cluster.refusal);
     /* A group that has just lost its majority needs a moment to notice that it has no leader. */
     if ((rc == PR_EUNAVAIL || (rc == 0 && replace)) && waited_ms < EDIT_WAIT_MS)
         return;
     s->cluster->edit = NULL;
-    if (r->by_itself)
+    if (r->cluster.by_itself)
         note_replace(s, r, rc);
     if (rc == 0)
         commit_edit(s, r, &next);
@@ -382,13 +382,13 @@ void sched_shard_cluster_edit(struct shard *s, struct admin_request *r)
         sched_shard_admin_finish(r, PR_EAGAIN);
         return;
     }
-    if (takes_a_voter(r->edit.op)) {
+    if (takes_a_voter(r->cluster.edit.op)) {
         s->cluster->edit = sched_admin_request_ref(r);
         s->cluster->edit_asked = pr_clock_now().mono;
         return;
     }
     pr_raft_host_members(s->raft, &group);
-    int rc = sched_cluster_edit_apply(&s->map->c, &r->edit, &group, &s->turn, &next, &r->refusal);
+    int rc = sched_cluster_edit_apply(&s->map->c, &r->cluster.edit, &group, &s->turn, &next, &r->cluster.refusal);
     if (rc == 0)
         commit_edit(s, r, &next);
     else

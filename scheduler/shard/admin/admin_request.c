@@ -36,23 +36,23 @@ void sched_admin_request_unref(struct admin_request *r)
     pthread_mutex_unlock(&r->lock);
     if (!last)
         return;
-    for (size_t i = 0; i < r->n_destinations; i++) {
-        pr_free(r->destinations[i].destination);
-        pr_free(r->destinations[i].source);
-        pr_free(r->destinations[i].stopped_tenant);
-        pr_free(r->destinations[i].limited_tenant);
+    for (size_t i = 0; i < r->listing.n_destinations; i++) {
+        pr_free(r->listing.destinations[i].destination);
+        pr_free(r->listing.destinations[i].source);
+        pr_free(r->listing.destinations[i].stopped_tenant);
+        pr_free(r->listing.destinations[i].limited_tenant);
     }
-    pr_free(r->destinations);
-    pr_free(r->sizes);
-    pr_free(r->only);
+    pr_free(r->listing.destinations);
+    pr_free(r->listing.sizes);
+    pr_free(r->listing.only);
     pr_free(r->where);
     pr_free(r->ids);
     pr_free(r->destination);
     pr_free(r->site);
-    pr_free(r->path);
+    pr_free(r->snapshot.path);
     pr_free(r->by);
     pr_free(r->reason);
-    pr_free(r->limits);
+    pr_free(r->suspension.limits);
     pr_free(r->silence);
     sched_readdress_free(r->readdress);
     pr_arena_fini(&r->edit_arena);

@@ -33,7 +33,7 @@ enum admin_action {
     ADMIN_WAYS,    /* of one message, as far as its source is refused */
     ADMIN_CLUSTER, /* on shard 0's leader: change the cluster's record */
     ADMIN_HASH,    /* on any replica */
-    ADMIN_BACKUP,  /* on any replica that has applied entry `applied`, otherwise PR_EAGAIN */
+    ADMIN_BACKUP,  /* on any replica that has applied entry snapshot.applied, otherwise PR_EAGAIN */
     ADMIN_ACTION_NR,
 };
 enum admin_by { ADMIN_BY_PATH, ADMIN_BY_SOURCE, ADMIN_BY_TENANT, ADMIN_BY_NR };
@@ -62,60 +62,75 @@ struct admin_way {
     struct pr_slice source, relay; /* it leaves from here, and goes there; an empty relay is none */
     bool waits;
 };
-struct admin_request {
-    enum admin_action action;
-    uint64_t *ids; /* RETRY to REQUEUE, WHERE, WAYS; owned */
-    size_t n_ids;
-    char *path;        /* BACKUP: directory to create; owned */
-    char *destination; /* FLUSH: NULL for all; DESTINATIONS: a domain whose site is wanted, or NULL; SUSPEND, RESUME:
-                        * the name, of the kind in `scope`; owned */
-    enum suspension_of of; /* SUSPEND, RESUME */
-    enum suspension_scope scope;
-    uint64_t for_ms;   /* SUSPEND: UINT64_MAX for no end */
-    char *limits;      /* SUSPEND of limits: in the form of suspension.h; owned */
-    char *by, *reason; /* SUSPEND, RETRY to REQUEUE: owned */
-    char *silence;     /* FORGET: key of one; NULL: all of `destination`, and without one, all about sources and sites;
-                          owned */
-    struct pr_slice *to; /* REDIRECT: addresses; in edit_arena */
-    size_t n_to;
-    struct readdress *readdress; /* REQUEUE: look-ups for all their addresses; owned */
-    enum admin_by sum_by;        /* DESTINATIONS: what the sums are grouped by */
-    bool sizes_only;             /* DESTINATIONS: fill `sizes` instead */
-    enum admin_flows flows;      /* with sizes_only: those of flows, under this name; and `by_age` */
-    bool sites_only;             /* DESTINATIONS: fill `sites` instead */
-    uint64_t *only;              /* DESTINATIONS: list only those with these hashes, which ascend; NULL: all; owned */
+struct admin_site {
+    struct pr_slice domain, destination;
+};
+
+/* Arguments, then results, of SUSPEND and RESUME; DESTINATIONS; CLUSTER; HASH and BACKUP. */
+struct admin_suspension {
+    enum suspension_of of;
+    enum suspension_scope scope; /* of the request's `destination` */
+    uint64_t for_ms;             /* UINT64_MAX for no end */
+    char *limits;                /* in the form of suspension.h; owned */
+};
+struct admin_listing {
+    enum admin_by sum_by;
+    bool sizes_only;        /* fill `sizes` instead of `destinations` */
+    enum admin_flows flows; /* with sizes_only: those of flows, under this name; and `by_age` */
+    bool sites_only;        /* fill the request's `sites` instead */
+    uint64_t *only;         /* list only those with these hashes, which ascend; NULL: all; owned */
     size_t n_only;
-    size_t top;               /* only this number, those with the most mail; 0: all */
-    struct cluster_edit edit; /* CLUSTER: slices borrow from edit_arena */
-    struct pr_arena edit_arena;
-    const struct cmd *command; /* WRITE; in edit_arena */
-    bool dry_run;              /* CLUSTER: only check it; FLUSH, FORGET: only count */
-    bool by_itself;            /* CLUSTER: automatic, without an operator who waits */
-    /* Results, valid after sched_admin_request_run returned 0. */
-    size_t changed; /* number of messages changed; with FLUSH of messages waiting */
-    size_t busy;    /* messages left alone because they are being delivered */
-    char *site;     /* FLUSH, DESTINATIONS: the destination that the domain `destination` shares; NULL: none; owned */
-    struct admin_destination *destinations; /* DESTINATIONS */
+    size_t top; /* only this number, those with the most mail; 0: all */
+    struct admin_destination *destinations;
     size_t n_destinations;
     struct admin_size *sizes;
     size_t n_sizes;
     uint64_t by_age[QREAD_SHAPE_BUCKETS]; /* messages */
     uint64_t rows;                        /* of all flows, at the same moment as by_age; the sizes are older */
     bool counted;                         /* false: the leader is new, and some sizes are still too small */
-    struct admin_way *ways;               /* WAYS; in edit_arena */
+    uint32_t cursor;                      /* private */
+};
+struct admin_cluster {
+    struct cluster_edit edit; /* slices borrow from edit_arena */
+    bool by_itself;           /* automatic, without an operator who waits */
+    const char *refusal;      /* the reason; static. NULL: not refused */
+    uint64_t revision;
+};
+struct admin_snapshot {
+    char *path; /* BACKUP: directory to create; owned */
+    uint64_t applied, hash;
+};
+
+struct admin_request {
+    enum admin_action action;
+    uint64_t *ids; /* RETRY to REQUEUE, WHERE, WAYS; owned */
+    size_t n_ids;
+    char *destination; /* FLUSH: NULL for all; DESTINATIONS: a domain whose site is wanted, or NULL; owned */
+    char *by, *reason; /* SUSPEND, RETRY to REQUEUE: owned */
+    char *silence;     /* FORGET: key of one; NULL: all of `destination`, and without one, all about sources and sites;
+                          owned */
+    struct pr_slice *to; /* REDIRECT: addresses; in edit_arena */
+    size_t n_to;
+    struct readdress *readdress; /* REQUEUE: look-ups for all their addresses; owned */
+    const struct cmd *command;   /* WRITE; in edit_arena */
+    bool dry_run;                /* CLUSTER: only check it; FLUSH, FORGET: only count */
+    struct pr_arena edit_arena;
+    struct admin_suspension suspension;
+    struct admin_listing listing;
+    struct admin_cluster cluster;
+    struct admin_snapshot snapshot;
+    /* Results, valid after sched_admin_request_run returned 0. */
+    size_t changed; /* number of messages changed; with FLUSH of messages waiting */
+    size_t busy;    /* messages left alone because they are being delivered */
+    char *site;     /* FLUSH, DESTINATIONS: the destination that the domain `destination` shares; NULL: none; owned */
+    struct admin_way *ways; /* WAYS; in edit_arena */
     size_t n_ways;
-    struct admin_site {
-        struct pr_slice domain, destination;
-    } * sites; /* in edit_arena */
+    struct admin_site *sites; /* FLUSH, DESTINATIONS; in edit_arena */
     size_t n_sites;
     enum sched_where *where; /* WHERE: state of group 0 for each id */
-    const char *refusal;     /* CLUSTER: the reason for a refusal; static. NULL: not refused */
-    uint64_t revision;       /* CLUSTER */
-    uint64_t applied, hash;  /* HASH, BACKUP */
     /* private */
     int status;
     size_t next, open;
-    uint32_t cursor;
     bool done;
     int refs;
     pthread_mutex_t lock;

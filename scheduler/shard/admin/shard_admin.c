@@ -142,8 +142,8 @@ static int propose(struct shard *s, struct admin_request *r, uint64_t msg_id)
 static void on_hashed(void *data, int status, uint64_t applied, uint64_t hash)
 {
     struct admin_request *r = data;
-    r->applied = applied;
-    r->hash = hash;
+    r->snapshot.applied = applied;
+    r->snapshot.hash = hash;
     sched_shard_admin_finish(r, status);
     sched_admin_request_unref(r);
 }
@@ -156,7 +156,7 @@ static void read_state(struct shard *s, struct admin_request *r)
     if (rc == 0 && r->action == ADMIN_HASH)
         rc = pr_raft_host_hash(s->raft, on_hashed, r);
     else if (rc == 0)
-        rc = pr_fsm_applied(s->fsm) < r->applied ? PR_EAGAIN : pr_raft_host_backup(s->raft, r->path, on_hashed, r);
+        rc = pr_fsm_applied(s->fsm) < r->snapshot.applied ? PR_EAGAIN : pr_raft_host_backup(s->raft, r->snapshot.path, on_hashed, r);
     if (rc == 0)
         return;
     sched_admin_request_unref(r);

@@ -21,9 +21,9 @@ static void set_names(struct admin_destination *d, struct pr_slice name, struct 
 
 static struct admin_destination *add(struct admin_request *r, struct pr_slice name, struct pr_slice source)
 {
-    if ((r->n_destinations & (r->n_destinations - 1)) == 0)
-        r->destinations = pr_realloc(r->destinations, PR_MAX(r->n_destinations * 2, (size_t)1) * sizeof *r->destinations);
-    struct admin_destination *d = &r->destinations[r->n_destinations++];
+    if ((r->listing.n_destinations & (r->listing.n_destinations - 1)) == 0)
+        r->listing.destinations = pr_realloc(r->listing.destinations, PR_MAX(r->listing.n_destinations * 2, (size_t)1) * sizeof *r->listing.destinations);
+    struct admin_destination *d = &r->listing.destinations[r->listing.n_destinations++];
     set_names(d, name, source);
     return d;
 }
@@ -45,19 +45,19 @@ static void add_up(struct admin_destination *d, const struct sched_dest_info *fr
 static void least_first(struct admin_request *r)
 {
     size_t least = 0;
-    for (size_t i = 1; i < r->n_destinations; i++)
-        if (r->destinations[i].rows < r->destinations[least].rows)
+    for (size_t i = 1; i < r->listing.n_destinations; i++)
+        if (r->listing.destinations[i].rows < r->listing.destinations[least].rows)
             least = i;
-    struct admin_destination first = r->destinations[0];
-    r->destinations[0] = r->destinations[least];
-    r->destinations[least] = first;
+    struct admin_destination first = r->listing.destinations[0];
+    r->listing.destinations[0] = r->listing.destinations[least];
+    r->listing.destinations[least] = first;
 }
 
 /* When there are `top` of them, the one with the least mail is first and is replaced by a larger one. */
 static void list_path(struct admin_request *r, const struct sched_dest_info *d)
 {
-    struct admin_destination *x = r->destinations;
-    if (r->top == 0 || r->n_destinations < r->top) {
+    struct admin_destination *x = r->listing.destinations;
+    if (r->listing.top == 0 || r->listing.n_destinations < r->listing.top) {
         x = add(r, d->ref.destination, d->ref.pool);
     } else if (d->rows > x->rows) {
         pr_free(x->destination);
@@ -72,16 +72,16 @@ static void list_path(struct admin_request *r, const struct sched_dest_info *d)
     x->stopped_tenant = pr_strndup(d->stopped_tenant.ptr, d->stopped_tenant.len);
     x->limited_tenant = pr_strndup(d->limited_tenant.ptr, d->limited_tenant.len);
     x->limited_everywhere = d->limited_everywhere;
-    if (r->n_destinations == r->top)
+    if (r->listing.n_destinations == r->listing.top)
         least_first(r);
 }
 
 static void list_source(struct admin_request *r, const struct sched_dest_info *d)
 {
     size_t i = 0;
-    while (i < r->n_destinations && !pr_slice_eq_str(d->ref.pool, r->destinations[i].destination))
+    while (i < r->listing.n_destinations && !pr_slice_eq_str(d->ref.pool, r->listing.destinations[i].destination))
         i++;
-    add_up(i < r->n_destinations ? &r->destinations[i] : add(r, d->ref.pool, PR_SLICE_LIT("")), d);
+    add_up(i < r->listing.n_destinations ? &r->listing.destinations[i] : add(r, d->ref.pool, PR_SLICE_LIT("")), d);
 }
 
 static void list_tenants(struct shard *s, struct admin_request *r)
@@ -99,9 +99,9 @@ static void add_size(struct admin_request *r, struct pr_slice name, uint64_t row
 {
     if (rows == 0)
         return;
-    if ((r->n_sizes & (r->n_sizes - 1)) == 0)
-        r->sizes = pr_realloc(r->sizes, PR_MAX(r->n_sizes * 2, (size_t)1) * sizeof *r->sizes);
-    r->sizes[r->n_sizes++] = (struct admin_size){sched_admin_hash(name), (uint32_t)PR_MIN(rows, (uint64_t)UINT32_MAX), flow};
+    if ((r->listing.n_sizes & (r->listing.n_sizes - 1)) == 0)
+        r->listing.sizes = pr_realloc(r->listing.sizes, PR_MAX(r->listing.n_sizes * 2, (size_t)1) * sizeof *r->listing.sizes);
+    r->listing.sizes[r->listing.n_sizes++] = (struct admin_size){sched_admin_hash(name), (uint32_t)PR_MIN(rows, (uint64_t)UINT32_MAX), flow};
 }
 
 static void count_ages(struct shard *s, struct admin_request *r)
@@ -110,41 +110,41 @@ static void count_ages(struct shard *s, struct admin_request *r)
     struct sched_stats stats;
     for (unsigned i = 0; i < PR_ARRAY_LEN(below_ms); i++)
         below_ms[i] = pr_qread_shape_minutes(i) * UINT64_C(60000);
-    pr_fsm_by_age(s->fsm, sched_shard_now(s).wall.ms, below_ms, PR_ARRAY_LEN(below_ms), r->by_age);
+    pr_fsm_by_age(s->fsm, sched_shard_now(s).wall.ms, below_ms, PR_ARRAY_LEN(below_ms), r->listing.by_age);
     sched_stats(s->sched, &stats);
-    r->rows = stats.rows;
-    r->counted = stats.uncounted == 0;
+    r->listing.rows = stats.rows;
+    r->listing.counted = stats.uncounted == 0;
 }
 
 static void list_flows(struct shard *s, struct admin_request *r)
 {
     const struct flow_entry *page[PAGE];
-    size_t it = r->cursor, n = 0;
+    size_t it = r->listing.cursor, n = 0;
     /* Nearly all of the time goes into waiting for memory, so it is asked for ahead. */
     for (; n < PAGE && (page[n] = pr_map_next(&s->flow_ids, &it, NULL)) != NULL; n++)
         __builtin_prefetch(page[n]);
     for (size_t i = 0; i < n; i++)
-        __builtin_prefetch(r->flows == ADMIN_FLOWS_BY_DOMAIN ? page[i]->domain.ptr : page[i]->destination);
+        __builtin_prefetch(r->listing.flows == ADMIN_FLOWS_BY_DOMAIN ? page[i]->domain.ptr : page[i]->destination);
     for (size_t i = 0; i < n; i++) {
         const struct flow_entry *f = page[i];
-        struct pr_slice name = r->flows == ADMIN_FLOWS_BY_DOMAIN ? pr_mail_key_domain(f->domain)
+        struct pr_slice name = r->listing.flows == ADMIN_FLOWS_BY_DOMAIN ? pr_mail_key_domain(f->domain)
                                                                  : pr_slice_str(f->refusing != NULL ? f->refusing : f->destination);
         add_size(r, name, sched_flow_rows(s->sched, f->flow_id), f->flow_id);
     }
-    r->cursor = n == PAGE ? (uint32_t)it : 0;
-    if (r->cursor == 0)
+    r->listing.cursor = n == PAGE ? (uint32_t)it : 0;
+    if (r->listing.cursor == 0)
         count_ages(s, r);
 }
 
 static bool is_wanted(const struct admin_request *r, struct pr_slice destination)
 {
     uint64_t hash = sched_admin_hash(destination);
-    size_t from = 0, to = r->n_only;
+    size_t from = 0, to = r->listing.n_only;
     while (from < to) {
         size_t middle = from + (to - from) / 2;
-        if (r->only[middle] == hash)
+        if (r->listing.only[middle] == hash)
             return true;
-        if (r->only[middle] < hash)
+        if (r->listing.only[middle] < hash)
             from = middle + 1;
         else
             to = middle;
@@ -157,9 +157,9 @@ static void list_some(struct shard *s, struct admin_request *r)
 {
     struct sched_dest_size page[PAGE];
     struct sched_dest_info d;
-    size_t n = sched_dest_sizes(s->sched, &r->cursor, page, PAGE);
+    size_t n = sched_dest_sizes(s->sched, &r->listing.cursor, page, PAGE);
     for (size_t i = 0; i < n; i++)
-        if (r->sizes_only)
+        if (r->listing.sizes_only)
             add_size(r, page[i].ref.destination, page[i].rows, 0);
         else if (is_wanted(r, page[i].ref.destination) && sched_dest_get(s->sched, page[i].ref.destination, page[i].ref.pool, &d) == 0)
             list_path(r, &d);
@@ -168,9 +168,9 @@ static void list_some(struct shard *s, struct admin_request *r)
 static void list_all(struct shard *s, struct admin_request *r)
 {
     struct sched_dest_info page[PAGE];
-    size_t n = sched_dest_list(s->sched, &r->cursor, page, PAGE);
+    size_t n = sched_dest_list(s->sched, &r->listing.cursor, page, PAGE);
     for (size_t i = 0; i < n; i++)
-        if (r->sum_by == ADMIN_BY_SOURCE)
+        if (r->listing.sum_by == ADMIN_BY_SOURCE)
             list_source(r, &page[i]);
         else
             list_path(r, &page[i]);
@@ -179,15 +179,15 @@ static void list_all(struct shard *s, struct admin_request *r)
 /* False: not finished. */
 static bool list_slice(struct shard *s, struct admin_request *r)
 {
-    int pages = r->flows != ADMIN_NO_FLOWS ? PAGES_OF_FLOWS_PER_TURN : PAGES_PER_TURN;
+    int pages = r->listing.flows != ADMIN_NO_FLOWS ? PAGES_OF_FLOWS_PER_TURN : PAGES_PER_TURN;
     for (int k = 0; k < pages; k++) {
-        if (r->flows != ADMIN_NO_FLOWS)
+        if (r->listing.flows != ADMIN_NO_FLOWS)
             list_flows(s, r);
-        else if (r->sizes_only || r->only != NULL)
+        else if (r->listing.sizes_only || r->listing.only != NULL)
             list_some(s, r);
         else
             list_all(s, r);
-        if (r->cursor == 0)
+        if (r->listing.cursor == 0)
             return true;
     }
     return false;
@@ -195,15 +195,15 @@ static bool list_slice(struct shard *s, struct admin_request *r)
 
 void sched_shard_list(struct shard *s, struct admin_request *r)
 {
-    if (r->sites_only) {
+    if (r->listing.sites_only) {
         sched_shard_sites_list(s, r);
         return;
     }
     if (r->site == NULL && r->destination != NULL)
         r->site = sched_shard_site_shared(sched_shard_site_domain(s, pr_slice_str(r->destination)));
-    if (r->sum_by == ADMIN_BY_TENANT)
+    if (r->listing.sum_by == ADMIN_BY_TENANT)
         list_tenants(s, r);
-    if (r->sum_by == ADMIN_BY_TENANT || list_slice(s, r)) {
+    if (r->listing.sum_by == ADMIN_BY_TENANT || list_slice(s, r)) {
         sched_shard_admin_finish(r, 0);
         return;
     }

@@ -144,18 +144,18 @@ static void put_in_force(struct shard *s, const struct admin_request *r)
 {
     struct pr_slice name = pr_slice_str(r->destination);
     uint64_t now_ms = sched_shard_now(s).wall.ms;
-    uint64_t until_ms = r->action != ADMIN_SUSPEND ? 0 : r->for_ms == UINT64_MAX ? UINT64_MAX : now_ms + r->for_ms;
-    if (r->of == SUSPENSION_OF_MAIL && is_of_core(r->scope)) {
+    uint64_t until_ms = r->action != ADMIN_SUSPEND ? 0 : r->suspension.for_ms == UINT64_MAX ? UINT64_MAX : now_ms + r->suspension.for_ms;
+    if (r->suspension.of == SUSPENSION_OF_MAIL && is_of_core(r->suspension.scope)) {
         stop_tenant(s, name, until_ms);
         return;
     }
     struct bus_post *p = sched_shard_gate_post(s, BUS_POST_SUSPEND);
-    if (r->of == SUSPENSION_OF_LIMITS)
+    if (r->suspension.of == SUSPENSION_OF_LIMITS)
         add_limits(s, p);
     else
-        sched_bus_post_suspend(p, r->scope, name, until_ms == 0 ? (pr_mono){0} : end_of(s, until_ms));
+        sched_bus_post_suspend(p, r->suspension.scope, name, until_ms == 0 ? (pr_mono){0} : end_of(s, until_ms));
     s->o.to_bus(s->o.data, p);
-    if (r->of == SUSPENSION_OF_MAIL && r->scope == SUSPENSION_SOURCE)
+    if (r->suspension.of == SUSPENSION_OF_MAIL && r->suspension.scope == SUSPENSION_SOURCE)
         sched_shard_sources_look(s);
 }
 
@@ -171,9 +171,9 @@ static int edit_row(struct shard *s, struct admin_request *r)
     struct pr_buf key = {0}, value = {0};
     static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .applied = row_applied, .ended = sched_shard_admin_ended};
     uint64_t now_ms = sched_shard_now(s).wall.ms;
-    struct suspension x = {r->of, r->scope, pr_slice_str(r->destination), now_ms,
-                           r->for_ms == UINT64_MAX ? UINT64_MAX : now_ms + r->for_ms, pr_slice_str(r->by), pr_slice_str(r->reason),
-                           pr_slice_str(r->limits)};
+    struct suspension x = {r->suspension.of, r->suspension.scope, pr_slice_str(r->destination), now_ms,
+                           r->suspension.for_ms == UINT64_MAX ? UINT64_MAX : now_ms + r->suspension.for_ms, pr_slice_str(r->by), pr_slice_str(r->reason),
+                           pr_slice_str(r->suspension.limits)};
     sched_suspension_key(x.of, x.scope, x.name, &key);
     sched_suspension_encode(&x, &value);
     struct cmd c = {.type = r->action == ADMIN_SUSPEND ? CMD_GATE_PUT : CMD_GATE_DEL,
@@ -190,10 +190,10 @@ void sched_shard_suspend_edit(struct shard *s, struct admin_request *r)
 {
     int rc = 0;
     /* An older version would ignore overrides, and exceed the limits as soon as it leads; it would stop at the row of a campaign. */
-    if ((r->of == SUSPENSION_OF_LIMITS && !sched_shard_may_use(s, WIRE_LEVEL_LIMITS)) ||
-        (r->scope == SUSPENSION_CAMPAIGN && !sched_shard_may_use(s, WIRE_LEVEL_CAMPAIGN)))
+    if ((r->suspension.of == SUSPENSION_OF_LIMITS && !sched_shard_may_use(s, WIRE_LEVEL_LIMITS)) ||
+        (r->suspension.scope == SUSPENSION_CAMPAIGN && !sched_shard_may_use(s, WIRE_LEVEL_CAMPAIGN)))
         rc = PR_EVERSION;
-    else if ((r->action == ADMIN_SUSPEND && sweep(s, r->of) >= SUSPENSIONS_MAX) || edit_row(s, r) != 0)
+    else if ((r->action == ADMIN_SUSPEND && sweep(s, r->suspension.of) >= SUSPENSIONS_MAX) || edit_row(s, r) != 0)
         rc = PR_ETOOBIG;
     if (rc != 0)
         sched_shard_admin_finish(r, rc);

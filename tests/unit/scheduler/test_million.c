@@ -203,8 +203,8 @@ static void test_most_series(void **state)
 static struct admin_request *list(struct world *w, enum admin_by by, size_t top)
 {
     struct admin_request *r = sched_admin_request_new(ADMIN_DESTINATIONS);
-    r->sum_by = by;
-    r->top = top;
+    r->listing.sum_by = by;
+    r->listing.top = top;
     assert_int_equal(sched_admin_request_run(&w->shard, r, 300000), 0);
     return r;
 }
@@ -214,9 +214,9 @@ static void test_largest(void **state)
     struct world *w = *state;
     size_t before = w->turns, found = 0;
     struct admin_request *r = list(w, ADMIN_BY_PATH, 10);
-    assert_int_equal(r->n_destinations, 10);
+    assert_int_equal(r->listing.n_destinations, 10);
     for (size_t i = 0; i < 10; i++)
-        found += r->destinations[i].rows > 1;
+        found += r->listing.destinations[i].rows > 1;
     assert_int_equal(found, LARGE);
     assert_true(w->turns - before > 100); /* other work has its turn in between */
     sched_admin_request_unref(r);
@@ -233,24 +233,24 @@ static void test_choose(void **state)
     assert_int_equal(l.n, LARGE);
     assert_true(sched_largest_has(&l, PR_SLICE_LIT("d500000.example")) && sched_largest_has(&l, PR_SLICE_LIT("d500002.example")));
     assert_false(sched_largest_has(&l, PR_SLICE_LIT("d1.example")));
-    r->only = l.hashes;
-    r->n_only = l.n;
+    r->listing.only = l.hashes;
+    r->listing.n_only = l.n;
     assert_int_equal(sched_admin_request_run(&w->shard, r, 300000), 0);
-    assert_int_equal(r->n_destinations, LARGE);
+    assert_int_equal(r->listing.n_destinations, LARGE);
     for (size_t i = 0; i < LARGE; i++)
-        assert_true(r->destinations[i].rows > 1);
+        assert_true(r->listing.destinations[i].rows > 1);
     sched_admin_request_unref(r);
 }
 
 static void test_tenants(void **state)
 {
     struct admin_request *r = list(*state, ADMIN_BY_TENANT, 0);
-    assert_int_equal(r->n_destinations, 2);
-    assert_int_equal(r->destinations[0].rows + r->destinations[1].rows, MANY + 6);
+    assert_int_equal(r->listing.n_destinations, 2);
+    assert_int_equal(r->listing.destinations[0].rows + r->listing.destinations[1].rows, MANY + 6);
     sched_admin_request_unref(r);
     r = list(*state, ADMIN_BY_SOURCE, 0);
-    assert_int_equal(r->n_destinations, 1);
-    assert_int_equal(r->destinations[0].rows, MANY + 6);
+    assert_int_equal(r->listing.n_destinations, 1);
+    assert_int_equal(r->listing.destinations[0].rows, MANY + 6);
     sched_admin_request_unref(r);
 }
 

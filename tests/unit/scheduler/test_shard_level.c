@@ -64,7 +64,7 @@ static void test_limits(void **state)
     s->o.to_peer = to_peer;
     s->map = sched_cluster_map_new(&c);
     struct admin_request *r = sched_admin_request_new(ADMIN_SUSPEND);
-    r->of = SUSPENSION_OF_LIMITS;
+    r->suspension.of = SUSPENSION_OF_LIMITS;
     sched_shard_on_admin(s, r);
     assert_true(r->done && r->status == PR_EVERSION);
     sched_admin_request_unref(r);
