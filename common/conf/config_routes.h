@@ -4,9 +4,8 @@
 
 #include "common/conf/config_values.h"
 
-enum pr_route_kind { PR_ROUTE_MX, PR_ROUTE_HOST /* [host]:port or name:port without MX */, PR_ROUTE_LMTP };
-/* Next hops that are no mail servers. A delivery agent (deliverer/agent) stands in for them, so their kind is PR_ROUTE_LMTP. */
-enum pr_route_agent { PR_AGENT_NONE, PR_AGENT_MAILDIR, PR_AGENT_PROGRAM, PR_AGENT_HTTP, PR_AGENT_DISCARD, PR_AGENT_ERROR };
+/* The first two rows of hop_kinds.h, which send by SMTP. Other kinds have no names: ask pr_route_kind for what matters. */
+enum { PR_ROUTE_MX, PR_ROUTE_HOST, PR_ROUTE_LMTP };
 
 struct pr_conf_names {
     char **names;
@@ -15,12 +14,12 @@ struct pr_conf_names {
 
 struct pr_conf_route {
     char *domain; /* exact, ".example.com" (below), or "*" (the default route) */
-    enum pr_route_kind kind;
-    struct pr_hostport next_hop; /* HOST and LMTP */
+    unsigned kind; /* its row in hop_kinds.h */
+    struct pr_hostport next_hop; /* of a server */
     bool mx_of_host;             /* a smarthost written without brackets: look up its MX */
     char *text;                  /* as written: names the destination in limits, metrics, listings */
     bool implicit_tls;           /* TLS from the first byte: smtps:, or port 465 */
-    enum pr_route_agent agent;
+    enum { PR_AGENT_NONE, PR_AGENT_HTTP } agent;
     const char *target; /* of an agent, within text: a path, a URL, or the words of the reply */
     /* Only for entries of `routes`, not for the next hops within one. */
     char *pool; /* NULL: the pool of the sender */
@@ -35,6 +34,37 @@ struct pr_conf_route {
     char *token;                    /* for requests; NULL: none */
     bool create;                    /* a Maildir that does not exist */
 };
+
+enum pr_hop_tls {
+    PR_HOP_TLS_NONE,      /* the mail does not leave the machine */
+    PR_HOP_TLS_BY_POLICY, /* the deliverer negotiates it, unless the server is on a Unix socket */
+    PR_HOP_TLS_ALWAYS,    /* the agent uses it, and verifies the certificate */
+    PR_HOP_TLS_NEVER,     /* the agent sends in clear, so mail that needs TLS waits */
+};
+
+/* Settings of `routes[]` that only some kinds use. */
+enum { PR_HOP_ARGUMENTS = 1, PR_HOP_MEMORY = 2, PR_HOP_TIMEOUT = 4, PR_HOP_TOKEN = 8, PR_HOP_CREATE = 16, PR_HOP_NETWORK = 32 /* pool, fallback, when_blocked */ };
+
+struct conf_fault;
+/* A row of hop_kinds.h. */
+struct pr_hop_kind {
+    const char *prefix, *word; /* `via` begins with the prefix, or is the word; NULL: there is none */
+    const char *form, *noun, *hint; /* for messages: "program:/path", "a program", and what follows a syntax error */
+    /* Reads the whole value of `via` into a route whose kind is set. */
+    int (*parse)(struct pr_slice via, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f);
+    /* NULL, or looks at a complete route on this machine; a failure is a warning. */
+    int (*check)(const struct pr_conf_route *r, struct conf_fault *f);
+    unsigned options;
+    enum pr_hop_tls tls;
+    bool final;       /* final delivery: a reply for each recipient (LMTP), no signature, no general fallback, no pool of sources */
+    bool agent;       /* it is no server: the deliverer starts an agent (deliverer/agent) */
+    bool in_tables;   /* a lookup table may name it */
+    bool refuses;     /* it takes no mail, and `target` is the reply */
+    bool retry_after; /* its replies may say how long to wait (DLV_AGENT_RETRY_AFTER) */
+};
+extern const struct pr_hop_kind pr_hop_kinds[];
+extern const unsigned pr_n_hop_kinds;
+static inline const struct pr_hop_kind *pr_route_kind(const struct pr_conf_route *r) { return &pr_hop_kinds[r->kind]; }
 
 /* Tables that choose next hops; see transport.h. */
 struct pr_conf_routing {

@@ -46,14 +46,14 @@ const struct pr_conf_route *pr_config_route(const struct pr_config *c, struct pr
 const struct pr_conf_route *pr_config_fallback(const struct pr_config *c, const struct pr_conf_route *route,
                                                size_t *ret_n)
 {
-    bool own = route->fallback != NULL || route->kind == PR_ROUTE_LMTP;
+    bool own = route->fallback != NULL || pr_route_kind(route)->final;
     *ret_n = own ? route->n_fallback : c->delivery.n_fallback_relays;
     return own ? route->fallback : c->delivery.fallback_relays;
 }
 
 const struct pr_conf_route *pr_config_when_blocked(const struct pr_config *c, const struct pr_conf_route *route, size_t *ret_n)
 {
-    bool own = route->when_blocked != NULL || route->kind == PR_ROUTE_LMTP;
+    bool own = route->when_blocked != NULL || pr_route_kind(route)->final;
     *ret_n = own ? route->n_when_blocked : c->delivery.n_when_blocked;
     return own ? route->when_blocked : c->delivery.when_blocked;
 }

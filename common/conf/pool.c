@@ -190,7 +190,7 @@ const struct pr_conf_source *pr_config_source(const struct pr_config *c, struct 
         return NULL;
     const struct pr_conf_route *route = pr_config_route(c, domain);
     const struct pr_conf_pool *p = pool_named(c, pr_slice_str(route->pool));
-    if (p == NULL && route->kind == PR_ROUTE_LMTP)
+    if (p == NULL && pr_route_kind(route)->final)
         return NULL; /* mailbox servers do not care which address mail comes from */
     if (p == NULL)
         p = pool_named(c, pr_slice_cut(pr_slice_cut(drawn, ',', &rest), '/', &rest));

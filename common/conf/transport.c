@@ -90,7 +90,7 @@ void pr_conf_transports_index(struct pr_config *c)
     struct conf_transports *t = impl->transports = pr_new(struct conf_transports);
     (void)pthread_mutex_init(&t->lock, NULL);
     for (size_t i = c->n_routes; i-- > 0;) {
-        t->errors = t->errors || c->routes[i].agent == PR_AGENT_ERROR;
+        t->errors = t->errors || pr_route_kind(&c->routes[i])->refuses;
         if (pr_conf_is_transport(pr_slice_str(c->routes[i].domain)))
             index_route(t, &impl->arena, &c->routes[i]);
     }
@@ -247,7 +247,7 @@ static void spell(const struct pr_config *c, const struct pr_conf_route *r, stru
     struct pr_buf key = {0};
     pr_conf_hop_key(pr_slice_str(r->text), &key);
     const char *known = pr_map_get_str(&conf_impl(c)->transports->spellings, pr_buf_slice(&key));
-    const char *kind = r->kind == PR_ROUTE_LMTP ? "lmtp:" : r->implicit_tls && r->next_hop.port != 465 ? "smtps:" : "";
+    const char *kind = pr_route_kind(r)->prefix != NULL ? pr_route_kind(r)->prefix : r->implicit_tls && r->next_hop.port != 465 ? "smtps:" : "";
     if (known == NULL && r->mx_of_host && kind[0] == '\0' && r->next_hop.port == 25 && strchr(r->next_hop.host, '.') != NULL)
         pr_buf_str(out, r->next_hop.host);
     else if (known == NULL && r->next_hop.host != NULL)
@@ -266,13 +266,13 @@ static int read_hop(const struct pr_config *c, struct pr_slice text, struct pr_s
     struct pr_slice rest, kind = pr_slice_cut(value, ':', &rest);
     int rc = pr_conf_parse_route(text, &arena, &r, &f);
     bool word = pr_slice_find(kind, '.') == SIZE_MAX && pr_slice_find(kind, '[') == SIZE_MAX && pr_slice_eq(text, value);
-    if (rc == PR_OK && r.agent != PR_AGENT_NONE && r.agent != PR_AGENT_DISCARD && r.agent != PR_AGENT_ERROR) {
+    if (rc == PR_OK && !pr_route_kind(&r)->in_tables) {
         pr_buf_printf(out, "\"%.*s\" may not stand in a table: write it into routes as transport:NAME, and the NAME here", PR_SLICE_ARG(value));
         rc = PR_EPARSE;
     } else if (word && rest.len == 0 && (rc != PR_OK || r.kind == PR_ROUTE_HOST)) {
         pr_buf_printf(out, "no entry of routes has the domain " PR_TRANSPORT_PREFIX "%.*s", PR_SLICE_ARG(kind));
         rc = PR_EPARSE;
-    } else if (rc != PR_OK || (r.agent == PR_AGENT_NONE && strlen(r.text) > MAIL_TRANSPORT_MAX)) {
+    } else if (rc != PR_OK || (!pr_route_kind(&r)->agent && strlen(r.text) > MAIL_TRANSPORT_MAX)) {
         pr_buf_printf(out, "\"%.*s\" is no next hop", PR_SLICE_ARG(value));
         rc = PR_EPARSE;
     } else {
@@ -292,7 +292,7 @@ int pr_config_transport_read(const struct pr_config *c, struct pr_slice value, s
         return PR_OK;
     value = pr_slice_from(value, pr_conf_is_transport(value) ? sizeof PR_TRANSPORT_PREFIX - 1 : 0);
     const struct pr_conf_route *r = named(c, pr_slice_cut(value, ':', &hop));
-    bool is_smtp = r != NULL && r->kind != PR_ROUTE_LMTP;
+    bool is_smtp = r != NULL && !pr_route_kind(r)->final;
     if (r != NULL && (hop.len == 0 || !is_smtp)) {
         pr_buf_str(out, r->domain);
         return PR_OK;
@@ -309,7 +309,7 @@ static const struct pr_conf_route *from_table(struct conf_transports *t, struct 
     (void)pthread_mutex_lock(&t->lock);
     struct pr_conf_route *r = pr_map_get_str(&t->from_tables, text), parsed = {0};
     if (r == NULL && t->from_tables.count < FROM_TABLES_MAX && pr_conf_parse_route(text, &t->arena, &parsed, &f) == PR_OK &&
-        (parsed.agent == PR_AGENT_NONE || parsed.agent == PR_AGENT_DISCARD || parsed.agent == PR_AGENT_ERROR)) {
+        pr_route_kind(&parsed)->in_tables) {
         r = pr_arena_alloc(&t->arena, sizeof *r);
         *r = parsed;
         r->domain = r->text;

@@ -8,12 +8,17 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+#include "common/base/alloc.h"
 #include "deliverer/agent/delivery.h"
 
 #define NAME "postrider-agent"
 #define TOKEN "POSTRIDER_AGENT_TOKEN" /* every user can read a command line */
 
 enum { ARG_NAME, ARG_TARGET, ARG_KIND, ARG_HOSTNAME, ARG_DELIMITERS, ARG_CA_FILE, ARG_TIMEOUT, ARG_MEMORY, ARG_CREATE, ARG_NR };
+
+#define SERVER(...) NULL,
+#define AGENT(name, ...) &dlv_agent_##name,
+static const struct agent_ops *const ops_of_kind[] = {PR_HOP_KINDS(SERVER, AGENT)};
 
 static char *text(struct pr_arena *arena, const char *s) { return pr_arena_cstr(arena, pr_slice_str(s)); }
 
@@ -31,7 +36,7 @@ char **dlv_agent_arguments(const struct pr_config *c, const struct pr_conf_route
     char **argv = pr_arena_zalloc(arena, (ARG_NR + hop->arguments.n + 1) * sizeof *argv);
     argv[ARG_NAME] = text(arena, NAME);
     argv[ARG_TARGET] = text(arena, hop->target);
-    argv[ARG_KIND] = number(arena, hop->agent);
+    argv[ARG_KIND] = number(arena, hop->kind);
     argv[ARG_HOSTNAME] = c->hostname;
     argv[ARG_DELIMITERS] = text(arena, c->rewrite.recipient_delimiter);
     argv[ARG_CA_FILE] = text(arena, c->delivery.tls_ca_file);
@@ -66,11 +71,12 @@ int dlv_agent_run(char **argv)
     struct agent_options o = {.target = argv[ARG_TARGET], .hostname = argv[ARG_HOSTNAME], .delimiters = argv[ARG_DELIMITERS],
                               .ca_file = argv[ARG_CA_FILE], .token = token != NULL && token[0] != '\0' ? token : NULL,
                               .arguments = argv + ARG_NR};
-    if (pr_parse_u64(pr_slice_str(argv[ARG_KIND]), PR_AGENT_ERROR, &kind) != 0 || pr_parse_u64(pr_slice_str(argv[ARG_CREATE]), 1, &create) != 0 ||
+    if (pr_parse_u64(pr_slice_str(argv[ARG_KIND]), PR_ARRAY_LEN(ops_of_kind) - 1, &kind) != 0 || ops_of_kind[kind] == NULL ||
+        pr_parse_u64(pr_slice_str(argv[ARG_CREATE]), 1, &create) != 0 ||
         pr_parse_u64(pr_slice_str(argv[ARG_TIMEOUT]), INT32_MAX, &o.timeout_ms) != 0 ||
         pr_parse_u64(pr_slice_str(argv[ARG_MEMORY]), UINT64_MAX, &o.memory_bytes) != 0)
         return EX_USAGE;
-    o.kind = (enum pr_route_agent)kind;
+    o.ops = ops_of_kind[kind];
     o.create = create != 0;
     (void)prctl(PR_SET_NAME, NAME);
     (void)signal(SIGPIPE, SIG_IGN);

@@ -4,10 +4,10 @@
 #define PR_DELIVERER_AGENT_DELIVERY_H
 
 #include "common/base/buf.h"
-#include "common/conf/config_routes.h"
+#include "common/conf/hop_kinds.h"
 
 struct agent_options {
-    enum pr_route_agent kind;
+    const struct agent_ops *ops;
     const char *target, *hostname, *delimiters, *ca_file /* "": the system's */, *token /* NULL: none */;
     uint64_t timeout_ms, memory_bytes;
     bool create;
@@ -17,18 +17,21 @@ struct agent_options {
 struct agent_delivery {
     const struct agent_options *o;
     struct pr_slice sender, recipient, queue_id, client_address; /* without control characters */
-    int content; /* a file; read it by offset. Its lines end with LF, for a URL with CRLF */
+    int content; /* a file; read it by offset. Its lines end with LF, unless the kind wants CRLF */
     uint64_t size;
     void **kept; /* what a kind keeps from one delivery to the next */
 };
 
-/* Each of these appends one reply with dlv_agent_say. The checks do so only if they return false. */
-bool dlv_maildir_check(const struct agent_delivery *d, struct pr_buf *out);
-void dlv_maildir_deliver(const struct agent_delivery *d, struct pr_buf *out);
-bool dlv_program_check(const struct agent_delivery *d, struct pr_buf *out);
-void dlv_program_deliver(const struct agent_delivery *d, struct pr_buf *out);
-void dlv_post_deliver(const struct agent_delivery *d, struct pr_buf *out);
-void dlv_post_free(void *kept);
+/* How a kind of next hop delivers. Each AGENT row of hop_kinds.h names one. */
+struct agent_ops {
+    bool (*check)(const struct agent_delivery *d, struct pr_buf *out);   /* at RCPT, or NULL; false: it has appended a refusal */
+    void (*deliver)(const struct agent_delivery *d, struct pr_buf *out); /* appends one reply with dlv_agent_say */
+    void (*release)(void *kept);                                         /* or NULL */
+    bool wants_crlf, ignores_content;
+};
+#define AGENT_NO_OPS(...)
+#define AGENT_OPS(name, ...) extern const struct agent_ops dlv_agent_##name;
+PR_HOP_KINDS(AGENT_NO_OPS, AGENT_OPS)
 
 /* Appends a reply of one line. status: like "4.2.2"; its class chooses the code. */
 void dlv_agent_say(struct pr_buf *out, const char *status, const char *fmt, ...) PR_PRINTF(3, 4);

@@ -37,7 +37,7 @@ static bool names_are_safe(const struct agent_delivery *d)
 
 static bool is_empty(const char *folder) { return pr_file_dir_empty(folder, true) != ENOTEMPTY; }
 
-bool dlv_maildir_check(const struct agent_delivery *d, struct pr_buf *out)
+static bool check(const struct agent_delivery *d, struct pr_buf *out)
 {
     struct pr_buf path = {0}, base = {0};
     struct stat st;
@@ -184,7 +184,7 @@ static int store(const struct agent_delivery *d, int tmp, int new, int quota)
     return error;
 }
 
-void dlv_maildir_deliver(const struct agent_delivery *d, struct pr_buf *out)
+static void deliver(const struct agent_delivery *d, struct pr_buf *out)
 {
     int box = open_mailbox(d);
     int cur = box < 0 ? -1 : enter(box, "cur");
@@ -206,3 +206,5 @@ void dlv_maildir_deliver(const struct agent_delivery *d, struct pr_buf *out)
     for (size_t i = 0; i < PR_ARRAY_LEN(all); i++)
         drop(all[i]);
 }
+
+const struct agent_ops dlv_agent_maildir = {.check = check, .deliver = deliver};

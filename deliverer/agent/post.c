@@ -58,11 +58,9 @@ static struct poster *poster_new(const struct agent_options *o, struct pr_buf *r
     return p;
 }
 
-void dlv_post_free(void *kept)
+static void release(void *kept)
 {
     struct poster *p = kept;
-    if (p == NULL)
-        return;
     p->lib.curl_easy_cleanup(p->curl);
     pr_buf_fini(&p->answer);
     pr_free(p);
@@ -122,7 +120,7 @@ static void say_answer(struct poster *p, long code, struct pr_buf *out)
     pr_buf_fini(&wait);
 }
 
-void dlv_post_deliver(const struct agent_delivery *d, struct pr_buf *out)
+static void deliver(const struct agent_delivery *d, struct pr_buf *out)
 {
     struct pr_buf why = {0};
     long code = 0;
@@ -146,3 +144,5 @@ void dlv_post_deliver(const struct agent_delivery *d, struct pr_buf *out)
     else
         say_answer(p, code, out);
 }
+
+const struct agent_ops dlv_agent_post = {.deliver = deliver, .release = release, .wants_crlf = true};

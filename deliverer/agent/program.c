@@ -20,7 +20,7 @@
 
 enum { OUTPUT_KEPT = 400, LOOK_MS = 20 };
 
-bool dlv_program_check(const struct agent_delivery *d, struct pr_buf *out)
+static bool check(const struct agent_delivery *d, struct pr_buf *out)
 {
     struct pr_buf filled = {0};
     bool good = true;
@@ -143,7 +143,7 @@ static void judge(int status, struct pr_slice said, struct pr_buf *out)
         dlv_agent_say(out, status_of(WEXITSTATUS(status)), "The program ended with code %d%s%.*s", WEXITSTATUS(status), colon, PR_SLICE_ARG(said));
 }
 
-void dlv_program_deliver(const struct agent_delivery *d, struct pr_buf *out)
+static void deliver(const struct agent_delivery *d, struct pr_buf *out)
 {
     struct pr_buf said = {0};
     int output[2] = {-1, -1}, status = 0, input = memfd_create("message", MFD_CLOEXEC);
@@ -167,3 +167,5 @@ void dlv_program_deliver(const struct agent_delivery *d, struct pr_buf *out)
         (void)close(input);
     pr_buf_fini(&said);
 }
+
+const struct agent_ops dlv_agent_program = {.check = check, .deliver = deliver};

@@ -72,18 +72,6 @@ static void on_mail(struct session *s, struct pr_slice args)
     dlv_agent_say(&s->out, "2.1.0", "Ok");
 }
 
-static bool may_deliver(struct session *s)
-{
-    const struct agent_options *o = s->d.o;
-    if (o->kind == PR_AGENT_MAILDIR)
-        return dlv_maildir_check(&s->d, &s->out);
-    if (o->kind == PR_AGENT_PROGRAM)
-        return dlv_program_check(&s->d, &s->out);
-    if (o->kind == PR_AGENT_ERROR)
-        pr_buf_printf(&s->out, "%c50 %s\r\n", o->target[0], o->target);
-    return o->kind != PR_AGENT_ERROR;
-}
-
 static void on_rcpt(struct session *s, struct pr_slice args)
 {
     struct mail_to to;
@@ -93,7 +81,7 @@ static void on_rcpt(struct session *s, struct pr_slice args)
         return;
     }
     s->d.recipient = pr_arena_dup(&s->arena, to.path.text);
-    if (!may_deliver(s))
+    if (s->d.o->ops->check != NULL && !s->d.o->ops->check(&s->d, &s->out))
         return;
     s->rcpts[s->n_rcpts++] = s->d.recipient;
     dlv_agent_say(&s->out, "2.1.5", "Ok");
@@ -121,27 +109,14 @@ static bool receive(struct session *s, int *ret_error)
     while (!decoder.done && (s->in.len > 0 || read_more(s))) {
         pr_buf_clear(&piece);
         pr_buf_consume(&s->in, pr_mail_dot_decode(&decoder, pr_buf_slice(&s->in), &piece));
-        if (s->d.o->kind != PR_AGENT_HTTP)
+        if (!s->d.o->ops->wants_crlf)
             drop_carriage_returns(&piece);
-        if (*ret_error == 0 && s->d.o->kind != PR_AGENT_DISCARD)
+        if (*ret_error == 0 && !s->d.o->ops->ignores_content)
             *ret_error = pr_file_write(s->d.content, pr_buf_slice(&piece));
         s->d.size += piece.len;
     }
     pr_buf_fini(&piece);
     return decoder.done;
-}
-
-static void deliver(struct session *s)
-{
-    const struct agent_options *o = s->d.o;
-    if (o->kind == PR_AGENT_MAILDIR)
-        dlv_maildir_deliver(&s->d, &s->out);
-    else if (o->kind == PR_AGENT_PROGRAM)
-        dlv_program_deliver(&s->d, &s->out);
-    else if (o->kind == PR_AGENT_HTTP)
-        dlv_post_deliver(&s->d, &s->out);
-    else
-        dlv_agent_say(&s->out, "2.0.0", "Discarded%s%s", o->target[0] == '\0' ? "" : ": ", o->target);
 }
 
 /* Each recipient's reply leaves before the next delivery begins: if the deliverer has gone, the others are left to its successor. */
@@ -159,7 +134,7 @@ static bool on_data(struct session *s)
         if (error != 0)
             dlv_agent_say(&s->out, "4.3.0", "The message cannot be kept for its delivery: %s", strerror(error));
         else
-            deliver(s);
+            s->d.o->ops->deliver(&s->d, &s->out);
         bool closes = pr_slice_starts(pr_buf_slice(&s->out), PR_SLICE_LIT("421"));
         alive = flush(s) && !closes;
     }
@@ -212,7 +187,8 @@ void dlv_agent_serve(const struct agent_options *o, int fd)
         alive = on_command(&s, pr_buf_slice(&line));
     }
     (void)flush(&s);
-    dlv_post_free(kept);
+    if (kept != NULL)
+        o->ops->release(kept);
     pr_arena_fini(&s.arena);
     pr_buf_fini(&line);
     pr_buf_fini(&s.in);

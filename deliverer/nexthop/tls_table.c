@@ -1,6 +1,6 @@
 #include "deliverer/nexthop/tls_table.h"
 
-bool dlv_is_clear_url(const struct pr_conf_route *hop) { return hop->agent == PR_AGENT_HTTP && strncmp(hop->target, "https:", 6) != 0; }
+bool dlv_is_clear_url(const struct pr_conf_route *hop) { return pr_route_kind(hop)->tls == PR_HOP_TLS_NEVER; }
 
 static void on_value(void *data, enum pr_table_status status, struct pr_slice value);
 

@@ -45,8 +45,9 @@ PR_MUST_USE int pr_conf_parse_quota(struct pr_slice s, struct pr_quota *ret, str
 PR_MUST_USE int pr_conf_parse_cidr(struct pr_slice s, struct pr_cidr *ret, struct conf_fault *f);
 PR_MUST_USE int pr_conf_parse_hostport(struct pr_slice s, struct pr_arena *arena, struct pr_hostport *ret,
                                        struct conf_fault *f);
-/* PR_ENOTFOUND: it is no next hop of an agent. */
-PR_MUST_USE int pr_conf_parse_agent(struct pr_slice s, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f);
+/* For rows of hop_kinds.h; others call pr_conf_parse_route. */
+PR_MUST_USE int pr_conf_parse_relay(struct pr_slice s, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f);
+PR_MUST_USE int pr_conf_parse_lmtp(struct pr_slice s, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f);
 /* NULL: each % is followed by one of the letters, or by another %. */
 const char *pr_conf_placeholder_fault(struct pr_slice text, const char *letters);
 /* The folder above all Maildirs of a path with placeholders, with its last slash. */

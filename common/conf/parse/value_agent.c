@@ -1,4 +1,9 @@
-/* value_agent.c - reads next hops that are no mail servers: maildir:, program:, a URL, discard, error: and retry:. */
+/* hop_kinds.c - reads and checks next hops by the rows of hop_kinds.h. Addresses of servers are read in parse/value_net.c. */
+#include "common/conf/hop_kinds.h"
+
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include "common/base/alloc.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/reply.h"
@@ -21,30 +26,100 @@ struct pr_slice pr_conf_maildir_base(struct pr_slice path)
 
 static bool has_blank(struct pr_slice s) { return pr_slice_find(s, ' ') != SIZE_MAX || pr_slice_find(s, '\t') != SIZE_MAX; }
 
-static int check_maildir(struct pr_slice path, struct conf_fault *f)
+static struct pr_slice after_prefix(struct pr_slice via, const struct pr_conf_route *r)
 {
-    static const char hint[] = "like maildir:/var/mail/%d/%u, with %d for the domain, %u for the user, %a for the address";
+    return pr_slice_from(via, PR_MIN(via.len, strlen(pr_route_kind(r)->prefix)));
+}
+
+static void keep(struct pr_slice text, bool is_reply, struct pr_arena *arena, struct pr_conf_route *r)
+{
+    r->text = pr_arena_cstr(arena, pr_slice_trim(pr_slice_head(text, TARGET_MAX)));
+    for (char *p = r->text; *p != '\0'; p++)
+        if (pr_is_ctl(*p) || (is_reply && (unsigned char)*p > 0x7f))
+            *p = '?';
+    r->target = strchr(r->text, ':') + 1;
+}
+
+/* Words may be cut; a path or URL may not. */
+static int keep_whole(struct pr_slice via, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f)
+{
+    keep(via, false, arena, r);
+    return via.len <= TARGET_MAX ? PR_OK : pr_conf_fail(f, NULL, "the next hop has more than %d characters", TARGET_MAX);
+}
+
+static int parse_mx(struct pr_slice via, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f)
+{
+    (void)f;
+    r->text = pr_arena_cstr(arena, via);
+    return PR_OK;
+}
+
+/* A path with placeholders. */
+static int parse_mailbox(struct pr_slice via, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f)
+{
+    struct pr_slice path = after_prefix(via, r);
     const char *why = pr_conf_placeholder_fault(path, "adu");
     if (!pr_slice_starts(path, PR_SLICE_LIT("/")) || has_blank(path))
-        return pr_conf_fail(f, hint, "\"%.*s\" is no absolute path without blanks", PR_SLICE_ARG(path));
-    return why == NULL ? PR_OK : pr_conf_fail(f, hint, "%s", why);
+        return pr_conf_fail(f, pr_route_kind(r)->hint, "\"%.*s\" is no absolute path without blanks", PR_SLICE_ARG(path));
+    return why == NULL ? keep_whole(via, arena, r, f) : pr_conf_fail(f, pr_route_kind(r)->hint, "%s", why);
 }
 
-static int check_program(struct pr_slice path, struct conf_fault *f)
+static int check_mailbox(const struct pr_conf_route *r, struct conf_fault *f)
 {
+    struct pr_buf folder = {0};
+    int rc = PR_OK;
+    pr_buf_add(&folder, pr_conf_maildir_base(pr_slice_str(r->target)));
+    if (access(pr_buf_cstr(&folder), W_OK | X_OK) != 0 && (strchr(r->target, '%') != NULL || access(r->target, W_OK | X_OK) != 0))
+        rc = pr_conf_fail(f, "make the folder, and give it to the user of the daemons",
+                          "%s cannot be written on this machine: a deliverer here keeps its mail waiting", folder.ptr);
+    pr_buf_fini(&folder);
+    return rc;
+}
+
+static int parse_program(struct pr_slice via, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f)
+{
+    struct pr_slice path = after_prefix(via, r);
     if (pr_slice_starts(path, PR_SLICE_LIT("/")) && !has_blank(path))
-        return PR_OK;
-    return pr_conf_fail(f, "like via: \"program:/usr/bin/maildrop\", arguments: [-d, \"%u\"]; there is no shell",
-                        "\"%.*s\" is not the absolute path of a program alone", PR_SLICE_ARG(path));
+        return keep_whole(via, arena, r, f);
+    return pr_conf_fail(f, pr_route_kind(r)->hint, "\"%.*s\" is not the absolute path of a program alone", PR_SLICE_ARG(path));
 }
 
-static int check_url(struct pr_slice url, struct conf_fault *f)
+static int check_program(const struct pr_conf_route *r, struct conf_fault *f)
 {
-    struct pr_slice rest = pr_slice_from(url, pr_slice_find(url, ':') + 3), host = pr_slice_head(rest, pr_slice_find(rest, '/'));
+    struct stat st;
+    if (access(r->target, X_OK) == 0 && stat(r->target, &st) == 0 && S_ISREG(st.st_mode))
+        return PR_OK;
+    return pr_conf_fail(f, NULL, "%s cannot be run on this machine: a deliverer here keeps its mail waiting", r->target);
+}
+
+static int parse_url(struct pr_slice url, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f)
+{
+    struct pr_slice rest = after_prefix(url, r), host = pr_slice_head(rest, pr_slice_find(rest, '/'));
     if (pr_slice_find(host, '@') != SIZE_MAX)
         return pr_conf_fail(f, "use routes[].token", "the URL has a login, which logs and lists would show");
     if (host.len == 0 || has_blank(url))
         return pr_conf_fail(f, "like https://app.example.com/mail", "\"%.*s\" is no URL", PR_SLICE_ARG(url));
+    int rc = keep_whole(url, arena, r, f);
+    r->target = r->text;
+    return rc;
+}
+
+static int check_clear_token(const struct pr_conf_route *r, struct conf_fault *f)
+{
+    struct pr_slice host = after_prefix(pr_slice_str(r->target), r);
+    if (r->token == NULL || pr_slice_starts(host, PR_SLICE_LIT("127.0.0.1")) || pr_slice_starts(host, PR_SLICE_LIT("[::1]")))
+        return PR_OK;
+    return pr_conf_fail(f, "https://", "the token is sent in clear");
+}
+
+/* Any text, or none. */
+static int parse_words(struct pr_slice via, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f)
+{
+    struct pr_buf text = {0};
+    (void)f;
+    pr_buf_printf(&text, "%s%.*s", pr_route_kind(r)->prefix, PR_SLICE_ARG(pr_slice_trim(after_prefix(via, r))));
+    keep(pr_buf_slice(&text), true, arena, r);
+    pr_buf_fini(&text);
     return PR_OK;
 }
 
@@ -67,49 +142,58 @@ static void write_refusal(struct pr_slice words, bool temporary, struct pr_buf *
     pr_buf_add(out, words.len > 0 ? words : PR_SLICE_LIT("Mail for this address is not delivered"));
 }
 
-static bool is_port(struct pr_slice s)
+static int keep_refusal(struct pr_slice via, bool temporary, struct pr_arena *arena, struct pr_conf_route *r)
 {
-    uint32_t port;
-    return pr_parse_u32(s, UINT16_MAX, &port) == 0;
+    struct pr_buf text = {0};
+    pr_buf_str(&text, "error:");
+    write_refusal(after_prefix(via, r), temporary, &text);
+    keep(pr_buf_slice(&text), true, arena, r);
+    pr_buf_fini(&text);
+    return PR_OK;
 }
 
-int pr_conf_parse_agent(struct pr_slice s, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f)
+static int parse_error(struct pr_slice via, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f)
 {
-    struct pr_slice target, kind = pr_slice_cut(s, ':', &target);
-    struct pr_buf text = {0};
-    size_t at = kind.len + 1;
-    int rc = PR_OK;
-    if (is_port(target) || (target.ptr == NULL && !pr_slice_eq_str(kind, "discard")))
-        return PR_ENOTFOUND; /* a host of that name */
-    if (pr_slice_eq_str(kind, "error") || pr_slice_eq_str(kind, "retry")) {
-        r->agent = PR_AGENT_ERROR;
-        pr_buf_str(&text, "error:");
-        write_refusal(target, pr_slice_eq_str(kind, "retry"), &text);
-    } else if (pr_slice_eq_str(kind, "discard")) {
-        r->agent = PR_AGENT_DISCARD;
-        pr_buf_printf(&text, "discard:%.*s", PR_SLICE_ARG(pr_slice_trim(target)));
-    } else if (pr_slice_eq_str(kind, "maildir")) {
-        r->agent = PR_AGENT_MAILDIR;
-        rc = check_maildir(target, f);
-    } else if (pr_slice_eq_str(kind, "program")) {
-        r->agent = PR_AGENT_PROGRAM;
-        rc = check_program(target, f);
-    } else if ((pr_slice_eq_str(kind, "http") || pr_slice_eq_str(kind, "https")) && pr_slice_starts(target, PR_SLICE_LIT("//"))) {
-        r->agent = PR_AGENT_HTTP;
-        at = 0;
-        rc = check_url(s, f);
-    } else {
-        return PR_ENOTFOUND;
+    (void)f;
+    return keep_refusal(via, false, arena, r);
+}
+
+static int parse_retry(struct pr_slice via, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f)
+{
+    (void)f;
+    return keep_refusal(via, true, arena, r);
+}
+
+#define SERVER(name, form_, pattern, help, ...) {.form = form_, __VA_ARGS__},
+#define AGENT(name, form_, pattern, help, ...) {.form = form_, .agent = true, .final = true, __VA_ARGS__},
+const struct pr_hop_kind pr_hop_kinds[] = {PR_HOP_KINDS(SERVER, AGENT)};
+const unsigned pr_n_hop_kinds = PR_ARRAY_LEN(pr_hop_kinds);
+
+static unsigned kind_of(struct pr_slice via)
+{
+    struct pr_slice rest;
+    uint32_t port;
+    (void)pr_slice_cut(via, ':', &rest);
+    bool has_port = pr_parse_u32(rest, UINT16_MAX, &port) == 0; /* program:25 is a host of that name */
+    for (unsigned i = 0; i < pr_n_hop_kinds; i++) {
+        const struct pr_hop_kind *k = &pr_hop_kinds[i];
+        if ((k->word != NULL && pr_slice_eq_str(via, k->word)) ||
+            (k->prefix != NULL && pr_slice_starts(via, pr_slice_str(k->prefix)) && !(k->agent && has_port)))
+            return i;
     }
-    if (text.len == 0 && rc == PR_OK && s.len > TARGET_MAX)
-        rc = pr_conf_fail(f, NULL, "the next hop has more than %d characters", TARGET_MAX);
-    char *kept = pr_arena_cstr(arena, pr_slice_trim(pr_slice_head(text.len > 0 ? pr_buf_slice(&text) : s, TARGET_MAX)));
-    for (char *p = kept; *p != '\0'; p++)
-        if (pr_is_ctl(*p) || (text.len > 0 && (unsigned char)*p > 0x7f))
-            *p = '?'; /* the words of an SMTP reply */
-    r->kind = PR_ROUTE_LMTP;
-    r->text = kept;
-    r->target = kept + at;
-    pr_buf_fini(&text);
-    return rc;
+    return PR_ROUTE_HOST;
+}
+
+int pr_conf_parse_route(struct pr_slice s, struct pr_arena *arena, struct pr_conf_route *ret, struct conf_fault *f)
+{
+    struct pr_conf_route r = {.kind = kind_of(s)};
+    PR_TRY(pr_route_kind(&r)->parse(s, arena, &r, f));
+    ret->kind = r.kind;
+    ret->next_hop = r.next_hop;
+    ret->mx_of_host = r.mx_of_host;
+    ret->text = r.text;
+    ret->implicit_tls = r.implicit_tls;
+    ret->target = r.target;
+    ret->agent = pr_route_kind(&r)->retry_after ? PR_AGENT_HTTP : PR_AGENT_NONE;
+    return PR_OK;
 }

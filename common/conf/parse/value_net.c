@@ -236,10 +236,6 @@ void pr_conf_hostport_text(const struct pr_hostport *h, struct pr_buf *out)
     pr_buf_printf(out, v6 ? "[%s]:%u" : "%s:%u", h->host, (unsigned)h->port);
 }
 
-static const char route_hint[] =
-    "mx, [host]:port, host:port (its MX), smtps:[host]:port, lmtp:[host]:port, lmtp:unix:/path, maildir:/path, program:/path, a URL, "
-    "discard, or error:TEXT";
-
 /* A smarthost: as in Postfix, brackets turn off the look-up of its MX. */
 static int parse_route_host(struct pr_slice s, bool lmtp, struct pr_arena *arena, struct pr_conf_route *r,
                             struct conf_fault *f)
@@ -253,49 +249,34 @@ static int parse_route_host(struct pr_slice s, bool lmtp, struct pr_arena *arena
         return pr_conf_fail(f, "an address stands in brackets: [192.0.2.1]:25, [2001:db8::1]:25",
                             "\"%.*s\" is an address without brackets", PR_SLICE_ARG(s));
     if (!split_hostport(s, &host, &port, &brackets) || (!pr_conf_host_valid(host) && !pr_conf_parse_address(host, &a)))
-        return pr_conf_fail(f, route_hint, "\"%.*s\" is not a next hop", PR_SLICE_ARG(s));
+        return pr_conf_fail(f, pr_conf_types[CONF_ROUTE].example, "\"%.*s\" is not a next hop", PR_SLICE_ARG(s));
     if (port == 0 && lmtp)
         return pr_conf_fail(f, "like lmtp:[127.0.0.1]:24", "LMTP needs a port");
     if (port == 0)
         port = r->implicit_tls ? 465 : 25;
-    r->kind = lmtp ? PR_ROUTE_LMTP : PR_ROUTE_HOST;
     r->next_hop = (struct pr_hostport){lower_dup(arena, host), port, NULL};
     r->implicit_tls = r->implicit_tls || (port == 465 && !lmtp); /* RFC 8314 7.3 */
     r->mx_of_host = !brackets && !lmtp;
     return PR_OK;
 }
 
-int pr_conf_parse_route(struct pr_slice s, struct pr_arena *arena, struct pr_conf_route *ret, struct conf_fault *f)
+int pr_conf_parse_relay(struct pr_slice s, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f)
 {
-    struct pr_conf_route r = {.kind = PR_ROUTE_MX};
-    int rc = pr_conf_parse_agent(s, arena, &r, f);
-    if (rc != PR_ENOTFOUND) {
-        /* no mail server */
-    } else if (pr_slice_eq_str(s, "mx")) {
-        r.text = pr_arena_cstr(arena, s);
-        rc = PR_OK;
-    } else if (pr_slice_starts(s, PR_SLICE_LIT("lmtp:unix:"))) {
-        rc = parse_unix(pr_slice_from(s, 10), arena, &r.next_hop, f);
-        r.kind = PR_ROUTE_LMTP;
-        r.text = pr_arena_cstr(arena, s);
-    } else {
-        s = pr_conf_host_ascii(s, arena);
-        bool lmtp = pr_slice_starts(s, PR_SLICE_LIT("lmtp:"));
-        r.implicit_tls = pr_slice_starts(s, PR_SLICE_LIT("smtps:"));
-        rc = parse_route_host(pr_slice_from(s, lmtp ? 5 : r.implicit_tls ? 6 : 0), lmtp, arena, &r, f);
-        /* Use lower case, because this text names the destination in limits and listings. */
-        r.text = lower_dup(arena, s);
+    s = pr_conf_host_ascii(s, arena);
+    r->text = lower_dup(arena, s); /* lower case, because this text names the destination in limits and listings */
+    r->implicit_tls = pr_slice_starts(s, PR_SLICE_LIT("smtps:"));
+    return parse_route_host(pr_slice_from(s, r->implicit_tls ? 6 : 0), false, arena, r, f);
+}
+
+int pr_conf_parse_lmtp(struct pr_slice s, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f)
+{
+    if (pr_slice_starts(s, PR_SLICE_LIT("lmtp:unix:"))) {
+        r->text = pr_arena_cstr(arena, s);
+        return parse_unix(pr_slice_from(s, 10), arena, &r->next_hop, f);
     }
-    if (rc == PR_OK) {
-        ret->kind = r.kind;
-        ret->next_hop = r.next_hop;
-        ret->mx_of_host = r.mx_of_host;
-        ret->text = r.text;
-        ret->implicit_tls = r.implicit_tls;
-        ret->agent = r.agent;
-        ret->target = r.target;
-    }
-    return rc;
+    s = pr_conf_host_ascii(s, arena);
+    r->text = lower_dup(arena, s);
+    return parse_route_host(pr_slice_from(s, 5), true, arena, r, f);
 }
 
 struct network {

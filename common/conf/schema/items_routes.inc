@@ -74,11 +74,7 @@
      .help = "example.com, .example.com for all subdomains, or \"*\" for all others. filter:NAME: the content filter of that name "
              "(ingress.content_filter). transport:NAME: a route that is chosen by the sender or by a table."},
     {.path = "routes[].via", .type = CONF_ROUTE, .flags = CONF_F_REQUIRED, .offset = 0,
-     .size = sizeof(struct pr_conf_route),
-     .help = "mx: the domain's mail exchangers; [host]:port: that host; host:port: the mail exchangers of host; "
-             "smtps:[host]:port: TLS from the first byte, which port 465 always uses; lmtp:[host]:port or lmtp:unix:/path: a "
-             "mailbox server (RFC 2033); maildir:/path/%d/%u; program:/path; https://host/path: a POST for each recipient; discard; "
-             "error:TEXT: the mail is rejected or bounced; retry:TEXT: it waits."},
+     .size = sizeof(struct pr_conf_route), .help = PR_HOP_HELPS},
     {.path = "routes[].senders", .type = CONF_STRING, .flags = CONF_F_LIST, NAMES(senders), .max = 320, .def_help = "any",
      .help = "Mail of these envelope senders takes this transport instead of the default route: addresses, domains, .example.com for all "
              "subdomains, \"<>\". All of senders, logins, tenants and listeners that are set must match; the first matching entry "

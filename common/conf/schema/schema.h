@@ -11,6 +11,7 @@
 
 #include "common/base/slice.h"
 #include "common/conf/load.h"
+#include "common/conf/hop_kinds.h"
 
 enum conf_type {
     CONF_SECTION,   /* a map; no storage */

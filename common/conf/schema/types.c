@@ -36,11 +36,7 @@ const struct conf_type_info pr_conf_types[CONF_TYPE_NR] = {
     [CONF_PATTERN] = {"domain pattern", "like example.com, .example.com (all below), or \"*\" (all others)",
                       "^(\\*|\\.?[^\\s.*@\\[\\]]+(\\.[^\\s.*@\\[\\]]+)*)$"},
     [CONF_DEST] = {"destination", "like example.com, .example.com, \"*\", [192.0.2.1]:25", "^[^\\s]+$"},
-    [CONF_ROUTE] = {"next hop",
-                    "mx, [host]:port, host:port (its MX), smtps:[host]:port, lmtp:[host]:port, lmtp:unix:/path, maildir:/path, "
-                    "program:/path, a URL, discard, or error:TEXT",
-                    "^(mx|(maildir|program):/.*|https?://.+|(discard|error|retry):.*|lmtp:unix:/.+|lmtp:(" BRACKETS "|" HOST "):" PORT "|(smtps:)?(" BRACKETS "|" HOST ")(:" PORT
-                    ")?)$"},
+    [CONF_ROUTE] = {"next hop", PR_HOP_FORMS, PR_HOP_PATTERNS},
     [CONF_STRING] = {"text", "one line of text", "^[^\\r\\n]+$"},
     [CONF_PATH] = {"path", "an absolute path", "^/"},
     [CONF_REGEX] = {"regular expression", "a Perl-compatible regular expression", NULL},

@@ -1,7 +1,4 @@
 /* transport_check.c - checks transports, routing tables, and next hops that are no mail servers. */
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include "common/base/alloc.h"
 #include "common/base/suggest.h"
 #include "common/conf/validate/check.h"
@@ -60,32 +57,52 @@ static void check_word(struct pr_conf_report *report, struct conf_mark at, const
     if (r->kind != PR_ROUTE_HOST || r->text == NULL || strpbrk(r->text, ".:[") != NULL || strcmp(r->text, "localhost") == 0)
         return;
     pr_suggest_init(&near, pr_slice_str(r->text));
-    pr_suggest_try(&near, "discard");
-    pr_suggest_try(&near, "mx");
+    struct pr_buf hint = {0};
+    const char *joint = "write a host as [name], or use ";
+    for (const struct pr_hop_kind *k = pr_hop_kinds; k < pr_hop_kinds + pr_n_hop_kinds; k++) {
+        if (k->word != NULL)
+            pr_suggest_try(&near, k->word);
+        if (k->word != NULL || k->refuses) {
+            pr_buf_printf(&hint, "%s%s", joint, k->form);
+            joint = ", ";
+        }
+    }
     bool typo = near.best != NULL;
-    conf_warning(report, at, "write a host as [name], or use mx, discard, error:TEXT, retry:TEXT", "\"%s\" is looked up in the DNS as a domain%s%s%s",
+    conf_warning(report, at, pr_buf_cstr(&hint), "\"%s\" is looked up in the DNS as a domain%s%s%s",
                  r->text, typo ? "; did you mean " : "", typo ? near.best : "", typo ? "?" : "");
+    pr_buf_fini(&hint);
+}
+
+/* Appends the kinds that use an option: "a program or a URL". */
+static void say_users(unsigned option, struct pr_buf *out)
+{
+    const char *last = NULL;
+    for (const struct pr_hop_kind *k = pr_hop_kinds; k < pr_hop_kinds + pr_n_hop_kinds; k++)
+        if ((k->options & option) != 0 && (last == NULL || strcmp(last, k->noun) != 0)) {
+            pr_buf_printf(out, "%s%s", last == NULL ? "" : " or ", k->noun);
+            last = k->noun;
+        }
 }
 
 static void check_options(const struct conf_check *k, const struct pr_conf_route *r)
 {
     static const struct {
-        const char *path, *needs;
-        unsigned agents;
+        const char *path;
+        unsigned option;
     } options[] = {
-        {"routes[].arguments", "a program", 1u << PR_AGENT_PROGRAM},
-        {"routes[].memory", "a program", 1u << PR_AGENT_PROGRAM},
-        {"routes[].timeout", "a program or a URL", 1u << PR_AGENT_PROGRAM | 1u << PR_AGENT_HTTP},
-        {"routes[].token", "a URL", 1u << PR_AGENT_HTTP},
-        {"routes[].create", "a Maildir", 1u << PR_AGENT_MAILDIR},
-        {"routes[].pool", "a mail server", 1u << PR_AGENT_NONE},
-        {"routes[].fallback", "a mail server", 1u << PR_AGENT_NONE},
-        {"routes[].when_blocked", "a mail server", 1u << PR_AGENT_NONE},
+        {"routes[].arguments", PR_HOP_ARGUMENTS}, {"routes[].memory", PR_HOP_MEMORY},        {"routes[].timeout", PR_HOP_TIMEOUT},
+        {"routes[].token", PR_HOP_TOKEN},         {"routes[].create", PR_HOP_CREATE},        {"routes[].pool", PR_HOP_NETWORK},
+        {"routes[].fallback", PR_HOP_NETWORK},    {"routes[].when_blocked", PR_HOP_NETWORK},
     };
-    for (size_t i = 0; i < PR_ARRAY_LEN(options); i++)
-        if ((options[i].agents & 1u << r->agent) == 0 && origin(k, options[i].path, r) != NULL)
-            conf_warning(k->report, place(k, options[i].path, r), NULL, "%s has no effect unless via is %s",
-                         strchr(options[i].path, '.') + 1, options[i].needs);
+    for (size_t i = 0; i < PR_ARRAY_LEN(options); i++) {
+        struct pr_buf users = {0};
+        if ((pr_route_kind(r)->options & options[i].option) != 0 || origin(k, options[i].path, r) == NULL)
+            continue;
+        say_users(options[i].option, &users);
+        conf_warning(k->report, place(k, options[i].path, r), NULL, "%s has no effect unless via is %s",
+                     strchr(options[i].path, '.') + 1, pr_buf_cstr(&users));
+        pr_buf_fini(&users);
+    }
     for (size_t i = 0; i < r->arguments.n; i++) {
         const char *why = pr_conf_placeholder_fault(pr_slice_str(r->arguments.names[i]), "adeisu");
         if (why != NULL)
@@ -97,7 +114,7 @@ static void check_fallbacks(const struct conf_check *k, const char *path, const 
                             const struct pr_conf_route *list, size_t n)
 {
     for (size_t i = 0; i < n; i++)
-        if (list[i].agent != PR_AGENT_NONE)
+        if (pr_route_kind(&list[i])->agent)
             conf_error(k->report, member_or_place(k, path, element, i), NULL, "a fallback is a mail server, and \"%s\" is none", list[i].text);
         else
             check_word(k->report, member_or_place(k, path, element, i), &list[i]);
@@ -107,23 +124,12 @@ static void check_fallbacks(const struct conf_check *k, const char *path, const 
 static void check_target(const struct conf_check *k, const struct pr_conf_route *r)
 {
     struct conf_mark at = place(k, "routes[].via", r);
-    struct pr_slice target = pr_slice_str(r->target);
-    struct pr_buf folder = {0};
-    struct stat st;
-    if (r->agent == PR_AGENT_PROGRAM && (access(r->target, X_OK) != 0 || stat(r->target, &st) != 0 || !S_ISREG(st.st_mode)))
-        conf_warning(k->report, at, NULL, "%s cannot be run on this machine: a deliverer here keeps its mail waiting", r->target);
-    if (r->agent == PR_AGENT_MAILDIR) {
-        pr_buf_add(&folder, pr_conf_maildir_base(target));
-        if (access(pr_buf_cstr(&folder), W_OK | X_OK) != 0 && (pr_slice_find(target, '%') != SIZE_MAX || access(r->target, W_OK | X_OK) != 0))
-            conf_warning(k->report, at, "make the folder, and give it to the user of the daemons",
-                         "%s cannot be written on this machine: a deliverer here keeps its mail waiting", folder.ptr);
-    }
-    if (r->agent == PR_AGENT_HTTP && r->token != NULL && pr_slice_starts(target, PR_SLICE_LIT("http:")) &&
-        !pr_slice_starts(target, PR_SLICE_LIT("http://127.0.0.1")) && !pr_slice_starts(target, PR_SLICE_LIT("http://[::1]")))
-        conf_warning(k->report, at, "https://", "the token is sent in clear");
-    if (r->agent != PR_AGENT_NONE && pr_conf_is_filter(pr_slice_str(r->domain)))
+    struct conf_fault f = {0};
+    if (pr_route_kind(r)->check != NULL && pr_route_kind(r)->check(r, &f) != PR_OK)
+        conf_warning(k->report, at, f.hint.len > 0 ? pr_buf_cstr(&f.hint) : NULL, "%s", pr_buf_cstr(&f.message));
+    if (pr_route_kind(r)->agent && pr_conf_is_filter(pr_slice_str(r->domain)))
         conf_error(k->report, at, "like \"[127.0.0.1]:10024\"", "a content filter speaks SMTP or LMTP");
-    pr_buf_fini(&folder);
+    pr_conf_fault_fini(&f);
 }
 
 void pr_conf_transports_check(const struct conf_check *k)

@@ -79,7 +79,7 @@ static void find_sources(struct gathering *g)
         for (size_t j = 0; j < c->pools[i].n_tenants; j++)
             add_drawn_pool(g, pr_slice_str(c->pools[i].tenants[j]));
     for (size_t i = 0; i < c->n_routes; i++)
-        if (c->routes[i].pool != NULL && c->routes[i].kind != PR_ROUTE_LMTP)
+        if (c->routes[i].pool != NULL && !pr_route_kind(&c->routes[i])->final)
             add_pool(g, pr_slice_str(c->routes[i].pool));
 }
 

@@ -448,7 +448,7 @@ void dlv_conn_talk(struct conn *c)
     dlv_hop_tls_begin(c, c->attempt->clear);
     c->phase = CONN_TALKING;
     c->tls[0] = '\0';
-    if (c->attempt->conf->agent == PR_AGENT_NONE)
+    if (!pr_route_kind(c->attempt->conf)->agent)
         o.hear = dlv_hear;
     else /* the agent keeps the time itself, and says what took too long */
         o.dot_ms += c->attempt->conf->timeout_ms;

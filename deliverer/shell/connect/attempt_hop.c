@@ -113,7 +113,7 @@ void dlv_attempt_try_hop(struct conn *c, const struct pr_conf_route *hop)
     pr_buf_clear(&a->domain);
     c->has_target = false;
     c->phase = CONN_RESOLVING;
-    c->lmtp = hop->kind == PR_ROUTE_LMTP;
+    c->lmtp = pr_route_kind(hop)->final;
     pr_login_unref(c->login);
     c->login = NULL;
     if (hop->kind == PR_ROUTE_HOST && c->w->set->config->delivery.credentials_table != NULL && pr_config_credentials(c->set->config, pr_slice_str(hop->text)) == NULL)
@@ -165,7 +165,7 @@ static void on_security(struct conn *c, const char *failure)
     } else if (dlv_is_clear_url(hop) && c->wish >= DLV_WISH_VERIFIED) {
         not_in_clear(c);
         return;
-    } else if (hop->agent != PR_AGENT_NONE) {
+    } else if (pr_route_kind(hop)->agent) {
         dlv_attempt_start_agent(c);
         return;
     } else if (hop->next_hop.host == NULL) {

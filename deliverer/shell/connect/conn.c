@@ -232,7 +232,7 @@ static bool prepare(struct conn *c, struct job *job, struct dlv_verdict *ret)
 {
     if (pr_conf_is_filter(job->group.domain))
         return prepare_for_filter(c, job, ret);
-    if (c->hop->agent != PR_AGENT_NONE)
+    if (pr_route_kind(c->hop)->agent)
         identify(job);
     struct in_hand *in_hand = c->w->node->in_hand;
     struct in_hand_work before = pr_in_hand_take(in_hand, c->w->index, c->work);

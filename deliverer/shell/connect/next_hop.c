@@ -232,7 +232,7 @@ enum dlv_wish dlv_wish_of(const struct pr_config *c, const struct mail_envelope 
 static void grant_wish(const struct pr_config *c, struct pr_policy *p, const struct pr_conf_route *hop, enum dlv_wish wish)
 {
     bool general = p->by == PR_POLICY_BY_HOP && (p->entry->destination == NULL || strcmp(p->entry->destination, "*") == 0);
-    if (hop->kind == PR_ROUTE_LMTP || wish == DLV_WISH_NOTHING || (wish == DLV_WISH_OPTIONAL && (!general || hop->implicit_tls)))
+    if (pr_route_kind(hop)->final || wish == DLV_WISH_NOTHING || (wish == DLV_WISH_OPTIONAL && (!general || hop->implicit_tls)))
         return;
     if (wish == DLV_WISH_OPTIONAL) {
         p->tls.mode = PR_MIN(PR_MAX(p->tls.mode, c->delivery.tls), PR_TLS_OPPORTUNISTIC);

@@ -139,7 +139,7 @@ static bool try_session(struct trial *t, const struct dlv_target *target, enum d
     static const struct pr_stream_ops ops = {.on_connect = on_connect, .on_data = on_data, .on_eof = on_eof, .on_tls = on_tls, .on_close = on_close};
     struct dlv_client_options o = t->set->client;
     struct sockaddr_storage to;
-    o.lmtp = t->hop->kind == PR_ROUTE_LMTP;
+    o.lmtp = pr_route_kind(t->hop)->final;
     o.tls = mode;
     t->ready = false;
     t->flaw = NULL;
@@ -364,7 +364,7 @@ static enum mail_outcome try_hops(struct trial *t)
             fact(t, i == 0 ? "next_hop" : "fallback", "mail exchangers of %.*s", PR_SLICE_ARG(t->o->domain));
         else
             fact(t, i == 0 ? "next_hop" : "fallback", "%s", t->hop->text);
-        if (t->hop->agent == PR_AGENT_HTTP)
+        if (pr_route_kind(t->hop)->agent && pr_route_kind(t->hop)->tls != PR_HOP_TLS_NONE)
             return try_url(t);
         if (t->hop->kind != PR_ROUTE_MX && t->hop->next_hop.host == NULL) {
             fact(t, "result", "used: it is no mail server on the network, so TLS does not apply");

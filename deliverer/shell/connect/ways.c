@@ -129,7 +129,7 @@ static uint64_t way_of(const struct ways *w, struct pr_slice key, struct pr_slic
         add_source(&h, source->conf);
     add_u64(&h, (uint64_t)c->delivery.smtp_port << 2 | (uint64_t)c->delivery.ipv4 << 1 | c->delivery.ipv6);
     add_hop(&h, w, route, domain, site);
-    if (route->agent != PR_AGENT_NONE)
+    if (pr_route_kind(route)->agent)
         add_agent(&h, c, route);
     for (size_t i = 0; i < n; i++) {
         add_hop(&h, w, &others[i], domain, site);

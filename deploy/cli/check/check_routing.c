@@ -57,7 +57,7 @@ static void on_line(void *data, unsigned line, struct pr_slice key, struct pr_sl
 static void check_url(const struct pr_config *c, const struct pr_conf_route *r, struct pr_conf_errors *e)
 {
     const struct pr_conf_tls *own = pr_config_domain_policy(c, pr_slice_str(r->domain));
-    if (r->agent == PR_AGENT_HTTP && strncmp(r->target, "https:", 6) != 0 && own != NULL && own->mode >= PR_TLS_REQUIRED)
+    if (pr_route_kind(r)->tls == PR_HOP_TLS_NEVER && own != NULL && own->mode >= PR_TLS_REQUIRED)
         cli_finding_at(c, "routes[].via", r, PR_CONF_WARNING,
                        PR_SLICE_LIT("this mail waits: delivery.tls_policies demands TLS for the domain, and the URL does not begin with https"), e);
 }

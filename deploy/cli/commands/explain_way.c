@@ -186,8 +186,8 @@ static int say_hop(struct way *w, const char *what, const struct pr_buf *set_by,
         fact(w, what, set_by, "%s%.*s", pr_slice_starts(domain, PR_SLICE_LIT("[")) ? "" : "mail exchangers of ", PR_SLICE_ARG(domain));
     else
         fact(w, what, set_by, "%s", hop->text);
-    if (hop->agent != PR_AGENT_NONE)
-        return hop->agent != PR_AGENT_ERROR ? CLI_OK : hop->target[0] == '5' ? CLI_REFUSED : CLI_UNAVAILABLE;
+    if (pr_route_kind(hop)->agent)
+        return !pr_route_kind(hop)->refuses ? CLI_OK : hop->target[0] == '5' ? CLI_REFUSED : CLI_UNAVAILABLE;
     say_tls(w, hop, domain);
     return resolve(w, hop, domain, o);
 }
@@ -233,7 +233,7 @@ static const struct pr_conf_pool *find_pool(const struct way *w, struct pr_slice
     const char *from = w->cli->values[CLI_FROM], *at = from == NULL ? NULL : strrchr(from, '@');
     struct pr_buf sender = {0}, drawn = {0};
     struct pr_slice rest;
-    if (pool != NULL || route->kind == PR_ROUTE_LMTP)
+    if (pool != NULL || pr_route_kind(route)->final)
         return pool;
     if (at != NULL)
         pr_mail_domain_normalize(pr_slice_str(at + 1), &sender);

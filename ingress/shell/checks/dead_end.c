@@ -34,7 +34,7 @@ static bool judge(struct check_context *x)
     const struct pr_conf_route *r = fits ? pr_config_route(config, pr_buf_slice(&key)) : NULL;
     pr_buf_fini(&key);
     /* The sender's transport, which may take the place of the default route, is not known before the header has named the tenant. */
-    if (r == NULL || r->agent != PR_AGENT_ERROR || r->target[0] != '5' || (strcmp(r->domain, "*") == 0 && pr_config_has_transports(config)))
+    if (r == NULL || !pr_route_kind(r)->refuses || r->target[0] != '5' || (strcmp(r->domain, "*") == 0 && pr_config_has_transports(config)))
         return true;
     struct pr_slice words, status = pr_slice_cut(pr_slice_str(r->target), ' ', &words);
     (void)snprintf(d->status, sizeof d->status, "%.*s", PR_SLICE_ARG(status));

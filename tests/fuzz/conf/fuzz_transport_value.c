@@ -16,7 +16,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (pr_config_transport_read(c, pr_slice(data, size), &transport) == 0) {
         pr_assert(pr_mail_key_make(PR_SLICE_LIT("a.example"), pr_buf_slice(&transport), &key));
         const struct pr_conf_route *r = pr_config_route(c, pr_buf_slice(&key));
-        pr_assert(r->agent == PR_AGENT_NONE || r->agent == PR_AGENT_DISCARD || r->agent == PR_AGENT_ERROR);
+        pr_assert(!pr_route_kind(r)->agent || strncmp(r->text, "discard:", 8) == 0 || strncmp(r->text, "error:", 6) == 0);
         pr_assert(strstr(r->text, "no-route-for-this") == NULL || pr_slice_find_slice(pr_slice(data, size), PR_SLICE_LIT("no-route")) != SIZE_MAX);
     }
     pr_buf_fini(&transport);

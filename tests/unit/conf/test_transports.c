@@ -66,7 +66,7 @@ static void test_values_of_tables(void **state)
     }
     assert_int_equal(pr_config_limit(c, pr_config_destination(c, PR_SLICE_LIT("a.example [limited.example]")))->connections, 2);
     assert_true(pr_slice_eq_str(pr_config_destination(c, PR_SLICE_LIT("a.example transport:slow")), "a.example"));
-    assert_int_equal(pr_config_route(c, PR_SLICE_LIT("a.example program:/bin/sh"))->agent, PR_AGENT_NONE);
+    assert_false(pr_route_kind(pr_config_route(c, PR_SLICE_LIT("a.example program:/bin/sh")))->agent);
     pr_config_unref(c);
 }
 

@@ -356,8 +356,8 @@ static void test_route_fields(void **state)
         {"mx", {.kind = PR_ROUTE_MX}},
         {"[h.example]:2500", {.kind = PR_ROUTE_HOST, .next_hop = {(char *)(uintptr_t) "h.example", 2500, NULL}}},
         {"h.example", {.kind = PR_ROUTE_HOST, .mx_of_host = true, .next_hop = {(char *)(uintptr_t) "h.example", 25, NULL}}},
-        {"lmtp:[::1]:24", {.kind = PR_ROUTE_LMTP, .next_hop = {(char *)(uintptr_t) "::1", 24, NULL}}},
-        {"lmtp:unix:/l", {.kind = PR_ROUTE_LMTP, .next_hop = {NULL, 0, (char *)(uintptr_t) "/l"}}},
+        {"lmtp:[::1]:24", {.kind = PR_ROUTE_HOST + 1, .next_hop = {(char *)(uintptr_t) "::1", 24, NULL}}},
+        {"lmtp:unix:/l", {.kind = PR_ROUTE_HOST + 1, .next_hop = {NULL, 0, (char *)(uintptr_t) "/l"}}},
     };
     for (size_t i = 0; i < PR_ARRAY_LEN(routes); i++) {
         struct pr_arena arena = {0};
