@@ -82,6 +82,7 @@ foreach(area ${unit_areas})
         endif()
     endforeach()
 endforeach()
+target_link_libraries(unit_base_test_json PRIVATE dep_jansson)
 
 file(GLOB fuzz_areas RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/fuzz CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/*)
 list(REMOVE_ITEM fuzz_areas corpus README.md replay_main.c dict)

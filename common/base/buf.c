@@ -71,13 +71,12 @@ void pr_buf_char(struct pr_buf *b, char c)
 
 void pr_buf_u64(struct pr_buf *b, uint64_t v)
 {
-    char digits[20];
-    size_t n = 0;
-    do {
-        digits[sizeof digits - ++n] = (char)('0' + v % 10);
-        v /= 10;
-    } while (v > 0);
-    pr_buf_append(b, digits + sizeof digits - n, n);
+    size_t n = 1;
+    for (uint64_t rest = v; rest >= 10; rest /= 10)
+        n++;
+    char *to = pr_buf_reserve(b, n);
+    for (b->len += n; n > 0; v /= 10)
+        to[--n] = (char)('0' + v % 10);
 }
 
 void pr_buf_vprintf(struct pr_buf *b, const char *fmt, va_list ap)

@@ -5,7 +5,8 @@
  *         pr_json(b, J_OBJECT(NULL, J_UINT("shard", i), J_BOOL("leader", leads[i])));
  *     pr_json(b, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
  *
- * The key is NULL outside objects and after J_KEY. Keys and strings are escaped as by pr_buf_json.
+ * Strings are escaped as by pr_buf_json. Keys are plain words of the program, and NULL outside objects; a key that
+ * comes from data is written with J_KEY, which escapes it.
  * The buffer is the only state: a comma is written if its last byte ends a JSON value. So functions can add to each
  * other's objects, but other text before a document must end with a space or a line break.
  * Thread: one at a time. Errors: none. */
@@ -38,44 +39,59 @@ struct pr_json_item {
     struct pr_slice key;
     union {
         struct pr_slice text;
-        uint64_t u64;
-        int64_t i64;
+        uint64_t number;
         const struct pr_json_item *items;
     };
 };
 
-#define J_ITEM(t, k, ...) ((struct pr_json_item){.type = PR_JSON_##t, .key = pr_slice_str(k), __VA_ARGS__})
-#define J_LIST(...) ((const struct pr_json_item[]){__VA_ARGS__ __VA_OPT__(, ){.type = PR_JSON_END}})
+/* Functions, because gcc clears a whole list before it fills in compound literals. */
+static inline struct pr_json_item pr_json_number(enum pr_json_type type, const char *key, uint64_t number)
+{
+    return (struct pr_json_item){type, pr_slice_str(key), .number = number};
+}
 
-#define J_NULL(k) J_ITEM(NULL, k, .u64 = 0)
-#define J_BOOL(k, v) J_ITEM(BOOL, k, .u64 = (bool)(v))
-#define J_UINT(k, v) J_ITEM(UINT, k, .u64 = (uint64_t)(v))
-#define J_INT(k, v) J_ITEM(INT, k, .i64 = (int64_t)(v))
+static inline struct pr_json_item pr_json_text(enum pr_json_type type, const char *key, struct pr_slice text)
+{
+    return (struct pr_json_item){type, pr_slice_str(key), .text = text};
+}
+
+static inline struct pr_json_item pr_json_nested(enum pr_json_type type, const char *key,
+                                                 const struct pr_json_item *items)
+{
+    return (struct pr_json_item){type, pr_slice_str(key), .items = items};
+}
+
+#define J_LIST(...) ((const struct pr_json_item[]){__VA_ARGS__ __VA_OPT__(, ) pr_json_number(PR_JSON_END, NULL, 0)})
+
+#define J_NULL(k) pr_json_number(PR_JSON_NULL, k, 0)
+#define J_BOOL(k, v) pr_json_number(PR_JSON_BOOL, k, (bool)(v))
+#define J_UINT(k, v) pr_json_number(PR_JSON_UINT, k, (uint64_t)(v))
+#define J_INT(k, v) pr_json_number(PR_JSON_INT, k, (uint64_t)(v))
 /* A string of 16 hex digits: many readers cannot hold 64 bits in a number. */
-#define J_HEX(k, v) J_ITEM(HEX, k, .u64 = (v))
-#define J_SLICE(k, v) J_ITEM(TEXT, k, .text = (v))
+#define J_HEX(k, v) pr_json_number(PR_JSON_HEX, k, (v))
+#define J_SLICE(k, v) pr_json_text(PR_JSON_TEXT, k, (v))
 /* Left out if it is empty. */
-#define J_SLICE_IF(k, v) J_ITEM(TEXT_IF, k, .text = (v))
+#define J_SLICE_IF(k, v) pr_json_text(PR_JSON_TEXT_IF, k, (v))
 /* NULL gives "". */
 #define J_STR(k, v) J_SLICE(k, pr_slice_str(v))
-#define J_STR_OR_NULL(k, v) J_ITEM(TEXT_OR_NULL, k, .text = pr_slice_str(v))
+#define J_STR_OR_NULL(k, v) pr_json_text(PR_JSON_TEXT_OR_NULL, k, pr_slice_str(v))
 /* A slice that is JSON already. */
-#define J_RAW(k, v) J_ITEM(RAW, k, .text = (v))
-/* A key alone, from a slice; its value is whatever is written next. */
-#define J_KEY(slice) J_ITEM(KEY, NULL, .text = (slice))
+#define J_RAW(k, v) pr_json_text(PR_JSON_RAW, k, (v))
+/* A key alone; its value is whatever is written next, with the key NULL. */
+#define J_KEY(slice) pr_json_text(PR_JSON_KEY, NULL, (slice))
 
-#define J_OBJECT(k, ...) J_ITEM(OBJECT, k, .items = J_LIST(__VA_ARGS__))
-#define J_ARRAY(k, ...) J_ITEM(ARRAY, k, .items = J_LIST(__VA_ARGS__))
-#define J_OPEN_OBJECT(k) J_ITEM(OBJECT, k, .items = NULL)
-#define J_OPEN_ARRAY(k) J_ITEM(ARRAY, k, .items = NULL)
-#define J_CLOSE_OBJECT J_ITEM(CLOSE, NULL, .u64 = '}')
-#define J_CLOSE_ARRAY J_ITEM(CLOSE, NULL, .u64 = ']')
+#define J_OBJECT(k, ...) pr_json_nested(PR_JSON_OBJECT, k, J_LIST(__VA_ARGS__))
+#define J_ARRAY(k, ...) pr_json_nested(PR_JSON_ARRAY, k, J_LIST(__VA_ARGS__))
+#define J_OPEN_OBJECT(k) pr_json_nested(PR_JSON_OBJECT, k, NULL)
+#define J_OPEN_ARRAY(k) pr_json_nested(PR_JSON_ARRAY, k, NULL)
+#define J_CLOSE_OBJECT pr_json_number(PR_JSON_CLOSE, NULL, '}')
+#define J_CLOSE_ARRAY pr_json_number(PR_JSON_CLOSE, NULL, ']')
 /* The line break after a document, and one before the next member or element. */
-#define J_END_LINE J_ITEM(CLOSE, NULL, .u64 = '\n')
-#define J_BREAK J_ITEM(BREAK, NULL, .u64 = '\n')
+#define J_END_LINE pr_json_number(PR_JSON_CLOSE, NULL, '\n')
+#define J_BREAK pr_json_number(PR_JSON_BREAK, NULL, '\n')
 
 /* The item is evaluated only if the condition holds. */
-#define J_IF(condition, item) ((condition) ? (item) : J_ITEM(NOTHING, NULL, .u64 = 0))
+#define J_IF(condition, item) ((condition) ? (item) : pr_json_number(PR_JSON_NOTHING, NULL, 0))
 
 /* The item, or null under its key. */
 static inline struct pr_json_item pr_json_or_null(bool condition, struct pr_json_item item)

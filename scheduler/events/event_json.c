@@ -17,7 +17,8 @@ static void put_digits(char *at, uint64_t v, unsigned n)
 /* Years begin on 1 March here, so that the leap day is the last one; 400 years have 146,097 days. */
 void sched_event_time(uint64_t ms, struct pr_buf *out)
 {
-    char text[] = "0000-00-00T00:00:00.000Z";
+    static const char form[] = "0000-00-00T00:00:00.000Z";
+    char *text = memcpy(pr_buf_reserve(out, sizeof form), form, sizeof form);
     uint64_t s = ms / 1000, days = s / 86400 + 719468, of_era = days % 146097;
     uint64_t year = (of_era - of_era / 1460 + of_era / 36524 - of_era / 146096) / 365;
     uint64_t of_year = of_era - (365 * year + year / 4 - year / 100), month = (5 * of_year + 2) / 153;
@@ -28,7 +29,7 @@ void sched_event_time(uint64_t ms, struct pr_buf *out)
     put_digits(text + 14, s / 60 % 60, 2);
     put_digits(text + 17, s % 60, 2);
     put_digits(text + 20, ms % 1000, 3);
-    pr_buf_append(out, text, sizeof text - 1);
+    out->len += sizeof form - 1;
 }
 
 static void put_time(struct pr_buf *out, const char *key, uint64_t ms)
@@ -59,7 +60,7 @@ static void put_message(uint32_t shard, const struct event *e, struct pr_buf *ou
     if (e->msg_id == 0)
         return;
     pr_wire_queue_id_format(shard, e->msg_id, id);
-    pr_json(out, J_STR("id", id));
+    pr_json(out, J_SLICE("id", pr_slice(id, WIRE_QUEUE_ID_LEN)));
     size_t begin = pr_json_begin_string(out, "place");
     pr_buf_u64(out, e->group);
     pr_buf_char(out, '.');
