@@ -1,4 +1,4 @@
-/* cmd_heard.c - reply heard, forget: silences that other hosts have asked for. */
+/* cmd_heard.c - backoff list, clear: silences that other hosts have asked for. */
 #include "common/base/alloc.h"
 #include "common/conf/site.h"
 #include "deploy/cli/api.h"
@@ -14,7 +14,7 @@ static void print_heard(const struct cli *c, const json_t *answer, struct pr_buf
     size_t i;
     json_t *s;
     if (json_array_size(json_object_get(answer, "silences")) == 0) {
-        cli_note("no host wants silence");
+        cli_note("no active back-offs");
         return;
     }
     cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
@@ -80,15 +80,15 @@ static int report(const struct cli *c, const json_t *o)
     struct pr_buf out = {0};
     uint64_t changed = cli_api_num(o, "changed");
     if (cli_api_num(o, "shards") == 0)
-        return cli_fail(CLI_UNAVAILABLE, "the shard that keeps it has no leader at present: try again");
+        return cli_fail(CLI_UNAVAILABLE, "the shard that stores the back-off has no leader: try again");
     if (changed == 0)
-        return cli_fail(CLI_NOTHING, "%s has not asked for that: `postrider reply heard` lists what hosts want", c->args[0]);
+        return cli_fail(CLI_NOTHING, "%s has no such back-off: see `postrider backoff list`", c->args[0]);
     if (c->output == CLI_NAME)
         pr_buf_printf(&out, "%s\n", c->args[0]);
     else if (c->output != CLI_TABLE)
         cli_api_dump(o, c->output == CLI_JSONL, &out);
     else
-        pr_buf_printf(&out, "%s: forgotten, mail that is due goes there again\n", c->args[0]);
+        pr_buf_printf(&out, "%s: back-off cleared; delivery resumes\n", c->args[0]);
     int code = cli_print(&out);
     pr_buf_fini(&out);
     if (cli_has(c, CLI_DRY_RUN))
@@ -103,7 +103,7 @@ int cli_cmd_reply_forget(struct cli *c)
     destination_of(c, c->args[0], &name);
     json_t *o = NULL, *body = json_pack("{s:s, s:s, s:s, s:s}", "action", "forget", "destination", pr_buf_cstr(&name), "about",
                                         c->n_args > 1 ? c->args[1] : "", "name", c->n_args > 2 ? c->args[2] : "");
-    int code = body == NULL ? cli_fail(CLI_USAGE, "that is no text in UTF-8") : CLI_OK;
+    int code = body == NULL ? cli_fail(CLI_USAGE, "the name is not valid UTF-8") : CLI_OK;
     if (code == CLI_OK) {
         cli_api_add_wishes(c, body);
         code = cli_api_init(&a, c);

@@ -1,4 +1,4 @@
-/* postrider notes: what the ingress nodes have learned about clients, over all nodes, and forgets one. */
+/* postrider cache: lists the notes of all nodes, and removes one. */
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -98,14 +98,14 @@ int cli_cmd_notes_forget(struct cli *c)
     add_key(c->args[0], &key);
     json_t *o = NULL, *body = json_pack("{s:s}", "forget", pr_buf_cstr(&key));
     pr_buf_fini(&key);
-    int code = body == NULL ? cli_fail(CLI_USAGE, "that is no text in UTF-8") : cli_api_init(&a, c);
+    int code = body == NULL ? cli_fail(CLI_USAGE, "the key is not valid UTF-8") : cli_api_init(&a, c);
     cli_api_add_wishes(c, body);
     if (code == CLI_OK)
         code = cli_api_all(&a, "POST", "/api/v1/notes", body, cli_api_merge_sum, &o);
     if (code == CLI_OK && cli_api_num(o, "forgotten") == 0)
-        code = cli_fail(a.missing > 0 ? CLI_PARTIAL : CLI_NOTHING, "nothing is known as %s", c->args[0]);
+        code = cli_fail(a.missing > 0 ? CLI_PARTIAL : CLI_NOTHING, "the cache has no entry %s", c->args[0]);
     if (code == CLI_OK && cli_has(c, CLI_DRY_RUN))
-        cli_note("it would be forgotten; nothing was changed");
+        cli_note("the entry would be removed; nothing was changed");
     if (code == CLI_OK)
         code = cli_api_end(&a, code);
     json_decref(body);

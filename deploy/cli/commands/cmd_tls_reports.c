@@ -91,7 +91,7 @@ int cli_cmd_tls_reports_send(struct cli *c)
 {
     struct api a = {0};
     json_t *o = NULL, *body = c->n_args > 0 ? json_pack("{s:s}", "domain", c->args[0]) : json_object();
-    int code = body == NULL ? cli_fail(CLI_USAGE, "that is no text in UTF-8") : cli_api_init(&a, c);
+    int code = body == NULL ? cli_fail(CLI_USAGE, "the name is not valid UTF-8") : cli_api_init(&a, c);
     cli_api_add_wishes(c, body);
     if (code == CLI_OK)
         code = cli_api_all(&a, "POST", "/api/v1/tls-reports", body, cli_api_merge_sum, &o);

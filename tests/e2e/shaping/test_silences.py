@@ -95,7 +95,7 @@ def test_listed_and_forgotten(shared, mx, domain):
     assert cli.run("reply", "forget", domain, "tenant", "acme").returncode == 3
     assert "enough" in cli.ok("reply", "heard")
     strict.over = True
-    assert "forgotten" in cli.ok("reply", "forget", domain, "--reason", "they say it is over")
+    assert "back-off cleared" in cli.ok("reply", "forget", domain, "--reason", "they say it is over")
     s.one(f"u@{domain}")
     assert cli.json("reply", "heard", domain) == []
     assert cli.run("reply", "forget", domain).returncode == 3
