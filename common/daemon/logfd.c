@@ -19,6 +19,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/clock.h"
+#include "common/base/json.h"
 #include "common/base/log_postfix.h"
 #include "common/sys/clock.h"
 #include "common/sys/thread.h"
@@ -84,45 +85,14 @@ static void add_time(struct pr_buf *b)
     pr_buf_char(b, 'Z');
 }
 
-static void add_json_field(struct pr_buf *b, const struct pr_log_field *f)
-{
-    pr_buf_char(b, ',');
-    pr_buf_json(b, pr_slice_str(f->key));
-    pr_buf_char(b, ':');
-    switch (f->type) {
-    case PR_LOG_STR:
-        pr_buf_json(b, pr_slice_str(f->str));
-        break;
-    case PR_LOG_SLICE:
-        pr_buf_json(b, f->slice);
-        break;
-    case PR_LOG_U64:
-        pr_buf_u64(b, f->u64);
-        break;
-    case PR_LOG_I64:
-        pr_buf_printf(b, "%lld", (long long)f->i64);
-        break;
-    case PR_LOG_NOTHING:
-    case PR_LOG_END:
-        break;
-    }
-}
-
 static void add_json_line(struct pr_buf *b, const char *program, enum pr_log_level level, const char *event,
                           const struct pr_log_field *fields)
 {
-    pr_buf_str(b, "{\"time\":\"");
+    pr_json(b, J_OPEN_OBJECT(NULL));
+    size_t begin = pr_json_begin_string(b, "time");
     add_time(b);
-    pr_buf_str(b, "\",\"level\":\"");
-    pr_buf_str(b, pr_log_level_names[level]);
-    pr_buf_str(b, "\",\"program\":");
-    pr_buf_json(b, pr_slice_str(program));
-    pr_buf_str(b, ",\"event\":");
-    pr_buf_json(b, pr_slice_str(event));
-    for (; fields->type != PR_LOG_END; fields++)
-        if (fields->type != PR_LOG_NOTHING)
-            add_json_field(b, fields);
-    pr_buf_str(b, "}\n");
+    pr_json_end_string(b, begin);
+    pr_log_json(b, program, level, event, fields);
 }
 
 static void add_text_line(struct pr_buf *b, const char *program, enum pr_log_level level, const char *event,

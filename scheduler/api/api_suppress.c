@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/hex.h"
+#include "common/base/json.h"
 #include "common/conf/suppression.h"
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
@@ -53,15 +54,6 @@ static struct pr_slice list_name(struct pr_slice text)
     return open != SIZE_MAX && open + 2 < text.len && text.ptr[text.len - 1] == '>' ? pr_slice(text.ptr + open + 1, text.len - open - 2) : text;
 }
 
-static void write_name(const char *member, struct pr_slice name, struct pr_buf *out)
-{
-    pr_buf_printf(out, ",\"%s\":", member);
-    if (name.len == 0)
-        pr_buf_str(out, "null");
-    else
-        pr_buf_json(out, name);
-}
-
 static bool on_entry(void *data, const struct mail_suppression *e)
 {
     struct listing *l = data;
@@ -69,18 +61,11 @@ static bool on_entry(void *data, const struct mail_suppression *e)
         (l->tenant.len > 0 && e->tenant.len > 0 && !pr_slice_eq(e->tenant, l->tenant)) ||
         (l->list.len > 0 && !pr_slice_ieq(e->list, l->list)) || (l->cause != MAIL_CAUSE_NR && e->cause != l->cause))
         return true;
-    pr_buf_str(l->out, l->n++ == 0 ? "{\"address\":" : ",{\"address\":");
-    pr_buf_json(l->out, e->address);
-    write_name("tenant", e->tenant, l->out);
-    write_name("list", e->list, l->out);
-    pr_buf_printf(l->out, ",\"cause\":\"%s\",\"reason\":", pr_mail_cause_names[e->cause]);
-    pr_buf_json(l->out, e->reason);
-    pr_buf_printf(l->out, ",\"since_ms\":%" PRId64 ",\"until_ms\":", (int64_t)e->at_ms + l->ahead_ms);
-    if (e->until_ms == 0)
-        pr_buf_str(l->out, "null}");
-    else
-        pr_buf_printf(l->out, "%" PRId64 "}", (int64_t)e->until_ms + l->ahead_ms);
-    return l->n < l->limit;
+    pr_json(l->out, J_OBJECT(NULL, J_SLICE("address", e->address), J_OR_NULL(e->tenant.len > 0, J_SLICE("tenant", e->tenant)),
+                             J_OR_NULL(e->list.len > 0, J_SLICE("list", e->list)), J_STR("cause", pr_mail_cause_names[e->cause]),
+                             J_SLICE("reason", e->reason), J_INT("since_ms", (int64_t)e->at_ms + l->ahead_ms),
+                             J_OR_NULL(e->until_ms != 0, J_INT("until_ms", (int64_t)e->until_ms + l->ahead_ms))));
+    return ++l->n < l->limit;
 }
 
 static bool read_cursor(struct pr_slice text, struct pr_buf *out)
@@ -107,17 +92,18 @@ static int write_list(struct node *n, struct pr_slice address, struct listing *l
     struct suppress_counts counts;
     uint64_t total = 0;
     l->ahead_ms = sched_shard_ahead_ms(s);
-    pr_buf_str(l->out, "{\"suppressions\":[");
+    pr_json(l->out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("suppressions"));
     PR_TRY(pr_suppress_scan(sched_shard_stage(s), address, cursor, SCAN_ROWS, sched_shard_stored_now_ms(s), on_entry, l));
     PR_TRY(pr_suppress_read_counts(sched_shard_stage(s), &counts));
     for (unsigned i = 0; i < MAIL_CAUSE_NR; i++)
         total += counts.entries[i];
     struct pr_config *c = sched_node_config(n);
-    pr_buf_printf(l->out, "],\"enabled\":%s,\"total\":%" PRIu64 ",\"next\":%s", pr_conf_suppression_on(c) ? "true" : "false", total,
-                  cursor->len == 0 ? "null" : "\"");
+    struct pr_buf next = {0};
+    pr_hex_encode(pr_buf_slice(cursor), &next);
+    pr_json(l->out, J_CLOSE_ARRAY, J_BOOL("enabled", pr_conf_suppression_on(c)), J_UINT("total", total),
+            J_OR_NULL(next.len > 0, J_SLICE("next", pr_buf_slice(&next))), J_CLOSE_OBJECT, J_END_LINE);
     pr_config_unref(c);
-    pr_hex_encode(pr_buf_slice(cursor), l->out);
-    pr_buf_str(l->out, cursor->len == 0 ? "}\n" : "\"}\n");
+    pr_buf_fini(&next);
     return 0;
 }
 
@@ -317,7 +303,8 @@ static int gather(struct change *c, const json_t *addresses)
             continue;
         }
         c->fault = c->fault == NULL ? fault : c->fault;
-        pr_buf_printf(&c->refused, "%s{\"index\":%zu,\"error\":\"%s\"}", c->n_refused++ == 0 ? "" : ",", i, fault);
+        c->n_refused++;
+        pr_json(&c->refused, J_OBJECT(NULL, J_UINT("index", i), J_STR("error", fault)));
     }
     return 0;
 }
@@ -357,8 +344,11 @@ static void change_list(struct node *n, uint32_t shard, const struct pr_http_req
     else if (c->n_refused == json_array_size(addresses))
         pr_http_error(out, 400, "invalid", "%s", c->fault);
     else
-        pr_buf_printf(&out->body, "{\"changed\":%zu,\"left\":%zu,\"everywhere\":%s,\"refused\":[%s]}\n", c->n_changed, c->n_left,
-                      c->dry_run || c->n_changed == 0 || wait_until_read(n, shard) ? "true" : "false", pr_buf_cstr(&c->refused));
+        pr_json(&out->body,
+                J_OBJECT(NULL, J_UINT("changed", c->n_changed), J_UINT("left", c->n_left),
+                         J_BOOL("everywhere", c->dry_run || c->n_changed == 0 || wait_until_read(n, shard)),
+                         J_ARRAY("refused", J_RAW(NULL, pr_buf_slice(&c->refused)))),
+                J_END_LINE);
     if (!c->dry_run)
         audit(n, req, c, addresses, out->status);
 }

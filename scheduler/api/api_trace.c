@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/hex.h"
+#include "common/base/json.h"
 #include "common/base/map.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
@@ -13,14 +14,6 @@
 #include "scheduler/api/api.h"
 
 enum { BATCH = 500, SHOWN_RCPTS = 20, SHOWN_GROUPS = 16, KEEPALIVE_MS = 10000 };
-
-static void api_trace_put(struct pr_buf *b, const char *name, struct pr_slice value)
-{
-    if (value.len == 0)
-        return;
-    pr_buf_printf(b, ",\"%s\":", name);
-    pr_buf_json(b, value);
-}
 
 /* ---- sender and recipients, from the first events ---- */
 
@@ -60,83 +53,64 @@ static void about_find(struct about *a, struct history *h, uint64_t msg_id)
 static void put_recipients(struct pr_buf *b, const struct about *a, uint16_t group, uint32_t first, uint32_t n)
 {
     const struct mail_group *g = group < PR_ARRAY_LEN(a->groups) ? &a->groups[group] : NULL;
-    pr_buf_str(b, ",\"recipients\":[");
-    for (uint32_t i = 0, shown = 0; g != NULL && i < n && first + i < g->n_rcpts && shown < SHOWN_RCPTS; i++, shown++) {
-        pr_buf_str(b, shown == 0 ? "" : ",");
-        pr_buf_json(b, g->rcpts[first + i].address);
-    }
-    pr_buf_printf(b, "],\"recipient_count\":%u", n);
+    pr_json(b, J_OPEN_ARRAY("recipients"));
+    for (uint32_t i = 0; g != NULL && i < n && first + i < g->n_rcpts && i < SHOWN_RCPTS; i++)
+        pr_json(b, J_SLICE(NULL, g->rcpts[first + i].address));
+    pr_json(b, J_CLOSE_ARRAY, J_UINT("recipient_count", n));
 }
 
 static void put_received(struct pr_buf *b, const struct about *a, const struct history_event *e)
 {
-    bool first = true;
+    const struct mail_envelope *v = &a->envelope;
     size_t shown = 0;
-    if (a->known) {
-        pr_buf_str(b, ",\"sender\":");
-        pr_buf_json(b, a->envelope.sender);
-        api_trace_put(b, "client_address", a->envelope.client_address);
-        api_trace_put(b, "client_name", a->envelope.client_name);
-        api_trace_put(b, "helo", a->envelope.helo);
-        api_trace_put(b, "protocol", a->envelope.protocol);
-    }
-    api_trace_put(b, "message_id", e->text[3]);
-    pr_buf_printf(b, ",\"size\":%" PRIu64 ",\"recipients\":[", e->number);
+    if (a->known)
+        pr_json(b, J_SLICE("sender", v->sender), J_SLICE_IF("client_address", v->client_address), J_SLICE_IF("client_name", v->client_name),
+                J_SLICE_IF("helo", v->helo), J_SLICE_IF("protocol", v->protocol));
+    pr_json(b, J_SLICE_IF("message_id", e->text[3]), J_UINT("size", e->number), J_OPEN_ARRAY("recipients"));
     for (size_t g = 0; g < PR_ARRAY_LEN(a->groups); g++)
         /* Further groups may be recipients that replaced these later. */
-        for (size_t i = 0; i < a->groups[g].n_rcpts && shown < PR_MIN((uint32_t)SHOWN_RCPTS, e->n); i++, first = false, shown++) {
-            pr_buf_str(b, first ? "" : ",");
-            pr_buf_json(b, a->groups[g].rcpts[i].address);
-        }
-    pr_buf_printf(b, "],\"recipient_count\":%u", e->n);
+        for (size_t i = 0; i < a->groups[g].n_rcpts && shown < PR_MIN((uint32_t)SHOWN_RCPTS, e->n); i++, shown++)
+            pr_json(b, J_SLICE(NULL, a->groups[g].rcpts[i].address));
+    pr_json(b, J_CLOSE_ARRAY, J_UINT("recipient_count", e->n));
 }
 
 static void put_reply(struct pr_buf *b, const struct about *a, const struct history_event *e)
 {
-    pr_buf_printf(b, ",\"outcome\":\"%s\",\"code\":%u", e->expired ? "expired" : pr_mail_outcome_names[e->outcome],
-                  e->code);
-    api_trace_put(b, "enhanced", e->text[1]);
-    api_trace_put(b, "text", e->text[0]);
-    api_trace_put(b, "remote", e->text[2]);
-    if (a->known) {
-        pr_buf_str(b, ",\"sender\":");
-        pr_buf_json(b, a->envelope.sender);
-    }
+    pr_json(b, J_STR("outcome", e->expired ? "expired" : pr_mail_outcome_names[e->outcome]), J_UINT("code", e->code),
+            J_SLICE_IF("enhanced", e->text[1]), J_SLICE_IF("text", e->text[0]), J_SLICE_IF("remote", e->text[2]),
+            J_IF(a->known, J_SLICE("sender", a->envelope.sender)));
     put_recipients(b, a, e->group, e->first, e->n);
     if (e->number != 0)
-        pr_buf_printf(b, ",\"next_ms\":%" PRIu64, e->number);
+        pr_json(b, J_UINT("next_ms", e->number));
 }
 
 static void put_event(struct pr_buf *b, uint32_t shard, const struct about *a, const struct history_event *e)
 {
     char id[WIRE_QUEUE_ID_LEN + 1];
     pr_wire_queue_id_format(shard, e->msg_id, id);
-    pr_buf_printf(b, "{\"at_ms\":%" PRIu64 ",\"id\":\"%s\",\"event\":\"%s\"", e->at_ms, id,
-                  sched_history_kind_names[e->kind]);
+    pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("at_ms", e->at_ms), J_STR("id", id), J_STR("event", sched_history_kind_names[e->kind]));
     switch (e->kind) {
     case HISTORY_RECEIVED:
         put_received(b, a, e);
         break;
     case HISTORY_SENT:
-        pr_buf_printf(b, ",\"attempt\":%u", e->attempt);
-        api_trace_put(b, "node", e->text[0]);
+        pr_json(b, J_UINT("attempt", e->attempt), J_SLICE_IF("node", e->text[0]));
         if (e->group < PR_ARRAY_LEN(a->groups))
-            api_trace_put(b, "domain", pr_mail_key_domain(a->groups[e->group].domain));
+            pr_json(b, J_SLICE_IF("domain", pr_mail_key_domain(a->groups[e->group].domain)));
         break;
     case HISTORY_REPLY:
         put_reply(b, a, e);
         break;
     case HISTORY_REPORTED:
         pr_wire_queue_id_format(shard, e->number, id);
-        api_trace_put(b, "report", pr_slice_str(id));
+        pr_json(b, J_STR("report", id));
         break;
     case HISTORY_ACT:
-        pr_buf_printf(b, ",\"act\":\"%s\"", sched_history_act_names[e->code % HISTORY_ACT_NR]);
-        api_trace_put(b, "by", e->text[0]);
-        api_trace_put(b, "reason", e->text[1]);
+        pr_json(b, J_STR("act", sched_history_act_names[e->code % HISTORY_ACT_NR]), J_SLICE_IF("by", e->text[0]),
+                J_SLICE_IF("reason", e->text[1]));
         break;
     case HISTORY_GONE:
-        pr_buf_printf(b, ",\"how\":\"%s\"", sched_history_end_names[e->code % HISTORY_END_NR]);
+        pr_json(b, J_STR("how", sched_history_end_names[e->code % HISTORY_END_NR]));
         break;
     case HISTORY_GROUP:
     case HISTORY_QUEUED:
@@ -145,7 +119,7 @@ static void put_event(struct pr_buf *b, uint32_t shard, const struct about *a, c
     case HISTORY_KIND_NR:
         break;
     }
-    pr_buf_char(b, '}');
+    pr_json(b, J_CLOSE_OBJECT);
 }
 
 /* Parses the id in a Received field, or in a Message-ID that Postrider made: the token of the hand-over. */
@@ -294,11 +268,12 @@ void sched_api_trace(void *data, const struct pr_http_request *req, struct pr_ht
     struct about a;
     uint32_t shard;
     uint64_t msg_id, since;
-    bool first = true, begins = false;
+    bool begins = false;
     if (n->n_shards == 0) { /* it waits for its place in the cluster, and has seen nothing */
-        pr_buf_str(b, "{\"node\":");
-        pr_buf_json(b, pr_slice_str(n->node_id));
-        pr_buf_printf(b, ",\"leads\":false,\"since_ms\":%" PRIu64 ",\"events\":[],\"begins\":false}\n", n->started_ms);
+        pr_json(b,
+                J_OBJECT(NULL, J_STR("node", n->node_id), J_BOOL("leads", false), J_UINT("since_ms", n->started_ms), J_ARRAY("events"),
+                         J_BOOL("begins", false)),
+                J_END_LINE);
         return;
     }
     if (find_message(n, pr_http_tail(req), &shard, &msg_id, out) != 0)
@@ -306,21 +281,17 @@ void sched_api_trace(void *data, const struct pr_http_request *req, struct pr_ht
     struct history *h = sched_shard_history(n->shards[shard]);
     about_find(&a, h, msg_id);
     sched_history_of(h, msg_id, &events, &since);
-    pr_buf_str(b, "{\"node\":");
-    pr_buf_json(b, pr_slice_str(n->node_id));
-    pr_buf_printf(b, ",\"leads\":%s,\"since_ms\":%" PRIu64 ",\"events\":[",
-                  sched_api_holds(n, shard) ? "true" : "false", PR_MAX(since, n->started_ms));
+    pr_json(b, J_OPEN_OBJECT(NULL), J_STR("node", n->node_id), J_BOOL("leads", sched_api_holds(n, shard)),
+            J_UINT("since_ms", PR_MAX(since, n->started_ms)), J_OPEN_ARRAY("events"));
     for (struct pr_slice in = pr_buf_slice(&events); sched_history_next(&in, &e);) {
         begins = begins || e.kind == HISTORY_RECEIVED;
         if (e.kind == HISTORY_GROUP || e.kind == HISTORY_UPLOAD || e.kind == HISTORY_RETURNED ||
             sched_history_came_back(&e, in))
             continue;
-        pr_buf_str(b, first ? "" : ",");
         put_event(b, shard, &a, &e);
-        first = false;
     }
     /* begins: no event before the first one is missing. */
-    pr_buf_printf(b, "],\"begins\":%s}\n", begins ? "true" : "false");
+    pr_json(b, J_CLOSE_ARRAY, J_BOOL("begins", begins), J_CLOSE_OBJECT, J_END_LINE);
     pr_arena_fini(&a.arena);
     pr_buf_fini(&events);
 }
@@ -339,11 +310,10 @@ static void put_state(struct node *n, const struct found *f, struct pr_slice eve
     while (sched_history_next(&events, &e))
         gone = gone || e.kind == HISTORY_GONE;
     if (gone && sched_history_end(h, f->msg_id, &how, &text)) {
-        api_trace_put(b, "state", pr_slice_str(sched_history_end_names[how]));
-        api_trace_put(b, "reply", pr_buf_slice(&text));
+        pr_json(b, J_STR("state", sched_history_end_names[how]), J_SLICE_IF("reply", pr_buf_slice(&text)));
     } else if (sched_api_holds(n, f->shard) &&
                pr_qread_message(sched_shard_stage(n->shards[f->shard]), f->msg_id, &arena, &msg) == 0) {
-        api_trace_put(b, "state", PR_SLICE_LIT("queued"));
+        pr_json(b, J_STR("state", "queued"));
     }
     pr_arena_fini(&arena);
     pr_buf_fini(&text);
@@ -360,14 +330,14 @@ static void put_found(struct node *n, const struct found *f, struct pr_buf *b)
     about_find(&a, h, f->msg_id);
     sched_history_of(h, f->msg_id, &events, &since);
     pr_wire_queue_id_format(f->shard, f->msg_id, id);
-    pr_buf_printf(b, "{\"id\":\"%s\"", id);
+    pr_json(b, J_OPEN_OBJECT(NULL), J_STR("id", id));
     for (struct pr_slice in = pr_buf_slice(&events); sched_history_next(&in, &e);)
         if (e.kind == HISTORY_RECEIVED) { /* f->at_ms may be that of a redirect */
-            pr_buf_printf(b, ",\"at_ms\":%" PRIu64, e.at_ms);
+            pr_json(b, J_UINT("at_ms", e.at_ms));
             put_received(b, &a, &e);
         }
     put_state(n, f, pr_buf_slice(&events), b);
-    pr_buf_char(b, '}');
+    pr_json(b, J_CLOSE_OBJECT);
     pr_arena_fini(&a.arena);
     pr_buf_fini(&events);
 }
@@ -403,14 +373,10 @@ void sched_api_history(void *data, const struct pr_http_request *req, struct pr_
         oldest = PR_MAX(oldest, since);
         pr_buf_fini(&none);
     }
-    pr_buf_str(b, "{\"node\":");
-    pr_buf_json(b, pr_slice_str(n->node_id));
-    pr_buf_printf(b, ",\"since_ms\":%" PRIu64 ",\"total\":%" PRIu64 ",\"messages\":[", oldest, total);
-    for (size_t i = 0; i < shown; i++) {
-        pr_buf_str(b, i == 0 ? "" : ",");
+    pr_json(b, J_OPEN_OBJECT(NULL), J_STR("node", n->node_id), J_UINT("since_ms", oldest), J_UINT("total", total), J_OPEN_ARRAY("messages"));
+    for (size_t i = 0; i < shown; i++)
         put_found(n, &found[i], b);
-    }
-    pr_buf_str(b, "]}\n");
+    pr_json(b, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
     pr_free(found);
 }
 
@@ -488,10 +454,7 @@ static void read_events(struct node *n, struct place *p, event_fn fn, void *data
 
 static void on_json(void *data, struct pr_slice json)
 {
-    struct pr_buf *b = data;
-    if (b->ptr[b->len - 1] != '[')
-        pr_buf_char(b, ',');
-    pr_buf_add(b, json);
+    pr_json(data, J_RAW(NULL, json));
 }
 
 void sched_api_events(void *data, const struct pr_http_request *req, struct pr_http_response *out)
@@ -503,11 +466,13 @@ void sched_api_events(void *data, const struct pr_http_request *req, struct pr_h
         pr_http_error(out, 400, "bad_query", "after is the \"next\" of an earlier answer");
         return;
     }
-    pr_buf_str(&out->body, "{\"events\":[");
+    pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("events"));
     read_events(n, &p, on_json, &out->body);
-    pr_buf_printf(&out->body, "],\"lost\":%s,\"next\":\"", p.lost ? "true" : "false");
+    pr_json(&out->body, J_CLOSE_ARRAY, J_BOOL("lost", p.lost));
+    size_t begin = pr_json_begin_string(&out->body, "next");
     place_write(n, &p, &out->body);
-    pr_buf_str(&out->body, "\"}\n");
+    pr_json_end_string(&out->body, begin);
+    pr_json(&out->body, J_CLOSE_OBJECT, J_END_LINE);
 }
 
 struct follower {

@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/consumers.h"
 #include "common/base/base64.h"
+#include "common/base/json.h"
 #include "common/sys/clock.h"
 #include "common/net/client/libcurl.h"
 #include "scheduler/events/outlet.h"
@@ -59,14 +60,10 @@ static int prepare(struct webhook *w, struct pr_buf *why)
 
 static void write_body(const char *name, const struct outlet_batch *b, struct pr_buf *out)
 {
-    pr_buf_str(out, "{\"consumer\":");
-    pr_buf_json(out, pr_slice_str(name));
-    pr_buf_str(out, ",\"events\":[");
-    for (struct pr_slice rest = pr_buf_slice(&b->lines); rest.len > 0;) {
-        pr_buf_add(out, pr_slice_cut(rest, '\n', &rest));
-        pr_buf_str(out, rest.len > 0 ? "," : "");
-    }
-    pr_buf_str(out, "]}");
+    pr_json(out, J_OPEN_OBJECT(NULL), J_STR("consumer", name), J_OPEN_ARRAY("events"));
+    for (struct pr_slice rest = pr_buf_slice(&b->lines); rest.len > 0;)
+        pr_json(out, J_RAW(NULL, pr_slice_cut(rest, '\n', &rest)));
+    pr_json(out, J_CLOSE_ARRAY, J_CLOSE_OBJECT);
 }
 
 static bool sign(const char *secret, struct pr_slice text, struct pr_buf *out)

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/sys/file.h"
 #include "deploy/cli/commands/backup.h"
 #include "deploy/cli/cluster_view.h"
@@ -97,7 +98,7 @@ static int make(struct save *s, uint32_t shard, json_t **ret)
     struct pr_buf body = {0};
     uint64_t until = cli_now_ms() + s->wait_ms;
     int code = -1;
-    pr_buf_printf(&body, "{\"shard\":%u,\"applied\":%" PRIu64 "}", shard, needed(s, shard));
+    pr_json(&body, J_OBJECT(NULL, J_UINT("shard", shard), J_UINT("applied", needed(s, shard))));
     while (code < 0) {
         struct http_answer r = {0};
         const char *why;
@@ -121,7 +122,7 @@ static void release(struct save *s, uint32_t shard, const char *id)
     struct pr_buf body = {0};
     struct http_answer r = {0};
     const char *why;
-    pr_buf_printf(&body, "{\"shard\":%u,\"done\":\"%s\"}", shard, id);
+    pr_json(&body, J_OBJECT(NULL, J_UINT("shard", shard), J_STR("done", id)));
     /* If this message is lost, the node frees the backup by itself later. */
     (void)!cli_http_request(s->from, cli_api_token(s->api.config), "POST", "/api/v1/backup", pr_buf_slice(&body),
                             s->api.timeout_ms, &r, &why);

@@ -3,6 +3,7 @@
 #include <poll.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "deploy/cli/trial/bench.h"
 
 enum { LOOK_MS = 100, EMPTY_LOOKS = 3, ASK_MS = 5000 };
@@ -25,12 +26,13 @@ int cli_bench_follow_begin(const struct bench_follow *f, uint64_t messages)
 {
     struct pr_buf body = {0};
     unsigned status;
-    pr_buf_printf(&body, "{\"run\": \"%llx\", \"messages\": %llu}", (unsigned long long)f->run,
-                  (unsigned long long)messages);
+    pr_json(&body, J_OPEN_OBJECT(NULL));
+    pr_json_printf(&body, "run", "%llx", (unsigned long long)f->run);
+    pr_json(&body, J_UINT("messages", messages), J_CLOSE_OBJECT);
     json_decref(peek(f->sink, NULL, "POST", "/api/v1/tally", pr_buf_slice(&body), &status));
     pr_buf_fini(&body);
     return status == 200 ? CLI_OK
-                         : cli_fail(CLI_UNAVAILABLE, "the sink of the trial does not answer at %s", f->sink->unix_path);
+                         : cli_fail(CLI_UNAVAILABLE, "the sandbox's sink does not answer at %s", f->sink->unix_path);
 }
 
 bool cli_bench_follow_look(struct bench_follow *f)

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/http/http.h"
 #include "deploy/cli/address.h"
 #include "deploy/cli/api.h"
@@ -68,13 +69,13 @@ static void answer_tally(void *data, const struct pr_http_request *req, struct p
     struct tally_count n;
     uint64_t run = 0;
     if (pr_parse_hex64(pr_http_tail(req), &run) != PR_OK || !cli_tally_get(parts->tally, run, &n)) {
-        pr_http_error(out, 404, "not_found", "the sink does not know this run: it may have been started anew");
+        pr_http_error(out, 404, "not_found", "the sink does not know this run: it may have been restarted");
         return;
     }
-    pr_buf_printf(&out->body,
-                  "{\"messages\": %llu, \"arrived\": %llu, \"again\": %llu, \"returned\": %llu, \"last_ms\": %llu}\n",
-                  (unsigned long long)n.messages, (unsigned long long)n.arrived, (unsigned long long)n.again,
-                  (unsigned long long)n.returned, (unsigned long long)n.last_ms);
+    pr_json_spaced(&out->body,
+                   J_OBJECT(NULL, J_UINT("messages", n.messages), J_UINT("arrived", n.arrived), J_UINT("again", n.again),
+                            J_UINT("returned", n.returned), J_UINT("last_ms", n.last_ms)),
+                   J_END_LINE);
 }
 
 static void answer_manner(void *data, const struct pr_http_request *req, struct pr_http_response *out)
@@ -84,8 +85,10 @@ static void answer_manner(void *data, const struct pr_http_request *req, struct 
     unsigned now = atomic_load(&parts->manners->now);
     const struct manner_info *m = &cli_manner_infos[now];
     struct manner_counts *n = &parts->manners->counts[now];
-    pr_buf_printf(&out->body, "{\"manner\": \"%s\", \"help\": \"%s\", \"refusals\": %llu, \"early\": %llu}\n", m->name, m->help,
-                  atomic_load(&n->refusals), atomic_load(&n->early));
+    pr_json_spaced(&out->body,
+                   J_OBJECT(NULL, J_STR("manner", m->name), J_STR("help", m->help), J_UINT("refusals", atomic_load(&n->refusals)),
+                            J_UINT("early", atomic_load(&n->early))),
+                   J_END_LINE);
 }
 
 static void change_manner(void *data, const struct pr_http_request *req, struct pr_http_response *out)
@@ -94,7 +97,7 @@ static void change_manner(void *data, const struct pr_http_request *req, struct 
     json_t *o = body_of(req);
     enum manner m = cli_manner_find(cli_api_str(o, "manner"));
     if (m == MANNER_NR) {
-        pr_http_error(out, 400, "bad_request", "there is no such manner");
+        pr_http_error(out, 400, "bad_request", "there is no such mode");
     } else {
         atomic_store(&parts->manners->now, m);
         answer_manner(data, req, out);
@@ -280,7 +283,7 @@ int cli_cmd_sink_behave(struct cli *c)
     if (change && cli_sink_manner(c->args[0]) == MANNER_NR)
         return CLI_USAGE;
     if (change)
-        pr_buf_printf(&body, "{\"manner\": \"%s\"}", c->args[0]);
+        pr_json(&body, J_OBJECT(NULL, J_STR("manner", c->args[0])));
     int code = sink_request(c, change ? "POST" : "GET", "/api/v1/manner", pr_buf_slice(&body), &r);
     if (code == CLI_OK) {
         json_t *o = json_loadb(r.body.ptr, r.body.len, 0, NULL);

@@ -11,6 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/hex.h"
+#include "common/base/json.h"
 #include "common/mail/mime/header.h"
 #include "common/sys/clock.h"
 #include "common/net/stream.h"
@@ -246,19 +247,11 @@ static void add_message(const struct delivery *d, size_t i, struct pr_buf *out)
 {
     const struct injection *one = &d->list[i];
     const struct inject_message *m = &d->request.messages[i];
-    pr_buf_str(out, i > 0 ? ",{" : "{");
-    if (one->status == ING_SPOOL_OK)
-        pr_buf_printf(out, "\"id\":\"%s\",", one->id);
-    else
-        pr_buf_printf(out, "\"error\":\"%s\",", code_of(one));
-    if (one->suppressed.len > 0)
-        pr_buf_printf(out, "\"suppressed\":[%.*s],", PR_SLICE_ARG(pr_buf_slice(&one->suppressed)));
-    pr_buf_str(out, "\"recipients\":[");
-    for (size_t k = 0; k < m->n_rcpts; k++) {
-        pr_buf_str(out, k > 0 ? "," : "");
-        pr_buf_json(out, m->rcpts[k].address);
-    }
-    pr_buf_str(out, "]}");
+    pr_json(out, J_OPEN_OBJECT(NULL), one->status == ING_SPOOL_OK ? J_STR("id", one->id) : J_STR("error", code_of(one)),
+            J_IF(one->suppressed.len > 0, J_ARRAY("suppressed", J_RAW(NULL, pr_buf_slice(&one->suppressed)))), J_OPEN_ARRAY("recipients"));
+    for (size_t k = 0; k < m->n_rcpts; k++)
+        pr_json(out, J_SLICE(NULL, m->rcpts[k].address));
+    pr_json(out, J_CLOSE_ARRAY, J_CLOSE_OBJECT);
 }
 
 /* The failure that decides the status: one that another try may mend comes first. A permanent failure counts only if no
@@ -292,9 +285,7 @@ static void add_error(struct delivery *d, const struct injection *bad, bool part
         pr_buf_printf(&text, ": %s", pr_buf_cstr(&d->fault));
     if (partial)
         pr_buf_str(&text, "; with an Idempotency-Key the request can be sent again as it is");
-    pr_buf_printf(out, "\"error\":{\"code\":\"%s\",\"message\":", partial ? "partial" : code_of(bad));
-    pr_buf_json(out, pr_buf_slice(&text));
-    pr_buf_str(out, "},");
+    pr_json(out, J_OBJECT("error", J_STR("code", partial ? "partial" : code_of(bad)), J_SLICE("message", pr_buf_slice(&text))));
     pr_buf_fini(&text);
 }
 
@@ -304,16 +295,16 @@ static void answer(struct delivery *d, struct pr_http_response *out)
     for (size_t i = 0; i < n; i++)
         stored += d->list[i].status == ING_SPOOL_OK;
     const struct injection *bad = worst(d, stored);
-    pr_buf_char(&out->body, '{');
+    pr_json(&out->body, J_OPEN_OBJECT(NULL));
     if (bad != NULL) {
         out->status = status_of(bad);
         out->retry_after_s = out->status == 503 ? 5 : out->status == 409 ? 1 : 0;
         add_error(d, bad, stored > 0, &out->body);
     }
-    pr_buf_printf(&out->body, "\"accepted\":%zu,\"messages\":[", stored);
+    pr_json(&out->body, J_UINT("accepted", stored), J_OPEN_ARRAY("messages"));
     for (size_t i = 0; i < n; i++)
         add_message(d, i, &out->body);
-    pr_buf_str(&out->body, "]}\n");
+    pr_json(&out->body, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
 }
 
 static void note(const struct delivery *d, uint64_t since_ms)
