@@ -145,7 +145,9 @@ static void on_frame(struct bus_server *b, struct sched_shard_post *item)
         sched_shard_post_free(item);
         return;
     }
+    pthread_mutex_lock(&b->lock);
     l->last_seen = pr_clock_now().mono;
+    pthread_mutex_unlock(&b->lock);
     item->from.lane_id = l->facts.lane_id;
     if (item->msg.type == WIRE_HEARTBEAT) {
         sched_bus_note_heartbeat(b, l, &item->msg.heartbeat);
