@@ -51,6 +51,16 @@ enum pr_table_status pr_table_ask(struct pr_table_reader *r, struct pr_slice tab
     return q.status;
 }
 
+void pr_table_tell_rewrite(void *machine, enum pr_table_status status, struct pr_slice value)
+{
+    if (status == PR_TABLE_FOUND)
+        pr_mail_rewrite_found(machine, value);
+    else if (status == PR_TABLE_NOT_FOUND)
+        pr_mail_rewrite_not_found(machine);
+    else
+        pr_mail_rewrite_failed(machine, value);
+}
+
 enum mail_rewrite_state pr_table_rewrite(struct pr_table_reader *r, struct mail_rewrite *w)
 {
     struct mail_rewrite_question question;
@@ -58,12 +68,7 @@ enum mail_rewrite_state pr_table_rewrite(struct pr_table_reader *r, struct mail_
     struct pr_buf value = {0};
     while ((state = pr_mail_rewrite_next(w, &question)) == MAIL_REWRITE_ASK) {
         enum pr_table_status status = pr_table_ask(r, question.table, question.key, &value);
-        if (status == PR_TABLE_FOUND)
-            pr_mail_rewrite_found(w, pr_buf_slice(&value));
-        else if (status == PR_TABLE_NOT_FOUND)
-            pr_mail_rewrite_not_found(w);
-        else
-            pr_mail_rewrite_failed(w, pr_buf_slice(&value));
+        pr_table_tell_rewrite(w, status, pr_buf_slice(&value));
     }
     pr_buf_fini(&value);
     return state;

@@ -17,6 +17,8 @@ void pr_table_reader_free(struct pr_table_reader *r);
 
 /* value: as described in table.h. */
 enum pr_table_status pr_table_ask(struct pr_table_reader *r, struct pr_slice table, struct pr_slice key, struct pr_buf *ret_value);
+/* A pr_table_fn that gives the answer to a struct mail_rewrite; it does not wait. */
+void pr_table_tell_rewrite(void *machine, enum pr_table_status status, struct pr_slice value);
 /* Looks up all that w asks for, until it has ended. */
 enum mail_rewrite_state pr_table_rewrite(struct pr_table_reader *r, struct mail_rewrite *w);
 /* Appends the transport that the tables of `routing` have for an address, if any. False: they failed, and it appends why. */
