@@ -8,6 +8,7 @@
 #include "common/mail/mime/header_rewrite.h"
 #include "common/mail/mime/signers.h"
 #include "common/table/table.h"
+#include "common/table/ask.h"
 #include "deliverer/shell/message/generic_addresses.h"
 
 /* ---- the tables: opened by the first mail that needs them, kept until the next configuration ---- */
@@ -66,17 +67,6 @@ struct masking {
     struct pr_buf why; /* not empty: a look-up failed, for this reason */
 };
 
-static void on_answer(void *data, enum pr_table_status status, struct pr_slice value)
-{
-    struct mail_rewrite *r = data;
-    if (status == PR_TABLE_FOUND)
-        pr_mail_rewrite_found(r, value);
-    else if (status == PR_TABLE_NOT_FOUND)
-        pr_mail_rewrite_not_found(r);
-    else
-        pr_mail_rewrite_failed(r, value);
-}
-
 /* Writes the replacement for the address, or the address itself. */
 static void mask(void *data, struct pr_slice address, struct pr_buf *out)
 {
@@ -86,7 +76,7 @@ static void mask(void *data, struct pr_slice address, struct pr_buf *out)
     enum mail_rewrite_state state;
     size_t n;
     while ((state = pr_mail_rewrite_next(r, &q)) == MAIL_REWRITE_ASK) {
-        uint64_t id = pr_table_find(m->tables, q.table, q.key, on_answer, r);
+        uint64_t id = pr_table_find(m->tables, q.table, q.key, pr_table_tell_rewrite, r);
         if (id != 0) {
             pr_table_cancel(m->tables, id);
             pr_mail_rewrite_failed(r, PR_SLICE_LIT("is still being read"));

@@ -1,6 +1,7 @@
 /* exists.c - the conditions unverified_sender and unverified_recipient. Aliases come first, because the next hop is asked about the
  * address that mail would be sent to. */
 #include "ingress/shell/checks/restrict.h"
+#include "common/table/ask.h"
 #include "ingress/shell/worker_internal.h"
 
 static void say(struct restrictions *r, struct pr_slice action)
@@ -48,12 +49,7 @@ static void on_found(void *data, enum pr_table_status status, struct pr_slice va
 {
     struct restrictions *r = data;
     struct exists *e = &r->exists;
-    if (status == PR_TABLE_FOUND)
-        pr_mail_rewrite_found(e->machine, value);
-    else if (status == PR_TABLE_NOT_FOUND)
-        pr_mail_rewrite_not_found(e->machine);
-    else
-        pr_mail_rewrite_failed(e->machine, value);
+    pr_table_tell_rewrite(e->machine, status, value);
     if (e->asking)
         return; /* the loop in advance continues */
     e->lookup = 0;

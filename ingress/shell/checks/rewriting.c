@@ -8,6 +8,7 @@
 #include "common/conf/feedback.h"
 #include "common/mailauth/srs.h"
 #include "common/sys/clock.h"
+#include "common/table/ask.h"
 #include "ingress/shell/stages/upload_heard.h"
 #include "ingress/shell/worker_internal.h"
 
@@ -74,12 +75,7 @@ static void on_found(void *data, enum pr_table_status status, struct pr_slice va
 {
     struct check_context *x = data;
     struct rewriting *r = x->state;
-    if (status == PR_TABLE_FOUND)
-        pr_mail_rewrite_found(r->machine, value);
-    else if (status == PR_TABLE_NOT_FOUND)
-        pr_mail_rewrite_not_found(r->machine);
-    else
-        pr_mail_rewrite_failed(r->machine, value);
+    pr_table_tell_rewrite(r->machine, status, value);
     if (r->asking)
         return; /* the loop in advance continues */
     r->lookup = 0;
