@@ -30,7 +30,7 @@ set(area_dkim dkim)
 set(area_feedback feedback replies)
 set(area_http http)
 set(area_ingress ingress_shell)
-set(area_ingress_cores ingress_core scheduler_gate ingress_cluster)
+set(area_ingress_cores ingress_core ingress_protocol scheduler_gate ingress_cluster)
 set(area_keys bus)
 set(area_mail mail smtp dsn rewrite)
 set(area_mailauth mailauth)
@@ -106,7 +106,7 @@ endforeach()
 
 # Scenario runners replay each text file of a folder: run_DAEMON.c those in tests/scenario/DAEMON; run_PART.c, for a part of
 # a core that is better told alone, those in tests/scenario/PART. What has outgrown a runner is in PART/*.c.
-set(scenario_cores ingress=ingress scheduler=scheduler deliverer=deliverer handover=ingress lane=deliverer)
+set(scenario_cores ingress=ingress scheduler=scheduler deliverer=deliverer handover=ingress envelope=ingress lane=deliverer)
 foreach(pair ${scenario_cores})
     string(REPLACE "=" ";" pair ${pair})
     list(GET pair 0 part)
