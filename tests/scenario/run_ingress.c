@@ -24,6 +24,8 @@
  *                     with " relays" where it may not be sent, "data <sender> N" (recipients), "eod <sender> N"
  *   VERDICT yes|relay|use a,b|hold WHY|no CODE STATUS TEXT|rate CODE TEXT|close CODE STATUS TEXT   the host's answer; @verdict gives it at once,
  *                     to every question
+ *   VERDICT found WHAT   the core makes the verdict of what a check has found: see ingress/found.c
+ *   @queue old        the queue can neither hold messages nor keep their times; @timing: FUTURERELEASE and DELIVERBY are offered
  *   GIVEN UP          the host was told that nobody waits for its answer
  *   STATE name, PAUSED, READING
  *   CLOSED reason */
@@ -166,6 +168,8 @@ static void set_option(struct run *r, const char *line)
     else if (IS("dsn")) set_ext(r, MAIL_EXT_DSN, v);
     else if (IS("smtputf8")) set_ext(r, MAIL_EXT_SMTPUTF8, v);
     else if (IS("requiretls")) set_ext(r, MAIL_EXT_REQUIRETLS, v);
+    else if (IS("timing")) set_ext(r, MAIL_EXT_FUTURERELEASE | MAIL_EXT_DELIVERBY, v), r->o.timing.release_max_ms = 86400000;
+    else if (IS("queue")) r->old_queue = strcmp(v, "old") == 0;
     else if (IS("normalize")) r->o.line_policy = yes(v) ? MAIL_DOT_NORMALIZE : MAIL_DOT_REJECT;
     else if (IS("complete")) r->o.complete = yes(v);
     else if (IS("origin")) r->o.origin = pr_slice_str(pr_strdup(v));
@@ -453,7 +457,7 @@ static void finish(struct run *r)
     pr_free((void *)(uintptr_t)r->peer.name.ptr);
     pr_free((void *)(uintptr_t)r->o.origin.ptr);
     pr_free((void *)(uintptr_t)r->at_once);
-    struct pr_buf *bufs[] = {&r->asked, &r->burst, &r->said, &r->body, &r->expected, &r->envelope, &r->protocol, &r->passed_over};
+    struct pr_buf *bufs[] = {&r->asked, &r->action, &r->burst, &r->said, &r->body, &r->expected, &r->envelope, &r->protocol, &r->passed_over};
     pr_arena_fini(&r->texts);
     for (size_t i = 0; i < PR_ARRAY_LEN(bufs); i++)
         pr_buf_fini(bufs[i]);

@@ -8,7 +8,7 @@
 
 #include "common/conf/config.h"
 #include "common/sys/in_hand.h"
-#include "ingress/shell/checks/verdicts.h"
+#include "ingress/core/verdicts.h"
 
 /* Who is at the other end of a connection. */
 struct client {

@@ -50,6 +50,12 @@ static enum ing_spool_status on_check(void *data, uint64_t size)
     return ((struct run *)data)->check;
 }
 
+static bool on_has(void *data, enum ing_spool_feature feature)
+{
+    (void)feature;
+    return !((struct run *)data)->old_queue;
+}
+
 static enum ing_spool_status on_open(void *data, uint64_t size, struct pr_slice *ret_id)
 {
     struct run *r = data;
@@ -159,6 +165,8 @@ const struct ing_verdict *host_verdict(struct run *r, const char *text)
     if (pr_slice_eq_str(word, "use")) {
         while (rest.len > 0 && r->verdict.n_mailboxes < PR_ARRAY_LEN(r->mailboxes))
             r->mailboxes[r->verdict.n_mailboxes++] = pr_slice_cut(rest, ',', &rest);
+    } else if (pr_slice_eq_str(word, "found")) {
+        host_found(r, rest);
     } else if (pr_slice_eq_str(word, "hold")) {
         r->verdict.hold = rest;
     } else if (pr_slice_eq_str(word, "no") || pr_slice_eq_str(word, "rate") || r->verdict.close) {
@@ -190,6 +198,7 @@ static const struct ing_verdict *on_ask(void *data, const struct ing_question *q
         pr_buf_printf(&r->asked, " <%.*s>%s", PR_SLICE_ARG(q->to->path.text), q->relays ? " relays" : "");
     if (q->command.len == 0 && (q->stage == ING_AT_DATA || q->stage == ING_AT_EOD))
         pr_buf_printf(&r->asked, " <%.*s> %zu", PR_SLICE_ARG(q->sender), q->n_rcpts);
+    r->question = q;
     r->asking = r->at_once == NULL;
     return r->asking ? NULL : host_verdict(r, r->at_once);
 }
@@ -213,7 +222,7 @@ static void on_note(void *data, const struct ing_note *n)
 
 const struct ing_ops host_ops = {
     .send = on_send, .start_tls = on_start_tls, .pause = on_pause, .resume = on_resume, .close = on_close,
-    .reserve = on_reserve, .spool_check = on_check, .spool_open = on_open, .spool_append = on_append,
+    .reserve = on_reserve, .spool_check = on_check, .spool_has = on_has, .spool_open = on_open, .spool_append = on_append,
     .spool_commit = on_commit, .spool_abort = on_abort,
     .auth_mechanisms = on_mechanisms, .auth_start = on_auth_start, .auth_respond = on_auth_respond,
     .auth_abort = on_auth_abort, .ask = on_ask, .ask_abort = on_ask_abort, .note = on_note,

@@ -16,7 +16,7 @@ struct run {
     struct ing_relay *relay;
     struct ing_peer peer;
     struct ing_session *s;
-    bool whole_only, auto_commit;
+    bool whole_only, auto_commit, old_queue;
 
     struct pr_buf burst, said, body, expected;
     struct pr_buf envelope, protocol, passed_over;
@@ -26,7 +26,8 @@ struct run {
     const char *pool;
     size_t said_at;
     bool tls_asked, closed, paused, committed, aborted, append_stop;
-    struct pr_buf asked;
+    struct pr_buf asked, action;
+    const struct ing_question *question;
     bool judging, given_up, asking;
     const char *at_once; /* @verdict */
     struct pr_slice mailboxes[8];
@@ -53,5 +54,7 @@ void host_pass_time(struct run *r, uint64_t ms);
 /* Words of a script. A verdict points into text. */
 enum ing_stage host_stage(struct run *r, struct pr_slice word);
 const struct ing_verdict *host_verdict(struct run *r, const char *text);
+/* found.c: sets r->verdict. */
+void host_found(struct run *r, struct pr_slice text);
 
 #endif

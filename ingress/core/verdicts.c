@@ -1,4 +1,4 @@
-#include "ingress/shell/checks/verdicts.h"
+#include "ingress/core/verdicts.h"
 
 enum { HARMFUL_MS = 60 * 60 * 1000 };
 
