@@ -130,7 +130,7 @@ static void on_closed(void *data)
     pr_virtual_unref(l->virtuals);
     pr_free(l);
     w->n_lookups--;
-    ing_worker_maybe_stopped(w);
+    w->released(w);
 }
 
 static void on_access_closed(void *data)

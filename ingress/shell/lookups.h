@@ -35,7 +35,7 @@ void ing_lookups_rules(struct lookups *l, struct mail_rewrite_rules *ret);
 /* Do the restriction lists for connect or helo ask a table? listener, table: NULL for any. */
 bool ing_lookups_judge_clients(const struct lookups *l, const struct pr_conf_listener *listener, const char *table);
 struct lookups *ing_lookups_ref(struct lookups *l);
-/* NULL is a no-op. Calls worker_maybe_stopped when the last handle is closed. */
+/* NULL is a no-op. Calls worker.released when the last handle is closed. */
 void ing_lookups_unref(struct lookups *l);
 
 #endif

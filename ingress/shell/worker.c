@@ -26,17 +26,6 @@
 
 enum { TICK_MS = 100 };
 
-enum post_kind { POST_POLICY, POST_DRAIN, POST_INJECTION, POST_RATES, POST_SENDER, POST_CLICK };
-struct post {
-    enum post_kind kind;
-    struct policy *policy;
-    uint64_t deadline_ms;
-    struct injection *injection;
-    struct rates_bulk *rates;
-    struct sender_wait *sender;
-    struct click *click;
-};
-
 /* ---- the turn ---- */
 
 static void arm_timer(struct worker *w);
@@ -138,8 +127,11 @@ static void on_notes(void *data, const struct wire_notes *notes)
 
 /* ---- calls from other threads ---- */
 
-static void set_policy(struct worker *w, struct policy *p)
+static void maybe_stopped(struct worker *w);
+
+static void set_policy(struct worker *w, void *data)
 {
+    struct policy *p = data;
     ing_policy_unref(w->policy);
     w->policy = p;
     if (w->spool != NULL)
@@ -160,51 +152,14 @@ static void set_policy(struct worker *w, struct policy *p)
         ing_doors_update(w);
 }
 
-static void drain(struct worker *w, uint64_t deadline_ms)
+static void drain(struct worker *w, void *deadline_ms)
 {
     w->draining = true;
-    w->drain_until = (pr_mono){deadline_ms};
+    w->drain_until = (pr_mono){*(uint64_t *)deadline_ms};
+    pr_free(deadline_ms);
     ing_doors_close(w);
     ing_connections_shutdown(w);
-    ing_worker_maybe_stopped(w);
-}
-
-static void end_wait(struct sender_wait *wait)
-{
-    if (wait->done != NULL)
-        wait->done(wait->data);
-    pr_free(wait);
-}
-
-static void on_post(struct pr_worker *thread, void *item, void *data)
-{
-    struct worker *w = data;
-    struct post *p = item;
-    (void)thread;
-    if (p->kind == POST_POLICY)
-        set_policy(w, p->policy);
-    else if (p->kind == POST_DRAIN)
-        drain(w, p->deadline_ms);
-    else if (p->kind == POST_INJECTION)
-        ing_injection_begin(w, p->injection);
-    else if (p->kind == POST_CLICK)
-        ing_click_begin(w, p->click);
-    else if (p->kind == POST_SENDER)
-        end_wait(p->sender);
-    else
-        ing_rates_take_bulk(w->rates, p->rates);
-    pr_free(p);
-}
-
-/* False: the thread is stopping. */
-static bool post(struct worker *w, struct post p)
-{
-    struct post *item = pr_memdup(&p, sizeof p);
-    if (pr_worker_post(w->thread, item) == 0)
-        return true;
-    ing_policy_unref(item->policy);
-    pr_free(item);
-    return false;
+    maybe_stopped(w);
 }
 
 /* ---- life ---- */
@@ -213,14 +168,14 @@ static void on_spool_closed(void *data)
 {
     struct worker *w = data;
     w->spool = NULL;
-    ing_worker_maybe_stopped(w);
+    maybe_stopped(w);
 }
 
 static void on_auth_closed(void *data)
 {
     struct worker *w = data;
     w->auth = NULL;
-    ing_worker_maybe_stopped(w);
+    maybe_stopped(w);
 }
 
 static void close_handles(struct worker *w)
@@ -232,7 +187,7 @@ static void close_handles(struct worker *w)
     uv_close((uv_handle_t *)&w->prepare, NULL);
 }
 
-void ing_worker_maybe_stopped(struct worker *w)
+static void maybe_stopped(struct worker *w)
 {
     if (!w->draining || w->n_connections > 0 || w->n_doors > 0 || w->n_injections > 0 || !pr_list_empty(&w->clicks))
         return;
@@ -265,7 +220,7 @@ static void on_stop(struct pr_worker *thread, void *data)
     ing_connections_cut(w);
     ing_injections_cut(w);
     ing_clicks_expire(w, true);
-    ing_worker_maybe_stopped(w);
+    maybe_stopped(w);
 }
 
 static void list_faults(void *data, struct pr_buf *out)
@@ -330,11 +285,12 @@ static int on_start(struct pr_worker *thread, uv_loop_t *loop, void *data)
 
 int ing_worker_start(const struct shared *shared, struct policy *policy, uint32_t index, struct worker **ret)
 {
-    static const struct pr_worker_ops ops = {.start = on_start, .post = on_post, .stop = on_stop};
+    static const struct pr_worker_ops ops = {.start = on_start, .post = ing_worker_on_call, .stop = on_stop};
     struct worker *w = pr_new(struct worker);
     char name[16];
     w->shared = shared;
     w->index = index;
+    w->released = maybe_stopped;
     w->policy = ing_policy_ref(policy);
     atomic_init(&w->state.intake, ING_INTAKE_NO_LEADER);
     pr_list_init(&w->listeners);
@@ -356,32 +312,15 @@ int ing_worker_start(const struct shared *shared, struct policy *policy, uint32_
 
 void ing_worker_set_policy(struct worker *w, struct policy *policy)
 {
-    (void)post(w, (struct post){.kind = POST_POLICY, .policy = ing_policy_ref(policy)});
-}
-
-bool ing_worker_inject(struct worker *w, struct injection *in)
-{
-    return post(w, (struct post){.kind = POST_INJECTION, .injection = in});
-}
-
-bool ing_worker_take_rates(struct worker *w, struct rates_bulk *b)
-{
-    return post(w, (struct post){.kind = POST_RATES, .rates = b});
-}
-
-bool ing_worker_sender_known(struct worker *w, struct sender_wait *wait)
-{
-    return post(w, (struct post){.kind = POST_SENDER, .sender = wait});
-}
-
-bool ing_worker_click(struct worker *w, struct click *k)
-{
-    return post(w, (struct post){.kind = POST_CLICK, .click = k});
+    if (!ing_worker_call(w, set_policy, ing_policy_ref(policy)))
+        ing_policy_unref(policy);
 }
 
 void ing_worker_drain(struct worker *w, uint64_t deadline_ms)
 {
-    (void)post(w, (struct post){.kind = POST_DRAIN, .deadline_ms = deadline_ms});
+    uint64_t *copy = pr_memdup(&deadline_ms, sizeof deadline_ms);
+    if (!ing_worker_call(w, drain, copy))
+        pr_free(copy);
 }
 
 void ing_worker_stop(struct worker *w)

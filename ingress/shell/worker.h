@@ -58,15 +58,8 @@ bool ing_doors_can_open(uv_loop_t *loop, const struct pr_config *now, const stru
 /* Call from any thread. Accepts no more connections. Idle sessions get 421; those with a message under way may finish
  * it, until deadline_ms. */
 void ing_worker_drain(struct worker *w, uint64_t deadline_ms);
-/* Call from any thread: runs rates_take_bulk on the worker's. False: the worker is stopping. */
-struct rates_bulk;
-PR_MUST_USE bool ing_worker_take_rates(struct worker *w, struct rates_bulk *b);
-/* Call from any thread: ends the wait on the worker's, and frees it. False: the worker is stopping. */
-struct sender_wait;
-PR_MUST_USE bool ing_worker_sender_known(struct worker *w, struct sender_wait *wait);
-/* Call from any thread: passes it to ing_click_begin on the worker's. False: the worker is stopping. */
-struct click;
-PR_MUST_USE bool ing_worker_click(struct worker *w, struct click *k);
+/* Call from any thread: runs fn on the worker's. False: the worker is stopping, and fn is not called. */
+PR_MUST_USE bool ing_worker_call(struct worker *w, void (*fn)(struct worker *w, void *data), void *data);
 /* Call from any thread but the worker's: ends what is left, waits, frees. */
 void ing_worker_stop(struct worker *w);
 void ing_worker_join(struct worker *w);

@@ -39,6 +39,7 @@ struct worker {
     size_t n_closed;    /* listeners that could not be opened */
     pr_mono try_at;     /* while there are any: the next attempt */
     bool draining, stopping, closing; /* closing: auth and spool are being closed */
+    void (*released)(struct worker *w); /* call this when something that a stop waits for has ended */
     pr_mono drain_until;
     bool drain_over; /* the drain deadline had passed at the last tick */
 };
@@ -73,7 +74,7 @@ struct auth_answer;
 void ing_connection_auth_answer(void *owner, const struct auth_answer *a);
 extern const struct spool_owner ing_connection_spool_owner;
 
-/* worker.c: call this when something that a stop waits for has ended. */
-void ing_worker_maybe_stopped(struct worker *w);
+/* worker_call.c: as pr_worker_ops.post. */
+void ing_worker_on_call(struct pr_worker *thread, void *item, void *worker);
 
 #endif

@@ -206,8 +206,10 @@ static void stop(struct check_context *x)
 const struct check ing_check_rates = {.state_size = sizeof(struct rate_wait), .stages = other_stages, .ask = ask_limits, .abort = stop};
 const struct check ing_check_recipient_rates = {.shares = &ing_check_rates, .stages = recipient_stages, .ask = ask_limits, .abort = stop};
 
-void ing_rates_take_bulk(struct rates *r, struct rates_bulk *b)
+static void take_bulk(struct worker *w, void *data)
 {
+    struct rates *r = w->rates;
+    struct rates_bulk *b = data;
     const struct ing_rate_subject s = {.sender = b->sender, .login = b->login, .tenant = b->tenant};
     ing_rate_ask_init(&b->ask);
     b->ask.owner = b;
@@ -218,6 +220,8 @@ void ing_rates_take_bulk(struct rates *r, struct rates_bulk *b)
     if (ing_rate_take(r->book, &b->ask, pr_clock_now().mono) != ING_RATE_WAIT)
         bulk_decided(r, b);
 }
+
+bool ing_worker_take_rates(struct worker *w, struct rates_bulk *b) { return ing_worker_call(w, take_bulk, b); }
 
 /* ---- life ---- */
 

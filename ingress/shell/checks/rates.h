@@ -33,6 +33,7 @@ struct rates_bulk {
     struct ing_rate_ask ask;
     const char *refusal; /* result: NULL, or a text that lives as long as the policy */
 };
-void ing_rates_take_bulk(struct rates *r, struct rates_bulk *b);
+/* Call from any thread. False: the worker is stopping, and done is not called. */
+PR_MUST_USE bool ing_worker_take_rates(struct worker *w, struct rates_bulk *b);
 
 #endif

@@ -87,11 +87,21 @@ struct sender_entry *ing_sender_entry(struct senders *s, const struct sender_par
 
 /* --- the thread --- */
 
+/* On the worker's thread. */
+static void end_wait(struct worker *worker, void *data)
+{
+    struct sender_wait *w = data;
+    (void)worker;
+    if (w->done != NULL)
+        w->done(w->data);
+    pr_free(w);
+}
+
 static void give_back(struct senders *s, struct pr_list *waits)
 {
     for (struct pr_list *n; (n = pr_list_pop_front(waits)) != NULL;) {
         struct sender_wait *w = pr_list_entry(n, struct sender_wait, by_domain);
-        if (!ing_worker_sender_known(w->worker, w))
+        if (!ing_worker_call(w->worker, end_wait, w))
             pr_list_push_back(&s->left, &w->by_domain);
     }
 }

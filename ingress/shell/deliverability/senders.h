@@ -41,7 +41,7 @@ struct sender_wait {
 
 /* Bits (1 << enum pr_fault) of the faults that the DNS shows; 0 while nothing is known.
  * strict: faults have consequences, so they must not be old news. Then, if wait is not NULL and the verdict is still to come,
- * *wait is set, and ing_worker_sender_known gets it when the verdict is there, or after some seconds. */
+ * *wait is set, and its `done` is called on the worker's thread when the verdict is there, or after some seconds. */
 unsigned ing_senders_faults(struct senders *s, const struct sender_party *p, bool strict, struct worker *worker,
                             struct sender_wait **wait);
 /* The same for a thread that may block. */

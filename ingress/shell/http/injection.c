@@ -32,7 +32,7 @@ static void end(struct injection *in, enum ing_spool_status status)
     pr_list_remove(&in->link);
     w->n_injections--;
     in->done(in);
-    ing_worker_maybe_stopped(w);
+    w->released(w);
 }
 
 /* Appends pieces until the spool wants no more; the last piece goes with the envelope. */
@@ -103,8 +103,9 @@ static enum ing_spool_status intake(const struct worker *w)
     return ING_SPOOL_UNAVAILABLE;
 }
 
-void ing_injection_begin(struct worker *w, struct injection *in)
+static void on_posted(struct worker *w, void *data)
 {
+    struct injection *in = data;
     in->worker = w;
     in->deadline = pr_mono_add(pr_clock_now().mono, in->timeout_ms + ing_milters_content_ms(w->policy->config, "http"));
     pr_list_init(&in->link);
@@ -123,6 +124,8 @@ void ing_injection_begin(struct worker *w, struct injection *in)
     }
     ing_injection_name(in);
 }
+
+bool ing_worker_inject(struct worker *w, struct injection *in) { return ing_worker_call(w, on_posted, in); }
 
 void ing_injection_named(struct injection *in)
 {

@@ -86,7 +86,6 @@ void ing_injection_named(struct injection *in);
 PR_MUST_USE bool ing_injection_judge(struct injection *in);
 
 /* For worker.c, on its thread. */
-void ing_injection_begin(struct worker *w, struct injection *in);
 void ing_injections_expire(struct worker *w);
 /* Ends one that has not reached the queue. */
 void ing_injection_withdraw(struct injection *in);

@@ -49,11 +49,12 @@ static void end_click(void *data, enum ing_spool_status status)
     k->committed = status == ING_SPOOL_OK;
     pthread_cond_signal(&k->changed);
     pthread_mutex_unlock(&k->lock);
-    ing_worker_maybe_stopped(w);
+    w->released(w);
 }
 
-void ing_click_begin(struct worker *w, struct click *k)
+static void click_begin(struct worker *w, void *data)
 {
+    struct click *k = data;
     k->worker = w;
     pr_list_init(&k->link);
     pr_list_push_back(&w->clicks, &k->link);
@@ -97,7 +98,7 @@ static bool commit(struct unsubscribe *s, const struct pr_config *c, const struc
                       .deadline = pr_mono_add(pr_clock_now().mono, PR_MIN(c->ingress.commit_timeout_ms, (uint64_t)WAIT_MAX_MS))};
     pthread_mutex_init(&k.lock, NULL);
     pthread_cond_init(&k.changed, NULL);
-    if (ing_worker_click(s->workers[atomic_fetch_add(&s->turn, 1) % s->n_workers], &k)) {
+    if (ing_worker_call(s->workers[atomic_fetch_add(&s->turn, 1) % s->n_workers], click_begin, &k)) {
         pthread_mutex_lock(&k.lock);
         while (!k.ended)
             pthread_cond_wait(&k.changed, &k.lock);

@@ -16,7 +16,6 @@ void ing_unsubscribe_set_config(struct unsubscribe *s, struct pr_config *config)
 void ing_unsubscribe_stop(struct unsubscribe *s);
 
 /* For worker.c, on its thread. */
-void ing_click_begin(struct worker *w, struct click *k);
 /* Ends the requests that have waited too long, or all. */
 void ing_clicks_expire(struct worker *w, bool all);
 

@@ -252,7 +252,7 @@ static void maybe_free(struct milter_pool *p)
     pr_list_remove(&p->link);
     pr_config_unref(p->config);
     pr_free(p);
-    ing_worker_maybe_stopped(w);
+    w->released(w);
 }
 
 static void connect_line(struct milter_line *line);

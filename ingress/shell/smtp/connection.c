@@ -425,7 +425,7 @@ static void on_close(struct pr_stream *s, int reason)
     ing_policy_unref(c->policy);
     pr_free(c);
     w->n_connections--;
-    ing_worker_maybe_stopped(w);
+    w->released(w);
 }
 
 const struct pr_stream_ops ing_connection_stream_ops = {

@@ -48,7 +48,7 @@ static void on_door_closed(void *data)
     pr_free(d->address);
     pr_free(d);
     w->n_doors--;
-    ing_worker_maybe_stopped(w);
+    w->released(w);
 }
 
 static void close_door(struct door *d)
