@@ -60,7 +60,7 @@ pr_layer(replies common/delivery/replies base mail conf smtp dep_pcre2)
 pr_layer(sender common/delivery/sender base mail dkim conf policy)
 pr_layer(deliverer_agent deliverer/agent base sys mail conf client smtp dep_curl)
 pr_layer(deliverer_client common/mail/client base mail mime smtp)
-pr_layer(deliverer_core deliverer/core base mail smtp deliverer_client)
+pr_layer(deliverer_core deliverer/core base mail smtp tls_policy deliverer_client)
 pr_layer(deliverer_nexthop deliverer/nexthop base sys mail conf dns client net table tls_policy wire deliverer_core)
 pr_layer(deliverer_shell deliverer/shell base sys mail mime feedback dkim auth conf mailauth dns net table checks http bus smtp daemon tls_policy wire
          notes link replies deliverer_agent deliverer_client deliverer_core deliverer_nexthop)

@@ -21,9 +21,7 @@
 #include "common/conf/config_values.h"
 #include "common/mail/mime/marks.h"
 #include "common/mail/rewrite/rewrite.h"
-
-/* From the weakest to the strictest. DANE is opportunistic towards hosts without TLSA records. */
-enum pr_tls_mode { PR_TLS_NONE, PR_TLS_OPPORTUNISTIC, PR_TLS_DANE, PR_TLS_REQUIRED, PR_TLS_VERIFIED, PR_TLS_DANE_ONLY, PR_TLS_MODE_NR };
+#include "common/mail/tls_mode.h"
 
 /* TLS settings for a destination. */
 struct pr_conf_tls {

@@ -3,11 +3,9 @@
 #define PR_CONF_CONFIG_REPLIES_H
 
 #include "common/conf/config_values.h"
+#include "common/mail/reply_rule.h"
 
 /* What a refusal by another host means; see common/delivery/replies. */
-enum pr_reply_about { PR_ABOUT_RECIPIENT, PR_ABOUT_MESSAGE, PR_ABOUT_SENDER, PR_ABOUT_SOURCE, PR_ABOUT_SITE, PR_ABOUT_TENANT, PR_ABOUT_DKIM,
-                      PR_ABOUT_DOMAIN, PR_ABOUT_CAMPAIGN };
-enum pr_reply_then { PR_REPLY_RETRY, PR_REPLY_WAIT, PR_REPLY_BOUNCE, PR_REPLY_HOLD, PR_REPLY_SLOW, PR_REPLY_ALERT, PR_REPLY_OTHER_SOURCE };
 struct pr_conf_reply {
     char *name;
     char *host;  /* pattern of the host's name */
@@ -21,9 +19,6 @@ struct pr_conf_reply {
     char *sample, *seen; /* seen: NULL or text for people */
 };
 
-static inline bool pr_conf_reply_lasts(const struct pr_conf_reply *r)
-{
-    return r->then != PR_REPLY_RETRY && r->then != PR_REPLY_BOUNCE && r->then != PR_REPLY_HOLD;
-}
+static inline bool pr_conf_reply_lasts(const struct pr_conf_reply *r) { return pr_reply_lasts(r->then); }
 
 #endif

@@ -19,7 +19,7 @@ static bool needs_policy(const struct dlv_published *p)
     if (p->sts == NULL || !has_domain(p))
         return false;
     for (size_t i = 0; i < r->n_targets; i++)
-        if (p->tlsa[r->targets[i].host].state != DLV_TLSA_USABLE && p->tlsa[r->targets[i].host].state != DLV_TLSA_FAILED)
+        if (!dlv_tlsa_decides(p->tlsa[r->targets[i].host].state))
             return true;
     return r->failed;
 }
@@ -152,78 +152,21 @@ void dlv_published_fini(struct dlv_published *p)
 
 /* --- what follows --- */
 
-static void find_fault(struct dlv_tls_choice *c, enum pr_tlsrpt_policy by, enum pr_tlsrpt_result fault, const char *why, bool left_out)
-{
-    c->by = by;
-    c->fault = fault;
-    c->why = why;
-    c->left_out = left_out;
-}
-
-/* True: DANE has decided. */
-static bool choose_by_dane(const struct dlv_published *p, size_t host, struct dlv_tls_choice *c)
-{
-    bool only = p->settings->mode == PR_TLS_DANE_ONLY;
-    switch (p->tlsa[host].state) {
-    case DLV_TLSA_USABLE:
-        c->by = PR_TLSRPT_TLSA;
-        c->mode = PR_TLS_DANE_ONLY;
-        return true;
-    case DLV_TLSA_FAILED:
-        find_fault(c, PR_TLSRPT_TLSA, PR_TLSRPT_DNSSEC_INVALID, "the look-up of its TLSA records fails, or their signature is wrong", true);
-        c->unsure = true;
-        return true;
-    case DLV_TLSA_UNUSABLE:
-        find_fault(c, PR_TLSRPT_TLSA, PR_TLSRPT_TLSA_INVALID, "none of its TLSA records can be used for SMTP", only);
-        c->mode = PR_MAX(c->mode, PR_TLS_REQUIRED);
-        return only;
-    case DLV_TLSA_UNSIGNED:
-    case DLV_TLSA_ABSENT:
-        break;
-    }
-    if (only)
-        find_fault(c, PR_TLSRPT_TLSA, PR_TLSRPT_DANE_REQUIRED, "the mode is dane-only, and it has no signed TLSA records", true);
-    return only;
-}
-
-static void choose_by_policy(const struct dlv_published *p, size_t host, struct dlv_tls_choice *c)
-{
-    const struct dlv_sts_ask *a = &p->policy;
-    bool enforce = a->policy.mode == PR_STS_ENFORCE;
-    c->unsure = !c->host_proven && a->state != DLV_STS_FOUND && (a->state == DLV_STS_BROKEN || a->dns_failed);
-    if (a->state == DLV_STS_UNKNOWN) {
-        find_fault(c, PR_TLSRPT_STS, PR_TLSRPT_SUCCESS, a->why, true);
-        c->unsure = true;
-    } else if (a->state == DLV_STS_BROKEN && c->by == PR_TLSRPT_NO_POLICY) {
-        find_fault(c, PR_TLSRPT_STS, a->fault, a->why, false);
-    }
-    if (a->state != DLV_STS_FOUND || a->policy.mode == PR_STS_NONE || (!enforce && c->by == PR_TLSRPT_TLSA))
-        return;
-    find_fault(c, PR_TLSRPT_STS, PR_TLSRPT_SUCCESS, NULL, false);
-    if (pr_sts_allows(&a->policy, pr_slice_str(p->lookup->route.hosts[host].name)))
-        c->host_proven = true;
-    else
-        find_fault(c, PR_TLSRPT_STS, PR_TLSRPT_VALIDATION_FAILURE, "the domain's policy does not name this host", enforce);
-    c->testing = !enforce && c->mode < PR_TLS_VERIFIED;
-    if (enforce)
-        c->mode = PR_TLS_VERIFIED;
-}
-
 struct dlv_tls_choice dlv_published_choose(const struct dlv_published *p, size_t host)
 {
-    struct dlv_tls_choice c = {.mode = p->settings->mode == PR_TLS_DANE ? PR_TLS_OPPORTUNISTIC : p->settings->mode,
-                               .host_proven = p->lookup->mx_secure};
-    if (!choose_by_dane(p, host, &c) && p->asked_policy)
-        choose_by_policy(p, host, &c);
-    return c;
+    const struct dlv_sts_ask *a = &p->policy;
+    bool named = a->state == DLV_STS_FOUND && pr_sts_allows(&a->policy, pr_slice_str(p->lookup->route.hosts[host].name));
+    return dlv_tls_choose(&(struct dlv_tls_facts){.mode = p->settings->mode, .mx_secure = p->lookup->mx_secure, .tlsa = p->tlsa[host].state,
+                                                  .sts_asked = p->asked_policy, .sts = a->state, .sts_mode = a->policy.mode, .names_host = named,
+                                                  .dns_failed = a->dns_failed, .fault = a->fault, .why = a->why});
 }
 
 bool dlv_published_binds(const struct dlv_published *p)
 {
     for (size_t i = 0; i < DLV_HOSTS_MAX; i++)
-        if (p->tlsa[i].state >= DLV_TLSA_FAILED)
+        if (dlv_tls_binds(&(struct dlv_tls_facts){.tlsa = p->tlsa[i].state, .sts = p->policy.state, .sts_mode = p->policy.policy.mode}))
             return true;
-    return p->policy.state == DLV_STS_UNKNOWN || p->policy.policy.mode == PR_STS_ENFORCE;
+    return false;
 }
 
 void dlv_published_expect(const struct dlv_published *p, size_t host, const struct dlv_tls_choice *c, char *names[3], struct pr_tls_to *to)

@@ -1,8 +1,5 @@
 /* published.h - what a domain and its hosts publish about TLS (TLSA records, MTA-STS policy, where reports go), and what follows from
- * it for each host. Deliverers use it for a connection whose settings ask for it, and `postrider tls` uses it too.
- *
- * Precedence: usable TLSA records, then the MTA-STS policy, then the mode of the settings, which is never lowered. A host is left out
- * if its TLSA records cannot be looked up.
+ * it for each host (core/tls_choice.h). Deliverers use it for a connection whose settings ask for it, and `postrider tls` uses it too.
  *
  * Owns: its queries and results. Borrows: all that it points to. Thread: that of the resolver's loop. */
 #ifndef PR_DELIVERER_SHELL_PUBLISHED_H
@@ -12,7 +9,6 @@
 #include "deliverer/nexthop/lookup.h"
 #include "deliverer/nexthop/sts_cache.h"
 
-enum dlv_tlsa_state { DLV_TLSA_UNSIGNED, DLV_TLSA_ABSENT, DLV_TLSA_FAILED, DLV_TLSA_UNUSABLE, DLV_TLSA_USABLE };
 struct dlv_tlsa {
     enum dlv_tlsa_state state;
     const char *base; /* the name whose records these are (RFC 7672 2.2.3) */
@@ -47,16 +43,6 @@ void dlv_published_start(struct dlv_published *p);
 void dlv_published_fini(struct dlv_published *p);
 
 extern const char *const dlv_published_names[PR_TLSRPT_POLICY_NR]; /* "", "dane", "mta-sts" */
-struct dlv_tls_choice {
-    enum pr_tlsrpt_policy by;
-    enum pr_tls_mode mode;       /* never DANE; DANE_ONLY: the TLSA records must match */
-    bool testing;                /* the certificate is checked as for VERIFIED, but only to report it */
-    bool host_proven;            /* DNSSEC or the policy says that this is the domain's host (RFC 8689 4.2.1) */
-    bool unsure;                 /* that could not be found out at present */
-    bool left_out;               /* no connection is made */
-    enum pr_tlsrpt_result fault; /* known before any connection */
-    const char *why;             /* of fault or left_out; borrowed */
-};
 struct dlv_tls_choice dlv_published_choose(const struct dlv_published *p, size_t host);
 /* Does what is published demand an authenticated host, for any of them? */
 bool dlv_published_binds(const struct dlv_published *p);

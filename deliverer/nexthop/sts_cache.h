@@ -9,9 +9,8 @@
 
 #include "common/base/list.h"
 #include "common/base/log.h"
-#include "common/delivery/tls_policy/sts.h"
-#include "common/delivery/tls_policy/tls_report.h"
 #include "common/wire/messages.h"
+#include "deliverer/core/tls_choice.h"
 #include "deliverer/nexthop/https.h"
 
 /* note NULL: the cluster did not answer. left_ms 0: it has none. */
@@ -27,12 +26,6 @@ struct dlv_sts_options {
     void *data;
 };
 
-enum dlv_sts_state {
-    DLV_STS_ABSENT,
-    DLV_STS_FOUND,
-    DLV_STS_BROKEN,  /* the domain announces a policy that cannot be had, so mail goes without (RFC 8461 3.3) */
-    DLV_STS_UNKNOWN, /* we cannot tell, by our own fault: mail waits */
-};
 /* Zero it, and set done and data. */
 struct dlv_sts_ask {
     void (*done)(void *data); /* may be called inside dlv_sts_ask */

@@ -22,6 +22,7 @@
  *   VERDICT OUTCOME CODE|- ENHANCED                  on the site, after close; or of a route
  * Route: ROUTE DOMAIN mx|host [port=N] | NEED mx|addrs|nothing|other (family, for the reason) | MX STATUS [PREF HOST]... | ADDR HOST STATUS [IP]... |
  *   DEAD IP PORT | FINISH | TARGET IP[:PORT] in order | ONE OF IP IP... (next target is one of these) | END (no more targets)
+ * Rules for replies, back-offs, other hosts, DANE and MTA-STS: see deliverer/decisions.c.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -284,7 +285,8 @@ static void run_line(struct run *r, struct pr_slice line)
             verbs[i].run(r, pr_slice_from(line, strlen(verbs[i].prefix)));
             return;
         }
-    fail(r, "not understood", line);
+    if (!on_decision(r, line))
+        fail(r, "not understood", line);
 }
 
 static void read_script(const char *path, struct pr_buf *text)
@@ -325,6 +327,8 @@ int main(int argc, char **argv)
     }
     settled(r);
     dlv_client_free(r->client);
+    if (r->charges != NULL)
+        dlv_charges_free(r->charges);
     pr_buf_fini(&r->said);
     pr_buf_fini(&text);
     pr_arena_fini(&r->arena);

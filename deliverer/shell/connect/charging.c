@@ -4,20 +4,11 @@
 #include "common/delivery/replies/replies.h"
 #include "common/mailauth/dkim/author.h"
 #include "deliverer/agent/agent.h"
-#include "deliverer/core/charges.h"
+#include "deliverer/core/evidence.h"
 #include "deliverer/shell/connect/conn.h"
-#include "deliverer/shell/link/silences.h"
+#include "deliverer/shell/message/names.h"
 
 #define RETRY_AFTER "Retry-After" /* in place of the name of a rule */
-
-void dlv_author_of(struct pr_slice content, struct pr_buf *out)
-{
-    struct dkim_header h = {0};
-    if (pr_dkim_header_split(pr_slice_head(content, pr_dkim_header_end(content)), &h) != 0 ||
-        pr_dkim_author_domain(&h, out) != 0)
-        pr_buf_clear(out);
-    pr_dkim_header_fini(&h);
-}
 
 static uint64_t place_of(const struct job *job)
 {
@@ -26,23 +17,6 @@ static uint64_t place_of(const struct job *job)
 
 /* A site, a provider, a smarthost or an LMTP server. */
 static bool is_shared(const struct job *job) { return !pr_slice_ieq(dlv_dest_name(job->core.dest), job->group.domain); }
-
-static bool is_deferred(const struct dlv_result *r)
-{
-    return r->decided && (r->outcome == MAIL_OUTCOME_TEMP || r->outcome == MAIL_OUTCOME_UNKNOWN);
-}
-
-static bool is_delivered(const struct dlv_result *r) { return r->decided && r->outcome == MAIL_OUTCOME_DELIVERED; }
-static bool is_answered(const struct dlv_result *r) { return r->decided && r->code != 0; }
-
-/* The first recipient with such a result; n_rcpts: none. */
-static size_t first(const struct job *job, bool (*is)(const struct dlv_result *))
-{
-    size_t i = 0;
-    while (i < job->group.n_rcpts && !is(&job->mail.results[i]))
-        i++;
-    return i;
-}
 
 static uint64_t author_of(const struct job *job)
 {
@@ -108,87 +82,6 @@ static const struct pr_conf_reply *rule_named(const struct pr_replies *rules, st
     return NULL;
 }
 
-static struct dlv_claim claim_of(const struct dlv_worker *w, const struct job *job)
-{
-    const struct dlv_mail *m = &job->mail;
-    const struct pr_conf_reply *rule = rule_named(w->set->replies, m->rule);
-    /* Once it knows the recipient, a host with many domains may answer for that domain alone. */
-    bool of_customer = rule != NULL && is_shared(job) && m->stage >= MAIL_STAGE_RCPT;
-    unsigned domains = of_customer ? rule->domains : pr_slice_eq_str(m->rule, RETRY_AFTER) && is_shared(job) ? 2 : 1;
-    return (struct dlv_claim){.complaint = pr_hash(m->rule, pr_blame_value(m->named)),
-                              .for_ms = m->wait_ms,
-                              .wide = m->about == MAIL_SILENCE_SOURCE || m->about == MAIL_SILENCE_SITE,
-                              .stops = m->heed.how != MAIL_HEED_SLOW,
-                              .threshold = rule == NULL ? 1 : rule->threshold,
-                              .domains = domains};
-}
-
-static void narrow_to_domain(struct job *job)
-{
-    struct pr_buf name = {0};
-    struct pr_slice source = job->mail.about == MAIL_SILENCE_SOURCE ? dlv_dest_pool(job->core.dest) : PR_SLICE_LIT("");
-    pr_mail_silence_of_domain(job->group.domain, source, &name);
-    job->mail.about = MAIL_SILENCE_DOMAIN;
-    job->mail.named = pr_arena_dup(&job->arena, pr_buf_slice(&name));
-    pr_buf_fini(&name);
-}
-
-/* True: a back-off follows, for the mail that job->mail names now. */
-static bool judge_claim(struct dlv_worker *w, struct job *job, const struct blame_mail *traits, pr_mono now)
-{
-    struct dlv_claim claim = claim_of(w, job);
-    bool renews_itself = job->mail.about == MAIL_SILENCE_RECIPIENT && claim.threshold == 1;
-    enum blame_trait charged =
-        renews_itself ? BLAME_PLACE : dlv_charges_refused(w->node->charges, place_of(job), traits, &claim, now);
-    if (charged == BLAME_DOMAIN)
-        narrow_to_domain(job);
-    if (charged != BLAME_PLACE)
-        job->mail.scope = PR_MIN(job->mail.scope, MAIL_SCOPE_MESSAGE);
-    return charged == BLAME_PLACE || charged == BLAME_DOMAIN;
-}
-
-static void note_answer(struct dlv_worker *w, const struct job *job, size_t rcpt, pr_mono now)
-{
-    if (rcpt == job->group.n_rcpts || !knows(w->node, place_of(job)))
-        return;
-    struct blame_mail traits = traits_of(job, rcpt);
-    bool delivered = is_delivered(&job->mail.results[rcpt]) && !job->envelope.callout;
-    (void)pthread_mutex_lock(&w->node->quiet_lock);
-    dlv_charges_answered(w->node->charges, place_of(job), &traits, delivered, job->started, now);
-    (void)pthread_mutex_unlock(&w->node->quiet_lock);
-}
-
-static bool backs_off(const struct dlv_mail *m) { return m->wait_ms > 0 && m->about != MAIL_SILENCE_ALERT; }
-
-static void note_failure(struct dlv_worker *w, struct job *job, size_t rcpt, pr_mono now)
-{
-    struct dlv_mail *m = &job->mail;
-    struct blame_mail traits = traits_of(job, rcpt);
-    (void)pthread_mutex_lock(&w->node->quiet_lock);
-    __atomic_store_n(&w->node->has_charges, true, __ATOMIC_RELAXED);
-    /* Without a name there is no back-off to list, such as for a newsletter that is no campaign. Such mail can still
-     * pause. */
-    bool nameless = m->about != MAIL_SILENCE_SOURCE && m->about != MAIL_SILENCE_SITE && m->named.len == 0;
-    if (backs_off(m) && (nameless || !judge_claim(w, job, &traits, now)))
-        m->wait_ms = 0;
-    if (!backs_off(m) && dlv_charges_failed(w->node->charges, place_of(job), &traits, now) != BLAME_PLACE)
-        m->scope = PR_MIN(m->scope, MAIL_SCOPE_MESSAGE);
-    (void)pthread_mutex_unlock(&w->node->quiet_lock);
-}
-
-/* The host has seen nothing of the mail, so only the rule's threshold stands between its refusal and a back-off. */
-static void count_refused_session(struct dlv_worker *w, struct job *job, pr_mono now)
-{
-    struct dlv_claim claim = claim_of(w, job);
-    struct blame_mail traits = {{[BLAME_MESSAGE] = pr_hash_u64(job->core.ref.attempt_id) | 2}};
-    if (claim.threshold == 1)
-        return;
-    (void)pthread_mutex_lock(&w->node->quiet_lock);
-    if (dlv_charges_refused(w->node->charges, place_of(job), &traits, &claim, now) != BLAME_PLACE)
-        job->mail.wait_ms = 0;
-    (void)pthread_mutex_unlock(&w->node->quiet_lock);
-}
-
 /* Lets the Retry-After of a URL's answer for this recipient, if it had one, ask for a back-off. Only answers that say
  * that the server is busy (421 from the agent) can speak for other mail. */
 static void heed_retry_after(struct dlv_worker *w, struct job *job, size_t rcpt, bool for_others)
@@ -211,27 +104,45 @@ static void heed_retry_after(struct dlv_worker *w, struct job *job, size_t rcpt,
     dlv_wait_name(w, job);
 }
 
+static void set_thresholds(const struct dlv_worker *w, const struct job *job, struct dlv_evidence *e)
+{
+    const struct dlv_mail *m = &job->mail;
+    const struct pr_conf_reply *rule = rule_named(w->set->replies, m->rule);
+    /* Once it knows the recipient, a host with many domains may answer for that domain alone. */
+    bool of_customer = rule != NULL && is_shared(job) && m->stage >= MAIL_STAGE_RCPT;
+    e->domains = of_customer ? rule->domains : pr_slice_eq_str(m->rule, RETRY_AFTER) && is_shared(job) ? 2 : 1;
+    e->threshold = rule == NULL ? 1 : rule->threshold;
+}
+
+static void weigh(struct dlv_worker *w, struct job *job)
+{
+    struct dlv_evidence e = dlv_evidence_of(&job->mail);
+    e.place = place_of(job);
+    if (e.kind == DLV_EVIDENCE_NONE || (e.kind == DLV_EVIDENCE_ANSWER && !knows(w->node, e.place)))
+        return;
+    if (e.kind == DLV_EVIDENCE_SESSION)
+        e.traits = (struct blame_mail){{[BLAME_MESSAGE] = pr_hash_u64(job->core.ref.attempt_id) | 2}};
+    else
+        e.traits = traits_of(job, e.rcpt);
+    if (e.kind != DLV_EVIDENCE_ANSWER)
+        set_thresholds(w, job, &e);
+    e.source = dlv_dest_pool(job->core.dest);
+    e.started = job->started;
+    pr_mono now = pr_clock_now().mono;
+    (void)pthread_mutex_lock(&w->node->quiet_lock);
+    if (e.kind == DLV_EVIDENCE_FAILURE)
+        __atomic_store_n(&w->node->has_charges, true, __ATOMIC_RELAXED);
+    dlv_evidence_weigh(w->node->charges, &e, &job->mail, now);
+    (void)pthread_mutex_unlock(&w->node->quiet_lock);
+}
+
 void dlv_charge(struct dlv_worker *w, struct job *job)
 {
-    struct dlv_mail *m = &job->mail;
-    pr_mono now = pr_clock_now().mono;
-    size_t none = job->group.n_rcpts, delivered = first(job, is_delivered), deferred = first(job, is_deferred);
+    size_t deferred = dlv_evidence_deferred(&job->mail);
     dlv_wait_name(w, job);
     heed_retry_after(w, job, deferred, true);
-    if (m->stage < MAIL_STAGE_MAIL) {
-        if (backs_off(m))
-            count_refused_session(w, job, now);
-    } else if (delivered != none) { /* so the host works, and takes mail from this source */
-        m->scope = PR_MIN(m->scope, MAIL_SCOPE_MESSAGE);
-        if (m->about == MAIL_SILENCE_SOURCE || m->about == MAIL_SILENCE_SITE)
-            m->wait_ms = 0;
-        note_answer(w, job, delivered, now);
-    } else if (deferred != none && (backs_off(m) || m->scope == MAIL_SCOPE_SITE)) {
-        note_failure(w, job, deferred, now);
-    } else {
-        note_answer(w, job, first(job, is_answered), now);
-    }
-    if (m->wait_ms == 0) /* the recipient waits even if the evidence is too little to hold back others */
+    weigh(w, job);
+    if (job->mail.wait_ms == 0) /* the recipient waits even if the evidence is too little to hold back others */
         heed_retry_after(w, job, deferred, false);
 }
 

@@ -8,9 +8,6 @@
 #include "deliverer/shell/job.h"
 #include "deliverer/shell/worker_state.h"
 
-/* Appends the domain in From; nothing if it cannot be read. */
-void dlv_author_of(struct pr_slice content, struct pr_buf *out);
-
 /* Call this when a host has decided the job. It may lower the scope in job->mail, and narrow or remove its back-off. */
 void dlv_charge(struct dlv_worker *w, struct job *job);
 /* Mail like this keeps failing, or gives way to a probe: sets job->again_ms and appends the reason. */

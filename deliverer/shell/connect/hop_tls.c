@@ -256,7 +256,6 @@ static void find_local(const struct conn *c, struct hop_tls *h)
     (void)uv_ip_name((const struct sockaddr *)&from, h->local, sizeof h->local);
 }
 
-/* RFC 8689 4.2.1: mail with REQUIRETLS is returned at once, which means nothing for other mail to this host. */
 static struct dlv_verdict as_heard(struct conn *c, struct dlv_verdict v)
 {
     struct hop_tls *h = published_for(c);
@@ -265,13 +264,8 @@ static struct dlv_verdict as_heard(struct conn *c, struct dlv_verdict v)
         pr_buf_printf(&h->text, "%s, for %s: %.*s", h->choice.by == PR_TLSRPT_TLSA ? "DANE" : "MTA-STS", c->host, PR_SLICE_ARG(v.text));
         v.text = pr_buf_slice(&h->text);
     }
-    if (c->wish < DLV_WISH_VERIFIED || v.code / 100 == 4)
-        return v;
-    v.scope = MAIL_SCOPE_MESSAGE;
-    if (h == NULL || !h->choice.unsure) {
-        v.outcome = MAIL_OUTCOME_PERM;
-        v.enhanced = PR_SLICE_LIT("5.7.30");
-    }
+    if (c->wish >= DLV_WISH_VERIFIED)
+        dlv_tls_required_failed(&v, h != NULL && h->choice.unsure);
     return v;
 }
 

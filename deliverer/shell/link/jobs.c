@@ -8,6 +8,7 @@
 #include "common/mail/mime/transcode.h"
 #include "common/mail/routing_key.h"
 #include "common/mail/client/deadline.h"
+#include "deliverer/core/refusal.h"
 #include "deliverer/shell/connect/charging.h"
 #include "deliverer/shell/connect/proxy.h"
 #include "deliverer/shell/link/jobs.h"
@@ -218,28 +219,6 @@ void dlv_job_dot(struct dlv_worker *w, struct job *job)
     dlv_lane_dot(w->lane, &job->core);
 }
 
-/* What the results tell about the site. A temporary refusal tells nothing: its cause may be us, the site or the mail. */
-static enum dlv_site site_of(const struct job *job, struct pr_slice *ret_error)
-{
-    bool delivered = false, refused = false, aborted = true;
-    *ret_error = PR_SLICE_LIT("");
-    for (size_t i = 0; i < job->group.n_rcpts; i++) {
-        const struct dlv_result *r = &job->mail.results[i];
-        if (!r->decided)
-            continue;
-        delivered = delivered || r->outcome == MAIL_OUTCOME_DELIVERED;
-        refused = refused || r->outcome == MAIL_OUTCOME_PERM;
-        aborted = aborted && r->outcome == MAIL_OUTCOME_ABORTED;
-        if (r->outcome != MAIL_OUTCOME_DELIVERED && ret_error->len == 0)
-            *ret_error = r->diagnostic;
-    }
-    if (aborted || (job->mail.stage == MAIL_STAGE_DNS && job->mail.scope != MAIL_SCOPE_SITE))
-        return DLV_SITE_UNTOUCHED;
-    if (job->mail.scope == MAIL_SCOPE_SITE && !delivered)
-        return DLV_SITE_FAILED;
-    return delivered || refused ? DLV_SITE_OK : DLV_SITE_UNTOUCHED;
-}
-
 /* Empty if no connection came about, or it is none of TCP. */
 static const char *left_from(struct conn *c)
 {
@@ -278,7 +257,7 @@ void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
     dlv_report_delivery(w, job);
     if (conn != NULL)
         dlv_charge(w, job);
-    enum dlv_site site = site_of(job, &error);
+    enum dlv_site site = dlv_result_site(&job->mail, &error);
     if (conn != NULL && conn->proxy_failed) {
         site = DLV_SITE_UNTOUCHED;
         /* The scope tells the shard whether to brake all mail for the next hop. */

@@ -1,6 +1,7 @@
 /* Sends what is due to the scheduler nodes at the end of each turn: sites of domains, jobs given back, results, inventories, credits,
  * requests to the gates. Each goes to the leader of its shard, in this order. */
 #include "common/base/alloc.h"
+#include "deliverer/core/refusal.h"
 #include "deliverer/shell/link/jobs.h"
 #include "deliverer/shell/link/silences.h"
 #include "deliverer/shell/link/sites.h"
@@ -42,25 +43,6 @@ static void flush_returns(struct dlv_worker *w)
         dlv_link_send(dlv_link_leader(w, r->shard), false, &m);
 }
 
-/* When the message should be tried again at the latest; 0: after the usual pause. The gate knows when sources and sites may send again. */
-static uint64_t again_ms(const struct job *job)
-{
-    enum { MOVED_MS = 2000 }; /* by then all shards know of the refusal */
-    const struct dlv_mail *m = &job->mail;
-    if (m->wait_ms == 0)
-        return job->again_ms;
-    if (m->heed.how != MAIL_HEED_WAIT)
-        return m->heed.how == MAIL_HEED_MOVE ? MOVED_MS : 0;
-    return m->about == MAIL_SILENCE_SOURCE || m->about == MAIL_SILENCE_SITE || m->about == MAIL_SILENCE_ALERT ? 0 : m->wait_ms;
-}
-
-static bool is_source_refused(const struct job *job)
-{
-    const struct dlv_mail *m = &job->mail;
-    bool waits = m->wait_ms > 0 ? m->heed.how != MAIL_HEED_SLOW : job->again_ms > 0;
-    return waits && (m->about == MAIL_SILENCE_SOURCE || m->about == MAIL_SILENCE_DOMAIN);
-}
-
 static void put_result(struct pr_arena *arena, const struct job *job, struct wire_result *out)
 {
     size_t n = 0;
@@ -92,8 +74,8 @@ static void put_result(struct pr_arena *arena, const struct job *job, struct wir
         .local = job->left_from,
         .duration_ms = job->duration_ms,
         .hold = job->mail.hold,
-        .source_refused = is_source_refused(job),
-        .again_ms = again_ms(job),
+        .source_refused = dlv_result_source_refused(&job->mail, job->again_ms),
+        .again_ms = dlv_result_again_ms(&job->mail, job->again_ms),
     };
 }
 

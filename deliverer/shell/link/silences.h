@@ -5,8 +5,6 @@
 #include "deliverer/shell/job.h"
 #include "deliverer/shell/worker_state.h"
 
-/* Settles which mail the back-off in job->mail is about, in `about` and `named`. */
-void dlv_wait_name(struct dlv_worker *w, struct job *job);
 /* Like dlv_must_wait, for a content in chunks, whose author and signatures are known only when its head has
  * come. */
 bool dlv_header_must_wait(struct dlv_worker *w, struct job *job, struct pr_slice head, struct dlv_verdict *ret);

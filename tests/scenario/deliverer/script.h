@@ -4,6 +4,10 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/client/client.h"
+#include "deliverer/core/backoff.h"
+#include "deliverer/core/charges.h"
+#include "deliverer/core/other_host.h"
+#include "deliverer/core/refusal.h"
 #include "deliverer/core/route.h"
 
 enum { MAILS = 8, RCPTS = 100, LIST = 64 };
@@ -17,6 +21,7 @@ struct letter {
     bool chunked, last;
     uint64_t size;
     struct dlv_mail mail;
+    struct dlv_names names;
 };
 
 struct run {
@@ -43,6 +48,13 @@ struct run {
     struct pr_rng rng;
     struct dlv_deadlist dead;
     size_t at_target;
+    struct dlv_rule rule;
+    struct pr_slice class_;
+    unsigned threshold, domains;
+    struct dlv_charges *charges;
+    struct dlv_quiet quiet;
+    struct dlv_habits habits;
+    struct dlv_first_answer first;
 };
 
 /* Words; what is wrong ends the program. */
@@ -71,5 +83,8 @@ void on_one_of(struct run *r, struct pr_slice rest);
 void on_dead(struct run *r, struct pr_slice rest);
 void on_finish(struct run *r, struct pr_slice line);
 void on_end(struct run *r, struct pr_slice line);
+
+/* decisions.c; false: the line is not one of its own. */
+bool on_decision(struct run *r, struct pr_slice line);
 
 #endif

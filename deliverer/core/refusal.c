@@ -1,0 +1,113 @@
+#include "deliverer/core/refusal.h"
+
+static enum mail_scope scope_of(enum pr_reply_about about)
+{
+    switch (about) {
+    case PR_ABOUT_SOURCE:
+    case PR_ABOUT_SITE:
+        return MAIL_SCOPE_SITE;
+    case PR_ABOUT_MESSAGE:
+    case PR_ABOUT_SENDER:
+    case PR_ABOUT_DKIM:
+    case PR_ABOUT_TENANT:
+    case PR_ABOUT_DOMAIN:
+    case PR_ABOUT_CAMPAIGN:
+        return MAIL_SCOPE_MESSAGE;
+    case PR_ABOUT_RECIPIENT:
+        break;
+    }
+    return MAIL_SCOPE_RCPT;
+}
+
+static void set_status(struct dlv_verdict *v, char class_, const char *otherwise)
+{
+    if (v->enhanced.len == 0 || v->enhanced.ptr[0] != class_)
+        v->enhanced = pr_slice_str(otherwise);
+}
+
+static void ask(struct dlv_verdict *v, const struct dlv_rule *r)
+{
+    static const enum mail_silence abouts[] = {
+        [PR_ABOUT_RECIPIENT] = MAIL_SILENCE_RECIPIENT, [PR_ABOUT_SENDER] = MAIL_SILENCE_SENDER,
+        [PR_ABOUT_DKIM] = MAIL_SILENCE_DKIM,           [PR_ABOUT_TENANT] = MAIL_SILENCE_TENANT,
+        [PR_ABOUT_SOURCE] = MAIL_SILENCE_SOURCE,       [PR_ABOUT_SITE] = MAIL_SILENCE_SITE,
+        [PR_ABOUT_DOMAIN] = MAIL_SILENCE_DOMAIN,       [PR_ABOUT_CAMPAIGN] = MAIL_SILENCE_CAMPAIGN,
+    };
+    v->wait_ms = r->for_ms;
+    v->about = r->then == PR_REPLY_ALERT ? MAIL_SILENCE_ALERT : abouts[r->about];
+    if (r->then == PR_REPLY_SLOW)
+        v->heed = (struct mail_heed){MAIL_HEED_SLOW, r->rate_count, r->rate_per_ms};
+    else if (r->then == PR_REPLY_OTHER_SOURCE)
+        v->heed.how = MAIL_HEED_MOVE;
+}
+
+bool dlv_refusal_needs_class(const struct dlv_verdict *v)
+{
+    return v->outcome == MAIL_OUTCOME_PERM || v->stage >= MAIL_STAGE_DATA;
+}
+
+void dlv_refusal_class(struct dlv_verdict *v, bool dead_address, bool defers)
+{
+    v->says_dead = dead_address;
+    if (v->outcome == MAIL_OUTCOME_PERM && defers) {
+        v->outcome = MAIL_OUTCOME_TEMP;
+        set_status(v, '4', "4.7.0");
+    }
+}
+
+bool dlv_refusal_rule(struct dlv_verdict *v, const struct dlv_rule *r)
+{
+    v->rule = r->name;
+    if (pr_reply_lasts(r->then))
+        ask(v, r);
+    if (r->then == PR_REPLY_ALERT && r->about <= PR_ABOUT_MESSAGE)
+        return false; /* the code decides */
+    v->scope = scope_of(r->about);
+    v->hold = r->then == PR_REPLY_HOLD;
+    v->outcome = r->then == PR_REPLY_BOUNCE ? MAIL_OUTCOME_PERM : MAIL_OUTCOME_TEMP;
+    if (r->then == PR_REPLY_BOUNCE)
+        set_status(v, '5', "5.7.0");
+    else
+        set_status(v, '4', "4.7.0");
+    return pr_reply_lasts(r->then) && (v->about == MAIL_SILENCE_SENDER || v->about == MAIL_SILENCE_DKIM);
+}
+
+enum dlv_site dlv_result_site(const struct dlv_mail *m, struct pr_slice *ret_error)
+{
+    bool delivered = false, refused = false, aborted = true;
+    *ret_error = PR_SLICE_LIT("");
+    for (size_t i = 0; i < m->group->n_rcpts; i++) {
+        const struct dlv_result *r = &m->results[i];
+        if (!r->decided)
+            continue;
+        delivered = delivered || r->outcome == MAIL_OUTCOME_DELIVERED;
+        refused = refused || r->outcome == MAIL_OUTCOME_PERM;
+        aborted = aborted && r->outcome == MAIL_OUTCOME_ABORTED;
+        if (r->outcome != MAIL_OUTCOME_DELIVERED && ret_error->len == 0)
+            *ret_error = r->diagnostic;
+    }
+    if (aborted || (m->stage == MAIL_STAGE_DNS && m->scope != MAIL_SCOPE_SITE))
+        return DLV_SITE_UNTOUCHED;
+    if (m->scope == MAIL_SCOPE_SITE && !delivered)
+        return DLV_SITE_FAILED;
+    return delivered || refused ? DLV_SITE_OK : DLV_SITE_UNTOUCHED;
+}
+
+/* The gate knows when sources and sites may send again. */
+uint64_t dlv_result_again_ms(const struct dlv_mail *m, uint64_t put_off_ms)
+{
+    enum { MOVED_MS = 2000 }; /* by then all shards know of the refusal */
+    if (m->wait_ms == 0)
+        return put_off_ms;
+    if (m->heed.how != MAIL_HEED_WAIT)
+        return m->heed.how == MAIL_HEED_MOVE ? MOVED_MS : 0;
+    return m->about == MAIL_SILENCE_SOURCE || m->about == MAIL_SILENCE_SITE || m->about == MAIL_SILENCE_ALERT
+               ? 0
+               : m->wait_ms;
+}
+
+bool dlv_result_source_refused(const struct dlv_mail *m, uint64_t put_off_ms)
+{
+    bool waits = m->wait_ms > 0 ? m->heed.how != MAIL_HEED_SLOW : put_off_ms > 0;
+    return waits && (m->about == MAIL_SILENCE_SOURCE || m->about == MAIL_SILENCE_DOMAIN);
+}
