@@ -1,4 +1,5 @@
 """Pages that are made from the table of settings are those of these programs, and what pages name is there: other pages, commands, settings."""
+import fnmatch
 import glob
 import json
 import os
@@ -24,7 +25,7 @@ def test_generated_pages_are_fresh(tmp_path):
         assert read(f"{folder}/{name}") == read(tmp_path / name), "run docs/tools/generate.sh"
 
 
-PAGES = [f"{ROOT}/README.md", f"{ROOT}/ARCHITECTURE.md", f"{ROOT}/HACKING.md", *glob.glob(f"{DOCS}/**/*.md", recursive=True),
+PAGES = [*glob.glob(f"{ROOT}/*.md"), *glob.glob(f"{DOCS}/**/*.md", recursive=True),
          *(p for top in ("common", "ingress", "scheduler", "deliverer", "tests") for p in glob.glob(f"{ROOT}/{top}/**/*.md", recursive=True))]
 CODE = re.compile(r"^ *```.*?^ *```", re.M | re.S)
 
@@ -43,6 +44,46 @@ def test_links():
             if not os.path.exists(to) or anchor and anchor not in anchors(to):
                 broken.append((page, link, anchor))
     assert not broken
+
+
+SOURCE = re.compile(r".*[\w*]\.(c|h|inc|proto|py|sh|cmake|scn|js|md)")
+NOT_IN_THE_TREE = {"sysexits.h", "tests/bench/results.jsonl"}  # a header of libc; written by the benchmark
+
+
+def alternatives(name):
+    """a/{b,c}.h -> a/b.h, a/c.h"""
+    m = re.search(r"\{(.*?)\}", name)
+    return [n for part in m[1].split(",") for n in alternatives(name[:m.start()] + part + name[m.end():])] if m else [name]
+
+
+def missing_files(page, text, tree):
+    """The source files and folders that a page names and the tree lacks. A name may omit leading folders; on a daemon's pages a path
+    like shell/link.c must then be that daemon's. * and words in capitals (cmd_VERB.c) match anything."""
+    top = page.split("/")[0]
+    home = f"{top}/" if top in ("ingress", "scheduler", "deliverer") else ""
+    starts = {path.split("/")[0] for path in tree if "/" in path}
+    starts |= {path.split("/")[1] for path in tree if path.startswith(f"{top}/") and path.count("/") > 1} if top != "docs" else set()
+    missing = set()
+    for word in set(re.findall(r"(?:[\w./*$%~@:<>-]|\{[\w,]+\})+", re.sub(r"\]\([^)]*\)", "", text))):
+        for name in alternatives(word.rstrip(".:")):
+            if not re.match(r"[\w*]", name) or re.search(r"[$%~@:<>]", name) or name in NOT_IN_THE_TREE:
+                continue
+            if not SOURCE.fullmatch(name) and not ("/" in name and name.split("/")[0] in starts):
+                continue
+            pattern = re.sub(r"[A-Z]{2,}(?![A-Z]*\.md)", "*", name.rstrip("/"))
+            places = (pattern, f"*/{pattern}") if "/" not in pattern or not home else (pattern, home + pattern, f"{home}*/{pattern}")
+            if not any(fnmatch.filter(tree, place) for place in places):
+                missing.add(name)
+    return sorted(missing)
+
+
+def test_named_files_exist():
+    files = subprocess.run(["git", "ls-files"], cwd=ROOT, capture_output=True, text=True, check=True).stdout.splitlines()
+    tree = {"/".join(parts[:n + 1]) for parts in (f.split("/") for f in files) for n in range(len(parts))}
+    sample = "See `core/gone.c`, shell/gone/, `common/base/{buf,gone}.h`, `shell/worker.c`, `core/cmd_VERB.c` and gate/gate.c."
+    assert missing_files("ingress/README.md", sample, tree) == ["common/base/gone.h", "core/gone.c", "gate/gate.c", "shell/gone/"]
+    missing = [f"{f}: {name}" for f in files if f.endswith(".md") for name in missing_files(f, read(f"{ROOT}/{f}"), tree)]
+    assert not missing, "\n".join(missing)
 
 
 def said(page):
