@@ -84,6 +84,7 @@ pr_layer(scheduler_node scheduler/node base sys conf daemon wire store raft sche
          scheduler_bus scheduler_api)
 
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)
+pr_embed(pr_ingress_shell ing_inject ${CMAKE_SOURCE_DIR}/ingress/shell/http/openapi.json)
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
     set_source_files_properties(scheduler/storage/raftlog/checksum_wide.c PROPERTIES COMPILE_OPTIONS -mavx2)
 endif()

@@ -1,6 +1,7 @@
 /* The HTTP server for mail. Checks the token, and whether the request can be served now (connections, requests of this
  * token under way, memory, the queue). inject_delivery.c handles the request. */
 #include "common/base/alloc.h"
+#include "common/base/embedded.h"
 #include "common/sys/clock.h"
 #include "common/net/stream.h"
 #include "ingress/shell/http/http_door.h"
@@ -131,14 +132,14 @@ static void on_messages(void *data, const struct pr_http_request *req, struct pr
     ing_policy_unref(d.policy);
 }
 
+/* openapi.json in this folder; tests/e2e/receiving/test_inject.py compares it with real answers. */
+extern const struct pr_embedded ing_inject_openapi_json;
+
 static void on_openapi(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     (void)data;
     (void)req;
-    pr_buf_str(&out->body, ing_inject_openapi);
-    for (size_t i = 0; i < out->body.len; i++)
-        if (out->body.ptr[i] == '\'')
-            out->body.ptr[i] = '"';
+    pr_buf_append(&out->body, ing_inject_openapi_json.bytes, ing_inject_openapi_json.len);
 }
 
 static const struct pr_http_route routes[] = {

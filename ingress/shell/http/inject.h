@@ -17,7 +17,4 @@ void ing_inject_drain(struct inject *in);
 /* Waits for requests under way, so the workers must still run. All functions accept NULL. */
 void ing_inject_stop(struct inject *in);
 
-/* inject_openapi.c: the description, with ' in place of ". */
-extern const char ing_inject_openapi[];
-
 #endif
