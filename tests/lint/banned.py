@@ -26,6 +26,9 @@ WORDS = [
 # Words looked for in whole files, comments included.
 NOTES = [(r"\b(TODO|FIXME|XXX|HACK)\b", CODE + (".py", ".sh", ".txt", ".cmake", ".proto", ".md", ".yaml"),
           "finish it, or write it down where people look")]
+# A C string of the product that is a piece of JSON: a quoted key and its colon, at the start or without a space after it.
+# Messages may show an example after other words.
+JSON_PIECE = re.compile(r"""^"(?:%[sc]|\\n|[][{}, ])*(?:\\"[\w$-]+\\"|'[\w$-]+'):|\\":(?! )""")
 # path -> patterns' words that are right there, with the reason.
 EXCEPTIONS = {
     "common/base/alloc.c": {"malloc": "the allocator itself", "calloc": "", "realloc": ""},
@@ -63,6 +66,10 @@ def findings(path, text):
         if path.endswith(suffixes) and inside:
             for m in re.finditer(pattern, code):
                 yield m, reason
+    if path.endswith(CODE) and not path.startswith("tests/"):
+        for m in STRIP.finditer(text):
+            if m[0].startswith('"') and JSON_PIECE.search(m[0]):
+                yield m, "write JSON with pr_json (common/base/json.h) or jansson"
     for pattern, suffixes, reason in NOTES:
         if path.endswith(suffixes):
             for m in re.finditer(pattern, text):

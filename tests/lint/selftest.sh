@@ -71,9 +71,11 @@ plant banned common/net/x.c 'strcpy(a, b);' 'pr_buf'
 plant banned common/net/x.c 'p = malloc(n);' 'pr_malloc'
 plant banned common/net/x.c '#define NDEBUG 1' 'assertions'
 plant banned cmake/o.cmake 'add_compile_definitions(-DNDEBUG)' 'assertions'
+plant banned common/net/x.c 'pr_buf_printf(b, "{\"n\": %u}", n);' 'pr_json'
+plant banned common/net/x.c 'pr_buf_printf(b, ",\"%s\":", key);' 'pr_json'
 plant banned common/net/x.c '/* TODO later */' 'finish it'
 tree
-echo '/* never strcpy or rocksdb_flush */ const char *s = "atoi";' >"$tmp/t/common/net/x.c"
+echo '/* never strcpy or rocksdb_flush */ const char *s = "atoi, like {\"n\": 1}";' >"$tmp/t/common/net/x.c"
 expect pass "banned, words in comments and strings" ' 0 findings' "$python" "$lint/banned.py" --root "$tmp/t"
 
 # archive NAME SOURCE
