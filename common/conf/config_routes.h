@@ -5,7 +5,7 @@
 #include "common/conf/config_values.h"
 
 /* The first two rows of hop_kinds.h, which send by SMTP. Other kinds have no names: ask pr_route_kind for what matters. */
-enum { PR_ROUTE_MX, PR_ROUTE_HOST, PR_ROUTE_LMTP };
+enum { PR_ROUTE_MX, PR_ROUTE_HOST };
 
 struct pr_conf_names {
     char **names;
@@ -19,7 +19,6 @@ struct pr_conf_route {
     bool mx_of_host;             /* a smarthost written without brackets: look up its MX */
     char *text;                  /* as written: names the destination in limits, metrics, listings */
     bool implicit_tls;           /* TLS from the first byte: smtps:, or port 465 */
-    enum { PR_AGENT_NONE, PR_AGENT_HTTP } agent;
     const char *target; /* of an agent, within text: a path, a URL, or the words of the reply */
     /* Only for entries of `routes`, not for the next hops within one. */
     char *pool; /* NULL: the pool of the sender */

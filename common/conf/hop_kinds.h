@@ -3,7 +3,8 @@
  *   SERVER or AGENT(name, form, pattern, help, members of struct pr_hop_kind...)
  *
  * The deliverer connects to a SERVER. An AGENT is final, and delivers with `dlv_agent_NAME` (deliverer/agent), which
- * only the deliverer links. The functions that rows name are in hop_kinds.c. The pattern is for the JSON schema. */
+ * only the deliverer links. The functions that rows name are in parse/value_agent.c. The pattern is for the JSON
+ * schema. */
 #ifndef PR_CONF_HOP_KINDS_H
 #define PR_CONF_HOP_KINDS_H
 

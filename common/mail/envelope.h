@@ -75,7 +75,6 @@ struct mail_envelope {
     bool smtputf8;
     bool requiretls;   /* RFC 8689: only over TLS, and only to hosts that keep to this too */
     bool tls_optional; /* its header says TLS-Required: No */
-    bool callout;      /* it only asks the next hop whether its recipient exists, and ends after RCPT */
     bool long_lines; /* the content has lines of more than 998 octets */
     bool needs_words; /* see common/mail/mime/header_words.h; only for a content sent in parts, as long_lines */
     struct pr_slice tenant; /* "default": none was named */

@@ -36,8 +36,8 @@ void pr_wire_envelope_encode(const struct mail_envelope *e, struct pr_buf *out)
     Postrider__Envelope p = POSTRIDER__ENVELOPE__INIT;
     p.sender = pb_from(e->sender);
     p.envid = pb_from(e->envid);
-    p.kind = e->callout ? MAIL_KIND_CALLOUT : e->kind;
-    p.ret = p.kind == MAIL_KIND_CALLOUT ? WIRE_CALLOUT_RET : (uint32_t)e->ret;
+    p.kind = e->kind;
+    p.ret = e->kind == MAIL_KIND_CALLOUT ? WIRE_CALLOUT_RET : (uint32_t)e->ret;
     p.body = e->body;
     p.smtputf8 = e->smtputf8;
     p.tenant = pb_from(e->tenant);
@@ -89,7 +89,6 @@ int pr_wire_envelope_decode(struct pr_slice in, struct pr_arena *arena, struct m
         .sender = pb_slice(p->sender),
         .envid = pb_slice(p->envid),
         .ret = p->ret == WIRE_CALLOUT_RET ? MAIL_RET_DEFAULT : (enum mail_ret)p->ret,
-        .callout = p->ret == WIRE_CALLOUT_RET,
         .kind = p->ret == WIRE_CALLOUT_RET ? MAIL_KIND_CALLOUT : (enum mail_kind)p->kind,
         .body = (enum mail_body_type)p->body,
         .smtputf8 = p->smtputf8,

@@ -34,7 +34,7 @@ enum {
     WIRE_LEVEL_ANYWHERE = 8, /* queue: times and priorities of mail, counts for TLS reports */
     WIRE_LEVEL_EVENTS = 9,   /* queue: the event log and the suppression lists */
     WIRE_LEVEL_ISOLATION = 10, /* scopes of back-offs, loans of allowances, repair of replicas */
-    WIRE_LEVEL_TYPED_FRAMES = 11, /* frames between schedulers are protobuf messages with a type */
+    WIRE_LEVEL_TYPED_FRAMES = 11, /* frames between schedulers are protobuf messages with a type; commands may state a kind */
 };
 
 bool pr_wire_version_supported(uint32_t version);

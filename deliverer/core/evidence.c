@@ -35,7 +35,7 @@ struct dlv_evidence dlv_evidence_of(struct dlv_mail *m)
         if (dlv_backoff_is_wide(m->about))
             m->wait_ms = 0;
         return (struct dlv_evidence){
-            .kind = DLV_EVIDENCE_ANSWER, .rcpt = delivered, .delivered = !m->envelope->callout};
+            .kind = DLV_EVIDENCE_ANSWER, .rcpt = delivered, .delivered = pr_mail_kind(m->envelope->kind)->counted};
     }
     if (deferred != none && (backs_off(m) || m->scope == MAIL_SCOPE_SITE))
         return (struct dlv_evidence){.kind = DLV_EVIDENCE_FAILURE, .rcpt = deferred};

@@ -79,7 +79,7 @@ static void report_callout(struct dlv_worker *w, const struct job *job)
 
 void dlv_report_delivery(struct dlv_worker *w, const struct job *job)
 {
-    if (job->envelope.callout) {
+    if (job->envelope.kind == MAIL_KIND_CALLOUT) {
         report_callout(w, job);
         return;
     }

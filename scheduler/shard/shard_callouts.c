@@ -1,5 +1,4 @@
-/* The end of a callout: a message that only asks the next hop whether an address exists. Whatever the answer is, it is final: it becomes
- * a note for the ingress nodes, and the message ends without a report. */
+/* The answer to a callout becomes a note for the ingress nodes. */
 #include "scheduler/shard/shard_callouts.h"
 
 #include "common/mail/callout.h"
@@ -22,7 +21,7 @@ static struct mail_callout_answer answer_of(const struct wire_result *in, const 
     return a;
 }
 
-void sched_shard_callout_over(struct shard *s, const struct wire_result *in, struct pr_slice address, struct cmd_rcpt_result *out)
+void sched_shard_callout_over(struct shard *s, const struct wire_result *in, struct pr_slice address)
 {
     const struct pr_config *c = s->config;
     const struct wire_rcpt_result *r = &in->rcpts[0];
@@ -40,7 +39,4 @@ void sched_shard_callout_over(struct shard *s, const struct wire_result *in, str
         sched_shard_note(s, pr_buf_slice(&key), pr_buf_slice(&value), 0, lifetimes[a.says]);
     pr_buf_fini(&key);
     pr_buf_fini(&value);
-    if (out->outcome != MAIL_OUTCOME_DELIVERED)
-        out->outcome = MAIL_OUTCOME_PERM;
-    out->no_report = out->outcome == MAIL_OUTCOME_PERM;
 }

@@ -4,8 +4,7 @@
 
 #include "scheduler/shard/shard_internal.h"
 
-/* The next hop has answered; changes out so that the message ends. */
-void sched_shard_callout_over(struct shard *s, const struct wire_result *in, struct pr_slice address,
-                              struct cmd_rcpt_result *out);
+/* The next hop has answered: writes the note about the address. */
+void sched_shard_callout_over(struct shard *s, const struct wire_result *in, struct pr_slice address);
 
 #endif

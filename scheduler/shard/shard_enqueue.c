@@ -99,7 +99,7 @@ static void fini(struct shard *s)
 struct enqueue_wait {
     struct shard_asker asker;
     bool api;                   /* arrived over HTTP */
-    bool callout;               /* a question to the next hop, which counts as no mail */
+    bool counted;               /* in the metrics of mail */
     struct sched_ref *reserved; /* attempts reserved by sched_propose; owned */
     size_t n_reserved;
 };
@@ -120,7 +120,7 @@ static void enqueue_applied(struct shard *s, void *data, const struct fsm_effect
         return;
     }
     sched_shard_note_queued(s, f->msg.msg_id);
-    if (!w->callout)
+    if (w->counted)
         pr_metric_inc1(s->o.metrics, SM_ENQUEUED, w->api ? SM_ORIGIN_API : SM_ORIGIN_SMTP);
     pr_free(w->reserved);
     sched_shard_acknowledge(s, &w->asker, WIRE_ACK_OK, f->msg.msg_id);
@@ -219,8 +219,7 @@ static void enqueue_item(struct shard *s, const struct shard_asker *asker, const
 {
     struct pr_now now = sched_shard_now(s);
     struct cmd_group *groups = pr_arena_zalloc(&s->turn, it->n_groups * sizeof *groups);
-    struct enqueue_wait w = {.asker = *asker, .api = it->api,
-                             .callout = it->size_bytes <= 2 /* an empty line; mail has a Received field at least */};
+    struct enqueue_wait w = {.asker = *asker, .api = it->api, .counted = pr_mail_kind(it->kind)->counted};
     for (size_t g = 0; g < it->n_groups; g++)
         groups[g] = (struct cmd_group){.domain = it->groups[g].domain,
                                        .encoded = it->groups[g].encoded,
@@ -230,6 +229,8 @@ static void enqueue_item(struct shard *s, const struct shard_asker *asker, const
     struct sched_times times = sched_shard_times(s, it->envelope, now.wall.ms);
     struct cmd c = {.type = CMD_ENQUEUE,
                     .enqueue = {.msg_id = sched_shard_next_id(s, now.wall),
+                                .kind = it->kind,
+                                .states_kind = sched_shard_may_use(s, WIRE_LEVEL_TYPED_FRAMES),
                                 .received_ms = now.wall.ms,
                                 .class_ = it->class_,
                                 .tenant = it->tenant,

@@ -70,7 +70,7 @@ struct result_wait {
     struct sched_ref ref;
     enum sm_end end; /* how the message ends, if this ends it */
     bool withheld;   /* the leader's own result, for a job that it has not sent to peer.lane_id */
-    bool callout;    /* a question to the next hop, which counts as no mail */
+    enum mail_kind kind;
     bool failed;     /* some recipients */
     bool bounce;     /* the command contains a DSN */
     bool check;      /* the message's check time has passed */
@@ -90,7 +90,7 @@ static void result_applied(struct shard *s, void *data, const struct fsm_effect 
 static void result_caused(struct shard *s, void *data, const struct fsm_effect *f)
 {
     const struct result_wait *w = data;
-    sched_shard_note_effect(s, f, w->ref.msg_id, w->end, !w->callout);
+    sched_shard_note_effect(s, f, w->ref.msg_id, w->end, pr_mail_kind(w->kind)->counted);
 }
 
 /* The core must hear of a result after the rows that it stored. */
@@ -168,15 +168,15 @@ static bool take_outcomes(struct shard *s, struct work *w)
         /* The connection was lost between the final dot and its reply. A possible duplicate is better than a lost
          * message, so try again. */
         enum mail_outcome outcome = r->outcome == MAIL_OUTCOME_UNKNOWN ? MAIL_OUTCOME_TEMP : r->outcome;
+        if (outcome == MAIL_OUTCOME_TEMP && !pr_mail_kind(w->envelope.kind)->retried)
+            outcome = MAIL_OUTCOME_PERM;
         w->out[i] = (struct cmd_rcpt_result){.index = r->index,
                                              .outcome = outcome,
                                              .code = r->code,
                                              .enhanced = r->enhanced,
                                              .diagnostic = pr_slice_head(r->diagnostic, CMD_TEXT_MAX)};
-        if (w->readable && w->envelope.callout) {
-            sched_shard_callout_over(s, w->in, w->rcpts.rcpts[r->index].address, &w->out[i]);
-            outcome = w->out[i].outcome;
-        }
+        if (w->envelope.kind == MAIL_KIND_CALLOUT)
+            sched_shard_callout_over(s, w->in, w->rcpts.rcpts[r->index].address);
         if (w->rcpts.rcpts[r->index].status != MAIL_RCPT_PENDING)
             continue;
         w->n_open++;
@@ -354,7 +354,7 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
     struct result_wait wait = {.peer = *from,
                                .ref = ref,
                                .end = w.n_failed > 0 ? failure : SM_END_DELIVERED,
-                               .callout = w.readable && w.envelope.callout,
+                               .kind = w.envelope.kind,
                                .failed = w.n_failed > 0,
                                .bounce = c.result.bounce != NULL,
                                .check = w.n_pending > 0 && sched_shard_now(s).wall.ms >= w.msg.check_ms};

@@ -1,4 +1,4 @@
-/* hop_kinds.c - reads and checks next hops by the rows of hop_kinds.h. Addresses of servers are read in parse/value_net.c. */
+/* value_agent.c - reads and checks next hops by the rows of hop_kinds.h. Addresses of servers are read in value_net.c. */
 #include "common/conf/hop_kinds.h"
 
 #include <sys/stat.h>
@@ -194,6 +194,5 @@ int pr_conf_parse_route(struct pr_slice s, struct pr_arena *arena, struct pr_con
     ret->text = r.text;
     ret->implicit_tls = r.implicit_tls;
     ret->target = r.target;
-    ret->agent = pr_route_kind(&r)->retry_after ? PR_AGENT_HTTP : PR_AGENT_NONE;
     return PR_OK;
 }

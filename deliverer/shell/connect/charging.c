@@ -88,7 +88,7 @@ static void heed_retry_after(struct dlv_worker *w, struct job *job, size_t rcpt,
 {
     struct dlv_mail *m = &job->mail;
     if (rcpt == job->group.n_rcpts || job->conn == NULL || job->conn->hop == NULL ||
-        job->conn->hop->agent != PR_AGENT_HTTP)
+        !pr_route_kind(job->conn->hop)->retry_after)
         return;
     struct pr_slice text = m->results[rcpt].diagnostic, rest, words = PR_SLICE_LIT(DLV_AGENT_RETRY_AFTER);
     size_t at = pr_slice_find_slice(pr_slice_cut(text, ':', &rest), words);

@@ -12,6 +12,7 @@
 #include "common/base/map.h"
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
+#include "common/wire/old_callout.h"
 #include "ingress/cluster/callout.h"
 #include "ingress/shell/stages/upload_route.h"
 #include "ingress/shell/worker_internal.h"
@@ -78,7 +79,7 @@ static void send_callout(struct callout *x, struct pr_slice address)
     const struct pr_config *c = w->policy->config;
     const struct mail_rcpt rcpt = {.address = pr_arena_dup(&x->arena, address), .notify = MAIL_NOTIFY_NEVER};
     struct pr_buf body = {0};
-    struct mail_envelope e = {.callout = true,
+    struct mail_envelope e = {.kind = MAIL_KIND_CALLOUT,
                               .sender = pr_arena_dup(&x->arena, pr_slice_str(c->ingress.callouts.sender)),
                               .smtputf8 = !pr_is_ascii(address),
                               .tenant = PR_SLICE_LIT("default"),
@@ -86,9 +87,9 @@ static void send_callout(struct callout *x, struct pr_slice address)
                               .pool = PR_SLICE_LIT("default"),
                               .protocol = PR_SLICE_LIT("callout"),
                               .arrival = pr_clock_now().wall,
-                              .size_bytes = 2};
+                              .size_bytes = sizeof WIRE_CALLOUT_CONTENT - 1};
     pr_mail_envelope_group(&e, &rcpt, 1, pr_slice_str(c->hostname), &x->arena);
-    pr_buf_str(&body, "\r\n");
+    pr_buf_str(&body, WIRE_CALLOUT_CONTENT);
     x->upload = ing_upload_open(w->spool, x, body.len);
     ing_upload_own(x->upload, &ops);
     ing_upload_place(x->upload, x->key);
@@ -257,7 +258,7 @@ void ing_callouts_tick(struct callouts *c)
     }
     while ((it = pr_list_first(&c->by_age)) != NULL) {
         struct callout *x = pr_list_entry(it, struct callout, link);
-        if (x->upload != NULL || pr_mono_since(now, x->began) < ING_CALLOUT_LIFETIME_MS)
+        if (x->upload != NULL || pr_mono_since(now, x->began) < pr_mail_kind(MAIL_KIND_CALLOUT)->lifetime_ms)
             break;
         callout_free(x);
     }

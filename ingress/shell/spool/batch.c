@@ -48,7 +48,8 @@ static void fill_item(struct upload *u, struct pr_arena *arena, struct wire_enqu
         .body_id = u->parts.body_id,
         .n_chunks = u->parts.body_id == 0 ? 0 : u->parts.next_seq,
         .size_bytes = u->item.bytes,
-        .lifetime_ms = u->meta.callout ? ING_CALLOUT_LIFETIME_MS : 0,
+        .kind = u->meta.kind,
+        .lifetime_ms = pr_mail_kind(u->meta.kind)->lifetime_ms,
     };
     for (size_t i = 0; i < u->meta.n_groups; i++) {
         const struct upload_group *g = &u->meta.groups[i];

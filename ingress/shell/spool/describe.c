@@ -99,7 +99,7 @@ static void describe_events(struct upload *u, struct pr_slice last, struct mail_
 {
     const struct pr_config *c = u->spool->config;
     struct feedback_facts facts;
-    if (!is_on(u->spool) || e->callout) {
+    if (!is_on(u->spool) || !pr_mail_kind(e->kind)->has_events) {
         e->list = pr_slice(NULL, 0);
         return;
     }

@@ -103,7 +103,6 @@ void ing_upload_own(struct upload *u, const struct spool_owner *ops);
 bool ing_upload_bind(struct upload *u, const struct wire_token *token, uint64_t request);
 /* Call before the first byte: the message goes to the shard that keeps the note with this key. */
 void ing_upload_place(struct upload *u, struct pr_slice key);
-enum { ING_CALLOUT_LIFETIME_MS = 60 * 1000 }; /* of a message with envelope.callout */
 /* Text for the Received field; lives as long as the upload. */
 struct pr_slice ing_upload_token(const struct upload *u);
 /* Call before the first byte: computes the body hash of DKIM (RFC 6376) on the way for a body too large to travel with

@@ -84,7 +84,7 @@ struct upload_meta {
     size_t n_groups;
     enum mail_class class_;
     bool api; /* arrived over HTTP */
-    bool callout;
+    enum mail_kind kind;
     bool tells; /* there is no message: the bytes are heard events */
     bool hold;
 };

@@ -154,7 +154,7 @@ static void encode(struct upload *u, const struct mail_envelope *e)
     u->meta.envelope_len = u->meta.bytes.len;
     u->meta.class_ = e->class_;
     u->meta.hold = e->hold.len > 0;
-    u->meta.callout = e->callout;
+    u->meta.kind = e->kind;
     u->meta.api = pr_slice_starts(e->protocol, PR_SLICE_LIT("HTTP"));
     /* Counts against the window. A body sent in parts is stored already, but the shard still gives its size back. */
     u->item.bytes = e->size_bytes;

@@ -289,7 +289,7 @@ static void on_connect(struct pr_stream *s, int status)
     struct upload_proxy *p = pr_stream_data(s);
     const struct pr_config *c = p->lookups->config;
     uint64_t ms = c->ingress.proxy_filter.timeout_ms;
-    struct dlv_client_options o = {.name = pr_slice_str(c->hostname), .lmtp = pr_config_route(c, pr_slice_str(p->filter))->kind == PR_ROUTE_LMTP,
+    struct dlv_client_options o = {.name = pr_slice_str(c->hostname), .lmtp = pr_route_kind(pr_config_route(c, pr_slice_str(p->filter)))->final,
                                    .greeting_ms = ms, .command_ms = ms, .tls_ms = ms, .data_ms = ms, .block_ms = ms, .dot_ms = ANSWERS * ms, .quit_ms = ms};
     if (status != 0 || p->ended)
         return; /* on_close follows */

@@ -164,9 +164,11 @@ static bool is_double_bounce(struct pr_slice address) { return pr_slice_istarts(
 
 bool sched_shard_report_wanted(const struct shard *s, const struct mail_envelope *e, const struct mail_rcpt *r, enum mail_dsn_kind kind)
 {
+    if (!pr_mail_kind(e->kind)->reported)
+        return false;
     if (e->sender.len > 0)
         return pr_mail_dsn_wanted(r, kind);
-    return kind == MAIL_DSN_FAILURE && !e->callout && !is_double_bounce(r->address) && pr_config_notifies(s->config, PR_NOTICE_DOUBLE_BOUNCE);
+    return kind == MAIL_DSN_FAILURE && !is_double_bounce(r->address) && pr_config_notifies(s->config, PR_NOTICE_DOUBLE_BOUNCE);
 }
 
 static const struct cmd_enqueue *write_report(struct shard *s, const struct qread_msg *msg, struct mail_dsn d)
