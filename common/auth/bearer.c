@@ -2,6 +2,7 @@
 
 #include "common/auth/users.h"
 #include "common/base/json.h"
+#include "common/base/scan.h"
 #include "common/mail/text.h"
 
 static bool is_old(struct pr_slice mechanism) { return pr_slice_ieq_str(mechanism, "XOAUTH2"); }
@@ -11,10 +12,7 @@ bool pr_bearer_is(struct pr_slice mechanism) { return is_old(mechanism) || pr_sl
 /* b64token (RFC 6750 2.1) */
 static bool token_valid(struct pr_slice t)
 {
-    for (size_t i = 0; i < t.len; i++)
-        if (!pr_is_alnum(t.ptr[i]) && (t.ptr[i] == '\0' || strchr("-._~+/=", t.ptr[i]) == NULL))
-            return false;
-    return t.len > 0;
+    return pr_all_alnum(t, "-._~+/=") && t.len > 0;
 }
 
 /* saslname: "," and "=" are written =2C and =3D (RFC 5801 4) */

@@ -49,7 +49,7 @@ struct pr_login *pr_login_new(struct pr_slice name, struct pr_slice password)
     return l;
 }
 
-struct pr_login *pr_login_ref(struct pr_login *l)
+static struct pr_login *pr_login_ref(struct pr_login *l)
 {
     l->refs++;
     return l;

@@ -14,7 +14,6 @@ enum { PR_LOGIN_ITERATIONS_MAX = 200000 }; /* more would block the thread for to
 
 struct pr_login;
 struct pr_login *pr_login_new(struct pr_slice name, struct pr_slice password);
-struct pr_login *pr_login_ref(struct pr_login *l);
 void pr_login_unref(struct pr_login *l);
 struct pr_slice pr_login_name(const struct pr_login *l);
 /* A hash that differs if the name or password differs; valid within one process. */

@@ -62,7 +62,8 @@ static struct pr_slice all_words(struct pr_slice s)
     return all;
 }
 
-const char *pr_token_set(struct pr_token *t, struct pr_slice word, bool *ret_is)
+/* Reads a setting such as class=bulk into t. NULL: done; otherwise what is wrong. *ret_is: it is a setting, not a sender. */
+static const char *pr_token_set(struct pr_token *t, struct pr_slice word, bool *ret_is)
 {
     struct pr_slice value, key = pr_slice_cut(word, '=', &value);
     *ret_is = value.ptr != NULL && pr_slice_find(word, '@') == SIZE_MAX;

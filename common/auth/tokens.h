@@ -51,7 +51,5 @@ bool pr_token_derive(const struct pr_token *t, struct pr_slice key, uint64_t i, 
 /* Makes a new secret, and the line for the file with its line end. PR_EINVAL: name or tenant is not one word; PR_EIO:
  * no entropy. The caller may add settings and senders before the line end. */
 PR_MUST_USE int pr_token_make(struct pr_slice name, struct pr_slice tenant, struct pr_buf *ret_secret, struct pr_buf *ret_line);
-/* Reads a setting such as class=bulk into t. NULL: done; otherwise what is wrong. *ret_is: it is a setting, not a sender. */
-const char *pr_token_set(struct pr_token *t, struct pr_slice word, bool *ret_is);
 
 #endif

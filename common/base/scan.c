@@ -65,3 +65,19 @@ struct pr_slice pr_utf8_head(struct pr_slice s, size_t max)
         max--;
     return pr_slice_head(s, max);
 }
+
+bool pr_domain_within(struct pr_slice name, struct pr_slice domain)
+{
+    return pr_slice_iends(name, domain) && (name.len == domain.len || name.ptr[name.len - domain.len - 1] == '.');
+}
+
+void pr_add_quoted(struct pr_slice s, struct pr_buf *out)
+{
+    pr_buf_char(out, '"');
+    for (size_t i = 0; i < s.len; i++) {
+        if (s.ptr[i] == '"' || s.ptr[i] == '\\')
+            pr_buf_char(out, '\\');
+        pr_buf_char(out, s.ptr[i]);
+    }
+    pr_buf_char(out, '"');
+}

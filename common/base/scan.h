@@ -4,7 +4,7 @@
 #define PR_BASE_SCAN_H
 
 #include "common/base/alloc.h"
-#include "common/base/slice.h"
+#include "common/base/buf.h"
 
 /* Only letters, digits and characters of `also`. These are true of an empty text. */
 bool pr_all_alnum(struct pr_slice s, const char *also);
@@ -24,5 +24,9 @@ bool pr_name_listed(struct pr_slice s, char *const *names, size_t n);
 struct pr_slice pr_take_word(struct pr_slice *rest, const char *blanks);
 /* At most max octets, cut between characters of UTF-8. */
 struct pr_slice pr_utf8_head(struct pr_slice s, size_t max);
+/* Is the name that domain, or below it? Ignores case. */
+bool pr_domain_within(struct pr_slice name, struct pr_slice domain);
+/* Appends s in double quotes, with a backslash before each quote and backslash. */
+void pr_add_quoted(struct pr_slice s, struct pr_buf *out);
 
 #endif

@@ -1,5 +1,6 @@
 /* milters.c - addresses of milters in the forms that people bring from other mail servers. */
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/conf/impl.h"
 #include "common/conf/parse/value.h"
 
@@ -64,8 +65,5 @@ bool pr_conf_milter_applies(const struct pr_conf_milter *m, const char *listener
 {
     if (m->at.host == NULL && m->at.unix_path == NULL)
         return false;
-    for (size_t i = 0; i < m->n_listeners; i++)
-        if (strcmp(m->listeners[i], listener) == 0)
-            return true;
-    return m->n_listeners == 0;
+    return pr_name_listed(pr_slice_str(listener), m->listeners, m->n_listeners) || m->n_listeners == 0;
 }

@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "common/base/scan.h"
 #include "common/sys/clock.h"
 
 enum { WATCH_MS = 10000, ANSWER_LINES = 1000 };
@@ -105,10 +106,7 @@ static bool is_verb(struct pr_slice word)
 {
     static const char *const verbs[] = {"EHLO", "HELO", "LHLO", "MAIL", "RCPT", "DATA", "BDAT", "RSET", "NOOP", "QUIT", "VRFY", "HELP",
                                         "STARTTLS"};
-    for (size_t i = 0; i < PR_ARRAY_LEN(verbs); i++)
-        if (pr_slice_ieq_str(word, verbs[i]))
-            return true;
-    return false;
+    return PR_IS_ONE_OF(word, verbs);
 }
 
 static void client_line(struct dialogues *d, struct dialogue *x, const char *peer, struct pr_slice line)

@@ -118,7 +118,6 @@ void pr_stream_settle(struct pr_stream *s);
 
 /* stream_write.c */
 void pr_stream_flush_now(struct pr_stream *s);
-void pr_stream_drop_output(struct pr_stream *s);
 void pr_stream_release_buf(struct pr_stream *s, struct pr_buf *b);
 /* Gives an empty buffer the loop's spare memory before n bytes are written to it. */
 void pr_stream_use_spare(struct pr_stream *s, struct pr_buf *to, size_t n);

@@ -33,7 +33,7 @@ void pr_stream_use_spare(struct pr_stream *s, struct pr_buf *to, size_t n)
     }
 }
 
-void pr_stream_drop_output(struct pr_stream *s)
+static void pr_stream_drop_output(struct pr_stream *s)
 {
     pr_stream_release_buf(s, &s->clear);
     pr_stream_release_buf(s, &s->wire);

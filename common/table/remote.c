@@ -504,7 +504,7 @@ int pr_remote_open(const struct pr_conf_table *conf, const struct remote_type *t
     (void)pthread_mutex_init(&r->lock, NULL);
     pr_cond_init(&r->work);
     pr_cond_init(&r->left);
-    int rc = pr_remote_settings(conf, type, &r->arena, &r->set, notes);
+    int rc = pr_remote_settings(conf, &r->arena, &r->set, notes);
     if (rc == 0 && (rc = type->prepare(&r->set, &r->prepared, &why)) != 0)
         pr_buf_printf(&notes->text, "%s%s: %s", notes->text.len > 0 ? "\n" : "", conf->file != NULL ? conf->file : conf->name,
                       pr_buf_cstr(&why));

@@ -71,8 +71,8 @@ struct remote_type {
     void (*thread_end)(const void *prepared); /* or NULL */
 };
 /* remote_settings.c. Returns PR_E* with the reason; notes get warnings. */
-int pr_remote_settings(const struct pr_conf_table *conf, const struct remote_type *type, struct pr_arena *arena,
-                       struct remote_settings *ret, struct pr_table_notes *notes);
+int pr_remote_settings(const struct pr_conf_table *conf, struct pr_arena *arena, struct remote_settings *ret,
+                       struct pr_table_notes *notes);
 struct pr_claims_rules pr_remote_claims(const struct remote_settings *s);
 uint64_t pr_remote_mark(const struct remote_settings *s);
 

@@ -253,8 +253,7 @@ static int read_lines(struct reading *r, const char *file, struct pr_slice text,
     return rc;
 }
 
-static int from_file(const char *file, const struct remote_type *type, struct pr_arena *arena, struct remote_settings *s,
-                     struct pr_table_notes *notes)
+static int from_file(const char *file, struct pr_arena *arena, struct remote_settings *s, struct pr_table_notes *notes)
 {
     struct reading r = {.arena = arena, .set = s};
     struct pr_buf text = {0};
@@ -276,7 +275,6 @@ static int from_file(const char *file, const struct remote_type *type, struct pr
     for (size_t i = 0; i < s->n_servers; i++)
         if (s->servers[i].port == 0)
             s->servers[i].port = (uint16_t)r.port;
-    (void)type;
     return rc;
 }
 
@@ -322,12 +320,12 @@ static size_t server_in_clear(enum pr_table_type type, const struct remote_setti
     return 0;
 }
 
-int pr_remote_settings(const struct pr_conf_table *conf, const struct remote_type *type, struct pr_arena *arena,
-                       struct remote_settings *ret, struct pr_table_notes *notes)
+int pr_remote_settings(const struct pr_conf_table *conf, struct pr_arena *arena, struct remote_settings *ret,
+                       struct pr_table_notes *notes)
 {
     *ret = (struct remote_settings){.name = pr_arena_cstr(arena, pr_slice_str(conf->name)), .timeout_ms = conf->timeout_ms,
                                     .connections = conf->connections, .tls = conf->tls, .tls_ca = copy(arena, pr_slice_str(conf->tls_ca))};
-    int rc = conf->file != NULL ? from_file(conf->file, type, arena, ret, notes) : from_conf(conf, arena, ret, notes);
+    int rc = conf->file != NULL ? from_file(conf->file, arena, ret, notes) : from_conf(conf, arena, ret, notes);
     if (conf->type == PR_TABLE_LDAP && ret->attributes.n == 0)
         add_item(arena, &ret->attributes, PR_SLICE_LIT("maildrop"));
     if (conf->type == PR_TABLE_LDAP && ret->query == NULL)

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/base/alloc.h"
 #include "common/table/template.h"
 
 /* Finds the end of the literal that begins at text[i], and appends its content with quotes and backslashes resolved. Returns the
@@ -110,4 +111,24 @@ bool pr_sql_values(const struct sql_query *q, struct pr_slice key, struct pr_buf
         if (!pr_template_fill(pr_buf_slice(&q->templates[i]), key, NULL, &values[i]))
             return false;
     return true;
+}
+
+void pr_sql_release(void *prepared)
+{
+    pr_sql_fini(prepared);
+    pr_free(prepared);
+}
+
+int pr_sql_prepare(const char *query, enum sql_dialect dialect, const struct library *library, void *functions, struct sql_query *prepared,
+                   void **ret, struct pr_buf *reterr_why)
+{
+    const char *why = query == NULL ? "there is no query" : pr_sql_parse(prepared, dialect, pr_slice_str(query));
+    int rc = why != NULL ? PR_EPARSE : pr_library_load(library, functions, reterr_why);
+    if (why != NULL)
+        pr_buf_str(reterr_why, why);
+    if (rc != 0)
+        pr_sql_release(prepared);
+    else
+        *ret = prepared;
+    return rc;
 }

@@ -9,7 +9,7 @@
 #ifndef PR_TABLE_SQL_H
 #define PR_TABLE_SQL_H
 
-#include "common/base/buf.h"
+#include "common/net/client/library.h"
 
 enum { SQL_VALUES_MAX = 32 };
 enum sql_dialect { SQL_MYSQL, SQL_PGSQL };
@@ -26,5 +26,11 @@ void pr_sql_fini(struct sql_query *q);
 /* Fills values[i] (empty at the start) for each placeholder. False: there is nothing to look up, because the key lacks a part that
  * the query uses, or no text in a database can be equal to it (NUL, not UTF-8). */
 bool pr_sql_values(const struct sql_query *q, struct pr_slice key, struct pr_buf *values);
+
+/* For `prepare` of struct remote_type: parses the query and loads the library. `prepared` is on the heap and begins with the query; it
+ * becomes *ret or is released. */
+int pr_sql_prepare(const char *query, enum sql_dialect dialect, const struct library *library, void *functions, struct sql_query *prepared,
+                   void **ret, struct pr_buf *reterr_why);
+void pr_sql_release(void *prepared);
 
 #endif

@@ -11,7 +11,8 @@
 #include "common/base/assert.h"
 #include "deliverer/core/lane_internal.h"
 
-struct dlv_gate *dlv_gate_get(struct dlv_lane *l, uint32_t shard)
+/* NULL: out of range. */
+static struct dlv_gate *dlv_gate_get(struct dlv_lane *l, uint32_t shard)
 {
     if (shard >= DLV_SHARDS_MAX)
         return NULL;

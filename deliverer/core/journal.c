@@ -17,7 +17,7 @@ void dlv_journal_mark(uint8_t bits[DLV_JOURNAL_BITS], size_t i, bool on)
         bits[i / 8] &= (uint8_t)~bit;
 }
 
-bool dlv_journal_marked(const uint8_t bits[DLV_JOURNAL_BITS], size_t i)
+static bool dlv_journal_marked(const uint8_t bits[DLV_JOURNAL_BITS], size_t i)
 {
     return (bits[i / 8] >> (i % 8) & 1) != 0;
 }

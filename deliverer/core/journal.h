@@ -28,7 +28,6 @@ struct dlv_journal_record {
 };
 
 void dlv_journal_mark(uint8_t bits[DLV_JOURNAL_BITS], size_t i, bool on);
-bool dlv_journal_marked(const uint8_t bits[DLV_JOURNAL_BITS], size_t i);
 /* The checksum is written last, so a partly written record fails the check. */
 void dlv_journal_encode(const struct dlv_journal_record *r, uint8_t out[DLV_JOURNAL_RECORD]);
 /* PR_ENOTFOUND: the slot is empty (all zero). PR_ECORRUPT: partly written, or not a record. */

@@ -71,10 +71,9 @@ void dlv_lane_full(struct dlv_lane *l, bool full)
     l->full = full;
 }
 
-void dlv_lane_drain(struct dlv_lane *l, pr_mono now)
+void dlv_lane_drain(struct dlv_lane *l)
 {
     struct pr_list *it, *tmp;
-    (void)now;
     l->drained = true;
     pr_list_foreach(it, tmp, &l->all)
     {
@@ -84,9 +83,8 @@ void dlv_lane_drain(struct dlv_lane *l, pr_mono now)
     }
 }
 
-void dlv_lane_lost(struct dlv_lane *l, uint32_t node, pr_mono now)
+void dlv_lane_lost(struct dlv_lane *l, uint32_t node)
 {
-    (void)now;
     for (unsigned i = 0; i < DLV_SHARDS_MAX; i++) {
         if (l->shards[i] == NULL || !l->shards[i]->led || l->shards[i]->node != node)
             continue;

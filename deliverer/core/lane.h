@@ -114,11 +114,11 @@ void dlv_lane_full(struct dlv_lane *l, bool full);
 /* Sets whether the caller is behind with the connections that it has: then no more are opened. */
 void dlv_lane_behind(struct dlv_lane *l, bool behind);
 /* Accepts no new work: unstarted jobs are given back, and the lane wants no more slots. */
-void dlv_lane_drain(struct dlv_lane *l, pr_mono now);
+void dlv_lane_drain(struct dlv_lane *l);
 
 /* There is a new connection to a node, with a new HELLO: for the shards it leads, credit counts from zero and
  * inventories are due again. Other shards are not affected. */
-void dlv_lane_lost(struct dlv_lane *l, uint32_t node, pr_mono now);
+void dlv_lane_lost(struct dlv_lane *l, uint32_t node);
 
 /* --- shards --- */
 /* A node (any number chosen by the caller) reports whether it leads a shard. Returns true when the leader speaks to

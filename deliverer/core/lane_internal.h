@@ -252,8 +252,6 @@ void dlv_credit_explain(struct dlv_lane *l, struct dlv_dest *d);
 void dlv_credit_begin(struct dlv_lane *l, struct dlv_shard *s);
 
 /* gate.c */
-/* NULL: out of range. */
-struct dlv_gate *dlv_gate_get(struct dlv_lane *l, uint32_t shard);
 /* Connects a new destination with its gate; gate_leave ends that. */
 void dlv_gate_join(struct dlv_lane *l, struct dlv_dest *d);
 void dlv_gate_leave(struct dlv_dest *d);

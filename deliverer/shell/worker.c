@@ -347,7 +347,7 @@ static void on_stop(struct pr_worker *thread, void *data)
         return;
     w->stopping = true;
     w->stop_deadline = pr_mono_add(pr_clock_now().mono, STOP_RUNNING_MS);
-    dlv_lane_drain(w->lane, pr_clock_now().mono);
+    dlv_lane_drain(w->lane);
     dlv_worker_touch(w);
 }
 

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/json.h"
 #include "deploy/cli/cli.h"
@@ -37,10 +37,7 @@ void cli_clean(struct pr_slice s, struct pr_buf *out)
 
 static void add(struct cli_table *t, char *cell)
 {
-    if (t->n_cells == t->cap) {
-        t->cap = t->cap == 0 ? 256 : t->cap * 2;
-        t->cells = pr_realloc(t->cells, t->cap * sizeof *t->cells);
-    }
+    PR_ARRAY_GROW(t->cells, t->n_cells, t->cap, 256);
     t->cells[t->n_cells++] = cell;
 }
 

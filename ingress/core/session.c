@@ -439,16 +439,6 @@ pr_mono ing_session_deadline(const struct ing_session *s)
     return state == ING_DATA || state == ING_CHUNK || state == ING_SKIP ? ing_pace_deadline(s) : s->until;
 }
 
-bool ing_session_closed(const struct ing_session *s)
-{
-    return s->closing;
-}
-
-bool ing_session_idle(const struct ing_session *s)
-{
-    return s->tx == NULL;
-}
-
 bool ing_session_rests(const struct ing_session *s)
 {
     return s->tx == NULL && (ing_state(s) == ING_START || ing_state(s) == ING_READY);

@@ -347,9 +347,6 @@ void ing_session_use(struct ing_session *s, const struct ing_options *options, p
 void ing_session_belongs(struct ing_session *s, struct pr_slice tenant, const struct ing_party *party);
 /* When to step with ING_EV_DEADLINE; PR_MONO_NEVER if not at all. */
 pr_mono ing_session_deadline(const struct ing_session *s);
-bool ing_session_closed(const struct ing_session *s);
-/* True between transactions, when no message is under way. */
-bool ing_session_idle(const struct ing_session *s);
 /* True if it waits for a command that begins something new: the options may be any others then. */
 bool ing_session_rests(const struct ing_session *s);
 const char *ing_session_state_name(const struct ing_session *s);

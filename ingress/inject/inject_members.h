@@ -14,8 +14,6 @@ static inline struct pr_slice inject_text_of(const json_t *s)
     return pr_slice(json_string_value(s), json_string_length(s));
 }
 
-/* Returns NULL for a missing member and also for null, which programs write for empty fields. */
-const json_t *ing_inject_member(const json_t *o, const char *key);
 /* Checks that o has no members but these. where: "" for the request itself. */
 bool ing_inject_known(struct inject_request *r, const char *where, const json_t *o, const char *const *names, size_t n);
 /* If the member is missing, the text stays unchanged. A line has no control characters. */

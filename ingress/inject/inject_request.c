@@ -28,7 +28,8 @@ bool ing_inject_fail(struct inject_request *r, unsigned status, const char *fmt,
 
 /* ---- members ---- */
 
-const json_t *ing_inject_member(const json_t *o, const char *key)
+/* Returns NULL for a missing member and also for null, which programs write for empty fields. */
+static const json_t *ing_inject_member(const json_t *o, const char *key)
 {
     const json_t *v = json_object_get(o, key);
     return json_is_null(v) ? NULL : v;

@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/conf/shares.h"
 #include "common/sys/in_hand.h"
 #include "common/daemon/daemon_bus.h"
@@ -251,10 +251,7 @@ static void show_certificates(struct node *n)
         const struct policy_listener *l = &n->policy->listeners[i];
         struct pr_conf_certificate cert;
         for (size_t j = 0; l->tls != NULL && pr_conf_listener_certificate(n->policy->config, l->conf, j, &cert); j++) {
-            if (count == cap) {
-                cap = cap == 0 ? 16 : cap * 2;
-                ends = pr_realloc(ends, cap * sizeof *ends);
-            }
+            PR_ARRAY_GROW(ends, count, cap, 16);
             ends[count++] = (struct pr_metric_named){.names = {pr_slice_str(cert.name)}, .value = pr_tls_not_after(l->tls, j)};
         }
     }

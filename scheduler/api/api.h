@@ -93,7 +93,6 @@ void sched_api_balance(void *data, const struct pr_http_request *req, struct pr_
 /* False after an error reply: the event log is off and empty, or the shards do not run yet. */
 bool sched_api_has_log(struct node *n, struct pr_http_response *out);
 void sched_api_flow(void *data, const struct pr_http_request *req, struct pr_http_response *out);
-void sched_api_audit_list(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_actions(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_flush(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_config(void *data, const struct pr_http_request *req, struct pr_http_response *out);
@@ -165,7 +164,6 @@ struct pr_slice sched_api_destination_of(const struct pr_config *config, struct 
                                          struct pr_buf *scratch);
 /* A destination that a person names, as it is in that list: domains and next hops may be written in any spelling. */
 struct pr_slice sched_api_destination_plain(const struct pr_config *config, struct pr_slice text, struct pr_buf *scratch);
-bool sched_api_filter_matches(const struct api_filter *f, const struct api_row *row, uint64_t now_ms);
 PR_MUST_USE int sched_api_state_parse(const char *text, enum api_state *ret);
 
 /* Calls fn for matching rows in order, shard by shard, from *cursor ("" to start). Stops when fn returns false, after

@@ -1,7 +1,7 @@
 /* POST /api/v1/actions and /api/v1/flush: operators' actions on messages. */
 #include <jansson.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/json.h"
 #include "common/conf/site.h"
 #include "common/mail/address.h"
@@ -58,10 +58,7 @@ static void note_domain(struct selection *x, struct pr_slice domain)
 
 static void select_id(struct selection *x, uint32_t shard, uint64_t msg_id)
 {
-    if (x->n[shard] == x->cap[shard]) {
-        x->cap[shard] = x->cap[shard] == 0 ? 64 : x->cap[shard] * 2;
-        x->ids[shard] = pr_realloc(x->ids[shard], x->cap[shard] * sizeof(uint64_t));
-    }
+    PR_ARRAY_GROW(x->ids[shard], x->n[shard], x->cap[shard], 64);
     x->ids[shard][x->n[shard]++] = msg_id;
     if (x->total < SAMPLE)
         pr_wire_queue_id_format(shard, msg_id, x->sample[x->total]);

@@ -2,7 +2,7 @@
  * Each shard is read at one instant, and a recipient never leaves its shard, so the sums are exact while mail flows. */
 #include <stdlib.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/json.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
@@ -26,10 +26,7 @@ struct books {
 static void on_tenant(void *data, struct pr_slice tenant, const struct event_balance *balance)
 {
     struct books *b = data;
-    if (b->n == b->cap) {
-        b->cap = b->cap == 0 ? 16 : b->cap * 2;
-        b->items = pr_realloc(b->items, b->cap * sizeof *b->items);
-    }
+    PR_ARRAY_GROW(b->items, b->n, b->cap, 16);
     b->items[b->n++] = (struct account){pr_arena_dup(&b->arena, tenant), *balance, (uint64_t)llabs(pr_event_difference(balance))};
 }
 

@@ -47,7 +47,7 @@ static void schema(void *data, const struct pr_http_request *req, struct pr_http
     pr_conf_json_schema(&out->body);
 }
 
-void sched_api_audit_list(void *data, const struct pr_http_request *req, struct pr_http_response *out)
+static void sched_api_audit_list(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
     (void)req;

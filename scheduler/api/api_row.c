@@ -158,7 +158,7 @@ static bool any_destination(const struct api_filter *f, const struct api_row *ro
     return found;
 }
 
-bool sched_api_filter_matches(const struct api_filter *f, const struct api_row *row, uint64_t now_ms)
+static bool sched_api_filter_matches(const struct api_filter *f, const struct api_row *row, uint64_t now_ms)
 {
     return (!f->by_state || f->state == row->state) &&
            (f->older_than_ms == 0 || row->msg.received_ms + f->older_than_ms <= now_ms) &&

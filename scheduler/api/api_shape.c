@@ -4,7 +4,7 @@
  * largest destinations are read then, and only so many. What was not read is "unread". */
 #include <stdlib.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/json.h"
 #include "common/base/map.h"
 #include "common/mail/routing_key.h"
@@ -62,10 +62,7 @@ static struct shape *shape_of(struct shapes *x, struct pr_slice domain)
         s = pr_new(struct shape);
         s->name = pr_strndup(name.ptr, name.len);
         pr_map_put_str(&x->by_name, name, s);
-        if (x->n == x->cap) {
-            x->cap = x->cap == 0 ? 64 : x->cap * 2;
-            x->items = pr_realloc(x->items, x->cap * sizeof(struct shape *));
-        }
+        PR_ARRAY_GROW(x->items, x->n, x->cap, 64);
         x->items[x->n++] = s;
     }
     pr_buf_fini(&scratch);

@@ -85,7 +85,7 @@ struct dest *sched_dest_open(struct sched *s, struct pr_slice destination, struc
     return d;
 }
 
-void sched_dest_destroy(struct sched *s, struct dest *d)
+static void sched_dest_destroy(struct sched *s, struct dest *d)
 {
     struct pr_slice key = pr_slice(d->key, d->ref.pool.len + 1 + d->ref.destination.len);
     (void)pr_map_del_str(&s->dest_names, key);

@@ -336,7 +336,6 @@ struct dest *sched_dest_find(const struct sched *s, struct pr_slice destination,
 struct dest *sched_dest_open(struct sched *s, struct pr_slice destination, struct pr_slice pool);
 /* Frees the destination at the end of the step if nothing refers to it. */
 void sched_dest_release(struct sched *s, struct dest *d);
-void sched_dest_destroy(struct sched *s, struct dest *d);
 struct queue *sched_queue_get(struct sched *s, struct dest *d, enum mail_class class_, struct tenant *turns, uint32_t weight, bool counted);
 void sched_queue_release(struct sched *s, struct queue *q);
 void sched_dest_touch(struct sched *s, struct dest *d);
@@ -368,8 +367,6 @@ void sched_job_release(struct sched *s, struct job *j, bool lost);
 
 /* lane.c */
 struct lane *sched_lane_get(struct sched *s, uint64_t holder);
-void sched_lane_disconnect(struct sched *s, struct lane *l);
-void sched_lane_destroy(struct sched *s, struct lane *l);
 /* Releases jobs whose hold time is over, and forgets lanes without connection and jobs. */
 void sched_lanes_expire(struct sched *s);
 void sched_refused_wake(struct sched *s);

@@ -156,7 +156,7 @@ void sched_credit(struct sched *s, struct pr_now now, uint32_t lane, struct pr_s
     sched_step_end(s);
 }
 
-void sched_lane_disconnect(struct sched *s, struct lane *l)
+static void sched_lane_disconnect(struct sched *s, struct lane *l)
 {
     struct pr_list *it, *tmp;
     pr_list_foreach(it, tmp, &l->jobs) {
@@ -245,7 +245,7 @@ void sched_lease_found(struct sched *s, struct pr_now now, const struct sched_le
     sched_step_end(s);
 }
 
-void sched_lane_destroy(struct sched *s, struct lane *l)
+static void sched_lane_destroy(struct sched *s, struct lane *l)
 {
     pr_list_remove(&l->link);
     (void)pr_map_del(&s->lanes_by_holder, l->holder);

@@ -190,13 +190,11 @@ uint64_t sched_site_rate_room(const struct gate *g, const struct path *p);
 bool sched_path_withheld(const struct gate *g, const struct path *p);
 
 /* gate_state.c */
-void sched_path_move(struct gate *g, struct path *p, enum gate_state to, const char *reason, uint64_t for_ms);
 /* The remote host asked for silence: from this pool's addresses, or from all. */
 void sched_path_silence(struct gate *g, struct path *p, uint64_t for_ms, bool all, struct pr_slice error);
 /* A new path takes up the silence that was asked for under an earlier gate; where it ended a while ago, one connection begins. */
 void sched_path_recall(struct gate *g, struct path *p);
 void sched_path_feedback(struct gate *g, struct path *p, uint32_t ok, uint32_t failures, struct pr_slice error);
-void sched_path_suspend(struct gate *g, struct path *p, const char *reason);
 void sched_path_timer(struct gate *g, struct path *p);
 /* True if the path was suspended or throttled. */
 bool sched_path_flush(struct gate *g, struct path *p);

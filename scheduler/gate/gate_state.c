@@ -44,7 +44,8 @@ static bool hold(const struct gate *g, const struct path *p)
     return p->state == GATE_THROTTLED && pr_mono_since(g->now.mono, p->throttled_at) < g->cfg.throttle_hold_ms;
 }
 
-void sched_path_move(struct gate *g, struct path *p, enum gate_state to, const char *reason, uint64_t for_ms)
+/* gate_state.c */
+static void sched_path_move(struct gate *g, struct path *p, enum gate_state to, const char *reason, uint64_t for_ms)
 {
     struct pr_sm sm;
     enum gate_state from = p->state;
@@ -69,7 +70,7 @@ void sched_path_move(struct gate *g, struct path *p, enum gate_state to, const c
     sched_path_flag(g, p);
 }
 
-void sched_path_suspend(struct gate *g, struct path *p, const char *reason)
+static void sched_path_suspend(struct gate *g, struct path *p, const char *reason)
 {
     uint64_t ms = g->cfg.suspend_first_ms << (p->step < 20 ? p->step : 20);
     if (ms > g->cfg.suspend_last_ms)

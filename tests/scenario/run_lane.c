@@ -266,7 +266,7 @@ static void on_event(struct run *r, struct pr_slice line)
     else if (pr_slice_eq_str(w[0], "CONTACT"))
         dlv_lane_contact(r->lane, small(r, w[1]), number(r, w[2]), r->now);
     else if (pr_slice_eq_str(w[0], "LOST"))
-        dlv_lane_lost(r->lane, small(r, w[1]), r->now);
+        dlv_lane_lost(r->lane, small(r, w[1]));
     else if (pr_slice_eq_str(w[0], "DEMAND"))
         dlv_lane_demand(r->lane, small(r, w[1]), number(r, w[2]), dest, pool, small(r, w[3]), 1, r->now);
     else if (pr_slice_eq_str(w[0], "GRANT"))
@@ -317,7 +317,7 @@ static void end(struct run *r)
         if (r->works[i].held && (job->phase == DLV_PHASE_STARTED || job->phase == DLV_PHASE_DOT))
             on_done(r, job);
     }
-    dlv_lane_drain(r->lane, r->now);
+    dlv_lane_drain(r->lane);
     turn(r);
     for (struct dlv_job *job; (job = dlv_lane_next_return(r->lane)) != NULL;)
         ((struct work *)job)->held = false;

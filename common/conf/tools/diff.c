@@ -1,6 +1,6 @@
 /* diff.c - finds what a reload changes. Both configurations become flat lists of (path, text). Entries of a list of
  * maps are identified by the text that names them, so a new order is no change. */
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/json.h"
 #include "common/base/map.h"
 #include "common/conf/impl.h"
@@ -33,10 +33,7 @@ static void leaves_fini(struct leaves *l)
 
 static void add_leaf(struct leaves *l, const struct conf_item *item, const char *path, const char *text, bool secret)
 {
-    if (l->n == l->cap) {
-        l->cap = l->cap == 0 ? 128 : l->cap * 2;
-        l->items = pr_realloc(l->items, l->cap * sizeof *l->items);
-    }
+    PR_ARRAY_GROW(l->items, l->n, l->cap, 128);
     l->items[l->n++] = (struct leaf){pr_strdup(path), pr_strdup(text), item, secret, false};
 }
 

@@ -6,6 +6,7 @@
 #include <yaml.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/base/suggest.h"
 #include "common/conf/tools/edit_key.h"
 #include "common/conf/schema/schema.h"
@@ -43,13 +44,7 @@ static void put_scalar(struct pr_slice s, bool in_list, struct pr_buf *out)
         pr_buf_add(out, s);
         return;
     }
-    pr_buf_char(out, '"');
-    for (size_t i = 0; i < s.len; i++) {
-        if (s.ptr[i] == '"' || s.ptr[i] == '\\')
-            pr_buf_char(out, '\\');
-        pr_buf_char(out, s.ptr[i]);
-    }
-    pr_buf_char(out, '"');
+    pr_add_quoted(s, out);
 }
 
 /* Commas separate the members of a list; the value may have brackets around them. */

@@ -8,8 +8,6 @@
 
 enum { GATEWAYS_MAX = 2 };
 
-const char *const pr_report_kind_names[PR_REPORT_KIND_NR] = {"other", "failure", "delay", "success", "complaint", "auto_reply"};
-
 static const char *const system_names[] = {
     "mailer-daemon", "mailer daemon", "mailerdaemon", "mailer_daemon", "mail-daemon", "postmaster", "post_master", "mail delivery",
     "mail.delivery", "mail deliver ", "mail administrator", "system administrator", "mdaemon", "microsoftexchange", "maildelivery",

@@ -21,7 +21,6 @@ enum pr_report_kind {
     PR_REPORT_AUTO_REPLY,
     PR_REPORT_KIND_NR,
 };
-extern const char *const pr_report_kind_names[PR_REPORT_KIND_NR];
 
 enum pr_report_action { PR_REPORT_FAILED, PR_REPORT_DELAYED, PR_REPORT_DELIVERED /* or relayed, expanded */, PR_REPORT_NO_ACTION };
 

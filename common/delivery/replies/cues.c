@@ -1,6 +1,7 @@
 #include "common/delivery/replies/cues.h"
 
 #include "common/base/alloc.h"
+#include "common/mail/smtp/cue_words.h"
 
 #define PHRASES(...) ((const char *const[]){__VA_ARGS__, NULL})
 
@@ -26,10 +27,10 @@ static const char *const *const phrases[CUE_NR] = {
         "your envelope", "your domain", "envelope address", "reverse path", "your from", "your email address",
         "your e mail address", "sending address", "sending domain", "sending user", "bounce address", "reply to address",
         "header from", "author "),
-    [CUE_CLIENT] = PHRASES("ip ", "ips ", "client ", "your server", "your mail server", "your host", "your network",
+    [CUE_CLIENT] = PHRASES("ip ", "ips ", "client ", WORDS_OUR_HOST, "your mail server", "your network",
         "sending server", "sending mta", "netblock", "helo ", "ehlo ", "sending host", "sending mail server", "sender ip",
         "your mta", "your isp", "your provider", "your internet", "connecting host", "originating server", "your email server",
-        "your smtp", "your address", "sending system", "sending machine", "your machine", "your system", "your subnet",
+        "your smtp", "sending system", "sending machine", "your machine", "your system", "your subnet",
         "your range", "connecting server", "from mail server", "relay host name", "source address", "asn ", "subnet", "ihre ip",
         "ihr server", "votre serveur", "su servidor"),
     [CUE_NUMBER] = PHRASES("# "),
@@ -83,7 +84,7 @@ static const char *const *const phrases[CUE_NR] = {
     [CUE_MAYBE] = PHRASES("may not", "might ", "possibly", "perhaps", "moglicherweise", "可能", "probably", "may be ", "may have",
         "might be", "il se peut", "peut etre", "quiza", "puede que", "возможно"),
     [CUE_BY_OPERATOR] = PHRASES("returned by the postmaster"),
-    [CUE_GREYLIST] = PHRASES("greylist", "graylist", "grey list", "gray list", "postgrey", "liste grise", "grey listed",
+    [CUE_GREYLIST] = PHRASES(WORDS_GREYLIST, "postgrey", "liste grise", "grey listed",
         "gray listed", "grey listing", "sqlgrey"),
     [CUE_VIRUS] = PHRASES("virus", "malware", "infected", "trojan", "вирус", "malicious code", "malicious attach", "worm ",
         "ransomware", "eicar", "viren", "schadsoftware", "ウイルス", "病毒", "malicious program", "malicious software", "malicious file",
@@ -103,8 +104,8 @@ static const char *const *const phrases[CUE_NR] = {
         "too many messages in the mailbox", "too many messages in this mailbox", "mail box full", "disk quota", "diskquota",
         "quotas", "kontingent", "cuota", "cota ", "quotum", "квот", "mailbox has exceeded", "mailbox exceeds", "over the storage",
         "storage space", "storage is full", "mailbox capacity", "mailbox limit"),
-    [CUE_RATE] = PHRASES("rate limit", "ratelimit", "rate exceed", "rate of ", "at a rate", "sending rate", "receiving rate",
-        "connection rate", "too quickly", "too fast", "too rapid", "throttl", "frequency", "too many conn", "too many concurrent",
+    [CUE_RATE] = PHRASES(WORDS_RATE, "ratelimit", "rate exceed", "rate of ", "at a rate", "sending rate", "receiving rate",
+        "connection rate", "too quickly", "too fast", "too rapid", "frequency", "too many conn",
         "too many simult", "too many sess", "too many mess", "too many mail", "too many email", "too many recip",
         "number of recipients", "recipient limit", "thread limit", "too much mail", "connection limit", "sending limit",
         "relay quota", "daily limit", "hourly limit", "per hour", "per minute", "per day", "slow down", "volume ",
@@ -191,9 +192,9 @@ static const char *const *const phrases[CUE_NR] = {
         "unable to contact", "name resolution", "name server", "dns query", "dns problem", "dns temp", "econnre", "etimedout",
         "ehostunreach", "zeituberschreitung", "nicht erreichbar", "keine verbindung", "never answered", "not answer",
         "didnt answer", "never responded", "no reply from", "host down", "server down", "server is down", "is offline"),
-    [CUE_SYSTEM] = PHRASES("local error", "local problem", "internal error", "internal server", "internal resource", "server error",
+    [CUE_SYSTEM] = PHRASES("local error", "local problem", "internal error", "internal server", "internal resource",
         "system error", "configuration", "misconfigur", "insufficient system", "disk full", "disk is full", "no space left",
-        "system load", "overload", "busy", "resources", "service unavailable", "service not available", "service is currently",
+        "system load", WORDS_SERVER_TROUBLE, "resources", "service not available", "service is currently",
         "service currently", "service temporarily", "shutting down", "not accepting connections", "not accepting network",
         "database", "cannot be written", "command died", "permission denied", "disk space", "pipe to ", "could not load",
         "mailer error", "internal failure", "system failure", "processing error", "error in processing", "while being processed",

@@ -50,7 +50,8 @@ bool pr_reply_parse(struct pr_slice reply, uint16_t *ret_code, struct pr_slice *
 
 static bool is_space(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
 
-void pr_reply_line(uint16_t code, struct pr_slice text, struct pr_buf *out)
+/* Writes a reply as one line, as rules see it: the status that begins each line is written once, white space is one space. */
+static void pr_reply_line(uint16_t code, struct pr_slice text, struct pr_buf *out)
 {
     struct pr_slice status = pr_slice_head(text, pr_mail_enhanced_status(code, text)), line;
     bool first = true;

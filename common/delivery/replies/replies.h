@@ -31,8 +31,6 @@ uint64_t pr_replies_mark(const struct pr_replies *r);
 size_t pr_replies_count(const struct pr_replies *r);
 const struct pr_conf_reply *pr_replies_at(const struct pr_replies *r, size_t i, const char **ret_where);
 
-/* Writes a reply as one line, as rules see it: the status that begins each line is written once, white space is one space. */
-void pr_reply_line(uint16_t code, struct pr_slice text, struct pr_buf *out);
 /* The same for a reply written as "550 5.7.1 text"; false: it does not begin with a code. */
 bool pr_reply_parse(struct pr_slice reply, uint16_t *ret_code, struct pr_slice *ret_text);
 

@@ -116,7 +116,8 @@ void pr_tlsrpt_key(pr_wall when, struct pr_slice domain, struct pr_buf *out)
     pr_buf_char(out, '/');
 }
 
-struct pr_slice pr_tlsrpt_key_group(struct pr_slice key)
+/* That part of a key; empty: it has none. */
+static struct pr_slice pr_tlsrpt_key_group(struct pr_slice key)
 {
     size_t head = sizeof PR_TLSRPT_PREFIX + DAY_LEN;
     size_t end = key.len > head && pr_slice_starts(key, PR_SLICE_LIT(PR_TLSRPT_PREFIX)) ? pr_slice_find(pr_slice_from(key, head), '/') : SIZE_MAX;

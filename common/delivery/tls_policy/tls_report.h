@@ -58,8 +58,6 @@ struct pr_tlsrpt_session {
 void pr_tlsrpt_session_text(const struct pr_tlsrpt_session *s, struct pr_buf *out);
 /* Appends tlsrpt/DAY/DOMAIN/. */
 void pr_tlsrpt_key(pr_wall when, struct pr_slice domain, struct pr_buf *out);
-/* That part of a key; empty: it has none. */
-struct pr_slice pr_tlsrpt_key_group(struct pr_slice key);
 /* tlsrpt/DAY/ of such a part. */
 struct pr_slice pr_tlsrpt_key_day(struct pr_slice group);
 /* When the report of such a group is due: after its day, at a time that the domain decides. False: the day is none of the last ones. */

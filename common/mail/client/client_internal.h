@@ -179,8 +179,6 @@ void dlv_step_reply(struct dlv_client *c, uint16_t code, struct pr_slice text, b
 
 /* client_replies.c */
 void dlv_client_on_reply(struct dlv_client *c, uint16_t code, struct pr_slice text);
-/* What a reply means, after the rules for this host have been asked. */
-struct dlv_verdict dlv_client_verdict_of(const struct dlv_client *c, enum mail_stage stage, uint16_t code, struct pr_slice text);
 /* The stage of the awaited reply, for the verdict after a timeout. */
 enum mail_stage dlv_client_stage(struct dlv_client *c);
 
@@ -208,8 +206,6 @@ void dlv_txn_chunk_gone(struct dlv_client *c, struct txn *t);
 void dlv_txn_want_chunk(struct dlv_client *c, struct txn *t);
 /* No recipient is left: a lone dot ends the content, so that commands and replies match again (RFC 2920 3.1). */
 void dlv_txn_hollow(struct dlv_client *c, struct txn *t);
-/* Marks recipients as in doubt and tells the caller, before the end of content is written. */
-void dlv_txn_doubt(struct dlv_client *c, struct txn *t);
 /* Takes the doubt back: the peer ended the connection before it read the content. */
 void dlv_txn_undoubt(struct txn *t);
 /* The peer refused the form of a command. Nothing is decided; the same recipients go in another transaction. */

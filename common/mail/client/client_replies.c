@@ -53,7 +53,8 @@ enum mail_stage dlv_client_stage(struct dlv_client *c)
     return state == ST_CONNECTING ? MAIL_STAGE_CONNECT : state == ST_TLS ? MAIL_STAGE_STARTTLS : MAIL_STAGE_MAIL;
 }
 
-struct dlv_verdict dlv_client_verdict_of(const struct dlv_client *c, enum mail_stage stage, uint16_t code, struct pr_slice text)
+/* What a reply means, after the rules for this host have been asked. */
+static struct dlv_verdict dlv_client_verdict_of(const struct dlv_client *c, enum mail_stage stage, uint16_t code, struct pr_slice text)
 {
     struct dlv_verdict v = dlv_verdict_make(stage, code, text);
     if (code >= 400 && c->o.hear != NULL)

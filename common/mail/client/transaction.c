@@ -152,7 +152,8 @@ void dlv_txn_decide(struct txn *t, const struct dlv_verdict *v)
     }
 }
 
-void dlv_txn_doubt(struct dlv_client *c, struct txn *t)
+/* Marks recipients as in doubt and tells the caller, before the end of content is written. */
+static void dlv_txn_doubt(struct dlv_client *c, struct txn *t)
 {
     for (size_t i = 0; i < t->n; i++)
         if (t->rcpt_states[i] != RCPT_DONE)

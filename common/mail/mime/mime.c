@@ -97,7 +97,9 @@ static bool is_atext(char c)
     return pr_is_alnum(c) || pr_slice_find(PR_SLICE_LIT("!#$%&'*+-/=?^_`{|}~"), c) != SIZE_MAX;
 }
 
-void pr_mail_phrase(struct pr_slice name, size_t *column, struct pr_buf *out)
+/* Writes a display name as a phrase: atoms, a quoted string, or encoded words. *column is the position on the line, and
+ * is updated. */
+static void pr_mail_phrase(struct pr_slice name, size_t *column, struct pr_buf *out)
 {
     struct pr_buf clean = {NULL, 0, 0};
     pr_mail_text_clean(name, true, &clean);
@@ -114,13 +116,7 @@ void pr_mail_phrase(struct pr_slice name, size_t *column, struct pr_buf *out)
     if (atoms) {
         pr_buf_add(out, s);
     } else {
-        pr_buf_char(out, '"');
-        for (size_t i = 0; i < s.len; i++) {
-            if (s.ptr[i] == '"' || s.ptr[i] == '\\')
-                pr_buf_char(out, '\\');
-            pr_buf_char(out, s.ptr[i]);
-        }
-        pr_buf_char(out, '"');
+        pr_add_quoted(s, out);
     }
     *column += out->len - at;
     pr_buf_fini(&clean);
@@ -271,13 +267,8 @@ void pr_mail_parameter(const char *name, struct pr_slice value, struct pr_buf *o
     if (s.len > SIMPLE_MAX || !is_plain(s)) {
         extended_parameter(name, s, out);
     } else {
-        pr_buf_printf(out, ";\r\n\t%s=\"", name);
-        for (size_t i = 0; i < s.len; i++) {
-            if (s.ptr[i] == '"' || s.ptr[i] == '\\')
-                pr_buf_char(out, '\\');
-            pr_buf_char(out, s.ptr[i]);
-        }
-        pr_buf_char(out, '"');
+        pr_buf_printf(out, ";\r\n\t%s=", name);
+        pr_add_quoted(s, out);
     }
     pr_buf_fini(&clean);
 }

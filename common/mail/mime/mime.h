@@ -23,9 +23,6 @@ bool pr_mail_field_structured(struct pr_slice name);
 PR_MUST_USE bool pr_mail_field_plain_value(const char *name, struct pr_slice value, struct pr_buf *out);
 /* "Name: value CRLF", folded at blanks. */
 void pr_mail_field_plain(const char *name, struct pr_slice value, struct pr_buf *out);
-/* Writes a display name as a phrase: atoms, a quoted string, or encoded words. *column is the position on the line, and
- * is updated. */
-void pr_mail_phrase(struct pr_slice name, size_t *column, struct pr_buf *out);
 /* Writes one address of a list: `Name <address>` or just the address; begins a new line if it does not fit. */
 void pr_mail_mailbox(struct pr_slice name, struct pr_slice address, bool first, size_t *column, struct pr_buf *out);
 /* Writes "; name=value" on its own line, quoted, or in the form of RFC 2231 (with continuations) if necessary. */

@@ -6,6 +6,7 @@
 #include "common/mail/smtp/classify.h"
 
 #include "common/mail/reply.h"
+#include "common/mail/smtp/cue_words.h"
 
 const char *const pr_mail_outcome_names[MAIL_OUTCOME_NR] = {
     [MAIL_OUTCOME_DELIVERED] = "delivered", [MAIL_OUTCOME_TEMP] = "temp",       [MAIL_OUTCOME_PERM] = "perm",
@@ -98,11 +99,8 @@ static bool is_any(struct pr_slice status, const char *const *list)
 static bool about_site(uint16_t code, struct pr_slice text)
 {
     static const char *const of_message[] = {"4.3.3", "4.3.4", "4.4.6", "4.4.7", NULL};
-    static const char *const greylisting[] = {"greylist", "graylist", "grey list", "gray list", "grey-list", "gray-list", NULL};
-    static const char *const of_us[] = {"busy",    "too many connections", "too many concurrent", "rate limit",   "unusual rate",
-                                        "throttl", "reputation",           "your ip",             "your address", "your server",
-                                        "your host", "overload",             "server error",        "service unavailable",
-                                        "service is currently unavailable", "service currently unavailable", NULL};
+    static const char *const greylisting[] = {WORDS_GREYLIST_RAW, NULL};
+    static const char *const of_us[] = {WORDS_SITE, NULL};
     struct pr_slice status = pr_slice_head(text, pr_mail_enhanced_status(code, text));
     if (code < 400 || says(text, greylisting))
         return false;
@@ -116,7 +114,7 @@ static bool about_site(uint16_t code, struct pr_slice text)
  * like a full mailbox or the size, it is what it says. */
 static bool too_many_recipients(struct pr_slice text)
 {
-    static const char *const words[] = {"too many", "recipients", NULL};
+    static const char *const words[] = {WORDS_TOO_MANY_RECIPIENTS, NULL};
     size_t status = pr_mail_enhanced_status(552, text);
     if (status > 0)
         return pr_slice_eq_str(pr_slice_head(text, status), "5.5.3");
@@ -140,7 +138,7 @@ struct mail_verdict pr_mail_classify(enum mail_stage stage, uint16_t code, struc
  * to leave. A full disk gives the same reply; then the next connection gets it at once. */
 static bool session_over(enum mail_stage stage, uint16_t code, struct pr_slice text, struct pr_slice status)
 {
-    static const char *const words[] = {"session", "this connection", "per connection", "same connection", "one connection", NULL};
+    static const char *const words[] = {WORDS_SESSION, NULL};
     static const char *const statuses[] = {"4.4.5", "4.5.3", "4.3.1", NULL};
     if (says(text, words))
         return true;

@@ -1,21 +1,16 @@
 /* dmarc_check.c - alignment: has the author's domain, or its organization, authenticated the message? */
 #include "common/mailauth/policy/dmarc.h"
 
+#include "common/base/scan.h"
+
 const char *const pr_dmarc_result_names[DMARC_RESULT_NR] = {"none",      "pass",      "fail",
                                                             "temperror", "permerror", "pending"};
 
 enum alignment { ALIGNED_NO, ALIGNED_YES, ALIGNED_FAILED, ALIGNED_PENDING };
 
-static bool is_within(struct pr_slice domain, struct pr_slice organization)
-{
-    return pr_slice_ieq(domain, organization) ||
-           (domain.len > organization.len && pr_slice_iends(domain, organization) &&
-            domain.ptr[domain.len - organization.len - 1] == '.');
-}
-
 bool pr_dmarc_may_align(const struct dmarc_found *author, struct pr_slice domain)
 {
-    return is_within(domain, author->widest);
+    return pr_domain_within(domain, author->widest);
 }
 
 static enum alignment align(const struct dmarc_found *f, struct pr_slice author, const struct dmarc_identifier *id,
@@ -25,7 +20,7 @@ static enum alignment align(const struct dmarc_found *f, struct pr_slice author,
     if (pr_slice_ieq(id->domain, author))
         return ALIGNED_YES;
     /* The walk can only end at the author's organization if the domain is within it. */
-    if ((id->dkim ? f->record.strict_dkim : f->record.strict_spf) || !is_within(id->domain, f->widest))
+    if ((id->dkim ? f->record.strict_dkim : f->record.strict_spf) || !pr_domain_within(id->domain, f->widest))
         return ALIGNED_NO;
     pr_dmarc_walk(id->domain, ask, data, &other);
     if (other.status == DMARC_PENDING || other.status == DMARC_FAILED)

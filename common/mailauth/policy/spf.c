@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/mail/address.h"
 #include "common/mailauth/policy/spf_term.h"
 
@@ -136,12 +137,6 @@ static enum match match_mx(struct run *r, struct pr_slice domain, struct pr_slic
     return MATCH_NO;
 }
 
-static bool is_below(struct pr_slice name, struct pr_slice domain)
-{
-    return pr_slice_ieq(name, domain) ||
-           (name.len > domain.len && pr_slice_iends(name, domain) && name.ptr[name.len - domain.len - 1] == '.');
-}
-
 static const struct policy_answer *ask_pointers(const struct run *r)
 {
     struct pr_buf reverse = {0};
@@ -161,7 +156,7 @@ static enum match match_ptr(struct run *r, struct pr_slice domain, struct pr_sli
     if (names->status != POLICY_FAILED && !may_be_void(r, names))
         return stop(r, domain, t->text, MATCH_PERMERROR, "more than 2 names without records");
     for (size_t i = 0; i < names->n && i < SPF_NAMES_MAX; i++) {
-        if (!is_below(names->texts[i], name))
+        if (!pr_domain_within(names->texts[i], name))
             continue;
         enum match m = match_addresses(r, names->texts[i], &exact, &a);
         if (m == MATCH_YES || m == MATCH_PENDING)
@@ -194,7 +189,7 @@ static bool find_name(struct run *r, struct pr_slice domain, struct pr_slice *re
     for (int rank = SAME; names != NULL && rank < NR; rank++)
         for (size_t i = 0; i < names->n && i < SPF_NAMES_MAX; i++) {
             struct pr_slice name = names->texts[i];
-            if (rank != (pr_slice_ieq(name, domain) ? SAME : is_below(name, domain) ? BELOW : OTHER))
+            if (rank != (pr_slice_ieq(name, domain) ? SAME : pr_domain_within(name, domain) ? BELOW : OTHER))
                 continue;
             enum match m = match_addresses(r, name, &exact, &a);
             if (m == MATCH_YES)

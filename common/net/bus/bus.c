@@ -159,7 +159,7 @@ static bool receive_one(struct pr_bus *b)
     pr_unreachable();
 }
 
-void pr_bus_drain(struct pr_bus *b)
+static void pr_bus_drain(struct pr_bus *b)
 {
     pr_assert(!b->draining);
     b->draining = true;

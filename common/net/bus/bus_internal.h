@@ -115,7 +115,6 @@ struct pr_bus {
 
 PR_MUST_USE int pr_bus_open(struct pr_bus_ctx *c, uv_loop_t *loop, const struct bus_options *o, struct pr_bus **ret,
                             char **reterr_text);
-void pr_bus_drain(struct pr_bus *b);
 void pr_bus_on_poll(uv_poll_t *h, int status, int events);
 void pr_bus_on_idle(uv_idle_t *h);
 /* One of its handles or requests is over; the last one frees it. */

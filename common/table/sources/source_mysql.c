@@ -27,8 +27,8 @@ struct functions {
 static const struct library_symbol symbols[] = {FUNCTIONS(SYMBOL)};
 
 struct prepared {
-    struct functions lib;
     struct sql_query query;
+    struct functions lib;
 };
 
 struct connection {
@@ -68,25 +68,10 @@ static void start(const void *functions)
 
 static const struct library library = {"libmariadb.so.3", "libmariadb3", symbols, PR_ARRAY_LEN(symbols), start};
 
-static void release(void *prepared)
-{
-    struct prepared *p = prepared;
-    pr_sql_fini(&p->query);
-    pr_free(p);
-}
-
 static int prepare(const struct remote_settings *s, void **ret, struct pr_buf *reterr_why)
 {
     struct prepared *p = pr_new(struct prepared);
-    const char *why = s->query == NULL ? "there is no query" : pr_sql_parse(&p->query, SQL_MYSQL, pr_slice_str(s->query));
-    int rc = why != NULL ? PR_EPARSE : pr_library_load(&library, &p->lib, reterr_why);
-    if (why != NULL)
-        pr_buf_str(reterr_why, why);
-    if (rc != 0)
-        release(p);
-    else
-        *ret = p;
-    return rc;
+    return pr_sql_prepare(s->query, SQL_MYSQL, &library, &p->lib, &p->query, ret, reterr_why);
 }
 
 /* Is the connection of no use after this error? Errors of the library (and 0: none that it knows) mean that; of the server's, two. */
@@ -327,7 +312,7 @@ static enum pr_table_status find(struct remote_link *l, const struct table_ask *
     return status;
 }
 
-static const struct remote_type type = {.prepare = prepare, .release = release, .connect = connect_mysql, .find = find,
+static const struct remote_type type = {.prepare = prepare, .release = pr_sql_release, .connect = connect_mysql, .find = find,
                                             .disconnect = disconnect, .thread_end = thread_end};
 
 const struct table_ops pr_table_mysql_ops = {.folds = true, .remote = &type};

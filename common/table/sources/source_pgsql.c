@@ -27,29 +27,14 @@ static const struct library_symbol symbols[] = {FUNCTIONS(SYMBOL)};
 static const struct library library = {"libpq.so.5", "libpq5", symbols, PR_ARRAY_LEN(symbols), NULL};
 
 struct prepared {
-    struct functions lib;
     struct sql_query query;
+    struct functions lib;
 };
-
-static void release(void *prepared)
-{
-    struct prepared *p = prepared;
-    pr_sql_fini(&p->query);
-    pr_free(p);
-}
 
 static int prepare(const struct remote_settings *s, void **ret, struct pr_buf *reterr_why)
 {
     struct prepared *p = pr_new(struct prepared);
-    const char *why = s->query == NULL ? "there is no query" : pr_sql_parse(&p->query, SQL_PGSQL, pr_slice_str(s->query));
-    int rc = why != NULL ? PR_EPARSE : pr_library_load(&library, &p->lib, reterr_why);
-    if (why != NULL)
-        pr_buf_str(reterr_why, why);
-    if (rc != 0)
-        release(p);
-    else
-        *ret = p;
-    return rc;
+    return pr_sql_prepare(s->query, SQL_PGSQL, &library, &p->lib, &p->query, ret, reterr_why);
 }
 
 static const struct functions *lib_of(const struct remote_link *l) { return &((const struct prepared *)l->prepared)->lib; }
@@ -276,7 +261,7 @@ static enum pr_table_status find(struct remote_link *l, const struct table_ask *
     return status;
 }
 
-static const struct remote_type type = {.prepare = prepare, .release = release, .connect = connect_pgsql, .find = find,
+static const struct remote_type type = {.prepare = prepare, .release = pr_sql_release, .connect = connect_pgsql, .find = find,
                                             .disconnect = disconnect};
 
 const struct table_ops pr_table_pgsql_ops = {.folds = true, .remote = &type};

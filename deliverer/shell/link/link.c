@@ -44,7 +44,7 @@ static void on_down(void *data, struct pr_link *l, enum pr_link_loss why, bool w
         pr_warn(w->node->log, EV_LANE_LOST, PR_U("lane", w->index), PR_S("node", l->name));
     if (was_up)
         (void)__atomic_sub_fetch(&w->n_registered, 1, __ATOMIC_RELEASE);
-    dlv_lane_lost(w->lane, l->node, pr_clock_now().mono);
+    dlv_lane_lost(w->lane, l->node);
 }
 
 static void on_arrived(void *data) { dlv_worker_touch(data); }

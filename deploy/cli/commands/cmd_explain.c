@@ -10,6 +10,7 @@
 #include "common/conf/suppression.h"
 #include "common/conf/virtual.h"
 #include "common/net/stream.h"
+#include "common/sys/ip_text.h"
 #include "common/table/ask.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/hosted.h"
@@ -41,17 +42,6 @@ struct explain {
 
 /* ---- arguments ---- */
 
-static bool parse_client(const char *text, struct in6_addr *ret)
-{
-    struct in_addr v4;
-    *ret = (struct in6_addr){.s6_addr = {[10] = 0xff, [11] = 0xff}};
-    if (inet_pton(AF_INET, text, &v4) == 1)
-        memcpy(&ret->s6_addr[12], &v4, sizeof v4);
-    else if (inet_pton(AF_INET6, text, ret) != 1)
-        return false;
-    return true;
-}
-
 static bool parse_mailbox(const char *text, unsigned flags, struct mail_address *ret)
 {
     struct pr_slice rest, s = pr_slice_str(text);
@@ -66,7 +56,7 @@ static int read_arguments(struct explain *x)
 {
     const struct cli *c = x->cli;
     const char *client = c->values[CLI_CLIENT], *to = c->values[CLI_TO], *from = c->values[CLI_FROM];
-    if (!parse_client(client, &x->client))
+    if (!pr_ip_parse(pr_slice_str(client), &x->client))
         return cli_fail(CLI_USAGE, "--client takes an IP address, not %s", client);
     if (!parse_mailbox(from == NULL ? "" : from, MAIL_ADDRESS_ALLOW_NULL, &x->from))
         return cli_fail(CLI_USAGE, "--from: %s is no address", from);

@@ -19,6 +19,7 @@
 #include "common/base/json.h"
 #include "common/base/text.h"
 #include "common/mail/address.h"
+#include "common/sys/file.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/file.h"
 #include "deploy/cli/table.h"
@@ -134,14 +135,6 @@ static bool replace_line(struct pr_slice text, struct pr_slice login, struct pr_
     return found;
 }
 
-static char *folder_of(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    if (slash == NULL)
-        return pr_strdup(".");
-    return slash == path ? pr_strdup("/") : pr_strndup(path, (size_t)(slash - path));
-}
-
 /* Prints one line for each line that is ignored; the others are used. */
 static void say_notes(const char *path, const struct pr_users *users)
 {
@@ -196,7 +189,7 @@ static int change(const struct cli *c, struct pr_slice login, struct pr_slice li
     int code = users_path(c, &path);
     if (code != CLI_OK)
         return code;
-    char *folder = folder_of(path);
+    char *folder = pr_file_dir_of(path);
     int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 || flock(fd, LOCK_EX) != 0)
         code = cli_fail(CLI_FAILED, "cannot lock %s: %s", folder, strerrordesc_np(errno));

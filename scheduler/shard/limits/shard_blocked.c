@@ -7,6 +7,7 @@
 #include "scheduler/shard/limits/shard_blocked.h"
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/conf/load.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/shard/shard_clock.h"
@@ -57,10 +58,7 @@ static bool is_lasting(const struct shard *s, const struct flow_entry *f, const 
 
 static bool may_be_relayed(const struct pr_config *c, enum mail_class class_)
 {
-    for (size_t i = 0; i < c->delivery.n_blocked_classes; i++)
-        if (strcmp(c->delivery.blocked_classes[i], pr_mail_class_names[class_]) == 0)
-            return true;
-    return false;
+    return pr_name_listed(pr_slice_str(pr_mail_class_names[class_]), c->delivery.blocked_classes, c->delivery.n_blocked_classes);
 }
 
 bool sched_shard_is_unwanted(const struct shard *s, const struct flow_entry *f, const char *destination, const char *source)

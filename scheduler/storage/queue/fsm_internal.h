@@ -121,7 +121,6 @@ struct fsm_group {
 
 /* Adds an effect of the present command; never NULL. */
 struct fsm_effect *pr_fsm_emit(struct fsm *f, enum fsm_effect_type type, enum fsm_status status);
-void pr_fsm_set_error(struct fsm *f, const char *fmt, ...) PR_PRINTF(2, 3);
 
 /* Reads. PR_ENOTFOUND or a store error. */
 PR_MUST_USE int pr_fsm_load_msg(struct fsm *f, uint64_t id, struct fsm_msg *ret);

@@ -99,7 +99,6 @@ struct kv_ops {
     void (*iter_free)(struct kv_iter *it);
     bool (*iter_valid)(const struct kv_iter *it);
     void (*iter_next)(struct kv_iter *it);
-    void (*iter_seek)(struct kv_iter *it, struct pr_slice key);
     /* Valid until the iterator moves. */
     struct pr_slice (*iter_key)(const struct kv_iter *it);
     struct pr_slice (*iter_value)(const struct kv_iter *it);

@@ -367,7 +367,6 @@ static const struct kv_ops mem_ops = {
     .iter_free = mem_iter_free,
     .iter_valid = mem_iter_valid,
     .iter_next = mem_iter_next,
-    .iter_seek = mem_iter_seek,
     .iter_key = mem_iter_key,
     .iter_value = mem_iter_value,
     .iter_error = mem_iter_error,

@@ -364,7 +364,6 @@ const struct kv_ops pr_kv_rocks_ops = {
     .iter_free = rocks_iter_free,
     .iter_valid = rocks_iter_valid,
     .iter_next = rocks_iter_next,
-    .iter_seek = rocks_iter_seek,
     .iter_key = rocks_iter_key,
     .iter_value = rocks_iter_value,
     .iter_error = rocks_iter_error,

@@ -40,7 +40,7 @@ void lane_link_begin_anew(struct link *k, pr_mono now)
     k->registered = k->broken = false;
     k->owed = k->sent = k->received = 0;
     k->next_hello = now;
-    dlv_lane_lost(k->lane->core, k->node, now);
+    dlv_lane_lost(k->lane->core, k->node);
 }
 
 static void new_session(struct link *k, struct pr_bus *bus, pr_mono now)

@@ -197,7 +197,7 @@ static inline void world_end(struct world *w)
             if (job->phase == DLV_PHASE_STARTED || job->phase == DLV_PHASE_DOT)
                 job_finish(w, job);
         }
-    dlv_lane_drain(w->lane, w->now);
+    dlv_lane_drain(w->lane);
     turn(w);
     while (w->n_conns > 0)
         conn_gone(w, w->conns[0]);

@@ -295,7 +295,7 @@ static void test_drain(void **state)
     for (int i = 0; i < 4; i++)
         jobs[i] = job_send(&w, 0, 5);
     turn(&w);
-    dlv_lane_drain(w.lane, w.now);
+    dlv_lane_drain(w.lane);
     for (int i = 2; i < 4; i++) {
         struct dlv_job *back = dlv_lane_next_return(w.lane);
         assert_ptr_equal(back, jobs[i]);
@@ -339,7 +339,7 @@ static void test_reconnected(void **state)
     turn(&w);
     while (dlv_lane_next_credit(w.lane, &credit))
         ;
-    dlv_lane_lost(w.lane, 0, w.now);
+    dlv_lane_lost(w.lane, 0);
     assert_false(dlv_lane_next_credit(w.lane, &credit));
     assert_true(dlv_lane_shard(w.lane, 0, 5, true, w.now)); /* inventory again, in the same term */
     dlv_lane_demand(w.lane, 0, 5, DEST, POOL, 10, 1, w.now);

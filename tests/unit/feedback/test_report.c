@@ -17,6 +17,8 @@
 
 #define OUR_ID "00112233445566778899aabbccddeeff"
 
+static const char *const kind_names[PR_REPORT_KIND_NR] = {"other", "failure", "delay", "success", "complaint", "auto_reply"};
+
 static void add_header(struct pr_buf *out)
 {
     struct mail_received ours = {.helo = PR_SLICE_LIT("shop"), .client_address = PR_SLICE_LIT("192.0.2.2"),
@@ -85,7 +87,7 @@ static bool reads_as(const struct pr_replies *rules, struct pr_slice label, stru
     struct pr_report r;
     struct pr_buf got = {0};
     pr_report_read(mail, null_sender, &r);
-    pr_buf_printf(&got, " %s | %s |", pr_report_kind_names[r.kind], identified_by(&r));
+    pr_buf_printf(&got, " %s | %s |", kind_names[r.kind], identified_by(&r));
     for (const struct pr_report_rcpt *p = r.rcpts; p != NULL && p < r.rcpts + r.n_rcpts; p++) {
         pr_buf_printf(&got, " %.*s", PR_SLICE_ARG(p->original.len > 0 ? p->original : p->address));
         if (p->original.len > 0 && pr_slice_find(want, '>') != SIZE_MAX)

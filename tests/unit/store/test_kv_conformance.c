@@ -192,22 +192,6 @@ static void test_iteration_bounds(void **state)
     want_keys(kv, KV_SCHED, "c", "b", "");
 }
 
-static void test_iterator_seek_and_value(void **state)
-{
-    struct kv *kv = ((struct twin *)*state)->kv;
-    put_one(kv, KV_MSG, "a", "1");
-    put_one(kv, KV_MSG, "c", "3");
-    struct kv_iter *it = kv->ops->iter_new(kv, KV_MSG, PR_SLICE_LIT(""), PR_SLICE_LIT(""));
-    kv->ops->iter_seek(it, PR_SLICE_LIT("b"));
-    assert_true(kv->ops->iter_valid(it));
-    assert_true(pr_slice_eq_str(kv->ops->iter_value(it), "3"));
-    kv->ops->iter_seek(it, PR_SLICE_LIT("a"));
-    assert_true(pr_slice_eq_str(kv->ops->iter_key(it), "a"));
-    kv->ops->iter_seek(it, PR_SLICE_LIT("d"));
-    assert_false(kv->ops->iter_valid(it));
-    kv->ops->iter_free(it);
-}
-
 static void test_binary_keys_sort_as_bytes(void **state)
 {
     struct kv *kv = ((struct twin *)*state)->kv;
@@ -510,7 +494,6 @@ int main(void)
         BOTH(test_unwritten_batch_leaves_nothing),
         BOTH(test_delete_range),
         BOTH(test_iteration_bounds),
-        BOTH(test_iterator_seek_and_value),
         BOTH(test_binary_keys_sort_as_bytes),
         BOTH(test_checkpoint_makes_all_families_durable),
         BOTH(test_large_values),

@@ -4,8 +4,6 @@
 #include "common/table/netstring.h"
 #include "common/table/remote.h"
 
-static const struct remote_type no_type;
-
 /* Reads a file with these lines. Returns what is wrong, or "". */
 static const char *read_cf(const char *text, struct pr_arena *arena, struct remote_settings *ret, char room[512])
 {
@@ -16,7 +14,7 @@ static const char *read_cf(const char *text, struct pr_arena *arena, struct remo
     world_write(&w, "cf", text);
     (void)snprintf(path, sizeof path, "%s/cf", w.dir);
     struct pr_conf_table conf = {.name = (char *)(uintptr_t)"t", .type = PR_TABLE_MYSQL, .file = path, .timeout_ms = 5000, .connections = 1};
-    (void)pr_remote_settings(&conf, &no_type, arena, ret, &notes);
+    (void)pr_remote_settings(&conf, arena, ret, &notes);
     const char *said = strstr(pr_buf_cstr(&notes.text), "/cf");
     (void)snprintf(room, 512, "%s", said == NULL ? "" : said + 3);
     pr_table_notes_fini(&notes);
