@@ -49,12 +49,17 @@ set(area_sys sys)
 set(area_table table)
 set(area_wire wire)
 
+# What only tests need of the product's internals. A program takes the objects that it uses; its area's layers complete them.
+file(GLOB support CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/support/*.c)
+add_library(test_support STATIC ${support})
+target_include_directories(test_support PRIVATE ${CMAKE_SOURCE_DIR})
+
 function(pr_link_area target area)
     if(NOT DEFINED area_${area})
         message(FATAL_ERROR "tests/*/${area}: no such area")
     endif()
     list(TRANSFORM area_${area} PREPEND pr_ OUTPUT_VARIABLE libraries)
-    target_link_libraries(${target} PRIVATE ${libraries})
+    target_link_libraries(${target} PRIVATE test_support ${libraries})
 endfunction()
 
 set(ubsan_env "UBSAN_OPTIONS=print_stacktrace=1" "ASAN_OPTIONS=detect_leaks=1:abort_on_error=0"

@@ -89,17 +89,3 @@ void sched_flush(struct sched *s, struct pr_now now, struct pr_slice destination
             flush_dest(s, s->dests[i]);
     sched_step_end(s);
 }
-
-void sched_retry_row(struct sched *s, struct pr_now now, const struct sched_row *row)
-{
-    sched_step_begin(s, now);
-    struct flow *f = sched_flow_find(s, row->flow);
-    if (f != NULL && sched_job_find(s, row->key.msg_id, row->key.group) == NULL) {
-        struct job *j = sched_job_new(s, f, row, true);
-        j->forced = row->key.due_ms > now.wall.ms;
-        sched_job_move(s, j, SCHED_READY, NULL);
-        sched_flow_update(s, f);
-        sched_dispatch(s, f->queue->dest);
-    }
-    sched_step_end(s);
-}

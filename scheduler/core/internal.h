@@ -432,7 +432,6 @@ struct quota_wait {
 };
 /* False: it does not wait for a quota of its tenant. */
 bool sched_quota_waits(const struct sched *s, const struct queue *q, struct quota_wait *ret);
-void sched_quotas_check(const struct sched *s);
 
 /* sched.c */
 void sched_step_begin(struct sched *s, struct pr_now now);

@@ -75,7 +75,5 @@ void sched_quota_keeper_look(struct quota_keeper *k, struct pr_now now);
 /* Sends what is due. Call it at the deadline, and after a batch of asks. */
 void sched_quota_keeper_tick(struct quota_keeper *k, struct pr_now now);
 pr_mono sched_quota_keeper_deadline(const struct quota_keeper *k);
-/* Counts everything again and asserts that it matches (for tests). */
-void sched_quota_keeper_check(const struct quota_keeper *k);
 
 #endif

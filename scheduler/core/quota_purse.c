@@ -424,17 +424,3 @@ bool sched_quota_waits(const struct sched *s, const struct queue *q, struct quot
     ret->unanswered = sched_purse_unanswered_ms(s, p) >= UNANSWERED_MS;
     return true;
 }
-
-void sched_quotas_check(const struct sched *s)
-{
-    size_t it = 0;
-    for (const struct purse *p; (p = pr_map_next(&s->quotas->purses, &it, NULL)) != NULL;) {
-        uint64_t want = 0;
-        for (const struct pr_list *n = p->parked.next; n != &p->parked; n = n->next) {
-            const struct queue *q = pr_list_entry(n, const struct queue, link);
-            pr_assert(q->parked_at == p && q->root != NULL && (q->told == 0 || comes_soon(p)));
-            want += q->want;
-        }
-        pr_assert(want == p->want && pr_list_linked(&p->spares) == (p->spare > 0) && (p->refs > 0 || p->busy == 0));
-    }
-}

@@ -266,8 +266,6 @@ uint64_t sched_waiting(const struct sched *s, struct pr_slice destination);
 /* The same for one flow, where a destination has the mail of many domains. */
 void sched_flush_flow(struct sched *s, struct pr_now now, uint32_t flow);
 uint64_t sched_flow_waiting(const struct sched *s, uint32_t flow);
-/* The same for one row, read from the store. */
-void sched_retry_row(struct sched *s, struct pr_now now, const struct sched_row *row);
 
 /* Issues nothing more of this tenant until that time (PR_MONO_NEVER: until it is resumed), not even in a flush. Running attempts
  * end normally. Writes nothing, and does not affect other tenants. Call it after sched_start; the flows need not be known yet.
@@ -372,8 +370,5 @@ enum sched_where {
 };
 extern const char *const sched_where_names[SCHED_WHERE_NR];
 enum sched_where sched_where(const struct sched *s, uint64_t msg_id, uint32_t group);
-
-/* Counts everything again and asserts that it matches (for tests). */
-void sched_check_invariants(const struct sched *s);
 
 #endif

@@ -61,7 +61,6 @@ struct gate *sched_gate_new(const struct gate_config *config, const struct gate_
 }
 
 uint64_t sched_gate_epoch(const struct gate *g) { return g->epoch; }
-bool sched_gate_learning(const struct gate *g) { return g->learning; }
 
 /* ---- lanes and entries ---- */
 

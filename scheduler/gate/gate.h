@@ -115,7 +115,6 @@ void sched_gate_keep(struct gate *g, struct pr_now now, const struct gate_record
 void sched_gate_recorded(struct gate *g, struct pr_now now, bool ok);
 void sched_gate_free(struct gate *g);
 uint64_t sched_gate_epoch(const struct gate *g);
-bool sched_gate_learning(const struct gate *g);
 
 /* A lane says HELLO. If its boot id has changed, the old process and its sockets are gone, so its slots are free at once. */
 void sched_gate_lane_up(struct gate *g, struct pr_now now, uint64_t holder, uint64_t boot_id);
@@ -168,6 +167,5 @@ struct gate_path_info {
 size_t sched_gate_path_list(const struct gate *g, struct pr_now now, uint32_t *cursor, struct gate_path_info *out, size_t cap);
 PR_MUST_USE int sched_gate_path_get(const struct gate *g, struct pr_now now, struct pr_slice destination, struct pr_slice pool,
                               struct gate_path_info *ret);
-void sched_gate_check_invariants(const struct gate *g);
 
 #endif

@@ -11,6 +11,7 @@
  * Attempts are named by their order: attempt=2 is the second that was issued in the file. */
 #include "scheduler/core/watchdog.h"
 #include "scheduler/script.h"
+#include "tests/support/support.h"
 
 static struct sched_row row_of(const struct run *r)
 {

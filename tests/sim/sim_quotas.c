@@ -23,6 +23,7 @@
 #include "scheduler/core/quota_bounds.h"
 #include "scheduler/core/sched.h"
 #include "tests/sim/seeds.h"
+#include "tests/support/support.h"
 
 enum {
     SHARDS = 3, DESTS = 2, MAILS = 240, TRIES = 2 * MAILS, ROWS = TRIES + 200, FRAMES = 4000, STEP_MS = 5, WORK_MS = 200, AWAY_MS = 800,

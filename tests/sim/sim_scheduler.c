@@ -18,6 +18,7 @@
 
 #include "scheduler/lane.h"
 #include "seeds.h"
+#include "tests/support/support.h"
 
 static const struct {
     const char *name;

@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "scheduler/gate/gate.h"
+#include "tests/support/support.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/wire/peer.h"
 #include "scheduler/core/quota.h"
+#include "tests/support/support.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

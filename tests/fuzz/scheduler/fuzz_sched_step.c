@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "scheduler/core/sched.h"
+#include "tests/support/support.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

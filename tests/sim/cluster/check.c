@@ -2,6 +2,7 @@
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_repeat.h"
+#include "tests/support/support.h"
 #include "world.h"
 
 struct tally {

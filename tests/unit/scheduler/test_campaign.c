@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "sched_shell.h"
+#include "tests/support/support.h"
 
 enum { MANY = 100000 };
 

@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
+#include "tests/support/support.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,6 @@
 /* What an answer of the gate holds: with thousands of destinations it must not grow with all that a lane has. */
 #include "scheduler/gate/gate_internal.h"
+#include "tests/support/support.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

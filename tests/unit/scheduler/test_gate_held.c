@@ -1,5 +1,6 @@
 /* What a gate records of what lanes may hold, and what the next gate makes of it. */
 #include "scheduler/gate/gate_internal.h"
+#include "tests/support/support.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

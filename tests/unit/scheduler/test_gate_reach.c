@@ -1,5 +1,6 @@
 /* Who gets the slots of a destination that some deliverers cannot reach, and whose fault it is. */
 #include "scheduler/gate/gate.h"
+#include "tests/support/support.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,6 @@
 /* States of a path: what moves them, and how long they last. */
 #include "scheduler/gate/gate_internal.h"
+#include "tests/support/support.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

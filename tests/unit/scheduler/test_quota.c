@@ -10,6 +10,7 @@
 #include "common/base/alloc.h"
 #include "scheduler/core/quota.h"
 #include "scheduler/core/quota_bounds.h"
+#include "tests/support/support.h"
 
 enum { SHARDS = 2, DAY = 20000, NOON_MS = 12 * 3600 * 1000 };
 static const unsigned days[] = {3, 50};

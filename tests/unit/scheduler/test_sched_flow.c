@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "sched_shell.h"
+#include "tests/support/support.h"
 
 static struct sched_stats stats_of(const struct shell *sh)
 {

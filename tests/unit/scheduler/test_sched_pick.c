@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "sched_shell.h"
+#include "tests/support/support.h"
 
 static size_t issued_of(const struct shell *sh, uint32_t flow)
 {

@@ -10,6 +10,7 @@
 
 #include "sched_shell.h"
 #include "scheduler/core/watchdog.h"
+#include "tests/support/support.h"
 
 struct borrower {
     struct shell shell; /* first, because the shell's actions get the same pointer */
