@@ -81,6 +81,9 @@ static int hex_line(struct pr_slice *rest, const char *key, uint64_t *ret)
     struct pr_slice v;
     if (next_line(rest, key, &v) != 0 || v.len != 16 || pr_parse_hex64(v, ret) != 0)
         return PR_ECORRUPT;
+    for (size_t i = 0; i < v.len; i++)
+        if (v.ptr[i] != pr_lower(v.ptr[i])) /* we write lower case, and the hash does not cover its own line */
+            return PR_ECORRUPT;
     return 0;
 }
 
