@@ -65,6 +65,7 @@ struct bulk_serve {
     struct read reads[READS_MAX];
     size_t n_reads;
     struct pr_buf frame;
+    uint64_t bytes_sent;
 
     /* One job at a time runs in the thread pool. */
     uv_work_t work;
@@ -88,6 +89,8 @@ struct bulk_serve *pr_bulk_serve_new(const struct bulk_serve_config *config)
     s->timer.data = s;
     return s;
 }
+
+uint64_t pr_bulk_serve_bytes(const struct bulk_serve *s) { return s->bytes_sent; }
 
 uint64_t pr_bulk_serve_needs(const struct bulk_serve *s)
 {
@@ -384,6 +387,8 @@ static void send_piece(struct bulk_serve *s)
         .data = {.file = r->file, .offset = r->offset, .hash = pr_bulk_piece_hash(bytes, r->offset), .bytes = bytes}};
     if (f.data.hash == r->has)
         f.type = BULK_SAME;
+    else
+        s->bytes_sent += bytes.len;
     tell(s, r->node, &f);
 }
 

@@ -176,6 +176,7 @@ void pr_bulk_serve_made(struct bulk_serve *s, const char *dir, uint64_t index);
 /* Lowest log index that members need after their fetch, including those that have just finished; UINT64_MAX for none. */
 uint64_t pr_bulk_serve_needs(const struct bulk_serve *s);
 bool pr_bulk_serve_is_fetching(const struct bulk_serve *s, uint64_t node);
+uint64_t pr_bulk_serve_bytes(const struct bulk_serve *s);
 /* Asynchronous: on_stopped is the last call, the server is freed after it. */
 void pr_bulk_serve_stop(struct bulk_serve *s);
 
