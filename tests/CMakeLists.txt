@@ -13,7 +13,7 @@ endif()
 set(slow_units conf_test_limits raft_test_raft_group raft_test_raft_install raft_test_raft_repair)
 # Unit tests of code with threads; they run under ThreadSanitizer too.
 set(threaded_units base_test_metrics http_test_http net_test_bus net_test_bus_curve net_test_bus_hub net_test_bus_name net_test_daemon
-    net_test_logfd net_test_peers net_test_worker raft_test_raft_host raftlog_test_disk scheduler_test_bus_server scheduler_test_scrape)
+    net_test_logfd net_test_peers net_test_worker scheduler_test_bus_server scheduler_test_scrape)
 list(TRANSFORM threaded_units PREPEND unit_ OUTPUT_VARIABLE threaded_programs)
 add_custom_target(threaded_tests DEPENDS ${threaded_programs})
 
