@@ -262,6 +262,8 @@ enum dlv_fault dlv_lane_unreached(struct dlv_lane *l, struct dlv_conn *conn, boo
                                   pr_mono now)
 {
     struct dlv_dest *d = conn->dest;
+    if (l->reach.succeeded.ms == 0) /* patience counts from the first attempt, not from the start of the machine */
+        l->reach.succeeded = now;
     if (local) {
         ail(l);
         complain(l, d, error);

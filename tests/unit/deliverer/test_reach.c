@@ -198,6 +198,21 @@ static void test_hosts_that_never_answered_prove_nothing_against_the_lane(void *
     world_end(&w);
 }
 
+static void test_a_new_lane_is_patient_on_a_machine_that_has_been_up_for_days(void **state)
+{
+    struct world w;
+    (void)state;
+    world_begin(&w);
+    w.now.ms += 3 * 86400000ULL;
+    assert_true(dlv_lane_shard(w.lane, 0, 5, true, w.now));
+    dlv_lane_gate_epoch(w.lane, 0, w.epoch, w.now);
+    struct dlv_conn *first = send_to(&w, names[0], MAIL_STANDING_ALONE);
+    struct dlv_conn *second = send_to(&w, names[1], MAIL_STANDING_ALONE);
+    assert_int_equal(refuse(&w, first, true), DLV_FAULT_OWN);
+    assert_int_equal(refuse(&w, second, false), DLV_FAULT_OWN);
+    world_end(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -206,6 +221,7 @@ int main(void)
         cmocka_unit_test(test_a_lane_that_is_outdone_is_named_until_a_probe_passes),
         cmocka_unit_test(test_a_lone_lane_that_reaches_nothing_blames_nobody_and_goes_on),
         cmocka_unit_test(test_hosts_that_never_answered_prove_nothing_against_the_lane),
+        cmocka_unit_test(test_a_new_lane_is_patient_on_a_machine_that_has_been_up_for_days),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
