@@ -246,15 +246,15 @@ static void test_errors(void **state)
         const char *text, *error;
     } rows[] = {
         {"sources: [{name: a}]\n", "has no address"},
-        {"sources: [{name: \"a/b\", ipv4: 192.0.2.1}]\n", "no name of a source"},
-        {"sources: [{name: a, ipv4: \"::1\"}]\n", "no IPv4 address"},
+        {"sources: [{name: \"a/b\", ipv4: 192.0.2.1}]\n", "not a valid source name"},
+        {"sources: [{name: a, ipv4: \"::1\"}]\n", "not an IPv4 address"},
         {"pools: [{name: p, sources: [a]}]\n", "there is no source"},
-        {"sources: [{name: a, ipv4: 192.0.2.1}]\npools: [{name: p, sources: [\"a:0\"]}]\n", "no source with its weight"},
+        {"sources: [{name: a, ipv4: 192.0.2.1}]\npools: [{name: p, sources: [\"a:0\"]}]\n", "not a source with a valid weight"},
         {"routes: [{domain: x.example, via: mx, pool: p}]\n", "there is no pool"},
         {"providers: [{name: other, domains: [x.example]}]\n", "no name of a provider"},
         {"providers: [{name: p}]\n", "domains"},
-        {"delivery: {when_blocked: [mx]}\n", "no relay"},
-        {"routes: [{domain: x.example, via: mx, when_blocked: [\"[a.example]:25\", \"lmtp:[b.example]:24\"]}]\n", "no relay"},
+        {"delivery: {when_blocked: [mx]}\n", "not a valid relay"},
+        {"routes: [{domain: x.example, via: mx, when_blocked: [\"[a.example]:25\", \"lmtp:[b.example]:24\"]}]\n", "not a valid relay"},
         {"providers: [{name: p, domains: [x.example]}, {name: q, domains: [x.example]}]\n", "a domain of the provider p already"},
         {"delivery: {tls_policies: [{destination: x.example, mode: verified, certificate: /dev/null}]}\n", "without its key"},
         {"delivery: {credentials: [{next_hop: \"[a.example]:25\", password_file: /x}], tls_policies: [{destination: "
