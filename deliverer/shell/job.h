@@ -13,10 +13,10 @@ struct job {
     struct mail_envelope envelope;
     struct mail_group group;
     struct pr_arena arena;
-    size_t held;            /* size of the content, counted in the worker's held */
+    size_t held;            /* size of the content, counted by contents.c */
     struct batch *batch;    /* holds the content, or */
     void *copy;             /* this does; neither if it comes in chunks or was dropped */
-    struct pr_list in_line; /* in worker->droppable or worker->asked */
+    struct pr_list in_line; /* for contents.c */
     struct conn *conn;
     uint64_t body_id;
     uint32_t n_chunks, attempt;

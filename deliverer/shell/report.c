@@ -147,6 +147,10 @@ void dlv_report_failed(struct conn *c, const struct dlv_verdict *v)
             PR_SL("reply", v->text));
 }
 
+struct dlv_gauges { /* values already added */
+    int64_t jobs[3], connections[PR_PROVIDER_LABELS + 1][DM_CONN_NR], capacity[PR_POOL_LABELS + 1];
+};
+
 /* Several workers share one gauge, so each adds only its own change. */
 static void move_gauge(struct dlv_worker *w, enum dm_metric id, unsigned l0, unsigned l1, int64_t now, int64_t *told)
 {
@@ -170,7 +174,7 @@ static void count_connections(struct dlv_worker *w)
     }
     for (unsigned p = 0; p <= PR_PROVIDER_LABELS; p++)
         for (unsigned i = 0; i < DM_CONN_NR; i++)
-            move_gauge(w, DM_CONNECTIONS, p, i, now[p][i], &w->told.connections[p][i]);
+            move_gauge(w, DM_CONNECTIONS, p, i, now[p][i], &w->gauges->connections[p][i]);
 }
 
 /* The number of possible connections, counted for each pool that this lane can send from, and for mail without a pool. */
@@ -183,16 +187,18 @@ static void count_capacity(struct dlv_worker *w)
         if (s->sources[i].has)
             now[pr_pool_label(s->config, w->node->metrics, pr_slice_str(s->sources[i].conf->name))] = may;
     for (unsigned i = 0; i <= PR_POOL_LABELS; i++)
-        move_gauge(w, DM_CAPACITY, i, 0, now[i], &w->told.capacity[i]);
+        move_gauge(w, DM_CAPACITY, i, 0, now[i], &w->gauges->capacity[i]);
 }
 
 void dlv_report_gauges(struct dlv_worker *w)
 {
     struct dlv_lane_counts c;
+    if (w->gauges == NULL)
+        w->gauges = pr_new(struct dlv_gauges);
     dlv_lane_count(w->lane, &c);
     const size_t jobs[] = {c.ready, c.started, c.done};
     for (unsigned i = 0; i < PR_ARRAY_LEN(jobs); i++)
-        move_gauge(w, DM_JOBS, i, 0, (int64_t)jobs[i], &w->told.jobs[i]);
+        move_gauge(w, DM_JOBS, i, 0, (int64_t)jobs[i], &w->gauges->jobs[i]);
     count_connections(w);
     count_capacity(w);
 }

@@ -5,6 +5,7 @@
 #include "common/base/map.h"
 #include "common/conf/shares.h"
 #include "common/mail/client/client.h"
+#include "common/wire/messages.h"
 #include "deliverer/core/lane.h"
 #include "deliverer/core/route.h"
 #include "deliverer/shell/process.h"
@@ -15,7 +16,10 @@ struct settings {
     struct pr_config *config;
     struct dlv_signing *signing; /* NULL: nothing is signed */
     struct dlv_rules rules;
-    struct source *sources;                /* [config->n_sources] */
+    struct source *sources;                   /* [config->n_sources] */
+    struct pr_slice usable[WIRE_SOURCES_MAX]; /* names of those that can be used now */
+    size_t n_usable;
+    pr_mono next_sources;                  /* when they are checked again */
     struct pr_map tls;                     /* parameters of a context -> struct pr_tls_ctx */
     struct pr_map logins;                  /* next hop -> struct pr_login */
     struct pr_conf_credentials from_table; /* for logins from the table: any mechanism, never without TLS */

@@ -35,21 +35,22 @@ enum {
 };
 enum { SECOND_MS = 1000, DNS_TIMEOUT_MS = 2000, DNS_TRIES = 3, DNS_CACHE = 20000, HANDSHAKES_BEHIND = 128 };
 
-static void on_idle(uv_idle_t *h)
-{
-    (void)h; /* waking the loop is enough: on_prepare does the work */
-}
+/* What only this file needs. */
+struct lane_thread {
+    struct dlv_worker shared; /* first */
+    unsigned lanes;
+    struct pr_worker *thread;
+    uv_prepare_t prepare;
+    uv_timer_t timer;
+    pr_mono timer_due, next_second, stop_deadline, drained_at;
+    bool has_ended; /* atomic */
+};
+
+static struct lane_thread *own(const struct dlv_worker *w) { return (struct lane_thread *)(uintptr_t)w; }
 
 static void on_timer(uv_timer_t *t)
 {
     (void)t; /* waking the loop is enough: on_prepare does the work */
-}
-
-void dlv_worker_touch(struct dlv_worker *w)
-{
-    /* An active idle handle keeps the loop from sleeping, so the prepare handle runs soon. */
-    if (!w->closing)
-        (void)uv_idle_start(&w->idle, on_idle);
 }
 
 static void perform(struct dlv_worker *w, const struct dlv_lane_action *a)
@@ -81,11 +82,11 @@ static void run_timers(struct dlv_worker *w, pr_mono now)
         dlv_conn_timer(pr_container_of(t, struct conn, timer), now);
     if (now.ms >= dlv_lane_deadline(w->lane).ms)
         dlv_lane_tick(w->lane, now);
-    pr_links_tick(w->links, now);
-    if (now.ms < w->next_second.ms)
+    pr_links_tick(&w->links->nodes, now);
+    if (now.ms < own(w)->next_second.ms)
         return;
-    w->next_second = pr_mono_add(now, SECOND_MS);
-    if (now.ms >= w->next_sources.ms)
+    own(w)->next_second = pr_mono_add(now, SECOND_MS);
+    if (now.ms >= w->set->next_sources.ms)
         dlv_sources_check(w, now);
     dlv_resolver_watch_second(&w->resolver_watch, w->resolver, w->node->log);
     dlv_fetch_tick(w, now);
@@ -98,13 +99,13 @@ static void run_timers(struct dlv_worker *w, pr_mono now)
 static void set_timer(struct dlv_worker *w, pr_mono now)
 {
     uint64_t due = PR_MIN(pr_timerq_next(&w->timers), dlv_lane_deadline(w->lane).ms);
-    due = PR_MIN(due, PR_MIN(pr_links_deadline(w->links).ms, w->next_second.ms));
+    due = PR_MIN(due, PR_MIN(pr_links_deadline(&w->links->nodes).ms, own(w)->next_second.ms));
     if (w->resolver_watch.silent_at.ms > now.ms)
         due = PR_MIN(due, w->resolver_watch.silent_at.ms);
-    if (uv_is_active((uv_handle_t *)&w->timer) && w->timer_due.ms <= due && w->timer_due.ms > now.ms)
+    if (uv_is_active((uv_handle_t *)&own(w)->timer) && own(w)->timer_due.ms <= due && own(w)->timer_due.ms > now.ms)
         return;
-    w->timer_due.ms = due;
-    (void)uv_timer_start(&w->timer, on_timer, due > now.ms ? due - now.ms : 1, 0);
+    own(w)->timer_due.ms = due;
+    (void)uv_timer_start(&own(w)->timer, on_timer, due > now.ms ? due - now.ms : 1, 0);
 }
 
 /* --- stopping --- */
@@ -133,7 +134,7 @@ static void on_handle_closed(uv_handle_t *h)
 static void on_resolver_closed(void *data)
 {
     struct dlv_worker *w = data;
-    w->resolver_open = false;
+    w->handles--;
 }
 
 static void cut_all(struct dlv_worker *w)
@@ -149,11 +150,11 @@ static void close_all(struct dlv_worker *w)
     dlv_hop_tls_stop(w);
     dlv_links_flush(w, pr_clock_now().mono);
     w->closing = true;
-    pr_links_close(w->links, NULL);
+    pr_links_close(&w->links->nodes, NULL);
     dlv_tables_close(w);
     pr_resolver_close(w->resolver, on_resolver_closed, w);
     uv_close((uv_handle_t *)&w->idle, on_handle_closed);
-    uv_close((uv_handle_t *)&w->timer, on_handle_closed);
+    uv_close((uv_handle_t *)&own(w)->timer, on_handle_closed);
     dlv_generic_close(w);
     dlv_agents_collect(w, true);
     /* The prepare handle closes last, because it frees the connections. */
@@ -163,16 +164,16 @@ static void on_end(uv_handle_t *h)
 {
     struct dlv_worker *w = h->data;
     w->handles--;
-    __atomic_store_n(&w->has_ended, true, __ATOMIC_RELEASE);
+    __atomic_store_n(&own(w)->has_ended, true, __ATOMIC_RELEASE);
     w->node->on_worker_event(w->node);
 }
 
 static void finish_closing(struct dlv_worker *w)
 {
     dlv_conns_bury(w);
-    if (pr_list_empty(&w->conns) && w->links->open_sockets == 0 && w->n_tables == 0 && !w->resolver_open && w->handles == 1 &&
-        !uv_is_closing((uv_handle_t *)&w->prepare))
-        uv_close((uv_handle_t *)&w->prepare, on_end);
+    if (pr_list_empty(&w->conns) && w->links->nodes.open_sockets == 0 && w->handles == 1 &&
+        !uv_is_closing((uv_handle_t *)&own(w)->prepare))
+        uv_close((uv_handle_t *)&own(w)->prepare, on_end);
 }
 
 static void maybe_stopped(struct dlv_worker *w, pr_mono now)
@@ -181,13 +182,13 @@ static void maybe_stopped(struct dlv_worker *w, pr_mono now)
     if (!w->stopping || w->closing)
         return;
     dlv_lane_count(w->lane, &c);
-    bool running = c.started > 0 && now.ms < w->stop_deadline.ms;
+    bool running = c.started > 0 && now.ms < own(w)->stop_deadline.ms;
     if (running)
         return;
-    if (w->drained_at.ms == 0)
-        w->drained_at = now;
-    bool acks = (c.done > 0 || dlv_notes_open(w->notes)) && w->n_registered > 0 && pr_mono_since(now, w->drained_at) < STOP_ACKS_MS;
-    bool goodbyes = c.connections > 0 && pr_mono_since(now, w->drained_at) < SECOND_MS;
+    if (own(w)->drained_at.ms == 0)
+        own(w)->drained_at = now;
+    bool acks = (c.done > 0 || dlv_notes_open(w->notes)) && w->links->n_registered > 0 && pr_mono_since(now, own(w)->drained_at) < STOP_ACKS_MS;
+    bool goodbyes = c.connections > 0 && pr_mono_since(now, own(w)->drained_at) < SECOND_MS;
     if (!acks && !goodbyes)
         close_all(w);
 }
@@ -247,30 +248,30 @@ static int open_resolver(struct dlv_worker *w)
     if (rc != 0)
         pr_error(w->node->log, EV_FAILED, PR_S("error", "the resolver cannot be set up"),
                  PR_S("reason", text == NULL ? pr_strerror(rc) : text));
-    w->resolver_open = rc == 0;
+    w->handles += rc == 0;
     pr_free(text);
     return rc;
 }
 
 static void init_handles(struct dlv_worker *w)
 {
-    (void)uv_prepare_init(w->loop, &w->prepare);
+    (void)uv_prepare_init(w->loop, &own(w)->prepare);
     (void)uv_idle_init(w->loop, &w->idle);
-    (void)uv_timer_init(w->loop, &w->timer);
-    w->prepare.data = w->idle.data = w->timer.data = w;
+    (void)uv_timer_init(w->loop, &own(w)->timer);
+    own(w)->prepare.data = w->idle.data = own(w)->timer.data = w;
     w->handles = 3;
-    (void)uv_prepare_start(&w->prepare, on_turn);
+    (void)uv_prepare_start(&own(w)->prepare, on_turn);
 }
 
 static void close_early(struct dlv_worker *w)
 {
     w->closing = true;
-    pr_links_close(w->links, NULL);
-    if (w->resolver_open)
+    pr_links_close(&w->links->nodes, NULL);
+    if (w->resolver != NULL)
         pr_resolver_close(w->resolver, on_resolver_closed, w);
-    uv_close((uv_handle_t *)&w->prepare, on_handle_closed);
+    uv_close((uv_handle_t *)&own(w)->prepare, on_handle_closed);
     uv_close((uv_handle_t *)&w->idle, on_handle_closed);
-    uv_close((uv_handle_t *)&w->timer, on_handle_closed);
+    uv_close((uv_handle_t *)&own(w)->timer, on_handle_closed);
 }
 
 static int on_start(struct pr_worker *thread, uv_loop_t *loop, void *data)
@@ -290,6 +291,8 @@ static int on_start(struct pr_worker *thread, uv_loop_t *loop, void *data)
     }
     pr_timerq_init(&w->timers, now.ms);
     w->lane = dlv_lane_new(&w->set->lane, now);
+    w->contents = dlv_contents_new();
+    w->sites = dlv_sites_new();
     dlv_hop_tls_open(w);
     dlv_tables_open(w);
     dlv_ways_changed(w);
@@ -320,7 +323,7 @@ static void on_post(struct pr_worker *thread, void *item, void *data)
     struct reload *r = item;
     struct settings *set;
     (void)thread;
-    if (dlv_settings_new(r->config, r->signing, r->rules, w->lanes, w->node->log, &set) == 0) {
+    if (dlv_settings_new(r->config, r->signing, r->rules, own(w)->lanes, w->node->log, &set) == 0) {
         if (!w->closing)
             dlv_proxies_stop(w);
         dlv_proxies_inherit(set, w->set);
@@ -330,6 +333,7 @@ static void on_post(struct pr_worker *thread, void *item, void *data)
         if (!w->closing)
             dlv_hop_tls_configure(w);
         dlv_tables_open(w);
+        dlv_attempts_ask_again(w);
         dlv_ways_changed(w);
         dlv_sources_check(w, pr_clock_now().mono);
         if (!w->closing)
@@ -346,7 +350,7 @@ static void on_stop(struct pr_worker *thread, void *data)
     if (w->stopping)
         return;
     w->stopping = true;
-    w->stop_deadline = pr_mono_add(pr_clock_now().mono, STOP_RUNNING_MS);
+    own(w)->stop_deadline = pr_mono_add(pr_clock_now().mono, STOP_RUNNING_MS);
     dlv_lane_drain(w->lane);
     dlv_worker_touch(w);
 }
@@ -354,20 +358,16 @@ static void on_stop(struct pr_worker *thread, void *data)
 int dlv_worker_start(struct dlv_node *node, unsigned index, unsigned lanes, struct dlv_worker **ret)
 {
     static const struct pr_worker_ops ops = {.start = on_start, .post = on_post, .stop = on_stop};
-    struct dlv_worker *w = pr_new(struct dlv_worker);
+    struct dlv_worker *w = &pr_new(struct lane_thread)->shared;
     char name[16] = "lane 0";
     name[5] = (char)('0' + index % 10);
     w->node = node;
     w->index = index;
-    w->lanes = lanes;
+    own(w)->lanes = lanes;
     pr_list_init(&w->conns);
     pr_list_init(&w->graves);
     pr_list_init(&w->fetches);
-    pr_list_init(&w->droppable);
-    pr_list_init(&w->asked);
     pr_list_init(&w->agents);
-    pr_list_init(&w->questions);
-    pr_list_init(&w->answers);
     pr_list_init(&w->silences);
     pr_rng_init(&w->rng, pr_random_seed());
     dlv_dead_init(&w->dead);
@@ -375,7 +375,7 @@ int dlv_worker_start(struct dlv_node *node, unsigned index, unsigned lanes, stru
     if (rc == 0)
         rc = dlv_journal_file_open(&node->journals, node->boot_id, index, w->set->lane.jobs_max, &w->journal);
     if (rc == 0)
-        rc = pr_worker_start(&ops, w, name, &w->thread);
+        rc = pr_worker_start(&ops, w, name, &own(w)->thread);
     if (rc != 0) {
         dlv_journal_file_close(&w->journal);
         dlv_settings_unref(w->set);
@@ -391,18 +391,18 @@ void dlv_worker_reload(struct dlv_worker *w, struct pr_config *config, struct dl
 {
     struct reload *r = pr_new(struct reload);
     *r = (struct reload){pr_config_ref(config), dlv_signing_ref(signing), {pr_checks_ref(rules.checks), rules.unknown}};
-    if (pr_worker_post(w->thread, r) != 0)
+    if (pr_worker_post(own(w)->thread, r) != 0)
         reload_free(r);
 }
 
 void dlv_worker_stop(struct dlv_worker *w)
 {
-    pr_worker_stop(w->thread);
+    pr_worker_stop(own(w)->thread);
 }
 
 void dlv_worker_join(struct dlv_worker *w)
 {
-    pr_worker_join(w->thread);
+    pr_worker_join(own(w)->thread);
     drop_jobs(w);
     dlv_ways_free(w);
     dlv_lane_free(w->lane);
@@ -413,31 +413,33 @@ void dlv_worker_join(struct dlv_worker *w)
     dlv_hop_tls_close(w);
     dlv_silences_free(w);
     dlv_settings_unref(w->set);
+    pr_free(w->contents);
+    pr_free(w->gauges);
     pr_buf_fini(&w->send);
     pr_free(w);
 }
 
 bool dlv_worker_alive(const struct dlv_worker *w, uint64_t max_age_ms)
 {
-    return pr_worker_alive(w->thread, max_age_ms);
+    return pr_worker_alive(own(w)->thread, max_age_ms);
 }
 
 unsigned dlv_worker_registered(const struct dlv_worker *w)
 {
-    return __atomic_load_n(&w->n_registered, __ATOMIC_ACQUIRE);
+    return __atomic_load_n(&w->links->n_registered, __ATOMIC_ACQUIRE);
 }
 
 unsigned dlv_worker_listed(const struct dlv_worker *w)
 {
-    return __atomic_load_n(&w->n_listed, __ATOMIC_ACQUIRE);
+    return __atomic_load_n(&w->links->n_listed, __ATOMIC_ACQUIRE);
 }
 
 bool dlv_worker_settled(const struct dlv_worker *w)
 {
-    return __atomic_load_n(&w->is_settled, __ATOMIC_ACQUIRE);
+    return __atomic_load_n(&w->leftovers, __ATOMIC_ACQUIRE) == 0;
 }
 
 bool dlv_worker_ended(const struct dlv_worker *w)
 {
-    return __atomic_load_n(&w->has_ended, __ATOMIC_ACQUIRE);
+    return __atomic_load_n(&own(w)->has_ended, __ATOMIC_ACQUIRE);
 }

@@ -360,7 +360,7 @@ void dlv_conn_on_connect(struct pr_stream *s, int status)
     if (s != c->stream)
         return;
     if (status == 0) {
-        (dlv_conn_proxy(c) != NULL ? dlv_tunnel_begin : dlv_attempt_connected)(c);
+        dlv_attempt_tunnel(c, dlv_conn_proxy(c) != NULL ? dlv_tunnel_begin(c) : DLV_TUNNEL_OPEN);
         return;
     }
     const char *text = pr_stream_error_text(s)[0] == '\0' ? pr_strerror(status) : pr_stream_error_text(s);
@@ -371,7 +371,7 @@ void dlv_conn_on_connect(struct pr_stream *s, int status)
         return;
     }
     if (c->source != NULL)
-        c->w->next_sources = (pr_mono){0}; /* check the sources soon: this machine may have lost the address */
+        c->w->set->next_sources = (pr_mono){0}; /* check the sources soon: this machine may have lost the address */
     dlv_report_connect(c, status == PR_ETIMEOUT ? DM_CONNECT_TIMEOUT : DM_CONNECT_REFUSED);
     connect_failed(c, text, status == PR_ETIMEOUT);
 }
@@ -455,4 +455,12 @@ void dlv_conn_talk(struct conn *c)
     o.hear_data = c;
     c->client = dlv_client_new(&o);
     dlv_conn_event(c, &ev);
+}
+
+void dlv_attempt_tunnel(struct conn *c, enum dlv_tunnel_status status)
+{
+    if (status == DLV_TUNNEL_FAILED)
+        dlv_attempt_tunnel_failed(c, c->tunnel->error);
+    else if (status == DLV_TUNNEL_OPEN)
+        dlv_attempt_connected(c);
 }

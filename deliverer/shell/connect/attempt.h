@@ -2,6 +2,7 @@
 #ifndef PR_DELIVERER_SHELL_ATTEMPT_H
 #define PR_DELIVERER_SHELL_ATTEMPT_H
 
+#include "deliverer/core/tunnel.h"
 #include "deliverer/shell/connect/conn.h"
 
 void dlv_conn_open(struct dlv_worker *w, struct dlv_dest *dest);
@@ -22,6 +23,8 @@ void dlv_attempt_waited(struct conn *c, bool may_try);
 void dlv_attempt_timeout(struct conn *c);
 /* The connection to the remote host is up. */
 void dlv_attempt_connected(struct conn *c);
+/* Goes on after a step of the dialogue with the proxy. */
+void dlv_attempt_tunnel(struct conn *c, enum dlv_tunnel_status status);
 /* The proxy reported a failure or closed the connection: tries the next address, or ends. */
 void dlv_attempt_tunnel_failed(struct conn *c, const char *reason);
 

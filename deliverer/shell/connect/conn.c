@@ -139,9 +139,10 @@ static void perform_one(struct conn *c, const struct dlv_client_action *a)
     case DLV_DO_DOT: /* done before the bytes were written */
         break;
     case DLV_DO_START_TLS:
-        dlv_hop_tls_start(c);
+        dlv_hop_tls_start(c, dlv_attempt_host(c));
         break;
     case DLV_DO_WANT_CHUNK:
+        c->fetch.tell = dlv_conn_event;
         dlv_fetch_want(c, job_of_mail(a->mail), a->seq);
         break;
     case DLV_DO_REPORT:
@@ -414,7 +415,7 @@ static struct conn *of_tunnel(struct pr_stream *s)
 static void on_data(struct pr_stream *s, struct pr_slice data)
 {
     if (of_tunnel(s) != NULL)
-        data = dlv_tunnel_data(of_tunnel(s), data);
+        dlv_attempt_tunnel(pr_stream_data(s), dlv_tunnel_data(of_tunnel(s), &data));
     struct conn *c = of_stream(s);
     struct dlv_client_event ev = {.type = DLV_EV_BYTES, .bytes = data};
     if (c == NULL || data.len == 0)

@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 #include "deliverer/nexthop/published.h"
 #include "deliverer/nexthop/tls_table.h"
-#include "deliverer/shell/connect/attempt.h"
+#include "deliverer/shell/connect/conn.h"
 #include "deliverer/shell/link/notes.h"
 #include "deliverer/shell/link/tls_reports.h"
 #include "deliverer/shell/worker_state.h"
@@ -51,7 +51,7 @@ void dlv_hop_tls_configure(struct dlv_worker *w)
 {
     pr_resolver_trust(w->resolver, w->set->config->delivery.dns_trusted);
     dlv_sts_configure(w->sts, w->set->config);
-    w->next_dnssec_probe = (pr_mono){0};
+    w->resolver_watch.next_dnssec_probe = (pr_mono){0};
 }
 
 void dlv_hop_tls_stop(struct dlv_worker *w) { dlv_https_stop(w->https); }
@@ -77,9 +77,9 @@ static void on_root(void *data, uint64_t query_id, const struct pr_dns_answer *a
 static void probe_resolver(struct dlv_worker *w)
 {
     pr_mono now = pr_clock_now().mono;
-    if (now.ms < w->next_dnssec_probe.ms)
+    if (now.ms < w->resolver_watch.next_dnssec_probe.ms)
         return;
-    w->next_dnssec_probe = pr_mono_add(now, PROBE_EVERY_MS);
+    w->resolver_watch.next_dnssec_probe = pr_mono_add(now, PROBE_EVERY_MS);
     (void)pr_resolver_root(w->resolver, on_root, w);
 }
 
@@ -333,12 +333,12 @@ void dlv_tls_expect(struct dlv_tls_expect *e, const struct security *m, const st
 }
 
 /* A resumed TLS session skips the certificate check, so the key under which it is kept includes all that was checked. */
-void dlv_hop_tls_start(struct conn *c)
+void dlv_hop_tls_start(struct conn *c, const char *domain)
 {
     const struct hop_tls *h = published_for(c);
     struct pr_buf key = {0};
     struct dlv_tls_expect e;
-    dlv_tls_expect(&e, &c->security, h == NULL ? NULL : h->hop, c->host, dlv_attempt_host(c), h == NULL ? NULL : &h->published, c->target.host,
+    dlv_tls_expect(&e, &c->security, h == NULL ? NULL : h->hop, c->host, domain, h == NULL ? NULL : &h->published, c->target.host,
                    h == NULL ? NULL : &h->choice);
     struct pr_tls_to to = e.to;
     pr_buf_printf(&key, "%p %p %s %u %s %d", (const void *)c->security.tls, (const void *)c->source, c->host, c->target.port, c->remote, to.lenient);

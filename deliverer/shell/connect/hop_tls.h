@@ -31,7 +31,7 @@ bool dlv_hop_tls_choose(struct conn *c, struct dlv_verdict *ret);
 enum dlv_tls_mode dlv_hop_tls_mode(const struct conn *c, bool implicit);
 /* again: in clear, after a session that has counted. */
 void dlv_hop_tls_begin(struct conn *c, bool again);
-void dlv_hop_tls_start(struct conn *c);
+void dlv_hop_tls_start(struct conn *c, const char *domain); /* domain: as in dlv_tls_expect */
 void dlv_hop_tls_handshake(struct conn *c, const struct pr_stream *s, bool ok);
 /* The session is ready for mail (failure NULL), or has failed at TLS. Returns the failure as the sender is to hear it, borrowed like that of choose. */
 struct dlv_verdict dlv_hop_tls_ended(struct conn *c, const struct dlv_verdict *failure);

@@ -5,7 +5,7 @@
 #include "common/base/assert.h"
 #include "common/conf/policy.h"
 #include "common/table/table.h"
-#include "deliverer/shell/connect/attempt.h"
+#include "deliverer/shell/connect/conn.h"
 #include "deliverer/shell/connect/ways.h"
 #include "common/net/tls_expiry.h"
 #include "deliverer/shell/connect/next_hop.h"
@@ -283,7 +283,7 @@ static void on_table_report(void *data, bool failed, const char *table, const ch
 static void on_tables_closed(void *data)
 {
     struct dlv_worker *w = data;
-    w->n_tables--;
+    w->handles--;
 }
 
 void dlv_tables_close(struct dlv_worker *w)
@@ -300,9 +300,8 @@ void dlv_tables_open(struct dlv_worker *w)
     if (c->delivery.credentials_table != NULL || c->delivery.tls_table != NULL) {
         w->tables = pr_tables_new(w->loop, c);
         pr_tables_on_report(w->tables, on_table_report, w);
-        w->n_tables++;
+        w->handles++;
     }
-    dlv_attempts_ask_again(w);
 }
 
 /* The client's names of the mechanisms, and those of common/auth. */

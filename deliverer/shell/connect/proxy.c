@@ -7,7 +7,6 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "deliverer/core/tunnel.h"
-#include "deliverer/shell/connect/attempt.h"
 #include "deliverer/shell/connect/proxy.h"
 #include "deliverer/shell/worker_state.h"
 
@@ -294,24 +293,17 @@ void dlv_proxy_hung_up(struct conn *c)
                 PR_S("hint", "the proxy may be closing these connections: it must accept PROXY headers of version 2 from this machine"));
 }
 
-static void tunnel_free(struct conn *c)
+static enum dlv_tunnel_status go_on(struct conn *c, enum dlv_tunnel_status status)
 {
-    pr_free(c->tunnel);
-    c->tunnel = NULL;
-}
-
-static void go_on(struct conn *c, enum dlv_tunnel_status status)
-{
-    if (status == DLV_TUNNEL_FAILED) {
-        dlv_attempt_tunnel_failed(c, c->tunnel->error);
-    } else if (status == DLV_TUNNEL_OPEN) {
+    if (status == DLV_TUNNEL_OPEN) {
         note_local(c, dlv_conn_proxy(c), &c->tunnel->bound);
-        tunnel_free(c);
-        dlv_attempt_connected(c);
+        pr_free(c->tunnel);
+        c->tunnel = NULL;
     }
+    return status;
 }
 
-void dlv_tunnel_begin(struct conn *c)
+enum dlv_tunnel_status dlv_tunnel_begin(struct conn *c)
 {
     struct proxy *p = dlv_conn_proxy(c);
     struct pr_buf send = {0};
@@ -322,14 +314,13 @@ void dlv_tunnel_begin(struct conn *c)
     c->tunnel = pr_new(struct dlv_tunnel);
     enum dlv_tunnel_status status = dlv_tunnel_start(c->tunnel, &o, &send);
     say(c->stream, &send);
-    go_on(c, status);
+    return go_on(c, status);
 }
 
-struct pr_slice dlv_tunnel_data(struct conn *c, struct pr_slice data)
+enum dlv_tunnel_status dlv_tunnel_data(struct conn *c, struct pr_slice *data)
 {
     struct pr_buf send = {0};
-    enum dlv_tunnel_status status = dlv_tunnel_take(c->tunnel, &data, &send);
+    enum dlv_tunnel_status status = dlv_tunnel_take(c->tunnel, data, &send);
     say(c->stream, &send);
-    go_on(c, status);
-    return data;
+    return go_on(c, status);
 }

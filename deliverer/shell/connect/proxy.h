@@ -2,6 +2,7 @@
 #ifndef PR_DELIVERER_SHELL_PROXY_H
 #define PR_DELIVERER_SHELL_PROXY_H
 
+#include "deliverer/core/tunnel.h"
 #include "deliverer/shell/connect/conn.h"
 
 /* The proxy that the connection uses; NULL: none. */
@@ -24,10 +25,10 @@ void dlv_proxy_hung_up(struct conn *c);
 void dlv_proxy_spoke(struct conn *c);
 /* The hosts that did not answer lately, as seen from the source of this connection. */
 struct dlv_deadlist *dlv_conn_dead(const struct conn *c);
-/* tunnel_begin: the connection to the proxy is up; requests the destination. The next function takes the proxy's
- * answers and returns what comes from the remote host. */
-void dlv_tunnel_begin(struct conn *c);
-struct pr_slice dlv_tunnel_data(struct conn *c, struct pr_slice data);
+/* The connection to the proxy is up: requests the destination. */
+enum dlv_tunnel_status dlv_tunnel_begin(struct conn *c);
+/* Takes the proxy's answers, and leaves in *data what comes from the remote host. */
+enum dlv_tunnel_status dlv_tunnel_data(struct conn *c, struct pr_slice *data);
 /* A proxy that was down before a reload is tested before it is used again. */
 void dlv_proxies_inherit(const struct settings *now, const struct settings *before);
 

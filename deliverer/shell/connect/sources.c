@@ -104,12 +104,12 @@ static void sources_look(struct dlv_worker *w, struct source *s, pr_mono now)
 void dlv_sources_check(struct dlv_worker *w, pr_mono now)
 {
     struct settings *set = w->set;
-    w->next_sources = pr_mono_add(now, SOURCES_EVERY_MS);
-    w->n_has = 0;
+    w->set->next_sources = pr_mono_add(now, SOURCES_EVERY_MS);
+    w->set->n_usable = 0;
     for (size_t i = 0; i < set->config->n_sources; i++) {
         sources_look(w, &set->sources[i], now);
-        if (set->sources[i].has && w->n_has < WIRE_SOURCES_MAX)
-            w->has[w->n_has++] = pr_slice_str(set->sources[i].conf->name);
+        if (set->sources[i].has && w->set->n_usable < WIRE_SOURCES_MAX)
+            w->set->usable[w->set->n_usable++] = pr_slice_str(set->sources[i].conf->name);
     }
     dlv_lane_sources(w->lane, has_source, w);
 }

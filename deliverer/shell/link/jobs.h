@@ -12,6 +12,8 @@ void dlv_jobs_received(struct pr_link *from, struct pr_bus_msg *msg, const struc
 void dlv_jobs_cancelled(struct dlv_worker *w, const struct wire_refs *refs);
 void dlv_jobs_acknowledged(struct dlv_worker *w, const struct wire_refs *refs);
 void dlv_jobs_left_over(struct dlv_worker *w);
+
+/* job_end.c */
 /* The key under which in_hand notes the job while the lane works on it. */
 struct in_hand_work dlv_job_work(const struct job *job);
 void dlv_job_free(struct dlv_worker *w, struct job *job);

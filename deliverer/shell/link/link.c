@@ -5,20 +5,6 @@
 #include "deliverer/shell/link/link.h"
 #include "deliverer/shell/link/own_faults.h"
 
-void dlv_link_send(struct pr_link *l, bool bulk, const struct wire_msg *m)
-{
-    /* Losing a message matters only on control, and not for results, which are repeated. Bulk may connect later than control, and
-     * carries only what is repeated. */
-    if (l != NULL && !pr_link_send(l, bulk, m, NULL) && l->up && !bulk && m->type != WIRE_RESULT)
-        pr_link_lose(l, PR_LINK_DISCONNECTED);
-}
-
-struct pr_link *dlv_link_leader(const struct dlv_worker *w, uint32_t shard)
-{
-    uint32_t node = dlv_lane_leader(w->lane, shard);
-    return node < w->links->n && w->links->links[node].up ? &w->links->links[node] : NULL;
-}
-
 static void on_hello(void *data, struct wire_hello *h, struct pr_arena *arena)
 {
     struct dlv_worker *w = data;
@@ -31,7 +17,7 @@ static void on_up(void *data, struct pr_link *l, const struct wire_hello_ok *h, 
 {
     struct dlv_worker *w = data;
     (void)h, (void)restarted;
-    (void)__atomic_add_fetch(&w->n_registered, 1, __ATOMIC_RELEASE);
+    (void)__atomic_add_fetch(&w->links->n_registered, 1, __ATOMIC_RELEASE);
     pr_info(w->node->log, EV_LANE_UP, PR_U("lane", w->index), PR_S("node", l->name), PR_U("session", l->session));
 }
 
@@ -43,7 +29,7 @@ static void on_down(void *data, struct pr_link *l, enum pr_link_loss why, bool w
     else if (why != PR_LINK_RESTARTED && why != PR_LINK_VERSION)
         pr_warn(w->node->log, EV_LANE_LOST, PR_U("lane", w->index), PR_S("node", l->name));
     if (was_up)
-        (void)__atomic_sub_fetch(&w->n_registered, 1, __ATOMIC_RELEASE);
+        (void)__atomic_sub_fetch(&w->links->n_registered, 1, __ATOMIC_RELEASE);
     dlv_lane_lost(w->lane, l->node);
 }
 
@@ -91,15 +77,15 @@ static const struct pr_link_role role = {
 
 int dlv_links_configure(struct dlv_worker *w, const struct pr_config *c, pr_mono now)
 {
-    __atomic_store_n(&w->n_listed, (unsigned)c->cluster.n_nodes, __ATOMIC_RELEASE);
-    return pr_links_set_nodes(w->links, c->cluster.nodes, c->cluster.n_nodes, now);
+    __atomic_store_n(&w->links->n_listed, (unsigned)c->cluster.n_nodes, __ATOMIC_RELEASE);
+    return pr_links_set_nodes(&w->links->nodes, c->cluster.nodes, c->cluster.n_nodes, now);
 }
 
 void dlv_links_new(struct dlv_worker *w)
 {
     const struct dlv_node *n = w->node;
-    w->links = pr_new(struct pr_links);
-    *w->links = (struct pr_links){.role = &role, .ctx = n->bus, .loop = w->loop, .log = n->log, .metrics = n->metrics,
+    w->links = pr_new(struct dlv_links);
+    w->links->nodes = (struct pr_links){.role = &role, .ctx = n->bus, .loop = w->loop, .log = n->log, .metrics = n->metrics,
                                   .node_id = pr_slice_str(n->node_id), .http = pr_slice_str(n->http_address), .boot_id = n->boot_id,
                                   .lane = w->index, .data = w};
 }
@@ -107,6 +93,6 @@ void dlv_links_new(struct dlv_worker *w)
 void dlv_links_free(struct dlv_worker *w)
 {
     if (w->links != NULL)
-        pr_links_fini(w->links);
+        pr_links_fini(&w->links->nodes);
     pr_free(w->links);
 }

@@ -6,10 +6,19 @@
 #include "common/link/link.h"
 #include "deliverer/shell/worker_state.h"
 
+struct dlv_links {
+    struct pr_links nodes;
+    uint64_t owed;                   /* one bit per shard whose leader is due an inventory */
+    uint32_t n_shards;               /* 0: not known yet */
+    unsigned n_registered, n_listed; /* atomic */
+};
+
 void dlv_links_new(struct dlv_worker *w);
 void dlv_links_free(struct dlv_worker *w);
 /* As pr_links_set_nodes. */
 int dlv_links_configure(struct dlv_worker *w, const struct pr_config *c, pr_mono now);
+
+/* link_send.c */
 /* The link to the leader of a shard. NULL: there is no leader, or the link is down. */
 struct pr_link *dlv_link_leader(const struct dlv_worker *w, uint32_t shard);
 /* With link NULL the message is dropped, because everything important is repeated or follows from the next inventory.

@@ -12,7 +12,7 @@ void dlv_link_on_shards(void *data, struct pr_link *l, const struct wire_hello_o
 {
     struct dlv_worker *w = data;
     pr_mono now = pr_clock_now().mono;
-    w->n_shards = (uint32_t)h->n_shards;
+    w->links->n_shards = (uint32_t)h->n_shards;
     dlv_lane_gates(w->lane, (uint32_t)h->n_shards, pr_wire_gate_shard);
     for (size_t i = 0; i < h->n_shards; i++) {
         const struct wire_shard_state *s = &h->shards[i];
@@ -21,7 +21,7 @@ void dlv_link_on_shards(void *data, struct pr_link *l, const struct wire_hello_o
             dlv_lane_gate_epoch(w->lane, s->shard, s->term, now);
         if (!first)
             continue;
-        w->owed |= 1ULL << s->shard;
+        w->links->owed |= 1ULL << s->shard;
         dlv_fetch_again(w, s->shard, now);
     }
 }
@@ -30,7 +30,7 @@ void dlv_link_on_shards(void *data, struct pr_link *l, const struct wire_hello_o
 void dlv_link_on_bulk(void *data, struct pr_link *l)
 {
     struct dlv_worker *w = data;
-    for (uint32_t s = 0; l->bulk_up && s < w->n_shards; s++)
+    for (uint32_t s = 0; l->bulk_up && s < w->links->n_shards; s++)
         if (dlv_lane_leader(w->lane, s) == l->node)
             dlv_fetch_again(w, s, pr_clock_now().mono);
 }

@@ -129,10 +129,10 @@ static void send_inventory(struct dlv_worker *w, struct pr_link *l, uint32_t sha
 
 static void flush_inventories(struct dlv_worker *w)
 {
-    for (uint32_t shard = 0; w->owed != 0; shard++) {
-        if ((w->owed & 1) != 0 && dlv_link_leader(w, shard) != NULL)
+    for (uint32_t shard = 0; w->links->owed != 0; shard++) {
+        if ((w->links->owed & 1) != 0 && dlv_link_leader(w, shard) != NULL)
             send_inventory(w, dlv_link_leader(w, shard), shard);
-        w->owed >>= 1;
+        w->links->owed >>= 1;
     }
 }
 

@@ -69,14 +69,14 @@ static bool withdraws(const struct dlv_worker *w, pr_mono now)
 
 struct pr_slice *dlv_sources_to_offer(struct dlv_worker *w, struct pr_arena *arena, size_t *ret_n)
 {
-    *ret_n = w->n_has;
+    *ret_n = w->set->n_usable;
     if (!withdraws(w, pr_clock_now().mono))
-        return w->has;
-    struct pr_slice *marked = pr_arena_alloc(arena, w->n_has * sizeof *marked);
+        return w->set->usable;
+    struct pr_slice *marked = pr_arena_alloc(arena, w->set->n_usable * sizeof *marked);
     *ret_n = 0;
-    for (size_t i = 0; i < w->n_has; i++) {
+    for (size_t i = 0; i < w->set->n_usable; i++) {
         char name[WIRE_SOURCE_NAME_MAX + 1];
-        int len = snprintf(name, sizeof name, "!%.*s", (int)w->has[i].len, w->has[i].ptr);
+        int len = snprintf(name, sizeof name, "!%.*s", (int)w->set->usable[i].len, w->set->usable[i].ptr);
         if (len <= WIRE_SOURCE_NAME_MAX) /* otherwise the schedulers miss it after a while */
             marked[(*ret_n)++] = pr_arena_dup(arena, pr_slice_str(name));
     }
@@ -86,7 +86,7 @@ struct pr_slice *dlv_sources_to_offer(struct dlv_worker *w, struct pr_arena *are
 static void withdraw_sources(struct dlv_worker *w, pr_mono now)
 {
     if (!withdraws(w, now))
-        pr_links_hello_again(w->links, now);
+        pr_links_hello_again(&w->links->nodes, now);
     __atomic_store_n(&w->node->withdrawn_until_ms, now.ms + WITHDRAWN_MS, __ATOMIC_RELAXED);
 }
 
@@ -99,7 +99,7 @@ void dlv_own_faults_tell(struct dlv_worker *w, pr_mono now)
 {
     if (dlv_lane_doubts_resolver(w->lane))
         dlv_resolver_watch_doubt(&w->resolver_watch, w->resolver, now);
-    if (w->n_has > 0 && dlv_lane_is_useless(w->lane, now))
+    if (w->set->n_usable > 0 && dlv_lane_is_useless(w->lane, now))
         withdraw_sources(w, now);
     const struct pr_slice subject = PR_SLICE_LIT("outgoing connections");
     struct dlv_trouble t;

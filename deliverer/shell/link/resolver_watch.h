@@ -12,8 +12,9 @@
 struct dlv_resolver_watch {
     bool dead, named;
     bool asking;
-    unsigned failures; /* in a row */
-    pr_mono silent_at; /* 0: there is no doubt */
+    unsigned failures;         /* in a row */
+    pr_mono silent_at;         /* 0: there is no doubt */
+    pr_mono next_dnssec_probe; /* hop_tls.c: whether it validates */
 };
 
 /* Call this for each query that has ended. */

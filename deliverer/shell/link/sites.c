@@ -13,6 +13,18 @@ enum {
     FRESH_MS = 5000, /* lanes have caches of their own: what decides where mail belongs is not older than this */
 };
 
+struct dlv_sites {
+    struct pr_list questions, answers;
+};
+
+struct dlv_sites *dlv_sites_new(void)
+{
+    struct dlv_sites *s = pr_new(struct dlv_sites);
+    pr_list_init(&s->questions);
+    pr_list_init(&s->answers);
+    return s;
+}
+
 /* A question until its answer has been sent. */
 struct question {
     struct pr_list link;
@@ -48,7 +60,7 @@ static void answer(void *data)
 {
     struct question *q = data;
     pr_list_remove(&q->link);
-    pr_list_push_back(&q->w->answers, &q->link);
+    pr_list_push_back(&q->w->sites->answers, &q->link);
     dlv_worker_touch(q->w);
 }
 
@@ -68,7 +80,7 @@ static void on_mx(void *data, uint64_t query_id, const struct pr_dns_answer *a)
 void dlv_sites_find(struct dlv_worker *w, const struct wire_demand *d)
 {
     for (size_t i = 0; i < d->n_find; i++) {
-        struct question *q = question_new(w, d->shard, d->term, d->find[i], &w->questions);
+        struct question *q = question_new(w, d->shard, d->term, d->find[i], &w->sites->questions);
         struct pr_buf name = {0};
         struct in6_addr addr;
         if (dlv_addr_parse(d->find[i], &addr) != 0 && pr_mail_domain_ascii(d->find[i], &name) == 0) {
@@ -101,7 +113,7 @@ bool dlv_sites_moved(struct conn *c, struct pr_slice domain, struct pr_slice sit
             if (job->phase != DLV_PHASE_READY || job->dest != c->core.dest || !pr_mail_domain_eq(job_of(job)->group.domain, domain))
                 continue;
             if (!told) {
-                struct question *q = question_new(w, shard, job->term, domain, &w->questions);
+                struct question *q = question_new(w, shard, job->term, domain, &w->sites->questions);
                 dlv_exchangers_copy(&q->found, now);
                 find_provider(q);
             }
@@ -127,7 +139,7 @@ void dlv_sites_flush(struct dlv_worker *w)
     struct pr_arena arena;
     struct pr_list *node;
     pr_arena_init(&arena);
-    while ((node = pr_list_first(&w->answers)) != NULL) {
+    while ((node = pr_list_first(&w->sites->answers)) != NULL) {
         struct question *q = pr_list_entry(node, struct question, link);
         if (q->shard != c.shard || q->term != c.term || c.n_sites == ANSWERS)
             send_answers(w, &c);
@@ -151,6 +163,7 @@ void dlv_sites_flush(struct dlv_worker *w)
 void dlv_sites_free(struct dlv_worker *w)
 {
     struct pr_list *node;
-    while ((node = pr_list_first(&w->questions)) != NULL || (node = pr_list_first(&w->answers)) != NULL)
+    while ((node = pr_list_first(&w->sites->questions)) != NULL || (node = pr_list_first(&w->sites->answers)) != NULL)
         question_free(pr_list_entry(node, struct question, link));
+    pr_free(w->sites);
 }

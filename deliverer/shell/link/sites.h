@@ -15,6 +15,7 @@
 struct conn;
 struct dlv_worker;
 
+struct dlv_sites *dlv_sites_new(void);
 /* The shard's leader wants to know the exchangers of these domains. */
 void dlv_sites_find(struct dlv_worker *w, const struct wire_demand *d);
 /* True if the queue believed the domain to belong to `site` and it does not: its waiting jobs go back, or are

@@ -33,7 +33,7 @@ static void ask(struct conn *c, uint32_t seq)
 /* True if so many large contents are being sent that each gets one chunk at a time. */
 static bool is_crowded(const struct dlv_worker *w)
 {
-    return w->n_fetches * ((FETCH_AHEAD + 1) * WIRE_CHUNK_MAX + OUTPUT_MAX) > w->set->shares.ahead_bytes;
+    return dlv_contents_fetches(w->contents, 0) * ((FETCH_AHEAD + 1) * WIRE_CHUNK_MAX + OUTPUT_MAX) > w->set->shares.ahead_bytes;
 }
 
 static void ask_for(struct conn *c, uint32_t chunks)
@@ -105,7 +105,7 @@ static void begin_pass(struct conn *c)
     struct job *job = f->job;
     f->pass = first_pass(c->w, job);
     dlv_checking_free(f->checking);
-    f->checking = job->checked ? dlv_checking_new(c) : NULL;
+    f->checking = job->checked ? dlv_checking_new(c, dlv_fetch_feed) : NULL;
     f->gathered = 0;
     pr_buf_clear(&f->head);
     if (f->pass == FETCH_LOOK) {
@@ -199,14 +199,14 @@ void dlv_fetch_stop(struct conn *c)
             pr_bus_msg_free(f->ready[i].msg);
     if (f->job != NULL) {
         pr_list_remove(&f->link);
-        c->w->n_fetches--;
+        (void)dlv_contents_fetches(c->w->contents, -1);
     }
     pr_buf_fini(&f->head);
     pr_buf_fini(&f->masked);
     pr_buf_fini(&f->coded);
     pr_dkim_hash_free(f->hash);
     dlv_checking_free(f->checking);
-    *f = (struct fetch){.feeding = f->feeding};
+    *f = (struct fetch){.tell = f->tell, .feeding = f->feeding};
     pr_list_init(&f->link);
 }
 
@@ -219,7 +219,7 @@ void dlv_fetch_want(struct conn *c, struct job *job, uint32_t seq)
         f->job = job;
         f->next = f->asked = seq;
         pr_list_push_back(&c->w->fetches, &f->link);
-        c->w->n_fetches++;
+        (void)dlv_contents_fetches(c->w->contents, 1);
         if (seq == 0)
             begin_pass(c);
     }
@@ -232,7 +232,7 @@ static void break_off(struct conn *c)
 {
     struct dlv_client_event ev = {.type = DLV_EV_ABORT};
     dlv_fetch_stop(c);
-    dlv_conn_event(c, &ev);
+    c->fetch.tell(c, &ev);
 }
 
 enum readiness { READY, MORE, NEVER };
@@ -319,7 +319,7 @@ void dlv_fetch_feed(struct conn *c)
         f->gathered = 0;
         /* The client takes the bytes during the step, and may end this fetch in it. */
         f->feeding = true;
-        dlv_conn_event(c, &ev);
+        c->fetch.tell(c, &ev);
         f->feeding = false;
         chunk_free(msg);
         if (f->gathered == 0)
@@ -332,7 +332,7 @@ static void gone(struct conn *c)
     struct dlv_client_event ev = {.type = DLV_EV_CHUNK_GONE, .mail = &c->fetch.job->mail};
     pr_metric_inc1(c->w->node->metrics, DM_BODY_CHUNKS, 1);
     dlv_fetch_stop(c);
-    dlv_conn_event(c, &ev);
+    c->fetch.tell(c, &ev);
 }
 
 static bool waits_for(const struct fetch *f, const struct wire_body_chunk *k)

@@ -13,8 +13,9 @@ enum { FETCH_AHEAD = 2 };
  * changes, then to hash the converted body. */
 enum fetch_pass { FETCH_SEND, FETCH_LOOK, FETCH_HASH };
 struct fetch {
-    struct job *job;           /* NULL: none */
-    struct checking *checking; /* NULL: no rules for this pass */
+    void (*tell)(struct conn *c, const struct dlv_client_event *ev); /* set by the connection: steps its client */
+    struct job *job;                                                 /* NULL: none */
+    struct checking *checking;                                       /* NULL: no rules for this pass */
     struct pr_list link;
     bool wanted;      /* the client waits for `next` */
     bool feeding;     /* a step with a chunk is under way */

@@ -13,6 +13,7 @@
 struct checking {
     struct dlv_worker *w;
     struct conn *c; /* NULL: nobody waits any more */
+    void (*done)(struct conn *c);
     struct pr_checks *run;
     uv_work_t work;
     bool working, ready, last;
@@ -67,10 +68,10 @@ void dlv_checking_free(struct checking *k)
         destroy(k);
 }
 
-struct checking *dlv_checking_new(struct conn *c)
+struct checking *dlv_checking_new(struct conn *c, void (*done)(struct conn *c))
 {
     struct checking *k = pr_new(struct checking);
-    *k = (struct checking){.w = c->w, .c = c, .run = pr_checks_new(c->w->set->rules.checks)};
+    *k = (struct checking){.w = c->w, .c = c, .done = done, .run = pr_checks_new(c->w->set->rules.checks)};
     c->w->handles++;
     return k;
 }
@@ -92,7 +93,7 @@ static void on_worked(uv_work_t *work, int status)
     if (k->c == NULL)
         destroy(k);
     else
-        dlv_fetch_feed(k->c);
+        k->done(k->c);
 }
 
 void dlv_checking_give(struct checking *k, struct pr_slice bytes, bool last)

@@ -5,6 +5,9 @@
 #include "deliverer/shell/job.h"
 #include "deliverer/shell/worker_state.h"
 
+struct dlv_contents *dlv_contents_new(void); /* free it with pr_free */
+/* Changes the number of large contents that are being sent, and returns it. */
+size_t dlv_contents_fetches(struct dlv_contents *c, int change);
 struct batch *dlv_batch_new(struct dlv_worker *w, struct pr_bus_msg *msg); /* takes msg */
 void dlv_batch_unref(struct dlv_worker *w, struct batch *b);
 /* content lies in b. */

@@ -13,6 +13,11 @@
 
 /* ---- the tables: opened by the first mail that needs them, kept until the next configuration ---- */
 
+struct dlv_generic {
+    struct pr_tables *tables;
+    struct pr_config *config; /* that they were made from; referenced */
+};
+
 static void on_report(void *data, bool failed, const char *table, const char *text)
 {
     const struct dlv_worker *w = data;
@@ -24,7 +29,7 @@ static void on_report(void *data, bool failed, const char *table, const char *te
 static void on_line(void *data, const char *table, const char *text)
 {
     const struct dlv_worker *w = data;
-    const struct pr_config *c = w->generic_conf;
+    const struct pr_config *c = w->generic->config;
     for (size_t i = 0; i < c->rewrite.maps[MAIL_MAP_GENERIC].n; i++)
         if (strcmp(c->rewrite.maps[MAIL_MAP_GENERIC].tables[i], table) == 0)
             on_report(data, strstr(text, PR_TABLE_WARNING) == NULL, table, text);
@@ -38,24 +43,26 @@ static void on_closed(void *data)
 
 void dlv_generic_close(struct dlv_worker *w)
 {
-    if (w->generic_tables != NULL)
-        pr_tables_close(w->generic_tables, on_closed, w);
-    w->generic_tables = NULL;
-    pr_config_unref(w->generic_conf);
-    w->generic_conf = NULL;
+    if (w->generic == NULL)
+        return;
+    pr_tables_close(w->generic->tables, on_closed, w);
+    pr_config_unref(w->generic->config);
+    pr_free(w->generic);
+    w->generic = NULL;
 }
 
 static struct pr_tables *generic_tables(struct dlv_worker *w)
 {
-    if (w->generic_conf == w->set->config)
-        return w->generic_tables;
+    if (w->generic != NULL && w->generic->config == w->set->config)
+        return w->generic->tables;
     dlv_generic_close(w);
-    w->generic_conf = pr_config_ref(w->set->config);
-    w->generic_tables = pr_tables_new(w->loop, w->generic_conf);
+    w->generic = pr_new(struct dlv_generic);
+    w->generic->config = pr_config_ref(w->set->config);
+    w->generic->tables = pr_tables_new(w->loop, w->generic->config);
     w->handles++;
-    pr_tables_on_line(w->generic_tables, on_line, w);
-    pr_tables_on_report(w->generic_tables, on_report, w);
-    return w->generic_tables;
+    pr_tables_on_line(w->generic->tables, on_line, w);
+    pr_tables_on_report(w->generic->tables, on_report, w);
+    return w->generic->tables;
 }
 
 /* ---- addresses ---- */

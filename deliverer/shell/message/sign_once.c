@@ -14,9 +14,26 @@
 
 enum { REMEMBERED_MS = 30000 };
 
+/* Signatures made recently, for the other jobs of the same message. */
+enum { SEALS = 64 };
+struct seal {
+    uint32_t shard;
+    uint64_t msg_id; /* 0: empty */
+    bool masked;     /* the header was changed by rewrite.generic */
+    unsigned fit;    /* how the content was converted */
+    struct dlv_signing *signing;
+    pr_mono made;
+    struct pr_buf fields;
+};
+struct dlv_seals {
+    struct seal slots[SEALS]; /* indexed by message */
+};
+
 static struct seal *slot_of(struct dlv_worker *w, const struct job *job)
 {
-    return &w->seals[pr_hash_u64(job->core.ref.msg_id + job->core.shard) % PR_ARRAY_LEN(w->seals)];
+    if (w->seals == NULL)
+        w->seals = pr_new(struct dlv_seals);
+    return &w->seals->slots[pr_hash_u64(job->core.ref.msg_id + job->core.shard) % SEALS];
 }
 
 static void forget(struct seal *s)
@@ -28,8 +45,9 @@ static void forget(struct seal *s)
 
 void dlv_seals_free(struct dlv_worker *w)
 {
-    for (size_t i = 0; i < PR_ARRAY_LEN(w->seals); i++)
-        forget(&w->seals[i]);
+    for (size_t i = 0; w->seals != NULL && i < SEALS; i++)
+        forget(&w->seals->slots[i]);
+    pr_free(w->seals);
 }
 
 static void remember(struct dlv_worker *w, const struct job *job, pr_mono now, struct pr_buf *fields)
