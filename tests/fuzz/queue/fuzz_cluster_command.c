@@ -5,7 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "scheduler/storage/queue/fsm.h"
-#include "scheduler/storage/store/kv_mem.h"
+#include "tests/support/kv_mem.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

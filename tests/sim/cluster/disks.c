@@ -3,7 +3,7 @@
 #include "replica.h"
 
 #include "scheduler/storage/store/keyspace.h"
-#include "scheduler/storage/store/kv_mem.h"
+#include "tests/support/kv_mem.h"
 #include "scheduler/storage/store/kv_rocks.h"
 
 static void keep_open(struct kv *kv)

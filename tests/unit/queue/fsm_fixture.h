@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
 #include "scheduler/storage/queue/queue_read.h"
-#include "scheduler/storage/store/kv_mem.h"
+#include "tests/support/kv_mem.h"
 #include "common/wire/messages.h"
 
 struct world {

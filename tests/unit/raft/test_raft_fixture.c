@@ -12,7 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
 #include "scheduler/storage/queue/fsm.h"
-#include "scheduler/storage/store/kv_mem.h"
+#include "tests/support/kv_mem.h"
 
 enum { SERVERS_MAX = 5, NEVER = 1 << 30 };
 

@@ -12,7 +12,7 @@
 #include "common/conf/load.h"
 #include "common/net/client/call.h"
 #include "common/daemon/daemon_metrics.h"
-#include "scheduler/storage/store/kv_mem.h"
+#include "tests/support/kv_mem.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/largest.h"
 #include "scheduler/shard/admin/shard_listing.h"

@@ -7,7 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
-#include "scheduler/storage/store/kv_mem.h"
+#include "tests/support/kv_mem.h"
 #include "scheduler/api/why.h"
 
 static const uint64_t hour = 3600 * 1000;

@@ -12,7 +12,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
-#include "scheduler/storage/store/kv_mem.h"
+#include "tests/support/kv_mem.h"
 #include "scheduler/storage/store/kv_rocks.h"
 #include "scheduler/storage/store/table.h"
 

@@ -3,7 +3,7 @@
  *
  * Single-delete families also remember every key ever put: putting a key twice is a bug that RocksDB would show only
  * much later, as a row that returns after a crash. */
-#include "scheduler/storage/store/kv_mem.h"
+#include "tests/support/kv_mem.h"
 
 #include <pthread.h>
 
