@@ -1,16 +1,14 @@
 /* field.c - writes the Authentication-Results field (RFC 8601 2.2, 2.7). Values that others have chosen are tokens or
  * quoted strings, so that nobody can add a result. */
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/mailauth/mailauth.h"
 
 enum { B_LEN = 8 }; /* RFC 6008 4: enough of b= to tell signatures apart */
 
 static bool is_token(struct pr_slice s)
 {
-    for (size_t i = 0; i < s.len; i++)
-        if (s.ptr[i] <= ' ' || s.ptr[i] > '~' || strchr("()<>@,;:\\\"/[]?=", s.ptr[i]) != NULL)
-            return false;
-    return s.len > 0;
+    return s.len > 0 && pr_all_printable(s, " ()<>@,;:\\\"/[]?=");
 }
 
 static void add_value(struct pr_slice s, struct pr_buf *out)

@@ -17,7 +17,6 @@
 #include "common/base/assert.h"
 #include "common/base/map.h"
 #include "common/base/timerq.h"
-#include "common/conf/parse/lost.h"
 #include "common/sys/clock.h"
 #include "common/net/filewatch.h"
 #include "common/table/cache.h"

@@ -2,7 +2,6 @@
  * check 4. The two highest bits of `doubt` stand for no recipient; they have `taken`, which older programs ignore. */
 #include "deliverer/core/journal.h"
 
-#include "common/base/buf.h"
 #include "common/base/endian.h"
 
 enum { VERSION = 1, CHECK_AT = DLV_JOURNAL_RECORD - 4, DOUBT_AT = 45, TAKEN_AT = DOUBT_AT + DLV_JOURNAL_BITS - 1, TAKEN_SHIFT = 6 };

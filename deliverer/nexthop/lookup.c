@@ -4,7 +4,6 @@
 #include <uv.h>
 
 #include "common/base/alloc.h"
-#include "common/base/clock.h"
 #include "common/mail/site.h"
 #include "common/sys/clock.h"
 

@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "common/base/alloc.h"
 #include "common/mail/address.h"
 
 const char *const dlv_published_names[PR_TLSRPT_POLICY_NR] = {"", "dane", "mta-sts"};

@@ -11,7 +11,6 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "ingress/core/session_internal.h"
-#include "ingress/core/waiting.h"
 
 enum { KEEP_HELD = 512, HOLD_MAX = 500, PREPEND_MAX = 8 * 1024 };
 

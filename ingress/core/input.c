@@ -60,11 +60,6 @@ static struct pr_slice strip_right(struct pr_slice line)
     return line;
 }
 
-static bool has_control(struct pr_slice line)
-{
-    return !pr_no_controls(line);
-}
-
 static bool acceptable(struct ing_session *s, struct pr_slice line)
 {
     if (has_stray(line))
@@ -74,7 +69,7 @@ static bool acceptable(struct ing_session *s, struct pr_slice line)
         return true;
     /* The EHLO and HELO handler makes non-ASCII names printable. */
     if ((s->verb == MAIL_VERB_EHLO || s->verb == MAIL_VERB_HELO) && ing_may_submit(s))
-        return !has_control(strip_right(line));
+        return pr_no_controls(strip_right(line));
     return pr_mail_command_clean(strip_right(line), false);
 }
 

@@ -373,4 +373,7 @@ void ing_session_foresee(const struct ing_session *s, struct mail_suppress_query
 /* The state x verb table as text, for the golden file. */
 void ing_state_verb_print(struct pr_buf *out);
 
+/* True while the reply to the client depends on the host: a check, a login, or a message that is being stored. */
+bool ing_session_waits(const struct ing_session *s);
+
 #endif

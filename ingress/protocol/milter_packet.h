@@ -7,6 +7,7 @@
 #define PR_INGRESS_CORE_MILTER_PACKET_H
 
 #include "common/base/buf.h"
+#include "common/mail/smtp/command.h"
 
 enum { ING_MILTER_PACKET_MAX = (1 << 20) + 64, ING_MILTER_BODY_MAX = 65535, ING_MILTER_LISTS = 7 };
 
@@ -107,5 +108,9 @@ static inline bool ing_milter_is_change(enum ing_milter_word word) { return word
 PR_MUST_USE int ing_milter_packet_take(struct pr_slice in, struct pr_slice *ret_packet, size_t *ret_used);
 /* packet: the letter and its data. */
 PR_MUST_USE int ing_milter_reply_parse(struct pr_slice packet, struct ing_milter_reply *ret);
+
+/* MAIL and RCPT as milters want them: the address in <>, then the ESMTP parameters, each with a NUL. */
+void ing_milter_put_mail(const struct mail_from *from, struct pr_buf *out);
+void ing_milter_put_rcpt(const struct mail_to *to, struct pr_buf *out);
 
 #endif

@@ -1,6 +1,3 @@
-#include "ingress/shell/drain.h"
-
-#include "ingress/core/waiting.h"
 #include "ingress/shell/http/injection.h"
 #include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/spool/spool.h"

@@ -1,9 +1,8 @@
-#include "ingress/shell/expiry.h"
-
 #include "common/base/alloc.h"
 #include "common/net/tls.h"
 #include "common/net/tls_expiry.h"
-#include "ingress/shell/policy_internal.h"
+#include "ingress/shell/node_internal.h"
+#include "ingress/shell/policy.h"
 
 enum { PROBLEM_MS = 5000 };
 

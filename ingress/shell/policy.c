@@ -6,12 +6,10 @@
 #include "common/conf/feedback.h"
 #include "common/base/text.h"
 #include "common/sys/clock.h"
-#include "common/net/stream.h"
 #include "ingress/shell/checks/checks.h"
 #include "ingress/inject/marks.h"
 #include "ingress/shell/milter/milters.h"
-#include "ingress/shell/policy_internal.h"
-#include "ingress/shell/stages/upload_proxy.h"
+#include "ingress/shell/stages/stages.h"
 
 enum { GREET_DELAY_MS = 20, FLOOD_LINES = 16, SWALLOW_MIN = 1 << 20, SPACE_TIMEOUT_MAX_MS = 60000 };
 

@@ -66,4 +66,10 @@ void ing_policy_unref(struct policy *p);
 const char **ing_policy_files(const struct pr_config *c, size_t *ret_n);
 const struct policy_listener *ing_policy_find(const struct policy *p, const char *name);
 
+/* Sets l->tls when the listener has TLS. Errors as policy_new. */
+PR_MUST_USE int ing_policy_load_tls(struct policy *p, struct policy_listener *l, const struct policy *old, struct pr_log *log);
+
+/* Appends a PEM file and a NUL that does not count in the length. Returns NULL, or the error (static). */
+const char *ing_policy_read_pem(const char *path, struct pr_buf *out);
+
 #endif

@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/parse/lost.h"
 #include "common/sys/file.h"
-#include "ingress/shell/policy_internal.h"
+#include "ingress/shell/policy.h"
 
 enum { FILE_MAX = 1 << 20, IDENTITIES_MAX = 65 };
 

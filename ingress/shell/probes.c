@@ -7,7 +7,7 @@
 #include "common/daemon/daemon_bus.h"
 #include "common/daemon/logfd.h"
 #include "common/net/problems.h"
-#include "ingress/shell/milter/milter_board.h"
+#include "ingress/shell/milter/milter_pool.h"
 #include "ingress/shell/node_internal.h"
 #include "ingress/shell/deliverability/senders.h"
 

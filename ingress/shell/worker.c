@@ -14,21 +14,18 @@
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/auth/auth.h"
-#include "ingress/shell/drain.h"
 #include "ingress/shell/http/injection.h"
 #include "ingress/shell/milter/milters.h"
 #include "common/link/notes.h"
 #include "ingress/shell/checks/rates.h"
 #include "ingress/shell/deliverability/senders.h"
-#include "ingress/shell/smtp/stress.h"
 #include "ingress/shell/http/unsubscribe.h"
+#include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/worker_internal.h"
 
 enum { TICK_MS = 100 };
 
 /* ---- the turn ---- */
-
-static void arm_timer(struct worker *w);
 
 static void on_timer(uv_timer_t *t)
 {

@@ -44,7 +44,7 @@ struct worker {
     bool drain_over; /* the drain deadline had passed at the last tick */
 };
 
-/* See stress.h. */
+/* See ing_stress_options. */
 static inline bool ing_worker_stressed(const struct worker *w, const struct policy_listener *l) { return (w->stressed >> l->label & 1) != 0; }
 
 /* A listening socket. */
@@ -76,5 +76,12 @@ extern const struct spool_owner ing_connection_spool_owner;
 
 /* worker_call.c: as pr_worker_ops.post. */
 void ing_worker_on_call(struct pr_worker *thread, void *item, void *worker);
+
+/* An ingress that is stopping does not wait long for policy servers, milters, tables or filters. Mail that
+ * they hold up has not reached the queue, so its client is told to try again and no duplicate can follow.
+ * Thread: the worker's. */
+
+/* Call this while the worker drains; passed_ms: since the last call. */
+void ing_drain_tick(struct worker *w, uint32_t passed_ms);
 
 #endif

@@ -12,10 +12,8 @@
 
 #include "common/base/alloc.h"
 #include "common/base/arena.h"
-#include "common/base/assert.h"
 #include "common/filter/content/checks_internal.h"
 #include "common/mail/mime/boundaries.h"
-#include "common/mail/mime/mime.h"
 #include "common/mail/reply.h"
 
 enum {

@@ -1,5 +1,4 @@
 #include "common/base/alloc.h"
-#include "common/base/assert.h"
 #include "common/filter/content/checks_internal.h"
 #include "common/mail/address.h"
 #include "common/mail/mime/mime.h"

@@ -5,8 +5,6 @@
 #include <emmintrin.h>
 #endif
 
-#include "common/base/alloc.h"
-
 const char *const pr_dkim_canon_names[DKIM_CANON_NR] = {"simple", "relaxed"};
 
 static bool is_wsp(char c) { return c == ' ' || c == '\t'; }

@@ -13,7 +13,6 @@
 
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
-#include "common/mailauth/dkim/tags.h"
 #include "common/sys/file.h"
 
 enum { FILE_MAX = 64 * 1024, SIGNATURE_MAX = 1024, ED25519_KEY_LEN = 32 };

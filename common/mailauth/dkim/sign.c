@@ -6,7 +6,6 @@
 
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
-#include "common/mailauth/dkim/tags.h"
 
 static void add_name(struct dkim_plan *p, struct pr_slice name, bool over)
 {
@@ -198,7 +197,7 @@ static int write_tags(const struct dkim_plan *p, enum dkim_canon body_canon, con
 }
 
 /* instance 0: a DKIM-Signature. */
-static int sign_message(unsigned instance, const struct dkim_plan *p, enum dkim_canon body_canon, const uint8_t body[DKIM_HASH_LEN],
+int pr_dkim_sign_arc(unsigned instance, const struct dkim_plan *p, enum dkim_canon body_canon, const uint8_t body[DKIM_HASH_LEN],
                         const struct dkim_header *h, const struct dkim_signer *signer, uint64_t now_s, struct pr_buf *out)
 {
     size_t before = out->len;
@@ -224,13 +223,7 @@ static int sign_message(unsigned instance, const struct dkim_plan *p, enum dkim_
 int pr_dkim_sign(const struct dkim_plan *p, enum dkim_canon body_canon, const uint8_t body[DKIM_HASH_LEN],
                  const struct dkim_header *h, const struct dkim_signer *signer, uint64_t now_s, struct pr_buf *out)
 {
-    return sign_message(0, p, body_canon, body, h, signer, now_s, out);
-}
-
-int pr_dkim_sign_arc(unsigned instance, const struct dkim_plan *p, enum dkim_canon body_canon, const uint8_t body[DKIM_HASH_LEN],
-                     const struct dkim_header *h, const struct dkim_signer *signer, uint64_t now_s, struct pr_buf *out)
-{
-    return sign_message(instance, p, body_canon, body, h, signer, now_s, out);
+    return pr_dkim_sign_arc(0, p, body_canon, body, h, signer, now_s, out);
 }
 
 int pr_dkim_seal(unsigned instance, const char *chain, const struct dkim_field *const *fields, size_t n,

@@ -1,5 +1,5 @@
 /* signature.c - strict parsing of the DKIM-Signature field: RFC 6376 3.5, 6.1.1. */
-#include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/mailauth/dkim/tags.h"
 #include "common/mailauth/dkim/verify.h"
 #include "common/mail/address.h"
@@ -114,11 +114,8 @@ static bool selector_valid(struct pr_slice s)
         return false;
     while (s.ptr != NULL) {
         struct pr_slice label = pr_slice_cut(s, '.', &s);
-        if (label.len == 0 || label.len > MAIL_LABEL_MAX)
+        if (label.len == 0 || label.len > MAIL_LABEL_MAX || !pr_all_alnum(label, "-_"))
             return false;
-        for (size_t i = 0; i < label.len; i++)
-            if (!pr_is_alnum(label.ptr[i]) && label.ptr[i] != '-' && label.ptr[i] != '_')
-                return false;
     }
     return true;
 }

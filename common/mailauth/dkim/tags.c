@@ -1,6 +1,7 @@
 #include "common/mailauth/dkim/tags.h"
 
 #include "common/base/base64.h"
+#include "common/base/scan.h"
 
 bool pr_dkim_is_fws(char c) { return c == ' ' || c == '\t' || c == '\r' || c == '\n'; }
 
@@ -15,12 +16,7 @@ struct pr_slice pr_dkim_fws_trim(struct pr_slice s)
 
 static bool name_valid(struct pr_slice s)
 {
-    if (s.len == 0 || !pr_is_alpha(s.ptr[0]))
-        return false;
-    for (size_t i = 1; i < s.len; i++)
-        if (!pr_is_alnum(s.ptr[i]) && s.ptr[i] != '_')
-            return false;
-    return true;
+    return s.len > 0 && pr_is_alpha(s.ptr[0]) && pr_all_alnum(s, "_");
 }
 
 /* Notes and internationalized names may contain octets beyond ASCII (RFC 8616). */

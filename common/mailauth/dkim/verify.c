@@ -5,7 +5,6 @@
 #include <openssl/evp.h>
 #include <openssl/rsa.h>
 
-#include "common/base/alloc.h"
 #include "common/mailauth/dkim/record.h"
 #include "common/mailauth/dkim/tags.h"
 

@@ -1,6 +1,5 @@
 #include "common/mailauth/policy/dmarc.h"
 
-#include "common/base/alloc.h"
 #include "common/base/buf.h"
 
 enum { LABELS_MAX = 7, STEPS_MAX = LABELS_MAX + 1 }; /* RFC 9989 4.10: at most 8 questions */

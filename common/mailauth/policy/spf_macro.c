@@ -1,7 +1,6 @@
 /* spf_macro.c - macros of SPF records (RFC 7208 7): %{ir}.%{v}._spf.%{d2} */
 #include <arpa/inet.h>
 
-#include "common/base/alloc.h"
 #include "common/base/hex.h"
 #include "common/mailauth/policy/spf_term.h"
 

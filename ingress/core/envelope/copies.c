@@ -1,6 +1,6 @@
 #include "ingress/core/envelope/copies.h"
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 
 struct ing_copy {
     enum mail_rewrite_what what;
@@ -10,19 +10,13 @@ struct ing_copy {
 
 static void want(struct ing_copies *c, enum mail_rewrite_what what, struct pr_slice address, unsigned notify)
 {
-    if (c->n == c->cap) {
-        c->cap = c->cap == 0 ? 8 : c->cap * 2;
-        c->wanted = pr_realloc(c->wanted, c->cap * sizeof *c->wanted);
-    }
+    PR_ARRAY_GROW(c->wanted, c->n, c->cap, 8);
     c->wanted[c->n++] = (struct ing_copy){what, pr_arena_dup(&c->arena, address), notify};
 }
 
 static void add(struct ing_copies *c, struct mail_rcpt rcpt)
 {
-    if (c->n_rcpts == c->cap_rcpts) {
-        c->cap_rcpts = c->cap_rcpts == 0 ? 8 : c->cap_rcpts * 2;
-        c->rcpts = pr_realloc(c->rcpts, c->cap_rcpts * sizeof *c->rcpts);
-    }
+    PR_ARRAY_GROW(c->rcpts, c->n_rcpts, c->cap_rcpts, 8);
     c->rcpts[c->n_rcpts++] = rcpt;
 }
 

@@ -1,7 +1,6 @@
 /* Checks logins against a file of users. Hashing a password takes tens of milliseconds and megabytes, so it runs on
  * libuv's thread pool, at most RUNNING_MAX at a time for each loop, because others need the pool too. Everything else
  * is quick and runs at once. */
-#include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "ingress/shell/auth/auth_internal.h"
 

@@ -10,11 +10,10 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/map.h"
-#include "common/mail/address.h"
 #include "common/sys/clock.h"
 #include "common/wire/old_callout.h"
 #include "ingress/cluster/callout.h"
-#include "ingress/shell/stages/upload_route.h"
+#include "ingress/shell/stages/stages.h"
 #include "ingress/shell/worker_internal.h"
 
 enum { OPEN_MAX = 1000, PAUSE_MIN_MS = 50, PAUSE_MAX_MS = 2000 };

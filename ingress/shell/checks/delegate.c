@@ -6,7 +6,6 @@
 #include "ingress/core/delegation.h"
 #include "ingress/shell/checks/restrict.h"
 #include "ingress/shell/worker_internal.h"
-#include "ingress/shell/milter/milter_check.h"
 #include "ingress/shell/milter/milters.h"
 
 struct delegate {

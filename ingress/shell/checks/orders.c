@@ -2,9 +2,9 @@
  * REDIRECT, BCC and FILTER. An order at connect or EHLO counts for each message of the session; a later one counts for its message. */
 #include "common/base/alloc.h"
 #include "ingress/shell/checks/restrict.h"
+#include "ingress/shell/stages/stages.h"
 #include "ingress/shell/worker_internal.h"
 #include "ingress/shell/spool/spool.h"
-#include "ingress/shell/stages/upload_copies.h"
 
 /* At MAIL, the orders for the message begin as those of connect and EHLO. */
 struct orders {

@@ -1,7 +1,6 @@
 /* restrict.c - the check that applies the restriction lists of the configuration. */
 #include "ingress/shell/checks/restrict.h"
 
-#include "ingress/shell/checks/sender_login.h"
 #include "ingress/shell/worker_internal.h"
 
 _Static_assert((int)PR_ACCESS_STAGE_NR == (int)ING_STAGE_NR && (int)PR_ACCESS_RCPT == (int)ING_AT_RCPT, "the same stages");

@@ -47,4 +47,7 @@ void ing_orders_renew(struct restrictions *r);
 bool ing_orders_commit(struct check_context *x, const struct mail_envelope *envelope);
 void ing_orders_free(struct restrictions *r);
 
+/* For the check sender_login and the restriction login_mismatch. */
+bool ing_login_may_send(const struct pr_config *config, struct pr_slice login, const struct mail_address *sender);
+
 #endif

@@ -9,7 +9,7 @@
 #include "common/mailauth/srs.h"
 #include "common/sys/clock.h"
 #include "common/table/ask.h"
-#include "ingress/shell/stages/upload_heard.h"
+#include "ingress/shell/stages/stages.h"
 #include "ingress/shell/worker_internal.h"
 
 struct rewriting {
@@ -18,7 +18,7 @@ struct rewriting {
     uint64_t lookup;              /* look-up under way; 0: none */
     bool asking;                  /* inside pr_table_find */
     bool reversed;                /* the machine began with the original of an SRS address */
-    bool reports;  /* a recipient of the transaction is a return path or complaint address of ours (upload_heard.h) */
+    bool reports;  /* a recipient of the transaction is a return path or complaint address of ours (upload_heard.c) */
 };
 
 static unsigned stages(const struct pr_config *config, const struct pr_conf_listener *listener)

@@ -1,7 +1,6 @@
 /* sender_login.c - may the login use the sender that it gives (ingress.auth.sender_login)? */
-#include "ingress/shell/checks/sender_login.h"
-
 #include "ingress/core/sender.h"
+#include "ingress/shell/checks/restrict.h"
 #include "ingress/shell/worker_internal.h"
 
 _Static_assert((int)PR_SENDER_LOGIN_WARN == (int)ING_SENDER_LOGIN_WARN &&

@@ -1,7 +1,6 @@
-#include "ingress/shell/deliverability/sender_inquiry.h"
-
 #include "common/net/dns/answers.h"
 #include "common/base/alloc.h"
+#include "ingress/shell/deliverability/senders_internal.h"
 
 enum { QUESTIONS_MAX = 4096 }; /* a pool may have many sources, and each has a name and a place in the SPF record */
 

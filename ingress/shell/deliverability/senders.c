@@ -5,7 +5,6 @@
  *
  * Waits end after WAIT_MS in any case: mail is taken when name servers are slow. */
 #include "common/base/alloc.h"
-#include "common/base/assert.h"
 #include "common/sys/clock.h"
 #include "common/sys/thread.h"
 #include "ingress/shell/deliverability/senders_internal.h"

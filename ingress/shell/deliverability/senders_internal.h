@@ -7,7 +7,8 @@
 #include "common/base/clock.h"
 #include "common/base/map.h"
 #include "common/daemon/daemon.h"
-#include "ingress/shell/deliverability/sender_inquiry.h"
+#include "common/delivery/sender/facts.h"
+#include "common/net/dns/resolver.h"
 #include "ingress/shell/deliverability/senders.h"
 
 /* A fault that messages of the domain have. */
@@ -60,5 +61,18 @@ struct sender_entry *ing_sender_entry(struct senders *s, const struct sender_par
 void ing_sender_note_clear(struct sender_note *n);
 /* Replaces what the DNS said of the fault. */
 void ing_sender_note_set(struct sender_note *n, const struct sender_finding *f);
+
+/* Judges one sending domain (common/delivery/sender) without blocking: asks the resolver, and begins again when
+ * the answers are there.
+ *
+ * Owns: the answers. Borrows: resolver and configuration, until ing_inquiry_free. Thread: the resolver's loop. */
+struct inquiry;
+/* Borrows the report until return; NULL: it took too many questions. May free the inquiry. Never called from inside
+ * ing_inquiry_new. */
+typedef void (*inquiry_fn)(void *data, const struct sender_report *report);
+struct inquiry *ing_inquiry_new(struct pr_resolver *r, const struct pr_config *c, const struct sender_mail *mail, inquiry_fn done,
+                                void *data);
+/* Drops open questions. NULL is a no-op. */
+void ing_inquiry_free(struct inquiry *q);
 
 #endif

@@ -1,7 +1,7 @@
 #include "ingress/shell/http/http_door.h"
 
 #include "common/base/alloc.h"
-#include "ingress/shell/policy_internal.h"
+#include "ingress/shell/policy.h"
 
 static bool read_pem(const struct http_door *d, const char *path, struct pr_log *log, struct pr_buf *out)
 {

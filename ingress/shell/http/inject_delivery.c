@@ -9,12 +9,11 @@
  * messages of another one. So that nothing of that is sent, messages go one by one until one is stored. */
 #include <stdio.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/hex.h"
 #include "common/base/json.h"
 #include "common/mail/mime/header.h"
 #include "common/sys/clock.h"
-#include "common/net/stream.h"
 #include "ingress/shell/http/inject_internal.h"
 #include "ingress/inject/marks.h"
 #include "ingress/shell/checks/rates.h"
@@ -340,10 +339,7 @@ struct params {
 static void on_param(void *data, const char *name, const char *value)
 {
     struct params *p = data;
-    if (p->n == p->cap) {
-        p->cap = p->cap == 0 ? 8 : p->cap * 2;
-        p->list = pr_realloc(p->list, p->cap * sizeof *p->list);
-    }
+    PR_ARRAY_GROW(p->list, p->n, p->cap, 8);
     p->list[p->n++] = (struct inject_param){name, value};
 }
 

@@ -1,5 +1,4 @@
 /* inject_faults.c - ingress.sender_faults for messages by HTTP. */
-#include "common/base/alloc.h"
 #include "common/mail/mime/header.h"
 #include "ingress/shell/http/inject_internal.h"
 #include "ingress/shell/deliverability/sender_check.h"

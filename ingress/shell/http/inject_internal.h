@@ -10,7 +10,6 @@
 #include "ingress/inject/inject_keys.h"
 #include "ingress/inject/inject_request.h"
 #include "ingress/shell/http/injection.h"
-#include "ingress/shell/policy_internal.h"
 
 struct inject {
     const struct shared *shared;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/parse/value.h"
 #include "common/mail/mime/signers.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/milter/milters.h"
@@ -127,6 +128,26 @@ static void on_posted(struct worker *w, void *data)
 
 bool ing_worker_inject(struct worker *w, struct injection *in) { return ing_worker_call(w, on_posted, in); }
 
+/* Milters judge a message by HTTP as they do mail by SMTP: they are told the dialogue that it would have had. False: no memory. */
+static bool judge(struct injection *in)
+{
+    struct in6_addr client;
+    const struct mail_envelope *e = &in->envelope;
+    const struct mail_from from = {.path.text = e->sender, .has_size = true, .size_bytes = in->body.len, .smtputf8 = e->smtputf8};
+    bool room = true;
+    in->milters = ing_milters_new(in->names.lookups, "http", pr_conf_parse_address(e->client_address, &client) ? &client : NULL);
+    if (in->milters == NULL)
+        return true;
+    struct ing_milter_facts *f = ing_milters_facts(in->milters);
+    f->helo = f->login = e->helo; /* the name of the token */
+    f->auth_type = f->protocol = PR_SLICE_LIT("HTTP");
+    f->id = ing_upload_token(in->upload);
+    ing_milters_mail(in->milters, &from);
+    for (size_t i = 0; i < in->n_rcpts && room; i++)
+        room = ing_milters_rcpt(in->milters, &(struct mail_to){.path.text = in->rcpts[i].address});
+    return room && ing_upload_judge(in->upload, in->milters, in->names.lookups->config);
+}
+
 void ing_injection_named(struct injection *in)
 {
     struct worker *w = in->worker;
@@ -147,7 +168,7 @@ void ing_injection_named(struct injection *in)
     }
     const struct stage_origin origin = {.policy = w->policy, .lookups = in->names.lookups, .listener = "http",
                                         .client = in->envelope.client_address, .submitted = true, .utf8 = in->envelope.smtputf8};
-    if (ing_stages_open(in->upload, &origin) && ing_injection_judge(in)) {
+    if (ing_stages_open(in->upload, &origin) && judge(in)) {
         feed(in);
     } else {
         ing_upload_abort(in->upload);

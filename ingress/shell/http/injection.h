@@ -68,7 +68,7 @@ struct injection {
     } names;
     size_t at; /* octets of the body that the spool has */
     bool committed;
-    uint32_t held_up_ms; /* see drain.h */
+    uint32_t held_up_ms; /* see ing_drain_tick */
     pr_mono deadline;
 };
 
@@ -81,9 +81,6 @@ void ing_injection_name(struct injection *in);
 void ing_injection_names_fini(struct injection *in);
 /* Called when the look-up has ended; trouble is set if the message cannot be sent. */
 void ing_injection_named(struct injection *in);
-
-/* injection_milters.c: lets the milters judge the upload. False: no memory. */
-PR_MUST_USE bool ing_injection_judge(struct injection *in);
 
 /* For worker.c, on its thread. */
 void ing_injections_expire(struct worker *w);

@@ -1,6 +1,6 @@
 /* Rewrites one address after the other with the state machine of common/mail, the sender first. A table may answer
  * later; on_found then continues. */
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/json.h"
 #include "common/conf/suppression.h"
 #include "common/delivery/feedback/facts.h"
@@ -13,10 +13,7 @@ enum { RCPTS_MAX = 100000, ASKED_MAX = 10000 /* the queue checks the others */ }
 static void add(struct injection *in, const struct mail_rcpt *as, struct pr_slice address)
 {
     struct injection_names *n = &in->names;
-    if (n->n == n->cap) {
-        n->cap = n->cap == 0 ? 4 : n->cap * 2;
-        n->list = pr_realloc(n->list, n->cap * sizeof *n->list);
-    }
+    PR_ARRAY_GROW(n->list, n->n, n->cap, 4);
     n->list[n->n] = *as;
     n->list[n->n++].address = pr_arena_dup(&in->arena, address);
 }

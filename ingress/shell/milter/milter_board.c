@@ -1,8 +1,7 @@
-#include "ingress/shell/milter/milter_board.h"
-
 #include <pthread.h>
 
 #include "common/base/alloc.h"
+#include "ingress/shell/milter/milter_pool.h"
 
 struct entry {
     char *milter, *why;

@@ -1,5 +1,3 @@
-#include "ingress/shell/milter/milter_check.h"
-
 #include "ingress/shell/worker_internal.h"
 #include "ingress/shell/milter/milters.h"
 

@@ -10,7 +10,6 @@
 #include "common/base/assert.h"
 #include "common/sys/clock.h"
 #include "ingress/core/delegation.h"
-#include "ingress/shell/milter/milter_board.h"
 #include "ingress/shell/worker_internal.h"
 
 enum {

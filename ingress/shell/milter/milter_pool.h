@@ -73,4 +73,15 @@ struct ing_milter_options *ing_milter_call_options(const struct milter_call *c);
  * reusable: the other side would take the next client on this connection; otherwise it is closed. */
 void ing_milter_call_end(struct milter_call *c, bool reusable);
 
+/* Which milters do not answer, for the probes: written by the loop threads when that changes.
+ *
+ * Owns: its texts. Thread: any. */
+struct milter_board;
+struct milter_board *ing_milter_board_new(void);
+void ing_milter_board_free(struct milter_board *b);
+/* why NULL: it answers this thread again, or is no longer used. */
+void ing_milter_board_set(struct milter_board *b, uint32_t thread, const char *milter, const char *why);
+/* Appends "without rspamd: connection refused, ..."; nothing if all answer. */
+void ing_milter_board_text(struct milter_board *b, struct pr_buf *out);
+
 #endif

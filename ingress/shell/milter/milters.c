@@ -7,7 +7,6 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/sys/clock.h"
-#include "ingress/protocol/milter_envelope.h"
 #include "ingress/shell/worker_internal.h"
 
 /* One milter's part. */

@@ -68,4 +68,8 @@ struct milter_pool *ing_milters_service(struct lookups *l, const char *name);
 /* For lookups.c. */
 void ing_milters_close(struct lookups *l);
 
+struct client;
+/* Sets what is known of the client's TLS. */
+void ing_milter_tls(const struct client *c, struct ing_milter_facts *f);
+
 #endif

@@ -15,7 +15,6 @@
 #include "ingress/protocol/proxy.h"
 #include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/smtp/screen.h"
-#include "ingress/shell/smtp/stress.h"
 
 enum { PROXY_MS = 5000, SCREEN_LINGER_MS = 1000 };
 

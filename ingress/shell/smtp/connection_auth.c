@@ -1,7 +1,6 @@
 /* AUTH and TLS of a connection: chooses the backend, applies the lock-out, writes the log. */
 #include <stdio.h>
 
-#include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/inject/marks.h"

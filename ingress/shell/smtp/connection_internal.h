@@ -24,7 +24,7 @@ struct connection {
     struct pr_buf signers; /* of the message under way */
     struct auth_request *auth; /* of an exchange under way */
     char auth_login[64]; /* login of the last failed attempt, for the log; shortened */
-    uint32_t held_up_ms; /* see drain.h */
+    uint32_t held_up_ms; /* see ing_drain_tick */
     size_t reserved;
     bool core_pauses, output_full, closing;
     enum ing_close_reason reason;
@@ -60,5 +60,13 @@ struct pr_slice ing_connection_auth_mechanisms(void *data);
 void ing_connection_auth_start(void *data, struct pr_slice mechanism, struct pr_slice initial);
 void ing_connection_auth_respond(void *data, struct pr_slice response);
 void ing_connection_auth_abort(void *data);
+
+/* A listener that is nearly full gives its clients less time and fewer errors, so that idle clients make
+ * room (Postfix: stress-adaptive behaviour). Clients in trusted networks keep the normal limits. Thread: the worker's. */
+
+/* The options that apply to the connection now. */
+const struct ing_options *ing_stress_options(const struct connection *c);
+/* Call this several times a second. */
+void ing_stress_tick(struct worker *w);
 
 #endif

@@ -5,7 +5,6 @@
 #include "common/sys/clock.h"
 #include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/inject/marks.h"
-#include "ingress/shell/smtp/stress.h"
 
 static bool is_same_text(const char *a, const char *b)
 {

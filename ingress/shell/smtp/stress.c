@@ -1,5 +1,3 @@
-#include "ingress/shell/smtp/stress.h"
-
 #include "common/sys/clock.h"
 #include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/smtp/screen.h"

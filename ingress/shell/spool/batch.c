@@ -4,7 +4,6 @@
  *
  * A large content leaves alone and is not copied: the bus and the upload share it, because it may be needed again. */
 #include "common/base/alloc.h"
-#include "common/base/assert.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/spool/spool_internal.h"
 

@@ -5,7 +5,6 @@
 #include "common/base/assert.h"
 #include "common/mail/gather.h"
 #include "common/sys/clock.h"
-#include "ingress/core/refusals.h"
 
 void ing_upload_hold(struct upload *u, size_t bytes)
 {

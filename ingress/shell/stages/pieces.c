@@ -1,6 +1,6 @@
 #include "ingress/shell/stages/pieces.h"
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/mail/mime/header.h"
 
@@ -44,10 +44,7 @@ void ing_pieces_add(struct pieces *p, struct pr_buf *piece)
 {
     struct kept *c = p->content;
     size_t arrived = PR_MIN(p->ahead, piece->cap);
-    if (c->n == c->cap) {
-        c->cap = c->cap == 0 ? 4 : c->cap * 2;
-        c->pieces = pr_realloc(c->pieces, c->cap * sizeof *c->pieces);
-    }
+    PR_ARRAY_GROW(c->pieces, c->n, c->cap, 4);
     ing_upload_hold(p->stage.upload, piece->cap - arrived);
     p->ahead -= arrived;
     c->pieces[c->n++] = *piece;

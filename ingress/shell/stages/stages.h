@@ -2,8 +2,7 @@
 #ifndef PR_INGRESS_SHELL_STAGES_H
 #define PR_INGRESS_SHELL_STAGES_H
 
-#include "common/base/err.h"
-#include "common/base/slice.h"
+#include "common/conf/config.h"
 
 struct upload;
 
@@ -22,5 +21,26 @@ struct stage_origin {
 /* Call before the first byte. What the envelope of the commit points to is then borrowed until the upload has ended.
  * False: no memory for a message of the announced size. */
 PR_MUST_USE bool ing_stages_open(struct upload *u, const struct stage_origin *origin);
+
+/* Who gets a copy of a message, or gets it instead of its recipients. Part of an upload; call these before
+ * its content is complete. What the envelope of the commit points to is then borrowed until the upload has ended. */
+void ing_upload_copy_to(struct upload *u, struct lookups *lookups, struct pr_slice address);
+/* One that a milter adds. notify: as in mail_rcpt. */
+void ing_upload_add_rcpt(struct upload *u, struct lookups *lookups, struct pr_slice address, unsigned notify);
+/* Instead of all recipients. */
+void ing_upload_redirect(struct upload *u, struct lookups *lookups, struct pr_slice address);
+
+/* Mail to our return paths and complaint addresses. Thread: that of the loop.
+ * Call before the first byte of a message that may have such a recipient. What the envelope of upload_commit points to
+ * is then borrowed until the upload has ended. False: no memory for a message of the announced size. */
+PR_MUST_USE bool ing_upload_hear(struct upload *u, struct lookups *lookups);
+
+/* Gives a message the transports that its sender and the tables of `routing` ask for. Part of an upload; call it before
+ * the content is complete. What the envelope of the commit points to is then borrowed until the upload has ended. */
+void ing_upload_route(struct upload *u, struct lookups *lookups, const char *listener);
+
+/* A message that a content filter judges before the client is answered, as the last part of its upload.
+ * How much longer a client of the listener may have to wait for that at the end of a message. */
+uint64_t ing_proxy_filter_ms(const struct pr_config *c, const struct pr_conf_listener *l);
 
 #endif

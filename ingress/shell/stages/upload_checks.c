@@ -12,7 +12,6 @@
 #include "common/base/assert.h"
 #include "common/filter/content/checks.h"
 #include "ingress/shell/stages/pieces.h"
-#include "ingress/shell/stages/upload_copies.h"
 #include "ingress/shell/worker_internal.h"
 
 struct upload_checks {

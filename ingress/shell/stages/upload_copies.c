@@ -1,6 +1,4 @@
 /* upload_copies.c - adds recipients that nobody named, when the content is complete. ingress/core/envelope/copies.c decides. */
-#include "ingress/shell/stages/upload_copies.h"
-
 #include "common/base/alloc.h"
 #include "ingress/core/envelope/copies.h"
 #include "ingress/shell/stages/asker.h"

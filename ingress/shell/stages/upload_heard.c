@@ -6,15 +6,12 @@
  *      understood. If nobody is left, the client gets its 250 here.
  *
  * A client that gets a 451 after step 3 has begun sends the report again, so an event may be logged twice. */
-#include "ingress/shell/stages/upload_heard.h"
-
 #include "common/base/alloc.h"
 #include "common/conf/feedback.h"
 #include "common/delivery/feedback/match.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/stages/pieces.h"
 #include "ingress/shell/spool/telling.h"
-#include "ingress/shell/stages/upload_copies.h"
 
 struct upload_heard {
     struct pieces pieces;

@@ -5,11 +5,9 @@
  *   3. Refused or discarded: the upload ends here. Otherwise it continues as an ordinary one: header, body and envelope as
  *      the milters left them. */
 #include "common/base/alloc.h"
-#include "common/mail/mime/header.h"
 #include "ingress/protocol/milter_edit.h"
 #include "ingress/shell/milter/milters.h"
 #include "ingress/shell/stages/pieces.h"
-#include "ingress/shell/stages/upload_copies.h"
 
 struct upload_judge {
     struct milters *milters;

@@ -8,8 +8,6 @@
  *   4. A filter that does not answer, or not in the manner of SMTP: ingress.proxy_filter.default_action.
  *
  * The SMTP client is that of the deliverer. If the client goes away meanwhile, the connection is closed, and then all is freed. */
-#include "ingress/shell/stages/upload_proxy.h"
-
 #include <stdio.h>
 
 #include "common/base/alloc.h"

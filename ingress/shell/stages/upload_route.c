@@ -1,6 +1,4 @@
 /* The last stage before the queue, so it also sees recipients that rules and milters have added. ingress/core/envelope/route.c decides. */
-#include "ingress/shell/stages/upload_route.h"
-
 #include "common/base/alloc.h"
 #include "common/conf/reports.h"
 #include "common/conf/transport.h"
