@@ -1,7 +1,6 @@
 /* access.c - restriction lists: names, and the listeners that a rule applies to. */
 #include "common/base/alloc.h"
 #include "common/conf/conditions.h"
-#include "common/conf/impl.h"
 
 const char *const pr_access_stage_names[] = {"connect", "helo", "mail", "rcpt", "data", "end_of_data", NULL};
 const char *const pr_access_then_names[] = {"auto", "permit", "relay", "reject", "defer", "warn", NULL};

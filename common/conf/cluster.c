@@ -1,6 +1,5 @@
 /* cluster.c - the nodes of the cluster: fills in what the list leaves out, or makes the single node of a configuration
  * without the list. */
-#include "common/base/alloc.h"
 #include "common/conf/impl.h"
 
 #define TCP PR_SLICE_LIT("tcp://")

@@ -1,7 +1,6 @@
 /* consumers.c - what the daemons read from `events.consumers`. */
 #include "common/conf/consumers.h"
 
-#include "common/base/alloc.h"
 #include "common/conf/impl.h"
 #include "common/conf/schema/schema.h"
 #include "common/base/base64.h"

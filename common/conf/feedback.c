@@ -1,6 +1,5 @@
 #include "common/conf/feedback.h"
 
-#include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/conf/impl.h"
 

@@ -4,7 +4,6 @@
 #include "common/conf/impl.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/policy.h"
-#include "common/conf/schema/schema.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
 #include "common/mail/site.h"

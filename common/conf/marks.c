@@ -1,8 +1,6 @@
 /* marks.c - the marks that listeners and logins give their mail, and the header fields that name them. */
 #include "common/conf/marks.h"
 
-#include "common/conf/impl.h"
-#include "common/mail/mime/compose.h"
 #include "common/mail/mime/mime.h"
 #include "common/mail/mime/signers.h"
 

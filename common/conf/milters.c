@@ -1,5 +1,4 @@
 /* milters.c - addresses of milters in the forms that people bring from other mail servers. */
-#include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/conf/impl.h"
 #include "common/conf/parse/value.h"

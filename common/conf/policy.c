@@ -1,6 +1,5 @@
 #include "common/conf/policy.h"
 
-#include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/mail/address.h"
 

@@ -1,4 +1,3 @@
-#include "common/base/alloc.h"
 #include "common/conf/impl.h"
 #include "common/conf/parse/value.h"
 

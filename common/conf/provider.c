@@ -1,6 +1,5 @@
 /* provider.c - which provider operates the mailboxes of which domains. A provider is only a name for many destinations.
  * With sites it is one destination itself (site.c). */
-#include "common/base/alloc.h"
 #include "common/conf/impl.h"
 
 void pr_conf_providers_index(struct pr_config *c)

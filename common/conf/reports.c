@@ -1,7 +1,5 @@
 #include "common/conf/reports.h"
 
-#include "common/base/alloc.h"
-#include "common/conf/impl.h"
 #include "common/mail/address.h"
 #include "common/mail/dsn/dsn_template.h"
 

@@ -20,10 +20,7 @@ struct pr_virtual {
 
 bool pr_conf_owns(const struct pr_config *c, struct pr_slice domain)
 {
-    for (size_t i = 0; i < c->ingress.n_own_domains; i++)
-        if (c->ingress.own_domains[i] != NULL && pr_mail_domain_match(domain, pr_slice_str(c->ingress.own_domains[i])))
-            return true;
-    return false;
+    return pr_conf_domain_listed(domain, c->ingress.own_domains, c->ingress.n_own_domains);
 }
 
 static struct pr_virtual *new_list(void)

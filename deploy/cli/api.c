@@ -5,7 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/parse/lost.h"
 
-enum { DEFAULT_TIMEOUT_MS = 30000 };
+enum { DEFAULT_TIMEOUT_MS = 30000, PEEK_MS = 5000 };
 
 int cli_api_init(struct api *a, const struct cli *c)
 {
@@ -219,4 +219,26 @@ void cli_api_dump(const json_t *value, bool one_line, struct pr_buf *out)
     pr_buf_str(out, text == NULL ? "null" : text);
     pr_buf_char(out, '\n');
     pr_free(text);
+}
+
+json_t *cli_api_find(const json_t *list, const char *key, const char *text)
+{
+    size_t i;
+    json_t *s;
+    json_array_foreach(list, i, s) if (strcmp(cli_api_str(s, key), text) == 0) return s;
+    return NULL;
+}
+
+json_t *cli_api_peek(const struct pr_hostport *to, const char *token, const char *method, const char *path,
+                     struct pr_slice body, unsigned *ret_status)
+{
+    struct http_answer r = {0};
+    const char *why;
+    *ret_status = 0;
+    if (cli_http_request(to, token, method, path, body, PEEK_MS, &r, &why) != PR_OK)
+        return NULL;
+    *ret_status = r.status;
+    json_t *o = json_loadb(r.body.ptr == NULL ? "" : r.body.ptr, r.body.len, 0, NULL);
+    pr_buf_fini(&r.body);
+    return o;
 }

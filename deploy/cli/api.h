@@ -54,6 +54,9 @@ int cli_api_transport_error(const struct pr_hostport *to, int rc, const char *te
 /* pr_http_call that prints nothing. Over TCP it sends the token of $POSTRIDER_TOKEN, or else `token` (NULL: none). */
 PR_MUST_USE int cli_http_request(const struct pr_hostport *to, const char *token, const char *method, const char *path,
                                  struct pr_slice body, uint64_t timeout_ms, struct http_answer *ret, const char **reterr_text);
+/* Prints no errors, because the caller tries again later. Returns NULL or the object; *ret_status 0: no answer. */
+json_t *cli_api_peek(const struct pr_hostport *to, const char *token, const char *method, const char *path,
+                     struct pr_slice body, unsigned *ret_status);
 /* Appends "&name=value"; nothing if value is NULL. */
 void cli_http_parameter(const char *name, const char *value, struct pr_buf *out);
 
@@ -63,5 +66,7 @@ uint64_t cli_api_num(const json_t *o, const char *key);
 bool cli_api_bool(const json_t *o, const char *key);
 /* Appends value as indented JSON and a line break. */
 void cli_api_dump(const json_t *value, bool one_line, struct pr_buf *out);
+/* The first object of an array whose member `key` is this text; NULL. */
+json_t *cli_api_find(const json_t *list, const char *key, const char *text);
 
 #endif

@@ -10,7 +10,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "common/base/alloc.h"
 #include "common/conf/parse/lost.h"
 #include "common/sys/clock.h"
 #include "deploy/cli/screen.h"
@@ -61,21 +60,10 @@ int cli_fail(int code, const char *fmt, ...)
     return code;
 }
 
-void cli_note(const char *fmt, ...)
-{
-    struct pr_buf b = {0};
-    va_list ap;
-    va_start(ap, fmt);
-    pr_buf_vprintf(&b, fmt, ap);
-    va_end(ap);
-    (void)fprintf(stderr, "postrider: %s\n", pr_buf_cstr(&b));
-    pr_buf_fini(&b);
-}
-
 int cli_print(struct pr_buf *b)
 {
     bool ok = fwrite(b->ptr == NULL ? "" : b->ptr, 1, b->len, stdout) == b->len && fflush(stdout) == 0;
-    pr_buf_clear(b);
+    pr_buf_wipe(b);
     return ok ? CLI_OK : CLI_FAILED;
 }
 

@@ -189,8 +189,8 @@ void cli_help_aliases(const struct cli_command *cmd, struct pr_buf *out);
 /* Prints "postrider: " and the text on standard error; returns code. */
 int cli_fail(int code, const char *fmt, ...) PR_PRINTF(2, 3);
 /* The same for a message that is not an error. */
-void cli_note(const char *fmt, ...) PR_PRINTF(1, 2);
-/* Writes b to standard output and empties it; CLI_FAILED if that fails (closed pipe, full disk). */
+#define cli_note(...) ((void)cli_fail(CLI_OK, __VA_ARGS__))
+/* Writes b to standard output and frees it like pr_buf_wipe; CLI_FAILED if writing fails (closed pipe, full disk). */
 int cli_print(struct pr_buf *b);
 /* True when standard input and error are a terminal, so the user can be asked. */
 bool cli_interactive(void);

@@ -1,7 +1,5 @@
 #include "deploy/cli/cluster_view.h"
 
-#include <string.h>
-
 #include "common/base/alloc.h"
 
 static json_t *ask(struct api *a, const struct pr_conf_node *n, const char *path, bool quiet)
@@ -72,14 +70,6 @@ const json_t *cli_cluster_view_shard(const struct cluster_view *v, size_t shard)
     return leader;
 }
 
-static const json_t *by_name(const json_t *list, const char *name)
-{
-    size_t i;
-    json_t *m;
-    json_array_foreach(list, i, m) if (strcmp(cli_api_str(m, "name"), name) == 0) return m;
-    return NULL;
-}
-
 const json_t *cli_cluster_view_member(const json_t *shard, uint64_t id)
 {
     size_t i;
@@ -90,7 +80,7 @@ const json_t *cli_cluster_view_member(const json_t *shard, uint64_t id)
 
 const json_t *cli_cluster_view_record(const struct cluster_view *v, const char *name)
 {
-    return by_name(json_object_get(v->newest, "members"), name);
+    return cli_api_find(json_object_get(v->newest, "members"), "name", name);
 }
 
 bool cli_cluster_view_led(const struct cluster_view *v)
@@ -102,20 +92,12 @@ bool cli_cluster_view_led(const struct cluster_view *v)
     return led;
 }
 
-static const json_t *answer_of(const struct cluster_view *v, const char *node)
-{
-    size_t i;
-    json_t *o;
-    json_array_foreach(v->answers, i, o) if (strcmp(cli_api_str(o, "node"), node) == 0) return o;
-    return NULL;
-}
-
 const char *cli_cluster_view_absent(const struct cluster_view *v)
 {
     size_t i;
     json_t *m;
     json_array_foreach(json_object_get(v->newest, "members"), i,
-                       m) if (!cli_api_bool(m, "leaving") && !cli_api_bool(answer_of(v, cli_api_str(m, "name")),
+                       m) if (!cli_api_bool(m, "leaving") && !cli_api_bool(cli_api_find(v->answers, "node", cli_api_str(m, "name")),
                                                                            "ready")) return cli_api_str(m, "name");
     return NULL;
 }
@@ -131,6 +113,6 @@ bool cli_cluster_view_plus_one(const struct api *a, const struct cluster_view *v
     json_t *m;
     bool more = cli_cluster_view_ready(a, v);
     json_array_foreach(json_object_get(v->newest, "members"), i, m) more =
-        more && (cli_api_bool(m, "leaving") || cli_api_bool(answer_of(v, cli_api_str(m, "name")), "quorum_plus_one"));
+        more && (cli_api_bool(m, "leaving") || cli_api_bool(cli_api_find(v->answers, "node", cli_api_str(m, "name")), "quorum_plus_one"));
     return more;
 }

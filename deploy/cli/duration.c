@@ -93,3 +93,13 @@ void cli_format_time(uint64_t wall_ms, struct pr_buf *out)
     struct pr_civil t = pr_civil_utc((pr_wall){wall_ms});
     pr_buf_printf(out, "%04d-%02d-%02d %02d:%02d:%02d", t.year, t.month, t.day, t.hour, t.minute, t.second);
 }
+
+struct cli_short cli_short_of(void (*format)(uint64_t, struct pr_buf *), uint64_t value)
+{
+    struct cli_short s = {""};
+    struct pr_buf b = {0};
+    format(value, &b);
+    memcpy(s.text, b.ptr, PR_MIN(b.len, sizeof s.text - 1));
+    pr_buf_fini(&b);
+    return s;
+}

@@ -18,4 +18,13 @@ void cli_format_size(uint64_t bytes, struct pr_buf *out);
 /* 2026-11-21 07:30:00, UTC. */
 void cli_format_time(uint64_t wall_ms, struct pr_buf *out);
 
+/* The same as values, for the arguments of a call: cli_size(n).text lasts until the end of the statement. */
+struct cli_short {
+    char text[32];
+};
+struct cli_short cli_short_of(void (*format)(uint64_t, struct pr_buf *), uint64_t value);
+#define cli_duration(ms) cli_short_of(cli_format_duration, ms)
+#define cli_size(bytes) cli_short_of(cli_format_size, bytes)
+#define cli_time(wall_ms) cli_short_of(cli_format_time, wall_ms)
+
 #endif

@@ -168,9 +168,7 @@ int cli_cmd_help_reference(struct cli *c)
         option_name(&cli_options[i], &b);
         pr_buf_printf(&b, "` | %s |\n", cli_options[i].help);
     }
-    int code = cli_print(&b);
-    pr_buf_fini(&b);
-    return code;
+    return cli_print(&b);
 }
 
 int cli_cmd_help(struct cli *c)
@@ -196,7 +194,5 @@ int cli_cmd_version(struct cli *c)
                        J_END_LINE);
     else
         pr_buf_printf(&b, "%s%s\n", c->output == CLI_NAME ? "" : "postrider ", POSTRIDER_VERSION);
-    int code = cli_print(&b);
-    pr_buf_fini(&b);
-    return code;
+    return cli_print(&b);
 }

@@ -10,10 +10,7 @@ enum { PAGES_PER_NOTE = 25 };
 
 static void note_time(const char *before, uint64_t ms, const char *after)
 {
-    struct pr_buf time = {0};
-    cli_format_time(ms, &time);
-    (void)fprintf(stderr, "%s %s UTC%s\n", before, pr_buf_cstr(&time), after);
-    pr_buf_fini(&time);
+    (void)fprintf(stderr, "%s %s UTC%s\n", before, cli_time(ms).text, after);
 }
 
 struct cli_search cli_search_log(const struct api *a, const char *query, cli_search_fn on_event, void *data)

@@ -125,6 +125,12 @@ int cli_view(struct cli *c, const struct cli_view *v)
     }
     json_decref(answer);
     cli_api_fini(&a);
-    pr_buf_fini(&out);
     return code;
+}
+
+int cli_latest_first(const void *a, const void *b, void *data)
+{
+    uint64_t x = cli_api_num(*(json_t *const *)a, "at_ms"), y = cli_api_num(*(json_t *const *)b, "at_ms");
+    (void)data;
+    return (x < y) - (x > y);
 }

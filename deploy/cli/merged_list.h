@@ -22,6 +22,8 @@ int cli_view(struct cli *c, const struct cli_view *v);
 
 /* Sorts an array; compare is given two json_t **. */
 void cli_sort(json_t *list, int (*compare)(const void *a, const void *b, void *data), void *data);
+/* For cli_sort: by the member at_ms. */
+int cli_latest_first(const void *a, const void *b, void *data);
 /* As --sort-by wants it; returns an exit code. */
 int cli_sort_rows(const struct cli *c, json_t *rows);
 /* Drops what is beyond `most`. */

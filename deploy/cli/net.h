@@ -1,7 +1,8 @@
-/* net.h - the ports of this machine. Thread: any. */
+/* net.h - addresses on the command line, and the ports of this machine. Thread: any. */
 #ifndef PR_DEPLOY_CLI_NET_H
 #define PR_DEPLOY_CLI_NET_H
 
+#include "common/base/arena.h"
 #include "common/conf/config.h"
 
 /* Connects and hangs up. The errors of pr_socket_connect. */
@@ -10,5 +11,7 @@ PR_MUST_USE int cli_probe(const struct pr_hostport *at, uint64_t timeout_ms, con
 uint16_t cli_free_port(uint16_t wanted);
 /* A listening, non-blocking descriptor on a numeric address, or -1 with errno. */
 int cli_listen(const struct pr_hostport *at);
+/* host:port, [v6]:port, unix:/path. CLI_OK, or CLI_USAGE after saying why. Strings live in the arena. */
+int cli_parse_address(const char *text, struct pr_arena *arena, struct pr_hostport *ret);
 
 #endif

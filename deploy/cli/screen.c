@@ -79,7 +79,6 @@ int cli_watch(struct cli *c)
             pr_buf_add(&out, pr_buf_slice(&text));
         again = cli_print(&out) == CLI_OK && code != CLI_USAGE && cli_now_ms() < until;
         pr_buf_fini(&text);
-        pr_buf_fini(&out);
         if (again)
             cli_sleep_ms(PR_MIN((uint64_t)EVERY_MS, until - cli_now_ms()));
     }

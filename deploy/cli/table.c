@@ -1,7 +1,5 @@
 #include "deploy/cli/table.h"
 
-#include <string.h>
-
 #include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/json.h"

@@ -25,6 +25,12 @@ void cli_table_row(struct cli_table *t);
 /* Adds a cell. Control bytes become '?', because text from peers could otherwise control the terminal. */
 void cli_table_cell(struct cli_table *t, const char *fmt, ...) PR_PRINTF(2, 3);
 void cli_table_print(const struct cli_table *t, struct pr_buf *out);
+/* Prints it and frees it. */
+static inline void cli_table_end(struct cli_table *t, struct pr_buf *out)
+{
+    cli_table_print(t, out);
+    cli_table_fini(t);
+}
 
 /* The same rows for -o json (an array) and -o jsonl: call the first before writing each row and the second after the last.
  * `out` holds nothing else. With other formats they do nothing. */

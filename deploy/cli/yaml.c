@@ -117,7 +117,6 @@ static int convert(FILE *in)
         json_decref(v);
         code = cli_print(&out);
     }
-    pr_buf_fini(&out);
     return code;
 }
 

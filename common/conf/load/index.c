@@ -1,7 +1,5 @@
 /* index.c - builds the maps of lookup.c, and completes entries from those that they inherit from. */
-#include "common/base/alloc.h"
 #include "common/conf/impl.h"
-#include "common/conf/policy.h"
 #include "common/mail/address.h"
 #include "common/mail/site.h"
 

@@ -11,12 +11,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/base/alloc.h"
 #include "common/base/text.h"
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
 #include "common/conf/schema/schema.h"
-#include "common/conf/parse/value.h"
 #include "common/conf/validate/check.h"
 
 /* Returns the unix socket of the role: its address, or a path beside it. */

@@ -1,6 +1,5 @@
 /* provider_file.c - adds the providers and limits of provider_file to the tree of the configuration, before that is decoded. So they are
  * checked, shown, compared and reloaded like all others. What the configuration says itself goes first, value by value. */
-#include "common/base/alloc.h"
 #include "common/base/embedded.h"
 #include "common/base/text.h"
 #include "common/conf/impl.h"

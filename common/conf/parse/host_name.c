@@ -2,22 +2,11 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "common/base/scan.h"
 #include "common/conf/impl.h"
 #include "common/conf/parse/value.h"
 
-static bool is_blank(char c) { return c == ' ' || c == '\t' || c == '\n' || c == '\r'; }
-
-static struct pr_slice next_word(struct pr_slice *rest)
-{
-    while (rest->len > 0 && is_blank(rest->ptr[0]))
-        *rest = pr_slice_from(*rest, 1);
-    size_t n = 0;
-    while (n < rest->len && !is_blank(rest->ptr[n]))
-        n++;
-    struct pr_slice word = pr_slice_head(*rest, n);
-    *rest = pr_slice_from(*rest, n);
-    return word;
-}
+#define BLANKS " \t\n\r"
 
 /* In a line of hosts(5) with our short name: its first name that contains a dot. */
 static struct pr_slice full_name_in(struct pr_slice line, struct pr_slice name)
@@ -25,8 +14,8 @@ static struct pr_slice full_name_in(struct pr_slice line, struct pr_slice name)
     size_t comment = pr_slice_find(line, '#');
     struct pr_slice full = {NULL, 0}, rest = pr_slice_head(line, comment);
     bool ours = false;
-    (void)next_word(&rest);
-    for (struct pr_slice word; (word = next_word(&rest)).len > 0;) {
+    (void)pr_take_word(&rest, BLANKS);
+    for (struct pr_slice word; (word = pr_take_word(&rest, BLANKS)).len > 0;) {
         ours = ours || pr_slice_ieq(word, name);
         if (full.len == 0 && pr_slice_find(word, '.') != SIZE_MAX && pr_conf_host_valid(word))
             full = word;

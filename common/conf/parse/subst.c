@@ -2,7 +2,6 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/sys/file.h"
 #include "common/conf/parse/yaml_tree.h"

@@ -63,6 +63,8 @@ bool pr_conf_parse_address(struct pr_slice s, struct in6_addr *ret);
 bool pr_conf_is_private(const struct pr_cidr *c);
 /* A host name: letters, digits, hyphens in labels of 1-63, 253 in all, last label not all digits. */
 bool pr_conf_host_valid(struct pr_slice s);
+/* RFC 6376 3.1: a selector is one or more labels; 2026 is valid too. */
+bool pr_conf_selector_valid(struct pr_slice s);
 /* True for an address that only this machine can reach, and for "localhost". */
 bool pr_conf_host_is_loopback(struct pr_slice host);
 

@@ -2,6 +2,7 @@
 #include <arpa/inet.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 
@@ -301,4 +302,16 @@ bool pr_conf_is_private(const struct pr_cidr *c)
             return true;
     }
     return false;
+}
+
+bool pr_conf_selector_valid(struct pr_slice s)
+{
+    while (s.ptr != NULL) {
+        struct pr_slice label = pr_slice_cut(s, '.', &s);
+        if (label.len == 0 || label.len > MAIL_LABEL_MAX || label.ptr[0] == '-' || label.ptr[label.len - 1] == '-')
+            return false;
+        if (!pr_all_alnum(label, "-_"))
+            return false;
+    }
+    return true;
 }

@@ -2,7 +2,6 @@
 
 #include <yaml.h>
 
-#include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/text.h"
 #include "common/base/map.h"

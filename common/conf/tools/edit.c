@@ -5,7 +5,6 @@
  * result. */
 #include <yaml.h>
 
-#include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/base/suggest.h"
 #include "common/conf/tools/edit_key.h"

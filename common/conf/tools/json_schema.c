@@ -2,7 +2,6 @@
  *
  * It checks what patterns can express; `postrider config check` finds more errors. Every value may be a ${...}
  * substitution. */
-#include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/conf/load.h"
 #include "common/conf/schema/schema.h"

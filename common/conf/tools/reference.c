@@ -1,5 +1,4 @@
 /* reference.c - writes the reference page of the configuration from the schema table. */
-#include "common/base/alloc.h"
 #include "common/conf/load.h"
 #include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"

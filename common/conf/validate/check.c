@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/validate/check.h"
 
@@ -33,10 +34,4 @@ bool pr_conf_same_hostport(const struct pr_hostport *a, const struct pr_hostport
            memcmp(&x, &y, sizeof x) == 0;
 }
 
-bool pr_conf_is_name(const char *s)
-{
-    for (; *s != '\0'; s++)
-        if (!pr_is_alnum(*s) && strchr("-._", *s) == NULL)
-            return false;
-    return true;
-}
+bool pr_conf_is_name(const char *s) { return pr_all_alnum(pr_slice_str(s), "-._"); }

@@ -1,5 +1,4 @@
 /* cluster.c - checks the list of nodes. */
-#include "common/base/alloc.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/validate/check.h"
 

@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include "common/conf/validate/check.h"
-#include "common/conf/load.h"
 #include "common/mail/address.h"
 
 static void check_rules(const struct conf_check *k, const char *at, const struct pr_conf_checks *rules)

@@ -1,6 +1,7 @@
 /* feedback_check.c - what is wrong with the section `feedback`, or has no effect. */
 #include <unistd.h>
 
+#include "common/base/scan.h"
 #include "common/conf/feedback.h"
 #include "common/conf/validate/check.h"
 #include "common/conf/parse/value.h"
@@ -8,14 +9,6 @@
 enum { SECRET_MIN = 16 };
 
 static bool listens(const struct pr_conf_feedback *f) { return f->unsubscribe.address.host != NULL || f->unsubscribe.address.unix_path != NULL; }
-
-static bool only_has(const char *text, const char *others)
-{
-    for (; *text != '\0'; text++)
-        if (!pr_is_alnum(*text) && strchr(others, *text) == NULL)
-            return false;
-    return true;
-}
 
 static void check_keys(const struct conf_check *k)
 {
@@ -46,7 +39,7 @@ static void check_verp(const struct conf_check *k)
     const struct pr_conf_feedback *f = &k->c->feedback;
     if (f->verp.domain != NULL && f->verp.domain[0] == '.')
         conf_error(k->report, place(k, "feedback.verp.domain", NULL), "like bounces.example.com", "return paths are in one domain");
-    if (f->verp.prefix != NULL && (!pr_is_alnum(f->verp.prefix[0]) || !only_has(f->verp.prefix, "-_+=")))
+    if (f->verp.prefix != NULL && (!pr_is_alnum(f->verp.prefix[0]) || !pr_all_alnum(pr_slice_str(f->verp.prefix), "-_+=")))
         conf_error(k->report, place(k, "feedback.verp.prefix", NULL), "like bounce", "a prefix begins with a letter or digit; the rest may also have - _ + =");
     if (f->verp.scope.n_classes == 0 && (f->verp.domain != NULL || f->verp.scope.n_tenants > 0))
         conf_warning(k->report, place(k, f->verp.domain != NULL ? "feedback.verp.domain" : "feedback.verp.tenants", NULL), "add classes: [bulk]",
@@ -94,7 +87,7 @@ static void check_url(const struct conf_check *k)
     struct conf_mark at = place(k, "feedback.unsubscribe.url", NULL);
     bool tls = strncmp(url, "https://", 8) == 0, clear = strncmp(url, "http://", 7) == 0;
     const char *host = url + (tls ? 8 : clear ? 7 : 0);
-    if ((!tls && !clear) || host[0] == '\0' || host[0] == '/' || !only_has(host, "-._~:/[]"))
+    if ((!tls && !clear) || host[0] == '\0' || host[0] == '/' || !pr_all_alnum(pr_slice_str(host), "-._~:/[]"))
         conf_error(k->report, at, "like https://unsubscribe.example.com", "this must be an https URL in ASCII, without a login, query or fragment");
     else if (clear)
         conf_warning(k->report, at, "use https", "mailbox providers ignore a one-click link without TLS (RFC 8058)");
@@ -104,12 +97,6 @@ static void check_url(const struct conf_check *k)
         conf_warning(k->report, place(k, "feedback.unsubscribe.classes", NULL), "like [bulk]", "no mail gets an unsubscribe link");
     if (k->c->dkim.n_keys == 0)
         conf_warning(k->report, at, "postrider dkim new makes a key", "mailbox providers ignore a one-click link without a DKIM signature (RFC 8058)");
-}
-
-static void check_readable(const struct conf_check *k, const char *setting, const char *path)
-{
-    if (conf_is_path(path) && access(path, R_OK) != 0)
-        pr_conf_report(k->report, pr_conf_missing_file(k->c, path), place(k, setting, NULL), NULL, "%s cannot be read", path);
 }
 
 static void check_unsubscribe(const struct conf_check *k)
@@ -128,8 +115,8 @@ static void check_unsubscribe(const struct conf_check *k)
         conf_error(k->report, place(k, f->unsubscribe.key == NULL ? certificate : key, NULL), "a certificate and its key", "one of certificate and key is missing");
     else if (f->unsubscribe.certificate != NULL && !listens(f))
         conf_warning(k->report, place(k, certificate, NULL), NULL, "this has no effect: feedback.unsubscribe.address is not set");
-    check_readable(k, certificate, f->unsubscribe.certificate);
-    check_readable(k, key, f->unsubscribe.key);
+    pr_conf_check_readable(k, certificate, NULL, f->unsubscribe.certificate);
+    pr_conf_check_readable(k, key, NULL, f->unsubscribe.key);
 }
 
 void pr_conf_feedback_check(const struct conf_check *k)

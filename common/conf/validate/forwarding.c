@@ -2,7 +2,6 @@
 #include <unistd.h>
 
 #include "common/conf/validate/check.h"
-#include "common/mail/address.h"
 #include "common/mailauth/dkim/key.h"
 
 enum { SECRET_MIN = 16 };

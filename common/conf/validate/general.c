@@ -1,8 +1,6 @@
 /* general.c - the small validators: host name, admin API, queue, delivery, routes and DKIM. */
-#include "common/base/alloc.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/validate/check.h"
-#include "common/mail/address.h"
 #include "common/mailauth/dkim/key.h"
 
 void pr_conf_hostname_check(const struct conf_check *k)
@@ -89,20 +87,6 @@ void pr_conf_routes_check(const struct conf_check *k)
     }
 }
 
-/* RFC 6376 3.1: a selector is one or more labels. */
-static bool selector_valid(struct pr_slice s)
-{
-    while (s.ptr != NULL) {
-        struct pr_slice label = pr_slice_cut(s, '.', &s);
-        if (label.len == 0 || label.len > MAIL_LABEL_MAX || label.ptr[0] == '-' || label.ptr[label.len - 1] == '-')
-            return false;
-        for (size_t i = 0; i < label.len; i++)
-            if (!pr_is_alnum(label.ptr[i]) && label.ptr[i] != '-' && label.ptr[i] != '_')
-                return false;
-    }
-    return true;
-}
-
 /* The scheduler and the ingress need not be able to read keys, so this is only a warning; the deliverer must. */
 static void check_dkim_file(const struct conf_check *k, const struct pr_conf_dkim_key *key)
 {
@@ -154,7 +138,7 @@ void pr_conf_dkim_check(const struct conf_check *k)
         if (key->signing_domain != NULL && !pr_is_ascii(pr_slice_str(key->signing_domain)))
             error_at(k, place(k, "dkim.keys[].signing_domain", key), "like xn--bcher-kva.example",
                      "write the domain in its xn-- form");
-        if (!selector_valid(pr_slice_str(key->selector)))
+        if (!pr_conf_selector_valid(pr_slice_str(key->selector)))
             error_at(k, place(k, "dkim.keys[].selector", key), "like 2026-11 or mail", "\"%s\" is no selector",
                      key->selector);
         if (key->signing_domain != NULL && key->signing_domain[0] == '.')

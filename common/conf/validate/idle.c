@@ -1,7 +1,6 @@
 /* idle.c - warns about settings that have no effect, though each is right by itself. */
 #include "common/conf/validate/check.h"
 #include "common/mail/address.h"
-#include "common/mail/site.h"
 
 /* Notes the senders or tenants of a pool. Those of an earlier pool use that one. */
 static void check_owners(const struct conf_check *k, const struct pr_conf_pool *p, const char *path, char *const *names,

@@ -1,11 +1,9 @@
 /* marks.c - checks the marks of listeners and logins, and the header fields that name them. */
 #include <stdio.h>
 
-#include "common/conf/marks.h"
 #include "common/conf/validate/check.h"
 #include "common/mail/mime/compose.h"
 #include "common/mail/mime/mime.h"
-#include "common/mail/mime/signers.h"
 
 static const struct conf_origin *key_origin(const struct conf_check *k, const char *list, const char *key,
                                             const void *element)

@@ -1,7 +1,6 @@
 /* milters.c - the checks of milters and policy servers that need no connection. */
 #include <sys/stat.h>
 
-#include "common/base/alloc.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/validate/check.h"
 

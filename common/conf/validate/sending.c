@@ -2,10 +2,9 @@
 #include <unistd.h>
 
 #include "common/auth/login.h"
-#include "common/base/alloc.h"
+#include "common/conf/parse/value.h"
 #include "common/conf/validate/check.h"
 #include "common/conf/policy.h"
-#include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 #include "common/mail/site.h"
 
@@ -27,9 +26,7 @@ static void check_readable(const struct conf_check *k, const char *item, const v
 {
     if (conf_is_path(path))
         pr_conf_report_file(k->report, NULL, pr_slice_str(path));
-    if (conf_is_path(path) && access(path, R_OK) != 0)
-        pr_conf_report(k->report, pr_conf_missing_file(k->c, path), place(k, item, element), NULL, "%s cannot be read",
-                       path);
+    pr_conf_check_readable(k, item, element, path);
 }
 
 /* The next hop to which a route sends the domain, or the pattern, of an entry. NULL: the mail goes to the domain's mail

@@ -2,22 +2,9 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/base/text.h"
 #include "common/conf/validate/check.h"
 #include "common/conf/shared.h"
-#include "common/conf/parse/value.h"
 #include "common/conf/virtual.h"
-#include "common/mail/address.h"
-
-static bool name_valid(const char *s)
-{
-    if (!pr_is_alnum(s[0]))
-        return false;
-    for (; *s != '\0'; s++)
-        if (!pr_is_alnum(*s) && strchr("-_.", *s) == NULL)
-            return false;
-    return true;
-}
 
 static const struct {
     bool entries, file, query;
@@ -101,7 +88,7 @@ static void check_effects(const struct conf_check *k, const struct pr_conf_table
 static void check_table(const struct conf_check *k, const struct pr_conf_table *t)
 {
     struct conf_mark at = place(k, "tables", t);
-    if (!name_valid(t->name))
+    if (!pr_is_alnum(t->name[0]) || !pr_conf_is_name(t->name))
         conf_error(k->report, place(k, "tables[].name", t), "letters, digits, and - _ . between them", "\"%s\" is no name for a table", t->name);
     if (t->file != NULL && !takes[t->type].file)
         conf_error(k->report, place(k, "tables[].file", t), "type: text, for a file of lines",

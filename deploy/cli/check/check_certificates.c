@@ -28,21 +28,16 @@ struct place {
 
 static void say(const struct place *at, const char *file, const char *why)
 {
-    struct pr_buf text = {0};
-    pr_buf_printf(&text, "%s: %s", file, why);
-    cli_finding_at(at->config, at->setting, at->element, PR_CONF_ERROR, pr_buf_slice(&text), at->errors);
-    pr_buf_fini(&text);
+    cli_finding_at(at->config, at->setting, at->element, PR_CONF_ERROR, at->errors, "%s: %s", file, why);
 }
 
 /* Only a warning: the daemons start with it, and most mail servers do not verify it. */
 static void check_expiry(const struct place *at, const char *file, int64_t not_after_s)
 {
-    struct pr_buf text = {0};
     if (not_after_s > time(NULL))
         return;
-    pr_buf_printf(&text, "%s: the certificate has expired, so peers that verify it refuse the connection", file);
-    cli_finding_at(at->config, at->setting, at->element, PR_CONF_WARNING, pr_buf_slice(&text), at->errors);
-    pr_buf_fini(&text);
+    cli_finding_at(at->config, at->setting, at->element, PR_CONF_WARNING, at->errors,
+                   "%s: the certificate has expired, so peers that verify it refuse the connection", file);
 }
 
 /* As the daemons do it. */

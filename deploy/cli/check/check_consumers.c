@@ -1,12 +1,9 @@
 /* What this machine lacks is a warning: one file may serve several machines, and a consumer that cannot work only waits. */
-#include "deploy/cli/check/check_consumers.h"
-
 #include <errno.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/consumers.h"
 #include "common/net/client/libcurl.h"
 #include "common/net/client/librdkafka.h"
 #include "deploy/cli/check/check_files.h"
@@ -69,7 +66,7 @@ void cli_check_consumers(const struct pr_config *c, struct pr_conf_errors *e)
         if (why.len > 0) {
             pr_buf_printf(&text, "consumer %s gets no events: ", k->name);
             pr_config_hide_secrets(c, pr_buf_slice(&why), &text);
-            cli_finding_at(c, "events.consumers[].name", k, severity, pr_buf_slice(&text), e);
+            cli_finding_at(c, "events.consumers[].name", k, severity, e, "%s", pr_buf_cstr(&text));
         }
         pr_buf_wipe(&why);
         pr_buf_fini(&text);

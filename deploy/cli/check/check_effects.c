@@ -1,7 +1,5 @@
 /* check_effects.c - settings that need others to count, and those with which no mail comes in or goes out. Each value is right by
  * itself, so the daemons take it. */
-#include <stdarg.h>
-
 #include "common/base/alloc.h"
 #include "common/base/map.h"
 #include "common/conf/tools/changed.h"
@@ -12,17 +10,7 @@ struct check {
     struct pr_conf_errors *errors;
 };
 
-static void say(const struct check *k, const char *setting, const void *element, enum pr_conf_severity severity, const char *fmt, ...) PR_PRINTF(5, 6);
-static void say(const struct check *k, const char *setting, const void *element, enum pr_conf_severity severity, const char *fmt, ...)
-{
-    struct pr_buf text = {0};
-    va_list ap;
-    va_start(ap, fmt);
-    pr_buf_vprintf(&text, fmt, ap);
-    va_end(ap);
-    cli_finding_at(k->c, setting, element, severity, pr_buf_slice(&text), k->errors);
-    pr_buf_fini(&text);
-}
+#define say(k, setting, element, severity, ...) cli_finding_at((k)->c, setting, element, severity, (k)->errors, __VA_ARGS__)
 
 /* ---- settings that need another one ---- */
 

@@ -5,7 +5,6 @@
 #include "common/base/scan.h"
 #include "common/filter/access/access.h"
 #include "common/auth/login.h"
-#include "common/base/alloc.h"
 #include "common/base/text.h"
 #include "common/filter/content/checks.h"
 #include "common/mail/rewrite/rewrite.h"
@@ -271,13 +270,18 @@ static void split_place(struct pr_slice where, struct pr_buf *ret_file, unsigned
 }
 
 void cli_finding_at(const struct pr_config *c, const char *setting, const void *element, enum pr_conf_severity severity,
-                    struct pr_slice text, struct pr_conf_errors *e)
+                    struct pr_conf_errors *e, const char *fmt, ...)
 {
-    struct pr_buf where = {0}, file = {0};
+    struct pr_buf where = {0}, file = {0}, text = {0};
     unsigned line = 0;
+    va_list ap;
+    va_start(ap, fmt);
+    pr_buf_vprintf(&text, fmt, ap);
+    va_end(ap);
     if (pr_config_where(c, setting, element, &where))
         split_place(pr_buf_slice(&where), &file, &line);
-    pr_conf_errors_add(e, severity, pr_buf_cstr(&file), line, text);
+    pr_conf_errors_add(e, severity, pr_buf_cstr(&file), line, pr_buf_slice(&text));
+    pr_buf_fini(&text);
     pr_buf_fini(&where);
     pr_buf_fini(&file);
 }
@@ -301,7 +305,7 @@ static void add_message(void *data, enum pr_conf_severity severity, const char *
         split_place(pr_slice_head(said, end), &file, &line);
         pr_conf_errors_add(a->errors, severity, pr_buf_cstr(&file), line, pr_slice_from(said, end + 2));
     } else {
-        cli_finding_at(a->config, "tables[].entries", a->table, severity, said, a->errors);
+        cli_finding_at(a->config, "tables[].entries", a->table, severity, a->errors, "%.*s", PR_SLICE_ARG(said));
     }
     pr_buf_fini(&plain);
     pr_buf_fini(&file);
@@ -321,7 +325,7 @@ static void add_reply_fault(void *data, const struct pr_conf_reply *rule, const 
     if (file != NULL)
         pr_conf_errors_add(k->errors, PR_CONF_ERROR, file, 0, pr_slice_str(text));
     else
-        cli_finding_at(k->config, "replies[].match", rule, PR_CONF_ERROR, pr_slice_str(text), k->errors);
+        cli_finding_at(k->config, "replies[].match", rule, PR_CONF_ERROR, k->errors, "%s", text);
 }
 
 static void check_replies(const struct pr_config *c, struct pr_conf_errors *e)

@@ -14,7 +14,7 @@ void cli_check_files(const struct pr_config *c, bool inline_only, struct pr_conf
 
 /* Adds a finding at the place where the file has the setting. element: the entry of a list that contains it, or NULL. */
 void cli_finding_at(const struct pr_config *c, const char *setting, const void *element, enum pr_conf_severity severity,
-                    struct pr_slice text, struct pr_conf_errors *e);
+                    struct pr_conf_errors *e, const char *fmt, ...) PR_PRINTF(6, 7);
 /* Checks the files of users and tokens, and settings for logins that nobody has. */
 void cli_check_logins(const struct pr_config *c, struct pr_conf_errors *e);
 /* Reports settings that have no effect beside the others, and those with which no mail comes in or goes out. */
@@ -29,5 +29,7 @@ void cli_check_certificates(const struct pr_config *c, struct pr_conf_errors *e)
 void cli_check_tls(const struct pr_config *c, struct pr_conf_errors *e);
 /* Reports lines of routing tables that fail or are never used, and notices and URLs that mail does not reach. */
 void cli_check_routing(const struct pr_config *c, struct pr_conf_errors *e);
+/* Reports what consumers of events would lack on this machine: folders, libraries, valid properties. */
+void cli_check_consumers(const struct pr_config *c, struct pr_conf_errors *e);
 
 #endif

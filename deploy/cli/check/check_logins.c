@@ -32,14 +32,12 @@ static void check_logins(const struct pr_config *c, const struct pr_users *users
     for (size_t i = 0; i < c->ingress.auth.n_logins; i++) {
         const struct pr_conf_login *l = &c->ingress.auth.logins[i];
         const struct pr_user *u = pr_users_find(users, pr_slice_str(l->login));
-        struct pr_buf text = {0};
         if (u == NULL)
-            pr_buf_printf(&text, "there is no user %s: this entry has no effect", l->login);
+            cli_finding_at(c, "ingress.auth.logins[].login", l, PR_CONF_WARNING, e,
+                           "there is no user %s: this entry has no effect", l->login);
         else if (pr_config_login(c, u->login) != l)
-            pr_buf_printf(&text, "the user is called %.*s: this entry has no effect", PR_SLICE_ARG(u->login));
-        if (text.len > 0)
-            cli_finding_at(c, "ingress.auth.logins[].login", l, PR_CONF_WARNING, pr_buf_slice(&text), e);
-        pr_buf_fini(&text);
+            cli_finding_at(c, "ingress.auth.logins[].login", l, PR_CONF_WARNING, e,
+                           "the user is called %.*s: this entry has no effect", PR_SLICE_ARG(u->login));
     }
 }
 
@@ -51,11 +49,9 @@ static void check_mechanisms(const struct pr_config *c, const struct pr_users *u
             return;
     for (size_t i = 0; i < pr_users_count(users); i++)
         if (!pr_users_at(users, i)->has_scram) {
-            struct pr_buf text = {0};
-            pr_buf_printf(&text, "nobody can log in: %.*s has no keys for SCRAM (postrider passwd set makes them), so it is not offered",
-                          PR_SLICE_ARG(pr_users_at(users, i)->login));
-            cli_finding_at(c, "ingress.auth.mechanisms", NULL, PR_CONF_ERROR, pr_buf_slice(&text), e);
-            pr_buf_fini(&text);
+            cli_finding_at(c, "ingress.auth.mechanisms", NULL, PR_CONF_ERROR, e,
+                           "nobody can log in: %.*s has no keys for SCRAM (postrider passwd set makes them), so it is not offered",
+                           PR_SLICE_ARG(pr_users_at(users, i)->login));
             return;
         }
 }
@@ -70,7 +66,7 @@ static struct pr_users *check_users(const struct pr_config *c, struct pr_conf_er
     int rc = pr_users_load(file, &users, &error);
     add_lines(e, file, rc != PR_OK ? error : pr_users_notes(users));
     if (rc == PR_OK && pr_users_count(users) == 0)
-        cli_finding_at(c, "ingress.auth.users", NULL, PR_CONF_WARNING, PR_SLICE_LIT("nobody can log in: postrider passwd set LOGIN adds a user"), e);
+        cli_finding_at(c, "ingress.auth.users", NULL, PR_CONF_WARNING, e, "nobody can log in: postrider passwd set LOGIN adds a user");
     else if (rc == PR_OK)
         check_logins(c, users, e);
     if (rc == PR_OK)
@@ -100,7 +96,7 @@ static struct pr_tokens *check_tokens(const struct pr_config *c, struct pr_conf_
     int rc = pr_tokens_load(file, &tokens, &error);
     add_lines(e, file, rc != PR_OK ? error : pr_tokens_notes(tokens));
     if (rc == PR_OK && pr_tokens_count(tokens) == 0)
-        cli_finding_at(c, "ingress.http.tokens", NULL, PR_CONF_WARNING, PR_SLICE_LIT("nobody can send by HTTP: postrider token new NAME adds an application"), e);
+        cli_finding_at(c, "ingress.http.tokens", NULL, PR_CONF_WARNING, e, "nobody can send by HTTP: postrider token new NAME adds an application");
     for (size_t i = 0; rc == PR_OK && i < pr_tokens_count(tokens); i++)
         check_token_pool(c, pr_tokens_at(tokens, i), e);
     pr_free(error);
@@ -134,14 +130,12 @@ static void check_rates(const struct pr_config *c, const struct pr_users *users,
         if (r->by != PR_RATE_LOGIN || strcmp(r->match, "*") == 0 || is_token(tokens, r->match))
             continue;
         const struct pr_user *u = users == NULL ? NULL : pr_users_find(users, pr_slice_str(r->match));
-        struct pr_buf text = {0};
         if (u == NULL)
-            pr_buf_printf(&text, "there is no user or token %s: this entry has no effect", r->match);
+            cli_finding_at(c, "ingress.rates[].match", r, PR_CONF_WARNING, e,
+                           "there is no user or token %s: this entry has no effect", r->match);
         else if (!is_same_login(u->login, pr_slice_str(r->match)))
-            pr_buf_printf(&text, "the user is called %.*s: this entry has no effect", PR_SLICE_ARG(u->login));
-        if (text.len > 0)
-            cli_finding_at(c, "ingress.rates[].match", r, PR_CONF_WARNING, pr_buf_slice(&text), e);
-        pr_buf_fini(&text);
+            cli_finding_at(c, "ingress.rates[].match", r, PR_CONF_WARNING, e,
+                           "the user is called %.*s: this entry has no effect", PR_SLICE_ARG(u->login));
     }
 }
 
@@ -176,11 +170,9 @@ static void check_tenant(const struct tenants *t, const char *setting, const voi
 {
     struct pr_buf b = {0};
     const char *meant = name == NULL || pr_map_get_str(&t->names, pr_slice_str(name)) != NULL ? NULL : pr_map_get_str(&t->folded, fold(name, &b));
-    pr_buf_clear(&b);
-    if (meant != NULL) {
-        pr_buf_printf(&b, "the tenant is called %s, not %s: this has no effect", meant, name);
-        cli_finding_at(t->c, setting, element, PR_CONF_WARNING, pr_buf_slice(&b), t->errors);
-    }
+    if (meant != NULL)
+        cli_finding_at(t->c, setting, element, PR_CONF_WARNING, t->errors,
+                       "the tenant is called %s, not %s: this has no effect", meant, name);
     pr_buf_fini(&b);
 }
 

@@ -3,7 +3,6 @@
 #include <arpa/inet.h>
 #include <dirent.h>
 #include <errno.h>
-#include <stdarg.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/statvfs.h>
@@ -13,7 +12,6 @@
 #include "common/conf/tools/changed.h"
 #include "common/net/bus/keys.h"
 #include "common/sys/file.h"
-#include "deploy/cli/check/check_consumers.h"
 #include "deploy/cli/check/check_files.h"
 
 struct check {
@@ -22,17 +20,7 @@ struct check {
     enum pr_conf_severity severity; /* of what stops a daemon here */
 };
 
-static void say(const struct check *k, const char *setting, const void *element, enum pr_conf_severity severity, const char *fmt, ...) PR_PRINTF(5, 6);
-static void say(const struct check *k, const char *setting, const void *element, enum pr_conf_severity severity, const char *fmt, ...)
-{
-    struct pr_buf text = {0};
-    va_list ap;
-    va_start(ap, fmt);
-    pr_buf_vprintf(&text, fmt, ap);
-    va_end(ap);
-    cli_finding_at(k->c, setting, element, severity, pr_buf_slice(&text), k->errors);
-    pr_buf_fini(&text);
-}
+#define say(k, setting, element, severity, ...) cli_finding_at((k)->c, setting, element, severity, (k)->errors, __VA_ARGS__)
 
 /* ---- keys ---- */
 

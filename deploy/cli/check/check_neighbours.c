@@ -1,7 +1,5 @@
 /* check_neighbours.c - filters, milters, the screen, classes and tables: what is right by itself, but does not fit the place where it
  * is used. */
-#include <stdarg.h>
-
 #include "common/base/alloc.h"
 #include "common/conf/tools/changed.h"
 #include "common/mail/address.h"
@@ -12,17 +10,7 @@ struct check {
     struct pr_conf_errors *errors;
 };
 
-static void warn(const struct check *k, const char *setting, const void *element, const char *fmt, ...) PR_PRINTF(4, 5);
-static void warn(const struct check *k, const char *setting, const void *element, const char *fmt, ...)
-{
-    struct pr_buf text = {0};
-    va_list ap;
-    va_start(ap, fmt);
-    pr_buf_vprintf(&text, fmt, ap);
-    va_end(ap);
-    cli_finding_at(k->c, setting, element, PR_CONF_WARNING, pr_buf_slice(&text), k->errors);
-    pr_buf_fini(&text);
-}
+#define warn(k, setting, element, ...) cli_finding_at((k)->c, setting, element, PR_CONF_WARNING, (k)->errors, __VA_ARGS__)
 
 /* ---- sections that nobody uses ---- */
 

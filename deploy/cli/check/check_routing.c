@@ -1,8 +1,6 @@
 /* config check for the tables of `routing`, and for the ways that URLs take. */
-#include "common/base/alloc.h"
 #include "common/conf/policy.h"
 #include "common/conf/transport.h"
-#include "common/mail/address.h"
 #include "common/table/table.h"
 #include "deploy/cli/check/check_files.h"
 
@@ -47,7 +45,7 @@ static void on_line(void *data, unsigned line, struct pr_slice key, struct pr_sl
         pr_buf_printf(&text, "mail %s %.*s gets 451: %s", l->senders ? "from" : "for", PR_SLICE_ARG(key), pr_buf_cstr(&why));
     if (text.len > 0 && l->n++ < FINDINGS_MAX)
         cli_finding_at(l->config, l->senders ? "routing.sender_tables" : "routing.recipient_tables", NULL,
-                       advice != NULL ? PR_CONF_WARNING : PR_CONF_ERROR, pr_buf_slice(&text), l->errors);
+                       advice != NULL ? PR_CONF_WARNING : PR_CONF_ERROR, l->errors, "%s", pr_buf_cstr(&text));
     pr_buf_fini(&why);
     pr_buf_fini(&text);
 }
@@ -58,8 +56,8 @@ static void check_url(const struct pr_config *c, const struct pr_conf_route *r, 
 {
     const struct pr_conf_tls *own = pr_config_domain_policy(c, pr_slice_str(r->domain));
     if (pr_route_kind(r)->tls == PR_HOP_TLS_NEVER && own != NULL && own->mode >= PR_TLS_REQUIRED)
-        cli_finding_at(c, "routes[].via", r, PR_CONF_WARNING,
-                       PR_SLICE_LIT("this mail waits: delivery.tls_policies demands TLS for the domain, and the URL does not begin with https"), e);
+        cli_finding_at(c, "routes[].via", r, PR_CONF_WARNING, e,
+                       "this mail waits: delivery.tls_policies demands TLS for the domain, and the URL does not begin with https");
 }
 
 void cli_check_routing(const struct pr_config *c, struct pr_conf_errors *e)

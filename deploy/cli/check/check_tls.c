@@ -17,18 +17,16 @@ static void on_entry(void *data, unsigned line, struct pr_slice key, struct pr_s
 {
     struct lines *l = data;
     struct pr_arena arena = {0};
-    struct pr_buf text = {0};
     struct pr_conf_tls policy;
     const char *wrong = pr_policy_parse(l->config, pr_slice_from(key, pr_slice_starts(key, PR_SLICE_LIT("."))), value, &arena, &policy);
     (void)line;
     if (wrong != NULL && l->n++ < FINDINGS_MAX) {
-        pr_buf_printf(&text, "mail for %.*s waits: %s", PR_SLICE_ARG(key), wrong);
-        cli_finding_at(l->config, "delivery.tls_table", NULL, PR_CONF_ERROR, pr_buf_slice(&text), l->errors);
+        cli_finding_at(l->config, "delivery.tls_table", NULL, PR_CONF_ERROR, l->errors,
+                       "mail for %.*s waits: %s", PR_SLICE_ARG(key), wrong);
     } else if (pr_slice_starts(key, PR_SLICE_LIT("*")) && l->n++ < FINDINGS_MAX) {
-        pr_buf_printf(&text, "the key %.*s has no effect: write .domain for all below a domain, or delivery.tls for all mail", PR_SLICE_ARG(key));
-        cli_finding_at(l->config, "delivery.tls_table", NULL, PR_CONF_WARNING, pr_buf_slice(&text), l->errors);
+        cli_finding_at(l->config, "delivery.tls_table", NULL, PR_CONF_WARNING, l->errors,
+                       "the key %.*s has no effect: write .domain for all below a domain, or delivery.tls for all mail", PR_SLICE_ARG(key));
     }
-    pr_buf_fini(&text);
     pr_arena_fini(&arena);
 }
 
@@ -37,7 +35,7 @@ static void check_curl(const struct pr_config *c, const char *setting, struct pr
     struct pr_libcurl curl;
     struct pr_buf why = {0};
     if (pr_libcurl_load(&curl, &why) != 0)
-        cli_finding_at(c, setting, NULL, PR_CONF_WARNING, pr_buf_slice(&why), e);
+        cli_finding_at(c, setting, NULL, PR_CONF_WARNING, e, "%s", pr_buf_cstr(&why));
     pr_buf_fini(&why);
 }
 
@@ -49,8 +47,8 @@ static void check_signed(const struct pr_config *c, struct pr_slice from, struct
         if (pr_slice_eq_str(pattern, "*") || pr_mail_domain_match(domain, pattern))
             return;
     }
-    cli_finding_at(c, "delivery.tls_reports.from", NULL, PR_CONF_WARNING,
-                   PR_SLICE_LIT("receivers ignore TLS reports without a DKIM signature: add a key for this domain to dkim.keys"), e);
+    cli_finding_at(c, "delivery.tls_reports.from", NULL, PR_CONF_WARNING, e,
+                   "receivers ignore TLS reports without a DKIM signature: add a key for this domain to dkim.keys");
 }
 
 void cli_check_tls(const struct pr_config *c, struct pr_conf_errors *e)

@@ -31,8 +31,7 @@ static void print_balance(const struct cli *c, const json_t *o, struct pr_buf *o
     json_array_foreach(json_object_get(o, "tenants"), i, e)
         balance_row(&t, cli_api_str(e, "tenant"), e);
     balance_row(&t, "(all)", o);
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
+    cli_table_end(&t, out);
 }
 
 static int judge_balance(const struct cli *c, const json_t *o)
@@ -74,35 +73,24 @@ static void print_audit(const struct cli *c, const json_t *o, struct pr_buf *out
     }
     cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
     json_array_foreach(json_object_get(o, "audit"), i, e) {
-        struct pr_buf when = {0};
         if (c->limit != 0 && i >= c->limit)
             break;
-        cli_format_time(cli_api_num(e, "at_ms"), &when);
         cli_table_row(&t);
-        cli_table_cell(&t, "%s", pr_buf_cstr(&when));
+        cli_table_cell(&t, "%s", cli_time(cli_api_num(e, "at_ms")).text);
         cli_table_cell(&t, "%s", cli_api_str(e, "who"));
         cli_table_cell(&t, "%s", cli_api_str(e, "act"));
         cli_table_cell(&t, "%s", cli_api_str(e, "target"));
         cli_table_cell(&t, "%llu", (unsigned long long)cli_api_num(e, "status"));
         cli_table_cell(&t, "%s", cli_api_str(e, "reason"));
-        pr_buf_fini(&when);
     }
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
-}
-
-static int latest_first(const void *a, const void *b, void *data)
-{
-    uint64_t x = cli_api_num(*(json_t *const *)a, "at_ms"), y = cli_api_num(*(json_t *const *)b, "at_ms");
-    (void)data;
-    return (x < y) - (x > y);
+    cli_table_end(&t, out);
 }
 
 /* Sorts the merged rows; each node has sorted its own. */
 static void order_audit(const struct cli *c, json_t *rows)
 {
     (void)c;
-    cli_sort(rows, latest_first, NULL);
+    cli_sort(rows, cli_latest_first, NULL);
 }
 
 /* There is no balance while the event log is off. */

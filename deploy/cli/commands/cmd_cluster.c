@@ -5,7 +5,6 @@
 #include "common/base/alloc.h"
 #include "deploy/cli/cluster_view.h"
 #include "deploy/cli/commands.h"
-#include "deploy/cli/duration.h"
 #include "deploy/cli/table.h"
 
 enum { POLL_MS = 200, WAIT_MS = 120000 };
@@ -24,12 +23,8 @@ static const char *role_of(const json_t *record)
 /* The state as the node itself reports it. If it does not answer, leaders may still hear from it. */
 static const char *state_of(const struct cluster_view *v, const char *name)
 {
-    size_t i;
-    json_t *o;
-    json_array_foreach(v->answers, i, o) if (strcmp(cli_api_str(o, "node"), name) == 0) return cli_api_bool(o, "ready")
-        ? "ready"
-        : "NOT READY";
-    return "NO ANSWER";
+    const json_t *o = cli_api_find(v->answers, "node", name);
+    return o == NULL ? "NO ANSWER" : cli_api_bool(o, "ready") ? "ready" : "NOT READY";
 }
 
 /* The node's progress over all groups: log entries still missing, and whether it is fetching a checkpoint. */
@@ -111,14 +106,12 @@ static void print_tables(const struct cluster_view *v, bool headers, bool hash, 
     cli_table_init(&t, members, headers);
     member_rows(v, &t);
     cli_table_row(&t);
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
+    cli_table_end(&t, out);
     pr_buf_char(out, '\n');
     cli_table_init(&t, hash ? shards : plain, headers);
     shard_rows(v, &t);
     cli_table_row(&t);
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
+    cli_table_end(&t, out);
 }
 
 static void print_data(const struct cli *c, const struct cluster_view *v, struct pr_buf *out)
@@ -156,7 +149,6 @@ int cli_cmd_cluster_status(struct cli *c)
     }
     cli_cluster_view_fini(&v);
     cli_api_fini(&a);
-    pr_buf_fini(&out);
     return code;
 }
 
@@ -458,9 +450,7 @@ static int say_done(const struct cli *c, const struct change *what, const char *
     } else {
         pr_buf_printf(&out, "%s%s%s\n", name, name[0] == '\0' ? "" : " ", no_wait ? "(change recorded)" : what->done);
     }
-    int code = cli_print(&out);
-    pr_buf_fini(&out);
-    return code;
+    return cli_print(&out);
 }
 
 static int change(struct cli *c, const struct change *what, const char *name, json_t *shard)

@@ -5,7 +5,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/base/alloc.h"
 #include "common/conf/load.h"
 #include "deploy/cli/cluster_view.h"
 #include "deploy/cli/commands.h"
@@ -77,7 +76,6 @@ int cli_cmd_cluster_check(struct cli *c)
         pr_buf_str(&out, "the configuration leaves out no member of the cluster\n");
         code = cli_print(&out);
     }
-    pr_buf_fini(&out);
     cli_api_fini(&a);
     return code;
 }

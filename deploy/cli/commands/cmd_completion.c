@@ -188,9 +188,7 @@ int cli_cmd_completion(struct cli *c)
         if (strcmp(shells[i].shell, c->args[0]) == 0) {
             struct pr_buf out = {0};
             shells[i].make(&out);
-            int code = cli_print(&out);
-            pr_buf_fini(&out);
-            return code;
+            return cli_print(&out);
         }
     return cli_fail(CLI_USAGE, "the shell is bash, zsh or fish, not \"%s\"", c->args[0]);
 }

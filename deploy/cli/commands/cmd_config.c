@@ -3,7 +3,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/conf/load.h"
 #include "deploy/cli/api.h"
@@ -55,7 +54,6 @@ static int tell(const struct pr_conf_errors *e, const char *user, void *data)
         pr_buf_char(&out, '\n');
     }
     int code = cli_print(&out);
-    pr_buf_fini(&out);
     return bad ? CLI_FAILED : code;
 }
 
@@ -116,9 +114,7 @@ static int print_made(void (*make)(struct pr_buf *out))
 {
     struct pr_buf out = {0};
     make(&out);
-    int code = cli_print(&out);
-    pr_buf_fini(&out);
-    return code;
+    return cli_print(&out);
 }
 
 int cli_cmd_config_schema(struct cli *c)

@@ -175,7 +175,6 @@ int cli_cmd_config_diff(struct cli *c)
     pr_config_unref(next);
     cli_api_fini(&a);
     pr_buf_fini(&scratch);
-    pr_buf_fini(&out);
     return code;
 }
 
@@ -224,7 +223,6 @@ static int cmd_config_change_verdict(const struct cli *c, const char *path, stru
     tell_new_warnings(path, old, now);
     pr_config_unref(before);
     pr_config_unref(after);
-    pr_buf_fini(&out);
     return code;
 }
 
@@ -396,7 +394,6 @@ static int apply_all(struct cli *c, const struct api *a)
     json_decref(all);
     json_decref(changes);
     json_decref(body);
-    pr_buf_fini(&out);
     return code != CLI_OK ? code : printed;
 }
 

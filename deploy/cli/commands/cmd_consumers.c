@@ -68,8 +68,7 @@ static void print_consumers(const struct cli *c, const json_t *answer, struct pr
     cli_table_init(&t, c->variant == CLI_WIDE ? wide : plain, !cli_has(c, CLI_NO_HEADERS));
     json_array_foreach(json_object_get(answer, "consumers"), i, o)
         add_row(c, o, &t);
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
+    cli_table_end(&t, out);
 }
 
 int cli_cmd_consumers(struct cli *c)
@@ -88,9 +87,7 @@ static int print_move(const struct cli *c, const json_t *o)
     else
         pr_buf_printf(&out, "%s %s from %s to %s: %" PRIu64 " events to repeat, %" PRIu64 " skipped\n", c->args[0], dry_run ? "would move" : "moved",
                       cli_api_str(o, "before"), cli_api_str(o, "position"), cli_api_num(o, "repeated"), cli_api_num(o, "skipped"));
-    int code = cli_print(&out);
-    pr_buf_fini(&out);
-    return code;
+    return cli_print(&out);
 }
 
 int cli_cmd_consumers_move(struct cli *c)

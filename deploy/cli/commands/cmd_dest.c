@@ -1,6 +1,5 @@
 /* cmd_dest.c - dest list, show. */
 #include <stdio.h>
-#include <string.h>
 
 #include "common/base/alloc.h"
 #include "deploy/cli/api.h"
@@ -53,8 +52,7 @@ static void print_list(const struct cli *c, const json_t *answer, struct pr_buf 
     cli_table_init(&t, wide ? more : headers, !cli_has(c, CLI_NO_HEADERS));
     for (size_t i = 0; i < shown; i++)
         dest_row(json_array_get(list, i), wide, &t);
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
+    cli_table_end(&t, out);
     if (total == 0 && shown > 0)
         (void)fprintf(stderr, "%zu destinations shown, %s (--limit 0: all)\n", shown,
                       cli_has(c, CLI_SORT_BY) ? "of the 10000 with most mail" : "those with most mail; there are more");
@@ -110,11 +108,9 @@ static void print_replies(const json_t *d, struct pr_buf *out)
         return;
     cli_table_init(&t, headers, true);
     json_array_foreach(list, i, r) {
-        struct pr_buf ago = {0};
         uint64_t now = cli_wall_ms(), at = cli_api_num(r, "at_ms");
-        cli_format_duration(now > at ? now - at : 0, &ago);
         cli_table_row(&t);
-        cli_table_cell(&t, "%s ago", pr_buf_cstr(&ago));
+        cli_table_cell(&t, "%s ago", cli_duration(now > at ? now - at : 0).text);
         cli_table_cell(&t, "%llu", (unsigned long long)cli_api_num(r, "count"));
         cli_table_cell(&t, "%s", cli_api_str(r, "outcome"));
         /* Deliverers do not send the text of a success. */
@@ -122,11 +118,9 @@ static void print_replies(const json_t *d, struct pr_buf *out)
             cli_table_cell(&t, "%s", cli_api_str(r, "text"));
         else
             cli_table_cell(&t, "%llu", (unsigned long long)cli_api_num(r, "code"));
-        pr_buf_fini(&ago);
     }
     pr_buf_char(out, '\n');
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
+    cli_table_end(&t, out);
 }
 
 static void print_overrides(const json_t *d, struct pr_buf *out)
@@ -204,6 +198,5 @@ int cli_cmd_dest_show(struct cli *c)
     json_decref(o);
     cli_api_fini(&a);
     pr_buf_fini(&path);
-    pr_buf_fini(&out);
     return code;
 }

@@ -1,7 +1,6 @@
 /* cmd_dialogue.c - trace ingress, trace egress: shows SMTP sessions of this machine's daemons live. */
 #include <stdio.h>
 
-#include "common/base/alloc.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/duration.h"

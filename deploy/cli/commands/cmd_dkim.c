@@ -9,6 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
 #include "common/conf/parse/lost.h"
+#include "common/conf/parse/value.h"
 #include "common/mailauth/dkim/key.h"
 #include "common/mail/address.h"
 #include "common/delivery/sender/facts.h"
@@ -41,20 +42,6 @@ static int key_spec(const struct cli *c, enum dkim_algorithm *ret, unsigned *ret
     return cli_dkim_bits(c, *ret, ret_bits);
 }
 
-/* RFC 6376 3.1: labels separated by dots, as in the configuration; 2026 is valid too. */
-static bool selector_ok(struct pr_slice s)
-{
-    while (s.ptr != NULL) {
-        struct pr_slice label = pr_slice_cut(s, '.', &s);
-        if (label.len == 0 || label.len > MAIL_LABEL_MAX || label.ptr[0] == '-' || label.ptr[label.len - 1] == '-')
-            return false;
-        for (size_t i = 0; i < label.len; i++)
-            if (!pr_is_alnum(label.ptr[i]) && label.ptr[i] != '-' && label.ptr[i] != '_')
-                return false;
-    }
-    return true;
-}
-
 /* Converts the domain to the form used in the DNS (lower case, A-labels). */
 static void take_domain(struct cli *c, struct pr_buf *keep)
 {
@@ -72,7 +59,7 @@ int cli_dkim_take_place(struct cli *c, bool needed, struct pr_buf *keep)
         return cli_fail(CLI_USAGE, "--domain and --selector say where the record is: SELECTOR._domainkey.DOMAIN");
     if (domain != NULL && !pr_mail_domain_valid(pr_slice_str(domain), false))
         return cli_fail(CLI_USAGE, "\"%s\" is no domain", domain);
-    if (selector != NULL && !selector_ok(pr_slice_str(selector)))
+    if (selector != NULL && !pr_conf_selector_valid(pr_slice_str(selector)))
         return cli_fail(CLI_USAGE, "\"%s\" is no selector: letters, digits, hyphens, like 2026-11", selector);
     return CLI_OK;
 }

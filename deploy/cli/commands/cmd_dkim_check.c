@@ -201,7 +201,6 @@ static int print(struct checking *k)
         cli_api_dump(k->list, false, &out);
     }
     int printed = cli_print(&out), code = exit_code(k);
-    pr_buf_fini(&out);
     return code == CLI_OK ? printed : code;
 }
 

@@ -40,7 +40,6 @@ static int conclude(struct rotation *r, const char *state, int code)
         json_decref(o);
     }
     int printed = cli_print(&out);
-    pr_buf_fini(&out);
     return printed != CLI_OK ? printed : code;
 }
 
@@ -182,7 +181,6 @@ static int publish(struct rotation *r)
         pr_buf_char(&out, '\n');
     }
     int code = cli_print(&out);
-    pr_buf_fini(&out);
     if (code != CLI_OK || !by_program || (r->published && r->seen_ms != 0))
         return code;
     code = cli_rotation_run_program(r, &r->new_, true);
@@ -194,10 +192,7 @@ static int publish(struct rotation *r)
 
 static void say_when(const char *what, uint64_t wall_ms)
 {
-    struct pr_buf time = {0};
-    cli_format_time(wall_ms, &time);
-    cli_note("%s %s UTC", what, pr_buf_cstr(&time));
-    pr_buf_fini(&time);
+    cli_note("%s %s UTC", what, cli_time(wall_ms).text);
 }
 
 /* The time to settle begins anew whenever a server lacks the record. */

@@ -1,5 +1,4 @@
 /* cmd_doctor.c - doctor: checks this machine and gives advice. */
-#include "common/base/alloc.h"
 #include "common/conf/load.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/commands/dkim_records.h"
@@ -86,6 +85,5 @@ int cli_cmd_doctor(struct cli *c)
     json_decref(d.findings);
     cli_api_fini(&d.api);
     pr_buf_fini(&d.servers);
-    pr_buf_fini(&out);
     return code;
 }

@@ -110,7 +110,6 @@ static int print_all(const struct walk *w, json_t *all)
     cli_api_dump(o, false, &out);
     int code = cli_print(&out);
     json_decref(o);
-    pr_buf_fini(&out);
     return code;
 }
 

@@ -1,13 +1,11 @@
 /* cmd_events.c - events tail: prints events of all messages from now on. */
 #include <stdio.h>
-#include <string.h>
 
 #include "common/base/alloc.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/duration.h"
 #include "deploy/cli/event_text.h"
-#include "deploy/cli/fanout.h"
 
 enum { LOOK_EVERY_MS = 500 };
 
@@ -62,7 +60,6 @@ static int cmd_events_look(struct tail *t, size_t node)
     }
     json_decref(o);
     pr_buf_fini(&path);
-    pr_buf_fini(&out);
     return code;
 }
 

@@ -8,7 +8,6 @@
 #include "common/base/assert.h"
 #include "common/base/json.h"
 #include "common/conf/suppression.h"
-#include "common/conf/virtual.h"
 #include "common/net/stream.h"
 #include "common/sys/ip_text.h"
 #include "common/table/ask.h"

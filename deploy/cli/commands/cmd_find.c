@@ -21,13 +21,6 @@ static void merge(json_t *into, const json_t *answer)
                               json_integer((json_int_t)(cli_api_num(into, "total") + cli_api_num(answer, "total"))));
 }
 
-static int latest_first(const void *a, const void *b, void *data)
-{
-    uint64_t x = cli_api_num(*(json_t *const *)a, "at_ms"), y = cli_api_num(*(json_t *const *)b, "at_ms");
-    (void)data;
-    return (x < y) - (x > y);
-}
-
 static void merge_events(json_t *into, const json_t *answer)
 {
     (void)json_array_extend(json_object_get(into, "events"), json_object_get(answer, "events"));
@@ -56,7 +49,7 @@ static void prepare(const struct cli *c, json_t *rows)
     bool ready = false;
     size_t i;
     json_t *m;
-    cli_sort(rows, latest_first, NULL);
+    cli_sort(rows, cli_latest_first, NULL);
     while (c->limit > 0 && json_array_size(rows) > c->limit)
         (void)json_array_remove(rows, json_array_size(rows) - 1);
     json_array_foreach(rows, i, m) {
@@ -81,33 +74,28 @@ static void print(const struct cli *c, const json_t *answer, struct pr_buf *out)
         return;
     cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
     json_array_foreach(rows, i, m) {
-        struct pr_buf when = {0};
         const json_t *first = json_array_get(json_object_get(m, "recipients"), 0);
         uint64_t n = cli_api_num(m, "recipient_count");
-        cli_format_time(cli_api_num(m, "at_ms"), &when);
         cli_table_row(&t);
         cli_table_cell(&t, "%s", cli_api_str(m, "id"));
-        cli_table_cell(&t, "%s", pr_buf_cstr(&when));
+        cli_table_cell(&t, "%s", cli_time(cli_api_num(m, "at_ms")).text);
         cli_table_cell(&t, "<%s>", cli_api_str(m, "sender"));
         cli_table_cell(&t, n > 1 ? "%s (+%llu)" : "%s", json_is_string(first) ? json_string_value(first) : "", (unsigned long long)n - 1);
         cli_table_cell(&t, "%s", cli_api_str(m, "state"));
         cli_table_cell(&t, "%s", cli_api_str(m, "reply"));
-        pr_buf_fini(&when);
     }
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
+    cli_table_end(&t, out);
 }
 
 static int cmd_find_verdict(const struct cli *c, const json_t *answer)
 {
     size_t shown = json_array_size(json_object_get(answer, "messages"));
     const json_t *log = json_object_get(answer, "log");
-    struct pr_buf since = {0};
-    cli_format_time(cli_api_num(log != NULL ? log : answer, "since_ms"), &since);
+    struct cli_short since = cli_time(cli_api_num(log != NULL ? log : answer, "since_ms"));
     if (shown == 0 && log == NULL)
-        (void)fprintf(stderr, "none is remembered; what came in since %s UTC is (admin.history)\n", pr_buf_cstr(&since));
+        (void)fprintf(stderr, "none is remembered; what came in since %s UTC is (admin.history)\n", since.text);
     else if (shown == 0 && cli_api_bool(log, "whole"))
-        (void)fprintf(stderr, "none is in the event log since %s UTC\n", pr_buf_cstr(&since));
+        (void)fprintf(stderr, "none is in the event log since %s UTC\n", since.text);
     else if (cli_api_bool(log, "more"))
         (void)fprintf(stderr, "%zu messages shown, and there are more (--limit)\n", shown);
     else if (cli_api_num(answer, "total") > shown && c->limit == 0)
@@ -116,7 +104,6 @@ static int cmd_find_verdict(const struct cli *c, const json_t *answer)
     else if (cli_api_num(answer, "total") > shown)
         (void)fprintf(stderr, "%zu of %llu messages shown (--limit)\n", shown,
                       (unsigned long long)cli_api_num(answer, "total"));
-    pr_buf_fini(&since);
     return shown == 0 ? CLI_NOTHING : CLI_OK;
 }
 

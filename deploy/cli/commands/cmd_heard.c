@@ -1,5 +1,4 @@
 /* cmd_heard.c - backoff list, clear: silences that other hosts have asked for. */
-#include "common/base/alloc.h"
 #include "common/conf/site.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
@@ -19,21 +18,17 @@ static void print_heard(const struct cli *c, const json_t *answer, struct pr_buf
     }
     cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
     json_array_foreach(json_object_get(answer, "silences"), i, s) {
-        struct pr_buf ends = {0};
         uint64_t now = cli_wall_ms(), until = cli_api_num(s, "until_ms");
-        cli_format_duration(until > now ? until - now : 0, &ends);
         cli_table_row(&t);
         cli_table_cell(&t, "%s", cli_api_str(s, "destination"));
         cli_table_cell(&t, "%s", cli_api_str(s, "about"));
         cli_table_cell(&t, "%s", cli_api_str(s, "name"));
         cli_table_cell(&t, "%s", cli_api_str(s, json_object_get(s, "rate") != NULL ? "rate" : "then"));
-        cli_table_cell(&t, "in %s", pr_buf_cstr(&ends));
+        cli_table_cell(&t, "in %s", cli_duration(until > now ? until - now : 0).text);
         cli_table_cell(&t, "%s", cli_api_str(s, "rule"));
         cli_table_cell(&t, "%s", cli_api_str(s, "reply"));
-        pr_buf_fini(&ends);
     }
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
+    cli_table_end(&t, out);
 }
 
 /* A domain stands for the site or provider that its mail waits for. Whatever fails here is reported by the call that follows. */
@@ -90,7 +85,6 @@ static int report(const struct cli *c, const json_t *o)
     else
         pr_buf_printf(&out, "%s: back-off cleared; delivery resumes\n", c->args[0]);
     int code = cli_print(&out);
-    pr_buf_fini(&out);
     if (cli_has(c, CLI_DRY_RUN))
         cli_note("nothing has been changed (--dry-run)");
     return code;

@@ -5,7 +5,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/net/bus/keys.h"
 #include "deploy/cli/commands.h"
@@ -99,7 +98,6 @@ int cli_cmd_keys_new(struct cli *c)
     pr_key_pair_clear(&k);
     pr_buf_fini(&scratch);
     pr_buf_fini(&why);
-    pr_buf_fini(&out);
     return code;
 }
 
@@ -128,10 +126,8 @@ static int print_list(const struct cli *c, const struct pr_allowed *items, size_
     cli_json_end_rows(c, &out);
     if (c->output == CLI_TABLE)
         cli_table_print(&t, &out);
-    int code = cli_print(&out);
     cli_table_fini(&t);
-    pr_buf_fini(&out);
-    return code;
+    return cli_print(&out);
 }
 
 int cli_cmd_keys_show(struct cli *c)

@@ -1,8 +1,6 @@
 /* cmd_mailauth.c - mailauth: what the ingress would find about the sender of a message in a file. */
 #include <jansson.h>
-#include <string.h>
 
-#include "common/base/alloc.h"
 #include "common/mailauth/mailauth.h"
 #include "common/sys/ip_text.h"
 #include "deploy/cli/api.h"
@@ -168,8 +166,7 @@ static void results_table(const struct asking *k, struct pr_buf *out)
     else
         cli_table_cell(&t, "%s", r->arc.why);
     add_dmarc(r, &t);
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
+    cli_table_end(&t, out);
     pr_buf_char(out, '\n');
     for (size_t i = 0; i < k->field.len; i++)
         if (k->field.ptr[i] != '\r')
@@ -192,7 +189,6 @@ static int print(const struct asking *k)
         results_table(k, &out);
     }
     int code = cli_print(&out);
-    pr_buf_fini(&out);
     return code == CLI_OK ? codes[k->results->dmarc.result] : code;
 }
 

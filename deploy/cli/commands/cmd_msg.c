@@ -2,7 +2,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/base/alloc.h"
 #include "common/mail/address.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
@@ -63,8 +62,7 @@ static void recipient_lines(const json_t *m, struct pr_buf *out)
         cli_table_cell(&t, "%s", cli_api_str(r, "diagnostic"));
     }
     pr_buf_char(out, '\n');
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
+    cli_table_end(&t, out);
 }
 
 /* Why it waits, or takes another way than usual. */
@@ -96,15 +94,14 @@ static void refusal_lines(const json_t *m, struct pr_buf *out)
 
 static void print_message(const json_t *m, struct pr_buf *out)
 {
-    struct pr_buf sender = {0}, size = {0};
+    struct pr_buf sender = {0};
     pr_buf_printf(&sender, "<%s>", cli_api_str(m, "sender"));
-    cli_format_size(cli_api_num(m, "size"), &size);
     text_line("id", cli_api_str(m, "id"), out);
     text_line("state", cli_api_str(m, "state"), out);
     text_line("quarantine", cli_api_str(m, "quarantine"), out);
     text_line("on hold", cli_api_str(m, "hold"), out);
     text_line("sender", pr_buf_cstr(&sender), out);
-    text_line("size", pr_buf_cstr(&size), out);
+    text_line("size", cli_size(cli_api_num(m, "size")).text, out);
     text_line("class", cli_api_str(m, "class"), out);
     text_line("tenant", cli_api_str(m, "tenant"), out);
     text_line("campaign", cli_api_str(m, "campaign"), out);
@@ -123,7 +120,6 @@ static void print_message(const json_t *m, struct pr_buf *out)
     refusal_lines(m, out);
     recipient_lines(m, out);
     pr_buf_fini(&sender);
-    pr_buf_fini(&size);
 }
 
 int cli_cmd_msg_get(struct cli *c)
@@ -148,7 +144,6 @@ int cli_cmd_msg_get(struct cli *c)
     json_decref(m);
     cli_api_fini(&a);
     pr_buf_fini(&path);
-    pr_buf_fini(&out);
     return code;
 }
 
@@ -281,7 +276,6 @@ static int report(const struct cli *c, const json_t *o, size_t asked, const char
             pr_buf_printf(&out, "%s%s\n", c->output == CLI_TABLE ? "  " : "", json_string_value(id));
     }
     int code = cli_print(&out);
-    pr_buf_fini(&out);
     if (code != CLI_OK)
         return code;
     if (matched == 0)

@@ -24,16 +24,7 @@ static int by_key(const void *a, const void *b, void *data)
 static void prepare(const struct cli *c, json_t *list)
 {
     cli_sort(list, by_key, NULL);
-    while (json_array_size(list) > cli_top(c, TOP))
-        (void)json_array_remove(list, json_array_size(list) - 1);
-}
-
-static void duration_cell(struct cli_table *t, const json_t *o, const char *key)
-{
-    struct pr_buf text = {0};
-    cli_format_duration(cli_api_num(o, key) / 1000 * 1000, &text);
-    cli_table_cell(t, "%s", pr_buf_cstr(&text));
-    pr_buf_fini(&text);
+    cli_cut_rows(list, cli_top(c, TOP));
 }
 
 static void print_notes(const struct cli *c, const json_t *answer, struct pr_buf *out)
@@ -47,11 +38,10 @@ static void print_notes(const struct cli *c, const json_t *answer, struct pr_buf
         cli_table_row(&t);
         cli_table_cell(&t, "%s", cli_api_str(o, "key"));
         cli_table_cell(&t, "%s", cli_api_str(o, "value"));
-        duration_cell(&t, o, "age_ms");
-        duration_cell(&t, o, "left_ms");
+        cli_table_cell(&t, "%s", cli_duration(cli_api_num(o, "age_ms") / 1000 * 1000).text);
+        cli_table_cell(&t, "%s", cli_duration(cli_api_num(o, "left_ms") / 1000 * 1000).text);
     }
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
+    cli_table_end(&t, out);
 }
 
 int cli_cmd_notes(struct cli *c)

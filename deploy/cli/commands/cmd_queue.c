@@ -17,46 +17,35 @@ enum { PAGE = 500, SHAPE_TOP = 20 };
 
 static void age_cell(struct cli_table *t, uint64_t since_wall_ms)
 {
-    struct pr_buf age = {0};
     uint64_t now = cli_wall_ms();
-    cli_format_duration(now > since_wall_ms ? now - since_wall_ms : 0, &age);
-    cli_table_cell(t, "%s", pr_buf_cstr(&age));
-    pr_buf_fini(&age);
+    cli_table_cell(t, "%s", cli_duration(now > since_wall_ms ? now - since_wall_ms : 0).text);
 }
 
 /* "in 4m10s", "now", "" */
 static void due_cell(struct cli_table *t, const json_t *m)
 {
-    struct pr_buf due = {0};
     uint64_t at = cli_api_num(m, "due_ms"), now = cli_wall_ms();
-    if (strcmp(cli_api_str(m, "state"), "scheduled") == 0 && at > now) {
-        pr_buf_str(&due, "in ");
-        cli_format_duration(at - now, &due);
-    }
-    cli_table_cell(t, "%s", pr_buf_cstr(&due));
-    pr_buf_fini(&due);
+    if (strcmp(cli_api_str(m, "state"), "scheduled") == 0 && at > now)
+        cli_table_cell(t, "in %s", cli_duration(at - now).text);
+    else
+        cli_table_cell(t, "%s", "");
 }
 
 static void expiry_cell(struct cli_table *t, const json_t *m)
 {
-    struct pr_buf left = {0};
     uint64_t at = cli_api_num(m, "expiry_ms"), now = cli_wall_ms();
-    cli_format_duration(at > now ? at - now : 0, &left);
-    cli_table_cell(t, "in %s", pr_buf_cstr(&left));
-    pr_buf_fini(&left);
+    cli_table_cell(t, "in %s", cli_duration(at > now ? at - now : 0).text);
 }
 
 static void message_row(const json_t *m, bool wide, struct cli_table *t)
 {
     const json_t *recipients = json_object_get(m, "recipients"), *r = json_array_get(recipients, 0);
     size_t n = json_array_size(recipients);
-    struct pr_buf size = {0};
-    cli_format_size(cli_api_num(m, "size"), &size);
     cli_table_row(t);
     cli_table_cell(t, "%s", cli_api_str(m, "id"));
     cli_table_cell(t, "%s", cli_api_str(m, "state"));
     age_cell(t, cli_api_num(m, "arrival_ms"));
-    cli_table_cell(t, "%s", pr_buf_cstr(&size));
+    cli_table_cell(t, "%s", cli_size(cli_api_num(m, "size")).text);
     cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(m, "attempts"));
     due_cell(t, m);
     if (wide) {
@@ -71,7 +60,6 @@ static void message_row(const json_t *m, bool wide, struct cli_table *t)
     else
         cli_table_cell(t, "%s", cli_api_str(r, "address"));
     cli_table_cell(t, "%s", cli_api_str(r, "diagnostic"));
-    pr_buf_fini(&size);
 }
 
 int cli_listing_fetch(struct api *a, const char *query, uint64_t want, struct listing *l, json_t **ret)
@@ -267,8 +255,7 @@ static void print_shape(const struct cli *c, const json_t *o, struct pr_buf *out
         shape_row(d, &t);
     cli_table_row(&t);
     pr_buf_str(out, with_headers ? "messages by age in minutes\n" : "");
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
+    cli_table_end(&t, out);
 }
 
 static int tell_if_partial(const struct cli *c, const json_t *o)
@@ -347,7 +334,6 @@ int cli_cmd_queue_flush(struct cli *c)
             code = c->n_args > 0 ? cli_fail(CLI_NOTHING, "nothing waits for %s", asked)
                                  : cli_fail(CLI_NOTHING, "nothing of %s waits", asked);
         code = cli_api_end(&a, code);
-        pr_buf_fini(&out);
         if (n > 0 && !dry_run)
             cli_say_suspensions(&a, true); /* a flush does not end them */
     }

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/duration.h"
@@ -28,8 +29,7 @@ static int by_share(const void *a, const void *b, void *data)
 static void prepare(const struct cli *c, json_t *list)
 {
     cli_sort(list, by_share, NULL);
-    while (json_array_size(list) > cli_top(c, TOP))
-        (void)json_array_remove(list, json_array_size(list) - 1);
+    cli_cut_rows(list, cli_top(c, TOP));
 }
 
 static void amount(const json_t *o, const char *key, struct pr_buf *out)
@@ -45,7 +45,7 @@ static void print_rates(const struct cli *c, const json_t *answer, struct pr_buf
 {
     static const char *const columns[] = {"LIMIT", "BY", "WHO", ">USED", ">OF", "RATE", ">REFUSED", NULL};
     struct cli_table t;
-    struct pr_buf text = {0}, period = {0};
+    struct pr_buf text = {0};
     size_t i;
     json_t *o;
     cli_table_init(&t, columns, !cli_has(c, CLI_NO_HEADERS));
@@ -59,35 +59,24 @@ static void print_rates(const struct cli *c, const json_t *answer, struct pr_buf
         amount(o, "burst", &text);
         cli_table_cell(&t, "%s", pr_buf_cstr(&text));
         amount(o, "count", &text);
-        pr_buf_clear(&period);
-        cli_format_duration(cli_api_num(o, "per_ms"), &period);
-        cli_table_cell(&t, "%s/%s", pr_buf_cstr(&text), pr_buf_cstr(&period));
+        cli_table_cell(&t, "%s/%s", pr_buf_cstr(&text), cli_duration(cli_api_num(o, "per_ms")).text);
         cli_table_cell(&t, "%llu", (unsigned long long)cli_api_num(o, "refused"));
     }
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
+    cli_table_end(&t, out);
     pr_buf_fini(&text);
-    pr_buf_fini(&period);
-}
-
-static bool is_one_of(const char *word, const char *const *list)
-{
-    while (*list != NULL && strcmp(*list, word) != 0)
-        list++;
-    return *list != NULL;
 }
 
 int cli_cmd_rates(struct cli *c)
 {
-    static const char *const limits[] = {"messages", "recipients", "connections", "bytes", NULL};
-    static const char *const sides[] = {"client", "sender", "sender_domain", "login", "tenant", NULL};
+    static const char *const limits[] = {"messages", "recipients", "connections", "bytes"};
+    static const char *const sides[] = {"client", "sender", "sender_domain", "login", "tenant"};
     struct pr_buf path = {0};
     uint32_t top = cli_top(c, TOP);
     if (top == 0)
         return CLI_USAGE;
-    if (c->n_args > 0 && !is_one_of(c->args[0], limits))
+    if (c->n_args > 0 && pr_name_index(pr_slice_str(c->args[0]), limits, PR_ARRAY_LEN(limits)) == PR_ARRAY_LEN(limits))
         return cli_fail(CLI_USAGE, "the limit is messages, recipients, connections or bytes, not \"%s\"", c->args[0]);
-    if (c->n_args > 1 && !is_one_of(c->args[1], sides))
+    if (c->n_args > 1 && pr_name_index(pr_slice_str(c->args[1]), sides, PR_ARRAY_LEN(sides)) == PR_ARRAY_LEN(sides))
         return cli_fail(CLI_USAGE, "limits are by client, sender, sender_domain, login or tenant, not by \"%s\"", c->args[1]);
     pr_buf_printf(&path, "/api/v1/rates?top=%u", PR_MIN(top, ASKED_MAX));
     if (c->n_args > 0)

@@ -4,7 +4,6 @@
 #include "common/delivery/replies/failure.h"
 #include "common/delivery/replies/replies.h"
 
-#include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/mail/address.h"
 #include "common/mail/smtp/classify.h"
@@ -100,10 +99,9 @@ int cli_cmd_reply_list(struct cli *c)
     cli_json_end_rows(c, &out);
     if (c->output == CLI_TABLE)
         cli_table_print(&t, &out);
-    code = cli_print(&out);
     cli_table_fini(&t);
+    code = cli_print(&out);
     pr_buf_fini(&time);
-    pr_buf_fini(&out);
     pr_replies_free(rules);
     return code;
 }
@@ -201,7 +199,6 @@ int cli_cmd_reply_explain(struct cli *c)
     rc = cli_print(&out);
     if (rc == CLI_OK && r == NULL)
         rc = CLI_NOTHING;
-    pr_buf_fini(&out);
     pr_buf_fini(&host);
     pr_replies_free(rules);
     return rc;
@@ -212,7 +209,5 @@ int cli_cmd_reply_shipped(struct cli *c)
     struct pr_buf out = {0};
     (void)c;
     pr_buf_add(&out, pr_config_shipped_providers());
-    int code = cli_print(&out);
-    pr_buf_fini(&out);
-    return code;
+    return cli_print(&out);
 }

@@ -273,9 +273,7 @@ static int print_summary(const char *what, const char *dir, const struct backup 
         (void)strftime(when, sizeof when, "%Y-%m-%d %H:%M:%S UTC", &tm);
     pr_buf_printf(&out, "%s %s: %u shards, %zu files, %" PRIu64 " MB, taken %s from cluster %s\n", dir, what, b->shards, b->n,
                   b->bytes >> 20, when, b->cluster);
-    int code = cli_print(&out);
-    pr_buf_fini(&out);
-    return code;
+    return cli_print(&out);
 }
 
 /* Only the scheduler can open a queue's database. second may be NULL. */

@@ -7,14 +7,6 @@
 #include "deploy/cli/table.h"
 #include "deploy/cli/merged_list.h"
 
-static json_t *find_source(const json_t *list, const char *name)
-{
-    size_t i;
-    json_t *s;
-    json_array_foreach(list, i, s) if (strcmp(cli_api_str(s, "source"), name) == 0) return s;
-    return NULL;
-}
-
 /* Every node has the same list of sources, but its own counts. */
 static void merge_sources(json_t *into, const json_t *answer)
 {
@@ -22,7 +14,7 @@ static void merge_sources(json_t *into, const json_t *answer)
     size_t i;
     json_t *s;
     json_array_foreach(answer, i, s) {
-        json_t *mine = find_source(into, cli_api_str(s, "source"));
+        json_t *mine = cli_api_find(into, "source", cli_api_str(s, "source"));
         if (mine == NULL) {
             (void)json_array_append(into, s);
             continue;
@@ -129,8 +121,7 @@ static void print_sources(const struct cli *c, const json_t *list, struct pr_buf
     cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
     json_array_foreach(list, i, s)
         source_row(s, &t);
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
+    cli_table_end(&t, out);
     if (!cli_has(c, CLI_NO_HEADERS))
         print_budgets(list, out);
 }

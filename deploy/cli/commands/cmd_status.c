@@ -1,7 +1,6 @@
 /* cmd_status.c - status: the daemons and the queue on one screen. */
 #include <string.h>
 
-#include "common/base/alloc.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/duration.h"
@@ -50,14 +49,11 @@ static void peer_rows(const json_t *nodes, size_t node, struct cli_table *t)
     json_array_foreach(json_object_get(json_array_get(nodes, node), "peers"), i, p) {
         if (seen_before(nodes, node, p))
             continue;
-        struct pr_buf seen = {0};
-        cli_format_duration(cli_api_num(p, "last_seen_ms"), &seen);
         cli_table_row(t);
         cli_table_cell(t, "%s", cli_api_str(p, "role"));
         cli_table_cell(t, "%s", cli_api_str(p, "node"));
         cli_table_cell(t, "connected");
-        cli_table_cell(t, "seen %s ago", pr_buf_cstr(&seen));
-        pr_buf_fini(&seen);
+        cli_table_cell(t, "seen %s ago", cli_duration(cli_api_num(p, "last_seen_ms")).text);
     }
 }
 
@@ -84,16 +80,13 @@ static void shard_rows(const json_t *nodes, struct cli_table *t)
     for (size_t i = 0; i < n; i++) {
         const char *leader;
         const json_t *s = of_leader(nodes, 0, i, &leader);
-        struct pr_buf size = {0};
-        cli_format_size(cli_api_num(s, "bytes"), &size);
         cli_table_row(t);
         cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(s, "shard"));
         cli_table_cell(t, "%s", json_array_size(nodes) == 1 && cli_api_bool(s, "leader") ? "leader" : leader);
         cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(s, "term"));
         cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(s, "applied"));
         cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(s, "messages"));
-        cli_table_cell(t, "%s", pr_buf_cstr(&size));
-        pr_buf_fini(&size);
+        cli_table_cell(t, "%s", cli_size(cli_api_num(s, "bytes")).text);
     }
 }
 
@@ -101,23 +94,20 @@ static void shard_rows(const json_t *nodes, struct cli_table *t)
 static void queue_line(const json_t *o, const json_t *nodes, struct pr_buf *out)
 {
     const json_t *q = json_object_get(o, "queue");
-    struct pr_buf size = {0};
     size_t n = json_array_size(json_object_get(json_array_get(nodes, 0), "shards")), led = 0;
     const char *leader;
     for (size_t i = 0; i < n; i++)
         led += cli_api_bool(of_leader(nodes, 0, i, &leader), "leader");
-    cli_format_size(cli_api_num(q, "bytes"), &size);
     if (led == 0)
         pr_buf_str(out, "\nqueue: unknown while no shard has a leader\n");
     else if (led == n && cli_api_num(q, "messages") == 0)
         pr_buf_str(out, "\nqueue: empty\n");
     else
         pr_buf_printf(out, "\nqueue: %llu message%s, %s: %llu ready, %llu scheduled, %llu in flight, %llu held%s\n",
-                      (unsigned long long)cli_api_num(q, "messages"), cli_api_num(q, "messages") == 1 ? "" : "s", pr_buf_cstr(&size),
+                      (unsigned long long)cli_api_num(q, "messages"), cli_api_num(q, "messages") == 1 ? "" : "s", cli_size(cli_api_num(q, "bytes")).text,
                       (unsigned long long)cli_api_num(q, "ready"), (unsigned long long)cli_api_num(q, "scheduled"),
                       (unsigned long long)cli_api_num(q, "inflight"), (unsigned long long)cli_api_num(q, "held"),
                       led < n ? "; without the shards that have no leader" : "");
-    pr_buf_fini(&size);
 }
 
 static void print_status(const struct cli *c, const json_t *o, struct pr_buf *out)
@@ -135,13 +125,11 @@ static void print_status(const struct cli *c, const json_t *o, struct pr_buf *ou
     for (i = 0; i < json_array_size(nodes); i++)
         peer_rows(nodes, i, &t);
     cli_table_row(&t);
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
+    cli_table_end(&t, out);
     pr_buf_char(out, '\n');
     cli_table_init(&t, shards, headers);
     shard_rows(nodes, &t);
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
+    cli_table_end(&t, out);
     queue_line(o, nodes, out);
     cli_problems_print(nodes, out);
     json_decref(nodes);

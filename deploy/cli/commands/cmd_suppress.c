@@ -20,11 +20,7 @@ enum { PAGE = 5000, BATCH = 5000, BATCH_BYTES = 400 * 1024, BAD_LINES_SHOWN = 20
 
 static void time_cell(struct cli_table *t, uint64_t ms)
 {
-    struct pr_buf text = {0};
-    if (ms != 0)
-        cli_format_time(ms, &text);
-    cli_table_cell(t, "%s", ms == 0 ? "ever" : pr_buf_cstr(&text));
-    pr_buf_fini(&text);
+    cli_table_cell(t, "%s", ms == 0 ? "ever" : cli_time(ms).text);
 }
 
 static const char *or_all(const char *name) { return name[0] == '\0' ? "(all)" : name; }
@@ -208,7 +204,6 @@ static int tell(const struct cli *c, const struct changing *x, const char *done)
         pr_buf_printf(&out, "%llu %s %s%s\n", (unsigned long long)x->changed, x->changed == 1 ? "entry" : "entries",
                       cli_has(c, CLI_DRY_RUN) ? "would be " : "", done);
     int code = cli_print(&out);
-    pr_buf_fini(&out);
     if (x->left > 0)
         cli_note("an entry for all tenants or all lists still stops this mail: see `postrider suppress show ADDRESS`");
     if (x->lags)

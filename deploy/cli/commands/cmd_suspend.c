@@ -163,7 +163,6 @@ static int report(const struct cli *c, struct api *a, const json_t *o, const str
     else
         say_done(c, act, o, &out);
     int code = cli_print(&out);
-    pr_buf_fini(&out);
     if (cli_has(c, CLI_DRY_RUN))
         cli_note("nothing has been changed (--dry-run)");
     return code;
@@ -334,8 +333,7 @@ static void print_list(const struct cli *c, const json_t *list, struct pr_buf *o
         pr_buf_fini(&ends);
         pr_buf_fini(&instead);
     }
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
+    cli_table_end(&t, out);
 }
 
 static int list(struct cli *c, const char *path, const char *none)
@@ -367,7 +365,6 @@ static int list(struct cli *c, const char *path, const char *none)
     code = cli_api_end(&a, code);
     json_decref(o);
     cli_api_fini(&a);
-    pr_buf_fini(&out);
     return code;
 }
 

@@ -1,7 +1,6 @@
 /* cmd_table.c - table list, query, check, expand, with the code that the daemons use. */
 #include <string.h>
 
-#include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/base/text.h"
 #include "common/mail/address.h"
@@ -142,9 +141,8 @@ int cli_cmd_table_list(struct cli *c)
     cli_json_end_rows(c, &out);
     if (c->output == CLI_TABLE)
         cli_table_print(&t, &out);
-    code = cli_print(&out);
     cli_table_fini(&t);
-    pr_buf_fini(&out);
+    code = cli_print(&out);
     pr_config_unref(config);
     return code;
 }
@@ -187,7 +185,6 @@ int cli_cmd_table_check(struct cli *c)
     }
     if (cli_print(&out) != CLI_OK)
         code = CLI_FAILED;
-    pr_buf_fini(&out);
     pr_config_unref(config);
     return code;
 }
@@ -280,7 +277,6 @@ int cli_cmd_table_expand(struct cli *c)
     else if (pr_mail_rewrite_warning(w).len > 0)
         cli_note("%.*s", PR_SLICE_ARG(pr_mail_rewrite_warning(w)));
     pr_mail_rewrite_free(w);
-    pr_buf_fini(&out);
     pr_config_unref(config);
     return code;
 }

@@ -1,5 +1,4 @@
 /* postrider tls DOMAIN: prints what deliverer/shell/connect/tls_trial.c finds. */
-#include "common/base/alloc.h"
 #include "common/mail/address.h"
 #include "deliverer/shell/connect/tls_trial.h"
 #include "deploy/cli/commands.h"
@@ -80,7 +79,6 @@ static int try_domain(const struct cli *c, struct pr_config *config, const char 
     int code = cli_print(&out) != CLI_OK ? CLI_FAILED : outcome == MAIL_OUTCOME_DELIVERED ? CLI_OK : outcome == MAIL_OUTCOME_TEMP ? CLI_UNAVAILABLE : CLI_REFUSED;
     json_decref(all);
     cli_table_fini(&f.table);
-    pr_buf_fini(&out);
     return code;
 }
 

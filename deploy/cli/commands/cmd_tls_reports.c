@@ -46,8 +46,7 @@ static void print_reports(const struct cli *c, const json_t *answer, struct pr_b
         }
         cli_table_cell(&t, "%s", to.len == 0 ? "not known" : pr_buf_cstr(&to));
     }
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
+    cli_table_end(&t, out);
     pr_buf_fini(&to);
 }
 
@@ -82,9 +81,7 @@ static int print_sent(const struct cli *c, const json_t *o)
         pr_buf_printf(&out, "%llu %s %s\n", n, n == 1 ? "report" : "reports", cli_has(c, CLI_DRY_RUN) ? "would be sent" : "queued");
     else
         cli_api_dump(o, c->output != CLI_JSON, &out);
-    int code = cli_print(&out);
-    pr_buf_fini(&out);
-    return code;
+    return cli_print(&out);
 }
 
 int cli_cmd_tls_reports_send(struct cli *c)

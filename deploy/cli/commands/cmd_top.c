@@ -1,8 +1,6 @@
 /* cmd_top.c - top: shows rates, the queue and the busiest destinations, updated regularly. */
 #include <stdio.h>
-#include <string.h>
 
-#include "common/base/alloc.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/busiest.h"
 #include "deploy/cli/commands.h"
@@ -61,12 +59,10 @@ static void print_screen(const json_t *o, unsigned missing, struct pr_buf *out)
 {
     static const char *const headers[] = {"DESTINATION", ">WAITING", ">INFLIGHT", ">CONNS", "STATE", "WHY", NULL};
     const json_t *q = json_object_get(o, "queue");
-    struct pr_buf now = {0};
     struct cli_table t;
     size_t i;
     json_t *d;
-    cli_format_time(cli_wall_ms(), &now);
-    pr_buf_printf(out, "%s UTC  %s", pr_buf_cstr(&now), cli_api_bool(o, "ready") ? "ready" : "NOT READY");
+    pr_buf_printf(out, "%s UTC  %s", cli_time(cli_wall_ms()).text, cli_api_bool(o, "ready") ? "ready" : "NOT READY");
     if (missing > 0)
         pr_buf_printf(out, ", WITHOUT %u node%s that gave no answer", missing, missing == 1 ? "" : "s");
     pr_buf_char(out, '\n');
@@ -88,9 +84,7 @@ static void print_screen(const json_t *o, unsigned missing, struct pr_buf *out)
         cli_table_cell(&t, "%s", cli_api_destination_state(d));
         cli_table_cell(&t, "%s", cli_api_str(d, "why"));
     }
-    cli_table_print(&t, out);
-    cli_table_fini(&t);
-    pr_buf_fini(&now);
+    cli_table_end(&t, out);
 }
 
 static int show(const struct cli *c, const json_t *o, unsigned missing, bool live, size_t columns)
@@ -110,7 +104,6 @@ static int show(const struct cli *c, const json_t *o, unsigned missing, bool liv
         pr_buf_add(&out, pr_buf_slice(&text));
     int code = cli_print(&out);
     pr_buf_fini(&text);
-    pr_buf_fini(&out);
     return code;
 }
 

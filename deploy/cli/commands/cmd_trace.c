@@ -38,13 +38,10 @@ static void print_events(const json_t *list, struct pr_buf *out)
     size_t i;
     json_t *e;
     json_array_foreach(list, i, e) {
-        struct pr_buf after = {0};
         cli_format_time(cli_api_num(e, "at_ms"), out);
-        cli_format_duration(cli_api_num(e, "at_ms") - began, &after);
-        pr_buf_printf(out, "  +%-7s %-10s ", pr_buf_cstr(&after), cli_event_word(e));
+        pr_buf_printf(out, "  +%-7s %-10s ", cli_duration(cli_api_num(e, "at_ms") - began).text, cli_event_word(e));
         cli_event_text(e, out);
         pr_buf_char(out, '\n');
-        pr_buf_fini(&after);
     }
 }
 
@@ -54,20 +51,18 @@ static void say_what_is_missing(const struct api *a, const json_t *o, const stru
     const json_t *list = json_object_get(o, "events");
     if ((json_array_size(list) > 0 && cli_api_bool(o, "begins")) || (s->on && !s->whole))
         return;
-    struct pr_buf since = {0};
-    cli_format_time(s->on ? s->since_ms : cli_api_num(o, "since_ms"), &since);
+    struct cli_short since = cli_time(s->on ? s->since_ms : cli_api_num(o, "since_ms"));
     if (json_array_size(list) == 0)
         (void)fprintf(stderr, "nothing is remembered of this message; ");
     else
         (void)fprintf(stderr, "the beginning is not remembered any more; ");
     if (s->on)
-        (void)fprintf(stderr, "the event log has what has happened since %s UTC\n", pr_buf_cstr(&since));
+        (void)fprintf(stderr, "the event log has what has happened since %s UTC\n", since.text);
     else
         (void)fprintf(stderr, "the scheduler%s what has happened since %s UTC (admin.history)\n",
-                      a->config->cluster.n_nodes > 1 ? "s know" : " knows", pr_buf_cstr(&since));
+                      a->config->cluster.n_nodes > 1 ? "s know" : " knows", since.text);
     if (json_array_size(list) == 0)
         (void)fprintf(stderr, "`postrider msg find` looks for recipients, senders and Message-IDs\n");
-    pr_buf_fini(&since);
 }
 
 static int fetch(struct api *a, const char *id, json_t **ret)
@@ -232,6 +227,5 @@ int cli_cmd_msg_trace(struct cli *c)
     }
     json_decref(o);
     cli_api_fini(&a);
-    pr_buf_fini(&out);
     return code;
 }

@@ -106,7 +106,6 @@ static void check_disk(struct doctor *d)
 {
     const struct pr_config *c = d->api.config;
     struct statvfs v;
-    struct pr_buf free_ = {0}, low = {0};
     if (statvfs(c->data_dir, &v) != 0) {
         cli_doctor_find(d, "disk", errno == EACCES ? DOCTOR_WARNING : DOCTOR_BAD,
                         errno == EACCES ? "run this as the daemons' user, or as root" : "create it, or set data_dir",
@@ -114,19 +113,15 @@ static void check_disk(struct doctor *d)
         return;
     }
     uint64_t left = (uint64_t)v.f_bavail * v.f_frsize;
-    cli_format_size(left, &free_);
-    cli_format_size(c->queue.free_space_low, &low);
     bool few_inodes = v.f_files > 0 && v.f_favail < v.f_files / 100;
     if (left < c->queue.free_space_low)
         cli_doctor_find(d, "disk", DOCTOR_BAD, "make room: below this mark mail is refused with 452",
-                        "%s free in %s, less than %s", pr_buf_cstr(&free_), c->data_dir, pr_buf_cstr(&low));
+                        "%s free in %s, less than %s", cli_size(left).text, c->data_dir, cli_size(c->queue.free_space_low).text);
     else if (left < 2 * c->queue.free_space_low || few_inodes)
         cli_doctor_find(d, "disk", DOCTOR_WARNING, "make room before mail is refused", "%s free in %s%s",
-                        pr_buf_cstr(&free_), c->data_dir, few_inodes ? ", and almost no inodes" : "");
+                        cli_size(left).text, c->data_dir, few_inodes ? ", and almost no inodes" : "");
     else
-        cli_doctor_find(d, "disk", DOCTOR_GOOD, NULL, "%s free in %s", pr_buf_cstr(&free_), c->data_dir);
-    pr_buf_fini(&free_);
-    pr_buf_fini(&low);
+        cli_doctor_find(d, "disk", DOCTOR_GOOD, NULL, "%s free in %s", cli_size(left).text, c->data_dir);
 }
 
 static void check_clock(struct doctor *d)

@@ -1,9 +1,7 @@
 /* doctor_domain.c - doctor --domain: asks the DNS what receivers ask it, compares that with the configuration
  * (common/delivery/sender), and prints what to publish. */
-#include "common/base/alloc.h"
 #include "common/mail/address.h"
 #include "common/delivery/sender/facts.h"
-#include "deploy/cli/commands.h"
 #include "deploy/cli/commands/dkim_records.h"
 #include "deploy/cli/commands/doctor.h"
 #include "deploy/cli/dns.h"
@@ -47,13 +45,10 @@ static int print(const struct doctor *d)
             cli_table_cell(&t, "%s: %s", cli_api_str(f, "verdict"), cli_api_str(f, "text"));
             cli_table_cell(&t, "%s", cli_api_str(f, "advice"));
         }
-        cli_table_print(&t, &out);
-        cli_table_fini(&t);
+        cli_table_end(&t, &out);
         add_lines(d->findings, &out);
     }
-    int code = cli_print(&out);
-    pr_buf_fini(&out);
-    return code;
+    return cli_print(&out);
 }
 
 static void take(struct doctor *d, const struct sender_finding *f)

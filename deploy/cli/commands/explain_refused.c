@@ -1,7 +1,6 @@
 /* explain_refused.c - sources that a destination refuses, and what becomes of mail there (scheduler/shard/limits/shard_blocked.c). */
 #include <string.h>
 
-#include "common/conf/load.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands/explain.h"
 #include "deploy/cli/duration.h"

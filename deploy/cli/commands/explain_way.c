@@ -633,9 +633,7 @@ static int print(struct way *w)
                     &out, "%s\n",
                     cli_api_str(json_array_get(json_object_get(one, "facts"), 0), "value")); /* the destination */
         }
-    int code = cli_print(&out);
-    pr_buf_fini(&out);
-    return code;
+    return cli_print(&out);
 }
 
 int cli_explain_way(const struct cli *c, struct pr_config *config)

@@ -233,9 +233,7 @@ static int help(void)
 {
     struct pr_buf b = {0};
     (void)cli_help("sendmail", NULL, &b);
-    int code = cli_print(&b) == CLI_OK ? 0 : EX_IOERR;
-    pr_buf_fini(&b);
-    return code;
+    return cli_print(&b) == CLI_OK ? 0 : EX_IOERR;
 }
 
 int cli_sendmail_main(int argc, char **argv)

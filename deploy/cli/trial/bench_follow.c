@@ -2,25 +2,10 @@
 
 #include <poll.h>
 
-#include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "deploy/cli/trial/bench.h"
 
-enum { LOOK_MS = 100, EMPTY_LOOKS = 3, ASK_MS = 5000 };
-
-static json_t *peek(const struct pr_hostport *to, const char *token, const char *method, const char *path,
-                    struct pr_slice body, unsigned *ret_status)
-{
-    struct http_answer r = {0};
-    const char *why;
-    *ret_status = 0;
-    if (cli_http_request(to, token, method, path, body, ASK_MS, &r, &why) != PR_OK)
-        return NULL;
-    *ret_status = r.status;
-    json_t *o = json_loadb(r.body.ptr == NULL ? "" : r.body.ptr, r.body.len, 0, NULL);
-    pr_buf_fini(&r.body);
-    return o;
-}
+enum { LOOK_MS = 100, EMPTY_LOOKS = 3 };
 
 int cli_bench_follow_begin(const struct bench_follow *f, uint64_t messages)
 {
@@ -29,7 +14,7 @@ int cli_bench_follow_begin(const struct bench_follow *f, uint64_t messages)
     pr_json(&body, J_OPEN_OBJECT(NULL));
     pr_json_printf(&body, "run", "%llx", (unsigned long long)f->run);
     pr_json(&body, J_UINT("messages", messages), J_CLOSE_OBJECT);
-    json_decref(peek(f->sink, NULL, "POST", "/api/v1/tally", pr_buf_slice(&body), &status));
+    json_decref(cli_api_peek(f->sink, NULL, "POST", "/api/v1/tally", pr_buf_slice(&body), &status));
     pr_buf_fini(&body);
     return status == 200 ? CLI_OK
                          : cli_fail(CLI_UNAVAILABLE, "the sandbox's sink does not answer at %s", f->sink->unix_path);
@@ -40,7 +25,7 @@ bool cli_bench_follow_look(struct bench_follow *f)
     struct pr_buf path = {0};
     unsigned status;
     pr_buf_printf(&path, "/api/v1/tally/%llx", (unsigned long long)f->run);
-    json_t *o = peek(f->sink, NULL, "GET", pr_buf_cstr(&path), (struct pr_slice){NULL, 0}, &status);
+    json_t *o = cli_api_peek(f->sink, NULL, "GET", pr_buf_cstr(&path), (struct pr_slice){NULL, 0}, &status);
     f->known = status == 200;
     if (f->known)
         f->count = (struct tally_count){cli_api_num(o, "messages"), cli_api_num(o, "arrived"), cli_api_num(o, "again"),
@@ -56,13 +41,13 @@ static bool node_is_empty(const struct bench_follow *f, const struct pr_hostport
     struct pr_buf path = {0};
     unsigned status;
     const char *token = cli_api_token(f->api->config);
-    json_t *o = peek(node, token, "GET", "/api/v1/status", (struct pr_slice){NULL, 0}, &status);
+    json_t *o = cli_api_peek(node, token, "GET", "/api/v1/status", (struct pr_slice){NULL, 0}, &status);
     bool empty = status == 200 && cli_api_bool(o, "ready");
     json_decref(o);
     pr_buf_str(&path, "/api/v1/messages?limit=1&domain=");
     pr_percent_encode(pr_slice_str(domain), &path);
     if (empty) {
-        o = peek(node, token, "GET", pr_buf_cstr(&path), (struct pr_slice){NULL, 0}, &status);
+        o = cli_api_peek(node, token, "GET", pr_buf_cstr(&path), (struct pr_slice){NULL, 0}, &status);
         const json_t *messages = json_object_get(o, "messages");
         empty = status == 200 && json_is_array(messages) && json_array_size(messages) == 0;
         json_decref(o);

@@ -13,7 +13,7 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
-#include "deploy/cli/address.h"
+#include "deploy/cli/net.h"
 #include "deploy/cli/trial/bench.h"
 #include "deploy/cli/trial/bench_follow.h"
 #include "deploy/cli/commands.h"
@@ -333,6 +333,5 @@ int cli_cmd_bench(struct cli *c)
     pr_buf_fini(&j.sink_path);
     pr_buf_fini(&j.sender);
     pr_buf_fini(&j.domain);
-    pr_buf_fini(&out);
     return code;
 }

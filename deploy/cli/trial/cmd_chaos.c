@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/base/alloc.h"
 #include "deploy/cli/cluster_view.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/trial/control.h"
@@ -215,7 +214,6 @@ static int end(const struct cli *c, struct chaos *x, int code)
             pr_buf_printf(&out, "%s\n", cli_api_str(x->result, "killed"));
         int printed = cli_print(&out);
         code = code != CLI_OK ? code : printed;
-        pr_buf_fini(&out);
     }
     json_decref(x->result);
     cli_trial_fini(&x->steps);

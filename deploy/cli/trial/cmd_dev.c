@@ -13,7 +13,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/base/alloc.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/trial/control.h"

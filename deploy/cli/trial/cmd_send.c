@@ -1,11 +1,8 @@
 /* cmd_send.c - send test: sends a message to the ingress and follows it to its end. */
-#include <string.h>
-
-#include "common/base/alloc.h"
 #include "common/mail/address.h"
-#include "deploy/cli/address.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
+#include "deploy/cli/net.h"
 #include "deploy/cli/trial/trial.h"
 
 enum { DEFAULT_TIMEOUT_MS = 30000 };
@@ -46,7 +43,6 @@ static int result_json(const struct trial *t, int code)
     cli_api_dump(o, false, &out);
     json_decref(o);
     int printed = cli_print(&out);
-    pr_buf_fini(&out);
     return code != CLI_OK ? code : printed;
 }
 

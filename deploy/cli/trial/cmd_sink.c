@@ -9,7 +9,6 @@
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/http/http.h"
-#include "deploy/cli/address.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/duration.h"
@@ -196,20 +195,15 @@ static void list_rows(const json_t *messages, struct cli_table *t)
     size_t i;
     json_t *m;
     json_array_foreach(messages, i, m) {
-        struct pr_buf when = {0}, size = {0};
         const json_t *to = json_object_get(m, "recipients");
         const char *first = json_string_value(json_array_get(to, 0));
-        cli_format_time(cli_api_num(m, "received_ms"), &when);
-        cli_format_size(cli_api_num(m, "size"), &size);
         cli_table_row(t);
         cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(m, "n"));
-        cli_table_cell(t, "%s", pr_buf_cstr(&when));
-        cli_table_cell(t, "%s", pr_buf_cstr(&size));
+        cli_table_cell(t, "%s", cli_time(cli_api_num(m, "received_ms")).text);
+        cli_table_cell(t, "%s", cli_size(cli_api_num(m, "size")).text);
         cli_table_cell(t, "<%s>", cli_api_str(m, "sender"));
         cli_table_cell(t, "%s%s", first == NULL ? "" : first, json_array_size(to) > 1 ? " ..." : "");
         cli_table_cell(t, "%s", cli_api_str(m, "subject"));
-        pr_buf_fini(&when);
-        pr_buf_fini(&size);
     }
 }
 
@@ -245,7 +239,6 @@ int cli_cmd_sink_list(struct cli *c)
         pr_buf_fini(&r.body);
     }
     pr_buf_fini(&path);
-    pr_buf_fini(&out);
     return code;
 }
 
@@ -298,6 +291,5 @@ int cli_cmd_sink_behave(struct cli *c)
         pr_buf_fini(&r.body);
     }
     pr_buf_fini(&body);
-    pr_buf_fini(&out);
     return code;
 }

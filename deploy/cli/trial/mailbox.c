@@ -1,7 +1,6 @@
 #include "deploy/cli/trial/mailbox.h"
 
 #include <pthread.h>
-#include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/mail/mime/header.h"

@@ -102,21 +102,6 @@ int cli_trial_send(struct trial *t, bool patience)
     return code;
 }
 
-/* Sends a GET without printing errors, because the caller tries again later. Returns NULL or the object; *ret_status 0:
- * no answer. */
-static json_t *peek(const struct pr_hostport *to, const char *token, const char *path, unsigned *ret_status)
-{
-    struct http_answer r = {0};
-    const char *why;
-    *ret_status = 0;
-    if (cli_http_request(to, token, "GET", path, (struct pr_slice){NULL, 0}, 5000, &r, &why) != PR_OK)
-        return NULL;
-    *ret_status = r.status;
-    json_t *o = json_loadb(r.body.ptr == NULL ? "" : r.body.ptr, r.body.len, 0, NULL);
-    pr_buf_fini(&r.body);
-    return o;
-}
-
 /* Converts wall time to time since the start. The sink runs on this machine, so it has the same clock. */
 static uint64_t since_start(const struct trial *t, uint64_t wall_ms)
 {
@@ -129,7 +114,7 @@ static void look_into_sink(struct trial *t)
     unsigned status;
     pr_buf_str(&path, "/api/v1/inbox?message_id=");
     pr_percent_encode(pr_buf_slice(&t->message_id), &path);
-    json_t *o = peek(t->sink, NULL, pr_buf_cstr(&path), &status);
+    json_t *o = cli_api_peek(t->sink, NULL, "GET", pr_buf_cstr(&path), (struct pr_slice){NULL, 0}, &status);
     const json_t *m = json_array_get(json_object_get(o, "messages"), 0);
     if (m != NULL) {
         cli_trial_step(t, since_start(t, cli_api_num(m, "mail_ms")), "attempt",
@@ -197,8 +182,8 @@ static json_t *ask_nodes(const struct trial *t, const char *path, unsigned *ret_
     *ret_status = 0;
     for (size_t i = 0; i < c->cluster.n_nodes && most < 3; i++) {
         unsigned status;
-        json_t *o = peek(c->cluster.n_nodes == 1 ? &c->admin.scheduler : &c->cluster.nodes[i].admin, cli_api_token(c),
-                         path, &status);
+        json_t *o = cli_api_peek(c->cluster.n_nodes == 1 ? &c->admin.scheduler : &c->cluster.nodes[i].admin, cli_api_token(c),
+                                 "GET", path, (struct pr_slice){NULL, 0}, &status);
         if (weight_of(status, o) > most) {
             most = weight_of(status, o);
             *ret_status = status;
