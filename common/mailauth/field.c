@@ -1,6 +1,5 @@
 /* field.c - writes the Authentication-Results field (RFC 8601 2.2, 2.7). Values that others have chosen are tokens or
  * quoted strings, so that nobody can add a result. */
-#include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/mailauth/mailauth.h"
 

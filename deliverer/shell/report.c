@@ -1,5 +1,4 @@
 /* Reports deliveries: one log line per attempt (one per recipient if their results differ), counters, durations. */
-#include <stdio.h>
 #include <string.h>
 
 #include "common/base/alloc.h"

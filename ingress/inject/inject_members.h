@@ -17,7 +17,6 @@ static inline struct pr_slice inject_text_of(const json_t *s)
 /* Checks that o has no members but these. where: "" for the request itself. */
 bool ing_inject_known(struct inject_request *r, const char *where, const json_t *o, const char *const *names, size_t n);
 /* If the member is missing, the text stays unchanged. A line has no control characters. */
-bool ing_inject_get_text(struct inject_request *r, const json_t *o, const char *key, struct pr_slice *ret);
 bool ing_inject_get_line(struct inject_request *r, const json_t *o, const char *key, struct pr_slice *ret);
 /* inject_marks.c. The first two read what the request itself names; an empty value means that it was not given. */
 bool ing_inject_read_mark(struct inject_request *r, enum mail_mark mark, struct pr_slice value);

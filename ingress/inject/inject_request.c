@@ -54,7 +54,7 @@ bool ing_inject_known(struct inject_request *r, const char *where, const json_t 
     return true;
 }
 
-bool ing_inject_get_text(struct inject_request *r, const json_t *o, const char *key, struct pr_slice *ret)
+static bool get_text(struct inject_request *r, const json_t *o, const char *key, struct pr_slice *ret)
 {
     const json_t *v = ing_inject_member(o, key);
     if (v == NULL)
@@ -69,7 +69,7 @@ bool ing_inject_get_text(struct inject_request *r, const json_t *o, const char *
 
 bool ing_inject_get_line(struct inject_request *r, const json_t *o, const char *key, struct pr_slice *ret)
 {
-    if (!ing_inject_get_text(r, o, key, ret))
+    if (!get_text(r, o, key, ret))
         return false;
     if (ret->len > LINE_TEXT_MAX)
         return ing_inject_fail(r, 422, "%s is too long: %zu octets, and %d are allowed", key, ret->len, LINE_TEXT_MAX);
@@ -220,7 +220,7 @@ static bool read_attachment(struct inject_request *r, const json_t *o, struct ma
         return ing_inject_fail(r, 422, "attachments: an entry is not an object");
     if (!ing_inject_known(r, "attachments", o, known, PR_ARRAY_LEN(known)) || !ing_inject_get_line(r, o, "filename", &a->filename) ||
         !ing_inject_get_line(r, o, "type", &a->type) || !ing_inject_get_line(r, o, "content_id", &a->content_id) ||
-        !ing_inject_get_text(r, o, "content", &content))
+        !get_text(r, o, "content", &content))
         return false;
     if (a->type.len > 0 && !pr_mail_type_valid(a->type))
         return ing_inject_fail(r, 422, "attachments: type is like application/pdf or message/rfc822; multipart/ and other message/ types cannot be attached");
@@ -406,7 +406,7 @@ bool ing_inject_read_json(struct inject_request *r, const struct inject_limits *
     struct pr_mail_compose *c = &r->compose;
     c->subject = pr_slice("", 0);
     if (!known_members(r) || !read_envelope(r, r->root) || !ing_inject_get_line(r, r->root, "subject", &c->subject) ||
-        !ing_inject_get_text(r, r->root, "text", &c->text) || !ing_inject_get_text(r, r->root, "html", &c->html) || !read_extras(r, r->root) ||
+        !get_text(r, r->root, "text", &c->text) || !get_text(r, r->root, "html", &c->html) || !read_extras(r, r->root) ||
         !read_attachments(r, r->root) || !ing_inject_read_marks(r) || !get_reports(r, r->root) ||
         !get_timing(r, r->root) || !read_values(r, r->root, &r->values))
         return false;

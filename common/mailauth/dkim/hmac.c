@@ -3,7 +3,6 @@
 #include <openssl/hmac.h>
 
 #include "common/base/base64.h"
-#include "common/mailauth/dkim/tags.h"
 
 bool pr_dkim_hmac_sha1(struct pr_slice key, struct pr_slice text, struct pr_buf *out)
 {

@@ -7,15 +7,8 @@
 
 #include "common/base/alloc.h"
 #include "common/mailauth/dkim/tags.h"
-#include "common/mailauth/dkim/verify.h"
 
 enum { ED25519_KEY_LEN = 32 };
-
-static bool record_refuse(const char *why, struct dkim_verdict *ret)
-{
-    *ret = (struct dkim_verdict){DKIM_PERMERROR, why};
-    return false;
-}
 
 static bool check_tags(const struct dkim_tags *t, const struct dkim_signature *s, struct dkim_verdict *v)
 {
@@ -24,16 +17,16 @@ static bool check_tags(const struct dkim_tags *t, const struct dkim_signature *s
     const struct dkim_tag *service = pr_dkim_tags_find(t, "s"), *flags = pr_dkim_tags_find(t, "t");
     const char *type = pr_dkim_key_types[s->algorithm];
     if (version != NULL && (version != &t->items[0] || !pr_slice_eq_str(version->value, "DKIM1")))
-        return record_refuse("the record is not of version DKIM1", v);
+        return dkim_refuse("the record is not of version DKIM1", v);
     if (key == NULL ? s->algorithm != DKIM_RSA_SHA256 : !pr_slice_eq_str(key->value, type))
-        return record_refuse("the record's key is of another type than the signature", v);
+        return dkim_refuse("the record's key is of another type than the signature", v);
     if (hash != NULL && !pr_dkim_colon_has(hash->value, "sha256"))
-        return record_refuse("the record does not allow SHA-256", v);
+        return dkim_refuse("the record does not allow SHA-256", v);
     if (service != NULL && !pr_dkim_colon_has(service->value, "*") && !pr_dkim_colon_has(service->value, "email"))
-        return record_refuse("the record is not for mail", v);
+        return dkim_refuse("the record is not for mail", v);
     if (flags != NULL && pr_dkim_colon_has(flags->value, "s") && s->identity.len > 0 &&
         !pr_slice_ieq(s->identity, s->domain))
-        return record_refuse("the record does not allow subdomains in i=", v);
+        return dkim_refuse("the record does not allow subdomains in i=", v);
     return true;
 }
 
@@ -66,21 +59,21 @@ bool pr_dkim_record_parse(struct pr_slice text, const struct dkim_signature *s, 
     struct dkim_tags t;
     struct pr_buf octets = {0};
     if (text.len > DKIM_RECORD_MAX || pr_dkim_tags_parse(text, &t) != 0)
-        return record_refuse("malformed key record", ret_verdict);
+        return dkim_refuse("malformed key record", ret_verdict);
     if (!check_tags(&t, s, ret_verdict))
         return false;
     const struct dkim_tag *p = pr_dkim_tags_find(&t, "p"), *flags = pr_dkim_tags_find(&t, "t");
     if (p == NULL)
-        return record_refuse("the record has no key", ret_verdict);
+        return dkim_refuse("the record has no key", ret_verdict);
     if (p->value.len == 0)
-        return record_refuse("the key was revoked", ret_verdict);
+        return dkim_refuse("the key was revoked", ret_verdict);
     EVP_PKEY *key = pr_dkim_base64_decode(p->value, &octets) == 0 ? read_key(s->algorithm, &octets) : NULL;
     pr_buf_fini(&octets);
     if (key == NULL)
-        return record_refuse("the record's key does not parse", ret_verdict);
+        return dkim_refuse("the record's key does not parse", ret_verdict);
     if (s->algorithm == DKIM_RSA_SHA256 && EVP_PKEY_get_bits(key) < DKIM_RSA_VERIFY_BITS_MIN) {
         EVP_PKEY_free(key);
-        return record_refuse("an RSA key of fewer than 1024 bits (RFC 8301)", ret_verdict);
+        return dkim_refuse("an RSA key of fewer than 1024 bits (RFC 8301)", ret_verdict);
     }
     struct dkim_record *r = pr_new(struct dkim_record);
     r->key = key;

@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
+#include "common/mailauth/dkim/record.h"
 
 static void add_name(struct dkim_plan *p, struct pr_slice name, bool over)
 {
@@ -142,7 +143,7 @@ static void digest_header(EVP_MD_CTX *md, const struct dkim_plan *p, const struc
     }
 }
 
-static EVP_MD_CTX *digest_begin(void)
+EVP_MD_CTX *pr_dkim_digest_begin(void)
 {
     EVP_MD_CTX *md = EVP_MD_CTX_new();
     if (md != NULL && EVP_DigestInit_ex(md, EVP_sha256(), NULL) == 1)
@@ -205,7 +206,7 @@ int pr_dkim_sign_arc(unsigned instance, const struct dkim_plan *p, enum dkim_can
     struct pr_buf scratch = {0};
     if (h->loose)
         return PR_EPARSE;
-    EVP_MD_CTX *md = digest_begin();
+    EVP_MD_CTX *md = pr_dkim_digest_begin();
     pr_buf_str(out, instance == 0 ? "DKIM-Signature:" : "ARC-Message-Signature:");
     add_number(&l, instance == 0 ? "v" : "i", instance == 0 ? 1 : instance);
     int rc = md == NULL ? PR_EIO : write_tags(p, body_canon, body, h, signer, now_s, &l);
@@ -232,7 +233,7 @@ int pr_dkim_seal(unsigned instance, const char *chain, const struct dkim_field *
     size_t before = out->len;
     struct line l = {out, before};
     struct pr_buf scratch = {0};
-    EVP_MD_CTX *md = digest_begin();
+    EVP_MD_CTX *md = pr_dkim_digest_begin();
     if (md == NULL)
         return PR_EIO;
     for (size_t i = 0; i < n; i++)

@@ -1,16 +1,11 @@
 /* signature.c - strict parsing of the DKIM-Signature field: RFC 6376 3.5, 6.1.1. */
 #include "common/base/scan.h"
+#include "common/mailauth/dkim/record.h"
 #include "common/mailauth/dkim/tags.h"
 #include "common/mailauth/dkim/verify.h"
 #include "common/mail/address.h"
 
 enum { FIELD_MAX = 64 * 1024, NAMES_MAX = 1000, SIGNATURE_MAX = 1024, INSTANCE_MAX = 50 /* RFC 8617 4.2.1 */ };
-
-static bool signature_refuse(const char *why, struct dkim_verdict *ret)
-{
-    *ret = (struct dkim_verdict){DKIM_PERMERROR, why};
-    return false;
-}
 
 static struct pr_slice value_of(const struct dkim_tags *t, const char *name)
 {
@@ -25,7 +20,7 @@ static bool parse_algorithm(struct pr_slice a, struct dkim_signature *s, struct 
             s->algorithm = (enum dkim_algorithm)i;
             return true;
         }
-    return signature_refuse(
+    return dkim_refuse(
         pr_slice_eq_str(a, "rsa-sha1") ? "rsa-sha1 is no longer valid (RFC 8301)" : "unknown algorithm in a=", v);
 }
 
@@ -47,7 +42,7 @@ static bool parse_canon(struct pr_slice c, struct dkim_signature *s, struct dkim
     if (c.ptr == NULL)
         return true;
     if (!find_canon(pr_slice_cut(c, '/', &body), &s->header) || (body.ptr != NULL && !find_canon(body, &s->body)))
-        return signature_refuse("unknown canonicalization in c=", v);
+        return dkim_refuse("unknown canonicalization in c=", v);
     return true;
 }
 
@@ -62,9 +57,9 @@ static bool parse_numbers(const struct dkim_tags *t, struct dkim_signature *s, s
 {
     if (!parse_number(t, "l", &s->has_limit, &s->limit) || !parse_number(t, "t", &s->has_time, &s->time_s) ||
         !parse_number(t, "x", &s->has_expiry, &s->expiry_s))
-        return signature_refuse("malformed number in l=, t= or x=", v);
+        return dkim_refuse("malformed number in l=, t= or x=", v);
     if (s->has_time && s->has_expiry && s->expiry_s <= s->time_s)
-        return signature_refuse("x= is not later than t=", v);
+        return dkim_refuse("x= is not later than t=", v);
     return true;
 }
 
@@ -76,15 +71,15 @@ static bool parse_names(struct dkim_signature *s, struct dkim_verdict *v)
     while (rest.ptr != NULL) {
         struct pr_slice name = pr_dkim_colon_next(&rest);
         if (name.len == 0 || ++n > NAMES_MAX)
-            return signature_refuse(name.len == 0 ? "empty name in h=" : "too many names in h=", v);
+            return dkim_refuse(name.len == 0 ? "empty name in h=" : "too many names in h=", v);
         for (size_t i = 0; i < name.len; i++)
             if (name.ptr[i] <= ' ' || name.ptr[i] > '~')
-                return signature_refuse("malformed name in h=", v);
+                return dkim_refuse("malformed name in h=", v);
         from = from || pr_slice_ieq_str(name, "From");
         if (s->kind == DKIM_OF_ARC_MESSAGE && pr_slice_ieq_str(name, "ARC-Seal"))
-            return signature_refuse("h= covers ARC-Seal", v); /* RFC 8617 4.1.2 */
+            return dkim_refuse("h= covers ARC-Seal", v); /* RFC 8617 4.1.2 */
     }
-    return from || signature_refuse("h= does not cover From", v);
+    return from || dkim_refuse("h= does not cover From", v);
 }
 
 /* RFC 6376 3.5: the domain of i= must be d= or below it. The local part is ignored. */
@@ -94,7 +89,7 @@ static bool parse_identity(struct pr_slice i, struct dkim_signature *s, struct d
         return true;
     size_t at = pr_slice_rfind(i, '@');
     if (at == SIZE_MAX)
-        return signature_refuse("malformed i=", v);
+        return dkim_refuse("malformed i=", v);
     s->identity = pr_slice_from(i, at + 1);
     if (pr_slice_ieq(s->identity, s->domain))
         return true;
@@ -104,7 +99,7 @@ static bool parse_identity(struct pr_slice i, struct dkim_signature *s, struct d
         if (parent.ptr[0] == '.' && pr_slice_ieq(pr_slice_from(parent, 1), s->domain))
             return true;
     }
-    return signature_refuse("i= is not within d=", v);
+    return dkim_refuse("i= is not within d=", v);
 }
 
 /* A DNS name: labels of letters, digits, hyphens and underscores, so that all resolvers read it alike. */
@@ -130,10 +125,10 @@ static bool parse_octets(const struct dkim_tags *t, struct dkim_signature *s, st
         memcpy(s->body_hash, hash.ptr, DKIM_HASH_LEN);
     pr_buf_fini(&hash);
     if (!fine)
-        return signature_refuse("malformed bh=", v);
+        return dkim_refuse("malformed bh=", v);
     s->signature = value_of(t, "b");
     if (pr_dkim_base64_decode(s->signature, &s->octets) != 0 || s->octets.len == 0 || s->octets.len > SIGNATURE_MAX)
-        return signature_refuse("malformed b=", v);
+        return dkim_refuse("malformed b=", v);
     return true;
 }
 
@@ -141,10 +136,10 @@ static bool parse_place(const struct dkim_tags *t, struct dkim_signature *s, str
 {
     struct pr_slice d = value_of(t, "d"), selector = value_of(t, "s");
     if (!pr_mail_domain_valid(d, false))
-        return signature_refuse("malformed d=", v);
+        return dkim_refuse("malformed d=", v);
     s->domain = d;
     if (!selector_valid(selector))
-        return signature_refuse("malformed s=", v);
+        return dkim_refuse("malformed s=", v);
     s->selector = selector;
     return true;
 }
@@ -153,7 +148,7 @@ static bool parse_instance(const struct dkim_tags *t, struct dkim_signature *s, 
 {
     uint32_t instance;
     if (pr_parse_u32(value_of(t, "i"), INSTANCE_MAX, &instance) != 0 || instance == 0)
-        return signature_refuse("malformed i=", v);
+        return dkim_refuse("malformed i=", v);
     s->instance = instance;
     return true;
 }
@@ -162,7 +157,7 @@ static bool parse_instance(const struct dkim_tags *t, struct dkim_signature *s, 
 static bool parse_seal(const struct dkim_tags *t, struct dkim_signature *s, struct dkim_verdict *v)
 {
     if (pr_dkim_tags_find(t, "h") != NULL)
-        return signature_refuse("a seal must not have h=", v);
+        return dkim_refuse("a seal must not have h=", v);
     s->header = s->body = DKIM_RELAXED;
     s->chain = value_of(t, "cv");
     return parse_algorithm(value_of(t, "a"), s, v) && parse_instance(t, s, v) && parse_octets(t, s, v);
@@ -172,9 +167,9 @@ static bool check_message_tags(const struct dkim_tags *t, struct dkim_verdict *v
 {
     struct pr_slice query = value_of(t, "q");
     if (!pr_slice_eq_str(value_of(t, "v"), "1"))
-        return signature_refuse("unknown version in v=", v);
+        return dkim_refuse("unknown version in v=", v);
     if (query.ptr != NULL && !pr_dkim_colon_has(query, "dns/txt"))
-        return signature_refuse("unknown query method in q=", v);
+        return dkim_refuse("unknown query method in q=", v);
     return true;
 }
 
@@ -189,10 +184,10 @@ bool pr_dkim_signature_parse_as(enum dkim_kind kind, const struct dkim_field *f,
     struct dkim_tags t;
     *ret = (struct dkim_signature){.kind = kind, .field = f};
     if (f->raw.len > FIELD_MAX || pr_dkim_tags_parse(f->value, &t) != 0)
-        return signature_refuse("malformed tag list", ret_verdict);
+        return dkim_refuse("malformed tag list", ret_verdict);
     for (size_t i = 0; needed[kind][i] != NULL; i++)
         if (pr_dkim_tags_find(&t, needed[kind][i]) == NULL)
-            return signature_refuse("a required tag is missing", ret_verdict);
+            return dkim_refuse("a required tag is missing", ret_verdict);
     if (!parse_place(&t, ret, ret_verdict))
         return false;
     if (kind == DKIM_OF_ARC_SEAL)

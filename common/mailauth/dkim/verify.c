@@ -102,19 +102,10 @@ static struct dkim_verdict finish(EVP_MD_CTX *md, const struct dkim_signature *s
                 : verdict(DKIM_FAIL, "the signature does not match: the header was changed, or another key signed");
 }
 
-static EVP_MD_CTX *begin(void)
-{
-    EVP_MD_CTX *md = EVP_MD_CTX_new();
-    if (md != NULL && EVP_DigestInit_ex(md, EVP_sha256(), NULL) == 1)
-        return md;
-    EVP_MD_CTX_free(md);
-    return NULL;
-}
-
 struct dkim_verdict pr_dkim_verify_seal(const struct dkim_signature *s, const struct dkim_record *r,
                                         const struct dkim_field *const *fields, size_t n)
 {
-    EVP_MD_CTX *md = begin();
+    EVP_MD_CTX *md = pr_dkim_digest_begin();
     if (md == NULL)
         return verdict(DKIM_TEMPERROR, "no digest could be made");
     for (size_t i = 0; i < n; i++)
@@ -144,7 +135,7 @@ struct dkim_verdict pr_dkim_verify(const struct dkim_signature *s, const struct 
         return verdict(DKIM_PERMERROR, "the length in l= is beyond the end of the body");
     if (CRYPTO_memcmp(body, s->body_hash, DKIM_HASH_LEN) != 0)
         return verdict(DKIM_FAIL, "the body hash differs: the body was changed");
-    EVP_MD_CTX *md = begin();
+    EVP_MD_CTX *md = pr_dkim_digest_begin();
     if (md == NULL)
         return verdict(DKIM_TEMPERROR, "no digest could be made");
     digest_named(md, s, h);

@@ -22,12 +22,7 @@ enum { ENTRIES_MAX = 10000, DEPTH_MAX = 100, ATTRIBUTES_MAX = 60, ENTRY_BYTES_MA
     X(ldap_first_entry) X(ldap_next_entry) X(ldap_get_values_len) X(ldap_value_free_len) X(ldap_get_dn) X(ldap_memfree)          \
     X(ldap_msgfree) X(ldap_unbind_ext_s) X(ldap_err2string) X(ldap_is_ldap_url) X(ldap_url_parse) X(ldap_free_urldesc)     \
     X(ber_sockbuf_ctrl) X(ber_sockbuf_add_io) X(ldap_connect)
-#define MEMBER(f) __typeof__(&f) f;
-#define SYMBOL(f) {#f, offsetof(struct functions, f)},
-struct functions {
-    FUNCTIONS(MEMBER)
-};
-static const struct library_symbol symbols[] = {FUNCTIONS(SYMBOL)};
+LIBRARY_FUNCTIONS(FUNCTIONS);
 
 /* The first option set initializes the library. */
 static void start(const void *functions)

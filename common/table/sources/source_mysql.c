@@ -19,12 +19,7 @@ enum { PORT = 3306, COLUMNS_MAX = 16, CELL_BYTES = 1024 };
     X(mysql_stmt_execute) X(mysql_stmt_field_count) X(mysql_stmt_bind_result) X(mysql_stmt_fetch) X(mysql_stmt_fetch_column)     \
     X(mysql_stmt_next_result) X(mysql_stmt_free_result) X(mysql_stmt_close) X(mysql_stmt_error) X(mysql_stmt_errno)              \
     X(mysql_ssl_set) X(mysql_client_register_plugin) X(mysql_ping)
-#define MEMBER(f) __typeof__(&f) f;
-#define SYMBOL(f) {#f, offsetof(struct functions, f)},
-struct functions {
-    FUNCTIONS(MEMBER)
-};
-static const struct library_symbol symbols[] = {FUNCTIONS(SYMBOL)};
+LIBRARY_FUNCTIONS(FUNCTIONS);
 
 struct prepared {
     struct sql_query query;

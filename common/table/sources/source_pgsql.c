@@ -18,12 +18,7 @@ enum { TEXT_OID = 25 };
     X(PQconnectStartParams) X(PQconnectPoll) X(PQstatus) X(PQfinish) X(PQerrorMessage) X(PQsocket) X(PQsendQueryParams)           \
     X(PQsetSingleRowMode) X(PQflush) X(PQconsumeInput) X(PQisBusy) X(PQgetResult) X(PQresultStatus) X(PQresultErrorMessage)      \
     X(PQresultErrorField) X(PQclear) X(PQntuples) X(PQnfields) X(PQgetisnull) X(PQgetvalue) X(PQgetlength) X(PQsetnonblocking)
-#define MEMBER(f) __typeof__(&f) f;
-#define SYMBOL(f) {#f, offsetof(struct functions, f)},
-struct functions {
-    FUNCTIONS(MEMBER)
-};
-static const struct library_symbol symbols[] = {FUNCTIONS(SYMBOL)};
+LIBRARY_FUNCTIONS(FUNCTIONS);
 static const struct library library = {"libpq.so.5", "libpq5", symbols, PR_ARRAY_LEN(symbols), NULL};
 
 struct prepared {

@@ -16,12 +16,7 @@
 enum { PORT = 6379, WORDS_MAX = 16, NODES_MAX = 16, REDIRECTS_MAX = 5, REPLY_MAX = 8 * PR_TABLE_VALUE_MAX };
 
 #define FUNCTIONS(X) X(redisReaderCreate) X(redisReaderFeed) X(redisReaderGetReply) X(redisReaderFree) X(freeReplyObject)
-#define MEMBER(f) __typeof__(&f) f;
-#define SYMBOL(f) {#f, offsetof(struct functions, f)},
-struct functions {
-    FUNCTIONS(MEMBER)
-};
-static const struct library_symbol symbols[] = {FUNCTIONS(SYMBOL)};
+LIBRARY_FUNCTIONS(FUNCTIONS);
 #define TEXT_OF(x) #x
 #define TEXT(x) TEXT_OF(x)
 static const struct library library = {"libhiredis.so." TEXT(HIREDIS_SONAME), "libhiredis" TEXT(HIREDIS_SONAME), symbols,

@@ -1,6 +1,5 @@
 #include "deliverer/shell/connect/charging.h"
 
-#include "common/base/alloc.h"
 #include "common/delivery/replies/replies.h"
 #include "common/mailauth/dkim/author.h"
 #include "deliverer/agent/agent.h"

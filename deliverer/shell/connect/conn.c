@@ -5,7 +5,6 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/marks.h"
-#include "common/base/assert.h"
 #include "common/base/plant.h"
 #include "common/mail/client/deadline.h"
 #include "deliverer/shell/connect/attempt.h"

@@ -4,7 +4,6 @@
  * refuses it. 3. A connection takes it; before the end of the content is sent, the journal records that. 4. All recipients
  * decided: log line, metrics, the lane keeps the result. 5. Acknowledged: freed. */
 #include "common/base/alloc.h"
-#include "common/base/assert.h"
 #include "common/mail/routing_key.h"
 #include "common/mail/client/deadline.h"
 #include "deliverer/shell/connect/conn.h"

@@ -2,7 +2,6 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
-#include "common/mail/site.h"
 #include "deliverer/nexthop/site_provider.h"
 #include "deliverer/shell/connect/conn.h"
 #include "deliverer/shell/link/link.h"

@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
-#include "deliverer/shell/connect/charging.h"
 #include "deliverer/shell/connect/conn.h"
 #include "deliverer/shell/link/silences.h"
 #include "deliverer/shell/message/sign_once.h"

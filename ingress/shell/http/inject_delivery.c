@@ -7,7 +7,6 @@
  * With an Idempotency-Key the token of each message in the queue is derived from the key, so the same request sent
  * again finds the messages that the first one stored. The queue also has a fingerprint of the request, and refuses the
  * messages of another one. So that nothing of that is sent, messages go one by one until one is stored. */
-#include <stdio.h>
 
 #include "common/base/array.h"
 #include "common/base/hex.h"
