@@ -159,13 +159,17 @@ ProtobufCAllocator pr_wire_allocator(struct pr_arena *arena)
 void pr_wire_encode(const struct wire_msg *m, struct pr_buf *header, struct pr_buf *payload)
 {
     const struct wire_codec *codec = by_type(m->type);
-    struct pr_arena arena;
+    struct pr_arena arena = {0};
     pr_assert(codec != NULL);
-    pr_arena_init(&arena);
     struct wire_encoder e = {&arena, payload};
     Postrider__Frame frame = POSTRIDER__FRAME__INIT;
     frame.version = WIRE_VERSION;
     frame.body_case = codec->body_case;
+    const ProtobufCFieldDescriptor *field = protobuf_c_message_descriptor_get_field(&postrider__frame__descriptor, codec->body_case);
+    const ProtobufCMessageDescriptor *type = field->descriptor;
+    void *body = pr_arena_alloc(&arena, type->sizeof_message);
+    protobuf_c_message_init(type, body);
+    memcpy((char *)&frame + field->offset, &body, sizeof body);
     codec->encode(&e, m, &frame);
     size_t size = postrider__frame__get_packed_size(&frame);
     (void)postrider__frame__pack(&frame, (uint8_t *)pr_buf_reserve(header, size));

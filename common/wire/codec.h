@@ -18,6 +18,7 @@ struct wire_decoder {
     struct pr_slice payload;
 };
 
+/* encode finds the body in the frame already, with default values. */
 struct wire_codec {
     enum wire_type type;
     Postrider__Frame__BodyCase body_case;

@@ -1,5 +1,4 @@
 /* JOIN, JOIN_OK, and the record of the cluster's members. */
-#include "common/base/alloc.h"
 #include "common/wire/codec.h"
 #include "queue.pb-c.h"
 
@@ -31,9 +30,8 @@ static bool fits(pb_bytes b, size_t max)
 
 void pr_wire_cluster_encode(const struct wire_cluster *c, struct pr_buf *out)
 {
-    struct pr_arena arena;
+    struct pr_arena arena = {0};
     Postrider__ClusterRecord p = POSTRIDER__CLUSTER_RECORD__INIT;
-    pr_arena_init(&arena);
     p.cluster_id = c->cluster_id;
     p.revision = c->revision;
     p.next_id = c->next_id;
@@ -103,14 +101,13 @@ int pr_wire_cluster_decode(struct pr_slice in, struct pr_arena *arena, struct wi
 static void join_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
     const struct wire_join *j = &m->join;
-    Postrider__Join *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__join__init(p);
+    Postrider__Join *p = frame->join;
+    (void)e;
     PLACE_PUT(p, j);
     p->cluster_id = j->cluster_id;
     p->id = j->id;
     p->list_hash = j->list_hash;
     p->feature_level = j->feature_level;
-    frame->join = p;
 }
 
 static int join_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
@@ -131,8 +128,8 @@ static int join_decode(struct wire_decoder *d, const Postrider__Frame *frame, st
 static void join_ok_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
     const struct wire_join_ok *j = &m->join_ok;
-    Postrider__JoinOk *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__join_ok__init(p);
+    Postrider__JoinOk *p = frame->join_ok;
+    (void)e;
     p->name = pb_from(j->name);
     p->incarnation = j->incarnation;
     p->list_hash = j->list_hash;
@@ -140,7 +137,6 @@ static void join_ok_encode(struct wire_encoder *e, const struct wire_msg *m, Pos
     p->your_id = j->your_id;
     p->record = pb_from(j->record);
     p->feature_level = j->feature_level;
-    frame->join_ok = p;
 }
 
 static int join_ok_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)

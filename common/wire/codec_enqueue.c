@@ -35,14 +35,12 @@ static void put_item(struct wire_encoder *e, const struct wire_enqueue_item *it,
 
 static void enqueue_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
-    Postrider__Enqueue *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__enqueue__init(p);
+    Postrider__Enqueue *p = frame->enqueue;
     p->shard = m->enqueue.shard;
     p->n_items = m->enqueue.n;
     p->items = PB_ARRAY(e->arena, Postrider__EnqueueItem, postrider__enqueue_item__init, m->enqueue.n);
     for (size_t i = 0; i < m->enqueue.n; i++)
         put_item(e, &m->enqueue.items[i], p->items[i]);
-    frame->enqueue = p;
 }
 
 static int get_groups(struct wire_decoder *d, const Postrider__EnqueueItem *p, struct wire_enqueue_item *it)
@@ -111,8 +109,7 @@ static int enqueue_decode(struct wire_decoder *d, const Postrider__Frame *frame,
 static void ack_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
     const struct wire_enqueue_ack *a = &m->enqueue_ack;
-    Postrider__EnqueueAck *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__enqueue_ack__init(p);
+    Postrider__EnqueueAck *p = frame->enqueue_ack;
     p->shard = a->shard;
     p->acked_bytes = a->acked_bytes;
     p->n_items = a->n;
@@ -122,7 +119,6 @@ static void ack_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
         p->items[i]->status = a->items[i].status;
         p->items[i]->msg_id = a->items[i].msg_id;
     }
-    frame->enqueue_ack = p;
 }
 
 static int ack_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
@@ -142,14 +138,12 @@ static int ack_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
 
 static void part_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
-    Postrider__Part *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__part__init(p);
+    Postrider__Part *p = frame->part;
     p->shard = m->part.shard;
     p->token = pr_wire_put_token(&m->part.token);
     p->body_id = m->part.body_id;
     p->seq = m->part.seq;
     (void)pr_wire_put_payload(e, m->part.bytes);
-    frame->part = p;
 }
 
 static int part_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
@@ -163,14 +157,13 @@ static int part_decode(struct wire_decoder *d, const Postrider__Frame *frame, st
 
 static void part_ack_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
-    Postrider__PartAck *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__part_ack__init(p);
+    Postrider__PartAck *p = frame->part_ack;
+    (void)e;
     p->shard = m->part_ack.shard;
     p->token = pr_wire_put_token(&m->part_ack.token);
     p->body_id = m->part_ack.body_id;
     p->seq = m->part_ack.seq;
     p->status = m->part_ack.status;
-    frame->part_ack = p;
 }
 
 static int part_ack_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)

@@ -15,8 +15,7 @@ uint32_t pr_wire_gate_shard(struct pr_slice destination, uint32_t n_shards)
 static void req_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
     const struct wire_gate_req *r = &m->gate_req;
-    Postrider__GateReq *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__gate_req__init(p);
+    Postrider__GateReq *p = frame->gate_req;
     p->shard = r->shard;
     p->gate_epoch = r->gate_epoch;
     p->t_seq = r->t_seq;
@@ -38,7 +37,6 @@ static void req_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
         p->items[i]->silence_all = w->silence_all;
         p->items[i]->urgent = w->urgent;
     }
-    frame->gate_req = p;
 }
 
 static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
@@ -73,8 +71,7 @@ static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
 static void grant_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
     const struct wire_gate_grant *g = &m->gate_grant;
-    Postrider__GateGrant *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__gate_grant__init(p);
+    Postrider__GateGrant *p = frame->gate_grant;
     p->shard = g->shard;
     p->gate_epoch = g->gate_epoch;
     p->t_seq = g->t_seq;
@@ -95,7 +92,6 @@ static void grant_encode(struct wire_encoder *e, const struct wire_msg *m, Postr
         p->items[i]->idle_ms = s->idle_ms;
         p->items[i]->withheld = s->withheld;
     }
-    frame->gate_grant = p;
 }
 
 static int grant_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)

@@ -6,8 +6,7 @@ enum { DESTINATION_MAX = 512, HOSTS_MAX = 64 };
 
 static void demand_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
-    Postrider__Demand *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__demand__init(p);
+    Postrider__Demand *p = frame->demand;
     p->shard = m->demand.shard;
     p->term = m->demand.term;
     p->n_items = m->demand.n;
@@ -27,7 +26,6 @@ static void demand_encode(struct wire_encoder *e, const struct wire_msg *m, Post
         p->find[i] = pb_from(m->demand.find[i]);
     p->n_silences = m->demand.n_silences;
     p->silences = pr_wire_put_silences(e->arena, m->demand.silences, m->demand.n_silences);
-    frame->demand = p;
 }
 
 static int demand_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
@@ -86,8 +84,7 @@ static int get_sites(struct wire_decoder *d, const Postrider__Credit *p, struct 
 
 static void credit_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
-    Postrider__Credit *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__credit__init(p);
+    Postrider__Credit *p = frame->credit;
     p->shard = m->credit.shard;
     p->term = m->credit.term;
     p->n_items = m->credit.n;
@@ -101,7 +98,6 @@ static void credit_encode(struct wire_encoder *e, const struct wire_msg *m, Post
     put_sites(e, &m->credit, p);
     p->n_silences = m->credit.n_silences;
     p->silences = pr_wire_put_silences(e->arena, m->credit.silences, m->credit.n_silences);
-    frame->credit = p;
 }
 
 static int credit_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
@@ -139,15 +135,13 @@ static void put_job(struct wire_encoder *e, const struct wire_job *j, Postrider_
 
 static void jobs_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
-    Postrider__Jobs *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__jobs__init(p);
+    Postrider__Jobs *p = frame->jobs;
     p->shard = m->jobs.shard;
     p->term = m->jobs.term;
     p->n_items = m->jobs.n;
     p->items = PB_ARRAY(e->arena, Postrider__Job, postrider__job__init, m->jobs.n);
     for (size_t i = 0; i < m->jobs.n; i++)
         put_job(e, &m->jobs.items[i], p->items[i]);
-    frame->jobs = p;
 }
 
 static int get_job(struct wire_decoder *d, const Postrider__Job *p, struct wire_job *j)
@@ -187,14 +181,12 @@ static int jobs_decode(struct wire_decoder *d, const Postrider__Frame *frame, st
 
 static void return_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
-    Postrider__Return *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__return__init(p);
+    Postrider__Return *p = frame->return_jobs;
     p->shard = m->return_.shard;
     p->term = m->return_.term;
     p->reason = m->return_.reason;
     p->n_items = m->return_.n;
     p->items = pr_wire_put_refs(e->arena, m->return_.items, m->return_.n);
-    frame->return_jobs = p;
 }
 
 static int return_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
@@ -206,52 +198,31 @@ static int return_decode(struct wire_decoder *d, const Postrider__Frame *frame, 
     return pr_wire_get_refs(d->arena, p->items, p->n_items, &m->return_.items);
 }
 
-static Postrider__Refs *put_refs(struct wire_encoder *e, const struct wire_refs *r)
+/* RESULT_ACK and CANCEL have the same type, and the same place in the frame. */
+static void refs_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
-    Postrider__Refs *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__refs__init(p);
-    p->shard = r->shard;
-    p->term = r->term;
-    p->n_items = r->n;
-    p->items = pr_wire_put_refs(e->arena, r->items, r->n);
-    return p;
+    Postrider__Refs *p = frame->cancel;
+    p->shard = m->refs.shard;
+    p->term = m->refs.term;
+    p->n_items = m->refs.n;
+    p->items = pr_wire_put_refs(e->arena, m->refs.items, m->refs.n);
 }
 
-static int get_refs(struct wire_decoder *d, const Postrider__Refs *p, struct wire_refs *ret)
+static int refs_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
 {
-    *ret = (struct wire_refs){.shard = p->shard, .term = p->term, .n = p->n_items};
-    return pr_wire_get_refs(d->arena, p->items, p->n_items, &ret->items);
-}
-
-static void result_ack_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
-{
-    frame->result_ack = put_refs(e, &m->refs);
-}
-
-static int result_ack_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
-{
-    return get_refs(d, frame->result_ack, &m->refs);
-}
-
-static void cancel_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
-{
-    frame->cancel = put_refs(e, &m->refs);
-}
-
-static int cancel_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
-{
-    return get_refs(d, frame->cancel, &m->refs);
+    const Postrider__Refs *p = frame->cancel;
+    m->refs = (struct wire_refs){.shard = p->shard, .term = p->term, .n = p->n_items};
+    return pr_wire_get_refs(d->arena, p->items, p->n_items, &m->refs.items);
 }
 
 static void body_get_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
-    Postrider__BodyGet *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__body_get__init(p);
+    Postrider__BodyGet *p = frame->body_get;
+    (void)e;
     p->shard = m->body_get.shard;
     p->msg_id = m->body_get.msg_id;
     p->body_id = m->body_get.body_id;
     p->seq = m->body_get.seq;
-    frame->body_get = p;
 }
 
 static int body_get_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
@@ -264,15 +235,13 @@ static int body_get_decode(struct wire_decoder *d, const Postrider__Frame *frame
 
 static void body_chunk_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
-    Postrider__BodyChunk *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__body_chunk__init(p);
+    Postrider__BodyChunk *p = frame->body_chunk;
     p->shard = m->body_chunk.shard;
     p->msg_id = m->body_chunk.msg_id;
     p->body_id = m->body_chunk.body_id;
     p->seq = m->body_chunk.seq;
     p->found = m->body_chunk.found;
     (void)pr_wire_put_payload(e, m->body_chunk.bytes);
-    frame->body_chunk = p;
 }
 
 static int body_chunk_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
@@ -288,8 +257,8 @@ const struct wire_codec pr_wire_codecs_job[8] = {
     {WIRE_CREDIT, POSTRIDER__FRAME__BODY_CREDIT, credit_encode, credit_decode},
     {WIRE_JOB, POSTRIDER__FRAME__BODY_JOBS, jobs_encode, jobs_decode},
     {WIRE_RETURN, POSTRIDER__FRAME__BODY_RETURN_JOBS, return_encode, return_decode},
-    {WIRE_RESULT_ACK, POSTRIDER__FRAME__BODY_RESULT_ACK, result_ack_encode, result_ack_decode},
-    {WIRE_CANCEL, POSTRIDER__FRAME__BODY_CANCEL, cancel_encode, cancel_decode},
+    {WIRE_RESULT_ACK, POSTRIDER__FRAME__BODY_RESULT_ACK, refs_encode, refs_decode},
+    {WIRE_CANCEL, POSTRIDER__FRAME__BODY_CANCEL, refs_encode, refs_decode},
     {WIRE_BODY_GET, POSTRIDER__FRAME__BODY_BODY_GET, body_get_encode, body_get_decode},
     {WIRE_BODY_CHUNK, POSTRIDER__FRAME__BODY_BODY_CHUNK, body_chunk_encode, body_chunk_decode},
 };

@@ -29,8 +29,7 @@ static int get_notes(struct pr_arena *arena, Postrider__Note *const *p, size_t n
 static void req_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
     const struct wire_notes_req *r = &m->notes_req;
-    Postrider__NotesReq *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__notes_req__init(p);
+    Postrider__NotesReq *p = frame->notes_req;
     p->shard = r->shard;
     p->term = r->term;
     p->n_asked = r->n_asked;
@@ -39,7 +38,6 @@ static void req_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
         p->asked[i] = pb_from(r->asked[i]);
     p->n_learned = r->n_learned;
     p->learned = put_notes(e->arena, r->learned, r->n_learned);
-    frame->notes_req = p;
 }
 
 static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
@@ -61,14 +59,12 @@ static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
 static void notes_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
     const struct wire_notes *n = &m->notes;
-    Postrider__Notes *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__notes__init(p);
+    Postrider__Notes *p = frame->notes;
     p->shard = n->shard;
     p->term = n->term;
     p->closed = n->closed;
     p->n_items = n->n;
     p->items = put_notes(e->arena, n->items, n->n);
-    frame->notes = p;
 }
 
 static int notes_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)

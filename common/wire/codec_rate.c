@@ -7,8 +7,7 @@ static const uint64_t amount_max = UINT64_C(1) << 52, period_max = UINT64_C(1) <
 static void req_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
     const struct wire_rate_req *r = &m->rate_req;
-    Postrider__RateReq *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__rate_req__init(p);
+    Postrider__RateReq *p = frame->rate_req;
     p->shard = r->shard;
     p->term = r->term;
     p->asked_ms = r->asked_ms;
@@ -28,7 +27,6 @@ static void req_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
         p->items[i]->refused = it->refused;
         p->items[i]->level = it->level;
     }
-    frame->rate_req = p;
 }
 
 static bool item_valid(const Postrider__RateItem *p)
@@ -71,8 +69,7 @@ static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
 static void grant_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
     const struct wire_rate_grant *g = &m->rate_grant;
-    Postrider__RateGrant *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__rate_grant__init(p);
+    Postrider__RateGrant *p = frame->rate_grant;
     p->shard = g->shard;
     p->term = g->term;
     p->asked_ms = g->asked_ms;
@@ -84,7 +81,6 @@ static void grant_encode(struct wire_encoder *e, const struct wire_msg *m, Postr
         p->items[i]->wait_ms = g->items[i].wait_ms;
         p->items[i]->level = g->items[i].level;
     }
-    frame->rate_grant = p;
 }
 
 static int grant_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)

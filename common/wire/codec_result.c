@@ -32,15 +32,13 @@ static void put_result(struct wire_encoder *e, const struct wire_result *r, Post
 
 static void results_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
-    Postrider__Results *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__results__init(p);
+    Postrider__Results *p = frame->results;
     p->shard = m->results.shard;
     p->term = m->results.term;
     p->n_items = m->results.n;
     p->items = PB_ARRAY(e->arena, Postrider__Result, postrider__result__init, m->results.n);
     for (size_t i = 0; i < m->results.n; i++)
         put_result(e, &m->results.items[i], p->items[i]);
-    frame->results = p;
 }
 
 static int get_rcpts(struct wire_decoder *d, const Postrider__Result *p, struct wire_result *r)
@@ -98,8 +96,7 @@ static int results_decode(struct wire_decoder *d, const Postrider__Frame *frame,
 static void inventory_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
     const struct wire_inventory *v = &m->inventory;
-    Postrider__Inventory *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__inventory__init(p);
+    Postrider__Inventory *p = frame->inventory;
     p->shard = v->shard;
     p->term = v->term;
     p->boot_id = v->boot_id;
@@ -110,7 +107,6 @@ static void inventory_encode(struct wire_encoder *e, const struct wire_msg *m, P
         p->items[i]->ref = pr_wire_put_ref(e->arena, &v->items[i].ref);
         p->items[i]->phase = v->items[i].phase;
     }
-    frame->inventory = p;
 }
 
 static int inventory_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)

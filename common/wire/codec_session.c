@@ -8,8 +8,7 @@ enum { LANES_MAX = 64, ADMISSION_MAX = 4 };
 static void hello_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
     const struct wire_hello *h = &m->hello;
-    Postrider__Hello *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__hello__init(p);
+    Postrider__Hello *p = frame->hello;
     p->role = h->role;
     p->node_id = pr_arena_cstr(e->arena, h->node_id);
     p->boot_id = h->boot_id;
@@ -25,7 +24,6 @@ static void hello_encode(struct wire_encoder *e, const struct wire_msg *m, Postr
     for (size_t i = 0; i < h->n_sources; i++)
         p->sources[i] = pb_from(h->sources[i]);
     p->http = pr_arena_cstr(e->arena, h->http);
-    frame->hello = p;
 }
 
 static int hello_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
@@ -60,8 +58,7 @@ static int hello_decode(struct wire_decoder *d, const Postrider__Frame *frame, s
 static void hello_ok_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
     const struct wire_hello_ok *h = &m->hello_ok;
-    Postrider__HelloOk *p = pr_arena_alloc(e->arena, sizeof *p);
-    postrider__hello_ok__init(p);
+    Postrider__HelloOk *p = frame->hello_ok;
     p->node_id = pr_arena_cstr(e->arena, h->node_id);
     p->boot_id = h->boot_id;
     p->n_shards = h->n_shards;
@@ -83,7 +80,6 @@ static void hello_ok_encode(struct wire_encoder *e, const struct wire_msg *m, Po
     p->counts_rates = h->counts_rates;
     p->holds = h->holds;
     p->keeps_notes = h->keeps_notes;
-    frame->hello_ok = p;
 }
 
 static int hello_ok_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
@@ -121,8 +117,7 @@ static int hello_ok_decode(struct wire_decoder *d, const Postrider__Frame *frame
 
 static void heartbeat_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
-    frame->heartbeat = pr_arena_alloc(e->arena, sizeof *frame->heartbeat);
-    postrider__heartbeat__init(frame->heartbeat);
+    (void)e;
     frame->heartbeat->frames = m->heartbeat.frames;
     frame->heartbeat->sender_faults = pb_from(m->heartbeat.sender_faults);
     frame->heartbeat->problems = pb_from(m->heartbeat.problems);

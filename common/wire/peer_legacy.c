@@ -6,8 +6,6 @@
  *                          'C', wall clock u64, lacks_rows u8 */
 #include "common/wire/peer.h"
 
-#include "common/base/alloc.h"
-
 enum { QUOTA_FRAME_MARK = 'Q', WARMUP_MARK = 'W', CLOCK_MARK = 'C' };
 enum { OLD_VERSION = 1, VERSION = 2, ASK = 1, GRANT = 2, ASK_ITEM_MIN = 2 + 1 + 3 * 4 + 3 * 8 + 4 + 4 * 8, GRANT_ITEM_MIN = 16 };
 

@@ -1,8 +1,6 @@
 /* Collects the state of this node's queue for metrics, status and flow. The routes are in api_routes.c. */
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/problem_list.h"
-#include "scheduler/api/warmups.h"
 
 #include <stdio.h>
 

@@ -2,6 +2,7 @@
 #ifndef PR_SCHEDULER_API_API_H
 #define PR_SCHEDULER_API_API_H
 
+#include "common/base/map.h"
 #include "common/http/http.h"
 #include "common/mail/silence.h"
 #include "scheduler/api/context.h"
@@ -183,5 +184,45 @@ void sched_api_error_reply(struct pr_http_response *out, int rc);
 
 /* The feature level that all members have (wire/version.h); 0 while one of them has not reported. Any thread. */
 uint32_t sched_api_cluster_level(struct node *n, const struct cluster_map *map);
+
+void sched_api_consumers(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+void sched_api_consumer_move(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+
+/* site_names.c: to which site or provider the domains with waiting mail belong, in the shards that this node leads.
+ *
+ * Owns: copies. Thread: one at a time. Errors: domains of a shard that does not answer are missing. */
+/* All zero is empty. */
+struct site_names {
+    struct pr_map map; /* domain -> name */
+    struct pr_arena arena;
+};
+void sched_site_names_read(struct site_names *names, struct node *n);
+/* The destination that this one is a part of, or itself. names may be NULL. */
+struct pr_slice sched_site_names_of(const struct site_names *names, struct pr_slice destination);
+void sched_site_names_fini(struct site_names *names);
+
+/* warmups.c: the budgets of new sources (common/conf/warmup.h), read from the store of the shards that this node leads. Clients ask all nodes. */
+/* A JSON array; [] if the source is not new. */
+void sched_api_write_warmups(struct node *n, const struct pr_config *c, const struct pr_conf_source *s, struct pr_buf *out);
+/* Number of budgets that will not grow tomorrow. */
+int64_t sched_api_count_paused(struct node *n, const struct pr_config *c);
+
+/* problem_list.c: the problems of this node and of the processes connected to it, for /api/v1/status. Thread: any. */
+/* Appends a JSON array. */
+void sched_api_write_problems(struct node *n, struct pr_buf *out);
+
+/* forward.c: forwards a request of the admin API to another node of the cluster, or to the trial sink. The calling
+ * thread of the HTTP server waits for the answer. The caller must have been checked. */
+/* Sends the same request without its `node`, with the caller's token. */
+void sched_forward_to_node(struct node *n, const char *name, const struct pr_http_request *req,
+                           const struct sched_api_caller *c, struct pr_http_response *out);
+/* GET /api/v1/inbox, /api/v1/inbox/N */
+void sched_api_inbox(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+
+/* dest_replies.c: the latest replies of a destination, from the memory of this node's shards. Thread: any but the
+ * shards'. */
+void sched_dest_replies(const struct node *n, struct pr_slice name, struct replies *ret);
+/* Appends the members "outcomes" and, if all is set, "replies". */
+void sched_dest_replies_write(const struct replies *r, bool all, struct pr_buf *b);
 
 #endif

@@ -3,7 +3,6 @@
 
 #include "common/base/array.h"
 #include "common/base/json.h"
-#include "common/conf/site.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/api/api.h"

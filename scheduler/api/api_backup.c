@@ -141,11 +141,6 @@ void sched_api_backup(void *data, const struct pr_http_request *req, struct pr_h
 
 /* ---- reading ---- */
 
-static int number(const char *text, uint64_t max, uint64_t *ret)
-{
-    return text == NULL ? PR_EPARSE : pr_parse_u64(pr_slice_str(text), max, ret);
-}
-
 static void read_piece(const char *dir, const char *file, uint64_t offset, struct pr_http_response *out)
 {
     int at = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
@@ -172,8 +167,8 @@ void sched_api_backup_read(void *data, const struct pr_http_request *req, struct
     struct pr_buf id = {0}, path = {0};
     const char *file = pr_http_query(req, "file");
     pr_buf_add(&id, pr_http_tail(req));
-    if (!id_ok(pr_buf_cstr(&id)) || !name_ok(file) || number(pr_http_query(req, "shard"), NODE_SHARDS_MAX - 1, &shard) != 0 ||
-        number(pr_http_query(req, "offset"), INT64_MAX, &offset) != 0) {
+    if (!id_ok(pr_buf_cstr(&id)) || !name_ok(file) || pr_parse_u64(pr_slice_str(pr_http_query(req, "shard")), NODE_SHARDS_MAX - 1, &shard) != 0 ||
+        pr_parse_u64(pr_slice_str(pr_http_query(req, "offset")), INT64_MAX, &offset) != 0) {
         pr_http_error(out, 400, "bad_query", "wanted: /api/v1/backup/ID?shard=N&file=NAME&offset=N");
     } else {
         dir_of(n, (uint32_t)shard, pr_buf_cstr(&id), &path);

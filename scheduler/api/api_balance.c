@@ -6,7 +6,6 @@
 #include "common/base/json.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
-#include "scheduler/events/event_json.h"
 
 struct account {
     struct pr_slice tenant;

@@ -47,8 +47,7 @@ static void write_levels(struct node *n, const struct cluster_map *map, struct p
 static void write_members(struct node *n, const struct cluster_map *map, struct pr_buf *b)
 {
     struct wire_member pending[JOIN_PENDING_MAX];
-    struct pr_arena arena;
-    pr_arena_init(&arena);
+    struct pr_arena arena = {0};
     size_t count = sched_join_pending(n->join, 0, &arena, pending, JOIN_PENDING_MAX);
     pr_json(b, J_OPEN_ARRAY("members"));
     for (size_t i = 0; map != NULL && i < map->c.n; i++)
@@ -229,7 +228,6 @@ void sched_api_cluster_edit(void *data, const struct pr_http_request *req, struc
     if (body == NULL)
         return;
     struct admin_request *r = sched_admin_request_new(ADMIN_CLUSTER);
-    pr_arena_init(&r->edit_arena);
     r->dry_run = json_is_true(json_object_get(body, "dry_run"));
     if (read_edit(n, body, r, out) == 0) {
         struct pr_buf act = {0}, target = {0};

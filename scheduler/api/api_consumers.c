@@ -1,11 +1,9 @@
 /* Every node knows the positions of all consumers; only the one where a consumer runs knows its errors, and can move it. */
-#include "scheduler/api/api_consumers.h"
 
 #include <jansson.h>
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
-#include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
 
 struct listing {

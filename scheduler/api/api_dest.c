@@ -10,7 +10,6 @@
 #include "common/mail/smtp/classify.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/dest_replies.h"
 #include "scheduler/api/largest.h"
 #include "scheduler/state/suspension.h"
 #include "scheduler/api/why.h"

@@ -16,7 +16,6 @@
 #include "common/conf/parse/lost.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/forward.h"
 
 enum { REFUSALS_EVERY_MS = 1000 };
 

@@ -3,7 +3,6 @@
 #include "common/base/json.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/rules.h"
 #include "scheduler/events/event_json.h"
 #include "scheduler/events/position.h"
 

@@ -7,7 +7,6 @@
 #include "common/sys/clock.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/rules.h"
 #include "scheduler/events/event_json.h"
 #include "scheduler/events/position.h"
 

@@ -4,7 +4,6 @@
 #include "common/mail/routing_key.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/site_names.h"
 
 enum { LIMIT_DEFAULT = 50, LIMIT_MAX = 1000, SCAN_MAX = 100000 };
 

@@ -3,12 +3,11 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "common/base/alloc.h"
+#include "common/base/array.h"
 #include "common/base/json.h"
 #include "common/http/exposition.h"
 #include "common/net/problems.h"
 #include "scheduler/api/api.h"
-#include "scheduler/state/metrics.h"
 
 enum { TOP_DEFAULT = 50, TOP_MAX = 200, SPARE = 4, LANES_VIEW = 256 };
 
@@ -45,10 +44,7 @@ static void add_up(struct sums *s, const struct admin_destination *d)
     size_t i = 0;
     while (i < s->n && strcmp(s->items[i].destination, d->destination) != 0)
         i++;
-    if (i == s->cap) {
-        s->cap = s->cap == 0 ? 64 : s->cap * 2;
-        s->items = pr_realloc(s->items, s->cap * sizeof *s->items);
-    }
+    PR_ARRAY_GROW(s->items, i, s->cap, 64);
     if (i == s->n)
         s->items[s->n++] = (struct admin_destination){.destination = d->destination};
     s->items[i].rows += d->rows;

@@ -3,8 +3,6 @@
  * are compiled in, and it loads nothing from other servers. */
 #include "common/conf/load.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/api_consumers.h"
-#include "scheduler/api/forward.h"
 #include "scheduler/api/page.h"
 
 static const struct pr_http_header_line page_headers[] = {

@@ -6,7 +6,6 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/core/queue_clock.h"
-#include "scheduler/api/site_names.h"
 
 enum { PAGE = 256 };
 

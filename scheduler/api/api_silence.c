@@ -4,7 +4,6 @@
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
-#include "common/conf/load.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 #include "common/sys/clock.h"

@@ -3,7 +3,6 @@
 #include "common/base/json.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/warmups.h"
 
 enum { GATE_VIEW = 10000 };
 

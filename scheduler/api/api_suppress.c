@@ -13,9 +13,7 @@
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/suppress_read.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/forward.h"
 #include "scheduler/events/position.h"
-#include "scheduler/shard/reports/shard_suppress.h"
 
 enum {
     LIMIT = 100,

@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 #include <uv.h>
 
+#include "common/delivery/replies/replies.h"
 #include "common/http/http.h"
 #include "common/daemon/daemon.h"
 #include "scheduler/api/audit.h"
@@ -46,7 +47,7 @@ struct node {
     bool serving;
     struct pr_http *http, *dashboard; /* the same API at two addresses */
     struct audit *audit;
-    struct pr_replies *rules; /* rules.h */
+    struct pr_replies *rules; /* see sched_api_rules */
     const struct pr_config *rules_of;
     pthread_mutex_t rules_lock;
     struct consumers *_Atomic consumers; /* NULL until the shards run */
@@ -110,5 +111,12 @@ void sched_node_collect_metrics(struct node *n);
 void sched_node_collect_queue(struct node *n); /* updates the queue's part of the metrics */
 /* Call this once a second. */
 void sched_node_sample_flow(struct node *n);
+
+/* context.c: the compiled rules for replies, by which the API tells classes of failure. They are compiled when they are first needed, and
+ * again after a reload. Returns a reference. Thread: any. */
+struct pr_replies *sched_api_rules(struct node *n);
+
+/* books.c: fills the node's stop_book and silence_book from its own replicas of all shards. Thread: the main one. */
+void sched_node_books_update(struct node *n);
 
 #endif

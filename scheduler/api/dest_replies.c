@@ -1,5 +1,3 @@
-#include "scheduler/api/dest_replies.h"
-
 #include <string.h>
 
 #include "common/base/alloc.h"

@@ -1,4 +1,4 @@
-#include "scheduler/api/forward.h"
+#include "scheduler/api/api.h"
 
 #include "common/base/alloc.h"
 #include "common/net/client/call.h"

@@ -1,4 +1,4 @@
-#include "scheduler/api/problem_list.h"
+#include "scheduler/api/api.h"
 
 #include <jansson.h>
 

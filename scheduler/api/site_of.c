@@ -1,7 +1,6 @@
 #include "common/base/alloc.h"
 #include "common/conf/site.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/site_names.h"
 
 char *sched_api_site_of(struct node *n, const char *domain)
 {

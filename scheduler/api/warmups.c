@@ -1,5 +1,3 @@
-#include "scheduler/api/warmups.h"
-
 #include "common/base/json.h"
 #include "common/conf/warmup.h"
 #include "common/sys/clock.h"

@@ -9,57 +9,25 @@
 /* The shard that a message is for; PR_EDENIED if the role may not send it. */
 static int shard_of(const struct wire_msg *m, enum wire_role role, uint32_t *ret_shard)
 {
-    enum wire_role may = WIRE_ROLE_DELIVERER;
-    switch (m->type) {
-    case WIRE_ENQUEUE:
-        may = WIRE_ROLE_INGRESS;
-        *ret_shard = m->enqueue.shard;
-        break;
-    case WIRE_PART:
-        may = WIRE_ROLE_INGRESS;
-        *ret_shard = m->part.shard;
-        break;
-    case WIRE_NOTES_REQ:
-        may = role; /* both keep notes; the shard knows whose are which */
-        *ret_shard = m->notes_req.shard;
-        break;
-    case WIRE_CREDIT:
-        *ret_shard = m->credit.shard;
-        break;
-    case WIRE_RETURN:
-        *ret_shard = m->return_.shard;
-        break;
-    case WIRE_RESULT:
-        *ret_shard = m->results.shard;
-        break;
-    case WIRE_INVENTORY:
-        *ret_shard = m->inventory.shard;
-        break;
-    case WIRE_BODY_GET:
-        *ret_shard = m->body_get.shard;
-        break;
-    case WIRE_NONE:
-    case WIRE_HELLO:
-    case WIRE_HELLO_OK:
-    case WIRE_HEARTBEAT:
-    case WIRE_ENQUEUE_ACK:
-    case WIRE_PART_ACK:
-    case WIRE_DEMAND:
-    case WIRE_JOB:
-    case WIRE_RESULT_ACK:
-    case WIRE_CANCEL:
-    case WIRE_BODY_CHUNK:
-    case WIRE_GATE_REQ:
-    case WIRE_GATE_GRANT:
-    case WIRE_RATE_REQ:
-    case WIRE_RATE_GRANT:
-    case WIRE_NOTES:
-    case WIRE_JOIN:
-    case WIRE_JOIN_OK:
-    case WIRE_TYPE_NR:
+    enum { INGRESS = 1 << WIRE_ROLE_INGRESS, DELIVERER = 1 << WIRE_ROLE_DELIVERER };
+    static const struct {
+        unsigned roles;
+        size_t shard_at;
+    } types[WIRE_TYPE_NR] = {
+        [WIRE_ENQUEUE] = {INGRESS, offsetof(struct wire_msg, enqueue.shard)},
+        [WIRE_PART] = {INGRESS, offsetof(struct wire_msg, part.shard)},
+        /* Both keep notes; the shard knows whose are which. */
+        [WIRE_NOTES_REQ] = {INGRESS | DELIVERER, offsetof(struct wire_msg, notes_req.shard)},
+        [WIRE_CREDIT] = {DELIVERER, offsetof(struct wire_msg, credit.shard)},
+        [WIRE_RETURN] = {DELIVERER, offsetof(struct wire_msg, return_.shard)},
+        [WIRE_RESULT] = {DELIVERER, offsetof(struct wire_msg, results.shard)},
+        [WIRE_INVENTORY] = {DELIVERER, offsetof(struct wire_msg, inventory.shard)},
+        [WIRE_BODY_GET] = {DELIVERER, offsetof(struct wire_msg, body_get.shard)},
+    };
+    if ((types[m->type].roles & 1U << role) == 0)
         return PR_EDENIED;
-    }
-    return role == may ? 0 : PR_EDENIED;
+    memcpy(ret_shard, (const char *)m + types[m->type].shard_at, sizeof *ret_shard);
+    return 0;
 }
 
 /* Takes the item. If the lane's record is not committed yet, the request is kept until it is. */
@@ -114,36 +82,30 @@ static void on_join(struct bus_server *b, struct sched_shard_post *item)
     sched_bus_send_all(b, post);
 }
 
-/* Takes the item. */
-static void on_frame(struct bus_server *b, struct sched_shard_post *item)
+/* True: it has taken the item. */
+static bool on_frame(struct bus_server *b, struct sched_shard_post *item)
 {
     struct lane *l = pr_map_get_str(item->from.bulk ? &b->by_bulk : &b->by_routing, bus_routing(&item->from));
     uint32_t shard = 0;
     if (item->msg.type == WIRE_JOIN && item->from.bulk) {
         on_join(b, item);
-        sched_shard_post_free(item);
-        return;
+        return false;
     }
-    if (is_spoofed(b, item, l)) {
-        sched_shard_post_free(item);
-        return;
-    }
+    if (is_spoofed(b, item, l))
+        return false;
     if (item->msg.type == WIRE_HELLO) {
         sched_bus_on_hello(b, &item->from, &item->msg.hello);
-        sched_shard_post_free(item);
-        return;
+        return false;
     }
     if (l == NULL) {
         if (item->msg.type != WIRE_HEARTBEAT || item->msg.heartbeat.frames != 0) /* not a scout (common/wire/detour.h) */
             pr_metric_inc1(b->o.metrics, SM_BUS_DROPPED, SM_DROP_UNKNOWN_PEER);
         sched_bus_hello_ok(b, &item->from);
-        sched_shard_post_free(item);
-        return;
+        return false;
     }
     if (!item->from.bulk && sched_bus_frames_lost(b, l, item)) {
         sched_bus_hello_ok(b, &item->from);
-        sched_shard_post_free(item);
-        return;
+        return false;
     }
     pthread_mutex_lock(&b->lock);
     l->last_seen = pr_clock_now().mono;
@@ -151,18 +113,18 @@ static void on_frame(struct bus_server *b, struct sched_shard_post *item)
     item->from.lane_id = l->facts.lane_id;
     if (item->msg.type == WIRE_HEARTBEAT) {
         sched_bus_note_heartbeat(b, l, &item->msg.heartbeat);
-        sched_shard_post_free(item);
     } else if (item->msg.type == WIRE_GATE_REQ && l->facts.role == WIRE_ROLE_DELIVERER) {
         sched_bus_on_gate_request(b, l, item);
+        return true;
     } else if (item->msg.type == WIRE_RATE_REQ && l->facts.role == WIRE_ROLE_INGRESS) {
         on_rate_request(b, item);
-        sched_shard_post_free(item);
     } else if (shard_of(&item->msg, l->facts.role, &shard) == 0) {
         sched_bus_to_shard(b, shard, item);
+        return true;
     } else {
         pr_metric_inc1(b->o.metrics, SM_BUS_DROPPED, SM_DROP_ROLE);
-        sched_shard_post_free(item);
     }
+    return false;
 }
 
 void sched_bus_on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg)
@@ -188,5 +150,6 @@ void sched_bus_on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg
         return;
     }
     pr_metric_inc2(b->o.metrics, SM_BUS_MESSAGES, 0, item->msg.type);
-    on_frame(b, item);
+    if (!on_frame(b, item))
+        sched_shard_post_free(item);
 }

@@ -128,10 +128,10 @@ static void on_gate_post(struct bus_server *b, const struct bus_post *p)
 {
     struct bus_post *out = sched_bus_post_new(BUS_POST_SEND);
     pthread_mutex_lock(&b->lock);
-    if (p->kind == BUS_POST_KEEP || p->kind == BUS_POST_RECORDED)
-        sched_gate_set_records(b->gates, p, pr_clock_now(), out);
+    if (p->kind == BUS_POST_FLUSH)
+        sched_gate_set_flush(b->gates, p->destination, pr_clock_now(), out);
     else
-        sched_gate_set_suspend(b->gates, p, pr_clock_now(), out);
+        sched_gate_set_post(b->gates, p, pr_clock_now(), out);
     pthread_mutex_unlock(&b->lock);
     sched_bus_send_all(b, out);
 }
@@ -165,6 +165,7 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
     case BUS_POST_SILENCE:
     case BUS_POST_KEEP:
     case BUS_POST_RECORDED:
+    case BUS_POST_FLUSH:
         on_gate_post(b, p);
         break;
     case BUS_POST_CONFIG:
@@ -174,14 +175,6 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
         sched_gate_set_config(b->gates, p->config, pr_clock_now());
         pthread_mutex_unlock(&b->lock);
         break;
-    case BUS_POST_FLUSH: {
-        struct bus_post *out = sched_bus_post_new(BUS_POST_SEND);
-        pthread_mutex_lock(&b->lock);
-        sched_gate_set_flush(b->gates, p->destination, pr_clock_now(), out);
-        pthread_mutex_unlock(&b->lock);
-        sched_bus_send_all(b, out);
-        break;
-    }
     }
     sched_bus_post_free(p);
 }

@@ -1,9 +1,21 @@
 #include "scheduler/bus/gate_set.h"
 
 #include "common/base/alloc.h"
+#include "common/base/assert.h"
+#include "common/base/map.h"
+#include "common/conf/site.h"
+#include "common/daemon/daemon_metrics.h"
 #include "common/sys/clock.h"
-#include "scheduler/bus/gate_server.h"
+#include "scheduler/gate/gate.h"
+#include "scheduler/shard/shard.h"
 #include "scheduler/state/metrics.h"
+
+/* Numbers of destinations by state, and by the limit that holds back due mail, and of wanted connections. */
+struct gate_counts {
+    int64_t normal, backoff, suspended;
+    int64_t wants[PR_POOL_LABELS + 1];                      /* indexed by pool label */
+    int64_t throttled[SM_LIMIT_NR][PR_PROVIDER_LABELS + 1];
+};
 
 struct gate_set {
     struct gate_server *gates[WIRE_SHARDS_MAX]; /* NULL: another node leads the shard */
@@ -19,6 +31,339 @@ struct gate_set {
 };
 
 enum { COUNT_EVERY_MS = 1000, COUNT_LOOKS = 16384 };
+
+/* ---- one gate: converts requests, grants, configuration and time ---- */
+
+struct gate_server {
+    struct gate *gate;
+    struct gate_config gate_config;
+    const struct gate_set *set;
+    uint32_t shard;
+    struct pr_map lanes;  /* holder -> struct lane_facts, for the connected lanes */
+    struct silences silences;  /* about sources and sites, in monotonic time */
+    struct suspensions limits; /* overrides of limits by operators, in monotonic time */
+    struct bus_post *out; /* set during a call */
+};
+
+static uint64_t holder_of(const struct lane_facts *l)
+{
+    return sched_shard_holder(pr_slice(l->node, l->node_len), l->lane);
+}
+
+/* Combines two rates with different periods by converting both to the longer one. Messages are spaced evenly, so the
+ * period itself has no effect. */
+static void limit_source(struct gate_limit *l, const struct pr_rate *rate)
+{
+    struct pr_rate own = *rate;
+    if (l->rate_count != 0 && l->rate_per_ms < own.per_ms)
+        l->all_rate_count = l->rate_count * own.per_ms / l->rate_per_ms;
+    else if (l->rate_count != 0)
+        own = (struct pr_rate){PR_MAX(own.count * l->rate_per_ms / own.per_ms, (uint64_t)1), l->rate_per_ms};
+    l->rate_per_ms = own.per_ms;
+    l->rate_count = l->all_rate_count == 0 ? own.count : PR_MIN(own.count, l->all_rate_count);
+}
+
+/* A domain that belongs to a site has a destination of its own while its exchangers are unknown, and for a second after an operator has
+ * resumed it or unset its limits. It must not get the connections of "*" then, beside those of its site. */
+static bool is_astray(const struct gate_server *g, struct pr_slice destination)
+{
+    return pr_config_lacks_site(g->set->config, destination) && sched_suspensions_find(&g->limits, SUSPENSION_DESTINATION, destination) == NULL;
+}
+
+static void on_limit(void *data, struct pr_slice destination, struct pr_slice pool, struct gate_limit *ret)
+{
+    struct gate_server *g = data;
+    struct pr_conf_limit l;
+    const struct pr_conf_provider *provider = pr_config_provider(g->set->config, destination);
+    bool per_source = pool.len > 0;
+    const struct silence *of_site = sched_silences_rate(&g->silences, MAIL_SILENCE_SITE, PR_SLICE_LIT(""), destination);
+    const struct silence *of_source = sched_silences_rate(&g->silences, MAIL_SILENCE_SOURCE, pool, destination);
+    sched_suspensions_limits(&g->limits, g->set->config, destination, &l);
+    if (is_astray(g, destination))
+        l.connections = 1;
+    if (!per_source)
+        l.rate_per_source.count = 0;
+    if (of_site != NULL && sched_suspensions_limit_by(&g->limits, g->set->config, destination, "rate") == NULL) /* operators know better */
+        sched_silence_slow_down(&of_site->heed, &l.rate);
+    if (of_source != NULL)
+        sched_silence_slow_down(&of_source->heed, &l.rate_per_source);
+    *ret = (struct gate_limit){
+        .connections = l.connections,
+        .all_connections = l.connections,
+        .messages_per_connection = l.messages_per_connection,
+        .recipients_per_message = l.recipients_per_message,
+        .rate_count = l.rate.count,
+        .all_rate_count = l.rate.count,
+        .rate_per_ms = l.rate.per_ms,
+        .provider = pr_slice_str(provider == NULL ? NULL : provider->name),
+    };
+    if (per_source && l.connections_per_source != 0)
+        ret->connections = PR_MIN(l.connections_per_source, l.connections);
+    if (l.rate_per_source.count != 0)
+        limit_source(ret, &l.rate_per_source);
+}
+
+static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct gate_slot *items, size_t n)
+{
+    struct gate_server *g = data;
+    const struct lane_facts *lane = pr_map_get(&g->lanes, holder);
+    struct wire_gate_slot slots[GATE_GRANT_BATCH];
+    if (lane == NULL || g->out == NULL)
+        return;
+    for (size_t i = 0; i < n; i++)
+        slots[i] = (struct wire_gate_slot){
+            .destination = items[i].destination,
+            .pool = items[i].pool,
+            .seq = items[i].seq,
+            .slots = items[i].slots,
+            .messages_per_connection = items[i].messages_per_connection,
+            .recipients_per_message = items[i].recipients_per_message,
+            .standing = items[i].standing,
+            .rate_count = items[i].rate_count,
+            .rate_per_ms = items[i].rate_per_ms,
+            .idle_ms = items[i].idle_ms,
+            .withheld = items[i].withheld,
+        };
+    struct wire_msg m = {.type = WIRE_GATE_GRANT,
+                         .gate_grant = {g->shard, sched_gate_epoch(g->gate), t_seq, (uint32_t)g->gate_config.lease_ms, slots, n}};
+    sched_bus_post_add(g->out, &lane->control, &m);
+}
+
+static pr_mono on_silence(void *data, struct pr_slice destination, struct pr_slice pool, struct pr_slice *ret_error)
+{
+    const struct gate_server *g = data;
+    const struct silence *all = sched_silences_find(&g->silences, MAIL_SILENCE_SITE, PR_SLICE_LIT(""), destination);
+    const struct silence *x = sched_silences_find(&g->silences, MAIL_SILENCE_SOURCE, pool, destination);
+    x = x == NULL || (all != NULL && all->until_ms > x->until_ms) ? all : x;
+    if (x == NULL)
+        return (pr_mono){0};
+    *ret_error = x->reply;
+    return (pr_mono){x->until_ms};
+}
+
+static void silence_over(struct gate_server *g, enum mail_silence about, struct pr_slice name, struct pr_slice destination)
+{
+    const struct silence *x = sched_silences_find(&g->silences, about, name, destination);
+    if (x != NULL)
+        sched_silences_remove(&g->silences, x);
+}
+
+static void on_moved(void *data, struct pr_slice destination, struct pr_slice pool, enum gate_state from, enum gate_state to,
+                     const char *reason, uint64_t for_ms)
+{
+    struct gate_server *g = data;
+    pr_info(g->set->log, "destination_state", PR_SL("dest", destination), PR_SL("pool", pool),
+            PR_S("from", sched_gate_state_names[from]), PR_S("to", sched_gate_state_names[to]), PR_S("reason", reason),
+            PR_U("for_ms", for_ms));
+    if (to == GATE_NORMAL) {
+        silence_over(g, MAIL_SILENCE_SOURCE, pool, destination);
+        silence_over(g, MAIL_SILENCE_SITE, PR_SLICE_LIT(""), destination);
+    }
+}
+
+static bool on_record(void *data, const struct gate_record *items, size_t n, bool covered)
+{
+    const struct gate_server *g = data;
+    struct sched_shard_post *item = pr_new(struct sched_shard_post);
+    item->kind = SHARD_POST_HELD;
+    item->term = sched_gate_epoch(g->gate);
+    item->held = pr_memdup(items, n * sizeof *items);
+    item->n_held = n;
+    item->covered = covered;
+    if (g->set->to_shard(g->set->data, g->shard, item) == 0)
+        return true;
+    sched_shard_post_free(item);
+    return false;
+}
+
+static struct gate_server *server_new(const struct gate_set *s, const struct bus_post *lead, struct pr_now now)
+{
+    static const struct gate_actions actions = {
+        .limit = on_limit, .grant = on_grant, .moved = on_moved, .silence = on_silence, .record = on_record};
+    struct gate_server *g = pr_new(struct gate_server);
+    g->set = s;
+    g->shard = lead->shard;
+    sched_gate_config_default(&g->gate_config);
+    g->gate_config.seed = pr_random_seed();
+    pr_map_init(&g->lanes, g->gate_config.seed);
+    g->gate = sched_gate_new(&g->gate_config, &actions, g, now, lead->term, lead->members, lead->n_members, true);
+    return g;
+}
+
+static void server_free(struct gate_server *g)
+{
+    size_t it = 0;
+    if (g == NULL)
+        return;
+    for (struct lane_facts *l; (l = pr_map_next(&g->lanes, &it, NULL)) != NULL;)
+        pr_free(l);
+    pr_map_fini(&g->lanes);
+    sched_gate_free(g->gate);
+    sched_suspensions_fini(&g->limits);
+    sched_silences_fini(&g->silences);
+    pr_free(g);
+}
+
+/* Adds grants to `out`, also for other lanes. Ignores destinations of other shards. */
+static void server_request(struct gate_server *g, const struct lane_facts *lane, const struct wire_gate_req *req,
+                          struct pr_now now, struct bus_post *out)
+{
+    struct gate_want *wants = pr_calloc(req->n, sizeof *wants);
+    size_t n = 0;
+    for (size_t i = 0; i < req->n; i++) {
+        if (pr_wire_gate_shard(req->items[i].destination, g->set->n_shards) != g->shard)
+            continue;
+        wants[n++] = (struct gate_want){
+            .destination = req->items[i].destination,
+            .pool = req->items[i].pool,
+            .open = req->items[i].open,
+            .wants = req->items[i].wants,
+            .acked_seq = req->items[i].acked_seq,
+            .ok = req->items[i].ok,
+            .site_failures = req->items[i].site_failures,
+            .last_error = req->items[i].last_error,
+            .silence_ms = req->items[i].silence_ms,
+            .reach = req->items[i].reach,
+            .silence_all = req->items[i].silence_all,
+            .urgent = req->items[i].urgent,
+        };
+    }
+    g->out = out;
+    sched_gate_request(g->gate, now, holder_of(lane), lane->boot_id, req->gate_epoch, req->t_seq, req->full, wants, n);
+    g->out = NULL;
+    pr_free(wants);
+}
+
+/* SM_LIMIT_NR: no mail is held back by a limit, or an operator has suspended it. */
+static enum sm_limit limit_of(const struct gate_path_info *p)
+{
+    if (p->stopped)
+        return SM_LIMIT_NR;
+    if (p->wants > p->window)
+        return p->window < p->limit ? SM_LIMIT_BACKOFF : SM_LIMIT_CONNECTIONS;
+    return p->rated && p->wants > p->open ? SM_LIMIT_RATE : SM_LIMIT_NR;
+}
+
+/* Adds the destinations from *cursor on (0: the first) to *ret, at most *looks of them. True: these were the last; else *cursor
+ * is where to go on. *looks is lowered by what was counted. */
+static bool server_count(struct gate_server *g, const struct pr_metrics *m, uint32_t *cursor, size_t *looks,
+                        struct gate_counts *ret, struct pr_now now)
+{
+    struct gate_path_info page[64];
+    while (*looks > 0) {
+        size_t n = sched_gate_path_list(g->gate, now, cursor, page, PR_MIN(PR_ARRAY_LEN(page), *looks));
+        *looks -= n;
+        for (size_t i = 0; i < n; i++) {
+            ret->normal += page[i].state == GATE_NORMAL && !page[i].stopped;
+            bool suspended = page[i].stopped || page[i].state == GATE_SUSPENDED;
+            ret->suspended += suspended;
+            ret->backoff += page[i].state != GATE_NORMAL && !suspended;
+            uint32_t wants = PR_MIN(page[i].wants, page[i].window);
+            if (wants > 0)
+                ret->wants[pr_pool_label(g->set->config, m, page[i].pool)] += wants;
+            enum sm_limit limit = limit_of(&page[i]);
+            if (limit != SM_LIMIT_NR)
+                ret->throttled[limit][pr_provider_label(g->set->config, m, page[i].destination)]++;
+        }
+        if (*cursor == 0)
+            return true;
+    }
+    return false;
+}
+
+static void server_tick(struct gate_server *g, struct pr_now now, struct bus_post *out)
+{
+    bool limits = sched_suspensions_next(&g->limits) <= now.mono.ms;
+    if (sched_gate_deadline(g->gate).ms > now.mono.ms && !limits)
+        return;
+    g->out = out;
+    g->limits.now_ms = now.mono.ms;
+    if (limits)
+        sched_gate_limits_changed(g->gate, now);
+    sched_gate_tick(g->gate, now);
+    g->out = NULL;
+}
+
+/* Applies the suspensions listed in the post, and ends them. */
+static void server_suspend(struct gate_server *g, const struct bus_post *p, struct pr_now now)
+{
+    static const enum gate_stop stops[SUSPENSION_SCOPE_NR] = {
+        [SUSPENSION_DESTINATION] = GATE_STOP_DESTINATION,
+        [SUSPENSION_SOURCE] = GATE_STOP_SOURCE,
+        [SUSPENSION_PROVIDER] = GATE_STOP_PROVIDER,
+    };
+    for (size_t i = 0; i < p->n_suspends; i++) {
+        const struct bus_suspend *x = &p->suspends[i];
+        pr_assert(x->scope != SUSPENSION_TENANT);
+        if (x->until.ms == 0)
+            sched_gate_resume(g->gate, now, stops[x->scope], pr_slice_str(x->name));
+        else
+            sched_gate_suspend(g->gate, now, stops[x->scope], pr_slice_str(x->name), x->until);
+    }
+    if (p->limits != NULL) {
+        struct suspensions old = g->limits;
+        g->limits = *p->limits;
+        *p->limits = old; /* freed with the post */
+        sched_gate_limits_changed(g->gate, now);
+    }
+}
+
+/* Applies the silences listed in the post: new paths begin with them. Those that are over end now. */
+static void server_silence(struct gate_server *g, const struct bus_post *p, struct pr_now now)
+{
+    size_t it = 0;
+    bool rates = false;
+    for (const struct silence *x; p->silences != NULL && (x = sched_silences_next(p->silences, &it)) != NULL;) {
+        rates = rates || x->heed.how == MAIL_HEED_SLOW;
+        if (x->until_ms > 0) {
+            sched_silences_put(&g->silences, x);
+            continue;
+        }
+        sched_silences_remove(&g->silences, x);
+        if (x->heed.how == MAIL_HEED_SLOW)
+            continue;
+        if (x->about == MAIL_SILENCE_SITE)
+            (void)sched_gate_flush(g->gate, now, x->destination);
+        else
+            sched_gate_flush_path(g->gate, now, x->destination, x->name);
+    }
+    if (rates)
+        sched_gate_limits_changed(g->gate, now);
+}
+
+static void copy_text(char *out, size_t size, struct pr_slice in)
+{
+    size_t n = PR_MIN(in.len, size - 1);
+    if (n > 0)
+        memcpy(out, in.ptr, n);
+    out[n] = '\0';
+}
+
+static size_t server_view(struct gate_server *g, struct bus_gate_view *out, size_t max, struct pr_now now)
+{
+    struct gate_path_info page[64];
+    uint32_t cursor = 0;
+    size_t n = 0;
+    do {
+        size_t got = sched_gate_path_list(g->gate, now, &cursor, page, PR_MIN(PR_ARRAY_LEN(page), max - n));
+        for (size_t i = 0; i < got; i++, n++) {
+            copy_text(out[n].destination, sizeof out[n].destination, page[i].destination);
+            copy_text(out[n].source, sizeof out[n].source, page[i].pool);
+            copy_text(out[n].state, sizeof out[n].state, pr_slice_str(sched_gate_state_names[page[i].state]));
+            copy_text(out[n].last_error, sizeof out[n].last_error, page[i].last_error);
+            out[n].connections = page[i].open;
+            out[n].limit = page[i].limit;
+            out[n].wants = page[i].wants;
+            out[n].window = page[i].window;
+            out[n].stopped = page[i].stopped;
+            out[n].rated = page[i].rated;
+            out[n].suspended_ms = page[i].state == GATE_SUSPENDED ? page[i].left_ms : 0;
+        }
+    } while (cursor != 0 && n < max);
+    return n;
+}
+
+/* ---- all gates ---- */
 
 struct gate_set *sched_gate_set_new(const struct bus_server_options *o)
 {
@@ -36,7 +381,7 @@ void sched_gate_set_free(struct gate_set *s)
     if (s == NULL)
         return;
     for (uint32_t i = 0; i < s->n_shards; i++)
-        sched_gate_server_free(s->gates[i]);
+        server_free(s->gates[i]);
     pr_config_unref(s->config);
     pr_free(s);
 }
@@ -49,31 +394,20 @@ void sched_gate_set_config(struct gate_set *s, struct pr_config *config, struct 
     s->config = pr_config_ref(config);
     for (uint32_t i = 0; i < s->n_shards; i++)
         if (s->gates[i] != NULL)
-            sched_gate_server_config(s->gates[i], config, now);
+            sched_gate_limits_changed(s->gates[i]->gate, now);
 }
 
 void sched_gate_set_lead(struct gate_set *s, const struct bus_post *lead, struct pr_now now)
 {
-    struct gate_server_options o = {
-        .config = s->config,
-        .log = s->log,
-        .shard = lead->shard,
-        .n_shards = s->n_shards,
-        .term = lead->term,
-        .to_shard = s->to_shard,
-        .data = s->data,
-        .members = lead->members,
-        .n_members = lead->n_members,
-    };
     sched_gate_set_end(s, lead->shard);
-    s->gates[lead->shard] = sched_gate_server_new(&o, pr_random_seed(), now);
-    sched_gate_server_suspend(s->gates[lead->shard], lead, now, NULL);
-    sched_gate_server_silence(s->gates[lead->shard], lead, now, NULL);
+    s->gates[lead->shard] = server_new(s, lead, now);
+    server_suspend(s->gates[lead->shard], lead, now);
+    server_silence(s->gates[lead->shard], lead, now);
 }
 
 void sched_gate_set_end(struct gate_set *s, uint32_t shard)
 {
-    sched_gate_server_free(s->gates[shard]);
+    server_free(s->gates[shard]);
     s->gates[shard] = NULL;
 }
 
@@ -81,17 +415,26 @@ bool sched_gate_set_lane_up(struct gate_set *s, uint32_t shard, uint64_t term, c
                             struct pr_now now)
 {
     struct gate_server *g = s->gates[shard];
-    if (g == NULL || sched_gate_server_term(g) != term)
+    if (g == NULL || sched_gate_epoch(g->gate) != term)
         return false;
-    sched_gate_server_lane_up(g, lane, now);
+    pr_free(pr_map_put(&g->lanes, holder_of(lane), pr_memdup(lane, sizeof *lane)));
+    sched_gate_lane_up(g->gate, now, holder_of(lane), lane->boot_id);
     return true;
+}
+
+/* True if the gate has heard of this connection of the lane. */
+static bool knows(const struct gate_server *g, const struct lane_facts *lane)
+{
+    const struct lane_facts *l = pr_map_get(&g->lanes, holder_of(lane));
+    return l != NULL && l->lane_id == lane->lane_id;
 }
 
 void sched_gate_set_lane_down(struct gate_set *s, const struct lane_facts *lane)
 {
+    /* The sockets may still exist on the other side, so do not take back the slots: the lease ends by itself. */
     for (uint32_t i = 0; i < s->n_shards; i++)
-        if (s->gates[i] != NULL)
-            sched_gate_server_lane_down(s->gates[i], lane);
+        if (s->gates[i] != NULL && knows(s->gates[i], lane))
+            pr_free(pr_map_del(&s->gates[i]->lanes, holder_of(lane)));
 }
 
 int sched_gate_set_request(struct gate_set *s, const struct lane_facts *lane, const struct wire_gate_req *req,
@@ -100,9 +443,9 @@ int sched_gate_set_request(struct gate_set *s, const struct lane_facts *lane, co
     struct gate_server *g = req->shard < s->n_shards ? s->gates[req->shard] : NULL;
     if (g == NULL)
         return PR_ENOTFOUND;
-    if (!sched_gate_server_knows(g, lane))
+    if (!knows(g, lane))
         return PR_EAGAIN;
-    sched_gate_server_request(g, lane, req, now, out);
+    server_request(g, lane, req, now, out);
     return 0;
 }
 
@@ -125,7 +468,7 @@ static void count(struct gate_set *s, struct pr_now now)
     size_t looks = COUNT_LOOKS;
     for (; s->counting < s->n_shards; s->counting++, s->cursor = 0)
         if (s->gates[s->counting] != NULL &&
-            !sched_gate_server_count(s->gates[s->counting], s->metrics, &s->cursor, &looks, &s->sums, now))
+            !server_count(s->gates[s->counting], s->metrics, &s->cursor, &looks, &s->sums, now))
             return;
     tell_counts(s, &s->sums);
     s->sums = (struct gate_counts){0};
@@ -136,7 +479,7 @@ void sched_gate_set_tick(struct gate_set *s, struct pr_now now, struct bus_post 
 {
     for (uint32_t i = 0; i < s->n_shards; i++)
         if (s->gates[i] != NULL)
-            sched_gate_server_tick(s->gates[i], now, out);
+            server_tick(s->gates[i], now, out);
     if (pr_mono_since(now.mono, s->counted) < COUNT_EVERY_MS)
         return;
     s->counted = now.mono;
@@ -145,23 +488,33 @@ void sched_gate_set_tick(struct gate_set *s, struct pr_now now, struct bus_post 
 
 void sched_gate_set_flush(struct gate_set *s, const char *destination, struct pr_now now, struct bus_post *out)
 {
-    for (uint32_t i = 0; i < s->n_shards; i++)
-        if (s->gates[i] != NULL)
-            sched_gate_server_flush(s->gates[i], destination, now, out);
+    for (uint32_t i = 0; i < s->n_shards; i++) {
+        struct gate_server *g = s->gates[i];
+        if (g == NULL)
+            continue;
+        g->out = out;
+        (void)sched_gate_flush(g->gate, now, pr_slice_str(destination));
+        if (destination != NULL)
+            (void)sched_gate_flush(g->gate, now, pr_config_destination(s->config, pr_slice_str(destination)));
+        g->out = NULL;
+    }
 }
 
-void sched_gate_set_suspend(struct gate_set *s, const struct bus_post *p, struct pr_now now, struct bus_post *out)
+void sched_gate_set_post(struct gate_set *s, const struct bus_post *p, struct pr_now now, struct bus_post *out)
 {
     struct gate_server *g = s->gates[p->shard];
-    if (g != NULL && sched_gate_server_term(g) == p->term)
-        (p->kind == BUS_POST_SILENCE ? sched_gate_server_silence : sched_gate_server_suspend)(g, p, now, out);
-}
-
-void sched_gate_set_records(struct gate_set *s, const struct bus_post *p, struct pr_now now, struct bus_post *out)
-{
-    struct gate_server *g = s->gates[p->shard];
-    if (g != NULL && sched_gate_server_term(g) == p->term)
-        sched_gate_server_records(g, p, now, out);
+    if (g == NULL || sched_gate_epoch(g->gate) != p->term)
+        return;
+    g->out = out;
+    if (p->kind == BUS_POST_KEEP)
+        sched_gate_keep(g->gate, now, p->held, p->n_held, p->covered);
+    else if (p->kind == BUS_POST_RECORDED)
+        sched_gate_recorded(g->gate, now, p->ok);
+    else if (p->kind == BUS_POST_SILENCE)
+        server_silence(g, p, now);
+    else
+        server_suspend(g, p, now);
+    g->out = NULL;
 }
 
 size_t sched_gate_set_view(struct gate_set *s, struct bus_gate_view *out, size_t max, struct pr_now now)
@@ -169,6 +522,6 @@ size_t sched_gate_set_view(struct gate_set *s, struct bus_gate_view *out, size_t
     size_t n = 0;
     for (uint32_t i = 0; i < s->n_shards && n < max; i++)
         if (s->gates[i] != NULL)
-            n += sched_gate_server_view(s->gates[i], out + n, max - n, now);
+            n += server_view(s->gates[i], out + n, max - n, now);
     return n;
 }

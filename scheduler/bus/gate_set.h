@@ -27,11 +27,10 @@ void sched_gate_set_lane_down(struct gate_set *s, const struct lane_facts *lane)
 PR_MUST_USE int sched_gate_set_request(struct gate_set *s, const struct lane_facts *lane,
                                        const struct wire_gate_req *req, struct pr_now now, struct bus_post *out);
 void sched_gate_set_tick(struct gate_set *s, struct pr_now now, struct bus_post *out);
+/* "Retry now": probes suspended destinations at once. destination: its name, or a domain that is sent there; NULL: all. */
 void sched_gate_set_flush(struct gate_set *s, const char *destination, struct pr_now now, struct bus_post *out);
-/* Does nothing if this node has no gate of that shard and term. */
-void sched_gate_set_suspend(struct gate_set *s, const struct bus_post *p, struct pr_now now, struct bus_post *out);
-/* BUS_POST_KEEP and BUS_POST_RECORDED; does nothing if this node has no gate of that shard and term. */
-void sched_gate_set_records(struct gate_set *s, const struct bus_post *p, struct pr_now now, struct bus_post *out);
+/* BUS_POST_SUSPEND, _SILENCE, _KEEP and _RECORDED; does nothing if this node has no gate of that shard and term. */
+void sched_gate_set_post(struct gate_set *s, const struct bus_post *p, struct pr_now now, struct bus_post *out);
 size_t sched_gate_set_view(struct gate_set *s, struct bus_gate_view *out, size_t max, struct pr_now now);
 
 #endif

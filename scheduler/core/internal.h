@@ -365,8 +365,6 @@ void sched_credit_give_back(struct sched *s, struct job *j);
 /* Returns the job to its flow as ready. */
 void sched_job_release(struct sched *s, struct job *j, bool lost);
 
-/* lane.c */
-struct lane *sched_lane_get(struct sched *s, uint64_t holder);
 /* Releases jobs whose hold time is over, and forgets lanes without connection and jobs. */
 void sched_lanes_expire(struct sched *s);
 void sched_refused_wake(struct sched *s);

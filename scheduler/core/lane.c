@@ -18,7 +18,8 @@ static void hold(const struct sched *s, struct lane *l)
     l->tickets_until = pr_mono_add(s->now.mono, QUOTA_LOAN_MS - NOTICED_MS);
 }
 
-struct lane *sched_lane_get(struct sched *s, uint64_t holder)
+/* lane.c */
+static struct lane *sched_lane_get(struct sched *s, uint64_t holder)
 {
     struct lane *l = pr_map_get(&s->lanes_by_holder, holder);
     if (l != NULL)

@@ -7,7 +7,6 @@
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/events/position.h"
 #include "scheduler/shard/shard_damage.h"
-#include "scheduler/shard/reports/shard_suppress.h"
 
 enum { STEPS = 32 };
 

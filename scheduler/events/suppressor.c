@@ -13,7 +13,6 @@
 #include "common/delivery/replies/replies.h"
 #include "scheduler/events/event_json.h"
 #include "scheduler/events/position.h"
-#include "scheduler/shard/reports/shard_suppress.h"
 
 enum {
     PAUSE_MS = 100,

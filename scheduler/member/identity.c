@@ -11,7 +11,6 @@
 #include "common/base/alloc.h"
 #include "common/base/hex.h"
 #include "common/sys/file.h"
-#include "common/base/map.h"
 
 enum { FILE_MAX = 256 * 1024 };
 static const char head[] = "postrider-identity 1\n";
@@ -23,7 +22,7 @@ void sched_identity_fini(struct identity *id)
     *id = (struct identity){0};
 }
 
-static char *path_of(const char *dir, const char *name)
+char *sched_path_in(const char *dir, const char *name)
 {
     struct pr_buf b = {0};
     pr_buf_printf(&b, "%s/%s", dir, name);
@@ -51,7 +50,7 @@ static void print(const struct identity *id, struct pr_buf *b)
 int sched_identity_save(const char *dir, const struct identity *id, struct pr_buf *reterr)
 {
     struct pr_buf text = {0};
-    char *path = path_of(dir, "identity");
+    char *path = sched_path_in(dir, "identity");
     print(id, &text);
     int err = pr_file_replace(dir, "identity", 0640, pr_buf_slice(&text));
     int rc = err == 0 ? 0 : identity_fail(reterr, PR_EIO, path, strerror(err));
@@ -127,7 +126,7 @@ int sched_identity_load(const char *dir, struct identity *ret, struct pr_buf *re
 {
     struct pr_buf text = {0};
     struct identity id = {0};
-    char *path = path_of(dir, "identity");
+    char *path = sched_path_in(dir, "identity");
     int err = pr_file_read(path, FILE_MAX, &text);
     int rc = err == 0 ? 0 : err == ENOENT ? PR_ENOTFOUND : identity_fail(reterr, PR_EIO, path, strerror(err));
     if (rc == 0 && (rc = parse(pr_buf_slice(&text), &id)) != 0) {

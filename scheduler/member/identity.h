@@ -23,4 +23,7 @@ PR_MUST_USE int sched_identity_load(const char *dir, struct identity *ret, struc
 PR_MUST_USE int sched_identity_save(const char *dir, const struct identity *id, struct pr_buf *reterr);
 void sched_identity_fini(struct identity *id);
 
+/* "dir/name"; the caller frees it. */
+char *sched_path_in(const char *dir, const char *name);
+
 #endif

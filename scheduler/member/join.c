@@ -5,8 +5,6 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/base/map.h"
-#include "common/base/rng.h"
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
 
@@ -239,9 +237,8 @@ static void on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg)
 {
     struct other *o = data;
     struct join *j = o->join;
-    struct pr_arena arena;
+    struct pr_arena arena = {0};
     struct wire_msg m;
-    pr_arena_init(&arena);
     if (!j->stopping && !j->failed && bus == o->bus &&
         pr_wire_decode(pr_bus_msg_header(msg), pr_bus_msg_payload(msg), &arena, &m) == 0 && m.type == WIRE_JOIN_OK)
         on_reply(j, o, &m.join_ok, &arena);
@@ -252,8 +249,7 @@ static void on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg)
 static void ask(struct join *j)
 {
     struct pr_buf header = {0};
-    struct pr_arena arena;
-    pr_arena_init(&arena);
+    struct pr_arena arena = {0};
     struct wire_member me = sched_join_member(self_node(j), 0, j->o.identity->incarnation, &arena);
     struct wire_msg m = {.type = WIRE_JOIN,
                          .join = {.name = me.name,

@@ -1,5 +1,3 @@
-#include "scheduler/node/books.h"
-
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/shard/shard_damage.h"

@@ -18,26 +18,17 @@
 #include "common/sys/clock.h"
 #include "common/daemon/logfd.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/rules.h"
 #include "scheduler/events/retention.h"
-#include "scheduler/node/books.h"
 #include "scheduler/state/metrics.h"
 #include "scheduler/state/silence_book.h"
 #include "scheduler/state/stop_book.h"
 
 enum { SECOND_MS = 1000, LEAVE_MS = 5000, LEAVE_LOOK_MS = 20, HTTP_THREADS = 4, HTTP_WORKERS = 16 };
 
-static char *path_in(const char *dir, const char *name)
-{
-    struct pr_buf b = {0};
-    pr_buf_printf(&b, "%s/%s", dir, name);
-    return pr_buf_steal(&b, NULL);
-}
-
 static int take_lock(struct node *n, const char *dir)
 {
     char holder[32] = "";
-    char *path = path_in(dir, "scheduler.lock");
+    char *path = sched_path_in(dir, "scheduler.lock");
     n->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0640);
     if (n->lock_fd < 0) {
         pr_error(n->log, "lock_failed", PR_S("path", path), PR_S("error", strerror(errno)));
@@ -165,7 +156,7 @@ static void configure_shards(struct node *n)
 
 static char *make_directory(struct node *n)
 {
-    char *dir = path_in(n->config->data_dir, "queue");
+    char *dir = sched_path_in(n->config->data_dir, "queue");
     if (mkdir(dir, 0750) == 0 || errno == EEXIST)
         return dir;
     pr_error(n->log, "mkdir_failed", PR_S("path", dir), PR_S("error", strerror(errno)));

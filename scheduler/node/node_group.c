@@ -12,9 +12,7 @@
 #include "common/sys/clock.h"
 #include "common/sys/in_hand.h"
 #include "common/wire/version.h"
-#include "scheduler/state/metrics.h"
 #include "scheduler/api/context.h"
-#include "scheduler/node/books.h"
 
 static bool clustered(const struct node *n)
 {
@@ -61,8 +59,7 @@ static void found_alone(struct node *n, uint32_t shards)
                              .n_shards = shards,
                              .members = &m,
                              .n = 1};
-    struct pr_arena arena;
-    pr_arena_init(&arena);
+    struct pr_arena arena = {0};
     if (clustered(n)) {
         m = sched_join_member(&n->config->cluster.nodes[n->config->cluster.self], 1, me->incarnation, &arena);
         c.feature_level = WIRE_FEATURE_LEVEL;

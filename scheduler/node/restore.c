@@ -32,13 +32,6 @@ static int restore_fail(int code, const char *what, const char *why)
     return code;
 }
 
-static char *path_of(const char *dir, const char *name)
-{
-    struct pr_buf b = {0};
-    pr_buf_printf(&b, "%s/%s", dir, name);
-    return pr_buf_steal(&b, NULL);
-}
-
 /* ---- files ---- */
 
 static int remove_one(const char *path, const struct stat *st, int kind, struct FTW *at)
@@ -69,7 +62,7 @@ static bool copy_bytes(int in, int out, char *piece)
 
 static int copy_file(const char *from_dir, const char *to_dir, const char *name, char *piece)
 {
-    char *from = path_of(from_dir, name), *to = path_of(to_dir, name);
+    char *from = sched_path_in(from_dir, name), *to = sched_path_in(to_dir, name);
     int in = open(from, O_RDONLY | O_CLOEXEC | O_NOFOLLOW), out = -1;
     if (in >= 0)
         out = open(to, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640);
@@ -117,7 +110,7 @@ static char *shard_dir(const char *dir, uint32_t shard)
 {
     char name[16];
     (void)snprintf(name, sizeof name, "shard-%02u", shard);
-    return path_of(dir, name);
+    return sched_path_in(dir, name);
 }
 
 static uint32_t count_shards(const char *backup, uint64_t *ret_bytes)
@@ -139,7 +132,7 @@ static uint32_t count_shards(const char *backup, uint64_t *ret_bytes)
 static int adopt_shard(const char *backup, const char *queue, uint32_t shard, uint64_t *ret_next_event)
 {
     char *from = shard_dir(backup, shard), *to = shard_dir(queue, shard);
-    char *copy = path_of(to, "restored"), *db = path_of(to, "db");
+    char *copy = sched_path_in(to, "restored"), *db = sched_path_in(to, "db");
     struct pr_buf error = {0};
     int rc = make_dir(to);
     if (rc == 0)
@@ -159,7 +152,7 @@ static int limit_positions(void *end, struct stage *state, struct cmd_batch *bat
 
 static int restore_shard(const char *queue, uint32_t shard, struct event_position *end)
 {
-    char *to = shard_dir(queue, shard), *db = path_of(to, "db"), *log = path_of(to, "log");
+    char *to = shard_dir(queue, shard), *db = sched_path_in(to, "db"), *log = sched_path_in(to, "log");
     struct raft_seed_result result;
     struct pr_buf error = {0};
     const struct raft_seed s = {.db = db, .log = log, .node = 1, .now_ms = pr_clock_now().wall.ms, .amend = limit_positions, .data = end};
@@ -181,8 +174,7 @@ static int write_identity(const struct pr_config *c, const char *dir, uint32_t s
     struct identity me = {.incarnation = pr_random_seed() | 1, .cluster_id = pr_random_seed() | 1, .id = 1, .started = true};
     struct wire_member m = {.id = 1, .name = pr_slice_str(c->hostname), .voter = true, .founder = true};
     struct pr_buf error = {0};
-    struct pr_arena arena;
-    pr_arena_init(&arena);
+    struct pr_arena arena = {0};
     if (clustered)
         m = sched_join_member(&c->cluster.nodes[c->cluster.self], 1, me.incarnation, &arena);
     m.incarnation = me.incarnation;
@@ -219,7 +211,7 @@ static int restore(const struct pr_config *c, const char *backup)
 {
     uint64_t bytes;
     uint32_t shards = count_shards(backup, &bytes);
-    char *queue = path_of(c->data_dir, "queue"), *temp = path_of(c->data_dir, "queue.restoring");
+    char *queue = sched_path_in(c->data_dir, "queue"), *temp = sched_path_in(c->data_dir, "queue.restoring");
     int rc = shards == 0 ? restore_fail(EXIT_FAILED, backup, "there is no backup here") : check_empty(queue);
     if (rc == 0)
         rc = check_room(c->data_dir, bytes);

@@ -23,7 +23,6 @@
 #include "scheduler/shard/shard_results.h"
 #include "scheduler/shard/shard_stats.h"
 #include "scheduler/shard/shard_takeover.h"
-#include "scheduler/state/stop_book.h"
 #include "scheduler/storage/store/kv_rocks.h"
 
 /* When a message makes deliverers fail, a deliverer identifies it after three failures. The limit is higher, because

@@ -1,5 +1,4 @@
 /* The answer to a callout becomes a note for the ingress nodes. */
-#include "scheduler/shard/shard_callouts.h"
 
 #include "common/mail/callout.h"
 #include "scheduler/shard/shard_notes.h"

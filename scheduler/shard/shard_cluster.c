@@ -243,7 +243,6 @@ static void replace_lost(struct shard *s)
         s->map == NULL || s->cluster->map_open || s->cluster->changing || s->cluster->edit != NULL)
         return;
     struct admin_request *r = sched_admin_request_new(ADMIN_CLUSTER);
-    pr_arena_init(&r->edit_arena);
     const struct wire_member *lost = find_lost(s, &r->edit_arena);
     if (lost != NULL) {
         r->cluster.edit = (struct cluster_edit){.op = CLUSTER_REPLACE, .name = lost->name, .joining = *lost};

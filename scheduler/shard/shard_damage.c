@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 
-#include "common/base/alloc.h"
 #include "common/net/problems.h"
 #include "scheduler/shard/shard_parts.h"
 

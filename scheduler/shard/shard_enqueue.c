@@ -5,7 +5,6 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/mail/address.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/reports/shard_events.h"
 #include "scheduler/shard/reports/shard_expanded.h"

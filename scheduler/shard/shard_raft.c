@@ -1,7 +1,6 @@
 /* The shard's Raft host: its start, and the frames to and from the replicas on other nodes. */
 #include "scheduler/shard/shard_raft.h"
 
-#include "common/base/alloc.h"
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/limits/shard_walls.h"
 #include "scheduler/shard/shard_batch.h"

@@ -12,7 +12,7 @@
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/reports/shard_reports.h"
 #include "scheduler/shard/shard_batch.h"
-#include "scheduler/shard/shard_callouts.h"
+#include "scheduler/shard/shard_notes.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_parts.h"

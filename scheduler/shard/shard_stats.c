@@ -82,7 +82,32 @@ static void look_for_oldest(struct shard *s)
         s->stats->ready_age_ms = s->stats->oldest_due < now_ms ? now_ms - s->stats->oldest_due : 0;
 }
 
-static void tell_providers(struct shard *s) { sched_shard_providers_tell(s, s->stats->told_providers); }
+_Static_assert((int)PR_PROVIDER_LABELS < (int)SCHED_GROUPS_MAX, "a group for each label");
+
+unsigned sched_shard_provider_of(void *data, struct pr_slice destination)
+{
+    const struct shard *s = data;
+    return pr_provider_label(s->config, s->o.metrics, destination);
+}
+
+static void tell(struct shard *s, unsigned provider, unsigned state, uint64_t now, int64_t *told)
+{
+    if ((int64_t)now != *told)
+        pr_metric_add(s->o.metrics, SM_QUEUE_BY_PROVIDER, provider, state, 0, (int64_t)now - *told);
+    *told = (int64_t)now;
+}
+
+/* The core keeps the sums of its shard. Their changes are added to the metrics, which hold the total of all shards of the process. */
+static void tell_providers(struct shard *s)
+{
+    for (unsigned i = 0; i <= PR_PROVIDER_LABELS; i++) {
+        struct sched_group_info g = {0};
+        if (s->leading)
+            g = sched_group_rows(s->sched, i);
+        tell(s, i, 0, g.ready, &s->stats->told_providers[i][0]);
+        tell(s, i, 1, g.scheduled, &s->stats->told_providers[i][1]);
+    }
+}
 
 static void watch(struct shard *s)
 {

@@ -8,8 +8,6 @@ void sched_shard_update_view(struct shard *s);
 /* The Raft host has started. stored: the last entry that the store had before. */
 void sched_shard_note_replay(struct shard *s, uint64_t stored);
 
-/* limits/shard_providers.c. told: for each label, what the metrics have of ready and of scheduled mail. */
-void sched_shard_providers_tell(struct shard *s, int64_t told[][2]);
 /* The label of the destination's provider: struct sched_actions.group. */
 unsigned sched_shard_provider_of(void *data, struct pr_slice destination);
 

@@ -12,7 +12,6 @@
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_parts.h"
-#include "scheduler/state/source_book.h"
 
 enum { LEASE_SCAN_ROWS = 1024 };
 

@@ -9,8 +9,7 @@ void sched_shard_post_free(struct sched_shard_post *p)
     pr_arena_fini(&p->arena);
     if (p->bus_msg != NULL)
         pr_bus_msg_free(p->bus_msg);
-    if (p->config != NULL)
-        pr_config_unref(p->config);
+    pr_config_unref(p->config);
     if (p->frame != NULL)
         pr_peer_frame_free(p->frame);
     pr_free(p->held);
@@ -41,8 +40,7 @@ void sched_bus_post_free(struct bus_post *p)
         return;
     while ((n = pr_list_pop_front(&p->out)) != NULL)
         bus_out_free(pr_list_entry(n, struct bus_out, link));
-    if (p->config != NULL)
-        pr_config_unref(p->config);
+    pr_config_unref(p->config);
     pr_free(p->destination);
     for (size_t i = 0; i < p->n_suspends; i++)
         pr_free(p->suspends[i].name);

@@ -4,10 +4,9 @@
 #include "scheduler/shard/admin/shard_admin.h"
 
 #include "common/base/alloc.h"
+#include "common/mail/routing_key.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/admin/shard_listing.h"
-#include "scheduler/shard/admin/shard_replace.h"
-#include "scheduler/shard/admin/shard_routed.h"
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_silence.h"
 #include "scheduler/shard/limits/shard_sites.h"
@@ -21,7 +20,6 @@
 #include "scheduler/shard/shard_cluster.h"
 #include "scheduler/shard/shard_notes.h"
 #include "scheduler/shard/shard_timing.h"
-#include "scheduler/state/readdress.h"
 
 enum { OPEN_MAX = 512, BOUNCES_OPEN_MAX = 32 };
 
@@ -163,10 +161,41 @@ static void read_state(struct shard *s, struct admin_request *r)
     sched_shard_admin_finish(r, rc);
 }
 
+enum { LISTED_MAX = 64 }; /* further ones are flushed too, but a suspended one is not probed early */
+
+static void list_destination(struct admin_request *r, struct pr_slice destination)
+{
+    for (size_t i = 0; i < r->n_sites; i++)
+        if (pr_slice_eq(r->sites[i].destination, destination))
+            return;
+    if (r->sites == NULL)
+        r->sites = pr_arena_alloc(&r->edit_arena, LISTED_MAX * sizeof *r->sites);
+    if (r->n_sites < LISTED_MAX)
+        r->sites[r->n_sites++] = (struct admin_site){pr_slice_str(r->destination), pr_arena_dup(&r->edit_arena, destination)};
+}
+
+/* Flushes the mail for r->destination that a route or a transport takes to other destinations, and lists those in r->sites.
+ * site: what the caller flushes itself, or NULL. Returns the number of messages. */
+static uint64_t flush_routed(struct shard *s, struct admin_request *r, const struct site_domain *site)
+{
+    struct pr_slice domain = pr_slice_str(r->destination);
+    uint64_t n = 0;
+    size_t it = 0;
+    for (const struct flow_entry *f; domain.len > 0 && (f = pr_map_next(&s->flow_ids, &it, NULL)) != NULL;) {
+        if (!pr_slice_eq(pr_mail_key_domain(f->domain), domain) || (site != NULL ? f->home == site : pr_slice_eq_str(domain, f->destination)))
+            continue;
+        n += sched_flow_waiting(s->sched, f->flow_id);
+        list_destination(r, pr_slice_str(f->destination));
+        if (!r->dry_run)
+            sched_flush_flow(s->sched, sched_shard_now(s), f->flow_id);
+    }
+    return n;
+}
+
 static void flush(struct shard *s, struct admin_request *r)
 {
     const struct site_domain *d = sched_shard_site_domain(s, pr_slice_str(r->destination));
-    r->changed = sched_shard_routed_flush(s, r, d);
+    r->changed = flush_routed(s, r, d);
     if (d != NULL) {
         r->site = sched_shard_site_shared(d);
         r->changed += sched_shard_site_flush(s, d, r->dry_run);

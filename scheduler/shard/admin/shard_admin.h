@@ -2,8 +2,13 @@
 #ifndef PR_SCHEDULER_SHARD_SHARD_ADMIN_H
 #define PR_SCHEDULER_SHARD_SHARD_ADMIN_H
 
-#include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/shard_batch.h"
 
 void sched_shard_on_admin(struct shard *s, struct admin_request *r);
+
+/* shard_replace.c: proposes the command of ADMIN_REDIRECT or ADMIN_REQUEUE with this waiter.
+ * PR_EAGAIN: the message is being delivered. */
+PR_MUST_USE int sched_shard_replace(struct shard *s, const struct admin_request *r, uint64_t msg_id,
+                                    const struct waiter_ops *ops, const void *data);
 
 #endif

@@ -2,9 +2,8 @@
  * make of the present ones (requeue). Like a new message it gets sources, a lifetime and an immediate attempt; its id
  * and content stay. The command contains the state it was based on, which is checked when it is applied. So if a result
  * changes that state first, the operator only has to repeat the request. */
-#include "scheduler/shard/admin/shard_replace.h"
+#include "scheduler/shard/admin/shard_admin.h"
 
-#include "common/base/alloc.h"
 #include "common/conf/transport.h"
 #include "common/mail/address.h"
 #include "common/mail/gather.h"
@@ -143,13 +142,6 @@ static int route(const struct shard *s, const struct admin_request *r, const str
     return good ? 0 : PR_ECONFLICT;
 }
 
-static struct pr_slice keep(struct shard *s, struct pr_buf *b)
-{
-    struct pr_slice copy = pr_arena_dup(&s->turn, pr_buf_slice(b));
-    pr_buf_fini(b);
-    return copy;
-}
-
 static void encode_groups(struct shard *s, const struct mail_envelope *e, struct wire_enqueue_group *groups,
                           struct cmd_group *commands)
 {
@@ -157,7 +149,7 @@ static void encode_groups(struct shard *s, const struct mail_envelope *e, struct
         struct pr_buf b = {0};
         pr_wire_group_encode(&e->groups[i], &b);
         groups[i] = (struct wire_enqueue_group){
-            .domain = e->groups[i].domain, .encoded = keep(s, &b), .n_rcpts = (uint32_t)e->groups[i].n_rcpts};
+            .domain = e->groups[i].domain, .encoded = sched_shard_keep(s, &b), .n_rcpts = (uint32_t)e->groups[i].n_rcpts};
         commands[i] = (struct cmd_group){.domain = groups[i].domain,
                                          .encoded = groups[i].encoded,
                                          .n_rcpts = groups[i].n_rcpts};
@@ -177,7 +169,7 @@ static int propose(struct shard *s, const struct qread_msg *msg, const struct ma
     struct wire_enqueue_item it = {.tenant = e->tenant,
                                    .pool = e->pool,
                                    .class_ = e->class_,
-                                   .envelope = keep(s, &envelope),
+                                   .envelope = sched_shard_keep(s, &envelope),
                                    .groups = groups,
                                    .n_groups = e->n_groups};
     struct sched_times times = sched_shard_times(s, msg->envelope, msg->received_ms);

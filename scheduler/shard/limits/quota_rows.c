@@ -1,6 +1,5 @@
 #include "scheduler/shard/limits/quota_rows.h"
 
-#include "common/base/alloc.h"
 #include "common/conf/warmup.h"
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/shard_batch.h"

@@ -8,7 +8,6 @@
 
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
-#include "common/conf/load.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"

@@ -2,7 +2,6 @@
  * and commands that other threads have made. */
 #include "scheduler/shard/reports/shard_events.h"
 
-#include "common/base/alloc.h"
 #include "common/mail/evidence.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/reports/shard_suppress.h"

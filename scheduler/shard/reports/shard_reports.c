@@ -68,20 +68,11 @@ struct gather {
 
 static bool concerns(const struct gather *g, const struct mail_rcpt *r)
 {
+    bool ends = g->kind == CMD_REPORT_EXPIRE || g->kind == CMD_REPORT_RETURN;
+    if (r->status == MAIL_RCPT_PENDING)
+        return ends || g->kind == CMD_REPORT_DELAY;
     bool failed = (r->status == MAIL_RCPT_FAILED || r->status == MAIL_RCPT_EXPIRED) && !r->reported;
-    switch (g->kind) {
-    case CMD_REPORT_FAILURE:
-        return failed;
-    case CMD_REPORT_DELAY:
-        return r->status == MAIL_RCPT_PENDING;
-    case CMD_REPORT_EXPIRE:
-    case CMD_REPORT_RETURN:
-        return failed || r->status == MAIL_RCPT_PENDING;
-    case CMD_REPORT_NONE:
-    case CMD_REPORT_KIND_NR:
-        break;
-    }
-    return false;
+    return failed && (ends || g->kind == CMD_REPORT_FAILURE);
 }
 
 /* Writes a text for a recipient that fails without an answer that explains it. */
@@ -92,7 +83,6 @@ static void final_words(struct gather *g, struct mail_rcpt *r)
         return;
     if (g->kind == CMD_REPORT_EXPIRE) {
         r->status = MAIL_RCPT_EXPIRED; /* the result of the last attempt is reported with it */
-        return;
     } else if (g->kind == CMD_REPORT_RETURN) {
         pr_buf_str(&text, "returned by the postmaster");
         pr_buf_str(&text, g->reason.len == 0 ? "" : ": ");
@@ -100,11 +90,8 @@ static void final_words(struct gather *g, struct mail_rcpt *r)
         r->code = 0;
         r->remote = PR_SLICE_LIT("");
         r->enhanced = PR_SLICE_LIT("5.3.0");
-    } else {
-        return;
+        r->diagnostic = sched_shard_keep(g->s, &text);
     }
-    r->diagnostic = pr_arena_dup(&g->s->turn, pr_buf_slice(&text));
-    pr_buf_fini(&text);
 }
 
 static struct mail_rcpt *copy_rcpt(struct gather *g, const struct mail_rcpt *r)

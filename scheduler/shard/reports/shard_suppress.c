@@ -100,7 +100,8 @@ void sched_shard_suppress_group(struct shard *s, uint64_t msg_id, uint32_t group
     ret->like = (struct mail_suppress_query){.tenant = e.tenant, .list = e.list, .class_ = e.class_};
 }
 
-enum mail_cause sched_shard_suppress_cause(struct shard *s, const struct suppress_group *g, size_t index)
+/* MAIL_CAUSE_NR also for a recipient that is not pending. */
+static enum mail_cause sched_shard_suppress_cause(struct shard *s, const struct suppress_group *g, size_t index)
 {
     struct mail_suppress_query q = g->like;
     q.address = g->group.rcpts[index].address;

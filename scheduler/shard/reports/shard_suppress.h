@@ -26,8 +26,6 @@ struct suppress_group {
     struct mail_group group;         /* no recipients: it does not apply */
 };
 void sched_shard_suppress_group(struct shard *s, uint64_t msg_id, uint32_t group, struct suppress_group *ret);
-/* MAIL_CAUSE_NR also for a recipient that is not pending. */
-enum mail_cause sched_shard_suppress_cause(struct shard *s, const struct suppress_group *g, size_t index);
 bool sched_shard_suppress_any(struct shard *s, const struct suppress_group *g);
 
 #endif

@@ -3,7 +3,6 @@
  * A body is either inline (one chunk, under the message's id) or was uploaded in parts under an id of its own. The
  * upload's record in meta counts the parts; each part is stored only once, and a resent part is recognised by its
  * number. An upload that no ENQUEUE uses is dropped through its expq row. */
-#include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/plant.h"
 #include "scheduler/storage/queue/fsm_requests.h"

@@ -1,5 +1,4 @@
 /* fsm_events.c - writes the event log (event_rows.h) and the balances of tenants, in the entry that causes the events; EVENTS and HEARD. */
-#include "common/base/alloc.h"
 #include "common/base/endian.h"
 #include "scheduler/storage/queue/event_rows.h"
 #include "scheduler/storage/queue/fsm_internal.h"

@@ -2,7 +2,6 @@
  *
  * Two passes over the items, so that the command is done completely or not at all: 1. every item must be in the state
  * that its kind requires; 2. the DSN is queued, then the items are marked. Items of one group must be adjacent. */
-#include "common/base/alloc.h"
 #include "scheduler/storage/queue/fsm_internal.h"
 
 struct span {

@@ -3,7 +3,6 @@
  * DELIVERED counts from any attempt, because the mail has arrived whichever attempt sent it. Every other outcome counts
  * only from the attempt that holds the lease: a newer attempt makes older outcomes obsolete. A recipient that failed
  * but was not reported yet can still become delivered; a reported one stays failed. Its final event has been written then, and stays the only one. */
-#include "common/base/alloc.h"
 #include "scheduler/storage/queue/fsm_internal.h"
 
 struct outcome {

@@ -2,7 +2,6 @@
  *
  * Rows that have ended go a few at a time with each change, and many at a time with an item that names no recipient. Readers leave them out
  * until then. */
-#include "common/base/alloc.h"
 #include "scheduler/storage/queue/fsm_internal.h"
 #include "scheduler/storage/queue/suppress_row.h"
 
