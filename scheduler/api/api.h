@@ -100,6 +100,8 @@ void sched_api_config(void *data, const struct pr_http_request *req, struct pr_h
 void sched_api_config_reload(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_tls_reports(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_tls_reports_send(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+void sched_api_consumers(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+void sched_api_consumer_move(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_notes(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_note_forget(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_suppressions(void *data, const struct pr_http_request *req, struct pr_http_response *out);
@@ -118,6 +120,9 @@ struct json_t *sched_api_read_json(const struct pr_http_request *req, const char
  * refused, unless the action ends a suspension (`ends`). Returns 0, or an error reply has been made. */
 PR_MUST_USE int sched_api_destination_named(const struct pr_config *c, const char *text, bool ends, struct pr_buf *ret,
                                             struct pr_http_response *out);
+/* Reads a parameter of the query, if it is there: from 1 to max. False after an error reply with this code. */
+bool sched_api_number(const struct pr_http_request *req, const char *name, uint32_t max, uint32_t *value, const char *code,
+                      struct pr_http_response *out);
 /* The text of a member; "" if it is missing. */
 const char *sched_api_text(const struct json_t *object, const char *key);
 /* True if this node answers for the shard: it leads the shard, or there is no cluster. So clients that ask all nodes
@@ -185,13 +190,8 @@ void sched_api_error_reply(struct pr_http_response *out, int rc);
 /* The feature level that all members have (wire/version.h); 0 while one of them has not reported. Any thread. */
 uint32_t sched_api_cluster_level(struct node *n, const struct cluster_map *map);
 
-void sched_api_consumers(void *data, const struct pr_http_request *req, struct pr_http_response *out);
-void sched_api_consumer_move(void *data, const struct pr_http_request *req, struct pr_http_response *out);
-
-/* site_names.c: to which site or provider the domains with waiting mail belong, in the shards that this node leads.
- *
- * Owns: copies. Thread: one at a time. Errors: domains of a shard that does not answer are missing. */
-/* All zero is empty. */
+/* site_of.c: to which site or provider the domains with waiting mail belong, in the shards that this node leads.
+ * Domains of a shard that does not answer are missing. It owns copies; all zero is empty. */
 struct site_names {
     struct pr_map map; /* domain -> name */
     struct pr_arena arena;
@@ -201,19 +201,18 @@ void sched_site_names_read(struct site_names *names, struct node *n);
 struct pr_slice sched_site_names_of(const struct site_names *names, struct pr_slice destination);
 void sched_site_names_fini(struct site_names *names);
 
-/* warmups.c: the budgets of new sources (common/conf/warmup.h), read from the store of the shards that this node leads. Clients ask all nodes. */
-/* A JSON array; [] if the source is not new. */
+/* warmups.c: the budgets of new sources (common/conf/warmup.h), read from the store of the shards that this node leads. Clients ask all nodes.
+ * A JSON array; [] if the source is not new. */
 void sched_api_write_warmups(struct node *n, const struct pr_config *c, const struct pr_conf_source *s, struct pr_buf *out);
 /* Number of budgets that will not grow tomorrow. */
 int64_t sched_api_count_paused(struct node *n, const struct pr_config *c);
 
-/* problem_list.c: the problems of this node and of the processes connected to it, for /api/v1/status. Thread: any. */
-/* Appends a JSON array. */
+/* problem_list.c: the problems of this node and of the processes connected to it, for /api/v1/status. Appends a JSON array. */
 void sched_api_write_problems(struct node *n, struct pr_buf *out);
 
 /* forward.c: forwards a request of the admin API to another node of the cluster, or to the trial sink. The calling
- * thread of the HTTP server waits for the answer. The caller must have been checked. */
-/* Sends the same request without its `node`, with the caller's token. */
+ * thread of the HTTP server waits for the answer. The caller must have been checked.
+ * Sends the same request without its `node`, with the caller's token. */
 void sched_forward_to_node(struct node *n, const char *name, const struct pr_http_request *req,
                            const struct sched_api_caller *c, struct pr_http_response *out);
 /* GET /api/v1/inbox, /api/v1/inbox/N */

@@ -119,13 +119,10 @@ static bool read_position(struct event_shards shards, const struct pr_http_reque
 
 static bool read_filter(const struct pr_http_request *req, struct wish *w, struct pr_http_response *out)
 {
-    const char *limit = pr_http_query(req, "limit");
     w->tenant = pr_slice_str(pr_http_query(req, "tenant"));
     w->campaign = pr_slice_str(pr_http_query(req, "campaign"));
-    if (limit != NULL && (pr_parse_u32(pr_slice_str(limit), LIMIT_MAX, &w->limit) != 0 || w->limit == 0)) {
-        pr_http_error(out, 400, "invalid", "limit is a number from 1 to %d", LIMIT_MAX);
+    if (!sched_api_number(req, "limit", LIMIT_MAX, &w->limit, "invalid", out))
         return false;
-    }
     for (struct pr_slice rest = pr_slice_str(pr_http_query(req, "event")); rest.len > 0;) {
         enum mail_event kind = pr_mail_event_named(pr_slice_trim(pr_slice_cut(rest, ',', &rest)));
         w->kinds |= 1U << kind;

@@ -226,15 +226,6 @@ static int search(struct node *n, const struct wanted *wanted, const struct even
     return rc;
 }
 
-static bool read_number(const struct pr_http_request *req, const char *name, uint32_t max, uint32_t *value, struct pr_http_response *out)
-{
-    const char *text = pr_http_query(req, name);
-    bool good = text == NULL || (pr_parse_u32(pr_slice_str(text), max, value) == 0 && *value > 0);
-    if (!good)
-        pr_http_error(out, 400, "bad_query", "%s is a number from 1 to %u", name, max);
-    return good;
-}
-
 void sched_api_log_search(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
@@ -254,8 +245,10 @@ void sched_api_log_search(void *data, const struct pr_http_request *req, struct 
         sched_api_error_reply(out, PR_EUNAVAIL);
         return;
     }
-    if (!read_number(req, "limit", LIMIT_MAX, &w.limit, out) || !read_number(req, "scan", SCAN_MAX, &w.scan, out) ||
-        !read_number(req, "since_s", UINT32_MAX, &w.since_s, out) || (id.len > 0 && sched_api_parse_id(n, id, &w.shard, &w.msg_id, out) != 0))
+    if (!sched_api_number(req, "limit", LIMIT_MAX, &w.limit, "bad_query", out) ||
+        !sched_api_number(req, "scan", SCAN_MAX, &w.scan, "bad_query", out) ||
+        !sched_api_number(req, "since_s", UINT32_MAX, &w.since_s, "bad_query", out) ||
+        (id.len > 0 && sched_api_parse_id(n, id, &w.shard, &w.msg_id, out) != 0))
         return;
     if (w.msg_id == 0 && w.recipient.len + w.domain.len + w.sender.len + w.message_id.len + w.tenant.len + w.campaign.len == 0) {
         pr_http_error(out, 400, "bad_query", "recipient, domain, sender, message_id, tenant, campaign or id says what is looked for");

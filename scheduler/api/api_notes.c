@@ -25,13 +25,11 @@ static bool on_note(void *data, struct pr_slice key, struct pr_slice value, cons
 void sched_api_notes(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
-    const char *limit_text = pr_http_query(req, "limit"), *prefix = pr_http_query(req, "prefix");
+    const char *prefix = pr_http_query(req, "prefix");
     uint32_t limit = LIMIT;
     int rc = 0;
-    if (limit_text != NULL && (pr_parse_u32(pr_slice_str(limit_text), LIMIT_MAX, &limit) != 0 || limit == 0)) {
-        pr_http_error(out, 400, "invalid", "limit is a number from 1 to %d", LIMIT_MAX);
+    if (!sched_api_number(req, "limit", LIMIT_MAX, &limit, "invalid", out))
         return;
-    }
     struct listing l = {.out = &out->body};
     pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("notes"));
     for (uint32_t s = 0; rc == 0 && s < n->n_shards; s++) {

@@ -28,12 +28,10 @@ static void write_rate(struct pr_buf *b, const struct bus_rate_view *v)
 void sched_api_rates(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
-    const char *top_text = pr_http_query(req, "top"), *limit = pr_http_query(req, "limit"), *by = pr_http_query(req, "by");
+    const char *limit = pr_http_query(req, "limit"), *by = pr_http_query(req, "by");
     uint32_t top = TOP;
-    if (top_text != NULL && (pr_parse_u32(pr_slice_str(top_text), TOP_MAX, &top) != 0 || top == 0)) {
-        pr_http_error(out, 400, "invalid", "top is a number from 1 to %d", TOP_MAX);
+    if (!sched_api_number(req, "top", TOP_MAX, &top, "invalid", out))
         return;
-    }
     if (by != NULL && limit == NULL) {
         pr_http_error(out, 400, "invalid", "by needs limit");
         return;

@@ -258,6 +258,16 @@ void sched_api_error_reply(struct pr_http_response *out, int rc)
     pr_http_error(out, 500, "internal", "%s", pr_strerror(rc));
 }
 
+bool sched_api_number(const struct pr_http_request *req, const char *name, uint32_t max, uint32_t *value, const char *code,
+                      struct pr_http_response *out)
+{
+    const char *text = pr_http_query(req, name);
+    bool good = text == NULL || (pr_parse_u32(pr_slice_str(text), max, value) == 0 && *value > 0);
+    if (!good)
+        pr_http_error(out, 400, code, "%s is a number from 1 to %u", name, max);
+    return good;
+}
+
 int sched_api_parse_id(struct node *n, struct pr_slice text, uint32_t *ret_shard, uint64_t *ret_msg_id,
                        struct pr_http_response *out)
 {

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/hex.h"
 #include "common/base/json.h"
+#include "common/base/scan.h"
 #include "common/conf/suppression.h"
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
@@ -157,10 +158,7 @@ static const json_t *member(const struct change *c, const json_t *one, const cha
 static bool read_name(const json_t *value, struct pr_slice *ret)
 {
     *ret = pr_slice(json_string_value(value), json_string_length(value));
-    bool ok = value == NULL || (ret->len > 0 && ret->len <= MAIL_SUPPRESS_NAME_MAX);
-    for (size_t i = 0; ok && i < ret->len; i++)
-        ok = !pr_is_ctl(ret->ptr[i]);
-    return ok;
+    return value == NULL || (ret->len > 0 && ret->len <= MAIL_SUPPRESS_NAME_MAX && pr_no_controls(*ret));
 }
 
 static uint64_t usual_ms(const struct pr_conf_suppression *c, enum mail_cause cause)

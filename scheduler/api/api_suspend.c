@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "common/base/scan.h"
 #include "common/conf/load.h"
 #include "common/conf/site.h"
 #include "common/mail/address.h"
@@ -212,13 +213,7 @@ static int check_destination(struct node *n, const struct pr_config *c, const ch
     return rc;
 }
 
-static bool is_name(struct pr_slice text, size_t max)
-{
-    for (size_t i = 0; i < text.len; i++)
-        if ((unsigned char)text.ptr[i] < ' ' || text.ptr[i] == 0x7f)
-            return false;
-    return text.len > 0 && text.len <= max;
-}
+static bool is_name(struct pr_slice text, size_t max) { return text.len > 0 && text.len <= max && pr_no_controls(text); }
 
 /* Whoever sends the mail names its campaign, and may do so later, so any name is accepted. */
 static int check_campaign(json_t *body, struct wish *w, struct pr_http_response *out)

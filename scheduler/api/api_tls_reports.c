@@ -47,14 +47,11 @@ static int list_shard(struct shard *s, const struct pr_config *c, struct pr_slic
 void sched_api_tls_reports(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
-    const char *limit_text = pr_http_query(req, "limit");
     uint32_t limit = LIMIT;
     struct pr_buf domain = {0};
     int rc = 0;
-    if (limit_text != NULL && (pr_parse_u32(pr_slice_str(limit_text), LIMIT_MAX, &limit) != 0 || limit == 0)) {
-        pr_http_error(out, 400, "invalid", "limit is a number from 1 to %d", LIMIT_MAX);
+    if (!sched_api_number(req, "limit", LIMIT_MAX, &limit, "invalid", out))
         return;
-    }
     struct pr_config *c = sched_node_config(n);
     pr_mail_domain_normalize(pr_slice_str(pr_http_query(req, "domain")), &domain);
     pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("reports"));

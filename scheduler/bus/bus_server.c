@@ -200,9 +200,7 @@ static int on_start(struct pr_worker *w, uv_loop_t *loop, void *data)
     b->worker = w;
     atomic_store(b->slot, b);
     b->loop = loop;
-    int rc = open_sockets(b);
-    if (rc != 0)
-        return rc;
+    PR_TRY(open_sockets(b));
     b->relay = sched_relay_new(b->o.ctx, loop, b->o.config);
     (void)uv_timer_init(loop, &b->timer);
     b->timer.data = b;

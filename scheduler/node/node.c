@@ -166,9 +166,7 @@ static char *make_directory(struct node *n)
 
 static int start_parts(struct node *n)
 {
-    int rc = take_lock(n, n->dir);
-    if (rc != 0)
-        return rc;
+    PR_TRY(take_lock(n, n->dir));
     n->metrics = sched_sm_metrics_new();
     pr_metrics_show(n->metrics, "shard", 0); /* no shard is known yet */
     pr_daemon_label_metrics(n->config, n->metrics, SM_SERIES_DROPPED, SM_FOLDED_PROVIDER);
@@ -181,7 +179,7 @@ static int start_parts(struct node *n)
     if (n->bus_ctx == NULL)
         return PR_EDENIED;
     n->bus_name = pr_daemon_bus_name(n->bus_ctx, n->node_id);
-    rc = sched_node_group_start(n);
+    int rc = sched_node_group_start(n);
     if (rc == 0)
         rc = start_bus(n);
     if (rc == 0)

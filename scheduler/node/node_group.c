@@ -341,9 +341,7 @@ static void tell_bus(struct node *n, enum bus_post_kind kind, uint32_t shards)
 int sched_node_group_serve(struct node *n)
 {
     struct cluster_map *founding = NULL;
-    int rc = sched_cluster_map_decode(pr_buf_slice(&n->identity.founding), &founding);
-    if (rc != 0)
-        return rc;
+    PR_TRY(sched_cluster_map_decode(pr_buf_slice(&n->identity.founding), &founding));
     uint32_t shards = founding->c.n_shards;
     if (shards != n->config->queue.shards)
         pr_warn(n->log, "shards_fixed", PR_U("configured", n->config->queue.shards), PR_U("used", shards),
@@ -357,7 +355,7 @@ int sched_node_group_serve(struct node *n)
     atomic_store(&n->shards_expected, shards);
     pr_metrics_show(n->metrics, "shard", shards);
     tell_bus(n, BUS_POST_SHARDS, shards);
-    rc = start_shards(n, shards, founding);
+    int rc = start_shards(n, shards, founding);
     sched_cluster_map_unref(founding);
     if (rc == 0 && !n->identity.started) {
         n->identity.started = true;

@@ -215,9 +215,7 @@ static int on_start(struct pr_worker *w, uv_loop_t *loop, void *data)
     struct shard *s = data;
     struct shard_thread *t = thread_of(s);
     (void)w;
-    int rc = sched_shard_raft_start(s, loop);
-    if (rc != 0)
-        return rc;
+    PR_TRY(sched_shard_raft_start(s, loop));
     (void)uv_timer_init(loop, &t->timer);
     (void)uv_timer_init(loop, &t->second);
     (void)uv_prepare_init(loop, &t->prepare);

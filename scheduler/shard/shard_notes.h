@@ -12,8 +12,7 @@ void sched_shard_note(struct shard *s, struct pr_slice key, struct pr_slice valu
 /* What is known under this key; empty: nothing. Borrowed until the next turn. */
 struct pr_slice sched_shard_noted(struct shard *s, struct pr_slice key);
 
-/* shard_callouts.c: the end of a callout. */
-/* The next hop has answered: writes the note about the address. */
+/* shard_callouts.c: the next hop has answered a callout; writes the note about the address. */
 void sched_shard_callout_over(struct shard *s, const struct wire_result *in, struct pr_slice address);
 
 #endif

@@ -97,7 +97,8 @@ static void tell(struct shard *s, unsigned provider, unsigned state, uint64_t no
     *told = (int64_t)now;
 }
 
-/* The core keeps the sums of its shard. Their changes are added to the metrics, which hold the total of all shards of the process. */
+/* The core keeps the sums of its shard. Their changes are added to the metrics, which hold the total of all shards of
+ * the process. */
 static void tell_providers(struct shard *s)
 {
     for (unsigned i = 0; i <= PR_PROVIDER_LABELS; i++) {

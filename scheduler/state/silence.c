@@ -33,12 +33,7 @@ void sched_silence_key(const struct silence *x, struct pr_buf *out)
     pr_buf_add(out, x->destination);
 }
 
-static void put_text(struct pr_buf *out, struct pr_slice text)
-{
-    text = pr_slice_head(text, TEXT_MAX);
-    pr_buf_le32(out, (uint32_t)text.len);
-    pr_buf_add(out, text);
-}
+static void put_text(struct pr_buf *out, struct pr_slice text) { pr_buf_len32(out, pr_slice_head(text, TEXT_MAX)); }
 
 void sched_silence_encode(const struct silence *x, struct pr_buf *out)
 {
@@ -60,12 +55,7 @@ void sched_silence_encode(const struct silence *x, struct pr_buf *out)
 
 static int get_text(struct pr_slice *in, struct pr_slice *ret)
 {
-    uint32_t n;
-    if (pr_get_le32(in, &n) != 0 || n > TEXT_MAX || n > in->len)
-        return PR_EPARSE;
-    *ret = pr_slice_head(*in, n);
-    *in = pr_slice_from(*in, n);
-    return 0;
+    return pr_get_len32(in, ret) == 0 && ret->len <= TEXT_MAX ? 0 : PR_EPARSE;
 }
 
 static int get_heed(struct pr_slice *in, struct silence *x)

@@ -63,12 +63,7 @@ static int decode_key(struct pr_slice key, struct suspension *x)
     return PR_EPARSE;
 }
 
-static void put_text(struct pr_buf *out, struct pr_slice text)
-{
-    text = pr_slice_head(text, SUSPENSION_TEXT_MAX);
-    pr_buf_le32(out, (uint32_t)text.len);
-    pr_buf_add(out, text);
-}
+static void put_text(struct pr_buf *out, struct pr_slice text) { pr_buf_len32(out, pr_slice_head(text, SUSPENSION_TEXT_MAX)); }
 
 void sched_suspension_encode(const struct suspension *x, struct pr_buf *out)
 {
@@ -83,12 +78,7 @@ void sched_suspension_encode(const struct suspension *x, struct pr_buf *out)
 
 static int get_text(struct pr_slice *in, struct pr_slice *ret)
 {
-    uint32_t n;
-    if (pr_get_le32(in, &n) != 0 || n > SUSPENSION_TEXT_MAX || n > in->len)
-        return PR_EPARSE;
-    *ret = pr_slice_head(*in, n);
-    *in = pr_slice_from(*in, n);
-    return 0;
+    return pr_get_len32(in, ret) == 0 && ret->len <= SUSPENSION_TEXT_MAX ? 0 : PR_EPARSE;
 }
 
 int sched_suspension_decode(struct pr_slice key, struct pr_slice value, struct suspension *ret)

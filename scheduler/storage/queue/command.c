@@ -78,9 +78,7 @@ static int put_enqueue(struct pr_buf *b, const struct cmd_enqueue *e)
     pr_buf_len16(b, e->issue_node);
     pr_buf_le64(b, e->issue_boot_id);
     pr_buf_le32(b, e->issue_lane);
-    int err = put_groups(b, e);
-    if (err != 0)
-        return err;
+    PR_TRY(put_groups(b, e));
     pr_buf_len32(b, e->body);
     return 0;
 }
@@ -259,11 +257,6 @@ static int put_payload(struct pr_buf *b, const struct cmd *c)
     return PR_EINVAL;
 }
 
-static void patch_le(struct pr_buf *b, size_t at, uint64_t v, unsigned n)
-{
-    pr_store_le(b->ptr + at, v, n);
-}
-
 static void put_zeros(struct pr_buf *b, size_t n)
 {
     memset(pr_buf_reserve(b, n), 0, n);
@@ -287,7 +280,7 @@ int pr_cmd_batch_add(struct cmd_batch *b, const struct cmd *c)
         b->buf.len = before;
         return err;
     }
-    patch_le(&b->buf, at, b->buf.len - at - 4, 4);
+    pr_store_le(b->buf.ptr + at, b->buf.len - at - 4, 4);
     b->count++;
     return 0;
 }
@@ -296,9 +289,9 @@ struct pr_slice pr_cmd_batch_finish(struct cmd_batch *b, pr_wall now)
 {
     if (b->count == 0)
         return PR_SLICE_LIT("");
-    patch_le(&b->buf, 0, CMD_VERSION, 1);
-    patch_le(&b->buf, 2, b->count, 2);
-    patch_le(&b->buf, NOW_AT, now.ms, 8);
+    pr_store_le(b->buf.ptr, CMD_VERSION, 1);
+    pr_store_le(b->buf.ptr + 2, b->count, 2);
+    pr_store_le(b->buf.ptr + NOW_AT, now.ms, 8);
     put_zeros(&b->buf, (PAD - b->buf.len % PAD) % PAD);
     return pr_buf_slice(&b->buf);
 }

@@ -304,13 +304,11 @@ static int leave_out(struct fsm *f, struct cmd_reader *reader)
 static int apply_entry(struct fsm *f, uint64_t index, struct pr_slice entry)
 {
     struct cmd_reader reader;
-    int err = pr_cmd_reader_init(&reader, entry);
-    if (err != 0)
-        return err;
+    PR_TRY(pr_cmd_reader_init(&reader, entry));
     f->now = reader.now;
     f->index = index;
     f->command = 0;
-    err = begin_dedup(f);
+    int err = begin_dedup(f);
     if (err != 0)
         return err;
     for (bool more = true; more; f->command++) {

@@ -37,9 +37,7 @@ int pr_fsm_apply_issue(struct fsm *f, const struct cmd_issue *i)
     struct fsm_msg m;
     struct fsm_group g;
     enum fsm_status status;
-    int err = check_issue(f, i, &m, &g, &status);
-    if (err != 0)
-        return err;
+    PR_TRY(check_issue(f, i, &m, &g, &status));
     if (status == FSM_OK) {
         struct rec_lease lease = {
             .attempt_id = i->attempt_id,

@@ -184,9 +184,7 @@ int pr_fsm_do_enqueue(struct fsm *f, const struct cmd_enqueue *e, bool nested, e
         return 0;
     }
     struct rec_upload upload = {0};
-    err = check_enqueue(f, e, &upload, ret_status);
-    if (err != 0)
-        return err;
+    PR_TRY(check_enqueue(f, e, &upload, ret_status));
     emit_stored(f, e, nested, *ret_status);
     if (*ret_status != FSM_OK)
         return 0;

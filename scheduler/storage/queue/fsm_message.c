@@ -26,11 +26,8 @@ int pr_fsm_load_group(struct fsm *f, uint64_t msg_id, uint16_t index, struct fsm
 {
     struct key k = pr_key_rcpt(msg_id, index);
     struct pr_slice row;
-    int err = pr_stage_get(f->stage, KV_RCPT, key_slice(&k), &row);
-    if (err == 0)
-        err = pr_rec_group_decode(row, &f->arena, &ret->rec);
-    if (err != 0)
-        return err;
+    PR_TRY(pr_stage_get(f->stage, KV_RCPT, key_slice(&k), &row));
+    PR_TRY(pr_rec_group_decode(row, &f->arena, &ret->rec));
     ret->msg_id = msg_id;
     ret->index = index;
     ret->had_pending = ret->rec.n_pending > 0;

@@ -101,9 +101,7 @@ static bool any_pending(const struct fsm_group *g)
 static int apply_span(struct fsm *f, const struct cmd_report *r, struct span s, struct fsm_msg *m, uint32_t *n_ended)
 {
     struct fsm_group g;
-    int err = pr_fsm_load_group(f, r->msg_id, s.items[0].group, &g);
-    if (err != 0)
-        return err;
+    PR_TRY(pr_fsm_load_group(f, r->msg_id, s.items[0].group, &g));
     pr_fsm_need_statuses(f, &g);
     *n_ended += mark(f, r, s, m, &g);
     if (g.had_pending && !any_pending(&g) && !g.rec.parked) {

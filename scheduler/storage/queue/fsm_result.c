@@ -198,9 +198,7 @@ int pr_fsm_apply_result(struct fsm *f, const struct cmd_result *r)
 {
     struct outcome o = {0};
     enum fsm_status status;
-    int err = load(f, r, &o, &status);
-    if (err != 0)
-        return err;
+    PR_TRY(load(f, r, &o, &status));
     size_t position = f->effects == NULL ? 0 : f->effects->n;
     struct fsm_effect *x = pr_fsm_emit(f, FSM_RESULT_DONE, status);
     x->result.ref = r->ref;
@@ -215,9 +213,7 @@ int pr_fsm_apply_result(struct fsm *f, const struct cmd_result *r)
         x->result.n_pending = o.g.rec.n_pending;
         return 0;
     }
-    err = take_bounce(f, &o, r, &dropped);
-    if (err != 0)
-        return err;
+    PR_TRY(take_bounce(f, &o, r, &dropped));
     f->counters.shown.delivered += o.n_delivered;
     f->counters.shown.failed += o.n_failed - o.n_dropped;
     uint32_t n_pending = count_pending(&o.g);

@@ -24,9 +24,7 @@ static int fetch(struct stage *s, enum kv_cf cf, struct key k, struct pr_arena *
 static int to_msg(uint64_t msg_id, struct pr_slice row, struct qread_msg *ret)
 {
     struct rec_msg m;
-    int err = pr_rec_msg_decode(row, &m);
-    if (err != 0)
-        return err;
+    PR_TRY(pr_rec_msg_decode(row, &m));
     *ret = (struct qread_msg){
         .msg_id = msg_id,
         .held = m.held,
@@ -52,9 +50,7 @@ static int to_group(uint64_t msg_id, uint16_t group, bool leased, struct pr_slic
                     struct pr_qread_group *ret)
 {
     struct rec_group g;
-    int err = pr_rec_group_decode(row, arena, &g);
-    if (err != 0)
-        return err;
+    PR_TRY(pr_rec_group_decode(row, arena, &g));
     *ret = (struct pr_qread_group){
         .msg_id = msg_id,
         .group = group,
@@ -112,9 +108,7 @@ int pr_qread_group(struct stage *s, uint64_t msg_id, uint16_t group, struct pr_a
 static int to_lease(uint64_t msg_id, uint16_t group, struct pr_slice row, struct pr_qread_lease *ret)
 {
     struct rec_lease l;
-    int err = pr_rec_lease_decode(row, &l);
-    if (err != 0)
-        return err;
+    PR_TRY(pr_rec_lease_decode(row, &l));
     *ret = (struct pr_qread_lease){
         .msg_id = msg_id,
         .group = group,
@@ -338,9 +332,7 @@ static int on_group(void *ctx, const struct qread_row *row, struct pr_arena *are
     uint64_t msg_id;
     uint16_t group;
     struct pr_qread_group g;
-    int err = pr_key_group_parse(row->key, &msg_id, &group);
-    if (err != 0)
-        return err;
+    PR_TRY(pr_key_group_parse(row->key, &msg_id, &group));
     struct key k = pr_key_lease(msg_id, group);
     struct pr_slice lease;
     pr_stage_lock(c->stage);
@@ -348,7 +340,7 @@ static int on_group(void *ctx, const struct qread_row *row, struct pr_arena *are
     pr_stage_unlock(c->stage);
     if (leased != 0 && leased != PR_ENOTFOUND)
         return leased;
-    err = to_group(msg_id, group, leased == 0, row->value, arena, &g);
+    int err = to_group(msg_id, group, leased == 0, row->value, arena, &g);
     if (err == 0 && !c->fn(c->data, &g))
         *ret = STOP;
     return err;
@@ -380,11 +372,8 @@ static int on_sched(void *ctx, const struct qread_row *row, struct pr_arena *are
     struct sched_ctx *c = ctx;
     struct pr_key_sched k;
     struct rec_sched v;
-    int err = pr_key_sched_parse(row->key, &k);
-    if (err == 0)
-        err = pr_rec_sched_decode(row->value, &v);
-    if (err != 0)
-        return err;
+    PR_TRY(pr_key_sched_parse(row->key, &k));
+    PR_TRY(pr_rec_sched_decode(row->value, &v));
     if (k.due_ms > c->until_ms || c->handed == c->max) {
         c->next_due = k.due_ms;
         c->past = true;
@@ -438,11 +427,8 @@ static int on_lease(void *ctx, const struct qread_row *row, struct pr_arena *are
     uint64_t msg_id;
     uint16_t group;
     struct pr_qread_lease l;
-    int err = pr_key_group_parse(row->key, &msg_id, &group);
-    if (err == 0)
-        err = to_lease(msg_id, group, row->value, &l);
-    if (err != 0)
-        return err;
+    PR_TRY(pr_key_group_parse(row->key, &msg_id, &group));
+    PR_TRY(to_lease(msg_id, group, row->value, &l));
     c->cursor = (struct qread_lease_cursor){msg_id, (uint32_t)group + 1};
     if (!c->fn(c->data, &l))
         *ret = STOP;
@@ -471,9 +457,7 @@ static int on_expq(void *ctx, const struct qread_row *row, struct pr_arena *aren
     (void)arena;
     struct expq_ctx *c = ctx;
     struct pr_key_expq k;
-    int err = pr_key_expq_parse(row->key, &k);
-    if (err != 0)
-        return err;
+    PR_TRY(pr_key_expq_parse(row->key, &k));
     if (k.minute > c->minute || c->handed == c->max) {
         c->next_minute = k.minute;
         *ret = STOP;
@@ -508,11 +492,8 @@ static int on_flow(void *ctx, const struct qread_row *row, struct pr_arena *aren
     (void)arena;
     struct flows_ctx *c = ctx;
     struct pr_fsm_flow f;
-    int err = pr_key_flow_parse(row->key, &f.flow_id);
-    if (err == 0)
-        err = pr_rec_flow_decode(row->value, &f);
-    if (err != 0)
-        return err;
+    PR_TRY(pr_key_flow_parse(row->key, &f.flow_id));
+    PR_TRY(pr_rec_flow_decode(row->value, &f));
     c->last = f.flow_id;
     if (!c->fn(c->data, &f))
         *ret = STOP;

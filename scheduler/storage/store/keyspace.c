@@ -17,6 +17,13 @@ static void add_be(struct key *k, uint64_t v, unsigned n)
     add(k, b, n);
 }
 
+static struct key of_number(uint64_t v, unsigned n)
+{
+    struct key k = {0};
+    add_be(&k, v, n);
+    return k;
+}
+
 static struct key named(const char *name)
 {
     struct key k = {0};
@@ -39,19 +46,9 @@ struct key pr_key_upload(uint64_t body_id)
     return k;
 }
 
-struct key pr_key_flow(uint32_t flow)
-{
-    struct key k = {0};
-    add_be(&k, flow, 4);
-    return k;
-}
+struct key pr_key_flow(uint32_t flow) { return of_number(flow, 4); }
 
-struct key pr_key_msg(uint64_t msg_id)
-{
-    struct key k = {0};
-    add_be(&k, msg_id, 8);
-    return k;
-}
+struct key pr_key_msg(uint64_t msg_id) { return of_number(msg_id, 8); }
 
 struct key pr_key_rcpt(uint64_t msg_id, uint16_t group)
 {
@@ -73,8 +70,7 @@ struct key pr_key_sched(const struct pr_key_sched *s)
 
 struct key pr_key_sched_from(uint32_t flow, uint64_t due_ms)
 {
-    struct key k = {0};
-    add_be(&k, flow, 4);
+    struct key k = of_number(flow, 4);
     add_be(&k, due_ms, 8);
     return k;
 }
@@ -87,34 +83,18 @@ struct key pr_key_expq(uint32_t minute, enum expq_kind kind, uint64_t id)
     return k;
 }
 
-struct key pr_key_expq_from(uint32_t minute)
-{
-    struct key k = {0};
-    add_be(&k, minute, 4);
-    return k;
-}
+struct key pr_key_expq_from(uint32_t minute) { return of_number(minute, 4); }
 
 struct key pr_key_body(uint64_t body_id, uint32_t chunk)
 {
-    struct key k = {0};
-    add_be(&k, body_id, 8);
+    struct key k = of_number(body_id, 8);
     add_be(&k, chunk, 4);
     return k;
 }
 
-struct key pr_key_dedup(uint64_t index)
-{
-    struct key k = {0};
-    add_be(&k, index, 8);
-    return k;
-}
+struct key pr_key_dedup(uint64_t index) { return of_number(index, 8); }
 
-struct key pr_key_notes_from(void)
-{
-    struct key k = {0};
-    add_be(&k, 0xff, 1);
-    return k;
-}
+struct key pr_key_notes_from(void) { return of_number(0xff, 1); }
 
 void pr_key_note(struct pr_slice name, struct pr_buf *out)
 {

@@ -369,14 +369,12 @@ static void discard(struct kv_rocks *r, struct rocks_database live, const char *
 
 static int move_in(struct kv_rocks *r, const char *path, char name[NAME_LEN + 1])
 {
-    int err = read_current(r->dir, name);
-    if (err != 0)
-        return err;
+    PR_TRY(read_current(r->dir, name));
     unsigned next = ((unsigned)number_of(name) + 1) % 1000000;
     (void)snprintf(name, NAME_LEN + 1, "db-%06u", next);
     struct pr_buf to = {0};
     pr_buf_printf(&to, "%s/%s", r->dir, name);
-    err = rename(path, pr_buf_cstr(&to)) == 0 ? sync_directory(r->dir) : PR_EIO;
+    int err = rename(path, pr_buf_cstr(&to)) == 0 ? sync_directory(r->dir) : PR_EIO;
     pr_buf_fini(&to);
     return err != 0 ? err : write_current(r->dir, name);
 }
@@ -387,18 +385,14 @@ int pr_kv_rocks_adopt(struct kv *kv, const char *path)
     char name[NAME_LEN + 1];
     /* The closing thread removes every database but its own, so the next one must not exist yet. */
     wait_closed(r);
-    int err = move_in(r, path, name);
-    if (err != 0)
-        return err;
+    PR_TRY(move_in(r, path, name));
     struct pr_buf live_path = {0};
     pr_buf_printf(&live_path, "%s/%s", r->dir, name);
     struct rocks_database fresh;
     pr_free(r->path);
     r->path = pr_buf_steal(&live_path, NULL);
     pr_kv_rocks_forget_damage(kv);
-    err = open_database(r, r->path, &r->settings, &fresh);
-    if (err != 0)
-        return err;
+    PR_TRY(open_database(r, r->path, &r->settings, &fresh));
     pthread_rwlock_wrlock(&r->swap);
     struct rocks_database old = r->live;
     r->live = fresh;
@@ -495,14 +489,12 @@ int pr_kv_rocks_open(const char *dir, const struct kv_rocks_settings *settings, 
                      struct pr_buf *reterr_text)
 {
     char name[NAME_LEN + 1];
-    int err = settings->placeholder ? find_placeholder(dir, name, reterr_text) : find_database(dir, name, reterr_text);
-    if (err != 0)
-        return err;
+    PR_TRY(settings->placeholder ? find_placeholder(dir, name, reterr_text) : find_database(dir, name, reterr_text));
     struct pr_buf path = {0};
     pr_buf_printf(&path, "%s/%s", dir, name);
     struct kv_rocks *r = rocks_new(dir, settings);
     r->path = pr_buf_steal(&path, NULL);
-    err = open_named(r, name);
+    int err = open_named(r, name);
     if (err != 0) {
         pr_buf_printf(reterr_text, "cannot open the queue database %s: %s", r->path, r->error);
         pr_kv_rocks_release(r);

@@ -354,9 +354,7 @@ static int get(struct stage *s, enum kv_cf cf, struct pr_slice key, bool keep, s
     if (is_resident(cf) || hidden(s, cf, key))
         return PR_ENOTFOUND;
     pr_buf_clear(&s->scratch);
-    int err = kv_get(s->kv, cf, key, &s->scratch);
-    if (err != 0)
-        return err;
+    PR_TRY(kv_get(s->kv, cf, key, &s->scratch));
     *ret_value = pr_buf_slice(&s->scratch);
     if (keep && is_cached(cf)) {
         bool existed;
