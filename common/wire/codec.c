@@ -156,6 +156,12 @@ ProtobufCAllocator pr_wire_allocator(struct pr_arena *arena)
     return (ProtobufCAllocator){arena_alloc, arena_free, arena};
 }
 
+void pr_wire_pack(const ProtobufCMessage *m, struct pr_buf *out)
+{
+    char *at = pr_buf_reserve(out, protobuf_c_message_get_packed_size(m));
+    out->len += protobuf_c_message_pack(m, (uint8_t *)at);
+}
+
 void pr_wire_encode(const struct wire_msg *m, struct pr_buf *header, struct pr_buf *payload)
 {
     const struct wire_codec *codec = by_type(m->type);
@@ -171,9 +177,7 @@ void pr_wire_encode(const struct wire_msg *m, struct pr_buf *header, struct pr_b
     protobuf_c_message_init(type, body);
     memcpy((char *)&frame + field->offset, &body, sizeof body);
     codec->encode(&e, m, &frame);
-    size_t size = postrider__frame__get_packed_size(&frame);
-    (void)postrider__frame__pack(&frame, (uint8_t *)pr_buf_reserve(header, size));
-    header->len += size;
+    pr_wire_pack(&frame.base, header);
     pr_arena_fini(&arena);
 }
 

@@ -38,6 +38,8 @@ static inline struct pr_slice pb_slice(pb_bytes b)
     return pr_slice(b.data, b.len);
 }
 
+/* Appends the encoded message. */
+void pr_wire_pack(const ProtobufCMessage *m, struct pr_buf *out);
 /* Lets protobuf-c unpack into the arena. */
 ProtobufCAllocator pr_wire_allocator(struct pr_arena *arena);
 

@@ -50,9 +50,7 @@ void pr_wire_cluster_encode(const struct wire_cluster *c, struct pr_buf *out)
     }
     p.n_preferred = c->n_preferred;
     p.preferred = c->preferred;
-    size_t size = postrider__cluster_record__get_packed_size(&p);
-    (void)postrider__cluster_record__pack(&p, (uint8_t *)pr_buf_reserve(out, size));
-    out->len += size;
+    pr_wire_pack(&p.base, out);
     pr_arena_fini(&arena);
 }
 

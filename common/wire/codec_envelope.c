@@ -72,9 +72,7 @@ void pr_wire_envelope_encode(const struct mail_envelope *e, struct pr_buf *out)
         put_timing(&e->timing, &timing);
         p.timing = &timing;
     }
-    size_t size = postrider__envelope__get_packed_size(&p);
-    (void)postrider__envelope__pack(&p, (uint8_t *)pr_buf_reserve(out, size));
-    out->len += size;
+    pr_wire_pack(&p.base, out);
 }
 
 int pr_wire_envelope_decode(struct pr_slice in, struct pr_arena *arena, struct mail_envelope *ret)
@@ -149,9 +147,7 @@ void pr_wire_group_encode(const struct mail_group *g, struct pr_buf *out)
     p.domain = pb_from(g->domain);
     p.n_rcpts = g->n_rcpts;
     p.rcpts = pointers;
-    size_t size = postrider__group__get_packed_size(&p);
-    (void)postrider__group__pack(&p, (uint8_t *)pr_buf_reserve(out, size));
-    out->len += size;
+    pr_wire_pack(&p.base, out);
     pr_free(pointers);
     pr_free(rcpts);
 }

@@ -1,6 +1,7 @@
 /* DEMAND, CREDIT, JOB, RETURN, RESULT_ACK, CANCEL, BODY_GET, BODY_CHUNK. */
 #include "common/base/alloc.h"
 #include "common/wire/codec.h"
+#include "common/wire/unsent.h"
 
 enum { DESTINATION_MAX = 512, HOSTS_MAX = 64 };
 
@@ -177,6 +178,21 @@ static int jobs_decode(struct wire_decoder *d, const Postrider__Frame *frame, st
         WIRE_TRY(get_job(d, p->items[i], &items[i]));
     m->jobs = (struct wire_jobs){p->shard, p->term, items, p->n_items};
     return 0;
+}
+
+/* pr_wire_decode would need the payload, which the failed send has freed. */
+bool pr_wire_unsent_jobs(struct pr_slice header, struct pr_arena *arena, struct wire_msg *ret)
+{
+    ProtobufCAllocator allocator = pr_wire_allocator(arena);
+    const Postrider__Frame *frame = postrider__frame__unpack(&allocator, header.len, (const uint8_t *)header.ptr);
+    if (frame == NULL || frame->body_case != POSTRIDER__FRAME__BODY_JOBS)
+        return false;
+    const Postrider__Jobs *p = frame->jobs;
+    struct wire_attempt_ref *refs = pr_arena_alloc(arena, p->n_items * sizeof *refs);
+    for (size_t i = 0; i < p->n_items; i++)
+        refs[i] = (struct wire_attempt_ref){p->items[i]->msg_id, p->items[i]->group, p->items[i]->attempt_id};
+    *ret = (struct wire_msg){.type = WIRE_RETURN, .return_ = {p->shard, p->term, WIRE_RETURN_DRAINING, refs, p->n_items}};
+    return true;
 }
 
 static void return_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)

@@ -89,9 +89,7 @@ void pr_wire_peer_encode(const struct wire_peer_msg *m, struct pr_buf *out)
         put_grant(&arena, &m->grant, &grant);
         break;
     }
-    size_t size = postrider__peer_frame__get_packed_size(&frame);
-    (void)postrider__peer_frame__pack(&frame, (uint8_t *)pr_buf_reserve(out, size));
-    out->len += size;
+    pr_wire_pack(&frame.base, out);
     pr_arena_fini(&arena);
 }
 

@@ -149,7 +149,7 @@ static void collect_raft(struct node *n)
     if (n->peers == NULL)
         return;
     struct pr_peers_counts c;
-    sched_peer_lanes_count(n->peers, &c);
+    pr_peers_count(sched_peer_lanes_peers(n->peers), &c);
     pr_metric_set(n->metrics, SM_PEER_FRAMES, 0, 0, 0, (int64_t)c.received);
     pr_metric_set(n->metrics, SM_PEER_FRAMES, 1, 0, 0, (int64_t)c.sent);
     pr_metric_set(n->metrics, SM_PEER_BYTES, 0, 0, 0, (int64_t)c.received_bytes);

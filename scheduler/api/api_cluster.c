@@ -24,7 +24,7 @@ static void write_member(struct pr_buf *b, const struct wire_member *m)
 
 static uint32_t level_of(struct node *n, uint64_t id)
 {
-    return id == n->identity.id ? (uint32_t)WIRE_FEATURE_LEVEL : sched_peer_lanes_level(n->peers, id);
+    return id == n->identity.id ? (uint32_t)WIRE_FEATURE_LEVEL : pr_peers_level(sched_peer_lanes_peers(n->peers), id);
 }
 
 uint32_t sched_api_cluster_level(struct node *n, const struct cluster_map *map)

@@ -129,27 +129,16 @@ void sched_peer_lanes_set(struct peer_lanes *p, uint64_t self, struct cluster_ma
         news_free(n);
 }
 
-void sched_peer_lanes_send(struct peer_lanes *p, uint64_t to, enum pr_peer_channel channel, uint32_t shard,
-                           struct pr_slice frame)
-{
-    pr_peers_send(p->peers, to, channel, shard, frame);
-}
-
-bool sched_peer_lanes_take(struct peer_lanes *p, struct pr_bus_msg *msg) { return pr_peers_take(p->peers, msg); }
-
-uint32_t sched_peer_lanes_level(struct peer_lanes *p, uint64_t id) { return pr_peers_level(p->peers, id); }
-
-void sched_peer_lanes_count(struct peer_lanes *p, struct pr_peers_counts *ret) { pr_peers_count(p->peers, ret); }
+struct pr_peers *sched_peer_lanes_peers(const struct peer_lanes *p) { return p->peers; }
 
 bool sched_peer_lanes_alive(const struct peer_lanes *p, uint64_t max_age_ms)
 {
     return pr_worker_alive(p->worker, max_age_ms);
 }
 
-void sched_peer_lanes_stop(struct peer_lanes *p) { pr_worker_stop(p->worker); }
-
-void sched_peer_lanes_join(struct peer_lanes *p)
+void sched_peer_lanes_stop(struct peer_lanes *p)
 {
+    pr_worker_stop(p->worker);
     pr_worker_join(p->worker);
     pr_free(p->address);
     pr_free(p);

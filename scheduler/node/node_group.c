@@ -145,7 +145,7 @@ static void to_bus(void *data, struct bus_post *post)
 static void to_peer(void *data, uint64_t to, enum pr_peer_channel channel, uint32_t shard, struct pr_slice frame)
 {
     struct node *n = data;
-    sched_peer_lanes_send(n->peers, to, channel, shard, frame);
+    pr_peers_send(sched_peer_lanes_peers(n->peers), to, channel, shard, frame);
 }
 
 static struct cluster_map *cluster(void *data)
@@ -439,7 +439,7 @@ void sched_node_group_answer(void *data, const struct wire_join *ask, struct pr_
 bool sched_node_group_take(void *data, struct pr_bus_msg *msg)
 {
     struct node *n = data;
-    return sched_peer_lanes_take(n->peers, msg);
+    return pr_peers_take(sched_peer_lanes_peers(n->peers), msg);
 }
 
 bool sched_node_group_left(struct node *n)
@@ -490,10 +490,8 @@ void sched_node_group_stop(struct node *n)
 
 void sched_node_group_free(struct node *n)
 {
-    if (n->peers != NULL) {
+    if (n->peers != NULL)
         sched_peer_lanes_stop(n->peers);
-        sched_peer_lanes_join(n->peers);
-    }
     sched_join_stop(n->join);
     pr_bulk_budget_free(n->budget);
     sched_identity_fini(&n->identity);

@@ -1,19 +1,16 @@
 #include "scheduler/shard/admin/admin_request.h"
 
+#include "common/sys/thread.h"
 #include "scheduler/shard/shard.h"
 #include "scheduler/state/readdress.h"
 
 struct admin_request *sched_admin_request_new(enum admin_action action)
 {
     struct admin_request *r = pr_new(struct admin_request);
-    pthread_condattr_t attr;
     r->action = action;
     r->refs = 1;
     pthread_mutex_init(&r->lock, NULL);
-    pthread_condattr_init(&attr);
-    pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-    pthread_cond_init(&r->cond, &attr);
-    pthread_condattr_destroy(&attr);
+    pr_cond_init(&r->cond);
     return r;
 }
 

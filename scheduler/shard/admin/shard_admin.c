@@ -6,7 +6,6 @@
 #include "common/base/alloc.h"
 #include "common/mail/routing_key.h"
 #include "common/wire/version.h"
-#include "scheduler/shard/admin/shard_listing.h"
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_silence.h"
 #include "scheduler/shard/limits/shard_sites.h"

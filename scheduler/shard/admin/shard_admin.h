@@ -5,6 +5,8 @@
 #include "scheduler/shard/shard_batch.h"
 
 void sched_shard_on_admin(struct shard *s, struct admin_request *r);
+/* shard_listing.c: ADMIN_DESTINATIONS */
+void sched_shard_list(struct shard *s, struct admin_request *r);
 
 /* shard_replace.c: proposes the command of ADMIN_REDIRECT or ADMIN_REQUEUE with this waiter.
  * PR_EAGAIN: the message is being delivered. */

@@ -1,7 +1,7 @@
 /* Lists waiting mail by destination, source or tenant, from the core's memory. There may be a million destinations, and
  * the shard must also handle mail. So each turn of the loop does a part, and the request goes back into the mailbox.
  * Changes during that time may or may not be included. */
-#include "scheduler/shard/admin/shard_listing.h"
+#include "scheduler/shard/admin/shard_admin.h"
 
 #include "common/base/alloc.h"
 #include "common/mail/routing_key.h"

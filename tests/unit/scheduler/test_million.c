@@ -15,7 +15,7 @@
 #include "tests/support/kv_mem.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/largest.h"
-#include "scheduler/shard/admin/shard_listing.h"
+#include "scheduler/shard/admin/shard_admin.h"
 #include "tests/unit/scheduler/sched_shell.h"
 
 enum { MANY = 1000000, SERIES_MAX = 1500, LARGE = 3, CORE_BYTES = 1000 };
