@@ -16,6 +16,13 @@ static int prepare(const struct remote_settings *s, void **ret, struct pr_buf *r
     return 0;
 }
 
+static void add_text(struct pr_buf *out, struct pr_slice s)
+{
+    s = pr_slice_head(s, UINT16_MAX);
+    pr_buf_be16(out, (uint16_t)s.len);
+    pr_buf_add(out, s);
+}
+
 /* False: there is more to come. */
 static bool is_whole(struct pr_slice in, struct pr_slice *ret_text)
 {
@@ -27,10 +34,10 @@ static void add_question(const struct remote_settings *s, const struct table_ask
 {
     size_t at = pr_slice_rfind(ask->key, '@');
     (void)pr_buf_reserve(out, ask->key.len + ask->secret.len + 512);
-    pr_buf_len16(out, pr_slice_head(ask->key, at));
-    pr_buf_len16(out, ask->secret);
-    pr_buf_len16(out, s->query == NULL ? PR_SLICE_LIT("smtp") : pr_slice_head(pr_slice_str(s->query), 255));
-    pr_buf_len16(out, at == SIZE_MAX ? pr_slice("", 0) : pr_slice_from(ask->key, at + 1));
+    add_text(out, pr_slice_head(ask->key, at));
+    add_text(out, ask->secret);
+    add_text(out, s->query == NULL ? PR_SLICE_LIT("smtp") : pr_slice_head(pr_slice_str(s->query), 255));
+    add_text(out, at == SIZE_MAX ? pr_slice("", 0) : pr_slice_from(ask->key, at + 1));
 }
 
 static enum pr_table_status find(struct remote_link *l, const struct table_ask *ask, struct pr_buf *scratch, struct pr_slice *ret_value)
