@@ -118,21 +118,12 @@ static void count_voters(struct node *n, const struct sched_shard_view *v)
     pr_metric_set(n->metrics, SM_RAFT_VOTERS, v->id, 1, 0, down);
 }
 
-static void collect_level(struct node *n)
-{
-    struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
-    if (n->join == NULL)
-        pr_metric_set(n->metrics, SM_CLUSTER_LEVEL, 0, 0, 0, WIRE_FEATURE_LEVEL);
-    else if (map != NULL)
-        pr_metric_set(n->metrics, SM_CLUSTER_LEVEL, 0, 0, 0, sched_api_cluster_level(n, map));
-    sched_cluster_map_unref(map);
-}
-
 static void collect_raft(struct node *n)
 {
     struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
     struct peer_lags *lags = pr_new(struct peer_lags);
-    collect_level(n);
+    if (n->join == NULL || map != NULL)
+        pr_metric_set(n->metrics, SM_CLUSTER_LEVEL, 0, 0, 0, n->join == NULL ? (uint32_t)WIRE_FEATURE_LEVEL : sched_api_cluster_level(n, map));
     for (uint32_t i = 0; i < n->n_shards; i++) {
         struct sched_shard_view v;
         sched_shard_view(n->shards[i], &v);

@@ -3,6 +3,7 @@
 
 #include "common/base/array.h"
 #include "common/base/json.h"
+#include "common/base/scan.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/api/api.h"
@@ -10,17 +11,14 @@
 
 enum { SAMPLE = 5, DOMAINS = 32, SCAN_ALL = UINT32_MAX, REDIRECT_MAX = 100, REQUEUE_PIECE = 1000 };
 
-static const struct {
-    const char *name;
-    enum admin_action action;
-} actions[] = {
-    {"retry", ADMIN_RETRY},
-    {"hold", ADMIN_HOLD},
-    {"release", ADMIN_RELEASE},
-    {"delete", ADMIN_DELETE},
-    {"bounce", ADMIN_BOUNCE},
-    {"redirect", ADMIN_REDIRECT},
-    {"requeue", ADMIN_REQUEUE},
+static const char *const actions[] = {
+    [ADMIN_RETRY] = "retry",
+    [ADMIN_HOLD] = "hold",
+    [ADMIN_RELEASE] = "release",
+    [ADMIN_DELETE] = "delete",
+    [ADMIN_BOUNCE] = "bounce",
+    [ADMIN_REDIRECT] = "redirect",
+    [ADMIN_REQUEUE] = "requeue",
 };
 
 /* The messages of an action: ids by shard. */
@@ -467,16 +465,13 @@ void sched_api_actions(void *data, const struct pr_http_request *req, struct pr_
     json_t *body = sched_api_read_json(req, "action ids filter all to dry_run reason", out);
     if (body == NULL)
         return;
-    struct pr_slice name = text_of(body, "action");
-    size_t i = 0;
-    while (i < PR_ARRAY_LEN(actions) && !pr_slice_eq_str(name, actions[i].name))
-        i++;
-    if (i == PR_ARRAY_LEN(actions))
+    enum admin_action action = (enum admin_action)pr_name_index(text_of(body, "action"), actions, PR_ARRAY_LEN(actions));
+    if (action == PR_ARRAY_LEN(actions))
         pr_http_error(out, 400, "bad_action", "action is retry, hold, release, delete, bounce, redirect or requeue");
-    else if (!recipients_ok(json_object_get(body, "to"), actions[i].action))
+    else if (!recipients_ok(json_object_get(body, "to"), action))
         pr_http_error(out, 400, "bad_recipients", "redirect, and only that, needs \"to\": 1 to %d addresses", REDIRECT_MAX);
-    else if (actions[i].action != ADMIN_REQUEUE || can_rewrite(data, out))
-        run_action(data, req, body, actions[i].action, out);
+    else if (action != ADMIN_REQUEUE || can_rewrite(data, out))
+        run_action(data, req, body, action, out);
     json_decref(body);
 }
 

@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "common/base/scan.h"
 #include "common/wire/version.h"
 #include "scheduler/api/api.h"
 
@@ -163,10 +164,8 @@ static int read_edit(struct node *n, json_t *body, struct admin_request *r, stru
     const char *op = json_string_value(json_object_get(body, "op"));
     const char *name = json_string_value(json_object_get(body, "name"));
     json_t *shard = json_object_get(body, "shard");
-    size_t i = 0;
-    while (op != NULL && i < CLUSTER_EDIT_NR && strcmp(op, sched_cluster_edit_names[i]) != 0)
-        i++;
-    if (op == NULL || i == CLUSTER_EDIT_NR) {
+    size_t i = pr_name_index(pr_slice_str(op), sched_cluster_edit_names, CLUSTER_EDIT_NR);
+    if (i == CLUSTER_EDIT_NR) {
         pr_http_error(out, 400, "bad_op", "op is add, promote, demote, remove, replace, drain, undrain, prefer or rebalance");
         return PR_EPARSE;
     }

@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "common/base/scan.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
@@ -121,11 +122,9 @@ static int read_one(json_t *body, const char *destination, struct pr_buf *key, s
 {
     const char *about = sched_api_text(body, "about");
     struct silence x = {.name = pr_slice_str(sched_api_text(body, "name")), .destination = pr_slice_str(destination)};
-    unsigned i = 0;
     if (about[0] == '\0' && x.name.len == 0)
         return 0;
-    while (i < MAIL_SILENCE_NR && strcmp(pr_mail_silences[i], about) != 0)
-        i++;
+    size_t i = pr_name_index(pr_slice_str(about), pr_mail_silences, MAIL_SILENCE_NR);
     if (i == MAIL_SILENCE_NR) {
         pr_http_error(out, 400, "bad_about", "about is source, site, sender, dkim, tenant, recipient, domain, campaign, forwarded or alert");
         return PR_EPARSE;

@@ -1,5 +1,7 @@
 #include "scheduler/bus/gate_set.h"
 
+#include <stdio.h>
+
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/map.h"
@@ -331,14 +333,6 @@ static void server_silence(struct gate_server *g, const struct bus_post *p, stru
         sched_gate_limits_changed(g->gate, now);
 }
 
-static void copy_text(char *out, size_t size, struct pr_slice in)
-{
-    size_t n = PR_MIN(in.len, size - 1);
-    if (n > 0)
-        memcpy(out, in.ptr, n);
-    out[n] = '\0';
-}
-
 static size_t server_view(struct gate_server *g, struct bus_gate_view *out, size_t max, struct pr_now now)
 {
     struct gate_path_info page[64];
@@ -347,10 +341,10 @@ static size_t server_view(struct gate_server *g, struct bus_gate_view *out, size
     do {
         size_t got = sched_gate_path_list(g->gate, now, &cursor, page, PR_MIN(PR_ARRAY_LEN(page), max - n));
         for (size_t i = 0; i < got; i++, n++) {
-            copy_text(out[n].destination, sizeof out[n].destination, page[i].destination);
-            copy_text(out[n].source, sizeof out[n].source, page[i].pool);
-            copy_text(out[n].state, sizeof out[n].state, pr_slice_str(sched_gate_state_names[page[i].state]));
-            copy_text(out[n].last_error, sizeof out[n].last_error, page[i].last_error);
+            (void)snprintf(out[n].destination, sizeof out[n].destination, "%.*s", PR_SLICE_ARG(page[i].destination));
+            (void)snprintf(out[n].source, sizeof out[n].source, "%.*s", PR_SLICE_ARG(page[i].pool));
+            (void)snprintf(out[n].state, sizeof out[n].state, "%s", sched_gate_state_names[page[i].state]);
+            (void)snprintf(out[n].last_error, sizeof out[n].last_error, "%.*s", PR_SLICE_ARG(page[i].last_error));
             out[n].connections = page[i].open;
             out[n].limit = page[i].limit;
             out[n].wants = page[i].wants;

@@ -134,21 +134,16 @@ void sched_shard_note_result(struct shard *s, const struct cmd_result *r, uint32
 
 void sched_shard_note_act(struct shard *s, const struct admin_request *r, uint64_t msg_id)
 {
-    static const struct {
-        enum admin_action action;
-        enum history_act act;
-    } acts[] = {{ADMIN_RETRY, HISTORY_RETRY},       {ADMIN_HOLD, HISTORY_HOLD},     {ADMIN_RELEASE, HISTORY_RELEASE},
-                {ADMIN_DELETE, HISTORY_DELETE},     {ADMIN_BOUNCE, HISTORY_BOUNCE}, {ADMIN_REDIRECT, HISTORY_REDIRECT},
-                {ADMIN_REQUEUE, HISTORY_REQUEUE}};
-    for (size_t i = 0; i < PR_ARRAY_LEN(acts); i++) {
-        if (acts[i].action != r->action)
-            continue;
-        struct history_event e = event(HISTORY_ACT, msg_id);
-        e.code = (uint16_t)acts[i].act;
-        e.text[0] = pr_slice_str(r->by);
-        e.text[1] = pr_slice_str(r->reason);
-        sched_history_add(s->history, &e);
-    }
+    static const enum history_act acts[] = {
+        [ADMIN_RETRY] = HISTORY_RETRY,   [ADMIN_HOLD] = HISTORY_HOLD,         [ADMIN_RELEASE] = HISTORY_RELEASE, [ADMIN_DELETE] = HISTORY_DELETE,
+        [ADMIN_BOUNCE] = HISTORY_BOUNCE, [ADMIN_REDIRECT] = HISTORY_REDIRECT, [ADMIN_REQUEUE] = HISTORY_REQUEUE};
+    if (r->action >= PR_ARRAY_LEN(acts))
+        return;
+    struct history_event e = event(HISTORY_ACT, msg_id);
+    e.code = (uint16_t)acts[r->action];
+    e.text[0] = pr_slice_str(r->by);
+    e.text[1] = pr_slice_str(r->reason);
+    sched_history_add(s->history, &e);
 }
 
 void sched_shard_note_effect(struct shard *s, const struct fsm_effect *f, uint64_t msg_id, enum sm_end end, bool is_mail)

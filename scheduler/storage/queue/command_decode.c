@@ -389,33 +389,14 @@ int pr_cmd_reader_next(struct cmd_reader *r, struct pr_arena *arena, struct cmd 
 
 uint64_t pr_cmd_subject(enum cmd_type type, struct pr_slice payload)
 {
+    static const bool has_subject[CMD_TYPE_NR] = {
+        [CMD_ENQUEUE] = true, [CMD_ISSUE] = true,  [CMD_RELEASE_LEASE] = true, [CMD_RESULT] = true, [CMD_REPORT] = true,
+        [CMD_HOLD] = true,    [CMD_UNHOLD] = true, [CMD_DELETE] = true,        [CMD_RETRY] = true,  [CMD_REPLACE] = true,
+    };
     uint64_t id = 0;
-    switch (type) {
-    case CMD_REPLACE:
-        payload = payload.len < 8 ? payload : pr_slice_from(payload, 8); /* msg_id comes after seen_groups and seen_pending */
-        break;
-    case CMD_ENQUEUE:
-    case CMD_ISSUE:
-    case CMD_RELEASE_LEASE:
-    case CMD_RESULT:
-    case CMD_REPORT:
-    case CMD_HOLD:
-    case CMD_UNHOLD:
-    case CMD_DELETE:
-    case CMD_RETRY:
-        break;
-    case CMD_NONE:
-    case CMD_PART:
-    case CMD_GATE_PUT:
-    case CMD_GATE_DEL:
-    case CMD_EPOCH:
-    case CMD_BODY_REAP:
-    case CMD_FLOW_DROP:
-    case CMD_NOTES:
-    case CMD_EVENTS:
-    case CMD_HEARD:
-    case CMD_TYPE_NR:
+    if (type >= CMD_TYPE_NR || !has_subject[type])
         return 0;
-    }
+    if (type == CMD_REPLACE && payload.len >= 8)
+        payload = pr_slice_from(payload, 8); /* msg_id comes after seen_groups and seen_pending */
     return pr_get_le64(&payload, &id) == 0 ? id : 0;
 }
