@@ -1,4 +1,4 @@
-# The image of all roles: podman build --build-arg COMMIT="$(git rev-parse --short HEAD)" -f deploy/container/Dockerfile -t postrider:0.1.0 .
+# The image of all roles: podman build --build-arg COMMIT="$(git rev-parse --short HEAD)" -f deploy/container/Dockerfile -t postrider:$(deploy/version.sh) .
 # 1. Build on Debian, with the same script and preset as on a developer's machine.
 FROM docker.io/library/debian:12-slim AS build
 WORKDIR /src

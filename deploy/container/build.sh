@@ -1,5 +1,5 @@
 #!/bin/bash
-# build.sh [--programs BINDIR] [TAG]   (default TAG: postrider:0.1.0)
+# build.sh [--programs BINDIR] [TAG]   (default TAG: postrider:VERSION)
 # Builds the image with buildah and runs it: as user 65532, read-only, without capabilities. --programs uses programs that are
 # already built, instead of the Dockerfile's first stage; that needs no network.
 # Exit code 0: it works; 77 and the word SKIPPED: this machine has no buildah or podman, or lets no container run.
@@ -7,7 +7,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 programs=
 if [ "${1:-}" = --programs ]; then programs=${2:?--programs BINDIR}; shift 2; fi
-tag=${1:-postrider:0.1.0}
+tag=${1:-postrider:$(deploy/version.sh)}
 skip() { echo "SKIPPED: $*"; exit 77; }
 command -v buildah >/dev/null && command -v podman >/dev/null || skip "no buildah and podman here (Debian has both)"
 export STORAGE_DRIVER=${STORAGE_DRIVER:-vfs} BUILDAH_ISOLATION=${BUILDAH_ISOLATION:-chroot}

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   podSelector:
     matchLabels:
@@ -66,7 +66,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: ingress
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   podSelector:
     matchLabels:
@@ -94,7 +94,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: deliverer
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   podSelector:
     matchLabels:
@@ -147,7 +147,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: deliverer
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -165,7 +165,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: ingress
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -183,7 +183,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   maxUnavailable: 1
   # A pod that is not ready must not block the drain of its node.
@@ -201,7 +201,7 @@ metadata:
   labels:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 automountServiceAccountToken: false
 ---
 apiVersion: v1
@@ -211,7 +211,7 @@ metadata:
   labels:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 data:
   postrider.yaml: |
     admin:
@@ -266,7 +266,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: ingress
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   externalTrafficPolicy: Local
   ports:
@@ -288,7 +288,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -311,7 +311,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   selector:
     app.kubernetes.io/name: postrider
@@ -328,7 +328,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: deliverer
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   replicas: 2
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
@@ -374,7 +374,7 @@ spec:
         - name: deliverer
           command: [postrider-deliverer, -c, /etc/postrider/config/postrider.yaml]
           
-          image: postrider:0.1.0
+          image: postrider:0.3.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -436,7 +436,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: ingress
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   replicas: 2
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
@@ -482,7 +482,7 @@ spec:
         - name: ingress
           command: [postrider-ingress, -c, /etc/postrider/config/postrider.yaml]
           
-          image: postrider:0.1.0
+          image: postrider:0.3.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -547,7 +547,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   replicas: 3
   serviceName: postrider-scheduler
@@ -605,7 +605,7 @@ spec:
         - name: check
           command: [postrider, config, check]
           
-          image: postrider:0.1.0
+          image: postrider:0.3.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -638,7 +638,7 @@ spec:
         - name: scheduler
           command: [postrider-scheduler, -c, /etc/postrider/config/postrider.yaml]
           
-          image: postrider:0.1.0
+          image: postrider:0.3.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

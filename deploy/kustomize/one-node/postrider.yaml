@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   podSelector:
     matchLabels:
@@ -66,7 +66,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: ingress
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   podSelector:
     matchLabels:
@@ -94,7 +94,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: deliverer
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   podSelector:
     matchLabels:
@@ -147,7 +147,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: deliverer
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -165,7 +165,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: ingress
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -183,7 +183,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   maxUnavailable: 1
   # A pod that is not ready must not block the drain of its node.
@@ -201,7 +201,7 @@ metadata:
   labels:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 automountServiceAccountToken: false
 ---
 apiVersion: v1
@@ -211,7 +211,7 @@ metadata:
   labels:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 data:
   postrider.yaml: |
     admin:
@@ -258,7 +258,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: ingress
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   externalTrafficPolicy: Local
   ports:
@@ -280,7 +280,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -303,7 +303,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   selector:
     app.kubernetes.io/name: postrider
@@ -320,7 +320,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: deliverer
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   replicas: 1
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
@@ -366,7 +366,7 @@ spec:
         - name: deliverer
           command: [postrider-deliverer, -c, /etc/postrider/config/postrider.yaml]
           
-          image: postrider:0.1.0
+          image: postrider:0.3.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -428,7 +428,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: ingress
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   replicas: 1
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
@@ -474,7 +474,7 @@ spec:
         - name: ingress
           command: [postrider-ingress, -c, /etc/postrider/config/postrider.yaml]
           
-          image: postrider:0.1.0
+          image: postrider:0.3.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -539,7 +539,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.3.0"
 spec:
   replicas: 1
   serviceName: postrider-scheduler
@@ -596,7 +596,7 @@ spec:
         - name: check
           command: [postrider, config, check]
           
-          image: postrider:0.1.0
+          image: postrider:0.3.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -629,7 +629,7 @@ spec:
         - name: scheduler
           command: [postrider-scheduler, -c, /etc/postrider/config/postrider.yaml]
           
-          image: postrider:0.1.0
+          image: postrider:0.3.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

@@ -23,6 +23,7 @@ ROLES = ("scheduler", "deliverer", "ingress")
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
 BUILDS = [os.path.join(ROOT, "build", preset, "bin") for preset in ("asan", "release")]
 BIN = os.environ.get("POSTRIDER_BIN") or next(filter(os.path.isdir, BUILDS), BUILDS[0])
+VERSION = subprocess.run([f"{ROOT}/deploy/version.sh"], capture_output=True, text=True, check=True).stdout.strip()
 MX = "127.0.0.2"  # where mail for dest.example goes
 SANITIZER = ("ERROR: AddressSanitizer", "ERROR: LeakSanitizer", "runtime error:", "ThreadSanitizer", "Assertion `")
 

@@ -13,7 +13,7 @@ import pytest
 import yaml
 
 from harness.admin import Admin, ApiError
-from harness.box import ROOT, program
+from harness.box import ROOT, VERSION, program
 from harness.chart import CHART, HELM, HELMS, Release, helm, pods, render
 from harness.smtp import Smtp, mail
 from harness.manual import PAGES
@@ -102,6 +102,13 @@ def test_base(name, tmp_path):
     assert yaml.safe_load(read(KUSTOMIZE, name, "kustomization.yaml"))["resources"] == ["postrider.yaml"]
     judge(docs)
     check_configuration(configuration(docs), tmp_path)
+
+
+def test_one_version():
+    assert subprocess.run([f"{ROOT}/deploy/version.sh", "--check"], timeout=60).returncode == 0
+    assert yaml.safe_load(read(ROOT, "deploy", "helm", "postrider", "Chart.yaml"))["appVersion"] == VERSION
+    for name in ("postrider", "postrider-ingress", "postrider-scheduler", "postrider-deliverer", "postrider-node"):
+        assert subprocess.run([program(name), "--version"], capture_output=True, text=True, timeout=60).stdout.split()[:2] == [name, VERSION]
 
 
 @needs_helm

@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from harness.box import ROOT, program, sanitizer_env
+from harness.box import ROOT, VERSION, program, sanitizer_env
 from harness.kube import Kube, completed, pod
 
 KUBECTL = f"{ROOT}/build/tools/kubectl"
@@ -41,7 +41,7 @@ def kube(box):
 def test_runs_in_a_ready_scheduler(kube, box):
     box.start()
     r = kube.kubectl("postrider", "-n", "mail", "version", "-o", "name")
-    assert (r.returncode, r.stdout) == (0, "0.1.0\n"), r.stderr
+    assert (r.returncode, r.stdout) == (0, VERSION + "\n"), r.stderr
     assert kube.executed == [("post-scheduler-1", "scheduler", ["postrider", "version", "-o", "name"])]
     r = kube.kubectl("postrider", "--context=a", "--namespace", "mail", "msg", "get", "nonsense id", "--timeout", "5s")
     assert r.returncode == 3 or r.returncode == 2, r.stderr

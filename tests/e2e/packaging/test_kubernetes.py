@@ -12,7 +12,7 @@ import pytest
 import yaml
 
 from harness import tls
-from harness.box import ROOT, program
+from harness.box import ROOT, VERSION, program
 from harness.kubernetes import ADDRESS, KEPT, REGISTRY, Node, debian, lacks
 from harness.manual import block, lines, text_of
 from harness.sink import Sink
@@ -21,7 +21,7 @@ from harness.wait import wait_until
 
 pytestmark = [pytest.mark.soak, pytest.mark.deadline(3600), pytest.mark.skipif(bool(lacks()), reason=str(lacks()))]
 PAGE = "kubernetes.md"
-IMAGE = f"{REGISTRY}/postrider:0.1.0"
+IMAGE = f"{REGISTRY}/postrider:{VERSION}"
 KUBECTL = "kubectl -n mail"
 POSTRIDER = "kubectl postrider -n mail"
 
@@ -244,7 +244,7 @@ def test_larger_volumes(reader):
 def test_a_new_version(reader):
     before = reader.pods()
     reader.run(f"podman push {IMAGE} {IMAGE}-next")
-    reader.set("image.tag", "0.1.0-next")
+    reader.set("image.tag", VERSION + "-next")
     reader.upgrade()
     reader.send()
     reader.run(printed("create namespace")[3])
