@@ -81,7 +81,7 @@ def grow(reader):
         new.leave_running(run)
         wait_until(lambda: re.search("queue-4 .* asks to join", old.as_root(status, check=False).stdout), 60, new.log.tail, poll=0.2)
         more()
-        assert "votes" in old.as_root(add).stdout
+        assert "as a voter" in old.as_root(add).stdout
         old.as_root(rebalance)
         assert re.search(r"^ *\d +queue-4 ", new.as_root(status).stdout, re.M), "it leads a shard"
     assert books.count(ACCEPTED) == len(books.records), [r for r in books.records if r.outcome != ACCEPTED]
