@@ -447,7 +447,7 @@ struct wire_rate_grant {
     size_t n;
 };
 
-/* What ingress lanes have learned (ingress/cluster/note_book.h). The leader of shard pr_wire_gate_shard(key) keeps a note. It
+/* What ingress lanes have learned (common/notes/note_book.h). The leader of shard pr_wire_gate_shard(key) keeps a note. It
  * does not answer frames for another term. */
 enum { WIRE_NOTE_KEY_MAX = 128, WIRE_NOTE_VALUE_MAX = 1024, WIRE_NOTES_MAX = 256 };
 struct wire_note {

@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "common/sys/clock.h"
 #include "common/net/problems.h"
+#include "common/sys/clock.h"
 
 enum { SUSPECT_AFTER = 3, PROBLEM_MS = 5000, ANSWER_MS = 500 };
 
