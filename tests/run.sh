@@ -37,7 +37,8 @@ done
 python=/usr/bin/python3 # the one Debian's packages serve, whatever comes first on PATH
 export PYTHONDONTWRITEBYTECODE=1
 jobs=${JOBS:-$(nproc)}
-workers=${E2E_WORKERS:-$((3 * jobs > 8 ? 8 : 3 * jobs))} # they wait more than they work
+workers=$((jobs * (all ? 3 : 4))) # they wait more than they work, less so under the sanitizers
+workers=${E2E_WORKERS:-$((workers > 8 ? 8 : workers))}
 results=build/test-results
 programs=(postrider postrider-ingress postrider-scheduler postrider-deliverer postrider-node)
 passed=0 failed=0 skipped=0
