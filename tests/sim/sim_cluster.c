@@ -280,14 +280,15 @@ static void run_crowd(uint64_t seed, bool tracing, uint32_t rate, uint64_t hours
     world_free(w);
 }
 
-/* Of the mail that no host refuses, how much is there, in thousandths: the first one refuses only that of one tenant. */
+/* Of the mail that no host refuses, how much is there, in thousandths: the first one refuses only that of one tenant,
+ * unless the mail of all happens to exceed its quota for our address. */
 static uint64_t others_delivered(const struct world *w)
 {
     uint64_t n = 0, there = 0;
     for (size_t i = 0; i < w->ledger->n_mails; i++) {
         const struct mail *m = w->ledger->mails[i];
         unsigned sink = m->groups[0].rcpts[0].sink;
-        if (m->fate != FATE_ACCEPTED || (sink < STRICT_HOSTS && (sink > 0 || strict_tenant(m->id) == 0)))
+        if (m->fate != FATE_ACCEPTED || (sink < STRICT_HOSTS && (sink > 0 || strict_tenant(m->id) == 0 || strict_counts(w)->first_refused_all)))
             continue;
         n++;
         there += m->groups[0].rcpts[0].copies > 0;

@@ -117,6 +117,7 @@ static const struct mail_reply *ask(struct world *w, unsigned host, unsigned ten
     }
     while (v != &p->quotas[of].refusal)
         of++;
+    w->strict->counts.first_refused_all |= host == 0 && of == PROVIDER_OF_ADDRESS;
     note_refused(w, slot_of(h, (enum provider_of)of, tenant), atomic_load(&h->seen.early) > before);
     return v->reply;
 }

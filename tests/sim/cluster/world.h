@@ -258,6 +258,7 @@ struct strict_counts {
     unsigned back;     /* hosts whose quota was used again, one bit each */
     unsigned early;    /* attempts in one silence, at most */
     uint64_t back_us;  /* longest time from a refusal until nine tenths of the quota were used again */
+    bool first_refused_all; /* the first host's quota for our address was exceeded too */
 };
 void strict_new(struct world *w);
 void strict_free(struct world *w);
