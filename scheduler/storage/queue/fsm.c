@@ -45,7 +45,7 @@ struct fsm_effect *pr_fsm_emit(struct fsm *f, enum fsm_effect_type type, enum fs
     return x;
 }
 
-static void pr_fsm_set_error(struct fsm *f, const char *fmt, ...)
+PR_PRINTF(2, 3) static void pr_fsm_set_error(struct fsm *f, const char *fmt, ...)
 {
     va_list ap;
     pr_buf_clear(&f->error);
