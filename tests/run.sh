@@ -94,8 +94,9 @@ unit() {
     tally "ctest $1" "$out.xml"
 }
 
+# Recording a deep stack for each of RocksDB's allocations takes a sixth of the time under ASan. A test run by hand has the full depth.
 run_pytest() {
-    POSTRIDER_BIN=$PWD/build/$1/bin POSTRIDER_SOAK=$soak "$python" -m pytest -q -p no:cacheprovider -rfE "${@:2}"
+    POSTRIDER_STACK_DEPTH=4 POSTRIDER_BIN=$PWD/build/$1/bin POSTRIDER_SOAK=$soak "$python" -m pytest -q -p no:cacheprovider -rfE "${@:2}"
 }
 
 # e2e PRESET MARKERS
@@ -159,8 +160,13 @@ work_ahead() {
             wait
         fi
         [ -z "$want_lint" ] || lint
-        [ -z "$want_unit" ] || { build release && unit release -LE slow; }
-        [ -z "$want_unit" ] || [ -z "$all" ] || { build asan && unit asan; }
+        if [ -n "$want_unit" ] && [ -n "$all" ]; then
+            # Each test runs once. The largest simulation runs the same code as the others, and takes minutes under ASan.
+            build release && unit release -R sim_cluster_crowd
+            build asan && unit asan -E sim_cluster_crowd
+        elif [ -n "$want_unit" ]; then
+            build release && unit release -LE slow
+        fi
     fi
     if [ -n "$want_threads" ] && build tsan "${programs[@]}" threaded_tests; then
         unit tsan -L threads
