@@ -4,6 +4,7 @@
 #include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
+#include <stdlib.h>
 
 #include "common/base/alloc.h"
 #include "common/conf/consumers.h"
@@ -499,8 +500,16 @@ bool sched_consumer_join(struct consumer *k, pr_mono until)
     return done && pthread_join(k->thread, NULL) == 0;
 }
 
+/* The exit handlers of OpenSSL and other libraries would free what an abandoned thread still uses. */
+static void skip_exit_handlers(int status, void *data)
+{
+    (void)data;
+    _exit(status);
+}
+
 void sched_consumer_abandon(struct consumer *k)
 {
+    (void)on_exit(skip_exit_handlers, NULL);
     pthread_mutex_lock(&k->node_lock);
     k->abandoned = true;
     pthread_mutex_unlock(&k->node_lock);
