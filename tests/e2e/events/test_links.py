@@ -83,7 +83,7 @@ def test_lost_job_is_missed(relayed):
         relay.swallowed = b""
         relay.swallow = "down"
         # Its job goes out with the commit; the reply to the client is lost as well until the spool asks again.
-        sent = Background(box.submit, f"once{i}@dest.example")
+        sent = Background(box.submit, f"once{i}@dest.example", timeout=90)
         try:
             wait_until(lambda: f"once{i}@dest.example".encode() in relay.swallowed, 5, "the job is on its way")
             lost += 1
