@@ -154,6 +154,7 @@ struct pr_conf_node {
     char *peer_address; /* between schedulers; NULL for a node without `cluster` */
     struct pr_hostport admin; /* empty: unknown */
     char *key;          /* public CURVE key, Z85; NULL: the sockets of the node are not secured */
+    char *zone;         /* NULL: none, or the node says it itself */
 };
 
 /* Roles for the admin API over TCP. */
@@ -189,12 +190,14 @@ struct pr_config {
     struct {
         char *address; /* ipc://... or tcp://127.0.0.1:port; default ipc://<runtime_dir>/bus */
         char *bulk_address;
+        unsigned threads; /* 0: by the number of processors */
     } bus; /* in a cluster: the addresses of our node, or of the first one if we are none of them */
 
     struct {
         char *node; /* our name among the nodes; NULL: this machine is none of them */
         char *keys; /* directory, see common/net/bus/keys.h; NULL: no CURVE */
-        uint64_t replace_after_ms; /* 0: never automatically */
+        char *zone; /* NULL: none */
+        uint64_t replace_after_ms, heal_after_ms; /* 0: never automatically */
         struct pr_conf_node *listed;
         size_t n_listed; /* 0: no `cluster` */
         /* The nodes to use, always set: the list, or one node made from `bus` and `admin`. */

@@ -40,6 +40,8 @@ struct pr_http {
     bool (*guard)(void *data, const struct pr_http_request *req, const struct pr_http_route *route,
                   struct pr_http_response *out);
     void (*finish)(void *data, const struct pr_http_route *route, struct pr_http_response *out);
+    unsigned (*begin)(void *data);
+    void (*end)(void *data, unsigned ticket);
     struct http_streams *streams;
     struct http_workers *workers; /* NULL: handlers run on the library's threads */
     bool (*waits)(const struct pr_http_route *route);
@@ -269,6 +271,7 @@ static void answer(struct http_job *job)
     struct pr_http_request *r = pr_container_of(job, struct pr_http_request, job);
     const struct pr_http *h = r->http;
     r->out = (struct pr_http_response){.status = 200};
+    unsigned ticket = h->begin == NULL ? 0 : h->begin(h->data);
     if (job->late) {
         pr_http_error(&r->out, 503, "stopping", "this process is stopping");
     } else if (h->guard == NULL || h->guard(h->data, r, r->route, &r->out)) {
@@ -276,6 +279,8 @@ static void answer(struct http_job *job)
         if (h->finish != NULL)
             h->finish(h->data, r->route, &r->out);
     }
+    if (h->end != NULL)
+        h->end(h->data, ticket);
     r->answered = true;
 }
 
@@ -516,6 +521,8 @@ int pr_http_start(const struct pr_http_options *o, const struct pr_http_route *r
     h->body_max = o->body_max > 0 ? o->body_max : BODY_MAX;
     h->waits = o->waits;
     h->finish = o->finish;
+    h->begin = o->begin;
+    h->end = o->end;
     h->admit = o->admit;
     h->enter = o->enter;
     h->leave = o->leave;

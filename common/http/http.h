@@ -116,6 +116,9 @@ struct pr_http_options {
                   struct pr_http_response *out);
     /* May be NULL. Called after each handler, before the reply is sent. */
     void (*finish)(void *data, const struct pr_http_route *route, struct pr_http_response *out);
+    /* Both or none: called before guard and after finish; `end` gets what `begin` returned. */
+    unsigned (*begin)(void *data);
+    void (*end)(void *data, unsigned ticket);
 };
 /* Does the installed library support TLS? */
 bool pr_http_has_tls(void);

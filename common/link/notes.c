@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 
-_Static_assert((int)WIRE_SHARDS_MAX <= (int)PR_NOTE_SHARDS_MAX, "the book has room for every shard");
+_Static_assert((int)WIRE_HOMES_MAX <= (int)PR_NOTE_SHARDS_MAX, "the book has room for every shard");
 
 struct pr_notes {
     struct pr_notes_options o;

@@ -1,8 +1,7 @@
 /* JOIN, JOIN_OK, and the record of the cluster's members. */
+#include "common/wire/cluster.h"
 #include "common/wire/codec.h"
 #include "queue.pb-c.h"
-
-enum { RECORD_MAX = 64 * 1024 };
 
 /* Members and nodes that want to join have the same fields for name and addresses, but protobuf-c has a separate type for each. */
 #define PLACE_PUT(p, from)                              \
@@ -28,6 +27,40 @@ static bool fits(pb_bytes b, size_t max)
     return b.len <= max;
 }
 
+static void place_encode(struct pr_arena *arena, const struct wire_place *place, Postrider__ShardPlace *p)
+{
+    p->life = place->life;
+    p->since = place->since;
+    p->leader = place->leader;
+    p->n_replicas = place->n;
+    p->replicas = pr_arena_alloc(arena, place->n * sizeof *p->replicas);
+    for (size_t i = 0; i < place->n; i++) {
+        p->replicas[i] = place->replicas[i].id;
+        p->going |= (uint32_t)place->replicas[i].going << i;
+    }
+    p->n_founders = place->n_founders;
+    p->founders = place->founders;
+}
+
+static int place_decode(struct pr_arena *arena, const Postrider__ShardPlace *p, struct wire_place *ret)
+{
+    WIRE_CHECK(p->life < WIRE_SHARD_LIFE_NR && p->n_replicas <= WIRE_REPLICAS_MAX && p->n_founders <= WIRE_REPLICAS_MAX, PR_EPARSE);
+    *ret = (struct wire_place){.life = (enum wire_shard_life)p->life,
+                               .since = p->since,
+                               .leader = p->leader,
+                               .replicas = pr_arena_alloc(arena, p->n_replicas * sizeof *ret->replicas),
+                               .n = p->n_replicas,
+                               .founders = p->founders,
+                               .n_founders = p->n_founders};
+    for (size_t i = 0; i < p->n_replicas; i++) {
+        ret->replicas[i] = (struct wire_replica){p->replicas[i], (p->going >> i & 1) != 0};
+        WIRE_CHECK(pr_wire_member_of(p->replicas[i]) != 0, PR_EPARSE);
+        for (size_t j = 0; j < i; j++)
+            WIRE_CHECK(pr_wire_member_of(p->replicas[j]) != pr_wire_member_of(p->replicas[i]), PR_EPARSE);
+    }
+    return 0;
+}
+
 void pr_wire_cluster_encode(const struct wire_cluster *c, struct pr_buf *out)
 {
     struct pr_arena arena = {0};
@@ -35,7 +68,7 @@ void pr_wire_cluster_encode(const struct wire_cluster *c, struct pr_buf *out)
     p.cluster_id = c->cluster_id;
     p.revision = c->revision;
     p.next_id = c->next_id;
-    p.n_shards = c->n_shards;
+    p.n_homes = c->n_homes;
     p.feature_level = c->feature_level;
     p.n_members = c->n;
     p.members = PB_ARRAY(&arena, Postrider__ClusterMember, postrider__cluster_member__init, c->n);
@@ -46,23 +79,32 @@ void pr_wire_cluster_encode(const struct wire_cluster *c, struct pr_buf *out)
         p.members[i]->founder = m->founder;
         p.members[i]->drained = m->drained;
         p.members[i]->leaving = m->leaving;
+        p.members[i]->standby = m->standby;
+        p.members[i]->zone = pb_from(m->zone);
         PLACE_PUT(p.members[i], m);
     }
     p.n_preferred = c->n_preferred;
     p.preferred = c->preferred;
+    p.copies = c->copies;
+    p.n_places = c->n_places;
+    p.places = PB_ARRAY(&arena, Postrider__ShardPlace, postrider__shard_place__init, c->n_places);
+    for (size_t i = 0; i < c->n_places; i++)
+        place_encode(&arena, &c->places[i], p.places[i]);
     pr_wire_pack(&p.base, out);
     pr_arena_fini(&arena);
 }
 
 static int member_decode(const Postrider__ClusterMember *p, struct wire_member *ret)
 {
-    WIRE_CHECK(p->id != 0 && PLACE_FITS(p), PR_EPARSE);
+    WIRE_CHECK(p->id != 0 && p->id <= UINT32_MAX && PLACE_FITS(p) && fits(p->zone, WIRE_ZONE_MAX), PR_EPARSE);
     *ret = (struct wire_member){
         .id = p->id,
         .voter = p->voter,
         .founder = p->founder,
         .drained = p->drained,
         .leaving = p->leaving,
+        .standby = p->standby,
+        .zone = pb_slice(p->zone),
         PLACE_OF(p),
     };
     return 0;
@@ -71,21 +113,28 @@ static int member_decode(const Postrider__ClusterMember *p, struct wire_member *
 int pr_wire_cluster_decode(struct pr_slice in, struct pr_arena *arena, struct wire_cluster *ret)
 {
     ProtobufCAllocator allocator = pr_wire_allocator(arena);
-    WIRE_CHECK(in.len <= RECORD_MAX, PR_ETOOBIG);
+    WIRE_CHECK(in.len <= WIRE_RECORD_MAX, PR_ETOOBIG);
     const Postrider__ClusterRecord *p = postrider__cluster_record__unpack(&allocator, in.len, (const uint8_t *)in.ptr);
     WIRE_CHECK(p != NULL && p->cluster_id != 0 && p->n_members <= WIRE_MEMBERS_MAX, PR_EPARSE);
-    WIRE_CHECK(p->n_shards >= 1 && p->n_shards <= WIRE_SHARDS_MAX && p->n_preferred <= WIRE_SHARDS_MAX, PR_EPARSE);
+    WIRE_CHECK(p->n_homes >= 1 && p->n_homes <= WIRE_HOMES_MAX && p->n_preferred <= WIRE_SHARDS_MAX, PR_EPARSE);
+    WIRE_CHECK(p->n_places == 0 || (p->n_places >= p->n_homes && p->n_places <= WIRE_SHARDS_MAX), PR_EPARSE);
+    WIRE_CHECK(p->copies <= 5, PR_EPARSE);
     struct wire_cluster c = {
         .cluster_id = p->cluster_id,
         .revision = p->revision,
         .next_id = p->next_id,
-        .n_shards = p->n_shards,
+        .n_homes = p->n_homes,
         .feature_level = p->feature_level,
         .members = pr_arena_alloc(arena, p->n_members * sizeof *c.members),
         .n = p->n_members,
         .preferred = p->preferred,
         .n_preferred = p->n_preferred,
+        .copies = p->copies,
+        .places = pr_arena_alloc(arena, p->n_places * sizeof *c.places),
+        .n_places = p->n_places,
     };
+    for (size_t i = 0; i < p->n_places; i++)
+        WIRE_TRY(place_decode(arena, p->places[i], &c.places[i]));
     for (size_t i = 0; i < p->n_members; i++) {
         WIRE_TRY(member_decode(p->members[i], &c.members[i]));
         WIRE_CHECK(c.members[i].id < c.next_id, PR_EPARSE);
@@ -142,7 +191,7 @@ static int join_ok_decode(struct wire_decoder *d, const Postrider__Frame *frame,
     const Postrider__JoinOk *p = frame->join_ok;
     (void)d;
     WIRE_CHECK(p->name.len > 0 && fits(p->name, WIRE_NODE_NAME_MAX) && p->incarnation != 0, PR_EPARSE);
-    WIRE_CHECK(p->verdict < WIRE_JOIN_NR && fits(p->record, RECORD_MAX), PR_EPARSE);
+    WIRE_CHECK(p->verdict < WIRE_JOIN_NR && fits(p->record, WIRE_RECORD_MAX), PR_EPARSE);
     bool placed = p->verdict == WIRE_JOIN_MEMBER || p->verdict == WIRE_JOIN_ADDED;
     WIRE_CHECK(placed == (p->your_id != 0), PR_EPARSE);
     m->join_ok = (struct wire_join_ok){

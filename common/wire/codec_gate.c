@@ -43,7 +43,7 @@ static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
 {
     const Postrider__GateReq *p = frame->gate_req;
     WIRE_CHECK(p->n_items <= WIRE_BATCH_MAX, PR_ETOOBIG);
-    WIRE_CHECK(p->shard < WIRE_SHARDS_MAX, PR_EPARSE);
+    WIRE_CHECK(p->shard < WIRE_HOMES_MAX, PR_EPARSE);
     struct wire_gate_want *items = pr_arena_alloc(d->arena, p->n_items * sizeof *items);
     for (size_t i = 0; i < p->n_items; i++) {
         const Postrider__GateWant *w = p->items[i];
@@ -98,7 +98,7 @@ static int grant_decode(struct wire_decoder *d, const Postrider__Frame *frame, s
 {
     const Postrider__GateGrant *p = frame->gate_grant;
     WIRE_CHECK(p->n_items <= WIRE_BATCH_MAX, PR_ETOOBIG);
-    WIRE_CHECK(p->shard < WIRE_SHARDS_MAX, PR_EPARSE);
+    WIRE_CHECK(p->shard < WIRE_HOMES_MAX, PR_EPARSE);
     struct wire_gate_slot *items = pr_arena_alloc(d->arena, p->n_items * sizeof *items);
     for (size_t i = 0; i < p->n_items; i++) {
         const Postrider__GateSlot *s = p->items[i];

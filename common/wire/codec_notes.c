@@ -45,7 +45,7 @@ static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
     const Postrider__NotesReq *p = frame->notes_req;
     struct wire_notes_req r = {.shard = p->shard, .term = p->term, .n_asked = p->n_asked, .n_learned = p->n_learned};
     WIRE_CHECK(p->n_asked <= WIRE_NOTES_MAX, PR_ETOOBIG);
-    WIRE_CHECK(p->shard < WIRE_SHARDS_MAX, PR_EPARSE);
+    WIRE_CHECK(p->shard < WIRE_HOMES_MAX, PR_EPARSE);
     r.asked = pr_arena_alloc(d->arena, p->n_asked * sizeof *r.asked);
     for (size_t i = 0; i < p->n_asked; i++) {
         WIRE_CHECK(p->asked[i].len >= 1 && p->asked[i].len <= WIRE_NOTE_KEY_MAX, PR_EPARSE);
@@ -71,7 +71,7 @@ static int notes_decode(struct wire_decoder *d, const Postrider__Frame *frame, s
 {
     const Postrider__Notes *p = frame->notes;
     struct wire_notes n = {.shard = p->shard, .term = p->term, .closed = p->closed, .n = p->n_items};
-    WIRE_CHECK(p->shard < WIRE_SHARDS_MAX, PR_EPARSE);
+    WIRE_CHECK(p->shard < WIRE_HOMES_MAX, PR_EPARSE);
     int rc = get_notes(d->arena, p->items, p->n_items, &n.items);
     m->notes = n;
     return rc;

@@ -43,7 +43,7 @@ static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
 {
     const Postrider__RateReq *p = frame->rate_req;
     WIRE_CHECK(p->n_items <= WIRE_BATCH_MAX, PR_ETOOBIG);
-    WIRE_CHECK(p->shard < WIRE_SHARDS_MAX, PR_EPARSE);
+    WIRE_CHECK(p->shard < WIRE_HOMES_MAX, PR_EPARSE);
     struct wire_rate_item *items = pr_arena_alloc(d->arena, p->n_items * sizeof *items);
     for (size_t i = 0; i < p->n_items; i++) {
         const Postrider__RateItem *it = p->items[i];
@@ -87,7 +87,7 @@ static int grant_decode(struct wire_decoder *d, const Postrider__Frame *frame, s
 {
     const Postrider__RateGrant *p = frame->rate_grant;
     WIRE_CHECK(p->n_items <= WIRE_BATCH_MAX, PR_ETOOBIG);
-    WIRE_CHECK(p->shard < WIRE_SHARDS_MAX, PR_EPARSE);
+    WIRE_CHECK(p->shard < WIRE_HOMES_MAX, PR_EPARSE);
     struct wire_rate_share *items = pr_arena_alloc(d->arena, p->n_items * sizeof *items);
     for (size_t i = 0; i < p->n_items; i++) {
         const Postrider__RateShare *s = p->items[i];

@@ -85,11 +85,11 @@ static void hello_ok_encode(struct wire_encoder *e, const struct wire_msg *m, Po
 static int hello_ok_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
 {
     const Postrider__HelloOk *p = frame->hello_ok;
-    WIRE_CHECK(p->n_shards <= WIRE_SHARDS_MAX && p->boot_id != 0, PR_EPARSE);
+    WIRE_CHECK(p->n_shards <= WIRE_HOMES_MAX && p->boot_id != 0, PR_EPARSE);
     struct wire_shard_state *shards = pr_arena_alloc(d->arena, p->n_shards * sizeof *shards);
     for (size_t i = 0; i < p->n_shards; i++) {
         const Postrider__ShardState *s = p->shards[i];
-        WIRE_CHECK(s->shard < WIRE_SHARDS_MAX && s->admission <= ADMISSION_MAX, PR_EPARSE);
+        WIRE_CHECK(s->shard < WIRE_HOMES_MAX && s->admission <= ADMISSION_MAX, PR_EPARSE);
         shards[i] = (struct wire_shard_state){
             .shard = s->shard,
             .term = s->term,

@@ -25,7 +25,9 @@
 /* WIRE_DESCRIBED_MIN: the envelope says what a content above this size contains, because schedulers of earlier versions do not send it along
  * with its jobs. */
 enum { WIRE_BATCH_MAX = 1024, WIRE_DESCRIBED_MIN = 64 * 1024, WIRE_CHUNK_MAX = 256 * 1024, WIRE_INLINE_BODY_MAX = WIRE_CHUNK_MAX,
-       WIRE_HEADER_MAX = 2 * 1024 * 1024, WIRE_SHARDS_MAX = 64 };
+       WIRE_HEADER_MAX = 2 * 1024 * 1024 };
+/* Homes are the shards of the first start, over which names are hashed. Return paths have one octet for a shard. */
+enum { WIRE_HOMES_MAX = 64, WIRE_SHARDS_MAX = 256 };
 
 enum wire_type {
     WIRE_NONE,
@@ -393,31 +395,7 @@ struct wire_gate_grant {
     size_t n;
 };
 
-/* The record of the cluster's members. Shard 0 has the original; every shard has a copy, and acts on that. */
-enum { WIRE_MEMBERS_MAX = 16, WIRE_NODE_NAME_MAX = 63, WIRE_ADDRESS_MAX = 255, WIRE_KEY_MAX = 64 };
-struct wire_member {
-    uint64_t id; /* Raft id: > 0, never used again */
-    struct pr_slice name;
-    bool voter;
-    bool founder;         /* a member from the start: the shards' groups were created with it */
-    bool drained;         /* should not lead a shard if another member can */
-    bool leaving;         /* removed; it is forgotten and refused as soon as no group counts its vote */
-    uint64_t incarnation; /* random id of its data directory: a node with another directory is another member */
-    struct pr_slice address, bulk_address, peer_address, admin, key; /* as given by the node itself or by the join list */
-};
-struct wire_cluster {
-    uint64_t cluster_id; /* random, chosen once */
-    uint64_t revision;   /* increases with each change */
-    uint64_t next_id;    /* higher than every id ever given */
-    uint32_t n_shards;
-    uint32_t feature_level; /* version.h: a level that all members have reached; never decreases */
-    struct wire_member *members;
-    size_t n;
-    uint64_t *preferred; /* for each shard the member that should lead it, 0: chosen by rule; n_preferred may be 0 */
-    size_t n_preferred;
-};
-void pr_wire_cluster_encode(const struct wire_cluster *c, struct pr_buf *out);
-PR_MUST_USE int pr_wire_cluster_decode(struct pr_slice in, struct pr_arena *arena, struct wire_cluster *ret);
+enum { WIRE_NODE_NAME_MAX = 63, WIRE_ADDRESS_MAX = 255, WIRE_KEY_MAX = 64 };
 
 /* Limits for incoming mail (ingress/cluster/rate_book.h, scheduler/gate/rate_count.h). The leader of shard
  * pr_wire_gate_shard(name) counts a name. It does not answer frames for another term. */

@@ -63,10 +63,10 @@ static void add_shard(struct totals *t, const struct sched_shard_view *v)
 
 static struct totals add_up(struct node *n)
 {
-    struct totals t = {.ready_to_commit = n->n_shards > 0};
-    for (uint32_t i = 0; i < n->n_shards; i++) {
+    struct totals t = {.ready_to_commit = n->replicas.end > 0};
+    for (uint32_t i = 0; i < n->replicas.end; i++) {
         struct sched_shard_view v;
-        sched_shard_view(n->shards[i], &v);
+        sched_shard_view(n->replicas.of[i], &v);
         if (sched_api_holds(n, i))
             add_shard(&t, &v);
         t.ready_to_commit = t.ready_to_commit && (n->join == NULL ? v.leader : v.leader_id != 0);
@@ -76,12 +76,12 @@ static struct totals add_up(struct node *n)
 
 bool sched_api_holds(const struct node *n, uint32_t shard)
 {
-    return n->join == NULL || sched_shard_leads(n->shards[shard]);
+    return n->join == NULL || sched_replicas_leads(&n->replicas, shard);
 }
 
 struct peer_lags {
-    struct pr_metric_named items[NODE_SHARDS_MAX * RAFT_MEMBERS_MAX];
-    char shards[NODE_SHARDS_MAX][4], peers[NODE_SHARDS_MAX * RAFT_MEMBERS_MAX][WIRE_NODE_NAME_MAX + 1];
+    struct pr_metric_named items[RAFT_MEMBERS_MAX + WIRE_SHARDS_MAX * WIRE_REPLICAS_MAX];
+    char shards[WIRE_SHARDS_MAX][4], peers[RAFT_MEMBERS_MAX + WIRE_SHARDS_MAX * WIRE_REPLICAS_MAX][WIRE_NODE_NAME_MAX + 1];
     size_t n;
 };
 
@@ -124,9 +124,9 @@ static void collect_raft(struct node *n)
     struct peer_lags *lags = pr_new(struct peer_lags);
     if (n->join == NULL || map != NULL)
         pr_metric_set(n->metrics, SM_CLUSTER_LEVEL, 0, 0, 0, n->join == NULL ? (uint32_t)WIRE_FEATURE_LEVEL : sched_api_cluster_level(n, map));
-    for (uint32_t i = 0; i < n->n_shards; i++) {
+    for (uint32_t i = 0; i < n->replicas.end; i++) {
         struct sched_shard_view v;
-        sched_shard_view(n->shards[i], &v);
+        sched_shard_view(n->replicas.of[i], &v);
         pr_metric_set(n->metrics, SM_RAFT_HAS_LEADER, i, 0, 0, v.leader || v.leader_id != 0);
         pr_metric_set(n->metrics, SM_RAFT_TERM, i, 0, 0, (int64_t)v.term);
         pr_metric_set(n->metrics, SM_RAFT_COMMIT, i, 0, 0, (int64_t)v.raft.commit_index);
@@ -163,17 +163,17 @@ static uint64_t oldest_of(struct node *n, uint32_t shard)
     const uint64_t hour = (uint64_t)60 * 60 * 1000 << CMD_ID_TIME_SHIFT;
     uint64_t seen = atomic_load(&n->oldest[shard]), cursor = seen > hour ? seen - hour : 0, received = UINT64_MAX;
     bool more;
-    if (pr_qread_messages(sched_shard_stage(n->shards[shard]), &cursor, 1, on_oldest, &received, &more) != 0 ||
+    if (pr_qread_messages(sched_shard_stage(n->replicas.of[shard]), &cursor, 1, on_oldest, &received, &more) != 0 ||
         received == UINT64_MAX)
         return UINT64_MAX;
     atomic_store(&n->oldest[shard], cursor);
-    return received + (uint64_t)sched_shard_ahead_ms(n->shards[shard]);
+    return received + (uint64_t)sched_shard_ahead_ms(n->replicas.of[shard]);
 }
 
 static uint64_t oldest_age_ms(struct node *n)
 {
     uint64_t oldest = UINT64_MAX, now = pr_clock_now().wall.ms;
-    for (uint32_t i = 0; i < n->n_shards; i++)
+    for (uint32_t i = 0; i < n->replicas.end; i++)
         if (sched_api_holds(n, i))
             oldest = PR_MIN(oldest, oldest_of(n, i));
     return oldest < now ? now - oldest : 0;
@@ -184,7 +184,7 @@ static uint64_t oldest_age_ms(struct node *n)
 static void count_suspensions(struct node *n, enum suspension_of of, int64_t *ret_counts)
 {
     struct suspensions l = {.of = of, .now_ms = pr_clock_now().wall.ms};
-    for (uint32_t i = 0; i < n->n_shards; i++)
+    for (uint32_t i = 0; i < n->replicas.end; i++)
         if (sched_api_holds(n, i) && sched_api_suspensions_add(n, i, &l) != 0)
             break; /* the shard logs its errors itself */
     for (size_t i = 0; i < l.n; i++) {
@@ -217,8 +217,8 @@ static void collect_suspensions(struct node *n)
 static size_t quarantined(const struct node *n)
 {
     size_t sum = 0;
-    for (uint32_t i = 0; i < n->n_shards; i++)
-        sum += sched_api_holds(n, i) ? sched_quarantine_count(sched_shard_stage(n->shards[i])) : 0;
+    for (uint32_t i = 0; i < n->replicas.end; i++)
+        sum += sched_api_holds(n, i) ? sched_quarantine_count(sched_shard_stage(n->replicas.of[i])) : 0;
     return sum;
 }
 
@@ -255,9 +255,9 @@ void sched_node_collect_metrics(struct node *n)
 static void write_shards(struct node *n, struct pr_buf *b)
 {
     pr_json(b, J_OPEN_ARRAY("shards"));
-    for (uint32_t i = 0; i < n->n_shards; i++) {
+    for (uint32_t i = 0; i < n->replicas.end; i++) {
         struct sched_shard_view v;
-        sched_shard_view(n->shards[i], &v);
+        sched_shard_view(n->replicas.of[i], &v);
         pr_json(b, J_OBJECT(NULL, J_UINT("shard", v.id), J_BOOL("leader", v.leader), J_UINT("term", v.term), J_UINT("applied", v.applied),
                             J_UINT("messages", v.counters.messages), J_UINT("bytes", v.counters.bytes), J_UINT("leases", v.counters.leases)));
     }
@@ -304,10 +304,10 @@ void sched_api_status(void *data, const struct pr_http_request *req, struct pr_h
 void sched_node_sample_flow(struct node *n)
 {
     struct traffic_reading readings[TRAFFIC_SHARDS_MAX] = {0};
-    uint32_t shards = PR_MIN(atomic_load(&n->n_shards), (uint32_t)TRAFFIC_SHARDS_MAX);
+    uint32_t shards = PR_MIN(n->replicas.end, (uint32_t)TRAFFIC_SHARDS_MAX);
     for (uint32_t i = 0; i < shards; i++) {
         struct sched_shard_view v;
-        sched_shard_view(n->shards[i], &v);
+        sched_shard_view(n->replicas.of[i], &v);
         readings[i] = (struct traffic_reading){
             .leads = sched_api_holds(n, i),
             .sums = {v.counters.enqueued, v.counters.delivered, v.counters.deferred,

@@ -23,8 +23,8 @@ static const char *const actions[] = {
 
 /* The messages of an action: ids by shard. */
 struct selection {
-    uint64_t *ids[NODE_SHARDS_MAX];
-    size_t n[NODE_SHARDS_MAX], cap[NODE_SHARDS_MAX];
+    uint64_t *ids[WIRE_SHARDS_MAX];
+    size_t n[WIRE_SHARDS_MAX], cap[WIRE_SHARDS_MAX];
     size_t total;
     char sample[SAMPLE][WIRE_QUEUE_ID_LEN + 1];
     char *domains[DOMAINS]; /* domains of the recipients */
@@ -36,7 +36,7 @@ struct selection {
 
 static void selection_fini(struct selection *x)
 {
-    for (size_t i = 0; i < NODE_SHARDS_MAX; i++)
+    for (size_t i = 0; i < WIRE_SHARDS_MAX; i++)
         pr_free(x->ids[i]);
     for (size_t i = 0; i < x->n_domains; i++)
         pr_free(x->domains[i]);
@@ -139,7 +139,7 @@ static int select_listed(struct node *n, json_t *ids, struct selection *x, struc
             continue;
         (void)json_object_set_new(seen, text, json_true());
         struct api_row row;
-        int read = sched_api_holds(n, shard) ? pr_qread_message(sched_shard_stage(n->shards[shard]), id, &arena, &msg) : PR_ENOTFOUND;
+        int read = sched_api_holds(n, shard) ? pr_qread_message(sched_shard_stage(n->replicas.of[shard]), id, &arena, &msg) : PR_ENOTFOUND;
         if (read == 0 && (read = sched_api_read_row(n, shard, &msg, &arena, &row)) == 0)
             (void)on_row(x, &row);
         pr_arena_fini(&arena);
@@ -195,7 +195,7 @@ static struct readdress *readdress_of(struct node *n, uint32_t shard, const uint
         struct pr_arena arena = {0};
         struct qread_msg msg;
         struct api_row row;
-        if (pr_qread_message(sched_shard_stage(n->shards[shard]), ids[i], &arena, &msg) == 0 &&
+        if (pr_qread_message(sched_shard_stage(n->replicas.of[shard]), ids[i], &arena, &msg) == 0 &&
             sched_api_read_row(n, shard, &msg, &arena, &row) == 0) {
             sched_readdress_add(r, MAIL_REWRITE_SENDER, row.envelope.sender);
             for (size_t g = 0; g < row.n_groups; g++)
@@ -234,7 +234,7 @@ static int act_piece(struct node *n, uint32_t shard, const struct act *a, const 
         set_recipients(n, r, a->to);
     if (a->action == ADMIN_REQUEUE)
         r->readdress = readdress_of(n, shard, ids, count);
-    int rc = sched_admin_request_run(n->shards[shard], r, API_TIMEOUT_MS + count / 100);
+    int rc = sched_admin_request_run(n->replicas.of[shard], r, API_TIMEOUT_MS + count / 100);
     if (rc == 0) {
         o->changed += r->changed;
         o->busy += r->busy;
@@ -247,7 +247,7 @@ static int act_piece(struct node *n, uint32_t shard, const struct act *a, const 
 
 static int api_actions_act(struct node *n, const struct act *a, const struct selection *x, struct outcome *o)
 {
-    for (uint32_t s = 0; s < n->n_shards; s++) {
+    for (uint32_t s = 0; s < n->replicas.end; s++) {
         size_t piece = a->action == ADMIN_REQUEUE ? REQUEUE_PIECE : x->n[s];
         for (size_t at = 0; at < x->n[s]; at += piece) {
             int rc = act_piece(n, s, a, x->ids[s] + at, PR_MIN(piece, x->n[s] - at), o);
@@ -493,13 +493,13 @@ static int flush(struct node *n, const char *destination, bool dry_run, uint64_t
     int rc = 0;
     if (!dry_run)
         lift_first(n, destination);
-    for (uint32_t s = 0; s < n->n_shards && rc == 0; s++) {
+    for (uint32_t s = 0; s < n->replicas.end && rc == 0; s++) {
         if (!sched_api_holds(n, s))
             continue;
         struct admin_request *r = sched_admin_request_new(ADMIN_FLUSH);
         r->destination = destination == NULL ? NULL : pr_strdup(destination);
         r->dry_run = dry_run;
-        rc = sched_admin_request_run(n->shards[s], r, API_TIMEOUT_MS);
+        rc = sched_admin_request_run(n->replicas.of[s], r, API_TIMEOUT_MS);
         *ret_messages += rc == 0 ? r->changed : 0;
         if (rc == 0 && r->site != NULL && !dry_run)
             probe(n, r->site);

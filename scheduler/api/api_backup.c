@@ -71,10 +71,10 @@ static void make(struct node *n, uint32_t shard, uint64_t applied, struct pr_htt
     dir_of(n, shard, id, &path);
     r->snapshot.path = pr_strdup(pr_buf_cstr(&path));
     r->snapshot.applied = applied;
-    int rc = sched_admin_request_run(n->shards[shard], r, API_TIMEOUT_MS);
+    int rc = sched_admin_request_run(n->replicas.of[shard], r, API_TIMEOUT_MS);
     if (rc == 0) {
         struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
-        pr_json(&out->body, J_OPEN_OBJECT(NULL), J_STR("id", id), J_UINT("shard", shard), J_UINT("shards", atomic_load(&n->n_shards)),
+        pr_json(&out->body, J_OPEN_OBJECT(NULL), J_STR("id", id), J_UINT("shard", shard), J_UINT("shards", n->replicas.end),
                 J_UINT("applied", r->snapshot.applied), J_HEX("cluster", map != NULL ? map->c.cluster_id : n->identity.cluster_id),
                 J_OPEN_ARRAY("files"));
         sched_cluster_map_unref(map);
@@ -125,7 +125,7 @@ void sched_api_backup(void *data, const struct pr_http_request *req, struct pr_h
         return;
     json_t *shard = json_object_get(body, "shard"), *ended = json_object_get(body, "done");
     json_int_t applied = json_integer_value(json_object_get(body, "applied"));
-    uint32_t shards = atomic_load(&n->n_shards);
+    uint32_t shards = n->replicas.end;
     if (shards == 0)
         pr_http_error(out, 503, "no_queue", "this node has no place in a cluster yet");
     else if (!json_is_integer(shard) || json_integer_value(shard) < 0 || json_integer_value(shard) >= shards)
@@ -167,7 +167,7 @@ void sched_api_backup_read(void *data, const struct pr_http_request *req, struct
     struct pr_buf id = {0}, path = {0};
     const char *file = pr_http_query(req, "file");
     pr_buf_add(&id, pr_http_tail(req));
-    if (!id_ok(pr_buf_cstr(&id)) || !name_ok(file) || pr_parse_u64(pr_slice_str(pr_http_query(req, "shard")), NODE_SHARDS_MAX - 1, &shard) != 0 ||
+    if (!id_ok(pr_buf_cstr(&id)) || !name_ok(file) || pr_parse_u64(pr_slice_str(pr_http_query(req, "shard")), WIRE_SHARDS_MAX - 1, &shard) != 0 ||
         pr_parse_u64(pr_slice_str(pr_http_query(req, "offset")), INT64_MAX, &offset) != 0) {
         pr_http_error(out, 400, "bad_query", "wanted: /api/v1/backup/ID?shard=N&file=NAME&offset=N");
     } else {
@@ -208,6 +208,6 @@ void sched_node_expire_backups(struct node *n)
     if (pr_mono_since(now, n->backups_looked) < LOOK_MS)
         return;
     n->backups_looked = now;
-    for (uint32_t i = 0; i < atomic_load(&n->n_shards); i++)
+    for (uint32_t i = 0; i < n->replicas.end; i++)
         expire_in(n, i, time(NULL) - IDLE_S);
 }

@@ -92,8 +92,8 @@ void sched_api_balance(void *data, const struct pr_http_request *req, struct pr_
     int rc = 0;
     if (!sched_api_has_log(n, out))
         return;
-    for (uint32_t i = 0; i < n->n_shards && rc == 0; i++)
-        rc = read_shard(&b, i, sched_shard_stage(n->shards[i]));
+    for (uint32_t i = 0; i < n->replicas.end && rc == 0; i++)
+        rc = read_shard(&b, i, sched_shard_stage(n->replicas.of[i]));
     if (rc == 0)
         write_books(&b, pr_slice_str(pr_http_query(req, "tenant")), &out->body);
     else

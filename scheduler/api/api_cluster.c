@@ -113,14 +113,14 @@ static void write_shard(struct node *n, const struct cluster_map *map, uint32_t 
 {
     struct sched_shard_view v;
     uint64_t applied, value;
-    sched_shard_view(n->shards[id], &v);
+    sched_shard_view(n->replicas.of[id], &v);
     pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("shard", id), J_BOOL("leads", v.leader), J_UINT("leader_id", v.leader_id), J_UINT("term", v.term),
             J_UINT("applied", v.applied), J_UINT("commit", v.raft.commit_index), J_UINT("last", v.raft.last_index),
             J_UINT("durable", v.raft.durable_index), J_UINT("log_bytes", v.raft.log_bytes), J_UINT("installs", v.raft.installs),
             J_UINT("messages", v.counters.messages), J_UINT("preferred", sched_cluster_leader_for(&map->c, id)),
             J_SLICE("leader", name_of(map, v.leader_id)));
     write_group(b, map, &v);
-    if (hash && hash_of(n->shards[id], &applied, &value) == 0)
+    if (hash && hash_of(n->replicas.of[id], &applied, &value) == 0)
         pr_json(b, J_HEX("hash", value), J_UINT("hash_applied", applied));
     pr_json(b, J_CLOSE_OBJECT);
     sum->ready = sum->ready && v.leader_id != 0;
@@ -133,7 +133,7 @@ void sched_api_cluster(void *data, const struct pr_http_request *req, struct pr_
     struct node *n = data;
     struct pr_buf *b = &out->body;
     bool hash = pr_http_query(req, "hash") != NULL;
-    uint32_t shards = atomic_load(&n->n_shards);
+    uint32_t shards = n->replicas.end;
     struct summary sum = {shards > 0, shards > 0};
     if (n->join == NULL) {
         pr_http_error(out, 404, "no_cluster", "this is a single node: its configuration has no cluster");
@@ -189,7 +189,7 @@ void sched_api_say_leader(struct node *n, uint32_t shard, struct pr_http_respons
 {
     struct cluster_map *map = sched_join_known(n->join);
     struct sched_shard_view v;
-    sched_shard_view(n->shards[shard], &v);
+    sched_shard_view(n->replicas.of[shard], &v);
     const struct wire_member *m = map == NULL ? NULL : sched_cluster_by_id(&map->c, v.leader_id);
     if (m == NULL || v.leader)
         pr_http_error(out, 503, "no_leader", "shard %u has no leader at present", shard);
@@ -200,7 +200,7 @@ void sched_api_say_leader(struct node *n, uint32_t shard, struct pr_http_respons
 
 static void run_edit(struct node *n, struct admin_request *r, struct pr_http_response *out)
 {
-    int rc = sched_admin_request_run(n->shards[0], r, API_TIMEOUT_MS);
+    int rc = sched_admin_request_run(n->replicas.of[0], r, API_TIMEOUT_MS);
     if (rc == 0) {
         if (!r->dry_run)
             pr_info(n->log, "cluster_edit", PR_S("op", sched_cluster_edit_names[r->cluster.edit.op]),
@@ -218,7 +218,7 @@ static void run_edit(struct node *n, struct admin_request *r, struct pr_http_res
 void sched_api_cluster_edit(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
-    if (n->join == NULL || atomic_load(&n->n_shards) == 0) {
+    if (n->join == NULL || n->replicas.end == 0) {
         pr_http_error(out, n->join == NULL ? 404 : 503, "no_cluster", "this node is %s",
                       n->join == NULL ? "alone: its configuration has no cluster" : "without a place in a cluster");
         return;

@@ -190,7 +190,7 @@ static void add_apart(const struct view *v, struct destination *d, const struct 
 static int collect(struct view *v)
 {
     struct node *n = v->n;
-    for (uint32_t s = 0; s < n->n_shards; s++) {
+    for (uint32_t s = 0; s < n->replicas.end; s++) {
         if (!sched_api_holds(n, s))
             continue;
         struct admin_request *r = sched_admin_request_new(ADMIN_DESTINATIONS);
@@ -200,7 +200,7 @@ static int collect(struct view *v)
             for (; r->listing.n_only < v->chosen->n; r->listing.n_only++)
                 r->listing.only[r->listing.n_only] = v->chosen->hashes[r->listing.n_only];
         }
-        int rc = sched_admin_request_run(n->shards[s], r, API_TIMEOUT_MS);
+        int rc = sched_admin_request_run(n->replicas.of[s], r, API_TIMEOUT_MS);
         if (rc == 0 && v->site == NULL && r->site != NULL)
             v->site = pr_strdup(r->site);
         for (size_t i = 0; rc == 0 && i < r->listing.n_destinations; i++) {
@@ -243,9 +243,9 @@ static const struct suspension *suspension_of(const struct view *v, struct pr_sl
 static bool has_on_hold(struct node *n)
 {
     bool found = false;
-    for (uint32_t s = 0; s < n->n_shards && !found; s++) {
+    for (uint32_t s = 0; s < n->replicas.end && !found; s++) {
         struct sched_shard_view v;
-        sched_shard_view(n->shards[s], &v);
+        sched_shard_view(n->replicas.of[s], &v);
         found = v.counters.held > 0;
     }
     return found;
@@ -276,8 +276,8 @@ static void add_named(struct view *v, const struct suspensions *l)
 static void add_asked(struct view *v)
 {
     size_t it = 0;
-    for (uint32_t s = 0; s < v->n->n_shards; s++)
-        (void)!sched_silences_read(&v->silences, sched_shard_stage(v->n->shards[s]), sched_shard_ahead_ms(v->n->shards[s]));
+    for (uint32_t s = 0; s < v->n->replicas.end; s++)
+        (void)!sched_silences_read(&v->silences, sched_shard_stage(v->n->replicas.of[s]), sched_shard_ahead_ms(v->n->replicas.of[s]));
     for (const struct silence *x; (x = sched_silences_next(&v->silences, &it)) != NULL;) {
         if (x->until_ms <= v->now_ms)
             continue;

@@ -202,7 +202,7 @@ void sched_api_caller_fini(struct sched_api_caller *c) { pr_buf_fini(&c->who); }
 static bool refuse_early(struct node *n, const struct pr_http_route *route, struct pr_http_response *out)
 {
     bool waits_for_place = n->join != NULL && !n->placed && !n->placed_before;
-    if (atomic_load(&n->n_shards) > 0 || waits_for_place || !sched_api_is_of_queue(route))
+    if (n->replicas.end > 0 || waits_for_place || !sched_api_is_of_queue(route))
         return false;
     pr_http_error(out, 503, "starting", "the scheduler is still reading its log: /startupz says how far it is");
     return true;
@@ -212,7 +212,7 @@ static bool refuse_early(struct node *n, const struct pr_http_route *route, stru
 static uint64_t shards_held(const struct node *n)
 {
     uint64_t held = 0;
-    for (uint32_t i = 0; i < atomic_load(&n->n_shards); i++)
+    for (uint32_t i = 0; i < n->replicas.end; i++)
         held |= (uint64_t)sched_api_holds(n, i) << i;
     return held;
 }
@@ -277,7 +277,7 @@ void sched_api_finish(void *data, const struct pr_http_route *route, struct pr_h
     if (!sched_api_is_of_queue(route) || sched_api_rights[route - sched_node_routes].role == API_OPEN)
         return;
     out->mark = "Postrider-Shards";
-    (void)snprintf(out->mark_value, sizeof out->mark_value, "%" PRIx64 "/%u", out->kept & shards_held(n), atomic_load(&n->n_shards));
+    (void)snprintf(out->mark_value, sizeof out->mark_value, "%" PRIx64 "/%u", out->kept & shards_held(n), n->replicas.end);
 }
 
 bool sched_api_waits(const struct pr_http_route *route)

@@ -155,7 +155,7 @@ static int write_events(const struct wanted *wanted, struct track *tracks, uint3
 static bool is_behind(struct node *n, uint32_t shard)
 {
     struct sched_shard_view v;
-    sched_shard_view(n->shards[shard], &v);
+    sched_shard_view(n->replicas.of[shard], &v);
     return !sched_api_holds(n, shard) && (v.leader_id == 0 || v.raft.group_commit > v.applied + LAG_MAX);
 }
 
@@ -170,8 +170,8 @@ static int begin_track(struct node *n, struct track *t, uint64_t until, struct c
     const struct wanted *w = t->wanted;
     struct event_head head;
     struct event_mark at;
-    t->stage = sched_shard_stage(n->shards[t->shard]);
-    t->ahead_ms = sched_shard_ahead_ms(n->shards[t->shard]);
+    t->stage = sched_shard_stage(n->replicas.of[t->shard]);
+    t->ahead_ms = sched_shard_ahead_ms(n->replicas.of[t->shard]);
     PR_TRY(pr_events_head(t->stage, &head));
     t->low = t->until = 1;
     if (w->msg_id != 0 && w->shard != t->shard)
@@ -229,7 +229,7 @@ static int search(struct node *n, const struct wanted *wanted, const struct even
 void sched_api_log_search(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
-    struct event_position from = {.n = n->n_shards};
+    struct event_position from = {.n = n->replicas.end};
     struct pr_slice id = pr_slice_str(pr_http_query(req, "id")), cursor = pr_slice_str(pr_http_query(req, "cursor"));
     struct wanted w = {
         .recipient = pr_slice_str(pr_http_query(req, "recipient")),

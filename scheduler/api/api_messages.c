@@ -32,7 +32,7 @@ static void write_reason(struct pr_buf *b, const struct node *n, const struct ap
     if (row->state != API_HELD)
         return;
     pr_json(b, J_SLICE_IF("hold", row->envelope.hold));
-    if (sched_quarantine_reason(sched_shard_stage(n->shards[row->shard]), row->msg.msg_id, &reason) == 0)
+    if (sched_quarantine_reason(sched_shard_stage(n->replicas.of[row->shard]), row->msg.msg_id, &reason) == 0)
         pr_json(b, J_SLICE("quarantine", pr_buf_slice(&reason)));
     pr_buf_fini(&reason);
 }
@@ -117,7 +117,7 @@ static int read_query(const struct pr_http_request *req, struct api_filter *f, s
     if (cursor == NULL || cursor[0] == '\0')
         return 0;
     struct pr_slice first = pr_slice_cut(pr_slice_str(cursor), '.', &rest);
-    if (pr_parse_u64(first, NODE_SHARDS_MAX - 1, &shard) != 0 || pr_parse_hex64(rest, &at->msg_id) != 0)
+    if (pr_parse_u64(first, WIRE_SHARDS_MAX - 1, &shard) != 0 || pr_parse_hex64(rest, &at->msg_id) != 0)
         return PR_EPARSE;
     at->shard = (uint32_t)shard;
     return 0;
@@ -126,9 +126,9 @@ static int read_query(const struct pr_http_request *req, struct api_filter *f, s
 static uint64_t total_messages(struct node *n)
 {
     uint64_t total = 0;
-    for (uint32_t i = 0; i < n->n_shards; i++) {
+    for (uint32_t i = 0; i < n->replicas.end; i++) {
         struct sched_shard_view v;
-        sched_shard_view(n->shards[i], &v);
+        sched_shard_view(n->replicas.of[i], &v);
         total += sched_api_holds(n, i) ? v.counters.messages : 0;
     }
     return total;
@@ -141,7 +141,7 @@ void sched_api_messages(void *data, const struct pr_http_request *req, struct pr
     struct api_cursor at = {0};
     struct listing l = {.node = n, .out = &out->body};
     uint64_t limit = 0;
-    if (read_query(req, &f, &at, &limit) != 0 || (at.shard > 0 && at.shard >= n->n_shards)) {
+    if (read_query(req, &f, &at, &limit) != 0 || (at.shard > 0 && at.shard >= n->replicas.end)) {
         pr_http_error(out, 400, "bad_query", "limit (1 to %d), cursor, state (ready, scheduled, inflight, held), domain, "
                       "destination, sender, recipient, tenant, campaign and older_than_s are known", LIMIT_MAX);
         return;
@@ -178,7 +178,7 @@ static void write_ended(struct node *n, uint32_t shard, uint64_t id, struct pr_h
 {
     struct pr_buf text = {0};
     enum sched_history_end how;
-    if (sched_history_end(sched_shard_history(n->shards[shard]), id, &how, &text))
+    if (sched_history_end(sched_shard_history(n->replicas.of[shard]), id, &how, &text))
         pr_http_error(out, 404, sched_history_end_names[how], "not in the queue any more: %s%s%s",
                       sched_history_end_names[how], text.len > 0 ? ": " : "", pr_buf_cstr(&text));
     else
@@ -204,7 +204,7 @@ static void write_ways(struct pr_buf *b, struct node *n, const struct api_row *r
     struct admin_request *r = sched_admin_request_new(ADMIN_WAYS);
     r->ids = pr_calloc(1, sizeof *r->ids);
     r->ids[r->n_ids++] = row->msg.msg_id;
-    int rc = sched_admin_request_run(n->shards[row->shard], r, API_TIMEOUT_MS);
+    int rc = sched_admin_request_run(n->replicas.of[row->shard], r, API_TIMEOUT_MS);
     pr_json(b, J_OPEN_ARRAY("refused"));
     for (size_t i = 0; rc == 0 && i < r->n_ways; i++) {
         const struct admin_way *w = &r->ways[i];
@@ -227,7 +227,7 @@ void sched_api_message(void *data, const struct pr_http_request *req, struct pr_
     uint64_t id;
     if (find_message(n, req, out, &shard, &id) != 0)
         return;
-    int rc = pr_qread_message(sched_shard_stage(n->shards[shard]), id, &arena, &msg);
+    int rc = pr_qread_message(sched_shard_stage(n->replicas.of[shard]), id, &arena, &msg);
     if (rc == 0)
         rc = sched_api_read_row(n, shard, &msg, &arena, &row);
     if (rc == 0) {
@@ -251,7 +251,7 @@ void sched_api_content(void *data, const struct pr_http_request *req, struct pr_
     uint64_t id;
     if (find_message(n, req, out, &shard, &id) != 0)
         return;
-    struct stage *stage = sched_shard_stage(n->shards[shard]);
+    struct stage *stage = sched_shard_stage(n->replicas.of[shard]);
     int rc = pr_qread_message(stage, id, &arena, &msg);
     for (uint32_t i = 0; rc == 0 && i < msg.n_chunks; i++)
         rc = pr_qread_body(stage, msg.body_id, i, &out->body);

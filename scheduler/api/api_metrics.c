@@ -35,7 +35,7 @@ static const struct by {
 struct sums {
     struct admin_destination *items; /* names borrowed from the requests */
     size_t n, cap;
-    struct admin_request *requests[NODE_SHARDS_MAX];
+    struct admin_request *requests[WIRE_SHARDS_MAX];
 };
 
 /* Adds up the values of all shards, and of a destination's paths (one for each source). */
@@ -59,13 +59,13 @@ static void add_up(struct sums *s, const struct admin_destination *d)
 static int gather(struct node *n, enum admin_by by, size_t top, struct sums *s)
 {
     int rc = 0;
-    for (uint32_t i = 0; rc == 0 && i < n->n_shards; i++) {
+    for (uint32_t i = 0; rc == 0 && i < n->replicas.end; i++) {
         if (!sched_api_holds(n, i))
             continue;
         struct admin_request *r = s->requests[i] = sched_admin_request_new(ADMIN_DESTINATIONS);
         r->listing.sum_by = by;
         r->listing.top = top * SPARE;
-        rc = sched_admin_request_run(n->shards[i], r, API_TIMEOUT_MS);
+        rc = sched_admin_request_run(n->replicas.of[i], r, API_TIMEOUT_MS);
         for (size_t k = 0; rc == 0 && k < r->listing.n_destinations; k++)
             add_up(s, &r->listing.destinations[k]);
         if (rc == PR_ENOTLEADER && n->join != NULL)
@@ -136,7 +136,7 @@ static int write_by(struct node *n, const struct by *by, size_t top, struct pr_b
         qsort(s.items, s.n, sizeof *s.items, by_rows);
     if (rc == 0)
         write_sums(by, &s, top, b);
-    for (size_t i = 0; i < NODE_SHARDS_MAX; i++)
+    for (size_t i = 0; i < WIRE_SHARDS_MAX; i++)
         sched_admin_request_unref(s.requests[i]);
     pr_free(s.items);
     return rc;

@@ -32,12 +32,12 @@ void sched_api_notes(void *data, const struct pr_http_request *req, struct pr_ht
         return;
     struct listing l = {.out = &out->body};
     pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("notes"));
-    for (uint32_t s = 0; rc == 0 && s < n->n_shards; s++) {
+    for (uint32_t s = 0; rc == 0 && s < n->replicas.end; s++) {
         if (!sched_api_holds(n, s))
             continue;
         l.left = limit; /* of each shard: the caller merges them */
-        l.now_ms = sched_shard_stored_now_ms(n->shards[s]);
-        rc = pr_qread_notes(sched_shard_stage(n->shards[s]), pr_slice_str(prefix), PR_SLICE_LIT(""), l.now_ms, on_note, &l);
+        l.now_ms = sched_shard_stored_now_ms(n->replicas.of[s]);
+        rc = pr_qread_notes(sched_shard_stage(n->replicas.of[s]), pr_slice_str(prefix), PR_SLICE_LIT(""), l.now_ms, on_note, &l);
     }
     pr_json(&out->body, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
     if (rc != 0)
@@ -46,14 +46,14 @@ void sched_api_notes(void *data, const struct pr_http_request *req, struct pr_ht
 
 static int forget(struct node *n, const char *key, bool dry_run, size_t *ret_changed)
 {
-    uint32_t shard = pr_wire_gate_shard(pr_slice_str(key), n->n_shards);
+    uint32_t shard = pr_wire_gate_shard(pr_slice_str(key), n->replicas.homes);
     *ret_changed = 0;
     if (!sched_api_holds(n, shard))
         return 0;
     struct admin_request *r = sched_admin_request_new(ADMIN_FORGET_NOTE);
     r->destination = pr_strdup(key);
     r->dry_run = dry_run;
-    int rc = sched_admin_request_run(n->shards[shard], r, API_TIMEOUT_MS);
+    int rc = sched_admin_request_run(n->replicas.of[shard], r, API_TIMEOUT_MS);
     *ret_changed = rc == 0 ? r->changed : 0;
     sched_admin_request_unref(r);
     return rc == PR_ENOTLEADER && n->join != NULL ? 0 : rc;

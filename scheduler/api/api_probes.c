@@ -15,8 +15,8 @@ void sched_api_livez(void *data, const struct pr_http_request *req, struct pr_ht
     struct node *n = data;
     bool alive =
         sched_bus_server_alive(n->bus, ALIVE_MS) && (n->peers == NULL || sched_peer_lanes_alive(n->peers, ALIVE_MS));
-    for (uint32_t i = 0; i < n->n_shards; i++)
-        alive = alive && sched_shard_alive(n->shards[i], ALIVE_MS);
+    for (uint32_t i = 0; i < n->replicas.end; i++)
+        alive = alive && sched_shard_alive(n->replicas.of[i], ALIVE_MS);
     const struct pr_http_check check = {"threads-alive", alive ? NULL : "stuck", NULL};
     pr_http_probe(req, &check, 1, out);
 }
@@ -29,10 +29,10 @@ struct groups {
 
 static struct groups look_at_groups(struct node *n)
 {
-    struct groups g = {.all = atomic_load(&n->n_shards)};
+    struct groups g = {.all = n->replicas.end};
     for (uint32_t i = 0; i < g.all; i++) {
         struct sched_shard_view v;
-        sched_shard_view(n->shards[i], &v);
+        sched_shard_view(n->replicas.of[i], &v);
         g.with_leader += n->join == NULL ? v.leader : v.leader_id != 0;
         g.caught_up += v.raft.group_commit <= v.applied + BEHIND_MAX;
     }
@@ -80,9 +80,9 @@ void sched_api_startupz(void *data, const struct pr_http_request *req, struct pr
     shards = n->shards_expected;
     for (uint32_t i = 0; i < shards; i++) {
         struct sched_shard_view v;
-        if (n->shards[i] == NULL)
+        if (n->replicas.of[i] == NULL)
             continue;
-        sched_shard_view(n->shards[i], &v);
+        sched_shard_view(n->replicas.of[i], &v);
         open++;
         sum += replayed(n, &v);
     }

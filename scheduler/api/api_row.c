@@ -76,10 +76,10 @@ int sched_api_read_row(struct node *n, uint32_t shard, const struct qread_msg *m
     ret->msg.envelope = pr_arena_dup(arena, msg->envelope);
     int rc = pr_wire_envelope_decode(ret->msg.envelope, arena, &ret->envelope);
     if (rc == 0)
-        rc = pr_qread_groups(sched_shard_stage(n->shards[shard]), msg->msg_id, on_group, &x);
+        rc = pr_qread_groups(sched_shard_stage(n->replicas.of[shard]), msg->msg_id, on_group, &x);
     if (rc == 0)
         rc = x.rc;
-    uint64_t ahead = (uint64_t)sched_shard_ahead_ms(n->shards[shard]);
+    uint64_t ahead = (uint64_t)sched_shard_ahead_ms(n->replicas.of[shard]);
     ret->msg.received_ms += ahead;
     /* If the ingress' clock agreed with the queue's then, the stored time is the true one, also after a long outage. */
     bool agreed = msg->received_ms + QUEUE_CLOCK_AGREE_MS - ret->envelope.arrival.ms < 2 * QUEUE_CLOCK_AGREE_MS;
@@ -189,7 +189,7 @@ static void next_shard(const struct node *n, struct api_cursor *at)
 {
     at->shard++;
     at->msg_id = 0;
-    at->end = at->shard >= n->n_shards;
+    at->end = at->shard >= n->replicas.end;
 }
 
 /* Reads one page of one shard. */
@@ -198,7 +198,7 @@ static int scan_page(struct node *n, struct api_cursor *at, const struct api_fil
 {
     bool more = false;
     uint64_t next = at->msg_id, now = pr_clock_now().wall.ms;
-    int rc = pr_qread_messages(sched_shard_stage(n->shards[at->shard]), &next, PAGE, on_msg, page, &more);
+    int rc = pr_qread_messages(sched_shard_stage(n->replicas.of[at->shard]), &next, PAGE, on_msg, page, &more);
     for (size_t i = 0; i < page->n && rc == 0 && *ret_go_on; i++) {
         struct api_row row;
         at->msg_id = page->msgs[i].msg_id;
@@ -221,7 +221,7 @@ int sched_api_scan(struct node *n, struct api_cursor *at, const struct api_filte
     uint32_t looked = 0;
     bool go_on = true;
     int rc = 0;
-    at->end = at->end || at->shard >= n->n_shards; /* a node that waits for its place in the cluster has none */
+    at->end = at->end || at->shard >= n->replicas.end; /* a node that waits for its place in the cluster has none */
     while (rc == 0 && go_on && !at->end && looked < scan_max) {
         if (!sched_api_holds(n, at->shard)) {
             next_shard(n, at);
@@ -271,11 +271,11 @@ bool sched_api_number(const struct pr_http_request *req, const char *name, uint3
 int sched_api_parse_id(struct node *n, struct pr_slice text, uint32_t *ret_shard, uint64_t *ret_msg_id,
                        struct pr_http_response *out)
 {
-    if (n->n_shards == 0) { /* so it has no message, whatever its id */
+    if (n->replicas.end == 0) { /* so it has no message, whatever its id */
         pr_http_error(out, 421, "not_leader", "this node waits for its place in the cluster");
         return PR_ENOTLEADER;
     }
-    if (pr_wire_queue_id_parse(text, ret_shard, ret_msg_id) != 0 || *ret_shard >= n->n_shards) {
+    if (pr_wire_queue_id_parse(text, ret_shard, ret_msg_id) != 0 || *ret_shard >= n->replicas.end) {
         pr_http_error(out, 400, "bad_id", "\"%.*s\" is not a queue id: these have %d letters and digits", PR_SLICE_ARG(text),
                       WIRE_QUEUE_ID_LEN);
         return PR_EPARSE;

@@ -71,7 +71,7 @@ static struct shape *shape_of(struct shapes *x, struct pr_slice domain)
 /* Reads rows until the flow or the budget is at its end. */
 static struct pr_qread_shape read_flow(struct shapes *x, uint32_t shard, uint32_t flow_id, uint64_t *budget)
 {
-    struct shard *s = x->node->shards[shard];
+    struct shard *s = x->node->replicas.of[shard];
     struct pr_qread_shape q = {.flow_id = flow_id};
     pr_wall now = {sched_shard_stored_now_ms(s)};
     while (x->rc == 0 && !q.done && *budget > 0) {
@@ -106,7 +106,7 @@ static void read_shard(struct shapes *x, uint32_t shard, uint64_t *budget)
     uint32_t cursor = 0;
     for (bool more = true; more && x->rc == 0 && x->complete;) {
         p->n = 0;
-        x->rc = pr_qread_flows(sched_shard_stage(x->node->shards[shard]), &cursor, PR_ARRAY_LEN(p->ids), on_flow, p, &more);
+        x->rc = pr_qread_flows(sched_shard_stage(x->node->replicas.of[shard]), &cursor, PR_ARRAY_LEN(p->ids), on_flow, p, &more);
         for (size_t i = 0; i < p->n; i++) {
             struct pr_qread_shape q = read_flow(x, shard, p->ids[i], budget);
             if (q.total > 0)
@@ -121,7 +121,7 @@ static void read_shard(struct shapes *x, uint32_t shard, uint64_t *budget)
 static void read_all(struct shapes *x)
 {
     uint64_t budget = SHORT_BUDGET;
-    for (uint32_t i = 0; i < x->node->n_shards; i++)
+    for (uint32_t i = 0; i < x->node->replicas.end; i++)
         if (sched_api_holds(x->node, i))
             read_shard(x, i, &budget);
 }
@@ -131,9 +131,9 @@ static void read_all(struct shapes *x)
 static bool is_long(struct node *n)
 {
     uint64_t rows = 0, flows = 0;
-    for (uint32_t i = 0; i < n->n_shards; i++) {
+    for (uint32_t i = 0; i < n->replicas.end; i++) {
         struct sched_shard_view v;
-        sched_shard_view(n->shards[i], &v);
+        sched_shard_view(n->replicas.of[i], &v);
         rows += v.sched.rows;
         flows += v.sched.flows;
     }
@@ -146,7 +146,7 @@ static struct shape *shape_of_flow(struct shapes *x, const struct largest_flow *
     struct flow_page page = {.n = 0};
     uint32_t cursor = f->flow - 1;
     bool more;
-    x->rc = pr_qread_flows(sched_shard_stage(x->node->shards[f->shard]), &cursor, 1, on_flow, &page, &more);
+    x->rc = pr_qread_flows(sched_shard_stage(x->node->replicas.of[f->shard]), &cursor, 1, on_flow, &page, &more);
     struct shape *s = page.n > 0 && page.ids[0] == f->flow ? shape_of(x, page.domains[0]) : NULL;
     pr_arena_fini(&page.arena);
     return s;

@@ -34,12 +34,12 @@ int sched_api_write_silences(struct node *n, struct pr_slice destination, bool l
     uint64_t now_ms = pr_clock_now().wall.ms;
     int rc = 0;
     pr_json(b, J_OPEN_ARRAY(NULL));
-    for (uint32_t s = 0; rc == 0 && s < n->n_shards; s++) {
+    for (uint32_t s = 0; rc == 0 && s < n->replicas.end; s++) {
         struct silences l = {.map = {0}};
         size_t it = 0;
         if (led && !sched_api_holds(n, s))
             continue;
-        rc = sched_silences_read(&l, sched_shard_stage(n->shards[s]), sched_shard_ahead_ms(n->shards[s]));
+        rc = sched_silences_read(&l, sched_shard_stage(n->replicas.of[s]), sched_shard_ahead_ms(n->replicas.of[s]));
         for (const struct silence *x; rc == 0 && (x = sched_silences_next(&l, &it)) != NULL;)
             if (wanted(x, destination, now_ms))
                 write_one(x, b);
@@ -67,10 +67,10 @@ void sched_api_silences(void *data, const struct pr_http_request *req, struct pr
 void sched_api_count_silences(struct node *n, int64_t counts[MAIL_SILENCE_NR])
 {
     uint64_t now_ms = pr_clock_now().wall.ms;
-    for (uint32_t s = 0; s < n->n_shards; s++) {
+    for (uint32_t s = 0; s < n->replicas.end; s++) {
         struct silences l = {.map = {0}};
         size_t it = 0;
-        if (sched_api_holds(n, s) && sched_silences_read(&l, sched_shard_stage(n->shards[s]), sched_shard_ahead_ms(n->shards[s])) == 0)
+        if (sched_api_holds(n, s) && sched_silences_read(&l, sched_shard_stage(n->replicas.of[s]), sched_shard_ahead_ms(n->replicas.of[s])) == 0)
             for (const struct silence *x; (x = sched_silences_next(&l, &it)) != NULL;)
                 counts[x->about] += x->heed.how != MAIL_HEED_SLOW && x->until_ms + SILENCE_AFTER_MS > now_ms;
         sched_silences_fini(&l);
@@ -92,7 +92,7 @@ static int forget(struct node *n, uint32_t shard, const char *destination, const
     r->destination = destination == NULL ? NULL : pr_strdup(destination);
     r->silence = key == NULL ? NULL : pr_strdup(key);
     r->dry_run = dry_run;
-    int rc = sched_admin_request_run(n->shards[shard], r, API_TIMEOUT_MS);
+    int rc = sched_admin_request_run(n->replicas.of[shard], r, API_TIMEOUT_MS);
     ret->shards += rc == 0;
     ret->changed += rc == 0 ? r->changed : 0;
     sched_admin_request_unref(r);
@@ -102,16 +102,16 @@ static int forget(struct node *n, uint32_t shard, const char *destination, const
 void sched_api_lift_silences(struct node *n, const char *destination)
 {
     struct done ignored = {0};
-    for (uint32_t s = 0; destination == NULL && s < n->n_shards; s++)
+    for (uint32_t s = 0; destination == NULL && s < n->replicas.end; s++)
         (void)forget(n, s, NULL, NULL, false, &ignored);
     if (destination == NULL)
         return;
     struct pr_config *c = sched_node_config(n);
     struct pr_slice hop = pr_config_destination(c, pr_slice_str(destination));
-    (void)forget(n, pr_wire_gate_shard(pr_slice_str(destination), n->n_shards), destination, NULL, false, &ignored);
+    (void)forget(n, pr_wire_gate_shard(pr_slice_str(destination), n->replicas.homes), destination, NULL, false, &ignored);
     if (!pr_slice_eq_str(hop, destination)) {
         char *name = pr_strndup(hop.ptr, hop.len);
-        (void)forget(n, pr_wire_gate_shard(hop, n->n_shards), name, NULL, false, &ignored);
+        (void)forget(n, pr_wire_gate_shard(hop, n->replicas.homes), name, NULL, false, &ignored);
         pr_free(name);
     }
     pr_config_unref(c);
@@ -157,7 +157,7 @@ void sched_api_silence_forget(void *data, const struct pr_http_request *req, str
     else if (sched_api_destination_named(c, sched_api_text(body, "destination"), true, &name, out) == 0)
         rc = read_one(body, pr_buf_cstr(&name), &key, out);
     if (rc == 0) {
-        rc = forget(n, pr_wire_gate_shard(pr_buf_slice(&name), n->n_shards), pr_buf_cstr(&name), key.len == 0 ? NULL : pr_buf_cstr(&key), dry_run,
+        rc = forget(n, pr_wire_gate_shard(pr_buf_slice(&name), n->replicas.homes), pr_buf_cstr(&name), key.len == 0 ? NULL : pr_buf_cstr(&key), dry_run,
                     &done);
         if (rc == 0)
             pr_json(&out->body, J_OBJECT(NULL, J_UINT("shards", done.shards), J_UINT("of", 1), J_UINT("changed", done.changed)), J_END_LINE);

@@ -58,11 +58,11 @@ static struct use *use_of(const struct pr_config *c, struct use *uses, const cha
 static int count_waiting(struct node *n, const struct pr_config *c, struct use *uses)
 {
     int rc = 0;
-    for (uint32_t s = 0; s < n->n_shards && rc == 0; s++) {
+    for (uint32_t s = 0; s < n->replicas.end && rc == 0; s++) {
         if (!sched_api_holds(n, s))
             continue;
         struct admin_request *r = sched_admin_request_new(ADMIN_DESTINATIONS);
-        rc = sched_admin_request_run(n->shards[s], r, API_TIMEOUT_MS);
+        rc = sched_admin_request_run(n->replicas.of[s], r, API_TIMEOUT_MS);
         for (size_t i = 0; rc == 0 && i < r->listing.n_destinations; i++)
             use_of(c, uses, r->listing.destinations[i].source)->waiting += r->listing.destinations[i].rows - r->listing.destinations[i].inflight;
         sched_admin_request_unref(r);

@@ -30,8 +30,8 @@ enum {
 /* UINT32_MAX: none. */
 static uint32_t led_shard(const struct node *n)
 {
-    for (uint32_t i = 0; i < n->n_shards; i++)
-        if (sched_shard_leads(n->shards[i]))
+    for (uint32_t i = 0; i < n->replicas.end; i++)
+        if (sched_shard_leads(n->replicas.of[i]))
             return i;
     return UINT32_MAX;
 }
@@ -87,7 +87,7 @@ static void plain_text(struct pr_slice text, struct pr_buf *out)
 static int write_list(struct node *n, struct pr_slice address, struct listing *l, struct pr_buf *cursor)
 {
     uint32_t led = led_shard(n);
-    struct shard *s = n->shards[led == UINT32_MAX ? 0 : led];
+    struct shard *s = n->replicas.of[led == UINT32_MAX ? 0 : led];
     struct suppress_counts counts;
     uint64_t total = 0;
     l->ahead_ms = sched_shard_ahead_ms(s);
@@ -258,11 +258,11 @@ static bool wait_until_read(struct node *n, uint32_t shard)
 {
     struct event_head head;
     pr_mono until = pr_mono_add(pr_clock_now().mono, APPLIED_MS);
-    if (pr_events_head(sched_shard_stage(n->shards[shard]), &head) != 0)
+    if (pr_events_head(sched_shard_stage(n->replicas.of[shard]), &head) != 0)
         return false;
-    for (uint32_t i = 0; i < n->n_shards;) {
+    for (uint32_t i = 0; i < n->replicas.end;) {
         struct event_position p;
-        if (i == shard || (sched_position_read(n->shards[i], POSITION_OF_SUPPRESSION, &p) == 0 && p.next[shard] >= head.next))
+        if (i == shard || (sched_position_read(n->replicas.of[i], POSITION_OF_SUPPRESSION, &p) == 0 && p.next[shard] >= head.next))
             i++;
         else if (pr_clock_now().mono.ms < until.ms && !n->stopping)
             (void)nanosleep(&(struct timespec){.tv_nsec = LOOK_MS * 1000000L}, NULL);
@@ -325,7 +325,7 @@ static void change_list(struct node *n, uint32_t shard, const struct pr_http_req
 {
     const json_t *addresses = json_object_get(c->body, "addresses");
     struct event_head head;
-    c->shard = n->shards[shard];
+    c->shard = n->replicas.of[shard];
     int rc = pr_events_head(sched_shard_stage(c->shard), &head);
     if (rc == 0 && !head.on) {
         pr_http_error(out, 503, "no_log", "the event log is not on yet: try again, or finish the upgrade of all members first");
@@ -354,9 +354,9 @@ static void pass_on(struct node *n, const struct pr_http_request *req, struct pr
 {
     struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
     const struct wire_member *to = NULL;
-    for (uint32_t i = 0; map != NULL && to == NULL && i < n->n_shards; i++) {
+    for (uint32_t i = 0; map != NULL && to == NULL && i < n->replicas.end; i++) {
         struct sched_shard_view v;
-        sched_shard_view(n->shards[i], &v);
+        sched_shard_view(n->replicas.of[i], &v);
         to = sched_cluster_by_id(&map->c, v.leader_id);
         to = to != NULL && pr_slice_eq_str(to->name, n->node_id) ? NULL : to;
     }

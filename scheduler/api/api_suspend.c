@@ -44,8 +44,8 @@ void sched_api_write_suspension(const struct suspension *x, struct pr_buf *b)
 
 int sched_api_suspensions_add(struct node *n, uint32_t shard, struct suspensions *l)
 {
-    return sched_suspensions_read(l, sched_shard_stage(n->shards[shard]),
-                                  l->now_ms - (uint64_t)sched_shard_ahead_ms(n->shards[shard]));
+    return sched_suspensions_read(l, sched_shard_stage(n->replicas.of[shard]),
+                                  l->now_ms - (uint64_t)sched_shard_ahead_ms(n->replicas.of[shard]));
 }
 
 /* Any replica can read the rows of its shard. */
@@ -53,7 +53,7 @@ int sched_api_suspensions_read(struct node *n, enum suspension_of of, struct sus
 {
     int rc = 0;
     *ret = (struct suspensions){.of = of, .now_ms = pr_clock_now().wall.ms};
-    for (uint32_t s = 0; rc == 0 && s < n->n_shards; s++)
+    for (uint32_t s = 0; rc == 0 && s < n->replicas.end; s++)
         rc = sched_api_suspensions_add(n, s, ret);
     return rc;
 }
@@ -350,7 +350,7 @@ static int read_wish(struct node *n, enum suspension_of of, json_t *body, struct
 static bool concerns(const struct node *n, const struct wish *w, uint32_t shard)
 {
     struct pr_slice name = pr_slice_str(w->name);
-    return sched_suspension_is_everywhere(w->scope, name) || pr_wire_gate_shard(name, n->n_shards) == shard;
+    return sched_suspension_is_everywhere(w->scope, name) || pr_wire_gate_shard(name, n->replicas.homes) == shard;
 }
 
 struct done {
@@ -361,7 +361,7 @@ struct done {
 
 static int edit(struct node *n, const struct wish *w, const char *by, struct done *ret)
 {
-    for (uint32_t s = 0; s < n->n_shards; s++) {
+    for (uint32_t s = 0; s < n->replicas.end; s++) {
         ret->of += concerns(n, w, s);
         if (!concerns(n, w, s) || !sched_api_holds(n, s))
             continue;
@@ -373,7 +373,7 @@ static int edit(struct node *n, const struct wish *w, const char *by, struct don
         r->suspension.limits = w->limits == NULL ? NULL : pr_strdup(w->limits);
         r->by = pr_strdup(by);
         r->reason = pr_strdup(w->reason);
-        int rc = sched_admin_request_run(n->shards[s], r, API_TIMEOUT_MS);
+        int rc = sched_admin_request_run(n->replicas.of[s], r, API_TIMEOUT_MS);
         ret->shards += rc == 0;
         ret->changed += rc == 0 ? r->changed : 0;
         sched_admin_request_unref(r);
@@ -388,7 +388,7 @@ static int api_suspend_look(struct node *n, const struct wish *w, struct done *r
 {
     struct suspensions l;
     int rc = sched_api_suspensions_read(n, w->of, &l);
-    for (uint32_t s = 0; s < n->n_shards; s++)
+    for (uint32_t s = 0; s < n->replicas.end; s++)
         ret->of += concerns(n, w, s);
     ret->shards = ret->of;
     ret->changed = !w->resume || sched_suspensions_find(&l, w->scope, pr_slice_str(w->name)) != NULL ? ret->of : 0;

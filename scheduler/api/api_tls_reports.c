@@ -55,9 +55,9 @@ void sched_api_tls_reports(void *data, const struct pr_http_request *req, struct
     struct pr_config *c = sched_node_config(n);
     pr_mail_domain_normalize(pr_slice_str(pr_http_query(req, "domain")), &domain);
     pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("reports"));
-    for (uint32_t s = 0; rc == 0 && s < n->n_shards; s++)
+    for (uint32_t s = 0; rc == 0 && s < n->replicas.end; s++)
         if (sched_api_holds(n, s))
-            rc = list_shard(n->shards[s], c, pr_buf_slice(&domain), limit, &out->body);
+            rc = list_shard(n->replicas.of[s], c, pr_buf_slice(&domain), limit, &out->body);
     pr_json(&out->body, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
     pr_buf_fini(&domain);
     pr_config_unref(c);
@@ -70,15 +70,15 @@ static int send_now(struct node *n, struct pr_slice domain, bool dry_run, size_t
 {
     struct admin_request *requests[WIRE_SHARDS_MAX] = {NULL};
     int worst = 0;
-    for (uint32_t s = 0; s < n->n_shards && worst == 0; s++) {
+    for (uint32_t s = 0; s < n->replicas.end && worst == 0; s++) {
         if (!sched_api_holds(n, s))
             continue;
         struct admin_request *r = requests[s] = sched_admin_request_new(ADMIN_TLS_REPORTS);
         r->destination = domain.len == 0 ? NULL : pr_strndup(domain.ptr, domain.len);
         r->dry_run = dry_run;
-        worst = sched_admin_request_start(n->shards[s], r);
+        worst = sched_admin_request_start(n->replicas.of[s], r);
     }
-    for (uint32_t s = 0; s < n->n_shards; s++) {
+    for (uint32_t s = 0; s < n->replicas.end; s++) {
         if (requests[s] != NULL && worst == 0)
             worst = sched_admin_request_wait(requests[s], API_TIMEOUT_MS);
         if (requests[s] != NULL && worst == 0)

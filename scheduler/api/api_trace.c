@@ -189,7 +189,7 @@ static bool search_matches(struct history *h, const struct search *q, const stru
 /* Finds the latest messages of one shard, at most q->limit; *total counts all. */
 static size_t search_shard(struct node *n, uint32_t shard, const struct search *q, struct found *ret, uint64_t *total)
 {
-    struct history *h = sched_shard_history(n->shards[shard]);
+    struct history *h = sched_shard_history(n->replicas.of[shard]);
     struct pr_buf events = {0};
     struct history_event e;
     struct pr_map last; /* message id -> its latest hit, from 1 */
@@ -226,8 +226,8 @@ static size_t search(struct node *n, const struct search *q, struct found **ret,
 {
     size_t found = 0;
     *total = 0;
-    *ret = pr_calloc(q->limit * n->n_shards, sizeof **ret);
-    for (uint32_t s = 0; s < n->n_shards; s++)
+    *ret = pr_calloc(q->limit * n->replicas.end, sizeof **ret);
+    for (uint32_t s = 0; s < n->replicas.end; s++)
         found += search_shard(n, s, q, *ret + found, total);
     if (found > 1)
         qsort(*ret, found, sizeof **ret, latest_first);
@@ -242,8 +242,8 @@ static int find_message(struct node *n, struct pr_slice id, uint32_t *ret_shard,
     if (!is_token && !is_message_id)
         return sched_api_parse_id(n, id, ret_shard, ret_msg_id, out);
     *ret_msg_id = 0;
-    for (*ret_shard = 0; is_token && *ret_shard < n->n_shards; ++*ret_shard)
-        if (sched_history_by_token(sched_shard_history(n->shards[*ret_shard]), pr_slice(token, sizeof token),
+    for (*ret_shard = 0; is_token && *ret_shard < n->replicas.end; ++*ret_shard)
+        if (sched_history_by_token(sched_shard_history(n->replicas.of[*ret_shard]), pr_slice(token, sizeof token),
                                    ret_msg_id))
             return 0;
     *ret_shard = 0;
@@ -269,7 +269,7 @@ void sched_api_trace(void *data, const struct pr_http_request *req, struct pr_ht
     uint32_t shard;
     uint64_t msg_id, since;
     bool begins = false;
-    if (n->n_shards == 0) { /* it waits for its place in the cluster, and has seen nothing */
+    if (n->replicas.end == 0) { /* it waits for its place in the cluster, and has seen nothing */
         pr_json(b,
                 J_OBJECT(NULL, J_STR("node", n->node_id), J_BOOL("leads", false), J_UINT("since_ms", n->started_ms), J_ARRAY("events"),
                          J_BOOL("begins", false)),
@@ -278,7 +278,7 @@ void sched_api_trace(void *data, const struct pr_http_request *req, struct pr_ht
     }
     if (find_message(n, pr_http_tail(req), &shard, &msg_id, out) != 0)
         return;
-    struct history *h = sched_shard_history(n->shards[shard]);
+    struct history *h = sched_shard_history(n->replicas.of[shard]);
     about_find(&a, h, msg_id);
     sched_history_of(h, msg_id, &events, &since);
     pr_json(b, J_OPEN_OBJECT(NULL), J_STR("node", n->node_id), J_BOOL("leads", sched_api_holds(n, shard)),
@@ -300,7 +300,7 @@ void sched_api_trace(void *data, const struct pr_http_request *req, struct pr_ht
  * another node knows it then. */
 static void put_state(struct node *n, const struct found *f, struct pr_slice events, struct pr_buf *b)
 {
-    struct history *h = sched_shard_history(n->shards[f->shard]);
+    struct history *h = sched_shard_history(n->replicas.of[f->shard]);
     struct history_event e;
     enum sched_history_end how;
     struct pr_buf text = {0};
@@ -312,7 +312,7 @@ static void put_state(struct node *n, const struct found *f, struct pr_slice eve
     if (gone && sched_history_end(h, f->msg_id, &how, &text)) {
         pr_json(b, J_STR("state", sched_history_end_names[how]), J_SLICE_IF("reply", pr_buf_slice(&text)));
     } else if (sched_api_holds(n, f->shard) &&
-               pr_qread_message(sched_shard_stage(n->shards[f->shard]), f->msg_id, &arena, &msg) == 0) {
+               pr_qread_message(sched_shard_stage(n->replicas.of[f->shard]), f->msg_id, &arena, &msg) == 0) {
         pr_json(b, J_STR("state", "queued"));
     }
     pr_arena_fini(&arena);
@@ -321,7 +321,7 @@ static void put_state(struct node *n, const struct found *f, struct pr_slice eve
 
 static void put_found(struct node *n, const struct found *f, struct pr_buf *b)
 {
-    struct history *h = sched_shard_history(n->shards[f->shard]);
+    struct history *h = sched_shard_history(n->replicas.of[f->shard]);
     char id[WIRE_QUEUE_ID_LEN + 1];
     struct pr_buf events = {0};
     struct history_event e;
@@ -366,10 +366,10 @@ void sched_api_history(void *data, const struct pr_http_request *req, struct pr_
     /* Schedulers that do not know `all` give as many as `limit` says. */
     q.limit = pr_http_query(req, "all") != NULL ? FOUND_ALL : want;
     size_t shown = search(n, &q, &found, &total);
-    for (uint32_t s = 0; s < n->n_shards; s++) {
+    for (uint32_t s = 0; s < n->replicas.end; s++) {
         struct pr_buf none = {0};
         uint64_t since;
-        sched_history_of(sched_shard_history(n->shards[s]), 0, &none, &since);
+        sched_history_of(sched_shard_history(n->replicas.of[s]), 0, &none, &since);
         oldest = PR_MAX(oldest, since);
         pr_buf_fini(&none);
     }
@@ -385,14 +385,14 @@ void sched_api_history(void *data, const struct pr_http_request *req, struct pr_
 /* A client's position in the history of each shard. As text: the process, then the positions, in hex. */
 struct place {
     uint64_t boot_id;
-    uint64_t at[NODE_SHARDS_MAX];
+    uint64_t at[WIRE_SHARDS_MAX];
     bool lost; /* some events were overwritten before the client read them */
 };
 
 static void place_write(const struct node *n, const struct place *p, struct pr_buf *out)
 {
     pr_buf_printf(out, "%" PRIx64, p->boot_id);
-    for (uint32_t s = 0; s < n->n_shards; s++)
+    for (uint32_t s = 0; s < n->replicas.end; s++)
         pr_buf_printf(out, ".%" PRIx64, p->at[s]);
 }
 
@@ -402,7 +402,7 @@ static int place_read(const struct node *n, const char *text, struct place *ret)
 {
     struct pr_slice rest = pr_slice_str(text);
     *ret = (struct place){.boot_id = n->boot_id};
-    for (uint32_t s = 0; s < n->n_shards; s++)
+    for (uint32_t s = 0; s < n->replicas.end; s++)
         ret->at[s] = UINT64_MAX;
     if (rest.len == 0)
         return 0;
@@ -410,9 +410,9 @@ static int place_read(const struct node *n, const char *text, struct place *ret)
     if (pr_parse_hex64(pr_slice_cut(rest, '.', &rest), &boot) != 0)
         return PR_EPARSE;
     ret->lost = boot != n->boot_id;
-    for (uint32_t s = 0; s < n->n_shards && ret->lost; s++)
+    for (uint32_t s = 0; s < n->replicas.end && ret->lost; s++)
         ret->at[s] = 0;
-    for (uint32_t s = 0; s < n->n_shards && rest.len > 0; s++) {
+    for (uint32_t s = 0; s < n->replicas.end && rest.len > 0; s++) {
         uint64_t at;
         if (pr_parse_hex64(pr_slice_cut(rest, '.', &rest), &at) != 0)
             return PR_EPARSE;
@@ -432,8 +432,8 @@ typedef void (*event_fn)(void *data, struct pr_slice json);
 
 static void read_events(struct node *n, struct place *p, event_fn fn, void *data)
 {
-    for (uint32_t s = 0; s < n->n_shards; s++) {
-        struct history *h = sched_shard_history(n->shards[s]);
+    for (uint32_t s = 0; s < n->replicas.end; s++) {
+        struct history *h = sched_shard_history(n->replicas.of[s]);
         struct pr_buf events = {0}, json = {0};
         struct history_event e;
         p->lost = !sched_history_after(h, &p->at[s], BATCH, &events) || p->lost;

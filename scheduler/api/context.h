@@ -15,12 +15,11 @@
 #include "scheduler/api/flow_samples.h"
 #include "scheduler/events/consumers.h"
 #include "scheduler/events/suppressor.h"
+#include "scheduler/member/directory.h"
 #include "scheduler/member/identity.h"
 #include "scheduler/member/join.h"
 #include "scheduler/member/peer_lanes.h"
-#include "scheduler/shard/shard.h"
-
-enum { NODE_SHARDS_MAX = 64 };
+#include "scheduler/shard/replicas.h"
 
 struct node {
     struct pr_daemon *daemon;
@@ -31,13 +30,13 @@ struct node {
     struct silence_book *silences;
     struct pr_bus_ctx *bus_ctx;
     struct bus_server *_Atomic bus;
-    struct shard *shards[NODE_SHARDS_MAX]; /* the threads of bus and peers need `lock` */
+    struct replicas replicas;
     pthread_mutex_t lock;
-    _Atomic uint32_t n_shards; /* 0 until all of them run */
     _Atomic uint32_t shards_expected; /* 0 until the number is known */
     /* For a node in a cluster; NULL without one. */
     struct peer_lanes *peers;
     struct join *join;
+    struct directory *directory;
     struct bulk_budget *budget;
     struct identity identity;
     char *dir; /* of the queue */
@@ -72,13 +71,13 @@ struct node {
     _Atomic uint64_t commit_us; /* 99th percentile of the commit time in the last seconds; 0: no entries */
     int64_t commits_seen[PR_METRIC_BUCKETS_MAX + 1];
     unsigned commit_age;
-    uint64_t store_errors[NODE_SHARDS_MAX]; /* as last read */
-    _Atomic uint64_t oldest[NODE_SHARDS_MAX]; /* id of the oldest message when last checked, where the next search starts */
+    uint64_t store_errors[WIRE_SHARDS_MAX]; /* as last read */
+    _Atomic uint64_t oldest[WIRE_SHARDS_MAX]; /* id of the oldest message when last checked, where the next search starts */
 };
 
 int sched_node_run(int argc, char **argv, struct pr_seat *seat);
 
-static inline struct event_shards sched_node_shards(const struct node *n) { return (struct event_shards){n->shards, n->n_shards}; }
+static inline struct event_shards sched_node_shards(const struct node *n) { return (struct event_shards){n->replicas.of, n->replicas.end}; }
 
 /* Returns a reference to the present configuration. Any thread. */
 struct pr_config *sched_node_config(struct node *n);

@@ -32,10 +32,10 @@ void sched_dest_replies(const struct node *n, struct pr_slice name, struct repli
     struct replies *one = pr_new(struct replies);
     size_t holds = 0;
     *ret = (struct replies){.n = 0};
-    for (uint32_t s = 0; s < n->n_shards; s++)
+    for (uint32_t s = 0; s < n->replicas.end; s++)
         holds += sched_api_holds(n, s);
-    for (uint32_t s = 0; s < n->n_shards; s++) {
-        if (!sched_api_holds(n, s) || !sched_history_replies(sched_shard_history(n->shards[s]), name, one))
+    for (uint32_t s = 0; s < n->replicas.end; s++) {
+        if (!sched_api_holds(n, s) || !sched_history_replies(sched_shard_history(n->replicas.of[s]), name, one))
             continue;
         size_t strip = PR_MIN((size_t)one->n_strip, PR_MAX((size_t)REPLIES_STRIP / holds, (size_t)1));
         strip = PR_MIN(strip, (size_t)REPLIES_STRIP - ret->n_strip);

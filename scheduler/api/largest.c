@@ -10,9 +10,9 @@ enum { FEW = 10000 };
 bool sched_largest_pays(struct node *n, uint64_t top)
 {
     size_t all = 0;
-    for (uint32_t s = 0; s < n->n_shards; s++) {
+    for (uint32_t s = 0; s < n->replicas.end; s++) {
         struct sched_shard_view v;
-        sched_shard_view(n->shards[s], &v);
+        sched_shard_view(n->replicas.of[s], &v);
         all += v.sched.destinations;
     }
     return all > FEW && top < all / 4;
@@ -96,15 +96,15 @@ static int ask(struct node *n, enum admin_flows flows, struct admin_request **re
 {
     int failed = 0;
     *ret_all = 0;
-    for (uint32_t s = 0; s < n->n_shards && failed == 0; s++) {
+    for (uint32_t s = 0; s < n->replicas.end && failed == 0; s++) {
         if (!sched_api_holds(n, s))
             continue;
         requests[s] = sched_admin_request_new(ADMIN_DESTINATIONS);
         requests[s]->listing.sizes_only = true;
         requests[s]->listing.flows = flows;
-        failed = sched_admin_request_start(n->shards[s], requests[s]);
+        failed = sched_admin_request_start(n->replicas.of[s], requests[s]);
     }
-    for (uint32_t s = 0; s < n->n_shards && failed == 0; s++) {
+    for (uint32_t s = 0; s < n->replicas.end && failed == 0; s++) {
         int rc = requests[s] == NULL ? PR_ENOTLEADER : sched_admin_request_wait(requests[s], API_TIMEOUT_MS);
         if (rc == 0)
             *ret_all += requests[s]->listing.n_sizes;
@@ -123,7 +123,7 @@ static void choose_from(struct admin_request *const *requests, size_t all, size_
     enum { AHEAD = 16 };
     struct sums t;
     sums_init(&t, all);
-    for (uint32_t s = 0; s < NODE_SHARDS_MAX; s++)
+    for (uint32_t s = 0; s < WIRE_SHARDS_MAX; s++)
         for (size_t i = 0; requests[s] != NULL && i < requests[s]->listing.n_sizes; i++) {
             if (i + AHEAD < requests[s]->listing.n_sizes)
                 __builtin_prefetch(&t.slots[requests[s]->listing.sizes[i + AHEAD].destination & t.mask]);
@@ -135,13 +135,13 @@ static void choose_from(struct admin_request *const *requests, size_t all, size_
 
 int sched_largest_choose(struct node *n, size_t top, struct largest *ret)
 {
-    struct admin_request *requests[NODE_SHARDS_MAX] = {NULL};
+    struct admin_request *requests[WIRE_SHARDS_MAX] = {NULL};
     size_t all;
     int rc = ask(n, ADMIN_NO_FLOWS, requests, &all);
     *ret = (struct largest){.hashes = NULL};
     if (rc == 0)
         choose_from(requests, all, top, ret);
-    for (uint32_t s = 0; s < n->n_shards; s++)
+    for (uint32_t s = 0; s < n->replicas.end; s++)
         sched_admin_request_unref(requests[s]);
     return rc;
 }
@@ -173,14 +173,14 @@ static int by_rows(const void *a, const void *b)
 
 int sched_largest_mail(struct node *n, size_t top, enum admin_flows by, struct largest_mail *ret)
 {
-    struct admin_request *requests[NODE_SHARDS_MAX] = {NULL};
+    struct admin_request *requests[WIRE_SHARDS_MAX] = {NULL};
     struct largest chosen = {.hashes = NULL};
     size_t all;
     int rc = ask(n, by, requests, &all);
     if (rc == 0)
         choose_from(requests, all, top, &chosen);
     *ret = (struct largest_mail){.destinations = pr_calloc(chosen.n, sizeof *ret->destinations), .n = chosen.n, .counted = true};
-    for (uint32_t s = 0; s < n->n_shards; s++) {
+    for (uint32_t s = 0; s < n->replicas.end; s++) {
         if (rc == 0 && requests[s] != NULL)
             add_mail(ret, &chosen, s, requests[s]);
         sched_admin_request_unref(requests[s]);

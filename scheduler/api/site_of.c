@@ -8,13 +8,13 @@ char *sched_api_site_of(struct node *n, const char *domain)
     bool by_site = pr_config_by_site(c, pr_slice_str(domain));
     char *site = NULL;
     pr_config_unref(c);
-    for (uint32_t s = 0; by_site && s < n->n_shards && site == NULL; s++) {
+    for (uint32_t s = 0; by_site && s < n->replicas.end && site == NULL; s++) {
         if (!sched_api_holds(n, s))
             continue;
         struct admin_request *r = sched_admin_request_new(ADMIN_FLUSH);
         r->destination = pr_strdup(domain);
         r->dry_run = true;
-        if (sched_admin_request_run(n->shards[s], r, API_TIMEOUT_MS) == 0 && r->site != NULL)
+        if (sched_admin_request_run(n->replicas.of[s], r, API_TIMEOUT_MS) == 0 && r->site != NULL)
             site = pr_strdup(r->site);
         sched_admin_request_unref(r);
     }
@@ -24,12 +24,12 @@ char *sched_api_site_of(struct node *n, const char *domain)
 void sched_site_names_read(struct site_names *names, struct node *n)
 {
     struct pr_config *c = sched_node_config(n);
-    for (uint32_t s = 0; pr_config_has_sites(c) && s < n->n_shards; s++) {
+    for (uint32_t s = 0; pr_config_has_sites(c) && s < n->replicas.end; s++) {
         if (!sched_api_holds(n, s))
             continue;
         struct admin_request *r = sched_admin_request_new(ADMIN_DESTINATIONS);
         r->listing.sites_only = true;
-        int rc = sched_admin_request_run(n->shards[s], r, API_TIMEOUT_MS);
+        int rc = sched_admin_request_run(n->replicas.of[s], r, API_TIMEOUT_MS);
         for (size_t i = 0; rc == 0 && i < r->n_sites; i++)
             (void)pr_map_put_str(&names->map, r->sites[i].domain, pr_arena_cstr(&names->arena, r->sites[i].destination));
         sched_admin_request_unref(r);

@@ -16,10 +16,10 @@ static bool look_up(struct node *n, const struct pr_config *c, const struct pr_c
     struct pr_warmup w;
     struct pr_buf key = {0}, value = {0};
     pr_buf_printf(&key, "warmup/%s/%.*s", s->name, PR_SLICE_ARG(name));
-    uint32_t shard = pr_wire_gate_shard(pr_slice_from(pr_buf_slice(&key), strlen("warmup/")), n->n_shards);
+    uint32_t shard = pr_wire_gate_shard(pr_slice_from(pr_buf_slice(&key), strlen("warmup/")), n->replicas.homes);
     bool found = pr_config_warmup_named(c, pr_slice_str(s->name), name, &w) && sched_api_holds(n, shard);
     *ret = (struct budget){.name = name};
-    if (found && pr_qread_gate(sched_shard_stage(n->shards[shard]), pr_buf_slice(&key), &value) == 0)
+    if (found && pr_qread_gate(sched_shard_stage(n->replicas.of[shard]), pr_buf_slice(&key), &value) == 0)
         found = sched_warmup_decode(pr_buf_slice(&value), &ret->record) == 0;
     if (found) {
         (void)sched_warmup_turn(&ret->record, w.first_day, pr_clock_now().wall);

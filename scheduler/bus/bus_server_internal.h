@@ -16,7 +16,7 @@
 #include "scheduler/bus/rate_set.h"
 #include "scheduler/bus/relay.h"
 
-enum { EARLY_MAX = WIRE_SHARDS_MAX };
+enum { EARLY_MAX = WIRE_HOMES_MAX };
 
 struct lane {
     struct lane_facts facts;

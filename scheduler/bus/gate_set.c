@@ -20,7 +20,7 @@ struct gate_counts {
 };
 
 struct gate_set {
-    struct gate_server *gates[WIRE_SHARDS_MAX]; /* NULL: another node leads the shard */
+    struct gate_server *gates[WIRE_HOMES_MAX]; /* NULL: another node leads the shard */
     struct pr_config *config;
     struct pr_log *log;
     struct pr_metrics *metrics;

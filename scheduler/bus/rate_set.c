@@ -9,8 +9,8 @@
 enum { NAMES_MAX = 1 << 19, NAMES_MIN = 1 << 14 };
 
 struct rate_set {
-    struct tally *tallies[WIRE_SHARDS_MAX]; /* NULL: another node leads the shard */
-    uint64_t terms[WIRE_SHARDS_MAX];
+    struct tally *tallies[WIRE_HOMES_MAX]; /* NULL: another node leads the shard */
+    uint64_t terms[WIRE_HOMES_MAX];
     struct pr_metrics *metrics;
 };
 
@@ -25,7 +25,7 @@ void sched_rate_set_free(struct rate_set *s)
 {
     if (s == NULL)
         return;
-    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
+    for (uint32_t i = 0; i < WIRE_HOMES_MAX; i++)
         sched_tally_free(s->tallies[i]);
     pr_free(s);
 }
@@ -87,7 +87,7 @@ void sched_rate_set_request(struct rate_set *s, const struct peer *from, const s
 void sched_rate_set_count(struct rate_set *s)
 {
     size_t names = 0;
-    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
+    for (uint32_t i = 0; i < WIRE_HOMES_MAX; i++)
         names += s->tallies[i] == NULL ? 0 : sched_tally_names(s->tallies[i]);
     pr_metric_set(s->metrics, SM_RATE_NAMES, 0, 0, 0, (int64_t)names);
 }
@@ -97,7 +97,7 @@ size_t sched_rate_set_view(const struct rate_set *s, struct pr_slice prefix, siz
 {
     struct pr_bucket_view *page = pr_calloc(per_shard, sizeof *page);
     size_t n = 0;
-    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++) {
+    for (uint32_t i = 0; i < WIRE_HOMES_MAX; i++) {
         size_t got = s->tallies[i] == NULL ? 0 : sched_tally_top(s->tallies[i], now.mono, prefix, page, PR_MIN(max - n, per_shard));
         for (size_t k = 0; k < got; k++) {
             struct bus_rate_view *v = &out[n++];
@@ -115,7 +115,7 @@ size_t sched_rate_set_view(const struct rate_set *s, struct pr_slice prefix, siz
 bool sched_rate_set_reset(struct rate_set *s, struct pr_slice name, struct pr_now now)
 {
     bool found = false;
-    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
+    for (uint32_t i = 0; i < WIRE_HOMES_MAX; i++)
         found |= s->tallies[i] != NULL && sched_tally_reset(s->tallies[i], now.mono, name);
     return found;
 }

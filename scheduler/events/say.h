@@ -8,7 +8,7 @@
 
 /* The replicas of this node. */
 struct event_shards {
-    struct shard *const *items;
+    struct shard *_Atomic const *items;
     uint32_t n;
 };
 

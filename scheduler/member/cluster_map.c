@@ -382,16 +382,16 @@ static int edit_drain(struct editing *x)
 
 static int edit_prefer(struct editing *x, struct pr_arena *arena)
 {
-    if (x->e->shard >= x->c->n_shards)
+    if (x->e->shard >= x->c->n_homes)
         return cluster_map_refuse(x, PR_ENOTFOUND, "no such shard");
     if (x->m != NULL && (!x->m->voter || x->m->drained || !is_alive(x->group, x->m->id)))
         return cluster_map_refuse(x, PR_EUNAVAIL, "it is not a voter, is drained, or is not reachable");
-    uint64_t *preferred = pr_arena_zalloc(arena, x->c->n_shards * sizeof *preferred);
+    uint64_t *preferred = pr_arena_zalloc(arena, x->c->n_homes * sizeof *preferred);
     if (x->c->n_preferred > 0)
-        memcpy(preferred, x->c->preferred, PR_MIN(x->c->n_preferred, (size_t)x->c->n_shards) * sizeof *preferred);
+        memcpy(preferred, x->c->preferred, PR_MIN(x->c->n_preferred, (size_t)x->c->n_homes) * sizeof *preferred);
     preferred[x->e->shard] = x->m == NULL ? 0 : x->m->id;
     x->c->preferred = preferred;
-    x->c->n_preferred = x->c->n_shards;
+    x->c->n_preferred = x->c->n_homes;
     return 0;
 }
 

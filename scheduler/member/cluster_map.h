@@ -8,7 +8,7 @@
 #include <stdatomic.h>
 
 #include "scheduler/storage/raft/raft_host.h"
-#include "common/wire/messages.h"
+#include "common/wire/cluster.h"
 
 enum { CLUSTER_VOTERS_MAX = 5 };
 

@@ -12,7 +12,7 @@
 #include "common/base/hex.h"
 #include "common/sys/file.h"
 
-enum { FILE_MAX = 256 * 1024 };
+enum { FILE_MAX = 2 * 1024 * 1024 };
 static const char head[] = "postrider-identity 1\n";
 
 void sched_identity_fini(struct identity *id)

@@ -145,7 +145,7 @@ static void found(struct join *j)
         .cluster_id = pr_random_seed() | 1,
         .revision = 1,
         .next_id = c->cluster.n_nodes + 1,
-        .n_shards = j->o.n_shards,
+        .n_homes = j->o.n_shards,
         .members = members,
         .n = c->cluster.n_nodes,
         .feature_level = WIRE_FEATURE_LEVEL,
@@ -161,7 +161,7 @@ static void found(struct join *j)
     pr_wire_cluster_encode(&founding, &record);
     pr_arena_fini(&arena);
     pr_info(j->o.log, "cluster_founded", PR_U("cluster", founding.cluster_id), PR_U("members", founding.n),
-            PR_U("shards", founding.n_shards));
+            PR_U("shards", founding.n_homes));
     save_and_go(j, founding.cluster_id, 1, false, pr_buf_slice(&record));
     pr_buf_fini(&record);
 }

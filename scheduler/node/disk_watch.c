@@ -13,8 +13,8 @@ enum { ADMIT = 0, REFUSE_BUSY = 3, REFUSE_FULL = 4 };
 /* Settings that do not fit the budget would keep the memory high without any mail, and mail out for ever. */
 static bool lacks_memory(const struct node *n)
 {
-    return pr_daemon_memory_low(n->daemon) && n->n_shards > 0 &&
-           pr_shares_scheduler_needs(n->config, n->n_shards) <= n->config->budget.memory_bytes;
+    return pr_daemon_memory_low(n->daemon) && n->replicas.end > 0 &&
+           pr_shares_scheduler_needs(n->config, n->replicas.end) <= n->config->budget.memory_bytes;
 }
 
 static unsigned level_of(struct node *n, bool stalled)
@@ -39,15 +39,15 @@ void sched_node_watch_disk(struct node *n)
     bool stalled = false;
     if (statvfs(n->config->data_dir, &fs) == 0)
         n->free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
-    for (uint32_t i = 0; i < n->n_shards; i++) {
-        struct kv *kv = pr_stage_kv(sched_shard_stage(n->shards[i]));
+    for (uint32_t i = 0; i < n->replicas.end; i++) {
+        struct kv *kv = pr_stage_kv(sched_shard_stage(n->replicas.of[i]));
         used += kv->ops->property(kv, KV_PROP_DISK_BYTES);
         blobs += kv->ops->property(kv, KV_PROP_BLOB_BYTES);
         debt += kv->ops->property(kv, KV_PROP_COMPACTION_DEBT);
         stalled = stalled || kv->ops->property(kv, KV_PROP_WRITE_STOPPED) != 0;
         count_errors(n, i, kv->ops->property(kv, KV_PROP_BACKGROUND_ERRORS));
         struct sched_shard_view v;
-        sched_shard_view(n->shards[i], &v);
+        sched_shard_view(n->replicas.of[i], &v);
         log += v.raft.log_file_bytes;
     }
     pr_metric_set(n->metrics, SM_STORAGE_BYTES, 0, 0, 0, (int64_t)(used > blobs ? used - blobs : 0));
@@ -61,6 +61,6 @@ void sched_node_watch_disk(struct node *n)
         pr_warn(n->log, "admission", PR_U("level", level), PR_U("free_bytes", n->free_bytes),
                 PR_S("hint", level == REFUSE_FULL ? "mail is refused with 452 until space is freed" : ""));
     n->admission = level;
-    for (uint32_t i = 0; i < n->n_shards; i++)
-        sched_shard_set_admission(n->shards[i], level);
+    for (uint32_t i = 0; i < n->replicas.end; i++)
+        sched_shard_set_admission(n->replicas.of[i], level);
 }

@@ -67,6 +67,10 @@ static void on_fatal_async(uv_async_t *a)
     _exit(1);
 }
 
+static unsigned begin_request(void *data) { return sched_replicas_enter(&((struct node *)data)->replicas); }
+
+static void end_request(void *data, unsigned ticket) { sched_replicas_leave(&((struct node *)data)->replicas, ticket); }
+
 static int serve_http(struct node *n, const struct pr_hostport *at, struct pr_http **ret)
 {
     struct pr_http_options o = {.unix_path = at->unix_path,
@@ -76,7 +80,9 @@ static int serve_http(struct node *n, const struct pr_hostport *at, struct pr_ht
                                 .workers = HTTP_WORKERS,
                                 .waits = sched_api_waits,
                                 .guard = sched_api_guard,
-                                .finish = sched_api_finish};
+                                .finish = sched_api_finish,
+                                .begin = begin_request,
+                                .end = end_request};
     char *text = NULL;
     int rc = pr_http_start(&o, sched_node_routes, sched_node_n_routes, n, ret, &text);
     if (rc != 0)
@@ -112,12 +118,14 @@ static int start_http(struct node *n)
 static void on_second(uv_timer_t *t)
 {
     struct node *n = t->data;
+    unsigned ticket = sched_replicas_enter(&n->replicas);
     sched_node_books_update(n);
     count_sources(n);
     sched_node_watch_disk(n);
     sched_node_expire_backups(n);
     sched_node_sample_flow(n);
     sched_events_retain(sched_node_shards(n), n->config, n->log);
+    sched_replicas_leave(&n->replicas, ticket);
     if (n->free_bytes < n->config->queue.free_space_floor && !n->stopping) {
         pr_error(n->log, "disk_floor", PR_U("free_bytes", n->free_bytes),
                  PR_S("hint", "stopping before the volume is full; free space and start again"));
@@ -145,11 +153,11 @@ static int start_bus(struct node *n)
 
 static void configure_shards(struct node *n)
 {
-    for (uint32_t i = 0; i < n->n_shards; i++) {
+    REPLICAS_EACH (i, &n->replicas) {
         struct sched_shard_post *item = pr_new(struct sched_shard_post);
         item->kind = SHARD_POST_CONFIG;
         item->config = pr_config_ref(n->config);
-        if (sched_shard_post(n->shards[i], item) != 0)
+        if (sched_replicas_post(&n->replicas, i, item) != 0)
             sched_shard_post_free(item);
     }
 }

@@ -32,7 +32,7 @@ static uint32_t shards_on_disk(const char *dir)
 {
     uint32_t count = 0;
     struct stat st;
-    for (; count < NODE_SHARDS_MAX; count++) {
+    for (; count < WIRE_SHARDS_MAX; count++) {
         struct pr_buf log = {0};
         char *path = shard_path(dir, count);
         pr_buf_printf(&log, "%s/log", path);
@@ -56,7 +56,7 @@ static void found_alone(struct node *n, uint32_t shards)
     struct wire_cluster c = {.cluster_id = me->cluster_id != 0 ? me->cluster_id : pr_random_seed() | 1,
                              .revision = 1,
                              .next_id = 2,
-                             .n_shards = shards,
+                             .n_homes = shards,
                              .members = &m,
                              .n = 1};
     struct pr_arena arena = {0};
@@ -96,7 +96,7 @@ static int check_place(struct node *n, uint32_t on_disk)
     struct cluster_map *founding = NULL;
     if (sched_cluster_map_decode(pr_buf_slice(&me->founding), &founding) != 0)
         return node_group_refuse(n, "the founding record is damaged", "restore the file `identity`, or replace this node");
-    uint32_t shards = founding->c.n_shards;
+    uint32_t shards = founding->c.n_homes;
     size_t members = founding->c.n;
     sched_cluster_map_unref(founding);
     if (me->started && on_disk < shards)
@@ -163,13 +163,13 @@ static uint32_t level(void *data, uint64_t member)
 static bool counts_on(void *data, uint64_t member, uint64_t revision)
 {
     struct node *n = data;
-    uint32_t shards = atomic_load(&n->n_shards);
+    uint32_t shards = n->replicas.end;
     bool counts = shards == 0;
     pthread_mutex_lock(&n->lock); /* the shards are removed under this lock when the node stops */
     for (uint32_t i = 0; i < shards && !counts; i++) {
         struct sched_shard_view v = {.revision = 0};
-        if (n->shards[i] != NULL)
-            sched_shard_view(n->shards[i], &v);
+        if (n->replicas.of[i] != NULL)
+            sched_shard_view(n->replicas.of[i], &v);
         counts = v.revision < revision || sched_cluster_counts_on(&v.members, member);
     }
     pthread_mutex_unlock(&n->lock);
@@ -179,13 +179,13 @@ static bool counts_on(void *data, uint64_t member, uint64_t revision)
 static bool all_led(void *data, uint64_t without)
 {
     struct node *n = data;
-    uint32_t shards = atomic_load(&n->n_shards);
+    uint32_t shards = n->replicas.end;
     bool led = shards > 0;
     pthread_mutex_lock(&n->lock);
     for (uint32_t i = 0; i < shards && led; i++) {
         struct sched_shard_view v = {.leader_id = 0};
-        if (n->shards[i] != NULL)
-            sched_shard_view(n->shards[i], &v);
+        if (n->replicas.of[i] != NULL)
+            sched_shard_view(n->replicas.of[i], &v);
         led = v.leader_id != 0 && v.leader_id != without;
     }
     pthread_mutex_unlock(&n->lock);
@@ -208,11 +208,7 @@ static void on_cluster(void *data, struct cluster_map *map)
 int sched_node_to_shard(void *data, uint32_t shard, struct sched_shard_post *item)
 {
     struct node *n = data;
-    pthread_mutex_lock(&n->lock);
-    struct shard *s = shard < NODE_SHARDS_MAX ? n->shards[shard] : NULL;
-    int rc = s == NULL ? PR_ECLOSED : sched_shard_post(s, item);
-    pthread_mutex_unlock(&n->lock);
-    return rc;
+    return sched_replicas_post(&n->replicas, shard, item);
 }
 
 static void on_peer_frame(void *data, struct pr_peer_frame *frame)
@@ -252,7 +248,8 @@ static int start_shard(struct node *n, uint32_t id, struct cluster_map *founding
     char *dir = shard_path(n->dir, id);
     struct shard_options o = {
         .id = id,
-        .n_shards = founding->c.n_shards,
+        .n_homes = founding->c.n_homes,
+        .n_local = founding->c.n_homes,
         .config = n->config,
         .log = n->log,
         .metrics = n->metrics,
@@ -272,6 +269,7 @@ static int start_shard(struct node *n, uint32_t id, struct cluster_map *founding
         o.voters = voters;
         o.n_voters = n->identity.added ? 0 : founders(founding, voters);
         o.budget = n->budget;
+        o.directory = n->directory;
         o.founding = founding;
         o.to_peer = to_peer;
         o.cluster = cluster;
@@ -286,9 +284,8 @@ static int start_shard(struct node *n, uint32_t id, struct cluster_map *founding
     int rc = sched_shard_start(&o, &s, &text);
     if (rc != 0)
         pr_error(n->log, "shard_failed", PR_U("shard", id), PR_S("error", text.len > 0 ? pr_buf_cstr(&text) : pr_strerror(rc)));
-    pthread_mutex_lock(&n->lock);
-    n->shards[id] = s;
-    pthread_mutex_unlock(&n->lock);
+    else
+        sched_replicas_add(&n->replicas, id, s);
     pr_buf_fini(&text);
     pr_free(dir);
     return rc;
@@ -342,7 +339,7 @@ int sched_node_group_serve(struct node *n)
 {
     struct cluster_map *founding = NULL;
     PR_TRY(sched_cluster_map_decode(pr_buf_slice(&n->identity.founding), &founding));
-    uint32_t shards = founding->c.n_shards;
+    uint32_t shards = founding->c.n_homes;
     if (shards != n->config->queue.shards)
         pr_warn(n->log, "shards_fixed", PR_U("configured", n->config->queue.shards), PR_U("used", shards),
                 PR_S("hint", "the number of shards is fixed when the queue is made"));
@@ -363,7 +360,8 @@ int sched_node_group_serve(struct node *n)
     }
     if (rc != 0)
         return rc;
-    atomic_store(&n->n_shards, shards);
+    n->replicas.homes = shards;
+    n->replicas.end = shards;
     sched_node_books_update(n); /* before any mail can leave */
     n->consumers = sched_consumers_start(sched_node_shards(n), n->config, n->log);
     n->suppressor = sched_suppressor_start(sched_node_shards(n), n->config, n->log, n->metrics);
@@ -399,6 +397,7 @@ static int start_ways(struct node *n)
     struct bulk_limits limits;
     pr_bulk_limits_default(&limits);
     n->budget = pr_bulk_budget_new(&limits);
+    n->directory = sched_directory_new();
     int rc = sched_peer_lanes_start(&po, &n->peers);
     return rc != 0 ? rc : sched_join_start(&jo, &n->join);
 }
@@ -444,8 +443,8 @@ bool sched_node_group_take(void *data, struct pr_bus_msg *msg)
 
 bool sched_node_group_left(struct node *n)
 {
-    for (uint32_t i = 0; i < atomic_load(&n->n_shards); i++)
-        if (sched_shard_leads(n->shards[i]))
+    for (uint32_t i = 0; i < n->replicas.end; i++)
+        if (sched_shard_leads(n->replicas.of[i]))
             return false;
     return true;
 }
@@ -463,7 +462,7 @@ bool sched_node_group_leave(struct node *n)
 {
     if (n->join == NULL || is_alone(n))
         return false;
-    for (uint32_t i = 0; i < atomic_load(&n->n_shards); i++) {
+    for (uint32_t i = 0; i < n->replicas.end; i++) {
         struct sched_shard_post *item = pr_new(struct sched_shard_post);
         item->kind = SHARD_POST_LEAVE;
         if (sched_node_to_shard(n, i, item) != 0)
@@ -474,16 +473,21 @@ bool sched_node_group_leave(struct node *n)
 
 void sched_node_group_stop(struct node *n)
 {
-    struct shard *shards[NODE_SHARDS_MAX];
+    struct shard *shards[WIRE_SHARDS_MAX];
     /* From now on the bus finds no shards; it still sends their last messages. */
+    unsigned wait = 0;
+    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
+        sched_replicas_withdraw(&n->replicas, i);
+    while (!sched_replicas_unused(&n->replicas, &wait))
+        uv_sleep(1);
     pthread_mutex_lock(&n->lock);
-    memcpy(shards, n->shards, sizeof shards);
-    memset(n->shards, 0, sizeof n->shards);
+    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
+        shards[i] = sched_replicas_take(&n->replicas, i);
     pthread_mutex_unlock(&n->lock);
-    for (uint32_t i = 0; i < NODE_SHARDS_MAX; i++)
+    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
         if (shards[i] != NULL)
             sched_shard_stop(shards[i]);
-    for (uint32_t i = 0; i < NODE_SHARDS_MAX; i++)
+    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
         if (shards[i] != NULL)
             sched_shard_join(shards[i]);
 }
@@ -493,6 +497,7 @@ void sched_node_group_free(struct node *n)
     if (n->peers != NULL)
         sched_peer_lanes_stop(n->peers);
     sched_join_stop(n->join);
+    sched_directory_free(n->directory);
     pr_bulk_budget_free(n->budget);
     sched_identity_fini(&n->identity);
 }

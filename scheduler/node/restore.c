@@ -117,7 +117,7 @@ static uint32_t count_shards(const char *backup, uint64_t *ret_bytes)
 {
     uint32_t n = 0;
     *ret_bytes = 0;
-    for (bool more = true; more && n < NODE_SHARDS_MAX;) {
+    for (bool more = true; more && n < WIRE_SHARDS_MAX;) {
         char *path = shard_dir(backup, n);
         more = access(path, R_OK | X_OK) == 0;
         if (more) {
@@ -179,7 +179,7 @@ static int write_identity(const struct pr_config *c, const char *dir, uint32_t s
         m = sched_join_member(&c->cluster.nodes[c->cluster.self], 1, me.incarnation, &arena);
     m.incarnation = me.incarnation;
     const struct wire_cluster record = {
-        .cluster_id = me.cluster_id, .revision = 1, .next_id = 2, .n_shards = shards, .members = &m, .n = 1};
+        .cluster_id = me.cluster_id, .revision = 1, .next_id = 2, .n_homes = shards, .members = &m, .n = 1};
     pr_wire_cluster_encode(&record, &me.founding);
     me.name = pr_strndup(m.name.ptr, m.name.len);
     int rc = sched_identity_save(dir, &me, &error) == 0 ? 0 : restore_fail(EXIT_FAILED, dir, pr_buf_cstr(&error));

@@ -149,7 +149,7 @@ static void core_config(struct shard *s, struct sched_config *ret)
     ret->jobs_max = (size_t)s->shares.jobs;
     ret->inflight_max = ret->jobs_max / 4;
     ret->shard = s->o.id;
-    ret->n_shards = s->o.n_shards;
+    ret->n_shards = s->o.n_homes;
 }
 
 static void on_config(struct shard *s, struct pr_config *config)
@@ -302,7 +302,7 @@ int sched_shard_start(const struct shard_options *o, struct shard **ret, struct 
     s->o = *o;
     s->o.dir = thread_of(s)->dir = pr_strdup(o->dir);
     s->config = pr_config_ref(o->config);
-    s->shares = pr_shares_of_shard(o->config, o->n_shards);
+    s->shares = pr_shares_of_shard(o->config, o->n_local);
     s->o.founding = o->founding == NULL ? NULL : sched_cluster_map_ref(o->founding);
     pthread_mutex_init(&s->lock, NULL);
     pr_rng_init(&s->rng, pr_random_seed());

@@ -12,6 +12,7 @@
 #include "scheduler/core/sched.h"
 #include "scheduler/storage/raft/raft_bulk.h"
 #include "scheduler/member/cluster_map.h"
+#include "scheduler/member/directory.h"
 #include "scheduler/state/metrics.h"
 #include "scheduler/shard/admin/admin_request.h"
 #include "scheduler/shard/thread_messages.h"
@@ -21,7 +22,8 @@ struct shard;
 
 struct shard_options {
     uint32_t id;
-    uint32_t n_shards;
+    uint32_t n_homes; /* the divisor for names */
+    uint32_t n_local; /* replicas that share this node's memory and disk */
     struct pr_config *config;
     struct pr_log *log;
     struct pr_metrics *metrics;
@@ -38,6 +40,7 @@ struct shard_options {
     size_t n_voters;        /* 0: this node alone; or, when it joins a group, none */
     bool join;
     struct bulk_budget *budget;
+    struct directory *directory; /* NULL: no cluster */
     /* The cluster's record when this node got its place, used as the first record. NULL: no cluster. */
     struct cluster_map *founding;
     void (*to_bus)(void *data, struct bus_post *post); /* takes the post */

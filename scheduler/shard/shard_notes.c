@@ -117,7 +117,7 @@ static void turn(struct shard *s)
     struct shard_notes *n = s->notes;
     if (deadline(s).ms > pr_clock_now().mono.ms)
         return;
-    struct cmd c = {.type = CMD_NOTES, .notes = {.keep = KEEP_ALL / PR_MAX(s->o.n_shards, 1U)}};
+    struct cmd c = {.type = CMD_NOTES, .notes = {.keep = KEEP_ALL / PR_MAX(s->o.n_homes, 1U)}};
     size_t bytes = 0;
     c.notes.items = pr_arena_alloc(&s->turn, CMD_NOTES_MAX * sizeof *c.notes.items);
     for (struct pr_list *it; c.notes.n < CMD_NOTES_MAX && bytes < COMMAND_BYTES && (it = pr_list_pop_front(&n->gathering)) != NULL;) {

@@ -79,9 +79,9 @@ int sched_shard_raft_start(struct shard *s, uv_loop_t *loop)
     c.settings.fetch_log_bytes = s->shares.fetch_log_bytes;
     c.settings.low_bytes = s->config->queue.free_space_low + s->config->queue.free_space_low / 4; /* reached before mail is refused */
     c.settings.floor_bytes = s->config->queue.free_space_floor;
-    c.settings.scrub_bytes_per_s = (s->config->queue.scrub_bytes_per_s + s->o.n_shards - 1) / s->o.n_shards;
+    c.settings.scrub_bytes_per_s = (s->config->queue.scrub_bytes_per_s + s->o.n_local - 1) / s->o.n_local;
     c.settings.scrub_interval_ms = s->config->queue.scrub_interval_ms;
-    c.settings.groups = s->o.n_shards;
+    c.settings.groups = s->o.n_local;
     uint64_t stored = pr_fsm_applied(s->fsm);
     sched_shard_aside_watch(s);
     int rc = pr_raft_host_start(&c, &s->raft, &text);

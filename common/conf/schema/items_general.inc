@@ -62,6 +62,13 @@
     {.path = "cluster.nodes[].key", .type = CONF_PUBLIC_KEY, NODE(key),
      .help = "Public key of the node, as `postrider keys show` prints it. Required when an address is neither ipc:// nor "
              "loopback. The node itself uses a changed key from its next start on."},
+    {.path = "cluster.nodes[].zone", .type = CONF_STRING, NODE(zone), .max = 63,
+     .help = "The zone of the node, unless its own cluster.zone names one."},
+    {.path = "cluster.zone", .type = CONF_STRING, FIELD(cluster.zone), .max = 63,
+     .help = "The availability zone, room or rack of this machine. With three zones or more, none has a majority of a shard's replicas."},
+    {.path = "cluster.heal_after", .type = CONF_DURATION, FIELD(cluster.heal_after_ms), .def = "15m", MS, .max = 30 * DAY,
+     .help = "The replicas of a scheduler that has been silent for this long are rebuilt on the others, unless more than a third "
+             "of the schedulers are silent. 0: never."},
     {.path = "cluster.replace_after", .type = CONF_DURATION, FIELD(cluster.replace_after_ms), .def = "0", MS, .max = DAY,
      .help = "After this time a node that has lost its disk takes its old place automatically. The node must have asked for "
              "its place, and the member of that name must have been silent, for this long, and the other members must be a "

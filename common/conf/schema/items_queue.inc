@@ -2,8 +2,11 @@
     SECTION("queue", "Storage and scheduling."),
     {.path = "queue.shards", .type = CONF_UINT, FIELD(queue.shards), .def = "4", .min = 1, .max = 64,
      .reload = PR_CONF_RESTART,
-     .help = "Number of independent parts of the queue, each with its own log and database. It cannot be changed after the "
-             "first start."},
+     .help = "Number of independent parts that a new queue begins with, each with its own log and database. It cannot be changed "
+             "after the first start; a cluster that grows adds shards by itself."},
+    {.path = "queue.copies", .type = CONF_UINT, FIELD(queue.copies), .min = 3, .max = 5,
+     .def_help = "3; but 5 in a cluster that was founded with five nodes, or had five voters in 0.2.0",
+     .help = "On how many schedulers each message is stored: 3 tolerate the loss of one, 5 the loss of two. Set the same number on all of them."},
     {.path = "queue.lifetime", .type = CONF_DURATION, FIELD(queue.lifetime_ms), .def = "5d", MS, .min = SECOND,
      .max = 100 * DAY,
      .help = "A message that is not delivered within this time is returned to its sender (Postfix: maximal_queue_lifetime)."},

@@ -38,6 +38,7 @@ struct frame {
     struct pr_list link;
     struct account *account;
     uint64_t to;
+    uint32_t generation;
     uint32_t shard;
     enum pr_peer_channel channel;
     size_t len;
@@ -133,13 +134,19 @@ static struct account *reserve(struct pr_peers *p, uint64_t to, enum pr_peer_cha
 
 void pr_peers_send(struct pr_peers *p, uint64_t to, enum pr_peer_channel channel, uint32_t shard, struct pr_slice frame)
 {
+    pr_peers_send_as(p, 0, to, channel, shard, frame);
+}
+
+void pr_peers_send_as(struct pr_peers *p, uint32_t generation, uint64_t to, enum pr_peer_channel channel, uint32_t shard,
+                      struct pr_slice frame)
+{
     pthread_mutex_lock(&p->lock);
-    struct account *a = reserve(p, to, channel, frame.len);
+    struct account *a = reserve(p, (uint32_t)to, channel, frame.len);
     pthread_mutex_unlock(&p->lock);
     if (a == NULL)
         return;
     struct frame *f = pr_malloc(sizeof *f + frame.len);
-    *f = (struct frame){.account = a, .to = to, .shard = shard, .channel = channel, .len = frame.len};
+    *f = (struct frame){.account = a, .generation = generation, .to = to, .shard = shard, .channel = channel, .len = frame.len};
     memcpy(f->bytes, frame.ptr, frame.len);
     pthread_mutex_lock(&p->lock);
     bool wake = !p->closed && pr_list_empty(&p->queue);
@@ -155,7 +162,7 @@ void pr_peers_send(struct pr_peers *p, uint64_t to, enum pr_peer_channel channel
 
 static void send_frame(struct pr_peers *p, struct frame *f, struct pr_buf *header)
 {
-    struct peer *peer = pr_map_get(&p->by_id, f->to);
+    struct peer *peer = pr_map_get(&p->by_id, (uint32_t)f->to);
     struct pr_bus *lane = peer == NULL ? NULL : peer->lanes[f->channel];
     size_t len = f->len;
     if (lane == NULL) {
@@ -167,7 +174,7 @@ static void send_frame(struct pr_peers *p, struct frame *f, struct pr_buf *heade
     const struct peers_header h = {.channel = (uint8_t)f->channel,
                                    .cluster_id = p->cluster_id,
                                    .shard = f->shard,
-                                   .from = p->self,
+                                   .from = (uint64_t)f->generation << 32 | p->self,
                                    .to = f->to,
                                    .level = p->o.feature_level};
     pr_peers_header_encode(&h, header);
@@ -216,9 +223,9 @@ static enum pr_peer_drop check(struct pr_peers *p, const struct pr_bus_msg *m, e
     struct pr_slice node;
     if (h->channel != channel || pr_bus_msg_payload(m).len == 0)
         return PR_PEER_DROP_MALFORMED;
-    if (p->self == 0 || h->cluster_id != p->cluster_id || h->to != p->self)
+    if (p->self == 0 || h->cluster_id != p->cluster_id || (uint32_t)h->to != p->self)
         return PR_PEER_DROP_CLUSTER;
-    struct peer *from = h->from == 0 ? NULL : pr_map_get(&p->by_id, h->from);
+    struct peer *from = (uint32_t)h->from == 0 ? NULL : pr_map_get(&p->by_id, (uint32_t)h->from);
     if (from == NULL)
         return PR_PEER_DROP_UNKNOWN;
     if (pr_ctx_secured(p->o.ctx) &&
@@ -262,8 +269,13 @@ static void receive(struct pr_peers *p, enum pr_peer_channel channel, struct pr_
         return;
     }
     struct pr_peer_frame *f = pr_new(struct pr_peer_frame);
-    *f = (struct pr_peer_frame){
-        .msg = m, .channel = channel, .shard = h.shard, .from = h.from, .bytes = pr_bus_msg_payload(m)};
+    *f = (struct pr_peer_frame){.msg = m,
+                                .channel = channel,
+                                .shard = h.shard,
+                                .from = (uint32_t)h.from,
+                                .from_generation = (uint32_t)(h.from >> 32),
+                                .to_generation = (uint32_t)(h.to >> 32),
+                                .bytes = pr_bus_msg_payload(m)};
     p->o.on_frame(p->o.data, f);
 }
 

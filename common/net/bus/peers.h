@@ -25,14 +25,15 @@ enum pr_peer_channel {
     PR_PEER_CHANNEL_NR,
 };
 
-enum { PR_PEERS_MAX = 32, PR_PEER_NAME_MAX = 63, PR_PEER_FRAME_MAX = 40 * 1024 * 1024 };
+enum { PR_PEERS_MAX = 128, PR_PEER_NAME_MAX = 63, PR_PEER_FRAME_MAX = 40 * 1024 * 1024 };
 
 /* A received frame that was checked. Owns its bytes. */
 struct pr_peer_frame {
     struct pr_bus_msg *msg;
     enum pr_peer_channel channel;
     uint32_t shard;
-    uint64_t from;
+    uint64_t from;                           /* the peer */
+    uint32_t from_generation, to_generation; /* of the replicas, as the sender gave them */
     struct pr_slice bytes; /* borrowed from msg */
 };
 void pr_peer_frame_free(struct pr_peer_frame *f);
@@ -70,6 +71,10 @@ void pr_peers_set(struct pr_peers *p, uint64_t cluster_id, uint64_t self, const 
 
 /* Copies the frame or drops it (and counts why). Frames above PR_PEER_FRAME_MAX are dropped. Any thread. */
 void pr_peers_send(struct pr_peers *p, uint64_t to, enum pr_peer_channel channel, uint32_t shard, struct pr_slice frame);
+
+/* The same, from one replica to another. The upper half of `to` is the generation of the receiver; the header has both in its ids. */
+void pr_peers_send_as(struct pr_peers *p, uint32_t generation, uint64_t to, enum pr_peer_channel channel, uint32_t shard,
+                      struct pr_slice frame);
 
 /* Handles a message that came to this node's bulk ROUTER. True: it was a peer's frame, and was passed to on_frame, or
  * dropped and counted. False: it is something else, and still belongs to the caller. */

@@ -100,7 +100,7 @@ struct quota_keeper *sched_shard_keeper(struct shard *s)
                                                         .calendar = sched_shard_warmup_calendar, .tell = sched_shard_warmup_tell};
     if (s->quotas->keeper != NULL)
         return s->quotas->keeper;
-    struct quota_keeper *k = sched_quota_keeper_new(s->o.id, s->term, s->o.n_shards, s->led_since, &actions, s);
+    struct quota_keeper *k = sched_quota_keeper_new(s->o.id, s->term, s->o.n_homes, s->led_since, &actions, s);
     if (sched_shard_quota_rows(s, k) != 0) {
         sched_quota_keeper_free(k);
         return NULL;
@@ -111,7 +111,7 @@ struct quota_keeper *sched_shard_keeper(struct shard *s)
 static void ask_came(struct shard *s, uint64_t from, const struct quota_ask *ask)
 {
     struct shard_quotas *q = s->quotas;
-    struct quota_keeper *k = ask->keeper == s->o.id && ask->shard < s->o.n_shards ? sched_shard_keeper(s) : NULL;
+    struct quota_keeper *k = ask->keeper == s->o.id && ask->shard < s->o.n_homes ? sched_shard_keeper(s) : NULL;
     if (k == NULL) /* the shard asks again */
         return;
     if (sched_shard_may_use(s, WIRE_LEVEL_ISOLATION))
@@ -164,7 +164,7 @@ static void store_fence(struct shard *s, uint32_t keeper, uint64_t epoch)
 static void grant_came(struct shard *s, uint64_t from, const struct quota_grant *g)
 {
     struct shard_quotas *q = s->quotas;
-    if (g->shard != s->o.id || g->keeper >= s->o.n_shards || g->epoch < q->fences[g->keeper] || g->epoch == 0)
+    if (g->shard != s->o.id || g->keeper >= s->o.n_homes || g->epoch < q->fences[g->keeper] || g->epoch == 0)
         return;
     if (!q->known_keeper[g->keeper] || g->epoch > q->keeper_epochs[g->keeper]) {
         q->known_keeper[g->keeper] = true;
@@ -235,7 +235,7 @@ static void take_over(struct shard *s)
 
 static void read_fences(struct shard *s)
 {
-    for (uint32_t k = 0; k < s->o.n_shards; k++) {
+    for (uint32_t k = 0; k < s->o.n_homes; k++) {
         struct pr_buf key = {0}, value = {0};
         fence_key(k, &key);
         if (pr_qread_gate(s->stage, pr_buf_slice(&key), &value) == 0) {
@@ -272,7 +272,7 @@ static pr_mono deadline(const struct shard *s)
 static void report_silent_keepers(struct shard *s)
 {
     char subject[40];
-    for (uint32_t k = 0; k < s->o.n_shards; k++) {
+    for (uint32_t k = 0; k < s->o.n_homes; k++) {
         if (sched_quotas_unanswered_ms(s->sched, k) < STUCK_MS)
             continue;
         (void)snprintf(subject, sizeof subject, "limits kept by shard %u", k);

@@ -242,7 +242,7 @@ static void hear(struct shard *s, const struct peer *from, const struct wire_sil
     uint64_t now_ms = sched_shard_now(s).wall.ms, for_ms = PR_MIN(in->left_ms, left_max_ms);
     struct silence x = {.about = in->about, .heed = in->heed, .name = in->name, .destination = in->destination, .rule = in->rule,
                         .reply = in->reply, .since_ms = now_ms, .until_ms = now_ms + for_ms};
-    if (for_ms == 0 || pr_wire_gate_shard(in->destination, s->o.n_shards) != s->o.id || (in->about == MAIL_SLOWER && !read_slower(&x)))
+    if (for_ms == 0 || pr_wire_gate_shard(in->destination, s->o.n_homes) != s->o.id || (in->about == MAIL_SLOWER && !read_slower(&x)))
         return;
     const struct silence *known = x.heed.how == MAIL_HEED_SLOW ? sched_silences_rate(&s->silences->all, x.about, x.name, x.destination)
                                                                : sched_silences_find(&s->silences->all, x.about, x.name, x.destination);

@@ -53,7 +53,7 @@ static void settle(struct shard *s, struct flow_entry *f, struct pr_slice domain
 
 static bool has_unread_rows(const struct shard *s, struct pr_slice domain)
 {
-    return (sched_stop_book_unread(s->o.stops) >> pr_wire_gate_shard(domain, s->o.n_shards) & 1) != 0;
+    return (sched_stop_book_unread(s->o.stops) >> pr_wire_gate_shard(domain, s->o.n_homes) & 1) != 0;
 }
 
 char *sched_shard_destination(struct shard *s, struct flow_entry *f)

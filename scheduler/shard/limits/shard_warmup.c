@@ -66,7 +66,7 @@ void sched_shard_warmup_tell(void *data, struct pr_slice name, const struct warm
 static uint32_t name_of(const struct shard *s, struct pr_slice source, struct pr_slice budget, struct pr_buf *out)
 {
     pr_buf_printf(out, "%.*s/%.*s", PR_SLICE_ARG(source), PR_SLICE_ARG(budget));
-    return pr_wire_gate_shard(pr_buf_slice(out), s->o.n_shards);
+    return pr_wire_gate_shard(pr_buf_slice(out), s->o.n_homes);
 }
 
 bool sched_shard_warmup_of(void *data, const struct sched_dest_ref *dest, struct pr_buf *ret_name, uint32_t *ret_keeper)

@@ -40,7 +40,7 @@ enum {
     CMD_NAME_MAX = 255,                /* tenant, pool, domain, node id */
     CMD_TEXT_MAX = 1024,               /* a diagnostic; the encoder cuts longer ones */
     CMD_GATE_KEY_MAX = 512,
-    CMD_GATE_VALUE_MAX = 64 * 1024,
+    CMD_GATE_VALUE_MAX = 512 * 1024, /* above 64 KiB only from WIRE_LEVEL_PLACEMENT on */
     CMD_COUNT_MAX = 8192,              /* commands per entry */
     CMD_NOTE_KEY_MAX = 128,
     CMD_NOTE_VALUE_MAX = 1024,

@@ -27,7 +27,7 @@ struct raft_host;
 struct bulk_budget;
 
 enum {
-    RAFT_MEMBERS_MAX = 16,             /* of a group, of any role */
+    RAFT_MEMBERS_MAX = 128,            /* of a group, of any role */
     RAFT_FRAME_MAX = 36 * 1024 * 1024, /* longest Raft frame: 32 of the longest entries, with headers */
 };
 

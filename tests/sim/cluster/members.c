@@ -21,7 +21,7 @@ static struct cluster_map *make_map(void *data)
     return sched_cluster_map_new(&(struct wire_cluster){.cluster_id = 1,
                                                         .revision = 1,
                                                         .next_id = w->plan.nodes + 1,
-                                                        .n_shards = w->plan.shards,
+                                                        .n_homes = w->plan.shards,
                                                         .feature_level = WIRE_FEATURE_LEVEL,
                                                         .members = members,
                                                         .n = w->plan.nodes});
@@ -47,7 +47,10 @@ static void to_peer(void *data, uint64_t to, enum pr_peer_channel channel, uint3
     struct pr_peer_frame *f = pr_malloc(sizeof *f + frame.len);
     (void)data;
     memcpy(f + 1, frame.ptr, frame.len);
-    *f = (struct pr_peer_frame){NULL, channel, shard, w->running->id - PROC_NODE + 1, pr_slice(f + 1, frame.len)};
+    *f = (struct pr_peer_frame){.channel = channel,
+                                .shard = shard,
+                                .from = w->running->id - PROC_NODE + 1,
+                                .bytes = pr_slice(f + 1, frame.len)};
     arrive(w, f, to - 1);
 }
 

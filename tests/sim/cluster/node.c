@@ -63,7 +63,8 @@ static void start_shard(struct node *n, uint32_t s)
     char dir[32];
     (void)snprintf(dir, sizeof dir, "sim/%u/%u", n->index, s);
     struct shard_options o = {.id = s,
-                              .n_shards = n->w->plan.shards,
+                              .n_homes = n->w->plan.shards,
+                              .n_local = n->w->plan.shards,
                               .config = n->w->config,
                               .log = &n->log,
                               .metrics = n->w->metrics,

@@ -24,7 +24,7 @@ static const char *const names[] = {"?", "a", "b", "c", "d", "e", "f"};
 static void begin(struct world *w, size_t n)
 {
     *w = (struct world){
-        .c = {.cluster_id = 1, .revision = 1, .next_id = n + 1, .n_shards = 6, .members = w->members, .n = n}};
+        .c = {.cluster_id = 1, .revision = 1, .next_id = n + 1, .n_homes = 6, .members = w->members, .n = n}};
     for (size_t i = 0; i < n; i++) {
         w->members[i] = (struct wire_member){
             .id = i + 1, .name = pr_slice_str(names[i + 1]), .voter = true, .founder = true, .incarnation = 100 + i};

@@ -51,7 +51,7 @@ static void begin(struct sim *s, uint64_t seed)
 {
     *s = (struct sim){.incarnation = 100};
     pr_rng_init(&s->rng, seed);
-    s->record = (struct wire_cluster){.cluster_id = 1, .revision = 1, .next_id = 4, .n_shards = GROUPS, .members = s->members, .n = 3};
+    s->record = (struct wire_cluster){.cluster_id = 1, .revision = 1, .next_id = 4, .n_homes = GROUPS, .members = s->members, .n = 3};
     for (unsigned i = 0; i < 3; i++) {
         s->members[i] = (struct wire_member){.id = i + 1, .name = pr_slice_str(names[i]), .voter = true, .founder = true, .incarnation = i + 1};
         s->nodes[i] = UP;
@@ -308,7 +308,7 @@ static void test_groups_follow(void **state)
 static void test_successor(void **state)
 {
     struct wire_member members[] = {{.id = 1, .voter = true}, {.id = 2, .voter = true}, {.id = 3, .voter = true}};
-    const struct wire_cluster c = {.n_shards = 1, .members = members, .n = 3};
+    const struct wire_cluster c = {.n_homes = 1, .members = members, .n = 3};
     struct raft_members g = {.n = 3};
     bool unfit[3] = {false};
     (void)state;

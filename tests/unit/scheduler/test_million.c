@@ -107,8 +107,8 @@ static int setup(void **state)
     pr_conf_errors_free(errors);
     w->node.node_id = pr_strdup("queue-1");
     w->node.metrics = sched_sm_metrics_new();
-    w->node.shards[0] = &w->shard;
-    w->node.n_shards = w->node.shards_expected = 1;
+    sched_replicas_add(&w->node.replicas, 0, &w->shard);
+    w->node.replicas.homes = w->node.replicas.end = w->node.shards_expected = 1;
     (void)pthread_mutex_init(&w->node.lock, NULL);
     (void)snprintf(w->path, sizeof w->path, "/tmp/test_million.%d", (int)getpid());
     char *error = NULL;

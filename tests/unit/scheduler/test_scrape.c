@@ -90,8 +90,8 @@ static void test_reads(void **state)
     s->boot_to_queue_ms = pr_clock_now().wall.ms - pr_clock_boot().ms;
     n->metrics = sched_sm_metrics_new();
     n->node_id = pr_strdup("queue-1");
-    n->shards[0] = s; /* without a thread: asking it would never end */
-    n->n_shards = 1;
+    sched_replicas_add(&n->replicas, 0, s); /* without a thread: asking it would never end */
+    n->replicas.homes = n->replicas.end = 1;
     w->now = 1700000000000;
     fill(w, s, 100);
     size_t few = scrape(n, 100);

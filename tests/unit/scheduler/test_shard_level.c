@@ -34,7 +34,7 @@ static void test_level(void **state)
 {
     static const enum admin_action guarded[] = {ADMIN_BOUNCE, ADMIN_REDIRECT, ADMIN_REQUEUE};
     struct shard *s = pr_new(struct shard);
-    struct wire_cluster c = {.cluster_id = 1, .revision = 1, .n_shards = 1};
+    struct wire_cluster c = {.cluster_id = 1, .revision = 1, .n_homes = 1};
     (void)state;
     s->leading = true;
     for (size_t i = 0; i < PR_ARRAY_LEN(guarded); i++) {
@@ -58,7 +58,7 @@ static void test_level(void **state)
 static void test_limits(void **state)
 {
     struct shard *s = pr_new(struct shard);
-    struct wire_cluster c = {.cluster_id = 1, .revision = 1, .n_shards = 1, .feature_level = WIRE_LEVEL_LIMITS - 1};
+    struct wire_cluster c = {.cluster_id = 1, .revision = 1, .n_homes = 1, .feature_level = WIRE_LEVEL_LIMITS - 1};
     (void)state;
     s->leading = true;
     s->o.to_peer = to_peer;

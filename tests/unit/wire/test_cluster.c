@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "common/wire/messages.h"
+#include "common/wire/cluster.h"
 
 #include <cmocka.h>
 
@@ -90,7 +90,7 @@ static void test_record(void **state)
         {.id = 1, .name = PR_SLICE_LIT("a"), .voter = true, .founder = true, .incarnation = 11},
         {.id = 3, .name = PR_SLICE_LIT("b"), .drained = true, .leaving = true, .peer_address = PR_SLICE_LIT("tcp://h:1")},
     };
-    struct wire_cluster out, c = {.cluster_id = 8, .revision = 5, .next_id = 4, .n_shards = 3, .feature_level = 6, .members = members, .n = 2,
+    struct wire_cluster out, c = {.cluster_id = 8, .revision = 5, .next_id = 4, .n_homes = 3, .feature_level = 6, .members = members, .n = 2,
                                   .preferred = preferred, .n_preferred = 3};
     assert_int_equal(record_trip(&c, &out, &arena), 0);
     assert_int_equal(out.n, 2);
@@ -109,9 +109,9 @@ static void test_record(void **state)
     members[1].name = members[0].name;
     assert_int_equal(record_trip(&c, &out, &arena), PR_EPARSE);
     members[1].name = PR_SLICE_LIT("b");
-    c.n_shards = WIRE_SHARDS_MAX + 1;
+    c.n_homes = WIRE_HOMES_MAX + 1;
     assert_int_equal(record_trip(&c, &out, &arena), PR_EPARSE);
-    c.n_shards = 3;
+    c.n_homes = 3;
     c.cluster_id = 0;
     assert_int_equal(record_trip(&c, &out, &arena), PR_EPARSE);
     pr_arena_fini(&arena);

@@ -206,7 +206,7 @@ static void test_session_and_gate(void **state)
     assert_int_equal(out.gate_req.gate_epoch, 1ULL << 40);
     assert_int_equal(out.gate_req.items[0].wants, 20);
     assert_slice(out.gate_req.items[0].last_error, want.last_error);
-    in.gate_req.shard = WIRE_SHARDS_MAX;
+    in.gate_req.shard = WIRE_HOMES_MAX;
     assert_int_equal(round_trip(&w, &in, &out), PR_EPARSE);
 
     struct wire_gate_slot slot = {PR_SLICE_LIT("d"), PR_SLICE_LIT("p"), 12, 10, 100, 50, 100, 1000, 7, true, MAIL_STANDING_OUTDONE};
@@ -252,7 +252,7 @@ static void test_rates(void **state)
     assert_int_equal(out.rate_grant.asked_ms, 6);
     assert_true(out.rate_grant.items[0].granted == 7 && out.rate_grant.items[0].wait_ms == 1500 &&
                 out.rate_grant.items[0].level == 12);
-    in.rate_grant.shard = WIRE_SHARDS_MAX;
+    in.rate_grant.shard = WIRE_HOMES_MAX;
     assert_int_equal(round_trip(&w, &in, &out), PR_EPARSE);
     wire_fini(&w);
 }

@@ -1,0 +1,84 @@
+/* cluster.h - the cluster's record: its members, and where each shard lives (proto/queue.proto). Shard 0 has the
+ * original; every other shard has a copy, and acts on that. scheduler/member/README.md explains it.
+ *
+ * Borrows: decoded slices and arrays are in the arena. Thread: any. Errors: PR_EPARSE, PR_ETOOBIG. */
+#ifndef PR_WIRE_CLUSTER_H
+#define PR_WIRE_CLUSTER_H
+
+#include "common/wire/messages.h"
+
+enum {
+    WIRE_MEMBERS_MAX = 128,
+    WIRE_MEMBERS_MAX_UNPLACED = 16, /* below WIRE_LEVEL_PLACEMENT */
+    WIRE_REPLICAS_MAX = 16,         /* in one place, with those that are going */
+    WIRE_ZONE_MAX = 63,
+    WIRE_RECORD_MAX = 512 * 1024,
+};
+
+struct wire_member {
+    uint64_t id; /* > 0, never used again */
+    struct pr_slice name;
+    bool voter;           /* in shard 0, and in all shards of a record without places */
+    bool founder;         /* a member from the start: shard 0's group was created with it */
+    bool drained;         /* should not lead a shard if another member can */
+    bool leaving;         /* removed; it is forgotten and refused as soon as no group counts its vote */
+    bool standby;         /* an operator wants it without a vote, so it gets no replica but that of shard 0 */
+    uint64_t incarnation; /* random id of its data directory: a node with another directory is another member */
+    struct pr_slice address, bulk_address, peer_address, admin, key; /* as given by the node or by the join list */
+    struct pr_slice zone;                                            /* empty: none */
+};
+
+/* A replica's Raft id is its member's id with a generation: the revision of the record that put it there, or 0. A
+ * replica that is deleted and comes back has forgotten its votes, so it must be somebody else. */
+static inline uint64_t pr_wire_replica_id(uint64_t member, uint64_t generation) { return generation << 32 | member; }
+static inline uint64_t pr_wire_member_of(uint64_t replica) { return replica & UINT32_MAX; }
+static inline uint64_t pr_wire_generation_of(uint64_t replica) { return replica >> 32; }
+
+struct wire_replica {
+    uint64_t id;
+    bool going; /* the group is to drop it; its node keeps it until the record drops it too */
+};
+
+enum wire_shard_life {
+    WIRE_SHARD_OPEN,
+    WIRE_SHARD_CLOSED,  /* takes no new mail */
+    WIRE_SHARD_RETIRED, /* has no replicas */
+    WIRE_SHARD_LIFE_NR,
+};
+
+/* Where a shard lives. Shard 0 lists no replicas, because every member has one. */
+struct wire_place {
+    enum wire_shard_life life;
+    uint64_t since;  /* the revision that last changed its replicas */
+    uint64_t leader; /* the member that should lead it; 0: any */
+    struct wire_replica *replicas;
+    size_t n;
+    uint64_t *founders; /* the replicas that its group begins with; each of them creates it so */
+    size_t n_founders;
+};
+
+struct wire_cluster {
+    uint64_t cluster_id;    /* random, chosen once */
+    uint64_t revision;      /* increases with each change */
+    uint64_t next_id;       /* higher than every id ever given */
+    uint32_t n_homes;       /* the shards of the first start; names are hashed over them, so this never changes */
+    uint32_t feature_level; /* version.h: a level that all members have reached; never decreases */
+    struct wire_member *members;
+    size_t n;
+    uint64_t *preferred; /* for each shard the leader that an operator chose, or 0; n_preferred may be less */
+    size_t n_preferred;
+    uint32_t copies;           /* queue.copies as it is in force; 0 below WIRE_LEVEL_PLACEMENT */
+    struct wire_place *places; /* by number of the shard */
+    size_t n_places;           /* 0: there are only the homes, and each lives on every member; else >= n_homes */
+};
+
+/* The numbers of all shards are below this. */
+static inline uint32_t pr_wire_shards_end(const struct wire_cluster *c)
+{
+    return c->n_places > 0 ? (uint32_t)c->n_places : c->n_homes;
+}
+
+void pr_wire_cluster_encode(const struct wire_cluster *c, struct pr_buf *out);
+PR_MUST_USE int pr_wire_cluster_decode(struct pr_slice in, struct pr_arena *arena, struct wire_cluster *ret);
+
+#endif

@@ -1,0 +1,73 @@
+#include "common/wire/node_report.h"
+
+#include "common/wire/codec.h"
+#include "peer.pb-c.h"
+
+enum { REPORT_MAX = 128 * 1024 };
+
+static void put_shard(struct pr_arena *arena, const struct wire_shard_report *s, Postrider__ShardReport *p)
+{
+    p->shard = s->shard;
+    p->term = s->term;
+    p->revision = s->revision;
+    p->messages = s->messages;
+    p->bytes = s->bytes;
+    p->changing = s->changing;
+    p->n_replicas = s->n;
+    p->replicas = PB_ARRAY(arena, Postrider__ReplicaReport, postrider__replica_report__init, s->n);
+    for (size_t i = 0; i < s->n; i++) {
+        p->replicas[i]->id = s->replicas[i].id;
+        p->replicas[i]->votes = s->replicas[i].votes;
+        p->replicas[i]->heard = s->replicas[i].heard;
+        p->replicas[i]->current = s->replicas[i].current;
+    }
+}
+
+void pr_wire_node_report_encode(const struct wire_node_report *r, struct pr_buf *out)
+{
+    struct pr_arena arena = {0};
+    Postrider__NodeReport p = POSTRIDER__NODE_REPORT__INIT;
+    p.free_bytes = r->free_bytes;
+    p.admission = r->admission;
+    p.nearly_full = r->nearly_full;
+    p.n_led = r->n;
+    p.led = PB_ARRAY(&arena, Postrider__ShardReport, postrider__shard_report__init, r->n);
+    for (size_t i = 0; i < r->n; i++)
+        put_shard(&arena, &r->led[i], p.led[i]);
+    pr_wire_pack(&p.base, out);
+    pr_arena_fini(&arena);
+}
+
+static int get_shard(const Postrider__ShardReport *p, struct wire_shard_report *ret)
+{
+    WIRE_CHECK(p->shard < WIRE_SHARDS_MAX && p->n_replicas <= WIRE_REPLICAS_MAX, PR_EPARSE);
+    *ret = (struct wire_shard_report){.shard = p->shard,
+                                      .term = p->term,
+                                      .revision = p->revision,
+                                      .messages = p->messages,
+                                      .bytes = p->bytes,
+                                      .changing = p->changing,
+                                      .n = p->n_replicas};
+    for (size_t i = 0; i < p->n_replicas; i++) {
+        const Postrider__ReplicaReport *x = p->replicas[i];
+        ret->replicas[i] = (struct wire_replica_report){x->id, x->votes, x->heard, x->current};
+    }
+    return 0;
+}
+
+int pr_wire_node_report_decode(struct pr_slice in, struct pr_arena *arena, struct wire_node_report *ret)
+{
+    ProtobufCAllocator allocator = pr_wire_allocator(arena);
+    WIRE_CHECK(in.len <= REPORT_MAX, PR_EPARSE);
+    const Postrider__NodeReport *p = postrider__node_report__unpack(&allocator, in.len, (const uint8_t *)in.ptr);
+    WIRE_CHECK(p != NULL && p->n_led <= WIRE_SHARDS_MAX, PR_EPARSE);
+    struct wire_node_report r = {.free_bytes = p->free_bytes,
+                                 .admission = p->admission,
+                                 .nearly_full = p->nearly_full,
+                                 .led = pr_arena_alloc(arena, p->n_led * sizeof *r.led),
+                                 .n = p->n_led};
+    for (size_t i = 0; i < r.n; i++)
+        WIRE_TRY(get_shard(p->led[i], &r.led[i]));
+    *ret = r;
+    return 0;
+}

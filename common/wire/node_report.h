@@ -1,0 +1,41 @@
+/* node_report.h - what each scheduler tells all others about itself and the shards that it leads (proto/peer.proto).
+ * From WIRE_LEVEL_PLACEMENT on.
+ *
+ * Borrows: the decoded array is in the arena. Thread: any. Errors: PR_EPARSE. */
+#ifndef PR_WIRE_NODE_REPORT_H
+#define PR_WIRE_NODE_REPORT_H
+
+#include "common/wire/cluster.h"
+
+enum { WIRE_TO_NODE = 0xffff }; /* in place of a shard's number, in the header of such a frame */
+
+struct wire_replica_report {
+    uint64_t id;
+    bool votes;
+    bool heard;   /* its leader has heard of it lately */
+    bool current; /* it has the log, or nearly */
+};
+
+/* A shard as its leader sees it. */
+struct wire_shard_report {
+    uint32_t shard;
+    uint64_t term;
+    uint64_t revision; /* of the record that it has applied */
+    uint64_t messages, bytes;
+    bool changing;                                          /* a change of its members is not committed yet */
+    struct wire_replica_report replicas[WIRE_REPLICAS_MAX]; /* of shard 0: the voters */
+    size_t n;
+};
+
+struct wire_node_report {
+    uint64_t free_bytes;
+    unsigned admission; /* as in wire_shard_state */
+    bool nearly_full;   /* it should get no more replicas */
+    struct wire_shard_report *led;
+    size_t n;
+};
+
+void pr_wire_node_report_encode(const struct wire_node_report *r, struct pr_buf *out);
+PR_MUST_USE int pr_wire_node_report_decode(struct pr_slice in, struct pr_arena *arena, struct wire_node_report *ret);
+
+#endif
