@@ -46,7 +46,7 @@ void sched_api_consumers(void *data, const struct pr_http_request *req, struct p
 /* ---- moving one ---- */
 
 /* PR_EPARSE; PR_ERANGE: beyond the end of the log, where it would skip events that are yet to come. */
-static int wanted_position(struct event_shards shards, const json_t *body, struct event_position *ret)
+static int wanted_position(struct replicas *shards, const json_t *body, struct event_position *ret)
 {
     const char *to = sched_api_text(body, "to");
     const json_t *ago = json_object_get(body, "ago_ms");
@@ -55,10 +55,10 @@ static int wanted_position(struct event_shards shards, const json_t *body, struc
         return json_is_integer(ago) && json_integer_value(ago) >= 0 && to[0] == '\0' ? sched_position_ago(shards, (uint64_t)json_integer_value(ago), ret) : PR_EPARSE;
     if (strcmp(to, "oldest") == 0 || strcmp(to, "now") == 0)
         return sched_position_edge(shards, strcmp(to, "oldest") == 0, ret);
-    PR_TRY(sched_position_parse(pr_slice_str(to), shards.n, ret));
+    PR_TRY(sched_position_parse(pr_slice_str(to), shards->end, ret));
     PR_TRY(sched_position_edge(shards, true, &oldest));
     PR_TRY(sched_position_edge(shards, false, &newest));
-    for (uint32_t i = 0; i < shards.n; i++) {
+    for (uint32_t i = 0; i < shards->end; i++) {
         if (ret->next[i] > newest.next[i])
             return PR_ERANGE;
         ret->next[i] = PR_MAX(ret->next[i], oldest.next[i]);
@@ -81,19 +81,19 @@ static void write_move(const struct event_position *from, const struct event_pos
 
 static void move(struct node *n, const struct pr_http_request *req, const json_t *body, const char *name, struct pr_http_response *out)
 {
-    struct event_shards shards = sched_node_shards(n);
-    uint32_t home = sched_position_home(name, shards.n);
+    struct replicas *shards = &n->replicas;
+    uint32_t home = sched_position_home(name, shards->homes);
     bool dry_run = json_is_true(json_object_get(body, "dry_run"));
     struct event_position from, to;
     int rc = sched_api_holds(n, home) ? wanted_position(shards, body, &to) : PR_ENOTLEADER;
-    if (sched_position_read(shards.items[home], name, &from) != 0)
+    if (!sched_replicas_has(shards, home) || sched_position_read(shards->of[home], name, &from) != 0)
         from.n = 0;
     if (rc == 0 && !dry_run)
         rc = sched_consumers_move(n->consumers, name, &to);
     if (rc == 0)
         write_move(&from, &to, &out->body);
     else if (rc == PR_EPARSE)
-        pr_http_error(out, 400, "invalid", "the place is oldest, now, a time ago, or a position with one number for each of the %u shards", shards.n);
+        pr_http_error(out, 400, "invalid", "the place is oldest, now, a time ago, or a position with one number for each of the %u shards", shards->end);
     else if (rc == PR_ERANGE)
         pr_http_error(out, 400, "invalid", "this position is beyond the end of the log");
     else if (rc == PR_ENOTLEADER && n->join != NULL)

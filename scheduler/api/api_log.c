@@ -74,20 +74,21 @@ static void write_page(struct wish *w, struct offer *offers, struct pr_buf *out)
     pr_json(out, J_BOOL("more", more), J_UINT("missed", missed), J_CLOSE_OBJECT, J_END_LINE);
 }
 
-static int read_page(struct event_shards shards, struct wish *w, struct pr_buf *out)
+static int read_page(struct replicas *shards, struct wish *w, struct pr_buf *out)
 {
-    struct offer *offers = pr_calloc(shards.n, sizeof *offers);
+    struct offer *offers = pr_calloc(w->at.n, sizeof *offers);
     int rc = 0;
-    for (uint32_t i = 0; i < shards.n && rc == 0; i++) {
+    for (uint32_t i = 0; i < w->at.n && rc == 0; i++) {
         struct offer *o = &offers[i];
         *o = (struct offer){.wish = w, .shard = i, .items = pr_malloc(w->limit * sizeof *o->items)};
         o->query = (struct event_query){
             .from = w->at.next[i], .max_bytes = SCAN_BYTES, .kinds = w->kinds, .needle = w->campaign.len > 0 ? w->campaign : w->tenant};
-        rc = pr_events_read(sched_shard_stage(shards.items[i]), &o->query, on_event, o);
+        if (sched_replicas_has(shards, i))
+            rc = pr_events_read(sched_shard_stage(shards->of[i]), &o->query, on_event, o);
     }
     if (rc == 0)
         write_page(w, offers, out);
-    for (uint32_t i = 0; i < shards.n; i++) {
+    for (uint32_t i = 0; i < w->at.n; i++) {
         pr_free(offers[i].items);
         pr_buf_fini(&offers[i].text);
     }
@@ -96,7 +97,7 @@ static int read_page(struct event_shards shards, struct wish *w, struct pr_buf *
 }
 
 /* These two return false after an error reply. */
-static bool read_position(struct event_shards shards, const struct pr_http_request *req, struct event_position *ret, struct pr_http_response *out)
+static bool read_position(struct replicas *shards, const struct pr_http_request *req, struct event_position *ret, struct pr_http_response *out)
 {
     const char *text = pr_http_query(req, "position"), *since = pr_http_query(req, "since_s");
     struct pr_slice position = pr_slice_str(text == NULL ? "oldest" : text);
@@ -106,9 +107,9 @@ static bool read_position(struct event_shards shards, const struct pr_http_reque
         pr_http_error(out, 400, "invalid", "since_s is a number of seconds, in the place of position");
         return false;
     }
-    if (!edge && sched_position_parse(position, shards.n, ret) != 0) {
+    if (!edge && sched_position_parse(position, shards->end, ret) != 0) {
         pr_http_error(out, 400, "invalid", "position is oldest, now, or that of an earlier answer: a number for each of the %u shards, with dots "
-                                           "between them", shards.n);
+                                           "between them", shards->end);
         return false;
     }
     int rc = since != NULL ? sched_position_ago(shards, ago_s * 1000, ret) : edge ? sched_position_edge(shards, oldest, ret) : 0;
@@ -139,30 +140,30 @@ static bool read_filter(const struct pr_http_request *req, struct wish *w, struc
 
 bool sched_api_has_log(struct node *n, struct pr_http_response *out)
 {
-    struct event_shards shards = sched_node_shards(n);
+    struct replicas *shards = &n->replicas;
     struct pr_config *config = sched_node_config(n);
     bool has = pr_config_events_on(config);
     pr_config_unref(config);
-    for (uint32_t i = 0; i < shards.n && !has; i++) {
+    for (uint32_t i = 0; i < shards->end && !has; i++) {
         struct event_head head;
-        has = pr_events_head(sched_shard_stage(shards.items[i]), &head) != 0 || head.on || head.first < head.next;
+        has = sched_replicas_has(shards, i) && (pr_events_head(sched_shard_stage(shards->of[i]), &head) != 0 || head.on || head.first < head.next);
     }
-    if (shards.n == 0)
+    if (shards->end == 0)
         sched_api_error_reply(out, PR_EUNAVAIL);
     else if (!has)
         pr_http_error(out, 404, "no_event_log", "the event log is off: set events.enabled: true and reload");
-    return has && shards.n > 0;
+    return has && shards->end > 0;
 }
 
 void sched_api_log(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
     struct wish w = {.limit = LIMIT};
-    if (!sched_api_has_log(n, out) || !read_filter(req, &w, out) || !read_position(sched_node_shards(n), req, &w.at, out))
+    if (!sched_api_has_log(n, out) || !read_filter(req, &w, out) || !read_position(&n->replicas, req, &w.at, out))
         return;
     struct pr_replies *rules = sched_api_rules(n);
     w.rules = rules;
-    int rc = read_page(sched_node_shards(n), &w, &out->body);
+    int rc = read_page(&n->replicas, &w, &out->body);
     if (rc != 0)
         sched_api_error_reply(out, rc);
     pr_replies_free(rules);

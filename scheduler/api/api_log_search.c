@@ -170,6 +170,10 @@ static int begin_track(struct node *n, struct track *t, uint64_t until, struct c
     const struct wanted *w = t->wanted;
     struct event_head head;
     struct event_mark at;
+    if (!sched_replicas_has(&n->replicas, t->shard)) {
+        c->behind = true;
+        return 0;
+    }
     t->stage = sched_shard_stage(n->replicas.of[t->shard]);
     t->ahead_ms = sched_shard_ahead_ms(n->replicas.of[t->shard]);
     PR_TRY(pr_events_head(t->stage, &head));

@@ -77,8 +77,6 @@ struct node {
 
 int sched_node_run(int argc, char **argv, struct pr_seat *seat);
 
-static inline struct event_shards sched_node_shards(const struct node *n) { return (struct event_shards){n->replicas.of, n->replicas.end}; }
-
 /* Returns a reference to the present configuration. Any thread. */
 struct pr_config *sched_node_config(struct node *n);
 void sched_node_fatal(void *data, const char *text);

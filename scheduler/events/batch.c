@@ -80,7 +80,7 @@ static bool on_event(void *data, const struct event *e)
     return !f->full;
 }
 
-int sched_batch_fill(struct event_batch *b, struct event_shards shards, const struct pr_replies *rules, const struct event_position *from, size_t most)
+int sched_batch_fill(struct event_batch *b, struct replicas *shards, const struct pr_replies *rules, const struct event_position *from, size_t most)
 {
     struct filling f = {.b = b, .rules = rules, .most = most};
     int rc = 0;
@@ -90,11 +90,13 @@ int sched_batch_fill(struct event_batch *b, struct event_shards shards, const st
     b->end = *from;
     b->missed = 0;
     b->more = false;
-    b->first_shard = (b->first_shard + 1) % shards.n;
-    for (uint32_t i = 0; rc == 0 && !f.full && i < shards.n; i++) {
-        f.shard = (b->first_shard + i) % shards.n;
+    b->first_shard = (b->first_shard + 1) % from->n;
+    for (uint32_t i = 0; rc == 0 && !f.full && i < from->n; i++) {
+        f.shard = (b->first_shard + i) % from->n;
+        if (!sched_replicas_has(shards, f.shard))
+            continue;
         struct event_query q = {.from = from->next[f.shard], .max_bytes = READ_BYTES, .kinds = b->kinds};
-        rc = pr_events_read(sched_shard_stage(shards.items[f.shard]), &q, on_event, &f);
+        rc = pr_events_read(sched_shard_stage(shards->of[f.shard]), &q, on_event, &f);
         b->end.next[f.shard] = f.left_out != 0 ? f.left_out : q.from;
         b->missed += q.missed;
         b->more = b->more || f.full || (q.more && q.from > from->next[f.shard]);

@@ -24,7 +24,7 @@ void sched_batch_init(struct event_batch *b, const struct pr_conf_consumer *conf
 /* Frees the memory; the batch is empty and usable afterwards. */
 void sched_batch_fini(struct event_batch *b);
 /* most: up to events_max. Reads a bounded part of the logs, however little of it is wanted. After an error the batch is empty. */
-PR_MUST_USE int sched_batch_fill(struct event_batch *b, struct event_shards shards, const struct pr_replies *rules, const struct event_position *from,
+PR_MUST_USE int sched_batch_fill(struct event_batch *b, struct replicas *shards, const struct pr_replies *rules, const struct event_position *from,
                                  size_t most);
 
 #endif

@@ -41,8 +41,9 @@ struct consumer {
 
     pthread_mutex_t node_lock;
     bool abandoned, moved;
-    struct event_shards shards;
-    struct shard *home;
+    struct replicas *shards;
+    unsigned ticket;
+    struct shard *home; /* NULL without a replica here */
     struct pr_log *log;
 
     pthread_mutex_t lock; /* never held for long */
@@ -74,13 +75,21 @@ struct run {
 static bool enter(struct consumer *k)
 {
     pthread_mutex_lock(&k->node_lock);
-    if (!k->abandoned)
-        return true;
-    pthread_mutex_unlock(&k->node_lock);
-    return false;
+    if (k->abandoned) {
+        pthread_mutex_unlock(&k->node_lock);
+        return false;
+    }
+    k->ticket = sched_replicas_enter(k->shards);
+    uint32_t home = sched_position_home(k->conf->name, k->shards->homes);
+    k->home = sched_replicas_has(k->shards, home) ? k->shards->of[home] : NULL;
+    return true;
 }
 
-static void leave(struct consumer *k) { pthread_mutex_unlock(&k->node_lock); }
+static void leave(struct consumer *k)
+{
+    sched_replicas_leave(k->shards, k->ticket);
+    pthread_mutex_unlock(&k->node_lock);
+}
 
 static void note_error(struct run *r, const char *why, bool stops)
 {
@@ -160,8 +169,9 @@ static void commit(struct run *r)
 static int stored_position(struct consumer *k, struct event_position *ret)
 {
     int rc = sched_position_read(k->home, k->conf->name, ret);
+    ret->n = PR_MAX(ret->n, (uint32_t)k->shards->end);
     if (rc != PR_ENOTFOUND)
-        return rc == 0 && ret->n != k->shards.n ? PR_ECORRUPT : rc;
+        return rc;
     PR_TRY(sched_position_edge(k->shards, k->conf->start == PR_CONSUMER_OLDEST, ret));
     return sched_position_commit(k->home, k->conf->name, ret, COMMIT_TIMEOUT_MS);
 }
@@ -196,7 +206,7 @@ static void settle(struct run *r, bool last)
 {
     struct consumer *k = r->k;
     struct event_position stored;
-    bool moved = take_move(k), leads = sched_shard_leads(k->home), due = moved || pr_clock_now().mono.ms >= r->next_batch.ms;
+    bool moved = take_move(k), leads = k->home != NULL && sched_shard_leads(k->home), due = moved || pr_clock_now().mono.ms >= r->next_batch.ms;
     if (!leads) {
         clear_failures(r);
         r->next_batch = (pr_mono){0};
@@ -388,7 +398,6 @@ struct consumer *sched_consumer_start(const struct consumer_options *o)
     k->config = pr_config_ref(o->config);
     k->conf = o->conf;
     k->shards = o->shards;
-    k->home = o->shards.items[sched_position_home(o->conf->name, o->shards.n)];
     k->log = o->log;
     k->rules = pr_replies_ref(o->rules);
     pr_conf_consumer_target(o->config, o->conf, &k->target);
@@ -451,7 +460,7 @@ int sched_consumer_move(struct consumer *k, const struct event_position *to)
 {
     if (!enter(k))
         return PR_ECLOSED;
-    int rc = sched_position_commit(k->home, k->conf->name, to, MOVE_TIMEOUT_MS);
+    int rc = k->home == NULL ? PR_ENOTLEADER : sched_position_commit(k->home, k->conf->name, to, MOVE_TIMEOUT_MS);
     k->moved = true;
     interrupt(k);
     leave(k);

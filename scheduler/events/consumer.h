@@ -11,7 +11,7 @@
 struct pr_replies;
 
 struct consumer_options {
-    struct event_shards shards;
+    struct replicas *shards;
     struct pr_log *log;
     struct pr_config *config;
     const struct pr_conf_consumer *conf;

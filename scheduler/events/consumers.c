@@ -14,7 +14,7 @@ struct consumer_list {
 };
 
 struct consumers {
-    struct event_shards shards;
+    struct replicas *shards;
     struct pr_log *log;
     pthread_mutex_t lock; /* the main loop changes `active` only with it */
     struct consumer_list active, dismissed;
@@ -63,7 +63,7 @@ static void reap(struct consumers *c, pr_mono until)
     c->dismissed.n = left;
 }
 
-struct consumers *sched_consumers_start(struct event_shards shards, struct pr_config *config, struct pr_log *log)
+struct consumers *sched_consumers_start(struct replicas *shards, struct pr_config *config, struct pr_log *log)
 {
     struct consumers *c = pr_new(struct consumers);
     c->shards = shards;
@@ -115,13 +115,15 @@ void sched_consumers_stop(struct consumers *c)
 /* From the shards, and not from the consumer's thread, so that the figures grow while that hangs. */
 static void measure(const struct consumers *c, struct consumer_status *s)
 {
-    s->home = sched_position_home(s->name, c->shards.n);
-    s->here = sched_shard_leads(c->shards.items[s->home]);
-    s->missed = sched_consumer_missed(c->shards.items[s->home], s->name);
-    if (sched_position_read(c->shards.items[s->home], s->name, &s->position) != 0)
+    s->home = sched_position_home(s->name, c->shards->homes);
+    s->here = sched_replicas_leads(c->shards, s->home);
+    if (!sched_replicas_has(c->shards, s->home))
+        return;
+    s->missed = sched_consumer_missed(c->shards->of[s->home], s->name);
+    if (sched_position_read(c->shards->of[s->home], s->name, &s->position) != 0)
         s->position.n = 0;
-    for (uint32_t i = 0; i < c->shards.n; i++) {
-        struct stage *stage = sched_shard_stage(c->shards.items[i]);
+    REPLICAS_EACH(i, c->shards) {
+        struct stage *stage = sched_shard_stage(c->shards->of[i]);
         struct event_head head;
         struct event_mark oldest;
         if (pr_events_head(stage, &head) != 0)
@@ -131,7 +133,7 @@ static void measure(const struct consumers *c, struct consumer_status *s)
         next = PR_MAX(next, head.first);
         if (next >= head.next || pr_events_mark(stage, EVENT_BY_NUMBER, next, &oldest) != 0 || oldest.time_ms == 0)
             continue;
-        uint64_t now_ms = sched_shard_stored_now_ms(c->shards.items[i]);
+        uint64_t now_ms = sched_shard_stored_now_ms(c->shards->of[i]);
         s->behind += head.next - next;
         s->lag_ms = PR_MAX(s->lag_ms, now_ms - PR_MIN(oldest.time_ms, now_ms));
     }
@@ -149,7 +151,9 @@ void sched_consumers_each(struct consumers *c, void (*fn)(void *data, const stru
     for (size_t i = 0; i < l.n; i++) {
         struct consumer_status s;
         sched_consumer_status(l.items[i], &s);
+        unsigned ticket = sched_replicas_enter(c->shards);
         measure(c, &s);
+        sched_replicas_leave(c->shards, ticket);
         fn(data, &s);
         sched_consumer_unref(l.items[i]);
     }

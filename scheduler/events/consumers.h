@@ -7,7 +7,7 @@
 
 struct consumers;
 /* Borrows all but the configuration until sched_consumers_stop. */
-struct consumers *sched_consumers_start(struct event_shards shards, struct pr_config *config, struct pr_log *log);
+struct consumers *sched_consumers_start(struct replicas *shards, struct pr_config *config, struct pr_log *log);
 /* NULL is a set without consumers for all of these. */
 void sched_consumers_configure(struct consumers *c, struct pr_config *config);
 void sched_consumers_stop(struct consumers *c);

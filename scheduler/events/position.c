@@ -9,24 +9,28 @@ static void key_of(const char *name, struct pr_buf *out) { pr_buf_printf(out, RO
 
 uint32_t sched_position_home(const char *name, uint32_t n_shards) { return pr_wire_gate_shard(pr_slice_str(name), n_shards); }
 
-int sched_position_edge(struct event_shards shards, bool oldest, struct event_position *ret)
+int sched_position_edge(struct replicas *shards, bool oldest, struct event_position *ret)
 {
-    *ret = (struct event_position){.n = shards.n};
-    for (uint32_t i = 0; i < shards.n; i++) {
+    *ret = (struct event_position){.n = shards->end};
+    for (uint32_t i = 0; i < ret->n; i++) {
+        if (!sched_replicas_has(shards, i))
+            continue;
         struct event_head head;
-        PR_TRY(pr_events_head(sched_shard_stage(shards.items[i]), &head));
+        PR_TRY(pr_events_head(sched_shard_stage(shards->of[i]), &head));
         ret->next[i] = oldest ? head.first : head.next;
     }
     return 0;
 }
 
-int sched_position_ago(struct event_shards shards, uint64_t ago_ms, struct event_position *ret)
+int sched_position_ago(struct replicas *shards, uint64_t ago_ms, struct event_position *ret)
 {
-    *ret = (struct event_position){.n = shards.n};
-    for (uint32_t i = 0; i < shards.n; i++) {
+    *ret = (struct event_position){.n = shards->end};
+    for (uint32_t i = 0; i < ret->n; i++) {
+        if (!sched_replicas_has(shards, i))
+            continue;
         struct event_mark mark;
-        uint64_t now_ms = sched_shard_stored_now_ms(shards.items[i]);
-        PR_TRY(pr_events_mark(sched_shard_stage(shards.items[i]), EVENT_BY_TIME, now_ms - PR_MIN(ago_ms, now_ms), &mark));
+        uint64_t now_ms = sched_shard_stored_now_ms(shards->of[i]);
+        PR_TRY(pr_events_mark(sched_shard_stage(shards->of[i]), EVENT_BY_TIME, now_ms - PR_MIN(ago_ms, now_ms), &mark));
         ret->next[i] = mark.number;
     }
     return 0;

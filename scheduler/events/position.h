@@ -16,10 +16,10 @@ struct event_position {
 };
 
 uint32_t sched_position_home(const char *name, uint32_t n_shards);
-/* The oldest events that are kept, or those that come next. */
-PR_MUST_USE int sched_position_edge(struct event_shards shards, bool oldest, struct event_position *ret);
+/* The oldest events that are kept, or those that come next. Both leave 0, "from the oldest", for a shard without a replica here. */
+PR_MUST_USE int sched_position_edge(struct replicas *shards, bool oldest, struct event_position *ret);
 /* The first events since that time. */
-PR_MUST_USE int sched_position_ago(struct event_shards shards, uint64_t ago_ms, struct event_position *ret);
+PR_MUST_USE int sched_position_ago(struct replicas *shards, uint64_t ago_ms, struct event_position *ret);
 /* As this node's replica has it. PR_ENOTFOUND. */
 PR_MUST_USE int sched_position_read(struct shard *home, const char *name, struct event_position *ret);
 /* p NULL removes the row. Errors as in say.h. */

@@ -16,31 +16,31 @@ struct slowest {
 };
 
 /* One that has not stored a position yet needs everything. */
-static void consider(struct shard *home, const char *name, uint32_t shard, struct slowest *s)
+static void consider(struct replicas *shards, uint32_t home, const char *name, uint32_t shard, struct slowest *s)
 {
     struct event_position p;
-    uint64_t next = sched_position_read(home, name, &p) == 0 && shard < p.n ? p.next[shard] : 0;
+    uint64_t next = sched_replicas_has(shards, home) && sched_position_read(shards->of[home], name, &p) == 0 && shard < p.n ? p.next[shard] : 0;
     if (next < s->next)
         *s = (struct slowest){next, name};
 }
 
-static struct slowest slowest_reader(struct event_shards shards, const struct pr_config *c, uint32_t shard)
+static struct slowest slowest_reader(struct replicas *shards, const struct pr_config *c, uint32_t shard)
 {
     struct slowest s = {UINT64_MAX, NULL};
     for (size_t i = 0; i < c->events.n_consumers; i++) {
         const char *name = c->events.consumers[i].name;
-        consider(shards.items[sched_position_home(name, shards.n)], name, shard, &s);
+        consider(shards, sched_position_home(name, shards->homes), name, shard, &s);
     }
-    for (uint32_t i = 0; pr_conf_suppression_on(c) && i < shards.n; i++)
-        consider(shards.items[i], POSITION_OF_SUPPRESSION, shard, &s);
+    for (uint32_t i = 0; pr_conf_suppression_on(c) && i < shards->end; i++)
+        consider(shards, i, POSITION_OF_SUPPRESSION, shard, &s);
     return s;
 }
 
 /* *ret stays if nothing goes. */
-static int by_age(struct event_shards shards, const struct pr_config *c, uint32_t shard, const struct event_head *head, struct event_mark *ret)
+static int by_age(struct replicas *shards, const struct pr_config *c, uint32_t shard, const struct event_head *head, struct event_mark *ret)
 {
-    struct stage *stage = sched_shard_stage(shards.items[shard]);
-    uint64_t now_ms = sched_shard_stored_now_ms(shards.items[shard]);
+    struct stage *stage = sched_shard_stage(shards->of[shard]);
+    uint64_t now_ms = sched_shard_stored_now_ms(shards->of[shard]);
     uint64_t step_ms = c->events.keep_ms / STEPS;
     struct event_mark oldest, young;
     PR_TRY(pr_events_mark(stage, EVENT_BY_NUMBER, head->first, &oldest));
@@ -55,13 +55,13 @@ static int by_age(struct event_shards shards, const struct pr_config *c, uint32_
     return 0;
 }
 
-static int by_size(struct event_shards shards, const struct pr_config *c, uint32_t shard, const struct event_head *head, struct pr_log *log,
+static int by_size(struct replicas *shards, const struct pr_config *c, uint32_t shard, const struct event_head *head, struct pr_log *log,
                    struct event_mark *ret)
 {
-    uint64_t most = c->events.size_bytes / shards.n;
+    uint64_t most = c->events.size_bytes / shards->end;
     if (head->written - PR_MAX(head->dropped, ret->offset) <= most)
         return 0;
-    PR_TRY(pr_events_mark(sched_shard_stage(shards.items[shard]), EVENT_BY_OFFSET, head->written - most + most / STEPS, ret));
+    PR_TRY(pr_events_mark(sched_shard_stage(shards->of[shard]), EVENT_BY_OFFSET, head->written - most + most / STEPS, ret));
     struct slowest s = slowest_reader(shards, c, shard);
     if (s.next < ret->number)
         pr_warn(log, "events_dropped_unread", PR_U("shard", shard), PR_S("reader", s.name),
@@ -69,18 +69,26 @@ static int by_size(struct event_shards shards, const struct pr_config *c, uint32
     return 0;
 }
 
-void sched_events_retain(struct event_shards shards, const struct pr_config *c, struct pr_log *log)
+static void retain(struct replicas *shards, const struct pr_config *c, struct pr_log *log)
 {
-    for (uint32_t i = 0; i < shards.n; i++)
-        if (sched_shard_is_lost(shards.items[i]))
+    REPLICAS_EACH(i, shards)
+        if (sched_shard_is_lost(shards->of[i]))
             return; /* it may hold the position of a reader */
-    for (uint32_t i = 0; i < shards.n; i++) {
+    REPLICAS_EACH(i, shards) {
         struct event_head head;
         struct event_mark first = {0};
-        if (!sched_shard_leads(shards.items[i]) || pr_events_head(sched_shard_stage(shards.items[i]), &head) != 0 || head.first == head.next ||
+        if (!sched_shard_leads(shards->of[i]) || pr_events_head(sched_shard_stage(shards->of[i]), &head) != 0 || head.first == head.next ||
             by_age(shards, c, i, &head, &first) != 0 || by_size(shards, c, i, &head, log, &first) != 0 || first.number <= head.first)
             continue;
         const struct cmd drop = {.type = CMD_EVENTS, .events = {CMD_EVENTS_DROP, first.number, first.offset}};
-        (void)!sched_events_write(shards.items[i], &drop, 0); /* or in a second */
+        (void)!sched_events_write(shards->of[i], &drop, 0); /* or in a second */
     }
+}
+
+void sched_events_retain(struct replicas *shards, const struct pr_config *c, struct pr_log *log)
+{
+    unsigned ticket = sched_replicas_enter(shards);
+    if (shards->homes > 0)
+        retain(shards, c, log);
+    sched_replicas_leave(shards, ticket);
 }

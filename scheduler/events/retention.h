@@ -5,6 +5,6 @@
 #include "scheduler/events/say.h"
 
 /* Call it once a second. It does not wait. */
-void sched_events_retain(struct event_shards shards, const struct pr_config *c, struct pr_log *log);
+void sched_events_retain(struct replicas *shards, const struct pr_config *c, struct pr_log *log);
 
 #endif

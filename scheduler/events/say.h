@@ -4,13 +4,7 @@
 #ifndef PR_SCHEDULER_EVENTS_SAY_H
 #define PR_SCHEDULER_EVENTS_SAY_H
 
-#include "scheduler/shard/shard.h"
-
-/* The replicas of this node. */
-struct event_shards {
-    struct shard *_Atomic const *items;
-    uint32_t n;
-};
+#include "scheduler/shard/replicas.h"
 
 /* items: of common/mail/heard.h. With timeout_ms 0 both return at once. */
 PR_MUST_USE int sched_events_say(struct shard *s, struct pr_slice items, uint64_t timeout_ms);

@@ -35,7 +35,7 @@ struct fed_list {
 };
 
 struct suppressor {
-    struct event_shards shards;
+    struct replicas *shards;
     struct pr_log *log;
     struct pr_metrics *metrics;
     pthread_t thread;
@@ -126,7 +126,7 @@ static void ask_for_sweep(struct suppressor *x, struct shard *s)
 /* *ret_more: there is more to do at once. */
 static int feed(struct suppressor *x, uint32_t shard, bool *ret_more)
 {
-    struct shard *s = x->shards.items[shard];
+    struct shard *s = x->shards->of[shard];
     struct fed_list *l = &x->lists[shard];
     uint64_t missed = 0;
     bool more = false;
@@ -135,10 +135,13 @@ static int feed(struct suppressor *x, uint32_t shard, bool *ret_more)
     struct event_position at = l->at;
     pr_buf_clear(&x->items);
     l->first++;
-    for (uint32_t k = 0; k < x->shards.n && x->items.len < ITEMS_BYTES; k++) {
-        uint32_t i = (l->first + k) % x->shards.n;
+    at.n = x->shards->end;
+    for (uint32_t k = 0; k < at.n && x->items.len < ITEMS_BYTES; k++) {
+        uint32_t i = (l->first + k) % at.n;
+        if (!sched_replicas_has(x->shards, i))
+            continue;
         struct event_query q = {.from = at.next[i], .max_bytes = READ_BYTES, .kinds = KINDS};
-        PR_TRY(pr_events_read(sched_shard_stage(x->shards.items[i]), &q, on_event, x));
+        PR_TRY(pr_events_read(sched_shard_stage(x->shards->of[i]), &q, on_event, x));
         l->unstored = l->unstored || q.from != at.next[i];
         at.next[i] = q.from;
         missed += q.missed;
@@ -169,7 +172,7 @@ static int feed(struct suppressor *x, uint32_t shard, bool *ret_more)
 static void tell_metrics(struct suppressor *x)
 {
     struct suppress_counts counts;
-    if (pr_suppress_read_counts(sched_shard_stage(x->shards.items[0]), &counts) != 0)
+    if (!sched_replicas_has(x->shards, 0) || pr_suppress_read_counts(sched_shard_stage(x->shards->of[0]), &counts) != 0)
         return;
     for (unsigned i = 0; i < MAIL_CAUSE_NR; i++)
         pr_metric_set(x->metrics, SM_SUPPRESSIONS, i, 0, 0, (int64_t)counts.entries[i]);
@@ -179,13 +182,15 @@ static void tell_metrics(struct suppressor *x)
 static bool feed_all(struct suppressor *x)
 {
     bool more = false;
-    for (uint32_t i = 0; i < x->shards.n; i++) {
-        if (!sched_shard_leads(x->shards.items[i]))
+    unsigned ticket = sched_replicas_enter(x->shards);
+    for (uint32_t i = 0; i < x->shards->end; i++) {
+        if (!sched_replicas_leads(x->shards, i))
             x->lists[i].known = false;
         else
             (void)!feed(x, i, &more);
     }
     tell_metrics(x);
+    sched_replicas_leave(x->shards, ticket);
     return more;
 }
 
@@ -233,7 +238,7 @@ void sched_suppressor_configure(struct suppressor *x, struct pr_config *config)
         pr_error(x->log, "suppression_failed", PR_S("error", "no thread can be started"), PR_S("hint", "raise the limit on tasks, and reload"));
 }
 
-struct suppressor *sched_suppressor_start(struct event_shards shards, struct pr_config *config, struct pr_log *log, struct pr_metrics *metrics)
+struct suppressor *sched_suppressor_start(struct replicas *shards, struct pr_config *config, struct pr_log *log, struct pr_metrics *metrics)
 {
     struct suppressor *x = pr_new(struct suppressor);
     x->shards = shards;

@@ -8,7 +8,7 @@
 
 struct suppressor;
 /* Borrows all but the configuration until sched_suppressor_stop, which comes before the shards stop. */
-struct suppressor *sched_suppressor_start(struct event_shards shards, struct pr_config *config, struct pr_log *log, struct pr_metrics *metrics);
+struct suppressor *sched_suppressor_start(struct replicas *shards, struct pr_config *config, struct pr_log *log, struct pr_metrics *metrics);
 /* NULL is a no-op for both. */
 void sched_suppressor_configure(struct suppressor *x, struct pr_config *config);
 void sched_suppressor_stop(struct suppressor *x);
