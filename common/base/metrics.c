@@ -189,10 +189,17 @@ void pr_metric_observe_for(struct pr_metrics *m, size_t id, unsigned l0, unsigne
 
 /* ---- how many ---- */
 
+bool pr_metric_hides(const struct metric *x, size_t value)
+{
+    return value < PR_BITS_MAX && (atomic_load(&x->hidden[value / 64]) >> value % 64 & 1) != 0;
+}
+
 static size_t series_of(const struct metric *x)
 {
-    size_t cells = x->cells == 0 ? 0 : 1;
-    for (int i = 0; i < PR_METRIC_LABELS_MAX; i++)
+    size_t cells = 0;
+    for (size_t value = 0; x->cells > 0 && value < atomic_load(&x->shown[0]); value++)
+        cells += !pr_metric_hides(x, value);
+    for (int i = 1; i < PR_METRIC_LABELS_MAX; i++)
         cells *= atomic_load(&x->shown[i]);
     return cells * (x->def->type == PR_METRIC_HISTOGRAM ? x->def->n_buckets + 3 : 1) + atomic_load(&x->n_named);
 }
@@ -284,6 +291,17 @@ void pr_metrics_show(struct pr_metrics *m, const char *label, size_t n)
             if (d->name != NULL && strcmp(d->name, label) == 0)
                 atomic_store(&m->metrics[i].shown[l], PR_MIN(n, m->metrics[i].dims[l]));
         }
+}
+
+void pr_metrics_show_these(struct pr_metrics *m, const char *label, const struct pr_bits *these)
+{
+    for (struct metric *x = m->metrics; x < m->metrics + m->n; x++) {
+        if (x->def->labels[0].name == NULL || strcmp(x->def->labels[0].name, label) != 0)
+            continue;
+        for (size_t i = 0; i < PR_BITS_WORDS; i++)
+            atomic_store(&x->hidden[i], ~these->words[i]);
+        atomic_store(&x->shown[0], x->dims[0]);
+    }
 }
 
 unsigned pr_metric_label(const struct pr_metrics *m, const char *label, struct pr_slice name)

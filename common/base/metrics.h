@@ -78,8 +78,11 @@ size_t pr_metric_name(struct pr_metrics *m, size_t id, const struct pr_metric_na
 size_t pr_metrics_name(struct pr_metrics *m, const char *label, const struct pr_slice *names, size_t n);
 /* Index of a value; 0 stands for "other". */
 unsigned pr_metric_label(const struct pr_metrics *m, const char *label, struct pr_slice name);
-/* Exports only the first n values of each label of this name, such as the shards that exist. */
+/* Exports only the first n values of each label of this name. */
 void pr_metrics_show(struct pr_metrics *m, const char *label, size_t n);
+/* Exports only these values of each first label of this name, such as the shards that a node has at present. */
+struct pr_bits;
+void pr_metrics_show_these(struct pr_metrics *m, const char *label, const struct pr_bits *these);
 /* Number of series exported now. */
 size_t pr_metrics_series(const struct pr_metrics *m);
 

@@ -4,6 +4,7 @@
 
 #include <stdatomic.h>
 
+#include "common/base/bits.h"
 #include "common/base/metrics.h"
 
 /* Exemplar of one bucket. A writer that finds it busy skips it. */
@@ -38,6 +39,7 @@ struct metric {
     size_t dims[PR_METRIC_LABELS_MAX];
     const struct label_names *names[PR_METRIC_LABELS_MAX]; /* NULL: the definition has the values */
     _Atomic size_t shown[PR_METRIC_LABELS_MAX]; /* how many of dims are exported */
+    _Atomic uint64_t hidden[PR_BITS_WORDS];     /* values of the first label that are not exported all the same */
     size_t cells;                               /* 0: its series are in `named` */
     size_t width;
     _Atomic int64_t *values;
@@ -55,6 +57,8 @@ struct pr_metrics {
     struct metric metrics[];
 };
 
+/* Whether this value of the first label is hidden. */
+bool pr_metric_hides(const struct metric *x, size_t value);
 /* Exported = stored times this. */
 double pr_metric_scale(const struct pr_metric_def *d);
 /* Returns a reference; NULL if pr_metric_name was not called yet. */

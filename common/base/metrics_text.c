@@ -35,7 +35,7 @@ static void write_labels(const struct writer *w, size_t index, const char *le)
 
 static bool is_shown(const struct metric *x, size_t index)
 {
-    bool shown = true;
+    bool shown = !pr_metric_hides(x, index / (x->cells / x->dims[0]));
     for (int i = PR_METRIC_LABELS_MAX - 1; i >= 0; i--) {
         shown = shown && index % x->dims[i] < atomic_load(&x->shown[i]);
         index /= x->dims[i];

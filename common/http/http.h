@@ -15,6 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "common/base/bits.h"
 #include "common/base/buf.h"
 #include "common/base/err.h"
 #include "common/base/slice.h"
@@ -60,8 +61,8 @@ struct pr_http_response {
     const struct pr_http_header_line *headers; /* more headers, static, ended by a NULL name; or NULL */
     struct pr_http_stream stream;              /* used instead of the body if next is set; the server takes it over */
     const char *mark;                          /* name of one more header, whose value is mark_value; NULL: none */
-    char mark_value[32];
-    uint64_t kept; /* passed from guard to finish */
+    char mark_value[PR_BITS_TEXT + 16];
+    struct pr_bits kept; /* passed from guard to finish */
 };
 
 /* {"error":{"code":..,"message":..}} with the given status. */

@@ -166,7 +166,7 @@ int cli_api_parse(const struct http_answer *r, json_t **ret)
 
 void cli_api_note_shards(struct api *a, const struct http_answer *r)
 {
-    a->shards |= r->shards;
+    pr_bits_add_all(&a->shards, &r->shards);
     a->n_shards = PR_MAX(a->n_shards, r->n_shards);
 }
 

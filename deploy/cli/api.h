@@ -15,8 +15,8 @@ enum { CLI_API_NOT_HERE = 421 }; /* the node has nothing to do with the request:
 struct api {
     struct pr_config *config;
     uint64_t timeout_ms;
-    uint64_t shards;   /* shards covered by the answers so far, one bit each, of n_shards; 0: unknown */
-    unsigned n_shards;
+    struct pr_bits shards; /* covered by the answers so far */
+    unsigned n_shards;     /* 0: unknown */
     unsigned missing; /* nodes that did not answer: see fanout.h */
     bool may_lack;    /* "not found" is a valid answer, so cli_api_any prints nothing about it */
     bool quiet;       /* print nothing about failed calls */

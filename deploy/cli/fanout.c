@@ -16,16 +16,22 @@ static int missing(struct api *a, const struct pr_conf_node *n, int code)
     return a->quiet ? code : cli_fail(code, "node %s is missing in this answer", n->name);
 }
 
+static void forget_shards(struct api *a)
+{
+    a->shards = (struct pr_bits){0};
+    a->n_shards = 0;
+}
+
 void cli_api_want_shards(struct api *a)
 {
     for (unsigned i = 0; i < a->n_shards; i++) {
-        if ((a->shards >> i & 1) != 0)
+        if (pr_bits_has(&a->shards, i))
             continue;
         a->missing++;
         if (!a->quiet)
             (void)cli_fail(CLI_PARTIAL, "shard %u has no leader at present, so its messages are missing in this answer: try again", i);
     }
-    a->shards = a->n_shards = 0;
+    forget_shards(a);
 }
 
 /* Asks one of several nodes. *ret_here: false if it answers that it has nothing to do with the request, as a node does that
@@ -48,7 +54,7 @@ int cli_api_all(struct api *a, const char *method, const char *path, json_t *bod
     const struct pr_config *c = a->config;
     int code = CLI_OK;
     *ret = NULL;
-    a->shards = a->n_shards = 0; /* forget the shards of earlier questions */
+    forget_shards(a);
     if (c->cluster.n_nodes == 1)
         return cli_api_call(a, method, path, body, ret);
     for (size_t i = 0; i < c->cluster.n_nodes; i++) {
@@ -84,7 +90,7 @@ int cli_api_any(struct api *a, const char *path, api_merge_fn merge, json_t **re
     struct http_answer last = {0};
     int code = CLI_UNAVAILABLE;
     *ret = NULL;
-    a->shards = a->n_shards = 0;
+    forget_shards(a);
     for (size_t i = 0; i < c->cluster.n_nodes; i++) {
         const struct pr_conf_node *n = &c->cluster.nodes[i];
         const struct pr_hostport *to = c->cluster.n_nodes == 1 ? &c->admin.scheduler : &n->admin;

@@ -13,7 +13,7 @@
 #include "common/wire/version.h"
 #include "scheduler/state/metrics.h"
 
-enum { LANES_VIEW = 256, SILENT_MS = 10000 };
+enum { SILENT_MS = 10000 };
 
 struct totals {
     uint64_t messages, bytes, held, ready, inflight, scheduled, by_age[SM_AGES];
@@ -64,19 +64,17 @@ static void add_shard(struct totals *t, const struct sched_shard_view *v)
 static struct totals add_up(struct node *n)
 {
     struct totals t = {.ready_to_commit = n->replicas.end > 0};
-    for (uint32_t i = 0; i < n->replicas.end; i++) {
+    REPLICAS_EACH(i, &n->replicas) {
         struct sched_shard_view v;
         sched_shard_view(n->replicas.of[i], &v);
         if (sched_api_holds(n, i))
             add_shard(&t, &v);
-        t.ready_to_commit = t.ready_to_commit && (n->join == NULL ? v.leader : v.leader_id != 0);
+        t.ready_to_commit = t.ready_to_commit && (n->join != NULL || v.leader);
     }
+    struct pr_bits retired = sched_api_retired(n);
+    for (uint32_t i = 0; n->join != NULL && i < n->replicas.end; i++)
+        t.ready_to_commit = t.ready_to_commit && (pr_bits_has(&retired, i) || sched_api_leader_of(n, i) != 0);
     return t;
-}
-
-bool sched_api_holds(const struct node *n, uint32_t shard)
-{
-    return n->join == NULL || sched_replicas_leads(&n->replicas, shard);
 }
 
 struct peer_lags {
@@ -90,16 +88,16 @@ static void add_lags(const struct node *n, struct peer_lags *l, const struct sch
                      const struct cluster_map *map)
 {
     (void)snprintf(l->shards[v->id], sizeof l->shards[0], "%u", v->id);
-    for (size_t i = 0; v->leader && i < v->members.n; i++) {
+    for (size_t i = 0; v->leader && i < v->members.n && l->n < PR_ARRAY_LEN(l->items); i++) {
         const struct raft_member *m = &v->members.items[i];
-        const struct wire_member *who = map == NULL ? NULL : sched_cluster_by_id(&map->c, m->node);
+        const struct wire_member *who = map == NULL ? NULL : sched_cluster_by_id(&map->c, pr_wire_member_of(m->node));
         char *peer = l->peers[l->n];
         if (m->is_self)
             (void)snprintf(peer, sizeof l->peers[0], "%s", n->node_id);
         else if (who != NULL)
             (void)snprintf(peer, sizeof l->peers[0], "%.*s", PR_SLICE_ARG(who->name));
         else
-            (void)snprintf(peer, sizeof l->peers[0], "%llu", (unsigned long long)m->node);
+            (void)snprintf(peer, sizeof l->peers[0], "%llu", (unsigned long long)pr_wire_member_of(m->node));
         uint64_t lag = v->raft.last_index > m->match_index ? v->raft.last_index - m->match_index : 0;
         l->items[l->n++] = (struct pr_metric_named){{pr_slice_str(l->shards[v->id]), pr_slice_str(peer)}, (int64_t)lag};
     }
@@ -122,9 +120,10 @@ static void collect_raft(struct node *n)
 {
     struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
     struct peer_lags *lags = pr_new(struct peer_lags);
+    struct pr_bits local = {0};
     if (n->join == NULL || map != NULL)
         pr_metric_set(n->metrics, SM_CLUSTER_LEVEL, 0, 0, 0, n->join == NULL ? (uint32_t)WIRE_FEATURE_LEVEL : sched_api_cluster_level(n, map));
-    for (uint32_t i = 0; i < n->replicas.end; i++) {
+    REPLICAS_EACH(i, &n->replicas) {
         struct sched_shard_view v;
         sched_shard_view(n->replicas.of[i], &v);
         pr_metric_set(n->metrics, SM_RAFT_HAS_LEADER, i, 0, 0, v.leader || v.leader_id != 0);
@@ -133,7 +132,9 @@ static void collect_raft(struct node *n)
         add_lags(n, lags, &v, map);
         count_voters(n, &v);
         pr_metric_set(n->metrics, SM_RAFT_LOG_BYTES, i, 0, 0, (int64_t)v.raft.log_bytes);
+        pr_bits_add(&local, i);
     }
+    pr_metrics_show_these(n->metrics, "shard", &local);
     pr_metric_add(n->metrics, SM_SERIES_DROPPED, SM_FOLDED_PEER, 0, 0, (int64_t)pr_metric_name(n->metrics, SM_RAFT_PEER_LAG, lags->items, lags->n));
     sched_cluster_map_unref(map);
     pr_free(lags);
@@ -255,7 +256,7 @@ void sched_node_collect_metrics(struct node *n)
 static void write_shards(struct node *n, struct pr_buf *b)
 {
     pr_json(b, J_OPEN_ARRAY("shards"));
-    for (uint32_t i = 0; i < n->replicas.end; i++) {
+    REPLICAS_EACH(i, &n->replicas) {
         struct sched_shard_view v;
         sched_shard_view(n->replicas.of[i], &v);
         pr_json(b, J_OBJECT(NULL, J_UINT("shard", v.id), J_BOOL("leader", v.leader), J_UINT("term", v.term), J_UINT("applied", v.applied),
@@ -266,8 +267,8 @@ static void write_shards(struct node *n, struct pr_buf *b)
 
 static void write_peers(struct node *n, struct pr_buf *b)
 {
-    struct bus_lane_view *lanes = pr_calloc(LANES_VIEW, sizeof *lanes);
-    size_t count = sched_bus_server_lanes(n->bus, lanes, LANES_VIEW);
+    struct bus_lane_view *lanes = pr_calloc(API_LANES_MAX, sizeof *lanes);
+    size_t count = sched_bus_server_lanes(n->bus, lanes, API_LANES_MAX);
     pr_json(b, J_OPEN_ARRAY("peers"));
     for (size_t i = 0; i < count; i++) {
         const struct lane_facts *f = &lanes[i].facts;
@@ -304,8 +305,7 @@ void sched_api_status(void *data, const struct pr_http_request *req, struct pr_h
 void sched_node_sample_flow(struct node *n)
 {
     struct traffic_reading readings[TRAFFIC_SHARDS_MAX] = {0};
-    uint32_t shards = PR_MIN(n->replicas.end, (uint32_t)TRAFFIC_SHARDS_MAX);
-    for (uint32_t i = 0; i < shards; i++) {
+    REPLICAS_EACH(i, &n->replicas) {
         struct sched_shard_view v;
         sched_shard_view(n->replicas.of[i], &v);
         readings[i] = (struct traffic_reading){
@@ -319,7 +319,7 @@ void sched_node_sample_flow(struct node *n)
         n->commit_age = 0;
         atomic_store(&n->commit_us, pr_metric_quantile(n->metrics, SM_RAFT_COMMIT_DURATION, 0.99, n->commits_seen));
     }
-    sched_traffic_add(n->traffic, pr_clock_now().wall.ms, readings, shards);
+    sched_traffic_add(n->traffic, pr_clock_now().wall.ms, readings, TRAFFIC_SHARDS_MAX);
 }
 
 void sched_api_flow(void *data, const struct pr_http_request *req, struct pr_http_response *out)

@@ -7,7 +7,7 @@
 #include "common/mail/silence.h"
 #include "scheduler/api/context.h"
 
-enum { API_TIMEOUT_MS = 30000 };
+enum { API_TIMEOUT_MS = 30000, API_LANES_MAX = 4096 /* as many as the bus takes */ };
 
 /* Rights, in rising order; each route has one (api_routes.c). */
 enum api_role { API_OPEN, API_VIEWER, API_OPERATOR, API_ADMIN };
@@ -125,13 +125,18 @@ bool sched_api_number(const struct pr_http_request *req, const char *name, uint3
                       struct pr_http_response *out);
 /* The text of a member; "" if it is missing. */
 const char *sched_api_text(const struct json_t *object, const char *key);
-/* True if this node answers for the shard: it leads the shard, or there is no cluster. So clients that ask all nodes
- * get each message once. */
+/* True if this node answers for the shard: it has a replica that leads, or there is no cluster. So clients that ask all
+ * nodes get each message once. */
 bool sched_api_holds(const struct node *n, uint32_t shard);
+/* whereabouts.c: the member that leads the shard, as far as this node knows; 0: none, or there is no cluster. */
+uint64_t sched_api_leader_of(struct node *n, uint32_t shard);
+struct pr_bits sched_api_retired(struct node *n);
+/* For what needs a replica of each of the first `end` shards on this node. False after an error reply. */
+bool sched_api_has_all(struct node *n, uint32_t end, struct pr_http_response *out);
 /* The destination that the domain's mail shares with others; the caller frees it. Only the shards with such mail know it. NULL:
  * none, or none of them is held here. */
 char *sched_api_site_of(struct node *n, const char *domain);
-/* Answers 421 with the name of the node that leads the shard, or 503. */
+/* Answers 421 with the name of the node that leads the shard, 503 if none does, and 404 if it is retired. */
 void sched_api_say_leader(struct node *n, uint32_t shard, struct pr_http_response *out);
 
 /* One message in a listing; strings and groups live in `arena`. */

@@ -71,7 +71,7 @@ static void make(struct node *n, uint32_t shard, uint64_t applied, struct pr_htt
     dir_of(n, shard, id, &path);
     r->snapshot.path = pr_strdup(pr_buf_cstr(&path));
     r->snapshot.applied = applied;
-    int rc = sched_admin_request_run(n->replicas.of[shard], r, API_TIMEOUT_MS);
+    int rc = sched_replicas_has(&n->replicas, shard) ? sched_admin_request_run(n->replicas.of[shard], r, API_TIMEOUT_MS) : PR_ENOTFOUND;
     if (rc == 0) {
         struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
         pr_json(&out->body, J_OPEN_OBJECT(NULL), J_STR("id", id), J_UINT("shard", shard), J_UINT("shards", n->replicas.end),
@@ -208,6 +208,6 @@ void sched_node_expire_backups(struct node *n)
     if (pr_mono_since(now, n->backups_looked) < LOOK_MS)
         return;
     n->backups_looked = now;
-    for (uint32_t i = 0; i < n->replicas.end; i++)
+    REPLICAS_EACH(i, &n->replicas)
         expire_in(n, i, time(NULL) - IDLE_S);
 }

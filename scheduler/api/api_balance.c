@@ -90,9 +90,10 @@ void sched_api_balance(void *data, const struct pr_http_request *req, struct pr_
     struct node *n = data;
     struct books b = {.on = true};
     int rc = 0;
-    if (!sched_api_has_log(n, out))
+    uint32_t end = n->replicas.end;
+    if (!sched_api_has_log(n, out) || !sched_api_has_all(n, end, out))
         return;
-    for (uint32_t i = 0; i < n->replicas.end && rc == 0; i++)
+    for (uint32_t i = 0; i < end && rc == 0; i++)
         rc = read_shard(&b, i, sched_shard_stage(n->replicas.of[i]));
     if (rc == 0)
         write_books(&b, pr_slice_str(pr_http_query(req, "tenant")), &out->body);

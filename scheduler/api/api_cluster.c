@@ -12,7 +12,7 @@ enum { HEARD_MS = 1500 };
 
 static struct pr_slice name_of(const struct cluster_map *map, uint64_t id)
 {
-    const struct wire_member *m = sched_cluster_by_id(&map->c, id);
+    const struct wire_member *m = sched_cluster_by_id(&map->c, pr_wire_member_of(id));
     return m == NULL ? PR_SLICE_LIT("") : m->name;
 }
 
@@ -65,7 +65,7 @@ static void write_group(struct pr_buf *b, const struct cluster_map *map, const s
     pr_json(b, J_OPEN_ARRAY("members"));
     for (size_t i = 0; i < v->members.n; i++) {
         const struct raft_member *m = &v->members.items[i];
-        pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("id", m->node), J_STR("role", pr_raft_member_role_names[m->role]),
+        pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("id", pr_wire_member_of(m->node)), J_STR("role", pr_raft_member_role_names[m->role]),
                 J_SLICE("name", name_of(map, m->node)));
         if (v->leader) {
             uint64_t lag = v->raft.last_index > m->match_index ? v->raft.last_index - m->match_index : 0;
@@ -114,7 +114,7 @@ static void write_shard(struct node *n, const struct cluster_map *map, uint32_t 
     struct sched_shard_view v;
     uint64_t applied, value;
     sched_shard_view(n->replicas.of[id], &v);
-    pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("shard", id), J_BOOL("leads", v.leader), J_UINT("leader_id", v.leader_id), J_UINT("term", v.term),
+    pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("shard", id), J_BOOL("leads", v.leader), J_UINT("leader_id", pr_wire_member_of(v.leader_id)), J_UINT("term", v.term),
             J_UINT("applied", v.applied), J_UINT("commit", v.raft.commit_index), J_UINT("last", v.raft.last_index),
             J_UINT("durable", v.raft.durable_index), J_UINT("log_bytes", v.raft.log_bytes), J_UINT("installs", v.raft.installs),
             J_UINT("messages", v.counters.messages), J_UINT("preferred", sched_cluster_leader_for(&map->c, id)),
@@ -150,7 +150,8 @@ void sched_api_cluster(void *data, const struct pr_http_request *req, struct pr_
         write_levels(n, map, b);
     pr_json(b, J_OPEN_ARRAY("shards"));
     for (uint32_t i = 0; map != NULL && i < shards; i++)
-        write_shard(n, map, i, hash, b, &sum);
+        if (sched_replicas_has(&n->replicas, i))
+            write_shard(n, map, i, hash, b, &sum);
     /* quorum_plus_one covers the groups that this node leads. */
     pr_json(b, J_CLOSE_ARRAY, J_BOOL("ready", map != NULL && sum.ready), J_BOOL("quorum_plus_one", sum.plus_one), J_CLOSE_OBJECT, J_END_LINE);
     sched_cluster_map_unref(map);
@@ -185,22 +186,9 @@ static int read_edit(struct node *n, json_t *body, struct admin_request *r, stru
     return 0;
 }
 
-void sched_api_say_leader(struct node *n, uint32_t shard, struct pr_http_response *out)
-{
-    struct cluster_map *map = sched_join_known(n->join);
-    struct sched_shard_view v;
-    sched_shard_view(n->replicas.of[shard], &v);
-    const struct wire_member *m = map == NULL ? NULL : sched_cluster_by_id(&map->c, v.leader_id);
-    if (m == NULL || v.leader)
-        pr_http_error(out, 503, "no_leader", "shard %u has no leader at present", shard);
-    else
-        pr_http_error(out, 421, "not_leader", "%.*s", PR_SLICE_ARG(m->name));
-    sched_cluster_map_unref(map);
-}
-
 static void run_edit(struct node *n, struct admin_request *r, struct pr_http_response *out)
 {
-    int rc = sched_admin_request_run(n->replicas.of[0], r, API_TIMEOUT_MS);
+    int rc = sched_replicas_has(&n->replicas, 0) ? sched_admin_request_run(n->replicas.of[0], r, API_TIMEOUT_MS) : PR_ENOTLEADER;
     if (rc == 0) {
         if (!r->dry_run)
             pr_info(n->log, "cluster_edit", PR_S("op", sched_cluster_edit_names[r->cluster.edit.op]),

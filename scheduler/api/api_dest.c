@@ -14,7 +14,7 @@
 #include "scheduler/state/suspension.h"
 #include "scheduler/api/why.h"
 
-enum { GATE_VIEW = 10000, LANES_VIEW = 256 };
+enum { GATE_VIEW = 10000 };
 
 struct destination {
     const struct silence *asked; /* as in struct why */
@@ -243,18 +243,18 @@ static const struct suspension *suspension_of(const struct view *v, struct pr_sl
 static bool has_on_hold(struct node *n)
 {
     bool found = false;
-    for (uint32_t s = 0; s < n->replicas.end && !found; s++) {
+    REPLICAS_EACH(s, &n->replicas) {
         struct sched_shard_view v;
         sched_shard_view(n->replicas.of[s], &v);
-        found = v.counters.held > 0;
+        found = found || v.counters.held > 0;
     }
     return found;
 }
 
 static bool has_deliverer(struct node *n)
 {
-    struct bus_lane_view *lanes = pr_calloc(LANES_VIEW, sizeof *lanes);
-    size_t count = sched_bus_server_lanes(n->bus, lanes, LANES_VIEW);
+    struct bus_lane_view *lanes = pr_calloc(API_LANES_MAX, sizeof *lanes);
+    size_t count = sched_bus_server_lanes(n->bus, lanes, API_LANES_MAX);
     bool found = false;
     for (size_t i = 0; i < count; i++)
         found = found || lanes[i].facts.role == WIRE_ROLE_DELIVERER;
@@ -276,7 +276,7 @@ static void add_named(struct view *v, const struct suspensions *l)
 static void add_asked(struct view *v)
 {
     size_t it = 0;
-    for (uint32_t s = 0; s < v->n->replicas.end; s++)
+    REPLICAS_EACH(s, &v->n->replicas)
         (void)!sched_silences_read(&v->silences, sched_shard_stage(v->n->replicas.of[s]), sched_shard_ahead_ms(v->n->replicas.of[s]));
     for (const struct silence *x; (x = sched_silences_next(&v->silences, &it)) != NULL;) {
         if (x->until_ms <= v->now_ms)

@@ -9,7 +9,7 @@
  *
  * ?node=NAME forwards the request to another node of the cluster after the same checks, because a page may contact one
  * address only. */
-#include <inttypes.h>
+#include <stdio.h>
 
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
@@ -208,12 +208,13 @@ static bool refuse_early(struct node *n, const struct pr_http_route *route, stru
     return true;
 }
 
-/* The shards that this node answers for, one bit each. */
-static uint64_t shards_held(const struct node *n)
+/* The shards that this node answers for. Every node does so for the retired ones, or clients would miss them. */
+static struct pr_bits shards_held(struct node *n)
 {
-    uint64_t held = 0;
-    for (uint32_t i = 0; i < n->replicas.end; i++)
-        held |= (uint64_t)sched_api_holds(n, i) << i;
+    struct pr_bits held = sched_api_retired(n);
+    REPLICAS_EACH(i, &n->replicas)
+        if (sched_api_holds(n, i))
+            pr_bits_add(&held, i);
     return held;
 }
 
@@ -276,8 +277,12 @@ void sched_api_finish(void *data, const struct pr_http_route *route, struct pr_h
     struct node *n = data;
     if (!sched_api_is_of_queue(route) || sched_api_rights[route - sched_node_routes].role == API_OPEN)
         return;
+    struct pr_bits held = shards_held(n);
+    char text[PR_BITS_TEXT];
+    pr_bits_keep(&held, &out->kept);
+    pr_bits_format(&held, text);
     out->mark = "Postrider-Shards";
-    (void)snprintf(out->mark_value, sizeof out->mark_value, "%" PRIx64 "/%u", out->kept & shards_held(n), n->replicas.end);
+    (void)snprintf(out->mark_value, sizeof out->mark_value, "%s/%u", text, n->replicas.end);
 }
 
 bool sched_api_waits(const struct pr_http_route *route)

@@ -126,7 +126,7 @@ static int read_query(const struct pr_http_request *req, struct api_filter *f, s
 static uint64_t total_messages(struct node *n)
 {
     uint64_t total = 0;
-    for (uint32_t i = 0; i < n->replicas.end; i++) {
+    REPLICAS_EACH(i, &n->replicas) {
         struct sched_shard_view v;
         sched_shard_view(n->replicas.of[i], &v);
         total += sched_api_holds(n, i) ? v.counters.messages : 0;

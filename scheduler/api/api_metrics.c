@@ -9,7 +9,7 @@
 #include "common/net/problems.h"
 #include "scheduler/api/api.h"
 
-enum { TOP_DEFAULT = 50, TOP_MAX = 200, SPARE = 4, LANES_VIEW = 256 };
+enum { TOP_DEFAULT = 50, TOP_MAX = 200, SPARE = 4 };
 
 void sched_api_metrics(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
@@ -198,8 +198,8 @@ void sched_api_targets(void *data, const struct pr_http_request *req, struct pr_
 {
     struct node *n = data;
     struct pr_config *c = sched_node_config(n);
-    struct bus_lane_view *lanes = pr_calloc(LANES_VIEW, sizeof *lanes);
-    size_t count = sched_bus_server_lanes(n->bus, lanes, LANES_VIEW);
+    struct bus_lane_view *lanes = pr_calloc(API_LANES_MAX, sizeof *lanes);
+    size_t count = sched_bus_server_lanes(n->bus, lanes, API_LANES_MAX);
     (void)req;
     pr_json(&out->body, J_OPEN_ARRAY(NULL));
     write_schedulers(n, c, &out->body);

@@ -39,7 +39,7 @@ void sched_api_rates(void *data, const struct pr_http_request *req, struct pr_ht
     struct pr_buf prefix = {NULL, 0, 0};
     if (limit != NULL)
         pr_buf_printf(&prefix, "%s %s%s", limit, by == NULL ? "" : by, by == NULL ? "" : " ");
-    size_t max = (size_t)top * PR_MAX(n->replicas.end, 1U);
+    size_t max = (size_t)top * PR_MAX(n->replicas.homes, 1U);
     struct bus_rate_view *v = pr_calloc(max, sizeof *v);
     size_t count = sched_bus_server_rates(n->bus, pr_buf_slice(&prefix), top, v, max);
     if (count > 0)
@@ -55,7 +55,7 @@ void sched_api_rates(void *data, const struct pr_http_request *req, struct pr_ht
 /* Looks for the exact name, because one name may begin with another one: user1, user10. */
 static bool is_counted(struct node *n, const char *name)
 {
-    size_t max = (size_t)TOP_MAX * PR_MAX(n->replicas.end, 1U);
+    size_t max = (size_t)TOP_MAX * PR_MAX(n->replicas.homes, 1U);
     struct bus_rate_view *v = pr_calloc(max, sizeof *v);
     size_t count = sched_bus_server_rates(n->bus, pr_slice_str(name), TOP_MAX, v, max);
     bool found = false;

@@ -131,7 +131,7 @@ static void read_all(struct shapes *x)
 static bool is_long(struct node *n)
 {
     uint64_t rows = 0, flows = 0;
-    for (uint32_t i = 0; i < n->replicas.end; i++) {
+    REPLICAS_EACH(i, &n->replicas) {
         struct sched_shard_view v;
         sched_shard_view(n->replicas.of[i], &v);
         rows += v.sched.rows;

@@ -37,7 +37,7 @@ int sched_api_write_silences(struct node *n, struct pr_slice destination, bool l
     for (uint32_t s = 0; rc == 0 && s < n->replicas.end; s++) {
         struct silences l = {.map = {0}};
         size_t it = 0;
-        if (led && !sched_api_holds(n, s))
+        if (led ? !sched_api_holds(n, s) : !sched_replicas_has(&n->replicas, s))
             continue;
         rc = sched_silences_read(&l, sched_shard_stage(n->replicas.of[s]), sched_shard_ahead_ms(n->replicas.of[s]));
         for (const struct silence *x; rc == 0 && (x = sched_silences_next(&l, &it)) != NULL;)

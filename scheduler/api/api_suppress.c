@@ -31,7 +31,7 @@ enum {
 static uint32_t led_shard(const struct node *n)
 {
     for (uint32_t i = 0; i < n->replicas.end; i++)
-        if (sched_shard_leads(n->replicas.of[i]))
+        if (sched_replicas_leads(&n->replicas, i))
             return i;
     return UINT32_MAX;
 }
@@ -87,6 +87,8 @@ static void plain_text(struct pr_slice text, struct pr_buf *out)
 static int write_list(struct node *n, struct pr_slice address, struct listing *l, struct pr_buf *cursor)
 {
     uint32_t led = led_shard(n);
+    if (led == UINT32_MAX && !sched_replicas_has(&n->replicas, 0))
+        return PR_EUNAVAIL;
     struct shard *s = n->replicas.of[led == UINT32_MAX ? 0 : led];
     struct suppress_counts counts;
     uint64_t total = 0;
@@ -262,7 +264,8 @@ static bool wait_until_read(struct node *n, uint32_t shard)
         return false;
     for (uint32_t i = 0; i < n->replicas.end;) {
         struct event_position p;
-        if (i == shard || (sched_position_read(n->replicas.of[i], POSITION_OF_SUPPRESSION, &p) == 0 && p.next[shard] >= head.next))
+        if (i == shard || !sched_replicas_has(&n->replicas, i) ||
+            (sched_position_read(n->replicas.of[i], POSITION_OF_SUPPRESSION, &p) == 0 && p.next[shard] >= head.next))
             i++;
         else if (pr_clock_now().mono.ms < until.ms && !n->stopping)
             (void)nanosleep(&(struct timespec){.tv_nsec = LOOK_MS * 1000000L}, NULL);
@@ -355,9 +358,7 @@ static void pass_on(struct node *n, const struct pr_http_request *req, struct pr
     struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
     const struct wire_member *to = NULL;
     for (uint32_t i = 0; map != NULL && to == NULL && i < n->replicas.end; i++) {
-        struct sched_shard_view v;
-        sched_shard_view(n->replicas.of[i], &v);
-        to = sched_cluster_by_id(&map->c, v.leader_id);
+        to = sched_cluster_by_id(&map->c, sched_api_leader_of(n, i));
         to = to != NULL && pr_slice_eq_str(to->name, n->node_id) ? NULL : to;
     }
     if (to == NULL || pr_http_header(req, "X-Postrider-By") != NULL) {

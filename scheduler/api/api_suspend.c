@@ -54,7 +54,7 @@ int sched_api_suspensions_read(struct node *n, enum suspension_of of, struct sus
     int rc = 0;
     *ret = (struct suspensions){.of = of, .now_ms = pr_clock_now().wall.ms};
     for (uint32_t s = 0; rc == 0 && s < n->replicas.end; s++)
-        rc = sched_api_suspensions_add(n, s, ret);
+        rc = sched_replicas_has(&n->replicas, s) ? sched_api_suspensions_add(n, s, ret) : 0;
     return rc;
 }
 
@@ -347,10 +347,13 @@ static int read_wish(struct node *n, enum suspension_of of, json_t *body, struct
     return rc;
 }
 
-static bool concerns(const struct node *n, const struct wish *w, uint32_t shard)
+static bool concerns(struct node *n, const struct wish *w, uint32_t shard)
 {
     struct pr_slice name = pr_slice_str(w->name);
-    return sched_suspension_is_everywhere(w->scope, name) || pr_wire_gate_shard(name, n->replicas.homes) == shard;
+    if (!sched_suspension_is_everywhere(w->scope, name))
+        return pr_wire_gate_shard(name, n->replicas.homes) == shard;
+    struct pr_bits retired = sched_api_retired(n);
+    return !pr_bits_has(&retired, shard);
 }
 
 struct done {

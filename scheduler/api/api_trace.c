@@ -226,12 +226,14 @@ static size_t search(struct node *n, const struct search *q, struct found **ret,
 {
     size_t found = 0;
     *total = 0;
-    *ret = pr_calloc(q->limit * n->replicas.end, sizeof **ret);
-    for (uint32_t s = 0; s < n->replicas.end; s++)
+    *ret = pr_calloc(q->limit * 2, sizeof **ret);
+    REPLICAS_EACH(s, &n->replicas) {
         found += search_shard(n, s, q, *ret + found, total);
-    if (found > 1)
-        qsort(*ret, found, sizeof **ret, latest_first);
-    return PR_MIN(found, q->limit);
+        if (found > 1)
+            qsort(*ret, found, sizeof **ret, latest_first);
+        found = PR_MIN(found, q->limit);
+    }
+    return found;
 }
 
 /* If there is no such message, returns an id that none has. */
@@ -243,8 +245,8 @@ static int find_message(struct node *n, struct pr_slice id, uint32_t *ret_shard,
         return sched_api_parse_id(n, id, ret_shard, ret_msg_id, out);
     *ret_msg_id = 0;
     for (*ret_shard = 0; is_token && *ret_shard < n->replicas.end; ++*ret_shard)
-        if (sched_history_by_token(sched_shard_history(n->replicas.of[*ret_shard]), pr_slice(token, sizeof token),
-                                   ret_msg_id))
+        if (sched_replicas_has(&n->replicas, *ret_shard) &&
+            sched_history_by_token(sched_shard_history(n->replicas.of[*ret_shard]), pr_slice(token, sizeof token), ret_msg_id))
             return 0;
     *ret_shard = 0;
     if (is_message_id) {
@@ -266,18 +268,18 @@ void sched_api_trace(void *data, const struct pr_http_request *req, struct pr_ht
     struct pr_buf events = {0}, *b = &out->body;
     struct history_event e;
     struct about a;
-    uint32_t shard;
-    uint64_t msg_id, since;
+    uint32_t shard = WIRE_SHARDS_MAX;
+    uint64_t msg_id = 0, since;
     bool begins = false;
-    if (n->replicas.end == 0) { /* it waits for its place in the cluster, and has seen nothing */
+    if (n->replicas.end > 0 && find_message(n, pr_http_tail(req), &shard, &msg_id, out) != 0)
+        return;
+    if (!sched_replicas_has(&n->replicas, shard)) {
         pr_json(b,
                 J_OBJECT(NULL, J_STR("node", n->node_id), J_BOOL("leads", false), J_UINT("since_ms", n->started_ms), J_ARRAY("events"),
                          J_BOOL("begins", false)),
                 J_END_LINE);
         return;
     }
-    if (find_message(n, pr_http_tail(req), &shard, &msg_id, out) != 0)
-        return;
     struct history *h = sched_shard_history(n->replicas.of[shard]);
     about_find(&a, h, msg_id);
     sched_history_of(h, msg_id, &events, &since);
@@ -366,7 +368,7 @@ void sched_api_history(void *data, const struct pr_http_request *req, struct pr_
     /* Schedulers that do not know `all` give as many as `limit` says. */
     q.limit = pr_http_query(req, "all") != NULL ? FOUND_ALL : want;
     size_t shown = search(n, &q, &found, &total);
-    for (uint32_t s = 0; s < n->replicas.end; s++) {
+    REPLICAS_EACH(s, &n->replicas) {
         struct pr_buf none = {0};
         uint64_t since;
         sched_history_of(sched_shard_history(n->replicas.of[s]), 0, &none, &since);
@@ -402,16 +404,15 @@ static int place_read(const struct node *n, const char *text, struct place *ret)
 {
     struct pr_slice rest = pr_slice_str(text);
     *ret = (struct place){.boot_id = n->boot_id};
-    for (uint32_t s = 0; s < n->replicas.end; s++)
-        ret->at[s] = UINT64_MAX;
-    if (rest.len == 0)
+    if (rest.len == 0) {
+        REPLICAS_EACH(s, &n->replicas)
+            ret->at[s] = UINT64_MAX;
         return 0;
+    }
     uint64_t boot;
     if (pr_parse_hex64(pr_slice_cut(rest, '.', &rest), &boot) != 0)
         return PR_EPARSE;
     ret->lost = boot != n->boot_id;
-    for (uint32_t s = 0; s < n->replicas.end && ret->lost; s++)
-        ret->at[s] = 0;
     for (uint32_t s = 0; s < n->replicas.end && rest.len > 0; s++) {
         uint64_t at;
         if (pr_parse_hex64(pr_slice_cut(rest, '.', &rest), &at) != 0)
@@ -433,6 +434,10 @@ typedef void (*event_fn)(void *data, struct pr_slice json);
 static void read_events(struct node *n, struct place *p, event_fn fn, void *data)
 {
     for (uint32_t s = 0; s < n->replicas.end; s++) {
+        if (!sched_replicas_has(&n->replicas, s)) {
+            p->at[s] = 0; /* a replica that comes later has a new history */
+            continue;
+        }
         struct history *h = sched_shard_history(n->replicas.of[s]);
         struct pr_buf events = {0}, json = {0};
         struct history_event e;
@@ -496,7 +501,9 @@ static bool follower_next(void *data, struct pr_buf *out)
     size_t before = out->len;
     if (!sched_api_pass_holds(f->n, &f->pass))
         return false;
+    unsigned ticket = sched_replicas_enter(&f->n->replicas); /* the request has ended long ago */
     read_events(f->n, &f->place, on_sse, out);
+    sched_replicas_leave(&f->n->replicas, ticket);
     if (f->place.lost)
         pr_buf_str(out, "event: lost\ndata: {}\n\n");
     f->place.lost = false;

@@ -37,7 +37,7 @@ void sched_dest_replies(const struct node *n, struct pr_slice name, struct repli
     for (uint32_t s = 0; s < n->replicas.end; s++) {
         if (!sched_api_holds(n, s) || !sched_history_replies(sched_shard_history(n->replicas.of[s]), name, one))
             continue;
-        size_t strip = PR_MIN((size_t)one->n_strip, PR_MAX((size_t)REPLIES_STRIP / holds, (size_t)1));
+        size_t strip = PR_MIN((size_t)one->n_strip, PR_MAX((size_t)REPLIES_STRIP / PR_MAX(holds, (size_t)1), (size_t)1));
         strip = PR_MIN(strip, (size_t)REPLIES_STRIP - ret->n_strip);
         memcpy(ret->strip + ret->n_strip, one->strip + one->n_strip - strip, strip);
         ret->n_strip = (uint8_t)(ret->n_strip + strip);

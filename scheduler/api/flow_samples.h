@@ -8,7 +8,7 @@
 
 #include "common/base/buf.h"
 
-enum { TRAFFIC_FINE = 300, TRAFFIC_COARSE = 360, TRAFFIC_STEP_S = 10, TRAFFIC_SHARDS_MAX = 64 };
+enum { TRAFFIC_FINE = 300, TRAFFIC_COARSE = 360, TRAFFIC_STEP_S = 10, TRAFFIC_SHARDS_MAX = 256 };
 /* Totals since the start, as known to a shard's leader. */
 enum traffic_count { TRAFFIC_ACCEPTED, TRAFFIC_DELIVERED, TRAFFIC_DEFERRED, TRAFFIC_FAILED, TRAFFIC_COUNT_NR };
 struct traffic_reading {

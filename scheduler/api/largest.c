@@ -10,7 +10,7 @@ enum { FEW = 10000 };
 bool sched_largest_pays(struct node *n, uint64_t top)
 {
     size_t all = 0;
-    for (uint32_t s = 0; s < n->replicas.end; s++) {
+    REPLICAS_EACH(s, &n->replicas) {
         struct sched_shard_view v;
         sched_shard_view(n->replicas.of[s], &v);
         all += v.sched.destinations;

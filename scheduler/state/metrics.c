@@ -38,13 +38,14 @@ static const char *const results[] = {"ok", "failed", NULL};
 static const char *const rate_answers[] = {"granted", "refused", NULL};
 static const char *const commits[] = {POSTRIDER_COMMIT, NULL};
 static const char *const node_roles[] = {"scheduler", NULL};
-static const char *const shard_names[] = {
-    "0",  "1",  "2",  "3",  "4",  "5",  "6",  "7",  "8",  "9",  "10", "11", "12", "13", "14", "15", "16",
-    "17", "18", "19", "20", "21", "22", "23", "24", "25", "26", "27", "28", "29", "30", "31", "32", "33",
-    "34", "35", "36", "37", "38", "39", "40", "41", "42", "43", "44", "45", "46", "47", "48", "49", "50",
-    "51", "52", "53", "54", "55", "56", "57", "58", "59", "60", "61", "62", "63", NULL};
+#define TEN(p) p "0", p "1", p "2", p "3", p "4", p "5", p "6", p "7", p "8", p "9"
+#define FIFTY_BELOW(p) TEN(p "0"), TEN(p "1"), TEN(p "2"), TEN(p "3"), TEN(p "4")
+#define FIFTY_ABOVE(p) TEN(p "5"), TEN(p "6"), TEN(p "7"), TEN(p "8"), TEN(p "9")
+static const char *const shard_names[] = {TEN(""),          TEN("1"),         TEN("2"), TEN("3"), TEN("4"), FIFTY_ABOVE(""), FIFTY_BELOW("1"),
+                                          FIFTY_ABOVE("1"), FIFTY_BELOW("2"), "250",    "251",    "252",    "253",           "254",
+                                          "255",            NULL};
 
-_Static_assert(PR_ARRAY_LEN(shard_names) == SM_SHARDS_MAX + 1, "one label per shard");
+_Static_assert(PR_ARRAY_LEN(shard_names) == WIRE_SHARDS_MAX + 1, "one label per shard");
 _Static_assert(PR_ARRAY_LEN(scopes) == SUSPENSION_SCOPE_NR + 2, "one label per scope, and one for all mail");
 _Static_assert(PR_ARRAY_LEN(silences) == MAIL_SILENCE_NR + 1, "one label per kind");
 _Static_assert(PR_ARRAY_LEN(limits) == SM_LIMIT_NR + 1, "one label per limit");

@@ -80,7 +80,7 @@ enum sm_site { SM_SITE_FOUND, SM_SITE_MOVED, SM_SITE_NONE, SM_SITE_UNANSWERED };
 enum sm_folded { SM_FOLDED_SOURCE, SM_FOLDED_PEER, SM_FOLDED_PROVIDER, SM_FOLDED_POOL };
 enum sm_limit { SM_LIMIT_CONNECTIONS, SM_LIMIT_RATE, SM_LIMIT_BACKOFF, SM_LIMIT_NR };
 enum sm_drop { SM_DROP_DECODE, SM_DROP_UNKNOWN_PEER, SM_DROP_NO_ROUTE, SM_DROP_ROLE, SM_DROP_VERSION, SM_DROP_LOST };
-enum { SM_SHARDS_MAX = 64, SM_SOURCES_MAX = 256, SM_PEERS_MAX = 320 /* enough for all shards with five voters */, SM_AGES = 6 };
+enum { SM_SOURCES_MAX = 256, SM_PEERS_MAX = 320 /* 64 led shards with five voters */, SM_AGES = 6 };
 /* Upper limits of the ages in SM_QUEUE_BY_AGE, except the last. */
 extern const uint64_t sched_sm_age_below_ms[SM_AGES - 1];
 

@@ -24,7 +24,7 @@ static void parse_shards(struct pr_slice value, struct http_answer *r)
 {
     struct pr_slice of, mask = pr_slice_cut(pr_slice_trim(value), '/', &of);
     uint32_t n;
-    if (pr_parse_hex64(mask, &r->shards) == PR_OK && pr_parse_u32(of, 64, &n) == PR_OK)
+    if (pr_bits_parse(mask, &r->shards) == PR_OK && pr_parse_u32(of, PR_BITS_MAX, &n) == PR_OK)
         r->n_shards = n;
 }
 

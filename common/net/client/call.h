@@ -3,6 +3,7 @@
 #ifndef PR_HTTP_CALL_H
 #define PR_HTTP_CALL_H
 
+#include "common/base/bits.h"
 #include "common/net/client/socket.h"
 
 enum { HTTP_HEAD_MAX = 64 << 10, HTTP_BODY_MAX = 1 << 30 };
@@ -21,8 +22,8 @@ struct http_answer {
     unsigned status;
     char type[64]; /* Content-Type, cut to fit */
     struct pr_buf body;
-    uint64_t shards;   /* from a scheduler: the shards that the answer covers, one bit each */
-    unsigned n_shards; /* number of all shards; 0: not stated */
+    struct pr_bits shards; /* from a scheduler: the shards that the answer covers */
+    unsigned n_shards;     /* number of all shards; 0: not stated */
 };
 
 /* The errors of socket.h; PR_EPARSE: not HTTP; PR_EVERSION: chunked; PR_ETOOBIG. */

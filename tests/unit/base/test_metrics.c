@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 
+#include "common/base/bits.h"
 #include "common/base/alloc.h"
 #include "common/base/metrics.h"
 
@@ -226,6 +227,14 @@ static void shows_what_there_is(void **state)
     HAS(text, "t_connections_total{listener=\"main\",result=\"limit\"} 0\n");
     assert_null(strstr(text, "mission"));
     pr_free(text);
+    size_t series = pr_metrics_series(m);
+    pr_metrics_show_these(m, "listener", &(struct pr_bits){{2}});
+    text = render(m, PR_METRICS_TEXT);
+    HAS(text, "t_connections_total{listener=\"sub\\\"mission\",result=\"accepted\"} 1\n");
+    assert_null(strstr(text, "listener=\"main\""));
+    assert_int_equal(pr_metrics_series(m), series);
+    pr_free(text);
+    pr_metrics_show_these(m, "listener", &(struct pr_bits){{3}});
     pr_metrics_show(m, "listener", 64);
     text = render(m, PR_METRICS_TEXT);
     HAS(text, "t_connections_total{listener=\"sub\\\"mission\",result=\"accepted\"} 1\n");

@@ -103,9 +103,18 @@ static void test_shards(void **state)
 {
     static const struct {
         const char *value;
-        uint64_t shards;
+        struct pr_bits shards;
         unsigned n;
-    } cases[] = {{"5/4", 5, 4}, {"ffffffffffffffff/64", UINT64_MAX, 64}, {"0/3", 0, 3}, {"5/65", 0, 0}, {"x/4", 0, 0}, {"5", 0, 0}, {"/", 0, 0}};
+    } cases[] = {{"5/4", {{5}}, 4},
+                 {"ffffffffffffffff/64", {{UINT64_MAX}}, 64},
+                 {"0/3", {{0}}, 3},
+                 {"10000000000000005/65", {{5, 1}}, 65},
+                 {"8000000000000000000000000000000000000000000000020000000000000001/256", {{1, 2, 0, 1ULL << 63}}, 256},
+                 {"10000000000000000000000000000000000000000000000000000000000000000/256", {{0}}, 0},
+                 {"5/257", {{0}}, 0},
+                 {"x/4", {{0}}, 0},
+                 {"5", {{0}}, 0},
+                 {"/", {{0}}, 0}};
     (void)state;
     for (size_t i = 0; i < PR_ARRAY_LEN(cases); i++) {
         struct http_parser p = {0};
@@ -113,8 +122,13 @@ static void test_shards(void **state)
         pr_buf_printf(&text, "HTTP/1.1 200 OK\r\nPostrider-Shards: %s\r\nContent-Length: 0\r\n\r\n", cases[i].value);
         assert_int_equal(pr_http_answer_parse(&p, pr_buf_slice(&text)), PR_OK);
         assert_int_equal(p.answer.n_shards, cases[i].n);
-        if (cases[i].n > 0)
-            assert_true(p.answer.shards == cases[i].shards);
+        if (cases[i].n > 0) {
+            char again[PR_BITS_TEXT];
+            pr_bits_format(&p.answer.shards, again);
+            assert_memory_equal(&p.answer.shards, &cases[i].shards, sizeof cases[i].shards);
+            assert_int_equal(strlen(again), strcspn(cases[i].value, "/"));
+            assert_memory_equal(again, cases[i].value, strlen(again));
+        }
         pr_buf_fini(&text);
         pr_buf_fini(&p.head);
     }
