@@ -70,6 +70,7 @@ struct wire_cluster {
     uint32_t copies;           /* queue.copies as it is in force; 0 below WIRE_LEVEL_PLACEMENT */
     struct wire_place *places; /* by number of the shard */
     size_t n_places;           /* 0: there are only the homes, and each lives on every member; else >= n_homes */
+    struct wire_key_owners key_owners;
 };
 
 /* The numbers of all shards are below this. */

@@ -1,6 +1,7 @@
 /* JOIN, JOIN_OK, and the record of the cluster's members. */
 #include "common/wire/cluster.h"
 #include "common/wire/codec.h"
+#include "common/wire/key_owners.h"
 #include "queue.pb-c.h"
 
 /* Members and nodes that want to join have the same fields for name and addresses, but protobuf-c has a separate type for each. */
@@ -86,6 +87,7 @@ void pr_wire_cluster_encode(const struct wire_cluster *c, struct pr_buf *out)
     p.n_preferred = c->n_preferred;
     p.preferred = c->preferred;
     p.copies = c->copies;
+    p.key_owners = pb_from(pr_wire_key_owners_encode(&c->key_owners, &arena));
     p.n_places = c->n_places;
     p.places = PB_ARRAY(&arena, Postrider__ShardPlace, postrider__shard_place__init, c->n_places);
     for (size_t i = 0; i < c->n_places; i++)
@@ -133,6 +135,7 @@ int pr_wire_cluster_decode(struct pr_slice in, struct pr_arena *arena, struct wi
         .places = pr_arena_alloc(arena, p->n_places * sizeof *c.places),
         .n_places = p->n_places,
     };
+    WIRE_TRY(pr_wire_key_owners_decode(pb_slice(p->key_owners), &c.key_owners));
     for (size_t i = 0; i < p->n_places; i++)
         WIRE_TRY(place_decode(arena, p->places[i], &c.places[i]));
     for (size_t i = 0; i < p->n_members; i++) {

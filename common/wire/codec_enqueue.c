@@ -31,6 +31,8 @@ static void put_item(struct wire_encoder *e, const struct wire_enqueue_item *it,
     p->campaign = pb_from(it->campaign);
     p->hold = it->hold;
     p->heard = pb_from(it->heard);
+    p->only_asks = it->only_asks;
+    p->asked = it->asked;
 }
 
 static void enqueue_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
@@ -45,7 +47,7 @@ static void enqueue_encode(struct wire_encoder *e, const struct wire_msg *m, Pos
 
 static int get_groups(struct wire_decoder *d, const Postrider__EnqueueItem *p, struct wire_enqueue_item *it)
 {
-    WIRE_CHECK((p->n_groups == 0) == (p->heard.len > 0) && p->n_groups <= GROUPS_MAX, PR_EPARSE);
+    WIRE_CHECK((p->n_groups == 0) == (p->heard.len > 0 || p->only_asks) && p->n_groups <= GROUPS_MAX, PR_EPARSE);
     it->n_groups = p->n_groups;
     it->groups = pr_arena_alloc(d->arena, p->n_groups * sizeof *it->groups);
     for (size_t i = 0; i < p->n_groups; i++) {
@@ -91,6 +93,8 @@ static int get_item(struct wire_decoder *d, const Postrider__EnqueueItem *p, str
     it->campaign = pb_slice(p->campaign);
     it->hold = p->hold;
     it->heard = pb_slice(p->heard);
+    it->only_asks = p->only_asks;
+    it->asked = p->asked;
     WIRE_CHECK(it->heard.len == 0 || pr_mail_heard_valid(it->heard), PR_EPARSE);
     return 0;
 }

@@ -1,6 +1,7 @@
 /* HELLO, HELLO_OK, HEARTBEAT. */
 #include "common/base/alloc.h"
 #include "common/wire/codec.h"
+#include "common/wire/key_owners.h"
 #include "common/wire/version.h"
 
 enum { LANES_MAX = 64, ADMISSION_MAX = 4 };
@@ -55,6 +56,44 @@ static int hello_decode(struct wire_decoder *d, const Postrider__Frame *frame, s
     return 0;
 }
 
+static Postrider__ShardState **put_states(struct pr_arena *arena, const struct wire_shard_state *states, size_t n)
+{
+    Postrider__ShardState **p = PB_ARRAY(arena, Postrider__ShardState, postrider__shard_state__init, n);
+    for (size_t i = 0; i < n; i++) {
+        const struct wire_shard_state *s = &states[i];
+        p[i]->shard = s->shard;
+        p[i]->term = s->term;
+        p[i]->leader = s->leader;
+        p[i]->admission = s->admission;
+        p[i]->queued = s->queued;
+        p[i]->window_bytes = s->window_bytes;
+        p[i]->closed = s->closed;
+    }
+    return p;
+}
+
+/* Their numbers must be in [from, end). */
+static int get_states(struct pr_arena *arena, Postrider__ShardState *const *p, size_t n, size_t from, size_t end,
+                      struct wire_shard_state **ret)
+{
+    WIRE_CHECK(n <= end, PR_EPARSE);
+    *ret = pr_arena_alloc(arena, n * sizeof **ret);
+    for (size_t i = 0; i < n; i++) {
+        const Postrider__ShardState *s = p[i];
+        WIRE_CHECK(s->shard >= from && s->shard < end && s->admission <= ADMISSION_MAX, PR_EPARSE);
+        (*ret)[i] = (struct wire_shard_state){
+            .shard = s->shard,
+            .term = s->term,
+            .leader = s->leader,
+            .admission = (uint8_t)s->admission,
+            .queued = s->queued,
+            .window_bytes = s->window_bytes,
+            .closed = s->closed,
+        };
+    }
+    return 0;
+}
+
 static void hello_ok_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
     const struct wire_hello_ok *h = &m->hello_ok;
@@ -65,16 +104,11 @@ static void hello_ok_encode(struct wire_encoder *e, const struct wire_msg *m, Po
     if (h->version != 0)
         frame->version = h->version;
     p->feature_level = h->feature_level != 0 ? h->feature_level : WIRE_FEATURE_LEVEL;
-    p->shards = PB_ARRAY(e->arena, Postrider__ShardState, postrider__shard_state__init, h->n_shards);
-    for (size_t i = 0; i < h->n_shards; i++) {
-        const struct wire_shard_state *s = &h->shards[i];
-        p->shards[i]->shard = s->shard;
-        p->shards[i]->term = s->term;
-        p->shards[i]->leader = s->leader;
-        p->shards[i]->admission = s->admission;
-        p->shards[i]->queued = s->queued;
-        p->shards[i]->window_bytes = s->window_bytes;
-    }
+    p->shards = put_states(e->arena, h->shards, h->n_shards);
+    p->n_further = h->n_further;
+    p->further = put_states(e->arena, h->further, h->n_further);
+    p->zone = pb_from(h->zone);
+    p->key_owners = pb_from(pr_wire_key_owners_encode(&h->key_owners, e->arena));
     p->frames = h->frames;
     p->unknown = h->unknown;
     p->counts_rates = h->counts_rates;
@@ -85,25 +119,21 @@ static void hello_ok_encode(struct wire_encoder *e, const struct wire_msg *m, Po
 static int hello_ok_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
 {
     const Postrider__HelloOk *p = frame->hello_ok;
-    WIRE_CHECK(p->n_shards <= WIRE_HOMES_MAX && p->boot_id != 0, PR_EPARSE);
-    struct wire_shard_state *shards = pr_arena_alloc(d->arena, p->n_shards * sizeof *shards);
-    for (size_t i = 0; i < p->n_shards; i++) {
-        const Postrider__ShardState *s = p->shards[i];
-        WIRE_CHECK(s->shard < WIRE_HOMES_MAX && s->admission <= ADMISSION_MAX, PR_EPARSE);
-        shards[i] = (struct wire_shard_state){
-            .shard = s->shard,
-            .term = s->term,
-            .leader = s->leader,
-            .admission = (uint8_t)s->admission,
-            .queued = s->queued,
-            .window_bytes = s->window_bytes,
-        };
-    }
+    struct wire_shard_state *shards = NULL, *further = NULL;
+    struct wire_key_owners key_owners;
+    WIRE_CHECK(p->boot_id != 0, PR_EPARSE);
+    WIRE_TRY(get_states(d->arena, p->shards, p->n_shards, 0, WIRE_HOMES_MAX, &shards));
+    WIRE_TRY(get_states(d->arena, p->further, p->n_further, p->n_shards, WIRE_SHARDS_MAX, &further));
+    WIRE_TRY(pr_wire_key_owners_decode(pb_slice(p->key_owners), &key_owners));
     m->hello_ok = (struct wire_hello_ok){
         .node_id = pr_slice_str(p->node_id),
         .boot_id = p->boot_id,
         .shards = shards,
         .n_shards = p->n_shards,
+        .further = further,
+        .n_further = p->n_further,
+        .zone = pb_slice(p->zone),
+        .key_owners = key_owners,
         .version = frame->version,
         .feature_level = p->feature_level,
         .frames = p->frames,

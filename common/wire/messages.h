@@ -21,13 +21,12 @@
 #include "common/mail/envelope.h"
 #include "common/mail/smtp/reach.h"
 #include "common/mail/silence.h"
+#include "common/wire/shard_set.h"
 
 /* WIRE_DESCRIBED_MIN: the envelope says what a content above this size contains, because schedulers of earlier versions do not send it along
  * with its jobs. */
 enum { WIRE_BATCH_MAX = 1024, WIRE_DESCRIBED_MIN = 64 * 1024, WIRE_CHUNK_MAX = 256 * 1024, WIRE_INLINE_BODY_MAX = WIRE_CHUNK_MAX,
        WIRE_HEADER_MAX = 2 * 1024 * 1024 };
-/* Homes are the shards of the first start, over which names are hashed. Return paths have one octet for a shard. */
-enum { WIRE_HOMES_MAX = 64, WIRE_SHARDS_MAX = 256 };
 
 enum wire_type {
     WIRE_NONE,
@@ -86,12 +85,22 @@ struct wire_shard_state {
     uint8_t admission;  /* 0 accept, 1 slow down, 2 no bulk, 3 refuse (451), 4 disk full (452) */
     uint64_t queued;    /* messages: for choosing the less loaded of two */
     uint64_t window_bytes; /* I: most unacknowledged enqueue bytes that may be on their way to this shard */
+    bool closed;        /* it takes no new mail that another shard could take */
+};
+/* Which shard stores a message with an idempotency key; key_owners.h explains it. Zeroed: the homes. */
+struct wire_key_owners {
+    uint64_t since; /* the revision of the cluster's record that changed this last */
+    struct wire_shard_set now, before;
 };
 struct wire_hello_ok {
     struct pr_slice node_id;
     uint64_t boot_id;
-    struct wire_shard_state *shards;
+    struct wire_shard_state *shards; /* exactly the homes, because lanes take their number as the divisor for names */
     size_t n_shards;
+    struct wire_shard_state *further; /* the other shards that the sender leads; none for lanes below WIRE_LEVEL_PLACEMENT */
+    size_t n_further;
+    struct pr_slice zone; /* of the sender; empty: none */
+    struct wire_key_owners key_owners;
     uint32_t version; /* as in HELLO */
     uint32_t feature_level;
     uint64_t frames; /* frames sent to this lane on the control socket before this one, since it became known; 0: not
@@ -136,6 +145,8 @@ struct wire_enqueue_item {
     bool api;                      /* it came by HTTP; for metrics */
     bool hold;                     /* it begins on hold; only for nodes whose HELLO_OK has holds. The envelope says why */
     struct pr_slice heard;         /* items of common/mail/heard.h, in place of a message: there are no groups then */
+    bool only_asks;                /* in place of a message: is one stored under this token? No groups either */
+    uint32_t asked;                /* 1 + the former owner of the key, which has answered ELSEWHERE; 0: none has */
 };
 struct wire_enqueue {
     uint32_t shard;
@@ -152,6 +163,8 @@ enum wire_ack_status {
     WIRE_ACK_INVALID,    /* always refused: 554 */
     WIRE_ACK_TAKEN,      /* not stored: the token stands for another request. Only for items with `request`, because older
                           * ingresses do not know it */
+    WIRE_ACK_ELSEWHERE,  /* not stored here, by no earlier hand-over either: the shard is closed, or the key is another's. Only
+                          * for lanes of WIRE_LEVEL_PLACEMENT */
     WIRE_ACK_NR,
 };
 struct wire_enqueue_ack_item {

@@ -7,22 +7,20 @@
 
 enum { LANE_SILENT_MS = 5000, VERSION_LOG_EVERY_MS = 10000, LANES_MAX = 4096 };
 
-/* Until the shards accept posts, no peer is told that they lead. Otherwise messages for them would be lost, and the
- * senders would wait for an answer until they time out. */
 static struct wire_msg hello_ok(struct bus_server *b, const struct peer *to)
 {
     const struct lane *known = pr_map_get_str(to->bulk ? &b->by_bulk : &b->by_routing, bus_routing(to));
     const struct lane *l = to->bulk ? NULL : known;
-    return (struct wire_msg){.type = WIRE_HELLO_OK,
-                             .hello_ok = {.node_id = b->o.node_id,
-                                          .boot_id = b->o.boot_id,
-                                          .shards = b->open ? b->shards : b->closed,
-                                          .frames = l == NULL ? 0 : l->sent,
-                                          .unknown = known == NULL,
-                                          .counts_rates = true,
-                                          .holds = true,
-                                          .keeps_notes = true,
-                                          .n_shards = b->n_shards}};
+    struct wire_msg m = {.type = WIRE_HELLO_OK,
+                         .hello_ok = {.node_id = b->o.node_id,
+                                      .boot_id = b->o.boot_id,
+                                      .frames = l == NULL ? 0 : l->sent,
+                                      .unknown = known == NULL,
+                                      .counts_rates = true,
+                                      .holds = true,
+                                      .keeps_notes = true}};
+    sched_bus_shards_describe(b, l, &m.hello_ok);
+    return m;
 }
 
 void sched_bus_hello_ok(struct bus_server *b, const struct peer *to)
@@ -44,16 +42,6 @@ void sched_bus_hello_ok_to_all(struct bus_server *b)
     sched_bus_send_all(b, post);
 }
 
-void sched_bus_tell_shards(struct bus_server *b, const struct lane *l, enum shard_post_kind kind)
-{
-    for (uint32_t s = 0; s < b->n_shards; s++) {
-        struct sched_shard_post *item = pr_new(struct sched_shard_post);
-        item->kind = kind;
-        item->lane = l->facts;
-        sched_bus_to_shard(b, s, item);
-    }
-}
-
 static void count_peers(struct bus_server *b)
 {
     int64_t n[WIRE_ROLE_NR] = {0};
@@ -62,6 +50,7 @@ static void count_peers(struct bus_server *b)
         n[l->facts.role]++;
     for (unsigned r = 0; r < WIRE_ROLE_NR; r++)
         pr_metric_set(b->o.metrics, SM_BUS_PEERS, r, 0, 0, n[r]);
+    sched_bus_shards_count_lanes(b);
 }
 
 void sched_bus_lane_free(struct lane *l)
@@ -117,6 +106,7 @@ static void lane_up(struct bus_server *b, const struct peer *from, const struct 
                                    .boot_id = h->boot_id,
                                    .lane = h->lane,
                                    .max_jobs = h->max_jobs,
+                                   .level = h->feature_level,
                                    .fetches = h->fetches,
                                    .explains = h->feature_level >= WIRE_LEVEL_ISOLATION,
                                    .control = *from,

@@ -50,12 +50,6 @@ void sched_bus_send_all(struct bus_server *b, struct bus_post *post)
     sched_bus_post_free(post);
 }
 
-void sched_bus_to_shard(struct bus_server *b, uint32_t shard, struct sched_shard_post *item)
-{
-    if (shard >= b->n_shards || !b->open || b->o.to_shard(b->o.data, shard, item) != 0)
-        sched_shard_post_free(item);
-}
-
 static void on_tick(uv_timer_t *timer)
 {
     struct bus_server *b = timer->data;
@@ -83,20 +77,29 @@ static void on_open(struct bus_server *b)
     sched_bus_hello_ok_to_all(b);
 }
 
+static void on_replica(struct bus_server *b, uint32_t shard)
+{
+    size_t it = 0;
+    for (struct lane *l; (l = pr_map_next(&b->by_routing, &it, NULL)) != NULL;)
+        sched_bus_tell_shard(b, shard, l, SHARD_POST_LANE_UP);
+}
+
+/* Only homes have a gate and count rates. */
 static void on_lead(struct bus_server *b, const struct bus_post *p)
 {
+    if (p->shard >= b->n_homes)
+        return;
     pthread_mutex_lock(&b->lock);
     sched_gate_set_lead(b->gates, p, pr_clock_now());
-    sched_rate_set_lead(b->rates, p->shard, b->n_shards, p->term);
+    sched_rate_set_lead(b->rates, p->shard, b->n_homes, p->term);
     pthread_mutex_unlock(&b->lock);
 }
 
-static void on_state(struct bus_server *b, const struct wire_shard_state *s)
+static void on_state(struct bus_server *b, const struct bus_post *p)
 {
-    struct wire_shard_state *mine = &b->shards[s->shard];
-    bool news = mine->leader != s->leader || mine->term != s->term || mine->admission != s->admission;
-    *mine = *s;
-    if (!s->leader) {
+    const struct wire_shard_state *s = &p->state;
+    bool news = sched_bus_shards_note(b, p);
+    if (!s->leader && s->shard < b->n_homes) {
         pthread_mutex_lock(&b->lock);
         sched_gate_set_end(b->gates, s->shard);
         sched_rate_set_end(b->rates, s->shard);
@@ -146,10 +149,17 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
         sched_bus_send_all(b, p);
         return;
     case BUS_POST_STATE:
-        on_state(b, &p->state);
+        on_state(b, p);
+        break;
+    case BUS_POST_REPLICA:
+        on_replica(b, p->shard);
+        break;
+    case BUS_POST_REPLICA_GONE:
+        p->state = (struct wire_shard_state){.shard = p->shard};
+        on_state(b, p);
         break;
     case BUS_POST_SHARDS:
-        b->n_shards = p->shard;
+        b->n_homes = p->shard;
         sched_gate_set_shards(b->gates, p->shard);
         break;
     case BUS_POST_OPEN:
@@ -169,6 +179,7 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
         on_gate_post(b, p);
         break;
     case BUS_POST_CONFIG:
+        sched_bus_shards_configure(b->shards, p->config);
         if (b->relay != NULL)
             sched_relay_configure(b->relay, p->config);
         pthread_mutex_lock(&b->lock);
@@ -231,8 +242,7 @@ int sched_bus_server_start(const struct bus_server_options *o, struct bus_server
     pthread_mutex_init(&b->lock, NULL);
     pr_map_init(&b->by_routing, o->boot_id);
     pr_map_init(&b->by_bulk, o->boot_id);
-    for (uint32_t s = 0; s < WIRE_SHARDS_MAX; s++)
-        b->shards[s].shard = b->closed[s].shard = s;
+    b->shards = sched_bus_shards_new(o->config);
     b->gates = sched_gate_set_new(o);
     b->rates = sched_rate_set_new(o->metrics);
     b->slot = ret;
@@ -257,6 +267,8 @@ bool sched_bus_server_alive(const struct bus_server *b, uint64_t max_age_ms)
     return pr_worker_alive(b->worker, max_age_ms);
 }
 
+bool sched_bus_server_has_old_lanes(const struct bus_server *b) { return b->old_lanes; }
+
 void sched_bus_server_stop(struct bus_server *b) { pr_worker_stop(b->worker); }
 
 void sched_bus_server_join(struct bus_server *b)
@@ -270,6 +282,7 @@ void sched_bus_server_join(struct bus_server *b)
     pr_map_fini(&b->by_bulk);
     sched_gate_set_free(b->gates);
     sched_rate_set_free(b->rates);
+    pr_free(b->shards);
     pthread_mutex_destroy(&b->lock);
     pr_free(b);
 }

@@ -2,6 +2,7 @@
  *
  *   bus_server.c  thread, sockets, timer, posts of the shards, views
  *   bus_lanes.c   registry of lanes: HELLO, new, silent and lost lanes
+ *   bus_shards.c  what lanes are told of shards, and shards of lanes
  *   bus_frames.c  incoming frames: checks and distribution */
 #ifndef PR_SCHEDULER_BUS_BUS_SERVER_INTERNAL_H
 #define PR_SCHEDULER_BUS_BUS_SERVER_INTERNAL_H
@@ -38,12 +39,12 @@ struct bus_server {
     uv_loop_t *loop;
     struct pr_bus *control, *bulk;
     uv_timer_t timer;
-    uint32_t n_shards;
+    uint32_t n_homes;
     struct gate_set *gates;
     struct rate_set *rates;
     struct relay *relay; /* NULL while it has no sockets */
-    struct wire_shard_state shards[WIRE_SHARDS_MAX];
-    struct wire_shard_state closed[WIRE_SHARDS_MAX]; /* states reported before `open` */
+    struct bus_shards *shards;
+    _Atomic bool old_lanes; /* some are below WIRE_LEVEL_PLACEMENT */
     uint32_t next_lane_id;
     pr_mono next_hello, next_version_log;
     bool open; /* shards accept posts */
@@ -58,15 +59,27 @@ static inline struct pr_slice bus_routing(const struct peer *p)
     return pr_slice(p->routing, p->routing_len);
 }
 
-/* bus_server.c; both take their arguments */
+/* bus_server.c; takes the post */
 void sched_bus_send_all(struct bus_server *b, struct bus_post *post);
+
+/* bus_shards.c */
+struct bus_shards *sched_bus_shards_new(const struct pr_config *config);
+void sched_bus_shards_configure(struct bus_shards *t, const struct pr_config *config);
+/* True: lanes should hear of it at once. */
+bool sched_bus_shards_note(struct bus_server *b, const struct bus_post *state);
+/* Call this when lanes have come or gone. */
+void sched_bus_shards_count_lanes(struct bus_server *b);
+/* Adds the shards to a HELLO_OK for that lane, which may be NULL; it borrows them until the next call. */
+void sched_bus_shards_describe(struct bus_server *b, const struct lane *to, struct wire_hello_ok *h);
+/* Takes the item. Answers in place of a replica that is not here. */
 void sched_bus_to_shard(struct bus_server *b, uint32_t shard, struct sched_shard_post *item);
+void sched_bus_tell_shard(struct bus_server *b, uint32_t shard, const struct lane *l, enum shard_post_kind kind);
+void sched_bus_tell_shards(struct bus_server *b, const struct lane *l, enum shard_post_kind kind);
 
 /* bus_lanes.c */
 void sched_bus_on_hello(struct bus_server *b, const struct peer *from, const struct wire_hello *h);
 void sched_bus_hello_ok(struct bus_server *b, const struct peer *to);
 void sched_bus_hello_ok_to_all(struct bus_server *b);
-void sched_bus_tell_shards(struct bus_server *b, const struct lane *l, enum shard_post_kind kind);
 struct lane *sched_bus_lane_by_id(struct bus_server *b, uint32_t lane_id);
 /* Counts the frame. True: earlier frames are missing, and the lane has been dropped */
 bool sched_bus_frames_lost(struct bus_server *b, struct lane *l, const struct sched_shard_post *item);

@@ -408,7 +408,7 @@ void sched_gate_set_end(struct gate_set *s, uint32_t shard)
 bool sched_gate_set_lane_up(struct gate_set *s, uint32_t shard, uint64_t term, const struct lane_facts *lane,
                             struct pr_now now)
 {
-    struct gate_server *g = s->gates[shard];
+    struct gate_server *g = shard < s->n_shards ? s->gates[shard] : NULL;
     if (g == NULL || sched_gate_epoch(g->gate) != term)
         return false;
     pr_free(pr_map_put(&g->lanes, holder_of(lane), pr_memdup(lane, sizeof *lane)));
@@ -496,7 +496,7 @@ void sched_gate_set_flush(struct gate_set *s, const char *destination, struct pr
 
 void sched_gate_set_post(struct gate_set *s, const struct bus_post *p, struct pr_now now, struct bus_post *out)
 {
-    struct gate_server *g = s->gates[p->shard];
+    struct gate_server *g = p->shard < s->n_shards ? s->gates[p->shard] : NULL;
     if (g == NULL || sched_gate_epoch(g->gate) != p->term)
         return;
     g->out = out;

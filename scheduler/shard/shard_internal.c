@@ -34,6 +34,8 @@ void sched_shard_tell_bus_state(struct shard *s)
         .queued = pr_fsm_counters(s->fsm)->messages,
         .window_bytes = s->shares.window_bytes,
     };
+    if (s->map != NULL)
+        p->key_owners = s->map->c.key_owners;
     s->o.to_bus(s->o.data, p);
 }
 

@@ -117,14 +117,17 @@ void sched_shard_on_follower(void *data)
 
 void sched_shard_lane_up(struct shard *s, const struct lane_facts *lane)
 {
-    struct lane_facts *old = pr_map_put(&s->lanes, lane->lane_id, pr_memdup(lane, sizeof *lane));
-    pr_assert(old == NULL);
+    if (pr_map_get(&s->lanes, lane->lane_id) != NULL)
+        return; /* it came while this replica started, which is then told of all lanes */
+    (void)pr_map_put(&s->lanes, lane->lane_id, pr_memdup(lane, sizeof *lane));
     if (s->leading && lane->role == WIRE_ROLE_DELIVERER)
         deliverer_up(s, lane);
 }
 
 void sched_shard_lane_down(struct shard *s, const struct lane_facts *lane)
 {
+    if (pr_map_get(&s->lanes, lane->lane_id) == NULL)
+        return;
     pr_free(pr_map_del(&s->lanes, lane->lane_id));
     if (lane->role == WIRE_ROLE_DELIVERER)
         sched_shard_member_down(s, lane);

@@ -30,6 +30,7 @@ struct lane_facts {
     uint64_t boot_id;
     uint32_t lane;
     uint32_t max_jobs;
+    uint32_t level; /* its feature level */
     bool fetches;
     bool explains; /* it answers asks_why of a demand */
     struct peer control;
@@ -73,8 +74,10 @@ void sched_shard_post_free(struct sched_shard_post *p);
 
 enum bus_post_kind {
     BUS_POST_SEND,
-    BUS_POST_SHARDS, /* `shard` is the number of shards; sent before the first of them starts */
+    BUS_POST_SHARDS, /* `shard` is the number of homes; sent before the first replica starts */
     BUS_POST_OPEN, /* the shards are running: from now on they hear of lanes and get messages */
+    BUS_POST_REPLICA,      /* that of `shard` has started after OPEN and accepts posts */
+    BUS_POST_REPLICA_GONE, /* that of `shard` has stopped for good */
     BUS_POST_STATE,
     BUS_POST_LEAD,
     BUS_POST_CONFIG,
@@ -104,6 +107,7 @@ struct bus_post {
     enum bus_post_kind kind;
     struct pr_list out;            /* SEND: struct bus_out */
     struct wire_shard_state state; /* STATE */
+    struct wire_key_owners key_owners; /* STATE: by that shard's copy of the record */
     struct pr_config *config;      /* CONFIG: a reference */
     char *destination;             /* FLUSH: NULL for all; owned */
     /* LEAD: this node leads the shard from now on, so its gate starts. MEMBER: the record of a lane is committed, so

@@ -122,7 +122,7 @@ static const enum ing_answer answers[WIRE_ACK_NR] = {
     [WIRE_ACK_OK] = ING_ANSWER_OK,           [WIRE_ACK_NOT_LEADER] = ING_ANSWER_NOT_LEADER,
     [WIRE_ACK_BUSY] = ING_ANSWER_BUSY,       [WIRE_ACK_FULL] = ING_ANSWER_FULL,
     [WIRE_ACK_UNKNOWN] = ING_ANSWER_UNKNOWN, [WIRE_ACK_INVALID] = ING_ANSWER_INVALID,
-    [WIRE_ACK_TAKEN] = ING_ANSWER_TAKEN,
+    [WIRE_ACK_TAKEN] = ING_ANSWER_TAKEN,     [WIRE_ACK_ELSEWHERE] = ING_ANSWER_BUSY,
 };
 
 static void finish(struct upload *u, enum ing_fate verdict, uint64_t msg_id)

@@ -48,7 +48,7 @@ static void to_bus(void *data, struct bus_post *post)
 static int to_shard(void *data, uint32_t shard, struct sched_shard_post *item)
 {
     struct node *n = data;
-    return n->shards[shard] == NULL || n->ending ? PR_ECLOSED : sched_shard_post(n->shards[shard], item);
+    return shard >= PR_ARRAY_LEN(n->shards) || n->shards[shard] == NULL || n->ending ? PR_ECLOSED : sched_shard_post(n->shards[shard], item);
 }
 
 static void on_fatal(void *data, const char *text)

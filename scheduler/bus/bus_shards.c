@@ -1,0 +1,140 @@
+/* What lanes are told of the shards, and the shards of lanes. This node has a replica of some shards only. Lanes below
+ * WIRE_LEVEL_PLACEMENT know only the homes, so they and the further shards never hear of each other. */
+#include "common/base/alloc.h"
+#include "common/wire/cluster.h"
+#include "common/wire/version.h"
+#include "scheduler/bus/bus_server_internal.h"
+
+enum { ADMISSION_RELUCTANT = 2 };
+
+struct bus_shards {
+    struct wire_shard_state of[WIRE_SHARDS_MAX], told[WIRE_SHARDS_MAX];
+    struct wire_shard_set led;
+    struct wire_key_owners key_owners; /* the newest that a replica has reported */
+    bool only_old_deliverers;
+    char zone[WIRE_ZONE_MAX + 1];
+};
+
+void sched_bus_shards_configure(struct bus_shards *t, const struct pr_config *config)
+{
+    const char *zone = config->cluster.zone;
+    for (size_t i = 0; zone == NULL && config->cluster.node != NULL && i < config->cluster.n_nodes; i++)
+        if (strcmp(config->cluster.nodes[i].name, config->cluster.node) == 0)
+            zone = config->cluster.nodes[i].zone;
+    (void)snprintf(t->zone, sizeof t->zone, "%s", zone == NULL ? "" : zone);
+}
+
+struct bus_shards *sched_bus_shards_new(const struct pr_config *config)
+{
+    struct bus_shards *t = pr_new(struct bus_shards);
+    for (uint32_t s = 0; s < WIRE_SHARDS_MAX; s++)
+        t->of[s].shard = s;
+    sched_bus_shards_configure(t, config);
+    return t;
+}
+
+bool sched_bus_shards_note(struct bus_server *b, const struct bus_post *state)
+{
+    struct bus_shards *t = b->shards;
+    const struct wire_shard_state *s = &state->state, was = t->of[s->shard];
+    bool keys_move = state->key_owners.since > t->key_owners.since;
+    if (keys_move)
+        t->key_owners = state->key_owners;
+    t->of[s->shard] = *s;
+    (s->leader ? pr_wire_shards_add : pr_wire_shards_remove)(&t->led, s->shard);
+    return keys_move || was.leader != s->leader || was.term != s->term || was.admission != s->admission ||
+           was.closed != s->closed;
+}
+
+static bool is_old(const struct lane *l) { return l->facts.level < WIRE_LEVEL_PLACEMENT; }
+
+void sched_bus_shards_count_lanes(struct bus_server *b)
+{
+    size_t it = 0, old[WIRE_ROLE_NR] = {0}, deliverers = 0;
+    for (const struct lane *l; (l = pr_map_next(&b->by_routing, &it, NULL)) != NULL;) {
+        old[l->facts.role] += is_old(l);
+        deliverers += l->facts.role == WIRE_ROLE_DELIVERER;
+    }
+    b->old_lanes = old[WIRE_ROLE_INGRESS] + old[WIRE_ROLE_DELIVERER] > 0;
+    b->shards->only_old_deliverers = deliverers > 0 && old[WIRE_ROLE_DELIVERER] == deliverers;
+}
+
+/* Until the shards accept posts, no lane is told that they lead. Otherwise messages for them would be lost, and the
+ * senders would wait for an answer until they time out. */
+void sched_bus_shards_describe(struct bus_server *b, const struct lane *to, struct wire_hello_ok *h)
+{
+    struct bus_shards *t = b->shards;
+    bool old = to == NULL || is_old(to);
+    h->shards = t->told;
+    h->n_shards = b->n_homes;
+    for (uint32_t s = 0; s < b->n_homes; s++) {
+        t->told[s] = b->open ? t->of[s] : (struct wire_shard_state){.shard = s};
+        if (old && t->told[s].closed)
+            t->told[s].admission = PR_MAX(t->told[s].admission, (uint8_t)ADMISSION_RELUCTANT);
+    }
+    if (old || !b->open)
+        return;
+    h->zone = pr_slice_str(t->zone);
+    h->key_owners = t->key_owners;
+    h->further = t->told + b->n_homes;
+    for (uint32_t s = b->n_homes; (s = pr_wire_shards_next(&t->led, s)) < WIRE_SHARDS_MAX; s++) {
+        struct wire_shard_state *x = &h->further[h->n_further++];
+        *x = t->of[s];
+        if (t->only_old_deliverers) /* nobody would send its mail, so it is the last choice */
+            x->admission = PR_MAX(x->admission, (uint8_t)ADMISSION_RELUCTANT);
+    }
+}
+
+/* ---- posts to shards ---- */
+
+/* As a follower does. Other frames get no answer from one. */
+static void answer_for_absent(struct bus_server *b, uint32_t shard, struct sched_shard_post *item)
+{
+    const struct wire_msg *m = &item->msg;
+    struct wire_msg answer = {.type = WIRE_NONE};
+    if (m->type == WIRE_ENQUEUE) {
+        struct wire_enqueue_ack_item *acks = pr_arena_alloc(&item->arena, m->enqueue.n * sizeof *acks);
+        for (size_t i = 0; i < m->enqueue.n; i++)
+            acks[i] = (struct wire_enqueue_ack_item){m->enqueue.items[i].token, WIRE_ACK_NOT_LEADER, 0};
+        answer = (struct wire_msg){.type = WIRE_ENQUEUE_ACK, .enqueue_ack = {shard, 0, acks, m->enqueue.n}};
+    } else if (m->type == WIRE_PART) {
+        answer.type = WIRE_PART_ACK;
+        answer.part_ack =
+            (struct wire_part_ack){shard, m->part.token, m->part.body_id, m->part.seq, WIRE_ACK_NOT_LEADER};
+    } else if (m->type == WIRE_BODY_GET) {
+        const struct wire_body_get *g = &m->body_get;
+        answer.type = WIRE_BODY_CHUNK;
+        answer.body_chunk =
+            (struct wire_body_chunk){.shard = shard, .msg_id = g->msg_id, .body_id = g->body_id, .seq = g->seq};
+    } else {
+        return;
+    }
+    struct bus_post *post = sched_bus_post_new(BUS_POST_SEND);
+    sched_bus_post_add(post, &item->from, &answer);
+    sched_bus_send_all(b, post);
+}
+
+void sched_bus_to_shard(struct bus_server *b, uint32_t shard, struct sched_shard_post *item)
+{
+    if (b->open && shard < WIRE_SHARDS_MAX && b->o.to_shard(b->o.data, shard, item) == 0)
+        return;
+    if (item->kind == SHARD_POST_MSG)
+        answer_for_absent(b, shard, item);
+    sched_shard_post_free(item);
+}
+
+void sched_bus_tell_shard(struct bus_server *b, uint32_t shard, const struct lane *l, enum shard_post_kind kind)
+{
+    if (shard >= b->n_homes && is_old(l))
+        return;
+    struct sched_shard_post *item = pr_new(struct sched_shard_post);
+    item->kind = kind;
+    item->lane = l->facts;
+    sched_bus_to_shard(b, shard, item);
+}
+
+void sched_bus_tell_shards(struct bus_server *b, const struct lane *l, enum shard_post_kind kind)
+{
+    for (uint32_t s = 0; s < WIRE_SHARDS_MAX; s++)
+        sched_bus_tell_shard(b, s, l, kind);
+}
