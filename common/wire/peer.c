@@ -59,12 +59,25 @@ static void put_grant(struct pr_arena *arena, const struct quota_grant *g, Postr
     }
 }
 
+static void put_write(const struct wire_peer_write *w, Postrider__PeerWrite *p)
+{
+    *p = (Postrider__PeerWrite){p->base,   w->origin, w->boot_id,  w->serial,
+                                w->oldest, w->term,   w->any_term, pb_from(w->entry)};
+}
+
+static void put_written(const struct wire_peer_written *w, Postrider__PeerWritten *p)
+{
+    *p = (Postrider__PeerWritten){p->base, w->origin, w->boot_id, w->serial, w->shard, w->term, w->outcome, w->index};
+}
+
 void pr_wire_peer_encode(const struct wire_peer_msg *m, struct pr_buf *out)
 {
     Postrider__PeerFrame frame = POSTRIDER__PEER_FRAME__INIT;
     Postrider__PeerClock clock = POSTRIDER__PEER_CLOCK__INIT;
     Postrider__QuotaAsk ask = POSTRIDER__QUOTA_ASK__INIT;
     Postrider__QuotaGrant grant = POSTRIDER__QUOTA_GRANT__INIT;
+    Postrider__PeerWrite write = POSTRIDER__PEER_WRITE__INIT;
+    Postrider__PeerWritten written = POSTRIDER__PEER_WRITTEN__INIT;
     struct pr_arena arena = {0};
     if (m->level < WIRE_LEVEL_TYPED_FRAMES) {
         pr_wire_peer_legacy_encode(m, out);
@@ -87,6 +100,16 @@ void pr_wire_peer_encode(const struct wire_peer_msg *m, struct pr_buf *out)
         frame.body_case = POSTRIDER__PEER_FRAME__BODY_QUOTA_GRANT;
         frame.quota_grant = &grant;
         put_grant(&arena, &m->grant, &grant);
+        break;
+    case WIRE_PEER_WRITE:
+        frame.body_case = POSTRIDER__PEER_FRAME__BODY_WRITE;
+        frame.write = &write;
+        put_write(&m->write, &write);
+        break;
+    case WIRE_PEER_WRITTEN:
+        frame.body_case = POSTRIDER__PEER_FRAME__BODY_WRITTEN;
+        frame.written = &written;
+        put_written(&m->written, &written);
         break;
     }
     pr_wire_pack(&frame.base, out);
@@ -123,6 +146,22 @@ static void get_grant(struct pr_arena *arena, const Postrider__QuotaGrant *p, st
         (struct quota_grant){p->keeper, p->epoch, p->shard, p->session, p->seq, items, p->n_items, {p->asked_ms}};
 }
 
+static void get_write(const Postrider__PeerWrite *p, struct wire_peer_msg *m)
+{
+    m->type = WIRE_PEER_WRITE;
+    m->write =
+        (struct wire_peer_write){p->origin, p->boot_id, p->serial, p->oldest, p->term, p->any_term, pb_slice(p->entry)};
+}
+
+static int get_written(const Postrider__PeerWritten *p, struct wire_peer_msg *m)
+{
+    WIRE_CHECK(p->outcome < WIRE_WRITTEN_NR, PR_EVERSION);
+    m->type = WIRE_PEER_WRITTEN;
+    m->written = (struct wire_peer_written){
+        p->origin, p->boot_id, p->serial, p->shard, p->term, (enum wire_written_outcome)p->outcome, p->index};
+    return 0;
+}
+
 /* An item of two octets takes a hundred when it is decoded. */
 static void *bounded_alloc(void *arena, size_t size)
 {
@@ -140,6 +179,10 @@ static int decode(struct pr_slice frame, struct pr_arena *arena, struct wire_pee
         m->clock = (struct wire_peer_clock){{p->clock->wall_ms}, p->clock->lacks_rows};
     else if (p->body_case == POSTRIDER__PEER_FRAME__BODY_QUOTA_GRANT)
         get_grant(arena, p->quota_grant, m);
+    else if (p->body_case == POSTRIDER__PEER_FRAME__BODY_WRITE)
+        get_write(p->write, m);
+    else if (p->body_case == POSTRIDER__PEER_FRAME__BODY_WRITTEN)
+        return get_written(p->written, m);
     else
         return p->body_case == POSTRIDER__PEER_FRAME__BODY_QUOTA_ASK ? get_ask(arena, p->quota_ask, m) : PR_EVERSION;
     return 0;

@@ -11,11 +11,38 @@
 #include "common/mail/quota.h"
 #include "common/wire/version.h"
 
-enum wire_peer_type { WIRE_PEER_CLOCK, WIRE_PEER_QUOTA_ASK, WIRE_PEER_QUOTA_GRANT };
+enum wire_peer_type { WIRE_PEER_CLOCK, WIRE_PEER_QUOTA_ASK, WIRE_PEER_QUOTA_GRANT, WIRE_PEER_WRITE, WIRE_PEER_WRITTEN };
 
 struct wire_peer_clock {
     pr_wall wall;
     bool lacks_rows; /* the sender's node cannot read one of its replicas */
+};
+
+/* A command for the leader of a shard, and its answer (scheduler/shard/writes.h). From WIRE_LEVEL_PLACEMENT on. */
+struct wire_peer_write {
+    uint64_t origin; /* if it is relayed: the member that it came from */
+    uint64_t boot_id, serial;
+    uint64_t oldest; /* the lowest serial for this shard that the sender still waits for */
+    uint64_t term;   /* it must not be committed in another one, unless any_term is set */
+    bool any_term;
+    struct pr_slice entry; /* a log entry with one command */
+};
+
+enum wire_written_outcome {
+    WIRE_WRITTEN_OK,
+    WIRE_WRITTEN_OTHER_TERM,
+    WIRE_WRITTEN_NOT_LEADER,
+    WIRE_WRITTEN_TOO_NEW,
+    WIRE_WRITTEN_TOO_BIG,
+    WIRE_WRITTEN_INVALID,
+    WIRE_WRITTEN_NR,
+};
+struct wire_peer_written {
+    uint64_t origin, boot_id, serial;
+    uint32_t shard;
+    uint64_t term;
+    enum wire_written_outcome outcome;
+    uint64_t index;
 };
 
 struct wire_peer_msg {
@@ -26,6 +53,8 @@ struct wire_peer_msg {
         struct wire_peer_clock clock;
         struct quota_ask ask;
         struct quota_grant grant;
+        struct wire_peer_write write;
+        struct wire_peer_written written;
     };
 };
 

@@ -20,6 +20,7 @@
 #include "scheduler/member/join.h"
 #include "scheduler/member/peer_lanes.h"
 #include "scheduler/shard/replicas.h"
+#include "scheduler/shard/writes.h"
 
 struct node {
     struct pr_daemon *daemon;
@@ -31,6 +32,7 @@ struct node {
     struct pr_bus_ctx *bus_ctx;
     struct bus_server *_Atomic bus;
     struct replicas replicas;
+    struct writes *_Atomic writes; /* NULL until the shards start */
     pthread_mutex_t lock;
     _Atomic uint32_t shards_expected; /* 0 until the number is known */
     /* For a node in a cluster; NULL without one. */
@@ -112,6 +114,9 @@ void sched_node_sample_flow(struct node *n);
 /* context.c: the compiled rules for replies, by which the API tells classes of failure. They are compiled when they are first needed, and
  * again after a reload. Returns a reference. Thread: any. */
 struct pr_replies *sched_api_rules(struct node *n);
+
+/* node_writes.c: sets n->writes, once the node has its place. */
+void sched_node_writes_start(struct node *n);
 
 /* books.c: fills the node's stop_book and silence_book from its own replicas of all shards. Thread: the main one. */
 void sched_node_books_update(struct node *n);

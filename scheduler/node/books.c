@@ -18,8 +18,8 @@ static void note_stops(struct node *n, enum suspension_of of)
 {
     struct suspensions stops = {.of = of, .now_ms = pr_clock_now().wall.ms};
     uint64_t unread = 0;
-    for (uint32_t s = 0; s < n->replicas.end; s++)
-        if (!has_state(n, s) || sched_api_suspensions_add(n, s, &stops) != 0)
+    for (uint32_t s = 0; s < n->replicas.homes; s++)
+        if (sched_replicas_has(&n->replicas, s) && (!has_state(n, s) || sched_api_suspensions_add(n, s, &stops) != 0))
             unread |= 1ULL << s;
     sched_stop_book_set(n->stops, &stops, unread);
 }
@@ -27,7 +27,7 @@ static void note_stops(struct node *n, enum suspension_of of)
 static void note_silences(struct node *n)
 {
     struct silences l = {.map = {0}};
-    for (uint32_t s = 0; s < n->replicas.end; s++)
+    REPLICAS_EACH (s, &n->replicas)
         (void)!sched_silences_read(&l, sched_shard_stage(n->replicas.of[s]), sched_shard_ahead_ms(n->replicas.of[s]));
     sched_silence_book_set(n->silences, &l, pr_clock_now().wall.ms, n->config->delivery.blocked_after_ms);
     sched_silences_fini(&l);

@@ -218,6 +218,7 @@ static void on_news(uv_async_t *a)
 static void release(struct node *n)
 {
     struct bus_server *bus = atomic_load(&n->bus);
+    sched_writes_close(n->writes);
     pr_http_stop(n->dashboard);
     pr_http_stop(n->http);
     sched_consumers_stop(n->consumers);
@@ -228,6 +229,7 @@ static void release(struct node *n)
         sched_bus_server_join(bus);
     }
     sched_node_group_free(n);
+    sched_writes_free(n->writes);
     pr_bus_ctx_free(n->bus_ctx);
     uv_close((uv_handle_t *)&n->fatal, NULL);
     uv_close((uv_handle_t *)&n->news, NULL);

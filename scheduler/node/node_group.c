@@ -256,6 +256,7 @@ static int start_shard(struct node *n, uint32_t id, struct cluster_map *founding
         .sources = n->sources,
         .stops = n->stops,
         .silences = n->silences,
+        .writes = n->writes,
         .node_id = pr_slice_str(n->node_id),
         .dir = dir,
         .raft_id = n->identity.id,
@@ -352,6 +353,7 @@ int sched_node_group_serve(struct node *n)
     atomic_store(&n->shards_expected, shards);
     pr_metrics_show(n->metrics, "shard", shards);
     tell_bus(n, BUS_POST_SHARDS, shards);
+    sched_node_writes_start(n);
     int rc = start_shards(n, shards, founding);
     sched_cluster_map_unref(founding);
     if (rc == 0 && !n->identity.started) {

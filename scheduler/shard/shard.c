@@ -200,6 +200,8 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
         case SHARD_POST_QUOTA:
             sched_shard_on_peer_msg(s, 0, pr_buf_slice(&p->quota));
             break;
+        case SHARD_POST_WAKE:
+            break;
         case SHARD_POST_LEAVE:
             sched_shard_leave(s);
             break;

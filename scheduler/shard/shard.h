@@ -19,6 +19,7 @@
 #include "scheduler/state/history.h"
 
 struct shard;
+struct writes;
 
 struct shard_options {
     uint32_t id;
@@ -30,6 +31,7 @@ struct shard_options {
     struct source_book *sources; /* NULL: all sources can be used */
     struct stop_book *stops;     /* NULL: nothing is suspended */
     struct silence_book *silences; /* NULL: all sources are wanted everywhere */
+    struct writes *writes;         /* see writes.h; NULL: the shard writes to no other */
     struct pr_slice node_id;
     const char *dir; /* of this shard */
     struct in_hand *in_hand; /* taken; NULL: work is not recorded; see in_hand.h */

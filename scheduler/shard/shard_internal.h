@@ -71,6 +71,7 @@ struct shard {
     struct shard_unread *unread;
     struct shard_walls *walls;
     struct shard_warmup *warmup;
+    struct shard_writes *writes;
 };
 
 void sched_shard_fatal(struct shard *s, const char *text);

@@ -9,6 +9,7 @@
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/shard_stats.h"
 #include "scheduler/shard/shard_takeover.h"
+#include "scheduler/shard/shard_writes.h"
 
 struct shard_raft {
     struct raft_link link, bulk;
@@ -99,10 +100,14 @@ void sched_shard_on_peer_msg(struct shard *s, uint64_t from, struct pr_slice fra
     struct wire_peer_msg m;
     if (pr_wire_peer_decode(frame, &s->turn, &m) != 0)
         return;
-    if (m.type == WIRE_PEER_CLOCK)
+    if (m.type == WIRE_PEER_CLOCK) {
+        sched_shard_walls_tell(s, from);
         sched_shard_walls_heard(s, from, &m.clock);
-    else
+    } else if (m.type == WIRE_PEER_WRITE || m.type == WIRE_PEER_WRITTEN) {
+        sched_shard_writes_heard(s, from, &m);
+    } else {
         sched_shard_quota_heard(s, from, &m);
+    }
 }
 
 void sched_shard_on_peer(struct shard *s, const struct pr_peer_frame *f)
@@ -113,11 +118,12 @@ void sched_shard_on_peer(struct shard *s, const struct pr_peer_frame *f)
         pr_raft_host_receive_bulk(s->raft, f->from, f->bytes);
         return;
     }
-    sched_shard_walls_tell(s, f->from); /* before the answer, so a candidate has the clocks of its voters before it leads */
-    if (pr_wire_is_peer_msg(f->bytes))
+    if (pr_wire_is_peer_msg(f->bytes)) {
         sched_shard_on_peer_msg(s, f->from, f->bytes);
-    else
-        pr_raft_host_receive(s->raft, f->from, f->bytes);
+        return;
+    }
+    sched_shard_walls_tell(s, f->from); /* before the answer, so a candidate has the clocks of its voters before it leads */
+    pr_raft_host_receive(s->raft, f->from, f->bytes);
 }
 
 static void init(struct shard *s)

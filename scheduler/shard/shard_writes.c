@@ -1,0 +1,200 @@
+/* A replica that does not lead passes a write on to the leader, once. The answer takes the same way back, addressed to
+ * shard 0, because every node has that.
+ *
+ * A write is valid for one term, so the leader's memory is enough to recognise repeats. Each write names the oldest one
+ * that its sender still waits for: the leader forgets those before it, and ignores them if they come late. */
+#include "scheduler/shard/shard_writes.h"
+
+#include "common/base/alloc.h"
+#include "scheduler/shard/reports/shard_events.h"
+#include "scheduler/shard/shard_parts.h"
+#include "scheduler/shard/writes.h"
+
+enum { HERE = 0 };
+
+struct taken {
+    struct wire_peer_written answer;
+    uint64_t from;
+    struct admin_request *request; /* a reference; NULL: it is answered */
+};
+
+struct sender {
+    uint64_t boot_id, oldest;
+    SHARD_ARRAY(struct taken) taken;
+};
+
+struct shard_writes {
+    struct pr_map senders; /* by member */
+    size_t open;           /* requests */
+};
+
+static uint64_t self(const struct shard *s) { return pr_wire_member_of(s->o.raft_id); }
+
+static void send_to(struct shard *s, uint64_t member, uint32_t shard, struct wire_peer_msg *m)
+{
+    struct pr_buf frame = {0};
+    m->level = WIRE_LEVEL_PLACEMENT;
+    pr_wire_peer_encode(m, &frame);
+    s->o.to_peer(s->o.data, member, PR_PEER_RAFT, shard, pr_buf_slice(&frame));
+    pr_buf_fini(&frame);
+}
+
+static void answer(struct shard *s, uint64_t from, const struct wire_peer_written *a)
+{
+    if (a->origin == self(s))
+        sched_writes_answered(s->o.writes, a);
+    else
+        send_to(s, from, 0, &(struct wire_peer_msg){.type = WIRE_PEER_WRITTEN, .written = *a});
+}
+
+static void drop(struct shard *s, struct sender *x, size_t i)
+{
+    s->writes->open -= x->taken.items[i].request != NULL;
+    sched_admin_request_unref(x->taken.items[i].request);
+    x->taken.items[i] = x->taken.items[--x->taken.n];
+}
+
+static struct sender *sender_of(struct shard *s, const struct wire_peer_write *m)
+{
+    struct sender *x = pr_map_get(&s->writes->senders, m->origin);
+    if (x == NULL) {
+        x = pr_new(struct sender);
+        (void)pr_map_put(&s->writes->senders, m->origin, x);
+    }
+    bool restarted = x->boot_id != m->boot_id;
+    x->boot_id = m->boot_id;
+    x->oldest = restarted ? m->oldest : PR_MAX(x->oldest, m->oldest);
+    for (size_t i = x->taken.n; i-- > 0;)
+        if (restarted || x->taken.items[i].answer.serial < x->oldest)
+            drop(s, x, i);
+    return x;
+}
+
+static struct admin_request *propose(struct shard *s, struct pr_slice entry)
+{
+    struct admin_request *r = sched_admin_request_new(ADMIN_WRITE);
+    struct cmd *c = pr_arena_zalloc(&r->edit_arena, sizeof *c);
+    struct cmd_reader reader;
+    bool found = false;
+    r->command = c;
+    if (pr_cmd_reader_init(&reader, pr_arena_dup(&r->edit_arena, entry)) == 0 &&
+        pr_cmd_reader_next(&reader, &r->edit_arena, c, &found) == 0 && found &&
+        (c->type == CMD_HEARD || c->type == CMD_EVENTS || c->type == CMD_GATE_PUT || c->type == CMD_GATE_DEL))
+        sched_shard_write(s, r);
+    else
+        sched_shard_admin_finish(r, PR_EPARSE);
+    return r;
+}
+
+static void take(struct shard *s, uint64_t from, const struct wire_peer_write *m, const struct wire_peer_written *a)
+{
+    struct sender *x = sender_of(s, m);
+    if (m->serial < x->oldest)
+        return;
+    for (size_t i = 0; i < x->taken.n; i++) {
+        struct taken *t = &x->taken.items[i];
+        if (t->answer.serial != m->serial)
+            continue;
+        t->from = from;
+        if (t->request == NULL)
+            answer(s, from, &t->answer);
+        return;
+    }
+    struct admin_request *r = propose(s, m->entry);
+    *SHARD_APPEND(x->taken) = (struct taken){*a, from, r};
+    s->writes->open++;
+}
+
+static void write_came(struct shard *s, uint64_t from, struct wire_peer_msg *m)
+{
+    uint64_t term;
+    uint64_t leader = s->raft == NULL ? 0 : pr_wire_member_of(pr_raft_host_leader(s->raft, &term));
+    struct wire_peer_write *w = &m->write;
+    if (!m->relayed)
+        w->origin = from == HERE ? self(s) : from;
+    struct wire_peer_written a = {.origin = w->origin, .boot_id = w->boot_id, .serial = w->serial, .shard = s->o.id};
+    if (s->leading) {
+        a.term = s->term;
+        a.outcome = WIRE_WRITTEN_OTHER_TERM;
+        if (w->any_term || w->term == s->term)
+            take(s, from, w, &a);
+        else
+            answer(s, from, &a);
+    } else if (from == HERE && !sched_shard_may_use(s, WIRE_LEVEL_PLACEMENT)) {
+        a.outcome = WIRE_WRITTEN_NOT_LEADER;
+        answer(s, from, &a);
+    } else if (!m->relayed && leader != 0 && leader != self(s)) {
+        m->relayed = true;
+        send_to(s, leader, s->o.id, m);
+    }
+}
+
+void sched_shard_writes_heard(struct shard *s, uint64_t from, struct wire_peer_msg *m)
+{
+    if (m->type == WIRE_PEER_WRITE)
+        write_came(s, from, m);
+    else
+        answer(s, m->written.origin, &m->written);
+}
+
+/* WIRE_WRITTEN_NR: a repeat may succeed. */
+static enum wire_written_outcome outcome_of(int status)
+{
+    switch (status) {
+    case 0:
+        return WIRE_WRITTEN_OK;
+    case PR_EVERSION:
+        return WIRE_WRITTEN_TOO_NEW;
+    case PR_ETOOBIG:
+        return WIRE_WRITTEN_TOO_BIG;
+    case PR_EPARSE:
+        return WIRE_WRITTEN_INVALID;
+    default:
+        return WIRE_WRITTEN_NR;
+    }
+}
+
+static void answer_finished(struct shard *s, struct sender *x)
+{
+    for (size_t i = x->taken.n; i-- > 0;) {
+        struct taken *t = &x->taken.items[i];
+        if (t->request == NULL || !t->request->done)
+            continue;
+        t->answer.outcome = outcome_of(t->request->status);
+        if (t->answer.outcome == WIRE_WRITTEN_NR) {
+            drop(s, x, i);
+            continue;
+        }
+        t->answer.index = pr_fsm_applied(s->fsm);
+        sched_admin_request_unref(t->request);
+        t->request = NULL;
+        s->writes->open--;
+        answer(s, t->from, &t->answer);
+    }
+}
+
+static void turn(struct shard *s)
+{
+    size_t it = 0;
+    for (struct sender *x; s->writes->open > 0 && (x = pr_map_next(&s->writes->senders, &it, NULL)) != NULL;)
+        answer_finished(s, x);
+}
+
+static void begin(struct shard *s) { pr_map_init(&s->writes->senders, 0); }
+
+static void end(struct shard *s)
+{
+    size_t it = 0;
+    for (struct sender *x; (x = pr_map_next(&s->writes->senders, &it, NULL)) != NULL;) {
+        while (x->taken.n > 0)
+            drop(s, x, 0);
+        pr_free(x->taken.items);
+        pr_free(x);
+    }
+    pr_map_fini(&s->writes->senders);
+    begin(s);
+}
+
+const struct shard_part sched_shard_writes_part = {
+    SHARD_STATE(writes), .init = begin, .fini = end, .step_down = end, .turn = turn,
+};

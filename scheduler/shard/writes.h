@@ -1,0 +1,54 @@
+/* writes.h - commits a HEARD, EVENTS, GATE_PUT or GATE_DEL in any shard of the cluster, whichever node leads it.
+ *
+ * The command goes to the leader that the directory names, or through one of the shard's replicas, and is repeated
+ * until it is answered. A leader commits it once, and never after a later write of this node that began when it had
+ * ended. After a change of leader it may be committed a second time; a HEARD then has no effect.
+ *
+ * Owns: a copy of each command. Thread: any; a write belongs to one thread at a time.
+ * Errors: PR_ETIMEOUT, PR_ECLOSED: it may be committed all the same; PR_ENOTLEADER: another node leads, and the cluster
+ * is below WIRE_LEVEL_PLACEMENT; PR_EVERSION: a member is too old for the command; PR_ETOOBIG; PR_EPARSE. */
+#ifndef PR_SCHEDULER_SHARD_WRITES_H
+#define PR_SCHEDULER_SHARD_WRITES_H
+
+#include "common/wire/peer.h"
+#include "scheduler/shard/shard.h"
+
+struct write;
+
+/* As in shard_options. While `cluster` returns NULL, only to_shard is called. */
+struct writes_options {
+    uint64_t member;
+    uint64_t (*leader)(void *data, uint32_t shard); /* the member; 0: not known */
+    void (*to_peer)(void *data, uint64_t to, enum pr_peer_channel channel, uint32_t shard, struct pr_slice frame);
+    int (*to_shard)(void *data, uint32_t shard, struct sched_shard_post *item);
+    struct cluster_map *(*cluster)(void *data);
+    void *data;
+};
+struct writes *sched_writes_new(const struct writes_options *o);
+/* Ends all present and later writes with PR_ECLOSED. NULL is a no-op, here and below. */
+void sched_writes_close(struct writes *all);
+void sched_writes_free(struct writes *all);
+
+/* Waits for the answer; with timeout_ms 0 it sends the command once and returns. ret_index may be NULL; it gets an
+ * index of the shard's log at or after the command, so a replica that has applied it has the command. */
+PR_MUST_USE int sched_write(struct writes *all, uint32_t shard, const struct cmd *c, uint64_t timeout_ms,
+                            uint64_t *ret_index);
+
+/* The same in steps, for several writes at a time and for threads that must not wait. */
+struct write_wish {
+    uint32_t shard;
+    const struct cmd *command;
+    uint64_t timeout_ms;
+    const struct shard *wake; /* gets a turn when the answer has come; may be NULL */
+};
+struct write *sched_write_start(struct writes *all, const struct write_wish *wish);
+/* PR_EAGAIN: it is under way. Repeats are sent from here, so call it at least once a second. */
+PR_MUST_USE int sched_write_poll(struct write *w, uint64_t *ret_index);
+PR_MUST_USE int sched_write_wait(struct write *w, uint64_t *ret_index);
+/* At any time. */
+void sched_write_free(struct write *w);
+
+/* For shard_writes.c. */
+void sched_writes_answered(struct writes *all, const struct wire_peer_written *answer);
+
+#endif
