@@ -65,6 +65,7 @@ struct pr_http_request {
     struct pr_buf target, raw_path, path, tail, body;
     size_t seen; /* octets of the body received so far */
     size_t held; /* octets reserved by take_memory */
+    unsigned away; /* see pr_http_away */
     bool started, stranger, too_large, no_memory, answered;
 };
 
@@ -86,6 +87,13 @@ struct pr_slice pr_http_tail(const struct pr_http_request *r)
 struct pr_slice pr_http_target(const struct pr_http_request *r)
 {
     return pr_buf_slice(&r->target);
+}
+
+void pr_http_away(const struct pr_http_request *r, bool away)
+{
+    struct pr_http_request *ours = (struct pr_http_request *)(uintptr_t)r;
+    if ((away ? ours->away++ : --ours->away) == 0 && r->http->workers != NULL)
+        pr_http_workers_away(r->http->workers, away);
 }
 
 struct pr_slice pr_http_body(const struct pr_http_request *r)

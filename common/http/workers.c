@@ -6,12 +6,15 @@
 #include "common/base/alloc.h"
 #include "common/sys/thread.h"
 
+enum { AWAY_MAX = 256 }; /* as many as there are connections */
+
 struct http_workers {
     pthread_mutex_t lock;
     pthread_cond_t cond;
     struct pr_list jobs;
     bool stopping;
-    unsigned n;
+    unsigned n, limit;   /* threads; how many of them may be busy */
+    unsigned busy, away; /* of those that run a job */
     pthread_t threads[];
 };
 
@@ -20,7 +23,7 @@ static void *work(void *data)
     struct http_workers *w = data;
     (void)pthread_mutex_lock(&w->lock);
     for (;;) {
-        struct pr_list *first = pr_list_pop_front(&w->jobs);
+        struct pr_list *first = w->busy < w->limit || w->stopping ? pr_list_pop_front(&w->jobs) : NULL;
         if (first == NULL && w->stopping)
             break;
         if (first == NULL) {
@@ -29,11 +32,13 @@ static void *work(void *data)
         }
         struct http_job *job = pr_list_entry(first, struct http_job, link);
         job->late = w->stopping;
+        w->busy++;
         (void)pthread_mutex_unlock(&w->lock);
         struct MHD_Connection *connection = job->connection;
         job->run(job);
         MHD_resume_connection(connection); /* another thread may free the job from here on */
         (void)pthread_mutex_lock(&w->lock);
+        w->busy--;
     }
     (void)pthread_mutex_unlock(&w->lock);
     return NULL;
@@ -41,7 +46,8 @@ static void *work(void *data)
 
 struct http_workers *pr_http_workers_new(unsigned n)
 {
-    struct http_workers *w = pr_calloc(1, sizeof *w + n * sizeof w->threads[0]);
+    struct http_workers *w = pr_calloc(1, sizeof *w + (n + AWAY_MAX) * sizeof w->threads[0]);
+    w->limit = n;
     (void)pthread_mutex_init(&w->lock, NULL);
     (void)pthread_cond_init(&w->cond, NULL);
     pr_list_init(&w->jobs);
@@ -64,6 +70,17 @@ bool pr_http_workers_take(struct http_workers *w, struct http_job *job)
     }
     (void)pthread_mutex_unlock(&w->lock);
     return ok;
+}
+
+void pr_http_workers_away(struct http_workers *w, bool away)
+{
+    (void)pthread_mutex_lock(&w->lock);
+    w->away = away ? w->away + 1 : w->away - 1;
+    w->busy = away ? w->busy - 1 : w->busy + 1;
+    if (!w->stopping && w->n < w->limit + PR_MIN(w->away, (unsigned)AWAY_MAX) && pr_thread_start(&w->threads[w->n], NULL, work, w) == 0)
+        w->n++;
+    (void)pthread_cond_signal(&w->cond);
+    (void)pthread_mutex_unlock(&w->lock);
 }
 
 void pr_http_workers_stop(struct http_workers *w)

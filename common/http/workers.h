@@ -23,6 +23,12 @@ struct http_workers *pr_http_workers_new(unsigned n);
 /* Suspends the connection until the job has run. Call it on the thread that serves the connection. False: the workers
  * are stopping, and nothing was done. */
 bool pr_http_workers_take(struct http_workers *w, struct http_job *job);
+/* For a job: begins or ends a time in which its worker does not count, because another takes its place. */
+void pr_http_workers_away(struct http_workers *w, bool away);
+/* The same for a handler that runs on a worker and waits for another server, whose workers may all be waiting for this one. Calls
+ * come in pairs, which may overlap. */
+struct pr_http_request;
+void pr_http_away(const struct pr_http_request *r, bool away);
 /* Call it before the daemon stops. Returns when all jobs have run; jobs that had not started run with `late` set. NULL is a no-op. */
 void pr_http_workers_stop(struct http_workers *w);
 /* Call it after the daemon has stopped. */

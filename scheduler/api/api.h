@@ -45,6 +45,8 @@ bool sched_api_guard(void *data, const struct pr_http_request *req, const struct
 bool sched_api_waits(const struct pr_http_route *route);
 /* api_routes.c: does the route show or change the queue? */
 bool sched_api_is_of_queue(const struct pr_http_route *route);
+/* The last step of the guard. False after an error reply. */
+bool sched_api_begin(struct node *n, const struct pr_http_route *route, struct pr_http_response *out);
 /* Adds a header with the shards that the answer covers. Clients that ask all nodes can see from it whether a shard is
  * missing. */
 void sched_api_finish(void *data, const struct pr_http_route *route, struct pr_http_response *out);
@@ -131,8 +133,8 @@ bool sched_api_holds(const struct node *n, uint32_t shard);
 /* whereabouts.c: the member that leads the shard, as far as this node knows; 0: none, or there is no cluster. */
 uint64_t sched_api_leader_of(struct node *n, uint32_t shard);
 struct pr_bits sched_api_retired(struct node *n);
-/* For what needs a replica of each of the first `end` shards on this node. False after an error reply. */
-bool sched_api_has_all(struct node *n, uint32_t end, struct pr_http_response *out);
+/* True if this node has a replica with the shard's data; one that is being added may still be empty. */
+bool sched_api_can_read(struct node *n, uint32_t shard);
 /* The destination that the domain's mail shares with others; the caller frees it. Only the shards with such mail know it. NULL:
  * none, or none of them is held here. */
 char *sched_api_site_of(struct node *n, const char *domain);
@@ -215,12 +217,7 @@ int64_t sched_api_count_paused(struct node *n, const struct pr_config *c);
 /* problem_list.c: the problems of this node and of the processes connected to it, for /api/v1/status. Appends a JSON array. */
 void sched_api_write_problems(struct node *n, struct pr_buf *out);
 
-/* forward.c: forwards a request of the admin API to another node of the cluster, or to the trial sink. The calling
- * thread of the HTTP server waits for the answer. The caller must have been checked.
- * Sends the same request without its `node`, with the caller's token. */
-void sched_forward_to_node(struct node *n, const char *name, const struct pr_http_request *req,
-                           const struct sched_api_caller *c, struct pr_http_response *out);
-/* GET /api/v1/inbox, /api/v1/inbox/N */
+/* forward.c: GET /api/v1/inbox, /api/v1/inbox/N, which the trial sink answers. */
 void sched_api_inbox(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 
 /* dest_replies.c: the latest replies of a destination, from the memory of this node's shards. Thread: any but the

@@ -1,11 +1,14 @@
-/* GET /api/v1/balance: what has become of the recipients that were accepted, per tenant and in all. Any node answers, from its own replicas.
- * Each shard is read at one instant, and a recipient never leaves its shard, so the sums are exact while mail flows. */
+/* GET /api/v1/balance: what has become of the recipients that were accepted, per tenant and in all. Any node answers, from its own replicas
+ * and those of other nodes. Each shard is read at one instant, and a recipient never leaves its shard, so the sums are exact while mail
+ * flows. */
+#include <jansson.h>
 #include <stdlib.h>
 
 #include "common/base/array.h"
 #include "common/base/json.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/gather.h"
 
 struct account {
     struct pr_slice tenant;
@@ -17,7 +20,8 @@ struct books {
     struct pr_arena arena;
     struct account *items;
     size_t n, cap;
-    struct pr_buf shards;
+    struct pr_slice shards[WIRE_SHARDS_MAX]; /* JSON, in the arena */
+    struct pr_bits missing;
     uint64_t since_ms;
     bool on;
 };
@@ -37,9 +41,51 @@ static int read_shard(struct books *b, uint32_t id, struct stage *stage)
     PR_TRY(pr_events_mark(stage, EVENT_BY_NUMBER, head.first, &oldest));
     b->on = b->on && head.on;
     b->since_ms = PR_MAX(b->since_ms, head.since_ms);
-    pr_json(&b->shards, J_OBJECT(NULL, J_UINT("shard", id), J_UINT("first", head.first), J_UINT("next", head.next),
-                                 J_UINT("bytes", head.written - head.dropped), J_UINT("oldest_ms", oldest.time_ms)));
+    struct pr_buf text = {0};
+    pr_json(&text, J_OBJECT(NULL, J_UINT("shard", id), J_UINT("first", head.first), J_UINT("next", head.next),
+                            J_UINT("bytes", head.written - head.dropped), J_UINT("oldest_ms", oldest.time_ms)));
+    b->shards[id] = pr_arena_dup(&b->arena, pr_buf_slice(&text));
+    pr_buf_fini(&text);
     return 0;
+}
+
+static uint64_t count_of(const json_t *o, const char *key) { return (uint64_t)json_integer_value(json_object_get(o, key)); }
+
+/* Adds what another node has answered. */
+static void read_answer(struct books *b, const struct http_answer *answer)
+{
+    json_t *o = json_loadb(answer->body.ptr, answer->body.len, 0, NULL), *item;
+    size_t i;
+    if (o == NULL) {
+        pr_bits_add_all(&b->missing, &answer->shards);
+        return;
+    }
+    json_array_foreach(json_object_get(o, "tenants"), i, item) {
+        const struct event_balance balance = {.accepted = count_of(item, "accepted"), .delivered = count_of(item, "delivered"),
+                                              .bounced = count_of(item, "bounced"),   .expired = count_of(item, "expired"),
+                                              .deleted = count_of(item, "deleted"),   .waiting = count_of(item, "waiting")};
+        on_tenant(b, pr_slice_str(sched_api_text(item, "tenant")), &balance);
+        b->items[b->n - 1].difference = count_of(item, "difference");
+    }
+    json_array_foreach(json_object_get(o, "shards"), i, item) {
+        char *text = json_dumps(item, JSON_COMPACT);
+        b->shards[count_of(item, "shard") % WIRE_SHARDS_MAX] = pr_arena_dup(&b->arena, pr_slice_str(text));
+        pr_free(text);
+    }
+    b->on = b->on && json_is_true(json_object_get(o, "on"));
+    b->since_ms = PR_MAX(b->since_ms, count_of(o, "since_ms"));
+    json_decref(o);
+}
+
+static void ask_others(struct node *n, const struct pr_http_request *req, const struct pr_bits *shards, struct books *b)
+{
+    const struct gather_wish wish = {.shards = *shards, .target = PR_SLICE_LIT("/api/v1/balance"), .any_replica = true};
+    struct gathered g;
+    sched_gather_shards(n, req, &wish, &g);
+    b->missing = g.missing;
+    for (size_t i = 0; i < g.n; i++)
+        read_answer(b, &g.parts[i]->pending.answer);
+    sched_gather_fini(&g);
 }
 
 static int by_tenant(const void *a, const void *b) { return pr_slice_cmp(((const struct account *)a)->tenant, ((const struct account *)b)->tenant); }
@@ -81,8 +127,12 @@ static void write_books(struct books *b, struct pr_slice only, struct pr_buf *ou
     }
     pr_json(out, J_CLOSE_ARRAY);
     write_numbers(&all, out);
-    pr_json(out, J_BOOL("on", b->on), J_UINT("since_ms", b->since_ms), J_ARRAY("shards", J_RAW(NULL, pr_buf_slice(&b->shards))),
-            J_CLOSE_OBJECT, J_END_LINE);
+    pr_json(out, J_BOOL("on", b->on), J_UINT("since_ms", b->since_ms), J_OPEN_ARRAY("shards"));
+    for (size_t i = 0; i < WIRE_SHARDS_MAX; i++)
+        pr_json(out, J_IF(b->shards[i].len > 0, J_RAW(NULL, b->shards[i])));
+    pr_json(out, J_CLOSE_ARRAY);
+    sched_gather_write_shards("missing_shards", &b->missing, out);
+    pr_json(out, J_CLOSE_OBJECT, J_END_LINE);
 }
 
 void sched_api_balance(void *data, const struct pr_http_request *req, struct pr_http_response *out)
@@ -90,16 +140,26 @@ void sched_api_balance(void *data, const struct pr_http_request *req, struct pr_
     struct node *n = data;
     struct books b = {.on = true};
     int rc = 0;
+    struct pr_bits asked, covered = {0}, others = {0}, retired = sched_api_retired(n);
+    bool is_part = sched_gather_is_asked(req, &asked);
     uint32_t end = n->replicas.end;
-    if (!sched_api_has_log(n, out) || !sched_api_has_all(n, end, out))
+    if (!sched_api_has_log(n, out))
         return;
-    for (uint32_t i = 0; i < end && rc == 0; i++)
-        rc = read_shard(&b, i, sched_shard_stage(n->replicas.of[i]));
+    for (uint32_t i = 0; i < end && rc == 0; i++) {
+        if (pr_bits_has(&retired, i) || (is_part && !pr_bits_has(&asked, i)))
+            continue;
+        bool here = sched_api_can_read(n, i);
+        pr_bits_add(here ? &covered : &others, i);
+        rc = here ? read_shard(&b, i, sched_shard_stage(n->replicas.of[i])) : 0;
+    }
+    if (is_part)
+        sched_gather_say_covered(&covered, end, out);
+    else if (rc == 0)
+        ask_others(n, req, &others, &b);
     if (rc == 0)
         write_books(&b, pr_slice_str(pr_http_query(req, "tenant")), &out->body);
     else
         sched_api_error_reply(out, rc);
     pr_arena_fini(&b.arena);
-    pr_buf_fini(&b.shards);
     pr_free(b.items);
 }

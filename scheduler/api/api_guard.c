@@ -8,7 +8,7 @@
  * point to this machine (DNS rebinding).
  *
  * ?node=NAME forwards the request to another node of the cluster after the same checks, because a page may contact one
- * address only. */
+ * address only; node=* asks all. */
 #include <stdio.h>
 
 #include "common/base/alloc.h"
@@ -16,6 +16,7 @@
 #include "common/conf/parse/lost.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/gather.h"
 
 enum { REFUSALS_EVERY_MS = 1000 };
 
@@ -248,6 +249,21 @@ static bool refuse_query(const struct pr_http_request *req, const struct api_rig
     return true;
 }
 
+static bool refuse_misdirected(const struct node *n, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    const char *meant = pr_http_header(req, PR_HTTP_FOR_NODE);
+    if (meant == NULL || pr_slice_ieq_str(pr_slice_str(meant), n->node_id))
+        return false;
+    pr_http_error(out, 503, "wrong_node", "the admin address of %s leads to %s: give it one that other machines can reach", meant, n->node_id);
+    return true;
+}
+
+bool sched_api_begin(struct node *n, const struct pr_http_route *route, struct pr_http_response *out)
+{
+    out->kept = shards_held(n);
+    return !refuse_early(n, route, out);
+}
+
 bool sched_api_guard(void *data, const struct pr_http_request *req, const struct pr_http_route *route,
                      struct pr_http_response *out)
 {
@@ -261,28 +277,29 @@ bool sched_api_guard(void *data, const struct pr_http_request *req, const struct
     const char *node = pr_http_query(req, "node");
     if (!go_on)
         log_refusal(n, req, &c, out->status);
-    if (go_on && node != NULL && strcmp(node, n->node_id) != 0) {
-        sched_forward_to_node(n, node, req, &c, out);
-        go_on = false;
-    }
-    go_on = go_on && !refuse_query(req, right, out) && !refuse_early(n, route, out);
     sched_api_caller_fini(&c);
-    out->kept = shards_held(n);
-    return go_on;
+    if (!go_on || refuse_misdirected(n, req, out))
+        return false;
+    if (node == NULL || strcmp(node, n->node_id) == 0)
+        return !refuse_query(req, right, out) && sched_api_begin(n, route, out);
+    if (strcmp(node, "*") != 0)
+        sched_forward_to_node(n, node, req, out);
+    else if (right->content || route->handler == sched_api_event_stream)
+        pr_http_error(out, 400, "bad_query", "this cannot be asked of all nodes at once: name one");
+    else if (!refuse_query(req, right, out))
+        sched_gather_all(n, req, route, out);
+    return false;
 }
 
 /* Counts only shards that this node held during the whole request, because the answer may lack others. */
 void sched_api_finish(void *data, const struct pr_http_route *route, struct pr_http_response *out)
 {
     struct node *n = data;
-    if (!sched_api_is_of_queue(route) || sched_api_rights[route - sched_node_routes].role == API_OPEN)
+    if (!sched_api_is_of_queue(route) || sched_api_rights[route - sched_node_routes].role == API_OPEN || out->mark != NULL)
         return;
     struct pr_bits held = shards_held(n);
-    char text[PR_BITS_TEXT];
     pr_bits_keep(&held, &out->kept);
-    pr_bits_format(&held, text);
-    out->mark = "Postrider-Shards";
-    (void)snprintf(out->mark_value, sizeof out->mark_value, "%s/%u", text, n->replicas.end);
+    sched_gather_say_covered(&held, n->replicas.end, out);
 }
 
 bool sched_api_waits(const struct pr_http_route *route)

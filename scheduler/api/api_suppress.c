@@ -14,6 +14,7 @@
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/suppress_read.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/gather.h"
 #include "scheduler/events/position.h"
 
 enum {
@@ -364,11 +365,8 @@ static void pass_on(struct node *n, const struct pr_http_request *req, struct pr
     if (to == NULL || pr_http_header(req, "X-Postrider-By") != NULL) {
         sched_api_error_reply(out, PR_ENOTLEADER);
     } else {
-        struct sched_api_caller caller;
         char *name = pr_strndup(to->name.ptr, to->name.len);
-        sched_api_caller(n, req, &caller);
-        sched_forward_to_node(n, name, req, &caller, out);
-        sched_api_caller_fini(&caller);
+        sched_forward_to_node(n, name, req, out);
         pr_free(name);
     }
     sched_cluster_map_unref(map);

@@ -1,8 +1,11 @@
-#include "scheduler/api/api.h"
-
 #include "common/base/alloc.h"
-#include "common/net/client/call.h"
+#include "common/conf/member_admin.h"
+#include "common/http/workers.h"
 #include "common/sys/clock.h"
+#include "scheduler/api/api.h"
+#include "scheduler/api/gather.h"
+
+#define PASSED_ON "X-Postrider-Passed-On"
 
 /* Timeouts: a question can be repeated after a short time. An action may affect many messages, so it gets as long as on
  * the other node. */
@@ -17,27 +20,6 @@ static const char *static_type(struct pr_slice type)
         if (pr_slice_eq_str(type, known[i]))
             return known[i];
     return "application/octet-stream";
-}
-
-static void call(const struct pr_hostport *to, struct pr_http_call *c, const char *whom, struct pr_http_response *out)
-{
-    struct http_answer answer;
-    const char *why;
-    bool acts = pr_slice_eq_str(c->method, "POST");
-    c->to = PR_SOCKET_OURS(to);
-    c->deadline_ms = pr_clock_now().mono.ms + (acts ? ACT_MS : ASK_MS);
-    c->connect_ms = CONNECT_MS;
-    c->body_max = ANSWER_MAX;
-    int rc = pr_http_call(c, &answer, &why);
-    if (rc != 0) {
-        pr_http_error(out, rc == PR_ETIMEOUT ? 504 : 503, "no_answer", "%s does not answer%s", whom,
-                      rc == PR_ETIMEOUT && acts ? " in time: it may still do what was asked" : "");
-        return;
-    }
-    pr_buf_fini(&out->body);
-    out->body = answer.body;
-    out->status = answer.status;
-    out->content_type = static_type(pr_slice_str(answer.type));
 }
 
 /* Writes the target without its parameter `node`. */
@@ -56,45 +38,145 @@ static void strip(struct pr_slice target, struct pr_buf *out)
     }
 }
 
-void sched_forward_to_node(struct node *n, const char *name, const struct pr_http_request *req,
-                           const struct sched_api_caller *c, struct pr_http_response *out)
+static void refuse(struct forward *f, unsigned status, const char *code, const char *text)
+{
+    struct pr_http_response r = {0};
+    pr_http_error(&r, status, code, "%s %s", f->node, text);
+    f->pending.answer = (struct http_answer){.status = status, .type = "application/json", .body = r.body};
+}
+
+static char *copy_of(struct forward *f, const char *text) { return text == NULL ? NULL : pr_arena_cstr(&f->arena, pr_slice_str(text)); }
+
+/* Takes the headers. */
+static void call(struct forward *f, const struct pr_hostport *to, const struct pr_http_request *req, const struct forward_wish *w,
+                 struct pr_buf *headers)
+{
+    struct pr_buf target = {0};
+    bool same = w->method.len == 0;
+    if (same)
+        strip(pr_http_target(req), &target);
+    struct pr_http_call *c = &f->pending.call;
+    *c = (struct pr_http_call){.to = {copy_of(f, to->unix_path), copy_of(f, to->host), to->port, true},
+                               .method = same ? pr_http_method(req) : pr_arena_dup(&f->arena, w->method),
+                               .target = pr_arena_dup(&f->arena, same ? pr_buf_slice(&target) : w->target),
+                               .headers = pr_arena_dup(&f->arena, pr_buf_slice(headers)),
+                               .body = same ? pr_http_body(req) : pr_arena_dup(&f->arena, w->body),
+                               .connect_ms = CONNECT_MS,
+                               .body_max = ANSWER_MAX};
+    c->deadline_ms = pr_clock_now().mono.ms + (pr_slice_eq_str(c->method, "POST") ? ACT_MS : ASK_MS);
+    pr_buf_fini(&target);
+    pr_buf_fini(headers);
+    pr_http_call_start(&f->pending);
+}
+
+static void write_headers(struct node *n, const struct pr_http_request *req, const struct forward_wish *w, struct pr_buf *out)
+{
+    const char *token = pr_http_header(req, "Authorization");
+    struct sched_api_caller c;
+    sched_api_caller(n, req, &c);
+    if (token != NULL)
+        pr_buf_printf(out, "Authorization: %s\r\n", token);
+    else
+        pr_buf_printf(out, "X-Postrider-By: %.*s\r\n", PR_SLICE_ARG(pr_buf_slice(&c.who)));
+    pr_buf_printf(out, PR_HTTP_FOR_NODE ": %.*s\r\n%s", PR_SLICE_ARG(w->node), w->last ? PASSED_ON ": 1\r\n" : "");
+    sched_api_caller_fini(&c);
+}
+
+static bool is_listed(const struct pr_config *c, struct pr_slice name)
+{
+    bool listed = false;
+    for (size_t i = 0; i < c->cluster.n_listed; i++)
+        listed = listed || pr_slice_eq_str(name, c->cluster.listed[i].name);
+    return listed;
+}
+
+void sched_forward_start(struct forward *f, struct node *n, const struct pr_http_request *req, const struct forward_wish *w)
 {
     struct pr_config *config = sched_node_config(n);
-    const struct pr_conf_node *to = NULL;
-    struct pr_buf target = {0}, headers = {0};
-    const char *token = pr_http_header(req, "Authorization");
-    for (size_t i = 0; i < config->cluster.n_listed; i++)
-        if (strcmp(config->cluster.listed[i].name, name) == 0)
-            to = &config->cluster.listed[i];
-    strip(pr_http_target(req), &target);
-    if (token != NULL)
-        pr_buf_printf(&headers, "Authorization: %s\r\n", token);
-    else
-        pr_buf_printf(&headers, "X-Postrider-By: %.*s\r\n", PR_SLICE_ARG(pr_buf_slice(&c->who)));
-    struct pr_http_call x = {
-        .method = pr_http_method(req), .target = pr_buf_slice(&target), .headers = pr_buf_slice(&headers), .body = pr_http_body(req)};
-    if (to == NULL)
-        pr_http_error(out, 404, "no_such_node", "cluster.nodes has no node of this name");
-    else if (to->admin.host == NULL && to->admin.unix_path == NULL)
-        pr_http_error(out, 503, "no_admin", "cluster.nodes says no admin address of node %s", name);
-    else
-        call(&to->admin, &x, name, out);
-    pr_buf_fini(&target);
-    pr_buf_fini(&headers);
+    struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
+    const struct wire_member *m = map == NULL ? NULL : sched_cluster_by_name(&map->c, w->node);
+    struct pr_member_addresses given = {.name = w->node};
+    if (m != NULL)
+        given = (struct pr_member_addresses){m->name, m->admin, m->address};
+    struct pr_hostport to = pr_config_member_admin(config, &given, &f->arena);
+    struct pr_buf headers = {0};
+    f->node = pr_arena_cstr(&f->arena, w->node);
+    pr_http_away(req, true);
+    if (m == NULL && !is_listed(config, w->node)) {
+        refuse(f, 404, "no_such_node", "is no node of this cluster");
+    } else if (!pr_hostport_is_set(&to)) {
+        refuse(f, 503, "no_admin", "has no admin address in cluster.nodes");
+    } else {
+        write_headers(n, req, w, &headers);
+        call(f, &to, req, w, &headers);
+    }
+    sched_cluster_map_unref(map);
     pr_config_unref(config);
+}
+
+void sched_forward_wait(struct forward *f, const struct pr_http_request *req)
+{
+    pr_http_call_wait(&f->pending);
+    pr_http_away(req, false);
+    int rc = f->pending.rc;
+    bool acts = pr_slice_eq_str(f->pending.call.method, "POST");
+    f->reached = rc == 0 && f->pending.call.method.len > 0;
+    if (rc != 0)
+        refuse(f, rc == PR_ETIMEOUT ? 504 : 503, "no_answer",
+               rc == PR_ETIMEOUT && acts ? "does not answer in time: it may still do what was asked" : "does not answer");
+}
+
+void sched_forward_fini(struct forward *f)
+{
+    pr_buf_fini(&f->pending.answer.body);
+    pr_arena_fini(&f->arena);
+}
+
+static void answer_with(struct forward *f, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    struct http_answer *answer = &f->pending.answer;
+    sched_forward_wait(f, req);
+    pr_buf_fini(&out->body);
+    out->body = answer->body;
+    answer->body = (struct pr_buf){0};
+    out->status = answer->status;
+    out->content_type = static_type(pr_slice_str(answer->type));
+    if (answer->n_shards > 0)
+        sched_gather_say_covered(&answer->shards, answer->n_shards, out);
+    sched_forward_fini(f);
+}
+
+void sched_forward_to_node(struct node *n, const char *name, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    struct forward f = {0};
+    sched_forward_start(&f, n, req, &(struct forward_wish){.node = pr_slice_str(name)});
+    answer_with(&f, req, out);
+}
+
+void sched_forward_to_leader(struct node *n, uint32_t shard, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
+    const struct wire_member *m = map == NULL ? NULL : sched_cluster_by_id(&map->c, sched_api_leader_of(n, shard));
+    if (m == NULL || pr_slice_eq_str(m->name, n->node_id) || pr_http_header(req, PASSED_ON) != NULL) {
+        sched_api_say_leader(n, shard, out);
+    } else {
+        struct forward f = {0};
+        sched_forward_start(&f, n, req, &(struct forward_wish){.node = m->name, .last = true});
+        answer_with(&f, req, out);
+    }
+    sched_cluster_map_unref(map);
 }
 
 void sched_api_inbox(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct pr_config *config = sched_node_config(data);
-    struct pr_buf target = {0};
-    const struct pr_hostport *to = &config->admin.inbox;
-    strip(pr_http_target(req), &target);
-    struct pr_http_call x = {.method = PR_SLICE_LIT("GET"), .target = pr_buf_slice(&target)};
-    if (to->host == NULL && to->unix_path == NULL)
+    struct forward f = {.node = "the trial sink"};
+    if (pr_hostport_is_set(&config->admin.inbox)) {
+        pr_http_away(req, true);
+        call(&f, &config->admin.inbox, req, &(struct forward_wish){0}, &(struct pr_buf){0});
+        answer_with(&f, req, out);
+    } else {
         pr_http_error(out, 404, "no_inbox", "there is no trial sink: only `postrider dev` has one");
-    else
-        call(to, &x, "the trial sink", out);
-    pr_buf_fini(&target);
+    }
     pr_config_unref(config);
 }

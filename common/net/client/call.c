@@ -19,8 +19,7 @@ static int parse_status(struct pr_slice line, unsigned *ret)
     return PR_OK;
 }
 
-/* "5/4": shards 0 and 2 of 4 */
-static void parse_shards(struct pr_slice value, struct http_answer *r)
+void pr_http_answer_shards(struct pr_slice value, struct http_answer *r)
 {
     struct pr_slice of, mask = pr_slice_cut(pr_slice_trim(value), '/', &of);
     uint32_t n;
@@ -40,7 +39,7 @@ static int parse_head(struct http_parser *p, struct pr_slice head)
             line.len--;
         struct pr_slice value, name = pr_slice_cut(line, ':', &value);
         if (pr_slice_ieq_str(name, "postrider-shards"))
-            parse_shards(value, &p->answer);
+            pr_http_answer_shards(value, &p->answer);
         if (pr_slice_ieq_str(name, "content-type"))
             (void)snprintf(p->answer.type, sizeof p->answer.type, "%.*s", PR_SLICE_ARG(pr_slice_trim(value)));
         if (pr_slice_ieq_str(name, "transfer-encoding"))

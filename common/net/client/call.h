@@ -29,6 +29,9 @@ struct http_answer {
 /* The errors of socket.h; PR_EPARSE: not HTTP; PR_EVERSION: chunked; PR_ETOOBIG. */
 PR_MUST_USE int pr_http_call(const struct pr_http_call *c, struct http_answer *ret, const char **reterr_text);
 
+/* Takes the value of Postrider-Shards, if it is valid. "5/4": shards 0 and 2 of 4. */
+void pr_http_answer_shards(struct pr_slice value, struct http_answer *r);
+
 /* Parses an answer, which may arrive in pieces of any size. */
 struct http_parser {
     size_t body_max;

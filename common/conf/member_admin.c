@@ -1,0 +1,29 @@
+#include "common/conf/member_admin.h"
+
+#include "common/conf/parse/value.h"
+
+static struct pr_hostport parsed(struct pr_slice text, struct pr_arena *arena)
+{
+    struct pr_hostport at = {0};
+    struct conf_fault ignored = {0};
+    if (text.len > 0 && pr_conf_parse_hostport(text, arena, &at, &ignored) != 0)
+        at = (struct pr_hostport){0};
+    pr_conf_fault_fini(&ignored);
+    return at;
+}
+
+struct pr_hostport pr_config_member_admin(const struct pr_config *c, const struct pr_member_addresses *m,
+                                          struct pr_arena *arena)
+{
+    const struct pr_slice tcp = PR_SLICE_LIT("tcp://");
+    for (size_t i = 0; i < c->cluster.n_listed; i++)
+        if (pr_slice_eq_str(m->name, c->cluster.listed[i].name) && pr_hostport_is_set(&c->cluster.listed[i].admin))
+            return c->cluster.listed[i].admin;
+    struct pr_hostport at = parsed(m->admin, arena);
+    bool any = at.host != NULL && (strcmp(at.host, "0.0.0.0") == 0 || strcmp(at.host, "::") == 0);
+    if (any && pr_slice_starts(m->address, tcp)) {
+        struct pr_hostport bus = parsed(pr_slice_from(m->address, tcp.len), arena);
+        at.host = bus.host != NULL ? bus.host : at.host;
+    }
+    return at;
+}

@@ -1,0 +1,25 @@
+/* member_admin.h - where the admin API of a member of the cluster is, as seen from this machine.
+ *
+ * Borrows: the result is in the configuration or in the arena. Thread: any. Errors: none. */
+#ifndef PR_CONF_MEMBER_ADMIN_H
+#define PR_CONF_MEMBER_ADMIN_H
+
+#include "common/base/arena.h"
+#include "common/conf/config.h"
+
+/* What the cluster's record has of a member. */
+struct pr_member_addresses {
+    struct pr_slice name, admin, address;
+};
+
+static inline bool pr_hostport_is_set(const struct pr_hostport *at)
+{
+    return at->host != NULL || at->unix_path != NULL;
+}
+
+/* cluster.nodes has precedence. A member that listens on all addresses is reached at the host of its bus address.
+ * All zero: unknown. */
+struct pr_hostport pr_config_member_admin(const struct pr_config *c, const struct pr_member_addresses *m,
+                                          struct pr_arena *arena);
+
+#endif

@@ -1,0 +1,33 @@
+/* calls.h - requests to several of our own HTTP servers at once, each on a thread of its own, so that those that do not
+ * answer cost one timeout together.
+ *
+ * Borrows: what the call points to, until `wait` returns; the caller frees the answer's body. Thread: any that may
+ * block. Errors: those of pr_http_call, in `rc`. */
+#ifndef PR_HTTP_CALLS_H
+#define PR_HTTP_CALLS_H
+
+#include <pthread.h>
+
+#include "common/net/client/call.h"
+
+/* A node that gets this header with another name than its own refuses the request with 503. Addresses that nodes give
+ * for themselves may lead somewhere else from here, and that node must not be counted twice. */
+#define PR_HTTP_FOR_NODE "X-Postrider-For"
+
+struct pr_http_pending {
+    struct pr_http_call call;
+    int rc;
+    const char *why;
+    struct http_answer answer; /* all zero unless rc is 0 */
+
+    /* For calls.c. */
+    pthread_t thread;
+    bool running;
+};
+
+/* Set `call` first; the rest is zero. */
+void pr_http_call_start(struct pr_http_pending *p);
+/* A no-op if it was not started. */
+void pr_http_call_wait(struct pr_http_pending *p);
+
+#endif
