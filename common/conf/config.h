@@ -198,6 +198,7 @@ struct pr_config {
         char *keys; /* directory, see common/net/bus/keys.h; NULL: no CURVE */
         char *zone; /* NULL: none */
         uint64_t replace_after_ms, heal_after_ms; /* 0: never automatically */
+        uint64_t retire_after_ms;
         struct pr_conf_node *listed;
         size_t n_listed; /* 0: no `cluster` */
         /* The nodes to use, always set: the list, or one node made from `bus` and `admin`. */

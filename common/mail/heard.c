@@ -47,8 +47,10 @@ void pr_mail_heard_encode(const struct mail_heard *h, struct pr_buf *out)
     pr_buf_le64(out, h->until_ms);
     for (size_t i = 0; i < PR_ARRAY_LEN(texts); i++)
         pr_buf_len16(out, pr_slice_head(texts[i], MAIL_HEARD_TEXT_MAX));
-    if (h->orcpt.len > 0)
+    if (h->orcpt.len > 0 || h->former_shard != 0)
         pr_buf_len16(out, pr_slice_head(h->orcpt, MAIL_HEARD_TEXT_MAX));
+    if (h->former_shard != 0)
+        pr_buf_u8(out, h->former_shard);
     size_t len = out->len - at - 2;
     out->ptr[at] = (char)(len & 0xff);
     out->ptr[at + 1] = (char)(len >> 8);
@@ -76,6 +78,8 @@ int pr_mail_heard_next(struct pr_slice *in, struct mail_heard *ret)
             return PR_EPARSE;
     if (pr_get_len16(&item, &ret->orcpt) != 0)
         ret->orcpt = pr_slice(NULL, 0);
+    if (pr_get_u8(&item, &ret->former_shard) != 0)
+        ret->former_shard = 0;
     return ret->orcpt.len > MAIL_HEARD_TEXT_MAX ? PR_EPARSE : 0;
 }
 

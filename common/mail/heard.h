@@ -52,6 +52,7 @@ struct mail_heard {
     bool look_up; /* the leader takes recipient to message_id from the log, by msg_id, group and index; if the log has forgotten the
                    * message, they stay as the ingress has read them in a signed link */
     uint64_t msg_id; /* in the shard that logs the event; 0: none */
+    uint8_t former_shard; /* not 0: the message was in this shard, whose heir logs the event */
     uint32_t group, index;
     uint64_t time_ms;  /* when it happened; the leader puts its time in the place of 0 */
     uint64_t until_ms; /* the end of the suppression that it causes; 0: none */

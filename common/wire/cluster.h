@@ -49,8 +49,10 @@ enum wire_shard_life {
 /* Where a shard lives. Shard 0 lists no replicas, because every member has one. */
 struct wire_place {
     enum wire_shard_life life;
-    uint64_t since;  /* the revision that last changed its replicas */
-    uint64_t leader; /* the member that should lead it; 0: any */
+    bool sealed;         /* closed or retired, and its heir takes what is heard about its mail */
+    uint64_t life_since; /* the revision that last changed these two */
+    uint64_t since;      /* the revision that last changed its replicas */
+    uint64_t leader;     /* the member that should lead it; 0: any */
     struct wire_replica *replicas;
     size_t n;
     uint64_t *founders; /* the replicas that its group begins with; each of them creates it so */
@@ -78,6 +80,9 @@ static inline uint32_t pr_wire_shards_end(const struct wire_cluster *c)
 {
     return c->n_places > 0 ? (uint32_t)c->n_places : c->n_homes;
 }
+
+/* The shard that answers for a sealed one. It is a home, and homes never retire. */
+static inline uint32_t pr_wire_heir(uint32_t shard, uint32_t n_homes) { return shard % n_homes; }
 
 void pr_wire_cluster_encode(const struct wire_cluster *c, struct pr_buf *out);
 PR_MUST_USE int pr_wire_cluster_decode(struct pr_slice in, struct pr_arena *arena, struct wire_cluster *ret);

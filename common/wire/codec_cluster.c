@@ -31,6 +31,8 @@ static bool fits(pb_bytes b, size_t max)
 static void place_encode(struct pr_arena *arena, const struct wire_place *place, Postrider__ShardPlace *p)
 {
     p->life = place->life;
+    p->sealed = place->sealed;
+    p->life_since = place->life_since;
     p->since = place->since;
     p->leader = place->leader;
     p->n_replicas = place->n;
@@ -47,6 +49,8 @@ static int place_decode(struct pr_arena *arena, const Postrider__ShardPlace *p, 
 {
     WIRE_CHECK(p->life < WIRE_SHARD_LIFE_NR && p->n_replicas <= WIRE_REPLICAS_MAX && p->n_founders <= WIRE_REPLICAS_MAX, PR_EPARSE);
     *ret = (struct wire_place){.life = (enum wire_shard_life)p->life,
+                               .sealed = p->sealed,
+                               .life_since = p->life_since,
                                .since = p->since,
                                .leader = p->leader,
                                .replicas = pr_arena_alloc(arena, p->n_replicas * sizeof *ret->replicas),

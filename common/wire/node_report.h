@@ -22,7 +22,9 @@ struct wire_shard_report {
     uint64_t term;
     uint64_t revision; /* of the record that it has applied */
     uint64_t messages, bytes;
-    bool changing;                                          /* a change of its members is not committed yet */
+    bool old_lanes;            /* an ingress or deliverer is connected that knows only the homes */
+    bool may_seal, may_retire; /* scheduler/shard/shard_life.c */
+    bool changing;             /* a change of its members is not committed yet */
     struct wire_replica_report replicas[WIRE_REPLICAS_MAX]; /* of shard 0: the voters */
     size_t n;
 };

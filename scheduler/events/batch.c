@@ -50,7 +50,7 @@ static bool wants_tenant(const struct pr_conf_consumer *conf, struct pr_slice te
 static void add_key(uint32_t shard, const struct event *e, struct pr_buf *out)
 {
     char id[WIRE_QUEUE_ID_LEN + 1];
-    pr_wire_queue_id_format(shard, e->msg_id, id);
+    pr_wire_queue_id_format(pr_event_message_shard(e, shard), e->msg_id, id);
     pr_buf_len16(out, e->msg_id != 0 ? pr_slice_str(id) : e->recipient);
 }
 

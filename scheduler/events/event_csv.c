@@ -133,7 +133,7 @@ static void put_ours(uint32_t shard, const struct event *e, struct pr_buf *out)
     word_cell(out, pr_mail_event_names[e->kind]);
     cell(out, e->envelope->tenant);
     if (e->msg_id != 0)
-        pr_wire_queue_id_format(shard, e->msg_id, id);
+        pr_wire_queue_id_format(pr_event_message_shard(e, shard), e->msg_id, id);
     word_cell(out, id);
     if (e->msg_id != 0) {
         pr_buf_u64(out, e->group);

@@ -59,7 +59,7 @@ static void put_message(uint32_t shard, const struct event *e, struct pr_buf *ou
     pr_json(out, J_SLICE_IF("tenant", v->tenant), J_SLICE_IF("list", v->list));
     if (e->msg_id == 0)
         return;
-    pr_wire_queue_id_format(shard, e->msg_id, id);
+    pr_wire_queue_id_format(pr_event_message_shard(e, shard), e->msg_id, id);
     pr_json(out, J_SLICE("id", pr_slice(id, WIRE_QUEUE_ID_LEN)));
     size_t begin = pr_json_begin_string(out, "place");
     pr_buf_u64(out, e->group);

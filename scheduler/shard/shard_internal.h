@@ -55,6 +55,7 @@ struct shard {
     struct shard_flows *flows;
     struct shard_held *held;
     struct shard_jobs *jobs;
+    struct shard_life *life;
     struct shard_members *members;
     struct shard_notes *notes;
     struct shard_quotas *quotas;

@@ -8,6 +8,7 @@
 #include "scheduler/shard/shard_repeat.h"
 #include "scheduler/shard/shard_stats.h"
 
+/* clang-format off */
 const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_batch_part,
     &sched_shard_raft_part,
@@ -36,12 +37,14 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_members_part, /* starts the gate */
     &sched_shard_held_part,
     &sched_shard_sweep_part,
+    &sched_shard_life_part,
     &sched_shard_silences_part,
     &sched_shard_blocked_part,
     &sched_shard_enqueue_part,
     &sched_shard_results_part,
     NULL,
 };
+/* clang-format on */
 
 const struct sched_actions sched_shard_sched_actions = {
     .scan = sched_shard_scan,

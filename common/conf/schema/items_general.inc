@@ -69,6 +69,9 @@
     {.path = "cluster.heal_after", .type = CONF_DURATION, FIELD(cluster.heal_after_ms), .def = "15m", MS, .max = 30 * DAY,
      .help = "The replicas of a scheduler that has been silent for this long are rebuilt on the others, unless more than a third "
              "of the schedulers are silent. 0: never."},
+    {.path = "cluster.retire_after", .type = CONF_DURATION, FIELD(cluster.retire_after_ms), .def = "1d", MS, .min = SECOND, .max = 365 * DAY,
+     .help = "A shard that the cluster no longer needs is deleted when it has had no mail for this long, and its events are gone. "
+             "Below 10m, a request that is repeated with its Idempotency-Key may be queued twice."},
     {.path = "cluster.replace_after", .type = CONF_DURATION, FIELD(cluster.replace_after_ms), .def = "0", MS, .max = DAY,
      .help = "After this time a node that has lost its disk takes its old place automatically. The node must have asked for "
              "its place, and the member of that name must have been silent, for this long, and the other members must be a "

@@ -8,6 +8,7 @@
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_enqueue.h"
+#include "scheduler/shard/shard_life.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/storage/queue/event_read.h"
 
@@ -92,6 +93,8 @@ static int propose_heard(struct shard *s, const struct cmd_token *token, struct 
     struct mail_heard h;
     if (!sched_shard_may_use(s, WIRE_LEVEL_EVENTS))
         return PR_EVERSION;
+    if (sched_shard_is_sealed(s))
+        return PR_EAGAIN;
     while (items.len > 0 && pr_mail_heard_next(&items, &h) == 0) {
         if (h.look_up)
             look_up(s, &h);

@@ -11,6 +11,7 @@ struct event {
     uint64_t time_ms; /* of the commit; never less than that of the event before */
     enum mail_event kind;
     uint64_t msg_id; /* 0: it is about no message */
+    uint8_t former_shard; /* mail_heard.former_shard */
     uint32_t group, index;
     uint32_t attempt; /* attempts so far */
     uint64_t received_ms; /* 0 for one that was heard */
@@ -27,6 +28,9 @@ struct event {
     enum mail_cause cause;  /* suppressed */
     uint64_t heard_ms;      /* mail_heard.time_ms */
 };
+
+/* The shard in the id of its message. */
+static inline uint32_t pr_event_message_shard(const struct event *e, uint32_t logged_by) { return e->former_shard != 0 ? e->former_shard : logged_by; }
 
 struct event_head {
     bool on;
