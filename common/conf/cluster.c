@@ -62,6 +62,7 @@ void pr_conf_cluster_nodes(struct pr_config *c)
 {
     struct pr_arena *arena = &conf_impl(c)->arena;
     find_self(c);
+    c->cluster.on = c->cluster.n_listed > 0;
     c->cluster.nodes = c->cluster.listed;
     c->cluster.n_nodes = c->cluster.n_listed;
     for (size_t i = 0; i < c->cluster.n_listed; i++) {

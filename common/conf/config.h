@@ -155,6 +155,14 @@ struct pr_conf_node {
     struct pr_hostport admin; /* empty: unknown */
     char *key;          /* public CURVE key, Z85; NULL: the sockets of the node are not secured */
     char *zone;         /* NULL: none, or the node says it itself */
+    bool unlisted;      /* it is not in the file: our own node, or one that the cluster has told of */
+};
+
+/* A long-lived secret with which daemons of one role join by themselves. */
+struct pr_conf_join_secret {
+    char *name;
+    unsigned role; /* enum pr_role */
+    char *secret;
 };
 
 /* Roles for the admin API over TCP. */
@@ -200,8 +208,19 @@ struct pr_config {
         uint64_t replace_after_ms, heal_after_ms; /* 0: never automatically */
         uint64_t retire_after_ms;
         struct pr_conf_node *listed;
-        size_t n_listed; /* 0: no `cluster` */
-        /* The nodes to use, always set: the list, or one node made from `bus` and `admin`. */
+        size_t n_listed;
+        char *address; /* of our scheduler, if the list does not have it; NULL: none */
+        char **seeds, **founders;
+        size_t n_seeds, n_founders;
+        struct pr_conf_join_secret *secrets;
+        size_t n_secrets;
+        bool on; /* this machine belongs to a cluster: it has a list or seeds, or has joined */
+        /* From the files in `dir` (joined.h). */
+        char *dir;
+        unsigned joined; /* the roles that have joined with a token, one bit each */
+        char *token;     /* for the admin API of the other schedulers; NULL: none */
+        char *roster;    /* as it was at the load; NULL: none */
+        /* The nodes to use: the list, then the unlisted ones; without a cluster one node made from `bus` and `admin`. */
         struct pr_conf_node *nodes;
         size_t n_nodes;
         size_t self; /* our index in nodes; SIZE_MAX: this machine is none of them (an ingress or deliverer on its own machine) */

@@ -86,7 +86,7 @@ static void send_heartbeat(struct pr_link *l)
     if (s->role->heartbeat != NULL)
         s->role->heartbeat(s->data, l, &faults);
     const struct wire_msg m = {.type = WIRE_HEARTBEAT,
-                               .heartbeat = {l->sent, pr_buf_slice(&faults), pr_buf_slice(&problems)}};
+                               .heartbeat = {l->sent, pr_buf_slice(&faults), pr_buf_slice(&problems), {NULL, 0}}};
     if (!pr_link_send(l, false, &m, NULL))
         pr_link_lose(l, PR_LINK_DISCONNECTED);
     pr_buf_fini(&faults);

@@ -12,6 +12,9 @@ enum {
     WIRE_MEMBERS_MAX_UNPLACED = 16, /* below WIRE_LEVEL_PLACEMENT */
     WIRE_REPLICAS_MAX = 16,         /* in one place, with those that are going */
     WIRE_ZONE_MAX = 63,
+    WIRE_JOIN_TOKENS_MAX = 64,
+    WIRE_JOIN_HASH_BYTES = 32,
+    WIRE_ADMITTED_MAX = 1024,
     WIRE_RECORD_MAX = 512 * 1024,
 };
 
@@ -59,6 +62,22 @@ struct wire_place {
     size_t n_founders;
 };
 
+/* With it machines may join: common/join/token.h. */
+struct wire_join_token {
+    uint8_t hash[WIRE_JOIN_HASH_BYTES];
+    uint32_t roles; /* one bit for each enum pr_role */
+    uint32_t uses;  /* that are left */
+    uint64_t expires_ms;
+};
+
+/* A key that has joined. That of a scheduler is here only until it is a member's. */
+struct wire_admitted {
+    struct pr_slice key, node;
+    uint32_t role;
+    uint64_t at_ms;
+    uint64_t token; /* the id of the token; 0: a join secret */
+};
+
 struct wire_cluster {
     uint64_t cluster_id;    /* random, chosen once */
     uint64_t revision;      /* increases with each change */
@@ -73,6 +92,10 @@ struct wire_cluster {
     struct wire_place *places; /* by number of the shard */
     size_t n_places;           /* 0: there are only the homes, and each lives on every member; else >= n_homes */
     struct wire_key_owners key_owners;
+    struct wire_join_token *tokens;
+    size_t n_tokens;
+    struct wire_admitted *keys;
+    size_t n_keys;
 };
 
 /* The numbers of all shards are below this. */

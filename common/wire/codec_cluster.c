@@ -66,6 +66,48 @@ static int place_decode(struct pr_arena *arena, const Postrider__ShardPlace *p, 
     return 0;
 }
 
+static void access_encode(struct pr_arena *arena, const struct wire_cluster *c, Postrider__ClusterRecord *p)
+{
+    p->n_tokens = c->n_tokens;
+    p->tokens = PB_ARRAY(arena, Postrider__JoinToken, postrider__join_token__init, c->n_tokens);
+    for (size_t i = 0; i < c->n_tokens; i++) {
+        p->tokens[i]->hash = pb_from(pr_slice(c->tokens[i].hash, WIRE_JOIN_HASH_BYTES));
+        p->tokens[i]->roles = c->tokens[i].roles;
+        p->tokens[i]->expires_ms = c->tokens[i].expires_ms;
+        p->tokens[i]->uses = c->tokens[i].uses;
+    }
+    p->n_keys = c->n_keys;
+    p->keys = PB_ARRAY(arena, Postrider__AdmittedKey, postrider__admitted_key__init, c->n_keys);
+    for (size_t i = 0; i < c->n_keys; i++) {
+        p->keys[i]->key = pb_from(c->keys[i].key);
+        p->keys[i]->role = c->keys[i].role;
+        p->keys[i]->node = pb_from(c->keys[i].node);
+        p->keys[i]->at_ms = c->keys[i].at_ms;
+        p->keys[i]->token = c->keys[i].token;
+    }
+}
+
+static int access_decode(struct pr_arena *arena, const Postrider__ClusterRecord *p, struct wire_cluster *c)
+{
+    WIRE_CHECK(p->n_tokens <= WIRE_JOIN_TOKENS_MAX && p->n_keys <= WIRE_ADMITTED_MAX, PR_EPARSE);
+    c->n_tokens = p->n_tokens;
+    c->tokens = pr_arena_alloc(arena, p->n_tokens * sizeof *c->tokens);
+    for (size_t i = 0; i < p->n_tokens; i++) {
+        const Postrider__JoinToken *t = p->tokens[i];
+        WIRE_CHECK(t->hash.len == WIRE_JOIN_HASH_BYTES, PR_EPARSE);
+        c->tokens[i] = (struct wire_join_token){.roles = t->roles, .uses = t->uses, .expires_ms = t->expires_ms};
+        memcpy(c->tokens[i].hash, t->hash.data, WIRE_JOIN_HASH_BYTES);
+    }
+    c->n_keys = p->n_keys;
+    c->keys = pr_arena_alloc(arena, p->n_keys * sizeof *c->keys);
+    for (size_t i = 0; i < p->n_keys; i++) {
+        const Postrider__AdmittedKey *k = p->keys[i];
+        WIRE_CHECK(fits(k->key, WIRE_KEY_MAX) && fits(k->node, WIRE_NODE_NAME_MAX), PR_EPARSE);
+        c->keys[i] = (struct wire_admitted){pb_slice(k->key), pb_slice(k->node), k->role, k->at_ms, k->token};
+    }
+    return 0;
+}
+
 void pr_wire_cluster_encode(const struct wire_cluster *c, struct pr_buf *out)
 {
     struct pr_arena arena = {0};
@@ -96,6 +138,7 @@ void pr_wire_cluster_encode(const struct wire_cluster *c, struct pr_buf *out)
     p.places = PB_ARRAY(&arena, Postrider__ShardPlace, postrider__shard_place__init, c->n_places);
     for (size_t i = 0; i < c->n_places; i++)
         place_encode(&arena, &c->places[i], p.places[i]);
+    access_encode(&arena, c, &p);
     pr_wire_pack(&p.base, out);
     pr_arena_fini(&arena);
 }
@@ -148,6 +191,7 @@ int pr_wire_cluster_decode(struct pr_slice in, struct pr_arena *arena, struct wi
         for (size_t j = 0; j < i; j++)
             WIRE_CHECK(c.members[j].id != c.members[i].id && !pr_slice_eq(c.members[j].name, c.members[i].name), PR_EPARSE);
     }
+    WIRE_TRY(access_decode(arena, p, &c));
     *ret = c;
     return 0;
 }
@@ -162,19 +206,23 @@ static void join_encode(struct wire_encoder *e, const struct wire_msg *m, Postri
     p->id = j->id;
     p->list_hash = j->list_hash;
     p->feature_level = j->feature_level;
+    p->zone = pb_from(j->zone);
+    p->revision = j->revision;
 }
 
 static int join_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
 {
     const Postrider__Join *p = frame->join;
     (void)d;
-    WIRE_CHECK(p->incarnation != 0 && PLACE_FITS(p), PR_EPARSE);
+    WIRE_CHECK(p->incarnation != 0 && PLACE_FITS(p) && fits(p->zone, WIRE_ZONE_MAX), PR_EPARSE);
     m->join = (struct wire_join){
         PLACE_OF(p),
         .cluster_id = p->cluster_id,
         .id = p->id,
         .list_hash = p->list_hash,
         .feature_level = p->feature_level,
+        .zone = pb_slice(p->zone),
+        .revision = p->revision,
     };
     return 0;
 }
@@ -190,6 +238,8 @@ static void join_ok_encode(struct wire_encoder *e, const struct wire_msg *m, Pos
     p->verdict = j->verdict;
     p->your_id = j->your_id;
     p->record = pb_from(j->record);
+    p->revision = j->revision;
+    p->zone = pb_from(j->zone);
     p->feature_level = j->feature_level;
 }
 
@@ -198,7 +248,7 @@ static int join_ok_decode(struct wire_decoder *d, const Postrider__Frame *frame,
     const Postrider__JoinOk *p = frame->join_ok;
     (void)d;
     WIRE_CHECK(p->name.len > 0 && fits(p->name, WIRE_NODE_NAME_MAX) && p->incarnation != 0, PR_EPARSE);
-    WIRE_CHECK(p->verdict < WIRE_JOIN_NR && fits(p->record, WIRE_RECORD_MAX), PR_EPARSE);
+    WIRE_CHECK(p->verdict < WIRE_JOIN_NR && fits(p->record, WIRE_RECORD_MAX) && fits(p->zone, WIRE_ZONE_MAX), PR_EPARSE);
     bool placed = p->verdict == WIRE_JOIN_MEMBER || p->verdict == WIRE_JOIN_ADDED;
     WIRE_CHECK(placed == (p->your_id != 0), PR_EPARSE);
     m->join_ok = (struct wire_join_ok){
@@ -208,6 +258,8 @@ static int join_ok_decode(struct wire_decoder *d, const Postrider__Frame *frame,
         .verdict = (enum wire_join_verdict)p->verdict,
         .your_id = p->your_id,
         .record = pb_slice(p->record),
+        .revision = p->revision,
+        .zone = pb_slice(p->zone),
         .feature_level = p->feature_level,
     };
     return 0;

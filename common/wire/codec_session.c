@@ -114,6 +114,7 @@ static void hello_ok_encode(struct wire_encoder *e, const struct wire_msg *m, Po
     p->counts_rates = h->counts_rates;
     p->holds = h->holds;
     p->keeps_notes = h->keeps_notes;
+    p->roster = pb_from(h->roster);
 }
 
 static int hello_ok_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
@@ -141,6 +142,7 @@ static int hello_ok_decode(struct wire_decoder *d, const Postrider__Frame *frame
         .counts_rates = p->counts_rates,
         .holds = p->holds,
         .keeps_notes = p->keeps_notes,
+        .roster = pb_slice(p->roster),
     };
     return 0;
 }
@@ -151,6 +153,7 @@ static void heartbeat_encode(struct wire_encoder *e, const struct wire_msg *m, P
     frame->heartbeat->frames = m->heartbeat.frames;
     frame->heartbeat->sender_faults = pb_from(m->heartbeat.sender_faults);
     frame->heartbeat->problems = pb_from(m->heartbeat.problems);
+    frame->heartbeat->roster = pb_from(m->heartbeat.roster);
 }
 
 static int heartbeat_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
@@ -159,7 +162,7 @@ static int heartbeat_decode(struct wire_decoder *d, const Postrider__Frame *fram
     WIRE_CHECK(frame->heartbeat->sender_faults.len <= WIRE_FAULTS_MAX, PR_ETOOBIG);
     WIRE_CHECK(frame->heartbeat->problems.len <= WIRE_FAULTS_MAX, PR_ETOOBIG);
     m->heartbeat = (struct wire_heartbeat){frame->heartbeat->frames, pb_slice(frame->heartbeat->sender_faults),
-                                           pb_slice(frame->heartbeat->problems)};
+                                           pb_slice(frame->heartbeat->problems), pb_slice(frame->heartbeat->roster)};
     return 0;
 }
 

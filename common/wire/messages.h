@@ -108,6 +108,7 @@ struct wire_hello_ok {
     bool counts_rates; /* this node understands RATE_REQ */
     bool holds;        /* and `hold` of ENQUEUE */
     bool keeps_notes;  /* and NOTES_REQ */
+    struct pr_slice roster; /* common/conf/roster.h, in answer to a heartbeat that names an older one; else empty */
     bool unknown;    /* this node does not know the lane that it answers (any more): the lane must send HELLO */
 };
 
@@ -115,6 +116,7 @@ struct wire_heartbeat {
     uint64_t frames; /* frames sent by this lane on the control socket since its last HELLO, before this one; 0: not given */
     struct pr_slice sender_faults; /* JSON, as an ingress lists them, <= WIRE_FAULTS_MAX; empty: no news */
     struct pr_slice problems;      /* JSON (common/net/problems.h), <= WIRE_FAULTS_MAX; only lane 0 sends them; empty: none */
+    struct pr_slice roster;        /* the first line of the lane's roster; empty: it wants none */
 };
 enum { WIRE_FAULTS_MAX = 512 * 1024 };
 
@@ -468,7 +470,8 @@ struct wire_join {
     uint64_t cluster_id, id; /* 0: none assigned yet */
     uint64_t list_hash;   /* of the join list and the number of shards; a cluster is founded only if all nodes have the same */
     uint32_t feature_level; /* of the asking node */
-    struct pr_slice address, bulk_address, peer_address, admin, key;
+    struct pr_slice address, bulk_address, peer_address, admin, key, zone;
+    uint64_t revision; /* a member wants the record only if it is newer than this */
 };
 enum wire_join_verdict {
     WIRE_JOIN_FORMING, /* the answering node belongs to no cluster either; name, incarnation and list_hash are its own */
@@ -483,7 +486,9 @@ struct wire_join_ok {
     uint64_t incarnation, list_hash;
     enum wire_join_verdict verdict;
     uint64_t your_id;
-    struct pr_slice record; /* pr_wire_cluster_encode; empty when FORMING */
+    struct pr_slice record; /* pr_wire_cluster_encode; empty when FORMING, or not wanted */
+    uint64_t revision;      /* of the answering node's record */
+    struct pr_slice zone;   /* of the answering node */
     uint32_t feature_level; /* of the answering node; 0: an older one */
 };
 

@@ -31,6 +31,7 @@ static const struct conf_lost_rule rules[] = {
     {"reload_on_change", 0, CONF_LOST_DEFAULT, DEFAULT},
     {"one_process", 0, CONF_LOST_DEFAULT, DEFAULT},
     {"cluster.nodes[].key", 0, CONF_LOST_PART, "only nodes that know its key already are connected to this one"},
+    {"cluster.join_secrets[].secret", 0, CONF_LOST_PART, "this process does not use this secret"},
     {"cluster.nodes[].admin", 0, CONF_LOST_DEFAULT, DEFAULT},
 
     {"ingress.listeners[].name", I, CONF_LOST_DEFAULT, DEFAULT},

@@ -17,6 +17,7 @@ enum pr_conf_reader {
     PR_CONF_BY_COMMAND = 8, /* the postrider command, which needs the addresses of the others */
     PR_CONF_BY_ALL = 15,    /* pr_config_load and pr_config_parse */
     PR_CONF_AT_START = 16,  /* with one of the others: there is no better configuration to go on with */
+    PR_CONF_UNJOINED = 32,  /* likewise: the process began before its machine joined a cluster, and keeps its sockets */
 };
 
 struct pr_conf_lost {
