@@ -1,7 +1,7 @@
 /* quota.h - limits that hold over all shards and deliverers: the connections, rate and quota of a tenant, and the warm-up
  * budget of a new source, which is a quota whose amount comes from a calendar.
  *
- * A message needs a ticket of each quota that applies to it. The tickets of a quota are kept by one shard's leader, the
+ * A message needs a ticket of each quota that applies to it. The tickets of a quota are kept by one home's leader, the
  * *keeper*, and lent to the leaders of all shards, the *borrowers*. scheduler/DESIGN.md, section 11, explains the rules.
  *
  *   - A borrower states what it has in a listing, which begins a session; then it sends changes. Frames of a session are
@@ -28,6 +28,7 @@
 enum {
     QUOTA_HANDOVER_MS = 15000, /* by then a replaced keeper has noticed it, and its tickets are void */
     QUOTA_LOAN_MS = 90000,     /* what a silent shard or deliverer had on its way counts for this long */
+    QUOTA_BORROWERS_MAX = 256,
 };
 
 /* Upper bound of what was lent of a budget in one period. */
@@ -57,11 +58,12 @@ struct quota_keeper_actions {
 };
 
 struct quota_keeper;
-/* since: when the shard's leader took over. */
-struct quota_keeper *sched_quota_keeper_new(uint32_t shard, uint64_t epoch, uint32_t n_shards, pr_mono since,
+/* since: when the shard's leader took over. n_old: the shards below this number may have borrowed from a keeper that stored no bounds.
+ * Any other shard needs no introduction: it has nothing until it asks. */
+struct quota_keeper *sched_quota_keeper_new(uint32_t shard, uint64_t epoch, uint32_t n_old, pr_mono since,
                                             const struct quota_keeper_actions *actions, void *data);
 void sched_quota_keeper_free(struct quota_keeper *k);
-/* Call these for each stored row, before the first ask. A shard without stored bounds may have anything. */
+/* Call these for each stored row, before the first ask. An old shard without stored bounds may have anything. */
 void sched_quota_keeper_spent(struct quota_keeper *k, const struct quota_spent *spent);
 void sched_quota_keeper_bounds(struct quota_keeper *k, uint32_t shard, struct pr_slice bounds);
 /* No keeper of an older version can follow, which would lend beyond stored bounds. From now on they are stored. */

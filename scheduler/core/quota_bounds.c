@@ -28,6 +28,12 @@ uint64_t sched_bounds_get(const struct quota_bounds *b, uint64_t hash)
     return b->known ? value_of(b->stored[hash % QUOTA_PLACES]) : UINT32_MAX;
 }
 
+bool sched_bounds_none(const struct quota_bounds *b)
+{
+    static const uint8_t none[QUOTA_PLACES];
+    return b->known && memcmp(b->stored, none, QUOTA_PLACES) == 0;
+}
+
 bool sched_bounds_cover(struct quota_bounds *b, uint64_t hash, uint64_t n)
 {
     size_t i = hash % QUOTA_PLACES;

@@ -27,6 +27,8 @@ struct quota_bounds {
 void sched_bounds_load(struct quota_bounds *b, struct pr_slice row);
 /* UINT32_MAX: nothing is stored, so it may be any number. */
 uint64_t sched_bounds_get(const struct quota_bounds *b, uint64_t hash);
+/* True: they are stored, and all are 0. */
+bool sched_bounds_none(const struct quota_bounds *b);
 /* The shard has, or is about to get, n tickets. True: the stored bound covers that. */
 bool sched_bounds_cover(struct quota_bounds *b, uint64_t hash, uint64_t n);
 /* Lowers them to what was covered since the last call. Cover again what the shard has now. */

@@ -14,13 +14,25 @@ enum {
     WANT_MAX = 1000           /* tickets that one request can bring */
 };
 
-struct quota_keeper *sched_quota_keeper_new(uint32_t shard, uint64_t epoch, uint32_t n_shards, pr_mono since,
+static struct quota_borrower *borrower(struct quota_keeper *k, uint32_t shard)
+{
+    for (; k->n_shards <= shard; k->n_shards++) {
+        struct quota_borrower *b = &k->borrowers[k->n_shards];
+        pr_map_init(&b->loans, 0);
+        pr_list_init(&b->all);
+        pr_list_init(&b->dirty);
+        b->bounds.known = true;
+    }
+    return &k->borrowers[shard];
+}
+
+struct quota_keeper *sched_quota_keeper_new(uint32_t shard, uint64_t epoch, uint32_t n_old, pr_mono since,
                                             const struct quota_keeper_actions *actions, void *data)
 {
-    struct quota_keeper *k = pr_calloc(1, sizeof *k + n_shards * sizeof k->borrowers[0]);
+    struct quota_keeper *k = pr_new(struct quota_keeper);
     k->shard = shard;
     k->epoch = epoch;
-    k->n_shards = k->n_missing = n_shards;
+    k->n_missing = n_old;
     k->act = actions;
     k->data = data;
     k->now.mono = k->since = k->begun = since;
@@ -29,11 +41,9 @@ struct quota_keeper *sched_quota_keeper_new(uint32_t shard, uint64_t epoch, uint
     pr_map_init(&k->by_id, 0);
     pr_list_init(&k->unrecorded);
     pr_timerq_init(&k->timers, since.ms);
-    for (uint32_t i = 0; i < n_shards; i++) {
-        k->borrowers[i].missing = true;
-        pr_map_init(&k->borrowers[i].loans, 0);
-        pr_list_init(&k->borrowers[i].all);
-        pr_list_init(&k->borrowers[i].dirty);
+    for (uint32_t i = 0; i < n_old; i++) {
+        borrower(k, i)->missing = true;
+        k->borrowers[i].bounds.known = false;
     }
     return k;
 }
@@ -226,10 +236,10 @@ static void on_complaint(struct quota_keeper *k, const struct quota_ask *ask)
 
 bool sched_quota_keeper_ask(struct quota_keeper *k, struct pr_now now, const struct quota_ask *ask)
 {
-    if (ask->keeper != k->shard || ask->shard >= k->n_shards || ask->epoch > k->epoch)
+    if (ask->keeper != k->shard || ask->shard >= QUOTA_BORROWERS_MAX || ask->epoch > k->epoch)
         return false;
     k->now = now;
-    struct quota_borrower *b = &k->borrowers[ask->shard];
+    struct quota_borrower *b = borrower(k, ask->shard);
     if (ask->complaint.len > 0) {
         on_complaint(k, ask);
         return false;
@@ -283,8 +293,15 @@ static void flush(struct quota_keeper *k, uint32_t shard)
 
 void sched_quota_keeper_bounds(struct quota_keeper *k, uint32_t shard, struct pr_slice bounds)
 {
-    if (shard < k->n_shards)
-        sched_bounds_load(&k->borrowers[shard].bounds, bounds);
+    if (shard >= QUOTA_BORROWERS_MAX)
+        return;
+    struct quota_borrower *b = borrower(k, shard);
+    b->bounds.known = false;
+    sched_bounds_load(&b->bounds, bounds);
+    if (b->missing || sched_bounds_none(&b->bounds))
+        return;
+    b->missing = true;
+    k->n_missing++;
 }
 
 void sched_quota_keeper_record(struct quota_keeper *k) { k->records = true; }

@@ -62,7 +62,8 @@ struct quota_borrower {
 };
 
 struct quota_keeper {
-    uint32_t shard, n_shards, n_missing;
+    uint32_t shard, n_missing;
+    uint32_t n_shards; /* the borrowers in use; it grows */
     uint64_t epoch, ids;
     const struct quota_keeper_actions *act;
     void *data;
@@ -74,7 +75,7 @@ struct quota_keeper {
     struct pr_map accounts, by_id;
     struct pr_list unrecorded;
     struct pr_timerq timers;
-    struct quota_borrower borrowers[];
+    struct quota_borrower borrowers[QUOTA_BORROWERS_MAX];
 };
 
 static inline uint64_t loan_pending(const struct quota_loan *l) { return l->given - l->seen; }

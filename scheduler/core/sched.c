@@ -35,7 +35,7 @@ void sched_configure(struct sched *s, const struct sched_config *config)
               config->window_max <= SCHED_SCAN_MAX);
     for (int c = 0; c < MAIL_CLASS_NR; c++)
         pr_assert(config->class_weight[c] >= 1);
-    pr_assert(config->shard < config->n_shards && (!s->started || config->n_shards == s->cfg.n_shards));
+    pr_assert(config->n_shards > 0 && (!s->started || config->n_shards == s->cfg.n_shards));
     s->cfg = *config;
     s->jobs.max = config->jobs_max;
 }

@@ -38,7 +38,7 @@ struct sched_config {
     unsigned reserve_from;    /* ... if it has at least this much: 4 slots with prefetch 2 */
     unsigned poison_limit;    /* a job that was lost with its lane so often is quarantined */
     uint64_t seed;
-    uint32_t shard, n_shards; /* this one, and how many there are */
+    uint32_t shard, n_shards; /* this one; the number of homes, which keep the quotas */
 };
 /* Sets the defaults of scheduler/DESIGN.md. */
 void sched_config_default(struct sched_config *c);

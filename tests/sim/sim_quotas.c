@@ -2,6 +2,9 @@
  *
  * Limits for tenants and warm-up budgets (scheduler/core/quota.h). Each history has two parts.
  *
+ * Keepers are in the homes. Shard 0 of this model, the one that fails, is in every second history a further shard with a high number,
+ * which appears later.
+ *
  * First everything changes: shards whose leaders come and go, keepers that go on for a while after they were replaced, frames that are
  * lost or late, and a day that ends. All mail must leave. Then one thing fails for good while tickets are out: a shard, its link to the
  * keepers in either direction, or a deliverer; in half of the histories all keepers are replaced as well. New mail of the other shards
@@ -28,6 +31,7 @@
 enum {
     SHARDS = 3, DESTS = 2, MAILS = 240, TRIES = 2 * MAILS, ROWS = TRIES + 200, FRAMES = 4000, STEP_MS = 5, WORK_MS = 200, AWAY_MS = 800,
     ITEMS_MAX = 64, FAULTS_MS = 15000, CALM_MS = 60000, END_MS = 170000, PERIOD_MS = 2000, MIDNIGHT_MS = 8000, FIRST_DAY = 20000,
+    FURTHER = 200, APPEARS_MS = 3000,
     SLOW_MS = 80000, /* a transaction of the lost part may take so long */
 };
 enum tenant { SLOTS, RATE, FREE, BUDGET, WARM /* its source is new */, LATE /* it sends only after the failure */, TENANTS };
@@ -137,6 +141,9 @@ static unsigned tenant_of(uint32_t flow) { return (flow - 1) % TENANTS; }
 static unsigned dest_of(uint32_t flow) { return (flow - 1) / TENANTS % DESTS; }
 static bool is_urgent(uint32_t flow) { return (flow - 1) / TENANTS / DESTS != 0; }
 static struct pr_slice source_of(unsigned tenant) { return pr_slice_str(tenant == WARM ? "new" : ""); }
+static bool has_further(const struct world *w) { return w->seed / (2 * FAILURES) % 2 != 0; }
+static uint32_t number_of(const struct world *w, uint32_t shard) { return shard == 0 && has_further(w) ? FURTHER : shard; }
+static uint32_t index_of(uint32_t number) { return number == FURTHER ? 0 : number; }
 static bool chance(struct world *w, unsigned of) { return pr_rng_below(&w->rng, of) == 0; }
 
 /* ---- the network ---- */
@@ -183,7 +190,9 @@ static void on_grant(void *data, const struct quota_grant *g)
 {
     const struct keeper *k = data;
     struct world *w = k->world;
-    struct frame *f = frame_new(w, g->shard, k->at, false);
+    struct frame *f = frame_new(w, index_of(g->shard), k->at, false);
+    if (g->shard != number_of(w, index_of(g->shard)))
+        broken(w, "a keeper waits for a shard that does not exist", g->shard, 0);
     if (g->n > ITEMS_MAX)
         broken(w, "many grants", g->n, 0);
     f->granted = *g;
@@ -336,7 +345,7 @@ static void shard_start(struct shard *s)
     if (s->sched == NULL) {
         struct sched_config c;
         sched_config_default(&c);
-        c.shard = s->id;
+        c.shard = number_of(w, s->id);
         c.n_shards = SHARDS;
         s->sched = sched_new(&c, &actions, s);
     }
@@ -418,6 +427,7 @@ static bool on_store(void *data, uint64_t id, const struct quota_spent *spent)
 static bool on_store_bounds(void *data, uint32_t shard, struct pr_slice bounds)
 {
     struct keeper *k = data;
+    shard = index_of(shard);
     memcpy(k->storing.bounds[shard], bounds.ptr, bounds.len);
     return k->storing.has_bounds[shard] = k->world->ms >= FAULTS_MS || !chance(k->world, 20);
 }
@@ -453,7 +463,7 @@ static void store_step(struct world *w, struct keeper *k)
         memcpy(rows->bounds[s], k->storing.bounds[s], QUOTA_PLACES);
         rows->has_bounds[s] = true;
         k->storing.has_bounds[s] = false;
-        sched_quota_keeper_bounds_stored(k->core, now_of(w), s, rows != &unstored);
+        sched_quota_keeper_bounds_stored(k->core, now_of(w), number_of(w, s), rows != &unstored);
     }
 }
 
@@ -468,7 +478,7 @@ static void read_rows(const struct world *w, struct keeper *k)
     }
     for (uint32_t s = 0; s < SHARDS && w->mutation != MUT_ANY_BOUNDS; s++)
         if (rows->has_bounds[s])
-            sched_quota_keeper_bounds(k->core, s, pr_slice(w->mutation == MUT_NO_BOUNDS ? nothing : rows->bounds[s], QUOTA_PLACES));
+            sched_quota_keeper_bounds(k->core, number_of(w, s), pr_slice(w->mutation == MUT_NO_BOUNDS ? nothing : rows->bounds[s], QUOTA_PLACES));
 }
 
 static void keeper_free(struct keeper *k)
@@ -490,7 +500,7 @@ static void keeper_start(struct world *w, uint32_t shard)
     }
     *k = (struct keeper){.world = w, .shard = shard, .at = shard};
     w->keepers[shard] = k;
-    k->core = sched_quota_keeper_new(shard, ++w->epochs[shard], SHARDS, now_of(w).mono, &actions, k);
+    k->core = sched_quota_keeper_new(shard, ++w->epochs[shard], has_further(w) ? 0 : SHARDS, now_of(w).mono, &actions, k);
     sched_quota_keeper_record(k->core);
     read_rows(w, k);
 }
@@ -551,7 +561,7 @@ static void frames_step(struct world *w)
         f->asked.items = f->items;
         f->granted.items = f->grants;
         if (!f->ask)
-            grant_comes(&w->shards[f->granted.shard], &f->granted);
+            grant_comes(&w->shards[index_of(f->granted.shard)], &f->granted);
         else if (w->keepers[f->to] != NULL)
             sched_quota_keeper_ask(w->keepers[f->to]->core, now_of(w), &f->asked);
     }
@@ -682,7 +692,10 @@ static void run_seed(void *data, uint64_t seed)
         w->shards[s].world = w;
         w->shards[s].id = s;
         w->shards[s].holder = 1;
-        shard_start(&w->shards[s]);
+        if (number_of(w, s) == FURTHER)
+            w->shards[s].away_until = APPEARS_MS;
+        else
+            shard_start(&w->shards[s]);
         keeper_start(w, s);
     }
     run_for(w, FAULTS_MS + 2 * AWAY_MS + 2000, STEP_MS);

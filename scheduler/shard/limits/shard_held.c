@@ -79,8 +79,8 @@ static void tell_gate(struct shard *s, bool covered)
 /* Passes the stored records to the gate, before the leader's own entries are applied and before lanes are known. */
 static void taken_over(struct shard *s)
 {
-    s->held->told = false;
-    if (!sched_shard_may_use(s, WIRE_LEVEL_HELD))
+    s->held->told = s->o.id >= s->o.n_homes; /* it has no gate */
+    if (s->held->told || !sched_shard_may_use(s, WIRE_LEVEL_HELD))
         return;
     bool covered = is_marked(s);
     tell_gate(s, covered && put_mark(s, NULL) == 0);

@@ -105,6 +105,8 @@ static void record_ended(struct shard *s, void *data, int error)
 
 static void lane_up(struct shard *s, const struct lane_facts *lane)
 {
+    if (s->o.id >= s->o.n_homes) /* it has no gate */
+        return;
     uint64_t *known = pr_calloc(MEMBERS_MAX, sizeof *known);
     uint64_t holder = sched_shard_holder(pr_slice(lane->node, lane->node_len), lane->lane);
     size_t n = read_members(s->stage, known, MEMBERS_MAX);

@@ -3,12 +3,14 @@
  * epoch of each keeper (row "keeper/N") before the core hears of it.
  *
  * Whoever may lead a shard is asked as long as nobody has answered, then only the node that the first answer came from. A node that
- * does not lead the shard passes a frame on to the leader, once. So two leaders whose link is down talk through a third node. */
+ * does not lead the shard passes a frame on to the leader, once. So two leaders whose link is down talk through a third node. That node may
+ * have a replica of only one of the two shards, so what goes back through it is addressed to its shard 0. */
 #include "scheduler/shard/limits/shard_quota.h"
 
 #include "common/base/alloc.h"
 #include "common/net/problems.h"
 #include "common/wire/version.h"
+#include "scheduler/member/hosts.h"
 #include "scheduler/shard/limits/quota_rows.h"
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_warmup.h"
@@ -19,16 +21,24 @@
 enum { HERE = 0 /* no member has this id */, STUCK_MS = 60000, PROBLEM_MS = 5000 };
 static const char fence_prefix[] = "keeper/";
 
+_Static_assert((int)QUOTA_BORROWERS_MAX == (int)WIRE_SHARDS_MAX, "every shard can borrow");
+
+/* Where a frame came from. */
+struct way {
+    uint64_t member;
+    bool relayed;
+};
+
 /* Exists while this node leads the shard. */
 struct shard_quotas {
     struct quota_keeper *keeper; /* NULL until somebody asks */
     bool in_use;                 /* all members know quotas */
     bool all_new;                /* all members know the frames of WIRE_LEVEL_ISOLATION */
-    uint64_t fences[WIRE_SHARDS_MAX], fences_open[WIRE_SHARDS_MAX];
-    bool known_keeper[WIRE_SHARDS_MAX], known_borrower[WIRE_SHARDS_MAX];
-    uint64_t keeper_at[WIRE_SHARDS_MAX], borrower_at[WIRE_SHARDS_MAX]; /* the nodes to send to */
-    uint64_t keeper_epochs[WIRE_SHARDS_MAX];                           /* that answered through them */
-    const uint64_t *asker; /* during an ask: the node that it came from */
+    uint64_t fences[WIRE_HOMES_MAX], fences_open[WIRE_HOMES_MAX];
+    bool known_keeper[WIRE_HOMES_MAX], known_borrower[WIRE_SHARDS_MAX];
+    struct way keeper_at[WIRE_HOMES_MAX], borrower_at[WIRE_SHARDS_MAX];
+    uint64_t keeper_epochs[WIRE_HOMES_MAX]; /* that answered through them */
+    const struct way *asker;                /* during an ask */
 };
 
 /* ---- frames ---- */
@@ -42,33 +52,55 @@ static void send_here(struct shard *s, uint32_t shard, struct pr_slice frame)
         sched_shard_post_free(item);
 }
 
-/* node NULL: to all. */
-static void send_frame(struct shard *s, uint32_t shard, const uint64_t *node, struct wire_peer_msg *f)
+static uint64_t self(const struct shard *s) { return pr_wire_member_of(s->o.raft_id); }
+
+static uint64_t known_leader(const struct shard *s, uint32_t shard)
+{
+    return s->o.directory == NULL ? 0 : sched_directory_leader(s->o.directory, shard, pr_clock_now().mono);
+}
+
+/* The directory may know of a replica before the record does. */
+static void send_to_hosts(struct shard *s, uint32_t shard, struct pr_slice frame)
+{
+    uint64_t hosts[WIRE_MEMBERS_MAX], leader = known_leader(s, shard);
+    struct cluster_map *map = s->o.cluster(s->o.data);
+    const struct cluster_map *newest = map == NULL || (s->map != NULL && s->map->c.revision > map->c.revision) ? s->map : map;
+    size_t n = newest == NULL ? 0 : sched_cluster_hosts(&newest->c, shard, hosts);
+    sched_cluster_map_unref(map);
+    for (size_t i = 0; i < n; i++)
+        if (hosts[i] != self(s) && hosts[i] != leader)
+            s->o.to_peer(s->o.data, hosts[i], PR_PEER_RAFT, shard, frame);
+    if (leader != 0 && leader != self(s))
+        s->o.to_peer(s->o.data, leader, PR_PEER_RAFT, shard, frame);
+}
+
+/* way NULL: to all that have a replica. */
+static void send_frame(struct shard *s, uint32_t shard, const struct way *way, struct wire_peer_msg *f)
 {
     struct pr_buf out = {0};
+    bool placed = s->map != NULL && s->map->c.n_places > 0;
     if (sched_shard_may_use(s, WIRE_LEVEL_TYPED_FRAMES))
         f->level = WIRE_LEVEL_TYPED_FRAMES;
     else if (!f->relayed)
         f->level = s->quotas->all_new || sched_shard_may_use(s, WIRE_LEVEL_ISOLATION) ? WIRE_LEVEL_ISOLATION : WIRE_LEVEL_CAMPAIGN;
     pr_wire_peer_encode(f, &out);
     struct pr_slice frame = pr_buf_slice(&out);
-    if (node == NULL || *node == HERE)
+    if (way == NULL || way->member == HERE)
         send_here(s, shard, frame);
-    if (node != NULL && *node != HERE && s->o.to_peer != NULL)
-        s->o.to_peer(s->o.data, *node, PR_PEER_RAFT, shard, frame);
-    for (size_t i = 0; node == NULL && s->o.to_peer != NULL && s->map != NULL && i < s->map->c.n; i++)
-        if (s->map->c.members[i].id != s->o.raft_id)
-            s->o.to_peer(s->o.data, s->map->c.members[i].id, PR_PEER_RAFT, shard, frame);
+    if (way != NULL && way->member != HERE && s->o.to_peer != NULL)
+        s->o.to_peer(s->o.data, way->member, PR_PEER_RAFT, way->relayed && placed ? 0 : shard, frame);
+    if (way == NULL && s->o.to_peer != NULL)
+        send_to_hosts(s, shard, frame);
     pr_buf_fini(&out);
 }
 
-static void relay(struct shard *s, uint64_t from, struct wire_peer_msg *f)
+static void relay(struct shard *s, uint64_t from, uint32_t shard, struct wire_peer_msg *f)
 {
-    uint64_t term, leader = s->raft == NULL ? 0 : pr_raft_host_leader(s->raft, &term);
-    if (f->level < WIRE_LEVEL_ISOLATION || f->relayed || from == HERE || leader == 0 || leader == from || leader == s->o.raft_id)
+    uint64_t term, leader = shard != s->o.id ? known_leader(s, shard) : s->raft == NULL ? 0 : pr_wire_member_of(pr_raft_host_leader(s->raft, &term));
+    if (f->level < WIRE_LEVEL_ISOLATION || f->relayed || from == HERE || leader == 0 || leader == from || leader == self(s))
         return;
     f->relayed = true;
-    send_frame(s, s->o.id, &leader, f);
+    send_frame(s, shard, &(struct way){.member = leader}, f);
 }
 
 void sched_shard_quota_ask(void *data, const struct quota_ask *ask)
@@ -86,7 +118,7 @@ static void on_grant(void *data, const struct quota_grant *g)
 {
     struct shard *s = data;
     const struct shard_quotas *q = s->quotas;
-    const uint64_t *node = g->session != 0 && q->known_borrower[g->shard] ? &q->borrower_at[g->shard] : NULL;
+    const struct way *node = g->session != 0 && q->known_borrower[g->shard] ? &q->borrower_at[g->shard] : NULL;
     send_frame(s, g->shard, q->asker != NULL ? q->asker : node, &(struct wire_peer_msg){.type = WIRE_PEER_QUOTA_GRANT, .grant = *g});
 }
 
@@ -98,9 +130,10 @@ struct quota_keeper *sched_shard_keeper(struct shard *s)
 {
     static const struct quota_keeper_actions actions = {.grant = on_grant, .store = sched_shard_quota_store, .store_bounds = sched_shard_quota_store_bounds,
                                                         .calendar = sched_shard_warmup_calendar, .tell = sched_shard_warmup_tell};
-    if (s->quotas->keeper != NULL)
+    if (s->quotas->keeper != NULL || s->o.id >= s->o.n_homes)
         return s->quotas->keeper;
-    struct quota_keeper *k = sched_quota_keeper_new(s->o.id, s->term, s->o.n_homes, s->led_since, &actions, s);
+    bool always_recorded = s->o.founding != NULL && s->o.founding->c.feature_level >= WIRE_LEVEL_ISOLATION;
+    struct quota_keeper *k = sched_quota_keeper_new(s->o.id, s->term, always_recorded ? 0 : s->o.n_homes, s->led_since, &actions, s);
     if (sched_shard_quota_rows(s, k) != 0) {
         sched_quota_keeper_free(k);
         return NULL;
@@ -108,13 +141,13 @@ struct quota_keeper *sched_shard_keeper(struct shard *s)
     return s->quotas->keeper = k;
 }
 
-static void ask_came(struct shard *s, uint64_t from, const struct quota_ask *ask)
+static void ask_came(struct shard *s, struct way from, const struct quota_ask *ask)
 {
     struct shard_quotas *q = s->quotas;
-    struct quota_keeper *k = ask->keeper == s->o.id && ask->shard < s->o.n_homes ? sched_shard_keeper(s) : NULL;
+    struct quota_keeper *k = sched_shard_keeper(s);
     if (k == NULL) /* the shard asks again */
         return;
-    if (sched_shard_may_use(s, WIRE_LEVEL_ISOLATION))
+    if (sched_shard_may_use(s, WIRE_LEVEL_ISOLATION) || ask->shard >= s->o.n_homes) /* this shard may be late to learn the level */
         sched_quota_keeper_record(k);
     q->asker = &from;
     if (sched_quota_keeper_ask(k, sched_shard_now(s), ask)) {
@@ -161,10 +194,10 @@ static void store_fence(struct shard *s, uint32_t keeper, uint64_t epoch)
     pr_buf_fini(&value);
 }
 
-static void grant_came(struct shard *s, uint64_t from, const struct quota_grant *g)
+static void grant_came(struct shard *s, struct way from, const struct quota_grant *g)
 {
     struct shard_quotas *q = s->quotas;
-    if (g->shard != s->o.id || g->keeper >= s->o.n_homes || g->epoch < q->fences[g->keeper] || g->epoch == 0)
+    if (g->keeper >= s->o.n_homes || g->epoch < q->fences[g->keeper] || g->epoch == 0)
         return;
     if (!q->known_keeper[g->keeper] || g->epoch > q->keeper_epochs[g->keeper]) {
         q->known_keeper[g->keeper] = true;
@@ -189,14 +222,15 @@ static void all_are_new(struct shard *s)
 
 void sched_shard_quota_heard(struct shard *s, uint64_t from, struct wire_peer_msg *m)
 {
+    uint32_t shard = m->type == WIRE_PEER_QUOTA_ASK ? m->ask.keeper : m->grant.shard;
     if (s->leading && m->level >= WIRE_LEVEL_ISOLATION)
         all_are_new(s);
-    if (!s->leading)
-        relay(s, from, m);
+    if (!s->leading || shard != s->o.id)
+        relay(s, from, shard, m);
     else if (m->type == WIRE_PEER_QUOTA_ASK)
-        ask_came(s, from, &m->ask);
+        ask_came(s, (struct way){from, m->relayed}, &m->ask);
     else
-        grant_came(s, from, &m->grant);
+        grant_came(s, (struct way){from, m->relayed}, &m->grant);
 }
 
 /* ---- what the configuration allows ---- */

@@ -7,7 +7,7 @@
 
 /* from: the member, 0 for this node. */
 void sched_shard_quota_heard(struct shard *s, uint64_t from, struct wire_peer_msg *m);
-/* This shard's keeper, which begins at the first call. NULL: the store cannot be read. */
+/* This shard's keeper, which begins at the first call. NULL: the shard is no home, or the store cannot be read. */
 struct quota_keeper *sched_shard_keeper(struct shard *s);
 /* NULL: it has not begun, or another node leads. */
 struct quota_keeper *sched_shard_running_keeper(const struct shard *s);
