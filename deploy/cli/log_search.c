@@ -13,6 +13,14 @@ static void note_time(const char *before, uint64_t ms, const char *after)
     (void)fprintf(stderr, "%s %s UTC%s\n", before, cli_time(ms).text, after);
 }
 
+void cli_note_missing_shards(const json_t *shards, const char *consequence)
+{
+    size_t i;
+    json_t *shard;
+    json_array_foreach(shards, i, shard)
+        cli_note("shard %lld does not answer: %s", (long long)json_integer_value(shard), consequence);
+}
+
 struct cli_search cli_search_log(const struct api *a, const char *query, cli_search_fn on_event, void *data)
 {
     struct cli_search s = {.on = false};
@@ -27,6 +35,9 @@ struct cli_search cli_search_log(const struct api *a, const char *query, cli_sea
         bool wanted = true;
         s.on = cli_api_bool(page, "on");
         s.behind = s.behind || cli_api_bool(page, "behind");
+        const json_t *missing = json_object_get(page, "missing_shards");
+        cli_note_missing_shards(s.lacks ? NULL : missing, "its events were not searched");
+        s.lacks = s.lacks || missing != NULL;
         s.since_ms = cli_api_num(page, "since_ms");
         s.searched_ms = cli_api_num(page, "searched_ms");
         json_array_foreach(json_object_get(page, "events"), i, e)
@@ -48,6 +59,8 @@ void cli_search_end(const struct cli_search *s, struct api *a)
     if (!s->on)
         return;
     a->missing = !s->whole; /* the log has what a lost node remembered */
+    if (s->lacks)
+        return;
     if (s->behind)
         (void)fprintf(stderr, "no node that answers is up to date, so the latest events may be missing: see `postrider cluster status`\n");
     else if (!s->whole)

@@ -1,4 +1,4 @@
-/* log_search.h - searches the event log (/api/v1/log/search) page by page. Every node has all of it, so one that answers is enough.
+/* log_search.h - searches the event log (/api/v1/log/search) page by page. Every node reaches all of it, so one that answers is enough.
  * Thread: main. */
 #ifndef PR_DEPLOY_CLI_LOG_SEARCH_H
 #define PR_DEPLOY_CLI_LOG_SEARCH_H
@@ -9,6 +9,7 @@ struct cli_search {
     bool on;     /* false also if no node has answered, or none knows the request */
     bool whole;  /* it has read all, or as much as the caller wanted, from nodes that are up to date */
     bool behind; /* the newest events may be missing */
+    bool lacks;  /* a shard did not answer, and has been named */
     uint64_t since_ms, searched_ms; /* the log is complete since then; it was read back to then */
 };
 
@@ -18,5 +19,8 @@ typedef bool (*cli_search_fn)(void *data, json_t *event);
 struct cli_search cli_search_log(const struct api *a, const char *query, cli_search_fn on_event, void *data);
 /* Says what was not searched, if anything, and sets a->missing by it. */
 void cli_search_end(const struct cli_search *s, struct api *a);
+
+/* shards: the "missing_shards" of an answer about the log, or NULL. */
+void cli_note_missing_shards(const json_t *shards, const char *consequence);
 
 #endif

@@ -1,15 +1,93 @@
-/* Every node knows the positions of all consumers; only the one where a consumer runs knows its errors, and can move it. */
+/* Every node tells the positions of all consumers; only those where a consumer runs know its errors. */
 
 #include <jansson.h>
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/log_parts.h"
+#include "scheduler/events/shard_position.h"
+
+/* ---- where they stand in each shard ---- */
+
+struct placing {
+    struct event_node node;
+    uint32_t shard;
+    struct pr_buf part;
+};
+
+static void add_place(void *data, const struct consumer_status *s)
+{
+    struct placing *p = data;
+    struct consumer_place place = sched_consumer_place(&p->node, s->name, p->shard);
+    const uint64_t numbers[] = {place.next, place.behind, place.lag_ms, place.missed};
+    pr_buf_len16(&p->part, pr_slice_str(s->name));
+    for (size_t i = 0; i < PR_ARRAY_LEN(numbers); i++)
+        pr_buf_le64(&p->part, numbers[i]);
+}
+
+static int read_places(void *data, const struct pr_bits *shards, struct pr_buf *out)
+{
+    struct node *n = data;
+    struct placing p = {.node = sched_node_events(n)};
+    for (p.shard = 0; p.shard < WIRE_SHARDS_MAX; p.shard++) {
+        if (!pr_bits_has(shards, p.shard))
+            continue;
+        pr_buf_clear(&p.part);
+        sched_consumers_each(n->consumers, add_place, &p);
+        sched_log_part_add(p.shard, NULL, 0, pr_buf_slice(&p.part), out);
+    }
+    pr_buf_fini(&p.part);
+    return 0;
+}
+
+static bool find_place(struct pr_slice part, const char *name, struct consumer_place *ret)
+{
+    struct pr_slice in = sched_log_part_open(part, &(uint64_t){0}, 0), have;
+    while (pr_get_len16(&in, &have) == 0 && pr_get_le64(&in, &ret->next) == 0 && pr_get_le64(&in, &ret->behind) == 0 &&
+           pr_get_le64(&in, &ret->lag_ms) == 0 && pr_get_le64(&in, &ret->missed) == 0)
+        if (pr_slice_eq_str(have, name))
+            return true;
+    return false;
+}
 
 struct listing {
-    const struct node *node;
+    struct node *node;
+    const struct pr_http_request *req;
     struct pr_buf *out;
+    uint32_t end; /* 0: the parts have not been read */
+    struct log_parts parts;
 };
+
+struct standing {
+    struct event_position position; /* n is 0 before the first start */
+    struct consumer_place sum;
+    struct pr_bits missing; /* also those whose node does not have this consumer */
+};
+
+static struct standing standing_of(struct listing *l, const char *name)
+{
+    if (l->end == 0) {
+        l->end = l->node->replicas.end;
+        (void)!sched_log_parts_read(l->node, l->req, PR_SLICE_LIT("/api/v1/consumers"), (struct log_reader){read_places, l->node}, 0, l->end, &l->parts);
+    }
+    struct standing s = {.missing = l->parts.missing};
+    for (uint32_t i = 0; i < l->end; i++) {
+        struct consumer_place place;
+        if (!pr_bits_has(&l->parts.have, i))
+            continue;
+        if (!find_place(l->parts.of[i], name, &place)) {
+            pr_bits_add(&s.missing, i);
+            continue;
+        }
+        sched_consumer_place_add(&s.sum, place);
+        s.position.next[i] = place.next;
+        s.position.n = place.next != 0 ? l->end : s.position.n;
+    }
+    return s;
+}
+
+/* ---- the list ---- */
 
 static void write_position(const char *key, const struct event_position *p, struct pr_buf *b)
 {
@@ -23,10 +101,12 @@ static void on_consumer(void *data, const struct consumer_status *s)
     static const char *const types[PR_CONSUMER_TYPE_NR] = {"file", "webhook", "kafka"};
     struct listing *l = data;
     struct pr_buf *b = l->out;
+    struct standing at = standing_of(l, s->name);
     pr_json(b, J_OPEN_OBJECT(NULL), J_STR("name", s->name), J_STR("type", types[s->type]), J_STR("target", s->target),
             J_STR("state", !s->here ? "elsewhere" : s->failing ? "failing" : "running"), J_UINT("shard", s->home));
-    write_position("position", &s->position, b);
-    pr_json(b, J_UINT("behind", s->behind), J_UINT("lag_ms", s->lag_ms), J_UINT("missed", s->missed));
+    write_position("position", &at.position, b);
+    pr_json(b, J_UINT("behind", at.sum.behind), J_UINT("lag_ms", at.sum.lag_ms), J_UINT("missed", at.sum.missed));
+    sched_log_write_missing(&at.missing, b);
     if (s->here)
         pr_json(b, J_UINT("sent", s->counts.sent), J_UINT("failures", s->counts.failures), J_STR("node", l->node->node_id));
     if (s->here && s->error_ms != 0)
@@ -37,45 +117,47 @@ static void on_consumer(void *data, const struct consumer_status *s)
 void sched_api_consumers(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
-    (void)req;
+    struct listing l = {.node = n, .req = req, .out = &out->body};
+    if (sched_log_parts_serve(n, req, (struct log_reader){read_places, n}, out))
+        return;
     pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("consumers"));
-    sched_consumers_each(n->consumers, on_consumer, &(struct listing){n, &out->body});
+    sched_consumers_each(n->consumers, on_consumer, &l);
+    sched_log_parts_fini(&l.parts);
     pr_json(&out->body, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
 }
 
 /* ---- moving one ---- */
 
 /* PR_EPARSE; PR_ERANGE: beyond the end of the log, where it would skip events that are yet to come. */
-static int wanted_position(struct replicas *shards, const json_t *body, struct event_position *ret)
+static int wanted_position(struct node *n, const struct pr_http_request *req, const json_t *body, struct event_position *ret, struct pr_bits *ret_missing)
 {
     const char *to = sched_api_text(body, "to");
     const json_t *ago = json_object_get(body, "ago_ms");
-    struct event_position oldest, newest;
-    if (ago != NULL)
-        return json_is_integer(ago) && json_integer_value(ago) >= 0 && to[0] == '\0' ? sched_position_ago(shards, (uint64_t)json_integer_value(ago), ret) : PR_EPARSE;
-    if (strcmp(to, "oldest") == 0 || strcmp(to, "now") == 0)
-        return sched_position_edge(shards, strcmp(to, "oldest") == 0, ret);
-    PR_TRY(sched_position_parse(pr_slice_str(to), shards->end, ret));
-    PR_TRY(sched_position_edge(shards, true, &oldest));
-    PR_TRY(sched_position_edge(shards, false, &newest));
-    for (uint32_t i = 0; i < shards->end; i++) {
-        if (ret->next[i] > newest.next[i])
-            return PR_ERANGE;
-        ret->next[i] = PR_MAX(ret->next[i], oldest.next[i]);
-    }
-    return 0;
+    bool now = strcmp(to, "now") == 0;
+    if (ago != NULL && (!json_is_integer(ago) || json_integer_value(ago) < 0 || to[0] != '\0'))
+        return PR_EPARSE;
+    if (ago != NULL || now)
+        *ret = sched_position_ago(n->replicas.end, (uint64_t)json_integer_value(ago));
+    else if (strcmp(to, "oldest") == 0)
+        *ret = sched_position_all(n->replicas.end, POSITION_OLDEST);
+    else
+        PR_TRY(sched_log_parse_position(n, pr_slice_str(to), ret));
+    return ret->n > n->replicas.end ? PR_ERANGE : sched_log_resolve(n, req, now, ret, ret_missing);
 }
 
-static void write_move(const struct event_position *from, const struct event_position *to, struct pr_buf *b)
+static void write_move(const struct event_position *from, const struct event_position *to, const struct pr_bits *missing, struct pr_buf *b)
 {
     uint64_t skipped = 0, repeated = 0;
     for (uint32_t i = 0; i < from->n && i < to->n; i++) {
+        if (from->next[i] == 0 || pr_bits_has(missing, i))
+            continue;
         skipped += to->next[i] - PR_MIN(from->next[i], to->next[i]);
         repeated += from->next[i] - PR_MIN(from->next[i], to->next[i]);
     }
     pr_json(b, J_OPEN_OBJECT(NULL));
     write_position("before", from, b);
     write_position("position", to, b);
+    sched_log_write_missing(missing, b);
     pr_json(b, J_UINT("skipped", skipped), J_UINT("repeated", repeated), J_CLOSE_OBJECT, J_END_LINE);
 }
 
@@ -84,14 +166,20 @@ static void move(struct node *n, const struct pr_http_request *req, const json_t
     struct replicas *shards = &n->replicas;
     uint32_t home = sched_position_home(name, shards->homes);
     bool dry_run = json_is_true(json_object_get(body, "dry_run"));
-    struct event_position from, to;
-    int rc = sched_api_holds(n, home) ? wanted_position(shards, body, &to) : PR_ENOTLEADER;
-    if (!sched_replicas_has(shards, home) || sched_position_read(shards->of[home], name, &from) != 0)
-        from.n = 0;
+    struct event_node events = sched_node_events(n);
+    struct consumer_order order;
+    struct listing l = {.node = n, .req = req};
+    struct event_position from = {0}, to;
+    struct pr_bits missing = {0};
+    bool can = sched_api_holds(n, home) || sched_consumer_by_shard(&events, name, &order);
+    int rc = can ? wanted_position(n, req, body, &to, &missing) : PR_ENOTLEADER;
+    if (rc == 0)
+        from = standing_of(&l, name).position;
+    sched_log_parts_fini(&l.parts);
     if (rc == 0 && !dry_run)
         rc = sched_consumers_move(n->consumers, name, &to);
     if (rc == 0)
-        write_move(&from, &to, &out->body);
+        write_move(&from, &to, &missing, &out->body);
     else if (rc == PR_EPARSE)
         pr_http_error(out, 400, "invalid", "the place is oldest, now, a time ago, or a position with one number for each of the %u shards", shards->end);
     else if (rc == PR_ERANGE)

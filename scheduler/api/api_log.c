@@ -1,121 +1,180 @@
-/* GET /api/v1/log: the events of all shards from a position on, oldest first. Any node answers, from its own replicas. */
+/* GET /api/v1/log: the events of all shards from a position on, oldest first. Any node answers. */
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/log_parts.h"
 #include "scheduler/events/event_json.h"
 #include "scheduler/events/position.h"
 
 enum { LIMIT = 1000, LIMIT_MAX = 10000, SCAN_BYTES = 16 * 1024 * 1024 /* of a shard for one request */ };
+enum { SHARE_MIN = 100, SHARES = 4 }; /* many shards together offer only so many times the limit */
 
 struct wish {
+    struct node *node;
     struct event_position at;
+    bool now; /* `at` is then what a shard keeps that cannot be asked */
     uint32_t limit;
     unsigned kinds;
     struct pr_slice tenant, campaign;
-    const struct pr_replies *rules;
 };
 
-/* What one shard has to offer. */
-struct offer {
+/* ---- what one shard has to offer ---- */
+
+/* The numbers in front of its events. CUT: it has more for this page than its share. */
+enum { OFFER_FROM, OFFER_END, OFFER_RESUME, OFFER_MORE, OFFER_CUT, OFFER_MISSED, OFFER_NR };
+
+struct offering {
     const struct wish *wish;
-    uint32_t shard;
-    struct event_query query;
-    struct offered {
-        uint64_t number, time_ms;
-        size_t end; /* in `text` */
-    } *items;
-    uint32_t n, taken;
-    struct pr_buf text;
+    const struct pr_replies *rules;
+    uint32_t shard, share, n;
+    struct pr_buf json, items;
 };
 
 static bool on_event(void *data, const struct event *e)
 {
-    struct offer *o = data;
+    struct offering *o = data;
     const struct wish *w = o->wish;
     if ((w->tenant.len > 0 && !pr_slice_eq(w->tenant, e->envelope->tenant)) ||
         (w->campaign.len > 0 && !pr_slice_eq(w->campaign, e->envelope->campaign)))
         return true;
-    sched_event_json(w->rules, o->shard, e, &o->text);
-    pr_json(&o->text, J_END_LINE);
-    o->items[o->n++] = (struct offered){e->number, e->time_ms, o->text.len};
-    return o->n < w->limit;
+    pr_buf_clear(&o->json);
+    sched_event_json(o->rules, o->shard, e, &o->json);
+    sched_log_item_add(&(struct log_item){e->number, e->time_ms, pr_buf_slice(&o->json)}, &o->items);
+    return ++o->n < o->share;
 }
+
+static int offer(struct offering *o, struct pr_buf *out)
+{
+    const struct wish *w = o->wish;
+    struct shard_log log = sched_shard_log(&w->node->replicas, o->shard);
+    struct event_query q = {.max_bytes = SCAN_BYTES, .kinds = w->kinds, .needle = w->campaign.len > 0 ? w->campaign : w->tenant};
+    struct event_head head;
+    PR_TRY(sched_position_resolve(log, w->at.next[o->shard], &q.from));
+    PR_TRY(pr_events_head(log.stage, &head));
+    q.from = w->now ? head.next : q.from;
+    uint64_t from = PR_MAX(q.from, head.first);
+    o->n = 0;
+    pr_buf_clear(&o->items);
+    PR_TRY(pr_events_read(log.stage, &q, on_event, o));
+    const uint64_t numbers[OFFER_NR] = {from, head.next, q.from, q.more, q.more && o->n == o->share, q.missed};
+    sched_log_part_add(o->shard, numbers, OFFER_NR, pr_buf_slice(&o->items), out);
+    return 0;
+}
+
+static int make_offers(void *data, const struct pr_bits *shards, struct pr_buf *out)
+{
+    const struct wish *w = data;
+    struct pr_replies *rules = sched_api_rules(w->node);
+    struct offering o = {.wish = w, .rules = rules, .share = w->limit};
+    int failure = 0;
+    if (sched_node_has_places(w->node))
+        o.share = PR_MIN(w->limit, PR_MAX((uint32_t)SHARE_MIN, SHARES * w->limit / w->at.n));
+    for (o.shard = 0; o.shard < WIRE_SHARDS_MAX; o.shard++) {
+        int rc = pr_bits_has(shards, o.shard) ? offer(&o, out) : 0;
+        failure = rc != 0 ? rc : failure;
+    }
+    pr_buf_fini(&o.json);
+    pr_buf_fini(&o.items);
+    pr_replies_free(rules);
+    return failure;
+}
+
+/* ---- a page of them ---- */
+
+struct offer {
+    uint64_t numbers[OFFER_NR];
+    struct log_item next;
+    struct pr_slice rest;
+};
 
 static struct offer *oldest_of(struct offer *offers, uint32_t n)
 {
     struct offer *best = NULL;
     for (struct offer *o = offers; o < offers + n; o++)
-        if (o->taken < o->n && (best == NULL || o->items[o->taken].time_ms < best->items[best->taken].time_ms))
+        if (o->next.number != 0 && (best == NULL || o->next.time_ms < best->next.time_ms))
             best = o;
     return best;
 }
 
-static void write_page(struct wish *w, struct offer *offers, struct pr_buf *out)
+static void write_page(struct wish *w, const struct log_parts *parts, struct pr_buf *out)
 {
+    struct offer *offers = pr_calloc(w->at.n, sizeof *offers), *o;
     uint64_t missed = 0;
-    bool more = false;
-    struct offer *o;
-    pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("events"));
-    for (uint32_t i = 0; i < w->limit && (o = oldest_of(offers, w->at.n)) != NULL; i++) {
-        size_t begin = o->taken == 0 ? 0 : o->items[o->taken - 1].end;
-        struct pr_slice line = pr_slice(o->text.ptr + begin, o->items[o->taken++].end - begin - 1);
-        pr_json(out, J_IF(i > 0, J_BREAK), J_RAW(NULL, line));
+    bool more = false, cut = false;
+    for (uint32_t i = 0; i < w->at.n; i++) {
+        offers[i].rest = sched_log_part_open(parts->of[i], offers[i].numbers, OFFER_NR);
+        offers[i].next = sched_log_item_next(&offers[i].rest);
     }
-    for (o = offers; o < offers + w->at.n; o++) {
-        w->at.next[o->shard] = o->taken < o->n ? o->items[o->taken].number : o->query.from;
-        more = more || o->taken < o->n || o->query.more;
-        missed += o->query.missed;
+    pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("events"));
+    for (uint32_t i = 0; i < w->limit && !cut && (o = oldest_of(offers, w->at.n)) != NULL; i++) {
+        pr_json(out, J_IF(i > 0, J_BREAK), J_RAW(NULL, o->next.json));
+        o->next = sched_log_item_next(&o->rest);
+        cut = o->next.number == 0 && o->numbers[OFFER_CUT] != 0;
+    }
+    for (uint32_t i = 0; i < w->at.n; i++) {
+        o = &offers[i];
+        if (pr_bits_has(&parts->have, i))
+            w->at.next[i] = o->next.number != 0 ? o->next.number : o->numbers[OFFER_RESUME];
+        more = more || o->next.number != 0 || o->numbers[OFFER_MORE] != 0;
+        missed += o->numbers[OFFER_MISSED];
     }
     pr_json(out, J_CLOSE_ARRAY);
     size_t position = pr_json_begin_string(out, "position");
     sched_position_format(&w->at, out);
     pr_json_end_string(out, position);
+    sched_log_write_missing(&parts->missing, out);
     pr_json(out, J_BOOL("more", more), J_UINT("missed", missed), J_CLOSE_OBJECT, J_END_LINE);
+    pr_free(offers);
 }
 
-static int read_page(struct replicas *shards, struct wish *w, struct pr_buf *out)
+int sched_log_resolve(struct node *n, const struct pr_http_request *req, bool now, struct event_position *p, struct pr_bits *ret_missing)
 {
-    struct offer *offers = pr_calloc(w->at.n, sizeof *offers);
-    int rc = 0;
-    for (uint32_t i = 0; i < w->at.n && rc == 0; i++) {
-        struct offer *o = &offers[i];
-        *o = (struct offer){.wish = w, .shard = i, .items = pr_malloc(w->limit * sizeof *o->items)};
-        o->query = (struct event_query){
-            .from = w->at.next[i], .max_bytes = SCAN_BYTES, .kinds = w->kinds, .needle = w->campaign.len > 0 ? w->campaign : w->tenant};
-        if (sched_replicas_has(shards, i))
-            rc = pr_events_read(sched_shard_stage(shards->of[i]), &o->query, on_event, o);
+    struct wish w = {.node = n, .at = *p, .now = now, .limit = 1};
+    struct pr_buf target = {0};
+    struct log_parts parts;
+    pr_buf_str(&target, now ? "/api/v1/log?limit=1&position=now" : "/api/v1/log?limit=1&position=");
+    if (!now)
+        sched_position_format(p, &target);
+    int rc = sched_log_parts_read(n, req, pr_buf_slice(&target), (struct log_reader){make_offers, &w}, 0, p->n, &parts);
+    for (uint32_t i = 0; rc == 0 && i < p->n; i++) {
+        uint64_t numbers[OFFER_NR];
+        if (!pr_bits_has(&parts.have, i))
+            continue;
+        (void)sched_log_part_open(parts.of[i], numbers, OFFER_NR);
+        p->next[i] = numbers[OFFER_FROM];
+        rc = numbers[OFFER_FROM] > numbers[OFFER_END] ? PR_ERANGE : 0;
     }
-    if (rc == 0)
-        write_page(w, offers, out);
-    for (uint32_t i = 0; i < w->at.n; i++) {
-        pr_free(offers[i].items);
-        pr_buf_fini(&offers[i].text);
-    }
-    pr_free(offers);
+    *ret_missing = parts.missing;
+    sched_log_parts_fini(&parts);
+    pr_buf_fini(&target);
     return rc;
 }
 
+/* ---- the request ---- */
+
 /* These two return false after an error reply. */
-static bool read_position(struct replicas *shards, const struct pr_http_request *req, struct event_position *ret, struct pr_http_response *out)
+static bool read_position(const struct pr_http_request *req, struct wish *w, struct pr_http_response *out)
 {
     const char *text = pr_http_query(req, "position"), *since = pr_http_query(req, "since_s");
     struct pr_slice position = pr_slice_str(text == NULL ? "oldest" : text);
-    bool oldest = pr_slice_eq_str(position, "oldest"), edge = oldest || pr_slice_eq_str(position, "now");
+    uint32_t end = w->node->replicas.end;
     uint64_t ago_s = 0;
     if (since != NULL && (text != NULL || pr_parse_u64(pr_slice_str(since), UINT32_MAX, &ago_s) != 0)) {
         pr_http_error(out, 400, "invalid", "since_s is a number of seconds, in the place of position");
         return false;
     }
-    if (!edge && sched_position_parse(position, shards->end, ret) != 0) {
+    w->now = pr_slice_eq_str(position, "now");
+    if (since != NULL || w->now) {
+        w->at = sched_position_ago(end, ago_s * 1000);
+    } else if (pr_slice_eq_str(position, "oldest")) {
+        w->at = sched_position_all(end, POSITION_OLDEST);
+    } else if (sched_log_parse_position(w->node, position, &w->at) != 0) {
         pr_http_error(out, 400, "invalid", "position is oldest, now, or that of an earlier answer: a number for each of the %u shards, with dots "
-                                           "between them", shards->end);
+                                           "between them", end);
         return false;
     }
-    int rc = since != NULL ? sched_position_ago(shards, ago_s * 1000, ret) : edge ? sched_position_edge(shards, oldest, ret) : 0;
-    if (rc != 0)
-        sched_api_error_reply(out, rc);
-    return rc == 0;
+    return true;
 }
 
 static bool read_filter(const struct pr_http_request *req, struct wish *w, struct pr_http_response *out)
@@ -158,13 +217,15 @@ bool sched_api_has_log(struct node *n, struct pr_http_response *out)
 void sched_api_log(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
-    struct wish w = {.limit = LIMIT};
-    if (!sched_api_has_log(n, out) || !read_filter(req, &w, out) || !read_position(&n->replicas, req, &w.at, out))
+    struct wish w = {.node = n, .limit = LIMIT};
+    const struct log_reader reader = {make_offers, &w};
+    struct log_parts parts;
+    if (!sched_api_has_log(n, out) || !read_filter(req, &w, out) || !read_position(req, &w, out) || sched_log_parts_serve(n, req, reader, out))
         return;
-    struct pr_replies *rules = sched_api_rules(n);
-    w.rules = rules;
-    int rc = read_page(&n->replicas, &w, &out->body);
-    if (rc != 0)
+    int rc = sched_log_parts_read(n, req, (struct pr_slice){0}, reader, 0, w.at.n, &parts);
+    if (rc == 0)
+        write_page(&w, &parts, &out->body);
+    else
         sched_api_error_reply(out, rc);
-    pr_replies_free(rules);
+    sched_log_parts_fini(&parts);
 }

@@ -7,6 +7,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/log_parts.h"
 #include "scheduler/events/event_json.h"
 #include "scheduler/events/position.h"
 
@@ -14,10 +15,11 @@ enum {
     LIMIT = 200, LIMIT_MAX = 1000,
     WINDOW = 2048,      /* events of one shard that are read together */
     SCAN_MAX = 200000,  /* and in one request */
-    LAG_MAX = 1000,     /* log entries by which a follower may be behind while mail flows */
 };
 
 struct wanted {
+    struct node *node;
+    struct event_position from; /* 0: the newest */
     struct pr_slice recipient, domain, sender, message_id, tenant, campaign; /* empty: any */
     uint32_t shard;
     uint64_t msg_id; /* 0: any */
@@ -32,6 +34,9 @@ struct track {
     int64_t ahead_ms;
     uint64_t low, until; /* the numbers [low, until) are still to be read */
     uint64_t until_ms;   /* none of them is newer */
+    bool on, behind;
+    uint64_t since_ms;   /* from then on it lacks nothing */
+    struct pr_buf items;
     uint32_t n;
     struct hit {
         uint64_t number, time_ms;
@@ -104,19 +109,22 @@ static int read_window(struct track *t, uint64_t size)
 
 struct writer {
     const struct pr_replies *rules;
-    const struct track *track;
-    struct pr_buf *out;
+    struct track *track;
+    struct pr_buf json;
     uint32_t n;
 };
 
 static bool on_hit(void *data, const struct event *e)
 {
     struct writer *w = data;
-    pr_json(w->out, J_IF(w->n++ > 0, J_BREAK));
-    sched_event_json(w->rules, w->track->shard, e, w->out);
-    w->out->len--; /* the object goes on */
-    pr_json(w->out, J_UINT("at_ms", wall_of(w->track, e->time_ms)),
+    uint64_t at_ms = wall_of(w->track, e->time_ms);
+    pr_buf_clear(&w->json);
+    sched_event_json(w->rules, w->track->shard, e, &w->json);
+    w->json.len--; /* the object goes on */
+    pr_json(&w->json, J_UINT("at_ms", at_ms),
             J_UINT("received_ms", wall_of(w->track, e->received_ms != 0 ? e->received_ms : e->msg_id >> CMD_ID_TIME_SHIFT)), J_CLOSE_OBJECT);
+    sched_log_item_add(&(struct log_item){e->number, at_ms, pr_buf_slice(&w->json)}, &w->track->items);
+    w->n++;
     return false;
 }
 
@@ -152,41 +160,23 @@ static int write_events(const struct wanted *wanted, struct track *tracks, uint3
     return 0;
 }
 
-static bool is_behind(struct node *n, uint32_t shard)
-{
-    struct sched_shard_view v;
-    sched_shard_view(n->replicas.of[shard], &v);
-    return !sched_api_holds(n, shard) && (v.leader_id == 0 || v.raft.group_commit > v.applied + LAG_MAX);
-}
-
-struct coverage {
-    bool on, behind;
-    uint64_t since_ms; /* from then on the logs lack nothing */
-};
-
-/* until: 0 for the newest. */
-static int begin_track(struct node *n, struct track *t, uint64_t until, struct coverage *c)
+static int begin_track(struct track *t)
 {
     const struct wanted *w = t->wanted;
+    struct shard_log log = sched_shard_log(&w->node->replicas, t->shard);
+    uint64_t until = w->from.next[t->shard];
     struct event_head head;
     struct event_mark at;
-    if (!sched_replicas_has(&n->replicas, t->shard)) {
-        c->behind = true;
-        return 0;
-    }
-    t->stage = sched_shard_stage(n->replicas.of[t->shard]);
-    t->ahead_ms = sched_shard_ahead_ms(n->replicas.of[t->shard]);
+    t->stage = log.stage;
+    t->ahead_ms = log.ahead_ms;
     PR_TRY(pr_events_head(t->stage, &head));
-    t->low = t->until = 1;
-    if (w->msg_id != 0 && w->shard != t->shard)
-        return 0;
     PR_TRY(pr_events_mark(t->stage, EVENT_BY_NUMBER, head.first, &at));
     uint64_t now_ms = (uint64_t)((int64_t)pr_clock_now().wall.ms - t->ahead_ms);
     uint64_t kept_ms = head.first == 1 ? 0 : at.time_ms != 0 ? at.time_ms : now_ms;
     uint64_t asked_ms = w->since_s == 0 ? 0 : now_ms - PR_MIN(now_ms, (uint64_t)w->since_s * 1000);
-    c->on = c->on || head.on;
-    c->behind = c->behind || until > head.next || is_behind(n, t->shard);
-    c->since_ms = PR_MAX(c->since_ms, wall_of(t, PR_MAX(PR_MAX(kept_ms, asked_ms), head.on ? head.since_ms : now_ms)));
+    t->on = head.on;
+    t->behind = until > head.next || sched_log_is_behind(w->node, t->shard);
+    t->since_ms = wall_of(t, PR_MAX(PR_MAX(kept_ms, asked_ms), head.on ? head.since_ms : now_ms));
     uint64_t from_ms = PR_MAX(asked_ms, w->msg_id >> CMD_ID_TIME_SHIFT);
     if (from_ms > 0)
         PR_TRY(pr_events_mark(t->stage, EVENT_BY_TIME, from_ms, &at));
@@ -194,48 +184,121 @@ static int begin_track(struct node *n, struct track *t, uint64_t until, struct c
     return move_to(t, until == 0 ? head.next : PR_MIN(until, head.next));
 }
 
-static void write_end(struct track *tracks, uint32_t n, const struct coverage *c, struct pr_buf *out)
+/* The numbers in front of a shard's events. Behind these it goes on at RESUME; if there is MORE, none of that is newer than REST_MS. */
+enum { FOUND_RESUME, FOUND_MORE, FOUND_REST_MS, FOUND_ON, FOUND_BEHIND, FOUND_SINCE_MS, FOUND_NR };
+
+static void add_part(const struct track *t, struct pr_buf *out)
 {
-    const struct track *next = newest_of(tracks, n);
-    struct event_position at = {.n = n};
-    pr_json(out, J_CLOSE_ARRAY, J_BOOL("on", c->on), J_BOOL("behind", c->behind), J_UINT("since_ms", c->since_ms),
-            J_UINT("searched_ms", next == NULL ? c->since_ms : next_time(next)));
+    const uint64_t numbers[FOUND_NR] = {
+        t->n > 0 ? t->hits[t->n - 1].number + 1 : t->until, t->n > 0 || t->until > t->low, next_time(t), t->on, t->behind, t->since_ms};
+    sched_log_part_add(t->shard, numbers, FOUND_NR, pr_buf_slice(&t->items), out);
+}
+
+static int search(void *data, const struct pr_bits *shards, struct pr_buf *out)
+{
+    const struct wanted *wanted = data;
+    uint32_t n = 0;
+    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
+        n += pr_bits_has(shards, i);
+    struct track *tracks = pr_calloc(n + 1, sizeof *tracks), *t = tracks;
+    int rc = 0;
+    for (uint32_t i = 0; i < WIRE_SHARDS_MAX && rc == 0; i++) {
+        if (!pr_bits_has(shards, i))
+            continue;
+        t->wanted = wanted;
+        t->shard = i;
+        rc = begin_track(t++);
+    }
+    if (rc == 0 && newest_of(tracks, n) != NULL) {
+        struct pr_replies *rules = sched_api_rules(wanted->node);
+        struct writer w = {.rules = rules};
+        rc = write_events(wanted, tracks, n, &w);
+        pr_buf_fini(&w.json);
+        pr_replies_free(rules);
+    }
+    for (t = tracks; t < tracks + n; t++) {
+        if (rc == 0)
+            add_part(t, out);
+        pr_buf_fini(&t->items);
+    }
+    pr_free(tracks);
+    return rc;
+}
+
+/* ---- the parts of all nodes in one page ---- */
+
+struct found {
+    uint64_t numbers[FOUND_NR];
+    struct log_item next;
+    struct pr_slice rest;
+};
+
+static uint64_t found_time(const struct found *f) { return f->next.number != 0 ? f->next.time_ms : f->numbers[FOUND_REST_MS]; }
+
+static struct found *newest_found(struct found *all, uint32_t n)
+{
+    struct found *best = NULL;
+    for (struct found *f = all; f < all + n; f++)
+        if ((f->next.number != 0 || f->numbers[FOUND_MORE] != 0) && (best == NULL || found_time(f) > found_time(best)))
+            best = f;
+    return best;
+}
+
+/* A shard that is missing keeps its place, but does not keep the search going. */
+static void write_page(const struct wanted *w, const struct log_parts *parts, struct pr_buf *out)
+{
+    struct event_position at = w->from;
+    struct found *all = pr_calloc(at.n, sizeof *all), *f;
+    uint64_t since_ms = 0;
+    bool on = false, behind = false;
+    for (uint32_t i = 0; i < at.n; i++) {
+        all[i].rest = sched_log_part_open(parts->of[i], all[i].numbers, FOUND_NR);
+        all[i].next = sched_log_item_next(&all[i].rest);
+        on = on || all[i].numbers[FOUND_ON] != 0 || pr_bits_has(&parts->missing, i);
+        behind = behind || all[i].numbers[FOUND_BEHIND] != 0 || pr_bits_has(&parts->missing, i);
+        since_ms = PR_MAX(since_ms, all[i].numbers[FOUND_SINCE_MS]);
+    }
+    pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("events"));
+    for (uint32_t i = 0; (f = newest_found(all, at.n)) != NULL && f->next.number != 0 && i < w->limit; i++) {
+        pr_json(out, J_IF(i > 0, J_BREAK), J_RAW(NULL, f->next.json));
+        f->next = sched_log_item_next(&f->rest);
+    }
+    pr_json(out, J_CLOSE_ARRAY, J_BOOL("on", on), J_BOOL("behind", behind), J_UINT("since_ms", since_ms),
+            J_UINT("searched_ms", f == NULL ? since_ms : found_time(f)));
+    sched_log_write_missing(&parts->missing, out);
     size_t begin = pr_json_begin_string(out, "next");
-    for (uint32_t i = 0; i < n; i++)
-        at.next[i] = tracks[i].n > 0 ? tracks[i].hits[tracks[i].n - 1].number + 1 : tracks[i].until;
-    if (next != NULL)
+    for (uint32_t i = 0; i < at.n; i++)
+        if (!pr_bits_has(&parts->missing, i))
+            at.next[i] = all[i].next.number != 0 ? all[i].next.number + 1 : PR_MAX(all[i].numbers[FOUND_RESUME], (uint64_t)1);
+    if (f != NULL)
         sched_position_format(&at, out);
     pr_json_end_string(out, begin);
     pr_json(out, J_CLOSE_OBJECT, J_END_LINE);
+    pr_free(all);
 }
 
-static int search(struct node *n, const struct wanted *wanted, const struct event_position *from, struct pr_buf *out)
+static void answer(struct wanted *w, const struct pr_http_request *req, struct pr_http_response *out)
 {
-    struct track *tracks = pr_calloc(from->n, sizeof *tracks);
-    struct coverage c = {0};
-    int rc = 0;
-    for (uint32_t i = 0; i < from->n && rc == 0; i++) {
-        tracks[i].wanted = wanted;
-        tracks[i].shard = i;
-        rc = begin_track(n, &tracks[i], from->next[i], &c);
-    }
-    pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("events"));
-    if (rc == 0 && newest_of(tracks, from->n) != NULL) {
-        struct pr_replies *rules = sched_api_rules(n);
-        rc = write_events(wanted, tracks, from->n, &(struct writer){.rules = rules, .out = out});
-        pr_replies_free(rules);
-    }
-    write_end(tracks, from->n, &c, out);
-    pr_free(tracks);
-    return rc;
+    const struct log_reader reader = {search, w};
+    struct log_parts parts;
+    if (sched_log_parts_serve(w->node, req, reader, out))
+        return;
+    uint32_t first = w->msg_id != 0 ? w->shard : 0, end = w->msg_id != 0 ? w->shard + 1 : w->from.n;
+    int rc = sched_log_parts_read(w->node, req, (struct pr_slice){0}, reader, first, PR_MIN(end, w->from.n), &parts);
+    if (rc == 0)
+        write_page(w, &parts, &out->body);
+    else
+        sched_api_error_reply(out, rc);
+    sched_log_parts_fini(&parts);
 }
 
 void sched_api_log_search(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
-    struct event_position from = {.n = n->replicas.end};
     struct pr_slice id = pr_slice_str(pr_http_query(req, "id")), cursor = pr_slice_str(pr_http_query(req, "cursor"));
     struct wanted w = {
+        .node = n,
+        .from = {.n = n->replicas.end},
         .recipient = pr_slice_str(pr_http_query(req, "recipient")),
         .domain = pr_slice_str(pr_http_query(req, "domain")),
         .sender = pr_slice_str(pr_http_query(req, "sender")),
@@ -245,7 +308,7 @@ void sched_api_log_search(void *data, const struct pr_http_request *req, struct 
         .limit = LIMIT,
         .scan = SCAN_MAX,
     };
-    if (from.n == 0) {
+    if (w.from.n == 0) {
         sched_api_error_reply(out, PR_EUNAVAIL);
         return;
     }
@@ -258,13 +321,9 @@ void sched_api_log_search(void *data, const struct pr_http_request *req, struct 
         pr_http_error(out, 400, "bad_query", "recipient, domain, sender, message_id, tenant, campaign or id says what is looked for");
         return;
     }
-    if (cursor.len > 0 && sched_position_parse(cursor, from.n, &from) != 0) {
+    if (cursor.len > 0 && sched_log_parse_position(n, cursor, &w.from) != 0) {
         pr_http_error(out, 400, "bad_query", "cursor is the \"next\" of an earlier answer");
         return;
     }
-    int rc = search(n, &w, &from, &out->body);
-    if (rc != 0) {
-        pr_buf_clear(&out->body);
-        sched_api_error_reply(out, rc);
-    }
+    answer(&w, req, out);
 }

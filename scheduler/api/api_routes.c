@@ -91,8 +91,8 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
     X("GET", "/api/v1/history", sched_api_history, API_VIEWER, false, FOUND_BY " limit all")                                               \
     X("GET", "/api/v1/events", sched_api_events, API_VIEWER, false, "after")                                                               \
     X("GET", "/api/v1/events/stream", sched_api_event_stream, API_VIEWER, false, NULL)                                                     \
-    X("GET", "/api/v1/log", sched_api_log, API_VIEWER, false, "position since_s limit event tenant campaign")                              \
-    X("GET", "/api/v1/log/search", sched_api_log_search, API_VIEWER, false, FOUND_BY " id since_s limit scan cursor")                      \
+    X("GET", "/api/v1/log", sched_api_log, API_VIEWER, false, "position since_s limit event tenant campaign shards")                       \
+    X("GET", "/api/v1/log/search", sched_api_log_search, API_VIEWER, false, FOUND_BY " id since_s limit scan cursor shards")               \
     X("GET", "/api/v1/balance", sched_api_balance, API_VIEWER, false, "tenant shards")                                                     \
     X("POST", "/api/v1/actions", sched_api_actions, API_OPERATOR, false, NULL)                                                             \
     X("POST", "/api/v1/flush", sched_api_flush, API_OPERATOR, false, NULL)                                                                 \
@@ -103,7 +103,7 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
     X("POST", "/api/v1/rates", sched_api_rates_reset, API_OPERATOR, false, NULL)                                                           \
     X("GET", "/api/v1/tls-reports", sched_api_tls_reports, API_VIEWER, false, "domain limit")                                              \
     X("POST", "/api/v1/tls-reports", sched_api_tls_reports_send, API_OPERATOR, false, NULL)                                                \
-    X("GET", "/api/v1/consumers", sched_api_consumers, API_VIEWER, false, "")                                                              \
+    X("GET", "/api/v1/consumers", sched_api_consumers, API_VIEWER, false, "shards")                                                        \
     X("POST", "/api/v1/consumers", sched_api_consumer_move, API_OPERATOR, false, NULL)                                                     \
     X("GET", "/api/v1/notes", sched_api_notes, API_VIEWER, false, "prefix limit")                                                          \
     X("POST", "/api/v1/notes", sched_api_note_forget, API_OPERATOR, false, NULL)                                                           \

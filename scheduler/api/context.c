@@ -24,3 +24,17 @@ struct pr_replies *sched_api_rules(struct node *n)
     pr_config_unref(config);
     return rules;
 }
+
+bool sched_node_has_places(void *node)
+{
+    struct node *n = node;
+    struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
+    bool has = map != NULL && map->c.n_places > 0;
+    sched_cluster_map_unref(map);
+    return has;
+}
+
+struct event_node sched_node_events(struct node *n)
+{
+    return (struct event_node){&n->replicas, n->writes, n->log, sched_node_has_places, n};
+}

@@ -81,6 +81,9 @@ int sched_node_run(int argc, char **argv, struct pr_seat *seat);
 
 /* Returns a reference to the present configuration. Any thread. */
 struct pr_config *sched_node_config(struct node *n);
+/* The record says where each shard lives, so a node may lack some. Any thread. */
+bool sched_node_has_places(void *node);
+struct event_node sched_node_events(struct node *n);
 void sched_node_fatal(void *data, const char *text);
 
 /* node_group.c: identity, shards, connections to the other nodes. */

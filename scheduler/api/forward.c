@@ -53,12 +53,11 @@ static void call(struct forward *f, const struct pr_hostport *to, const struct p
 {
     struct pr_buf target = {0};
     bool same = w->method.len == 0;
-    if (same)
-        strip(pr_http_target(req), &target);
+    strip(same ? pr_http_target(req) : w->target, &target);
     struct pr_http_call *c = &f->pending.call;
     *c = (struct pr_http_call){.to = {copy_of(f, to->unix_path), copy_of(f, to->host), to->port, true},
                                .method = same ? pr_http_method(req) : pr_arena_dup(&f->arena, w->method),
-                               .target = pr_arena_dup(&f->arena, same ? pr_buf_slice(&target) : w->target),
+                               .target = pr_arena_dup(&f->arena, pr_buf_slice(&target)),
                                .headers = pr_arena_dup(&f->arena, pr_buf_slice(headers)),
                                .body = same ? pr_http_body(req) : pr_arena_dup(&f->arena, w->body),
                                .connect_ms = CONNECT_MS,

@@ -10,14 +10,6 @@ bool sched_api_holds(const struct node *n, uint32_t shard)
     return n->join == NULL ? sched_replicas_has(&n->replicas, shard) : sched_replicas_leads(&n->replicas, shard);
 }
 
-static bool has_places(struct node *n)
-{
-    struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
-    bool has = map != NULL && map->c.n_places > 0;
-    sched_cluster_map_unref(map);
-    return has;
-}
-
 uint64_t sched_api_leader_of(struct node *n, uint32_t shard)
 {
     if (n->join == NULL || shard >= WIRE_SHARDS_MAX)
@@ -26,7 +18,7 @@ uint64_t sched_api_leader_of(struct node *n, uint32_t shard)
         struct sched_shard_view v;
         sched_shard_view(n->replicas.of[shard], &v);
         /* With places, a replica that is being added or dropped hears of no leader. */
-        if (v.leader_id != 0 || !has_places(n))
+        if (v.leader_id != 0 || !sched_node_has_places(n))
             return pr_wire_member_of(v.leader_id);
     }
     return n->directory == NULL ? 0 : sched_directory_leader(n->directory, shard, pr_clock_now().mono);
@@ -52,7 +44,7 @@ bool sched_api_can_read(struct node *n, uint32_t shard)
     bool votes = false;
     for (size_t i = 0; i < v.members.n; i++)
         votes = votes || (v.members.items[i].is_self && v.members.items[i].role == RAFT_MEMBER_VOTER);
-    return votes || !has_places(n);
+    return votes || !sched_node_has_places(n);
 }
 
 void sched_api_say_leader(struct node *n, uint32_t shard, struct pr_http_response *out)

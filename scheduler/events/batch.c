@@ -90,10 +90,11 @@ int sched_batch_fill(struct event_batch *b, struct replicas *shards, const struc
     b->end = *from;
     b->missed = 0;
     b->more = false;
-    b->first_shard = (b->first_shard + 1) % from->n;
+    for (uint32_t i = 0; i < from->n && (i == 0 || from->next[b->first_shard] == 0); i++)
+        b->first_shard = (b->first_shard + 1) % from->n;
     for (uint32_t i = 0; rc == 0 && !f.full && i < from->n; i++) {
         f.shard = (b->first_shard + i) % from->n;
-        if (!sched_replicas_has(shards, f.shard))
+        if (from->next[f.shard] == 0 || !sched_replicas_has(shards, f.shard))
             continue;
         struct event_query q = {.from = from->next[f.shard], .max_bytes = READ_BYTES, .kinds = b->kinds};
         rc = pr_events_read(sched_shard_stage(shards->of[f.shard]), &q, on_event, &f);
@@ -106,4 +107,16 @@ int sched_batch_fill(struct event_batch *b, struct replicas *shards, const struc
     if (b->out.n > 0)
         pr_random_bytes(b->out.id, sizeof b->out.id);
     return rc;
+}
+
+void sched_batch_follow(struct event_batch *b, const struct event_position *was, const struct event_position *is)
+{
+    b->end.n = is->n;
+    for (uint32_t i = 0; i < is->n; i++) {
+        if (is->next[i] == was->next[i])
+            continue;
+        if (b->end.next[i] != was->next[i])
+            b->out.n = 0;
+        b->end.next[i] = is->next[i];
+    }
 }

@@ -23,8 +23,10 @@ struct event_batch {
 void sched_batch_init(struct event_batch *b, const struct pr_conf_consumer *conf, bool keyed);
 /* Frees the memory; the batch is empty and usable afterwards. */
 void sched_batch_fini(struct event_batch *b);
-/* most: up to events_max. Reads a bounded part of the logs, however little of it is wanted. After an error the batch is empty. */
+/* Leaves out the shards whose number in `from` is 0. most: up to events_max. Reads a bounded part of the logs, however little of it is wanted. After an error the batch is empty. */
 PR_MUST_USE int sched_batch_fill(struct event_batch *b, struct replicas *shards, const struct pr_replies *rules, const struct event_position *from,
                                  size_t most);
+/* The position from which it was filled has changed. The batch stays, with its id, unless it has read in one of the shards concerned. */
+void sched_batch_follow(struct event_batch *b, const struct event_position *was, const struct event_position *is);
 
 #endif

@@ -14,6 +14,7 @@
 #include "common/delivery/replies/replies.h"
 #include "common/sys/thread.h"
 #include "scheduler/events/batch.h"
+#include "scheduler/events/led_logs.h"
 
 enum {
     LOOK_MS = 250, /* at leadership, position and files */
@@ -41,10 +42,9 @@ struct consumer {
 
     pthread_mutex_t node_lock;
     bool abandoned, moved;
-    struct replicas *shards;
+    struct event_node node;
     unsigned ticket;
     struct shard *home; /* NULL without a replica here */
-    struct pr_log *log;
 
     pthread_mutex_t lock; /* never held for long */
     pthread_cond_t wake;
@@ -65,6 +65,9 @@ struct run {
     struct event_position at;               /* everything before it is safe */
     struct event_position committed, tried; /* a commit that timed out may have worked */
     uint64_t missed;                        /* before `at`, and not in the row yet */
+    bool by_shard;                          /* then `led` has the place of `committed` and `tried` */
+    struct led_logs led;
+    uint64_t order; /* the serial number of the last one */
     size_t most;                            /* events in a batch */
     unsigned failures, successes;           /* in a row */
     pr_mono next_batch, next_commit, next_log, last_batch;
@@ -79,15 +82,15 @@ static bool enter(struct consumer *k)
         pthread_mutex_unlock(&k->node_lock);
         return false;
     }
-    k->ticket = sched_replicas_enter(k->shards);
-    uint32_t home = sched_position_home(k->conf->name, k->shards->homes);
-    k->home = sched_replicas_has(k->shards, home) ? k->shards->of[home] : NULL;
+    k->ticket = sched_replicas_enter(k->node.shards);
+    uint32_t home = sched_position_home(k->conf->name, k->node.shards->homes);
+    k->home = sched_replicas_has(k->node.shards, home) ? k->node.shards->of[home] : NULL;
     return true;
 }
 
 static void leave(struct consumer *k)
 {
-    sched_replicas_leave(k->shards, k->ticket);
+    sched_replicas_leave(k->node.shards, k->ticket);
     pthread_mutex_unlock(&k->node_lock);
 }
 
@@ -104,7 +107,7 @@ static void note_error(struct run *r, const char *why, bool stops)
     if (now.mono.ms < r->next_log.ms)
         return;
     r->next_log = pr_mono_add(now.mono, LOG_EVERY_MS);
-    pr_warn(k->log, "consumer_failed", PR_S("consumer", k->conf->name), PR_SL("target", pr_buf_slice(&k->target)), PR_S("error", why));
+    pr_warn(k->node.log, "consumer_failed", PR_S("consumer", k->conf->name), PR_SL("target", pr_buf_slice(&k->target)), PR_S("error", why));
 }
 
 static void fail(struct run *r, const char *why, uint64_t asked_ms)
@@ -135,30 +138,13 @@ static bool same(const struct event_position *a, const struct event_position *b)
     return a->n == b->n && memcmp(a->next, b->next, a->n * sizeof a->next[0]) == 0;
 }
 
-/* The count has the form of a position, under a name that no consumer can have. */
-static void missed_row(const char *name, struct pr_buf *out) { pr_buf_printf(out, "%s/missed", name); }
-
-uint64_t sched_consumer_missed(struct shard *home, const char *name)
-{
-    struct pr_buf row = {0};
-    struct event_position p;
-    missed_row(name, &row);
-    int rc = sched_position_read(home, pr_buf_cstr(&row), &p);
-    pr_buf_fini(&row);
-    return rc == 0 && p.n > 0 ? p.next[0] : 0;
-}
-
 /* A failed commit costs only repeats, and the next one makes up for it. */
 static void commit(struct run *r)
 {
     struct consumer *k = r->k;
     if (r->missed > 0) {
-        struct pr_buf row = {0};
-        const struct event_position count = {.n = 1, .next = {sched_consumer_missed(k->home, k->conf->name) + r->missed}};
-        missed_row(k->conf->name, &row);
-        int rc = sched_position_commit(k->home, pr_buf_cstr(&row), &count, COMMIT_TIMEOUT_MS);
+        int rc = sched_consumer_add_missed(k->home, k->conf->name, r->missed, COMMIT_TIMEOUT_MS);
         r->missed = rc == 0 || rc == PR_ETIMEOUT ? 0 : r->missed;
-        pr_buf_fini(&row);
     }
     r->tried = r->at;
     if (sched_position_commit(k->home, k->conf->name, &r->at, COMMIT_TIMEOUT_MS) == 0)
@@ -166,13 +152,17 @@ static void commit(struct run *r)
     r->next_commit = pr_mono_add(pr_clock_now().mono, COMMIT_EVERY_MS);
 }
 
-static int stored_position(struct consumer *k, struct event_position *ret)
+static int stored_position(const struct run *r, struct event_position *ret)
 {
+    struct consumer *k = r->k;
+    bool oldest = k->conf->start == PR_CONSUMER_OLDEST;
     int rc = sched_position_read(k->home, k->conf->name, ret);
-    ret->n = PR_MAX(ret->n, (uint32_t)k->shards->end);
     if (rc != PR_ENOTFOUND)
         return rc;
-    PR_TRY(sched_position_edge(k->shards, k->conf->start == PR_CONSUMER_OLDEST, ret));
+    if (!r->by_shard)
+        PR_TRY(sched_position_edge(k->node.shards, oldest, ret));
+    else
+        *ret = oldest ? sched_position_all(k->node.shards->end, POSITION_OLDEST) : sched_position_ago(k->node.shards->end, 0);
     return sched_position_commit(k->home, k->conf->name, ret, COMMIT_TIMEOUT_MS);
 }
 
@@ -180,7 +170,7 @@ static void go_on_from(struct run *r, const struct event_position *p)
 {
     struct pr_buf text = {0};
     sched_position_format(p, &text);
-    pr_info(r->k->log, "consumer_runs", PR_S("consumer", r->k->conf->name), PR_SL("position", pr_buf_slice(&text)));
+    pr_info(r->k->node.log, "consumer_runs", PR_S("consumer", r->k->conf->name), PR_SL("position", pr_buf_slice(&text)));
     pr_buf_fini(&text);
     r->at = r->committed = r->tried = *p;
     r->batch.out.n = 0;
@@ -201,8 +191,16 @@ static bool take_move(struct consumer *k)
     return moved;
 }
 
-/* Does it run here, and from where? A row that this thread has not written is an operator's, or that of another leader in between. */
-static void settle(struct run *r, bool last)
+static bool lacks_setting(struct run *r)
+{
+    bool lacks = pr_config_lacks(r->k->config, r->k->conf);
+    if (lacks)
+        fail(r, "one of its settings could not be read: see postrider config check", 0);
+    return lacks;
+}
+
+/* A row that this thread has not written is an operator's, or that of another leader in between. */
+static void settle_at_home(struct run *r, bool last)
 {
     struct consumer *k = r->k;
     struct event_position stored;
@@ -215,11 +213,11 @@ static void settle(struct run *r, bool last)
         r->running = false;
         return;
     }
-    if (pr_config_lacks(k->config, k->conf)) {
-        fail(r, "one of its settings could not be read: see postrider config check", 0);
+    if (lacks_setting(r))
         return;
-    }
-    int rc = stored_position(k, &stored);
+    int rc = stored_position(r, &stored);
+    for (stored.n = 0; stored.n < k->node.shards->end; stored.n++)
+        stored.next[stored.n] = PR_MAX(stored.next[stored.n], (uint64_t)1);
     if (rc != 0) {
         r->running = false;
         if (rc != PR_ENOTLEADER && rc != PR_ECLOSED && rc != PR_ETIMEOUT)
@@ -233,15 +231,78 @@ static void settle(struct run *r, bool last)
     }
 }
 
+/* Only the home knows whether the consumer has run before. Its row is written first, so that a repeat has the same position. */
+static void order_start(struct run *r)
+{
+    struct consumer_order start = {.serial = ORDER_START};
+    int rc = stored_position(r, &start.to);
+    if (rc == 0)
+        rc = sched_consumer_order(&r->k->node, r->k->conf->name, &start, COMMIT_TIMEOUT_MS);
+    if (rc != 0 && rc != PR_ENOTLEADER && rc != PR_ECLOSED)
+        fail_with(r, "it has no position", rc);
+}
+
+static bool reads_any(const struct event_position *at)
+{
+    for (uint32_t i = 0; i < at->n; i++)
+        if (at->next[i] != 0)
+            return true;
+    return false;
+}
+
+static void settle_by_shard(struct run *r, const struct consumer_order *order, bool last)
+{
+    struct consumer *k = r->k;
+    struct event_position at = r->at;
+    bool due = take_move(k) || pr_clock_now().mono.ms >= r->next_batch.ms;
+    if (!r->running && (!due || last || lacks_setting(r)))
+        return;
+    if (order->serial == ORDER_NONE && k->home != NULL && sched_shard_leads(k->home) && due)
+        order_start(r);
+    int rc = sched_led_logs_follow(&r->led, order, &at);
+    if (rc != 0 && due)
+        note_error(r, "the position in one of its shards cannot be read", false);
+    if (reads_any(&at) && (!r->running || order->serial > r->order))
+        go_on_from(r, &at);
+    sched_batch_follow(&r->batch, &r->at, &at);
+    r->at = at;
+    r->order = order->serial;
+    if (r->running && !reads_any(&at)) {
+        clear_failures(r);
+        r->next_batch = (pr_mono){0};
+        r->running = false;
+    }
+    if (last || pr_clock_now().mono.ms >= r->next_commit.ms) {
+        sched_led_logs_commit(&r->led, &r->at, &r->missed);
+        r->next_commit = pr_mono_add(pr_clock_now().mono, COMMIT_EVERY_MS);
+    }
+}
+
+/* Does it run here, and from where? */
+static void settle(struct run *r, bool last)
+{
+    struct consumer_order order;
+    bool by_shard = sched_consumer_by_shard(&r->k->node, r->k->conf->name, &order);
+    if (!r->by_shard)
+        settle_at_home(r, last || by_shard); /* the shards go on from its last commit */
+    if (!r->by_shard && by_shard) {
+        r->by_shard = true;
+        r->running = false;
+        r->at = (struct event_position){0};
+    }
+    if (r->by_shard)
+        settle_by_shard(r, &order, last);
+}
+
 static void pass_batch(struct run *r)
 {
     struct consumer *k = r->k;
     struct event_batch *b = &r->batch;
     if (b->missed > 0)
-        pr_error(k->log, "consumer_gap", PR_S("consumer", k->conf->name), PR_U("missed", b->missed),
+        pr_error(k->node.log, "consumer_gap", PR_S("consumer", k->conf->name), PR_U("missed", b->missed),
                  PR_S("hint", "the log dropped these events before the consumer had them; see events.size"));
     if (r->failures > 1)
-        pr_info(k->log, "consumer_recovered", PR_S("consumer", k->conf->name), PR_U("failures", r->failures));
+        pr_info(k->node.log, "consumer_recovered", PR_S("consumer", k->conf->name), PR_U("failures", r->failures));
     clear_failures(r);
     pthread_mutex_lock(&k->lock);
     k->counts.sent += b->out.n;
@@ -261,7 +322,7 @@ static void fill(struct run *r)
     pthread_mutex_lock(&k->lock);
     struct pr_replies *rules = pr_replies_ref(k->rules);
     pthread_mutex_unlock(&k->lock);
-    int rc = sched_batch_fill(&r->batch, k->shards, rules, &r->at, r->most);
+    int rc = sched_batch_fill(&r->batch, k->node.shards, rules, &r->at, r->most);
     pr_replies_free(rules);
     if (rc != 0)
         fail_with(r, "the log cannot be read", rc);
@@ -348,7 +409,7 @@ static void *consume(void *data)
 {
     static const struct outlet_ops *const outlets[PR_CONSUMER_TYPE_NR] = {&sched_outlet_file, &sched_outlet_webhook, &sched_outlet_kafka};
     struct consumer *k = data;
-    struct run r = {.k = k, .ops = outlets[k->conf->type]};
+    struct run r = {.k = k, .ops = outlets[k->conf->type], .led = {.shards = k->node.shards, .name = k->conf->name, .timeout_ms = COMMIT_TIMEOUT_MS}};
     (void)pthread_setname_np(pthread_self(), "consumer");
     (void)setpriority(PRIO_PROCESS, (id_t)gettid(), getpriority(PRIO_PROCESS, 0) + NICER);
     follow_predecessor(k);
@@ -397,8 +458,7 @@ struct consumer *sched_consumer_start(const struct consumer_options *o)
     atomic_init(&k->refs, 1);
     k->config = pr_config_ref(o->config);
     k->conf = o->conf;
-    k->shards = o->shards;
-    k->log = o->log;
+    k->node = o->node;
     k->rules = pr_replies_ref(o->rules);
     pr_conf_consumer_target(o->config, o->conf, &k->target);
     (void)pr_buf_cstr(&k->target);
@@ -456,11 +516,21 @@ static void interrupt(struct consumer *k)
     pthread_mutex_unlock(&k->lock);
 }
 
+static int commit_move(struct consumer *k, const struct event_position *to)
+{
+    struct consumer_order order;
+    if (!sched_consumer_by_shard(&k->node, k->conf->name, &order))
+        return k->home == NULL ? PR_ENOTLEADER : sched_position_commit(k->home, k->conf->name, to, MOVE_TIMEOUT_MS);
+    /* This node's replica may not have the last move yet, but the clock is ahead of it. */
+    order = (struct consumer_order){PR_MAX(order.serial + 1, pr_clock_now().wall.ms), *to};
+    return sched_consumer_order(&k->node, k->conf->name, &order, MOVE_TIMEOUT_MS);
+}
+
 int sched_consumer_move(struct consumer *k, const struct event_position *to)
 {
     if (!enter(k))
         return PR_ECLOSED;
-    int rc = k->home == NULL ? PR_ENOTLEADER : sched_position_commit(k->home, k->conf->name, to, MOVE_TIMEOUT_MS);
+    int rc = commit_move(k, to);
     k->moved = true;
     interrupt(k);
     leave(k);

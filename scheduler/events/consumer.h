@@ -1,4 +1,4 @@
-/* consumer.h - one consumer on this node: a thread that, while the node leads the consumer's home shard, reads batches, gives them to the
+/* consumer.h - one consumer on this node: a thread that, while the node leads a shard that stores its position, reads batches, gives them to the
  * outlet, and commits the position behind those that are safe. Private to consumers.c.
  *
  * An outlet may hang where nothing interrupts it (a dead NFS server, a name look-up), and nobody waits for that. So the thread touches the
@@ -11,8 +11,7 @@
 struct pr_replies;
 
 struct consumer_options {
-    struct replicas *shards;
-    struct pr_log *log;
+    struct event_node node;
     struct pr_config *config;
     const struct pr_conf_consumer *conf;
     struct pr_replies *rules;
@@ -23,11 +22,9 @@ struct consumer *sched_consumer_start(const struct consumer_options *o);
 struct consumer *sched_consumer_ref(struct consumer *k);
 void sched_consumer_unref(struct consumer *k);
 const char *sched_consumer_name(const struct consumer *k);
-/* What its thread knows; the caller fills in what the shards have. */
+/* What its thread knows; the caller fills in `home`, `by_shard` and `here`. */
 void sched_consumer_status(struct consumer *k, struct consumer_status *ret);
 PR_MUST_USE int sched_consumer_move(struct consumer *k, const struct event_position *to);
-/* The row that counts all events that it ever missed. */
-uint64_t sched_consumer_missed(struct shard *home, const char *name);
 
 /* After a reload. False: its settings are other ones now, and it needs a successor. */
 bool sched_consumer_keep(struct consumer *k, const struct pr_config *config, const struct pr_conf_consumer *conf, struct pr_replies *rules);

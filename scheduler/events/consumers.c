@@ -2,9 +2,9 @@
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
-#include "scheduler/storage/queue/event_read.h"
 #include "common/delivery/replies/replies.h"
 #include "scheduler/events/consumer.h"
+#include "scheduler/events/shard_position.h"
 
 enum { STOP_MS = 2000 };
 
@@ -14,8 +14,7 @@ struct consumer_list {
 };
 
 struct consumers {
-    struct replicas *shards;
-    struct pr_log *log;
+    struct event_node node;
     pthread_mutex_t lock; /* the main loop changes `active` only with it */
     struct consumer_list active, dismissed;
 };
@@ -63,11 +62,10 @@ static void reap(struct consumers *c, pr_mono until)
     c->dismissed.n = left;
 }
 
-struct consumers *sched_consumers_start(struct replicas *shards, struct pr_config *config, struct pr_log *log)
+struct consumers *sched_consumers_start(struct event_node node, struct pr_config *config)
 {
     struct consumers *c = pr_new(struct consumers);
-    c->shards = shards;
-    c->log = log;
+    c->node = node;
     (void)pthread_mutex_init(&c->lock, NULL);
     sched_consumers_configure(c, config);
     return c;
@@ -85,7 +83,7 @@ void sched_consumers_configure(struct consumers *c, struct pr_config *config)
             continue; /* the load has reported it */
         struct consumer *k = list_find(&c->active, conf->name);
         if (k == NULL || !sched_consumer_keep(k, config, conf, rules))
-            k = sched_consumer_start(&(struct consumer_options){c->shards, c->log, config, conf, rules, k});
+            k = sched_consumer_start(&(struct consumer_options){c->node, config, conf, rules, k});
         list_add(&fresh, k);
     }
     pr_replies_free(rules);
@@ -100,7 +98,7 @@ void sched_consumers_stop(struct consumers *c)
     replace(c, (struct consumer_list){.n = 0}, true);
     reap(c, pr_mono_add(pr_clock_now().mono, STOP_MS));
     for (size_t i = 0; i < c->dismissed.n; i++) {
-        pr_warn(c->log, "consumer_abandoned", PR_S("consumer", sched_consumer_name(c->dismissed.items[i])),
+        pr_warn(c->node.log, "consumer_abandoned", PR_S("consumer", sched_consumer_name(c->dismissed.items[i])),
                 PR_S("hint", "it hangs; its last batch is repeated after the start"));
         sched_consumer_abandon(c->dismissed.items[i]);
         sched_consumer_unref(c->dismissed.items[i]);
@@ -112,31 +110,31 @@ void sched_consumers_stop(struct consumers *c)
 
 /* ---- other threads ---- */
 
-/* From the shards, and not from the consumer's thread, so that the figures grow while that hangs. */
-static void measure(const struct consumers *c, struct consumer_status *s)
+static bool sends(const struct consumers *c, const struct consumer_status *s, uint32_t shard)
 {
-    s->home = sched_position_home(s->name, c->shards->homes);
-    s->here = sched_replicas_leads(c->shards, s->home);
-    if (!sched_replicas_has(c->shards, s->home))
-        return;
-    s->missed = sched_consumer_missed(c->shards->of[s->home], s->name);
-    if (sched_position_read(c->shards->of[s->home], s->name, &s->position) != 0)
-        s->position.n = 0;
-    REPLICAS_EACH(i, c->shards) {
-        struct stage *stage = sched_shard_stage(c->shards->of[i]);
-        struct event_head head;
-        struct event_mark oldest;
-        if (pr_events_head(stage, &head) != 0)
-            continue; /* the shard logs it */
-        uint64_t next = i < s->position.n ? s->position.next[i] : head.first;
-        s->missed += head.first - PR_MIN(next, head.first);
-        next = PR_MAX(next, head.first);
-        if (next >= head.next || pr_events_mark(stage, EVENT_BY_NUMBER, next, &oldest) != 0 || oldest.time_ms == 0)
-            continue;
-        uint64_t now_ms = sched_shard_stored_now_ms(c->shards->of[i]);
-        s->behind += head.next - next;
-        s->lag_ms = PR_MAX(s->lag_ms, now_ms - PR_MIN(oldest.time_ms, now_ms));
-    }
+    return sched_replicas_leads(c->node.shards, s->by_shard ? shard : s->home);
+}
+
+static void locate(const struct consumers *c, struct consumer_status *s)
+{
+    struct consumer_order order;
+    unsigned ticket = sched_replicas_enter(c->node.shards);
+    s->home = sched_position_home(s->name, c->node.shards->homes);
+    s->by_shard = sched_consumer_by_shard(&c->node, s->name, &order);
+    REPLICAS_EACH(i, c->node.shards)
+        s->here = s->here || sends(c, s, i);
+    sched_replicas_leave(c->node.shards, ticket);
+}
+
+struct consumer_place sched_consumers_backlog(struct consumers *c, const struct consumer_status *s)
+{
+    struct consumer_place sum = {0};
+    unsigned ticket = sched_replicas_enter(c->node.shards);
+    REPLICAS_EACH(i, c->node.shards)
+        if (sends(c, s, i))
+            sched_consumer_place_add(&sum, sched_consumer_place(&c->node, s->name, i));
+    sched_replicas_leave(c->node.shards, ticket);
+    return sum;
 }
 
 void sched_consumers_each(struct consumers *c, void (*fn)(void *data, const struct consumer_status *s), void *data)
@@ -151,9 +149,7 @@ void sched_consumers_each(struct consumers *c, void (*fn)(void *data, const stru
     for (size_t i = 0; i < l.n; i++) {
         struct consumer_status s;
         sched_consumer_status(l.items[i], &s);
-        unsigned ticket = sched_replicas_enter(c->shards);
-        measure(c, &s);
-        sched_replicas_leave(c->shards, ticket);
+        locate(c, &s);
         fn(data, &s);
         sched_consumer_unref(l.items[i]);
     }

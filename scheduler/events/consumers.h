@@ -1,13 +1,13 @@
-/* consumers.h - the consumers of the event log (docs/events/consumers.md). Each has a thread on every node, and runs on the one that leads its home
- * shard (position.h). Thread: start, configure and stop on the daemon's main loop; the others on any that may wait, until the stop. */
+/* consumers.h - the consumers of the event log (docs/events/consumers.md). Each has a thread on every node, and runs where
+ * sched_consumer_by_shard says. Thread: start, configure and stop on the daemon's main loop; the others on any that may wait, until the stop. */
 #ifndef PR_SCHEDULER_EVENTS_CONSUMERS_H
 #define PR_SCHEDULER_EVENTS_CONSUMERS_H
 
-#include "scheduler/events/position.h"
+#include "scheduler/events/event_node.h"
 
 struct consumers;
 /* Borrows all but the configuration until sched_consumers_stop. */
-struct consumers *sched_consumers_start(struct replicas *shards, struct pr_config *config, struct pr_log *log);
+struct consumers *sched_consumers_start(struct event_node node, struct pr_config *config);
 /* NULL is a set without consumers for all of these. */
 void sched_consumers_configure(struct consumers *c, struct pr_config *config);
 void sched_consumers_stop(struct consumers *c);
@@ -21,11 +21,8 @@ struct consumer_status {
     enum pr_consumer_type type;
     const char *target;
     uint32_t home;
-    bool here; /* this node leads the home shard */
-    /* The same on every node. */
-    struct event_position position; /* n is 0 before the first start */
-    uint64_t behind, lag_ms;        /* events after the position, wanted or not, and the age of the oldest one */
-    uint64_t missed;
+    bool by_shard;
+    bool here; /* this node sends some of its events */
     /* Of this process. */
     struct consumer_counts counts;
     bool failing;
@@ -36,6 +33,8 @@ struct consumer_status {
 void sched_consumers_each(struct consumers *c, void (*fn)(void *data, const struct consumer_status *s), void *data);
 /* Commits a position, from which the consumer goes on at once. to NULL: only checks. PR_ENOTFOUND, and the errors of say.h. */
 PR_MUST_USE int sched_consumers_move(struct consumers *c, const char *name, const struct event_position *to);
+/* The sum over the shards whose events this node sends; `next` is 0. */
+struct consumer_place sched_consumers_backlog(struct consumers *c, const struct consumer_status *s);
 /* Appends their metrics. */
 void sched_consumers_metrics(struct consumers *c, enum pr_metrics_format format, struct pr_buf *out);
 

@@ -4,6 +4,7 @@
  * away, and another node that writes to the same folder need no cases of their own. */
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -59,6 +60,22 @@ static int hold(struct files *f, struct held *h)
     if (h->dir >= 0)
         h->lock = openat(h->dir, pr_buf_cstr(&f->lock_name), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0640);
     return h->lock >= 0 && flock(h->lock, LOCK_EX | LOCK_NB) == 0 ? 0 : errno;
+}
+
+/* Nodes that share a folder take turns. */
+static int wait_to_hold(struct files *f, struct held *h)
+{
+    pr_mono until = pr_mono_add(pr_clock_now().mono, f->s.conf->timeout_ms);
+    int rc = hold(f, h);
+    if (rc == ENOENT && h->dir < 0 && (rc = make_directory(f)) == 0)
+        rc = hold(f, h);
+    while (rc == EWOULDBLOCK && pr_clock_now().mono.ms < until.ms) {
+        if (atomic_load(f->s.interrupt))
+            return ECANCELED;
+        (void)poll(NULL, 0, 1 + (int)(pr_random_seed() % OUTLET_LOOK_MS));
+        rc = flock(h->lock, LOCK_EX | LOCK_NB) == 0 ? 0 : errno;
+    }
+    return rc;
 }
 
 static uint64_t written_ms(const struct stat *st) { return (uint64_t)st->st_mtim.tv_sec * 1000 + (uint64_t)st->st_mtim.tv_nsec / 1000000; }
@@ -146,9 +163,7 @@ static int send_batch(void *outlet, const struct outlet_batch *b, struct outlet_
 {
     struct files *f = outlet;
     struct held h = {.dir = -1, .lock = -1, .file = -1};
-    int rc = hold(f, &h);
-    if (rc == ENOENT && h.dir < 0 && (rc = make_directory(f)) == 0)
-        rc = hold(f, &h);
+    int rc = wait_to_hold(f, &h);
     if (rc == 0 && crowds_queue(f, h.dir)) {
         release(&h);
         pr_buf_printf(&reterr->why, "the queue needs the room that is left on the volume of %s: free some", pr_buf_cstr(&f->directory));

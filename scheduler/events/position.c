@@ -1,9 +1,10 @@
 #include "scheduler/events/position.h"
 
 #include "common/base/alloc.h"
+#include "common/sys/clock.h"
 #include "scheduler/storage/queue/event_read.h"
 
-#define ROWS "position/"
+#define ROWS POSITION_ROWS
 
 static void key_of(const char *name, struct pr_buf *out) { pr_buf_printf(out, ROWS "%s", name); }
 
@@ -22,18 +23,52 @@ int sched_position_edge(struct replicas *shards, bool oldest, struct event_posit
     return 0;
 }
 
-int sched_position_ago(struct replicas *shards, uint64_t ago_ms, struct event_position *ret)
+struct shard_log sched_shard_log(struct replicas *shards, uint32_t shard)
 {
-    *ret = (struct event_position){.n = shards->end};
-    for (uint32_t i = 0; i < ret->n; i++) {
-        if (!sched_replicas_has(shards, i))
-            continue;
-        struct event_mark mark;
-        uint64_t now_ms = sched_shard_stored_now_ms(shards->of[i]);
-        PR_TRY(pr_events_mark(sched_shard_stage(shards->of[i]), EVENT_BY_TIME, now_ms - PR_MIN(ago_ms, now_ms), &mark));
-        ret->next[i] = mark.number;
+    return (struct shard_log){shard, sched_shard_stage(shards->of[shard]), sched_shard_ahead_ms(shards->of[shard])};
+}
+
+int sched_position_resolve(struct shard_log log, uint64_t next, uint64_t *ret)
+{
+    struct event_mark mark = {.number = next};
+    if (next == POSITION_OLDEST) {
+        struct event_head head;
+        PR_TRY(pr_events_head(log.stage, &head));
+        mark.number = head.first;
+    } else if (next >= POSITION_SINCE) {
+        uint64_t wall_ms = next - POSITION_SINCE;
+        PR_TRY(pr_events_mark(log.stage, EVENT_BY_TIME, (int64_t)wall_ms < log.ahead_ms ? 0 : wall_ms - (uint64_t)log.ahead_ms, &mark));
     }
+    *ret = mark.number;
     return 0;
+}
+
+struct event_position sched_position_all(uint32_t n_shards, uint64_t next)
+{
+    struct event_position p = {.n = n_shards};
+    for (uint32_t i = 0; i < n_shards; i++)
+        p.next[i] = next;
+    return p;
+}
+
+struct event_position sched_position_ago(uint32_t n_shards, uint64_t ago_ms)
+{
+    uint64_t now_ms = pr_clock_now().wall.ms;
+    return sched_position_all(n_shards, POSITION_SINCE + now_ms - PR_MIN(ago_ms, now_ms));
+}
+
+void sched_position_encode(const struct event_position *p, struct pr_buf *out)
+{
+    for (uint32_t i = 0; i < p->n; i++)
+        pr_buf_le64(out, p->next[i]);
+}
+
+int sched_position_decode(struct pr_slice in, struct event_position *ret)
+{
+    *ret = (struct event_position){0};
+    while (ret->n < WIRE_SHARDS_MAX && pr_get_le64(&in, &ret->next[ret->n]) == 0)
+        ret->n++;
+    return in.len == 0 ? 0 : PR_ECORRUPT;
 }
 
 int sched_position_read(struct shard *home, const char *name, struct event_position *ret)
@@ -41,11 +76,7 @@ int sched_position_read(struct shard *home, const char *name, struct event_posit
     struct pr_buf key = {0}, value = {0};
     key_of(name, &key);
     int rc = pr_qread_gate(sched_shard_stage(home), pr_buf_slice(&key), &value);
-    struct pr_slice in = pr_buf_slice(&value);
-    *ret = (struct event_position){0};
-    while (ret->n < WIRE_SHARDS_MAX && pr_get_le64(&in, &ret->next[ret->n]) == 0)
-        ret->n++;
-    if (rc == 0 && in.len > 0)
+    if (sched_position_decode(pr_buf_slice(&value), ret) != 0 && rc == 0)
         rc = PR_ECORRUPT;
     pr_buf_fini(&key);
     pr_buf_fini(&value);
@@ -56,8 +87,8 @@ int sched_position_commit(struct shard *home, const char *name, const struct eve
 {
     struct pr_buf key = {0}, value = {0};
     key_of(name, &key);
-    for (uint32_t i = 0; p != NULL && i < p->n; i++)
-        pr_buf_le64(&value, p->next[i]);
+    if (p != NULL)
+        sched_position_encode(p, &value);
     const struct cmd c = {.type = p == NULL ? CMD_GATE_DEL : CMD_GATE_PUT, .gate = {pr_buf_slice(&key), pr_buf_slice(&value)}};
     int rc = sched_events_write(home, &c, timeout_ms);
     pr_buf_fini(&key);
@@ -104,13 +135,11 @@ void sched_position_format(const struct event_position *p, struct pr_buf *out)
     }
 }
 
-int sched_position_parse(struct pr_slice text, uint32_t n_shards, struct event_position *ret)
+int sched_position_parse(struct pr_slice text, uint32_t least, uint32_t most, struct event_position *ret)
 {
-    *ret = (struct event_position){.n = n_shards};
-    for (uint32_t i = 0; i < n_shards; i++) {
-        if (pr_parse_u64(pr_slice_cut(text, '.', &text), INT64_MAX, &ret->next[i]) != 0)
+    *ret = (struct event_position){0};
+    while (text.ptr != NULL && ret->n < most)
+        if (pr_parse_u64(pr_slice_cut(text, '.', &text), INT64_MAX, &ret->next[ret->n++]) != 0)
             return PR_EPARSE;
-        ret->next[i] = PR_MAX(ret->next[i], (uint64_t)1);
-    }
-    return text.ptr == NULL ? 0 : PR_EPARSE;
+    return text.ptr == NULL && ret->n >= least ? 0 : PR_EPARSE;
 }

@@ -2,9 +2,9 @@
 #ifndef PR_SCHEDULER_EVENTS_RETENTION_H
 #define PR_SCHEDULER_EVENTS_RETENTION_H
 
-#include "scheduler/events/say.h"
+#include "scheduler/events/event_node.h"
 
 /* Call it once a second. It does not wait. */
-void sched_events_retain(struct replicas *shards, const struct pr_config *c, struct pr_log *log);
+void sched_events_retain(struct event_node node, const struct pr_config *c);
 
 #endif

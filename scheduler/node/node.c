@@ -124,7 +124,7 @@ static void on_second(uv_timer_t *t)
     sched_node_watch_disk(n);
     sched_node_expire_backups(n);
     sched_node_sample_flow(n);
-    sched_events_retain(&n->replicas, n->config, n->log);
+    sched_events_retain(sched_node_events(n), n->config);
     sched_replicas_leave(&n->replicas, ticket);
     if (n->free_bytes < n->config->queue.free_space_floor && !n->stopping) {
         pr_error(n->log, "disk_floor", PR_U("free_bytes", n->free_bytes),

@@ -187,4 +187,8 @@ change "an idle connection keeps its place" deliverer/core/gate.c 'd->idle_ms = 
 change "mail waits behind a slow transaction" deliverer/core/gate.c 'need *= 2;' 'need *= 1;' unit_deliverer_test_lane_gate
 change "the watchdog takes an answer for granted" scheduler/core/watchdog.c '!has_reason(data, &d->ref)' 'has_reason(data, &d->ref)' \
     scenario_scheduler "$root/tests/scenario/scheduler/watchdog.scn"
+change "a consumer skips the events of a new shard" scheduler/events/shard_position.c 'ret->next = 1;' 'ret->next = order->to.next[0];' \
+    unit_scheduler_test_shard_position
+change "a position needs a number for each shard" scheduler/events/position.c 'ret->n >= least' 'ret->n >= PR_MAX(least, most)' \
+    unit_scheduler_test_shard_position
 exit $bad

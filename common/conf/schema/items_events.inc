@@ -5,5 +5,5 @@
     {.path = "events.keep", .type = CONF_DURATION, FIELD(events.keep_ms), .def = "7d", MS, .min = SECOND, .max = 3660 * DAY,
      .help = "Older events are dropped, once all consumers have had them."},
     {.path = "events.size", .type = CONF_SIZE, FIELD(events.size_bytes), .def = "16GiB", .min = MIB(1), .max = GIB(102400),
-     .help = "Above this size, for all shards together and before compression, the oldest events are dropped, even if a consumer has "
+     .help = "Above this size, for all shards of a scheduler together and before compression, the oldest events are dropped, even if a consumer has "
              "not had them. A message to one recipient takes about 600 bytes."},

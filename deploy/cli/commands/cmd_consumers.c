@@ -2,13 +2,35 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "common/base/alloc.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/duration.h"
 #include "deploy/cli/fanout.h"
+#include "deploy/cli/log_search.h"
 #include "deploy/cli/merged_list.h"
 #include "deploy/cli/table.h"
 
-/* The node where a consumer runs knows most about it. */
+static void add_node(json_t *to, const json_t *from)
+{
+    if (json_object_get(to, "nodes") == NULL)
+        (void)json_object_set_new(to, "nodes", json_pack("[s]", cli_api_str(to, "node")));
+    (void)json_array_append(json_object_get(to, "nodes"), json_object_get(from, "node"));
+}
+
+/* It runs on several nodes. `node` is one where it fails, if there is any. */
+static void combine(json_t *ours, const json_t *theirs)
+{
+    static const char *const counts[] = {"sent", "failures"}, *const trouble[] = {"state", "node", "error_ms", "error"};
+    bool fails = strcmp(cli_api_str(theirs, "state"), "failing") == 0, failed = strcmp(cli_api_str(ours, "state"), "failing") == 0;
+    bool worse = fails != failed ? fails : cli_api_num(theirs, "error_ms") > cli_api_num(ours, "error_ms");
+    add_node(ours, theirs);
+    for (size_t i = 0; i < PR_ARRAY_LEN(counts); i++)
+        (void)json_object_set_new(ours, counts[i], json_integer((json_int_t)(cli_api_num(ours, counts[i]) + cli_api_num(theirs, counts[i]))));
+    for (size_t i = 0; worse && i < PR_ARRAY_LEN(trouble); i++)
+        (void)json_object_set(ours, trouble[i], json_object_get(theirs, trouble[i]));
+}
+
+/* The nodes where a consumer runs know most about it. */
 static void merge(json_t *into, const json_t *answer)
 {
     json_t *list = json_object_get(into, "consumers"), *theirs;
@@ -19,6 +41,8 @@ static void merge(json_t *into, const json_t *answer)
             k++;
         if (k == json_array_size(list))
             (void)json_array_append(list, theirs);
+        else if (json_object_get(theirs, "node") != NULL && json_object_get(json_array_get(list, k), "node") != NULL)
+            combine(json_array_get(list, k), theirs);
         else if (json_object_get(theirs, "node") != NULL)
             (void)json_array_set(list, k, theirs);
     }
@@ -29,9 +53,14 @@ static void prepare(const struct cli *c, json_t *list)
     size_t i;
     json_t *o;
     (void)c;
-    json_array_foreach(list, i, o)
+    json_array_foreach(list, i, o) {
+        struct pr_buf text = {0};
+        pr_buf_printf(&text, "the figures of %s leave it out", cli_api_str(o, "name"));
+        cli_note_missing_shards(json_object_get(o, "missing_shards"), pr_buf_cstr(&text));
+        pr_buf_fini(&text);
         if (json_object_get(o, "node") == NULL) /* no leader, or one whose configuration does not have it */
             (void)json_object_set_new(o, "state", json_string("nowhere"));
+    }
 }
 
 static void add_row(const struct cli *c, const json_t *o, struct cli_table *t)
@@ -41,7 +70,10 @@ static void add_row(const struct cli *c, const json_t *o, struct cli_table *t)
     cli_table_cell(t, "%s", cli_api_str(o, "name"));
     cli_table_cell(t, "%s", cli_api_str(o, "type"));
     cli_table_cell(t, "%s", cli_api_str(o, "state"));
-    cli_table_cell(t, "%s", json_object_get(o, "node") == NULL ? "-" : cli_api_str(o, "node"));
+    if (json_object_get(o, "nodes") != NULL)
+        cli_table_cell(t, "%s,+%zu", cli_api_str(o, "node"), json_array_size(json_object_get(o, "nodes")) - 1);
+    else
+        cli_table_cell(t, "%s", json_object_get(o, "node") == NULL ? "-" : cli_api_str(o, "node"));
     cli_table_cell(t, "%" PRIu64, cli_api_num(o, "behind"));
     cli_format_duration(cli_api_num(o, "lag_ms") / 1000 * 1000, &text);
     cli_table_cell(t, "%s", pr_buf_cstr(&text));
@@ -87,6 +119,7 @@ static int print_move(const struct cli *c, const json_t *o)
     else
         pr_buf_printf(&out, "%s %s from %s to %s: %" PRIu64 " events to repeat, %" PRIu64 " skipped\n", c->args[0], dry_run ? "would move" : "moved",
                       cli_api_str(o, "before"), cli_api_str(o, "position"), cli_api_num(o, "repeated"), cli_api_num(o, "skipped"));
+    cli_note_missing_shards(json_object_get(o, "missing_shards"), "it is not counted, and follows a move when it is back");
     return cli_print(&out);
 }
 

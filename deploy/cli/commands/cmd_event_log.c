@@ -3,6 +3,7 @@
 #include "deploy/cli/commands.h"
 #include "deploy/cli/duration.h"
 #include "deploy/cli/fanout.h"
+#include "deploy/cli/log_search.h"
 #include "deploy/cli/table.h"
 
 enum { PAGE = 2000, LOOK_EVERY_MS = 300 };
@@ -14,6 +15,7 @@ struct walk {
     char *position;      /* owned; NULL before the first answer */
     uint64_t shown, missed;
     bool more;
+    json_t *missing; /* owned: the shards that the last answer lacks; NULL: none */
 };
 
 static void print_line(const struct cli *c, const json_t *e, struct pr_buf *out)
@@ -40,6 +42,15 @@ static void print_event(const struct cli *c, const json_t *e, struct pr_buf *out
         pr_buf_printf(out, "%s\n", cli_api_str(e, "id"));
     else
         cli_api_dump(e, true, out);
+}
+
+/* Says it when it changes. */
+static void note_missing(struct walk *w, json_t *missing)
+{
+    if (!json_equal(missing, w->missing))
+        cli_note_missing_shards(missing, "its events follow from this position when it is back");
+    json_decref(w->missing);
+    w->missing = json_incref(missing);
 }
 
 /* -o json is one document, so its events are gathered in `all`. */
@@ -70,6 +81,7 @@ static int turn_page(struct walk *w, json_t *all)
         w->more = cli_api_bool(o, "more");
         w->missed += cli_api_num(o, "missed");
         code = cli_print(&out);
+        note_missing(w, json_object_get(o, "missing_shards"));
     }
     if (cli_api_num(o, "missed") > 0)
         cli_note("%llu events after that position are no longer in the log", (unsigned long long)cli_api_num(o, "missed"));
@@ -107,6 +119,7 @@ static int print_all(const struct walk *w, json_t *all)
 {
     struct pr_buf out = {0};
     json_t *o = json_pack("{s:O,s:s,s:b,s:I}", "events", all, "position", w->position, "more", w->more, "missed", (json_int_t)w->missed);
+    (void)json_object_set(o, "missing_shards", w->missing);
     cli_api_dump(o, false, &out);
     int code = cli_print(&out);
     json_decref(o);
@@ -133,8 +146,11 @@ int cli_cmd_events_list(struct cli *c)
     }
     if (code == CLI_OK && all != NULL)
         code = print_all(&w, all);
-    else if (w.position != NULL && (w.more || code != CLI_OK))
+    else if (w.position != NULL && (w.more || w.missing != NULL || code != CLI_OK))
         cli_note("to go on: --position %s", w.position);
+    if (code == CLI_OK && w.missing != NULL)
+        code = CLI_PARTIAL;
+    json_decref(w.missing);
     json_decref(all);
     pr_free(w.position);
     pr_buf_fini(&w.place);
