@@ -81,7 +81,7 @@ pr_layer(scheduler_events scheduler/events base sys mail conf client net wire qu
 pr_layer(scheduler_bus scheduler/bus base sys conf bus daemon wire scheduler_gate scheduler_state scheduler_shard)
 pr_layer(scheduler_api scheduler/api base sys mail conf client net http smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member
          scheduler_shard scheduler_events scheduler_bus)
-pr_layer(scheduler_node scheduler/node base sys conf daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
+pr_layer(scheduler_node scheduler/node base sys conf net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
          scheduler_bus scheduler_api)
 
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)

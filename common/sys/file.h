@@ -27,5 +27,7 @@ PR_MUST_USE int pr_file_replace(const char *dir, const char *name, unsigned mode
 char *pr_file_dir_of(const char *path);
 /* ENOTEMPTY if it has an entry. But with `mount_point`, hidden entries and lost+found do not count. */
 int pr_file_dir_empty(const char *dir, bool mount_point);
+/* Does not follow links. */
+int pr_file_remove_tree(const char *path);
 
 #endif

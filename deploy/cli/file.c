@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -69,18 +68,4 @@ int cli_replace_file(const char *path, struct pr_slice text, const struct stat *
     }
     pr_buf_fini(&temporary);
     return err;
-}
-
-static int remove_one(const char *path, const struct stat *st, int type, struct FTW *at)
-{
-    (void)st;
-    (void)type;
-    (void)at;
-    return remove(path);
-}
-
-int cli_remove_tree(const char *path)
-{
-    enum { DESCRIPTORS = 16 };
-    return nftw(path, remove_one, DESCRIPTORS, FTW_DEPTH | FTW_PHYS) == 0 ? 0 : errno;
 }

@@ -13,7 +13,5 @@ int cli_read_file(const char *path, size_t max, struct pr_buf *out, struct stat 
  * owner and mode given in old. A new file (old NULL) gets the owner of its folder, so that a daemon without root rights
  * can read a file created by root. 0 or an errno. */
 int cli_replace_file(const char *path, struct pr_slice text, const struct stat *old);
-/* Removes a folder with all its contents; links are removed, not followed. 0 or an errno. */
-int cli_remove_tree(const char *path);
 
 #endif

@@ -15,7 +15,7 @@ void sched_api_livez(void *data, const struct pr_http_request *req, struct pr_ht
     struct node *n = data;
     bool alive =
         sched_bus_server_alive(n->bus, ALIVE_MS) && (n->peers == NULL || sched_peer_lanes_alive(n->peers, ALIVE_MS));
-    for (uint32_t i = 0; i < n->replicas.end; i++)
+    REPLICAS_EACH (i, &n->replicas)
         alive = alive && sched_shard_alive(n->replicas.of[i], ALIVE_MS);
     const struct pr_http_check check = {"threads-alive", alive ? NULL : "stuck", NULL};
     pr_http_probe(req, &check, 1, out);
@@ -27,12 +27,27 @@ struct groups {
     uint32_t all, with_leader, caught_up;
 };
 
+/* A replica that is still being built, or was dropped by its group, is part of no majority. */
+static bool counts(const struct node *n, const struct sched_shard_view *v)
+{
+    for (size_t i = 0; i < v->members.n; i++)
+        if (v->members.items[i].is_self && v->members.items[i].role == RAFT_MEMBER_VOTER)
+            return true;
+    return v->id == 0 || n->join == NULL;
+}
+
 static struct groups look_at_groups(struct node *n)
 {
-    struct groups g = {.all = n->replicas.end};
-    for (uint32_t i = 0; i < g.all; i++) {
+    struct groups g = {0};
+    struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
+    bool placed = map != NULL && map->c.n_places > 0;
+    sched_cluster_map_unref(map);
+    REPLICAS_EACH (i, &n->replicas) {
         struct sched_shard_view v;
         sched_shard_view(n->replicas.of[i], &v);
+        if (n->replicas.homes == 0 || (placed && !counts(n, &v)))
+            continue;
+        g.all++;
         g.with_leader += n->join == NULL ? v.leader : v.leader_id != 0;
         g.caught_up += v.raft.group_commit <= v.applied + BEHIND_MAX;
     }
@@ -76,17 +91,13 @@ void sched_api_startupz(void *data, const struct pr_http_request *req, struct pr
     bool waits = n->join != NULL && !n->placed && !n->placed_before;
     unsigned sum = 0, open = 0, shards = 0;
     char text[80];
-    pthread_mutex_lock(&n->lock); /* the shards are still being opened, one after the other */
-    shards = n->shards_expected;
-    for (uint32_t i = 0; i < shards; i++) {
+    REPLICAS_EACH (i, &n->replicas) {
         struct sched_shard_view v;
-        if (n->replicas.of[i] == NULL)
-            continue;
         sched_shard_view(n->replicas.of[i], &v);
         open++;
         sum += replayed(n, &v);
     }
-    pthread_mutex_unlock(&n->lock);
+    shards = n->replicas.homes > 0 ? open : PR_MAX(n->shards_expected, open);
     unsigned percent = shards == 0 ? 0 : sum / shards;
     bool started = waits || (shards > 0 && sum == shards * 100);
     if (waits)

@@ -33,12 +33,14 @@ struct node {
     struct bus_server *_Atomic bus;
     struct replicas replicas;
     struct writes *_Atomic writes; /* NULL until the shards start */
+    struct replica_keeper *keeper;
     pthread_mutex_t lock;
-    _Atomic uint32_t shards_expected; /* 0 until the number is known */
+    _Atomic uint32_t shards_expected; /* replicas that it starts with; 0 until the number is known */
     /* For a node in a cluster; NULL without one. */
     struct peer_lanes *peers;
     struct join *join;
     struct directory *directory;
+    struct reporter *reporter;
     struct bulk_budget *budget;
     struct identity identity;
     char *dir; /* of the queue */

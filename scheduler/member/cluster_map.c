@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "scheduler/member/placement.h"
 
 enum { HEARD_MS = 3000, ALIVE_MS = 1500 /* several heartbeats */ };
 
@@ -92,8 +93,37 @@ static uint64_t nth_leader(const struct wire_cluster *c, bool drained_too, size_
     return 0;
 }
 
+static bool has_place(const struct wire_cluster *c, uint32_t shard) { return shard != 0 && shard < c->n_places; }
+
+uint64_t sched_cluster_replica_of(const struct wire_cluster *c, uint32_t shard, uint64_t member)
+{
+    if (!has_place(c, shard))
+        return shard < c->n_homes ? member : 0;
+    const struct wire_replica *r = sched_place_of(&c->places[shard], member);
+    return r == NULL ? 0 : r->id;
+}
+
+struct wire_cluster sched_cluster_goal(const struct wire_cluster *c, uint32_t shard, struct pr_arena *arena)
+{
+    if (!has_place(c, shard))
+        return *c;
+    const struct wire_place *place = &c->places[shard];
+    struct wire_cluster goal = {.members = pr_arena_alloc(arena, place->n * sizeof *goal.members),
+                                .preferred = pr_arena_zalloc(arena, (shard + 1) * sizeof *goal.preferred),
+                                .n_preferred = shard + 1};
+    goal.preferred[shard] = sched_cluster_replica_of(c, shard, place->leader);
+    for (size_t i = 0; i < place->n; i++) {
+        const struct wire_member *m = sched_cluster_by_id(c, pr_wire_member_of(place->replicas[i].id));
+        if (m != NULL && !place->replicas[i].going)
+            goal.members[goal.n++] = (struct wire_member){.id = place->replicas[i].id, .voter = true, .drained = m->drained};
+    }
+    return goal;
+}
+
 uint64_t sched_cluster_leader_for(const struct wire_cluster *c, uint32_t shard)
 {
+    if (has_place(c, shard))
+        return c->places[shard].leader;
     uint64_t preferred = shard < c->n_preferred ? c->preferred[shard] : 0;
     const struct wire_member *m = sched_cluster_by_id(c, preferred);
     bool drained_too = false;
@@ -275,6 +305,12 @@ static size_t n_voters(const struct wire_cluster *c)
 static int want_vote(struct editing *x, struct wire_member *m)
 {
     size_t n = n_voters(x->c), alive = 1;
+    bool waits = m->standby;
+    m->standby = false;
+    if (x->c->n_places > 0 && waits) /* the planner gives the votes */
+        return 0;
+    if (n == CLUSTER_VOTERS_MAX && x->c->copies > 0 && waits)
+        return 0;
     if (n == CLUSTER_VOTERS_MAX)
         return cluster_map_refuse(x, PR_ETOOBIG, "there are five voters already; more would only be slower");
     for (size_t i = 0; i < x->c->n; i++)
@@ -291,18 +327,19 @@ static int edit_add(struct editing *x)
         return cluster_map_refuse(x, PR_EEXIST, "there is a member with this name; if it is lost, use `postrider member replace`");
     if (x->e->joining.incarnation == 0)
         return cluster_map_refuse(x, PR_ENOTFOUND, "no node with this name asks to join: start it first");
-    if (x->c->n == WIRE_MEMBERS_MAX)
+    if (x->c->n == (x->c->copies > 0 ? WIRE_MEMBERS_MAX : WIRE_MEMBERS_MAX_UNPLACED))
         return cluster_map_refuse(x, PR_ETOOBIG, "too many members");
     struct wire_member *m = &x->c->members[x->c->n++];
     *m = x->e->joining;
     m->id = x->c->next_id++;
     m->voter = m->drained = m->founder = false;
+    m->standby = true;
     return x->e->vote ? want_vote(x, m) : 0;
 }
 
 static int edit_promote(struct editing *x)
 {
-    if (x->m->voter)
+    if (x->m->voter || (x->c->n_places > 0 && !x->m->standby))
         return cluster_map_refuse(x, PR_EEXIST, "it votes already");
     if (!is_alive(x->group, x->m->id))
         return cluster_map_refuse(x, PR_EUNAVAIL, "the member is not reachable");
@@ -313,6 +350,7 @@ static int edit_promote(struct editing *x)
 static int edit_demote(struct editing *x)
 {
     size_t n = n_voters(x->c);
+    x->m->standby = true;
     if (!x->m->voter)
         return 0;
     if (n == 1)
@@ -360,6 +398,7 @@ static int edit_replace(struct editing *x, struct pr_arena *arena)
     x->m->id = x->c->next_id++;
     x->m->voter = old.voter;
     x->m->drained = old.drained;
+    x->m->standby = old.standby;
     x->m->founder = false;
     prefer_instead(x->c, old.id, x->m->id, arena);
     return 0;
@@ -382,16 +421,20 @@ static int edit_drain(struct editing *x)
 
 static int edit_prefer(struct editing *x, struct pr_arena *arena)
 {
-    if (x->e->shard >= x->c->n_homes)
+    uint32_t shard = x->e->shard, end = pr_wire_shards_end(x->c);
+    bool placed = has_place(x->c, shard);
+    if (shard >= end || (placed && x->c->places[shard].life == WIRE_SHARD_RETIRED))
         return cluster_map_refuse(x, PR_ENOTFOUND, "no such shard");
-    if (x->m != NULL && (!x->m->voter || x->m->drained || !is_alive(x->group, x->m->id)))
+    if (x->m != NULL && placed && sched_cluster_replica_of(x->c, shard, x->m->id) == 0)
+        return cluster_map_refuse(x, PR_ECONFLICT, "it has no replica of that shard");
+    if (x->m != NULL && ((!placed && !x->m->voter) || x->m->drained || !is_alive(x->group, x->m->id)))
         return cluster_map_refuse(x, PR_EUNAVAIL, "it is not a voter, is drained, or is not reachable");
-    uint64_t *preferred = pr_arena_zalloc(arena, x->c->n_homes * sizeof *preferred);
+    uint64_t *preferred = pr_arena_zalloc(arena, end * sizeof *preferred);
     if (x->c->n_preferred > 0)
-        memcpy(preferred, x->c->preferred, PR_MIN(x->c->n_preferred, (size_t)x->c->n_homes) * sizeof *preferred);
-    preferred[x->e->shard] = x->m == NULL ? 0 : x->m->id;
+        memcpy(preferred, x->c->preferred, PR_MIN(x->c->n_preferred, (size_t)end) * sizeof *preferred);
+    preferred[shard] = x->m == NULL ? 0 : x->m->id;
     x->c->preferred = preferred;
-    x->c->n_preferred = x->c->n_homes;
+    x->c->n_preferred = end;
     return 0;
 }
 
@@ -430,11 +473,22 @@ static int edit(struct editing *x, struct pr_arena *arena)
     pr_unreachable();
 }
 
+/* A member beyond the number of copies must not fetch every shard first, so the places begin before it is listed. */
+static struct wire_cluster ready_for(const struct wire_cluster *c, const struct cluster_edit *e, struct pr_arena *arena)
+{
+    if (e->op != CLUSTER_ADD || !e->vote || c->copies == 0 || c->n_places > 0 || sched_plan_holders(c) < c->copies)
+        return *c;
+    struct plan *p = sched_plan_new(c, arena);
+    sched_placement_begin(p);
+    p->c.revision = c->revision;
+    return p->c;
+}
+
 int sched_cluster_edit_apply(const struct wire_cluster *c, const struct cluster_edit *e,
                              const struct raft_members *group, struct pr_arena *arena, struct wire_cluster *ret,
                              const char **ret_refusal)
 {
-    struct wire_cluster next = *c;
+    struct wire_cluster next = ready_for(c, e, arena);
     struct editing x = {.e = e, .group = group, .c = &next, .refusal = ret_refusal};
     *ret_refusal = NULL;
     next.members = pr_arena_alloc(arena, WIRE_MEMBERS_MAX * sizeof *next.members);

@@ -27,9 +27,14 @@ void sched_cluster_map_unref(struct cluster_map *m); /* NULL is a no-op */
 /* Both return NULL if there is no such member. */
 const struct wire_member *sched_cluster_by_id(const struct wire_cluster *c, uint64_t id);
 const struct wire_member *sched_cluster_by_name(const struct wire_cluster *c, struct pr_slice name);
-/* The member that should lead the shard: the preferred one, or else one of the voters that are not drained, chosen in
- * order of id by the shard's number; 0: there is none. */
+/* The member that should lead the shard: the one in its place. Without places, and for shard 0, the preferred one, or
+ * else one of the voters that are not drained, chosen in order of id by the shard's number. 0: there is none. */
 uint64_t sched_cluster_leader_for(const struct wire_cluster *c, uint32_t shard);
+/* The Raft id of the replica that the member has of that shard, also if it is going; 0: none. */
+uint64_t sched_cluster_replica_of(const struct wire_cluster *c, uint32_t shard, uint64_t member);
+/* What the shard's group should become, as a record without places whose members are its replicas, for
+ * sched_cluster_next_step and sched_cluster_successor. It borrows from c and the arena. */
+struct wire_cluster sched_cluster_goal(const struct wire_cluster *c, uint32_t shard, struct pr_arena *arena);
 
 /* Changes that an operator can ask for. */
 enum cluster_edit_op {

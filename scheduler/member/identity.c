@@ -14,6 +14,7 @@
 
 enum { FILE_MAX = 2 * 1024 * 1024 };
 static const char head[] = "postrider-identity 1\n";
+static const char holdings_head[] = "postrider-replicas 1\n";
 
 void sched_identity_fini(struct identity *id)
 {
@@ -44,19 +45,38 @@ static void print(const struct identity *id, struct pr_buf *b)
                   id->incarnation, id->cluster_id, id->id, (unsigned)id->added, (unsigned)id->started, id->name == NULL ? "" : id->name);
     pr_hex_encode(pr_slice(id->founding.ptr, id->founding.len), b);
     pr_buf_char(b, '\n');
-    pr_buf_printf(b, "hash %016" PRIx64 "\n", pr_hash(pr_buf_slice(b), 0));
+}
+
+/* Adds the hash, and frees the text. */
+static int store(const char *dir, const char *name, struct pr_buf *text, struct pr_buf *reterr)
+{
+    char *path = sched_path_in(dir, name);
+    pr_buf_printf(text, "hash %016" PRIx64 "\n", pr_hash(pr_buf_slice(text), 0));
+    int err = pr_file_replace(dir, name, 0640, pr_buf_slice(text));
+    int rc = err == 0 ? 0 : identity_fail(reterr, PR_EIO, path, strerror(err));
+    pr_buf_fini(text);
+    pr_free(path);
+    return rc;
 }
 
 int sched_identity_save(const char *dir, const struct identity *id, struct pr_buf *reterr)
 {
     struct pr_buf text = {0};
-    char *path = sched_path_in(dir, "identity");
     print(id, &text);
-    int err = pr_file_replace(dir, "identity", 0640, pr_buf_slice(&text));
-    int rc = err == 0 ? 0 : identity_fail(reterr, PR_EIO, path, strerror(err));
-    pr_buf_fini(&text);
-    pr_free(path);
-    return rc;
+    return store(dir, "identity", &text, reterr);
+}
+
+int sched_holdings_save(const char *dir, const struct holdings *h, struct pr_buf *reterr)
+{
+    struct pr_buf text = {0};
+    pr_buf_str(&text, holdings_head);
+    for (unsigned s = 0; s < WIRE_SHARDS_MAX; s++)
+        if (h->ids[s] != 0)
+            pr_buf_printf(&text, "shard %u\nid %016" PRIx64 "\nmade %u\n", s, h->ids[s], (unsigned)h->made[s]);
+    pr_buf_str(&text, "record ");
+    pr_hex_encode(pr_buf_slice(&h->record), &text);
+    pr_buf_char(&text, '\n');
+    return store(dir, "replicas", &text, reterr);
 }
 
 /* ---- reading ---- */
@@ -102,10 +122,34 @@ static int bytes_line(struct pr_slice *rest, const char *key, struct pr_buf *out
     return 0;
 }
 
-static int parse(struct pr_slice text, struct identity *id)
+static bool ends_with_hash(struct pr_slice text, struct pr_slice rest)
 {
+    struct pr_slice above = pr_slice_head(text, text.len - rest.len);
+    uint64_t hash;
+    return hex_line(&rest, "hash", &hash) == 0 && rest.len == 0 && hash == pr_hash(above, 0);
+}
+
+static int parse_holdings(struct pr_slice text, void *into)
+{
+    struct holdings *h = into;
+    uint64_t shard, made;
+    if (!pr_slice_starts(text, pr_slice_str(holdings_head)))
+        return PR_EVERSION;
+    struct pr_slice rest = pr_slice_from(text, sizeof holdings_head - 1);
+    while (pr_slice_starts(rest, PR_SLICE_LIT("shard "))) {
+        if (number_line(&rest, "shard", WIRE_SHARDS_MAX - 1, &shard) != 0 || hex_line(&rest, "id", &h->ids[shard]) != 0 ||
+            number_line(&rest, "made", 1, &made) != 0)
+            return PR_ECORRUPT;
+        h->made[shard] = made != 0;
+    }
+    return bytes_line(&rest, "record", &h->record) == 0 && ends_with_hash(text, rest) ? 0 : PR_ECORRUPT;
+}
+
+static int parse(struct pr_slice text, void *into)
+{
+    struct identity *id = into;
     struct pr_slice rest = text, name;
-    uint64_t added, started, hash;
+    uint64_t added, started;
     if (!pr_slice_starts(text, pr_slice_str(head)))
         return PR_EVERSION;
     rest = pr_slice_from(rest, sizeof head - 1);
@@ -116,27 +160,38 @@ static int parse(struct pr_slice text, struct identity *id)
     id->added = added != 0;
     id->started = started != 0;
     id->name = pr_strndup(name.ptr, name.len);
-    struct pr_slice above = pr_slice_head(text, text.len - rest.len);
-    if (hex_line(&rest, "hash", &hash) != 0 || rest.len != 0 || hash != pr_hash(above, 0))
+    if (!ends_with_hash(text, rest))
         return PR_ECORRUPT;
     return id->incarnation != 0 && (id->cluster_id == 0) == (id->id == 0) ? 0 : PR_ECORRUPT;
 }
 
-int sched_identity_load(const char *dir, struct identity *ret, struct pr_buf *reterr)
+static int load(const char *dir, const char *name, int (*read)(struct pr_slice text, void *into), void *into, struct pr_buf *reterr)
 {
     struct pr_buf text = {0};
-    struct identity id = {0};
-    char *path = sched_path_in(dir, "identity");
+    char *path = sched_path_in(dir, name);
     int err = pr_file_read(path, FILE_MAX, &text);
     int rc = err == 0 ? 0 : err == ENOENT ? PR_ENOTFOUND : identity_fail(reterr, PR_EIO, path, strerror(err));
-    if (rc == 0 && (rc = parse(pr_buf_slice(&text), &id)) != 0) {
+    if (rc == 0 && (rc = read(pr_buf_slice(&text), into)) != 0)
         (void)identity_fail(reterr, rc, path,
                    rc == PR_EVERSION ? "written by a later version" : "damaged: restore it, or replace this node");
-        sched_identity_fini(&id);
-    }
-    if (rc == 0)
-        *ret = id;
     pr_buf_fini(&text);
     pr_free(path);
     return rc;
+}
+
+int sched_identity_load(const char *dir, struct identity *ret, struct pr_buf *reterr)
+{
+    struct identity id = {0};
+    int rc = load(dir, "identity", parse, &id, reterr);
+    if (rc == 0)
+        *ret = id;
+    else
+        sched_identity_fini(&id);
+    return rc;
+}
+
+int sched_holdings_load(const char *dir, struct holdings *ret, struct pr_buf *reterr)
+{
+    *ret = (struct holdings){0};
+    return load(dir, "replicas", parse_holdings, ret, reterr);
 }

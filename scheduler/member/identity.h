@@ -23,6 +23,16 @@ PR_MUST_USE int sched_identity_load(const char *dir, struct identity *ret, struc
 PR_MUST_USE int sched_identity_save(const char *dir, const struct identity *id, struct pr_buf *reterr);
 void sched_identity_fini(struct identity *id);
 
+/* The file `replicas` beside it: which replicas the node has. There is none until they differ from what the founding
+ * record says. */
+struct holdings {
+    uint64_t ids[WIRE_SHARDS_MAX]; /* Raft ids; 0: none */
+    bool made[WIRE_SHARDS_MAX];    /* its directory was complete: if it is missing now, it is lost */
+    struct pr_buf record;          /* that they follow from; the caller frees it */
+};
+PR_MUST_USE int sched_holdings_load(const char *dir, struct holdings *ret, struct pr_buf *reterr);
+PR_MUST_USE int sched_holdings_save(const char *dir, const struct holdings *h, struct pr_buf *reterr);
+
 /* "dir/name"; the caller frees it. */
 char *sched_path_in(const char *dir, const char *name);
 

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
+#include "scheduler/member/planner.h"
 
 enum { ASK_MS = 200, ASK_PLACED_MS = 5000, FRESH_MS = 3000, PENDING_MS = 15000, TELL_MS = 10000, GONE_MS = 12000 };
 
@@ -122,6 +123,7 @@ struct wire_member sched_join_member(const struct pr_conf_node *n, uint64_t id, 
         .peer_address = text(n->peer_address),
         .admin = admin_text(arena, &n->admin),
         .key = text(n->key),
+        .zone = text(n->zone),
     };
 }
 
@@ -158,6 +160,7 @@ static void found(struct join *j)
         members[i] = sched_join_member(&c->cluster.nodes[i], i + 1,
                                        o == NULL ? j->o.identity->incarnation : o->incarnation, &arena);
     }
+    sched_planner_found(&founding, c->queue.copies, &arena);
     pr_wire_cluster_encode(&founding, &record);
     pr_arena_fini(&arena);
     pr_info(j->o.log, "cluster_founded", PR_U("cluster", founding.cluster_id), PR_U("members", founding.n),

@@ -3,6 +3,8 @@
 #include <sys/statvfs.h>
 
 #include "common/conf/shares.h"
+#include "common/sys/clock.h"
+#include "scheduler/member/placement.h"
 #include "scheduler/storage/store/kv.h"
 #include "scheduler/storage/store/stage.h"
 #include "scheduler/state/metrics.h"
@@ -13,8 +15,11 @@ enum { ADMIT = 0, REFUSE_BUSY = 3, REFUSE_FULL = 4 };
 /* Settings that do not fit the budget would keep the memory high without any mail, and mail out for ever. */
 static bool lacks_memory(const struct node *n)
 {
-    return pr_daemon_memory_low(n->daemon) && n->replicas.end > 0 &&
-           pr_shares_scheduler_needs(n->config, n->replicas.end) <= n->config->budget.memory_bytes;
+    uint32_t count = 0;
+    REPLICAS_EACH (i, &n->replicas)
+        count++;
+    return pr_daemon_memory_low(n->daemon) && count > 0 &&
+           pr_shares_scheduler_needs(n->config, count) <= n->config->budget.memory_bytes;
 }
 
 static unsigned level_of(struct node *n, bool stalled)
@@ -32,6 +37,20 @@ static void count_errors(struct node *n, uint32_t shard, uint64_t errors)
     n->store_errors[shard] = errors;
 }
 
+/* Where other shards can take the mail, one stops when the disk of any of its replicas is full. */
+static bool fills_a_node(struct node *n, const struct cluster_map *map, uint32_t shard)
+{
+    if (map == NULL || shard >= map->c.n_places || sched_plan_holders(&map->c) <= map->c.copies)
+        return false;
+    const struct wire_place *place = &map->c.places[shard];
+    for (size_t i = 0; i < place->n; i++) {
+        struct directory_node node = sched_directory_node(n->directory, pr_wire_member_of(place->replicas[i].id), pr_clock_now().mono);
+        if (!place->replicas[i].going && node.silent_ms <= DIRECTORY_FRESH_MS && node.admission == REFUSE_FULL)
+            return true;
+    }
+    return false;
+}
+
 void sched_node_watch_disk(struct node *n)
 {
     struct statvfs fs;
@@ -39,7 +58,7 @@ void sched_node_watch_disk(struct node *n)
     bool stalled = false;
     if (statvfs(n->config->data_dir, &fs) == 0)
         n->free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
-    for (uint32_t i = 0; i < n->replicas.end; i++) {
+    REPLICAS_EACH (i, &n->replicas) {
         struct kv *kv = pr_stage_kv(sched_shard_stage(n->replicas.of[i]));
         used += kv->ops->property(kv, KV_PROP_DISK_BYTES);
         blobs += kv->ops->property(kv, KV_PROP_BLOB_BYTES);
@@ -61,6 +80,8 @@ void sched_node_watch_disk(struct node *n)
         pr_warn(n->log, "admission", PR_U("level", level), PR_U("free_bytes", n->free_bytes),
                 PR_S("hint", level == REFUSE_FULL ? "mail is refused with 452 until space is freed" : ""));
     n->admission = level;
-    for (uint32_t i = 0; i < n->replicas.end; i++)
-        sched_shard_set_admission(n->replicas.of[i], level);
+    struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
+    REPLICAS_EACH (i, &n->replicas)
+        sched_shard_set_admission(n->replicas.of[i], fills_a_node(n, map, i) ? REFUSE_FULL : level);
+    sched_cluster_map_unref(map);
 }

@@ -19,6 +19,7 @@
 #include "common/daemon/logfd.h"
 #include "scheduler/api/api.h"
 #include "scheduler/events/retention.h"
+#include "scheduler/node/replica_start.h"
 #include "scheduler/state/metrics.h"
 #include "scheduler/state/silence_book.h"
 #include "scheduler/state/stop_book.h"
@@ -151,17 +152,6 @@ static int start_bus(struct node *n)
     return sched_bus_server_start(&o, &n->bus);
 }
 
-static void configure_shards(struct node *n)
-{
-    REPLICAS_EACH (i, &n->replicas) {
-        struct sched_shard_post *item = pr_new(struct sched_shard_post);
-        item->kind = SHARD_POST_CONFIG;
-        item->config = pr_config_ref(n->config);
-        if (sched_replicas_post(&n->replicas, i, item) != 0)
-            sched_shard_post_free(item);
-    }
-}
-
 static char *make_directory(struct node *n)
 {
     char *dir = sched_path_in(n->config->data_dir, "queue");
@@ -289,7 +279,8 @@ static int reload(struct pr_daemon *d, struct pr_config *config, void *data)
     struct bus_post *post = sched_bus_post_new(BUS_POST_CONFIG);
     post->config = pr_config_ref(config);
     sched_bus_server_post(n->bus, post);
-    configure_shards(n);
+    REPLICAS_EACH (i, &n->replicas)
+        sched_node_configure_shard(n, i, config);
     sched_consumers_configure(n->consumers, config);
     sched_suppressor_configure(n->suppressor, config);
     sched_node_group_config(n);

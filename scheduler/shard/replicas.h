@@ -16,6 +16,7 @@ struct replicas {
     struct shard *_Atomic of[WIRE_SHARDS_MAX];
     _Atomic uint32_t homes; /* the divisor for names; 0 until the node serves */
     _Atomic uint32_t end;   /* the numbers of all shards of the cluster are below this; it may grow at any time */
+    _Atomic uint32_t generation[WIRE_SHARDS_MAX]; /* of each one's Raft id; set before it starts */
 
     /* For replicas.c. */
     _Atomic bool present[WIRE_SHARDS_MAX];

@@ -96,7 +96,7 @@ struct history *sched_shard_history(struct shard *s);
 struct sched_shard_view {
     uint32_t id;
     bool leader;
-    uint64_t leader_id; /* the present leader as far as known, 0: none */
+    uint64_t leader_id; /* the member that leads as far as known, 0: none */
     uint64_t term, applied;
     struct pr_raft_host_stats raft;
     struct raft_members members;
@@ -109,6 +109,9 @@ struct sched_shard_view {
     uint64_t replay_from, replay_until; /* log entries that had to be applied again at start: after the first number, up to the second */
 };
 uint64_t sched_shard_holder(struct pr_slice node, uint32_t lane);
+
+/* The member that leads the shard, 0: none. If that is this one, *ret is its report; else only the term is set. */
+uint64_t sched_shard_report(struct shard *s, struct wire_shard_report *ret);
 
 /* A copy that is at most a second old. */
 void sched_shard_view(struct shard *s, struct sched_shard_view *ret);

@@ -12,6 +12,7 @@
 #include "scheduler/shard/limits/shard_walls.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_parts.h"
+#include "scheduler/shard/shard_planner.h"
 #include "scheduler/state/stop_book.h"
 
 enum {
@@ -113,7 +114,12 @@ static bool counts_on(void *data, uint64_t member)
     struct shard *s = data;
     struct raft_members group;
     pr_raft_host_members(s->raft, &group);
-    return sched_cluster_counts_on(&group, member) || s->o.counts_on(s->o.data, member, s->map->c.revision);
+    if (s->map->c.n_places == 0)
+        return sched_cluster_counts_on(&group, member) || s->o.counts_on(s->o.data, member, s->map->c.revision);
+    for (uint32_t shard = 1; shard < s->map->c.n_places; shard++)
+        if (sched_cluster_replica_of(&s->map->c, shard, member) != 0)
+            return true;
+    return sched_cluster_counts_on(&group, member);
 }
 
 /* Shard 0: forgets removed members when every group has applied the change, so that they can no longer connect. */
@@ -124,6 +130,16 @@ static void forget_removed(struct shard *s)
     if (s->map != NULL && !s->cluster->map_open && !s->cluster->changing &&
         sched_cluster_forget(&s->map->c, counts_on, s, members, &next))
         propose_record(s, &next, NULL);
+}
+
+/* Shard 0. Edits go first, because the planner may have work for minutes. */
+static void plan(struct shard *s)
+{
+    if (s->map == NULL || s->cluster->map_open || s->cluster->edit != NULL)
+        return;
+    const struct wire_cluster *next = sched_shard_planner_next(s);
+    if (next != NULL)
+        propose_record(s, next, NULL);
 }
 
 /* ---- steps ---- */
@@ -145,7 +161,7 @@ static void change(struct shard *s, const struct cluster_step *step)
                                         [RAFT_CHANGE_DEMOTE] = "demote",
                                         [RAFT_CHANGE_REMOVE] = "remove"};
     s->cluster->changing = true;
-    pr_info(s->o.log, "shard_change", PR_U("shard", s->o.id), PR_S("op", names[step->op]), PR_U("member", step->id));
+    pr_info(s->o.log, "shard_change", PR_U("shard", s->o.id), PR_S("op", names[step->op]), PR_U("member", pr_wire_member_of(step->id)));
     int rc = pr_raft_host_change(s->raft, step->op, step->id, on_changed, s);
     if (rc != 0)
         on_changed(s, rc);
@@ -158,23 +174,23 @@ static void transfer(struct shard *s, uint64_t to)
     if (rc != 0)
         on_changed(s, rc);
     else
-        pr_info(s->o.log, "shard_transfer", PR_U("shard", s->o.id), PR_U("member", to));
+        pr_info(s->o.log, "shard_transfer", PR_U("shard", s->o.id), PR_U("member", pr_wire_member_of(to)));
 }
 
 /* A node that cannot read one of its replicas misses suspensions and back-offs that concern the mail of all shards. */
-static bool lacks_rows(const struct shard *s, uint64_t member)
+static bool lacks_rows(const struct shard *s, uint64_t replica)
 {
-    return member == s->o.raft_id ? sched_stop_book_unread(s->o.stops) != 0 : sched_shard_walls_lacks_rows(s, member);
+    return replica == s->o.raft_id ? sched_stop_book_unread(s->o.stops) != 0 : sched_shard_walls_lacks_rows(s, pr_wire_member_of(replica));
 }
 
-static uint64_t successor(struct shard *s, const struct raft_members *group)
+static uint64_t successor(struct shard *s, const struct wire_cluster *goal, const struct raft_members *group)
 {
     struct pr_raft_host_stats stats;
     bool unfit[RAFT_MEMBERS_MAX];
     pr_raft_host_stats(s->raft, &stats);
     for (size_t i = 0; i < group->n; i++)
         unfit[i] = lacks_rows(s, group->items[i].node);
-    return sched_cluster_successor(&s->map->c, s->o.id, group, unfit, stats.last_index);
+    return sched_cluster_successor(goal, s->o.id, group, unfit, stats.last_index);
 }
 
 static void try_edit(struct shard *s);
@@ -186,13 +202,16 @@ static void take_step(struct shard *s)
     if (s->map == NULL || s->cluster->changing || s->cluster->leaving || s->cluster->map_open || now.ms < s->cluster->change_next.ms)
         return;
     pr_raft_host_members(s->raft, &group);
-    struct cluster_step step = sched_cluster_next_step(&s->map->c, &group);
+    struct wire_cluster goal = sched_cluster_goal(&s->map->c, s->o.id, &s->turn);
+    if (goal.n == 0) /* retired */
+        return;
+    struct cluster_step step = sched_cluster_next_step(&goal, &group);
     if (step.type == CLUSTER_STEP_CHANGE) {
         change(s, &step);
     } else if (step.type == CLUSTER_STEP_TRANSFER) {
-        transfer(s, 0);
+        transfer(s, successor(s, &goal, &group));
     } else if (pr_mono_since(now, s->led_since) >= LED_MIN_MS || lacks_rows(s, s->o.raft_id)) {
-        uint64_t to = successor(s, &group);
+        uint64_t to = successor(s, &goal, &group);
         if (to != 0)
             transfer(s, to);
     }
@@ -260,7 +279,7 @@ static void name_silent_members(struct shard *s)
     pr_raft_host_members(s->raft, &group);
     for (size_t i = 0; i < group.n; i++) {
         const struct raft_member *m = &group.items[i];
-        const struct wire_member *listed = sched_cluster_by_id(&s->map->c, m->node);
+        const struct wire_member *listed = sched_cluster_by_id(&s->map->c, pr_wire_member_of(m->node));
         if (m->is_self || m->role == RAFT_MEMBER_SPARE || m->contact_ms < SILENT_MS || listed == NULL ||
             listed->leaving || listed->drained)
             continue;
@@ -298,6 +317,8 @@ static void watch(struct shard *s)
         try_edit(s);
     name_silent_members(s);
     take_step(s);
+    if (s->o.id == 0)
+        plan(s);
 }
 
 void sched_shard_leave(struct shard *s)
@@ -358,8 +379,10 @@ static void try_edit(struct shard *s)
     group_since(s, r, waited_ms, &group);
     const struct wire_member *named = sched_cluster_by_name(&s->map->c, r->cluster.edit.name);
     bool replace = r->cluster.edit.op == CLUSTER_REPLACE;
-    r->cluster.edit.unled = replace && named != NULL && !s->o.all_led(s->o.data, named->id);
+    r->cluster.edit.unled = replace && named != NULL && s->map->c.n_places == 0 && !s->o.all_led(s->o.data, named->id);
     int rc = sched_cluster_edit_apply(&s->map->c, &r->cluster.edit, &group, &s->turn, &next, &r->cluster.refusal);
+    if (rc == 0 && (r->cluster.refusal = sched_shard_planner_refusal(s, &r->cluster.edit)) != NULL)
+        rc = replace || r->cluster.edit.op == CLUSTER_DRAIN ? PR_EUNAVAIL : PR_ENOSPC;
     /* A group that has just lost its majority needs a moment to notice that it has no leader. */
     if ((rc == PR_EUNAVAIL || (rc == 0 && replace)) && waited_ms < EDIT_WAIT_MS)
         return;
@@ -377,11 +400,11 @@ void sched_shard_cluster_edit(struct shard *s, struct admin_request *r)
 {
     struct raft_members group;
     struct wire_cluster next;
-    if (s->map == NULL || s->cluster->map_open || s->cluster->edit != NULL) {
+    if (s->map == NULL || s->cluster->edit != NULL) {
         sched_shard_admin_finish(r, PR_EAGAIN);
         return;
     }
-    if (takes_a_voter(r->cluster.edit.op)) {
+    if (takes_a_voter(r->cluster.edit.op) || s->cluster->map_open) {
         s->cluster->edit = sched_admin_request_ref(r);
         s->cluster->edit_asked = pr_clock_now().mono;
         return;

@@ -43,6 +43,7 @@ struct shard {
     _Atomic uint64_t boot_to_queue_ms; /* queue time minus pr_clock_boot, which no step of the wall clock changes */
     pthread_mutex_t lock;              /* protects the view */
     struct sched_shard_view view;
+    struct wire_shard_report report; /* likewise */
 
     /* The state of the parts. Only the file of that name knows what is in it. */
     struct shard_batch *batch;
@@ -58,6 +59,7 @@ struct shard {
     struct shard_life *life;
     struct shard_members *members;
     struct shard_notes *notes;
+    struct shard_planner *planner;
     struct shard_quotas *quotas;
     struct shard_raft *host;
     struct shard_repeat *repeat;

@@ -31,12 +31,12 @@ struct shard_part {
 extern const struct shard_part sched_shard_batch_part, sched_shard_blocked_part, sched_shard_clock_part,
     sched_shard_cluster_part, sched_shard_damage_part, sched_shard_enqueue_part, sched_shard_events_part,
     sched_shard_flows_part, sched_shard_held_part, sched_shard_jobs_part, sched_shard_leases_part,
-    sched_shard_life_part, sched_shard_members_part, sched_shard_notes_part, sched_shard_quarantine_part,
-    sched_shard_quotas_part, sched_shard_raft_part, sched_shard_repeat_part, sched_shard_reports_part,
-    sched_shard_results_part, sched_shard_silences_part, sched_shard_sites_part, sched_shard_stats_part,
-    sched_shard_suppress_part, sched_shard_suspend_part, sched_shard_sweep_part, sched_shard_tls_reports_part,
-    sched_shard_unread_part, sched_shard_walls_part, sched_shard_warmup_part, sched_shard_watchdog_part,
-    sched_shard_writes_part;
+    sched_shard_life_part, sched_shard_members_part, sched_shard_notes_part, sched_shard_planner_part,
+    sched_shard_quarantine_part, sched_shard_quotas_part, sched_shard_raft_part, sched_shard_repeat_part,
+    sched_shard_reports_part, sched_shard_results_part, sched_shard_silences_part, sched_shard_sites_part,
+    sched_shard_stats_part, sched_shard_suppress_part, sched_shard_suspend_part, sched_shard_sweep_part,
+    sched_shard_tls_reports_part, sched_shard_unread_part, sched_shard_walls_part, sched_shard_warmup_part,
+    sched_shard_watchdog_part, sched_shard_writes_part;
 
 extern const struct shard_part *const sched_shard_parts[]; /* ends with NULL */
 #define SHARD_EACH(hook, ...)                                                                                          \

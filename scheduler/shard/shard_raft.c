@@ -114,8 +114,11 @@ void sched_shard_on_peer(struct shard *s, const struct pr_peer_frame *f)
 {
     if (s->raft == NULL)
         return;
+    uint64_t replica = pr_wire_replica_id(f->from, f->from_generation);
+    bool for_me = f->to_generation == pr_wire_generation_of(s->o.raft_id); /* else for one that was deleted */
     if (f->channel == PR_PEER_BULK) {
-        pr_raft_host_receive_bulk(s->raft, f->from, f->bytes);
+        if (for_me)
+            pr_raft_host_receive_bulk(s->raft, replica, f->bytes);
         return;
     }
     if (pr_wire_is_peer_msg(f->bytes)) {
@@ -123,7 +126,8 @@ void sched_shard_on_peer(struct shard *s, const struct pr_peer_frame *f)
         return;
     }
     sched_shard_walls_tell(s, f->from); /* before the answer, so a candidate has the clocks of its voters before it leads */
-    pr_raft_host_receive(s->raft, f->from, f->bytes);
+    if (for_me)
+        pr_raft_host_receive(s->raft, replica, f->bytes);
 }
 
 static void init(struct shard *s)

@@ -2,10 +2,11 @@
 
 #include "common/daemon/daemon_metrics.h"
 #include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_life.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/stop_book.h"
 
-enum { OLDEST_LOOKS = 4096 };
+enum { OLDEST_LOOKS = 4096, HEARD_MS = 2000, BEHIND_MAX = 1000 };
 
 struct shard_stats {
     uint64_t told_released, told_written, told_prepared, told_snapshots[4]; /* values already added to the metrics */
@@ -45,7 +46,7 @@ void sched_shard_update_view(struct shard *s)
         .counters = *pr_fsm_counters(s->fsm),
     };
     if (s->raft != NULL) {
-        v.leader_id = pr_raft_host_leader(s->raft, &v.term);
+        v.leader_id = pr_wire_member_of(pr_raft_host_leader(s->raft, &v.term));
         pr_raft_host_stats(s->raft, &v.raft);
         pr_raft_host_members(s->raft, &v.members);
     }
@@ -62,6 +63,47 @@ void sched_shard_update_view(struct shard *s)
     s->view = v;
     pthread_mutex_unlock(&s->lock);
     pr_metric_set(s->o.metrics, SM_RAFT_APPLIED, s->o.id, 0, 0, (int64_t)v.applied);
+}
+
+static void make_report(struct shard *s)
+{
+    const struct sched_shard_view *v = &s->view;
+    struct wire_shard_report r = {.shard = v->id,
+                                  .term = v->term,
+                                  .revision = v->revision,
+                                  .messages = v->counters.messages,
+                                  .bytes = v->counters.bytes + v->counters.upload_bytes,
+                                  .changing = v->members.changing};
+    for (size_t i = 0; i < v->members.n && r.n < WIRE_REPLICAS_MAX; i++) {
+        const struct raft_member *m = &v->members.items[i];
+        bool current = !m->fetching && m->match_index > 0 && m->match_index + BEHIND_MAX >= v->raft.commit_index;
+        if (v->id != 0 || m->role == RAFT_MEMBER_VOTER)
+            r.replicas[r.n++] = (struct wire_replica_report){
+                m->node, m->role == RAFT_MEMBER_VOTER, m->is_self || m->contact_ms <= HEARD_MS, m->is_self || current};
+    }
+    sched_shard_life_report(s, &r);
+    r.changing = r.changing || (v->id != 0 && v->members.n > r.n);
+    pthread_mutex_lock(&s->lock);
+    s->report = r;
+    pthread_mutex_unlock(&s->lock);
+}
+
+uint64_t sched_shard_report(struct shard *s, struct wire_shard_report *ret)
+{
+    pthread_mutex_lock(&s->lock);
+    uint64_t leader = s->view.leader_id, term = s->view.term;
+    if (leader == pr_wire_member_of(s->o.raft_id) && (!s->view.leader || s->report.term != term))
+        leader = 0; /* it is still taking over */
+    *ret = s->report;
+    ret->term = term;
+    pthread_mutex_unlock(&s->lock);
+    return leader;
+}
+
+static void taken_over(struct shard *s)
+{
+    sched_shard_update_view(s);
+    make_report(s);
 }
 
 static bool is_stopped(void *data, const struct sched_dest_ref *dest)
@@ -116,8 +158,11 @@ static void watch(struct shard *s)
     if (s->leading)
         look_for_oldest(s);
     sched_shard_update_view(s);
+    if (s->leading)
+        make_report(s);
     sched_shard_tell_bus_state(s);
     tell_providers(s);
 }
 
-const struct shard_part sched_shard_stats_part = {SHARD_STATE(stats), .watch = watch, .step_down = tell_providers};
+const struct shard_part sched_shard_stats_part = {SHARD_STATE(stats), .watch = watch, .taken_over = taken_over,
+                                                  .step_down = tell_providers};

@@ -1,3 +1,4 @@
+#include "common/sys/file.h"
 #include "deploy/cli/commands/rotate.h"
 
 #include <dirent.h>
@@ -89,7 +90,7 @@ int cli_rotate_old(const char *folder, uint64_t now_s, unsigned keep)
         bool complete = is_complete(folder, list[i]->d_name);
         bool stays = complete ? keep > 0 : strcmp(list[i]->d_name, yesterday) > 0; /* a new incomplete one may still be in progress */
         keep -= complete && keep > 0;
-        int err = stays ? 0 : cli_remove_tree(pr_buf_cstr(&path));
+        int err = stays ? 0 : pr_file_remove_tree(pr_buf_cstr(&path));
         if (err != 0)
             code = cli_fail(CLI_FAILED, "cannot remove the old backup %s: %s", pr_buf_cstr(&path), strerrordesc_np(err));
         free(list[i]);

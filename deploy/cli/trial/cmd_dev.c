@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/sys/file.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/trial/control.h"
@@ -412,7 +413,7 @@ static void stop(struct dev *d)
     if (d->dir.len > 0 && d->keep)
         (void)printf("Kept: %s\n", d->dir.ptr);
     else if (d->dir.len > 0)
-        (void)cli_remove_tree(d->dir.ptr);
+        (void)pr_file_remove_tree(d->dir.ptr);
     pr_config_unref(d->config);
     cli_node_user_fini(&d->user);
     pr_buf_fini(&d->dir);

@@ -65,7 +65,7 @@ static void watch(struct shard *s)
     pr_raft_host_members(s->raft, &group);
     for (size_t i = 0; i < group.n; i++)
         if (!group.items[i].is_self)
-            sched_shard_walls_tell(s, group.items[i].node);
+            sched_shard_walls_tell(s, pr_wire_member_of(group.items[i].node));
 }
 
 size_t sched_shard_walls_now(const struct shard *s, pr_wall ret[RAFT_MEMBERS_MAX])

@@ -1,6 +1,7 @@
 """Several scheduler nodes on this machine, each with a directory of its own, with ingress and deliverer processes."""
 import os
 import shutil
+import signal
 
 import yaml
 
@@ -140,6 +141,10 @@ class Cluster(Box):
     def run(self, name):
         self.processes[name].start()
 
+    def reload_nodes(self):
+        for name in self.running():
+            self.nodes[name].signal(signal.SIGHUP)
+
     def wipe(self, name):
         """Gives the node a new, empty disk."""
         shutil.rmtree(self.data_of(name))
@@ -166,10 +171,33 @@ class Cluster(Box):
                     best[s["shard"]] = (name, s["term"])
         return {shard: name for shard, (name, _) in best.items()}
 
+    def shard_count(self):
+        """A cluster adds shards as it grows."""
+        count = self.config["queue"]["shards"]
+        if len(self.nodes) > 3:
+            count = max(count, len(self.newest()["shards"]))
+        return count
+
+    def newest(self):
+        """The cluster as the node with the newest record sees it."""
+        views = []
+        for name in self.running():
+            try:
+                views.append(self.cluster(name))
+            except OSError:
+                continue
+        assert views, "no node answers"
+        return max(views, key=lambda v: v["revision"])
+
+    def places(self):
+        """Shard -> names of the nodes that have a replica of it."""
+        view = self.newest()
+        everywhere = {m["name"] for m in view["members"]}
+        return {s["shard"]: {r["name"] for r in s["replicas"]} if view.get("placed") and s["shard"] else everywhere for s in view["shards"]}
+
     def wait_leaders(self, timeout=30):
-        shards = self.config["queue"]["shards"]
-        return wait_until(lambda: (lambda m: len(m) == shards and m)(self.leaders()), timeout,
-                          lambda: f"a leader for each of {shards} shards: {self.leaders()}")
+        return wait_until(lambda: (lambda m: len(m) == self.shard_count() and m)(self.leaders()), timeout,
+                          lambda: f"a leader for each of {self.shard_count()} shards: {self.leaders()}")
 
     def wait_spread(self, timeout=60):
         """Waits until each shard is led by the node that should lead it."""
@@ -178,7 +206,7 @@ class Cluster(Box):
                 for s in self.cluster(name)["shards"]:
                     if s["leader_id"] == 0 or s["leader_id"] != s["preferred"]:
                         return False
-            return len(self.leaders()) == self.config["queue"]["shards"]
+            return len(self.leaders()) == self.shard_count()
         wait_until(spread, timeout, lambda: f"leaders spread: {self.leaders()}")
 
     def edit(self, op, name=None, **more):
@@ -214,7 +242,8 @@ class Cluster(Box):
     def wait_equal(self, timeout=60):
         """Waits until all replicas of each shard have applied the same entries and have the same hash."""
         def equal():
-            hashes = self.hashes()
-            return len(hashes) == self.config["queue"]["shards"] and all(
-                len(by_node) == len(self.running()) and len(set(by_node.values())) == 1 for by_node in hashes.values())
+            hashes, running = self.hashes(), set(self.running())
+            places = self.places() if len(self.nodes) > 3 else {}
+            return len(hashes) == self.shard_count() and all(
+                set(by_node) == places.get(shard, running) & running and len(set(by_node.values())) == 1 for shard, by_node in hashes.items())
         wait_until(equal, timeout, lambda: f"equal replicas: {self.hashes()}")
