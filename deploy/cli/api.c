@@ -66,7 +66,7 @@ static void address_text(const struct pr_hostport *to, struct pr_buf *out)
         pr_buf_printf(out, "%s:%u", to->host, (unsigned)to->port);
 }
 
-static int transport_code(int rc)
+int cli_api_transport_code(int rc)
 {
     switch (rc) {
     case PR_EDENIED: return CLI_AUTH;
@@ -80,7 +80,7 @@ static int transport_code(int rc)
 int cli_api_transport_error(const struct pr_hostport *to, int rc, const char *text)
 {
     struct pr_buf where = {0};
-    int code = transport_code(rc);
+    int code = cli_api_transport_code(rc);
     address_text(to, &where);
     if (rc == PR_EDENIED)
         (void)cli_fail(code, "not permitted to connect to %s: run this as the daemons' user, or as root", pr_buf_cstr(&where));
@@ -114,15 +114,20 @@ void cli_http_parameter(const char *name, const char *value, struct pr_buf *out)
     pr_percent_encode(pr_slice_str(value), out);
 }
 
-int cli_http_request(const struct pr_hostport *to, const char *token, const char *method, const char *path, struct pr_slice body,
-                     uint64_t timeout_ms, struct http_answer *ret, const char **reterr_text)
+void cli_http_authorize(const struct pr_hostport *to, const char *token, struct pr_buf *headers)
 {
     const char *env = getenv("POSTRIDER_TOKEN");
-    struct pr_buf headers = {0};
     if (env != NULL && env[0] != '\0')
         token = env;
     if (token != NULL && to->unix_path == NULL)
-        pr_buf_printf(&headers, "Authorization: Bearer %s\r\n", token);
+        pr_buf_printf(headers, "Authorization: Bearer %s\r\n", token);
+}
+
+int cli_http_request(const struct pr_hostport *to, const char *token, const char *method, const char *path, struct pr_slice body,
+                     uint64_t timeout_ms, struct http_answer *ret, const char **reterr_text)
+{
+    struct pr_buf headers = {0};
+    cli_http_authorize(to, token, &headers);
     const struct pr_http_call call = {.to = PR_SOCKET_OURS(to), .method = pr_slice_str(method), .target = pr_slice_str(path),
                                       .headers = pr_buf_slice(&headers), .body = body, .deadline_ms = cli_now_ms() + timeout_ms};
     int rc = pr_http_call(&call, ret, reterr_text);
@@ -130,27 +135,12 @@ int cli_http_request(const struct pr_hostport *to, const char *token, const char
     return rc;
 }
 
-static int request(const struct api *a, const struct pr_hostport *to, const char *method, const char *path,
-                   struct pr_slice body, struct http_answer *ret)
+static int judge(const struct api *a, const struct http_answer *r)
 {
-    const char *text = "";
-    int rc = cli_http_request(to, cli_api_token(a->config), method, path, body, a->timeout_ms, ret, &text);
-    if (rc != PR_OK)
-        return a->quiet ? transport_code(rc) : cli_api_transport_error(to, rc, text);
-    if (ret->status / 100 == 2)
+    if (r->status / 100 == 2)
         return CLI_OK;
-    bool quiet = a->quiet || (a->elsewhere && ret->status == CLI_API_NOT_HERE);
-    int code = quiet ? cli_api_exit_code(ret->status) : cli_api_report_error(ret);
-    pr_buf_fini(&ret->body);
-    return code;
-}
-
-int cli_api_try_node(const struct api *a, const struct pr_hostport *to, const char *path, struct http_answer *ret)
-{
-    const char *text = "";
-    int rc = cli_http_request(to, cli_api_token(a->config), "GET", path, (struct pr_slice){NULL, 0},
-                              a->timeout_ms, ret, &text);
-    return rc == PR_OK ? CLI_OK : cli_api_transport_error(to, rc, text);
+    bool quiet = a->quiet || (a->elsewhere && r->status == CLI_API_NOT_HERE);
+    return quiet ? cli_api_exit_code(r->status) : cli_api_report_error(r);
 }
 
 int cli_api_parse(const struct http_answer *r, json_t **ret)
@@ -170,19 +160,22 @@ void cli_api_note_shards(struct api *a, const struct http_answer *r)
     a->n_shards = PR_MAX(a->n_shards, r->n_shards);
 }
 
+int cli_api_take(struct api *a, int code, struct http_answer *r, json_t **ret)
+{
+    if (code == CLI_OK)
+        code = judge(a, r);
+    if (code == CLI_OK)
+        code = cli_api_parse(r, ret);
+    cli_api_note_shards(a, r);
+    a->status = r->status;
+    pr_buf_fini(&r->body);
+    return code;
+}
+
 int cli_api_call_node(struct api *a, const struct pr_hostport *to, const char *method, const char *path, json_t *body,
                       json_t **ret)
 {
-    char *text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT);
-    struct http_answer r = {0};
-    int code = request(a, to, method, path, pr_slice_str(text), &r);
-    if (code == CLI_OK)
-        code = cli_api_parse(&r, ret);
-    cli_api_note_shards(a, &r);
-    a->status = r.status;
-    pr_buf_fini(&r.body);
-    pr_free(text);
-    return code;
+    return cli_api_ask(a, &(struct cli_node){.at = to}, method, path, body, ret);
 }
 
 int cli_api_call(struct api *a, const char *method, const char *path, json_t *body, json_t **ret)
@@ -193,9 +186,13 @@ int cli_api_call(struct api *a, const char *method, const char *path, json_t *bo
 int cli_api_fetch(const struct api *a, const char *path, struct pr_buf *ret_body)
 {
     struct http_answer r = {0};
-    int code = request(a, &a->config->admin.scheduler, "GET", path, (struct pr_slice){NULL, 0}, &r);
+    int code = cli_api_try(a, &(struct cli_node){.at = &a->config->admin.scheduler}, "GET", path, (struct pr_slice){NULL, 0}, &r);
+    if (code == CLI_OK)
+        code = judge(a, &r);
     if (code == CLI_OK)
         *ret_body = r.body;
+    else
+        pr_buf_fini(&r.body);
     return code;
 }
 

@@ -9,6 +9,7 @@
 #include "common/base/hex.h"
 #include "common/net/client/call.h"
 #include "deploy/cli/cli.h"
+#include "deploy/cli/nodes.h"
 
 enum { CLI_API_NOT_HERE = 421 }; /* the node has nothing to do with the request: another may */
 
@@ -23,6 +24,7 @@ struct api {
     bool elsewhere;   /* set during a call: "not here" (421) is a valid answer, so nothing is printed about it */
     unsigned status;  /* of the last answer of cli_api_call_node; 0: there was none */
     size_t one;       /* the node that cli_api_one asks first */
+    struct cli_nodes nodes; /* see cli_api_nodes */
 };
 
 /* CLI_OK, or an exit code after saying why. */
@@ -39,10 +41,10 @@ int cli_api_fetch(const struct api *a, const char *path, struct pr_buf *ret_body
 /* The same for one of several nodes. */
 int cli_api_call_node(struct api *a, const struct pr_hostport *to, const char *method, const char *path, json_t *body,
                       json_t **ret);
+/* The end of such a call: takes the answer, which is there if code is CLI_OK, and notes its status and its shards. */
+int cli_api_take(struct api *a, int code, struct http_answer *r, json_t **ret);
 /* Notes the shards that this answer covers. */
 void cli_api_note_shards(struct api *a, const struct http_answer *r);
-/* CLI_OK for any answer, even one with an error status; the caller interprets it. */
-int cli_api_try_node(const struct api *a, const struct pr_hostport *to, const char *path, struct http_answer *ret);
 int cli_api_parse(const struct http_answer *r, json_t **ret);
 /* Prints the message of an answer with an error status; returns the exit code. */
 int cli_api_report_error(const struct http_answer *r);
@@ -50,7 +52,11 @@ int cli_api_report_error(const struct http_answer *r);
 int cli_api_exit_code(unsigned status);
 /* Prints the error of a request that got no answer; returns the exit code. */
 int cli_api_transport_error(const struct pr_hostport *to, int rc, const char *text);
+/* That exit code alone. */
+int cli_api_transport_code(int rc);
 
+/* Appends the header that cli_http_request would send. */
+void cli_http_authorize(const struct pr_hostport *to, const char *token, struct pr_buf *headers);
 /* pr_http_call that prints nothing. Over TCP it sends the token of $POSTRIDER_TOKEN, or else `token` (NULL: none). */
 PR_MUST_USE int cli_http_request(const struct pr_hostport *to, const char *token, const char *method, const char *path,
                                  struct pr_slice body, uint64_t timeout_ms, struct http_answer *ret, const char **reterr_text);

@@ -56,7 +56,7 @@ void cli_busiest_complete(struct api *a, json_t *list)
     const bool quiet = a->quiet;
     json_t *found = json_object(), *d;
     struct pr_buf path = {0};
-    size_t i, n = a->config->cluster.n_nodes == 1 ? 0 : json_array_size(list);
+    size_t i, n = cli_api_nodes(a)->n == 1 ? 0 : json_array_size(list);
     bool ok = true;
     a->quiet = true; /* the errors would be the same again */
     for (i = 0; i < n && ok; i++) {

@@ -2,42 +2,52 @@
 
 #include "common/base/alloc.h"
 
-static json_t *ask(struct api *a, const struct pr_conf_node *n, const char *path, bool quiet)
+static void index_shards(struct cluster_view *v)
 {
-    struct http_answer r = {0};
-    const char *text;
-    json_t *o = NULL;
-    if (n->admin.host == NULL && n->admin.unix_path == NULL) {
-        if (!quiet)
-            (void)cli_fail(CLI_UNAVAILABLE, "cluster.nodes has no admin address for %s", n->name);
-        return NULL;
+    size_t i, k;
+    json_t *o, *s;
+    /* A node that is starting has a record, but lists no shards yet. */
+    const json_t *lists = NULL;
+    json_array_foreach(v->answers, i, o) {
+        if (json_array_size(json_object_get(o, "shards")) > 0 && (lists == NULL || cli_api_num(o, "revision") > cli_api_num(lists, "revision")))
+            lists = o;
+        json_array_foreach(json_object_get(o, "shards"), k, s) {
+            const json_t **led = &v->led[cli_api_num(s, "shard") % PR_BITS_MAX];
+            /* A former leader that was cut off may still report that it leads, with an older term. */
+            if (cli_api_bool(s, "leads") && (*led == NULL || cli_api_num(s, "term") > cli_api_num(*led, "term")))
+                *led = s;
+        }
     }
-    int rc = cli_http_request(&n->admin, cli_api_token(a->config), "GET", path, (struct pr_slice){NULL, 0},
-                              a->timeout_ms, &r, &text);
-    if (rc == PR_OK && r.status / 100 == 2)
-        o = json_loadb(r.body.ptr == NULL ? "" : r.body.ptr, r.body.len, 0, NULL);
-    else if (rc == PR_OK && !quiet)
-        (void)cli_api_report_error(&r);
-    else if (!quiet)
-        (void)cli_api_transport_error(&n->admin, rc, text);
-    pr_buf_fini(&r.body);
-    return o;
+    json_array_foreach(json_object_get(lists, "shards"), k, s) {
+        size_t shard = cli_api_num(s, "shard") % PR_BITS_MAX;
+        v->listed[shard] = s;
+        v->end = PR_MAX(v->end, shard + 1);
+    }
 }
 
 int cli_cluster_view_get(struct api *a, bool hash, bool quiet, struct cluster_view *ret)
 {
-    const struct pr_config *c = a->config;
+    const bool was_quiet = a->quiet;
+    cli_api_forget_nodes(a); /* the caller may be waiting for a change of them */
+    const struct cli_nodes *nodes = cli_api_nodes(a);
+    struct cli_question *q = pr_calloc(nodes->n, sizeof *q);
     *ret = (struct cluster_view){.answers = json_array()};
     a->missing = 0;
-    for (size_t i = 0; i < c->cluster.n_nodes; i++) {
-        json_t *o = ask(a, &c->cluster.nodes[i], hash ? "/api/v1/cluster?hash=1" : "/api/v1/cluster", quiet);
-        if (o == NULL)
+    a->quiet = quiet;
+    for (size_t i = 0; i < nodes->n; i++)
+        cli_question_start(&q[i], a, &nodes->items[i], "GET", hash ? "/api/v1/cluster?hash=1" : "/api/v1/cluster", (struct pr_slice){NULL, 0});
+    for (size_t i = 0; i < nodes->n; i++) {
+        json_t *o = NULL;
+        if (cli_api_take(a, cli_question_wait(&q[i], a), &q[i].pending.answer, &o) != CLI_OK)
             a->missing++;
         else
             (void)json_array_append_new(ret->answers, o);
         if (o != NULL && (ret->newest == NULL || cli_api_num(o, "revision") > cli_api_num(ret->newest, "revision")))
             ret->newest = o;
     }
+    a->quiet = was_quiet;
+    pr_free(q);
+    index_shards(ret);
     return ret->newest == NULL ? CLI_UNAVAILABLE : CLI_OK;
 }
 
@@ -47,28 +57,16 @@ void cli_cluster_view_fini(struct cluster_view *v)
     *v = (struct cluster_view){0};
 }
 
-size_t cli_cluster_view_shards(const struct cluster_view *v)
-{
-    size_t most = 0, i;
-    json_t *o;
-    json_array_foreach(v->answers, i, o)
-        most = PR_MAX(most, json_array_size(json_object_get(o, "shards")));
-    return most;
-}
+size_t cli_cluster_view_shards(const struct cluster_view *v) { return v->end; }
+
+const json_t *cli_cluster_view_listed(const struct cluster_view *v, size_t shard) { return shard < v->end ? v->listed[shard] : NULL; }
 
 const json_t *cli_cluster_view_shard(const struct cluster_view *v, size_t shard)
 {
-    const json_t *leader = NULL;
-    size_t i;
-    json_t *o;
-    json_array_foreach(v->answers, i, o) {
-        const json_t *s = json_array_get(json_object_get(o, "shards"), shard);
-        /* A former leader that was cut off may still report that it leads, with an older term. */
-        if (cli_api_bool(s, "leads") && (leader == NULL || cli_api_num(s, "term") > cli_api_num(leader, "term")))
-            leader = s;
-    }
-    return leader;
+    return cli_cluster_view_listed(v, shard) == NULL ? NULL : v->led[shard];
 }
+
+bool cli_cluster_view_placed(const struct cluster_view *v) { return cli_api_bool(v->newest, "placed"); }
 
 const json_t *cli_cluster_view_member(const json_t *shard, uint64_t id)
 {
@@ -88,7 +86,7 @@ bool cli_cluster_view_led(const struct cluster_view *v)
     size_t shards = cli_cluster_view_shards(v);
     bool led = shards > 0;
     for (size_t s = 0; led && s < shards; s++)
-        led = cli_cluster_view_shard(v, s) != NULL;
+        led = v->listed[s] == NULL || v->led[s] != NULL;
     return led;
 }
 

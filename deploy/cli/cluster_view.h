@@ -9,14 +9,21 @@
 struct cluster_view {
     json_t *answers;       /* array: GET /api/v1/cluster of each node that answered */
     const json_t *newest;  /* the answer with the latest record of members; borrowed */
+    const json_t *listed[PR_BITS_MAX], *led[PR_BITS_MAX]; /* by the number of the shard; borrowed */
+    size_t end;
 };
 
 /* CLI_OK when at least one node has answered. quiet: print nothing about those that do not (a->missing counts them). */
 int cli_cluster_view_get(struct api *a, bool hash, bool quiet, struct cluster_view *ret);
 void cli_cluster_view_fini(struct cluster_view *v);
 
-/* The number of shards, and one shard as its leader reports it; NULL: no known leader. */
+/* Each shard lives on some of the members only. */
+bool cli_cluster_view_placed(const struct cluster_view *v);
+/* The numbers of all shards are below this. */
 size_t cli_cluster_view_shards(const struct cluster_view *v);
+/* A shard as the node with the newest record lists it; NULL: it is retired. */
+const json_t *cli_cluster_view_listed(const struct cluster_view *v, size_t shard);
+/* A shard as its leader reports it; NULL: no known leader. */
 const json_t *cli_cluster_view_shard(const struct cluster_view *v, size_t shard);
 /* A member of a shard's group, by its id in the record of members; NULL: not a member. Ids stay valid, while names of
  * removed members are no longer in the record. */

@@ -338,7 +338,8 @@ const struct cli_command cli_commands[] = {
      "another ten seconds.\n"},
     {"cluster", "status", "", 0, 0, TABLE | CLI_HAS(CLI_HASH), CLI_CLUSTER, cli_cmd_cluster_status,
      "show the cluster's members and each shard's leader",
-     "Queries every node in cluster.nodes.\n"
+     "Queries every member. After a node's name, REPLICAS says if its copy is being added, going, behind or silent. Of more\n"
+     "than 24 shards, only those that move or lack a leader or a copy are listed, unless you give -o wide.\n"
      "Exit code 5: something is not ready, 7: a node does not respond.\n"},
     {"cluster", "check", "[OLD]", 0, 1, 0, CLI_CLUSTER, cli_cmd_cluster_check, "check that the configuration lists every cluster member",
      "Compares cluster.nodes with the members of the running cluster. OLD is the file about to be replaced: with it, the\n"

@@ -4,13 +4,8 @@
 
 #include "common/base/alloc.h"
 
-static bool has_admin(const struct pr_conf_node *n)
-{
-    return n->admin.host != NULL || n->admin.unix_path != NULL;
-}
-
 /* Counts a node that did not answer, and names it; the reason has been printed already. */
-static int missing(struct api *a, const struct pr_conf_node *n, int code)
+static int missing(struct api *a, const struct cli_node *n, int code)
 {
     a->missing++;
     return a->quiet ? code : cli_fail(code, "node %s is missing in this answer", n->name);
@@ -24,52 +19,73 @@ static void forget_shards(struct api *a)
 
 void cli_api_want_shards(struct api *a)
 {
+    enum { LINES_MAX = 6 };
+    struct pr_buf rest = {0};
+    unsigned lacking = 0;
     for (unsigned i = 0; i < a->n_shards; i++) {
         if (pr_bits_has(&a->shards, i))
             continue;
-        a->missing++;
-        if (!a->quiet)
+        if (++lacking > LINES_MAX)
+            pr_buf_printf(&rest, " %u", i);
+        else if (!a->quiet)
             (void)cli_fail(CLI_PARTIAL, "shard %u has no leader at present, so its messages are missing in this answer: try again", i);
     }
+    if (rest.len > 0 && !a->quiet)
+        (void)cli_fail(CLI_PARTIAL, "these shards are missing too:%s", pr_buf_cstr(&rest));
+    pr_buf_fini(&rest);
+    a->missing += lacking;
     forget_shards(a);
 }
 
-/* Asks one of several nodes. *ret_here: false if it answers that it has nothing to do with the request, as a node does that
- * waits for its place in the cluster. */
-static int ask_one(struct api *a, const struct pr_conf_node *n, const char *method, const char *path, json_t *body, json_t **ret,
-                   bool *ret_here)
+static bool is_alone(struct api *a) { return cli_api_nodes(a)->n == 1; }
+
+/* Starts the questions to the nodes from `from` to before `until`. */
+static void start_some(struct api *a, struct cli_question *q, size_t from, size_t until, const char *method, const char *path,
+                       const char *body)
 {
-    *ret_here = true;
-    if (!has_admin(n))
-        return cli_fail(CLI_UNAVAILABLE, "cluster.nodes has no admin address for %s", n->name);
-    a->elsewhere = true;
-    int rc = cli_api_call_node(a, &n->admin, method, path, body, ret);
-    a->elsewhere = false;
-    *ret_here = a->status != CLI_API_NOT_HERE;
-    return rc;
+    for (size_t i = from; i < until; i++)
+        cli_question_start(&q[i], a, &a->nodes.items[i], method, path, pr_slice_str(body));
+}
+
+static int ask_alone(struct api *a, const char *method, const char *path, json_t *body, json_t **ret)
+{
+    int code = cli_api_ask(a, &a->nodes.items[0], method, path, body, ret);
+    if (code == CLI_OK && !a->nodes.sure) /* there may be others after all */
+        cli_api_want_shards(a);
+    return code;
 }
 
 int cli_api_all(struct api *a, const char *method, const char *path, json_t *body, api_merge_fn merge, json_t **ret)
 {
-    const struct pr_config *c = a->config;
     int code = CLI_OK;
     *ret = NULL;
     forget_shards(a);
-    if (c->cluster.n_nodes == 1)
-        return cli_api_call(a, method, path, body, ret);
-    for (size_t i = 0; i < c->cluster.n_nodes; i++) {
-        const struct pr_conf_node *n = &c->cluster.nodes[i];
+    if (is_alone(a))
+        return ask_alone(a, method, path, body, ret);
+    struct cli_question *q = pr_calloc(a->nodes.n, sizeof *q);
+    char *text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT);
+    size_t started = 0;
+    bool refused = false, quiet = a->quiet;
+    for (size_t i = 0; i < (refused ? started : a->nodes.n); i++) {
         json_t *answer = NULL;
-        bool here;
-        int rc = ask_one(a, n, method, path, body, &answer, &here);
-        if (!here)
+        if (i == started) { /* a change goes to the others when one node has not refused it */
+            started = body != NULL && *ret == NULL && a->missing == 0 ? i + 1 : a->nodes.n;
+            start_some(a, q, i, started, method, path, text);
+        }
+        a->elsewhere = true;
+        a->quiet = quiet || refused;
+        int rc = cli_api_take(a, cli_question_wait(&q[i], a), &q[i].pending.answer, &answer);
+        a->elsewhere = false;
+        a->quiet = quiet;
+        if (refused || a->status == CLI_API_NOT_HERE) { /* the latter: it waits for its place in the cluster */
+            json_decref(answer);
             continue;
+        }
         /* A request that the first node refuses as invalid would be refused by all. The same holds for a change (a
          * request with a body) of something that their configuration does not have. */
-        if ((rc == CLI_USAGE || rc == CLI_REFUSED || (rc == CLI_NOTHING && body != NULL)) && *ret == NULL && a->missing == 0)
-            return rc;
+        refused = (rc == CLI_USAGE || rc == CLI_REFUSED || (rc == CLI_NOTHING && body != NULL)) && *ret == NULL && a->missing == 0;
         if (rc != CLI_OK)
-            code = missing(a, n, rc);
+            code = refused ? rc : missing(a, q[i].node, rc);
         else if (*ret == NULL)
             *ret = answer;
         else
@@ -77,6 +93,8 @@ int cli_api_all(struct api *a, const char *method, const char *path, json_t *bod
         if (*ret != answer)
             json_decref(answer);
     }
+    pr_free(text);
+    pr_free(q);
     if (*ret != NULL)
         cli_api_want_shards(a);
     else if (code == CLI_OK)
@@ -86,24 +104,22 @@ int cli_api_all(struct api *a, const char *method, const char *path, json_t *bod
 
 int cli_api_any(struct api *a, const char *path, api_merge_fn merge, json_t **ret)
 {
-    const struct pr_config *c = a->config;
+    const bool alone = is_alone(a);
+    struct cli_question *q = pr_calloc(a->nodes.n, sizeof *q);
     struct http_answer last = {0};
     int code = CLI_UNAVAILABLE;
     *ret = NULL;
     forget_shards(a);
-    for (size_t i = 0; i < c->cluster.n_nodes; i++) {
-        const struct pr_conf_node *n = &c->cluster.nodes[i];
-        const struct pr_hostport *to = c->cluster.n_nodes == 1 ? &c->admin.scheduler : &n->admin;
-        struct http_answer r = {0};
+    start_some(a, q, 0, a->nodes.n, "GET", path, NULL);
+    for (size_t i = 0; i < a->nodes.n; i++) {
+        int rc = cli_question_wait(&q[i], a);
+        struct http_answer r = q[i].pending.answer;
         json_t *answer = NULL;
-        int rc = c->cluster.n_nodes == 1 || has_admin(n)
-                     ? cli_api_try_node(a, to, path, &r)
-                     : cli_fail(CLI_UNAVAILABLE, "cluster.nodes has no admin address for %s", n->name);
         if (rc == CLI_OK && r.status == 200)
             rc = cli_api_parse(&r, &answer);
         cli_api_note_shards(a, &r);
         if (rc != CLI_OK)
-            code = c->cluster.n_nodes == 1 ? rc : missing(a, n, rc);
+            code = alone ? rc : missing(a, q[i].node, rc);
         if (answer != NULL && *ret == NULL)
             *ret = json_incref(answer);
         else if (answer != NULL)
@@ -116,7 +132,8 @@ int cli_api_any(struct api *a, const char *path, api_merge_fn merge, json_t **re
             pr_buf_fini(&r.body);
         }
     }
-    if (c->cluster.n_nodes > 1)
+    pr_free(q);
+    if (!alone || !a->nodes.sure)
         cli_api_want_shards(a);
     if (*ret != NULL)
         code = CLI_OK;
@@ -126,19 +143,32 @@ int cli_api_any(struct api *a, const char *path, api_merge_fn merge, json_t **re
     return code;
 }
 
-/* Sends one GET to each node in turn, until one has the answer. Prints an error only if none has. */
+/* The index of the leader that a node names with its 421; SIZE_MAX: none. */
+static size_t named_leader(struct api *a, const struct http_answer *r)
+{
+    json_t *o = r->status == CLI_API_NOT_HERE && r->body.len > 0 ? json_loadb(r->body.ptr, r->body.len, 0, NULL) : NULL;
+    const struct cli_node *node = cli_api_node_named(a, cli_api_str(json_object_get(o, "error"), "message"));
+    json_decref(o);
+    return node == NULL ? SIZE_MAX : (size_t)(node - a->nodes.items);
+}
+
+/* Sends one GET to each node in turn, but first to a leader that one of them names, until one has the answer. Prints an error only
+ * if none has. */
 static int first(struct api *a, const char *path, struct http_answer *ret)
 {
-    const struct pr_config *c = a->config;
     struct http_answer last = {0};
+    bool asked[CLI_NODES_MAX] = {false};
     int code = CLI_UNAVAILABLE;
-    for (size_t i = 0; i < c->cluster.n_nodes; i++) {
-        const struct pr_conf_node *n = &c->cluster.nodes[i];
-        struct http_answer r = {0};
-        int rc = has_admin(n) ? cli_api_try_node(a, &n->admin, path, &r)
-                              : cli_fail(CLI_UNAVAILABLE, "cluster.nodes has no admin address for %s", n->name);
+    for (size_t count = 0, next = 0, leader = SIZE_MAX; count < a->nodes.n && last.status != 404; count++) {
+        while (asked[next])
+            next++;
+        size_t i = leader != SIZE_MAX && !asked[leader] ? leader : next;
+        struct http_answer r;
+        int rc = cli_api_try(a, &a->nodes.items[i], "GET", path, (struct pr_slice){NULL, 0}, &r);
+        asked[i] = true;
+        leader = named_leader(a, &r);
         if (rc != CLI_OK) {
-            code = missing(a, n, rc);
+            code = missing(a, &a->nodes.items[i], rc);
             continue;
         }
         if (r.status / 100 == 2) {
@@ -147,7 +177,7 @@ static int first(struct api *a, const char *path, struct http_answer *ret)
             return CLI_OK;
         }
         /* A node that does not lead the message's shard answers 421. Keep the leader's answer instead, whatever it is. */
-        if (last.status == 0 || last.status == CLI_API_NOT_HERE) {
+        if (last.status == 0 || last.status == CLI_API_NOT_HERE || r.status == 404) {
             pr_buf_fini(&last.body);
             last = r;
         } else {
@@ -165,8 +195,8 @@ static int first(struct api *a, const char *path, struct http_answer *ret)
 int cli_api_first(struct api *a, const char *path, json_t **ret)
 {
     struct http_answer r = {0};
-    if (a->config->cluster.n_nodes == 1)
-        return cli_api_call(a, "GET", path, NULL, ret);
+    if (is_alone(a))
+        return cli_api_ask(a, &a->nodes.items[0], "GET", path, NULL, ret);
     int code = first(a, path, &r);
     if (code == CLI_OK)
         code = cli_api_parse(&r, ret);
@@ -178,7 +208,7 @@ int cli_api_first(struct api *a, const char *path, json_t **ret)
 int cli_api_first_fetch(struct api *a, const char *path, struct pr_buf *ret_body)
 {
     struct http_answer r = {0};
-    if (a->config->cluster.n_nodes == 1)
+    if (is_alone(a) && a->config->cluster.n_nodes == 1)
         return cli_api_fetch(a, path, ret_body);
     int code = first(a, path, &r);
     a->missing = code == CLI_OK ? 0 : a->missing;
@@ -186,10 +216,10 @@ int cli_api_first_fetch(struct api *a, const char *path, struct pr_buf *ret_body
     return code;
 }
 
-/* 0 is this machine's scheduler, which may need no token; the nodes follow. NULL: it has no admin address. */
-static const struct pr_hostport *choice(const struct pr_config *c, size_t i)
+/* 0 is this machine's scheduler, which may need no token; the nodes follow. */
+static struct cli_node choice(const struct api *a, size_t i)
 {
-    return i == 0 ? &c->admin.scheduler : has_admin(&c->cluster.nodes[i - 1]) ? &c->cluster.nodes[i - 1].admin : NULL;
+    return i == 0 ? (struct cli_node){.at = &a->config->admin.scheduler} : a->nodes.items[i - 1];
 }
 
 /* How much a failure says about the request; 2: another node would say the same. */
@@ -201,10 +231,10 @@ static int weight_of(const struct api *a, int code)
 int cli_api_one(struct api *a, const char *method, const char *path, json_t *body, json_t **ret)
 {
     enum { LEADER_PAUSE_MS = 500 };
-    const struct pr_config *c = a->config;
-    if (c->cluster.n_nodes == 1)
-        return cli_api_call(a, method, path, body, ret);
-    const size_t n = c->cluster.n_nodes + 1;
+    if (is_alone(a))
+        return cli_api_ask(a, &a->nodes.items[0], method, path, body, ret);
+    const size_t n = a->nodes.n + 1;
+    a->one %= n;
     bool quiet = a->quiet;
     size_t telling = a->one;
     int code = CLI_UNAVAILABLE, weight = 0;
@@ -213,14 +243,13 @@ int cli_api_one(struct api *a, const char *method, const char *path, json_t *bod
     /* A node that lags may refuse what another can read, but a change that is refused is not tried again. */
     for (size_t tried = 0, i = a->one; tried < n && (body == NULL || weight < 2); tried++, i = (i + 1) % n) {
         json_t *answer = NULL;
-        if (choice(c, i) == NULL)
-            continue;
-        int rc = cli_api_call_node(a, choice(c, i), method, path, body, &answer);
+        const struct cli_node node = choice(a, i);
+        int rc = cli_api_ask(a, &node, method, path, body, &answer);
         if (rc == CLI_OK) {
             json_decref(best);
             best = answer;
             a->one = i;
-            if (!cli_api_bool(best, "behind"))
+            if (!cli_api_bool(best, "behind") || json_array_size(json_object_get(best, "missing_shards")) > 0) /* all would miss them */
                 break;
         } else if (weight_of(a, rc) > weight) {
             weight = weight_of(a, rc);
@@ -235,7 +264,8 @@ int cli_api_one(struct api *a, const char *method, const char *path, json_t *bod
     if (weight < 2)
         cli_sleep_ms(LEADER_PAUSE_MS);
     a->elsewhere = true;
-    code = cli_api_call_node(a, choice(c, telling), method, path, body, ret); /* this time it says what is wrong */
+    const struct cli_node node = choice(a, telling);
+    code = cli_api_ask(a, &node, method, path, body, ret); /* this time it says what is wrong */
     a->elsewhere = false;
     return a->status == CLI_API_NOT_HERE ? cli_fail(CLI_UNAVAILABLE, "no node that answers is in charge of this at present: try again") : code;
 }

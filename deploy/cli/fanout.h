@@ -1,6 +1,6 @@
 /* fanout.h - sends one request to every scheduler node and merges the answers.
  *
- * Without a cluster the answer of the one node is returned unchanged. With several nodes each is asked. A node that
+ * Without a cluster the answer of the one node is returned unchanged. Several (nodes.h) are asked at once. A node that
  * does not answer is named on standard error and counted in api.missing, and the command ends with CLI_PARTIAL, because
  * the result may be incomplete. Thread: main. */
 #ifndef PR_DEPLOY_CLI_FANOUT_H

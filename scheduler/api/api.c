@@ -11,6 +11,7 @@
 #include "common/sys/clock.h"
 #include "common/daemon/logfd.h"
 #include "common/wire/version.h"
+#include "scheduler/api/standing.h"
 #include "scheduler/state/metrics.h"
 
 enum { SILENT_MS = 10000 };
@@ -134,6 +135,7 @@ static void collect_raft(struct node *n)
         pr_metric_set(n->metrics, SM_RAFT_LOG_BYTES, i, 0, 0, (int64_t)v.raft.log_bytes);
         pr_bits_add(&local, i);
     }
+    sched_standing_metrics(n, map == NULL ? NULL : &map->c);
     pr_metrics_show_these(n->metrics, "shard", &local);
     pr_metric_add(n->metrics, SM_SERIES_DROPPED, SM_FOLDED_PEER, 0, 0, (int64_t)pr_metric_name(n->metrics, SM_RAFT_PEER_LAG, lags->items, lags->n));
     sched_cluster_map_unref(map);
@@ -265,6 +267,20 @@ static void write_shards(struct node *n, struct pr_buf *b)
     pr_json(b, J_CLOSE_ARRAY);
 }
 
+static void write_copies(struct node *n, struct pr_buf *b)
+{
+    struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
+    unsigned all = map == NULL ? n->replicas.end : 0, lacking = 0;
+    for (uint32_t i = 0; map != NULL && i < pr_wire_shards_end(&map->c); i++) {
+        struct standing s;
+        sched_standing_of(n, &map->c, i, &s);
+        all += s.life != WIRE_SHARD_RETIRED;
+        lacking += sched_api_holds(n, i) && sched_standing_is_short(&s);
+    }
+    pr_json(b, J_UINT("cluster_shards", all), J_UINT("short_of_copies", lacking));
+    sched_cluster_map_unref(map);
+}
+
 static void write_peers(struct node *n, struct pr_buf *b)
 {
     struct bus_lane_view *lanes = pr_calloc(API_LANES_MAX, sizeof *lanes);
@@ -289,6 +305,7 @@ void sched_api_status(void *data, const struct pr_http_request *req, struct pr_h
     pr_json(b, J_OPEN_OBJECT(NULL), J_STR("version", POSTRIDER_VERSION), J_STR("role", "scheduler"), J_STR("node", n->node_id),
             J_BOOL("ready", t.ready_to_commit && n->admission < 4), J_UINT("admission", n->admission), J_UINT("free_bytes", n->free_bytes));
     write_shards(n, b);
+    write_copies(n, b);
     pr_json(b,
             J_OBJECT("queue", J_UINT("ready", t.ready), J_UINT("scheduled", t.scheduled), J_UINT("inflight", t.inflight),
                      J_UINT("held", t.held), J_UINT("messages", t.messages), J_UINT("bytes", t.bytes), J_UINT("due_ms", t.ready_age_ms)),

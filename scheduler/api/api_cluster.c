@@ -7,6 +7,8 @@
 #include "common/base/scan.h"
 #include "common/wire/version.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/standing.h"
+#include "scheduler/member/placement.h"
 
 enum { HEARD_MS = 1500 };
 
@@ -16,11 +18,27 @@ static struct pr_slice name_of(const struct cluster_map *map, uint64_t id)
     return m == NULL ? PR_SLICE_LIT("") : m->name;
 }
 
+/* The caller closes the object. */
 static void write_member(struct pr_buf *b, const struct wire_member *m)
 {
-    pr_json(b, J_OBJECT(NULL, J_UINT("id", m->id), J_SLICE("name", m->name), J_BOOL("voter", m->voter), J_BOOL("drained", m->drained),
+    pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("id", m->id), J_SLICE("name", m->name), J_BOOL("voter", m->voter), J_BOOL("drained", m->drained),
                         J_BOOL("leaving", m->leaving), J_HEX("incarnation", m->incarnation), J_SLICE("address", m->address),
-                        J_SLICE("bulk_address", m->bulk_address), J_SLICE("peer_address", m->peer_address), J_SLICE("admin", m->admin)));
+                        J_SLICE("bulk_address", m->bulk_address), J_SLICE("peer_address", m->peer_address), J_SLICE("admin", m->admin),
+                        J_SLICE("zone", m->zone), J_BOOL("standby", m->standby));
+}
+
+static void write_share(struct node *n, const struct wire_cluster *c, const struct wire_member *m, const struct standing *shards,
+                        struct pr_buf *b)
+{
+    struct directory_node facts = sched_standing_of_member(n, m);
+    bool heard = facts.silent_ms != UINT64_MAX;
+    unsigned replicas = 0, leads = 0;
+    for (uint32_t s = 0; s < pr_wire_shards_end(c); s++) {
+        replicas += s == 0 || c->n_places == 0 || sched_place_of(&c->places[s], m->id) != NULL;
+        leads += shards[s].leader == m->id;
+    }
+    pr_json(b, J_UINT("replicas", replicas), J_UINT("leads", leads), J_OR_NULL(heard, J_UINT("free_bytes", facts.free_bytes)),
+            J_BOOL("nearly_full", facts.nearly_full), J_OR_NULL(heard, J_UINT("silent_ms", facts.silent_ms)));
 }
 
 static uint32_t level_of(struct node *n, uint64_t id)
@@ -45,17 +63,22 @@ static void write_levels(struct node *n, const struct cluster_map *map, struct p
     pr_json(b, J_CLOSE_OBJECT);
 }
 
-static void write_members(struct node *n, const struct cluster_map *map, struct pr_buf *b)
+static void write_members(struct node *n, const struct cluster_map *map, const struct standing *shards, struct pr_buf *b)
 {
     struct wire_member pending[JOIN_PENDING_MAX];
     struct pr_arena arena = {0};
     size_t count = sched_join_pending(n->join, 0, &arena, pending, JOIN_PENDING_MAX);
     pr_json(b, J_OPEN_ARRAY("members"));
-    for (size_t i = 0; map != NULL && i < map->c.n; i++)
+    for (size_t i = 0; map != NULL && i < map->c.n; i++) {
         write_member(b, &map->c.members[i]);
+        write_share(n, &map->c, &map->c.members[i], shards, b);
+        pr_json(b, J_CLOSE_OBJECT);
+    }
     pr_json(b, J_CLOSE_ARRAY, J_OPEN_ARRAY("pending"));
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         write_member(b, &pending[i]);
+        pr_json(b, J_CLOSE_OBJECT);
+    }
     pr_json(b, J_CLOSE_ARRAY);
     pr_arena_fini(&arena);
 }
@@ -108,22 +131,44 @@ struct summary {
     bool ready, plus_one;
 };
 
-static void write_shard(struct node *n, const struct cluster_map *map, uint32_t id, bool hash, struct pr_buf *b,
+static void write_standing(const struct cluster_map *map, uint32_t id, const struct standing *s, struct pr_buf *b)
+{
+    pr_json(b, J_STR("life", s->life == WIRE_SHARD_OPEN ? "open" : "closed"), J_BOOL("home", id < map->c.n_homes), J_UINT("wanted", s->wanted),
+            J_OR_NULL(s->reported, J_UINT("current", s->current)), J_BOOL("moving", s->moving), J_OPEN_ARRAY("replicas"));
+    for (const struct standing_copy *c = s->copies; c < s->copies + s->n; c++)
+        pr_json(b, J_OBJECT(NULL, J_UINT("id", c->member), J_SLICE("name", name_of(map, c->member)),
+                            J_STR("state", sched_copy_state_names[c->state])));
+    pr_json(b, J_CLOSE_ARRAY);
+}
+
+/* What the leader's report has of a view; the indexes of the log stay 0. */
+static void view_of_report(const struct wire_shard_report *r, struct sched_shard_view *ret)
+{
+    *ret = (struct sched_shard_view){.term = r->term, .counters.messages = r->messages, .members.n = r->n};
+    for (size_t i = 0; i < r->n; i++)
+        ret->members.items[i] = (struct raft_member){.node = r->replicas[i].id, .role = r->replicas[i].votes ? RAFT_MEMBER_VOTER : RAFT_MEMBER_LEARNER};
+}
+
+static void write_shard(struct node *n, const struct cluster_map *map, uint32_t id, const struct standing *s, bool hash, struct pr_buf *b,
                         struct summary *sum)
 {
     struct sched_shard_view v;
     uint64_t applied, value;
-    sched_shard_view(n->replicas.of[id], &v);
-    pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("shard", id), J_BOOL("leads", v.leader), J_UINT("leader_id", pr_wire_member_of(v.leader_id)), J_UINT("term", v.term),
-            J_UINT("applied", v.applied), J_UINT("commit", v.raft.commit_index), J_UINT("last", v.raft.last_index),
+    bool local = sched_replicas_has(&n->replicas, id);
+    if (local)
+        sched_shard_view(n->replicas.of[id], &v);
+    else
+        view_of_report(&s->report, &v);
+    pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("shard", id), J_BOOL("local", local), J_BOOL("leads", v.leader), J_UINT("leader_id", s->leader),
+            J_UINT("term", v.term), J_UINT("applied", v.applied), J_UINT("commit", v.raft.commit_index), J_UINT("last", v.raft.last_index),
             J_UINT("durable", v.raft.durable_index), J_UINT("log_bytes", v.raft.log_bytes), J_UINT("installs", v.raft.installs),
             J_UINT("messages", v.counters.messages), J_UINT("preferred", sched_cluster_leader_for(&map->c, id)),
-            J_SLICE("leader", name_of(map, v.leader_id)));
+            J_SLICE("leader", name_of(map, s->leader)));
     write_group(b, map, &v);
-    if (hash && hash_of(n->replicas.of[id], &applied, &value) == 0)
+    write_standing(map, id, s, b);
+    if (hash && local && hash_of(n->replicas.of[id], &applied, &value) == 0)
         pr_json(b, J_HEX("hash", value), J_UINT("hash_applied", applied));
     pr_json(b, J_CLOSE_OBJECT);
-    sum->ready = sum->ready && v.leader_id != 0;
     if (v.leader)
         sum->plus_one = sum->plus_one && spare(&v) >= 1;
 }
@@ -133,27 +178,35 @@ void sched_api_cluster(void *data, const struct pr_http_request *req, struct pr_
     struct node *n = data;
     struct pr_buf *b = &out->body;
     bool hash = pr_http_query(req, "hash") != NULL;
-    uint32_t shards = n->replicas.end;
-    struct summary sum = {shards > 0, shards > 0};
+    bool serves = n->replicas.end > 0, brief = pr_http_query(req, "members") != NULL;
+    struct summary sum = {serves, serves};
     if (n->join == NULL) {
         pr_http_error(out, 404, "no_cluster", "this is a single node: its configuration has no cluster");
         return;
     }
     struct cluster_map *map = sched_join_known(n->join);
+    uint32_t end = map == NULL ? 0 : pr_wire_shards_end(&map->c);
+    struct standing *shards = pr_calloc(end + 1, sizeof *shards);
+    for (uint32_t i = 0; i < end; i++) {
+        sched_standing_of(n, &map->c, i, &shards[i]);
+        sum.ready = sum.ready && (shards[i].leader != 0 || shards[i].life == WIRE_SHARD_RETIRED);
+    }
     uint64_t id, incarnation;
     sched_join_self(n->join, &id, &incarnation);
     pr_json(b, J_OPEN_OBJECT(NULL), J_STR("node", n->node_id), J_UINT("id", id), J_HEX("incarnation", incarnation),
             J_HEX("cluster", map == NULL ? 0 : map->c.cluster_id), J_UINT("revision", map == NULL ? 0 : map->c.revision),
-            J_UINT("level", map == NULL ? 0 : map->c.feature_level));
-    write_members(n, map, b);
+            J_UINT("level", map == NULL ? 0 : map->c.feature_level), J_UINT("copies", map == NULL ? 0 : map->c.copies),
+            J_BOOL("placed", map != NULL && map->c.n_places > 0));
+    write_members(n, map, shards, b);
     if (map != NULL)
         write_levels(n, map, b);
     pr_json(b, J_OPEN_ARRAY("shards"));
-    for (uint32_t i = 0; map != NULL && i < shards; i++)
-        if (sched_replicas_has(&n->replicas, i))
-            write_shard(n, map, i, hash, b, &sum);
+    for (uint32_t i = 0; serves && !brief && i < end; i++)
+        if (shards[i].life != WIRE_SHARD_RETIRED)
+            write_shard(n, map, i, &shards[i], hash, b, &sum);
+    pr_free(shards);
     /* quorum_plus_one covers the groups that this node leads. */
-    pr_json(b, J_CLOSE_ARRAY, J_BOOL("ready", map != NULL && sum.ready), J_BOOL("quorum_plus_one", sum.plus_one), J_CLOSE_OBJECT, J_END_LINE);
+    pr_json(b, J_CLOSE_ARRAY, J_BOOL("ready", map != NULL && sum.ready), J_BOOL("quorum_plus_one", sum.plus_one && !brief), J_CLOSE_OBJECT, J_END_LINE);
     sched_cluster_map_unref(map);
 }
 

@@ -5,6 +5,7 @@
 
 #include "common/base/array.h"
 #include "common/base/json.h"
+#include "common/conf/member_admin.h"
 #include "common/http/exposition.h"
 #include "common/net/problems.h"
 #include "scheduler/api/api.h"
@@ -175,14 +176,27 @@ static void write_target(const char *role, struct pr_slice node, const char *add
                             J_OBJECT("labels", J_STR("__meta_postrider_role", role), J_SLICE("__meta_postrider_node", node))));
 }
 
-static void write_schedulers(const struct node *n, const struct pr_config *c, struct pr_buf *b)
+static void write_scheduler(const struct pr_config *c, struct pr_slice name, const struct pr_hostport *admin, struct pr_buf *b)
 {
-    for (size_t i = 0; i < c->cluster.n_nodes; i++) {
-        struct pr_buf address = {0};
-        pr_config_http_address(c, &c->cluster.nodes[i].admin, &address);
-        write_target("scheduler", pr_slice_str(c->cluster.n_listed == 0 ? n->node_id : c->cluster.nodes[i].name), pr_buf_cstr(&address), b);
-        pr_buf_fini(&address);
+    struct pr_buf address = {0};
+    pr_config_http_address(c, admin, &address);
+    write_target("scheduler", name, pr_buf_cstr(&address), b);
+    pr_buf_fini(&address);
+}
+
+static void write_schedulers(struct node *n, const struct pr_config *c, struct pr_buf *b)
+{
+    struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
+    struct pr_arena arena = {0};
+    for (size_t i = 0; map == NULL && i < c->cluster.n_nodes; i++)
+        write_scheduler(c, pr_slice_str(c->cluster.n_listed == 0 ? n->node_id : c->cluster.nodes[i].name), &c->cluster.nodes[i].admin, b);
+    for (size_t i = 0; map != NULL && i < map->c.n; i++) {
+        const struct wire_member *m = &map->c.members[i];
+        struct pr_hostport admin = pr_config_member_admin(c, &(struct pr_member_addresses){m->name, m->admin, m->address}, &arena);
+        write_scheduler(c, m->name, &admin, b);
     }
+    pr_arena_fini(&arena);
+    sched_cluster_map_unref(map);
 }
 
 /* All lanes of a process have one address, so list it once. */

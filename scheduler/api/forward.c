@@ -10,7 +10,7 @@
 /* Timeouts: a question can be repeated after a short time. An action may affect many messages, so it gets as long as on
  * the other node. */
 enum { ASK_MS = 5000, ACT_MS = API_TIMEOUT_MS + 5000, CONNECT_MS = 5000 /* a machine that is switched off does not answer */ };
-enum { ANSWER_MAX = 64 << 20 };
+enum { ANSWER_MAX = 64 << 20, WAIT_MAX_MS = 120000 };
 
 /* Content types must be static texts, so only those that the API itself sends are accepted. */
 static const char *static_type(struct pr_slice type)
@@ -62,7 +62,10 @@ static void call(struct forward *f, const struct pr_hostport *to, const struct p
                                .body = same ? pr_http_body(req) : pr_arena_dup(&f->arena, w->body),
                                .connect_ms = CONNECT_MS,
                                .body_max = ANSWER_MAX};
-    c->deadline_ms = pr_clock_now().mono.ms + (pr_slice_eq_str(c->method, "POST") ? ACT_MS : ASK_MS);
+    uint64_t wait_ms;
+    if (pr_parse_u64(pr_slice_str(pr_http_header(req, PR_HTTP_WAIT_MS)), UINT64_MAX, &wait_ms) != 0)
+        wait_ms = pr_slice_eq_str(c->method, "POST") ? ACT_MS : ASK_MS;
+    c->deadline_ms = pr_clock_now().mono.ms + PR_MIN(wait_ms, (uint64_t)WAIT_MAX_MS);
     pr_buf_fini(&target);
     pr_buf_fini(headers);
     pr_http_call_start(&f->pending);

@@ -36,6 +36,8 @@ static const char *const roles[] = {"ingress", "deliverer", NULL};
 static const char *const drops[] = {"decode", "unknown_peer", "no_route", "role", "version", "lost", NULL};
 static const char *const results[] = {"ok", "failed", NULL};
 static const char *const rate_answers[] = {"granted", "refused", NULL};
+static const char *const lives[] = {"open", "closed", "retired", NULL};
+static const char *const replica_roles[] = {"leader", "follower", NULL};
 static const char *const commits[] = {POSTRIDER_COMMIT, NULL};
 static const char *const node_roles[] = {"scheduler", NULL};
 #define TEN(p) p "0", p "1", p "2", p "3", p "4", p "5", p "6", p "7", p "8", p "9"
@@ -172,6 +174,12 @@ static const struct pr_metric_def defs[SM_METRIC_NR] = {
     [SM_CLUSTER_LEVEL] =
         GAUGE("postrider_cluster_feature_level",
               "Feature level that all members of the cluster support; 0 until all have reported.", {.name = NULL}),
+    [SM_SHARDS] = GAUGE("postrider_cluster_shards", "Shards of the whole cluster. A closed one takes no new mail.", LABEL("state", lives)),
+    [SM_SHARDS_LEADERLESS] = GAUGE("postrider_cluster_shards_leaderless", "Shards of the whole cluster whose leader this node does not know.", NONE),
+    [SM_SHARDS_SHORT] = GAUGE("postrider_cluster_shards_short_of_copies",
+                              "Shards of the whole cluster with fewer current copies than they should have, as their leaders report.", NONE),
+    [SM_SHARDS_MOVING] = GAUGE("postrider_cluster_shards_moving", "Shards of the whole cluster with a replica that is being added or dropped.", NONE),
+    [SM_REPLICAS] = GAUGE("postrider_replicas", "Replicas on this node.", LABEL("role", replica_roles)),
     [SM_BUS_PEERS] = GAUGE("postrider_bus_peers", "Connected lanes of other processes.", LABEL("role", roles)),
     [SM_BUS_MESSAGES] = COUNTER("postrider_bus_messages_total", "Messages on the bus.",
                                 LABEL("direction", pr_direction_labels), LABEL("type", pr_wire_type_names)),

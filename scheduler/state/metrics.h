@@ -57,6 +57,11 @@ enum sm_metric {
     SM_STORAGE_DEBT,
     SM_STORAGE_ERRORS,
     SM_CLUSTER_LEVEL,
+    SM_SHARDS, /* enum wire_shard_life */
+    SM_SHARDS_LEADERLESS,
+    SM_SHARDS_SHORT,
+    SM_SHARDS_MOVING,
+    SM_REPLICAS, /* leader, follower */
     SM_BUS_PEERS,    /* ingress, deliverer */
     SM_BUS_MESSAGES, /* direction, type */
     SM_BUS_DROPPED,  /* decode, unknown_peer, no_route, role, version */

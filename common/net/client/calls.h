@@ -13,6 +13,8 @@
 /* A node that gets this header with another name than its own refuses the request with 503. Addresses that nodes give
  * for themselves may lead somewhere else from here, and that node must not be counted twice. */
 #define PR_HTTP_FOR_NODE "X-Postrider-For"
+/* With ?node=: how long the node in between waits for the answer. */
+#define PR_HTTP_WAIT_MS "X-Postrider-Wait-Ms"
 
 struct pr_http_pending {
     struct pr_http_call call;

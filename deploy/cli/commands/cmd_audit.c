@@ -37,8 +37,12 @@ static void print_balance(const struct cli *c, const json_t *o, struct pr_buf *o
 static int judge_balance(const struct cli *c, const json_t *o)
 {
     (void)c;
+    size_t i;
+    json_t *shard;
+    json_array_foreach(json_object_get(o, "missing_shards"), i, shard)
+        (void)cli_fail(CLI_PARTIAL, "no replica of shard %lld answers, so it is missing in the balance", (long long)json_integer_value(shard));
     if (cli_api_num(o, "difference") == 0)
-        return CLI_OK;
+        return json_array_size(json_object_get(o, "missing_shards")) == 0 ? CLI_OK : CLI_PARTIAL;
     return cli_fail(CLI_FAILED, "the balance is wrong by %llu recipients: keep the data directories, and compare the replicas with `cluster status --hash`",
                     (unsigned long long)cli_api_num(o, "difference"));
 }

@@ -1,156 +1,12 @@
-/* cmd_cluster.c - cluster status and wait; the commands that change the record of members: member, leader, shard,
+/* cmd_cluster.c - wait; the commands that change the record of members: member, leader, shard,
  * drain. */
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "deploy/cli/cluster_view.h"
 #include "deploy/cli/commands.h"
-#include "deploy/cli/table.h"
 
 enum { POLL_MS = 200, WAIT_MS = 120000 };
-
-/* ------------------------------------------------------------------------------------------------------------ status
- */
-
-static const char *role_of(const json_t *record)
-{
-    return cli_api_bool(record, "leaving")   ? "is being removed"
-           : cli_api_bool(record, "drained") ? (cli_api_bool(record, "voter") ? "voter, drained" : "learner, drained")
-           : cli_api_bool(record, "voter")   ? "voter"
-                                             : "learner";
-}
-
-/* The state as the node itself reports it. If it does not answer, leaders may still hear from it. */
-static const char *state_of(const struct cluster_view *v, const char *name)
-{
-    const json_t *o = cli_api_find(v->answers, "node", name);
-    return o == NULL ? "NO ANSWER" : cli_api_bool(o, "ready") ? "ready" : "NOT READY";
-}
-
-/* The node's progress over all groups: log entries still missing, and whether it is fetching a checkpoint. */
-static void progress_cell(const struct cluster_view *v, uint64_t id, struct cli_table *t)
-{
-    uint64_t lag = 0;
-    unsigned leads = 0, fetching = 0, silent = 0;
-    for (size_t s = 0; s < cli_cluster_view_shards(v); s++) {
-        const json_t *shard = cli_cluster_view_shard(v, s), *m = cli_cluster_view_member(shard, id);
-        leads += shard != NULL && cli_api_num(shard, "leader_id") == id;
-        lag += cli_api_num(m, "lag");
-        fetching += cli_api_bool(m, "fetching");
-        silent += m != NULL && !cli_api_bool(m, "heard");
-    }
-    cli_table_cell(t, "%u", leads);
-    cli_table_cell(t, "%llu", (unsigned long long)lag);
-    cli_table_cell(t, "%s", silent > 0 ? "no contact" : fetching > 0 ? "fetching a checkpoint" : "");
-}
-
-static void member_rows(const struct cluster_view *v, struct cli_table *t)
-{
-    size_t i;
-    json_t *m;
-    json_array_foreach(json_object_get(v->newest, "members"), i, m)
-    {
-        cli_table_row(t);
-        cli_table_cell(t, "%s", cli_api_str(m, "name"));
-        cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(m, "id"));
-        cli_table_cell(t, "%s", role_of(m));
-        cli_table_cell(t, "%s", state_of(v, cli_api_str(m, "name")));
-        progress_cell(v, cli_api_num(m, "id"), t);
-    }
-    json_array_foreach(json_object_get(v->newest, "pending"), i, m)
-    {
-        cli_table_row(t);
-        cli_table_cell(t, "%s", cli_api_str(m, "name"));
-        cli_table_cell(t, "-");
-        cli_table_cell(t, "asks to join");
-        cli_table_cell(t, "waits");
-        cli_table_cell(t, "0");
-        cli_table_cell(t, "0");
-        cli_table_cell(t, "%s",
-                       cli_cluster_view_record(v, cli_api_str(m, "name")) == NULL ? "postrider member add"
-                                                                                  : "postrider member replace");
-    }
-}
-
-static void shard_rows(const struct cluster_view *v, struct cli_table *t)
-{
-    for (size_t s = 0; s < cli_cluster_view_shards(v); s++) {
-        const json_t *shard = cli_cluster_view_shard(v, s);
-        size_t i, voters = 0;
-        json_t *m;
-        json_array_foreach(json_object_get(shard, "members"), i, m) voters +=
-            strcmp(cli_api_str(m, "role"), "voter") == 0;
-        cli_table_row(t);
-        cli_table_cell(t, "%zu", s);
-        if (shard == NULL) { /* only a leader knows the rest */
-            cli_table_cell(t, "NO LEADER");
-            for (int k = 0; k < 4; k++)
-                cli_table_cell(t, "-");
-            continue;
-        }
-        cli_table_cell(t, "%s", cli_api_str(shard, "leader"));
-        cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(shard, "term"));
-        cli_table_cell(t, "%zu", voters);
-        cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(shard, "applied"));
-        cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(shard, "messages"));
-        cli_table_cell(t, "%s", cli_api_str(shard, "hash"));
-    }
-}
-
-static void print_tables(const struct cluster_view *v, bool headers, bool hash, struct pr_buf *out)
-{
-    static const char *const members[] = {"NODE", ">ID", "ROLE", "STATE", ">LEADS", ">LAG", "", NULL};
-    static const char *const shards[] = {">SHARD", "LEADER", ">TERM", ">VOTERS", ">APPLIED", ">MESSAGES", "HASH", NULL};
-    static const char *const plain[] = {">SHARD", "LEADER", ">TERM", ">VOTERS", ">APPLIED", ">MESSAGES", "", NULL};
-    struct cli_table t;
-    cli_table_init(&t, members, headers);
-    member_rows(v, &t);
-    cli_table_row(&t);
-    cli_table_end(&t, out);
-    pr_buf_char(out, '\n');
-    cli_table_init(&t, hash ? shards : plain, headers);
-    shard_rows(v, &t);
-    cli_table_row(&t);
-    cli_table_end(&t, out);
-}
-
-static void print_data(const struct cli *c, const struct cluster_view *v, struct pr_buf *out)
-{
-    size_t i;
-    json_t *o;
-    if (c->output == CLI_JSON)
-        cli_api_dump(v->answers, false, out);
-    else if (c->output == CLI_JSONL)
-        json_array_foreach(v->answers, i, o) cli_api_dump(o, true, out);
-    else
-        json_array_foreach(json_object_get(v->newest, "members"), i, o)
-            pr_buf_printf(out, "%s\n", cli_api_str(o, "name"));
-}
-
-int cli_cmd_cluster_status(struct cli *c)
-{
-    struct api a = {0};
-    struct cluster_view v = {0};
-    struct pr_buf out = {0};
-    int code = cli_api_init(&a, c);
-    if (code == CLI_OK)
-        code = cli_cluster_view_get(&a, cli_has(c, CLI_HASH), false, &v);
-    if (code == CLI_OK) {
-        if (c->output == CLI_TABLE)
-            print_tables(&v, !cli_has(c, CLI_NO_HEADERS), cli_has(c, CLI_HASH), &out);
-        else
-            print_data(c, &v, &out);
-        code = cli_print(&out);
-        if (json_array_size(json_object_get(v.newest, "members")) == 0)
-            cli_note("there is no cluster yet: it forms when all nodes in cluster.nodes are running and can reach each other");
-        if (code == CLI_OK && a.missing == 0 && !cli_cluster_view_ready(&a, &v))
-            code = cli_fail(CLI_UNAVAILABLE, "not ready");
-        code = cli_api_end(&a, code);
-    }
-    cli_cluster_view_fini(&v);
-    cli_api_fini(&a);
-    return code;
-}
 
 /* -------------------------------------------------------------------------------------------------------------- wait */
 
@@ -204,18 +60,22 @@ static bool goal_leads_nothing(const struct api *a, const struct cluster_view *v
     (void)a;
     for (size_t s = 0; ok && s < n; s++) {
         const char *leader = cli_api_str(cli_cluster_view_shard(v, s), "leader");
-        ok = leader[0] != '\0' && strcmp(leader, t->name) != 0;
+        ok = cli_cluster_view_listed(v, s) == NULL || (leader[0] != '\0' && strcmp(leader, t->name) != 0);
     }
     return ok;
 }
 
-/* Refuses a name that is not in the configuration; an unknown node would simply never reach the goal. */
-static int check_node(const struct pr_config *c, const char *name)
+/* An unknown node would simply never reach the goal. */
+static int check_node(struct api *a, const char *name)
 {
-    for (size_t i = 0; i < c->cluster.n_nodes; i++)
-        if (strcmp(c->cluster.nodes[i].name, name) == 0)
-            return CLI_OK;
-    return cli_fail(CLI_USAGE, "cluster.nodes has no node %s", name);
+    return cli_api_node_named(a, name) != NULL ? CLI_OK : cli_fail(CLI_USAGE, "the cluster has no node %s", name);
+}
+
+/* A file with one node may name a seed of a larger cluster, which does not answer yet. */
+static bool is_single(struct api *a)
+{
+    const struct cli_nodes *nodes = cli_api_nodes(a);
+    return nodes->n == 1 && (nodes->sure || a->config->cluster.n_listed == 0);
 }
 
 /* Waits for a single node without a cluster. Once it is ready, the conditions for a cluster are met too. */
@@ -227,7 +87,7 @@ static int wait_alone(struct api *a, const char *word, uint64_t wait_ms)
     a->quiet = true;
     for (;;) {
         json_t *o = NULL;
-        bool ready = cli_api_call(a, "GET", "/api/v1/status", NULL, &o) == CLI_OK && cli_api_bool(o, "ready");
+        bool ready = cli_api_ask(a, &a->nodes.items[0], "GET", "/api/v1/status", NULL, &o) == CLI_OK && cli_api_bool(o, "ready");
         json_decref(o);
         if (ready)
             return CLI_OK;
@@ -280,8 +140,8 @@ int cli_cmd_wait(struct cli *c)
     int code = cli_api_init(&a, c);
     a.timeout_ms = PR_MIN(a.timeout_ms, (uint64_t)5000);
     if (code == CLI_OK && t.name != NULL)
-        code = check_node(a.config, t.name);
-    if (code == CLI_OK && a.config->cluster.n_nodes <= 1)
+        code = check_node(&a, t.name);
+    if (code == CLI_OK && is_single(&a))
         code = wait_alone(&a, c->args[0], wait_ms);
     else if (code == CLI_OK && (code = wait_for(&a, goals[i].goal, &t, wait_ms)) == CLI_TIMEOUT)
         code = say_late(&a, c->args[0]);
@@ -292,6 +152,20 @@ int cli_cmd_wait(struct cli *c)
 /* ----------------------------------------------------------------------------------------------------------- changes
  */
 
+/* The role that a member of this role has in one shard's group; NULL: none. With places only some members are in it. */
+static const char *role_in(const struct cluster_view *v, size_t shard, uint64_t id, const char *role)
+{
+    const json_t *m;
+    size_t i;
+    if (role == NULL || !cli_cluster_view_placed(v))
+        return role;
+    bool votes = strcmp(role, "voter") == 0;
+    json_array_foreach(json_object_get(cli_cluster_view_listed(v, shard), "replicas"), i, m)
+        if (votes && cli_api_num(m, "id") == id && strcmp(cli_api_str(m, "state"), "going") != 0)
+            return role;
+    return shard == 0 ? "learner" : NULL;
+}
+
 /* True if all shards have a leader, and the member has the wanted role in their groups; role NULL: it is in none. */
 static bool in_groups(const struct cluster_view *v, uint64_t id, const char *role)
 {
@@ -299,7 +173,9 @@ static bool in_groups(const struct cluster_view *v, uint64_t id, const char *rol
     bool ok = n > 0 && id != 0;
     for (size_t s = 0; ok && s < n; s++) {
         const json_t *shard = cli_cluster_view_shard(v, s), *m = cli_cluster_view_member(shard, id);
-        ok = shard != NULL && (role == NULL ? m == NULL : m != NULL && strcmp(cli_api_str(m, "role"), role) == 0);
+        const char *wanted = role_in(v, s, id, role);
+        ok = cli_cluster_view_listed(v, s) == NULL ||
+             (shard != NULL && (wanted == NULL ? m == NULL : m != NULL && strcmp(cli_api_str(m, "role"), wanted) == 0));
     }
     return ok;
 }
@@ -354,6 +230,8 @@ static bool goal_preferred(const struct api *a, const struct cluster_view *v, co
     (void)t;
     for (size_t s = 0; ok && s < n; s++) {
         const json_t *at = cli_cluster_view_shard(v, s);
+        if (cli_cluster_view_listed(v, s) == NULL)
+            continue;
         const json_t *m = at == NULL ? NULL : cli_cluster_view_member(at, cli_api_num(at, "preferred"));
         /* A preferred member that is down takes over when it comes back, so do not wait for it. */
         ok = at != NULL &&
@@ -403,23 +281,22 @@ static bool asks_to_join(struct api *a, const struct change *what, const char *n
 static int post_change(struct api *a, const struct change *what, const struct target *t, json_t *body, uint64_t deadline_ms)
 {
     char *text = json_dumps(body, JSON_COMPACT);
-    const struct pr_config *c = a->config;
     bool again = true, unsure = false;
     while (again) {
-        for (size_t i = 0; i < c->cluster.n_nodes; i++) {
-            const struct pr_conf_node *n = &c->cluster.nodes[i];
-            struct http_answer r = {0};
-            const char *why;
-            int rc = n->admin.host == NULL && n->admin.unix_path == NULL
-                         ? PR_EUNAVAIL
-                         : cli_http_request(&n->admin, cli_api_token(a->config), "POST", "/api/v1/cluster",
-                                            pr_slice_str(text), a->timeout_ms, &r, &why);
-            bool elsewhere = rc != PR_OK || r.status == 421 || r.status == 503 ||
+        for (size_t i = 0; i < cli_api_nodes(a)->n; i++) {
+            struct api quiet = *a;
+            quiet.quiet = true;
+            struct cli_question q;
+            cli_question_start(&q, &quiet, &quiet.nodes.items[i], "POST", "/api/v1/cluster", pr_slice_str(text));
+            int rc = cli_question_wait(&q, &quiet);
+            struct http_answer r = q.pending.answer;
+            bool lost = q.pending.rc == PR_ECLOSED || rc == CLI_TIMEOUT || (rc != CLI_OK && q.node->through);
+            bool elsewhere = rc != CLI_OK || r.status == 421 || r.status == 503 ||
                              (r.status == 404 && cli_now_ms() < deadline_ms && asks_to_join(a, what, t->name));
             int code = elsewhere                                                        ? CLI_UNAVAILABLE
                        : r.status / 100 == 2 || (unsure && is_written_down(a, what, t)) ? CLI_OK
                                                                                         : cli_api_report_error(&r);
-            unsure = unsure || rc == PR_ETIMEOUT || rc == PR_ECLOSED || (rc == PR_OK && r.status == 503);
+            unsure = unsure || lost || r.status == 503;
             pr_buf_fini(&r.body);
             if (elsewhere)
                 continue;

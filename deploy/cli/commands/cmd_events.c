@@ -32,8 +32,7 @@ static void print_event(const struct cli *c, const json_t *e, struct pr_buf *out
 
 static int cmd_events_look(struct tail *t, size_t node)
 {
-    const struct pr_config *config = t->api.config;
-    const struct pr_hostport *to = config->cluster.n_nodes == 1 ? &config->admin.scheduler : &config->cluster.nodes[node].admin;
+    const struct cli_node *to = &t->api.nodes.items[node];
     struct pr_buf path = {0}, out = {0};
     json_t *o = NULL, *e;
     size_t i;
@@ -41,9 +40,9 @@ static int cmd_events_look(struct tail *t, size_t node)
     if (t->after[node] != NULL)
         pr_buf_printf(&path, "?after=%s", t->after[node]);
     t->api.quiet = t->silent[node]; /* print a failure once, not twice a second */
-    int code = cli_api_call_node(&t->api, to, "GET", pr_buf_cstr(&path), NULL, &o);
-    if (code != CLI_OK && !t->silent[node] && config->cluster.n_nodes > 1)
-        cli_note("node %s is missing: what happens there is not shown until it is back", config->cluster.nodes[node].name);
+    int code = cli_api_ask(&t->api, to, "GET", pr_buf_cstr(&path), NULL, &o);
+    if (code != CLI_OK && !t->silent[node] && t->api.nodes.n > 1)
+        cli_note("node %s is missing: what happens there is not shown until it is back", to->name);
     t->silent[node] = code != CLI_OK;
     if (code == CLI_OK) {
         if (cli_api_bool(o, "lost") && t->after[node] != NULL)
@@ -71,7 +70,7 @@ int cli_cmd_events_tail(struct cli *c)
     if (!cli_has(c, CLI_LIMIT))
         c->limit = 0;
     int code = cli_api_init(&t.api, c);
-    size_t n = code == CLI_OK ? t.api.config->cluster.n_nodes : 0;
+    size_t n = code == CLI_OK ? cli_api_nodes(&t.api)->n : 0;
     t.after = pr_calloc(n + 1, sizeof *t.after);
     t.silent = pr_calloc(n + 1, sizeof *t.silent);
     while (code == CLI_OK && cli_now_ms() < until && (c->limit == 0 || t.shown < c->limit)) {

@@ -64,8 +64,8 @@ static void message_row(const json_t *m, bool wide, struct cli_table *t)
 
 int cli_listing_fetch(struct api *a, const char *query, uint64_t want, struct listing *l, json_t **ret)
 {
-    const struct pr_config *c = a->config;
-    const struct pr_conf_node *n = &c->cluster.nodes[l->node];
+    const struct cli_nodes *nodes = cli_api_nodes(a);
+    const struct cli_node *n = &nodes->items[l->node];
     struct pr_buf path = {0};
     bool first = l->cursor.len == 0;
     pr_buf_printf(&path, "/api/v1/messages?limit=%llu%s", (unsigned long long)want, query);
@@ -73,22 +73,21 @@ int cli_listing_fetch(struct api *a, const char *query, uint64_t want, struct li
         pr_buf_str(&path, "&cursor=");
         pr_percent_encode(pr_buf_slice(&l->cursor), &path);
     }
-    int code = cli_api_call_node(a, c->cluster.n_nodes == 1 ? &c->admin.scheduler : &n->admin, "GET",
-                                 pr_buf_cstr(&path), NULL, ret);
+    int code = cli_api_ask(a, n, "GET", pr_buf_cstr(&path), NULL, ret);
     pr_buf_fini(&path);
     pr_buf_clear(&l->cursor);
     if (code == CLI_OK)
         pr_buf_str(&l->cursor, cli_api_str(*ret, "next"));
-    else if (c->cluster.n_nodes > 1)
+    else if (nodes->n > 1)
         (void)cli_fail(code, "node %s is missing in this answer", n->name);
     if (code != CLI_OK)
         a->missing++;
     l->total += first ? cli_api_num(*ret, "total") : 0;
     l->node += l->cursor.len == 0;
-    l->more = l->node < c->cluster.n_nodes;
-    if (!l->more && c->cluster.n_nodes > 1)
+    l->more = l->node < nodes->n;
+    if (!l->more && (nodes->n > 1 || !nodes->sure))
         cli_api_want_shards(a);
-    return a->missing < c->cluster.n_nodes ? CLI_OK : code;
+    return a->missing < nodes->n ? CLI_OK : code;
 }
 
 static void emit_page(const struct cli *c, const json_t *messages, struct cli_table *t, json_t *all, struct pr_buf *out)
@@ -110,7 +109,7 @@ static void emit_page(const struct cli *c, const json_t *messages, struct cli_ta
 /* The limit was reached before all nodes were asked: asks the rest only for their number of messages. */
 static void count_rest(struct api *a, struct listing *l)
 {
-    for (size_t node = l->node + (l->cursor.len > 0); node < a->config->cluster.n_nodes; node++) {
+    for (size_t node = l->node + (l->cursor.len > 0); node < a->nodes.n; node++) {
         struct listing one = {.node = node};
         json_t *page = NULL;
         (void)cli_listing_fetch(a, "", 1, &one, &page);

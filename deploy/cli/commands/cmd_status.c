@@ -1,6 +1,7 @@
 /* cmd_status.c - status: the daemons and the queue on one screen. */
 #include <string.h>
 
+#include "common/base/alloc.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/duration.h"
@@ -57,32 +58,41 @@ static void peer_rows(const json_t *nodes, size_t node, struct cli_table *t)
     }
 }
 
-/* Returns the report of the shard's leader, if it has answered; otherwise that of this node. */
-static const json_t *of_leader(const json_t *nodes, size_t node, size_t index, const char **ret_name)
+/* Each node lists its own replicas. */
+struct shard_reports {
+    const json_t *of[PR_BITS_MAX]; /* that of the leader, if it has answered; NULL: no node has the shard */
+    const char *leader[PR_BITS_MAX];
+    size_t n, led;
+};
+
+static void find_shards(const json_t *nodes, struct shard_reports *ret)
 {
-    const json_t *mine = json_array_get(json_object_get(json_array_get(nodes, node), "shards"), index), *s;
-    size_t i;
-    for (size_t k = 0; k < json_array_size(nodes); k++)
-        json_array_foreach(json_object_get(json_array_get(nodes, k), "shards"), i,
-                           s) if (cli_api_num(s, "shard") == cli_api_num(mine, "shard") && cli_api_bool(s, "leader"))
-        {
-            *ret_name = cli_api_str(json_array_get(nodes, k), "node");
-            return s;
+    size_t i, k;
+    json_t *node, *s;
+    *ret = (struct shard_reports){.n = 0};
+    json_array_foreach(nodes, k, node)
+        json_array_foreach(json_object_get(node, "shards"), i, s) {
+            size_t at = cli_api_num(s, "shard") % PR_BITS_MAX;
+            if (ret->leader[at] != NULL || (ret->of[at] != NULL && !cli_api_bool(s, "leader")))
+                continue;
+            ret->n += ret->of[at] == NULL;
+            ret->of[at] = s;
+            ret->leader[at] = cli_api_bool(s, "leader") ? cli_api_str(node, "node") : NULL;
+            ret->led += ret->leader[at] != NULL;
         }
-    *ret_name = "NO LEADER";
-    return mine;
+    json_array_foreach(nodes, k, node) /* all replicas of some may be on nodes that do not answer */
+        ret->n = PR_MAX(ret->n, (size_t)cli_api_num(node, "cluster_shards"));
 }
 
-static void shard_rows(const json_t *nodes, struct cli_table *t)
+static void shard_rows(const struct shard_reports *r, bool alone, struct cli_table *t)
 {
-    /* In a small cluster every node has a replica of every shard. */
-    size_t n = json_array_size(json_object_get(json_array_get(nodes, 0), "shards"));
-    for (size_t i = 0; i < n; i++) {
-        const char *leader;
-        const json_t *s = of_leader(nodes, 0, i, &leader);
+    for (size_t i = 0; i < PR_BITS_MAX; i++) {
+        const json_t *s = r->of[i];
+        if (s == NULL)
+            continue;
         cli_table_row(t);
-        cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(s, "shard"));
-        cli_table_cell(t, "%s", json_array_size(nodes) == 1 && cli_api_bool(s, "leader") ? "leader" : leader);
+        cli_table_cell(t, "%zu", i);
+        cli_table_cell(t, "%s", r->leader[i] == NULL ? "NO LEADER" : alone ? "leader" : r->leader[i]);
         cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(s, "term"));
         cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(s, "applied"));
         cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(s, "messages"));
@@ -91,13 +101,9 @@ static void shard_rows(const json_t *nodes, struct cli_table *t)
 }
 
 /* Only leaders count, so without one nobody knows what its shard holds. */
-static void queue_line(const json_t *o, const json_t *nodes, struct pr_buf *out)
+static void queue_line(const json_t *o, size_t n, size_t led, struct pr_buf *out)
 {
     const json_t *q = json_object_get(o, "queue");
-    size_t n = json_array_size(json_object_get(json_array_get(nodes, 0), "shards")), led = 0;
-    const char *leader;
-    for (size_t i = 0; i < n; i++)
-        led += cli_api_bool(of_leader(nodes, 0, i, &leader), "leader");
     if (led == 0)
         pr_buf_str(out, "\nqueue: unknown while no shard has a leader\n");
     else if (led == n && cli_api_num(q, "messages") == 0)
@@ -128,9 +134,11 @@ static void print_status(const struct cli *c, const json_t *o, struct pr_buf *ou
     cli_table_end(&t, out);
     pr_buf_char(out, '\n');
     cli_table_init(&t, shards, headers);
-    shard_rows(nodes, &t);
+    struct shard_reports reports;
+    find_shards(nodes, &reports);
+    shard_rows(&reports, json_array_size(nodes) == 1, &t);
     cli_table_end(&t, out);
-    queue_line(o, nodes, out);
+    queue_line(o, reports.n, reports.led, out);
     cli_problems_print(nodes, out);
     json_decref(nodes);
 }

@@ -25,6 +25,7 @@ static int gather(struct api *a, size_t rows, bool live, json_t **ret)
 {
     json_t *status = NULL, *flow = NULL, *destinations = NULL;
     bool all;
+    cli_api_forget_nodes(a);
     a->missing = 0;
     a->quiet = live;
     int code = cli_api_all(a, "GET", "/api/v1/status", NULL, cli_api_merge_status, &status);

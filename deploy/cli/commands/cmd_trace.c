@@ -60,7 +60,7 @@ static void say_what_is_missing(const struct api *a, const json_t *o, const stru
         (void)fprintf(stderr, "the event log has what has happened since %s UTC\n", since.text);
     else
         (void)fprintf(stderr, "the scheduler%s what has happened since %s UTC (admin.history)\n",
-                      a->config->cluster.n_nodes > 1 ? "s know" : " knows", since.text);
+                      a->nodes.n > 1 ? "s know" : " knows", since.text);
     if (json_array_size(list) == 0)
         (void)fprintf(stderr, "`postrider msg find` looks for recipients, senders and Message-IDs\n");
 }

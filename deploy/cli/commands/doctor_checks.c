@@ -34,6 +34,18 @@ static void check_problems(struct doctor *d, const json_t *nodes)
     json_decref(list);
 }
 
+static void check_copies(struct doctor *d, const json_t *nodes)
+{
+    uint64_t lacking = 0;
+    size_t i;
+    json_t *node;
+    json_array_foreach(nodes, i, node)
+        lacking += cli_api_num(node, "short_of_copies");
+    if (lacking > 0)
+        cli_doctor_find(d, "copies", DOCTOR_WARNING, "postrider cluster status shows which replicas are silent, behind or being added",
+                        "%llu %s too few current copies", (unsigned long long)lacking, lacking == 1 ? "shard has" : "shards have");
+}
+
 static void check_schedulers(struct doctor *d)
 {
     json_t *o = NULL, *node;
@@ -65,6 +77,7 @@ static void check_schedulers(struct doctor *d)
                 (unsigned long long)cli_api_num(node, "quarantined"), cli_api_str(node, "node"));
     }
     check_problems(d, nodes);
+    check_copies(d, nodes);
     if (d->api.missing > 0)
         cli_doctor_find(d, "scheduler", DOCTOR_BAD,
                         "see whether these machines run, and whether admin addresses in cluster.nodes are reachable",

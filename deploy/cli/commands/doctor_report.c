@@ -61,16 +61,16 @@ static void put_views(struct report *r)
                  {"destinations.json", "/api/v1/destinations"}, {"sources.json", "/api/v1/sources"},
                  {"suspensions.json", "/api/v1/suspensions"},  {"audit.json", "/api/v1/audit"},
                  {"flow.json", "/api/v1/flow"}};
-    const struct pr_config *c = r->d->api.config;
+    const struct cli_nodes *all = cli_api_nodes(&r->d->api);
+    const bool alone = all->n == 1 && r->d->api.config->cluster.n_listed == 0;
     for (size_t v = 0; v < PR_ARRAY_LEN(views); v++) {
         struct pr_buf out = {0};
         json_t *nodes = json_object();
-        bool none = c->cluster.n_listed == 0 && strcmp(views[v].path, "/api/v1/cluster") == 0; /* a node alone has no cluster to tell of */
-        for (size_t i = 0; i < c->cluster.n_nodes && !none; i++) {
+        bool none = alone && strcmp(views[v].path, "/api/v1/cluster") == 0; /* a node alone has no cluster to tell of */
+        for (size_t i = 0; i < all->n && !none; i++) {
             json_t *answer = NULL;
-            const struct pr_hostport *to = c->cluster.n_nodes == 1 ? &c->admin.scheduler : &c->cluster.nodes[i].admin;
-            if (cli_api_call_node(&r->d->api, to, "GET", views[v].path, NULL, &answer) == CLI_OK)
-                (void)json_object_set_new(nodes, c->cluster.nodes[i].name == NULL ? "scheduler" : c->cluster.nodes[i].name, answer);
+            if (cli_api_ask(&r->d->api, &all->items[i], "GET", views[v].path, NULL, &answer) == CLI_OK)
+                (void)json_object_set_new(nodes, all->items[i].name, answer);
         }
         cli_api_dump(nodes, false, &out);
         doctor_report_put(r, views[v].file, pr_buf_slice(&out));

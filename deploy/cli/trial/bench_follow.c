@@ -36,18 +36,17 @@ bool cli_bench_follow_look(struct bench_follow *f)
 }
 
 /* True if the node is ready and has no mail for the domain. */
-static bool node_is_empty(const struct bench_follow *f, const struct pr_hostport *node, const char *domain)
+static bool node_is_empty(const struct bench_follow *f, const struct cli_node *node, const char *domain)
 {
     struct pr_buf path = {0};
     unsigned status;
-    const char *token = cli_api_token(f->api->config);
-    json_t *o = cli_api_peek(node, token, "GET", "/api/v1/status", (struct pr_slice){NULL, 0}, &status);
+    json_t *o = cli_api_glance(f->api, node, "/api/v1/status", &status);
     bool empty = status == 200 && cli_api_bool(o, "ready");
     json_decref(o);
     pr_buf_str(&path, "/api/v1/messages?limit=1&domain=");
     pr_percent_encode(pr_slice_str(domain), &path);
     if (empty) {
-        o = cli_api_peek(node, token, "GET", pr_buf_cstr(&path), (struct pr_slice){NULL, 0}, &status);
+        o = cli_api_glance(f->api, node, pr_buf_cstr(&path), &status);
         const json_t *messages = json_object_get(o, "messages");
         empty = status == 200 && json_is_array(messages) && json_array_size(messages) == 0;
         json_decref(o);
@@ -59,12 +58,10 @@ static bool node_is_empty(const struct bench_follow *f, const struct pr_hostport
 /* Also checks the senders' domain, which gets the reports. */
 static bool queue_is_empty(const struct bench_follow *f)
 {
-    const struct pr_config *c = f->api->config;
+    const struct cli_nodes *nodes = cli_api_nodes(f->api);
     bool empty = true;
-    for (size_t i = 0; empty && i < c->cluster.n_nodes; i++) {
-        const struct pr_hostport *node = c->cluster.n_nodes == 1 ? &c->admin.scheduler : &c->cluster.nodes[i].admin;
-        empty = node_is_empty(f, node, f->domain) && node_is_empty(f, node, TALLY_DOMAIN);
-    }
+    for (size_t i = 0; empty && i < nodes->n; i++)
+        empty = node_is_empty(f, &nodes->items[i], f->domain) && node_is_empty(f, &nodes->items[i], TALLY_DOMAIN);
     return empty;
 }
 

@@ -98,6 +98,8 @@ static bool cmd_chaos_look(struct chaos *x, bool ready, struct pr_buf *out)
     ok = ok && shards > 0;
     for (size_t s = 0; s < shards; s++) {
         const json_t *shard = cli_cluster_view_shard(&v, s);
+        if (cli_cluster_view_listed(&v, s) == NULL)
+            continue;
         ok = ok && shard != NULL;
         pr_buf_printf(out, "%sshard %zu by %s", s == 0 ? "" : ", ", s, cli_api_str(shard, "leader"));
     }

@@ -176,14 +176,14 @@ static unsigned weight_of(unsigned status, const json_t *answer)
 /* Asks the nodes about the message. *ret_status 0: no node that could know it answers. */
 static json_t *ask_nodes(const struct trial *t, const char *path, unsigned *ret_status)
 {
-    const struct pr_config *c = t->config;
+    struct api a = {.config = (struct pr_config *)(uintptr_t)t->config, .timeout_ms = UINT32_MAX};
+    const struct cli_nodes *nodes = cli_api_nodes(&a);
     json_t *best = NULL;
     unsigned most = 0;
     *ret_status = 0;
-    for (size_t i = 0; i < c->cluster.n_nodes && most < 3; i++) {
+    for (size_t i = 0; i < nodes->n && most < 3; i++) {
         unsigned status;
-        json_t *o = cli_api_peek(c->cluster.n_nodes == 1 ? &c->admin.scheduler : &c->cluster.nodes[i].admin, cli_api_token(c),
-                                 "GET", path, (struct pr_slice){NULL, 0}, &status);
+        json_t *o = cli_api_glance(&a, &nodes->items[i], path, &status);
         if (weight_of(status, o) > most) {
             most = weight_of(status, o);
             *ret_status = status;
