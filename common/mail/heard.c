@@ -22,7 +22,7 @@ const char *const pr_mail_event_names[MAIL_EVENT_NR] = {
 
 const char *const pr_mail_cause_names[MAIL_CAUSE_NR] = {"manual", "bounce", "complaint", "unsubscribe"};
 
-enum { QUIET = 1, LOOK_UP = 2 };
+enum { QUIET = 1, LOOK_UP = 2, ELSEWHERE = 128 };
 
 enum mail_event pr_mail_event_named(struct pr_slice name)
 {
@@ -36,7 +36,7 @@ void pr_mail_heard_encode(const struct mail_heard *h, struct pr_buf *out)
     size_t at = out->len;
     pr_buf_le16(out, 0);
     pr_buf_u8(out, h->kind);
-    pr_buf_u8(out, (h->quiet ? QUIET : 0U) | (h->look_up ? LOOK_UP : 0U));
+    pr_buf_u8(out, (h->quiet ? QUIET : 0U) | (h->look_up ? LOOK_UP : 0U) | (h->elsewhere ? ELSEWHERE : 0U));
     pr_buf_u8(out, h->class_);
     pr_buf_u8(out, h->cause);
     pr_buf_le16(out, h->code);
@@ -71,6 +71,7 @@ int pr_mail_heard_next(struct pr_slice *in, struct mail_heard *ret)
     ret->kind = (enum mail_event)kind;
     ret->quiet = (flags & QUIET) != 0;
     ret->look_up = (flags & LOOK_UP) != 0;
+    ret->elsewhere = (flags & ELSEWHERE) != 0;
     ret->class_ = (enum mail_class)class_;
     ret->cause = (enum mail_cause)cause;
     for (size_t i = 0; i < PR_ARRAY_LEN(texts); i++)

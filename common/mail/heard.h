@@ -51,6 +51,7 @@ struct mail_heard {
     bool quiet;   /* it changes the suppression list of the shard that gets it, and is no event */
     bool look_up; /* the leader takes recipient to message_id from the log, by msg_id, group and index; if the log has forgotten the
                    * message, they stay as the ingress has read them in a signed link */
+    bool elsewhere; /* shard 0 lists it: this shard does not, and drops its copy of the entry. From WIRE_LEVEL_PLACEMENT on */
     uint64_t msg_id; /* in the shard that logs the event; 0: none */
     uint8_t former_shard; /* not 0: the message was in this shard, whose heir logs the event */
     uint32_t group, index;

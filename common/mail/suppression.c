@@ -39,17 +39,22 @@ bool pr_mail_suppression_heard(const struct mail_heard *h, struct mail_suppressi
     return h->kind == MAIL_EVENT_UNSUBSCRIBED || h->kind == MAIL_EVENT_SUPPRESSED || h->kind == MAIL_EVENT_UNSUPPRESSED;
 }
 
+struct mail_heard pr_mail_suppression_item(const struct mail_suppression *e)
+{
+    return (struct mail_heard){.kind = e->removed ? MAIL_EVENT_UNSUPPRESSED : MAIL_EVENT_SUPPRESSED,
+                               .time_ms = e->at_ms,
+                               .until_ms = e->until_ms,
+                               .recipient = e->address,
+                               .tenant = e->tenant,
+                               .list = e->list,
+                               .class_ = MAIL_CLASS_NORMAL,
+                               .cause = e->cause,
+                               .reason = e->reason};
+}
+
 void pr_mail_suppression_encode(const struct mail_suppression *e, struct pr_buf *out)
 {
-    const struct mail_heard h = {.kind = e->removed ? MAIL_EVENT_UNSUPPRESSED : MAIL_EVENT_SUPPRESSED,
-                                 .time_ms = e->at_ms,
-                                 .until_ms = e->until_ms,
-                                 .recipient = e->address,
-                                 .tenant = e->tenant,
-                                 .list = e->list,
-                                 .class_ = MAIL_CLASS_NORMAL,
-                                 .cause = e->cause,
-                                 .reason = e->reason};
+    const struct mail_heard h = pr_mail_suppression_item(e);
     pr_mail_heard_encode(&h, out);
 }
 

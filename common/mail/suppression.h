@@ -26,7 +26,8 @@ struct mail_suppression {
 
 /* The change of the list that an item stands for; false: none. One without a recipient only asks the list to drop what has ended. */
 bool pr_mail_suppression_heard(const struct mail_heard *h, struct mail_suppression *ret);
-/* Appends the item for an entry or a removal. */
+/* The item for an entry or a removal; the second appends it. */
+struct mail_heard pr_mail_suppression_item(const struct mail_suppression *e);
 void pr_mail_suppression_encode(const struct mail_suppression *e, struct pr_buf *out);
 
 /* The mail that a recipient is about to get. */

@@ -345,6 +345,16 @@ groups:
           summary: "The clock of {{ $labels.instance }} is wrong"
           description: "The queue keeps its own time meanwhile. Check NTP."
           runbook_url: docs/runbooks.md#the-clock-was-wrong
+      - alert: PostriderSuppressionOutdated
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="suppression_outdated"}) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The suppression list of {{ $labels.instance }} is out of date"
+          description: "`postrider status` says whether mail waits, or is checked against the last known list."
+          runbook_url: docs/runbooks.md#the-suppression-list-is-out-of-date
       - alert: PostriderShortOfResources
         expr: >-
           sum by (namespace, instance) (postrider_problems{kind=~"memory_low|files_low"}) > 0

@@ -489,6 +489,18 @@ tests:
           - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderLinkDown", alertstate="firing"}'
             value: 1
 
+  - name: PostriderSuppressionOutdated
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="suppression_outdated"}'
+        values: 0x2 1x8
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderSuppressionOutdated", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderSuppressionOutdated", alertstate="firing"}'
+            value: 1
+
   - name: PostriderClockWrong
     interval: 1m
     input_series:

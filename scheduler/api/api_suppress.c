@@ -1,5 +1,7 @@
-/* GET and POST /api/v1/suppressions. Every replica has the whole list, so any node answers alone. A change becomes events in one shard that
- * this node leads; the answer waits until the lists of all shards have read them. */
+/* GET and POST /api/v1/suppressions. Every node has the list, in its replica of shard 0, so it reads alone. A change becomes events in shard 0;
+ * the answer waits until the leaders of all shards have confirmed it.
+ *
+ * While shard 0 has no leader, and below WIRE_LEVEL_PLACEMENT, a change goes to a shard that this node leads and spreads from its event log. */
 #include <inttypes.h>
 #include <jansson.h>
 #include <time.h>
@@ -15,7 +17,10 @@
 #include "scheduler/storage/queue/suppress_read.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/gather.h"
+#include "scheduler/api/gather.h"
 #include "scheduler/events/position.h"
+#include "scheduler/shard/reports/confirmations.h"
+#include "scheduler/shard/reports/shard_list.h"
 
 enum {
     LIMIT = 100,
@@ -35,6 +40,38 @@ static uint32_t led_shard(const struct node *n)
         if (sched_replicas_leads(&n->replicas, i))
             return i;
     return UINT32_MAX;
+}
+
+/* False: the time is over. */
+static bool pause_until(const struct node *n, pr_mono until)
+{
+    if (pr_clock_now().mono.ms >= until.ms || n->stopping)
+        return false;
+    (void)nanosleep(&(struct timespec){.tv_nsec = LOOK_MS * 1000000L}, NULL);
+    return true;
+}
+
+/* Gives the node's list some time to catch up, and to reach that index. */
+static struct list_facts await_list(struct node *n, uint64_t index)
+{
+    pr_mono until = pr_mono_add(pr_clock_now().mono, APPLIED_MS);
+    struct list_facts f;
+    do
+        f = sched_list_facts(&n->replicas);
+    while (f.shared && (f.state == STANDING_BEHIND || (f.state == STANDING_CURRENT && f.applied < index)) && pause_until(n, until));
+    return f;
+}
+
+/* True if the request has its answer: that of the leader of shard 0, or an error. */
+static bool ask_leader_instead(struct node *n, const struct list_facts *f, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    if (!f->shared || (sched_list_usable(f) && sched_replicas_has(&n->replicas, 0)))
+        return false;
+    if (n->join == NULL)
+        sched_api_error_reply(out, PR_EUNAVAIL);
+    else
+        sched_forward_to_leader(n, 0, req, out);
+    return true;
 }
 
 /* ---- listing ---- */
@@ -85,9 +122,9 @@ static void plain_text(struct pr_slice text, struct pr_buf *out)
         pr_buf_char(out, pr_lower(text.ptr[i]));
 }
 
-static int write_list(struct node *n, struct pr_slice address, struct listing *l, struct pr_buf *cursor)
+static int write_list(struct node *n, bool shared, struct pr_slice address, struct listing *l, struct pr_buf *cursor)
 {
-    uint32_t led = led_shard(n);
+    uint32_t led = shared ? UINT32_MAX : led_shard(n);
     if (led == UINT32_MAX && !sched_replicas_has(&n->replicas, 0))
         return PR_EUNAVAIL;
     struct shard *s = n->replicas.of[led == UINT32_MAX ? 0 : led];
@@ -120,6 +157,7 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
                         .cause = pr_mail_cause_named(pr_slice_str(cause)),
                         .limit = LIMIT,
                         .out = &out->body};
+    const struct list_facts facts = await_list(data, 0);
     int rc = 0;
     if (limit != NULL && (pr_parse_u32(pr_slice_str(limit), LIMIT_MAX, &l.limit) != 0 || l.limit == 0))
         pr_http_error(out, 400, "bad_limit", "limit is a number from 1 to %d", LIMIT_MAX);
@@ -129,8 +167,8 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
         pr_http_error(out, 400, "bad_address", "that is no address like ann@example.com");
     else if (!read_cursor(pr_slice_str(pr_http_query(req, "cursor")), &cursor))
         pr_http_error(out, 400, "bad_cursor", "cursor is the \"next\" of an earlier answer");
-    else
-        rc = write_list(data, pr_slice_str(address), &l, &cursor);
+    else if (!ask_leader_instead(data, &facts, req, out))
+        rc = write_list(data, facts.shared, pr_slice_str(address), &l, &cursor);
     if (rc != 0) {
         pr_buf_clear(&out->body);
         sched_api_error_reply(out, rc);
@@ -143,7 +181,9 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
 
 struct change {
     const struct pr_config *config;
-    struct shard *shard;
+    struct list_facts facts;
+    struct shard *shard; /* its list is read */
+    uint64_t index;      /* of the last commit */
     json_t *body, *seen;
     bool removes, dry_run;
     struct mail_suppression wish; /* of the present address; until_ms is the time that it lasts */
@@ -243,7 +283,7 @@ static int remove_all(struct change *c)
     return rc;
 }
 
-static int commit(struct change *c)
+static int commit(struct node *n, uint32_t shard, struct change *c)
 {
     struct pr_slice rest = pr_buf_slice(&c->items);
     while (rest.len > 0) {
@@ -251,7 +291,8 @@ static int commit(struct change *c)
         struct mail_heard h;
         while (rest.len > 0 && part.len - rest.len < SAY_BYTES)
             PR_TRY(pr_mail_heard_next(&rest, &h));
-        PR_TRY(sched_events_say(c->shard, pr_slice_head(part, part.len - rest.len), API_TIMEOUT_MS));
+        const struct cmd heard = {.type = CMD_HEARD, .heard = {.items = pr_slice_head(part, part.len - rest.len)}};
+        PR_TRY(sched_write(n->writes, shard, &heard, API_TIMEOUT_MS, &c->index));
     }
     return 0;
 }
@@ -268,12 +309,35 @@ static bool wait_until_read(struct node *n, uint32_t shard)
         if (i == shard || !sched_replicas_has(&n->replicas, i) ||
             (sched_position_read(n->replicas.of[i], POSITION_OF_SUPPRESSION, &p) == 0 && p.next[shard] >= head.next))
             i++;
-        else if (pr_clock_now().mono.ms < until.ms && !n->stopping)
-            (void)nanosleep(&(struct timespec){.tv_nsec = LOOK_MS * 1000000L}, NULL);
-        else
+        else if (!pause_until(n, until))
             return false;
     }
     return true;
+}
+
+static bool wait_until_confirmed(struct node *n, uint64_t index)
+{
+    struct confirmations *all = sched_confirmations_new(n->writes, NULL);
+    struct confirm_wish wish = {.index = index};
+    const struct pr_bits retired = sched_api_retired(n);
+    pr_mono until = pr_mono_add(pr_clock_now().mono, CONFIRM_MS);
+    bool everywhere;
+    for (uint32_t i = 0; i < n->replicas.end; i++)
+        if (!pr_bits_has(&retired, i))
+            pr_bits_add(&wish.shards, i);
+    do
+        everywhere = sched_confirmations_poll(all, &wish).by_all >= index;
+    while (!everywhere && pause_until(n, until));
+    sched_confirmations_free(all);
+    (void)await_list(n, index); /* so that the caller reads its own change */
+    return everywhere;
+}
+
+static bool is_everywhere(struct node *n, uint32_t shard, const struct change *c)
+{
+    if (c->dry_run || c->n_changed == 0)
+        return true;
+    return !c->facts.shared ? wait_until_read(n, shard) : shard == 0 && wait_until_confirmed(n, c->index);
 }
 
 /* A wish that a request repeats, in any spelling, counts once. */
@@ -329,8 +393,8 @@ static void change_list(struct node *n, uint32_t shard, const struct pr_http_req
 {
     const json_t *addresses = json_object_get(c->body, "addresses");
     struct event_head head;
-    c->shard = n->replicas.of[shard];
-    int rc = pr_events_head(sched_shard_stage(c->shard), &head);
+    c->shard = n->replicas.of[c->facts.shared ? 0 : shard];
+    int rc = pr_events_head(sched_shard_stage(n->replicas.of[shard]), &head);
     if (rc == 0 && !head.on) {
         pr_http_error(out, 503, "no_log", "the event log is not on yet: try again, or finish the upgrade of all members first");
         return;
@@ -338,7 +402,7 @@ static void change_list(struct node *n, uint32_t shard, const struct pr_http_req
     if (rc == 0)
         rc = gather(c, addresses);
     if (rc == 0 && !c->dry_run)
-        rc = commit(c);
+        rc = commit(n, shard, c);
     if (rc != 0)
         sched_api_error_reply(out, rc);
     else if (c->n_refused == json_array_size(addresses))
@@ -346,7 +410,7 @@ static void change_list(struct node *n, uint32_t shard, const struct pr_http_req
     else
         pr_json(&out->body,
                 J_OBJECT(NULL, J_UINT("changed", c->n_changed), J_UINT("left", c->n_left),
-                         J_BOOL("everywhere", c->dry_run || c->n_changed == 0 || wait_until_read(n, shard)),
+                         J_BOOL("everywhere", is_everywhere(n, shard, c)),
                          J_ARRAY("refused", J_RAW(NULL, pr_buf_slice(&c->refused)))),
                 J_END_LINE);
     if (!c->dry_run)
@@ -380,12 +444,13 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
         return;
     struct pr_config *config = sched_node_config(n);
     struct change c = {.config = config,
+                       .facts = await_list(n, 0),
                        .body = body,
                        .seen = json_object(),
                        .removes = strcmp(sched_api_text(body, "action"), "remove") == 0,
                        .dry_run = json_is_true(json_object_get(body, "dry_run"))};
     size_t count = json_array_size(json_object_get(body, "addresses"));
-    uint32_t shard = led_shard(n);
+    uint32_t shard = c.facts.shared && c.facts.state != STANDING_UNLED ? 0 : led_shard(n);
     if (!c.removes && strcmp(sched_api_text(body, "action"), "add") != 0)
         pr_http_error(out, 400, "bad_action", "action is add or remove");
     else if (count == 0 || count > ADDRESSES_MAX)
@@ -396,7 +461,7 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
         pr_http_error(out, 409, "not_enabled", "there is no suppression list: set suppression.enabled to true and reload");
     else if (shard == UINT32_MAX)
         pass_on(n, req, out);
-    else
+    else if (!ask_leader_instead(n, &c.facts, req, out))
         change_list(n, shard, req, &c, out);
     pr_buf_fini(&c.items);
     pr_buf_fini(&c.refused);

@@ -1,6 +1,6 @@
 /* position.h - how far a reader has come in the event logs of all shards, and the rows in which such positions last.
  *
- * A consumer's row is "position/NAME" in its home shard, until shard_position.h takes over. The suppression list of each shard has one in that shard, named
+ * A consumer's row is "position/NAME" in its home shard, until shard_position.h takes over. The feed of the suppression list has one in each shard, named
  * POSITION_OF_SUPPRESSION, which no consumer can be called. Thread: any. */
 #ifndef PR_SCHEDULER_EVENTS_POSITION_H
 #define PR_SCHEDULER_EVENTS_POSITION_H

@@ -6,6 +6,7 @@
 #include "common/conf/suppression.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/events/position.h"
+#include "scheduler/shard/reports/shard_list.h"
 #include "scheduler/shard/shard_damage.h"
 
 enum { STEPS = 32 };
@@ -34,8 +35,10 @@ static struct slowest slowest_reader(const struct event_node *n, const struct pr
         if (next < s.next)
             s = (struct slowest){next, name};
     }
+    bool one_list = sched_list_facts(shards).shared;
     for (uint32_t i = 0; pr_conf_suppression_on(c) && i < shards->end; i++)
-        consider(shards, i, POSITION_OF_SUPPRESSION, shard, &s);
+        if (i == shard || !one_list)
+            consider(shards, i, POSITION_OF_SUPPRESSION, shard, &s);
     return s;
 }
 

@@ -14,8 +14,3 @@ int sched_events_write(struct shard *s, const struct cmd *c, uint64_t timeout_ms
     sched_admin_request_unref(r);
     return rc;
 }
-
-int sched_events_say(struct shard *s, struct pr_slice items, uint64_t timeout_ms)
-{
-    return sched_events_write(s, &(struct cmd){.type = CMD_HEARD, .heard = {.items = items}}, timeout_ms);
-}

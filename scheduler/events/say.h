@@ -6,9 +6,7 @@
 
 #include "scheduler/shard/replicas.h"
 
-/* items: of common/mail/heard.h. With timeout_ms 0 both return at once. */
-PR_MUST_USE int sched_events_say(struct shard *s, struct pr_slice items, uint64_t timeout_ms);
-/* A HEARD, EVENTS, GATE_PUT or GATE_DEL; it is copied. */
+/* A HEARD, EVENTS, GATE_PUT or GATE_DEL; it is copied. With timeout_ms 0 it returns at once. */
 PR_MUST_USE int sched_events_write(struct shard *s, const struct cmd *c, uint64_t timeout_ms);
 
 #endif

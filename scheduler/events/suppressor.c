@@ -1,5 +1,8 @@
 /* Each shard has a position of its own. What follows from the events is committed first, as quiet items, and the position afterwards. After a
- * failure between the two the items come again, which changes nothing, because each has the time of its event. */
+ * failure between the two the items come again, which changes nothing, because each has the time of its event.
+ *
+ * Below WIRE_LEVEL_PLACEMENT each shard has a whole list, fed from the logs of all shards. Then the feeding goes on from the shard's position in
+ * its own log, and the mover takes to shard 0 what was read before. */
 #include "scheduler/events/suppressor.h"
 
 #include <time.h>
@@ -12,7 +15,10 @@
 #include "scheduler/storage/queue/suppress_read.h"
 #include "common/delivery/replies/replies.h"
 #include "scheduler/events/event_json.h"
+#include "scheduler/events/list_mover.h"
 #include "scheduler/events/position.h"
+#include "scheduler/shard/reports/shard_list.h"
+#include "scheduler/shard/writes.h"
 
 enum {
     PAUSE_MS = 100,
@@ -21,21 +27,23 @@ enum {
     SWEEP_AFTER_MS = 2000,
     ITEMS_BYTES = 128 * 1024,
     READ_BYTES = 1024 * 1024,
-    KINDS = 1U << MAIL_EVENT_BOUNCED | 1U << MAIL_EVENT_BOUNCED_LATER | 1U << MAIL_EVENT_COMPLAINED | 1U << MAIL_EVENT_UNSUBSCRIBED |
-            1U << MAIL_EVENT_SUPPRESSED | 1U << MAIL_EVENT_UNSUPPRESSED,
+    LEARNED = 1U << MAIL_EVENT_BOUNCED | 1U << MAIL_EVENT_BOUNCED_LATER | 1U << MAIL_EVENT_COMPLAINED,
+    KINDS = LEARNED | 1U << MAIL_EVENT_UNSUBSCRIBED | 1U << MAIL_EVENT_SUPPRESSED | 1U << MAIL_EVENT_UNSUPPRESSED,
 };
 
-/* The list of a shard that this node leads. */
+/* A shard that this node leads. */
 struct fed_list {
     bool known; /* the position */
     bool unstored, urgent;
     struct event_position at;
     pr_mono stored;
     uint32_t first; /* the log that is read first; it changes, so that a busy one does not keep the others waiting */
+    struct list_mover mover;
 };
 
 struct suppressor {
     struct replicas *shards;
+    struct writes *writes;
     struct pr_log *log;
     struct pr_metrics *metrics;
     pthread_t thread;
@@ -50,6 +58,7 @@ struct suppressor {
     struct pr_config *config;
     struct pr_replies *rules;
     struct pr_buf items;
+    bool shared; /* there is one list, in shard 0 */
     struct fed_list lists[WIRE_SHARDS_MAX];
 };
 
@@ -135,22 +144,24 @@ static int feed(struct suppressor *x, uint32_t shard, bool *ret_more)
     struct event_position at = l->at;
     pr_buf_clear(&x->items);
     l->first++;
-    at.n = x->shards->end;
+    uint32_t list = x->shared ? 0 : shard;
+    at.n = PR_MAX(x->shards->end, shard + 1);
     for (uint32_t k = 0; k < at.n && x->items.len < ITEMS_BYTES; k++) {
         uint32_t i = (l->first + k) % at.n;
-        if (!sched_replicas_has(x->shards, i))
+        if (x->shared ? i != shard : !sched_replicas_has(x->shards, i))
             continue;
-        struct event_query q = {.from = at.next[i], .max_bytes = READ_BYTES, .kinds = KINDS};
+        struct event_query q = {.from = at.next[i], .max_bytes = READ_BYTES, .kinds = i == list ? LEARNED : KINDS};
         PR_TRY(pr_events_read(sched_shard_stage(x->shards->of[i]), &q, on_event, x));
         l->unstored = l->unstored || q.from != at.next[i];
         at.next[i] = q.from;
         missed += q.missed;
         more = more || q.more;
     }
-    l->urgent = l->urgent || x->items.len > 0; /* the API waits for the position */
-    ask_for_sweep(x, s);
+    l->urgent = l->urgent || (x->items.len > 0 && !x->shared); /* the API waits for the position */
+    if (shard == list)
+        ask_for_sweep(x, s);
     if (x->items.len > 0)
-        PR_TRY(sched_events_say(s, pr_buf_slice(&x->items), COMMIT_MS));
+        PR_TRY(sched_write(x->writes, list, &(struct cmd){.type = CMD_HEARD, .heard = {.items = pr_buf_slice(&x->items)}}, COMMIT_MS, NULL));
     l->at = at;
     *ret_more = *ret_more || more || x->items.len >= ITEMS_BYTES;
     if (missed > 0) {
@@ -183,11 +194,13 @@ static bool feed_all(struct suppressor *x)
 {
     bool more = false;
     unsigned ticket = sched_replicas_enter(x->shards);
+    const struct list_facts facts = sched_list_facts(x->shards);
+    x->shared = facts.shared;
     for (uint32_t i = 0; i < x->shards->end; i++) {
         if (!sched_replicas_leads(x->shards, i))
-            x->lists[i].known = false;
-        else
-            (void)!feed(x, i, &more);
+            x->lists[i].known = x->lists[i].mover.moving = false;
+        else if (feed(x, i, &more) == 0 && x->shared && i != 0)
+            (void)!sched_list_mover_step(&x->lists[i].mover, x->shards, x->writes, i, x->log);
     }
     tell_metrics(x);
     sched_replicas_leave(x->shards, ticket);
@@ -238,10 +251,12 @@ void sched_suppressor_configure(struct suppressor *x, struct pr_config *config)
         pr_error(x->log, "suppression_failed", PR_S("error", "no thread can be started"), PR_S("hint", "raise the limit on tasks, and reload"));
 }
 
-struct suppressor *sched_suppressor_start(struct replicas *shards, struct pr_config *config, struct pr_log *log, struct pr_metrics *metrics)
+struct suppressor *sched_suppressor_start(struct replicas *shards, struct writes *writes, struct pr_config *config, struct pr_log *log,
+                                          struct pr_metrics *metrics)
 {
     struct suppressor *x = pr_new(struct suppressor);
     x->shards = shards;
+    x->writes = writes;
     x->log = log;
     x->metrics = metrics;
     pthread_mutex_init(&x->lock, NULL);
@@ -264,6 +279,8 @@ void sched_suppressor_stop(struct suppressor *x)
     pr_config_unref(x->config);
     pr_config_unref(x->next_config);
     pr_buf_fini(&x->items);
+    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
+        sched_list_mover_fini(&x->lists[i].mover);
     pthread_cond_destroy(&x->wake);
     pthread_mutex_destroy(&x->lock);
     pr_free(x);

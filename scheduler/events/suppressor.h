@@ -1,4 +1,4 @@
-/* suppressor.h - feeds the suppression lists of the shards that this node leads from the event logs of all shards, on a thread of its own.
+/* suppressor.h - feeds the suppression list from the event logs of the shards that this node leads, on a thread of its own.
  *
  * Thread: the daemon's main loop. */
 #ifndef PR_SCHEDULER_EVENTS_SUPPRESSOR_H
@@ -8,7 +8,8 @@
 
 struct suppressor;
 /* Borrows all but the configuration until sched_suppressor_stop, which comes before the shards stop. */
-struct suppressor *sched_suppressor_start(struct replicas *shards, struct pr_config *config, struct pr_log *log, struct pr_metrics *metrics);
+struct suppressor *sched_suppressor_start(struct replicas *shards, struct writes *writes, struct pr_config *config, struct pr_log *log,
+                                          struct pr_metrics *metrics);
 /* NULL is a no-op for both. */
 void sched_suppressor_configure(struct suppressor *x, struct pr_config *config);
 void sched_suppressor_stop(struct suppressor *x);

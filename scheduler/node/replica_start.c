@@ -182,6 +182,7 @@ static void *start_one(void *data)
         .stops = n->stops,
         .silences = n->silences,
         .writes = n->writes,
+        .replicas = &n->replicas,
         .node_id = pr_slice_str(n->node_id),
         .dir = dir,
         .raft_id = s->id,

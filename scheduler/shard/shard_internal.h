@@ -50,6 +50,7 @@ struct shard {
     struct shard_blocked *blocked;
     struct shard_clock *clock;
     struct shard_cluster *cluster;
+    struct shard_confirm *confirm;
     struct shard_damage *damage;
     struct shard_enqueue *enqueue;
     struct shard_events *events;
@@ -57,6 +58,7 @@ struct shard {
     struct shard_held *held;
     struct shard_jobs *jobs;
     struct shard_life *life;
+    struct shard_list *list;
     struct shard_members *members;
     struct shard_notes *notes;
     struct shard_planner *planner;

@@ -121,7 +121,7 @@ static const struct pr_metric_def defs[SM_METRIC_NR] = {
                               LABEL("cause", causes)),
     [SM_TAKEN_BACK] = COUNTER("postrider_suppression_recalls_total", "Jobs that a deliverer was asked to give back because a recipient was listed.", NONE),
     [SM_SUPPRESSION_MISSED] = COUNTER("postrider_suppression_missed_events_total",
-                                      "Events that the log dropped before a shard's suppression list had read them.", NONE),
+                                      "Events that the log dropped before the suppression list had read them.", NONE),
     [SM_DSN] =
         COUNTER("postrider_dsn_generated_total", "Delivery status notifications queued.", LABEL("kind", dsn_kinds)),
     [SM_RAFT_HAS_LEADER] =

@@ -11,7 +11,7 @@
 #include "ingress/shell/spool/telling.h"
 #include "ingress/shell/worker_internal.h"
 
-enum { BODY_MAX = 8 * 1024, WAIT_MAX_MS = 10000, RETRY_S = 5 };
+enum { BODY_MAX = 8 * 1024, WAIT_MAX_MS = 10000, OWN_SHARD_MS = 5000, RETRY_S = 5 };
 
 struct unsubscribe {
     const struct shared *shared;
@@ -27,7 +27,7 @@ struct unsubscribe {
 struct click {
     struct mail_heard event;
     uint32_t shard;
-    pr_mono deadline;
+    pr_mono deadline, own_shard_until;
     struct pr_list link;
     struct worker *worker;
     struct telling *telling;
@@ -52,16 +52,32 @@ static void end_click(void *data, enum ing_spool_status status)
     w->released(w);
 }
 
+static void tell(struct click *k)
+{
+    ing_telling_free(k->telling);
+    k->telling = ing_telling_new(k->worker->spool, end_click, k);
+    if (!ing_telling_add_listed(k->telling, k->shard, &k->event))
+        end_click(k, ING_SPOOL_UNAVAILABLE);
+}
+
+/* The shard of the message does not answer. Shard 0 logs the event instead, without the message. */
+static void tell_shard_0(struct click *k)
+{
+    k->event.msg_id = k->event.group = k->shard = 0;
+    tell(k);
+}
+
 static void click_begin(struct worker *w, void *data)
 {
     struct click *k = data;
     k->worker = w;
     pr_list_init(&k->link);
     pr_list_push_back(&w->clicks, &k->link);
-    if (!w->draining)
-        k->telling = ing_telling_new(w->spool, end_click, k);
-    if (w->draining || !ing_telling_add_all(k->telling, k->shard, &k->event))
+    k->own_shard_until = pr_mono_add(pr_clock_now().mono, OWN_SHARD_MS);
+    if (w->draining)
         end_click(k, ING_SPOOL_UNAVAILABLE);
+    else
+        tell(k);
 }
 
 void ing_clicks_expire(struct worker *w, bool all)
@@ -71,6 +87,8 @@ void ing_clicks_expire(struct worker *w, bool all)
         struct click *k = pr_list_entry(it, struct click, link);
         if (all || pr_clock_now().mono.ms >= k->deadline.ms)
             end_click(k, ING_SPOOL_UNKNOWN);
+        else if (k->shard != 0 && pr_clock_now().mono.ms >= k->own_shard_until.ms && ing_telling_waits_for(k->telling, k->shard))
+            tell_shard_0(k);
     }
 }
 

@@ -1,6 +1,7 @@
 #include "ingress/shell/spool/telling.h"
 
 #include "common/base/alloc.h"
+#include "common/wire/version.h"
 #include "ingress/shell/spool/spool_internal.h"
 
 struct telling {
@@ -15,6 +16,7 @@ struct telling_part {
     struct pr_list link;
     struct telling *of;
     struct upload *upload;
+    uint32_t shard; /* as asked for */
 };
 
 struct telling *ing_telling_new(struct spool *sp, void (*done)(void *data, enum ing_spool_status status), void *data)
@@ -45,6 +47,7 @@ bool ing_telling_add(struct telling *t, uint32_t shard, const struct mail_heard 
         return false;
     struct telling_part *p = pr_new(struct telling_part);
     p->of = t;
+    p->shard = shard;
     pr_list_init(&p->link);
     pr_list_push_back(&t->parts, &p->link);
     p->upload = ing_upload_open(t->spool, p, 0);
@@ -53,7 +56,8 @@ bool ing_telling_add(struct telling *t, uint32_t shard, const struct mail_heard 
     return true;
 }
 
-bool ing_telling_add_all(struct telling *t, uint32_t shard, const struct mail_heard *h)
+/* For schedulers of earlier versions, where each shard has a list. */
+static bool add_to_all(struct telling *t, uint32_t shard, const struct mail_heard *h)
 {
     uint32_t n = (uint32_t)t->spool->book.shards.n;
     for (uint32_t i = 0; i < n; i++) {
@@ -66,6 +70,36 @@ bool ing_telling_add_all(struct telling *t, uint32_t shard, const struct mail_he
         (void)!ing_telling_add(t, i, &one);
     }
     return n > 0;
+}
+
+static bool has_one_list(const struct spool *sp)
+{
+    for (uint32_t i = 0; i < sp->links.n; i++)
+        if (sp->links.links[i].up && sp->links.links[i].level < WIRE_LEVEL_PLACEMENT)
+            return false;
+    return true;
+}
+
+bool ing_telling_add_listed(struct telling *t, uint32_t shard, const struct mail_heard *h)
+{
+    struct mail_heard event = *h, entry = *h;
+    if (!has_one_list(t->spool))
+        return add_to_all(t, shard, h);
+    if (shard == 0)
+        return ing_telling_add(t, 0, h);
+    event.elsewhere = true;
+    entry.msg_id = entry.group = entry.index = 0;
+    entry.look_up = false;
+    entry.quiet = ing_telling_add(t, shard, &event);
+    return ing_telling_add(t, 0, &entry);
+}
+
+bool ing_telling_waits_for(const struct telling *t, uint32_t shard)
+{
+    for (const struct pr_list *it = t->parts.next; it != &t->parts; it = it->next)
+        if (pr_list_entry(it, const struct telling_part, link)->shard == shard)
+            return true;
+    return false;
 }
 
 void ing_telling_free(struct telling *t)

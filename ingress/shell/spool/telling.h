@@ -14,9 +14,10 @@ struct telling;
 struct telling *ing_telling_new(struct spool *sp, void (*done)(void *data, enum ing_spool_status status), void *data);
 /* Borrows h until return. False: the queue has no such shard, as far as the spool knows. */
 PR_MUST_USE bool ing_telling_add(struct telling *t, uint32_t shard, const struct mail_heard *h);
-/* `shard` logs the event; all others get it as a quiet one. If there is no such shard, another one logs it, without its message.
- * False: no shard is known yet. */
-PR_MUST_USE bool ing_telling_add_all(struct telling *t, uint32_t shard, const struct mail_heard *h);
+/* For an unsubscribe. `shard` logs the event, and shard 0 lists the address and answers when the leaders of all shards have confirmed that.
+ * If there is no such shard, another one logs it, without its message. False: no shard is known yet. */
+PR_MUST_USE bool ing_telling_add_listed(struct telling *t, uint32_t shard, const struct mail_heard *h);
+bool ing_telling_waits_for(const struct telling *t, uint32_t shard);
 /* At any time; no callback follows. NULL is a no-op. */
 void ing_telling_free(struct telling *t);
 

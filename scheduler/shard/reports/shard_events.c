@@ -4,6 +4,7 @@
 
 #include "common/mail/evidence.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/reports/shard_confirm.h"
 #include "scheduler/shard/reports/shard_suppress.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
@@ -69,20 +70,17 @@ static void look_up(struct shard *s, struct mail_heard *h)
 }
 
 struct heard_wait {
-    struct pr_buf items;
     struct admin_request *admin; /* a reference; NULL: an ingress waits */
     struct shard_asker asker;
+    bool unsubscribes;
 };
 
 static void heard_ended(struct shard *s, void *data, int error)
 {
     struct heard_wait *w = data;
-    if (error == 0 && w->items.len > 0)
-        sched_shard_suppress_heard(s, pr_buf_slice(&w->items));
-    pr_buf_fini(&w->items);
     if (w->admin != NULL)
         sched_shard_admin_ended(s, &w->admin, error);
-    else
+    else if (error != 0 || !w->unsubscribes || !sched_shard_confirm_awaits(s, &w->asker))
         sched_shard_acknowledge(s, &w->asker, error == 0 ? WIRE_ACK_OK : sched_shard_ack_of_error(error), 0);
 }
 
@@ -91,6 +89,7 @@ static int propose_heard(struct shard *s, const struct cmd_token *token, struct 
 {
     static const struct waiter_ops ops = {.size = sizeof *w, .ended = heard_ended};
     struct mail_heard h;
+    struct pr_buf prepared = {0};
     if (!sched_shard_may_use(s, WIRE_LEVEL_EVENTS))
         return PR_EVERSION;
     if (sched_shard_is_sealed(s))
@@ -101,12 +100,12 @@ static int propose_heard(struct shard *s, const struct cmd_token *token, struct 
         if (h.time_ms == 0)
             h.time_ms = sched_shard_now(s).wall.ms;
         sched_shard_suppress_prepare(s, &h);
-        pr_mail_heard_encode(&h, &w->items);
+        pr_mail_heard_encode(&h, &prepared);
+        w->unsubscribes = w->unsubscribes || h.kind == MAIL_EVENT_UNSUBSCRIBED;
     }
-    const struct cmd c = {.type = CMD_HEARD, .heard = {*token, pr_buf_slice(&w->items)}};
+    const struct cmd c = {.type = CMD_HEARD, .heard = {*token, pr_buf_slice(&prepared)}};
     int rc = items.len > 0 ? PR_EPARSE : sched_shard_propose(s, &c, &ops, w);
-    if (rc != 0)
-        pr_buf_fini(&w->items);
+    pr_buf_fini(&prepared);
     return rc;
 }
 
@@ -127,6 +126,8 @@ void sched_shard_take_heard(struct shard *s, const struct shard_asker *asker, st
 void sched_shard_write(struct shard *s, struct admin_request *r)
 {
     const struct cmd *c = r->command;
+    if (sched_shard_confirm_takes(s, r))
+        return;
     static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .ended = sched_shard_admin_ended};
     struct heard_wait w = {.admin = sched_admin_request_ref(r)};
     int rc = c->type == CMD_HEARD                         ? propose_heard(s, &c->heard.token, c->heard.items, &w)

@@ -1,10 +1,17 @@
 /* The check before each attempt. A job with a listed recipient is not sent: the leader commits its result itself, in which those recipients
- * are dropped. The others of the group are due again at once, and no attempt is counted. */
+ * are dropped. The others of the group are due again at once, and no attempt is counted.
+ *
+ * The list is in the node's replica of shard 0. While that cannot be trusted, the jobs that it might stop are put back for a moment. Entries in
+ * the shard's own store count too, until they have moved to shard 0 (scheduler/events/list_mover.c). */
 #include "scheduler/shard/reports/shard_suppress.h"
 
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
+#include "common/net/problems.h"
+#include "common/wire/version.h"
+#include "scheduler/shard/reports/shard_confirm.h"
 #include "scheduler/shard/reports/shard_history.h"
+#include "scheduler/shard/reports/shard_list.h"
 #include "scheduler/shard/reports/shard_take_back.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
@@ -12,19 +19,74 @@
 #include "scheduler/shard/shard_results.h"
 #include "scheduler/storage/queue/suppress_read.h"
 
+enum { AGAIN_MIN_MS = 200, AGAIN_MAX_MS = 5000, PROBLEM_MS = 3000 };
+
 struct shard_suppress {
     struct mail_suppress_rules rules;
-    struct suppress_counts counts;
-    struct take_back *take_back; /* NULL while the list is empty */
+    struct suppress_counts counts; /* of the shard's own store */
+    uint64_t version, seen;        /* of its news */
+    bool borrows;                  /* it uses the list of shard 0 */
+    struct list_facts node;
+    uint64_t node_seen;
+    bool blind;        /* that list cannot be trusted */
+    pr_mono saw;       /* when it last could */
+    uint64_t honoured; /* see sched_shard_suppress_honoured */
+    struct take_back *take_back; /* NULL while the lists are empty */
     SHARD_ARRAY(struct sched_issue) withheld;
 };
 
-static void count_entries(struct shard *s, struct shard_suppress *x)
+static bool is_shared(struct shard *s, const struct list_facts *node)
 {
+    return s->o.replicas != NULL && (node->shared || sched_shard_may_use(s, WIRE_LEVEL_PLACEMENT));
+}
+
+static struct list_facts node_facts(struct shard *s)
+{
+    return s->o.replicas == NULL ? (struct list_facts){.shared = false} : sched_list_facts(s->o.replicas);
+}
+
+bool sched_shard_suppress_is_shared(struct shard *s)
+{
+    const struct list_facts node = node_facts(s);
+    return is_shared(s, &node);
+}
+
+static void look_at_own(struct shard *s, struct shard_suppress *x)
+{
+    const struct suppress_news *news = pr_fsm_suppress_news(s->fsm);
+    if (news->version == x->version)
+        return;
+    x->version = news->version;
     if (pr_suppress_read_counts(s->stage, &x->counts) != 0)
         sched_shard_fatal(s, "the counts of the suppression list cannot be read");
     if (x->counts.rows > 0 && x->take_back == NULL)
         x->take_back = sched_take_back_new(s);
+    if (x->take_back != NULL)
+        sched_take_back_listed(x->take_back, news, &x->seen);
+}
+
+/* A current replica is at most STANDING_MS behind, so what an earlier leader has confirmed matters only at first. After a restore it may
+ * never be reached. */
+static bool lacks_confirmed(struct shard *s, const struct list_facts *node)
+{
+    return node->state == STANDING_CURRENT && node->applied < sched_shard_confirmed(s) &&
+           pr_mono_since(pr_clock_now().mono, s->led_since) < 2 * (uint64_t)STANDING_MS;
+}
+
+static void look_at_node(struct shard *s, struct shard_suppress *x)
+{
+    struct suppress_news news;
+    const struct list_facts node = node_facts(s);
+    bool changed = !x->borrows || node.version != x->node.version;
+    x->node = node;
+    x->borrows = x->borrows || is_shared(s, &node);
+    x->blind = x->borrows && (!sched_list_usable(&node) || lacks_confirmed(s, &node));
+    if (!x->borrows || !changed || node.counts.rows == 0)
+        return;
+    if (x->take_back == NULL)
+        x->take_back = sched_take_back_new(s);
+    sched_list_news(s->o.replicas, &news);
+    sched_take_back_listed(x->take_back, &news, &x->node_seen);
 }
 
 /* NULL: there is nothing to look for. */
@@ -35,9 +97,13 @@ static struct shard_suppress *list_of(struct shard *s)
     if (s->suppress == NULL) {
         s->suppress = pr_new(struct shard_suppress);
         s->suppress->rules = pr_conf_suppression_rules(s->config);
-        count_entries(s, s->suppress);
+        s->suppress->saw = pr_clock_now().mono;
     }
-    return s->suppress->counts.rows > 0 ? s->suppress : NULL;
+    struct shard_suppress *x = s->suppress;
+    look_at_own(s, x);
+    if (s->o.id != 0)
+        look_at_node(s, x);
+    return x->blind || x->counts.rows > 0 || (x->borrows && x->node.counts.rows > 0) ? x : NULL;
 }
 
 static void end(struct shard *s)
@@ -56,31 +122,50 @@ void sched_shard_suppress_prepare(struct shard *s, struct mail_heard *h)
     uint64_t keep_ms = s->config->suppression.unsubscribe.keep_ms;
     if (h->kind == MAIL_EVENT_UNSUBSCRIBED && h->until_ms == 0 && keep_ms > 0)
         h->until_ms = h->time_ms + keep_ms;
+    h->elsewhere = h->elsewhere && s->o.id != 0 && sched_shard_suppress_is_shared(s);
 }
 
-void sched_shard_suppress_heard(struct shard *s, struct pr_slice items)
+uint64_t sched_shard_suppress_honoured(const struct shard *s)
 {
-    struct shard_suppress *x = s->suppress;
-    struct mail_suppression e;
-    struct mail_heard h;
-    if (x == NULL)
-        return;
-    count_entries(s, x);
-    while (x->take_back != NULL && items.len > 0 && pr_mail_heard_next(&items, &h) == 0)
-        if (pr_mail_suppression_heard(&h, &e) && !e.removed)
-            sched_take_back_listed(x->take_back, e.address);
+    return !pr_conf_suppression_on(s->config) ? UINT64_MAX : s->suppress == NULL ? 0 : s->suppress->honoured;
 }
 
 /* ---- questions ---- */
 
-enum mail_cause sched_shard_suppress_find(struct shard *s, const struct mail_suppress_query *q)
+/* PR_ENOTFOUND: the mail may be sent. PR_EAGAIN: that is not known. zero: the node's replica of shard 0, or NULL. */
+static int find_in(struct shard *s, struct shard *zero, const struct mail_suppress_query *q, enum mail_cause *ret)
 {
-    const struct shard_suppress *x = list_of(s);
-    enum mail_cause cause = MAIL_CAUSE_NR;
-    int rc = x == NULL ? PR_ENOTFOUND : pr_suppress_find(s->stage, q, &x->rules, x->counts.rows_of_all > 0, sched_shard_now(s).wall.ms, &cause);
+    const struct shard_suppress *x = s->suppress;
+    int rc = PR_ENOTFOUND;
+    if (x->counts.rows > 0) {
+        const struct suppress_source own = {s->stage, zero == NULL ? NULL : zero->stage, x->counts.rows_of_all > 0, sched_shard_now(s).wall.ms};
+        rc = pr_suppress_find(&own, q, &x->rules, ret);
+    }
     if (rc != 0 && rc != PR_ENOTFOUND)
         sched_shard_cannot_lead(s, "the suppression list cannot be read");
-    return rc == 0 ? cause : MAIL_CAUSE_NR;
+    if (rc == PR_ENOTFOUND && zero != NULL) {
+        const struct suppress_source node = {zero->stage, NULL, x->node.counts.rows_of_all > 0, sched_shard_stored_now_ms(zero)};
+        rc = pr_suppress_find(&node, q, &x->rules, ret);
+    }
+    return rc == 0 || rc == PR_ENOTFOUND ? rc : PR_EAGAIN;
+}
+
+/* After list_of. Errors as above. */
+static int find(struct shard *s, const struct mail_suppress_query *q, enum mail_cause *ret)
+{
+    struct replicas *r = s->o.replicas;
+    if (!s->suppress->borrows)
+        return find_in(s, NULL, q, ret);
+    unsigned ticket = sched_replicas_enter(r);
+    int rc = s->suppress->blind || !sched_replicas_has(r, 0) ? PR_EAGAIN : find_in(s, r->of[0], q, ret);
+    sched_replicas_leave(r, ticket);
+    return rc;
+}
+
+enum mail_cause sched_shard_suppress_find(struct shard *s, const struct mail_suppress_query *q)
+{
+    enum mail_cause cause = MAIL_CAUSE_NR;
+    return list_of(s) != NULL && find(s, q, &cause) == 0 ? cause : MAIL_CAUSE_NR;
 }
 
 void sched_shard_suppress_group(struct shard *s, uint64_t msg_id, uint32_t group, struct suppress_group *ret)
@@ -100,18 +185,19 @@ void sched_shard_suppress_group(struct shard *s, uint64_t msg_id, uint32_t group
     ret->like = (struct mail_suppress_query){.tenant = e.tenant, .list = e.list, .class_ = e.class_};
 }
 
-/* MAIL_CAUSE_NR also for a recipient that is not pending. */
-static enum mail_cause sched_shard_suppress_cause(struct shard *s, const struct suppress_group *g, size_t index)
+/* PR_ENOTFOUND also for a recipient that is not pending. */
+static int find_member(struct shard *s, const struct suppress_group *g, size_t index, enum mail_cause *ret)
 {
     struct mail_suppress_query q = g->like;
     q.address = g->group.rcpts[index].address;
-    return g->group.rcpts[index].status == MAIL_RCPT_PENDING ? sched_shard_suppress_find(s, &q) : MAIL_CAUSE_NR;
+    return g->group.rcpts[index].status == MAIL_RCPT_PENDING ? find(s, &q, ret) : PR_ENOTFOUND;
 }
 
 bool sched_shard_suppress_any(struct shard *s, const struct suppress_group *g)
 {
+    enum mail_cause cause;
     for (size_t i = 0; i < g->group.n_rcpts; i++)
-        if (sched_shard_suppress_cause(s, g, i) != MAIL_CAUSE_NR)
+        if (find_member(s, g, i, &cause) != PR_ENOTFOUND)
             return true;
     return false;
 }
@@ -131,6 +217,13 @@ bool sched_shard_suppress_withholds(struct shard *s, const struct sched_issue *i
     return true;
 }
 
+/* The longer the list is missed, the less often each job is tried. */
+static uint64_t again_ms(const struct shard_suppress *x)
+{
+    uint64_t blind_ms = x->blind ? pr_mono_since(pr_clock_now().mono, x->saw) : AGAIN_MAX_MS;
+    return PR_MIN(PR_MAX(blind_ms, (uint64_t)AGAIN_MIN_MS), (uint64_t)AGAIN_MAX_MS);
+}
+
 /* An entry may have been removed during the turn: then the result names nobody, and all are due again. */
 static void drop_listed(struct shard *s, const struct sched_issue *issue)
 {
@@ -142,8 +235,11 @@ static void drop_listed(struct shard *s, const struct sched_issue *issue)
     struct cmd c = {.type = CMD_RESULT, .result = {.ref = {ref->msg_id, (uint16_t)ref->group, ref->attempt_id}}};
     c.result.rcpts = pr_arena_alloc(&s->turn, g.group.n_rcpts * sizeof *c.result.rcpts);
     for (uint32_t i = 0; i < g.group.n_rcpts; i++) {
-        enum mail_cause cause = sched_shard_suppress_cause(s, &g, i);
-        if (cause == MAIL_CAUSE_NR)
+        enum mail_cause cause = MAIL_CAUSE_NR;
+        int rc = find_member(s, &g, i, &cause);
+        if (rc == PR_EAGAIN)
+            c.result.next_due_ms = sched_shard_now(s).wall.ms + again_ms(s->suppress);
+        if (rc != 0)
             continue;
         c.result.rcpts[c.result.n_rcpts++] = (struct cmd_rcpt_result){.index = i,
                                                                      .outcome = MAIL_OUTCOME_PERM,
@@ -155,6 +251,17 @@ static void drop_listed(struct shard *s, const struct sched_issue *issue)
     }
     sched_shard_note_result(s, &c.result, 0, false);
     sched_shard_propose_withheld(s, issue, &c);
+}
+
+static void take_back(struct shard *s, struct shard_suppress *x)
+{
+    if (x->blind)
+        return;
+    x->saw = pr_clock_now().mono;
+    if (x->take_back != NULL)
+        sched_take_back_turn(x->take_back);
+    if (x->take_back == NULL || sched_take_back_searched(x->take_back))
+        x->honoured = s->o.id == 0 ? pr_fsm_applied(s->fsm) : x->borrows ? x->node.applied : 0;
 }
 
 static void turn(struct shard *s)
@@ -169,13 +276,26 @@ static void turn(struct shard *s)
     struct mail_suppress_rules rules = pr_conf_suppression_rules(s->config);
     if (!pr_conf_suppression_on(s->config) || memcmp(&rules, &x->rules, sizeof rules) != 0)
         end(s); /* the next turn begins like a new leader */
-    else if (x->take_back != NULL)
-        sched_take_back_turn(x->take_back);
+    else
+        take_back(s, x);
+}
+
+static void tell_operator(struct shard *s)
+{
+    const struct shard_suppress *x = s->suppress;
+    const struct pr_slice subject = PR_SLICE_LIT("suppression list");
+    if (x != NULL && x->blind && pr_mono_since(pr_clock_now().mono, x->saw) > STANDING_MS)
+        pr_problem(s->o.log, PR_PROBLEM_LIST_OUTDATED, subject, PROBLEM_MS,
+                   "This node's replica of shard 0, which has the suppression list, is damaged or behind. Mail that the list might stop waits.");
+    else if (x != NULL && x->borrows && x->node.state == STANDING_UNLED)
+        pr_problem(s->o.log, PR_PROBLEM_LIST_OUTDATED, subject, PROBLEM_MS,
+                   "This node hears no leader of shard 0, which has the suppression list. Mail is checked against the last known list.");
 }
 
 static pr_mono deadline(const struct shard *s)
 {
-    return s->suppress == NULL || s->suppress->take_back == NULL ? PR_MONO_NEVER : sched_take_back_deadline(s->suppress->take_back);
+    return s->suppress == NULL || s->suppress->take_back == NULL || s->suppress->blind ? PR_MONO_NEVER
+                                                                                       : sched_take_back_deadline(s->suppress->take_back);
 }
 
-const struct shard_part sched_shard_suppress_part = {.fini = end, .step_down = end, .turn = turn, .deadline = deadline};
+const struct shard_part sched_shard_suppress_part = {.fini = end, .step_down = end, .second = tell_operator, .turn = turn, .deadline = deadline};

@@ -2,14 +2,14 @@
  * knows which, so the log stays true. A job that comes back is issued again, and then withheld.
  *
  * The search for such jobs begins in the turn that answers the unsubscribe, unless the last search was too recent for what it cost. To keep it
- * cheap, each address has one of SLOTS slots, a job is read once to learn its slots, and only jobs with a slot that has changed are checked. */
+ * cheap, each address has a slot (suppress_news.h), a job is read once to learn its slots, and only jobs with a slot that has changed are checked. */
 #include "scheduler/shard/reports/shard_take_back.h"
 
 #include "common/base/alloc.h"
 #include "scheduler/shard/reports/shard_suppress.h"
 #include "scheduler/shard/shard_internal.h"
 
-enum { SLOTS = 65536, REPEAT_MS = 100, REST_FACTOR = 4, REST_MAX_MS = 250, LEASE_STEP = 256 };
+enum { REPEAT_MS = 100, REST_FACTOR = 4, REST_MAX_MS = 250, LEASE_STEP = 256 };
 
 struct held_job {
     bool wanted_back;
@@ -20,7 +20,7 @@ struct held_job {
 struct take_back {
     struct shard *shard;
     struct pr_map jobs, before; /* attempt id -> struct held_job; of this search and the last one */
-    uint8_t changed[SLOTS / 8];
+    uint8_t changed[SUPPRESS_SLOTS / 8];
     bool news;
     size_t n_wanted;
     pr_mono searched, rests_until;
@@ -54,19 +54,12 @@ void sched_take_back_free(struct take_back *t)
     pr_free(t);
 }
 
-static uint16_t slot_of(struct take_back *t, struct pr_slice address)
+void sched_take_back_listed(struct take_back *t, const struct suppress_news *news, uint64_t *seen)
 {
-    pr_buf_clear(&t->address);
-    pr_mail_suppression_address(address, &t->address);
-    return (uint16_t)pr_hash(pr_buf_slice(&t->address), 0);
+    t->news = pr_suppress_news_take(news, seen, t->changed) || t->news;
 }
 
-void sched_take_back_listed(struct take_back *t, struct pr_slice address)
-{
-    uint16_t slot = slot_of(t, address);
-    t->changed[slot / 8] |= (uint8_t)(1U << slot % 8);
-    t->news = true;
-}
+bool sched_take_back_searched(const struct take_back *t) { return !t->news; }
 
 static struct held_job *job_new(struct take_back *t, const struct pr_qread_lease *l)
 {
@@ -74,7 +67,7 @@ static struct held_job *job_new(struct take_back *t, const struct pr_qread_lease
     sched_shard_suppress_group(t->shard, l->msg_id, l->group, &g);
     struct held_job *j = pr_calloc(1, sizeof *j + g.group.n_rcpts * sizeof j->slots[0]);
     for (size_t i = 0; i < g.group.n_rcpts; i++)
-        j->slots[j->n_slots++] = slot_of(t, g.group.rcpts[i].address);
+        j->slots[j->n_slots++] = pr_suppress_slot(g.group.rcpts[i].address, &t->address);
     return j;
 }
 

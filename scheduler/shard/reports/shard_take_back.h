@@ -3,7 +3,7 @@
 #define PR_SCHEDULER_SHARD_SHARD_TAKE_BACK_H
 
 #include "common/base/clock.h"
-#include "common/base/slice.h"
+#include "scheduler/storage/queue/suppress_news.h"
 
 struct shard;
 struct take_back;
@@ -12,7 +12,10 @@ struct take_back *sched_take_back_new(struct shard *s);
 /* NULL is a no-op. */
 void sched_take_back_free(struct take_back *t);
 
-void sched_take_back_listed(struct take_back *t, struct pr_slice address);
+/* *seen: as in pr_suppress_news_take. */
+void sched_take_back_listed(struct take_back *t, const struct suppress_news *news, uint64_t *seen);
+/* True if it has asked for all jobs that the news so far concern. */
+bool sched_take_back_searched(const struct take_back *t);
 void sched_take_back_turn(struct take_back *t);
 pr_mono sched_take_back_deadline(const struct take_back *t);
 

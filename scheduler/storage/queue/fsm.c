@@ -127,6 +127,7 @@ static int load_dedup(struct fsm *f)
 static int load_all(struct fsm *f)
 {
     int err = load_meta(f);
+    pr_suppress_news_all(&f->listed);
     if (err == 0)
         err = pr_ages_load(f);
     if (err == 0)

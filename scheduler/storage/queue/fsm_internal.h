@@ -7,6 +7,7 @@
 
 #include "common/base/map.h"
 #include "scheduler/storage/queue/records.h"
+#include "scheduler/storage/queue/suppress_news.h"
 #include "scheduler/storage/store/keyspace.h"
 
 /* The window of remembered tokens: a ring in order of arrival and an index into it by token. */
@@ -84,6 +85,7 @@ struct fsm {
     struct ages ages;
     struct note_count notes;
     struct event_log log;
+    struct suppress_news listed;
     struct dedup dedup;
     struct pr_buf dedup_row;  /* tokens of the present entry */
     struct pr_map flows;      /* by id */

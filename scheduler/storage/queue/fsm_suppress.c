@@ -11,6 +11,7 @@ struct list {
     struct fsm *f;
     struct suppress_counts counts;
     struct pr_buf key, end;
+    bool drops; /* the change names an entry that goes */
 };
 
 static struct pr_slice end_key(struct list *l, uint64_t end_ms, struct pr_slice key)
@@ -41,7 +42,7 @@ static int change_row(struct list *l, const struct mail_suppression *change)
     if (err != 0 && err != PR_ENOTFOUND)
         return err;
     PR_TRY(pr_suppress_row_facts(old, &was));
-    PR_TRY(pr_suppress_row_merge(old, change, f->now.ms, &f->record));
+    PR_TRY((l->drops && change != NULL ? pr_suppress_row_drop : pr_suppress_row_merge)(old, change, f->now.ms, &f->record));
     PR_TRY(pr_suppress_row_facts(pr_buf_slice(&f->record), &is));
     if (pr_slice_eq(old, pr_buf_slice(&f->record)))
         return 0;
@@ -123,12 +124,15 @@ static int change_list(struct list *l, const struct mail_suppression *e)
 
 int pr_fsm_suppress(struct fsm *f, const struct mail_heard *h)
 {
-    struct list l = {.f = f};
+    struct list l = {.f = f, .drops = h->elsewhere};
     struct mail_suppression e;
     if (!pr_mail_suppression_heard(h, &e))
         return 0;
     int err = change_list(&l, &e);
+    pr_suppress_news_add(&f->listed, e.removed || l.drops ? PR_SLICE_LIT("") : e.address, &l.key);
     pr_buf_fini(&l.key);
     pr_buf_fini(&l.end);
     return err;
 }
+
+const struct suppress_news *pr_fsm_suppress_news(const struct fsm *f) { return &f->listed; }

@@ -15,34 +15,60 @@ int pr_suppress_read_counts(struct stage *s, struct suppress_counts *ret)
     return err == PR_ENOTFOUND ? 0 : err;
 }
 
-static int find_in(struct stage *s, struct pr_slice key, const struct mail_suppress_query *q, const struct mail_suppress_rules *rules,
-                   uint64_t now_ms, enum mail_cause *ret)
+static int copy_row(struct stage *s, struct pr_slice key, struct pr_buf *out)
 {
     struct pr_slice row;
-    struct mail_suppression e = {.cause = MAIL_CAUSE_MANUAL};
-    bool found = false;
+    pr_buf_clear(out);
     pr_stage_lock(s);
     int err = pr_stage_peek(s, KV_DEDUP, key, &row);
     if (err == 0)
-        err = pr_suppress_key_parse(key, &e);
-    while (err == 0 && !found && row.len > 0) {
-        err = pr_suppress_row_next(&row, &e);
-        found = err == 0 && pr_mail_suppression_stops(&e, q, rules, now_ms);
-    }
+        pr_buf_add(out, row);
     pr_stage_unlock(s);
+    return err;
+}
+
+int pr_suppress_covers(struct stage *s, const struct mail_suppression *e, uint64_t now_ms, bool *ret)
+{
+    struct pr_buf key = {0}, row = {0};
+    pr_suppress_key(e->address, e->tenant, &key);
+    int err = copy_row(s, pr_buf_slice(&key), &row);
+    if (err == 0 || err == PR_ENOTFOUND)
+        err = pr_suppress_row_covers(pr_buf_slice(&row), e, now_ms, ret);
+    pr_buf_fini(&key);
+    pr_buf_fini(&row);
+    return err;
+}
+
+static int find_in(const struct suppress_source *in, struct pr_slice key, const struct mail_suppress_query *q,
+                   const struct mail_suppress_rules *rules, enum mail_cause *ret)
+{
+    struct pr_buf copy = {0};
+    struct mail_suppression e = {.cause = MAIL_CAUSE_MANUAL};
+    bool found = false;
+    int err = copy_row(in->stage, key, &copy);
+    if (err == 0)
+        err = pr_suppress_key_parse(key, &e);
+    for (struct pr_slice row = pr_buf_slice(&copy); err == 0 && !found && row.len > 0;) {
+        bool covered = false;
+        err = pr_suppress_row_next(&row, &e);
+        found = err == 0 && pr_mail_suppression_stops(&e, q, rules, in->now_ms);
+        if (found && in->unless != NULL && pr_suppress_covers(in->unless, &e, in->now_ms, &covered) == 0)
+            found = !covered;
+    }
+    pr_buf_fini(&copy);
     *ret = e.cause;
     return err == 0 && !found ? PR_ENOTFOUND : err;
 }
 
-int pr_suppress_find(struct stage *s, const struct mail_suppress_query *q, const struct mail_suppress_rules *rules, bool of_all,
-                     uint64_t now_ms, enum mail_cause *ret)
+int pr_suppress_find(const struct suppress_source *in, const struct mail_suppress_query *q, const struct mail_suppress_rules *rules,
+                     enum mail_cause *ret)
 {
     struct pr_buf key = {0};
     pr_suppress_key(q->address, q->tenant, &key);
-    int err = find_in(s, pr_buf_slice(&key), q, rules, now_ms, ret);
-    if (err == PR_ENOTFOUND && of_all && q->tenant.len > 0) {
+    int err = find_in(in, pr_buf_slice(&key), q, rules, ret);
+    if (err == PR_ENOTFOUND && in->of_all && q->tenant.len > 0) {
         key.len = pr_slice_find(pr_buf_slice(&key), '\0') + 1;
-        err = find_in(s, pr_buf_slice(&key), q, rules, now_ms, ret);
+        err = find_in(in, pr_buf_slice(&key), q, rules, ret);
     }
     pr_buf_fini(&key);
     return err;
@@ -72,7 +98,8 @@ static int tell_row(struct qread_row row, uint64_t now_ms, suppress_entry_fn fn,
     int err = pr_suppress_key_parse(row.key, &e);
     while (err == 0 && row.value.len > 0) {
         err = pr_suppress_row_next(&row.value, &e);
-        if (err == 0 && !e.removed && (e.until_ms == 0 || e.until_ms > now_ms) && !fn(data, &e))
+        bool wanted = err == 0 && (now_ms == SUPPRESS_ALL_STORED || (!e.removed && (e.until_ms == 0 || e.until_ms > now_ms)));
+        if (wanted && !fn(data, &e))
             *ret_go_on = false;
     }
     return err;

@@ -1,4 +1,4 @@
-/* suppress_read.h - reads of a shard's suppression list. Every shard has the whole list.
+/* suppress_read.h - reads of a shard's suppression list. Shard 0 has the cluster's; scheduler/shard/README.md says what the others have.
  *
  * All functions take the stage's lock briefly, like those of queue_read.h.
  * Owns: nothing. Thread: any. Errors: PR_EIO, PR_ECORRUPT from the store. */
@@ -10,9 +10,17 @@
 
 PR_MUST_USE int pr_suppress_read_counts(struct stage *s, struct suppress_counts *ret);
 
-/* Why this mail is not sent; PR_ENOTFOUND: it is. of_all: there may be entries for all tenants. */
-PR_MUST_USE int pr_suppress_find(struct stage *s, const struct mail_suppress_query *q, const struct mail_suppress_rules *rules,
-                                 bool of_all, uint64_t now_ms, enum mail_cause *ret);
+struct suppress_source {
+    struct stage *stage;
+    struct stage *unless; /* entries that this list covers do not count; may be NULL */
+    bool of_all;          /* there may be entries for all tenants */
+    uint64_t now_ms;
+};
+/* Why this mail is not sent; PR_ENOTFOUND: it is. */
+PR_MUST_USE int pr_suppress_find(const struct suppress_source *in, const struct mail_suppress_query *q,
+                                 const struct mail_suppress_rules *rules, enum mail_cause *ret);
+/* See pr_suppress_row_covers. */
+PR_MUST_USE int pr_suppress_covers(struct stage *s, const struct mail_suppression *e, uint64_t now_ms, bool *ret);
 
 /* The time of the last change of this address and tenant, be it a removal; 0: none is known. */
 PR_MUST_USE int pr_suppress_latest(struct stage *s, struct pr_slice address, struct pr_slice tenant, uint64_t *ret_ms);
@@ -20,7 +28,8 @@ PR_MUST_USE int pr_suppress_latest(struct stage *s, struct pr_slice address, str
 /* False: stop after the entries of this address and tenant. */
 typedef bool (*suppress_entry_fn)(void *data, const struct mail_suppression *e);
 /* Calls fn for the entries that are in force, by address and tenant, in at most max_rows rows. address: only this one; empty: all.
- * *cursor is empty at first, and again at the end. */
+ * *cursor is empty at first, and again at the end. With SUPPRESS_ALL_STORED as the time, marks and ended entries come too. */
+#define SUPPRESS_ALL_STORED UINT64_MAX
 PR_MUST_USE int pr_suppress_scan(struct stage *s, struct pr_slice address, struct pr_buf *cursor, size_t max_rows, uint64_t now_ms,
                                  suppress_entry_fn fn, void *data);
 

@@ -3,7 +3,7 @@
 
 #include "common/base/alloc.h"
 
-enum { MARK = 255 };
+enum { MARK = 255, TWIN_MS = 10000 };
 
 void pr_suppress_counts_encode(const struct suppress_counts *c, struct pr_buf *out)
 {
@@ -123,4 +123,45 @@ int pr_suppress_row_merge(struct pr_slice row, const struct mail_suppression *ch
     if (err == 0 && wanted)
         add_entry(&c, out);
     return err;
+}
+
+int pr_suppress_row_drop(struct pr_slice row, const struct mail_suppression *gone, uint64_t now_ms, struct pr_buf *out)
+{
+    pr_buf_clear(out);
+    while (row.len > 0) {
+        struct mail_suppression e;
+        if (pr_suppress_row_next(&row, &e) != 0)
+            return PR_ECORRUPT;
+        if (!has_ended(&e, now_ms) && !(overrules(gone, &e) && overrules(&e, gone)))
+            add_entry(&e, out);
+    }
+    return 0;
+}
+
+/* Earlier versions commit an unsubscribe in every shard, each time with the clock of that leader. */
+static bool is_twin(const struct mail_suppression *a, const struct mail_suppression *b)
+{
+    return !a->removed && !b->removed && a->cause == MAIL_CAUSE_UNSUBSCRIBE && b->cause == a->cause && pr_slice_ieq(a->list, b->list) &&
+           a->at_ms + TWIN_MS >= b->at_ms && (a->until_ms == 0 || (b->until_ms != 0 && a->until_ms + TWIN_MS >= b->until_ms));
+}
+
+int pr_suppress_row_covers(struct pr_slice row, const struct mail_suppression *e, uint64_t now_ms, bool *ret)
+{
+    struct mail_suppression general = *e;
+    bool if_full = e->removed;
+    size_t n = 0;
+    general.list.len = 0;
+    *ret = has_ended(e, now_ms);
+    while (!*ret && row.len > 0) {
+        struct mail_suppression a;
+        if (pr_suppress_row_next(&row, &a) != 0)
+            return PR_ECORRUPT;
+        if (has_ended(&a, now_ms))
+            continue;
+        n++;
+        if_full = if_full || overrules(&a, &general);
+        *ret = overrules(&a, e) || is_twin(&a, e);
+    }
+    *ret = *ret || (n >= SUPPRESS_ROW_ENTRIES && e->list.len > 0 && if_full);
+    return 0;
 }

@@ -44,5 +44,9 @@ PR_MUST_USE int pr_suppress_row_facts(struct pr_slice row, struct suppress_row_f
 
 /* Writes the row with the change (NULL: none) and without what has ended. A removal is for all causes of its list. Empty: the row goes. */
 PR_MUST_USE int pr_suppress_row_merge(struct pr_slice row, const struct mail_suppression *change, uint64_t now_ms, struct pr_buf *out);
+/* Writes the row without exactly this entry or mark, and without what has ended. */
+PR_MUST_USE int pr_suppress_row_drop(struct pr_slice row, const struct mail_suppression *gone, uint64_t now_ms, struct pr_buf *out);
+/* *ret: the row has this entry or mark of another shard's list, or something that takes its place. */
+PR_MUST_USE int pr_suppress_row_covers(struct pr_slice row, const struct mail_suppression *e, uint64_t now_ms, bool *ret);
 
 #endif

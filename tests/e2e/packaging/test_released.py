@@ -96,6 +96,8 @@ def test_events_and_suppressions_open_whole(released):
     now = {(e["shard"], e["number"]): e for e in cli.lines("events", "list", "--limit", "1000")}
     assert len(then) > 90 and [e for e in then if not e.items() <= now[e["shard"], e["number"]].items()] == []
     assert cli.json("suppress", "list") == released.said["suppressed"]
+    released.processes["scheduler"].log.wait("suppression_moved", shard="1")
+    assert cli.json("suppress", "list") == released.said["suppressed"]
     assert cli.json("audit", "balance")["tenants"] == released.said["balance"]
 
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <cmocka.h>
 
+#include "scheduler/storage/queue/suppress_news.h"
 #include "scheduler/storage/queue/suppress_read.h"
 #include "fsm_fixture.h"
 
@@ -34,7 +35,7 @@ static struct suppress_counts counts(struct world *w)
 static enum mail_cause ask(struct world *w, struct mail_suppress_query q)
 {
     enum mail_cause cause;
-    int err = pr_suppress_find(pr_fsm_stage(w->fsm), &q, &rules, counts(w).rows_of_all > 0, w->now, &cause);
+    int err = pr_suppress_find(&(struct suppress_source){pr_fsm_stage(w->fsm), NULL, counts(w).rows_of_all > 0, w->now}, &q, &rules, &cause);
     assert_true(err == 0 || err == PR_ENOTFOUND);
     return err == 0 ? cause : NONE;
 }
@@ -170,6 +171,129 @@ static void test_a_full_row_stops_all_lists(void **state)
     world_free(w);
 }
 
+struct moving {
+    struct world *zero;
+    struct pr_buf copies, drops;
+};
+
+static bool on_stored(void *data, const struct mail_suppression *e)
+{
+    struct moving *m = data;
+    struct mail_heard h = pr_mail_suppression_item(e);
+    assert_int_equal(pr_suppress_covers(pr_fsm_stage(m->zero->fsm), e, m->zero->now, &h.elsewhere), 0);
+    pr_mail_heard_encode(&h, h.elsewhere ? &m->drops : &m->copies);
+    return true;
+}
+
+static void apply_items(struct world *w, struct pr_buf *items)
+{
+    if (items->len > 0)
+        world_do(w, &(struct cmd){.type = CMD_HEARD, .heard = {.items = pr_buf_slice(items)}});
+    pr_buf_fini(items);
+}
+
+/* One pass of scheduler/events/list_mover.c. `late` reaches the shard between the scan and the drop. */
+static void move_once(struct world *from, struct world *zero, const struct mail_suppression *late)
+{
+    struct moving m = {.zero = zero};
+    struct pr_buf cursor = {0};
+    assert_int_equal(pr_suppress_scan(pr_fsm_stage(from->fsm), S(""), &cursor, 1000, SUPPRESS_ALL_STORED, on_stored, &m), 0);
+    if (late != NULL)
+        change(from, *late);
+    apply_items(zero, &m.copies);
+    apply_items(from, &m.drops);
+    pr_buf_fini(&cursor);
+}
+
+static void test_a_list_moves_whole(void **state)
+{
+    static const char *const addresses[] = {"a@x.example", "b@x.example"}, *const lists[] = {"", "news"};
+    struct pr_rng rng;
+    (void)state;
+    pr_rng_init(&rng, 31);
+    for (unsigned round = 0; round < 50; round++) {
+        struct world *zero = world_new(false), *other = world_new(round % 2 == 0), *whole = world_new(false);
+        for (unsigned i = 0; i < 24; i++) {
+            const struct mail_suppression e = {.address = pr_slice_str(addresses[pr_rng_next(&rng) % 2]), .tenant = S("t"),
+                                               .list = pr_slice_str(lists[pr_rng_next(&rng) % 2]), .at_ms = NOW0 - DAY + i * 60000ULL,
+                                               .cause = (enum mail_cause)(pr_rng_next(&rng) % MAIL_CAUSE_NR),
+                                               .removed = pr_rng_next(&rng) % 4 == 0};
+            uint64_t where = pr_rng_next(&rng) % 4;
+            change(whole, e);
+            if (where <= 1)
+                change(zero, e);
+            if (where == 3)
+                move_once(other, zero, &e);
+            else if (where >= 1)
+                change(other, e);
+        }
+        move_once(other, zero, NULL);
+        move_once(other, zero, NULL);
+        assert_int_equal(sum_of_entries(zero), sum_of_entries(whole));
+        assert_int_equal(counts(other).rows + rows_in_store(other), 0);
+        world_free(zero);
+        world_free(other);
+        world_free(whole);
+    }
+}
+
+static void test_a_full_row_moves(void **state)
+{
+    struct world *zero = world_new(false), *other = world_new(false);
+    char list[32];
+    (void)state;
+    for (unsigned i = 0; i < SUPPRESS_ROW_ENTRIES + 2; i++) {
+        (void)snprintf(list, sizeof list, "list%u", i);
+        change(i < SUPPRESS_ROW_ENTRIES ? zero : other, (struct mail_suppression){.address = S("a@x.example"), .list = pr_slice_str(list)});
+    }
+    move_once(other, zero, NULL);
+    move_once(other, zero, NULL);
+    assert_int_equal(counts(other).rows, 0);
+    assert_int_equal(why(zero, "a@x.example", "t", list, MAIL_CLASS_BULK), MAIL_CAUSE_MANUAL);
+    world_free(zero);
+    world_free(other);
+}
+
+static void test_a_removal_in_shard_0_overrules_a_copy(void **state)
+{
+    struct world *zero = world_new(false), *other = world_new(false);
+    const struct suppress_source copy = {pr_fsm_stage(other->fsm), pr_fsm_stage(zero->fsm), true, NOW0};
+    const struct mail_suppress_query q = {.address = S("a@x.example"), .class_ = MAIL_CLASS_BULK};
+    enum mail_cause cause;
+    (void)state;
+    change(other, (struct mail_suppression){.address = q.address, .at_ms = NOW0 - 3});
+    assert_int_equal(pr_suppress_find(&copy, &q, &rules, &cause), 0);
+    change(zero, (struct mail_suppression){.address = q.address, .at_ms = NOW0 - 2, .removed = true});
+    assert_int_equal(pr_suppress_find(&copy, &q, &rules, &cause), PR_ENOTFOUND);
+    change(other, (struct mail_suppression){.address = q.address, .at_ms = NOW0 - 1});
+    assert_int_equal(pr_suppress_find(&copy, &q, &rules, &cause), 0);
+    world_free(zero);
+    world_free(other);
+}
+
+static bool is_news(struct world *w, uint64_t seen, struct pr_slice address)
+{
+    uint8_t bits[SUPPRESS_SLOTS / 8] = {0};
+    struct pr_buf scratch = {0};
+    uint16_t slot = pr_suppress_slot(address, &scratch);
+    pr_buf_fini(&scratch);
+    return pr_suppress_news_take(pr_fsm_suppress_news(w->fsm), &seen, bits) && (bits[slot / 8] >> slot % 8 & 1) != 0;
+}
+
+static void test_a_slow_reader_misses_no_news(void **state)
+{
+    struct world *w = world_new(false);
+    uint64_t seen = pr_fsm_suppress_news(w->fsm)->n;
+    (void)state;
+    change(w, (struct mail_suppression){.address = S("Ann@X.example")});
+    assert_true(is_news(w, seen, S("ann@x.example")));
+    assert_false(is_news(w, seen, S("bob@x.example")));
+    for (unsigned i = 0; i < SUPPRESS_NEWS_KEPT; i++)
+        change(w, (struct mail_suppression){.address = S("eve@x.example")});
+    assert_true(is_news(w, seen, S("ann@x.example")));
+    world_free(w);
+}
+
 static void test_question_of_an_ingress(void **state)
 {
     const struct mail_suppress_query q = {S("a@x.example"), S("shop"), S("news.shop.example"), MAIL_CLASS_BULK, true};
@@ -190,7 +314,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_whom_an_entry_stops),        cmocka_unit_test(test_the_latest_time_wins_in_any_order),
         cmocka_unit_test(test_what_has_ended_goes),        cmocka_unit_test(test_a_full_row_stops_all_lists),
-        cmocka_unit_test(test_question_of_an_ingress),
+        cmocka_unit_test(test_question_of_an_ingress),     cmocka_unit_test(test_a_list_moves_whole),
+        cmocka_unit_test(test_a_full_row_moves),           cmocka_unit_test(test_a_removal_in_shard_0_overrules_a_copy),
+        cmocka_unit_test(test_a_slow_reader_misses_no_news),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,175 @@
+/* A confirmation is stored, so that it binds the next leader too: that one sends nothing that the list might stop until
+ * its node has applied as much of shard 0 (shard_suppress.c).
+ *
+ * Shard 0 confirms like the others. Its entry tells the followers at once that the change is committed. */
+#include "scheduler/shard/reports/shard_confirm.h"
+
+#include "common/base/alloc.h"
+#include "scheduler/shard/reports/confirmations.h"
+#include "scheduler/shard/reports/shard_suppress.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_parts.h"
+
+enum { LOOK_MS = 5, ASK_MS = 100, UNSUBSCRIBE_MS = 8000 };
+
+struct question {
+    struct admin_request *request; /* a reference */
+    uint64_t index;
+    pr_mono until;
+};
+
+struct unsubscribe {
+    struct shard_asker asker;
+    uint64_t index;
+    pr_mono until;
+};
+
+struct shard_confirm {
+    uint64_t confirmed;
+    SHARD_ARRAY(struct question) questions;
+    SHARD_ARRAY(struct unsubscribe) unsubscribes; /* oldest first */
+    struct confirmations *others;                 /* NULL until the first unsubscribe */
+};
+
+/* ---- answering ---- */
+
+static uint64_t index_in(struct pr_slice value)
+{
+    uint64_t index = 0;
+    return pr_get_le64(&value, &index) == 0 ? index : 0;
+}
+
+static void take_over(struct shard *s)
+{
+    struct pr_buf value = {0};
+    if (pr_qread_gate(s->stage, PR_SLICE_LIT(CONFIRMED_ROW), &value) == 0)
+        s->confirm->confirmed = index_in(pr_buf_slice(&value));
+    pr_buf_fini(&value);
+}
+
+uint64_t sched_shard_confirmed(const struct shard *s) { return s->confirm->confirmed; }
+
+bool sched_shard_confirm_takes(struct shard *s, struct admin_request *r)
+{
+    const struct cmd *c = r->command;
+    if (c->type != CMD_GATE_PUT || !pr_slice_eq_str(c->gate.key, CONFIRMED_ROW))
+        return false;
+    *SHARD_APPEND(s->confirm->questions) = (struct question){sched_admin_request_ref(r), index_in(c->gate.value),
+                                                             pr_mono_add(pr_clock_now().mono, CONFIRM_MS)};
+    return true;
+}
+
+/* The row never decreases, unless a restore has left it beyond the log of shard 0. */
+static void confirm(struct shard *s, struct question *q, uint64_t honoured)
+{
+    static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .ended = sched_shard_admin_ended};
+    struct pr_buf value = {0};
+    s->confirm->confirmed = PR_MAX(PR_MIN(s->confirm->confirmed, honoured), q->index);
+    const struct cmd c = sched_confirm_command(s->confirm->confirmed, &value);
+    bool alone = s->o.to_peer == NULL;
+    int rc = alone ? 0 : sched_shard_propose(s, &c, &ops, (void *)&q->request);
+    if (alone || rc != 0)
+        sched_shard_admin_ended(s, (void *)&q->request, rc);
+    pr_buf_fini(&value);
+}
+
+static void answer_questions(struct shard *s)
+{
+    struct shard_confirm *x = s->confirm;
+    uint64_t honoured = sched_shard_suppress_honoured(s);
+    size_t left = 0;
+    for (size_t i = 0; i < x->questions.n; i++) {
+        struct question *q = &x->questions.items[i];
+        if (q->index <= honoured)
+            confirm(s, q, honoured);
+        else if (pr_clock_now().mono.ms >= q->until.ms)
+            sched_shard_admin_ended(s, (void *)&q->request, PR_ETIMEOUT);
+        else
+            x->questions.items[left++] = *q;
+    }
+    x->questions.n = left;
+}
+
+/* ---- asking ---- */
+
+bool sched_shard_confirm_awaits(struct shard *s, const struct shard_asker *asker)
+{
+    if (s->o.id != 0 || !s->leading || s->o.writes == NULL || !sched_shard_suppress_is_shared(s))
+        return false;
+    *SHARD_APPEND(s->confirm->unsubscribes) =
+        (struct unsubscribe){*asker, pr_fsm_applied(s->fsm), pr_mono_add(pr_clock_now().mono, UNSUBSCRIBE_MS)};
+    return true;
+}
+
+static struct pr_bits all_shards(const struct shard *s)
+{
+    const struct wire_cluster *c = s->map == NULL || s->map->c.n_places == 0 ? NULL : &s->map->c;
+    struct pr_bits all = {0};
+    for (uint32_t i = 0; i < (c == NULL ? s->o.n_homes : c->n_places); i++)
+        if (c == NULL || c->places[i].life != WIRE_SHARD_RETIRED)
+            pr_bits_add(&all, i);
+    return all;
+}
+
+/* A shard without a leader sends nothing, and its next leader catches up first. */
+static void acknowledge_unsubscribes(struct shard *s)
+{
+    struct shard_confirm *x = s->confirm;
+    size_t left = 0;
+    if (x->others == NULL)
+        x->others = sched_confirmations_new(s->o.writes, s);
+    const struct confirm_wish wish = {x->unsubscribes.items[x->unsubscribes.n - 1].index, all_shards(s),
+                                      s->o.directory};
+    uint64_t confirmed = sched_confirmations_poll(x->others, &wish).by_led;
+    for (size_t i = 0; i < x->unsubscribes.n; i++) {
+        const struct unsubscribe *u = &x->unsubscribes.items[i];
+        if (u->index <= confirmed)
+            sched_shard_acknowledge(s, &u->asker, WIRE_ACK_OK, 0);
+        else if (pr_clock_now().mono.ms >= u->until.ms)
+            sched_shard_acknowledge(s, &u->asker, sched_shard_ack_of_error(PR_EUNKNOWN), 0);
+        else
+            x->unsubscribes.items[left++] = *u;
+    }
+    x->unsubscribes.n = left;
+}
+
+/* ---- the part ---- */
+
+static void turn(struct shard *s)
+{
+    if (s->confirm->questions.n > 0)
+        answer_questions(s);
+    if (s->confirm->unsubscribes.n > 0)
+        acknowledge_unsubscribes(s);
+}
+
+static pr_mono deadline(const struct shard *s)
+{
+    const struct shard_confirm *x = s->confirm;
+    if (x->questions.n + x->unsubscribes.n == 0)
+        return PR_MONO_NEVER;
+    return pr_mono_add(pr_clock_now().mono, x->questions.n > 0 ? LOOK_MS : ASK_MS);
+}
+
+static void fini(struct shard *s)
+{
+    struct shard_confirm *x = s->confirm;
+    for (size_t i = 0; i < x->questions.n; i++)
+        sched_shard_admin_ended(s, (void *)&x->questions.items[i].request, PR_ENOTLEADER);
+    sched_confirmations_free(x->others);
+    pr_free(x->questions.items);
+    pr_free(x->unsubscribes.items);
+    *x = (struct shard_confirm){0};
+}
+
+static void step_down(struct shard *s)
+{
+    for (size_t i = 0; i < s->confirm->unsubscribes.n; i++)
+        sched_shard_acknowledge(s, &s->confirm->unsubscribes.items[i].asker, sched_shard_ack_of_error(PR_EUNKNOWN), 0);
+    fini(s);
+}
+
+const struct shard_part sched_shard_confirm_part = {
+    SHARD_STATE(confirm),   .fini = fini, .take_over = take_over,
+    .step_down = step_down, .turn = turn, .deadline = deadline,
+};

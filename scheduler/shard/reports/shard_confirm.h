@@ -1,0 +1,15 @@
+/* shard_confirm.h - both ends of confirmations.h in a leader: it answers such questions, and in shard 0 it asks them
+ * before it acknowledges an unsubscribe. */
+#ifndef PR_SCHEDULER_SHARD_SHARD_CONFIRM_H
+#define PR_SCHEDULER_SHARD_SHARD_CONFIRM_H
+
+#include "scheduler/shard/shard_enqueue.h"
+
+/* The highest index of shard 0 that a leader of this shard has confirmed. */
+uint64_t sched_shard_confirmed(const struct shard *s);
+/* True if the write is such a question. It is then finished later. */
+bool sched_shard_confirm_takes(struct shard *s, struct admin_request *r);
+/* An unsubscribe has been applied. True: it is acknowledged later. */
+bool sched_shard_confirm_awaits(struct shard *s, const struct shard_asker *asker);
+
+#endif

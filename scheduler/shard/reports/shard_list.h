@@ -1,0 +1,29 @@
+/* shard_list.h - the suppression list of this node, which is in its replica of shard 0, as other threads see it.
+ *
+ * Thread: any. The functions enter and leave the replicas by themselves. */
+#ifndef PR_SCHEDULER_SHARD_SHARD_LIST_H
+#define PR_SCHEDULER_SHARD_SHARD_LIST_H
+
+#include "scheduler/shard/replicas.h"
+#include "scheduler/state/standing.h"
+#include "scheduler/storage/queue/suppress_news.h"
+#include "scheduler/storage/queue/suppress_row.h"
+
+struct list_facts {
+    bool shared; /* all shards use it: the cluster has WIRE_LEVEL_PLACEMENT */
+    enum standing_state state;
+    uint64_t applied; /* by the replica */
+    uint64_t version; /* as in suppress_news */
+    struct suppress_counts counts;
+};
+
+/* As of the end of the replica's last turn. */
+struct list_facts sched_list_facts(struct replicas *r);
+void sched_list_news(struct replicas *r, struct suppress_news *ret);
+
+static inline bool sched_list_usable(const struct list_facts *f)
+{
+    return f->state == STANDING_CURRENT || f->state == STANDING_UNLED;
+}
+
+#endif
