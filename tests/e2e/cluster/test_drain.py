@@ -58,6 +58,7 @@ def test_deliverer_gives_back(box):
         return sorted((m["state"], m["recipients"][0]["address"].split("@")[1]) for m in box.messages())
 
     box.submit("one@begun.example")
+    wait_until(lambda: any(c.upper().startswith(("DATA", "BDAT")) for s in box.sinks[-2].sessions for c in s.commands), 30, "it has begun")
     for i in range(4):
         box.submit(f"u{i}@silent.example")
     wait_until(lambda: len([s for s in states() if s[0] == "inflight"]) >= 3, 30, lambda: f"handed out: {states()}")

@@ -40,6 +40,38 @@ def more(s, n):
     s.wait(n=have + n, timeout=60)
 
 
+class Turnstile:
+    """Lets in as many messages as it is told to, however fast the machine is; the others keep their connections waiting."""
+
+    def __init__(self):
+        self.passes, self.given = threading.Semaphore(0), 0
+
+    def wait(self, timeout=None):
+        return self.passes.acquire(timeout=timeout)
+
+    def more(self, s, n):
+        self.given += n
+        self.passes.release(n)
+        s.wait(n=self.given, timeout=60)
+
+    def until_at_most(self, s, n):
+        """Each connection above the limit ends with its message. The pause lets the limit arrive before the mail is used up."""
+        def fell():
+            if s.open > n:
+                self.more(s, 1)
+            return s.open <= n
+        wait_until(fell, 40, lambda: f"{s.open} connections open, {n} allowed", poll=0.2)
+        from_now_on(s, n)
+
+    def until_open(self, s, n):
+        """Slots that move between deliverers are free only when the one who loses them has ended its messages, so some must pass."""
+        def reached():
+            if 0 < s.open < n:
+                self.more(s, 1)
+            return s.open == n
+        wait_until(reached, 40, lambda: f"all connections are used, not {s.open}", poll=0.5)
+
+
 @pytest.fixture
 def cli(shared):
     return Cli(shared)
@@ -50,15 +82,16 @@ def in_force(box, scope="destination"):
 
 
 def test_lower_and_back(shared, cli):
-    s = slow_site(shared, "slow.example")
-    submit_many(shared, "slow.example", 300)
-    wait_until(lambda: s.open == 8, 20, lambda: f"all connections are used, not {s.open}")
+    s, door = slow_site(shared, "slow.example"), Turnstile()
+    s.rules["eod"] = Hold(door)
+    submit_many(shared, "slow.example", 150)
+    door.until_open(s, 8)
     assert "connections 2 (before: 8)" in cli.ok("dest", "set", "slow.example", "--connections", "2", "--dry-run")
     assert in_force(shared) == 0
     out = cli.ok("dest", "set", "slow.example", "--connections", "2", "--for", "2h", "--reason", "they complain")
     assert "connections 2 (before: 8) for 2h" in out
-    from_now_on(s, 2)
-    more(s, 20)
+    door.until_at_most(s, 2)
+    door.more(s, 20)
     assert s.max_open == 2
     d = shared.api.get("/api/v1/destinations/slow.example")
     assert d["limit"] == 2 and d["overrides"][0]["limits"] == {"connections": 2} and d["overrides"][0]["reason"] == "they complain", d
@@ -69,12 +102,12 @@ def test_lower_and_back(shared, cli):
     assert "set limits" in cli.ok("audit") and "slow.example connections=2" in cli.ok("audit")
     # A reload leaves it alone: it stands over whatever the file says.
     shared.processes["scheduler"].signal(signal.SIGHUP)
-    more(s, 10)
+    door.more(s, 10)
     assert s.max_open == 2
     cli.ok("dest", "unset", "slow.example", "--reason", "all is well")
     wait_until(lambda: s.max_open > 2, 20, "more than two again")
-    s.rules.clear()
-    s.wait(n=300, timeout=60)
+    door.passes.release(1000)
+    s.wait(n=150, timeout=60)
     assert s.max_open <= 8
     assert cli.run("dest", "unset", "slow.example").returncode == 3
 
@@ -126,29 +159,6 @@ def test_bad_wishes(shared, cli):
     assert shared.api.get("/api/v1/overrides") == {"overrides": []}
 
 
-class Turnstile:
-    """Lets in as many messages as it is told to, however fast the machine is; the others keep their connections waiting."""
-
-    def __init__(self):
-        self.passes, self.given = threading.Semaphore(0), 0
-
-    def wait(self, timeout=None):
-        return self.passes.acquire(timeout=timeout)
-
-    def more(self, s, n):
-        self.given += n
-        self.passes.release(n)
-        s.wait(n=self.given, timeout=60)
-
-    def until_open(self, s, n):
-        """Slots that move between deliverers are free only when the one who loses them has ended its messages, so some must pass."""
-        def reached():
-            if 0 < s.open < n:
-                self.more(s, 1)
-            return s.open == n
-        wait_until(reached, 40, lambda: f"all connections are used, not {s.open}", poll=0.5)
-
-
 @pytest.mark.deadline(300)
 def test_leader_dies(request):
     """The new leader's gate knows the limit and its end before it grants any slots."""
@@ -164,9 +174,7 @@ def test_leader_dies(request):
         door.until_open(s, 8)
         cli.ok("dest", "set", "slow.example", "--connections", "2", "--for", "1h")
         end = c.api.get("/api/v1/overrides")["overrides"][0]["until_ms"]
-        while s.open > 2:  # each ends with its message
-            door.more(s, 1)
-        from_now_on(s, 2)
+        door.until_at_most(s, 2)
         gate = wait_until(lambda: [n for n in c.nodes if c.admin(n).get("/api/v1/destinations/slow.example")["limit"] == 2], 10, "who has it")
         door.more(s, 10)
         c.kill(gate[0])
