@@ -15,6 +15,7 @@ import threading
 import time
 
 import yaml
+from rig import Cgroup, build, read
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", ".."))
 sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
@@ -28,45 +29,16 @@ UNITS = {"Mi": 1 << 20, "Gi": 1 << 30}
 BATCH_BYTES = 1000000000  # the load generator gives up after ten minutes
 
 
-def read(path):
-    with open(path, encoding="ascii") as f:
-        return f.read()
-
-
-def write(path, value):
-    with open(path, "w", encoding="ascii") as f:
-        f.write(str(value))
-
-
-class Cgroup:
-    """With version 1 it is made below our own. Version 2 allows that only at the root, or below BENCH_CGROUP."""
-
+class MemoryGroup(Cgroup):
     def __init__(self, name, limit):
-        own = dict(line.split(":", 2)[1:] for line in read("/proc/self/cgroup").splitlines())
-        v1 = "memory" in own
-        parent = os.environ.get("BENCH_CGROUP") or ("/sys/fs/cgroup/memory" + own["memory"] if v1 else "/sys/fs/cgroup")
-        self.path = os.path.join(parent, f"postrider-{os.getpid()}-{name}")
-        self.key, self.limit, self.peak = "rss" if v1 else "anon", limit, 0
-        os.mkdir(self.path)
-        write(os.path.join(self.path, "memory.limit_in_bytes" if v1 else "memory.max"), limit)
-        if os.path.exists(swap := os.path.join(self.path, "memory.swappiness" if v1 else "memory.swap.max")):
-            write(swap, 0)
-
-    def hold(self, process):
-        prepare = process.prepare
-        process.prepare = lambda: (prepare(), write(os.path.join(self.path, "cgroup.procs"), os.getpid()))
+        super().__init__("memory", name)
+        self.key, self.limit, self.peak = "rss" if self.v1 else "anon", limit, 0
+        self.write("memory.limit_in_bytes" if self.v1 else "memory.max", limit)
+        if os.path.exists(os.path.join(self.path, swap := "memory.swappiness" if self.v1 else "memory.swap.max")):
+            self.write(swap, 0)
 
     def look(self):
-        stat = dict(line.split() for line in read(os.path.join(self.path, "memory.stat")).splitlines())
-        self.peak = max(self.peak, int(stat[self.key]))
-
-
-def build(directory, name):
-    path = os.path.join(directory, name)
-    base = [os.path.join(ROOT, "common", "base", f"{f}.c") for f in ("alloc", "buf", "err", "slice")]
-    subprocess.run(["gcc", "-std=c17", "-D_GNU_SOURCE", "-O2", "-I", ROOT, "-o", path, os.path.join(ROOT, "tests", "bench", name + ".c"),
-                    *base, "-lssl", "-lcrypto"], check=True)
-    return path
+        self.peak = max(self.peak, self.stat("memory.stat")[self.key])
 
 
 def measure(box, groups, options, directory, port):
@@ -120,7 +92,7 @@ def main():
     try:
         for role, process in box.processes.items():
             limit = role == "scheduler" and options.limit or chart[role]["resources"]["limits"]["memory"]
-            groups[role] = Cgroup(role, int(limit[:-2]) * UNITS[limit[-2:]])
+            groups[role] = MemoryGroup(role, int(limit[:-2]) * UNITS[limit[-2:]])
             groups[role].hold(process)
         watcher.start()
         with tempfile.TemporaryDirectory() as directory:

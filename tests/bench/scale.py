@@ -1,0 +1,174 @@
+#!/usr/bin/env python3
+"""scale.py [bytes] [rate] [against]: what more schedulers add, with 3, 6 and 9 on this machine.
+
+bytes:   written and stored on each node for the same waiting mail.
+rate:    messages delivered each second, with every scheduler under the same processor quota. Needs root.
+against: one machine and three nodes without a quota, beside the programs in --old.
+POSTRIDER_BIN: the daemons to measure."""
+import argparse
+import contextlib
+import json
+import os
+import re
+import statistics
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+
+from rig import ROOT, Cgroup, build, read
+
+sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
+
+from harness.box import Box  # noqa: E402
+from harness.cli import Cli  # noqa: E402
+from harness.cluster import Cluster  # noqa: E402
+from harness.ports import free_port  # noqa: E402
+from harness.wait import wait_until  # noqa: E402
+
+SIZES = (3, 6, 9)
+PERIOD_US = 20000
+
+
+class Run:
+    def __init__(self, options, directory):
+        self.options, self.directory = options, directory
+        self.load_program, self.sink_program = build(directory, "bench_load"), build(directory, "bench_sink")
+        self.status = os.path.join(directory, "status")
+
+    @contextlib.contextmanager
+    def cluster(self, size, programs=None, before=lambda c: None):
+        port = free_port()
+        config = {"log": {"level": "warn"}, "queue": {"shards": self.options.shards},
+                  "limits": [{"destination": "*", "connections": 100}], "routes": [{"domain": "*", "via": f"[127.0.0.1]:{port}"}]}
+        c = Cluster("scale", config, size=size) if size > 1 else Box("scale", config)
+        for p in c.processes.values():
+            p.argv[0] = os.path.join(programs or os.path.dirname(p.argv[0]), os.path.basename(p.argv[0]))
+        with subprocess.Popen([self.sink_program, self.status, os.path.join(self.directory, "result"), f"127.0.0.1:{port}"]) as sink:
+            try:
+                before(c)
+                c.start()
+                if size > 1:
+                    c.wait_spread()
+                yield c
+            finally:
+                c.close()
+                sink.terminate()
+
+    def send(self, c, count):
+        out = subprocess.run([self.load_program, "127.0.0.1", str(c.listen_port), str(self.options.sessions), str(count),
+                              str(self.options.size), "1", "0", "0", "dest.example"], check=False, capture_output=True, text=True).stdout
+        assert json.loads(out)["accepted"] == count, out
+
+    def arrived(self):
+        with open(self.status, "rb") as f:
+            return struct.unpack("Q", f.read(8))[0]
+
+    def rate(self, c, count):
+        wanted, began = self.arrived() + count, time.monotonic()
+        self.send(c, count)
+        wait_until(lambda: self.arrived() >= wanted, 600, "all mail")
+        return count / (time.monotonic() - began)
+
+
+def written(c):
+    """At the block layer, and of that the entries of the logs. Files of a log are filled with zeros once, before their first use."""
+    return {"written": [int(re.search(r"^write_bytes: (\d+)", read(f"/proc/{p.pid}/io"), re.M)[1]) for p in c.nodes.values()],
+            "written as log entries": [c.admin(n).metrics().sum("postrider_raft_log_written_bytes_total", kind="entries") for n in c.nodes]}
+
+
+def stored(c, name):
+    return sum(os.path.getsize(os.path.join(d, f)) for d, _, files in os.walk(c.data_of(name)) for f in files if "/db" in d)
+
+
+def measure_bytes(run):
+    count, found = run.options.messages, {}
+    for size in SIZES:
+        with run.cluster(size) as c:
+            Cli(c).ok("dest", "suspend", "*")
+            before = written(c)
+            run.send(c, count)
+            c.wait_equal()
+            found[size] = {kind: [a - b for a, b in zip(now, before[kind], strict=True)] for kind, now in written(c).items()}
+            c.stop()  # writes everything to the database
+            found[size]["stored"] = [stored(c, n) for n in c.nodes]
+    for size, kinds in found.items():
+        for kind, values in kinds.items():
+            base = statistics.mean(found[3][kind])
+            print(f"{size} nodes, {kind}: {statistics.mean(values) / count / 1000:.1f} KB a message and node; "
+                  f"{min(values) / base:.2f} to {max(values) / base:.2f} of that with 3, wanted {3 / size:.2f}", flush=True)
+
+
+def capped_rate(run, size):
+    """Returns the rate, and the share of periods in which the quota stopped the busiest and the idlest scheduler."""
+    groups, quota = [], PERIOD_US * run.options.quota // 100
+
+    def hold(c):
+        for name, process in c.nodes.items():
+            groups.append(Cgroup("cpu", name))
+            groups[-1].hold(process)
+    try:
+        with run.cluster(size, before=hold) as c:
+            run.rate(c, 4000 * size)  # the files of the logs are written twice at first
+            for g in groups:
+                if g.v1:
+                    g.write("cpu.cfs_period_us", PERIOD_US)
+                g.write(*(("cpu.cfs_quota_us", quota) if g.v1 else ("cpu.max", f"{quota} {PERIOD_US}")))
+            rate = run.rate(c, 2000 * size)
+            bound = [g.stat("cpu.stat")["nr_throttled"] / g.stat("cpu.stat")["nr_periods"] for g in groups]
+            for g in groups:
+                g.write(*(("cpu.cfs_quota_us", -1) if g.v1 else ("cpu.max", "max")))
+            return rate, max(bound), min(bound)
+    finally:
+        for g in groups:
+            os.rmdir(g.path)
+
+
+def measure_rate(run):
+    rates = {size: [] for size in SIZES}
+    for _ in range(run.options.reps):
+        for size in SIZES:
+            rate, most, least = capped_rate(run, size)
+            print(f"{size} nodes: {rate:.0f}/s; the quota bound in {least:.0%} to {most:.0%} of the periods", flush=True)
+            rates[size].append(rate)
+    for size in SIZES[1:]:
+        print(f"{size} nodes: {statistics.median(a / b for a, b in zip(rates[size], rates[3], strict=True)):.2f} times the rate of 3")
+
+
+def measure_against(run):
+    for size in (1, 3):
+        ratios = []
+        for _ in range(run.options.reps):
+            rates = []
+            for programs in (run.options.old, None):
+                with run.cluster(size, programs) as c:
+                    run.rate(c, 20000)
+                    rates.append(run.rate(c, 20000))
+            print(f"{size} nodes: {rates[1]:.0f}/s, the old programs {rates[0]:.0f}/s", flush=True)
+            ratios.append(rates[1] / rates[0])
+        print(f"{size} nodes: {statistics.median(ratios):.2f} times the rate of the old programs")
+
+
+def main():
+    works = {"bytes": measure_bytes, "rate": measure_rate, "against": measure_against}
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("works", nargs="*", help="default: bytes and rate")
+    parser.add_argument("--size", type=int, default=20000, help="of a message (default: %(default)s)")
+    parser.add_argument("--messages", type=int, default=9000, help="for bytes (default: %(default)s)")
+    parser.add_argument("--sessions", type=int, default=200)
+    parser.add_argument("--shards", type=int, default=3, help="queue.shards (default: %(default)s)")
+    parser.add_argument("--quota", type=int, default=10, help="percent of a processor for each scheduler (default: %(default)s)")
+    parser.add_argument("--reps", type=int, default=3)
+    parser.add_argument("--old", help="a folder with other programs")
+    options = parser.parse_args()
+    if not set(options.works) <= set(works) or "against" in options.works and not options.old:
+        parser.error("the works are bytes, rate, and against with --old")
+    with tempfile.TemporaryDirectory() as directory:
+        run = Run(options, directory)
+        for work in options.works or ("bytes", "rate"):
+            works[work](run)
+
+
+if __name__ == "__main__":
+    main()
