@@ -3,7 +3,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "common/wire/cluster.h"
+#include "common/wire/node_report.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -24,6 +24,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (pr_wire_cluster_decode(in, &arena, &c) == 0) {
         pr_wire_cluster_encode(&c, &b);
         if (pr_wire_cluster_decode(pr_buf_slice(&b), &arena, &c) != 0)
+            abort();
+    }
+    pr_buf_clear(&b);
+    struct wire_node_report report;
+    if (pr_wire_node_report_decode(in, &arena, &report) == 0) {
+        pr_wire_node_report_encode(&report, &b);
+        if (pr_wire_node_report_decode(pr_buf_slice(&b), &arena, &report) != 0)
             abort();
     }
     pr_buf_clear(&b);

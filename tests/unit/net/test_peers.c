@@ -20,6 +20,7 @@ struct node {
     unsigned n[PR_PEER_CHANNEL_NR];
     uint64_t bytes, last_from;
     uint32_t last_shard;
+    uint32_t last_generations;
     struct pr_buf last;
     unsigned next; /* of numbered frames */
     bool disorder;
@@ -40,6 +41,7 @@ static void on_frame(void *data, struct pr_peer_frame *f)
     n->n[f->channel]++;
     n->bytes += f->bytes.len;
     n->last_from = f->from;
+    n->last_generations = f->from_generation * 100 + f->to_generation;
     n->last_shard = f->shard;
     if (f->bytes.len == sizeof number) {
         memcpy(&number, f->bytes.ptr, sizeof number);
@@ -206,6 +208,9 @@ static void test_each_to_each(void **state)
         }
     for (size_t i = 0; i < NODES; i++)
         RUN_UNTIL(&all.loop, counts_of(&all.node[i]).queued_bytes == 0);
+    pr_peers_send_as(all.node[0].peers, 7, (uint64_t)9 << 32 | all.node[1].id, PR_PEER_RAFT, 5, PR_SLICE_LIT("between replicas"));
+    RUN_UNTIL(&all.loop, all.node[1].last_generations == 709);
+    assert_int_equal(all.node[1].last_from, all.node[0].id);
     /* Each has told the others what it can do. */
     for (size_t i = 0; i < NODES; i++)
         for (size_t j = 0; j < NODES; j++)
