@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "common/base/assert.h"
 
@@ -11,6 +12,24 @@ void pr_bits_add(struct pr_bits *b, uint32_t i)
 {
     pr_assert(i < PR_BITS_MAX);
     b->words[i / 64] |= (uint64_t)1 << i % 64;
+}
+
+void pr_bits_remove(struct pr_bits *b, uint32_t i)
+{
+    pr_assert(i < PR_BITS_MAX);
+    b->words[i / 64] &= ~((uint64_t)1 << i % 64);
+}
+
+bool pr_bits_equal(const struct pr_bits *a, const struct pr_bits *b) { return memcmp(a, b, sizeof *a) == 0; }
+
+uint32_t pr_bits_next(const struct pr_bits *b, uint32_t from)
+{
+    for (; from < PR_BITS_MAX; from = (from / 64 + 1) * 64) {
+        uint64_t rest = b->words[from / 64] >> from % 64;
+        if (rest != 0)
+            return from + (uint32_t)__builtin_ctzll(rest);
+    }
+    return PR_BITS_MAX;
 }
 
 void pr_bits_add_all(struct pr_bits *b, const struct pr_bits *other)

@@ -21,9 +21,16 @@ static inline bool pr_bits_has(const struct pr_bits *b, uint32_t i)
     return i < PR_BITS_MAX && (b->words[i / 64] >> i % 64 & 1) != 0;
 }
 void pr_bits_add(struct pr_bits *b, uint32_t i); /* i < PR_BITS_MAX */
+void pr_bits_remove(struct pr_bits *b, uint32_t i);
 void pr_bits_add_all(struct pr_bits *b, const struct pr_bits *other);
 /* Removes what the other set lacks. */
 void pr_bits_keep(struct pr_bits *b, const struct pr_bits *other);
+bool pr_bits_equal(const struct pr_bits *a, const struct pr_bits *b);
+/* The first member from that number on; PR_BITS_MAX: there is none. */
+uint32_t pr_bits_next(const struct pr_bits *b, uint32_t from);
+static inline bool pr_bits_empty(const struct pr_bits *b) { return pr_bits_next(b, 0) == PR_BITS_MAX; }
+/* The body may remove i. */
+#define PR_BITS_EACH(i, b) for (uint32_t i = pr_bits_next(b, 0); (i) < PR_BITS_MAX; (i) = pr_bits_next(b, (i) + 1))
 
 /* As one hexadecimal number without leading zeros: "5" is 0 and 2. */
 void pr_bits_format(const struct pr_bits *b, char ret[PR_BITS_TEXT]);

@@ -32,7 +32,7 @@ static void put_item(struct wire_encoder *e, const struct wire_enqueue_item *it,
     p->hold = it->hold;
     p->heard = pb_from(it->heard);
     p->only_asks = it->only_asks;
-    p->asked = it->asked;
+    p->owners_since = it->owners_since;
 }
 
 static void enqueue_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
@@ -94,7 +94,7 @@ static int get_item(struct wire_decoder *d, const Postrider__EnqueueItem *p, str
     it->hold = p->hold;
     it->heard = pb_slice(p->heard);
     it->only_asks = p->only_asks;
-    it->asked = p->asked;
+    it->owners_since = p->owners_since;
     WIRE_CHECK(it->heard.len == 0 || pr_mail_heard_valid(it->heard), PR_EPARSE);
     return 0;
 }

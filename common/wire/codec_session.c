@@ -94,6 +94,39 @@ static int get_states(struct pr_arena *arena, Postrider__ShardState *const *p, s
     return 0;
 }
 
+static pb_bytes put_bits(struct pr_arena *arena, const struct pr_bits *b)
+{
+    char *text = pr_arena_alloc(arena, PR_BITS_TEXT);
+    pr_bits_format(b, text);
+    return pb_from(pr_slice_str(text));
+}
+
+static Postrider__Layout *put_layout(struct pr_arena *arena, const struct wire_layout *l)
+{
+    if (l->revision == 0)
+        return NULL;
+    Postrider__Layout *p = PB_ARRAY(arena, Postrider__Layout, postrider__layout__init, 1)[0];
+    p->revision = l->revision;
+    p->end = l->end;
+    p->sealed = put_bits(arena, &l->sealed);
+    p->retired = put_bits(arena, &l->retired);
+    p->key_owners = pb_from(pr_wire_key_owners_encode(&l->key_owners, arena));
+    return p;
+}
+
+static int get_layout(const Postrider__Layout *p, struct wire_layout *ret)
+{
+    *ret = (struct wire_layout){0};
+    if (p == NULL || p->revision == 0)
+        return 0;
+    WIRE_CHECK(p->end <= WIRE_SHARDS_MAX, PR_EPARSE);
+    ret->revision = p->revision;
+    ret->end = p->end;
+    WIRE_TRY(pr_bits_parse(pb_slice(p->sealed), &ret->sealed));
+    WIRE_TRY(pr_bits_parse(pb_slice(p->retired), &ret->retired));
+    return pr_wire_key_owners_decode(pb_slice(p->key_owners), &ret->key_owners);
+}
+
 static void hello_ok_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
 {
     const struct wire_hello_ok *h = &m->hello_ok;
@@ -108,7 +141,7 @@ static void hello_ok_encode(struct wire_encoder *e, const struct wire_msg *m, Po
     p->n_further = h->n_further;
     p->further = put_states(e->arena, h->further, h->n_further);
     p->zone = pb_from(h->zone);
-    p->key_owners = pb_from(pr_wire_key_owners_encode(&h->key_owners, e->arena));
+    p->layout = put_layout(e->arena, &h->layout);
     p->frames = h->frames;
     p->unknown = h->unknown;
     p->counts_rates = h->counts_rates;
@@ -121,11 +154,11 @@ static int hello_ok_decode(struct wire_decoder *d, const Postrider__Frame *frame
 {
     const Postrider__HelloOk *p = frame->hello_ok;
     struct wire_shard_state *shards = NULL, *further = NULL;
-    struct wire_key_owners key_owners;
+    struct wire_layout layout;
     WIRE_CHECK(p->boot_id != 0, PR_EPARSE);
     WIRE_TRY(get_states(d->arena, p->shards, p->n_shards, 0, WIRE_HOMES_MAX, &shards));
     WIRE_TRY(get_states(d->arena, p->further, p->n_further, p->n_shards, WIRE_SHARDS_MAX, &further));
-    WIRE_TRY(pr_wire_key_owners_decode(pb_slice(p->key_owners), &key_owners));
+    WIRE_TRY(get_layout(p->layout, &layout));
     m->hello_ok = (struct wire_hello_ok){
         .node_id = pr_slice_str(p->node_id),
         .boot_id = p->boot_id,
@@ -134,7 +167,7 @@ static int hello_ok_decode(struct wire_decoder *d, const Postrider__Frame *frame
         .further = further,
         .n_further = p->n_further,
         .zone = pb_slice(p->zone),
-        .key_owners = key_owners,
+        .layout = layout,
         .version = frame->version,
         .feature_level = p->feature_level,
         .frames = p->frames,

@@ -2,11 +2,11 @@
 
 #include "common/base/alloc.h"
 
-static uint32_t owner_in(const struct wire_shard_set *set, uint32_t n_homes, uint64_t hash)
+static uint32_t owner_in(const struct pr_bits *set, uint32_t n_homes, uint64_t hash)
 {
     uint32_t owner = (uint32_t)(hash % n_homes);
     uint64_t highest = 0;
-    WIRE_SHARDS_EACH(shard, set)
+    PR_BITS_EACH(shard, set)
     {
         uint64_t weight = pr_hash_u64(hash + shard);
         if (weight >= highest) {
@@ -24,13 +24,13 @@ struct wire_key_route pr_wire_key_route(const struct wire_key_owners *k, uint32_
     memcpy(&start, token->bytes, sizeof start);
     uint64_t hash = pr_hash_u64(start);
     uint32_t owner = owner_in(&k->now, n_homes, hash);
-    bool moving = !pr_wire_shards_equal(&k->now, &k->before);
+    bool moving = !pr_bits_equal(&k->now, &k->before);
     return (struct wire_key_route){owner, moving ? owner_in(&k->before, n_homes, hash) : owner};
 }
 
-static bool is_in(const struct wire_shard_set *set, uint32_t n_homes, uint32_t shard)
+static bool is_in(const struct pr_bits *set, uint32_t n_homes, uint32_t shard)
 {
-    return pr_wire_shards_empty(set) ? shard < n_homes : pr_wire_shards_has(set, shard);
+    return pr_bits_empty(set) ? shard < n_homes : pr_bits_has(set, shard);
 }
 
 bool pr_wire_key_owners_need(const struct wire_key_owners *k, uint32_t n_homes, uint32_t shard)
@@ -38,7 +38,7 @@ bool pr_wire_key_owners_need(const struct wire_key_owners *k, uint32_t n_homes, 
     return is_in(&k->now, n_homes, shard) || is_in(&k->before, n_homes, shard);
 }
 
-/* The revision, then a word of each set in turn, as far as either has members. */
+/* Revision and time, then a word of each set in turn, as far as either has members. */
 struct pr_slice pr_wire_key_owners_encode(const struct wire_key_owners *k, struct pr_arena *arena)
 {
     struct pr_buf out = {0};
@@ -48,6 +48,7 @@ struct pr_slice pr_wire_key_owners_encode(const struct wire_key_owners *k, struc
     while (n > 0 && (k->now.words[n - 1] | k->before.words[n - 1]) == 0)
         n--;
     pr_buf_le64(&out, k->since);
+    pr_buf_le64(&out, k->until_ms);
     for (size_t i = 0; i < n; i++) {
         pr_buf_le64(&out, k->now.words[i]);
         pr_buf_le64(&out, k->before.words[i]);
@@ -60,7 +61,7 @@ struct pr_slice pr_wire_key_owners_encode(const struct wire_key_owners *k, struc
 int pr_wire_key_owners_decode(struct pr_slice in, struct wire_key_owners *ret)
 {
     *ret = (struct wire_key_owners){0};
-    if (in.len > 0 && (pr_get_le64(&in, &ret->since) != 0 || ret->since == 0))
+    if (in.len > 0 && (pr_get_le64(&in, &ret->since) != 0 || ret->since == 0 || pr_get_le64(&in, &ret->until_ms) != 0))
         return PR_EPARSE;
     for (size_t i = 0; in.len > 0; i++)
         if (i == PR_ARRAY_LEN(ret->now.words) || pr_get_le64(&in, &ret->now.words[i]) != 0 ||

@@ -15,18 +15,20 @@
 #include <stdint.h>
 
 #include "common/base/arena.h"
+#include "common/base/bits.h"
 #include "common/base/buf.h"
 #include "common/base/slice.h"
 #include "common/mail/smtp/classify.h"
 #include "common/mail/envelope.h"
 #include "common/mail/smtp/reach.h"
 #include "common/mail/silence.h"
-#include "common/wire/shard_set.h"
 
 /* WIRE_DESCRIBED_MIN: the envelope says what a content above this size contains, because schedulers of earlier versions do not send it along
  * with its jobs. */
 enum { WIRE_BATCH_MAX = 1024, WIRE_DESCRIBED_MIN = 64 * 1024, WIRE_CHUNK_MAX = 256 * 1024, WIRE_INLINE_BODY_MAX = WIRE_CHUNK_MAX,
        WIRE_HEADER_MAX = 2 * 1024 * 1024 };
+/* Homes are the shards of the first start, over which names are hashed. Return paths have one octet for a shard. */
+enum { WIRE_HOMES_MAX = 64, WIRE_SHARDS_MAX = 256 };
 
 enum wire_type {
     WIRE_NONE,
@@ -89,8 +91,16 @@ struct wire_shard_state {
 };
 /* Which shard stores a message with an idempotency key; key_owners.h explains it. Zeroed: the homes. */
 struct wire_key_owners {
-    uint64_t since; /* the revision of the cluster's record that changed this last */
-    struct wire_shard_set now, before;
+    uint64_t since;    /* the revision of the cluster's record that changed the sets last */
+    uint64_t until_ms; /* for the planner: they stay as they are until then */
+    struct pr_bits now, before;
+};
+/* What lanes need of the cluster's record. Zeroed: there are only the homes. */
+struct wire_layout {
+    uint64_t revision;
+    uint32_t end;                   /* the numbers of all shards are below this */
+    struct pr_bits sealed, retired; /* their heirs take what is heard of their mail; they have no replicas any more */
+    struct wire_key_owners key_owners;
 };
 struct wire_hello_ok {
     struct pr_slice node_id;
@@ -100,7 +110,7 @@ struct wire_hello_ok {
     struct wire_shard_state *further; /* the other shards that the sender leads; none for lanes below WIRE_LEVEL_PLACEMENT */
     size_t n_further;
     struct pr_slice zone; /* of the sender; empty: none */
-    struct wire_key_owners key_owners;
+    struct wire_layout layout;
     uint32_t version; /* as in HELLO */
     uint32_t feature_level;
     uint64_t frames; /* frames sent to this lane on the control socket before this one, since it became known; 0: not
@@ -148,7 +158,7 @@ struct wire_enqueue_item {
     bool hold;                     /* it begins on hold; only for nodes whose HELLO_OK has holds. The envelope says why */
     struct pr_slice heard;         /* items of common/mail/heard.h, in place of a message: there are no groups then */
     bool only_asks;                /* in place of a message: is one stored under this token? No groups either */
-    uint32_t asked;                /* 1 + the former owner of the key, which has answered ELSEWHERE; 0: none has */
+    uint64_t owners_since;         /* by the key owners of this revision the shard may take it; 0: not stated */
 };
 struct wire_enqueue {
     uint32_t shard;

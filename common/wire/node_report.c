@@ -33,7 +33,6 @@ void pr_wire_node_report_encode(const struct wire_node_report *r, struct pr_buf 
     p.free_bytes = r->free_bytes;
     p.admission = r->admission;
     p.nearly_full = r->nearly_full;
-    p.old_lanes = r->old_lanes;
     p.n_led = r->n;
     p.led = PB_ARRAY(&arena, Postrider__ShardReport, postrider__shard_report__init, r->n);
     for (size_t i = 0; i < r->n; i++)
@@ -71,7 +70,6 @@ int pr_wire_node_report_decode(struct pr_slice in, struct pr_arena *arena, struc
     struct wire_node_report r = {.free_bytes = p->free_bytes,
                                  .admission = p->admission,
                                  .nearly_full = p->nearly_full,
-                                 .old_lanes = p->old_lanes,
                                  .led = pr_arena_alloc(arena, p->n_led * sizeof *r.led),
                                  .n = p->n_led};
     for (size_t i = 0; i < r.n; i++)

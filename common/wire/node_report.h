@@ -33,7 +33,6 @@ struct wire_node_report {
     uint64_t free_bytes;
     unsigned admission; /* as in wire_shard_state */
     bool nearly_full;   /* it should get no more replicas */
-    bool old_lanes;     /* an ingress or deliverer that knows only the homes is connected to it */
     struct wire_shard_report *led;
     size_t n;
 };

@@ -14,7 +14,7 @@
 /* NULL: out of range. */
 static struct dlv_gate *dlv_gate_get(struct dlv_lane *l, uint32_t shard)
 {
-    if (shard >= DLV_SHARDS_MAX)
+    if (shard >= DLV_GATES_MAX)
         return NULL;
     if (l->gates[shard] == NULL) {
         struct dlv_gate *g = pr_new(struct dlv_gate);
@@ -46,7 +46,7 @@ void dlv_gate_leave(struct dlv_dest *d)
 void dlv_lane_gates(struct dlv_lane *l, uint32_t n_shards, dlv_gate_of_fn gate_of)
 {
     struct pr_list *it, *tmp;
-    if (n_shards == 0 || n_shards > DLV_SHARDS_MAX || n_shards == l->n_gates)
+    if (n_shards == 0 || n_shards > DLV_GATES_MAX || n_shards == l->n_gates)
         return;
     l->n_gates = n_shards;
     l->gate_of = gate_of;
@@ -119,14 +119,14 @@ static uint64_t due_ms(const struct dlv_gate *g)
 pr_mono dlv_gate_next(const struct dlv_lane *l)
 {
     uint64_t due = UINT64_MAX;
-    for (unsigned i = 0; i < DLV_SHARDS_MAX; i++)
+    for (unsigned i = 0; i < DLV_GATES_MAX; i++)
         due = PR_MIN(due, due_ms(l->gates[i]));
     return (pr_mono){due};
 }
 
 bool dlv_lane_gate_due(const struct dlv_lane *l, uint32_t shard, pr_mono now)
 {
-    return shard < DLV_SHARDS_MAX && now.ms >= due_ms(l->gates[shard]);
+    return shard < DLV_GATES_MAX && now.ms >= due_ms(l->gates[shard]);
 }
 
 static void fill(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_want *w, pr_mono now)
@@ -260,7 +260,7 @@ void dlv_lane_gate_epoch(struct dlv_lane *l, uint32_t shard, uint64_t epoch, pr_
 
 void dlv_lane_gate_lost(struct dlv_lane *l, uint32_t shard)
 {
-    if (shard >= DLV_SHARDS_MAX || l->gates[shard] == NULL)
+    if (shard >= DLV_GATES_MAX || l->gates[shard] == NULL)
         return;
     l->gates[shard]->heard = false;
     l->gates[shard]->full = true;

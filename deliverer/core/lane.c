@@ -46,12 +46,13 @@ void dlv_lane_free(struct dlv_lane *l)
     pr_assert(l->n_jobs == 0 && l->open == 0 && pr_list_empty(&l->returns));
     while ((node = pr_list_first(&l->all)) != NULL)
         dlv_dest_free(l, pr_list_entry(node, struct dlv_dest, all));
-    for (unsigned i = 0; i < DLV_SHARDS_MAX; i++) {
+    for (unsigned i = 0; i < l->shards_end; i++) {
         if (l->shards[i] != NULL)
             pr_map_fini(&l->shards[i]->past);
         pr_free(l->shards[i]);
-        pr_free(l->gates[i]);
     }
+    for (unsigned i = 0; i < DLV_GATES_MAX; i++)
+        pr_free(l->gates[i]);
     dlv_reach_fini(l);
     pr_map_fini(&l->index);
     pr_map_fini(&l->dests);
@@ -85,7 +86,7 @@ void dlv_lane_drain(struct dlv_lane *l)
 
 void dlv_lane_lost(struct dlv_lane *l, uint32_t node)
 {
-    for (unsigned i = 0; i < DLV_SHARDS_MAX; i++) {
+    for (unsigned i = 0; i < l->shards_end; i++) {
         if (l->shards[i] == NULL || !l->shards[i]->led || l->shards[i]->node != node)
             continue;
         dlv_shard_unled(l, l->shards[i]);

@@ -11,7 +11,8 @@
 #include "deliverer/core/reach_internal.h"
 
 enum {
-    DLV_SHARDS_MAX = 64,
+    DLV_SHARDS_MAX = 256,
+    DLV_GATES_MAX = 64,
     DLV_TICK_MS = 1000,
     FAILURES_IN_A_ROW = 3, /* failures in a row after which nothing is opened until the gate knows of them */
     GATE_GAP_MS = 3,      /* shortest time between two requests */
@@ -144,6 +145,7 @@ struct dlv_dest {
 struct dlv_lane {
     struct dlv_lane_options o;
     struct dlv_shard *shards[DLV_SHARDS_MAX];
+    uint32_t shards_end; /* none from this number on */
     struct pr_map index; /* jobs by hash of shard and ref, chained */
     struct pr_map dests; /* by key */
     struct pr_list all, dirty; /* destinations */
@@ -163,7 +165,7 @@ struct dlv_lane {
     uint32_t leaving;         /* connections that are closing and never had a place */
     size_t n_jobs, n_ready, n_running, n_done, n_dests;
     uint32_t open; /* connections, including closing ones */
-    struct dlv_gate *gates[DLV_SHARDS_MAX]; /* created when a destination or an epoch needs one */
+    struct dlv_gate *gates[DLV_GATES_MAX];  /* created when a destination or an epoch needs one */
     uint32_t n_gates;                       /* number of gates that destinations are spread over */
     dlv_gate_of_fn gate_of;                 /* NULL: all use the first gate */
     dlv_way_of_fn way_of;                   /* NULL: all jobs may share connections */

@@ -20,6 +20,7 @@ struct dlv_shard *dlv_shard_get(struct dlv_lane *l, uint32_t number)
         pr_list_init(&s->unsent);
         pr_list_init(&s->sent);
         l->shards[number] = s;
+        l->shards_end = PR_MAX(l->shards_end, number + 1);
     }
     return l->shards[number];
 }
@@ -143,7 +144,7 @@ uint64_t dlv_lane_term(const struct dlv_lane *l, uint32_t shard)
 
 struct dlv_job *dlv_lane_shard_next(struct dlv_lane *l, uint32_t shard, const struct dlv_job *after)
 {
-    struct dlv_shard *s = dlv_shard_get(l, shard);
+    struct dlv_shard *s = shard < l->shards_end ? l->shards[shard] : NULL;
     if (s == NULL)
         return NULL;
     struct pr_list *node = after == NULL ? s->jobs.next : after->of_shard.next;
@@ -157,8 +158,8 @@ void dlv_shard_result(struct dlv_lane *l, struct dlv_job *job)
 
 struct dlv_job *dlv_lane_next_result(struct dlv_lane *l, pr_mono now)
 {
-    for (unsigned i = 0; i < DLV_SHARDS_MAX; i++) {
-        struct dlv_shard *s = l->shards[l->result_turn % DLV_SHARDS_MAX];
+    for (unsigned i = 0; i < l->shards_end; i++) {
+        struct dlv_shard *s = l->shards[l->result_turn % l->shards_end];
         struct pr_list *node = s == NULL || !s->led ? NULL : pr_list_pop_front(&s->unsent);
         if (node != NULL) {
             struct dlv_job *job = pr_list_entry(node, struct dlv_job, link);
@@ -226,7 +227,7 @@ static void touch_started(struct dlv_lane *l, struct dlv_shard *s)
 
 void dlv_shards_tick(struct dlv_lane *l, pr_mono now)
 {
-    for (unsigned i = 0; i < DLV_SHARDS_MAX; i++) {
+    for (unsigned i = 0; i < l->shards_end; i++) {
         struct dlv_shard *s = l->shards[i];
         if (s == NULL)
             continue;

@@ -167,7 +167,7 @@ void *dlv_lane_ways(struct dlv_lane *l, dlv_way_of_fn way_of, void *data)
     void *before = l->way_of_data;
     l->way_of = way_of;
     l->way_of_data = data;
-    for (unsigned i = 0; i < DLV_SHARDS_MAX; i++) {
+    for (unsigned i = 0; i < l->shards_end; i++) {
         struct pr_list *it, *tmp;
         if (l->shards[i] == NULL)
             continue;

@@ -6,7 +6,7 @@ void ing_book_init(struct ing_book *b, uint64_t seed)
 {
     *b = (struct ing_book){.n = 0};
     ing_shards_init(&b->shards);
-    pr_rng_init(&b->rng, seed);
+    ing_picker_init(&b->picker, seed);
     pr_list_init(&b->homeless);
     for (size_t s = 0; s < ING_SHARDS_MAX; s++) {
         pr_list_init(&b->lanes[s].queue);
@@ -17,7 +17,7 @@ void ing_book_init(struct ing_book *b, uint64_t seed)
 
 void ing_item_init(struct ing_item *it)
 {
-    *it = (struct ing_item){.shard = ING_NO_SHARD, .node = ING_NO_NODE};
+    *it = (struct ing_item){.shard = ING_NO_SHARD, .asked = ING_NO_SHARD, .node = ING_NO_NODE};
     pr_list_init(&it->link);
 }
 
@@ -32,16 +32,26 @@ enum ing_intake ing_book_intake(const struct ing_book *b)
     return ing_intake(b->shards.views, b->shards.n);
 }
 
+static void look_at(struct ing_book *b, size_t shard, pr_mono now)
+{
+    const struct ing_lane *l = &b->lanes[shard];
+    struct ing_shard_view *v = &b->shards.views[shard];
+    v->waiting = l->queue_bytes + l->sent_bytes;
+    v->n_waiting = l->n;
+    v->silent_ms = pr_list_empty(&l->sent) ? 0 : pr_mono_since(now, pr_list_entry(l->sent.next, struct ing_item, link)->sent);
+}
+
 uint32_t ing_book_pick(struct ing_book *b, uint64_t bytes, pr_mono now)
 {
-    for (size_t s = 0; s < b->shards.n; s++) {
-        const struct ing_lane *l = &b->lanes[s];
-        struct ing_shard_view *v = &b->shards.views[s];
-        v->waiting = l->queue_bytes + l->sent_bytes;
-        v->stalled = !pr_list_empty(&l->sent) &&
-                     pr_mono_since(now, pr_list_entry(l->sent.next, struct ing_item, link)->sent) > ING_STALLED_MS;
+    size_t s = b->picker.favourite;
+    if (s != SIZE_MAX) {
+        look_at(b, s, now);
+        if (ing_pick_again(&b->picker, &b->shards.views[s], bytes, now))
+            return (uint32_t)s;
     }
-    size_t s = ing_pick_shard(b->shards.views, b->shards.n, bytes, &b->rng);
+    for (s = 0; s < b->shards.n; s++)
+        look_at(b, s, now);
+    s = ing_pick_shard(&b->picker, b->shards.views, b->shards.n, bytes, now);
     return s == SIZE_MAX ? ING_NO_SHARD : (uint32_t)s;
 }
 
@@ -52,21 +62,45 @@ static void unlink_item(struct ing_book *b, struct ing_item *it)
         b->lanes[it->shard].sent_bytes -= it->bytes;
     else if (it->state == ING_ITEM_QUEUED)
         b->lanes[it->shard].queue_bytes -= it->bytes;
+    if (it->state == ING_ITEM_SENT || it->state == ING_ITEM_QUEUED)
+        b->lanes[it->shard].n--;
     it->state = ING_ITEM_AWAY;
+}
+
+/* Where a keyed message goes next, unless it may be stored where it is. */
+static uint32_t next_for_key(const struct ing_book *b, const struct ing_item *it, bool *ret_asking)
+{
+    struct ing_key_route r = b->key_route(it);
+    *ret_asking = r.former != r.owner && it->asked != r.former;
+    uint32_t shard = *ret_asking ? r.former : it->rooted ? it->root : r.owner;
+    return shard < b->shards.n ? shard : ING_NO_SHARD;
+}
+
+/* The next tick finds it a shard. */
+static void park(struct ing_book *b, struct ing_item *it)
+{
+    it->state = ING_ITEM_HOMELESS;
+    pr_list_push_back(&b->homeless, &it->link);
+}
+
+static void queue_item(struct ing_book *b, struct ing_item *it)
+{
+    it->state = ING_ITEM_QUEUED;
+    pr_list_push_back(&b->lanes[it->shard].queue, &it->link);
+    b->lanes[it->shard].queue_bytes += it->bytes;
+    b->lanes[it->shard].n++;
 }
 
 static void link_item(struct ing_book *b, struct ing_item *it, pr_mono now)
 {
-    if (!is_bound(it))
+    if (it->keyed && !it->maybe_stored)
+        it->shard = next_for_key(b, it, &it->asking);
+    else if (!is_bound(it))
         it->shard = ing_book_pick(b, it->bytes, now);
-    if (it->shard == ING_NO_SHARD) {
-        it->state = ING_ITEM_HOMELESS;
-        pr_list_push_back(&b->homeless, &it->link);
-        return;
-    }
-    it->state = ING_ITEM_QUEUED;
-    pr_list_push_back(&b->lanes[it->shard].queue, &it->link);
-    b->lanes[it->shard].queue_bytes += it->bytes;
+    if (it->shard == ING_NO_SHARD)
+        park(b, it);
+    else
+        queue_item(b, it);
 }
 
 static void again(struct ing_book *b, struct ing_item *it, pr_mono now)
@@ -79,6 +113,7 @@ static void again(struct ing_book *b, struct ing_item *it, pr_mono now)
 void ing_book_add(struct ing_book *b, struct ing_item *it, pr_mono now)
 {
     pr_assert(it->state == ING_ITEM_AWAY);
+    it->root = it->shard;
     link_item(b, it, now);
     b->n++;
 }
@@ -106,7 +141,7 @@ static void follow_leader(struct ing_book *b, size_t shard)
     l->session = b->session[leader];
     pr_list_foreach(it, tmp, &l->sent) {
         struct ing_item *item = pr_list_entry(it, struct ing_item, link);
-        item->maybe_stored = true;
+        item->maybe_stored = !item->asking;
         again(b, item, item->sent);
     }
 }
@@ -146,6 +181,14 @@ struct ing_item *ing_book_head(const struct ing_book *b, uint32_t shard)
     return fits ? it : NULL;
 }
 
+bool ing_book_vouches(const struct ing_book *b, const struct ing_item *it)
+{
+    if (!it->keyed)
+        return false;
+    struct ing_key_route r = b->key_route(it);
+    return it->shard == r.owner && (r.former == r.owner || it->asked == r.former);
+}
+
 void ing_book_sent(struct ing_book *b, struct ing_item *it, pr_mono now)
 {
     struct ing_lane *l = &b->lanes[it->shard];
@@ -156,6 +199,7 @@ void ing_book_sent(struct ing_book *b, struct ing_item *it, pr_mono now)
     it->sent = now;
     pr_list_push_back(&l->sent, &it->link);
     l->sent_bytes += it->bytes;
+    l->n++;
 }
 
 void ing_book_unsent(struct ing_book *b, uint32_t shard, size_t n)
@@ -167,6 +211,7 @@ void ing_book_unsent(struct ing_book *b, uint32_t shard, size_t n)
         it->state = ING_ITEM_QUEUED;
         pr_list_push_front(&l->queue, &it->link);
         l->queue_bytes += it->bytes;
+        l->n++;
     }
 }
 
@@ -178,13 +223,47 @@ static enum ing_fate end(struct ing_book *b, struct ing_item *it, enum ing_fate 
     return v;
 }
 
+/* The shard and this lane have not heard of the same change yet. */
+static enum ing_fate wait_for_news(struct ing_book *b, struct ing_item *it)
+{
+    unlink_item(b, it);
+    park(b, it);
+    return ING_FATE_WAIT;
+}
+
+static enum ing_fate on_elsewhere(struct ing_book *b, struct ing_item *it, pr_mono now)
+{
+    it->maybe_stored = false;
+    if (it->asking) {
+        it->asked = it->shard;
+        unlink_item(b, it);
+        link_item(b, it, now);
+        return ING_FATE_WAIT;
+    }
+    if (it->keyed && (!it->rooted || b->key_route(it).owner == it->root))
+        return wait_for_news(b, it);
+    if (it->rooted)
+        return end(b, it, ING_FATE_UNAVAILABLE);
+    ing_shards_closed(&b->shards, it->shard);
+    again(b, it, now);
+    return ING_FATE_WAIT;
+}
+
 static enum ing_fate on_busy(struct ing_book *b, struct ing_item *it, pr_mono now)
 {
+    if (it->asking && it->rooted && it->root != it->shard)
+        return wait_for_news(b, it);
+    if (it->asking) { /* it has not heard of the move, so it still takes the message */
+        unlink_item(b, it);
+        it->asking = false;
+        queue_item(b, it);
+        return ING_FATE_WAIT;
+    }
     if (!it->no_mail)
         ing_shards_busy(&b->shards, it->shard);
     if (it->maybe_stored)
         return ING_FATE_WAIT; /* an earlier hand-over may be in the queue: ask again later */
-    if (it->rooted || ++it->busy >= ING_TRIES || ing_book_pick(b, it->bytes, now) == ING_NO_SHARD)
+    if (it->rooted || it->keyed || ++it->busy >= ING_TRIES || ing_book_intake(b) != ING_INTAKE_OPEN)
         return end(b, it, ING_FATE_UNAVAILABLE);
     again(b, it, now);
     return ING_FATE_WAIT;
@@ -203,13 +282,15 @@ enum ing_fate ing_book_answer(struct ing_book *b, struct ing_item *it, uint32_t 
     case ING_ANSWER_OK:
     case ING_ANSWER_NOT_LEADER:
     case ING_ANSWER_UNKNOWN:
-        it->maybe_stored = it->maybe_stored || answer == ING_ANSWER_UNKNOWN;
+        it->maybe_stored = it->maybe_stored || (answer == ING_ANSWER_UNKNOWN && !it->asking);
         ing_shards_refused(&b->shards, node, shard);
         again(b, it, now);
         follow_leader(b, shard);
         return ING_FATE_WAIT;
     case ING_ANSWER_BUSY:
         return on_busy(b, it, now);
+    case ING_ANSWER_ELSEWHERE:
+        return on_elsewhere(b, it, now);
     case ING_ANSWER_FULL:
         return end(b, it, it->maybe_stored ? ING_FATE_UNKNOWN : ING_FATE_FULL);
     case ING_ANSWER_INVALID:
@@ -229,18 +310,26 @@ static void resend_silent(struct ing_book *b, struct ing_lane *l, pr_mono now)
         struct ing_item *item = pr_list_entry(it, struct ing_item, link);
         if (pr_mono_since(now, item->sent) < ING_RESEND_MS)
             return;
-        item->maybe_stored = true;
+        item->maybe_stored = !item->asking;
         again(b, item, now);
     }
 }
 
+static bool can_move(const struct ing_book *b, const struct ing_item *it, bool open)
+{
+    bool asking = false;
+    if (it->keyed && !it->maybe_stored)
+        return next_for_key(b, it, &asking) != it->shard;
+    return open && !is_bound(it);
+}
+
 /* Messages that are not bound to a shard without a leader move to another shard. */
-static void move_elsewhere(struct ing_book *b, struct ing_lane *l, pr_mono now)
+static void move_elsewhere(struct ing_book *b, struct ing_lane *l, bool open, pr_mono now)
 {
     struct pr_list *it, *tmp;
     pr_list_foreach(it, tmp, &l->queue) {
         struct ing_item *item = pr_list_entry(it, struct ing_item, link);
-        if (is_bound(item))
+        if (!can_move(b, item, open))
             continue;
         unlink_item(b, item);
         link_item(b, item, now);
@@ -249,14 +338,16 @@ static void move_elsewhere(struct ing_book *b, struct ing_lane *l, pr_mono now)
 
 void ing_book_tick(struct ing_book *b, pr_mono now)
 {
-    struct pr_list *node;
-    for (size_t s = 0; s < b->shards.n; s++) {
+    bool open = ing_book_intake(b) == ING_INTAKE_OPEN;
+    for (size_t s = 0; b->n > 0 && s < b->shards.n; s++) {
         resend_silent(b, &b->lanes[s], now);
-        if (b->shards.leader[s] == ING_NO_NODE && ing_book_intake(b) == ING_INTAKE_OPEN)
-            move_elsewhere(b, &b->lanes[s], now);
+        if (b->shards.leader[s] == ING_NO_NODE)
+            move_elsewhere(b, &b->lanes[s], open, now);
     }
-    while ((node = pr_list_first(&b->homeless)) != NULL && ing_book_pick(b, 0, now) != ING_NO_SHARD) {
-        struct ing_item *item = pr_list_entry(node, struct ing_item, link);
+    /* Those that find no shard come back at the end. */
+    for (const struct pr_list *last = b->homeless.prev, *node = &b->homeless; node != last;) {
+        struct ing_item *item = pr_list_entry(b->homeless.next, struct ing_item, link);
+        node = &item->link;
         unlink_item(b, item);
         link_item(b, item, now);
     }

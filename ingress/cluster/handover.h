@@ -8,12 +8,14 @@
  *   - a message that may have been stored is sent again to the same shard only, with the same token, because no other
  *     shard could recognise the duplicate; the same holds for one whose body is at the shard already;
  *   - any other message may go to any shard, so a shard without a leader does not stop it;
+ *   - a message with an idempotency key goes to the key's owner only, and while the key moves, only after the former
+ *     owner has said that it does not have it (common/wire/key_owners.h);
  *   - what was sent to a leader that was replaced, or over a link that was lost, goes to the present one as soon as
  *     there is one;
  *   - a refusal counts only from the node that the message was last sent to; an OK counts whenever it comes.
  *
  * Owns: nothing. Borrows: items, which the caller embeds, until they are AWAY. Thread: one at a time. Reentrancy: plain
- * calls, no callbacks. */
+ * calls; key_route only answers. */
 #ifndef PR_INGRESS_CORE_HANDOVER_H
 #define PR_INGRESS_CORE_HANDOVER_H
 
@@ -24,7 +26,6 @@
 
 enum {
     ING_RESEND_MS = 10000, /* resend after this time without an answer on a working link */
-    ING_STALLED_MS = 500,  /* after this time without an answer new mail goes to other shards, if there are any */
     ING_TRIES = 3,         /* shards that may answer BUSY before the client is refused */
 };
 
@@ -34,10 +35,14 @@ struct ing_item {
     uint32_t shard; /* ING_NO_SHARD: any will do */
     bool rooted;    /* set by the caller: the message's body is at that shard */
     bool no_mail;   /* set by the caller: it is only an event, so BUSY says nothing about mail */
+    bool keyed;     /* set by the caller: it has an idempotency key */
     uint64_t bytes; /* set by the caller before ing_book_add; counts against the window */
     /* Written by the book only. */
     enum ing_item_state state;
     bool maybe_stored; /* a hand-over may have been committed */
+    bool asking;       /* `shard` is the former owner of its key, and gets only the question whether it has the token */
+    uint32_t asked;    /* the former owner that has said no, or ING_NO_SHARD */
+    uint32_t root;     /* where its body is, if rooted */
     unsigned busy;     /* number of shards that answered BUSY */
     uint32_t node;     /* node it was last sent to */
     pr_mono sent;
@@ -47,16 +52,22 @@ struct ing_item {
 struct ing_lane {
     struct pr_list queue, sent; /* items; sent: oldest first */
     uint64_t queue_bytes, sent_bytes;
+    uint32_t n;       /* in both lists */
     uint32_t node;    /* node that the messages in `sent` went to */
     uint64_t session; /* session of the link they went over */
 };
 
+struct ing_key_route {
+    uint32_t owner, former; /* equal: nobody has to be asked first */
+};
+
 struct ing_book {
+    struct ing_key_route (*key_route)(const struct ing_item *it); /* set by the caller if it has keyed items */
     struct ing_shards shards;
     struct ing_lane lanes[ING_SHARDS_MAX];
     uint64_t session[ING_NODES_MAX]; /* of the link to the node; 0: never connected */
     struct pr_list homeless;
-    struct pr_rng rng;
+    struct ing_picker picker;
     size_t n;
     uint64_t resent; /* hand-overs after the first one, since the start */
 };
@@ -70,7 +81,7 @@ void ing_book_up(struct ing_book *b, uint32_t node);
 void ing_book_down(struct ing_book *b, uint32_t node, bool restarted);
 void ing_book_say(struct ing_book *b, uint32_t node, const struct ing_word *words, size_t n);
 enum ing_intake ing_book_intake(const struct ing_book *b);
-/* A shard for a new message of that size, or ING_NO_SHARD. */
+/* A shard for a new message of that size, which counts as given to it; or ING_NO_SHARD. */
 uint32_t ing_book_pick(struct ing_book *b, uint64_t bytes, pr_mono now);
 
 /* --- items --- */
@@ -78,6 +89,8 @@ void ing_book_add(struct ing_book *b, struct ing_item *it, pr_mono now);
 void ing_book_remove(struct ing_book *b, struct ing_item *it);
 /* The next item to send to the shard's leader; NULL: there is none, the window is full, or the shard has no leader. */
 struct ing_item *ing_book_head(const struct ing_book *b, uint32_t shard);
+/* It has a key, its shard is the owner, and a former owner has been asked. */
+bool ing_book_vouches(const struct ing_book *b, const struct ing_item *it);
 /* The caller has sent the head to the leader. */
 void ing_book_sent(struct ing_book *b, struct ing_item *it, pr_mono now);
 /* The last n items could not be sent after all. */
@@ -91,6 +104,7 @@ enum ing_answer {
     ING_ANSWER_UNKNOWN, /* leadership was lost before the result was known */
     ING_ANSWER_INVALID,
     ING_ANSWER_TAKEN, /* the queue has another request's message under this token */
+    ING_ANSWER_ELSEWHERE, /* no hand-over was stored there: the shard is closed, or the key is another's */
 };
 /* What happens to the item; after all but WAIT it is AWAY. */
 enum ing_fate {

@@ -1,75 +1,124 @@
 #include "ingress/cluster/pick.h"
 
+#include <limits.h>
+
 #include "common/base/alloc.h"
 
-static bool admits(const struct ing_shard_view *v)
+enum {
+    MESSAGE_BYTES = 1024,            /* what a message costs besides its content */
+    ARREARS_MAX = 4 * ING_RUN_BYTES, /* a shard that was away catches up by no more than this */
+};
+/* The lowest rank is the best. */
+enum { RANK_FAR = 1, RANK_SLOW = 2, RANK_ADMISSION = 4, RANK_STUCK = RANK_ADMISSION * ING_ADMISSION_REFUSE };
+#define RANK_NONE UINT_MAX
+
+bool ing_shard_admits(const struct ing_shard_view *v)
 {
-    return v->leader && v->admission < ING_ADMISSION_REFUSE;
+    return v->leader && !v->closed && v->admission < ING_ADMISSION_REFUSE;
 }
 
-static bool has_window(const struct ing_shard_view *v, uint64_t bytes)
+static unsigned rank_of(const struct ing_shard_view *v, uint64_t bytes)
 {
-    return admits(v) && !v->stalled && v->waiting < v->window_left && v->window_left - v->waiting >= bytes;
+    if (!ing_shard_admits(v))
+        return RANK_NONE;
+    bool stuck = v->silent_ms > ING_STALLED_MS || v->waiting >= v->window_left || v->window_left - v->waiting < bytes;
+    return (stuck ? RANK_STUCK : 0U) + v->admission * RANK_ADMISSION + (v->silent_ms > ING_SLOW_MS ? RANK_SLOW : 0U) + (v->far ? RANK_FAR : 0U);
 }
 
-/* The nth candidate. */
-static size_t nth(const struct ing_shard_view *v, size_t n, uint64_t bytes, bool windowed, uint64_t which)
+void ing_picker_init(struct ing_picker *p, uint64_t seed)
 {
-    size_t i = 0;
-    for (; i < n; i++)
-        if ((windowed ? has_window(&v[i], bytes) : admits(&v[i])) && which-- == 0)
-            break;
-    return i;
+    *p = (struct ing_picker){.favourite = SIZE_MAX};
+    pr_rng_init(&p->rng, seed);
 }
 
-/* The length of a queue is up to a second old. If any difference decided, one shard would get all mail of that second. */
-static bool far_apart(uint64_t a, uint64_t b)
+static void charge(struct ing_picker *p, size_t shard, uint64_t bytes)
 {
-    enum { MESSAGES = 2048, PART = 8 };
-    return PR_MAX(a, b) - PR_MIN(a, b) > MESSAGES + PR_MIN(a, b) / PART;
+    p->given[shard] += bytes + MESSAGE_BYTES;
+    p->most_given = PR_MAX(p->most_given, p->given[shard]);
 }
 
-/* Small mail stays together, because it shares writes. Mail that fills them anyway goes where less of it waits. */
-static bool better(const struct ing_shard_view *a, const struct ing_shard_view *b)
+bool ing_pick_again(struct ing_picker *p, const struct ing_shard_view *v, uint64_t bytes, pr_mono now)
 {
-    enum { WRITE_BYTES = 1 << 20 };
-    if (a->admission != b->admission)
-        return a->admission < b->admission;
-    if (!far_apart(a->queued, b->queued) && a->waiting / WRITE_BYTES != b->waiting / WRITE_BYTES)
-        return a->waiting < b->waiting;
-    if (a->queued != b->queued)
-        return a->queued < b->queued;
-    return a->waiting < b->waiting;
+    bool over = v->n_waiting == 0 || now.ms >= p->run_end.ms || p->run_bytes >= ING_RUN_BYTES;
+    if (over || v->n_waiting >= p->most || rank_of(v, bytes) > p->rank)
+        return false;
+    p->run_bytes += bytes;
+    charge(p, p->favourite, bytes);
+    return true;
 }
 
-size_t ing_pick_shard(const struct ing_shard_view *v, size_t n, uint64_t bytes, struct pr_rng *rng)
+/* The shards of the best rank, and how the messages that wait for them are spread over their leaders. */
+struct field {
+    unsigned rank;
+    uint32_t waiting[ING_NODES_MAX], share;
+};
+
+static void survey(const struct ing_shard_view *v, size_t n, uint64_t bytes, struct field *ret)
 {
-    uint64_t windowed = 0, open = 0;
+    bool leads[ING_NODES_MAX] = {false};
+    uint32_t nodes = 0, all = 0;
+    *ret = (struct field){.rank = RANK_NONE};
+    for (size_t i = 0; i < n; i++)
+        ret->rank = PR_MIN(ret->rank, rank_of(&v[i], bytes));
     for (size_t i = 0; i < n; i++) {
-        open += admits(&v[i]);
-        windowed += has_window(&v[i], bytes);
+        if (rank_of(&v[i], bytes) != ret->rank)
+            continue;
+        nodes += !leads[v[i].node];
+        leads[v[i].node] = true;
+        ret->waiting[v[i].node] += v[i].n_waiting;
+        all += v[i].n_waiting;
     }
-    uint64_t candidates = windowed > 0 ? windowed : open;
-    if (candidates == 0)
+    ret->share = nodes <= 1 ? UINT32_MAX : PR_MAX(all / nodes + 1, (uint32_t)ING_BATCH_MIN);
+}
+
+/* Some leader always has less than its share. */
+static size_t least_given(struct ing_picker *p, const struct ing_shard_view *v, size_t n, uint64_t bytes, const struct field *f)
+{
+    size_t best = SIZE_MAX, start = pr_rng_below(&p->rng, n);
+    for (size_t k = 0; k < n; k++) {
+        size_t i = start + k < n ? start + k : start + k - n;
+        if (p->given[i] + ARREARS_MAX < p->most_given)
+            p->given[i] = p->most_given - ARREARS_MAX;
+        if (rank_of(&v[i], bytes) == f->rank && f->waiting[v[i].node] < f->share && (best == SIZE_MAX || p->given[i] < p->given[best]))
+            best = i;
+    }
+    return best;
+}
+
+static bool clearly_shorter(uint64_t a, uint64_t b)
+{
+    enum { MESSAGES = 64, PART = 8 };
+    return a < b && b - a > MESSAGES + a / PART;
+}
+
+size_t ing_pick_shard(struct ing_picker *p, const struct ing_shard_view *v, size_t n, uint64_t bytes, pr_mono now)
+{
+    struct field f;
+    survey(v, n, bytes, &f);
+    p->favourite = SIZE_MAX;
+    if (f.rank == RANK_NONE)
         return SIZE_MAX;
-    uint64_t first = pr_rng_below(rng, candidates);
-    size_t a = nth(v, n, bytes, windowed > 0, first);
-    if (candidates == 1)
-        return a;
-    /* A different candidate; each has the same chance. */
-    uint64_t second = (first + 1 + pr_rng_below(rng, candidates - 1)) % candidates;
-    size_t b = nth(v, n, bytes, windowed > 0, second);
-    return better(&v[b], &v[a]) ? b : a;
+    size_t s = least_given(p, v, n, bytes, &f);
+    size_t rival = n == 1 ? s : (s + 1 + pr_rng_below(&p->rng, n - 1)) % n;
+    if (rank_of(&v[rival], bytes) <= (f.rank | RANK_FAR) && f.waiting[v[rival].node] < f.share && clearly_shorter(v[rival].queued, v[s].queued))
+        s = rival;
+    p->favourite = s;
+    p->rank = rank_of(&v[s], bytes);
+    p->most = f.share - f.waiting[v[s].node] + (p->rank == f.rank ? v[s].n_waiting : 0);
+    p->run_end = pr_mono_add(now, ING_RUN_MS);
+    p->run_bytes = bytes;
+    charge(p, s, bytes);
+    return s;
 }
 
 enum ing_intake ing_intake(const struct ing_shard_view *v, size_t n)
 {
     bool leader = false, refuses = false;
     for (size_t i = 0; i < n; i++) {
-        if (admits(&v[i]))
+        if (ing_shard_admits(&v[i]))
             return ING_INTAKE_OPEN;
-        leader |= v[i].leader;
-        refuses |= v[i].leader && v[i].admission < ING_ADMISSION_DISK_FULL;
+        leader |= v[i].leader && !v[i].closed;
+        refuses |= v[i].leader && !v[i].closed && v[i].admission < ING_ADMISSION_DISK_FULL;
     }
     if (!leader)
         return ING_INTAKE_NO_LEADER;

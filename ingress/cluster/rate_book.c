@@ -33,7 +33,7 @@ struct ing_rate_book {
     struct pr_map keys;
     struct pr_list used, asked, leased; /* keys */
     struct pr_list waiting, decided;    /* asks */
-    struct shard shards[ING_SHARDS_MAX];
+    struct shard shards[ING_HOMES_MAX];
     uint64_t with_news; /* one bit per shard */
     struct pr_buckets *own; /* counts kept here while no tally answers; NULL until needed */
     struct ing_rate_counts counts;
@@ -49,7 +49,7 @@ struct ing_rate_book *ing_rate_book_new(const struct ing_rate_ops *ops, void *da
     pr_list_init(&b->leased);
     pr_list_init(&b->waiting);
     pr_list_init(&b->decided);
-    for (size_t i = 0; i < ING_SHARDS_MAX; i++)
+    for (size_t i = 0; i < ING_HOMES_MAX; i++)
         pr_list_init(&b->shards[i].news);
     return b;
 }
@@ -114,7 +114,7 @@ static struct ing_rate_key *key_get(struct ing_rate_book *b, struct pr_slice nam
 
 static void key_news(struct ing_rate_book *b, struct ing_rate_key *k)
 {
-    if (k->shard >= ING_SHARDS_MAX || pr_list_linked(&k->news))
+    if (k->shard >= ING_HOMES_MAX || pr_list_linked(&k->news))
         return;
     pr_list_push_back(&b->shards[k->shard].news, &k->news);
     b->with_news |= UINT64_C(1) << k->shard;
@@ -258,7 +258,7 @@ static void need_begin(struct ing_rate_book *b, struct ing_rate_need *need, pr_m
         /* What this lane holds counts as used, and may be the only reason why this does not fit. */
         if (pr_list_empty(&k->waiters))
             ing_rate_key_return(k);
-        enum ing_rate_tally tally = k->shard >= ING_SHARDS_MAX ? ING_RATE_TALLY_OLD : b->ops->tally(b->data, k->shard, &term);
+        enum ing_rate_tally tally = k->shard >= ING_HOMES_MAX ? ING_RATE_TALLY_OLD : b->ops->tally(b->data, k->shard, &term);
         pr_list_push_back(&k->waiters, &need->link);
         k->probe = tally != ING_RATE_TALLY_OLD && b->shards[k->shard].silent;
         key_news(b, k);
@@ -355,7 +355,7 @@ static void take_answer(struct ing_rate_book *b, struct ing_rate_key *k, uint64_
 void ing_rate_answered(struct ing_rate_book *b, uint32_t shard, uint64_t term, pr_mono asked,
                        const struct ing_rate_answer *answers, size_t n, pr_mono now)
 {
-    if (shard >= ING_SHARDS_MAX)
+    if (shard >= ING_HOMES_MAX)
         return;
     b->shards[shard].silent = false;
     for (size_t i = 0; i < n; i++) {
@@ -394,7 +394,7 @@ static void flush_shard(struct ing_rate_book *b, uint32_t shard, pr_mono now)
 
 void ing_rate_flush(struct ing_rate_book *b, pr_mono now)
 {
-    for (uint32_t s = 0; s < ING_SHARDS_MAX && b->with_news >> s != 0; s++)
+    for (uint32_t s = 0; s < ING_HOMES_MAX && b->with_news >> s != 0; s++)
         if ((b->with_news >> s & 1) != 0)
             flush_shard(b, s, now);
 }
@@ -404,10 +404,10 @@ void ing_rate_flush(struct ing_rate_book *b, pr_mono now)
 /* A new leader keeps the counts: tell it what its predecessor told this lane. */
 static void greet_tallies(struct ing_rate_book *b, pr_mono now)
 {
-    bool fresh[ING_SHARDS_MAX] = {false}, any = false;
+    bool fresh[ING_HOMES_MAX] = {false}, any = false;
     struct pr_list *it, *tmp;
     uint64_t term;
-    for (uint32_t s = 0; s < ING_SHARDS_MAX; s++) {
+    for (uint32_t s = 0; s < ING_HOMES_MAX; s++) {
         if (b->ops->tally(b->data, s, &term) != ING_RATE_TALLY_OK || term == b->shards[s].term)
             continue;
         any = fresh[s] = true;
@@ -417,7 +417,7 @@ static void greet_tallies(struct ing_rate_book *b, pr_mono now)
         return;
     pr_list_foreach(it, tmp, &b->used) {
         struct ing_rate_key *k = pr_list_entry(it, struct ing_rate_key, used);
-        if (k->shard >= ING_SHARDS_MAX || !fresh[k->shard])
+        if (k->shard >= ING_HOMES_MAX || !fresh[k->shard])
             continue;
         pr_list_remove(&k->asked); /* no answer will come */
         if (!pr_list_empty(&k->waiters) || ing_rate_key_level(k, now) > 0)

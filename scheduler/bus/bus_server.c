@@ -267,8 +267,6 @@ bool sched_bus_server_alive(const struct bus_server *b, uint64_t max_age_ms)
     return pr_worker_alive(b->worker, max_age_ms);
 }
 
-bool sched_bus_server_has_old_lanes(const struct bus_server *b) { return b->old_lanes; }
-
 void sched_bus_server_stop(struct bus_server *b) { pr_worker_stop(b->worker); }
 
 void sched_bus_server_join(struct bus_server *b)

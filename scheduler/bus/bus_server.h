@@ -39,8 +39,6 @@ PR_MUST_USE int sched_bus_server_start(const struct bus_server_options *o, struc
 /* Always takes the post (frees it if the thread has ended). */
 void sched_bus_server_post(struct bus_server *b, struct bus_post *p);
 bool sched_bus_server_alive(const struct bus_server *b, uint64_t max_age_ms);
-/* An ingress or deliverer that knows only the homes is connected. Any thread. */
-bool sched_bus_server_has_old_lanes(const struct bus_server *b);
 void sched_bus_server_stop(struct bus_server *b);
 void sched_bus_server_join(struct bus_server *b);
 

@@ -44,7 +44,6 @@ struct bus_server {
     struct rate_set *rates;
     struct relay *relay; /* NULL while it has no sockets */
     struct bus_shards *shards;
-    _Atomic bool old_lanes; /* some are below WIRE_LEVEL_PLACEMENT */
     uint32_t next_lane_id;
     pr_mono next_hello, next_version_log;
     bool open; /* shards accept posts */

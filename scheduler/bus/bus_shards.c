@@ -5,12 +5,14 @@
 #include "common/wire/version.h"
 #include "scheduler/bus/bus_server_internal.h"
 
+_Static_assert((int)WIRE_SHARDS_MAX == (int)PR_BITS_MAX, "sets of shards");
+
 enum { ADMISSION_RELUCTANT = 2 };
 
 struct bus_shards {
     struct wire_shard_state of[WIRE_SHARDS_MAX], told[WIRE_SHARDS_MAX];
-    struct wire_shard_set led;
-    struct wire_key_owners key_owners; /* the newest that a replica has reported */
+    struct pr_bits led;
+    struct wire_layout layout; /* the newest that a replica has reported */
     bool only_old_deliverers;
     char zone[WIRE_ZONE_MAX + 1];
 };
@@ -37,11 +39,11 @@ bool sched_bus_shards_note(struct bus_server *b, const struct bus_post *state)
 {
     struct bus_shards *t = b->shards;
     const struct wire_shard_state *s = &state->state, was = t->of[s->shard];
-    bool keys_move = state->key_owners.since > t->key_owners.since;
-    if (keys_move)
-        t->key_owners = state->key_owners;
+    bool keys_move = state->layout.key_owners.since > t->layout.key_owners.since;
+    if (state->layout.revision > t->layout.revision)
+        t->layout = state->layout;
     t->of[s->shard] = *s;
-    (s->leader ? pr_wire_shards_add : pr_wire_shards_remove)(&t->led, s->shard);
+    (s->leader ? pr_bits_add : pr_bits_remove)(&t->led, s->shard);
     return keys_move || was.leader != s->leader || was.term != s->term || was.admission != s->admission ||
            was.closed != s->closed;
 }
@@ -50,13 +52,12 @@ static bool is_old(const struct lane *l) { return l->facts.level < WIRE_LEVEL_PL
 
 void sched_bus_shards_count_lanes(struct bus_server *b)
 {
-    size_t it = 0, old[WIRE_ROLE_NR] = {0}, deliverers = 0;
+    size_t it = 0, old = 0, deliverers = 0;
     for (const struct lane *l; (l = pr_map_next(&b->by_routing, &it, NULL)) != NULL;) {
-        old[l->facts.role] += is_old(l);
         deliverers += l->facts.role == WIRE_ROLE_DELIVERER;
+        old += l->facts.role == WIRE_ROLE_DELIVERER && is_old(l);
     }
-    b->old_lanes = old[WIRE_ROLE_INGRESS] + old[WIRE_ROLE_DELIVERER] > 0;
-    b->shards->only_old_deliverers = deliverers > 0 && old[WIRE_ROLE_DELIVERER] == deliverers;
+    b->shards->only_old_deliverers = deliverers > 0 && old == deliverers;
 }
 
 /* Until the shards accept posts, no lane is told that they lead. Otherwise messages for them would be lost, and the
@@ -64,20 +65,16 @@ void sched_bus_shards_count_lanes(struct bus_server *b)
 void sched_bus_shards_describe(struct bus_server *b, const struct lane *to, struct wire_hello_ok *h)
 {
     struct bus_shards *t = b->shards;
-    bool old = to == NULL || is_old(to);
     h->shards = t->told;
     h->n_shards = b->n_homes;
-    for (uint32_t s = 0; s < b->n_homes; s++) {
+    for (uint32_t s = 0; s < b->n_homes; s++)
         t->told[s] = b->open ? t->of[s] : (struct wire_shard_state){.shard = s};
-        if (old && t->told[s].closed)
-            t->told[s].admission = PR_MAX(t->told[s].admission, (uint8_t)ADMISSION_RELUCTANT);
-    }
-    if (old || !b->open)
+    if (to == NULL || is_old(to) || !b->open)
         return;
     h->zone = pr_slice_str(t->zone);
-    h->key_owners = t->key_owners;
+    h->layout = t->layout;
     h->further = t->told + b->n_homes;
-    for (uint32_t s = b->n_homes; (s = pr_wire_shards_next(&t->led, s)) < WIRE_SHARDS_MAX; s++) {
+    for (uint32_t s = b->n_homes; (s = pr_bits_next(&t->led, s)) < WIRE_SHARDS_MAX; s++) {
         struct wire_shard_state *x = &h->further[h->n_further++];
         *x = t->of[s];
         if (t->only_old_deliverers) /* nobody would send its mail, so it is the last choice */

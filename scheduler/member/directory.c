@@ -65,8 +65,7 @@ static bool note_leader(struct known_shard *s, uint64_t member, uint64_t term, p
 void sched_directory_hear(struct directory *d, uint64_t member, const struct wire_node_report *r, pr_mono now)
 {
     pthread_mutex_lock(&d->lock);
-    *entry_for(d, member) =
-        (struct known_node){member, now, {0, r->free_bytes, r->admission, r->nearly_full, r->old_lanes}};
+    *entry_for(d, member) = (struct known_node){member, now, {0, r->free_bytes, r->admission, r->nearly_full}};
     for (size_t i = 0; i < r->n; i++) {
         struct known_shard *s = &d->shards[r->led[i].shard];
         if (note_leader(s, member, r->led[i].term, now)) {

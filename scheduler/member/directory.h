@@ -30,7 +30,7 @@ struct directory_node {
     uint64_t silent_ms; /* since its last report; UINT64_MAX: there was none */
     uint64_t free_bytes;
     unsigned admission;
-    bool nearly_full, old_lanes;
+    bool nearly_full;
 };
 struct directory_node sched_directory_node(struct directory *d, uint64_t member, pr_mono now);
 

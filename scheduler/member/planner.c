@@ -1,6 +1,7 @@
 #include "scheduler/member/planner.h"
 
 #include "common/wire/version.h"
+#include "scheduler/member/key_moves.h"
 
 enum { FOUNDING_ROUNDS = 64 };
 
@@ -28,6 +29,7 @@ void sched_planner_step(struct plan *p, unsigned copies)
         sched_placement_begin(p);
     if (p->c.n_places == 0)
         return;
+    sched_key_moves_step(p);
     sched_placement_step(p);
 }
 

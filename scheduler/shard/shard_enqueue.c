@@ -11,6 +11,7 @@
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_elsewhere.h"
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/shard/shard_quarantine.h"
@@ -30,6 +31,7 @@ struct ack_list {
 struct shard_enqueue {
     SHARD_ARRAY(struct ack_list) lists;
     uint64_t bytes; /* acknowledged so far, for windows */
+    uint64_t told_revision; /* of the record */
 };
 
 static const enum wire_ack_status ack_of[FSM_STATUS_NR] = {
@@ -84,6 +86,15 @@ static void flush_acks(struct shard *s)
         pr_free(a->acks.items);
     }
     e->lists.n = 0;
+}
+
+/* An ingress that is turned away waits for the news. */
+static void tell_changes(struct shard *s)
+{
+    if (s->map == NULL || s->map->c.revision == s->enqueue->told_revision)
+        return;
+    s->enqueue->told_revision = s->map->c.revision;
+    sched_shard_tell_bus_state(s);
 }
 
 static void fini(struct shard *s)
@@ -269,7 +280,9 @@ void sched_shard_on_enqueue(struct shard *s, const struct peer *from, const stru
         }
         it->tenant = sched_shard_flow_tenant(s, it->tenant, it->campaign);
         enum wire_ack_status no = refusal(s, it);
-        if (no != WIRE_ACK_OK)
+        if (s->leading && !sched_shard_takes(s, from, it))
+            sched_shard_turn_away(s, &asker, it);
+        else if (no != WIRE_ACK_OK)
             sched_shard_acknowledge(s, &asker, no, 0);
         else if (it->heard.len > 0)
             sched_shard_take_heard(s, &asker, it->heard);
@@ -307,6 +320,8 @@ void sched_shard_on_part(struct shard *s, const struct peer *from, const struct 
     struct part_wait w = {.peer = *from, .token = m->token, .body_id = m->body_id, .seq = m->seq};
     struct wire_enqueue_item probe = {.class_ = MAIL_CLASS_NORMAL};
     enum wire_ack_status no = refusal(s, &probe);
+    if (no != WIRE_ACK_NOT_LEADER && !sched_shard_takes_part(s, from, m))
+        no = WIRE_ACK_ELSEWHERE;
     if (no != WIRE_ACK_OK) {
         answer_part(s, &w, no);
         return;
@@ -326,4 +341,4 @@ void sched_shard_on_part(struct shard *s, const struct peer *from, const struct 
         sched_shard_batch_twin(s, large);
 }
 
-const struct shard_part sched_shard_enqueue_part = {SHARD_STATE(enqueue), .fini = fini, .flush = flush_acks};
+const struct shard_part sched_shard_enqueue_part = {SHARD_STATE(enqueue), .fini = fini, .flush = flush_acks, .turn = tell_changes};

@@ -1,5 +1,7 @@
 #include "scheduler/shard/shard_internal.h"
 
+#include "scheduler/shard/shard_life.h"
+
 void sched_shard_fatal(struct shard *s, const char *text)
 {
     if (s->failed)
@@ -23,6 +25,18 @@ struct bus_post *sched_shard_out(struct shard *s)
     return s->out;
 }
 
+static struct wire_layout layout_of(const struct wire_cluster *c)
+{
+    struct wire_layout l = {.revision = c->revision, .end = pr_wire_shards_end(c), .key_owners = c->key_owners};
+    for (uint32_t i = 0; i < c->n_places; i++) {
+        if (c->places[i].sealed)
+            pr_bits_add(&l.sealed, i);
+        if (c->places[i].life == WIRE_SHARD_RETIRED)
+            pr_bits_add(&l.retired, i);
+    }
+    return l;
+}
+
 void sched_shard_tell_bus_state(struct shard *s)
 {
     struct bus_post *p = sched_bus_post_new(BUS_POST_STATE);
@@ -33,9 +47,10 @@ void sched_shard_tell_bus_state(struct shard *s)
         .admission = (uint8_t)atomic_load_explicit(&s->admission, memory_order_relaxed),
         .queued = pr_fsm_counters(s->fsm)->messages,
         .window_bytes = s->shares.window_bytes,
+        .closed = !sched_shard_is_open(s),
     };
-    if (s->map != NULL)
-        p->key_owners = s->map->c.key_owners;
+    if (s->map != NULL && s->map->c.n_places > 0)
+        p->layout = layout_of(&s->map->c);
     s->o.to_bus(s->o.data, p);
 }
 

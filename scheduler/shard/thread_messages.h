@@ -108,7 +108,7 @@ struct bus_post {
     enum bus_post_kind kind;
     struct pr_list out;            /* SEND: struct bus_out */
     struct wire_shard_state state; /* STATE */
-    struct wire_key_owners key_owners; /* STATE: by that shard's copy of the record */
+    struct wire_layout layout;     /* STATE: by that shard's copy of the record */
     struct pr_config *config;      /* CONFIG: a reference */
     char *destination;             /* FLUSH: NULL for all; owned */
     /* LEAD: this node leads the shard from now on, so its gate starts. MEMBER: the record of a lane is committed, so

@@ -2,14 +2,15 @@
  * (ingress/cluster/handover.h). What is sent and not expected, and what is expected and not sent, fails.
  *
  *   UP NODE | DOWN NODE [restarted]
- *   SAY NODE SHARD leads TERM [queued=N] [window=N] [admission=N]     what a node says of a shard
+ *   SAY NODE SHARD leads TERM [queued=N] [window=N] [admission=N] [closed=1]     what a node says of a shard
  *   SAY NODE SHARD follows
- *   NEW NAME [bytes=N] [rooted=SHARD]     a message is handed to the book
+ *   KEYS OWNER FORMER                     the route of all keys from now on
+ *   NEW NAME [bytes=N] [rooted=SHARD] [keyed=1]     a message is handed to the book
  *   DROP NAME                             its owner does not wait any more
  *   FLUSH                                 all that may go is sent; followed by one line for each, in order:
- *   -> NAME SHARD@NODE
+ *   -> NAME SHARD@NODE [asks | vouched]
  *   UNSENT SHARD N                        the last N were not sent after all
- *   ANSWER NAME SHARD@NODE ok|not_leader|busy|full|unknown|invalid|taken = wait|stored|unavailable|full|invalid|taken|unknown
+ *   ANSWER NAME SHARD@NODE ok|not_leader|busy|full|unknown|invalid|taken|elsewhere = wait|stored|unavailable|full|invalid|taken|unknown
  *   IS NAME away|homeless|queued|sent [SHARD] [maybe]
  *   INTAKE open|no_leader|refused|full | WRITABLE N | LEADER SHARD NODE|none
  *   T+MS                                  time passes, in steps of 100 ms with a tick each */
@@ -27,6 +28,7 @@ enum { ITEMS = 64, WORDS = 8, TICK_MS = 100 };
 struct message {
     struct ing_item item; /* first */
     char name[16];
+    const struct ing_key_route *keys;
 };
 
 struct run {
@@ -34,6 +36,7 @@ struct run {
     unsigned line;
     struct ing_book book;
     pr_mono now;
+    struct ing_key_route keys;
     struct message messages[ITEMS];
     size_t n;
     struct pr_buf said; /* lines of the last flush, not expected yet */
@@ -104,9 +107,12 @@ static void on_say(struct run *r, const struct pr_slice *w, size_t n)
         word.queued = option(r, w, n, "queued", 0);
         word.window = option(r, w, n, "window", 1000000);
         word.admission = (unsigned)option(r, w, n, "admission", 0);
+        word.closed = option(r, w, n, "closed", 0) != 0;
     }
     ing_book_say(&r->book, node_of(r, w[1]), &word, 1);
 }
+
+static struct ing_key_route key_route(const struct ing_item *it) { return *((const struct message *)it)->keys; }
 
 static void on_new(struct run *r, const struct pr_slice *w, size_t n)
 {
@@ -116,6 +122,8 @@ static void on_new(struct run *r, const struct pr_slice *w, size_t n)
     ing_item_init(&m->item);
     (void)snprintf(m->name, sizeof m->name, "%.*s", PR_SLICE_ARG(w[1]));
     m->item.bytes = option(r, w, n, "bytes", 1);
+    m->item.keyed = option(r, w, n, "keyed", 0) != 0;
+    m->keys = &r->keys;
     uint64_t shard = option(r, w, n, "rooted", UINT64_MAX);
     if (shard != UINT64_MAX) {
         m->item.rooted = true;
@@ -130,7 +138,8 @@ static void on_flush(struct run *r)
     for (uint32_t s = 0; s < r->book.shards.n; s++)
         while ((it = ing_book_head(&r->book, s)) != NULL) {
             ing_book_sent(&r->book, it, r->now);
-            pr_buf_printf(&r->said, "-> %s %u@%u\n", ((struct message *)it)->name, it->shard, it->node);
+            pr_buf_printf(&r->said, "-> %s %u@%u", ((struct message *)it)->name, it->shard, it->node);
+            pr_buf_printf(&r->said, "%s\n", it->asking ? " asks" : ing_book_vouches(&r->book, it) ? " vouched" : "");
         }
 }
 
@@ -144,7 +153,7 @@ static void on_expected(struct run *r, struct pr_slice line)
 
 static void on_answer(struct run *r, const struct pr_slice *w)
 {
-    static const char *const answers[] = {"ok", "not_leader", "busy", "full", "unknown", "invalid", "taken", NULL};
+    static const char *const answers[] = {"ok", "not_leader", "busy", "full", "unknown", "invalid", "taken", "elsewhere", NULL};
     static const char *const verdicts[] = {"wait", "stored", "unavailable", "full", "invalid", "taken", "unknown", NULL};
     struct pr_slice node, shard = pr_slice_cut(w[2], '@', &node);
     enum ing_fate v = ing_book_answer(&r->book, &message_of(r, w[1])->item, node_of(r, node),
@@ -192,6 +201,8 @@ static void on_event(struct run *r, struct pr_slice line)
         ing_book_down(&r->book, node_of(r, w[1]), n > 2);
     else if (pr_slice_eq_str(w[0], "SAY"))
         on_say(r, w, n);
+    else if (pr_slice_eq_str(w[0], "KEYS"))
+        r->keys = (struct ing_key_route){(uint32_t)number(r, w[1]), (uint32_t)number(r, w[2])};
     else if (pr_slice_eq_str(w[0], "NEW"))
         on_new(r, w, n);
     else if (pr_slice_eq_str(w[0], "DROP"))
@@ -229,6 +240,7 @@ int main(int argc, char **argv)
     r->path = argv[1];
     r->now = (pr_mono){1000000};
     ing_book_init(&r->book, 1);
+    r->book.key_route = key_route;
     while (fgets(text, sizeof text, f) != NULL) {
         struct pr_slice line = pr_slice_trim(pr_slice_str(text));
         if (line.len > 0 && line.ptr[line.len - 1] == '\n')

@@ -108,7 +108,7 @@ change "the log is dropped before its bodies are in the store" scheduler/storage
 change "a content is freed while the bus still sends it" common/net/bus/bus.c 'unref_payload, pr_shared_ref(payload))' \
     'unref_payload, payload)' unit_net_test_bus
 change "any body of the same length is a twin" scheduler/storage/store/stage.c 's->entry + s->twins[i].at == body.ptr && ' '' unit_store_test_stage
-change "the shorter queue gets all large mail" ingress/cluster/pick.c '!far_apart(a->queued, b->queued) &&' 'far_apart(0, 0) &&' unit_ingress_test_pick
+change "the shorter queue gets all large mail" ingress/cluster/pick.c 'b - a > MESSAGES + a / PART' 'MESSAGES + PART > 0' unit_ingress_test_pick
 change "tokens are not looked up" scheduler/storage/queue/fsm_enqueue.c 'token ? pr_dedup_find(&f->dedup, &e->token) : NULL' 'NULL'
 change "jobs leave before their ISSUE is committed" scheduler/shard/shard_jobs.c \
     '        pr_unreachable();' \

@@ -8,8 +8,9 @@
 
 struct dlv_links {
     struct pr_links nodes;
-    uint64_t owed;                   /* one bit per shard whose leader is due an inventory */
-    uint32_t n_shards;               /* 0: not known yet */
+    struct pr_bits owed;             /* shards whose leader is due an inventory */
+    struct pr_bits further;          /* those beyond the homes that have had a leader, until they retire */
+    uint32_t n_homes;                /* 0: not known yet */
     unsigned n_registered, n_listed; /* atomic */
 };
 

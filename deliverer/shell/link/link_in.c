@@ -8,21 +8,47 @@
 #include "deliverer/shell/link/link.h"
 #include "deliverer/shell/message/body.h"
 
+static void hear(struct dlv_worker *w, const struct pr_link *l, const struct wire_shard_state *s, pr_mono now)
+{
+    bool first = dlv_lane_hears(w->lane, l->node, s->shard, s->term, s->leader, now);
+    if (s->shard < w->links->n_homes && dlv_lane_leader(w->lane, s->shard) == l->node)
+        dlv_lane_gate_epoch(w->lane, s->shard, s->term, now);
+    if (!first)
+        return;
+    pr_bits_add(&w->links->owed, s->shard);
+    dlv_fetch_again(w, s->shard, now);
+}
+
+/* A retired shard has no mail left, and nobody who would acknowledge a result. */
+static void drop_results(struct dlv_worker *w, uint32_t shard)
+{
+    for (struct dlv_job *job = dlv_lane_shard_next(w->lane, shard, NULL), *next; job != NULL; job = next) {
+        struct wire_attempt_ref ref = {job->ref.msg_id, job->ref.group, job->ref.attempt_id};
+        next = dlv_lane_shard_next(w->lane, shard, job);
+        dlv_jobs_acknowledged(w, &(struct wire_refs){.shard = shard, .items = &ref, .n = 1});
+    }
+}
+
 void dlv_link_on_shards(void *data, struct pr_link *l, const struct wire_hello_ok *h)
 {
     struct dlv_worker *w = data;
+    struct pr_bits unlisted = w->links->further;
     pr_mono now = pr_clock_now().mono;
-    w->links->n_shards = (uint32_t)h->n_shards;
+    if (h->n_shards > 0) /* a node that is starting knows none */
+        w->links->n_homes = (uint32_t)h->n_shards;
     dlv_lane_gates(w->lane, (uint32_t)h->n_shards, pr_wire_gate_shard);
-    for (size_t i = 0; i < h->n_shards; i++) {
-        const struct wire_shard_state *s = &h->shards[i];
-        bool first = dlv_lane_hears(w->lane, l->node, s->shard, s->term, s->leader, now);
-        if (dlv_lane_leader(w->lane, s->shard) == l->node)
-            dlv_lane_gate_epoch(w->lane, s->shard, s->term, now);
-        if (!first)
-            continue;
-        w->links->owed |= 1ULL << s->shard;
-        dlv_fetch_again(w, s->shard, now);
+    for (size_t i = 0; i < h->n_shards; i++)
+        hear(w, l, &h->shards[i], now);
+    for (size_t i = 0; i < h->n_further; i++) {
+        hear(w, l, &h->further[i], now);
+        pr_bits_add(&w->links->further, h->further[i].shard);
+        pr_bits_remove(&unlisted, h->further[i].shard);
+    }
+    PR_BITS_EACH(shard, &unlisted)
+        hear(w, l, &(struct wire_shard_state){.shard = shard}, now);
+    PR_BITS_EACH(shard, &h->layout.retired) {
+        drop_results(w, shard);
+        pr_bits_remove(&w->links->further, shard);
     }
 }
 
@@ -30,7 +56,7 @@ void dlv_link_on_shards(void *data, struct pr_link *l, const struct wire_hello_o
 void dlv_link_on_bulk(void *data, struct pr_link *l)
 {
     struct dlv_worker *w = data;
-    for (uint32_t s = 0; l->bulk_up && s < w->links->n_shards; s++)
+    for (uint32_t s = 0; l->bulk_up && s < WIRE_SHARDS_MAX; s++)
         if (dlv_lane_leader(w->lane, s) == l->node)
             dlv_fetch_again(w, s, pr_clock_now().mono);
 }

@@ -129,10 +129,10 @@ static void send_inventory(struct dlv_worker *w, struct pr_link *l, uint32_t sha
 
 static void flush_inventories(struct dlv_worker *w)
 {
-    for (uint32_t shard = 0; w->links->owed != 0; shard++) {
-        if ((w->links->owed & 1) != 0 && dlv_link_leader(w, shard) != NULL)
+    PR_BITS_EACH(shard, &w->links->owed) {
+        if (dlv_link_leader(w, shard) != NULL)
             send_inventory(w, dlv_link_leader(w, shard), shard);
-        w->links->owed >>= 1;
+        pr_bits_remove(&w->links->owed, shard);
     }
 }
 
@@ -184,7 +184,7 @@ static void ask_gate(struct dlv_worker *w, uint32_t shard, pr_mono now)
 
 static void flush_gates(struct dlv_worker *w, pr_mono now)
 {
-    for (uint32_t shard = 0; shard < WIRE_SHARDS_MAX; shard++)
+    for (uint32_t shard = 0; shard < w->links->n_homes; shard++)
         if (dlv_lane_gate_due(w->lane, shard, now))
             ask_gate(w, shard, now);
 }

@@ -19,7 +19,7 @@ struct dlv_notes {
     pr_mono next_complaint;
 };
 
-static uint32_t count_shards(void *data) { return ((struct dlv_worker *)data)->links->n_shards; }
+static uint32_t count_shards(void *data) { return ((struct dlv_worker *)data)->links->n_homes; }
 
 static struct pr_link *leader(void *data, uint32_t shard, uint64_t *ret_term)
 {

@@ -31,9 +31,14 @@ static void fill_item(struct upload *u, struct pr_arena *arena, struct wire_enqu
         *it = (struct wire_enqueue_item){.token = u->token, .class_ = MAIL_CLASS_TRANSACTIONAL, .heard = pr_buf_slice(&u->meta.bytes)};
         return;
     }
+    if (u->item.asking) {
+        *it = (struct wire_enqueue_item){.token = u->token, .request = u->request, .only_asks = true};
+        return;
+    }
     *it = (struct wire_enqueue_item){
         .token = u->token,
         .request = u->request,
+        .owners_since = ing_book_vouches(&u->spool->book, &u->item) ? u->spool->layout.key_owners.since : 0,
         .tenant = pr_slice(meta + u->meta.tenant_at, u->meta.tenant_len),
         .pool = pr_slice(meta + u->meta.pool_at, u->meta.pool_len),
         .campaign = pr_slice(meta + u->meta.campaign_at, u->meta.campaign_len),
@@ -73,7 +78,7 @@ static size_t gather(struct ing_book *b, uint32_t shard, struct pr_arena *arena,
         fill_item(u, arena, &items[n++]);
         bytes += size;
         ing_book_sent(b, it, now);
-        if (u->large != NULL) {
+        if (u->large != NULL && !it->asking) {
             *ret_large = u;
             break;
         }
@@ -122,7 +127,7 @@ static const enum ing_answer answers[WIRE_ACK_NR] = {
     [WIRE_ACK_OK] = ING_ANSWER_OK,           [WIRE_ACK_NOT_LEADER] = ING_ANSWER_NOT_LEADER,
     [WIRE_ACK_BUSY] = ING_ANSWER_BUSY,       [WIRE_ACK_FULL] = ING_ANSWER_FULL,
     [WIRE_ACK_UNKNOWN] = ING_ANSWER_UNKNOWN, [WIRE_ACK_INVALID] = ING_ANSWER_INVALID,
-    [WIRE_ACK_TAKEN] = ING_ANSWER_TAKEN,     [WIRE_ACK_ELSEWHERE] = ING_ANSWER_BUSY,
+    [WIRE_ACK_TAKEN] = ING_ANSWER_TAKEN,     [WIRE_ACK_ELSEWHERE] = ING_ANSWER_ELSEWHERE,
 };
 
 static void finish(struct upload *u, enum ing_fate verdict, uint64_t msg_id)

@@ -11,6 +11,8 @@ static void on_up(void *data, struct pr_link *l, const struct wire_hello_ok *h, 
     struct spool *sp = data;
     if (restarted)
         ing_book_down(&sp->book, l->node, true);
+    if (restarted) /* the cluster may have been restored; otherwise the next report brings it back */
+        sp->layout = (struct wire_layout){0};
     sp->faults_told[l->node] = (pr_mono){0};
     pr_info(sp->o.log, "link_up", PR_U("lane", sp->o.lane), PR_S("node", l->name), PR_SL("node_id", h->node_id),
             PR_U("shards", h->n_shards));
@@ -27,21 +29,38 @@ static void on_down(void *data, struct pr_link *l, enum pr_link_loss why, bool w
     ing_spool_news(sp);
 }
 
+static void hear(struct spool *sp, const struct pr_link *l, const struct wire_shard_state *s, bool far)
+{
+    const struct ing_word word = {.shard = s->shard,
+                                  .term = s->term,
+                                  .leads = s->leader,
+                                  .admission = s->admission,
+                                  .queued = s->queued,
+                                  .window = s->window_bytes,
+                                  .closed = s->closed,
+                                  .far = far};
+    ing_book_say(&sp->book, l->node, &word, 1);
+}
+
 static void on_shards(void *data, struct pr_link *l, const struct wire_hello_ok *h)
 {
     struct spool *sp = data;
-    struct ing_word words[ING_SHARDS_MAX];
-    size_t n = PR_MIN(h->n_shards, PR_ARRAY_LEN(words));
-    for (size_t i = 0; i < n; i++) {
-        const struct wire_shard_state *s = &h->shards[i];
-        words[i] = (struct ing_word){.shard = s->shard,
-                                     .term = s->term,
-                                     .leads = s->leader,
-                                     .admission = s->admission,
-                                     .queued = s->queued,
-                                     .window = s->window_bytes};
+    struct pr_bits listed = {0};
+    bool far = sp->config != NULL && sp->config->cluster.zone != NULL && !pr_slice_eq_str(h->zone, sp->config->cluster.zone);
+    if (h->n_shards > 0) /* a node that is starting knows none */
+        sp->n_homes = (uint32_t)h->n_shards;
+    if (h->layout.revision > sp->layout.revision)
+        sp->layout = h->layout;
+    sp->book.shards.n = PR_MAX(sp->book.shards.n, (size_t)h->layout.end);
+    for (size_t i = 0; i < h->n_shards; i++)
+        hear(sp, l, &h->shards[i], far);
+    for (size_t i = 0; i < h->n_further; i++) {
+        hear(sp, l, &h->further[i], far);
+        pr_bits_add(&listed, h->further[i].shard);
     }
-    ing_book_say(&sp->book, l->node, words, n);
+    for (uint32_t s = sp->n_homes; s < sp->book.shards.n; s++)
+        if (sp->book.shards.leader[s] == l->node && !pr_bits_has(&listed, s))
+            hear(sp, l, &(struct wire_shard_state){.shard = s}, far);
     ing_spool_news(sp);
 }
 

@@ -47,6 +47,8 @@ static void send_parts(struct upload *u)
     pr_mono now = pr_clock_now().mono;
     if (u->parts.trouble)
         return;
+    if (u->item.keyed && u->parts.body_id == 0 && in_flight(u) == 0)
+        u->item.shard = ing_spool_key_route(&u->item).owner;
     if (u->item.shard == ING_NO_SHARD)
         u->item.shard = ing_book_pick(&sp->book, PR_MAX(u->pipeline.context.size_hint, (uint64_t)WIRE_CHUNK_MAX), now);
     struct pr_link *leader = u->item.shard == ING_NO_SHARD ? NULL : ing_spool_leader(sp, u->item.shard);
@@ -138,6 +140,8 @@ void ing_parts_on_ack(struct spool *sp, const struct pr_link *from, const struct
         return; /* from a leader that was replaced */
     if (ack->status == WIRE_ACK_NOT_LEADER || ack->status == WIRE_ACK_UNKNOWN)
         ing_shards_refused(&sp->book.shards, from->node, ack->shard);
+    if (ack->status == WIRE_ACK_ELSEWHERE)
+        ing_shards_closed(&sp->book.shards, ack->shard);
     u->parts.last_sign = pr_clock_now().mono;
     while (i < u->parts.n && u->parts.list[i].seq != ack->seq)
         i++;

@@ -3,10 +3,12 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/sys/clock.h"
+#include "common/wire/key_owners.h"
 #include "common/wire/version.h"
 #include "ingress/shell/spool/spool_internal.h"
 
 _Static_assert((int)PR_LINKS_MAX <= (int)ING_NODES_MAX, "the book knows a node by the index of its link");
+_Static_assert((int)WIRE_SHARDS_MAX == (int)ING_SHARDS_MAX && (int)WIRE_HOMES_MAX == (int)ING_HOMES_MAX, "and all shards");
 
 /* ---- intake ---- */
 
@@ -17,7 +19,9 @@ enum ing_intake ing_spool_intake(const struct spool *sp)
 
 size_t ing_spool_writable(const struct spool *sp, size_t *ret_shards)
 {
-    *ret_shards = sp->book.shards.n;
+    *ret_shards = 0;
+    for (uint32_t s = 0; s < sp->book.shards.n; s++)
+        *ret_shards += !sp->book.shards.views[s].closed && !pr_bits_has(&sp->layout.sealed, s);
     return ing_shards_writable(&sp->book.shards);
 }
 
@@ -36,6 +40,13 @@ struct pr_link *ing_spool_leader(struct spool *sp, uint32_t shard)
     return node == ING_NO_NODE ? NULL : &sp->links.links[node];
 }
 
+struct ing_key_route ing_spool_key_route(const struct ing_item *it)
+{
+    const struct upload *u = pr_container_of(it, const struct upload, item);
+    struct wire_key_route r = pr_wire_key_route(&u->spool->layout.key_owners, u->spool->n_homes, &u->token);
+    return (struct ing_key_route){r.owner, r.former};
+}
+
 void ing_spool_news(struct spool *sp)
 {
     pr_mono now = pr_clock_now().mono;
@@ -49,8 +60,7 @@ void ing_spool_news(struct spool *sp)
 
 uint32_t ing_spool_rate_shard(const struct spool *sp, struct pr_slice name)
 {
-    size_t n = sp->book.shards.n;
-    return n == 0 ? UINT32_MAX : pr_wire_gate_shard(name, (uint32_t)n);
+    return sp->n_homes == 0 ? UINT32_MAX : pr_wire_gate_shard(name, sp->n_homes);
 }
 
 enum ing_rate_tally ing_spool_rate_tally(struct spool *sp, uint32_t shard, uint64_t *ret_term)
@@ -58,7 +68,7 @@ enum ing_rate_tally ing_spool_rate_tally(struct spool *sp, uint32_t shard, uint6
     const struct pr_link *l = ing_spool_leader(sp, shard);
     if (l == NULL)
         return ING_RATE_TALLY_NONE;
-    *ret_term = sp->book.shards.claims[shard][l->node].term;
+    *ret_term = sp->book.shards.term[shard];
     return l->counts_rates ? ING_RATE_TALLY_OK : ING_RATE_TALLY_OLD;
 }
 
@@ -72,14 +82,14 @@ void ing_spool_rate_send(struct spool *sp, const struct wire_rate_req *req)
 
 /* ---- notes ---- */
 
-static uint32_t count_shards(void *data) { return (uint32_t)((struct spool *)data)->book.shards.n; }
+static uint32_t count_shards(void *data) { return ((struct spool *)data)->n_homes; }
 
 static struct pr_link *notes_leader(void *data, uint32_t shard, uint64_t *ret_term)
 {
     struct spool *sp = data;
     struct pr_link *l = ing_spool_leader(sp, shard);
     if (l != NULL)
-        *ret_term = sp->book.shards.claims[shard][l->node].term;
+        *ret_term = sp->book.shards.term[shard];
     return l;
 }
 
@@ -210,6 +220,7 @@ int ing_spool_new(uv_loop_t *loop, const struct spool_options *o, struct spool *
     sp->intake = ING_INTAKE_NO_LEADER;
     pr_map_init(&sp->uploads, pr_random_seed());
     ing_book_init(&sp->book, pr_random_seed());
+    sp->book.key_route = ing_spool_key_route;
     pr_list_init(&sp->with_parts);
     pr_list_init(&sp->later);
     sp->links = (struct pr_links){.role = &ing_spool_role, .ctx = o->ctx, .loop = loop, .log = o->log, .metrics = o->metrics,

@@ -70,7 +70,7 @@ void ing_spool_set_config(struct spool *sp, const struct pr_config *config);
 void ing_spool_close(struct spool *sp, void (*on_closed)(void *data), void *data);
 
 enum ing_intake ing_spool_intake(const struct spool *sp);
-/* Number of shards that take mail now; *ret_shards: of those known. */
+/* Number of shards that take mail now; *ret_shards: of those that are not closed. */
 size_t ing_spool_writable(const struct spool *sp, size_t *ret_shards);
 /* Number of hand-overs without an answer, including those that wait for a leader. */
 size_t ing_spool_pending(const struct spool *sp);

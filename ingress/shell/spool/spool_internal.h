@@ -97,7 +97,7 @@ struct upload {
     struct wire_token token;
     char token_text[2 * sizeof(struct wire_token)];
     struct ing_item item; /* with parts, the first part sets its shard before it is in the book */
-    bool bound; /* its token requires this shard */
+    bool bound; /* only this shard can take it */
     uint64_t request; /* see ing_upload_bind */
     const char *filter; /* see ing_upload_filter */
     struct upload_pipeline pipeline;
@@ -119,6 +119,8 @@ struct spool {
     bool closing;
     enum ing_intake intake;
     struct ing_book book;
+    uint32_t n_homes;          /* the divisor for names; 0: not known yet */
+    struct wire_layout layout; /* the newest that a node has told */
     uint64_t resent; /* already added to the metrics */
     struct pr_note_counts notes_told; /* likewise */
     struct pr_map uploads; /* pending table: first half of the token -> struct upload */
@@ -135,6 +137,7 @@ struct spool {
 struct upload *ing_spool_find(struct spool *sp, const struct wire_token *token);
 /* The link to the leader of a shard, or NULL. */
 struct pr_link *ing_spool_leader(struct spool *sp, uint32_t shard);
+struct ing_key_route ing_spool_key_route(const struct ing_item *it);
 /* Call this after news from nodes: updates intake, parts and hand-overs. */
 void ing_spool_news(struct spool *sp);
 

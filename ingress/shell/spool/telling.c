@@ -1,6 +1,7 @@
 #include "ingress/shell/spool/telling.h"
 
 #include "common/base/alloc.h"
+#include "common/wire/cluster.h"
 #include "common/wire/version.h"
 #include "ingress/shell/spool/spool_internal.h"
 
@@ -43,11 +44,18 @@ static void on_committed(void *owner, enum ing_spool_status status, struct pr_sl
 bool ing_telling_add(struct telling *t, uint32_t shard, const struct mail_heard *h)
 {
     static const struct spool_owner ops = {.committed = on_committed};
+    struct mail_heard for_heir = *h;
     if (shard >= t->spool->book.shards.n)
         return false;
     struct telling_part *p = pr_new(struct telling_part);
     p->of = t;
     p->shard = shard;
+    if (pr_bits_has(&t->spool->layout.sealed, shard)) {
+        for_heir.former_shard = (uint8_t)shard;
+        for_heir.look_up = false;
+        h = &for_heir;
+        shard = pr_wire_heir(shard, t->spool->n_homes);
+    }
     pr_list_init(&p->link);
     pr_list_push_back(&t->parts, &p->link);
     p->upload = ing_upload_open(t->spool, p, 0);
@@ -59,7 +67,7 @@ bool ing_telling_add(struct telling *t, uint32_t shard, const struct mail_heard 
 /* For schedulers of earlier versions, where each shard has a list. */
 static bool add_to_all(struct telling *t, uint32_t shard, const struct mail_heard *h)
 {
-    uint32_t n = (uint32_t)t->spool->book.shards.n;
+    uint32_t n = t->spool->n_homes;
     for (uint32_t i = 0; i < n; i++) {
         struct mail_heard one = *h;
         one.quiet = h->quiet || i != shard % n;

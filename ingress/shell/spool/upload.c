@@ -67,15 +67,13 @@ bool ing_upload_bind(struct upload *u, const struct wire_token *token, uint64_t 
     u->request = request;
     write_token(u);
     (void)pr_map_put(&sp->uploads, key_of(&u->token), u);
-    u->bound = sp->book.shards.n > 0;
-    if (u->bound)
-        u->item.shard = (uint32_t)(pr_hash_u64(key_of(token)) % sp->book.shards.n);
+    u->item.keyed = sp->n_homes > 0;
     return true;
 }
 
 void ing_upload_place(struct upload *u, struct pr_slice key)
 {
-    u->bound = u->spool->book.shards.n > 0;
+    u->bound = u->spool->n_homes > 0;
     if (u->bound)
         u->item.shard = ing_spool_rate_shard(u->spool, key);
 }

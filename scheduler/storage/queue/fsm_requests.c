@@ -42,6 +42,19 @@ int pr_fsm_request_find(struct fsm *f, const struct cmd_token *token, struct ded
     return ret->ms + FSM_DEDUP_MS < f->counters.dedup_ms ? PR_ENOTFOUND : 0;
 }
 
+int pr_fsm_token(struct fsm *f, const struct cmd_token *token, uint64_t *ret_msg_id, uint64_t *ret_request)
+{
+    struct dedup_entry stored;
+    const struct dedup_entry *first = pr_dedup_find(&f->dedup, token);
+    if (first == NULL) {
+        PR_TRY(pr_fsm_request_find(f, token, &stored));
+        first = &stored;
+    }
+    *ret_msg_id = first->msg_id;
+    *ret_request = first->request;
+    return 0;
+}
+
 int pr_fsm_requests_expire(struct fsm *f, uint64_t before_ms)
 {
     if (period_now(f) == before_ms / FSM_DEDUP_MS)

@@ -13,12 +13,20 @@ enum { WINDOW = 1000, ROUNDS = 4000 };
 
 static const struct ing_shard_view good = {.leader = true, .window_left = WINDOW};
 
+static size_t pick(struct ing_picker *p, const struct ing_shard_view *v, size_t n, uint64_t bytes, uint64_t ms)
+{
+    pr_mono now = {1000 + ms};
+    if (p->favourite != SIZE_MAX && ing_pick_again(p, &v[p->favourite], bytes, now))
+        return p->favourite;
+    return ing_pick_shard(p, v, n, bytes, now);
+}
+
 static void count(const struct ing_shard_view *v, size_t n, uint64_t bytes, unsigned *ret_counts)
 {
-    struct pr_rng rng;
-    pr_rng_init(&rng, 42);
+    struct ing_picker p;
+    ing_picker_init(&p, 42);
     for (unsigned i = 0; i < ROUNDS; i++) {
-        size_t s = ing_pick_shard(v, n, bytes, &rng);
+        size_t s = pick(&p, v, n, bytes, (uint64_t)i * ING_RUN_MS);
         assert_true(s < n);
         ret_counts[s]++;
     }
@@ -34,18 +42,16 @@ static void equal_ones_share(void **state)
         assert_in_range(n[i], ROUNDS / 4 - 200, ROUNDS / 4 + 200);
 }
 
-/* Two choices: the most loaded of n is never taken, the least loaded with probability 2/n. */
-static void less_loaded_of_two(void **state)
+static void short_queue_fills_up(void **state)
 {
     (void)state;
     struct ing_shard_view v[4] = {good, good, good, good};
     unsigned n[4] = {0};
-    for (unsigned i = 0; i < 4; i++)
-        v[i].queued = i * 100;
+    for (unsigned i = 1; i < 4; i++)
+        v[i].queued = 1000 + i;
     count(v, 4, 10, n);
-    assert_in_range(n[0], ROUNDS / 2 - 200, ROUNDS / 2 + 200);
-    assert_int_equal(n[3], 0);
-    assert_true(n[1] > n[2]);
+    assert_in_range(n[0], ROUNDS / 3 - 200, ROUNDS / 3 + 200);
+    assert_in_range(n[3], n[1] - 2, n[1] + 2);
 }
 
 /* The lengths of queues are old. Large mail must not all go to the one that was a little shorter, while it waits there. */
@@ -54,16 +60,97 @@ static void large_mail_uses_both(void **state)
     (void)state;
     enum { MB = 1 << 20, SIZE = 75000 };
     struct ing_shard_view v[2] = {good, good};
-    struct pr_rng rng;
-    pr_rng_init(&rng, 42);
+    struct ing_picker p;
+    ing_picker_init(&p, 42);
     v[0].window_left = v[1].window_left = 64 * MB;
     v[1].queued = 50;
+    v[0].n_waiting = v[1].n_waiting = 1;
     for (unsigned i = 0; i < 100; i++)
-        v[ing_pick_shard(v, 2, SIZE, &rng)].waiting += SIZE;
-    assert_in_range(v[1].waiting, 3 * MB, 4 * MB);
-    v[1].waiting = 0;
+        v[pick(&p, v, 2, SIZE, 0)].waiting += SIZE;
+    assert_in_range(v[1].waiting, 3 * MB, 4 * MB + MB / 2);
     v[1].queued = 100000; /* that much is no matter of the last second */
-    assert_int_equal(ing_pick_shard(v, 2, SIZE, &rng), 0);
+    assert_int_equal(pick(&p, v, 2, SIZE, ING_RUN_MS), 0);
+}
+
+enum { NODES = 9, SHARDS = 2 * NODES };
+
+static void nine_nodes(struct ing_shard_view v[SHARDS], struct ing_picker *p)
+{
+    ing_picker_init(p, 7);
+    for (uint32_t s = 0; s < SHARDS; s++)
+        v[s] = (struct ing_shard_view){.leader = true, .node = s % NODES, .window_left = 1 << 24};
+}
+
+static void one_lane_keeps_mail_together_and_spreads_it(void **state)
+{
+    (void)state;
+    struct ing_shard_view v[SHARDS];
+    struct ing_picker p;
+    unsigned n[SHARDS] = {0}, changes = 0;
+    size_t last = 0;
+    nine_nodes(v, &p);
+    for (unsigned i = 0; i < 3600; i++) {
+        size_t s = pick(&p, v, SHARDS, 20000, i);
+        changes += s != last;
+        v[last].n_waiting = 0;
+        v[s].n_waiting = 1;
+        n[last = s]++;
+    }
+    assert_in_range(changes, 1, 3600 / ING_RUN_MS);
+    for (unsigned s = 0; s < SHARDS; s++)
+        assert_in_range(n[s], 200 - ING_RUN_MS, 200 + ING_RUN_MS);
+}
+
+/* All nodes but one answer at once, and the senders have 90 messages under way. */
+static void a_node_that_pauses_holds_few_messages(void **state)
+{
+    (void)state;
+    struct ing_shard_view v[SHARDS];
+    struct ing_picker p;
+    nine_nodes(v, &p);
+    for (unsigned round = 0; round < 20; round++) {
+        for (unsigned i = v[0].n_waiting + v[NODES].n_waiting; i < 90; i++)
+            v[pick(&p, v, SHARDS, 100, round)].n_waiting++;
+        for (unsigned s = 0; s < SHARDS; s++)
+            v[s].n_waiting = v[s].node == 0 ? v[s].n_waiting : 0;
+    }
+    assert_in_range(v[0].n_waiting + v[NODES].n_waiting, 1, 10);
+}
+
+static void the_favourite_is_left_at_once(void **state)
+{
+    (void)state;
+    for (unsigned trouble = 0; trouble < 5; trouble++) {
+        struct ing_shard_view v[SHARDS];
+        struct ing_picker p;
+        nine_nodes(v, &p);
+        size_t s = pick(&p, v, SHARDS, 100, 0);
+        v[s].n_waiting = 1;
+        assert_int_equal(pick(&p, v, SHARDS, 100, 0), s);
+        v[s].leader = trouble != 0;
+        v[s].closed = trouble == 1;
+        v[s].admission = trouble == 2;
+        v[s].silent_ms = trouble == 3 ? ING_SLOW_MS + 1 : 0;
+        v[s].waiting = trouble == 4 ? v[s].window_left : 0;
+        assert_int_not_equal(pick(&p, v, SHARDS, 100, 0), s);
+    }
+}
+
+static void own_zone_first(void **state)
+{
+    (void)state;
+    struct ing_shard_view v[3] = {good, good, good};
+    unsigned near[3] = {0}, longer[3] = {0}, slow[3] = {0};
+    v[1].far = v[2].far = true;
+    count(v, 3, 10, near);
+    assert_int_equal(near[0], ROUNDS);
+    v[0].queued = 1000;
+    count(v, 3, 10, longer);
+    assert_int_equal(longer[0], 0);
+    v[0].queued = 0;
+    v[0].silent_ms = ING_SLOW_MS + 1;
+    count(v, 3, 10, slow);
+    assert_int_equal(slow[0], 0);
 }
 
 static void only_those_that_admit(void **state)
@@ -82,12 +169,11 @@ static void only_those_that_admit(void **state)
     unsigned m[5] = {0};
     count(v, 5, 10, m);
     assert_int_equal(m[0] + m[1] + m[2], 0);
-    assert_int_equal(m[4], ROUNDS); /* less of ours waits there */
     v[3].leader = v[4].leader = false;
-    struct pr_rng rng;
-    pr_rng_init(&rng, 1);
-    assert_true(ing_pick_shard(v, 5, 1, &rng) == SIZE_MAX);
-    assert_true(ing_pick_shard(v, 0, 1, &rng) == SIZE_MAX);
+    struct ing_picker p;
+    ing_picker_init(&p, 1);
+    assert_true(pick(&p, v, 5, 1, 0) == SIZE_MAX);
+    assert_true(pick(&p, v, 0, 1, 0) == SIZE_MAX);
 }
 
 static void intake(void **state)
@@ -115,11 +201,11 @@ static void not_the_stalled(void **state)
     (void)state;
     struct ing_shard_view v[3] = {good, good, good};
     unsigned n[3] = {0}, all[3] = {0};
-    v[1].stalled = true;
+    v[1].silent_ms = ING_STALLED_MS + 1;
     v[0].queued = v[2].queued = 1000;
     count(v, 3, 10, n);
     assert_int_equal(n[1], 0);
-    v[0].stalled = v[2].stalled = true;
+    v[0].silent_ms = v[2].silent_ms = ING_STALLED_MS + 1;
     count(v, 3, 10, all);
     assert_true(all[1] > 0);
 }
@@ -129,7 +215,11 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(not_the_stalled),
         cmocka_unit_test(equal_ones_share),
-        cmocka_unit_test(less_loaded_of_two),
+        cmocka_unit_test(short_queue_fills_up),
+        cmocka_unit_test(one_lane_keeps_mail_together_and_spreads_it),
+        cmocka_unit_test(a_node_that_pauses_holds_few_messages),
+        cmocka_unit_test(the_favourite_is_left_at_once),
+        cmocka_unit_test(own_zone_first),
         cmocka_unit_test(large_mail_uses_both),
         cmocka_unit_test(only_those_that_admit),
         cmocka_unit_test(intake),

@@ -11,7 +11,7 @@ static uint32_t on_shard(void *data, struct pr_slice name)
 {
     (void)data;
     (void)name;
-    return ING_SHARDS_MAX - 1;
+    return ING_HOMES_MAX - 1;
 }
 
 static enum ing_rate_tally on_tally(void *data, uint32_t shard, uint64_t *ret_term)
@@ -72,7 +72,7 @@ static enum ing_rate_tally on_good_tally(void *data, uint32_t shard, uint64_t *r
 {
     (void)data;
     *ret_term = 1;
-    return shard == ING_SHARDS_MAX - 1 ? ING_RATE_TALLY_OK : ING_RATE_TALLY_NONE;
+    return shard == ING_HOMES_MAX - 1 ? ING_RATE_TALLY_OK : ING_RATE_TALLY_NONE;
 }
 
 /* As scheduler/gate/rate_count.c. */
@@ -115,7 +115,7 @@ static enum ing_rate_verdict ask_for(struct ing_rate_book *b, struct tally *t, u
         assert_true(turns < 5);
         t->n = 0;
         ing_rate_flush(b, now);
-        ing_rate_answered(b, ING_SHARDS_MAX - 1, 1, now, t->answers, t->n, now);
+        ing_rate_answered(b, ING_HOMES_MAX - 1, 1, now, t->answers, t->n, now);
     }
     return ask.verdict;
 }

@@ -80,7 +80,7 @@ static void never_an_old_leader(void **state)
             ing_shards_say(&t, node, &(struct ing_word){.shard = 0});
         uint32_t leader = t.leader[0];
         if (leader != ING_NO_NODE)
-            assert_true(t.claims[0][leader].term == seen);
+            assert_true(t.term[0] == seen && t.views[0].node == leader);
         assert_int_equal(t.views[0].leader, leader != ING_NO_NODE);
     }
 }

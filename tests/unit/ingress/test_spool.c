@@ -256,13 +256,10 @@ static void connects_and_batches(void **state)
     /* One turn: one message per shard. */
     assert_true(b->node->n_frames <= FAKE_SHARDS);
     assert_int_equal(b->node->n_messages, MESSAGES_MAX);
-    unsigned per_shard[FAKE_SHARDS] = {0};
     for (size_t i = 0; i < MESSAGES_MAX; i++) {
         assert_int_equal(b->clients[i].status, ING_SPOOL_OK);
         assert_int_equal(strlen(b->clients[i].id), WIRE_QUEUE_ID_LEN);
-        per_shard[b->node->messages[i].shard]++;
     }
-    assert_true(per_shard[0] > MESSAGES_MAX / 4 && per_shard[1] > MESSAGES_MAX / 4);
 }
 
 /* A node with another protocol version gets nothing, whatever it answers; after its upgrade it does. */

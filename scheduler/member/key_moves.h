@@ -1,0 +1,23 @@
+/* key_moves.h - gives the idempotency keys to the open shards (common/wire/key_owners.h), one change at a time:
+ *
+ *   1. The set of owners changes, and the record keeps the one before.
+ *   2. When all shards of both sets have applied that, no former owner takes a new token any more.
+ *   3. When the last one that they took is forgotten, the set before is dropped.
+ *
+ * Meanwhile a closed shard goes on taking the keys that it owns. Older ingresses know only the rule for the homes, so
+ * the keys are there while one is connected.
+ *
+ * Owns: nothing. Pure. Errors: none. */
+#ifndef PR_SCHEDULER_MEMBER_KEY_MOVES_H
+#define PR_SCHEDULER_MEMBER_KEY_MOVES_H
+
+#include "scheduler/member/placement.h"
+
+enum {
+    KEYS_MOVE_MS = 11 * 60 * 1000,    /* tokens are remembered for a minute less */
+    KEYS_OLD_LANE_MS = 5 * 60 * 1000, /* an older ingress that is gone for a shorter time may be restarting */
+};
+
+void sched_key_moves_step(struct plan *p);
+
+#endif

@@ -1,0 +1,13 @@
+/* shard_elsewhere.h - mail that belongs in another shard: this one is closed, or does not own the message's idempotency
+ * key (common/wire/key_owners.h). For the leader. */
+#ifndef PR_SCHEDULER_SHARD_SHARD_ELSEWHERE_H
+#define PR_SCHEDULER_SHARD_SHARD_ELSEWHERE_H
+
+#include "scheduler/shard/shard_enqueue.h"
+
+bool sched_shard_takes(const struct shard *s, const struct peer *from, const struct wire_enqueue_item *it);
+bool sched_shard_takes_part(const struct shard *s, const struct peer *from, const struct wire_part *part);
+/* Answers for an item that it does not take: with the id, if its token was stored earlier. */
+void sched_shard_turn_away(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it);
+
+#endif
