@@ -78,7 +78,7 @@ pr_layer(scheduler_member scheduler/member base sys bus daemon wire raft)
 pr_layer(scheduler_shard scheduler/shard base sys mail mime dsn conf net bus daemon tls_policy wire store queue raft scheduler_gate scheduler_core
          scheduler_state scheduler_member dep_zlib)
 pr_layer(scheduler_events scheduler/events base sys mail conf client net wire queue replies scheduler_shard dep_zlib dep_openssl dep_curl dep_rdkafka)
-pr_layer(scheduler_bus scheduler/bus base sys conf bus daemon wire scheduler_gate scheduler_state scheduler_shard)
+pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler_gate scheduler_state scheduler_shard)
 pr_layer(scheduler_api scheduler/api base sys mail conf client net http smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member
          scheduler_shard scheduler_events scheduler_bus)
 pr_layer(scheduler_node scheduler/node base sys conf net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events

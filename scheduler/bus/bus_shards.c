@@ -1,13 +1,14 @@
 /* What lanes are told of the shards, and the shards of lanes. This node has a replica of some shards only. Lanes below
  * WIRE_LEVEL_PLACEMENT know only the homes, so they and the further shards never hear of each other. */
 #include "common/base/alloc.h"
+#include "common/net/problems.h"
 #include "common/wire/cluster.h"
 #include "common/wire/version.h"
 #include "scheduler/bus/bus_server_internal.h"
 
 _Static_assert((int)WIRE_SHARDS_MAX == (int)PR_BITS_MAX, "sets of shards");
 
-enum { ADMISSION_RELUCTANT = 2 };
+enum { ADMISSION_RELUCTANT = 2, PROBLEM_MS = 3000 };
 
 struct bus_shards {
     struct wire_shard_state of[WIRE_SHARDS_MAX], told[WIRE_SHARDS_MAX];
@@ -43,6 +44,11 @@ bool sched_bus_shards_note(struct bus_server *b, const struct bus_post *state)
     if (state->layout.revision > t->layout.revision)
         t->layout = state->layout;
     t->of[s->shard] = *s;
+    if (t->only_old_deliverers && s->leader && s->shard >= b->n_homes && s->queued > 0)
+        pr_problem(b->o.log, PR_PROBLEM_MAIL_STUCK, PR_SLICE_LIT("older deliverers"), PROBLEM_MS,
+                   "Mail waits in shard %u, which no connected deliverer knows: they are all of an earlier version. "
+                   "Upgrade at least one.",
+                   s->shard);
     (s->leader ? pr_bits_add : pr_bits_remove)(&t->led, s->shard);
     return keys_move || was.leader != s->leader || was.term != s->term || was.admission != s->admission ||
            was.closed != s->closed;

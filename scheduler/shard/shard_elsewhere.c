@@ -63,6 +63,14 @@ bool sched_shard_takes_part(const struct shard *s, const struct peer *from, cons
     return is_open_to(s, from) || part->body_id != 0 || route_of(s, &part->token).owner == s->o.id;
 }
 
+enum wire_ack_status sched_shard_why_not(const struct shard *s, const struct peer *from,
+                                         const struct wire_enqueue_item *it)
+{
+    /* Its copy of the record may be behind that of the ingress: then it would still take the key. */
+    bool may_take = it->only_asks && route_of(s, &it->token).owner == s->o.id;
+    return may_take || is_below(s, from, WIRE_LEVEL_PLACEMENT) ? WIRE_ACK_BUSY : WIRE_ACK_ELSEWHERE;
+}
+
 struct look_up {
     struct shard_asker asker;
     uint64_t request;
@@ -89,10 +97,7 @@ void sched_shard_turn_away(struct shard *s, const struct shard_asker *asker, con
 {
     static const struct waiter_ops ops = {.size = sizeof(struct look_up), .ended = look_up};
     const struct cmd nothing = {.type = CMD_GATE_DEL, .gate = {PR_SLICE_LIT("nothing"), PR_SLICE_LIT("")}};
-    /* Its copy of the record may be behind that of the ingress: then it would still take the key. */
-    bool may_take = it->only_asks && route_of(s, &it->token).owner == s->o.id;
-    bool understood = !is_below(s, &asker->peer, WIRE_LEVEL_PLACEMENT);
-    struct look_up l = {*asker, it->request, understood && !may_take ? WIRE_ACK_ELSEWHERE : WIRE_ACK_BUSY};
+    struct look_up l = {*asker, it->request, sched_shard_why_not(s, &asker->peer, it)};
     if (sched_shard_propose(s, &nothing, &ops, &l) != 0)
         look_up(s, &l, PR_ETOOBIG);
 }

@@ -7,7 +7,10 @@
 
 bool sched_shard_takes(const struct shard *s, const struct peer *from, const struct wire_enqueue_item *it);
 bool sched_shard_takes_part(const struct shard *s, const struct peer *from, const struct wire_part *part);
-/* Answers for an item that it does not take: with the id, if its token was stored earlier. */
+/* The answer for an item that it does not take, unless its token was stored earlier. */
+enum wire_ack_status sched_shard_why_not(const struct shard *s, const struct peer *from,
+                                         const struct wire_enqueue_item *it);
+/* Looks the token up, and answers. */
 void sched_shard_turn_away(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it);
 
 #endif

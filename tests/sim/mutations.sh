@@ -109,6 +109,15 @@ change "a content is freed while the bus still sends it" common/net/bus/bus.c 'u
     'unref_payload, payload)' unit_net_test_bus
 change "any body of the same length is a twin" scheduler/storage/store/stage.c 's->entry + s->twins[i].at == body.ptr && ' '' unit_store_test_stage
 change "the shorter queue gets all large mail" ingress/cluster/pick.c 'b - a > MESSAGES + a / PART' 'MESSAGES + PART > 0' unit_ingress_test_pick
+change "further shards are listed with the homes" scheduler/bus/bus_shards.c 'h->n_shards = b->n_homes;' 'h->n_shards = b->n_homes + 1;' \
+    unit_scheduler_test_bus_server
+change "further shards use older deliverers" scheduler/bus/bus_shards.c 'shard >= b->n_homes && is_old(l)' 'shard >= WIRE_SHARDS_MAX && b != NULL' \
+    unit_scheduler_test_bus_server
+change "keys stay with the homes" common/wire/key_owners.c 'owner = shard;' '' sim_keys
+change "the former owner of a key is not asked" common/wire/key_owners.c 'moving ? owner_in' 'moving && hash == 0 ? owner_in' sim_keys
+change "a move of keys ends before all shards know of it" scheduler/member/key_moves.c 'revision < k->since' 'revision == 0' sim_keys
+change "a shard disowns a key that it still takes" scheduler/shard/shard_elsewhere.c 'return may_take ||' 'return (may_take && s == NULL) ||' sim_keys
+change "a key is taken from an outdated ingress" scheduler/shard/shard_elsewhere.c 'it->owners_since == owners_of(s)->since' 'true' sim_keys
 change "tokens are not looked up" scheduler/storage/queue/fsm_enqueue.c 'token ? pr_dedup_find(&f->dedup, &e->token) : NULL' 'NULL'
 change "jobs leave before their ISSUE is committed" scheduler/shard/shard_jobs.c \
     '        pr_unreachable();' \

@@ -30,12 +30,19 @@ struct bench {
     bool bulk_unknown;
     uint32_t last_version, last_level;
     size_t last_leading; /* shards */
+    size_t last_homes, last_further;
+    unsigned further_admission, not_leader;
+    _Atomic unsigned told[WIRE_SHARDS_MAX]; /* of lanes */
 };
+
+enum { FURTHER = 200, ABSENT = 201 };
 
 static int to_shard(void *data, uint32_t shard, struct sched_shard_post *item)
 {
-    (void)data;
-    (void)shard;
+    struct bench *b = data;
+    if (shard == ABSENT)
+        return PR_ECLOSED;
+    b->told[shard] += item->kind == SHARD_POST_LANE_UP;
     sched_shard_post_free(item);
     return 0;
 }
@@ -57,6 +64,11 @@ static void on_greeting(void *data, struct pr_bus *bus, struct pr_bus_msg *msg)
         b->last_leading = 0;
         for (size_t i = 0; i < m.hello_ok.n_shards; i++)
             b->last_leading += m.hello_ok.shards[i].leader;
+        b->last_homes = m.hello_ok.n_shards;
+        b->last_further = m.hello_ok.n_further;
+        b->further_admission = m.hello_ok.n_further == 0 ? 0 : m.hello_ok.further[0].admission;
+    } else if (m.type == WIRE_ENQUEUE_ACK) {
+        b->not_leader += m.enqueue_ack.shard == ABSENT && m.enqueue_ack.items[0].status == WIRE_ACK_NOT_LEADER;
     }
     pr_arena_fini(&arena);
     pr_bus_msg_free(msg);
@@ -307,6 +319,66 @@ static void test_leads_when_open(void **state)
     end(&b);
 }
 
+static void post_further(struct bench *b, enum bus_post_kind kind)
+{
+    struct bus_post *p = sched_bus_post_new(kind);
+    p->shard = FURTHER;
+    p->state = (struct wire_shard_state){.shard = FURTHER, .term = 2, .leader = true};
+    sched_bus_server_post(b->server, p);
+}
+
+static struct pr_bus *lane_beside_further_shard(struct bench *b, enum wire_role role, uint32_t level)
+{
+    start(b, false);
+    struct pr_bus *lane = connect_lane(b, "lane");
+    struct wire_msg m = hello(role, "edge", WIRE_VERSION);
+    m.hello.feature_level = level;
+    post_shard(b, BUS_POST_SHARDS);
+    post_further(b, BUS_POST_LEAD);
+    post_further(b, BUS_POST_STATE);
+    post_shard(b, BUS_POST_STATE);
+    post_shard(b, BUS_POST_OPEN);
+    RUN_UNTIL(&b->loop, say(lane, &m));
+    RUN_UNTIL(&b->loop, b->last_leading == 1);
+    assert_int_equal(b->last_homes, 1);
+    assert_int_equal(b->told[0], 1);
+    return lane;
+}
+
+static void test_replicas_come_and_go(void **state)
+{
+    (void)state;
+    struct bench b;
+    struct pr_bus *lane = lane_beside_further_shard(&b, WIRE_ROLE_INGRESS, WIRE_LEVEL_PLACEMENT);
+    assert_int_equal(b.last_further, 1);
+    post_further(&b, BUS_POST_REPLICA_GONE);
+    RUN_UNTIL(&b.loop, b.last_further == 0);
+    post_further(&b, BUS_POST_REPLICA);
+    RUN_UNTIL(&b.loop, b.told[FURTHER] == 2);
+    struct wire_enqueue_item item = {.only_asks = true};
+    assert_true(say(lane, &(struct wire_msg){.type = WIRE_ENQUEUE, .enqueue = {ABSENT, &item, 1}}));
+    RUN_UNTIL(&b.loop, b.not_leader == 1);
+    close_lane(&b, lane);
+    end(&b);
+}
+
+static void test_older_deliverer_gets_only_homes(void **state)
+{
+    (void)state;
+    struct bench b;
+    struct pr_bus *old = lane_beside_further_shard(&b, WIRE_ROLE_DELIVERER, WIRE_LEVEL_PLACEMENT - 1);
+    assert_int_equal(b.last_further, 0);
+    assert_int_equal(b.told[FURTHER], 0);
+    /* So an ingress is told to avoid that shard. */
+    struct pr_bus *lane = connect_lane(&b, "new");
+    const struct wire_msg m = hello(WIRE_ROLE_INGRESS, "new", WIRE_VERSION);
+    RUN_UNTIL(&b.loop, say(lane, &m));
+    close_lane(&b, old);
+    RUN_UNTIL(&b.loop, b.further_admission > 0);
+    close_lane(&b, lane);
+    end(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -315,6 +387,8 @@ int main(void)
         cmocka_unit_test(test_names_and_roles),
         cmocka_unit_test(test_stolen_routing_id),
         cmocka_unit_test(test_leads_when_open),
+        cmocka_unit_test(test_replicas_come_and_go),
+        cmocka_unit_test(test_older_deliverer_gets_only_homes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
