@@ -25,13 +25,20 @@ static int load(struct pr_daemon *d, const struct pr_config *c, enum pr_role rol
     return rc;
 }
 
-struct pr_bus_ctx *pr_daemon_bus_new(struct pr_daemon *d, const struct pr_config *c, enum pr_role role, unsigned io_threads)
+/* They encrypt and copy all mail, which is up to half of a daemon's work. */
+static unsigned io_threads(const struct pr_config *c)
+{
+    enum { DEFAULT_MAX = 8 };
+    return c->bus.threads > 0 ? c->bus.threads : PR_MIN(PR_MAX(uv_available_parallelism() / 2, 1U), (unsigned)DEFAULT_MAX);
+}
+
+struct pr_bus_ctx *pr_daemon_bus_new(struct pr_daemon *d, const struct pr_config *c, enum pr_role role)
 {
     struct pr_security *s;
     if (load(d, c, role, &s) != 0)
         return NULL;
     struct pr_bus_hub *hub = s == NULL ? pr_daemon_hub(d) : NULL;
-    struct pr_bus_ctx *bus = hub != NULL ? pr_bus_ctx_new_in(hub) : pr_bus_ctx_new(io_threads);
+    struct pr_bus_ctx *bus = hub != NULL ? pr_bus_ctx_new_in(hub) : pr_bus_ctx_new(io_threads(c));
     pr_bus_ctx_watch(bus, on_refused, pr_daemon_log(d));
     if (s != NULL && pr_bus_ctx_secure(bus, s) != 0) {
         pr_error(pr_daemon_log(d), "keys_unusable", PR_S("role", pr_role_names[role]), PR_S("error", "no thread for ZAP"));

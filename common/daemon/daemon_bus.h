@@ -9,8 +9,7 @@
 #include "common/daemon/daemon.h"
 
 /* NULL: the keys cannot be used; the reason is logged. */
-struct pr_bus_ctx *pr_daemon_bus_new(struct pr_daemon *d, const struct pr_config *c, enum pr_role role,
-                                     unsigned io_threads);
+struct pr_bus_ctx *pr_daemon_bus_new(struct pr_daemon *d, const struct pr_config *c, enum pr_role role);
 /* Reads keys and allow-list again after a reload. An error is logged and changes nothing. */
 void pr_daemon_bus_reload(struct pr_daemon *d, struct pr_bus_ctx *bus, const struct pr_config *c, enum pr_role role);
 

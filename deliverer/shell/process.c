@@ -25,7 +25,7 @@
 #include "deliverer/shell/message/signing.h"
 #include "deliverer/shell/worker.h"
 
-enum { LANES_MAX = 64, SIGNING_LANES_MAX = 8, ALIVE_MS = 10000, RELOAD_MS = 20000, BUS_IO_THREADS = 1, FILES_POLL_MS = 60000 };
+enum { LANES_MAX = 64, SIGNING_LANES_MAX = 8, ALIVE_MS = 10000, RELOAD_MS = 20000, FILES_POLL_MS = 60000 };
 
 struct process {
     struct dlv_node node; /* first */
@@ -295,7 +295,7 @@ static int on_start(struct pr_daemon *d, void *data)
     pr_buf_printf(&note, "%s/in-hand", p->node.journals.path);
     p->node.in_hand = pr_in_hand_open(pr_buf_cstr(&note));
     pr_buf_fini(&note);
-    p->node.bus = pr_daemon_bus_new(d, p->node.config, PR_ROLE_DELIVERER, BUS_IO_THREADS);
+    p->node.bus = pr_daemon_bus_new(d, p->node.config, PR_ROLE_DELIVERER);
     if (p->node.bus == NULL) {
         pr_filewatch_stop(p->watch);
         clear(p);

@@ -211,7 +211,7 @@ static bool make_shared(struct node *n, struct pr_config *config)
 {
     struct pr_buf id = {NULL, 0, 0};
     uint64_t boot_id = pr_random_seed() | 1;
-    struct pr_bus_ctx *bus = pr_daemon_bus_new(n->daemon, config, PR_ROLE_INGRESS, 1);
+    struct pr_bus_ctx *bus = pr_daemon_bus_new(n->daemon, config, PR_ROLE_INGRESS);
     if (bus == NULL)
         return false;
     /* Several processes may have the same name, so the boot id is part of the id. After a restart it changes, because

@@ -173,7 +173,7 @@ static int start_parts(struct node *n)
     n->silences = sched_silence_book_new();
     n->audit = sched_audit_new(n->log);
     n->traffic = sched_traffic_new();
-    n->bus_ctx = pr_daemon_bus_new(n->daemon, n->config, PR_ROLE_SCHEDULER, 1);
+    n->bus_ctx = pr_daemon_bus_new(n->daemon, n->config, PR_ROLE_SCHEDULER);
     if (n->bus_ctx == NULL)
         return PR_EDENIED;
     n->bus_name = pr_daemon_bus_name(n->bus_ctx, n->node_id);

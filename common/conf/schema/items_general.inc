@@ -36,6 +36,9 @@
     {.path = "bus.bulk_address", .type = CONF_ENDPOINT, FIELD(bus.bulk_address),
      .def_help = "ipc://<runtime_dir>/bus-bulk", .reload = PR_CONF_RESTART,
      .help = "A separate address for message bodies, so that they never delay control messages."},
+    {.path = "bus.threads", .type = CONF_UINT, FIELD(bus.threads), .def = "0", .max = 32, .reload = PR_CONF_RESTART,
+     .help = "Number of threads in each daemon that encrypt and move what it exchanges with the others. 0: one for every two "
+             "processors, at most 8."},
 
     SECTION("cluster", "Several schedulers that replicate the queue. Without this section there is one, at bus.address. "
                        "Use the same section on every machine, except for node."),

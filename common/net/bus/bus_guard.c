@@ -4,8 +4,8 @@
  * secured DEALER has a watchdog. A monitor tells it whether the node refused or is absent. After one second (refused)
  * or five (absent) without a connection, the watchdog disconnects and connects again with the present keys.
  *
- * A ROUTER keeps a table of senders by key: whether the present list accepts them, and a bucket that limits their
- * frames. Its monitor only counts handshakes that failed before a key was known. */
+ * A ROUTER keeps a table of senders by key: whether the present list accepts them, and the limit of their
+ * frames (flood.h). Its monitor only counts handshakes that failed before a key was known. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,7 +14,7 @@
 #include "common/net/bus/bus_internal.h"
 #include "common/sys/clock.h"
 
-enum { WATCH_MS = 250, RETRY_REFUSED_MS = 1000, RETRY_ABSENT_MS = 5000, SENDERS_MAX = PR_ALLOWED_MAX + 256, MILLI = 1000, GUARD_HANDLES = 2 };
+enum { WATCH_MS = 250, RETRY_REFUSED_MS = 1000, RETRY_ABSENT_MS = 5000, SENDERS_MAX = PR_ALLOWED_MAX + 256, GUARD_HANDLES = 2 };
 
 static const int watched = ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL |
                            ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH | ZMQ_EVENT_DISCONNECTED;
@@ -197,8 +197,10 @@ static void on_watch(uv_timer_t *t)
 static void clear_senders(struct pr_bus *b)
 {
     size_t it = 0;
-    for (void *s; (s = pr_map_next(&b->senders, &it, NULL)) != NULL;)
+    for (struct bus_sender *s; (s = pr_map_next(&b->senders, &it, NULL)) != NULL;) {
+        pr_flood_fini(&s->flood);
         pr_free(s);
+    }
     pr_map_fini(&b->senders);
     pr_map_init(&b->senders, 0);
 }
@@ -214,8 +216,6 @@ static struct bus_sender *find_sender(struct pr_bus *b, struct pr_slice key)
         if (pr_map_count(&b->senders) >= SENDERS_MAX)
             clear_senders(b);
         s = pr_new(struct bus_sender);
-        s->tokens = (uint64_t)b->frames_per_s * MILLI;
-        s->last_ms = b->now_ms;
         (void)pr_map_put_str(&b->senders, key, s);
     }
     char text[PR_KEY_TEXT + 1] = "";
@@ -223,18 +223,6 @@ static struct bus_sender *find_sender(struct pr_bus *b, struct pr_slice key)
     s->generation = generation;
     s->admitted = pr_ctx_admit(b->ctx, text, b->roles, &s->who) == PR_BUS_ADMITTED;
     return s;
-}
-
-static bool take_token(struct pr_bus *b, struct bus_sender *s)
-{
-    uint64_t full = (uint64_t)b->frames_per_s * MILLI;
-    uint64_t passed = PR_MIN(b->now_ms - s->last_ms, (uint64_t)MILLI);
-    s->last_ms = b->now_ms;
-    s->tokens = PR_MIN(full, s->tokens + passed * b->frames_per_s);
-    if (s->tokens < MILLI)
-        return false;
-    s->tokens -= MILLI;
-    return true;
 }
 
 /* Splits the user id "KEY ROLE NODE", which zap.c has set. */
@@ -313,7 +301,7 @@ bool pr_bus_guard_admits(struct pr_bus *b, struct pr_bus_msg *m)
         s = find_lane(b, m);
     if (s == NULL)
         return false;
-    if (!take_token(b, s)) {
+    if (!pr_flood_admits(&s->flood, pr_bus_msg_peer(m), b->frames_per_s, b->now_ms)) {
         pr_ctx_refuse(b->ctx, PR_BUS_REFUSED_FLOOD, b->address, &s->who);
         return false;
     }

@@ -8,6 +8,7 @@
 
 #include "common/base/list.h"
 #include "common/net/bus/bus.h"
+#include "common/net/bus/flood.h"
 #include "common/net/bus/security.h"
 
 struct zap;
@@ -30,6 +31,7 @@ struct pr_bus_ctx {
     atomic_uint generation;       /* changes with security and peers: sockets then check their senders again */
     struct pr_map names;          /* under lock: what nodes are called -> what is known of it (bus_name.c) */
     atomic_uint monitors;         /* numbers the monitors' addresses */
+    atomic_uint connects[64];     /* by a hash of the address: sockets that have connected to it */
     struct zap *zap;              /* NULL: no socket needs it yet */
     atomic_uint_fast64_t refused[PR_BUS_REFUSED_NR];
     pr_bus_refused_fn on_refused; /* under lock */
@@ -77,7 +79,7 @@ struct bus_sender {
     unsigned generation; /* the context's, when it was checked */
     bool admitted;
     struct pr_allowed who;
-    uint64_t tokens, last_ms; /* bucket, in thousandths of a message */
+    struct pr_flood flood;
 };
 
 struct pr_bus {

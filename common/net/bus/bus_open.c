@@ -127,13 +127,23 @@ static int do_bind(struct pr_bus *b, const char **reterr_why)
     return good ? 0 : PR_EIO;
 }
 
+/* ZeroMQ gives a connection to the I/O thread that has the fewest, but counts it only once it is made. So the sockets that a
+ * process opens at its start would all share one thread. Those for one address have like traffic, and take turns. */
+static bool choose_thread(struct pr_bus *b)
+{
+    uint64_t address = pr_hash(pr_slice_str(b->address), 0);
+    unsigned turn = atomic_fetch_add(&b->ctx->connects[address % PR_ARRAY_LEN(b->ctx->connects)], 1);
+    uint64_t mask = 1ULL << ((address >> 32) + turn) % (unsigned)zmq_ctx_get(b->ctx->zmq, ZMQ_IO_THREADS);
+    return zmq_setsockopt(b->socket, ZMQ_AFFINITY, &mask, sizeof mask) == 0;
+}
+
 static int do_connect(struct pr_bus *b, const struct bus_options *o, const char **reterr_why)
 {
     /* IMMEDIATE: does not queue messages for a peer that is not connected. */
     const struct option immediate[] = {{ZMQ_IMMEDIATE, 1}};
     struct pr_buf way = {0};
     pr_bus_hub_way(b->ctx->hub, b->address, &way);
-    bool good = set_options(b->socket, immediate, PR_ARRAY_LEN(immediate)) == 0 &&
+    bool good = set_options(b->socket, immediate, PR_ARRAY_LEN(immediate)) == 0 && choose_thread(b) &&
                 zmq_setsockopt(b->socket, ZMQ_ROUTING_ID, o->identity.ptr, o->identity.len) == 0 &&
                 (b->named || zmq_connect(b->socket, pr_buf_cstr(&way)) == 0);
     if (!good)

@@ -19,7 +19,7 @@ struct pr_security {
     struct pr_key_pair own;
     struct pr_map endpoints; /* address -> struct pr_secured_endpoint */
     struct pr_map allowed;   /* public key -> struct pr_allowed */
-    uint32_t frames_per_s;   /* limit for one key on one socket */
+    uint32_t frames_per_s;   /* limit for one process on one socket */
 };
 
 enum { PR_BUS_FRAMES_PER_S = 100000 };
