@@ -27,7 +27,7 @@ def load_program(directory):
     if given:
         return given
     path = os.path.join(directory, "bench_load")
-    base = [os.path.join(ROOT, "common", "base", f"{f}.c") for f in ("alloc", "buf", "err", "slice")]
+    base = [os.path.join(ROOT, "common", "base", f"{f}.c") for f in ("alloc", "buf", "err", "slice", "hex")]
     subprocess.run(["gcc", "-std=c17", "-D_GNU_SOURCE", "-O2", "-I", ROOT, "-o", path, os.path.join(ROOT, "tests", "bench", "bench_load.c"), *base,
                     "-lssl", "-lcrypto"], check=True)
     return path
