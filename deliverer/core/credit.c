@@ -87,7 +87,7 @@ void dlv_lane_demand(struct dlv_lane *l, uint32_t shard, uint64_t term, struct p
     a->backlog = backlog;
     a->weight = PR_MAX(weight, 1u);
     a->force = true;
-    a->urgent = a->asks_why = false;
+    a->urgent = a->asks_why = a->declined = false;
     if (backlog > 0)
         a->asked = now;
     dlv_dest_touch(l, d);
@@ -231,6 +231,15 @@ static void tell(struct dlv_lane *l, struct dlv_account *a)
         pr_list_push_back(&l->credits, &a->changed);
 }
 
+/* Only a few lanes hear of a demand. One that may never serve it says so, and the shard tells another. */
+static void decline(struct dlv_lane *l, struct dlv_account *a)
+{
+    bool unable = l->drained || lane_clogged(l) || l->reach.ailing || a->dest->reach.failing;
+    a->declines = unable && a->share == 0 && a->backlog > 0 && !a->declined && a->shard->led && a->term == a->shard->term;
+    if (a->declines && !pr_list_linked(&a->changed))
+        pr_list_push_back(&l->credits, &a->changed);
+}
+
 void dlv_credit_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
 {
     struct dlv_account *list[DLV_SHARDS_MAX];
@@ -246,7 +255,11 @@ void dlv_credit_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
     count_pace(d, now);
     if (n > 0)
         share_out(list, n, capacity(l, d, now));
-    pr_list_foreach(it, tmp, &d->accounts) tell(l, pr_list_entry(it, struct dlv_account, of_dest));
+    pr_list_foreach(it, tmp, &d->accounts)
+    {
+        tell(l, pr_list_entry(it, struct dlv_account, of_dest));
+        decline(l, pr_list_entry(it, struct dlv_account, of_dest));
+    }
 }
 
 bool dlv_lane_next_credit(struct dlv_lane *l, struct dlv_credit *ret)
@@ -257,7 +270,9 @@ bool dlv_lane_next_credit(struct dlv_lane *l, struct dlv_credit *ret)
     struct dlv_account *a = pr_list_entry(node, struct dlv_account, changed);
     a->allowed = a->next_allowed;
     *ret = (struct dlv_credit){a->shard->number, a->term, dlv_dest_name(a->dest), dlv_dest_pool(a->dest), a->allowed,
-                               a->explained};
-    a->explained = false;
+                               a->explained, a->declines};
+    if (a->declines)
+        a->declined = a->force = true;
+    a->explained = a->declines = false;
     return true;
 }

@@ -66,7 +66,7 @@ uint32_t dlv_gate_wants(const struct dlv_lane *l, const struct dlv_dest *d)
 {
     if (l->drained || d->barred)
         return 0;
-    uint64_t need = (uint64_t)d->n_ready + d->n_running + dlv_credit_backlog(d);
+    uint64_t need = (uint64_t)d->n_ready + d->n_running + (lane_clogged(l) ? 0 : dlv_credit_backlog(d));
     if (d->held_up)
         need *= 2; /* the gate lends one connection for two jobs */
     need = dlv_reach_wants(l, d, need);

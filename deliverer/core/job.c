@@ -64,6 +64,7 @@ enum dlv_admit dlv_lane_add(struct dlv_lane *l, struct dlv_job *job, struct pr_s
     pr_list_push_back(&s->jobs, &job->of_shard);
     dlv_index_put(l, job);
     a->in_hand++;
+    l->jobless_ticks = 0;
     l->n_ready++;
     l->n_jobs++;
     return DLV_ADMIT_OK;

@@ -60,6 +60,7 @@ struct dlv_account {
     uint32_t share;
     bool force; /* send the credit in any case: the shard may have lost it */
     bool urgent, asks_why, explained;
+    bool declines, declined; /* the last demand: that is to be sent; it has been */
     uint64_t served; /* virtual time: jobs x 1000 / weight */
     pr_mono asked;   /* last demand or job */
     struct pr_list of_dest;
@@ -154,6 +155,7 @@ struct dlv_lane {
     struct pr_timerq timers;
     pr_mono next_tick;
     bool drained, full, behind;
+    uint8_t jobless_ticks; /* since it has taken a job, at most 2 */
     struct pr_list idle;  /* connections of all destinations, the one idle for longest first */
     struct pr_list crowd; /* destinations that wait because too many connections are being made */
     struct pr_list making; /* connections that wait for their hosts, the one that has waited longest first */
@@ -176,6 +178,8 @@ struct dlv_lane {
     unsigned result_turn;        /* the next shard to look at for results */
 };
 
+/* Full, and not just between two jobs. */
+static inline bool lane_clogged(const struct dlv_lane *l) { return (l->full || l->n_jobs >= l->o.jobs_max) && l->jobless_ticks >= 2; }
 static inline uint32_t dest_open(const struct dlv_dest *d) { return d->opening + d->idle + d->busy + d->closing; }
 /* Connections that stay open if nothing changes. */
 static inline uint32_t dest_staying(const struct dlv_dest *d) { return d->opening + d->idle + d->busy - d->draining; }

@@ -1,4 +1,4 @@
-/* dest.c - destinations (destination x pool), their queues (tenant x class), and the demand that is reported to lanes.
+/* dest.c - destinations (destination x pool), their queues (tenant x class), and the demand that is reported to lanes (demand.h).
  *
  * Demand: a rise from nothing, or to twice what the lanes know, is reported at the end of the step. A fall to half or
  * to nothing is reported only after 100 ms, so that a destination that just keeps up does not cause a stream of
@@ -174,7 +174,7 @@ void sched_demand_report(struct sched *s, struct dest *d)
     pr_list_remove(&d->quiet);
     d->reported = reportable(d);
     d->reported_urgent = is_urgent(d);
-    s->act->demand(s->data, &d->ref, d->reported, d->weight);
+    sched_demand_tell(s, d);
 }
 
 void sched_demand_flush(struct sched *s)
@@ -183,12 +183,16 @@ void sched_demand_flush(struct sched *s)
     for (int i = 0; s->dispatching && i < SCHED_STEP_DESTS && (n = pr_list_pop_front(&s->dirty)) != NULL; i++) {
         struct dest *d = pr_list_entry(n, struct dest, dirty);
         uint32_t b = reportable(d);
+        bool believed = d->demand != NULL; /* `reported` is 0 if a report is to be repeated */
         if (unused(d)) {
-            if (d->reported > 0)
+            if (believed)
                 sched_demand_report(s, d);
             sched_credits_forget(s, d);
             sched_dest_destroy(s, d);
-        } else if ((b > d->reported && b >= 2 * d->reported) || (b > 0 && is_urgent(d) && !d->reported_urgent)) {
+            continue;
+        }
+        if ((b > d->reported && b >= 2 * d->reported) || (b > 0 && is_urgent(d) && !d->reported_urgent) ||
+            (believed && d->reported == 0)) {
             sched_demand_report(s, d);
         } else if ((b < d->reported && b <= d->reported / 2) || (d->reported_urgent && !is_urgent(d))) {
             if (!pr_list_linked(&d->quiet)) {
@@ -198,6 +202,8 @@ void sched_demand_flush(struct sched *s)
         } else {
             pr_list_remove(&d->quiet);
         }
+        if (b > 0)
+            sched_demand_adjust(s, d);
     }
 }
 
@@ -217,7 +223,7 @@ void sched_demand_again(struct sched *s)
     for (size_t i = 0; i < s->n_dests; i++) {
         struct dest *d = s->dests[i];
         if (d == NULL || d->backlog == 0)
-            continue; /* demand_quiet will report the empty backlog to all lanes */
+            continue; /* demand_quiet will report the empty backlog */
         d->reported = 0;
         pr_list_remove(&d->quiet);
         sched_dest_touch(s, d);

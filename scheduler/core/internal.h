@@ -17,6 +17,7 @@
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "common/base/timerq.h"
+#include "scheduler/core/demand_internal.h"
 #include "scheduler/core/dues.h"
 #include "scheduler/core/sched.h"
 
@@ -170,6 +171,7 @@ struct dest {
     uint32_t weight;         /* total weight of the flows in heaps */
     uint32_t reported;       /* backlog that was last reported to the lanes */
     bool reported_urgent;
+    struct dest_demand *demand;
     struct dest_watch watch;
     pr_mono quiet_since;     /* since when the backlog has been lower than reported */
     struct pr_list dirty, quiet, idle, waiting; /* waiting: for capacity, or for its next turn */
@@ -207,6 +209,7 @@ struct lane {
     pr_mono hold_until;  /* end of the hold time of `held` */
     pr_mono tickets_until; /* until then `held` counts in quotas */
     struct pr_list credits;
+    struct lane_demand demand;
     struct pr_map past;  /* credit used on this connection at destinations forgotten since: hash of the name -> jobs + 1 */
 };
 
@@ -246,6 +249,7 @@ struct sched {
     size_t n_dests, cap_dests, live_dests;
     struct pr_map lanes_by_id, lanes_by_holder, credits;
     struct pr_list lanes;
+    struct demands demands;
 
     struct pr_timerq due;  /* wall: flows by head_due */
     struct pr_timerq mono; /* brakes */
@@ -343,7 +347,7 @@ void sched_dest_idle(struct sched *s, struct dest *d);
 void sched_demand_report(struct sched *s, struct dest *d);
 void sched_demand_flush(struct sched *s);
 void sched_demand_quiet(struct sched *s);
-/* Reports all demand to all lanes again. */
+/* Reports all demand again. */
 void sched_demand_again(struct sched *s);
 void sched_dest_wait(struct dest *d, struct pr_list *list);
 /* size_bytes: size of the message in the attempt. */

@@ -16,6 +16,7 @@ void sched_issue_prepare(struct sched *s, struct job *j, struct credit *c, enum 
     sched_job_move(s, j, state, c->lane);
     c->issued++;
     sched_credit_update(s, c);
+    sched_demand_served(s, c->dest);
     s->n_issued++;
 }
 

@@ -169,6 +169,7 @@ static void sched_lane_disconnect(struct sched *s, struct lane *l)
     pr_list_foreach(it, tmp, &l->credits)
         credit_free(s, pr_list_entry(it, struct credit, of_lane));
     pr_map_fini(&l->past); /* the next connection counts from zero */
+    sched_demand_lane_down(s, l);
     (void)pr_map_del(&s->lanes_by_id, l->connection);
     l->connection = 0;
     hold(s, l);
@@ -187,6 +188,7 @@ void sched_lane_up(struct sched *s, struct pr_now now, uint32_t lane, uint64_t h
     l->draining = false;
     l->inventoried = false;
     (void)pr_map_put(&s->lanes_by_id, lane, l);
+    sched_demand_lane_up(s, l);
     sched_demand_again(s);
     sched_step_end(s);
 }

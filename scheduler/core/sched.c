@@ -54,6 +54,7 @@ static void state_init(struct sched *s)
     pr_map_init(&s->lanes_by_holder, 0);
     pr_map_init(&s->credits, 0);
     pr_list_init(&s->lanes);
+    sched_demands_init(&s->demands);
     pr_list_init(&s->dirty);
     pr_list_init(&s->quiet);
     pr_list_init(&s->idle);
@@ -97,6 +98,7 @@ static void state_fini(struct sched *s)
 {
     size_t it = 0;
     struct flow *f;
+    sched_demands_fini(s);
     sched_quotas_fini(s);
     while ((f = pr_map_next(&s->flows, &it, NULL)) != NULL) {
         sched_flush_end(f);
@@ -339,6 +341,7 @@ void sched_tick(struct sched *s, struct pr_now now)
         dispatch_waiting(s, &s->again, SCHED_TICK_WAITING);
         dispatch_waiting(s, &s->waiting, SCHED_TICK_WAITING);
         sched_demand_quiet(s);
+        sched_demand_tick(s);
         sched_count_step(s);
         check(s);
     }
@@ -364,6 +367,7 @@ pr_mono sched_deadline(const struct sched *s)
         t = earlier(t, due > wall ? now + (due - wall) : now);
     t = earlier(t, pr_timerq_next(&s->mono));
     t = earlier(t, s->stops_next.ms);
+    t = earlier(t, sched_demand_deadline(s));
     struct pr_list *it, *tmp;
     pr_list_foreach(it, tmp, &s->lanes) {
         const struct lane *l = pr_list_entry(it, struct lane, link);

@@ -107,7 +107,7 @@ struct sched_actions {
     /* Releases the lease of this attempt if it still has one. In the log this must come before any ISSUE that is asked
      * for later. */
     void (*free_lease)(void *data, const struct sched_ref *ref);
-    /* Reports a backlog to all lanes. Called only for changes that matter, and not for each single one. backlog 0: nothing waits. */
+    /* Reports a backlog to the lanes of demand.h. Called only for changes that matter, and not for each single one. backlog 0: nothing waits. */
     void (*demand)(void *data, const struct sched_dest_ref *dest, uint32_t backlog, uint32_t weight);
     /* Searches the index of expiry and delay warnings up to this time, commits what is due, and then calls sched_checks_done. */
     void (*check)(void *data, pr_wall until);

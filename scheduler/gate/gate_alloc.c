@@ -5,7 +5,7 @@
  *      wants nothing: others do that work over the connections that it does not hold.
  *   1. Holders: lanes with the most slots come first, so that connections stay where they are. There are at most
  *      ceil(allowed / holder_slots) of them, or more if these want less than there is. A path with a rate has no more
- *      holders than messages in its rate, so that each share is whole.
+ *      holders than messages in its rate, so that each share is whole. The lane that all shards tell first is a holder.
  *   2. The holders share max-min fairly, in whole connections.
  *   3. Shares that are too large are lowered, but only if another lane needs the slots, or the lane may have or wants
  *      none. The old share counts as held until the lane has acknowledged the lower grant.
@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "scheduler/gate/gate_internal.h"
+#include "scheduler/gate/path_key.h"
 
 void sched_entry_push(struct entry *e)
 {
@@ -95,6 +96,32 @@ static size_t collect(struct gate *g, struct path *p)
     return n;
 }
 
+/* A shard with little mail tells only the first two lanes (scheduler/core/demand.h). It would get no credit while others
+ * use all slots for the mail of other shards. */
+static void prefer_first(struct gate *g, const struct path *p, size_t n)
+{
+    if (n <= 2)
+        return;
+    uint64_t path = sched_path_hash(p->destination, p->pool), best = 0;
+    size_t front = 0, first = 0, wanting = 0;
+    for (size_t i = 0; i < n; i++) {
+        const struct entry *e = g->scratch[i];
+        bool sound = e->reach.state == MAIL_REACH_FINE && !e->reach.aside && e->reach.failed_at.ms == 0;
+        uint64_t rank = sched_path_rank(path, e->lane->holder);
+        front += e->reach.probes;
+        wanting += e->wants > 0;
+        if (sound && sched_entry_wants(e) > 0 && rank > best) {
+            best = rank;
+            first = i;
+        }
+    }
+    if (wanting <= 2 || first <= front)
+        return;
+    struct entry *e = g->scratch[first];
+    memmove(&g->scratch[front + 1], &g->scratch[front], (first - front) * sizeof *g->scratch);
+    g->scratch[front] = e;
+}
+
 /* The connections that the path's state and its part of the destination's limits allow. */
 static uint32_t allows(const struct path *p)
 {
@@ -125,6 +152,7 @@ static size_t choose(struct gate *g, const struct path *p, size_t n, uint32_t go
         memmove(&g->scratch[chosen + 1], &g->scratch[chosen], (i - chosen) * sizeof *g->scratch);
         g->scratch[chosen++] = e;
         wanted += sched_entry_wants(e);
+        few += e->reach.probes; /* a probe takes one connection, and not the place of a lane that moves mail */
     }
     return chosen;
 }
@@ -226,6 +254,7 @@ static void raise(struct gate *g, const struct path *p, size_t n, size_t holders
 void sched_path_allocate(struct gate *g, struct path *p)
 {
     size_t n = collect(g, p);
+    prefer_first(g, p, n);
     uint32_t goal = goal_of(g, p, n);
     size_t holders = choose(g, p, n, goal);
     share(g, holders, goal);

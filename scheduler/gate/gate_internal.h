@@ -99,6 +99,7 @@ struct gate_reach {
     bool probes; /* but one for a probe, before all others */
     bool blamed; /* it has reported site failures, and no success since */
     pr_mono failed_at, outdone_until;
+    pr_mono probe_after; /* until then it gets no slot for a probe while others want the path */
 };
 
 /* What one lane has of one path. */

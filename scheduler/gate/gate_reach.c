@@ -10,6 +10,7 @@ enum {
     OUTDONE_MS = 10 * 60 * 1000, /* how long a success of another deliverer counts as evidence */
     REPORT_AGE_MS = 1500,        /* a success that is reported so soon after a failure may have come before it */
     PROBE_FROM = 4,              /* a smaller limit has no slot to spare for a probe while mail waits */
+    PROBE_GAP_MS = 100 * 1000,   /* divided by the limit: probes that fail take about 2 % of the connections' time */
 };
 
 #define foreach_entry(e, p)                                                                                            \
@@ -67,6 +68,8 @@ void sched_reach_report(struct gate *g, struct entry *e, const struct gate_want 
         r->failed_at = (pr_mono){0};
     if (w->reach == MAIL_REACH_FINE)
         r->outdone_until = (pr_mono){0};
+    if (r->probes && w->reach != MAIL_REACH_PROBING)
+        r->probe_after = pr_mono_add(g->now.mono, PROBE_GAP_MS / PR_MAX(sched_path_allows(p), (uint32_t)PROBE_FROM));
     r->state = w->reach;
     r->blamed = w->site_failures > 0 || (r->blamed && w->ok == 0);
     /* It blamed the destination before it knew that it reaches nobody. */
@@ -124,8 +127,8 @@ static void judge(const struct gate *g, struct entry *e, const struct failures *
                                   : lone || r->last_resort             ? MAIL_STANDING_ALONE
                                                                        : MAIL_STANDING_ONE_OF_MANY;
     r->aside = f->own && !lone && !r->last_resort && (fails(e) || rival_wants || !f->hungry);
-    r->probes =
-        fails(e) && r->state == MAIL_REACH_PROBING && (!rival_wants || sched_path_allows(e->path) >= PROBE_FROM);
+    bool can_spare = sched_path_allows(e->path) >= PROBE_FROM && g->now.mono.ms >= r->probe_after.ms;
+    r->probes = fails(e) && r->state == MAIL_REACH_PROBING && (!rival_wants || can_spare);
     if (standing != r->standing && (e->wants > 0 || e->slots > 0 || r->state != MAIL_REACH_FINE))
         sched_entry_push(e);
     r->standing = standing;

@@ -14,3 +14,5 @@ bool sched_path_key(char *buf, struct pr_slice destination, struct pr_slice pool
     *ret = pr_slice(buf, pool.len + 1 + destination.len);
     return true;
 }
+
+uint64_t sched_path_hash(struct pr_slice destination, struct pr_slice pool) { return pr_hash(destination, pr_hash(pool, 0)); }

@@ -52,6 +52,7 @@ struct shard {
     struct shard_cluster *cluster;
     struct shard_confirm *confirm;
     struct shard_damage *damage;
+    struct shard_demand *demand;
     struct shard_enqueue *enqueue;
     struct shard_events *events;
     struct shard_flows *flows;

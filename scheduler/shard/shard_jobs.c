@@ -28,8 +28,7 @@ enum { JOBS_PER_MESSAGE = 64, PAYLOAD_SOFT_MAX = 1024 * 1024, BARE_MIN = 8 * 102
 /* What leaves at the end of the turn. */
 struct shard_jobs {
     SHARD_ARRAY(struct sched_issue) list;
-    SHARD_ARRAY(struct wire_demand_item) demands;
-    struct pr_arena pools, demand_names;
+    struct pr_arena pools;
     size_t turn_bodies; /* octets that have left with jobs in this turn */
 };
 
@@ -109,41 +108,6 @@ void sched_shard_send_job(void *data, const struct sched_issue *issue)
     pr_metric_inc1(s->o.metrics, SM_DISPATCHES, SM_DISPATCH_OK);
     pr_metric_observe(s->o.metrics, SM_LATENESS, 0, 0, 0,
                       now > issue->row.key.due_ms ? (now - issue->row.key.due_ms) * 1000 : 0);
-}
-
-void sched_shard_demand(void *data, const struct sched_dest_ref *dest, uint32_t backlog, uint32_t weight)
-{
-    struct shard *s = data;
-    if (sched_shard_site_awaited(s, dest->destination))
-        return;
-    struct sched_demand_marks marks = sched_demand_marks(s->sched, dest);
-    *SHARD_APPEND(s->jobs->demands) = (struct wire_demand_item){
-        .destination = pr_arena_dup(&s->jobs->demand_names, dest->destination),
-        .pool = pr_arena_dup(&s->jobs->demand_names, dest->pool),
-        .backlog = backlog,
-        .weight = weight,
-        .urgent = marks.urgent,
-        .asks_why = marks.asks_why,
-    };
-}
-
-static void flush_demands(struct shard *s)
-{
-    size_t it = 0;
-    if (s->jobs->demands.n == 0)
-        return;
-    for (const struct lane_facts *l; (l = sched_shard_next_deliverer(s, &it)) != NULL;) {
-        for (size_t at = 0; at < s->jobs->demands.n; at += WIRE_BATCH_MAX) {
-            struct wire_msg m = {.type = WIRE_DEMAND,
-                                 .demand = {.shard = s->o.id,
-                                            .term = s->term,
-                                            .items = s->jobs->demands.items + at,
-                                            .n = PR_MIN(s->jobs->demands.n - at, (size_t)WIRE_BATCH_MAX)}};
-            sched_bus_post_add(sched_shard_out(s), &l->control, &m);
-        }
-    }
-    s->jobs->demands.n = 0;
-    pr_arena_fini(&s->jobs->demand_names);
 }
 
 static bool goes_bare(const struct shard *s, const struct lane_facts *lane, const struct sched_issue *issue)
@@ -274,7 +238,6 @@ static void flush_lane(struct shard *s, uint32_t lane_id, size_t first)
 
 static void flush_jobs(struct shard *s)
 {
-    flush_demands(s);
     for (size_t i = 0; i < s->jobs->list.n; i++)
         if (s->jobs->list.items[i].lane != 0)
             flush_lane(s, s->jobs->list.items[i].lane, i);
@@ -305,19 +268,10 @@ void sched_shard_on_body_get(struct shard *s, const struct peer *from, const str
     pr_list_push_back(&sched_shard_out(s)->out, &o->link);
 }
 
-static void on_credit(struct shard *s, const struct peer *from, const struct wire_credit *m)
-{
-    for (size_t i = 0; i < m->n; i++)
-        sched_credit(s->sched, sched_shard_now(s), from->lane_id, m->items[i].destination, m->items[i].pool,
-                     m->items[i].jobs_allowed);
-}
-
 static void forget(struct shard *s)
 {
     pr_free(s->jobs->list.items);
-    pr_free(s->jobs->demands.items);
     pr_arena_fini(&s->jobs->pools);
-    pr_arena_fini(&s->jobs->demand_names);
     *s->jobs = (struct shard_jobs){0};
 }
 
@@ -326,5 +280,4 @@ const struct shard_part sched_shard_jobs_part = {
     .fini = forget,
     .step_down = forget,
     .turn = flush_jobs,
-    .credit = on_credit,
 };

@@ -3,6 +3,7 @@
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/shard/reports/shard_reports.h"
+#include "scheduler/shard/shard_demand.h"
 #include "scheduler/shard/shard_jobs.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/shard_repeat.h"
@@ -29,6 +30,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_warmup_part,
     &sched_shard_flows_part,
     &sched_shard_leases_part,
+    &sched_shard_demand_part,
     &sched_shard_jobs_part,
     &sched_shard_sites_part,
     &sched_shard_suppress_part, /* these two take back what the jobs have left out */

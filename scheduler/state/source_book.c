@@ -12,12 +12,18 @@ struct pair {
     char text[]; /* source, NUL, node */
 };
 
+struct lane_sources {
+    pr_mono seen;
+    struct pr_buf names;
+};
+
 struct source_book {
     pthread_mutex_t lock;
     pr_mono born;
     struct pr_map pairs;  /* by text */
     struct pr_map latest; /* source -> its pair with the latest report */
     struct pr_map withdrawn; /* sources, while the book is still learning: they get no benefit of the doubt */
+    struct pr_map lanes;     /* lane_key -> struct lane_sources */
 };
 
 struct source_book *sched_source_book_new(pr_mono now)
@@ -28,7 +34,22 @@ struct source_book *sched_source_book_new(pr_mono now)
     pr_map_init(&b->pairs, 0);
     pr_map_init(&b->latest, 0);
     pr_map_init(&b->withdrawn, 0);
+    pr_map_init(&b->lanes, 0);
     return b;
+}
+
+static uint64_t lane_key(uint64_t boot_id, uint32_t lane) { return pr_hash_u64(boot_id) + lane; }
+
+static void drop_stale_lanes(struct source_book *b, pr_mono now)
+{
+    size_t it = 0;
+    uint64_t key;
+    for (struct lane_sources *l; (l = pr_map_next(&b->lanes, &it, &key)) != NULL;) {
+        if (pr_mono_since(now, l->seen) < SOURCE_LOST_MS)
+            continue;
+        pr_buf_fini(&l->names);
+        pr_free(pr_map_del(&b->lanes, key));
+    }
 }
 
 void sched_source_book_free(struct source_book *b)
@@ -38,6 +59,8 @@ void sched_source_book_free(struct source_book *b)
         return;
     for (struct pair *p; (p = pr_map_next(&b->pairs, &it, NULL)) != NULL;)
         pr_free(p);
+    drop_stale_lanes(b, PR_MONO_NEVER);
+    pr_map_fini(&b->lanes);
     pr_map_fini(&b->pairs);
     pr_map_fini(&b->latest);
     pr_map_fini(&b->withdrawn);
@@ -111,12 +134,43 @@ static void hear_one(struct source_book *b, struct pr_slice source, struct pr_sl
     pr_buf_fini(&key);
 }
 
+static void hear_lane(struct source_book *b, const struct wire_hello *hello, pr_mono now)
+{
+    uint64_t key = lane_key(hello->boot_id, hello->lane);
+    struct lane_sources *l = pr_map_get(&b->lanes, key);
+    if (l == NULL && hello->n_sources == 0)
+        return;
+    if (l == NULL) {
+        drop_stale_lanes(b, now);
+        if (pr_map_count(&b->lanes) >= SOURCE_BOOK_MAX)
+            return;
+        l = pr_new(struct lane_sources);
+        (void)pr_map_put(&b->lanes, key, l);
+    }
+    l->seen = now;
+    pr_buf_clear(&l->names);
+    for (size_t i = 0; i < hello->n_sources; i++) {
+        pr_buf_add(&l->names, hello->sources[i]); /* a withdrawn one keeps its "!", and so is no source's name */
+        pr_buf_char(&l->names, '\0');
+    }
+}
+
+void sched_source_book_of_lane(struct source_book *b, uint64_t boot_id, uint32_t lane, struct pr_buf *out)
+{
+    pthread_mutex_lock(&b->lock);
+    const struct lane_sources *l = pr_map_get(&b->lanes, lane_key(boot_id, lane));
+    if (l != NULL)
+        pr_buf_add(out, pr_buf_slice(&l->names));
+    pthread_mutex_unlock(&b->lock);
+}
+
 void sched_source_book_hear(struct source_book *b, const struct wire_hello *hello, pr_mono now)
 {
-    if (b == NULL || hello->role != WIRE_ROLE_DELIVERER || hello->n_sources == 0)
+    if (b == NULL || hello->role != WIRE_ROLE_DELIVERER)
         return;
     struct pr_slice id, host = pr_slice_cut(hello->node_id, '/', &id); /* id distinguishes deliverers with the same name */
     pthread_mutex_lock(&b->lock);
+    hear_lane(b, hello, now);
     for (size_t i = 0; i < hello->n_sources; i++)
         hear_one(b, hello->sources[i], host, now);
     pthread_mutex_unlock(&b->lock);

@@ -18,6 +18,8 @@ void sched_source_book_free(struct source_book *b);
 /* b may be NULL: does nothing. */
 void sched_source_book_hear(struct source_book *b, const struct wire_hello *hello, pr_mono now);
 bool sched_source_book_has(struct source_book *b, struct pr_slice source, pr_mono now);
+/* Appends the sources that this lane has reported last, each followed by NUL. */
+void sched_source_book_of_lane(struct source_book *b, uint64_t boot_id, uint32_t lane, struct pr_buf *out);
 /* Calls fn with the name of each deliverer that can use the source. */
 void sched_source_book_deliverers(struct source_book *b, struct pr_slice source, pr_mono now,
                                   void (*fn)(void *data, struct pr_slice deliverer), void *data);

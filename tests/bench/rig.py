@@ -35,7 +35,7 @@ class Cgroup:
 
 def build(directory, name):
     path = os.path.join(directory, name)
-    base = [os.path.join(ROOT, "common", "base", f"{f}.c") for f in ("alloc", "buf", "err", "slice")]
+    base = [os.path.join(ROOT, "common", "base", f"{f}.c") for f in ("alloc", "buf", "err", "slice", "hex")]
     subprocess.run(["gcc", "-std=c17", "-D_GNU_SOURCE", "-O2", "-I", ROOT, "-o", path, os.path.join(ROOT, "tests", "bench", name + ".c"),
                     *base, "-lssl", "-lcrypto"], check=True)
     return path

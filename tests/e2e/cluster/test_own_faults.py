@@ -59,6 +59,27 @@ def test_a_deliverer_that_cannot_connect_loses_its_work_until_a_probe_passes():
         c.close()
 
 
+def test_mail_finds_the_one_deliverer_that_can_connect():
+    """At first only two deliverers hear of a destination, and for half of them both are blocked."""
+    c = Cluster("all-but-one", CONFIG, size=1, deliverers=4)
+    try:
+        domains = [f"d{i}.example" for i in range(16)]
+        for domain in domains:
+            c.dns.mx(domain, (10, f"mx.{domain}", c.sink.host))
+        blocked = ["deliverer-2", "deliverer-3", "deliverer-4"]
+        c.start(["queue-1", "ingress", "deliverer"])
+        for name in blocked:
+            change(c, name, {"delivery": {"smtp_port": free_port()}})
+            c.run(name)
+        c.wait_ready(blocked)
+        for domain in domains:
+            c.submit(f"r@{domain}")
+        c.sink.wait(n=len(domains))
+        assert any(c.log(name).events("connection_failed") for name in blocked)
+    finally:
+        c.close()
+
+
 class Everything(dict):
     def get(self, key, default=None):
         return Rule(rcode="SERVFAIL")

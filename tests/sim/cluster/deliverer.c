@@ -276,7 +276,7 @@ static void flush_credits(struct lane *l)
 {
     struct dlv_credit c;
     while (dlv_lane_next_credit(l->core, &c)) {
-        struct wire_credit_item item = {c.destination, c.pool, c.jobs_allowed, c.explained};
+        struct wire_credit_item item = {c.destination, c.pool, c.jobs_allowed, c.explained, c.declined};
         struct wire_msg m = {.type = WIRE_CREDIT, .credit = {.shard = c.shard, .term = c.term, .items = &item, .n = 1}};
         lane_shard_send(l, c.shard, &m);
     }

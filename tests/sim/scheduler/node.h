@@ -133,12 +133,16 @@ static void on_demand(void *data, const struct sched_dest_ref *d, uint32_t backl
 {
     struct world *w = data;
     (void)weight;
-    for (unsigned k = 0; k < LANES; k++) {
-        if (!w->lanes[k].connected)
-            continue;
-        struct net_msg *m = net_send(w, NET_DEMAND, false, k);
-        m->dest = dest_of(w, d->destination);
-        m->value = backlog;
+    struct sched_demand_lanes to = sched_demand_lanes(w->sched);
+    for (size_t i = 0; i < to.n_told + to.n_dropped; i++) {
+        uint32_t lane = i < to.n_told ? to.told[i] : to.dropped[i - to.n_told];
+        for (unsigned k = 0; k < LANES; k++) {
+            if (!w->lanes[k].connected || w->lanes[k].connection != lane)
+                continue;
+            struct net_msg *m = net_send(w, NET_DEMAND, false, k);
+            m->dest = dest_of(w, d->destination);
+            m->value = i < to.n_told ? backlog : 0;
+        }
     }
 }
 

@@ -12,7 +12,7 @@
 #include "common/base/assert.h"
 #include "common/base/rng.h"
 #include "scheduler/gate/gate.h"
-#include "scheduler/core/sched.h"
+#include "scheduler/core/demand.h"
 
 enum {
     STEP_MS = 10, DESTS = 6, STOPS = 4, LANES = 3, MSGS = 3000, CONNS = 24, LANE_JOBS = 160, CMDS = 4096,

@@ -154,11 +154,54 @@ static void test_credit_follows_the_pace_of_a_quick_host(void **state)
     assert_int_equal(credit_after(200, 1), 20); /* not 50: ten for each slot at most */
 }
 
+static unsigned count_declines(struct world *w)
+{
+    unsigned n = 0;
+    for (struct dlv_credit c; dlv_lane_next_credit(w->lane, &c);)
+        n += c.declined;
+    return n;
+}
+
+static void test_a_lane_that_stays_full_leaves_the_mail_to_others(void **state)
+{
+    struct world w;
+    (void)state;
+    shards_up(&w, 1, 1, NULL);
+    (void)job_send(&w, 0, 5);
+    dlv_lane_full(w.lane, true);
+    pass(&w, 900);
+    assert_int_equal(count_declines(&w), 0);
+    for (unsigned second = 0, n = 0; second < 5; second++) {
+        pass(&w, 1000);
+        n += count_declines(&w);
+        assert_true(second == 0 || n == 1);
+    }
+    ask_gate(&w);
+    assert_int_equal(w.wants[0].wants, 1); /* for the job that it has */
+    world_end(&w);
+}
+
+static void test_a_lane_that_stops_declines_each_demand(void **state)
+{
+    struct world w;
+    (void)state;
+    shards_up(&w, 2, 1, NULL);
+    dlv_lane_drain(w.lane);
+    turn(&w);
+    assert_int_equal(count_declines(&w), 2);
+    dlv_lane_demand(w.lane, 0, 5, DEST, POOL, 1, 1, w.now);
+    turn(&w);
+    assert_int_equal(count_declines(&w), 1);
+    world_end(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_more_shards_than_slots_take_turns),
         cmocka_unit_test(test_weights),
+        cmocka_unit_test(test_a_lane_that_stays_full_leaves_the_mail_to_others),
+        cmocka_unit_test(test_a_lane_that_stops_declines_each_demand),
         cmocka_unit_test(test_credit_is_said_again_on_demand),
         cmocka_unit_test(test_counter_survives_a_quiet_time),
         cmocka_unit_test(test_credit_follows_the_pace_of_a_quick_host),

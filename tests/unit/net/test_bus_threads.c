@@ -18,7 +18,7 @@ static void on_msg(void *data, struct pr_bus *bus, struct pr_bus_msg *m)
 /* ZeroMQ's I/O threads that have been woken at least so often. */
 static unsigned count_used_threads(unsigned times)
 {
-    static const char field[] = "\nvoluntary_ctxt_switches:";
+    static const char field[] = "\nvoluntary_ctxt_switches:\t";
     unsigned n = 0;
     glob_t found;
     assert_int_equal(glob("/proc/self/task/*/status", 0, NULL, &found), 0);
@@ -26,7 +26,10 @@ static unsigned count_used_threads(unsigned times)
         struct pr_buf status = {0};
         assert_int_equal(pr_file_read(found.gl_pathv[i], 1 << 16, &status), 0);
         const char *text = pr_buf_cstr(&status);
-        n += strstr(text, "ZMQbg/IO") != NULL && strtoul(strstr(text, field) + strlen(field), NULL, 10) >= times;
+        struct pr_slice rest = pr_slice_str(strstr(text, field) + strlen(field));
+        uint64_t switches = 0;
+        assert_int_equal(pr_parse_u64(pr_slice_cut(rest, '\n', &rest), UINT64_MAX, &switches), 0);
+        n += strstr(text, "ZMQbg/IO") != NULL && switches >= times;
         pr_buf_fini(&status);
     }
     globfree(&found);

@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
+#include "scheduler/gate/path_key.h"
 #include "tests/support/support.h"
 
 #include <setjmp.h>
@@ -125,6 +126,25 @@ static void test_shares(void **state)
                 fail_msg("case %zu: share %zu is %u, not %u", i, h, got[h], cases[i].slots[h]);
         fixture_free(f);
     }
+}
+
+/* Some shards tell only the first two lanes, and their mail must not wait for a lane that they do not tell. */
+static void test_the_first_lane_gets_a_slot_that_another_holds(void **state)
+{
+    uint64_t path = sched_path_hash(PR_SLICE_LIT("a"), PR_SLICE_LIT("p")), first = 0;
+    uint32_t wants[HOLDERS] = {0};
+    struct fixture *f = fixture_new(1, 0, 4);
+    (void)state;
+    for (uint64_t i = 1; i < HOLDERS; i++)
+        if (sched_path_rank(path, i + 1) > sched_path_rank(path, first + 1))
+            first = i;
+    wants[(first + 1) % HOLDERS] = 1000;
+    settle(f, wants, HOLDERS);
+    wants[first] = wants[(first + 2) % HOLDERS] = 1;
+    settle(f, wants, HOLDERS);
+    for (uint64_t i = 0; i < HOLDERS; i++)
+        assert_int_equal(f->given[i].slots, i == first);
+    fixture_free(f);
 }
 
 /* A lane that has sent its message and wants no more returns its share; another lane may not use it at once. */
@@ -319,7 +339,7 @@ static void test_same_limit(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_shares),
+        cmocka_unit_test(test_shares), cmocka_unit_test(test_the_first_lane_gets_a_slot_that_another_holds),
         cmocka_unit_test(test_rate_rests_when_given_back),
         cmocka_unit_test(test_never_exceeds),
         cmocka_unit_test(test_connections_for),

@@ -1,9 +1,11 @@
 /* Who gets the slots of a destination that some deliverers cannot reach, and whose fault it is. */
 #include "scheduler/gate/gate.h"
+#include "scheduler/gate/path_key.h"
 #include "tests/support/support.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -16,6 +18,7 @@ struct bench {
     uint64_t t_seq;
     struct gate_slot given[HOLDERS];
     const char *pool[HOLDERS];
+    char destination[16];
 };
 
 static void on_limit(void *data, struct pr_slice destination, struct pr_slice pool, struct gate_limit *ret)
@@ -36,12 +39,23 @@ static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct g
 
 static uint64_t boot_of(enum holder h) { return h == A2 ? A : h; }
 
+static bool ranks_in_order(const char *destination)
+{
+    uint64_t path = sched_path_hash(pr_slice_str(destination), PR_SLICE_LIT(""));
+    for (enum holder h = A; h < C; h++)
+        if (sched_path_rank(path, h) < sched_path_rank(path, h + 1))
+            return false;
+    return true;
+}
+
 static void begin(struct bench *b, enum holder last)
 {
     static const struct gate_actions actions = {.limit = on_limit, .grant = on_grant};
     struct gate_config c;
     sched_gate_config_default(&c);
     *b = (struct bench){.now = {{1000}, {1700000000000}}};
+    for (unsigned i = 0; i == 0 || !ranks_in_order(b->destination); i++)
+        (void)snprintf(b->destination, sizeof b->destination, "d%u", i);
     b->gate = sched_gate_new(&c, &actions, b, b->now, 3, NULL, 0, true);
     for (enum holder h = A; h <= last; h++)
         sched_gate_lane_up(b->gate, b->now, h, boot_of(h));
@@ -50,7 +64,7 @@ static void begin(struct bench *b, enum holder last)
 /* The second request acknowledges the answer to the first. */
 static void report(struct bench *b, enum holder h, struct gate_want w)
 {
-    w.destination = PR_SLICE_LIT("a");
+    w.destination = pr_slice_str(b->destination);
     w.pool = pr_slice_str(b->pool[h]);
     for (int i = 0; i < 2; i++, w.ok = w.site_failures = 0) {
         w.acked_seq = b->given[h].seq;
@@ -105,6 +119,12 @@ static void test_a_probe_gets_a_slot_of_a_busy_destination(void **state)
     wants(&b, A, 1, MAIL_REACH_PROBING);
     succeeds(&b, B);
     assert_true(b.given[B].slots == 3 && b.given[A].slots == 1);
+    wants(&b, A, 0, MAIL_REACH_FAILING);
+    for (unsigned s = 0; s <= 25; s++, b.now.mono.ms += 1000) {
+        wants(&b, A, 1, MAIL_REACH_PROBING);
+        succeeds(&b, B);
+        assert_int_equal(b.given[A].slots, s == 25);
+    }
     sched_gate_free(b.gate);
 }
 

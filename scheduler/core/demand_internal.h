@@ -1,0 +1,57 @@
+/* demand_internal.h - the state of demand.c, and what the other files of the core call there. */
+#ifndef PR_SCHEDULER_CORE_DEMAND_INTERNAL_H
+#define PR_SCHEDULER_CORE_DEMAND_INTERNAL_H
+
+#include "common/base/buf.h"
+#include "common/base/map.h"
+#include "scheduler/core/demand.h"
+
+struct dest;
+struct lane;
+
+struct told_lane {
+    uint32_t connection;
+    bool declined;
+};
+
+/* A destination has one while lanes believe that mail waits. */
+struct dest_demand {
+    struct dest *dest;
+    struct told_lane *told;
+    uint32_t n_told;
+    uint32_t at_least;   /* so many, after waiting */
+    bool stale;          /* the lanes must be chosen again */
+    pr_mono since;       /* the last job, or the last widening */
+    struct pr_list link; /* in `waiting` or `starving` */
+};
+
+struct lane_demand {
+    struct pr_buf names;
+    struct pr_map sources; /* by the hashes of the names */
+    bool told, declined;   /* scratch, false between calls */
+};
+
+struct demands {
+    struct lane **lanes; /* the connected ones; those of a deliverer are neighbours */
+    size_t n_lanes;
+    struct ranked_lane *ranked; /* scratch; these have room for all lanes */
+    uint32_t *told, *dropped;
+    size_t n_told, n_dropped;
+    struct pr_list waiting, starving; /* destinations by `since`; the second have been widened in vain */
+    pr_mono starving_at;
+};
+
+void sched_demands_init(struct demands *all);
+/* Call it while destinations and lanes exist. */
+void sched_demands_fini(struct sched *s);
+void sched_demand_lane_up(struct sched *s, struct lane *l);
+void sched_demand_lane_down(struct sched *s, struct lane *l);
+/* Tells the chosen lanes what the destination has as `reported`. */
+void sched_demand_tell(struct sched *s, struct dest *d);
+/* Tells only the lanes that have become chosen, or are no longer. */
+void sched_demand_adjust(struct sched *s, struct dest *d);
+void sched_demand_served(struct sched *s, struct dest *d);
+void sched_demand_tick(struct sched *s);
+uint64_t sched_demand_deadline(const struct sched *s);
+
+#endif
