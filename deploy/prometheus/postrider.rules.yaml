@@ -55,6 +55,38 @@ groups:
           summary: "The replica of shard {{ $labels.shard }} on {{ $labels.peer }} is far behind"
           description: "If another node fails now, the shard may stop."
           runbook_url: docs/runbooks.md#a-replica-is-behind
+      # PostriderNoLeader needs a replica that is scraped. The median keeps a node that is cut off from raising this.
+      - alert: PostriderShardUnreachable
+        expr: >-
+          quantile by (namespace) (0.5, postrider_cluster_shards_leaderless) >= 1
+          unless on (namespace) max by (namespace, shard) (postrider_raft_has_leader) == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "No replica of {{ $value }} shards of the queue responds"
+          description: "New mail goes to other shards; the mail in these waits."
+          runbook_url: docs/runbooks.md#a-shard-has-no-leader
+      - alert: PostriderTooFewCopies
+        expr: >-
+          max by (namespace) (postrider_cluster_shards_short_of_copies) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} shards have too few current copies"
+          description: "The cluster has not restored them by itself. One more failure may stop these shards."
+          runbook_url: docs/runbooks.md#a-shard-has-too-few-copies
+      - alert: PostriderMovesDoNotEnd
+        expr: >-
+          max by (namespace) (postrider_cluster_shards_moving) > 0
+        for: 6h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Replicas have been moving for six hours"
+          description: "A node may be too slow or too full to take its replica. Mail is not affected."
+          runbook_url: docs/runbooks.md#a-move-does-not-end
       - alert: PostriderCommitSlow
         expr: >-
           histogram_quantile(0.99, sum by (namespace, le) (rate(postrider_raft_commit_duration_seconds_bucket[5m]))) > 0.25

@@ -62,6 +62,53 @@ tests:
         exp_samples:
           - labels: 'ALERTS{namespace="mail", shard="1", severity="warning", alertname="PostriderQuorumAtRisk", alertstate="firing"}'
             value: 1
+  - name: PostriderShardUnreachable
+    interval: 1m
+    input_series:
+      - series: 'postrider_cluster_shards_leaderless{namespace="mail",pod="a"}'
+        values: 1x10
+      - series: 'postrider_cluster_shards_leaderless{namespace="cut",pod="a"}'
+        values: 9x10
+      - series: 'postrider_cluster_shards_leaderless{namespace="cut",pod="b"}'
+        values: 0x10
+      - series: 'postrider_cluster_shards_leaderless{namespace="cut",pod="c"}'
+        values: 0x10
+      - series: 'postrider_cluster_shards_leaderless{namespace="told",pod="a"}'
+        values: 1x10
+      - series: 'postrider_raft_has_leader{namespace="told",shard="1",pod="a"}'
+        values: 0x10
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderShardUnreachable", alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="critical", alertname="PostriderShardUnreachable", alertstate="firing"}'
+            value: 1
+  - name: PostriderTooFewCopies
+    interval: 1m
+    input_series:
+      - series: 'postrider_cluster_shards_short_of_copies{namespace="mail",pod="a"}'
+        values: 2x40
+      - series: 'postrider_cluster_shards_short_of_copies{namespace="healed",pod="a"}'
+        values: 2x20 0x20
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderTooFewCopies", alertstate="firing"}
+        eval_time: 35m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="warning", alertname="PostriderTooFewCopies", alertstate="firing"}'
+            value: 1
+  - name: PostriderMovesDoNotEnd
+    interval: 1m
+    input_series:
+      - series: 'postrider_cluster_shards_moving{namespace="mail",pod="a"}'
+        values: 1x400
+      - series: 'postrider_cluster_shards_moving{namespace="growing",pod="a"}'
+        values: 0x100 3x300
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderMovesDoNotEnd", alertstate="firing"}
+        eval_time: 370m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="warning", alertname="PostriderMovesDoNotEnd", alertstate="firing"}'
+            value: 1
   - name: PostriderReplicaBehind
     interval: 1m
     input_series:

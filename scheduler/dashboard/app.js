@@ -1,7 +1,7 @@
 /* Postrider's dashboard: plain JavaScript on the public admin API, no build step, nothing from elsewhere. All text that came
  * by mail or from other servers goes into the page as text nodes, never as markup. Here: which page is shown, and when it is asked for
  * again. */
-import { $, call, clock, plural, Refused, Silent, state } from './base.js';
+import { $, call, clock, plural, Refused, Silent, some, state } from './base.js';
 import { cluster, inbox } from './cluster.js';
 import { askStop } from './destination.js';
 import { events, messages, showMessage } from './messages.js';
@@ -20,7 +20,7 @@ function route() {
 async function learn() {
   if (Date.now() - state.learnt < LEARN_MS) return;
   const status = await call('/api/v1/status');
-  const known = status.cluster ? await call('/api/v1/cluster').catch(() => null) : null;
+  const known = status.cluster ? await call('/api/v1/cluster?members').catch(() => null) : null;
   state.clustered = status.cluster;
   state.self = status.node;
   state.nodes = known && known.members.length ? known.members.map(m => m.name) : [status.node];
@@ -34,7 +34,7 @@ function tellSilence(silent) {
   document.body.classList.toggle('stale', silent);
   if (!silent) { state.heard = Date.now(); return ''; }
   drawSilence(state.heard);
-  const others = state.clustered && state.nodes.length > 1 ? `, or open this page at another one: ${state.nodes.filter(n => n !== state.self).join(', ')}` : '';
+  const others = state.clustered && state.nodes.length > 1 ? `, or open this page at another one: ${some(state.nodes.filter(n => n !== state.self))}` : '';
   return `${state.self || 'The scheduler'} does not answer${state.heard ? `; what you see is from ${clock(state.heard)}` : ''}. Look whether it runs${others}. This page asks again by itself.`;
 }
 
@@ -43,6 +43,7 @@ export async function tick() {
   clearTimeout(timer);
   const mine = ++turn, { page, params } = route(), [work, every] = pages[page];
   let trouble = '', silent = false;
+  state.missingShards = [];
   try {
     if (!document.hidden) { await learn(); await work(params); }
   } catch (e) {
@@ -52,7 +53,9 @@ export async function tick() {
   }
   if (mine !== turn) return;
   if (!document.hidden) trouble = tellSilence(silent) || trouble;
-  if (!trouble && state.missing.length) trouble = `No answer from ${state.missing.join(', ')}: figures and lists may be incomplete.`;
+  const absent = [state.missing.length && `from ${some(state.missing)}`,
+    state.missingShards.length && `for shard${state.missingShards.length > 1 ? 's' : ''} ${some(state.missingShards)}`].filter(Boolean);
+  if (!trouble && absent.length) trouble = `No answer ${absent.join(', nor ')}: figures and lists may be incomplete.`;
   $('trouble').hidden = !trouble;
   $('trouble').textContent = trouble;
   if (every || trouble) timer = setTimeout(tick, every || 3000);

@@ -3,7 +3,7 @@ import { start } from './app.js';
 
 export const $ = id => document.getElementById(id);
 const SVG = 'http://www.w3.org/2000/svg';
-export const state = { nodes: [null], span: '', flow: null, shape: new Map(), self: '', clustered: false, learnt: 0, heard: 0, ages: 0, judged: 0, missing: [], events: [], places: new Map() };
+export const state = { nodes: [null], span: '', flow: null, shape: new Map(), self: '', clustered: false, learnt: 0, heard: 0, ages: 0, judged: 0, missing: [], missingShards: [], events: [], places: new Map() };
 
 export function h(name, props, ...children) {
   const svg = /^(svg|rect|line|text|g|path)$/.test(name);
@@ -74,21 +74,24 @@ export async function call(path, node, body) {
 
 /* The answers of all nodes; who does not answer, or lets nobody ask, is told on top of the page. "Not found" is an answer. */
 export async function all(path, body) {
-  const missing = [];
-  let last;
-  const answers = await Promise.all(state.nodes.map(async n => {
-    try { return { node: n, value: await call(path, n === state.self ? null : n, body) }; }
-    catch (e) {
-      last = e;
-      if (!(e instanceof Refused) || e.status !== 404) missing.push(n);
-      return null;
-    }
-  }));
-  const good = answers.filter(a => a !== null);
-  if (good.length === 0) throw last;
-  state.missing = missing.filter(n => n !== null);
+  if (!state.clustered) {
+    const value = await call(path, null, body);
+    state.missing = [];
+    return [{ node: state.self, value }];
+  }
+  const whole = await call(path, '*', body);
+  const good = whole.answers.filter(a => a.status < 300).map(a => ({ node: a.node, value: a.body }));
+  if (good.length === 0) {
+    const { status, body: { error = {} } } = whole.answers.find(a => a.node === state.self);
+    throw new Refused(status, error.code || '', error.message || `HTTP ${status}`);
+  }
+  state.missing = whole.missing_nodes;
+  if (whole.missing_shards.length) state.missingShards = whole.missing_shards;
   return good;
 }
+
+/* "a, b, c and 97 more" */
+export const some = names => names.length > 6 ? `${names.slice(0, 5).join(', ')} and ${names.length - 5} more` : names.join(', ');
 
 function askToken() {
   if ($('drawer').open) return;

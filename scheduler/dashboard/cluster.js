@@ -1,35 +1,64 @@
 /* Who takes part, where mail leaves from, the configuration; the inbox of the trial sink. */
-import { $, all, attempt, bytes, call, h, moment, number, open, replaceTable, span, state, table } from './base.js';
+import { $, all, attempt, bytes, call, h, moment, number, open, plural, replaceTable, some, span, state, table } from './base.js';
 
-function nodeRow(s, cluster) {
+/* Of more shards than these, the table has only those that are not at rest. */
+const SHARDS_SHOWN = 24;
+
+const nodeName = (name, member) => [h('b', {}, name), member?.leaving ? ' (leaving)' : member?.drained ? ' (drained)' : '', member?.zone ? h('p', { class: 'why' }, `zone ${member.zone}`) : null];
+
+function nodeRow(s, member) {
   const v = s.value, led = v.shards.filter(x => x.leader);
-  const member = cluster && cluster.members.find(m => m.name === v.node);
-  return h('tr', {}, h('td', { class: 'full' }, h('b', {}, v.node), member && member.drained ? ' (drained)' : ''), h('td', { 'data-head': 'State' }, h('span', { class: `tag ${v.ready ? 'ok' : 'bad'}` }, v.ready ? 'ready' : 'not ready')),
+  return h('tr', {}, h('td', { class: 'full' }, nodeName(v.node, member)), h('td', { 'data-head': 'State' }, h('span', { class: `tag ${v.ready ? 'ok' : 'bad'}` }, v.ready ? 'ready' : 'not ready')),
     h('td', { 'data-head': 'Leads' }, led.length ? h('span', { class: 'shards' }, led.map(x => h('span', { class: 'tag in', title: `${number(x.messages)} messages` }, `shard ${x.shard}`))) : 'nothing'),
-    h('td', { class: 'n', 'data-head': 'Free disk' }, bytes(v.free_bytes)), h('td', { 'data-head': 'Version' }, v.version));
+    h('td', { class: 'n', 'data-head': 'Replicas' }, v.shards.length),
+    h('td', { class: 'n', 'data-head': 'Free disk' }, bytes(v.free_bytes), member?.nearly_full ? h('p', { class: 'why' }, 'nearly full') : null), h('td', { 'data-head': 'Version' }, v.version));
 }
 
 /* A member that does not answer, or one that waits to be taken in. */
-const otherRow = (name, kind, word, why) => h('tr', {}, h('td', { class: 'full' }, h('b', {}, name), h('p', { class: 'why' }, why)),
-  h('td', { 'data-head': 'State' }, h('span', { class: `tag ${kind}` }, word)), h('td', { 'data-head': 'Leads' }, '–'), h('td', { class: 'n', 'data-head': 'Free disk' }, '–'), h('td', { 'data-head': 'Version' }, '–'));
+const otherRow = (member, kind, word, why) => h('tr', {}, h('td', { class: 'full' }, nodeName(member.name, member), h('p', { class: 'why' }, why)),
+  h('td', { 'data-head': 'State' }, h('span', { class: `tag ${kind}` }, word)), h('td', { 'data-head': 'Leads' }, '–'), h('td', { class: 'n', 'data-head': 'Replicas' }, member.replicas ?? '–'),
+  h('td', { class: 'n', 'data-head': 'Free disk' }, '–'), h('td', { 'data-head': 'Version' }, '–'));
 
 function nodeRows(status, cluster) {
   const heard = new Map(status.map(s => [s.value.node, s]));
-  const members = (cluster ? cluster.members : []).map(m => m.name), names = [...new Set([...members, ...heard.keys()])];
-  return [...names.map(n => heard.has(n) ? nodeRow(heard.get(n), cluster)
-    : otherRow(n, 'bad', 'no answer', 'Look whether it runs, and at its log. Mail goes on while a majority of the schedulers runs.')),
-  ...(cluster ? cluster.pending : []).map(m => otherRow(m.name, 'late', 'asks to join', h('span', {}, 'Let it in: ', h('code', {}, `postrider member add ${m.name}`))))];
+  const members = new Map((cluster ? cluster.members : []).map(m => [m.name, m])), names = [...new Set([...members.keys(), ...heard.keys()])];
+  return [...names.map(n => heard.has(n) ? nodeRow(heard.get(n), members.get(n))
+    : otherRow(members.get(n), 'bad', 'no answer', "Look whether it runs, and at its log. Mail goes on while a majority of each shard's replicas runs.")),
+  ...(cluster ? cluster.pending : []).map(m => otherRow(m, 'late', 'asks to join', h('span', {}, 'Let it in: ', h('code', {}, `postrider member add ${m.name}`))))];
 }
 
 const panel = (title, read, ...content) => h('div', { class: 'panel' }, h('div', { class: 'head' }, h('h2', {}, title), read ? h('p', { class: 'read' }, read) : null), ...content);
 
-/* May one be stopped? Leaders alone know how far the others are. */
-function advice(views) {
-  if (!views.length) return 'One scheduler keeps the queue. Three would stand the loss of one: see docs/start/cluster.md.';
-  const shards = views.flatMap(v => v.value.shards.filter(s => s.leads));
-  const late = [...new Set(shards.flatMap(s => s.members.filter(m => m.lag > 1000 || !m.heard).map(m => m.name)))];
-  if (late.length) return `${late.join(', ')} behind or silent: stop no other one.`;
-  return new Set(shards.map(s => s.shard)).size === views[0].value.shards.length ? 'All are up to date: any one may be stopped.' : 'A shard has no leader: wait before you stop one.';
+/* May one be stopped? */
+function advice(cluster) {
+  if (!cluster || cluster.members.length < 2) return 'One scheduler keeps the queue. Three would stand the loss of one: see docs/start/cluster.md.';
+  const replicas = cluster.shards.flatMap(s => s.replicas);
+  const late = [...new Set(replicas.filter(r => r.state === 'behind' || r.state === 'silent').map(r => r.name))];
+  if (late.length) return `${some(late)} behind or silent: stop no other one.`;
+  if (!cluster.ready) return 'A shard has no leader: wait before you stop one.';
+  return cluster.shards.every(s => s.current >= Math.max(s.wanted, 3)) ? 'All are up to date: any one may be stopped.' : 'Before you stop one: postrider wait quorum-plus-one';
+}
+
+const isShort = s => s.current !== null && s.current < s.wanted;
+const COPY_KINDS = { current: 'ok', behind: 'late', silent: 'bad', adding: 'in', going: 'in', unknown: '' };
+
+function shardRow(s) {
+  const copy = r => h('span', { class: `tag ${COPY_KINDS[r.state]}` }, r.state === 'current' || r.state === 'unknown' ? r.name : `${r.name}: ${r.state}`);
+  return h('tr', {}, h('td', { class: 'full' }, h('b', {}, `shard ${s.shard}`), s.life === 'closed' ? ' (closed)' : ''),
+    h('td', { 'data-head': 'Leader' }, s.leader || h('span', { class: 'tag bad' }, 'none')),
+    h('td', { class: 'n', 'data-head': 'Messages' }, s.leader ? number(s.messages) : '–'),
+    h('td', { class: 'n', 'data-head': 'Copies' }, h('span', { class: isShort(s) ? 'tag bad' : null }, `${s.current ?? '?'} of ${s.wanted}`)),
+    h('td', { class: 'full' }, h('span', { class: 'shards' }, s.replicas.map(copy))));
+}
+
+function shardPanel(cluster) {
+  if (!cluster?.shards.length) return null;
+  const kinds = [[s => !s.leader, 'without a leader'], [isShort, 'with too few copies'], [s => s.moving, 'moving']];
+  const amiss = kinds.map(([is, words]) => [cluster.shards.filter(is).length, words]).filter(([n]) => n > 0).map(([n, words]) => `${n} ${words}`);
+  const shown = cluster.shards.filter(s => cluster.shards.length <= SHARDS_SHOWN || kinds.some(([is]) => is(s)));
+  return panel('Shards', `${plural(cluster.shards.length, 'shard')}: ${amiss.join(', ') || 'each has a leader, and none moves'}.`,
+    shown.length ? table('cards', [['Shard'], ['Leader'], ['Messages', 'n'], ['Copies', 'n'], ['Replicas']], shown.map(shardRow)) : null,
+    shown.length < cluster.shards.length ? h('p', { class: 'why' }, 'For all of them: ', h('code', {}, 'postrider cluster status -o wide')) : null);
 }
 
 function peerTable(status) {
@@ -96,10 +125,10 @@ function auditTable(acts) {
 }
 
 export async function cluster() {
-  const [status, audit, sources, config, views] = await Promise.all([all('/api/v1/status'), all('/api/v1/audit'), all('/api/v1/sources'), all('/api/v1/config').catch(() => null), state.clustered ? all('/api/v1/cluster') : []]);
-  const known = views.length ? views[0].value : null;
+  const [status, audit, sources, config, known] = await Promise.all([all('/api/v1/status'), all('/api/v1/audit'), all('/api/v1/sources'), all('/api/v1/config').catch(() => null), state.clustered ? call('/api/v1/cluster') : null]);
   replaceTable($('nodes'), h('div', {},
-    panel('Schedulers', advice(views), table('cards', [['Node'], ['State'], ['Leads'], ['Free disk', 'n'], ['Version']], nodeRows(status, known))),
+    panel('Schedulers', advice(known), table('cards', [['Node'], ['State'], ['Leads'], ['Replicas', 'n'], ['Free disk', 'n'], ['Version']], nodeRows(status, known))),
+    shardPanel(known),
     panel('Ingress and deliverers', '', peerTable(status)), sourcePanel(sources), configPanel(config)));
   $('audit').replaceChildren(auditTable(audit.flatMap(a => a.value.audit).sort((a, b) => b.at_ms - a.at_ms).slice(0, 50)));
 }

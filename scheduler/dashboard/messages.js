@@ -34,6 +34,7 @@ async function readLog(query, cursor, events, enough) {
   for (let n = 1; ; n++) {
     const page = await call(`/api/v1/log/search?${query}&limit=1000&cursor=${cursor}`);
     events.push(...page.events);
+    if (page.missing_shards?.length) state.missingShards = page.missing_shards;
     cursor = page.next;
     if (!cursor || n === 5 || enough()) return page;
   }

@@ -1,6 +1,6 @@
 /* The first page: figures, what goes in and out, destinations. */
 import { tick } from './app.js';
-import { $, all, bytes, call, clock, h, mini, moment, number, plural, rate, replaceTable, span, state, table } from './base.js';
+import { $, all, bytes, call, clock, h, mini, moment, number, plural, rate, replaceTable, some, span, state, table } from './base.js';
 import { drawStops, showDestination } from './destination.js';
 
 /* to: where the figure comes from. */
@@ -33,11 +33,11 @@ function drawStrip(status, flows) {
   const tried = sum('delivered') + sum('deferred') + sum('failed');
   const peers = new Set(status.flatMap(s => s.value.peers.map(p => p.role)));
   const led = new Set(status.flatMap(s => s.value.shards.filter(x => x.leader).map(x => x.shard)));
-  const shards = Math.max(...status.map(s => s.value.shards.length)), aside = status.reduce((n, s) => n + (s.value.quarantined || 0), 0);
-  const problems = drawProblems(status);
+  const shards = Math.max(...status.map(s => s.value.cluster_shards ?? s.value.shards.length)), aside = status.reduce((n, s) => n + (s.value.quarantined || 0), 0);
+  const problems = drawProblems(status), short = status.reduce((n, s) => n + (s.value.short_of_copies || 0), 0);
   const trouble = status.find(s => s.value.admission >= 4) ? 'disk nearly full' : led.size < shards ? `${plural(shards - led.size, 'shard')} without a leader`
-    : !peers.has('deliverer') ? 'no deliverer' : !peers.has('ingress') ? 'no ingress' : state.missing.length ? `${state.missing.join(', ')} silent`
-    : problems ? problems : aside > 0 ? `${plural(aside, 'message')} in quarantine` : '';
+    : !peers.has('deliverer') ? 'no deliverer' : !peers.has('ingress') ? 'no ingress' : state.missing.length ? `${some(state.missing)} silent`
+    : problems ? problems : short > 0 ? `${plural(short, 'shard')} with too few copies` : aside > 0 ? `${plural(aside, 'message')} in quarantine` : '';
   const part = key => tried > 0 ? rate(100 * sum(key) / tried) : '0';
   const safe = Math.max(...status.map(s => s.value.commit_us)) / 1000, due = Math.max(...status.map(s => s.value.queue.due_ms));
   const going = queue('ready') + queue('inflight'), held = queue('held');

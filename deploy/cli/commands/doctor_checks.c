@@ -80,7 +80,7 @@ static void check_schedulers(struct doctor *d)
     check_copies(d, nodes);
     if (d->api.missing > 0)
         cli_doctor_find(d, "scheduler", DOCTOR_BAD,
-                        "see whether these machines run, and whether admin addresses in cluster.nodes are reachable",
+                        "see whether these machines run, and whether their admin addresses are reachable",
                         "%u %s not answer", d->api.missing, d->api.missing == 1 ? "node does" : "nodes do");
     json_decref(nodes);
     json_decref(o);

@@ -274,13 +274,20 @@ def test_figures_of_thousands_fit_the_chart(overview):
 WITH_A_DEAD_NEIGHBOUR = """
     window.whole = window.fetch;
     window.fetch = async (url, options) => {
-        if (url.includes('node=gone-2')) return new Response('{"error":{"code":"no_answer","message":"gone-2 does not answer"}}', {status: 503});
+        const reply = answer => new Response(JSON.stringify(answer), {headers: {'Content-Type': 'application/json'}});
+        const gone = {error: {code: 'no_answer', message: 'gone-2 does not answer'}};
+        if (url.includes('node=*')) {
+            const answer = await (await whole(url, options)).json();
+            return reply({...answer, answers: [...answer.answers, {node: 'gone-2', status: 503, body: gone}], missing_nodes: ['gone-2']});
+        }
         const path = url.split('?')[0];
         if (path !== '/api/v1/status' && path !== '/api/v1/cluster') return whole(url, options);
         const status = await (await whole('/api/v1/status', options)).json();
-        const answer = path === '/api/v1/status' ? {...status, cluster: true}
-            : {node: status.node, members: [{name: status.node}, {name: 'gone-2'}], pending: [{name: 'new-3'}], shards: []};
-        return new Response(JSON.stringify(answer), {headers: {'Content-Type': 'application/json'}});
+        const replicas = [{name: status.node, state: 'current'}, {name: 'gone-2', state: 'silent'}];
+        const shards = [...Array(30).keys()].map(shard => ({shard, leader: status.node, messages: 0, life: 'open', moving: false,
+            wanted: shard === 7 ? 2 : 1, current: 1, replicas: replicas.slice(0, shard === 7 ? 2 : 1)}));
+        return reply(path === '/api/v1/status' ? {...status, cluster: true}
+            : {node: status.node, members: [{name: status.node}, {name: 'gone-2'}], pending: [{name: 'new-3'}], shards});
     };
     import('./app.js').then(app => app.start());
 """
@@ -294,6 +301,7 @@ def test_a_dead_node_stays_in_the_table(overview):
     overview.wait("document.querySelectorAll('#nodes table')[0].querySelectorAll('tbody tr').length === 3")
     text = overview.text("#nodes")
     assert "no answer" in text and "postrider member add new-3" in text
+    assert "30 shards: 1 with too few copies" in text and "gone-2: silent" in text and "shard 7" in text and "shard 8" not in text
     shot(overview, "dead-neighbour")
     overview.go("about:blank")
 

@@ -428,14 +428,19 @@ def test_an_act_passed_on_may_take_its_time(neighbour):
 
 def test_probes_beside_a_silent_node(neighbour):
     """Each open dashboard queries the silent node again and again. /livez must still answer, or a supervisor would restart the
-    remaining schedulers."""
-    api, _ = neighbour
-    asked = [Background(api.status_of, "/api/v1/status?node=b") for _ in range(12)]
+    remaining schedulers. So must the API, with more such requests than it has workers: the other node may be waiting for it."""
+    api, slow = neighbour
+    asked = [Background(api.status_of, "/api/v1/status?node=b") for _ in range(20)]
+    slow.settimeout(30)
+    waiting = [slow.accept()[0] for _ in asked]
     probe = Admin(api.address, timeout=3)
     for _ in range(10):
         assert probe.status_of("/livez") == 200 and probe.status_of("/metrics") == 200
-    assert any(a.value is None for a in asked), "they still wait"
+    assert probe.status_of("/api/v1/status") == 200
+    assert all(a.value is None for a in asked), "they still wait"
     assert {a.result() for a in asked} == {504}
+    for c in waiting:
+        c.close()
 
 
 PROMISES = os.path.join(ROOT, "tests", "released", "0.1.0", "promises.txt")
