@@ -12,6 +12,16 @@ enum { LEARN_MS = 2000, GLANCE_MS = 5000, PASS_ON_MS = 500 /* so that the node i
 
 /* ---- one question ---- */
 
+/* A scheduler takes 128 connections from one address, and other commands may run there too. */
+static sem_t *turns_through(void)
+{
+    enum { AT_ONCE = 48 };
+    static sem_t turns;
+    static bool ready;
+    ready = ready || sem_init(&turns, 0, AT_ONCE) == 0;
+    return ready ? &turns : NULL;
+}
+
 static void start(struct cli_question *q, const struct api *a, const struct cli_node *node, const char *method,
                   const char *path, struct pr_slice body, uint64_t timeout_ms)
 {
@@ -20,6 +30,7 @@ static void start(struct cli_question *q, const struct api *a, const struct cli_
         return;
     pr_buf_str(&q->target, path);
     if (node->through) {
+        q->pending.turns = turns_through();
         pr_buf_str(&q->target, strchr(path, '?') == NULL ? "?node=" : "&node=");
         pr_percent_encode(pr_slice_str(node->name), &q->target);
         pr_buf_printf(&q->headers, PR_HTTP_WAIT_MS ": %llu\r\n", (unsigned long long)timeout_ms);

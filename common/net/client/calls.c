@@ -5,7 +5,10 @@
 static void *run_call(void *data)
 {
     struct pr_http_pending *p = data;
+    bool has_turn = p->turns != NULL && sem_wait(p->turns) == 0;
     p->rc = pr_http_call(&p->call, &p->answer, &p->why);
+    if (has_turn)
+        (void)sem_post(p->turns);
     return NULL;
 }
 

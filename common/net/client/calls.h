@@ -7,6 +7,7 @@
 #define PR_HTTP_CALLS_H
 
 #include <pthread.h>
+#include <semaphore.h>
 
 #include "common/net/client/call.h"
 
@@ -18,6 +19,7 @@
 
 struct pr_http_pending {
     struct pr_http_call call;
+    sem_t *turns; /* limits the calls that share it; NULL: none. The time that one waits counts against its deadline. */
     int rc;
     const char *why;
     struct http_answer answer; /* all zero unless rc is 0 */
@@ -27,7 +29,7 @@ struct pr_http_pending {
     bool running;
 };
 
-/* Set `call` first; the rest is zero. */
+/* Set `call` and `turns` first; the rest is zero. */
 void pr_http_call_start(struct pr_http_pending *p);
 /* A no-op if it was not started. */
 void pr_http_call_wait(struct pr_http_pending *p);

@@ -258,3 +258,26 @@ def test_largest_destinations_with_the_mail_of_all_nodes(tmp_path):
         Many.knows_names = False  # as in earlier versions
         r = cli.run("dest", "list", "--limit", "5", "-o", "jsonl")
         assert r.returncode == 0 and {json.loads(d)["ready"] for d in r.stdout.splitlines()} == {9} and r.stderr == "", r.stderr
+
+
+class Hundred(Forgetful):
+    """A seed that answers for a hundred members. Shard 100 is retired, and a replica of shard 201 moves."""
+
+    def do_GET(self):
+        node = self.path.partition("node=")[2] or "queue-1"
+        members = [{"id": i, "name": f"queue-{i}", "replicas": 7} for i in range(1, 101)]
+        shards = []
+        for n in (n for n in range(202) if n != 100):
+            leader = f"queue-{n % 100 + 1}"
+            shards.append({"shard": n, "leader": leader, "leader_id": n % 100 + 1, "leads": leader == node, "moving": n == 201,
+                           "replicas": [{"name": "queue-9", "state": "adding" if n == 201 else "current"}]})
+        self.reply(200, {"node": node, "revision": 1, "ready": True, "placed": True, "copies": 3, "members": members, "shards": shards})
+
+
+def test_a_hundred_nodes_through_one(tmp_path, monkeypatch):
+    monkeypatch.setattr(ThreadingHTTPServer, "request_queue_size", 128)
+    with imitated(Hundred, tmp_path) as cli:
+        out = cli.ok("cluster", "status")
+        assert len(re.findall(r" voter +ready ", out)) == 100 and "201 shards on 100 nodes, queue.copies 3; 1 moving" in out, out
+        assert re.findall(r"^ *(\d+) +queue-", out, re.M) == ["201"] and "queue-9 (adding)" in out, out
+        assert len(re.findall(r"^ *\d+ +queue-", cli.ok("cluster", "status", "-o", "wide"), re.M)) == 201
