@@ -166,7 +166,6 @@ static int start_parts(struct node *n)
 {
     PR_TRY(take_lock(n, n->dir));
     n->metrics = sched_sm_metrics_new();
-    pr_metrics_show(n->metrics, "shard", 0); /* no shard is known yet */
     pr_daemon_label_metrics(n->config, n->metrics, SM_SERIES_DROPPED, SM_FOLDED_PROVIDER);
     n->sources = sched_source_book_new(pr_clock_now().mono);
     n->stops = sched_stop_book_new();
