@@ -210,5 +210,6 @@ struct pr_metrics *sched_sm_metrics_new(void)
 {
     struct pr_metrics *m = pr_metrics_new(defs, SM_METRIC_NR);
     pr_metric_set(m, SM_BUILD_INFO, 0, 0, 0, 1);
+    pr_metrics_show(m, "shard", 0); /* each scrape shows those that have a replica here */
     return m;
 }
