@@ -6,7 +6,7 @@
 
 #include "common/base/array.h"
 #include "common/base/json.h"
-#include "scheduler/storage/queue/event_read.h"
+#include "scheduler/storage/queue/balance_pages.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/gather.h"
 
@@ -22,6 +22,7 @@ struct books {
     size_t n, cap;
     struct pr_slice shards[WIRE_SHARDS_MAX]; /* JSON, in the arena */
     struct pr_bits missing;
+    struct pr_bits retired; /* as the node knows them that was asked first, so that none is counted twice or left out */
     uint64_t since_ms;
     bool on;
 };
@@ -33,11 +34,14 @@ static void on_tenant(void *data, struct pr_slice tenant, const struct event_bal
     b->items[b->n++] = (struct account){pr_arena_dup(&b->arena, tenant), *balance, (uint64_t)llabs(pr_event_difference(balance))};
 }
 
-static int read_shard(struct books *b, uint32_t id, struct stage *stage)
+static int read_shard(struct books *b, uint32_t id, uint32_t n_homes, struct stage *stage)
 {
     struct event_head head;
     struct event_mark oldest;
     PR_TRY(pr_events_balances(stage, &head, on_tenant, b));
+    for (uint32_t i = n_homes; i < WIRE_SHARDS_MAX; i++)
+        if (pr_bits_has(&b->retired, i) && pr_wire_heir(i, n_homes) == id)
+            PR_TRY(pr_balance_pages_read(stage, i, on_tenant, b));
     PR_TRY(pr_events_mark(stage, EVENT_BY_NUMBER, head.first, &oldest));
     b->on = b->on && head.on;
     b->since_ms = PR_MAX(b->since_ms, head.since_ms);
@@ -79,9 +83,14 @@ static void read_answer(struct books *b, const struct http_answer *answer)
 
 static void ask_others(struct node *n, const struct pr_http_request *req, const struct pr_bits *shards, struct books *b)
 {
-    const struct gather_wish wish = {.shards = *shards, .target = PR_SLICE_LIT("/api/v1/balance"), .any_replica = true};
+    struct pr_buf target = {0};
+    char retired[PR_BITS_TEXT];
+    pr_bits_format(&b->retired, retired);
+    pr_buf_printf(&target, "/api/v1/balance?retired=%s", retired);
+    const struct gather_wish wish = {.shards = *shards, .target = pr_buf_slice(&target), .any_replica = true};
     struct gathered g;
     sched_gather_shards(n, req, &wish, &g);
+    pr_buf_fini(&target);
     b->missing = g.missing;
     for (size_t i = 0; i < g.n; i++)
         read_answer(b, &g.parts[i]->pending.answer);
@@ -140,17 +149,19 @@ void sched_api_balance(void *data, const struct pr_http_request *req, struct pr_
     struct node *n = data;
     struct books b = {.on = true};
     int rc = 0;
-    struct pr_bits asked, covered = {0}, others = {0}, retired = sched_api_retired(n);
+    struct pr_bits asked, covered = {0}, others = {0};
     bool is_part = sched_gather_is_asked(req, &asked);
     uint32_t end = n->replicas.end;
     if (!sched_api_has_log(n, out))
         return;
+    if (!is_part || pr_bits_parse(pr_slice_str(pr_http_query(req, "retired")), &b.retired) != 0)
+        b.retired = sched_api_retired(n);
     for (uint32_t i = 0; i < end && rc == 0; i++) {
-        if (pr_bits_has(&retired, i) || (is_part && !pr_bits_has(&asked, i)))
+        if (pr_bits_has(&b.retired, i) || (is_part && !pr_bits_has(&asked, i)))
             continue;
         bool here = sched_api_can_read(n, i);
         pr_bits_add(here ? &covered : &others, i);
-        rc = here ? read_shard(&b, i, sched_shard_stage(n->replicas.of[i])) : 0;
+        rc = here ? read_shard(&b, i, n->replicas.homes, sched_shard_stage(n->replicas.of[i])) : 0;
     }
     if (is_part)
         sched_gather_say_covered(&covered, end, out);

@@ -69,7 +69,8 @@ static struct standing standing_of(struct listing *l, const char *name)
 {
     if (l->end == 0) {
         l->end = l->node->replicas.end;
-        (void)!sched_log_parts_read(l->node, l->req, PR_SLICE_LIT("/api/v1/consumers"), (struct log_reader){read_places, l->node}, 0, l->end, &l->parts);
+        (void)!sched_log_parts_read(l->node, l->req, PR_SLICE_LIT("/api/v1/consumers"), (struct log_reader){read_places, l->node},
+                                    sched_log_shards_below(l->end), &l->parts);
     }
     struct standing s = {.missing = l->parts.missing};
     for (uint32_t i = 0; i < l->end; i++) {

@@ -136,7 +136,7 @@ int sched_log_resolve(struct node *n, const struct pr_http_request *req, bool no
     pr_buf_str(&target, now ? "/api/v1/log?limit=1&position=now" : "/api/v1/log?limit=1&position=");
     if (!now)
         sched_position_format(p, &target);
-    int rc = sched_log_parts_read(n, req, pr_buf_slice(&target), (struct log_reader){make_offers, &w}, 0, p->n, &parts);
+    int rc = sched_log_parts_read(n, req, pr_buf_slice(&target), (struct log_reader){make_offers, &w}, sched_log_shards_below(p->n), &parts);
     for (uint32_t i = 0; rc == 0 && i < p->n; i++) {
         uint64_t numbers[OFFER_NR];
         if (!pr_bits_has(&parts.have, i))
@@ -222,7 +222,7 @@ void sched_api_log(void *data, const struct pr_http_request *req, struct pr_http
     struct log_parts parts;
     if (!sched_api_has_log(n, out) || !read_filter(req, &w, out) || !read_position(req, &w, out) || sched_log_parts_serve(n, req, reader, out))
         return;
-    int rc = sched_log_parts_read(n, req, (struct pr_slice){0}, reader, 0, w.at.n, &parts);
+    int rc = sched_log_parts_read(n, req, (struct pr_slice){0}, reader, sched_log_shards_below(w.at.n), &parts);
     if (rc == 0)
         write_page(&w, &parts, &out->body);
     else

@@ -91,7 +91,7 @@ static int move_to(struct track *t, uint64_t until)
 static bool on_candidate(void *data, const struct event *e)
 {
     struct track *t = data;
-    if (is_match(t->wanted, e))
+    if (is_match(t->wanted, e) && (t->wanted->msg_id == 0 || pr_event_message_shard(e, t->shard) == t->wanted->shard))
         t->hits[t->n++] = (struct hit){e->number, wall_of(t, e->time_ms)};
     return true;
 }
@@ -283,8 +283,13 @@ static void answer(struct wanted *w, const struct pr_http_request *req, struct p
     struct log_parts parts;
     if (sched_log_parts_serve(w->node, req, reader, out))
         return;
-    uint32_t first = w->msg_id != 0 ? w->shard : 0, end = w->msg_id != 0 ? w->shard + 1 : w->from.n;
-    int rc = sched_log_parts_read(w->node, req, (struct pr_slice){0}, reader, first, PR_MIN(end, w->from.n), &parts);
+    struct pr_bits shards = sched_log_shards_below(w->from.n), own = {0};
+    if (w->msg_id != 0) {
+        pr_bits_add(&own, w->shard);
+        pr_bits_add(&own, pr_wire_heir(w->shard, w->node->replicas.homes));
+        pr_bits_keep(&shards, &own);
+    }
+    int rc = sched_log_parts_read(w->node, req, (struct pr_slice){0}, reader, shards, &parts);
     if (rc == 0)
         write_page(w, &parts, &out->body);
     else

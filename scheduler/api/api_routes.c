@@ -93,7 +93,7 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
     X("GET", "/api/v1/events/stream", sched_api_event_stream, API_VIEWER, false, NULL)                                                     \
     X("GET", "/api/v1/log", sched_api_log, API_VIEWER, false, "position since_s limit event tenant campaign shards")                       \
     X("GET", "/api/v1/log/search", sched_api_log_search, API_VIEWER, false, FOUND_BY " id since_s limit scan cursor shards")               \
-    X("GET", "/api/v1/balance", sched_api_balance, API_VIEWER, false, "tenant shards")                                                     \
+    X("GET", "/api/v1/balance", sched_api_balance, API_VIEWER, false, "tenant shards retired")                                             \
     X("POST", "/api/v1/actions", sched_api_actions, API_OPERATOR, false, NULL)                                                             \
     X("POST", "/api/v1/flush", sched_api_flush, API_OPERATOR, false, NULL)                                                                 \
     X("GET", "/api/v1/sources", sched_api_sources, API_VIEWER, false, "")                                                                  \

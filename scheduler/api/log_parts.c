@@ -118,13 +118,23 @@ static void ask_others(struct node *n, const struct pr_http_request *req, struct
         take(pr_buf_slice(&p->others.parts[i]->pending.answer.body), p);
 }
 
+struct pr_bits sched_log_shards_below(uint32_t end)
+{
+    struct pr_bits shards = {0};
+    for (uint32_t i = 0; i < end; i++)
+        pr_bits_add(&shards, i);
+    return shards;
+}
+
 int sched_log_parts_read(struct node *n, const struct pr_http_request *req, struct pr_slice target,
-                         struct log_reader reader, uint32_t first, uint32_t end, struct log_parts *ret)
+                         struct log_reader reader, struct pr_bits shards, struct log_parts *ret)
 {
     struct pr_bits retired = sched_api_retired(n), wanted = {0}, here = {0};
     int rc = 0;
     *ret = (struct log_parts){0};
-    for (uint32_t i = first; i < end; i++) {
+    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++) {
+        if (!pr_bits_has(&shards, i))
+            continue;
         if (!pr_bits_has(&retired, i))
             pr_bits_add(&wanted, i);
         if (sched_replicas_has(&n->replicas, i))

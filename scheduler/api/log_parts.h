@@ -26,10 +26,11 @@ struct log_parts {
     struct pr_buf own[2];
     struct gathered others;
 };
-/* The shards from `first` and below `end`. target: what other nodes are asked; empty: the request's own. An error of
+struct pr_bits sched_log_shards_below(uint32_t end);
+/* Leaves out retired shards. target: what other nodes are asked; empty: the request's own. An error of
  * the reader is returned only where every node has every shard; elsewhere the shard is missing. */
 PR_MUST_USE int sched_log_parts_read(struct node *n, const struct pr_http_request *req, struct pr_slice target,
-                                     struct log_reader reader, uint32_t first, uint32_t end, struct log_parts *ret);
+                                     struct log_reader reader, struct pr_bits shards, struct log_parts *ret);
 void sched_log_parts_fini(struct log_parts *p);
 /* Appends the member "missing_shards", unless there are none. */
 void sched_log_write_missing(const struct pr_bits *missing, struct pr_buf *b);

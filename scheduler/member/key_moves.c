@@ -1,5 +1,6 @@
 #include "scheduler/member/key_moves.h"
 
+#include "common/base/alloc.h"
 #include "common/wire/key_owners.h"
 
 static void set_owners(struct plan *p, struct pr_bits now, struct pr_bits before)
@@ -29,18 +30,12 @@ static bool all_have_applied(const struct plan *p)
 static void finish_move(struct plan *p)
 {
     const struct wire_key_owners *k = &p->c.key_owners;
+    uint64_t sooner_ms =
+        p->retire_after_ms == 0 ? 0 : KEYS_MOVE_MS - PR_MIN(p->retire_after_ms, (uint64_t)KEYS_MOVE_MS);
     if (k->until_ms == 0 && all_have_applied(p))
         stay_until(p, KEYS_MOVE_MS);
-    else if (k->until_ms != 0 && p->now.ms >= k->until_ms)
+    else if (k->until_ms != 0 && p->now.ms + sooner_ms >= k->until_ms)
         set_owners(p, k->now, k->now);
-}
-
-static bool has_old_lanes(const struct plan *p)
-{
-    for (uint32_t s = 0; s < p->c.n_homes; s++)
-        if (p->reports[s] != NULL && p->reports[s]->old_lanes)
-            return true;
-    return false;
 }
 
 /* The empty set if those are the homes. False: there are none, or one has no leader and could not take its share. */
@@ -67,7 +62,7 @@ void sched_key_moves_step(struct plan *p)
     struct pr_bits open;
     if (!pr_bits_equal(&k->now, &k->before)) {
         finish_move(p);
-    } else if (has_old_lanes(p)) {
+    } else if (sched_plan_has_old_lanes(p)) {
         if (!pr_bits_empty(&k->now))
             set_owners(p, (struct pr_bits){0}, k->now);
         else if (k->until_ms < p->now.ms + KEYS_OLD_LANE_MS)

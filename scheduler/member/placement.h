@@ -28,6 +28,8 @@ struct plan {
     struct plan_node nodes[WIRE_MEMBERS_MAX];                 /* in the order of c.members */
     const struct wire_shard_report *reports[WIRE_SHARDS_MAX]; /* NULL: it has no leader */
     uint64_t heal_after_ms;                                   /* 0: silent members keep their replicas */
+    uint64_t retire_after_ms; /* if it is very short, keys move sooner too; 0: not given */
+    uint64_t steady_ms;       /* how long the number of members that hold replicas has been the same, at least */
     pr_wall now;
     bool founding; /* nothing exists yet, so there are no reports, and a change costs nothing */
     bool changed;  /* set by whoever edits c */
@@ -41,6 +43,8 @@ static inline bool sched_plan_holds(const struct wire_member *m) { return !m->le
 size_t sched_plan_holders(const struct wire_cluster *c);
 /* True if more than a third of the members are silent: more likely the network than so many disks. */
 bool sched_plan_many_silent(const struct plan *p);
+/* True if an ingress or deliverer is connected that knows only the homes. */
+bool sched_plan_has_old_lanes(const struct plan *p);
 
 /* Its replica of that shard, going or not; NULL: none. */
 const struct wire_replica *sched_place_of(const struct wire_place *place, uint64_t member);

@@ -2,6 +2,7 @@
 
 #include "common/wire/version.h"
 #include "scheduler/member/key_moves.h"
+#include "scheduler/member/shard_count.h"
 
 enum { FOUNDING_ROUNDS = 64 };
 
@@ -29,6 +30,7 @@ void sched_planner_step(struct plan *p, unsigned copies)
         sched_placement_begin(p);
     if (p->c.n_places == 0)
         return;
+    sched_shard_count_step(p);
     sched_key_moves_step(p);
     sched_placement_step(p);
 }

@@ -11,6 +11,8 @@ enum { PROBLEM_MS = 3000 };
 struct shard_planner {
     pr_mono started;
     pr_mono outage; /* when many members were last silent */
+    size_t holders;
+    pr_mono holders_since;
 };
 
 static void init(struct shard *s) { s->planner->started = pr_clock_now().mono; }
@@ -23,6 +25,12 @@ static struct plan *gather(struct shard *s)
     uint64_t listened_ms = pr_mono_since(now, s->planner->started);
     p->now = sched_shard_now(s).wall;
     p->heal_after_ms = s->config->cluster.heal_after_ms;
+    p->retire_after_ms = s->config->cluster.retire_after_ms;
+    if (sched_plan_holders(&p->c) != s->planner->holders) {
+        s->planner->holders = sched_plan_holders(&p->c);
+        s->planner->holders_since = now;
+    }
+    p->steady_ms = pr_mono_since(now, s->planner->holders_since);
     for (size_t i = 0; i < p->c.n; i++) {
         struct directory_node node = sched_directory_node(s->o.directory, p->c.members[i].id, now);
         p->nodes[i] = (struct plan_node){
@@ -73,6 +81,25 @@ static void log_moves(struct shard *s, const struct wire_cluster *next)
         }
 }
 
+static void log_lives(struct shard *s, const struct wire_cluster *next)
+{
+    for (uint32_t shard = 0; shard < next->n_places; shard++) {
+        const struct wire_place *place = &next->places[shard];
+        if (shard >= pr_wire_shards_end(&s->map->c))
+            pr_info(s->o.log, "shard_added", PR_U("shard", shard));
+        else if (place->life_since != next->revision)
+            continue;
+        else if (place->life == WIRE_SHARD_OPEN)
+            pr_info(s->o.log, "shard_reopened", PR_U("shard", shard));
+        else if (place->life == WIRE_SHARD_RETIRED)
+            pr_info(s->o.log, "shard_retired", PR_U("shard", shard));
+        else if (place->sealed)
+            pr_info(s->o.log, "shard_sealed", PR_U("shard", shard), PR_U("heir", pr_wire_heir(shard, next->n_homes)));
+        else
+            pr_info(s->o.log, "shard_closed", PR_U("shard", shard));
+    }
+}
+
 const struct wire_cluster *sched_shard_planner_next(struct shard *s)
 {
     if (s->o.directory == NULL)
@@ -83,6 +110,7 @@ const struct wire_cluster *sched_shard_planner_next(struct shard *s)
     sched_planner_step(p, s->config->queue.copies);
     if (!p->changed)
         return NULL;
+    log_lives(s, &p->c);
     log_moves(s, &p->c);
     return &p->c;
 }

@@ -1,0 +1,77 @@
+#include "scheduler/storage/queue/balance_pages.h"
+
+#include "scheduler/storage/queue/event_rows.h"
+#include "scheduler/storage/queue/queue_read.h"
+
+struct making {
+    size_t seen, first;
+    struct pr_buf *value, balance;
+};
+
+static void put_prefix(uint32_t shard, struct pr_buf *out) { pr_buf_printf(out, "balance/%u/", shard); }
+
+static void put_tenant(void *data, struct pr_slice tenant, const struct event_balance *b)
+{
+    struct making *m = data;
+    size_t at = m->seen++;
+    if (at < m->first || at >= m->first + BALANCE_PAGE_TENANTS)
+        return;
+    pr_event_balance_encode(b, &m->balance);
+    pr_buf_len16(m->value, tenant);
+    pr_buf_len16(m->value, pr_buf_slice(&m->balance));
+}
+
+int pr_balance_page_make(struct stage *own, const struct balance_page *page, struct pr_buf *key, struct pr_buf *value)
+{
+    struct making m = {.first = (size_t)page->number * BALANCE_PAGE_TENANTS, .value = value};
+    struct event_head head;
+    put_prefix(page->shard, key);
+    pr_buf_u64(key, page->number);
+    pr_buf_le64(value, page->time_ms);
+    int rc = pr_events_balances(own, &head, put_tenant, &m);
+    pr_buf_fini(&m.balance);
+    return rc == 0 && m.seen <= m.first ? PR_ENOTFOUND : rc;
+}
+
+struct reading {
+    uint64_t since_ms;
+    event_balance_fn on_tenant;
+    void *data;
+    int error;
+};
+
+static int read_page(const struct reading *r, struct pr_slice in)
+{
+    uint64_t time_ms;
+    if (pr_get_le64(&in, &time_ms) != 0)
+        return PR_ECORRUPT;
+    while (in.len > 0 && time_ms >= r->since_ms) {
+        struct pr_slice tenant, encoded;
+        struct event_balance b;
+        if (pr_get_len16(&in, &tenant) != 0 || pr_get_len16(&in, &encoded) != 0)
+            return PR_ECORRUPT;
+        PR_TRY(pr_event_balance_decode(encoded, &b));
+        r->on_tenant(r->data, tenant, &b);
+    }
+    return 0;
+}
+
+static bool on_page(void *data, struct pr_slice key, struct pr_slice value)
+{
+    struct reading *r = data;
+    (void)key;
+    r->error = read_page(r, value);
+    return r->error == 0;
+}
+
+int pr_balance_pages_read(struct stage *heir, uint32_t shard, event_balance_fn on_tenant, void *data)
+{
+    struct event_head head;
+    struct pr_buf prefix = {0};
+    PR_TRY(pr_events_head(heir, &head));
+    struct reading r = {head.since_ms, on_tenant, data, 0};
+    put_prefix(shard, &prefix);
+    int rc = pr_qread_gates(heir, pr_buf_slice(&prefix), on_page, &r);
+    pr_buf_fini(&prefix);
+    return rc != 0 ? rc : r.error;
+}
