@@ -67,7 +67,8 @@ static void put_write(const struct wire_peer_write *w, Postrider__PeerWrite *p)
 
 static void put_written(const struct wire_peer_written *w, Postrider__PeerWritten *p)
 {
-    *p = (Postrider__PeerWritten){p->base, w->origin, w->boot_id, w->serial, w->shard, w->term, w->outcome, w->index};
+    *p = (Postrider__PeerWritten){p->base, w->origin,  w->boot_id, w->serial, w->shard,
+                                  w->term, w->outcome, w->index,   w->changed};
 }
 
 void pr_wire_peer_encode(const struct wire_peer_msg *m, struct pr_buf *out)
@@ -157,8 +158,9 @@ static int get_written(const Postrider__PeerWritten *p, struct wire_peer_msg *m)
 {
     WIRE_CHECK(p->outcome < WIRE_WRITTEN_NR, PR_EVERSION);
     m->type = WIRE_PEER_WRITTEN;
-    m->written = (struct wire_peer_written){
-        p->origin, p->boot_id, p->serial, p->shard, p->term, (enum wire_written_outcome)p->outcome, p->index};
+    m->written = (struct wire_peer_written){p->origin, p->boot_id, p->serial,
+                                            p->shard,  p->term,    (enum wire_written_outcome)p->outcome,
+                                            p->index,  p->changed};
     return 0;
 }
 

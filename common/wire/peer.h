@@ -43,6 +43,7 @@ struct wire_peer_written {
     uint64_t term;
     enum wire_written_outcome outcome;
     uint64_t index;
+    bool changed;
 };
 
 struct wire_peer_msg {

@@ -10,6 +10,7 @@
 #include "common/mail/smtp/classify.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/limit_rows.h"
 #include "scheduler/api/largest.h"
 #include "scheduler/state/suspension.h"
 #include "scheduler/api/why.h"
@@ -276,8 +277,7 @@ static void add_named(struct view *v, const struct suspensions *l)
 static void add_asked(struct view *v)
 {
     size_t it = 0;
-    REPLICAS_EACH(s, &v->n->replicas)
-        (void)!sched_silences_read(&v->silences, sched_shard_stage(v->n->replicas.of[s]), sched_shard_ahead_ms(v->n->replicas.of[s]));
+    sched_api_known_silences(v->n, &v->silences);
     for (const struct silence *x; (x = sched_silences_next(&v->silences, &it)) != NULL;) {
         if (x->until_ms <= v->now_ms)
             continue;

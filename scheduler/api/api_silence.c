@@ -9,6 +9,7 @@
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/limit_rows.h"
 #include "scheduler/state/silence.h"
 
 static void write_one(const struct silence *x, struct pr_buf *b)
@@ -33,19 +34,19 @@ int sched_api_write_silences(struct node *n, struct pr_slice destination, bool l
 {
     uint64_t now_ms = pr_clock_now().wall.ms;
     int rc = 0;
+    struct silences l = {.map = {0}};
+    size_t it = 0;
+    if (!led)
+        sched_api_known_silences(n, &l);
+    for (uint32_t s = 0; led && rc == 0 && s < n->replicas.homes; s++)
+        if (sched_api_holds(n, s))
+            rc = sched_silences_read(&l, sched_shard_stage(n->replicas.of[s]), sched_shard_ahead_ms(n->replicas.of[s]));
     pr_json(b, J_OPEN_ARRAY(NULL));
-    for (uint32_t s = 0; rc == 0 && s < n->replicas.end; s++) {
-        struct silences l = {.map = {0}};
-        size_t it = 0;
-        if (led ? !sched_api_holds(n, s) : !sched_replicas_has(&n->replicas, s))
-            continue;
-        rc = sched_silences_read(&l, sched_shard_stage(n->replicas.of[s]), sched_shard_ahead_ms(n->replicas.of[s]));
-        for (const struct silence *x; rc == 0 && (x = sched_silences_next(&l, &it)) != NULL;)
-            if (wanted(x, destination, now_ms))
-                write_one(x, b);
-        sched_silences_fini(&l);
-    }
+    for (const struct silence *x; rc == 0 && (x = sched_silences_next(&l, &it)) != NULL;)
+        if (wanted(x, destination, now_ms))
+            write_one(x, b);
     pr_json(b, J_CLOSE_ARRAY);
+    sched_silences_fini(&l);
     return rc;
 }
 

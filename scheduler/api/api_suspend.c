@@ -1,6 +1,7 @@
 /* GET and POST /api/v1/suspensions, and /api/v1/overrides for those of limits. A suspension is an object with its
- * `scope`, and its name in the member of that name: {"scope": "tenant", "tenant": "acme", ...}. Each node changes only
- * the shards that it leads, so clients must ask all nodes. */
+ * `scope`, and its name in the member of that name: {"scope": "tenant", "tenant": "acme", ...}. Each node answers only
+ * for the shards that it leads, so clients must ask all nodes, or one with node=*. What concerns all shards is written
+ * to shard 0 first, from where the others copy it by themselves (shard_copies.c); the answer is what says that they have it. */
 #include <inttypes.h>
 #include <jansson.h>
 
@@ -14,6 +15,7 @@
 #include "common/sys/clock.h"
 #include "common/conf/transport.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/limit_rows.h"
 #include "scheduler/state/readdress.h"
 
 enum { TENANT_MAX = 100 };
@@ -48,14 +50,11 @@ int sched_api_suspensions_add(struct node *n, uint32_t shard, struct suspensions
                                   l->now_ms - (uint64_t)sched_shard_ahead_ms(n->replicas.of[shard]));
 }
 
-/* Any replica can read the rows of its shard. */
 int sched_api_suspensions_read(struct node *n, enum suspension_of of, struct suspensions *ret)
 {
-    int rc = 0;
+    uint64_t unread;
     *ret = (struct suspensions){.of = of, .now_ms = pr_clock_now().wall.ms};
-    for (uint32_t s = 0; rc == 0 && s < n->replicas.end; s++)
-        rc = sched_replicas_has(&n->replicas, s) ? sched_api_suspensions_add(n, s, ret) : 0;
-    return rc;
+    return sched_api_known_suspensions(n, ret, &unread);
 }
 
 static void list(struct node *n, enum suspension_of of, const char *name, struct pr_http_response *out)
@@ -360,19 +359,45 @@ struct done {
     size_t of;      /* shards affected in the whole cluster */
     size_t shards;  /* those of them that this node leads */
     size_t changed; /* those in which something changed */
+    uint64_t index; /* of the change in the log of shard 0; 0: it is not known to be there */
 };
+
+/* Without a leader of shard 0 the other shards still take it, each for itself. */
+static int edit_original(struct node *n, const struct wish *w, const char *by, struct done *ret)
+{
+    struct pr_buf key = {0}, value = {0};
+    if (n->join != NULL && sched_api_leader_of(n, 0) == 0)
+        return 0;
+    const struct suspension x = {w->of, w->scope, pr_slice_str(w->name), 0, w->for_ms, pr_slice_str(by), pr_slice_str(w->reason), pr_slice_str(w->limits)};
+    sched_suspension_key(x.of, x.scope, x.name, &key);
+    sched_suspension_encode(&x, &value);
+    const struct cmd c = {.type = w->resume ? CMD_GATE_DEL : CMD_GATE_PUT, .gate = {pr_buf_slice(&key), pr_buf_slice(&value)}};
+    struct write *write = sched_write_start(n->writes, &(struct write_wish){.command = &c, .timeout_ms = API_TIMEOUT_MS / 2});
+    int rc = sched_write_wait(write, &ret->index);
+    bool here = sched_api_holds(n, 0);
+    ret->shards += rc == 0 && here;
+    ret->changed += rc == 0 && (here || w->resume) && sched_write_changed(write); /* a row is removed by the first node that is asked */
+    sched_write_free(write);
+    pr_buf_fini(&key);
+    pr_buf_fini(&value);
+    return n->join != NULL && (rc == PR_ENOTLEADER || (rc == PR_ETIMEOUT && !here)) ? 0 : rc;
+}
 
 static int edit(struct node *n, const struct wish *w, const char *by, struct done *ret)
 {
+    bool everywhere = n->replicas.end > 0 && sched_suspension_is_everywhere(w->scope, pr_slice_str(w->name));
+    if (everywhere)
+        PR_TRY(edit_original(n, w, by, ret));
     for (uint32_t s = 0; s < n->replicas.end; s++) {
         ret->of += concerns(n, w, s);
-        if (!concerns(n, w, s) || !sched_api_holds(n, s))
+        if (!concerns(n, w, s) || !sched_api_holds(n, s) || (everywhere && s == 0))
             continue;
         struct admin_request *r = sched_admin_request_new(w->resume ? ADMIN_RESUME : ADMIN_SUSPEND);
         r->suspension.of = w->of;
         r->suspension.scope = w->scope;
         r->destination = pr_strdup(w->name);
         r->suspension.for_ms = w->for_ms;
+        r->suspension.index = ret->index;
         r->suspension.limits = w->limits == NULL ? NULL : pr_strdup(w->limits);
         r->by = pr_strdup(by);
         r->reason = pr_strdup(w->reason);
@@ -491,7 +516,7 @@ static void answer(struct node *n, const struct pr_http_request *req, const stru
         sched_api_error_reply(out, rc);
     pr_buf_fini(&before);
     /* Do not log when nothing changed: this node leads none of the shards, or there was nothing to end. */
-    if (!w->dry_run && (rc != 0 || done.changed > 0))
+    if (!w->dry_run && (rc != 0 || done.changed > 0 || (done.index != 0 && !w->resume)))
         audit(n, req, w, out->status);
 }
 

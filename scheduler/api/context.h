@@ -123,7 +123,7 @@ struct pr_replies *sched_api_rules(struct node *n);
 /* node_writes.c: sets n->writes, once the node has its place. */
 void sched_node_writes_start(struct node *n);
 
-/* books.c: fills the node's stop_book and silence_book from its own replicas of all shards. Thread: the main one. */
+/* books.c: fills the node's stop_book and silence_book (limit_rows.h). Thread: the main one. */
 void sched_node_books_update(struct node *n);
 
 #endif

@@ -267,6 +267,7 @@ uint64_t sched_waiting(const struct sched *s, struct pr_slice destination);
 void sched_flush_flow(struct sched *s, struct pr_now now, uint32_t flow);
 uint64_t sched_flow_waiting(const struct sched *s, uint32_t flow);
 
+#define SCHED_ALL_TENANTS ""
 /* Issues nothing more of this tenant until that time (PR_MONO_NEVER: until it is resumed), not even in a flush. Running attempts
  * end normally. Writes nothing, and does not affect other tenants. Call it after sched_start; the flows need not be known yet.
  * A campaign is named as pr_mail_flow_campaign does. */

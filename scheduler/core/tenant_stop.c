@@ -18,7 +18,7 @@ const struct tenant_stop *sched_tenant_stop_find(const struct sched *s, struct p
         stop = pr_map_get_str(&s->stops, pr_buf_slice(&text));
         pr_buf_fini(&text);
     }
-    return stop;
+    return stop != NULL ? stop : pr_map_get_str(&s->stops, PR_SLICE_LIT(SCHED_ALL_TENANTS));
 }
 
 static void apply(struct sched *s)

@@ -33,7 +33,7 @@ struct shard_options {
     struct stop_book *stops;     /* NULL: nothing is suspended */
     struct silence_book *silences; /* NULL: all sources are wanted everywhere */
     struct writes *writes;         /* see writes.h; NULL: the shard writes to no other */
-    struct replicas *replicas;     /* of this node; NULL: the shard keeps a suppression list of its own */
+    struct replicas *replicas;     /* of this node; NULL: the shard reads nothing from shard 0 */
     struct pr_slice node_id;
     const char *dir; /* of this shard */
     struct in_hand *in_hand; /* taken; NULL: work is not recorded; see in_hand.h */

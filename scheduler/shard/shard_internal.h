@@ -51,6 +51,7 @@ struct shard {
     struct shard_clock *clock;
     struct shard_cluster *cluster;
     struct shard_confirm *confirm;
+    struct shard_copies *copies;
     struct shard_damage *damage;
     struct shard_demand *demand;
     struct shard_enqueue *enqueue;
@@ -63,6 +64,7 @@ struct shard {
     struct shard_members *members;
     struct shard_notes *notes;
     struct shard_planner *planner;
+    struct shard_publish *publish;
     struct shard_quotas *quotas;
     struct shard_raft *host;
     struct shard_repeat *repeat;

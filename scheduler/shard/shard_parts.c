@@ -19,6 +19,8 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_clock_part,
     &sched_shard_stats_part,   /* updates the view, which later parts read */
     &sched_shard_suspend_part, /* these tell the core what limits mail, before it hears of flows */
+    &sched_shard_copies_part,
+    &sched_shard_publish_part,
     &sched_shard_quotas_part,
     &sched_shard_list_part,
     &sched_shard_confirm_part, /* finishes writes */

@@ -38,6 +38,7 @@ extern const struct shard_part sched_shard_batch_part, sched_shard_blocked_part,
     sched_shard_tls_reports_part, sched_shard_unread_part, sched_shard_walls_part, sched_shard_warmup_part,
     sched_shard_watchdog_part, sched_shard_writes_part;
 extern const struct shard_part sched_shard_confirm_part, sched_shard_list_part;
+extern const struct shard_part sched_shard_copies_part, sched_shard_publish_part;
 
 extern const struct shard_part *const sched_shard_parts[]; /* ends with NULL */
 #define SHARD_EACH(hook, ...)                                                                                          \

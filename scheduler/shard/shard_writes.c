@@ -6,6 +6,7 @@
 #include "scheduler/shard/shard_writes.h"
 
 #include "common/base/alloc.h"
+#include "scheduler/shard/limits/shard_suspend.h"
 #include "scheduler/shard/reports/shard_events.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/shard/writes.h"
@@ -77,9 +78,14 @@ static struct admin_request *propose(struct shard *s, struct pr_slice entry)
     struct cmd_reader reader;
     bool found = false;
     r->command = c;
-    if (pr_cmd_reader_init(&reader, pr_arena_dup(&r->edit_arena, entry)) == 0 &&
-        pr_cmd_reader_next(&reader, &r->edit_arena, c, &found) == 0 && found &&
-        (c->type == CMD_HEARD || c->type == CMD_EVENTS || c->type == CMD_GATE_PUT || c->type == CMD_GATE_DEL))
+    bool valid = pr_cmd_reader_init(&reader, pr_arena_dup(&r->edit_arena, entry)) == 0 &&
+                 pr_cmd_reader_next(&reader, &r->edit_arena, c, &found) == 0 && found;
+    struct admin_request *suspension = valid ? sched_shard_suspend_write(s, c) : NULL;
+    if (suspension != NULL) {
+        sched_admin_request_unref(r);
+        return suspension;
+    }
+    if (valid && (c->type == CMD_HEARD || c->type == CMD_EVENTS || c->type == CMD_GATE_PUT || c->type == CMD_GATE_DEL))
         sched_shard_write(s, r);
     else
         sched_shard_admin_finish(r, PR_EPARSE);
@@ -166,6 +172,7 @@ static void answer_finished(struct shard *s, struct sender *x)
             continue;
         }
         t->answer.index = pr_fsm_applied(s->fsm);
+        t->answer.changed = t->request->changed > 0;
         sched_admin_request_unref(t->request);
         t->request = NULL;
         s->writes->open--;

@@ -17,6 +17,7 @@ struct write {
     unsigned tries;
     int status;
     uint64_t index;
+    bool changed;
 };
 
 struct writes {
@@ -194,6 +195,8 @@ int sched_write_wait(struct write *w, uint64_t *ret_index)
     return rc;
 }
 
+bool sched_write_changed(const struct write *w) { return w->changed; }
+
 void sched_write_free(struct write *w)
 {
     if (w == NULL)
@@ -224,6 +227,7 @@ static void take_answer(struct write *w, const struct wire_peer_written *answer)
     bool deposed = answer->term < *term;
     *term = PR_MAX(*term, answer->term);
     w->index = answer->index;
+    w->changed = answer->changed;
     if (answer->outcome != WIRE_WRITTEN_OTHER_TERM)
         end(w, statuses[answer->outcome]);
     else if (!deposed)

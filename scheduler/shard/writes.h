@@ -45,6 +45,8 @@ struct write *sched_write_start(struct writes *all, const struct write_wish *wis
 /* PR_EAGAIN: it is under way. Repeats are sent from here, so call it at least once a second. */
 PR_MUST_USE int sched_write_poll(struct write *w, uint64_t *ret_index);
 PR_MUST_USE int sched_write_wait(struct write *w, uint64_t *ret_index);
+/* After the write of a suspension has ended: it was made, or there was one to remove. */
+bool sched_write_changed(const struct write *w);
 /* At any time. */
 void sched_write_free(struct write *w);
 

@@ -146,28 +146,42 @@ struct silence *sched_silences_next(const struct silences *l, size_t *it)
     return pr_map_count(&l->map) == 0 ? NULL : pr_map_next(&l->map, it, NULL);
 }
 
+struct each {
+    silence_fn fn;
+    void *data;
+};
+
+static bool on_row(void *data, struct pr_slice key, struct pr_slice value)
+{
+    const struct each *e = data;
+    struct silence x;
+    (void)key;
+    return sched_silence_decode(value, &x) != 0 || e->fn(e->data, &x);
+}
+
+int sched_silence_each(struct stage *stage, silence_fn fn, void *data)
+{
+    return pr_qread_gates(stage, PR_SLICE_LIT(PREFIX), on_row, &(struct each){fn, data});
+}
+
 struct reading {
     struct silences *list;
     int64_t add_ms;
 };
 
-static bool on_row(void *data, struct pr_slice key, struct pr_slice value)
+static bool on_stored(void *data, const struct silence *stored)
 {
     const struct reading *r = data;
-    struct silence x;
-    (void)key;
-    if (sched_silence_decode(value, &x) == 0) {
-        x.since_ms = (uint64_t)((int64_t)x.since_ms + r->add_ms);
-        x.until_ms = (uint64_t)((int64_t)x.until_ms + r->add_ms);
-        sched_silences_put(r->list, &x);
-    }
+    struct silence x = *stored;
+    x.since_ms = (uint64_t)((int64_t)x.since_ms + r->add_ms);
+    x.until_ms = (uint64_t)((int64_t)x.until_ms + r->add_ms);
+    sched_silences_put(r->list, &x);
     return true;
 }
 
 int sched_silences_read(struct silences *l, struct stage *stage, int64_t add_ms)
 {
-    struct reading r = {l, add_ms};
-    return pr_qread_gates(stage, PR_SLICE_LIT(PREFIX), on_row, &r);
+    return sched_silence_each(stage, on_stored, &(struct reading){l, add_ms});
 }
 
 void sched_silences_fini(struct silences *l)

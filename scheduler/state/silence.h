@@ -36,6 +36,9 @@ void sched_silence_say(const struct silence *x, struct pr_buf *out);
 void sched_silence_key(const struct silence *x, struct pr_buf *out);
 void sched_silence_encode(const struct silence *x, struct pr_buf *out);
 PR_MUST_USE int sched_silence_decode(struct pr_slice value, struct silence *ret);
+/* Calls fn for each row of a shard, in the order of their keys, until it returns false. Rows of a newer version are left out. */
+typedef bool (*silence_fn)(void *data, const struct silence *x);
+PR_MUST_USE int sched_silence_each(struct stage *stage, silence_fn fn, void *data);
 
 /* All zero is an empty list. */
 struct silences {

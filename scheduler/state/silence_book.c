@@ -33,6 +33,8 @@ void sched_silence_book_free(struct silence_book *b)
 
 static bool is_of_source(const struct silence *x) { return x->about == MAIL_SILENCE_SOURCE || x->about == MAIL_SILENCE_DOMAIN; }
 
+bool sched_silence_book_takes(const struct silence *x) { return x->heed.how == MAIL_HEED_SLOW ? x->about == MAIL_SILENCE_TENANT : is_of_source(x); }
+
 /* One that an operator has ended is not remembered. */
 static void remember(struct silences *next, const struct silences *before, uint64_t now_ms)
 {
@@ -59,12 +61,13 @@ void sched_silence_book_set(struct silence_book *b, const struct silences *l, ui
     size_t it = 0;
     for (const struct silence *x; (x = sched_silences_next(l, &it)) != NULL;) {
         struct silence now = *x;
-        if (x->about == MAIL_SILENCE_TENANT && x->heed.how == MAIL_HEED_SLOW) {
+        if (!sched_silence_book_takes(x))
+            continue;
+        if (x->heed.how == MAIL_HEED_SLOW) {
             sched_silences_put(&next, x);
             mark ^= mark_of(x, x->heed.rate_count ^ x->heed.rate_per_ms << 24, SILENCE_MARK_RATES);
-        }
-        if (!is_of_source(x) || x->heed.how == MAIL_HEED_SLOW)
             continue;
+        }
         const struct silence *before = sched_silences_find(&b->list, x->about, x->name, x->destination);
         now.since_ms = before == NULL ? x->since_ms : PR_MIN(x->since_ms, before->since_ms);
         now.stored = true;

@@ -11,6 +11,8 @@
 struct silence_book;
 struct silence_book *sched_silence_book_new(void);
 void sched_silence_book_free(struct silence_book *b);
+/* False: the book has no use for it. */
+bool sched_silence_book_takes(const struct silence *x);
 /* Replaces all by the sources in l. A source that is refused again within a day counts as refused since the first time. after_ms: see
  * sched_silence_book_lasts. */
 void sched_silence_book_set(struct silence_book *b, const struct silences *l, uint64_t now_ms, uint64_t after_ms);

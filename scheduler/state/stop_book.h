@@ -11,9 +11,9 @@
 struct stop_book;
 struct stop_book *sched_stop_book_new(void);
 void sched_stop_book_free(struct stop_book *b);
-/* Replaces the list of the same kind (l->of). Always takes it. unread: one bit for each shard whose rows it lacks. */
+/* Replaces the list of the same kind (l->of). Always takes it. unread: one bit for each home whose rows it lacks. */
 void sched_stop_book_set(struct stop_book *b, struct suspensions *l, uint64_t unread);
-/* The shards whose rows are missing, one bit each. b may be NULL: none. */
+/* The homes whose rows are missing, one bit each. b may be NULL: none. */
 uint64_t sched_stop_book_unread(struct stop_book *b);
 /* Is mail for the destination from this source (may be empty) suspended by an operator? b may be NULL: no. */
 bool sched_stop_book_has(struct stop_book *b, const struct pr_config *c, struct pr_slice destination,

@@ -45,7 +45,7 @@ void sched_suspension_key(enum suspension_of of, enum suspension_scope scope, st
     pr_buf_add(out, name);
 }
 
-static int decode_key(struct pr_slice key, struct suspension *x)
+int sched_suspension_decode_key(struct pr_slice key, struct suspension *x)
 {
     struct pr_slice scope = pr_slice_cut(key, '/', &x->name);
     x->of = pr_slice_starts(key, pr_slice_str(prefixes[SUSPENSION_OF_MAIL])) ? SUSPENSION_OF_MAIL : SUSPENSION_OF_LIMITS;
@@ -85,7 +85,7 @@ int sched_suspension_decode(struct pr_slice key, struct pr_slice value, struct s
 {
     uint32_t version;
     struct suspension x = {.since_ms = 0};
-    if (decode_key(key, &x) != 0 || pr_get_le32(&value, &version) != 0)
+    if (sched_suspension_decode_key(key, &x) != 0 || pr_get_le32(&value, &version) != 0)
         return PR_EPARSE;
     if (version != VERSION)
         return PR_EVERSION;
@@ -163,26 +163,30 @@ struct reading {
     uint64_t queue_ms;
 };
 
-static bool on_stored(void *data, const struct suspension *x)
+void sched_suspensions_add(struct suspensions *l, const struct suspension *x, uint64_t queue_ms)
 {
-    const struct reading *r = data;
-    struct suspensions *l = r->list;
-    uint64_t age_ms = r->queue_ms > x->since_ms ? r->queue_ms - x->since_ms : 0;
+    uint64_t age_ms = queue_ms > x->since_ms ? queue_ms - x->since_ms : 0;
     uint64_t since_ms = l->now_ms > age_ms ? l->now_ms - age_ms : 0;
-    if (x->until_ms <= r->queue_ms)
-        return true;
+    if (x->until_ms <= queue_ms)
+        return;
     struct suspension *mine = suspension_find(l, x->scope, x->name);
     if (mine == NULL)
         mine = add(l, x);
     else if (mine->since_ms >= since_ms)
-        return true;
+        return;
     *mine = *x;
     mine->since_ms = since_ms;
-    mine->until_ms = x->until_ms == UINT64_MAX ? UINT64_MAX : l->now_ms + (x->until_ms - r->queue_ms);
+    mine->until_ms = x->until_ms == UINT64_MAX ? UINT64_MAX : l->now_ms + (x->until_ms - queue_ms);
     mine->name = pr_arena_dup(&l->arena, x->name);
     mine->by = pr_arena_dup(&l->arena, x->by);
     mine->reason = pr_arena_dup(&l->arena, x->reason);
     mine->limits = pr_arena_dup(&l->arena, x->limits);
+}
+
+static bool on_stored(void *data, const struct suspension *x)
+{
+    const struct reading *r = data;
+    sched_suspensions_add(r->list, x, r->queue_ms);
     return true;
 }
 

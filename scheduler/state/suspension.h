@@ -1,5 +1,5 @@
 /* suspension.h - suspensions by operators, as they are stored: rows of the gate's column family. The row of a
- * destination is in the shard whose gate keeps its limits; all other rows are in every shard. Rows survive a change of
+ * destination is in the shard whose gate keeps its limits; all other rows are in shard 0, and copied to every shard. Rows survive a change of
  * leader, but not the end of their time.
  *
  * A suspension stops either mail, which then waits, or limits of the configuration, which others replace meanwhile;
@@ -48,6 +48,8 @@ bool sched_suspension_is_everywhere(enum suspension_scope scope, struct pr_slice
 void sched_suspension_key(enum suspension_of of, enum suspension_scope scope, struct pr_slice name, struct pr_buf *out);
 void sched_suspension_encode(const struct suspension *x, struct pr_buf *out);
 PR_MUST_USE int sched_suspension_decode(struct pr_slice key, struct pr_slice value, struct suspension *ret);
+/* Sets only `of`, `scope` and `name`. */
+PR_MUST_USE int sched_suspension_decode_key(struct pr_slice key, struct suspension *x);
 /* Calls fn for each suspension of a shard, including expired ones, until it returns false. Slices are valid during the
  * call. */
 typedef bool (*suspension_fn)(void *data, const struct suspension *x);
@@ -69,6 +71,7 @@ struct suspensions {
 };
 /* queue_ms: the shard's time at now_ms. */
 PR_MUST_USE int sched_suspensions_read(struct suspensions *l, struct stage *stage, uint64_t queue_ms);
+void sched_suspensions_add(struct suspensions *l, const struct suspension *x, uint64_t queue_ms);
 const struct suspension *sched_suspensions_find(const struct suspensions *l, enum suspension_scope scope,
                                                 struct pr_slice name);
 /* When the next one expires; UINT64_MAX: none does. */

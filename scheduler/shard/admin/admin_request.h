@@ -71,6 +71,8 @@ struct admin_suspension {
     enum suspension_of of;
     enum suspension_scope scope; /* of the request's `destination` */
     uint64_t for_ms;             /* UINT64_MAX for no end */
+    uint64_t age_ms;             /* of a copy */
+    uint64_t index;              /* shard 0 has the same change at this index of its log; 0: it has not */
     char *limits;                /* in the form of suspension.h; owned */
 };
 struct admin_listing {

@@ -9,6 +9,8 @@
 
 #include "common/base/alloc.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/limits/shard_copies.h"
+#include "scheduler/shard/limits/shard_publish.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"
@@ -164,14 +166,16 @@ static void row_applied(struct shard *s, void *data, const struct fsm_effect *f)
     struct admin_request *r = *(struct admin_request **)data;
     r->changed += f->status == FSM_OK;
     put_in_force(s, r);
+    if (r->suspension.scope == SUSPENSION_DESTINATION)
+        sched_shard_publish_stops(s);
 }
 
-static int edit_row(struct shard *s, struct admin_request *r)
+int sched_shard_suspend_propose(struct shard *s, struct admin_request *r)
 {
     struct pr_buf key = {0}, value = {0};
     static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .applied = row_applied, .ended = sched_shard_admin_ended};
     uint64_t now_ms = sched_shard_now(s).wall.ms;
-    struct suspension x = {r->suspension.of, r->suspension.scope, pr_slice_str(r->destination), now_ms,
+    struct suspension x = {r->suspension.of, r->suspension.scope, pr_slice_str(r->destination), now_ms - PR_MIN(r->suspension.age_ms, now_ms),
                            r->suspension.for_ms == UINT64_MAX ? UINT64_MAX : now_ms + r->suspension.for_ms, pr_slice_str(r->by), pr_slice_str(r->reason),
                            pr_slice_str(r->suspension.limits)};
     sched_suspension_key(x.of, x.scope, x.name, &key);
@@ -193,10 +197,39 @@ void sched_shard_suspend_edit(struct shard *s, struct admin_request *r)
     if ((r->suspension.of == SUSPENSION_OF_LIMITS && !sched_shard_may_use(s, WIRE_LEVEL_LIMITS)) ||
         (r->suspension.scope == SUSPENSION_CAMPAIGN && !sched_shard_may_use(s, WIRE_LEVEL_CAMPAIGN)))
         rc = PR_EVERSION;
-    else if ((r->action == ADMIN_SUSPEND && sweep(s, r->suspension.of) >= SUSPENSIONS_MAX) || edit_row(s, r) != 0)
+    else if ((r->action == ADMIN_SUSPEND && sweep(s, r->suspension.of) >= SUSPENSIONS_MAX) || sched_shard_suspend_propose(s, r) != 0)
         rc = PR_ETOOBIG;
     if (rc != 0)
         sched_shard_admin_finish(r, rc);
+    else if (r->suspension.index != 0)
+        sched_shard_copies_note(s, r);
+}
+
+static char *text_of(struct pr_slice text) { return text.len == 0 ? pr_strdup("") : pr_strndup(text.ptr, text.len); }
+
+struct admin_request *sched_shard_suspend_request(enum admin_action action, const struct suspension *x, uint64_t now_ms)
+{
+    struct admin_request *r = sched_admin_request_new(action);
+    r->suspension = (struct admin_suspension){.of = x->of,
+                                              .scope = x->scope,
+                                              .for_ms = x->until_ms == UINT64_MAX ? UINT64_MAX : x->until_ms - PR_MIN(now_ms, x->until_ms),
+                                              .age_ms = now_ms - PR_MIN(x->since_ms, now_ms),
+                                              .limits = text_of(x->limits)};
+    r->destination = text_of(x->name);
+    r->by = text_of(x->by);
+    r->reason = text_of(x->reason);
+    return r;
+}
+
+struct admin_request *sched_shard_suspend_write(struct shard *s, const struct cmd *c)
+{
+    struct suspension x = {.until_ms = 0};
+    bool begins = c->type == CMD_GATE_PUT && sched_suspension_decode(c->gate.key, c->gate.value, &x) == 0;
+    if (!begins && (c->type != CMD_GATE_DEL || sched_suspension_decode_key(c->gate.key, &x) != 0))
+        return NULL;
+    struct admin_request *r = sched_shard_suspend_request(begins ? ADMIN_SUSPEND : ADMIN_RESUME, &x, x.since_ms);
+    sched_shard_suspend_edit(s, r);
+    return r;
 }
 
 const struct shard_part sched_shard_suspend_part = {.take_over = stop_tenants};

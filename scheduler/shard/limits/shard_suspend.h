@@ -10,5 +10,12 @@ void sched_shard_suspend_lead(struct shard *s, struct bus_post *lead);
 void sched_shard_suspend_sources(struct shard *s, uint8_t *usable);
 /* ADMIN_SUSPEND, ADMIN_RESUME: proposes the row, or answers the request. */
 void sched_shard_suspend_edit(struct shard *s, struct admin_request *r);
+/* The same without checks. */
+PR_MUST_USE int sched_shard_suspend_propose(struct shard *s, struct admin_request *r);
+/* A new request that makes or removes such a row. now_ms: the present on the clock of x. */
+struct admin_request *sched_shard_suspend_request(enum admin_action action, const struct suspension *x,
+                                                  uint64_t now_ms);
+/* For writes.h: if the command is about a suspension, which then begins now, returns the request that it has become. */
+struct admin_request *sched_shard_suspend_write(struct shard *s, const struct cmd *c);
 
 #endif

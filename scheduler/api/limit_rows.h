@@ -1,0 +1,14 @@
+/* limit_rows.h - the suspensions, overrides and silences of the whole cluster, as this node knows them: from its own
+ * replicas, and for the other homes from what they publish in shard 0.
+ *
+ * Thread: any that has entered the replicas. Errors: those of the store. */
+#ifndef PR_SCHEDULER_API_LIMIT_ROWS_H
+#define PR_SCHEDULER_API_LIMIT_ROWS_H
+
+#include "scheduler/api/context.h"
+
+/* Adds what can be read, also after an error. ret_unread: a bit for each home whose rows may be missing. */
+PR_MUST_USE int sched_api_known_suspensions(struct node *n, struct suspensions *l, uint64_t *ret_unread);
+void sched_api_known_silences(struct node *n, struct silences *l);
+
+#endif

@@ -1,0 +1,217 @@
+/* With a copy in its own log, a new leader needs no other shard, however far its node's replica of shard 0 lags behind.
+ *
+ * "copied/KEY" has a hash of the row in shard 0 as it was copied, and only changes of that row are followed. So a row
+ * that shard 0 never had stays: one from before WIRE_LEVEL_PLACEMENT, or one that was written while shard 0 had no
+ * leader. "copied" has an index of shard 0's log; a replica that has not applied it would undo newer changes. */
+#include "scheduler/shard/limits/shard_copies.h"
+
+#include "common/base/alloc.h"
+#include "common/wire/version.h"
+#include "scheduler/shard/limits/shard_suspend.h"
+#include "scheduler/shard/limits/shard_zero.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_parts.h"
+
+enum { CHANGES_MAX = 100 /* in one entry of the log */ };
+static const char index_key[] = "copied";
+static const char hash_prefix[] = "copied/";
+static const char complete_key[] = "copied-all"; /* in a shard beyond the homes, once it has had all of them */
+
+struct shard_copies {
+    uint64_t index;    /* stored or proposed; 0: none */
+    uint64_t compared; /* nothing differed at this index */
+    unsigned open;     /* entries */
+    bool holding;      /* the shard is new, and sends nothing before it has its copies */
+};
+
+static uint64_t number_in(struct pr_slice value)
+{
+    uint64_t n;
+    return pr_get_le64(&value, &n) == 0 ? n : 0;
+}
+
+static uint64_t stored_index(struct shard *s)
+{
+    struct pr_buf value = {0};
+    uint64_t n = pr_qread_gate(s->stage, pr_slice_str(index_key), &value) == 0 ? number_in(pr_buf_slice(&value)) : 0;
+    pr_buf_fini(&value);
+    return n;
+}
+
+static void put_number(struct shard *s, struct pr_slice key, uint64_t n, const struct waiter_ops *ops)
+{
+    struct pr_buf value = {0};
+    pr_buf_le64(&value, n);
+    const struct cmd c = {.type = CMD_GATE_PUT, .gate = {key, pr_buf_slice(&value)}};
+    if (sched_shard_propose(s, &c, ops, NULL) == 0 && ops != NULL)
+        s->copies->open++;
+    pr_buf_fini(&value);
+}
+
+static void note_hash(struct shard *s, const struct admin_request *r, uint64_t hash)
+{
+    struct pr_buf key = {0};
+    pr_buf_str(&key, hash_prefix);
+    sched_suspension_key(r->suspension.of, r->suspension.scope, pr_slice_str(r->destination), &key);
+    if (r->action == ADMIN_SUSPEND)
+        put_number(s, pr_buf_slice(&key), hash, NULL);
+    else
+        (void)!sched_shard_propose(s, &(struct cmd){.type = CMD_GATE_DEL, .gate.key = pr_buf_slice(&key)}, NULL, NULL);
+    pr_buf_fini(&key);
+}
+
+static void entry_ended(struct shard *s, void *data, int error)
+{
+    (void)data;
+    (void)error;
+    s->copies->open--;
+}
+
+static void note_index(struct shard *s, uint64_t index)
+{
+    static const struct waiter_ops ops = {.ended = entry_ended};
+    s->copies->index = PR_MAX(s->copies->index, index);
+    s->copies->compared = 0;
+    put_number(s, pr_slice_str(index_key), s->copies->index, &ops);
+}
+
+void sched_shard_copies_note(struct shard *s, const struct admin_request *r)
+{
+    if (s->o.id == 0 || !sched_shard_may_use(s, WIRE_LEVEL_PLACEMENT))
+        return;
+    sched_shard_batch_join(s, true);
+    note_hash(s, r, 0);
+    note_index(s, r->suspension.index);
+    sched_shard_batch_join(s, false);
+}
+
+/* ---- comparing ---- */
+
+struct comparison {
+    struct shard *s;
+    uint64_t now_ms;      /* in shard 0 */
+    struct pr_map copied; /* key -> its hash, in the turn's arena; those that shard 0 has are taken out */
+    struct pr_slice *keys;
+    size_t n_keys, cap_keys;
+    struct admin_request *changes[CHANGES_MAX];
+    uint64_t hashes[CHANGES_MAX];
+    size_t n;
+};
+
+static bool on_copied(void *data, struct pr_slice key, struct pr_slice value)
+{
+    struct comparison *c = data;
+    uint64_t *hash = pr_arena_alloc(&c->s->turn, sizeof *hash);
+    *hash = number_in(value);
+    c->keys = sched_shard_grow(c->keys, c->n_keys, &c->cap_keys, sizeof *c->keys);
+    c->keys[c->n_keys] = pr_arena_dup(&c->s->turn, pr_slice_from(key, sizeof hash_prefix - 1));
+    (void)pr_map_put_str(&c->copied, c->keys[c->n_keys++], hash);
+    return true;
+}
+
+static bool on_original(void *data, const struct suspension *x)
+{
+    struct comparison *c = data;
+    struct pr_buf text = {0};
+    if (x->until_ms <= c->now_ms || !sched_suspension_is_everywhere(x->scope, x->name))
+        return true;
+    sched_suspension_key(x->of, x->scope, x->name, &text);
+    const uint64_t *copied = pr_map_del_str(&c->copied, pr_buf_slice(&text));
+    sched_suspension_encode(x, &text);
+    uint64_t hash = pr_hash(pr_buf_slice(&text), 0);
+    pr_buf_fini(&text);
+    if ((copied == NULL || *copied != hash) && c->n < CHANGES_MAX) {
+        c->hashes[c->n] = hash;
+        c->changes[c->n++] = sched_shard_suspend_request(ADMIN_SUSPEND, x, c->now_ms);
+    }
+    return true;
+}
+
+static int compare(struct comparison *c, const struct shard_zero *z)
+{
+    PR_TRY(pr_qread_gates(c->s->stage, pr_slice_str(hash_prefix), on_copied, c));
+    for (unsigned of = 0; of < SUSPENSION_OF_NR; of++)
+        PR_TRY(sched_suspension_each(z->stage, (enum suspension_of)of, on_original, c));
+    for (size_t i = 0; i < c->n_keys && c->n < CHANGES_MAX; i++) {
+        struct suspension x = {0};
+        if (pr_map_get_str(&c->copied, c->keys[i]) != NULL && sched_suspension_decode_key(c->keys[i], &x) == 0)
+            c->changes[c->n++] = sched_shard_suspend_request(ADMIN_RESUME, &x, c->now_ms);
+    }
+    return 0;
+}
+
+/* What was suspended before a shard was made is in the log of shard 0 before the record that made it. */
+static bool is_new_enough(const struct shard *s, const struct shard_zero *z)
+{
+    if (!s->copies->holding)
+        return z->applied >= s->copies->index;
+    struct cluster_map *map = s->o.cluster(s->o.data);
+    bool is = map != NULL && s->o.id < map->c.n_places && z->revision >= map->c.places[s->o.id].since;
+    sched_cluster_map_unref(map);
+    return is && z->applied >= s->copies->index;
+}
+
+static void propose_changes(struct shard *s, const struct comparison *c, uint64_t index)
+{
+    for (size_t i = 0; i < c->n; i++) {
+        if (sched_shard_suspend_propose(s, c->changes[i]) != 0)
+            continue;
+        sched_shard_batch_join(s, true);
+        note_hash(s, c->changes[i], c->hashes[i]);
+    }
+    note_index(s, index);
+    sched_shard_batch_join(s, false);
+}
+
+static void follow(struct shard *s)
+{
+    struct shard_zero z;
+    if (s->o.id == 0 || s->o.replicas == NULL || s->copies->open > 0 || !sched_shard_may_use(s, WIRE_LEVEL_PLACEMENT) ||
+        !sched_shard_zero_enter(s, &z))
+        return;
+    struct comparison c = {.s = s, .now_ms = sched_shard_now(s).wall.ms + (uint64_t)z.ahead_ms};
+    pr_map_init(&c.copied, 0);
+    bool valid = z.applied != s->copies->compared && is_new_enough(s, &z) && compare(&c, &z) == 0;
+    valid = sched_shard_zero_leave(s, &z) && valid;
+    if (valid && c.n > 0)
+        propose_changes(s, &c, z.applied);
+    else if (valid)
+        s->copies->compared = z.applied;
+    for (size_t i = 0; i < c.n; i++)
+        sched_admin_request_unref(c.changes[i]);
+    pr_map_fini(&c.copied);
+    pr_free(c.keys);
+}
+
+/* ---- life ---- */
+
+static void second(struct shard *s)
+{
+    follow(s);
+    if (!s->copies->holding || s->copies->compared == 0)
+        return;
+    s->copies->holding = false;
+    put_number(s, pr_slice_str(complete_key), s->copies->compared, NULL);
+    sched_resume_tenant(s->sched, sched_shard_now(s), PR_SLICE_LIT(SCHED_ALL_TENANTS));
+}
+
+/* Tenants and campaigns are stopped by the shard itself; the rest by gates, and those are in the homes. */
+static void take_over(struct shard *s)
+{
+    struct pr_buf value = {0};
+    s->copies->index = stored_index(s);
+    s->copies->compared = 0;
+    s->copies->holding = s->o.id >= s->o.n_homes && s->o.replicas != NULL &&
+                         pr_qread_gate(s->stage, pr_slice_str(complete_key), &value) != 0;
+    pr_buf_fini(&value);
+    if (s->copies->holding)
+        sched_suspend_tenant(s->sched, sched_shard_now(s), PR_SLICE_LIT(SCHED_ALL_TENANTS), PR_MONO_NEVER);
+}
+
+const struct shard_part sched_shard_copies_part = {
+    SHARD_STATE(copies),
+    .take_over = take_over,
+    .taken_over = second,
+    .second = second,
+};

@@ -1,0 +1,10 @@
+/* shard_copies.h - each leader copies the suspensions that concern all shards from shard 0 into its own log. */
+#ifndef PR_SCHEDULER_SHARD_LIMITS_SHARD_COPIES_H
+#define PR_SCHEDULER_SHARD_LIMITS_SHARD_COPIES_H
+
+#include "scheduler/shard/shard_internal.h"
+
+/* The row of this request has just been proposed, and shard 0 has the same change at r->suspension.index. */
+void sched_shard_copies_note(struct shard *s, const struct admin_request *r);
+
+#endif
