@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
+#include "common/wire/key_owners.h"
 #include "common/wire/messages.h"
 
 struct wire {
@@ -189,14 +190,28 @@ static void test_session_and_gate(void **state)
     in.hello.node_id = pr_slice(NULL, 0);
     assert_int_equal(round_trip(&w, &in, &out), PR_EPARSE);
 
-    struct wire_shard_state shard = {2, 5, true, 1, 12345, 1 << 20};
+    struct wire_shard_state shard = {2, 5, true, 1, 12345, 1 << 20, true};
     in = (struct wire_msg){.type = WIRE_HELLO_OK,
                            .hello_ok = {.node_id = PR_SLICE_LIT("s"), .boot_id = 7, .shards = &shard, .n_shards = 1,
                                         .frames = 4711, .unknown = true}};
     assert_int_equal(round_trip(&w, &in, &out), 0);
     assert_int_equal(out.hello_ok.shards[0].queued, 12345);
     assert_int_equal(out.hello_ok.frames, 4711);
-    assert_true(out.hello_ok.unknown);
+    assert_true(out.hello_ok.unknown && out.hello_ok.shards[0].closed && out.hello_ok.layout.revision == 0);
+    struct wire_shard_state further = {.shard = 255, .term = 1, .leader = true};
+    in.hello_ok.further = &further;
+    in.hello_ok.n_further = 1;
+    in.hello_ok.zone = PR_SLICE_LIT("b");
+    in.hello_ok.layout = (struct wire_layout){9, 256, {{6, 0, 1}}, {{2}}, {7, 1234, {{1, 0, 0, 1ULL << 63}}, {{0, 4}}}};
+    assert_int_equal(round_trip(&w, &in, &out), 0);
+    const struct wire_layout *sent = &in.hello_ok.layout, *got = &out.hello_ok.layout;
+    assert_true(out.hello_ok.n_shards == 1 && out.hello_ok.further[0].shard == 255 && pr_slice_eq_str(out.hello_ok.zone, "b"));
+    assert_true(got->end == 256 && pr_bits_equal(&got->sealed, &sent->sealed) && pr_bits_equal(&got->retired, &sent->retired));
+    assert_memory_equal(&got->key_owners, &sent->key_owners, sizeof got->key_owners);
+    further.shard = 256;
+    assert_int_equal(round_trip(&w, &in, &out), PR_EPARSE);
+    further.shard = 0; /* a home */
+    assert_int_equal(round_trip(&w, &in, &out), PR_EPARSE);
 
     struct wire_gate_want want = {PR_SLICE_LIT("d"), PR_SLICE_LIT("p"), 3, 20, 11, 5, 1, PR_SLICE_LIT("refused"), 90000, true, true, MAIL_REACH_PROBING};
     in = (struct wire_msg){.type = WIRE_GATE_REQ, .gate_req = {11, 1ULL << 40, 6, true, &want, 1}};
@@ -293,6 +308,20 @@ static void test_gate_shard(void **state)
     assert_int_equal(pr_wire_gate_shard(PR_SLICE_LIT("example.com"), 0), 0);
 }
 
+/* Processes of all versions must find the same owner. */
+static void test_key_owner(void **state)
+{
+    (void)state;
+    const struct wire_key_owners moving = {.since = 1, .now = {{0xf0, 0, 0, 1}}};
+    char owners[64] = "";
+    for (uint8_t i = 0; i < 8; i++) {
+        struct wire_key_route r = pr_wire_key_route(&moving, 12, &(struct wire_token){{i}});
+        assert_int_equal(r.former, pr_hash_u64(i) % 12);
+        (void)snprintf(owners + strlen(owners), sizeof owners - strlen(owners), " %u", r.owner);
+    }
+    assert_string_equal(owners, );
+}
+
 static void test_parts_and_bodies(void **state)
 {
     (void)state;
@@ -378,7 +407,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_enqueue),          cmocka_unit_test(test_enqueue_refused),
         cmocka_unit_test(test_jobs_and_results), cmocka_unit_test(test_session_and_gate), cmocka_unit_test(test_rates), cmocka_unit_test(test_notes),
-        cmocka_unit_test(test_gate_shard),       cmocka_unit_test(test_silences), cmocka_unit_test(test_sites),
+        cmocka_unit_test(test_gate_shard),
+        cmocka_unit_test(test_key_owner),       cmocka_unit_test(test_silences), cmocka_unit_test(test_sites),
         cmocka_unit_test(test_parts_and_bodies), cmocka_unit_test(test_envelope),
         cmocka_unit_test(test_queue_id),
     };
