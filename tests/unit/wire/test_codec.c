@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
@@ -319,7 +320,7 @@ static void test_key_owner(void **state)
         assert_int_equal(r.former, pr_hash_u64(i) % 12);
         (void)snprintf(owners + strlen(owners), sizeof owners - strlen(owners), " %u", r.owner);
     }
-    assert_string_equal(owners, );
+    assert_string_equal(owners, " 5 5 5 5 6 6 5 192");
 }
 
 static void test_parts_and_bodies(void **state)
