@@ -57,13 +57,13 @@ static bool takes_mail(const struct plan *p, struct range r)
     return n > 0 && n * 2 >= count(p, r, WIRE_SHARD_OPEN);
 }
 
-/* New shards wait for a member that is not heard yet, so that they can begin on it. */
-static size_t heard_holders(const struct plan *p)
+/* The members that shards are added for. 0 while a new one may still be starting, so that they can begin on it. */
+static size_t ready_holders(const struct plan *p)
 {
     size_t n = 0;
     for (size_t i = 0; i < p->c.n; i++)
         n += sched_plan_holds(&p->c.members[i]) && p->nodes[i].silent_ms <= DIRECTORY_FRESH_MS;
-    return n;
+    return n == sched_plan_holders(&p->c) || p->steady_ms >= PLAN_SILENT_MS ? n : 0;
 }
 
 /* ---- shards beyond the homes ---- */
@@ -136,7 +136,7 @@ static size_t further_wanted(size_t members, size_t open_homes)
 static void use_homes_and_further(struct plan *p)
 {
     set_all(p, homes_but_0(p), WIRE_SHARD_OPEN);
-    open_further(p, further_wanted(heard_holders(p), p->c.n_homes - 1));
+    open_further(p, further_wanted(ready_holders(p), p->c.n_homes - 1));
     close_further(p, further_wanted(sched_plan_holders(&p->c), p->c.n_homes - 1), 1);
 }
 
@@ -146,7 +146,7 @@ static void use_further(struct plan *p)
     size_t holders = sched_plan_holders(&p->c);
     if (p->founding)
         set_all(p, homes_but_0(p), WIRE_SHARD_CLOSED);
-    open_further(p, further_wanted(heard_holders(p), 0));
+    open_further(p, further_wanted(ready_holders(p), 0));
     close_further(p, further_wanted(holders, 0), p->c.n_homes);
     if (count(p, further(p), WIRE_SHARD_OPEN) >= holders && takes_mail(p, further(p)))
         set_all(p, homes_but_0(p), WIRE_SHARD_CLOSED);

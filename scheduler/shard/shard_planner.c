@@ -13,6 +13,7 @@ struct shard_planner {
     pr_mono outage; /* when many members were last silent */
     size_t holders;
     pr_mono holders_since;
+    bool held_back; /* by old lanes; logged */
 };
 
 static void init(struct shard *s) { s->planner->started = pr_clock_now().mono; }
@@ -100,6 +101,15 @@ static void log_lives(struct shard *s, const struct wire_cluster *next)
     }
 }
 
+static void log_old_lanes(struct shard *s, const struct plan *p)
+{
+    bool held_back = sched_plan_has_old_lanes(p) && sched_plan_holders(&p->c) > p->c.copies;
+    if (held_back && !s->planner->held_back)
+        pr_warn(s->o.log, "shards_not_added",
+                PR_S("hint", "an ingress or deliverer of an older version is connected; upgrade it"));
+    s->planner->held_back = held_back;
+}
+
 const struct wire_cluster *sched_shard_planner_next(struct shard *s)
 {
     if (s->o.directory == NULL)
@@ -108,6 +118,7 @@ const struct wire_cluster *sched_shard_planner_next(struct shard *s)
     if (s->planner->outage.ms != 0 && pr_mono_since(pr_clock_now().mono, s->planner->outage) < p->heal_after_ms)
         p->heal_after_ms = 0;
     sched_planner_step(p, s->config->queue.copies);
+    log_old_lanes(s, p);
     if (!p->changed)
         return NULL;
     log_lives(s, &p->c);

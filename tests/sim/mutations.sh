@@ -184,6 +184,7 @@ change "a block by all customers does not stop the source" deliverer/core/charge
 change "the cause of a back-off renews it" common/mail/smtp/blame.c 'q->threshold + known' 'q->threshold + (known && false)' unit_mail_test_blame
 change "homes close while an old lane is connected" scheduler/member/shard_count.c '(sched_plan_has_old_lanes(p))' '(false)' unit_scheduler_test_shard_count
 change "a shard closes before another has opened" scheduler/member/shard_count.c 'r->revision >= p->c.places[shard].life_since' 'r->revision > 0' unit_scheduler_test_shard_count
+change "a shard is sealed while bounces need its log" scheduler/shard/shard_life.c '&& !may_have_origins(s)' '&& (may_have_origins(s) || true)' unit_scheduler_test_shard_life
 
 # bystander TROUBLE NAME FILE FROM TO: unrelated mail must suffer from that trouble, or the operator not be told of it
 bystander() { change "$2" "$3" "$4" "$5" sim_cluster --bystander --trouble "$1" --seeds 3; }

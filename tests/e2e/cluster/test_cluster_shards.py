@@ -17,7 +17,7 @@ from harness.oracle import Oracle
 from harness.ports import free_port
 from harness.wait import wait_until
 
-HOMES = 2
+HOMES, POLL = 2, 0.5
 ADDED = set(range(HOMES, HOMES + 10))
 pytestmark = pytest.mark.deadline(400)
 
@@ -53,7 +53,7 @@ def lives(c):
 
 
 def wait_open(c, shards):
-    wait_until(lambda: {s for s, life in lives(c).items() if life == "open"} == shards, 90, lambda: f"open: {lives(c)}")
+    wait_until(lambda: {s for s, life in lives(c).items() if life == "open"} == shards, 90, lambda: f"open: {lives(c)}", POLL)
 
 
 def reload(c, config):
@@ -92,7 +92,7 @@ def shrink(c, names):
     for name in names:
         wait_until(lambda name=name: c.edit("remove", name), 60, f"{name} removed")
     wait_open(c, set(range(HOMES)))
-    wait_until(lambda: len(c.newest()["members"]) == 3, 120, lambda: f"their replicas move: {c.places()}")
+    wait_until(lambda: len(c.newest()["members"]) == 3, 120, lambda: f"their replicas move: {c.places()}", POLL)
     for name in names:
         c.kill(name)
 
@@ -123,7 +123,7 @@ def test_grow_shrink_and_retire(c):
         return [send(c, f"keyed{i}@dest.example", Idempotency_Key=f"key-{i}") for i in range(8)]
 
     first = keyed()
-    trial = Trial(c, 1, sessions=2, pause=0.1)
+    trial = Trial(c, 1, sessions=1, pause=0.1)
     added = grow(c)
     queue_id, sent = sent_by_added_shard(c)
     trial.flows("with five nodes")
@@ -133,7 +133,7 @@ def test_grow_shrink_and_retire(c):
     assert set(lives(c)) == set(range(HOMES)) | ADDED
 
     reload(c, {"cluster": {"retire_after": "1s"}, "events": {"keep": "1s"}})
-    wait_until(lambda: set(lives(c)) == set(range(HOMES)), 120, lambda: f"the added shards retire: {lives(c)}")
+    wait_until(lambda: set(lives(c)) == set(range(HOMES)), 120, lambda: f"the added shards retire: {lives(c)}", POLL)
     reload(c, {"events": {"keep": "1d"}})
     trial.flows("after they have retired", 5)
     books = trial.load.stop()

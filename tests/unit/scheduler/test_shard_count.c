@@ -29,6 +29,7 @@ struct world {
     char name[WIRE_MEMBERS_MAX][24];
     pr_wall now;
     uint64_t steady_ms;
+    size_t silent; /* the last members */
     unsigned slow; /* a shard applies the record in one step of so many */
     bool old_lanes, empty, stuck /* new shards get no leader */;
 };
@@ -107,6 +108,8 @@ static void step(struct world *w)
         open += s->open;
     }
     assert_true(open > 0);
+    for (size_t i = 1; i <= w->silent; i++)
+        p->nodes[p->c.n - i].silent_ms = PLAN_SILENT_MS;
     w->now.ms += HOUR_MS;
     p->now = w->now;
     p->steady_ms = w->steady_ms;
@@ -241,6 +244,22 @@ static void test_growing_and_shrinking(void **state)
     end(w);
 }
 
+static void test_new_shards_wait_for_a_new_member(void **state)
+{
+    struct world *w = found(3, 4);
+    (void)state;
+    w->silent = 1;
+    resize(w, 6, 3);
+    assert_int_equal(w->c.n_places, 4);
+    w->steady_ms = PLAN_SILENT_MS;
+    run(w, 1);
+    assert_int_equal(further(w, WIRE_SHARD_OPEN), 10);
+    w->silent = 0;
+    run(w, 1);
+    assert_int_equal(further(w, WIRE_SHARD_OPEN), 12);
+    end(w);
+}
+
 static void test_old_lanes_keep_the_homes_open(void **state)
 {
     struct world *w = found(3, 4);
@@ -303,6 +322,7 @@ int main(void)
         cmocka_unit_test(test_a_large_cluster_begins_with_its_shards),
         cmocka_unit_test(test_replacing_a_machine_makes_no_shards),
         cmocka_unit_test(test_growing_and_shrinking),
+        cmocka_unit_test(test_new_shards_wait_for_a_new_member),
         cmocka_unit_test(test_old_lanes_keep_the_homes_open),
         cmocka_unit_test(test_numbers_do_not_run_out),
         cmocka_unit_test(test_any_history),
