@@ -58,7 +58,7 @@ static struct list_facts await_list(struct node *n, uint64_t index)
     struct list_facts f;
     do
         f = sched_list_facts(&n->replicas);
-    while (f.shared && (f.state == STANDING_BEHIND || (f.state == STANDING_CURRENT && f.applied < index)) && pause_until(n, until));
+    while (f.shared && (f.state == FRESHNESS_BEHIND || (f.state == FRESHNESS_CURRENT && f.applied < index)) && pause_until(n, until));
     return f;
 }
 
@@ -450,7 +450,7 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
                        .removes = strcmp(sched_api_text(body, "action"), "remove") == 0,
                        .dry_run = json_is_true(json_object_get(body, "dry_run"))};
     size_t count = json_array_size(json_object_get(body, "addresses"));
-    uint32_t shard = c.facts.shared && c.facts.state != STANDING_UNLED ? 0 : led_shard(n);
+    uint32_t shard = c.facts.shared && c.facts.state != FRESHNESS_UNLED ? 0 : led_shard(n);
     if (!c.removes && strcmp(sched_api_text(body, "action"), "add") != 0)
         pr_http_error(out, 400, "bad_action", "action is add or remove");
     else if (count == 0 || count > ADDRESSES_MAX)

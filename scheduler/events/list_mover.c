@@ -64,7 +64,7 @@ int sched_list_mover_step(struct list_mover *m, struct replicas *r, struct write
         pr_info(log, "suppression_moved", PR_U("shard", shard));
     m->moving = counts.rows > 0;
     if (!m->moving || pr_clock_now().mono.ms < m->rests_until.ms || !sched_replicas_has(r, 0) ||
-        sched_list_facts(r).state != STANDING_CURRENT)
+        sched_list_facts(r).state != FRESHNESS_CURRENT)
         return 0;
     struct step x = {.zero = sched_shard_stage(r->of[0]), .now_ms = sched_shard_stored_now_ms(r->of[0])};
     int rc = pr_suppress_scan(own, PR_SLICE_LIT(""), &m->cursor, STEP_ROWS, SUPPRESS_ALL_STORED, on_entry, &x);

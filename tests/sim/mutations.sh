@@ -172,8 +172,8 @@ change "a silent shard holds up a rate" scheduler/core/quota_keeper.h 'l->of->si
 change "bulk keeps the tickets that a login code waits for" scheduler/core/quota_account.c 'l->recalled = true;' '' unit_scheduler_test_quota
 change "a shard that hears no keeper goes on asking" scheduler/core/quota_session.c 'x->deaf = x->list = true;' 'x->deaf = false;' unit_scheduler_test_sched_quota
 change "a single clock is believed that days have passed" scheduler/core/queue_clock.c 'past->confirmed ? last' '!past->confirmed ? last' unit_scheduler_test_queue_clock
-change "a leader trusts a suppression list that is behind" scheduler/state/standing.c 's->caught_up ? STANDING_CURRENT : STANDING_BEHIND' 'STANDING_CURRENT' unit_scheduler_test_standing
-change "mail waits for the majority of shard 0" scheduler/state/standing.c 'return STANDING_UNLED;' 'return STANDING_BEHIND;' unit_scheduler_test_standing
+change "a leader trusts a suppression list that is behind" scheduler/state/freshness.c 's->caught_up ? FRESHNESS_CURRENT : FRESHNESS_BEHIND' 'FRESHNESS_CURRENT' unit_scheduler_test_freshness
+change "mail waits for the majority of shard 0" scheduler/state/freshness.c 'return FRESHNESS_UNLED;' 'return FRESHNESS_BEHIND;' unit_scheduler_test_freshness
 change "a moved entry takes a newer one along" scheduler/storage/queue/suppress_row.c '!(overrules(gone, &e) && overrules(&e, gone))' '!overrules(&e, gone)' unit_queue_test_suppress
 change "a wrong clock is not outvoted" scheduler/core/queue_clock.c '{agree(own, median) ? own : median,' '{own,' unit_scheduler_test_queue_clock
 change "an unreadable body is taken for deleted" scheduler/shard/shard_unread.c 'if (records == PR_ENOTFOUND)' 'if (records == PR_ENOTFOUND || records == 0)' sim_cluster --bystander --trouble disk-file

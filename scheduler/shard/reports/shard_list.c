@@ -8,22 +8,22 @@
 enum { LED_MS = 1000 };
 
 struct shard_list {
-    struct standing standing;
+    struct freshness freshness;
     /* Changed under the shard's lock. */
     struct list_facts facts;
     struct suppress_news news;
 };
 
-static enum standing_state standing_of(struct shard *s)
+static enum freshness_state freshness_of(struct shard *s)
 {
     struct pr_raft_host_stats raft;
     pr_raft_host_stats(s->raft, &raft);
-    const struct standing_facts f = {.empty = sched_shard_is_lost(s) || raft.applied_index == 0,
+    const struct freshness_facts f = {.empty = sched_shard_is_lost(s) || raft.applied_index == 0,
                                      .led = raft.unled_ms < LED_MS,
                                      .in_term = pr_fsm_applied_term(s->fsm) == raft.term,
                                      .commit = raft.commit_index,
                                      .group_commit = raft.group_commit};
-    return sched_standing_update(&s->list->standing, &f, pr_clock_now().mono);
+    return sched_freshness_update(&s->list->freshness, &f, pr_clock_now().mono);
 }
 
 static void publish(struct shard *s)
@@ -34,10 +34,10 @@ static void publish(struct shard *s)
     struct list_facts f = s->list->facts;
     bool changed = news->version != f.version;
     f.shared = f.shared || sched_shard_may_use(s, WIRE_LEVEL_PLACEMENT);
-    f.state = standing_of(s);
+    f.state = freshness_of(s);
     f.applied = pr_fsm_applied(s->fsm);
     if (changed && pr_suppress_read_counts(s->stage, &f.counts) != 0)
-        f.state = STANDING_EMPTY;
+        f.state = FRESHNESS_EMPTY;
     else
         f.version = news->version;
     (void)pthread_mutex_lock(&s->lock);
@@ -63,7 +63,7 @@ static void look(struct replicas *r, struct list_facts *ret_facts, struct suppre
 
 struct list_facts sched_list_facts(struct replicas *r)
 {
-    struct list_facts f = {.state = STANDING_EMPTY};
+    struct list_facts f = {.state = FRESHNESS_EMPTY};
     look(r, &f, NULL);
     return f;
 }

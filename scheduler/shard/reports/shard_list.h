@@ -5,13 +5,13 @@
 #define PR_SCHEDULER_SHARD_SHARD_LIST_H
 
 #include "scheduler/shard/replicas.h"
-#include "scheduler/state/standing.h"
+#include "scheduler/state/freshness.h"
 #include "scheduler/storage/queue/suppress_news.h"
 #include "scheduler/storage/queue/suppress_row.h"
 
 struct list_facts {
     bool shared; /* all shards use it: the cluster has WIRE_LEVEL_PLACEMENT */
-    enum standing_state state;
+    enum freshness_state state;
     uint64_t applied; /* by the replica */
     uint64_t version; /* as in suppress_news */
     struct suppress_counts counts;
@@ -23,7 +23,7 @@ void sched_list_news(struct replicas *r, struct suppress_news *ret);
 
 static inline bool sched_list_usable(const struct list_facts *f)
 {
-    return f->state == STANDING_CURRENT || f->state == STANDING_UNLED;
+    return f->state == FRESHNESS_CURRENT || f->state == FRESHNESS_UNLED;
 }
 
 #endif

@@ -65,12 +65,12 @@ static void look_at_own(struct shard *s, struct shard_suppress *x)
         sched_take_back_listed(x->take_back, news, &x->seen);
 }
 
-/* A current replica is at most STANDING_MS behind, so what an earlier leader has confirmed matters only at first. After a restore it may
+/* A current replica is at most FRESHNESS_MS behind, so what an earlier leader has confirmed matters only at first. After a restore it may
  * never be reached. */
 static bool lacks_confirmed(struct shard *s, const struct list_facts *node)
 {
-    return node->state == STANDING_CURRENT && node->applied < sched_shard_confirmed(s) &&
-           pr_mono_since(pr_clock_now().mono, s->led_since) < 2 * (uint64_t)STANDING_MS;
+    return node->state == FRESHNESS_CURRENT && node->applied < sched_shard_confirmed(s) &&
+           pr_mono_since(pr_clock_now().mono, s->led_since) < 2 * (uint64_t)FRESHNESS_MS;
 }
 
 static void look_at_node(struct shard *s, struct shard_suppress *x)
@@ -284,10 +284,10 @@ static void tell_operator(struct shard *s)
 {
     const struct shard_suppress *x = s->suppress;
     const struct pr_slice subject = PR_SLICE_LIT("suppression list");
-    if (x != NULL && x->blind && pr_mono_since(pr_clock_now().mono, x->saw) > STANDING_MS)
+    if (x != NULL && x->blind && pr_mono_since(pr_clock_now().mono, x->saw) > FRESHNESS_MS)
         pr_problem(s->o.log, PR_PROBLEM_LIST_OUTDATED, subject, PROBLEM_MS,
                    "This node's replica of shard 0, which has the suppression list, is damaged or behind. Mail that the list might stop waits.");
-    else if (x != NULL && x->borrows && x->node.state == STANDING_UNLED)
+    else if (x != NULL && x->borrows && x->node.state == FRESHNESS_UNLED)
         pr_problem(s->o.log, PR_PROBLEM_LIST_OUTDATED, subject, PROBLEM_MS,
                    "This node hears no leader of shard 0, which has the suppression list. Mail is checked against the last known list.");
 }
