@@ -73,6 +73,7 @@ enum cli_option {
     CLI_NEW_CLUSTER,
     CLI_IF_EMPTY,
     CLI_DAMAGED,
+    CLI_TOGETHER,
     CLI_CLIENT,
     CLI_HELO,
     CLI_LOGIN,

@@ -391,16 +391,19 @@ const struct cli_command cli_commands[] = {
      "As root, it checks with the permissions of the daemons' user: --user, else the owner of data_dir, else postrider.\n"},
     {"snapshot", "save", "DIR", 1, 1, CLI_HAS(CLI_NODE) | CLI_HAS(CLI_ROTATE) | CLI_HAS(CLI_DAMAGED), CLI_BACKUP, cli_cmd_snapshot_save,
      "back up the running queue into a new directory",
-     "Saves a consistent state of each shard, including all mail accepted before the command started. In a cluster it reads\n"
-     "from the node that leads the fewest shards, or from --node, which also works without a majority. DIR must be empty or\n"
-     "not exist. It contains mail, so only its owner can read it.\n"
+     "Saves a consistent state of each shard, including all mail accepted before the command started. In a cluster each\n"
+     "shard comes from one of its replicas, preferably from --node. A shard that cannot be reached fails the backup. With\n"
+     "--node a shard needs no leader, and with --allow-damage as well it may be missing. DIR must be empty or not exist. It\n"
+     "contains mail, so only its owner can read it.\n"
      "Every message in the copy is verified. If one is damaged, the command fails and --rotate keeps the older backups.\n"},
     {"snapshot", "check", "DIR", 1, 1, 0, CLI_BACKUP, cli_cmd_snapshot_check, "check that a backup is complete and undamaged", NULL},
-    {"restore", NULL, "DIR", 1, 1, CLI_HAS(CLI_NEW_CLUSTER) | CLI_HAS(CLI_IF_EMPTY) | CLI_HAS(CLI_DAMAGED) | CLI_HAS(CLI_USER),
+    {"restore", NULL, "DIR", 1, 1, CLI_HAS(CLI_NEW_CLUSTER) | CLI_HAS(CLI_IF_EMPTY) | CLI_HAS(CLI_TOGETHER) | CLI_HAS(CLI_DAMAGED) | CLI_HAS(CLI_USER),
      CLI_BACKUP, cli_cmd_restore, "start a new cluster from a backup",
      "The daemons must be stopped, and data_dir must not contain a queue (exit code 4 if it does). This node becomes the\n"
      "only member. Start the others with empty directories and add them with `member add`; nodes of the old cluster cannot\n"
      "join.\n"
+     "If the old cluster had spread its shards, no node needs room for all: run the command with --together on every node,\n"
+     "with the same backup, cluster.nodes and NAME. Never use a NAME again, not even for one node that has lost its disk.\n"
      "If DIR holds several backups (`snapshot save --rotate`), the newest is used. When run as root, the files are owned by\n"
      "user postrider (or nobody), or by the user given by --user.\n"},
     {"dev", NULL, "", 0, 0, CLI_HAS(CLI_ONCE) | CLI_HAS(CLI_KEEP) | CLI_HAS(CLI_NODES) | CLI_HAS(CLI_BEHAVE) | CLI_HAS(CLI_SMTP_PORT) |

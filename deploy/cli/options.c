@@ -53,6 +53,7 @@ const struct cli_option_info cli_options[CLI_OPTION_NR] = {
     [CLI_LEARNER] = {"learner", 0, NULL, "the node gets a copy of the queue, but no vote until `member promote`"},
     [CLI_NEW_CLUSTER] = {"new-cluster", 0, NULL, "confirm that the backup starts a new cluster, with this node as its only member"},
     [CLI_DAMAGED] = {"allow-damage", 0, NULL, "continue even if part of the queue is unreadable"},
+    [CLI_TOGETHER] = {"together", 0, "NAME", "all nodes in cluster.nodes restore a part each; NAME is a new word, the same on all"},
     [CLI_IF_EMPTY] = {"if-empty", 0, NULL, "succeed without doing anything if a queue already exists"},
     [CLI_CLIENT] = {"client", 0, "ADDRESS", "IP address of the client"},
     [CLI_HELO] = {"helo", 0, "NAME", "name that the client gives in EHLO"},

@@ -71,7 +71,7 @@ static void make(struct node *n, uint32_t shard, uint64_t applied, struct pr_htt
     dir_of(n, shard, id, &path);
     r->snapshot.path = pr_strdup(pr_buf_cstr(&path));
     r->snapshot.applied = applied;
-    int rc = sched_replicas_has(&n->replicas, shard) ? sched_admin_request_run(n->replicas.of[shard], r, API_TIMEOUT_MS) : PR_ENOTFOUND;
+    int rc = sched_admin_request_run(n->replicas.of[shard], r, API_TIMEOUT_MS);
     if (rc == 0) {
         struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
         pr_json(&out->body, J_OPEN_OBJECT(NULL), J_STR("id", id), J_UINT("shard", shard), J_UINT("shards", n->replicas.end),
@@ -130,6 +130,8 @@ void sched_api_backup(void *data, const struct pr_http_request *req, struct pr_h
         pr_http_error(out, 503, "no_queue", "this node has no place in a cluster yet");
     else if (!json_is_integer(shard) || json_integer_value(shard) < 0 || json_integer_value(shard) >= shards)
         pr_http_error(out, 400, "bad_shard", "shard is a number below %u", shards);
+    else if (ended == NULL && !sched_replicas_has(&n->replicas, (uint32_t)json_integer_value(shard)))
+        pr_http_error(out, 404, "no_replica", "this node has no replica of that shard: GET /api/v1/cluster names those that have");
     else if (ended != NULL && !id_ok(json_string_value(ended)))
         pr_http_error(out, 400, "bad_id", "done is the id of a backup");
     else if (ended != NULL)

@@ -38,13 +38,12 @@ static void found_alone(struct node *n, uint32_t shards)
                              .revision = 1,
                              .next_id = 2,
                              .n_homes = shards,
+                             .feature_level = WIRE_FEATURE_LEVEL,
                              .members = &m,
                              .n = 1};
     struct pr_arena arena = {0};
-    if (clustered(n)) {
+    if (clustered(n))
         m = sched_join_member(&n->config->cluster.nodes[n->config->cluster.self], 1, me->incarnation, &arena);
-        c.feature_level = WIRE_FEATURE_LEVEL;
-    }
     pr_buf_clear(&me->founding);
     pr_wire_cluster_encode(&c, &me->founding);
     pr_free(me->name);
@@ -78,14 +77,16 @@ static int check_place(struct node *n)
     if (sched_cluster_map_decode(pr_buf_slice(&me->founding), &founding) != 0)
         return node_group_refuse(n, "the founding record is damaged", "restore the file `identity`, or replace this node");
     uint32_t shards = founding->c.n_homes;
-    size_t members = founding->c.n;
+    bool of_cluster = founding->c.n > 1 || founding->c.n_places > 0;
+    /* A machine without a cluster uses all features, so it must not begin one at a lower level. */
+    bool outdated = !clustered(n) && founding->c.feature_level < WIRE_FEATURE_LEVEL;
     sched_cluster_map_unref(founding);
-    if (!clustered(n) && members > 1)
+    if (!clustered(n) && of_cluster)
         return node_group_refuse(n, "this directory belongs to a node of a cluster", "list its nodes under cluster.nodes");
-    if (strcmp(me->name, n->node_id) == 0)
+    if (strcmp(me->name, n->node_id) == 0 && !outdated)
         return 0;
     /* A node without a cluster may change its name: until it joins one, it is called like its machine. */
-    if (members > 1)
+    if (of_cluster)
         return node_group_refuse(n, "this directory belongs to a node with another name", me->name);
     found_alone(n, shards);
     return save(n);

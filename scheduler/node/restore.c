@@ -1,12 +1,14 @@
 /* Builds everything in DATA/queue.restoring and renames it to DATA/queue in the last step, so a node never starts with
  * half a backup. The identity is completely new (cluster, incarnation), so neither nodes nor frames of the old cluster
- * can be confused with the new one. The terms are far above the old ones (raft_seed.h). */
+ * can be confused with the new one. The terms are far above the old ones (raft_seed.h).
+ *
+ * Nodes that restore together do not talk. Each derives the same record from the backup, the list of nodes and a name that the operator
+ * has chosen, and restores the shards that it gives to this node. */
 #include "scheduler/node/restore.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -19,9 +21,11 @@
 #include "common/conf/load.h"
 #include "common/sys/clock.h"
 #include "scheduler/storage/store/kv_rocks.h"
+#include "common/wire/version.h"
 #include "scheduler/events/position.h"
 #include "scheduler/member/identity.h"
 #include "scheduler/member/join.h"
+#include "scheduler/member/restored.h"
 #include "scheduler/api/context.h"
 
 enum { EXIT_FAILED = 1, EXIT_USAGE = 2, EXIT_REFUSED = 4, COPY_BYTES = 1 << 20, RESERVE_BYTES = 64 << 20 };
@@ -33,14 +37,6 @@ static int restore_fail(int code, const char *what, const char *why)
 }
 
 /* ---- files ---- */
-
-static int remove_one(const char *path, const struct stat *st, int kind, struct FTW *at)
-{
-    (void)st;
-    (void)kind;
-    (void)at;
-    return remove(path);
-}
 
 static int make_dir(const char *path)
 {
@@ -113,31 +109,48 @@ static char *shard_dir(const char *dir, uint32_t shard)
     return sched_path_in(dir, name);
 }
 
-static uint32_t count_shards(const char *backup, uint64_t *ret_bytes)
+struct restoring {
+    const struct pr_config *config;
+    const char *backup, *together; /* the second: NULL if this node restores all */
+    char *temp;
+    bool saved[WIRE_SHARDS_MAX];
+    uint64_t bytes[WIRE_SHARDS_MAX];
+    struct pr_arena arena;
+    struct pr_buf old_record;
+    struct wire_cluster record;
+    const struct wire_member *self;
+    struct event_position end;
+};
+
+static void survey(struct restoring *r)
 {
-    uint32_t n = 0;
-    *ret_bytes = 0;
-    for (bool more = true; more && n < WIRE_SHARDS_MAX;) {
-        char *path = shard_dir(backup, n);
-        more = access(path, R_OK | X_OK) == 0;
-        if (more) {
-            *ret_bytes += size_of(path);
-            n++;
-        }
+    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++) {
+        char *path = shard_dir(r->backup, i);
+        r->saved[i] = access(path, R_OK | X_OK) == 0;
+        r->bytes[i] = size_of(path);
+        r->end.next[i] = UINT64_MAX;
         pr_free(path);
     }
-    return n;
 }
 
-static int adopt_shard(const char *backup, const char *queue, uint32_t shard, uint64_t *ret_next_event)
+/* Other members get shard 0 from the first. */
+static bool is_mine(const struct restoring *r, uint32_t shard)
 {
-    char *from = shard_dir(backup, shard), *to = shard_dir(queue, shard);
+    return shard == 0 ? r->self->founder : sched_cluster_replica_of(&r->record, shard, r->self->id) != 0;
+}
+
+/* A shard that the backup lacks begins empty: it was added while the backup was made, or was saved as missing. */
+static int adopt_shard(struct restoring *r, uint32_t shard)
+{
+    char *from = shard_dir(r->backup, shard), *to = shard_dir(r->temp, shard);
     char *copy = sched_path_in(to, "restored"), *db = sched_path_in(to, "db");
+    const struct raft_seed seed = {.db = db, .checkpoint = copy};
     struct pr_buf error = {0};
     int rc = make_dir(to);
-    if (rc == 0)
+    r->end.next[shard] = 1;
+    if (rc == 0 && r->saved[shard])
         rc = copy_dir(from, copy);
-    if (rc == 0 && pr_raft_seed_adopt(&(struct raft_seed){.db = db, .checkpoint = copy}, ret_next_event, &error) != 0)
+    if (rc == 0 && r->saved[shard] && pr_raft_seed_adopt(&seed, &r->end.next[shard], shard == 0 ? &r->old_record : NULL, &error) != 0)
         rc = restore_fail(EXIT_FAILED, from, pr_buf_cstr(&error));
     pr_buf_fini(&error);
     pr_free(from);
@@ -150,15 +163,17 @@ static int adopt_shard(const char *backup, const char *queue, uint32_t shard, ui
 /* Shards are saved one after the other, so a reader may have passed events that the backup lacks. It would skip the new ones with these numbers. */
 static int limit_positions(void *end, struct stage *state, struct cmd_batch *batch) { return sched_positions_limit(state, end, batch); }
 
-static int restore_shard(const char *queue, uint32_t shard, struct event_position *end)
+static int restore_shard(struct restoring *r, uint32_t shard)
 {
-    char *to = shard_dir(queue, shard), *db = sched_path_in(to, "db"), *log = sched_path_in(to, "log");
+    char *to = shard_dir(r->temp, shard), *db = sched_path_in(to, "db"), *log = sched_path_in(to, "log");
     struct raft_seed_result result;
     struct pr_buf error = {0};
-    const struct raft_seed s = {.db = db, .log = log, .node = 1, .now_ms = pr_clock_now().wall.ms, .amend = limit_positions, .data = end};
+    const struct raft_seed s = {
+        .db = db, .log = log, .node = r->self->id, .now_ms = pr_clock_now().wall.ms, .amend = limit_positions, .data = &r->end};
     int rc = pr_raft_seed_restore(&s, &result, &error) == 0 ? sync_dir(to) : restore_fail(EXIT_FAILED, to, pr_buf_cstr(&error));
     if (rc == 0)
-        (void)fprintf(stderr, "shard %u of %u: %llu messages\n", shard + 1, end->n, (unsigned long long)result.messages);
+        (void)fprintf(stderr, "shard %u of %u: %llu messages%s\n", shard + 1, r->end.n, (unsigned long long)result.messages,
+                      r->saved[shard] ? "" : " (it is not in the backup)");
     pr_buf_fini(&error);
     pr_free(to);
     pr_free(db);
@@ -168,26 +183,73 @@ static int restore_shard(const char *queue, uint32_t shard, struct event_positio
 
 /* ---- the node ---- */
 
-static int write_identity(const struct pr_config *c, const char *dir, uint32_t shards)
+static int read_old_record(struct restoring *r, struct wire_cluster *ret)
 {
-    bool clustered = c->cluster.n_listed > 0;
-    struct identity me = {.incarnation = pr_random_seed() | 1, .cluster_id = pr_random_seed() | 1, .id = 1, .started = true};
-    struct wire_member m = {.id = 1, .name = pr_slice_str(c->hostname), .voter = true, .founder = true};
+    *ret = (struct wire_cluster){0};
+    if (r->old_record.len > 0 && pr_wire_cluster_decode(pr_buf_slice(&r->old_record), &r->arena, ret) != 0)
+        return restore_fail(EXIT_FAILED, r->backup, "the record of its cluster cannot be read");
+    if (ret->feature_level > WIRE_FEATURE_LEVEL)
+        return restore_fail(EXIT_FAILED, r->backup, "it was written by a later version");
+    while (r->old_record.len == 0 && ret->n_homes < WIRE_HOMES_MAX && r->saved[ret->n_homes])
+        ret->n_homes++;
+    if (r->together != NULL && ret->n_places == 0)
+        return restore_fail(EXIT_USAGE, r->backup, "each node of its cluster had all shards: restore it on one node, without --together");
+    if (r->config->cluster.n_listed > 0)
+        return 0;
+    if (r->together != NULL || ret->n_places > ret->n_homes)
+        return restore_fail(EXIT_FAILED, r->backup, "only a cluster can run its shards: list this node under cluster.nodes, even if it is the only one");
+    *ret = (struct wire_cluster){.n_homes = ret->n_homes};
+    return 0;
+}
+
+/* Nodes that were given different backups or lists get different ids, so they refuse each other. */
+static uint64_t shared_id(const struct restoring *r)
+{
+    uint64_t id = pr_hash(pr_slice_str(r->together), pr_hash(pr_buf_slice(&r->old_record), 0));
+    for (uint32_t i = 0; i < WIRE_SHARDS_MAX; i++)
+        id = pr_hash_u64(id + r->bytes[i]);
+    for (size_t i = 0; i < r->config->cluster.n_listed; i++)
+        id = pr_hash(pr_slice_str(r->config->cluster.listed[i].name), id);
+    return id | 1;
+}
+
+static int plan(struct restoring *r)
+{
+    const struct pr_config *c = r->config;
+    struct wire_cluster old;
+    struct restore_wish w = {.old = &old, .cluster_id = r->together == NULL ? pr_random_seed() | 1 : shared_id(r), .bytes = r->bytes};
+    int rc = read_old_record(r, &old);
+    if (rc != 0)
+        return rc;
+    w.n = r->together == NULL ? 1 : c->cluster.n_listed;
+    r->self = w.members = pr_arena_alloc(&r->arena, w.n * sizeof *w.members);
+    w.members[0] = (struct wire_member){.id = 1, .name = pr_slice_str(c->hostname), .incarnation = pr_random_seed() | 1};
+    for (size_t i = 0; c->cluster.n_listed > 0 && i < w.n; i++) {
+        const struct pr_conf_node *node = &c->cluster.nodes[r->together == NULL ? c->cluster.self : i];
+        w.members[i] = sched_join_member(node, i + 1, pr_hash(pr_slice_str(node->name), w.cluster_id) | 1, &r->arena);
+        r->self = i == c->cluster.self ? &w.members[i] : r->self;
+    }
+    r->record = sched_restored_record(&w, &r->arena);
+    r->end.n = pr_wire_shards_end(&r->record);
+    return 0;
+}
+
+static int write_identity(const struct restoring *r)
+{
+    struct identity me = {.incarnation = r->self->incarnation,
+                          .cluster_id = r->record.cluster_id,
+                          .id = r->self->id,
+                          .added = !r->self->founder,
+                          .started = r->self->founder,
+                          .name = pr_strndup(r->self->name.ptr, r->self->name.len)};
     struct pr_buf error = {0};
-    struct pr_arena arena = {0};
-    if (clustered)
-        m = sched_join_member(&c->cluster.nodes[c->cluster.self], 1, me.incarnation, &arena);
-    m.incarnation = me.incarnation;
-    const struct wire_cluster record = {
-        .cluster_id = me.cluster_id, .revision = 1, .next_id = 2, .n_homes = shards, .members = &m, .n = 1};
-    pr_wire_cluster_encode(&record, &me.founding);
-    me.name = pr_strndup(m.name.ptr, m.name.len);
-    int rc = sched_identity_save(dir, &me, &error) == 0 ? 0 : restore_fail(EXIT_FAILED, dir, pr_buf_cstr(&error));
+    pr_wire_cluster_encode(&r->record, &me.founding);
+    int rc = sched_identity_save(r->temp, &me, &error) == 0 ? 0 : restore_fail(EXIT_FAILED, r->temp, pr_buf_cstr(&error));
     if (rc == 0)
-        (void)fprintf(stderr, "%s is the only member of the new cluster %016llx\n", me.name, (unsigned long long)me.cluster_id);
+        (void)fprintf(stderr, "%s is %s member of the new cluster %016llx\n", me.name, r->record.n == 1 ? "the only" : "a",
+                      (unsigned long long)me.cluster_id);
     pr_buf_fini(&error);
     sched_identity_fini(&me);
-    pr_arena_fini(&arena);
     return rc;
 }
 
@@ -207,31 +269,54 @@ static int check_empty(const char *queue)
     return empty ? 0 : restore_fail(EXIT_REFUSED, queue, "there is a queue already: move it away, or choose another data_dir");
 }
 
-static int restore(const struct pr_config *c, const char *backup)
+/* Shard 0 is there already, because it has the record. */
+static int restore_own_shards(struct restoring *r)
 {
-    uint64_t bytes;
-    uint32_t shards = count_shards(backup, &bytes);
-    char *queue = sched_path_in(c->data_dir, "queue"), *temp = sched_path_in(c->data_dir, "queue.restoring");
-    int rc = shards == 0 ? restore_fail(EXIT_FAILED, backup, "there is no backup here") : check_empty(queue);
-    if (rc == 0)
-        rc = check_room(c->data_dir, bytes);
+    uint64_t bytes = 0;
+    for (uint32_t i = 1; i < r->end.n; i++)
+        bytes += is_mine(r, i) ? r->bytes[i] : 0;
+    int rc = check_room(r->config->data_dir, bytes);
+    char *first = shard_dir(r->temp, 0);
+    if (rc == 0 && !is_mine(r, 0) && pr_file_remove_tree(first) != 0)
+        rc = restore_fail(EXIT_FAILED, first, "it cannot be removed");
+    pr_free(first);
+    for (uint32_t i = 1; rc == 0 && i < r->end.n; i++)
+        rc = is_mine(r, i) ? adopt_shard(r, i) : 0;
+    for (uint32_t i = 0; rc == 0 && i < r->end.n; i++)
+        rc = is_mine(r, i) ? restore_shard(r, i) : 0;
+    return rc;
+}
+
+static int restore(const struct pr_config *c, const char *backup, const char *together)
+{
+    char *queue = sched_path_in(c->data_dir, "queue");
+    struct restoring r = {.config = c, .backup = backup, .together = together, .temp = sched_path_in(c->data_dir, "queue.restoring")};
+    survey(&r);
+    int rc = !r.saved[0] ? restore_fail(EXIT_FAILED, backup, "there is no backup here") : check_empty(queue);
     if (rc == 0) {
-        (void)nftw(temp, remove_one, 16, FTW_DEPTH | FTW_PHYS); /* left by an interrupted restore */
-        rc = make_dir(temp);
+        (void)pr_file_remove_tree(r.temp); /* left by an interrupted restore */
+        rc = check_room(c->data_dir, r.bytes[0]);
     }
-    struct event_position end = {.n = shards};
-    for (uint32_t i = 0; rc == 0 && i < shards; i++)
-        rc = adopt_shard(backup, temp, i, &end.next[i]);
-    for (uint32_t i = 0; rc == 0 && i < shards; i++)
-        rc = restore_shard(temp, i, &end);
     if (rc == 0)
-        rc = write_identity(c, temp, shards);
-    if (rc == 0 && rename(temp, queue) != 0)
+        rc = make_dir(r.temp);
+    if (rc == 0)
+        rc = adopt_shard(&r, 0);
+    if (rc == 0)
+        rc = plan(&r);
+    if (rc == 0)
+        rc = restore_own_shards(&r);
+    if (rc == 0)
+        rc = write_identity(&r);
+    if (rc == 0 && rename(r.temp, queue) != 0)
         rc = restore_fail(EXIT_FAILED, queue, strerror(errno));
     if (rc == 0)
         rc = sync_dir(c->data_dir);
+    else
+        (void)pr_file_remove_tree(r.temp);
+    pr_arena_fini(&r.arena);
+    pr_buf_fini(&r.old_record);
     pr_free(queue);
-    pr_free(temp);
+    pr_free(r.temp);
     return rc;
 }
 
@@ -250,7 +335,7 @@ int sched_restore_run(int argc, char **argv)
     struct pr_config *config = NULL;
     struct pr_conf_errors *errors = NULL;
     struct pr_buf text = {0};
-    if (argc != 3)
+    if (argc != 3 && argc != 4)
         return restore_fail(EXIT_USAGE, "restore", "this is called by `postrider restore`");
     int rc = pr_config_load(argv[1][0] == '\0' ? NULL : argv[1], &config, &errors) == 0 ? 0 : EXIT_FAILED;
     if (rc != 0) {
@@ -258,8 +343,10 @@ int sched_restore_run(int argc, char **argv)
         (void)fputs(pr_buf_cstr(&text), stderr);
     } else if (config->cluster.n_listed > 0 && config->cluster.self == SIZE_MAX) {
         rc = restore_fail(EXIT_FAILED, "cluster.nodes", "this machine is none of them: name it in cluster.node");
+    } else if (argc == 4 && config->cluster.self >= config->cluster.n_listed) {
+        rc = restore_fail(EXIT_FAILED, "cluster.nodes", "with --together it must list all nodes that restore, and this is none of them");
     } else {
-        rc = restore(config, argv[2]);
+        rc = restore(config, argv[2], argc == 4 ? argv[3] : NULL);
     }
     pr_conf_errors_free(errors);
     pr_buf_fini(&text);

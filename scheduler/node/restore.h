@@ -1,9 +1,9 @@
 /* restore.h - `postrider-scheduler restore`: turns a backup into the queue of a new cluster with this node as its only
- * member. Operators use `postrider restore`, which checks the backup first. Thread: main; nothing else runs. */
+ * member, or as one of those in cluster.nodes. Operators use `postrider restore`, which checks the backup first. Thread: main; nothing else runs. */
 #ifndef PR_SCHEDULER_NODE_RESTORE_H
 #define PR_SCHEDULER_NODE_RESTORE_H
 
-/* argv: "restore", the configuration file ("": the defaults), the backup. Exit code: 0; 1 after an error; 4 if there is
+/* argv: "restore", the configuration file ("": the defaults), the backup, and the name of --together if it is given. Exit code: 0; 1 after an error; 4 if there is
  * a queue already. */
 int sched_restore_run(int argc, char **argv);
 /* `postrider-scheduler verify SHARD_DIRECTORY`: reads every row of one shard of a backup. Exit code: 0, or 1 after it has said why. */

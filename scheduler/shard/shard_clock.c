@@ -41,7 +41,7 @@ static bool vote(struct shard *s)
 
 static bool on_gate_row(void *data, struct pr_slice key, struct pr_slice value)
 {
-    static const char *const timeless[] = {"cluster", "members", "held", "position/", "keeper/", "copied"};
+    static const char *const timeless[] = {"cluster", "members", "held", "position/", "keeper/", "copied", "suppression/"};
     bool *timed = data;
     (void)value;
     *timed = true;

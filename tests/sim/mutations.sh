@@ -175,6 +175,7 @@ change "a single clock is believed that days have passed" scheduler/core/queue_c
 change "a leader trusts a suppression list that is behind" scheduler/state/freshness.c 's->caught_up ? FRESHNESS_CURRENT : FRESHNESS_BEHIND' 'FRESHNESS_CURRENT' unit_scheduler_test_freshness
 change "mail waits for the majority of shard 0" scheduler/state/freshness.c 'return FRESHNESS_UNLED;' 'return FRESHNESS_BEHIND;' unit_scheduler_test_freshness
 change "a moved entry takes a newer one along" scheduler/storage/queue/suppress_row.c '!(overrules(gone, &e) && overrules(&e, gone))' '!overrules(&e, gone)' unit_queue_test_suppress
+change "one node restores everything" scheduler/member/restored.c 'load[i] < load[at] ? i : at' 'load[i] < load[at] ? 0 : at' unit_scheduler_test_restored
 change "a wrong clock is not outvoted" scheduler/core/queue_clock.c '{agree(own, median) ? own : median,' '{own,' unit_scheduler_test_queue_clock
 change "an unreadable body is taken for deleted" scheduler/shard/shard_unread.c 'if (records == PR_ENOTFOUND)' 'if (records == PR_ENOTFOUND || records == 0)' sim_cluster --bystander --trouble disk-file
 change "each failure of a bad sender is the site's" deliverer/core/charges.c '{0, BLAME_ALL, BLAME_ALL, DLV_CHARGES_INDEPENDENT,' '{0, 0, 0, 1,' sim_cluster --bystander --trouble sender

@@ -12,12 +12,20 @@
 #include "common/sys/file.h"
 
 enum { PIECE = 1 << 20, MANIFEST_MAX = 64 << 20 };
-static const char head[] = "postrider-backup 1\n";
+static const char head[] = "postrider-backup 1\n", placed_head[] = "postrider-backup 2\n";
 
 void cli_backup_fini(struct backup *b)
 {
     pr_free(b->files);
     *b = (struct backup){0};
+}
+
+void cli_backup_add_shard(struct backup *b, uint32_t shard, uint64_t applied)
+{
+    pr_bits_add(&b->saved, shard);
+    b->applied[shard] = applied;
+    b->last = shard;
+    b->shards++;
 }
 
 void cli_backup_add(struct backup *b, const struct backup_file *f)
@@ -74,12 +82,16 @@ int cli_backup_write(const char *dir, const struct backup *b)
 {
     struct pr_buf text = {0};
     char hash[BACKUP_HASH_LEN + 1];
-    size_t next = 0;
-    pr_buf_printf(&text, "%scluster %s\ntaken %" PRIu64 "\n", head, b->cluster, b->taken_s);
-    for (uint32_t s = 0; s < b->shards; s++) {
+    pr_buf_printf(&text, "%scluster %s\ntaken %" PRIu64 "\n", b->placed ? placed_head : head, b->cluster, b->taken_s);
+    for (uint32_t s = 0; s < BACKUP_SHARDS_MAX; s++) {
+        if (pr_bits_has(&b->missing, s))
+            pr_buf_printf(&text, "missing %u\n", s);
+        if (!pr_bits_has(&b->saved, s))
+            continue;
         pr_buf_printf(&text, "shard %u %" PRIu64 "\n", s, b->applied[s]);
-        for (; next < b->n && b->files[next].shard == s; next++)
-            pr_buf_printf(&text, "file %" PRIu64 " %s %s\n", b->files[next].size, b->files[next].hash, b->files[next].name);
+        for (const struct backup_file *f = b->files; f < b->files + b->n; f++)
+            if (f->shard == s)
+                pr_buf_printf(&text, "file %" PRIu64 " %s %s\n", f->size, f->hash, f->name);
     }
     hash_text(pr_buf_slice(&text), hash);
     pr_buf_printf(&text, "end %s\n", hash);
@@ -99,7 +111,7 @@ static bool text_of(struct pr_slice s, size_t max, char *out)
 
 static bool parse_file(struct pr_slice rest, struct backup *b)
 {
-    struct backup_file f = {.shard = b->shards - 1};
+    struct backup_file f = {.shard = b->last};
     struct pr_slice size = pr_slice_cut(rest, ' ', &rest), hash = pr_slice_cut(rest, ' ', &rest);
     if (b->shards == 0 || pr_parse_u64(size, INT64_MAX, &f.size) != PR_OK || hash.len != BACKUP_HASH_LEN ||
         !text_of(hash, BACKUP_HASH_LEN, f.hash) || !text_of(rest, BACKUP_NAME_MAX, f.name) ||
@@ -111,12 +123,22 @@ static bool parse_file(struct pr_slice rest, struct backup *b)
 
 static bool parse_shard(struct pr_slice rest, struct backup *b)
 {
-    uint64_t number;
+    uint32_t number;
+    uint64_t applied;
     struct pr_slice n = pr_slice_cut(rest, ' ', &rest);
-    if (pr_parse_u64(n, BACKUP_SHARDS_MAX - 1, &number) != PR_OK || number != b->shards ||
-        pr_parse_u64(rest, UINT64_MAX, &b->applied[number]) != PR_OK)
+    if (pr_parse_u32(n, BACKUP_SHARDS_MAX - 1, &number) != PR_OK || pr_parse_u64(rest, UINT64_MAX, &applied) != PR_OK ||
+        (b->placed && b->shards > 0 ? number <= b->last : number != b->shards))
         return false;
-    b->shards++;
+    cli_backup_add_shard(b, number, applied);
+    return true;
+}
+
+static bool parse_missing(struct pr_slice rest, struct backup *b)
+{
+    uint32_t number;
+    if (!b->placed || pr_parse_u32(rest, BACKUP_SHARDS_MAX - 1, &number) != PR_OK)
+        return false;
+    pr_bits_add(&b->missing, number);
     return true;
 }
 
@@ -129,6 +151,8 @@ static bool parse_line(struct pr_slice line, struct backup *b)
         return pr_parse_u64(rest, UINT64_MAX, &b->taken_s) == PR_OK;
     if (pr_slice_eq_str(key, "shard"))
         return parse_shard(rest, b);
+    if (pr_slice_eq_str(key, "missing"))
+        return parse_missing(rest, b);
     return pr_slice_eq_str(key, "file") && parse_file(rest, b);
 }
 
@@ -147,6 +171,7 @@ static bool check_end(struct pr_slice *text)
 
 static bool parse(struct pr_slice text, struct backup *b)
 {
+    b->placed = pr_slice_starts(text, pr_slice_str(placed_head));
     bool ok = check_end(&text);
     text = pr_slice_from(text, ok ? sizeof head - 1 : text.len);
     while (ok && text.len > 0)
@@ -169,7 +194,7 @@ int cli_backup_read(const char *dir, struct backup *ret)
         code = cli_fail(CLI_FAILED, "no backup: cannot read %s: %s", pr_buf_cstr(&path), strerrordesc_np(errno));
     else if (!pr_slice_starts(pr_buf_slice(&text), PR_SLICE_LIT("postrider-backup ")))
         code = cli_fail(CLI_FAILED, "%s is not the manifest of a backup", pr_buf_cstr(&path));
-    else if (!pr_slice_starts(pr_buf_slice(&text), pr_slice_str(head)))
+    else if (!pr_slice_starts(pr_buf_slice(&text), pr_slice_str(head)) && !pr_slice_starts(pr_buf_slice(&text), pr_slice_str(placed_head)))
         code = cli_fail(CLI_FAILED, "%s was written by a later version", pr_buf_cstr(&path));
     else if (!parse(pr_buf_slice(&text), ret))
         code = cli_fail(CLI_FAILED, "%s is damaged", pr_buf_cstr(&path));

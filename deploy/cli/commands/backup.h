@@ -5,17 +5,20 @@
  *   taken 1797520140               seconds since 1970
  *   shard 0 8721                   its number, the log entry whose state it is (or a later one)
  *   file 4096 SHA256 000012.sst    of the shard above
+ *   missing 7                      a shard that could not be reached
  *   end SHA256                     of all lines above
  *
+ * Version 2 is for a cluster whose shards have places: numbers may be left out, and earlier programs would take all shards for homes.
  * The manifest is written last: a directory without one is not a backup. Thread: main. */
 #ifndef PR_DEPLOY_CLI_COMMANDS_BACKUP_H
 #define PR_DEPLOY_CLI_COMMANDS_BACKUP_H
 
 #include <openssl/evp.h>
 
+#include "common/base/bits.h"
 #include "deploy/cli/cli.h"
 
-enum { BACKUP_HASH_LEN = 64, BACKUP_NAME_MAX = 64, BACKUP_SHARDS_MAX = 64 };
+enum { BACKUP_HASH_LEN = 64, BACKUP_NAME_MAX = 64, BACKUP_SHARDS_MAX = PR_BITS_MAX };
 
 struct backup_file {
     uint32_t shard;
@@ -26,12 +29,15 @@ struct backup_file {
 struct backup {
     char cluster[17];
     uint64_t taken_s, bytes;
-    uint32_t shards;
+    bool placed;
+    struct pr_bits saved, missing;
+    uint32_t shards, last; /* how many are saved, and the number of the last one */
     uint64_t applied[BACKUP_SHARDS_MAX];
     struct backup_file *files;
     size_t n, cap;
 };
 void cli_backup_fini(struct backup *b);
+void cli_backup_add_shard(struct backup *b, uint32_t shard, uint64_t applied);
 void cli_backup_add(struct backup *b, const struct backup_file *f);
 
 /* DIR/shard-NN, and a file in it when name is not NULL. */

@@ -1,7 +1,7 @@
 /* postrider snapshot save and check, and restore: copies the queue to a directory, and back.
  *
- * One node supplies all shards, if possible one that leads few. It must supply a state of each shard that includes
- * everything its leader had committed when the command began. */
+ * Each shard comes from one of its replicas, which must have everything that its leader had committed when the command began. Shard 0 comes
+ * last and the homes just before it, because other shards hand things over to them: suppressions, and balances when they retire. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -20,67 +20,77 @@
 #include "deploy/cli/commands.h"
 #include "deploy/cli/daemons.h"
 #include "deploy/cli/commands/rotate.h"
+#include "deploy/cli/commands/suppliers.h"
 
 enum { WAIT_MS = 120000, AGAIN_MS = 250, PROGRESS_MS = 500, PIECE_MS = 60000, KEEP_MAX = 10000 };
 
 struct save {
     struct api api;
     struct cluster_view view;       /* empty without a cluster */
-    const struct pr_hostport *from;
-    const char *name;               /* of the node; NULL: there is no cluster */
+    const char *wanted;             /* --node */
+    bool may_lack;                  /* --allow-damage */
+    struct cli_node from;           /* supplies the present shard */
+    uint32_t end;                   /* the numbers of the shards are below this */
     const char *dir;
     uint64_t wait_ms, shown_ms;
     struct backup b;
 };
 
-/* ---- choosing the node ---- */
-
-static const struct pr_conf_node *node_named(const struct pr_config *c, const char *name)
+/* Repeats the request while the node is starting, busy or behind. */
+static int ask_patiently(struct save *s, const char *method, const char *path, struct pr_slice body, json_t **ret)
 {
-    for (size_t i = 0; i < c->cluster.n_nodes; i++)
-        if (strcmp(c->cluster.nodes[i].name, name) == 0)
-            return &c->cluster.nodes[i];
-    return NULL;
-}
-
-static size_t leads(const json_t *answer)
-{
-    size_t n = 0, i;
-    json_t *s;
-    json_array_foreach(json_object_get(answer, "shards"), i, s) n += cli_api_bool(s, "leads");
-    return n;
-}
-
-/* Chooses the node that leads the fewest shards, among those that answer and know a leader for every shard. A node
- * named by the user is taken in any case: it may be the last one left of its cluster. */
-static int choose(struct save *s, const char *wanted)
-{
-    const struct pr_config *c = s->api.config;
-    size_t least = SIZE_MAX, i;
-    json_t *o;
-    if (c->cluster.n_listed == 0) {
-        s->from = &c->admin.scheduler;
-        return CLI_OK;
+    uint64_t until = cli_now_ms() + s->wait_ms;
+    for (;;) {
+        struct http_answer r = {0};
+        int code = cli_api_try(&s->api, &s->from, method, path, body, &r);
+        if (code != CLI_OK || r.status != 503 || cli_now_ms() >= until)
+            return cli_api_take(&s->api, code, &r, ret);
+        pr_buf_fini(&r.body);
+        cli_sleep_ms(AGAIN_MS);
     }
+}
+
+/* ---- what there is to save ---- */
+
+static bool has_cluster(const struct save *s) { return s->view.newest != NULL; }
+
+static bool exists(const struct save *s, uint32_t shard) { return !has_cluster(s) || cli_cluster_view_listed(&s->view, shard) != NULL; }
+
+static int survey_single(struct save *s)
+{
+    json_t *status = NULL;
+    s->from = (struct cli_node){.name = "this node", .at = &s->api.config->admin.scheduler};
+    int code = ask_patiently(s, "GET", "/api/v1/status", pr_slice(NULL, 0), &status);
+    s->end = (uint32_t)PR_MIN(PR_MAX(json_array_size(json_object_get(status, "shards")), (size_t)1), (size_t)BACKUP_SHARDS_MAX);
+    json_decref(status);
+    return code;
+}
+
+/* Names all shards that cannot be saved, before any is copied. A node named by the user may be the last one left of its cluster. */
+static int survey(struct save *s)
+{
+    if (s->api.config->cluster.n_listed == 0)
+        return survey_single(s);
     int code = cli_cluster_view_get(&s->api, false, true, &s->view);
-    json_array_foreach(s->view.answers, i, o) {
-        const struct pr_conf_node *n = node_named(c, cli_api_str(o, "node"));
-        bool fits =
-            wanted != NULL ? n != NULL && strcmp(n->name, wanted) == 0 : cli_api_bool(o, "ready") && leads(o) < least;
-        if (n == NULL || !fits)
-            continue;
-        if (!cli_api_bool(o, "ready"))
-            cli_note("%s knows no leader for some shards: what they accepted last may be missing", n->name);
-        least = leads(o);
-        s->from = &n->admin;
-        s->name = n->name;
+    s->end = (uint32_t)cli_cluster_view_shards(&s->view);
+    s->b.placed = cli_cluster_view_placed(&s->view);
+    if (s->wanted != NULL && cli_api_find(s->view.answers, "node", s->wanted) == NULL)
+        return cli_fail(CLI_UNAVAILABLE, "%s does not answer, or is no node of this cluster", s->wanted);
+    if (code != CLI_OK || s->end == 0)
+        return cli_fail(CLI_UNAVAILABLE, "no node that has a queue answers: see postrider cluster status");
+    for (uint32_t i = 0; i < s->end; i++) {
+        const struct supplier_wish w = {.shard = i, .wanted = s->wanted};
+        if (exists(s, i) && cli_supplier_of(&s->view, &w) == NULL) {
+            cli_supplier_say_none(&s->view, &w);
+            pr_bits_add(&s->b.missing, i);
+            code = s->may_lack && s->b.placed && i != 0 ? code : CLI_UNAVAILABLE;
+        } else if (exists(s, i) && cli_cluster_view_shard(&s->view, i) == NULL) {
+            cli_note("shard %u has no leader: what it accepted last may be missing", i);
+        }
     }
-    if (s->from != NULL)
-        return CLI_OK;
-    code = code == CLI_OK ? CLI_UNAVAILABLE : code;
-    return cli_fail(code, wanted != NULL ? "%s does not answer, or is none of cluster.nodes"
-                                         : "no node%s knows a leader for each shard: see postrider cluster status",
-                    wanted != NULL ? wanted : "");
+    return code == CLI_OK ? code
+                          : cli_fail(code, "nothing was saved: see postrider cluster status. If nodes are lost for good, save what is left "
+                                           "with --node and --allow-damage");
 }
 
 /* ---- one shard ---- */
@@ -88,31 +98,15 @@ static int choose(struct save *s, const char *wanted)
 /* The last entry that the leader has committed; 0 without a cluster, because the one node has everything. */
 static uint64_t needed(const struct save *s, uint32_t shard)
 {
-    const json_t *leader = s->name == NULL ? NULL : cli_cluster_view_shard(&s->view, shard);
+    const json_t *leader = cli_cluster_view_shard(&s->view, shard);
     return leader == NULL ? 0 : cli_api_num(leader, "commit");
 }
 
-/* Asks the node to make the backup; repeats that while the node is busy or behind. */
 static int make(struct save *s, uint32_t shard, json_t **ret)
 {
     struct pr_buf body = {0};
-    uint64_t until = cli_now_ms() + s->wait_ms;
-    int code = -1;
     pr_json(&body, J_OBJECT(NULL, J_UINT("shard", shard), J_UINT("applied", needed(s, shard))));
-    while (code < 0) {
-        struct http_answer r = {0};
-        const char *why;
-        int rc = cli_http_request(s->from, cli_api_token(s->api.config), "POST", "/api/v1/backup",
-                                  pr_buf_slice(&body), s->api.timeout_ms, &r, &why);
-        bool again = rc == PR_OK && r.status == 503 && cli_now_ms() < until;
-        if (again)
-            cli_sleep_ms(AGAIN_MS);
-        else if (rc != PR_OK)
-            code = cli_api_transport_error(s->from, rc, why);
-        else
-            code = r.status / 100 == 2 ? cli_api_parse(&r, ret) : cli_api_report_error(&r);
-        pr_buf_fini(&r.body);
-    }
+    int code = ask_patiently(s, "POST", "/api/v1/backup", pr_buf_slice(&body), ret);
     pr_buf_fini(&body);
     return code;
 }
@@ -121,11 +115,10 @@ static void release(struct save *s, uint32_t shard, const char *id)
 {
     struct pr_buf body = {0};
     struct http_answer r = {0};
-    const char *why;
     pr_json(&body, J_OBJECT(NULL, J_UINT("shard", shard), J_STR("done", id)));
-    /* If this message is lost, the node frees the backup by itself later. */
-    (void)!cli_http_request(s->from, cli_api_token(s->api.config), "POST", "/api/v1/backup", pr_buf_slice(&body),
-                            s->api.timeout_ms, &r, &why);
+    s->api.quiet = true; /* if this message is lost, the node frees the backup by itself later */
+    (void)cli_api_try(&s->api, &s->from, "POST", "/api/v1/backup", pr_buf_slice(&body), &r);
+    s->api.quiet = false;
     pr_buf_fini(&r.body);
     pr_buf_fini(&body);
 }
@@ -146,13 +139,13 @@ static int piece(struct save *s, const char *id, const struct backup_file *f, ui
 {
     struct pr_buf path = {0};
     struct http_answer r = {0};
-    const char *why;
+    uint64_t usual_ms = s->api.timeout_ms;
     pr_buf_printf(&path, "/api/v1/backup/%s?shard=%u&file=%s&offset=%" PRIu64, id, f->shard, f->name, offset);
-    int rc = cli_http_request(s->from, cli_api_token(s->api.config), "GET", pr_buf_cstr(&path), pr_slice(NULL, 0),
-                              PIECE_MS, &r, &why);
-    int code = rc != PR_OK           ? cli_api_transport_error(s->from, rc, why)
-               : r.status / 100 != 2 ? cli_api_report_error(&r)
-                                     : CLI_OK;
+    s->api.timeout_ms = PIECE_MS;
+    int code = cli_api_try(&s->api, &s->from, "GET", pr_buf_cstr(&path), pr_slice(NULL, 0), &r);
+    s->api.timeout_ms = usual_ms;
+    if (code == CLI_OK && r.status / 100 != 2)
+        code = cli_api_report_error(&r);
     pr_buf_fini(&path);
     if (code == CLI_OK)
         *ret = r.body;
@@ -219,17 +212,18 @@ static int fetch_files(struct save *s, uint32_t shard, const json_t *made)
     return code;
 }
 
-static int save_shard(struct save *s, uint32_t shard, uint32_t *ret_shards)
+static int copy_shard(struct save *s, uint32_t shard)
 {
     struct pr_buf path = {0};
     json_t *made = NULL;
+    const size_t files = s->b.n;
+    const uint64_t bytes = s->b.bytes;
     int code = make(s, shard, &made);
+    cli_backup_path(s->dir, shard, NULL, &path);
     if (code == CLI_OK) {
-        *ret_shards = (uint32_t)PR_MIN(cli_api_num(made, "shards"), (uint64_t)BACKUP_SHARDS_MAX);
-        (void)snprintf(s->b.cluster, sizeof s->b.cluster, "%s", cli_api_str(made, "cluster"));
-        s->b.applied[shard] = cli_api_num(made, "applied");
-        cli_backup_path(s->dir, shard, NULL, &path);
-        if (mkdir(pr_buf_cstr(&path), 0700) != 0)
+        if (!s->b.placed && cli_api_num(made, "shards") != s->end)
+            code = cli_fail(CLI_UNAVAILABLE, "%s is starting: try again", s->from.name);
+        if (code == CLI_OK && mkdir(pr_buf_cstr(&path), 0700) != 0)
             code = cli_fail(CLI_FAILED, "cannot make %s: %s", pr_buf_cstr(&path), strerrordesc_np(errno));
         if (code == CLI_OK)
             code = fetch_files(s, shard, made);
@@ -237,9 +231,63 @@ static int save_shard(struct save *s, uint32_t shard, uint32_t *ret_shards)
             code = cli_fail(CLI_FAILED, "cannot write %s: %s", pr_buf_cstr(&path), strerrordesc_np(errno));
         release(s, shard, cli_api_str(made, "id"));
     }
-    s->b.shards = shard + 1;
+    if (code == CLI_OK) {
+        (void)snprintf(s->b.cluster, sizeof s->b.cluster, "%s", cli_api_str(made, "cluster"));
+        cli_backup_add_shard(&s->b, shard, cli_api_num(made, "applied"));
+    } else {
+        s->b.n = files;
+        s->b.bytes = bytes;
+        (void)pr_file_remove_tree(pr_buf_cstr(&path));
+    }
     json_decref(made);
     pr_buf_fini(&path);
+    return code;
+}
+
+/* A node may stop meanwhile, or its replica move away. */
+static int copy_from_any(struct save *s, uint32_t shard)
+{
+    json_t *tried = json_object();
+    const struct supplier_wish w = {shard, s->wanted, tried};
+    int code = CLI_UNAVAILABLE;
+    for (const char *name; code != CLI_OK && (name = cli_supplier_of(&s->view, &w)) != NULL;) {
+        const struct cli_node *node = cli_api_node_named(&s->api, name);
+        if (json_object_size(tried) > 0)
+            cli_note("shard %u: trying %s", shard, name);
+        (void)json_object_set_new(tried, name, json_true());
+        if (node == NULL)
+            continue;
+        s->from = *node;
+        code = copy_shard(s, shard);
+    }
+    if (code != CLI_OK)
+        cli_supplier_say_none(&s->view, &w);
+    json_decref(tried);
+    return code;
+}
+
+/* Shard 0 must have what the others have handed over while they were saved. */
+static void look_again(struct save *s)
+{
+    struct cluster_view now;
+    if (cli_cluster_view_get(&s->api, false, true, &now) == CLI_OK && cli_cluster_view_shard(&now, 0) != NULL) {
+        cli_cluster_view_fini(&s->view);
+        s->view = now;
+    } else {
+        cli_cluster_view_fini(&now);
+    }
+}
+
+static int save_shards(struct save *s)
+{
+    int code = CLI_OK;
+    for (uint32_t i = s->end; code == CLI_OK && i-- > 0;) {
+        if (!exists(s, i) || pr_bits_has(&s->b.missing, i))
+            continue;
+        if (i == 0 && has_cluster(s))
+            look_again(s);
+        code = has_cluster(s) ? copy_from_any(s, i) : copy_shard(s, i);
+    }
     return code;
 }
 
@@ -276,8 +324,8 @@ static int print_summary(const char *what, const char *dir, const struct backup 
     return cli_print(&out);
 }
 
-/* Only the scheduler can open a queue's database. second may be NULL. */
-static int run_scheduler(const char *verb, const char *first, const char *second)
+/* Only the scheduler can open a queue's database. The arguments end at the first NULL. */
+static int run_scheduler(const char *verb, const char *first, const char *second, const char *third)
 {
     struct pr_buf path = {0};
     int status = 0;
@@ -286,7 +334,7 @@ static int run_scheduler(const char *verb, const char *first, const char *second
     pr_buf_str(&path, "/postrider-scheduler");
     pid_t pid = fork();
     if (pid == 0) {
-        (void)execl(pr_buf_cstr(&path), pr_buf_cstr(&path), verb, first, second, (char *)NULL);
+        (void)execl(pr_buf_cstr(&path), pr_buf_cstr(&path), verb, first, second, third, (char *)NULL);
         (void)cli_fail(CLI_FAILED, "cannot run %s: %s", pr_buf_cstr(&path), strerrordesc_np(errno));
         _exit(CLI_FAILED);
     }
@@ -300,9 +348,12 @@ static int verify_content(const char *dir, const struct backup *b)
 {
     struct pr_buf path = {0};
     int code = CLI_OK;
-    for (uint32_t i = 0; i < b->shards; i++) {
+    for (uint32_t i = 0; i < BACKUP_SHARDS_MAX; i++) {
         cli_backup_path(dir, i, NULL, &path);
-        code = run_scheduler("verify", pr_buf_cstr(&path), NULL) == CLI_OK ? code : CLI_FAILED;
+        if (pr_bits_has(&b->missing, i))
+            code = cli_fail(CLI_FAILED, "shard %u is missing in %s", i, dir);
+        if (pr_bits_has(&b->saved, i) && run_scheduler("verify", pr_buf_cstr(&path), NULL, NULL) != CLI_OK)
+            code = CLI_FAILED;
     }
     pr_buf_fini(&path);
     return code;
@@ -310,14 +361,17 @@ static int verify_content(const char *dir, const struct backup *b)
 
 int cli_cmd_snapshot_save(struct cli *c)
 {
-    struct save s = {.dir = c->args[0], .wait_ms = c->timeout_ms != 0 ? c->timeout_ms : WAIT_MS};
-    uint32_t shards = 1, rotate = 0;
+    struct save s = {.dir = c->args[0],
+                     .wanted = c->values[CLI_NODE],
+                     .may_lack = cli_has(c, CLI_DAMAGED) && !cli_has(c, CLI_ROTATE),
+                     .wait_ms = c->timeout_ms != 0 ? c->timeout_ms : WAIT_MS};
+    uint32_t rotate = 0;
     struct pr_buf dir = {0};
     if (cli_has(c, CLI_ROTATE) && (pr_parse_u32(pr_slice_str(c->values[CLI_ROTATE]), KEEP_MAX, &rotate) != 0 || rotate == 0))
         return cli_fail(CLI_USAGE, "--rotate is a number from 1 to %d, not \"%s\"", KEEP_MAX, c->values[CLI_ROTATE]);
     int code = cli_api_init(&s.api, c);
     if (code == CLI_OK)
-        code = choose(&s, c->values[CLI_NODE]);
+        code = survey(&s);
     s.b.taken_s = cli_wall_ms() / 1000;
     if (code == CLI_OK && rotate > 0) {
         code = cli_rotate_next(c->args[0], s.b.taken_s, &dir);
@@ -325,12 +379,12 @@ int cli_cmd_snapshot_save(struct cli *c)
     }
     if (code == CLI_OK)
         code = prepare(s.dir);
-    for (uint32_t i = 0; code == CLI_OK && i < shards; i++)
-        code = save_shard(&s, i, &shards);
+    if (code == CLI_OK)
+        code = save_shards(&s);
     bool damaged = code == CLI_OK && verify_content(s.dir, &s.b) != CLI_OK;
-    if (damaged && (rotate > 0 || !cli_has(c, CLI_DAMAGED)))
+    if (damaged && !s.may_lack)
         code = cli_fail(CLI_FAILED, "%s is not a backup, because the queue of %s is damaged: see postrider status", s.dir,
-                        s.name != NULL ? s.name : "this node");
+                        has_cluster(&s) ? "a node" : "this node");
     if (code == CLI_OK)
         code = cli_backup_write(s.dir, &s.b);
     if (code == CLI_OK)
@@ -395,16 +449,17 @@ static int restore(struct cli *c, const struct pr_config *config, const char *ba
         code = cli_fail(CLI_FAILED, "cannot use the folder %s: %s", config->data_dir, strerrordesc_np(errno));
     const char *file = cli_config_path(c, false, &path);
     if (code == CLI_OK)
-        code = run_scheduler("restore", file == NULL ? "" : file, backup);
+        code = run_scheduler("restore", file == NULL ? "" : file, backup, c->values[CLI_TOGETHER]);
     pr_buf_printf(&queue, "%s/queue", config->data_dir);
     if (code == CLI_OK && user.uid != 0 && !cmd_snapshot_give(AT_FDCWD, pr_buf_cstr(&queue), &user))
         code = cli_fail(CLI_FAILED, "cannot give %s to user %s: change its owner, with all that is in it, before the daemons start",
                         pr_buf_cstr(&queue), user.name);
     if (code == CLI_OK)
         cli_note("restored: mail that was delivered after the backup will be delivered again.%s",
-                 config->cluster.n_listed > 1 ? " Start this node; then the others with empty data directories, and take them "
-                                                "in with postrider member add"
-                                              : "");
+                 cli_has(c, CLI_TOGETHER)       ? " Run the same command on the other nodes, and start them all"
+                 : config->cluster.n_listed > 1 ? " Start this node; then the others with empty data directories, and take them "
+                                                  "in with postrider member add"
+                                                : "");
     cli_node_user_fini(&user);
     pr_buf_fini(&path);
     pr_buf_fini(&queue);
@@ -430,6 +485,8 @@ int cli_cmd_restore(struct cli *c)
     if (!cli_has(c, CLI_NEW_CLUSTER))
         return cli_fail(CLI_USAGE, "a backup can only begin a new cluster: say so with --new-cluster. A node that lost its disk "
                                    "is given a copy by the others: postrider member replace");
+    if (cli_has(c, CLI_TOGETHER) && cli_has(c, CLI_IF_EMPTY))
+        return cli_fail(CLI_USAGE, "--together must not run again on a node that has lost its disk, so it does not go with --if-empty");
     int code = cli_load_config(c, false, &config);
     if (code == CLI_OK && cli_has(c, CLI_IF_EMPTY) && has_queue(config)) {
         pr_config_unref(config);

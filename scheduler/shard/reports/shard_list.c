@@ -19,10 +19,10 @@ static enum freshness_state freshness_of(struct shard *s)
     struct pr_raft_host_stats raft;
     pr_raft_host_stats(s->raft, &raft);
     const struct freshness_facts f = {.empty = sched_shard_is_lost(s) || raft.applied_index == 0,
-                                     .led = raft.unled_ms < LED_MS,
-                                     .in_term = pr_fsm_applied_term(s->fsm) == raft.term,
-                                     .commit = raft.commit_index,
-                                     .group_commit = raft.group_commit};
+                                      .led = raft.unled_ms < LED_MS,
+                                      .in_term = pr_fsm_applied_term(s->fsm) == raft.term,
+                                      .commit = raft.commit_index,
+                                      .group_commit = raft.group_commit};
     return sched_freshness_update(&s->list->freshness, &f, pr_clock_now().mono);
 }
 

@@ -11,6 +11,7 @@
 #include "scheduler/storage/raftlog/disk.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/fsm.h"
+#include "scheduler/storage/queue/queue_read.h"
 #include "scheduler/storage/raft/raft_codec.h"
 #include "scheduler/storage/raft/raft_host.h"
 #include "scheduler/storage/store/kv_rocks.h"
@@ -48,7 +49,7 @@ static int open_state(const struct raft_seed *s, struct kv **ret_kv, struct fsm 
     return pr_fsm_open(*ret_kv, ret_fsm, reterr);
 }
 
-int pr_raft_seed_adopt(const struct raft_seed *s, uint64_t *ret_next_event, struct pr_buf *reterr)
+int pr_raft_seed_adopt(const struct raft_seed *s, uint64_t *ret_next_event, struct pr_buf *ret_record, struct pr_buf *reterr)
 {
     struct kv *kv = NULL;
     struct fsm *f = NULL;
@@ -62,6 +63,8 @@ int pr_raft_seed_adopt(const struct raft_seed *s, uint64_t *ret_next_event, stru
     }
     if (err == 0 && (err = pr_events_head(pr_fsm_stage(f), &head)) != 0)
         pr_buf_printf(reterr, "the event log cannot be read: %s", pr_strerror(err));
+    if (err == 0 && ret_record != NULL && pr_qread_gate(pr_fsm_stage(f), PR_SLICE_LIT("cluster"), ret_record) != 0)
+        pr_buf_clear(ret_record); /* such rows are in memory, so there is none */
     *ret_next_event = head.next;
     pr_fsm_free(f);
     kv_close(kv);

@@ -29,8 +29,9 @@ struct raft_seed {
 struct raft_seed_result {
     uint64_t index, term, messages;
 };
-/* The first step: makes the database of the checkpoint, and tells the number that its next event will have. */
-PR_MUST_USE int pr_raft_seed_adopt(const struct raft_seed *s, uint64_t *ret_next_event, struct pr_buf *reterr);
+/* The first step: makes the database of the checkpoint, and tells the number that its next event will have, and its record of
+ * the cluster, if it has one and ret_record is not NULL. Without this step the new group is empty. */
+PR_MUST_USE int pr_raft_seed_adopt(const struct raft_seed *s, uint64_t *ret_next_event, struct pr_buf *ret_record, struct pr_buf *reterr);
 /* The second step. The new log starts after an installed snapshot, like that of a member that was given a checkpoint.
  * So members that join later get a checkpoint too. The old cluster's record of its members is removed. */
 PR_MUST_USE int pr_raft_seed_restore(const struct raft_seed *s, struct raft_seed_result *ret, struct pr_buf *reterr);

@@ -65,7 +65,7 @@ static void adopt(const struct raft_seed *seed)
 {
     struct pr_buf error = {0};
     uint64_t next_event;
-    if (pr_raft_seed_adopt(seed, &next_event, &error) != 0)
+    if (pr_raft_seed_adopt(seed, &next_event, NULL, &error) != 0)
         fail_msg("%s", pr_buf_cstr(&error));
     assert_int_equal(next_event, 1);
 }
