@@ -10,7 +10,7 @@ from harness.cluster import Cluster
 from harness.receivers import SECRET, Webhook, file_events, once
 from harness.wait import wait_until
 
-CONFIG = {"queue": {"shards": 5}, "suppression": {"enabled": True}, "log": {"level": "info"}, "reload_on_change": False}
+CONFIG = {"queue": {"shards": 3}, "suppression": {"enabled": True}, "log": {"level": "info"}, "reload_on_change": False}
 FAST = {"start": "now", "batch": {"wait": "20ms"}, "retry_max": "200ms"}
 PARTIAL = 7
 
@@ -118,6 +118,19 @@ def grow(cluster):
     cluster.wait_ready(["ingress", "deliverer"])
 
 
+def at_rest(cluster):
+    """Returns the places, once the planner has nothing more to do."""
+    revisions = []
+
+    def still():
+        view = cluster.newest()
+        revisions.append(view["revision"])
+        return revisions[-4:] == [view["revision"]] * 4 and not any(s["moving"] for s in view["shards"])
+
+    wait_until(still, 90, poll=1)
+    return cluster.places()
+
+
 @pytest.mark.deadline(400)
 def test_consumers_keep_their_positions(world):
     before = world.settled()
@@ -125,6 +138,7 @@ def test_consumers_keep_their_positions(world):
     wait_until(lambda: "0" not in world.consumers()["late"]["position"].split(".") and world.consumers()["late"]["position"], 60)
     world.send(12)
     events = world.settled()
+    assert max(e["shard"] for e in events) >= CONFIG["queue"]["shards"]
     assert once(world.hooks["steady"].events()) == once(events) == once(file_events(world.folder, "files"))
     assert once(world.hooks["paused"].events()) == once(events)
     assert [n for n in numbers(world.hooks["paused"].events()) if n in once(world.first)] == numbers(world.first)
@@ -149,7 +163,7 @@ def test_every_node_has_the_whole_log(world):
 def test_a_shard_that_is_away_holds_up_no_other(world):
     cluster, hook = world.cluster, world.hooks["steady"]
     events = world.settled()
-    places = cluster.places()
+    places = at_rest(cluster)
     shard = min({e["shard"] for e in events}, key=lambda s: len(places[s]))
     victims = sorted(places[shard])
     other = next(node for node in cluster.nodes if node not in victims)
@@ -160,8 +174,8 @@ def test_a_shard_that_is_away_holds_up_no_other(world):
     hook.posts.clear()
     moved = wait_until(lambda: api.post("/api/v1/consumers", {"name": "steady", "to": "oldest"}), 60)
     assert moved["repeated"] == len(events)
-    led = set(cluster.leaders())
-    wait_until(lambda: set(once(hook.events())) >= {n for n in once(events) if n[0] in led}, 60)
+    led = {s for s, nodes in places.items() if len(nodes - set(victims[1:])) > len(nodes) / 2}
+    wait_until(lambda: set(once(hook.events())) >= {n for n in once(events) if n[0] in led}, 30)
     cluster.kill(victims[0])
 
     some, page = read_log(api)
