@@ -145,6 +145,7 @@ foreach(source ${sims})
 endforeach()
 pr_link_area(sim_rates ingress_cores)
 target_link_libraries(sim_keys PRIVATE pr_scheduler_shard pr_ingress_cluster)
+target_link_libraries(sim_placement PRIVATE pr_scheduler_member)
 target_sources(sim_raft PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/sim/cluster/raft_model.c)
 # All daemons in one program. What the simulation defines itself (clock, loops, bus, Raft, RocksDB) is not taken from the libraries.
 target_link_libraries(sim_cluster PRIVATE pr_scheduler_node pr_deliverer_core pr_ingress_shell pr_replies)

@@ -16,7 +16,7 @@ struct survey {
     unsigned load[KIND_NR][WIRE_MEMBERS_MAX];
     unsigned incoming[WIRE_MEMBERS_MAX], outgoing[WIRE_MEMBERS_MAX];
     uint16_t shared[WIRE_MEMBERS_MAX][WIRE_MEMBERS_MAX]; /* shards that two members have in common */
-    size_t holders;
+    size_t holders, staying;                             /* staying: those that are not lost */
     bool heals, five_fit;
 };
 
@@ -51,12 +51,17 @@ static bool votes(const struct plan *p, uint32_t shard, uint64_t id)
     return p->founding || (r != NULL && r->votes);
 }
 
+static bool is_lost(const struct survey *v, size_t at)
+{
+    return !sched_plan_holds(&v->p->c.members[at]) || (v->heals && v->p->nodes[at].silent_ms >= v->p->heal_after_ms);
+}
+
 static size_t target_of(const struct survey *v, const struct set *s)
 {
     const struct wire_cluster *c = &v->p->c;
-    bool five = v->holders >= HOME_VOTERS && v->five_fit;
+    bool five = v->staying >= HOME_VOTERS && v->five_fit;
     if (s->shard == 0)
-        return five ? HOME_VOTERS : PR_MIN(v->holders, (size_t)(v->n_zones >= 3 ? 3 : 4));
+        return five ? HOME_VOTERS : PR_MIN(v->holders, (size_t)(v->n_zones >= 3 || v->staying < 4 ? 3 : 4));
     /* A home without a majority stops its destinations everywhere. More copies are cheap once its mail has left. */
     if (five && s->shard < c->n_homes && s->kind == KIND_CLOSED && (s->n >= HOME_VOTERS || s->bytes < SMALL_BYTES))
         return HOME_VOTERS;
@@ -99,7 +104,7 @@ static void tally(struct survey *v, const struct set *s, size_t n, size_t member
 static void find_zones(struct survey *v)
 {
     const struct wire_cluster *c = &v->p->c;
-    size_t size[WIRE_MEMBERS_MAX] = {0}, places = 0;
+    size_t size[WIRE_MEMBERS_MAX] = {0}, staying[WIRE_MEMBERS_MAX] = {0}, places = 0;
     bool any = false;
     for (size_t i = 0; i < c->n; i++)
         any = any || c->members[i].zone.len > 0;
@@ -107,9 +112,11 @@ static void find_zones(struct survey *v)
         v->zone[i] = any && c->members[i].zone.len == 0 ? i : 0;
         while (!pr_slice_eq(c->members[v->zone[i]].zone, c->members[i].zone))
             v->zone[i]++;
-        if (sched_plan_holds(&c->members[i])) {
-            v->n_zones += size[v->zone[i]] == 0;
-            places += size[v->zone[i]]++ < HOME_VOTERS / 2;
+        if (sched_plan_holds(&c->members[i]))
+            v->n_zones += size[v->zone[i]]++ == 0;
+        if (!is_lost(v, i)) {
+            v->staying++;
+            places += staying[v->zone[i]]++ < HOME_VOTERS / 2;
         }
     }
     v->five_fit = v->n_zones < 3 || places >= HOME_VOTERS;
@@ -189,11 +196,6 @@ static size_t choose(const struct survey *v, const struct set *s, size_t but)
         }
     }
     return best;
-}
-
-static bool is_lost(const struct survey *v, size_t at)
-{
-    return !sched_plan_holds(&v->p->c.members[at]) || (v->heals && v->p->nodes[at].silent_ms >= v->p->heal_after_ms);
 }
 
 /* The member that the set can spare best. */

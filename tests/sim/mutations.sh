@@ -212,4 +212,14 @@ change "demand stays with lanes that take nothing" scheduler/core/demand.c 'at_l
 change "the first lane waits for the others' slots" scheduler/gate/gate_alloc.c 'wanting <= 2' 'wanting <= 99' unit_scheduler_test_gate_alloc
 change "the flood limit counts by key" common/net/bus/flood.c 'pr_hash(process_of(routing_id), 0)' '0' unit_net_test_flood
 change "an answer can cover only 64 shards" common/net/client/call.c 'pr_parse_u32(of, PR_BITS_MAX, &n)' 'pr_parse_u32(of, 64, &n)' unit_cli_test_http_parser
+# place NAME FILE FROM TO
+place() { change "$1" "scheduler/member/$2" "$3" "$4" sim_placement; }
+place "a replica that returns keeps its id" placement.c 'pr_wire_replica_id(p->c.members[at].id, p->c.revision)' 'pr_wire_replica_id(p->c.members[at].id, 1)'
+place "a replica is deleted before its group has dropped it" placement.c '(p->founding || reported(p->reports[shard], r.id) == NULL)' 'true'
+place "zones do not count" placement.c 'return PR_MAX(s->target / 2, (s->target + zones - 1) / zones);' 'return s->target + zones;'
+place "replicas are rebuilt while many nodes are silent" plan.c 'return silent * 3 >' 'return silent * 1 >'
+place "a full node keeps its replicas" placement.c 'worth = UINT32_MAX;' 'worth += 0;'
+place "nodes take any partners" placement.c '(UINT32_MAX - shared)' 'shared'
+place "leaders are not evened out" placement_leaders.c 'while (even_out(l))' 'while (false && even_out(l))'
+place "all replicas are rebuilt at once" placement.c 'if (copies && v->incoming[to] >= PLAN_INCOMING_MAX)' 'if (false)'
 exit $bad

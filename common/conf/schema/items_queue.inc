@@ -4,9 +4,9 @@
      .reload = PR_CONF_RESTART,
      .help = "Number of independent parts that a new queue begins with, each with its own log and database. It cannot be changed "
              "after the first start; a cluster that grows adds shards by itself."},
-    {.path = "queue.copies", .type = CONF_UINT, FIELD(queue.copies), .min = 3, .max = 5,
-     .def_help = "3; but 5 in a cluster that was founded with five nodes, or had five voters in 0.2.0",
-     .help = "On how many schedulers each message is stored: 3 tolerate the loss of one, 5 the loss of two. Set the same number on all of them."},
+    {.path = "queue.copies", .type = CONF_UINT, FIELD(queue.copies), .def = "0", .max = 5,
+     .help = "On how many schedulers each message is stored: 3 tolerate the loss of one, 5 the loss of two. Set the same number on all of them. "
+             "0 keeps the number that is in force: at first 3, but 5 in a cluster that was founded with five nodes or had five voters in 0.2.0."},
     {.path = "queue.lifetime", .type = CONF_DURATION, FIELD(queue.lifetime_ms), .def = "5d", MS, .min = SECOND,
      .max = 100 * DAY,
      .help = "A message that is not delivered within this time is returned to its sender (Postfix: maximal_queue_lifetime)."},

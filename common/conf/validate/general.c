@@ -35,6 +35,9 @@ void pr_conf_queue_check(const struct conf_check *k)
 {
     const struct pr_config *c = k->c;
     check_retry(k);
+    if (c->queue.copies != 0 && c->queue.copies != 3 && c->queue.copies != 5)
+        error_at(k, place(k, "queue.copies", NULL),
+                 "an even number tolerates no more failures than the odd one below it", "copies is 3 or 5");
     if (c->queue.delay_warning_ms >= c->queue.lifetime_ms && c->queue.delay_warning_ms != 0)
         warn_at(k, place(k, "queue.delay_warning", NULL), "0 turns it off",
                 "no warning is sent: lifetime ends earlier");
