@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "common/base/crc32c.h"
 
 /* ---- addresses as text ---- */
 
@@ -136,13 +137,8 @@ enum { V2_HEADER = 16, TLV_CRC32C = 0x03, CRC_BYTES = 4 };
 /* CRC-32C, reflected; the four octets at `hole` count as zero. */
 static uint32_t crc32c(struct pr_slice bytes, size_t hole)
 {
-    uint32_t crc = 0xffffffff;
-    for (size_t i = 0; i < bytes.len; i++) {
-        crc ^= i - hole < CRC_BYTES ? 0 : (unsigned char)bytes.ptr[i];
-        for (unsigned bit = 0; bit < 8; bit++)
-            crc = crc >> 1 ^ ((crc & 1) != 0 ? 0x82f63b78 : 0);
-    }
-    return ~crc;
+    uint32_t crc = pr_crc32c(pr_crc32c(0, pr_slice_head(bytes, hole)), PR_SLICE_LIT("\0\0\0\0"));
+    return pr_crc32c(crc, pr_slice_from(bytes, hole + CRC_BYTES));
 }
 
 /* The last TLV must end where the header ends, and a checksum must be right. */

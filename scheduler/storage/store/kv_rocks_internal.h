@@ -41,6 +41,10 @@ int pr_kv_rocks_adopt(struct kv *kv, const char *path);
 /* Also frees a store that was opened only in part. */
 void pr_kv_rocks_release(struct kv_rocks *r);
 
+/* kv_rocks_empty.c */
+/* Does nothing if the directory exists. After a failure or a crash it has no CURRENT, and RocksDB creates the database itself. */
+void pr_kv_rocks_write_empty(const char *path);
+
 /* kv_rocks_damage.c */
 /* Does this error of RocksDB show a damaged file, and not a lack of space, memory or descriptors? */
 bool pr_kv_rocks_is_damage(const char *text, bool reading);

@@ -456,6 +456,7 @@ static int open_named(struct kv_rocks *r, const char *name)
         (void)snprintf(r->error, sizeof r->error, "its file CURRENT is missing");
         return PR_ECORRUPT;
     }
+    pr_kv_rocks_write_empty(r->path);
     pr_kv_rocks_recall_damage(r);
     bool tolerant = atomic_load(&r->bad_table);
     int err = open_database(r, r->path, &r->settings, &r->live);

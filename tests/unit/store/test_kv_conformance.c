@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include <cmocka.h>
+#include <glob.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -305,6 +306,18 @@ static void test_rocks_reopens(void **state)
     want_value(t->kv, KV_MSG, "a", "1"); /* an orderly close flushes */
 }
 
+/* RocksDB keeps the last two files of options. It writes one when it opens, and one for each family that it has to add. */
+static void test_rocks_need_not_add_families(void **state)
+{
+    const struct twin *t = *state;
+    char pattern[128];
+    glob_t found;
+    (void)snprintf(pattern, sizeof pattern, "%s/db-000001/OPTIONS-*", t->dir);
+    assert_int_equal(glob(pattern, 0, NULL, &found), 0);
+    assert_int_equal(found.gl_pathc, 1);
+    globfree(&found);
+}
+
 static void write_file(const char *dir, const char *name, const char *text)
 {
     char path[128];
@@ -499,6 +512,7 @@ int main(void)
         BOTH(test_large_values),
         BOTH(test_random_history),
         CASE(test_rocks_reopens, &rocks),
+        CASE(test_rocks_need_not_add_families, &rocks),
         CASE(test_rocks_pointer_file, &rocks),
         CASE(test_rocks_adopts, &rocks),
         CASE(test_rocks_completes_an_adoption, &rocks),
