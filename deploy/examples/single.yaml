@@ -33,6 +33,7 @@ log:
 bus:
   # address: ipc:///var/lib/postrider/run/bus
   # bulk_address: ipc:///var/lib/postrider/run/bus-bulk
+  # threads: 0                      # that encrypt and move messages; 0: by the number of processors
 
 # Admin API and metrics (HTTP). Whoever can open the unix sockets can change the queue. Over TCP a token gives the rights; while
 # no tokens are configured, only clients on this machine have access, and they can only read.

@@ -14,10 +14,8 @@ static void add_roles(struct pr_map *roles, char *const *domains, size_t n, enum
 static void inherit(struct pr_config *c, struct pr_conf_limit *l, const struct pr_conf_limit *from)
 {
     const struct conf_item *list = pr_conf_schema_find(&pr_conf_schema, "limits");
-    for (size_t i = 0; i < pr_conf_schema.n; i++) {
-        const struct conf_item *item = &pr_conf_schema.items[i];
-        if (!pr_conf_item_is_child(item, list) || (item->flags & CONF_F_KEY) ||
-            pr_conf_origin_find(&conf_impl(c)->origins, item, l) != NULL)
+    for (const struct conf_item *item = NULL; (item = pr_conf_next_child(&pr_conf_schema, list, item)) != NULL;) {
+        if ((item->flags & CONF_F_KEY) || pr_conf_origin_find(&conf_impl(c)->origins, item, l) != NULL)
             continue;
         memcpy((char *)l + item->offset, (const char *)from + item->offset, item->size);
     }

@@ -93,10 +93,7 @@ static void default_list(struct conf_decoder *d, const struct conf_item *item, v
 
 void pr_conf_set_defaults(struct conf_decoder *d, const struct conf_item *parent, void *base)
 {
-    for (size_t i = 0; i < d->schema->n; i++) {
-        const struct conf_item *item = &d->schema->items[i];
-        if (!pr_conf_item_is_child(item, parent))
-            continue;
+    for (const struct conf_item *item = NULL; (item = pr_conf_next_child(d->schema, parent, item)) != NULL;) {
         if (item->type == CONF_SECTION)
             pr_conf_set_defaults(d, item, base);
         else if (item->def != NULL && (item->flags & CONF_F_LIST))
@@ -283,9 +280,8 @@ static void decode_map(struct conf_decoder *d, const struct conf_item *parent, c
 
 static void require_keys(struct conf_decoder *d, const struct conf_item *list, const void *element, const struct conf_node *n)
 {
-    for (size_t i = 0; i < d->schema->n; i++) {
-        const struct conf_item *item = &d->schema->items[i];
-        if (!pr_conf_item_is_child(item, list) || !conf_item_is_required(item))
+    for (const struct conf_item *item = NULL; (item = pr_conf_next_child(d->schema, list, item)) != NULL;) {
+        if (!conf_item_is_required(item))
             continue;
         bool given = false;
         for (const struct conf_node *child = n->first; child != NULL; child = child->next)
@@ -300,9 +296,8 @@ static void require_keys(struct conf_decoder *d, const struct conf_item *list, c
 static void element_key(const struct conf_decoder *d, const struct conf_item *list, const void *element,
                         struct pr_buf *out)
 {
-    for (size_t i = 0; i < d->schema->n; i++) {
-        const struct conf_item *item = &d->schema->items[i];
-        if (!(item->flags & CONF_F_KEY) || !pr_conf_item_is_child(item, list))
+    for (const struct conf_item *item = NULL; (item = pr_conf_next_child(d->schema, list, item)) != NULL;) {
+        if (!(item->flags & CONF_F_KEY))
             continue;
         if (out->len > 0)
             pr_buf_char(out, ' ');

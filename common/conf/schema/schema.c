@@ -124,40 +124,51 @@ const char *pr_conf_item_key(const struct conf_item *item)
     return dot == NULL ? item->path : dot + 1;
 }
 
+/* What follows the prefix, or NULL. The schema is searched thousands of times for a configuration, and most paths
+ * differ in their first octets; so this does not measure them first. */
+static const char *after(const char *path, const char *prefix)
+{
+    for (; path != NULL && *prefix != '\0'; prefix++)
+        path = *path == *prefix ? path + 1 : NULL;
+    return path;
+}
+
 bool pr_conf_item_is_child(const struct conf_item *item, const struct conf_item *parent)
 {
-    struct pr_slice path = pr_slice_str(item->path);
-    if (parent != NULL) {
-        struct pr_slice prefix = pr_slice_str(parent->path);
-        if (!pr_slice_starts(path, prefix))
-            return false;
-        path = pr_slice_from(path, prefix.len);
-        if (parent->type == CONF_ENTRIES) {
-            if (!pr_slice_starts(path, PR_SLICE_LIT("[]")))
-                return false;
-            path = pr_slice_from(path, 2);
-        }
-        if (path.len == 0 || path.ptr[0] != '.')
-            return false;
-        path = pr_slice_from(path, 1);
+    const char *key = parent == NULL ? item->path : after(item->path, parent->path);
+    if (parent != NULL && key != NULL)
+        key = after(key, parent->type == CONF_ENTRIES ? "[]." : ".");
+    return key != NULL && strchr(key, '.') == NULL;
+}
+
+const struct conf_item *pr_conf_next_child(const struct pr_conf_schema *s, const struct conf_item *parent, const struct conf_item *last)
+{
+    bool list = parent != NULL && parent->type == CONF_ENTRIES;
+    for (const struct conf_item *item = last != NULL ? last + 1 : list ? parent + 1 : s->items; item < s->items + s->n; item++) {
+        if (pr_conf_item_is_child(item, parent))
+            return item;
+        if (list && after(item->path, parent->path) == NULL)
+            break;
     }
-    return pr_slice_find(path, '.') == SIZE_MAX;
+    return NULL;
 }
 
 const struct conf_item *pr_conf_schema_child(const struct pr_conf_schema *s, const struct conf_item *parent,
                                              struct pr_slice key)
 {
-    for (size_t i = 0; i < s->n; i++)
-        if (pr_slice_eq_str(key, pr_conf_item_key(&s->items[i])) && pr_conf_item_is_child(&s->items[i], parent))
-            return &s->items[i];
+    for (const struct conf_item *item = NULL; (item = pr_conf_next_child(s, parent, item)) != NULL;)
+        if (pr_slice_eq_str(key, pr_conf_item_key(item)))
+            return item;
     return NULL;
 }
 
 const struct conf_item *pr_conf_schema_find(const struct pr_conf_schema *s, const char *path)
 {
-    for (size_t i = 0; i < s->n; i++)
-        if (strcmp(s->items[i].path, path) == 0)
+    for (size_t i = 0; i < s->n; i++) {
+        const char *rest = after(s->items[i].path, path);
+        if (rest != NULL && *rest == '\0')
             return &s->items[i];
+    }
     return NULL;
 }
 

@@ -99,6 +99,8 @@ static inline bool conf_item_is_required(const struct conf_item *item)
 const char *pr_conf_item_key(const struct conf_item *item);
 /* Is item a direct child of the section or list at parent (NULL: the top)? */
 bool pr_conf_item_is_child(const struct conf_item *item, const struct conf_item *parent);
+/* Its children in turn; begin with `last` NULL. Those of a list must follow it in the table, before anything else. */
+const struct conf_item *pr_conf_next_child(const struct pr_conf_schema *s, const struct conf_item *parent, const struct conf_item *last);
 /* The child of parent with that key, or NULL. */
 const struct conf_item *pr_conf_schema_child(const struct pr_conf_schema *s, const struct conf_item *parent,
                                              struct pr_slice key);

@@ -99,10 +99,7 @@ static void add_entry(struct secrets *s, const char *entry)
 
 static void gather(const struct pr_config *c, const struct conf_item *parent, const void *base, const void *element, struct secrets *s)
 {
-    for (size_t i = 0; i < pr_conf_schema.n; i++) {
-        const struct conf_item *item = &pr_conf_schema.items[i];
-        if (!pr_conf_item_is_child(item, parent))
-            continue;
+    for (const struct conf_item *item = NULL; (item = pr_conf_next_child(&pr_conf_schema, parent, item)) != NULL;) {
         if (item->type == CONF_SECTION) {
             gather(c, item, base, element, s);
             continue;

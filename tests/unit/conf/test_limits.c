@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
 #include "common/conf/parse/yaml_tree.h"
+#include "common/conf/schema/schema.h"
 
 enum { RSS_MAX_KB = 1500 * 1024 /* with what the sanitizer keeps */ };
 
@@ -130,8 +131,19 @@ static void test_shards(void **state)
     pr_buf_fini(&said);
 }
 
+static void test_each_setting_is_found_below_its_parent(void **state)
+{
+    const struct pr_conf_schema *s = &pr_conf_schema;
+    (void)state;
+    for (const struct conf_item *parent = s->items; parent < s->items + s->n; parent++)
+        for (const struct conf_item *item = s->items; item < s->items + s->n; item++)
+            if (pr_conf_item_is_child(item, parent) && pr_conf_schema_child(s, parent, pr_slice_str(pr_conf_item_key(item))) != item)
+                fail_msg("%s is apart from %s", item->path, parent->path);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_rows), cmocka_unit_test(test_value_file), cmocka_unit_test(test_shards)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_rows), cmocka_unit_test(test_value_file), cmocka_unit_test(test_shards),
+                                       cmocka_unit_test(test_each_setting_is_found_below_its_parent)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
