@@ -161,8 +161,8 @@ work_ahead() {
         fi
         [ -z "$want_lint" ] || lint
         if [ -n "$want_unit" ] && [ -n "$all" ]; then
-            # Each test runs once. The largest simulation runs the same code as the others, and takes minutes under ASan.
-            build release && unit release -R sim_cluster_crowd
+            # The long simulations take minutes under ASan. There they run fewer seeds, and the largest one not at all.
+            build release && unit release -L long
             build asan && unit asan -E sim_cluster_crowd
         elif [ -n "$want_unit" ]; then
             build release && unit release -LE slow

@@ -1,5 +1,6 @@
 """Pages that are made from the table of settings are those of these programs, and what pages name is there: other pages, commands, settings."""
 import fnmatch
+import functools
 import glob
 import json
 import os
@@ -92,10 +93,15 @@ def said(page):
     return [line for block in CODE.findall(text) for line in block.splitlines()] + re.findall(r"`([^`]+)`", CODE.sub("", text))
 
 
+@functools.cache
+def help_of(name):
+    return subprocess.run([program("postrider"), "help", *name], capture_output=True, text=True, timeout=60)
+
+
 def options_of(words):
     """What `postrider help` says of a command; None: there is none."""
     for name in (words[:2], words[:1]):
-        r = subprocess.run([program("postrider"), "help", *name], capture_output=True, text=True, timeout=60)
+        r = help_of(name)
         if r.returncode == 0:
             return None if " VERB " in r.stdout.splitlines()[0] and len(words) > 1 else set(re.findall(r"(?<![\w-])--?[a-z][a-z-]*", r.stdout))
     return None
