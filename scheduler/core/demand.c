@@ -2,8 +2,10 @@
 #include "scheduler/gate/path_key.h"
 
 enum {
-    LANES_FIRST = 2,
+    LANES_FIRST = 1,
     JOBS_PER_LANE = 8, /* the gate gives a lane four connections, which take about twelve jobs */
+    /* Only one lane gets the slot for a few jobs. A second one that asks too adds half to the cost of such mail. */
+    SECOND_LANE_MS = 200,
     PATIENCE_MS = 1000,
     /* When all deliverers are busy with a large mailing, most destinations wait, and telling more lanes only adds to
      * the load. So beyond the first doubling a shard tells only so many in this time. */
@@ -21,6 +23,7 @@ static const uint64_t HAS_SOURCE = 1ULL << 63, BEST_OF_DELIVERER = 1ULL << 62;
 void sched_demands_init(struct demands *all)
 {
     *all = (struct demands){0};
+    pr_list_init(&all->fresh);
     pr_list_init(&all->waiting);
     pr_list_init(&all->starving);
 }
@@ -99,7 +102,8 @@ static size_t width_of(const struct sched *s, const struct dest *d)
 {
     if (d->reported == 0)
         return 0;
-    size_t width = LANES_FIRST + (PR_MAX(d->backlog, (uint64_t)d->reported) + d->active) / JOBS_PER_LANE;
+    size_t width =
+        LANES_FIRST + d->reported_urgent + (PR_MAX(d->backlog, (uint64_t)d->reported) + d->active) / JOBS_PER_LANE;
     for (uint32_t i = 0; i < d->demand->n_told; i++)
         width += d->demand->told[i].declined;
     return PR_MIN(PR_MAX(width, (size_t)d->demand->at_least), s->demands.n_lanes);
@@ -149,7 +153,7 @@ void sched_demand_tell(struct sched *s, struct dest *d)
     if (d->demand == NULL) {
         d->demand = pr_new(struct dest_demand);
         *d->demand = (struct dest_demand){.dest = d, .since = s->now.mono};
-        pr_list_push_back(&s->demands.waiting, &d->demand->link);
+        pr_list_push_back(&s->demands.fresh, &d->demand->link);
     }
     choose(s, d, asks_all(s, d) ? s->demands.n_lanes : width_of(s, d), false);
     s->act->demand(s->data, &d->ref, d->reported, d->weight);
@@ -256,14 +260,22 @@ void sched_demand_declined(struct sched *s, struct pr_now now, uint32_t lane, st
 void sched_demand_served(struct sched *s, struct dest *d)
 {
     if (d->demand != NULL)
-        wait_in(s, d, &s->demands.waiting);
+        wait_in(s, d, &s->demands.fresh);
 }
 
-static uint64_t due_ms(const struct pr_list *list)
+static uint64_t due_ms(const struct pr_list *list, uint64_t after_ms)
 {
     if (pr_list_empty(list))
         return UINT64_MAX;
-    return pr_list_entry(list->next, const struct dest_demand, link)->since.ms + PATIENCE_MS;
+    return pr_list_entry(list->next, const struct dest_demand, link)->since.ms + after_ms;
+}
+
+static void add_second_lane(struct sched *s)
+{
+    struct dest_demand *m = pr_list_entry(pr_list_pop_front(&s->demands.fresh), struct dest_demand, link);
+    pr_list_push_back(&s->demands.waiting, &m->link);
+    m->at_least = PR_MAX(m->at_least, 2U);
+    sched_dest_touch(s, m->dest);
 }
 
 /* Returns how many lanes it has added. */
@@ -284,12 +296,15 @@ void sched_demand_tick(struct sched *s)
 {
     struct demands *all = &s->demands;
     uint64_t now_ms = s->now.mono.ms;
-    for (int i = 0; i < SCHED_STEP_DESTS && due_ms(&all->waiting) <= now_ms; i++)
+    for (int i = 0; i < SCHED_STEP_DESTS && due_ms(&all->fresh, SECOND_LANE_MS) <= now_ms; i++)
+        add_second_lane(s);
+    for (int i = 0; i < SCHED_STEP_DESTS && due_ms(&all->waiting, PATIENCE_MS) <= now_ms; i++)
         (void)widen_first(s, &all->waiting);
-    if (now_ms < all->starving_at.ms || due_ms(&all->starving) > now_ms)
+    if (now_ms < all->starving_at.ms || due_ms(&all->starving, PATIENCE_MS) > now_ms)
         return;
     uint32_t added = 0;
-    for (int i = 0; i < SCHED_STEP_DESTS && added < STARVING_LANES && due_ms(&all->starving) <= now_ms; i++)
+    for (int i = 0; i < SCHED_STEP_DESTS && added < STARVING_LANES && due_ms(&all->starving, PATIENCE_MS) <= now_ms;
+         i++)
         added += widen_first(s, &all->starving);
     all->starving_at = pr_mono_add(s->now.mono, STARVING_MS);
 }
@@ -297,5 +312,6 @@ void sched_demand_tick(struct sched *s)
 uint64_t sched_demand_deadline(const struct sched *s)
 {
     const struct demands *all = &s->demands;
-    return PR_MIN(due_ms(&all->waiting), PR_MAX(due_ms(&all->starving), all->starving_at.ms));
+    uint64_t starving = PR_MAX(due_ms(&all->starving, PATIENCE_MS), all->starving_at.ms);
+    return PR_MIN(PR_MIN(due_ms(&all->fresh, SECOND_LANE_MS), due_ms(&all->waiting, PATIENCE_MS)), starving);
 }

@@ -2,8 +2,8 @@
  *
  * Each lane that hears of it asks the gate, so few are told. The lanes have an order for each destination: those that
  * have its source first; among them the best lane of each deliverer first; then by a hash of path and holder. All
- * shards find the same order, and a lane that comes or goes does not change that of the others. The first two are told,
- * and
+ * shards find the same order, and a lane that comes or goes does not change that of the others. The first is told, and
+ *   - the second for transactional mail, or if no job leaves for a moment;
  *   - one more for every few jobs;
  *   - one more for each that declines: it fails at the destination, stays full, or is about to stop;
  *   - twice as many after each second in which no job has left.

@@ -22,7 +22,7 @@ struct dest_demand {
     uint32_t at_least;   /* so many, after waiting */
     bool stale;          /* the lanes must be chosen again */
     pr_mono since;       /* the last job, or the last widening */
-    struct pr_list link; /* in `waiting` or `starving` */
+    struct pr_list link; /* in one of the lists of struct demands */
 };
 
 struct lane_demand {
@@ -37,7 +37,8 @@ struct demands {
     struct ranked_lane *ranked; /* scratch; these have room for all lanes */
     uint32_t *told, *dropped;
     size_t n_told, n_dropped;
-    struct pr_list waiting, starving; /* destinations by `since`; the second have been widened in vain */
+    /* Each in the order of `since`: not yet widened by waiting; widened for less than a second; in vain. */
+    struct pr_list fresh, waiting, starving;
     pr_mono starving_at;
 };
 

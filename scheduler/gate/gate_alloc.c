@@ -96,7 +96,7 @@ static size_t collect(struct gate *g, struct path *p)
     return n;
 }
 
-/* A shard with little mail tells only the first two lanes (scheduler/core/demand.h). It would get no credit while others
+/* A shard with little mail tells only the first lane or two (scheduler/core/demand.h). It would get no credit while others
  * use all slots for the mail of other shards. */
 static void prefer_first(struct gate *g, const struct path *p, size_t n)
 {

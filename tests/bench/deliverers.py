@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """deliverers.py [--deliverers N,N...] [--domains N] [--messages N] [--rate N]: does a message cost more with more deliverers?
 
-Sends the same mail to many domains through one scheduler and each number of deliverers. Prints for a message the frames on the bus and the
-processor time of all deliverers, without what the processes use when they have no mail. Exit 1 if either is more than doubled.
+Sends the same mail to many domains through one scheduler and each number of deliverers. Prints for a message the frames to and from all
+deliverers and their processor time, without what the processes use when they have no mail. Exit 1 if either is more than doubled.
 POSTRIDER_BIN: the daemons to measure. BENCH_LOAD: the load generator, built as run.sh does."""
 import argparse
 import glob
@@ -31,11 +31,12 @@ def processor_s(pid):
 
 
 def counters(c):
-    metrics = c.api.metrics()
+    names = [name for name in c.processes if name.startswith("deliverer")]
+    metrics = [c.admin(name).metrics() for name in names]
     return {"s": time.monotonic(),
-            "frames": metrics.sum("postrider_bus_messages_total"),
-            "requests": metrics.sum("postrider_bus_messages_total", type="gate_req"),
-            "ms": 1000 * sum(processor_s(p.pid) for name, p in c.processes.items() if name.startswith("deliverer"))}
+            "frames": sum(m.sum("postrider_bus_messages_total") for m in metrics),
+            "requests": sum(m.sum("postrider_bus_messages_total", type="gate_req") for m in metrics),
+            "ms": 1000 * sum(processor_s(c.processes[name].pid) for name in names)}
 
 
 def growth(c, work):

@@ -207,7 +207,7 @@ change "a consumer skips the events of a new shard" scheduler/events/shard_posit
     unit_scheduler_test_shard_position
 change "a position needs a number for each shard" scheduler/events/position.c 'ret->n >= least' 'ret->n >= PR_MAX(least, most)' \
     unit_scheduler_test_shard_position
-change "demand goes to every lane" scheduler/core/demand.c 'LANES_FIRST = 2' 'LANES_FIRST = 4096' unit_scheduler_test_demand
+change "demand goes to every lane" scheduler/core/demand.c 'LANES_FIRST = 1' 'LANES_FIRST = 4096' unit_scheduler_test_demand
 change "demand stays with lanes that take nothing" scheduler/core/demand.c 'at_least = 2 * before' 'at_least = before' unit_scheduler_test_demand
 change "the first lane waits for the others' slots" scheduler/gate/gate_alloc.c 'wanting <= 2' 'wanting <= 99' unit_scheduler_test_gate_alloc
 change "the flood limit counts by key" common/net/bus/flood.c 'pr_hash(process_of(routing_id), 0)' '0' unit_net_test_flood

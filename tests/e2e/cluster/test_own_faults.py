@@ -60,7 +60,7 @@ def test_a_deliverer_that_cannot_connect_loses_its_work_until_a_probe_passes():
 
 
 def test_mail_finds_the_one_deliverer_that_can_connect():
-    """At first only two deliverers hear of a destination, and for half of them both are blocked."""
+    """At first only one deliverer hears of a destination, and mostly it is a blocked one."""
     c = Cluster("all-but-one", CONFIG, size=1, deliverers=4)
     try:
         domains = [f"d{i}.example" for i in range(16)]

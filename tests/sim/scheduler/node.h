@@ -244,7 +244,7 @@ static void apply_issue(struct world *w, const struct cmd *c, bool leading)
 
 static void tell_filed(struct world *w, const struct msg *m)
 {
-    if (w->mutation != MUT_LOSE_FILED || !chance(w, 100000))
+    if (w->mutation != MUT_LOSE_FILED)
         sched_row_filed(w->sched, core_now(w), &m->row);
 }
 

@@ -29,7 +29,7 @@ enum mutation {
     MUT_SEND_EARLY,    /* the job leaves before its ISSUE is committed */
     MUT_OLD_TERMS,     /* lanes accept jobs of deposed leaders */
     MUT_NO_INVENTORY,  /* lanes do not list the jobs that they have */
-    MUT_LOSE_FILED,    /* one in 10 deferrals is not reported to the core */
+    MUT_LOSE_FILED,    /* deferrals are not reported to the core */
     MUT_CLOCK,         /* the core gets a time in the future */
     MUT_FORGET_STOP,   /* a new leader does not learn which tenants and campaigns are suspended */
     MUT_FORGET_HELD,   /* a new gate does not learn what missing lanes may hold */

@@ -96,6 +96,12 @@ static void test_all_shards_tell_the_same_two_deliverers(void **state)
     for (unsigned d = 0; d < DESTS; d++) {
         mail(a, d, 1);
         mail(b, d, 3);
+        assert_int_equal(count(a->told[d]), 1);
+        assert_int_equal(a->told[d], b->told[d]);
+    }
+    pass(a, 200);
+    pass(b, 200);
+    for (unsigned d = 0; d < DESTS; d++) {
         uint64_t both = a->told[d];
         uint32_t one = deliverer_of(first_of(both)), other = deliverer_of(first_of(both & (both - 1)));
         assert_int_equal(count(both), 2);
@@ -117,8 +123,10 @@ static void test_a_lane_that_goes_or_comes_moves_only_its_own(void **state)
     uint64_t before[DESTS];
     unsigned its = 0;
     (void)state;
-    for (unsigned d = 0; d < DESTS; d++) {
+    for (unsigned d = 0; d < DESTS; d++)
         mail(f, d, 1);
+    pass(f, 200);
+    for (unsigned d = 0; d < DESTS; d++) {
         before[d] = f->told[d];
         its += before[d] >> 7 & 1;
         f->told[d] &= ~(1ULL << 7);
@@ -143,6 +151,7 @@ static void test_lanes_with_the_source_come_first(void **state)
         sched_lane_sources(f->shell.sched, f->shell.now, lane,
                            lane == 4 || lane == 5 ? PR_SLICE_LIT("o\0p\0") : PR_SLICE_LIT("o\0!p\0"));
     mail(f, 1, 1);
+    pass(f, 200);
     assert_int_equal(f->told[0], 1 << 4 | 1 << 5);
     assert_int_equal(f->told[1], 1 << 4 | 1 << 5);
     shell_free(&f->shell);
@@ -175,7 +184,7 @@ static void test_each_lane_that_declines_brings_another(void **state)
     uint64_t declined = 0, deliverers = 0;
     (void)state;
     mail(f, 0, 1);
-    for (unsigned n = 2; n < DELIVERERS; n++) {
+    for (unsigned n = 1; n < DELIVERERS; n++) {
         uint32_t lane = first_of(f->told[0] & ~declined);
         declined |= 1ULL << lane;
         for (int twice = 0; twice < 2; twice++)
@@ -207,6 +216,9 @@ static void test_a_second_without_a_job_doubles_the_lanes(void **state)
     pass(f, 200);
     assert_int_equal(f->told[0], 0);
     shell_file(&f->shell, 1, 3, f->shell.now.wall.ms, 100);
+    assert_int_equal(count(f->told[0]), 1);
+    shell_flow(&f->shell, 2, MAIL_CLASS_TRANSACTIONAL, "t", "0");
+    shell_file(&f->shell, 2, 4, f->shell.now.wall.ms, 100);
     assert_int_equal(count(f->told[0]), 2);
     shell_free(&f->shell);
 }
