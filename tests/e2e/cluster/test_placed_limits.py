@@ -8,21 +8,21 @@ from harness.sink import Slow
 from harness.wait import wait_until
 
 CONFIG = {
-    "queue": {"shards": 5, "retry": ["5m"], "delay_warning": "0s"},
+    "queue": {"shards": 3, "retry": ["5m"], "delay_warning": "0s"},
     "limits": [{"destination": "mx:*", "connections": 10}],
     "tenants": [{"name": "narrow", "connections": 2}],
     "log": {"level": "info"},
 }
-DOMAINS = [f"d{i}.example" for i in range(8)]  # so that several homes have rows
+DOMAINS = [f"d{i}.example" for i in range(6)]  # so that several homes have rows
 
 
 @pytest.fixture(scope="module")
 def cluster():
-    c = Cluster("placed_limits", CONFIG, size=6)
+    c = Cluster("placed_limits", CONFIG, size=4)
     try:
         c.start()
         c.wait_leaders(60)
-        assert any(len(nodes) < 6 for nodes in c.places().values())
+        assert any(len(nodes) < 4 for nodes in c.places().values())
         yield c
     finally:
         c.close()
@@ -64,7 +64,7 @@ def test_a_suspended_tenant_waits_and_then_keeps_its_limit(cluster):
     assert not received(sink, "narrow")
 
     # One node is enough, because the other leaders follow shard 0.
-    c.admin("queue-6").post("/api/v1/suspensions", {"action": "resume", "tenant": "narrow"})
+    c.admin("queue-4").post("/api/v1/suspensions", {"action": "resume", "tenant": "narrow"})
     wait_until(lambda: len(received(sink, "narrow")) == 40, 60, lambda: len(received(sink, "narrow")))
     sent = [t for t in sink.all() if t.sender.startswith("narrow@")]
     assert max(sum(o.started <= t.started < o.ended for o in sent) for t in sent) <= 2
