@@ -85,9 +85,11 @@ static void test_refusals(void **unused)
     struct wire_peer_msg m;
     (void)unused;
     assert_false(pr_wire_is_peer_msg(PR_SLICE_LIT("\1\1\0\0")));                            /* Raft's */
-    assert_int_equal(pr_wire_peer_decode(PR_SLICE_LIT("\x22\0"), &arena, &m), PR_EVERSION); /* a later type */
+    assert_int_equal(pr_wire_peer_decode(PR_SLICE_LIT("\x72\0"), &arena, &m), PR_EVERSION); /* a later type */
     assert_int_equal(pr_wire_peer_decode(PR_SLICE_LIT("\x12\4\x32\2\x50\x09"), &arena, &m), PR_EPARSE); /* no class */
     assert_int_equal(pr_wire_peer_decode(PR_SLICE_LIT("\x12\4\x32\2\x20\1"), &arena, &m), PR_EPARSE);   /* in no time */
+    assert_int_equal(pr_wire_peer_decode(PR_SLICE_LIT("\x2a\2\x30\x7f"), &arena, &m),
+                     PR_EVERSION); /* a later outcome */
     pr_arena_fini(&arena);
 }
 
