@@ -29,3 +29,13 @@ enum freshness_state sched_freshness_update(struct freshness *s, const struct fr
         return FRESHNESS_UNLED;
     return s->caught_up ? FRESHNESS_CURRENT : FRESHNESS_BEHIND;
 }
+
+/* After a crash a replica begins with a state that may be weeks old, and applies its log only when it hears a leader.
+ * A current one is at most FRESHNESS_MS behind, so what an earlier leader has confirmed matters only at first; after a
+ * restore it may never be reached. */
+bool sched_freshness_suffices(enum freshness_state state, bool lacks_confirmed, uint64_t led_ms)
+{
+    if (state == FRESHNESS_UNLED)
+        return !lacks_confirmed;
+    return state == FRESHNESS_CURRENT && (!lacks_confirmed || led_ms >= 2 * (uint64_t)FRESHNESS_MS);
+}

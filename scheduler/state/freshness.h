@@ -30,5 +30,8 @@ struct freshness {
     pr_mono goal_at;
 };
 enum freshness_state sched_freshness_update(struct freshness *s, const struct freshness_facts *f, pr_mono now);
+/* May a shard's leader act on the replica? lacks_confirmed: the shard has confirmed an entry that the replica has not
+ * applied. led_ms: since the leader took over. */
+bool sched_freshness_suffices(enum freshness_state state, bool lacks_confirmed, uint64_t led_ms);
 
 #endif

@@ -176,6 +176,7 @@ change "bulk keeps the tickets that a login code waits for" scheduler/core/quota
 change "a shard that hears no keeper goes on asking" scheduler/core/quota_session.c 'x->deaf = x->list = true;' 'x->deaf = false;' unit_scheduler_test_sched_quota
 change "a single clock is believed that days have passed" scheduler/core/queue_clock.c 'past->confirmed ? last' '!past->confirmed ? last' unit_scheduler_test_queue_clock
 change "a leader trusts a suppression list that is behind" scheduler/state/freshness.c 's->caught_up ? FRESHNESS_CURRENT : FRESHNESS_BEHIND' 'FRESHNESS_CURRENT' unit_scheduler_test_freshness
+change "a crash brings back an old suppression list" scheduler/state/freshness.c 'return !lacks_confirmed;' 'return true;' unit_scheduler_test_freshness
 change "mail waits for the majority of shard 0" scheduler/state/freshness.c 'return FRESHNESS_UNLED;' 'return FRESHNESS_BEHIND;' unit_scheduler_test_freshness
 change "a moved entry takes a newer one along" scheduler/storage/queue/suppress_row.c '!(overrules(gone, &e) && overrules(&e, gone))' '!overrules(&e, gone)' unit_queue_test_suppress
 change "one node restores everything" scheduler/member/restored.c 'load[i] < load[at] ? i : at' 'load[i] < load[at] ? 0 : at' unit_scheduler_test_restored

@@ -65,14 +65,6 @@ static void look_at_own(struct shard *s, struct shard_suppress *x)
         sched_take_back_listed(x->take_back, news, &x->seen);
 }
 
-/* A current replica is at most FRESHNESS_MS behind, so what an earlier leader has confirmed matters only at first. After a restore it may
- * never be reached. */
-static bool lacks_confirmed(struct shard *s, const struct list_facts *node)
-{
-    return node->state == FRESHNESS_CURRENT && node->applied < sched_shard_confirmed(s) &&
-           pr_mono_since(pr_clock_now().mono, s->led_since) < 2 * (uint64_t)FRESHNESS_MS;
-}
-
 static void look_at_node(struct shard *s, struct shard_suppress *x)
 {
     struct suppress_news news;
@@ -80,7 +72,8 @@ static void look_at_node(struct shard *s, struct shard_suppress *x)
     bool changed = !x->borrows || node.version != x->node.version;
     x->node = node;
     x->borrows = x->borrows || is_shared(s, &node);
-    x->blind = x->borrows && (!sched_list_usable(&node) || lacks_confirmed(s, &node));
+    x->blind = x->borrows && !sched_freshness_suffices(node.state, node.applied < sched_shard_confirmed(s),
+                                                       pr_mono_since(pr_clock_now().mono, s->led_since));
     if (!x->borrows || !changed || node.counts.rows == 0)
         return;
     if (x->take_back == NULL)

@@ -60,12 +60,26 @@ static void test_without_a_majority_the_last_state_counts(void **state)
                      FRESHNESS_EMPTY);
 }
 
+static void test_a_confirmed_entry_holds_without_a_majority(void **state)
+{
+    const uint64_t long_ms = 3600000;
+    (void)state;
+    assert_true(sched_freshness_suffices(FRESHNESS_UNLED, false, 0));
+    assert_false(sched_freshness_suffices(FRESHNESS_UNLED, true, long_ms));
+    assert_true(sched_freshness_suffices(FRESHNESS_CURRENT, false, 0));
+    assert_false(sched_freshness_suffices(FRESHNESS_CURRENT, true, FRESHNESS_MS));
+    assert_true(sched_freshness_suffices(FRESHNESS_CURRENT, true, long_ms));
+    assert_false(sched_freshness_suffices(FRESHNESS_BEHIND, false, long_ms));
+    assert_false(sched_freshness_suffices(FRESHNESS_EMPTY, false, long_ms));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_restarted_replica_catches_up_first),
         cmocka_unit_test(test_busy_is_current_and_stalled_is_not),
         cmocka_unit_test(test_without_a_majority_the_last_state_counts),
+        cmocka_unit_test(test_a_confirmed_entry_holds_without_a_majority),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
