@@ -280,7 +280,8 @@ bool sched_api_guard(void *data, const struct pr_http_request *req, const struct
     sched_api_caller_fini(&c);
     if (!go_on || refuse_misdirected(n, req, out))
         return false;
-    if (node == NULL || strcmp(node, n->node_id) == 0)
+    /* A forwarded request may still have the word in another spelling, and "*" would then multiply without end. */
+    if (node == NULL || strcmp(node, n->node_id) == 0 || pr_http_header(req, PR_HTTP_FOR_NODE) != NULL)
         return !refuse_query(req, right, out) && sched_api_begin(n, route, out);
     if (strcmp(node, "*") != 0)
         sched_forward_to_node(n, node, req, out);

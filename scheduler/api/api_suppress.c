@@ -17,7 +17,6 @@
 #include "scheduler/storage/queue/suppress_read.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/gather.h"
-#include "scheduler/api/gather.h"
 #include "scheduler/events/position.h"
 #include "scheduler/shard/reports/confirmations.h"
 #include "scheduler/shard/reports/shard_list.h"

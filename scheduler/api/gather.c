@@ -44,14 +44,6 @@ struct gathering {
     struct pr_bits tried[WIRE_MEMBERS_MAX]; /* the shards that each member was asked for */
 };
 
-static bool has_replica(const struct wire_cluster *c, uint32_t shard, uint64_t member)
-{
-    bool has = shard == 0 || c->n_places == 0;
-    for (size_t i = 0; !has && shard < c->n_places && i < c->places[shard].n; i++)
-        has = pr_wire_member_of(c->places[shard].replicas[i].id) == member;
-    return has;
-}
-
 /* The index of the member to ask next; SIZE_MAX: nobody is left. */
 static size_t whom_to_ask(const struct gathering *g, uint32_t shard)
 {
@@ -63,7 +55,7 @@ static size_t whom_to_ask(const struct gathering *g, uint32_t shard)
             continue;
         if (m->id == leader)
             return i;
-        if (g->wish->any_replica && best == SIZE_MAX && has_replica(g->c, shard, m->id) &&
+        if (g->wish->any_replica && best == SIZE_MAX && sched_cluster_replica_of(g->c, shard, m->id) != 0 &&
             sched_directory_node(g->node->directory, m->id, pr_clock_now().mono).silent_ms <= DIRECTORY_FRESH_MS)
             best = i;
     }
