@@ -48,7 +48,8 @@ pr_layer(checks common/filter/content base mail mime conf table)
 pr_layer(http common/http base sys dep_microhttpd)
 pr_layer(bus common/net/bus base sys conf dep_uv dep_zmq)
 pr_layer(smtp common/mail/smtp base mail)
-pr_layer(daemon common/daemon base sys conf net bus dep_uv)
+pr_layer(join common/join base sys conf client bus dep_openssl dep_jansson dep_zmq)
+pr_layer(daemon common/daemon base sys conf net bus join dep_uv)
 pr_layer(tls_policy common/delivery/tls_policy base mail mime)
 pr_layer(wire common/wire base mail smtp pr_proto)
 pr_layer(notes common/notes base)
@@ -74,14 +75,14 @@ pr_layer(ingress_shell ingress/shell base sys mail mime feedback dkim auth rewri
 pr_layer(scheduler_gate scheduler/gate base smtp)
 pr_layer(scheduler_core scheduler/core base mail scheduler_gate)
 pr_layer(scheduler_state scheduler/state base sys mail rewrite conf table bus smtp daemon wire store queue scheduler_core)
-pr_layer(scheduler_member scheduler/member base sys bus daemon wire raft)
+pr_layer(scheduler_member scheduler/member base sys conf bus join daemon wire raft)
 pr_layer(scheduler_shard scheduler/shard base sys mail mime dsn conf net bus daemon tls_policy wire store queue raft scheduler_gate scheduler_core
          scheduler_state scheduler_member dep_zlib)
 pr_layer(scheduler_events scheduler/events base sys mail conf client net wire queue replies scheduler_shard dep_zlib dep_openssl dep_curl dep_rdkafka)
 pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler_gate scheduler_state scheduler_shard)
-pr_layer(scheduler_api scheduler/api base sys mail conf client net http smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member
+pr_layer(scheduler_api scheduler/api base sys mail conf client net http bus join smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member
          scheduler_shard scheduler_events scheduler_bus)
-pr_layer(scheduler_node scheduler/node base sys conf net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
+pr_layer(scheduler_node scheduler/node base sys bus join conf net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
          scheduler_bus scheduler_api)
 
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)

@@ -1,6 +1,9 @@
 /* cluster.c - the nodes of the cluster: fills in what the list leaves out, or makes the single node of a configuration
  * without the list. */
+#include <errno.h>
+
 #include "common/conf/impl.h"
+#include "common/conf/joined.h"
 
 #define TCP PR_SLICE_LIT("tcp://")
 
@@ -18,7 +21,7 @@ bool pr_conf_split_tcp(struct pr_slice endpoint, struct pr_slice *ret_host, uint
 }
 
 /* The address with a port higher by `step`, or a socket file beside it. NULL: there is no such port. */
-static char *beside(struct pr_arena *arena, const char *address, unsigned step, const char *suffix)
+char *pr_conf_address_beside(struct pr_arena *arena, const char *address, unsigned step, const char *suffix)
 {
     struct pr_slice all = pr_slice_str(address), host;
     uint32_t port;
@@ -52,25 +55,54 @@ static void find_self(struct pr_config *c)
     }
     if (c->cluster.self != SIZE_MAX)
         name = pr_slice_str(c->cluster.listed[c->cluster.self].name);
+    else if (!given && c->cluster.address != NULL)
+        name = pr_slice_head(name, pr_slice_find(name, '.'));
     /* If this machine is none of the nodes, do not show a name, because the output could not be loaded again. */
-    if (given || c->cluster.self != SIZE_MAX || c->cluster.n_listed == 0)
+    if (given || c->cluster.self != SIZE_MAX || c->cluster.n_listed == 0 || c->cluster.address != NULL)
         c->cluster.node = pr_arena_cstr(arena, name);
     pr_buf_fini(&machine);
+}
+
+void pr_conf_cluster_joined(struct pr_config *c, struct pr_conf_report *report)
+{
+    struct pr_arena *arena = &conf_impl(c)->arena;
+    struct pr_joined j = {.roles = 0};
+    c->cluster.dir = pr_conf_arena_printf(arena, "%s/cluster", c->data_dir);
+    int err = (report->readers & PR_CONF_UNJOINED) != 0 ? ENOENT : pr_joined_load(c->cluster.dir, arena, &j);
+    if (err != 0 && err != ENOENT)
+        conf_error(report, CONF_NO_MARK, "restore it, or join again", "cannot read %s/joined: %s", c->cluster.dir,
+                   err == EILSEQ ? "it is damaged" : strerrordesc_np(err));
+    c->cluster.joined = j.roles;
+    c->cluster.on = c->cluster.n_listed > 0 || c->cluster.n_seeds > 0 || j.roles != 0;
+    if (c->cluster.on)
+        c->cluster.roster = pr_joined_load_file(c->cluster.dir, "roster", arena);
+    if (j.address == NULL)
+        return;
+    c->cluster.token = pr_joined_load_file(c->cluster.dir, "admin-token", arena);
+    c->cluster.node = pr_arena_cstr(arena, pr_slice_str(j.name));
+    if (c->cluster.address == NULL)
+        c->cluster.address = pr_arena_cstr(arena, pr_slice_str(j.address));
+    if (c->cluster.zone == NULL && j.zone != NULL)
+        c->cluster.zone = pr_arena_cstr(arena, pr_slice_str(j.zone));
 }
 
 void pr_conf_cluster_nodes(struct pr_config *c)
 {
     struct pr_arena *arena = &conf_impl(c)->arena;
     find_self(c);
-    c->cluster.on = c->cluster.n_listed > 0;
     c->cluster.nodes = c->cluster.listed;
     c->cluster.n_nodes = c->cluster.n_listed;
     for (size_t i = 0; i < c->cluster.n_listed; i++) {
         struct pr_conf_node *n = &c->cluster.listed[i];
         if (n->address != NULL && n->bulk_address == NULL)
-            n->bulk_address = beside(arena, n->address, 1, "-bulk");
+            n->bulk_address = pr_conf_address_beside(arena, n->address, 1, "-bulk");
         if (n->address != NULL && n->peer_address == NULL)
-            n->peer_address = beside(arena, n->address, 2, "-peer");
+            n->peer_address = pr_conf_address_beside(arena, n->address, 2, "-peer");
+    }
+    if (c->cluster.on && c->cluster.self == SIZE_MAX && c->cluster.address != NULL) {
+        c->bus.address = c->cluster.address;
+        c->bus.bulk_address = pr_conf_address_beside(arena, c->cluster.address, PR_PORT_BULK, "-bulk");
+        return;
     }
     if (c->cluster.n_listed == 0)
         return;
@@ -83,9 +115,33 @@ void pr_conf_cluster_nodes(struct pr_config *c)
         c->admin.scheduler = ours->admin;
 }
 
+/* Our own scheduler if the list does not have it, and those of the stored roster. */
+static void add_unlisted(struct pr_config *c)
+{
+    struct pr_arena *arena = &conf_impl(c)->arena;
+    struct pr_roster *r = NULL;
+    bool own = c->cluster.self == SIZE_MAX && c->cluster.address != NULL;
+    size_t n = c->cluster.n_listed, learned = pr_roster_parse(pr_slice_str(c->cluster.roster), &r) == 0 ? r->n : 0;
+    if (!own && r == NULL && n > 0)
+        return;
+    struct pr_conf_node *all = pr_arena_zalloc(arena, (n + 1 + learned) * sizeof *all);
+    for (size_t i = 0; i < n; i++)
+        all[i] = c->cluster.listed[i];
+    if (own) {
+        c->cluster.self = n;
+        all[n++] = pr_joined_node(c, arena, c->cluster.node, c->cluster.address);
+    }
+    for (size_t i = 0; i < learned; i++)
+        if (pr_conf_node_named(all, n, r->nodes[i].name) == NULL)
+            all[n++] = pr_conf_node_copy(arena, &r->nodes[i]);
+    c->cluster.nodes = all;
+    c->cluster.n_nodes = n;
+    pr_roster_unref(r);
+}
+
 void pr_conf_cluster_lone(struct pr_config *c)
 {
-    if (c->cluster.n_listed == 0) {
+    if (!c->cluster.on) {
         struct pr_conf_node *n = pr_arena_zalloc(&conf_impl(c)->arena, sizeof *n);
         *n = (struct pr_conf_node){
             .name = c->cluster.node, .address = c->bus.address, .bulk_address = c->bus.bulk_address};
@@ -93,14 +149,14 @@ void pr_conf_cluster_lone(struct pr_config *c)
         c->cluster.n_nodes = 1;
         c->cluster.self = 0;
     }
-    if (c->cluster.self == SIZE_MAX)
-        return;
-    struct pr_conf_node *ours = &c->cluster.nodes[c->cluster.self];
-    if (ours->admin.host == NULL && ours->admin.unix_path == NULL)
+    struct pr_conf_node *ours = c->cluster.self == SIZE_MAX ? NULL : &c->cluster.nodes[c->cluster.self];
+    if (ours != NULL && ours->admin.host == NULL && ours->admin.unix_path == NULL)
         ours->admin = c->admin.scheduler;
+    if (c->cluster.on)
+        add_unlisted(c);
 }
 
 bool pr_conf_cluster_needs_restart(const struct pr_config *a, const struct pr_config *b)
 {
-    return (a->cluster.n_listed > 0) != (b->cluster.n_listed > 0);
+    return a->cluster.on != b->cluster.on;
 }

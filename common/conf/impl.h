@@ -41,12 +41,15 @@ static inline struct conf_impl *conf_impl(const struct pr_config *c) { return c-
 /* The machine's name, with its domain if that is known without a network query; never empty. */
 void pr_conf_machine_name(struct pr_buf *out);
 struct pr_config *pr_conf_new(void);
+/* Reads the files of joined.h. */
+void pr_conf_cluster_joined(struct pr_config *c, struct pr_conf_report *report);
 /* Sets up the nodes of the cluster. Call it before the defaults of bus and admin.scheduler, which come from our own
  * node. */
 void pr_conf_cluster_nodes(struct pr_config *c);
 /* Makes the single node of a configuration without a cluster; call it after everything else is set. */
 void pr_conf_cluster_lone(struct pr_config *c);
 bool pr_conf_split_tcp(struct pr_slice endpoint, struct pr_slice *ret_host, uint32_t *ret_port);
+char *pr_conf_address_beside(struct pr_arena *arena, const char *address, unsigned step, const char *suffix);
 /* forwarding.c */
 bool pr_conf_domain_listed(struct pr_slice domain, char *const *patterns, size_t n);
 /* consumers.c */

@@ -1,5 +1,6 @@
 #include "common/conf/member_admin.h"
 
+#include "common/conf/parse/lost.h"
 #include "common/conf/parse/value.h"
 
 static struct pr_hostport parsed(struct pr_slice text, struct pr_arena *arena)
@@ -26,4 +27,20 @@ struct pr_hostport pr_config_member_admin(const struct pr_config *c, const struc
         at.host = bus.host != NULL ? bus.host : at.host;
     }
     return at;
+}
+
+const char *pr_config_admin_token(const struct pr_config *c)
+{
+    const struct pr_conf_token *best = NULL; /* the token with the most rights */
+    for (size_t i = 0; i < c->admin.n_tokens; i++) {
+        const struct pr_conf_token *t = &c->admin.tokens[i];
+        if (pr_config_lacks(c, t))
+            continue;
+        bool admin = t->role == PR_ADMIN_ADMIN, better = best == NULL || (admin && best->role != PR_ADMIN_ADMIN);
+        if (better || (admin && t->content && !best->content))
+            best = t;
+    }
+    if (best == NULL || (best->role != PR_ADMIN_ADMIN && c->cluster.token != NULL))
+        return c->cluster.token;
+    return best->token;
 }

@@ -22,4 +22,7 @@ static inline bool pr_hostport_is_set(const struct pr_hostport *at)
 struct pr_hostport pr_config_member_admin(const struct pr_config *c, const struct pr_member_addresses *m,
                                           struct pr_arena *arena);
 
+/* The token that this machine shows to other nodes; NULL: it has none. */
+const char *pr_config_admin_token(const struct pr_config *c);
+
 #endif

@@ -201,7 +201,11 @@ static const struct pr_config *watch_as(const struct pr_daemon *d, const struct 
     return lost ? d->config : now;
 }
 
-static unsigned reader_of(const struct pr_daemon *d) { return d->ops->reader == 0 ? PR_CONF_BY_ALL : d->ops->reader; }
+static unsigned reader_of(const struct pr_daemon *d)
+{
+    bool unjoined = d->first != NULL && d->first->cluster.joined == 0;
+    return (d->ops->reader == 0 ? PR_CONF_BY_ALL : d->ops->reader) | (unjoined ? PR_CONF_UNJOINED : 0U);
+}
 
 /* Files must be watched before they are read, so that no change is missed. If the first reading names new files,
  * everything is read again. */

@@ -4,6 +4,8 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/join/own_keys.h"
+#include "common/join/seeker.h"
 #include "common/net/bus/bus_internal.h"
 
 static void on_refused(void *data, const struct pr_bus_refusal *r)
@@ -17,7 +19,7 @@ static void on_refused(void *data, const struct pr_bus_refusal *r)
 static int load(struct pr_daemon *d, const struct pr_config *c, enum pr_role role, struct pr_security **ret)
 {
     struct pr_buf why = {0};
-    int rc = pr_security_load(c, role, ret, &why);
+    int rc = pr_join_security_load(c, role, ret, &why);
     if (rc != 0 || why.len > 0) /* without an error, `why` lists ignored lines of the allow-list */
         pr_error(pr_daemon_log(d), "keys_unusable", PR_S("role", pr_role_names[role]), PR_SL("error", pr_buf_slice(&why)),
                  PR_S("hint", "see postrider keys --help"));
@@ -45,12 +47,19 @@ struct pr_bus_ctx *pr_daemon_bus_new(struct pr_daemon *d, const struct pr_config
         pr_bus_ctx_free(bus);
         return NULL;
     }
+    pr_bus_ctx_configure(bus, pr_daemon_config(d), role, pr_daemon_log(d));
+    if (role != PR_ROLE_SCHEDULER && pr_seeker_wanted(c, role)) {
+        const struct pr_seeker_options o = {.ctx = bus, .config = pr_daemon_config(d), .log = pr_daemon_log(d), .role = role,
+                                            .node = bus->security->own.node};
+        pr_bus_ctx_on_free(bus, pr_seeker_stop, pr_seeker_start(&o));
+    }
     return bus;
 }
 
-void pr_daemon_bus_reload(struct pr_daemon *d, struct pr_bus_ctx *bus, const struct pr_config *c, enum pr_role role)
+void pr_daemon_bus_reload(struct pr_daemon *d, struct pr_bus_ctx *bus, struct pr_config *c, enum pr_role role)
 {
     struct pr_security *s;
+    pr_bus_ctx_configure(bus, c, role, pr_daemon_log(d));
     /* Keys can only be changed, not introduced, because an open socket cannot become a secured one. */
     if (!pr_ctx_secured(bus) || load(d, c, role, &s) != 0 || s == NULL)
         return;

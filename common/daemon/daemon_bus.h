@@ -11,7 +11,7 @@
 /* NULL: the keys cannot be used; the reason is logged. */
 struct pr_bus_ctx *pr_daemon_bus_new(struct pr_daemon *d, const struct pr_config *c, enum pr_role role);
 /* Reads keys and allow-list again after a reload. An error is logged and changes nothing. */
-void pr_daemon_bus_reload(struct pr_daemon *d, struct pr_bus_ctx *bus, const struct pr_config *c, enum pr_role role);
+void pr_daemon_bus_reload(struct pr_daemon *d, struct pr_bus_ctx *bus, struct pr_config *c, enum pr_role role);
 
 /* The name of this process on the bus. With keys it is the node that the key is bound to; if the machine has another
  * name, that follows after a slash, so that machines may share a key. Without keys it is `plain`. The caller frees it. */

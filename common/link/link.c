@@ -8,6 +8,7 @@
 #include "common/wire/version.h"
 
 enum { HEARTBEAT_MS = 1000, REOPEN_MS = 1000, VERSION_LOG_EVERY_MS = 10000, PROBLEM_MS = 3000, NODE_IN_IDENTITY = 20 };
+enum { ROSTER_LOOK_MS = 1000, HELPERS_MAX = 32 /* detours go through the first nodes */ };
 
 const char *const pr_link_loss_names[PR_LINK_LOSS_NR] = {
     [PR_LINK_SILENT] = "silent",
@@ -85,10 +86,13 @@ static void send_heartbeat(struct pr_link *l)
         pr_problems_json(s->log, &problems);
     if (s->role->heartbeat != NULL)
         s->role->heartbeat(s->data, l, &faults);
+    struct pr_roster *roster = s->lane == 0 ? pr_bus_roster(s->ctx) : NULL;
+    struct pr_slice known = roster != NULL ? roster->head : pr_slice_str(s->lane == 0 ? "none" : NULL);
     const struct wire_msg m = {.type = WIRE_HEARTBEAT,
-                               .heartbeat = {l->sent, pr_buf_slice(&faults), pr_buf_slice(&problems), {NULL, 0}}};
+                               .heartbeat = {l->sent, pr_buf_slice(&faults), pr_buf_slice(&problems), known}};
     if (!pr_link_send(l, false, &m, NULL))
         pr_link_lose(l, PR_LINK_DISCONNECTED);
+    pr_roster_unref(roster);
     pr_buf_fini(&faults);
     pr_buf_fini(&problems);
 }
@@ -177,6 +181,9 @@ static void on_hello_ok(struct pr_link *l, const struct wire_hello_ok *h, pr_mon
     l->holds = h->holds;
     l->keeps_notes = h->keeps_notes;
     s->role->shards(s->data, l, h);
+    struct pr_roster *roster;
+    if (h->roster.len > 0 && pr_roster_parse(h->roster, &roster) == 0)
+        pr_bus_learn(s->ctx, roster);
 }
 
 /* Comes in answer to our HELLO, or to a message that the node dropped because it does not know this socket. */
@@ -307,7 +314,7 @@ static int renew(struct pr_link *l, enum pr_link_loss why, struct pr_bus *contro
 static uint32_t helpers_of(const struct pr_link *l, pr_mono now)
 {
     uint32_t helpers = 0;
-    for (uint32_t i = 0; i < l->set->n; i++) {
+    for (uint32_t i = 0; i < PR_MIN(l->set->n, (uint32_t)HELPERS_MAX); i++) {
         const struct pr_link *other = &l->set->links[i];
         if (other != l && other->up && pr_wire_detour_can_help(&other->detour, now))
             helpers |= 1U << i;
@@ -373,8 +380,13 @@ static void tick(struct pr_link *l, pr_mono now)
         beat(l, now);
 }
 
+static int follow_roster(struct pr_links *s, pr_mono now);
+
 void pr_links_tick(struct pr_links *s, pr_mono now)
 {
+    s->next_look = pr_mono_add(now, ROSTER_LOOK_MS);
+    if (!s->closed && s->roster_changes != pr_bus_roster_changes(s->ctx))
+        (void)follow_roster(s, now); /* logged, and tried again */
     for (uint32_t i = 0; i < s->n; i++)
         if (!s->links[i].unlisted)
             tick(&s->links[i], now);
@@ -382,7 +394,7 @@ void pr_links_tick(struct pr_links *s, pr_mono now)
 
 pr_mono pr_links_deadline(const struct pr_links *s)
 {
-    pr_mono due = PR_MONO_NEVER;
+    pr_mono due = s->closed ? PR_MONO_NEVER : s->next_look;
     for (uint32_t i = 0; i < s->n; i++) {
         const struct pr_link *l = &s->links[i];
         if (l->unlisted)
@@ -401,19 +413,36 @@ void pr_links_hello_again(struct pr_links *s, pr_mono now)
 
 /* ---- the list of nodes ---- */
 
+/* NULL: there are too many nodes. */
+static struct pr_link *new_link(struct pr_links *s, const char *name)
+{
+    uint32_t i = s->n < PR_LINKS_MAX ? s->n++ : 0;
+    while (i < s->n && s->links[i].name != NULL && !s->links[i].unlisted)
+        i++;
+    if (i == s->n)
+        return NULL;
+    struct pr_link *l = &s->links[i];
+    pr_free(l->name);
+    *l = (struct pr_link){.set = s,
+                          .node = i,
+                          .name = pr_strdup(name),
+                          .address = l->address,
+                          .bulk_address = l->bulk_address,
+                          .session = l->session};
+    return l;
+}
+
 static int set_node(struct pr_links *s, const struct pr_conf_node *n, pr_mono now)
 {
     struct pr_link *l = s->links;
     while (l < s->links + s->n && strcmp(l->name, n->name) != 0)
         l++;
     bool is_new = l == s->links + s->n;
-    if (is_new && s->n == PR_LINKS_MAX) {
+    if (is_new && (l = new_link(s, n->name)) == NULL) {
         s->role->too_many(s->data, n->name);
         return 0;
     }
-    if (is_new)
-        *l = (struct pr_link){.set = s, .node = s->n++, .name = pr_strdup(n->name)};
-    else if (!l->unlisted && strcmp(n->address, l->address) == 0 && strcmp(n->bulk_address, l->bulk_address) == 0)
+    if (!is_new && !l->unlisted && strcmp(n->address, l->address) == 0 && strcmp(n->bulk_address, l->bulk_address) == 0)
         return 0;
     pr_free(l->address);
     pr_free(l->bulk_address);
@@ -424,7 +453,7 @@ static int set_node(struct pr_links *s, const struct pr_conf_node *n, pr_mono no
     return is_new ? open_session(l, now) : renew(l, PR_LINK_MOVED, NULL, now);
 }
 
-int pr_links_set_nodes(struct pr_links *s, const struct pr_conf_node *nodes, size_t n, pr_mono now)
+static int set_nodes(struct pr_links *s, const struct pr_conf_node *nodes, size_t n, pr_mono now)
 {
     int first = 0;
     for (uint32_t i = 0; i < s->n; i++) {
@@ -445,8 +474,37 @@ int pr_links_set_nodes(struct pr_links *s, const struct pr_conf_node *nodes, siz
     return first;
 }
 
+static int follow_roster(struct pr_links *s, pr_mono now)
+{
+    s->roster_changes = pr_bus_roster_changes(s->ctx);
+    struct pr_roster *roster = pr_bus_roster(s->ctx);
+    struct pr_conf_node *all = pr_calloc(PR_SCHEDULERS_MAX, sizeof *all);
+    const char *local = pr_bus_local_scheduler(s->ctx); /* the listed socket leads to it already */
+    size_t merged = pr_roster_merge(s->listed, s->n_listed, roster, all), n = 0;
+    for (size_t i = 0; i < merged; i++)
+        if (!all[i].unlisted || local == NULL || strcmp(all[i].name, local) != 0)
+            all[n++] = all[i];
+    s->n_wanted = (unsigned)n;
+    int rc = set_nodes(s, all, n, now);
+    pr_free(all);
+    pr_roster_unref(roster);
+    return rc;
+}
+
+int pr_links_set_nodes(struct pr_links *s, const struct pr_conf_node *nodes, size_t n, pr_mono now)
+{
+    pr_arena_fini(&s->arena);
+    pr_arena_init(&s->arena);
+    s->listed = pr_arena_alloc(&s->arena, n * sizeof *s->listed);
+    s->n_listed = n;
+    for (size_t i = 0; i < n; i++)
+        s->listed[i] = pr_conf_node_copy(&s->arena, &nodes[i]);
+    return follow_roster(s, now);
+}
+
 void pr_links_close(struct pr_links *s, void (*on_closed)(void *data))
 {
+    s->closed = true;
     s->on_closed = on_closed;
     s->open_sockets++; /* counts this function itself: all sockets may have been closed before */
     for (uint32_t i = 0; i < s->n; i++) {
@@ -465,4 +523,5 @@ void pr_links_fini(struct pr_links *s)
         pr_free(s->links[i].bulk_address);
     }
     pr_buf_fini(&s->header);
+    pr_arena_fini(&s->arena);
 }

@@ -8,6 +8,8 @@
  *   3. After lost frames or silence, or if the node has forgotten the lane, both sides may have a different state, and
  *      the link begins again. Other links are not affected.
  *   4. While the direct link is cut, it goes through another node (common/wire/detour.h).
+ *   5. The heartbeats of lane 0 name the roster that the process has, and a node with a newer one sends it. All lanes
+ *      have links to the listed nodes and to those of the roster.
  *
  * Owns: sockets. Thread: that of its loop. Errors: reported to the callbacks; a link keeps trying. */
 #ifndef PR_LINK_LINK_H
@@ -16,11 +18,11 @@
 #include "common/base/log.h"
 #include "common/base/metrics.h"
 #include "common/conf/config.h"
-#include "common/net/bus/bus.h"
+#include "common/net/bus/bus_roster.h"
 #include "common/wire/detour.h"
 #include "common/wire/messages.h"
 
-enum { PR_LINKS_MAX = 32 };
+enum { PR_LINKS_MAX = 128 };
 
 enum pr_link_loss {
     PR_LINK_SILENT,
@@ -39,7 +41,7 @@ extern const char *const pr_link_loss_names[PR_LINK_LOSS_NR];
 
 struct pr_link {
     struct pr_links *set;
-    uint32_t node; /* its index, which a node keeps for ever */
+    uint32_t node; /* its index; when all are used, a new node gets that of one which is gone */
     char *name, *address, *bulk_address;
     unsigned session;
     bool up, bulk_up;
@@ -48,7 +50,7 @@ struct pr_link {
     /* private */
     struct pr_bus *control, *bulk, *scout;
     struct wire_detour detour;
-    bool unlisted; /* no longer in the configuration: no sockets */
+    bool unlisted; /* no longer in the configuration or the roster: no sockets */
     bool broken;   /* the tick opens new sockets, because of `loss` */
     enum pr_link_loss loss;
     uint64_t boot_id;        /* of the node; 0: not known yet */
@@ -106,12 +108,20 @@ struct pr_links {
     struct pr_link links[PR_LINKS_MAX];
     uint32_t n;
     unsigned open_sockets;
+    _Atomic unsigned n_wanted; /* nodes of the list and the roster; any thread */
     /* private */
+    struct pr_arena arena;
+    struct pr_conf_node *listed; /* in arena */
+    size_t n_listed;
+    unsigned roster_changes;
+    pr_mono next_look; /* at the roster, which another thread may change */
+    bool closed;
     struct pr_buf header;
     void (*on_closed)(void *data);
 };
 
-/* Sets the list of nodes, the first time and later; links to nodes that stay are kept. Returns the first error. */
+/* Sets the nodes of the configuration, the first time and later; links to nodes that stay are kept. Returns the first
+ * error. */
 int pr_links_set_nodes(struct pr_links *s, const struct pr_conf_node *nodes, size_t n, pr_mono now);
 /* Call this at the deadline, or about ten times a second. */
 void pr_links_tick(struct pr_links *s, pr_mono now);

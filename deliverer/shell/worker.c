@@ -431,7 +431,7 @@ unsigned dlv_worker_registered(const struct dlv_worker *w)
 
 unsigned dlv_worker_listed(const struct dlv_worker *w)
 {
-    return __atomic_load_n(&w->links->n_listed, __ATOMIC_ACQUIRE);
+    return w->links->nodes.n_wanted;
 }
 
 bool dlv_worker_settled(const struct dlv_worker *w)

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/parse/lost.h"
+#include "common/conf/member_admin.h"
 
 enum { DEFAULT_TIMEOUT_MS = 30000, PEEK_MS = 5000 };
 
@@ -12,6 +12,8 @@ int cli_api_init(struct api *a, const struct cli *c)
     *a = (struct api){.timeout_ms = c->timeout_ms != 0 ? c->timeout_ms : DEFAULT_TIMEOUT_MS};
     int code = cli_load_config(c, true, &a->config);
     struct pr_config *conf = a->config;
+    if (code == CLI_OK && conf->cluster.n_nodes == 0)
+        return cli_fail(CLI_UNAVAILABLE, "no scheduler is known on this machine yet: run the command on a scheduler");
     /* admin.scheduler is the address of a scheduler on this machine. If this machine is none of the nodes, use the
      * first node's address. */
     if (code == CLI_OK && conf->cluster.self == SIZE_MAX &&
@@ -22,19 +24,7 @@ int cli_api_init(struct api *a, const struct cli *c)
 
 void cli_api_fini(struct api *a) { pr_config_unref(a->config); }
 
-const char *cli_api_token(const struct pr_config *c)
-{
-    const struct pr_conf_token *best = NULL; /* the token with the most rights */
-    for (size_t i = 0; i < c->admin.n_tokens; i++) {
-        const struct pr_conf_token *t = &c->admin.tokens[i];
-        if (pr_config_lacks(c, t))
-            continue;
-        bool admin = t->role == PR_ADMIN_ADMIN, better = best == NULL || (admin && best->role != PR_ADMIN_ADMIN);
-        if (better || (admin && t->content && !best->content))
-            best = t;
-    }
-    return best == NULL ? NULL : best->token;
-}
+const char *cli_api_token(const struct pr_config *c) { return pr_config_admin_token(c); }
 
 void cli_api_add_wishes(const struct cli *c, json_t *body)
 {

@@ -98,6 +98,10 @@ enum cli_option {
     CLI_POSITION,
     CLI_SINCE,
     CLI_FOLLOW,
+    CLI_TOKEN,
+    CLI_ADDRESS,
+    CLI_ZONE,
+    CLI_USES,
     CLI_OPTION_NR,
 };
 __extension__ typedef unsigned __int128 cli_option_set;

@@ -346,14 +346,31 @@ const struct cli_command cli_commands[] = {
      "schedulers are queried only if the new configuration drops one of its nodes, and need not be running otherwise.\n"
      "Exit code 4: a member is missing from the list (the output gives the command that removes it from the cluster), 5: no\n"
      "scheduler responds.\n"},
+    {"join-token", "create", "", 0, 0, CLI_HAS(CLI_ROLE) | CLI_HAS(CLI_FOR) | CLI_HAS(CLI_USES) | CLI_HAS(CLI_ADDRESS) | CLI_HAS(CLI_REASON),
+     CLI_CLUSTER, cli_cmd_join_token_create, "make a token with which another machine joins",
+     "Prints the command to run on the new machine. By default the token is for all three roles, one machine and one hour;\n"
+     "it lasts seven days at most. On a single machine the first token needs --address: the machine then opens its ports and\n"
+     "becomes a cluster, without a restart.\n"},
+    {"join-token", "list", "", 0, 0, CLI_HAS(CLI_NO_HEADERS), CLI_CLUSTER, cli_cmd_join_token_list, "list the join tokens that are still valid", NULL},
+    {"join-token", "revoke", "ID", 1, 1, CLI_HAS(CLI_REASON), CLI_CLUSTER, cli_cmd_join_token_revoke, "revoke a join token", NULL},
+    {"join", NULL, "ADDRESS", 1, 1,
+     CLI_HAS(CLI_TOKEN) | CLI_HAS(CLI_ROLE) | CLI_HAS(CLI_NODE) | CLI_HAS(CLI_ADDRESS) | CLI_HAS(CLI_ZONE) | CLI_HAS(CLI_USER), CLI_CLUSTER,
+     cli_cmd_join, "join this machine to the cluster of the scheduler at ADDRESS",
+     "Makes this machine's keys and stores them in <data_dir>/cluster, with what the daemons need to find the cluster. Then\n"
+     "start Postrider: it runs the roles that have joined, and a scheduler becomes a member by itself. With the name of a\n"
+     "member that is down, it replaces that member. The defaults are the token's roles, the machine's name, and the IP address\n"
+     "from which it reaches ADDRESS.\n"
+     "Exit code 4: this machine has a queue, 5: the cluster does not respond, 6: the token or the name is refused.\n"},
     {"member", "add", "NODE", 1, 1, MEMBERS | CLI_HAS(CLI_LEARNER), CLI_CLUSTER, cli_cmd_member_add,
      "add a node; it becomes a voter once it has caught up",
+     "For nodes in cluster.nodes; others use `postrider join`.\n"
      "Start the node first, listed in its own cluster.nodes. `cluster status` then shows that it is asking to join.\n"},
     {"member", "promote", "NODE", 1, 1, MEMBERS, CLI_CLUSTER, cli_cmd_member_promote, "make a learner a voter once it has caught up",
      NULL},
     {"member", "demote", "NODE", 1, 1, MEMBERS, CLI_CLUSTER, cli_cmd_member_demote, "make a voter a learner", NULL},
     {"member", "remove", "NODE", 1, 1, MEMBERS, CLI_CLUSTER, cli_cmd_member_remove, "remove a node from the cluster",
-     "Refused (exit code 4) if the remaining reachable nodes would not be a majority.\n"},
+     "Waits until its replicas have moved to other nodes, and shows how many are left; the move goes on if you stop waiting.\n"
+     "Refused (exit code 4) if the other nodes have no room for them, or the reachable ones would not be a majority.\n"},
     {"member", "replace", "NODE", 1, 1, MEMBERS, CLI_CLUSTER, cli_cmd_member_replace,
      "replace a node that lost its disk, keeping its name",
      "Start the node with an empty data directory first. It gets a new id, and the old id can never vote again. With\n"
@@ -386,6 +403,10 @@ const struct cli_command cli_commands[] = {
      "After the next reload, messages from the holder of this key are ignored, even on open connections.\n"},
     {"keys", "list", "", 0, 0, CLI_HAS(CLI_NO_HEADERS) | CLI_HAS(CLI_DIR), CLI_CLUSTER, cli_cmd_keys_list,
      "list allowed bus keys, other than those in cluster.nodes", NULL},
+    {"keys", "joined", "", 0, 0, CLI_HAS(CLI_NO_HEADERS), CLI_CLUSTER, cli_cmd_keys_joined, "list the bus keys that have joined with a token",
+     "The key of a scheduler is listed only until it has become a member.\n"},
+    {"keys", "revoke", "KEY|NODE", 1, 1, CLI_HAS(CLI_REASON), CLI_CLUSTER, cli_cmd_keys_revoke, "revoke a key that has joined, or all keys of a machine",
+     "Takes effect on all schedulers at once, even on open connections. For a scheduler use `postrider member remove`.\n"},
     {"keys", "check", "", 0, 0, CLI_HAS(CLI_DIR) | CLI_HAS(CLI_USER), CLI_CLUSTER, cli_cmd_keys_check,
      "check the permissions and contents of the key directory",
      "As root, it checks with the permissions of the daemons' user: --user, else the owner of data_dir, else postrider.\n"},

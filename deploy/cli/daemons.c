@@ -12,6 +12,7 @@
 
 #include "common/base/alloc.h"
 #include "common/daemon/resources.h"
+#include "common/join/token.h"
 #include "deploy/cli/sendmail/maildrop.h"
 
 int cli_node_user(const char *name, struct cli_node_user *ret)
@@ -202,14 +203,16 @@ int cli_node_add_daemons(struct supervisor *s, const struct pr_config *config, c
         uint64_t stop_ms;
     } daemons[] = {{"ingress", 60000}, {"deliverer", 60000}, {"scheduler", 30000}};
     int code = CLI_OK;
-    if (config->one_process) {
+    unsigned roles = config->cluster.joined != 0 ? config->cluster.joined : PR_JOIN_ROLES;
+    if (config->one_process && roles == PR_JOIN_ROLES) {
         uint64_t stop_ms = config->ingress.shutdown_delay_ms;
         for (size_t i = 0; i < PR_ARRAY_LEN(daemons); i++)
             stop_ms += daemons[i].stop_ms;
         return cli_node_add_daemon(s, "node", "node", file, stop_ms);
     }
     for (size_t i = 0; code == CLI_OK && i < PR_ARRAY_LEN(daemons); i++)
-        code = cli_node_add_daemon(s, daemons[i].role, daemons[i].role, file,
-                                   daemons[i].stop_ms + (i == 0 ? config->ingress.shutdown_delay_ms : 0));
+        if ((roles & pr_join_roles_parse(pr_slice_str(daemons[i].role))) != 0)
+            code = cli_node_add_daemon(s, daemons[i].role, daemons[i].role, file,
+                                       daemons[i].stop_ms + (i == 0 ? config->ingress.shutdown_delay_ms : 0));
     return code;
 }

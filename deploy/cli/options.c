@@ -41,8 +41,8 @@ const struct cli_option_info cli_options[CLI_OPTION_NR] = {
     [CLI_FILE] = {"file", 0, "FILE", "file of users, or of tokens"},
     [CLI_NO_SCRAM] = {"no-scram", 0, NULL, "store only the hash; SCRAM is then not offered to any user"},
     [CLI_HTTP] = {"http", 0, "PATH", "unix socket of the sink's HTTP API"},
-    [CLI_NODE] = {"node", 0, "NAME", "name of a node in cluster.nodes; keys for other roles may use any name"},
-    [CLI_ROLE] = {"role", 0, "ROLE", "scheduler, ingress, deliverer or admin"},
+    [CLI_NODE] = {"node", 0, "NAME", "name of a scheduler; keys for other roles may use any name"},
+    [CLI_ROLE] = {"role", 0, "ROLE", "scheduler, ingress, deliverer or admin; for joining, one or more of the first three, with commas"},
     [CLI_DIR] = {"dir", 0, "DIR", "directory of keys (default cluster.keys, or /etc/postrider/keys)"},
     [CLI_SELECTOR] = {"selector", 0, "NAME", "selector of a DKIM key: its record is at NAME._domainkey.DOMAIN"},
     [CLI_TYPE] = {"type", 0, "TYPE", "type of the key: rsa (default) or ed25519"},
@@ -79,6 +79,10 @@ const struct cli_option_info cli_options[CLI_OPTION_NR] = {
     [CLI_EVENT] = {"event", 0, "KINDS", "event types, separated by commas, like bounced,complained"},
     [CLI_POSITION] = {"position", 0, "POSITION", "position in the event log: oldest, now, or the next number in each shard, like 17.1.204.9"},
     [CLI_SINCE] = {"since", 0, "TIME", "start this long ago, like 2h"},
+    [CLI_TOKEN] = {"token", 0, "TOKEN", "join token; - reads it from standard input (default $POSTRIDER_JOIN_TOKEN)"},
+    [CLI_ADDRESS] = {"address", 0, "HOST[:PORT]", "where other machines reach this one's scheduler; it uses five ports, by default from 7101 on"},
+    [CLI_ZONE] = {"zone", 0, "NAME", "availability zone, room or rack of this machine"},
+    [CLI_USES] = {"uses", 0, "N", "number of machines that may join with the token (default 1)"},
     [CLI_FOLLOW] = {"follow", 'f', NULL, "wait for new events, until Ctrl-C or --timeout"},
 };
 

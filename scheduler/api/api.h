@@ -19,10 +19,13 @@ struct api_right {
 extern const struct api_right sched_api_rights[]; /* in the order of the routes */
 
 /* api_guard.c */
+/* With the cluster's token: "ROLE CONTENT" of the caller that another node has checked, as two digits. */
+#define API_RIGHTS_HEADER "X-Postrider-Rights"
 struct sched_api_caller {
     enum api_role role;
     bool content;
     bool ambient;     /* allowed without a token, because the request comes from this machine */
+    bool by_cluster;  /* it has shown the cluster's own token */
     bool wrong_token, tokens /* tokens: some are configured */;
     enum pr_http_peer peer;
     struct pr_buf who; /* for the audit log */

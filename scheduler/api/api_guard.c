@@ -54,6 +54,24 @@ static const struct pr_conf_token *token_in(const struct pr_config *c, const cha
     return pr_slice_ieq_str(word, "Bearer") ? token_of(c, pr_slice_trim(given)) : NULL;
 }
 
+static bool is_cluster_token(struct node *n, const char *header)
+{
+    const char *ours = n->cluster_token;
+    struct pr_slice given, word = pr_slice_cut(pr_slice_str(header), ' ', &given);
+    return ours != NULL && pr_slice_ieq_str(word, "Bearer") && same_secret(pr_slice_trim(given), ours);
+}
+
+static void caller_by_cluster(const struct pr_http_request *req, struct sched_api_caller *ret)
+{
+    const char *by = pr_http_header(req, "X-Postrider-By"), *rights = pr_http_header(req, API_RIGHTS_HEADER);
+    bool valid = rights != NULL && strlen(rights) == 2 && rights[0] >= '0' && rights[0] <= '0' + API_ADMIN;
+    ret->by_cluster = true;
+    ret->role = rights == NULL ? API_ADMIN : valid ? (enum api_role)(rights[0] - '0') : API_OPEN;
+    ret->content = rights == NULL || (valid && rights[1] == '1');
+    if (by != NULL)
+        pr_buf_printf(&ret->who, " for %s", by);
+}
+
 void sched_api_pass_init(struct sched_api_pass *p, const struct pr_http_request *req)
 {
     const char *header = pr_http_header(req, "Authorization");
@@ -68,7 +86,7 @@ void sched_api_pass_fini(struct sched_api_pass *p) { pr_free(p->token); }
 bool sched_api_pass_holds(struct node *n, const struct sched_api_pass *p)
 {
     struct pr_config *c = sched_node_config(n);
-    bool holds = p->token != NULL ? token_in(c, p->token) != NULL
+    bool holds = p->token != NULL ? token_in(c, p->token) != NULL || is_cluster_token(n, p->token)
                                   : p->peer == PR_HTTP_PEER_UNIX || (c->admin.n_tokens == 0 && c->admin.loopback != PR_ADMIN_NOBODY);
     pr_config_unref(c);
     return holds;
@@ -82,7 +100,9 @@ void sched_api_caller(struct node *n, const struct pr_http_request *req, struct 
     struct pr_config *c = sched_node_config(n);
     *ret = (struct sched_api_caller){.role = API_OPEN};
     ret->peer = pr_http_peer(req, &ret->who);
-    if (header != NULL) {
+    if (is_cluster_token(n, header)) {
+        caller_by_cluster(req, ret);
+    } else if (header != NULL) {
         const struct pr_conf_token *t = token_in(c, header);
         ret->wrong_token = t == NULL;
         if (t != NULL) {

@@ -189,7 +189,7 @@ static void write_schedulers(struct node *n, const struct pr_config *c, struct p
     struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
     struct pr_arena arena = {0};
     for (size_t i = 0; map == NULL && i < c->cluster.n_nodes; i++)
-        write_scheduler(c, pr_slice_str(c->cluster.n_listed == 0 ? n->node_id : c->cluster.nodes[i].name), &c->cluster.nodes[i].admin, b);
+        write_scheduler(c, pr_slice_str(!c->cluster.on ? n->node_id : c->cluster.nodes[i].name), &c->cluster.nodes[i].admin, b);
     for (size_t i = 0; map != NULL && i < map->c.n; i++) {
         const struct wire_member *m = &map->c.members[i];
         struct pr_hostport admin = pr_config_member_admin(c, &(struct pr_member_addresses){m->name, m->admin, m->address}, &arena);

@@ -3,6 +3,7 @@
  * are compiled in, and it loads nothing from other servers. */
 #include "common/conf/load.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/api_join.h"
 #include "scheduler/api/page.h"
 
 static const struct pr_http_header_line page_headers[] = {
@@ -113,6 +114,8 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
     X("GET", "/api/v1/backup/*", sched_api_backup_read, API_ADMIN, true, NULL)                                                             \
     X("GET", "/api/v1/cluster", sched_api_cluster, API_VIEWER, false, NULL)                                                                \
     X("POST", "/api/v1/cluster", sched_api_cluster_edit, API_ADMIN, false, NULL)                                                           \
+    X("GET", "/api/v1/join", sched_api_join, API_ADMIN, false, "")                                                                         \
+    X("POST", "/api/v1/join", sched_api_join_edit, API_ADMIN, false, NULL)                                                                 \
     X("GET", "/api/v1/audit", sched_api_audit_list, API_VIEWER, false, "")                                                                 \
     X("GET", "/api/v1/inbox", sched_api_inbox, API_VIEWER, false, "limit message_id")                                                      \
     X("GET", "/api/v1/inbox/*", sched_api_inbox, API_VIEWER, false, NULL)
@@ -125,7 +128,8 @@ const size_t sched_node_n_routes = PR_ARRAY_LEN(sched_node_routes);
 
 bool sched_api_is_of_queue(const struct pr_http_route *route)
 {
-    static const pr_http_handler others[] = {sched_api_targets,      sched_api_status,        sched_api_flow,          sched_api_faults,
+    static const pr_http_handler others[] = {sched_api_join,         sched_api_join_edit,
+                                             sched_api_targets,      sched_api_status,        sched_api_flow,          sched_api_faults,
                                              sched_api_config,       sched_api_config_reload, sched_api_cluster,
                                              sched_api_cluster_edit, sched_api_audit_list,    sched_api_inbox,         sched_api_log,
                                              sched_api_balance,      sched_api_log_search};

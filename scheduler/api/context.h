@@ -36,10 +36,16 @@ struct node {
     struct replica_keeper *keeper;
     pthread_mutex_t lock;
     _Atomic uint32_t shards_expected; /* replicas that it starts with; 0 until the number is known */
-    /* For a node in a cluster; NULL without one. */
-    struct peer_lanes *peers;
-    struct join *join;
-    struct directory *directory;
+    /* For a node in a cluster; NULL without one. A single machine may get them while it runs, `join` last. */
+    struct peer_lanes *_Atomic peers;
+    struct join *_Atomic join;
+    struct directory *_Atomic directory;
+    struct joining *joining;
+    struct growth *growth;
+    /* Makes a cluster of a single machine, and waits for that. Not on the main thread. */
+    int (*grow)(struct node *n, const char *address, struct pr_buf *reterr);
+    const char *_Atomic cluster_token; /* the file admin-token (common/conf/joined.h); NULL: none */
+    _Atomic bool record_is_recent;     /* it comes from shard 0 or another member, and not from the identity */
     struct reporter *reporter;
     struct bulk_budget *budget;
     struct identity identity;

@@ -71,15 +71,21 @@ static void call(struct forward *f, const struct pr_hostport *to, const struct p
     pr_http_call_start(&f->pending);
 }
 
-static void write_headers(struct node *n, const struct pr_http_request *req, const struct forward_wish *w, struct pr_buf *out)
+/* A caller on the unix socket has all rights and no token, so over the network this node shows one of its own. */
+static void write_headers(struct node *n, const struct pr_http_request *req, const struct forward_wish *w, const char *own_token,
+                          struct pr_buf *out)
 {
-    const char *token = pr_http_header(req, "Authorization");
+    const char *given = pr_http_header(req, "Authorization");
     struct sched_api_caller c;
     sched_api_caller(n, req, &c);
-    if (token != NULL)
-        pr_buf_printf(out, "Authorization: %s\r\n", token);
+    if (given != NULL && !c.by_cluster)
+        pr_buf_printf(out, "Authorization: %s\r\n", given);
     else
         pr_buf_printf(out, "X-Postrider-By: %.*s\r\n", PR_SLICE_ARG(pr_buf_slice(&c.who)));
+    if ((given == NULL || c.by_cluster) && n->cluster_token != NULL)
+        pr_buf_printf(out, "Authorization: Bearer %s\r\n" API_RIGHTS_HEADER ": %d%d\r\n", n->cluster_token, (int)c.role, (int)c.content);
+    else if (given == NULL && c.peer == PR_HTTP_PEER_UNIX && own_token != NULL)
+        pr_buf_printf(out, "Authorization: Bearer %s\r\n", own_token);
     pr_buf_printf(out, PR_HTTP_FOR_NODE ": %.*s\r\n%s", PR_SLICE_ARG(w->node), w->last ? PASSED_ON ": 1\r\n" : "");
     sched_api_caller_fini(&c);
 }
@@ -109,7 +115,7 @@ void sched_forward_start(struct forward *f, struct node *n, const struct pr_http
     } else if (!pr_hostport_is_set(&to)) {
         refuse(f, 503, "no_admin", "has no admin address in cluster.nodes");
     } else {
-        write_headers(n, req, w, &headers);
+        write_headers(n, req, w, to.unix_path == NULL ? pr_config_admin_token(config) : NULL, &headers);
         call(f, &to, req, w, &headers);
     }
     sched_cluster_map_unref(map);

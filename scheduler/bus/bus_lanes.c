@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/net/bus/bus_roster.h"
 #include "common/wire/version.h"
 #include "scheduler/bus/bus_server_internal.h"
 
@@ -192,8 +193,23 @@ bool sched_bus_frames_lost(struct bus_server *b, struct lane *l, const struct sc
     return true;
 }
 
+static void send_roster(struct bus_server *b, const struct lane *l, struct pr_slice known)
+{
+    struct pr_roster *roster = pr_bus_roster(b->o.ctx);
+    if (roster != NULL && pr_roster_is_news(roster, known)) {
+        struct bus_post *post = sched_bus_post_new(BUS_POST_SEND);
+        struct wire_msg m = hello_ok(b, &l->facts.control);
+        m.hello_ok.roster = roster->text;
+        sched_bus_post_add(post, &l->facts.control, &m);
+        sched_bus_send_all(b, post);
+    }
+    pr_roster_unref(roster);
+}
+
 void sched_bus_note_heartbeat(struct bus_server *b, struct lane *l, const struct wire_heartbeat *beat)
 {
+    if (beat->roster.len > 0)
+        send_roster(b, l, beat->roster);
     pthread_mutex_lock(&b->lock);
     if (beat->sender_faults.len > 0 && l->facts.role == WIRE_ROLE_INGRESS) {
         pr_buf_clear(&l->sender_faults);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/net/bus/bus_roster.h"
 #include "common/wire/detour.h"
 #include "common/wire/unsent.h"
 #include "scheduler/bus/bus_server_internal.h"
@@ -50,9 +51,28 @@ void sched_bus_send_all(struct bus_server *b, struct bus_post *post)
     sched_bus_post_free(post);
 }
 
+void sched_bus_server_widen(struct bus_server *b, const struct pr_conf_node *self, const struct bus_server_options *o)
+{
+    b->wider = *o;
+    b->widen_to = self;
+}
+
+static void widen(struct bus_server *b)
+{
+    const struct pr_conf_node *self = atomic_exchange(&b->widen_to, NULL);
+    if (self == NULL)
+        return;
+    b->o.answer_join = b->wider.answer_join;
+    b->o.take_peer = b->wider.take_peer;
+    if (pr_bus_bind_secured(b->control, self->address) != 0 || pr_bus_bind_secured(b->bulk, self->bulk_address) != 0)
+        pr_error(b->o.log, "bus_bind_failed", PR_S("address", self->address),
+                 PR_S("error", "this port or the next one is in use: free it, and restart the scheduler"));
+}
+
 static void on_tick(uv_timer_t *timer)
 {
     struct bus_server *b = timer->data;
+    widen(b);
     struct pr_now now = pr_clock_now();
     struct bus_post *post = sched_bus_post_new(BUS_POST_SEND);
     pthread_mutex_lock(&b->lock);

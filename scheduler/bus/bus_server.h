@@ -36,6 +36,9 @@ struct bus_server_options {
 /* Call this before the shards are started, because they post to it from the beginning. Lanes may send HELLO, and then
  * wait. BUS_POST_OPEN says that the shards accept posts. *ret is set as soon as the thread itself accepts posts. */
 PR_MUST_USE int sched_bus_server_start(const struct bus_server_options *o, struct bus_server *_Atomic *ret);
+/* A single machine becomes a cluster: soon the bus also listens on these addresses, with keys, and uses answer_join and
+ * take_peer of `o`. Call it once; the node is borrowed until the bus stops. */
+void sched_bus_server_widen(struct bus_server *b, const struct pr_conf_node *self, const struct bus_server_options *o);
 /* Always takes the post (frees it if the thread has ended). */
 void sched_bus_server_post(struct bus_server *b, struct bus_post *p);
 bool sched_bus_server_alive(const struct bus_server *b, uint64_t max_age_ms);

@@ -48,6 +48,8 @@ struct bus_server {
     pr_mono next_hello, next_version_log;
     bool open; /* shards accept posts */
     bool stopping;
+    struct bus_server_options wider;                /* set before `widen_to` */
+    const struct pr_conf_node *_Atomic widen_to; /* see sched_bus_server_widen */
     pthread_mutex_t lock; /* protects lanes and gates from readers on other threads */
     struct pr_map by_routing; /* control routing id -> struct lane */
     struct pr_map by_bulk;

@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
+#include "common/net/bus/bus_roster.h"
 #include "common/sys/clock.h"
 #include "common/wire/detour.h"
 
@@ -56,7 +57,13 @@ void sched_relay_configure(struct relay *r, struct pr_config *config)
     r->config = pr_config_ref(config);
 }
 
-bool sched_relay_has_peers(const struct relay *r) { return r->config->cluster.n_nodes > 1; }
+bool sched_relay_has_peers(const struct relay *r)
+{
+    struct pr_roster *roster = pr_bus_roster(r->ctx);
+    bool has = r->config->cluster.n_listed > 1 || (roster != NULL && roster->n > 1);
+    pr_roster_unref(roster);
+    return has;
+}
 
 /* Takes the message. A frame that cannot be sent is lost, as with a connection. */
 static void pass_on(struct pr_bus *to, struct pr_slice peer, struct pr_bus_msg *msg)
@@ -74,19 +81,20 @@ static void on_answer(void *data, struct pr_bus *bus, struct pr_bus_msg *msg)
     pass_on(p->from, pr_buf_slice(&p->lane), msg);
 }
 
-static const char *address_for(const struct relay *r, struct pr_slice lane, bool bulk)
+static const char *address_among(const struct pr_conf_node *nodes, size_t n, struct pr_slice lane, bool bulk)
 {
-    const struct pr_config *c = r->config;
-    for (size_t i = 0; i < c->cluster.n_nodes; i++)
-        if (pr_wire_detour_leads_to(lane, c->cluster.nodes[i].name))
-            return bulk ? c->cluster.nodes[i].bulk_address : c->cluster.nodes[i].address;
+    for (size_t i = 0; i < n; i++)
+        if (pr_wire_detour_leads_to(lane, nodes[i].name))
+            return bulk ? nodes[i].bulk_address : nodes[i].address;
     return NULL;
 }
 
 static struct pipe *pipe_open(struct relay *r, struct pr_bus *from, bool bulk, struct pr_slice lane,
-                              struct pr_slice identity)
+                              struct pr_slice identity, const struct pr_roster *roster)
 {
-    const char *address = address_for(r, lane, bulk);
+    const char *address = address_among(r->config->cluster.listed, r->config->cluster.n_listed, lane, bulk);
+    if (address == NULL && roster != NULL)
+        address = address_among(roster->nodes, roster->n, lane, bulk);
     if (address == NULL || pr_map_count(&r->pipes) >= PIPES_MAX)
         return NULL;
     struct pipe *p = pr_new(struct pipe);
@@ -111,8 +119,11 @@ bool sched_relay_take(struct relay *r, struct pr_bus *from, bool bulk, struct pr
         return false;
     pr_bus_msg_stand_in(msg, pr_hash(lane, bulk), &identity);
     struct pipe *p = pr_map_get_str(&r->pipes, pr_buf_slice(&identity));
-    if (p == NULL)
-        p = pipe_open(r, from, bulk, lane, pr_buf_slice(&identity));
+    if (p == NULL) {
+        struct pr_roster *roster = pr_bus_roster(r->ctx);
+        p = pipe_open(r, from, bulk, lane, pr_buf_slice(&identity), roster);
+        pr_roster_unref(roster);
+    }
     pr_buf_fini(&identity);
     if (p == NULL) {
         pr_bus_msg_free(msg);

@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "scheduler/member/access.h"
 #include "scheduler/member/placement.h"
 
 enum { HEARD_MS = 3000, ALIVE_MS = 1500 /* several heartbeats */ };
@@ -496,7 +497,8 @@ int sched_cluster_edit_apply(const struct wire_cluster *c, const struct cluster_
     for (size_t i = 0; i < next.n; i++)
         if (pr_slice_eq(next.members[i].name, e->name))
             x.m = &next.members[i];
-    int rc = edit(&x, arena);
+    int rc = e->access != NULL ? sched_access_apply(e->access, &next, arena, ret_refusal) : edit(&x, arena);
+    sched_access_tidy(&next, arena);
     next.revision++;
     if (rc == 0)
         *ret = next;

@@ -50,7 +50,9 @@ enum cluster_edit_op {
     CLUSTER_EDIT_NR,
 };
 extern const char *const sched_cluster_edit_names[CLUSTER_EDIT_NR];
+struct access_edit;
 struct cluster_edit {
+    const struct access_edit *access; /* not NULL: this is the edit (access.h), and `op` is unset */
     enum cluster_edit_op op;
     struct pr_slice name;
     uint32_t shard;             /* PREFER */

@@ -1,25 +1,16 @@
 #include "scheduler/member/join.h"
 
-#include <inttypes.h>
 #include <pthread.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
-#include "scheduler/member/planner.h"
+#include "scheduler/member/access.h"
+#include "scheduler/member/join_others.h"
 
-enum { ASK_MS = 200, ASK_PLACED_MS = 5000, FRESH_MS = 3000, PENDING_MS = 15000, TELL_MS = 10000, GONE_MS = 12000 };
-
-struct other {
-    struct join *join;
-    char *name, *address;
-    struct pr_bus *bus;
-    uint64_t incarnation; /* from its last answer FORMING */
-    uint64_t list_hash;
-    pr_mono heard;        /* time of its last answer FORMING */
-    uint32_t level;       /* its feature level, in that answer */
-};
+/* A member asks every second for a while after its connections have changed, and then seldom. */
+enum { ASK_MS = 200, ASK_SOON_MS = 1000, ASK_OFTEN_MS = 3000, ASK_PLACED_MS = 5000, FRESH_MS = JOIN_FRESH_MS, PENDING_MS = 15000, TELL_MS = 10000, GONE_MS = 12000 };
 
 struct pending {
     struct pr_arena arena;
@@ -32,12 +23,12 @@ struct join {
     struct pr_config *config;
     char *dir;
     uint64_t list_hash;
-    struct other *others;
-    size_t n_others;
+    struct others others;
     struct pr_worker *worker;
-    uv_loop_t *loop;
     uv_timer_t timer;
     bool stopping, failed;
+    atomic_bool seeds_are_new;
+    pr_mono next_ask, ask_often_until;
     pr_mono told; /* when the reason for waiting was last logged */
     pr_mono gone; /* when this node first heard that it was removed from the cluster */
     uint64_t revision; /* of the newest record seen; older ones are ignored, because a node that lags behind knows less */
@@ -53,7 +44,7 @@ struct join {
 
 static const struct pr_conf_node *self_node(const struct join *j)
 {
-    return &j->config->cluster.nodes[j->config->cluster.self];
+    return j->o.self != NULL ? j->o.self : &j->config->cluster.nodes[j->config->cluster.self];
 }
 
 static bool placed(struct join *j)
@@ -72,10 +63,7 @@ static struct pr_slice text(const char *s)
 static struct pr_slice admin_text(struct pr_arena *arena, const struct pr_hostport *at)
 {
     struct pr_buf b = {0};
-    if (at->unix_path != NULL)
-        pr_buf_printf(&b, "unix:%s", at->unix_path);
-    else if (at->host != NULL)
-        pr_buf_printf(&b, strchr(at->host, ':') != NULL ? "[%s]:%u" : "%s:%u", at->host, at->port);
+    pr_conf_admin_print(at, &b);
     struct pr_slice s = pr_arena_dup(arena, pr_buf_slice(&b));
     pr_buf_fini(&b);
     return s;
@@ -127,40 +115,25 @@ struct wire_member sched_join_member(const struct pr_conf_node *n, uint64_t id, 
     };
 }
 
-static const struct other *other_of(const struct join *j, const char *name)
+/* What this node says of itself. On the thread of join, or with the lock held. */
+static struct wire_member self_member(struct join *j, uint64_t id, struct pr_arena *arena)
 {
-    for (size_t i = 0; i < j->n_others; i++)
-        if (strcmp(j->others[i].name, name) == 0)
-            return &j->others[i];
-    return NULL;
+    char key[PR_KEY_TEXT + 1];
+    struct wire_member m = sched_join_member(self_node(j), id, j->o.identity->incarnation, arena);
+    if (pr_bus_own_key(j->o.ctx, key) && self_node(j)->unlisted)
+        m.key = pr_arena_dup(arena, pr_slice_str(key));
+    if (j->config->cluster.zone != NULL)
+        m.zone = text(j->config->cluster.zone);
+    return m;
 }
 
-/* This node is the first in the list, and all others have answered that they belong to no cluster either. The record has their
- * feature level from the start, so that the first message is already subject to quotas and gets its events. */
+/* This node is the first of the founders, and all others have answered that they belong to no cluster either. */
 static void found(struct join *j)
 {
-    struct wire_member members[WIRE_MEMBERS_MAX];
     struct pr_buf record = {0};
-    struct pr_arena arena;
-    const struct pr_config *c = j->config;
-    struct wire_cluster founding = {
-        .cluster_id = pr_random_seed() | 1,
-        .revision = 1,
-        .next_id = c->cluster.n_nodes + 1,
-        .n_homes = j->o.n_shards,
-        .members = members,
-        .n = c->cluster.n_nodes,
-        .feature_level = WIRE_FEATURE_LEVEL,
-    };
-    for (size_t i = 0; i < j->n_others; i++)
-        founding.feature_level = PR_MIN(founding.feature_level, j->others[i].level);
-    pr_arena_init(&arena);
-    for (size_t i = 0; i < c->cluster.n_nodes; i++) {
-        const struct other *o = other_of(j, c->cluster.nodes[i].name);
-        members[i] = sched_join_member(&c->cluster.nodes[i], i + 1,
-                                       o == NULL ? j->o.identity->incarnation : o->incarnation, &arena);
-    }
-    sched_planner_found(&founding, c->queue.copies, &arena);
+    struct pr_arena arena = {0};
+    const struct wire_member me = self_member(j, 1, &arena);
+    const struct wire_cluster founding = sched_founders_record(&j->others, j->config, &me, &arena);
     pr_wire_cluster_encode(&founding, &record);
     pr_arena_fini(&arena);
     pr_info(j->o.log, "cluster_founded", PR_U("cluster", founding.cluster_id), PR_U("members", founding.n),
@@ -177,60 +150,91 @@ static void tell(struct join *j, pr_mono now, const char *why, const char *who)
     pr_warn(j->o.log, "waiting_for_a_place", PR_S("reason", why), PR_S("node", who));
 }
 
+/* With seeds, the founders may all have lost their disks while other members live. */
+static bool may_be_first(struct join *j)
+{
+    struct pr_roster *roster = pr_bus_roster(j->o.ctx);
+    bool knows_cluster = roster != NULL && roster->cluster_id != 0;
+    pr_roster_unref(roster);
+    return !self_node(j)->unlisted || (j->seeds_are_new && !knows_cluster);
+}
+
 static void try_to_found(struct join *j, pr_mono now)
 {
-    for (size_t i = 0; i < j->n_others; i++) {
-        const struct other *o = &j->others[i];
-        bool fresh = o->incarnation != 0 && pr_mono_since(now, o->heard) <= FRESH_MS;
-        if (!fresh || o->list_hash != j->list_hash) {
-            tell(j, now, fresh ? "its list of nodes or number of shards is different" : "it has not answered yet", o->name);
-            return;
-        }
-    }
-    if (j->config->cluster.self == 0 && j->config->cluster.n_nodes <= WIRE_MEMBERS_MAX)
+    const char *who, *self = self_node(j)->name;
+    size_t rank = sched_founders_index(j->config, self);
+    if (rank == SIZE_MAX || !may_be_first(j))
+        return;
+    const char *why = sched_founders_missing(&j->others, j->config, self, now, &who);
+    if (why != NULL)
+        tell(j, now, why, who);
+    else if (rank == 0)
         found(j);
 }
 
 /* ---- asking ---- */
 
-/* A removed member gets some time to hand over its leaderships, then the process ends. */
-static void on_placed_reply(struct join *j, const struct wire_join_ok *r, struct pr_arena *arena, pr_mono now)
+/* A member that was away may not know the present leaders, and would refuse them. So it takes a newer record from any
+ * member. */
+static void on_placed_reply(struct join *j, struct other *o, const struct wire_join_ok *r, pr_mono now)
 {
-    struct wire_cluster c;
-    if (pr_wire_cluster_decode(r->record, arena, &c) != 0 || c.cluster_id != j->o.identity->cluster_id ||
-        c.revision < j->revision)
+    struct cluster_map *map = NULL;
+    bool known = r->your_id == j->o.identity->id;
+    o->revision = known ? r->revision : 0;
+    if (r->record.len == 0 || sched_cluster_map_decode(r->record, &map) != 0 || map->c.cluster_id != j->o.identity->cluster_id ||
+        map->c.revision < j->revision) {
+        sched_cluster_map_unref(map);
         return;
-    j->revision = c.revision;
+    }
+    j->revision = map->c.revision;
     if (r->verdict != WIRE_JOIN_GONE) {
         j->gone = (pr_mono){0};
     } else if (j->gone.ms == 0) {
         j->gone = now;
         pr_warn(j->o.log, "removed_from_cluster", PR_SL("told_by", r->name));
-    } else if (pr_mono_since(now, j->gone) >= GONE_MS) {
-        j->failed = true;
-        j->o.on_failed(j->o.data, "this node was removed from its cluster, or replaced; to let it join again, move its data "
-                                  "directory away, start it, and run `postrider member add NAME`");
     }
+    if (known && r->revision != 0) {
+        sched_join_map(j, sched_cluster_map_ref(map));
+        j->o.on_placed(j->o.data);
+    }
+    sched_cluster_map_unref(map);
+}
+
+static bool has_joined(const struct join *j) { return j->config->cluster.joined != 0 || j->config->cluster.n_seeds > 0; }
+
+/* A removed member gets some time to hand over its leaderships, then the process ends. */
+static void end_if_gone(struct join *j, pr_mono now)
+{
+    if (j->gone.ms == 0 || pr_mono_since(now, j->gone) < GONE_MS)
+        return;
+    j->failed = true;
+    j->o.on_failed(j->o.data, j->config->cluster.n_seeds > 0 ? "this node was removed from its cluster; at its next start it joins as a new member"
+                              : self_node(j)->unlisted ? "this node was removed from its cluster, or replaced; to let it join again, move its "
+                                                         "data directory away, and run `postrider join`"
+                                                       : "this node was removed from its cluster, or replaced; to let it join again, move its data "
+                                                         "directory away, start it, and run `postrider member add NAME`");
 }
 
 static void on_reply(struct join *j, struct other *o, const struct wire_join_ok *r, struct pr_arena *arena)
 {
     pr_mono now = pr_clock_now().mono;
     struct wire_cluster c;
-    if (!pr_slice_eq_str(r->name, o->name))
+    if (!pr_slice_eq_str(r->name, o->node.name))
         return;
     if (r->verdict == WIRE_JOIN_FORMING) {
         o->incarnation = r->incarnation;
         o->list_hash = r->list_hash;
         o->level = r->feature_level;
         o->heard = now;
+        (void)snprintf(o->zone, sizeof o->zone, "%.*s", PR_SLICE_ARG(r->zone));
         return;
     }
     o->incarnation = 0;
     if (placed(j)) {
-        on_placed_reply(j, r, arena, now);
+        on_placed_reply(j, o, r, now);
     } else if (r->verdict == WIRE_JOIN_UNKNOWN || r->verdict == WIRE_JOIN_GONE) {
-        tell(j, now, "a cluster exists: run `postrider member add NAME` or `postrider member replace NAME`", o->name);
+        tell(j, now, has_joined(j) ? "the cluster has not made this node a member yet: see `postrider cluster status`"
+                                   : "a cluster exists: run `postrider member add NAME` or `postrider member replace NAME`", o->node.name);
     } else if (pr_wire_cluster_decode(r->record, arena, &c) == 0) {
         save_and_go(j, c.cluster_id, r->your_id, r->verdict == WIRE_JOIN_ADDED, r->record);
     }
@@ -249,11 +253,26 @@ static void on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *msg)
     pr_arena_fini(&arena);
 }
 
+/* The one node whose record is wanted: the newest, if ours has still not caught up with what it had in the last round. */
+static const struct other *best_informed(struct join *j, uint64_t *ret_ours)
+{
+    const struct other *best = NULL;
+    pthread_mutex_lock(&j->lock);
+    *ret_ours = j->map == NULL ? UINT64_MAX : j->map->c.revision;
+    pthread_mutex_unlock(&j->lock);
+    for (size_t i = 0; i < j->others.n; i++)
+        if (j->others.items[i]->revision > (best == NULL ? *ret_ours : best->revision))
+            best = j->others.items[i];
+    return best;
+}
+
 static void ask(struct join *j)
 {
+    uint64_t ours;
+    const struct other *best = best_informed(j, &ours);
     struct pr_buf header = {0};
     struct pr_arena arena = {0};
-    struct wire_member me = sched_join_member(self_node(j), 0, j->o.identity->incarnation, &arena);
+    struct wire_member me = self_member(j, 0, &arena);
     struct wire_msg m = {.type = WIRE_JOIN,
                          .join = {.name = me.name,
                                   .incarnation = me.incarnation,
@@ -265,14 +284,29 @@ static void ask(struct join *j)
                                   .bulk_address = me.bulk_address,
                                   .peer_address = me.peer_address,
                                   .admin = me.admin,
-                                  .key = me.key}};
-    pr_wire_encode(&m, &header, NULL);
+                                  .key = me.key,
+                                  .zone = me.zone}};
+    for (size_t i = 0; i < j->others.n; i++) {
+        struct other *o = j->others.items[i];
+        m.join.revision = o == best ? ours : UINT64_MAX;
+        o->revision = 0;
+        pr_buf_clear(&header);
+        pr_wire_encode(&m, &header, NULL);
+        if (o->bus != NULL) /* If it is not connected, the next request will reach it. */
+            (void)!pr_bus_send(o->bus, pr_slice(NULL, 0), pr_buf_slice(&header), NULL);
+    }
     pr_arena_fini(&arena);
-    for (size_t i = 0; i < j->n_others; i++)
-        if (j->others[i].bus != NULL)
-            /* If it is not connected, the next request will reach it. */
-            (void)!pr_bus_send(j->others[i].bus, pr_slice(NULL, 0), pr_buf_slice(&header), NULL);
     pr_buf_fini(&header);
+}
+
+static void open_others(struct join *j)
+{
+    pthread_mutex_lock(&j->lock);
+    j->list_hash = sched_founders_hash(j->config, j->o.n_shards);
+    pthread_mutex_unlock(&j->lock);
+    sched_others_set(&j->others, j->config, self_node(j)->name);
+    j->next_ask = (pr_mono){0};
+    j->ask_often_until = pr_mono_add(pr_clock_now().mono, ASK_OFTEN_MS);
 }
 
 static void on_timer(uv_timer_t *t)
@@ -280,66 +314,26 @@ static void on_timer(uv_timer_t *t)
     struct join *j = t->data;
     if (j->failed || j->stopping)
         return;
-    ask(j);
+    pr_mono now = pr_clock_now().mono;
+    if (j->others.roster_changes != pr_bus_roster_changes(j->o.ctx))
+        open_others(j);
+    if (!placed(j) || now.ms >= j->next_ask.ms) {
+        j->next_ask = pr_mono_add(now, now.ms < j->ask_often_until.ms ? ASK_SOON_MS : ASK_PLACED_MS);
+        ask(j);
+    }
     if (!placed(j))
-        try_to_found(j, pr_clock_now().mono);
-    (void)uv_timer_start(&j->timer, on_timer, placed(j) ? ASK_PLACED_MS : ASK_MS, 0);
+        try_to_found(j, now);
+    end_if_gone(j, now);
+    (void)uv_timer_start(&j->timer, on_timer, placed(j) ? ASK_SOON_MS : ASK_MS, 0);
 }
 
-/* ---- the list ---- */
-
-static void connect_other(struct join *j, struct other *o)
-{
-    struct pr_buf id = {0};
-    char *error = NULL;
-    pr_buf_printf(&id, "s:%016" PRIx64 ":%016" PRIx64, j->o.identity->incarnation, pr_random_seed());
-    if (pr_bus_connect(j->o.ctx, j->loop, o->address, pr_buf_slice(&id), on_message, o, &o->bus, &error) != 0)
-        pr_error(j->o.log, "join_connect_failed", PR_S("node", o->name), PR_S("error", error == NULL ? "" : error));
-    pr_free(error);
-    pr_buf_fini(&id);
-}
-
-static void open_others(struct join *j)
-{
-    const struct pr_config *c = j->config;
-    struct pr_buf list = {0};
-    j->others = pr_calloc(c->cluster.n_nodes, sizeof *j->others);
-    for (size_t i = 0; i < c->cluster.n_nodes; i++) {
-        pr_buf_printf(&list, "%s\n", c->cluster.nodes[i].name);
-        if (i == c->cluster.self)
-            continue;
-        struct other *o = &j->others[j->n_others++];
-        o->join = j;
-        o->name = pr_strdup(c->cluster.nodes[i].name);
-        o->address = pr_strdup(c->cluster.nodes[i].bulk_address);
-    }
-    pr_buf_printf(&list, "%u", j->o.n_shards);
-    pthread_mutex_lock(&j->lock);
-    j->list_hash = pr_hash(pr_buf_slice(&list), 0);
-    pthread_mutex_unlock(&j->lock);
-    pr_buf_fini(&list);
-    for (size_t i = 0; i < j->n_others; i++)
-        connect_other(j, &j->others[i]);
-}
-
-static void close_others(struct join *j)
-{
-    for (size_t i = 0; i < j->n_others; i++) {
-        if (j->others[i].bus != NULL)
-            pr_bus_close(j->others[i].bus, NULL, NULL);
-        pr_free(j->others[i].name);
-        pr_free(j->others[i].address);
-    }
-    pr_free(j->others);
-    j->others = NULL;
-    j->n_others = 0;
-}
+/* ---- the thread ---- */
 
 static int on_start(struct pr_worker *w, uv_loop_t *loop, void *data)
 {
     struct join *j = data;
     (void)w;
-    j->loop = loop;
+    j->others = (struct others){.join = j, .o = &j->o, .loop = loop, .on_message = on_message};
     open_others(j);
     (void)uv_timer_init(loop, &j->timer);
     j->timer.data = j;
@@ -352,7 +346,6 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
     struct join *j = data;
     struct pr_config *config = posted;
     (void)w;
-    close_others(j);
     pthread_mutex_lock(&j->lock);
     pr_config_unref(j->config);
     j->config = config;
@@ -365,7 +358,7 @@ static void on_stop(struct pr_worker *w, void *data)
     struct join *j = data;
     (void)w;
     j->stopping = true;
-    close_others(j);
+    sched_others_close(&j->others);
     uv_close((uv_handle_t *)&j->timer, NULL);
 }
 
@@ -429,6 +422,19 @@ static void copy_member(struct pr_arena *arena, const struct wire_member *in, st
     out->peer_address = pr_arena_dup(arena, in->peer_address);
     out->admin = pr_arena_dup(arena, in->admin);
     out->key = pr_arena_dup(arena, in->key);
+    out->zone = pr_arena_dup(arena, in->zone);
+}
+
+static struct wire_member member_of(const struct wire_join *a)
+{
+    return (struct wire_member){.name = a->name,
+                                .incarnation = a->incarnation,
+                                .address = a->address,
+                                .bulk_address = a->bulk_address,
+                                .peer_address = a->peer_address,
+                                .admin = a->admin,
+                                .key = a->key,
+                                .zone = a->zone};
 }
 
 /* Lock held. Uses the entry with this name, or a free one, or the one that has been silent longest. */
@@ -444,13 +450,7 @@ static void remember(struct join *j, const struct wire_join *a)
         if (q->asked.ms < p->asked.ms)
             p = q;
     }
-    const struct wire_member m = {.name = a->name,
-                                  .incarnation = a->incarnation,
-                                  .address = a->address,
-                                  .bulk_address = a->bulk_address,
-                                  .peer_address = a->peer_address,
-                                  .admin = a->admin,
-                                  .key = a->key};
+    const struct wire_member m = member_of(a);
     pr_mono now = pr_clock_now().mono;
     bool again = pr_slice_eq(p->m.name, m.name) && p->m.incarnation == m.incarnation && pr_mono_since(now, p->asked) <= FRESH_MS;
     p->since = again ? p->since : now;
@@ -489,6 +489,19 @@ uint32_t sched_join_level(struct join *j, uint64_t id)
     return level;
 }
 
+/* Lock held. A member whose entry is out of date is kept among the pending nodes, until it says the same as the record. */
+static void note_details(struct join *j, const struct wire_member *m, const struct wire_join *a)
+{
+    const struct wire_member said = member_of(a);
+    if (a->feature_level >= WIRE_LEVEL_PLACEMENT && sched_access_is_outdated(m, &said)) {
+        remember(j, a);
+        return;
+    }
+    for (size_t i = 0; i < JOIN_PENDING_MAX; i++)
+        if (j->pending[i].m.incarnation == a->incarnation)
+            j->pending[i].asked = (pr_mono){0};
+}
+
 /* Lock held. */
 static void join_decide(struct join *j, const struct wire_join *a, struct wire_join_ok *ret)
 {
@@ -500,6 +513,7 @@ static void join_decide(struct join *j, const struct wire_join *a, struct wire_j
         ret->verdict = m->founder && c->revision == 1 ? WIRE_JOIN_MEMBER : WIRE_JOIN_ADDED;
         ret->your_id = m->id;
         note_level(j, m->id, a->feature_level);
+        note_details(j, m, a);
     } else if (a->id != 0 && a->cluster_id == c->cluster_id && a->id < c->next_id &&
                sched_cluster_by_id(c, a->id) == NULL) {
         ret->verdict = WIRE_JOIN_GONE;
@@ -520,9 +534,12 @@ void sched_join_answer(struct join *j, const struct wire_join *a, struct pr_aren
     ret->name = pr_arena_dup(arena, text(self_node(j)->name));
     if (j->map == NULL) {
         ret->verdict = WIRE_JOIN_FORMING;
+        ret->zone = pr_arena_dup(arena, self_member(j, 0, arena).zone);
     } else {
         join_decide(j, a, ret);
-        pr_wire_cluster_encode(&j->map->c, &record);
+        ret->revision = j->map->c.revision;
+        if (ret->revision > a->revision || ret->verdict == WIRE_JOIN_GONE || (a->id == 0 && ret->your_id != 0))
+            pr_wire_cluster_encode(&j->map->c, &record);
     }
     pthread_mutex_unlock(&j->lock);
     ret->record = pr_arena_dup(arena, pr_buf_slice(&record));
@@ -580,3 +597,24 @@ size_t sched_join_pending(struct join *j, uint64_t for_ms, struct pr_arena *aren
     pthread_mutex_unlock(&j->lock);
     return n;
 }
+
+bool sched_join_outdated(struct join *j, struct pr_arena *arena, struct wire_member *ret)
+{
+    pr_mono now = pr_clock_now().mono;
+    bool found_one = false;
+    pthread_mutex_lock(&j->lock);
+    const struct wire_member me = self_member(j, 0, arena);
+    for (size_t i = 0; i <= JOIN_PENDING_MAX && j->map != NULL && !found_one; i++) {
+        if (i < JOIN_PENDING_MAX && !still_asks(&j->pending[i], 0, now))
+            continue;
+        const struct wire_member *said = i < JOIN_PENDING_MAX ? &j->pending[i].m : &me;
+        const struct wire_member *m = sched_cluster_by_name(&j->map->c, said->name);
+        found_one = m != NULL && m->incarnation == said->incarnation && sched_access_is_outdated(m, said);
+        if (found_one)
+            copy_member(arena, said, ret);
+    }
+    pthread_mutex_unlock(&j->lock);
+    return found_one;
+}
+
+void sched_join_seeds_are_new(struct join *j, bool yes) { j->seeds_are_new = yes; }

@@ -1,12 +1,13 @@
 /* join.h - how a node becomes a member of a cluster, and how nodes that are no members are refused.
  *
- * A node with a new directory asks every node of the join list. If none of them belongs to a cluster, the first
- * node of the list founds one. For that, all others must have answered with the same list; and the founder stores
- * their names and incarnations before it tells anybody. A node that finds an existing cluster waits until an
- * operator adds it, or lets it replace the member with its name. A member that was removed or replaced is told so
+ * A node with a new directory asks every node of the list and the roster. If none of the founders belongs to a cluster,
+ * the first one founds one. For that, all others must have answered with the same list; and the founder stores
+ * their names and incarnations before it tells anybody. A node that finds an existing cluster waits until it is added,
+ * or replaces the member with its name. Members go on asking: so the leader learns their levels, addresses and
+ * zones, and a member that was removed or replaced is told so
  * and stops.
  *
- * Owns: connections to the bulk sockets of the listed nodes, and their answers. Borrows: identity, context, loop.
+ * Owns: connections to the bulk sockets of the other nodes, and their answers. Borrows: identity, context, loop.
  * Thread: its own; start, config and stop from the main thread, the rest from any. Errors: only from sched_join_start. */
 #ifndef PR_SCHEDULER_MEMBER_JOIN_H
 #define PR_SCHEDULER_MEMBER_JOIN_H
@@ -22,12 +23,13 @@ struct join;
 struct join_options {
     struct pr_bus_ctx *ctx;
     struct pr_config *config;
+    const struct pr_conf_node *self; /* borrowed; NULL: the one in the configuration */
     struct pr_log *log;
     const char *dir; /* directory of the identity file; copied */
     uint32_t n_shards;
     struct identity *identity; /* changed only by join, before on_placed */
     /* Both are called on the thread of join. */
-    void (*on_placed)(void *data);                  /* once, if the node was not a member before; the identity is on disk */
+    void (*on_placed)(void *data);                  /* the node has become a member, with its identity on disk; or it has got a newer record */
     void (*on_failed)(void *data, const char *why); /* the process must stop */
     void *data;
 };
@@ -57,5 +59,9 @@ uint32_t sched_join_level(struct join *j, uint64_t id);
  * long. Slices live in the arena. */
 enum { JOIN_PENDING_MAX = 16 };
 size_t sched_join_pending(struct join *j, uint64_t for_ms, struct pr_arena *arena, struct wire_member *out, size_t max);
+/* A member, perhaps this node, whose addresses, key or zone are not those in the record. False: there is none. */
+bool sched_join_outdated(struct join *j, struct pr_arena *arena, struct wire_member *ret);
+/* Whether all seeds that answered last were without a cluster. A node with seeds founds one only then. */
+void sched_join_seeds_are_new(struct join *j, bool yes);
 
 #endif

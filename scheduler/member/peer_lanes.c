@@ -110,7 +110,7 @@ int sched_peer_lanes_start(const struct peer_lanes_options *o, struct peer_lanes
     static const struct pr_worker_ops ops = {.start = on_start, .post = on_post, .stop = on_stop};
     struct peer_lanes *p = pr_new(struct peer_lanes);
     p->o = *o;
-    p->address = pr_strdup(o->config->cluster.nodes[o->config->cluster.self].peer_address);
+    p->address = pr_strdup(o->address);
     int rc = pr_worker_start(&ops, p, "peers", &p->worker);
     if (rc == 0) {
         *ret = p;

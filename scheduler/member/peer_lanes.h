@@ -15,7 +15,7 @@ struct peer_lanes;
 
 struct peer_lanes_options {
     struct pr_bus_ctx *ctx;
-    const struct pr_config *config; /* used only during the call, for this node's peer address */
+    const char *address; /* this node's peer address; copied */
     struct pr_log *log;
     uint64_t queue_bytes; /* Raft frames that may wait for one peer; 0: the default */
     /* Takes over the frame. Called on the thread of the peers, or for checkpoints on that of pr_peers_take. */

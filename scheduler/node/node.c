@@ -19,6 +19,7 @@
 #include "common/daemon/logfd.h"
 #include "scheduler/api/api.h"
 #include "scheduler/events/retention.h"
+#include "scheduler/node/joining.h"
 #include "scheduler/node/replica_start.h"
 #include "scheduler/state/metrics.h"
 #include "scheduler/state/silence_book.h"
@@ -72,7 +73,7 @@ static unsigned begin_request(void *data) { return sched_replicas_enter(&((struc
 
 static void end_request(void *data, unsigned ticket) { sched_replicas_leave(&((struct node *)data)->replicas, ticket); }
 
-static int serve_http(struct node *n, const struct pr_hostport *at, struct pr_http **ret)
+int sched_node_serve_http(struct node *n, const struct pr_hostport *at, struct pr_http **ret)
 {
     struct pr_http_options o = {.unix_path = at->unix_path,
                                 .host = at->host,
@@ -109,9 +110,9 @@ static void count_sources(struct node *n)
 static int start_http(struct node *n)
 {
     const struct pr_hostport *more = &n->config->admin.dashboard;
-    int rc = serve_http(n, &n->config->admin.scheduler, &n->http);
+    int rc = sched_node_serve_http(n, &n->config->admin.scheduler, &n->http);
     /* The node can work without the dashboard's own address, so a failure is only logged. */
-    if (rc == 0 && (more->host != NULL || more->unix_path != NULL) && serve_http(n, more, &n->dashboard) != 0)
+    if (rc == 0 && (more->host != NULL || more->unix_path != NULL) && sched_node_serve_http(n, more, &n->dashboard) != 0)
         pr_warn(n->log, "no_dashboard", PR_S("hint", "choose another admin.dashboard and restart the scheduler"));
     return rc;
 }
@@ -125,6 +126,7 @@ static void on_second(uv_timer_t *t)
     sched_node_watch_disk(n);
     sched_node_expire_backups(n);
     sched_node_sample_flow(n);
+    sched_joining_second(n);
     sched_events_retain(sched_node_events(n), n->config);
     sched_replicas_leave(&n->replicas, ticket);
     if (n->free_bytes < n->config->queue.free_space_floor && !n->stopping) {
@@ -176,11 +178,17 @@ static int start_parts(struct node *n)
     if (n->bus_ctx == NULL)
         return PR_EDENIED;
     n->bus_name = pr_daemon_bus_name(n->bus_ctx, n->node_id);
+    if (sched_joining_start_anew(n)) {
+        (void)close(n->lock_fd);
+        PR_TRY(take_lock(n, n->dir));
+    }
     int rc = sched_node_group_start(n);
     if (rc == 0)
         rc = start_bus(n);
     if (rc == 0)
         rc = start_http(n);
+    if (rc == 0 && n->join != NULL)
+        rc = sched_joining_start(n, &n->config->cluster.nodes[n->config->cluster.self]);
     if (rc == 0 && n->placed_before) {
         n->serving = true;
         rc = sched_node_group_serve(n);
@@ -194,6 +202,7 @@ static void on_news(uv_async_t *a)
     struct node *n = a->data;
     if (n->stopping)
         return;
+    sched_growth_run(n);
     if (n->serving) {
         sched_node_group_news(n);
     } else if (atomic_load(&n->placed)) {
@@ -208,6 +217,7 @@ static void release(struct node *n)
 {
     struct bus_server *bus = atomic_load(&n->bus);
     sched_writes_close(n->writes);
+    sched_joining_stop(n);
     pr_http_stop(n->dashboard);
     pr_http_stop(n->http);
     sched_consumers_stop(n->consumers);
@@ -218,6 +228,7 @@ static void release(struct node *n)
         sched_bus_server_join(bus);
     }
     sched_node_group_free(n);
+    sched_growth_free(n);
     sched_writes_free(n->writes);
     pr_bus_ctx_free(n->bus_ctx);
     uv_close((uv_handle_t *)&n->fatal, NULL);
@@ -247,8 +258,8 @@ static int start(struct pr_daemon *d, void *data)
     n->first_config = pr_config_ref(n->config);
     n->boot_id = pr_random_seed() | 1;
     n->started_ms = pr_clock_now().wall.ms;
-    n->node_id = pr_strdup(n->config->cluster.n_listed > 0 && n->config->cluster.node != NULL ? n->config->cluster.node
-                                                                                             : n->config->hostname);
+    n->node_id = pr_strdup(n->config->cluster.on && n->config->cluster.node != NULL ? n->config->cluster.node : n->config->hostname);
+    sched_growth_init(n);
     (void)uv_async_init(pr_daemon_loop(d), &n->fatal, on_fatal_async);
     (void)uv_async_init(pr_daemon_loop(d), &n->news, on_news);
     n->fatal.data = n->news.data = n;

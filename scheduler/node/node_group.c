@@ -9,13 +9,14 @@
 #include "common/conf/shares.h"
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
+#include "scheduler/node/joining.h"
 #include "scheduler/node/replica_keeper.h"
 #include "scheduler/node/replica_start.h"
 #include "scheduler/node/reporter.h"
 
 static bool clustered(const struct node *n)
 {
-    return n->config->cluster.n_listed > 0;
+    return n->config->cluster.on;
 }
 
 static uint32_t shards_on_disk(const char *dir)
@@ -171,17 +172,24 @@ int sched_node_group_serve(struct node *n)
 static void on_placed(void *data)
 {
     struct node *n = data;
+    n->record_is_recent = true;
     atomic_store(&n->placed, true);
     (void)uv_async_send(&n->news);
 }
 
-static int start_ways(struct node *n)
+static const struct pr_conf_node *own_node(const struct node *n) { return &n->config->cluster.nodes[n->config->cluster.self]; }
+
+/* grown: our node, if the configuration is that of a single machine. */
+static int start_ways(struct node *n, const struct pr_conf_node *grown)
 {
-    struct peer_lanes_options po = {.ctx = n->bus_ctx, .config = n->config, .log = n->log,
+    struct peer_lanes *peers = NULL;
+    struct join *join = NULL;
+    struct peer_lanes_options po = {.ctx = n->bus_ctx, .address = (grown != NULL ? grown : own_node(n))->peer_address, .log = n->log,
                                     .queue_bytes = pr_share_of_peer(n->config), .on_frame = on_peer_frame, .data = n};
     struct join_options jo = {
         .ctx = n->bus_ctx,
         .config = n->config,
+        .self = grown,
         .log = n->log,
         .dir = n->dir,
         .n_shards = n->config->queue.shards,
@@ -190,24 +198,45 @@ static int start_ways(struct node *n)
         .on_failed = sched_node_fatal,
         .data = n,
     };
-    struct bulk_limits limits;
-    pr_bulk_limits_default(&limits);
-    n->budget = pr_bulk_budget_new(&limits);
     n->directory = sched_directory_new();
-    int rc = sched_peer_lanes_start(&po, &n->peers);
-    return rc != 0 ? rc : sched_join_start(&jo, &n->join);
+    PR_TRY(sched_peer_lanes_start(&po, &peers));
+    n->peers = peers;
+    PR_TRY(sched_join_start(&jo, &join));
+    n->join = join;
+    return 0;
+}
+
+int sched_node_group_grow(struct node *n, const struct pr_conf_node *self, struct shard_options *ret_options)
+{
+    PR_TRY(start_ways(n, self));
+    sched_replica_cluster_options(n, sched_join_known(n->join), ret_options);
+    REPLICAS_EACH (i, &n->replicas) {
+        struct sched_shard_post *item = pr_new(struct sched_shard_post);
+        item->kind = SHARD_POST_CONNECT;
+        item->options = ret_options;
+        if (sched_node_to_shard(n, i, item) != 0)
+            sched_shard_post_free(item);
+    }
+    sched_node_group_news(n);
+    sched_bus_server_widen(n->bus, self, &(struct bus_server_options){.answer_join = sched_node_group_answer, .take_peer = sched_node_group_take});
+    PR_TRY(sched_reporter_start(n, &n->reporter));
+    PR_TRY(sched_keeper_watch(n->keeper));
+    return sched_joining_start(n, self);
 }
 
 int sched_node_group_start(struct node *n)
 {
     if (clustered(n) && n->config->cluster.self == SIZE_MAX)
-        return node_group_refuse(n, "this machine is none of cluster.nodes", "this machine is not in cluster.nodes");
+        return node_group_refuse(n, "this machine is none of cluster.nodes", n->config->cluster.joined != 0 ? "it has joined without the role scheduler" : "this machine is not in cluster.nodes");
+    struct bulk_limits limits;
+    pr_bulk_limits_default(&limits);
+    n->budget = pr_bulk_budget_new(&limits);
     int rc = know_myself(n);
     n->placed_before = n->identity.id != 0;
     if (rc == 0 && n->placed_before)
         rc = sched_keeper_new(n, &n->keeper);
     if (rc == 0 && clustered(n))
-        rc = start_ways(n);
+        rc = start_ways(n, NULL);
     return rc;
 }
 
@@ -216,6 +245,7 @@ void sched_node_group_news(struct node *n)
     struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
     if (map != NULL)
         sched_peer_lanes_set(n->peers, n->identity.id, map, n->config);
+    sched_joining_news(n);
     sched_cluster_map_unref(map);
 }
 

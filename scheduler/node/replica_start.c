@@ -93,10 +93,17 @@ static size_t asking(void *data, uint64_t for_ms, struct pr_arena *arena, struct
     return sched_join_pending(n->join, for_ms, arena, out, max);
 }
 
+static bool outdated(void *data, struct pr_arena *arena, struct wire_member *ret)
+{
+    struct node *n = data;
+    return sched_join_outdated(n->join, arena, ret);
+}
+
 static void on_cluster(void *data, struct cluster_map *map)
 {
     struct node *n = data;
     sched_join_map(n->join, map);
+    n->record_is_recent = true;
     (void)uv_async_send(&n->news);
 }
 
@@ -145,22 +152,26 @@ struct starting {
     pthread_t thread;
 };
 
-static void connect_to_cluster(const struct starting *s, struct shard_options *o, uint64_t *voters)
+void sched_replica_cluster_options(struct node *n, struct cluster_map *map, struct shard_options *o)
 {
-    struct node *n = s->node;
-    o->voters = voters;
-    o->n_voters = founders(n, &s->map->c, s->shard, s->id, voters);
-    o->join = o->n_voters == 0;
-    o->budget = n->budget;
     o->directory = n->directory;
-    o->founding = s->map;
+    o->founding = map;
     o->to_peer = to_peer;
     o->cluster = cluster;
     o->level = level;
     o->counts_on = counts_on;
     o->all_led = all_led;
     o->asking = asking;
+    o->outdated = outdated;
     o->on_cluster = on_cluster;
+}
+
+static void connect_to_cluster(const struct starting *s, struct shard_options *o, uint64_t *voters)
+{
+    o->voters = voters;
+    o->n_voters = founders(s->node, &s->map->c, s->shard, s->id, voters);
+    o->join = o->n_voters == 0;
+    sched_replica_cluster_options(s->node, s->map, o);
 }
 
 static void *start_one(void *data)
@@ -186,6 +197,7 @@ static void *start_one(void *data)
         .node_id = pr_slice_str(n->node_id),
         .dir = dir,
         .raft_id = s->id,
+        .budget = n->budget,
         .to_bus = to_bus,
         .to_shard = sched_node_to_shard,
         .on_fatal = sched_node_fatal,

@@ -14,6 +14,9 @@ bool sched_replica_is_on_disk(const char *dir, uint32_t shard);
 /* Starts these, in parallel, and adds them to n->replicas. ids: by shard, 0 for none. map: the record that has them. */
 PR_MUST_USE int sched_replicas_start(struct node *n, const uint64_t ids[WIRE_SHARDS_MAX], struct cluster_map *map);
 
+/* Sets the options by which a shard reaches the cluster. Borrows the map. */
+void sched_replica_cluster_options(struct node *n, struct cluster_map *map, struct shard_options *o);
+
 /* Among how many replicas the node's memory and disk are divided. */
 uint32_t sched_replicas_expected(const struct node *n, const struct wire_cluster *c);
 

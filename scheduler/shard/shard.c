@@ -202,6 +202,9 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
             break;
         case SHARD_POST_WAKE:
             break;
+        case SHARD_POST_CONNECT:
+            sched_shard_raft_connect(s, p->options);
+            break;
         case SHARD_POST_LEAVE:
             sched_shard_leave(s);
             break;

@@ -63,6 +63,8 @@ struct shard_options {
     bool (*all_led)(void *data, uint64_t without);
     /* Nodes without a place that have asked for one for at least this time. */
     size_t (*asking)(void *data, uint64_t for_ms, struct pr_arena *arena, struct wire_member *out, size_t max);
+    /* As sched_join_outdated; NULL: members are neither added nor updated automatically. */
+    bool (*outdated)(void *data, struct pr_arena *arena, struct wire_member *ret);
     /* Shard 0 has a newer record: takes the reference. */
     void (*on_cluster)(void *data, struct cluster_map *map);
     void (*on_fatal)(void *data, const char *text);    /* any shard thread */

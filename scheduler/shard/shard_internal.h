@@ -49,6 +49,7 @@ struct shard {
     struct shard_batch *batch;
     struct shard_blocked *blocked;
     struct shard_clock *clock;
+    struct shard_admit *admit;
     struct shard_cluster *cluster;
     struct shard_confirm *confirm;
     struct shard_copies *copies;

@@ -15,6 +15,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_raft_part,
     &sched_shard_cluster_part, /* first of those that act: it reads which features all members know */
     &sched_shard_planner_part,
+    &sched_shard_admit_part,
     &sched_shard_walls_part,
     &sched_shard_clock_part,
     &sched_shard_stats_part,   /* updates the view, which later parts read */

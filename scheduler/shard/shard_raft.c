@@ -95,6 +95,22 @@ int sched_shard_raft_start(struct shard *s, uv_loop_t *loop)
     return rc;
 }
 
+void sched_shard_raft_connect(struct shard *s, const struct shard_options *o)
+{
+    s->o.directory = o->directory;
+    s->o.founding = sched_cluster_map_ref(o->founding);
+    s->o.to_peer = o->to_peer;
+    s->o.cluster = o->cluster;
+    s->o.level = o->level;
+    s->o.counts_on = o->counts_on;
+    s->o.all_led = o->all_led;
+    s->o.asking = o->asking;
+    s->o.outdated = o->outdated;
+    s->o.on_cluster = o->on_cluster;
+    if (s->raft != NULL)
+        pr_raft_host_connect(s->raft, &s->host->link, &s->host->bulk);
+}
+
 void sched_shard_on_peer_msg(struct shard *s, uint64_t from, struct pr_slice frame)
 {
     struct wire_peer_msg m;
@@ -112,7 +128,7 @@ void sched_shard_on_peer_msg(struct shard *s, uint64_t from, struct pr_slice fra
 
 void sched_shard_on_peer(struct shard *s, const struct pr_peer_frame *f)
 {
-    if (s->raft == NULL)
+    if (s->raft == NULL || s->o.to_peer == NULL)
         return;
     uint64_t replica = pr_wire_replica_id(f->from, f->from_generation);
     bool for_me = f->to_generation == pr_wire_generation_of(s->o.raft_id); /* else for one that was deleted */

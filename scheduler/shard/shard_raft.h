@@ -5,6 +5,8 @@
 #include "scheduler/shard/shard_internal.h"
 
 PR_MUST_USE int sched_shard_raft_start(struct shard *s, uv_loop_t *loop);
+/* A shard that was started without a cluster takes over what `o` has for one. */
+void sched_shard_raft_connect(struct shard *s, const struct shard_options *o);
 void sched_shard_on_peer(struct shard *s, const struct pr_peer_frame *f);
 /* A frame that is not Raft's. from: the member, 0 for a shard of this node. */
 void sched_shard_on_peer_msg(struct shard *s, uint64_t from, struct pr_slice frame);

@@ -49,6 +49,7 @@ enum shard_post_kind {
     SHARD_POST_HELD,  /* the gate wants these records stored */
     SHARD_POST_QUOTA, /* a frame of another shard on this node (common/wire/peer.h) */
     SHARD_POST_WAKE,  /* only causes a turn */
+    SHARD_POST_CONNECT, /* a single machine has become a cluster */
     SHARD_POST_LEAVE, /* the process is about to stop: hand over leadership, and do not take it back */
 };
 
@@ -69,6 +70,7 @@ struct sched_shard_post {
     struct gate_record *held; /* owned */
     size_t n_held;
     bool covered;
+    const struct shard_options *options; /* CONNECT: those about the cluster; borrowed until the shard stops */
     struct pr_buf quota;            /* QUOTA */
 };
 void sched_shard_post_free(struct sched_shard_post *p);

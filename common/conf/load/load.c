@@ -122,6 +122,7 @@ static struct pr_config *load_text(struct pr_slice text, const char *file, const
     pr_conf_decode(&d, root, c);
     if (running != NULL)
         pr_conf_keep_running(c, report->readers, running);
+    pr_conf_cluster_joined(c, report);
     derive(c);
     pr_conf_tables_derive(c, report);
     pr_conf_tables_share(c);

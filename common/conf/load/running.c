@@ -87,8 +87,8 @@ static bool is_foreign(const struct conf_item *item, unsigned readers)
 void pr_conf_keep_running(struct pr_config *c, unsigned readers, const struct pr_conf_running *running)
 {
     const struct pr_config *old = running->config;
-    bool clustered = old->cluster.n_listed > 0;
-    if (pr_conf_cluster_needs_restart(old, c))
+    bool clustered = old->cluster.on, by_list = old->cluster.joined == 0 && old->cluster.n_seeds == 0;
+    if (by_list && clustered != (c->cluster.n_listed > 0))
         keep(c, old, pr_conf_schema_find(&pr_conf_schema, "cluster.nodes"));
     else if (clustered && old->cluster.self != SIZE_MAX)
         keep_own_addresses(c, &old->cluster.nodes[old->cluster.self]);

@@ -43,11 +43,33 @@
     SECTION("cluster", "Several schedulers that replicate the queue. Without this section there is one, at bus.address. "
                        "Use the same section on every machine, except for node."),
     {.path = "cluster.node", .type = CONF_FQDN, FIELD(cluster.node), .max = 63, .def_help = "the machine's name",
-     .reload = PR_CONF_RESTART, .help = "The name in nodes that belongs to this machine's scheduler."},
-    {.path = "cluster.nodes", .type = CONF_ENTRIES, FIELDS(cluster.listed, cluster.n_listed), .max = 32,
+     .reload = PR_CONF_RESTART, .help = "The name of this machine's scheduler. `postrider join` overrides it."},
+    {.path = "cluster.address", .type = CONF_ENDPOINT, FIELD(cluster.address), .def_help = "as given to `postrider join`",
+     .reload = PR_CONF_RESTART,
+     .help = "The address of this machine's scheduler, if nodes does not list it: tcp://HOST:PORT. It also uses the next four ports, "
+             "for message bodies, replication, the admin API and joining. The other daemons learn a changed address by themselves."},
+    {.path = "cluster.seeds", .type = CONF_ENDPOINT, .flags = CONF_F_LIST, FIELDS(cluster.seeds, cluster.n_seeds), .max = 128,
+     .reload = PR_CONF_RESTART,
+     .help = "Addresses of schedulers at which a daemon with a join secret joins by itself when it starts. One name may stand for "
+             "many schedulers, as that of a Kubernetes Service does."},
+    {.path = "cluster.founders", .type = CONF_FQDN, .flags = CONF_F_LIST, FIELDS(cluster.founders, cluster.n_founders), .max = 128,
+     .def_help = "the names in nodes",
+     .help = "The schedulers that create the cluster. The first one does so when all the others have said that they are new too, "
+             "and no seed knows of a cluster. It has no effect afterwards."},
+    {.path = "cluster.join_secrets", .type = CONF_ENTRIES, FIELDS(cluster.secrets, cluster.n_secrets), .max = 32,
+     .help = "Long-lived secrets with which daemons join at the seeds. A daemon uses the first one of its role that it can read "
+             "when it starts; schedulers accept all of them. Let an ingress or deliverer read only its own."},
+    {.path = "cluster.join_secrets[].name", .type = CONF_FQDN, .flags = CONF_F_KEY, JOIN_SECRET(name), .max = 40,
+     .help = "Appears in the audit log, and before the machine's name in the names of ingresses and deliverers."},
+    {.path = "cluster.join_secrets[].role", .type = CONF_ENUM, .flags = CONF_F_REQUIRED, JOIN_SECRET(role),
+     .choices = "scheduler|ingress|deliverer", .help = "The only role that may join with it."},
+    {.path = "cluster.join_secrets[].secret", .type = CONF_SECRET, .flags = CONF_F_REQUIRED, JOIN_SECRET(secret), .min = 32,
+     .help = "At least 32 random characters, such as the output of `openssl rand -hex 24`."},
+    {.path = "cluster.nodes", .type = CONF_ENTRIES, FIELDS(cluster.listed, cluster.n_listed), .max = 128,
      .def_help = "one node at bus.address",
-     .help = "The schedulers. Three of them tolerate the loss of one, five the loss of two. When the cluster is created, node "
-             "i of the list gets id i + 1. A reload keeps the connections to nodes that stay in the list."},
+     .help = "Schedulers that are known in advance; the others are learned from them. The nodes of the list create a new cluster "
+             "together, and node i gets id i + 1. An entry overrides what the cluster says of that node. A reload keeps the "
+             "connections to nodes that stay in the list."},
     {.path = "cluster.nodes[].name", .type = CONF_FQDN, .flags = CONF_F_KEY, NODE(name), .max = 63,
      .help = "Permanent name of the node; its disk belongs to this name."},
     {.path = "cluster.nodes[].address", .type = CONF_ENDPOINT, .flags = CONF_F_REQUIRED, NODE(address),

@@ -42,6 +42,7 @@
     {.path = "ingress.sender_faults." key, .type = CONF_ENUM, FIELD(ingress.faults[which]), .def = "warn", \
      .choices = "ignore|warn|hold|refuse", .help = text}
 #define NODE(f) IN(pr_conf_node, f)
+#define JOIN_SECRET(f) IN(pr_conf_join_secret, f)
 #define RATE(f) IN(pr_conf_ingress_rate, f)
 #define MILTER(f) IN(pr_conf_milter, f)
 #define TOKEN(f) IN(pr_conf_token, f)

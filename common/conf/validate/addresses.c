@@ -56,7 +56,7 @@ static bool collide(const struct place_taken *a, const struct place_taken *b)
 
 static bool several_machines(const struct pr_config *c)
 {
-    return c->cluster.n_listed > 1 || (strncmp(c->bus.address, "tcp://", 6) == 0 && strncmp(c->bus.address, "tcp://127.", 10) != 0);
+    return c->cluster.n_nodes > 1 || c->cluster.n_seeds > 0 || (strncmp(c->bus.address, "tcp://", 6) == 0 && strncmp(c->bus.address, "tcp://127.", 10) != 0);
 }
 
 enum pr_conf_severity pr_conf_missing_file(const struct pr_config *c, const char *path)

@@ -1,4 +1,5 @@
 /* cluster.c - checks the list of nodes. */
+#include "common/conf/joined.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/validate/check.h"
 
@@ -88,24 +89,58 @@ static void check_list(const struct conf_check *k)
 {
     const struct pr_config *c = k->c;
     struct conf_mark at = place(k, "cluster.nodes", NULL);
-    const struct pr_conf_node *ours = &c->cluster.listed[c->cluster.self == SIZE_MAX ? 0 : c->cluster.self];
+    const struct pr_conf_node *ours = &c->cluster.nodes[c->cluster.self == SIZE_MAX ? 0 : c->cluster.self];
     if (c->cluster.self == SIZE_MAX && place(k, "cluster.node", NULL).line != 0)
         error_at(k, place(k, "cluster.node", NULL),
                  "one of the names in cluster.nodes; leave it out on machines without a scheduler",
                  "no node of the cluster is called %s", c->cluster.node);
-    if (c->cluster.n_listed % 2 == 0)
+    if (c->cluster.n_nodes == c->cluster.n_listed && (c->cluster.n_listed == 2 || c->cluster.n_listed == 4))
         warn_at(k, at, "three nodes, or five", "%zu nodes tolerate the loss of %zu, no more than %zu nodes do",
                 c->cluster.n_listed, (c->cluster.n_listed - 1) / 2, c->cluster.n_listed - 1);
     check_bus(k, "bus.address", c->bus.address, ours->address);
     check_bus(k, "bus.bulk_address", c->bus.bulk_address, ours->bulk_address);
 }
 
+static void check_secret(const struct conf_check *k, size_t i)
+{
+    const struct pr_conf_join_secret *all = k->c->cluster.secrets, *s = &all[i];
+    for (size_t j = 0; j < i && !pr_config_lacks(k->c, s); j++)
+        if (s->secret != NULL && all[j].secret != NULL && strcmp(s->secret, all[j].secret) == 0)
+            error_at(k, place(k, "cluster.join_secrets", s), "make one for each role: openssl rand -hex 24",
+                     "two entries have the same secret");
+}
+
+static void check_joining(const struct conf_check *k)
+{
+    const struct pr_config *c = k->c;
+    struct pr_arena arena = {0};
+    struct pr_hostport at;
+    struct conf_mark own = place(k, "cluster.address", NULL);
+    if (c->cluster.address != NULL && !c->cluster.on)
+        warn_at(k, own, "postrider join, or cluster.seeds", "this has no effect until the machine joins a cluster");
+    if (c->cluster.address != NULL &&
+        (!pr_joined_port(&arena, c->cluster.address, PR_PORT_JOIN, &at) || is_wildcard(pr_slice_str(at.host))))
+        error_at(k, own, "tcp://HOST:PORT, with four more ports above it", "nobody can connect to %s",
+                 c->cluster.address);
+    for (size_t i = 0; i < c->cluster.n_seeds; i++)
+        if (c->cluster.seeds[i] != NULL && !pr_joined_port(&arena, c->cluster.seeds[i], PR_PORT_JOIN, &at))
+            error_at(k, member_place(k, "cluster.seeds", NULL, i), "tcp://HOST:PORT", "%s cannot be a seed",
+                     c->cluster.seeds[i]);
+    if (c->cluster.n_seeds > 0 && c->cluster.n_secrets == 0)
+        error_at(k, place(k, "cluster.seeds", NULL), "add cluster.join_secrets, or use `postrider join` with a token",
+                 "seeds admit nobody without a secret");
+    for (size_t i = 0; i < c->cluster.n_secrets; i++)
+        check_secret(k, i);
+    pr_arena_fini(&arena);
+}
+
 void pr_conf_cluster_check(const struct conf_check *k)
 {
     const struct pr_config *c = k->c;
     struct pr_map seen; /* endpoint -> struct pr_conf_node */
+    check_joining(k);
     if (c->cluster.n_listed == 0) {
-        if (c->cluster.keys != NULL)
+        if (c->cluster.keys != NULL && !c->cluster.on)
             error_at(k, place(k, "cluster.keys", NULL), "list the node, with its key, under cluster.nodes",
                      "keys, but no nodes that they could belong to");
         return;

@@ -29,8 +29,8 @@ enum { PR_BUS_MSG_MAX = 4 * 1024 * 1024, PR_BUS_PEER_MAX = 64 };
 /* The process-wide ZeroMQ context. Create it before the threads, and free it after the last socket. */
 struct pr_bus_ctx;
 struct pr_bus_ctx *pr_bus_ctx_new(unsigned io_threads);
-/* For several contexts of one process: what one of them has bound, the others reach without a copy and without the kernel. Their
- * sockets cannot be secured. The hub outlives them. */
+/* For several contexts of one process: what one of them has bound, the others reach without a copy and without the kernel. Such
+ * sockets are not secured. The hub outlives them. */
 struct pr_bus_hub;
 struct pr_bus_hub *pr_bus_hub_new(void);
 void pr_bus_hub_free(struct pr_bus_hub *h);

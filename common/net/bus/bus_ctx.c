@@ -8,7 +8,7 @@
 #include "common/sys/clock.h"
 
 /* A deliverer has several sockets for each thread and node: 64 threads and 5 nodes need more than the library's default of 1,023. */
-enum { REPORT_EVERY_MS = 1000, SOCKETS_MAX = 16384 };
+enum { REPORT_EVERY_MS = 1000, SOCKETS_MAX = 60000 };
 
 const char *const pr_bus_refused_names[PR_BUS_REFUSED_NR + 1] = {
     "none", "handshake", "unknown_key", "wrong_role", "revoked", "spoofed", "flood", "by_node", NULL};
@@ -39,6 +39,7 @@ static struct pr_bus_ctx *new_ctx(void *zmq, struct pr_bus_hub *hub)
     pr_assert(rc == 0);
     pr_map_init(&c->peers, 0);
     pr_map_init(&c->names, 0);
+    pr_learned_init(&c->learned);
     return c;
 }
 
@@ -95,11 +96,14 @@ void pr_bus_ctx_free(struct pr_bus_ctx *c)
 {
     if (c == NULL)
         return;
+    if (c->learned.stop != NULL)
+        c->learned.stop(c->learned.stop_data);
     if (c->hub == NULL)
         end_zmq(c->zmq);
     pr_zap_join(c->zap);
     clear_peers(c);
     pr_bus_names_free(c);
+    pr_learned_fini(&c->learned);
     pr_security_free(c->security);
     (void)pthread_mutex_destroy(&c->lock);
     pr_free(c);
@@ -107,8 +111,8 @@ void pr_bus_ctx_free(struct pr_bus_ctx *c)
 
 int pr_bus_ctx_secure(struct pr_bus_ctx *c, struct pr_security *s)
 {
-    pr_assert(c->hub == NULL);
-    if (c->zap == NULL) {
+    /* The contexts of a hub can have only one such thread, and only a scheduler binds. */
+    if (c->zap == NULL && (c->hub == NULL || s->own.role == PR_ROLE_SCHEDULER)) {
         int rc = pr_zap_start(c, &c->zap);
         if (rc != 0) {
             pr_security_free(s);
@@ -157,8 +161,9 @@ enum pr_bus_refused pr_ctx_admit(struct pr_bus_ctx *c, const char *key, unsigned
         a = pr_map_get_str(&c->peers, k);
     if (a != NULL)
         *ret = *a;
+    bool known = a != NULL || pr_learned_key(&c->learned, key, ret);
     pthread_mutex_unlock(&c->lock);
-    if (a == NULL)
+    if (!known)
         return PR_BUS_REFUSED_UNKNOWN_KEY;
     return (PR_ROLE_BIT(ret->role) & roles) != 0 ? PR_BUS_ADMITTED : PR_BUS_REFUSED_ROLE;
 }
@@ -198,8 +203,9 @@ bool pr_ctx_endpoint(struct pr_bus_ctx *c, const char *address, struct pr_key_pa
         *ret_own = c->security->own;
     if (e != NULL)
         *ret = *e;
+    bool known = ((e == NULL || e->barred) && pr_learned_endpoint(&c->learned, address, ret)) || e != NULL;
     pthread_mutex_unlock(&c->lock);
-    return e != NULL;
+    return known;
 }
 
 uint32_t pr_ctx_frames_per_s(struct pr_bus_ctx *c)

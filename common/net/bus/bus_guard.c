@@ -55,6 +55,10 @@ int pr_bus_guard_options(struct pr_bus *b, const struct bus_options *o, const ch
         *reterr_why = "there is no key for this address";
         return PR_EDENIED;
     }
+    if (e.plain && o->server_key == NULL) {
+        pr_key_pair_clear(&b->own);
+        return 0;
+    }
     b->secured = true;
     b->roles = e.roles;
     b->frames_per_s = pr_ctx_frames_per_s(b->ctx);
@@ -288,6 +292,8 @@ bool pr_bus_guard_admits(struct pr_bus *b, struct pr_bus_msg *m)
     if (!b->secured || !b->router)
         return true; /* a DEALER receives only from the node whose key it checked */
     if (!split_user(m, &key, &role, &node)) {
+        if (b->also_plain)
+            return true; /* ZAP names the sender of everything that comes to the secured address */
         pr_ctx_refuse(b->ctx, PR_BUS_REFUSED_HANDSHAKE, b->address, NULL);
         return false;
     }

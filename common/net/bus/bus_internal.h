@@ -7,7 +7,7 @@
 #include <zmq.h>
 
 #include "common/base/list.h"
-#include "common/net/bus/bus.h"
+#include "common/net/bus/bus_roster.h"
 #include "common/net/bus/flood.h"
 #include "common/net/bus/security.h"
 
@@ -22,7 +22,29 @@ struct pr_bus_hub {
 void pr_bus_hub_way(struct pr_bus_hub *h, const char *address, struct pr_buf *out);
 void pr_bus_hub_bound(struct pr_bus_hub *h, const char *address);
 
+/* bus_roster.c */
+struct bus_learned {
+    pthread_mutex_t learning; /* guards the members up to `roster`; taken before the context's lock */
+    struct pr_config *config;
+    struct pr_log *log;
+    enum pr_role role;
+    char *local_scheduler;
+    bool stored, told_no_key;
+    struct pr_roster *roster; /* changed under both locks */
+    struct pr_map keys;       /* under the context's lock: public key -> struct pr_allowed */
+    atomic_uint changes;
+    void (*stop)(void *data);
+    void *stop_data;
+};
+void pr_learned_init(struct bus_learned *l);
+void pr_learned_fini(struct bus_learned *l);
+/* Under the context's lock. */
+bool pr_learned_key(const struct bus_learned *l, const char *key, struct pr_allowed *ret);
+/* Sets only the key. */
+bool pr_learned_endpoint(const struct bus_learned *l, const char *address, struct pr_secured_endpoint *ret);
+
 struct pr_bus_ctx {
+    struct bus_learned learned;
     void *zmq;
     struct pr_bus_hub *hub; /* NULL: zmq is our own */
     pthread_mutex_t lock;
@@ -52,7 +74,7 @@ uint32_t pr_ctx_frames_per_s(struct pr_bus_ctx *c);
 
 /* Starts the thread that answers ZAP requests until the context is terminated. Call it before the first socket binds. */
 PR_MUST_USE int pr_zap_start(struct pr_bus_ctx *c, struct zap **ret);
-/* Waits for the thread. Call it after zmq_ctx_term has started in another thread, or after it has returned. */
+/* Waits for the thread. Without a hub, call it after zmq_ctx_term has started in another thread, or has returned. */
 void pr_zap_join(struct zap *z);
 
 struct pr_bus_msg {
@@ -104,6 +126,7 @@ struct pr_bus {
     uint64_t moved_ms;
     uv_getaddrinfo_t lookup;
     /* The rest is for secured sockets only. */
+    bool also_plain; /* it was bound without keys first: pr_bus_bind_secured */
     unsigned roles, generation;
     char *server_key; /* given by the caller; NULL: use the table's */
     struct pr_key_pair own;

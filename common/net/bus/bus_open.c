@@ -236,6 +236,27 @@ int pr_bus_bind(struct pr_bus_ctx *c, uv_loop_t *loop, const char *address, pr_b
     return pr_bus_open(c, loop, &o, ret, reterr_text);
 }
 
+/* A listener keeps the options that its socket had when it was bound, so the first address stays without keys. */
+int pr_bus_bind_secured(struct pr_bus *b, const char *address)
+{
+    const struct bus_options o = {.address = address};
+    const char *why;
+    struct pr_buf at = {0};
+    pr_assert(b->router && !b->secured);
+    int rc = b->ctx->zap == NULL ? PR_EDENIED : pr_bus_guard_options(b, &o, &why);
+    b->also_plain = b->secured;
+    if (rc == 0)
+        rc = b->secured ? pr_bus_guard_monitor(b) : PR_EDENIED;
+    if (rc == 0)
+        rc = pr_bus_guard_start(b, b->idle.loop);
+    bind_address(address, &at);
+    if (rc == 0 && zmq_bind(b->socket, pr_buf_cstr(&at)) != 0)
+        rc = PR_EIO;
+    pr_buf_fini(&at);
+    uv_idle_start(&b->idle, pr_bus_on_idle); /* the calls above may have consumed an edge */
+    return rc;
+}
+
 int pr_bus_connect(struct pr_bus_ctx *c, uv_loop_t *loop, const char *address, struct pr_slice identity,
                    pr_bus_recv_fn on_msg, void *data, struct pr_bus **ret, char **reterr_text)
 {

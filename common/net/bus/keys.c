@@ -50,6 +50,16 @@ static void copy_text(char *to, struct pr_slice s)
     to[s.len] = '\0';
 }
 
+bool pr_allowed_make(enum pr_role role, struct pr_slice node, struct pr_slice key, struct pr_allowed *ret)
+{
+    if (role >= PR_ROLE_NR || !pr_key_node_valid(node) || !pr_key_valid(key))
+        return false;
+    *ret = (struct pr_allowed){.role = role};
+    copy_text(ret->node, node);
+    copy_text(ret->key, key);
+    return true;
+}
+
 int pr_key_pair_make(enum pr_role role, struct pr_slice node, struct pr_key_pair *ret)
 {
     if (!pr_key_node_valid(node))

@@ -46,6 +46,8 @@ struct pr_allowed {
     char node[PR_KEY_NODE_MAX + 1];
     char key[PR_KEY_TEXT + 1];
 };
+/* False: the name or the key is not valid. */
+bool pr_allowed_make(enum pr_role role, struct pr_slice node, struct pr_slice key, struct pr_allowed *ret);
 struct pr_allow_list {
     struct pr_allowed *items;
     size_t n;

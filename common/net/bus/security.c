@@ -42,6 +42,24 @@ void pr_security_endpoint(struct pr_security *s, const char *address, const char
     pr_free(pr_map_put_str(&s->endpoints, pr_slice_str(address), e));
 }
 
+void pr_security_plain_endpoint(struct pr_security *s, const char *address)
+{
+    struct pr_secured_endpoint *e = pr_new(struct pr_secured_endpoint);
+    e->plain = true;
+    pr_free(pr_map_put_str(&s->endpoints, pr_slice_str(address), e));
+}
+
+static void add_endpoints(struct pr_security *s, const struct pr_conf_node *n, const char *key)
+{
+    const unsigned lanes = PR_ROLE_BIT(PR_ROLE_INGRESS) | PR_ROLE_BIT(PR_ROLE_DELIVERER);
+    const unsigned schedulers = PR_ROLE_BIT(PR_ROLE_SCHEDULER);
+    pr_security_endpoint(s, n->address, key, lanes | schedulers);
+    pr_security_endpoint(s, n->bulk_address, key, lanes | schedulers);
+    pr_security_endpoint(s, n->peer_address, key, schedulers);
+}
+
+void pr_security_own_node(struct pr_security *s, const struct pr_conf_node *n) { add_endpoints(s, n, s->own.public_key); }
+
 int pr_security_allow(struct pr_security *s, const struct pr_allowed *a)
 {
     const struct pr_allowed *old = pr_map_get_str(&s->allowed, pr_slice_str(a->key));
@@ -59,28 +77,27 @@ static int conflict(const struct pr_allowed *a, struct pr_buf *reterr)
 
 /* Our list has lost the key of this node. Its addresses get a key that nobody has, so that they are neither used in clear
  * nor with somebody else behind them. */
-static int bar(struct pr_security *s, const struct pr_conf_node *n, unsigned lanes, unsigned schedulers)
+static int bar(struct pr_security *s, const struct pr_conf_node *n)
 {
     struct pr_key_pair nobody = {0};
     int rc = pr_key_pair_make(PR_ROLE_SCHEDULER, PR_SLICE_LIT("nobody"), &nobody);
     if (rc != 0)
         return rc;
-    pr_security_endpoint(s, n->address, nobody.public_key, lanes | schedulers);
-    pr_security_endpoint(s, n->bulk_address, nobody.public_key, lanes | schedulers);
-    pr_security_endpoint(s, n->peer_address, nobody.public_key, schedulers);
+    add_endpoints(s, n, nobody.public_key);
+    const char *const lanes[] = {n->address, n->bulk_address};
+    for (size_t i = 0; i < PR_ARRAY_LEN(lanes); i++)
+        ((struct pr_secured_endpoint *)pr_map_get_str(&s->endpoints, pr_slice_str(lanes[i])))->barred = true;
     pr_key_pair_clear(&nobody);
     return 0;
 }
 
 static int add_nodes(struct pr_security *s, const struct pr_config *c, struct pr_buf *reterr)
 {
-    const unsigned lanes = PR_ROLE_BIT(PR_ROLE_INGRESS) | PR_ROLE_BIT(PR_ROLE_DELIVERER);
-    const unsigned schedulers = PR_ROLE_BIT(PR_ROLE_SCHEDULER);
-    for (size_t i = 0; i < c->cluster.n_nodes; i++) {
-        const struct pr_conf_node *n = &c->cluster.nodes[i];
+    for (size_t i = 0; i < c->cluster.n_listed; i++) {
+        const struct pr_conf_node *n = &c->cluster.listed[i];
         struct pr_allowed a = {.role = PR_ROLE_SCHEDULER};
         if (n->key == NULL && pr_config_lacks(c, n)) {
-            int rc = bar(s, n, lanes, schedulers);
+            int rc = bar(s, n);
             if (rc != 0)
                 return rc;
             continue;
@@ -93,9 +110,7 @@ static int add_nodes(struct pr_security *s, const struct pr_config *c, struct pr
         memcpy(a.node, n->name, strlen(n->name));
         if (pr_security_allow(s, &a) != 0)
             return conflict(&a, reterr);
-        pr_security_endpoint(s, n->address, n->key, lanes | schedulers);
-        pr_security_endpoint(s, n->bulk_address, n->key, lanes | schedulers);
-        pr_security_endpoint(s, n->peer_address, n->key, schedulers);
+        add_endpoints(s, n, n->key);
     }
     return 0;
 }
@@ -119,29 +134,51 @@ static int check_own(const struct pr_security *s, const struct pr_config *c, str
     const struct pr_conf_node *n = &c->cluster.nodes[c->cluster.self];
     if ((n->key == NULL || strcmp(n->key, s->own.public_key) == 0) && strcmp(n->name, s->own.node) == 0)
         return 0;
+    if (n->unlisted) {
+        pr_buf_printf(reterr, "scheduler.key is the key of %s, but this node is called %s", s->own.node, n->name);
+        return PR_ECONFLICT;
+    }
     pr_buf_printf(reterr, "%s/scheduler.key is the key of %s with the public key %s, which does not match cluster.nodes for %s",
-                  c->cluster.keys, s->own.node, s->own.public_key, n->name);
+                  c->cluster.keys != NULL ? c->cluster.keys : c->cluster.dir, s->own.node, s->own.public_key, n->name);
     return PR_ECONFLICT;
+}
+
+int pr_security_own_key(const struct pr_config *c, enum pr_role role, struct pr_key_pair *ret, struct pr_buf *reterr)
+{
+    bool joined = (c->cluster.joined & PR_ROLE_BIT(role)) != 0;
+    int rc = c->cluster.keys == NULL || joined ? PR_ENOTFOUND : pr_key_pair_read(c->cluster.keys, role, ret, reterr);
+    if (rc != PR_ENOTFOUND || (c->cluster.keys != NULL && !joined && c->cluster.n_seeds == 0))
+        return rc;
+    pr_buf_clear(reterr);
+    return pr_key_pair_read(c->cluster.dir, role, ret, reterr);
+}
+
+int pr_security_make(const struct pr_config *c, struct pr_key_pair *own, struct pr_security **ret, struct pr_buf *reterr)
+{
+    struct pr_security *s = pr_security_new(own);
+    bool scheduler = s->own.role == PR_ROLE_SCHEDULER;
+    int rc = add_nodes(s, c, reterr);
+    if (rc == 0 && scheduler && c->cluster.keys != NULL)
+        rc = add_list(s, c->cluster.keys, reterr);
+    if (rc == 0 && scheduler && (c->cluster.joined != 0 || c->cluster.n_seeds > 0))
+        rc = add_list(s, c->cluster.dir, reterr);
+    if (rc == 0 && scheduler)
+        rc = check_own(s, c, reterr);
+    if (rc == 0 && scheduler && c->cluster.self != SIZE_MAX && c->cluster.nodes[c->cluster.self].unlisted)
+        pr_security_own_node(s, &c->cluster.nodes[c->cluster.self]);
+    if (rc == 0)
+        *ret = s;
+    else
+        pr_security_free(s);
+    return rc;
 }
 
 int pr_security_load(const struct pr_config *c, enum pr_role role, struct pr_security **ret, struct pr_buf *reterr)
 {
     struct pr_key_pair own = {0};
     *ret = NULL;
-    if (c->cluster.keys == NULL)
+    if (c->cluster.keys == NULL && c->cluster.joined == 0 && c->cluster.n_seeds == 0)
         return 0;
-    int rc = pr_key_pair_read(c->cluster.keys, role, &own, reterr);
-    if (rc != 0)
-        return rc;
-    struct pr_security *s = pr_security_new(&own);
-    rc = add_nodes(s, c, reterr);
-    if (rc == 0 && role == PR_ROLE_SCHEDULER)
-        rc = add_list(s, c->cluster.keys, reterr);
-    if (rc == 0 && role == PR_ROLE_SCHEDULER)
-        rc = check_own(s, c, reterr);
-    if (rc == 0)
-        *ret = s;
-    else
-        pr_security_free(s);
-    return rc;
+    PR_TRY(pr_security_own_key(c, role, &own, reterr));
+    return pr_security_make(c, &own, ret, reterr);
 }

@@ -9,12 +9,13 @@
 #include "common/base/alloc.h"
 #include "common/net/bus/bus_internal.h"
 
-enum { FRAMES = 7, FRAME_MAX = 255, KEY_BYTES = 32 };
+enum { FRAMES = 7, FRAME_MAX = 255, KEY_BYTES = 32, LOOK_MS = 200 };
 
 struct zap {
     struct pr_bus_ctx *ctx;
     void *socket;
     pthread_t thread;
+    atomic_bool ending; /* with a hub, whose context lives on */
 };
 
 /* Frames of a request (RFC 27): version, request id, domain, address, routing id, mechanism, credentials. */
@@ -28,8 +29,9 @@ struct request {
 };
 
 /* False: the context is being terminated. */
-static bool receive(void *socket, struct request *r)
+static bool receive(struct zap *z, struct request *r)
 {
+    void *socket = z->socket;
     int more = 1;
     r->n = 0;
     r->bad = false;
@@ -39,7 +41,7 @@ static bool receive(void *socket, struct request *r)
         int rc = zmq_msg_recv(&m, socket, 0);
         if (rc < 0) {
             (void)zmq_msg_close(&m);
-            if (errno == EINTR)
+            if (errno == EINTR || (errno == EAGAIN && !z->ending))
                 continue;
             return false;
         }
@@ -107,7 +109,7 @@ static void *run(void *data)
 {
     struct zap *z = data;
     struct request *r = pr_new(struct request);
-    while (receive(z->socket, r) && answer(z, r))
+    while (receive(z, r) && answer(z, r))
         continue;
     pr_free(r);
     (void)zmq_close(z->socket);
@@ -117,10 +119,11 @@ static void *run(void *data)
 int pr_zap_start(struct pr_bus_ctx *c, struct zap **ret)
 {
     struct zap *z = pr_new(struct zap);
-    int linger = 0;
+    int linger = 0, wait_ms = c->hub == NULL ? -1 : LOOK_MS;
     z->ctx = c;
     z->socket = zmq_socket(c->zmq, ZMQ_REP);
     if (z->socket == NULL || zmq_setsockopt(z->socket, ZMQ_LINGER, &linger, sizeof linger) != 0 ||
+        zmq_setsockopt(z->socket, ZMQ_RCVTIMEO, &wait_ms, sizeof wait_ms) != 0 ||
         zmq_bind(z->socket, "inproc://zeromq.zap.01") != 0 || pthread_create(&z->thread, NULL, run, z) != 0) {
         if (z->socket != NULL)
             (void)zmq_close(z->socket);
@@ -135,6 +138,7 @@ void pr_zap_join(struct zap *z)
 {
     if (z == NULL)
         return;
+    z->ending = true;
     (void)pthread_join(z->thread, NULL);
     pr_free(z);
 }

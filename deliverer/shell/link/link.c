@@ -77,7 +77,6 @@ static const struct pr_link_role role = {
 
 int dlv_links_configure(struct dlv_worker *w, const struct pr_config *c, pr_mono now)
 {
-    __atomic_store_n(&w->links->n_listed, (unsigned)c->cluster.n_nodes, __ATOMIC_RELEASE);
     return pr_links_set_nodes(&w->links->nodes, c->cluster.nodes, c->cluster.n_nodes, now);
 }
 

@@ -8,10 +8,10 @@
 
 struct dlv_links {
     struct pr_links nodes;
-    struct pr_bits owed;             /* shards whose leader is due an inventory */
-    struct pr_bits further;          /* those beyond the homes that have had a leader, until they retire */
-    uint32_t n_homes;                /* 0: not known yet */
-    unsigned n_registered, n_listed; /* atomic */
+    struct pr_bits owed;    /* shards whose leader is due an inventory */
+    struct pr_bits further; /* those beyond the homes that have had a leader, until they retire */
+    uint32_t n_homes;       /* 0: not known yet */
+    unsigned n_registered;  /* atomic */
 };
 
 void dlv_links_new(struct dlv_worker *w);

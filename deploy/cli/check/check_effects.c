@@ -55,8 +55,8 @@ static void check_needs(const struct check *k)
         bool counts;
         const char *why;
     } rows[] = {
-        {"cluster.node", c->cluster.n_listed > 0, "there are no cluster.nodes"},
-        {"cluster.replace_after", c->cluster.n_listed > 0, "there are no cluster.nodes"},
+        {"cluster.node", c->cluster.on, "there are no cluster.nodes"},
+        {"cluster.replace_after", c->cluster.on, "there are no cluster.nodes"},
         {"admin.loopback", c->admin.n_tokens == 0 || c->admin.loopback == PR_ADMIN_NOBODY, "there are admin.tokens, which give the rights"},
         {"ingress.auth.users", auth, no_auth},
         {"ingress.auth.dovecot", auth, no_auth},
@@ -291,7 +291,7 @@ static void check_lifetimes(const struct check *k)
 static void check_bus(const struct check *k)
 {
     const struct pr_config *c = k->c;
-    if (c->cluster.n_listed == 0 && strncmp(c->bus.address, "tcp://", 6) == 0 && strncmp(c->bus.address, "tcp://127.", 10) != 0 &&
+    if (!c->cluster.on && strncmp(c->bus.address, "tcp://", 6) == 0 && strncmp(c->bus.address, "tcp://127.", 10) != 0 &&
         strncmp(c->bus.address, "tcp://localhost:", 16) != 0 && strncmp(c->bus.address, "tcp://[::1]:", 12) != 0)
         say(k, "bus.address", NULL, PR_CONF_WARNING,
             "whoever reaches this address can read and send all mail: name the machine in cluster.nodes, with keys (postrider keys)");

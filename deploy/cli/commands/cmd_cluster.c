@@ -6,7 +6,7 @@
 #include "deploy/cli/cluster_view.h"
 #include "deploy/cli/commands.h"
 
-enum { POLL_MS = 200, WAIT_MS = 120000 };
+enum { POLL_MS = 200, WAIT_MS = 120000, MOVE_WAIT_MS = 24 * 3600 * 1000 };
 
 /* -------------------------------------------------------------------------------------------------------------- wait */
 
@@ -15,6 +15,7 @@ struct target {
     const char *name;
     uint64_t shard;
     uint64_t old_id; /* id of the member with this name before the change; 0: none */
+    uint64_t *told;  /* not NULL: say how many replicas it has left whenever that differs from this number */
 };
 typedef bool (*goal_fn)(const struct api *a, const struct cluster_view *v, const struct target *t);
 
@@ -75,7 +76,7 @@ static int check_node(struct api *a, const char *name)
 static bool is_single(struct api *a)
 {
     const struct cli_nodes *nodes = cli_api_nodes(a);
-    return nodes->n == 1 && (nodes->sure || a->config->cluster.n_listed == 0);
+    return nodes->n == 1 && (nodes->sure || !a->config->cluster.on);
 }
 
 /* Waits for a single node without a cluster. Once it is ready, the conditions for a cluster are met too. */
@@ -203,9 +204,21 @@ static bool goal_learner(const struct api *a, const struct cluster_view *v, cons
     return in_groups(v, id_of(v, t->name), "learner");
 }
 
+static void say_progress(const struct cluster_view *v, const struct target *t)
+{
+    const json_t *m = cli_cluster_view_record(v, t->name);
+    uint64_t left = cli_api_num(m, "replicas");
+    if (t->told == NULL || m == NULL || left == *t->told || !cli_api_bool(v->newest, "placed"))
+        return;
+    *t->told = left;
+    if (left > 1) /* it keeps shard 0 to the end */
+        cli_note("%s has %llu replica%s left to move", t->name, (unsigned long long)left - 1, left == 2 ? "" : "s");
+}
+
 static bool goal_removed(const struct api *a, const struct cluster_view *v, const struct target *t)
 {
     (void)a;
+    say_progress(v, t);
     return id_of(v, t->name) != t->old_id && in_groups(v, t->old_id, NULL);
 }
 
@@ -337,7 +350,8 @@ static int change(struct cli *c, const struct change *what, const char *name, js
     json_t *body = json_object();
     (void)json_object_set_new(body, "op", json_string(what->op));
     (void)json_object_set_new(body, "name", json_string(name));
-    struct target t = {.name = name, .shard = (uint64_t)json_integer_value(shard)};
+    uint64_t told = 0;
+    struct target t = {.name = name, .shard = (uint64_t)json_integer_value(shard), .told = c->output == CLI_TABLE ? &told : NULL};
     if (shard != NULL)
         (void)json_object_set_new(body, "shard", shard);
     if (what->vote)
@@ -352,6 +366,8 @@ static int change(struct cli *c, const struct change *what, const char *name, js
         struct cluster_view before;
         (void)cli_cluster_view_get(&a, false, true, &before);
         t.old_id = id_of(&before, name);
+        if (c->timeout_ms == 0 && what->goal == goal_removed && cli_api_bool(before.newest, "placed"))
+            deadline = cli_now_ms() + MOVE_WAIT_MS;
         cli_cluster_view_fini(&before);
         code = post_change(&a, what, &t, body, cli_now_ms() + PR_MIN(wait_ms, (uint64_t)10000));
     }

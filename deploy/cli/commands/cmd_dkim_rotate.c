@@ -305,7 +305,7 @@ static int switch_keys(struct rotation *r)
         code = reload(r);
     if (code != CLI_OK)
         return code;
-    if (r->config->cluster.n_listed > 0 && !cli_has(r->c, CLI_YES)) {
+    if (r->config->cluster.on && !cli_has(r->c, CLI_YES)) {
         cli_note("this machine signs with %s. Give %s and the changed configuration to all deliverers, then run this command with --yes",
                  r->new_.selector, r->new_.file);
         return conclude(r, "distributing", CLI_PARTIAL);

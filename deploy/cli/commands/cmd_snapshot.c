@@ -69,7 +69,7 @@ static int survey_single(struct save *s)
 /* Names all shards that cannot be saved, before any is copied. A node named by the user may be the last one left of its cluster. */
 static int survey(struct save *s)
 {
-    if (s->api.config->cluster.n_listed == 0)
+    if (!s->api.config->cluster.on)
         return survey_single(s);
     int code = cli_cluster_view_get(&s->api, false, true, &s->view);
     s->end = (uint32_t)cli_cluster_view_shards(&s->view);

@@ -62,7 +62,7 @@ static void put_views(struct report *r)
                  {"suspensions.json", "/api/v1/suspensions"},  {"audit.json", "/api/v1/audit"},
                  {"flow.json", "/api/v1/flow"}};
     const struct cli_nodes *all = cli_api_nodes(&r->d->api);
-    const bool alone = all->n == 1 && r->d->api.config->cluster.n_listed == 0;
+    const bool alone = all->n == 1 && !r->d->api.config->cluster.on;
     for (size_t v = 0; v < PR_ARRAY_LEN(views); v++) {
         struct pr_buf out = {0};
         json_t *nodes = json_object();

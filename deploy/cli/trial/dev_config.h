@@ -9,7 +9,7 @@
 #define DEV_NODE_VARIABLE "POSTRIDER_NODE"
 /* The same for the port of its dashboard. */
 #define DEV_DASHBOARD_VARIABLE "POSTRIDER_DASHBOARD"
-enum { DEV_NODES_MAX = 5 };
+enum { DEV_NODES_MAX = 12 };
 
 struct dev_config {
     const char *dir; /* folder for all files */

@@ -502,3 +502,9 @@ int pr_raft_host_start(const struct raft_host_config *config, struct raft_host *
     *ret_host = h;
     return 0;
 }
+
+void pr_raft_host_connect(struct raft_host *h, struct raft_link *link, struct raft_link *bulk)
+{
+    h->link = link;
+    h->bulk = bulk;
+}

@@ -120,6 +120,8 @@ uint32_t pr_raft_host_inflight(const struct raft_host *h);
 
 /* Lets the log have several writes on their way (pr_disk_write_ahead). */
 void pr_raft_host_write_ahead(struct raft_host *h);
+/* Gives links to a host that was started without them. */
+void pr_raft_host_connect(struct raft_host *h, struct raft_link *link, struct raft_link *bulk);
 
 /* The leader as far as this node knows: an id or 0; *ret_term is the current term. If it is this node, wait for on_leader before acting. */
 uint64_t pr_raft_host_leader(const struct raft_host *h, uint64_t *ret_term);

@@ -4,6 +4,7 @@
  * healed or the connection is given up. These definitions replace common/net/bus/bus.c when the program is linked. */
 #include "common/net/bus/bus.h"
 
+#include "common/net/bus/bus_roster.h"
 #include "common/net/bus/peers.h"
 
 #include "world.h"
@@ -94,6 +95,12 @@ void pr_bus_msg_stand_in(const struct pr_bus_msg *m, uint64_t number, struct pr_
 void pr_peer_frame_free(struct pr_peer_frame *f)
 {
     pr_free(f);
+}
+
+struct pr_roster *pr_bus_roster(struct pr_bus_ctx *c)
+{
+    (void)c;
+    return NULL;
 }
 
 void pr_bus_spoofed(struct pr_bus *b, const struct pr_bus_msg *m)
