@@ -2,7 +2,9 @@
 earlier one; without it there is nothing to test."""
 import datetime
 import os
+import re
 import subprocess
+import urllib.request
 
 import pytest
 import yaml
@@ -11,6 +13,7 @@ from harness.admin import ApiError
 from harness.box import program, root_option
 from harness.cluster import Cluster
 from harness.faults import Trial
+from harness.ports import free_port
 from harness.sink import Slow
 from harness.wait import wait_until
 
@@ -141,3 +144,46 @@ def test_limits_hold_during_an_upgrade(cluster):
     assert max(sum(o.started <= t.started < o.ended for o in of("shop")) for t in of("shop")) <= 2
     assert 0 < len(of("daily")) <= 5
     assert 0 < sum(t.session.peer[0] == new_address for t in c.sink.all()) <= 8
+
+
+def test_the_suppression_list_holds_during_an_upgrade(cluster):
+    """Earlier versions have it in every shard, and their ingress goes on writing there."""
+    c, web, path, stopped = cluster, free_port(), "/api/v1/suppressions", set()
+    c.write_config({"suppression": {"enabled": True, "at_injection": "drop"},
+                    "feedback": {"keys": [{"secret": "what nobody can guess"}],
+                                 "unsubscribe": {"url": "https://u.example", "address": f"127.0.0.1:{web}", "classes": ["normal"]}}})
+    if subprocess.run([os.path.join(OLD, "postrider-scheduler"), "-c", c.config_of("queue-1"), "--check"] + root_option(),
+                      capture_output=True).returncode != 0:
+        pytest.skip("the earlier version has no suppression list")
+    c.sink.rules["rcpt"] = lambda _, to: "550 5.1.1 no such user" if to.startswith("gone") else None
+    for d in (c.config["data_dir"], c.config["runtime_dir"]):
+        os.makedirs(d, mode=0o700, exist_ok=True)
+
+    def is_listed():
+        return all({e["address"] for e in c.admin(n).get(path)["suppressions"]} == stopped for n in c.nodes)
+
+    def change_and_check(step):
+        gone, manual, left = (f"{kind}{step}@dest.example" for kind in ("gone", "manual", "left"))
+        c.wait_ready(list(c.processes))
+        c.wait_leaders()
+        wait_until(lambda: c.admin(list(c.nodes)[step % 3]).post(path, {"action": "add", "addresses": [manual]})["everywhere"], 60)
+        c.submit([gone, left])
+        token = re.search(rb"List-Unsubscribe:\s*<https://u\.example/([^>]+)>", c.sink.one(left).header)[1].decode()
+        wait_until(lambda: urllib.request.urlopen(f"http://127.0.0.1:{web}/{token}", b"List-Unsubscribe=One-Click").status == 200, 60)
+        stopped.update((gone, manual, left))
+        wait_until(is_listed, 60, "all nodes list the same")
+        before = len(c.sink.all())
+        for _ in range(6):
+            c.submit(sorted(a for a in stopped if not a.startswith("gone")))
+        wait_until(lambda: not c.messages(), 60, "the queue is empty")
+        assert not [t for t in c.sink.all()[before:] if stopped & set(t.rcpts)]
+
+    for name in c.processes:
+        restart(c, name, old=True)
+    change_and_check(0)
+    for step, name in enumerate([*c.nodes, "ingress"], 1):
+        restart(c, name, old=False)
+        change_and_check(step)
+    wait_until(lambda: {e["shard"] for n in c.nodes for e in c.log(n).events("suppression_moved")} == {"1", "2"}, 60, "the copies go")
+    assert is_listed()
+    c.wait_equal()
