@@ -13,7 +13,6 @@
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/shard/shard_planner.h"
-#include "scheduler/state/stop_book.h"
 
 enum {
     CHANGE_GAP_MS = 1000,
@@ -180,7 +179,7 @@ static void transfer(struct shard *s, uint64_t to)
 /* A node that cannot read one of its replicas misses suspensions and back-offs that concern the mail of all shards. */
 static bool lacks_rows(const struct shard *s, uint64_t replica)
 {
-    return replica == s->o.raft_id ? sched_stop_book_unread(s->o.stops) != 0 : sched_shard_walls_lacks_rows(s, pr_wire_member_of(replica));
+    return replica == s->o.raft_id ? sched_shard_lacks_rows(s) : sched_shard_walls_lacks_rows(s, pr_wire_member_of(replica));
 }
 
 static uint64_t successor(struct shard *s, const struct wire_cluster *goal, const struct raft_members *group)

@@ -1,6 +1,7 @@
 #include "scheduler/shard/limits/shard_walls.h"
 
 #include "common/wire/version.h"
+#include "scheduler/shard/reports/shard_list.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/stop_book.h"
 
@@ -30,6 +31,11 @@ static struct member_wall *place_of(struct shard *s, uint64_t member)
     return oldest;
 }
 
+bool sched_shard_lacks_rows(const struct shard *s)
+{
+    return sched_stop_book_unread(s->o.stops) != 0 || sched_shard_misses_list(s);
+}
+
 void sched_shard_walls_tell(struct shard *s, uint64_t member)
 {
     struct member_wall *w = place_of(s, member);
@@ -43,7 +49,7 @@ void sched_shard_walls_tell(struct shard *s, uint64_t member)
     const struct wire_peer_msg m = {.type = WIRE_PEER_CLOCK,
                                     .level = sched_shard_may_use(s, WIRE_LEVEL_TYPED_FRAMES) ? WIRE_LEVEL_TYPED_FRAMES
                                                                                              : WIRE_LEVEL_ISOLATION,
-                                    .clock = {pr_clock_now().wall, sched_stop_book_unread(s->o.stops) != 0}};
+                                    .clock = {pr_clock_now().wall, sched_shard_lacks_rows(s)}};
     pr_wire_peer_encode(&m, &frame);
     s->o.to_peer(s->o.data, w->member, PR_PEER_RAFT, s->o.id, pr_buf_slice(&frame));
     pr_buf_fini(&frame);

@@ -15,5 +15,7 @@ void sched_shard_walls_heard(struct shard *s, uint64_t from, const struct wire_p
 size_t sched_shard_walls_now(const struct shard *s, pr_wall ret[RAFT_MEMBERS_MAX]);
 /* What another member said last. */
 bool sched_shard_walls_lacks_rows(const struct shard *s, uint64_t member);
+/* True if this node cannot read suspensions or the suppression list, which concern the mail of all shards. */
+bool sched_shard_lacks_rows(const struct shard *s);
 
 #endif

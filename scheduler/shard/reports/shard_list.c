@@ -1,11 +1,12 @@
 #include "scheduler/shard/reports/shard_list.h"
 
+#include "common/conf/suppression.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/storage/queue/suppress_read.h"
 
-enum { LED_MS = 1000 };
+enum { LED_MS = 1000, MISSED_MS = 1000 };
 
 struct shard_list {
     struct freshness freshness;
@@ -40,6 +41,8 @@ static void publish(struct shard *s)
         f.state = FRESHNESS_EMPTY;
     else
         f.version = news->version;
+    if (sched_list_usable(&f))
+        f.usable_at = pr_clock_now().mono;
     (void)pthread_mutex_lock(&s->lock);
     s->list->facts = f;
     if (changed)
@@ -73,6 +76,15 @@ void sched_list_news(struct replicas *r, struct suppress_news *ret)
     struct list_facts f;
     *ret = (struct suppress_news){0};
     look(r, &f, ret);
+}
+
+bool sched_shard_misses_list(const struct shard *s)
+{
+    if (s->o.id == 0 || s->o.replicas == NULL || !pr_conf_suppression_on(s->config) ||
+        !sched_shard_may_use(s, WIRE_LEVEL_PLACEMENT))
+        return false;
+    const struct list_facts f = sched_list_facts(s->o.replicas);
+    return !sched_list_usable(&f) && pr_mono_since(pr_clock_now().mono, f.usable_at) >= MISSED_MS;
 }
 
 const struct shard_part sched_shard_list_part = {SHARD_STATE(list), .flush = publish};

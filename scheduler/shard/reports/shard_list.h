@@ -12,14 +12,18 @@
 struct list_facts {
     bool shared; /* all shards use it: the cluster has WIRE_LEVEL_PLACEMENT */
     enum freshness_state state;
-    uint64_t applied; /* by the replica */
-    uint64_t version; /* as in suppress_news */
+    pr_mono usable_at; /* when it last was; 0: never */
+    uint64_t applied;  /* by the replica */
+    uint64_t version;  /* as in suppress_news */
     struct suppress_counts counts;
 };
 
 /* As of the end of the replica's last turn. */
 struct list_facts sched_list_facts(struct replicas *r);
 void sched_list_news(struct replicas *r, struct suppress_news *ret);
+
+/* On the shard's thread. True if mail would wait for the list here, so that another node should lead. */
+bool sched_shard_misses_list(const struct shard *s);
 
 static inline bool sched_list_usable(const struct list_facts *f)
 {
