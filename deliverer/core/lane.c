@@ -127,7 +127,8 @@ void dlv_lane_tick(struct dlv_lane *l, pr_mono now)
     if (now.ms < l->next_tick.ms)
         return;
     l->next_tick = pr_mono_add(now, DLV_TICK_MS);
-    l->jobless_ticks += l->jobless_ticks < 2;
+    if (l->jobless_ticks < 2)
+        l->jobless_ticks++;
     dlv_shards_tick(l, now);
     dlv_reach_tick(l, now);
     struct pr_list *it, *tmp;

@@ -104,7 +104,7 @@ static uint64_t size_of(const char *dir)
 
 static char *shard_dir(const char *dir, uint32_t shard)
 {
-    char name[16];
+    char name[24];
     (void)snprintf(name, sizeof name, "shard-%02u", shard);
     return sched_path_in(dir, name);
 }
@@ -194,7 +194,7 @@ static int read_old_record(struct restoring *r, struct wire_cluster *ret)
         ret->n_homes++;
     if (r->together != NULL && ret->n_places == 0)
         return restore_fail(EXIT_USAGE, r->backup, "each node of its cluster had all shards: restore it on one node, without --together");
-    if (r->config->cluster.n_listed > 0)
+    if (r->config->cluster.on)
         return 0;
     if (r->together != NULL || ret->n_places > ret->n_homes)
         return restore_fail(EXIT_FAILED, r->backup, "only a cluster can run its shards: list this node under cluster.nodes, even if it is the only one");
@@ -224,7 +224,7 @@ static int plan(struct restoring *r)
     w.n = r->together == NULL ? 1 : c->cluster.n_listed;
     r->self = w.members = pr_arena_alloc(&r->arena, w.n * sizeof *w.members);
     w.members[0] = (struct wire_member){.id = 1, .name = pr_slice_str(c->hostname), .incarnation = pr_random_seed() | 1};
-    for (size_t i = 0; c->cluster.n_listed > 0 && i < w.n; i++) {
+    for (size_t i = 0; c->cluster.on && i < w.n; i++) {
         const struct pr_conf_node *node = &c->cluster.nodes[r->together == NULL ? c->cluster.self : i];
         w.members[i] = sched_join_member(node, i + 1, pr_hash(pr_slice_str(node->name), w.cluster_id) | 1, &r->arena);
         r->self = i == c->cluster.self ? &w.members[i] : r->self;
@@ -341,7 +341,7 @@ int sched_restore_run(int argc, char **argv)
     if (rc != 0) {
         pr_conf_errors_render(errors, &text);
         (void)fputs(pr_buf_cstr(&text), stderr);
-    } else if (config->cluster.n_listed > 0 && config->cluster.self == SIZE_MAX) {
+    } else if (config->cluster.on && config->cluster.self == SIZE_MAX) {
         rc = restore_fail(EXIT_FAILED, "cluster.nodes", "this machine is none of them: name it in cluster.node");
     } else if (argc == 4 && config->cluster.self >= config->cluster.n_listed) {
         rc = restore_fail(EXIT_FAILED, "cluster.nodes", "with --together it must list all nodes that restore, and this is none of them");
