@@ -103,6 +103,18 @@ struct pr_roster *pr_bus_roster(struct pr_bus_ctx *c)
     return NULL;
 }
 
+unsigned pr_bus_roster_changes(struct pr_bus_ctx *c)
+{
+    (void)c;
+    return 0;
+}
+
+const char *pr_bus_local_scheduler(const struct pr_bus_ctx *c)
+{
+    (void)c;
+    return NULL;
+}
+
 void pr_bus_spoofed(struct pr_bus *b, const struct pr_bus_msg *m)
 {
     (void)b;
