@@ -39,6 +39,14 @@ cluster:
   # Directory with this machine's secret keys and the list of public keys that may connect (`postrider keys allow`).
   keys: /etc/postrider/keys
 
+  # Further machines need no entry above: see `postrider join --help`. Where no operator runs that command, daemons can join by
+  # themselves when they start (docs/start/joining.md):
+  # seeds: ["tcp://queue.example.internal:7101"]
+  # founders: [queue-1, queue-2, queue-3]
+  # address: tcp://10.0.0.4:7101
+  # join_secrets:
+  #   - {name: schedulers, role: scheduler, secret: "file:/etc/postrider/join/scheduler"}
+
   # A node that comes back without its disk takes its old place automatically, once the old member has been silent for this time.
   # 0: the node waits for `postrider member replace`, so that a disk that is only not mounted is not given up.
   # replace_after: 0

@@ -30,7 +30,7 @@ static void check_keys(const struct check *k)
     const struct pr_config *c = k->c;
     struct pr_buf why = {0}, first = {0};
     bool any = false;
-    if (c->cluster.keys == NULL)
+    if (c->cluster.keys == NULL || c->cluster.joined != 0 || c->cluster.n_seeds > 0) /* or they are made elsewhere */
         return;
     for (unsigned role = PR_ROLE_SCHEDULER; role <= PR_ROLE_DELIVERER; role++) {
         struct pr_key_pair pair;

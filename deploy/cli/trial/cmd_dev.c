@@ -321,8 +321,10 @@ static void print_table(const struct dev *d, uint64_t ready_ms)
                  d->dir.ptr, d->keep ? "kept" : "deleted on exit; --keep to stay");
     for (size_t i = 0; i < d->config->cluster.n_nodes; i++) {
         const struct pr_conf_node *n = &d->config->cluster.nodes[i];
-        (void)printf("  %-12s%u shards, admin API %s\n", d->nodes > 1 ? n->name : "scheduler", d->config->queue.shards,
-                     n->admin.unix_path);
+        (void)printf("  %-12s", d->nodes > 1 ? n->name : "scheduler");
+        if (d->nodes <= 3) /* a larger cluster adds shards, and each node has some of them */
+            (void)printf("%u shards, ", d->config->queue.shards);
+        (void)printf("admin API %s\n", n->admin.unix_path);
     }
     (void)printf("  ingress     smtp                127.0.0.1:%u\n", (unsigned)d->ports.smtp);
     (void)printf("  deliverer   %u connections     all domains via [127.0.0.1]:%u\n", d->config->delivery.connections_max,
@@ -340,6 +342,8 @@ static void print_next(const struct dev *d)
     const char *path = cli_node_program_dir(&dir) ? pr_buf_cstr(&dir) : "";
     if (d->link.len == 0)
         (void)printf("\nexport POSTRIDER_CONFIG=%s\n", d->config_path.ptr);
+    if (d->nodes > 3)
+        (void)printf("\nWhere the shards live: %s/postrider cluster status --watch\n", path);
     (void)printf("\nTry, in another terminal:\n"
                  "  %s/postrider send test --to you@example.com\n"
                  "  %s/postrider top\n"

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "common/base/alloc.h"
+
 /* All schedulers share one file. Their environment tells each one which node it is and where its data is. */
 static void write_cluster(const struct dev_config *d, FILE *f)
 {
@@ -57,7 +59,7 @@ bool cli_dev_config_write(const struct dev_config *d, const char *path)
                   "routes:\n"
                   "  - domain: \"*\"\n"
                   "    via: \"[127.0.0.1]:%u\"\n",
-                  (unsigned)d->smtp_port, d->nodes > 1 ? d->nodes : 2U, (unsigned)d->sink_port);
+                  (unsigned)d->smtp_port, d->nodes > 1 ? PR_MIN(d->nodes, 3U) : 2U, (unsigned)d->sink_port);
     bool ok = ferror(f) == 0;
     ok = fclose(f) == 0 && ok;
     return ok && chmod(path, 0644) == 0;

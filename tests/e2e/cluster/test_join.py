@@ -5,8 +5,9 @@ import shutil
 
 import pytest
 from harness.admin import Admin, ApiError
-from harness.box import Box
+from harness.box import SIGHUP, Box, Process, program, root_option
 from harness.cli import Cli
+from harness.cluster import Cluster
 from harness.machines import Machine, five_ports
 from harness.ports import usable
 from harness.smtp import Smtp, mail
@@ -161,3 +162,43 @@ def test_daemons_found_and_join_a_cluster_from_settings_alone(box):
     lanes.stop("ingress", "deliverer")
     for pod in pods:
         pod.stop("scheduler")
+
+
+def test_one_process_grows_reloads_and_restarts(box):
+    node = Process("node", [program("postrider-node"), "-c", box.config_path, *root_option()], box.dir)
+    box.processes = dict.fromkeys(box.processes, node)
+    box.start(roles=["scheduler"], config={**QUIET, "one_process": True}).wait_ready()
+    words = Cli(box).ok("join-token", "create", "--role", "scheduler", "--address", f"127.0.0.1:{five_ports()}").split()
+    two = Machine(box, "two")
+    two.cli.ok(*words[1:], "--node", "two", "--address", two.address)
+    two.start("scheduler")
+    wait_until(lambda: votes_everywhere(box.api, 2), 90, node.log.tail)
+    two.process("scheduler").log.wait("lane_up", n=2)
+    node.signal(SIGHUP)
+    node.log.wait("config_reloaded", n=3)
+    assert not node.log.events("config_needs_restart")
+    assert node.stop() == 0, node.log.tail()
+    node.start()
+    box.wait_ready()
+    box.submit("restarted@dest.example")
+    box.sink.wait("restarted@dest.example")
+    two.stop("scheduler")
+
+
+def test_a_scheduler_joins_a_listed_cluster_and_accepts_its_keys(request):
+    c = Cluster(request.node.name, QUIET, size=1, keys=True)
+    try:
+        port = five_ports()
+        c.listed[0].update({name: f"tcp://127.0.0.1:{port + i}" for i, name in enumerate(("address", "bulk_address", "peer_address"))})
+        c.allow(c.new_key("ingress", "edge-1", "roles"))
+        c.allow(c.new_key("deliverer", "out-1", "roles"))
+        c.start()
+        two = Machine(c, "two")
+        assert two.join(f"127.0.0.1:{port}", Cli(c).ok("join-token", "create", "--role", "scheduler", "-o", "name").strip()).returncode == 0
+        two.start("scheduler")
+        wait_until(lambda: votes_everywhere(c.api, 2), 90, two.process("scheduler").log.tail)
+        for role in ("ingress", "deliverer"):
+            two.process("scheduler").log.wait("lane_up", role=role)
+        two.process("scheduler").kill()
+    finally:
+        c.close()

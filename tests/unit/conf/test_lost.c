@@ -60,6 +60,8 @@ static const struct {
     const char *path, *value;
 } samples[] = {
     {"cluster.nodes[].address", "\"tcp://127.0.0.1:7000\""},
+    {"cluster.join_secrets[].role", "ingress"},
+    {"cluster.join_secrets[].secret", "0123456789abcdef0123456789abcdef"},
     {"admin.tokens[].token", "0123456789abcdef"},
     {"ingress.listeners[].address", "\"127.0.0.1:2525\""},
     {"ingress.certificates[].certificate", "/nonexistent/c"},
