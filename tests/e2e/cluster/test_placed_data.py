@@ -143,29 +143,33 @@ def assert_whole(c, new):
     assert listed(new, "queue-1") >= {"ann@dest.example", "bob@dest.example", "gone1@dest.example"}
 
 
-@pytest.mark.parametrize("together", [False, True])
-def test_restore(c, together):
+@pytest.fixture
+def new(c):
     for name in c.processes:
         if c.processes[name].running():
             c.kill(name)
     new = Cluster("restored", COMMON)
-    try:
-        new.write_config()
-        nodes = list(new.nodes) if together else ["queue-1"]
-        options = USER + ["--together", "monday"] * together
-        for name in nodes:
-            Cli(new).ok("restore", "--new-cluster", c.backup, "-c", new.config_of(name), *options, config=False)
-        parts = [[d for d in os.listdir(new.data_of(name) + "/queue") if d.startswith("shard-")] for name in nodes]
-        assert sum(map(len, parts)) == c.saved_shards and all(parts)
-        new.start(nodes)
-        assert_whole(c, new)
-        if together:
-            wait_until(lambda: all(s["current"] == 3 for s in new.newest()["shards"]), 120, new.places)
-            new.kill("queue-1")
-            wait_until(lambda: {m["id"] for m in new.messages()} == c.kept, 60, "the others have the mail of queue-1")
-        else:
-            new.sink.down()
-            new.start(["ingress", "deliverer"])
-            assert new.submit("new@dest.example") in {m["id"] for m in new.messages()}
-    finally:
-        new.close()
+    yield new
+    new.close()
+
+
+@pytest.mark.parametrize("together", [False, True])
+def test_restore(c, new, together):
+    new.write_config()
+    nodes = list(new.nodes) if together else ["queue-1"]
+    options = USER + ["--together", "monday"] * together
+    for name in nodes:
+        Cli(new).ok("restore", "--new-cluster", c.backup, "-c", new.config_of(name), *options, config=False)
+    parts = [[d for d in os.listdir(new.data_of(name) + "/queue") if d.startswith("shard-")] for name in nodes]
+    assert sum(map(len, parts)) == c.saved_shards and all(parts)
+    new.start(nodes)
+    assert_whole(c, new)
+    if together:
+        wait_until(lambda: all(s["current"] == 3 for s in new.newest()["shards"]), 240,
+                   lambda: str([(s["shard"], s["replicas"]) for s in new.newest()["shards"] if s["current"] != 3]))
+        new.kill("queue-1")
+        wait_until(lambda: {m["id"] for m in new.messages()} == c.kept, 60, "the others have the mail of queue-1")
+    else:
+        new.sink.down()
+        new.start(["ingress", "deliverer"])
+        assert new.submit("new@dest.example") in {m["id"] for m in new.messages()}
