@@ -69,7 +69,7 @@ int pr_join_shared_key(struct pr_slice secret, enum pr_role role, const char *na
         return PR_EINVAL;
     *ret = (struct pr_key_pair){.role = role};
     memcpy(ret->node, name, strlen(name) + 1);
-    pr_buf_printf(&label, "postrider bus key of the %s", pr_role_names[role]);
+    pr_buf_printf(&label, "postrider-bus-key:%s", pr_role_names[role]);
     bool made =
         HMAC(EVP_sha256(), secret.ptr, (int)secret.len, (const uint8_t *)label.ptr, label.len, bytes, NULL) != NULL &&
         zmq_z85_encode(ret->secret_key, bytes, sizeof bytes) != NULL &&

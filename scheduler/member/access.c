@@ -1,6 +1,5 @@
 #include "scheduler/member/access.h"
 
-#include "common/base/assert.h"
 #include "common/wire/version.h"
 
 struct change {
@@ -217,5 +216,5 @@ int sched_access_apply(const struct access_edit *e, struct wire_cluster *c, stru
     case ACCESS_UPDATE:
         return update(&x);
     }
-    pr_unreachable();
+    return refuse(&x, PR_EINVAL, "there is no such change");
 }

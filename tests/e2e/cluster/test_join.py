@@ -9,6 +9,7 @@ from harness.box import SIGHUP, Box, Process, program, root_option
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.machines import Machine, five_ports
+from harness.manual import lines
 from harness.ports import usable
 from harness.smtp import Smtp, mail
 from harness.wait import wait_until
@@ -47,7 +48,7 @@ def first():
     assert box.api.status_of("/api/v1/cluster") == 404
     assert "--address" in box.cli.run("join-token", "create").stderr
     assert all(usable(box.port + i) for i in range(5))
-    box.cli.ok("join-token", "create", "--address", box.seed)
+    box.cli.ok(*lines("joining.md", "--address HOST")[0].replace("HOST", box.seed).split()[1:])
     yield box
     box.close()
 
@@ -91,13 +92,14 @@ def test_one_machine_grows_to_three_without_a_restart(first):
     two, three = Machine(first, "two"), Machine(first, "three")
     both = token(first, "--uses", "2")
     assert "running scheduler" in two.cli.run("join", first.seed, "--token", both, "--node", "mx.test.example").stderr
-    assert two.join(first.seed, both, "--zone", "b").returncode == 0
+    printed = lines("joining.md", "--token TOKEN")[0].replace("10.0.0.1:7101", first.seed).replace("TOKEN", both)
+    two.cli.ok(*printed.split()[1:], "--node", "two", "--address", two.address)
     two.start("scheduler")
     wait_until(lambda: votes_everywhere(first.api, 2), 90, two.process("scheduler").log.tail)
     assert three.join(two.address, both).returncode == 0  # through a node that does not lead
     three.start("scheduler", "ingress")
     wait_until(lambda: votes_everywhere(first.api, 3), 90, three.process("scheduler").log.tail)
-    assert members(first.api)["two"]["zone"] == "b"
+    assert members(first.api)["two"]["zone"] == "rack-2"
     two.cli.ok("wait", "quorum-plus-one")
     with pytest.raises(ApiError, match="403"):
         Admin(f"127.0.0.1:{two.port + 3}").get("/api/v1/join", node="three")
