@@ -161,6 +161,24 @@ static bool promotable(const struct raft_member *m)
     return m->role != RAFT_MEMBER_VOTER && is_heard(m) && !m->fetching && m->match_index > 0;
 }
 
+/* A replica that is going may only be restarting, and its successor may need long for its copy. With an odd number of
+ * voters the majority is the same without it, so nothing is gained by dropping it before the successor can vote. */
+static bool awaits_copy(const struct wire_cluster *c, const struct raft_members *group)
+{
+    size_t voters = 0;
+    bool awaits = false;
+    for (size_t i = 0; i < group->n; i++) {
+        const struct raft_member *m = &group->items[i];
+        voters += m->role == RAFT_MEMBER_VOTER;
+        if (m->role == RAFT_MEMBER_VOTER || pr_wire_generation_of(m->node) == 0 || sched_cluster_by_id(c, m->node) == NULL)
+            continue;
+        if (promotable(m))
+            return false;
+        awaits = true;
+    }
+    return awaits && voters % 2 == 1;
+}
+
 /* Removes or demotes group members that are only in the way: those that are no longer in the record, and silent voters
  * that should not vote. */
 static struct cluster_step clear(const struct wire_cluster *c, const struct raft_members *group)
@@ -169,9 +187,7 @@ static struct cluster_step clear(const struct wire_cluster *c, const struct raft
         const struct raft_member *m = &group->items[i];
         const struct wire_member *wanted = sched_cluster_by_id(c, m->node);
         bool votes = m->role == RAFT_MEMBER_VOTER;
-        if (wanted == NULL && m->is_self)
-            return (struct cluster_step){.type = CLUSTER_STEP_TRANSFER};
-        if (wanted == NULL && (!votes || !is_heard(m)))
+        if (wanted == NULL && !m->is_self && (!votes || (!is_heard(m) && !awaits_copy(c, group))))
             return change(RAFT_CHANGE_REMOVE, m->node);
         if (wanted != NULL && !wanted->voter && votes && !is_heard(m))
             return change(RAFT_CHANGE_DEMOTE, m->node);
@@ -182,16 +198,18 @@ static struct cluster_step clear(const struct wire_cluster *c, const struct raft
 /* Removes or demotes working voters that should not vote. */
 static struct cluster_step dismiss(const struct wire_cluster *c, const struct raft_members *group, bool waiting)
 {
+    bool goes = false; /* the leader goes last; two that are going could hand over to each other for ever */
     for (size_t i = 0; i < group->n; i++) {
         const struct raft_member *m = &group->items[i];
         const struct wire_member *wanted = sched_cluster_by_id(c, m->node);
-        if (wanted == NULL && !waiting)
+        if (wanted == NULL && !waiting && !m->is_self)
             return change(RAFT_CHANGE_REMOVE, m->node);
+        goes = goes || (wanted == NULL && !waiting);
         if (wanted != NULL && !wanted->voter && m->role == RAFT_MEMBER_VOTER)
             return m->is_self ? (struct cluster_step){.type = CLUSTER_STEP_TRANSFER}
                               : change(RAFT_CHANGE_DEMOTE, m->node);
     }
-    return (struct cluster_step){0};
+    return (struct cluster_step){.type = goes ? CLUSTER_STEP_TRANSFER : CLUSTER_STEP_NONE};
 }
 
 struct cluster_step sched_cluster_next_step(const struct wire_cluster *c, const struct raft_members *group)
@@ -528,7 +546,7 @@ static uint64_t stand_in(const struct wire_cluster *c, uint32_t shard, const str
     for (size_t i = 0; i < group->n; i++) {
         const struct wire_member *m = sched_cluster_by_id(c, group->items[i].node);
         if (group->items[i].is_self)
-            yields = unfit[i] || (m != NULL && m->drained);
+            yields = unfit[i] || m == NULL || m->drained;
         else if (m != NULL && m->voter && !m->drained && could_lead(&group->items[i], last_index) && !unfit[i])
             able[n++] = m->id;
     }

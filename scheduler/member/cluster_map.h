@@ -70,7 +70,7 @@ PR_MUST_USE int sched_cluster_edit_apply(const struct wire_cluster *c, const str
 /* The next step that brings a group closer to the record; its leader takes one step at a time. Members are added before
  * others are removed, so that the time in which another loss would matter is as short as possible. But a new member
  * gets its vote only after the dead one has lost its own. A working voter keeps its vote until the new ones have
- * theirs: otherwise two changes in a row could leave the mail on a single disk. */
+ * theirs: otherwise two changes in a row could leave the mail on a single disk. A leader that is to go, goes last. */
 enum cluster_step_type {
     CLUSTER_STEP_NONE,
     CLUSTER_STEP_CHANGE,   /* op, id */

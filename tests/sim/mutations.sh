@@ -218,6 +218,8 @@ change "the flood limit counts by key" common/net/bus/flood.c 'pr_hash(process_o
 change "an answer can cover only 64 shards" common/net/client/call.c 'pr_parse_u32(of, PR_BITS_MAX, &n)' 'pr_parse_u32(of, 64, &n)' unit_cli_test_http_parser
 change "a join token is not used up" scheduler/member/access.c 'tokens].uses--;' 'tokens].uses -= 0;' unit_scheduler_test_access
 change "a removed scheduler is still admitted" scheduler/member/cluster_map.c '    sched_access_tidy(&next, arena);' '' unit_scheduler_test_access
+change "a replica that restarts during its move is dropped" scheduler/member/cluster_map.c 'return awaits && voters' 'return !awaits && voters' \
+    unit_scheduler_test_cluster_steps
 # place NAME FILE FROM TO
 place() { change "$1" "scheduler/member/$2" "$3" "$4" sim_placement; }
 place "a replica that returns keeps its id" placement.c 'pr_wire_replica_id(p->c.members[at].id, p->c.revision)' 'pr_wire_replica_id(p->c.members[at].id, 1)'

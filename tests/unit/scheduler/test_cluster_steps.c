@@ -328,11 +328,67 @@ static void test_successor(void **state)
     assert_int_equal(sched_cluster_successor(&c, 0, &g, unfit, 100), 0);
 }
 
+/* A move from members 1 and 2 to members 4 and 5. Member 1 leads. */
+struct move {
+    struct wire_member members[3];
+    struct wire_cluster goal;
+    struct raft_members g;
+};
+
+static void begin_move(struct move *m)
+{
+    const uint64_t ids[] = {1, 2, 3, pr_wire_replica_id(4, 7), pr_wire_replica_id(5, 8)};
+    *m = (struct move){.goal = {.members = m->members, .n = 3}, .g.n = 5};
+    for (unsigned i = 0; i < 5; i++)
+        m->g.items[i] = (struct raft_member){
+            .node = ids[i], .role = i < 3 ? RAFT_MEMBER_VOTER : RAFT_MEMBER_LEARNER, .is_self = i == 0, .match_index = 9};
+    for (unsigned i = 0; i < 3; i++)
+        m->members[i] = (struct wire_member){.id = ids[i + 2], .voter = true};
+}
+
+static void assert_change(const struct move *m, enum raft_change_op op, size_t at)
+{
+    struct cluster_step step = sched_cluster_next_step(&m->goal, &m->g);
+    assert_int_equal(step.type, CLUSTER_STEP_CHANGE);
+    assert_int_equal(step.op, op);
+    assert_int_equal(step.id, m->g.items[at].node);
+}
+
+static void test_a_going_leader_goes_last(void **state)
+{
+    struct move m;
+    (void)state;
+    begin_move(&m);
+    for (size_t at = 3; at < 5; at++) {
+        assert_change(&m, RAFT_CHANGE_PROMOTE, at);
+        m.g.items[at].role = RAFT_MEMBER_VOTER;
+    }
+    assert_change(&m, RAFT_CHANGE_REMOVE, 1);
+    m.g.items[1] = m.g.items[--m.g.n];
+    assert_int_equal(sched_cluster_next_step(&m.goal, &m.g).type, CLUSTER_STEP_TRANSFER);
+}
+
+static void test_a_going_voter_may_restart(void **state)
+{
+    struct move m;
+    (void)state;
+    begin_move(&m);
+    m.g.items[1].contact_ms = SILENT;
+    m.g.items[3].fetching = m.g.items[4].fetching = true;
+    assert_int_equal(sched_cluster_next_step(&m.goal, &m.g).type, CLUSTER_STEP_NONE);
+    m.g.items[3].fetching = false;
+    assert_change(&m, RAFT_CHANGE_REMOVE, 1);
+    m.g.items[3].role = RAFT_MEMBER_VOTER; /* three of four are needed, but two of three */
+    assert_change(&m, RAFT_CHANGE_REMOVE, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_groups_follow),
         cmocka_unit_test(test_successor),
+        cmocka_unit_test(test_a_going_leader_goes_last),
+        cmocka_unit_test(test_a_going_voter_may_restart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
