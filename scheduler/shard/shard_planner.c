@@ -13,17 +13,36 @@ struct shard_planner {
     pr_mono outage; /* when many members were last silent */
     size_t holders;
     pr_mono holders_since;
+    uint64_t next_id, first_new; /* ids from first_new on were given at about new_since */
+    pr_mono new_since;
     bool held_back; /* by old lanes; logged */
 };
 
 static void init(struct shard *s) { s->planner->started = pr_clock_now().mono; }
+
+static void note_new_members(struct shard_planner *l, const struct wire_cluster *c, pr_mono now)
+{
+    if (c->next_id == l->next_id)
+        return;
+    if (pr_mono_since(now, l->new_since) >= PLAN_SILENT_MS)
+        l->first_new = l->next_id;
+    l->next_id = c->next_id;
+    l->new_since = now;
+}
+
+/* A member that was added a moment ago has not reported yet. It gets no replicas so far, but it is not lost. */
+static uint64_t unheard_ms(const struct shard_planner *l, uint64_t member, pr_mono now)
+{
+    uint64_t ms = pr_mono_since(now, member >= l->first_new ? l->new_since : l->started);
+    return PR_MAX(ms, DIRECTORY_FRESH_MS + 1ULL);
+}
 
 static struct plan *gather(struct shard *s)
 {
     struct plan *p = sched_plan_new(&s->map->c, &s->turn);
     pr_mono now = pr_clock_now().mono;
     uint64_t reserve = 2 * s->config->queue.free_space_low;
-    uint64_t listened_ms = pr_mono_since(now, s->planner->started);
+    note_new_members(s->planner, &p->c, now);
     p->now = sched_shard_now(s).wall;
     p->heal_after_ms = s->config->cluster.heal_after_ms;
     p->retire_after_ms = s->config->cluster.retire_after_ms;
@@ -34,10 +53,11 @@ static struct plan *gather(struct shard *s)
     p->steady_ms = pr_mono_since(now, s->planner->holders_since);
     for (size_t i = 0; i < p->c.n; i++) {
         struct directory_node node = sched_directory_node(s->o.directory, p->c.members[i].id, now);
-        p->nodes[i] = (struct plan_node){
-            .silent_ms = node.silent_ms != UINT64_MAX ? node.silent_ms : PR_MAX(listened_ms, DIRECTORY_FRESH_MS + 1ULL),
-            .room_bytes = node.free_bytes > reserve ? node.free_bytes - reserve : 0,
-            .nearly_full = node.nearly_full};
+        p->nodes[i] = (struct plan_node){.silent_ms = node.silent_ms != UINT64_MAX
+                                                          ? node.silent_ms
+                                                          : unheard_ms(s->planner, p->c.members[i].id, now),
+                                         .room_bytes = node.free_bytes > reserve ? node.free_bytes - reserve : 0,
+                                         .nearly_full = node.nearly_full};
     }
     for (uint32_t shard = 0; shard < pr_wire_shards_end(&p->c); shard++) {
         struct wire_shard_report *r = pr_arena_alloc(&s->turn, sizeof *r);
