@@ -82,6 +82,6 @@ void sched_node_watch_disk(struct node *n)
     n->admission = level;
     struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
     REPLICAS_EACH (i, &n->replicas)
-        sched_shard_set_admission(n->replicas.of[i], fills_a_node(n, map, i) ? REFUSE_FULL : level);
+        sched_shard_set_admission(n->replicas.of[i], level == ADMIT && fills_a_node(n, map, i) ? SHARD_ADMISSION_OTHER_FULL : level);
     sched_cluster_map_unref(map);
 }

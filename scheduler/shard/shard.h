@@ -82,6 +82,9 @@ void sched_shard_join(struct shard *s);
 
 /* The admission level that the bus reports: see struct wire_shard_state. Set by the node's disk watch. */
 void sched_shard_set_admission(struct shard *s, unsigned level);
+/* A further level: the disk of another replica is full. Lanes are told 4, but what is small and cannot go to another
+ * shard is still taken. */
+enum { SHARD_ADMISSION_OTHER_FULL = 5 };
 
 /* True if this replica leads now. Any thread. */
 bool sched_shard_leads(const struct shard *s);

@@ -159,6 +159,8 @@ static enum wire_ack_status refusal(const struct shard *s, const struct wire_enq
     unsigned level = atomic_load_explicit(&s->admission, memory_order_relaxed);
     if (!s->leading)
         return WIRE_ACK_NOT_LEADER;
+    if (level == SHARD_ADMISSION_OTHER_FULL && (it->heard.len > 0 || it->kind == MAIL_KIND_CALLOUT || it->body_id != 0))
+        level = 0;
     if (level >= 4)
         return WIRE_ACK_FULL;
     /* A message whose body is stored already adds little, and cannot go to another shard. */

@@ -40,11 +40,12 @@ static struct wire_layout layout_of(const struct wire_cluster *c)
 void sched_shard_tell_bus_state(struct shard *s)
 {
     struct bus_post *p = sched_bus_post_new(BUS_POST_STATE);
+    unsigned level = atomic_load_explicit(&s->admission, memory_order_relaxed);
     p->state = (struct wire_shard_state){
         .shard = s->o.id,
         .term = s->leading ? s->term : 0,
         .leader = s->leading,
-        .admission = (uint8_t)atomic_load_explicit(&s->admission, memory_order_relaxed),
+        .admission = (uint8_t)PR_MIN(level, 4U),
         .queued = pr_fsm_counters(s->fsm)->messages,
         .window_bytes = s->shares.window_bytes,
         .closed = !sched_shard_is_open(s),
