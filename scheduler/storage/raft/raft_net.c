@@ -34,9 +34,14 @@ struct raft_peer *pr_raft_net_peer(struct raft_host *h, uint64_t node)
         struct raft_peer *p = &h->peers[i];
         if (p->node == node)
             return p;
-        if (p->node == 0 || (spare == NULL && !is_member(h, p->node)))
+        if (p->node == 0) { /* places are taken in order, and never become empty again */
             spare = p;
+            break;
+        }
     }
+    for (size_t i = 0; spare == NULL && i < RAFT_MEMBERS_MAX; i++)
+        if (!is_member(h, h->peers[i].node))
+            spare = &h->peers[i];
     /* There are as many places as members, so only a node that is no member can find none. */
     if (spare == NULL)
         return NULL;
