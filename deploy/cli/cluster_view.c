@@ -90,13 +90,21 @@ bool cli_cluster_view_led(const struct cluster_view *v)
     return led;
 }
 
+/* All that it has is a copy of shard 0 without a vote, as after its replicas were rebuilt elsewhere. */
+static bool is_needless(const struct cluster_view *v, const json_t *member)
+{
+    return cli_cluster_view_placed(v) && !cli_api_bool(member, "voter") && cli_api_num(member, "replicas") == 1;
+}
+
 const char *cli_cluster_view_absent(const struct cluster_view *v)
 {
     size_t i;
     json_t *m;
-    json_array_foreach(json_object_get(v->newest, "members"), i,
-                       m) if (!cli_api_bool(m, "leaving") && !cli_api_bool(cli_api_find(v->answers, "node", cli_api_str(m, "name")),
-                                                                           "ready")) return cli_api_str(m, "name");
+    json_array_foreach(json_object_get(v->newest, "members"), i, m) {
+        const json_t *answer = cli_api_find(v->answers, "node", cli_api_str(m, "name"));
+        if (!cli_api_bool(m, "leaving") && !cli_api_bool(answer, "ready") && (answer != NULL || !is_needless(v, m)))
+            return cli_api_str(m, "name");
+    }
     return NULL;
 }
 
@@ -110,7 +118,10 @@ bool cli_cluster_view_plus_one(const struct api *a, const struct cluster_view *v
     size_t i;
     json_t *m;
     bool more = cli_cluster_view_ready(a, v);
-    json_array_foreach(json_object_get(v->newest, "members"), i, m) more =
-        more && (cli_api_bool(m, "leaving") || cli_api_bool(cli_api_find(v->answers, "node", cli_api_str(m, "name")), "quorum_plus_one"));
+    json_array_foreach(json_object_get(v->newest, "members"), i, m) {
+        const json_t *answer = cli_api_find(v->answers, "node", cli_api_str(m, "name"));
+        if (answer != NULL && (!cli_api_bool(m, "leaving") || cli_api_num(m, "leads") > 0))
+            more = more && cli_api_bool(answer, "quorum_plus_one");
+    }
     return more;
 }

@@ -32,7 +32,8 @@ const json_t *cli_cluster_view_record(const struct cluster_view *v, const char *
 
 /* Every shard has a leader, so mail is accepted and sent. */
 bool cli_cluster_view_led(const struct cluster_view *v);
-/* The first member that does not answer or is not ready; NULL: none. Listed nodes that are not members do not count. */
+/* The first member that does not answer or is not ready; NULL: none. Listed nodes that are not members do not count,
+ * nor do silent members that have neither mail nor a vote. */
 const char *cli_cluster_view_absent(const struct cluster_view *v);
 /* Every shard has a leader, and every member answers and is ready. */
 bool cli_cluster_view_ready(const struct api *a, const struct cluster_view *v);

@@ -344,6 +344,7 @@ const struct cli_command cli_commands[] = {
     {"cluster", "check", "[OLD]", 0, 1, 0, CLI_CLUSTER, cli_cmd_cluster_check, "check that the configuration lists every cluster member",
      "Compares cluster.nodes with the members of the running cluster. OLD is the file about to be replaced: with it, the\n"
      "schedulers are queried only if the new configuration drops one of its nodes, and need not be running otherwise.\n"
+     "A configuration of a cluster without cluster.nodes always passes, because it learns the members from the cluster.\n"
      "Exit code 4: a member is missing from the list (the output gives the command that removes it from the cluster), 5: no\n"
      "scheduler responds.\n"},
     {"join-token", "create", "", 0, 0, CLI_HAS(CLI_ROLE) | CLI_HAS(CLI_FOR) | CLI_HAS(CLI_USES) | CLI_HAS(CLI_ADDRESS) | CLI_HAS(CLI_REASON),
@@ -388,6 +389,7 @@ const struct cli_command cli_commands[] = {
      "ready: every member is serving. leaders: every shard has a leader, so mail flows, though a node may be down.\n"
      "quorum-plus-one: every shard has one more up-to-date voter than a majority needs; wait for this between the nodes of a\n"
      "rolling restart. drained NODE: other nodes lead every shard after `drain`, so you can stop this one.\n"
+     "A silent member is not waited for once its replicas and its vote have moved to others.\n"
      "Exit code 124: not reached within --timeout (default 2m).\n"},
     {"keys", "new", "", 0, 0, CLI_HAS(CLI_NODE) | CLI_HAS(CLI_ROLE) | CLI_HAS(CLI_DIR), CLI_CLUSTER, cli_cmd_keys_new,
      "generate this machine's bus key for ROLE",

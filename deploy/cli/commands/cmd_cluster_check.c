@@ -63,8 +63,13 @@ int cli_cmd_cluster_check(struct cli *c)
     struct api a = {0};
     struct cluster_view v = {0};
     struct pr_buf out = {0};
-    int code = cli_api_init(&a, c);
-    if (code == CLI_OK && (c->n_args == 0 || leaves_out(a.config, c->args[0]))) {
+    struct pr_config *config = NULL;
+    int code = cli_load_config(c, true, &config);
+    bool learns = code == CLI_OK && config->cluster.on && config->cluster.n_listed == 0; /* from seeds, or since it joined */
+    pr_config_unref(config);
+    if (code == CLI_OK && !learns)
+        code = cli_api_init(&a, c);
+    if (code == CLI_OK && !learns && (c->n_args == 0 || leaves_out(a.config, c->args[0]))) {
         code = cli_cluster_view_get(&a, false, false, &v);
         if (code == CLI_OK)
             code = cmd_cluster_check_verdict(a.config, &v);

@@ -4,6 +4,7 @@ import os
 
 import pytest
 from harness.admin import ApiError
+from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.faults import Trial
 from harness.wait import wait_until
@@ -50,6 +51,7 @@ def test_heal_and_remove(c):
     c.reload_nodes()
     at_rest(c, set(c.nodes) - {"queue-1"})
     assert on_disk(c, "queue-1") != {0}
+    Cli(c).ok("wait", "quorum-plus-one")  # the silent member has nothing that the others need
     c.write_config()
     c.reload_nodes()
 
