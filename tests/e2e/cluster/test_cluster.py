@@ -152,7 +152,7 @@ def in_groups(c, names, role="voter"):
 
 def test_three_five_three(cluster):
     """Nodes join as learners, get their votes, and are removed again, each time two at once, under load."""
-    cluster.start()
+    cluster.start(config={"queue": {"copies": 5}})
     cluster.wait_spread()
     load = Load(cluster.address, sessions=4).start()
     old = list(cluster.nodes)
@@ -228,7 +228,7 @@ def test_a_lost_disk_is_replaced_by_itself(request):
         wait_until(lambda: in_groups(c, c.nodes) and
                    {m["name"]: m["id"] for m in c.cluster("queue-1")["members"]}["queue-2"] > max(ids.values()), 90,
                    "queue-2 votes again, as another member")
-        assert "member_replace node=queue-2" in "".join(c.log(n).text() for n in c.nodes)
+        wait_until(lambda: "member_replace node=queue-2" in "".join(c.log(n).text() for n in c.nodes), 20, "it is logged")
         drained(c, load)
         c.wait_equal()
     finally:
