@@ -379,7 +379,7 @@ const struct cli_command cli_commands[] = {
     {"leader", "transfer", "SHARD NODE", 2, 2, MEMBERS, CLI_CLUSTER, cli_cmd_leader_transfer,
      "make a node the preferred leader of a shard", NULL},
     {"shard", "move", "SHARD NODE", 2, 2, MEMBERS, CLI_CLUSTER, cli_cmd_leader_transfer, "move the leadership of a shard to a node",
-     "Every voter already has a replica of every shard, so no data is copied.\n"},
+     "The node must have a replica of the shard, so no data is copied.\n"},
     {"shard", "rebalance", "", 0, 0, MEMBERS, CLI_CLUSTER, cli_cmd_shard_rebalance, "spread shard leadership evenly over the nodes",
      NULL},
     {"drain", NULL, "NODE", 1, 1, MEMBERS, CLI_CLUSTER, cli_cmd_drain, "move all leadership off a node before you stop it", NULL},

@@ -51,6 +51,13 @@ cluster:
   # 0: the node waits for `postrider member replace`, so that a disk that is only not mounted is not given up.
   # replace_after: 0
 
+  # With more nodes than copies: the replicas of a node that stays silent are rebuilt on the others after this time.
+  # heal_after: 15m
+  # A shard that a smaller cluster no longer needs is deleted when it has been empty for this time.
+  # retire_after: 1d
+  # The availability zone, room or rack of this machine. With three zones, the loss of one stops no mail.
+  # zone: rack-1
+
 # Over the network the admin API accepts only requests with a token. Make one, copy it to all machines, and uncomment the
 # lines below:
 #   mkdir -p /etc/postrider/tokens; openssl rand -hex 24 > /etc/postrider/tokens/admin
