@@ -216,7 +216,8 @@ size_t dlv_lane_gate_request(struct dlv_lane *l, uint32_t shard, struct dlv_want
     if (g->answered == g->t_seq || unanswered)
         g->waiting = now;
     g->t_seq++;
-    if (now.ms >= g->period.ms) {
+    /* With many deliverers each asks seldom, and half of its requests would be periodic ones. */
+    if (now.ms >= g->period.ms || pr_mono_since(now, g->sent) >= GATE_PAUSE_MS) {
         for (struct pr_list *first; (first = pr_list_pop_front(&g->later)) != NULL;)
             note(pr_list_entry(first, struct dlv_dest, news), true);
         g->period = pr_mono_add(now, GATE_PERIOD_MS);

@@ -17,6 +17,7 @@ enum {
     FAILURES_IN_A_ROW = 3, /* failures in a row after which nothing is opened until the gate knows of them */
     GATE_GAP_MS = 3,      /* shortest time between two requests */
     GATE_PERIOD_MS = 1000,
+    GATE_PAUSE_MS = 200, /* a request after such a pause counts as the periodic one */
     GATE_FEEDBACK_MS = 100, /* longest delay of reported successes if the destination wants more slots */
     GATE_SENT_MAX = 256,  /* number of requests whose time of sending is remembered */
     GATE_REPORT_MS = 3000, /* feedback not acknowledged after this time is sent again */

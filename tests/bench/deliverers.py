@@ -3,11 +3,12 @@
 
 Sends the same mail to many domains through one scheduler and each number of deliverers. Prints for a message the frames to and from all
 deliverers and their processor time, without what the processes use when they have no mail. Exit 1 if either is more than doubled.
-POSTRIDER_BIN: the daemons to measure. BENCH_LOAD: the load generator, built as run.sh does."""
+POSTRIDER_BIN: the daemons to measure."""
 import argparse
 import glob
 import json
 import os
+import resource
 import subprocess
 import sys
 import time
@@ -16,7 +17,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from harness.cluster import Cluster  # noqa: E402
 from harness.wait import wait_until  # noqa: E402
-from login_codes import load_program  # noqa: E402
+from rig import build  # noqa: E402
 
 IDLE_S, SESSIONS, SIZE = 5, 20, 2000
 AFTER_S = 8  # connections are closed and slots given back
@@ -45,25 +46,27 @@ def growth(c, work):
     return {name: value - before[name] for name, value in counters(c).items()}
 
 
-def send(c, sink, options):
-    load = subprocess.run([load_program(c.dir), "127.0.0.1", str(c.listen_port), str(SESSIONS), str(options.messages), str(SIZE), "1",
+def send(c, sink, program, messages, options):
+    before = len(sink.all())
+    load = subprocess.run([program, "127.0.0.1", str(c.listen_port), str(SESSIONS), str(messages), str(SIZE), "1",
                            str(options.rate), "0", f"d*{options.domains}.example"], check=True, capture_output=True, text=True)
-    assert json.loads(load.stdout)["accepted"] == options.messages, load.stdout
-    sink.wait(n=options.messages, timeout=300)
+    assert json.loads(load.stdout)["accepted"] == messages, load.stdout
+    sink.wait(n=before + messages, timeout=300)
     time.sleep(AFTER_S)
 
 
 def measure(deliverers, options):
     c = Cluster("deliverers", {"log": {"level": "warning"}, "queue": {"shards": 4}}, size=1, deliverers=deliverers)
     try:
-        sink = c.new_sink(host=c.host(), keep_content=False)
-        c.dns.mx("d0.example", (10, "mx.example", sink.host))
-        c.dns.zone("\n".join(f"d{i}.example MX 10 mx.example" for i in range(1, options.domains)), ttl=3600)
-        c.start()
+        # Routes, because the harness' name server would be the first to fall behind, and then every deliverer tries every domain.
+        hosts = [c.host() for _ in range(options.domains)]
+        sink = c.new_sink(host=hosts, keep_content=False)
+        c.start(config={"routes": [{"domain": f"d{i}.example", "via": f"[{host}]:{c.smtp_port}"} for i, host in enumerate(hosts)]})
         wait_until(lambda: c.api.metrics().sum("postrider_bus_peers", role="deliverer") == deliverers, 60)
-        time.sleep(2)
+        program = build(c.dir, "bench_load")
+        send(c, sink, program, options.domains, options)  # what a process does only once is no cost of a message
         idle = growth(c, lambda: time.sleep(IDLE_S))
-        busy = growth(c, lambda: send(c, sink, options))
+        busy = growth(c, lambda: send(c, sink, program, options.messages, options))
     finally:
         c.close()
     cost = {name: (busy[name] - idle[name] * busy["s"] / idle["s"]) / options.messages for name in ("frames", "requests", "ms")}
@@ -79,6 +82,8 @@ def main():
     parser.add_argument("--messages", type=int, default=5000)
     parser.add_argument("--rate", type=int, default=200, help="messages a second")
     options = parser.parse_args()
+    most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     print("deliverers  frames gate requests  processor ms  idle frames/s  idle ms/s")
     costs = [measure(int(n), options) for n in options.deliverers.split(",")]
     frames, ms = (costs[-1][name] / costs[0][name] for name in ("frames", "ms"))

@@ -273,6 +273,20 @@ static void test_small_changes_wait_for_the_period(void **state)
     world_end(&w);
 }
 
+static void test_a_request_after_a_pause_replaces_the_periodic_one(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 100);
+    dlv_lane_demand(w.lane, 0, 5, DEST, POOL, 50, 1, w.now);
+    finish_with(&w, DLV_SITE_OK);
+    w.now.ms += 500;
+    renew(&w);
+    assert_int_equal(want_for(&w, DEST)->ok, 1);
+    assert_false(dlv_lane_gate_due(w.lane, 0, pr_mono_add(w.now, 999)));
+    world_end(&w);
+}
+
 static void test_urgent_change_overtakes_a_small_one(void **state)
 {
     struct world w;
@@ -568,6 +582,7 @@ int main(void)
         cmocka_unit_test(test_unanswered_requests_become_full),
         cmocka_unit_test(test_feedback_counts_once),
         cmocka_unit_test(test_small_changes_wait_for_the_period),
+        cmocka_unit_test(test_a_request_after_a_pause_replaces_the_periodic_one),
         cmocka_unit_test(test_urgent_change_overtakes_a_small_one),
         cmocka_unit_test(test_successes_are_told_at_once_while_slots_grow),
         cmocka_unit_test(test_failures_in_a_row),
