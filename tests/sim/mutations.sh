@@ -214,7 +214,7 @@ change "a position needs a number for each shard" scheduler/events/position.c 'r
 change "demand goes to every lane" scheduler/core/demand.c 'LANES_FIRST = 1' 'LANES_FIRST = 4096' unit_scheduler_test_demand
 change "demand stays with lanes that take nothing" scheduler/core/demand.c 'at_least = 2 * before' 'at_least = before' unit_scheduler_test_demand
 change "the first lane waits for the others' slots" scheduler/gate/gate_alloc.c 'wanting <= 2' 'wanting <= 99' unit_scheduler_test_gate_alloc
-change "the flood limit counts by key" common/net/bus/flood.c 'pr_hash(process_of(routing_id), 0)' '0' unit_net_test_flood
+change "the flood limit counts by key" common/net/bus/flood.c 'pr_hash(process_of(routing_id), 0)' 'pr_hash(process_of(routing_id), 0) & 0' unit_net_test_flood
 change "an answer can cover only 64 shards" common/net/client/call.c 'pr_parse_u32(of, PR_BITS_MAX, &n)' 'pr_parse_u32(of, 64, &n)' unit_cli_test_http_parser
 change "a join token is not used up" scheduler/member/access.c 'tokens].uses--;' 'tokens].uses -= 0;' unit_scheduler_test_access
 change "a removed scheduler is still admitted" scheduler/member/cluster_map.c '    sched_access_tidy(&next, arena);' '' unit_scheduler_test_access

@@ -236,8 +236,9 @@ const struct trouble troubles[] = {
     {.name = "deliverer-link", .begin = cut_deliverer, .problem = LINK},
     {.name = "ingress-link", .begin = cut_ingress, .problem = LINK},
     {.name = "scheduler-link", .begin = cut_schedulers, .problem = LINK},
-    /* The election of the next gate, the time that it waits for the lost deliverer, and the code itself. */
-    {.name = "machine", .begin = lose_machine, .excuse = excuse_lost, .grace_s = 2 + 91 + 2, .problem = LINK},
+    /* The election of the next gate, the time that it waits for the lost deliverer, the codes that have piled up, and
+       the code itself. */
+    {.name = "machine", .begin = lose_machine, .excuse = excuse_lost, .grace_s = 2 + 91 + 1 + 2, .problem = LINK},
     {.name = "tenant", .bad_mail = greedy_tenant},
     {.name = "domain", .bad_mail = bad_busy_domain, .reply = fails, .excuse = excuse_busy_domain},
     {.name = "customer-block", .bad_mail = bad_domain, .reply = blocks, .excuse = excuse_domain},

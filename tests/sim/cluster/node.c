@@ -171,8 +171,8 @@ void nodes_list(struct world *w)
         w->listed[n] = (struct pr_conf_node){
             .name = w->procs[PROC_NODE + n].name, .address = w->addresses[n][0], .bulk_address = w->addresses[n][1]};
     }
-    w->config->cluster.nodes = w->listed;
-    w->config->cluster.n_nodes = w->plan.nodes;
+    w->config->cluster.nodes = w->config->cluster.listed = w->listed;
+    w->config->cluster.n_nodes = w->config->cluster.n_listed = w->plan.nodes;
 }
 
 struct shard *node_shard(struct world *w, unsigned node, uint32_t shard)
