@@ -82,8 +82,8 @@ pr_layer(scheduler_events scheduler/events base sys mail conf client net wire qu
 pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler_gate scheduler_state scheduler_shard)
 pr_layer(scheduler_api scheduler/api base sys mail conf client net http bus join smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member
          scheduler_shard scheduler_events scheduler_bus)
-pr_layer(scheduler_node scheduler/node base sys bus join conf net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
-         scheduler_bus scheduler_api)
+pr_layer(scheduler_node scheduler/node base sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
+         scheduler_bus scheduler_api dep_curl dep_jansson)
 
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)
 pr_embed(pr_ingress_shell ing_inject ${CMAKE_SOURCE_DIR}/ingress/shell/http/openapi.json)

@@ -210,6 +210,7 @@ struct pr_config {
         struct pr_conf_node *listed;
         size_t n_listed;
         char *address; /* of our scheduler, if the list does not have it; NULL: none */
+        char *stateful_set, *service_account; /* on Kubernetes; stateful_set NULL: it is never asked */
         char **seeds, **founders;
         size_t n_seeds, n_founders;
         struct pr_conf_join_secret *secrets;

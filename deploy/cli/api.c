@@ -13,7 +13,9 @@ int cli_api_init(struct api *a, const struct cli *c)
     int code = cli_load_config(c, true, &a->config);
     struct pr_config *conf = a->config;
     if (code == CLI_OK && conf->cluster.n_nodes == 0)
-        return cli_fail(CLI_UNAVAILABLE, "no scheduler is known on this machine yet: run the command on a scheduler");
+        return conf->admin.scheduler.host != NULL
+                   ? CLI_OK
+                   : cli_fail(CLI_UNAVAILABLE, "no scheduler is known on this machine yet: run the command on a scheduler");
     /* admin.scheduler is the address of a scheduler on this machine. If this machine is none of the nodes, use the
      * first node's address. */
     if (code == CLI_OK && conf->cluster.self == SIZE_MAX &&

@@ -146,6 +146,8 @@ static const struct cli_node *node_named(const struct cli_nodes *l, const char *
 static void list_file(const struct pr_config *c, struct cli_nodes *ret)
 {
     ret->n = 0;
+    if (c->cluster.n_nodes == 0)
+        add_node(ret, NULL, &c->admin.scheduler, false);
     for (size_t i = 0; i < c->cluster.n_nodes; i++)
         add_node(ret, c->cluster.nodes[i].name,
                  c->cluster.n_nodes == 1 ? &c->admin.scheduler : &c->cluster.nodes[i].admin, false);

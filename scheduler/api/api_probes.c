@@ -68,8 +68,9 @@ void sched_api_readyz(void *data, const struct pr_http_request *req, struct pr_h
         {"shards-lead", g.with_leader == g.all ? NULL : "no_leader", leaders},
         {"raft-caught-up", g.caught_up == g.all ? NULL : "behind", behind},
         {"disk", n->admission < ADMISSION_FULL ? NULL : "disk", disk},
+        {"majorities", n->unready, NULL}, /* the last one, and only for a pod */
     };
-    pr_http_probe(req, checks, PR_ARRAY_LEN(checks), out);
+    pr_http_probe(req, checks, PR_ARRAY_LEN(checks) - (n->first_config->cluster.stateful_set == NULL), out);
 }
 
 /* ---- started ---- */

@@ -42,6 +42,8 @@ struct node {
     struct directory *_Atomic directory;
     struct joining *joining;
     struct growth *growth;
+    struct pod *_Atomic pod;     /* NULL unless it is a pod of a StatefulSet */
+    const char *_Atomic unready; /* the reason that the pod gives for /readyz; NULL: none */
     /* Makes a cluster of a single machine, and waits for that. Not on the main thread. */
     int (*grow)(struct node *n, const char *address, struct pr_buf *reterr);
     const char *_Atomic cluster_token; /* the file admin-token (common/conf/joined.h); NULL: none */

@@ -27,7 +27,7 @@ struct join {
     struct pr_worker *worker;
     uv_timer_t timer;
     bool stopping, failed;
-    atomic_bool seeds_are_new;
+    atomic_bool seeds_are_new, is_gone;
     pr_mono next_ask, ask_often_until;
     pr_mono told; /* when the reason for waiting was last logged */
     pr_mono gone; /* when this node first heard that it was removed from the cluster */
@@ -193,6 +193,7 @@ static void on_placed_reply(struct join *j, struct other *o, const struct wire_j
         j->gone = now;
         pr_warn(j->o.log, "removed_from_cluster", PR_SL("told_by", r->name));
     }
+    j->is_gone = j->gone.ms != 0;
     if (known && r->revision != 0) {
         sched_join_map(j, sched_cluster_map_ref(map));
         j->o.on_placed(j->o.data);
@@ -618,3 +619,5 @@ bool sched_join_outdated(struct join *j, struct pr_arena *arena, struct wire_mem
 }
 
 void sched_join_seeds_are_new(struct join *j, bool yes) { j->seeds_are_new = yes; }
+
+bool sched_join_is_gone(const struct join *j) { return j->is_gone; }

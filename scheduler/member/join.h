@@ -63,5 +63,7 @@ size_t sched_join_pending(struct join *j, uint64_t for_ms, struct pr_arena *aren
 bool sched_join_outdated(struct join *j, struct pr_arena *arena, struct wire_member *ret);
 /* Whether all seeds that answered last were without a cluster. A node with seeds founds one only then. */
 void sched_join_seeds_are_new(struct join *j, bool yes);
+/* Another member has said that the record no longer has this one. */
+bool sched_join_is_gone(const struct join *j);
 
 #endif

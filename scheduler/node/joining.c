@@ -9,6 +9,7 @@
 #include "common/join/seeker.h"
 #include "common/sys/clock.h"
 #include "common/sys/file.h"
+#include "scheduler/node/pod.h"
 
 /* A member that was removed asks every five seconds, and must still get the answer that makes it end. */
 enum { FAREWELL_MS = 12000, FORMER_MAX = 32, WALK_FILES = 16 };
@@ -170,7 +171,7 @@ static void on_round(void *data, enum pr_seek_outcome outcome)
 {
     struct node *n = data;
     sched_join_seeds_are_new(n->join, outcome == PR_SEEK_FORMING);
-    if (outcome == PR_SEEK_GONE && !n->stopping)
+    if (outcome == PR_SEEK_GONE && !n->stopping && !sched_pod_is_terminating(n->pod))
         sched_node_fatal(n, "this node was removed from its cluster; at its next start it joins as a new member");
 }
 

@@ -20,6 +20,7 @@
 #include "scheduler/api/api.h"
 #include "scheduler/events/retention.h"
 #include "scheduler/node/joining.h"
+#include "scheduler/node/pod.h"
 #include "scheduler/node/replica_start.h"
 #include "scheduler/state/metrics.h"
 #include "scheduler/state/silence_book.h"
@@ -189,6 +190,8 @@ static int start_parts(struct node *n)
         rc = start_http(n);
     if (rc == 0 && n->join != NULL)
         rc = sched_joining_start(n, &n->config->cluster.nodes[n->config->cluster.self]);
+    if (rc == 0)
+        rc = sched_pod_start(n);
     if (rc == 0 && n->placed_before) {
         n->serving = true;
         rc = sched_node_group_serve(n);
@@ -218,6 +221,7 @@ static void release(struct node *n)
     struct bus_server *bus = atomic_load(&n->bus);
     sched_writes_close(n->writes);
     sched_joining_stop(n);
+    sched_pod_free(n->pod);
     pr_http_stop(n->dashboard);
     pr_http_stop(n->http);
     sched_consumers_stop(n->consumers);
@@ -316,9 +320,8 @@ static void on_leave(uv_timer_t *t)
     end(n);
 }
 
-static void stop(struct pr_daemon *d, void *data)
+static void stop_now(struct node *n)
 {
-    struct node *n = data;
     n->stopping = true;
     uv_close((uv_handle_t *)&n->timer, NULL);
     if (!sched_node_group_leave(n)) {
@@ -326,9 +329,19 @@ static void stop(struct pr_daemon *d, void *data)
         return;
     }
     n->leave_until = pr_mono_add(pr_clock_now().mono, LEAVE_MS);
-    (void)uv_timer_init(pr_daemon_loop(d), &n->leave);
+    (void)uv_timer_init(pr_daemon_loop(n->daemon), &n->leave);
     n->leave.data = n;
     (void)uv_timer_start(&n->leave, on_leave, LEAVE_LOOK_MS, LEAVE_LOOK_MS);
+}
+
+static void stop(struct pr_daemon *d, void *data)
+{
+    struct node *n = data;
+    (void)d;
+    if (n->pod == NULL || n->free_bytes < n->config->queue.free_space_floor)
+        stop_now(n);
+    else
+        sched_pod_terminate(n->pod, stop_now);
 }
 
 int sched_node_run(int argc, char **argv, struct pr_seat *seat)

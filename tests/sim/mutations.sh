@@ -230,4 +230,5 @@ place "a full node keeps its replicas" placement.c 'worth = UINT32_MAX;' 'worth 
 place "nodes take any partners" placement.c '(UINT32_MAX - shared)' 'shared'
 place "leaders are not evened out" placement_leaders.c 'while (even_out(l))' 'while (false && even_out(l))'
 place "all replicas are rebuilt at once" placement.c 'if (copies && v->incoming[to] >= PLAN_INCOMING_MAX)' 'if (false)'
+change "a member without a pod does not stop evictions" scheduler/member/eviction.c '>= pods)' '>= UINT32_MAX)' unit_scheduler_test_eviction
 exit $bad

@@ -357,6 +357,8 @@ static void decode_item(struct conf_decoder *d, const struct conf_item *item, co
 {
     if (item->type == CONF_SECTION && is_null(n))
         return; /* all of its entries are commented out */
+    if ((item->flags & CONF_F_UNSET) && n->substituted && !n->failed && n->by_variable && n->text.len == 0)
+        return;
     if (item->type == CONF_SECTION && n->kind != CONF_NODE_MAP) {
         bool glued = n->kind == CONF_NODE_SCALAR && pr_slice_find(n->text, ':') != SIZE_MAX;
         conf_error(d->report, n->key_mark, glued ? "write a colon and a blank after a key" : NULL, "%s is %s, not %s", item->path,

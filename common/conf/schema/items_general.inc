@@ -44,10 +44,11 @@
                        "Use the same section on every machine, except for node."),
     {.path = "cluster.node", .type = CONF_FQDN, FIELD(cluster.node), .max = 63, .def_help = "the machine's name",
      .reload = PR_CONF_RESTART, .help = "The name of this machine's scheduler. `postrider join` overrides it."},
-    {.path = "cluster.address", .type = CONF_ENDPOINT, FIELD(cluster.address), .def_help = "as given to `postrider join`",
+    {.path = "cluster.address", .type = CONF_ENDPOINT, .flags = CONF_F_UNSET, FIELD(cluster.address), .def_help = "as given to `postrider join`",
      .reload = PR_CONF_RESTART,
      .help = "The address of this machine's scheduler, if nodes does not list it: tcp://HOST:PORT. It also uses the next four ports, "
-             "for message bodies, replication, the admin API and joining. The other daemons learn a changed address by themselves."},
+             "for message bodies, replication, the admin API and joining. The other daemons learn a changed address by themselves. "
+             "An empty variable, as in ${env:NAME:-}, leaves it unset."},
     {.path = "cluster.seeds", .type = CONF_ENDPOINT, .flags = CONF_F_LIST, FIELDS(cluster.seeds, cluster.n_seeds), .max = 128,
      .reload = PR_CONF_RESTART,
      .help = "Addresses of schedulers at which a daemon with a join secret joins by itself when it starts. One name may stand for "
@@ -89,8 +90,9 @@
              "loopback. The node itself uses a changed key from its next start on."},
     {.path = "cluster.nodes[].zone", .type = CONF_STRING, NODE(zone), .max = 63,
      .help = "The zone of the node, unless its own cluster.zone names one."},
-    {.path = "cluster.zone", .type = CONF_STRING, FIELD(cluster.zone), .max = 63,
-     .help = "The availability zone, room or rack of this machine. With three zones or more, none has a majority of a shard's replicas."},
+    {.path = "cluster.zone", .type = CONF_STRING, .flags = CONF_F_UNSET, FIELD(cluster.zone), .max = 63,
+     .help = "The availability zone, room or rack of this machine. With three zones or more, none has a majority of a shard's replicas. "
+             "An empty variable leaves it unset."},
     {.path = "cluster.heal_after", .type = CONF_DURATION, FIELD(cluster.heal_after_ms), .def = "15m", MS, .max = 30 * DAY,
      .help = "The replicas of a scheduler that has been silent for this long are rebuilt on the others, unless more than a third "
              "of the schedulers are silent. 0: never."},
@@ -102,6 +104,12 @@
              "its place, and the member of that name must have been silent, for this long, and the other members must be a "
              "majority in every shard. 0: the node waits for `postrider member replace`, so that a disk that is merely "
              "unmounted is not abandoned. Use 1m where a disk cannot be missing by mistake, as with Kubernetes volumes."},
+    {.path = "cluster.stateful_set", .type = CONF_STRING, FIELD(cluster.stateful_set), .max = 1000, .reload = PR_CONF_RESTART,
+     .help = "On Kubernetes: the https URL of the scale of the schedulers' StatefulSet. A scheduler that is told to stop because the "
+             "StatefulSet has shrunk then leaves the cluster first, and /readyz keeps evictions from taking a shard's majority. The "
+             "Helm chart sets it. It needs libcurl."},
+    {.path = "cluster.service_account", .type = CONF_PATH, FIELD(cluster.service_account), .reload = PR_CONF_RESTART,
+     .def = "/var/run/secrets/kubernetes.io/serviceaccount", .help = "Directory with the files token and ca.crt for stateful_set."},
     {.path = "cluster.keys", .type = CONF_PATH, FIELD(cluster.keys), .reload = PR_CONF_RESTART,
      .help = "Directory with this machine's secret keys (one per role) and the list of public keys that may connect; see "
              "`postrider keys`. A reload reads the list again. Without this setting the bus is not secured."},

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "common/conf/load.h"
+#include "common/wire/version.h"
 #include "deploy/cli/cluster_view.h"
 #include "deploy/cli/commands.h"
 
@@ -42,6 +43,9 @@ static int cmd_cluster_check_verdict(const struct pr_config *now, const struct c
     int code = CLI_OK;
     size_t i;
     json_t *m;
+    /* Such schedulers know the others from the record, and leave it by themselves. */
+    if (now->cluster.stateful_set != NULL && cli_api_num(v->newest, "level") >= WIRE_LEVEL_PLACEMENT)
+        return CLI_OK;
     json_array_foreach(json_object_get(v->newest, "members"), i, m) {
         const char *name = cli_api_str(m, "name");
         if (lists(now, name))
