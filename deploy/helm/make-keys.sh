@@ -1,8 +1,8 @@
 #!/bin/bash
 # make-keys.sh RELEASE
-# Prints a Secret for `kubectl create -f -`. It has new CURVE keys: one per scheduler, one for all ingresses, one for all deliverers.
-# It also has the token for the admin API of other schedulers, and a token without rights for the other roles. There are keys for five
-# schedulers, the largest number in the chart, so that pods need no restart when you add schedulers.
+# Prints a Secret for `kubectl create -f -`, for Kustomize and other tools that only render the chart; `helm install` needs none. It has
+# new CURVE keys: one for each of the first five schedulers (further ones make their own), one for all ingresses, one for all deliverers.
+# It also has the token for the admin API of other schedulers, and a token without rights for the other roles.
 # Needs OpenSSL 1.1.1 or later; set OPENSSL to its path if it is not the openssl command on the PATH.
 # With --keep DIR, existing keys in DIR are used again and new ones are stored there. To change a key, remove its file.
 set -euo pipefail

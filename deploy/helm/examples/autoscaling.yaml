@@ -1,5 +1,5 @@
 # The number of ingresses follows their CPU load. The number of deliverers follows the connections that the waiting mail could use,
-# which needs KEDA and Prometheus. The number of schedulers is never changed automatically.
+# which needs KEDA and Prometheus. Schedulers can be added automatically too: scheduler.autoscaling.
 ingress:
   autoscaling: {enabled: true, minReplicas: 2, maxReplicas: 10, cpu: 70}
 deliverer:

@@ -12,9 +12,12 @@ imagePullSecrets: []
 
 clusterDomain: cluster.local  # the suffix of Service names
 
-# The Secret with the keys of the bus: deploy/helm/make-keys.sh makes it. Default: RELEASE-postrider-keys.
+# The Secret with the admin token and the secrets with which pods join the cluster. The chart makes RELEASE-postrider-keys unless it exists.
 keys:
   existingSecret: ""
+  # true: it has join secrets; false: it is one of deploy/helm/make-keys.sh. By default Helm looks at the Secret. Tools that only render the
+  # chart, like `helm template` and Argo CD, cannot look, and take false; with true give them an existingSecret.
+  joinSecrets: null
 
 # Merged into postrider.yaml, where it replaces what the chart sets. docs/configuration.md has every setting. Pods notice a change within
 # about a minute, without a restart; only settings marked *Restart* there restart the pods of the roles that use them.
@@ -22,13 +25,16 @@ config: {}
 #  routes:
 #    - {domain: example.com, via: "[10.0.0.20]:25"}
 
-# The queue: one, three or five schedulers. Three survive the loss of one, five the loss of two. Never scaled automatically.
+# The queue: one scheduler, or three and more. Each message is on three of them, or on five if the cluster began with five (config.queue.copies).
 scheduler:
   replicas: 3
   shards: 12                  # fixed at the first start
   storage:
     size: 20Gi
     className: ""             # default: the cluster's default class
+  # Adds schedulers when their CPU use, in percent of the request, or one of further HPA metrics stays high. It never removes one.
+  autoscaling: {enabled: false, maxReplicas: 9, cpu: 70, metrics: []}
+  terminationGracePeriodSeconds: 3600 # the time that a scheduler has to give its replicas away when there are to be fewer
   spreadNodes: true           # puts each scheduler on a node of its own; false for clusters of one or two nodes
   resources: {requests: {cpu: 500m, memory: 1Gi}, limits: {memory: 2Gi}}
   nodeSelector: {}
@@ -84,8 +90,8 @@ deliverer:
   podAnnotations: {}
   podSpec: {}
 
-# Before `helm upgrade` changes anything, a Job checks the new configuration. It refuses fewer schedulers while those to be removed still
-# vote. It mounts what all pods mount, so it waits in vain for a Secret that this same upgrade creates: then use `helm upgrade --no-hooks`.
+# Before `helm upgrade` changes anything, a Job checks the new configuration. It mounts what all pods mount, so it waits in vain for
+# a Secret that this same upgrade creates: then use `helm upgrade --no-hooks`.
 upgradeCheck: true
 
 # Backups of the queue, in case a majority of the volumes is lost (`postrider snapshot`). A backup contains mail.

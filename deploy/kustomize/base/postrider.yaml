@@ -26,6 +26,7 @@ spec:
       ports:
         - {port: 7102}
         - {port: 7101}
+        - {port: 7105}
     - from:
         - podSelector:
             matchLabels:
@@ -35,6 +36,7 @@ spec:
       ports:
         - {port: 7102}
         - {port: 7101}
+        - {port: 7105}
     - from:
         - podSelector:
             matchLabels:
@@ -44,6 +46,7 @@ spec:
       ports:
         - {port: 7102}
         - {port: 7101}
+        - {port: 7105}
         - {port: 7103}
         - {port: 7104}
     - from:
@@ -130,6 +133,7 @@ spec:
       ports:
         - {port: 7101}
         - {port: 7102}
+        - {port: 7105}
     - to:
         - podSelector:
             matchLabels:
@@ -186,8 +190,8 @@ metadata:
     app.kubernetes.io/version: "0.3.0"
 spec:
   maxUnavailable: 1
-  # A pod that is not ready must not block the drain of its node.
-  unhealthyPodEvictionPolicy: AlwaysAllow
+  # A scheduler that is not ready may still vote, so it too may go only while all the others are ready.
+  unhealthyPodEvictionPolicy: IfHealthyBudget
   selector:
     matchLabels:
       app.kubernetes.io/name: postrider
@@ -217,13 +221,18 @@ data:
     admin:
       deliverer: '[::]:7106'
       ingress: '[::]:7105'
-      scheduler: '[::]:7104'
+      scheduler: ${env:POSTRIDER_ADMIN:-[::]:7104}
       tokens:
       - content: true
         name: cluster
         role: admin
         token: file:/etc/postrider/keys/admin.token
     cluster:
+      address: ${env:POSTRIDER_ADDRESS:-}
+      join_secrets:
+      - name: scheduler
+        role: scheduler
+        secret: file:/etc/postrider/keys/admin.token
       keys: /etc/postrider/keys/${env:POSTRIDER_KEYS:-own}
       nodes:
       - address: tcp://postrider-scheduler-0.postrider-scheduler.postrider.svc:7101
@@ -239,6 +248,10 @@ data:
         key: ${file:/etc/postrider/keys/public/postrider-scheduler-2}
         name: postrider-scheduler-2
       replace_after: 1m
+      seeds:
+      - tcp://postrider-scheduler.postrider.svc:7101
+      stateful_set: https://kubernetes.default.svc/apis/apps/v1/namespaces/postrider/statefulsets/postrider-scheduler/scale
+      zone: ${env:POSTRIDER_ZONE:-}
     data_dir: /var/lib/postrider
     delivery:
       connections: 500
@@ -257,6 +270,32 @@ data:
       shards: 12
     reload_on_change: true
     runtime_dir: /run/postrider
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: postrider-scheduler
+  labels:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/component: scheduler
+    app.kubernetes.io/version: "0.3.0"
+rules:
+  - {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [postrider-scheduler], verbs: [get]}
+---
+# Only the schedulers' pods have a token of this account.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: postrider-scheduler
+  labels:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/component: scheduler
+    app.kubernetes.io/version: "0.3.0"
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: postrider-scheduler}
+subjects:
+  - {kind: ServiceAccount, name: postrider, namespace: postrider}
 ---
 apiVersion: v1
 kind: Service
@@ -301,6 +340,7 @@ spec:
     - {name: bulk, port: 7102}
     - {name: peer, port: 7103}
     - {name: admin, port: 7104}
+    - {name: join, port: 7105}
 ---
 # Leads to any scheduler that is ready, for the dashboard and other users of the admin API.
 apiVersion: v1
@@ -345,7 +385,7 @@ spec:
         app.kubernetes.io/instance: postrider
         app.kubernetes.io/component: deliverer
       annotations:
-        checksum/restart-settings: 52dcc504fffd4ab61eaa0e85df032abe85225f98099cff42f3ee0e51e4331363
+        checksum/restart-settings: 8e4e957268548435be614939f36af72d11bae86e3e02f772edbc7ac037c6a5d8
         kubectl.kubernetes.io/default-container: deliverer
     spec:
       automountServiceAccountToken: false
@@ -419,13 +459,12 @@ spec:
             secretName: postrider-keys
             defaultMode: 0440
             items:
+              - {key: no.token, path: admin.token}
               - {key: postrider-scheduler-0.public, path: public/postrider-scheduler-0}
               - {key: postrider-scheduler-1.public, path: public/postrider-scheduler-1}
               - {key: postrider-scheduler-2.public, path: public/postrider-scheduler-2}
               - {key: postrider-scheduler-3.public, path: public/postrider-scheduler-3}
               - {key: postrider-scheduler-4.public, path: public/postrider-scheduler-4}
-              # All roles have the same configuration, but ingresses and deliverers get a token without any rights here.
-              - {key: no.token, path: admin.token}
               - {key: deliverer.key, path: own/deliverer.key}
 ---
 apiVersion: apps/v1
@@ -453,7 +492,7 @@ spec:
         app.kubernetes.io/instance: postrider
         app.kubernetes.io/component: ingress
       annotations:
-        checksum/restart-settings: 52dcc504fffd4ab61eaa0e85df032abe85225f98099cff42f3ee0e51e4331363
+        checksum/restart-settings: 8e4e957268548435be614939f36af72d11bae86e3e02f772edbc7ac037c6a5d8
         kubectl.kubernetes.io/default-container: ingress
     spec:
       automountServiceAccountToken: false
@@ -530,13 +569,12 @@ spec:
             secretName: postrider-keys
             defaultMode: 0440
             items:
+              - {key: no.token, path: admin.token}
               - {key: postrider-scheduler-0.public, path: public/postrider-scheduler-0}
               - {key: postrider-scheduler-1.public, path: public/postrider-scheduler-1}
               - {key: postrider-scheduler-2.public, path: public/postrider-scheduler-2}
               - {key: postrider-scheduler-3.public, path: public/postrider-scheduler-3}
               - {key: postrider-scheduler-4.public, path: public/postrider-scheduler-4}
-              # All roles have the same configuration, but ingresses and deliverers get a token without any rights here.
-              - {key: no.token, path: admin.token}
               - {key: ingress.key, path: own/ingress.key}
 ---
 apiVersion: apps/v1
@@ -567,7 +605,7 @@ spec:
         app.kubernetes.io/instance: postrider
         app.kubernetes.io/component: scheduler
       annotations:
-        checksum/restart-settings: 4237e7b6a5840f8dae49ae890a9b891d8ee19de34b136d20ab72cad52adf2af2
+        checksum/restart-settings: 9d776d11902d7b2507b9b0888b56da1d677f1ade5c587b8f1c17d97aa6ff5109
         kubectl.kubernetes.io/default-container: scheduler
     spec:
       automountServiceAccountToken: false
@@ -581,7 +619,8 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      terminationGracePeriodSeconds: 60
+      # A pod that the StatefulSet no longer wants first gives its replicas to the others. Any other one ends within seconds.
+      terminationGracePeriodSeconds: 3600
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
@@ -618,6 +657,7 @@ spec:
             - {name: keys, mountPath: /etc/postrider/keys, readOnly: true}
             - {name: run, mountPath: /run/postrider}
             - {name: data, mountPath: /var/lib/postrider}
+            - {name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
           env:
             - name: POSTRIDER_CONFIG
               value: /etc/postrider/config/postrider.yaml
@@ -628,6 +668,11 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}
             - name: POSTRIDER_KEYS
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POSTRIDER_ADDRESS
+              value: tcp://$(POSTRIDER_KEYS).postrider-scheduler.postrider.svc:7101
+            # Kubernetes copies this label from the node since 1.35. Without it the variable is empty.
+            - name: POSTRIDER_ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
           resources:
             limits:
               memory: 2Gi
@@ -651,6 +696,7 @@ spec:
             - {name: keys, mountPath: /etc/postrider/keys, readOnly: true}
             - {name: run, mountPath: /run/postrider}
             - {name: data, mountPath: /var/lib/postrider}
+            - {name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
           env:
             - name: POSTRIDER_CONFIG
               value: /etc/postrider/config/postrider.yaml
@@ -661,11 +707,17 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}
             - name: POSTRIDER_KEYS
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POSTRIDER_ADDRESS
+              value: tcp://$(POSTRIDER_KEYS).postrider-scheduler.postrider.svc:7101
+            # Kubernetes copies this label from the node since 1.35. Without it the variable is empty.
+            - name: POSTRIDER_ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
           ports:
             - {name: control, containerPort: 7101}
             - {name: bulk, containerPort: 7102}
             - {name: peer, containerPort: 7103}
             - {name: admin, containerPort: 7104}
+            - {name: join, containerPort: 7105}
           startupProbe: {httpGet: {path: /startupz, port: admin}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 720}
           livenessProbe: {httpGet: {path: /livez, port: admin}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
           readinessProbe: {httpGet: {path: "/readyz?exclude=not-stopping", port: admin}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 2}
@@ -686,22 +738,124 @@ spec:
             secretName: postrider-keys
             defaultMode: 0440
             items:
+              - {key: admin.token, path: admin.token}
               - {key: postrider-scheduler-0.public, path: public/postrider-scheduler-0}
               - {key: postrider-scheduler-0.key, path: postrider-scheduler-0/scheduler.key}
-              - {key: allowed, path: postrider-scheduler-0/allowed}
               - {key: postrider-scheduler-1.public, path: public/postrider-scheduler-1}
               - {key: postrider-scheduler-1.key, path: postrider-scheduler-1/scheduler.key}
-              - {key: allowed, path: postrider-scheduler-1/allowed}
               - {key: postrider-scheduler-2.public, path: public/postrider-scheduler-2}
               - {key: postrider-scheduler-2.key, path: postrider-scheduler-2/scheduler.key}
-              - {key: allowed, path: postrider-scheduler-2/allowed}
               - {key: postrider-scheduler-3.public, path: public/postrider-scheduler-3}
               - {key: postrider-scheduler-3.key, path: postrider-scheduler-3/scheduler.key}
-              - {key: allowed, path: postrider-scheduler-3/allowed}
               - {key: postrider-scheduler-4.public, path: public/postrider-scheduler-4}
               - {key: postrider-scheduler-4.key, path: postrider-scheduler-4/scheduler.key}
+              # Further schedulers make their own keys, but must know those of ingresses and deliverers too.
+              - {key: allowed, path: postrider-scheduler-0/allowed}
+              - {key: allowed, path: postrider-scheduler-1/allowed}
+              - {key: allowed, path: postrider-scheduler-2/allowed}
+              - {key: allowed, path: postrider-scheduler-3/allowed}
               - {key: allowed, path: postrider-scheduler-4/allowed}
-              - {key: admin.token, path: admin.token}
+              - {key: allowed, path: postrider-scheduler-5/allowed}
+              - {key: allowed, path: postrider-scheduler-6/allowed}
+              - {key: allowed, path: postrider-scheduler-7/allowed}
+              - {key: allowed, path: postrider-scheduler-8/allowed}
+              - {key: allowed, path: postrider-scheduler-9/allowed}
+              - {key: allowed, path: postrider-scheduler-10/allowed}
+              - {key: allowed, path: postrider-scheduler-11/allowed}
+              - {key: allowed, path: postrider-scheduler-12/allowed}
+              - {key: allowed, path: postrider-scheduler-13/allowed}
+              - {key: allowed, path: postrider-scheduler-14/allowed}
+              - {key: allowed, path: postrider-scheduler-15/allowed}
+              - {key: allowed, path: postrider-scheduler-16/allowed}
+              - {key: allowed, path: postrider-scheduler-17/allowed}
+              - {key: allowed, path: postrider-scheduler-18/allowed}
+              - {key: allowed, path: postrider-scheduler-19/allowed}
+              - {key: allowed, path: postrider-scheduler-20/allowed}
+              - {key: allowed, path: postrider-scheduler-21/allowed}
+              - {key: allowed, path: postrider-scheduler-22/allowed}
+              - {key: allowed, path: postrider-scheduler-23/allowed}
+              - {key: allowed, path: postrider-scheduler-24/allowed}
+              - {key: allowed, path: postrider-scheduler-25/allowed}
+              - {key: allowed, path: postrider-scheduler-26/allowed}
+              - {key: allowed, path: postrider-scheduler-27/allowed}
+              - {key: allowed, path: postrider-scheduler-28/allowed}
+              - {key: allowed, path: postrider-scheduler-29/allowed}
+              - {key: allowed, path: postrider-scheduler-30/allowed}
+              - {key: allowed, path: postrider-scheduler-31/allowed}
+              - {key: allowed, path: postrider-scheduler-32/allowed}
+              - {key: allowed, path: postrider-scheduler-33/allowed}
+              - {key: allowed, path: postrider-scheduler-34/allowed}
+              - {key: allowed, path: postrider-scheduler-35/allowed}
+              - {key: allowed, path: postrider-scheduler-36/allowed}
+              - {key: allowed, path: postrider-scheduler-37/allowed}
+              - {key: allowed, path: postrider-scheduler-38/allowed}
+              - {key: allowed, path: postrider-scheduler-39/allowed}
+              - {key: allowed, path: postrider-scheduler-40/allowed}
+              - {key: allowed, path: postrider-scheduler-41/allowed}
+              - {key: allowed, path: postrider-scheduler-42/allowed}
+              - {key: allowed, path: postrider-scheduler-43/allowed}
+              - {key: allowed, path: postrider-scheduler-44/allowed}
+              - {key: allowed, path: postrider-scheduler-45/allowed}
+              - {key: allowed, path: postrider-scheduler-46/allowed}
+              - {key: allowed, path: postrider-scheduler-47/allowed}
+              - {key: allowed, path: postrider-scheduler-48/allowed}
+              - {key: allowed, path: postrider-scheduler-49/allowed}
+              - {key: allowed, path: postrider-scheduler-50/allowed}
+              - {key: allowed, path: postrider-scheduler-51/allowed}
+              - {key: allowed, path: postrider-scheduler-52/allowed}
+              - {key: allowed, path: postrider-scheduler-53/allowed}
+              - {key: allowed, path: postrider-scheduler-54/allowed}
+              - {key: allowed, path: postrider-scheduler-55/allowed}
+              - {key: allowed, path: postrider-scheduler-56/allowed}
+              - {key: allowed, path: postrider-scheduler-57/allowed}
+              - {key: allowed, path: postrider-scheduler-58/allowed}
+              - {key: allowed, path: postrider-scheduler-59/allowed}
+              - {key: allowed, path: postrider-scheduler-60/allowed}
+              - {key: allowed, path: postrider-scheduler-61/allowed}
+              - {key: allowed, path: postrider-scheduler-62/allowed}
+              - {key: allowed, path: postrider-scheduler-63/allowed}
+              - {key: allowed, path: postrider-scheduler-64/allowed}
+              - {key: allowed, path: postrider-scheduler-65/allowed}
+              - {key: allowed, path: postrider-scheduler-66/allowed}
+              - {key: allowed, path: postrider-scheduler-67/allowed}
+              - {key: allowed, path: postrider-scheduler-68/allowed}
+              - {key: allowed, path: postrider-scheduler-69/allowed}
+              - {key: allowed, path: postrider-scheduler-70/allowed}
+              - {key: allowed, path: postrider-scheduler-71/allowed}
+              - {key: allowed, path: postrider-scheduler-72/allowed}
+              - {key: allowed, path: postrider-scheduler-73/allowed}
+              - {key: allowed, path: postrider-scheduler-74/allowed}
+              - {key: allowed, path: postrider-scheduler-75/allowed}
+              - {key: allowed, path: postrider-scheduler-76/allowed}
+              - {key: allowed, path: postrider-scheduler-77/allowed}
+              - {key: allowed, path: postrider-scheduler-78/allowed}
+              - {key: allowed, path: postrider-scheduler-79/allowed}
+              - {key: allowed, path: postrider-scheduler-80/allowed}
+              - {key: allowed, path: postrider-scheduler-81/allowed}
+              - {key: allowed, path: postrider-scheduler-82/allowed}
+              - {key: allowed, path: postrider-scheduler-83/allowed}
+              - {key: allowed, path: postrider-scheduler-84/allowed}
+              - {key: allowed, path: postrider-scheduler-85/allowed}
+              - {key: allowed, path: postrider-scheduler-86/allowed}
+              - {key: allowed, path: postrider-scheduler-87/allowed}
+              - {key: allowed, path: postrider-scheduler-88/allowed}
+              - {key: allowed, path: postrider-scheduler-89/allowed}
+              - {key: allowed, path: postrider-scheduler-90/allowed}
+              - {key: allowed, path: postrider-scheduler-91/allowed}
+              - {key: allowed, path: postrider-scheduler-92/allowed}
+              - {key: allowed, path: postrider-scheduler-93/allowed}
+              - {key: allowed, path: postrider-scheduler-94/allowed}
+              - {key: allowed, path: postrider-scheduler-95/allowed}
+              - {key: allowed, path: postrider-scheduler-96/allowed}
+              - {key: allowed, path: postrider-scheduler-97/allowed}
+              - {key: allowed, path: postrider-scheduler-98/allowed}
+              - {key: allowed, path: postrider-scheduler-99/allowed}
+        - name: account
+          projected:
+            sources:
+              # The kubelet renews the token when a fifth of its life is left, but no longer once the pod is to end.
+              - serviceAccountToken: {path: token, expirationSeconds: 86400}
+              - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -10,6 +10,7 @@ import yaml
 from .admin import Admin
 from .box import ROOT, Process, program, root_option, sanitizer_env
 from .ports import free_port
+from .stateful_set import StatefulSet
 from .wait import wait_until
 
 CHART = f"{ROOT}/deploy/helm/postrider"
@@ -46,24 +47,28 @@ class Release:
     does it: a ConfigMap's files are links through `..data`, which is exchanged when the ConfigMap changes."""
 
     FULL = "mail-postrider"
-    SCHEDULERS = ["mail-postrider-scheduler-" + n for n in "01234"]
+    SCHEDULERS = ["mail-postrider-scheduler-" + n for n in "012345"]
 
     def __init__(self, directory, values):
         self.dir = str(directory)
-        keys = subprocess.run([f"{ROOT}/deploy/helm/make-keys.sh", "mail"], capture_output=True, text=True, timeout=60, check=True).stdout
-        self.secret = {k: base64.b64decode(v) for k, v in yaml.safe_load(keys)["data"].items()}
-        hosts = [f"127.0.1.{i + 1}" for i in range(5)]
+        if values.get("keys", {}).get("joinSecrets"):
+            secret = next(d for d in render(values) if d["kind"] == "Secret")
+        else:
+            secret = yaml.safe_load(subprocess.run([f"{ROOT}/deploy/helm/make-keys.sh", "mail"], capture_output=True, timeout=60, check=True).stdout)
+        self.secret = {k: base64.b64decode(v) for k, v in secret["data"].items()}
+        hosts = [f"127.0.1.{i + 1}" for i in range(len(self.SCHEDULERS))]
         self.hosts = dict(zip(self.SCHEDULERS, hosts))
-        self.bus, self.sink = self._three_ports(hosts), free_port()
-        self.ports = {7104: free_port(hosts), 7105: free_port(), 7106: free_port(), 2525: free_port()}
+        self.bus, self.sink = self._five_ports(hosts), free_port()
+        self.ports = {7104: self.bus + 3, 7105: free_port(), 7106: free_port(), 2525: free_port()}
+        self.set = StatefulSet(self.dir, "post", f"{self.FULL}-scheduler")
         self.maps, self.pods, self.versions = {}, {}, 0
         self.apply(values)
 
     @staticmethod
-    def _three_ports(hosts):
-        """The first of three free ones in a row: control, bulk, replication."""
+    def _five_ports(hosts):
+        """The first of five free ones in a row: control, bulk, replication, admin, join."""
         run = [free_port(hosts)]
-        while len(run) < 3:
+        while len(run) < 5:
             port = free_port(hosts)
             run = run + [port] if port == run[-1] + 1 else [port]
         return run[0]
@@ -78,6 +83,7 @@ class Release:
     def apply(self, values):
         """The ConfigMap changes for pods that run; pods are started and ended by the test. Returns the specs of pods."""
         self.maps, self.specs = self.render(values)
+        self.values, self.set.replicas = values, values["scheduler"]["replicas"]
         for pod in self.pods:
             self._write_config(pod, "config", self.maps[self.FULL])
         return self.specs
@@ -137,12 +143,19 @@ class Release:
 
     def _localise(self, pod, text):
         """Replaces the cluster's addresses and folders by those of this machine."""
-        root = os.path.join(self.dir, pod)
+        root, service = os.path.join(self.dir, pod), f"{self.FULL}-scheduler.post.svc"
+        if pod in self.hosts:  # from the environment of the pod
+            env = {e["name"]: e.get("value") for e in self.specs[f"{self.FULL}-scheduler"]["containers"][0]["env"]}
+            text = text.replace("${env:POSTRIDER_ADDRESS:-}", env["POSTRIDER_ADDRESS"].replace("$(POSTRIDER_KEYS)", pod))
+        text = text.replace(f"- tcp://{service}:7101", "\n  ".join(f"- tcp://{host}:7101" for host in self.hosts.values()))
+        text = text.replace("stateful_set: https://kubernetes.default.svc", f"service_account: {self.set.account}\n  stateful_set: https://{self.set.host}")
+        assert "kubernetes.default" not in text
         for old, new in (("/backup", f"{self.dir}/volume"), (f"{self.FULL}-ingress:25", f"127.0.0.1:{self.ports[2525]}"), ("/etc/postrider/", f"{root}/"), ("/var/lib/postrider", f"{root}/data"), ("/run/postrider", f"{root}/run"),
                          (f"[{self.FULL}-test.post.svc.cluster.local]:2500", f"[127.0.0.1]:{self.sink}"), ("[::]", self.hosts.get(pod, "127.0.0.1")),
                          (":7101", f":{self.bus}"), *((f":{a}", f":{b}") for a, b in self.ports.items())):
             text = text.replace(old, new)
         text = re.sub(rf"({self.FULL}-scheduler-\d)\.{self.FULL}-scheduler\.post\.svc", lambda m: self.hosts[m[1]], text)
+        text = text.replace(service, self.hosts[self.SCHEDULERS[0]])
         if pod in self.hosts:  # by the name of the machine, and by the environment
             text = text.replace("cluster:\n", f"cluster:\n  node: {pod}\n", 1).replace("${env:POSTRIDER_KEYS:-own}", pod)
         return text
@@ -198,9 +211,11 @@ class Release:
 
     def stop(self):
         """Stops the processes in order; every exit code must be 0."""
+        self.set.replicas = 0
         for name in sorted(self.pods):
             assert self.pods[name].stop() == 0, self.pods[name].log.tail()
 
     def kill(self):
         for p in [*self.pods.values(), *([self.catcher] if hasattr(self, "catcher") else [])]:
             p.kill()
+        self.set.close()

@@ -21,6 +21,7 @@ ADDRESS = "10.244.0.1"
 REGISTRY = "localhost:5000"
 PLUGINS = "/usr/lib/cni"
 VOLUMES = 40
+ZONE = "here"
 FROM_KUBERNETES = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl", "helm", "coredns")
 FROM_DEBIAN = ("containerd", "runc", f"{PLUGINS}/bridge", "docker-registry", "podman", "catatonit", "debootstrap", "iptables", "jq")
 
@@ -160,11 +161,12 @@ class Node:
         self.daemon(f"""kube-apiserver --etcd-servers http://127.0.0.1:2379 --cert-dir {d}/pki --advertise-address {ADDRESS} --token-auth-file {d}/tokens
                         --authorization-mode RBAC --service-cluster-ip-range 10.96.0.0/24 --service-account-issuer https://kubernetes.default.svc
                         --service-account-key-file {d}/accounts.key --service-account-signing-key-file {d}/accounts.key
-                        --admission-control-config-file {d}/admission --kubelet-preferred-address-types InternalIP""")
+                        --admission-control-config-file {d}/admission --kubelet-preferred-address-types InternalIP
+                        --feature-gates PodTopologyLabelsAdmission=true""")
         self.until("kubectl get --raw /readyz")
         for program in ("kube-controller-manager", "kube-scheduler"):
-            volume_plugins = "--flex-volume-plugin-dir /run/flex" if "controller" in program else ""
-            self.daemon(f"{program} --kubeconfig {d}/kubeconfig --leader-elect=false --secure-port 0 {volume_plugins}")
+            more = f"--flex-volume-plugin-dir /run/flex --root-ca-file {d}/pki/apiserver.crt" if "controller" in program else ""
+            self.daemon(f"{program} --kubeconfig {d}/kubeconfig --leader-elect=false --secure-port 0 {more}")
 
     def start_containers(self):
         self.write("cni/pods.conflist", {"cniVersion": "1.0.0", "name": "pods", "plugins": [{
@@ -183,7 +185,7 @@ class Node:
         self.until(f"podman push {REGISTRY}/pause:1")
 
     def start_kubelet(self):
-        self.daemon(f"kubelet --kubeconfig {self.dir}/kubeconfig --node-ip {ADDRESS} --config " + self.write("kubelet.yaml", {
+        self.daemon(f"kubelet --kubeconfig {self.dir}/kubeconfig --node-ip {ADDRESS} --node-labels topology.kubernetes.io/zone={ZONE} --config " + self.write("kubelet.yaml", {
             "apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration", "containerRuntimeEndpoint": "unix:///run/containerd/containerd.sock",
             "authentication": {"anonymous": {"enabled": True}, "webhook": {"enabled": False}}, "authorization": {"mode": "AlwaysAllow"},
             "clusterDNS": [ADDRESS], "clusterDomain": "cluster.local", "resolvConf": "", "volumePluginDir": "/run/flex",

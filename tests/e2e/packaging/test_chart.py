@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 from unittest.mock import ANY
 
@@ -29,7 +30,7 @@ EVERYTHING = {
     "ingress": {"exposure": "proxy", "proxyNetworks": ["192.0.2.0/24"], "usersSecret": "users", "ownDomains": ["example.com"],
                 "tls": {"certManager": {"enabled": True, "issuerRef": {"name": "letsencrypt"}}}, "autoscaling": {"enabled": True}},
     "deliverer": {"autoscaling": {"enabled": True}, "podLabels": {"egress": "a"}, "podSpec": {"priorityClassName": "mail"}},
-    "scheduler": {"replicas": 5, "spreadNodes": False, "storage": {"className": "fast"}},
+    "scheduler": {"replicas": 6, "spreadNodes": False, "storage": {"className": "fast"}, "autoscaling": {"enabled": True}}, "keys": {"joinSecrets": True},
     "networkPolicy": {"admin": [{"podSelector": {}}]},
     "config": {"queue": {"lifetime": "3d"}, "routes": [{"domain": "example.com", "via": "[192.0.2.9]:25"}]},
     "test": {"enabled": True}, "backup": {"enabled": True}, "extraObjects": [{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "{{ .Release.Name }}-x"}}],
@@ -55,7 +56,7 @@ def judge(docs):
         volumes = [v["name"] for v in spec["volumes"]] + claims
         assert len(volumes) == len(set(volumes)), (name, volumes)
         for v in spec["volumes"]:
-            assert set(v) - {"name"} <= {"configMap", "secret", "emptyDir", "persistentVolumeClaim"}, v
+            assert set(v) - {"name"} <= {"configMap", "secret", "emptyDir", "persistentVolumeClaim", "projected"}, v
         for c in spec["containers"] + spec.get("initContainers", []):
             s = c["securityContext"]
             assert s["allowPrivilegeEscalation"] is False and s["capabilities"] == {"drop": ["ALL"]} and s["readOnlyRootFilesystem"]
@@ -81,8 +82,10 @@ def configuration(docs):
 def check_configuration(text, tmp_path):
     """The real command must find no error in the configuration."""
     config = yaml.safe_load(text)
-    for i, n in enumerate(config["cluster"]["nodes"]):
+    for i, n in enumerate(config["cluster"].get("nodes", [])):
         n["key"] = "LhhZ/E*k8@y>4JM9m$ZLx&l+ef#mkPWv){a+wq3" + str(i)
+    for s in config["cluster"]["join_secrets"]:
+        s["secret"] = s["role"] * 8
     config["admin"]["tokens"][0]["token"] = "x" * 43
     config["data_dir"] = str(tmp_path / "data")  # not that of a Postrider on this machine
     path = tmp_path / "postrider.yaml"
@@ -181,7 +184,7 @@ def test_keys_need_no_postrider(tmp_path):
     first, second = (subprocess.run([f"{ROOT}/deploy/helm/make-keys.sh", "--keep", str(keys), "mail"], capture_output=True, text=True, timeout=60,
                                     env={"PATH": str(tools)}) for _ in range(2))
     assert first.returncode == 0 and first.stdout == second.stdout, first.stderr
-    for folder in ("own", *Release.SCHEDULERS):
+    for folder in ("own", *Release.SCHEDULERS[:5]):
         r = subprocess.run([program("postrider"), "keys", "check", "--dir", str(keys / folder)], capture_output=True, text=True, timeout=60)
         assert r.returncode == 0 and "nothing to complain about" in r.stderr + r.stdout, r.stderr
     bad = subprocess.run([f"{ROOT}/deploy/helm/make-keys.sh", "-n", "mail"], capture_output=True, text=True, timeout=60)
@@ -205,7 +208,7 @@ LIVE = {"queue": {"lifetime": "3d"}, "routes": [{"domain": "example.com", "via":
 
 @needs_helm
 @pytest.mark.parametrize("change, restarted", [
-    ({"scheduler": {"replicas": 5}}, set()),
+    ({"scheduler": {"replicas": 9}}, set()),
     ({"scheduler": {"replicas": 1}}, set()),
     ({"config": LIVE, "ingress": {"ownDomains": ["example.com"], "trustedNetworks": ["192.0.2.0/24"]}, "test": {"enabled": True}}, set()),
     ({"config": {"queue": {"cache": "64MiB"}}}, {"scheduler"}),
@@ -220,12 +223,32 @@ def test_who_is_restarted(change, restarted):
 
 
 @needs_helm
+def test_rights_and_secrets():
+    """Rendering alone makes no Secret, because it would be another one each time. No ingress or deliverer can act as another role."""
+    assert "Secret" not in [d["kind"] for d in render() + render({"keys": {"joinSecrets": True, "existingSecret": "mine"}})]
+    docs = render(EVERYTHING)
+    role, = (d for d in docs if d["kind"] == "Role")
+    assert role["rules"] == [{"apiGroups": ["apps"], "resources": ["statefulsets/scale"], "resourceNames": ["mail-postrider-scheduler"], "verbs": ["get"]}]
+    volumes = {name.rsplit("-", 1)[1]: {v["name"]: v for v in spec["volumes"]} for name, _, spec, _ in pods(docs)}
+    assert [name for name in volumes if "account" in volumes[name]] == ["scheduler"]
+    for name in ("ingress", "deliverer"):
+        assert {item["key"] for item in volumes[name]["keys"]["secret"]["items"]} == {"no.token", "no.secret", f"{name}.secret"}
+
+
+@needs_helm
+def test_nothing_but_an_operator_takes_schedulers_away():
+    spec = {d["kind"]: d.get("spec") for d in render(EVERYTHING) if d["metadata"]["name"] == "mail-postrider-scheduler"}
+    assert spec["HorizontalPodAutoscaler"]["behavior"]["scaleDown"] == {"selectPolicy": "Disabled"} and spec["StatefulSet"]["replicas"] == 6
+    assert (spec["PodDisruptionBudget"]["maxUnavailable"], spec["PodDisruptionBudget"]["unhealthyPodEvictionPolicy"]) == (1, "IfHealthyBudget")
+
+
+@needs_helm
 def test_deliverers_on_the_network_of_nodes():
     """The network policy cannot recognise these deliverers by labels, but still admits them to the schedulers. Old ones end before
     their successors start."""
     docs = render({"deliverer": {"pools": [{"name": "a", "hostNetwork": True}, {"name": "b"}]}})
     rules = next(d for d in docs if d["kind"] == "NetworkPolicy" and d["metadata"]["name"].endswith("scheduler"))["spec"]["ingress"]
-    assert {"ports": [{"port": 7101}, {"port": 7102}]} in rules
+    assert {"ports": [{"port": 7101}, {"port": 7102}, {"port": 7105}]} in rules
     surge = {d["metadata"]["name"][-1]: d["spec"]["strategy"]["rollingUpdate"]["maxSurge"] for d in docs if "deliverer" in d["metadata"]["name"]
              and d["kind"] == "Deployment"}
     assert surge == {"a": 0, "b": "25%"}
@@ -286,7 +309,7 @@ def test_both_families():
     """Probes reach the pods also in a cluster that has only IPv6."""
     config = yaml.safe_load(configuration(render(EVERYTHING)))
     addresses = [config["admin"][r] for r in ("scheduler", "ingress", "deliverer")] + [x["address"] for x in config["ingress"]["listeners"]]
-    assert len(addresses) == 6 and all(a.startswith("[::]:") for a in addresses)
+    assert len(addresses) == 6 and all(a.removeprefix("${env:POSTRIDER_ADMIN:-").startswith("[::]:") for a in addresses)
 
 
 @needs_helm
@@ -327,13 +350,19 @@ def send(release, n=1):
 
 
 @pytest.fixture
-def release(tmp_path):
-    r = Release(tmp_path, VALUES)
+def release(tmp_path, request):
+    r = Release(tmp_path, getattr(request, "param", VALUES))
     yield r
     r.kill()
 
 
 VALUES = {"scheduler": {"replicas": 1, "shards": 2}, "hostname": "mx.test.example", "test": {"enabled": True}}
+JOINING = {**VALUES, "keys": {"joinSecrets": True}}
+
+
+def is_whole(release, names):
+    c = release.admin(names[0]).get("/api/v1/cluster")
+    return sorted(m["name"] for m in c["members"]) == names and c["shards"] and all(s["current"] == s["wanted"] and not s["moving"] for s in c["shards"])
 
 
 @needs_helm
@@ -353,65 +382,74 @@ def test_configuration_and_keys_work(release):
     assert release.helm_test() == (0, ANY)
     release.apply({**VALUES, "test": {"enabled": False}})
     assert release.helm_test() == (0, ANY)
+    # What is wrong is said before it is anywhere.
+    code, said = release.check_upgrade({**VALUES, "config": {"routes": [{"domain": "example.com", "via": "mx", "pool": "newz"}]}})
+    assert code == 1 and "newz" in said, said
+
+    # `kubectl scale`: the Secret has a key for the second scheduler, but none for the sixth.
+    release.apply(VALUES)
+    release.set.replicas, names = 6, [release.SCHEDULERS[n] for n in (0, 1, 5)]
+    release.start(*names[1:])
+    wait_until(lambda: is_whole(release, names), 90, release.logs)
+    for shard in "01":
+        assert release.postrider("shard", "move", shard, names[2]).returncode == 0, release.logs()
+    send(release)
     release.stop()
 
 
-def member(release, *words):
-    r = release.postrider("member", *words)
-    assert r.returncode == 0, r.stdout + r.stderr + release.logs()
-
-
 @needs_helm
-@pytest.mark.deadline(300)
+@pytest.mark.deadline(400)
+@pytest.mark.parametrize("release", [JOINING], ids=["joining"], indirect=True)
 def test_three_five_three(release):
-    """Schedulers come and go while the pods that stay are not restarted: they notice that the ConfigMap has changed. Fewer are refused as long
-    as one that would go is a member."""
-    three, five = ({**VALUES, "scheduler": {"replicas": n, "shards": 2}} for n in (3, 5))
-    old, new = release.SCHEDULERS[:3], release.SCHEDULERS[3:]
+    """Schedulers come and go with the size of the StatefulSet alone."""
+    old, new = release.SCHEDULERS[:3], release.SCHEDULERS[3:5]
+    three = {**JOINING, "scheduler": {"replicas": 3, "shards": 2}, "backup": {"enabled": True}}
     release.apply(three)
     release.start_sink()
     release.start(*old, "ingress", "deliverer")
     release.wait_ready()
     send(release)
-    pids = {name: p.pid for name, p in release.pods.items()}
 
-    assert release.check_upgrade(five) == (0, ANY)
-    release.apply(five)
+    release.set.replicas = 5
     release.start(*new)
-    for shard, name in enumerate(new):
-        wait_until(lambda: name in [p["name"] for n in old for p in release.admin(n).get("/api/v1/cluster")["pending"]], 60, release.logs)
-        member(release, "add", name)
-        r = release.postrider("shard", "move", str(shard), name)
-        assert r.returncode == 0, r.stderr
-    # Led by the new ones alone: ingress and deliverer have found them.
-    send(release, 5)
-
-    code, said = release.check_upgrade(three)
-    assert code == 4 and all(f"postrider member remove {name}" in said for name in new), said
-    for name in new:
-        member(release, "remove", name)
+    wait_until(lambda: any("shard_added" in p.log.text() for p in release.pods.values()) and is_whole(release, old + new), 120, release.logs)
+    release.wait_ready()
     assert release.check_upgrade(three) == (0, ANY)
-    release.apply(three)
-    for name in new:
-        release.pods.pop(name).kill()
-    send(release, 5)
-    assert {name: p.pid for name, p in release.pods.items() if p.running()} == pids
-    release.stop()
+    wait_until(lambda: release.run_once("backup")[0] == 0, 60, "a backup", poll=1)
 
-    # With nobody to ask: what leaves out no scheduler is let through, so that a broken cluster can be mended.
-    assert release.check_upgrade({**three, "config": LIVE}) == (0, ANY)
-    code, said = release.check_upgrade(VALUES)
-    assert code == 5 and "no scheduler of the configuration says who is a member" in said, said
-    # And what is wrong is said before it is anywhere.
-    code, said = release.check_upgrade({**three, "config": {"routes": [{"domain": "example.com", "via": "mx", "pool": "newz"}]}})
-    assert code == 1 and "newz" in said, said
+    # A pod that is merely restarted stays a member. While it is down, Kubernetes knows that it is missing.
+    assert release.pods[new[1]].stop() == 0 and "scaling_down" not in release.pods[new[1]].log.text()
+    # Not so once it is scaled away: then at least two others must say that they are needed.
+    release.set.replicas = 4
+    wait_until(lambda: sum(release.admin(n).status_of("/readyz") == 503 for n in old + new[:1]) >= 2, 60, release.logs)
+    release.set.replicas = 5
+    release.start(new[1])
+    release.wait_ready()
+
+    # Too few: the third one cannot go, and works on until it is wanted again.
+    release.set.replicas = 2
+    for name in (old[2], *new):
+        release.pods[name].signal(signal.SIGTERM)
+    for name in new:
+        pod = release.pods.pop(name)
+        wait_until(lambda: not pod.running(), 180, pod.log.tail)
+        assert pod.stop() == 0, pod.log.tail()
+    assert release.pods[old[2]].running() and "fewer schedulers than queue.copies" in release.pods[old[2]].log.text()
+    wait_until(lambda: is_whole(release, old), 60, release.logs)
+    release.set.replicas = 3
+    wait_until(lambda: not release.pods[old[2]].running(), 60, release.logs)
+    release.start(old[2])
+    release.wait_ready()
+    send(release, 5)
+    release.stop()
 
 
 @needs_helm
+@pytest.mark.parametrize("release", [VALUES, JOINING], ids=["listed", "joining"], indirect=True)
 def test_back_from_a_backup(release):
     """All volumes except the backups' are lost: the next scheduler starts from the newest backup, but never overwrites an existing
     queue."""
-    first, values = release.SCHEDULERS[0], {**VALUES, "backup": {"enabled": True}}
+    first, values = release.SCHEDULERS[0], {**release.values, "backup": {"enabled": True}}
     release.apply(values)
     release.start(first, "ingress")
     release.wait_ready()

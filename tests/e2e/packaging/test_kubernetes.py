@@ -2,18 +2,22 @@
 the steps of one story. Each queues mail that nobody takes yet; the last one wants all of it, once.
 
 The image is built by the page's line, on a Debian from debootstrap under the name of debian:12-slim. That compiles Postrider. The result is kept in
-build/kubernetes/image.tar; POSTRIDER_IMAGE names such a file to use instead."""
+build/kubernetes/image.tar; POSTRIDER_IMAGE names such a file to use instead. The upgrade of a release of 0.2.0 needs POSTRIDER_OLD_IMAGE, a
+file with an earlier version as localhost:5000/postrider:old."""
 import base64
 import json
 import os
 import re
+import threading
+from contextlib import contextmanager
 
 import pytest
 import yaml
 
 from harness import tls
+from harness.admin import Admin
 from harness.box import ROOT, VERSION, program
-from harness.kubernetes import ADDRESS, KEPT, REGISTRY, Node, debian, lacks
+from harness.kubernetes import ADDRESS, KEPT, REGISTRY, ZONE, Node, debian, lacks
 from harness.manual import block, lines, text_of
 from harness.sink import Sink
 from harness.smtp import Smtp, mail
@@ -41,9 +45,12 @@ class Reader:
 
     def __init__(self, node, dovecot):
         self.node, self.run, self.until, self.dovecot = node, node.run, node.until, dovecot
-        self.queued = {}  # id: recipient
-        self.values = yaml.safe_load(block(PAGE, "image: {repository").replace("REGISTRY", REGISTRY))
+        self.queued, self.unsure = {}, []  # id: recipient; failures
         self.run(f"ln -sfn {ROOT}/deploy deploy")
+        self.first_values()
+
+    def first_values(self):
+        self.values = yaml.safe_load(block(PAGE, "image: {repository").replace("REGISTRY", REGISTRY))
         self.set("scheduler.spreadNodes", False)
         self.set("backup.enabled", True)
         self.set("config.queue.hold_time", "1m")  # for mail that was on its way at the backup, or when all pods ended
@@ -59,7 +66,7 @@ class Reader:
         self.node.write("home/my-values.yaml", self.values)
 
     def upgrade(self, more="", **kw):
-        return self.run(f"{printed('member add')[0]} {more}", **kw)
+        return self.run(f"{printed('--for=delete')[0]} {more}", **kw)
 
     def get(self, what):
         return json.loads(self.run(f"{KUBECTL} get {what} -o json").stdout)
@@ -79,21 +86,67 @@ class Reader:
                 rcpt = f"r{len(self.queued)}@example.com"
                 self.queued[c.message("s@src.example", rcpt, mail(rcpt, to=rcpt))] = rcpt
 
+    @contextmanager
+    def sending(self):
+        """A message each second, and none may be refused."""
+        address, done, before = self.get("service postrider-ingress")["spec"]["clusterIP"], threading.Event(), len(self.queued)
+
+        def send():
+            while not done.wait(1):
+                rcpt = f"r{len(self.queued)}-{len(self.unsure)}@example.com"
+                try:
+                    with Smtp((address, 25), timeout=120) as c:
+                        self.queued[c.message("s@src.example", rcpt, mail(rcpt, to=rcpt))] = rcpt
+                except (OSError, AssertionError) as e:
+                    self.unsure.append(f"{rcpt}: {e}")
+        thread = threading.Thread(target=self.node.inside, args=(send,))
+        thread.start()
+        try:
+            yield
+        finally:
+            done.set()
+            thread.join()
+        assert len(self.queued) > before and not self.unsure, self.unsure
+
+    def cluster(self):
+        token = base64.b64decode(self.get("secret postrider-keys")["data"]["admin.token"]).decode()
+        address = self.get("pod postrider-scheduler-0")["status"].get("podIP")
+        assert address
+        return self.node.inside(lambda: Admin(f"{address}:7104", token=token).get("/api/v1/cluster"))
+
     def is_whole(self, schedulers):
-        """So many are ready and vote, and the queue has what was sent."""
+        """So many are ready and are the members, each shard has all its replicas, and the queue has what was sent."""
         def whole():
-            status = self.run(f"{POSTRIDER} cluster status").stdout
-            assert len(re.findall(r" voter +ready ", status)) == schedulers, status
-            assert set(self.run(f"{POSTRIDER} queue list --limit 1000 -o name").stdout.split()) == set(self.queued)
+            c = self.cluster()
+            assert sorted(m["name"] for m in c["members"]) == [f"postrider-scheduler-{n}" for n in range(schedulers)], c["members"]
+            assert c["shards"] and all(s["current"] == s["wanted"] and not s["moving"] for s in c["shards"]), c["shards"]
+            assert set(self.run(f"{POSTRIDER} queue list --limit 10000 -o name").stdout.split()) == set(self.queued)
             return True
         self.until(f"{KUBECTL} rollout status statefulset/postrider-scheduler --timeout 20s", 600)
-        wait_until(whole, 300, f"{schedulers} schedulers with all mail", poll=2)
+        wait_until(whole, 600, f"{schedulers} schedulers with all mail", poll=3)
 
-    def admit(self, *numbers):
-        _, status, add = printed("member add")
-        for n in numbers:
-            self.until(f"{status} | grep 'scheduler-{n} .*asks to join'", 300)
-            self.run(add.replace("scheduler-3", f"scheduler-{n}"))
+    def may_evict(self, number):
+        eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": f"postrider-scheduler-{number}"}}
+        r = self.run(f"kubectl create --raw '/api/v1/namespaces/mail/pods/postrider-scheduler-{number}/eviction?dryRun=All' -f -",
+                     stdin=json.dumps(eviction), check=False)
+        assert r.returncode == 0 or "disruption budget" in r.stderr, r.stderr
+        return r.returncode == 0
+
+    def offer_dovecot(self):
+        self.node.create({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "dovecot", "namespace": "mail"}, "spec": {"ports": [{"port": 24}]}},
+                         {"apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": "IPv4", "endpoints": [{"addresses": [ADDRESS]}],
+                          "ports": [{"name": "", "port": 24}],
+                          "metadata": {"name": "dovecot", "namespace": "mail", "labels": {"kubernetes.io/service-name": "dovecot"}}})
+
+    def take_all_mail(self):
+        sent, self.queued, before = self.queued, {}, len(self.dovecot.all())
+        full = dict(self.dovecot.rules)
+        self.dovecot.rules.clear()
+        wait_until(lambda: self.run(f"{POSTRIDER} queue flush") and len(self.dovecot.all()) >= before + len(sent), 300, "all mail", poll=5)
+        self.is_whole(len(self.pods("scheduler")))
+        assert sorted(rcpt for t in self.dovecot.all()[before:] for rcpt in t.rcpts) == sorted(sent.values())
+        self.dovecot.rules.update(full)
+        self.run("kubectl delete namespace mail")
 
 
 @pytest.fixture(scope="module")
@@ -138,12 +191,10 @@ def test_begin(reader):
     for line in printed("create namespace"):
         said = reader.run(line)
     assert "Succeeded" in said.stdout
-    reader.node.create({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "dovecot", "namespace": "mail"}, "spec": {"ports": [{"port": 24}]}},
-                       {"apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": "IPv4", "endpoints": [{"addresses": [ADDRESS]}],
-                        "ports": [{"name": "", "port": 24}],
-                        "metadata": {"name": "dovecot", "namespace": "mail", "labels": {"kubernetes.io/service-name": "dovecot"}}})
+    reader.offer_dovecot()
     reader.send()
     reader.is_whole(3)
+    assert {m["zone"] for m in reader.cluster()["members"]} == {ZONE}
     for line in (inline("kubectl postrider"), inline(f"{KUBECTL} exec postrider-scheduler-0 -- postrider status")):
         assert reader.run(line).stderr == ""
     alias, = (line for line in lines("observing.md", "alias prod") if line.startswith("alias lab"))
@@ -164,7 +215,7 @@ def test_submission_and_signatures(reader):
     reader.set("ingress.tls.secretName", "tls")
     reader.set("ingress.usersSecret", "users")
     reader.upgrade()
-    reader.run(printed("create namespace")[3])
+    reader.run(printed("create namespace")[2])
     assert "2026-11._domainkey.example.com" in reader.run(inline(f"{KUBECTL} exec postrider-scheduler-0 -- postrider dkim")).stdout
     with wait_until(lambda: reader.smtp(587), 120, "port 587", poll=1) as c:
         c.starttls()
@@ -199,24 +250,41 @@ def test_a_scheduler_goes(reader):
     reader.is_whole(3)
 
 
-def test_from_three_to_five(reader):
+def test_from_three_to_six(reader):
     before = reader.pods()
-    reader.set("scheduler.replicas", 5)
-    reader.upgrade()
-    reader.admit(3, 4)
+    with reader.sending():
+        for line in printed("scale statefulset"):
+            reader.run(line)
     reader.send()
-    reader.is_whole(5)
-    assert before.items() < reader.pods().items()
+    reader.is_whole(6)
+    assert before.items() < reader.pods().items() and all(m["leads"] > 0 for m in reader.cluster()["members"])
 
 
-def test_from_five_to_three(reader):
-    remove, upgrade, delete = printed("member remove")
-    reader.set("scheduler.replicas", 3)
-    assert reader.run(upgrade, check=False).returncode != 0 and len(reader.pods("scheduler")) == 5
-    assert "postrider-scheduler-4" in reader.run(inline(f"{KUBECTL} logs job")).stdout
-    for line in (remove, remove.replace("scheduler-4", "scheduler-3"), upgrade, delete):
-        reader.run(line)
+def test_from_six_to_three(reader):
+    upgrade, wait = printed("--for=delete")
+    before = reader.pods()
+    with reader.sending():
+        reader.run(upgrade + ("" if reader.run("helm version --short").stdout.startswith("v3") else " --force-conflicts"))
+        reader.run(wait)
+    assert len(reader.cluster()["members"]) == 3
+    reader.is_whole(3)
+    assert reader.pods().items() < before.items()
+
+
+def test_a_member_without_a_pod_stops_evictions(reader):
+    """The fourth scheduler comes back with its old volume. It is killed before it can leave, and scaling up again repairs that."""
+    scale = printed("scale statefulset")[0].removesuffix("6")
+    reader.run(scale + "4")
+    reader.is_whole(4)
+    wait_until(lambda: reader.may_evict(0), 120, "an eviction is allowed", poll=2)
+    pod = reader.get("pod postrider-scheduler-3")["status"]["containerStatuses"][0]["containerID"].removeprefix("containerd://")
+    reader.run(f"ctr -n k8s.io task pause {pod} && {scale}3 && {KUBECTL} delete pod postrider-scheduler-3 --grace-period 1")
+    wait_until(lambda: reader.get("pdb postrider-scheduler")["status"]["currentHealthy"] < 2, 120, "two are not ready", poll=2)
+    assert not any(reader.may_evict(n) for n in range(3))
     reader.send()
+    reader.run(scale + "4")
+    reader.is_whole(4)
+    reader.run(f"{scale}3 && {KUBECTL} wait --for=delete --timeout=10m pod/postrider-scheduler-3")
     reader.is_whole(3)
 
 
@@ -247,7 +315,7 @@ def test_a_new_version(reader):
     reader.set("image.tag", VERSION + "-next")
     reader.upgrade()
     reader.send()
-    reader.run(printed("create namespace")[3])
+    reader.run(printed("create namespace")[2])
     reader.is_whole(3)
     assert not [name for name, pod in reader.pods().items() if before.get(name) == pod]
 
@@ -261,7 +329,6 @@ def test_a_majority_of_the_volumes_is_gone(reader):
         reader.run(line)
     reader.is_whole(1)
     reader.run(restore.partition(" --set")[0])
-    reader.admit(1, 2)
     reader.is_whole(3)
     reader.send()
 
@@ -269,18 +336,35 @@ def test_a_majority_of_the_volumes_is_gone(reader):
 def test_uninstall_and_install_again(reader):
     reader.run("helm -n mail uninstall postrider --wait --cascade foreground")
     assert not reader.pods()
-    for line in printed("create namespace")[2:]:
+    for line in printed("create namespace")[1:]:
         reader.run(line)
     reader.is_whole(3)
 
 
 def test_all_mail_arrives_once(reader):
-    sent, reader.queued = reader.queued, {}
-    reader.dovecot.rules.clear()
-    wait_until(lambda: reader.run(f"{POSTRIDER} queue flush") and len(reader.dovecot.all()) >= len(sent), 300, "all mail", poll=5)
-    reader.is_whole(3)
-    assert sorted(rcpt for t in reader.dovecot.all() for rcpt in t.rcpts) == sorted(sent.values())
-    reader.run("kubectl delete namespace mail")
+    reader.take_all_mail()
+
+
+@pytest.mark.skipif(not os.environ.get("POSTRIDER_OLD_IMAGE"), reason="needs POSTRIDER_OLD_IMAGE")
+def test_a_release_of_0_2_0_upgrades_and_grows(reader):
+    with open(f"{ROOT}/tests/released/0.2.0/release.json", encoding="utf-8") as f:
+        commit = json.load(f)["commit"]
+    reader.run(f"mkdir old && git -C {ROOT} archive {commit} deploy | tar -x -C old")
+    reader.run(f"podman load -i {os.path.abspath(os.environ['POSTRIDER_OLD_IMAGE'])} && podman push {REGISTRY}/postrider:old")
+    namespace, install, rollout, _ = printed("create namespace")
+    reader.first_values()
+    reader.run(f"{namespace} && old/deploy/helm/make-keys.sh postrider | {KUBECTL} create -f -")
+    reader.run(install.replace("deploy/", "old/deploy/") + f" --set image.tag=old && {rollout}")
+    reader.offer_dovecot()
+    reader.send()
+    with reader.sending():
+        reader.upgrade()
+        reader.run(rollout)
+        for line in printed("scale statefulset"):
+            reader.run(line)
+    reader.is_whole(6)
+    reader.send()
+    reader.take_all_mail()
 
 
 def test_the_demo(reader):
@@ -295,7 +379,7 @@ def test_without_helm(reader):
     """With the image in an overlay."""
     reader.node.write("home/overlay/kustomization.yaml", {"resources": ["../kustomize/one-node"],
                                                           "images": [{"name": "postrider", "newName": f"{REGISTRY}/postrider"}]})
-    for line in printed("create namespace")[:2]:
-        reader.run(line.replace("mail", "postrider"))
+    for line in printed("make-keys.sh"):
+        reader.run(line)
     reader.run(f"cp -r deploy/kustomize . && {inline('kubectl apply -k')} --dry-run=server && kubectl apply -k overlay")
     reader.run("kubectl -n postrider wait --for=condition=Available --timeout 10m deployment --all && kubectl postrider -n postrider status")

@@ -29,6 +29,19 @@ helm.sh/chart: {{ printf "%s-%s" (index . 0).Chart.Name (index . 0).Chart.Versio
 {{ .Values.keys.existingSecret | default (printf "%s-keys" (include "postrider.fullname" .)) }}
 {{- end }}
 
+{{/* "true" if the Secret is one of make-keys.sh, with keys for up to five schedulers that the configuration lists. Otherwise it has join
+     secrets. A tool that only renders the chart sees no Secret, and would make other secrets each time. */}}
+{{- define "postrider.listed" -}}
+{{- $keys := .Values.keys }}
+{{- if not (kindIs "bool" $keys.joinSecrets) }}
+{{- $secret := lookup "v1" "Secret" .Release.Namespace (include "postrider.keys" .) }}
+{{- if $secret }}{{ $_ := set $keys "joinSecrets" (not (hasKey ($secret.data | default dict) "allowed")) }}
+{{- else }}{{ $_ := set $keys "joinSecrets" (and (empty $keys.existingSecret) (not (empty (lookup "v1" "Secret" .Release.Namespace "")))) }}
+{{- end }}
+{{- end }}
+{{- if not $keys.joinSecrets }}true{{ end }}
+{{- end }}
+
 {{- define "postrider.tls" -}}
 {{- if .Values.ingress.tls.secretName }}{{ .Values.ingress.tls.secretName }}
 {{- else if .Values.ingress.tls.certManager.enabled }}{{ include "postrider.fullname" . }}-tls{{ end -}}
@@ -41,15 +54,42 @@ helm.sh/chart: {{ printf "%s-%s" (index . 0).Chart.Name (index . 0).Chart.Versio
 {{- end }}
 {{- end }}
 
-{{/* postrider.yaml, the same for all pods. A scheduler finds its node by the name of its pod. [::] includes IPv4. */}}
+{{/* The section `cluster`. Nothing in it has to change with the number of schedulers, or `kubectl scale` would not work. */}}
+{{- define "postrider.cluster" -}}
+{{- $set := printf "%s-scheduler" (include "postrider.fullname" .) }}
+{{- $service := printf "%s.%s.svc" $set .Release.Namespace }}
+{{- $replicas := int .Values.scheduler.replicas }}
+address: ${env:POSTRIDER_ADDRESS:-}
+zone: ${env:POSTRIDER_ZONE:-}
+seeds: ["tcp://{{ $service }}:7101"]
+replace_after: 1m
+stateful_set: https://kubernetes.default.svc/apis/apps/v1/namespaces/{{ .Release.Namespace }}/statefulsets/{{ $set }}/scale
+join_secrets:
+  {{- /* Whoever has the admin token can let a scheduler join anyway. */}}
+  - {name: scheduler, role: scheduler, secret: "file:/etc/postrider/keys/admin.token"}
+{{- if include "postrider.listed" . }}
+keys: /etc/postrider/keys/${env:POSTRIDER_KEYS:-own}
+nodes:
+  {{- range $i := until (ge $replicas 5 | ternary 5 (ge $replicas 3 | ternary 3 1)) }}
+  {{- $name := printf "%s-%d" $set $i }}
+  - name: {{ $name }}
+    address: tcp://{{ $name }}.{{ $service }}:7101
+    admin: {{ $name }}.{{ $service }}:7104
+    key: ${file:/etc/postrider/keys/public/{{ $name }}}
+  {{- end }}
+{{- else }}
+  - {name: ingress, role: ingress, secret: "file:/etc/postrider/keys/ingress.secret"}
+  - {name: deliverer, role: deliverer, secret: "file:/etc/postrider/keys/deliverer.secret"}
+founders:
+  {{- range $i := until $replicas }}
+  - {{ $set }}-{{ $i }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* postrider.yaml, the same for all pods. A scheduler's node has the name of its pod. [::] includes IPv4. */}}
 {{- define "postrider.config" -}}
 {{- $full := include "postrider.fullname" . }}
-{{- $nodes := list }}
-{{- range $i := until (int .Values.scheduler.replicas) }}
-{{- $name := printf "%s-scheduler-%d" $full $i }}
-{{- $host := printf "%s.%s-scheduler.%s.svc" $name $full $.Release.Namespace }}
-{{- $nodes = append $nodes (dict "name" $name "address" (printf "tcp://%s:7101" $host) "admin" (printf "%s:7104" $host) "key" (printf "${file:/etc/postrider/keys/public/%s}" $name)) }}
-{{- end }}
 {{- $proxy := dict }}
 {{- if eq .Values.ingress.exposure "proxy" }}
 {{- if not .Values.ingress.proxyNetworks }}{{ fail "ingress.proxyNetworks: which load balancer speaks the PROXY protocol? From others it is a syntax error." }}{{ end }}
@@ -62,8 +102,8 @@ helm.sh/chart: {{ printf "%s-%s" (index . 0).Chart.Name (index . 0).Chart.Versio
 {{- $hostname := .Values.deliverer.pools | empty | ternary .Values.hostname (printf "${env:POSTRIDER_HOSTNAME:-%s}" .Values.hostname) }}
 {{- $config := dict "hostname" $hostname "data_dir" "/var/lib/postrider" "runtime_dir" "/run/postrider" "reload_on_change" true
       "log" (dict "format" "json")
-      "admin" (dict "scheduler" "[::]:7104" "ingress" "[::]:7105" "deliverer" "[::]:7106")
-      "cluster" (dict "keys" "/etc/postrider/keys/${env:POSTRIDER_KEYS:-own}" "nodes" $nodes "replace_after" "1m")
+      "admin" (dict "scheduler" "${env:POSTRIDER_ADMIN:-[::]:7104}" "ingress" "[::]:7105" "deliverer" "[::]:7106")
+      "cluster" (include "postrider.cluster" . | fromYaml)
       "queue" (dict "shards" (int .Values.scheduler.shards))
       "delivery" (dict "connections" (int .Values.deliverer.connections)) }}
 {{- if include "postrider.tls" . }}
@@ -183,6 +223,7 @@ tolerations:
 {{/* (list $ role) */}}
 {{- define "postrider.container" -}}
 {{- $root := index . 0 }}
+{{- $service := printf "%s-scheduler.%s.svc" (include "postrider.fullname" $root) $root.Release.Namespace }}
 image: {{ include "postrider.image" $root }}
 imagePullPolicy: {{ $root.Values.image.pullPolicy }}
 securityContext:
@@ -206,6 +247,14 @@ env:
   {{- if eq (index . 1) "scheduler" }}
   - name: POSTRIDER_KEYS
     valueFrom: {fieldRef: {fieldPath: metadata.name}}
+  - name: POSTRIDER_ADDRESS
+    value: tcp://$(POSTRIDER_KEYS).{{ $service }}:7101
+  # Kubernetes copies this label from the node since 1.35. Without it the variable is empty.
+  - name: POSTRIDER_ZONE
+    valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+  {{- else if not (has (index . 1) (list "ingress" "deliverer")) }}
+  # The command asks any scheduler, and the others through that one.
+  - {name: POSTRIDER_ADMIN, value: "{{ $service }}:7104"}
   {{- end }}
 {{- end }}
 
@@ -218,6 +267,9 @@ env:
 - {name: data, mountPath: /var/lib/postrider}
 {{- if or (eq (index . 1) "backup") (and (eq (index . 1) "scheduler") $root.Values.backup.restore) }}
 - {name: backup, mountPath: /backup}
+{{- end }}
+{{- if eq (index . 1) "scheduler" }}
+- {name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
 {{- end }}
 {{- if eq (index . 1) "upgrade" }}
 - {name: next, mountPath: /etc/postrider/next, readOnly: true}
@@ -243,8 +295,36 @@ livenessProbe: {httpGet: {path: /livez, port: admin}, periodSeconds: 10, timeout
 readinessProbe: {httpGet: {path: "/readyz?exclude=not-stopping", port: admin}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 2}
 {{- end }}
 
-{{/* Volumes: (list $ role). A pod gets the secret key of its own role only. The keys of five schedulers are always there, so that pods need
-     not change when their number does. */}}
+{{/* What a pod gets of the Secret: (list $ role). All roles have the same configuration, so ingresses and deliverers get worthless
+     secrets in place of those of other roles. */}}
+{{- define "postrider.keyItems" -}}
+{{- $role := index . 1 }}
+{{- $set := printf "%s-scheduler" (include "postrider.fullname" (index . 0)) }}
+{{- $stateless := has $role (list "ingress" "deliverer") }}
+- {key: {{ $stateless | ternary "no" "admin" }}.token, path: admin.token}
+{{- if not (include "postrider.listed" (index . 0)) }}
+{{- range list "ingress" "deliverer" }}
+- {key: {{ and $stateless (ne . $role) | ternary "no" . }}.secret, path: {{ . }}.secret}
+{{- end }}
+{{- else }}
+{{- range $i := until 5 }}
+- {key: {{ $set }}-{{ $i }}.public, path: public/{{ $set }}-{{ $i }}}
+{{- if eq $role "scheduler" }}
+- {key: {{ $set }}-{{ $i }}.key, path: {{ $set }}-{{ $i }}/scheduler.key}
+{{- end }}
+{{- end }}
+{{- if $stateless }}
+- {key: {{ $role }}.key, path: own/{{ $role }}.key}
+{{- else if eq $role "scheduler" }}
+# Further schedulers make their own keys, but must know those of ingresses and deliverers too.
+{{- range $i := until 100 }}
+- {key: allowed, path: {{ $set }}-{{ $i }}/allowed}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Volumes: (list $ role). Nothing in them depends on the number of schedulers, so that pods need not change with it. */}}
 {{- define "postrider.volumes" -}}
 {{- $root := index . 0 }}
 {{- $role := index . 1 }}
@@ -265,22 +345,15 @@ readinessProbe: {httpGet: {path: "/readyz?exclude=not-stopping", port: admin}, p
   secret:
     secretName: {{ include "postrider.keys" $root }}
     defaultMode: 0440
-    items:
-      {{- range $i := until 5 }}
-      {{- $name := printf "%s-scheduler-%d" $full $i }}
-      - {key: {{ $name }}.public, path: public/{{ $name }}}
-      {{- if eq $role "scheduler" }}
-      - {key: {{ $name }}.key, path: {{ $name }}/scheduler.key}
-      - {key: allowed, path: {{ $name }}/allowed}
-      {{- end }}
-      {{- end }}
-      {{- if has $role (list "ingress" "deliverer") }}
-      # All roles have the same configuration, but ingresses and deliverers get a token without any rights here.
-      - {key: no.token, path: admin.token}
-      - {key: {{ $role }}.key, path: own/{{ $role }}.key}
-      {{- else }}
-      - {key: admin.token, path: admin.token}
-      {{- end }}
+    items: {{- include "postrider.keyItems" . | trim | nindent 6 }}
+{{- if eq $role "scheduler" }}
+- name: account
+  projected:
+    sources:
+      # The kubelet renews the token when a fifth of its life is left, but no longer once the pod is to end.
+      - serviceAccountToken: {path: token, expirationSeconds: {{ max 86400 (mul 5 $root.Values.scheduler.terminationGracePeriodSeconds) }}}
+      - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
+{{- end }}
 {{- if eq $role "ingress" }}
 {{- with include "postrider.tls" $root }}
 - name: tls

@@ -20,6 +20,7 @@ spec:
       ports:
         - {port: 7102}
         - {port: 7101}
+        - {port: 7105}
         {{- if eq $role "scheduler" }}
         - {port: 7103}
         - {port: 7104}
@@ -30,6 +31,7 @@ spec:
     - ports:
         - {port: 7101}
         - {port: 7102}
+        - {port: 7105}
     {{- end }}
     - from:
         - podSelector:
@@ -112,6 +114,7 @@ spec:
       ports:
         - {port: 7101}
         - {port: 7102}
+        - {port: 7105}
     - to:
         - podSelector:
             matchLabels: {{- include "postrider.selector" (list . "test") | nindent 14 }}

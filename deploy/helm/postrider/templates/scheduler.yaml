@@ -1,7 +1,17 @@
 {{- define "postrider.schedulerPod" -}}
 {{- $v := .Values.scheduler }}
 {{ include "postrider.podSpec" (list . "scheduler" $v) | trim }}
-terminationGracePeriodSeconds: 60
+# A pod that the StatefulSet no longer wants first gives its replicas to the others. Any other one ends within seconds.
+terminationGracePeriodSeconds: {{ $v.terminationGracePeriodSeconds | default 3600 }}
+{{- if and $v.spreadNodes (not (include "postrider.listed" .)) }}
+# Two schedulers on one node could have two of a shard's three replicas.
+affinity:
+  podAntiAffinity:
+    requiredDuringSchedulingIgnoredDuringExecution:
+      - topologyKey: kubernetes.io/hostname
+        labelSelector:
+          matchLabels: {{- include "postrider.selector" (list . "scheduler") | nindent 12 }}
+{{- end }}
 topologySpreadConstraints:
   - maxSkew: 1
     topologyKey: kubernetes.io/hostname
@@ -39,12 +49,14 @@ containers:
       - {name: bulk, containerPort: 7102}
       - {name: peer, containerPort: 7103}
       - {name: admin, containerPort: 7104}
+      - {name: join, containerPort: 7105}
     {{- include "postrider.probes" . | nindent 4 }}
     resources: {{- toYaml $v.resources | nindent 6 }}
 volumes: {{- include "postrider.volumes" (list . "scheduler") | nindent 2 }}
 {{- end }}
 {{- $full := include "postrider.fullname" . }}
 {{- $name := printf "%s-scheduler" $full }}
+{{- /* New values may be missing: `helm upgrade --reuse-values` takes no defaults of the new chart. */}}
 {{- $v := .Values.scheduler }}
 # Gives each scheduler a DNS name, even before it is ready: schedulers must connect to each other to become ready.
 apiVersion: v1
@@ -61,6 +73,7 @@ spec:
     - {name: bulk, port: 7102}
     - {name: peer, port: 7103}
     - {name: admin, port: 7104}
+    - {name: join, port: 7105}
 ---
 # Leads to any scheduler that is ready, for the dashboard and other users of the admin API.
 apiVersion: v1
@@ -79,7 +92,10 @@ metadata:
   name: {{ $name }}
   labels: {{- include "postrider.labels" (list . "scheduler") | nindent 4 }}
 spec:
-  replicas: {{ $v.replicas }}
+  {{- /* Left out, it would become 1 for a moment, and schedulers would leave. */}}
+  {{- $live := dict }}
+  {{- if ($v.autoscaling).enabled }}{{ $live = lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}{{ end }}
+  replicas: {{ max $v.replicas (dig "spec" "replicas" 0 $live) }}
   serviceName: {{ $name }}
   # With OrderedReady a cluster could not start after a full outage: the first pod would wait for a majority that is not started yet.
   podManagementPolicy: Parallel
@@ -106,7 +122,48 @@ metadata:
   labels: {{- include "postrider.labels" (list . "scheduler") | nindent 4 }}
 spec:
   maxUnavailable: 1
-  # A pod that is not ready must not block the drain of its node.
-  unhealthyPodEvictionPolicy: AlwaysAllow
+  # A scheduler that is not ready may still vote, so it too may go only while all the others are ready.
+  unhealthyPodEvictionPolicy: IfHealthyBudget
   selector:
     matchLabels: {{- include "postrider.selector" (list . "scheduler") | nindent 6 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: {{ $name }}
+  labels: {{- include "postrider.labels" (list . "scheduler") | nindent 4 }}
+rules:
+  - {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [{{ $name }}], verbs: [get]}
+---
+# Only the schedulers' pods have a token of this account.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ $name }}
+  labels: {{- include "postrider.labels" (list . "scheduler") | nindent 4 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}}
+subjects:
+  - {kind: ServiceAccount, name: {{ $full }}, namespace: {{ .Release.Namespace }}}
+{{- if ($v.autoscaling).enabled }}
+---
+apiVersion: autoscaling/v2
+kind: HorizontalPodAutoscaler
+metadata:
+  name: {{ $name }}
+  labels: {{- include "postrider.labels" (list . "scheduler") | nindent 4 }}
+spec:
+  scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: {{ $name }}}
+  {{- if gt (int $v.replicas) (int $v.autoscaling.maxReplicas) }}{{ fail "scheduler.autoscaling: maxReplicas is below scheduler.replicas" }}{{ end }}
+  minReplicas: {{ $v.replicas }}
+  maxReplicas: {{ $v.autoscaling.maxReplicas }}
+  metrics:
+    - type: Resource
+      resource: {name: cpu, target: {type: Utilization, averageUtilization: {{ $v.autoscaling.cpu }}}}
+    {{- with $v.autoscaling.metrics }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+  behavior:
+    # Copying replicas to a new scheduler takes CPU time itself.
+    scaleUp: {stabilizationWindowSeconds: 600, policies: [{type: Pods, value: 1, periodSeconds: 900}]}
+    scaleDown: {selectPolicy: Disabled}
+{{- end }}

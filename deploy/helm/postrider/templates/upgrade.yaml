@@ -1,7 +1,7 @@
 {{- if .Values.upgradeCheck }}
 {{- $name := printf "%s-upgrade" (include "postrider.fullname" .) }}
-# Checks before an upgrade that the new configuration is valid and contains every scheduler that still votes. The running schedulers
-# are asked only if the present ConfigMap lists more of them, so that an upgrade can repair a broken cluster.
+# Checks before an upgrade that the new configuration is valid. Schedulers of an earlier version do not leave the cluster by themselves,
+# so it must also list all of those. They are asked only if the present ConfigMap lists more, so that an upgrade can repair a broken cluster.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -41,11 +41,13 @@ spec:
           {{- include "postrider.container" (list . "upgrade") | nindent 10 }}
           terminationMessagePolicy: FallbackToLogsOnError
           resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 256Mi}}
+        {{- if include "postrider.listed" . }}
         - name: members
           command: [postrider, cluster, check, /etc/postrider/config/postrider.yaml, --timeout, 10s]
           {{- include "postrider.container" (list . "upgrade") | nindent 10 }}
           terminationMessagePolicy: FallbackToLogsOnError
           resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 256Mi}}
+        {{- end }}
       volumes:
         - name: data
           emptyDir: {}
