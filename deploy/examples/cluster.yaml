@@ -46,6 +46,9 @@ cluster:
   # address: tcp://10.0.0.4:7101
   # join_secrets:
   #   - {name: schedulers, role: scheduler, secret: "file:/etc/postrider/join/scheduler"}
+  # On Kubernetes, where the Helm chart sets it, schedulers leave the cluster when their StatefulSet shrinks:
+  # stateful_set: https://kubernetes.default.svc/apis/apps/v1/namespaces/mail/statefulsets/queue/scale
+  # service_account: /var/run/secrets/kubernetes.io/serviceaccount
 
   # A node that comes back without its disk takes its old place automatically, once the old member has been silent for this time.
   # 0: the node waits for `postrider member replace`, so that a disk that is only not mounted is not given up.
