@@ -41,7 +41,8 @@ class Run:
     def cluster(self, size, programs=None, before=lambda c: None):
         port = free_port()
         config = {"log": {"level": "warn"}, "queue": {"shards": self.options.shards},
-                  "limits": [{"destination": "*", "connections": 100}], "routes": [{"domain": "*", "via": f"[127.0.0.1]:{port}"}]}
+                  "limits": [{"destination": "*", "connections": self.options.connections}],
+                  "routes": [{"domain": "*", "via": f"[127.0.0.1]:{port}"}]}
         c = Cluster("scale", config, size=size) if size > 1 else Box("scale", config)
         for p in c.processes.values():
             p.argv[0] = os.path.join(programs or os.path.dirname(p.argv[0]), os.path.basename(p.argv[0]))
@@ -157,6 +158,7 @@ def main():
     parser.add_argument("--size", type=int, default=20000, help="of a message (default: %(default)s)")
     parser.add_argument("--messages", type=int, default=9000, help="for bytes (default: %(default)s)")
     parser.add_argument("--sessions", type=int, default=200)
+    parser.add_argument("--connections", type=int, default=300, help="to the sink (default: %(default)s)")
     parser.add_argument("--shards", type=int, default=3, help="queue.shards (default: %(default)s)")
     parser.add_argument("--quota", type=int, default=10, help="percent of a processor for each scheduler (default: %(default)s)")
     parser.add_argument("--reps", type=int, default=3)
