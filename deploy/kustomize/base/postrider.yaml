@@ -385,7 +385,7 @@ spec:
         app.kubernetes.io/instance: postrider
         app.kubernetes.io/component: deliverer
       annotations:
-        checksum/restart-settings: 8e4e957268548435be614939f36af72d11bae86e3e02f772edbc7ac037c6a5d8
+        checksum/restart-settings: 16f4c4ad50b980613460ab48051f201c7cb494c8a25b7a943527d4a1ab21e7a9
         kubectl.kubernetes.io/default-container: deliverer
     spec:
       automountServiceAccountToken: false
@@ -492,7 +492,7 @@ spec:
         app.kubernetes.io/instance: postrider
         app.kubernetes.io/component: ingress
       annotations:
-        checksum/restart-settings: 8e4e957268548435be614939f36af72d11bae86e3e02f772edbc7ac037c6a5d8
+        checksum/restart-settings: 16f4c4ad50b980613460ab48051f201c7cb494c8a25b7a943527d4a1ab21e7a9
         kubectl.kubernetes.io/default-container: ingress
     spec:
       automountServiceAccountToken: false
@@ -605,7 +605,7 @@ spec:
         app.kubernetes.io/instance: postrider
         app.kubernetes.io/component: scheduler
       annotations:
-        checksum/restart-settings: 9d776d11902d7b2507b9b0888b56da1d677f1ade5c587b8f1c17d97aa6ff5109
+        checksum/restart-settings: b139e216c166b1e7c176a7915fddc7aa9742673dc9dbecdac67f675e80ec4b75
         kubectl.kubernetes.io/default-container: scheduler
     spec:
       automountServiceAccountToken: false

@@ -377,7 +377,7 @@ spec:
         app.kubernetes.io/instance: postrider
         app.kubernetes.io/component: deliverer
       annotations:
-        checksum/restart-settings: 8e4e957268548435be614939f36af72d11bae86e3e02f772edbc7ac037c6a5d8
+        checksum/restart-settings: 16f4c4ad50b980613460ab48051f201c7cb494c8a25b7a943527d4a1ab21e7a9
         kubectl.kubernetes.io/default-container: deliverer
     spec:
       automountServiceAccountToken: false
@@ -484,7 +484,7 @@ spec:
         app.kubernetes.io/instance: postrider
         app.kubernetes.io/component: ingress
       annotations:
-        checksum/restart-settings: 8e4e957268548435be614939f36af72d11bae86e3e02f772edbc7ac037c6a5d8
+        checksum/restart-settings: 16f4c4ad50b980613460ab48051f201c7cb494c8a25b7a943527d4a1ab21e7a9
         kubectl.kubernetes.io/default-container: ingress
     spec:
       automountServiceAccountToken: false
@@ -597,7 +597,7 @@ spec:
         app.kubernetes.io/instance: postrider
         app.kubernetes.io/component: scheduler
       annotations:
-        checksum/restart-settings: d09e032a4ab5d72fb45bce2910338c83be893dc81c2e980a814f3616c5fdb710
+        checksum/restart-settings: 1e34775a2f2002b50536f98777da01f348c5d9d76206a8707f5be46c8742c8cc
         kubectl.kubernetes.io/default-container: scheduler
     spec:
       automountServiceAccountToken: false
