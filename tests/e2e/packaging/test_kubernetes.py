@@ -278,7 +278,7 @@ def test_a_member_without_a_pod_stops_evictions(reader):
     reader.is_whole(4)
     wait_until(lambda: reader.may_evict(0), 120, "an eviction is allowed", poll=2)
     pod = reader.get("pod postrider-scheduler-3")["status"]["containerStatuses"][0]["containerID"].removeprefix("containerd://")
-    reader.run(f"ctr -n k8s.io task pause {pod} && {scale}3 && {KUBECTL} delete pod postrider-scheduler-3 --grace-period 1")
+    reader.run(f"ctr -n k8s.io task kill --signal STOP {pod} && {scale}3 && {KUBECTL} delete pod postrider-scheduler-3 --grace-period 1")
     wait_until(lambda: reader.get("pdb postrider-scheduler")["status"]["currentHealthy"] < 2, 120, "two are not ready", poll=2)
     assert not any(reader.may_evict(n) for n in range(3))
     reader.send()
