@@ -28,7 +28,7 @@ from harness.ports import free_port  # noqa: E402
 from harness.wait import wait_until  # noqa: E402
 
 SIZES = (3, 6, 9)
-PERIOD_US = 20000
+PERIOD_US = 100000  # the kernel's default
 
 
 class Run:
@@ -58,7 +58,8 @@ class Run:
                 sink.terminate()
 
     def send(self, c, count):
-        out = subprocess.run([self.load_program, "127.0.0.1", str(c.listen_port), str(self.options.sessions), str(count),
+        scale = max(1, len(getattr(c, "nodes", ())) // 3)
+        out = subprocess.run([self.load_program, "127.0.0.1", str(c.listen_port), str(self.options.sessions * scale), str(count),
                               str(self.options.size), "1", "0", "0", "dest.example"], check=False, capture_output=True, text=True).stdout
         assert json.loads(out)["accepted"] == count, out
 
@@ -101,40 +102,40 @@ def measure_bytes(run):
                   f"{min(values) / base:.2f} to {max(values) / base:.2f} of that with 3, wanted {3 / size:.2f}", flush=True)
 
 
-def capped_rate(run, size):
-    """Returns the rate, and the share of periods in which the quota stopped the busiest and the idlest scheduler."""
-    groups, quota = [], PERIOD_US * run.options.quota // 100
+def capped_rates(run, size):
+    groups, quota, rates = [], PERIOD_US * run.options.quota // 100, []
 
     def hold(c):
         for name, process in c.nodes.items():
             groups.append(Cgroup("cpu", name))
             groups[-1].hold(process)
+
+    def cap(on):
+        for g in groups:
+            g.write(*(("cpu.cfs_quota_us", quota if on else -1) if g.v1 else ("cpu.max", quota if on else "max")))
+
+    def periods():
+        return [(s["nr_throttled"], s["nr_periods"]) for s in (g.stat("cpu.stat") for g in groups)]
     try:
         with run.cluster(size, before=hold) as c:
-            run.rate(c, 4000 * size)  # the files of the logs are written twice at first
-            for g in groups:
-                if g.v1:
-                    g.write("cpu.cfs_period_us", PERIOD_US)
-                g.write(*(("cpu.cfs_quota_us", quota) if g.v1 else ("cpu.max", f"{quota} {PERIOD_US}")))
-            rate = run.rate(c, 2000 * size)
-            bound = [g.stat("cpu.stat")["nr_throttled"] / g.stat("cpu.stat")["nr_periods"] for g in groups]
-            for g in groups:
-                g.write(*(("cpu.cfs_quota_us", -1) if g.v1 else ("cpu.max", "max")))
-            return rate, max(bound), min(bound)
+            run.rate(c, 5000 * size)  # the files of the logs are written twice at first
+            cap(True)
+            for _ in range(run.options.reps):
+                before = periods()
+                rates.append(run.rate(c, 250 * run.options.quota * size))
+                bound = [(a - a0) / (b - b0) for (a, b), (a0, b0) in zip(periods(), before, strict=True)]
+                print(f"{size} nodes: {rates[-1]:.0f}/s; the quota bound in {min(bound):.0%} to {max(bound):.0%} of the periods", flush=True)
+            cap(False)
+            return rates
     finally:
         for g in groups:
             os.rmdir(g.path)
 
 
 def measure_rate(run):
-    rates = {size: [] for size in SIZES}
-    for _ in range(run.options.reps):
-        for size in SIZES:
-            rate, most, least = capped_rate(run, size)
-            print(f"{size} nodes: {rate:.0f}/s; the quota bound in {least:.0%} to {most:.0%} of the periods", flush=True)
-            rates[size].append(rate)
+    rates = {size: statistics.median(capped_rates(run, size)) for size in SIZES}
     for size in SIZES[1:]:
-        print(f"{size} nodes: {statistics.median(a / b for a, b in zip(rates[size], rates[3], strict=True)):.2f} times the rate of 3")
+        print(f"{size} nodes: {rates[size] / rates[3]:.2f} times the rate of 3")
 
 
 def measure_against(run):
@@ -157,10 +158,10 @@ def main():
     parser.add_argument("works", nargs="*", help="default: bytes and rate")
     parser.add_argument("--size", type=int, default=20000, help="of a message (default: %(default)s)")
     parser.add_argument("--messages", type=int, default=9000, help="for bytes (default: %(default)s)")
-    parser.add_argument("--sessions", type=int, default=200)
+    parser.add_argument("--sessions", type=int, default=200, help="for each three nodes (default: %(default)s)")
     parser.add_argument("--connections", type=int, default=300, help="to the sink (default: %(default)s)")
     parser.add_argument("--shards", type=int, default=3, help="queue.shards (default: %(default)s)")
-    parser.add_argument("--quota", type=int, default=10, help="percent of a processor for each scheduler (default: %(default)s)")
+    parser.add_argument("--quota", type=int, default=5, help="percent of a processor for each scheduler (default: %(default)s)")
     parser.add_argument("--reps", type=int, default=3)
     parser.add_argument("--old", help="a folder with other programs")
     options = parser.parse_args()
