@@ -124,7 +124,7 @@ def capped_rates(run, size):
                 before = periods()
                 rates.append(run.rate(c, 250 * run.options.quota * size))
                 bound = [(a - a0) / (b - b0) for (a, b), (a0, b0) in zip(periods(), before, strict=True)]
-                print(f"{size} nodes: {rates[-1]:.0f}/s; the quota bound in {min(bound):.0%} to {max(bound):.0%} of the periods", flush=True)
+                print(f"{size} nodes: {rates[-1]:.0f}/s; the quota bound in {min(bound):.0%} to {max(bound):.0%} of periods", flush=True)
             cap(False)
             return rates
     finally:
