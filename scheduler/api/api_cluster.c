@@ -10,7 +10,7 @@
 #include "scheduler/api/standing.h"
 #include "scheduler/member/placement.h"
 
-enum { HEARD_MS = 1500 };
+enum { HEARD_MS = 1500, ON_THE_WAY = 32 };
 
 static struct pr_slice name_of(const struct cluster_map *map, uint64_t id)
 {
@@ -113,8 +113,8 @@ static int hash_of(struct shard *s, uint64_t *ret_applied, uint64_t *ret_hash)
     return rc;
 }
 
-/* The number of voters above a majority that were heard recently and have nearly the whole log. */
-static int spare(const struct sched_shard_view *v)
+/* The number of voters above a majority that were heard recently and lack at most `lag` entries. */
+static int spare(const struct sched_shard_view *v, uint64_t lag)
 {
     size_t voters = 0, there = 0;
     for (size_t i = 0; i < v->members.n; i++) {
@@ -122,7 +122,7 @@ static int spare(const struct sched_shard_view *v)
         if (m->role != RAFT_MEMBER_VOTER)
             continue;
         voters++;
-        there += m->is_self || (m->contact_ms <= HEARD_MS && m->match_index >= v->raft.commit_index);
+        there += m->is_self || (m->contact_ms <= HEARD_MS && m->match_index > 0 && m->match_index + lag >= v->raft.commit_index);
     }
     return (int)there - (int)(voters / 2 + 1);
 }
@@ -169,8 +169,8 @@ static void write_shard(struct node *n, const struct cluster_map *map, uint32_t 
     if (hash && local && hash_of(n->replicas.of[id], &applied, &value) == 0)
         pr_json(b, J_HEX("hash", value), J_UINT("hash_applied", applied));
     pr_json(b, J_CLOSE_OBJECT);
-    if (v.leader)
-        sum->plus_one = sum->plus_one && spare(&v) >= 1;
+    if (v.leader) /* of many busy shards, some always have entries on the way */
+        sum->plus_one = sum->plus_one && spare(&v, map->c.n_places > 0 && !s->moving ? ON_THE_WAY : 0) >= 1;
 }
 
 void sched_api_cluster(void *data, const struct pr_http_request *req, struct pr_http_response *out)

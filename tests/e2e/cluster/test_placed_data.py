@@ -124,11 +124,17 @@ def test_mail_moves_while_shard_0_has_no_majority(c):
         left = [s for s in view["shards"][1:] if 2 * len(places[s["shard"]] - set(dead)) > len(places[s["shard"]])]
         return min(sum(s["home"] for s in left), sum(s["life"] == "open" for s in left))
     victims = max(itertools.combinations([m["name"] for m in view["members"] if m["voter"]], 3), key=survivors)
+
+    def told():
+        return sum(len(c.log(name).events("problem", kind="suppression_outdated")) for name in c.nodes)
+    before = told()
     for name in victims:
         c.kill(name)
     for name in c.running():
         wait_until(lambda: not c.cluster(name)["shards"][0]["leads"], 60, "shard 0 has no leader")
-    wait_until(lambda: any(c.log(name).events("problem", kind="suppression_outdated") for name in c.running()), 60, "the operator is told")
+    wait_until(lambda: told() > before, 60, "the operator is told")
+    # A message that has gone to a shard as it lost its majority would wait for it.
+    wait_until(lambda: all(s["leader"] not in victims for name in c.running() for s in c.cluster(name)["shards"]), 60, "their leaders are gone")
     ids = {d: c.submit(f"no@{d}") for d in domains}
     for domain in domains:
         c.submit(f"free@{domain}")

@@ -61,7 +61,7 @@ class Oracle:
             if id_ not in digests:
                 continue
             for t in copies:
-                sent = re.sub(rb"\AReceived:.*?\r\n(?![ \t])", b"", t.content, count=1, flags=re.S)
+                sent = re.sub(rb"\A(DKIM-Signature:.*?\r\n(?![ \t]))?Received:.*?\r\n(?![ \t])", b"", t.content, count=1, flags=re.S)
                 if hashlib.sha256(sent).hexdigest() != digests[id_]:
                     out.append(f"I4 damaged: {id_} {rcpt}")
         return out
