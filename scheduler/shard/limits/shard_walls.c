@@ -5,13 +5,13 @@
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/stop_book.h"
 
-enum { TELL_MS = 900, FRESH_MS = 30 * 1000 };
+enum { TELL_MS = 900, TELL_PLACED_MS = 8000, PAUSE_MS = 700, FRESH_MS = 30 * 1000 };
 
 struct member_wall {
-    uint64_t member; /* 0: free */
-    pr_wall wall;    /* 0: not heard */
-    pr_mono heard, told;
-    bool lacks_rows;
+    uint64_t member;            /* 0: free */
+    pr_wall wall;               /* 0: not heard */
+    pr_mono heard, told, spoke; /* spoke: its last Raft frame */
+    bool lacks_rows, told_lacks_rows;
 };
 struct shard_walls {
     struct member_wall items[RAFT_MEMBERS_MAX];
@@ -36,23 +36,37 @@ bool sched_shard_lacks_rows(const struct shard *s)
     return sched_stop_book_unread(s->o.stops) != 0 || sched_shard_misses_list(s);
 }
 
-void sched_shard_walls_tell(struct shard *s, uint64_t member)
+static void tell(struct shard *s, struct member_wall *w, pr_mono now, bool urgent)
 {
-    struct member_wall *w = place_of(s, member);
-    pr_mono now = pr_clock_boot();
     struct pr_buf frame = {0};
     if (w->told.ms != 0 && pr_mono_since(now, w->told) < TELL_MS)
         return;
+    /* With places these frames would be a quarter of all that an idle node sends. */
+    bool lacks_rows = sched_shard_lacks_rows(s), placed = s->map != NULL && s->map->c.n_places > 0;
+    if (placed && !urgent && !lacks_rows && !w->told_lacks_rows && w->told.ms != 0 &&
+        pr_mono_since(now, w->told) < TELL_PLACED_MS)
+        return;
     w->told = now;
+    w->told_lacks_rows = lacks_rows;
     if (s->o.level(s->o.data, w->member) < WIRE_LEVEL_ISOLATION)
         return;
     const struct wire_peer_msg m = {.type = WIRE_PEER_CLOCK,
                                     .level = sched_shard_may_use(s, WIRE_LEVEL_TYPED_FRAMES) ? WIRE_LEVEL_TYPED_FRAMES
                                                                                              : WIRE_LEVEL_ISOLATION,
-                                    .clock = {pr_clock_now().wall, sched_shard_lacks_rows(s)}};
+                                    .clock = {pr_clock_now().wall, lacks_rows}};
     pr_wire_peer_encode(&m, &frame);
     s->o.to_peer(s->o.data, w->member, PR_PEER_RAFT, s->o.id, pr_buf_slice(&frame));
     pr_buf_fini(&frame);
+}
+
+/* One that speaks after a pause may have restarted, or stands for election. */
+void sched_shard_walls_tell(struct shard *s, uint64_t member)
+{
+    struct member_wall *w = place_of(s, member);
+    pr_mono now = pr_clock_boot();
+    bool paused = pr_mono_since(now, w->spoke) >= PAUSE_MS;
+    w->spoke = now;
+    tell(s, w, now, paused);
 }
 
 void sched_shard_walls_heard(struct shard *s, uint64_t from, const struct wire_peer_clock *clock)
@@ -71,7 +85,7 @@ static void watch(struct shard *s)
     pr_raft_host_members(s->raft, &group);
     for (size_t i = 0; i < group.n; i++)
         if (!group.items[i].is_self)
-            sched_shard_walls_tell(s, pr_wire_member_of(group.items[i].node));
+            tell(s, place_of(s, pr_wire_member_of(group.items[i].node)), pr_clock_boot(), false);
 }
 
 size_t sched_shard_walls_now(const struct shard *s, pr_wall ret[RAFT_MEMBERS_MAX])

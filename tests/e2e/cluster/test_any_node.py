@@ -55,7 +55,7 @@ def test_every_node_lists_all_shards(cluster, cli):
     assert view["placed"] and local < {s["shard"] for s in view["shards"]}
     for s in view["shards"][1:]:
         names = {r["name"] for r in s["replicas"]}
-        assert len(names) == 3 and s["leader"] in names and s["local"] == (SEED in names), s
+        assert len(names) == (5 if s["home"] else 3) and s["leader"] in names and s["local"] == (SEED in names), s
     assert sum(m["leads"] for m in view["members"]) == len(view["shards"])
     assert all(m["free_bytes"] > 0 for m in view["members"])
     metrics = api.metrics()
