@@ -420,7 +420,7 @@ static unsigned fatal_pairs(struct world *w)
             w->nodes[c->members[a].id].up = w->nodes[c->members[b].id].up = true;
             fatal += stops;
         }
-    return (unsigned)(fatal * 200 / (c->n * (c->n - 1)));
+    return (unsigned)(fatal * 200 / PR_MAX(c->n * (c->n - 1), (size_t)1));
 }
 
 static void check_rest(struct world *w, const char *when, bool tell)

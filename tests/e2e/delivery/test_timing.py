@@ -93,7 +93,8 @@ def test_no_act_sends_it_early(timed, host):
     s.one("later." + s.rcpt)
     m = shown(timed, id_)
     assert (m["state"], m["attempts"], m["release_ms"], m["class"]) == ("scheduled", 0, until * 1000, "bulk") and not s.all(s.rcpt)
-    assert m["due_ms"] >= until * 1000 and m["expiry_ms"] == m["due_ms"] + 3 * 3600_000
+    # It is converted from the queue's clock to the wall clock, and each is rounded to a millisecond.
+    assert m["due_ms"] >= until * 1000 - 2 and m["expiry_ms"] == m["due_ms"] + 3 * 3600_000
     text = cli.ok("msg", "show", id_)
     assert re.search(f"(?m)^release +{stamp(until)[:10]}", text) and re.search(r"(?m)^deliver by .*\nif late +notify\npriority +-3$", text), text
     cli.ok("msg", "bounce", id_)
