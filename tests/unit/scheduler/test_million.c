@@ -106,6 +106,7 @@ static int setup(void **state)
     assert_int_equal(pr_config_parse(PR_SLICE_LIT("hostname: mx.example\n"), "t.yaml", &w->node.config, &errors), 0);
     pr_conf_errors_free(errors);
     w->node.node_id = pr_strdup("queue-1");
+    w->node.first_config = w->node.config;
     w->node.metrics = sched_sm_metrics_new();
     sched_replicas_add(&w->node.replicas, 0, &w->shard);
     w->node.replicas.homes = w->node.replicas.end = w->node.shards_expected = 1;
