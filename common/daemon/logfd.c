@@ -270,16 +270,22 @@ void pr_logfd_configure(struct pr_log *log, enum pr_log_level level, enum pr_log
     pthread_mutex_unlock(&l->lock);
 }
 
-void pr_logfd_free(struct pr_log *log)
+void pr_logfd_end(struct pr_log *log)
 {
     struct logfd *l = (struct logfd *)(void *)log;
-    if (l == NULL)
-        return;
     pthread_mutex_lock(&l->lock);
     l->stopping = true;
     pthread_cond_signal(&l->wake);
     pthread_mutex_unlock(&l->lock);
     pthread_join(l->thread, NULL);
+}
+
+void pr_logfd_free(struct pr_log *log)
+{
+    struct logfd *l = (struct logfd *)(void *)log;
+    if (l == NULL)
+        return;
+    pr_logfd_end(log);
     pthread_cond_destroy(&l->written);
     pthread_cond_destroy(&l->wake);
     pthread_mutex_destroy(&l->lock);

@@ -66,7 +66,7 @@ static void on_fatal_async(uv_async_t *a)
     struct node *n = a->data;
     /* Exit without an orderly stop, because memory and disk may differ. The log contains everything that was
      * acknowledged. */
-    pr_logfd_free(n->log);
+    pr_logfd_end(n->log);
     _exit(1);
 }
 
