@@ -68,7 +68,7 @@ def test_every_node_lists_all_shards(cluster, cli):
 def test_the_whole_queue_through_one_node(cluster, cli, ids):
     assert sorted(m["id"] for m in cli.json("queue", "list")["messages"]) == ids
     assert "queue: 24 messages" in cli.ok("status")
-    assert cli.json("audit", "balance")["accepted"] == len(ids)
+    wait_until(lambda: cli.json("audit", "balance")["accepted"] == len(ids), 30, "followers have applied all")
     for id_ in (ids[0], ids[-1]):
         assert cli.json("msg", "get", id_)["id"] == id_
     whole = cluster.admin(SEED).get("/api/v1/messages", node="*")

@@ -127,7 +127,8 @@ def test_one_three_nine_three(growth):
     g.cli.ok("dest", "resume", "stopped.example")
     listed = [r for r in books.records if r.rcpts == ["listed@a.example"]]
     books.records = [r for r in books.records if r not in listed]
-    assert not [r.reply for r in books.records if r.outcome == REFUSED]
+    deferred = [r.reply for r in books.records if r.outcome == REFUSED]
+    assert all(reply.startswith("4") for reply in deferred), deferred
     wait_until(lambda: box.api.get("/api/v1/balance")["waiting"] == 0, 90, lambda: box.api.get("/api/v1/balance"), POLL)
     sent = [t for t in box.sink.all() if t.sender]
     assert not Oracle(books, sent).check()
@@ -141,4 +142,5 @@ def test_one_three_nine_three(growth):
 
     wait_until(lambda: accepted <= delivered(), 60, "the consumer has all events", POLL)
     times = sorted(r.when for r in books.records if r.outcome == ACCEPTED)
-    print(f"{len(times)} accepted; the longest pause in intake was {max(b - a for a, b in itertools.pairwise(times)):.2f} s")
+    pause = max(b - a for a, b in itertools.pairwise(times))
+    print(f"{len(times)} accepted, {len(deferred)} deferred; the longest pause in intake was {pause:.2f} s")

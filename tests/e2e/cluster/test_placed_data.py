@@ -134,7 +134,7 @@ def test_mail_moves_while_shard_0_has_no_majority(c):
         wait_until(lambda: not c.cluster(name)["shards"][0]["leads"], 60, "shard 0 has no leader")
     wait_until(lambda: told() > before, 60, "the operator is told")
     # A message that has gone to a shard as it lost its majority would wait for it.
-    wait_until(lambda: all(s["leader"] not in victims for n in c.running() for s in c.cluster(n)["shards"]), 60, "no victim leads")
+    wait_until(lambda: all(s["leader"] not in victims for n in c.running() for s in c.cluster(n)["shards"][1:]), 60, "no victim leads")
     ids = {d: c.submit(f"no@{d}") for d in domains}
     for domain in domains:
         c.submit(f"free@{domain}")

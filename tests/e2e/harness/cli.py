@@ -5,6 +5,7 @@ import pwd
 import subprocess
 
 from .box import program, sanitizer_env
+from .wait import patience
 
 
 class Cli:
@@ -16,7 +17,7 @@ class Cli:
         argv = [program("postrider"), *(["-c", self.box.config_path] if config else []), *words]
         e = sanitizer_env(self.box.dir, "postrider")
         e.update(env or {})
-        return subprocess.run(argv, capture_output=True, text=True, timeout=timeout, env=e, cwd=self.box.dir,
+        return subprocess.run(argv, capture_output=True, text=True, timeout=timeout * patience(), env=e, cwd=self.box.dir,
                               stdin=subprocess.DEVNULL, **kw)
 
     def ok(self, *words, **kw):

@@ -193,6 +193,7 @@ static void test_most_series(void **state)
     }
     for (size_t i = 0; i < 2000; i++)
         items[i] = (struct pr_metric_named){.names = {PR_SLICE_LIT("s"), pr_slice(name, i % 10)}, .value = 1};
+    pr_metrics_show(w->node.metrics, "shard", WIRE_HOMES_MAX);
     (void)pr_metrics_name(w->node.metrics, "provider", providers, PR_ARRAY_LEN(providers));
     assert_in_range(pr_metric_name(w->node.metrics, SM_RAFT_PEER_LAG, items, 2000), 2000 - SM_PEERS_MAX + 1, 1999);
     assert_in_range(pr_metric_name(w->node.metrics, SM_SOURCE_UP, items, 2000), 2000 - SM_SOURCES_MAX + 1, 1999);
@@ -289,10 +290,11 @@ static void test_startup(void **state)
                               "\"text\":\"0 of 1 shards have applied what is committed\"}\n");
     pr_free(text);
     w->node.shards_expected = 2; /* the other one is being opened */
+    w->node.replicas.homes = 0;
     text = get(w, "/startupz?verbose", 503);
     assert_string_equal(text, "[-]log-replayed replay, 12 %, 1 of 2 shards open\n");
     pr_free(text);
-    w->node.shards_expected = 1;
+    w->node.replicas.homes = w->node.shards_expected = 1;
     v->applied = 3100;
     text = get(w, "/startupz", 200);
     assert_string_equal(text, "ok\n");
