@@ -260,7 +260,8 @@ void sched_dest_result(struct sched *s, struct dest *d, bool site_failure, uint6
     uint64_t pause = d->brake_level > 10 ? SCHED_BRAKE_LAST_MS : (uint64_t)SCHED_BRAKE_FIRST_MS << d->brake_level;
     if (pause > SCHED_BRAKE_LAST_MS)
         pause = SCHED_BRAKE_LAST_MS;
-    d->brake_level++;
+    if (d->brake_level < UINT8_MAX)
+        d->brake_level++;
     d->brake_until = pr_mono_add(s->now.mono, pause);
     pr_timerq_set(&s->mono, &d->brake, d->brake_until.ms);
 }

@@ -170,7 +170,6 @@ struct dest {
     uint64_t backlog;
     uint32_t weight;         /* total weight of the flows in heaps */
     uint32_t reported;       /* backlog that was last reported to the lanes */
-    bool reported_urgent;
     struct dest_demand *demand;
     struct dest_watch watch;
     pr_mono quiet_since;     /* since when the backlog has been lower than reported */
@@ -179,7 +178,8 @@ struct dest {
     struct pr_list flows;
     uint64_t rows;
     uint32_t site_failures;
-    unsigned brake_level;
+    uint8_t brake_level;
+    bool reported_urgent;
     uint64_t failed_bytes;   /* size of the message in the last failure */
     pr_mono brake_until;
     struct pr_timer brake;   /* monotonic */

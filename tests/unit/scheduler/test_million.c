@@ -193,7 +193,7 @@ static void test_most_series(void **state)
     }
     for (size_t i = 0; i < 2000; i++)
         items[i] = (struct pr_metric_named){.names = {PR_SLICE_LIT("s"), pr_slice(name, i % 10)}, .value = 1};
-    pr_metrics_show(w->node.metrics, "shard", WIRE_HOMES_MAX);
+    pr_metrics_show_these(w->node.metrics, "shard", &(struct pr_bits){{UINT64_MAX}});
     (void)pr_metrics_name(w->node.metrics, "provider", providers, PR_ARRAY_LEN(providers));
     assert_in_range(pr_metric_name(w->node.metrics, SM_RAFT_PEER_LAG, items, 2000), 2000 - SM_PEERS_MAX + 1, 1999);
     assert_in_range(pr_metric_name(w->node.metrics, SM_SOURCE_UP, items, 2000), 2000 - SM_SOURCES_MAX + 1, 1999);
