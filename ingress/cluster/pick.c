@@ -68,7 +68,8 @@ static void survey(const struct ing_shard_view *v, size_t n, uint64_t bytes, str
         ret->waiting[v[i].node] += v[i].n_waiting;
         all += v[i].n_waiting;
     }
-    ret->share = nodes <= ING_FEW_LEADERS ? UINT32_MAX : PR_MAX(all / nodes + 1, (uint32_t)ING_BATCH_MIN);
+    uint32_t least = nodes <= ING_FEW_LEADERS ? ING_BATCH_MIN_FEW : ING_BATCH_MIN;
+    ret->share = nodes <= 1 ? UINT32_MAX : PR_MAX(all / nodes + 1, least);
 }
 
 /* Some leader always has less than its share. */

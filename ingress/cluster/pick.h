@@ -5,7 +5,7 @@
  * Three things come first:
  *
  *   - The state of a shard: one that is full, silent or slow is left at once, and one led in another zone is the second choice.
- *   - Of many leaders, none gets more than its share of the messages under way. Otherwise they would all wait for the first node that pauses.
+ *   - No leader gets more than its share of the messages under way. Otherwise they would all wait for the first node that pauses.
  *   - A clearly shorter queue wins, of two chosen at random, so that new shards fill up. Its length is up to a second old; the random choice
  *     keeps all lanes from choosing the same seemingly empty shard at once. */
 #ifndef PR_INGRESS_CORE_PICK_H
@@ -24,7 +24,8 @@ enum { ING_ADMISSION_REFUSE = 3, ING_ADMISSION_DISK_FULL = 4 };
 enum {
     ING_RUN_MS = 20,
     ING_RUN_BYTES = 1 << 20,
-    ING_FEW_LEADERS = 3,  /* these store all mail anyway, and shares would only split their writes */
+    ING_FEW_LEADERS = 3,  /* these store all mail anyway, and small shares only split their writes */
+    ING_BATCH_MIN_FEW = 24,
     ING_BATCH_MIN = 8,    /* so many messages may be under way to each leader, whatever its share */
     ING_SLOW_MS = 50,     /* after this time without an answer, shards that answer are preferred */
     ING_STALLED_MS = 500, /* and after this time all others: it may be about to lose its leader */
