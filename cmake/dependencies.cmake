@@ -28,6 +28,7 @@ pr_dependency(lmdb lmdb)
 pr_dependency(idn2 libidn2)
 pr_dependency(crypt libcrypt)
 pr_dependency(xxhash libxxhash)
+pr_dependency(zstd libzstd)
 pr_dependency(zlib zlib)
 pr_dependency(cmocka cmocka)
 

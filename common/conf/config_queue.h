@@ -38,6 +38,7 @@ struct pr_conf_reports {
 struct pr_conf_queue {
     unsigned shards; /* cannot change after the first start */
     unsigned copies; /* 0: not set */
+    bool compression;
     struct pr_conf_lifetime *lifetimes;
     size_t n_lifetimes;
     uint64_t lifetime_ms, bounce_lifetime_ms, delay_warning_ms /* 0: none */;

@@ -60,6 +60,13 @@ Postrider__AttemptRef **pr_wire_put_refs(struct pr_arena *arena, const struct wi
 PR_MUST_USE int pr_wire_get_refs(struct pr_arena *arena, Postrider__AttemptRef *const *in, size_t n,
                                  struct wire_attempt_ref **ret);
 
+/* codec_packing.c */
+/* Empty, or one id. */
+PR_MUST_USE int pr_wire_get_pack_id(pb_bytes id, struct pr_slice *ret);
+PR_MUST_USE int pr_wire_get_packing(pb_bytes with, pb_bytes dictionary, struct wire_packing *ret);
+/* The size of a chunk as its recipient reads it. */
+PR_MUST_USE int pr_wire_real_size(struct pr_slice chunk, struct pr_slice packed_with, size_t *ret);
+
 /* codec_silence.c */
 Postrider__Silence **pr_wire_put_silences(struct pr_arena *arena, const struct wire_silence *in, size_t n);
 PR_MUST_USE int pr_wire_get_silences(struct pr_arena *arena, Postrider__Silence *const *in, size_t n, struct wire_silence **ret,

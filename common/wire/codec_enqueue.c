@@ -33,6 +33,8 @@ static void put_item(struct wire_encoder *e, const struct wire_enqueue_item *it,
     p->heard = pb_from(it->heard);
     p->only_asks = it->only_asks;
     p->owners_since = it->owners_since;
+    p->packed_with = pb_from(it->packing.with);
+    p->dictionary = pb_from(it->packing.dictionary);
 }
 
 static void enqueue_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
@@ -78,7 +80,10 @@ static int get_item(struct wire_decoder *d, const Postrider__EnqueueItem *p, str
                PR_EPARSE);
     /* Exactly one of inline body and parts; an empty message is inline with size 0. */
     WIRE_CHECK((p->body_id == 0) == (p->n_chunks == 0), PR_EPARSE);
-    WIRE_CHECK(p->body_id == 0 ? it->body.len == p->size_bytes : it->body.len == 0, PR_EPARSE);
+    size_t size;
+    WIRE_TRY(pr_wire_get_packing(p->packed_with, p->dictionary, &it->packing));
+    WIRE_TRY(pr_wire_real_size(it->body, it->packing.with, &size));
+    WIRE_CHECK(size == (p->body_id == 0 ? p->size_bytes : 0), PR_EPARSE);
     it->tenant = pb_slice(p->tenant);
     it->pool = pb_slice(p->pool);
     it->class_ = (enum mail_class)p->mail_class;
@@ -147,6 +152,8 @@ static void part_encode(struct wire_encoder *e, const struct wire_msg *m, Postri
     p->token = pr_wire_put_token(&m->part.token);
     p->body_id = m->part.body_id;
     p->seq = m->part.seq;
+    p->packed_with = pb_from(m->part.packing.with);
+    p->dictionary = pb_from(m->part.packing.dictionary);
     (void)pr_wire_put_payload(e, m->part.bytes);
 }
 
@@ -156,6 +163,9 @@ static int part_decode(struct wire_decoder *d, const Postrider__Frame *frame, st
     WIRE_CHECK(d->payload.len >= 1 && d->payload.len <= WIRE_CHUNK_MAX, PR_EPARSE);
     WIRE_CHECK(p->body_id != 0 || p->seq == 0, PR_EPARSE);
     m->part = (struct wire_part){.shard = p->shard, .body_id = p->body_id, .seq = p->seq, .bytes = d->payload};
+    size_t size;
+    WIRE_TRY(pr_wire_get_packing(p->packed_with, p->dictionary, &m->part.packing));
+    WIRE_TRY(pr_wire_real_size(d->payload, m->part.packing.with, &size));
     return pr_wire_get_token(p->token, &m->part.token);
 }
 

@@ -1,5 +1,6 @@
 /* DEMAND, CREDIT, JOB, RETURN, RESULT_ACK, CANCEL, BODY_GET, BODY_CHUNK. */
 #include "common/base/alloc.h"
+#include "common/pack/pack.h"
 #include "common/wire/codec.h"
 #include "common/wire/unsent.h"
 
@@ -133,6 +134,8 @@ static void put_job(struct wire_encoder *e, const struct wire_job *j, Postrider_
     p->body = pr_wire_put_payload(e, j->body);
     p->site = pb_from(j->site);
     p->alone = j->alone;
+    p->packed_with = pb_from(j->packed_with);
+    p->signed_before = pb_from(j->signed_before);
 }
 
 static void jobs_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
@@ -164,9 +167,13 @@ static int get_job(struct wire_decoder *d, const Postrider__Job *p, struct wire_
         .n_chunks = p->n_chunks,
         .site = pb_slice(p->site),
         .alone = p->alone,
+        .packed_with = pb_slice(p->packed_with),
+        .signed_before = pb_slice(p->signed_before),
     };
     WIRE_TRY(pr_wire_get_payload(d, p->body, &j->body));
-    WIRE_CHECK(j->body.len == 0 || j->body.len == j->size_bytes, PR_EPARSE);
+    WIRE_CHECK(j->packed_with.len % PACK_ID_LEN == 0, PR_EPARSE);
+    /* A packed body is judged when it is unpacked: one that is damaged must not cost the other jobs of the frame. */
+    WIRE_CHECK(j->body.len == 0 || j->packed_with.len > 0 || j->body.len == j->size_bytes, PR_EPARSE);
     return 0;
 }
 
@@ -240,14 +247,16 @@ static void body_get_encode(struct wire_encoder *e, const struct wire_msg *m, Po
     p->msg_id = m->body_get.msg_id;
     p->body_id = m->body_get.body_id;
     p->seq = m->body_get.seq;
+    p->as_stored = m->body_get.as_stored;
+    p->dictionary = pb_from(m->body_get.dictionary);
 }
 
 static int body_get_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
 {
     const Postrider__BodyGet *p = frame->body_get;
     (void)d;
-    m->body_get = (struct wire_body_get){p->shard, p->msg_id, p->body_id, p->seq};
-    return 0;
+    m->body_get = (struct wire_body_get){.shard = p->shard, .msg_id = p->msg_id, .body_id = p->body_id, .seq = p->seq, .as_stored = p->as_stored};
+    return pr_wire_get_pack_id(p->dictionary, &m->body_get.dictionary);
 }
 
 static void body_chunk_encode(struct wire_encoder *e, const struct wire_msg *m, Postrider__Frame *frame)
@@ -258,15 +267,19 @@ static void body_chunk_encode(struct wire_encoder *e, const struct wire_msg *m, 
     p->body_id = m->body_chunk.body_id;
     p->seq = m->body_chunk.seq;
     p->found = m->body_chunk.found;
+    p->packed_with = pb_from(m->body_chunk.packed_with);
+    p->dictionary = pb_from(m->body_chunk.dictionary);
     (void)pr_wire_put_payload(e, m->body_chunk.bytes);
 }
 
 static int body_chunk_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
 {
     const Postrider__BodyChunk *p = frame->body_chunk;
-    WIRE_CHECK(d->payload.len <= WIRE_CHUNK_MAX, PR_ETOOBIG);
-    m->body_chunk = (struct wire_body_chunk){p->shard, p->msg_id, p->body_id, p->seq, p->found, d->payload};
-    return 0;
+    WIRE_CHECK(d->payload.len <= (p->dictionary.len > 0 ? (size_t)PACK_PACKED_MAX : (size_t)WIRE_CHUNK_MAX), PR_ETOOBIG);
+    m->body_chunk = (struct wire_body_chunk){
+        .shard = p->shard, .msg_id = p->msg_id, .body_id = p->body_id, .seq = p->seq, .found = p->found, .bytes = d->payload};
+    WIRE_TRY(pr_wire_get_pack_id(p->packed_with, &m->body_chunk.packed_with));
+    return pr_wire_get_pack_id(p->dictionary, &m->body_chunk.dictionary);
 }
 
 const struct wire_codec pr_wire_codecs_job[8] = {

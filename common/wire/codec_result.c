@@ -23,6 +23,7 @@ static void put_result(struct wire_encoder *e, const struct wire_result *r, Post
     p->remote = pb_from(r->remote);
     p->source = pb_from(r->source);
     p->local = pb_from(r->local);
+    p->signed_as = pb_from(r->signed_as);
     p->tls = pb_from(r->tls);
     p->duration_ms = r->duration_ms;
     p->hold = r->hold;
@@ -74,6 +75,8 @@ static int get_result(struct wire_decoder *d, const Postrider__Result *p, struct
     r->remote = pb_slice(p->remote);
     r->source = pb_slice(p->source);
     r->local = pb_slice(p->local);
+    r->signed_as = pb_slice(p->signed_as);
+    WIRE_CHECK(r->signed_as.len <= WIRE_SIGNED_MAX, PR_ETOOBIG);
     r->tls = pb_slice(p->tls);
     r->duration_ms = p->duration_ms;
     r->hold = p->hold;

@@ -68,6 +68,7 @@ static Postrider__ShardState **put_states(struct pr_arena *arena, const struct w
         p[i]->queued = s->queued;
         p[i]->window_bytes = s->window_bytes;
         p[i]->closed = s->closed;
+        p[i]->packs = s->packs;
     }
     return p;
 }
@@ -89,6 +90,7 @@ static int get_states(struct pr_arena *arena, Postrider__ShardState *const *p, s
             .queued = s->queued,
             .window_bytes = s->window_bytes,
             .closed = s->closed,
+            .packs = s->packs,
         };
     }
     return 0;

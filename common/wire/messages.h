@@ -26,7 +26,7 @@
 /* WIRE_DESCRIBED_MIN: the envelope says what a content above this size contains, because schedulers of earlier versions do not send it along
  * with its jobs. */
 enum { WIRE_BATCH_MAX = 1024, WIRE_DESCRIBED_MIN = 64 * 1024, WIRE_CHUNK_MAX = 256 * 1024, WIRE_INLINE_BODY_MAX = WIRE_CHUNK_MAX,
-       WIRE_HEADER_MAX = 2 * 1024 * 1024 };
+       WIRE_SIGNED_MAX = 16 * 1024, WIRE_HEADER_MAX = 2 * 1024 * 1024 };
 /* Homes are the shards of the first start, over which names are hashed. Return paths have one octet for a shard. */
 enum { WIRE_HOMES_MAX = 64, WIRE_SHARDS_MAX = 256 };
 
@@ -88,6 +88,7 @@ struct wire_shard_state {
     uint64_t queued;    /* messages: for choosing the less loaded of two */
     uint64_t window_bytes; /* I: most unacknowledged enqueue bytes that may be on their way to this shard */
     bool closed;        /* it takes no new mail that another shard could take */
+    bool packs;         /* the cluster takes packed chunks (common/pack/pack.h); this never ends */
 };
 /* Which shard stores a message with an idempotency key; key_owners.h explains it. Zeroed: the homes. */
 struct wire_key_owners {
@@ -139,6 +140,11 @@ struct wire_enqueue_group {
     struct pr_slice encoded; /* by pr_wire_group_encode; stored as it is */
     uint32_t n_rcpts;
 };
+/* Both empty: the chunk is not packed. */
+struct wire_packing {
+    struct pr_slice with;       /* the id of its dictionary */
+    struct pr_slice dictionary; /* that dictionary in its packed form; empty: the shard is thought to have it */
+};
 struct wire_enqueue_item {
     struct wire_token token;       /* random, chosen before the first attempt: shows that a resent message is the same */
     uint64_t request;              /* fingerprint of the request that the token stands for; 0: not known */
@@ -150,6 +156,7 @@ struct wire_enqueue_item {
     struct wire_enqueue_group *groups;
     size_t n_groups;
     struct pr_slice body;          /* payload part: the whole content if inline, else empty */
+    struct wire_packing packing;   /* of body */
     uint64_t body_id;              /* parts already committed under this id, 0 for inline */
     uint32_t n_chunks;             /* parts of body_id */
     uint64_t size_bytes;           /* content */
@@ -177,6 +184,7 @@ enum wire_ack_status {
                           * ingresses do not know it */
     WIRE_ACK_ELSEWHERE,  /* not stored here, by no earlier hand-over either: the shard is closed, or the key is another's. Only
                           * for lanes of WIRE_LEVEL_PLACEMENT */
+    WIRE_ACK_NO_DICTIONARY, /* not stored this time: send it again with its dictionary */
     WIRE_ACK_NR,
 };
 struct wire_enqueue_ack_item {
@@ -197,6 +205,7 @@ struct wire_part {
     uint64_t body_id;        /* 0 for the first part: the leader assigns one */
     uint32_t seq;            /* 0.. */
     struct pr_slice bytes;   /* payload, <= WIRE_CHUNK_MAX */
+    struct wire_packing packing;
 };
 struct wire_part_ack {
     uint32_t shard;
@@ -283,6 +292,9 @@ struct wire_job {
     struct pr_slice body; /* payload part: whole content when <= WIRE_INLINE_BODY_MAX, or empty: BODY_GET */
     struct pr_slice site; /* common/mail/site.h: if the domain has other exchangers, the job must go back; empty: no matter */
     bool alone; /* no other message may be on its connection at the same time */
+    /* These two only for lanes of WIRE_LEVEL_PACKING. */
+    struct pr_slice packed_with;   /* for each chunk the id of its dictionary, or zeros; chunks beyond its end are not packed. So is `body` */
+    struct pr_slice signed_before; /* signed_as of an earlier attempt */
 };
 struct wire_jobs {
     uint32_t shard;
@@ -322,6 +334,7 @@ struct wire_result {
     struct pr_slice remote; /* "mx.example [192.0.2.1]" */
     struct pr_slice tls;    /* "TLSv1.3", empty for none */
     struct pr_slice source, local; /* its name, and our address; only while the event log is on */
+    struct pr_slice signed_as;     /* signatures for the next attempt; only deliverers read them */
     uint32_t duration_ms;
     bool hold;              /* the message is to wait for an operator */
     bool source_refused;    /* the host does not want this source: another one may get further */
@@ -364,6 +377,8 @@ struct wire_body_get {
     uint32_t shard;
     uint64_t msg_id, body_id;
     uint32_t seq; /* chunk */
+    bool as_stored;             /* false: the shard unpacks it */
+    struct pr_slice dictionary; /* an id: this dictionary is wanted, in its packed form, instead of the chunk */
 };
 struct wire_body_chunk {
     uint32_t shard;
@@ -371,6 +386,8 @@ struct wire_body_chunk {
     uint32_t seq;
     bool found;           /* false: the message was deleted, so abort the attempt */
     struct pr_slice bytes; /* payload */
+    struct pr_slice packed_with; /* the id of the dictionary, if bytes are a packed chunk */
+    struct pr_slice dictionary;  /* as in the request */
 };
 
 /* Returns the shard whose leader keeps the limits of a destination (its gate). FNV-1a over the destination's bytes,

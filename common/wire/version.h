@@ -18,7 +18,7 @@
 enum {
     WIRE_VERSION = 1,        /* the version that we send */
     WIRE_VERSION_OLDEST = 1, /* the oldest version that we accept */
-    WIRE_FEATURE_LEVEL = 12,
+    WIRE_FEATURE_LEVEL = 13,
 };
 
 /* Features that need a level. */
@@ -36,6 +36,7 @@ enum {
     WIRE_LEVEL_ISOLATION = 10, /* scopes of back-offs, loans of allowances, repair of replicas */
     WIRE_LEVEL_TYPED_FRAMES = 11, /* frames between schedulers are protobuf messages with a type; commands may state a kind */
     WIRE_LEVEL_PLACEMENT = 12, /* a shard lives on some of the members, so no node may rely on having all of them */
+    WIRE_LEVEL_PACKING = 13,   /* queue: packed chunks and their dictionaries; signatures kept for the next attempt */
 };
 
 bool pr_wire_version_supported(uint32_t version);

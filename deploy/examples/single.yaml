@@ -154,6 +154,8 @@ queue:
   # shards: 4
   # In a cluster, on how many schedulers each message is stored: 3 or 5. 0 keeps the number that is in force, at first 3.
   # copies: 0
+  # Similar messages of one sender, such as a mailing, are stored as their differences from one of them.
+  # compression: true
   # A message that is not delivered within this time is returned to its sender; mail with the null sender is dropped.
   lifetime: 5d
   # bounce_lifetime: 5d

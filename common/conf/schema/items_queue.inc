@@ -7,6 +7,9 @@
     {.path = "queue.copies", .type = CONF_UINT, FIELD(queue.copies), .def = "0", .max = 5,
      .help = "On how many schedulers each message is stored: 3 tolerate the loss of one, 5 the loss of two. Set the same number on all of them. "
              "0 keeps the number that is in force: at first 3, but 5 in a cluster that was founded with five nodes or had five voters in 0.2.0."},
+    {.path = "queue.compression", .type = CONF_BOOL, FIELD(queue.compression), .def = "true",
+     .help = "Store similar messages of one sender, such as a mailing, as their differences from one of them. Ingress nodes read this "
+             "setting. Mail that is stored compressed stays so when it is turned off."},
     {.path = "queue.lifetime", .type = CONF_DURATION, FIELD(queue.lifetime_ms), .def = "5d", MS, .min = SECOND,
      .max = 100 * DAY,
      .help = "A message that is not delivered within this time is returned to its sender (Postfix: maximal_queue_lifetime)."},

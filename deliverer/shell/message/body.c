@@ -26,7 +26,7 @@ static void ask(struct conn *c, uint32_t seq)
     if (job->here.len > 0)
         return;
     struct wire_msg m = {.type = WIRE_BODY_GET,
-                         .body_get = {job->core.shard, job->core.ref.msg_id, job->body_id, seq}};
+                         .body_get = {job->core.shard, job->core.ref.msg_id, job->body_id, .seq = seq}};
     dlv_link_send(dlv_link_leader(c->w, job->core.shard), true, &m);
 }
 

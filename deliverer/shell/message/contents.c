@@ -110,7 +110,7 @@ void dlv_contents_may_drop(struct dlv_worker *w, struct job *job)
 
 void dlv_contents_ask(struct dlv_worker *w, struct job *job)
 {
-    struct wire_msg m = {.type = WIRE_BODY_GET, .body_get = {job->core.shard, job->core.ref.msg_id, job->body_id, 0}};
+    struct wire_msg m = {.type = WIRE_BODY_GET, .body_get = {job->core.shard, job->core.ref.msg_id, job->body_id, .seq = 0}};
     if (!pr_list_linked(&job->in_line))
         pr_list_push_back(&w->contents->asked, &job->in_line);
     dlv_link_send(dlv_link_leader(w, job->core.shard), true, &m);

@@ -191,7 +191,7 @@ static void test_session_and_gate(void **state)
     in.hello.node_id = pr_slice(NULL, 0);
     assert_int_equal(round_trip(&w, &in, &out), PR_EPARSE);
 
-    struct wire_shard_state shard = {2, 5, true, 1, 12345, 1 << 20, true};
+    struct wire_shard_state shard = {2, 5, true, 1, 12345, 1 << 20, true, true};
     in = (struct wire_msg){.type = WIRE_HELLO_OK,
                            .hello_ok = {.node_id = PR_SLICE_LIT("s"), .boot_id = 7, .shards = &shard, .n_shards = 1,
                                         .frames = 4711, .unknown = true}};
@@ -327,12 +327,12 @@ static void test_parts_and_bodies(void **state)
 {
     (void)state;
     struct wire w = {0};
-    struct wire_msg out, in = {.type = WIRE_PART, .part = {1, {{5}}, 0, 0, PR_SLICE_LIT("chunk")}};
+    struct wire_msg out, in = {.type = WIRE_PART, .part = {1, {{5}}, 0, 0, .bytes = PR_SLICE_LIT("chunk")}};
     assert_int_equal(round_trip(&w, &in, &out), 0);
     assert_slice(out.part.bytes, PR_SLICE_LIT("chunk"));
     in.part.seq = 3; /* only the first part may come without a body id */
     assert_int_equal(round_trip(&w, &in, &out), PR_EPARSE);
-    in = (struct wire_msg){.type = WIRE_BODY_CHUNK, .body_chunk = {1, 2, 3, 4, true, PR_SLICE_LIT("bytes")}};
+    in = (struct wire_msg){.type = WIRE_BODY_CHUNK, .body_chunk = {1, 2, 3, 4, true, .bytes = PR_SLICE_LIT("bytes")}};
     assert_int_equal(round_trip(&w, &in, &out), 0);
     assert_slice(out.body_chunk.bytes, PR_SLICE_LIT("bytes"));
     assert_int_equal(out.body_chunk.seq, 4);
