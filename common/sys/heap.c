@@ -3,13 +3,14 @@
 #include <fcntl.h>
 #include <malloc.h>
 #include <pthread.h>
+#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "common/base/slice.h"
 #include "common/sys/thread.h"
 
-enum { LOOK_EVERY_S = 30, GROWN_BYTES = 16 * 1024 * 1024, GROWN_PART = 16 };
+enum { LOOK_EVERY_S = 30, GROWN_BYTES = 16 * 1024 * 1024, GROWN_PART = 16, BUSY_PERCENT = 3, BUSY_LOOKS_MAX = 10 };
 
 /* The second number in /proc/self/statm less the third, in pages. */
 size_t pr_heap_used(void)
@@ -49,14 +50,31 @@ size_t pr_heap_look(size_t *kept)
     return before > *kept ? before - *kept : 0;
 }
 
+bool pr_heap_look_is_due(struct pr_heap_pace *p, uint64_t processor_ms)
+{
+    bool busy = processor_ms - p->processor_ms >= (uint64_t)LOOK_EVERY_S * 1000 * BUSY_PERCENT / 100;
+    p->processor_ms = processor_ms;
+    p->put_off = busy && p->put_off + 1 < BUSY_LOOKS_MAX ? p->put_off + 1 : 0;
+    return p->put_off == 0;
+}
+
+static uint64_t processor_ms(void)
+{
+    struct rusage r = {0};
+    (void)getrusage(RUSAGE_SELF, &r);
+    return (uint64_t)((r.ru_utime.tv_sec + r.ru_stime.tv_sec) * 1000 + (r.ru_utime.tv_usec + r.ru_stime.tv_usec) / 1000);
+}
+
 static void *watch(void *data)
 {
+    struct pr_heap_pace pace = {0};
     size_t kept = 0;
     (void)data;
     for (;;) {
         const struct timespec pause = {.tv_sec = LOOK_EVERY_S};
         (void)nanosleep(&pause, NULL);
-        (void)pr_heap_look(&kept);
+        if (pr_heap_look_is_due(&pace, processor_ms()))
+            (void)pr_heap_look(&kept);
     }
     return NULL;
 }

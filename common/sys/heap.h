@@ -6,7 +6,9 @@
 #ifndef PR_SYS_HEAP_H
 #define PR_SYS_HEAP_H
 
+#include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /* Starts the thread, which lives as long as the process. Call it first of all in main. */
 void pr_heap_watch(void);
@@ -18,5 +20,13 @@ void pr_heap_trim(void);
 
 /* One look. *kept: octets resident after the last one (0 at first). Returns how much was given back. */
 size_t pr_heap_look(size_t *kept);
+
+struct pr_heap_pace {
+    uint64_t processor_ms;
+    unsigned put_off;
+};
+/* Asked every half minute, with the processor time so far. A busy process needs its free memory again at once, and would pay a page fault
+ * for each page. So it looks only every five minutes; near its budget it gives memory back anyway (common/daemon/resources.c). */
+bool pr_heap_look_is_due(struct pr_heap_pace *p, uint64_t processor_ms);
 
 #endif

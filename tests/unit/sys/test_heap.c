@@ -40,10 +40,21 @@ static void test_given_back(void **state)
     pr_free(pieces[PIECES - 1]);
 }
 
+static void test_a_busy_process_keeps_its_memory_for_a_while(void **state)
+{
+    struct pr_heap_pace pace = {0};
+    uint64_t used_ms = 0;
+    (void)state;
+    for (unsigned i = 1; i <= 25; i++)
+        assert_int_equal(pr_heap_look_is_due(&pace, used_ms += 1500), i % 10 == 0);
+    assert_true(pr_heap_look_is_due(&pace, used_ms + 300));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_given_back),
+        cmocka_unit_test(test_a_busy_process_keeps_its_memory_for_a_while),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
