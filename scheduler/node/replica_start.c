@@ -44,6 +44,12 @@ static void to_peer(void *data, uint64_t to, enum pr_peer_channel channel, uint3
     pr_peers_send_as(sched_peer_lanes_peers(n->peers), generation, to, channel, shard, frame);
 }
 
+static void share_with_peer(void *data, uint64_t to, uint32_t shard, struct pr_shared *frame)
+{
+    struct node *n = data;
+    pr_peers_share(sched_peer_lanes_peers(n->peers), n->replicas.generation[shard], to, shard, frame);
+}
+
 static struct cluster_map *cluster(void *data)
 {
     struct node *n = data;
@@ -157,6 +163,7 @@ void sched_replica_cluster_options(struct node *n, struct cluster_map *map, stru
     o->directory = n->directory;
     o->founding = map;
     o->to_peer = to_peer;
+    o->share_with_peer = share_with_peer;
     o->cluster = cluster;
     o->level = level;
     o->counts_on = counts_on;

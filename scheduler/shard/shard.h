@@ -50,6 +50,8 @@ struct shard_options {
     void (*to_bus)(void *data, struct bus_post *post); /* takes the post */
     /* Sends a frame to another replica; NULL: no cluster. Called on any thread of the shard. */
     void (*to_peer)(void *data, uint64_t to, enum pr_peer_channel channel, uint32_t shard, struct pr_slice frame);
+    /* The same for Raft's frames, without a copy; may be NULL. */
+    void (*share_with_peer)(void *data, uint64_t to, uint32_t shard, struct pr_shared *frame);
     /* Passes an item to a shard of this node, and takes it on success; NULL: tenants have no quotas. */
     int (*to_shard)(void *data, uint32_t shard, struct sched_shard_post *item);
     /* Returns a reference to the cluster's record as this node knows it. NULL: no cluster. */

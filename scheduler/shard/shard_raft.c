@@ -36,6 +36,15 @@ static void send_raft(void *data, uint64_t to, struct pr_slice frame)
     s->o.to_peer(s->o.data, to, PR_PEER_RAFT, s->o.id, frame);
 }
 
+static void share_raft(void *data, uint64_t to, struct pr_shared *frame)
+{
+    struct shard *s = data;
+    if (s->o.share_with_peer == NULL)
+        send_raft(s, to, frame->bytes);
+    else
+        s->o.share_with_peer(s->o.data, to, s->o.id, frame);
+}
+
 static void send_bulk(void *data, uint64_t to, struct pr_slice frame)
 {
     struct shard *s = data;
@@ -100,6 +109,7 @@ void sched_shard_raft_connect(struct shard *s, const struct shard_options *o)
     s->o.directory = o->directory;
     s->o.founding = sched_cluster_map_ref(o->founding);
     s->o.to_peer = o->to_peer;
+    s->o.share_with_peer = o->share_with_peer;
     s->o.cluster = o->cluster;
     s->o.level = o->level;
     s->o.counts_on = o->counts_on;
@@ -148,7 +158,7 @@ void sched_shard_on_peer(struct shard *s, const struct pr_peer_frame *f)
 
 static void init(struct shard *s)
 {
-    *s->host = (struct shard_raft){.link = {s, send_raft}, .bulk = {s, send_bulk}};
+    *s->host = (struct shard_raft){.link = {s, send_raft, share_raft}, .bulk = {s, .send = send_bulk}};
     pr_buf_printf(&s->host->log_dir, "%s/log", s->o.dir);
     pr_buf_printf(&s->host->flush_dir, "%s/flush", s->o.dir);
 }

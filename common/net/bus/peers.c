@@ -42,6 +42,7 @@ struct frame {
     uint32_t shard;
     enum pr_peer_channel channel;
     size_t len;
+    struct pr_shared *shared; /* has the octets, if they are not in `bytes` */
     char bytes[];
 };
 
@@ -95,6 +96,7 @@ static void frame_free(void *bytes, void *hint)
     (void)bytes;
     (void)atomic_fetch_sub_explicit(&f->account->bytes, f->len, memory_order_relaxed);
     account_unref(f->account);
+    pr_shared_unref(f->shared);
     pr_free(f);
 }
 
@@ -132,22 +134,20 @@ static struct account *reserve(struct pr_peers *p, uint64_t to, enum pr_peer_cha
     return a;
 }
 
-void pr_peers_send(struct pr_peers *p, uint64_t to, enum pr_peer_channel channel, uint32_t shard, struct pr_slice frame)
-{
-    pr_peers_send_as(p, 0, to, channel, shard, frame);
-}
-
-void pr_peers_send_as(struct pr_peers *p, uint32_t generation, uint64_t to, enum pr_peer_channel channel, uint32_t shard,
-                      struct pr_slice frame)
+static void queue_frame(struct pr_peers *p, uint32_t generation, uint64_t to, enum pr_peer_channel channel, uint32_t shard,
+                        struct pr_slice frame, struct pr_shared *shared)
 {
     pthread_mutex_lock(&p->lock);
     struct account *a = reserve(p, (uint32_t)to, channel, frame.len);
     pthread_mutex_unlock(&p->lock);
     if (a == NULL)
         return;
-    struct frame *f = pr_malloc(sizeof *f + frame.len);
+    struct frame *f = pr_malloc(sizeof *f + (shared == NULL ? frame.len : 0));
     *f = (struct frame){.account = a, .generation = generation, .to = to, .shard = shard, .channel = channel, .len = frame.len};
-    memcpy(f->bytes, frame.ptr, frame.len);
+    if (shared == NULL)
+        memcpy(f->bytes, frame.ptr, frame.len);
+    else
+        f->shared = pr_shared_ref(shared);
     pthread_mutex_lock(&p->lock);
     bool wake = !p->closed && pr_list_empty(&p->queue);
     bool taken = !p->closed;
@@ -158,6 +158,22 @@ void pr_peers_send_as(struct pr_peers *p, uint32_t generation, uint64_t to, enum
     pthread_mutex_unlock(&p->lock);
     if (!taken)
         frame_free(f->bytes, f);
+}
+
+void pr_peers_send(struct pr_peers *p, uint64_t to, enum pr_peer_channel channel, uint32_t shard, struct pr_slice frame)
+{
+    queue_frame(p, 0, to, channel, shard, frame, NULL);
+}
+
+void pr_peers_send_as(struct pr_peers *p, uint32_t generation, uint64_t to, enum pr_peer_channel channel, uint32_t shard,
+                      struct pr_slice frame)
+{
+    queue_frame(p, generation, to, channel, shard, frame, NULL);
+}
+
+void pr_peers_share(struct pr_peers *p, uint32_t generation, uint64_t to, uint32_t shard, struct pr_shared *frame)
+{
+    queue_frame(p, generation, to, PR_PEER_RAFT, shard, frame->bytes, frame);
 }
 
 static void send_frame(struct pr_peers *p, struct frame *f, struct pr_buf *header)
@@ -178,7 +194,8 @@ static void send_frame(struct pr_peers *p, struct frame *f, struct pr_buf *heade
                                    .to = f->to,
                                    .level = p->o.feature_level};
     pr_peers_header_encode(&h, header);
-    if (pr_bus_send_given(lane, pr_buf_slice(header), f->bytes, len, frame_free, f) != 0) {
+    char *bytes = f->shared == NULL ? f->bytes : pr_shared_view(f->shared).ptr;
+    if (pr_bus_send_given(lane, pr_buf_slice(header), bytes, len, frame_free, f) != 0) {
         count_drop(p, PR_PEER_DROP_NOT_CONNECTED);
         return;
     }

@@ -17,6 +17,7 @@
 
 #include <uv.h>
 
+#include "common/base/shared.h"
 #include "common/net/bus/bus.h"
 
 enum pr_peer_channel {
@@ -75,6 +76,8 @@ void pr_peers_send(struct pr_peers *p, uint64_t to, enum pr_peer_channel channel
 /* The same, from one replica to another. The upper half of `to` is the generation of the receiver; the header has both in its ids. */
 void pr_peers_send_as(struct pr_peers *p, uint32_t generation, uint64_t to, enum pr_peer_channel channel, uint32_t shard,
                       struct pr_slice frame);
+/* Likewise on PR_PEER_RAFT, but it takes a reference instead of a copy. */
+void pr_peers_share(struct pr_peers *p, uint32_t generation, uint64_t to, uint32_t shard, struct pr_shared *frame);
 
 /* Handles a message that came to this node's bulk ROUTER. True: it was a peer's frame, and was passed to on_frame, or
  * dropped and counted. False: it is something else, and still belongs to the caller. */

@@ -67,6 +67,15 @@ static void put_append(const struct raft_append_entries *a, struct pr_buf *b)
     }
 }
 
+size_t pr_raft_codec_append_size(const struct raft_append_entries *a)
+{
+    enum { HEAD = 4 + 4 * 8 + 4, ENTRY_HEAD = 8 + 4 + 4 };
+    size_t size = HEAD;
+    for (unsigned i = 0; i < a->n_entries; i++)
+        size += ENTRY_HEAD + a->entries[i].buf.len;
+    return size;
+}
+
 static void put_appended(const struct raft_append_entries_result *a, struct pr_buf *b)
 {
     pr_buf_le64(b, a->term);

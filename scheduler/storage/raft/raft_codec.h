@@ -32,6 +32,8 @@ enum { RAFT_ADDRESS_LEN = 24 };
 void pr_raft_address(uint64_t id, char ret[static RAFT_ADDRESS_LEN]);
 
 void pr_raft_codec_encode(const struct raft_message *m, struct pr_buf *out);
+/* Of the frame that has these entries. */
+size_t pr_raft_codec_append_size(const struct raft_append_entries *a);
 /* Allocates *ret with raft_malloc, ready for libraft's receive callback, which frees it; otherwise free it with
  * pr_raft_codec_drop. server_id is `from`, server_address stays NULL. max_entries: most entries that a message may have. */
 PR_MUST_USE int pr_raft_codec_decode(struct pr_slice frame, uint64_t from, uint32_t max_entries,

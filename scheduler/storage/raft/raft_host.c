@@ -190,6 +190,7 @@ static void host_free(struct raft_host *h)
     pr_log_ring_fini(&h->log);
     pr_fsm_effects_fini(&h->effects);
     pr_buf_fini(&h->frame);
+    pr_shared_unref(h->large.bytes);
     if (h->budget_owned)
         pr_bulk_budget_free(h->budget);
     pr_free(h->checkpoint_path);

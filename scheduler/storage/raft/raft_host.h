@@ -20,6 +20,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "common/base/shared.h"
 #include "scheduler/storage/queue/fsm.h"
 
 struct uv_loop_s;
@@ -80,6 +81,8 @@ struct raft_link {
     void *data;
     /* Copies the frame, or drops it. Must not block and must not call the host. */
     void (*send)(void *data, uint64_t to_node, struct pr_slice frame);
+    /* Likewise, for a large Raft frame that several members get: the link may take a reference. Not used for checkpoints. */
+    void (*share)(void *data, uint64_t to_node, struct pr_shared *frame);
 };
 
 struct raft_host_config {

@@ -121,6 +121,13 @@ struct raft_members_change {
     bool req_open, transfer_open;
 };
 
+/* The last large frame with entries, until the end of the turn: the next follower usually needs the same one. */
+struct raft_large_frame {
+    struct pr_shared *bytes; /* NULL: none */
+    uint64_t term, prev_index, commit;
+    unsigned n_entries;
+};
+
 struct raft_host {
     struct raft raft;
     struct raft_io io;
@@ -150,6 +157,7 @@ struct raft_host {
     uint64_t inflight_bytes;
     struct pr_list unsent;
     struct pr_buf frame;
+    struct raft_large_frame large;
     struct raft_peer peers[RAFT_MEMBERS_MAX];
     struct raft_install install;
     struct raft_repair repair;

@@ -90,22 +90,49 @@ static void note_sent(struct raft_host *h, const struct raft_message *m)
     p->waits = m->append_entries.n_entries > 0;
 }
 
+static void forget_large(struct raft_host *h)
+{
+    pr_shared_unref(h->large.bytes);
+    h->large.bytes = NULL;
+}
+
+/* NULL: the message is small. Within one term, a leader's entries at the same indexes are the same. */
+static struct pr_shared *large_frame(struct raft_host *h, const struct raft_message *m)
+{
+    const struct raft_append_entries *a = &m->append_entries;
+    const struct raft_large_frame *last = &h->large;
+    size_t size = m->type == RAFT_APPEND_ENTRIES ? pr_raft_codec_append_size(a) : 0;
+    if (size < PR_SHARED_MIN)
+        return NULL;
+    if (last->bytes != NULL && last->term == a->term && last->prev_index == a->prev_log_index && last->commit == a->leader_commit &&
+        last->n_entries == a->n_entries)
+        return last->bytes;
+    struct pr_buf frame = {.ptr = pr_malloc(size), .cap = size};
+    pr_raft_codec_encode(m, &frame);
+    forget_large(h);
+    h->large = (struct raft_large_frame){pr_shared_of_buf(&frame), a->term, a->prev_log_index, a->leader_commit, a->n_entries};
+    return last->bytes;
+}
+
+/* To members by id, because the address pointer may be invalid. */
 static void send_frame(struct raft_host *h, const struct raft_message *m)
 {
-    enum { KEEP_BYTES = 1024 * 1024 };
     if (h->link == NULL || h->dead || h->closing || is_repetition(h, m))
         return;
     if (m->type == RAFT_INSTALL_SNAPSHOT && !is_consistent(&m->install_snapshot))
         return;
+    note_sent(h, m);
+    struct pr_shared *large = large_frame(h, m);
+    if (large != NULL) {
+        h->link->share(h->link->data, m->server_id, large);
+        return;
+    }
     pr_buf_clear(&h->frame);
     struct raft_message told = *m;
     if (m->type == RAFT_APPEND_ENTRIES_RESULT)
         told.append_entries_result.features |= (unsigned short)(pr_raft_repair_health(h) << HEALTH_SHIFT);
     pr_raft_codec_encode(&told, &h->frame);
-    note_sent(h, m);
-    h->link->send(h->link->data, m->server_id, pr_buf_slice(&h->frame)); /* by id, because the address pointer may be invalid */
-    if (h->frame.cap > KEEP_BYTES)
-        pr_buf_fini(&h->frame);
+    h->link->send(h->link->data, m->server_id, pr_buf_slice(&h->frame));
 }
 
 int pr_raft_net_send(struct raft_io *io, struct raft_io_send *req, const struct raft_message *message,
@@ -124,6 +151,7 @@ int pr_raft_net_send(struct raft_io *io, struct raft_io_send *req, const struct 
 void pr_raft_net_complete_sends(struct raft_host *h, int status)
 {
     struct pr_list *link;
+    forget_large(h);
     while ((link = pr_list_pop_front(&h->unsent)) != NULL) {
         struct unsent *u = pr_list_entry(link, struct unsent, link);
         struct raft_io_send *req = u->req;

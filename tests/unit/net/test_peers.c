@@ -211,6 +211,15 @@ static void test_each_to_each(void **state)
     pr_peers_send_as(all.node[0].peers, 7, (uint64_t)9 << 32 | all.node[1].id, PR_PEER_RAFT, 5, PR_SLICE_LIT("between replicas"));
     RUN_UNTIL(&all.loop, all.node[1].last_generations == 709);
     assert_int_equal(all.node[1].last_from, all.node[0].id);
+    struct pr_buf text = {0};
+    pr_buf_str(&text, "for both");
+    struct pr_shared *shared = pr_shared_of_buf(&text);
+    for (size_t i = 1; i < NODES; i++) {
+        pr_peers_share(all.node[0].peers, 0, all.node[i].id, 5, shared);
+        RUN_UNTIL(&all.loop, pr_slice_eq(pr_buf_slice(&all.node[i].last), shared->bytes));
+    }
+    RUN_UNTIL(&all.loop, atomic_load(&shared->refs) == 1);
+    pr_shared_unref(shared);
     /* Each has told the others what it can do. */
     for (size_t i = 0; i < NODES; i++)
         for (size_t j = 0; j < NODES; j++)

@@ -57,7 +57,8 @@ struct group {
     bool cut[NODES_MAX][NODES_MAX]; /* from, to */
     struct flight flights[FLIGHT_MAX];
     size_t n_flights;
-    uint64_t dropped;
+    uint64_t dropped, shared_again;
+    struct pr_shared *last_shared;
 
     /* Messages proposed: what became of each. */
     uint64_t next_id;
@@ -108,6 +109,15 @@ static inline void node_send(struct node *n, uint64_t to_node, bool bulk, struct
 static inline void on_send_raft(void *data, uint64_t to_node, struct pr_slice frame)
 {
     node_send(data, to_node, false, frame);
+}
+
+static inline void on_share_raft(void *data, uint64_t to_node, struct pr_shared *frame)
+{
+    struct node *n = data;
+    n->group->shared_again += frame == n->group->last_shared;
+    pr_shared_unref(n->group->last_shared);
+    n->group->last_shared = pr_shared_ref(frame);
+    node_send(n, to_node, false, frame->bytes);
 }
 
 static inline void on_send_bulk(void *data, uint64_t to_node, struct pr_slice frame)
@@ -204,7 +214,7 @@ static inline int node_start(struct node *n)
     int rv = pr_kv_rocks_open(pr_buf_cstr(&db), &kv, &n->kv, &err);
     if (rv == 0)
         rv = pr_fsm_open(n->kv, &n->fsm, &err);
-    n->link = (struct raft_link){.data = n, .send = on_send_raft};
+    n->link = (struct raft_link){.data = n, .send = on_send_raft, .share = on_share_raft};
     n->bulk = (struct raft_link){.data = n, .send = on_send_bulk};
     n->settings.node_id = n->id;
     struct raft_host_config config = {
@@ -330,6 +340,7 @@ static inline void group_fini(struct group *g)
     }
     pr_bulk_budget_free(g->budget);
     pr_free(g->body);
+    pr_shared_unref(g->last_shared);
 }
 
 static inline void group_print(struct group *g)

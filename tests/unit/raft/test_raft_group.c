@@ -11,8 +11,12 @@ static void test_three_agree(void **state)
     group_init(&g, 3, 1);
     group_start(&g);
     assert_true(group_run_until(&g, has_leader, NULL));
+    g.body_len = 2 * (size_t)PR_SHARED_MIN;
+    g.body = pr_realloc(g.body, g.body_len);
+    pr_rng_fill(&g.rng, g.body, g.body_len);
     group_load(&g, 100);
     group_check(&g);
+    assert_true(g.shared_again > 0);
     struct node *leader = group_leader(&g);
     uint64_t term;
     for (size_t i = 0; i < g.n; i++) {
