@@ -28,6 +28,7 @@
  *   lane_up            info   lane session                         the scheduler has registered the lane
  *   lane_lost          warn   lane                                 the scheduler is silent, or messages were lost: a new session begins
  *   job_malformed      error  lane shard                           a job that does not decode
+ *   decompression_failed  warn  id what                          a content or dictionary arrived damaged: the scheduler decompresses the message
  *   journal_recovered  warn   records                              transactions of a process that died, reported now
  *   journal_damaged    error  path records
  *   dkim_key           error  domain selector file reason          a key that cannot be used
@@ -61,6 +62,7 @@
 #define EV_LANE_LOST "lane_lost"
 #define EV_VERSION_REFUSED "node_version_refused"
 #define EV_JOB_MALFORMED "job_malformed"
+#define EV_DECOMPRESSION_FAILED "decompression_failed"
 #define EV_JOURNAL_RECOVERED "journal_recovered"
 #define EV_JOURNAL_DAMAGED "journal_damaged"
 #define EV_DKIM_KEY "dkim_key"

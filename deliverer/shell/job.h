@@ -7,6 +7,15 @@
 #include "common/mail/envelope.h"
 #include "deliverer/core/lane.h"
 
+/* For unpacking.c. */
+struct job_packing {
+    struct pr_slice with;   /* as wire_job.packed_with */
+    struct pr_slice packed; /* the content while the job waits; mail.content is empty then */
+    struct pr_buf original; /* the content once a connection has taken the job */
+    struct pr_list watcher; /* of its dictionary */
+    bool failed;            /* the shard is to unpack from now on */
+};
+
 struct job {
     struct dlv_job core; /* first */
     struct dlv_mail mail;
@@ -17,6 +26,7 @@ struct job {
     struct batch *batch;    /* holds the content, or */
     void *copy;             /* this does; neither if it comes in chunks or was dropped */
     struct pr_list in_line; /* for contents.c */
+    struct job_packing packing;
     struct conn *conn;
     uint64_t body_id;
     uint32_t n_chunks, attempt;

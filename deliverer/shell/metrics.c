@@ -26,6 +26,7 @@ static const char *const dns_types[] = {"a", "aaaa", "mx", "other", NULL};
 static const char *const dns_rcodes[] = {"ok", "nodata", "nxdomain", "failed", NULL};
 static const char *const job_states[] = {"ready", "running", "unacknowledged", NULL};
 static const char *const chunk_results[] = {"received", "missing", NULL};
+static const char *const unpack_results[] = {"ok", "by_scheduler", "failed", NULL};
 static const char *const dkim_results[] = {"signed",       "foreign",    "no_author",     "no_key", "unhashed",
                                            "key_failed",   "header_failed", "crypto_failed", NULL};
 _Static_assert(PR_ARRAY_LEN(dkim_results) == DM_DKIM_NR + 1, "one label per result");
@@ -80,6 +81,10 @@ static const struct pr_metric_def defs[DM_METRIC_NR] = {
     [DM_JOBS] = GAUGE("postrider_delivery_jobs", "Jobs held by state.", LABEL("state", job_states)),
     [DM_BODY_CHUNKS] = COUNTER("postrider_delivery_body_chunks_total", "Parts of large messages, and bodies that did not stay with their jobs, read from the queue.",
                                LABEL("result", chunk_results)),
+    [DM_UNPACKED] = COUNTER("postrider_delivery_decompressions_total", "Compressed bodies and parts of bodies by result of decompressing them.",
+                            LABEL("result", unpack_results)),
+    [DM_DICTIONARIES] = COUNTER("postrider_delivery_dictionaries_total", "Compression dictionaries read from the queue.",
+                                LABEL("result", chunk_results)),
     [DM_DKIM_MESSAGES] = COUNTER("postrider_dkim_messages_total", "Messages by result of signing, once per attempt.",
                                  LABEL("result", dkim_results)),
     [DM_DKIM_SIGNATURES] = COUNTER("postrider_dkim_signatures_total", "DKIM signatures made.",

@@ -20,6 +20,8 @@ enum dm_metric {
     DM_DNS_DURATION,      /* type; microseconds */
     DM_JOBS,              /* ready, running, unacknowledged */
     DM_BODY_CHUNKS,       /* received, missing */
+    DM_UNPACKED,          /* enum dm_unpacked */
+    DM_DICTIONARIES,      /* received, missing */
     DM_DKIM_MESSAGES,     /* enum dm_dkim */
     DM_DKIM_SIGNATURES,   /* enum dkim_algorithm; ok, failed */
     DM_DKIM_DURATION,     /* enum dkim_algorithm; microseconds */
@@ -50,6 +52,7 @@ enum dm_connect {
 };
 enum dm_policy { DM_POLICY_REQUIRED, DM_POLICY_OPPORTUNISTIC, DM_POLICY_NONE, DM_POLICY_VERIFIED, DM_POLICY_DANE, DM_POLICY_MTA_STS };
 enum dm_tls { DM_TLS_OK, DM_TLS_FAILED, DM_TLS_PLAIN, DM_TLS_RESUMED };
+enum dm_unpacked { DM_UNPACKED_OK, DM_UNPACKED_BY_SHARD, DM_UNPACKED_FAILED };
 enum dm_drop { DM_DROP_DECODE, DM_DROP_UNEXPECTED, DM_DROP_NOT_CONNECTED, DM_DROP_LOST };
 /* Signed, or the reason why not: not submitted here; From names no domain; the domain has no key; a large message
  * accepted before there were keys; an unusable key; a header that cannot be signed; an error in the library. The last

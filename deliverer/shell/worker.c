@@ -26,6 +26,7 @@
 #include "deliverer/shell/message/generic_addresses.h"
 #include "deliverer/shell/message/sign_once.h"
 #include "deliverer/shell/message/signing.h"
+#include "deliverer/shell/message/unpacking.h"
 #include "deliverer/shell/report.h"
 #include "deliverer/shell/worker.h"
 
@@ -90,6 +91,7 @@ static void run_timers(struct dlv_worker *w, pr_mono now)
         dlv_sources_check(w, now);
     dlv_resolver_watch_second(&w->resolver_watch, w->resolver, w->node->log);
     dlv_fetch_tick(w, now);
+    dlv_unpacking_tick(w, now);
     dlv_sts_tick(w->sts);
     dlv_tls_counts_tick(w, now);
     dlv_agents_collect(w, false);
@@ -292,6 +294,7 @@ static int on_start(struct pr_worker *thread, uv_loop_t *loop, void *data)
     pr_timerq_init(&w->timers, now.ms);
     w->lane = dlv_lane_new(&w->set->lane, now);
     w->contents = dlv_contents_new();
+    w->unpacking = dlv_unpacking_new(w);
     w->sites = dlv_sites_new();
     dlv_hop_tls_open(w);
     dlv_tables_open(w);
@@ -413,6 +416,7 @@ void dlv_worker_join(struct dlv_worker *w)
     dlv_hop_tls_close(w);
     dlv_silences_free(w);
     dlv_settings_unref(w->set);
+    dlv_unpacking_free(w->unpacking);
     pr_free(w->contents);
     pr_free(w->gauges);
     pr_buf_fini(&w->send);

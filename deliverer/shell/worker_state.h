@@ -45,6 +45,7 @@ struct dlv_worker {
     struct dlv_notes *notes;
     struct dlv_sites *sites;
     struct dlv_contents *contents;
+    struct dlv_unpacking *unpacking;
     struct dlv_tls_counts *tls_counts; /* this and the following: NULL until needed */
     struct dlv_generic *generic;
     struct dlv_seals *seals;

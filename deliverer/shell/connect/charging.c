@@ -6,6 +6,7 @@
 #include "deliverer/core/evidence.h"
 #include "deliverer/shell/connect/conn.h"
 #include "deliverer/shell/message/names.h"
+#include "deliverer/shell/message/unpacking.h"
 
 #define RETRY_AFTER "Retry-After" /* in place of the name of a rule */
 
@@ -17,12 +18,12 @@ static uint64_t place_of(const struct job *job)
 /* A site, a provider, a smarthost or an LMTP server. */
 static bool is_shared(const struct job *job) { return !pr_slice_ieq(dlv_dest_name(job->core.dest), job->group.domain); }
 
-static uint64_t author_of(const struct job *job)
+static uint64_t author_of(const struct dlv_worker *w, const struct job *job)
 {
     struct pr_buf from = {0};
     struct pr_slice sender = job->envelope.sender;
     if (job->mail.complete)
-        dlv_author_of(job->mail.content, &from);
+        dlv_author_of(dlv_unpacking_look(w, job), &from);
     uint64_t value =
         pr_blame_value(from.len > 0 ? pr_buf_slice(&from) : pr_slice_from(sender, pr_slice_rfind(sender, '@') + 1));
     pr_buf_fini(&from);
@@ -30,10 +31,10 @@ static uint64_t author_of(const struct job *job)
 }
 
 /* The subject and roughly the size. Those of different senders have nothing to do with each other. */
-static uint64_t content_of(const struct job *job)
+static uint64_t content_of(const struct dlv_worker *w, const struct job *job)
 {
     struct dkim_header h = {0};
-    struct pr_slice content = job->mail.complete ? job->mail.content : PR_SLICE_LIT("");
+    struct pr_slice content = job->mail.complete ? dlv_unpacking_look(w, job) : PR_SLICE_LIT("");
     uint64_t value = pr_blame_value(job->envelope.sender);
     for (uint64_t size = job->envelope.size_bytes; size > 1024; size -= size / 4)
         value++;
@@ -45,19 +46,19 @@ static uint64_t content_of(const struct job *job)
     return pr_hash_u64(value) | 2;
 }
 
-static struct blame_mail traits_of(const struct job *job, size_t rcpt)
+static struct blame_mail traits_of(const struct dlv_worker *w, const struct job *job, size_t rcpt)
 {
     const struct mail_envelope *e = &job->envelope;
     uint64_t tenant = pr_slice_eq_str(e->tenant, "default") ? BLAME_NONE : pr_blame_value(e->tenant);
     return (struct blame_mail){{
         [BLAME_RECIPIENT] = pr_blame_value(job->group.rcpts[rcpt].address),
         [BLAME_MESSAGE] = pr_hash_u64(pr_hash_u64(job->core.ref.msg_id) + job->core.shard) | 2,
-        [BLAME_CONTENT] = content_of(job),
+        [BLAME_CONTENT] = content_of(w, job),
         [BLAME_DOMAIN] = is_shared(job) ? pr_blame_value(job->group.domain) : BLAME_UNKNOWN,
         [BLAME_CAMPAIGN] = e->campaign.len == 0 ? BLAME_NONE : pr_hash(e->campaign, tenant) | 2,
         /* With the class, so that login codes do not pause with the newsletter of the same address. */
         [BLAME_SENDER] = pr_hash_u64(pr_blame_value(e->sender) + e->class_) | 2,
-        [BLAME_AUTHOR] = author_of(job),
+        [BLAME_AUTHOR] = author_of(w, job),
         [BLAME_TENANT] = tenant,
     }};
 }
@@ -122,7 +123,7 @@ static void weigh(struct dlv_worker *w, struct job *job)
     if (e.kind == DLV_EVIDENCE_SESSION)
         e.traits = (struct blame_mail){{[BLAME_MESSAGE] = pr_hash_u64(job->core.ref.attempt_id) | 2}};
     else
-        e.traits = traits_of(job, e.rcpt);
+        e.traits = traits_of(w, job, e.rcpt);
     if (e.kind != DLV_EVIDENCE_ANSWER)
         set_thresholds(w, job, &e);
     e.source = dlv_dest_pool(job->core.dest);
@@ -152,7 +153,7 @@ bool dlv_pauses(struct dlv_worker *w, struct job *job, struct pr_buf *why)
         rcpt++;
     if (rcpt == job->group.n_rcpts || !knows(w->node, place_of(job)))
         return false;
-    struct blame_mail traits = traits_of(job, rcpt);
+    struct blame_mail traits = traits_of(w, job, rcpt);
     (void)pthread_mutex_lock(&w->node->quiet_lock);
     struct blame_pause pause =
         dlv_charges_pause(w->node->charges, place_of(job), &traits, job->conn != NULL, pr_clock_now().mono);

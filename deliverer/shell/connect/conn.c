@@ -263,8 +263,9 @@ static void start_job(struct conn *c, struct job *job)
 {
     struct dlv_client_event ev = {.type = DLV_EV_MAIL, .mail = &job->mail};
     struct dlv_verdict v;
+    if (!dlv_contents_open(c->w, job))
+        return;
     job->conn = c;
-    dlv_contents_keep(job);
     if (job->started.ms == 0)
         job->started = pr_clock_now().mono;
     if (is_cancelled(job, &v) || is_harmful(c, job, &v) || is_late(job, &v) || !prepare(c, job, &v) || dlv_must_wait(c->w, job, &v)) {

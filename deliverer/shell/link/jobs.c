@@ -12,12 +12,14 @@
 #include "deliverer/shell/link/silences.h"
 #include "deliverer/shell/link/tls_reports.h"
 #include "deliverer/shell/message/contents.h"
+#include "deliverer/shell/message/unpacking.h"
 
 static struct job *job_empty(void)
 {
     struct job *job = pr_new(struct job);
     pr_arena_init(&job->arena);
     pr_list_init(&job->in_line);
+    pr_list_init(&job->packing.watcher);
     job->journal_slot = DLV_JOURNAL_NO_SLOT;
     return job;
 }
@@ -43,8 +45,9 @@ static struct job *job_new(struct dlv_worker *w, struct batch *b, const struct w
     job->body_id = in->body_id;
     job->n_chunks = in->n_chunks;
     job->mail.complete = in->n_chunks == 0;
+    job->packing.with = pr_arena_dup(&job->arena, in->packed_with);
     if (in->body.len > 0)
-        dlv_contents_hold(w, job, b, in->body);
+        dlv_contents_hold(w, job, b, in->body, dlv_unpacking_is_packed(job, 0));
     return job;
 }
 
@@ -88,11 +91,13 @@ void dlv_jobs_received(struct pr_link *from, struct pr_bus_msg *msg, const struc
         }
         enum dlv_admit admit = dlv_lane_add(w->lane, &job->core, in->destination, in->pool, now);
         if (admit == DLV_ADMIT_OK) {
-            if (job->mail.complete && in->body.len < in->size_bytes)
+            if (job->mail.complete && in->body.len == 0 && in->size_bytes > 0)
                 dlv_lane_lacks(&job->core);
             if (!dlv_tls_report_take(w, job))
                 put_off(w, job);
-            dlv_contents_may_drop(w, job);
+            if (job->core.phase == DLV_PHASE_READY)
+                dlv_unpacking_expect(w, job);
+            dlv_contents_wait(w, job);
             continue;
         }
         if (admit == DLV_ADMIT_STALE)

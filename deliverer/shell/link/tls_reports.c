@@ -1,4 +1,5 @@
 #include "deliverer/shell/link/tls_reports.h"
+#include "deliverer/shell/message/unpacking.h"
 
 #include "common/base/alloc.h"
 #include "common/conf/policy.h"
@@ -219,7 +220,7 @@ bool dlv_tls_report_take(struct dlv_worker *w, struct job *job)
         return false;
     dlv_lane_begin(w->lane, &job->core);
     job->started = pr_clock_now().mono;
-    if (job->mail.complete && pr_tlsrpt_post_parse(job->mail.content, &uri, &gzip) && pr_tlsrpt_uri(uri, &https, &host) && https) {
+    if (job->mail.complete && pr_tlsrpt_post_parse(dlv_unpacking_look(w, job), &uri, &gzip) && pr_tlsrpt_uri(uri, &https, &host) && https) {
         const struct dlv_https_request r = {
             .url = uri, .host = pr_buf_slice(&host), .post = pr_buf_slice(&gzip), .content_type = "application/tlsrpt+gzip", .timeout_ms = POST_MS};
         job->remote = pr_arena_dup(&job->arena, r.host);

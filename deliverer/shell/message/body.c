@@ -17,24 +17,24 @@
 #include "deliverer/shell/message/generic_addresses.h"
 #include "deliverer/shell/message/sign_once.h"
 #include "deliverer/shell/message/signing.h"
+#include "deliverer/shell/message/unpacking.h"
 
 enum { RETRY_MS = 5000, TRIES_MAX = 12 };
 
 static void ask(struct conn *c, uint32_t seq)
 {
-    const struct job *job = c->fetch.job;
-    if (job->here.len > 0)
-        return;
-    struct wire_msg m = {.type = WIRE_BODY_GET,
-                         .body_get = {job->core.shard, job->core.ref.msg_id, job->body_id, .seq = seq}};
-    dlv_link_send(dlv_link_leader(c->w, job->core.shard), true, &m);
+    if (c->fetch.job->here.len == 0)
+        dlv_unpacking_ask(c->w, c->fetch.job, seq);
+}
+
+/* True if the lane has memory for all large contents that are being sent to be so many chunks ahead. */
+static bool has_room(const struct dlv_worker *w, size_t chunks)
+{
+    return dlv_contents_fetches(w->contents, 0) * ((chunks + 1) * WIRE_CHUNK_MAX + OUTPUT_MAX) <= w->set->shares.ahead_bytes;
 }
 
 /* True if so many large contents are being sent that each gets one chunk at a time. */
-static bool is_crowded(const struct dlv_worker *w)
-{
-    return dlv_contents_fetches(w->contents, 0) * ((FETCH_AHEAD + 1) * WIRE_CHUNK_MAX + OUTPUT_MAX) > w->set->shares.ahead_bytes;
-}
+static bool is_crowded(const struct dlv_worker *w) { return !has_room(w, FETCH_AHEAD); }
 
 static void ask_for(struct conn *c, uint32_t chunks)
 {
@@ -46,7 +46,15 @@ static void ask_for(struct conn *c, uint32_t chunks)
     }
 }
 
-static void ask_ahead(struct conn *c) { ask_for(c, is_crowded(c->w) ? 0 : FETCH_AHEAD); }
+static void ask_ahead(struct conn *c)
+{
+    struct fetch *f = &c->fetch;
+    ask_for(c, is_crowded(c->w) ? 0 : FETCH_AHEAD);
+    /* A packed chunk is mostly so small that the round trip is all the time it takes. */
+    while (f->asked < PR_MIN(f->job->n_chunks, f->next + FETCH_AHEAD_MAX) && has_room(c->w, f->asked - f->next + 1) &&
+           dlv_unpacking_can(c->w, f->job, f->asked))
+        ask_for(c, f->asked - f->next + 1);
+}
 
 /* ---- from chunks to the bytes to send ---- */
 
@@ -194,7 +202,7 @@ static bool seal(struct conn *c, struct pr_slice *bytes, bool last, struct dlv_v
 void dlv_fetch_stop(struct conn *c)
 {
     struct fetch *f = &c->fetch;
-    for (size_t i = 0; i < FETCH_AHEAD; i++)
+    for (size_t i = 0; i < FETCH_AHEAD_MAX; i++)
         if (f->ready[i].msg != NULL)
             pr_bus_msg_free(f->ready[i].msg);
     if (f->job != NULL) {
@@ -258,7 +266,7 @@ static enum readiness prepare(struct conn *c, struct pr_slice *bytes, bool last,
 static bool next_chunk(struct conn *c, struct pr_slice *ret, bool *ret_last, struct pr_bus_msg **ret_msg)
 {
     struct fetch *f = &c->fetch;
-    size_t at = f->next % FETCH_AHEAD;
+    size_t at = f->next % FETCH_AHEAD_MAX;
     *ret_msg = NULL;
     if (dlv_checking_take(f->checking, ret, ret_last))
         return true;
@@ -267,6 +275,15 @@ static bool next_chunk(struct conn *c, struct pr_slice *ret, bool *ret_last, str
     struct pr_bus_msg *msg = f->ready[at].msg;
     struct pr_slice bytes = msg == NULL ? f->job->here : f->ready[at].bytes;
     f->ready[at].msg = NULL;
+    if (msg != NULL && f->ready[at].packed) {
+        bytes = dlv_unpacking_chunk(c->w, f->job, f->next, bytes);
+        pr_bus_msg_free(msg);
+        msg = NULL;
+        if (bytes.len == 0) {
+            ask(c, f->next);
+            return false;
+        }
+    }
     *ret_last = ++f->next == f->job->n_chunks;
     if (!*ret_last)
         ask_ahead(c);
@@ -338,13 +355,18 @@ static void gone(struct conn *c)
 static bool waits_for(const struct fetch *f, const struct wire_body_chunk *k)
 {
     return f->job->here.len == 0 && f->job->core.shard == k->shard && f->job->core.ref.msg_id == k->msg_id && f->job->body_id == k->body_id &&
-           k->seq >= f->next && k->seq < f->asked && f->ready[k->seq % FETCH_AHEAD].msg == NULL;
+           k->seq >= f->next && k->seq < f->asked && f->ready[k->seq % FETCH_AHEAD_MAX].msg == NULL;
 }
 
 void dlv_fetch_arrived(struct pr_link *from, struct pr_bus_msg *msg, const struct wire_body_chunk *chunk)
 {
     struct dlv_worker *w = from->set->data;
     struct pr_list *it, *tmp;
+    if (chunk->dictionary.len > 0) {
+        dlv_unpacking_arrived(w, chunk);
+        pr_bus_msg_free(msg);
+        return;
+    }
     /* A replica that lags behind may not have the content yet; only the leader can tell that it is gone. */
     if (!chunk->found && dlv_link_leader(w, chunk->shard) != from) {
         pr_bus_msg_free(msg);
@@ -364,8 +386,9 @@ void dlv_fetch_arrived(struct pr_link *from, struct pr_bus_msg *msg, const struc
             return;
         }
         pr_metric_inc1(w->node->metrics, DM_BODY_CHUNKS, 0);
-        f->ready[chunk->seq % FETCH_AHEAD].msg = msg;
-        f->ready[chunk->seq % FETCH_AHEAD].bytes = chunk->bytes;
+        f->ready[chunk->seq % FETCH_AHEAD_MAX].msg = msg;
+        f->ready[chunk->seq % FETCH_AHEAD_MAX].bytes = chunk->bytes;
+        f->ready[chunk->seq % FETCH_AHEAD_MAX].packed = chunk->packed_with.len > 0;
         dlv_fetch_feed(c);
         return;
     }
@@ -377,7 +400,7 @@ static void ask_missing(struct conn *c, pr_mono now)
     struct fetch *f = &c->fetch;
     f->asked_at = now;
     for (uint32_t seq = f->next; seq < f->asked; seq++)
-        if (f->ready[seq % FETCH_AHEAD].msg == NULL)
+        if (f->ready[seq % FETCH_AHEAD_MAX].msg == NULL)
             ask(c, seq);
 }
 
@@ -406,7 +429,7 @@ void dlv_fetch_tick(struct dlv_worker *w, pr_mono now)
     pr_list_foreach(it, tmp, &w->fetches)
     {
         struct fetch *f = pr_list_entry(it, struct fetch, link);
-        bool missing = f->wanted && f->next < f->asked && f->job->here.len == 0 && f->ready[f->next % FETCH_AHEAD].msg == NULL;
+        bool missing = f->wanted && f->next < f->asked && f->job->here.len == 0 && f->ready[f->next % FETCH_AHEAD_MAX].msg == NULL;
         if (missing && pr_mono_since(now, f->asked_at) >= RETRY_MS)
             retry(pr_container_of(f, struct conn, fetch), now);
     }

@@ -7,8 +7,9 @@
 
 struct pr_link;
 
-/* A large content on its way from the queue to a connection. At most two chunks are requested ahead. */
-enum { FETCH_AHEAD = 2 };
+/* A large content on its way from the queue to a connection. Two chunks are requested ahead, or more if they come
+ * packed. */
+enum { FETCH_AHEAD = 2, FETCH_AHEAD_MAX = 8 };
 /* Why the chunks are fetched. A content that must be converted is read before it is sent: first to find out what
  * changes, then to hash the converted body. */
 enum fetch_pass { FETCH_SEND, FETCH_LOOK, FETCH_HASH };
@@ -20,7 +21,7 @@ struct fetch {
     bool wanted;      /* the client waits for `next` */
     bool feeding;     /* a step with a chunk is under way */
     uint32_t next;    /* chunk the client gets next */
-    uint32_t asked;   /* number of chunks requested so far: next <= asked <= next + FETCH_AHEAD */
+    uint32_t asked;   /* number of chunks requested so far: next <= asked <= next + FETCH_AHEAD_MAX */
     pr_mono asked_at; /* when the oldest missing one was requested */
     unsigned tries;
     struct pr_buf head;   /* chunks collected until the header, which must be signed, is complete */
@@ -32,7 +33,8 @@ struct fetch {
     struct {
         struct pr_bus_msg *msg;
         struct pr_slice bytes;
-    } ready[FETCH_AHEAD]; /* by seq % FETCH_AHEAD */
+        bool packed;
+    } ready[FETCH_AHEAD_MAX]; /* by seq % FETCH_AHEAD_MAX */
 };
 
 void dlv_fetch_want(struct conn *c, struct job *job, uint32_t seq);

@@ -3,10 +3,14 @@
  * A job may wait minutes for its host, and a few thousand of ordinary size would fill the lane and keep all others out. So above
  * their share the jobs that have waited longest drop their contents. When a connection is ready for one, the lane says so, and the
  * content is fetched from the queue; so it is for a job that came without. A job that has been on a connection keeps it: it
- * may have been converted. */
+ * may have been converted.
+ *
+ * A packed content stays packed until a connection takes its job. From then on the original counts in its place. */
 #include "common/base/alloc.h"
-#include "deliverer/shell/link/link.h"
+#include "common/base/assert.h"
+#include "common/net/bus/bus.h"
 #include "deliverer/shell/message/contents.h"
+#include "deliverer/shell/message/unpacking.h"
 
 struct dlv_contents {
     size_t held;   /* octets of content of all jobs in hand */
@@ -61,59 +65,89 @@ static void tell_lane(struct dlv_worker *w)
     dlv_lane_full(w->lane, w->contents->full);
 }
 
-void dlv_contents_keep(struct job *job)
+/* Gives up the content in the form in which it came. */
+static void let_go(struct dlv_worker *w, struct job *job)
 {
     pr_list_remove(&job->in_line);
-}
-
-void dlv_contents_release(struct dlv_worker *w, struct job *job)
-{
-    dlv_contents_keep(job);
     dlv_batch_unref(w, job->batch);
     pr_free(job->copy);
     job->batch = NULL;
     job->copy = NULL;
-    job->mail.content = job->here = pr_slice(NULL, 0);
+    job->mail.content = job->here = job->packing.packed = pr_slice(NULL, 0);
     w->contents->held -= job->held;
     job->held = 0;
+}
+
+void dlv_contents_release(struct dlv_worker *w, struct job *job)
+{
+    let_go(w, job);
+    dlv_unpacking_close(w, job);
     tell_lane(w);
 }
 
-void dlv_contents_hold(struct dlv_worker *w, struct job *job, struct batch *b, struct pr_slice content)
+static void count(struct dlv_worker *w, struct job *job, size_t size)
 {
     struct pr_list *oldest;
-    while (in_use(w) + content.len > w->set->shares.kept_bytes && (oldest = pr_list_first(&w->contents->droppable)) != NULL) {
+    while (in_use(w) + size > w->set->shares.kept_bytes && (oldest = pr_list_first(&w->contents->droppable)) != NULL) {
         struct job *waiting = pr_list_entry(oldest, struct job, in_line);
         dlv_contents_release(w, waiting);
         dlv_lane_lacks(&waiting->core);
     }
-    job->held = content.len;
+    job->held = size;
     w->contents->held += job->held;
     tell_lane(w);
+}
+
+void dlv_contents_hold(struct dlv_worker *w, struct job *job, struct batch *b, struct pr_slice content, bool packed)
+{
+    struct pr_slice *place = packed ? &job->packing.packed : &job->mail.content;
+    count(w, job, content.len);
     if (w->contents->pinned > w->set->shares.kept_bytes / 2) { /* or a slow job would keep the contents of a whole batch in memory */
         job->copy = pr_memdup(content.ptr, content.len);
-        job->mail.content = pr_slice(job->copy, content.len);
+        *place = pr_slice(job->copy, content.len);
         return;
     }
-    job->mail.content = content;
+    *place = content;
     job->batch = b;
     b->refs++;
 }
 
-void dlv_contents_may_drop(struct dlv_worker *w, struct job *job)
+void dlv_contents_wait(struct dlv_worker *w, struct job *job)
 {
-    /* Older schedulers do not say where the content is. */
-    if (job->core.phase != DLV_PHASE_READY || job->held == 0 || job->body_id == 0)
+    if (job->core.phase != DLV_PHASE_READY || job->held == 0)
         return;
-    pr_list_push_back(&w->contents->droppable, &job->in_line);
+    if (job->packing.packed.len > 0)
+        dlv_unpacking_watch(w, job);
+    if (job->body_id != 0) /* older schedulers do not say where the content is */
+        pr_list_push_back(&w->contents->droppable, &job->in_line);
+}
+
+bool dlv_contents_open(struct dlv_worker *w, struct job *job)
+{
+    pr_list_remove(&job->in_line);
+    if (job->packing.packed.len == 0)
+        return true;
+    if (dlv_unpacking_open(w, job)) {
+        let_go(w, job);
+        count(w, job, job->packing.original.cap);
+        job->mail.content = pr_buf_slice(&job->packing.original);
+        return true;
+    }
+    dlv_contents_release(w, job);
+    dlv_lane_lacks(&job->core);
+    bool waits = dlv_lane_requeue(w->lane, &job->core, true, pr_clock_now().mono);
+    pr_assert(waits); /* this was its first connection */
+    dlv_worker_touch(w);
+    return false;
 }
 
 void dlv_contents_ask(struct dlv_worker *w, struct job *job)
 {
-    struct wire_msg m = {.type = WIRE_BODY_GET, .body_get = {job->core.shard, job->core.ref.msg_id, job->body_id, .seq = 0}};
+    if (job->held > 0) /* packed, and its dictionary is not here */
+        dlv_contents_release(w, job);
     if (!pr_list_linked(&job->in_line))
         pr_list_push_back(&w->contents->asked, &job->in_line);
-    dlv_link_send(dlv_link_leader(w, job->core.shard), true, &m);
+    dlv_unpacking_ask(w, job, 0);
 }
 
 static struct job *who_asked(const struct dlv_worker *w, const struct wire_body_chunk *chunk)
@@ -134,11 +168,12 @@ bool dlv_contents_arrived(struct dlv_worker *w, struct pr_bus_msg *msg, const st
         return false;
     struct batch *b = dlv_batch_new(w, msg);
     pr_list_remove(&job->in_line);
-    if (chunk->found && chunk->bytes.len == job->mail.size_bytes) {
+    bool packed = chunk->packed_with.len > 0;
+    if (chunk->found && (packed || chunk->bytes.len == job->mail.size_bytes)) {
         pr_metric_inc1(w->node->metrics, DM_BODY_CHUNKS, 0);
-        dlv_contents_hold(w, job, b, chunk->bytes);
-        dlv_contents_may_drop(w, job);
+        dlv_contents_hold(w, job, b, chunk->bytes, packed);
         dlv_lane_has(w->lane, &job->core);
+        dlv_contents_wait(w, job);
     } else {
         pr_metric_inc1(w->node->metrics, DM_BODY_CHUNKS, 1);
         dlv_lane_give_back(w->lane, &job->core);

@@ -2,6 +2,7 @@
 
 #include "common/mailauth/dkim/author.h"
 #include "common/mailauth/dkim/verify.h"
+#include "deliverer/shell/message/unpacking.h"
 
 void dlv_author_of(struct pr_slice content, struct pr_buf *out)
 {
@@ -32,7 +33,8 @@ static void add_signers(struct pr_slice header, struct pr_arena *arena, struct d
 void dlv_job_names(const struct dlv_worker *w, const struct job *job, struct pr_arena *arena, struct dlv_names *ret)
 {
     const struct dlv_mail *m = &job->mail;
-    struct pr_slice header = m->complete ? pr_slice_head(m->content, pr_dkim_header_end(m->content)) : m->header;
+    struct pr_slice content = dlv_unpacking_look(w, job);
+    struct pr_slice header = m->complete ? pr_slice_head(content, pr_dkim_header_end(content)) : m->header;
     struct pr_buf author = {0};
     dlv_author_of(header, &author);
     *ret = (struct dlv_names){.destination = dlv_dest_name(job->core.dest),
