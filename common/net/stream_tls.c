@@ -17,7 +17,7 @@
 #include "common/net/stream_internal.h"
 #include "common/net/tls_sessions.h"
 
-enum { TLS_RECORD_MAX = 16 * 1024, DISCARD_MAX = 256 * 1024 };
+enum { TLS_RECORD_MAX = 16 * 1024, TLS_RECORD_EXTRA = 96, DISCARD_MAX = 256 * 1024 };
 
 bool pr_stream_tls_holds(const struct pr_stream *s)
 {
@@ -188,6 +188,8 @@ void pr_stream_tls_encrypt(struct pr_stream *s)
         return;
     ERR_clear_error();
     pr_stream_use_spare(s, &s->wire, s->clear.len);
+    /* At once, or the buffer would grow and move with each record. */
+    (void)pr_buf_reserve(&s->wire, s->clear.len + (s->clear.len / TLS_RECORD_MAX + 1) * TLS_RECORD_EXTRA);
     size_t written;
     int rc = SSL_write_ex(t->ssl, s->clear.ptr, s->clear.len, &written);
     ERR_clear_error();

@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/net/stream_internal.h"
+#include "common/net/tls_library.h"
 #include "common/net/tls_sessions.h"
 #include "common/sys/file.h"
 
@@ -81,9 +82,9 @@ static int no_passphrase(char *buf, int size, int rwflag, void *data)
     return 0; /* never asks on a terminal */
 }
 
-static SSL_CTX *new_ssl_ctx(const SSL_METHOD *method)
+static SSL_CTX *new_ssl_ctx(OSSL_LIB_CTX *library, const SSL_METHOD *method)
 {
-    SSL_CTX *ctx = SSL_CTX_new(method);
+    SSL_CTX *ctx = SSL_CTX_new_ex(library, NULL, method);
     pr_assert(ctx != NULL);
     SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION);
     SSL_CTX_set_options(ctx, SSL_OP_NO_COMPRESSION | SSL_OP_NO_RENEGOTIATION | SSL_OP_CIPHER_SERVER_PREFERENCE);
@@ -92,12 +93,12 @@ static SSL_CTX *new_ssl_ctx(const SSL_METHOD *method)
     return ctx;
 }
 
-static struct pr_tls_ctx *new_ctx(const SSL_METHOD *method)
+static struct pr_tls_ctx *new_ctx(OSSL_LIB_CTX *library, const SSL_METHOD *method)
 {
     struct pr_tls_ctx *c = pr_new(struct pr_tls_ctx);
     c->refs = 1;
     c->bio = new_bio_method();
-    c->ssl_ctx = new_ssl_ctx(method);
+    c->ssl_ctx = new_ssl_ctx(library, method);
     return c;
 }
 
@@ -303,11 +304,11 @@ int pr_tls_server_make(const struct pr_tls_server_options *o, struct pr_tls_ctx 
 {
     ERR_clear_error();
     pr_assert(o->n_identities > 0 && o->n_identities <= UINT8_MAX);
-    struct pr_tls_ctx *c = new_ctx(TLS_server_method());
+    struct pr_tls_ctx *c = new_ctx(NULL, TLS_server_method());
     c->ssl_ctxs = pr_calloc(o->n_identities, sizeof(SSL_CTX *));
     for (size_t i = 0; i < o->n_identities; i++) {
         /* Every handshake begins with the first context. */
-        SSL_CTX *ctx = i == 0 ? c->ssl_ctx : new_ssl_ctx(TLS_server_method());
+        SSL_CTX *ctx = i == 0 ? c->ssl_ctx : new_ssl_ctx(NULL, TLS_server_method());
         c->ssl_ctxs[c->n_ssl_ctxs++] = ctx;
         if (o->tls_1_3)
             SSL_CTX_set_min_proto_version(ctx, TLS1_3_VERSION);
@@ -345,12 +346,21 @@ int pr_tls_client_new(bool verify, const char *ca_file, struct pr_tls_ctx **ret,
     return pr_tls_client_make(&(struct pr_tls_client_options){.verify = verify, .ca_file = ca_file}, ret, reterr_text);
 }
 
+/* In place of building a chain whose result nobody reads. The server must still prove that it has the key. */
+static int any_server(X509_STORE_CTX *store, void *data)
+{
+    (void)store;
+    (void)data;
+    return 1;
+}
+
 int pr_tls_client_make(const struct pr_tls_client_options *o, struct pr_tls_ctx **ret, char **reterr_text)
 {
     ERR_clear_error();
     const char *ca_file = o->ca_file;
-    struct pr_tls_ctx *c = new_ctx(TLS_client_method());
-    c->verify = o->verify || o->trusts_nobody;
+    bool verify = o->verify || o->trusts_nobody, loads_files = verify || o->identity.certificate_pem != NULL;
+    struct pr_tls_ctx *c = new_ctx(loads_files ? NULL : pr_tls_small_library(), TLS_client_method());
+    c->verify = verify;
     if (o->tls_1_3)
         SSL_CTX_set_min_proto_version(c->ssl_ctx, TLS1_3_VERSION);
     int rc = 0;
@@ -363,6 +373,7 @@ int pr_tls_client_make(const struct pr_tls_client_options *o, struct pr_tls_ctx 
     if (!c->verify) {
         /* RFC 7435: weak encryption is better than clear text, which would be the alternative. */
         SSL_CTX_set_verify(c->ssl_ctx, SSL_VERIFY_NONE, NULL);
+        SSL_CTX_set_cert_verify_callback(c->ssl_ctx, any_server, NULL);
         if (SSL_CTX_set_cipher_list(c->ssl_ctx, "DEFAULT@SECLEVEL=1") != 1)
             return tls_fail(c, PR_EIO, "cannot set ciphers", NULL, reterr_text);
         *ret = c;

@@ -1,6 +1,7 @@
 /* tls_sessions.c - a server can send sessions at any time (with TLS 1.3 after the handshake). OpenSSL's callback finds
  * the book and the key in the connection's application data. A TLS 1.3 session is used only once (RFC 8446 C.4): it is
- * removed from the book, and the server sends new ones. */
+ * removed from the book, and the server sends new ones. One that a newer session displaces becomes a spare, for
+ * connections that open together. */
 #include "common/net/tls_sessions.h"
 
 #include <openssl/err.h>
@@ -10,8 +11,11 @@
 #include "common/base/list.h"
 #include "common/base/map.h"
 
+enum { SPARES_MAX = 128 };
+
 struct entry {
     struct pr_list link;
+    bool spare;
     SSL_SESSION *session;
     size_t key_len;
     char key[];
@@ -21,6 +25,8 @@ struct tls_sessions {
     struct pr_map map;    /* key -> entry */
     struct pr_list order; /* oldest first */
     size_t max;
+    struct pr_list spares; /* not in the map; newest first */
+    size_t n_spares;
 };
 
 /* Application data of a connection. */
@@ -32,10 +38,36 @@ struct place {
 
 static void drop(struct tls_sessions *t, struct entry *e)
 {
-    (void)pr_map_del_str(&t->map, pr_slice(e->key, e->key_len));
+    if (e->spare)
+        t->n_spares--;
+    else
+        (void)pr_map_del_str(&t->map, pr_slice(e->key, e->key_len));
     pr_list_remove(&e->link);
     SSL_SESSION_free(e->session);
     pr_free(e);
+}
+
+static bool is_single_use(const struct entry *e) { return SSL_SESSION_get_protocol_version(e->session) >= TLS1_3_VERSION; }
+
+static void make_spare(struct tls_sessions *t, struct entry *e)
+{
+    (void)pr_map_del_str(&t->map, pr_slice(e->key, e->key_len));
+    pr_list_remove(&e->link);
+    pr_list_push_front(&t->spares, &e->link);
+    e->spare = true;
+    if (++t->n_spares > SPARES_MAX)
+        drop(t, pr_list_entry(t->spares.prev, struct entry, link));
+}
+
+static struct entry *find(const struct tls_sessions *t, struct pr_slice key)
+{
+    struct entry *e = pr_map_get_str(&t->map, key);
+    for (struct pr_list *it = t->spares.next; e == NULL && it != &t->spares; it = it->next) {
+        struct entry *spare = pr_list_entry(it, struct entry, link);
+        if (pr_slice_eq(pr_slice(spare->key, spare->key_len), key))
+            e = spare;
+    }
+    return e;
 }
 
 /* Returns 1: we keep the reference to the session. */
@@ -46,11 +78,14 @@ static int on_session(SSL *ssl, SSL_SESSION *session)
         return 0;
     struct tls_sessions *t = p->book;
     struct entry *e = pr_map_get_str(&t->map, pr_slice(p->key, p->key_len));
-    if (e != NULL)
+    if (e != NULL && is_single_use(e))
+        make_spare(t, e);
+    else if (e != NULL)
         drop(t, e);
     else if (pr_map_count(&t->map) >= t->max)
         drop(t, pr_list_entry(pr_list_first(&t->order), struct entry, link));
     e = pr_malloc(sizeof *e + p->key_len);
+    e->spare = false;
     e->session = session;
     e->key_len = p->key_len;
     memcpy(e->key, p->key, p->key_len);
@@ -67,6 +102,7 @@ struct tls_sessions *pr_tls_sessions_new(SSL_CTX *ctx, size_t max)
     t->max = max;
     pr_map_init(&t->map, 0);
     pr_list_init(&t->order);
+    pr_list_init(&t->spares);
     (void)SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL);
     SSL_CTX_sess_set_new_cb(ctx, on_session);
     return t;
@@ -77,7 +113,7 @@ void pr_tls_sessions_free(struct tls_sessions *t)
     struct pr_list *n;
     if (t == NULL)
         return;
-    while ((n = pr_list_first(&t->order)) != NULL)
+    while ((n = pr_list_first(&t->order)) != NULL || (n = pr_list_first(&t->spares)) != NULL)
         drop(t, pr_list_entry(n, struct entry, link));
     pr_map_fini(&t->map);
     pr_free(t);
@@ -87,7 +123,7 @@ void pr_tls_sessions_use(struct tls_sessions *t, SSL *ssl, struct pr_slice key)
 {
     if (key.len == 0)
         return;
-    struct entry *e = pr_map_get_str(&t->map, key);
+    struct entry *e = find(t, key);
     struct place *p = pr_malloc(sizeof *p + key.len);
     p->book = t;
     p->key_len = key.len;
@@ -96,7 +132,7 @@ void pr_tls_sessions_use(struct tls_sessions *t, SSL *ssl, struct pr_slice key)
     if (e == NULL)
         return;
     (void)SSL_set_session(ssl, e->session);
-    if (SSL_SESSION_get_protocol_version(e->session) >= TLS1_3_VERSION)
+    if (is_single_use(e))
         drop(t, e);
     ERR_clear_error();
 }

@@ -174,6 +174,34 @@ static void test_sessions_resume_under_their_key(void **state)
     pr_tls_unref(ctx);
 }
 
+/* Two connections to a server open together, twice. The second time each has a session of its own to resume. */
+static void test_connections_that_open_together_resume(void **state)
+{
+    struct env *e = *state;
+    static const struct {
+        const char *key;
+        bool resumed;
+    } rows[] = {{"a", false}, {"b", false}, {"a", true}, {"a", true}};
+    struct pr_tls_ctx *ctx = NULL;
+    char *text = NULL;
+    assert_int_equal(pr_tls_client_make(&(struct pr_tls_client_options){.sessions = 2}, &ctx, &text), 0);
+    for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
+        struct pair both[2];
+        for (struct pair *t = both; t < both + 2; t++) {
+            pair_open(t);
+            start(&t->server, e->server, true, NULL);
+            pr_stream_start_tls_to(t->client.s, ctx, &(struct pr_tls_to){.resume = pr_slice_str(rows[i].key)});
+        }
+        for (struct pair *t = both; t < both + 2; t++) {
+            WRITE(&t->server, "220 hello\r\n");
+            RUN_UNTIL(&t->loop, t->client.got.len == 11);
+            assert_int_equal(t->client.resumed, rows[i].resumed);
+            pair_close(t);
+        }
+    }
+    pr_tls_unref(ctx);
+}
+
 static void test_expected_names(void **state)
 {
     struct env *e = *state;
@@ -573,6 +601,7 @@ int main(void)
         cmocka_unit_test(test_verification),
         cmocka_unit_test(test_forms_of_files),
         cmocka_unit_test(test_sessions_resume_under_their_key),
+        cmocka_unit_test(test_connections_that_open_together_resume),
         cmocka_unit_test(test_expected_names),
         cmocka_unit_test(test_bulk_with_pauses),
         cmocka_unit_test(test_end_while_paused),
