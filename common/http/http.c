@@ -48,6 +48,8 @@ struct pr_http {
     char *unix_path;
     uint16_t port;
     size_t body_max;
+    const char *body_hint;
+    void (*read)(void *data, const struct pr_http_request *req, struct pr_http_reader *ret);
     bool (*admit)(void *data, const struct pr_http_request *req);
     enum pr_http_door (*enter)(void *data, const struct in6_addr *client);
     void (*leave)(void *data, const struct in6_addr *client);
@@ -63,6 +65,7 @@ struct pr_http_request {
     struct MHD_Connection *connection;
     struct pr_slice method;
     struct pr_buf target, raw_path, path, tail, body;
+    struct pr_http_reader reader;
     size_t seen; /* octets of the body received so far */
     size_t held; /* octets reserved by take_memory */
     unsigned away; /* see pr_http_away */
@@ -100,6 +103,8 @@ struct pr_slice pr_http_body(const struct pr_http_request *r)
 {
     return pr_buf_slice(&r->body);
 }
+
+void *pr_http_reader_data(const struct pr_http_request *r) { return r->reader.data; }
 
 const char *pr_http_query(const struct pr_http_request *r, const char *key)
 {
@@ -263,7 +268,7 @@ static enum MHD_Result refuse_unrouted(const struct pr_http *h, struct pr_http_r
 static enum MHD_Result refuse_body(const struct pr_http *h, struct MHD_Connection *connection)
 {
     struct pr_http_response out = {0};
-    pr_http_error(&out, 413, "too_large", "the body may have at most %zu bytes", h->body_max);
+    pr_http_error(&out, 413, "too_large", "the body may have at most %zu bytes%s", h->body_max, h->body_hint == NULL ? "" : h->body_hint);
     return respond(connection, &out, NULL);
 }
 
@@ -346,6 +351,13 @@ static bool announces_too_much(const struct pr_http *h, const struct pr_http_req
  * error. False: the body is more than twice too long, so end the connection. */
 static bool take_piece(const struct pr_http *h, struct pr_http_request *r, const char *bytes, size_t n)
 {
+    if (r->reader.take != NULL) {
+        /* The time that the reader takes is not the client's silence. */
+        (void)MHD_set_connection_option(r->connection, MHD_CONNECTION_OPTION_TIMEOUT, 0U);
+        bool more = r->reader.take(r->reader.data, pr_slice(bytes, n));
+        (void)MHD_set_connection_option(r->connection, MHD_CONNECTION_OPTION_TIMEOUT, (unsigned)TIMEOUT_S);
+        return more;
+    }
     r->seen += n;
     r->too_large = r->too_large || r->seen > h->body_max;
     if (r->stranger)
@@ -370,7 +382,9 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, 
         r->started = true;
         r->method = pr_slice_str(method);
         r->stranger = h->admit != NULL && !h->admit(h->data, r);
-        return announces_too_much(h, r) ? refuse_body(h, connection) : MHD_YES;
+        if (h->read != NULL)
+            h->read(h->data, r, &r->reader);
+        return r->reader.take == NULL && announces_too_much(h, r) ? refuse_body(h, connection) : MHD_YES;
     }
     if (*upload_size > 0) {
         bool ends = take_piece(h, r, upload, *upload_size);
@@ -391,6 +405,8 @@ static void on_completed(void *cls, struct MHD_Connection *connection, void **re
     struct pr_http_request *r = *request;
     if (r == NULL)
         return;
+    if (r->reader.free != NULL)
+        r->reader.free(r->reader.data);
     if (r->held > 0)
         h->give_memory(h->data, r->held);
     pr_buf_fini(&r->target);
@@ -531,6 +547,8 @@ int pr_http_start(const struct pr_http_options *o, const struct pr_http_route *r
     h->finish = o->finish;
     h->begin = o->begin;
     h->end = o->end;
+    h->body_hint = o->body_hint;
+    h->read = o->read;
     h->admit = o->admit;
     h->enter = o->enter;
     h->leave = o->leave;

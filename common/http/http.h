@@ -49,6 +49,16 @@ struct pr_http_stream {
     void *data;
 };
 
+/* Takes a body piece by piece as it arrives, whatever its size; the handler is called at its end. `take` may wait, and the client
+ * with it; false closes the connection. `free` is called when the request has ended, however it ends. All on one thread. */
+struct pr_http_reader {
+    bool (*take)(void *data, struct pr_slice piece);
+    void (*free)(void *data);
+    void *data;
+};
+/* The data of the request's reader, or NULL. */
+void *pr_http_reader_data(const struct pr_http_request *r);
+
 struct pr_http_header_line {
     const char *name, *value;
 };
@@ -101,10 +111,13 @@ struct pr_http_options {
     bool (*waits)(const struct pr_http_route *route); /* does this route's handler need a worker? NULL: all do */
     unsigned connections_max;   /* 0: 256 */
     size_t body_max;            /* 0: 1 MiB */
+    const char *body_hint;      /* static; appended to the error about a larger body; or NULL */
     const char *certificate, *key; /* PEM texts for TLS, borrowed until return; NULL: no TLS */
     /* May be NULL. Called for a request with a body when its header is there. False: the body is not stored, so that
      * unauthorised clients use no memory. The handler is still called and must refuse the request. */
     bool (*admit)(void *data, const struct pr_http_request *req);
+    /* May be NULL; needs thread_per_connection. Called when the header is there. It sets *ret if the body is not to be collected. */
+    void (*read)(void *data, const struct pr_http_request *req, struct pr_http_reader *ret);
     /* May be NULL: limits the memory for bodies. take_memory is called before each piece is stored; after a false the client
      * gets a 503 at the end of the request. give_memory returns the bytes when the request has ended. Called from any thread. */
     bool (*take_memory)(void *data, size_t bytes);

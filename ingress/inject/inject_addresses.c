@@ -116,6 +116,6 @@ void ing_inject_make_rcpts(struct inject_request *r, const struct inject_names *
     m->rcpts = pr_arena_zalloc(&r->arena, (n + 1) * sizeof *m->rcpts);
     for (size_t i = 0; i < n_lists; i++)
         for (size_t k = 0; k < lists[i].n; k++)
-            m->rcpts[m->n_rcpts++].address = lists[i].list[k].address;
+            m->rcpts[m->n_rcpts++] = (struct mail_rcpt){.address = lists[i].list[k].address, .notify = r->notify};
     r->n_rcpts += m->n_rcpts;
 }

@@ -9,10 +9,33 @@
 /* Sets status and error; returns false, for the caller to return. */
 bool ing_inject_fail(struct inject_request *r, unsigned status, const char *fmt, ...) PR_PRINTF(3, 4);
 
+/* The last failure concerns only this message of a lenient request. */
+void ing_inject_blame(struct inject_request *r, struct inject_message *m);
+
 static inline struct pr_slice inject_text_of(const json_t *s)
 {
     return pr_slice(json_string_value(s), json_string_length(s));
 }
+
+/* For inject_lines.c: an upper limit of the values in a JSON text; the message in r->root; one entry of `recipients`. */
+size_t ing_inject_count_values(struct pr_slice json);
+bool ing_inject_read_root(struct inject_request *r);
+bool ing_inject_read_recipient(struct inject_request *r, const json_t *entry, size_t i);
+/* inject_mailing.c: the members that only a mailing needs, read first; what its messages share, made last. */
+bool ing_inject_read_options(struct inject_request *r);
+bool ing_inject_prepare(struct inject_request *r);
+
+/* inject_values.c: the substitutions of one message, for pr_mail_substitute. */
+struct inject_values {
+    const json_t *own, *common;
+};
+struct pr_slice ing_inject_value(void *values, struct pr_slice name);
+/* Turns the result of pr_mail_substitute into status and error. */
+bool ing_inject_filled(struct inject_request *r, const char *where, int rc, struct pr_slice name);
+/* Is it a text of the header in which this request replaces names? */
+bool ing_inject_varies(const struct inject_request *r, struct pr_slice text);
+/* Replaces the names in the header of c. The results are in the arena. */
+bool ing_inject_fill_header(struct inject_request *r, struct inject_values *v, struct pr_mail_compose *c, struct pr_arena *arena);
 
 /* Checks that o has no members but these. where: "" for the request itself. */
 bool ing_inject_known(struct inject_request *r, const char *where, const json_t *o, const char *const *names, size_t n);

@@ -1,35 +1,23 @@
 /* Writes the octets of each message of a request: replaces names by their values, then composes the message. */
+#include <stdio.h>
+
 #include "common/base/alloc.h"
 #include "common/mail/mime/mime.h"
 #include "common/mail/text.h"
 #include "ingress/inject/inject_members.h"
 
-struct values {
-    const json_t *own, *common;
-};
-
-static struct pr_slice find_value(void *data, struct pr_slice name)
-{
-    const struct values *v = data;
-    const json_t *found = json_object_getn(v->own, name.ptr, name.len);
-    if (!json_is_string(found))
-        found = json_object_getn(v->common, name.ptr, name.len);
-    return !json_is_string(found) ? pr_slice(NULL, 0) : inject_text_of(found);
-}
-
 /* One text with its substitutions. `into` holds the result until the message is written. */
-static bool fill(struct inject_request *r, struct values *v, const char *where, bool html, struct pr_slice *text, struct pr_buf *into)
+static bool fill(struct inject_request *r, struct inject_values *v, bool html, struct pr_slice *text, struct pr_buf *into)
 {
     struct pr_slice name = {"", 0};
-    if (text->ptr == NULL || !r->templates)
+    size_t max = r->limits.message_size_max;
+    if (text->ptr == NULL || (!r->templates && r->common == NULL))
         return true;
-    int rc = pr_mail_substitute(*text, html, r->limits.message_size_max, find_value, v, into, &name);
-    if (rc == PR_ENOTFOUND)
-        return ing_inject_fail(r, 422, "%s: there is no substitution for {{%.*s}}", where, (int)PR_MIN(name.len, (size_t)80), name.ptr);
-    if (rc != 0)
-        return ing_inject_fail(r, 413, "%s is too large", where);
-    *text = pr_slice(into->len == 0 ? "" : into->ptr, into->len);
-    return true;
+    int rc = r->common != NULL ? pr_mail_template_fill(html ? &r->common->html : &r->common->text, max, ing_inject_value, v, into, &name)
+                               : pr_mail_substitute(*text, html, max, ing_inject_value, v, into, &name);
+    if (into != NULL)
+        *text = pr_slice(into->len == 0 ? "" : into->ptr, into->len);
+    return ing_inject_filled(r, html ? "html" : "text", rc, name);
 }
 
 static void add_raw(const struct inject_request *r, const struct inject_stamp *stamp, struct pr_buf *out)
@@ -39,51 +27,61 @@ static void add_raw(const struct inject_request *r, const struct inject_stamp *s
     pr_buf_add(out, pr_buf_slice(&r->raw));
 }
 
-/* Subject, text and HTML of message i with its values, in the three buffers. */
-static bool fill_all(struct inject_request *r, size_t i, struct pr_mail_compose *c, struct pr_buf into[3])
+/* The same for all messages of a mailing, so that they differ less. It does not give away the id of the first. */
+static struct pr_slice common_boundary(struct inject_common *common, struct pr_slice id)
 {
-    struct values v = {r->messages[i].values, r->values};
-    return fill(r, &v, "subject", false, &c->subject, &into[0]) &&
-           (pr_mail_text_valid(c->subject) ||
-            ing_inject_fail(r, 422,
-                            "subject: a substitution brings a line end, or another control character, into it")) &&
-           fill(r, &v, "text", false, &c->text, &into[1]) && fill(r, &v, "html", true, &c->html, &into[2]);
+    if (common->boundary[0] == '\0')
+        (void)snprintf(common->boundary, sizeof common->boundary, "%016llx", (unsigned long long)pr_hash(id, 0));
+    return pr_slice_str(common->boundary);
 }
 
-static void free_all(struct pr_buf into[3])
-{
-    for (size_t i = 0; i < 3; i++)
-        pr_buf_fini(&into[i]);
-}
-
-bool ing_inject_check(struct inject_request *r, size_t i)
+/* stamp NULL: only checks the values. */
+static bool compose(struct inject_request *r, size_t i, const struct inject_stamp *stamp, struct pr_buf *out)
 {
     struct pr_mail_compose c = r->compose;
-    struct pr_buf into[3] = {{NULL, 0, 0}};
-    bool ok = r->raw.ptr != NULL || fill_all(r, i, &c, into);
-    free_all(into);
-    return ok;
-}
-
-bool ing_inject_render(struct inject_request *r, size_t i, const struct inject_stamp *stamp, struct pr_buf *out)
-{
-    struct pr_mail_compose c = r->compose;
-    struct pr_buf into[3] = {{NULL, 0, 0}};
-    size_t start = out->len;
-    if (r->raw.ptr != NULL) {
-        add_raw(r, stamp, out);
-    } else {
-        bool ok = fill_all(r, i, &c, into);
+    struct inject_values v = {r->messages[i].values, r->values};
+    struct pr_arena header = {NULL, 0, 0};
+    struct pr_buf text = {NULL, 0, 0}, html = {NULL, 0, 0};
+    bool kept = stamp != NULL || r->common == NULL;
+    bool ok = ing_inject_fill_header(r, &v, &c, &header) && fill(r, &v, false, &c.text, kept ? &text : NULL) &&
+              fill(r, &v, true, &c.html, kept ? &html : NULL);
+    if (ok && stamp != NULL) {
         c.to = r->messages[i].to;
         c.date = stamp->now;
         c.id = stamp->id;
         c.hostname = stamp->hostname;
-        if (ok)
-            pr_mail_compose(&c, out);
-        free_all(into);
-        if (!ok)
-            return false;
+        c.encoded = r->common != NULL;
+        if (r->common != NULL)
+            c.boundary = common_boundary(r->common, stamp->id);
+        pr_mail_compose(&c, out);
     }
-    return out->len - start <= r->limits.message_size_max ||
-           ing_inject_fail(r, 413, "the message is larger than %llu octets", (unsigned long long)r->limits.message_size_max);
+    pr_arena_fini(&header);
+    pr_buf_fini(&text);
+    pr_buf_fini(&html);
+    return ok;
+}
+
+static bool noted(struct inject_request *r, size_t i, bool ok)
+{
+    if (!ok && r->lenient)
+        ing_inject_blame(r, &r->messages[i]);
+    return ok;
+}
+
+bool ing_inject_check(struct inject_request *r, size_t i)
+{
+    return r->messages[i].fault.status == 0 && noted(r, i, r->raw.ptr != NULL || compose(r, i, NULL, NULL));
+}
+
+bool ing_inject_render(struct inject_request *r, size_t i, const struct inject_stamp *stamp, struct pr_buf *out)
+{
+    size_t start = out->len;
+    if (r->messages[i].fault.status != 0)
+        return false;
+    if (r->raw.ptr != NULL)
+        add_raw(r, stamp, out);
+    else if (!compose(r, i, stamp, out))
+        return noted(r, i, false);
+    return noted(r, i, out->len - start <= r->limits.message_size_max ||
+                       ing_inject_fail(r, 413, "the message is larger than %llu octets", (unsigned long long)r->limits.message_size_max));
 }

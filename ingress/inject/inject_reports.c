@@ -31,6 +31,7 @@ bool ing_inject_read_reports(struct inject_request *r, struct pr_slice notify, s
         return ing_inject_fail(r, 422, "envid is at most %d printable ASCII characters", ENVID_MAX);
     r->ret = ret.len == 0 ? MAIL_RET_DEFAULT : pr_slice_ieq_str(ret, "full") ? MAIL_RET_FULL : MAIL_RET_HDRS;
     r->envid = envid;
+    r->notify = wish;
     for (size_t i = 0; i < r->n_messages; i++)
         for (size_t k = 0; k < r->messages[i].n_rcpts; k++)
             r->messages[i].rcpts[k].notify = wish;

@@ -47,6 +47,8 @@ bool ing_inject_known(struct inject_request *r, const char *where, const json_t 
         while (i < n && strcmp(key, names[i]) != 0)
             pr_suggest_try(&near, names[i++]);
         if (i == n)
+            r->wrong_member = pr_slice_str(key);
+        if (i == n)
             return ing_inject_fail(r, 422, "%s%sthere is no member \"%.80s\"%s%s%s", where, where[0] != '\0' ? ": " : "", key,
                                near.best != NULL ? ": did you mean \"" : "", near.best != NULL ? near.best : "",
                                near.best != NULL ? "\"?" : "");
@@ -131,6 +133,10 @@ static bool read_header(struct inject_request *r, const char *name, const json_t
         return ing_inject_fail(r, 422, "headers: the value of %s is too long: %zu octets, and %d are allowed", name, text.len, LINE_TEXT_MAX);
     if (!pr_mail_text_valid(text))
         return ing_inject_fail(r, 422, "headers: the value of %s is one line without control characters", name);
+    if (ing_inject_varies(r, text)) { /* the rest is checked for each message */
+        *ret = (struct mail_extra){pr_slice_str(name), text, pr_mail_field_structured(pr_slice_str(name))};
+        return true;
+    }
     bool structured = pr_mail_field_structured(pr_slice_str(name)),
          ok = !structured || pr_mail_field_plain_value(name, text, &plain);
     if (ok)
@@ -265,8 +271,10 @@ static bool read_values(struct inject_request *r, const json_t *o, const json_t 
         struct pr_slice text;
         if (json_is_string(value) || json_is_null(value))
             continue;
-        if (!value_text(r, value, &text))
-            return ing_inject_fail(r, 422, "substitutions: \"%.80s\" is neither a text nor a number", json_object_iter_key(it));
+        if (!value_text(r, value, &text)) {
+            r->wrong_value = pr_slice_str(json_object_iter_key(it));
+            return ing_inject_fail(r, 422, "substitutions: \"%.80s\" is neither a text nor a number", r->wrong_value.ptr);
+        }
         (void)json_object_iter_set_new((json_t *)(uintptr_t)v, it, json_stringn(text.ptr, text.len));
     }
     return true;
@@ -279,31 +287,52 @@ static bool read_entry(struct inject_request *r, const json_t *one, struct injec
 {
     static const char *const known[] = {"to", "substitutions"};
     const json_t *who = json_is_object(one) ? ing_inject_member(one, "to") : NULL;
+    r->templates |= ing_inject_member(one, "substitutions") != NULL;
+    r->wrong_member = json_object_get(one, "address") != NULL ? PR_SLICE_LIT("address") : PR_SLICE_LIT("to");
     if (who != NULL && !ing_inject_known(r, "recipients", one, known, PR_ARRAY_LEN(known)))
         return false;
-    return ing_inject_read_names(r, who != NULL ? "recipients: to" : "recipients", who != NULL ? who : one, to) &&
-           (!json_is_object(one) || read_values(r, one, &m->values));
+    if (r->lenient && json_is_object(one) && who == NULL && ing_inject_member(one, "address") == NULL)
+        return ing_inject_fail(r, 422, "to is missing");
+    if (!ing_inject_read_names(r, who != NULL ? "recipients: to" : "recipients", who != NULL ? who : one, to))
+        return false;
+    if (to->n == 1)
+        r->wrong_member = PR_SLICE_LIT("substitutions");
+    return !json_is_object(one) || read_values(r, one, &m->values);
+}
+
+bool ing_inject_read_recipient(struct inject_request *r, const json_t *entry, size_t i)
+{
+    struct inject_message *m = &r->messages[i];
+    struct inject_names to = {NULL, 0, 0};
+    bool utf8 = r->utf8, ok = read_entry(r, entry, m, &to);
+    if (ok && to.n != 1)
+        ok = r->lenient ? ing_inject_fail(r, 422, "to is one address") : ing_inject_fail(r, 422, "recipients: entry %zu is not one address", i);
+    if (to.n == 1) {
+        m->to = (struct mail_names){to.list, 1};
+        ing_inject_make_rcpts(r, &to, 1, m);
+    }
+    if (!r->lenient)
+        return ok;
+    m->utf8 = r->utf8; /* one such address must not keep the others from servers without SMTPUTF8 */
+    r->utf8 = utf8;
+    if (!ok)
+        ing_inject_blame(r, m);
+    r->wrong_member = pr_slice("", 0);
+    return true;
 }
 
 /* Makes a message for each entry of `recipients`, with the entry's own values. */
 static bool read_recipients(struct inject_request *r, const json_t *list)
 {
-    size_t i;
+    size_t i, n = json_array_size(list);
     json_t *one;
-    if (!json_is_array(list) || json_array_size(list) == 0 || json_array_size(list) > r->limits.recipients_max)
-        return ing_inject_fail(r, 422, "recipients is a list of 1 to %zu", r->limits.recipients_max);
-    r->messages = pr_arena_zalloc(&r->arena, json_array_size(list) * sizeof *r->messages);
-    json_array_foreach(list, i, one) {
-        struct inject_message *m = &r->messages[i];
-        struct inject_names to = {NULL, 0, 0};
-        if (!read_entry(r, one, m, &to))
+    if (n == 0 || n > r->limits.recipients_max)
+        return ing_inject_fail(r, 422, "recipients is a list of 1 to %zu%s", r->limits.recipients_max, n > 0 ? INJECT_STREAM_HINT : "");
+    r->messages = pr_arena_zalloc(&r->arena, n * sizeof *r->messages);
+    json_array_foreach(list, i, one)
+        if (!ing_inject_read_recipient(r, one, i))
             return false;
-        if (to.n != 1)
-            return ing_inject_fail(r, 422, "recipients: entry %zu is not one address", i);
-        m->to = (struct mail_names){to.list, 1};
-        ing_inject_make_rcpts(r, &to, 1, m);
-    }
-    r->n_messages = json_array_size(list);
+    r->n_messages = n;
     return true;
 }
 
@@ -322,6 +351,9 @@ static bool read_envelope(struct inject_request *r, const json_t *o)
     r->sender = r->from = from.list[0].address;
     if (sender.ptr != NULL && !ing_inject_read_sender(r, "envelope_from", sender))
         return false;
+    if (r->streamed)
+        return (many == NULL && lists[0].n + lists[1].n + lists[2].n == 0) ||
+               ing_inject_fail(r, 422, "the message has no to, cc, bcc or recipients: each further line is one recipient");
     if (many != NULL)
         return lists[0].n + lists[1].n + lists[2].n == 0 ? read_recipients(r, many)
                                                          : ing_inject_fail(r, 422, "either recipients, or to, cc and bcc");
@@ -339,12 +371,12 @@ static bool known_members(struct inject_request *r)
 {
     static const char *const known[] = {"from", "reply_to", "to", "cc", "bcc", "recipients", "envelope_from", "subject", "text",
                                         "html", "headers", "tags", "attachments", "tenant", "class", "campaign", "pool", "list", "substitutions", "notify", "ret", "envid",
-                                        INJECT_TIMING_NAMES};
+                                        INJECT_TIMING_NAMES, "skip_invalid", "substitute_headers"};
     return ing_inject_known(r, "", r->root, known, PR_ARRAY_LEN(known));
 }
 
 /* An upper limit: each comma and bracket outside of strings begins at most one value. */
-static size_t count_values(struct pr_slice json)
+size_t ing_inject_count_values(struct pr_slice json)
 {
     size_t n = 1;
     bool quoted = false;
@@ -367,8 +399,8 @@ static bool load(struct inject_request *r, struct pr_slice body)
     struct pr_text_fault fault;
     json_error_t error;
     bool ok = pr_text_open(body, &room, &text, &fault) == 0 || ing_inject_fail(r, 400, "%s", fault.text);
-    if (ok && count_values(text) > values_max)
-        ok = ing_inject_fail(r, 413, "more than %zu values", values_max);
+    if (ok && ing_inject_count_values(text) > values_max)
+        ok = ing_inject_fail(r, 413, "more than %zu values" INJECT_STREAM_HINT, values_max);
     if (ok) {
         r->root = json_loadb(text.ptr == NULL ? "" : text.ptr, text.len, JSON_REJECT_DUPLICATES, &error);
         ok = r->root != NULL || ing_inject_fail(r, 400, "line %d column %d: %s", error.line, error.column, error.text);
@@ -396,21 +428,25 @@ static bool get_timing(struct inject_request *r, const json_t *o)
     return ing_inject_read_timing(r, values);
 }
 
-bool ing_inject_read_json(struct inject_request *r, const struct inject_limits *limits, struct pr_slice body)
+bool ing_inject_read_root(struct inject_request *r)
 {
-    *r = (struct inject_request){.limits = *limits};
-    if (!load(r, body))
-        return false;
     if (!json_is_object(r->root))
         return ing_inject_fail(r, 400, "the body is not a JSON object");
     struct pr_mail_compose *c = &r->compose;
     c->subject = pr_slice("", 0);
-    if (!known_members(r) || !read_envelope(r, r->root) || !ing_inject_get_line(r, r->root, "subject", &c->subject) ||
+    if (!known_members(r) || !ing_inject_read_options(r) || !read_envelope(r, r->root) ||
+        !ing_inject_get_line(r, r->root, "subject", &c->subject) ||
         !get_text(r, r->root, "text", &c->text) || !get_text(r, r->root, "html", &c->html) || !read_extras(r, r->root) ||
         !read_attachments(r, r->root) || !ing_inject_read_marks(r) || !get_reports(r, r->root) ||
         !get_timing(r, r->root) || !read_values(r, r->root, &r->values))
         return false;
-    return c->text.ptr != NULL || c->html.ptr != NULL || ing_inject_fail(r, 422, "no text and no html");
+    return c->text.ptr != NULL || c->html.ptr != NULL ? ing_inject_prepare(r) : ing_inject_fail(r, 422, "no text and no html");
+}
+
+bool ing_inject_read_json(struct inject_request *r, const struct inject_limits *limits, struct pr_slice body)
+{
+    *r = (struct inject_request){.limits = *limits};
+    return load(r, body) && ing_inject_read_root(r);
 }
 
 /* FNV-1a: does not depend on the pieces in which the text comes. */
@@ -449,6 +485,21 @@ uint64_t ing_inject_request_hash(const struct inject_request *r)
         for (size_t k = 0; k < r->messages[i].n_rcpts; k++)
             (void)add_hash(r->messages[i].rcpts[k].address.ptr, r->messages[i].rcpts[k].address.len, &hash);
     return hash == 0 ? 1 : hash;
+}
+
+static int add_dump(const char *text, size_t len, void *data)
+{
+    pr_buf_append(data, text, len);
+    return 0;
+}
+
+void ing_inject_identity(const struct inject_request *r, size_t i, struct pr_buf *out)
+{
+    const struct inject_message *m = &r->messages[i];
+    pr_buf_add(out, m->rcpts[0].address);
+    drop_nulls((json_t *)(uintptr_t)m->values);
+    if (json_object_size(m->values) > 0)
+        (void)json_dump_callback(m->values, add_dump, out, JSON_COMPACT | JSON_SORT_KEYS);
 }
 
 void ing_inject_request_fini(struct inject_request *r)

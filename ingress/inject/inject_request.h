@@ -11,11 +11,18 @@
 #include "common/auth/tokens.h"
 #include "common/base/arena.h"
 #include "common/mail/mime/compose.h"
+#include "common/mail/mime/template.h"
 #include "common/mail/envelope.h"
 #include "common/mail/timing.h"
 #include "ingress/core/marks.h"
 
 struct pr_config;
+
+/* What is wrong with one recipient of a lenient request. */
+struct inject_fault {
+    unsigned status; /* 0: nothing */
+    struct pr_slice field, text;
+};
 
 /* One message of the queue. */
 struct inject_message {
@@ -23,6 +30,9 @@ struct inject_message {
     struct mail_rcpt *rcpts;
     size_t n_rcpts;
     const json_t *values;   /* substitutions of this message, or NULL */
+    bool utf8;              /* in a lenient request: its address needs SMTPUTF8 */
+    size_t line;            /* in a stream; from 1 */
+    struct inject_fault fault;
 };
 
 struct inject_limits {
@@ -34,6 +44,12 @@ struct inject_limits {
     pr_wall now;
 };
 
+/* What the messages of a mailing have in common, encoded once. */
+struct inject_common {
+    struct mail_template text, html;
+    char boundary[17];
+};
+
 struct inject_request {
     struct pr_arena arena;
     json_t *root;
@@ -42,6 +58,7 @@ struct inject_request {
     struct pr_slice from;    /* address of the From field; empty: unknown */
     struct mail_marks said, in_header; /* by the request itself, and by header fields */
     struct pr_slice list;    /* the mailing list that an unsubscription is from; empty: what List-Id says */
+    unsigned notify;
     enum mail_ret ret;
     struct pr_slice envid;
     struct mail_timing timing;
@@ -49,6 +66,10 @@ struct inject_request {
     struct pr_mail_compose compose;
     const json_t *values;    /* substitutions of all messages, or NULL */
     bool templates;          /* there are substitutions: {{name}} stands for a value in every message */
+    bool in_fields;          /* also in header fields other than the subject */
+    bool lenient;            /* a bad recipient does not refuse the request */
+    bool streamed;           /* see inject_lines.h */
+    struct inject_common *common; /* NULL: there is only one message */
     struct pr_buf raw;       /* a complete message, without the fields it lacks; ptr NULL: compose one */
     unsigned raw_seen;       /* enum mail_header_seen */
     struct inject_message *messages;
@@ -56,7 +77,11 @@ struct inject_request {
     /* Set on failure. */
     unsigned status;
     struct pr_buf error;
+    struct pr_slice wrong_member, wrong_value; /* of a recipient: its member, and the name in its substitutions; or empty */
 };
+
+/* Ends an error about a request that is too large. */
+#define INJECT_STREAM_HINT "; send a large mailing as application/x-ndjson: the message on the first line, then one recipient a line"
 
 /* False: status and error say why. Call inject_request_fini in both cases. */
 bool ing_inject_read_json(struct inject_request *r, const struct inject_limits *limits, struct pr_slice body);
@@ -76,7 +101,12 @@ uint64_t ing_inject_request_hash(const struct inject_request *r);
 /* The marks of all its messages. False: the request names one that it cannot use; status and error say why. */
 bool ing_inject_decide_marks(struct inject_request *r, const struct pr_token *token, const struct pr_config *c, struct ing_marked *ret);
 
-/* Checks that message i has a value for each name in its texts. */
+/* Appends what tells message i from the others of a stream, wherever it stands: its address and its values. The queue compares
+ * hashes of it, so it has to stay as it is. */
+void ing_inject_identity(const struct inject_request *r, size_t i, struct pr_buf *out);
+
+/* Checks that message i has a value for each name in its texts. In a lenient request, this and ing_inject_render also note a
+ * failure as the fault of the message. */
 bool ing_inject_check(struct inject_request *r, size_t i);
 
 /* Facts from outside that go into a message. */

@@ -90,7 +90,8 @@ bool pr_mail_field_free(struct pr_slice name)
  * attached message was written before the id was made. */
 static void boundary(const struct pr_mail_compose *c, const char *level, struct pr_buf *out)
 {
-    pr_buf_printf(out, "=_%s_%.*s", level, (int)PR_MIN(c->id.len, (size_t)40), c->id.ptr);
+    struct pr_slice id = c->boundary.len > 0 ? c->boundary : c->id;
+    pr_buf_printf(out, "=_%s_%.*s", level, (int)PR_MIN(id.len, (size_t)40), id.ptr);
 }
 
 static bool is_8bit(const struct mail_attachment *a) { return pr_mail_attached_as_is(a) && !pr_is_ascii(a->content); }
@@ -120,10 +121,13 @@ static void close_multipart(const struct pr_mail_compose *c, const char *kind, s
     pr_buf_str(out, "--\r\n");
 }
 
-static void add_text(const char *subtype, struct pr_slice text, struct pr_buf *out)
+static void add_text(const char *subtype, struct pr_slice text, bool encoded, struct pr_buf *out)
 {
     pr_buf_printf(out, "Content-Type: text/%s; charset=utf-8\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n", subtype);
-    pr_mail_quoted_printable(text, out);
+    if (encoded)
+        pr_buf_add(out, text);
+    else
+        pr_mail_quoted_printable(text, out);
 }
 
 static void add_attachment(const struct mail_attachment *a, struct pr_buf *out)
@@ -143,6 +147,10 @@ static void add_attachment(const struct mail_attachment *a, struct pr_buf *out)
         pr_buf_str(out, ">\r\n");
     }
     pr_buf_str(out, "\r\n");
+    if (a->encoded) {
+        pr_buf_add(out, a->content);
+        return;
+    }
     if (!pr_mail_attached_as_is(a)) {
         pr_mail_base64_lines(a->content, out);
         return;
@@ -178,11 +186,11 @@ static void add_alternative(const struct pr_mail_compose *c, struct pr_buf *out)
         next_part(c, "alternative", out);
     }
     if (c->text.ptr != NULL || c->html.ptr == NULL)
-        add_text("plain", c->text, out);
+        add_text("plain", c->text, c->encoded, out);
     if (both)
         next_part(c, "alternative", out);
     if (c->html.ptr != NULL)
-        add_text("html", c->html, out);
+        add_text("html", c->html, c->encoded, out);
     if (both)
         close_multipart(c, "alternative", out);
 }
@@ -235,34 +243,38 @@ static void add_escaped(struct pr_slice s, struct pr_buf *out)
     }
 }
 
+bool pr_mail_placeholder(struct pr_slice text, struct mail_placeholder *ret)
+{
+    size_t at = pr_slice_find_slice(text, PR_SLICE_LIT("{{"));
+    if (at == SIZE_MAX)
+        return false;
+    bool raw = at + 2 < text.len && text.ptr[at + 2] == '{';
+    struct pr_slice close = raw ? PR_SLICE_LIT("}}}") : PR_SLICE_LIT("}}"), after = pr_slice_from(text, at + close.len);
+    size_t end = pr_slice_find_slice(after, close);
+    if (end == SIZE_MAX)
+        return false;
+    *ret = (struct mail_placeholder){at, at + end + 2 * close.len, pr_slice_trim(pr_slice_head(after, end)), raw};
+    return true;
+}
+
 int pr_mail_substitute(struct pr_slice text, bool html, size_t max, mail_value_fn find, void *data, struct pr_buf *out,
                        struct pr_slice *ret_name)
 {
     size_t start = out->len;
-    while (text.len > 0) {
-        size_t at = pr_slice_find_slice(text, PR_SLICE_LIT("{{"));
-        struct pr_slice after = at == SIZE_MAX ? pr_slice("", 0) : pr_slice_from(text, at + 2);
-        bool raw = after.len > 0 && after.ptr[0] == '{';
-        struct pr_slice close = raw ? PR_SLICE_LIT("}}}") : PR_SLICE_LIT("}}");
-        after = pr_slice_from(after, raw);
-        size_t end = pr_slice_find_slice(after, close);
-        if (at == SIZE_MAX || end == SIZE_MAX) {
-            pr_buf_add(out, text);
-            break;
-        }
-        struct pr_slice name = pr_slice_trim(pr_slice_head(after, end)), value = find(data, name);
+    for (struct mail_placeholder p; pr_mail_placeholder(text, &p); text = pr_slice_from(text, p.end)) {
+        struct pr_slice value = find(data, p.name);
         if (value.ptr == NULL) {
-            *ret_name = name;
+            *ret_name = p.name;
             return PR_ENOTFOUND;
         }
-        pr_buf_add(out, pr_slice_head(text, at));
-        if (html && !raw)
+        pr_buf_add(out, pr_slice_head(text, p.begin));
+        if (html && !p.raw)
             add_escaped(value, out);
         else
             pr_buf_add(out, value);
         if (out->len - start > max)
             return PR_ETOOBIG;
-        text = pr_slice_from(after, end + close.len);
     }
+    pr_buf_add(out, text);
     return out->len - start > max ? PR_ETOOBIG : 0;
 }

@@ -28,6 +28,7 @@ struct mail_attachment {
     struct pr_slice type;       /* pr_mail_type_valid; empty: application/octet-stream */
     struct pr_slice content_id; /* without <>; not empty: the part is shown inside the HTML */
     struct pr_slice content;    /* pr_mail_attachment_fits */
+    bool encoded;               /* the content comes from pr_mail_base64_lines */
 };
 
 struct mail_extra {
@@ -40,12 +41,14 @@ struct pr_mail_compose {
     struct mail_names reply_to, to, cc;
     struct pr_slice subject;
     struct pr_slice text, html; /* ptr NULL: none */
+    bool encoded;               /* both are quoted-printable already */
     const struct mail_attachment *attachments;
     size_t n_attachments;
     const struct mail_extra *extras;
     size_t n_extras;
     pr_wall date;
     struct pr_slice id, hostname; /* Message-ID: <id@hostname>; the id is made of letters, digits and dots */
+    struct pr_slice boundary;     /* takes the place of the id in boundaries; may be empty */
 };
 void pr_mail_compose(const struct pr_mail_compose *c, struct pr_buf *out);
 
@@ -57,6 +60,14 @@ bool pr_mail_attached_as_is(const struct mail_attachment *a);
 bool pr_mail_attachment_fits(const struct mail_attachment *a);
 /* True for a valid name of a field that the caller may add; false for the fields that this module writes. */
 bool pr_mail_field_free(struct pr_slice name);
+
+/* The first {{name}} or {{{name}}} of a template. */
+struct mail_placeholder {
+    size_t begin, end; /* with the braces */
+    struct pr_slice name;
+    bool raw;
+};
+bool pr_mail_placeholder(struct pr_slice text, struct mail_placeholder *ret);
 
 /* Appends the template with each {{name}} replaced by its value. find returns the value, or a slice with ptr NULL.
  * html: values are escaped, except with {{{name}}}. PR_ENOTFOUND: a name has no value, *ret_name says which;

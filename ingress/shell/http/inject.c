@@ -8,14 +8,15 @@
 #include "ingress/shell/http/inject_internal.h"
 
 enum { TOKENS_RETRY_S = 30 }; /* while the file of tokens cannot be read */
+enum { STREAMS_PER_TOKEN = 4 };
 
 /* ---- limit per token ---- */
 
-static bool enter(struct inject *in, struct pr_slice name)
+static bool enter(struct inject *in, struct pr_slice name, unsigned max)
 {
     pthread_mutex_lock(&in->lock);
     uintptr_t n = (uintptr_t)pr_map_get_str(&in->busy, name);
-    bool fits = n < in->per_token;
+    bool fits = n < max;
     if (fits)
         (void)pr_map_put_str(&in->busy, name, (void *)(n + 1));
     pthread_mutex_unlock(&in->lock);
@@ -108,28 +109,95 @@ static bool admit(void *data, const struct pr_http_request *req)
     return known;
 }
 
-static void on_messages(void *data, const struct pr_http_request *req, struct pr_http_response *out)
+/* Finds the token and counts the request. False: the refusal is in *out. Call end_request in both cases. */
+static bool begin_request(struct inject *in, const struct pr_http_request *req, struct delivery *d, struct pr_http_response *out)
 {
-    struct inject *in = data;
-    struct delivery d = {.in = in, .policy = take_policy(in)};
-    pr_http_client(req, d.client);
-    d.token = find_token(d.policy, req);
-    if (d.token == NULL && d.policy->tokens_unknown && pr_http_header(req, "Authorization") != NULL) {
+    *d = (struct delivery){.in = in, .policy = take_policy(in)};
+    pr_http_client(req, d->client);
+    const struct pr_token *token = find_token(d->policy, req);
+    if (token == NULL && d->policy->tokens_unknown && pr_http_header(req, "Authorization") != NULL) {
         pr_http_error(out, 503, "unavailable", "tokens cannot be checked now");
         out->retry_after_s = TOKENS_RETRY_S;
-        pr_info(in->shared->log, "inject_refused", PR_S("client", d.client), PR_S("reason", "tokens_unknown"));
-    } else if (d.token == NULL) {
+        pr_info(in->shared->log, "inject_refused", PR_S("client", d->client), PR_S("reason", "tokens_unknown"));
+    } else if (token == NULL) {
         pr_http_error(out, 401, "unauthorized", "send a token: Authorization: Bearer ...");
-        pr_info(in->shared->log, "inject_refused", PR_S("client", d.client), PR_S("reason", "token"));
-    } else if (!enter(in, d.token->name)) {
+        pr_info(in->shared->log, "inject_refused", PR_S("client", d->client), PR_S("reason", "token"));
+    } else if (!enter(in, token->name, in->per_token)) {
         pr_http_error(out, 429, "too_many_requests", "%u requests of this token are under way", in->per_token);
         out->retry_after_s = 1;
     } else {
-        if (queue_open(in, out))
-            ing_inject_handle(&d, req, out);
-        leave(in, d.token->name);
+        d->token = token;
     }
-    ing_policy_unref(d.policy);
+    return d->token != NULL && queue_open(in, out);
+}
+
+static void end_request(struct delivery *d)
+{
+    if (d->token != NULL)
+        leave(d->in, d->token->name);
+    ing_policy_unref(d->policy);
+}
+
+/* ---- streams ---- */
+
+static const char messages_path[] = "/api/v1/messages";
+
+struct reading {
+    struct delivery d;
+    struct inject_stream *stream;
+    struct pr_http_response out;
+    struct pr_buf counted; /* the name under which the streams of its token are counted; empty: it is not */
+};
+
+static bool on_piece(void *data, struct pr_slice piece)
+{
+    const struct reading *x = data;
+    return ing_inject_stream_take(x->stream, piece);
+}
+
+static void on_read_end(void *data)
+{
+    struct reading *x = data;
+    ing_inject_stream_free(x->stream);
+    if (x->counted.len > 0)
+        leave(x->d.in, pr_buf_slice(&x->counted));
+    end_request(&x->d);
+    pr_buf_fini(&x->counted);
+    pr_buf_fini(&x->out.body);
+    pr_free(x);
+}
+
+static void on_read(void *data, const struct pr_http_request *req, struct pr_http_reader *ret)
+{
+    struct pr_slice query;
+    if (!pr_slice_eq_str(pr_http_method(req), "POST") || !pr_slice_eq_str(pr_slice_cut(pr_http_target(req), '?', &query), messages_path) ||
+        !ing_inject_is_stream(req))
+        return;
+    struct reading *x = pr_new(struct reading);
+    if (begin_request(data, req, &x->d, &x->out))
+        pr_buf_printf(&x->counted, "%.*s streams", PR_SLICE_ARG(x->d.token->name));
+    if (x->counted.len > 0 && !enter(data, pr_buf_slice(&x->counted), STREAMS_PER_TOKEN)) {
+        pr_buf_clear(&x->counted);
+        pr_http_error(&x->out, 429, "too_many_requests", "%d streams of this token are under way", STREAMS_PER_TOKEN);
+        x->out.retry_after_s = 5;
+    }
+    x->stream = ing_inject_stream_new(&x->d, req, &x->out);
+    *ret = (struct pr_http_reader){on_piece, on_read_end, x};
+}
+
+static void on_messages(void *data, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    struct reading *x = pr_http_reader_data(req);
+    struct delivery d;
+    if (x != NULL) {
+        ing_inject_stream_end(x->stream);
+        *out = x->out;
+        pr_buf_init(&x->out.body);
+        return;
+    }
+    if (begin_request(data, req, &d, out))
+        ing_inject_handle(&d, req, out);
+    end_request(&d);
 }
 
 /* openapi.json in this folder; tests/e2e/receiving/test_inject.py compares it with real answers. */
@@ -143,7 +211,7 @@ static void on_openapi(void *data, const struct pr_http_request *req, struct pr_
 }
 
 static const struct pr_http_route routes[] = {
-    {"POST", "/api/v1/messages", on_messages},
+    {"POST", messages_path, on_messages},
     {"GET", "/api/v1/openapi.json", on_openapi},
 };
 
@@ -164,7 +232,9 @@ static int start_server(struct inject *in, const struct pr_config *c)
     const struct http_door door = {"http", &c->ingress.http.address, c->ingress.http.certificate, c->ingress.http.key};
     const struct pr_http_options o = {.thread_per_connection = true,
                                       .connections_max = c->ingress.http.max_connections,
-                                      .body_max = (size_t)(c->ingress.message_size_max / 2 * 3 + (64 << 10)),
+                                      .body_max = inject_body_max(c),
+                                      .body_hint = INJECT_STREAM_HINT,
+                                      .read = on_read,
                                       .admit = admit,
                                       .enter = on_enter,
                                       .leave = on_leave,

@@ -10,7 +10,6 @@
 
 #include "common/base/array.h"
 #include "common/base/hex.h"
-#include "common/base/json.h"
 #include "common/mail/mime/header.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/http/inject_internal.h"
@@ -39,12 +38,25 @@ static void wait_for(struct delivery *d, size_t messages, size_t bytes)
     pthread_mutex_unlock(&d->lock);
 }
 
+/* In a stream the place of a recipient does not count, so that a client can send only the rest, or the list in another order. */
+static bool derive_token(const struct delivery *d, size_t i, unsigned char ret[PR_TOKEN_HASH_LEN])
+{
+    struct pr_buf text = {NULL, 0, 0};
+    if (!d->request.streamed)
+        return pr_token_derive(d->token, d->key, i, ret);
+    pr_buf_printf(&text, "%.*s\n", PR_SLICE_ARG(d->key));
+    ing_inject_identity(&d->request, i, &text);
+    bool ok = pr_token_derive(d->token, pr_buf_slice(&text), 0, ret);
+    pr_buf_fini(&text);
+    return ok;
+}
+
 /* Makes the message's token and id, for the queue (idempotent requests), its Received field and its Message-ID. */
 static void make_name(const struct delivery *d, size_t i, struct wire_token *ret, char ret_text[ID_LEN + 1])
 {
     unsigned char hash[PR_TOKEN_HASH_LEN];
     pr_random_bytes(ret->bytes, sizeof ret->bytes);
-    if (d->key.len > 0 && pr_token_derive(d->token, d->key, i, hash))
+    if (d->key.len > 0 && derive_token(d, i, hash))
         memcpy(ret->bytes, hash, sizeof ret->bytes);
     pr_hex_write(ret->bytes, sizeof ret->bytes, ret_text);
     ret_text[2 * sizeof ret->bytes] = '\0';
@@ -122,6 +134,14 @@ static void inject_delivery_give(struct delivery *d, size_t i, struct worker *w)
     on_done(one);
 }
 
+/* Equal lines of a stream have one token, which cannot be under way twice. */
+static void wait_for_twin(struct delivery *d, size_t i)
+{
+    for (size_t k = 0; k < i && d->request.streamed && d->key.len > 0; k++)
+        if (memcmp(&d->list[k].token, &d->list[i].token, sizeof d->list[i].token) == 0)
+            wait_for(d, 0, 0);
+}
+
 /* False: the message could not be made; the request holds the error. */
 static bool send_one(struct delivery *d, size_t i, struct worker *w)
 {
@@ -133,9 +153,11 @@ static bool send_one(struct delivery *d, size_t i, struct worker *w)
                               .done = on_done,
                               .data = d,
                               .status = ING_SPOOL_MEMORY};
-    make_name(d, i, &one->token, id);
+    bool bad = d->request.messages[i].fault.status != 0;
+    if (!bad)
+        make_name(d, i, &one->token, id);
     d->n_given++;
-    if (!make_content(d, i, pr_slice(id, ID_LEN), &one->body)) {
+    if (bad || !make_content(d, i, pr_slice(id, ID_LEN), &one->body)) {
         pr_buf_fini(&one->body);
         one->status = ING_SPOOL_INVALID;
         return false;
@@ -156,10 +178,12 @@ static bool send_one(struct delivery *d, size_t i, struct worker *w)
     }
     one->held = one->body.cap;
     one->envelope = make_envelope(d, &one->body);
+    one->envelope.smtputf8 |= d->request.messages[i].utf8;
     if (then == PR_FAULT_HOLD)
         one->envelope.hold = pr_buf_slice(&d->fault);
     one->rcpts = d->request.messages[i].rcpts;
     one->n_rcpts = d->request.messages[i].n_rcpts;
+    wait_for_twin(d, i);
     wait_for(d, WINDOW_MESSAGES, WINDOW_BYTES);
     inject_delivery_give(d, i, w);
     return true;
@@ -175,23 +199,23 @@ static void on_limits(struct rates_bulk *b)
     pthread_mutex_unlock(&d->lock);
 }
 
-/* Returns NULL, or why the request exceeds a rate now. Counts each message as large as the request that describes it. */
-static const char *beyond_limits(struct delivery *d, struct worker *w)
+/* Counts each message as large as the request that describes it. */
+const char *ing_inject_take_rates(struct delivery *d, size_t n, size_t n_rcpts)
 {
     const struct inject_request *r = &d->request;
     struct rates_bulk b = {.policy = d->policy,
                            .sender = r->sender,
                            .login = d->token->name,
                            .tenant = d->token->tenant,
-                           .messages = r->n_messages,
-                           .recipients = r->n_rcpts,
-                           .bytes = d->octets * r->n_messages,
+                           .messages = n,
+                           .recipients = n_rcpts,
+                           .bytes = d->octets * n,
                            .done = on_limits,
                            .data = d};
-    if (d->policy->config->ingress.rates_of == 0)
+    if (d->policy->config->ingress.rates_of == 0 || n == 0)
         return NULL;
     d->under_way = 1;
-    if (!ing_worker_take_rates(w, &b))
+    if (!ing_worker_take_rates(d->worker, &b))
         d->under_way = 0; /* the worker is stopping: it refuses the messages too, and the answer reports that */
     wait_for(d, 0, 0);
     return b.refusal;
@@ -204,105 +228,6 @@ static struct worker *choose_worker(const struct delivery *d)
     struct inject *in = d->in;
     uint64_t n = d->key.len > 0 ? pr_hash(d->key, 0) : atomic_fetch_add(&in->turn, 1);
     return in->workers[n % in->n_workers];
-}
-
-/* ---- answers ---- */
-
-const struct inject_outcome ing_inject_outcomes[ING_SPOOL_STATUS_NR] = {
-    [ING_SPOOL_OK] = {200, "ok", "queued"},
-    [ING_SPOOL_MEMORY] = {503, "memory", "no memory for this message now"},
-    [ING_SPOOL_DISK_FULL] = {503, "disk_full", "the disk of the queue is full"},
-    [ING_SPOOL_UNAVAILABLE] = {503, "unavailable", "the queue cannot take mail now"},
-    [ING_SPOOL_UNKNOWN] = {503, "unknown", "the queue has not answered: it may have the message"},
-    [ING_SPOOL_INVALID] = {500, "invalid", "the queue does not take this message"},
-    [ING_SPOOL_HEADER] = {413, "header", "the header is too large"},
-    [ING_SPOOL_LOOKUP] = {503, "lookup", "addresses of the header cannot be looked up"},
-    [ING_SPOOL_REFUSED] = {422, "refused", "a mail filter refuses this message"},
-    [ING_SPOOL_TAKEN] = {422, "key_used", "another request has used this Idempotency-Key, so this was not sent"},
-};
-
-static const struct inject_outcome troubles[] = {
-    [INJECTION_IN_PROGRESS] = {409, "in_progress", "a request with this key is under way"},
-    [INJECTION_NO_USER] = {422, "unknown_recipient", "a domain of ours has no such user"},
-    [INJECTION_FAULTY] = {422, "sender_fault", "large receivers would refuse this message"},
-    [INJECTION_SUPPRESSED] = {422, "suppressed", "every recipient is on the suppression list"},
-    [INJECTION_LOOKUP] = {503, "lookup", "a recipient cannot be looked up now"},
-    [INJECTION_REFUSED] = {422, "refused", "a mail filter refuses this message"},
-    [INJECTION_DEFERRED] = {503, "deferred", "a mail filter does not take this message now"},
-};
-
-static unsigned status_of(const struct injection *one)
-{
-    return one->trouble != INJECTION_OK ? troubles[one->trouble].status : ing_inject_outcomes[one->status].status;
-}
-
-static const char *code_of(const struct injection *one)
-{
-    return one->trouble != INJECTION_OK ? troubles[one->trouble].code : ing_inject_outcomes[one->status].code;
-}
-
-static void add_message(const struct delivery *d, size_t i, struct pr_buf *out)
-{
-    const struct injection *one = &d->list[i];
-    const struct inject_message *m = &d->request.messages[i];
-    pr_json(out, J_OPEN_OBJECT(NULL), one->status == ING_SPOOL_OK ? J_STR("id", one->id) : J_STR("error", code_of(one)),
-            J_IF(one->suppressed.len > 0, J_ARRAY("suppressed", J_RAW(NULL, pr_buf_slice(&one->suppressed)))), J_OPEN_ARRAY("recipients"));
-    for (size_t k = 0; k < m->n_rcpts; k++)
-        pr_json(out, J_SLICE(NULL, m->rcpts[k].address));
-    pr_json(out, J_CLOSE_ARRAY, J_CLOSE_OBJECT);
-}
-
-/* The failure that decides the status: one that another try may mend comes first. A permanent failure counts only if no
- * message was stored. */
-static const struct injection *worst(const struct delivery *d, size_t stored)
-{
-    const struct injection *bad = NULL;
-    for (size_t i = 0; i < d->n_given; i++) {
-        const struct injection *one = &d->list[i];
-        bool later = one->status != ING_SPOOL_OK && (status_of(one) == 503 || status_of(one) == 409);
-        if (later)
-            return one;
-        if (one->status != ING_SPOOL_OK && stored == 0)
-            bad = one;
-    }
-    return bad;
-}
-
-static void add_error(struct delivery *d, const struct injection *bad, bool partial, struct pr_buf *out)
-{
-    struct pr_buf text = {0};
-    pr_buf_str(&text,
-               bad->trouble != INJECTION_OK ? troubles[bad->trouble].text : ing_inject_outcomes[bad->status].text);
-    if (bad->why[0] != '\0')
-        pr_buf_printf(&text, ": %s", bad->why);
-    if (bad->trouble == INJECTION_NO_USER) {
-        pr_buf_str(&text, ": ");
-        pr_buf_add(&text, bad->rcpts[bad->wrong].address);
-    }
-    if (bad->trouble == INJECTION_FAULTY)
-        pr_buf_printf(&text, ": %s", pr_buf_cstr(&d->fault));
-    if (partial)
-        pr_buf_str(&text, "; with an Idempotency-Key the request can be sent again as it is");
-    pr_json(out, J_OBJECT("error", J_STR("code", partial ? "partial" : code_of(bad)), J_SLICE("message", pr_buf_slice(&text))));
-    pr_buf_fini(&text);
-}
-
-static void answer(struct delivery *d, struct pr_http_response *out)
-{
-    size_t stored = 0, n = d->n_given;
-    for (size_t i = 0; i < n; i++)
-        stored += d->list[i].status == ING_SPOOL_OK;
-    const struct injection *bad = worst(d, stored);
-    pr_json(&out->body, J_OPEN_OBJECT(NULL));
-    if (bad != NULL) {
-        out->status = status_of(bad);
-        out->retry_after_s = out->status == 503 ? 5 : out->status == 409 ? 1 : 0;
-        add_error(d, bad, stored > 0, &out->body);
-    }
-    pr_json(&out->body, J_UINT("accepted", stored), J_OPEN_ARRAY("messages"));
-    for (size_t i = 0; i < n; i++)
-        add_message(d, i, &out->body);
-    pr_json(&out->body, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
 }
 
 static void note(const struct delivery *d, uint64_t since_ms)
@@ -342,19 +267,25 @@ static void on_param(void *data, const char *name, const char *value)
     p->list[p->n++] = (struct inject_param){name, value};
 }
 
-static bool read_body(struct delivery *d, struct pr_slice type, struct pr_slice body, const struct params *p)
+struct inject_limits ing_inject_limits(const struct delivery *d)
 {
     const struct pr_config *c = d->policy->config;
-    struct inject_limits limits = {c->ingress.message_size_max, c->ingress.recipients_max, c->ingress.hops_max,
-                                   &d->policy->mark_fields, {c->queue.timing.release_max_ms, c->queue.timing.deliver_by_min_ms},
-                                   pr_clock_now().wall};
+    return (struct inject_limits){c->ingress.message_size_max, c->ingress.recipients_max, c->ingress.hops_max,
+                                  &d->policy->mark_fields, {c->queue.timing.release_max_ms, c->queue.timing.deliver_by_min_ms},
+                                  pr_clock_now().wall};
+}
+
+static bool read_body(struct delivery *d, struct pr_slice type, struct pr_slice body, const struct params *p)
+{
+    struct inject_limits limits = ing_inject_limits(d);
     struct inject_request *r = &d->request;
     if (pr_slice_ieq_str(type, "message/rfc822") || pr_slice_ieq_str(type, "message/global"))
         return ing_inject_read_raw(r, &limits, body, p->list, p->n);
     if (!pr_slice_ieq_str(type, "application/json")) {
         r->status = 415;
         struct pr_slice said = type.len == 0 ? PR_SLICE_LIT("missing") : pr_slice_head(type, 100);
-        pr_buf_printf(&r->error, "Content-Type is %.*s: send application/json or message/rfc822, and say so there", PR_SLICE_ARG(said));
+        pr_buf_printf(&r->error, "Content-Type is %.*s: send application/json or message/rfc822, and say so there" INJECT_STREAM_HINT,
+                      PR_SLICE_ARG(said));
         return false;
     }
     if (p->n > 0) {
@@ -393,22 +324,13 @@ static bool may_send(const struct delivery *d, struct pr_http_response *out)
     return false;
 }
 
-static void say_error(struct inject_request *r, struct pr_http_response *out)
+void ing_inject_say_error(struct inject_request *r, struct pr_http_response *out)
 {
     const char *code = r->status == 400   ? "bad_request"
                        : r->status == 413 ? "too_large"
                        : r->status == 415 ? "unsupported_type"
                                           : "invalid";
     pr_http_error(out, r->status, code, "%s", pr_buf_cstr(&r->error));
-}
-
-/* Has the queue stored any of the messages, or may it have? */
-static bool any_stored(const struct delivery *d)
-{
-    for (size_t i = 0; i < d->n_given; i++)
-        if (d->list[i].status == ING_SPOOL_OK || d->list[i].status == ING_SPOOL_UNKNOWN)
-            return true;
-    return false;
 }
 
 static void say_key_used(struct pr_http_response *out)
@@ -436,15 +358,16 @@ static enum key_state key_after(const struct injection *one)
         return KEY_TAKEN;
     if (one->status == ING_SPOOL_OK || one->trouble == INJECTION_LOOKUP) /* look-ups one by one would take too long */
         return KEY_OURS;
-    return status_of(one) == 503 || status_of(one) == 409 ? KEY_LATER : KEY_OPEN;
+    return ing_inject_may_retry(one) ? KEY_LATER : KEY_OPEN;
 }
 
 /* False: the first message could not be made, or (KEY_TAKEN) the queue has another request's messages under this key. */
 static bool send_all(struct delivery *d, struct worker *w, enum key_state *ret_key)
 {
-    *ret_key = d->key.len > 0 ? KEY_OPEN : KEY_OURS;
+    /* The lines of a stream stand alone: the queue refuses each one that another message has used the key for. */
+    *ret_key = d->key.len > 0 && !d->request.streamed ? KEY_OPEN : KEY_OURS;
     for (size_t i = 0; i < d->request.n_messages; i++) {
-        if (!send_one(d, i, w) && i == 0)
+        if (!send_one(d, i, w) && i == 0 && !d->request.lenient)
             return false;
         if (*ret_key == KEY_OURS)
             continue;
@@ -460,47 +383,50 @@ static bool send_all(struct delivery *d, struct worker *w, enum key_state *ret_k
     return true;
 }
 
-/* Returns any_stored. */
-static bool deliver(struct delivery *d, struct pr_http_response *out)
+bool ing_inject_send(struct delivery *d, struct pr_http_response *out)
 {
     struct inject_request *r = &d->request;
-    struct worker *w = choose_worker(d);
     uint64_t since = pr_clock_now().mono.ms;
-    const char *beyond = NULL;
     enum key_state key = KEY_OURS;
-    bool ok = true;
     d->list = pr_calloc(r->n_messages, sizeof *d->list);
     d->sizes = pr_calloc(r->n_messages, sizeof *d->sizes);
-    pthread_mutex_init(&d->lock, NULL);
-    pthread_cond_init(&d->changed, NULL);
-    /* Check all messages before sending the first. */
-    for (size_t i = 0; i < r->n_messages && ok; i++)
-        ok = ing_inject_check(r, i);
-    if (ok)
-        beyond = beyond_limits(d, w);
-    if (ok && beyond == NULL)
-        ok = send_all(d, w, &key);
+    d->n_given = 0;
+    bool ok = send_all(d, d->worker, &key);
     wait_for(d, 0, 0);
     note(d, since);
-    if (beyond != NULL) {
-        pr_http_error(out, 429, "rate_limited", "%s", beyond);
-        out->retry_after_s = 30;
-    } else if (key == KEY_TAKEN) {
+    ing_inject_results_add(d);
+    if (key == KEY_TAKEN)
         say_key_used(out);
-    } else if (ok) {
-        answer(d, out);
-    } else {
-        say_error(r, out);
-    }
-    bool stored = any_stored(d);
-    pthread_cond_destroy(&d->changed);
-    pthread_mutex_destroy(&d->lock);
-    pr_buf_fini(&d->fault);
+    else if (!ok)
+        ing_inject_say_error(r, out);
     for (size_t i = 0; i < d->n_given; i++)
         pr_buf_fini(&d->list[i].suppressed);
     pr_free(d->sizes);
     pr_free(d->list);
-    return stored;
+    return ok;
+}
+
+static void deliver(struct delivery *d, struct pr_http_response *out)
+{
+    struct inject_request *r = &d->request;
+    size_t n = 0, n_rcpts = 0;
+    /* Check all messages before sending the first. */
+    for (size_t i = 0; i < r->n_messages; i++) {
+        if (ing_inject_check(r, i)) {
+            n++;
+            n_rcpts += r->messages[i].n_rcpts;
+        } else if (!r->lenient) {
+            ing_inject_say_error(r, out);
+            return;
+        }
+    }
+    const char *beyond = ing_inject_take_rates(d, n, n_rcpts);
+    if (beyond != NULL) {
+        pr_http_error(out, 429, "rate_limited", "%s", beyond);
+        out->retry_after_s = INJECT_RATE_RETRY_S;
+    } else if (ing_inject_send(d, out)) {
+        ing_inject_results_answer(d, out);
+    }
 }
 
 /* False: another request used this key, and the queue would take these messages for that one's. */
@@ -528,23 +454,52 @@ static void end_key(struct delivery *d, bool stored)
     pthread_mutex_unlock(&d->in->lock);
 }
 
+bool ing_inject_read_key(struct delivery *d, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    d->key = pr_slice_str(pr_http_header(req, "Idempotency-Key"));
+    if (d->key.len > KEY_MAX)
+        pr_http_error(out, 400, "bad_request", "an Idempotency-Key has at most %d octets", KEY_MAX);
+    return d->key.len <= KEY_MAX;
+}
+
+bool ing_inject_open(struct delivery *d, struct pr_http_response *out)
+{
+    if (!ing_inject_decide_marks(&d->request, d->token, d->policy->config, &d->marked)) {
+        ing_inject_say_error(&d->request, out);
+        return false;
+    }
+    if (!may_send(d, out) || !begin_key(d, out))
+        return false;
+    ing_signers_of_token(d->token->senders, d->marked.marks.of[MAIL_MARK_TENANT], &d->signers);
+    pthread_mutex_init(&d->lock, NULL);
+    pthread_cond_init(&d->changed, NULL);
+    d->worker = choose_worker(d);
+    return true;
+}
+
+void ing_inject_close(struct delivery *d)
+{
+    if (d->worker != NULL) {
+        end_key(d, d->results.stored);
+        pthread_cond_destroy(&d->changed);
+        pthread_mutex_destroy(&d->lock);
+    }
+    d->worker = NULL;
+    pr_buf_fini(&d->fault);
+    pr_buf_fini(&d->signers);
+    pr_buf_fini(&d->results.list);
+    pr_buf_fini(&d->results.text);
+}
+
 void ing_inject_handle(struct delivery *d, const struct pr_http_request *req, struct pr_http_response *out)
 {
-    struct inject_request *r = &d->request;
-    const char *key = pr_http_header(req, "Idempotency-Key");
-    d->key = pr_slice_str(key);
-    if (d->key.len > KEY_MAX) {
-        pr_http_error(out, 400, "bad_request", "an Idempotency-Key has at most %d octets", KEY_MAX);
+    if (!ing_inject_read_key(d, req, out))
         return;
-    }
     d->octets = pr_http_body(req).len;
-    if (!read_request(d, req) || !ing_inject_decide_marks(r, d->token, d->policy->config, &d->marked))
-        say_error(r, out);
-    else if (may_send(d, out) && begin_key(d, out)) {
-        ing_signers_of_token(d->token->senders, d->marked.marks.of[MAIL_MARK_TENANT], &d->signers);
-        bool stored = deliver(d, out);
-        pr_buf_fini(&d->signers);
-        end_key(d, stored);
-    }
-    ing_inject_request_fini(r);
+    if (!read_request(d, req))
+        ing_inject_say_error(&d->request, out);
+    else if (ing_inject_open(d, out))
+        deliver(d, out);
+    ing_inject_close(d);
+    ing_inject_request_fini(&d->request);
 }

@@ -11,6 +11,8 @@
 #include "ingress/inject/inject_request.h"
 #include "ingress/shell/http/injection.h"
 
+enum { INJECT_RATE_RETRY_S = 30 };
+
 struct inject {
     const struct shared *shared;
     struct worker *const *workers;
@@ -26,6 +28,19 @@ struct inject {
     struct inject_keys keys;
 };
 
+/* inject_results.c: what has become of the messages of a request so far. */
+struct inject_results {
+    struct pr_buf list; /* JSON objects with commas between them */
+    size_t accepted, refused;
+    bool stored;  /* the queue has stored some, or may have */
+    bool stalled; /* the queue does not take mail now */
+    /* The failure that decides the status: one that another try may mend, or else any. Status 0: none. */
+    unsigned status;
+    const char *code;
+    struct pr_buf text;
+    size_t next_line; /* of a stream that was stopped: the first that was not read */
+};
+
 /* A request under way: what its messages share, and their progress. */
 struct delivery {
     struct inject *in;
@@ -38,6 +53,8 @@ struct delivery {
     struct inject_request request;
     struct ing_marked marked;
     size_t octets; /* octets of the request's body */
+    struct worker *worker; /* NULL: the delivery is not open */
+    struct inject_results results;
     struct injection *list; /* one per message */
     size_t *sizes;
     size_t n_given;
@@ -58,6 +75,41 @@ static inline struct budget *budget_of(const struct inject *in)
 
 /* Handles a request that has a valid token; answers when the queue has all messages. */
 void ing_inject_handle(struct delivery *d, const struct pr_http_request *req, struct pr_http_response *out);
+
+/* Its steps, for inject_stream.c. False: the refusal is in *out. */
+bool ing_inject_read_key(struct delivery *d, const struct pr_http_request *req, struct pr_http_response *out);
+struct inject_limits ing_inject_limits(const struct delivery *d);
+void ing_inject_say_error(struct inject_request *r, struct pr_http_response *out);
+/* May the token send this, with this key? */
+bool ing_inject_open(struct delivery *d, struct pr_http_response *out);
+/* Counts n messages against ingress.rates. Returns NULL, or why they exceed a rate now. */
+const char *ing_inject_take_rates(struct delivery *d, size_t n, size_t n_rcpts);
+/* Gives the messages that the request has now to the queue, waits for them, and adds them to the results. */
+bool ing_inject_send(struct delivery *d, struct pr_http_response *out);
+/* Frees what the delivery has, open or not, but for its request. */
+void ing_inject_close(struct delivery *d);
+
+/* inject_results.c */
+bool ing_inject_may_retry(const struct injection *one);
+void ing_inject_results_add(struct delivery *d);
+/* A stream ends before this line, for a reason that is not the line's. */
+void ing_inject_results_stop(struct inject_results *all, size_t line, unsigned status, const char *code, const char *text);
+void ing_inject_results_answer(struct delivery *d, struct pr_http_response *out);
+
+/* inject_stream.c: a request in lines. It borrows the delivery, and *out for the answer; with a status there, it only skips the body. */
+struct inject_stream;
+bool ing_inject_is_stream(const struct pr_http_request *req);
+struct inject_stream *ing_inject_stream_new(struct delivery *d, const struct pr_http_request *req, struct pr_http_response *out);
+/* Waits for the queue. False: too much has followed a refusal. */
+bool ing_inject_stream_take(struct inject_stream *s, struct pr_slice piece);
+void ing_inject_stream_end(struct inject_stream *s);
+void ing_inject_stream_free(struct inject_stream *s);
+
+/* The largest request, or first line of a stream. */
+static inline size_t inject_body_max(const struct pr_config *c)
+{
+    return (size_t)(c->ingress.message_size_max / 2 * 3 + (64 << 10));
+}
 
 /* The HTTP answer for each status of the spool. */
 struct inject_outcome {

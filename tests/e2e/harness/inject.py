@@ -38,6 +38,11 @@ class Api:
         finally:
             c.close()
 
+    def stream(self, lines, **headers):
+        """A mailing in lines. Those that are bytes go as they are."""
+        body = b"\n".join(line if isinstance(line, bytes) else json.dumps(line).encode() for line in lines)
+        return self.post(body, kind="application/x-ndjson", **headers)
+
     def ok(self, body, **kw):
         status, answer, _ = self.post(body, **kw)
         assert status == 200, answer

@@ -14,7 +14,7 @@ import yaml
 
 from harness.box import ROOT, program, sanitizer_env
 from harness.cli import Cli
-from harness.manual import PAGES, blocks_of, typed
+from harness.manual import PAGES, block, blocks_of, typed
 from harness.ports import free_port
 from harness.smtp import mail
 from harness.inject import Api
@@ -135,6 +135,8 @@ def test_commands(box):
         box.dns.mx(domain, (10, f"mx.{domain}", box.sink.host))
     with open(box.dir + "/message.eml", "wb") as f:
         f.write(mail())
+    with open(box.dir + "/mailing.ndjson", "w", encoding="utf-8") as f:
+        f.write(block("inject.md", "News for {{name}}"))
     box.submit("anna@campus.example")
     env = {**sanitizer_env(box.dir, "postrider"), "POSTRIDER_CONFIG": box.config_path, "TOKEN": ADMIN,
            "PATH": os.path.dirname(program("postrider")) + ":/usr/bin:/bin"}

@@ -26,6 +26,7 @@ CONFIG = {"ingress": {"own_recipients": ["users"],
                       "http": {"address": f"127.0.0.1:{PORT}", "tokens": "/nonexistent", "max_connections_per_client": 3,
                                "proxy_networks": ["127.0.0.1"]}, "timeouts": {"commit": "5s"},
                       "rates": [{"limit": "recipients", "by": "login", "match": "few", "rate": "5/hour"},
+                                {"limit": "recipients", "by": "login", "match": "two", "rate": "2/hour"},
                                 {"limit": "messages", "by": "tenant", "match": "small", "rate": "3/hour", "reply": "Three are enough"}]},
           "tables": [{"name": "shop", "type": "inline", "entries": ["team@virtual.example a1@dest.example, a2@dest.example",
                                                                         "sales@ours.example a3@dest.example"]},
@@ -333,6 +334,69 @@ def test_limits(api, spec):
     assert "Three are enough" in small.post(many)[1]["error"]["message"]
     api.box.sink.one("few5@dest.example")
     assert not api.box.sink.all("few8@dest.example")
+
+
+MAILING = {"from": "Shop <shop@src.example>", "subject": "Für {{name}}", "text": "Dear {{name}}", "html": "<p>{{name}}</p>",
+           "headers": {"List-Unsubscribe": "<https://src.example/u/{{id}}>"}, "attachments": [{"content": "AAEC"}]}
+
+
+def reader(word, i):
+    return {"to": f"{word}-{i}@dest.example", "substitutions": {"name": f"Jörg <{i}>", "id": i}}
+
+
+def test_a_stream_that_breaks_is_repeated(api, spec):
+    """More than one batch. The ingress is killed in the middle; the repeat has another order, bad lines and a line twice."""
+    readers = [reader("stream", i) for i in range(270)]
+    c = http.client.HTTPConnection("127.0.0.1", PORT, timeout=60)
+    c.putrequest("POST", "/api/v1/messages")
+    for name, value in (("Authorization", "Bearer " + api.token), ("Content-Type", "application/x-ndjson"), ("Idempotency-Key", "spring"),
+                        ("Transfer-Encoding", "chunked")):
+        c.putheader(name, value)
+    c.endheaders()
+    begin = "".join(json.dumps(line) + "\r\n" for line in [MAILING, *readers[:260]]).encode()
+    c.send(b"%x\r\n%s\r\n" % (len(begin), begin))
+    api.box.sink.one("stream-0@dest.example", timeout=60)
+    api.box.restart("ingress", kill=True)
+    c.close()
+
+    lines = [MAILING, {"to": "nobody"}, b"{", b"", "bare@dest.example", reader("x", 0) | {"to": "no@ours.example"}, readers[-1], *reversed(readers)]
+    answer = wait_until(lambda: (r := api.stream(lines, Idempotency_Key="spring"))[0] != 503 and r[1], 60, "the queue")
+    validator(spec, "Accepted").validate(answer)
+    assert (answer["accepted"], answer["refused"]) == (271, 4)
+    assert [(m["line"], m.get("error"), m.get("field")) for m in answer["messages"][:5]] == [
+        (2, "invalid", "to"), (3, "invalid", None), (5, "invalid", "substitutions.name"), (6, "unknown_recipient", None), (7, None, None)]
+    assert len({m["id"] for m in answer["messages"][4:]}) == 270
+    api.box.queue_empty(90)
+    assert sorted(r for t in api.box.sink.all() for r in t.rcpts if r.startswith("stream-")) == sorted(r["to"] for r in readers)
+    m, other = (read(api.box.sink.one(f"stream-{i}@dest.example")) for i in (269, 268))
+    assert (m["Subject"], m["List-Unsubscribe"]) == ("Für Jörg <269>", "<https://src.example/u/269>")
+    assert m.get_body(["html"]).get_content().strip() == "<p>Jörg &lt;269&gt;</p>" and next(m.iter_attachments()).get_content() == b"\0\1\2"
+    assert m.get_boundary() == other.get_boundary()
+    assert api.stream([MAILING | {"subject": "Other"}, readers[0]], Idempotency_Key="spring")[1]["error"]["code"] == "key_used"
+
+
+def test_a_stream_has_the_limits_of_its_token(api, spec):
+    two = Api(PORT, new_token(api.box, "two"))
+    wait_until(lambda: two.post(b"{")[0] == 400, 30, "the new token")
+    status, answer, _ = two.stream([MAILING, "nobody", *(reader("two", i) for i in range(4))])
+    validator(spec, "Error").validate(answer)
+    assert (status, answer["accepted"], answer["next_line"]) == (429, 2, 5)
+    assert api.box.sink.one("two-0@dest.example") and api.box.sink.one("two-1@dest.example")
+    assert api.only.stream([MAILING | {"from": "x@other.example"}, reader("forbidden", 0)])[0] == 403
+    assert Api(PORT, "prt_wrong").stream([MAILING, *[reader("forbidden", 0)] * 5000])[0] == 401
+    assert api.stream([MAILING])[0] == api.stream([MAILING, "nobody"])[0] == 422
+
+
+def test_a_list_skips_bad_recipients_on_request(api, spec):
+    request = MAILING | {"recipients": ["nobody", reader("skip", 1), "skip-2@dest.example"]}
+    assert api.post(request)[0] == 422
+    request |= {"skip_invalid": True, "substitute_headers": True}
+    validator(spec, "Message").validate(request)
+    answer = api.ok(request, Idempotency_Key="skip")
+    validator(spec, "Accepted").validate(answer)
+    assert [m.get("field") for m in answer["messages"]] == ["to", None, "substitutions.name"]
+    assert read(api.box.sink.one("skip-1@dest.example"))["List-Unsubscribe"] == "<https://src.example/u/1>"
+    assert "application/x-ndjson" in api.post(MAILING | {"recipients": ["a@dest.example"] * 1001})[1]["error"]["message"]
 
 
 def test_tokens_are_noticed(api):

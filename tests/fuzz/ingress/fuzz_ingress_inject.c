@@ -1,12 +1,12 @@
 /* What an application posts: whatever it says, a message that is made has the fields that we meant, in lines that may travel.
- * The first line is "json", or "raw FROM TO" for a message as it is. */
+ * The first line is "json", "lines" for a stream, or "raw FROM TO" for a message as it is. */
 #include <stddef.h>
 #include <stdint.h>
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/address.h"
-#include "ingress/inject/inject_request.h"
+#include "ingress/inject/inject_lines.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -56,10 +56,10 @@ static void check_addresses(const struct inject_request *r, const struct inject_
 {
     struct mail_address a;
     struct pr_slice rest;
-    pr_assert(m->n_rcpts > 0);
+    pr_assert(m->n_rcpts > 0 || m->fault.text.len > 0);
     for (size_t i = 0; i < m->n_rcpts; i++)
         pr_assert(pr_mail_address_parse(m->rcpts[i].address,
-                                        MAIL_ADDRESS_BARE | (r->utf8 ? MAIL_ADDRESS_ALLOW_UTF8 : 0), &a, &rest) == 0);
+                                        MAIL_ADDRESS_BARE | (r->utf8 || m->utf8 ? MAIL_ADDRESS_ALLOW_UTF8 : 0), &a, &rest) == 0);
 }
 
 static void render_all(struct inject_request *r)
@@ -70,9 +70,10 @@ static void render_all(struct inject_request *r)
         bool complete = ing_inject_check(r, i);
         bool made = ing_inject_render(r, i, &stamp, &out);
         pr_assert(complete || !made);
+        pr_assert(!r->lenient || made == (r->messages[i].fault.status == 0));
         check_addresses(r, &r->messages[i]);
         if (made) {
-            bool ascii = r->raw.ptr == NULL && !r->utf8;
+            bool ascii = r->raw.ptr == NULL && !r->utf8 && !r->messages[i].utf8;
             for (size_t k = 0; k < r->compose.n_attachments; k++)
                 ascii = ascii && !pr_mail_attached_as_is(&r->compose.attachments[k]);
             check_lines(pr_buf_slice(&out), r->raw.ptr == NULL, ascii);
@@ -83,6 +84,38 @@ static void render_all(struct inject_request *r)
     }
 }
 
+static uint64_t take_batch(struct inject_lines *l, uint64_t sum)
+{
+    struct inject_request *r = l->request;
+    render_all(r);
+    for (size_t i = 0; i < r->n_messages; i++)
+        sum = pr_hash(r->messages[i].n_rcpts > 0 ? r->messages[i].rcpts[0].address : r->messages[i].fault.text, sum + r->messages[i].line);
+    ing_inject_lines_clear(l);
+    return sum;
+}
+
+/* Returns a hash of what was read. */
+static uint64_t read_lines(const struct inject_limits *limits, struct pr_slice body, size_t piece_max)
+{
+    struct inject_request r;
+    struct inject_lines l;
+    enum inject_step step = INJECT_MORE;
+    uint64_t sum = 0;
+    ing_inject_lines_init(&l, &r, limits, 4000);
+    for (bool last = false; !last && step != INJECT_FAILED;) {
+        last = body.len == 0;
+        struct pr_slice piece = last ? PR_SLICE_LIT("\n") : pr_slice_head(body, piece_max);
+        body = pr_slice_from(body, last ? 0 : piece.len);
+        while (piece.len > 0 && step != INJECT_FAILED)
+            if ((step = ing_inject_lines_read(&l, &piece)) == INJECT_FULL)
+                sum = take_batch(&l, sum);
+    }
+    pr_assert(step != INJECT_FAILED || (r.status >= 400 && r.error.len > 0));
+    sum = step == INJECT_FAILED ? pr_hash(pr_buf_slice(&r.error), 0) : take_batch(&l, sum);
+    ing_inject_lines_fini(&l);
+    return sum;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct mail_mark_fields fields = {.n = 0};
@@ -91,6 +124,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct inject_request r;
     struct pr_slice body, line = pr_slice_cut(pr_slice(data, size), '\n', &body);
     bool ok;
+    if (pr_slice_eq_str(line, "lines")) {
+        pr_assert(read_lines(&limits, body, SIZE_MAX) == read_lines(&limits, body, 1));
+        return 0;
+    }
     if (pr_slice_starts(line, PR_SLICE_LIT("raw "))) {
         struct pr_slice to, from = pr_slice_cut(pr_slice_from(line, 4), ' ', &to);
         char *f = pr_strndup(from.ptr, from.len), *t = pr_strndup(to.ptr == NULL ? "" : to.ptr, to.len);

@@ -1,0 +1,144 @@
+/* Substitutions, and what they may bring into the header: a value is text, and cannot add a field, an address or a
+ * link. */
+#include "common/base/alloc.h"
+#include "common/mail/address.h"
+#include "common/mail/mime/mime.h"
+#include "ingress/inject/inject_members.h"
+
+enum { FIELD_MAX = 64 << 10 };
+
+struct pr_slice ing_inject_value(void *values, struct pr_slice name)
+{
+    const struct inject_values *v = values;
+    const json_t *found = json_object_getn(v->own, name.ptr, name.len);
+    if (!json_is_string(found))
+        found = json_object_getn(v->common, name.ptr, name.len);
+    return !json_is_string(found) ? pr_slice(NULL, 0) : inject_text_of(found);
+}
+
+bool ing_inject_filled(struct inject_request *r, const char *where, int rc, struct pr_slice name)
+{
+    r->wrong_value = rc == PR_ENOTFOUND ? name : pr_slice("", 0);
+    if (rc == PR_ENOTFOUND)
+        return ing_inject_fail(r, 422, "%s: there is no substitution for {{%.*s}}", where,
+                               (int)PR_MIN(name.len, (size_t)80), name.ptr);
+    return rc == 0 || ing_inject_fail(r, 413, "%s is too large", where);
+}
+
+bool ing_inject_varies(const struct inject_request *r, struct pr_slice text)
+{
+    struct mail_placeholder p;
+    return r->in_fields && pr_mail_placeholder(text, &p);
+}
+
+struct filler {
+    struct inject_request *r;
+    struct inject_values *values;
+    struct pr_arena *arena;
+    struct pr_buf text;
+};
+
+static bool has_delimiter(struct pr_slice value)
+{
+    for (const char *c = "<>\","; *c != '\0'; c++)
+        if (pr_slice_find(value, *c) != SIZE_MAX)
+            return true;
+    return false;
+}
+
+/* Leaves the last name in wrong_value, for a failure that only the whole text shows. */
+static bool values_fit(struct filler *f, const char *where, struct pr_slice text, bool structured)
+{
+    size_t whole = pr_slice_trim(text).len;
+    for (struct mail_placeholder p; pr_mail_placeholder(text, &p); text = pr_slice_from(text, p.end)) {
+        struct pr_slice value = ing_inject_value(f->values, p.name);
+        f->r->wrong_value = p.name;
+        if (!pr_mail_text_valid(value))
+            return ing_inject_fail(
+                f->r, 422, "%s: a substitution brings a line end, or another control character, into it", where);
+        if (structured && p.end - p.begin < whole && has_delimiter(value))
+            return ing_inject_fail(f->r, 422, "%s: a substitution for a part of it has none of < > \" and the comma",
+                                   where);
+    }
+    return true;
+}
+
+static bool fill_line(struct filler *f, const char *where, size_t max, bool structured, struct pr_slice *text)
+{
+    struct pr_slice name = {"", 0};
+    pr_buf_clear(&f->text);
+    int rc = pr_mail_substitute(*text, false, max, ing_inject_value, f->values, &f->text, &name);
+    if (!ing_inject_filled(f->r, where, rc, name) || !values_fit(f, where, *text, structured))
+        return false;
+    *text = pr_arena_dup(f->arena, pr_buf_slice(&f->text));
+    return true;
+}
+
+static bool fill_mailbox(struct filler *f, const char *where, struct mail_name *m)
+{
+    struct mail_address a;
+    struct pr_slice rest;
+    if (ing_inject_varies(f->r, m->name) && !fill_line(f, where, FIELD_MAX, false, &m->name))
+        return false;
+    if (!ing_inject_varies(f->r, m->address))
+        return true;
+    if (!fill_line(f, where, FIELD_MAX, false, &m->address))
+        return false;
+    if (pr_mail_address_parse(m->address, MAIL_ADDRESS_BARE | (f->r->utf8 ? MAIL_ADDRESS_ALLOW_UTF8 : 0), &a, &rest) !=
+            0 ||
+        a.kind == MAIL_ADDRESS_LOCAL)
+        return ing_inject_fail(f->r, 422, "%s: \"%.*s\" is not an address", where,
+                               (int)PR_MIN(m->address.len, (size_t)200), m->address.ptr);
+    m->address = a.text;
+    return true;
+}
+
+static bool fill_extra(struct filler *f, struct mail_extra *e)
+{
+    if (!ing_inject_varies(f->r, e->value) || !pr_mail_field_free(e->name)) /* tags are not templates */
+        return true;
+    const char *name = pr_arena_cstr(f->arena, e->name);
+    if (!fill_line(f, name, FIELD_MAX, e->structured, &e->value))
+        return false;
+    if (!e->structured)
+        return true;
+    pr_buf_clear(&f->text);
+    if (!pr_mail_field_plain_value(name, e->value, &f->text))
+        return ing_inject_fail(
+            f->r, 422,
+            "%s holds no free text: its substitutions are ASCII (in a URL, %%C3%%BC is a letter u with two dots), "
+            "and no word of it is longer than a line of 998 octets",
+            name);
+    e->value = pr_arena_dup(f->arena, pr_buf_slice(&f->text));
+    return true;
+}
+
+static bool fill_fields(struct filler *f, struct pr_mail_compose *c)
+{
+    struct mail_name *reply_to = pr_arena_alloc(f->arena, c->reply_to.n * sizeof *reply_to);
+    struct mail_extra *extras = pr_arena_alloc(f->arena, c->n_extras * sizeof *extras);
+    bool ok = fill_mailbox(f, "from", &c->from);
+    for (size_t i = 0; ok && i < c->reply_to.n; i++) {
+        reply_to[i] = c->reply_to.list[i];
+        ok = fill_mailbox(f, "reply_to", &reply_to[i]);
+    }
+    for (size_t i = 0; ok && i < c->n_extras; i++) {
+        extras[i] = c->extras[i];
+        ok = fill_extra(f, &extras[i]);
+    }
+    c->reply_to.list = reply_to;
+    c->extras = extras;
+    return ok;
+}
+
+bool ing_inject_fill_header(struct inject_request *r, struct inject_values *v, struct pr_mail_compose *c,
+                            struct pr_arena *arena)
+{
+    struct filler f = {.r = r, .values = v, .arena = arena};
+    bool ok = !r->templates || (fill_line(&f, "subject", r->limits.message_size_max, false, &c->subject) &&
+                                (!r->in_fields || fill_fields(&f, c)));
+    if (ok)
+        r->wrong_value = pr_slice("", 0);
+    pr_buf_fini(&f.text);
+    return ok;
+}

@@ -1,0 +1,176 @@
+/* A mailing that is sent while it arrives, one batch of lines at a time. Nothing is read while a batch is with the
+ * queue, which slows the client down. The answer follows the end of the request, because most clients do not read
+ * before; so after a refusal the rest is read and skipped. */
+#include <time.h>
+
+#include "common/base/alloc.h"
+#include "common/sys/clock.h"
+#include "ingress/inject/inject_lines.h"
+#include "ingress/shell/http/inject_internal.h"
+
+enum { STREAM_RECIPIENTS_MAX = 250000, SKIPPED_MAX = 1 << 30, LINGER_MS = 200, PAUSE_MS = 20 };
+
+struct inject_stream {
+    struct delivery *d;
+    struct pr_http_response *out; /* with a status: the request is refused as a whole */
+    struct inject_lines lines;
+    size_t held; /* of the budget */
+    size_t skipped;
+    uint64_t sent_ms; /* when the last batch had ended */
+};
+
+bool ing_inject_is_stream(const struct pr_http_request *req)
+{
+    static const char *const types[] = {"application/x-ndjson", "application/ndjson", "application/jsonl"};
+    struct pr_slice rest,
+        type = pr_slice_trim(pr_slice_cut(pr_slice_str(pr_http_header(req, "Content-Type")), ';', &rest));
+    for (size_t i = 0; i < PR_ARRAY_LEN(types); i++)
+        if (pr_slice_ieq_str(type, types[i]))
+            return true;
+    return false;
+}
+
+struct inject_stream *ing_inject_stream_new(struct delivery *d, const struct pr_http_request *req,
+                                            struct pr_http_response *out)
+{
+    struct inject_stream *s = pr_new(struct inject_stream);
+    struct inject_limits limits = ing_inject_limits(d);
+    struct pr_slice query;
+    *s = (struct inject_stream){.d = d, .out = out, .sent_ms = pr_clock_now().mono.ms};
+    ing_inject_lines_init(&s->lines, &d->request, &limits, inject_body_max(d->policy->config));
+    (void)pr_slice_cut(pr_http_target(req), '?', &query);
+    if (out->status == 0 && ing_inject_read_key(d, req, out) && query.len > 0)
+        pr_http_error(out, 422, "invalid",
+                      "only message/rfc822 has parameters in the query: write them into the first line");
+    return s;
+}
+
+void ing_inject_stream_free(struct inject_stream *s)
+{
+    budget_give(budget_of(s->d->in), s->held);
+    ing_inject_close(s->d);
+    ing_inject_lines_fini(&s->lines);
+    pr_free(s);
+}
+
+static bool is_stopped(const struct inject_stream *s) { return s->out->status != 0 || s->d->results.next_line > 0; }
+
+static void stop(struct inject_stream *s, size_t line, enum ing_spool_status why)
+{
+    const struct inject_outcome *o = &ing_inject_outcomes[why];
+    ing_inject_results_stop(&s->d->results, line, o->status, o->code, o->text);
+}
+
+/* Counts what the stream keeps in the budget. */
+static bool hold(struct inject_stream *s)
+{
+    size_t bytes = s->lines.head_bytes + s->lines.begun.len + s->lines.batch_bytes + s->d->results.list.len;
+    if (bytes > s->held && !budget_take(budget_of(s->d->in), bytes - s->held, false))
+        return false;
+    if (bytes < s->held)
+        budget_give(budget_of(s->d->in), s->held - bytes);
+    s->held = bytes;
+    return true;
+}
+
+/* A mailing waits while others use half of the memory, so that there is always some for mail that cannot wait. */
+static enum ing_spool_status wait_for_room(const struct inject_stream *s)
+{
+    const struct budget *budget = budget_of(s->d->in);
+    uint64_t until = pr_clock_now().mono.ms + s->d->policy->config->ingress.commit_timeout_ms;
+    while (!atomic_load(&s->d->in->draining)) {
+        bool open = atomic_load(&ing_worker_state(s->d->worker)->intake) == ING_INTAKE_OPEN;
+        if (open && budget_used(budget) <= s->held + budget_ceiling(budget, true) / 2)
+            return ING_SPOOL_OK;
+        if (pr_clock_now().mono.ms >= until)
+            return open ? ING_SPOOL_MEMORY : ING_SPOOL_UNAVAILABLE;
+        (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000000L}, NULL);
+    }
+    return ING_SPOOL_UNAVAILABLE;
+}
+
+/* Returns how many of the batch may go. *ret_rate: NULL, or the rate that the next one exceeds. */
+static size_t count_allowed(struct delivery *d, const char **ret_rate)
+{
+    size_t n = PR_MIN(d->request.n_messages, STREAM_RECIPIENTS_MAX - d->results.accepted - d->results.refused);
+    for (size_t i = 0; i < n; i++) {
+        *ret_rate = ing_inject_check(&d->request, i) ? ing_inject_take_rates(d, 1, 1) : NULL;
+        if (*ret_rate != NULL)
+            return i;
+    }
+    return n;
+}
+
+static void send_batch(struct inject_stream *s)
+{
+    struct delivery *d = s->d;
+    struct inject_request *r = &d->request;
+    const char *rate = NULL;
+    enum ing_spool_status room = wait_for_room(s);
+    if (room != ING_SPOOL_OK) {
+        stop(s, r->messages[0].line, room);
+        return;
+    }
+    size_t all = r->n_messages;
+    d->octets = s->lines.head_bytes + s->lines.batch_bytes / all;
+    r->n_messages = count_allowed(d, &rate);
+    if (r->n_messages > 0)
+        (void)ing_inject_send(d, s->out);
+    if (rate != NULL)
+        ing_inject_results_stop(&d->results, r->messages[r->n_messages].line, 429, "rate_limited", rate);
+    else if (r->n_messages < all)
+        ing_inject_results_stop(&d->results, r->messages[r->n_messages].line, 413, "too_large",
+                                "too many recipients for one request");
+    else if (d->results.stalled)
+        d->results.next_line = r->messages[all - 1].line + 1;
+    ing_inject_lines_clear(&s->lines);
+    s->sent_ms = pr_clock_now().mono.ms;
+}
+
+static void read_piece(struct inject_stream *s, struct pr_slice piece)
+{
+    while (piece.len > 0 && !is_stopped(s)) {
+        switch (ing_inject_lines_read(&s->lines, &piece)) {
+        case INJECT_MORE:
+            break;
+        case INJECT_HEAD:
+            (void)ing_inject_open(s->d, s->out);
+            break;
+        case INJECT_FULL:
+            send_batch(s);
+            break;
+        case INJECT_FAILED:
+            ing_inject_say_error(&s->d->request, s->out);
+            break;
+        }
+    }
+}
+
+bool ing_inject_stream_take(struct inject_stream *s, struct pr_slice piece)
+{
+    const struct inject_request *r = &s->d->request;
+    if (is_stopped(s)) {
+        s->skipped += piece.len;
+        return s->skipped <= (s->d->token != NULL ? SKIPPED_MAX : 2 * s->lines.head_max);
+    }
+    read_piece(s, piece);
+    if (!is_stopped(s) && r->n_messages > 0 && pr_clock_now().mono.ms >= s->sent_ms + LINGER_MS)
+        send_batch(s);
+    if (!is_stopped(s) && !hold(s))
+        stop(s, r->n_messages > 0 ? r->messages[0].line : s->lines.line + 1, ING_SPOOL_MEMORY);
+    return true;
+}
+
+void ing_inject_stream_end(struct inject_stream *s)
+{
+    const struct inject_results *results = &s->d->results;
+    read_piece(s, PR_SLICE_LIT("\n"));
+    if (!is_stopped(s) && s->d->request.n_messages > 0)
+        send_batch(s);
+    if (!is_stopped(s) && results->accepted + results->refused == 0)
+        pr_http_error(s->out, 422, "invalid",
+                      "no recipient: the first line is the message, and each further line one recipient");
+    if (s->out->status == 0)
+        ing_inject_results_answer(s->d, s->out);
+    ing_inject_close(s->d);
+}
