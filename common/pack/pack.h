@@ -15,6 +15,7 @@ enum {
     PACK_ID_LEN = 16,
     PACK_ORIGINAL_MAX = 256 * 1024,
     PACK_PACKED_MAX = PACK_ORIGINAL_MAX + 2048, /* only a dictionary may be larger than its original */
+    PACK_CHUNKS_MAX = 1024,                     /* later chunks of a message are never packed */
 };
 
 /* The name of a dictionary. All zero: none. */

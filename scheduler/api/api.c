@@ -17,6 +17,7 @@
 enum { SILENT_MS = 10000 };
 
 struct totals {
+    uint64_t stored_bytes, dictionaries, dictionary_bytes;
     uint64_t messages, bytes, held, ready, inflight, scheduled, by_age[SM_AGES];
     uint64_t bytes_by[SM_STATE_NR], ready_age_ms;
     bool ready_to_commit;
@@ -37,6 +38,9 @@ static void add_bytes(struct totals *t, const struct sched_shard_view *v)
     uint64_t inflight = PR_MIN(v->sched.inflight_bytes, left - held);
     uint64_t ready = PR_MIN(ready_of(v, left - held - inflight), left - held - inflight);
     t->bytes += left;
+    t->stored_bytes += fsm_stored_bytes(&v->counters);
+    t->dictionaries += v->counters.packing.dictionaries;
+    t->dictionary_bytes += v->counters.packing.dictionary_bytes;
     t->bytes_by[SM_STATE_HELD] += held;
     t->bytes_by[SM_STATE_INFLIGHT] += inflight;
     t->bytes_by[SM_STATE_READY] += ready;
@@ -234,6 +238,9 @@ void sched_node_collect_queue(struct node *n)
     pr_metric_set(n->metrics, SM_QUEUE_MESSAGES, SM_STATE_HELD, 0, 0, (int64_t)t.held);
     for (unsigned i = 0; i < SM_STATE_NR; i++)
         pr_metric_set(n->metrics, SM_QUEUE_BYTES, i, 0, 0, (int64_t)t.bytes_by[i]);
+    pr_metric_set(n->metrics, SM_QUEUE_STORED_BYTES, 0, 0, 0, (int64_t)t.stored_bytes);
+    pr_metric_set(n->metrics, SM_DICTIONARIES, 0, 0, 0, (int64_t)t.dictionaries);
+    pr_metric_set(n->metrics, SM_DICTIONARY_BYTES, 0, 0, 0, (int64_t)t.dictionary_bytes);
     for (unsigned i = 0; i < SM_AGES; i++)
         pr_metric_set(n->metrics, SM_QUEUE_BY_AGE, i, 0, 0, (int64_t)t.by_age[i]);
     pr_metric_set(n->metrics, SM_QUEUE_OLDEST_AGE, SM_OLDEST_ANY, 0, 0, (int64_t)oldest_age_ms(n));

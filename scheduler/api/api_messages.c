@@ -4,6 +4,7 @@
 #include "common/mail/routing_key.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/api/api.h"
+#include "scheduler/storage/queue/content_read.h"
 
 enum { LIMIT_DEFAULT = 50, LIMIT_MAX = 1000, SCAN_MAX = 100000 };
 
@@ -252,9 +253,11 @@ void sched_api_content(void *data, const struct pr_http_request *req, struct pr_
     if (find_message(n, req, out, &shard, &id) != 0)
         return;
     struct stage *stage = sched_shard_stage(n->replicas.of[shard]);
+    struct content_reader reader = {0};
     int rc = pr_qread_message(stage, id, &arena, &msg);
     for (uint32_t i = 0; rc == 0 && i < msg.n_chunks; i++)
-        rc = pr_qread_body(stage, msg.body_id, i, &out->body);
+        rc = pr_content_read(&reader, stage, &msg, i, &out->body);
+    pr_content_reader_fini(&reader);
     out->content_type = "message/rfc822";
     sched_api_audit(n, req, "read content", pr_http_tail(req), PR_SLICE_LIT(""), rc == 0 ? 200 : 404);
     if (rc != 0) {

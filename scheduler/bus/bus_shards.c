@@ -51,7 +51,7 @@ bool sched_bus_shards_note(struct bus_server *b, const struct bus_post *state)
                    s->shard);
     (s->leader ? pr_bits_add : pr_bits_remove)(&t->led, s->shard);
     return keys_move || was.leader != s->leader || was.term != s->term || was.admission != s->admission ||
-           was.closed != s->closed;
+           was.closed != s->closed || was.packs != s->packs;
 }
 
 static bool is_old(const struct lane *l) { return l->facts.level < WIRE_LEVEL_PLACEMENT; }
@@ -107,8 +107,8 @@ static void answer_for_absent(struct bus_server *b, uint32_t shard, struct sched
     } else if (m->type == WIRE_BODY_GET) {
         const struct wire_body_get *g = &m->body_get;
         answer.type = WIRE_BODY_CHUNK;
-        answer.body_chunk =
-            (struct wire_body_chunk){.shard = shard, .msg_id = g->msg_id, .body_id = g->body_id, .seq = g->seq};
+        answer.body_chunk = (struct wire_body_chunk){
+            .shard = shard, .msg_id = g->msg_id, .body_id = g->body_id, .seq = g->seq, .dictionary = g->dictionary};
     } else {
         return;
     }

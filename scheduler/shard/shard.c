@@ -13,6 +13,7 @@
 #include "scheduler/shard/limits/shard_held.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_content.h"
 #include "scheduler/shard/shard_cluster.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_enqueue.h"

@@ -11,6 +11,7 @@
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_content.h"
 #include "scheduler/shard/shard_elsewhere.h"
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_parts.h"
@@ -38,7 +39,7 @@ static const enum wire_ack_status ack_of[FSM_STATUS_NR] = {
     [FSM_OK] = WIRE_ACK_OK,       [FSM_DUPLICATE] = WIRE_ACK_OK,    [FSM_GONE] = WIRE_ACK_BUSY,
     [FSM_STALE] = WIRE_ACK_BUSY,  [FSM_HELD] = WIRE_ACK_BUSY,       [FSM_LEASED] = WIRE_ACK_BUSY,
     [FSM_CONFLICT] = WIRE_ACK_BUSY, [FSM_INVALID] = WIRE_ACK_INVALID,
-    [FSM_TAKEN] = WIRE_ACK_TAKEN,
+    [FSM_TAKEN] = WIRE_ACK_TAKEN, [FSM_NO_DICTIONARY] = WIRE_ACK_NO_DICTIONARY,
 };
 
 enum wire_ack_status sched_shard_ack_of_error(int error)
@@ -227,6 +228,13 @@ static void hold_at_once(struct shard *s, uint64_t msg_id)
     sched_shard_batch_join(s, false);
 }
 
+/* A report that is made on arrival quotes the message. It cannot wait for a dictionary, and is made only once. */
+static bool lacks_content(struct shard *s, const struct wire_enqueue_item *it)
+{
+    const struct wire_packing *p = &it->packing;
+    return p->with.len > 0 && p->dictionary.len == 0 && sched_shard_original(s, p->with, it->body).len == 0;
+}
+
 static void enqueue_item(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it, struct pr_shared *large)
 {
     struct pr_now now = sched_shard_now(s);
@@ -238,6 +246,13 @@ static void enqueue_item(struct shard *s, const struct shard_asker *asker, const
                                        .n_rcpts = it->groups[g].n_rcpts};
     const struct mail_rcpt **originals = NULL;
     size_t n_originals = sched_shard_expand(s, it, groups, &originals);
+    enum wire_ack_status no = sched_shard_take_packing(s, &it->packing);
+    if (no == WIRE_ACK_OK && n_originals > 0 && lacks_content(s, it))
+        no = WIRE_ACK_NO_DICTIONARY;
+    if (no != WIRE_ACK_OK) {
+        sched_shard_acknowledge(s, asker, no, 0);
+        return;
+    }
     struct sched_times times = sched_shard_times(s, it->envelope, now.wall.ms);
     struct cmd c = {.type = CMD_ENQUEUE,
                     .enqueue = {.msg_id = sched_shard_next_id(s, now.wall),
@@ -250,6 +265,7 @@ static void enqueue_item(struct shard *s, const struct shard_asker *asker, const
                                 .envelope = it->envelope,
                                 .size_bytes = it->size_bytes,
                                 .body = it->body,
+                                .packed_with = it->packing.with,
                                 .body_id = it->body_id,
                                 .n_chunks = it->n_chunks,
                                 .groups = groups,
@@ -305,8 +321,9 @@ struct part_wait {
 
 static void answer_part(struct shard *s, const struct part_wait *w, enum wire_ack_status status)
 {
+    uint64_t body_id = status == WIRE_ACK_NO_DICTIONARY && w->seq == 0 ? 0 : w->body_id; /* no upload was opened */
     struct wire_msg m = {.type = WIRE_PART_ACK,
-                         .part_ack = {.shard = s->o.id, .token = w->token, .body_id = w->body_id, .seq = w->seq,
+                         .part_ack = {.shard = s->o.id, .token = w->token, .body_id = body_id, .seq = w->seq,
                                       .status = status}};
     sched_bus_post_add(sched_shard_out(s), &w->peer, &m);
 }
@@ -324,6 +341,8 @@ void sched_shard_on_part(struct shard *s, const struct peer *from, const struct 
     enum wire_ack_status no = refusal(s, &probe);
     if (no != WIRE_ACK_NOT_LEADER && !sched_shard_takes_part(s, from, m))
         no = WIRE_ACK_ELSEWHERE;
+    if (no == WIRE_ACK_OK)
+        no = sched_shard_take_packing(s, &m->packing);
     if (no != WIRE_ACK_OK) {
         answer_part(s, &w, no);
         return;
@@ -331,12 +350,13 @@ void sched_shard_on_part(struct shard *s, const struct peer *from, const struct 
     if (w.body_id == 0)
         w.body_id = sched_shard_next_id(s, now.wall);
     if (m->seq == 0)
-        sched_shard_note_upload(s, w.body_id, m->bytes);
+        sched_shard_note_upload(s, w.body_id, sched_shard_original(s, m->packing.with, m->bytes));
     struct cmd c = {.type = CMD_PART,
                     .part = {.body_id = w.body_id,
                              .seq = m->seq,
                              .reap_ms = now.wall.ms + UPLOAD_LIFETIME_MS,
-                             .bytes = m->bytes}};
+                             .bytes = m->bytes,
+                             .packed_with = m->packing.with}};
     if (sched_shard_propose(s, &c, &ops, &w) != 0)
         answer_part(s, &w, WIRE_ACK_INVALID);
     else

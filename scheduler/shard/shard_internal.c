@@ -1,5 +1,6 @@
 #include "scheduler/shard/shard_internal.h"
 
+#include "common/wire/version.h"
 #include "scheduler/shard/shard_life.h"
 
 void sched_shard_fatal(struct shard *s, const char *text)
@@ -49,6 +50,7 @@ void sched_shard_tell_bus_state(struct shard *s)
         .queued = pr_fsm_counters(s->fsm)->messages,
         .window_bytes = s->shares.window_bytes,
         .closed = !sched_shard_is_open(s),
+        .packs = sched_shard_may_use(s, WIRE_LEVEL_PACKING),
     };
     if (s->map != NULL && s->map->c.n_places > 0)
         p->layout = layout_of(&s->map->c);

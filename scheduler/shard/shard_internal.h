@@ -52,6 +52,7 @@ struct shard {
     struct shard_admit *admit;
     struct shard_cluster *cluster;
     struct shard_confirm *confirm;
+    struct shard_content *content;
     struct shard_copies *copies;
     struct shard_damage *damage;
     struct shard_demand *demand;

@@ -11,11 +11,13 @@
 #include "common/base/plant.h"
 #include "common/conf/policy.h"
 #include "common/mail/routing_key.h"
+#include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/reports/shard_suppress.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_content.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_parts.h"
@@ -115,15 +117,31 @@ static bool goes_bare(const struct shard *s, const struct lane_facts *lane, cons
     return lane->fetches && s->jobs->turn_bodies >= s->shares.bodies_bytes && issue->row.size_bytes >= BARE_MIN;
 }
 
-/* ret->inlined is also set for a body that could have come along, but is left out. */
-static int read_job(struct shard *s, const struct sched_ref *ref, bool bare, struct pr_buf *payload, struct pr_qread_job *ret)
+/* For a lane that cannot unpack. The job's packed body is replaced; in the payload it begins at `at`. */
+static int unpack_job(struct shard *s, struct pr_buf *payload, size_t at, struct pr_qread_job *q)
 {
-    int rc = pr_qread_job(s->stage, ref->msg_id, (uint16_t)ref->group, WIRE_INLINE_BODY_MAX, &s->turn, bare ? NULL : payload, ret);
-    if (rc != 0 || !bare)
-        return rc;
-    if (pr_conf_is_tls_post(pr_mail_key_domain(ret->group.domain))) /* it waits for no connection */
-        return read_job(s, ref, false, payload, ret);
-    ret->inlined = ret->msg.n_chunks == 1 && ret->msg.size_bytes <= WIRE_INLINE_BODY_MAX;
+    payload->len = at;
+    pr_shared_unref(q->shared);
+    q->shared = NULL;
+    return sched_shard_read_chunk(s, &q->msg, 0, payload);
+}
+
+/* ret->inlined is also set for a body that could have come along, but is left out. */
+static int read_job(struct shard *s, const struct sched_issue *issue, bool bare, struct pr_buf *payload, struct pr_qread_job *ret)
+{
+    const struct lane_facts *lane = pr_map_get(&s->lanes, issue->lane);
+    bool unpacks = lane->level >= WIRE_LEVEL_PACKING;
+    size_t at = payload->len;
+    PR_TRY(pr_qread_job(s->stage, issue->ref.msg_id, (uint16_t)issue->ref.group, WIRE_INLINE_BODY_MAX, &s->turn, bare ? NULL : payload, ret));
+    /* A report by HTTPS waits for no connection. */
+    if (bare && (pr_conf_is_tls_post(pr_mail_key_domain(ret->group.domain)) || (unpacks && ret->msg.stored_bytes < BARE_MIN)))
+        return read_job(s, issue, false, payload, ret);
+    if (!unpacks && ret->inlined && ret->msg.packed_with.len > 0)
+        PR_TRY(unpack_job(s, payload, at, ret));
+    if (!unpacks)
+        ret->msg.packed_with = PR_SLICE_LIT("");
+    if (bare)
+        ret->inlined = ret->msg.n_chunks == 1 && ret->msg.size_bytes <= WIRE_INLINE_BODY_MAX;
     return 0;
 }
 
@@ -134,7 +152,7 @@ static int build_job(struct shard *s, const struct sched_issue *issue, bool bare
     struct pr_qread_job q;
     struct pr_buf recipients = {0};
     size_t at = payload->len;
-    int rc = read_job(s, &issue->ref, bare, payload, &q);
+    int rc = read_job(s, issue, bare, payload, &q);
     if (rc == 0)
         rc = pr_qread_group_encode(&q.group, &s->turn, &recipients);
     if (rc != 0) {
@@ -161,6 +179,7 @@ static int build_job(struct shard *s, const struct sched_issue *issue, bool bare
         .n_chunks = q.inlined ? 0 : q.msg.n_chunks,
         .body = q.shared != NULL ? q.shared->bytes : (struct pr_slice){NULL, payload->len - at},
         .alone = issue->alone,
+        .packed_with = q.msg.packed_with,
     };
     s->jobs->turn_bodies += job->body.len;
     *ret_at = at;
@@ -185,13 +204,14 @@ static void send_jobs(struct shard *s, const struct lane_facts *lane, struct wir
 }
 
 /* Estimates the size of the bodies sent with the jobs of a lane, up to one message, so that the buffer need not move
- * while it grows. */
+ * while it grows. Rows have only the real size, so they are taken to be packed as well as the average. */
 static size_t payload_room(const struct shard *s, uint32_t lane_id, size_t first)
 {
-    size_t n = 0;
+    const struct pr_fsm_counters *all = pr_fsm_counters(s->fsm);
+    size_t n = 0, ratio = PR_MAX(all->bytes / (fsm_stored_bytes(all) + 1), (uint64_t)1);
     for (size_t i = first; i < s->jobs->list.n && n <= PAYLOAD_SOFT_MAX; i++)
         if (s->jobs->list.items[i].lane == lane_id && s->jobs->list.items[i].row.size_bytes <= WIRE_INLINE_BODY_MAX)
-            n += s->jobs->list.items[i].row.size_bytes;
+            n += s->jobs->list.items[i].row.size_bytes / ratio;
     return n;
 }
 
@@ -243,29 +263,6 @@ static void flush_jobs(struct shard *s)
             flush_lane(s, s->jobs->list.items[i].lane, i);
     s->jobs->list.n = s->jobs->turn_bodies = 0;
     pr_arena_fini(&s->jobs->pools);
-}
-
-void sched_shard_on_body_get(struct shard *s, const struct peer *from, const struct wire_body_get *m)
-{
-    struct wire_msg reply = {.type = WIRE_BODY_CHUNK,
-                             .body_chunk = {.shard = s->o.id, .msg_id = m->msg_id, .body_id = m->body_id, .seq = m->seq, .found = true}};
-    struct pr_shared *shared = pr_qread_body_shared(s->stage, m->body_id, m->seq);
-    if (shared != NULL) {
-        reply.body_chunk.bytes = shared->bytes;
-        sched_bus_post_share(sched_shard_out(s), from, &reply, shared);
-        return;
-    }
-    struct bus_out *o = pr_new(struct bus_out);
-    int rc = pr_qread_body(s->stage, m->body_id, m->seq, &o->payload);
-    if (rc != 0 && !sched_shard_chunk_unread(s, m, rc)) {
-        pr_free(o);
-        return;
-    }
-    reply.body_chunk.found = rc == 0;
-    reply.body_chunk.bytes = pr_buf_slice(&o->payload);
-    o->to = *from;
-    pr_wire_encode(&reply, &o->header, &o->payload);
-    pr_list_push_back(&sched_shard_out(s)->out, &o->link);
 }
 
 static void forget(struct shard *s)

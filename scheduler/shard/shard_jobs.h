@@ -1,4 +1,4 @@
-/* shard_jobs.h - what a shard sends to deliverers: jobs and bodies. */
+/* shard_jobs.h - the jobs that a shard sends to deliverers. */
 #ifndef PR_SCHEDULER_SHARD_SHARD_JOBS_H
 #define PR_SCHEDULER_SHARD_SHARD_JOBS_H
 
@@ -8,7 +8,5 @@
 void sched_shard_scan(void *data, const struct sched_scan *scan, struct sched_row *rows, struct sched_scan_end *ret);
 void sched_shard_issue(void *data, const struct sched_issue *issue);
 void sched_shard_send_job(void *data, const struct sched_issue *issue);
-
-void sched_shard_on_body_get(struct shard *s, const struct peer *from, const struct wire_body_get *m);
 
 #endif

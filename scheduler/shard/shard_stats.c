@@ -5,6 +5,7 @@
 #include "scheduler/shard/shard_life.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/stop_book.h"
+#include "scheduler/storage/queue/dictionary_rows.h"
 
 enum { OLDEST_LOOKS = 4096, HEARD_MS = 2000, BEHIND_MAX = 1000 };
 
@@ -72,7 +73,8 @@ static void make_report(struct shard *s)
                                   .term = v->term,
                                   .revision = v->revision,
                                   .messages = v->counters.messages,
-                                  .bytes = v->counters.bytes + v->counters.upload_bytes,
+                                  .bytes = fsm_stored_bytes(&v->counters) + v->counters.upload_bytes +
+                                           v->counters.packing.dictionary_bytes * DICTIONARY_COPIES,
                                   .changing = v->members.changing};
     for (size_t i = 0; i < v->members.n && r.n < WIRE_REPLICAS_MAX; i++) {
         const struct raft_member *m = &v->members.items[i];

@@ -23,6 +23,7 @@ struct shard_unread {
     SHARD_ARRAY(struct unread) jobs; /* in this turn */
     size_t left_out;                 /* rows that the core has forgotten */
     bool released;                   /* damaged messages were released since the store is sound */
+    bool retry;                      /* they are to be released even if it is not */
 };
 
 static void note(struct shard *s, enum unread_kind kind, const struct sched_issue *issue)
@@ -128,13 +129,16 @@ static void on_quarantined(void *data, uint64_t msg_id, struct pr_slice reason)
     (void)!sched_shard_propose(t->shard, &c, NULL, NULL);
 }
 
+void sched_shard_retry_unread(struct shard *s) { s->unread->retry = true; }
+
 /* A sound store tries the held messages once more. Those that are still unreadable are held again. */
 static void tell_messages(struct shard *s)
 {
     char subject[SUBJECT_LEN];
     (void)snprintf(subject, sizeof subject, "shard %u", s->o.id);
     struct shard_unread *d = s->unread;
-    struct tally t = {.shard = s, .release = !d->released && !sched_shard_is_damaged(s)};
+    struct tally t = {.shard = s, .release = d->retry || (!d->released && !sched_shard_is_damaged(s))};
+    d->retry = false;
     d->released = !sched_shard_is_damaged(s);
     sched_quarantine_each(s->stage, on_quarantined, &t);
     if (t.n + d->left_out > 0 && !t.release)

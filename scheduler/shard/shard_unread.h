@@ -12,5 +12,7 @@ PR_MUST_USE bool sched_shard_can_issue(struct shard *s, const struct sched_issue
 void sched_shard_job_unread(struct shard *s, const struct sched_issue *issue, int error);
 /* A chunk that a deliverer wants could not be read. True: tell the deliverer to give up; false: it will ask again. */
 PR_MUST_USE bool sched_shard_chunk_unread(struct shard *s, const struct wire_body_get *m, int error);
+/* Something unreadable was replaced: the messages that are held for damage get another try. */
+void sched_shard_retry_unread(struct shard *s);
 
 #endif

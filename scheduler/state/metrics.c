@@ -71,6 +71,10 @@ static const struct pr_metric_def defs[SM_METRIC_NR] = {
     [SM_BUILD_INFO] = GAUGE("postrider_build_info", "Version, commit and role of this process.",
                             LABEL("version", pr_version_labels), LABEL("commit", commits), LABEL("role", node_roles)),
     [SM_QUEUE_MESSAGES] = GAUGE("postrider_queue_messages", "Messages in the queue by state.", LABEL("state", states)),
+    [SM_QUEUE_STORED_BYTES] =
+        GAUGE("postrider_queue_stored_bytes", "Content octets of the messages in the queue after compression.", NONE),
+    [SM_DICTIONARIES] = GAUGE("postrider_queue_dictionaries", "Compression dictionaries in the queue, counted in each shard.", NONE),
+    [SM_DICTIONARY_BYTES] = GAUGE("postrider_queue_dictionary_bytes", "Octets of those dictionaries; each is stored twice.", NONE),
     [SM_QUEUE_BYTES] =
         GAUGE("postrider_queue_bytes", "Content octets of the messages in the queue by state.", LABEL("state", states)),
     [SM_QUEUE_OLDEST_AGE] =

@@ -8,6 +8,9 @@ enum sm_metric {
     SM_BUILD_INFO,
     SM_QUEUE_MESSAGES,    /* enum sm_state */
     SM_QUEUE_BYTES,       /* enum sm_state */
+    SM_QUEUE_STORED_BYTES,
+    SM_DICTIONARIES,
+    SM_DICTIONARY_BYTES,
     SM_QUEUE_OLDEST_AGE,  /* enum sm_oldest; milliseconds */
     SM_QUEUE_BY_AGE,      /* sched_sm_age_below_ms */
     SM_QUEUE_BY_PROVIDER, /* provider; ready, scheduled */

@@ -14,6 +14,7 @@
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_content.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_timing.h"
@@ -31,11 +32,11 @@ static struct pr_slice read_content(struct shard *s, const struct qread_msg *msg
 {
     struct pr_buf body = {0};
     struct pr_slice out = {NULL, 0};
-    int rc = pr_qread_body(s->stage, msg->body_id, 0, &body);
+    int rc = sched_shard_read_chunk(s, msg, 0, &body);
     if (rc == 0)
         out = pr_arena_dup(&s->turn, pr_buf_slice(&body));
     else if (rc == PR_ECORRUPT)
-        sched_shard_read_failed(s); /* without another copy, the report goes without the content */
+        (void)sched_shard_leaves_it_to_others(s); /* without another copy, the report goes without the content */
     pr_buf_fini(&body);
     return out;
 }

@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "scheduler/shard/reports/shard_dsn.h"
+#include "scheduler/shard/shard_content.h"
 
 /* A recipient with an original recipient, for whom a report of success was requested. */
 struct member {
@@ -104,6 +105,9 @@ void sched_shard_report_expanded(struct shard *s, const struct cmd_enqueue *c, c
                             .size_bytes = c->size_bytes,
                             .body_id = c->body_id,
                             .n_chunks = c->n_chunks};
+    if (n == 0 || (c->body_id != 0 && pr_qread_upload(s->stage, c->body_id, &s->turn, &msg.packed_with) != 0))
+        return; /* without its upload the message is refused, or was stored and reported before */
+    struct pr_slice body = sched_shard_original(s, c->packed_with, c->body);
     for (size_t at = 0, took; at < n; at += took) {
         size_t room = pr_mail_dsn_room(c->size_bytes);
         for (took = 0; at + took < n && pr_mail_dsn_take(&room, originals[at + took]);)
@@ -113,6 +117,6 @@ void sched_shard_report_expanded(struct shard *s, const struct cmd_enqueue *c, c
         struct cmd_token token = c->token;
         token.bytes[0] ^= 0x80;
         token.bytes[1] = (unsigned char)(token.bytes[1] + at);
-        sched_shard_report_success(s, &msg, c->body, &token, originals + at, took, MAIL_DSN_EXPANDED);
+        sched_shard_report_success(s, &msg, body, &token, originals + at, took, MAIL_DSN_EXPANDED);
     }
 }

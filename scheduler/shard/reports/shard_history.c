@@ -2,6 +2,7 @@
 #include "scheduler/shard/reports/shard_history.h"
 
 #include "common/mail/mime/header.h"
+#include "scheduler/shard/shard_content.h"
 #include "scheduler/shard/shard_flows.h"
 
 enum { SHARD_HISTORY_GROUPS = 1000, SHARD_HISTORY_REPLIES = 16 };
@@ -32,8 +33,15 @@ static struct pr_slice message_id_of(struct shard *s, const struct cmd_enqueue *
 {
     struct history_event e;
     uint64_t since;
+    struct mail_envelope envelope;
+    if (c->packed_with.len > 0 && pr_wire_envelope_decode(c->envelope, &s->turn, &envelope) == 0 && envelope.message_id.len > 0) {
+        pr_buf_char(keep, '<'); /* this spares unpacking */
+        pr_buf_add(keep, envelope.message_id);
+        pr_buf_char(keep, '>');
+        return pr_buf_slice(keep);
+    }
     if (c->body_id == 0)
-        return pr_mail_header_value(c->body, "message-id");
+        return pr_mail_header_value(sched_shard_original(s, c->packed_with, c->body), "message-id");
     sched_history_of(s->history, c->body_id, keep, &since);
     for (struct pr_slice in = pr_buf_slice(keep); sched_history_next(&in, &e);)
         if (e.kind == HISTORY_UPLOAD)

@@ -338,10 +338,12 @@ static void forget_late(struct shard *s)
         pr_free(pr_list_entry(n, struct late_report, link));
 }
 
-static void reap_upload(struct shard *s, uint64_t body_id)
+static void reap(struct shard *s, const struct pr_key_expq *row)
 {
     struct check_wait w = {.counted = true};
-    struct cmd c = {.type = CMD_BODY_REAP, .body_id = body_id};
+    struct cmd c = {.type = CMD_BODY_REAP, .body_id = row->id};
+    if (row->kind == EXPQ_DICTIONARY)
+        c = (struct cmd){.type = CMD_DICTIONARY_REAP, .dictionary.id = pr_slice(row->dictionary, sizeof row->dictionary)};
     if (sched_shard_propose(s, &c, &check_ops, &w) == 0)
         s->reports->checks_open++;
 }
@@ -378,8 +380,8 @@ static void run_checks(struct shard *s)
         sched_shard_read_failed(s);
     s->reports->checks_more = found->n == CHECK_ROWS;
     for (size_t i = 0; i < found->n; i++) {
-        if (found->rows[i].kind == EXPQ_BODY) {
-            reap_upload(s, found->rows[i].id);
+        if (found->rows[i].kind == EXPQ_BODY || found->rows[i].kind == EXPQ_DICTIONARY) {
+            reap(s, &found->rows[i]);
         } else if (sched_shard_begin_message(s, found->rows[i].id)) {
             check_message(s, found->rows[i].id, true);
             sched_shard_end_work(s);

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/endian.h"
 #include "common/mail/heard.h"
+#include "common/pack/pack.h"
 #include "common/wire/old_callout.h"
 
 const char *const pr_cmd_type_names[CMD_TYPE_NR] = {
@@ -27,9 +28,18 @@ const char *const pr_cmd_type_names[CMD_TYPE_NR] = {
     [CMD_NOTES] = "notes",
     [CMD_EVENTS] = "events",
     [CMD_HEARD] = "heard",
+    [CMD_DICTIONARY] = "dictionary",
+    [CMD_DICTIONARY_REAP] = "dictionary_reap",
 };
 
 enum { HEADER_LEN = 24, NOW_AT = 8, ACKED_AT = 16, PAD = 8, HAS_REQUEST = 0x80, REQUEST_ROW = 0x40, HAS_KIND = 0x20 };
+enum { IS_PACKED = 0x10, PART_IS_PACKED = 1 << 30 /* in seq */ };
+
+static bool id_ok(struct pr_slice id)
+{
+    static const struct pack_id none;
+    return id.len == PACK_ID_LEN && memcmp(id.ptr, none.bytes, PACK_ID_LEN) != 0;
+}
 
 static bool name_ok(struct pr_slice s)
 {
@@ -58,17 +68,21 @@ static int put_enqueue(struct pr_buf *b, const struct cmd_enqueue *e)
     if (!name_ok(e->tenant) || !name_ok(e->pool) || !name_ok(e->issue_node) || e->envelope.len > CMD_ENVELOPE_MAX ||
         e->body.len > CMD_BODY_CHUNK_MAX || e->n_chunks > CMD_CHUNKS_MAX || e->n_groups > CMD_GROUPS_MAX)
         return PR_ETOOBIG;
+    unsigned is_packed = e->packed_with.len > 0 ? IS_PACKED : 0;
+    if (is_packed != 0 && !id_ok(e->packed_with))
+        return PR_ETOOBIG;
     pr_buf_le64(b, e->msg_id);
     pr_buf_append(b, e->token.bytes, sizeof e->token.bytes);
     pr_buf_le64(b, e->received_ms);
     pr_buf_le64(b, e->expiry_ms);
     pr_buf_le64(b, e->check_ms);
     unsigned has_kind = e->states_kind && e->kind != pr_wire_kind_by_size(e->size_bytes) ? HAS_KIND : 0;
-    pr_buf_u8(b, (unsigned)e->class_ | has_kind | (e->request == 0 ? 0 : e->request_row ? HAS_REQUEST | REQUEST_ROW : HAS_REQUEST));
+    pr_buf_u8(b, (unsigned)e->class_ | has_kind | is_packed | (e->request == 0 ? 0 : e->request_row ? HAS_REQUEST | REQUEST_ROW : HAS_REQUEST));
     if (has_kind != 0)
         pr_buf_u8(b, e->kind);
     if (e->request != 0)
         pr_buf_le64(b, e->request);
+    pr_buf_add(b, e->packed_with);
     pr_buf_len16(b, e->tenant);
     pr_buf_len16(b, e->pool);
     pr_buf_len32(b, e->envelope);
@@ -93,10 +107,23 @@ static int put_part(struct pr_buf *b, const struct cmd_part *p)
 {
     if (p->bytes.len == 0 || p->bytes.len > CMD_BODY_CHUNK_MAX || p->seq >= CMD_CHUNKS_MAX)
         return PR_ETOOBIG;
+    if (p->packed_with.len > 0 && (!id_ok(p->packed_with) || p->seq >= PACK_CHUNKS_MAX))
+        return PR_ETOOBIG;
     pr_buf_le64(b, p->body_id);
-    pr_buf_le32(b, p->seq);
+    pr_buf_le32(b, p->seq | (p->packed_with.len > 0 ? PART_IS_PACKED : 0U));
+    pr_buf_add(b, p->packed_with);
     pr_buf_le64(b, p->reap_ms);
     pr_buf_len32(b, p->bytes);
+    return 0;
+}
+
+static int put_dictionary(struct pr_buf *b, enum cmd_type type, const struct cmd_dictionary *d)
+{
+    if (!id_ok(d->id) || (type == CMD_DICTIONARY && (d->packed.len == 0 || d->packed.len > PACK_PACKED_MAX)))
+        return PR_ETOOBIG;
+    pr_buf_add(b, d->id);
+    if (type == CMD_DICTIONARY)
+        pr_buf_len32(b, d->packed);
     return 0;
 }
 
@@ -250,6 +277,9 @@ static int put_payload(struct pr_buf *b, const struct cmd *c)
         pr_buf_append(b, c->heard.token.bytes, sizeof c->heard.token.bytes);
         pr_buf_len32(b, c->heard.items);
         return 0;
+    case CMD_DICTIONARY:
+    case CMD_DICTIONARY_REAP:
+        return put_dictionary(b, c->type, &c->dictionary);
     case CMD_NONE:
     case CMD_TYPE_NR:
         break;

@@ -69,6 +69,8 @@ enum cmd_type {
     CMD_NOTES = 90, /* from feature level WIRE_LEVEL_NOTES on */
     CMD_EVENTS,     /* this and the next: from WIRE_LEVEL_EVENTS on */
     CMD_HEARD,
+    CMD_DICTIONARY, /* this and the next: from WIRE_LEVEL_PACKING on */
+    CMD_DICTIONARY_REAP,
     CMD_TYPE_NR,
 };
 extern const char *const pr_cmd_type_names[CMD_TYPE_NR];
@@ -102,6 +104,7 @@ struct cmd_enqueue {
     struct pr_slice body;     /* inline content; empty if the body came in parts: */
     uint64_t body_id;         /* id of the committed parts, 0 for inline */
     uint32_t n_chunks;
+    struct pr_slice packed_with; /* id of the dictionary of the inline content; empty: it is not packed */
     struct cmd_group *groups;
     uint32_t n_groups;
     /* For groups with attempt_id: the deliverer lane that gets them. */
@@ -115,6 +118,12 @@ struct cmd_part {
     uint32_t seq; /* 0, 1, 2 ... without gaps */
     uint64_t reap_ms; /* when the upload is dropped if no ENQUEUE has used it; later parts may postpone this */
     struct pr_slice bytes;
+    struct pr_slice packed_with; /* as in an ENQUEUE; only below PACK_CHUNKS_MAX */
+};
+
+/* Stores a dictionary (common/pack/pack.h), or stores it again. It goes when no chunk has needed it for a while. */
+struct cmd_dictionary {
+    struct pr_slice id, packed; /* DICTIONARY_REAP: only the id */
 };
 
 struct cmd_issue {
@@ -249,6 +258,7 @@ struct cmd {
         struct cmd_notes notes;
         struct cmd_events events;
         struct cmd_heard heard;
+        struct cmd_dictionary dictionary; /* DICTIONARY, DICTIONARY_REAP */
     };
 };
 

@@ -5,6 +5,7 @@
 #include "common/mail/heard.h"
 #include "common/wire/old_callout.h"
 #include "scheduler/storage/queue/command.h"
+#include "scheduler/storage/queue/dictionary_rows.h"
 
 static int get_str(struct pr_slice *in, size_t max, struct pr_slice *ret)
 {
@@ -28,6 +29,12 @@ static int get_bool(struct pr_slice *in, bool *ret)
         return PR_EPARSE;
     *ret = v == 1;
     return 0;
+}
+
+static int get_dictionary_id(struct pr_slice *in, struct pr_slice *ret)
+{
+    PR_TRY(pr_get_bytes(in, PACK_ID_LEN, ret));
+    return pr_dictionary_of(*ret, 0).len > 0 ? 0 : PR_EPARSE;
 }
 
 static int get_groups(struct pr_slice *in, struct pr_arena *arena, struct cmd_enqueue *e)
@@ -54,7 +61,8 @@ static int get_groups(struct pr_slice *in, struct pr_arena *arena, struct cmd_en
     return 0;
 }
 
-/* The class, and with bit 0x80 the fingerprint of the request; bit 0x40 is request_row; with bit 0x20 the kind comes first. */
+/* The class, and with bit 0x80 the fingerprint of the request; bit 0x40 is request_row; with bit 0x20 the kind comes first;
+ * with bit 0x10 the id of a dictionary comes last. */
 static int get_class(struct pr_slice *in, struct cmd_enqueue *e)
 {
     uint8_t class_, kind = 0;
@@ -62,15 +70,16 @@ static int get_class(struct pr_slice *in, struct cmd_enqueue *e)
     e->states_kind = (class_ & 0x20) != 0;
     if (e->states_kind)
         PR_TRY(pr_get_u8(in, &kind));
-    if ((class_ & 0x1f) >= MAIL_CLASS_NR || kind >= MAIL_KIND_NR)
+    if ((class_ & 0x0f) >= MAIL_CLASS_NR || kind >= MAIL_KIND_NR)
         return PR_EPARSE;
-    e->class_ = (enum mail_class)(class_ & 0x1f);
+    e->class_ = (enum mail_class)(class_ & 0x0f);
     e->kind = (enum mail_kind)kind;
     e->request_row = (class_ & 0x40) != 0;
-    if ((class_ & 0x80) == 0)
-        return e->request_row ? PR_EPARSE : 0;
-    PR_TRY(pr_get_le64(in, &e->request));
-    return e->request == 0 ? PR_EPARSE : 0;
+    if ((class_ & 0x80) != 0)
+        PR_TRY(pr_get_le64(in, &e->request));
+    if (e->request == 0 && (class_ & 0xc0) != 0)
+        return PR_EPARSE;
+    return (class_ & 0x10) != 0 ? get_dictionary_id(in, &e->packed_with) : 0;
 }
 
 static int get_enqueue(struct pr_slice *in, struct pr_arena *arena, struct cmd_enqueue *e)
@@ -116,13 +125,25 @@ static int get_optional_enqueue(struct pr_slice *in, struct pr_arena *arena, con
 
 static int get_part(struct pr_slice *in, struct cmd_part *p)
 {
+    enum { IS_PACKED = 1 << 30 };
     PR_TRY(pr_get_le64(in, &p->body_id));
     PR_TRY(pr_get_le32(in, &p->seq));
-    if (p->seq >= CMD_CHUNKS_MAX)
+    bool packed = (p->seq & IS_PACKED) != 0;
+    p->seq &= ~(uint32_t)IS_PACKED;
+    if (p->seq >= (packed ? (uint32_t)PACK_CHUNKS_MAX : (uint32_t)CMD_CHUNKS_MAX))
         return PR_ETOOBIG;
+    if (packed)
+        PR_TRY(get_dictionary_id(in, &p->packed_with));
     PR_TRY(pr_get_le64(in, &p->reap_ms));
     PR_TRY(get_blob(in, CMD_BODY_CHUNK_MAX, &p->bytes));
     return p->bytes.len == 0 ? PR_EPARSE : 0;
+}
+
+static int get_dictionary(struct pr_slice *in, struct cmd_dictionary *d)
+{
+    PR_TRY(get_dictionary_id(in, &d->id));
+    PR_TRY(get_blob(in, PACK_PACKED_MAX, &d->packed));
+    return d->packed.len == 0 ? PR_EPARSE : 0;
 }
 
 static int get_issue(struct pr_slice *in, struct cmd_issue *i)
@@ -320,6 +341,10 @@ static int get_payload(struct pr_slice *in, struct pr_arena *arena, struct cmd *
         return get_events(in, &c->events);
     case CMD_HEARD:
         return get_heard(in, &c->heard);
+    case CMD_DICTIONARY:
+        return get_dictionary(in, &c->dictionary);
+    case CMD_DICTIONARY_REAP:
+        return get_dictionary_id(in, &c->dictionary.id);
     case CMD_NONE:
     case CMD_TYPE_NR:
         break;

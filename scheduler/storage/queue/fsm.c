@@ -13,13 +13,14 @@
 
 #include "common/base/array.h"
 #include "common/base/assert.h"
+#include "scheduler/storage/queue/fsm_dictionary.h"
 #include "scheduler/storage/queue/fsm_internal.h"
 #include "scheduler/storage/queue/fsm_requests.h"
 
 const char *const pr_fsm_status_names[FSM_STATUS_NR] = {
     [FSM_OK] = "ok",     [FSM_DUPLICATE] = "duplicate", [FSM_GONE] = "gone",         [FSM_STALE] = "stale",
     [FSM_HELD] = "held", [FSM_LEASED] = "leased",       [FSM_CONFLICT] = "conflict", [FSM_INVALID] = "invalid",
-    [FSM_TAKEN] = "taken",
+    [FSM_TAKEN] = "taken", [FSM_NO_DICTIONARY] = "no_dictionary",
 };
 
 enum { SPILL_BYTES = 16 * 1024 * 1024 };
@@ -176,6 +177,7 @@ void pr_fsm_free(struct fsm *f)
     pr_buf_fini(&f->dedup_row);
     pr_buf_fini(&f->record);
     pr_buf_fini(&f->name);
+    pr_buf_fini(&f->released);
     pr_buf_fini(&f->error);
     pr_free(f);
 }
@@ -246,6 +248,10 @@ static int apply_command(struct fsm *f, const struct cmd *c)
         return pr_fsm_apply_events(f, &c->events);
     case CMD_HEARD:
         return pr_fsm_apply_heard(f, &c->heard);
+    case CMD_DICTIONARY:
+        return pr_fsm_apply_dictionary(f, &c->dictionary);
+    case CMD_DICTIONARY_REAP:
+        return pr_fsm_apply_dictionary_reap(f, c->dictionary.id);
     case CMD_NONE:
     case CMD_TYPE_NR:
         break;
@@ -309,6 +315,7 @@ static int apply_entry(struct fsm *f, uint64_t index, struct pr_slice entry)
     f->now = reader.now;
     f->index = index;
     f->command = 0;
+    pr_buf_clear(&f->released);
     int err = begin_dedup(f);
     if (err != 0)
         return err;
@@ -326,7 +333,7 @@ static int apply_entry(struct fsm *f, uint64_t index, struct pr_slice entry)
     }
     end_dedup(f);
     pr_fsm_events_end(f);
-    return 0;
+    return pr_fsm_dictionaries_end(f);
 }
 
 int pr_fsm_apply(struct fsm *f, uint64_t index, uint64_t term, struct pr_slice entry, struct fsm_effects *effects)

@@ -23,6 +23,7 @@ enum {
      * (30 s). All replicas must agree on these numbers: changing them needs a new command version. */
     FSM_DEDUP_MS = 10 * 60 * 1000,
     FSM_DEDUP_MAX = 512 * 1024,
+    FSM_DICTIONARY_KEEP_MS = 60 * 1000, /* after its last chunk has gone; all replicas must agree on this too */
     FSM_SPILL_ROWS = 16 * 1024,
 };
 
@@ -36,6 +37,7 @@ enum fsm_status {
     FSM_CONFLICT,  /* REPORT: an item is in another state; FLOW_DROP: in use; HOLD of held, UNHOLD of not held */
     FSM_INVALID,   /* ENQUEUE, PART: id not new, chunks missing, no groups */
     FSM_TAKEN,     /* ENQUEUE: the token is known, but stands for another request */
+    FSM_NO_DICTIONARY, /* ENQUEUE, PART: the chunk is packed with a dictionary that is not stored */
     FSM_STATUS_NR,
 };
 extern const char *const pr_fsm_status_names[FSM_STATUS_NR];
@@ -54,7 +56,7 @@ enum fsm_effect_type {
     FSM_NEEDS_REPORT, /* nothing is left to deliver and failures are unreported: the leader proposes a REPORT */
     FSM_MSG_GONE,     /* message ended */
     FSM_REPORT_DONE,  /* answer to a REPORT */
-    FSM_ADMIN_DONE,   /* answer to HOLD, UNHOLD, DELETE, RETRY, REPLACE, GATE_*, EPOCH, BODY_REAP, FLOW_DROP, EVENTS, HEARD */
+    FSM_ADMIN_DONE,   /* answer to HOLD, UNHOLD, DELETE, RETRY, REPLACE, GATE_*, EPOCH, BODY_REAP, FLOW_DROP, EVENTS, HEARD, DICTIONARY* */
     FSM_EFFECT_TYPE_NR,
 };
 
@@ -128,6 +130,11 @@ struct fsm_effects {
 };
 void pr_fsm_effects_fini(struct fsm_effects *e);
 
+struct pr_fsm_packing {
+    uint64_t dictionaries, dictionary_bytes; /* one copy of each, as stored */
+    uint64_t real_bytes, stored_bytes;       /* content of the messages that have a packed chunk */
+};
+
 struct pr_fsm_counters {
     uint64_t messages, bytes; /* content bytes */
     uint64_t held;            /* messages */
@@ -137,8 +144,14 @@ struct pr_fsm_counters {
     uint64_t uploads, upload_bytes;
     /* Totals since the shard was created; from `delivered` on they count recipients. */
     uint64_t enqueued, duplicates, delivered, failed, expired, deferred; /* recipients from delivered on */
-    uint64_t held_bytes; /* content bytes of held messages; must stay the last field (pr_rec_counters_encode) */
+    uint64_t held_bytes; /* content bytes of held messages; new fields go behind it (pr_rec_counters_encode) */
+    struct pr_fsm_packing packing;
 };
+/* What the content of the messages takes in the store, without dictionaries. */
+static inline uint64_t fsm_stored_bytes(const struct pr_fsm_counters *c)
+{
+    return c->bytes - c->packing.real_bytes + c->packing.stored_bytes;
+}
 
 struct fsm;
 

@@ -5,6 +5,8 @@
  * number. An upload that no ENQUEUE uses is dropped through its expq row. */
 #include "common/base/assert.h"
 #include "common/base/plant.h"
+#include "common/pack/pack.h"
+#include "scheduler/storage/queue/fsm_dictionary.h"
 #include "scheduler/storage/queue/fsm_requests.h"
 
 static bool has_token(const struct cmd_token *t)
@@ -36,7 +38,8 @@ static void close_upload(struct fsm *f, uint64_t body_id, const struct rec_uploa
 static int check_enqueue(struct fsm *f, const struct cmd_enqueue *e, struct rec_upload *upload, enum fsm_status *ret)
 {
     *ret = FSM_OK;
-    if (e->n_groups == 0 || e->msg_id <= f->counters.last_id || (e->body_id != 0 && e->body.len > 0)) {
+    if (e->n_groups == 0 || e->msg_id <= f->counters.last_id || (e->body_id != 0 && e->body.len > 0) ||
+        (e->packed_with.len > 0 && e->body.len == 0)) {
         *ret = FSM_INVALID;
         return 0;
     }
@@ -95,7 +98,7 @@ void pr_fsm_add_groups(struct fsm *f, const struct cmd_enqueue *e, const struct 
         add_group(f, e, &e->groups[i], m, (uint16_t)(first + i));
 }
 
-static struct fsm_msg new_message(const struct cmd_enqueue *e)
+static struct fsm_msg new_message(const struct cmd_enqueue *e, const struct rec_upload *upload)
 {
     struct fsm_msg m = {.id = e->msg_id};
     m.rec = (struct rec_msg){
@@ -113,6 +116,8 @@ static struct fsm_msg new_message(const struct cmd_enqueue *e)
         .tenant = e->tenant,
         .pool = e->pool,
         .envelope = e->envelope,
+        .packed_with = e->body_id != 0 ? upload->packed_with : e->packed_with,
+        .stored_bytes = e->body_id != 0 ? upload->bytes : e->body.len,
     };
     return m;
 }
@@ -127,6 +132,10 @@ static void store_message(struct fsm *f, const struct cmd_enqueue *e, const stru
     if (e->body.len > 0) {
         k = pr_key_body(m->id, 0);
         pr_stage_insert(f->stage, KV_BODY, key_slice(&k), e->body);
+    }
+    if (m->rec.packed_with.len > 0) {
+        f->counters.shown.packing.real_bytes += m->rec.size_bytes;
+        f->counters.shown.packing.stored_bytes += m->rec.stored_bytes;
     }
 }
 
@@ -185,12 +194,14 @@ int pr_fsm_do_enqueue(struct fsm *f, const struct cmd_enqueue *e, bool nested, e
     }
     struct rec_upload upload = {0};
     PR_TRY(check_enqueue(f, e, &upload, ret_status));
+    if (*ret_status == FSM_OK)
+        PR_TRY(pr_fsm_dictionary_take(f, e->packed_with, ret_status));
     emit_stored(f, e, nested, *ret_status);
     if (*ret_status != FSM_OK)
         return 0;
     pr_plant("apply", e->envelope);
     f->counters.last_id = e->msg_id;
-    struct fsm_msg m = new_message(e);
+    struct fsm_msg m = new_message(e, &upload);
     pr_fsm_add_groups(f, e, &m, 0);
     store_message(f, e, &m);
     if (e->body_id != 0)
@@ -231,8 +242,21 @@ static void prolong_upload(struct fsm *f, const struct cmd_part *p, struct rec_u
     pr_stage_insert(f->stage, KV_EXPQ, key_slice(&k), PR_SLICE_LIT(""));
 }
 
+/* The chunks since the last packed one get zeros. */
+static void list_dictionary(struct fsm *f, const struct cmd_part *p, struct rec_upload *u)
+{
+    size_t at = (size_t)p->seq * PACK_ID_LEN;
+    char *list = pr_arena_zalloc(&f->arena, at + PACK_ID_LEN);
+    if (u->packed_with.len > 0)
+        memcpy(list, u->packed_with.ptr, pr_slice_head(u->packed_with, at).len);
+    memcpy(list + at, p->packed_with.ptr, PACK_ID_LEN);
+    u->packed_with = pr_slice(list, at + PACK_ID_LEN);
+}
+
 static void store_part(struct fsm *f, const struct cmd_part *p, struct rec_upload *u)
 {
+    if (p->packed_with.len > 0)
+        list_dictionary(f, p, u);
     prolong_upload(f, p, u);
     struct key k = pr_key_body(p->body_id, p->seq);
     pr_stage_insert(f->stage, KV_BODY, key_slice(&k), p->bytes);
@@ -252,13 +276,15 @@ int pr_fsm_apply_part(struct fsm *f, const struct cmd_part *p)
     if (err == PR_ENOTFOUND) {
         if (p->seq != 0 || p->body_id <= f->counters.last_id)
             status = FSM_GONE;
-        else
-            open_upload(f, p, &u);
     } else if (err != 0) {
         return err;
     } else if (p->seq != u.n_parts) {
         status = p->seq < u.n_parts ? FSM_DUPLICATE : FSM_INVALID;
     }
+    if (status == FSM_OK)
+        PR_TRY(pr_fsm_dictionary_take(f, p->packed_with, &status));
+    if (status == FSM_OK && err == PR_ENOTFOUND)
+        open_upload(f, p, &u);
     if (status == FSM_OK)
         store_part(f, p, &u);
     struct fsm_effect *x = pr_fsm_emit(f, FSM_PART_STORED, status);
@@ -283,6 +309,7 @@ int pr_fsm_apply_body_reap(struct fsm *f, uint64_t body_id)
             struct key k = pr_key_body(body_id, i);
             pr_stage_remove(f->stage, KV_BODY, key_slice(&k));
         }
+        pr_fsm_dictionaries_release(f, u.packed_with);
         close_upload(f, body_id, &u);
     }
     struct fsm_effect *x = pr_fsm_emit(f, FSM_ADMIN_DONE, status);

@@ -98,6 +98,7 @@ struct fsm {
     /* The entry being applied. */
     struct pr_arena arena;
     struct pr_buf record, name; /* scratch for encoding */
+    struct pr_buf released;     /* fsm_dictionary.c */
     pr_wall now;
     uint64_t index;
     uint32_t command;

@@ -9,7 +9,7 @@
  *   held: no sched row ("parked"), the record keeps due and seq. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "scheduler/storage/queue/fsm_internal.h"
+#include "scheduler/storage/queue/fsm_dictionary.h"
 
 int pr_fsm_load_msg(struct fsm *f, uint64_t id, struct fsm_msg *ret)
 {
@@ -158,6 +158,11 @@ static void await_report(struct fsm *f, struct fsm_msg *m)
 
 void pr_fsm_end_msg(struct fsm *f, const struct fsm_msg *m)
 {
+    if (m->rec.packed_with.len > 0) {
+        pr_fsm_dictionaries_release(f, m->rec.packed_with);
+        f->counters.shown.packing.real_bytes -= m->rec.size_bytes;
+        f->counters.shown.packing.stored_bytes -= m->rec.stored_bytes;
+    }
     struct key k = pr_key_msg(m->id);
     pr_stage_remove(f->stage, KV_MSG, key_slice(&k));
     for (uint32_t i = 0; i < m->rec.n_chunks; i++) {

@@ -39,6 +39,8 @@ static int to_msg(uint64_t msg_id, struct pr_slice row, struct qread_msg *ret)
         .size_bytes = m.size_bytes,
         .body_id = m.body_id,
         .n_chunks = m.n_chunks,
+        .packed_with = m.packed_with,
+        .stored_bytes = m.stored_bytes,
         .n_groups = m.n_groups,
         .groups_left = m.groups_left,
         .groups_unreported = m.groups_unreported,
@@ -129,6 +131,19 @@ int pr_qread_lease(struct stage *s, uint64_t msg_id, uint16_t group, struct pr_a
     int err = fetch(s, KV_LEASE, pr_key_lease(msg_id, group), arena, &row);
     pr_stage_unlock(s);
     return err == 0 ? to_lease(msg_id, group, row, ret) : err;
+}
+
+int pr_qread_upload(struct stage *s, uint64_t body_id, struct pr_arena *arena, struct pr_slice *ret_packed_with)
+{
+    struct pr_slice row;
+    struct rec_upload u;
+    pr_stage_lock(s);
+    int err = fetch(s, KV_META, pr_key_upload(body_id), arena, &row);
+    pr_stage_unlock(s);
+    PR_TRY(err);
+    PR_TRY(pr_rec_upload_decode(row, &u));
+    *ret_packed_with = u.packed_with;
+    return 0;
 }
 
 int pr_qread_body(struct stage *s, uint64_t body_id, uint32_t chunk, struct pr_buf *out)

@@ -28,6 +28,8 @@ struct qread_msg {
     uint64_t received_ms, expiry_ms, check_ms, size_bytes;
     uint64_t body_id;
     uint32_t n_chunks;
+    struct pr_slice packed_with; /* for each chunk up to the last packed one: the id of its dictionary, or zeros */
+    uint64_t stored_bytes;       /* of its chunks */
     uint32_t n_groups, groups_left; /* at enqueue; those with pending recipients */
     uint32_t groups_unreported;     /* those with failures that await a report */
 };
@@ -74,7 +76,9 @@ PR_MUST_USE int pr_qread_lease(struct stage *s, uint64_t msg_id, uint16_t group,
 PR_MUST_USE int pr_qread_group_decode(const struct pr_qread_group *g, struct pr_arena *arena, struct mail_group *ret);
 /* Appends the group for a job, encoded with the present statuses. A group that was never tried is copied without decoding. */
 PR_MUST_USE int pr_qread_group_encode(const struct pr_qread_group *g, struct pr_arena *arena, struct pr_buf *out);
-/* Appends one chunk. */
+/* packed_with of a message whose parts are stored, but not yet the message itself. */
+PR_MUST_USE int pr_qread_upload(struct stage *s, uint64_t body_id, struct pr_arena *arena, struct pr_slice *ret_packed_with);
+/* Appends one chunk as it is stored. To read its content, see content_read.h. */
 PR_MUST_USE int pr_qread_body(struct stage *s, uint64_t body_id, uint32_t chunk, struct pr_buf *out);
 /* A reference to the chunk if it can be had without a copy; else NULL. */
 struct pr_shared *pr_qread_body_shared(struct stage *s, uint64_t body_id, uint32_t chunk);
@@ -96,7 +100,7 @@ PR_MUST_USE int pr_qread_notes(struct stage *s, struct pr_slice prefix, struct p
 /* For rows that are read now and changed soon: keeps them in the stage, so that the store is asked once. The stage's owner only. */
 void pr_qread_keep(struct stage *s, uint64_t msg_id, uint16_t group);
 
-/* Reads all that a job needs under one lock: message and group. body may be NULL; otherwise the body is appended if the
+/* Reads all that a job needs under one lock: message and group. body may be NULL; otherwise the body is appended, as stored, if the
  * message has exactly one chunk of at most body_max bytes (inlined), unless it can be had without a copy (shared). */
 struct pr_qread_job {
     struct qread_msg msg;

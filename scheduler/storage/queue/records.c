@@ -2,6 +2,7 @@
 
 #include <stddef.h>
 
+#include "common/pack/pack.h"
 #include "common/wire/old_callout.h"
 
 enum { REC_VERSION = 1 };
@@ -35,6 +36,12 @@ static int get_class(struct pr_slice *in, enum mail_class *ret)
     return 0;
 }
 
+static int get_packed_with(struct pr_slice *in, struct pr_slice *ret)
+{
+    READ(pr_get_len16(in, ret));
+    return ret->len > 0 && ret->len % PACK_ID_LEN == 0 && ret->len / PACK_ID_LEN <= PACK_CHUNKS_MAX ? 0 : PR_ECORRUPT;
+}
+
 static int end(struct pr_slice in)
 {
     return in.len == 0 ? 0 : PR_ECORRUPT;
@@ -43,12 +50,14 @@ static int end(struct pr_slice in)
 /* --------------------------------------------------------------------------------------------------------- message */
 
 enum { MSG_HELD = 1, MSG_WARNED = 2, MSG_KIND = 4 /* it ends with its kind; only after a command that states it */ };
+enum { MSG_PACKED = 8 }; /* its dictionaries and stored size come last */
 
 void pr_rec_msg_encode(const struct rec_msg *m, struct pr_buf *out)
 {
     bool has_kind = m->kind != pr_wire_kind_by_size(m->size_bytes);
     begin(out);
-    pr_buf_u8(out, (m->held ? MSG_HELD : 0U) | (m->delay_warned ? MSG_WARNED : 0U) | (has_kind ? MSG_KIND : 0U));
+    pr_buf_u8(out, (m->held ? MSG_HELD : 0U) | (m->delay_warned ? MSG_WARNED : 0U) | (has_kind ? MSG_KIND : 0U) |
+                       (m->packed_with.len > 0 ? MSG_PACKED : 0U));
     pr_buf_u8(out, (unsigned)m->class_);
     pr_buf_le64(out, m->received_ms);
     pr_buf_le64(out, m->expiry_ms);
@@ -66,6 +75,10 @@ void pr_rec_msg_encode(const struct rec_msg *m, struct pr_buf *out)
     pr_buf_len32(out, m->envelope);
     if (has_kind)
         pr_buf_u8(out, m->kind);
+    if (m->packed_with.len == 0)
+        return;
+    pr_buf_len16(out, m->packed_with);
+    pr_buf_le64(out, m->stored_bytes);
 }
 
 int pr_rec_msg_decode(struct pr_slice in, struct rec_msg *m)
@@ -73,7 +86,7 @@ int pr_rec_msg_decode(struct pr_slice in, struct rec_msg *m)
     uint8_t flags;
     READ(get_version(&in));
     READ(pr_get_u8(&in, &flags));
-    if ((flags & ~(MSG_HELD | MSG_WARNED | MSG_KIND)) != 0)
+    if ((flags & ~(MSG_HELD | MSG_WARNED | MSG_KIND | MSG_PACKED)) != 0)
         return PR_ECORRUPT;
     m->held = (flags & MSG_HELD) != 0;
     m->delay_warned = (flags & MSG_WARNED) != 0;
@@ -96,6 +109,12 @@ int pr_rec_msg_decode(struct pr_slice in, struct rec_msg *m)
     if ((flags & MSG_KIND) != 0)
         READ(pr_get_u8(&in, &kind));
     m->kind = (enum mail_kind)kind;
+    m->packed_with = PR_SLICE_LIT("");
+    m->stored_bytes = m->size_bytes;
+    if ((flags & MSG_PACKED) != 0) {
+        READ(get_packed_with(&in, &m->packed_with));
+        READ(pr_get_le64(&in, &m->stored_bytes));
+    }
     return kind < MAIL_KIND_NR ? end(in) : PR_ECORRUPT;
 }
 
@@ -243,6 +262,8 @@ void pr_rec_upload_encode(const struct rec_upload *u, struct pr_buf *out)
     pr_buf_le64(out, u->bytes);
     pr_buf_le64(out, u->reap_ms);
     pr_buf_le32(out, u->reap_minute);
+    if (u->packed_with.len > 0)
+        pr_buf_len16(out, u->packed_with);
 }
 
 int pr_rec_upload_decode(struct pr_slice in, struct rec_upload *u)
@@ -252,6 +273,9 @@ int pr_rec_upload_decode(struct pr_slice in, struct rec_upload *u)
     READ(pr_get_le64(&in, &u->bytes));
     READ(pr_get_le64(&in, &u->reap_ms));
     READ(pr_get_le32(&in, &u->reap_minute));
+    u->packed_with = PR_SLICE_LIT("");
+    if (in.len > 0)
+        READ(get_packed_with(&in, &u->packed_with));
     return end(in);
 }
 
@@ -290,6 +314,23 @@ void pr_rec_counters_encode(const struct rec_counters *c, struct pr_buf *out)
     pr_buf_le64(out, c->dedup_ms);
     pr_buf_le64(out, c->dedup_first);
     pr_buf_le32(out, c->flow_next);
+    /* Because of these, an older version does not open a store whose mail it could not read. */
+    const struct pr_fsm_packing *p = &c->shown.packing;
+    if (p->dictionaries == 0)
+        return;
+    pr_buf_le64(out, p->dictionaries);
+    pr_buf_le64(out, p->dictionary_bytes);
+    pr_buf_le64(out, p->real_bytes);
+    pr_buf_le64(out, p->stored_bytes);
+}
+
+static int get_packing(struct pr_slice *in, struct pr_fsm_packing *p)
+{
+    READ(pr_get_le64(in, &p->dictionaries));
+    READ(pr_get_le64(in, &p->dictionary_bytes));
+    READ(pr_get_le64(in, &p->real_bytes));
+    READ(pr_get_le64(in, &p->stored_bytes));
+    return p->dictionaries > 0 ? 0 : PR_ECORRUPT;
 }
 
 int pr_rec_counters_decode(struct pr_slice in, struct rec_counters *c)
@@ -307,6 +348,9 @@ int pr_rec_counters_decode(struct pr_slice in, struct rec_counters *c)
     READ(pr_get_le64(&in, &c->dedup_ms));
     READ(pr_get_le64(&in, &c->dedup_first));
     READ(pr_get_le32(&in, &c->flow_next));
+    c->shown.packing = (struct pr_fsm_packing){0};
+    if (in.len > 0)
+        READ(get_packing(&in, &c->shown.packing));
     return end(in);
 }
 

@@ -18,6 +18,8 @@ struct rec_msg {
     uint32_t check_minute;  /* minute of its EXPQ_CHECK row; only ever increases */
     uint32_t report_minute; /* minute of its EXPQ_REPORT row, 0 for none; written at most once */
     struct pr_slice tenant, pool, envelope;
+    struct pr_slice packed_with; /* as in qread_msg */
+    uint64_t stored_bytes;       /* of its chunks; recorded only with packed_with */
 };
 
 struct rec_group {
@@ -49,6 +51,7 @@ struct rec_upload {
     uint32_t n_parts;
     uint64_t bytes, reap_ms;
     uint32_t reap_minute; /* minute of its EXPQ_BODY row; only ever increases */
+    struct pr_slice packed_with; /* as in qread_msg */
 };
 
 /* State that is not in rows of its own; written with each spill. */

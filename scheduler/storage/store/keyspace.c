@@ -83,6 +83,23 @@ struct key pr_key_expq(uint32_t minute, enum expq_kind kind, uint64_t id)
     return k;
 }
 
+static struct key with_dictionary(struct key k, struct pr_slice id)
+{
+    pr_assert(id.len == KEY_DICTIONARY_ID_LEN);
+    add(&k, id.ptr, id.len);
+    return k;
+}
+
+struct key pr_key_expq_dictionary(uint32_t minute, struct pr_slice id)
+{
+    struct key k = pr_key_expq_from(minute);
+    add_be(&k, EXPQ_DICTIONARY, 1);
+    return with_dictionary(k, id);
+}
+
+struct key pr_key_dictionary(struct pr_slice id) { return with_dictionary(named("\xff" "d"), id); }
+struct key pr_key_dictionary_use(struct pr_slice id) { return with_dictionary(named("\xff" "c"), id); }
+
 struct key pr_key_expq_from(uint32_t minute) { return of_number(minute, 4); }
 
 struct key pr_key_body(uint64_t body_id, uint32_t chunk)
@@ -123,10 +140,13 @@ int pr_key_sched_parse(struct pr_slice key, struct pr_key_sched *ret)
 
 int pr_key_expq_parse(struct pr_slice key, struct pr_key_expq *ret)
 {
-    struct pr_key_expq e;
+    struct pr_key_expq e = {0};
     uint8_t kind;
-    if (pr_get_be32(&key, &e.minute) != 0 || pr_get_u8(&key, &kind) != 0 || pr_get_be64(&key, &e.id) != 0 ||
-        key.len != 0 || kind < EXPQ_CHECK || kind > EXPQ_REPORT)
+    if (pr_get_be32(&key, &e.minute) != 0 || pr_get_u8(&key, &kind) != 0)
+        return PR_ECORRUPT;
+    if (kind == EXPQ_DICTIONARY && key.len == sizeof e.dictionary)
+        memcpy(e.dictionary, key.ptr, key.len);
+    else if (pr_get_be64(&key, &e.id) != 0 || key.len != 0 || kind < EXPQ_CHECK || kind > EXPQ_REPORT)
         return PR_ECORRUPT;
     e.kind = (enum expq_kind)kind;
     *ret = e;

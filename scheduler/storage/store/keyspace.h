@@ -7,8 +7,10 @@
  *   sched  flow u32, due_ms u64, msg u64, group u16, seq u32 -> enough to schedule
  *   lease  msg u64, group u16                     -> issue record
  *   expq   minute u32, kind u8, id u64            -> nothing
+ *   expq   minute u32, kind u8, id of a dictionary -> nothing
  *   body   body u64, chunk u32                    -> bytes
  *   dedup  log index u64                          -> time, (token, msg or request)* of one entry
+ *   dedup  0xff 'c' or 'd', id                    -> dictionaries (scheduler/storage/queue/dictionary_rows.h); rcpt has a second copy
  *   dedup  0xff 'k' ...                           -> tokens of requests; scheduler/storage/queue/fsm_requests.h has their keys
  *   dedup  0xff 'n' key                           -> a note: what an ingress has learned
  *   dedup  0xff 'u' until_ms u64, key             -> nothing: notes in the order in which they end
@@ -29,7 +31,7 @@
 
 #include "scheduler/storage/store/kv.h"
 
-enum { KEY_MAX = 32 };
+enum { KEY_MAX = 32, KEY_DICTIONARY_ID_LEN = 16 };
 
 /* A key by value. The slice that key_slice returns is valid as long as the key. */
 struct key {
@@ -42,6 +44,7 @@ enum expq_kind {
     EXPQ_CHECK = 1,  /* message: delay warning or expiry */
     EXPQ_BODY = 2,   /* open upload: reap */
     EXPQ_REPORT = 3, /* message that only waits for its failure report */
+    EXPQ_DICTIONARY = 4, /* dictionary that may be unused: reap */
 };
 
 struct pr_key_sched {
@@ -55,6 +58,7 @@ struct pr_key_expq {
     uint32_t minute;
     enum expq_kind kind;
     uint64_t id;
+    char dictionary[KEY_DICTIONARY_ID_LEN]; /* instead of id */
 };
 
 static inline uint32_t key_minute(uint64_t ms) { return (uint32_t)(ms / 60000); }
@@ -75,6 +79,9 @@ struct key pr_key_sched(const struct pr_key_sched *s);
 /* Lower bound for the rows of a flow that are due at or after due_ms. */
 struct key pr_key_sched_from(uint32_t flow, uint64_t due_ms);
 struct key pr_key_expq(uint32_t minute, enum expq_kind kind, uint64_t id);
+struct key pr_key_expq_dictionary(uint32_t minute, struct pr_slice id);
+struct key pr_key_dictionary(struct pr_slice id);
+struct key pr_key_dictionary_use(struct pr_slice id);
 struct key pr_key_expq_from(uint32_t minute);
 struct key pr_key_body(uint64_t body_id, uint32_t chunk);
 struct key pr_key_dedup(uint64_t index);

@@ -120,6 +120,8 @@ struct kv_ops {
     void (*cancel_compaction)(struct kv *kv);
     /* Reads and verifies about so many more bytes of rows. From any thread, but not during adopt. NULL: there are no files. */
     int (*scrub)(struct kv *kv, struct kv_scrub *at, uint64_t bytes);
+    /* Marks the store as damaged for a reason that only a reader of the rows can see. From any thread. May be NULL. */
+    void (*note_damage)(struct kv *kv, const char *text);
     /* Makes a damaged store sound again, after a whole scrub without an error. */
     void (*forget_damage)(struct kv *kv);
     uint64_t (*property)(struct kv *kv, enum kv_property p);
@@ -141,6 +143,11 @@ static inline void kv_close(struct kv *kv)
 PR_MUST_USE static inline int kv_get(struct kv *kv, enum kv_cf cf, struct pr_slice key, struct pr_buf *out)
 {
     return kv->ops->get(kv, cf, key, out);
+}
+static inline void kv_note_damage(struct kv *kv, const char *text)
+{
+    if (kv->ops->note_damage != NULL)
+        kv->ops->note_damage(kv, text);
 }
 static inline const char *kv_error(struct kv *kv) { return kv->ops->error(kv); }
 

@@ -347,6 +347,8 @@ static const char *rocks_error(struct kv *kv)
     return of(kv)->error;
 }
 
+static void rocks_note_damage(struct kv *kv, const char *text) { pr_kv_rocks_note_damage((struct kv_rocks *)kv, text); }
+
 const struct kv_ops pr_kv_rocks_ops = {
     .name = "rocksdb",
     .close = rocks_close,
@@ -372,6 +374,7 @@ const struct kv_ops pr_kv_rocks_ops = {
     .compact_bodies = rocks_compact_bodies,
     .cancel_compaction = rocks_cancel_compaction,
     .scrub = pr_kv_rocks_scrub,
+    .note_damage = rocks_note_damage,
     .forget_damage = pr_kv_rocks_forget_damage,
     .property = rocks_property,
     .error = rocks_error,

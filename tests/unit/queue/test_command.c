@@ -63,6 +63,7 @@ static void all_types(struct cmd_batch *b)
 {
     struct cmd_enqueue nested = an_enqueue(), named = an_enqueue();
     named.request = 0x8000000000000001;
+    named.packed_with = PR_SLICE_LIT("0123456789abcdef");
     struct cmd_rcpt_result rcpts[] = {
         {.index = 2, .outcome = MAIL_OUTCOME_PERM, .no_report = true, .code = 550, .enhanced = PR_SLICE_LIT("5.1.1"),
          .diagnostic = PR_SLICE_LIT("no such user")},
@@ -74,7 +75,8 @@ static void all_types(struct cmd_batch *b)
     pr_mail_heard_encode(&(struct mail_heard){.kind = MAIL_EVENT_COMPLAINED, .reason = PR_SLICE_LIT("abuse")}, &heard);
     const struct cmd commands[] = {
         {.type = CMD_ENQUEUE, .enqueue = named},
-        {.type = CMD_PART, .part = {.body_id = 3, .seq = 4, .reap_ms = 5, .bytes = PR_SLICE_LIT("chunk")}},
+        {.type = CMD_PART, .part = {.body_id = 3, .seq = 4, .reap_ms = 5, .bytes = PR_SLICE_LIT("chunk"),
+                                    .packed_with = PR_SLICE_LIT("fedcba9876543210")}},
         {.type = CMD_ISSUE,
          .issue = {.msg_id = 1, .group = 2, .due_ms = 3, .attempt = 4, .attempt_id = 5, .node_id = PR_SLICE_LIT("n"),
                    .boot_id = 6, .lane = 7, .issued_ms = 8}},
@@ -98,6 +100,8 @@ static void all_types(struct cmd_batch *b)
         {.type = CMD_NOTES, .notes = {16, notes, 2}},
         {.type = CMD_EVENTS, .events = {CMD_EVENTS_DROP, 17, 18}},
         {.type = CMD_HEARD, .heard = {{{19}}, pr_buf_slice(&heard)}},
+        {.type = CMD_DICTIONARY, .dictionary = {PR_SLICE_LIT("0123456789abcdef"), PR_SLICE_LIT("packed")}},
+        {.type = CMD_DICTIONARY_REAP, .dictionary.id = PR_SLICE_LIT("fedcba9876543210")},
     };
     assert_int_equal(PR_ARRAY_LEN(commands), count_types());
     for (size_t i = 0; i < PR_ARRAY_LEN(commands); i++) {
@@ -113,11 +117,11 @@ static void assert_command(const struct cmd *c)
     switch (c->type) {
     case CMD_ENQUEUE:
         assert_enqueue(&c->enqueue);
-        assert_true(c->enqueue.request == 0x8000000000000001);
+        assert_true(c->enqueue.request == 0x8000000000000001 && pr_slice_eq_str(c->enqueue.packed_with, "0123456789abcdef"));
         break;
     case CMD_PART:
         assert_true(c->part.body_id == 3 && c->part.seq == 4 && c->part.reap_ms == 5 &&
-                    pr_slice_eq_str(c->part.bytes, "chunk"));
+                    pr_slice_eq_str(c->part.bytes, "chunk") && pr_slice_eq_str(c->part.packed_with, "fedcba9876543210"));
         break;
     case CMD_ISSUE:
         assert_true(c->issue.msg_id == 1 && c->issue.group == 2 && c->issue.due_ms == 3 && c->issue.attempt == 4 &&
@@ -183,6 +187,12 @@ static void assert_command(const struct cmd *c)
         break;
     case CMD_HEARD:
         assert_true(c->heard.token.bytes[0] == 19 && pr_slice_iends(c->heard.items, PR_SLICE_LIT("abuse")));
+        break;
+    case CMD_DICTIONARY:
+        assert_true(pr_slice_eq_str(c->dictionary.id, "0123456789abcdef") && pr_slice_eq_str(c->dictionary.packed, "packed"));
+        break;
+    case CMD_DICTIONARY_REAP:
+        assert_true(pr_slice_eq_str(c->dictionary.id, "fedcba9876543210"));
         break;
     case CMD_NONE:
     case CMD_TYPE_NR:
