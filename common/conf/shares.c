@@ -76,6 +76,11 @@ uint64_t pr_share_of_ingress(const struct pr_config *c)
     return fit(c, "ingress.limits.memory", c->ingress.memory_bytes, budget_of(c) / 3);
 }
 
+uint64_t pr_share_of_catalogue(const struct pr_config *c, unsigned lanes)
+{
+    return within(PR_MIN(budget_of(c) / 8, 512 * MIB) / lanes, 2 * MIB, 128 * MIB);
+}
+
 struct pr_lane_shares pr_shares_of_lane(const struct pr_config *c, unsigned lanes)
 {
     uint64_t part = budget_of(c) / 6 / lanes;

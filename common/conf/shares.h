@@ -30,6 +30,8 @@ uint64_t pr_share_of_peer(const struct pr_config *c);
 
 /* Content on its way through an ingress. */
 uint64_t pr_share_of_ingress(const struct pr_config *c);
+/* Dictionaries and sketches, for each thread of an ingress. */
+uint64_t pr_share_of_catalogue(const struct pr_config *c, unsigned lanes);
 
 /* For each thread of a deliverer. */
 struct pr_lane_shares {

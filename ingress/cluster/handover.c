@@ -287,6 +287,10 @@ enum ing_fate ing_book_answer(struct ing_book *b, struct ing_item *it, uint32_t 
         again(b, it, now);
         follow_leader(b, shard);
         return ING_FATE_WAIT;
+    case ING_ANSWER_NO_DICTIONARY:
+        unlink_item(b, it);
+        queue_item(b, it);
+        return ING_FATE_WAIT;
     case ING_ANSWER_BUSY:
         return on_busy(b, it, now);
     case ING_ANSWER_ELSEWHERE:

@@ -105,6 +105,7 @@ enum ing_answer {
     ING_ANSWER_INVALID,
     ING_ANSWER_TAKEN, /* the queue has another request's message under this token */
     ING_ANSWER_ELSEWHERE, /* no hand-over was stored there: the shard is closed, or the key is another's */
+    ING_ANSWER_NO_DICTIONARY, /* not stored by this hand-over; the caller sends more with the next one */
 };
 /* What happens to the item; after all but WAIT it is AWAY. */
 enum ing_fate {

@@ -110,9 +110,10 @@ static void hand_over(struct ing_session *s)
     size_t n = take_marks_early(s, behind);
     tx->cut = true;
     tx->spool_full = !s->ops->spool_append(s->data, &tx->chunk);
-    pr_assert(tx->chunk.len == 0 && tx->chunk.cap == 0);
+    size_t left = tx->chunk.len;
+    pr_assert(tx->chunk.cap == left && (left == 0 || tx->amended));
     pr_buf_append(&tx->chunk, behind, n);
-    (void)ing_tx_reserve(s, 0);
+    (void)ing_tx_reserve(s, left);
 }
 
 /* How long the chunk may become. While the header can still change (amend), this keeps room for the fields to add. */
@@ -144,7 +145,7 @@ static bool make_room(struct ing_session *s)
         hand_over(s);
     if (tx->spool_full)
         return false;
-    size_t cap = tx->chunk.cap < SCRATCH ? s->o->chunk_max : PR_MIN(tx->chunk.cap * GROWTH, (size_t)s->o->chunk_max);
+    size_t cap = tx->cut || tx->chunk.cap < SCRATCH ? s->o->chunk_max : PR_MIN(tx->chunk.cap * GROWTH, (size_t)s->o->chunk_max);
     return resize(s, cap);
 }
 

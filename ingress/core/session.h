@@ -299,8 +299,8 @@ struct ing_ops {
     bool (*spool_has)(void *data, enum ing_spool_feature feature);
     /* A body begins. *ret_id: the name for the Received header, borrowed until return. */
     enum ing_spool_status (*spool_open)(void *data, uint64_t size_bytes, struct pr_slice *ret_id);
-    /* Takes a full chunk of the body (the buffer is empty afterwards). False: taken, but send no more before
-     * ING_EV_SPACE. */
+    /* Takes a full chunk of the body. Once the header is complete it may leave the end in the buffer, with no room to spare; that
+     * begins the next chunk. False: taken, but send no more before ING_EV_SPACE. */
     bool (*spool_append)(void *data, struct pr_buf *chunk);
     /* Takes the last chunk (perhaps the only one, perhaps empty). Borrows the envelope until return, and what it points
      * to until COMMITTED or spool_abort. Answer: COMMITTED. */

@@ -5,6 +5,7 @@
 #include "common/daemon/daemon_metrics.h"
 #include "common/net/bus/bus.h"
 #include "common/mail/smtp/command.h"
+#include "common/pack/catalogue.h"
 #include "common/wire/messages.h"
 #include "ingress/cluster/greylist.h"
 #include "ingress/cluster/rate_rules.h"
@@ -35,6 +36,9 @@ static const char *const pressures[] = {"no_leader", "disk", "memory", "queue_li
 static const char *const shard_states[] = {"writable", "unwritable", NULL};
 static const char *const peer_roles[] = {"scheduler", NULL};
 static const char *const drops[] = {"decode", "unknown_token", "type", "lost", NULL};
+static const char *const pack_results[] = {"difference", "dictionary", "unique", "no_gain", "no_room", NULL};
+_Static_assert(PR_ARRAY_LEN(pack_results) == PACK_OUTCOME_NR + 1, "one label per outcome");
+static const char *const dictionary_reasons[] = {"first", "missing", NULL};
 static const char *const rate_results[] = {"refused", "warned", NULL};
 static const char *const rate_asks[] = {"at_once", "waited", "refused", "unanswered", NULL};
 static const char *const note_asks[] = {"at_once", "waited", "unanswered", NULL};
@@ -122,6 +126,15 @@ static const struct pr_metric_def defs[IM_METRIC_NR] = {
                 LABEL("reason", pr_bus_refused_names + 1)),
     [IM_RESENT] =
         COUNTER("postrider_ingress_resent_total", "Messages handed to the queue again with the same token.", NONE),
+    [IM_PACK_CHUNKS] = COUNTER("postrider_ingress_compression_chunks_total",
+                               "Messages and parts of large ones that were considered for compression; difference and dictionary were compressed.",
+                               LABEL("result", pack_results)),
+    [IM_PACK_BYTES] = COUNTER("postrider_ingress_compression_bytes_total", "Their size before compression.", LABEL("result", pack_results)),
+    [IM_PACKED_BYTES] = COUNTER("postrider_ingress_compressed_bytes_total", "Size after compression, without dictionaries.", NONE),
+    [IM_PACK_MEMORY] = GAUGE("postrider_ingress_dictionary_memory_bytes", "Memory held for dictionaries, and for finding them.", NONE),
+    [IM_DICTIONARIES_SENT] = COUNTER("postrider_ingress_dictionaries_sent_total",
+                                     "Dictionaries sent to a shard: with the first message for some time, or because the shard lacked one.",
+                                     LABEL("reason", dictionary_reasons)),
     [IM_RATE_LIMITED] = COUNTER("postrider_smtp_rate_limited_total", "Mail over a limit of ingress.rates.",
                                 {.name = "limit", .values = ing_rate_of_names},
                                 {.name = "by", .values = ing_rate_by_names}, LABEL("result", rate_results)),

@@ -31,6 +31,11 @@ enum im_metric {
     IM_BUS_DROPPED,        /* enum im_drop */
     IM_BUS_REFUSED,        /* enum pr_bus_refused - 1 */
     IM_RESENT,             /* messages handed over again with the same token */
+    IM_PACK_CHUNKS,        /* enum pack_outcome */
+    IM_PACK_BYTES,         /* enum pack_outcome; before packing */
+    IM_PACKED_BYTES,       /* after it */
+    IM_PACK_MEMORY,        /* octets */
+    IM_DICTIONARIES_SENT,  /* unasked, or because a shard lacked one */
     IM_RATE_LIMITED,       /* enum ing_rate_of, enum ing_rate_by, refused or warned */
     IM_RATE_ASKS,          /* enum im_rate_ask */
     IM_NOTE_ASKS,          /* enum im_note_ask */

@@ -180,6 +180,7 @@ static int start_http(struct node *n)
 static int start_workers(struct node *n)
 {
     unsigned count = PR_MIN(count_workers(n->policy->config), (unsigned)NODE_WORKERS_MAX);
+    n->shared.lanes = count;
     for (unsigned i = 0; i < count; i++) {
         int rc = ing_worker_start(&n->shared, n->policy, i, &n->workers[i]);
         if (rc != 0)

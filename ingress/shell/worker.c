@@ -237,6 +237,7 @@ static int open_spool(struct worker *w)
         .http = sh->http,
         .boot_id = sh->boot_id,
         .lane = w->index,
+        .lanes = sh->lanes,
         .budget = (struct budget *)(uintptr_t)&sh->budget,
         .metrics = sh->metrics,
         .log = sh->log,

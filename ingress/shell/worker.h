@@ -35,6 +35,7 @@ struct shared {
     struct pr_slice node_id;
     struct pr_slice http; /* host:port where metrics are served; empty: a unix socket */
     uint64_t boot_id;
+    unsigned lanes; /* workers */
     /* Called on a worker's thread, when it has drained. */
     void (*on_drained)(void *data);
     void *data;

@@ -8,6 +8,7 @@
 #include "common/conf/parse/value.h"
 #include "common/mail/mime/signers.h"
 #include "common/sys/clock.h"
+#include "ingress/core/scope.h"
 #include "ingress/shell/milter/milters.h"
 #include "ingress/shell/stages/stages.h"
 #include "ingress/shell/worker_internal.h"
@@ -41,8 +42,8 @@ static void feed(struct injection *in)
 {
     struct pr_buf piece = {NULL, 0, 0};
     while (in->body.len - in->at > PIECE) {
-        pr_buf_append(&piece, in->body.ptr + in->at, PIECE);
-        in->at += PIECE;
+        pr_buf_append(&piece, in->body.ptr + in->at, ing_upload_cut(in->upload, pr_slice(in->body.ptr + in->at, PIECE)));
+        in->at += piece.len;
         if (!ing_upload_append(in->upload, &piece))
             return;
     }
@@ -160,6 +161,9 @@ void ing_injection_named(struct injection *in)
         in->envelope.signers = pr_mail_signers_with(in->envelope.signers, in->envelope.sender, &in->arena);
     in->upload = ing_upload_open(w->spool, in, in->body.len);
     ing_upload_own(in->upload, &owner_ops);
+    struct pr_buf *scope = ing_upload_scope(in->upload, in->body.len);
+    if (scope != NULL)
+        ing_scope_write(in->envelope.tenant, ING_SENDER_TOKEN, in->envelope.sharer, scope);
     if (in->has_token && !ing_upload_bind(in->upload, &in->token, in->request)) {
         in->trouble = INJECTION_IN_PROGRESS;
         ing_upload_abort(in->upload);

@@ -11,6 +11,7 @@
 #include "common/base/plant.h"
 #include "common/base/assert.h"
 #include "common/sys/clock.h"
+#include "ingress/core/scope.h"
 #include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/inject/marks.h"
 #include "ingress/shell/smtp/screen.h"
@@ -194,9 +195,23 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
     return ING_SPOOL_OK;
 }
 
+static void tell_scope(const struct connection *c, size_t len)
+{
+    struct pr_buf *scope = ing_upload_scope(c->upload, len);
+    if (scope != NULL)
+        ing_session_scope(c->session, scope);
+}
+
 static bool do_append(void *data, struct pr_buf *chunk)
 {
-    return ing_upload_append(((struct connection *)data)->upload, chunk);
+    struct connection *c = data;
+    tell_scope(c, chunk->len);
+    size_t cut = ing_upload_cut(c->upload, pr_buf_slice(chunk)), left = chunk->len - cut;
+    struct pr_buf rest = {left > 0 ? pr_memdup(chunk->ptr + cut, left) : NULL, left, left};
+    chunk->len = cut;
+    bool space = ing_upload_append(c->upload, chunk);
+    *chunk = rest;
+    return space;
 }
 
 static void do_commit(void *data, const struct mail_envelope *envelope, struct pr_buf *last)
@@ -212,6 +227,7 @@ static void do_commit(void *data, const struct mail_envelope *envelope, struct p
             ing_signers_of_login(c->policy->config, login, e.tenant, c->checks.context.found.sender_is_own ? e.sender : pr_slice("", 0), &c->signers);
         e.signers = pr_buf_slice(&c->signers);
     }
+    tell_scope(c, last->len);
     if (ing_checks_commit(&c->checks, &e))
         ing_upload_commit(c->upload, &e, last);
     else

@@ -24,7 +24,7 @@ void ing_batch_add(struct upload *u)
 
 /* ---- sending ---- */
 
-static void fill_item(struct upload *u, struct pr_arena *arena, struct wire_enqueue_item *it)
+static void fill_item(struct upload *u, struct pr_arena *arena, struct wire_enqueue_item *it, pr_mono now)
 {
     const char *meta = u->meta.bytes.ptr;
     if (u->meta.tells) {
@@ -49,6 +49,7 @@ static void fill_item(struct upload *u, struct pr_arena *arena, struct wire_enqu
         .groups = pr_arena_alloc(arena, u->meta.n_groups * sizeof *it->groups),
         .n_groups = u->meta.n_groups,
         .body = u->large != NULL ? u->large->bytes : pr_buf_slice(&u->body),
+        .packing = ing_packing_send(&u->spool->packing, &u->packing.body, u->item.shard, now),
         .body_id = u->parts.body_id,
         .n_chunks = u->parts.body_id == 0 ? 0 : u->parts.next_seq,
         .size_bytes = u->item.bytes,
@@ -72,11 +73,13 @@ static size_t gather(struct ing_book *b, uint32_t shard, struct pr_arena *arena,
     struct ing_item *it;
     while (n < SPOOL_BATCH_ITEMS && (it = ing_book_head(b, shard)) != NULL) {
         struct upload *u = upload_of(it);
+        if (!it->asking) /* beside a huge envelope the frame has no room for a dictionary */
+            ing_upload_fit(u, u->meta.bytes.len > SPOOL_BATCH_BYTES ? ING_NO_SHARD : shard);
         size_t size = u->body.len + u->meta.bytes.len;
         if (n > 0 && (bytes + size > SPOOL_BATCH_BYTES || u->large != NULL))
             break;
-        fill_item(u, arena, &items[n++]);
-        bytes += size;
+        fill_item(u, arena, &items[n], now);
+        bytes += size + items[n++].packing.dictionary.len;
         ing_book_sent(b, it, now);
         if (u->large != NULL && !it->asking) {
             *ret_large = u;
@@ -128,6 +131,7 @@ static const enum ing_answer answers[WIRE_ACK_NR] = {
     [WIRE_ACK_BUSY] = ING_ANSWER_BUSY,       [WIRE_ACK_FULL] = ING_ANSWER_FULL,
     [WIRE_ACK_UNKNOWN] = ING_ANSWER_UNKNOWN, [WIRE_ACK_INVALID] = ING_ANSWER_INVALID,
     [WIRE_ACK_TAKEN] = ING_ANSWER_TAKEN,     [WIRE_ACK_ELSEWHERE] = ING_ANSWER_ELSEWHERE,
+    [WIRE_ACK_NO_DICTIONARY] = ING_ANSWER_NO_DICTIONARY,
 };
 
 static void finish(struct upload *u, enum ing_fate verdict, uint64_t msg_id)
@@ -147,6 +151,8 @@ void ing_batch_on_ack(struct spool *sp, const struct pr_link *from, const struct
     for (size_t i = 0; i < ack->n; i++) {
         const struct wire_enqueue_ack_item *a = &ack->items[i];
         struct upload *u = ing_spool_find(sp, &a->token);
+        if (u != NULL && a->status == WIRE_ACK_NO_DICTIONARY)
+            u->packing.body.missed++;
         if (u != NULL)
             finish(u, ing_book_answer(&sp->book, &u->item, from->node, ack->shard, answers[a->status], now), a->msg_id);
     }

@@ -63,7 +63,7 @@ static bool has_end(struct pr_slice header)
 
 static void keep_header(struct upload *u, struct pr_slice bytes)
 {
-    u->facts.top_complete = u->facts.top_complete || !is_on(u->spool);
+    u->facts.top_complete = u->facts.top_complete || (!is_on(u->spool) && u->packing.scope.len == 0);
     if (u->facts.top_complete)
         return;
     size_t before = u->facts.top.cap, end = pr_slice_find_slice(bytes, PR_SLICE_LIT("\r\n\r\n"));
@@ -101,6 +101,10 @@ static void describe_events(struct upload *u, struct pr_slice last, struct mail_
     struct feedback_facts facts;
     if (!is_on(u->spool) || !pr_mail_kind(e->kind)->has_events) {
         e->list = pr_slice(NULL, 0);
+        if (!u->facts.top_packed)
+            return;
+        pr_feedback_facts(u->parts.next_seq > 0 ? pr_buf_slice(&u->facts.top) : last, &facts);
+        e->message_id = facts.message_id; /* for the shard's history */
         return;
     }
     if (u->parts.next_seq > 0 && u->facts.top.len == 0) /* a reload has switched the log on since its header went by */

@@ -40,6 +40,8 @@ static void hear(struct spool *sp, const struct pr_link *l, const struct wire_sh
                                   .closed = s->closed,
                                   .far = far};
     ing_book_say(&sp->book, l->node, &word, 1);
+    if (s->shard < ING_SHARDS_MAX && sp->book.shards.leader[s->shard] == l->node)
+        ing_packing_hear(&sp->packing, s->shard, s->packs);
 }
 
 static void on_shards(void *data, struct pr_link *l, const struct wire_hello_ok *h)

@@ -7,7 +7,8 @@
  *   3. A new leader, a new link to the same one, a bulk socket that it does not know, or silence counts as a refusal of
  *      all parts under way. The shard recognises by its number a part that it has stored already.
  *   4. After SPOOL_PARTS_TROUBLE_MS without progress the body is lost: the client gets 451, and the queue deletes the
- *      parts. */
+ *      parts.
+ *   5. If the shard lacks the dictionary of a packed part, the parts go again with their dictionaries at the next tick. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/sys/clock.h"
@@ -30,14 +31,28 @@ static void in_trouble(struct upload *u, pr_mono now)
         u->parts.trouble_since = now;
 }
 
-static bool send_part(struct upload *u, struct pr_link *leader, struct part *p)
+static void set_content(struct upload *u, struct part *p, struct pr_buf *bytes)
 {
+    if (p->content != NULL)
+        ing_upload_release(u, p->content->bytes.len);
+    pr_shared_unref(p->content);
+    ing_upload_hold(u, bytes->len);
+    p->content = pr_shared_of_buf(bytes);
+}
+
+static bool send_part(struct upload *u, struct pr_link *leader, struct part *p, pr_mono now)
+{
+    struct packing *packing = &u->spool->packing;
+    struct pr_buf plain;
+    if (ing_packing_undo(packing, &p->packed, u->item.shard, p->content->bytes, &plain))
+        set_content(u, p, &plain);
     struct wire_msg m = {.type = WIRE_PART,
                          .part = {.shard = u->item.shard,
                                   .token = u->token,
                                   .body_id = u->parts.body_id,
                                   .seq = p->seq,
-                                  .bytes = p->content->bytes}};
+                                  .bytes = p->content->bytes,
+                                  .packing = ing_packing_send(packing, &p->packed, u->item.shard, now)}};
     return pr_link_send_shared(leader, true, &m, p->content);
 }
 
@@ -66,7 +81,7 @@ static void send_parts(struct upload *u)
             continue;
         if (u->parts.body_id == 0 && p->seq > 0)
             return;
-        if (!send_part(u, leader, p)) {
+        if (!send_part(u, leader, p, now)) {
             in_trouble(u, now);
             return;
         }
@@ -78,8 +93,15 @@ static void send_parts(struct upload *u)
 void ing_parts_add(struct upload *u, struct pr_buf *bytes)
 {
     pr_assert(u->parts.n < PR_ARRAY_LEN(u->parts.list));
-    ing_upload_hold(u, bytes->len);
-    u->parts.list[u->parts.n++] = (struct part){.content = pr_shared_of_buf(bytes), .seq = u->parts.next_seq++};
+    struct part *p = &u->parts.list[u->parts.n++];
+    struct pr_buf packed;
+    *p = (struct part){.seq = u->parts.next_seq++};
+    bool is_packed = p->seq < PACK_CHUNKS_MAX &&
+                     ing_packing_pack(&u->spool->packing, pr_buf_slice(&u->packing.scope), pr_buf_slice(bytes), &p->packed, &packed);
+    set_content(u, p, is_packed ? &packed : bytes);
+    pr_buf_fini(bytes);
+    if (p->seq == 0)
+        u->facts.top_packed = is_packed;
     if (!pr_list_linked(&u->parts.link))
         pr_list_push_back(&u->spool->with_parts, &u->parts.link);
     send_parts(u);
@@ -90,6 +112,7 @@ static void drop_first(struct upload *u)
     struct part *p = &u->parts.list[0];
     ing_upload_release(u, p->content->bytes.len);
     pr_shared_unref(p->content);
+    ing_packing_release(&u->spool->packing, &p->packed);
     u->parts.n--;
     memmove(u->parts.list, u->parts.list + 1, u->parts.n * sizeof *p);
     if (u->parts.n == 0)
@@ -105,7 +128,7 @@ void ing_parts_free(struct upload *u)
 static void part_stored(struct upload *u)
 {
     drop_first(u);
-    u->parts.trouble_since.ms = 0;
+    u->parts.trouble_since = u->parts.trouble ? pr_clock_now().mono : (pr_mono){0}; /* a refusal may overtake this answer */
     send_parts(u);
     if (u->state == UPLOAD_PARTS && u->parts.n == 0) {
         ing_batch_add(u);
@@ -123,6 +146,12 @@ static void part_refused(struct upload *u, struct part *p, enum wire_ack_status 
         ing_upload_lose(u, ING_SPOOL_DISK_FULL);
     } else if (status == WIRE_ACK_INVALID && first && !u->parts.trouble) {
         ing_upload_lose(u, ING_SPOOL_INVALID);
+    } else if (status == WIRE_ACK_NO_DICTIONARY) {
+        p->packed.missed++;
+        for (struct part *later = p + 1; later < u->parts.list + u->parts.n; later++)
+            later->packed.suspected = true;
+        in_trouble(u, pr_clock_now().mono);
+        u->parts.retry_at = u->parts.trouble_since;
     } else {
         if (u->parts.body_id == 0 && !u->bound)
             u->item.shard = ING_NO_SHARD; /* the shard has stored nothing of it, so any other shard will do */

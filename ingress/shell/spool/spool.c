@@ -2,6 +2,7 @@
  * ones go. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/conf/shares.h"
 #include "common/sys/clock.h"
 #include "common/wire/key_owners.h"
 #include "common/wire/version.h"
@@ -166,6 +167,7 @@ void ing_spool_tick(struct spool *sp)
     pr_links_tick(&sp->links, now);
     ing_parts_tick(sp, now);
     ing_book_tick(&sp->book, now);
+    ing_packing_tick(&sp->packing, now);
     update_intake(sp);
     count_resent(sp);
     sp->dirty = true;
@@ -199,6 +201,7 @@ static void on_links_closed(void *data)
     void (*on_closed)(void *) = sp->on_closed;
     void *on_closed_data = sp->on_closed_data;
     pr_links_fini(&sp->links);
+    ing_packing_fini(&sp->packing);
     pr_map_fini(&sp->uploads);
     pr_free(sp->node_id);
     pr_free(sp);
@@ -221,6 +224,7 @@ int ing_spool_new(uv_loop_t *loop, const struct spool_options *o, struct spool *
     pr_map_init(&sp->uploads, pr_random_seed());
     ing_book_init(&sp->book, pr_random_seed());
     sp->book.key_route = ing_spool_key_route;
+    sp->packing.metrics = o->metrics;
     pr_list_init(&sp->with_parts);
     pr_list_init(&sp->later);
     sp->links = (struct pr_links){.role = &ing_spool_role, .ctx = o->ctx, .loop = loop, .log = o->log, .metrics = o->metrics,
@@ -233,7 +237,11 @@ int ing_spool_new(uv_loop_t *loop, const struct spool_options *o, struct spool *
     return rc;
 }
 
-void ing_spool_set_config(struct spool *sp, const struct pr_config *config) { sp->config = config; }
+void ing_spool_set_config(struct spool *sp, const struct pr_config *config)
+{
+    sp->config = config;
+    sp->packing.limit_bytes = config->queue.compression ? pr_share_of_catalogue(config, PR_MAX(sp->o.lanes, 1u)) : 0;
+}
 
 void ing_spool_close(struct spool *sp, void (*on_closed)(void *data), void *data)
 {

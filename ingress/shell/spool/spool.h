@@ -49,7 +49,7 @@ struct spool_options {
     struct pr_slice node_id; /* borrowed until return */
     struct pr_slice http;    /* where this process serves its metrics; borrowed */
     uint64_t boot_id;
-    uint32_t lane;
+    uint32_t lane, lanes;
     struct budget *budget;   /* borrowed */
     struct pr_metrics *metrics;
     struct pr_log *log;
@@ -64,7 +64,7 @@ struct spool_options {
 PR_MUST_USE int ing_spool_new(uv_loop_t *loop, const struct spool_options *o, struct spool **ret);
 /* Sets another list of nodes; links to nodes that stay are kept. */
 void ing_spool_set_nodes(struct spool *sp, const struct pr_conf_node *nodes, size_t n);
-/* For what goes into envelopes (describe.c). Without it nothing does. Borrowed until the next call. */
+/* For what goes into envelopes (describe.c), and for packing. Without it neither happens. Borrowed until the next call. */
 void ing_spool_set_config(struct spool *sp, const struct pr_config *config);
 /* No upload may be left. on_closed is called from the loop, after the spool is freed. */
 void ing_spool_close(struct spool *sp, void (*on_closed)(void *data), void *data);
@@ -120,6 +120,12 @@ void ing_upload_filter(struct upload *u, const char *route);
 void ing_upload_drop(struct upload *u, enum ing_spool_status status);
 /* The message has passed all stages; only the queue's answer is missing. */
 bool ing_upload_is_queued(const struct upload *u);
+/* Call before each piece, with its length. Not NULL: write there whose dictionaries the message may use (ingress/core/scope.h), if
+ * that is certain by now. Pieces without a scope stay plain. */
+struct pr_buf *ing_upload_scope(struct upload *u, size_t len);
+/* Call for each piece but the last: how much of it to append. The rest begins the next piece, so that what several messages have in
+ * common is cut alike in all of them. */
+size_t ing_upload_cut(struct upload *u, struct pr_slice piece);
 /* Takes the bytes. False: no more before owner.space. */
 bool ing_upload_append(struct upload *u, struct pr_buf *chunk);
 /* Takes the bytes; borrows the envelope until return. */

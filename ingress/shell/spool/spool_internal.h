@@ -12,6 +12,7 @@
 #include "common/mail/dot.h"
 #include "common/mail/heard.h"
 #include "common/wire/messages.h"
+#include "ingress/shell/spool/packing.h"
 #include "ingress/shell/stages/stage.h"
 
 enum {
@@ -33,6 +34,7 @@ enum upload_state { UPLOAD_OPEN, UPLOAD_PARTS, UPLOAD_BOOKED };
 
 struct part {
     struct pr_shared *content;
+    struct packed_chunk packed;
     uint32_t seq;
     bool sent; /* under way: neither acknowledged nor refused */
 };
@@ -59,7 +61,8 @@ struct upload_facts {
     struct dkim_hash *hash; /* NULL: not wanted */
     struct pr_mail_line_check lines;
     bool header_seen, utf8_header, needs_words;
-    struct pr_buf top; /* its header, while the event log is on */
+    bool top_packed;   /* the shard cannot read its header */
+    struct pr_buf top; /* its header, while the event log is on or if it may be packed */
     bool top_complete;
 };
 
@@ -74,6 +77,12 @@ struct upload_parts {
     uint64_t session; /* of the link they went over */
     bool wants_space, trouble;
     pr_mono trouble_since, retry_at, last_sign;
+};
+
+struct upload_packing {
+    struct pr_buf scope;
+    uint32_t pieces;          /* that its owner has cut */
+    struct packed_chunk body; /* of an inline content */
 };
 
 /* The envelope as batch.c sends it. */
@@ -103,6 +112,7 @@ struct upload {
     struct upload_pipeline pipeline;
     struct upload_facts facts;
     struct upload_parts parts;
+    struct upload_packing packing;
     struct upload_meta meta;
     struct pr_buf body;       /* a small inline content */
     struct pr_shared *large;  /* or a large one */
@@ -119,6 +129,7 @@ struct spool {
     bool closing;
     enum ing_intake intake;
     struct ing_book book;
+    struct packing packing;
     uint32_t n_homes;          /* the divisor for names; 0: not known yet */
     struct wire_layout layout; /* the newest that a node has told */
     uint64_t resent; /* already added to the metrics */
@@ -176,6 +187,8 @@ void ing_parts_free(struct upload *u);
 /* What ing_upload_append and ing_upload_commit do, for a message that has passed all stages. */
 bool ing_upload_store(struct upload *u, struct pr_buf *chunk);
 void ing_upload_store_last(struct upload *u, const struct mail_envelope *envelope, struct pr_buf *last);
+/* Call before an inline content is sent: unpacks it if it cannot go packed to that shard. */
+void ing_upload_fit(struct upload *u, uint32_t shard);
 /* In place of content and commit: the shard gets only this event (telling.h). */
 void ing_upload_tell(struct upload *u, uint32_t shard, const struct mail_heard *h);
 /* Tells the owner the result and frees the upload. */

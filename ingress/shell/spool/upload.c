@@ -4,6 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/gather.h"
+#include "common/pack/sketch.h"
 #include "common/sys/clock.h"
 
 void ing_upload_hold(struct upload *u, size_t bytes)
@@ -111,6 +112,8 @@ void ing_upload_abort(struct upload *u)
     (void)pr_map_del(&sp->uploads, key_of(&u->token));
     budget_give(sp->o.budget, u->held);
     pr_dkim_hash_free(u->facts.hash);
+    ing_packing_release(&sp->packing, &u->packing.body);
+    pr_buf_fini(&u->packing.scope);
     pr_shared_unref(u->large);
     pr_buf_fini(&u->body);
     pr_buf_fini(&u->meta.bytes);
@@ -127,6 +130,22 @@ void ing_upload_filter(struct upload *u, const char *route) { u->filter = route;
 bool ing_upload_is_queued(const struct upload *u) { return u->state != UPLOAD_OPEN; }
 
 /* ---- content ---- */
+
+struct pr_buf *ing_upload_scope(struct upload *u, size_t len)
+{
+    bool wanted = len >= PACK_CHUNK_MIN && u->packing.scope.len == 0 && ing_packing_is_on(&u->spool->packing);
+    return wanted ? &u->packing.scope : NULL;
+}
+
+size_t ing_upload_cut(struct upload *u, struct pr_slice piece)
+{
+    uint32_t seq = u->packing.pieces++;
+    if (u->packing.scope.len == 0 || seq >= PACK_CHUNKS_MAX)
+        return piece.len;
+    if (seq == 0 && pr_slice_find_slice(pr_slice_head(piece, SKETCH_CUT_FROM), PR_SLICE_LIT("\r\n\r\n")) == SIZE_MAX)
+        return piece.len; /* stages and deliverers look for the header in the first piece */
+    return pr_sketch_cut(piece);
+}
 
 bool ing_upload_store(struct upload *u, struct pr_buf *chunk)
 {
@@ -185,19 +204,37 @@ static void keep_inline(struct upload *u, struct pr_buf *content)
     pr_buf_init(content);
 }
 
+void ing_upload_fit(struct upload *u, uint32_t shard)
+{
+    struct pr_buf plain;
+    struct pr_slice packed = u->large != NULL ? u->large->bytes : pr_buf_slice(&u->body);
+    if (!ing_packing_undo(&u->spool->packing, &u->packing.body, shard, packed, &plain))
+        return;
+    ing_upload_release(u, u->large != NULL ? packed.len : u->body.cap);
+    pr_shared_unref(u->large);
+    u->large = NULL;
+    pr_buf_fini(&u->body);
+    keep_inline(u, &plain);
+}
+
 void ing_upload_store_last(struct upload *u, const struct mail_envelope *envelope, struct pr_buf *last)
 {
     struct mail_envelope e = *envelope;
     struct pr_arena arena = {0};
+    struct pr_buf packed = {0};
     uint8_t hash[DKIM_HASH_LEN];
     if (u->filter != NULL)
         pr_mail_envelope_gather(&e, pr_slice_str(u->filter), &arena);
     e.size_bytes = (uint64_t)((int64_t)e.size_bytes + u->pipeline.context.grown);
+    if (u->parts.next_seq == 0)
+        u->facts.top_packed =
+            ing_packing_pack(&u->spool->packing, pr_buf_slice(&u->packing.scope), pr_buf_slice(last), &u->packing.body, &packed);
     ing_describe(u, pr_buf_slice(last), &e, &arena, hash);
     encode(u, &e);
     pr_arena_fini(&arena);
     if (u->parts.next_seq == 0) {
-        keep_inline(u, last);
+        keep_inline(u, packed.len > 0 ? &packed : last);
+        pr_buf_fini(last);
         ing_batch_add(u);
         return;
     }

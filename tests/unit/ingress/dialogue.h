@@ -169,7 +169,7 @@ static const char *dialogue_say(struct dialogue *d, struct pr_slice bytes)
 }
 
 /* Connects and says EHLO. */
-static void dialogue_open(struct dialogue *d)
+static inline void dialogue_open(struct dialogue *d)
 {
     d->s = ing_session_new(&d->o, &dialogue_ops, d, &d->peer);
     dialogue_step(d, (struct ing_event){.kind = ING_EV_CONNECTED});

@@ -12,6 +12,7 @@
 #include "common/base/assert.h"
 #include "common/base/map.h"
 #include "common/net/bus/bus.h"
+#include "common/pack/pack.h"
 #include "common/wire/messages.h"
 
 enum { FAKE_SHARDS = 2, FAKE_MESSAGES_MAX = 4096, FAKE_PARTS_MAX = 64 };
@@ -33,6 +34,12 @@ struct fake_part {
     size_t len;
 };
 
+struct fake_dictionary {
+    uint32_t shard;
+    struct pack_id id;
+    struct pr_buf content;
+};
+
 struct fake_node {
     struct pr_bus *control, *bulk;
     uint64_t boot_id, next_id;
@@ -52,7 +59,46 @@ struct fake_node {
     uint64_t n_handovers;
     struct fake_part parts[FAKE_PARTS_MAX];
     size_t n_parts;
+    struct fake_dictionary dictionaries[FAKE_PARTS_MAX];
+    size_t n_dictionaries;
+    bool rejects_dictionaries;
+    size_t n_packed, n_attached, n_lacked; /* chunks that came packed, with their dictionary, or without one that is known */
 };
+
+static inline void fake_forget_dictionaries(struct fake_node *f)
+{
+    while (f->n_dictionaries > 0)
+        pr_buf_fini(&f->dictionaries[--f->n_dictionaries].content);
+}
+
+/* Appends the chunk as it was before packing. False: the dictionary is missing. */
+static inline bool fake_unpack(struct fake_node *f, uint32_t shard, struct wire_packing p, struct pr_slice chunk, struct pr_buf *out)
+{
+    if (p.with.len == 0) {
+        pr_buf_add(out, chunk);
+        return true;
+    }
+    pr_assert(f->shards[shard].packs);
+    struct unpacker *u = pr_unpacker_new();
+    struct fake_dictionary *d = f->dictionaries, *end = d + f->n_dictionaries;
+    while (d < end && (d->shard != shard || memcmp(d->id.bytes, p.with.ptr, PACK_ID_LEN) != 0))
+        d++;
+    int rc = 0;
+    if (d == end && p.dictionary.len > 0 && !f->rejects_dictionaries) {
+        pr_assert(f->n_dictionaries++ < FAKE_PARTS_MAX);
+        *end++ = (struct fake_dictionary){.shard = shard};
+        memcpy(d->id.bytes, p.with.ptr, PACK_ID_LEN);
+        rc = pr_unpack(u, pr_slice(NULL, 0), p.dictionary, &d->content);
+    }
+    if (d < end && rc == 0)
+        rc = pr_unpack(u, pr_buf_slice(&d->content), chunk, out);
+    pr_assert(rc == 0);
+    pr_unpacker_free(u);
+    f->n_packed++;
+    f->n_attached += p.dictionary.len > 0;
+    f->n_lacked += d == end;
+    return d < end;
+}
 
 static inline void fake_send(struct pr_bus *bus, struct pr_slice peer, const struct wire_msg *m)
 {
@@ -115,8 +161,14 @@ static inline void fake_on_enqueue(struct fake_node *f, struct pr_bus *bus, stru
     f->n_frames++;
     for (size_t i = 0; i < q->n; i++) {
         enum wire_ack_status s = fake_take(&f->answer, &f->answers_left);
+        struct wire_enqueue_item it = q->items[i];
+        struct pr_buf plain = {0};
+        if (!fake_unpack(f, q->shard, it.packing, it.body, &plain))
+            s = WIRE_ACK_NO_DICTIONARY;
+        it.body = plain.len > 0 ? pr_buf_slice(&plain) : it.body;
         if (s == WIRE_ACK_OK || s == WIRE_ACK_UNKNOWN || f->hold)
-            fake_store(f, q->shard, &q->items[i]);
+            fake_store(f, q->shard, &it);
+        pr_buf_fini(&plain);
         items[i] = (struct wire_enqueue_ack_item){q->items[i].token, s, s == WIRE_ACK_OK ? ++f->next_id : 0};
     }
     struct wire_msg m = {.type = WIRE_ENQUEUE_ACK, .enqueue_ack = {.shard = q->shard, .items = items, .n = q->n}};
@@ -134,9 +186,12 @@ static inline void fake_on_part(struct fake_node *f, struct pr_bus *bus, struct 
         stored += f->parts[i].body_id == body_id;
     if (s == WIRE_ACK_OK && p->seq > stored)
         s = WIRE_ACK_INVALID; /* a shard keeps order */
+    struct pr_buf plain = {0};
+    if (s == WIRE_ACK_OK && !fake_unpack(f, p->shard, p->packing, p->bytes, &plain))
+        s = WIRE_ACK_NO_DICTIONARY;
     if (s == WIRE_ACK_OK && p->seq == stored && f->n_parts < FAKE_PARTS_MAX)
-        f->parts[f->n_parts++] =
-            (struct fake_part){body_id, p->seq, pr_strndup(p->bytes.ptr, p->bytes.len), p->bytes.len};
+        f->parts[f->n_parts++] = (struct fake_part){body_id, p->seq, pr_strndup(plain.ptr, plain.len), plain.len};
+    pr_buf_fini(&plain);
     struct wire_msg m = {.type = WIRE_PART_ACK,
                          .part_ack = {.shard = p->shard, .token = p->token, .body_id = body_id, .seq = p->seq, .status = s}};
     if (!f->hold)
@@ -190,6 +245,7 @@ static inline void fake_forget(struct fake_node *f)
     for (size_t i = 0; i < f->n_parts; i++)
         pr_free(f->parts[i].bytes);
     f->n_messages = f->n_parts = 0;
+    fake_forget_dictionaries(f);
 }
 
 #endif

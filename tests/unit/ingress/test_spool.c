@@ -12,6 +12,7 @@
 #include "common/sys/clock.h"
 #include "ingress/shell/spool/spool.h"
 #include "tests/unit/ingress/fake_node.h"
+#include "tests/unit/pack/letters.h"
 
 enum { MESSAGES_MAX = 200, DEADLINE_MS = 20000, NODES = 2 };
 
@@ -680,6 +681,154 @@ static void large_body_over_a_leader_change(void **state)
     b->node = first;
 }
 
+/* ---- packing ---- */
+
+/* packing: bits of the shards that say so. Only shard 0 takes mail. */
+static void start_packing(struct bench *b, unsigned packing)
+{
+    ing_spool_set_config(b->spool, b->config);
+    start_node(b, 1);
+    for (uint32_t i = 0; i < FAKE_SHARDS; i++) {
+        b->node->shards[i].packs = (packing >> i & 1) != 0;
+        b->node->shards[i].closed = i > 0;
+    }
+    WAIT(b, b->intake == ING_INTAKE_OPEN);
+}
+
+static void write_letter(struct pr_buf *out, size_t reader, size_t attached)
+{
+    letter_write(out, (struct letter){.reader = reader, .sections = attached > 0 ? 20 + reader * 3 : 30});
+    if (attached > 0)
+        letter_attach(out, 1, attached);
+}
+
+static void submit_letter(struct bench *b, size_t i, const char *scope, size_t attached)
+{
+    struct client *c = &b->clients[i];
+    struct pr_buf content = {0}, piece = {0};
+    write_letter(&content, i, attached);
+    c->upload = ing_upload_open(b->spool, c, 0);
+    struct pr_buf *told = ing_upload_scope(c->upload, content.len);
+    if (told != NULL)
+        pr_buf_str(told, scope);
+    while (content.len > WIRE_CHUNK_MAX) {
+        unsigned before = c->spaces;
+        pr_buf_append(&piece, content.ptr, ing_upload_cut(c->upload, pr_slice(content.ptr, WIRE_CHUNK_MAX)));
+        pr_buf_consume(&content, piece.len);
+        if (!ing_upload_append(c->upload, &piece))
+            WAIT(b, c->spaces > before);
+    }
+    commit(b, i, &content);
+}
+
+/* Sends letters up to number n, and compares what the node has with what was sent. */
+static void send_letters(struct bench *b, size_t n, const char *scope, size_t attached)
+{
+    struct pr_buf sent = {0}, kept = {0};
+    for (size_t i = answered(b); i < n; i++)
+        submit_letter(b, i, scope, attached);
+    WAIT(b, answered(b) == n);
+    assert_int_equal(b->node->n_messages, n);
+    for (size_t i = 0; i < n; i++) {
+        const struct fake_message *m = &b->node->messages[i];
+        assert_int_equal(b->clients[i].status, ING_SPOOL_OK);
+        pr_buf_clear(&kept);
+        pr_buf_append(&kept, m->body, m->body_len);
+        for (size_t k = 0; k < b->node->n_parts; k++)
+            if (b->node->parts[k].body_id == m->body_id)
+                pr_buf_append(&kept, b->node->parts[k].bytes, b->node->parts[k].len);
+        uint64_t reader;
+        struct pr_slice id = pr_slice_from(pr_buf_slice(&kept), strlen("Message-ID: <"));
+        assert_int_equal(pr_parse_u64(pr_slice_head(id, pr_slice_find(id, '@')), n, &reader), 0);
+        write_letter(&sent, reader, attached);
+        assert_true(pr_slice_eq(pr_buf_slice(&sent), pr_buf_slice(&kept)));
+    }
+    pr_buf_fini(&sent);
+    pr_buf_fini(&kept);
+}
+
+static void a_burst_brings_its_dictionary_once(void **state)
+{
+    struct bench *b = *state;
+    start_packing(b, 3);
+    send_letters(b, 50, "a", 0);
+    assert_int_equal(b->node->n_packed, 49);
+    assert_int_equal(b->node->n_attached, b->node->n_dictionaries);
+    assert_in_range(b->node->n_dictionaries, 1, 3);
+    assert_int_equal(b->node->n_lacked, 0);
+}
+
+static void scopes_share_nothing(void **state)
+{
+    struct bench *b = *state;
+    start_packing(b, 3);
+    send_letters(b, 3, "a", 0);
+    send_letters(b, 4, "b", 0);
+    send_letters(b, 8, "", 0);
+    assert_int_equal(b->node->n_packed, 2);
+    send_letters(b, 9, "b", 0);
+    assert_int_equal(b->node->n_packed, 3);
+    assert_int_equal(b->node->n_dictionaries, 2);
+}
+
+static void a_lacking_dictionary_costs_no_message(void **state)
+{
+    struct bench *b = *state;
+    start_packing(b, 3);
+    send_letters(b, 3, "a", 0);
+    fake_forget_dictionaries(b->node);
+    send_letters(b, 6, "a", 0);
+    assert_true(b->node->n_lacked > 0);
+    assert_int_equal(b->node->n_packed - b->node->n_lacked, 5);
+    fake_forget_dictionaries(b->node);
+    b->node->rejects_dictionaries = true;
+    send_letters(b, 9, "a", 0);
+    assert_int_equal(b->node->n_packed - b->node->n_lacked, 5);
+}
+
+/* The node asserts that only a shard that says so gets packed mail. */
+static void an_older_leader_gets_plain_mail(void **state)
+{
+    struct bench *b = *state;
+    start_packing(b, 2);
+    send_letters(b, 4, "a", 0);
+    assert_int_equal(b->node->n_packed, 0);
+}
+
+static void packing_follows_the_configuration(void **state)
+{
+    struct bench *b = *state;
+    start_packing(b, 3);
+    send_letters(b, 3, "a", 0);
+    b->config->queue.compression = false;
+    ing_spool_set_config(b->spool, b->config);
+    send_letters(b, 6, "a", 0);
+    assert_int_equal(b->node->n_packed, 2);
+    b->config->queue.compression = true;
+    ing_spool_set_config(b->spool, b->config);
+    send_letters(b, 9, "a", 0);
+    assert_true(b->node->n_packed >= 4);
+}
+
+static void an_attachment_is_sent_once(void **state)
+{
+    enum { ATTACHED = 900 * 1000 };
+    struct bench *b = *state;
+    start_packing(b, 3);
+    send_letters(b, 1, "a", ATTACHED);
+    size_t parts = b->node->n_parts;
+    send_letters(b, 4, "a", ATTACHED);
+    assert_int_equal(b->node->n_packed, 3 * parts);
+    assert_int_equal(b->node->n_attached, parts);
+    fake_forget_dictionaries(b->node);
+    send_letters(b, 5, "a", ATTACHED);
+    assert_int_equal(b->node->n_packed - b->node->n_lacked, 4 * parts);
+    fake_forget_dictionaries(b->node);
+    b->node->rejects_dictionaries = true;
+    send_letters(b, 6, "a", ATTACHED);
+    assert_int_equal(b->node->n_packed - b->node->n_lacked, 4 * parts);
+}
+
 int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -703,6 +852,12 @@ int main(void)
         T(successor_gets_what_was_unanswered),
         T(a_dead_node_stops_nobody),
         T(large_body_over_a_leader_change),
+        T(a_burst_brings_its_dictionary_once),
+        T(scopes_share_nothing),
+        T(a_lacking_dictionary_costs_no_message),
+        T(an_older_leader_gets_plain_mail),
+        T(packing_follows_the_configuration),
+        T(an_attachment_is_sent_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
