@@ -38,6 +38,13 @@ void pr_stream_tls_free(struct pr_stream *s)
     s->tls = NULL;
 }
 
+/* Clearing costs more than looking, and there is seldom an error. */
+static void clear_errors(void)
+{
+    if (ERR_peek_error() != 0)
+        ERR_clear_error();
+}
+
 static void handshake_failed(struct pr_stream *s, const char *text, int uv_error)
 {
     s->reason = PR_EIO;
@@ -115,12 +122,15 @@ static bool decrypt(struct pr_stream *s)
     if (l->clear == NULL)
         l->clear = pr_malloc(STREAM_READ_MAX);
     size_t n = 0, got = 0;
-    int rc = 1;
-    while (rc > 0 && STREAM_READ_MAX - n >= TLS_RECORD_MAX) {
-        rc = SSL_read_ex(t->ssl, l->clear + n, STREAM_READ_MAX - n, &got);
+    int error = SSL_ERROR_NONE;
+    while (error == SSL_ERROR_NONE && STREAM_READ_MAX - n >= TLS_RECORD_MAX) {
+        int rc = SSL_read_ex(t->ssl, l->clear + n, STREAM_READ_MAX - n, &got);
         n += rc > 0 ? got : 0;
+        if (rc <= 0)
+            error = SSL_get_error(t->ssl, rc);
+        else if (t->bio.in.len == 0 && !SSL_has_pending(t->ssl))
+            error = SSL_ERROR_WANT_READ; /* OpenSSL would allocate a record buffer to find that out */
     }
-    int error = rc > 0 ? SSL_ERROR_NONE : SSL_get_error(t->ssl, rc);
     if (n > 0)
         pr_stream_deliver(s, pr_slice(l->clear, n));
     if (s->phase != STREAM_OPEN || error == SSL_ERROR_WANT_READ)
@@ -146,13 +156,13 @@ static void pump(struct pr_stream *s)
     if (t->handshaking && (awaits_hello || !pr_stream_handshake_step(s)))
         return;
     for (bool more = true; more && s->phase == STREAM_OPEN && !s->eof;) {
-        ERR_clear_error();
+        clear_errors();
         if (t->handshaking)
             more = handshake(s);
         else
             more = !s->paused && decrypt(s);
     }
-    ERR_clear_error();
+    clear_errors();
 }
 
 void pr_stream_tls_input(struct pr_stream *s, struct pr_slice records)
@@ -186,13 +196,13 @@ void pr_stream_tls_encrypt(struct pr_stream *s)
     struct stream_tls *t = s->tls;
     if (t->handshaking)
         return;
-    ERR_clear_error();
+    clear_errors();
     pr_stream_use_spare(s, &s->wire, s->clear.len);
     /* At once, or the buffer would grow and move with each record. */
     (void)pr_buf_reserve(&s->wire, s->clear.len + (s->clear.len / TLS_RECORD_MAX + 1) * TLS_RECORD_EXTRA);
     size_t written;
     int rc = SSL_write_ex(t->ssl, s->clear.ptr, s->clear.len, &written);
-    ERR_clear_error();
+    clear_errors();
     if (rc != 1)
         pr_stream_fail(s, PR_EIO, 0);
     else

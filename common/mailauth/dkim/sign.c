@@ -8,6 +8,8 @@
 #include "common/base/base64.h"
 #include "common/mailauth/dkim/record.h"
 
+enum { USUAL_FIELD_MAX = 1000 };
+
 static void add_name(struct dkim_plan *p, struct pr_slice name, bool over)
 {
     for (size_t i = 0; i < p->n_names; i++)
@@ -66,7 +68,10 @@ static void add_word(struct line *l, struct pr_slice word)
 static void add_tag(struct line *l, const char *name, struct pr_slice value)
 {
     struct pr_buf word = {0};
-    pr_buf_printf(&word, "%s=%.*s;", name, PR_SLICE_ARG(value));
+    pr_buf_str(&word, name);
+    pr_buf_char(&word, '=');
+    pr_buf_add(&word, value);
+    pr_buf_char(&word, ';');
     add_word(l, pr_buf_slice(&word));
     pr_buf_fini(&word);
 }
@@ -207,6 +212,8 @@ int pr_dkim_sign_arc(unsigned instance, const struct dkim_plan *p, enum dkim_can
     if (h->loose)
         return PR_EPARSE;
     EVP_MD_CTX *md = pr_dkim_digest_begin();
+    (void)pr_buf_reserve(out, USUAL_FIELD_MAX);
+    (void)pr_buf_reserve(&scratch, USUAL_FIELD_MAX);
     pr_buf_str(out, instance == 0 ? "DKIM-Signature:" : "ARC-Message-Signature:");
     add_number(&l, instance == 0 ? "v" : "i", instance == 0 ? 1 : instance);
     int rc = md == NULL ? PR_EIO : write_tags(p, body_canon, body, h, signer, now_s, &l);
