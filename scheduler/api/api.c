@@ -315,7 +315,8 @@ void sched_api_status(void *data, const struct pr_http_request *req, struct pr_h
     write_copies(n, b);
     pr_json(b,
             J_OBJECT("queue", J_UINT("ready", t.ready), J_UINT("scheduled", t.scheduled), J_UINT("inflight", t.inflight),
-                     J_UINT("held", t.held), J_UINT("messages", t.messages), J_UINT("bytes", t.bytes), J_UINT("due_ms", t.ready_age_ms)),
+                     J_UINT("held", t.held), J_UINT("messages", t.messages), J_UINT("bytes", t.bytes), J_UINT("due_ms", t.ready_age_ms),
+                     J_UINT("stored_bytes", t.stored_bytes), J_UINT("dictionaries", t.dictionaries)),
             J_UINT("commit_us", atomic_load(&n->commit_us)));
     write_peers(n, b);
     pr_json(b, J_KEY(PR_SLICE_LIT("problems")));

@@ -114,6 +114,8 @@ static void queue_line(const json_t *o, size_t n, size_t led, struct pr_buf *out
                       (unsigned long long)cli_api_num(q, "ready"), (unsigned long long)cli_api_num(q, "scheduled"),
                       (unsigned long long)cli_api_num(q, "inflight"), (unsigned long long)cli_api_num(q, "held"),
                       led < n ? "; without the shards that have no leader" : "");
+    if (cli_api_num(q, "dictionaries") > 0 && cli_api_num(q, "stored_bytes") < cli_api_num(q, "bytes"))
+        pr_buf_printf(out, "compressed: to %s\n", cli_size(cli_api_num(q, "stored_bytes")).text);
 }
 
 static void print_status(const struct cli *c, const json_t *o, struct pr_buf *out)

@@ -3,68 +3,20 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <stdio.h>
 
 #include <cmocka.h>
 
 #include "scheduler/storage/queue/content_read.h"
 #include "scheduler/storage/queue/dictionary_rows.h"
 #include "scheduler/storage/queue/records.h"
-#include "tests/unit/queue/fsm_fixture.h"
+#include "tests/unit/queue/mailing_fixture.h"
 
-enum { MAILINGS = 12, PLAIN = MAILINGS, MINUTE_MS = 60 * 1000, TEXT_LEN = 600 };
-
-struct mailing {
-    struct pack_id id;
-    struct pr_buf dictionary, original, packed;
-};
-
-static void mailing_init(struct mailing *m, unsigned number)
-{
-    struct packer *p = pr_packer_new();
-    *m = (struct mailing){0};
-    for (unsigned i = 0; m->original.len < TEXT_LEN; i++)
-        pr_buf_printf(&m->original, "%llx ", (unsigned long long)pr_hash_u64(number * TEXT_LEN + i));
-    struct pack_dictionary *d = pr_pack_dictionary_new(pr_buf_slice(&m->original));
-    m->id = pr_pack_id(PR_SLICE_LIT("tenant"), pr_buf_slice(&m->original));
-    assert_true(pr_pack(p, NULL, pr_buf_slice(&m->original), PACK_PACKED_MAX, &m->dictionary));
-    pr_buf_str(&m->original, "Dear reader");
-    assert_true(pr_pack(p, d, pr_buf_slice(&m->original), PACK_PACKED_MAX, &m->packed));
-    pr_pack_dictionary_free(d);
-    pr_packer_free(p);
-}
-
-static void mailing_fini(struct mailing *m)
-{
-    pr_buf_fini(&m->dictionary);
-    pr_buf_fini(&m->original);
-    pr_buf_fini(&m->packed);
-}
-
-static struct pr_slice id_of(const struct mailing *m) { return pr_slice(m->id.bytes, PACK_ID_LEN); }
-
-static enum fsm_status put_dictionary(struct world *w, const struct mailing *m)
-{
-    world_do(w, &(struct cmd){.type = CMD_DICTIONARY, .dictionary = {id_of(m), pr_buf_slice(&m->dictionary)}});
-    return status_of(w, FSM_ADMIN_DONE);
-}
-
-/* The message has the id w->id. */
-static enum fsm_status put_packed(struct world *w, const struct mailing *m, uint8_t token)
-{
-    struct mail mail;
-    mail_init(&mail, w, 1, 1);
-    mail.cmd.enqueue.token.bytes[0] = token;
-    mail.cmd.enqueue.body = pr_buf_slice(&m->packed);
-    mail.cmd.enqueue.packed_with = id_of(m);
-    mail.cmd.enqueue.size_bytes = m->original.len;
-    world_do(w, &mail.cmd);
-    return status_of(w, FSM_MSG_STORED);
-}
+enum { MAILINGS = 12, PLAIN = MAILINGS };
+static const uint64_t MINUTE_MS = 60000;
 
 static enum fsm_status put_part(struct world *w, uint64_t body_id, uint32_t seq, const struct mailing *m, bool packed)
 {
-    struct cmd c = {.type = CMD_PART, .part = {.body_id = body_id, .seq = seq, .reap_ms = w->now + 5ULL * MINUTE_MS}};
+    struct cmd c = {.type = CMD_PART, .part = {.body_id = body_id, .seq = seq, .reap_ms = w->now + 5 * MINUTE_MS}};
     c.part.bytes = pr_buf_slice(packed ? &m->packed : &m->original);
     c.part.packed_with = packed ? id_of(m) : PR_SLICE_LIT("");
     world_do(w, &c);
@@ -151,11 +103,6 @@ static void test_mail_before_the_reap(void **state)
     pass(w, 2 * MINUTE_MS);
     assert_queue_empty(w);
     mailing_fini(&m);
-}
-
-static void spoil(struct world *w, unsigned copy, struct key k)
-{
-    pr_stage_put(pr_fsm_stage(w->fsm), dictionary_family(copy), key_slice(&k), PR_SLICE_LIT("garbage"));
 }
 
 static void test_second_copy(void **state)
@@ -293,7 +240,7 @@ static void let_time_pass(struct model *d)
 {
     struct pr_arena arena = {0};
     struct pr_slice list;
-    pass(d->world, below(d, MINUTE_MS));
+    pass(d->world, pr_rng_below(&d->rng, MINUTE_MS));
     note_needs(d);
     for (struct body *b = d->bodies; b < d->bodies + BODIES; b++)
         if (b->upload != 0 && pr_qread_upload(pr_fsm_stage(d->world->fsm), b->upload, &arena, &list) == PR_ENOTFOUND)

@@ -10,12 +10,13 @@
 #include <cmocka.h>
 
 #include "common/base/map.h"
+#include "scheduler/storage/queue/dictionary_rows.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/records.h"
 #include "scheduler/storage/store/kv_rocks.h"
 #include "tests/unit/queue/fsm_fixture.h"
 
-enum { LIVE_MAX = 64, UPLOADS_MAX = 4 };
+enum { LIVE_MAX = 64, UPLOADS_MAX = 4, DICTIONARIES = 24 };
 
 struct log {
     struct pr_buf *entries;
@@ -64,6 +65,19 @@ static void random_mail(struct driver *d, struct mail *m)
     d->attempts[d->n_live - 1] = m->groups[0].attempt_id;
 }
 
+static struct pr_slice dictionary_id(uint64_t n) { return pr_slice(&"abcdefghijklmnopqrstuvwxyz0123456789ABCDEF"[n], PACK_ID_LEN); }
+
+/* None, one that is sent along, or one that may be missing. Applying never looks at the content. */
+static struct pr_slice random_dictionary(struct driver *d)
+{
+    struct cmd c = {.type = CMD_DICTIONARY, .dictionary = {dictionary_id(below(d, DICTIONARIES)), pr_slice(d->text, 1 + below(d, 99))}};
+    if (below(d, 3) != 0)
+        return PR_SLICE_LIT("");
+    if (below(d, 3) != 0)
+        world_add(d->w, &c);
+    return c.dictionary.id;
+}
+
 static void add_enqueue(struct driver *d)
 {
     struct mail m;
@@ -74,6 +88,8 @@ static void add_enqueue(struct driver *d)
         m.cmd.enqueue.body_id = d->uploads[u];
         m.cmd.enqueue.n_chunks = d->parts[u];
         d->parts[u] = 0;
+    } else {
+        m.cmd.enqueue.packed_with = random_dictionary(d);
     }
     world_add(d->w, &m.cmd);
 }
@@ -91,6 +107,7 @@ static void add_part(struct driver *d)
                              .seq = seq,
                              .reap_ms = d->w->now + below(d, 200000),
                              .bytes = pr_slice(d->text, 1 + below(d, 500))}};
+    c.part.packed_with = random_dictionary(d);
     world_add(d->w, &c);
 }
 
@@ -214,6 +231,8 @@ static void add_random(struct driver *d)
 {
     if (below(d, 12) == 0)
         add_events(d);
+    if (below(d, 4) == 0)
+        world_add(d->w, &(struct cmd){.type = CMD_DICTIONARY_REAP, .dictionary.id = dictionary_id(below(d, DICTIONARIES))});
     if (d->n_live == 0 || below(d, 5) == 0) {
         add_enqueue(d);
         return;
@@ -259,7 +278,38 @@ static void add_random(struct driver *d)
 struct totals {
     uint64_t messages, bytes, held, waiting, leases, owed, sched, checks;
     uint64_t pending[2]; /* recipients of the tenants default and other, since the event log is on */
+    uint64_t chunks[DICTIONARIES], stored_bytes;
 };
+
+static void count_chunks(struct pr_slice packed_with, struct totals *t)
+{
+    for (uint32_t i = 0; i < packed_with.len / PACK_ID_LEN; i++)
+        if (pr_dictionary_of(packed_with, i).len > 0)
+            t->chunks[pr_dictionary_of(packed_with, i).ptr[0] - 'a']++;
+}
+
+/* Returns the number of their rows in expq. */
+static size_t check_dictionaries(struct world *w, struct totals *t)
+{
+    size_t n = 0, reaps = 0;
+    struct stage_iter *it = pr_stage_iter_new(pr_fsm_stage(w->fsm), KV_META, PR_SLICE_LIT("upload/"), PR_SLICE_LIT("upload0"));
+    for (; pr_stage_iter_valid(it); pr_stage_iter_next(it)) {
+        struct rec_upload u;
+        assert_int_equal(pr_rec_upload_decode(pr_stage_iter_value(it), &u), 0);
+        count_chunks(u.packed_with, t);
+    }
+    pr_stage_iter_free(it);
+    for (size_t i = 0; i < DICTIONARIES; i++) {
+        struct dictionary_use u = {0};
+        bool stored = pr_dictionary_use_read(pr_fsm_stage(w->fsm), dictionary_id(i), &u) == 0;
+        assert_true(u.chunks == t->chunks[i] && (!stored || u.chunks > 0 || u.reap_minute != 0));
+        n += stored;
+        reaps += u.reap_minute != 0;
+    }
+    assert_int_equal(pr_fsm_counters(w->fsm)->packing.dictionaries, n);
+    assert_int_equal(fsm_stored_bytes(pr_fsm_counters(w->fsm)), t->stored_bytes);
+    return reaps;
+}
 
 static bool has_row(struct world *w, enum kv_cf cf, struct key k)
 {
@@ -307,6 +357,8 @@ static void check_message(struct world *w, uint64_t id, const struct rec_msg *m,
         assert_true(has_row(w, KV_EXPQ, pr_key_expq(m->report_minute, EXPQ_REPORT, id)));
     for (uint32_t i = 0; i < m->n_chunks; i++)
         assert_true(has_row(w, KV_BODY, pr_key_body(m->body_id, i)));
+    count_chunks(m->packed_with, t);
+    t->stored_bytes += m->stored_bytes;
     t->messages++;
     t->bytes += m->size_bytes;
     t->held += m->held;
@@ -383,7 +435,7 @@ static void check_world(struct world *w)
                 c->groups_waiting == t.waiting && c->leases == t.leases && c->reports_owed == t.owed);
     assert_int_equal(count_rows(w, KV_SCHED), t.sched);
     assert_int_equal(count_rows(w, KV_LEASE), t.leases);
-    assert_int_equal(count_rows(w, KV_EXPQ), t.messages + t.owed + c->uploads);
+    assert_int_equal(count_rows(w, KV_EXPQ), t.messages + t.owed + c->uploads + check_dictionaries(w, &t));
     check_events(w, &t);
 }
 
