@@ -6,7 +6,10 @@
  * sessions are busy it waits and its stamp is the time it was due, so that a slow server cannot hide its delay.
  * With a login each connection does STARTTLS (a full handshake) and AUTH PLAIN first. PER_CONNECTION 0 keeps connections open. Each message is stamped with `X-Bench-T: NANOSECONDS` (see bench_sink).
  * $BENCH_SENDER is the domain that the mail comes from (src.example).
- * Prints one JSON object: accepted, failed, negative replies, seconds, percentiles of the time to the 250. */
+ * Each body is BYTES of random text of its own. DOMAIN "mailing" sends newsletters instead, to the domains of a mailing (bench_mail.h);
+ * $BENCH_FIRST is the number of its first recipient (0).
+ * Prints one JSON object: accepted, failed, negative replies, seconds, percentiles of the time to the 250, and the sum of the
+ * checksums of the accepted bodies (see bench_sink). */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
@@ -21,12 +24,14 @@
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <xxhash.h>
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/slice.h"
+#include "tests/bench/bench_mail.h"
 
-enum { INPUT = 4096, RECORD = 18 * 1024, LINE = 72, GRACE_S = 600, RETRY_US = 1000, DOMAIN_MAX = 128 };
+enum { INPUT = 4096, RECORD = 18 * 1024, GRACE_S = 600, RETRY_US = 1000, DOMAIN_MAX = 128 };
 enum stage { ST_OFF, ST_GREETING, ST_EHLO, ST_STARTTLS, ST_HANDSHAKE, ST_AUTH, ST_IDLE, ST_MAIL, ST_RCPT, ST_DATA, ST_BODY };
 
 struct session {
@@ -39,6 +44,7 @@ struct session {
     uint64_t due_ns;      /* when the message was due (with RATE) */
     uint64_t begun_ns;
     uint64_t stamp_ns;
+    uint64_t checksum;
     char word[24];        /* the last one of the last reply */
     size_t n;
     char in[INPUT];
@@ -61,7 +67,10 @@ struct load {
     uint64_t begun, accepted, failed, negative;
     unsigned last_negative;
     uint64_t *latency;
-    struct pr_buf body; /* with the terminator */
+    struct newsletter *newsletter; /* NULL: random bodies */
+    uint64_t first;
+    uint64_t checksums;
+    struct pr_buf message; /* the one being sent, with the terminator */
     /* $BENCH_ACCEPTED, or NULL: for each 250 to a message a line with its time in ns, X-Bench-T of the message, its queue id. */
     FILE *log;
 };
@@ -75,6 +84,10 @@ static uint64_t now_ns(void)
 
 static const char *domain_of(const struct load *l, uint64_t id, char out[DOMAIN_MAX])
 {
+    if (l->newsletter != NULL) {
+        bench_mailing_domain(id, out, DOMAIN_MAX);
+        return out;
+    }
     if (l->domains == 0)
         return l->domain;
     (void)snprintf(out, DOMAIN_MAX, "%s%llu%s", l->domain, (unsigned long long)(id % l->domains), l->domain_rest);
@@ -85,6 +98,8 @@ static bool set_domain(struct load *l, char *text)
 {
     char *star = strchr(text, '*');
     l->domain = text;
+    if (strcmp(text, "mailing") == 0)
+        l->newsletter = bench_newsletter_new();
     if (star == NULL)
         return strlen(text) < DOMAIN_MAX - 24;
     l->domain_rest = strchr(star, '.');
@@ -173,7 +188,7 @@ static bool next_message(struct load *l, struct session *s)
     uint64_t now = now_ns(), due = l->rate > 0 ? due_of(l, l->begun) : now;
     if (due > now)
         return false;
-    s->id = l->begun++;
+    s->id = l->first + l->begun++;
     s->due_ns = due;
     s->begun_ns = now;
     s->rcpts = 0;
@@ -183,26 +198,45 @@ static bool next_message(struct load *l, struct session *s)
     return true;
 }
 
+static unsigned long long user_of(const struct load *l, const struct session *s, uint64_t rcpt)
+{
+    return l->newsletter != NULL ? s->id * l->rcpts + rcpt : rcpt;
+}
+
 static void send_rcpt(const struct load *l, struct session *s)
 {
     char line[400];
     char domain[DOMAIN_MAX];
-    int n = snprintf(line, sizeof line, "RCPT TO:<u%llu@%s>\r\n", (unsigned long long)s->rcpts, domain_of(l, s->id, domain));
+    int n = snprintf(line, sizeof line, "RCPT TO:<u%llu@%s>\r\n", user_of(l, s, s->rcpts), domain_of(l, s->id, domain));
     put(s, pr_slice(line, (size_t)n));
     s->rcpts++;
     s->stage = ST_RCPT;
 }
 
-static void send_body(const struct load *l, struct session *s)
+static void send_body(struct load *l, struct session *s)
 {
-    char head[800], domain[DOMAIN_MAX];
+    char domain[DOMAIN_MAX];
+    struct pr_buf *m = &l->message;
     s->stamp_ns = l->rate > 0 ? s->due_ns : now_ns();
-    int n = snprintf(head, sizeof head,
-                     "From: <sender@%s>\r\nTo: <u0@%s>\r\nDate: Mon, 4 May 2026 10:00:00 +0000\r\n"
-                     "Message-Id: <%llu.%llu@load.example>\r\nX-Bench-T: %llu\r\nSubject: bench\r\n\r\n",
-                     l->sender, domain_of(l, s->id, domain), (unsigned long long)s->id, (unsigned long long)l->start_ns, (unsigned long long)s->stamp_ns);
-    put(s, pr_slice(head, (size_t)n));
-    put(s, pr_buf_slice(&l->body));
+    pr_buf_clear(m);
+    pr_buf_printf(m,
+                  "From: <sender@%s>\r\nTo: <u%llu@%s>\r\nDate: Mon, 4 May 2026 10:00:00 +0000\r\n"
+                  "Message-Id: <%llu.%llu@load.example>\r\nX-Bench-T: %llu\r\n",
+                  l->sender, user_of(l, s, 0), domain_of(l, s->id, domain), (unsigned long long)s->id, (unsigned long long)l->start_ns,
+                  (unsigned long long)s->stamp_ns);
+    if (l->newsletter != NULL)
+        bench_newsletter_fields(l->newsletter, s->id, m);
+    else
+        pr_buf_str(m, "Subject: bench\r\n");
+    pr_buf_str(m, "\r\n");
+    size_t body = m->len;
+    if (l->newsletter != NULL)
+        bench_newsletter_body(l->newsletter, s->id, m);
+    else
+        bench_random_body(l->start_ns + s->id, l->bytes, m);
+    pr_buf_str(m, ".\r\n");
+    s->checksum = XXH3_64bits(m->ptr + body, m->len - body);
+    put(s, pr_buf_slice(m));
     s->stage = ST_BODY;
 }
 
@@ -225,6 +259,7 @@ static void on_accepted(struct load *l, struct session *s)
     l->latency[l->accepted++] = now - (l->rate > 0 ? s->due_ns : s->begun_ns);
     if (l->log != NULL)
         (void)fprintf(l->log, "%llu %llu %s\n", (unsigned long long)now, (unsigned long long)s->stamp_ns, s->word);
+    l->checksums += s->checksum;
     s->done++;
     if (l->per_connection > 0 && s->done >= l->per_connection) {
         PUT(s, "QUIT\r\n");
@@ -430,22 +465,11 @@ static void report(struct load *l)
 {
     double seconds = (double)(now_ns() - l->start_ns) / 1e9;
     qsort(l->latency, l->accepted, sizeof *l->latency, compare);
-    (void)printf("{\"accepted\":%llu,\"failed\":%llu,\"neg\":%llu,\"lastcode\":%u,\"logins\":%llu,\"secs\":%.4f,"
+    (void)printf("{\"accepted\":%llu,\"failed\":%llu,\"neg\":%llu,\"lastcode\":%u,\"logins\":%llu,\"checksums\":%llu,\"secs\":%.4f,"
                  "\"acc_ms\":{\"p50\":%.2f,\"p90\":%.2f,\"p99\":%.2f,\"max\":%.2f}}\n",
                  (unsigned long long)l->accepted, (unsigned long long)l->failed, (unsigned long long)l->negative,
-                 l->last_negative, (unsigned long long)l->logins, seconds, percentile(l, .5), percentile(l, .9), percentile(l, .99), percentile(l, 1));
-}
-
-static void make_body(struct load *l)
-{
-    for (uint64_t left = l->bytes; left > 0;) {
-        uint64_t n = left < LINE ? left : LINE;
-        for (uint64_t i = 2; i < n; i++)
-            pr_buf_char(&l->body, 'X');
-        pr_buf_str(&l->body, "\r\n");
-        left -= n;
-    }
-    pr_buf_str(&l->body, ".\r\n");
+                 l->last_negative, (unsigned long long)l->logins, (unsigned long long)l->checksums, seconds,
+                 percentile(l, .5), percentile(l, .9), percentile(l, .99), percentile(l, 1));
 }
 
 /* RFC 4616: NUL login NUL password. */
@@ -472,13 +496,14 @@ static bool make_login(struct load *l, const char *text)
 
 int main(int argc, char **argv)
 {
-    const char *sender = getenv("BENCH_SENDER");
+    const char *sender = getenv("BENCH_SENDER"), *first = getenv("BENCH_FIRST");
     struct load l = {.to.sin_family = AF_INET, .sender = sender == NULL ? "src.example" : sender};
     uint64_t port = 0;
     uint64_t *const numbers[] = {&port, &l.sessions, &l.messages, &l.bytes, &l.rcpts, &l.rate, &l.per_connection};
     bool ok = (argc == 10 || (argc == 11 && make_login(&l, argv[10]))) && set_domain(&l, argv[9]) && inet_pton(AF_INET, argv[1], &l.to.sin_addr) == 1;
     for (int i = 0; ok && i < 7; i++)
         ok = pr_parse_u64(pr_slice_str(argv[2 + i]), 1000000000, numbers[i]) == 0;
+    ok = ok && (first == NULL || pr_parse_u64(pr_slice_str(first), 1000000000, &l.first) == 0);
     if (!ok || port > 65535 || l.sessions == 0 || l.messages == 0 || l.rcpts == 0 || strlen(l.sender) > DOMAIN_MAX ||
         ntohl(l.to.sin_addr.s_addr) >> 24 != 127) {
         (void)fprintf(stderr, "usage: bench_load ADDRESS PORT SESSIONS MESSAGES BYTES RECIPIENTS RATE PER_CONNECTION DOMAIN "
@@ -496,7 +521,6 @@ int main(int argc, char **argv)
     l.all = pr_calloc(l.sessions, sizeof *l.all);
     l.latency = pr_calloc(l.messages + 1, sizeof *l.latency);
     l.epoll = epoll_create1(EPOLL_CLOEXEC);
-    make_body(&l);
     run(&l);
     for (uint64_t i = 0; i < l.sessions; i++)
         if (l.all[i].stage != ST_OFF) {
@@ -509,7 +533,8 @@ int main(int argc, char **argv)
         perror(log);
     pr_free(l.latency);
     pr_free(l.all);
-    pr_buf_fini(&l.body);
+    pr_buf_fini(&l.message);
+    bench_newsletter_free(l.newsletter);
     pr_buf_fini(&l.auth);
     SSL_CTX_free(l.tls);
     return l.failed > 0 ? 1 : 0;

@@ -1,10 +1,12 @@
 /* bench_names - name server and silent hosts for mail to many domains: one thread, epoll, loopback only.
  *
- * usage: bench_names (needs port 53 of 127.0.0.1, and port 25 of all loopback addresses that nobody else has)
+ * usage: bench_names [silent] (needs port 53 of 127.0.0.1; with `silent`, port 25 of all loopback addresses that nobody else has)
  *
  * The mail exchange of dN.example is mx.example at 127.0.0.2, where a sink should listen. That of tN.example is there too, under a
  * name of its own, so that no TLS session of one serves another. Each sN.example has an exchange with an address of its own,
- * 127.16.0.0 + N. There a connection is accepted, and nothing is ever said. */
+ * 127.16.0.0 + N. There a connection is accepted, and nothing is ever said.
+ * For a mailing, the providers pN.example and the small hosts wN.example have mx.pN.example and mx.wN.example, each with an address of
+ * its own. The domains cN.example are hosted by the three providers. */
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -16,6 +18,7 @@
 #include "common/base/slice.h"
 
 enum { T_A = 1, T_MX = 15, HEADER = 12, PACKET = 512, SINK = 0x7f000002, SILENT = 0x7f100000, TTL_S = 3600 };
+enum { PROVIDERS = 3, PROVIDER = 0x7f010001, SMALL_HOST = 0x7f200000 };
 
 static void put_name(struct pr_buf *out, struct pr_slice label)
 {
@@ -24,9 +27,32 @@ static void put_name(struct pr_buf *out, struct pr_slice label)
     pr_buf_append(out, "\7example", 9);
 }
 
-/* The data of the one record in the answer; empty: there is none. */
-static void answer_data(struct pr_slice label, uint16_t type, struct pr_buf *out)
+/* False: the name is none of a mailing's. */
+static bool mailing_data(struct pr_slice label, struct pr_slice second, uint16_t type, struct pr_buf *out)
 {
+    uint64_t n = 0;
+    bool host = pr_slice_eq_str(label, "mx");
+    struct pr_slice domain = host ? second : label;
+    if (domain.len < 2 || memchr("pcw", domain.ptr[0], 3) == NULL || pr_parse_u64(pr_slice_from(domain, 1), 0xfffff, &n) != 0)
+        return false;
+    bool small = domain.ptr[0] == 'w';
+    if (type == T_MX && !host) {
+        char name[24];
+        (void)snprintf(name, sizeof name, small ? "w%llu" : "p%llu", (unsigned long long)(small ? n : n % PROVIDERS));
+        pr_buf_be16(out, 10);
+        pr_buf_str(out, "\2mx");
+        put_name(out, pr_slice_str(name));
+    } else if (type == T_A && host) {
+        pr_buf_be32(out, (small ? SMALL_HOST : PROVIDER) + (uint32_t)n);
+    }
+    return true;
+}
+
+/* The data of the one record in the answer; empty: there is none. */
+static void answer_data(struct pr_slice label, struct pr_slice second, uint16_t type, struct pr_buf *out)
+{
+    if (mailing_data(label, second, type, out))
+        return;
     uint64_t n = 0;
     char kind = label.len == 0 ? '\0' : label.ptr[0];
     bool numbered = label.len > 1 && pr_parse_u64(pr_slice_from(label, 1), 0xfffff, &n) == 0;
@@ -53,7 +79,9 @@ static void answer(int fd)
             end += 1 + (size_t)(unsigned char)in[end];
         if (end + 5 > (size_t)n || HEADER + 1 + first > (size_t)n)
             continue;
-        answer_data(pr_slice(in + HEADER + 1, first), (uint16_t)((unsigned char)in[end + 1] << 8 | (unsigned char)in[end + 2]), &data);
+        const char *second = in + HEADER + 1 + first;
+        answer_data(pr_slice(in + HEADER + 1, first), pr_slice(second + 1, first == 0 ? 0 : (unsigned char)*second),
+                    (uint16_t)((unsigned char)in[end + 1] << 8 | (unsigned char)in[end + 2]), &data);
         pr_buf_append(&out, in, 2);
         pr_buf_append(&out, "\x81\x80\0\1\0", 5);
         pr_buf_char(&out, data.len > 0);
@@ -92,15 +120,17 @@ static void watch(int epoll, int fd)
     (void)epoll_ctl(epoll, EPOLL_CTL_ADD, fd, &e);
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
     struct epoll_event events[256];
-    int names = bound(SOCK_DGRAM, INADDR_LOOPBACK, 53), silent = bound(SOCK_STREAM, INADDR_ANY, 25);
+    bool with_silent = argc > 1 && strcmp(argv[1], "silent") == 0;
+    int names = bound(SOCK_DGRAM, INADDR_LOOPBACK, 53), silent = with_silent ? bound(SOCK_STREAM, INADDR_ANY, 25) : -1;
     int epoll = epoll_create1(EPOLL_CLOEXEC), fd;
-    if (names < 0 || silent < 0)
+    if (names < 0 || (with_silent && silent < 0))
         return 1;
     watch(epoll, names);
-    watch(epoll, silent);
+    if (with_silent)
+        watch(epoll, silent);
     for (;;) {
         int n = epoll_wait(epoll, events, 256, -1);
         for (int i = 0; i < n; i++) {

@@ -3,9 +3,11 @@
  * usage: bench_sink STATUS_FILE RESULT_FILE ADDRESS:PORT[:DELAY_MS] ...
  *
  * It takes whatever comes as fast as it can: it looks for the final dot and for the field `X-Bench-T: NANOSECONDS` that
- * bench_load stamps on a message, counts those with a DKIM-Signature, and looks for nothing else. DELAY_MS holds back the reply to the final dot.
- * STATUS_FILE is mapped: per listener four uint64, {messages, recipients, open connections, time of the last message in ns of
- * CLOCK_REALTIME}, which the harness polls. On SIGTERM the totals, percentiles of latency and a count per second go to
+ * bench_load stamps on a message, counts those with a DKIM-Signature, and adds up checksums of the bodies, as bench_load does.
+ * DELAY_MS holds back the reply to the final dot. ADDRESS 0.0.0.0 stands for all addresses of the loopback interface.
+ * $BENCH_SAMPLE is a file that every 64th message is written to, as it came, in place of the one before.
+ * STATUS_FILE is mapped: per listener five uint64, {messages, recipients, open connections, time of the last message in ns of
+ * CLOCK_REALTIME, sum of checksums}, which the harness polls. On SIGTERM the totals, percentiles of latency and a count per second go to
  * RESULT_FILE as JSON. With $BENCH_TLS, a PEM file of key and certificates, it offers STARTTLS and takes no mail without. */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -22,15 +24,16 @@
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/slice.h"
 
-enum { LISTENERS_MAX = 8, BUFFER = 65536, OUT = 8192, HEADER_MAX = 16384, SECONDS = 3600, ACCEPTS = 64 };
+enum { LISTENERS_MAX = 8, BUFFER = 65536, OUT = 8192, HEADER_MAX = 16384, SECONDS = 3600, ACCEPTS = 64, SAMPLE_EVERY = 64 };
 
 struct status {
-    uint64_t messages, recipients, open, last_ns;
+    uint64_t messages, recipients, open, last_ns, checksums;
 };
 
 struct listener {
@@ -45,6 +48,8 @@ struct listener {
     size_t n_latency, cap_latency;
     uint32_t per_second[SECONDS];
     FILE *seen; /* $BENCH_SEEN, or NULL: the stamp of each message as it comes, uint64 */
+    const char *sample_path; /* or NULL */
+    uint64_t begun;
 };
 
 struct connection {
@@ -54,6 +59,10 @@ struct connection {
     bool in_data;
     bool at_line_start; /* the data may begin with the terminator */
     bool header_done;
+    size_t header_left; /* octets that are not yet taken, and no part of the checksum */
+    XXH3_state_t *checksum;
+    bool sampled;
+    struct pr_buf sample;
     bool half_closed; /* the peer is done sending; a delayed reply still goes out */
     unsigned recipients;
     uint64_t stamp_ns;        /* of X-Bench-T, 0 without */
@@ -102,6 +111,13 @@ static void watch(struct sink *s, int fd, void *data)
     (void)epoll_ctl(s->epoll, EPOLL_CTL_ADD, fd, &e);
 }
 
+static void free_connection(struct connection *c)
+{
+    (void)XXH3_freeState(c->checksum);
+    pr_buf_fini(&c->sample);
+    pr_free(c);
+}
+
 static void close_connection(struct connection *c)
 {
     c->listener->status->open--;
@@ -110,7 +126,7 @@ static void close_connection(struct connection *c)
     (void)close(c->fd);
     c->fd = -1;
     if (c->due_ns == 0) /* else the queue of delayed replies frees it */
-        pr_free(c);
+        free_connection(c);
 }
 
 static void count_latency(struct listener *l, uint64_t ns)
@@ -120,6 +136,14 @@ static void count_latency(struct listener *l, uint64_t ns)
         l->latency = pr_realloc(l->latency, l->cap_latency * sizeof *l->latency);
     }
     l->latency[l->n_latency++] = ns;
+}
+
+static void write_sample(const struct connection *c)
+{
+    FILE *f = fopen(c->listener->sample_path, "w");
+    bool written = f != NULL && fwrite(c->sample.ptr, c->sample.len, 1, f) == 1;
+    if (f == NULL || fclose(f) != 0 || !written)
+        perror("BENCH_SAMPLE");
 }
 
 /* The message counts, and its reply goes out. */
@@ -137,6 +161,9 @@ static bool finish_message(struct connection *c)
     if (l->seen != NULL && (fwrite(&c->stamp_ns, sizeof c->stamp_ns, 1, l->seen) != 1 || fflush(l->seen) != 0))
         perror("BENCH_SEEN");
     l->group = c->ssl == NULL ? NID_undef : (int)SSL_get_negotiated_group(c->ssl);
+    if (c->sampled)
+        write_sample(c);
+    l->status->checksums += XXH3_64bits_digest(c->checksum);
     l->status->messages++;
     l->status->recipients += c->recipients;
     l->status->last_ns = now;
@@ -157,19 +184,14 @@ static uint64_t leading_number(struct pr_slice s)
 /* Looks for the stamp while the header is in the buffer. False: more of the header must come first. */
 static bool scan_header(struct connection *c, struct pr_slice data)
 {
-    /* The end of the header first: a content full of X must not cost the processor that the MTAs share with us. */
     size_t end = pr_slice_find_slice(data, PR_SLICE_LIT("\r\n\r\n"));
-    struct pr_slice header = pr_slice_head(data, end == SIZE_MAX ? data.len : end);
-    size_t stamp = pr_slice_find_slice(header, PR_SLICE_LIT("X-Bench-T: "));
-    if (stamp != SIZE_MAX) {
-        struct pr_slice value = pr_slice_from(data, stamp + 11);
-        if (pr_slice_find(value, '\r') == SIZE_MAX)
-            return false;
-        c->stamp_ns = leading_number(value);
-    } else if (end == SIZE_MAX && data.len <= HEADER_MAX &&
-               pr_slice_find_slice(data, PR_SLICE_LIT("\r\n.\r\n")) == SIZE_MAX) {
+    if (end == SIZE_MAX && data.len <= HEADER_MAX && pr_slice_find_slice(data, PR_SLICE_LIT("\r\n.\r\n")) == SIZE_MAX)
         return false;
-    }
+    struct pr_slice header = pr_slice_head(data, end == SIZE_MAX ? data.len : end + 4);
+    size_t stamp = pr_slice_find_slice(header, PR_SLICE_LIT("X-Bench-T: "));
+    if (stamp != SIZE_MAX)
+        c->stamp_ns = leading_number(pr_slice_from(header, stamp + 11));
+    c->header_left = header.len;
     c->header_done = true;
     c->listener->signed_messages += pr_slice_find_slice(header, PR_SLICE_LIT("DKIM-Signature: ")) != SIZE_MAX;
     return true;
@@ -194,6 +216,16 @@ static size_t take_data(struct connection *c, struct pr_slice data)
     if (data.len > keep)
         c->at_line_start = false;
     return data.len - keep;
+}
+
+static void note_data(struct connection *c, struct pr_slice data)
+{
+    size_t header = PR_MIN(c->header_left, data.len);
+    c->header_left -= header;
+    (void)XXH3_64bits_update(c->checksum, data.ptr + header, data.len - header);
+    c->listener->bytes += data.len;
+    if (c->sampled)
+        pr_buf_add(&c->sample, data);
 }
 
 static bool start_tls(struct connection *c)
@@ -233,6 +265,9 @@ static bool command(struct connection *c, struct pr_slice line)
             return SAY(c, "503 5.5.1 no recipients\r\n");
         c->in_data = c->at_line_start = true;
         c->header_done = false;
+        c->sampled = c->listener->sample_path != NULL && c->listener->begun++ % SAMPLE_EVERY == 0;
+        pr_buf_clear(&c->sample);
+        (void)XXH3_64bits_reset(c->checksum);
         return SAY(c, "354 go\r\n");
     }
     if (pr_slice_ieq_str(verb, "RSET") || pr_slice_ieq_str(verb, "NOOP"))
@@ -264,7 +299,7 @@ static bool process(struct sink *s, struct connection *c)
         struct pr_slice rest = pr_slice(c->in + at, c->n - at);
         if (c->in_data) {
             size_t taken = take_data(c, rest);
-            c->listener->bytes += taken;
+            note_data(c, pr_slice_head(rest, taken));
             at += taken;
             if (c->in_data)
                 break;
@@ -333,6 +368,7 @@ static void on_connections(struct sink *s, struct listener *l)
         struct connection *c = pr_new(struct connection);
         c->fd = fd;
         c->listener = l;
+        c->checksum = XXH3_createState();
         l->connections++;
         if (++l->status->open > l->max_open)
             l->max_open = l->status->open;
@@ -350,7 +386,7 @@ static void send_due_replies(struct sink *s)
         s->delayed = c->later;
         c->due_ns = 0;
         if (c->fd < 0) {
-            pr_free(c);
+            free_connection(c);
             continue;
         }
         if (!finish_message(c) || !process(s, c) || c->half_closed)
@@ -457,7 +493,8 @@ static bool add_listener(struct sink *s, const char *spec, struct status *status
         return false;
     char *host = pr_strndup(address.ptr, address.len);
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port_number)};
-    bool loopback = inet_pton(AF_INET, host, &to.sin_addr) == 1 && ntohl(to.sin_addr.s_addr) >> 24 == 127;
+    bool all = strcmp(host, "0.0.0.0") == 0;
+    bool loopback = all || (inet_pton(AF_INET, host, &to.sin_addr) == 1 && ntohl(to.sin_addr.s_addr) >> 24 == 127);
     (void)snprintf(l->name, sizeof l->name, "%s:%u", host, (unsigned)port_number);
     pr_free(host);
     if (!loopback)
@@ -472,11 +509,13 @@ static bool add_listener(struct sink *s, const char *spec, struct status *status
         return false;
     l->delay_ns = delay_ms * 1000000u;
     l->status = status;
+    l->sample_path = getenv("BENCH_SAMPLE");
     l->fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     const int on = 1;
     (void)setsockopt(l->fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     (void)setsockopt(l->fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on); /* bench_names has the other addresses */
-    if (bind(l->fd, (const struct sockaddr *)&to, sizeof to) != 0 || listen(l->fd, 4096) != 0) {
+    if ((all && setsockopt(l->fd, SOL_SOCKET, SO_BINDTODEVICE, "lo", 3) != 0) ||
+        bind(l->fd, (const struct sockaddr *)&to, sizeof to) != 0 || listen(l->fd, 4096) != 0) {
         perror(spec);
         return false;
     }

@@ -18,19 +18,13 @@ from harness.box import Box  # noqa: E402
 from harness.ports import free_port  # noqa: E402
 from harness.smtp import Smtp  # noqa: E402
 from harness.wait import wait_until  # noqa: E402
+from rig import build  # noqa: E402
 
 SITE, SESSIONS = "site.example", 20
 
 
 def load_program(directory):
-    given = os.environ.get("BENCH_LOAD")
-    if given:
-        return given
-    path = os.path.join(directory, "bench_load")
-    base = [os.path.join(ROOT, "common", "base", f"{f}.c") for f in ("alloc", "buf", "err", "slice", "hex")]
-    subprocess.run(["gcc", "-std=c17", "-D_GNU_SOURCE", "-O2", "-I", ROOT, "-o", path, os.path.join(ROOT, "tests", "bench", "bench_load.c"), *base,
-                    "-lssl", "-lcrypto"], check=True)
-    return path
+    return os.environ.get("BENCH_LOAD") or build(directory, "bench_load")
 
 
 def config(options, ports):

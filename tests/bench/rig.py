@@ -36,6 +36,7 @@ class Cgroup:
 def build(directory, name):
     path = os.path.join(directory, name)
     base = [os.path.join(ROOT, "common", "base", f"{f}.c") for f in ("alloc", "buf", "err", "slice", "hex")]
+    base.append(os.path.join(ROOT, "tests", "bench", "bench_mail.c"))
     subprocess.run(["gcc", "-std=c17", "-D_GNU_SOURCE", "-O2", "-I", ROOT, "-o", path, os.path.join(ROOT, "tests", "bench", name + ".c"),
-                    *base, "-lssl", "-lcrypto"], check=True)
+                    *base, "-lssl", "-lcrypto", "-lxxhash", "-lm"], check=True)
     return path

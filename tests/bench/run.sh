@@ -1,6 +1,6 @@
 #!/bin/bash
-# run.sh [--works a,b,c] [--peers postfix-tuned,postrider] [--reps 3] [--n N] [--fs loop|root|tmpfs] [--out FILE]
-# Measures Postrider beside tuned Postfix and beside no MTA at all, run by run in turn, and writes RESULTS.md. Needs root:
+# run.sh [--works page|all|a,b,c] [--before DIR] [--peers postfix-tuned,postrider] [--reps 3] [--fs loop|root|tmpfs]
+# Measures Postrider beside tuned Postfix, run by run in turn, and writes RESULTS.md and APPENDIX.md. Needs root:
 # everything happens in a network namespace with only lo (nothing can leave, DNS fails at once) and a mount namespace with the
 # queues on a file system of their own. All it writes is under $BENCH (default /var/tmp/postrider-bench).
 set -euo pipefail
@@ -8,6 +8,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 root=$(cd "$here/../.." && pwd)
 export BENCH=${BENCH:-/var/tmp/postrider-bench} BENCH_FS=loop
 export PEERBENCH=$BENCH # what postrider.yaml reads
+export OPENSSL_CONF=/dev/null # OpenSSL's own key exchange: one that a machine prefers can cost 25 times as much
 args=()
 while [ $# -gt 0 ]; do
     case $1 in
@@ -26,8 +27,8 @@ if [ "${BENCH_BUILD:-1}" = 1 ]; then
 fi
 export BENCH_POSTRIDER=${BENCH_POSTRIDER:-$root/build/release/bin/postrider}
 for tool in bench_sink bench_load bench_names bench_relay fsync_probe; do
-    gcc -std=c17 -D_GNU_SOURCE -O2 -I"$root" -o "$BENCH/bin/$tool" "$here/$tool.c" \
-        "$root"/common/base/{alloc,buf,err,slice,hex}.c -lssl -lcrypto
+    gcc -std=c17 -D_GNU_SOURCE -O2 -I"$root" -o "$BENCH/bin/$tool" "$here/$tool.c" "$here/bench_mail.c" \
+        "$root"/common/base/{alloc,buf,err,slice,hex}.c -lssl -lcrypto -lxxhash -lm
 done
 
 # shellcheck disable=SC2016

@@ -1,5 +1,4 @@
 """What bounds each work, and what a message costs by its size."""
-import os
 import statistics
 
 from .works import SATURATION
@@ -12,33 +11,22 @@ def median(runs, get):
     return statistics.median(get(r) for r in runs)
 
 
-def busy(r):
-    """The part of all processors that the MTA, the client and the sink used."""
-    return (r["cpu_s"] + r["tools_cpu"]) / r["wall"] / os.cpu_count()
+def bound_by(runs, part=lambda r: r):
+    """part: the measurements of a run that count."""
+    def share(*keys):
+        return median(runs, lambda r: sum(part(r)[k] for k in keys) / part(r)["wall"] / r["processors"])
 
+    def disk_used(r):
+        """Against what the disk did just before with synced writes."""
+        probe = (r.get("disk_probe") or {}).get("mb_s")
+        return part(r)["disk"]["bytes"] / part(r)["wall"] / 1e6 / probe if probe else 0
 
-def disk_used(r):
-    """The rate at which the run wrote, against what the disk did just before with synced writes."""
-    probe = (r.get("disk_probe") or {}).get("mb_s")
-    return r["disk"]["bytes"] / r["e2e_s"] / 1e6 / probe if probe else 0
-
-
-def bound_by(v):
-    processors, disk = median(v, busy), median(v, disk_used)
+    processors, disk = share("cpu_s", "tools_cpu"), median(runs, disk_used)
     if processors >= 0.8:
-        return "processors"
-    return "the disk" if disk >= 0.7 else "latency: each session waits for its reply"
-
-
-def bounds(groups):
-    """(head, rows) of a table."""
-    rows = []
-    for work in SATURATION:
-        v = groups.get((work, "postrider"))
-        if v:
-            rows.append([work, f"{100 * median(v, busy):.0f} %", f"{median(v, lambda r: r['disk']['bytes'] / r['e2e_s'] / 1e6):,.0f}",
-                         f"{100 * median(v, disk_used):.0f} %", bound_by(v)])
-    return ["work", "processors in use", "MB/s written", "of what the disk can", "bound by"], rows
+        return f"processors ({processors * 100:.0f} % busy, {share('tools_cpu') * 100:.0f} % with client and sink)"
+    if disk >= 0.7:
+        return f"the disk ({disk * 100:.0f} % of its rate of synced writes)"
+    return f"waiting for replies (processors {processors * 100:.0f} % busy, disk {disk * 100:.0f} %)"
 
 
 def line(points):
@@ -51,15 +39,12 @@ def line(points):
 
 
 def sizes(groups):
-    """(head, rows) of a table: microseconds of processor time per message by size; the tools' own are of the runs without an MTA."""
-    costs = {"none": lambda r: r["tools_cpu"] / r["n"] * 1e6}
-    names = {"none": "the tools alone", "bare": "bare", "postfix-tuned": "postfix-tuned", "postrider": "postrider"}
+    """Rows of a table: microseconds of processor time per message, for the peers that did all SIZES. The tools' own are of the runs
+    without an MTA."""
     rows = []
-    for peer, name in names.items():
-        get = costs.get(peer, lambda r: r["cpu_per_1k"] * 1e3)
-        found = {w: median(groups[w, peer], get) for w in SIZES if (w, peer) in groups}
-        if len(found) < 2:
-            continue
-        a, b = line([(SATURATION[w][1] / 1024, y) for w, y in found.items()])
-        rows.append([name] + [f"{found[w]:,.0f}" if w in found else "-" for w in SIZES] + [f"{a:,.0f} + {b:.2f} x KB"])
-    return ["µs per message"] + [f"{SATURATION[w][1] // 1024:,} KB" for w in SIZES] + ["that is about"], rows
+    for peer in ("none", "bare", "postfix-tuned", "postrider"):
+        if all((w, p) in groups for w in SIZES for p in (peer, "postrider")):
+            cost = lambda r: r["tools_cpu" if peer == "none" else "cpu_s"] / r["n"] * 1e6
+            a, b = line([(SATURATION[w][1] / 1024, median(groups[w, peer], cost)) for w in SIZES])
+            rows.append([peer, f"{a:,.0f} + {b:.2f} x KB"])
+    return rows

@@ -3,7 +3,7 @@ import socket
 import subprocess
 import time
 
-from . import BIN, SINK
+from . import BIN, SINK, SINK_PEM
 from .tools import Sink, load, wait_until
 
 SILENT = 10000
@@ -44,8 +44,8 @@ def many(c):
     domains, silent, _ = MANY[c.work]
     r, size = c.result, 75 << 10 if c.work in LARGE else 2048
     tls = "tls" in c.needs
-    c.sink = Sink(f"{SINK}:25", tls=tls)  # first: bench_names answers at all addresses that are left
-    names = subprocess.Popen([f"{BIN}/bench_names"])
+    c.sink = Sink(f"{SINK}:25", tls=SINK_PEM if tls else None)  # first: bench_names answers at all addresses that are left
+    names = subprocess.Popen([f"{BIN}/bench_names", "silent"])
     try:
         wait_until(silent_host_listens, "bench_names is up")
         load(c.peer.address, WARM_UP, size=size, domain="d0.example")

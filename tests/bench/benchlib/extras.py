@@ -1,6 +1,5 @@
 """What some works need besides an MTA: a certificate and a user for submission, a key for DKIM, rspamd. Both peers are given the
 same, and both are seen to use them: strangers and spam are refused, and the signature of a sample is verified."""
-import functools
 import json
 import os
 import shutil
@@ -13,15 +12,17 @@ import dkim
 import yaml
 from aiosmtpd.controller import Controller
 
-from . import BENCH, HERE, MNT, RUN, SINK, SINK_PORT, SLOW_SINK
+from . import BENCH, HERE, MNT, RUN, SINK_PEM, SINK_PORT, SLOW_SINK
 from .domains import MANY
 from .system import sh
-from .tools import SINK_PEM, Sink, wait_until
+from .tools import wait_until
 
 #: work -> directories of conf/ with what Postfix needs for it
 NEEDS = {"u": ["submission"], "u1": ["submission"], "x": ["signing"], "sig": ["signing"], "r": ["rspamd"], "m10": ["one_shard"], "y": ["tls"],
-         **{work: ["domains"] for work in MANY}, "n10ky": ["domains", "tls"]}
+         **{work: ["domains"] for work in MANY}, "n10ky": ["domains", "tls"],
+         **{work: ["domains", "tls", "signing", "mailing"] for work in ("mailing", "waiting")}}
 DIR = f"{RUN}/extras"
+MAILING_PEM = f"{DIR}/mailing.pem"
 DOMAIN, SELECTOR = "src.example", "bench"
 USER, PASSWORD = "shop", "correct-horse-battery"
 LOGIN = f"{USER}:{PASSWORD}"
@@ -39,7 +40,7 @@ def prepare(postrider):
     run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=issuer", "-keyout", f"{DIR}/issuer.key", "-out", f"{DIR}/issuer.crt")
     run("openssl", "req", "-x509", "-key", f"{DIR}/tls.key", "-subj", "/CN=mx.example", "-CA", f"{DIR}/issuer.crt", "-CAkey", f"{DIR}/issuer.key",
         "-out", f"{DIR}/sink.crt")
-    sh(f"cat {DIR}/tls.key {DIR}/sink.crt {DIR}/issuer.crt >{SINK_PEM}")
+    sh(f"cat {DIR}/tls.key {DIR}/sink.crt {DIR}/issuer.crt >{SINK_PEM}; cat {DIR}/issuer.key {DIR}/issuer.crt >{MAILING_PEM}")
     run(postrider, "passwd", "set", "--file", f"{DIR}/users", USER, input=PASSWORD + "\n")
     with open(f"{DIR}/users", encoding="ascii") as f, open(f"{DIR}/dovecot.users", "w", encoding="ascii") as out:
         out.write(":".join(f.read().strip().split(":")[:2]) + "\n")  # the same hash
@@ -50,16 +51,6 @@ def prepare(postrider):
     owner = os.stat(f"{DIR}/dkim.pem")  # the command has given it to the user that the daemons run as
     for name in ("tls.key", "users"):
         os.chown(f"{DIR}/{name}", owner.st_uid, owner.st_gid)
-
-
-@functools.cache
-def key_exchange():
-    """The one that a client gets who leaves it to openssl.cnf. No sink may be running."""
-    sink = Sink(f"{SINK}:{SINK_PORT}", tls=True)
-    with smtplib.SMTP(SINK, SINK_PORT, timeout=30) as c:
-        c.starttls(context=ssl._create_unverified_context())
-        c.sendmail("sender@src.example", "user@dest.example", "Subject: sample\r\n\r\nhello\r\n")
-    return sink.end()[0]["key_exchange"]
 
 
 def configure(config, need):
@@ -79,6 +70,16 @@ def configure(config, need):
         config["delivery"].update(dns={"servers": ["127.0.0.1:53"]}, refused_networks=[])
     elif need == "tls":
         del config["delivery"]["tls"]
+    elif need == "mailing":
+        config["events"] = {"enabled": True}
+        config["limits"].append({**config["limits"][0], "destination": "mx:*"})
+    elif need == "one_voter":
+        del config["cluster"]["nodes"][1:]
+    elif need == "no_compression":
+        config["queue"]["compression"] = False
+    elif need == "second":
+        config["data_dir"] += "-before"
+        config["ingress"]["listeners"][0]["address"] = "127.0.0.1:2501"
     else:
         config["dkim"] = {"keys": [{"domain": DOMAIN, "selector": SELECTOR, "key_file": f"{DIR}/dkim.pem"}]}
 
@@ -91,7 +92,7 @@ def postrider_config(path, needs):
         config = yaml.safe_load(f)
     for need in needs:
         configure(config, need)
-    out = f"{RUN}/postrider-{'-'.join(needs)}.yaml"
+    out = f"{RUN}/{os.path.basename(path).removesuffix('.yaml')}-{'-'.join(needs)}.yaml"
     with open(out, "w", encoding="utf-8") as f:
         yaml.safe_dump(config, f, sort_keys=False)
     return out
@@ -99,7 +100,7 @@ def postrider_config(path, needs):
 
 def start_beside(need, cgroup):
     """Dovecot, opendkim or rspamd, in the peer's control group: they do a part of its work."""
-    if need in ("domains", "tls"):
+    if need in ("domains", "tls", "mailing"):
         return
     command, name, socket = {
         "submission": ("dovecot -F -c", "dovecot.conf", f"{MNT}/dovecot/auth"),
@@ -160,9 +161,13 @@ def signature_of_a_sample(address):
         wait_until(lambda: got, "the sample arrives")
     finally:
         taker.stop()
+    return verified(got[0])
+
+
+def verified(message):
     with open(f"{DIR}/dkim.json", encoding="ascii") as f:
         record = json.load(f)
     published = {record["name"] + ".": "".join(record["strings"]).encode()}
-    if not dkim.verify(got[0], dnsfunc=lambda name, timeout=5: published.get(name.decode() if isinstance(name, bytes) else name)):
-        raise RuntimeError(f"the signature of the sample does not verify:\n{got[0][:1500].decode('latin-1')}")
+    if not dkim.verify(message, dnsfunc=lambda name, timeout=5: published.get(name.decode() if isinstance(name, bytes) else name)):
+        raise RuntimeError(f"the signature of the sample does not verify:\n{message[:1500].decode('latin-1')}")
     return "verified"

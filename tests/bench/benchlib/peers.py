@@ -2,7 +2,9 @@
 and has stored a message durably when it answers 250 (but for `none`)."""
 import json
 import os
+import re
 import shutil
+import socket
 import subprocess
 import time
 
@@ -38,6 +40,12 @@ class Peer:
     def queued_files(self):
         return None
 
+    def queued(self):
+        return self.queued_files()
+
+    def peer_bytes(self):
+        return None
+
 
 class Postfix(Peer):
     scale = 0.6
@@ -56,8 +64,6 @@ class Postfix(Peer):
             for name in ("main.cf", "master.cf"):
                 with open(f"{HERE}/conf/{need}/{name}", encoding="ascii") as add, open(f"{self.config}/{name}", "a", encoding="ascii") as f:
                     f.write(add.read().replace("@BENCH@", BENCH))
-        if "tls" in self.needs:
-            sh(f"sed -i s,@KEY_EXCHANGE@,{extras.key_exchange()}, {self.config}/main.cf")
 
     def start(self):
         self.start_syslog()
@@ -97,12 +103,27 @@ class Postrider(Peer):
     name = "postrider"
     warm_up_runs = 1  # each shard fills some 140 MB of new log files with zeros, and later uses them again
 
+    changes = ()  # of the configuration, see extras.configure
+    before = False  # the programs of --before, or else compression is off
+
+    def __init__(self, cgroup, options, needs=()):
+        super().__init__(cgroup, options, needs)
+        self.program = f"{options.before}/postrider" if self.before and options.before else options.postrider
+
+    def base_config(self):
+        return self.options.config
+
     def wipe(self):
         super().wipe()
-        self.config = extras.postrider_config(self.options.config, self.needs)
+        off = ["no_compression"] if self.before and not self.options.before else []
+        self.config = extras.postrider_config(self.base_config(), [*self.needs, *self.changes, *off])
 
     def command(self, *words):
-        return " ".join([self.options.postrider, *words, "-c", self.config])
+        return " ".join([self.program, *words, "-c", self.config])
+
+    def queued(self):
+        r = self.cgroup.run(self.command("queue", "shape", "-o", "json"), capture_output=True, text=True)
+        return json.loads(r.stdout)["all"]["total"]
 
     def start(self):
         if "rspamd" in self.needs:
@@ -119,6 +140,14 @@ class Postrider(Peer):
 
     def flush(self):
         self.cgroup.run(self.command("queue", "flush") + f" >>{RUN}/postrider.log 2>&1")
+
+
+class PostriderBefore(Postrider):
+    """Runs beside Postrider."""
+    name = "postrider-before"
+    address = ("127.0.0.1", 2501)
+    changes = ("second",)
+    before = True
 
 
 class PostriderEvents(Postrider):
@@ -138,18 +167,19 @@ class PostriderThree(Postrider):
     warm_up_runs = 2
     NODES = ("n1", "n2", "n3")
 
-    def command(self, *words):
-        return " ".join([self.options.postrider, *words, "-c", f"{HERE}/postrider-three.yaml"])
+    def base_config(self):
+        return f"{HERE}/postrider-three.yaml"
 
     def wipe(self):
+        self.directory = f"{MNT}/{PostriderThree.name}"
         super().wipe()
         for d in (*self.NODES, "run"):
             os.makedirs(f"{self.directory}/{d}")
 
     def start_one(self, env, role):
-        where = os.path.dirname(self.options.postrider)
+        where = os.path.dirname(self.program)
         with open(f"{RUN}/postrider-three.log", "ab") as out:
-            return self.cgroup.start(f"env {env}{where}/postrider-{role} --allow-root -c {HERE}/postrider-three.yaml",
+            return self.cgroup.start(f"env {env}{where}/postrider-{role} --allow-root -c {self.config}",
                                      stdout=out, stderr=subprocess.STDOUT)
 
     def start(self):
@@ -160,8 +190,19 @@ class PostriderThree(Postrider):
     def wait_ready(self):
         """Seconds until all members have the same log."""
         start = time.time()
-        self.cgroup.run(self.command("wait", "quorum-plus-one", "--timeout", "60s") + f" >>{RUN}/postrider-three.log 2>&1")
+        condition = "quorum-plus-one" if len(self.NODES) > 1 else "ready"
+        self.cgroup.run(self.command("wait", condition, "--timeout", "60s") + f" >>{RUN}/postrider-three.log 2>&1")
         return time.time() - start
+
+    def peer_bytes(self):
+        """What the schedulers have sent to each other."""
+        total = 0
+        for node in self.NODES:
+            with socket.socket(socket.AF_UNIX) as s:
+                s.connect(f"{self.directory}/run/{node}.http")
+                s.sendall(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+                total += int(re.search(rb'^postrider_peer_bytes_total{direction="out"} (\d+)', s.makefile("rb").read(), re.M)[1])
+        return total
 
     def leads(self):
         """Node -> the shards that it leads."""
@@ -185,6 +226,18 @@ class PostriderThree(Postrider):
                 pass  # the control group is killed anyway
 
 
+class PostriderThreeBefore(PostriderThree):
+    name = "postrider-three-before"
+    before = True
+
+
+class PostriderOneVoter(PostriderThree):
+    """As three, with a process for each role, but with one scheduler: the difference is what replication costs."""
+    name = "postrider-one-voter"
+    changes = ("one_voter",)
+    NODES = ("n1",)
+
+
 class NoMta(Peer):
     """Clients straight to the sink: what the tools can do."""
     name = "none"
@@ -202,4 +255,5 @@ class BareRelay(Peer):
         self.cgroup.start(f"{BIN}/bench_relay {self.directory}/log")
 
 
-PEERS = {c.name: c for c in (PostfixDefault, PostfixTuned, Postrider, PostriderEvents, PostriderThree, NoMta, BareRelay)}
+PEERS = {c.name: c for c in (PostfixDefault, PostfixTuned, Postrider, PostriderEvents, PostriderOneVoter, PostriderThree,
+                             PostriderThreeBefore, NoMta, BareRelay)}

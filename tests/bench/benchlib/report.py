@@ -1,29 +1,39 @@
-"""RESULTS.md from raw JSON lines: ratios against the targets, then a table for each work, median [min-max] over the runs."""
+"""APPENDIX.md from raw JSON lines: a section for each work, median [min-max] over the runs. Sections of other works stay as they are."""
 import json
 import os
 import platform
+import re
 import statistics
-import time
+import subprocess
 from collections import defaultdict
 
 from . import bounds, signing
+from .against import AGAINST
 from .backlog import BACKLOGS
 from .domains import MANY
+from .mailing import MAILINGS
 from .system import read
 from .works import ALL, DEFERRED, PACED, SATURATION
 
-ORDER = ["none", "bare", "postfix-default", "postfix-tuned", "postrider", "postrider-events", "postrider-three"]
-#: work -> times the rate of tuned Postfix
-WANTED = {"a": 11, "b": 8, "c": 10, "d": 11}
-BY_HAND = "## Measured apart"
+ORDER = ["none", "bare", "postfix-default", "postfix-tuned", "postrider", "postrider-events", "postrider-one-voter", "postrider-three",
+         "postrider-three-before"]
+FILE_SYSTEMS = {"loop": "ext4 on a loop device", "root": "the root file system", "tmpfs": "tmpfs"}
+HEAD = """# Benchmark appendix
+
+Details for [RESULTS.md](RESULTS.md), and the other workloads. `tests/bench/run.sh --works NAME` measures one again and rewrites its section.
+Figures are the median of the runs, with minimum and maximum. Client, MTA and sink share the processors, and the machine's speed drifts by a quarter
+within minutes, so compare only within a section.
+
+`none` is the client straight to the sink. `bare` only writes each message to the disk, answers 250 and passes it on: it shows what the machine allows
+any MTA. `postrider` runs in one process; `postrider-events` also writes its event log to a file. `postrider-three` is three schedulers, an ingress and a
+deliverer; `postrider-one-voter` is the same with one scheduler; `postrider-three-before` has no compression.
+"""
+ON_PAGE = "[results](RESULTS.md)"
 
 
-def load_lines(paths):
-    out = []
-    for p in paths:
-        with open(p, encoding="utf-8") as f:
-            out += [json.loads(line) for line in f if line.strip()]
-    return out
+def load_lines(path):
+    with open(path, encoding="utf-8") as f:
+        return [json.loads(line) for line in f if line.strip()]
 
 
 def spread(values, digits=0):
@@ -71,14 +81,25 @@ COMMON = ["CPU s per 1,000", "user / system", "KB written per message", "device 
           "peak RSS / PSS MB", "processes", "foreign CPU", "complete"]
 
 
-def work_table(lines, work, rows):
-    if work in SATURATION or work in MANY:
+def work_table(lines, work, rows, shown):
+    """shown: the (work, peer) whose main figure is on the page."""
+    main = lambda p, v, key, digits=0: ON_PAGE if (work, p) in shown else spread([r[key] for r in v], digits)
+    if work == "waiting":
+        table(lines, ["peer", "messages", "MB on disk", "messages", "MB on disk", "KB for each further message"],
+              [[p, *(f"{x:,.0f}" for n, kb in v[-1]["sizes"] for x in (n, kb / 1024)), main(p, v, "further_kb", 1)] for p, v in rows])
+    elif work in AGAINST:
+        runs = [r for _, v in rows for r in v]
+        side = lambda i: [(r["n"] / p[i][0], p[i][1] / r["n"] * 1000) for r in runs for p in r["pairs"]]
+        table(lines, ["programs", "turns", "messages a turn", "end to end/s", "CPU s per 1,000"],
+              [[name, len(side(i)), runs[0]["n"], spread([x for x, _ in side(i)]), spread([x for _, x in side(i)], 3)]
+               for i, name in enumerate(("postrider", runs[0]["before"]))])
+    elif work in SATURATION or work in MANY or work == "mailing":
         table(lines, ["peer", "messages", "accepted/s", "end to end/s"] + COMMON,
-              [[p, v[0]["n"], spread([r["accept_rate"] for r in v]), spread([r["e2e_rate"] for r in v])] + common_columns(v) for p, v in rows])
+              [[p, v[0]["n"], spread([r["accept_rate"] for r in v]), main(p, v, "e2e_rate")] + common_columns(v) for p, v in rows])
     elif work in DEFERRED:
         table(lines, ["peer", "messages", "accepted/s while down", "s until all deferred", "drained/s"] + COMMON,
               [[p, v[0]["n"], spread([r["accept_rate"] for r in v]), spread([r["settle_s"] for r in v], 1),
-                spread([r["drain_rate"] for r in v])] + common_columns(v) for p, v in rows])
+                main(p, v, "drain_rate")] + common_columns(v) for p, v in rows])
     elif work == "sig":
         rounds = [x for _, v in rows for r in v for x in r["rounds"]]
         table(lines, ["µs per message, unsigned", "signed", "`openssl speed rsa2048`, µs per signature", "what signing adds, against that"],
@@ -94,12 +115,16 @@ def work_table(lines, work, rows):
                       "p99 of the 250, ms", "lost", "duplicated"],
               [[i + 1, k["led"], spread([k["pause_s"]], 2), spread([k["again_s"]], 2), k["accepted"], k["refused"], spread([k["p99_ms"]]),
                 k["lost"], k["duplicated"]] for i, k in enumerate(all_kills(v for _, v in rows))])
+        again = [k["again_s"] for k in all_kills(v for _, v in rows) if k["again_s"] is not None]
+        lines += [f"Median until all its shards took mail again: {statistics.median(again):.2f} s.", ""] if again else []
     elif work in BACKLOGS:
         table(lines, ["peer", "messages", "accepted/s", "scheduler RSS MB", "after restart MB", "`queue list` s", "`queue shape` s", "`dest list` s",
                       "restart to first dispatch s"],
               [[p, v[0]["n"], spread([r["accept_rate"] for r in v]), spread([r["rss_scheduler_mb"] for r in v]),
                 spread([r["rss_restarted_mb"] for r in v]), *(spread([r[k] for r in v], 2) for k in ("list_s", "shape_s", "dest_list_s")),
                 spread([r.get("restart_to_dispatch_s") for r in v], 2)] for p, v in rows])
+        counted = [r["counted_s"] for _, v in rows for r in v if "counted_s" in r]
+        lines += [f"From the start until the leader had counted all: {spread(counted)} s.", ""] if counted else []
     else:
         q = lambda v, k: spread([r["sink"][0]["lat_ms"][k] for r in v], 1)
         table(lines, ["peer", "delivered / sent", "p50 ms", "p90", "p99", "max", "p99 of the 250", "slow delivered/s meanwhile"] + COMMON,
@@ -109,6 +134,10 @@ def work_table(lines, work, rows):
 
 
 def title(work):
+    if work in MAILINGS:
+        return f"{work}: {MAILINGS[work][1]}"
+    if work in AGAINST:
+        return f"{work}: {AGAINST[work][2]}"
     if work in SATURATION:
         return f"{work}: {SATURATION[work][5]}"
     if work in MANY:
@@ -136,125 +165,6 @@ def neighbours(a, b):
     return out
 
 
-class Targets:
-    """Each target as (what, wanted, measured, holds)."""
-
-    def __init__(self, groups):
-        self.g = groups
-        self.rows = []
-
-    def median(self, work, peer, get):
-        v = [get(r) for r in self.g.get((work, peer), [])]
-        v = [x for x in v if x is not None]
-        return statistics.median(v) if v else None
-
-    def ratio(self, what, wanted, a, b, at_least=None, at_most=None, digits=2):
-        if a is None or b is None or b == 0:
-            self.rows.append([what, wanted, "not measured", ""])
-            return
-        self.value(what, wanted, a / b, at_least, at_most, f"{a / b:.{digits}f} ({a:,.4g} / {b:,.4g})")
-
-    def pairs(self, what, wanted, a, b, get, at_least):
-        """a, b: (work, peer). The processors of a shared machine are faster at one time than at another, by a third and more; runs
-        that followed each other met about the same, so the ratio is taken for each pair, and of those the median."""
-        v = [get(x) / get(y) for x, y in neighbours(self.g.get(a, []), self.g.get(b, [])) if get(x) and get(y)]
-        if len(v) < 2:
-            self.ratio(what, wanted, self.median(*a, get), self.median(*b, get), at_least=at_least)
-            return
-        self.value(what, wanted, statistics.median(v), at_least=at_least, text=f"{spread(v, 2)}, {len(v)} pairs")
-
-    def value(self, what, wanted, x, at_least=None, at_most=None, text=None):
-        if x is None:
-            self.rows.append([what, wanted, "not measured", ""])
-            return
-        if at_least is None and at_most is None:
-            self.rows.append([what, wanted, text or f"{x:,.2f}", ""])
-            return
-        holds = (at_least is None or x >= at_least) and (at_most is None or x <= at_most)
-        self.rows.append([what, wanted, text or f"{x:,.2f}", "yes" if holds else "**no**"])
-
-    def fill(self):
-        m = self.median
-        rate, cpu = (lambda r: r["e2e_rate"]), (lambda r: r["cpu_per_1k"])
-        written = lambda r: r["disk"]["bytes"] / r["bytes_accepted"]
-        p99 = lambda r: r["sink"][0]["lat_ms"]["p99"]
-        drain = lambda r: r["drain_rate"]
-        self.pairs("end to end, 10 KB, 100 sessions, against tuned Postfix", ">= 11", ("a", "postrider"), ("a", "postfix-tuned"), rate, 11)
-        if ("a", "postrider-three") in self.g:
-            self.pairs("the same with three voters on this machine, against tuned Postfix on it", ">= 6",
-                       ("a", "postrider-three"), ("a", "postfix-tuned"), rate, 6)
-        self.pairs("the same against the tools alone", ">= 0.5", ("a", "postrider"), ("a", "none"), rate, 0.5)
-        self.ratio("the same: CPU per 1,000 messages against tuned Postfix", "<= 0.1", m("a", "postrider", cpu), m("a", "postfix-tuned", cpu),
-                   at_most=0.1, digits=3)
-        self.value("the same: octets written per octet accepted (Postfix: " + self.text(m("a", "postfix-tuned", written)) + ")", "<= 1.3",
-                   m("a", "postrider", written), at_most=1.3)
-        for w in [w for w in "ac" if (w, "postrider-events") in self.g]:
-            self.pairs(f"work {w} with the event log and a file consumer, against without", ">= 0.95", (w, "postrider-events"), (w, "postrider"), rate, 0.95)
-        for w in ("b40", "b", "b150", "b1m", "b25m", "c", "d"):
-            wanted = WANTED.get(w)
-            if (w, "postrider") in self.g:
-                self.pairs(f"{SATURATION[w][5]}: against tuned Postfix", f">= {wanted}" if wanted else "", (w, "postrider"), (w, "postfix-tuned"),
-                           rate, wanted)
-        if ("b", "postrider") in self.g:
-            self.ratio("75 KB: CPU against tuned Postfix", "<= 0.083", m("b", "postrider", cpu), m("b", "postfix-tuned", cpu), at_most=1 / 12,
-                       digits=3)
-            self.value("75 KB: KB written per message", "<= 82", m("b", "postrider", lambda r: r["disk"]["bytes"] / r["n"] / 1024), at_most=82)
-        for w, name in (("e200k", "200,000 deferred, drained"), ("e", "20,000 deferred, drained")):
-            if (w, "postrider") in self.g:
-                self.pairs(f"{name}: rate against tuned Postfix", ">= 8", (w, "postrider"), (w, "postfix-tuned"), drain, 8)
-        self.ratio("p99 of time in queue at 200/s against tuned Postfix", "<= 0.25", m("g200", "postrider", p99),
-                   m("g200", "postfix-tuned", p99), at_most=0.25, digits=3)
-        self.pairs("rate beside a slow destination against alone", ">= 0.95", ("s", "postrider"), ("a", "postrider"), rate, 0.95)
-        if ("t", "postrider-three") in self.g:
-            kills = all_kills([self.g["t", "postrider-three"]])
-            middle = lambda k: statistics.median([x[k] for x in kills if x[k] is not None] or [float("nan")])
-            self.value(f"leader killed: s until all its shards take mail again, median of {len(kills)}", "<= 2", middle("again_s"), at_most=2)
-            self.value("the same: longest time without any 250, s", "<= 2", middle("pause_s"), at_most=2)
-            self.value("the same: messages lost, of all kills", "0", sum(k["lost"] for k in kills), at_most=0)
-            self.value("the same: messages duplicated", "0", sum(k["duplicated"] for k in kills), at_most=0)
-        if ("k", "postrider-three") in self.g:
-            # Not against two nodes: on one machine the third costs them processor time also when it is in step.
-            self.ratio("rate while a node catches up against all three in step", ">= 0.8", m("k", "postrider-three", lambda r: r["rate_back"]),
-                       m("k", "postrider-three", lambda r: r["rate_whole"]), at_least=0.8)
-            self.ratio("the same against two nodes, the third being away", "", m("k", "postrider-three", lambda r: r["rate_back"]),
-                       m("k", "postrider-three", lambda r: r["rate_away"]))
-        for w, wanted in (("n10k", 6), ("n100k", 6), ("n10kb", None)):
-            if (w, "postrider") in self.g:
-                self.pairs(f"{MANY[w][2]}: rate against tuned Postfix", f">= {wanted}" if wanted else "", (w, "postrider"), (w, "postfix-tuned"),
-                           rate, wanted)
-        for w, what in (("y", "10 KB, delivered with STARTTLS"), ("n10ky", MANY["n10ky"][2])):
-            if (w, "postrider") in self.g:
-                used = " and ".join(sorted({r["sink"][0]["key_exchange"] for p in ORDER for r in self.g.get((w, p), [])}))
-                self.pairs(f"{what} ({used}): rate against tuned Postfix", "", (w, "postrider"), (w, "postfix-tuned"), rate, None)
-        for w in ("n100", "n10k", "n100k", "n100b"):
-            if (w + "s", "postrider") in self.g:
-                self.pairs(f"{MANY[w + 's'][2]}: rate against alone", ">= 0.9", (w + "s", "postrider"), (w, "postrider"), rate, 0.9)
-        for w, what in (("u", "submission with AUTH and TLS, 100 sessions: rate against Postfix with Dovecot"),
-                        ("u1", "the same with a login for each message"),
-                        ("x", "signed with DKIM, RSA-2048: rate against Postfix with opendkim"),
-                        ("r", "with rspamd as milter: rate against Postfix with the same milter")):
-            if (w, "postrider") in self.g:
-                self.ratio(what, "", m(w, "postrider", rate), m(w, "postfix-tuned", rate))
-        rounds = [signing.ratio(x) for r in self.g.get(("sig", "postrider"), []) for x in r["rounds"]]
-        if rounds:
-            self.value("a signature with RSA-2048: processor time against `openssl speed`", "<= 1.15", statistics.median(rounds), at_most=1.15,
-                       text=f"{spread(rounds, 2)}, {len(rounds)} pairs")
-        self.value("a million deferred: resident set of the scheduler, MB", "<= 400", m("m", "postrider", lambda r: r["rss_scheduler_mb"]),
-                   at_most=400)
-        self.value("a million deferred: restart to first dispatch, s", "<= 5",
-                   m("m", "postrider", lambda r: r.get("restart_to_dispatch_s")), at_most=5)
-        self.value("a million deferred: first page of `queue list`, s", "<= 1", m("m", "postrider", lambda r: r["list_s"]), at_most=1)
-        for what, key, most in (("resident set, MB", "rss_scheduler_mb", 2000), ("start to first dispatch, s", "restart_to_dispatch_s", 50),
-                                ("`queue list`, s", "list_s", 1), ("`queue shape`, s", "shape_s", 1), ("`dest list`, s", "dest_list_s", 1),
-                                ("start until all is counted, s", "counted_s", None)):
-            self.value(f"ten million to a million domains: {what}", f"<= {most}" if most else "", m("m10", "postrider", lambda r, key=key: r.get(key)), at_most=most)
-        return self.rows
-
-    @staticmethod
-    def text(x):
-        return "-" if x is None else f"{x:.2f}"
-
-
 def machine():
     model = next((line.split(":", 1)[1].strip() for line in read("/proc/cpuinfo").splitlines() if line.startswith("model name")), "?")
     processors = read("/proc/cpuinfo").count("processor\t")
@@ -262,63 +172,58 @@ def machine():
     return f"{processors} x {model}, {memory} GiB, Linux {platform.release()}"
 
 
-def limit(lines, groups):
-    """Postrider between Postfix and the least that an MTA must do."""
-    rate = lambda r: r["e2e_rate"]
-    ratio = lambda w, a, b: spread([rate(x) / rate(y) for x, y in neighbours(groups.get((w, a), []), groups.get((w, b), []))], 2)
-    rows = [[w, WANTED.get(w) or "", ratio(w, "bare", "postfix-tuned"), ratio(w, "postrider", "postfix-tuned"), ratio(w, "postrider", "bare")]
-            for w in SATURATION if (w, "bare") in groups]
-    if not rows:
-        return
-    lines += ["## What bounds it", "",
-              "`bare` only writes each message to the disk, answers 250 and passes it on: no checks, no queue, no limits, no log. "
-              "It shows what this machine allows an MTA, while client and sink use the same processors.", ""]
-    table(lines, ["work", "wanted, against Postfix", "bare against Postfix", "Postrider against Postfix", "Postrider against bare"], rows)
-    lines += ["When a backlog is drained half of the work is done already, for Postfix too: its rate doubles, so the ratio is smaller than "
-              "end to end. With many domains each message also needs two look-ups and a connection of its own.", ""]
+def conditions(options):
+    """For each raw line, so that the pages can be written elsewhere and later."""
+    def say(*argv):
+        return subprocess.run(argv, capture_output=True, text=True).stdout.strip()
+
+    def version(program):
+        revision = say("git", "-C", os.path.dirname(program), "rev-parse", "--short=8", "HEAD")
+        return "Postrider " + say(program, "version").split()[1] + (f" ({revision})" if revision else "")
+
+    return {"version": version(options.postrider), "postfix": say("postconf", "-dh", "mail_version"), "machine": machine(),
+            "processors": os.cpu_count(),
+            "before": version(f"{options.before}/postrider") + " from before compression" if options.before else "`queue.compression: false`"}
 
 
-def kept(path):
-    """What was added by hand at the end of the last report."""
-    _, head, rest = read(path).partition(BY_HAND) if os.path.exists(path) else ("", "", "")
-    return [head + rest] if head else []
+def conditions_of(runs):
+    each = lambda text: " and ".join(sorted({text(r) for r in runs}))
+    postfix = each(lambda r: f", Postfix {r['postfix']}") if any(r["peer"].startswith("postfix") for r in runs) else ""
+    return f"{each(lambda r: r['version'])}{postfix}; {each(lambda r: r['machine'])}; queues on {each(lambda r: FILE_SYSTEMS[r['fs']])}."
 
 
-def more_tables(lines, groups):
-    for text, (head, rows) in (("Postrider at full load, by work:", bounds.bounds(groups)),
-                               ("Processor time by size, and the line through it with the smallest relative errors:", bounds.sizes(groups))):
-        if rows:
-            lines += [text, ""]
-            table(lines, head, rows)
+def mailing_table(lines, rows):
+    table(lines, ["peer", "connections to the sink", "of which resumed a TLS session", "KB between schedulers per message",
+                  "µs of a signature in `openssl speed`"],
+          [[p, spread([r["sink"][0]["conns"] for r in v]), spread([r["sink"][0]["resumed"] for r in v]),
+            spread([r["peer_bytes"] / 1024 for r in v if r.get("peer_bytes")], 1), spread([r.get("signature_us") for r in v])] for p, v in rows])
 
 
-def write(path, command, files):
-    results = load_lines(files)
+def section(work, groups, results, shown):
+    rows = [(p, groups[work, p]) for p in ORDER if (work, p) in groups]
+    runs = [r for _, v in rows for r in v]
+    lines = [f"## {title(work)}", "", conditions_of(runs) + ("" if work in (*MAILINGS, "m10") else " Each body is random text of its own."), ""]
+    work_table(lines, work, rows, shown)
+    if work == "mailing":
+        mailing_table(lines, rows)
+    if work in SATURATION and (work, "postrider") in groups and (work, "postrider") not in shown:
+        lines += [f"Postrider is limited by {bounds.bound_by(groups[work, 'postrider'])}.", ""]
+    odd = [f"{r['peer']}: the sink counted {r['late']} of {r['n'] + r.get('warm_up', 0)}" for r in runs
+           if work in (*bounds.SIZES, "a1", "c", "u", "u1", "x", "y", "r", *DEFERRED) and r["late"] != r["n"] + r.get("warm_up", 0)]
+    odd += [f"{r['peer']}: {r['error']}" for r in results if r["work"] == work and r.get("error")]
+    return lines + (["Runs that went wrong: " + "; ".join(odd) + ".", ""] if odd else [])
+
+
+def write(path, results, shown):
     groups = group(results)
-    lines = ["# Postrider beside Postfix", "",
-             f"`{command}`  ", f"{time.strftime('%Y-%m-%d', time.gmtime(max(r['when'] for r in results)))}, {machine()}, queues on "
-             f"{', '.join(sorted({r['fs'] for r in results}))}. Written by `tests/bench/run.sh` from the raw lines in "
-             "`tests/bench/results.jsonl`.", "",
-             "The processors are shared by client, MTA and sink: ratios within one run mean something, single rates do not. "
-             "Figures are the median over runs that alternate between the peers, with minimum and maximum.", "", "## Targets", ""]
-    table(lines, ["what", "wanted", "measured", "holds"], Targets(groups).fill())
-    limit(lines, groups)
-    more_tables(lines, groups)
-    for work in ALL:
-        rows = [(p, groups[work, p]) for p in ORDER if (work, p) in groups]
-        if rows:
-            lines += [f"## {title(work)}", ""]
-            work_table(lines, work, rows)
-    probes = [r["disk_probe"] for r in results if r.get("disk_probe")]
-    if probes:
-        lines += [f"Disk before each run (4 processes, create + 10 KB + fsync): {spread([p['rate'] for p in probes])} files/s, p50 "
-                  f"{spread([p['p50_ms'] for p in probes], 2)} ms, p99 {spread([p['p99_ms'] for p in probes], 1)} ms.", ""]
-    odd = [f"{r['peer']} {r['work']}: {r['late']} of {r['n']}" for r in results
-           if r.get("late") is not None and r["work"] in (*bounds.SIZES, "a1", "c", "u", "u1", "x", "y", "r", "e", "e200k") and r["late"] != r["n"] + r.get("warm_up", 0)]
-    lines += ["Runs in which the sink counted other than was sent: " + ("; ".join(odd) if odd else "none") + ".", ""]
-    failed = [f"{r['peer']} {r['work']}: {r['error']}" for r in results if r.get("error")]
-    if failed:
-        lines += ["Runs that failed: " + "; ".join(failed) + ".", ""]
-    lines += kept(path)
+    parts = re.split(r"^(?=## )", read(path), flags=re.M)[1:] if os.path.exists(path) else []
+    sections = {re.match(r"## ([^:\n]*)", part)[1]: part.rstrip() + "\n" for part in parts}
+    for work in {work for work, _ in groups}:
+        sections[work] = "\n".join(section(work, groups, results, shown))
+    if by_size := bounds.sizes(groups):
+        lines = ["## Processor time by size", "", conditions_of([r for w in bounds.SIZES for r in groups[w, "postrider"]]), ""]
+        table(lines, ["peer", "µs per message, fitted to " + ", ".join(f"`{w}`" for w in bounds.SIZES)], by_size)
+        sections["Processor time by size"] = "\n".join(lines)
+    names = sorted(sections, key=lambda name: (ALL.index(name), "") if name in ALL else (len(ALL), name))
     with open(path, "w", encoding="utf-8") as f:
-        f.write("\n".join(lines))
+        f.write("\n".join([HEAD, *(sections[name] for name in names)]))

@@ -27,19 +27,20 @@ def sh(command, **kw):
 class Cgroup:
     """The control group an MTA runs in; version 1 or 2. Its processes get the machine first while a run is measured."""
 
-    def __init__(self):
+    def __init__(self, suffix=""):
+        name = NAME + suffix
         if os.path.exists("/sys/fs/cgroup/cgroup.controllers"):
-            self.cpu = f"/sys/fs/cgroup/{NAME}"
+            self.cpu = f"/sys/fs/cgroup/{name}"
             self.joined = [self.cpu]
-            self.perf = NAME
+            self.perf = name
             self._make(self.cpu)
             self._write("/sys/fs/cgroup/cgroup.subtree_control", "+cpu")
             self._write(f"{self.cpu}/cpu.weight", "10000")
         else:
-            self.cpu = f"/sys/fs/cgroup/cpuacct/{NAME}"
-            unified, shares = f"/sys/fs/cgroup/unified/{NAME}", f"/sys/fs/cgroup/cpu/{NAME}"
+            self.cpu = f"/sys/fs/cgroup/cpuacct/{name}"
+            unified, shares = f"/sys/fs/cgroup/unified/{name}", f"/sys/fs/cgroup/cpu/{NAME}"
             self.joined = [p for p in (self.cpu, unified) if self._make(p)]
-            self.perf = NAME if os.path.isdir(unified) else None
+            self.perf = name if os.path.isdir(unified) else None
             if self._make(shares):
                 # The harness and its tools are inside too: other work on the machine gets what is left over.
                 self._write(f"{shares}/cpu.shares", "65536")

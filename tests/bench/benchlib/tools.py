@@ -1,4 +1,4 @@
-"""The load generators and the sink."""
+"""The load generator and the sink."""
 import json
 import mmap
 import os
@@ -9,13 +9,12 @@ import time
 
 from . import BIN, RUN
 
-SINK_PEM = f"{RUN}/extras/sink.pem"
-
 
 class Sink:
     """bench_sink with the given listeners (ADDRESS:PORT[:DELAY_MS]); counters are read while it runs."""
 
-    def __init__(self, *listeners, seen=None, tls=False):
+    def __init__(self, *listeners, seen=None, tls=None, sample=None):
+        """tls: a PEM file of key and certificates."""
         self.status, self.result = f"{RUN}/sink.status", f"{RUN}/sink.json"
         for f in (self.status, self.result):
             if os.path.exists(f):
@@ -24,13 +23,15 @@ class Sink:
         if seen:
             env["BENCH_SEEN"] = seen  # a file for the stamps of all messages
         if tls:
-            env["BENCH_TLS"] = SINK_PEM
+            env["BENCH_TLS"] = tls
+        if sample:
+            env["BENCH_SAMPLE"] = sample
         self.process = subprocess.Popen([f"{BIN}/bench_sink", self.status, self.result, *listeners], env=env)
         host, port = listeners[0].split(":")[:2]
         end = time.time() + 10
         while time.time() < end:
             try:
-                socket.create_connection((host, int(port)), 1).close()
+                socket.create_connection((host.replace("0.0.0.0", "127.0.0.1"), int(port)), 1).close()
                 break
             except OSError:
                 time.sleep(0.02)
@@ -39,7 +40,16 @@ class Sink:
 
     def counters(self, i=0):
         """(messages, recipients, open connections, time of the last message in ns)"""
-        return struct.unpack_from("4Q", self.map, i * 32)
+        return struct.unpack_from("4Q", self.map, i * 40)
+
+    def checksums(self):
+        """The sum over the bodies so far, to compare with bench_load's."""
+        return struct.unpack_from("Q", self.map, 32)[0]
+
+    def expect(self, before, client):
+        """Since checksums() was `before`, exactly those bodies have come that bench_load saw accepted."""
+        if (self.checksums() - before) % 2 ** 64 != client.get("checksums"):
+            raise RuntimeError(f"the bodies that arrived are not those that were accepted: {client}")
 
     def end(self):
         self.process.terminate()
@@ -87,21 +97,13 @@ def wait_for_messages(sink, n, limit, listener=0, quiet=25):
     return False
 
 
-def load(address, n, sessions=100, size=10240, rcpts=1, rate=0, per_connection=0, domain="dest.example", timeout=None, login=None, sender="src.example"):
+def load(address, n, sessions=100, size=10240, rcpts=1, rate=0, per_connection=0, domain="dest.example", timeout=None, login=None, sender="src.example",
+         first=0):
     """bench_load; its JSON. login: user:password, for STARTTLS and AUTH."""
-    env = {**os.environ, "BENCH_SENDER": sender}
+    env = {**os.environ, "BENCH_SENDER": sender, "BENCH_FIRST": str(first)}
     r = subprocess.run([f"{BIN}/bench_load", address[0], str(address[1]), str(sessions), str(n), str(size), str(rcpts), str(rate),
                         str(per_connection), domain] + ([login] if login else []), capture_output=True, text=True, timeout=timeout, env=env)
     try:
         return json.loads(r.stdout)
     except ValueError:
         return {"error": r.stderr[-200:]}
-
-
-def smtp_source(address, n, sessions, size, rcpts, keep):
-    """Postfix's client; (seconds, exit code, message)."""
-    argv = ["smtp-source", "-s", str(sessions), "-m", str(n), "-l", str(size), "-f", "sender@src.example", "-t", "user@dest.example",
-            "-r", str(rcpts)] + (["-d"] if keep else []) + [f"{address[0]}:{address[1]}"]
-    start = time.time()
-    r = subprocess.run(argv, capture_output=True, text=True, timeout=1800)
-    return time.time() - start, r.returncode, (r.stderr + r.stdout)[-300:]

@@ -2,11 +2,14 @@
 import re
 import time
 
-from . import SINK, SINK_PORT, backlog, domains, extras, signing
+from . import SINK, SINK_PORT, against, backlog, domains, extras, mailing, signing
+from .against import AGAINST
 from .backlog import BACKLOGS
 from .domains import MANY
+from .mailing import MAILINGS
+from .system import Measure
 from .takeover import KILL_MESSAGES, kill_leaders
-from .tools import Sink, load, smtp_source, wait_for_messages
+from .tools import Sink, load, wait_for_messages
 
 #: name -> sessions, octets, recipients, connections kept open, number of messages, and what it is
 SATURATION = {
@@ -30,7 +33,7 @@ DEFERRED = {"e": (20000, "destination down, 20,000 messages deferred, then drain
             "e200k": (200000, "the same with 200,000 messages")}
 PACED = {"g50": (50, 1000), "g200": (200, 2000), "g500": (500, 5000)}
 CATCH_UP = 80000
-ALL = [*SATURATION, "sig", *DEFERRED, "f", *PACED, *MANY, "k", "t", *BACKLOGS]
+ALL = [*MAILINGS, *AGAINST, *SATURATION, "sig", *DEFERRED, "f", *PACED, *MANY, "k", "t", *BACKLOGS]
 SLOW_BACKLOG = 2000
 WARM_UP = 5  # the part of the messages that is sent before, unmeasured, with saturation
 
@@ -39,6 +42,12 @@ def count_of(work, peer, options):
     """How many messages of the measured kind."""
     if options.n:
         return options.n
+    if work in MAILINGS:
+        # Postfix has a file for each waiting message, so a few show what each further one takes.
+        few = 25 if work == "waiting" and peer.name.startswith("postfix") else 1
+        return max(200, int(MAILINGS[work][0] * options.scale / few))
+    if work in AGAINST:
+        return max(50, int(AGAINST[work][1] * options.scale))
     if work in MANY:
         return max(200, int(domains.count_of(work) * options.scale))
     # Runs of like length: a fast peer would be through before its caches and files are in their steady state.
@@ -52,7 +61,7 @@ def count_of(work, peer, options):
 
 def wants_sink(work):
     """The destination is up from the start."""
-    return work not in DEFERRED and work not in MANY and work not in BACKLOGS and work != "t"
+    return work not in DEFERRED and work not in MANY and work not in BACKLOGS and work not in MAILINGS and work != "t"
 
 
 def wait_for_recipients(c, want, start):
@@ -70,19 +79,17 @@ def wait_for_recipients(c, want, start):
 
 
 def submit(c, n):
-    """As fast as the peer takes them; (seconds, exit code, message)."""
+    """As fast as the peer takes them; bench_load's report."""
     sessions, size, rcpts, keep, _, _ = SATURATION[c.work]
-    if "submission" not in c.needs:
-        return smtp_source(c.peer.address, n, sessions, size, rcpts, keep)
-    r = load(c.peer.submission, n, sessions, size, rcpts, per_connection=0 if keep else 1, login=extras.LOGIN, timeout=1800)
-    if r.get("accepted") != n or r["logins"] < (1 if keep else n):
+    address, login = (c.peer.submission, extras.LOGIN) if "submission" in c.needs else (c.peer.address, None)
+    r = load(address, n, sessions, size, rcpts, per_connection=0 if keep else 1, login=login, timeout=1800)
+    if r.get("accepted") != n or login and r["logins"] < (1 if keep else n):
         raise RuntimeError(f"not all of {n} messages were taken: {r}")
-    c.result["client"] = r
-    return r["secs"], 0, ""
+    return r
 
 
 def saturate(c):
-    _, size, rcpts, _, _, _ = SATURATION[c.work]
+    rcpts = SATURATION[c.work][2]
     r = c.result
     # Files that grow to their size once, caches, connections: what is measured is how it goes on.
     warm = r["warm_up"] = c.n // WARM_UP if set(c.needs) - {"tls"} else max(c.n // WARM_UP, c.n * c.peer.warm_up_runs)
@@ -97,9 +104,10 @@ def saturate(c):
     if c.work == "s":
         r["backlog"] = load(c.peer.address, SLOW_BACKLOG, domain="slow.example")
     c.restart_measure()
-    before = c.sink.counters()
+    before, checksums = c.sink.counters(), c.sink.checksums()
     start = time.time()
-    seconds, r["exit"], r["message"] = submit(c, c.n)
+    r["client"] = submit(c, c.n)
+    seconds = r["client"]["secs"]
     r["accept_s"], r["accept_rate"] = seconds, c.n / seconds
     # A message with several recipients may arrive as several: recipients count.
     wait_for_recipients(c, before[1] + c.n * rcpts, start)
@@ -107,7 +115,9 @@ def saturate(c):
     got -= before[1]
     r.update(delivered=messages - before[0], recipients=got, e2e_s=last_ns / 1e9 - start, complete=got >= c.n * rcpts)
     r["e2e_rate"] = got / rcpts / r["e2e_s"] if r["e2e_s"] > 0 else 0
-    r["bytes_accepted"] = c.n * size
+    c.end_measure()
+    if r["delivered"] == c.n:
+        c.sink.expect(checksums, r["client"])
 
 
 def catch_up(c):
@@ -141,15 +151,17 @@ def settle(c, limit, threshold=0.04):
 
 def defer_and_drain(c):
     r = c.result
-    seconds, r["exit"], r["message"] = smtp_source(c.peer.address, c.n, 100, 10240, 1, True)
+    r["client"] = load(c.peer.address, c.n)
+    seconds = r["client"]["secs"]
     r["accept_s"], r["accept_rate"] = seconds, c.n / seconds
     r["settle_s"] = settle(c, c.options.settle)
     r["queued_files"] = c.peer.queued_files()
     r["cpu_defer_per_1k"] = c.cpu_so_far() / c.n * 1000
     c.sink = Sink(f"{SINK}:{SINK_PORT}")
-    start = time.time()
+    drain, start = Measure(c.cgroup, c.sink, perf=False), time.time()
     c.peer.flush()
     r["complete"] = wait_for_messages(c.sink, c.n, c.options.limit * max(1, c.n // 20000))
+    r["drain"] = drain.end(c.sink, c.n)
     got, _, _, last_ns = c.sink.counters()
     r["delivered"] = got
     r["drain_s"] = last_ns / 1e9 - start if got else None
@@ -175,7 +187,11 @@ def beside_slow(c):
 
 
 def run(c):
-    if c.work in SATURATION:
+    if c.work in MAILINGS:
+        mailing.run(c, settle)
+    elif c.work in AGAINST:
+        against.run(c)
+    elif c.work in SATURATION:
         saturate(c)
     elif c.work in DEFERRED:
         defer_and_drain(c)
@@ -197,11 +213,13 @@ def run(c):
 
 def valid(work, peer):
     """`none` has no queue; only Postrider is asked for a million, and what becomes of it when a node dies or returns."""
+    if peer in ("postrider-one-voter", "postrider-three-before") or (work, peer) == ("mailing", "postrider-three"):
+        return work == "mailing"
     if peer == "postrider-events":
         return work in ("a", "c")
     if work in ("k", "t"):
         return peer == "postrider-three"
-    if work == "sig" or work in BACKLOGS:
+    if work == "sig" or work in BACKLOGS or work in AGAINST:
         return peer == "postrider"
     if work in extras.NEEDS:
         return peer in ("postfix-tuned", "postrider")
