@@ -97,6 +97,8 @@ static enum inject_step end_line(struct inject_lines *l)
     struct pr_slice text = pr_text_trim(pr_buf_slice(&l->begun));
     enum inject_step step = INJECT_MORE;
     l->line++;
+    if (pr_slice_iends(text, PR_SLICE_LIT(","))) /* a line that was cut from a JSON list */
+        text.len--;
     if (text.len > 0 || l->too_long)
         step = l->head_bytes == 0 ? read_head(l, text) : read_recipient(l, text);
     l->too_long = false;

@@ -144,6 +144,7 @@ static const char messages_path[] = "/api/v1/messages";
 
 struct reading {
     struct delivery d;
+    const struct pr_http_request *req;
     struct inject_stream *stream;
     struct pr_http_response out;
     struct pr_buf counted; /* the name under which the streams of its token are counted; empty: it is not */
@@ -152,6 +153,8 @@ struct reading {
 static bool on_piece(void *data, struct pr_slice piece)
 {
     const struct reading *x = data;
+    if (!admit(x->d.in, x->req))
+        ing_inject_stream_revoke(x->stream);
     return ing_inject_stream_take(x->stream, piece);
 }
 
@@ -181,6 +184,7 @@ static void on_read(void *data, const struct pr_http_request *req, struct pr_htt
         pr_http_error(&x->out, 429, "too_many_requests", "%d streams of this token are under way", STREAMS_PER_TOKEN);
         x->out.retry_after_s = 5;
     }
+    x->req = req;
     x->stream = ing_inject_stream_new(&x->d, req, &x->out);
     *ret = (struct pr_http_reader){on_piece, on_read_end, x};
 }

@@ -102,6 +102,7 @@ bool ing_inject_is_stream(const struct pr_http_request *req);
 struct inject_stream *ing_inject_stream_new(struct delivery *d, const struct pr_http_request *req, struct pr_http_response *out);
 /* Waits for the queue. False: too much has followed a refusal. */
 bool ing_inject_stream_take(struct inject_stream *s, struct pr_slice piece);
+void ing_inject_stream_revoke(struct inject_stream *s);
 void ing_inject_stream_end(struct inject_stream *s);
 void ing_inject_stream_free(struct inject_stream *s);
 

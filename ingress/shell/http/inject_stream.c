@@ -61,6 +61,18 @@ static void stop(struct inject_stream *s, size_t line, enum ing_spool_status why
     ing_inject_results_stop(&s->d->results, line, o->status, o->code, o->text);
 }
 
+static size_t first_unsent(const struct inject_stream *s)
+{
+    const struct inject_request *r = &s->d->request;
+    return r->n_messages > 0 ? r->messages[0].line : s->lines.line + 1;
+}
+
+void ing_inject_stream_revoke(struct inject_stream *s)
+{
+    if (!is_stopped(s))
+        ing_inject_results_stop(&s->d->results, first_unsent(s), 401, "unauthorized", "the token has been revoked");
+}
+
 /* Counts what the stream keeps in the budget. */
 static bool hold(struct inject_stream *s)
 {
@@ -79,11 +91,11 @@ static enum ing_spool_status wait_for_room(const struct inject_stream *s)
     const struct budget *budget = budget_of(s->d->in);
     uint64_t until = pr_clock_now().mono.ms + s->d->policy->config->ingress.commit_timeout_ms;
     while (!atomic_load(&s->d->in->draining)) {
-        bool open = atomic_load(&ing_worker_state(s->d->worker)->intake) == ING_INTAKE_OPEN;
-        if (open && budget_used(budget) <= s->held + budget_ceiling(budget, true) / 2)
+        bool led = atomic_load(&ing_worker_state(s->d->worker)->intake) != ING_INTAKE_NO_LEADER;
+        if (led && budget_used(budget) <= s->held + budget_ceiling(budget, true) / 2)
             return ING_SPOOL_OK;
         if (pr_clock_now().mono.ms >= until)
-            return open ? ING_SPOOL_MEMORY : ING_SPOOL_UNAVAILABLE;
+            return led ? ING_SPOOL_MEMORY : ING_SPOOL_UNAVAILABLE;
         (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000000L}, NULL);
     }
     return ING_SPOOL_UNAVAILABLE;
@@ -108,7 +120,7 @@ static void send_batch(struct inject_stream *s)
     const char *rate = NULL;
     enum ing_spool_status room = wait_for_room(s);
     if (room != ING_SPOOL_OK) {
-        stop(s, r->messages[0].line, room);
+        stop(s, first_unsent(s), room);
         return;
     }
     size_t all = r->n_messages;
@@ -157,7 +169,7 @@ bool ing_inject_stream_take(struct inject_stream *s, struct pr_slice piece)
     if (!is_stopped(s) && r->n_messages > 0 && pr_clock_now().mono.ms >= s->sent_ms + LINGER_MS)
         send_batch(s);
     if (!is_stopped(s) && !hold(s))
-        stop(s, r->n_messages > 0 ? r->messages[0].line : s->lines.line + 1, ING_SPOOL_MEMORY);
+        stop(s, first_unsent(s), ING_SPOOL_MEMORY);
     return true;
 }
 

@@ -5,6 +5,7 @@ import email.policy
 import http.client
 import json
 import os
+import shutil
 import socket
 import ssl
 import subprocess
@@ -344,17 +345,43 @@ def reader(word, i):
     return {"to": f"{word}-{i}@dest.example", "substitutions": {"name": f"Jörg <{i}>", "id": i}}
 
 
-def test_a_stream_that_breaks_is_repeated(api, spec):
-    """More than one batch. The ingress is killed in the middle; the repeat has another order, bad lines and a line twice."""
-    readers = [reader("stream", i) for i in range(270)]
+def send_chunk(c, lines):
+    data = "".join(json.dumps(line) + "\r\n" for line in lines).encode()
+    c.send(b"%x\r\n%s\r\n" % (len(data), data))
+
+
+def begin_stream(token, key, lines):
     c = http.client.HTTPConnection("127.0.0.1", PORT, timeout=60)
     c.putrequest("POST", "/api/v1/messages")
-    for name, value in (("Authorization", "Bearer " + api.token), ("Content-Type", "application/x-ndjson"), ("Idempotency-Key", "spring"),
+    for name, value in (("Authorization", "Bearer " + token), ("Content-Type", "application/x-ndjson"), ("Idempotency-Key", key),
                         ("Transfer-Encoding", "chunked")):
         c.putheader(name, value)
     c.endheaders()
-    begin = "".join(json.dumps(line) + "\r\n" for line in [MAILING, *readers[:260]]).encode()
-    c.send(b"%x\r\n%s\r\n" % (len(begin), begin))
+    send_chunk(c, lines)
+    return c
+
+
+def test_a_stream_ends_with_its_token(api):
+    gone = Api(PORT, new_token(api.box, "gone"))
+    wait_until(lambda: gone.post(b"{")[0] == 400, 30, "the new token")
+    c = begin_stream(gone.token, "k", [MAILING, reader("gone", 0), *["nobody"] * 255])
+    api.box.sink.one("gone-0@dest.example")
+    with open(api.box.dir + "/tokens", encoding="ascii") as f, open(api.box.dir + "/fewer", "w", encoding="ascii") as fewer:
+        fewer.writelines(line for line in f if not line.startswith("gone "))
+    shutil.copymode(f.name, fewer.name)
+    os.replace(fewer.name, f.name)
+    wait_until(lambda: gone.post(b"{")[0] == 401, 30, "the token is revoked")
+    send_chunk(c, [reader("gone", 1)])
+    send_chunk(c, [])
+    r = c.getresponse()
+    assert (r.status, json.load(r)["accepted"]) == (401, 1)
+    c.close()
+
+
+def test_a_stream_that_breaks_is_repeated(api, spec):
+    """More than one batch. The ingress is killed in the middle; the repeat has another order, bad lines and a line twice."""
+    readers = [reader("stream", i) for i in range(270)]
+    c = begin_stream(api.token, "spring", [MAILING, *readers[:260]])
     api.box.sink.one("stream-0@dest.example", timeout=60)
     api.box.restart("ingress", kill=True)
     c.close()

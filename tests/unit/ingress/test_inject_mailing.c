@@ -63,7 +63,7 @@ static void reads_as(struct pr_slice text, const char *want)
 static void test_line_ends(void **state)
 {
     (void)state;
-    reads_as(PR_SLICE_LIT(HEAD "\n" ANN "\n" ANN "\n"), "2=ann@d.test 3=ann@d.test ");
+    reads_as(PR_SLICE_LIT(HEAD "\n" ANN ",\n" ANN "\n"), "2=ann@d.test 3=ann@d.test ");
     reads_as(PR_SLICE_LIT("\xef\xbb\xbf" HEAD "\r\n" ANN "\r\xef\xbb\xbf" ANN), "2=ann@d.test 3=ann@d.test ");
     reads_as(PR_SLICE_LIT("\r\n" HEAD "\r\n \r\n\n" ANN " \r\n\r\n"), "5=ann@d.test ");
 }
