@@ -263,11 +263,12 @@ static void start_job(struct conn *c, struct job *job)
 {
     struct dlv_client_event ev = {.type = DLV_EV_MAIL, .mail = &job->mail};
     struct dlv_verdict v;
-    if (!dlv_contents_open(c->w, job))
+    pr_mono now = pr_clock_now().mono;
+    if (!dlv_contents_open(c->w, job, now))
         return;
     job->conn = c;
     if (job->started.ms == 0)
-        job->started = pr_clock_now().mono;
+        job->started = now;
     if (is_cancelled(job, &v) || is_harmful(c, job, &v) || is_late(job, &v) || !prepare(c, job, &v) || dlv_must_wait(c->w, job, &v)) {
         dlv_mail_decide_rest(&job->mail, &v);
         dlv_job_report(c->w, job, NULL);

@@ -122,7 +122,7 @@ void dlv_contents_wait(struct dlv_worker *w, struct job *job)
         pr_list_push_back(&w->contents->droppable, &job->in_line);
 }
 
-bool dlv_contents_open(struct dlv_worker *w, struct job *job)
+bool dlv_contents_open(struct dlv_worker *w, struct job *job, pr_mono now)
 {
     pr_list_remove(&job->in_line);
     if (job->packing.packed.len == 0)
@@ -135,7 +135,7 @@ bool dlv_contents_open(struct dlv_worker *w, struct job *job)
     }
     dlv_contents_release(w, job);
     dlv_lane_lacks(&job->core);
-    bool waits = dlv_lane_requeue(w->lane, &job->core, true, pr_clock_now().mono);
+    bool waits = dlv_lane_requeue(w->lane, &job->core, true, now);
     pr_assert(waits); /* this was its first connection */
     dlv_worker_touch(w);
     return false;

@@ -17,7 +17,7 @@ void dlv_contents_release(struct dlv_worker *w, struct job *job);
 void dlv_contents_wait(struct dlv_worker *w, struct job *job);
 /* A connection takes the job: unpacks its content. False: that has failed, and the job waits again, without a content.
  */
-bool dlv_contents_open(struct dlv_worker *w, struct job *job);
+bool dlv_contents_open(struct dlv_worker *w, struct job *job, pr_mono now);
 void dlv_contents_ask(struct dlv_worker *w, struct job *job);
 /* True: a job has asked for it, and msg is taken. */
 bool dlv_contents_arrived(struct dlv_worker *w, struct pr_bus_msg *msg, const struct wire_body_chunk *chunk);
