@@ -91,6 +91,7 @@ static const struct pr_metric_def defs[DM_METRIC_NR] = {
                                    LABEL("algorithm", dkim_algorithms), LABEL("result", signature_results)),
     [DM_DKIM_DURATION] = HISTOGRAM("postrider_dkim_sign_duration_seconds", "Time to make a DKIM signature.",
                                    dkim_buckets, 1e-6, LABEL("algorithm", dkim_algorithms)),
+    [DM_DKIM_REUSED] = COUNTER("postrider_dkim_reused_total", "Attempts that used the DKIM signatures of an earlier attempt.", NONE),
     [DM_ARC] = COUNTER("postrider_arc_messages_total", "Forwarded messages by result of sealing, once per attempt.",
                        LABEL("result", arc_results)),
     [DM_BUS_PEERS] =

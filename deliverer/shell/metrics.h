@@ -25,6 +25,7 @@ enum dm_metric {
     DM_DKIM_MESSAGES,     /* enum dm_dkim */
     DM_DKIM_SIGNATURES,   /* enum dkim_algorithm; ok, failed */
     DM_DKIM_DURATION,     /* enum dkim_algorithm; microseconds */
+    DM_DKIM_REUSED,
     DM_ARC,               /* sealed, closed, failed */
     DM_BUS_PEERS,
     DM_BUS_MESSAGES,      /* direction, type */

@@ -139,7 +139,7 @@ static int read_job(struct shard *s, const struct sched_issue *issue, bool bare,
     if (!unpacks && ret->inlined && ret->msg.packed_with.len > 0)
         PR_TRY(unpack_job(s, payload, at, ret));
     if (!unpacks)
-        ret->msg.packed_with = PR_SLICE_LIT("");
+        ret->msg.packed_with = ret->group.signed_as = PR_SLICE_LIT("");
     if (bare)
         ret->inlined = ret->msg.n_chunks == 1 && ret->msg.size_bytes <= WIRE_INLINE_BODY_MAX;
     return 0;
@@ -180,6 +180,7 @@ static int build_job(struct shard *s, const struct sched_issue *issue, bool bare
         .body = q.shared != NULL ? q.shared->bytes : (struct pr_slice){NULL, payload->len - at},
         .alone = issue->alone,
         .packed_with = q.msg.packed_with,
+        .signed_before = q.group.signed_as,
     };
     s->jobs->turn_bodies += job->body.len;
     *ret_at = at;

@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/mail/dsn/dsn.h"
 #include "common/sys/in_hand.h"
+#include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/shard/reports/shard_dsn.h"
@@ -349,6 +350,8 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
                                .tls = in->tls,
                                .pool = pool,
                                .stage = in->stage}};
+    if (w.n_pending > 0 && in->signed_as.len <= CMD_SIGNED_MAX && sched_shard_may_use(s, WIRE_LEVEL_PACKING))
+        c.result.signed_as = in->signed_as;
     sched_shard_note_result(s, &c.result, w.group.flow_id, decision.expire);
     enum sm_end failure = decision.expire ? SM_END_EXPIRED : w.null_sender ? SM_END_DISCARDED : SM_END_BOUNCED;
     struct result_wait wait = {.peer = *from,

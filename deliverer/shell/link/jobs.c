@@ -42,6 +42,7 @@ static struct job *job_new(struct dlv_worker *w, struct batch *b, const struct w
     dlv_mail_init(&job->mail, &job->envelope, &job->group, &job->arena);
     job->mail.size_bytes = in->size_bytes;
     job->site = pr_arena_dup(&job->arena, in->site);
+    job->signed_before = pr_arena_dup(&job->arena, in->signed_before);
     job->body_id = in->body_id;
     job->n_chunks = in->n_chunks;
     job->mail.complete = in->n_chunks == 0;

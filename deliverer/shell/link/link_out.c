@@ -7,7 +7,7 @@
 #include "deliverer/shell/link/sites.h"
 #include "deliverer/shell/link/link.h"
 
-enum { BATCH = 256, GATE_ITEMS = WIRE_BATCH_MAX };
+enum { BATCH = 256, GATE_ITEMS = WIRE_BATCH_MAX, BATCH_SIGNED_MAX = 256 * 1024 };
 
 static struct wire_attempt_ref ref_of(const struct dlv_job *job)
 {
@@ -43,6 +43,17 @@ static void flush_returns(struct dlv_worker *w)
         dlv_link_send(dlv_link_leader(w, r->shard), false, &m);
 }
 
+/* Empty: there is no next attempt, or the queue has them already. */
+static struct pr_slice signatures_to_keep(const struct job *job)
+{
+    for (size_t i = 0; job->signed_as.len > 0 && i < job->group.n_rcpts; i++) {
+        const struct dlv_result *r = &job->mail.results[i];
+        if (r->decided && r->outcome != MAIL_OUTCOME_DELIVERED && r->outcome != MAIL_OUTCOME_PERM)
+            return pr_slice_eq(job->signed_as, job->signed_before) ? pr_slice(NULL, 0) : job->signed_as;
+    }
+    return pr_slice(NULL, 0);
+}
+
 static void put_result(struct pr_arena *arena, const struct job *job, struct wire_result *out)
 {
     size_t n = 0;
@@ -72,6 +83,7 @@ static void put_result(struct pr_arena *arena, const struct job *job, struct wir
         .tls = job->tls,
         .source = job->source_name,
         .local = job->left_from,
+        .signed_as = signatures_to_keep(job),
         .duration_ms = job->duration_ms,
         .hold = job->mail.hold,
         .source_refused = dlv_result_source_refused(&job->mail, job->again_ms),
@@ -86,15 +98,17 @@ static void flush_results(struct dlv_worker *w, pr_mono now)
     struct wire_results *r = &m.results;
     struct pr_arena arena;
     struct dlv_job *job;
+    size_t signed_bytes = 0;
     pr_arena_init(&arena);
     while ((job = dlv_lane_next_result(w->lane, now)) != NULL) {
-        if (r->n > 0 && (r->shard != job->shard || r->term != job->term || r->n == BATCH)) {
+        if (r->n > 0 && (r->shard != job->shard || r->term != job->term || r->n == BATCH || signed_bytes > BATCH_SIGNED_MAX)) {
             dlv_link_send(dlv_link_leader(w, r->shard), false, &m);
-            r->n = 0;
+            r->n = signed_bytes = 0;
         }
         r->shard = job->shard;
         r->term = job->term;
-        put_result(&arena, job_of(job), &items[r->n++]);
+        put_result(&arena, job_of(job), &items[r->n]);
+        signed_bytes += items[r->n++].signed_as.len;
     }
     if (r->n > 0)
         dlv_link_send(dlv_link_leader(w, r->shard), false, &m);

@@ -2,7 +2,7 @@
  *
  * A message with recipients at several domains has one job for each, and these mostly arrive together. So signatures
  * are remembered for a short while, and each message is signed once and not for every domain. A job with
- * header fields of its own needs a signature of its own. */
+ * header fields of its own needs a signature of its own. Those of a deferred job go to the queue with its result, for the next attempt. */
 #include <stdio.h>
 
 #include "common/base/alloc.h"
@@ -22,7 +22,7 @@ struct seal {
     unsigned fit;    /* how the content was converted */
     struct dlv_signing *signing;
     pr_mono made;
-    struct pr_buf fields;
+    struct pr_buf fields, kept;
 };
 struct dlv_seals {
     struct seal slots[SEALS]; /* indexed by message */
@@ -39,6 +39,7 @@ static void forget(struct seal *s)
 {
     dlv_signing_unref(s->signing);
     pr_buf_fini(&s->fields);
+    pr_buf_fini(&s->kept);
     *s = (struct seal){.msg_id = 0};
 }
 
@@ -49,13 +50,14 @@ void dlv_seals_free(struct dlv_worker *w)
     pr_free(w->seals);
 }
 
-static void remember(struct dlv_worker *w, const struct job *job, pr_mono now, struct pr_buf *fields)
+static void remember(struct dlv_worker *w, const struct job *job, pr_mono now, struct pr_buf *fields, struct pr_buf *kept)
 {
     struct seal *s = slot_of(w, job);
     forget(s);
     *s = (struct seal){job->core.shard, job->core.ref.msg_id, job->masked, job->mail.fit, dlv_signing_ref(w->set->signing), now,
-                       *fields};
+                       *fields, *kept};
     pr_buf_init(fields);
+    pr_buf_init(kept);
 }
 
 /* The content of a message never changes, but keys and time do. */
@@ -67,6 +69,7 @@ static bool recall(struct dlv_worker *w, struct job *job, pr_mono now)
         pr_mono_since(now, s->made) > REMEMBERED_MS)
         return false;
     job->mail.prefix = pr_arena_dup(&job->arena, pr_buf_slice(&s->fields));
+    job->signed_as = pr_arena_dup(&job->arena, pr_buf_slice(&s->kept));
     pr_metric_inc1(w->node->metrics, DM_DKIM_MESSAGES, DM_DKIM_SIGNED);
     return true;
 }
@@ -83,12 +86,15 @@ static struct dlv_signing_outcome sign(struct dlv_worker *w, struct job *job, st
                                        const struct pr_now *now)
 {
     struct pr_buf fields = {0};
+    struct dlv_kept kept = {.before = job->signed_before};
     struct dlv_signing_outcome o =
-        dlv_sign(w->set->signing, &job->envelope, job->own_fields, head, whole, now->wall, w->node->metrics, &fields);
+        dlv_sign(w->set->signing, &job->envelope, job->own_fields, head, whole, now->wall, w->node->metrics, &kept, &fields);
+    job->signed_as = pr_arena_dup(&job->arena, pr_buf_slice(&kept.after));
     pr_buf_add(&fields, job->own_fields);
     job->mail.prefix = pr_arena_dup(&job->arena, pr_buf_slice(&fields));
     if (o.result == DM_DKIM_SIGNED && job->own_fields.len == 0)
-        remember(w, job, now->mono, &fields);
+        remember(w, job, now->mono, &fields, &kept.after);
+    pr_buf_fini(&kept.after);
     pr_buf_fini(&fields);
     if (o.text[0] != '\0')
         not_signed(w, job, &o);

@@ -1,7 +1,7 @@
 /* 1. Finds the domain responsible for the message: that of From, or of the envelope sender. 2. Takes the keys of the
  *    most specific entry. 3. Takes the body hash from the envelope if the ingress made it (large messages); otherwise
  *    computes it from the content. 4. Writes one field per key. If any key of a domain fails, the message counts as
- *    failed. */
+ *    failed. Fields of an earlier attempt are taken instead if they were made from the same. */
 #include "deliverer/shell/message/signing.h"
 
 #include <stdatomic.h>
@@ -18,10 +18,12 @@
 #include "common/mailauth/seal.h"
 #include "common/sys/clock.h"
 #include "deliverer/nexthop/events.h"
+#include "deliverer/shell/message/kept_signatures.h"
 
 struct dlv_signing {
     atomic_uint refs;
     struct dkim_ring *ring;
+    uint64_t *fingerprints; /* for each key of the ring: a hash of its public key, its selector and the plan */
     struct dkim_plan plan;
     struct dkim_plan arc_plan;
     char *seal_as; /* NULL: no seals */
@@ -53,6 +55,24 @@ static void load_keys(struct dlv_signing *s, const struct pr_config *c, struct p
             pr_error(log, EV_DKIM_KEY, PR_S("domain", k->pattern), PR_S("selector", k->selector),
                      PR_S("file", k->key_file), PR_S("reason", k->why));
     }
+}
+
+static void take_fingerprints(struct dlv_signing *s)
+{
+    struct pr_buf text = {0};
+    pr_buf_printf(&text, "%d %d %llu", (int)s->plan.header, (int)s->plan.body, (unsigned long long)s->plan.expire_s);
+    for (size_t i = 0; i < s->plan.n_names; i++)
+        pr_buf_printf(&text, " %s:%d", s->plan.names[i].name, s->plan.names[i].over);
+    uint64_t plan = pr_hash(pr_buf_slice(&text), 0);
+    s->fingerprints = pr_calloc(pr_dkim_ring_count(s->ring), sizeof *s->fingerprints);
+    for (size_t i = 0; i < pr_dkim_ring_count(s->ring); i++) {
+        const struct dkim_ring_key *k = pr_dkim_ring_at(s->ring, i);
+        pr_buf_clear(&text);
+        pr_buf_printf(&text, "%s ", k->selector);
+        bool known = k->key != NULL && pr_dkim_key_record(k->key, &text) == 0;
+        s->fingerprints[i] = known ? pr_hash(pr_buf_slice(&text), plan) : pr_random_seed();
+    }
+    pr_buf_fini(&text);
 }
 
 /* RFC 8058 4: unsubscribe links count only if they are signed, whatever dkim.headers says. */
@@ -122,6 +142,7 @@ struct dlv_signing *dlv_signing_new(const struct pr_config *c, struct pr_log *lo
     s->hostname = pr_strdup(c->hostname);
     note_owners(s, c);
     load_keys(s, c, log);
+    take_fingerprints(s);
     return s;
 }
 
@@ -147,6 +168,7 @@ void dlv_signing_unref(struct dlv_signing *s)
     if (s == NULL || atomic_fetch_sub_explicit(&s->refs, 1, memory_order_acq_rel) > 1)
         return;
     pr_dkim_ring_free(s->ring);
+    pr_free(s->fingerprints);
     pr_dkim_plan_fini(&s->plan);
     pr_dkim_plan_fini(&s->arc_plan);
     pr_free(s->seal_as);
@@ -270,11 +292,16 @@ static bool find_hash(struct work *w, size_t end)
     return w->complete && pr_dkim_hash_of_body(w->canon, body, w->hash) == 0;
 }
 
+static struct pr_slice signing_domain(const struct work *w, const struct dkim_ring_key *k)
+{
+    return k->domain == NULL ? pr_buf_slice(&w->domain) : pr_slice_str(k->domain);
+}
+
 static int sign_one(struct work *w, const struct dkim_ring_key *k, struct pr_buf *out)
 {
     struct dkim_signer signer = {
         .key = k->key,
-        .domain = k->domain == NULL ? pr_buf_slice(&w->domain) : pr_slice_str(k->domain),
+        .domain = signing_domain(w, k),
         .selector = pr_slice_str(k->selector),
     };
     unsigned algorithm = pr_dkim_key_algorithm(k->key);
@@ -305,7 +332,32 @@ static struct dlv_signing_outcome sign_all(struct work *w, struct pr_buf *out)
     return unsigned_(DM_DKIM_SIGNED);
 }
 
-static struct dlv_signing_outcome sign(struct work *w, struct pr_buf *out)
+/* All that the signatures depend on, except the time. */
+static uint64_t covered(const struct work *w, struct pr_slice header)
+{
+    uint64_t h = pr_hash(header, pr_hash(pr_slice(w->hash, sizeof w->hash), w->canon));
+    for (const struct dkim_ring_key *k = w->keys; k != NULL; k = k->next)
+        h = pr_hash(signing_domain(w, k), h ^ w->s->fingerprints[k - pr_dkim_ring_at(w->s->ring, 0)]);
+    return h;
+}
+
+static struct dlv_signing_outcome reuse_or_sign(struct work *w, uint64_t covers, struct dlv_kept *kept, struct pr_buf *out)
+{
+    size_t start = out->len;
+    struct pr_slice fields = dlv_kept_fields(kept->before, covers, w->now.ms / 1000, w->s->plan.expire_s);
+    if (fields.len > 0) {
+        pr_buf_add(out, fields);
+        pr_buf_add(&kept->after, kept->before);
+        pr_metric_inc(w->metrics, DM_DKIM_REUSED);
+        return unsigned_(DM_DKIM_SIGNED);
+    }
+    struct dlv_signing_outcome o = sign_all(w, out);
+    if (o.result == DM_DKIM_SIGNED)
+        dlv_kept_make(covers, w->now.ms / 1000, pr_slice_from(pr_buf_slice(out), start), &kept->after);
+    return o;
+}
+
+static struct dlv_signing_outcome sign(struct work *w, struct dlv_kept *kept, struct pr_buf *out)
 {
     if (!w->e->submitted)
         return unsigned_(DM_DKIM_FOREIGN);
@@ -326,16 +378,16 @@ static struct dlv_signing_outcome sign(struct work *w, struct pr_buf *out)
     /* A large message that was accepted before there were keys has no hash. */
     if (!find_hash(w, end))
         return unsigned_(DM_DKIM_UNHASHED);
-    return sign_all(w, out);
+    return reuse_or_sign(w, covered(w, header), kept, out);
 }
 
 struct dlv_signing_outcome dlv_sign(const struct dlv_signing *s, const struct mail_envelope *e, struct pr_slice added, struct pr_slice content,
-                                    bool complete, pr_wall now, struct pr_metrics *metrics, struct pr_buf *out)
+                                    bool complete, pr_wall now, struct pr_metrics *metrics, struct dlv_kept *kept, struct pr_buf *out)
 {
     struct work w = {.s = s, .e = e, .content = content, .complete = complete, .now = now, .metrics = metrics};
     pr_buf_add(&w.joined, added);
     size_t before = out->len;
-    struct dlv_signing_outcome o = sign(&w, out);
+    struct dlv_signing_outcome o = sign(&w, kept, out);
     if (o.result != DM_DKIM_SIGNED)
         out->len = before;
     pr_metric_inc1(metrics, DM_DKIM_MESSAGES, o.result);

@@ -34,10 +34,15 @@ struct dlv_signing_outcome {
     bool lasting;        /* failed, and a later attempt would fail too */
     char text[200];      /* failed: the reason, for people */
 };
+/* Signatures from one attempt to the next (kept_signatures.h). */
+struct dlv_kept {
+    struct pr_slice before; /* used if they are still right */
+    struct pr_buf after;    /* gets those that are used; the caller frees it */
+};
 /* Appends one field per key to out. content begins with the whole header; complete: it is the whole message; otherwise
  * the envelope has the hash of the body. added: header fields that will stand in front of it. Updates the metrics. */
 struct dlv_signing_outcome dlv_sign(const struct dlv_signing *s, const struct mail_envelope *e, struct pr_slice added, struct pr_slice content,
-                                    bool complete, pr_wall now, struct pr_metrics *metrics, struct pr_buf *out);
+                                    bool complete, pr_wall now, struct pr_metrics *metrics, struct dlv_kept *kept, struct pr_buf *out);
 
 /* Likewise appends an ARC set with e->verified, if forwarding.seal_as asks for one. Returns NULL, or why that has failed (static);
  * the message may be sent all the same. */

@@ -39,6 +39,7 @@ enum {
     CMD_GROUP_BYTES_MAX = 512 * 1024,
     CMD_NAME_MAX = 255,                /* tenant, pool, domain, node id */
     CMD_TEXT_MAX = 1024,               /* a diagnostic; the encoder cuts longer ones */
+    CMD_SIGNED_MAX = 4096,             /* cmd_result.signed_as */
     CMD_GATE_KEY_MAX = 512,
     CMD_GATE_VALUE_MAX = 512 * 1024, /* above 64 KiB only from WIRE_LEVEL_PLACEMENT on */
     CMD_COUNT_MAX = 8192,              /* commands per entry */
@@ -167,7 +168,9 @@ struct cmd_result {
     struct pr_slice source, local, tls;
     enum mail_stage stage;
     struct pr_slice pool; /* of the flow for recipients that are still pending; empty: as before. From WIRE_LEVEL_ISOLATION on */
+    struct pr_slice signed_as; /* kept for them, and not read here; empty: as before. From WIRE_LEVEL_PACKING on */
 };
+enum { CMD_RESULT_FOR_EVENTS = 1, CMD_RESULT_SIGNED = 2 }; /* flags before its pool */
 
 enum cmd_report_kind {
     CMD_REPORT_NONE,    /* no items: only changes the check time */

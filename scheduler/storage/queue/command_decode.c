@@ -185,11 +185,16 @@ static int get_rcpt_result(struct pr_slice *in, struct cmd_rcpt_result *x)
 
 static int get_result_pool(struct pr_slice *in, struct cmd_result *r)
 {
-    uint8_t for_events;
-    PR_TRY(pr_get_u8(in, &for_events));
+    uint8_t flags;
+    PR_TRY(pr_get_u8(in, &flags));
     PR_TRY(get_str(in, CMD_NAME_MAX, &r->pool));
-    r->for_events = for_events != 0;
-    return for_events <= 1 && r->pool.len > 0 ? 0 : PR_EPARSE;
+    if ((flags & ~(CMD_RESULT_FOR_EVENTS | CMD_RESULT_SIGNED)) != 0)
+        return PR_EPARSE;
+    r->for_events = (flags & CMD_RESULT_FOR_EVENTS) != 0;
+    if ((flags & CMD_RESULT_SIGNED) == 0)
+        return r->pool.len > 0 ? 0 : PR_EPARSE;
+    PR_TRY(get_str(in, CMD_SIGNED_MAX, &r->signed_as));
+    return r->signed_as.len > 0 ? 0 : PR_EPARSE;
 }
 
 static int get_result(struct pr_slice *in, struct pr_arena *arena, struct cmd_result *r)

@@ -158,6 +158,8 @@ static void file_again(struct fsm *f, struct outcome *o, const struct cmd_result
         f->counters.shown.deferred += n_pending;
     }
     g->rec.n_pending = (uint16_t)n_pending;
+    if (r->signed_as.len > 0)
+        g->rec.signed_as = r->signed_as;
     g->rec.seq++;
     g->rec.due_ms = r->next_due_ms == 0 ? f->now.ms : r->next_due_ms;
     g->rec.parked = o->m.rec.held;

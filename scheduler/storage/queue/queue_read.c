@@ -66,6 +66,7 @@ static int to_group(uint64_t msg_id, uint16_t group, bool leased, struct pr_slic
         .n_unreported = g.n_unreported,
         .domain = g.domain,
         .encoded = g.encoded,
+        .signed_as = g.signed_as,
         .rcpts = g.rcpts,
     };
     return 0;

@@ -52,6 +52,7 @@ struct pr_qread_group {
     uint32_t n_rcpts, n_pending, n_unreported;
     struct pr_slice domain;
     struct pr_slice encoded;   /* pr_wire_group_encode as enqueued; the present statuses are in rcpts */
+    struct pr_slice signed_as; /* by an earlier attempt, or empty */
     struct qread_rcpt *rcpts;  /* n_rcpts, or NULL when all are pending and untried */
 };
 

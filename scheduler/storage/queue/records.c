@@ -120,7 +120,7 @@ int pr_rec_msg_decode(struct pr_slice in, struct rec_msg *m)
 
 /* ----------------------------------------------------------------------------------------------------------- group */
 
-enum { GROUP_PARKED = 1 };
+enum { GROUP_PARKED = 1, GROUP_SIGNED = 2 };
 /* First byte of a recipient: status and two flags. SAME_TEXT: code and texts equal those of the previous recipient, as
  * is usual when a whole group fails on its connection. */
 enum { RCPT_STATUS = 0x0f, RCPT_REPORTED = 0x40, RCPT_SAME_TEXT = 0x80 };
@@ -148,8 +148,9 @@ static void put_rcpts(struct pr_buf *out, const struct qread_rcpt *rcpts, uint32
 
 void pr_rec_group_encode(const struct rec_group *g, struct pr_buf *out)
 {
+    bool is_signed = g->signed_as.len > 0 && g->n_pending > 0;
     begin(out);
-    pr_buf_u8(out, g->parked ? GROUP_PARKED : 0U);
+    pr_buf_u8(out, (g->parked ? GROUP_PARKED : 0U) | (is_signed ? GROUP_SIGNED : 0U));
     pr_buf_le32(out, g->flow_id);
     pr_buf_le64(out, g->due_ms);
     pr_buf_le32(out, g->seq);
@@ -159,6 +160,8 @@ void pr_rec_group_encode(const struct rec_group *g, struct pr_buf *out)
     pr_buf_le16(out, g->n_unreported);
     pr_buf_len16(out, g->domain);
     pr_buf_len32(out, g->encoded);
+    if (is_signed)
+        pr_buf_len16(out, g->signed_as);
     if (g->rcpts != NULL)
         put_rcpts(out, g->rcpts, g->n_rcpts);
 }
@@ -194,7 +197,7 @@ int pr_rec_group_decode(struct pr_slice in, struct pr_arena *arena, struct rec_g
     uint8_t flags;
     READ(get_version(&in));
     READ(pr_get_u8(&in, &flags));
-    if ((flags & ~GROUP_PARKED) != 0)
+    if ((flags & ~(GROUP_PARKED | GROUP_SIGNED)) != 0)
         return PR_ECORRUPT;
     g->parked = (flags & GROUP_PARKED) != 0;
     READ(pr_get_le32(&in, &g->flow_id));
@@ -206,6 +209,9 @@ int pr_rec_group_decode(struct pr_slice in, struct pr_arena *arena, struct rec_g
     READ(pr_get_le16(&in, &g->n_unreported));
     READ(pr_get_len16(&in, &g->domain));
     READ(pr_get_len32(&in, &g->encoded));
+    g->signed_as = pr_slice(NULL, 0);
+    if ((flags & GROUP_SIGNED) != 0)
+        READ(pr_get_len16(&in, &g->signed_as));
     g->rcpts = NULL;
     if (in.len == 0 || arena == NULL)
         return 0;

@@ -30,6 +30,7 @@ struct rec_group {
     uint32_t attempt;
     uint16_t n_rcpts, n_pending, n_unreported;
     struct pr_slice domain, encoded;
+    struct pr_slice signed_as; /* of cmd_result; stored only while a recipient is pending */
     struct qread_rcpt *rcpts; /* n_rcpts, or NULL: all pending and untried */
 };
 

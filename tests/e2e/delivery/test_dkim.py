@@ -318,6 +318,28 @@ def test_retries_sign_once(box):
         verified_by_dkimpy(keys, got, 1)
 
 
+def test_retry_keeps_its_signature(box):
+    """The queue keeps it, so it outlasts the deliverer. Another key signs anew, even under the same selector."""
+    keys, cli = Keys(box), Cli(box)
+    keys.new("e1", type_="ed25519")
+    box.sink.rules["eod"] = ["451 4.3.0 later"] * 2
+    box.start(config={**keys.config(), "queue": {"retry": ["1h"]}})
+    ids = {name: box.submit(f"{name}@dest.example") for name in ("kept", "anew")}
+    wait_until(lambda: [m["attempts"] for m in box.messages()] == [1, 1], 30, "both are deferred")
+
+    def made_and_reused_for(name):
+        box.restart("deliverer")
+        cli.ok("msg", "retry", ids[name])
+        verified_by_dkimpy(keys, box.sink.one(f"{name}@dest.example", timeout=30).content, 1)
+        m = box.admin("deliverer").metrics()
+        return m.sum("postrider_dkim_signatures_total"), m.sum("postrider_dkim_reused_total")
+
+    assert made_and_reused_for("kept") == (0, 1)
+    os.unlink(keys.entries[0]["key_file"])
+    keys.new("e1", type_="ed25519")
+    assert made_and_reused_for("anew") == (1, 0)
+
+
 def test_one_signature_for_many_domains(box):
     """Copies for several domains have the same signature; another message has another one."""
     keys = Keys(box)

@@ -83,7 +83,8 @@ static void all_types(struct cmd_batch *b)
         {.type = CMD_RELEASE_LEASE, .release = {9, 10, 11}},
         {.type = CMD_RESULT,
          .result = {.ref = {1, 2, 3}, .rcpts = rcpts, .n_rcpts = 2, .remote = PR_SLICE_LIT("mx"), .next_due_ms = 4,
-                    .bounce = &nested, .for_events = true, .local = PR_SLICE_LIT("::1"), .pool = PR_SLICE_LIT("p")}},
+                    .bounce = &nested, .for_events = true, .local = PR_SLICE_LIT("::1"), .pool = PR_SLICE_LIT("p"),
+                    .signed_as = PR_SLICE_LIT("b=")}},
         {.type = CMD_REPORT,
          .report = {.msg_id = 1, .kind = CMD_REPORT_EXPIRE, .items = items, .n_items = 2, .dsn = &nested,
                     .next_check_ms = 9}},
@@ -139,7 +140,7 @@ static void assert_command(const struct cmd *c)
                     c->result.rcpts[1].code == 250);
         assert_enqueue(c->result.bounce);
         assert_true(c->result.source.len == 0 && pr_slice_eq_str(c->result.local, "::1"));
-        assert_true(c->result.for_events && pr_slice_eq_str(c->result.pool, "p"));
+        assert_true(c->result.for_events && pr_slice_eq_str(c->result.pool, "p") && pr_slice_eq_str(c->result.signed_as, "b="));
         break;
     case CMD_REPORT:
         assert_true(c->report.kind == CMD_REPORT_EXPIRE && c->report.n_items == 2 && c->report.items[1].group == 3 &&

@@ -351,6 +351,41 @@ static void test_temporary_failure_files_again(void **state)
     assert_queue_empty(w);
 }
 
+static void do_signed_result(struct world *w, uint64_t id, uint64_t attempt_id, const char *signed_as)
+{
+    struct cmd_rcpt_result rcpt = {.outcome = MAIL_OUTCOME_TEMP, .code = 451};
+    world_do(w, &(struct cmd){.type = CMD_RESULT,
+                              .result = {.ref = {id, 0, attempt_id}, .rcpts = &rcpt, .n_rcpts = 1, .signed_as = pr_slice_str(signed_as)}});
+}
+
+static void assert_signed_as(struct world *w, uint64_t id, const char *signed_as)
+{
+    struct pr_arena arena = {0};
+    struct pr_qread_group g;
+    assert_true(read_group(w, id, 0, &arena, &g) && pr_slice_eq_str(g.signed_as, signed_as));
+    pr_arena_fini(&arena);
+}
+
+static void test_signatures_are_kept_while_pending(void **state)
+{
+    static const struct {
+        const char *sent, *kept;
+    } attempts[] = {{"", ""}, {"first", "first"}, {"", "first"}, {"second", "second"}};
+    struct world *w = *state;
+    uint64_t id = put_mail(w, 1, 1);
+    for (uint32_t i = 0; i < PR_ARRAY_LEN(attempts); i++) {
+        assert_int_equal(do_issue(w, id, 0, i + 1), FSM_OK);
+        do_signed_result(w, id, i + 1, attempts[i].sent);
+        world_reopen(w);
+        assert_signed_as(w, id, attempts[i].kept);
+    }
+    assert_int_equal(do_issue(w, id, 0, 9), FSM_OK);
+    do_signed_result(w, id, 1, "stale");
+    assert_signed_as(w, id, "second");
+    do_result(w, id, 0, 9, MAIL_OUTCOME_PERM, 1); /* the group stays for its report */
+    assert_signed_as(w, id, "");
+}
+
 static void test_aborted_is_no_attempt(void **state)
 {
     struct world *w = *state;
@@ -504,6 +539,7 @@ int main(void)
         CASE(test_issue_refusals),
         CASE(test_release_is_no_attempt),
         CASE(test_temporary_failure_files_again),
+        CASE(test_signatures_are_kept_while_pending),
         CASE(test_aborted_is_no_attempt),
         CASE(test_mixed_outcomes),
         CASE(test_late_results),
