@@ -9,6 +9,7 @@
 enum {
     LIKENESS_MIN = 4, /* below this two chunks are strangers */
     RIVAL_PRICE = 2,  /* poor fits waste this many times the size of a dictionary before it gets a rival */
+    FAR_BETTER = 3,   /* unless the rival has this many times its likeness */
     SAMPLE = 32,      /* one in so many good fits counts as poor, because a better one may be possible */
     PAUSE_MAX = 255,  /* chunks that are passed over after attempts without gain */
     EVICT_EVERY = 32, /* a full catalogue replaces one dictionary for so many chunks */
@@ -22,6 +23,7 @@ enum {
 struct catalogue_entry {
     struct pack_id id;
     struct pr_buf scope, packed;
+    struct pr_buf itself;          /* its own content as a difference: the parts of an attachment are all the same */
     struct pack_dictionary *ready; /* several times as large as `packed`; NULL: it is made when it is needed */
     struct pr_list link, ready_link;
     uint32_t place;
@@ -62,7 +64,10 @@ struct offer {
 
 /* ---- entries ---- */
 
-static size_t size_of(const struct catalogue_entry *e) { return sizeof *e + e->scope.cap + e->packed.cap; }
+static size_t size_of(const struct catalogue_entry *e)
+{
+    return sizeof *e + e->scope.cap + e->packed.cap + e->itself.cap;
+}
 
 static struct catalogue_entry *oldest(const struct catalogue *c)
 {
@@ -76,6 +81,7 @@ void pr_catalogue_release(struct catalogue *c, struct catalogue_entry *e)
     c->entry_bytes -= size_of(e);
     pr_buf_fini(&e->scope);
     pr_buf_fini(&e->packed);
+    pr_buf_fini(&e->itself);
     pr_free(e);
 }
 
@@ -171,7 +177,11 @@ static bool take_out(struct catalogue *c, struct catalogue_entry *e)
 static bool pack_with(struct catalogue *c, struct catalogue_entry *e, const struct offer *o,
                       struct catalogue_packed *ret)
 {
-    if (!take_out(c, e) || !pr_pack(c->packer, e->ready, o->chunk, o->chunk.len / 3 * 2, &ret->bytes))
+    if (!take_out(c, e))
+        return false;
+    if (e->itself.len > 0 && pr_slice_eq(o->chunk, pr_pack_dictionary_content(e->ready)))
+        pr_buf_add(&ret->bytes, pr_buf_slice(&e->itself));
+    else if (!pr_pack(c->packer, e->ready, o->chunk, o->chunk.len / 3 * 2, &ret->bytes))
         return false;
     e->used = o->now;
     e->refs++;
@@ -260,10 +270,14 @@ static struct catalogue_entry *new_entry(struct catalogue *c, const struct offer
 static enum pack_outcome pack_dictionary(struct catalogue *c, const struct offer *o, struct catalogue_packed *ret)
 {
     if (o->entry != NULL)
-        o->entry->wasted -= RIVAL_PRICE * o->entry->packed.len;
+        o->entry->wasted -= PR_MIN(o->entry->wasted, RIVAL_PRICE * o->entry->packed.len);
     pr_sketch_index_remove(&c->sightings, o->sighting.place);
     struct catalogue_entry *e = new_entry(c, o);
-    return e != NULL && pack_with(c, e, o, ret) ? PACK_DICTIONARY : PACK_NO_GAIN;
+    if (e == NULL || !pack_with(c, e, o, ret))
+        return PACK_NO_GAIN;
+    pr_buf_add(&e->itself, pr_buf_slice(&ret->bytes));
+    c->entry_bytes += e->itself.cap;
+    return PACK_DICTIONARY;
 }
 
 static void look_up(struct catalogue *c, struct offer *o)
@@ -285,7 +299,8 @@ static void look_up(struct catalogue *c, struct offer *o)
 static bool deserves_dictionary(const struct offer *o)
 {
     unsigned margin = LIKENESS_MIN;
-    if (o->entry != NULL && o->entry->wasted < RIVAL_PRICE * o->entry->packed.len)
+    bool far_better = o->sighting.likeness >= FAR_BETTER * o->likeness;
+    if (o->entry != NULL && !far_better && o->entry->wasted < RIVAL_PRICE * o->entry->packed.len)
         return false;
     if (o->entry != NULL)
         margin = PR_MAX(margin, (SKETCH_BINS - o->likeness) / 3);

@@ -7,6 +7,7 @@ enum {
     WINDOW = 16,         /* octets behind an anchor that make its feature */
     REACH = 2 * WINDOW,  /* the same with line ends in between */
     DENSE_BELOW = 16384, /* a shorter chunk has an anchor every 64 octets, a longer one every 256 */
+    END = 24 * 1024,     /* of a long chunk only both ends are read, where similar chunks are aligned */
     BIN_SHIFT = 64 - 5,
 };
 _Static_assert(SKETCH_BINS == 1 << (64 - BIN_SHIFT), "the top bits choose the bin");
@@ -98,17 +99,27 @@ static size_t scan_on(struct scan *s)
     return n;
 }
 
-void pr_sketch_make(struct pr_slice chunk, uint64_t salt, struct pack_sketch *ret)
+static void take_in(struct pr_slice text, uint8_t mask, uint64_t least[SKETCH_BINS])
 {
-    uint64_t least[SKETCH_BINS];
-    struct scan s = {.text = chunk, .mask = chunk.len < DENSE_BELOW ? 0x3f : 0xff};
-    memset(least, 0xff, sizeof least);
+    struct scan s = {.text = text, .mask = mask};
     for (size_t n; (n = scan_on(&s)) > 0;) {
         for (size_t i = 0; i < n; i++) {
-            uint64_t feature = feature_at(chunk.ptr + s.found[i]), *bin = &least[feature >> BIN_SHIFT];
+            uint64_t feature = feature_at(text.ptr + s.found[i]), *bin = &least[feature >> BIN_SHIFT];
             *bin = feature < *bin ? feature : *bin;
         }
     }
+}
+
+void pr_sketch_make(struct pr_slice chunk, uint64_t salt, struct pack_sketch *ret)
+{
+    uint64_t least[SKETCH_BINS];
+    uint8_t mask = chunk.len < DENSE_BELOW ? 0x3f : 0xff;
+    memset(least, 0xff, sizeof least);
+    if (chunk.len > (size_t)2 * END) {
+        take_in(pr_slice_head(chunk, END), mask, least);
+        chunk = pr_slice_from(chunk, chunk.len - END);
+    }
+    take_in(chunk, mask, least);
     for (size_t i = 0; i < SKETCH_BINS; i++)
         ret->bins[i] = least[i] == UINT64_MAX ? 0 : (uint32_t)pr_hash_u64(least[i] ^ salt);
 }
