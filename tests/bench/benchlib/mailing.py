@@ -1,5 +1,6 @@
 """A mailing as senders have it: personalised newsletters, signed, delivered with STARTTLS to a few providers and a long tail."""
 import contextlib
+import glob
 import os
 import socket
 import subprocess
@@ -87,7 +88,7 @@ def kilobytes(directory):
 
 def waiting(c, settle):
     """Nobody listens at the exchanges. The MTA's whole directory counts, after a clean stop: logs, their reserve, and events."""
-    first, sizes = int(c.n * FIRST_PART), []
+    first, sizes, logs = int(c.n * FIRST_PART), [], []
     for begin, end in ((0, first), (first, c.n)):
         if begin:
             c.peer.start()
@@ -98,7 +99,8 @@ def waiting(c, settle):
         c.peer.stop()
         c.cgroup.kill_now()
         sizes.append([end, kilobytes(f"{MNT}/postfix" if c.peer.name.startswith("postfix") else c.peer.directory)])
-    c.result.update(sizes=sizes, further_kb=(sizes[1][1] - sizes[0][1]) / (c.n - first), complete=True)
+        logs.append(sum(map(kilobytes, glob.glob(f"{c.peer.directory}/queue/shard-*/log"))))
+    c.result.update(sizes=sizes, logs_kb=logs, further_kb=(sizes[1][1] - sizes[0][1]) / (c.n - first), complete=True)
 
 
 def run(c, settle):

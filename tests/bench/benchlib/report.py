@@ -85,8 +85,10 @@ def work_table(lines, work, rows, shown):
     """shown: the (work, peer) whose main figure is on the page."""
     main = lambda p, v, key, digits=0: ON_PAGE if (work, p) in shown else spread([r[key] for r in v], digits)
     if work == "waiting":
-        table(lines, ["peer", "messages", "MB on disk", "messages", "MB on disk", "KB for each further message"],
-              [[p, *(f"{x:,.0f}" for n, kb in v[-1]["sizes"] for x in (n, kb / 1024)), main(p, v, "further_kb", 1)] for p, v in rows])
+        table(lines, ["peer", *["messages", "MB on disk", "of which Raft logs"] * 2, "KB for each further message"],
+              [[p, *(f"{x:,.0f}" for (n, kb), log in zip(v[-1]["sizes"], v[-1]["logs_kb"]) for x in (n, kb / 1024, log / 1024)),
+                main(p, v, "further_kb", 1)] for p, v in rows])
+        lines += ["The logs grow and are cut in turn, whatever the length of the queue.", ""]
     elif work in AGAINST:
         runs = [r for _, v in rows for r in v]
         side = lambda i: [(r["n"] / p[i][0], p[i][1] / r["n"] * 1000) for r in runs for p in r["pairs"]]
