@@ -173,15 +173,25 @@ static bool take_out(struct catalogue *c, struct catalogue_entry *e)
     return e->ready != NULL;
 }
 
+/* If the dictionary is not ready, a hash costs less than making it so. */
+static bool is_itself(struct catalogue *c, struct catalogue_entry *e, const struct offer *o)
+{
+    size_t len;
+    if (e->itself.len == 0 || pr_pack_size(pr_buf_slice(&e->packed), &len) != 0 || len != o->chunk.len)
+        return false;
+    if (e->ready != NULL)
+        return take_out(c, e) && pr_slice_eq(o->chunk, pr_pack_dictionary_content(e->ready));
+    struct pack_id id = pr_pack_id(o->scope, o->chunk);
+    return pr_slice_eq(pr_slice(id.bytes, sizeof id.bytes), pr_catalogue_id(e));
+}
+
 /* Base64 shrinks to three quarters without any dictionary; that alone is not worth the time. */
 static bool pack_with(struct catalogue *c, struct catalogue_entry *e, const struct offer *o,
                       struct catalogue_packed *ret)
 {
-    if (!take_out(c, e))
-        return false;
-    if (e->itself.len > 0 && pr_slice_eq(o->chunk, pr_pack_dictionary_content(e->ready)))
+    if (is_itself(c, e, o))
         pr_buf_add(&ret->bytes, pr_buf_slice(&e->itself));
-    else if (!pr_pack(c->packer, e->ready, o->chunk, o->chunk.len / 3 * 2, &ret->bytes))
+    else if (!take_out(c, e) || !pr_pack(c->packer, e->ready, o->chunk, o->chunk.len / 3 * 2, &ret->bytes))
         return false;
     e->used = o->now;
     e->refs++;

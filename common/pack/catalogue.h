@@ -36,7 +36,8 @@ struct catalogue *pr_catalogue_new(size_t limit_bytes, uint64_t seed);
 void pr_catalogue_free(struct catalogue *c);
 /* Takes effect with the next tick. 0 drops all dictionaries. */
 void pr_catalogue_set_limit(struct catalogue *c, size_t limit_bytes);
-/* Octets in use, without the fixed buffers of a packer. Above the limit only for entries that callers still hold. */
+/* Octets in use, without the fixed buffers of a packer. Entries that callers still hold, and the one
+ * that was used last, may exceed the limit. */
 size_t pr_catalogue_memory(const struct catalogue *c);
 /* Call this about once a second or more often. */
 void pr_catalogue_tick(struct catalogue *c, pr_mono now);

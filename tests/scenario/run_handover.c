@@ -10,7 +10,7 @@
  *   FLUSH                                 all that may go is sent; followed by one line for each, in order:
  *   -> NAME SHARD@NODE [asks | vouched]
  *   UNSENT SHARD N                        the last N were not sent after all
- *   ANSWER NAME SHARD@NODE ok|not_leader|busy|full|unknown|invalid|taken|elsewhere = wait|stored|unavailable|full|invalid|taken|unknown
+ *   ANSWER NAME SHARD@NODE ok|not_leader|busy|full|unknown|invalid|taken|elsewhere|no_dictionary = wait|stored|unavailable|full|invalid|taken|unknown
  *   IS NAME away|homeless|queued|sent [SHARD] [maybe]
  *   INTAKE open|no_leader|refused|full | WRITABLE N | LEADER SHARD NODE|none
  *   T+MS                                  time passes, in steps of 100 ms with a tick each */
@@ -153,7 +153,7 @@ static void on_expected(struct run *r, struct pr_slice line)
 
 static void on_answer(struct run *r, const struct pr_slice *w)
 {
-    static const char *const answers[] = {"ok", "not_leader", "busy", "full", "unknown", "invalid", "taken", "elsewhere", NULL};
+    static const char *const answers[] = {"ok", "not_leader", "busy", "full", "unknown", "invalid", "taken", "elsewhere", "no_dictionary", NULL};
     static const char *const verdicts[] = {"wait", "stored", "unavailable", "full", "invalid", "taken", "unknown", NULL};
     struct pr_slice node, shard = pr_slice_cut(w[2], '@', &node);
     enum ing_fate v = ing_book_answer(&r->book, &message_of(r, w[1])->item, node_of(r, node),

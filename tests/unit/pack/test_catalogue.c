@@ -241,6 +241,18 @@ static void a_held_entry_outlives_its_service(void **state)
     pr_buf_fini(&p.bytes);
 }
 
+static void one_other_octet_makes_another_chunk(void **state)
+{
+    struct kit *k = *state;
+    send_mixed(k, 2, 1, 0);
+    for (unsigned i = 0; i < 6; i++) {
+        if (i % 3 != 0) /* only its packed form is left */
+            pass(k, CATALOGUE_IDLE_MS / 2);
+        k->chunk.ptr[5000] ^= 1;
+        assert_int_equal(offer(k, pr_buf_slice(&k->chunk)), PACK_DIFFERENCE);
+    }
+}
+
 static void an_attachment_is_cut_alike(void **state)
 {
     enum { N = 12 };
@@ -292,6 +304,7 @@ int main(void)
         T(a_full_catalogue_does_not_thrash),
         T(a_dictionary_serves_for_an_hour),
         T(a_held_entry_outlives_its_service),
+        T(one_other_octet_makes_another_chunk),
         T(an_attachment_is_cut_alike),
         T(any_content_will_do),
     };
