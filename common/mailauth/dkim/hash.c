@@ -1,8 +1,10 @@
 #include "common/mailauth/dkim/hash.h"
 
 #include <openssl/evp.h>
+#include <pthread.h>
 
 #include "common/base/alloc.h"
+#include "common/mailauth/dkim/record.h"
 
 struct dkim_hash {
     struct dkim_body_canon canon;
@@ -11,6 +13,24 @@ struct dkim_hash {
     unsigned matched; /* how many octets of the CR LF CR LF that ends the header were seen; 4: in the body */
     bool failed;
 };
+
+/* Written once. With EVP_sha256(), OpenSSL would look for the implementation for each digest. */
+static struct {
+    pthread_once_t once;
+    EVP_MD *md;
+} sha256 = {.once = PTHREAD_ONCE_INIT};
+
+static void fetch_sha256(void) { sha256.md = EVP_MD_fetch(NULL, "SHA2-256", NULL); }
+
+EVP_MD_CTX *pr_dkim_digest_begin(void)
+{
+    (void)pthread_once(&sha256.once, fetch_sha256);
+    EVP_MD_CTX *md = EVP_MD_CTX_new();
+    if (md != NULL && EVP_DigestInit_ex(md, sha256.md != NULL ? sha256.md : EVP_sha256(), NULL) == 1)
+        return md;
+    EVP_MD_CTX_free(md);
+    return NULL;
+}
 
 static void digest(void *data, const void *bytes, size_t n)
 {
@@ -27,8 +47,8 @@ int pr_dkim_hash_new(enum dkim_canon canon, uint64_t limit, struct dkim_hash **r
     pr_dkim_body_canon_init(&h->canon, canon, digest, h);
     h->limit = limit;
     h->matched = 2; /* a message that begins with CRLF has an empty header */
-    h->md = EVP_MD_CTX_new();
-    if (h->md == NULL || EVP_DigestInit_ex(h->md, EVP_sha256(), NULL) != 1) {
+    h->md = pr_dkim_digest_begin();
+    if (h->md == NULL) {
         pr_dkim_hash_free(h);
         return PR_ENOMEM;
     }

@@ -15,7 +15,7 @@
 #include "common/base/base64.h"
 #include "common/sys/file.h"
 
-enum { FILE_MAX = 64 * 1024, SIGNATURE_MAX = 1024, ED25519_KEY_LEN = 32 };
+enum { FILE_MAX = 64 * 1024, SIGNATURE_MAX = 1024, ED25519_KEY_LEN = 32, IDLE_MAX = 4 };
 
 const char *const pr_dkim_algorithm_names[DKIM_ALGORITHM_NR] = {"rsa-sha256", "ed25519-sha256"};
 const char *const pr_dkim_key_types[DKIM_ALGORITHM_NR] = {"rsa", "ed25519"};
@@ -27,6 +27,7 @@ struct dkim_key {
     enum dkim_algorithm algorithm;
     EVP_PKEY_CTX *rsa;   /* prepared; NULL for Ed25519 */
     EVP_MD_CTX *ed25519; /* the same; NULL for RSA */
+    EVP_PKEY_CTX **idle; /* [IDLE_MAX], atomic: copies of rsa that have signed and can do so again, or NULL */
 };
 
 static int key_fail(int code, const char *text, const char **reterr_text)
@@ -71,6 +72,7 @@ static int adopt(EVP_PKEY *pkey, struct dkim_key **ret, const char **reterr_text
         return key_fail(PR_ERANGE, "an RSA key of more than 4096 bits: many receivers cannot use it", reterr_text);
     struct dkim_key *k = pr_new(struct dkim_key);
     k->pkey = pkey;
+    k->idle = pr_calloc(IDLE_MAX, sizeof(EVP_PKEY_CTX *));
     k->algorithm = type == EVP_PKEY_RSA ? DKIM_RSA_SHA256 : DKIM_ED25519_SHA256;
     if (!(type == EVP_PKEY_RSA ? prepare_rsa(k) : prepare_ed25519(k))) {
         k->pkey = NULL;
@@ -158,6 +160,9 @@ void pr_dkim_key_free(struct dkim_key *k)
 {
     if (k == NULL)
         return;
+    for (size_t i = 0; i < IDLE_MAX; i++)
+        EVP_PKEY_CTX_free(k->idle[i]);
+    pr_free(k->idle);
     EVP_PKEY_CTX_free(k->rsa);
     EVP_MD_CTX_free(k->ed25519);
     EVP_PKEY_free(k->pkey);
@@ -189,16 +194,34 @@ int pr_dkim_key_record(const struct dkim_key *k, struct pr_buf *out)
     return 0;
 }
 
+static EVP_PKEY_CTX *take_rsa(const struct dkim_key *k)
+{
+    EVP_PKEY_CTX *ctx = NULL;
+    for (size_t i = 0; ctx == NULL && i < IDLE_MAX; i++)
+        ctx = __atomic_exchange_n(&k->idle[i], NULL, __ATOMIC_ACQ_REL);
+    return ctx != NULL ? ctx : EVP_PKEY_CTX_dup(k->rsa);
+}
+
+static void keep_rsa(const struct dkim_key *k, EVP_PKEY_CTX *ctx)
+{
+    for (size_t i = 0; ctx != NULL && i < IDLE_MAX; i++)
+        ctx = __atomic_exchange_n(&k->idle[i], ctx, __ATOMIC_ACQ_REL);
+    EVP_PKEY_CTX_free(ctx);
+}
+
 static int sign_rsa(const struct dkim_key *k, const uint8_t digest[32], struct pr_buf *out)
 {
     size_t n = SIGNATURE_MAX;
-    EVP_PKEY_CTX *ctx = EVP_PKEY_CTX_dup(k->rsa);
+    EVP_PKEY_CTX *ctx = take_rsa(k);
     bool fine =
         ctx != NULL && EVP_PKEY_sign(ctx, (unsigned char *)pr_buf_reserve(out, SIGNATURE_MAX), &n, digest, 32) == 1;
-    EVP_PKEY_CTX_free(ctx);
-    if (fine)
-        out->len += n;
-    return fine ? 0 : PR_EIO;
+    if (!fine) {
+        EVP_PKEY_CTX_free(ctx);
+        return PR_EIO;
+    }
+    keep_rsa(k, ctx);
+    out->len += n;
+    return 0;
 }
 
 /* RFC 8463 3: PureEdDSA over the SHA-256 digest. */
@@ -217,6 +240,7 @@ static int sign_ed25519(const struct dkim_key *k, const uint8_t digest[32], stru
 int pr_dkim_key_sign(const struct dkim_key *k, const uint8_t digest[32], struct pr_buf *out)
 {
     int rc = k->algorithm == DKIM_RSA_SHA256 ? sign_rsa(k, digest, out) : sign_ed25519(k, digest, out);
-    ERR_clear_error();
+    if (ERR_peek_error() != 0)
+        ERR_clear_error();
     return rc;
 }

@@ -148,15 +148,6 @@ static void digest_header(EVP_MD_CTX *md, const struct dkim_plan *p, const struc
     }
 }
 
-EVP_MD_CTX *pr_dkim_digest_begin(void)
-{
-    EVP_MD_CTX *md = EVP_MD_CTX_new();
-    if (md != NULL && EVP_DigestInit_ex(md, EVP_sha256(), NULL) == 1)
-        return md;
-    EVP_MD_CTX_free(md);
-    return NULL;
-}
-
 /* Ends the field that begins at `start` in l->out with its signature. md has the fields that it covers. */
 static int add_signature(EVP_MD_CTX *md, enum dkim_canon canon, const struct dkim_key *key, size_t start, struct line *l)
 {
