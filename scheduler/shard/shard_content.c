@@ -74,7 +74,8 @@ enum wire_ack_status sched_shard_take_packing(struct shard *s, const struct wire
         return good == DICTIONARY_COPIES ? WIRE_ACK_OK : WIRE_ACK_NO_DICTIONARY;
     if (good == DICTIONARY_COPIES && will_stay(s, p->with))
         return WIRE_ACK_OK;
-    const struct cmd c = {.type = CMD_DICTIONARY, .dictionary = {p->with, p->dictionary}};
+    uint64_t body_id = sched_shard_next_id(s, sched_shard_now(s).wall);
+    const struct cmd c = {.type = CMD_DICTIONARY, .dictionary = {p->with, p->dictionary, body_id}};
     if (pr_content_learn(reader_of(s), p->with, p->dictionary) != 0 ||
         sched_shard_propose(s, &c, &ops, &(struct proposal){key, good == 0}) != 0)
         return WIRE_ACK_BUSY; /* the message is not at fault */

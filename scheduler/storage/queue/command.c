@@ -122,8 +122,10 @@ static int put_dictionary(struct pr_buf *b, enum cmd_type type, const struct cmd
     if (!id_ok(d->id) || (type == CMD_DICTIONARY && (d->packed.len == 0 || d->packed.len > PACK_PACKED_MAX)))
         return PR_ETOOBIG;
     pr_buf_add(b, d->id);
-    if (type == CMD_DICTIONARY)
-        pr_buf_len32(b, d->packed);
+    if (type == CMD_DICTIONARY_REAP)
+        return 0;
+    pr_buf_le64(b, d->body_id);
+    pr_buf_len32(b, d->packed);
     return 0;
 }
 

@@ -125,6 +125,7 @@ struct cmd_part {
 /* Stores a dictionary (common/pack/pack.h), or stores it again. It goes when no chunk has needed it for a while. */
 struct cmd_dictionary {
     struct pr_slice id, packed; /* DICTIONARY_REAP: only the id */
+    uint64_t body_id;           /* a new one */
 };
 
 struct cmd_issue {

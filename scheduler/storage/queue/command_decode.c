@@ -142,6 +142,7 @@ static int get_part(struct pr_slice *in, struct cmd_part *p)
 static int get_dictionary(struct pr_slice *in, struct cmd_dictionary *d)
 {
     PR_TRY(get_dictionary_id(in, &d->id));
+    PR_TRY(pr_get_le64(in, &d->body_id));
     PR_TRY(get_blob(in, PACK_PACKED_MAX, &d->packed));
     return d->packed.len == 0 ? PR_EPARSE : 0;
 }

@@ -35,11 +35,10 @@ int pr_content_learn(struct content_reader *r, struct pr_slice id, struct pr_sli
 
 static int read_copy(struct content_reader *r, struct stage *s, struct pr_slice id, unsigned copy, struct pr_buf *out)
 {
-    struct key k = pr_key_dictionary(id);
     struct pr_slice row;
     size_t at = out->len;
     pr_stage_lock(s);
-    int err = pr_stage_peek(s, dictionary_family(copy), key_slice(&k), &row);
+    int err = pr_dictionary_read(s, id, copy, &row);
     if (err == 0)
         pr_buf_add(out, row);
     pr_stage_unlock(s);

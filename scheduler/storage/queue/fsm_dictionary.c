@@ -8,16 +8,26 @@
 #include "common/base/alloc.h"
 #include "scheduler/storage/queue/dictionary_rows.h"
 
-static void put_copies(struct fsm *f, struct key k, struct pr_slice value)
+static void remove_content(struct fsm *f, struct pr_slice id, const struct dictionary_use *u)
 {
-    for (unsigned copy = 0; copy < DICTIONARY_COPIES; copy++)
-        pr_stage_put(f->stage, dictionary_family(copy), key_slice(&k), value);
+    struct key k = pr_key_body(u->body_id, 0);
+    pr_stage_remove(f->stage, KV_BODY, key_slice(&k));
+    k = pr_key_dictionary(id);
+    pr_stage_remove(f->stage, KV_RCPT, key_slice(&k));
+    f->counters.shown.packing.dictionaries--;
+    f->counters.shown.packing.dictionary_bytes -= u->bytes;
 }
 
-static void remove_copies(struct fsm *f, struct key k)
+static void store_content(struct fsm *f, const struct cmd_dictionary *d, struct dictionary_use *u)
 {
-    for (unsigned copy = 0; copy < DICTIONARY_COPIES; copy++)
-        pr_stage_remove(f->stage, dictionary_family(copy), key_slice(&k));
+    u->body_id = f->counters.last_id = d->body_id;
+    u->bytes = (uint32_t)d->packed.len;
+    struct key k = pr_key_body(d->body_id, 0);
+    pr_stage_insert(f->stage, KV_BODY, key_slice(&k), d->packed);
+    k = pr_key_dictionary(d->id);
+    pr_stage_insert(f->stage, KV_RCPT, key_slice(&k), d->packed);
+    f->counters.shown.packing.dictionaries++;
+    f->counters.shown.packing.dictionary_bytes += u->bytes;
 }
 
 static void store_use(struct fsm *f, struct pr_slice id, struct dictionary_use *u)
@@ -28,7 +38,9 @@ static void store_use(struct fsm *f, struct pr_slice id, struct dictionary_use *
         pr_stage_insert(f->stage, KV_EXPQ, key_slice(&k), PR_SLICE_LIT(""));
     }
     pr_dictionary_use_encode(u, &f->record);
-    put_copies(f, pr_key_dictionary_use(id), pr_buf_slice(&f->record));
+    struct key k = pr_key_dictionary_use(id);
+    for (unsigned copy = 0; copy < DICTIONARY_COPIES; copy++)
+        pr_stage_put(f->stage, dictionary_use_family(copy), key_slice(&k), pr_buf_slice(&f->record));
 }
 
 static void answer(struct fsm *f, enum cmd_type type, enum fsm_status status)
@@ -38,17 +50,19 @@ static void answer(struct fsm *f, enum cmd_type type, enum fsm_status status)
 
 int pr_fsm_apply_dictionary(struct fsm *f, const struct cmd_dictionary *d)
 {
-    struct pr_fsm_packing *all = &f->counters.shown.packing;
     struct dictionary_use u = {0};
+    if (d->body_id <= f->counters.last_id) {
+        answer(f, CMD_DICTIONARY, FSM_INVALID);
+        return 0;
+    }
     int err = pr_dictionary_use_read(f->stage, d->id, &u);
     if (err != 0 && err != PR_ENOTFOUND)
         return err;
-    all->dictionaries += err == PR_ENOTFOUND;
-    all->dictionary_bytes = all->dictionary_bytes - u.bytes + d->packed.len;
-    u.bytes = (uint32_t)d->packed.len;
+    if (err == 0)
+        remove_content(f, d->id, &u); /* it may be unreadable */
+    store_content(f, d, &u);
     u.keep_ms = pr_fsm_time(f) + FSM_DICTIONARY_KEEP_MS;
     store_use(f, d->id, &u);
-    put_copies(f, pr_key_dictionary(d->id), d->packed); /* also if it is there: that one may be unreadable */
     answer(f, CMD_DICTIONARY, err == 0 ? FSM_DUPLICATE : FSM_OK);
     return 0;
 }
@@ -64,10 +78,10 @@ static enum fsm_status reap(struct fsm *f, struct pr_slice id, struct dictionary
         store_use(f, id, u);
         return FSM_CONFLICT;
     }
-    remove_copies(f, pr_key_dictionary_use(id));
-    remove_copies(f, pr_key_dictionary(id));
-    f->counters.shown.packing.dictionaries--;
-    f->counters.shown.packing.dictionary_bytes -= u->bytes;
+    remove_content(f, id, u);
+    k = pr_key_dictionary_use(id);
+    for (unsigned copy = 0; copy < DICTIONARY_COPIES; copy++)
+        pr_stage_remove(f->stage, dictionary_use_family(copy), key_slice(&k));
     return FSM_OK;
 }
 

@@ -22,6 +22,10 @@ static bool body_of(const struct cmd *c, struct pr_slice key, struct pr_slice *r
         *ret = e->body;
         return true;
     }
+    if (c->type == CMD_DICTIONARY && has_key(c->dictionary.body_id, 0, key)) {
+        *ret = c->dictionary.packed;
+        return true;
+    }
     if (c->type != CMD_PART || !has_key(c->part.body_id, c->part.seq, key))
         return false;
     *ret = c->part.bytes;

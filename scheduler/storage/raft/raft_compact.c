@@ -30,7 +30,8 @@ static bool due(struct raft_host *h)
 {
     struct kv *kv = pr_stage_kv(pr_fsm_stage(h->fsm));
     const struct pr_fsm_counters *c = pr_fsm_counters(h->fsm);
-    uint64_t live = fsm_stored_bytes(c) + c->upload_bytes, used = kv->ops->property(kv, KV_PROP_DISK_BYTES), free_ = free_bytes(h);
+    uint64_t live = fsm_stored_bytes(c) + c->upload_bytes + c->packing.dictionary_bytes;
+    uint64_t used = kv->ops->property(kv, KV_PROP_DISK_BYTES), free_ = free_bytes(h);
     uint64_t room = free_ > h->settings.floor_bytes ? free_ - h->settings.floor_bytes : 0;
     h->compact_live = live;
     h->compact_room = room / 2 / PR_MAX(h->settings.groups, 1U);

@@ -10,7 +10,7 @@
  *   expq   minute u32, kind u8, id of a dictionary -> nothing
  *   body   body u64, chunk u32                    -> bytes
  *   dedup  log index u64                          -> time, (token, msg or request)* of one entry
- *   dedup  0xff 'c' or 'd', id                    -> dictionaries (scheduler/storage/queue/dictionary_rows.h); rcpt has a second copy
+ *   dedup  0xff 'c' id                            -> use of a dictionary; rcpt has copies (scheduler/storage/queue/dictionary_rows.h)
  *   dedup  0xff 'k' ...                           -> tokens of requests; scheduler/storage/queue/fsm_requests.h has their keys
  *   dedup  0xff 'n' key                           -> a note: what an ingress has learned
  *   dedup  0xff 'u' until_ms u64, key             -> nothing: notes in the order in which they end

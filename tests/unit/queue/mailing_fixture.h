@@ -38,7 +38,8 @@ static inline struct pr_slice id_of(const struct mailing *m) { return pr_slice(m
 
 static inline enum fsm_status put_dictionary(struct world *w, const struct mailing *m)
 {
-    world_do(w, &(struct cmd){.type = CMD_DICTIONARY, .dictionary = {id_of(m), pr_buf_slice(&m->dictionary)}});
+    struct cmd_dictionary d = {id_of(m), pr_buf_slice(&m->dictionary), pr_fsm_last_id(w->fsm) + 1};
+    world_do(w, &(struct cmd){.type = CMD_DICTIONARY, .dictionary = d});
     return status_of(w, FSM_ADMIN_DONE);
 }
 
@@ -55,9 +56,25 @@ static inline enum fsm_status put_packed(struct world *w, const struct mailing *
     return status_of(w, FSM_MSG_STORED);
 }
 
-static inline void spoil(struct world *w, unsigned copy, struct key k)
+/* The first copy gets a new key, because one of body is written only once. */
+static inline void spoil(struct world *w, unsigned copy, const struct mailing *m)
 {
-    pr_stage_put(pr_fsm_stage(w->fsm), dictionary_family(copy), key_slice(&k), PR_SLICE_LIT("garbage"));
+    struct stage *s = pr_fsm_stage(w->fsm);
+    struct key k = pr_key_dictionary(id_of(m));
+    struct dictionary_use u;
+    struct pr_buf row = {0};
+    if (copy > 0) {
+        pr_stage_put(s, KV_RCPT, key_slice(&k), PR_SLICE_LIT("garbage"));
+        return;
+    }
+    assert_int_equal(pr_dictionary_use_read(s, id_of(m), &u), 0);
+    u.body_id = UINT64_MAX;
+    k = pr_key_body(u.body_id, 0);
+    pr_stage_insert(s, KV_BODY, key_slice(&k), PR_SLICE_LIT("garbage"));
+    k = pr_key_dictionary_use(id_of(m));
+    pr_dictionary_use_encode(&u, &row);
+    pr_stage_put(s, dictionary_use_family(0), key_slice(&k), pr_buf_slice(&row));
+    pr_buf_fini(&row);
 }
 
 #endif

@@ -101,7 +101,7 @@ static void all_types(struct cmd_batch *b)
         {.type = CMD_NOTES, .notes = {16, notes, 2}},
         {.type = CMD_EVENTS, .events = {CMD_EVENTS_DROP, 17, 18}},
         {.type = CMD_HEARD, .heard = {{{19}}, pr_buf_slice(&heard)}},
-        {.type = CMD_DICTIONARY, .dictionary = {PR_SLICE_LIT("0123456789abcdef"), PR_SLICE_LIT("packed")}},
+        {.type = CMD_DICTIONARY, .dictionary = {PR_SLICE_LIT("0123456789abcdef"), PR_SLICE_LIT("packed"), 20}},
         {.type = CMD_DICTIONARY_REAP, .dictionary.id = PR_SLICE_LIT("fedcba9876543210")},
     };
     assert_int_equal(PR_ARRAY_LEN(commands), count_types());
@@ -191,6 +191,7 @@ static void assert_command(const struct cmd *c)
         break;
     case CMD_DICTIONARY:
         assert_true(pr_slice_eq_str(c->dictionary.id, "0123456789abcdef") && pr_slice_eq_str(c->dictionary.packed, "packed"));
+        assert_true(c->dictionary.body_id == 20);
         break;
     case CMD_DICTIONARY_REAP:
         assert_true(pr_slice_eq_str(c->dictionary.id, "fedcba9876543210"));

@@ -8,6 +8,7 @@
 
 #include "scheduler/storage/queue/content_read.h"
 #include "scheduler/storage/queue/dictionary_rows.h"
+#include "scheduler/storage/queue/left_bodies.h"
 #include "scheduler/storage/queue/records.h"
 #include "tests/unit/queue/mailing_fixture.h"
 
@@ -112,18 +113,43 @@ static void test_second_copy(void **state)
     struct mailing m;
     mailing_init(&m, 0);
     (void)put_dictionary(w, &m);
-    spoil(w, 0, pr_key_dictionary_use(id_of(&m)));
+    struct key use = pr_key_dictionary_use(id_of(&m));
+    pr_stage_put(pr_fsm_stage(w->fsm), dictionary_use_family(0), key_slice(&use), PR_SLICE_LIT("garbage"));
     assert_int_equal(put_packed(w, &m, 0), FSM_OK);
-    spoil(w, 0, pr_key_dictionary(id_of(&m)));
+    spoil(w, 0, &m);
     assert_int_equal(read_chunk(w, &r, w->id, 0, &m), 0);
     assert_int_equal(pr_content_good_copies(&r, pr_fsm_stage(w->fsm), id_of(&m)), 1);
     pr_content_reader_fini(&r);
-    spoil(w, 1, pr_key_dictionary(id_of(&m)));
+    spoil(w, 1, &m);
     assert_int_equal(read_chunk(w, &r, w->id, 0, &m), PR_ECORRUPT);
     assert_int_equal(put_dictionary(w, &m), FSM_DUPLICATE);
     assert_int_equal(pr_content_good_copies(&r, pr_fsm_stage(w->fsm), id_of(&m)), DICTIONARY_COPIES);
     assert_int_equal(read_chunk(w, &r, w->id, 0, &m), 0);
     assert_int_equal(chunks_of(w, &m), 1);
+    pr_content_reader_fini(&r);
+    mailing_fini(&m);
+}
+
+static struct pr_slice only_entry(void *entry, uint64_t index)
+{
+    (void)index;
+    return pr_buf_slice(entry);
+}
+
+static void test_left_to_the_log(void **state)
+{
+    struct world *w = *state;
+    struct content_reader r = {0};
+    struct mailing m;
+    uint64_t lacking = 0;
+    mailing_init(&m, 0);
+    pr_stage_set_log(pr_fsm_stage(w->fsm), &(struct stage_log){.index = 1, .from = 1, .stored = 1, .least = 1});
+    world_add(w, &(struct cmd){.type = CMD_DICTIONARY, .dictionary = {id_of(&m), pr_buf_slice(&m.dictionary), 1}});
+    assert_int_equal(pr_fsm_apply(w->fsm, 1, 1, pr_cmd_batch_finish(&w->batch, (pr_wall){w->now}), NULL), 0);
+    world_reopen(w);
+    assert_int_equal(pr_content_good_copies(&r, pr_fsm_stage(w->fsm), id_of(&m)), 1);
+    assert_int_equal(pr_left_bodies_read(pr_fsm_stage(w->fsm), only_entry, &w->batch.buf, &lacking), 0);
+    assert_int_equal(pr_content_good_copies(&r, pr_fsm_stage(w->fsm), id_of(&m)), DICTIONARY_COPIES);
     pr_content_reader_fini(&r);
     mailing_fini(&m);
 }
@@ -334,6 +360,7 @@ int main(void)
         CASE(test_missing),
         CASE(test_mail_before_the_reap),
         CASE(test_second_copy),
+        cmocka_unit_test_setup_teardown(test_left_to_the_log, setup, teardown),
         cmocka_unit_test(test_counters_keep_their_form_without_dictionaries),
         cmocka_unit_test(test_random_histories),
     };

@@ -70,9 +70,10 @@ static struct pr_slice dictionary_id(uint64_t n) { return pr_slice(&"abcdefghijk
 /* None, one that is sent along, or one that may be missing. Applying never looks at the content. */
 static struct pr_slice random_dictionary(struct driver *d)
 {
-    struct cmd c = {.type = CMD_DICTIONARY, .dictionary = {dictionary_id(below(d, DICTIONARIES)), pr_slice(d->text, 1 + below(d, 99))}};
+    struct cmd c = {.type = CMD_DICTIONARY, .dictionary = {dictionary_id(below(d, DICTIONARIES)), pr_slice(d->text, 1 + below(d, 99)), 0}};
     if (below(d, 3) != 0)
         return PR_SLICE_LIT("");
+    c.dictionary.body_id = d->w->id = PR_MAX(d->w->id, pr_fsm_last_id(d->w->fsm)) + 1;
     if (below(d, 3) != 0)
         world_add(d->w, &c);
     return c.dictionary.id;
@@ -81,6 +82,7 @@ static struct pr_slice random_dictionary(struct driver *d)
 static void add_enqueue(struct driver *d)
 {
     struct mail m;
+    struct pr_slice packed_with = random_dictionary(d);
     random_mail(d, &m);
     size_t u = below(d, UPLOADS_MAX);
     if (d->parts[u] > 0 && below(d, 2) == 0) {
@@ -89,13 +91,14 @@ static void add_enqueue(struct driver *d)
         m.cmd.enqueue.n_chunks = d->parts[u];
         d->parts[u] = 0;
     } else {
-        m.cmd.enqueue.packed_with = random_dictionary(d);
+        m.cmd.enqueue.packed_with = packed_with;
     }
     world_add(d->w, &m.cmd);
 }
 
 static void add_part(struct driver *d)
 {
+    struct pr_slice packed_with = random_dictionary(d);
     size_t u = below(d, UPLOADS_MAX);
     if (d->parts[u] == 0) {
         d->w->id = PR_MAX(d->w->id, pr_fsm_last_id(d->w->fsm)) + 1;
@@ -107,7 +110,7 @@ static void add_part(struct driver *d)
                              .seq = seq,
                              .reap_ms = d->w->now + below(d, 200000),
                              .bytes = pr_slice(d->text, 1 + below(d, 500))}};
-    c.part.packed_with = random_dictionary(d);
+    c.part.packed_with = packed_with;
     world_add(d->w, &c);
 }
 

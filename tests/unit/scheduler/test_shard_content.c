@@ -84,7 +84,7 @@ static void test_damaged_one_is_asked_for(void **state)
     store_mail(x);
     atomic_store(&x->shard->kv->health, KV_DAMAGED);
     assert_false(proposes(x, &x->bare, WIRE_ACK_OK));
-    spoil(x->world, 1, pr_key_dictionary(x->bare.with));
+    spoil(x->world, 1, &x->mailing);
     assert_false(proposes(x, &x->bare, WIRE_ACK_NO_DICTIONARY));
     assert_true(proposes(x, &x->attached, WIRE_ACK_OK));
     assert_false(proposes(x, &x->bare, WIRE_ACK_OK));
@@ -133,9 +133,9 @@ static void test_three_forms_of_content(void **state)
     assert_true(c.found && c.packed_with.len == 0 && pr_slice_eq(c.bytes, pr_buf_slice(&x->mailing.original)));
     c = ask(x, true, none);
     assert_true(pr_slice_eq(c.packed_with, x->bare.with) && pr_slice_eq(c.bytes, pr_buf_slice(&x->mailing.packed)));
-    spoil(x->world, 0, pr_key_dictionary(x->bare.with));
+    spoil(x->world, 0, &x->mailing);
     assert_true(pr_slice_eq(ask(x, true, x->bare.with).bytes, x->attached.dictionary));
-    spoil(x->world, 1, pr_key_dictionary(x->bare.with));
+    spoil(x->world, 1, &x->mailing);
     assert_false(ask(x, true, x->bare.with).found);
     assert_int_equal(do_admin(x->world, CMD_DELETE, x->world->id, 0), FSM_OK);
     assert_false(ask(x, true, none).found);
