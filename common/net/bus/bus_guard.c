@@ -5,7 +5,11 @@
  * or five (absent) without a connection, the watchdog disconnects and connects again with the present keys.
  *
  * A ROUTER keeps a table of senders by key: whether the present list accepts them, and the limit of their
- * frames (flood.h). Its monitor only counts handshakes that failed before a key was known. */
+ * frames (flood.h). Its monitor only counts handshakes that it refused before a key was known, not those whose
+ * peer hung up: a lane does that whenever it closes a socket that it has just opened.
+ *
+ * A DEALER without keys may see a secured node's greeting first, hang up, and never try again. So over TCP it has the
+ * watchdog too: it reports the refusal, and repeats the handshake, which lets the node see its greeting. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -72,10 +76,23 @@ int pr_bus_guard_options(struct pr_bus *b, const struct bus_options *o, const ch
 
 /* --- monitor --- */
 
+static bool needs_guard(const struct pr_bus *b)
+{
+    return b->secured || (!b->router && strncmp(b->address, "tcp:", 4) == 0);
+}
+
 static void on_handshake_failed(struct pr_bus *b)
 {
     pr_ctx_refuse(b->ctx, b->router ? PR_BUS_REFUSED_HANDSHAKE : PR_BUS_REFUSED_BY_NODE, b->address, NULL);
     b->state = BUS_REFUSED;
+}
+
+/* A node that has another key than we expect hangs up without a word, and each time. One that stops does it once. */
+static void on_hang_up(struct pr_bus *b)
+{
+    if (b->hung_up)
+        on_handshake_failed(b);
+    b->hung_up = true;
 }
 
 static void on_event(struct pr_bus *b, uint16_t event)
@@ -83,11 +100,14 @@ static void on_event(struct pr_bus *b, uint16_t event)
     switch (event) {
     case ZMQ_EVENT_HANDSHAKE_SUCCEEDED:
         b->state = BUS_UP;
+        b->hung_up = false;
         break;
     case ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL:
+        if (b->secured && !b->router)
+            on_hang_up(b);
+        break;
     case ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL:
-        if (b->secured)
-            on_handshake_failed(b);
+        on_handshake_failed(b);
         break;
     case ZMQ_EVENT_HANDSHAKE_FAILED_AUTH:
         if (b->secured && !b->router) /* on a ROUTER, ZAP has counted it already */
@@ -136,7 +156,7 @@ int pr_bus_guard_monitor(struct pr_bus *b)
 {
     char name[64];
     int linger = 0;
-    if (!b->secured && !b->named)
+    if (!needs_guard(b))
         return 0;
     (void)snprintf(name, sizeof name, "inproc://monitor-%u", atomic_fetch_add(&b->ctx->monitors, 1));
     if (zmq_socket_monitor(b->socket, name, watched) != 0)
@@ -187,12 +207,10 @@ static void on_watch(uv_timer_t *t)
     pr_bus_guard_drain(b);
     if (b->named && b->state != BUS_UP)
         pr_bus_look_up(b);
-    if (!b->secured)
-        return;
-    bool changed = refresh_keys(b);
+    bool changed = b->secured && refresh_keys(b);
     uint64_t waited = pr_clock_now().mono.ms - b->tried_ms;
     if (changed || (b->state == BUS_REFUSED && waited >= RETRY_REFUSED_MS) ||
-        (b->state == BUS_CONNECTING && waited >= RETRY_ABSENT_MS))
+        (b->secured && b->state == BUS_CONNECTING && waited >= RETRY_ABSENT_MS))
         pr_bus_connect_anew(b);
 }
 
@@ -330,7 +348,7 @@ int pr_bus_guard_start(struct pr_bus *b, uv_loop_t *loop)
 {
     int fd;
     size_t size = sizeof fd;
-    if (!b->secured && !b->named)
+    if (!needs_guard(b))
         return 0;
     if (zmq_getsockopt(b->monitor, ZMQ_FD, &fd, &size) != 0 || uv_poll_init(loop, &b->monitor_poll, fd) != 0)
         return PR_EIO;

@@ -125,13 +125,14 @@ struct pr_bus {
     char *endpoint; /* what the name stands for at present; NULL: not known yet */
     uint64_t moved_ms;
     uv_getaddrinfo_t lookup;
-    /* The rest is for secured sockets only. */
+    /* The rest is for bus_guard.c. */
     bool also_plain; /* it was bound without keys first: pr_bus_bind_secured */
     unsigned roles, generation;
     char *server_key; /* given by the caller; NULL: use the table's */
     struct pr_key_pair own;
     char used_key[PR_KEY_TEXT + 1];
     enum bus_state state;
+    bool hung_up; /* the node has ended a handshake without a word, and none has succeeded since */
     uint64_t tried_ms;
     struct pr_map senders; /* public key -> struct bus_sender */
     uint32_t frames_per_s;

@@ -1,6 +1,8 @@
 /* Secured sockets: accepted and refused keys and their counts, lanes that connect when their key is listed, keys that
  * change at runtime, floods and oversized frames. Real CURVE over loopback. */
 #include "loop.h"
+#include <arpa/inet.h>
+#include <unistd.h>
 #include <zmq.h>
 
 #include "common/base/alloc.h"
@@ -236,6 +238,18 @@ static void set_stranger(void *socket, const struct server *s, size_t row, const
     }
 }
 
+/* A stranger that reads our greeting before it has sent its own hangs up unnoticed, and libzmq does not try again. */
+static bool counted(const struct server *s, enum pr_bus_refused why, void *stranger, uint64_t *again_ms)
+{
+    if (pr_clock_now().mono.ms >= *again_ms) {
+        (void)zmq_disconnect(stranger, s->address);
+        assert_int_equal(zmq_connect(stranger, s->address), 0);
+        (void)zmq_send(stranger, "let me in", 9, ZMQ_DONTWAIT); /* stored until there is a connection */
+        *again_ms = pr_clock_now().mono.ms + 1000;
+    }
+    return refused(s, why) > 0 && __atomic_load_n(&s->reports, __ATOMIC_RELAXED) > 0;
+}
+
 static void test_refusals(void **state)
 {
     (void)state;
@@ -251,11 +265,9 @@ static void test_refusals(void **state)
         int linger = 0;
         (void)zmq_setsockopt(socket, ZMQ_LINGER, &linger, sizeof linger);
         set_stranger(socket, &s, row, &stranger);
-        assert_int_equal(zmq_connect(socket, s.address), 0);
-        /* Stored until there is a connection: it would be sent at once. */
-        assert_int_equal(zmq_send(socket, "let me in", 9, ZMQ_DONTWAIT), 9);
         print_message("%s\n", matrix[row].name);
-        RUN_UNTIL(&s.loop, refused(&s, matrix[row].want) > 0 && __atomic_load_n(&s.reports, __ATOMIC_RELAXED) > 0);
+        uint64_t again_ms = 0;
+        RUN_UNTIL(&s.loop, counted(&s, matrix[row].want, socket, &again_ms));
         /* An accepted lane is served meanwhile; the refused one never is. */
         struct lane l;
         open_lane(&s, &l, &s.ingress, s.keys.public_key);
@@ -268,6 +280,59 @@ static void test_refusals(void **state)
         (void)zmq_ctx_term(zmq);
         end(&s);
     }
+}
+
+static uint64_t refused_by_node(const struct lane *l)
+{
+    uint64_t counts[PR_BUS_REFUSED_NR];
+    pr_bus_ctx_refused(l->ctx, counts);
+    return counts[PR_BUS_REFUSED_BY_NODE];
+}
+
+/* Sends the first bytes of a greeting (ZeroMQ RFC 23), and returns when the server has closed the connection. */
+static void greet(const struct server *s, const char *mechanism, size_t bytes)
+{
+    char text[64] = {'\xff', [9] = '\x7f', 3}, answer[128];
+    uint64_t port;
+    assert_int_equal(pr_parse_u64(pr_slice_str(strrchr(s->address, ':') + 1), UINT16_MAX, &port), 0);
+    const struct sockaddr_in to = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}, .sin_port = htons((uint16_t)port)};
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+    memcpy(text + 12, mechanism, strlen(mechanism));
+    assert_int_equal(connect(fd, (const struct sockaddr *)&to, sizeof to), 0);
+    assert_int_equal(write(fd, text, bytes), bytes);
+    (void)shutdown(fd, SHUT_WR);
+    while (read(fd, answer, sizeof answer) > 0)
+        continue;
+    close(fd);
+}
+
+static void test_hang_up_is_no_refusal(void **state)
+{
+    (void)state;
+    struct server s;
+    start(&s);
+    greet(&s, "CURVE", 0);
+    greet(&s, "CURVE", 11);
+    greet(&s, "CURVE", 64);
+    greet(&s, "NULL", 64);
+    RUN_UNTIL(&s.loop, refused(&s, PR_BUS_REFUSED_HANDSHAKE) > 0);
+    assert_int_equal(refused(&s, PR_BUS_REFUSED_HANDSHAKE), 1);
+    end(&s);
+}
+
+static void test_lane_without_keys(void **state)
+{
+    (void)state;
+    struct server s;
+    struct lane l = {.ctx = pr_bus_ctx_new(1)};
+    char *text = NULL;
+    start(&s);
+    assert_int_equal(pr_bus_connect(l.ctx, &s.loop.uv, s.address, PR_SLICE_LIT("plain"), on_answer, &l, &l.bus, &text), 0);
+    /* Each handshake is reported by the side that read the other's greeting first, and there is always another. */
+    RUN_UNTIL(&s.loop, refused(&s, PR_BUS_REFUSED_HANDSHAKE) + refused_by_node(&l) >= 3);
+    assert_int_equal(say(&l, "let me in"), PR_EUNAVAIL);
+    close_lane(&s, &l);
+    end(&s);
 }
 
 static void test_unknown_endpoint(void **state)
@@ -356,7 +421,7 @@ static void test_key_of_the_node_changes(void **state)
     start(&s);
     struct pr_key_pair wrong = make_keys(PR_ROLE_SCHEDULER, "q1");
     open_lane(&s, &l, &s.ingress, wrong.public_key);
-    RUN_UNTIL(&s.loop, refused(&s, PR_BUS_REFUSED_HANDSHAKE) > 0);
+    RUN_UNTIL(&s.loop, refused(&s, PR_BUS_REFUSED_HANDSHAKE) > 0 && refused_by_node(&l) > 0);
     assert_int_equal(pr_bus_ctx_secure(l.ctx, lane_security(s.address, s.keys.public_key, &s.ingress)), 0);
     RUN_UNTIL(&s.loop, say(&l, "found") == 0);
     RUN_UNTIL(&s.loop, s.n == 1);
@@ -453,6 +518,8 @@ int main(void)
         cmocka_unit_test(test_right_key),
         cmocka_unit_test(test_passed_on),
         cmocka_unit_test(test_refusals),
+        cmocka_unit_test(test_hang_up_is_no_refusal),
+        cmocka_unit_test(test_lane_without_keys),
         cmocka_unit_test(test_unknown_endpoint),
         cmocka_unit_test(test_lane_comes_when_its_key_is_listed),
         cmocka_unit_test(test_rotation),
