@@ -1,9 +1,11 @@
 """junit_counts.py NAME FILE [RETRY]: prints 'passed failed skipped' for a JUnit file of ctest or pytest, then lines for the summary.
 junit_counts.py --unsteady FILE: prints the failed tests that tests/e2e/unsteady.txt names, as pytest names them.
+junit_counts.py --why FILE: prints a few lines about each failure.
 
 A test that passes in RETRY counts as passed only if that list names it."""
 import collections
 import os
+import re
 import sys
 import xml.etree.ElementTree as ET
 
@@ -19,13 +21,22 @@ def pytest_id(case):
     return "::".join([folder.replace(".", "/") + file + ".py", *classes, case.get("name")])
 
 
+def why(case):
+    """pytest marks the assertion with E and ends with its place. Of a C program's output, the lines of cmocka and the sanitizers, or else the last."""
+    text = "\n".join(part.text or "" for part in case if part.tag in ("failure", "error", "system-out"))
+    lines = [line.rstrip() for line in text.splitlines() if line.strip()]
+    marked = [line for line in lines if re.search(r"^E  +\S|ERROR|\[ +LINE +]|runtime error:|SUMMARY:|Assertion `", line)] or lines[-4:]
+    places = [line for line in lines if re.match(r"\S*test_\w+\.py:\d+:", line)]
+    return "\n".join("    " + line[:240] for line in places[-1:] + (marked if len(marked) <= 5 else marked[:3] + marked[-2:]))
+
+
 def outcomes(path):
     """Test -> None if it passed, else ("failed" or "skipped", why). pytest reports an error in a fixture as a second case."""
     out = {}
     for case in ET.parse(path).getroot().iter("testcase"):
         skip = case.find("skipped")
         if case.find("failure") is not None or case.find("error") is not None or case.get("status") in ("fail", "notrun"):
-            out[pytest_id(case)] = ("failed", "")
+            out[pytest_id(case)] = ("failed", why(case))
         else:
             out.setdefault(pytest_id(case), None if skip is None else ("skipped", skip.get("message", "")))
     return out
@@ -40,14 +51,17 @@ def main(name, path, retry=""):
     if name == "--unsteady":
         sys.stdout.writelines(test + "\n" for test in unsteady)
         return
+    if name == "--why":
+        sys.stdout.writelines(f"--- {test}\n{first[test][1]}\n" for test in failed)
+        return
     second = outcomes(retry) if os.path.exists(retry) else {}
     excused = [test for test in unsteady if second.get(test, "not run") is None]
     skipped = collections.Counter(outcome[1] for outcome in first.values() if outcome and outcome[0] == "skipped")
     print(len(first) - len(failed) - skipped.total() + len(excused), len(failed) - len(excused), skipped.total())
     for test in failed:
         print("UNSTEADY" if test in excused else "FAILED", f"{name}: {test}")
-    for why, n in skipped.items():
-        print(f"SKIPPED {name}: {n}: {' '.join(why.split())}")
+    for reason, n in skipped.items():
+        print(f"SKIPPED {name}: {n}: {' '.join(reason.split())}")
 
 
 main(*sys.argv[1:])

@@ -51,11 +51,20 @@ fail() {
     notes+=("FAILED $1")
 }
 
+# shown NAME COMMAND...: runs it; if it fails, the summary repeats the end of its output.
+shown() {
+    local name=$1 code
+    shift
+    "$@" 2>&1 | tee "$results/last.log"
+    code=$?
+    [ $code = 0 ] || [ $code = 3 ] || { echo "--- $name" && tail -6 "$results/last.log" | cut -c1-240 | sed 's/^/    /'; } >>"$results/why.txt"
+    return $code
+}
+
 # check NAME COMMAND...: one test by exit code; 3 means that its tool is not installed.
 check() {
     local name=$1
-    shift
-    "$@"
+    shown "$@"
     case $? in
     0) passed=$((passed + 1)) && echo "ok   $name" ;;
     3) skipped=$((skipped + 1)) notes+=("SKIPPED $name: not installed") ;;
@@ -71,6 +80,7 @@ tally() {
     read -r p f s <<<"${lines[0]}"
     passed=$((passed + p)) failed=$((failed + f)) skipped=$((skipped + s))
     notes+=("${lines[@]:1}")
+    "$python" tests/junit_counts.py --why "$2" >>"$results/why.txt"
 }
 
 # compile PRESET [TARGET...]
@@ -81,7 +91,7 @@ compile() {
 
 build() {
     stage "build $1"
-    compile "$@" || { fail "build $1"; return 1; }
+    shown "build $1" compile "$@" || { fail "build $1"; return 1; }
 }
 
 # unit PRESET [CTEST OPTION...]: these are never retried.
@@ -175,6 +185,7 @@ work_ahead() {
 
     stage "summary"
     [ ${#notes[@]} = 0 ] || printf '%s\n' "${notes[@]}" | sort -r
+    [ ! -e "$results/why.txt" ] || head -60 "$results/why.txt"
     [ -n "$all" ] || echo "slow tests and sanitizers were left out: tests/run.sh --all"
     echo "$(((SECONDS - installed) / 60)) min $(((SECONDS - installed) % 60)) s, after $installed s for the packages"
     echo "$passed passed, $failed failed, $skipped skipped"

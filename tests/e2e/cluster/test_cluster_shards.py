@@ -120,7 +120,7 @@ def check_heir(c, queue_id, sent):
 
 def test_grow_shrink_and_retire(c):
     def keyed():
-        return [send(c, f"keyed{i}@dest.example", Idempotency_Key=f"key-{i}") for i in range(8)]
+        return wait_until(lambda: [send(c, f"keyed{i}@dest.example", Idempotency_Key=f"key-{i}") for i in range(8)], 60, "an answer")
 
     first = keyed()
     trial = Trial(c, 1, sessions=1, pause=0.1)

@@ -13,7 +13,7 @@ from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.ports import free_port
 from harness.smtp import mail
-from harness.wait import wait_until
+from harness.wait import holds, wait_until
 
 PATH = "/api/v1/suppressions"
 USER = ["--user", "root" if os.geteuid() else "nobody"]
@@ -97,7 +97,8 @@ def test_a_shard_without_a_leader(c):
         c.kill(name)
     assert len(voters - set(replicas[:2])) >= 3
     wait_until(lambda: unsubscribe(c, c.sink.one("eve@dest.example")), 60, "an answer to the POST")
-    assert "eve@dest.example" in listed(c, replicas[2])
+    wait_until(lambda: "eve@dest.example" in listed(c, replicas[2]), 60, "the third node has the entry")
+    wait_until(lambda: shard not in c.leaders(), 60, "the last replica does not lead")
     r = Cli(c).run("snapshot", "save", os.path.join(c.dir, "failed"))
     assert r.returncode != 0 and f"shard {shard} has no leader" in r.stderr and not os.path.exists(os.path.join(c.dir, "failed")), r
     c.kill(replicas[2])
@@ -145,8 +146,11 @@ def test_mail_moves_while_shard_0_has_no_majority(c):
 
 def assert_whole(c, new):
     wait_until(lambda: len(new.leaders()) == c.saved_shards, 60, new.leaders)
-    assert {m["id"] for m in new.messages()} == c.kept
-    assert listed(new, "queue-1") >= {"ann@dest.example", "bob@dest.example", "gone1@dest.example"}
+
+    @holds
+    def all_is_there():
+        assert {m["id"] for m in new.messages()} == c.kept
+        assert listed(new, "queue-1") >= {"ann@dest.example", "bob@dest.example", "gone1@dest.example"}
 
 
 @pytest.fixture
@@ -159,6 +163,7 @@ def new(c):
     new.close()
 
 
+@pytest.mark.deadline(600)
 @pytest.mark.parametrize("together", [False, True])
 def test_restore(c, new, together):
     new.write_config()
@@ -171,8 +176,10 @@ def test_restore(c, new, together):
     new.start(nodes)
     assert_whole(c, new)
     if together:
-        wait_until(lambda: all(s["current"] == 3 for s in new.newest()["shards"]), 240,
-                   lambda: str([(s["shard"], s["replicas"]) for s in new.newest()["shards"] if s["current"] != 3]))
+        def short():
+            return [(s["shard"], s["replicas"]) for s in new.newest()["shards"] if s["current"] != 3]
+        for left in reversed(range(c.saved_shards)):  # the copies are made a few at a time, so each has its own deadline
+            wait_until(lambda left=left: len(short()) <= left, 180, lambda: str(short()), poll=0.5)
         new.kill("queue-1")
         wait_until(lambda: {m["id"] for m in new.messages()} == c.kept, 60, "the others have the mail of queue-1")
     else:

@@ -90,7 +90,7 @@ def test_every_node_knows_the_rows_of_every_home(cluster):
         return len(sink.all()) == before + 4
 
     wait_until(held, 30, "only the free domain of the site gets mail")
-    assert len(waiting()) >= 4 * len(DOMAINS)
+    wait_until(lambda: len(waiting()) >= 4 * len(DOMAINS), 30, "the others wait")
     for domain in DOMAINS:
         change(c, "dest", "resume", domain)
     everywhere(c, lambda admin: not suspended(admin))

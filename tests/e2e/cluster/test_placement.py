@@ -7,7 +7,7 @@ from harness.admin import ApiError
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.faults import Trial
-from harness.wait import wait_until
+from harness.wait import holds, wait_until
 
 CONFIG = {"queue": {"shards": 3, "retry": ["1s"], "delay_warning": "0s", "hold_time": "5s"}, "cluster": {"heal_after": "1h"}}
 
@@ -61,8 +61,12 @@ def test_heal_and_remove(c):
     c.run("queue-1")  # with replicas that the others have dropped
     wait_until(lambda: c.nodes["queue-1"].log.text().count("replica_started") > 0, 60, "it gets new replicas")
     wait_until(lambda: c.edit("remove", "queue-4"), 30, "it is removed")
-    with pytest.raises(ApiError, match="no room"):
-        c.edit("remove", "queue-2")
+
+    @holds
+    def three_must_stay():
+        with pytest.raises(ApiError, match="no room"):
+            c.edit("remove", "queue-2")
+
     wait_until(lambda: len(c.newest()["members"]) == 3, 120, "its replicas have moved", poll=0.5)
     c.kill("queue-4")
     at_rest(c, {"queue-1", "queue-2", "queue-3"})

@@ -8,7 +8,7 @@ import pytest
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.receivers import SECRET, Webhook, file_events, once
-from harness.wait import wait_until
+from harness.wait import holds, wait_until
 
 CONFIG = {"queue": {"shards": 3}, "suppression": {"enabled": True}, "log": {"level": "info"}, "reload_on_change": False}
 FAST = {"start": "now", "batch": {"wait": "20ms"}, "retry_max": "200ms"}
@@ -143,9 +143,12 @@ def test_consumers_keep_their_positions(world):
     assert once(world.hooks["paused"].events()) == once(events)
     assert [n for n in numbers(world.hooks["paused"].events()) if n in once(world.first)] == numbers(world.first)
     assert set(once(world.hooks["late"].events())) == set(once(events)) - set(once(before))
-    listed = Cli(world.cluster).json("consumers")
-    assert [(k["state"], k["behind"], k["missed"]) for k in listed] == [("running", 0, 0)] * 4
-    assert all(len(k["nodes"]) > 1 for k in listed)
+
+    @holds
+    def none_is_behind():
+        listed = Cli(world.cluster).json("consumers")
+        assert [(k["state"], k["behind"], k["missed"]) for k in listed] == [("running", 0, 0)] * 4
+        assert all(len(k["nodes"]) > 1 for k in listed)
 
 
 def test_every_node_has_the_whole_log(world):
@@ -153,10 +156,13 @@ def test_every_node_has_the_whole_log(world):
     for node in world.cluster.nodes:
         api = world.cluster.admin(node)
         wait_until(lambda api=api: read_log(api, limit=25)[0] == events, 30)
-        assert numbers(world.first + read_log(api, world.old_position)[0]) == numbers(events)
-        found = search(api, limit=30, scan=20)[0]
-        assert numbers(found) == numbers(events)
-        assert [e["at_ms"] for e in found] == sorted((e["at_ms"] for e in found), reverse=True)
+
+        @holds
+        def is_whole(api=api):
+            assert numbers(world.first + read_log(api, world.old_position)[0]) == numbers(events)
+            found = search(api, limit=30, scan=20)[0]
+            assert numbers(found) == numbers(events)
+            assert [e["at_ms"] for e in found] == sorted((e["at_ms"] for e in found), reverse=True)
 
 
 @pytest.mark.deadline(300)
@@ -204,8 +210,12 @@ def test_old_events_go_once_they_are_read(world):
     world.send(12)
     new = {(id_, kind) for id_ in world.ids[n_old:] for kind in ("accepted", "delivered")}
     wait_until(lambda: (left := read_log(api)[0]) and not set(once(left)) & set(old) and len(left) == len(new), 60, poll=0.2)
-    listed = {k["name"]: k for k in Cli(world.cluster).json("consumers")}
-    assert (listed["late"]["state"], listed["late"]["behind"]) == ("failing", len(new))
+
+    @holds
+    def the_late_one_fails():
+        listed = {k["name"]: k for k in Cli(world.cluster).json("consumers")}
+        assert (listed["late"]["state"], listed["late"]["behind"]) == ("failing", len(new))
+
     hook.rule = lambda post: 200
     wait_until(lambda: not read_log(api)[0], 60, poll=0.2)
     assert {(e["id"], e["event"]) for e in hook.events()} >= new and world.consumers()["late"]["missed"] == 0

@@ -289,7 +289,7 @@ class Box:
 
     def submit(self, rcpts="user@dest.example", content=None, sender="sender@src.example", params="", **kw):
         """Sends one message; returns its queue id."""
-        with self.smtp(**kw) as c:
+        with self.smtp(**{"timeout": 20 * patience(), **kw}) as c:
             id_ = c.message(sender, rcpts, content or mail(), params)
             c.cmd("QUIT")
             return id_

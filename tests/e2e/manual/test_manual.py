@@ -7,22 +7,24 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 
 import pytest
 import yaml
 
-from harness.box import ROOT, program, sanitizer_env
+from harness.box import ROOT, die_with_parent, program, sanitizer_env
 from harness.cli import Cli
 from harness.manual import PAGES, block, blocks_of, typed
 from harness.ports import free_port
 from harness.smtp import mail
 from harness.inject import Api
+from harness.wait import patience
 
 pytestmark = pytest.mark.deadline(400)
 WITH_EXAMPLES = [page for page in PAGES if page != "commands.md"]  # its blocks are the synopses that the command prints
-ENDED = 124
-WRONG = (1, 2)  # failed, usage; "nothing matches", "refused" and "unavailable" are answers about this machine
+ANSWERS = (0, 3, 4, 5, 7)  # "nothing matches", "refused", "unavailable" and "partly done" are answers about this machine
+UNTIL_CTRL_C = re.compile(r"postrider trace |curl -N ")
 SHELL = ("", "console", "sh")
 ADMIN = "0123456789abcdef0123"
 # Daemons in the foreground, and what only a trial has.
@@ -91,7 +93,7 @@ def commands():
             if line.startswith("mkdir "):
                 cd = line + " && "
             else:
-                yield page, cd + line
+                yield page, cd + line.replace("&& sudo ", "&& ")
 
 
 def test_each_block_is_run_or_named():
@@ -122,7 +124,7 @@ def addressed(line, box, ports, secret):
     return re.sub(r"Bearer [\w.]+", f"Bearer {secret}", line).replace("curl ", "curl -sSf ", 1)
 
 
-def test_commands(box):
+def test_commands(box, request):
     folder = box.dir + "/reader"
     for name in ("etc/postrider/keys", "backup", "tmp"):
         os.makedirs(f"{folder}/{name}", mode=0o700)
@@ -140,17 +142,29 @@ def test_commands(box):
     box.submit("anna@campus.example")
     env = {**sanitizer_env(box.dir, "postrider"), "POSTRIDER_CONFIG": box.config_path, "TOKEN": ADMIN,
            "PATH": os.path.dirname(program("postrider")) + ":/usr/bin:/bin"}
-    seen, wrong = 0, []
+    seen, wrong, following = 0, [], []
+
+    def judge(page, line, process, good):
+        error = process.communicate("a password\n", timeout=150 * patience())[1]
+        if process.returncode not in good or "anitizer" in error:
+            wrong.append((page, line, process.returncode, error[-300:]))
+
     for page, line in commands():
         seen += 1
         curl = line.startswith("curl ")
-        line = addressed(line, box, ports, secret) if curl else line
-        # Some go on until Ctrl-C.
-        r = subprocess.run(["timeout", "-k", "5", "4", "bash", "-c", moved(line, folder)], capture_output=True, text=True, timeout=60, env=env,
-                           cwd=box.dir, input="a password\n")
         finds = line.startswith(("postrider doctor", "postrider config diff"))  # exit code 1: there is something
-        if (r.returncode not in (0, ENDED) if curl else r.returncode in WRONG[finds:]) or "anitizer" in r.stderr:
-            wrong.append((page, line, r.returncode, r.stderr[-300:]))
+        good = (0,) if curl else (*ANSWERS, 1) if finds else ANSWERS
+        process = subprocess.Popen(["bash", "-c", moved(addressed(line, box, ports, secret) if curl else line, folder)], text=True, env=env,
+                                   cwd=box.dir, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
+                                   preexec_fn=die_with_parent)
+        request.addfinalizer(process.kill)
+        if UNTIL_CTRL_C.match(line):  # it runs beside the others
+            following.append((page, line, process, (*good, -signal.SIGKILL)))
+        else:
+            judge(page, line, process, good)
+    for page, line, process, good in following:
+        process.kill()
+        judge(page, line, process, good)
     for page, text in blocks(("json",)):
         status, answer, _ = Api(ports[0], secret).post(text.encode())
         if status != 200:
