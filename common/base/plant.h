@@ -1,5 +1,6 @@
 /* plant.h - lets a test crash the process at a chosen message: POSTRIDER_PLANT=PLACE:TEXT aborts the process when it reaches that place
- * with a text that contains TEXT. Only builds with AddressSanitizer have it; in all others the call does nothing. Thread: any. */
+ * with a text that contains TEXT. pr_test_asks tells whether a variable of the environment is "1".
+ * Only builds with AddressSanitizer have them; in all others the calls do nothing. Thread: any. */
 #ifndef PR_BASE_PLANT_H
 #define PR_BASE_PLANT_H
 
@@ -22,7 +23,15 @@ static inline void pr_plant(const char *place, struct pr_slice text)
         pr_slice_find_slice(text, what) != SIZE_MAX)
         abort();
 }
+
+static inline bool pr_test_asks(const char *variable) { return pr_slice_eq_str(pr_slice_str(getenv(variable)), "1"); }
 #else
+static inline bool pr_test_asks(const char *variable)
+{
+    (void)variable;
+    return false;
+}
+
 static inline void pr_plant(const char *place, struct pr_slice text)
 {
     (void)place;

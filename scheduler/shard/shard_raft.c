@@ -1,6 +1,7 @@
 /* The shard's Raft host: its start, and the frames to and from the replicas on other nodes. */
 #include "scheduler/shard/shard_raft.h"
 
+#include "common/base/plant.h"
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/limits/shard_walls.h"
 #include "scheduler/shard/shard_batch.h"
@@ -82,6 +83,8 @@ int sched_shard_raft_start(struct shard *s, uv_loop_t *loop)
         .join = s->o.join,
     };
     pr_raft_host_settings_default(&c.settings);
+    if (pr_test_asks("POSTRIDER_SMALL_SEGMENTS"))
+        c.settings.segment_bytes /= 4;
     c.settings.node_id = s->o.raft_id;
     c.settings.flush_bytes = s->shares.snapshot_bytes;
     c.settings.trailing_bytes = s->shares.trailing_bytes;

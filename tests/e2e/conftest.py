@@ -72,13 +72,14 @@ class DeadlineExceeded(BaseException):
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_protocol(item, nextitem):
-    """Ends every test, with its fixtures, after a deadline."""
+    """Ends every test, with its fixtures, after a deadline. Chooses the size of the log's files for its daemons."""
     marker = item.get_closest_marker("deadline")
     seconds = int((marker.args[0] if marker else 120) * patience())
 
     def expired(number, frame):
         raise DeadlineExceeded(f"{item.nodeid} took longer than {seconds} s")
 
+    os.environ["POSTRIDER_SMALL_SEGMENTS"] = "0" if lists.names("full_segments", item.nodeid) else "1"
     old = signal.signal(signal.SIGALRM, expired)
     signal.alarm(seconds)
     yield
