@@ -109,12 +109,13 @@ run_pytest() {
     POSTRIDER_STACK_DEPTH=4 POSTRIDER_BIN=$PWD/build/$1/bin POSTRIDER_SOAK=$soak "$python" -m pytest -q -p no:cacheprovider -rfE "${@:2}"
 }
 
-# e2e PRESET MARKERS
+# e2e PRESET MARKERS PATH...
 e2e() {
     local out=$results/e2e-$1 again=()
     stage "end to end, $1 build, $workers workers"
+    run_pytest "$1" "${@:3}" --collect-only >/dev/null # compiles the tests once, not in each worker
     # One file stays on one worker, which lets its tests share daemons.
-    run_pytest "$1" tests/e2e -m "$2" -n "$workers" --dist loadfile --junitxml "$out.xml" --durations=10
+    run_pytest "$1" "${@:3}" -m "$2" -n "$workers" --dist loadfile --junitxml "$out.xml" --durations=10
     [ -n "$strict" ] || mapfile -t again < <("$python" tests/junit_counts.py --unsteady "$out.xml")
     if [ ${#again[@]} -gt 0 ]; then
         stage "once more, alone: ${again[*]}"
@@ -143,7 +144,7 @@ lint() {
 # Uses the processor time that the end-to-end tests leave idle. Whatever fails here is done again, and reported, by its own stage.
 work_ahead() {
     renice -n 19 $BASHPID && chrt --idle -p 0 $BASHPID
-    [ -z "$want_unit" ] || compile release
+    [ -z "$want_unit" ] || compile release ${all:+long_tests}
     [ -z "$want_lint" ] || { linter clang-tidy && touch "$results/clang-tidy.passed"; }
     [ -z "$want_unit" ] || [ -z "$all" ] || compile asan
     [ -z "$want_threads" ] || compile tsan "${programs[@]}" threaded_tests
@@ -165,14 +166,14 @@ work_ahead() {
     if [ -n "$want_lint$want_unit$want_e2e" ] && build release "${programs[@]}"; then
         if [ -n "$want_e2e" ] && { [ -z "$all" ] || build asan "${programs[@]}"; }; then
             work_ahead >"$results/ahead.log" 2>&1 &
-            if [ -n "$all" ]; then e2e asan ""; else e2e release "not slow"; fi
+            if [ -n "$all" ]; then e2e asan "" tests/e2e; else e2e release "not slow" tests/e2e; fi
             stage "the other builds"
             wait
         fi
         [ -z "$want_lint" ] || lint
         if [ -n "$want_unit" ] && [ -n "$all" ]; then
             # The long simulations take minutes under ASan. There they run fewer seeds, and the largest one not at all.
-            build release && unit release -L long
+            build release long_tests && unit release -L long
             build asan && unit asan -E sim_cluster_crowd
         elif [ -n "$want_unit" ]; then
             build release && unit release -LE slow
@@ -180,7 +181,8 @@ work_ahead() {
     fi
     if [ -n "$want_threads" ] && build tsan "${programs[@]}" threaded_tests; then
         unit tsan -L threads
-        e2e tsan threads
+        mapfile -t files < <(grep -o '^[a-z][^: ]*' tests/e2e/threads.txt | sort -u)
+        e2e tsan threads "${files[@]/#/tests/e2e/}"
     fi
 
     stage "summary"

@@ -9,6 +9,8 @@ import pytest
 import yaml
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+# Each worker reads all tests, and rewriting their assertions takes seconds. The result is kept, outside of the sources.
+sys.pycache_prefix, sys.dont_write_bytecode = os.path.abspath(sys.path[0] + "/../../build/pycache"), False
 
 from harness import lists  # noqa: E402
 from harness.box import BIN, Box, program  # noqa: E402

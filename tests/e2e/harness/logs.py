@@ -29,12 +29,13 @@ class Log:
         except FileNotFoundError:
             return ""
 
-    def records(self):
-        return [r for r in map(parse, self.text().splitlines()) if r]
+    def records(self, word=""):
+        """Of the lines that contain the word: parsing a whole log in each round of a wait would take the daemons' processor time."""
+        return [r for line in self.text().splitlines() if word in line and (r := parse(line))]
 
     def events(self, event=None, **fields):
         """Records of that event whose fields have these values (compared as text)."""
-        return [r for r in self.records() if (event is None or r["event"] == event)
+        return [r for r in self.records(event or "") if (event is None or r["event"] == event)
                 and all(r.get(k) == str(v) for k, v in fields.items())]
 
     def wait(self, event, n=1, timeout=30, **fields):
