@@ -22,7 +22,8 @@ def pytest_id(case):
 
 
 def why(case):
-    """pytest marks the assertion with E and ends with its place. Of a C program's output, the lines of cmocka and the sanitizers, or else the last."""
+    """pytest marks the assertion with E and ends with its place.
+    Of a C program's output, the lines of cmocka and the sanitizers, or else the last."""
     text = "\n".join(part.text or "" for part in case if part.tag in ("failure", "error", "system-out"))
     lines = [line.rstrip() for line in text.splitlines() if line.strip()]
     marked = [line for line in lines if re.search(r"^E  +\S|ERROR|\[ +LINE +]|runtime error:|SUMMARY:|Assertion `", line)] or lines[-4:]

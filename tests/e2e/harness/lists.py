@@ -1,4 +1,4 @@
-"""The lists beside conftest.py: full_segments.txt, large.txt, slow.txt, threads.txt, unsteady.txt. A line names a file, a test or one case of it."""
+"""The lists beside conftest.py, such as slow.txt. A line names a file, a test or one case of it."""
 import functools
 import os
 

@@ -434,10 +434,10 @@ def test_probes_beside_a_silent_node(neighbour):
     slow.settimeout(30)
     waiting = [slow.accept()[0] for _ in asked]
     probe = Admin(api.address, timeout=3)
-    for _ in range(10):
+    assert [probe.status_of(path) for path in ("/api/v1/status", "/livez", "/metrics")] == [200] * 3
+    assert all(a.value is None for a in asked), "they still wait"  # for five seconds only
+    for _ in range(9):
         assert probe.status_of("/livez") == 200 and probe.status_of("/metrics") == 200
-    assert probe.status_of("/api/v1/status") == 200
-    assert all(a.value is None for a in asked), "they still wait"
     assert {a.result() for a in asked} == {504}
     for c in waiting:
         c.close()
