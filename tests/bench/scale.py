@@ -35,27 +35,37 @@ class Run:
     def __init__(self, options, directory):
         self.options, self.directory = options, directory
         self.load_program, self.sink_program = build(directory, "bench_load"), build(directory, "bench_sink")
-        self.status = os.path.join(directory, "status")
+        self.status, self.sink_port = os.path.join(directory, "status"), free_port()
+
+    @contextlib.contextmanager
+    def sink(self):
+        argv = [self.sink_program, self.status, os.path.join(self.directory, "result"), f"127.0.0.1:{self.sink_port}"]
+        with subprocess.Popen(argv) as sink:
+            try:
+                yield
+            finally:
+                sink.terminate()
 
     @contextlib.contextmanager
     def cluster(self, size, programs=None, before=lambda c: None):
-        port = free_port()
         config = {"log": {"level": "warn"}, "queue": {"shards": self.options.shards},
                   "limits": [{"destination": "*", "connections": self.options.connections}],
-                  "routes": [{"domain": "*", "via": f"[127.0.0.1]:{port}"}]}
+                  "routes": [{"domain": "*", "via": f"[127.0.0.1]:{self.sink_port}"}]}
         c = Cluster("scale", config, size=size) if size > 1 else Box("scale", config)
         for p in c.processes.values():
             p.argv[0] = os.path.join(programs or os.path.dirname(p.argv[0]), os.path.basename(p.argv[0]))
-        with subprocess.Popen([self.sink_program, self.status, os.path.join(self.directory, "result"), f"127.0.0.1:{port}"]) as sink:
-            try:
-                before(c)
-                c.start()
-                if size > 1:
-                    c.wait_spread()
-                yield c
-            finally:
-                c.close()
-                sink.terminate()
+        try:
+            before(c)
+            c.start()
+            if size > 1:
+                c.wait_spread()
+            yield c
+        finally:
+            c.close()
+
+    def warm_up(self, c):
+        """The files of the logs are written twice at first, and memory is new."""
+        self.rate(c, 5000 * len(c.nodes))
 
     def send(self, c, count):
         scale = max(1, len(getattr(c, "nodes", ())) // 3)
@@ -88,6 +98,7 @@ def measure_bytes(run):
     count, found = run.options.messages, {}
     for size in SIZES:
         with run.cluster(size) as c:
+            run.warm_up(c)
             Cli(c).ok("dest", "suspend", "*")
             before = written(c)
             run.send(c, count)
@@ -102,40 +113,48 @@ def measure_bytes(run):
                   f"{min(values) / base:.2f} to {max(values) / base:.2f} of that with 3, wanted {3 / size:.2f}", flush=True)
 
 
-def capped_rates(run, size):
-    groups, quota, rates = [], PERIOD_US * run.options.quota // 100, []
+class Capped:
+    """A cluster whose schedulers are each in a control group."""
 
-    def hold(c):
-        for name, process in c.nodes.items():
-            groups.append(Cgroup("cpu", name))
-            groups[-1].hold(process)
+    def __init__(self, run, size, stack):
+        self.run, self.size, self.groups = run, size, [Cgroup("cpu", f"{size}-{i}") for i in range(size)]
+        for g in self.groups:
+            stack.callback(os.rmdir, g.path)
+        self.cluster = stack.enter_context(run.cluster(size, before=self.hold))
+        run.warm_up(self.cluster)
 
-    def cap(on):
-        for g in groups:
-            g.write(*(("cpu.cfs_quota_us", quota if on else -1) if g.v1 else ("cpu.max", quota if on else "max")))
+    def hold(self, c):
+        for group, process in zip(self.groups, c.nodes.values(), strict=True):
+            group.hold(process)
 
-    def periods():
-        return [(s["nr_throttled"], s["nr_periods"]) for s in (g.stat("cpu.stat") for g in groups)]
-    try:
-        with run.cluster(size, before=hold) as c:
-            run.rate(c, 5000 * size)  # the files of the logs are written twice at first
-            cap(True)
-            for _ in range(run.options.reps):
-                before = periods()
-                rates.append(run.rate(c, 250 * run.options.quota * size))
-                bound = [(a - a0) / (b - b0) for (a, b), (a0, b0) in zip(periods(), before, strict=True)]
-                print(f"{size} nodes: {rates[-1]:.0f}/s; the quota bound in {min(bound):.0%} to {max(bound):.0%} of periods", flush=True)
-            cap(False)
-            return rates
-    finally:
-        for g in groups:
-            os.rmdir(g.path)
+    def cap(self, quota):
+        for g in self.groups:
+            g.write(*(("cpu.cfs_quota_us", quota or -1) if g.v1 else ("cpu.max", quota or "max")))
+
+    def periods(self):
+        return [(s["nr_throttled"], s["nr_periods"]) for s in (g.stat("cpu.stat") for g in self.groups)]
+
+    def rate(self):
+        percent = self.run.options.quota
+        self.cap(PERIOD_US * percent // 100)
+        try:
+            before = self.periods()
+            rate = self.run.rate(self.cluster, 400 * percent * self.size)
+            bound = [(a - a0) / (b - b0) for (a, b), (a0, b0) in zip(self.periods(), before, strict=True)]
+        finally:
+            self.cap(None)
+        print(f"{self.size} nodes: {rate:.0f}/s; the quota bound in {min(bound):.0%} to {max(bound):.0%} of periods", flush=True)
+        return rate
 
 
 def measure_rate(run):
-    rates = {size: statistics.median(capped_rates(run, size)) for size in SIZES}
+    """The clusters take turns, so that they meet the same machine in the same minute."""
+    with contextlib.ExitStack() as stack:
+        clusters = [Capped(run, size, stack) for size in SIZES]
+        rounds = [{c.size: c.rate() for c in clusters} for _ in range(run.options.reps)]
     for size in SIZES[1:]:
-        print(f"{size} nodes: {rates[size] / rates[3]:.2f} times the rate of 3")
+        ratios = [rates[size] / rates[3] for rates in rounds]
+        print(f"{size} nodes: {statistics.median(ratios):.2f} times the rate of 3 ({min(ratios):.2f} to {max(ratios):.2f})")
 
 
 def measure_against(run):
@@ -169,8 +188,9 @@ def main():
         parser.error("the works are bytes, rate, and against with --old")
     with tempfile.TemporaryDirectory() as directory:
         run = Run(options, directory)
-        for work in options.works or ("bytes", "rate"):
-            works[work](run)
+        with run.sink():
+            for work in options.works or ("bytes", "rate"):
+                works[work](run)
 
 
 if __name__ == "__main__":
