@@ -47,7 +47,8 @@
      .reload = PR_CONF_RESTART, .help = "Read cache of the databases, for all shards together. The default is lower if `memory` is small."},
     {.path = "queue.snapshot", .type = CONF_SIZE, FIELD(queue.snapshot_bytes), .def = "32MiB", .min = MIB(1),
      .max = GIB(1), .reload = PR_CONF_RESTART,
-     .help = "A shard's log is cut each time this many bytes have been applied; up to twice as much of it is held in memory. After a crash the log is replayed from the "
+     .help = "A shard's log is cut each time this many bytes have been applied, or compressed mail that waits has grown by a quarter of it; up to twice "
+             "this size of the log is held in memory. After a crash the log is replayed from the "
              "last cut. The default is lower if `memory` is small."},
     {.path = "queue.trailing", .type = CONF_SIZE, FIELD(queue.trailing_bytes), .def = "8MiB", .min = MIB(1),
      .max = GIB(1), .reload = PR_CONF_RESTART,

@@ -123,9 +123,18 @@ bool pr_raft_flush_is_behind(const struct raft_host *h)
     return h->applied_bytes >= h->settings.unflushed_bytes && (h->flushing || h->snapshot_running || pr_fsm_spill_held(h->fsm));
 }
 
+/* The store must get mail that waits in any case, and until the log is shortened it is on the disk twice. Packed mail is so small that
+ * the log would have a large part of a waiting mailing. */
+static bool packed_mail_piles_up(struct raft_host *h)
+{
+    uint64_t queued = pr_fsm_counters(h->fsm)->packing.stored_bytes;
+    h->least_packed = PR_MIN(h->least_packed, queued);
+    return PR_MIN(queued - h->least_packed, h->applied_bytes) >= h->settings.flush_bytes / 4;
+}
+
 void pr_raft_flush_maybe(struct raft_host *h)
 {
-    bool due = h->flush_wanted || h->checkpoint_wanted || h->applied_bytes >= h->settings.flush_bytes;
+    bool due = packed_mail_piles_up(h) || h->flush_wanted || h->checkpoint_wanted || h->applied_bytes >= h->settings.flush_bytes;
     if (!due || h->flushing || h->snapshot_running || h->stopping || h->dead || pr_raft_install_busy(h) ||
         pr_fsm_spill_held(h->fsm) || pr_raft_repair_is_lost(h))
         return;
@@ -136,6 +145,7 @@ void pr_raft_flush_maybe(struct raft_host *h)
         return;
     h->flush_wanted = false;
     h->applied_bytes = 0;
+    h->least_packed = pr_fsm_counters(h->fsm)->packing.stored_bytes;
     /* libraft does not pass barriers and membership changes to the state machine, but a snapshot's index counts them. */
     uint64_t applied = raft_last_applied(&h->raft);
     pr_fsm_skip(h->fsm, applied, pr_log_ring_term(&h->log, applied));

@@ -190,6 +190,7 @@ struct raft_host {
     /* Bodies that the store leaves to the log (store/stage.h): the next flush writes those of entries before `generation`. The flushed
      * store needs the log from store_needs on, or UINT64_MAX. */
     uint64_t generation, store_needs, flush_needs;
+    uint64_t least_packed;  /* the fewest octets of packed mail that were queued since then */
     uint64_t flushed_ms; /* when the last flush began */
     bool whole; /* the flushed store has all bodies itself, and nothing was left to the log since */
     bool checkpoint_wanted; /* the next flush keeps its checkpoint for a member */

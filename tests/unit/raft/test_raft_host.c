@@ -581,6 +581,31 @@ static void test_bodies_return_from_the_log(void **state)
     client_fini(&c);
 }
 
+static void test_waiting_packed_mail_shortens_the_log(void **state)
+{
+    enum { N = 100, LEN = 3000 };
+    struct shard *s = *state;
+    struct client c;
+    struct cmd_group group = {.domain = PR_SLICE_LIT("example.com"), .encoded = PR_SLICE_LIT("group"), .n_rcpts = 1};
+    const struct pr_slice id = PR_SLICE_LIT("0123456789abcdef");
+    s->settings.flush_bytes = 3 * N * LEN;
+    start(s);
+    client_init(&c, s, LEN);
+    enqueue_many(&c, N);
+    assert_false(has_flushed(s));
+    struct cmd cmd = {.type = CMD_DICTIONARY, .dictionary = {id, id, ++c.next_id}};
+    for (int i = 0; i <= N; i++) {
+        assert_int_equal(pr_cmd_batch_add(&c.batch, &cmd), 0);
+        cmd = (struct cmd){.type = CMD_ENQUEUE,
+                           .enqueue = {.msg_id = ++c.next_id, .size_bytes = 20 * LEN, .body = pr_slice(c.body, LEN), .packed_with = id,
+                                       .groups = &group, .n_groups = 1}};
+    }
+    assert_int_equal(propose_copy(s->host, pr_cmd_batch_finish(&c.batch, (pr_wall){1}), on_done, &c), 0);
+    assert_true(shard_run_until(s, has_flushed, s));
+    shard_stop(s);
+    client_fini(&c);
+}
+
 static void test_nothing_is_written_while_a_flush_begins(void **state)
 {
     struct shard *s = *state;
@@ -755,6 +780,7 @@ int main(void)
         CASE(test_flush_on_demand),
         CASE(test_fifty_megabytes),
         CASE(test_bodies_return_from_the_log),
+        CASE(test_waiting_packed_mail_shortens_the_log),
         CASE(test_bodies_leave_the_disk),
         CASE(test_nothing_is_written_while_a_flush_begins),
         CASE(test_flipped_bit_is_refused),
