@@ -113,6 +113,7 @@ static bool admit(void *data, const struct pr_http_request *req)
 static bool begin_request(struct inject *in, const struct pr_http_request *req, struct delivery *d, struct pr_http_response *out)
 {
     *d = (struct delivery){.in = in, .policy = take_policy(in)};
+    d->latest = ing_policy_ref(d->policy);
     pr_http_client(req, d->client);
     const struct pr_token *token = find_token(d->policy, req);
     if (token == NULL && d->policy->tokens_unknown && pr_http_header(req, "Authorization") != NULL) {
@@ -135,6 +136,7 @@ static void end_request(struct delivery *d)
 {
     if (d->token != NULL)
         leave(d->in, d->token->name);
+    ing_policy_unref(d->latest);
     ing_policy_unref(d->policy);
 }
 
@@ -150,10 +152,22 @@ struct reading {
     struct pr_buf counted; /* the name under which the streams of its token are counted; empty: it is not */
 };
 
+static bool same_rights(const struct pr_token *a, const struct pr_token *b)
+{
+    bool same = pr_slice_eq(a->name, b->name) && pr_slice_eq(a->senders, b->senders) && a->rules == b->rules && a->may == b->may;
+    for (unsigned i = 0; i < MAIL_MARK_NR; i++)
+        same = same && pr_slice_eq(a->marks.of[i], b->marks.of[i]);
+    return same;
+}
+
+/* What the token may do was checked with the first line, so the stream cannot go on under other rights. */
 static bool on_piece(void *data, struct pr_slice piece)
 {
-    const struct reading *x = data;
-    if (!admit(x->d.in, x->req))
+    struct reading *x = data;
+    ing_policy_unref(x->d.latest);
+    x->d.latest = take_policy(x->d.in);
+    const struct pr_token *now = find_token(x->d.latest, x->req);
+    if (x->d.token != NULL && (now == NULL || !same_rights(now, x->d.token)))
         ing_inject_stream_revoke(x->stream);
     return ing_inject_stream_take(x->stream, piece);
 }

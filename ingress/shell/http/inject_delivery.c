@@ -203,7 +203,7 @@ static void on_limits(struct rates_bulk *b)
 const char *ing_inject_take_rates(struct delivery *d, size_t n, size_t n_rcpts)
 {
     const struct inject_request *r = &d->request;
-    struct rates_bulk b = {.policy = d->policy,
+    struct rates_bulk b = {.policy = d->latest,
                            .sender = r->sender,
                            .login = d->token->name,
                            .tenant = d->token->tenant,
@@ -212,7 +212,7 @@ const char *ing_inject_take_rates(struct delivery *d, size_t n, size_t n_rcpts)
                            .bytes = d->octets * n,
                            .done = on_limits,
                            .data = d};
-    if (d->policy->config->ingress.rates_of == 0 || n == 0)
+    if (d->latest->config->ingress.rates_of == 0 || n == 0)
         return NULL;
     d->under_way = 1;
     if (!ing_worker_take_rates(d->worker, &b))

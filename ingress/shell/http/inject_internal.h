@@ -45,6 +45,7 @@ struct inject_results {
 struct delivery {
     struct inject *in;
     struct policy *policy;
+    struct policy *latest; /* for rates: a stream outlasts reloads */
     const struct pr_token *token;
     struct pr_slice key; /* Idempotency-Key, or empty */
     uint64_t key_id;     /* the key as inject_keys knows it */

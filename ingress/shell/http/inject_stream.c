@@ -70,7 +70,8 @@ static size_t first_unsent(const struct inject_stream *s)
 void ing_inject_stream_revoke(struct inject_stream *s)
 {
     if (!is_stopped(s))
-        ing_inject_results_stop(&s->d->results, first_unsent(s), 401, "unauthorized", "the token has been revoked");
+        ing_inject_results_stop(&s->d->results, first_unsent(s), 401, "unauthorized",
+                                "the token has been revoked or changed");
 }
 
 /* Counts what the stream keeps in the budget. */

@@ -6,6 +6,7 @@ import http.client
 import json
 import os
 import shutil
+import signal
 import socket
 import ssl
 import subprocess
@@ -361,21 +362,44 @@ def begin_stream(token, key, lines):
     return c
 
 
-def test_a_stream_ends_with_its_token(api):
-    gone = Api(PORT, new_token(api.box, "gone"))
-    wait_until(lambda: gone.post(b"{")[0] == 400, 30, "the new token")
-    c = begin_stream(gone.token, "k", [MAILING, reader("gone", 0), *["nobody"] * 255])
-    api.box.sink.one("gone-0@dest.example")
-    with open(api.box.dir + "/tokens", encoding="ascii") as f, open(api.box.dir + "/fewer", "w", encoding="ascii") as fewer:
-        fewer.writelines(line for line in f if not line.startswith("gone "))
-    shutil.copymode(f.name, fewer.name)
-    os.replace(fewer.name, f.name)
-    wait_until(lambda: gone.post(b"{")[0] == 401, 30, "the token is revoked")
-    send_chunk(c, [reader("gone", 1)])
+def stream_under_way(api, name):
+    """The stream of a new token, whose first batch has been sent."""
+    own = Api(PORT, new_token(api.box, name))
+    wait_until(lambda: own.post(b"{")[0] == 400, 30, "the new token")
+    c = begin_stream(own.token, "k", [MAILING, reader(name, 0), *["nobody"] * 255])
+    api.box.sink.one(f"{name}-0@dest.example")
+    return own, c
+
+
+def end_stream(c, lines):
+    send_chunk(c, lines)
     send_chunk(c, [])
     r = c.getresponse()
-    assert (r.status, json.load(r)["accepted"]) == (401, 1)
+    answer = json.load(r)
     c.close()
+    return r.status, answer
+
+
+@pytest.mark.parametrize("name, status", [("gone", 401), ("narrowed", 403)])
+def test_a_stream_ends_with_its_token(api, name, status):
+    own, c = stream_under_way(api, name)
+    with open(api.box.dir + "/tokens", encoding="ascii") as f, open(api.box.dir + "/fewer", "w", encoding="ascii") as fewer:
+        *others, last = f
+        fewer.writelines(others if name == "gone" else [*others, last.strip() + " @other.example\n"])
+    shutil.copymode(f.name, fewer.name)
+    os.replace(fewer.name, f.name)
+    wait_until(lambda: own.stream([MAILING])[0] == status, 30, "the token is changed")
+    status, answer = end_stream(c, [reader(name, 1)])
+    assert (status, answer["accepted"]) == (401, 1)
+
+
+def test_a_stream_meets_a_new_rate(api):
+    own, c = stream_under_way(api, "cut")
+    api.box.write_config({"ingress": {"rates": [*CONFIG["ingress"]["rates"], {"limit": "recipients", "by": "login", "match": "cut", "rate": "1/hour"}]}})
+    api.box.processes["ingress"].signal(signal.SIGHUP)
+    wait_until(lambda: own.post(MAILING | {"substitutions": {"name": ""}, "recipients": ["no@ours.example"] * 2})[0] == 429, 30, "the new rate")
+    status, answer = end_stream(c, [reader("cut", i) for i in (1, 2, 3)])
+    assert status == 429 and "do not repeat the lines that have an id" in answer["error"]["message"]
 
 
 def test_a_stream_that_breaks_is_repeated(api, spec):
