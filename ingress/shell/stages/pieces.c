@@ -1,5 +1,6 @@
 #include "ingress/shell/stages/pieces.h"
 
+#include "common/base/alloc.h"
 #include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/mail/mime/header.h"
@@ -53,6 +54,8 @@ void ing_pieces_add(struct pieces *p, struct pr_buf *piece)
 
 bool ing_pieces_keep(struct stage *s, struct pr_buf *chunk)
 {
+    if (chunk->len > 0) /* one that was cut has room to spare, which no reservation covers */
+        *chunk = (struct pr_buf){pr_realloc(chunk->ptr, chunk->len), chunk->len, chunk->len};
     ing_pieces_add(pr_container_of(s, struct pieces, stage), chunk);
     return true; /* the budget alone limits what the client may send */
 }

@@ -11,6 +11,7 @@
 #include "common/conf/load.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/spool/spool.h"
+#include "ingress/shell/stages/kept.h"
 #include "tests/unit/ingress/fake_node.h"
 #include "tests/unit/pack/letters.h"
 
@@ -829,6 +830,22 @@ static void an_attachment_is_sent_once(void **state)
     assert_int_equal(b->node->n_packed - b->node->n_lacked, 4 * parts);
 }
 
+/* Or a message for which memory was reserved at its start would wait in vain for more before its end. */
+static void cut_pieces_fit_what_was_reserved(void **state)
+{
+    enum { PIECES = 8, CUT = 160 * 1024 };
+    struct bench *b = *state;
+    struct client *c = &b->clients[0];
+    c->upload = ing_upload_open(b->spool, c, PIECES * CUT);
+    assert_true(ing_upload_keep(c->upload));
+    uint64_t reserved = budget_used(&b->budget);
+    for (int i = 0; i < PIECES; i++) {
+        struct pr_buf piece = {pr_calloc(WIRE_CHUNK_MAX, 1), CUT, WIRE_CHUNK_MAX};
+        assert_true(ing_upload_append(c->upload, &piece));
+    }
+    assert_int_equal(budget_used(&b->budget), reserved);
+}
+
 int main(void)
 {
 #define T(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
@@ -858,6 +875,7 @@ int main(void)
         T(an_older_leader_gets_plain_mail),
         T(packing_follows_the_configuration),
         T(an_attachment_is_sent_once),
+        T(cut_pieces_fit_what_was_reserved),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
