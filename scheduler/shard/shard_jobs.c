@@ -216,6 +216,15 @@ static size_t payload_room(const struct shard *s, uint32_t lane_id, size_t first
     return n;
 }
 
+/* A frame must have room for one more. Recipients carry the replies that have deferred them, so a job may take 400 KB. */
+static bool header_is_full(const struct wire_job *jobs, size_t n)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < n; i++)
+        bytes += jobs[i].envelope.len + jobs[i].recipients.len + jobs[i].packed_with.len + jobs[i].signed_before.len;
+    return bytes > WIRE_HEADER_MAX / 2;
+}
+
 /* Sends the jobs of one lane and marks them done (lane 0). */
 static void flush_lane(struct shard *s, uint32_t lane_id, size_t first)
 {
@@ -247,7 +256,7 @@ static void flush_lane(struct shard *s, uint32_t lane_id, size_t first)
                 send_jobs(s, lane, jobs, at, n, &payload);
             sched_bus_post_share(sched_shard_out(s), &lane->control, &alone, shared);
             n = 0;
-        } else if (n == JOBS_PER_MESSAGE || payload.len > PAYLOAD_SOFT_MAX) {
+        } else if (n == JOBS_PER_MESSAGE || payload.len > PAYLOAD_SOFT_MAX || header_is_full(jobs, n)) {
             send_jobs(s, lane, jobs, at, n, &payload);
             n = 0;
         }

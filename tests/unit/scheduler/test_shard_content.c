@@ -8,6 +8,7 @@
 #include "common/wire/version.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_content.h"
+#include "scheduler/shard/shard_jobs.h"
 #include "scheduler/shard/shard_parts.h"
 #include "tests/unit/queue/mailing_fixture.h"
 
@@ -141,6 +142,37 @@ static void test_three_forms_of_content(void **state)
     assert_false(ask(x, true, none).found);
 }
 
+/* A hundred recipients with the reply that has deferred them are this long, and packed bodies end no frame early. */
+static void test_jobs_with_long_groups_fit_their_frames(void **state)
+{
+    enum { JOBS = 100, GROUP_BYTES = 40 * 1024 };
+    static const char group[GROUP_BYTES];
+    struct scene *x = *state;
+    struct shard *s = x->shard;
+    struct lane_facts lane = {.lane_id = 1, .level = WIRE_LEVEL_PACKING};
+    struct mail mail;
+    s->o.metrics = sched_sm_metrics_new();
+    pr_map_init(&s->lanes, 0);
+    (void)pr_map_put(&s->lanes, lane.lane_id, &lane);
+    mail_init(&mail, x->world, 1, 1);
+    mail.groups[0].encoded = pr_slice(group, sizeof group);
+    world_do(x->world, &mail.cmd);
+    for (uint64_t i = 1; i <= JOBS; i++)
+        sched_shard_send_job(s, &(struct sched_issue){.ref = {x->world->id, 0, i}, .lane = lane.lane_id});
+    sched_shard_jobs_part.turn(s);
+    size_t n = 0;
+    for (const struct pr_list *it = s->out->out.next; it != &s->out->out; it = it->next) {
+        const struct bus_out *o = pr_list_entry(it, struct bus_out, link);
+        struct wire_msg m;
+        assert_int_equal(pr_wire_decode(pr_buf_slice(&o->header), pr_buf_slice(&o->payload), &s->turn, &m), 0);
+        n += m.jobs.n;
+    }
+    assert_int_equal(n, JOBS);
+    pr_map_fini(&s->lanes);
+    pr_metrics_free(s->o.metrics);
+    s->o.metrics = NULL;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -148,6 +180,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_damaged_one_is_asked_for, scene_new, scene_free),
         cmocka_unit_test_setup_teardown(test_waits_for_the_level, scene_new, scene_free),
         cmocka_unit_test_setup_teardown(test_three_forms_of_content, scene_new, scene_free),
+        cmocka_unit_test_setup_teardown(test_jobs_with_long_groups_fit_their_frames, scene_new, scene_free),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
