@@ -7,7 +7,7 @@
 #include "deliverer/shell/link/sites.h"
 #include "deliverer/shell/link/link.h"
 
-enum { BATCH = 256, GATE_ITEMS = WIRE_BATCH_MAX, BATCH_SIGNED_MAX = 256 * 1024 };
+enum { BATCH = 256, GATE_ITEMS = WIRE_BATCH_MAX, BATCH_TEXT_MAX = 256 * 1024 /* with the rest, below WIRE_HEADER_MAX */ };
 
 static struct wire_attempt_ref ref_of(const struct dlv_job *job)
 {
@@ -91,6 +91,14 @@ static void put_result(struct pr_arena *arena, const struct job *job, struct wir
     };
 }
 
+static size_t text_of(const struct wire_result *r)
+{
+    size_t bytes = r->signed_as.len;
+    for (size_t i = 0; i < r->n_rcpts; i++)
+        bytes += r->rcpts[i].enhanced.len + r->rcpts[i].diagnostic.len;
+    return bytes;
+}
+
 static void flush_results(struct dlv_worker *w, pr_mono now)
 {
     struct wire_result items[BATCH];
@@ -98,17 +106,17 @@ static void flush_results(struct dlv_worker *w, pr_mono now)
     struct wire_results *r = &m.results;
     struct pr_arena arena;
     struct dlv_job *job;
-    size_t signed_bytes = 0;
+    size_t text_bytes = 0;
     pr_arena_init(&arena);
     while ((job = dlv_lane_next_result(w->lane, now)) != NULL) {
-        if (r->n > 0 && (r->shard != job->shard || r->term != job->term || r->n == BATCH || signed_bytes > BATCH_SIGNED_MAX)) {
+        if (r->n > 0 && (r->shard != job->shard || r->term != job->term || r->n == BATCH || text_bytes > BATCH_TEXT_MAX)) {
             dlv_link_send(dlv_link_leader(w, r->shard), false, &m);
-            r->n = signed_bytes = 0;
+            r->n = text_bytes = 0;
         }
         r->shard = job->shard;
         r->term = job->term;
         put_result(&arena, job_of(job), &items[r->n]);
-        signed_bytes += items[r->n++].signed_as.len;
+        text_bytes += text_of(&items[r->n++]);
     }
     if (r->n > 0)
         dlv_link_send(dlv_link_leader(w, r->shard), false, &m);
