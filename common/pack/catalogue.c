@@ -11,6 +11,7 @@ enum {
     RIVAL_PRICE = 2,  /* poor fits waste this many times the size of a dictionary before it gets a rival */
     FAR_BETTER = 3,   /* unless the rival has this many times its likeness */
     SAMPLE = 32,      /* one in so many good fits counts as poor, because a better one may be possible */
+    FORGET = 8,       /* each poor fit raises the measure of a good one by this part of its excess */
     PAUSE_MAX = 255,  /* chunks that are passed over after attempts without gain */
     EVICT_EVERY = 32, /* a full catalogue replaces one dictionary for so many chunks */
     EVICT_SAVED = 32, /* and so many at once */
@@ -227,6 +228,7 @@ static enum pack_outcome pack_difference(struct catalogue *c, const struct offer
     e->smallest = PR_MIN(e->smallest, size);
     size_t excess = size - PR_MIN(size, e->smallest + e->smallest / 2);
     e->wasted += excess + size / SAMPLE;
+    e->smallest += excess / FORGET;
     if (ret->entry == NULL || excess > 0 || pr_rng_next(&c->rng) % SAMPLE == 0)
         note_sighting(c, o);
     return ret->entry != NULL ? PACK_DIFFERENCE : PACK_NO_GAIN;

@@ -152,6 +152,18 @@ static void mailings_of_one_layout_get_their_own(void **state)
     assert_true(k->stored_bytes < k->original_bytes / 8);
 }
 
+/* A pair looks like a mailing with tiny differences, beside which all other letters seem to fit poorly. */
+static void letters_that_come_twice_are_one_mailing(void **state)
+{
+    struct kit *k = *state;
+    for (unsigned i = 0; i < 1000; i++) {
+        letter_write(&k->chunk, (struct letter){.reader = i, .sections = SECTIONS});
+        (void)offer(k, pr_buf_slice(&k->chunk));
+        (void)offer(k, pr_buf_slice(&k->chunk));
+    }
+    assert_in_range(k->n[PACK_DICTIONARY], 1, 20);
+}
+
 /* Each is like the one before, so each could claim a dictionary. */
 static void a_drift_is_followed_at_a_distance(void **state)
 {
@@ -299,6 +311,7 @@ int main(void)
         T(a_small_common_part_is_soon_left_alone),
         T(mailings_interleave),
         T(mailings_of_one_layout_get_their_own),
+        T(letters_that_come_twice_are_one_mailing),
         T(a_drift_is_followed_at_a_distance),
         T(scopes_never_meet),
         T(a_full_catalogue_does_not_thrash),
