@@ -16,6 +16,7 @@ from harness.dsn import Report
 
 CONFIG = {"queue": {"retry": ["1s", "1s"], "retry_jitter": "0%", "delay_warning": "3s", "lifetime": "8s", "bounce_lifetime": "9s"},
           "tables": [{"name": "lists", "entries": ["all@lists.example a@members.example, b@members.example",
+                                                                    "news@lists.example a@readers.example, b@readers.example",
                                                                     "one@lists.example c@members.example"]}],
           "rewrite": {"virtual_aliases": ["lists"], "virtual_domains": ["lists.example"]}}
 
@@ -377,6 +378,28 @@ def test_an_address_that_stands_for_several(shared, domain, mx):
     found = {f["Final-Recipient"]: f["Action"] for t in shared.sink.wait(back, 2) for f in Report(t).rcpts}
     assert found == {"rfc822; all@lists.example": "expanded", "rfc822; c@members.example": "relayed"}
     stays(lambda: len(shared.sink.all(back)) == 2, 0.7, "no more")
+
+
+def test_an_expansion_is_reported_from_compressed_mail(shared, domain, mx):
+    """This report is made on arrival, from content that the store may not have yet."""
+    host = mx(shared, extensions=PLAIN)
+    shared.dns.mx("readers.example", (10, f"m.{domain}", host.host))
+    text = "".join(f"line {n * 7919 % 10007} of {n * n} in the news\r\n" for n in range(600))
+
+    def differences():
+        return shared.admin("ingress").metrics().sum("postrider_ingress_compression_chunks_total", result="difference")
+
+    before = differences()
+    with shared.smtp() as c:
+        for n in range(4):
+            c.expect(f"MAIL FROM:<back{n}.{domain}@src.example>", 250)
+            c.expect("RCPT TO:<news@lists.example> NOTIFY=SUCCESS", 250)
+            assert c.data(mail(f"issue {n}", body=text)) == 250
+    assert differences() > before
+    for n in range(4):
+        assert f"Subject: issue {n}".encode() in Report(shared.sink.one(f"back{n}.{domain}@src.example")).raw
+    assert len(Cli(shared).lines("msg", "find", "--message-id", "issue.3@src.example")) == 1
+    host.wait("a@readers.example", 4), host.wait("b@readers.example", 4)
 
 
 def test_success_is_left_to_a_host_that_reports(shared, dead):
