@@ -231,4 +231,11 @@ place "nodes take any partners" placement.c '(UINT32_MAX - shared)' 'shared'
 place "leaders are not evened out" placement_leaders.c 'while (even_out(l))' 'while (false && even_out(l))'
 place "all replicas are rebuilt at once" placement.c 'if (copies && v->incoming[to] >= PLAN_INCOMING_MAX)' 'if (false)'
 change "a member without a pod does not stop evictions" scheduler/member/eviction.c '>= pods)' '>= UINT32_MAX)' unit_scheduler_test_eviction
+dictionary() { change "$1" scheduler/storage/queue/fsm_dictionary.c "$2" "$3"; }
+dictionary "a chunk is stored without its dictionary" '*status = FSM_NO_DICTIONARY;' '*status = FSM_OK;'
+dictionary "a dictionary in use is removed" 'u->chunks > 0 || u->keep_ms' 'u->keep_ms'
+dictionary "a message that has gone still counts" 'u.chunks--;' ''
+dictionary "an unused dictionary stays" 'u->reap_minute >= key_minute(pr_fsm_time(f))' 'u->reap_minute >= 2'
+change "an old deliverer gets packed mail" scheduler/shard/shard_jobs.c 'unpacks = lane->level >= WIRE_LEVEL_PACKING' 'unpacks = lane->level > 0'
+change "tenants share dictionaries" ingress/core/scope.c 'pr_buf_len32(out, tenant);' ''
 exit $bad

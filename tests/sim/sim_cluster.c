@@ -35,6 +35,7 @@ static void plan(struct world *w)
     p->mail_gap_us = between(w, 50, 500) * 1000;
     p->mails = between(w, 40, 250);
     p->sites = p->moves = w->seed % 3 == 0;
+    p->mailings = true;
     p->domains = 40;
     p->sinks = SINK_NR;
 }
@@ -181,13 +182,9 @@ static bool is_settled(struct world *w)
     return ingress_pending(w) == 0 && queue_left(w) == 0 && raft_settled(w);
 }
 
-static void run_seed(uint64_t seed, enum mutation mutation, bool tracing, bool verbose)
+static void settle(struct world *w)
 {
-    struct world *w = world_new(seed, mutation, tracing, KIND_USUAL, 0);
-    uint64_t next_check = 0;
-    run_until(w, w->plan.fault_end_us, &next_check);
-    heal(w);
-    uint64_t limit = w->us + SETTLE_US;
+    uint64_t next_check = 0, limit = w->us + SETTLE_US;
     for (unsigned second = 1; !is_settled(w); second++) {
         if (w->us >= limit) {
             print_left(w);
@@ -199,7 +196,51 @@ static void run_seed(uint64_t seed, enum mutation mutation, bool tracing, bool v
         if (second % 60 == 0)
             flush_all(w);
     }
+}
+
+/* The mailings go on at about the time when their dictionaries are removed, with faults again. */
+static void resume_mailings(struct world *w)
+{
+    uint64_t next_check = UINT64_MAX;
+    run_until(w, w->us + between(w, 30, 130) * SECOND_US, &next_check);
+    w->faults = true;
+    w->plan.fault_end_us = w->us + 10 * SECOND_US;
+    faults_begin(w);
+    for (next_check = 0; w->us < w->plan.fault_end_us;) {
+        unsigned index = (unsigned)pr_rng_below(&w->rng, w->plan.ingresses);
+        if (w->procs[PROC_INGRESS + index].up && w->procs[PROC_INGRESS + index].paused_us <= w->us)
+            ingress_send(w, index, mail_new(w));
+        run_until(w, w->us + between(w, 1, 800) * 1000, &next_check);
+    }
+    heal(w);
+    settle(w);
+}
+
+/* An upload that was broken off keeps its dictionaries until it is removed itself, which is checked with the counts. */
+static void await_reaps(struct world *w)
+{
+    uint64_t next_check = UINT64_MAX, limit = w->us + SETTLE_US;
+    while (dictionaries_unused(w) > 0 || !raft_settled(w)) {
+        if (w->us >= limit)
+            broken("%zu dictionaries stay that nothing needs", dictionaries_unused(w));
+        run_until(w, w->us + between(w, 3000, 6000) * 1000, &next_check);
+    }
+}
+
+/* Returns the number of chunks that deliverers have unpacked. */
+static uint64_t run_seed(uint64_t seed, enum mutation mutation, bool tracing, bool verbose)
+{
+    struct world *w = world_new(seed, mutation, tracing, KIND_USUAL, 0);
+    uint64_t next_check = 0;
+    run_until(w, w->plan.fault_end_us, &next_check);
+    heal(w);
+    settle(w);
+    if (seed % 4 == 1)
+        resume_mailings(w);
+    if (seed % 4 <= 1)
+        await_reaps(w);
     check_end(w);
+    uint64_t unpacked = w->n.unpacked;
     if (verbose)
         printf("seed %" PRIu64 ": %u nodes, %u shards; %zu mails: %" PRIu64 " accepted, %" PRIu64 " refused, %" PRIu64
                " unknown; %" PRIu64 " delivered, %" PRIu64 " twice, %" PRIu64 " reported; %" PRIu64 " crashes, %" PRIu64
@@ -208,6 +249,7 @@ static void run_seed(uint64_t seed, enum mutation mutation, bool tracing, bool v
                w->n.delivered, w->n.duplicates, w->n.bounced, w->n.crashes, w->n.cuts, w->n.resets, w->n.leaders,
                w->n.installs, w->us / SECOND_US, w->steps);
     world_free(w);
+    return unpacked;
 }
 
 /* How much of its limit the least busy site uses from second 5 to 20, in thousandths. */
@@ -334,7 +376,7 @@ static void run_bystander(uint64_t seed, const char *trouble, bool tracing, bool
     world_free(w);
 }
 
-static void run_mutated(void *mutation, uint64_t seed) { run_seed(seed, *(enum mutation *)mutation, false, false); }
+static void run_mutated(void *mutation, uint64_t seed) { (void)run_seed(seed, *(enum mutation *)mutation, false, false); }
 
 static enum mutation mutation_named(const char *name)
 {
@@ -406,9 +448,14 @@ int main(int argc, char **argv)
         run_crowd(from, tracing, CROWD_RATE, hours); /* both limits */
         return 0;
     }
+    uint64_t unpacked = 0;
     for (uint64_t s = from; s < from + seeds; s++)
-        run_seed(s, mutation, tracing, verbose);
-    printf("%" PRIu64 " seeds are fine\n", seeds);
+        unpacked += run_seed(s, mutation, tracing, verbose);
+    if (seeds >= 10 && unpacked < 10 * seeds) {
+        printf("only %" PRIu64 " chunks were packed\n", unpacked);
+        return 1;
+    }
+    printf("%" PRIu64 " seeds are fine; deliverers have unpacked %" PRIu64 " chunks\n", seeds, unpacked);
     fflush(stdout);
     for (int m = MUT_NONE + 1; mutated_seeds > 0 && m < MUT_NR; m++) {
         enum mutation tried = (enum mutation)m;

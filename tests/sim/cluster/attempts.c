@@ -310,6 +310,13 @@ static void on_envelope(struct lane *l, struct conn *c)
 {
     struct lane_job *j = c->job;
     bool any = false;
+    if (!lane_content_ready(l, j)) {
+        if (++j->waits > 20)
+            lane_conn_abort(l, c);
+        else
+            conn_after(l, c, 250000);
+        return;
+    }
     j->stage = MAIL_STAGE_RCPT;
     j->scope = MAIL_SCOPE_RCPT;
     if (!l->w->ledger->sinks[c->sink].up || l->ill == ILL_PORT_REJECTS || l->ill == ILL_PORT_DROPS) { /* connections to a sink that is down break */

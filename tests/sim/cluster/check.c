@@ -89,6 +89,8 @@ static void check_shard(struct world *w, unsigned node, struct shard *s)
                " leases; its counters say %" PRIu64 " (%" PRIu64 "), %" PRIu64 ", %" PRIu64,
                node, s->o.id, t.messages, t.bytes, t.groups, t.leases, c->messages, c->bytes, c->groups_waiting, c->leases);
     check_balance(s, &t);
+    if (w->plan.mailings)
+        (void)dictionaries_check(s);
     if (!leads)
         return;
     sched_check_invariants(s->sched);
@@ -121,6 +123,15 @@ size_t queue_left(struct world *w)
             struct shard *shard = node_shard(w, i, s);
             n += shard == NULL ? 1 : pr_fsm_counters(shard->fsm)->messages;
         }
+    return n;
+}
+
+size_t dictionaries_unused(struct world *w)
+{
+    size_t n = 0;
+    for (unsigned i = 0; i < w->plan.nodes; i++)
+        for (uint32_t s = 0; s < w->plan.shards; s++)
+            n += dictionaries_check(node_shard(w, i, s));
     return n;
 }
 

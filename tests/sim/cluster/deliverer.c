@@ -60,7 +60,6 @@ static void on_job(struct lane *l, const struct wire_jobs *jobs, const struct wi
     if (l->w->mutation == MUT_STALE_JOBS)
         j->core.term = PR_MAX(jobs->term, dlv_lane_term(l->core, jobs->shard));
     j->attempt = in->attempt;
-    j->content = pr_arena_dup(&j->arena, in->body);
     j->site = pr_arena_dup(&j->arena, in->site);
     struct pr_slice recipients = pr_arena_dup(&j->arena, in->recipients);
     if (pr_wire_group_decode(recipients, &j->arena, &j->group) != 0 || j->group.n_rcpts > PR_ARRAY_LEN(j->results))
@@ -77,6 +76,7 @@ static void on_job(struct lane *l, const struct wire_jobs *jobs, const struct wi
     trace("job %" PRIx64 " of shard %u, message %" PRIx64 ".%u: %s", in->attempt_id, jobs->shard, in->msg_id, in->group,
           admit == DLV_ADMIT_OK ? "taken" : admit == DLV_ADMIT_STALE ? "stale" : "not taken");
     if (admit == DLV_ADMIT_OK) {
+        lane_content_begin(l, j, in);
         if (lane_must_wait(l, j))
             lane_put_off(l, j);
         return;
@@ -169,6 +169,8 @@ static void dispatch(struct link *k, const struct wire_msg *m)
         if (m->type == WIRE_RESULT_ACK)
             dlv_lane_contact(l->core, m->refs.shard, m->refs.term, now_of(l));
         on_refs(l, m);
+    } else if (m->type == WIRE_BODY_CHUNK) {
+        lane_content_arrives(l, &m->body_chunk);
     } else if (m->type == WIRE_DEMAND) {
         on_demand(l, &m->demand);
     } else if (m->type == WIRE_GATE_GRANT) {
@@ -515,6 +517,7 @@ void lane_crash(struct world *w, unsigned index, bool with_host)
         lane_conn_gone(l, pr_list_entry(l->conns.next, struct conn, link));
     dlv_lane_free(l->core);
     dlv_charges_free(l->charges);
+    lane_contents_forget(l);
     l->core = NULL;
     l->proc->up = false;
     l->proc->paused_us = 0;

@@ -3,7 +3,9 @@
 #define SIM_CLUSTER_DELIVERER_H
 
 #include "common/net/bus/bus.h"
+#include "common/pack/pack.h"
 #include "common/wire/detour.h"
+#include "common/wire/version.h"
 #include "deliverer/core/charges.h"
 #include "deliverer/core/lane.h"
 #include "common/mail/client/mail.h"
@@ -13,12 +15,20 @@
 
 enum { HELLO_MS = 100, BEAT_MS = 1000, SILENCE_MS = 4000, BATCH = 256, SLOTS = 256, NO_SLOT = UINT32_MAX };
 
+struct job_chunk {
+    struct pr_slice bytes; /* empty: it has not come yet */
+    struct pack_id with;
+};
+
 struct lane_job {
     struct dlv_job core; /* first */
     struct pr_arena arena;
     struct mail_group group;
     struct dlv_result results[MAIL_RCPTS_MAX + 8];
     struct pr_slice content, site;
+    uint64_t body_id, size_bytes; /* contents.c */
+    struct job_chunk *chunks;
+    uint32_t n_chunks, waits;
     enum mail_scope scope;
     enum mail_stage stage;
     uint32_t attempt, slot;
@@ -62,6 +72,11 @@ struct lane_heard {
     pr_mono until, next;
 };
 
+struct lane_dictionary {
+    struct pack_id id;
+    struct pr_buf content;
+};
+
 struct lane {
     struct world *w;
     unsigned index;
@@ -79,6 +94,8 @@ struct lane {
     struct dlv_charges *charges;
     struct lane_heard heard[16];
     size_t n_heard;
+    struct lane_dictionary dictionaries[4];
+    struct unpacker *unpacker;
     /* survives the process, but not the machine */
     struct {
         bool used;
@@ -90,6 +107,12 @@ struct lane {
 static inline pr_mono now_of(const struct lane *l)
 {
     return proc_now(l->proc).mono;
+}
+
+/* In some seeds the first deliverer is of the version before packing. */
+static inline uint32_t lane_level(const struct lane *l)
+{
+    return l->w->plan.mailings && l->index == 0 && l->w->seed % 5 == 0 ? WIRE_LEVEL_PACKING - 1 : WIRE_FEATURE_LEVEL;
 }
 
 static inline struct lane_job *job_of(struct dlv_job *j)
@@ -122,6 +145,13 @@ void lane_told_silences(struct lane *l, const struct wire_demand *d);
 void lane_report_silences(struct lane *l);
 /* The lane keeps to a silence of a minute, and reports it. */
 void lane_hear(struct lane *l, struct dlv_dest *dest, enum mail_silence about, struct pr_slice name);
+
+/* contents.c */
+void lane_content_begin(struct lane *l, struct lane_job *j, const struct wire_job *in);
+void lane_content_arrives(struct lane *l, const struct wire_body_chunk *m);
+/* Sets j->content. False: it has asked for what is missing. */
+bool lane_content_ready(struct lane *l, struct lane_job *j);
+void lane_contents_forget(struct lane *l);
 
 /* charging.c */
 void lane_job_traits(struct lane_job *j, struct pr_slice envelope);

@@ -6,6 +6,7 @@
 
 #include "common/daemon/daemon.h"
 #include "common/net/problems.h"
+#include "ingress/core/scope.h"
 #include "bystander.h"
 
 enum { COMMIT_MS = 30000, TICK_MS = 100 };
@@ -69,7 +70,7 @@ static void on_space(void *owner)
 static void on_lost(void *owner, enum ing_spool_status status)
 {
     (void)owner;
-    broken("the parts of a mail without parts are lost: %d", status);
+    broken("the parts of a mail are lost before its commit, which comes at once: %d", status);
 }
 
 static void on_answer(void *owner, enum ing_spool_status status, struct pr_slice id)
@@ -94,6 +95,8 @@ static void make_envelope(struct ingress *in, const struct mail *m, struct pr_ar
     char text[96], tenant[8] = "default";
     if (in->w->plan.strict)
         (void)snprintf(tenant, sizeof tenant, "t%u", strict_tenant(m->id));
+    if (m->mailing != 0 && m->id % 4 < 2)
+        (void)snprintf(tenant, sizeof tenant, "shop%u", (unsigned)(m->id % 4));
     (void)snprintf(text, sizeof text, "s.m%" PRIu64 "@%sbounce.test", m->id, m->sender_domain);
     *e = (struct mail_envelope){.sender = keep(a, text),
                                 .tenant = keep(a, tenant),
@@ -142,6 +145,16 @@ static void send_mail(struct ingress *in, struct mail *m)
     s->upload = ing_upload_open(in->spool, s, body.len);
     if (in->w->mutation == MUT_EARLY_250)
         s->mail->fate = FATE_ACCEPTED;
+    struct pr_buf *scope = ing_upload_scope(s->upload, body.len);
+    if (scope != NULL)
+        ing_scope_write(e.tenant, ING_SENDER_NETWORK, PR_SLICE_LIT("bounce.test"), scope);
+    for (unsigned n = 0; n < 2 && body.len > PART_BYTES; n++) {
+        struct pr_buf part = {0};
+        pr_buf_append(&part, body.ptr, PART_BYTES);
+        pr_buf_consume(&body, PART_BYTES);
+        if (!ing_upload_append(s->upload, &part))
+            broken("no room for a part");
+    }
     ing_upload_commit(s->upload, &e, &body);
     pr_buf_fini(&body);
     pr_arena_fini(&arena);
@@ -219,6 +232,8 @@ static int on_start(struct pr_worker *worker, uv_loop_t *loop, void *data)
                               .data = in};
     if (ing_spool_new(loop, &o, &in->spool) != 0)
         broken("no spool");
+    if (in->w->plan.mailings)
+        ing_spool_set_config(in->spool, in->w->config);
     (void)uv_timer_init(loop, &in->tick);
     (void)uv_prepare_init(loop, &in->prepare);
     in->tick.data = in->prepare.data = in;

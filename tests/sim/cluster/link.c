@@ -89,6 +89,7 @@ static void say_hello(struct link *k)
                                .hello = {.role = WIRE_ROLE_DELIVERER,
                                          .node_id = pr_slice_str(k->lane->proc->name),
                                          .boot_id = k->lane->boot,
+                                         .feature_level = lane_level(k->lane),
                                          .lane = 0,
                                          .max_jobs = 200}};
     (void)try_send(k, &m);

@@ -47,7 +47,9 @@ void mail_content(const struct mail *m, struct pr_buf *out)
     struct pr_rng rng;
     pr_rng_init(&rng, m->id);
     pr_buf_printf(out, "Message-ID: <m%" PRIu64 "@sim.test>\r\nSubject: number %" PRIu64 "\r\n\r\n", m->id, m->id);
-    for (uint64_t n = pr_rng_below(&rng, 60); n > 0; n--)
+    if (m->mailing != 0)
+        mailing_write(m, out);
+    for (uint64_t n = pr_rng_below(&rng, m->mailing != 0 ? 4 : 60); n > 0; n--)
         pr_buf_printf(out, "%016" PRIx64 "%016" PRIx64 "\r\n", pr_rng_next(&rng), pr_rng_next(&rng));
 }
 
@@ -61,6 +63,7 @@ struct mail *mail_new(struct world *w)
     struct mail *m = l->mails[l->n_mails++] = pr_new(struct mail);
     m->id = l->n_mails;
     m->never = chance(w, 100000);
+    m->mailing = w->plan.mailings ? mailing_pick(w) : 0;
     m->n_groups = w->plan.crowd || chance(w, 700000) ? 1 : between(w, 2, MAIL_GROUPS_MAX);
     unsigned first = (unsigned)pr_rng_below(&w->rng, w->plan.sinks);
     for (size_t g = 0; g < m->n_groups; g++) {
@@ -269,6 +272,10 @@ void sink_took(struct world *w, unsigned sink, struct pr_slice address, struct p
         broken("a copy for %.*s", PR_SLICE_ARG(address));
     trace("%s takes a copy for %.*s", w->ledger->sinks[sink].name, PR_SLICE_ARG(address));
     if (c == NULL) {
+        char field[64];
+        int len = snprintf(field, sizeof field, "Message-ID: <m%" PRIu64 "@sim.test>", m->id);
+        if (memmem(content.ptr, content.len, field, (size_t)len) == NULL)
+            broken("the report about mail %" PRIu64 " does not return its header", m->id);
         read_report(w, content);
         if (++m->reports > 1 + (unsigned)m->n_groups * 2 + m->reports_excused)
             broken("mail %" PRIu64 ": its sender gets report after report", m->id);

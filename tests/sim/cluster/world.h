@@ -87,6 +87,7 @@ struct plan {
     uint64_t mail_gap_us;
     size_t mails;
     bool slow_disks, lossy;
+    bool mailings; /* most mail is similar to other mail, so that ingresses pack it: mailings.c */
     bool sites; /* mail is for many domains, whose exchangers are the sinks, and which sometimes move */
     bool moves;
     uint64_t domains; /* of each sink */
@@ -129,7 +130,7 @@ struct world {
     /* for the summary */
     struct {
         uint64_t accepted, unknown, refused, delivered, duplicates, bounced, crashes, cuts, elections, leaders, installs,
-            restarts, resets;
+            restarts, resets, unpacked;
     } n;
 };
 
@@ -199,6 +200,7 @@ struct mail {
     enum mail_fate fate;
     bool never;       /* NOTIFY=NEVER: failures are not reported */
     uint64_t body_hash;
+    unsigned mailing; /* 0: it is unique */
     unsigned reports, reports_excused; /* reports_excused: those that may be repeated */
     /* bystander.c */
     const char *tenant, *pool, *campaign; /* tenant NULL: all is as in other runs */
@@ -251,6 +253,14 @@ void sink_excuse(struct world *w, struct pr_slice address);
 void ledger_settle(struct world *w);
 size_t ledger_open(const struct world *w);
 
+/* --- mailings.c: mail that is packed, and the dictionaries of the shards --- */
+enum { PART_BYTES = 9000 };
+unsigned mailing_pick(struct world *w);
+void mailing_write(const struct mail *m, struct pr_buf *out);
+/* Checks the dictionaries of a replica against its chunks; returns the number of those that no chunk needs. */
+struct shard;
+size_t dictionaries_check(struct shard *s);
+
 /* --- strict.c: hosts with quotas that they do not announce, which are the first sinks --- */
 enum { STRICT_HOSTS = 5, STRICT_TENANTS = 4 };
 struct strict_counts {
@@ -281,7 +291,6 @@ void node_new(struct world *w, unsigned index);
 void node_free(struct world *w, unsigned index);
 void node_start(struct world *w, unsigned index);
 void node_crash(struct world *w, unsigned index);
-struct shard;
 struct shard *node_shard(struct world *w, unsigned node, uint32_t shard); /* NULL when down */
 
 /* Gives the nodes a list of each other, so that they pass on frames of lanes. */
@@ -317,6 +326,7 @@ void heal(struct world *w);
 void check_rows(struct world *w);
 /* Messages in the queues of all nodes; each node that is down counts as one. */
 size_t queue_left(struct world *w);
+size_t dictionaries_unused(struct world *w);
 void check_end(struct world *w);
 void release_held(struct world *w);
 void flush_all(struct world *w);

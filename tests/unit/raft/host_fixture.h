@@ -179,9 +179,10 @@ static inline bool shard_leads(void *data)
 }
 
 /* A message of one group with a body of random bytes. */
-static inline int shard_enqueue(struct cmd_batch *b, uint64_t id, struct pr_slice body)
+/* The command borrows *group. */
+static inline struct cmd enqueue_of(uint64_t id, struct pr_slice body, struct cmd_group *group)
 {
-    struct cmd_group group = {
+    *group = (struct cmd_group){
         .domain = PR_SLICE_LIT("example.com"), .encoded = PR_SLICE_LIT("group"), .n_rcpts = 1, .due_ms = 1};
     struct cmd c = {.type = CMD_ENQUEUE,
                     .enqueue = {.msg_id = id,
@@ -193,8 +194,15 @@ static inline int shard_enqueue(struct cmd_batch *b, uint64_t id, struct pr_slic
                                 .envelope = PR_SLICE_LIT("envelope"),
                                 .size_bytes = body.len,
                                 .body = body,
-                                .groups = &group,
+                                .groups = group,
                                 .n_groups = 1}};
+    return c;
+}
+
+static inline int shard_enqueue(struct cmd_batch *b, uint64_t id, struct pr_slice body)
+{
+    struct cmd_group group;
+    struct cmd c = enqueue_of(id, body, &group);
     return pr_cmd_batch_add(b, &c);
 }
 

@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "common/base/map.h"
+#include "scheduler/storage/queue/content_read.h"
 #include "tests/unit/raft/host_fixture.h"
 
 extern char **environ;
@@ -36,7 +37,11 @@ struct child {
     uint64_t next_attempt;
     uint64_t alive;
     bool failing_disk;
-    char body[20000];
+    struct packer *packer;
+    struct pack_dictionary *dictionary; /* of this mailing */
+    uint64_t mailing;
+    struct pack_id dictionary_id;
+    struct content_reader reader;
 };
 
 static void say(struct child *c, char what, uint64_t id)
@@ -63,14 +68,58 @@ static void add(struct child *c, const struct cmd *cmd)
         _exit(4);
 }
 
+static void add_noise(uint64_t seed, size_t len, struct pr_buf *out)
+{
+    struct pr_rng rng;
+    pr_rng_init(&rng, seed);
+    for (size_t i = 0; i < len; i += 8)
+        pr_buf_le64(out, pr_rng_next(&rng));
+}
+
+/* Every other message belongs to a mailing, and is packed. 0: it does not. */
+static uint64_t mailing_of(uint64_t id) { return id % 2 == 0 ? 1 + (id >> 15) : 0; }
+
+static void content_of(uint64_t id, struct pr_buf *out)
+{
+    if (mailing_of(id) != 0)
+        add_noise(mailing_of(id), 8000, out);
+    add_noise(id, 1 + pr_hash_u64(id) % (mailing_of(id) != 0 ? 500 : 30000), out);
+}
+
+static void add_dictionary(struct child *c, uint64_t mailing, uint64_t body_id, struct pr_slice content)
+{
+    struct pr_buf packed = {0};
+    if (c->dictionary != NULL)
+        pr_pack_dictionary_free(c->dictionary);
+    c->mailing = mailing;
+    c->dictionary = pr_pack_dictionary_new(content);
+    c->dictionary_id = pr_pack_id(PR_SLICE_LIT("scope"), content);
+    if (!pr_pack(c->packer, NULL, content, PACK_PACKED_MAX, &packed))
+        _exit(4);
+    add(c, &(struct cmd){.type = CMD_DICTIONARY, .dictionary = {pr_slice(c->dictionary_id.bytes, PACK_ID_LEN), pr_buf_slice(&packed), body_id}});
+    pr_buf_fini(&packed);
+}
+
 static void add_mail(struct child *c)
 {
-    uint64_t id = PR_MAX(pr_fsm_last_id(c->shard.fsm) + 1000, c->alive) + 1;
+    uint64_t id = PR_MAX(pr_fsm_last_id(c->shard.fsm) + 1000, c->alive) + 3; /* a dictionary takes the id before it */
+    struct pr_buf content = {0}, packed = {0};
+    struct cmd_group group;
     c->alive = id; /* ids of one entry ascend */
-    size_t len = 1 + pr_rng_below(&c->rng, sizeof c->body - 1);
-    if (shard_enqueue(&c->batch, id, pr_slice(c->body, len)) != 0)
-        _exit(4);
+    content_of(id, &content);
+    struct cmd cmd = enqueue_of(id, pr_buf_slice(&content), &group);
+    if (mailing_of(id) != 0) {
+        if (mailing_of(id) != c->mailing)
+            add_dictionary(c, mailing_of(id), id - 1, pr_buf_slice(&content));
+        if (!pr_pack(c->packer, c->dictionary, pr_buf_slice(&content), content.len, &packed))
+            _exit(4);
+        cmd.enqueue.body = pr_buf_slice(&packed);
+        cmd.enqueue.packed_with = pr_slice(c->dictionary_id.bytes, PACK_ID_LEN);
+    }
+    add(c, &cmd);
     say(c, 'S', id);
+    pr_buf_fini(&content);
+    pr_buf_fini(&packed);
 }
 
 static void add_issue(struct child *c, uint64_t id)
@@ -127,6 +176,8 @@ static void on_applied(void *data, int status, uint64_t index, const struct fsm_
         const struct fsm_effect *e = &effects->items[i];
         if (e->type == FSM_MSG_STORED && e->status == FSM_OK)
             say(c, 'A', e->msg.msg_id);
+        else if (e->type == FSM_MSG_STORED && e->status == FSM_NO_DICTIONARY)
+            _exit(6);
         else if (e->type == FSM_ROW_FILED)
             add_issue(c, e->row.msg_id);
         else if (e->type == FSM_ISSUED && e->status == FSM_OK)
@@ -143,10 +194,12 @@ static bool on_found(void *data, const struct qread_msg *m)
 {
     struct child *c = data;
     struct pr_arena arena = {0};
-    struct pr_buf body = {0};
+    struct pr_buf body = {0}, sent = {0};
     struct pr_qread_group g;
+    content_of(m->msg_id, &sent);
     if (pr_qread_group(pr_fsm_stage(c->shard.fsm), m->msg_id, 0, &arena, &g) != 0 ||
-        pr_qread_body(pr_fsm_stage(c->shard.fsm), m->body_id, 0, &body) != 0 || body.len != m->size_bytes)
+        pr_content_read(&c->reader, pr_fsm_stage(c->shard.fsm), m, 0, &body) != 0 || body.len != m->size_bytes ||
+        !pr_slice_eq(pr_buf_slice(&body), pr_buf_slice(&sent)))
         _exit(7);
     say(c, 'P', m->msg_id);
     if (g.leased) { /* of the life before: nobody has it any more */
@@ -158,6 +211,7 @@ static bool on_found(void *data, const struct qread_msg *m)
     }
     pr_arena_fini(&arena);
     pr_buf_fini(&body);
+    pr_buf_fini(&sent);
     return true;
 }
 
@@ -208,7 +262,7 @@ static int child_main(const char *dir, uint64_t seed)
 {
     struct child *c = pr_new(struct child);
     pr_rng_init(&c->rng, seed);
-    pr_rng_fill(&c->rng, c->body, sizeof c->body);
+    c->packer = pr_packer_new();
     pr_raft_host_settings_default(&c->shard.settings);
     c->shard.settings.segment_bytes = MB * (2 + seed % 3);
     c->shard.settings.flush_bytes = MB;
