@@ -123,7 +123,7 @@ def test_grow_shrink_and_retire(c):
         return wait_until(lambda: [send(c, f"keyed{i}@dest.example", Idempotency_Key=f"key-{i}") for i in range(8)], 60, "an answer")
 
     first = keyed()
-    trial = Trial(c, 1, sessions=1, pause=0.1)
+    trial = Trial(c, 1, sessions=1, pause=0.1, attachments=False)
     added = grow(c)
     queue_id, sent = sent_by_added_shard(c)
     trial.flows("with five nodes")

@@ -7,12 +7,14 @@ import pytest
 
 from harness.cli import Cli
 from harness.cluster import Cluster
+from harness.contents import Mailing, noise, wait_compressed
 from harness.smtp import mail
 from harness.wait import wait_until
 
 SOAK = bool(os.environ.get("POSTRIDER_SOAK"))
 SMALL, LARGE, CHUNKED = 2000, 20000, 300000  # in a table, in a blob file, in several chunks that deliverers fetch
-ONE_SHARD = {"queue": {"shards": 1, "scrub_rate": 0}, "log": {"level": "info"}}
+# Each thread of an ingress would make a dictionary of its own.
+ONE_SHARD = {"queue": {"shards": 1, "scrub_rate": 0}, "ingress": {"threads": 1}, "log": {"level": "info"}}
 
 
 def cut(path):
@@ -41,9 +43,8 @@ def table_of(data_dir, family):
 
 def submit(box, name, count, size):
     """Recipient -> queue id."""
-    content = mail(body=("x" * 70 + "\r\n") * (size // 72))
     with box.smtp() as c:
-        return {r: c.message("sender@src.example", r, content) for r in (f"{name}{i}@dest.example" for i in range(count))}
+        return {r: c.message("sender@src.example", r, mail(body=noise(r, size))) for r in (f"{name}{i}@dest.example" for i in range(count))}
 
 
 def problems(admin):
@@ -91,6 +92,45 @@ def test_leader_with_a_damaged_body(cluster, harm):
     wait_until(lambda: repairs(c, bad) == 1 and not problems(c.admin(bad)), 60)
     c.wait_equal()
     assert c.log(bad).wait("problem", kind="replica_damaged") and c.nodes[bad].pid == pid
+    assert not any(c.log(name).events("message_quarantined") for name in c.nodes)
+
+
+def waiting_mailing(box, name):
+    """Returns it with the recipients who wait. Its first messages, which may be stored whole, have left."""
+    mailing = Mailing(name, LARGE)
+    mailing.assert_arrives(box.sink, mailing.send(box, 4))
+    box.queue_empty()
+    suspend(box)
+    waiting = mailing.send(box, 10)
+    wait_compressed(box)
+    return mailing, waiting
+
+
+def flip_dictionary(data_dir, copies):
+    """One copy is the newest blob, the other fills most of a table. Returns the files as they were."""
+    blob = max(glob.glob(os.path.join(data_dir, "queue", "shard-00", "db", "db-*", "*.blob")))
+    whole = {}
+    for path in [blob, table_of(data_dir, "rcpt")][:copies]:
+        with open(path, "rb") as f:
+            whole[path] = f.read()
+        flip(path)
+    return whole
+
+
+def test_leader_with_a_damaged_dictionary(cluster):
+    c = cluster
+    c.wait_spread()
+    mailing, _ = waiting_mailing(c, "replicated")
+    bad = c.leaders()[0]
+    assert c.nodes[bad].stop() == 0
+    flip_dictionary(c.data_of(bad), 2)
+    c.run(bad)
+    c.restart("deliverer")  # it has the dictionary
+    c.wait_spread()
+    suspend(c, "resume")
+    mailing.assert_arrives(c.sink)
+    wait_until(lambda: repairs(c, bad) == 1 and not problems(c.admin(bad)), 60)
+    c.wait_equal()
     assert not any(c.log(name).events("message_quarantined") for name in c.nodes)
 
 
@@ -220,6 +260,29 @@ def check_backups(box, file):
     for words in (("snapshot", "check", forced), ("restore", "--new-cluster", forced)):
         r = cli.run(*words)
         assert r.returncode == 1 and file in r.stderr, r
+
+
+@pytest.mark.parametrize("copies", [1, 2])
+def test_single_node_with_a_damaged_dictionary(box, copies):
+    """One copy is enough. Without any, waiting mail stays, and the rest of the mailing still leaves."""
+    box.start(config=ONE_SHARD)
+    mailing, waiting = waiting_mailing(box, "alone")
+    assert box.processes["scheduler"].stop() == 0
+    whole = flip_dictionary(box.config["data_dir"], copies)
+    box.processes["scheduler"].start()
+    box.restart("deliverer")  # it has the dictionary
+    suspend(box, "resume")
+    if copies == 1:
+        mailing.assert_arrives(box.sink)
+    wait_until(lambda: problems(box.api) == {"replica_damaged"} | ({"message_damaged"} if copies == 2 else set()), 60)
+    mailing.assert_arrives(box.sink, mailing.send(box, 3))
+    if copies == 2:  # the second one shares its block with records of recipients, which are read again at the next start
+        assert box.processes["scheduler"].stop() == 0
+        for path, octets in whole.items():
+            with open(path, "wb") as f:
+                f.write(octets)
+        box.processes["scheduler"].start()
+        mailing.assert_arrives(box.sink, waiting)
 
 
 def test_single_node_with_damaged_records(box):

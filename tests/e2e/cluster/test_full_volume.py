@@ -10,7 +10,7 @@ from harness.wait import wait_until
 
 FLOOR = 60 << 20
 CONFIG = {"queue": {"shards": 1, "retry": ["1s"], "retry_jitter": "0%", "memtable": "16MiB", "snapshot": "8MiB", "delay_warning": "0s",
-                    "free_space": {"low": "140MiB", "floor": f"{FLOOR >> 20}MiB"}},
+                    "compression": False, "free_space": {"low": "140MiB", "floor": f"{FLOOR >> 20}MiB"}},
           "log": {"level": "info"},
           "limits": [{"destination": "*", "connections": 8}]}
 

@@ -132,6 +132,7 @@ def test_one_three_nine_three(growth):
     wait_until(lambda: box.api.get("/api/v1/balance")["waiting"] == 0, 90, lambda: box.api.get("/api/v1/balance"), POLL)
     sent = [t for t in box.sink.all() if t.sender]
     assert not Oracle(books, sent).check()
+    assert box.admin("deliverer").metrics().sum("postrider_delivery_decompressions_total", result="ok") > 0
     assert all(b"DKIM-Signature:" in t.header for t in sent) and most_at_a_time(sent) <= AT_SITE
     balance = box.api.get("/api/v1/balance")
     assert (balance["difference"], balance["missing_shards"]) == (0, [])

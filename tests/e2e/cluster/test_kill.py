@@ -6,6 +6,7 @@ import time
 
 import pytest
 
+from harness.contents import wait_compressed
 from harness.load import ACCEPTED, UNKNOWN, Load
 from harness.oracle import Oracle
 from harness.wait import wait_until
@@ -42,6 +43,7 @@ def rounds(box, load, rng, roles, n):
 
 def judge(box, load, kills):
     """After the load has ended and the queue is empty."""
+    wait_compressed(box)
     books = load.stop()
     box.wait_ready()
     wait_until(lambda: not box.messages(), 120, lambda: f"queue empties, has {box.messages()[:5]}")
@@ -58,7 +60,7 @@ def test_kill_each_role_under_load(box):
     rng = random.Random(SEED)
     print("seed", SEED)
     box.start(config=CONFIG)
-    load = Load(box.address, sessions=10, seed=SEED).start()
+    load = Load(box.address, sessions=10, seed=SEED, attachments=True).start()
     kills = rounds(box, load, rng, ["ingress", "scheduler", "deliverer"], ROUNDS)
     judge(box, load, kills)
 
@@ -68,7 +70,7 @@ def test_kill_the_scheduler_only(box):
     """A leader that dies and comes back: not one duplicate, since every lease is adopted."""
     rng = random.Random(SEED + 1)
     box.start(config=CONFIG)
-    load = Load(box.address, sessions=6, seed=SEED + 1, pause=0.01).start()
+    load = Load(box.address, sessions=6, seed=SEED + 1, pause=0.01, attachments=True).start()
     rounds(box, load, rng, ["scheduler"], 6)
     judge(box, load, [])
 
@@ -78,7 +80,7 @@ def test_kill_all_three_at_once(box):
     """Power loss of the machine's processes: the log is replayed, the queue goes on."""
     rng = random.Random(SEED + 2)
     box.start(config=CONFIG)
-    load = Load(box.address, sessions=6, seed=SEED + 2, pause=0.01).start()
+    load = Load(box.address, sessions=6, seed=SEED + 2, pause=0.01, attachments=True).start()
     kills = []
     for i in range(4):
         done = load.books.count(ACCEPTED)
@@ -98,7 +100,7 @@ def test_kill_all_three_at_once(box):
 def test_restarts_lose_nothing_and_repeat_nothing(box):
     """Orderly restarts of each role under load: no duplicate is allowed here."""
     box.start(config=CONFIG)
-    load = Load(box.address, sessions=6, seed=SEED + 3, pause=0.01).start()
+    load = Load(box.address, sessions=6, seed=SEED + 3, pause=0.01, attachments=True).start()
     for role in ("ingress", "deliverer", "scheduler") * 2:
         done = load.books.count(ACCEPTED)
         wait_until(lambda: load.books.count(ACCEPTED) >= done + 15, 60, "mail flows")

@@ -11,6 +11,7 @@ import yaml
 from harness.box import Plain
 from harness.cli import Cli
 from harness.cluster import Cluster
+from harness.contents import Mailing
 from harness.ports import free_port
 from harness.smtp import mail
 from harness.wait import holds, wait_until
@@ -78,7 +79,9 @@ def test_one_list_for_all_shards(c):
 
 
 def test_backup_through_one_node(c):
-    c.kept = {c.submit(f"kept{i}@dest.example") for i in range(24)}
+    c.mailing = Mailing("kept")
+    c.mailing.send(c, 24)
+    c.kept = set(c.mailing.ids.values())
     c.submit("eve@dest.example")
     c.sink.one("eve@dest.example")
     wait_until(lambda: {m["id"] for m in c.messages()} == c.kept, 60, "only deferred mail is queued")
@@ -151,6 +154,9 @@ def assert_whole(c, new):
     def all_is_there():
         assert {m["id"] for m in new.messages()} == c.kept
         assert listed(new, "queue-1") >= {"ann@dest.example", "bob@dest.example", "gone1@dest.example"}
+        for to, id_ in c.mailing.ids.items():
+            answers = (new.admin(name).request("GET", f"/api/v1/messages/{id_}/content")[1] for name in new.running())
+            assert any(content.endswith(c.mailing.contents[to]) for content in answers), to
 
 
 @pytest.fixture

@@ -7,6 +7,7 @@ import time
 import pytest
 
 from harness import power
+from harness.contents import wait_compressed
 from harness.load import ACCEPTED, Load
 from harness.oracle import Oracle
 from harness.wait import wait_until
@@ -61,7 +62,7 @@ def test_power_cuts_lose_nothing(box, disk):
     rng = random.Random(SEED)
     print("seed", SEED)
     box.start(config={**CONFIG, "data_dir": os.path.join(disk.path, "data")})
-    load = Load(box.address, sessions=8, seed=SEED, pause=0.005).start()
+    load = Load(box.address, sessions=8, seed=SEED, pause=0.005, attachments=True).start()
     kills = []
     for i in range(ROUNDS):
         done = load.books.count(ACCEPTED)
@@ -77,6 +78,7 @@ def test_power_cuts_lose_nothing(box, disk):
         for p in box.processes.values():
             p.start()
         box.wait_ready()
+    wait_compressed(box)
     books = load.stop()
     box.wait_ready()
     wait_until(lambda: not box.messages(), 120, lambda: f"queue empties, has {box.messages()[:5]}")

@@ -10,7 +10,9 @@ import pytest
 from harness.box import program, sanitizer_env
 from harness.cli import Cli
 from harness.cluster import Cluster
+from harness.contents import Mailing, wait_compressed
 from harness.load import ACCEPTED, Load
+from harness.oracle import Oracle
 from harness.wait import wait_until
 
 DEFERRED = {"queue": {"shards": 2, "retry": ["1h"]}, "log": {"level": "info"}}
@@ -25,7 +27,10 @@ def test_lone_node(box):
     """Saves and checks a backup, finds damage, and restores it on a wiped machine."""
     box.sink.down()
     box.start(config=DEFERRED)
-    ids = {box.submit(f"kept{i}@dest.example") for i in range(12)}
+    mailing = Mailing("news", attached=True)
+    mailing.send(box, 5)
+    ids = {box.submit(f"kept{i}@dest.example") for i in range(7)} | set(mailing.ids.values())
+    wait_compressed(box)
     cli, backup = Cli(box), os.path.join(box.dir, "backup")
     assert "is complete" in cli.ok("snapshot", "save", backup)
     assert os.stat(backup).st_mode & 0o077 == 0
@@ -75,12 +80,13 @@ def test_lone_node(box):
     box.wait_ready()
     assert {m["id"] for m in box.messages()} == ids and late not in ids
     box.sink.up()
-    box.api.post("/api/v1/actions", {"action": "retry", "all": True})
-    for i in range(12):
+    # An attempt that began while the sink was down may be deferred after a retry.
+    wait_until(lambda: box.api.post("/api/v1/actions", {"action": "retry", "all": True})["matched"] == 0, 60, box.messages, poll=0.5)
+    for i in range(7):
         box.sink.one(f"kept{i}@dest.example")
+    mailing.send(box, 1)
+    mailing.assert_arrives(box.sink)
     box.queue_empty()
-    box.submit("new@dest.example")
-    box.sink.one("new@dest.example")
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root gives files away")
@@ -159,8 +165,9 @@ def test_majority_lost(cluster):
     c.sink.down()
     c.start()
     c.wait_spread()
-    load = Load(c.address, sessions=4, pause=0.01).start()
+    load = Load(c.address, sessions=4, pause=0.01, attachments=True).start()
     wait_until(lambda: load.books.count(ACCEPTED) >= 80, 60, "mail is accepted")
+    wait_compressed(c)
     before = {r.queue_id for r in load.books.records if r.outcome == ACCEPTED}
     cli, backup = Cli(c), os.path.join(c.dir, "backup")
     cli.ok("snapshot", "save", backup)
@@ -199,4 +206,6 @@ def test_majority_lost(cluster):
     # 7: a shard was between two leaders. It is not left out in silence.
     wait_until(lambda: cli.run("msg", "retry", "--all", "--yes").returncode in (0, 3), 30, "all is tried again")
     wait_until(lambda: not c.messages(), 90, lambda: f"queue empties, has {c.messages()[:3]}")
+    oracle = Oracle(load.books, c.sink.all())
+    assert len(oracle.copies) >= len(have) and not oracle.damaged()
     c.wait_equal()

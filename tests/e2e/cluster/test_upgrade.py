@@ -12,12 +12,14 @@ import yaml
 from harness.admin import ApiError
 from harness.box import program, root_option
 from harness.cluster import Cluster
+from harness.contents import wait_compressed
 from harness.faults import Trial
 from harness.ports import free_port
 from harness.sink import Slow
 from harness.wait import wait_until
 
 OLD = os.environ.get("POSTRIDER_OLD_BIN")
+PACKING = 13  # the feature level
 SEED = int(os.environ.get("POSTRIDER_SEED", "20261121"))
 CONFIG = {"queue": {"shards": 3, "hold_time": "20s", "retry": ["1s", "2s"], "retry_jitter": "10%"},
           "log": {"level": "info"},
@@ -102,6 +104,8 @@ def test_rolling_upgrade(cluster):
         # It never falls, so one that was raised too soon stays. A node that has just started reads it within a second.
         wait_until(lambda: set(levels(c).values()) == {before}, 30, lambda: f"the level is {before}: {levels(c)}")
         t.flows(f"before {name} is changed")
+        if before < PACKING and name == "queue-3":
+            assert c.admin("ingress").metrics().sum("postrider_ingress_compressed_bytes_total") == 0
         restart(c, name, old)
         c.wait_ready(list(c.processes))
         t.flows(f"with {name} of {'the old' if old else 'this'} version", 40)
@@ -109,6 +113,11 @@ def test_rolling_upgrade(cluster):
     wait_until(lambda: set(levels(c).values()) == {known}, 30, lambda: f"all of it may be used: {levels(c)}")
     assert [s["destination"] for s in c.api.get("/api/v1/suspensions")["suspensions"]] == closed
     assert limits(c) == 1
+    wait_compressed(c)
+    for name, old in (("deliverer", True), ("ingress", True), ("deliverer", False), ("ingress", False)):
+        restart(c, name, old)
+        c.wait_ready(list(c.processes))
+        t.flows(f"with {name} of {'the old' if old else 'this'} version, and compressed mail", 80)
     t.judge()
 
 

@@ -20,7 +20,7 @@ def large(n):
 def one_lane(request):
     files = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (max(files[0], 4096), files[1]))  # the sink has a connection for each domain
-    b = Box(request.node.name, {"queue": {"shards": 1}, "delivery": {"threads": 1}, "log": {"level": "info"}})
+    b = Box(request.node.name, {"queue": {"shards": 1, "compression": False}, "delivery": {"threads": 1}, "log": {"level": "info"}})
     b.start()
     yield b
     b.close()

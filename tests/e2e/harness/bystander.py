@@ -19,6 +19,7 @@ from .box import Plain, merge
 from .cli import Cli
 from .clock import Clock
 from .cluster import Cluster
+from .contents import noise
 from .dns import Dns
 from .sink import Drop, Slow
 from .smtp import mail
@@ -219,8 +220,8 @@ def disk(w):
     """A scheduler's files of waiting bodies are cut off."""
     bad, cli = w.nodes[QUEUES[0]], Cli(w)
     cli.ok("dest", "suspend", "cold.example")
-    for _ in range(30):
-        w.submit(f"x{next(w.numbers)}@cold.example", mail(body=("x" * 70 + "\r\n") * 300))
+    for i in range(30):
+        w.submit(f"x{next(w.numbers)}@cold.example", mail(body=noise(i, 21600)))
     assert bad.stop() == 0  # writes the bodies to files
     bad.start()
     w.wait_spread()

@@ -2,6 +2,7 @@
 import random
 import time
 
+from .contents import wait_compressed
 from .load import ACCEPTED, UNKNOWN, Load
 from .oracle import Oracle
 from .wait import wait_until
@@ -10,9 +11,9 @@ from .wait import wait_until
 class Trial:
     """Load on a running cluster until judge(). kills: (time, connections there may have been) of each end of a deliverer."""
 
-    def __init__(self, cluster, seed, sessions=6, pause=0.01):
+    def __init__(self, cluster, seed, sessions=6, pause=0.01, attachments=True):
         self.cluster, self.seed, self.rng, self.kills = cluster, seed, random.Random(seed), []
-        self.load = Load(cluster.address, sessions=sessions, seed=seed, pause=pause).start()
+        self.load = Load(cluster.address, sessions=sessions, seed=seed, pause=pause, attachments=attachments).start()
 
     def flows(self, what, n=15, timeout=90):
         """Waits until that many more messages were accepted."""
@@ -35,6 +36,7 @@ class Trial:
     def judge(self):
         """Checks that no mail with a 250 is lost, that nothing arrives twice without a reason, and that all replicas are equal."""
         c = self.cluster
+        wait_compressed(c)
         books = self.load.stop(120)
         c.wait_ready([n for n, p in c.processes.items() if p.running()])
         wait_until(lambda: not c.messages(), 150, lambda: f"queue empties, has {c.messages()[:5]}")

@@ -6,6 +6,7 @@ import threading
 import time
 from dataclasses import dataclass, field
 
+from .contents import attachment, newsletter
 from .wait import patience
 
 ACCEPTED, REFUSED, UNKNOWN, ABORTED = "accepted", "refused", "unknown", "aborted"
@@ -33,10 +34,12 @@ class Books:
 
 
 class Load:
-    """sessions connections send messages until stop(); content_of(id, rcpts) makes a message with that id in Message-ID."""
+    """sessions connections send messages until stop(). With `mailings`, three in four are newsletters, which the queue compresses; the rest
+    are unique and about `size` octets long. With `attachments`, some newsletters travel in parts."""
 
-    def __init__(self, address, sessions=8, rcpts_of=None, size=2000, seed=0, pause=0.0):
+    def __init__(self, address, sessions=8, rcpts_of=None, size=2000, seed=0, pause=0.0, mailings=True, attachments=False):
         self.address, self.sessions, self.size, self.pause = address, sessions, size, pause
+        self.mailings, self.attachments = mailings, attachments
         self.rcpts_of = rcpts_of or (lambda n: [f"u{n}@dest.example"])
         self.rng = random.Random(seed)
         self.books = Books()
@@ -65,18 +68,25 @@ class Load:
     def _done(self):
         return self.stopping or (self.limit is not None and self.next >= self.limit)
 
+    def _body(self, n):
+        """One mailing lasts. Two tenants send the same text, which changes often, so that new dictionaries meet the faults too."""
+        if not self.mailings or n % 4 == 0:
+            filler = "".join(chr(self.rng.randrange(97, 123)) for _ in range(64))
+            return (filler + "\r\n") * max(1, int(self.size * self.rng.uniform(0.5, 1.5)) // 66)
+        if n % 4 == 1:
+            return newsletter("lasting", n) + (attachment("lasting") if self.attachments and n % 32 == 1 else "")
+        return newsletter(n // 48, n)
+
     def _make(self):
         n = self.next
         self.next += 1
         rcpts = self.rcpts_of(n)
-        filler = bytes(self.rng.randrange(97, 123) for _ in range(64))
-        lines = max(1, int(self.size * self.rng.uniform(0.5, 1.5)) // 66)
         content = (f"From: <s{n}@src.example>\r\nTo: <{rcpts[0]}>\r\nSubject: load {n}\r\n"
-                   f"Date: Sat, 21 Nov 2026 10:00:00 +0000\r\nMessage-ID: <load{n}@src.example>\r\n\r\n").encode()
-        content += (filler + b"\r\n") * lines
+                   f"Date: Sat, 21 Nov 2026 10:00:00 +0000\r\nMessage-ID: <load{n}@src.example>\r\n\r\n{self._body(n)}").encode()
         record = Record(f"load{n}", rcpts, hashlib.sha256(content).hexdigest())
         self.books.records.append(record)
-        return record, content
+        mark = b"X-Tenant: second\r\n" if self.mailings and n % 4 == 3 else b""  # the ingress removes it
+        return record, mark + content
 
     async def _session(self):
         while not self._done():

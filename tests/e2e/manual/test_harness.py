@@ -84,7 +84,7 @@ def sink():
 
 def test_load_client_and_sink_agree(sink):
     sink.rules["eod"] = lambda session, t: "451 4.3.0 no" if len(sink.transactions) % 7 == 3 else None
-    books = Load(("127.0.0.2", sink.port), sessions=3).start(limit=60).join()
+    books = Load(("127.0.0.2", sink.port), sessions=3, mailings=False).start(limit=60).join()
     assert len(books.records) == 60 and books.count(REFUSED) > 3
     assert books.count(ACCEPTED) + books.count(REFUSED) == 60
     # No Received field here: the digest is of the whole.

@@ -10,6 +10,9 @@ MB = 1 << 20
 CONFIG = {"ingress": {"limits": {"message_size": "64MiB", "memory": "32MiB"}}, "log": {"level": "info"},
           "queue": {"memtable": "32MiB", "cache": "16MiB", "snapshot": "32MiB", "trailing": "16MiB"}}
 
+# The parts of these messages are alike. Compressed, they would not load the queue.
+WHOLE = {**CONFIG, "queue": {**CONFIG["queue"], "compression": False}}
+
 
 def big(megabytes):
     head = mail("big", body="")
@@ -32,7 +35,7 @@ def send(c, rcpt, content, way):
 @pytest.mark.deadline(300)
 @pytest.mark.parametrize("way", ["data", "bdat"])
 def test_fifty_megabytes(box, way):
-    box.start(config=CONFIG)
+    box.start(config=WHOLE if way == "data" else CONFIG)
     box.submit("warm@dest.example")
     box.sink.one("warm@dest.example")
     before = {r: p.memory() for r, p in box.processes.items()}
@@ -54,7 +57,7 @@ def test_fifty_megabytes(box, way):
 def test_several_at_once(box):
     """Several uploads need more memory than is allowed: every client gets a 250 or a 4xx, and no daemon exceeds its limit."""
     from harness.box import Background
-    box.start(config=CONFIG)
+    box.start(config=WHOLE)
     content = big(20)
 
     def client(i):
