@@ -15,6 +15,8 @@ enum {
     PAUSE_MAX = 255,  /* chunks that are passed over after attempts without gain */
     EVICT_EVERY = 32, /* a full catalogue replaces one dictionary for so many chunks */
     EVICT_SAVED = 32, /* and so many at once */
+    BARREN = 1024,    /* after so many unique chunks in a row */
+    BARREN_LOOK = 4,  /* only one in so many is looked at */
     BYTES_PER_PLACE = 4096,
     PLACES_MIN = 64,
     PLACES_MAX = 16384,
@@ -46,6 +48,7 @@ struct catalogue {
     struct pr_list serving, ready; /* the least recently used first */
     size_t limit, fixed_bytes, entry_bytes, ready_bytes;
     unsigned credit; /* chunks since evictions were last paid for */
+    unsigned unique; /* chunks in a row */
     pr_mono next_sweep;
     uint64_t seed;
     struct pr_rng rng;
@@ -324,9 +327,12 @@ enum pack_outcome pr_catalogue_pack(struct catalogue *c, struct pr_slice scope, 
 {
     struct offer o = {.scope = scope, .chunk = chunk, .now = now};
     *ret = (struct catalogue_packed){0};
+    if (c->unique == BARREN && pr_rng_next(&c->rng) % BARREN_LOOK != 0)
+        return PACK_UNIQUE;
     c->credit += c->credit < EVICT_EVERY * EVICT_SAVED;
     look_up(c, &o);
     bool deserves = deserves_dictionary(&o);
+    c->unique = deserves || o.entry != NULL ? 0 : PR_MIN(c->unique + 1, (unsigned)BARREN);
     if (deserves && make_room(c, &o))
         return pack_dictionary(c, &o, ret);
     if (o.entry != NULL)

@@ -119,6 +119,22 @@ static void unique_mail_stays_plain(void **state)
         assert_int_equal(send_letter(k, i, 0), PACK_UNIQUE);
 }
 
+static void a_mailing_is_found_after_much_unique_mail(void **state)
+{
+    struct kit *k = *state;
+    unsigned missed = 0;
+    for (unsigned round = 0; round < 3; round++) {
+        for (unsigned i = 0; i < 1100; i++)
+            (void)send_letter(k, 10 + k->readers, 0);
+        count_anew(k);
+        while (k->n[PACK_UNIQUE] < 60 && send_letter(k, 1 + round, 0) == PACK_UNIQUE)
+            missed++;
+        for (unsigned i = 0; i < 20; i++)
+            assert_int_equal(send_letter(k, 1 + round, 0), PACK_DIFFERENCE);
+    }
+    assert_in_range(missed, 4, 60); /* 3 if every chunk were looked at */
+}
+
 static void a_small_common_part_is_soon_left_alone(void **state)
 {
     struct kit *k = *state;
@@ -308,6 +324,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(the_second_becomes_the_dictionary),
         T(unique_mail_stays_plain),
+        T(a_mailing_is_found_after_much_unique_mail),
         T(a_small_common_part_is_soon_left_alone),
         T(mailings_interleave),
         T(mailings_of_one_layout_get_their_own),
