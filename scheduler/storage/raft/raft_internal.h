@@ -85,6 +85,7 @@ struct raft_peer {
     /* The last AppendEntries: the index before its entries, and its time. waits: it had entries, and no answer has come yet. */
     uint64_t asked_index, asked_ms;
     bool waits;
+    uint64_t given_term, given_index; /* entries up to here were sent in this term, and it has rejected nothing since */
     enum kv_health health; /* of its store, as it told its leader last */
 };
 

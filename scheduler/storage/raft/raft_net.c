@@ -90,6 +90,28 @@ static void note_sent(struct raft_host *h, const struct raft_message *m)
     p->waits = m->append_entries.n_entries > 0;
 }
 
+/* To a member that is slow to answer, libraft sends all unconfirmed entries again with each probe, which makes it slower still.
+ * The link seldom loses a frame, so entries go once. If they were lost, the member rejects what follows them, and they go again.
+ * False: nothing is left, and no heartbeat is due. */
+static bool leave_out_given(struct raft_host *h, struct raft_message *m)
+{
+    struct raft_append_entries *a = &m->append_entries;
+    struct raft_peer *p = m->type == RAFT_APPEND_ENTRIES ? pr_raft_net_peer(h, m->server_id) : NULL;
+    if (p == NULL || a->n_entries == 0)
+        return true;
+    uint64_t given = p->given_term == a->term ? p->given_index : 0, last = a->prev_log_index + a->n_entries;
+    p->given_term = a->term;
+    p->given_index = PR_MAX(given, last);
+    if (given <= a->prev_log_index)
+        return true;
+    unsigned skip = (unsigned)(PR_MIN(given, last) - a->prev_log_index);
+    a->prev_log_index += skip;
+    a->prev_log_term = a->entries[skip - 1].term;
+    a->entries += skip;
+    a->n_entries -= skip;
+    return a->n_entries > 0 || uv_now(h->loop) - p->asked_ms >= h->settings.heartbeat_ms / 2;
+}
+
 static void forget_large(struct raft_host *h)
 {
     pr_shared_unref(h->large.bytes);
@@ -121,14 +143,16 @@ static void send_frame(struct raft_host *h, const struct raft_message *m)
         return;
     if (m->type == RAFT_INSTALL_SNAPSHOT && !is_consistent(&m->install_snapshot))
         return;
+    struct raft_message told = *m;
+    if (!leave_out_given(h, &told))
+        return;
     note_sent(h, m);
-    struct pr_shared *large = large_frame(h, m);
+    struct pr_shared *large = large_frame(h, &told);
     if (large != NULL) {
         h->link->share(h->link->data, m->server_id, large);
         return;
     }
     pr_buf_clear(&h->frame);
-    struct raft_message told = *m;
     if (m->type == RAFT_APPEND_ENTRIES_RESULT)
         told.append_entries_result.features |= (unsigned short)(pr_raft_repair_health(h) << HEALTH_SHIFT);
     pr_raft_codec_encode(&told, &h->frame);
@@ -296,6 +320,8 @@ void pr_raft_host_receive(struct raft_host *h, uint64_t from_node, struct pr_sli
     case RAFT_APPEND_ENTRIES_RESULT:
         if (p != NULL)
             p->health = (enum kv_health)PR_MIN(m.append_entries_result.features >> HEALTH_SHIFT, (int)KV_LOST);
+        if (p != NULL && m.append_entries_result.rejected > 0)
+            p->given_index = 0;
         m.append_entries_result.features &= FEATURES_MASK;
         if (!is_stale_rejection(h, &m))
             pr_raft_net_give(h, &m);

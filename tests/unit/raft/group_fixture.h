@@ -38,6 +38,7 @@ struct node {
     uint64_t led_term;
     bool up, stopped, join;
     unsigned installed;
+    uint64_t received_bytes; /* of Raft frames */
     char error[1024], notice[1024];
     uint64_t hash, hash_applied;
     int hash_status;
@@ -143,6 +144,7 @@ static inline void on_net(uv_timer_t *t)
         struct flight *f = &due[i];
         struct node *to = &g->nodes[f->to];
         if (to->up && !g->cut[f->from][f->to]) {
+            to->received_bytes += f->bulk ? 0 : f->len;
             if (f->bulk)
                 pr_raft_host_receive_bulk(to->host, g->nodes[f->from].id, pr_slice(f->bytes, f->len));
             else

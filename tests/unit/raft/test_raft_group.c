@@ -393,12 +393,34 @@ static void test_slow_flush_bounds_the_log(void **state)
     assert_true(group_run_until(&g, has_leader, NULL));
     struct node *leader = group_leader(&g);
     pr_fsm_hold_spill(leader->host->fsm, true);
-    for (int i = 0; i < 400; i++)
-        assert_true(group_propose_to(&g, leader));
-    group_run_ms(&g, 500);
+    struct load more = {g.acked + 400, 32}; /* a shard bounds what is under way too, and all of that gets applied */
+    for (int i = 0; i < 250 && group_leader(&g) == leader && !load_done(&g, &more); i++)
+        group_run_ms(&g, 2);
     assert_in_range(leader->host->applied_bytes, 0, 2 * MB);
     pr_fsm_hold_spill(leader->host->fsm, false);
     group_load(&g, 400);
+    group_check(&g);
+    group_fini(&g);
+}
+
+static void test_a_silent_member_gets_entries_once(void **state)
+{
+    enum { MESSAGES = 16 };
+    struct group g;
+    (void)state;
+    group_init(&g, 3, 1);
+    group_start(&g);
+    assert_true(group_run_until(&g, is_settled, NULL));
+    struct node *silent = &g.nodes[(group_leader(&g)->place + 1) % 3];
+    uint64_t first_term = group_leader(&g)->led_term, before = silent->received_bytes;
+    for (size_t i = 0; i < g.n; i++)
+        g.cut[silent->place][i] = true;
+    group_load(&g, MESSAGES);
+    group_run_ms(&g, 5 * silent->settings.election_timeout_ms);
+    assert_true(group_run_until(&g, has_leader, NULL));
+    uint64_t terms = group_leader(&g)->led_term - first_term + 1;
+    assert_in_range(silent->received_bytes - before, 1, terms * 2 * g.next_id * g.body_len);
+    group_isolate(&g, silent->place, false);
     group_check(&g);
     group_fini(&g);
 }
@@ -409,6 +431,7 @@ int main(void)
         cmocka_unit_test(test_three_agree),
         cmocka_unit_test(test_restarts_under_load),
         cmocka_unit_test(test_bad_network),
+        cmocka_unit_test(test_a_silent_member_gets_entries_once),
         cmocka_unit_test(test_late_rejections),
         cmocka_unit_test(test_knows_what_it_lacks),
         cmocka_unit_test(test_isolated_leader),
