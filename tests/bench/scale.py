@@ -179,7 +179,7 @@ def main():
     parser.add_argument("--messages", type=int, default=9000, help="for bytes (default: %(default)s)")
     parser.add_argument("--sessions", type=int, default=200, help="for each three nodes (default: %(default)s)")
     parser.add_argument("--connections", type=int, default=300, help="to the sink (default: %(default)s)")
-    parser.add_argument("--shards", type=int, default=3, help="queue.shards (default: %(default)s)")
+    parser.add_argument("--shards", type=int, default=6, help="queue.shards; larger clusters get two a node (default: %(default)s)")
     parser.add_argument("--quota", type=int, default=5, help="percent of a processor for each scheduler (default: %(default)s)")
     parser.add_argument("--reps", type=int, default=3)
     parser.add_argument("--old", help="a folder with other programs")
