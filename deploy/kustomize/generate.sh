@@ -2,6 +2,7 @@
 # generate.sh [FOLDER]: generates postrider.yaml in base/, one-node/ and autoscaling/ from the Helm chart, for users of Kustomize.
 # Set $HELM if the helm command is not on the PATH.
 set -euo pipefail
+helm=$(realpath "$(command -v "${HELM:-helm}")") || { echo "generate.sh: helm is not found: install it, or set \$HELM" >&2; exit 1; }
 cd "$(dirname "$0")"
 out=${1:-.}
 
@@ -10,7 +11,7 @@ render() {
     mkdir -p "$out/$1"
     {
         echo "# Made from deploy/helm/postrider by deploy/kustomize/generate.sh: change the chart, not this file."
-        "${HELM:-helm}" template postrider ../helm/postrider --namespace postrider --no-hooks --kube-version 1.31 \
+        "$helm" template postrider ../helm/postrider --namespace postrider --no-hooks --kube-version 1.31 \
             --set monitoring.dashboard=false,upgradeCheck=false ${2:+--values "$2"} 2>/dev/null |
             sed -e '/^ *app.kubernetes.io\/managed-by: /d' -e '/^ *helm.sh\/chart: /d' -e '/^# Source: /d'
     } >"$out/$1/postrider.yaml"

@@ -1,1 +1,864 @@
 # Made from deploy/helm/postrider by deploy/kustomize/generate.sh: change the chart, not this file.
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: postrider-scheduler
+  labels:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/component: scheduler
+    app.kubernetes.io/version: "0.3.0"
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: postrider
+      app.kubernetes.io/instance: postrider
+      app.kubernetes.io/component: scheduler
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: postrider
+              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/component: ingress
+      ports:
+        - {port: 7102}
+        - {port: 7101}
+        - {port: 7105}
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: postrider
+              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/component: deliverer
+      ports:
+        - {port: 7102}
+        - {port: 7101}
+        - {port: 7105}
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: postrider
+              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/component: scheduler
+      ports:
+        - {port: 7102}
+        - {port: 7101}
+        - {port: 7105}
+        - {port: 7103}
+        - {port: 7104}
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: postrider
+              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/component: test
+        - namespaceSelector:
+            matchLabels:
+              kubernetes.io/metadata.name: monitoring
+      ports:
+        - {port: 7104}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: postrider-ingress
+  labels:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/component: ingress
+    app.kubernetes.io/version: "0.3.0"
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: postrider
+      app.kubernetes.io/instance: postrider
+      app.kubernetes.io/component: ingress
+  policyTypes: [Ingress]
+  ingress:
+    - ports:
+        - {port: 2525}
+        - {port: 2587}
+        - {port: 2465}
+    - from:
+        - namespaceSelector:
+            matchLabels:
+              kubernetes.io/metadata.name: monitoring
+      ports:
+        - {port: 7105}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: postrider-deliverer
+  labels:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/component: deliverer
+    app.kubernetes.io/version: "0.3.0"
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: postrider
+      app.kubernetes.io/instance: postrider
+      app.kubernetes.io/component: deliverer
+  policyTypes: [Ingress, Egress]
+  ingress:
+    - from:
+        - namespaceSelector:
+            matchLabels:
+              kubernetes.io/metadata.name: monitoring
+      ports:
+        - {port: 7106}
+  egress:
+    # Ports are those of pods where a Service is called: the name servers of OpenShift have 5353.
+    - ports:
+        - {port: 53, protocol: UDP}
+        - {port: 53, protocol: TCP}
+        - {port: 5353, protocol: UDP}
+        - {port: 5353, protocol: TCP}
+        - {port: 25}
+        - {port: 465}
+        - {port: 587}
+        - {port: 24}
+        - {port: 443}
+    - to:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: postrider
+              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/component: scheduler
+      ports:
+        - {port: 7101}
+        - {port: 7102}
+        - {port: 7105}
+    - to:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: postrider
+              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/component: test
+      ports:
+        - {port: 2500}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: postrider-deliverer
+  labels:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/component: deliverer
+    app.kubernetes.io/version: "0.3.0"
+spec:
+  maxUnavailable: 25%
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: postrider
+      app.kubernetes.io/instance: postrider
+      app.kubernetes.io/component: deliverer
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: postrider-ingress
+  labels:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/component: ingress
+    app.kubernetes.io/version: "0.3.0"
+spec:
+  maxUnavailable: 25%
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: postrider
+      app.kubernetes.io/instance: postrider
+      app.kubernetes.io/component: ingress
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: postrider-scheduler
+  labels:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/component: scheduler
+    app.kubernetes.io/version: "0.3.0"
+spec:
+  maxUnavailable: 1
+  # A scheduler that is not ready may still vote, so it too may go only while all the others are ready.
+  unhealthyPodEvictionPolicy: IfHealthyBudget
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: postrider
+      app.kubernetes.io/instance: postrider
+      app.kubernetes.io/component: scheduler
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: postrider
+  labels:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/version: "0.3.0"
+automountServiceAccountToken: false
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: postrider
+  labels:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/version: "0.3.0"
+data:
+  postrider.yaml: |
+    admin:
+      deliverer: '[::]:7106'
+      ingress: '[::]:7105'
+      scheduler: ${env:POSTRIDER_ADMIN:-[::]:7104}
+      tokens:
+      - content: true
+        name: cluster
+        role: admin
+        token: file:/etc/postrider/keys/admin.token
+    cluster:
+      address: ${env:POSTRIDER_ADDRESS:-}
+      join_secrets:
+      - name: scheduler
+        role: scheduler
+        secret: file:/etc/postrider/keys/admin.token
+      keys: /etc/postrider/keys/${env:POSTRIDER_KEYS:-own}
+      nodes:
+      - address: tcp://postrider-scheduler-0.postrider-scheduler.postrider.svc:7101
+        admin: postrider-scheduler-0.postrider-scheduler.postrider.svc:7104
+        key: ${file:/etc/postrider/keys/public/postrider-scheduler-0}
+        name: postrider-scheduler-0
+      - address: tcp://postrider-scheduler-1.postrider-scheduler.postrider.svc:7101
+        admin: postrider-scheduler-1.postrider-scheduler.postrider.svc:7104
+        key: ${file:/etc/postrider/keys/public/postrider-scheduler-1}
+        name: postrider-scheduler-1
+      - address: tcp://postrider-scheduler-2.postrider-scheduler.postrider.svc:7101
+        admin: postrider-scheduler-2.postrider-scheduler.postrider.svc:7104
+        key: ${file:/etc/postrider/keys/public/postrider-scheduler-2}
+        name: postrider-scheduler-2
+      replace_after: 1m
+      seeds:
+      - tcp://postrider-scheduler.postrider.svc:7101
+      stateful_set: https://kubernetes.default.svc/apis/apps/v1/namespaces/postrider/statefulsets/postrider-scheduler/scale
+      zone: ${env:POSTRIDER_ZONE:-}
+    data_dir: /var/lib/postrider
+    delivery:
+      connections: 500
+    hostname: mail.example.com
+    ingress:
+      listeners:
+      - address: '[::]:2525'
+        name: smtp
+      own_domains: []
+      relay_domains: []
+      shutdown_delay: 15s
+      trusted_networks: []
+    log:
+      format: json
+    queue:
+      shards: 12
+    reload_on_change: true
+    runtime_dir: /run/postrider
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: postrider-scheduler
+  labels:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/component: scheduler
+    app.kubernetes.io/version: "0.3.0"
+rules:
+  - {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [postrider-scheduler], verbs: [get]}
+---
+# Only the schedulers' pods have a token of this account.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: postrider-scheduler
+  labels:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/component: scheduler
+    app.kubernetes.io/version: "0.3.0"
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: postrider-scheduler}
+subjects:
+  - {kind: ServiceAccount, name: postrider, namespace: postrider}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: postrider-ingress
+  labels:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/component: ingress
+    app.kubernetes.io/version: "0.3.0"
+spec:
+  externalTrafficPolicy: Local
+  ports:
+  - name: smtp
+    port: 25
+    targetPort: smtp
+  selector:
+    app.kubernetes.io/component: ingress
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+  type: LoadBalancer
+---
+# Gives each scheduler a DNS name, even before it is ready: schedulers must connect to each other to become ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: postrider-scheduler
+  labels:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/component: scheduler
+    app.kubernetes.io/version: "0.3.0"
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/component: scheduler
+  ports:
+    - {name: control, port: 7101}
+    - {name: bulk, port: 7102}
+    - {name: peer, port: 7103}
+    - {name: admin, port: 7104}
+    - {name: join, port: 7105}
+---
+# Leads to any scheduler that is ready, for the dashboard and other users of the admin API.
+apiVersion: v1
+kind: Service
+metadata:
+  name: postrider-admin
+  labels:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/component: scheduler
+    app.kubernetes.io/version: "0.3.0"
+spec:
+  selector:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/component: scheduler
+  ports:
+    - {name: http, port: 80, targetPort: admin}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: postrider-deliverer
+  labels:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/component: deliverer
+    app.kubernetes.io/version: "0.3.0"
+spec:
+  replicas: 2
+  strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: postrider
+      app.kubernetes.io/instance: postrider
+      app.kubernetes.io/component: deliverer
+  template:
+    metadata:
+      
+      labels:
+        app.kubernetes.io/name: postrider
+        app.kubernetes.io/instance: postrider
+        app.kubernetes.io/component: deliverer
+      annotations:
+        checksum/restart-settings: 16f4c4ad50b980613460ab48051f201c7cb494c8a25b7a943527d4a1ab21e7a9
+        kubectl.kubernetes.io/default-container: deliverer
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      serviceAccountName: postrider
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      # Stores no mail: after SIGTERM it finishes the messages in progress and ends.
+      terminationGracePeriodSeconds: 60
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: postrider
+              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/component: deliverer
+      containers:
+        - name: deliverer
+          command: [postrider-deliverer, -c, /etc/postrider/config/postrider.yaml]
+          
+          image: postrider:0.3.0
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            
+            - {name: config, mountPath: /etc/postrider/config, readOnly: true}
+            - {name: keys, mountPath: /etc/postrider/keys, readOnly: true}
+            - {name: run, mountPath: /run/postrider}
+            - {name: data, mountPath: /var/lib/postrider}
+          env:
+            - name: POSTRIDER_CONFIG
+              value: /etc/postrider/config/postrider.yaml
+            # With these variables `config check` warns if a trusted network contains pods or nodes.
+            - name: POSTRIDER_POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: POSTRIDER_NODE_IP
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+          ports:
+            - {name: admin, containerPort: 7106}
+          startupProbe: {httpGet: {path: /startupz, port: admin}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 720}
+          livenessProbe: {httpGet: {path: /livez, port: admin}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: "/readyz?exclude=not-stopping", port: admin}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 2}
+          resources:
+            limits:
+              memory: 512Mi
+            requests:
+              cpu: 250m
+              memory: 256Mi
+      volumes:
+        - name: data
+          emptyDir: {}
+        
+        - name: config
+          configMap: {name: postrider}
+        - name: run
+          emptyDir: {}
+        - name: keys
+          secret:
+            secretName: postrider-keys
+            defaultMode: 0440
+            items:
+              - {key: no.token, path: admin.token}
+              - {key: postrider-scheduler-0.public, path: public/postrider-scheduler-0}
+              - {key: postrider-scheduler-1.public, path: public/postrider-scheduler-1}
+              - {key: postrider-scheduler-2.public, path: public/postrider-scheduler-2}
+              - {key: postrider-scheduler-3.public, path: public/postrider-scheduler-3}
+              - {key: postrider-scheduler-4.public, path: public/postrider-scheduler-4}
+              - {key: deliverer.key, path: own/deliverer.key}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: postrider-ingress
+  labels:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/component: ingress
+    app.kubernetes.io/version: "0.3.0"
+spec:
+  replicas: 2
+  strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: postrider
+      app.kubernetes.io/instance: postrider
+      app.kubernetes.io/component: ingress
+  template:
+    metadata:
+      
+      labels:
+        app.kubernetes.io/name: postrider
+        app.kubernetes.io/instance: postrider
+        app.kubernetes.io/component: ingress
+      annotations:
+        checksum/restart-settings: 16f4c4ad50b980613460ab48051f201c7cb494c8a25b7a943527d4a1ab21e7a9
+        kubectl.kubernetes.io/default-container: ingress
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      serviceAccountName: postrider
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      # Stores no mail: after SIGTERM it finishes the messages in progress and ends.
+      terminationGracePeriodSeconds: 60
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: postrider
+              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/component: ingress
+      containers:
+        - name: ingress
+          command: [postrider-ingress, -c, /etc/postrider/config/postrider.yaml]
+          
+          image: postrider:0.3.0
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            
+            - {name: config, mountPath: /etc/postrider/config, readOnly: true}
+            - {name: keys, mountPath: /etc/postrider/keys, readOnly: true}
+            - {name: run, mountPath: /run/postrider}
+            - {name: data, mountPath: /var/lib/postrider}
+          env:
+            - name: POSTRIDER_CONFIG
+              value: /etc/postrider/config/postrider.yaml
+            # With these variables `config check` warns if a trusted network contains pods or nodes.
+            - name: POSTRIDER_POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: POSTRIDER_NODE_IP
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+          ports:
+            - {name: admin, containerPort: 7105}
+            - {name: smtp, containerPort: 2525}
+            - {name: submission, containerPort: 2587}
+            - {name: submissions, containerPort: 2465}
+          startupProbe: {httpGet: {path: /startupz, port: admin}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 720}
+          livenessProbe: {httpGet: {path: /livez, port: admin}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: "/readyz?exclude=not-stopping", port: admin}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 2}
+          resources:
+            limits:
+              memory: 512Mi
+            requests:
+              cpu: 250m
+              memory: 256Mi
+      volumes:
+        - name: data
+          emptyDir: {}
+        
+        - name: config
+          configMap: {name: postrider}
+        - name: run
+          emptyDir: {}
+        - name: keys
+          secret:
+            secretName: postrider-keys
+            defaultMode: 0440
+            items:
+              - {key: no.token, path: admin.token}
+              - {key: postrider-scheduler-0.public, path: public/postrider-scheduler-0}
+              - {key: postrider-scheduler-1.public, path: public/postrider-scheduler-1}
+              - {key: postrider-scheduler-2.public, path: public/postrider-scheduler-2}
+              - {key: postrider-scheduler-3.public, path: public/postrider-scheduler-3}
+              - {key: postrider-scheduler-4.public, path: public/postrider-scheduler-4}
+              - {key: ingress.key, path: own/ingress.key}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: postrider-scheduler
+  labels:
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/component: scheduler
+    app.kubernetes.io/version: "0.3.0"
+spec:
+  replicas: 3
+  serviceName: postrider-scheduler
+  # With OrderedReady a cluster could not start after a full outage: the first pod would wait for a majority that is not started yet.
+  podManagementPolicy: Parallel
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: postrider
+      app.kubernetes.io/instance: postrider
+      app.kubernetes.io/component: scheduler
+  template:
+    metadata:
+      
+      labels:
+        app.kubernetes.io/name: postrider
+        app.kubernetes.io/instance: postrider
+        app.kubernetes.io/component: scheduler
+      annotations:
+        checksum/restart-settings: b139e216c166b1e7c176a7915fddc7aa9742673dc9dbecdac67f675e80ec4b75
+        kubectl.kubernetes.io/default-container: scheduler
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      serviceAccountName: postrider
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      # A pod that the StatefulSet no longer wants first gives its replicas to the others. Any other one ends within seconds.
+      terminationGracePeriodSeconds: 3600
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: DoNotSchedule
+          minDomains: 3 # or two would be "spread" over one node
+          nodeTaintsPolicy: Honor # where no scheduler may run, none is missing
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: postrider
+              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/component: scheduler
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: postrider
+              app.kubernetes.io/instance: postrider
+              app.kubernetes.io/component: scheduler
+      initContainers:
+        - name: check
+          command: [postrider, config, check]
+          
+          image: postrider:0.3.0
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            
+            - {name: config, mountPath: /etc/postrider/config, readOnly: true}
+            - {name: keys, mountPath: /etc/postrider/keys, readOnly: true}
+            - {name: run, mountPath: /run/postrider}
+            - {name: data, mountPath: /var/lib/postrider}
+            - {name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+          env:
+            - name: POSTRIDER_CONFIG
+              value: /etc/postrider/config/postrider.yaml
+            # With these variables `config check` warns if a trusted network contains pods or nodes.
+            - name: POSTRIDER_POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: POSTRIDER_NODE_IP
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+            - name: POSTRIDER_KEYS
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POSTRIDER_ADDRESS
+              value: tcp://$(POSTRIDER_KEYS).postrider-scheduler.postrider.svc:7101
+            # Kubernetes copies this label from the node since 1.35. Without it the variable is empty.
+            - name: POSTRIDER_ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+          resources:
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 500m
+              memory: 1Gi
+      containers:
+        - name: scheduler
+          command: [postrider-scheduler, -c, /etc/postrider/config/postrider.yaml]
+          
+          image: postrider:0.3.0
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            
+            - {name: config, mountPath: /etc/postrider/config, readOnly: true}
+            - {name: keys, mountPath: /etc/postrider/keys, readOnly: true}
+            - {name: run, mountPath: /run/postrider}
+            - {name: data, mountPath: /var/lib/postrider}
+            - {name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+          env:
+            - name: POSTRIDER_CONFIG
+              value: /etc/postrider/config/postrider.yaml
+            # With these variables `config check` warns if a trusted network contains pods or nodes.
+            - name: POSTRIDER_POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: POSTRIDER_NODE_IP
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+            - name: POSTRIDER_KEYS
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POSTRIDER_ADDRESS
+              value: tcp://$(POSTRIDER_KEYS).postrider-scheduler.postrider.svc:7101
+            # Kubernetes copies this label from the node since 1.35. Without it the variable is empty.
+            - name: POSTRIDER_ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+          ports:
+            - {name: control, containerPort: 7101}
+            - {name: bulk, containerPort: 7102}
+            - {name: peer, containerPort: 7103}
+            - {name: admin, containerPort: 7104}
+            - {name: join, containerPort: 7105}
+          startupProbe: {httpGet: {path: /startupz, port: admin}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 720}
+          livenessProbe: {httpGet: {path: /livez, port: admin}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
+          readinessProbe: {httpGet: {path: "/readyz?exclude=not-stopping", port: admin}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 2}
+          resources:
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: 500m
+              memory: 1Gi
+      volumes:
+        
+        - name: config
+          configMap: {name: postrider}
+        - name: run
+          emptyDir: {}
+        - name: keys
+          secret:
+            secretName: postrider-keys
+            defaultMode: 0440
+            items:
+              - {key: admin.token, path: admin.token}
+              - {key: postrider-scheduler-0.public, path: public/postrider-scheduler-0}
+              - {key: postrider-scheduler-0.key, path: postrider-scheduler-0/scheduler.key}
+              - {key: postrider-scheduler-1.public, path: public/postrider-scheduler-1}
+              - {key: postrider-scheduler-1.key, path: postrider-scheduler-1/scheduler.key}
+              - {key: postrider-scheduler-2.public, path: public/postrider-scheduler-2}
+              - {key: postrider-scheduler-2.key, path: postrider-scheduler-2/scheduler.key}
+              - {key: postrider-scheduler-3.public, path: public/postrider-scheduler-3}
+              - {key: postrider-scheduler-3.key, path: postrider-scheduler-3/scheduler.key}
+              - {key: postrider-scheduler-4.public, path: public/postrider-scheduler-4}
+              - {key: postrider-scheduler-4.key, path: postrider-scheduler-4/scheduler.key}
+              # Further schedulers make their own keys, but must know those of ingresses and deliverers too.
+              - {key: allowed, path: postrider-scheduler-0/allowed}
+              - {key: allowed, path: postrider-scheduler-1/allowed}
+              - {key: allowed, path: postrider-scheduler-2/allowed}
+              - {key: allowed, path: postrider-scheduler-3/allowed}
+              - {key: allowed, path: postrider-scheduler-4/allowed}
+              - {key: allowed, path: postrider-scheduler-5/allowed}
+              - {key: allowed, path: postrider-scheduler-6/allowed}
+              - {key: allowed, path: postrider-scheduler-7/allowed}
+              - {key: allowed, path: postrider-scheduler-8/allowed}
+              - {key: allowed, path: postrider-scheduler-9/allowed}
+              - {key: allowed, path: postrider-scheduler-10/allowed}
+              - {key: allowed, path: postrider-scheduler-11/allowed}
+              - {key: allowed, path: postrider-scheduler-12/allowed}
+              - {key: allowed, path: postrider-scheduler-13/allowed}
+              - {key: allowed, path: postrider-scheduler-14/allowed}
+              - {key: allowed, path: postrider-scheduler-15/allowed}
+              - {key: allowed, path: postrider-scheduler-16/allowed}
+              - {key: allowed, path: postrider-scheduler-17/allowed}
+              - {key: allowed, path: postrider-scheduler-18/allowed}
+              - {key: allowed, path: postrider-scheduler-19/allowed}
+              - {key: allowed, path: postrider-scheduler-20/allowed}
+              - {key: allowed, path: postrider-scheduler-21/allowed}
+              - {key: allowed, path: postrider-scheduler-22/allowed}
+              - {key: allowed, path: postrider-scheduler-23/allowed}
+              - {key: allowed, path: postrider-scheduler-24/allowed}
+              - {key: allowed, path: postrider-scheduler-25/allowed}
+              - {key: allowed, path: postrider-scheduler-26/allowed}
+              - {key: allowed, path: postrider-scheduler-27/allowed}
+              - {key: allowed, path: postrider-scheduler-28/allowed}
+              - {key: allowed, path: postrider-scheduler-29/allowed}
+              - {key: allowed, path: postrider-scheduler-30/allowed}
+              - {key: allowed, path: postrider-scheduler-31/allowed}
+              - {key: allowed, path: postrider-scheduler-32/allowed}
+              - {key: allowed, path: postrider-scheduler-33/allowed}
+              - {key: allowed, path: postrider-scheduler-34/allowed}
+              - {key: allowed, path: postrider-scheduler-35/allowed}
+              - {key: allowed, path: postrider-scheduler-36/allowed}
+              - {key: allowed, path: postrider-scheduler-37/allowed}
+              - {key: allowed, path: postrider-scheduler-38/allowed}
+              - {key: allowed, path: postrider-scheduler-39/allowed}
+              - {key: allowed, path: postrider-scheduler-40/allowed}
+              - {key: allowed, path: postrider-scheduler-41/allowed}
+              - {key: allowed, path: postrider-scheduler-42/allowed}
+              - {key: allowed, path: postrider-scheduler-43/allowed}
+              - {key: allowed, path: postrider-scheduler-44/allowed}
+              - {key: allowed, path: postrider-scheduler-45/allowed}
+              - {key: allowed, path: postrider-scheduler-46/allowed}
+              - {key: allowed, path: postrider-scheduler-47/allowed}
+              - {key: allowed, path: postrider-scheduler-48/allowed}
+              - {key: allowed, path: postrider-scheduler-49/allowed}
+              - {key: allowed, path: postrider-scheduler-50/allowed}
+              - {key: allowed, path: postrider-scheduler-51/allowed}
+              - {key: allowed, path: postrider-scheduler-52/allowed}
+              - {key: allowed, path: postrider-scheduler-53/allowed}
+              - {key: allowed, path: postrider-scheduler-54/allowed}
+              - {key: allowed, path: postrider-scheduler-55/allowed}
+              - {key: allowed, path: postrider-scheduler-56/allowed}
+              - {key: allowed, path: postrider-scheduler-57/allowed}
+              - {key: allowed, path: postrider-scheduler-58/allowed}
+              - {key: allowed, path: postrider-scheduler-59/allowed}
+              - {key: allowed, path: postrider-scheduler-60/allowed}
+              - {key: allowed, path: postrider-scheduler-61/allowed}
+              - {key: allowed, path: postrider-scheduler-62/allowed}
+              - {key: allowed, path: postrider-scheduler-63/allowed}
+              - {key: allowed, path: postrider-scheduler-64/allowed}
+              - {key: allowed, path: postrider-scheduler-65/allowed}
+              - {key: allowed, path: postrider-scheduler-66/allowed}
+              - {key: allowed, path: postrider-scheduler-67/allowed}
+              - {key: allowed, path: postrider-scheduler-68/allowed}
+              - {key: allowed, path: postrider-scheduler-69/allowed}
+              - {key: allowed, path: postrider-scheduler-70/allowed}
+              - {key: allowed, path: postrider-scheduler-71/allowed}
+              - {key: allowed, path: postrider-scheduler-72/allowed}
+              - {key: allowed, path: postrider-scheduler-73/allowed}
+              - {key: allowed, path: postrider-scheduler-74/allowed}
+              - {key: allowed, path: postrider-scheduler-75/allowed}
+              - {key: allowed, path: postrider-scheduler-76/allowed}
+              - {key: allowed, path: postrider-scheduler-77/allowed}
+              - {key: allowed, path: postrider-scheduler-78/allowed}
+              - {key: allowed, path: postrider-scheduler-79/allowed}
+              - {key: allowed, path: postrider-scheduler-80/allowed}
+              - {key: allowed, path: postrider-scheduler-81/allowed}
+              - {key: allowed, path: postrider-scheduler-82/allowed}
+              - {key: allowed, path: postrider-scheduler-83/allowed}
+              - {key: allowed, path: postrider-scheduler-84/allowed}
+              - {key: allowed, path: postrider-scheduler-85/allowed}
+              - {key: allowed, path: postrider-scheduler-86/allowed}
+              - {key: allowed, path: postrider-scheduler-87/allowed}
+              - {key: allowed, path: postrider-scheduler-88/allowed}
+              - {key: allowed, path: postrider-scheduler-89/allowed}
+              - {key: allowed, path: postrider-scheduler-90/allowed}
+              - {key: allowed, path: postrider-scheduler-91/allowed}
+              - {key: allowed, path: postrider-scheduler-92/allowed}
+              - {key: allowed, path: postrider-scheduler-93/allowed}
+              - {key: allowed, path: postrider-scheduler-94/allowed}
+              - {key: allowed, path: postrider-scheduler-95/allowed}
+              - {key: allowed, path: postrider-scheduler-96/allowed}
+              - {key: allowed, path: postrider-scheduler-97/allowed}
+              - {key: allowed, path: postrider-scheduler-98/allowed}
+              - {key: allowed, path: postrider-scheduler-99/allowed}
+        - name: account
+          projected:
+            sources:
+              # The kubelet renews the token when a fifth of its life is left, but no longer once the pod is to end.
+              - serviceAccountToken: {path: token, expirationSeconds: 86400}
+              - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: {requests: {storage: 20Gi}}
