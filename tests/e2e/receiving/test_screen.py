@@ -197,9 +197,10 @@ def test_postfix_comes_again():
         "own_domains": ["ours.example"], "greylist": {"delay": "3s"}, "restrictions": {"rcpt": [{"if": "greylist"}]},
         "listeners": [{"name": "main", "address": f"127.0.0.1:{b.listen_port}", "screen": True, "trusted_networks": []}],
         "screen": {"greet_wait": "1s", "commands": "drop", "bare_newlines": "drop", "pipelining": "drop"}}})
+    # If a retry is due before the last attempt has released the queue file, Postfix waits for minutes.
     pf = Postfix(("127.0.0.1", b.listen_port), "", "", "private/auth", extra=(
         "mynetworks = 127.0.0.0/8\nsmtpd_relay_restrictions = permit_mynetworks reject\nsmtpd_sasl_auth_enable = no\n"
-        "smtpd_tls_security_level = none\nqueue_run_delay = 1s\nminimal_backoff_time = 1s\nmaximal_backoff_time = 1s\n"))
+        "smtpd_tls_security_level = none\nqueue_run_delay = 1s\nminimal_backoff_time = 4s\nmaximal_backoff_time = 4s\n"))
     try:
         with Smtp((pf.host, pf.port)) as c:
             assert c.cmd("MAIL FROM:<a@src.example>") == 250
