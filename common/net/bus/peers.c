@@ -43,6 +43,7 @@ struct frame {
     enum pr_peer_channel channel;
     size_t len;
     struct pr_shared *shared; /* has the octets, if they are not in `bytes` */
+    char *start;              /* of the octets: the sending thread need not read `shared`, which another may free later */
     char bytes[];
 };
 
@@ -148,6 +149,7 @@ static void queue_frame(struct pr_peers *p, uint32_t generation, uint64_t to, en
         memcpy(f->bytes, frame.ptr, frame.len);
     else
         f->shared = pr_shared_ref(shared);
+    f->start = shared == NULL ? f->bytes : pr_shared_view(shared).ptr;
     pthread_mutex_lock(&p->lock);
     bool wake = !p->closed && pr_list_empty(&p->queue);
     bool taken = !p->closed;
@@ -194,8 +196,7 @@ static void send_frame(struct pr_peers *p, struct frame *f, struct pr_buf *heade
                                    .to = f->to,
                                    .level = p->o.feature_level};
     pr_peers_header_encode(&h, header);
-    char *bytes = f->shared == NULL ? f->bytes : pr_shared_view(f->shared).ptr;
-    if (pr_bus_send_given(lane, pr_buf_slice(header), bytes, len, frame_free, f) != 0) {
+    if (pr_bus_send_given(lane, pr_buf_slice(header), f->start, len, frame_free, f) != 0) {
         count_drop(p, PR_PEER_DROP_NOT_CONNECTED);
         return;
     }
