@@ -27,6 +27,7 @@
 #include "common/daemon/logfd.h"
 #include "common/daemon/notify.h"
 #include "common/net/problems.h"
+#include "common/net/tls_thread.h"
 #include "common/daemon/reload.h"
 #include "common/daemon/resources.h"
 #include "common/daemon/seat.h"
@@ -119,6 +120,7 @@ static int parse_options(int argc, char **argv, const char *program, struct opti
 static void prepare_process(void)
 {
     umask(027);
+    pr_tls_threads_may_outlast_main();
     /* Contents of mail come and go all the time. By default each thread would give their memory back to the kernel at once and take it
      * again, and large buffers, once used, would stay in the heap for ever. */
     (void)mallopt(M_TRIM_THRESHOLD, 32 * 1024 * 1024);
