@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-# libfaketime hangs with AddressSanitizer. The length of the file is the number of days, plus 10000.
+# libfaketime hangs with AddressSanitizer. The length of the file is the number of hours, plus 240000.
 SHIFTED = """
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -12,10 +12,10 @@ SHIFTED = """
 #include <unistd.h>
 int clock_gettime(clockid_t id, struct timespec *t)
 {
-    struct stat days;
+    struct stat hours;
     int rc = syscall(SYS_clock_gettime, id, t);
-    if (id == CLOCK_REALTIME && syscall(SYS_newfstatat, -100, "%s", &days, 0) == 0)
-        t->tv_sec += (days.st_size - 10000) * 86400;
+    if (id == CLOCK_REALTIME && syscall(SYS_newfstatat, -100, "%s", &hours, 0) == 0)
+        t->tv_sec += (hours.st_size - 240000) * 3600;
     return rc;
 }
 """
@@ -23,12 +23,12 @@ int clock_gettime(clockid_t id, struct timespec *t)
 
 class Clock:
     def __init__(self, directory):
-        self.file, self.library = os.path.join(directory, "days"), os.path.join(directory, "shifted.so")
+        self.file, self.library = os.path.join(directory, "hours"), os.path.join(directory, "shifted.so")
         subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", self.library], input=SHIFTED % self.file, text=True, check=True)
 
     def ahead(self, days):
         with open(self.file + ".new", "wb") as f:
-            f.truncate(10000 + days)
+            f.truncate(240000 + round(days * 24))
         os.rename(self.file + ".new", self.file)
 
     def start(self, process):

@@ -3,7 +3,6 @@
 tests/released/VERSION has promises.txt, a data directory (20 messages, a limit and a suspension set by hand; from 0.2.0 also events and
 suppressed addresses, left by a kill -9), a configuration, a users file and API tokens. messages.json, events.jsonl and release.json are what the
 release itself said about that data."""
-import datetime
 import glob
 import hashlib
 import json
@@ -14,6 +13,7 @@ import smtplib
 import subprocess
 import sys
 import tarfile
+import time
 
 import pytest
 import yaml
@@ -46,9 +46,12 @@ def released(request):
         theirs = yaml.safe_load(f.read().replace("${env:REL}", b.release))
     cert, key = tls.make(b.dir)
     b.people, b.http = free_port(), free_port()
-    # Messages, suspensions and events expire, so the daemons run on the day after the data was stored.
+    # Messages, suspensions and events expire, and the queue's clock skips an outage of more than a day. So the daemons run
+    # six hours after the data was stored.
+    with open(os.path.join(b.release, "messages.json"), encoding="utf-8") as f:
+        stored_at = max(m["arrival_ms"] for m in json.load(f).values()) / 1000
     clock = Clock(b.dir)
-    clock.ahead((datetime.date.fromisoformat(b.said["date"]) - datetime.datetime.now(datetime.UTC).date()).days)
+    clock.ahead((stored_at + 6 * 3600 - time.time()) / 86400)
     b.start([], config={
         **{section: theirs[section] for section in ("events", "suppression", "feedback") if section in theirs},
         "hostname": "mail.example.org",
