@@ -1,6 +1,8 @@
 """One Postrider on this machine: the three daemons as processes, a DNS server and a sink, in a directory of its own."""
+import contextlib
 import copy
 import ctypes
+import glob
 import os
 import shutil
 import signal
@@ -102,6 +104,15 @@ class Process:
 
     def signal(self, number):
         self.popen.send_signal(number)
+        if number == signal.SIGSTOP:  # the other threads go on until one of them has taken the signal
+            wait_until(lambda: not self.running() or self.has_stopped_thread(), 30, f"{self.name} stops")
+
+    def has_stopped_thread(self):
+        for path in glob.glob(f"/proc/{self.pid}/task/*/stat"):
+            with contextlib.suppress(OSError), open(path, encoding="utf-8") as f:
+                if f.read().rpartition(")")[2].split()[:1] in (["T"], ["t"]):
+                    return True
+        return False
 
     def kill(self):
         self.killed = True
