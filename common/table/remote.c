@@ -59,7 +59,8 @@ struct remote {
     struct pr_list jobs;
     size_t n_jobs;
     unsigned users, threads, busy; /* busy: threads with a job */
-    bool closed;
+    bool closed, has_ended;
+    pthread_t ended;     /* the thread that left last, if nobody has joined it yet */
     uint64_t *failed_ms; /* of each server; 0: it works, or nobody knows */
     uint64_t *erred_ms;  /* when it answered with an error and another one did not; 0: it has not */
     uint64_t down_ms;    /* since when no server works; 0: one does */
@@ -375,6 +376,19 @@ static void do_job(struct remote *r, struct remote_link *l, struct job *j)
     job_free(j);
 }
 
+/* Libraries clean up for a thread after its function has returned. So each thread that leaves is joined, by the next one or by
+ * whoever closes the table. */
+static void unlock_and_join(struct remote *r, bool leaving)
+{
+    bool had = r->has_ended;
+    pthread_t before = r->ended;
+    r->has_ended = leaving;
+    r->ended = pthread_self();
+    (void)pthread_mutex_unlock(&r->lock);
+    if (had)
+        (void)pthread_join(before, NULL);
+}
+
 static void *run(void *data)
 {
     struct remote *r = data;
@@ -394,9 +408,11 @@ static void *run(void *data)
     (void)pthread_mutex_lock(&r->lock);
     bool last = --r->threads == 0 && r->users == 0;
     (void)pthread_cond_broadcast(&r->left);
-    (void)pthread_mutex_unlock(&r->lock);
-    if (last)
+    unlock_and_join(r, !last);
+    if (last) {
+        (void)pthread_detach(pthread_self());
         remote_free(r);
+    }
     return NULL;
 }
 
@@ -406,7 +422,6 @@ static void start_thread(struct remote *r)
     pthread_attr_t attr;
     pthread_t thread;
     (void)pthread_attr_init(&attr);
-    (void)pthread_attr_setdetachstate(&attr, PTHREAD_CREATE_DETACHED);
     (void)pthread_attr_setstacksize(&attr, STACK_BYTES);
     r->threads += pr_thread_start(&thread, &attr, run, r) == 0;
     (void)pthread_attr_destroy(&attr);
@@ -464,7 +479,7 @@ void pr_remote_close(struct remote *r)
             rc = pthread_cond_timedwait(&r->left, &r->lock, &until);
     }
     bool last = --r->users == 0 && r->threads == 0;
-    (void)pthread_mutex_unlock(&r->lock);
+    unlock_and_join(r, false);
     if (last)
         remote_free(r);
 }
