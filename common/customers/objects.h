@@ -1,0 +1,105 @@
+/* objects.h - what the cluster stores about customers: tenants, their sending domains, credentials and webhooks.
+ *
+ * An object is known by its kind and name. Names are unique in the cluster, so one look-up finds a domain or a
+ * credential together with its tenant. Zero and empty members mean "as the configuration says".
+ *
+ * Owns: nothing; texts and arrays live in the arena of whoever made the object. Thread: any. Errors: none. */
+#ifndef PR_CUSTOMERS_OBJECTS_H
+#define PR_CUSTOMERS_OBJECTS_H
+
+#include "common/mail/envelope.h"
+
+enum cust_kind { CUST_TENANT, CUST_DOMAIN, CUST_CREDENTIAL, CUST_WEBHOOK, CUST_KIND_NR };
+enum { CUST_NAME_MAX = 255, CUST_KEYS_MAX = 4, CUST_HASH_LEN = 32, CUST_OBJECT_MAX = 32 << 10 };
+
+extern const char *const cust_kind_names[CUST_KIND_NR];
+
+struct cust_rate {
+    uint64_t count, per_ms;
+};
+
+struct cust_tenant {
+    uint32_t connections;
+    struct cust_rate rate, quota;
+    bool has_reserve;
+    uint32_t reserve_percent;
+    uint64_t lifetime_ms[MAIL_CLASS_NR];
+    struct pr_slice pool[MAIL_CLASS_NR];
+};
+
+/* A private key or a webhook's secret. Stored objects have it encrypted. Only a deliverer gets a key in clear. */
+struct cust_secret {
+    uint64_t master; /* the id of the master key that has encrypted it; 0: it is in clear */
+    struct pr_slice bytes;
+};
+
+enum cust_key_state {
+    CUST_KEY_NEXT, /* waits for its record in the DNS */
+    CUST_KEY_SIGNING,
+    CUST_KEY_RETIRED, /* its record is still needed for mail that has left; it has no private key */
+};
+
+struct cust_key {
+    struct pr_slice selector;
+    struct pr_slice record;         /* the text of its TXT record */
+    struct cust_secret private_key; /* PEM */
+    enum cust_key_state state;
+    pr_wall created, since; /* since: in this state */
+    pr_wall published;      /* its record has been in the DNS since then; 0: it is not there */
+};
+
+enum cust_record { CUST_RECORD_DKIM, CUST_RECORD_RETURN_PATH, CUST_RECORD_SPF, CUST_RECORD_DMARC, CUST_RECORD_NR };
+enum cust_finding { CUST_UNCHECKED, CUST_GOOD, CUST_MISSING, CUST_WRONG };
+
+enum cust_domain_state {
+    CUST_DOMAIN_PENDING, /* its owner has not proved it yet */
+    CUST_DOMAIN_VERIFIED,
+    CUST_DOMAIN_BROKEN, /* it was verified, and a record has gone or changed */
+};
+
+struct cust_domain {
+    enum cust_domain_state state;
+    struct pr_slice return_path; /* the domain of its envelope senders, below it */
+    struct cust_key keys[CUST_KEYS_MAX];
+    size_t n_keys;
+    struct cust_check {
+        enum cust_finding finding;
+        struct pr_slice text; /* what is wrong */
+        pr_wall since;
+    } checks[CUST_RECORD_NR];
+};
+
+/* Its name is a random id, which is a part of the secret. */
+struct cust_credential {
+    struct pr_slice label; /* the operator's name for it, unique in its tenant */
+    unsigned char hash[CUST_HASH_LEN];
+    bool may_send, may_manage;
+    bool has_class;
+    enum mail_class class_;
+};
+
+/* Its name is TENANT/LABEL. */
+struct cust_webhook {
+    struct pr_slice url;
+    struct cust_secret secret, previous_secret;
+    struct pr_slice *kinds; /* of events; none: all */
+    size_t n_kinds;
+    bool paused;
+};
+
+struct cust_object {
+    enum cust_kind kind;
+    struct pr_slice name;
+    struct pr_slice tenant; /* its owner; of a tenant, its own name */
+    uint64_t revision;      /* of its last change; they grow over all objects */
+    pr_wall created, changed;
+    struct pr_slice applied_by; /* the set of `postrider apply` that it belongs to; empty: none */
+    union {
+        struct cust_tenant as_tenant;
+        struct cust_domain as_domain;
+        struct cust_credential as_credential;
+        struct cust_webhook as_webhook;
+    };
+};
+
+#endif
