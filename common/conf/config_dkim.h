@@ -50,6 +50,8 @@ struct pr_conf_dkim {
     size_t n_oversign;
     struct pr_conf_dkim_key *keys;
     size_t n_keys;
+    char *also_sign_as; /* NULL: no second signature */
+    char *feedback_id;  /* Gmail's SenderId; NULL: no Feedback-ID */
     struct pr_conf_rotation rotation;
     struct pr_conf_forwarding forwarding;
 };
