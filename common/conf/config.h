@@ -10,6 +10,7 @@
 #include "common/base/err.h"
 #include "common/base/slice.h"
 #include "common/conf/config_consumers.h"
+#include "common/conf/config_customers.h"
 #include "common/conf/config_dkim.h"
 #include "common/conf/config_feedback.h"
 #include "common/conf/config_ingress.h"
@@ -257,6 +258,7 @@ struct pr_config {
     } events;
     struct pr_conf_suppression suppression;
     struct pr_conf_feedback feedback;
+    struct pr_conf_customers customers;
 
     struct {
         unsigned threads; /* 0: as many as useful */

@@ -46,6 +46,7 @@ struct cust_key {
     enum cust_key_state state;
     pr_wall created, since; /* since: in this state */
     pr_wall published;      /* its record has been in the DNS since then; 0: it is not there */
+    bool in_zone;           /* with delegation: we have put the record into our zone */
 };
 
 enum cust_record { CUST_RECORD_DKIM, CUST_RECORD_RETURN_PATH, CUST_RECORD_SPF, CUST_RECORD_DMARC, CUST_RECORD_NR };
@@ -60,6 +61,8 @@ enum cust_domain_state {
 struct cust_domain {
     enum cust_domain_state state;
     struct pr_slice return_path; /* the domain of its envelope senders, below it */
+    struct pr_slice
+        delegation; /* its keys are published at SELECTOR.DELEGATION, in a zone of ours; empty: by its owner */
     struct cust_key keys[CUST_KEYS_MAX];
     size_t n_keys;
     struct cust_check {
