@@ -182,7 +182,9 @@ struct pr_conf_budget {
 };
 
 struct pr_config {
-    uint64_t text_hash; /* hash of the file's text; 0: there is no file */
+    uint64_t text_hash; /* hash of the files' text; 0: there is no file */
+    char **include;     /* further files, and directories of them: see files.h */
+    size_t n_include;
     char *hostname; /* name of this server in banner, EHLO, Received, DSN; default: the machine's name */
     char *data_dir;
     char *runtime_dir; /* sockets; default <data_dir>/run */

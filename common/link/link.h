@@ -54,6 +54,8 @@ struct pr_link {
     bool broken;   /* the tick opens new sockets, because of `loss` */
     enum pr_link_loss loss;
     uint64_t boot_id;        /* of the node; 0: not known yet */
+    uint64_t sources_told;   /* the digest of the last list of sources in a HELLO */
+    pr_mono next_sources;    /* when that list is sent again */
     uint64_t sent, received; /* frames on control: sent since our last HELLO; received since the node knows us */
     pr_mono heard, last_beat, next_hello, next_bulk_hello, next_heartbeat, next_open, next_version_log;
 };

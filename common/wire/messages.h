@@ -61,7 +61,8 @@ enum wire_type {
 };
 extern const char *const pr_wire_type_names[WIRE_TYPE_NR + 1]; /* ends with NULL, like other lists of label values */
 
-enum { WIRE_SOURCES_MAX = 1000, WIRE_SOURCE_NAME_MAX = 40 };
+enum { WIRE_SOURCES_MAX = 10000, WIRE_SOURCE_NAME_MAX = 40 };
+enum { WIRE_SOURCES_OLD_MAX = 1000 }; /* nodes below WIRE_LEVEL_CUSTOMERS drop a HELLO with more */
 
 enum wire_role { WIRE_ROLE_INGRESS, WIRE_ROLE_DELIVERER, WIRE_ROLE_NR };
 
@@ -77,6 +78,7 @@ struct wire_hello {
     uint32_t feature_level;
     struct pr_slice *sources; /* D: addresses that it can send from, by name */
     size_t n_sources;         /* <= WIRE_SOURCES_MAX */
+    uint64_t sources_digest;  /* not 0, and no sources: the same as in the lane's last HELLO with this digest */
     struct pr_slice http;     /* host:port of its metrics, <= WIRE_ADDRESS_MAX; empty: not given */
 };
 
