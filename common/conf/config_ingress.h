@@ -214,7 +214,7 @@ struct pr_conf_ingress {
     struct {
         char **names;
         size_t n;
-    } mark_fields[MAIL_MARK_NR]; /* header fields that name marks */
+    } mark_fields[MAIL_FIELD_NR]; /* header fields that name marks or carry the sender's data */
     struct pr_cidr *trusted_networks;
     size_t n_trusted_networks;
     char **own_domains;
@@ -297,6 +297,7 @@ struct pr_conf_ingress {
         unsigned max_connections, max_connections_per_client;
         struct pr_cidr *proxy_networks;
         size_t n_proxy_networks;
+        bool tags_in_header; /* as in 0.2.0 */
     } http; /* messages over HTTP */
     struct pr_conf_listener *local; /* unix socket for the sendmail command; NULL: off */
 };

@@ -66,6 +66,12 @@ struct mail_timing {
     int priority; /* -9 to 9 (RFC 6710) */
 };
 
+/* What the sender wants back in every event; empty: none. See sender_data.h. */
+struct mail_sender_data {
+    struct pr_slice metadata; /* a JSON object */
+    struct pr_slice tags;     /* with commas between them */
+};
+
 struct mail_envelope {
     enum mail_kind kind;
     struct pr_slice sender; /* reverse-path without <>, empty = null sender */
@@ -105,6 +111,9 @@ struct mail_envelope {
     struct pr_slice list;       /* what its recipients can leave; empty: all mail of the tenant */
     bool verp;        /* each recipient, alone in its group, gets a return path of its own */
     bool unsubscribe; /* likewise the fields of RFC 8058 */
+    struct pr_slice placeholder; /* the text in its body that each recipient's unsubscribe link replaces; empty: none */
+    struct mail_sender_data data;
+    uint32_t lifetime_s; /* the sender's; it can only shorten that of the queue. 0: none */
     struct mail_group *groups;
     size_t n_groups;
 };

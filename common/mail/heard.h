@@ -64,6 +64,7 @@ struct mail_heard {
     struct pr_slice enhanced, diagnostic, remote;
     struct pr_slice reason; /* type of a complaint; why an address is suppressed; whom a later bounce names, if `recipient` is empty */
     struct pr_slice orcpt;  /* from the log, like the recipient */
+    struct mail_sender_data data; /* likewise; from WIRE_LEVEL_CUSTOMERS on */
 };
 
 /* Appends one item. */

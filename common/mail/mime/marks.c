@@ -4,8 +4,9 @@
 #include "common/mail/mime/header_rewrite.h"
 #include "common/mail/mime/word_decode.h"
 
-const char *const pr_mail_mark_names[MAIL_MARK_NR] = {
-    [MAIL_MARK_TENANT] = "tenant", [MAIL_MARK_CLASS] = "class", [MAIL_MARK_CAMPAIGN] = "campaign", [MAIL_MARK_POOL] = "pool"};
+const char *const pr_mail_mark_names[MAIL_FIELD_NR] = {
+    [MAIL_MARK_TENANT] = "tenant", [MAIL_MARK_CLASS] = "class", [MAIL_MARK_CAMPAIGN] = "campaign", [MAIL_MARK_POOL] = "pool",
+    [MAIL_FIELD_METADATA] = "metadata", [MAIL_FIELD_TAGS] = "tags", [MAIL_FIELD_PLACEHOLDER] = "unsubscribe_placeholder"};
 
 /* As in the configuration, and what the queue keeps of a campaign. */
 const size_t pr_mail_mark_max[MAIL_MARK_NR] = {
@@ -42,7 +43,7 @@ static void cover(struct mail_marks_taker *t, struct pr_slice names)
                 pr_buf_char(&name, one.ptr[i]);
         size_t field = pr_mail_mark_field(t->fields, pr_buf_slice(&name));
         if (field != SIZE_MAX)
-            t->covered |= 1u << field;
+            t->covered |= (uint64_t)1 << field;
     }
     pr_buf_fini(&name);
 }

@@ -11,8 +11,12 @@
 #include "common/base/arena.h"
 #include "common/base/slice.h"
 
-enum mail_mark { MAIL_MARK_TENANT, MAIL_MARK_CLASS, MAIL_MARK_CAMPAIGN, MAIL_MARK_POOL, MAIL_MARK_NR };
-extern const char *const pr_mail_mark_names[MAIL_MARK_NR];
+enum mail_mark {
+    MAIL_MARK_TENANT, MAIL_MARK_CLASS, MAIL_MARK_CAMPAIGN, MAIL_MARK_POOL, MAIL_MARK_NR,
+    /* No marks, but their header fields are named, read and removed in the same way (common/mail/sender_data.h). */
+    MAIL_FIELD_METADATA = MAIL_MARK_NR, MAIL_FIELD_TAGS, MAIL_FIELD_PLACEHOLDER, MAIL_FIELD_NR,
+};
+extern const char *const pr_mail_mark_names[MAIL_FIELD_NR];
 /* The longest name of each, in octets. */
 extern const size_t pr_mail_mark_max[MAIL_MARK_NR];
 
@@ -21,7 +25,13 @@ struct mail_marks {
     struct pr_slice of[MAIL_MARK_NR];
 };
 
-enum { MAIL_MARK_FIELDS_MAX = 32, MAIL_MARK_FIELD_LEN = 31 };
+/* The values of the other fields, unfolded and decoded. */
+struct mail_data_fields {
+    struct pr_slice metadata, tags, placeholder;
+    bool too_long; /* one has more than MAIL_DATA_FIELD_MAX octets as it is written */
+};
+
+enum { MAIL_MARK_FIELDS_MAX = 40, MAIL_MARK_FIELD_LEN = 31, MAIL_DATA_FIELD_MAX = 16 * 1024 };
 
 /* The header fields that name marks. */
 struct mail_mark_fields {
@@ -49,8 +59,10 @@ struct mail_marks_taker {
     const struct mail_mark_fields *fields;
     struct pr_arena *arena;  /* for the texts in `said` */
     struct mail_marks said;  /* decoded, valid UTF-8 without control characters; after pr_mail_marks_end */
+    struct mail_data_fields data; /* likewise, but not checked */
     /* Private. */
-    uint32_t covered;        /* bit for each of `fields` */
+    char *long_value;        /* MAIL_DATA_FIELD_MAX octets, in the arena; NULL: none has needed it yet */
+    uint64_t covered;        /* bit for each of `fields` */
     size_t open;             /* the field being read, and 1 */
     bool inside, ended;      /* in the middle of a line; after the empty line */
     size_t value_len;
