@@ -238,6 +238,9 @@ struct pr_config {
         struct pr_conf_token *tokens;
         size_t n_tokens;
         enum pr_admin_role loopback; /* role of callers on this machine over TCP, while there are no tokens */
+        struct {
+            char *certificate, *key, *ca_file, *server_name; /* NULL: not set */
+        } tls;
         uint64_t history_bytes; /* for the whole node, divided among its shards */
     } admin;
 

@@ -18,6 +18,7 @@ struct pr_conf_sending_domains {
 };
 
 struct pr_conf_customers {
+    char *master_key_file; /* NULL: the schedulers make and keep the master keys */
     struct pr_conf_sending_domains domains;
 };
 

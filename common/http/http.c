@@ -64,7 +64,7 @@ struct pr_http_request {
     struct pr_http_response out; /* set by a worker until it is sent */
     struct MHD_Connection *connection;
     struct pr_slice method;
-    struct pr_buf target, raw_path, path, tail, body;
+    struct pr_buf target, raw_path, path, tail, body, scope;
     struct pr_http_reader reader;
     size_t seen; /* octets of the body received so far */
     size_t held; /* octets reserved by take_memory */
@@ -102,6 +102,19 @@ void pr_http_away(const struct pr_http_request *r, bool away)
 struct pr_slice pr_http_body(const struct pr_http_request *r)
 {
     return pr_buf_slice(&r->body);
+}
+
+void pr_http_set_scope(const struct pr_http_request *r, struct pr_slice scope)
+{
+    struct pr_buf *ours = &((struct pr_http_request *)(uintptr_t)r)->scope;
+    pr_buf_clear(ours);
+    pr_buf_add(ours, scope);
+    (void)pr_buf_cstr(ours);
+}
+
+struct pr_slice pr_http_scope(const struct pr_http_request *r)
+{
+    return r->scope.len == 0 ? PR_SLICE_LIT("") : pr_buf_slice(&r->scope);
 }
 
 void *pr_http_reader_data(const struct pr_http_request *r) { return r->reader.data; }
@@ -413,6 +426,7 @@ static void on_completed(void *cls, struct MHD_Connection *connection, void **re
     pr_buf_fini(&r->raw_path);
     pr_buf_fini(&r->path);
     pr_buf_fini(&r->tail);
+    pr_buf_fini(&r->scope);
     pr_buf_fini(&r->body);
     /* The answer was never sent. */
     pr_buf_fini(&r->out.body);

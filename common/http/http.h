@@ -32,6 +32,9 @@ const char *pr_http_query(const struct pr_http_request *r, const char *key); /* 
 typedef void (*pr_http_param_fn)(void *data, const char *name, const char *value);
 void pr_http_params(const struct pr_http_request *r, pr_http_param_fn each, void *data);
 const char *pr_http_header(const struct pr_http_request *r, const char *name);
+/* A text that the guard leaves for the handler: what the caller is confined to. It is copied, and followed by a NUL. */
+void pr_http_set_scope(const struct pr_http_request *r, struct pr_slice scope);
+struct pr_slice pr_http_scope(const struct pr_http_request *r);
 
 /* Address of the client, as text; empty for a unix socket. */
 enum { PR_HTTP_CLIENT_LEN = 46 };

@@ -7,7 +7,8 @@
 
 #include "common/wire/cluster.h"
 
-enum { WIRE_TO_NODE = 0xffff }; /* in place of a shard's number, in the header of such a frame */
+enum { WIRE_TO_KEYRING = 0xfffe }; /* like WIRE_TO_NODE, for master keys (common/customers/master_key.h) */
+enum { WIRE_TO_NODE = 0xffff };    /* in place of a shard's number, in the header of such a frame */
 
 struct wire_replica_report {
     uint64_t id;

@@ -11,8 +11,11 @@ enum { API_TIMEOUT_MS = 30000, API_LANES_MAX = 4096 /* as many as the bus takes 
 
 /* Rights, in rising order; each route has one (api_routes.c). */
 enum api_role { API_OPEN, API_VIEWER, API_OPERATOR, API_ADMIN };
+/* May a tenant's credential use the route? Then the handler must keep to sched_api_tenant. */
+enum api_tenants { API_NO_TENANT, API_OWN_TENANT };
 struct api_right {
     enum api_role role;
+    enum api_tenants tenants;
     bool content;      /* the route shows the content of messages */
     const char *words; /* that the query may have, with blanks between them, besides `node`; NULL: any */
 };
@@ -29,7 +32,11 @@ struct sched_api_caller {
     bool wrong_token, tokens /* tokens: some are configured */;
     enum pr_http_peer peer;
     struct pr_buf who; /* for the audit log */
+    struct pr_slice tenant; /* as sched_api_tenant */
 };
+/* The tenant whose credential the guard has let in; the caller may see and change nothing of others. Empty: the caller is
+ * an operator. It is followed by a NUL, and stays the same for the whole request. */
+struct pr_slice sched_api_tenant(const struct pr_http_request *req);
 void sched_api_caller(struct node *n, const struct pr_http_request *req, struct sched_api_caller *ret);
 void sched_api_caller_fini(struct sched_api_caller *c);
 /* How the caller of an answer without end was let in. */

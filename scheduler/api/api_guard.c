@@ -92,13 +92,15 @@ bool sched_api_pass_holds(struct node *n, const struct sched_api_pass *p)
     return holds;
 }
 
+struct pr_slice sched_api_tenant(const struct pr_http_request *req) { return pr_http_scope(req); }
+
 void sched_api_caller(struct node *n, const struct pr_http_request *req, struct sched_api_caller *ret)
 {
     static const enum api_role roles[] = {
         [PR_ADMIN_VIEWER] = API_VIEWER, [PR_ADMIN_OPERATOR] = API_OPERATOR, [PR_ADMIN_ADMIN] = API_ADMIN, [PR_ADMIN_NOBODY] = API_OPEN};
     const char *header = pr_http_header(req, "Authorization");
     struct pr_config *c = sched_node_config(n);
-    *ret = (struct sched_api_caller){.role = API_OPEN};
+    *ret = (struct sched_api_caller){.role = API_OPEN, .tenant = sched_api_tenant(req)};
     ret->peer = pr_http_peer(req, &ret->who);
     if (is_cluster_token(n, header)) {
         caller_by_cluster(req, ret);

@@ -56,72 +56,72 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
 #define OF_MESSAGES "limit cursor state domain destination sender recipient tenant campaign older_than_s"
 #define FOUND_BY "recipient domain sender message_id tenant campaign"
 #define ROUTES(X)                                                                                                                          \
-    X("GET", "/", index_html, API_OPEN, false, NULL)                                                                                       \
-    X("GET", "/app.css", app_css, API_OPEN, false, NULL)                                                                                   \
-    X("GET", "/icon.svg", icon_svg, API_OPEN, false, NULL)                                                                                 \
-    X("GET", "/app.js", app_js, API_OPEN, false, NULL)                                                                                     \
-    X("GET", "/base.js", base_js, API_OPEN, false, NULL)                                                                                   \
-    X("GET", "/overview.js", overview_js, API_OPEN, false, NULL)                                                                           \
-    X("GET", "/destination.js", destination_js, API_OPEN, false, NULL)                                                                     \
-    X("GET", "/messages.js", messages_js, API_OPEN, false, NULL)                                                                           \
-    X("GET", "/cluster.js", cluster_js, API_OPEN, false, NULL)                                                                             \
-    X("GET", "/schema.json", schema, API_OPEN, false, NULL)                                                                                \
-    X("GET", "/metrics", sched_api_metrics, API_OPEN, false, NULL)                                                                         \
-    X("GET", "/livez", sched_api_livez, API_OPEN, false, NULL)                                                                             \
-    X("GET", "/readyz", sched_api_readyz, API_OPEN, false, NULL)                                                                           \
-    X("GET", "/startupz", sched_api_startupz, API_OPEN, false, NULL)                                                                       \
-    X("GET", "/metrics/detailed", sched_api_metrics_detailed, API_VIEWER, false, NULL)                                                     \
-    X("GET", "/api/v1/sd", sched_api_targets, API_VIEWER, false, NULL)                                                                     \
-    X("GET", "/api/v1/openapi.json", openapi, API_OPEN, false, NULL)                                                                       \
-    X("GET", "/api/v1/status", sched_api_status, API_VIEWER, false, NULL)                                                                  \
-    X("GET", "/api/v1/flow", sched_api_flow, API_VIEWER, false, "fine")                                                                    \
-    X("GET", "/api/v1/messages", sched_api_messages, API_VIEWER, false, OF_MESSAGES)                                                       \
-    X("GET", "/api/v1/messages/*/content", sched_api_content, API_VIEWER, true, NULL)                                                      \
-    X("GET", "/api/v1/messages/*/trace", sched_api_trace, API_VIEWER, false, NULL)                                                         \
-    X("GET", "/api/v1/messages/*", sched_api_message, API_VIEWER, false, NULL)                                                             \
-    X("GET", "/api/v1/shape", sched_api_shape, API_VIEWER, false, "top by")                                                                \
-    X("GET", "/api/v1/destinations", sched_api_destinations, API_VIEWER, false, "top names")                                                   \
-    X("GET", "/api/v1/destinations/*", sched_api_destination, API_VIEWER, false, NULL)                                                     \
-    X("GET", "/api/v1/suspensions", sched_api_suspensions, API_VIEWER, false, "")                                                          \
-    X("POST", "/api/v1/suspensions", sched_api_suspend, API_OPERATOR, false, NULL)                                                         \
-    X("GET", "/api/v1/overrides", sched_api_overrides, API_VIEWER, false, "")                                                              \
-    X("POST", "/api/v1/overrides", sched_api_override, API_OPERATOR, false, NULL)                                                          \
-    X("GET", "/api/v1/silences", sched_api_silences, API_VIEWER, false, "destination")                                                     \
-    X("POST", "/api/v1/silences", sched_api_silence_forget, API_OPERATOR, false, NULL)                                                     \
-    X("GET", "/api/v1/sender-faults", sched_api_faults, API_VIEWER, false, "")                                                             \
-    X("GET", "/api/v1/history", sched_api_history, API_VIEWER, false, FOUND_BY " limit all")                                               \
-    X("GET", "/api/v1/events", sched_api_events, API_VIEWER, false, "after")                                                               \
-    X("GET", "/api/v1/events/stream", sched_api_event_stream, API_VIEWER, false, NULL)                                                     \
-    X("GET", "/api/v1/log", sched_api_log, API_VIEWER, false, "position since_s limit event tenant campaign shards")                       \
-    X("GET", "/api/v1/log/search", sched_api_log_search, API_VIEWER, false, FOUND_BY " id since_s limit scan cursor shards")               \
-    X("GET", "/api/v1/balance", sched_api_balance, API_VIEWER, false, "tenant shards retired")                                             \
-    X("POST", "/api/v1/actions", sched_api_actions, API_OPERATOR, false, NULL)                                                             \
-    X("POST", "/api/v1/flush", sched_api_flush, API_OPERATOR, false, NULL)                                                                 \
-    X("GET", "/api/v1/sources", sched_api_sources, API_VIEWER, false, "")                                                                  \
-    X("GET", "/api/v1/config", sched_api_config, API_OPERATOR, false, NULL)                                                                \
-    X("POST", "/api/v1/config", sched_api_config_reload, API_OPERATOR, false, NULL)                                                        \
-    X("GET", "/api/v1/rates", sched_api_rates, API_VIEWER, false, "top limit by")                                                          \
-    X("POST", "/api/v1/rates", sched_api_rates_reset, API_OPERATOR, false, NULL)                                                           \
-    X("GET", "/api/v1/tls-reports", sched_api_tls_reports, API_VIEWER, false, "domain limit")                                              \
-    X("POST", "/api/v1/tls-reports", sched_api_tls_reports_send, API_OPERATOR, false, NULL)                                                \
-    X("GET", "/api/v1/consumers", sched_api_consumers, API_VIEWER, false, "shards")                                                        \
-    X("POST", "/api/v1/consumers", sched_api_consumer_move, API_OPERATOR, false, NULL)                                                     \
-    X("GET", "/api/v1/notes", sched_api_notes, API_VIEWER, false, "prefix limit")                                                          \
-    X("POST", "/api/v1/notes", sched_api_note_forget, API_OPERATOR, false, NULL)                                                           \
-    X("GET", "/api/v1/suppressions", sched_api_suppressions, API_VIEWER, false, "address contains tenant list cause limit cursor")         \
-    X("POST", "/api/v1/suppressions", sched_api_suppress, API_OPERATOR, false, NULL)                                                       \
-    X("POST", "/api/v1/backup", sched_api_backup, API_ADMIN, true, NULL)                                                                   \
-    X("GET", "/api/v1/backup/*", sched_api_backup_read, API_ADMIN, true, NULL)                                                             \
-    X("GET", "/api/v1/cluster", sched_api_cluster, API_VIEWER, false, NULL)                                                                \
-    X("POST", "/api/v1/cluster", sched_api_cluster_edit, API_ADMIN, false, NULL)                                                           \
-    X("GET", "/api/v1/join", sched_api_join, API_ADMIN, false, "")                                                                         \
-    X("POST", "/api/v1/join", sched_api_join_edit, API_ADMIN, false, NULL)                                                                 \
-    X("GET", "/api/v1/audit", sched_api_audit_list, API_VIEWER, false, "")                                                                 \
-    X("GET", "/api/v1/inbox", sched_api_inbox, API_VIEWER, false, "limit message_id")                                                      \
-    X("GET", "/api/v1/inbox/*", sched_api_inbox, API_VIEWER, false, NULL)
+    X("GET", "/", index_html, API_OPEN, API_NO_TENANT, false, NULL)                                                                        \
+    X("GET", "/app.css", app_css, API_OPEN, API_NO_TENANT, false, NULL)                                                                    \
+    X("GET", "/icon.svg", icon_svg, API_OPEN, API_NO_TENANT, false, NULL)                                                                  \
+    X("GET", "/app.js", app_js, API_OPEN, API_NO_TENANT, false, NULL)                                                                      \
+    X("GET", "/base.js", base_js, API_OPEN, API_NO_TENANT, false, NULL)                                                                    \
+    X("GET", "/overview.js", overview_js, API_OPEN, API_NO_TENANT, false, NULL)                                                            \
+    X("GET", "/destination.js", destination_js, API_OPEN, API_NO_TENANT, false, NULL)                                                      \
+    X("GET", "/messages.js", messages_js, API_OPEN, API_NO_TENANT, false, NULL)                                                            \
+    X("GET", "/cluster.js", cluster_js, API_OPEN, API_NO_TENANT, false, NULL)                                                              \
+    X("GET", "/schema.json", schema, API_OPEN, API_NO_TENANT, false, NULL)                                                                 \
+    X("GET", "/metrics", sched_api_metrics, API_OPEN, API_NO_TENANT, false, NULL)                                                          \
+    X("GET", "/livez", sched_api_livez, API_OPEN, API_NO_TENANT, false, NULL)                                                              \
+    X("GET", "/readyz", sched_api_readyz, API_OPEN, API_NO_TENANT, false, NULL)                                                            \
+    X("GET", "/startupz", sched_api_startupz, API_OPEN, API_NO_TENANT, false, NULL)                                                        \
+    X("GET", "/metrics/detailed", sched_api_metrics_detailed, API_VIEWER, API_NO_TENANT, false, NULL)                                      \
+    X("GET", "/api/v1/sd", sched_api_targets, API_VIEWER, API_NO_TENANT, false, NULL)                                                      \
+    X("GET", "/api/v1/openapi.json", openapi, API_OPEN, API_NO_TENANT, false, NULL)                                                        \
+    X("GET", "/api/v1/status", sched_api_status, API_VIEWER, API_NO_TENANT, false, NULL)                                                   \
+    X("GET", "/api/v1/flow", sched_api_flow, API_VIEWER, API_NO_TENANT, false, "fine")                                                     \
+    X("GET", "/api/v1/messages", sched_api_messages, API_VIEWER, API_NO_TENANT, false, OF_MESSAGES)                                        \
+    X("GET", "/api/v1/messages/*/content", sched_api_content, API_VIEWER, API_NO_TENANT, true, NULL)                                       \
+    X("GET", "/api/v1/messages/*/trace", sched_api_trace, API_VIEWER, API_NO_TENANT, false, NULL)                                          \
+    X("GET", "/api/v1/messages/*", sched_api_message, API_VIEWER, API_NO_TENANT, false, NULL)                                              \
+    X("GET", "/api/v1/shape", sched_api_shape, API_VIEWER, API_NO_TENANT, false, "top by")                                                 \
+    X("GET", "/api/v1/destinations", sched_api_destinations, API_VIEWER, API_NO_TENANT, false, "top names")                                \
+    X("GET", "/api/v1/destinations/*", sched_api_destination, API_VIEWER, API_NO_TENANT, false, NULL)                                      \
+    X("GET", "/api/v1/suspensions", sched_api_suspensions, API_VIEWER, API_NO_TENANT, false, "")                                           \
+    X("POST", "/api/v1/suspensions", sched_api_suspend, API_OPERATOR, API_NO_TENANT, false, NULL)                                          \
+    X("GET", "/api/v1/overrides", sched_api_overrides, API_VIEWER, API_NO_TENANT, false, "")                                               \
+    X("POST", "/api/v1/overrides", sched_api_override, API_OPERATOR, API_NO_TENANT, false, NULL)                                           \
+    X("GET", "/api/v1/silences", sched_api_silences, API_VIEWER, API_NO_TENANT, false, "destination")                                      \
+    X("POST", "/api/v1/silences", sched_api_silence_forget, API_OPERATOR, API_NO_TENANT, false, NULL)                                      \
+    X("GET", "/api/v1/sender-faults", sched_api_faults, API_VIEWER, API_NO_TENANT, false, "")                                              \
+    X("GET", "/api/v1/history", sched_api_history, API_VIEWER, API_NO_TENANT, false, FOUND_BY " limit all")                                \
+    X("GET", "/api/v1/events", sched_api_events, API_VIEWER, API_NO_TENANT, false, "after")                                                \
+    X("GET", "/api/v1/events/stream", sched_api_event_stream, API_VIEWER, API_NO_TENANT, false, NULL)                                      \
+    X("GET", "/api/v1/log", sched_api_log, API_VIEWER, API_NO_TENANT, false, "position since_s limit event tenant campaign shards")        \
+    X("GET", "/api/v1/log/search", sched_api_log_search, API_VIEWER, API_NO_TENANT, false, FOUND_BY " id since_s limit scan cursor shards") \
+    X("GET", "/api/v1/balance", sched_api_balance, API_VIEWER, API_NO_TENANT, false, "tenant shards retired")                              \
+    X("POST", "/api/v1/actions", sched_api_actions, API_OPERATOR, API_NO_TENANT, false, NULL)                                              \
+    X("POST", "/api/v1/flush", sched_api_flush, API_OPERATOR, API_NO_TENANT, false, NULL)                                                  \
+    X("GET", "/api/v1/sources", sched_api_sources, API_VIEWER, API_NO_TENANT, false, "")                                                   \
+    X("GET", "/api/v1/config", sched_api_config, API_OPERATOR, API_NO_TENANT, false, NULL)                                                 \
+    X("POST", "/api/v1/config", sched_api_config_reload, API_OPERATOR, API_NO_TENANT, false, NULL)                                         \
+    X("GET", "/api/v1/rates", sched_api_rates, API_VIEWER, API_NO_TENANT, false, "top limit by")                                           \
+    X("POST", "/api/v1/rates", sched_api_rates_reset, API_OPERATOR, API_NO_TENANT, false, NULL)                                            \
+    X("GET", "/api/v1/tls-reports", sched_api_tls_reports, API_VIEWER, API_NO_TENANT, false, "domain limit")                               \
+    X("POST", "/api/v1/tls-reports", sched_api_tls_reports_send, API_OPERATOR, API_NO_TENANT, false, NULL)                                 \
+    X("GET", "/api/v1/consumers", sched_api_consumers, API_VIEWER, API_NO_TENANT, false, "shards")                                         \
+    X("POST", "/api/v1/consumers", sched_api_consumer_move, API_OPERATOR, API_NO_TENANT, false, NULL)                                      \
+    X("GET", "/api/v1/notes", sched_api_notes, API_VIEWER, API_NO_TENANT, false, "prefix limit")                                           \
+    X("POST", "/api/v1/notes", sched_api_note_forget, API_OPERATOR, API_NO_TENANT, false, NULL)                                            \
+    X("GET", "/api/v1/suppressions", sched_api_suppressions, API_VIEWER, API_NO_TENANT, false, "address contains tenant list cause limit cursor") \
+    X("POST", "/api/v1/suppressions", sched_api_suppress, API_OPERATOR, API_NO_TENANT, false, NULL)                                        \
+    X("POST", "/api/v1/backup", sched_api_backup, API_ADMIN, API_NO_TENANT, true, NULL)                                                    \
+    X("GET", "/api/v1/backup/*", sched_api_backup_read, API_ADMIN, API_NO_TENANT, true, NULL)                                              \
+    X("GET", "/api/v1/cluster", sched_api_cluster, API_VIEWER, API_NO_TENANT, false, NULL)                                                 \
+    X("POST", "/api/v1/cluster", sched_api_cluster_edit, API_ADMIN, API_NO_TENANT, false, NULL)                                            \
+    X("GET", "/api/v1/join", sched_api_join, API_ADMIN, API_NO_TENANT, false, "")                                                          \
+    X("POST", "/api/v1/join", sched_api_join_edit, API_ADMIN, API_NO_TENANT, false, NULL)                                                  \
+    X("GET", "/api/v1/audit", sched_api_audit_list, API_VIEWER, API_NO_TENANT, false, "")                                                  \
+    X("GET", "/api/v1/inbox", sched_api_inbox, API_VIEWER, API_NO_TENANT, false, "limit message_id")                                       \
+    X("GET", "/api/v1/inbox/*", sched_api_inbox, API_VIEWER, API_NO_TENANT, false, NULL)
 
-#define ROUTE(method, path, handler, role, content, words) {method, path, handler},
-#define RIGHT(method, path, handler, role, content, words) {role, content, words},
+#define ROUTE(method, path, handler, role, tenants, content, words) {method, path, handler},
+#define RIGHT(method, path, handler, role, tenants, content, words) {role, tenants, content, words},
 const struct pr_http_route sched_node_routes[] = {ROUTES(ROUTE)};
 const struct api_right sched_api_rights[] = {ROUTES(RIGHT)};
 const size_t sched_node_n_routes = PR_ARRAY_LEN(sched_node_routes);

@@ -58,6 +58,8 @@ struct node {
     bool serving;
     struct pr_http *http, *dashboard; /* the same API at two addresses */
     struct audit *audit;
+    struct keyring *keyring; /* scheduler/state/seal.h */
+    struct master_keys *_Atomic master_keys;
     struct pr_replies *rules; /* see sched_api_rules */
     const struct pr_config *rules_of;
     pthread_mutex_t rules_lock;

@@ -24,6 +24,7 @@ struct bus_server_options {
     struct pr_slice node_id;
     uint64_t boot_id;
     struct source_book *sources;
+    struct keyring *keyring; /* scheduler/state/seal.h */
     /* Takes the item on success; called on any thread of the bus. */
     int (*to_shard)(void *data, uint32_t shard, struct sched_shard_post *item);
     /* For a node in a cluster; NULL without one. The first answers a node that asks for a place; the second takes a
