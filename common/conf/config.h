@@ -118,6 +118,11 @@ struct pr_conf_credentials {
     bool in_clear;
 };
 
+/* For one destination. The load takes what is not set from delivery.timeouts. */
+struct pr_conf_timeouts {
+    uint64_t connect_ms, greeting_ms, command_ms, data_ms, block_ms, dot_ms, idle_ms, quit_ms;
+};
+
 /* Limits of one destination (a routing domain, or a next hop as written in `routes`). All numbers apply to the whole
  * cluster. */
 struct pr_conf_limit {
@@ -130,6 +135,11 @@ struct pr_conf_limit {
     struct pr_rate rate_per_source;
     unsigned connections_per_tenant; /* 0: any number */
     struct pr_rate rate_per_tenant;
+    struct pr_rate connection_rate;
+    uint64_t *retry_ms; /* none: queue.retry */
+    size_t n_retry;
+    uint64_t lifetime_ms; /* 0: none of its own */
+    struct pr_conf_timeouts timeouts;
 };
 
 struct pr_conf_tenant {

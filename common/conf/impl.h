@@ -31,6 +31,7 @@ struct conf_impl {
     struct conf_transports *transports; /* transport.c */
     struct pr_conf_tls default_tls;
     struct pr_conf_limit default_limit;
+    uint64_t shortest_lifetime_ms; /* of limits[]; 0: none has one */
     struct pr_config *provider_file; /* a reference; NULL: none, or the shipped one */
     struct pr_config *written;       /* a reference, see running.h; NULL: this is it */
     bool by_site; /* some setting is about mail exchangers: see site.h */

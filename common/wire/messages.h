@@ -20,6 +20,7 @@
 #include "common/base/slice.h"
 #include "common/mail/smtp/classify.h"
 #include "common/mail/envelope.h"
+#include "common/mail/smtp/openings.h"
 #include "common/mail/smtp/reach.h"
 #include "common/mail/silence.h"
 
@@ -410,6 +411,7 @@ struct wire_gate_want {
     bool silence_all;    /* from all pools, not only from this one */
     bool urgent;         /* transactional mail waits */
     enum mail_reach reach;
+    uint32_t openings; /* connections that wait for a turn of the connection rate */
 };
 struct wire_gate_req {
     uint32_t shard;      /* shard whose gate is asked; it lists only that gate's destinations */
@@ -430,6 +432,7 @@ struct wire_gate_slot {
     uint32_t idle_ms; /* other sources wait for connections: idle ones close after this time at the latest; 0: nobody waits */
     bool withheld;    /* a limit, suspension or back-off keeps the path from getting connections */
     enum mail_standing standing;
+    struct mail_openings openings;
 };
 struct wire_gate_grant {
     uint32_t shard;
