@@ -53,11 +53,11 @@ pr_layer(join common/join base sys conf client bus dep_openssl dep_jansson dep_z
 pr_layer(daemon common/daemon base sys conf net bus join dep_uv)
 pr_layer(tls_policy common/delivery/tls_policy base mail mime)
 pr_layer(pack common/pack base dep_openssl dep_xxhash dep_zstd)
-pr_layer(wire common/wire base mail smtp pack pr_proto)
+pr_layer(wire common/wire base customers mail smtp pack pr_proto)
 pr_layer(notes common/notes base)
-pr_layer(link common/link base sys conf net bus wire notes)
+pr_layer(link common/link base customers sys conf net bus wire notes)
 pr_layer(store scheduler/storage/store base sys dep_rocksdb)
-pr_layer(queue scheduler/storage/queue base mail smtp pack wire store)
+pr_layer(queue scheduler/storage/queue base customers mail smtp pack wire store)
 pr_layer(raftlog scheduler/storage/raftlog base queue dep_uv dep_raft dep_xxhash)
 pr_layer(raft scheduler/storage/raft base store queue raftlog dep_uv dep_raft)
 pr_layer(replies common/delivery/replies base mail conf smtp dep_pcre2)
@@ -66,25 +66,25 @@ pr_layer(deliverer_agent deliverer/agent base sys mail conf client smtp dep_curl
 pr_layer(deliverer_client common/mail/client base mail mime smtp)
 pr_layer(deliverer_core deliverer/core base mail smtp tls_policy deliverer_client)
 pr_layer(deliverer_nexthop deliverer/nexthop base sys mail conf dns client net table tls_policy wire deliverer_core)
-pr_layer(deliverer_shell deliverer/shell base sys mail mime feedback dkim auth conf mailauth dns net table checks http bus smtp daemon tls_policy wire
+pr_layer(deliverer_shell deliverer/shell base customers sys mail mime feedback dkim auth conf mailauth dns net table checks http bus smtp daemon tls_policy wire
          pack notes link replies deliverer_agent deliverer_client deliverer_core deliverer_nexthop)
 pr_layer(ingress_core ingress/core base mail mime rewrite smtp)
 pr_layer(ingress_inject ingress/inject base mail mime feedback auth conf smtp ingress_core dep_jansson)
 pr_layer(ingress_protocol ingress/protocol base mail mime smtp)
 pr_layer(ingress_cluster ingress/cluster base mail notes)
-pr_layer(ingress_shell ingress/shell base sys mail mime feedback dkim auth rewrite conf mailauth dns net table access checks http bus smtp daemon wire
+pr_layer(ingress_shell ingress/shell base customers sys mail mime feedback dkim auth rewrite conf mailauth dns net table access checks http bus smtp daemon wire
          pack notes link sender deliverer_client ingress_core ingress_inject ingress_protocol ingress_cluster)
 pr_layer(scheduler_gate scheduler/gate base smtp)
 pr_layer(scheduler_core scheduler/core base mail scheduler_gate)
 pr_layer(scheduler_state scheduler/state base sys mail rewrite conf table bus smtp daemon wire store queue scheduler_core)
 pr_layer(scheduler_member scheduler/member base sys conf bus join daemon wire raft)
-pr_layer(scheduler_shard scheduler/shard base sys mail mime dsn conf net bus daemon tls_policy wire store queue raft scheduler_gate scheduler_core
+pr_layer(scheduler_shard scheduler/shard base customers sys mail mime dsn conf net bus daemon tls_policy wire store queue raft scheduler_gate scheduler_core
          pack scheduler_state scheduler_member dep_zlib)
-pr_layer(scheduler_events scheduler/events base sys mail conf client net wire queue replies scheduler_shard dep_zlib dep_openssl dep_curl dep_rdkafka)
+pr_layer(scheduler_events scheduler/events base customers sys mail conf client net wire queue replies scheduler_shard dep_zlib dep_openssl dep_curl dep_rdkafka)
 pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler_gate scheduler_state scheduler_shard)
-pr_layer(scheduler_api scheduler/api base sys mail conf client net http bus join smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member
+pr_layer(scheduler_api scheduler/api base customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member
          pack scheduler_shard scheduler_events scheduler_bus)
-pr_layer(scheduler_node scheduler/node base sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
+pr_layer(scheduler_node scheduler/node base customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
          scheduler_bus scheduler_api dep_curl dep_jansson)
 
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)

@@ -22,6 +22,7 @@ const char *const pr_wire_type_names[WIRE_TYPE_NR + 1] = {
     [WIRE_RATE_REQ] = "rate_req", [WIRE_RATE_GRANT] = "rate_grant",
     [WIRE_NOTES_REQ] = "notes_req", [WIRE_NOTES] = "notes",
     [WIRE_JOIN] = "join",         [WIRE_JOIN_OK] = "join_ok",
+    [WIRE_CUSTOMERS_REQ] = "customers_req", [WIRE_CUSTOMERS] = "customers",
 };
 
 static const struct {

@@ -58,6 +58,8 @@ enum wire_type {
     WIRE_NOTES,      /* N -> I */
     WIRE_JOIN,       /* N -> N (bulk socket): a node that belongs to no cluster asks to join */
     WIRE_JOIN_OK,    /* N -> N */
+    WIRE_CUSTOMERS_REQ, /* I,D -> N: only to nodes whose HELLO_OK says that they have objects */
+    WIRE_CUSTOMERS,     /* N -> I,D */
     WIRE_TYPE_NR,
 };
 extern const char *const pr_wire_type_names[WIRE_TYPE_NR + 1]; /* ends with NULL, like other lists of label values */
@@ -106,6 +108,13 @@ struct wire_layout {
     struct pr_bits sealed, retired; /* their heirs take what is heard of their mail; they have no replicas any more */
     struct wire_key_owners key_owners;
 };
+/* What the sender's replica of shard 0 has of tenants, domains, credentials and webhooks. From WIRE_LEVEL_CUSTOMERS on. */
+struct wire_customers_state {
+    bool usable;       /* it has its state, and is not known to lack changes */
+    bool led;          /* it hears the shard's leader */
+    uint32_t kinds;    /* a bit for each enum cust_kind of which there are objects */
+    uint64_t revision; /* of the last change */
+};
 struct wire_hello_ok {
     struct pr_slice node_id;
     uint64_t boot_id;
@@ -115,6 +124,7 @@ struct wire_hello_ok {
     size_t n_further;
     struct pr_slice zone; /* of the sender; empty: none */
     struct wire_layout layout;
+    struct wire_customers_state customers;
     uint32_t version; /* as in HELLO */
     uint32_t feature_level;
     uint64_t frames; /* frames sent to this lane on the control socket before this one, since it became known; 0: not
@@ -497,6 +507,23 @@ struct wire_notes {
     size_t n;
 };
 
+/* Look-ups of a lane (common/link/customers.h). Any node answers from its replica of shard 0. */
+enum { WIRE_CUSTOMERS_MAX = 64 };
+struct cust_object;
+struct wire_customer {
+    uint32_t kind; /* enum cust_kind */
+    struct pr_slice name;
+    uint64_t revision;                /* that the lane has; in an answer, the present one. 0: none */
+    const struct cust_object *object; /* in an answer, unless there is none or the lane has it */
+};
+struct wire_customers { /* CUSTOMERS_REQ, CUSTOMERS */
+    uint32_t shard;     /* always 0 */
+    uint64_t asked_ms;  /* returned in the answer */
+    struct wire_customers_state state; /* in an answer; there are no items unless it is usable */
+    struct wire_customer *items;
+    size_t n;
+};
+
 struct wire_join {
     struct pr_slice name;
     uint64_t incarnation; /* random, of this data directory */
@@ -550,6 +577,7 @@ struct wire_msg {
         struct wire_rate_grant rate_grant;
         struct wire_notes_req notes_req;
         struct wire_notes notes;
+        struct wire_customers customers; /* CUSTOMERS_REQ, CUSTOMERS */
         struct wire_join join;
         struct wire_join_ok join_ok;
     };

@@ -43,6 +43,7 @@ struct dlv_worker {
     struct pr_list agents;   /* agents.c: processes whose end is not known yet */
     struct pr_list silences; /* silences.c: what the queue does not know yet */
     struct dlv_notes *notes;
+    struct pr_customers *customers; /* common/link/customers.h */
     struct dlv_sites *sites;
     struct dlv_contents *contents;
     struct dlv_unpacking *unpacking;

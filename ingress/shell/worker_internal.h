@@ -22,6 +22,7 @@ struct worker {
     struct pr_list milter_pools; /* see milter_pool.h */
     struct rates *rates;
     struct pr_notes *notes;
+    struct pr_customers *customers; /* common/link/customers.h */
     struct callouts *callouts;
     struct pr_list listeners;   /* struct door */
     struct pr_list connections; /* struct connection.link */

@@ -36,5 +36,5 @@ bool sched_node_has_places(void *node)
 
 struct event_node sched_node_events(struct node *n)
 {
-    return (struct event_node){&n->replicas, n->writes, n->log, sched_node_has_places, n, n->keyring};
+    return (struct event_node){&n->replicas, n->writes, n->log, sched_node_has_places, n, n->keyring, n->customers};
 }

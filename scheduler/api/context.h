@@ -33,6 +33,7 @@ struct node {
     struct bus_server *_Atomic bus;
     struct replicas replicas;
     struct writes *_Atomic writes; /* NULL until the shards start */
+    struct customers *customers;   /* scheduler/shard/customers.h; it outlives the other threads */
     struct replica_keeper *keeper;
     pthread_mutex_t lock;
     _Atomic uint32_t shards_expected; /* replicas that it starts with; 0 until the number is known */

@@ -14,7 +14,8 @@ struct event_node {
     struct pr_log *log;
     bool (*has_places)(void *data); /* the cluster's record does */
     void *data;
-    struct keyring *keyring; /* scheduler/state/seal.h */
+    struct keyring *keyring;     /* scheduler/state/seal.h */
+    struct customers *customers; /* scheduler/shard/customers.h */
 };
 
 /* True: the leader of each shard sends that shard's events (shard_position.h). False: the leader of the consumer's

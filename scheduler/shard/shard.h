@@ -18,6 +18,7 @@
 #include "scheduler/shard/thread_messages.h"
 #include "scheduler/state/history.h"
 
+struct customers;
 struct replicas;
 struct shard;
 struct writes;
@@ -34,6 +35,7 @@ struct shard_options {
     struct silence_book *silences; /* NULL: all sources are wanted everywhere */
     struct writes *writes;         /* see writes.h; NULL: the shard writes to no other */
     struct replicas *replicas;     /* of this node; NULL: the shard reads nothing from shard 0 */
+    struct customers *customers;   /* see customers.h; NULL: only the configuration has tenants */
     struct pr_slice node_id;
     const char *dir; /* of this shard */
     struct in_hand *in_hand; /* taken; NULL: work is not recorded; see in_hand.h */

@@ -54,6 +54,7 @@ struct shard {
     struct shard_confirm *confirm;
     struct shard_content *content;
     struct shard_copies *copies;
+    struct shard_customers *customers;
     struct shard_damage *damage;
     struct shard_demand *demand;
     struct shard_enqueue *enqueue;
@@ -77,6 +78,7 @@ struct shard {
     struct shard_stats *stats;
     struct shard_suppress *suppress;
     struct shard_sweep *sweep;
+    struct shard_tenants *tenants;
     struct shard_tls_reports *tls_reports;
     struct shard_unread *unread;
     struct shard_walls *walls;

@@ -41,6 +41,7 @@ extern const struct shard_part sched_shard_confirm_part, sched_shard_list_part;
 extern const struct shard_part sched_shard_copies_part, sched_shard_publish_part;
 
 extern const struct shard_part sched_shard_admit_part, sched_shard_content_part;
+extern const struct shard_part sched_shard_customers_part, sched_shard_tenants_part;
 
 extern const struct shard_part *const sched_shard_parts[]; /* ends with NULL */
 #define SHARD_EACH(hook, ...)                                                                                          \

@@ -111,6 +111,7 @@ struct bus_post {
     struct pr_list out;            /* SEND: struct bus_out */
     struct wire_shard_state state; /* STATE */
     struct wire_layout layout;     /* STATE: by that shard's copy of the record */
+    struct wire_customers_state customers; /* STATE of shard 0 */
     struct pr_config *config;      /* CONFIG: a reference */
     char *destination;             /* FLUSH: NULL for all; owned */
     /* LEAD: this node leads the shard from now on, so its gate starts. MEMBER: the record of a lane is committed, so

@@ -152,6 +152,8 @@ static void dispatch_control(struct dlv_worker *w, const struct wire_msg *m, pr_
     case WIRE_NOTES_REQ:
     case WIRE_JOIN:
     case WIRE_JOIN_OK:
+    case WIRE_CUSTOMERS_REQ:
+    case WIRE_CUSTOMERS:
     case WIRE_TYPE_NR:
         unexpected(w);
         break;

@@ -286,6 +286,7 @@ static int put_payload(struct pr_buf *b, const struct cmd *c)
     case CMD_DICTIONARY_REAP:
         return put_dictionary(b, c->type, &c->dictionary);
     case CMD_NONE:
+    case CMD_CUSTOMERS:
     case CMD_TYPE_NR:
         break;
     }

@@ -72,6 +72,7 @@ enum cmd_type {
     CMD_HEARD,
     CMD_DICTIONARY, /* this and the next: from WIRE_LEVEL_PACKING on */
     CMD_DICTIONARY_REAP,
+    CMD_CUSTOMERS, /* from WIRE_LEVEL_CUSTOMERS on */
     CMD_TYPE_NR,
 };
 extern const char *const pr_cmd_type_names[CMD_TYPE_NR];
@@ -238,6 +239,14 @@ struct cmd_heard {
     struct pr_slice items;  /* common/mail/heard.h */
 };
 
+/* Changes of tenants, domains, credentials and webhooks, in shard 0: all or none. */
+struct cmd_customers {
+    struct cmd_token token;  /* the outcome is stored under it, and a second command with it has no effect */
+    uint64_t wall_ms;        /* for the times in the objects */
+    struct pr_slice changes; /* common/wire/customer.h */
+    struct pr_slice heard;   /* as of a HEARD, if the changes are made; may be empty */
+};
+
 /* A new leader announces its term, and the difference between its wall clock and the time of its entries. */
 struct cmd_epoch {
     uint64_t term;
@@ -262,6 +271,7 @@ struct cmd {
         struct cmd_notes notes;
         struct cmd_events events;
         struct cmd_heard heard;
+        struct cmd_customers customers;
         struct cmd_dictionary dictionary; /* DICTIONARY, DICTIONARY_REAP */
     };
 };

@@ -352,6 +352,7 @@ static int get_payload(struct pr_slice *in, struct pr_arena *arena, struct cmd *
     case CMD_DICTIONARY_REAP:
         return get_dictionary_id(in, &c->dictionary.id);
     case CMD_NONE:
+    case CMD_CUSTOMERS:
     case CMD_TYPE_NR:
         break;
     }

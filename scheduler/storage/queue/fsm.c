@@ -253,6 +253,7 @@ static int apply_command(struct fsm *f, const struct cmd *c)
     case CMD_DICTIONARY_REAP:
         return pr_fsm_apply_dictionary_reap(f, c->dictionary.id);
     case CMD_NONE:
+    case CMD_CUSTOMERS:
     case CMD_TYPE_NR:
         break;
     }

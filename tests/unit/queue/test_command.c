@@ -197,6 +197,7 @@ static void assert_command(const struct cmd *c)
         assert_true(pr_slice_eq_str(c->dictionary.id, "fedcba9876543210"));
         break;
     case CMD_NONE:
+    case CMD_CUSTOMERS:
     case CMD_TYPE_NR:
         fail();
     }
