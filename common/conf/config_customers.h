@@ -17,9 +17,18 @@ struct pr_conf_sending_domains {
     unsigned checks_per_second;
 };
 
+struct pr_conf_webhooks {
+    struct pr_cidr *allowed_networks, *refused_networks;
+    size_t n_allowed_networks, n_refused_networks;
+    char *ca_file; /* NULL: the system's authorities */
+    unsigned connections;
+    uint64_t timeout_ms, retry_max_ms;
+};
+
 struct pr_conf_customers {
     char *master_key_file; /* NULL: the schedulers make and keep the master keys */
     struct pr_conf_sending_domains domains;
+    struct pr_conf_webhooks webhooks;
 };
 
 #endif
