@@ -37,11 +37,13 @@ static void add_address(struct gathering *g, const struct pr_conf_source *s, con
     g->sources[g->n_sources++] = new;
 }
 
+static bool has_enough(const struct gathering *g) { return g->mail->sources_max != 0 && g->n_sources >= g->mail->sources_max; }
+
 static void add_pool(struct gathering *g, struct pr_slice name)
 {
     const struct pr_config *c = g->c;
     for (size_t i = 0; i < c->n_pools; i++)
-        for (size_t j = 0; pr_slice_eq_str(name, c->pools[i].name) && j < c->pools[i].n_members; j++) {
+        for (size_t j = 0; pr_slice_eq_str(name, c->pools[i].name) && j < c->pools[i].n_members && !has_enough(g); j++) {
             const struct pr_conf_source *s = c->pools[i].members[j].source;
             add_address(g, s, s->ipv4);
             add_address(g, s, s->ipv6);
@@ -147,7 +149,7 @@ static void find_keys(const struct gathering *g, struct sender_facts *ret)
 
 /* --- everything --- */
 
-void pr_sender_facts(const struct pr_config *c, const struct sender_mail *mail, struct pr_arena *arena, struct sender_facts *ret)
+void pr_sender_sources(const struct pr_config *c, const struct sender_mail *mail, struct pr_arena *arena, struct sender_facts *ret)
 {
     struct gathering g = {.c = c, .mail = mail, .arena = arena};
     *ret = (struct sender_facts){.domain = mail->domain,
@@ -158,5 +160,10 @@ void pr_sender_facts(const struct pr_config *c, const struct sender_mail *mail, 
         find_sources(&g);
     ret->sources = g.sources;
     ret->n_sources = g.n_sources;
-    find_keys(&g, ret);
+}
+
+void pr_sender_facts(const struct pr_config *c, const struct sender_mail *mail, struct pr_arena *arena, struct sender_facts *ret)
+{
+    pr_sender_sources(c, mail, arena, ret);
+    find_keys(&(struct gathering){.c = c, .mail = mail, .arena = arena}, ret);
 }

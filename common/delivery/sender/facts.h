@@ -10,9 +10,12 @@ struct sender_mail {
     struct pr_slice domain;       /* as struct sender_facts has it */
     struct pr_slice tenant, pool; /* empty: any */
     bool keys_elsewhere;          /* keys that cannot be read are on other machines, and no fault */
+    size_t sources_max;           /* about so many addresses are enough; 0: all */
 };
 /* Fills all but ask and data. Borrows the configuration; the rest is in the arena. */
 void pr_sender_facts(const struct pr_config *c, const struct sender_mail *mail, struct pr_arena *arena, struct sender_facts *ret);
+/* The same without keys; it reads no file. */
+void pr_sender_sources(const struct pr_config *c, const struct sender_mail *mail, struct pr_arena *arena, struct sender_facts *ret);
 
 /* The next hop that takes all mail to the large providers; NULL: it goes to their mail exchangers. */
 const char *pr_sender_relay(const struct pr_config *c);

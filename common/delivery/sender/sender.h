@@ -70,6 +70,9 @@ struct sender_report {
 void pr_sender_check(const struct sender_facts *f, struct sender_report *ret);
 void pr_sender_report_fini(struct sender_report *r);
 
+/* What is wrong with the TXT records that were found at the key's name (static); NULL: they fit the key. */
+const char *pr_sender_key_fault(const struct sender_key *key, const struct policy_answer *txt);
+
 /* Appends a TXT record as it stands in a zone file, in strings of at most 255 octets (RFC 1035 3.3.14, 5.1). */
 void pr_sender_txt_line(const char *name, struct pr_slice text, struct pr_buf *out);
 

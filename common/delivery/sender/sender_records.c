@@ -187,18 +187,21 @@ static const char *compare(const struct sender_key *key, struct pr_slice publish
     return v.why;
 }
 
+const char *pr_sender_key_fault(const struct sender_key *key, const struct policy_answer *txt)
+{
+    if (txt->status == POLICY_NO_NAME)
+        return "no such name";
+    if (txt->n != 1)
+        return txt->n == 0 ? "no TXT record" : "several TXT records";
+    return compare(key, txt->texts[0]);
+}
+
 static void check_key(struct sender_run *r, const struct sender_key *key)
 {
     struct pr_buf name = {0}, line = {0};
-    const char *wrong;
     pr_buf_printf(&name, "%s._domainkey.%s", key->selector, key->domain);
     const struct policy_answer *a = pr_sender_ask(r, POLICY_TXT, pr_buf_slice(&name));
-    if (a->status == POLICY_NO_NAME)
-        wrong = "no such name";
-    else if (a->n != 1)
-        wrong = a->n == 0 ? "no TXT record" : "several TXT records";
-    else
-        wrong = compare(key, a->texts[0]);
+    const char *wrong = pr_sender_key_fault(key, a);
     if (key->record[0] != '\0')
         pr_sender_txt_line(pr_buf_cstr(&name), pr_slice_str(key->record), &line);
     if (a->status == POLICY_FAILED)
