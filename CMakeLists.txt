@@ -34,6 +34,7 @@ pr_layer(feedback common/delivery/feedback base mail mime dep_openssl)
 pr_layer(dkim common/mailauth/dkim base sys mail dep_openssl)
 pr_layer(auth common/auth base sys mail mime dep_openssl dep_crypt dep_jansson)
 pr_layer(customers common/customers base mail dep_openssl)
+pr_layer(master common/customers/master base sys dep_openssl)
 pr_layer(rewrite common/mail/rewrite base mail mime)
 pr_layer(dsn common/mail/dsn base mail mime)
 pr_layer(conf common/conf base sys mail mime feedback dkim auth rewrite dsn dep_yaml dep_pcre2)
@@ -77,13 +78,13 @@ pr_layer(ingress_shell ingress/shell base customers sys mail mime feedback dkim 
          pack notes link sender deliverer_client ingress_core ingress_inject ingress_protocol ingress_cluster)
 pr_layer(scheduler_gate scheduler/gate base smtp)
 pr_layer(scheduler_core scheduler/core base mail scheduler_gate)
-pr_layer(scheduler_state scheduler/state base sys mail rewrite conf table bus smtp daemon wire store queue scheduler_core)
+pr_layer(scheduler_state scheduler/state base customers master net dep_openssl sys mail rewrite conf table bus smtp daemon wire store queue scheduler_core)
 pr_layer(scheduler_member scheduler/member base sys conf bus join daemon wire raft)
 pr_layer(scheduler_shard scheduler/shard base customers sys mail mime dsn conf net bus daemon tls_policy wire store queue raft scheduler_gate scheduler_core
          pack scheduler_state scheduler_member dep_zlib)
 pr_layer(scheduler_events scheduler/events base customers sys mail conf client net wire queue replies scheduler_shard dep_zlib dep_openssl dep_curl dep_rdkafka)
 pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler_gate scheduler_state scheduler_shard)
-pr_layer(scheduler_api scheduler/api base domain customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member
+pr_layer(scheduler_api scheduler/api base domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member
          pack scheduler_shard scheduler_events scheduler_bus)
 pr_layer(scheduler_node scheduler/node base customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
          scheduler_bus scheduler_api dep_curl dep_jansson)

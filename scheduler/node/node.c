@@ -20,8 +20,10 @@
 #include "scheduler/api/api.h"
 #include "scheduler/events/retention.h"
 #include "scheduler/node/joining.h"
+#include "scheduler/node/master_keys.h"
 #include "scheduler/node/pod.h"
 #include "scheduler/node/replica_start.h"
+#include "scheduler/state/keyring.h"
 #include "scheduler/state/metrics.h"
 #include "scheduler/state/silence_book.h"
 #include "scheduler/state/stop_book.h"
@@ -176,6 +178,7 @@ static int start_parts(struct node *n)
     n->silences = sched_silence_book_new();
     n->audit = sched_audit_new(n->log);
     n->traffic = sched_traffic_new();
+    n->keyring = sched_keyring_new(n->config->data_dir, n->config->customers.master_key_file, n->log);
     n->bus_ctx = pr_daemon_bus_new(n->daemon, n->config, PR_ROLE_SCHEDULER);
     if (n->bus_ctx == NULL)
         return PR_EDENIED;
@@ -185,6 +188,8 @@ static int start_parts(struct node *n)
         PR_TRY(take_lock(n, n->dir));
     }
     int rc = sched_node_group_start(n);
+    if (rc == 0)
+        rc = sched_master_keys_start(n);
     if (rc == 0)
         rc = start_bus(n);
     if (rc == 0)
@@ -221,6 +226,7 @@ static void release(struct node *n)
 {
     struct bus_server *bus = atomic_load(&n->bus);
     sched_writes_close(n->writes);
+    sched_master_keys_stop(n);
     sched_joining_stop(n);
     sched_pod_free(n->pod);
     pr_http_stop(n->dashboard);
@@ -243,6 +249,7 @@ static void release(struct node *n)
     sched_stop_book_free(n->stops);
     sched_silence_book_free(n->silences);
     sched_audit_free(n->audit);
+    sched_keyring_free(n->keyring);
     pr_replies_free(n->rules);
     sched_traffic_free(n->traffic);
     pr_config_unref(n->config);

@@ -13,6 +13,7 @@
 #include "scheduler/node/replica_keeper.h"
 #include "scheduler/node/replica_start.h"
 #include "scheduler/node/reporter.h"
+#include "scheduler/state/keyring.h"
 
 static bool clustered(const struct node *n)
 {
@@ -116,6 +117,11 @@ static int know_myself(struct node *n)
 
 static void on_peer_frame(void *data, struct pr_peer_frame *frame)
 {
+    if (frame->shard == WIRE_TO_KEYRING) {
+        sched_keyring_hear(((struct node *)data)->keyring, frame->from, frame->bytes, pr_clock_now().mono);
+        pr_peer_frame_free(frame);
+        return;
+    }
     if (frame->shard == WIRE_TO_NODE) {
         sched_reporter_hear(data, frame);
         pr_peer_frame_free(frame);

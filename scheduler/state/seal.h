@@ -24,6 +24,8 @@ PR_MUST_USE int sched_seal(struct keyring *k, const struct cust_object *owner, s
                            uint64_t wait_ms, struct pr_arena *arena);
 /* The same for all secrets of the object. Call it before every commit. */
 PR_MUST_USE int sched_seal_object(struct keyring *k, struct cust_object *o, uint64_t wait_ms, struct pr_arena *arena);
+/* Points to the places of its secrets, of which some may be empty. Returns how many. */
+size_t sched_secrets_of(struct cust_object *o, struct cust_secret *ret[CUST_KEYS_MAX]);
 
 /* Never waits. The text is followed by a NUL. PR_ENOTFOUND: this node lacks the master key; the operator is told, and
  * whatever needs the secret must wait. PR_ECORRUPT: the secret is damaged, or belongs to another object. */

@@ -1,5 +1,9 @@
 /* items_customers.inc - tenants, sending domains, credentials and webhooks that the cluster stores. */
     SECTION("customers", "Tenants, sending domains, credentials and webhooks that are made through the admin API."),
+    {.path = "customers.master_key_file", .type = CONF_PATH, FIELD(customers.master_key_file), .reload = PR_CONF_RESTART,
+     .def_help = "the schedulers make the keys, and keep them in <data_dir>/master-keys",
+     .help = "Your own master keys, which encrypt the private keys and webhook secrets that the cluster stores: one on each line, "
+             "as from `openssl rand -hex 32`. The first one encrypts. Only schedulers read the file, and they notice changes."},
     SECTION("customers.domains", "The DNS records of sending domains, how they are checked, and when their keys are replaced."),
     {.path = "customers.domains.key_bits", .type = CONF_UINT, FIELD(customers.domains.key_bits), .def = "2048", .min = 2048, .max = 4096,
      .help = "Length of new RSA keys."},
