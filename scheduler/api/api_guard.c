@@ -174,7 +174,7 @@ static bool refuse_browser(const struct pr_http_request *req, const struct sched
         pr_http_error(out, 403, "cross_site", "a page of another site has made this request");
     else if (c->ambient && !names_this_machine(pr_http_header(req, "Host")))
         pr_http_error(out, 403, "bad_host", "without a token this address answers to localhost, 127.0.0.1 and [::1] only");
-    else if (pr_slice_eq_str(pr_http_method(req), "POST") && !is_json(req))
+    else if (pr_http_method_has_body(pr_http_method(req)) && !is_json(req))
         pr_http_error(out, 415, "not_json", "the body's Content-Type is application/json");
     else
         return false;
@@ -210,7 +210,7 @@ static void log_refusal(struct node *n, const struct pr_http_request *req, const
                         unsigned status)
 {
     uint64_t now = pr_clock_now().mono.ms, last = atomic_load(&n->refusal_logged_ms);
-    if (!c->wrong_token && !pr_slice_eq_str(pr_http_method(req), "POST"))
+    if (!c->wrong_token && !pr_http_method_changes(pr_http_method(req)))
         return;
     if (now - last < REFUSALS_EVERY_MS || !atomic_compare_exchange_strong(&n->refusal_logged_ms, &last, now))
         return;

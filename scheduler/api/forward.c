@@ -64,7 +64,7 @@ static void call(struct forward *f, const struct pr_hostport *to, const struct p
                                .body_max = ANSWER_MAX};
     uint64_t wait_ms;
     if (pr_parse_u64(pr_slice_str(pr_http_header(req, PR_HTTP_WAIT_MS)), UINT64_MAX, &wait_ms) != 0)
-        wait_ms = pr_slice_eq_str(c->method, "POST") ? ACT_MS : ASK_MS;
+        wait_ms = pr_http_method_changes(c->method) ? ACT_MS : ASK_MS;
     c->deadline_ms = pr_clock_now().mono.ms + PR_MIN(wait_ms, (uint64_t)WAIT_MAX_MS);
     pr_buf_fini(&target);
     pr_buf_fini(headers);
@@ -75,7 +75,7 @@ static void call(struct forward *f, const struct pr_hostport *to, const struct p
 static void write_headers(struct node *n, const struct pr_http_request *req, const struct forward_wish *w, const char *own_token,
                           struct pr_buf *out)
 {
-    const char *given = pr_http_header(req, "Authorization");
+    const char *given = pr_http_header(req, "Authorization"), *revision = pr_http_header(req, "If-Match");
     struct sched_api_caller c;
     sched_api_caller(n, req, &c);
     if (given != NULL && !c.by_cluster)
@@ -86,6 +86,8 @@ static void write_headers(struct node *n, const struct pr_http_request *req, con
         pr_buf_printf(out, "Authorization: Bearer %s\r\n" API_RIGHTS_HEADER ": %d%d\r\n", n->cluster_token, (int)c.role, (int)c.content);
     else if (given == NULL && c.peer == PR_HTTP_PEER_UNIX && own_token != NULL)
         pr_buf_printf(out, "Authorization: Bearer %s\r\n", own_token);
+    if (revision != NULL && w->method.len == 0)
+        pr_buf_printf(out, "If-Match: %s\r\n", revision);
     pr_buf_printf(out, PR_HTTP_FOR_NODE ": %.*s\r\n%s", PR_SLICE_ARG(w->node), w->last ? PASSED_ON ": 1\r\n" : "");
     sched_api_caller_fini(&c);
 }
@@ -127,7 +129,7 @@ void sched_forward_wait(struct forward *f, const struct pr_http_request *req)
     pr_http_call_wait(&f->pending);
     pr_http_away(req, false);
     int rc = f->pending.rc;
-    bool acts = pr_slice_eq_str(f->pending.call.method, "POST");
+    bool acts = pr_http_method_changes(f->pending.call.method);
     f->reached = rc == 0 && f->pending.call.method.len > 0;
     if (rc != 0)
         refuse(f, rc == PR_ETIMEOUT ? 504 : 503, "no_answer",

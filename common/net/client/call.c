@@ -99,11 +99,18 @@ int pr_http_answer_parse_end(struct http_parser *p)
     return PR_OK;
 }
 
+bool pr_http_method_has_body(struct pr_slice method)
+{
+    return pr_slice_eq_str(method, "POST") || pr_slice_eq_str(method, "PUT") || pr_slice_eq_str(method, "PATCH");
+}
+
+bool pr_http_method_changes(struct pr_slice method) { return pr_http_method_has_body(method) || pr_slice_eq_str(method, "DELETE"); }
+
 static void write_request(const struct pr_http_call *c, struct pr_buf *out)
 {
     pr_buf_printf(out, "%.*s %.*s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n%.*s", PR_SLICE_ARG(c->method),
                   PR_SLICE_ARG(c->target), PR_SLICE_ARG(c->headers));
-    if (c->body.len > 0 || pr_slice_eq_str(c->method, "POST"))
+    if (c->body.len > 0 || pr_http_method_has_body(c->method))
         pr_buf_printf(out, "Content-Type: application/json\r\nContent-Length: %zu\r\n", c->body.len);
     pr_buf_str(out, "\r\n");
     pr_buf_add(out, c->body);

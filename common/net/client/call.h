@@ -29,6 +29,9 @@ struct http_answer {
 /* The errors of socket.h; PR_EPARSE: not HTTP; PR_EVERSION: chunked; PR_ETOOBIG. */
 PR_MUST_USE int pr_http_call(const struct pr_http_call *c, struct http_answer *ret, const char **reterr_text);
 
+bool pr_http_method_has_body(struct pr_slice method);
+bool pr_http_method_changes(struct pr_slice method);
+
 /* Takes the value of Postrider-Shards, if it is valid. "5/4": shards 0 and 2 of 4. */
 void pr_http_answer_shards(struct pr_slice value, struct http_answer *r);
 
