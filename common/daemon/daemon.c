@@ -216,6 +216,8 @@ static int load(struct pr_daemon *d, struct pr_config **ret, struct pr_conf_erro
     unsigned reader = reader_of(d);
     if (d->config == NULL && !d->options.check)
         reader |= PR_CONF_AT_START;
+    if (d->options.check)
+        reader |= PR_CONF_WITH_KEYS;
     int rc = pr_config_load_by(reader, d->options.config, ret, reterr_errors);
     if (watch_files(d, rc == 0 ? watch_as(d, *ret) : d->config, *reterr_errors)) {
         if (rc == 0)

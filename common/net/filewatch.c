@@ -1,9 +1,10 @@
 /* filewatch.c
  *   1. An event in a watched folder starts the timer `settle`, so that files that belong together can be replaced together.
- *   2. When it fires, and at each poll, every file is read and its digest compared.
+ *   2. When it fires, and at each poll, every file that may have changed is read and its digest compared.
  *   3. At each poll, folders that could not be watched, or were replaced, are watched again. */
 #include "common/net/filewatch.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <openssl/evp.h>
 #include <string.h>
@@ -12,13 +13,16 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/map.h"
 #include "common/base/slice.h"
 #include "common/sys/file.h"
+#include "common/sys/stamp.h"
 
 enum { SETTLE_MS = 100, DIGEST_BYTES = 32, DIGEST_FILE_MAX = 16 << 20 };
 
 struct file {
     char *path;
+    uint64_t stamp;
     unsigned char digest[DIGEST_BYTES]; /* zero if the file cannot be read */
 };
 
@@ -77,11 +81,29 @@ static void stat_file(const char *path, unsigned char out[DIGEST_BYTES])
     memcpy(out, facts, sizeof facts);
 }
 
+/* Of the names in it, in any order. Takes the descriptor. */
+static void digest_folder(int fd, unsigned char out[DIGEST_BYTES])
+{
+    uint64_t sum = 1;
+    DIR *d = fdopendir(fd);
+    for (const struct dirent *e; d != NULL && (e = readdir(d)) != NULL;)
+        if (e->d_name[0] != '.' && !pr_slice_iends(pr_slice_str(e->d_name), PR_SLICE_LIT("~")))
+            sum += pr_hash(pr_slice_str(e->d_name), 0);
+    (void)(d != NULL ? closedir(d) : close(fd));
+    memset(out, 0, DIGEST_BYTES);
+    memcpy(out, &sum, sizeof sum);
+}
+
 static void digest_file(const char *path, unsigned char out[DIGEST_BYTES])
 {
     struct stat st;
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    bool ok = fd >= 0 && fstat(fd, &st) == 0 && S_ISREG(st.st_mode);
+    bool ok = fd >= 0 && fstat(fd, &st) == 0;
+    if (ok && S_ISDIR(st.st_mode)) {
+        digest_folder(fd, out);
+        return;
+    }
+    ok = ok && S_ISREG(st.st_mode);
     if (ok && st.st_size > DIGEST_FILE_MAX)
         stat_file(path, out); /* reading it each time would hold up the loop */
     else if (!ok || !digest_fd(fd, out))
@@ -90,23 +112,28 @@ static void digest_file(const char *path, unsigned char out[DIGEST_BYTES])
         (void)close(fd);
 }
 
-static void see_file(const struct pr_filewatch *w, const char *path, unsigned char out[DIGEST_BYTES])
+/* True if it has changed. */
+static bool see_file(const struct pr_filewatch *w, struct file *f)
 {
+    unsigned char now[DIGEST_BYTES];
+    uint64_t stamp = pr_file_stamp(f->path);
+    if (pr_stamp_unchanged(f->stamp, stamp))
+        return false;
     if (w->by_stat)
-        stat_file(path, out);
+        stat_file(f->path, now);
     else
-        digest_file(path, out);
+        digest_file(f->path, now);
+    bool changed = memcmp(now, f->digest, DIGEST_BYTES) != 0;
+    memcpy(f->digest, now, DIGEST_BYTES);
+    f->stamp = memcmp(now, (unsigned char[DIGEST_BYTES]){0}, DIGEST_BYTES) == 0 ? 0 : stamp;
+    return changed;
 }
 
 static void filewatch_look(struct pr_filewatch *w)
 {
     bool changed = false;
-    for (size_t i = 0; i < w->n_files; i++) {
-        unsigned char now[DIGEST_BYTES];
-        see_file(w, w->files[i].path, now);
-        changed |= memcmp(now, w->files[i].digest, DIGEST_BYTES) != 0;
-        memcpy(w->files[i].digest, now, DIGEST_BYTES);
-    }
+    for (size_t i = 0; i < w->n_files; i++)
+        changed |= see_file(w, &w->files[i]);
     if (changed)
         w->on_change(w->data);
 }
@@ -171,17 +198,14 @@ static void watch(struct folder *f)
         unwatch(f);
 }
 
-static void add_folder(struct pr_filewatch *w, const char *file)
+static void add_folder(struct pr_filewatch *w, struct pr_map *known, const char *file)
 {
     char *path = pr_file_dir_of(file);
-    struct folder *f = w->folders;
-    while (f != NULL && strcmp(f->path, path) != 0)
-        f = f->next;
-    if (f != NULL) {
+    if (pr_map_put_str(known, pr_slice_str(path), w) != NULL) {
         pr_free(path);
         return;
     }
-    f = pr_new(struct folder);
+    struct folder *f = pr_new(struct folder);
     f->owner = w;
     f->path = path;
     f->next = w->folders;
@@ -246,15 +270,28 @@ void pr_filewatch_by_stat(struct pr_filewatch *w)
 
 void pr_filewatch_set(struct pr_filewatch *w, const char *const *paths, size_t n)
 {
+    struct pr_map before, folders;
+    struct file *files = pr_calloc(n + 1, sizeof *files);
+    pr_map_init(&before, 0);
+    pr_map_init(&folders, 0);
+    for (size_t i = 0; i < w->n_files; i++)
+        (void)pr_map_put_str(&before, pr_slice_str(w->files[i].path), &w->files[i]);
+    for (size_t i = 0; i < n; i++) {
+        const struct file *known = pr_map_get_str(&before, pr_slice_str(paths[i]));
+        if (known != NULL)
+            files[i] = *known;
+        files[i].path = pr_strdup(paths[i]);
+    }
     forget(w);
-    w->files = pr_calloc(n + 1, sizeof *w->files);
+    w->files = files;
     w->n_files = n;
     for (size_t i = 0; i < n; i++) {
-        w->files[i].path = pr_strdup(paths[i]);
         /* Watch first, then read: a change in between is noticed twice rather than never. */
-        add_folder(w, paths[i]);
-        see_file(w, paths[i], w->files[i].digest);
+        add_folder(w, &folders, paths[i]);
+        (void)see_file(w, &files[i]);
     }
+    pr_map_fini(&before);
+    pr_map_fini(&folders);
 }
 
 void pr_filewatch_stop(struct pr_filewatch *w)

@@ -17,7 +17,7 @@ struct pr_filewatch;
 struct pr_filewatch *pr_filewatch_new(uv_loop_t *loop, uint64_t poll_ms, void (*on_change)(void *data), void *data);
 /* For large files: compares device, inode, size and times instead of the content. Call it before pr_filewatch_set. */
 void pr_filewatch_by_stat(struct pr_filewatch *w);
-/* Sets the files to watch, and takes their present content as unchanged. */
+/* Sets the files to watch, and takes their present content as unchanged. For the names in a folder, give "FOLDER/.". */
 void pr_filewatch_set(struct pr_filewatch *w, const char *const *paths, size_t n);
 /* No callback comes after this call. The handles are closed on the loop, and the memory is freed after that. NULL is a no-op. */
 void pr_filewatch_stop(struct pr_filewatch *w);

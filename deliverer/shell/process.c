@@ -253,6 +253,8 @@ static void use(struct process *p, struct pr_config *config, struct dlv_signing 
 {
     for (unsigned i = 0; i < p->n; i++)
         dlv_worker_reload(p->workers[i], config, signing, p->node.rules);
+    dlv_signing_unref(p->node.signing);
+    p->node.signing = dlv_signing_ref(signing);
 }
 
 static void on_rules_changed(void *data)
@@ -262,7 +264,7 @@ static void on_rules_changed(void *data)
     if (p->stopping)
         return;
     read_rules(p, config);
-    struct dlv_signing *signing = dlv_signing_new(config, p->node.log);
+    struct dlv_signing *signing = dlv_signing_new(config, p->node.signing, p->node.log);
     use(p, config, signing);
     dlv_signing_unref(signing);
 }
@@ -278,7 +280,7 @@ static int on_start(struct pr_daemon *d, void *data)
     p->node.quiet = pr_new(struct dlv_quiet);
     p->node.charges = dlv_charges_new();
     p->node.dialogues = pr_dialogues_new();
-    p->node.signing = dlv_signing_new(p->node.config, p->node.log);
+    p->node.signing = dlv_signing_new(p->node.config, NULL, p->node.log);
     p->watch = pr_filewatch_new(pr_daemon_loop(d), FILES_POLL_MS, on_rules_changed, p);
     watch_rules(p, p->node.config);
     read_rules(p, p->node.config);
@@ -328,7 +330,7 @@ static int on_start(struct pr_daemon *d, void *data)
 static int on_reload(struct pr_daemon *d, struct pr_config *config, void *data)
 {
     struct process *p = data;
-    struct dlv_signing *signing = dlv_signing_new(config, p->node.log);
+    struct dlv_signing *signing = dlv_signing_new(config, p->node.signing, p->node.log);
     if (dlv_signing_is_bad(signing)) {
         dlv_signing_unref(signing);
         __atomic_add_fetch(&p->refused_reloads, 1, __ATOMIC_RELAXED);

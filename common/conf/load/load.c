@@ -180,7 +180,7 @@ static int parse(unsigned readers, struct pr_slice text, const char *name, const
 
 int pr_config_parse(struct pr_slice text, const char *name, struct pr_config **ret, struct pr_conf_errors **reterr_errors)
 {
-    return parse(PR_CONF_BY_ALL, text, name, NULL, ret, reterr_errors);
+    return parse(PR_CONF_BY_ALL | PR_CONF_WITH_KEYS, text, name, NULL, ret, reterr_errors);
 }
 
 int pr_conf_read_file(const char *path, struct pr_buf *out)
@@ -221,7 +221,7 @@ static bool says_nothing(struct pr_slice text)
 
 int pr_config_load(const char *path, struct pr_config **ret, struct pr_conf_errors **reterr_errors)
 {
-    return pr_config_load_by(PR_CONF_BY_ALL, path, ret, reterr_errors);
+    return pr_config_load_by(PR_CONF_BY_ALL | PR_CONF_WITH_KEYS, path, ret, reterr_errors);
 }
 
 int pr_config_load_by(unsigned readers, const char *path, struct pr_config **ret, struct pr_conf_errors **reterr_errors)

@@ -18,6 +18,7 @@ enum pr_conf_reader {
     PR_CONF_BY_ALL = 15,    /* pr_config_load and pr_config_parse */
     PR_CONF_AT_START = 16,  /* with one of the others: there is no better configuration to go on with */
     PR_CONF_UNJOINED = 32,  /* likewise: the process began before its machine joined a cluster, and keeps its sockets */
+    PR_CONF_WITH_KEYS = 64, /* likewise: checks the private keys, as pr_config_load and pr_config_parse do */
 };
 
 struct pr_conf_lost {

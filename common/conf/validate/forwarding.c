@@ -49,12 +49,12 @@ static void check_seal(const struct conf_check *k)
     const struct pr_config *c = k->c;
     const char *domain = c->dkim.forwarding.seal_as;
     struct conf_mark at = place(k, "forwarding.seal_as", NULL);
-    bool found = false;
+    bool found = false, reads_keys = (k->report->readers & (PR_CONF_BY_DELIVERER | PR_CONF_WITH_KEYS)) != 0;
     if (domain == NULL)
         return;
     for (size_t i = 0; i < c->dkim.n_keys && !found; i++)
         found = c->dkim.keys[i].domain != NULL && strcmp(c->dkim.keys[i].domain, domain) == 0 &&
-                may_be_rsa(&c->dkim.keys[i]);
+                (!reads_keys || may_be_rsa(&c->dkim.keys[i]));
     if (!found || domain[0] == '.')
         error_at(k, at, "postrider dkim new makes a key", "dkim.keys has no RSA key for exactly the domain %s", domain);
     if (c->ingress.mailauth.policy == PR_MAILAUTH_OFF)

@@ -90,26 +90,49 @@ void pr_conf_routes_check(const struct conf_check *k)
     }
 }
 
-/* The scheduler and the ingress need not be able to read keys, so this is only a warning; the deliverer must. */
-static void check_dkim_file(const struct conf_check *k, const struct pr_conf_dkim_key *key)
+/* What was found in the file of a key; several entries may name it. */
+struct key_finding {
+    int rc;
+    const char *why;
+    enum dkim_algorithm algorithm;
+};
+
+static void read_key(const char *path, struct key_finding *ret)
 {
-    struct conf_mark at = place(k, "dkim.keys[].key_file", key);
-    const char *why = "";
     struct dkim_key *loaded = NULL;
-    if (!conf_is_path(key->key_file))
-        return;
-    pr_conf_report_file(k->report, NULL, pr_slice_str(key->key_file));
-    int rc = pr_dkim_key_load(key->key_file, &loaded, &why);
-    if (rc == PR_ENOTFOUND || rc == PR_EIO)
-        pr_conf_report(k->report, pr_conf_missing_file(k->c, key->key_file), at, "postrider dkim new makes a key",
-                       "%s cannot be read: %s", key->key_file, why);
-    else if (rc != 0)
-        pr_conf_report(k->report, PR_CONF_FAULT, at, "postrider dkim new makes a key", "%s: %s", key->key_file, why);
-    else if ((key->algorithm == PR_DKIM_RSA && pr_dkim_key_algorithm(loaded) != DKIM_RSA_SHA256) ||
-             (key->algorithm == PR_DKIM_ED25519 && pr_dkim_key_algorithm(loaded) != DKIM_ED25519_SHA256))
-        pr_conf_report(k->report, PR_CONF_FAULT, place(k, "dkim.keys[].algorithm", key), NULL, "the key is of type %s",
-                       pr_dkim_key_types[pr_dkim_key_algorithm(loaded)]);
+    ret->rc = pr_dkim_key_load(path, &loaded, &ret->why);
+    if (ret->rc == 0)
+        ret->algorithm = pr_dkim_key_algorithm(loaded);
     pr_dkim_key_free(loaded);
+}
+
+/* Only checks read the keys here. A deliverer reads them when it makes its ring, and nobody else needs them. */
+static void check_dkim_file(const struct conf_check *k, const struct pr_conf_dkim_key *key, struct pr_map *files,
+                            struct pr_arena *arena)
+{
+    unsigned readers = k->report->readers;
+    if (!conf_is_path(key->key_file) || !(readers & (PR_CONF_BY_DELIVERER | PR_CONF_WITH_KEYS)))
+        return;
+    struct key_finding *f = pr_map_get_str(files, pr_slice_str(key->key_file));
+    if (f == NULL) {
+        f = pr_arena_zalloc(arena, sizeof *f);
+        (void)pr_map_put_str(files, pr_slice_str(key->key_file), f);
+        pr_conf_report_file(k->report, NULL, pr_slice_str(key->key_file));
+        if (readers & PR_CONF_WITH_KEYS)
+            read_key(key->key_file, f);
+    }
+    if (!(readers & PR_CONF_WITH_KEYS))
+        return;
+    if (f->rc == PR_ENOTFOUND || f->rc == PR_EIO)
+        pr_conf_report(k->report, pr_conf_missing_file(k->c, key->key_file), place(k, "dkim.keys[].key_file", key),
+                       "postrider dkim new makes a key", "%s cannot be read: %s", key->key_file, f->why);
+    else if (f->rc != 0)
+        pr_conf_report(k->report, PR_CONF_FAULT, place(k, "dkim.keys[].key_file", key),
+                       "postrider dkim new makes a key", "%s: %s", key->key_file, f->why);
+    else if ((key->algorithm == PR_DKIM_RSA && f->algorithm != DKIM_RSA_SHA256) ||
+             (key->algorithm == PR_DKIM_ED25519 && f->algorithm != DKIM_ED25519_SHA256))
+        pr_conf_report(k->report, PR_CONF_FAULT, place(k, "dkim.keys[].algorithm", key), NULL, "the key is of type %s",
+                       pr_dkim_key_types[f->algorithm]);
 }
 
 static void check_field_names(const struct conf_check *k, const char *item, char *const *names, size_t n)
@@ -126,6 +149,9 @@ static void check_field_names(const struct conf_check *k, const char *item, char
 void pr_conf_dkim_check(const struct conf_check *k)
 {
     const struct pr_config *c = k->c;
+    struct pr_arena arena = {0};
+    struct pr_map files;
+    pr_map_init(&files, 0);
     check_field_names(k, "dkim.headers", c->dkim.headers, c->dkim.n_headers);
     check_field_names(k, "dkim.oversign", c->dkim.oversign, c->dkim.n_oversign);
     if (c->dkim.expire_ms != 0 && c->dkim.expire_ms < c->queue.lifetime_ms)
@@ -146,8 +172,10 @@ void pr_conf_dkim_check(const struct conf_check *k)
                      key->selector);
         if (key->signing_domain != NULL && key->signing_domain[0] == '.')
             error_at(k, place(k, "dkim.keys[].signing_domain", key), "like example.com", "d= is one domain");
-        check_dkim_file(k, key);
+        check_dkim_file(k, key, &files, &arena);
     }
+    pr_map_fini(&files);
+    pr_arena_fini(&arena);
 }
 
 static bool is_tcp(const struct pr_hostport *at) { return at->host != NULL; }

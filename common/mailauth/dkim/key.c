@@ -7,12 +7,13 @@
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <openssl/rsa.h>
-#include <openssl/x509.h>
+#include <stdatomic.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
+#include "common/mailauth/dkim/key_der.h"
 #include "common/sys/file.h"
 
 enum { FILE_MAX = 64 * 1024, SIGNATURE_MAX = 1024, ED25519_KEY_LEN = 32, IDLE_MAX = 4 };
@@ -23,6 +24,8 @@ const char *const pr_dkim_key_types[DKIM_ALGORITHM_NR] = {"rsa", "ed25519"};
 /* Finding the implementation of an algorithm costs more than all else around a signature. So it is done once, and each
  * signature begins with a copy of the prepared context. Several threads may copy it at once. */
 struct dkim_key {
+    atomic_uint refs;
+    struct pr_buf public_key; /* the octets of p= */
     EVP_PKEY *pkey;
     enum dkim_algorithm algorithm;
     EVP_PKEY_CTX *rsa;   /* prepared; NULL for Ed25519 */
@@ -49,13 +52,19 @@ static int no_passphrase(char *buf, int size, int rwflag, void *data)
 static bool prepare_rsa(struct dkim_key *k)
 {
     k->rsa = EVP_PKEY_CTX_new(k->pkey, NULL);
-    return k->rsa != NULL && EVP_PKEY_sign_init(k->rsa) == 1 &&
+    return k->rsa != NULL && pr_dkim_der_rsa_public(k->pkey, &k->public_key) == 0 && EVP_PKEY_sign_init(k->rsa) == 1 &&
            EVP_PKEY_CTX_set_rsa_padding(k->rsa, RSA_PKCS1_PADDING) == 1 &&
            EVP_PKEY_CTX_set_signature_md(k->rsa, EVP_sha256()) == 1;
 }
 
 static bool prepare_ed25519(struct dkim_key *k)
 {
+    /* RFC 8463 4.2: for Ed25519 the record has the bare key octets. */
+    unsigned char raw[ED25519_KEY_LEN];
+    size_t n = sizeof raw;
+    if (EVP_PKEY_get_raw_public_key(k->pkey, raw, &n) != 1)
+        return false;
+    pr_buf_append(&k->public_key, raw, n);
     k->ed25519 = EVP_MD_CTX_new();
     return k->ed25519 != NULL && EVP_DigestSignInit(k->ed25519, NULL, NULL, NULL, k->pkey) == 1;
 }
@@ -71,6 +80,7 @@ static int adopt(EVP_PKEY *pkey, struct dkim_key **ret, const char **reterr_text
     if (type == EVP_PKEY_RSA && bits > DKIM_RSA_BITS_MAX)
         return key_fail(PR_ERANGE, "an RSA key of more than 4096 bits: many receivers cannot use it", reterr_text);
     struct dkim_key *k = pr_new(struct dkim_key);
+    atomic_init(&k->refs, 1);
     k->pkey = pkey;
     k->idle = pr_calloc(IDLE_MAX, sizeof(EVP_PKEY_CTX *));
     k->algorithm = type == EVP_PKEY_RSA ? DKIM_RSA_SHA256 : DKIM_ED25519_SHA256;
@@ -87,8 +97,10 @@ int pr_dkim_key_parse(struct pr_slice pem, struct dkim_key **ret, const char **r
 {
     if (pem.len > FILE_MAX)
         return key_fail(PR_ETOOBIG, "too large for a key", reterr_text);
-    BIO *bio = BIO_new_mem_buf(pem.ptr, (int)pem.len);
-    EVP_PKEY *pkey = bio == NULL ? NULL : PEM_read_bio_PrivateKey(bio, NULL, no_passphrase, NULL);
+    EVP_PKEY *pkey = pr_dkim_der_private(pem);
+    BIO *bio = pkey != NULL ? NULL : BIO_new_mem_buf(pem.ptr, (int)pem.len);
+    if (bio != NULL)
+        pkey = PEM_read_bio_PrivateKey(bio, NULL, no_passphrase, NULL);
     BIO_free(bio);
     ERR_clear_error();
     if (pkey == NULL)
@@ -156,10 +168,18 @@ void pr_dkim_key_wipe(struct pr_buf *pem)
     pr_buf_fini(pem);
 }
 
+struct dkim_key *pr_dkim_key_ref(struct dkim_key *k)
+{
+    if (k != NULL)
+        atomic_fetch_add_explicit(&k->refs, 1, memory_order_relaxed);
+    return k;
+}
+
 void pr_dkim_key_free(struct dkim_key *k)
 {
-    if (k == NULL)
+    if (k == NULL || atomic_fetch_sub_explicit(&k->refs, 1, memory_order_acq_rel) > 1)
         return;
+    pr_buf_fini(&k->public_key);
     for (size_t i = 0; i < IDLE_MAX; i++)
         EVP_PKEY_CTX_free(k->idle[i]);
     pr_free(k->idle);
@@ -176,21 +196,7 @@ unsigned pr_dkim_key_bits(const struct dkim_key *k) { return (unsigned)EVP_PKEY_
 int pr_dkim_key_record(const struct dkim_key *k, struct pr_buf *out)
 {
     pr_buf_printf(out, "v=DKIM1; k=%s; p=", pr_dkim_key_types[k->algorithm]);
-    if (k->algorithm == DKIM_ED25519_SHA256) {
-        /* RFC 8463 4.2: for Ed25519 the record has the bare key octets. */
-        unsigned char raw[ED25519_KEY_LEN];
-        size_t n = sizeof raw;
-        if (EVP_PKEY_get_raw_public_key(k->pkey, raw, &n) != 1)
-            return PR_EIO;
-        pr_mail_base64_encode(pr_slice(raw, n), out);
-        return 0;
-    }
-    unsigned char *der = NULL;
-    int n = i2d_PUBKEY(k->pkey, &der);
-    if (n <= 0)
-        return PR_EIO;
-    pr_mail_base64_encode(pr_slice(der, (size_t)n), out);
-    OPENSSL_free(der);
+    pr_mail_base64_encode(pr_buf_slice(&k->public_key), out);
     return 0;
 }
 

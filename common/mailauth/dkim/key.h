@@ -27,6 +27,8 @@ PR_MUST_USE int pr_dkim_key_parse(struct pr_slice pem, struct dkim_key **ret, co
 /* A new key as PKCS#8 PEM, which the caller wipes (pr_dkim_key_wipe). bits is for RSA. */
 PR_MUST_USE int pr_dkim_key_generate(enum dkim_algorithm algorithm, unsigned bits, struct pr_buf *out_pem);
 void pr_dkim_key_wipe(struct pr_buf *pem);
+/* Another reference, which pr_dkim_key_free gives up. Both take NULL. */
+struct dkim_key *pr_dkim_key_ref(struct dkim_key *k);
 void pr_dkim_key_free(struct dkim_key *k);
 
 enum dkim_algorithm pr_dkim_key_algorithm(const struct dkim_key *k);

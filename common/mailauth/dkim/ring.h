@@ -26,7 +26,8 @@ struct dkim_ring_key {
 };
 
 struct dkim_ring;
-struct dkim_ring *pr_dkim_ring_new(const struct dkim_ring_spec *specs, size_t n);
+/* before: a ring whose keys are shared where their files have not changed; or NULL. */
+struct dkim_ring *pr_dkim_ring_new(const struct dkim_ring_spec *specs, size_t n, const struct dkim_ring *before);
 void pr_dkim_ring_free(struct dkim_ring *r);
 size_t pr_dkim_ring_count(const struct dkim_ring *r);
 const struct dkim_ring_key *pr_dkim_ring_at(const struct dkim_ring *r, size_t i);

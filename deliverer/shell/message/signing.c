@@ -33,7 +33,7 @@ struct dlv_signing {
     bool send_unsigned;
 };
 
-static void load_keys(struct dlv_signing *s, const struct pr_config *c, struct pr_log *log)
+static void load_keys(struct dlv_signing *s, const struct pr_config *c, const struct dlv_signing *before, struct pr_log *log)
 {
     struct dkim_ring_spec *specs = pr_calloc(c->dkim.n_keys, sizeof *specs);
     for (size_t i = 0; i < c->dkim.n_keys; i++) {
@@ -47,7 +47,7 @@ static void load_keys(struct dlv_signing *s, const struct pr_config *c, struct p
             .algorithm = k->algorithm == PR_DKIM_ED25519 ? DKIM_ED25519_SHA256 : DKIM_RSA_SHA256,
         };
     }
-    s->ring = pr_dkim_ring_new(specs, c->dkim.n_keys);
+    s->ring = pr_dkim_ring_new(specs, c->dkim.n_keys, before == NULL ? NULL : before->ring);
     pr_free(specs);
     for (size_t i = 0; i < pr_dkim_ring_count(s->ring); i++) {
         const struct dkim_ring_key *k = pr_dkim_ring_at(s->ring, i);
@@ -125,7 +125,7 @@ static void note_owners(struct dlv_signing *s, const struct pr_config *c)
     pr_buf_fini(&key);
 }
 
-struct dlv_signing *dlv_signing_new(const struct pr_config *c, struct pr_log *log)
+struct dlv_signing *dlv_signing_new(const struct pr_config *c, const struct dlv_signing *before, struct pr_log *log)
 {
     if (c->dkim.n_keys == 0)
         return NULL;
@@ -141,7 +141,7 @@ struct dlv_signing *dlv_signing_new(const struct pr_config *c, struct pr_log *lo
         plan_seals(s, c->dkim.forwarding.seal_as);
     s->hostname = pr_strdup(c->hostname);
     note_owners(s, c);
-    load_keys(s, c, log);
+    load_keys(s, c, before, log);
     take_fingerprints(s);
     return s;
 }

@@ -18,7 +18,7 @@
 struct dlv_signing;
 
 /* NULL when the configuration has no keys. Keys that cannot be loaded are logged; mail that needs them fails. */
-struct dlv_signing *dlv_signing_new(const struct pr_config *c, struct pr_log *log);
+struct dlv_signing *dlv_signing_new(const struct pr_config *c, const struct dlv_signing *before, struct pr_log *log);
 /* True if a key file exists but cannot be used, for example because other users may read it. A reload should then keep the
  * present keys. */
 bool dlv_signing_is_bad(const struct dlv_signing *s);

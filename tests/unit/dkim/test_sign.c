@@ -355,7 +355,7 @@ static void ring(void **state)
         {.pattern = "example.com", .selector = "e", .key_file = path, .typed = true, .algorithm = DKIM_ED25519_SHA256},
         {.pattern = ".sub.example.com", .selector = "f", .key_file = path, .domain = "example.org"},
     };
-    struct dkim_ring *r = pr_dkim_ring_new(specs, PR_ARRAY_LEN(specs));
+    struct dkim_ring *r = pr_dkim_ring_new(specs, PR_ARRAY_LEN(specs), NULL);
     const struct dkim_ring_key *x = pr_dkim_ring_find(r, PR_SLICE_LIT("example.com"));
     assert_string_equal(x->selector, "a");
     assert_string_equal(x->domain, "example.com");
@@ -378,7 +378,7 @@ static void ring(void **state)
     assert_string_equal(x->selector, "b");
     assert_null(x->domain);
     pr_dkim_ring_free(r);
-    r = pr_dkim_ring_new(specs, 1);
+    r = pr_dkim_ring_new(specs, 1, NULL);
     assert_null(pr_dkim_ring_find(r, PR_SLICE_LIT("www.example.com")));
     pr_dkim_ring_free(r);
     (void)unlink(path);
