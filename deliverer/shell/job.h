@@ -35,12 +35,14 @@ struct job {
     struct pr_slice key;  /* decides its route (common/mail/routing_key.h); group.domain is the domain in it */
     bool leftover;        /* a result of an earlier process */
     bool masked;          /* the addresses of rewrite.generic have been applied */
+    bool identified;      /* it gets our Feedback-ID field in place of any other */
     bool checked;         /* rules about content apply to it */
     struct pr_slice
         here; /* a content that came with the job but is sent as a chunk; empty: it did not, or is sent at once */
     struct pr_slice
         own_fields; /* header fields for its one recipient (personal.h); they become the end of mail.prefix */
     bool sealed;    /* signed, or known to stay unsigned: mail.prefix is final */
+    struct dlv_domain *domain;                /* the sending domain that signs it (domain_keys.h); NULL: none */
     struct pr_slice signed_before, signed_as; /* kept_signatures.h: of an earlier attempt, of this one */
     struct mail_transcoder *coder; /* converts a content in chunks as mail.fit says; NULL: not begun, or not needed */
     bool looked;                   /* it has read the content once */

@@ -30,7 +30,7 @@ struct dlv_node {
     struct dialogues *dialogues; /* for clients that watch sessions */
     struct pr_bus_ctx *bus;
     struct pr_config *config; /* as read at start: addresses, threads, directories */
-    struct dlv_signing *signing; /* as read at start; NULL: nothing is signed */
+    struct dlv_signing *signing; /* as read at start */
     struct dlv_rules rules;      /* those in force */
     uint64_t boot_id;
     char *node_id;

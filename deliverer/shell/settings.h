@@ -14,7 +14,7 @@ struct settings {
     struct pr_replies *replies; /* rules for refusals */
     unsigned refs;
     struct pr_config *config;
-    struct dlv_signing *signing; /* NULL: nothing is signed */
+    struct dlv_signing *signing;
     struct dlv_rules rules;
     struct source *sources;                   /* [config->n_sources] */
     struct pr_slice usable[WIRE_SOURCES_MAX]; /* names of those that can be used now */
@@ -30,7 +30,7 @@ struct settings {
     struct pr_lane_shares shares;
 };
 
-/* References config and signing (which may be NULL). */
+/* References config and signing. */
 PR_MUST_USE int dlv_settings_new(struct pr_config *c, struct dlv_signing *signing, struct dlv_rules rules,
                                  unsigned lanes, struct pr_log *log, struct settings **ret);
 struct settings *dlv_settings_ref(struct settings *s);

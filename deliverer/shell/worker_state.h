@@ -50,6 +50,7 @@ struct dlv_worker {
     struct dlv_tls_counts *tls_counts; /* this and the following: NULL until needed */
     struct dlv_generic *generic;
     struct dlv_seals *seals;
+    struct dlv_domain_keys *domain_keys;
     struct dlv_gauges *gauges;
 };
 

@@ -1,4 +1,5 @@
 /* general.c - the small validators: host name, admin API, queue, delivery, routes and DKIM. */
+#include "common/base/scan.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/validate/check.h"
 #include "common/mailauth/dkim/key.h"
@@ -146,12 +147,33 @@ static void check_field_names(const struct conf_check *k, const char *item, char
             }
 }
 
+static void check_service(const struct conf_check *k)
+{
+    const struct pr_conf_dkim *d = &k->c->dkim;
+    bool has_key = d->also_sign_as == NULL;
+    for (size_t i = 0; i < d->n_keys && !has_key; i++)
+        has_key =
+            d->keys[i].domain != NULL && d->also_sign_as[0] != '.' && strcmp(d->keys[i].domain, d->also_sign_as) == 0;
+    if (!has_key)
+        error_at(k, place(k, "dkim.also_sign_as", NULL), "postrider dkim new makes a key",
+                 "dkim.keys has no key for exactly the domain %s", d->also_sign_as);
+    if (d->feedback_id == NULL)
+        return;
+    struct conf_mark at = place(k, "dkim.feedback_id", NULL);
+    if (strlen(d->feedback_id) < 5 || !pr_all_alnum(pr_slice_str(d->feedback_id), "-_"))
+        error_at(k, at, "like examplemail", "Gmail wants 5 to 15 letters, digits, - and _");
+    else if (d->n_keys == 0)
+        warn_at(k, at, "add dkim.also_sign_as",
+                "Gmail counts Feedback-ID only under the signature of a domain that you have registered there");
+}
+
 void pr_conf_dkim_check(const struct conf_check *k)
 {
     const struct pr_config *c = k->c;
     struct pr_arena arena = {0};
     struct pr_map files;
     pr_map_init(&files, 0);
+    check_service(k);
     check_field_names(k, "dkim.headers", c->dkim.headers, c->dkim.n_headers);
     check_field_names(k, "dkim.oversign", c->dkim.oversign, c->dkim.n_oversign);
     if (c->dkim.expire_ms != 0 && c->dkim.expire_ms < c->queue.lifetime_ms)

@@ -241,6 +241,7 @@ static bool prepare(struct conn *c, struct job *job, struct dlv_verdict *ret)
     bool ok = c->lmtp || (dlv_job_checks(c->w, job, ret) && dlv_job_mask(c->w, job, ret));
     if (ok && !c->lmtp)
         dlv_job_forward(c->w, job);
+    dlv_job_identify(c->w, job);
     dlv_job_return_path(c->w, job);
     ok = ok && dlv_job_fit(c, job, ret) && (!job->mail.complete || dlv_job_seal(c->w, job, job->mail.content, true, ret));
     pr_in_hand_leave(in_hand, c->w->index, before);

@@ -14,6 +14,7 @@
 #include "deliverer/shell/message/checking.h"
 #include "deliverer/shell/message/contents.h"
 #include "deliverer/shell/message/convert.h"
+#include "deliverer/shell/message/feedback_id.h"
 #include "deliverer/shell/message/generic_addresses.h"
 #include "deliverer/shell/message/sign_once.h"
 #include "deliverer/shell/message/signing.h"
@@ -65,7 +66,7 @@ static bool is_front(const struct fetch *f) { return f->next == f->gathered + 1;
 static bool gather(struct fetch *f, struct pr_slice *bytes, bool last)
 {
     const struct job *job = f->job;
-    if (!is_front(f) || (job->sealed && !job->masked && job->mail.fit == 0))
+    if (!is_front(f) || (job->sealed && !job->masked && !job->identified && job->mail.fit == 0))
         return true;
     if (f->gathered == 0 && (last || pr_dkim_header_end(*bytes) != SIZE_MAX))
         return true;
@@ -87,6 +88,12 @@ static bool change_header(struct conn *c, struct pr_slice *bytes, struct dlv_ver
             return false;
         *bytes = pr_buf_slice(&f->masked);
     }
+    struct pr_buf without = {0};
+    if (f->job->identified && dlv_feedback_id_drop(*bytes, &without)) {
+        pr_buf_fini(&f->masked);
+        f->masked = without;
+        *bytes = pr_buf_slice(&f->masked);
+    }
     if ((f->job->mail.fit & (MAIL_TO_7BIT | MAIL_TO_ASCII_HEADER)) != 0) {
         dlv_job_fit_header(*bytes, &ascii);
         pr_buf_fini(&f->masked);
@@ -102,7 +109,8 @@ static enum fetch_pass first_pass(const struct dlv_worker *w, const struct job *
         return FETCH_LOOK;
     /* The ingress hashed the body as it arrived; one that rules or a conversion may change needs a new hash. */
     bool changes = job->coder != NULL || (job->checked && job->n_chunks > 1);
-    bool hashes = changes && !job->hashed && !job->sealed && w->set->signing != NULL &&
+    bool lacks = job->domain != NULL && job->n_chunks > 1 && job->envelope.body_hash.len == 0;
+    bool hashes = (changes || lacks) && !job->hashed && !job->sealed && dlv_signing_may_sign(w->set->signing, job->domain) &&
                   (job->envelope.submitted || job->envelope.verified.len > 0);
     return hashes ? FETCH_HASH : FETCH_SEND;
 }

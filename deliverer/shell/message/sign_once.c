@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "deliverer/shell/connect/conn.h"
 #include "deliverer/shell/link/silences.h"
+#include "deliverer/shell/message/feedback_id.h"
 #include "deliverer/shell/message/sign_once.h"
 #include "deliverer/shell/message/signing.h"
 
@@ -87,10 +88,10 @@ static struct dlv_signing_outcome sign(struct dlv_worker *w, struct job *job, st
 {
     struct pr_buf fields = {0};
     struct dlv_kept kept = {.before = job->signed_before};
-    struct dlv_signing_outcome o =
-        dlv_sign(w->set->signing, &job->envelope, job->own_fields, head, whole, now->wall, w->node->metrics, &kept, &fields);
+    const struct dlv_unsigned message = {&job->envelope, job->domain, job->mail.prefix, head, whole};
+    struct dlv_signing_outcome o = dlv_sign(w->set->signing, &message, now->wall, w->node->metrics, &kept, &fields);
     job->signed_as = pr_arena_dup(&job->arena, pr_buf_slice(&kept.after));
-    pr_buf_add(&fields, job->own_fields);
+    pr_buf_add(&fields, message.added);
     job->mail.prefix = pr_arena_dup(&job->arena, pr_buf_slice(&fields));
     if (o.result == DM_DKIM_SIGNED && job->own_fields.len == 0)
         remember(w, job, now->mono, &fields, &kept.after);
@@ -115,14 +116,41 @@ static void add_arc_set(struct dlv_worker *w, struct job *job, struct pr_slice h
     not_signed(w, job, &o);
 }
 
+void dlv_job_identify(const struct dlv_worker *w, struct job *job)
+{
+    struct pr_buf content = {0};
+    if (job->identified || job->sealed || !dlv_feedback_id_is_wanted(w->set->config, &job->envelope))
+        return;
+    job->identified = true;
+    if (!job->mail.complete || !dlv_feedback_id_drop(job->mail.content, &content))
+        return;
+    job->mail.content = pr_arena_dup(&job->arena, pr_buf_slice(&content));
+    job->mail.size_bytes = content.len;
+    job->mail.facts.known = false;
+    pr_buf_fini(&content);
+}
+
+/* What stands between the signatures and the content. */
+static struct pr_slice added_fields(const struct dlv_worker *w, struct job *job)
+{
+    struct pr_buf fields = {0};
+    if (!job->identified || w->set->config->dkim.feedback_id == NULL)
+        return job->own_fields;
+    dlv_feedback_id_write(w->set->config->dkim.feedback_id, &job->envelope, &fields);
+    pr_buf_add(&fields, job->own_fields);
+    struct pr_slice copy = pr_arena_dup(&job->arena, pr_buf_slice(&fields));
+    pr_buf_fini(&fields);
+    return copy;
+}
+
 static bool seal_once(struct dlv_worker *w, struct job *job, struct pr_slice head, bool whole, struct dlv_verdict *ret_verdict)
 {
     struct pr_now now = pr_clock_now();
     if (job->sealed)
         return true;
     job->sealed = true;
-    job->mail.prefix = job->own_fields;
-    if (w->set->signing == NULL || (job->own_fields.len == 0 && recall(w, job, now.mono)))
+    job->mail.prefix = added_fields(w, job);
+    if (!dlv_signing_may_sign(w->set->signing, job->domain) || (job->own_fields.len == 0 && recall(w, job, now.mono)))
         return true;
     struct dlv_signing_outcome o = sign(w, job, head, whole, &now);
     if (o.result == DM_DKIM_FOREIGN && job->envelope.verified.len > 0 && job->conn != NULL && !job->conn->lmtp)

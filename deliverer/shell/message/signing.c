@@ -18,6 +18,7 @@
 #include "common/mailauth/seal.h"
 #include "common/sys/clock.h"
 #include "deliverer/nexthop/events.h"
+#include "deliverer/shell/message/domain_keys.h"
 #include "deliverer/shell/message/kept_signatures.h"
 
 struct dlv_signing {
@@ -27,6 +28,8 @@ struct dlv_signing {
     struct dkim_plan plan;
     struct dkim_plan arc_plan;
     char *seal_as; /* NULL: no seals */
+    char *service; /* dkim.also_sign_as, or NULL */
+    uint64_t plan_hash;
     char *hostname;
     struct pr_map owners; /* has "DOMAIN" and "DOMAIN TENANT" for each domain that is given to a login of a tenant */
     enum pr_dkim_by by;
@@ -63,7 +66,7 @@ static void take_fingerprints(struct dlv_signing *s)
     pr_buf_printf(&text, "%d %d %llu", (int)s->plan.header, (int)s->plan.body, (unsigned long long)s->plan.expire_s);
     for (size_t i = 0; i < s->plan.n_names; i++)
         pr_buf_printf(&text, " %s:%d", s->plan.names[i].name, s->plan.names[i].over);
-    uint64_t plan = pr_hash(pr_buf_slice(&text), 0);
+    uint64_t plan = s->plan_hash = pr_hash(pr_buf_slice(&text), 0);
     s->fingerprints = pr_calloc(pr_dkim_ring_count(s->ring), sizeof *s->fingerprints);
     for (size_t i = 0; i < pr_dkim_ring_count(s->ring); i++) {
         const struct dkim_ring_key *k = pr_dkim_ring_at(s->ring, i);
@@ -78,7 +81,7 @@ static void take_fingerprints(struct dlv_signing *s)
 /* RFC 8058 4: unsubscribe links count only if they are signed, whatever dkim.headers says. */
 static void plan_signatures(struct dlv_signing *s, const struct pr_config *c)
 {
-    const char **names = pr_calloc(c->dkim.n_headers + 2, sizeof *names);
+    const char **names = pr_calloc(c->dkim.n_headers + 3, sizeof *names);
     size_t n = 0;
     for (; n < c->dkim.n_headers; n++)
         names[n] = c->dkim.headers[n];
@@ -86,6 +89,8 @@ static void plan_signatures(struct dlv_signing *s, const struct pr_config *c)
         names[n++] = "List-Unsubscribe";
         names[n++] = "List-Unsubscribe-Post";
     }
+    if (c->dkim.feedback_id != NULL)
+        names[n++] = "Feedback-ID";
     pr_dkim_plan_init(&s->plan, names, n, (const char *const *)c->dkim.oversign, c->dkim.n_oversign);
     pr_free(names);
 }
@@ -127,8 +132,6 @@ static void note_owners(struct dlv_signing *s, const struct pr_config *c)
 
 struct dlv_signing *dlv_signing_new(const struct pr_config *c, const struct dlv_signing *before, struct pr_log *log)
 {
-    if (c->dkim.n_keys == 0)
-        return NULL;
     struct dlv_signing *s = pr_new(struct dlv_signing);
     atomic_init(&s->refs, 1);
     plan_signatures(s, c);
@@ -139,6 +142,7 @@ struct dlv_signing *dlv_signing_new(const struct pr_config *c, const struct dlv_
     s->send_unsigned = c->dkim.send_unsigned;
     if (c->dkim.forwarding.seal_as != NULL)
         plan_seals(s, c->dkim.forwarding.seal_as);
+    s->service = c->dkim.also_sign_as == NULL ? NULL : pr_strdup(c->dkim.also_sign_as);
     s->hostname = pr_strdup(c->hostname);
     note_owners(s, c);
     load_keys(s, c, before, log);
@@ -172,12 +176,26 @@ void dlv_signing_unref(struct dlv_signing *s)
     pr_dkim_plan_fini(&s->plan);
     pr_dkim_plan_fini(&s->arc_plan);
     pr_free(s->seal_as);
+    pr_free(s->service);
     pr_free(s->hostname);
     pr_map_fini(&s->owners);
     pr_free(s);
 }
 
 enum dkim_canon dlv_signing_canon(const struct dlv_signing *s) { return s->plan.body; }
+
+bool dlv_signing_may_sign(const struct dlv_signing *s, const struct dlv_domain *domain)
+{
+    return domain != NULL || pr_dkim_ring_count(s->ring) > 0;
+}
+
+static const struct dkim_ring_key *keys_for_exactly(const struct dlv_signing *s, struct pr_slice domain)
+{
+    const struct dkim_ring_key *k = pr_dkim_ring_find(s->ring, domain);
+    return k != NULL && pr_slice_eq_str(domain, k->pattern) ? k : NULL;
+}
+
+bool dlv_signing_has_keys_for(const struct dlv_signing *s, struct pr_slice domain) { return keys_for_exactly(s, domain) != NULL; }
 
 /* State of one signing. */
 struct work {
@@ -191,6 +209,8 @@ struct work {
     struct dkim_header header;
     struct pr_buf domain; /* the responsible domain, in ASCII */
     const struct dkim_ring_key *keys;
+    const struct dlv_domain *stored;     /* signs unless there are `keys` */
+    const struct dkim_ring_key *service; /* sign last */
     bool withheld; /* there are keys, but not for this sender */
     enum dkim_canon canon;
     uint8_t hash[DKIM_HASH_LEN];
@@ -203,7 +223,7 @@ static struct dlv_signing_outcome unsigned_(enum dm_dkim result)
 
 static struct dlv_signing_outcome failure(const struct work *w, enum dm_dkim result, bool lasting, const char *text)
 {
-    struct dlv_signing_outcome o = {.result = result, .failed = !w->s->send_unsigned, .lasting = lasting};
+    struct dlv_signing_outcome o = {.result = result, .failed = !w->s->send_unsigned || w->stored != NULL, .lasting = lasting};
     (void)snprintf(o.text, sizeof o.text, "DKIM: %s", text);
     return o;
 }
@@ -227,9 +247,9 @@ static bool is_of_others(const struct work *w, struct pr_slice domain)
     return owned;
 }
 
-static bool may_use(const struct work *w, const struct dkim_ring_key *k)
+static bool may_use_for(const struct work *w, const struct dkim_ring_key *k, struct pr_slice domain)
 {
-    struct pr_slice signers = w->e->signers, domain = pr_buf_slice(&w->domain);
+    struct pr_slice signers = w->e->signers;
     struct pr_slice d = k->domain == NULL ? domain : pr_slice_str(k->domain);
     if (signers.len == 0 || pr_mail_signers_list(signers, domain) || pr_mail_signers_list(signers, d))
         return true;
@@ -240,7 +260,7 @@ static void look_up_own(struct work *w, struct pr_slice domain)
 {
     (void)look_up(w, domain);
     for (const struct dkim_ring_key *k = w->keys; k != NULL; k = k->next)
-        if (!may_use(w, k)) {
+        if (!may_use_for(w, k, pr_buf_slice(&w->domain))) {
             w->withheld = true;
             w->keys = NULL;
         }
@@ -279,6 +299,24 @@ static bool choose_keys(struct work *w)
     return named;
 }
 
+/* Of the configuration's keys, mail of a sending domain gets only those for that domain or for names below it, and none
+ * that the configuration gives to another tenant. */
+static void choose_stored(struct work *w)
+{
+    struct pr_buf author = {0};
+    if (pr_dkim_ring_count(w->s->ring) > 0 && pr_dkim_author_domain(&w->header, &author) == 0 && look_up(w, pr_buf_slice(&author))) {
+        struct pr_slice pattern = pr_slice_str(w->keys->pattern), own = w->stored->name;
+        bool below = pattern.len > own.len && pr_slice_iends(pattern, own) && pattern.ptr[pattern.len - own.len - 1] == '.';
+        w->keys = below ? w->keys : NULL;
+    }
+    if (w->keys == NULL)
+        w->keys = keys_for_exactly(w->s, w->stored->name);
+    for (const struct dkim_ring_key *k = w->keys; k != NULL; k = k->next)
+        if (is_of_others(w, pr_slice_str(k->pattern + (k->pattern[0] == '.'))) || (k->domain != NULL && is_of_others(w, pr_slice_str(k->domain))))
+            w->keys = NULL;
+    pr_buf_fini(&author);
+}
+
 static bool find_hash(struct work *w, size_t end)
 {
     const struct mail_envelope *e = w->e;
@@ -297,48 +335,90 @@ static struct pr_slice signing_domain(const struct work *w, const struct dkim_ri
     return k->domain == NULL ? pr_buf_slice(&w->domain) : pr_slice_str(k->domain);
 }
 
-static int sign_one(struct work *w, const struct dkim_ring_key *k, struct pr_buf *out)
+static struct dlv_signing_outcome sign_one(struct work *w, const struct dkim_signer *signer, struct pr_buf *out)
 {
-    struct dkim_signer signer = {
-        .key = k->key,
-        .domain = signing_domain(w, k),
-        .selector = pr_slice_str(k->selector),
-    };
-    unsigned algorithm = pr_dkim_key_algorithm(k->key);
+    if (signer->key == NULL) {
+        struct dlv_signing_outcome o = failure(w, DM_DKIM_KEY, false, "");
+        (void)snprintf(o.text, sizeof o.text, "DKIM: the key %.*s of %.*s cannot be used", PR_SLICE_ARG(pr_slice_head(signer->selector, 60)),
+                       PR_SLICE_ARG(pr_slice_head(signer->domain, 80)));
+        return o;
+    }
+    unsigned algorithm = pr_dkim_key_algorithm(signer->key);
     uint64_t start = pr_clock_us();
-    int rc = pr_dkim_sign(&w->s->plan, w->canon, w->hash, &w->header, &signer, w->now.ms / 1000, out);
+    int rc = pr_dkim_sign(&w->s->plan, w->canon, w->hash, &w->header, signer, w->now.ms / 1000, out);
     pr_metric_inc2(w->metrics, DM_DKIM_SIGNATURES, algorithm, rc == 0 ? 0 : 1);
     pr_metric_observe(w->metrics, DM_DKIM_DURATION, algorithm, 0, 0, pr_clock_us() - start);
-    return rc;
+    if (rc == PR_ETOOBIG)
+        return failure(w, DM_DKIM_HEADER, true, "too many header fields to sign");
+    if (rc == PR_EPARSE)
+        return failure(w, DM_DKIM_HEADER, true, "the header does not begin with a field");
+    return rc != 0 ? failure(w, DM_DKIM_CRYPTO, false, "the signature could not be made") : unsigned_(DM_DKIM_SIGNED);
 }
 
+static struct dlv_signing_outcome sign_chain(struct work *w, const struct dkim_ring_key *k, struct pr_buf *out)
+{
+    struct dlv_signing_outcome o = unsigned_(DM_DKIM_SIGNED);
+    for (; k != NULL && o.result == DM_DKIM_SIGNED; k = k->next)
+        o = sign_one(w, &(struct dkim_signer){k->key, signing_domain(w, k), pr_slice_str(k->selector)}, out);
+    return o;
+}
+
+/* The author's signatures come first, because some receivers look only at the first. */
 static struct dlv_signing_outcome sign_all(struct work *w, struct pr_buf *out)
 {
-    for (const struct dkim_ring_key *k = w->keys; k != NULL; k = k->next) {
-        if (k->key == NULL) {
-            struct dlv_signing_outcome o = failure(w, DM_DKIM_KEY, false, "");
-            (void)snprintf(o.text, sizeof o.text, "DKIM: the key %.60s of %.80s cannot be used", k->selector,
-                           k->pattern);
-            return o;
-        }
-        int rc = sign_one(w, k, out);
-        if (rc == PR_ETOOBIG)
-            return failure(w, DM_DKIM_HEADER, true, "too many header fields to sign");
-        if (rc == PR_EPARSE)
-            return failure(w, DM_DKIM_HEADER, true, "the header does not begin with a field");
-        if (rc != 0)
-            return failure(w, DM_DKIM_CRYPTO, false, "the signature could not be made");
-    }
-    return unsigned_(DM_DKIM_SIGNED);
+    const struct dlv_domain *d = w->keys == NULL ? w->stored : NULL;
+    struct dlv_signing_outcome o =
+        d == NULL ? sign_chain(w, w->keys, out) : sign_one(w, &(struct dkim_signer){d->key, d->name, d->selector}, out);
+    return o.result == DM_DKIM_SIGNED ? sign_chain(w, w->service, out) : o;
+}
+
+static uint64_t cover_chain(const struct work *w, const struct dkim_ring_key *k, uint64_t h)
+{
+    for (; k != NULL; k = k->next)
+        h = pr_hash(signing_domain(w, k), h ^ w->s->fingerprints[k - pr_dkim_ring_at(w->s->ring, 0)]);
+    return h;
 }
 
 /* All that the signatures depend on, except the time. */
 static uint64_t covered(const struct work *w, struct pr_slice header)
 {
     uint64_t h = pr_hash(header, pr_hash(pr_slice(w->hash, sizeof w->hash), w->canon));
-    for (const struct dkim_ring_key *k = w->keys; k != NULL; k = k->next)
-        h = pr_hash(signing_domain(w, k), h ^ w->s->fingerprints[k - pr_dkim_ring_at(w->s->ring, 0)]);
-    return h;
+    if (w->keys == NULL && w->stored != NULL)
+        h = pr_hash(w->stored->name, h ^ pr_hash_u64(w->stored->fingerprint) ^ w->s->plan_hash);
+    return cover_chain(w, w->service, cover_chain(w, w->keys, h));
+}
+
+/* Why the message gets no signature for its author; DM_DKIM_SIGNED: it does. */
+static struct dlv_signing_outcome choose(struct work *w)
+{
+    if (w->stored != NULL)
+        choose_stored(w);
+    else if (!choose_keys(w))
+        return unsigned_(DM_DKIM_NO_AUTHOR);
+    else if (w->keys == NULL && w->withheld)
+        return (struct dlv_signing_outcome){.result = DM_DKIM_FOREIGN, .text = "DKIM: the login or token may not send as this domain"};
+    return unsigned_(w->keys != NULL || w->stored != NULL ? DM_DKIM_SIGNED : DM_DKIM_NO_KEY);
+}
+
+static struct pr_slice last_two_labels(struct pr_slice domain)
+{
+    return pr_slice_from(domain, pr_slice_rfind(pr_slice_head(domain, pr_slice_rfind(domain, '.')), '.') + 1);
+}
+
+/* True if DMARC may take a signature of one for the other (RFC 7489 3.1.1); below a suffix such as co.uk, also if not. */
+static bool are_aligned(struct pr_slice a, struct pr_slice b) { return pr_slice_ieq(last_two_labels(a), last_two_labels(b)); }
+
+/* A client that may not send as the service's domain does not get that signature by naming it in From. */
+static void choose_service(struct work *w)
+{
+    struct pr_buf author = {0};
+    const struct dkim_ring_key *k = w->s->service == NULL ? NULL : keys_for_exactly(w->s, pr_slice_str(w->s->service));
+    if (k == NULL || k == w->keys)
+        return;
+    bool limited = w->stored == NULL && !may_use_for(w, k, pr_slice_str(k->pattern));
+    if (!limited || (pr_dkim_author_domain(&w->header, &author) == 0 && !are_aligned(pr_buf_slice(&author), signing_domain(w, k))))
+        w->service = k;
+    pr_buf_fini(&author);
 }
 
 static struct dlv_signing_outcome reuse_or_sign(struct work *w, uint64_t covers, struct dlv_kept *kept, struct pr_buf *out)
@@ -369,27 +449,27 @@ static struct dlv_signing_outcome sign(struct work *w, struct dlv_kept *kept, st
     }
     if (pr_dkim_header_split(header, &w->header) != 0)
         return failure(w, DM_DKIM_HEADER, true, "the header is too large to sign");
-    if (!choose_keys(w))
-        return unsigned_(DM_DKIM_NO_AUTHOR);
-    if (w->keys == NULL && w->withheld)
-        return (struct dlv_signing_outcome){.result = DM_DKIM_FOREIGN, .text = "DKIM: the login or token may not send as this domain"};
-    if (w->keys == NULL)
-        return unsigned_(DM_DKIM_NO_KEY);
+    struct dlv_signing_outcome author = choose(w);
+    choose_service(w);
+    if (author.result != DM_DKIM_SIGNED && w->service == NULL)
+        return author;
     /* A large message that was accepted before there were keys has no hash. */
     if (!find_hash(w, end))
-        return unsigned_(DM_DKIM_UNHASHED);
-    return reuse_or_sign(w, covered(w, header), kept, out);
+        return w->stored == NULL ? unsigned_(DM_DKIM_UNHASHED) : failure(w, DM_DKIM_UNHASHED, false, "the body could not be hashed");
+    size_t before = out->len;
+    struct dlv_signing_outcome o = reuse_or_sign(w, covered(w, header), kept, out);
+    if (o.result == DM_DKIM_SIGNED)
+        return author;
+    out->len = before;
+    return o;
 }
 
-struct dlv_signing_outcome dlv_sign(const struct dlv_signing *s, const struct mail_envelope *e, struct pr_slice added, struct pr_slice content,
-                                    bool complete, pr_wall now, struct pr_metrics *metrics, struct dlv_kept *kept, struct pr_buf *out)
+struct dlv_signing_outcome dlv_sign(const struct dlv_signing *s, const struct dlv_unsigned *m, pr_wall now, struct pr_metrics *metrics,
+                                    struct dlv_kept *kept, struct pr_buf *out)
 {
-    struct work w = {.s = s, .e = e, .content = content, .complete = complete, .now = now, .metrics = metrics};
-    pr_buf_add(&w.joined, added);
-    size_t before = out->len;
+    struct work w = {.s = s, .e = m->envelope, .stored = m->domain, .content = m->content, .complete = m->complete, .now = now, .metrics = metrics};
+    pr_buf_add(&w.joined, m->added);
     struct dlv_signing_outcome o = sign(&w, kept, out);
-    if (o.result != DM_DKIM_SIGNED)
-        out->len = before;
     pr_metric_inc1(metrics, DM_DKIM_MESSAGES, o.result);
     pr_buf_fini(&w.joined);
     pr_dkim_header_fini(&w.header);

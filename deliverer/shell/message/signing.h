@@ -15,9 +15,10 @@
 #include "common/mail/envelope.h"
 #include "deliverer/shell/metrics.h"
 
+struct dlv_domain;
 struct dlv_signing;
 
-/* NULL when the configuration has no keys. Keys that cannot be loaded are logged; mail that needs them fails. */
+/* Keys that cannot be loaded are logged; mail that needs them fails. */
 struct dlv_signing *dlv_signing_new(const struct pr_config *c, const struct dlv_signing *before, struct pr_log *log);
 /* True if a key file exists but cannot be used, for example because other users may read it. A reload should then keep the
  * present keys. */
@@ -25,6 +26,10 @@ bool dlv_signing_is_bad(const struct dlv_signing *s);
 struct dlv_signing *dlv_signing_ref(struct dlv_signing *s);
 void dlv_signing_unref(struct dlv_signing *s);
 
+/* False: there is no key at all. domain: as in struct dlv_unsigned. */
+bool dlv_signing_may_sign(const struct dlv_signing *s, const struct dlv_domain *domain);
+/* Has the configuration keys for exactly this domain? They take the place of a sending domain's. */
+bool dlv_signing_has_keys_for(const struct dlv_signing *s, struct pr_slice domain);
 /* The body canonicalization; also valid without keys. */
 enum dkim_canon dlv_signing_canon(const struct dlv_signing *s);
 
@@ -39,10 +44,16 @@ struct dlv_kept {
     struct pr_slice before; /* used if they are still right */
     struct pr_buf after;    /* gets those that are used; the caller frees it */
 };
-/* Appends one field per key to out. content begins with the whole header; complete: it is the whole message; otherwise
- * the envelope has the hash of the body. added: header fields that will stand in front of it. Updates the metrics. */
-struct dlv_signing_outcome dlv_sign(const struct dlv_signing *s, const struct mail_envelope *e, struct pr_slice added, struct pr_slice content,
-                                    bool complete, pr_wall now, struct pr_metrics *metrics, struct dlv_kept *kept, struct pr_buf *out);
+struct dlv_unsigned {
+    const struct mail_envelope *envelope;
+    const struct dlv_domain *domain; /* the sending domain that must sign it (domain_keys.h); NULL: none */
+    struct pr_slice added;           /* header fields that will stand in front of the content */
+    struct pr_slice content;         /* begins with the whole header */
+    bool complete;                   /* it is the whole message; otherwise the envelope has the hash of the body */
+};
+/* Appends one field per key to out. Updates the metrics. */
+struct dlv_signing_outcome dlv_sign(const struct dlv_signing *s, const struct dlv_unsigned *m, pr_wall now, struct pr_metrics *metrics,
+                                    struct dlv_kept *kept, struct pr_buf *out);
 
 /* Likewise appends an ARC set with e->verified, if forwarding.seal_as asks for one. Returns NULL, or why that has failed (static);
  * the message may be sent all the same. */

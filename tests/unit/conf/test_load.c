@@ -201,6 +201,8 @@ static const struct row rows[] = {
      {"error: AUTH is not offered in clear, and this listener has no TLS"}},
     {HOST "ingress: {listeners: [{name: a, address: \"[::1]:25\", kind: submission, tls: {certificate: /dev/null, key: /dev/null}}]}\n", 1, false,
      {"error: AUTH, but no users", "postrider passwd"}},
+    {HOST "dkim: {also_sign_as: service.example}\n", 1, false, {"error: dkim.keys has no key for exactly the domain service.example"}},
+    {HOST "dkim: {feedback_id: \"a:b:c\"}\n", 1, false, {"error: Gmail wants 5 to 15 letters, digits, - and _"}},
     {HOST "ingress: {listeners: [{name: a, address: \"[::1]:25\", auth: optional, auth_in_clear: true}], auth: {users: /dev/null}}\n", 1, true,
      {"warning: passwords may cross the network in clear"}},
     {HOST "ingress: {listeners: [{name: a, address: \"[::1]:25\", tls: {certificates: [x]}}]}\n", 1, false,
