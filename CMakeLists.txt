@@ -70,7 +70,7 @@ pr_layer(deliverer_core deliverer/core base mail smtp tls_policy deliverer_clien
 pr_layer(deliverer_nexthop deliverer/nexthop base sys mail conf dns client net table tls_policy wire deliverer_core)
 pr_layer(deliverer_shell deliverer/shell base customers sys mail mime feedback dkim auth conf mailauth dns net table checks http bus smtp daemon tls_policy wire
          pack notes link replies deliverer_agent deliverer_client deliverer_core deliverer_nexthop)
-pr_layer(ingress_core ingress/core base mail mime rewrite smtp)
+pr_layer(ingress_core ingress/core base customers mail mime rewrite smtp)
 pr_layer(ingress_inject ingress/inject base mail mime feedback auth conf smtp ingress_core dep_jansson)
 pr_layer(ingress_protocol ingress/protocol base mail mime smtp)
 pr_layer(ingress_cluster ingress/cluster base mail notes)
