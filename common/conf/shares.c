@@ -81,6 +81,11 @@ uint64_t pr_share_of_catalogue(const struct pr_config *c, unsigned lanes)
     return within(PR_MIN(budget_of(c) / 8, 512 * MIB) / lanes, 2 * MIB, 128 * MIB);
 }
 
+uint64_t pr_share_of_customers(const struct pr_config *c, unsigned lanes)
+{
+    return within(PR_MIN(budget_of(c) / 16, 128 * MIB) / lanes, MIB, 32 * MIB);
+}
+
 struct pr_lane_shares pr_shares_of_lane(const struct pr_config *c, unsigned lanes)
 {
     uint64_t part = budget_of(c) / 6 / lanes;

@@ -33,6 +33,9 @@ uint64_t pr_share_of_ingress(const struct pr_config *c);
 /* Dictionaries and sketches, for each thread of an ingress. */
 uint64_t pr_share_of_catalogue(const struct pr_config *c, unsigned lanes);
 
+/* The cache of tenants, domains and credentials, for each thread of an ingress or deliverer. */
+uint64_t pr_share_of_customers(const struct pr_config *c, unsigned lanes);
+
 /* For each thread of a deliverer. */
 struct pr_lane_shares {
     uint64_t kept_bytes;  /* content of waiting jobs */

@@ -5,7 +5,7 @@
  *       use(&ask);                                     // FOUND, NONE or UNKNOWN; otherwise on_answer comes later
  *   pr_customers_cancel(worker->customers, &ask);      // harmless unless it waits
  *
- * Answers are at most about a second old, and UNKNOWN comes after three seconds. In a cluster without objects the
+ * Answers are at most about a second old, and UNKNOWN comes after seven seconds. In a cluster without objects the
  * answer is NONE at once. Names are compared octet by octet, so bring domains into their normal form first.
  *
  * An ingress gets domains without private keys. A deliverer gets no credentials, and domains with the key that is

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "common/base/alloc.h"
+#include "common/link/customers_lane.h"
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
@@ -103,6 +104,8 @@ static void set_up(struct pr_link *l, bool up)
 {
     if (l->up != up)
         pr_metric_add(l->set->metrics, l->set->role->metrics.peers, 0, 0, 0, up ? 1 : -1);
+    if (!up)
+        pr_customers_link_down(l->set->customers, l);
     l->up = up;
     l->bulk_up = false;
 }
@@ -180,6 +183,7 @@ static void on_hello_ok(struct pr_link *l, const struct wire_hello_ok *h, pr_mon
     l->counts_rates = h->counts_rates;
     l->holds = h->holds;
     l->keeps_notes = h->keeps_notes;
+    pr_customers_hello_ok(s->customers, l, h, now);
     s->role->shards(s->data, l, h);
     struct pr_roster *roster;
     if (h->roster.len > 0 && pr_roster_parse(h->roster, &roster) == 0)
@@ -218,6 +222,10 @@ static bool dispatch(struct pr_link *l, const struct pr_bus *bus, const struct w
         return false;
     }
     l->received += !bulk;
+    if (m->type == WIRE_CUSTOMERS) {
+        pr_customers_answers(s->customers, l, &m->customers, now);
+        return false;
+    }
     s->role->message(s->data, l, bulk, m, frame);
     return true;
 }
@@ -390,11 +398,14 @@ void pr_links_tick(struct pr_links *s, pr_mono now)
     for (uint32_t i = 0; i < s->n; i++)
         if (!s->links[i].unlisted)
             tick(&s->links[i], now);
+    if (!s->closed)
+        pr_customers_tick(s->customers, now);
 }
 
 pr_mono pr_links_deadline(const struct pr_links *s)
 {
-    pr_mono due = s->closed ? PR_MONO_NEVER : s->next_look;
+    pr_mono due =
+        s->closed ? PR_MONO_NEVER : (pr_mono){PR_MIN(s->next_look.ms, pr_customers_deadline(s->customers).ms)};
     for (uint32_t i = 0; i < s->n; i++) {
         const struct pr_link *l = &s->links[i];
         if (l->unlisted)

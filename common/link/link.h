@@ -119,6 +119,7 @@ struct pr_links {
     pr_mono next_look; /* at the roster, which another thread may change */
     bool closed;
     struct pr_buf header;
+    struct pr_customers *customers; /* see customers_lane.h; may be NULL */
     void (*on_closed)(void *data);
 };
 

@@ -37,6 +37,7 @@ static const struct {
     {pr_wire_codecs_cluster, PR_ARRAY_LEN(pr_wire_codecs_cluster)},
     {pr_wire_codecs_rate, PR_ARRAY_LEN(pr_wire_codecs_rate)},
     {pr_wire_codecs_notes, PR_ARRAY_LEN(pr_wire_codecs_notes)},
+    {pr_wire_codecs_customers, PR_ARRAY_LEN(pr_wire_codecs_customers)},
 };
 
 static const struct wire_codec *by_type(enum wire_type type)

@@ -60,6 +60,11 @@ Postrider__AttemptRef **pr_wire_put_refs(struct pr_arena *arena, const struct wi
 PR_MUST_USE int pr_wire_get_refs(struct pr_arena *arena, Postrider__AttemptRef *const *in, size_t n,
                                  struct wire_attempt_ref **ret);
 
+/* codec_customers.c */
+extern const struct wire_codec pr_wire_codecs_customers[2];
+Postrider__CustomersState *pr_wire_put_customers_state(struct pr_arena *arena, const struct wire_customers_state *s);
+struct wire_customers_state pr_wire_get_customers_state(const Postrider__CustomersState *p);
+
 /* codec_packing.c */
 /* Empty, or one id. */
 PR_MUST_USE int pr_wire_get_pack_id(pb_bytes id, struct pr_slice *ret);

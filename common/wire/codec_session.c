@@ -144,6 +144,7 @@ static void hello_ok_encode(struct wire_encoder *e, const struct wire_msg *m, Po
     p->further = put_states(e->arena, h->further, h->n_further);
     p->zone = pb_from(h->zone);
     p->layout = put_layout(e->arena, &h->layout);
+    p->customers = pr_wire_put_customers_state(e->arena, &h->customers);
     p->frames = h->frames;
     p->unknown = h->unknown;
     p->counts_rates = h->counts_rates;
@@ -170,6 +171,7 @@ static int hello_ok_decode(struct wire_decoder *d, const Postrider__Frame *frame
         .n_further = p->n_further,
         .zone = pb_slice(p->zone),
         .layout = layout,
+        .customers = pr_wire_get_customers_state(p->customers),
         .version = frame->version,
         .feature_level = p->feature_level,
         .frames = p->frames,

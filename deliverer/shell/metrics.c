@@ -1,6 +1,7 @@
 #include "deliverer/shell/metrics.h"
 
 #include "common/base/alloc.h"
+#include "common/link/customers_lane.h"
 #include "common/net/bus/bus.h"
 #include "common/daemon/daemon_metrics.h"
 #include "common/wire/messages.h"
@@ -99,6 +100,10 @@ static const struct pr_metric_def defs[DM_METRIC_NR] = {
     [DM_BUS_MESSAGES] = COUNTER("postrider_bus_messages_total", "Messages on the bus.",
                                 LABEL("direction", pr_direction_labels), LABEL("type", pr_wire_type_names)),
     [DM_BUS_DROPPED] = COUNTER("postrider_bus_dropped_total", "Messages that were dropped.", LABEL("reason", drops)),
+    [DM_CUSTOMER_ASKS] = COUNTER("postrider_customer_lookups_total",
+                                 "Look-ups of tenants, domains and credentials: answered by the cache, by a scheduler, or not.",
+                                 LABEL("result", pr_customers_result_names)),
+    [DM_CUSTOMER_BYTES] = GAUGE("postrider_customer_cache_bytes", "Memory of the cache of tenants, domains and credentials.", NONE),
     [DM_BUS_REFUSED] =
         COUNTER("postrider_bus_refused_total", "Connections and messages that the security of the bus refused.",
                 LABEL("reason", pr_bus_refused_names + 1)),

@@ -30,6 +30,8 @@ enum dm_metric {
     DM_BUS_PEERS,
     DM_BUS_MESSAGES,      /* direction, type */
     DM_BUS_DROPPED,       /* decode, unexpected, not_connected */
+    DM_CUSTOMER_ASKS,     /* enum customer_result */
+    DM_CUSTOMER_BYTES,
     DM_BUS_REFUSED,       /* enum pr_bus_refused - 1 */
     DM_CONFIG_RELOADS,    /* ok, failed */
     DM_CONFIG_TIME,

@@ -10,6 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/filter/content/checks.h"
+#include "common/link/customers_lane.h"
 #include "deliverer/shell/connect/agents.h"
 #include "deliverer/shell/connect/attempt.h"
 #include "deliverer/shell/connect/hop_tls.h"
@@ -213,6 +214,7 @@ static void on_turn(uv_prepare_t *p)
         perform(w, &a);
     dlv_own_faults_tell(w, now);
     dlv_notes_flush(w->notes, now);
+    pr_customers_flush(w->customers, now);
     dlv_links_flush(w, now);
     maybe_stopped(w, now);
     if (!w->closing)
@@ -291,6 +293,8 @@ static int on_start(struct pr_worker *thread, uv_loop_t *loop, void *data)
         close_early(w);
         return rc;
     }
+    w->customers = pr_customers_new(&w->links->nodes, (struct pr_customers_metrics){DM_CUSTOMER_ASKS, DM_CUSTOMER_BYTES});
+    pr_customers_configure(w->customers, w->node->config, own(w)->lanes);
     pr_timerq_init(&w->timers, now.ms);
     w->lane = dlv_lane_new(&w->set->lane, now);
     w->contents = dlv_contents_new();
@@ -333,6 +337,7 @@ static void on_post(struct pr_worker *thread, void *item, void *data)
         dlv_settings_unref(w->set);
         w->set = set;
         dlv_lane_configure(w->lane, &set->lane);
+        pr_customers_configure(w->customers, r->config, own(w)->lanes);
         if (!w->closing)
             dlv_hop_tls_configure(w);
         dlv_tables_open(w);
@@ -410,6 +415,7 @@ void dlv_worker_join(struct dlv_worker *w)
     dlv_ways_free(w);
     dlv_lane_free(w->lane);
     dlv_links_free(w);
+    pr_customers_free(w->customers);
     dlv_journal_file_close(&w->journal);
     dlv_seals_free(w);
     dlv_sites_free(w);

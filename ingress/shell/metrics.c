@@ -3,6 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/filter/content/checks.h"
 #include "common/daemon/daemon_metrics.h"
+#include "common/link/customers_lane.h"
 #include "common/net/bus/bus.h"
 #include "common/mail/smtp/command.h"
 #include "common/pack/catalogue.h"
@@ -121,6 +122,10 @@ static const struct pr_metric_def defs[IM_METRIC_NR] = {
                                 LABEL("direction", pr_direction_labels), LABEL("type", pr_wire_type_names)),
     [IM_BUS_DROPPED] =
         COUNTER("postrider_bus_dropped_total", "Messages of the bus that were not taken.", LABEL("reason", drops)),
+    [IM_CUSTOMER_ASKS] = COUNTER("postrider_customer_lookups_total",
+                                 "Look-ups of tenants, domains and credentials: answered by the cache, by a scheduler, or not.",
+                                 LABEL("result", pr_customers_result_names)),
+    [IM_CUSTOMER_BYTES] = GAUGE("postrider_customer_cache_bytes", "Memory of the cache of tenants, domains and credentials.", NONE),
     [IM_BUS_REFUSED] =
         COUNTER("postrider_bus_refused_total", "Connections and messages that the security of the bus refused.",
                 LABEL("reason", pr_bus_refused_names + 1)),

@@ -29,6 +29,8 @@ enum im_metric {
     IM_BUS_PEERS,
     IM_BUS_MESSAGES,       /* in or out, enum wire_type */
     IM_BUS_DROPPED,        /* enum im_drop */
+    IM_CUSTOMER_ASKS,     /* enum customer_result */
+    IM_CUSTOMER_BYTES,
     IM_BUS_REFUSED,        /* enum pr_bus_refused - 1 */
     IM_RESENT,             /* messages handed over again with the same token */
     IM_PACK_CHUNKS,        /* enum pack_outcome */

@@ -16,6 +16,7 @@
 #include "ingress/shell/auth/auth.h"
 #include "ingress/shell/http/injection.h"
 #include "ingress/shell/milter/milters.h"
+#include "common/link/customers_lane.h"
 #include "common/link/notes.h"
 #include "ingress/shell/checks/rates.h"
 #include "ingress/shell/deliverability/senders.h"
@@ -274,6 +275,7 @@ static int on_start(struct pr_worker *thread, uv_loop_t *loop, void *data)
     w->rates = ing_rates_new(w);
     ing_rates_set_policy(w->rates, w->policy);
     w->notes = ing_spool_notes_new(w->spool);
+    w->customers = ing_spool_customers(w->spool);
     w->callouts = ing_callouts_new(w);
     w->auth = ing_auth_new(loop, w->shared->log, pr_random_seed(), ing_connection_auth_answer);
     ing_auth_set_policy(w->auth, w->policy);
@@ -332,6 +334,7 @@ void ing_worker_join(struct worker *w)
     ing_rates_free(w->rates);
     ing_callouts_free(w->callouts);
     pr_notes_free(w->notes);
+    pr_customers_free(w->customers);
     ing_policy_unref(w->policy);
     pr_free(w);
 }

@@ -18,6 +18,7 @@ static int shard_of(const struct wire_msg *m, enum wire_role role, uint32_t *ret
         [WIRE_PART] = {INGRESS, offsetof(struct wire_msg, part.shard)},
         /* Both keep notes; the shard knows whose are which. */
         [WIRE_NOTES_REQ] = {INGRESS | DELIVERER, offsetof(struct wire_msg, notes_req.shard)},
+        [WIRE_CUSTOMERS_REQ] = {INGRESS | DELIVERER, offsetof(struct wire_msg, customers.shard)},
         [WIRE_CREDIT] = {DELIVERER, offsetof(struct wire_msg, credit.shard)},
         [WIRE_RETURN] = {DELIVERER, offsetof(struct wire_msg, return_.shard)},
         [WIRE_RESULT] = {DELIVERER, offsetof(struct wire_msg, results.shard)},
@@ -111,6 +112,7 @@ static bool on_frame(struct bus_server *b, struct sched_shard_post *item)
     l->last_seen = pr_clock_now().mono;
     pthread_mutex_unlock(&b->lock);
     item->from.lane_id = l->facts.lane_id;
+    item->lane.role = l->facts.role;
     if (item->msg.type == WIRE_HEARTBEAT) {
         sched_bus_note_heartbeat(b, l, &item->msg.heartbeat);
     } else if (item->msg.type == WIRE_GATE_REQ && l->facts.role == WIRE_ROLE_DELIVERER) {

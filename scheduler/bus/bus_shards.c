@@ -14,6 +14,7 @@ struct bus_shards {
     struct wire_shard_state of[WIRE_SHARDS_MAX], told[WIRE_SHARDS_MAX];
     struct pr_bits led;
     struct wire_layout layout; /* the newest that a replica has reported */
+    struct wire_customers_state customers;
     bool only_old_deliverers;
     char zone[WIRE_ZONE_MAX + 1];
 };
@@ -36,11 +37,22 @@ struct bus_shards *sched_bus_shards_new(const struct pr_config *config)
     return t;
 }
 
+/* True: lanes should hear of it at once. Other changes wait for the next tick, because there may be thousands. */
+static bool note_customers(struct bus_server *b, const struct wire_customers_state *now)
+{
+    const struct wire_customers_state was = b->shards->customers;
+    b->shards->customers = *now;
+    if (was.revision != now->revision)
+        b->next_hello = (pr_mono){0};
+    return was.usable != now->usable || was.kinds != now->kinds;
+}
+
 bool sched_bus_shards_note(struct bus_server *b, const struct bus_post *state)
 {
     struct bus_shards *t = b->shards;
     const struct wire_shard_state *s = &state->state, was = t->of[s->shard];
     bool keys_move = state->layout.key_owners.since > t->layout.key_owners.since;
+    bool customers = s->shard == 0 && note_customers(b, &state->customers);
     if (state->layout.revision > t->layout.revision)
         t->layout = state->layout;
     t->of[s->shard] = *s;
@@ -51,7 +63,7 @@ bool sched_bus_shards_note(struct bus_server *b, const struct bus_post *state)
                    s->shard);
     (s->leader ? pr_bits_add : pr_bits_remove)(&t->led, s->shard);
     return keys_move || was.leader != s->leader || was.term != s->term || was.admission != s->admission ||
-           was.closed != s->closed || was.packs != s->packs;
+           was.closed != s->closed || was.packs != s->packs || customers;
 }
 
 static bool is_old(const struct lane *l) { return l->facts.level < WIRE_LEVEL_PLACEMENT; }
@@ -79,6 +91,7 @@ void sched_bus_shards_describe(struct bus_server *b, const struct lane *to, stru
         return;
     h->zone = pr_slice_str(t->zone);
     h->layout = t->layout;
+    h->customers = t->customers;
     h->further = t->told + b->n_homes;
     for (uint32_t s = b->n_homes; (s = pr_bits_next(&t->led, s)) < WIRE_SHARDS_MAX; s++) {
         struct wire_shard_state *x = &h->further[h->n_further++];

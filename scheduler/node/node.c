@@ -27,6 +27,7 @@
 #include "scheduler/state/metrics.h"
 #include "scheduler/state/silence_book.h"
 #include "scheduler/state/stop_book.h"
+#include "scheduler/shard/customers_node.h"
 
 enum { SECOND_MS = 1000, LEAVE_MS = 5000, LEAVE_LOOK_MS = 20, HTTP_THREADS = 4, HTTP_WORKERS = 16 };
 
@@ -187,6 +188,7 @@ static int start_parts(struct node *n)
         (void)close(n->lock_fd);
         PR_TRY(take_lock(n, n->dir));
     }
+    n->customers = sched_customers_new(&n->replicas, &n->writes, n->keyring);
     int rc = sched_node_group_start(n);
     if (rc == 0)
         rc = sched_master_keys_start(n);
@@ -227,6 +229,7 @@ static void release(struct node *n)
     struct bus_server *bus = atomic_load(&n->bus);
     sched_writes_close(n->writes);
     sched_master_keys_stop(n);
+    sched_customers_close(n->customers);
     sched_joining_stop(n);
     sched_pod_free(n->pod);
     pr_http_stop(n->dashboard);
@@ -241,6 +244,7 @@ static void release(struct node *n)
     sched_node_group_free(n);
     sched_growth_free(n);
     sched_writes_free(n->writes);
+    sched_customers_free(n->customers);
     pr_bus_ctx_free(n->bus_ctx);
     uv_close((uv_handle_t *)&n->fatal, NULL);
     uv_close((uv_handle_t *)&n->news, NULL);

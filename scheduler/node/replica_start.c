@@ -201,6 +201,7 @@ static void *start_one(void *data)
         .silences = n->silences,
         .writes = n->writes,
         .replicas = &n->replicas,
+        .customers = n->customers,
         .node_id = pr_slice_str(n->node_id),
         .dir = dir,
         .raft_id = s->id,

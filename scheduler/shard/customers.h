@@ -28,7 +28,7 @@ PR_MUST_USE int sched_customers_totals(struct customers *c, struct cust_totals *
  * or the replica has not got so far: note the revision of the totals, list everything, and go on from that revision. */
 PR_MUST_USE int sched_customers_since(struct customers *c, uint64_t revision, size_t limit, struct pr_arena *arena,
                                       struct cust_news **ret, size_t *ret_n);
-/* False: the replica has just started, or is known to lack changes, so it must not let a credential in. */
+/* False: the replica has just started, is behind or hears no leader, so it must not let a credential in. */
 bool sched_customers_are_fresh(struct customers *c);
 
 /* Makes all changes or none, in their order, and returns when this node's replica has them. It sets revision, created

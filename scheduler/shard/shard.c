@@ -15,6 +15,7 @@
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_content.h"
 #include "scheduler/shard/shard_cluster.h"
+#include "scheduler/shard/shard_customers.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_enqueue.h"
 #include "scheduler/shard/shard_jobs.h"
@@ -130,6 +131,8 @@ static void on_msg(struct shard *s, struct sched_shard_post *p)
         sched_shard_on_inventory(s, &p->from, &m->inventory);
     else if (m->type == WIRE_NOTES_REQ)
         sched_shard_on_notes(s, &p->from, &m->notes_req);
+    else if (m->type == WIRE_CUSTOMERS_REQ)
+        sched_shard_on_customers(s, &p->from, p->lane.role, &m->customers);
     else if (m->type == WIRE_BODY_GET)
         sched_shard_on_body_get(s, &p->from, &m->body_get);
     else if (m->type == WIRE_CREDIT && s->leading && m->credit.term == s->term)

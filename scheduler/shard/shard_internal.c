@@ -1,6 +1,7 @@
 #include "scheduler/shard/shard_internal.h"
 
 #include "common/wire/version.h"
+#include "scheduler/shard/shard_customers.h"
 #include "scheduler/shard/shard_life.h"
 
 void sched_shard_fatal(struct shard *s, const char *text)
@@ -52,6 +53,7 @@ void sched_shard_tell_bus_state(struct shard *s)
         .closed = !sched_shard_is_open(s),
         .packs = sched_shard_may_use(s, WIRE_LEVEL_PACKING),
     };
+    p->customers = sched_shard_customers_state(s);
     if (s->map != NULL && s->map->c.n_places > 0)
         p->layout = layout_of(&s->map->c);
     s->o.to_bus(s->o.data, p);

@@ -24,6 +24,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_publish_part,
     &sched_shard_quotas_part,
     &sched_shard_list_part,
+    &sched_shard_customers_part, /* uses the freshness that the list has found */
     &sched_shard_confirm_part, /* finishes writes */
     &sched_shard_writes_part,
     &sched_shard_events_part,

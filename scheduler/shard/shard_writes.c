@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "scheduler/shard/limits/shard_suspend.h"
 #include "scheduler/shard/reports/shard_events.h"
+#include "scheduler/shard/shard_customers.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/shard/writes.h"
 
@@ -87,6 +88,8 @@ static struct admin_request *propose(struct shard *s, struct pr_slice entry)
     }
     if (valid && (c->type == CMD_HEARD || c->type == CMD_EVENTS || c->type == CMD_GATE_PUT || c->type == CMD_GATE_DEL))
         sched_shard_write(s, r);
+    else if (valid && c->type == CMD_CUSTOMERS && s->o.id == 0)
+        sched_shard_customers_write(s, r);
     else
         sched_shard_admin_finish(r, PR_EPARSE);
     return r;

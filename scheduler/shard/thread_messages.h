@@ -61,7 +61,7 @@ struct sched_shard_post {
     struct pr_bus_msg *bus_msg;
     struct pr_arena arena;
     struct wire_msg msg;
-    struct lane_facts lane;         /* LANE_* */
+    struct lane_facts lane;         /* LANE_*; of a MSG, only the role */
     struct pr_config *config;       /* CONFIG: a reference */
     struct admin_request *admin;    /* ADMIN: borrowed until completed */
     struct pr_peer_frame *frame;    /* PEER: owned */

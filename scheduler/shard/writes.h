@@ -1,8 +1,8 @@
-/* writes.h - commits a HEARD, EVENTS, GATE_PUT or GATE_DEL in any shard of the cluster, whichever node leads it.
+/* writes.h - commits a HEARD, EVENTS, CUSTOMERS, GATE_PUT or GATE_DEL in any shard, whichever node leads it.
  *
  * The command goes to the leader that the directory names, or through one of the shard's replicas, and is repeated
  * until it is answered. A leader commits it once, and never after a later write of this node that began when it had
- * ended. After a change of leader it may be committed a second time; a HEARD then has no effect.
+ * ended. After a change of leader it may be committed a second time; a HEARD or CUSTOMERS then has no effect.
  *
  * Owns: a copy of each command. Thread: any; a write belongs to one thread at a time.
  * Errors: PR_ETIMEOUT, PR_ECLOSED: it may be committed all the same; PR_ENOTLEADER: another node leads, and the cluster

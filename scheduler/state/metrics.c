@@ -24,6 +24,7 @@ static const char *const site_lookups[] = {"found", "moved", "none", "unanswered
 static const char *const scopes[] = {"all", "destination", "source", "tenant", "provider", "campaign", NULL};
 static const char *const limit_scopes[] = {"destination", "provider", NULL};
 static const char *const silences[] = {"source", "site", "sender", "tenant", "dkim", "recipient", "alert", "domain", "campaign", "forwarded", NULL};
+static const char *const object_kinds[] = {"tenant", "domain", "credential", "webhook", NULL};
 static const char *const causes[] = {"manual", "bounce", "complaint", "unsubscribe", NULL};
 static const char *const dsn_kinds[] = {"failure", "delay", "success", NULL};
 static const char *const limits[] = {"connections", "rate", "backoff", NULL};
@@ -119,6 +120,8 @@ static const struct pr_metric_def defs[SM_METRIC_NR] = {
     [SM_SILENCES] = GAUGE("postrider_silences", "Silences that other hosts have asked for, until a minute after their end, by what they are about; alerts of rules.",
                           LABEL("about", silences)),
     [SM_WARMUP_PAUSED] = GAUGE("postrider_warmup_paused", "Budgets of new sources that do not grow tomorrow, because a host complained today.", NONE),
+    [SM_CUSTOMER_OBJECTS] = GAUGE("postrider_customer_objects", "Objects that were made by the API. Every node reports all of them.",
+                                  LABEL("kind", object_kinds)),
     [SM_SUPPRESSIONS] = GAUGE("postrider_suppression_entries", "Entries of the suppression list. Every node reports the whole list.",
                               LABEL("cause", causes)),
     [SM_SUPPRESSED] = COUNTER("postrider_suppression_dropped_total", "Queued recipients that were not sent because they are on the suppression list.",

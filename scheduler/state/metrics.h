@@ -30,6 +30,7 @@ enum sm_metric {
     SM_OVERRIDES,          /* destination, provider */
     SM_SILENCES,           /* enum mail_silence */
     SM_WARMUP_PAUSED,
+    SM_CUSTOMER_OBJECTS,   /* enum cust_kind */
     SM_SUPPRESSIONS,       /* enum mail_cause */
     SM_SUPPRESSED,         /* enum mail_cause */
     SM_TAKEN_BACK,

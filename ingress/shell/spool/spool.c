@@ -3,6 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/conf/shares.h"
+#include "common/link/customers_lane.h"
 #include "common/sys/clock.h"
 #include "common/wire/key_owners.h"
 #include "common/wire/version.h"
@@ -116,6 +117,8 @@ void ing_spool_notes_tick(struct spool *sp, struct pr_notes *n)
     sp->notes_told = c;
 }
 
+struct pr_customers *ing_spool_customers(const struct spool *sp) { return sp->links.customers; }
+
 /* ---- messages ---- */
 
 bool ing_spool_can_hold(const struct spool *sp)
@@ -179,6 +182,7 @@ void ing_spool_flush(struct spool *sp)
     ing_uploads_flush(sp);
     if (sp->dirty)
         ing_batch_flush(sp);
+    pr_customers_flush(sp->links.customers, pr_clock_now().mono);
 }
 
 struct upload *ing_spool_find(struct spool *sp, const struct wire_token *token)
@@ -230,16 +234,19 @@ int ing_spool_new(uv_loop_t *loop, const struct spool_options *o, struct spool *
     sp->links = (struct pr_links){.role = &ing_spool_role, .ctx = o->ctx, .loop = loop, .log = o->log, .metrics = o->metrics,
                                   .node_id = pr_slice_str(sp->node_id), .http = o->http, .boot_id = o->boot_id, .lane = o->lane, .data = sp};
     int rc = pr_links_set_nodes(&sp->links, o->nodes, o->n_nodes, pr_clock_now().mono);
-    if (rc == 0)
-        *ret = sp;
-    else
+    if (rc != 0) {
         ing_spool_close(sp, NULL, NULL);
-    return rc;
+        return rc;
+    }
+    (void)pr_customers_new(&sp->links, (struct pr_customers_metrics){IM_CUSTOMER_ASKS, IM_CUSTOMER_BYTES});
+    *ret = sp;
+    return 0;
 }
 
 void ing_spool_set_config(struct spool *sp, const struct pr_config *config)
 {
     sp->config = config;
+    pr_customers_configure(sp->links.customers, config, sp->o.lanes);
     sp->packing.limit_bytes = config->queue.compression ? pr_share_of_catalogue(config, PR_MAX(sp->o.lanes, 1u)) : 0;
 }
 

@@ -88,6 +88,8 @@ void ing_spool_tick(struct spool *sp);
 /* The shard that counts a name, and the node that leads it (ingress/cluster/rate_book.h). */
 uint32_t ing_spool_rate_shard(const struct spool *sp, struct pr_slice name);
 enum ing_rate_tally ing_spool_rate_tally(struct spool *sp, uint32_t shard, uint64_t *ret_term);
+/* The spool configures and flushes it; the caller frees it when the spool has closed. */
+struct pr_customers *ing_spool_customers(const struct spool *sp);
 /* Borrows the spool. The caller passes it the answers of on_notes, and frees it. */
 struct pr_notes *ing_spool_notes_new(struct spool *sp);
 /* Call this about ten times a second. */

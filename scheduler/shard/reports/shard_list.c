@@ -50,6 +50,8 @@ static void publish(struct shard *s)
     (void)pthread_mutex_unlock(&s->lock);
 }
 
+enum freshness_state sched_shard_list_freshness(const struct shard *s) { return s->list->facts.state; }
+
 static void look(struct replicas *r, struct list_facts *ret_facts, struct suppress_news *ret_news)
 {
     unsigned ticket = sched_replicas_enter(r);

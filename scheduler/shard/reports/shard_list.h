@@ -25,6 +25,9 @@ void sched_list_news(struct replicas *r, struct suppress_news *ret);
 /* On the shard's thread. True if mail would wait for the list here, so that another node should lead. */
 bool sched_shard_misses_list(const struct shard *s);
 
+/* On the thread of shard 0. */
+enum freshness_state sched_shard_list_freshness(const struct shard *s);
+
 static inline bool sched_list_usable(const struct list_facts *f)
 {
     return f->state == FRESHNESS_CURRENT || f->state == FRESHNESS_UNLED;

@@ -5,6 +5,7 @@
 #include "common/base/endian.h"
 #include "common/mail/heard.h"
 #include "common/pack/pack.h"
+#include "common/wire/customer.h"
 #include "common/wire/old_callout.h"
 
 const char *const pr_cmd_type_names[CMD_TYPE_NR] = {
@@ -30,6 +31,7 @@ const char *const pr_cmd_type_names[CMD_TYPE_NR] = {
     [CMD_HEARD] = "heard",
     [CMD_DICTIONARY] = "dictionary",
     [CMD_DICTIONARY_REAP] = "dictionary_reap",
+    [CMD_CUSTOMERS] = "customers",
 };
 
 enum { HEADER_LEN = 24, NOW_AT = 8, ACKED_AT = 16, PAD = 8, HAS_REQUEST = 0x80, REQUEST_ROW = 0x40, HAS_KIND = 0x20 };
@@ -229,6 +231,17 @@ static int put_notes(struct pr_buf *b, const struct cmd_notes *n)
     return 0;
 }
 
+static int put_customers(struct pr_buf *b, const struct cmd_customers *c)
+{
+    if (!pr_wire_changes_valid(c->changes) || (c->heard.len > 0 && !pr_mail_heard_valid(c->heard)))
+        return PR_ETOOBIG;
+    pr_buf_append(b, c->token.bytes, sizeof c->token.bytes);
+    pr_buf_le64(b, c->wall_ms);
+    pr_buf_len32(b, c->changes);
+    pr_buf_len32(b, c->heard);
+    return 0;
+}
+
 static int put_payload(struct pr_buf *b, const struct cmd *c)
 {
     switch (c->type) {
@@ -285,8 +298,9 @@ static int put_payload(struct pr_buf *b, const struct cmd *c)
     case CMD_DICTIONARY:
     case CMD_DICTIONARY_REAP:
         return put_dictionary(b, c->type, &c->dictionary);
-    case CMD_NONE:
     case CMD_CUSTOMERS:
+        return put_customers(b, &c->customers);
+    case CMD_NONE:
     case CMD_TYPE_NR:
         break;
     }

@@ -3,6 +3,7 @@
  * The bytes were written by one of our leaders, but they come back from disks and peers, and a replica that misreads
  * one entry differs from the others for ever. */
 #include "common/mail/heard.h"
+#include "common/wire/customer.h"
 #include "common/wire/old_callout.h"
 #include "scheduler/storage/queue/command.h"
 #include "scheduler/storage/queue/dictionary_rows.h"
@@ -308,6 +309,17 @@ static int get_heard(struct pr_slice *in, struct cmd_heard *h)
     return pr_mail_heard_valid(h->items) ? 0 : PR_EPARSE;
 }
 
+static int get_customers(struct pr_slice *in, struct cmd_customers *c)
+{
+    struct pr_slice token;
+    PR_TRY(pr_get_bytes(in, sizeof c->token.bytes, &token));
+    memcpy(c->token.bytes, token.ptr, token.len);
+    PR_TRY(pr_get_le64(in, &c->wall_ms));
+    PR_TRY(get_blob(in, CUST_COMMIT_MAX, &c->changes));
+    PR_TRY(get_blob(in, MAIL_HEARD_BYTES_MAX, &c->heard));
+    return pr_wire_changes_valid(c->changes) && (c->heard.len == 0 || pr_mail_heard_valid(c->heard)) ? 0 : PR_EPARSE;
+}
+
 static int get_payload(struct pr_slice *in, struct pr_arena *arena, struct cmd *c)
 {
     switch (c->type) {
@@ -351,8 +363,9 @@ static int get_payload(struct pr_slice *in, struct pr_arena *arena, struct cmd *
         return get_dictionary(in, &c->dictionary);
     case CMD_DICTIONARY_REAP:
         return get_dictionary_id(in, &c->dictionary.id);
-    case CMD_NONE:
     case CMD_CUSTOMERS:
+        return get_customers(in, &c->customers);
+    case CMD_NONE:
     case CMD_TYPE_NR:
         break;
     }

@@ -13,6 +13,7 @@
 
 #include "common/base/array.h"
 #include "common/base/assert.h"
+#include "scheduler/storage/queue/fsm_customers.h"
 #include "scheduler/storage/queue/fsm_dictionary.h"
 #include "scheduler/storage/queue/fsm_internal.h"
 #include "scheduler/storage/queue/fsm_requests.h"
@@ -252,8 +253,9 @@ static int apply_command(struct fsm *f, const struct cmd *c)
         return pr_fsm_apply_dictionary(f, &c->dictionary);
     case CMD_DICTIONARY_REAP:
         return pr_fsm_apply_dictionary_reap(f, c->dictionary.id);
-    case CMD_NONE:
     case CMD_CUSTOMERS:
+        return pr_fsm_apply_customers(f, &c->customers);
+    case CMD_NONE:
     case CMD_TYPE_NR:
         break;
     }

@@ -260,13 +260,9 @@ static void log_heard(struct fsm *f, const struct mail_heard *h)
     l->msg_id = 0;
 }
 
-int pr_fsm_apply_heard(struct fsm *f, const struct cmd_heard *c)
+int pr_fsm_hear(struct fsm *f, struct pr_slice items)
 {
-    if (!pr_fsm_take_token(f, &c->token)) {
-        answer(f, CMD_HEARD, FSM_DUPLICATE);
-        return 0;
-    }
-    for (struct pr_slice rest = c->items; rest.len > 0;) {
+    for (struct pr_slice rest = items; rest.len > 0;) {
         struct mail_heard h;
         int err = pr_mail_heard_next(&rest, &h);
         if (err == 0)
@@ -276,6 +272,16 @@ int pr_fsm_apply_heard(struct fsm *f, const struct cmd_heard *c)
         if (!h.quiet && f->log.head.on)
             log_heard(f, &h);
     }
+    return 0;
+}
+
+int pr_fsm_apply_heard(struct fsm *f, const struct cmd_heard *c)
+{
+    if (!pr_fsm_take_token(f, &c->token)) {
+        answer(f, CMD_HEARD, FSM_DUPLICATE);
+        return 0;
+    }
+    PR_TRY(pr_fsm_hear(f, c->items));
     answer(f, CMD_HEARD, FSM_OK);
     return 0;
 }

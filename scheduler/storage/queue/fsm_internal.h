@@ -183,6 +183,8 @@ PR_MUST_USE int pr_fsm_events_load(struct fsm *f);
 void pr_fsm_events_fini(struct fsm *f);
 PR_MUST_USE int pr_fsm_apply_events(struct fsm *f, const struct cmd_events *c);
 PR_MUST_USE int pr_fsm_apply_heard(struct fsm *f, const struct cmd_heard *c);
+/* Logs items of common/mail/heard.h, and puts them on the suppression list where they say so. */
+PR_MUST_USE int pr_fsm_hear(struct fsm *f, struct pr_slice items);
 
 /* fsm_suppress.c */
 PR_MUST_USE int pr_fsm_suppress(struct fsm *f, const struct mail_heard *h);

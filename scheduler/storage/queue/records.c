@@ -322,12 +322,14 @@ void pr_rec_counters_encode(const struct rec_counters *c, struct pr_buf *out)
     pr_buf_le32(out, c->flow_next);
     /* Because of these, an older version does not open a store whose mail it could not read. */
     const struct pr_fsm_packing *p = &c->shown.packing;
-    if (p->dictionaries == 0)
-        return;
-    pr_buf_le64(out, p->dictionaries);
-    pr_buf_le64(out, p->dictionary_bytes);
-    pr_buf_le64(out, p->real_bytes);
-    pr_buf_le64(out, p->stored_bytes);
+    if (p->dictionaries > 0) {
+        pr_buf_le64(out, p->dictionaries);
+        pr_buf_le64(out, p->dictionary_bytes);
+        pr_buf_le64(out, p->real_bytes);
+        pr_buf_le64(out, p->stored_bytes);
+    }
+    if (c->has_customers)
+        pr_buf_u8(out, 1);
 }
 
 static int get_packing(struct pr_slice *in, struct pr_fsm_packing *p)
@@ -355,9 +357,10 @@ int pr_rec_counters_decode(struct pr_slice in, struct rec_counters *c)
     READ(pr_get_le64(&in, &c->dedup_first));
     READ(pr_get_le32(&in, &c->flow_next));
     c->shown.packing = (struct pr_fsm_packing){0};
-    if (in.len > 0)
+    if (in.len > 1)
         READ(get_packing(&in, &c->shown.packing));
-    return end(in);
+    c->has_customers = pr_slice_eq(in, PR_SLICE_LIT("\1"));
+    return c->has_customers ? 0 : end(in);
 }
 
 void pr_rec_applied_encode(uint64_t index, uint64_t term, struct pr_buf *out)

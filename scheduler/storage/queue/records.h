@@ -62,6 +62,7 @@ struct rec_counters {
     uint64_t dedup_ms;   /* latest time of the dedup window */
     uint64_t dedup_first; /* rows of earlier log entries are removed */
     uint32_t flow_next;
+    bool has_customers; /* there has been a CUSTOMERS */
 };
 
 /* All encoders clear `out` first. */

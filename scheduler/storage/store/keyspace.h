@@ -13,6 +13,7 @@
  *   dedup  0xff 'c' id                            -> use of a dictionary; rcpt has copies (scheduler/storage/queue/dictionary_rows.h)
  *   dedup  0xff 'k' ...                           -> tokens of requests; scheduler/storage/queue/fsm_requests.h has their keys
  *   dedup  0xff 'n' key                           -> a note: what an ingress has learned
+ *   dedup  0xff 'o' ...                           -> customers; scheduler/storage/queue/customer_rows.h has their keys
  *   dedup  0xff 'u' until_ms u64, key             -> nothing: notes in the order in which they end
  *   dedup  0xff 's' ...                           -> the suppression list; scheduler/storage/queue/suppress_row.h has its keys
  *   gate   name                                   -> the gate's own bytes

@@ -1,0 +1,168 @@
+#include "scheduler/shard/shard_customers.h"
+
+#include "common/customers/copy.h"
+#include "common/mail/heard.h"
+#include "common/wire/version.h"
+#include "scheduler/shard/customers_node.h"
+#include "scheduler/shard/reports/shard_list.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_damage.h"
+#include "scheduler/shard/shard_parts.h"
+#include "scheduler/state/seal.h"
+#include "scheduler/storage/queue/customer_read.h"
+
+enum { ANSWER_BYTES = 256 << 10, FLUSH_EVERY_MS = 30000 };
+
+struct shard_customers {
+    struct customers_facts facts;
+    struct wire_customers_state told;
+    uint64_t flushed_revision;
+    pr_mono next_flush;
+};
+
+/* ---- the replica's state ---- */
+
+/* A single machine that has lost shard 0 has no objects any more, and the mail of its other shards must go on. */
+static struct wire_customers_state state_of(const struct shard *s, const struct customers_facts *f)
+{
+    struct wire_customers_state state = {.usable = f->state == FRESHNESS_CURRENT || f->state == FRESHNESS_UNLED,
+                                         .led = f->state == FRESHNESS_CURRENT,
+                                         .revision = f->totals.revision};
+    if (s->o.to_peer == NULL && sched_shard_is_lost(s))
+        return (struct wire_customers_state){.usable = true};
+    for (unsigned kind = 0; kind < CUST_KIND_NR; kind++)
+        state.kinds |= f->totals.count[kind] > 0 ? 1U << kind : 0;
+    return state;
+}
+
+struct wire_customers_state sched_shard_customers_state(const struct shard *s) { return s->customers->told; }
+
+static void publish(struct shard *s)
+{
+    struct shard_customers *c = s->customers;
+    if (s->o.id != 0 || s->raft == NULL || s->failed)
+        return;
+    struct customers_facts f = {sched_shard_list_freshness(s), pr_fsm_applied(s->fsm), c->facts.totals};
+    if (f.applied == c->facts.applied && f.state == c->facts.state)
+        return;
+    if (pr_customer_totals(s->stage, &f.totals) != 0)
+        f.state = FRESHNESS_EMPTY;
+    c->facts = f;
+    sched_customers_publish(s->o.customers, &f);
+    struct wire_customers_state was = c->told;
+    c->told = state_of(s, &f);
+    if (was.usable != c->told.usable || was.led != c->told.led || was.revision != c->told.revision)
+        sched_shard_tell_bus_state(s);
+}
+
+/* After a crash a replica applies its log only when it hears a leader. Without one, it answers from its last flush. */
+static void flush_changes(struct shard *s)
+{
+    struct shard_customers *c = s->customers;
+    pr_mono now = pr_clock_now().mono;
+    if (c->facts.totals.revision == c->flushed_revision || now.ms < c->next_flush.ms)
+        return;
+    c->flushed_revision = c->facts.totals.revision;
+    c->next_flush = pr_mono_add(now, FLUSH_EVERY_MS);
+    pr_raft_host_flush(s->raft);
+}
+
+static void watch(struct shard *s)
+{
+    if (s->o.id != 0 || s->raft == NULL)
+        return;
+    for (unsigned kind = 0; kind < CUST_KIND_NR; kind++)
+        pr_metric_set(s->o.metrics, SM_CUSTOMER_OBJECTS, kind, 0, 0, (int64_t)s->customers->facts.totals.count[kind]);
+    flush_changes(s);
+}
+
+/* ---- look-ups of lanes ---- */
+
+static bool may_know(enum wire_role role, uint32_t kind)
+{
+    return kind == CUST_TENANT || kind == CUST_DOMAIN || (kind == CUST_CREDENTIAL && role == WIRE_ROLE_INGRESS);
+}
+
+static void prepare_keys(struct shard *s, enum wire_role role, struct cust_object *o)
+{
+    for (size_t i = 0; i < o->as_domain.n_keys; i++) {
+        struct cust_key *k = &o->as_domain.keys[i];
+        struct pr_slice clear = {0};
+        bool signs = role == WIRE_ROLE_DELIVERER && k->state == CUST_KEY_SIGNING && s->o.customers != NULL;
+        if (signs && sched_unseal(sched_customers_keyring(s->o.customers), o, &k->private_key, &s->turn, &clear) != 0)
+            clear = (struct pr_slice){0};
+        k->private_key = (struct cust_secret){.bytes = clear};
+    }
+}
+
+static int look_up(struct shard *s, enum wire_role role, const struct wire_customer *asked, struct wire_customer *ret)
+{
+    *ret = (struct wire_customer){.kind = asked->kind, .name = asked->name};
+    if (!may_know(role, asked->kind))
+        return 0;
+    struct cust_object *o = pr_arena_alloc(&s->turn, sizeof *o);
+    int rc = pr_customer_read(s->stage, (enum cust_kind)asked->kind, asked->name, &s->turn, o);
+    if (rc != 0)
+        return rc == PR_ENOTFOUND ? 0 : rc;
+    ret->revision = o->revision;
+    if (o->revision == asked->revision)
+        return 0;
+    if (o->kind == CUST_DOMAIN)
+        prepare_keys(s, role, o);
+    ret->object = o;
+    return 0;
+}
+
+/* What cannot be read is left out, and the lane asks another node. */
+void sched_shard_on_customers(struct shard *s, const struct peer *from, enum wire_role role,
+                              const struct wire_customers *m)
+{
+    struct wire_customer items[WIRE_CUSTOMERS_MAX];
+    struct wire_msg out = {.type = WIRE_CUSTOMERS, .customers = {.asked_ms = m->asked_ms, .items = items}};
+    struct wire_customers *a = &out.customers;
+    size_t bytes = 0;
+    publish(s);
+    a->state = s->customers->told;
+    for (size_t i = 0; i < m->n && a->state.usable; i++) {
+        if (look_up(s, role, &m->items[i], &items[a->n]) != 0 || sched_shard_is_lost(s))
+            continue;
+        bytes += items[a->n].object == NULL ? 0 : pr_cust_size(items[a->n].object);
+        a->n++;
+        if (bytes < ANSWER_BYTES)
+            continue;
+        sched_bus_post_add(sched_shard_out(s), from, &out);
+        a->n = bytes = 0;
+    }
+    if (a->n > 0 || !a->state.usable)
+        sched_bus_post_add(sched_shard_out(s), from, &out);
+}
+
+/* ---- commits ---- */
+
+static struct pr_slice with_times(struct shard *s, struct pr_slice items)
+{
+    struct pr_buf out = {0};
+    struct mail_heard h;
+    while (items.len > 0 && pr_mail_heard_next(&items, &h) == 0) {
+        if (h.time_ms == 0)
+            h.time_ms = sched_shard_now(s).wall.ms;
+        pr_mail_heard_encode(&h, &out);
+    }
+    return sched_shard_keep(s, &out);
+}
+
+void sched_shard_customers_write(struct shard *s, struct admin_request *r)
+{
+    static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .ended = sched_shard_admin_ended};
+    struct admin_request *waiting = sched_admin_request_ref(r);
+    struct cmd c = *r->command;
+    int rc = sched_shard_may_use(s, WIRE_LEVEL_CUSTOMERS) ? 0 : PR_EVERSION;
+    c.customers.heard = with_times(s, c.customers.heard);
+    if (rc == 0)
+        rc = sched_shard_propose(s, &c, &ops, (void *)&waiting);
+    if (rc != 0)
+        sched_shard_admin_ended(s, (void *)&waiting, rc);
+}
+
+const struct shard_part sched_shard_customers_part = {SHARD_STATE(customers), .watch = watch, .flush = publish};
