@@ -41,26 +41,6 @@ uint64_t pr_config_tenant_reserve(const struct pr_conf_tenant *t)
     return t->quota.count == 0 ? 0 : PR_MIN(((uint64_t)t->quota.count * t->quota_reserve_percent + 99) / 100, (uint64_t)t->quota.count - 1);
 }
 
-static bool is_lower(const struct pr_rate *a, const struct pr_rate *b)
-{
-    return a->count != 0 && (b->count == 0 || (double)a->count / (double)a->per_ms < (double)b->count / (double)b->per_ms);
-}
-
-void pr_config_tenant_share(const struct pr_config *c, struct pr_slice tenant, struct pr_slice destination, struct pr_tenant_share *ret)
-{
-    const struct pr_conf_limit *l = pr_config_limit(c, destination);
-    const struct pr_conf_tenant *t = pr_config_tenant(c, tenant);
-    *ret = (struct pr_tenant_share){.connections = l->connections_per_tenant, .rate = l->rate_per_tenant};
-    if (t != NULL && t->connections != 0 && (ret->connections == 0 || t->connections < ret->connections)) {
-        ret->connections = t->connections;
-        ret->by_tenant[0] = t;
-    }
-    if (t != NULL && is_lower(&t->rate, &ret->rate)) {
-        ret->rate = t->rate;
-        ret->by_tenant[1] = t;
-    }
-}
-
 uint64_t pr_config_lifetime(const struct pr_config *c, struct pr_slice tenant, unsigned class_)
 {
     const struct pr_map *map = &conf_impl(c)->lifetimes;

@@ -12,6 +12,7 @@
 #include "scheduler/api/api.h"
 #include "scheduler/api/limit_rows.h"
 #include "scheduler/api/largest.h"
+#include "scheduler/shard/customers_node.h"
 #include "scheduler/state/suspension.h"
 #include "scheduler/api/why.h"
 
@@ -401,6 +402,11 @@ static void write_why(const struct view *v, const struct destination *d, const s
         w.apart_ready = d->apart_ready;
         w.apart_until_ms = d->apart->suspended_ms == 0 ? 0 : v->now_ms + d->apart->suspended_ms;
         w.apart_error = pr_slice_str(d->apart->last_error);
+    }
+    struct pr_tenant_terms terms;
+    if (d->limited > 0 && d->limited_tenant != NULL) {
+        sched_customers_terms(v->n->customers, v->config, pr_slice_str(d->limited_tenant), &terms);
+        w.stored = &terms;
     }
     sched_why_write(&w, &text);
     pr_json(b, J_SLICE("why", pr_buf_slice(&text)));

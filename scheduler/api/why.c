@@ -195,52 +195,50 @@ static void say_waiting(const struct why *w, struct pr_buf *out)
 }
 
 /* The setting that holds a tenant back: "tenants[].rate, FILE:12" */
-static void put_tenant_limit(const struct why *w, const char *key, const struct pr_conf_tenant *by, struct pr_buf *out)
+static void put_tenant_limit(const struct why *w, const struct pr_tenant_terms *t, const struct pr_tenant_share *here, enum tenant_term term,
+                             struct pr_buf *out)
 {
-    char path[64];
-    if (by == NULL) {
-        (void)snprintf(path, sizeof path, "%s_per_tenant", key);
-        put_limit(w, path, out);
-        return;
-    }
-    (void)snprintf(path, sizeof path, "tenants[].%s", key);
-    pr_buf_printf(out, "%s, ", path);
-    if (!pr_config_where(w->config, path, by, out))
-        pr_buf_str(out, "the default");
+    if (here->by_tenant[term] != NULL)
+        pr_tenant_terms_where(w->config, t, term, out);
+    else
+        put_limit(w, term == TERM_RATE ? "rate_per_tenant" : "connections_per_tenant", out);
 }
 
 /* "The tenant shop may send 2 messages at a time here (limits[].connections_per_tenant, FILE:12)" */
 static void say_limited(const struct why *w, struct pr_buf *out)
 {
     struct pr_slice tenant = pr_slice_str(w->limited_tenant);
-    const struct pr_conf_tenant *t = pr_config_tenant(w->config, tenant);
+    struct pr_tenant_terms terms;
+    const struct pr_conf_tenant *t = &terms.limits;
     struct pr_tenant_share here;
-    pr_config_tenant_share(w->config, tenant, w->destination, &here);
+    pr_config_tenant_terms(w->config, tenant, w->stored, &terms);
+    pr_tenant_terms_share(w->config, &terms, w->destination, &here);
     if (w->limited_unanswered) {
         pr_buf_printf(out, "%s shard that keeps the limits of the tenant %s does not answer (`postrider status`)", out->len == 0 ? "The" : "the", w->limited_tenant);
         return;
     }
     pr_buf_printf(out, "%s %s may send ", out->len == 0 ? "The tenant" : "the tenant", w->limited_tenant);
-    if (w->limited_everywhere && t != NULL) {
+    if (w->limited_everywhere && t->quota.count != 0) {
         pr_conf_rate_text(&t->quota, out);
         pr_buf_str(out, " in all (");
-        put_tenant_limit(w, "quota", t, out);
+        pr_tenant_terms_where(w->config, &terms, TERM_QUOTA, out);
         pr_buf_char(out, ')');
         if (pr_config_tenant_reserve(t) > 0)
-            pr_buf_printf(out, ", the last %" PRIu64 " for transactional mail only (tenants[].quota_reserve)", pr_config_tenant_reserve(t));
+            pr_buf_printf(out, ", the last %" PRIu64 " for transactional mail only (%s)", pr_config_tenant_reserve(t),
+                          terms.stored[TERM_QUOTA] || terms.stored[TERM_RESERVE] ? "quota_reserve" : "tenants[].quota_reserve");
         return;
     }
     if (here.connections == 0 && here.rate.count == 0)
         pr_buf_str(out, "only as fast as the host has asked for");
     if (here.connections != 0) {
         pr_buf_printf(out, "%u message%s at a time here (", here.connections, here.connections == 1 ? "" : "s");
-        put_tenant_limit(w, "connections", here.by_tenant[0], out);
+        put_tenant_limit(w, &terms, &here, TERM_CONNECTIONS, out);
         pr_buf_str(out, here.rate.count != 0 ? ") and " : ")");
     }
     if (here.rate.count != 0) {
         pr_conf_rate_text(&here.rate, out);
         pr_buf_str(out, " here (");
-        put_tenant_limit(w, "rate", here.by_tenant[1], out);
+        put_tenant_limit(w, &terms, &here, TERM_RATE, out);
         pr_buf_char(out, ')');
     }
 }

@@ -130,6 +130,8 @@ struct queue *sched_queue_get(struct sched *s, struct dest *d, enum mail_class c
         q->map_key = key;
         pr_list_init(&q->link);
         pr_list_init(&q->parked_link);
+        pr_list_init(&q->of_tenant);
+        pr_list_push_back(&t->whole->queues, &q->of_tenant);
         (void)pr_map_put(&s->queues, key, q);
         sched_quota_open(s, q);
     }
@@ -142,6 +144,7 @@ void sched_queue_release(struct sched *s, struct queue *q)
     if (q->n_flows > 0)
         return;
     (void)pr_map_del(&s->queues, q->map_key);
+    pr_list_remove(&q->of_tenant);
     sched_quota_close(s, q);
     pr_free(q);
 }

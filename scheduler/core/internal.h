@@ -108,6 +108,7 @@ struct tenant {
     const struct tenant_stop *stop; /* set while its mail is suspended */
     uint64_t id, rows;    /* rows: of a whole tenant */
     size_t refs;          /* flows and parts */
+    struct pr_list queues; /* of a whole tenant */
     bool changed;
     size_t name_len;
     char name[];
@@ -131,6 +132,7 @@ struct queue {
     struct wallet *wallet;    /* its quotas; NULL: none */
     struct purse *parked_at;  /* the one that has no ticket; then `link` is in its list */
     struct pr_list parked_link;
+    struct pr_list of_tenant;
 };
 
 /* A tenant or campaign that the operator has suspended. */

@@ -322,12 +322,13 @@ static bool same_purses(const struct wallet *a, const struct wallet *b)
     return a != NULL && b != NULL && a->n == b->n && memcmp(a->purses, b->purses, a->n * sizeof a->purses[0]) == 0;
 }
 
-static void recount(struct sched *s, const struct pr_list *jobs)
+/* only NULL: of all tenants. */
+static void recount(struct sched *s, const struct pr_list *jobs, const struct tenant *only)
 {
     struct pr_list *it, *tmp;
     pr_list_foreach (it, tmp, (struct pr_list *)(uintptr_t)jobs) {
         struct job *j = pr_list_entry(it, struct job, link);
-        if (j->dest == NULL)
+        if (j->dest == NULL || (only != NULL && j->flow->tenant->whole != only))
             continue;
         struct wallet *w = wallet_new(s, j->flow->queue, j->dest);
         j->ticket = j->ticket && same_purses(w, j->wallet);
@@ -338,27 +339,51 @@ static void recount(struct sched *s, const struct pr_list *jobs)
     }
 }
 
+static void recount_lanes(struct sched *s, const struct tenant *only)
+{
+    for (const struct pr_list *n = s->lanes.next; n != &s->lanes; n = n->next) {
+        const struct lane *l = pr_list_entry(n, const struct lane, link);
+        recount(s, &l->jobs, only);
+        if (s->now.mono.ms < l->tickets_until.ms)
+            recount(s, &l->held, only);
+    }
+}
+
+static void reopen(struct sched *s, struct queue *q)
+{
+    bool parked = q->parked_at != NULL;
+    sched_quota_close(s, q);
+    sched_quota_open(s, q);
+    if (parked)
+        sched_queue_join(q);
+    sched_queue_tell(s, q);
+}
+
 void sched_quotas_configure(struct sched *s, struct pr_now now)
 {
     size_t it = 0;
     sched_step_begin(s, now);
-    for (struct queue *q; (q = pr_map_next(&s->queues, &it, NULL)) != NULL;) {
-        bool parked = q->parked_at != NULL;
-        sched_quota_close(s, q);
-        sched_quota_open(s, q);
-        if (parked)
-            sched_queue_join(q);
-        sched_queue_tell(s, q);
-    }
-    for (const struct pr_list *n = s->lanes.next; n != &s->lanes; n = n->next) {
-        const struct lane *l = pr_list_entry(n, const struct lane, link);
-        recount(s, &l->jobs);
-        if (now.mono.ms < l->tickets_until.ms)
-            recount(s, &l->held);
-    }
+    for (struct queue *q; (q = pr_map_next(&s->queues, &it, NULL)) != NULL;)
+        reopen(s, q);
+    recount_lanes(s, NULL);
     for (size_t i = 0; i < s->n_dests; i++)
         if (s->dests[i] != NULL)
             sched_dispatch(s, s->dests[i]);
+    sched_step_end(s);
+}
+
+void sched_quotas_configure_tenant(struct sched *s, struct pr_now now, struct pr_slice tenant)
+{
+    struct tenant *t = pr_map_get_str(&s->tenants, tenant);
+    struct pr_list *it, *tmp;
+    if (t == NULL)
+        return;
+    sched_step_begin(s, now);
+    pr_list_foreach (it, tmp, &t->queues)
+        reopen(s, pr_list_entry(it, struct queue, of_tenant));
+    recount_lanes(s, t);
+    pr_list_foreach (it, tmp, &t->queues)
+        sched_dispatch(s, pr_list_entry(it, struct queue, of_tenant)->dest);
     sched_step_end(s);
 }
 

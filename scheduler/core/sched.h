@@ -268,6 +268,7 @@ void sched_flush_flow(struct sched *s, struct pr_now now, uint32_t flow);
 uint64_t sched_flow_waiting(const struct sched *s, uint32_t flow);
 
 #define SCHED_ALL_TENANTS ""
+#define SCHED_UNREAD_TENANTS "\x7f" /* all too, with an end of its own: their limits cannot be read */
 /* Issues nothing more of this tenant until that time (PR_MONO_NEVER: until it is resumed), not even in a flush. Running attempts
  * end normally. Writes nothing, and does not affect other tenants. Call it after sched_start; the flows need not be known yet.
  * A campaign is named as pr_mail_flow_campaign does. */
@@ -289,6 +290,8 @@ bool sched_quota_spent(const struct sched *s, struct pr_slice name, enum mail_cl
 uint64_t sched_quotas_moves(const struct sched *s);
 /* Other quotas apply. */
 void sched_quotas_configure(struct sched *s, struct pr_now now);
+/* The same for one tenant, at the cost of its queues and of the jobs that are on their way. */
+void sched_quotas_configure_tenant(struct sched *s, struct pr_now now, struct pr_slice tenant);
 
 /* ---- time ---- */
 

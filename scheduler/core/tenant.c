@@ -13,6 +13,7 @@ static struct tenant *get(struct sched *s, struct pr_slice name)
     t = pr_calloc(1, sizeof *t + name.len + 1);
     t->id = ++s->tenant_ids;
     t->whole = t->turns = t;
+    pr_list_init(&t->queues);
     t->name_len = name.len;
     if (name.len > 0)
         memcpy(t->name, name.ptr, name.len);

@@ -18,6 +18,8 @@ const struct tenant_stop *sched_tenant_stop_find(const struct sched *s, struct p
         stop = pr_map_get_str(&s->stops, pr_buf_slice(&text));
         pr_buf_fini(&text);
     }
+    if (stop == NULL)
+        stop = pr_map_get_str(&s->stops, PR_SLICE_LIT(SCHED_UNREAD_TENANTS));
     return stop != NULL ? stop : pr_map_get_str(&s->stops, PR_SLICE_LIT(SCHED_ALL_TENANTS));
 }
 

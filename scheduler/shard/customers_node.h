@@ -2,6 +2,7 @@
 #ifndef PR_SCHEDULER_SHARD_CUSTOMERS_NODE_H
 #define PR_SCHEDULER_SHARD_CUSTOMERS_NODE_H
 
+#include "common/conf/tenant_terms.h"
 #include "scheduler/shard/customers.h"
 #include "scheduler/state/freshness.h"
 
@@ -23,8 +24,16 @@ struct customers_facts {
     enum freshness_state state;
     uint64_t applied;
     struct cust_totals totals;
+    bool was_usable; /* at some time since it was started or rebuilt */
+    bool gone;       /* a single machine has lost the shard: it has no objects any more, and other mail must go on */
 };
 void sched_customers_publish(struct customers *c, const struct customers_facts *facts);
 struct customers_facts sched_customers_facts(struct customers *c);
+
+/* For `stored` of pr_config_tenant_terms. */
+struct pr_tenant_terms sched_customers_terms_of(const struct cust_tenant *t);
+/* What holds for a tenant. If it cannot be read, what the configuration says. */
+void sched_customers_terms(struct customers *c, const struct pr_config *config, struct pr_slice tenant,
+                           struct pr_tenant_terms *ret);
 
 #endif

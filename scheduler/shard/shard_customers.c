@@ -23,13 +23,12 @@ struct shard_customers {
 
 /* ---- the replica's state ---- */
 
-/* A single machine that has lost shard 0 has no objects any more, and the mail of its other shards must go on. */
-static struct wire_customers_state state_of(const struct shard *s, const struct customers_facts *f)
+static struct wire_customers_state state_of(const struct customers_facts *f)
 {
     struct wire_customers_state state = {.usable = f->state == FRESHNESS_CURRENT || f->state == FRESHNESS_UNLED,
                                          .led = f->state == FRESHNESS_CURRENT,
                                          .revision = f->totals.revision};
-    if (s->o.to_peer == NULL && sched_shard_is_lost(s))
+    if (f->gone)
         return (struct wire_customers_state){.usable = true};
     for (unsigned kind = 0; kind < CUST_KIND_NR; kind++)
         state.kinds |= f->totals.count[kind] > 0 ? 1U << kind : 0;
@@ -43,15 +42,18 @@ static void publish(struct shard *s)
     struct shard_customers *c = s->customers;
     if (s->o.id != 0 || s->raft == NULL || s->failed)
         return;
-    struct customers_facts f = {sched_shard_list_freshness(s), pr_fsm_applied(s->fsm), c->facts.totals};
-    if (f.applied == c->facts.applied && f.state == c->facts.state)
+    struct customers_facts f = {.state = sched_shard_list_freshness(s),
+                                .applied = pr_fsm_applied(s->fsm),
+                                .gone = s->o.to_peer == NULL && sched_shard_is_lost(s)};
+    if (f.applied == c->facts.applied && f.state == c->facts.state && f.gone == c->facts.gone)
         return;
     if (pr_customer_totals(s->stage, &f.totals) != 0)
         f.state = FRESHNESS_EMPTY;
+    f.was_usable = f.state == FRESHNESS_BEHIND ? c->facts.was_usable : f.state != FRESHNESS_EMPTY;
     c->facts = f;
     sched_customers_publish(s->o.customers, &f);
     struct wire_customers_state was = c->told;
-    c->told = state_of(s, &f);
+    c->told = state_of(&f);
     if (was.usable != c->told.usable || was.led != c->told.led || was.revision != c->told.revision)
         sched_shard_tell_bus_state(s);
 }

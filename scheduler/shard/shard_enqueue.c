@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/limits/shard_tenants.h"
 #include "scheduler/shard/reports/shard_events.h"
 #include "scheduler/shard/reports/shard_expanded.h"
 #include "scheduler/shard/reports/shard_history.h"
@@ -213,7 +214,7 @@ static uint64_t lifetime_of(struct shard *s, const struct wire_enqueue_item *it)
     const struct pr_config *c = s->config;
     if (it->lifetime_ms > 0)
         return it->lifetime_ms;
-    uint64_t lifetime = pr_config_lifetime(c, pr_mail_tenant_of(it->tenant), it->class_);
+    uint64_t lifetime = sched_shard_tenant_lifetime(s, pr_mail_tenant_of(it->tenant), it->class_);
     if (c->queue.bounce_lifetime_ms == lifetime || pr_wire_envelope_decode(it->envelope, &s->turn, &e) != 0)
         return lifetime;
     return e.sender.len == 0 ? c->queue.bounce_lifetime_ms : lifetime;

@@ -22,6 +22,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_suspend_part, /* these tell the core what limits mail, before it hears of flows */
     &sched_shard_copies_part,
     &sched_shard_publish_part,
+    &sched_shard_tenants_part,
     &sched_shard_quotas_part,
     &sched_shard_list_part,
     &sched_shard_customers_part, /* uses the freshness that the list has found */

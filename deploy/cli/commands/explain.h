@@ -26,7 +26,7 @@ typedef void (*cli_explain_fact_fn)(void *data, const char *what, const char *va
 /* Tells the limits of the destination, to which mail for the domain goes, and those that they replace. */
 void cli_explain_limits(const struct pr_config *config, struct pr_slice domain, struct pr_slice destination, cli_explain_fact_fn fact, void *data);
 /* Tells the limits for mail of this tenant there. */
-void cli_explain_tenant(const struct pr_config *config, struct pr_slice tenant, struct pr_slice destination, cli_explain_fact_fn fact, void *data);
+void cli_explain_tenant(struct pr_config *config, struct pr_slice tenant, struct pr_slice destination, cli_explain_fact_fn fact, void *data);
 /* Appends the destination that a normalised domain has by its mail exchangers; nothing if the DNS does not name them. */
 void cli_explain_site(struct pr_config *config, struct pr_slice domain, struct pr_buf *out);
 /* Prints the result for --to, --from and --login; returns the exit code. */

@@ -7,6 +7,7 @@
 #include "common/conf/transport.h"
 #include "common/mail/address.h"
 #include "common/mail/gather.h"
+#include "scheduler/shard/limits/shard_tenants.h"
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
@@ -173,7 +174,7 @@ static int propose(struct shard *s, const struct qread_msg *msg, const struct ma
                                    .groups = groups,
                                    .n_groups = e->n_groups};
     struct sched_times times = sched_shard_times(s, msg->envelope, msg->received_ms);
-    uint64_t lifetime = e->sender.len == 0 ? s->config->queue.bounce_lifetime_ms : pr_config_lifetime(s->config, e->tenant, e->class_);
+    uint64_t lifetime = e->sender.len == 0 ? s->config->queue.bounce_lifetime_ms : sched_shard_tenant_lifetime(s, e->tenant, e->class_);
     struct cmd_enqueue by = {.msg_id = msg->msg_id,
                              .received_ms = msg->received_ms,
                              .class_ = e->class_,

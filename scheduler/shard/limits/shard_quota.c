@@ -13,6 +13,7 @@
 #include "scheduler/member/hosts.h"
 #include "scheduler/shard/limits/quota_rows.h"
 #include "scheduler/shard/limits/shard_blocked.h"
+#include "scheduler/shard/limits/shard_tenants.h"
 #include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
@@ -237,21 +238,21 @@ void sched_shard_quota_heard(struct shard *s, uint64_t from, struct wire_peer_ms
 
 bool sched_shard_quota_of(void *data, struct pr_slice tenant, struct pr_slice destination, struct sched_quota *ret)
 {
-    const struct shard *s = data;
-    const struct pr_config *c = s->config;
+    struct shard *s = data;
+    struct pr_tenant_terms terms;
     if (s->quotas == NULL || !s->quotas->in_use)
         return false;
+    sched_shard_tenant_terms(s, tenant, &terms);
     if (destination.len > 0) {
         struct pr_tenant_share share;
         struct mail_heed asked;
-        pr_config_tenant_share(c, tenant, destination, &share);
+        pr_tenant_terms_share(s->config, &terms, destination, &share);
         if (sched_shard_rate_asked(s, destination, tenant, &asked))
             sched_silence_slow_down(&asked, &share.rate);
         *ret = (struct sched_quota){.connections = share.connections, .rate_count = share.rate.count, .rate_per_ms = share.rate.per_ms};
     } else {
-        const struct pr_conf_tenant *t = pr_config_tenant(c, tenant);
-        if (t != NULL)
-            *ret = (struct sched_quota){.budget = t->quota.count, .budget_ms = t->quota.per_ms, .reserve = pr_config_tenant_reserve(t)};
+        const struct pr_conf_tenant *t = &terms.limits;
+        *ret = (struct sched_quota){.budget = t->quota.count, .budget_ms = t->quota.per_ms, .reserve = pr_config_tenant_reserve(t)};
     }
     return ret->connections != 0 || ret->rate_count != 0 || ret->budget != 0;
 }

@@ -1,6 +1,7 @@
 #include "scheduler/shard/limits/shard_walls.h"
 
 #include "common/wire/version.h"
+#include "scheduler/shard/limits/shard_tenants.h"
 #include "scheduler/shard/reports/shard_list.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/stop_book.h"
@@ -33,7 +34,7 @@ static struct member_wall *place_of(struct shard *s, uint64_t member)
 
 bool sched_shard_lacks_rows(const struct shard *s)
 {
-    return sched_stop_book_unread(s->o.stops) != 0 || sched_shard_misses_list(s);
+    return sched_stop_book_unread(s->o.stops) != 0 || sched_shard_misses_list(s) || sched_shard_misses_tenants(s);
 }
 
 static void tell(struct shard *s, struct member_wall *w, pr_mono now, bool urgent)

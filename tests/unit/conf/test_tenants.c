@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
+#include "common/conf/tenant_terms.h"
 #include "common/mail/envelope.h"
 #include "load_fixture.h"
 
@@ -35,7 +36,9 @@ static void test_the_lower_limit_counts(void **state)
     (void)state;
     for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
         struct pr_tenant_share s;
-        pr_config_tenant_share(c, pr_slice_str(rows[i].tenant), pr_slice_str(rows[i].destination), &s);
+        struct pr_tenant_terms terms;
+        pr_config_tenant_terms(c, pr_slice_str(rows[i].tenant), NULL, &terms);
+        pr_tenant_terms_share(c, &terms, pr_slice_str(rows[i].destination), &s);
         if (s.connections != rows[i].connections || s.rate.count != rows[i].rate || (s.rate.count != 0 && s.rate.per_ms != rows[i].per_ms) ||
             (s.by_tenant[0] != NULL) != rows[i].by_tenant[0] || (s.by_tenant[1] != NULL) != rows[i].by_tenant[1])
             fail_msg("%s at %s: %u, %u in %u ms", rows[i].tenant, rows[i].destination, s.connections, (unsigned)s.rate.count, (unsigned)s.rate.per_ms);
@@ -78,6 +81,30 @@ static void test_lifetimes(void **state)
     pr_config_unref(c);
 }
 
+static void test_the_file_wins_against_a_stored_tenant(void **state)
+{
+    const struct pr_tenant_terms stored = {.limits = {.connections = 20, .quota = {500, 3600000}},
+                                           .stored = {[TERM_CONNECTIONS] = true, [TERM_QUOTA] = true}};
+    struct pr_config *c = load("tenants: [{name: \"*\", connections: 9, rate: 1/s}, {name: shop, connections: 3}]\n"
+                               "queue: {lifetime: 4m, lifetimes: [{tenant: news, class: bulk, lifetime: 2m}, {class: normal, lifetime: 3m}]}\n");
+    struct pr_tenant_terms t;
+    struct pr_buf where = {0};
+    (void)state;
+    pr_config_tenant_terms(c, PR_SLICE_LIT("shop"), &stored, &t);
+    assert_true(t.limits.connections == 3 && t.limits.quota.count == 0 && !t.stored[TERM_CONNECTIONS]);
+    pr_config_tenant_terms(c, PR_SLICE_LIT("news"), &stored, &t);
+    assert_true(t.limits.connections == 20 && t.limits.rate.count == 1 && pr_config_tenant_reserve(&t.limits) == 50);
+    pr_tenant_terms_where(c, &t, TERM_QUOTA, &where);
+    pr_tenant_terms_where(c, &t, TERM_RATE, &where);
+    assert_non_null(strstr(pr_buf_cstr(&where), "quota of the stored tenanttenants[].rate, "));
+    assert_int_equal(pr_config_tenant_lifetime(c, PR_SLICE_LIT("news"), MAIL_CLASS_BULK, 7), 120000);
+    assert_int_equal(pr_config_tenant_lifetime(c, PR_SLICE_LIT("news"), MAIL_CLASS_NORMAL, 7), 7);
+    assert_int_equal(pr_config_tenant_lifetime(c, PR_SLICE_LIT("news"), MAIL_CLASS_NORMAL, 0), 180000);
+    assert_int_equal(pr_config_tenant_lifetime(c, PR_SLICE_LIT("shop"), MAIL_CLASS_BULK, 7), 240000);
+    pr_buf_fini(&where);
+    pr_config_unref(c);
+}
+
 static void test_errors(void **state)
 {
     static const struct {
@@ -110,6 +137,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_lower_limit_counts),
         cmocka_unit_test(test_reserves), cmocka_unit_test(test_lifetimes),
+        cmocka_unit_test(test_the_file_wins_against_a_stored_tenant),
         cmocka_unit_test(test_errors),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

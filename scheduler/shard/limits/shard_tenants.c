@@ -1,0 +1,226 @@
+/* A leader reads a stored tenant from this node's replica of shard 0 when mail needs it, and follows the changes there.
+ * So the cost depends on the mail and the changes, and not on the number of tenants.
+ *
+ * While that replica cannot be read, a tenant's limits could be exceeded, so the shard sends nothing. A row of its own
+ * says whether the cluster has stored tenants at all: without them, no mail depends on shard 0. */
+#include "scheduler/shard/limits/shard_tenants.h"
+
+#include "common/net/problems.h"
+#include "scheduler/shard/customers_node.h"
+#include "scheduler/shard/shard_batch.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_parts.h"
+
+enum { CACHED_MAX = 4096, NEWS_MAX = 8192, LOOK_MS = 100, MISSED_MS = 1000, STUCK_MS = 15000, PROBLEM_MS = 5000 };
+#define IN_USE_KEY PR_SLICE_LIT("stored-tenants")
+
+/* All zero if the tenant is not stored. */
+struct stored_tenant {
+    struct pr_tenant_terms terms;
+    uint64_t lifetime_ms[MAIL_CLASS_NR];
+};
+
+struct shard_tenants {
+    struct pr_map cache; /* name -> struct stored_tenant */
+    uint64_t revision;   /* the cache and the core know the changes up to it */
+    bool in_use;         /* as the row says */
+    bool failed;         /* a read, since the last turn */
+    bool holding;
+    pr_mono missed_since, next_look; /* 0: they are not missed */
+};
+
+static void forget_all(struct shard_tenants *t)
+{
+    size_t it = 0;
+    for (void *cached; (cached = pr_map_next(&t->cache, &it, NULL)) != NULL;)
+        pr_free(cached);
+    pr_map_fini(&t->cache);
+    pr_map_init(&t->cache, pr_random_seed());
+}
+
+/* ---- look-ups ---- */
+
+static int read_tenant(struct shard *s, struct pr_slice name, struct stored_tenant *ret)
+{
+    struct pr_arena arena = {0};
+    struct cust_object o;
+    int rc = sched_customers_get(s->o.customers, CUST_TENANT, name, &arena, &o);
+    if (rc == 0) {
+        ret->terms = sched_customers_terms_of(&o.as_tenant);
+        memcpy(ret->lifetime_ms, o.as_tenant.lifetime_ms, sizeof ret->lifetime_ms);
+    }
+    pr_arena_fini(&arena);
+    return rc == PR_ENOTFOUND ? 0 : rc;
+}
+
+static struct stored_tenant look_up(struct shard *s, struct pr_slice name)
+{
+    struct shard_tenants *t = s->tenants;
+    struct stored_tenant found = {0};
+    const struct customers_facts f = sched_customers_facts(s->o.customers);
+    if (f.totals.count[CUST_TENANT] == 0 || f.gone || name.len == 0)
+        return found;
+    bool is_current = f.totals.revision == t->revision;
+    const struct stored_tenant *cached = is_current ? pr_map_get_str(&t->cache, name) : NULL;
+    if (cached != NULL)
+        return *cached;
+    if (read_tenant(s, name, &found) != 0) {
+        t->failed = true;
+    } else if (is_current) {
+        if (pr_map_count(&t->cache) == CACHED_MAX)
+            forget_all(t);
+        (void)pr_map_put_str(&t->cache, name, pr_memdup(&found, sizeof found));
+    }
+    return found;
+}
+
+void sched_shard_tenant_terms(struct shard *s, struct pr_slice tenant, struct pr_tenant_terms *ret)
+{
+    const struct stored_tenant stored = look_up(s, tenant);
+    pr_config_tenant_terms(s->config, tenant, &stored.terms, ret);
+}
+
+uint64_t sched_shard_tenant_lifetime(struct shard *s, struct pr_slice tenant, enum mail_class class_)
+{
+    return pr_config_tenant_lifetime(s->config, tenant, class_, look_up(s, tenant).lifetime_ms[class_]);
+}
+
+/* ---- changes ---- */
+
+static void start_anew(struct shard *s, uint64_t revision)
+{
+    forget_all(s->tenants);
+    s->tenants->revision = revision;
+    sched_quotas_configure(s->sched, sched_shard_now(s));
+}
+
+static void follow(struct shard *s, uint64_t revision)
+{
+    struct shard_tenants *t = s->tenants;
+    struct pr_arena arena = {0};
+    struct cust_news *news = NULL;
+    size_t n = 0;
+    uint64_t behind = revision - t->revision; /* after a restore it wraps */
+    if (behind > NEWS_MAX || sched_customers_since(s->o.customers, t->revision, behind, &arena, &news, &n) != 0)
+        start_anew(s, revision);
+    t->revision = revision;
+    for (size_t i = 0; i < n; i++) {
+        if (news[i].kind != CUST_TENANT)
+            continue;
+        pr_free(pr_map_del_str(&t->cache, news[i].name));
+        sched_quotas_configure_tenant(s->sched, sched_shard_now(s), news[i].name);
+    }
+    pr_arena_fini(&arena);
+}
+
+static void note_use(struct shard *s, bool in_use)
+{
+    const struct cmd put = {.type = CMD_GATE_PUT, .gate = {IN_USE_KEY, PR_SLICE_LIT("1")}};
+    const struct cmd del = {.type = CMD_GATE_DEL, .gate.key = IN_USE_KEY};
+    if (in_use != s->tenants->in_use && sched_shard_propose(s, in_use ? &put : &del, NULL, NULL) == 0)
+        s->tenants->in_use = in_use;
+}
+
+/* ---- a replica that cannot be read ---- */
+
+static bool is_readable(const struct customers_facts *f)
+{
+    return f->gone || (f->was_usable && f->state != FRESHNESS_EMPTY);
+}
+
+static bool are_missed(const struct shard *s, const struct customers_facts *f)
+{
+    return (s->tenants->in_use || f->totals.count[CUST_TENANT] > 0) && !is_readable(f);
+}
+
+bool sched_shard_misses_tenants(const struct shard *s)
+{
+    pr_mono since = s->tenants->missed_since;
+    return since.ms != 0 && pr_mono_since(pr_clock_now().mono, since) >= MISSED_MS;
+}
+
+static void hold(struct shard *s, bool holding)
+{
+    const struct pr_slice all = PR_SLICE_LIT(SCHED_UNREAD_TENANTS);
+    if (holding == s->tenants->holding)
+        return;
+    s->tenants->holding = holding;
+    if (holding)
+        sched_suspend_tenant(s->sched, sched_shard_now(s), all, PR_MONO_NEVER);
+    else
+        sched_resume_tenant(s->sched, sched_shard_now(s), all);
+}
+
+static bool read_use(struct shard *s)
+{
+    struct pr_buf value = {0};
+    int rc = pr_qread_gate(s->stage, IN_USE_KEY, &value);
+    pr_buf_fini(&value);
+    return rc == 0;
+}
+
+/* Followers too, so that they are not chosen to lead. */
+static void watch(struct shard *s)
+{
+    struct shard_tenants *t = s->tenants;
+    const struct customers_facts f = sched_customers_facts(s->o.customers);
+    pr_mono now = pr_clock_now().mono;
+    if (s->o.id == 0 || s->o.customers == NULL || s->raft == NULL || s->failed)
+        return;
+    if (!s->leading && !is_readable(&f))
+        t->in_use = read_use(s);
+    if (!t->holding && !are_missed(s, &f))
+        t->missed_since = (pr_mono){0};
+    else if (t->missed_since.ms == 0)
+        t->missed_since = now;
+    else if (t->holding && pr_mono_since(now, t->missed_since) >= STUCK_MS)
+        pr_problem(s->o.log, PR_PROBLEM_MAIL_STUCK, PR_SLICE_LIT("limits of stored tenants"), PROBLEM_MS,
+                   "This node cannot read its replica of shard 0, which has the limits of tenants. The mail of the "
+                   "shards that it leads waits until the replica is rebuilt.");
+}
+
+/* ---- life ---- */
+
+static void turn(struct shard *s)
+{
+    struct shard_tenants *t = s->tenants;
+    const struct customers_facts f = sched_customers_facts(s->o.customers);
+    pr_mono now = pr_clock_now().mono;
+    if (t->holding && now.ms < t->next_look.ms)
+        return;
+    t->next_look = pr_mono_add(now, LOOK_MS);
+    if (are_missed(s, &f) || t->failed) {
+        t->failed = false;
+        hold(s, true);
+        return;
+    }
+    if (t->holding)
+        start_anew(s, f.totals.revision);
+    else if (f.totals.revision != t->revision)
+        follow(s, f.totals.revision);
+    hold(s, t->failed);
+    if (is_readable(&f))
+        note_use(s, f.totals.count[CUST_TENANT] > 0 && !f.gone);
+}
+
+static pr_mono deadline(const struct shard *s) { return s->tenants->holding ? s->tenants->next_look : PR_MONO_NEVER; }
+
+static void take_over(struct shard *s)
+{
+    const struct customers_facts f = sched_customers_facts(s->o.customers);
+    forget_all(s->tenants);
+    s->tenants->revision = f.totals.revision;
+    s->tenants->in_use = s->o.customers != NULL && read_use(s);
+    hold(s, are_missed(s, &f));
+}
+
+static void step_down(struct shard *s)
+{
+    forget_all(s->tenants);
+    s->tenants->holding = s->tenants->failed = false;
+}
+
+const struct shard_part sched_shard_tenants_part = {
+    SHARD_STATE(tenants),   .fini = step_down, .watch = watch,       .take_over = take_over,
+    .step_down = step_down, .turn = turn,      .deadline = deadline,
+};
