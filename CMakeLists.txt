@@ -62,7 +62,7 @@ pr_layer(queue scheduler/storage/queue base customers mail smtp pack wire store)
 pr_layer(raftlog scheduler/storage/raftlog base queue dep_uv dep_raft dep_xxhash)
 pr_layer(raft scheduler/storage/raft base store queue raftlog dep_uv dep_raft)
 pr_layer(replies common/delivery/replies base mail conf smtp dep_pcre2)
-pr_layer(sender common/delivery/sender base mail dkim conf policy)
+pr_layer(sender common/delivery/sender base sys mail dkim conf policy)
 pr_layer(domain common/customers/domain base mail dkim customers conf policy sender dep_openssl)
 pr_layer(deliverer_agent deliverer/agent base sys mail conf client smtp dep_curl)
 pr_layer(deliverer_client common/mail/client base mail mime smtp)
@@ -83,10 +83,11 @@ pr_layer(scheduler_member scheduler/member base sys conf bus join daemon wire ra
 pr_layer(scheduler_shard scheduler/shard base customers sys mail mime dsn conf net bus daemon tls_policy wire store queue raft scheduler_gate scheduler_core
          pack scheduler_state scheduler_member dep_zlib)
 pr_layer(scheduler_events scheduler/events base customers sys mail conf client net wire queue replies scheduler_shard dep_zlib dep_openssl dep_curl dep_rdkafka)
+pr_layer(scheduler_domains scheduler/domains base customers domain sys mail conf dns net sender scheduler_state scheduler_shard dep_uv)
 pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler_gate scheduler_state scheduler_shard)
-pr_layer(scheduler_api scheduler/api base domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member
+pr_layer(scheduler_api scheduler/api base scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member
          pack scheduler_shard scheduler_events scheduler_bus)
-pr_layer(scheduler_node scheduler/node base customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
+pr_layer(scheduler_node scheduler/node base scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
          scheduler_bus scheduler_api dep_curl dep_jansson)
 
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)

@@ -18,6 +18,12 @@ const char *const pr_mail_event_names[MAIL_EVENT_NR] = {
     [MAIL_EVENT_REPLIED] = "replied",
     [MAIL_EVENT_SUPPRESSED] = "suppressed",
     [MAIL_EVENT_UNSUPPRESSED] = "unsuppressed",
+    [MAIL_EVENT_DOMAIN_VERIFIED] = "domain_verified",
+    [MAIL_EVENT_DOMAIN_BROKEN] = "domain_broken",
+    [MAIL_EVENT_DOMAIN_REPAIRED] = "domain_repaired",
+    [MAIL_EVENT_DOMAIN_KEY_PENDING] = "domain_key_pending",
+    [MAIL_EVENT_DOMAIN_KEY_ROTATED] = "domain_key_rotated",
+    [MAIL_EVENT_DOMAIN_KEY_REMOVED] = "domain_key_removed",
 };
 
 const char *const pr_mail_cause_names[MAIL_CAUSE_NR] = {"manual", "bounce", "complaint", "unsubscribe"};

@@ -25,6 +25,14 @@ enum mail_event {
     MAIL_EVENT_REPLIED, /* by an automatic reply */
     MAIL_EVENT_SUPPRESSED,
     MAIL_EVENT_UNSUPPRESSED,
+    /* Of a sending domain, from WIRE_LEVEL_CUSTOMERS on. `remote` is the domain, `enhanced` the purpose of a record, and `diagnostic`
+     * the record itself: name, type and value, with blanks between them. */
+    MAIL_EVENT_DOMAIN_VERIFIED,
+    MAIL_EVENT_DOMAIN_BROKEN,
+    MAIL_EVENT_DOMAIN_REPAIRED,
+    MAIL_EVENT_DOMAIN_KEY_PENDING,
+    MAIL_EVENT_DOMAIN_KEY_ROTATED,
+    MAIL_EVENT_DOMAIN_KEY_REMOVED,
     MAIL_EVENT_NR,
 };
 extern const char *const pr_mail_event_names[MAIL_EVENT_NR];

@@ -25,6 +25,7 @@ enum pr_problem_kind {
     PR_PROBLEM_CERTIFICATE_EXPIRED,
     PR_PROBLEM_LIST_OUTDATED,
     PR_PROBLEM_MASTER_KEY,
+    PR_PROBLEM_DOMAIN_UPKEEP,
     PR_PROBLEM_KIND_NR
 };
 extern const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1]; /* ends with NULL */

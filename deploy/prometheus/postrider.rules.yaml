@@ -387,6 +387,16 @@ groups:
           summary: "The suppression list of {{ $labels.instance }} is out of date"
           description: "`postrider status` says whether mail waits, or is checked against the last known list."
           runbook_url: docs/runbooks.md#the-suppression-list-is-out-of-date
+      - alert: PostriderDomainsStalled
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="domains_stalled"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot verify sending domains or publish their keys"
+          description: "Verified domains go on sending, and new ones wait. `postrider status` gives the reason."
+          runbook_url: docs/runbooks.md#sending-domains-are-not-verified
       - alert: PostriderShortOfResources
         expr: >-
           sum by (namespace, instance) (postrider_problems{kind=~"memory_low|files_low"}) > 0

@@ -66,6 +66,7 @@ struct node {
     pthread_mutex_t rules_lock;
     struct consumers *_Atomic consumers; /* NULL until the shards run */
     struct suppressor *suppressor;       /* likewise */
+    struct verifier *verifier;           /* scheduler/domains/verifier.h */
     _Atomic uint64_t refusal_logged_ms; /* when a refusal was last logged; monotonic */
     struct traffic *traffic;
     struct pr_config *config;       /* other threads use sched_node_config */
@@ -97,6 +98,7 @@ struct pr_config *sched_node_config(struct node *n);
 /* The record says where each shard lives, so a node may lack some. Any thread. */
 bool sched_node_has_places(void *node);
 struct event_node sched_node_events(struct node *n);
+#define NODE_FOR_DOMAINS(n) (&(const struct domain_node){(n)->customers, (n)->keyring, (n)->log, (n)->metrics})
 void sched_node_fatal(void *data, const char *text);
 
 /* node_group.c: identity, shards, connections to the other nodes. */

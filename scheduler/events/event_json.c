@@ -78,11 +78,23 @@ static void put_message(uint32_t shard, const struct event *e, struct pr_buf *ou
         pr_json(out, J_SLICE_IF("client", v->client_address));
 }
 
+static void put_sending_domain(const struct event *e, struct pr_buf *out)
+{
+    struct pr_slice value, name = pr_slice_cut(e->diagnostic, ' ', &value), type = pr_slice_cut(value, ' ', &value);
+    pr_json(out, J_SLICE("tenant", e->envelope->tenant), J_SLICE("domain", e->remote), J_SLICE_IF("record", e->enhanced),
+            J_SLICE_IF("reason", e->reason), J_SLICE_IF("dns_name", name), J_SLICE_IF("dns_type", type), J_SLICE_IF("dns_value", value),
+            J_CLOSE_OBJECT);
+}
+
 void sched_event_json(const struct pr_replies *rules, uint32_t shard, const struct event *e, struct pr_buf *out)
 {
     enum pr_failure failure = sched_event_failure(rules, e);
     pr_json(out, J_OPEN_OBJECT(NULL), J_UINT("shard", shard), NUMBER_IF("number", e->number), J_STR("event", pr_mail_event_names[e->kind]));
     put_time(out, "time", e->time_ms);
+    if (e->kind >= MAIL_EVENT_DOMAIN_VERIFIED) {
+        put_sending_domain(e, out);
+        return;
+    }
     pr_json(out, J_SLICE_IF("recipient", e->recipient), J_SLICE_IF("orcpt", e->orcpt));
     put_message(shard, e, out);
     if (pr_conf_is_filter(e->way))

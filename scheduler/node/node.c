@@ -18,6 +18,7 @@
 #include "common/sys/clock.h"
 #include "common/daemon/logfd.h"
 #include "scheduler/api/api.h"
+#include "scheduler/domains/verifier.h"
 #include "scheduler/events/retention.h"
 #include "scheduler/node/joining.h"
 #include "scheduler/node/master_keys.h"
@@ -131,6 +132,7 @@ static void on_second(uv_timer_t *t)
     sched_node_expire_backups(n);
     sched_node_sample_flow(n);
     sched_joining_second(n);
+    sched_verifier_tend(&n->verifier, NODE_FOR_DOMAINS(n), n->config, sched_replicas_leads(&n->replicas, 0));
     sched_events_retain(sched_node_events(n), n->config);
     sched_replicas_leave(&n->replicas, ticket);
     if (n->free_bytes < n->config->queue.free_space_floor && !n->stopping) {
@@ -236,6 +238,7 @@ static void release(struct node *n)
     pr_http_stop(n->http);
     sched_consumers_stop(n->consumers);
     sched_suppressor_stop(n->suppressor);
+    sched_verifier_stop(n->verifier);
     sched_node_group_stop(n);
     if (bus != NULL) {
         sched_bus_server_stop(bus);

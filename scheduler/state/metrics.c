@@ -26,6 +26,8 @@ static const char *const limit_scopes[] = {"destination", "provider", NULL};
 static const char *const silences[] = {"source", "site", "sender", "tenant", "dkim", "recipient", "alert", "domain", "campaign", "forwarded", NULL};
 static const char *const object_kinds[] = {"tenant", "domain", "credential", "webhook", NULL};
 static const char *const causes[] = {"manual", "bounce", "complaint", "unsubscribe", NULL};
+static const char *const domain_states[] = {"pending", "verified", "broken", NULL};
+static const char *const domain_checks[] = {"answered", "unanswered", NULL};
 static const char *const dsn_kinds[] = {"failure", "delay", "success", NULL};
 static const char *const limits[] = {"connections", "rate", "backoff", NULL};
 static const char *const voter_states[] = {"up", "down", NULL};
@@ -129,6 +131,10 @@ static const struct pr_metric_def defs[SM_METRIC_NR] = {
     [SM_TAKEN_BACK] = COUNTER("postrider_suppression_recalls_total", "Jobs that a deliverer was asked to give back because a recipient was listed.", NONE),
     [SM_SUPPRESSION_MISSED] = COUNTER("postrider_suppression_missed_events_total",
                                       "Events that the log dropped before the suppression list had read them.", NONE),
+    [SM_SENDING_DOMAINS] = GAUGE("postrider_sending_domains", "Sending domains. Only the leader of shard 0 reports them.", LABEL("state", domain_states)),
+    [SM_DOMAIN_CHECKS] = COUNTER("postrider_domain_checks_total", "Checks of the DNS records of sending domains; unanswered: a query failed.",
+                                 LABEL("result", domain_checks)),
+    [SM_KEY_ROTATIONS] = COUNTER("postrider_domain_key_rotations_total", "Keys of sending domains that were replaced.", NONE),
     [SM_DSN] =
         COUNTER("postrider_dsn_generated_total", "Delivery status notifications queued.", LABEL("kind", dsn_kinds)),
     [SM_RAFT_HAS_LEADER] =

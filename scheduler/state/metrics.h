@@ -35,6 +35,9 @@ enum sm_metric {
     SM_SUPPRESSED,         /* enum mail_cause */
     SM_TAKEN_BACK,
     SM_SUPPRESSION_MISSED,
+    SM_SENDING_DOMAINS,    /* enum cust_domain_state */
+    SM_DOMAIN_CHECKS,      /* answered, unanswered */
+    SM_KEY_ROTATIONS,
     SM_DSN,                /* failure, delay, success */
     SM_RAFT_HAS_LEADER,    /* shard */
     SM_RAFT_IS_LEADER,

@@ -43,7 +43,7 @@
      .help = "Required type of the key."},
     {.path = "dkim.keys[].signing_domain", .type = CONF_DOMAIN, DKIM_KEY(signing_domain),
      .def_help = "the entry's domain; for \"*\" the message's", .help = "Domain in the signature (d=)."},
-    SECTION("dkim.rotation", "How `postrider dkim rotate` replaces a key."),
+    SECTION("dkim.rotation", "How a key is replaced: by `postrider dkim rotate`, and for sending domains by the cluster."),
     {.path = "dkim.rotation.program", .type = CONF_STRING, .flags = CONF_F_LIST, FIELDS(dkim.rotation.program, dkim.rotation.n_program),
      .max = 4096, .def_help = "none: you change the DNS",
      .help = "A program and its arguments, like [/usr/bin/nsupdate, -k, /etc/postrider/tsig.key], that adds or removes a record. It "

@@ -35,6 +35,7 @@ enum conf_phase { CONF_DECODED, CONF_INDEXED };
     ROW(pr_conf_dkim_check, CONF_DECODED)                                                                              \
     ROW(pr_conf_forwarding_check, CONF_DECODED)                                                                        \
     ROW(pr_conf_feedback_check, CONF_DECODED)                                                                          \
+    ROW(pr_conf_sending_domains_check, CONF_DECODED)                                                                   \
     ROW(pr_conf_reports_check, CONF_DECODED)                                                                           \
     ROW(pr_conf_routes_check, CONF_DECODED)                                                                            \
     ROW(pr_conf_warmup_check, CONF_DECODED)                                                                            \

@@ -20,7 +20,8 @@ struct walk {
 
 static void print_line(const struct cli *c, const json_t *e, struct pr_buf *out)
 {
-    static const char *const usual[] = {"recipient", "failure", "reply", "reason"}, *const wide[] = {"tenant", "campaign", "sender", "remote"};
+    static const char *const usual[] = {"recipient", "domain", "failure", "reply", "reason", "dns_name"},
+                      *const wide[] = {"tenant", "campaign", "sender", "remote"};
     pr_buf_printf(out, "%.19s  %-16s  %-13s", cli_api_str(e, "time"), cli_api_str(e, "id"), cli_api_str(e, "event"));
     for (size_t i = 0; i < PR_ARRAY_LEN(usual); i++) {
         const char *text = cli_api_str(e, usual[i]);

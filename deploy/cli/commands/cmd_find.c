@@ -162,7 +162,8 @@ static bool on_logged(void *data, json_t *e)
     struct logged *l = data;
     const char *id = cli_api_str(e, "id"), *kind = cli_api_str(e, "event");
     char place[64];
-    if (strcmp(kind, "replied") == 0 || strcmp(kind, "unsubscribed") == 0 || strstr(kind, "suppressed") != NULL)
+    if (strcmp(kind, "replied") == 0 || strcmp(kind, "unsubscribed") == 0 || strstr(kind, "suppressed") != NULL ||
+        json_object_get(e, "domain") != NULL)
         return true; /* they do not change what became of the mail */
     json_t *row = json_object_get(l->rows, id);
     l->more = row == NULL && json_object_size(l->rows) == l->most;

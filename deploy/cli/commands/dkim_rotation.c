@@ -1,20 +1,17 @@
 #include "deploy/cli/commands/dkim_rotation.h"
 
 #include <errno.h>
-#include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
-#include <sys/mman.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "common/base/alloc.h"
 #include "common/delivery/sender/sender.h"
+#include "common/delivery/sender/zone_update.h"
 #include "deploy/cli/commands/dkim_records.h"
 #include "deploy/cli/dns.h"
 #include "deploy/cli/file.h"
 
-enum { PROGRESS_MAX = 64 * 1024, LOOK_UP_MS = 5000, PROGRAM_MS = 120000 };
+enum { PROGRESS_MAX = 64 * 1024, LOOK_UP_MS = 5000 };
 
 const char *cli_rotation_text(struct rotation *r, const char *fmt, ...)
 {
@@ -116,83 +113,13 @@ enum rotation_seen cli_rotation_look_up(struct rotation *r, const struct rotatio
 
 /* ---- changing it ---- */
 
-static void write_commands(struct rotation *r, const struct rotation_key *k, bool add, struct pr_buf *out)
-{
-    const struct pr_conf_rotation *how = &r->config->dkim.rotation;
-    const char *name = cli_rotation_name(r, k);
-    struct pr_buf line = {0};
-    for (size_t i = 0; i < how->n_preamble; i++)
-        pr_buf_printf(out, "%s\n", how->preamble[i]);
-    pr_sender_txt_line(name, pr_slice_str(k->record), &line);
-    if (add)
-        pr_buf_printf(out, "update add %s. %llu%s\n", name, (unsigned long long)(how->ttl_ms / 1000), pr_buf_cstr(&line) + strlen(name) + 1);
-    else
-        pr_buf_printf(out, "update delete %s. IN TXT\n", name);
-    pr_buf_str(out, "send\n");
-    pr_buf_fini(&line);
-}
-
-/* Ours, and what the commands say, for programs that are not nsupdate. */
-static char **make_environment(struct rotation *r, const struct rotation_key *k, bool add)
-{
-    const char *const own[] = {cli_rotation_text(r, "POSTRIDER_DKIM_ACTION=%s", add ? "add" : "remove"),
-                               cli_rotation_text(r, "POSTRIDER_DKIM_NAME=%s", cli_rotation_name(r, k)),
-                               cli_rotation_text(r, "POSTRIDER_DKIM_RECORD=%s", k->record)};
-    size_t n = 0, at = PR_ARRAY_LEN(own);
-    while (environ[n] != NULL)
-        n++;
-    char **all = pr_arena_zalloc(&r->arena, (n + at + 1) * sizeof *all);
-    memcpy(all, own, sizeof own);
-    for (size_t i = 0; i < n; i++)
-        if (!pr_slice_starts(pr_slice_str(environ[i]), PR_SLICE_LIT("POSTRIDER_DKIM_")))
-            all[at++] = environ[i];
-    return all;
-}
-
-/* Returns 0 or an errno. What the program prints goes to standard error, because our output may be JSON. */
-static int start_program(char *const *argv, char *const *envp, struct pr_slice input, pid_t *ret)
-{
-    posix_spawn_file_actions_t actions;
-    int fd = memfd_create("commands", MFD_CLOEXEC);
-    if (fd < 0)
-        return errno;
-    int err = pwrite(fd, input.ptr, input.len, 0) == (ssize_t)input.len ? posix_spawn_file_actions_init(&actions) : EIO;
-    if (err == 0) {
-        (void)posix_spawn_file_actions_adddup2(&actions, fd, STDIN_FILENO);
-        (void)posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO, STDOUT_FILENO);
-        err = posix_spawn(ret, argv[0], &actions, NULL, argv, envp);
-        (void)posix_spawn_file_actions_destroy(&actions);
-    }
-    (void)close(fd);
-    return err;
-}
-
-static int await_program(const char *program, pid_t pid)
-{
-    int status = 0;
-    pid_t ended;
-    for (uint64_t until = cli_now_ms() + PROGRAM_MS; (ended = waitpid(pid, &status, WNOHANG)) == 0; cli_sleep_ms(20))
-        if (cli_now_ms() > until) {
-            (void)kill(pid, SIGKILL);
-            (void)waitpid(pid, &status, 0);
-            return cli_fail(CLI_FAILED, "%s has not ended within %d seconds: run this command again", program, PROGRAM_MS / 1000);
-        }
-    if (ended == pid && WIFEXITED(status) && WEXITSTATUS(status) == 0)
-        return CLI_OK;
-    return cli_fail(CLI_FAILED, "%s ended with %s %d: remove the cause, and run this command again", program,
-                    WIFSIGNALED(status) ? "signal" : "exit code", WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
-}
-
 int cli_rotation_run_program(struct rotation *r, const struct rotation_key *k, bool add)
 {
-    const struct pr_conf_rotation *how = &r->config->dkim.rotation;
-    char **argv = pr_arena_zalloc(&r->arena, (how->n_program + 1) * sizeof *argv);
-    struct pr_buf commands = {0};
-    pid_t pid = -1;
-    memcpy(argv, how->program, how->n_program * sizeof *argv);
-    write_commands(r, k, add, &commands);
-    int err = start_program(argv, make_environment(r, k, add), pr_buf_slice(&commands), &pid);
-    pr_buf_fini(&commands);
-    return err == 0 ? await_program(argv[0], pid)
-                    : cli_fail(CLI_FAILED, "cannot run %s (dkim.rotation.program): %s", argv[0], strerrordesc_np(err));
+    const struct zone_update update = {.action = add ? ZONE_ADD : ZONE_REMOVE, .name = cli_rotation_name(r, k), .record = k->record};
+    struct pr_buf why = {0};
+    int code = pr_sender_zone_update(&r->config->dkim.rotation, &update, &why) == 0
+                   ? CLI_OK
+                   : cli_fail(CLI_FAILED, "%s: remove the cause, and run this command again", pr_buf_cstr(&why));
+    pr_buf_fini(&why);
+    return code;
 }

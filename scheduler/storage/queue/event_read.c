@@ -177,7 +177,7 @@ static int read_row(struct reader *r, struct pr_slice row)
             form < EVENT_OF_GROUP || form > EVENT_HEARD)
             return PR_ECORRUPT;
         at.number += count;
-        bool wanted = at.number > q->from && wants_kinds(q, kinds);
+        bool wanted = at.number > q->from && (q->kinds == 0 || (pr_event_block_kinds(q->kinds) & kinds) != 0);
         if (form != EVENT_HEARD)
             PR_TRY(read_group(r, in, form == EVENT_OF_SAME, kinds, wanted, &e));
         else if (wanted)

@@ -16,6 +16,9 @@
 enum { EVENT_ROW_VERSION = 1, EVENT_BLOCK_HEAD = 11 };
 enum event_form { EVENT_OF_GROUP = 1, EVENT_OF_SAME, EVENT_HEARD };
 
+/* Kinds (1 << enum mail_event) as a block has them: all from the 16th on share the last bit. */
+static inline unsigned pr_event_block_kinds(unsigned kinds) { return (kinds & 0x7fff) | (kinds > 0x7fff ? 0x8000U : 0U); }
+
 /* The encoders clear `out` first. PR_ECORRUPT. */
 void pr_event_head_encode(const struct event_head *h, struct pr_buf *out);
 PR_MUST_USE int pr_event_head_decode(struct pr_slice in, struct event_head *ret);

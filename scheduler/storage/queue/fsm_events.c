@@ -140,7 +140,7 @@ static void open_block(struct event_log *l, enum event_form form)
 
 static void number(struct event_log *l, enum mail_event kind)
 {
-    l->block_kinds |= 1U << kind;
+    l->block_kinds |= pr_event_block_kinds(1U << kind);
     l->block_events++;
     l->head.next++;
 }

@@ -2,8 +2,21 @@
 import json
 from urllib.parse import urlencode
 
+import dnslib
+
 from .admin import ApiError
 from .wait import wait_until
+
+
+def publish(dns, records):
+    """Puts the records of a domain into a Dns, in the place of those that it has of the same name and type."""
+    for r in records:
+        dns.remove(r["name"], r["type"])
+        if r["type"] == "TXT":
+            strings = [r["value"][i : i + 255] for i in range(0, len(r["value"]), 255)]
+            dns.add(r["name"], "TXT", dnslib.RR(r["name"] + ".", dnslib.QTYPE.TXT, ttl=60, rdata=dnslib.TXT(strings)))
+        else:
+            dns.zone(f"{r['name']} {r['type']} {r['value']}")
 
 
 class Customers:
@@ -39,6 +52,14 @@ class Customers:
 
     def add_domain(self, tenant, name, **fields):
         return self.do("POST", "domains", {"tenant": tenant, "name": name, **fields})
+
+    def verified_domain(self, tenant, name, dns=None):
+        """Adds the domain unless it exists, publishes its records (by default in the box's DNS), and has it checked."""
+        status, domain = self.call("GET", f"domains/{name}")
+        publish(dns or self._box.dns, (domain if status == 200 else self.add_domain(tenant, name))["records"])
+        domain = self.do("POST", f"domains/{name}/verify")
+        assert domain["state"] == "verified", domain
+        return domain
 
     def add_credential(self, tenant, label, **fields):
         return self.do("POST", "credentials", {"tenant": tenant, "label": label, **fields})

@@ -1,0 +1,123 @@
+#include "scheduler/domains/check.h"
+
+#include "common/base/alloc.h"
+#include "common/base/assert.h"
+#include "common/sys/clock.h"
+#include "scheduler/shard/customers.h"
+#include "scheduler/state/metrics.h"
+
+enum { QUESTIONS_MAX = 100, TRIES = 4, CACHE_ENTRIES = 256 };
+
+int sched_domain_resolver_new(uv_loop_t *loop, const struct pr_config *c, struct pr_resolver **ret)
+{
+    const struct pr_resolver_options options = {.servers = (const char *const *)c->delivery.dns_servers,
+                                                .n_servers = c->delivery.n_dns_servers,
+                                                .ttl_max_ms = 1,
+                                                .cache_entries = CACHE_ENTRIES};
+    char *text = NULL;
+    int rc = pr_resolver_new(loop, &options, ret, &text);
+    pr_free(text);
+    return rc;
+}
+
+static void inspect(struct domain_check *check)
+{
+    const struct domain_question question = {&check->domain, &check->wanted, pr_answers_ask, check->answers};
+    pr_domain_inspect(&question, &check->arena, &check->sight);
+}
+
+static void on_answers(void *data)
+{
+    struct domain_check *check = data;
+    inspect(check);
+    if (check->sight.pending) {
+        pr_answers_fetch(check->answers, on_answers, check);
+        return;
+    }
+    const struct domain_rules rules = pr_domain_rules(check->config);
+    struct domain_step step = {.domain = &check->domain, .now = pr_clock_now().wall, .arena = &check->arena};
+    pr_domain_judge(&rules, &check->sight, &step);
+    check->rc = sched_domain_store(check->node, &step);
+    pr_metric_inc1(check->node->metrics, SM_DOMAIN_CHECKS, check->sight.silent);
+    check->done(check);
+}
+
+int sched_domain_check_start(struct domain_check *check, struct pr_config *c, struct pr_resolver *resolver,
+                             struct pr_slice name)
+{
+    struct customers *customers = check->node->customers;
+    struct cust_object tenant;
+    PR_TRY(sched_customers_get(customers, CUST_DOMAIN, name, &check->arena, &check->domain));
+    int rc = sched_customers_get(customers, CUST_TENANT, check->domain.tenant, &check->arena, &tenant);
+    if (rc != 0 && rc != PR_ENOTFOUND)
+        return rc;
+    check->config = pr_config_ref(c);
+    check->began = pr_clock_now().mono;
+    check->answers = pr_answers_new(resolver, QUESTIONS_MAX);
+    pr_domain_wanted(c, &check->domain, rc == 0 ? &tenant.as_tenant : NULL, &check->arena, &check->wanted);
+    inspect(check);
+    pr_assert(check->sight.pending);
+    pr_answers_fetch(check->answers, on_answers, check);
+    return 0;
+}
+
+void sched_domain_check_give_up(struct domain_check *check) { pr_answers_give_up(check->answers); }
+
+void sched_domain_check_fini(struct domain_check *check)
+{
+    pr_answers_free(check->answers);
+    pr_config_unref(check->config);
+    pr_arena_fini(&check->arena);
+}
+
+/* ---- for a request ---- */
+
+static void on_done(struct domain_check *check)
+{
+    uv_timer_t *deadline = check->owner;
+    uv_stop(deadline->loop);
+}
+
+static void on_deadline(uv_timer_t *deadline) { sched_domain_check_give_up(deadline->data); }
+
+static int check_once(const struct domain_node *n, struct pr_config *c, struct pr_resolver *resolver,
+                      uv_timer_t *deadline, struct pr_slice name)
+{
+    struct domain_check check = {.node = n, .done = on_done, .owner = deadline};
+    int rc = sched_domain_check_start(&check, c, resolver, name);
+    if (rc == 0) {
+        deadline->data = &check;
+        uv_update_time(deadline->loop);
+        (void)uv_timer_start(deadline, on_deadline, DOMAIN_CHECK_MS, 0);
+        (void)uv_run(deadline->loop, UV_RUN_DEFAULT);
+        (void)uv_timer_stop(deadline);
+        deadline->data = NULL;
+        rc = check.rc == 0 && check.sight.key_silent ? PR_EUNAVAIL : check.rc;
+    }
+    sched_domain_check_fini(&check);
+    return rc;
+}
+
+static void on_closed(void *data) { (void)data; }
+
+int sched_domain_check_now(const struct domain_node *n, struct pr_config *c, struct pr_slice name,
+                           struct pr_arena *arena, struct cust_object *ret)
+{
+    struct pr_resolver *resolver = NULL;
+    uv_loop_t loop;
+    uv_timer_t deadline;
+    if (uv_loop_init(&loop) != 0)
+        return PR_EIO;
+    (void)uv_timer_init(&loop, &deadline);
+    int rc = sched_domain_resolver_new(&loop, c, &resolver);
+    if (rc == 0) {
+        rc = PR_ECONFLICT;
+        for (unsigned i = 0; i < TRIES && rc == PR_ECONFLICT; i++)
+            rc = check_once(n, c, resolver, &deadline, name);
+        pr_resolver_close(resolver, on_closed, NULL);
+    }
+    uv_close((uv_handle_t *)&deadline, NULL);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    (void)uv_loop_close(&loop);
+    return rc != 0 ? rc : sched_customers_get(n->customers, CUST_DOMAIN, name, arena, ret);
+}
