@@ -103,6 +103,7 @@ static void all_types(struct cmd_batch *b)
         {.type = CMD_HEARD, .heard = {{{19}}, pr_buf_slice(&heard)}},
         {.type = CMD_DICTIONARY, .dictionary = {PR_SLICE_LIT("0123456789abcdef"), PR_SLICE_LIT("packed"), 20}},
         {.type = CMD_DICTIONARY_REAP, .dictionary.id = PR_SLICE_LIT("fedcba9876543210")},
+        {.type = CMD_CUSTOMERS, .customers = {.token = {{21}}, .wall_ms = 22, .heard = pr_buf_slice(&heard)}},
     };
     assert_int_equal(PR_ARRAY_LEN(commands), count_types());
     for (size_t i = 0; i < PR_ARRAY_LEN(commands); i++) {
@@ -196,8 +197,11 @@ static void assert_command(const struct cmd *c)
     case CMD_DICTIONARY_REAP:
         assert_true(pr_slice_eq_str(c->dictionary.id, "fedcba9876543210"));
         break;
-    case CMD_NONE:
     case CMD_CUSTOMERS:
+        assert_true(c->customers.token.bytes[0] == 21 && c->customers.wall_ms == 22);
+        assert_true(pr_slice_iends(c->customers.heard, PR_SLICE_LIT("abuse")));
+        break;
+    case CMD_NONE:
     case CMD_TYPE_NR:
         fail();
     }
