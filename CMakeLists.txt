@@ -41,13 +41,13 @@ pr_layer(conf common/conf base sys mail mime feedback dkim auth rewrite dsn dep_
 pr_layer(policy common/mailauth/policy base mail)
 pr_layer(mailauth common/mailauth base mail mime dkim policy)
 pr_layer(dns common/net/dns base sys policy dep_uv dep_cares)
-pr_layer(client common/net/client base sys conf dep_curl dep_rdkafka)
+pr_layer(client common/net/client base sys conf dep_openssl dep_curl dep_rdkafka)
 pr_layer(net common/net base sys conf dep_uv dep_openssl)
 pr_layer(table common/table base sys mail auth rewrite conf client net dep_uv dep_pcre2 dep_sqlite dep_cdb dep_lmdb dep_mariadb dep_pq dep_ldap
          dep_hiredis)
 pr_layer(access common/filter/access base sys mail mime conf mailauth dns table dep_uv)
 pr_layer(checks common/filter/content base mail mime conf table)
-pr_layer(http common/http base sys dep_microhttpd)
+pr_layer(http common/http base sys dep_microhttpd dep_gnutls)
 pr_layer(bus common/net/bus base sys conf dep_uv dep_zmq)
 pr_layer(smtp common/mail/smtp base mail)
 pr_layer(join common/join base sys conf client bus dep_openssl dep_jansson dep_zmq)
@@ -87,7 +87,7 @@ pr_layer(scheduler_domains scheduler/domains base customers domain sys mail conf
 pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler_gate scheduler_state scheduler_shard)
 pr_layer(scheduler_api scheduler/api base scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member
          pack scheduler_shard scheduler_events scheduler_bus)
-pr_layer(scheduler_node scheduler/node base scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
+pr_layer(scheduler_node scheduler/node base http scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
          scheduler_bus scheduler_api dep_curl dep_jansson)
 
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)

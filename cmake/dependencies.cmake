@@ -20,6 +20,7 @@ pr_dependency(openssl openssl)
 pr_dependency(cares libcares)
 pr_dependency(yaml yaml-0.1)
 pr_dependency(microhttpd libmicrohttpd)
+pr_dependency(gnutls gnutls) # that of libmicrohttpd
 pr_dependency(jansson jansson)
 pr_dependency(pcre2 libpcre2-8)
 pr_dependency(sqlite sqlite3)

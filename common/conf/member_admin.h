@@ -17,6 +17,11 @@ static inline bool pr_hostport_is_set(const struct pr_hostport *at)
     return at->host != NULL || at->unix_path != NULL;
 }
 
+/* Can other machines connect to it? */
+bool pr_hostport_is_on_network(const struct pr_hostport *at);
+/* Do the schedulers' admin APIs speak TLS over TCP? Also true if a value of admin.tls is lost. */
+bool pr_config_admin_has_tls(const struct pr_config *c);
+
 /* cluster.nodes has precedence. A member that listens on all addresses is reached at the host of its bus address.
  * All zero: unknown. */
 struct pr_hostport pr_config_member_admin(const struct pr_config *c, const struct pr_member_addresses *m,

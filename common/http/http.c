@@ -18,6 +18,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/http/certificate.h"
 #include "common/http/listen.h"
 #include "common/http/route.h"
 #include "common/http/streams.h"
@@ -42,6 +43,7 @@ struct pr_http {
     void (*finish)(void *data, const struct pr_http_route *route, struct pr_http_response *out);
     unsigned (*begin)(void *data);
     void (*end)(void *data, unsigned ticket);
+    struct pr_http_certificate *renewable;
     struct http_streams *streams;
     struct http_workers *workers; /* NULL: handlers run on the library's threads */
     bool (*waits)(const struct pr_http_route *route);
@@ -456,6 +458,10 @@ static void on_connection(void *cls, struct MHD_Connection *connection, void **c
 {
     const struct pr_http *h = cls;
     struct in6_addr client;
+    if (h->renewable != NULL && what == MHD_CONNECTION_NOTIFY_CLOSED)
+        pr_http_certificate_release(*counted);
+    else if (h->renewable != NULL)
+        *counted = pr_http_certificate_lend(h->renewable, connection);
     if (h->enter == NULL || !client_address(connection, &client))
         return;
     if (what == MHD_CONNECTION_NOTIFY_CLOSED) {
@@ -514,6 +520,12 @@ static struct MHD_Daemon *start_daemon(struct pr_http *h, int fd, const struct p
         more[n++] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_CERT, 0, (void *)(uintptr_t)o->certificate};
         more[n++] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_KEY, 0, (void *)(uintptr_t)o->key};
     }
+    if (o->renewable != NULL) {
+        pr_assert(o->certificate == NULL && o->enter == NULL && o->socket == NULL);
+        flags |= MHD_USE_TLS;
+        pr_http_certificate_option(&more[n++]);
+        more[n++] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)(uintptr_t) "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1"};
+    }
     /* One client that opens many idle connections must not lock out the probes. */
     if (o->unix_path == NULL && o->enter == NULL)
         more[n++] = (struct MHD_OptionItem){MHD_OPTION_PER_IP_CONNECTION_LIMIT, CONNECTIONS_MAX / 2, NULL};
@@ -553,6 +565,7 @@ int pr_http_start(const struct pr_http_options *o, const struct pr_http_route *r
     h->n_routes = n;
     h->data = data;
     h->guard = o->guard;
+    h->renewable = o->renewable;
     h->streams = pr_http_streams_new();
     h->port = pr_http_listen_port(fd);
     h->unix_path = o->unix_path == NULL ? NULL : pr_strdup(o->unix_path);

@@ -102,6 +102,7 @@ enum pr_http_door {
 };
 
 struct pr_http;
+struct pr_http_certificate;
 struct pr_http_options {
     const char *unix_path; /* or NULL */
     const char *host;
@@ -116,6 +117,7 @@ struct pr_http_options {
     size_t body_max;            /* 0: 1 MiB */
     const char *body_hint;      /* static; appended to the error about a larger body; or NULL */
     const char *certificate, *key; /* PEM texts for TLS, borrowed until return; NULL: no TLS */
+    struct pr_http_certificate *renewable; /* TLS with a certificate of certificate.h instead; not with `enter` or `socket` */
     /* May be NULL. Called for a request with a body when its header is there. False: the body is not stored, so that
      * unauthorised clients use no memory. The handler is still called and must refuse the request. */
     bool (*admit)(void *data, const struct pr_http_request *req);

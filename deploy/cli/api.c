@@ -26,8 +26,6 @@ int cli_api_init(struct api *a, const struct cli *c)
 
 void cli_api_fini(struct api *a) { pr_config_unref(a->config); }
 
-const char *cli_api_token(const struct pr_config *c) { return pr_config_admin_token(c); }
-
 void cli_api_add_wishes(const struct cli *c, json_t *body)
 {
     if (cli_has(c, CLI_REASON))
@@ -79,6 +77,8 @@ int cli_api_transport_error(const struct pr_hostport *to, int rc, const char *te
     else if (code == CLI_UNAVAILABLE)
         (void)cli_fail(code, "no scheduler at %s (%s): is postrider running, with this configuration?", pr_buf_cstr(&where),
                        rc == PR_ECLOSED ? "it hung up" : text);
+    else if (rc == PR_EINVAL)
+        (void)cli_fail(code, "no TLS with %s (%s): see admin.tls in the configuration", pr_buf_cstr(&where), text);
     else if (rc == PR_ETIMEOUT)
         (void)cli_fail(code, "no answer from %s in time", pr_buf_cstr(&where));
     else
@@ -106,22 +106,37 @@ void cli_http_parameter(const char *name, const char *value, struct pr_buf *out)
     pr_percent_encode(pr_slice_str(value), out);
 }
 
-void cli_http_authorize(const struct pr_hostport *to, const char *token, struct pr_buf *headers)
+/* A wildcard means this machine. */
+static void warn_in_clear(const struct pr_hostport *to)
 {
-    const char *env = getenv("POSTRIDER_TOKEN");
-    if (env != NULL && env[0] != '\0')
-        token = env;
-    if (token != NULL && to->unix_path == NULL)
-        pr_buf_printf(headers, "Authorization: Bearer %s\r\n", token);
+    static bool warned;
+    if (warned || !pr_hostport_is_on_network(to) || strcmp(to->host, "0.0.0.0") == 0 || strcmp(to->host, "::") == 0)
+        return;
+    warned = true;
+    cli_note("warning: the token goes to %s in clear: set admin.tls", to->host);
 }
 
-int cli_http_request(const struct pr_hostport *to, const char *token, const char *method, const char *path, struct pr_slice body,
+void cli_http_authorize(const struct pr_hostport *to, const struct pr_config *c, struct pr_buf *headers)
+{
+    const char *token = getenv("POSTRIDER_TOKEN");
+    if (token == NULL || token[0] == '\0')
+        token = pr_config_admin_token(c);
+    if (token == NULL || to->unix_path != NULL)
+        return;
+    if (!pr_config_admin_has_tls(c))
+        warn_in_clear(to);
+    pr_buf_printf(headers, "Authorization: Bearer %s\r\n", token);
+}
+
+int cli_http_request(const struct pr_hostport *to, const struct pr_config *admin, const char *method, const char *path, struct pr_slice body,
                      uint64_t timeout_ms, struct http_answer *ret, const char **reterr_text)
 {
     struct pr_buf headers = {0};
-    cli_http_authorize(to, token, &headers);
+    if (admin != NULL)
+        cli_http_authorize(to, admin, &headers);
     const struct pr_http_call call = {.to = PR_SOCKET_OURS(to), .method = pr_slice_str(method), .target = pr_slice_str(path),
-                                      .headers = pr_buf_slice(&headers), .body = body, .deadline_ms = cli_now_ms() + timeout_ms};
+                                      .headers = pr_buf_slice(&headers), .body = body, .deadline_ms = cli_now_ms() + timeout_ms,
+                                      .tls = admin == NULL ? (struct pr_admin_tls){0} : pr_admin_tls_of(admin)};
     int rc = pr_http_call(&call, ret, reterr_text);
     pr_buf_fini(&headers);
     return rc;
@@ -218,13 +233,13 @@ json_t *cli_api_find(const json_t *list, const char *key, const char *text)
     return NULL;
 }
 
-json_t *cli_api_peek(const struct pr_hostport *to, const char *token, const char *method, const char *path,
+json_t *cli_api_peek(const struct pr_hostport *to, const struct pr_config *admin, const char *method, const char *path,
                      struct pr_slice body, unsigned *ret_status)
 {
     struct http_answer r = {0};
     const char *why;
     *ret_status = 0;
-    if (cli_http_request(to, token, method, path, body, PEEK_MS, &r, &why) != PR_OK)
+    if (cli_http_request(to, admin, method, path, body, PEEK_MS, &r, &why) != PR_OK)
         return NULL;
     *ret_status = r.status;
     json_t *o = json_loadb(r.body.ptr == NULL ? "" : r.body.ptr, r.body.len, 0, NULL);

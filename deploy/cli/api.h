@@ -30,8 +30,6 @@ struct api {
 /* CLI_OK, or an exit code after saying why. */
 int cli_api_init(struct api *a, const struct cli *c);
 void cli_api_fini(struct api *a);
-/* The token from the configuration for calls over TCP; NULL: none. */
-const char *cli_api_token(const struct pr_config *c);
 /* Adds the values of --reason and --dry-run to the request body. */
 void cli_api_add_wishes(const struct cli *c, json_t *body);
 /* One call; an error status becomes an exit code, its message is printed. body NULL: none (borrowed). ret: new reference. */
@@ -56,12 +54,13 @@ int cli_api_transport_error(const struct pr_hostport *to, int rc, const char *te
 int cli_api_transport_code(int rc);
 
 /* Appends the header that cli_http_request would send. */
-void cli_http_authorize(const struct pr_hostport *to, const char *token, struct pr_buf *headers);
-/* pr_http_call that prints nothing. Over TCP it sends the token of $POSTRIDER_TOKEN, or else `token` (NULL: none). */
-PR_MUST_USE int cli_http_request(const struct pr_hostport *to, const char *token, const char *method, const char *path,
+void cli_http_authorize(const struct pr_hostport *to, const struct pr_config *c, struct pr_buf *headers);
+/* pr_http_call that prints no errors. admin: for a scheduler the configuration, which gives TLS and, unless $POSTRIDER_TOKEN does, the
+ * token; NULL for other servers. */
+PR_MUST_USE int cli_http_request(const struct pr_hostport *to, const struct pr_config *admin, const char *method, const char *path,
                                  struct pr_slice body, uint64_t timeout_ms, struct http_answer *ret, const char **reterr_text);
 /* Prints no errors, because the caller tries again later. Returns NULL or the object; *ret_status 0: no answer. */
-json_t *cli_api_peek(const struct pr_hostport *to, const char *token, const char *method, const char *path,
+json_t *cli_api_peek(const struct pr_hostport *to, const struct pr_config *admin, const char *method, const char *path,
                      struct pr_slice body, unsigned *ret_status);
 /* Appends "&name=value"; nothing if value is NULL. */
 void cli_http_parameter(const char *name, const char *value, struct pr_buf *out);

@@ -35,13 +35,14 @@ static void start(struct cli_question *q, const struct api *a, const struct cli_
         pr_percent_encode(pr_slice_str(node->name), &q->target);
         pr_buf_printf(&q->headers, PR_HTTP_WAIT_MS ": %llu\r\n", (unsigned long long)timeout_ms);
     }
-    cli_http_authorize(node->at, cli_api_token(a->config), &q->headers);
+    cli_http_authorize(node->at, a->config, &q->headers);
     q->pending.call =
         (struct pr_http_call){.to = PR_SOCKET_OURS(node->at),
                               .method = pr_slice_str(method),
                               .target = pr_buf_slice(&q->target),
                               .headers = pr_buf_slice(&q->headers),
                               .body = body,
+                              .tls = pr_admin_tls_of(a->config),
                               .deadline_ms = cli_now_ms() + timeout_ms + (node->through ? PASS_ON_MS : 0)};
     pr_http_call_start(&q->pending);
 }

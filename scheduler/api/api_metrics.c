@@ -169,18 +169,19 @@ void sched_api_metrics_detailed(void *data, const struct pr_http_request *req, s
 
 /* ---- targets ---- */
 
-static void write_target(const char *role, struct pr_slice node, const char *address, struct pr_buf *b)
+static void write_target(const char *role, struct pr_slice node, const char *address, bool tls, struct pr_buf *b)
 {
     if (address[0] != '\0')
         pr_json(b, J_OBJECT(NULL, J_ARRAY("targets", J_STR(NULL, address)),
-                            J_OBJECT("labels", J_STR("__meta_postrider_role", role), J_SLICE("__meta_postrider_node", node))));
+                            J_OBJECT("labels", J_STR("__meta_postrider_role", role), J_SLICE("__meta_postrider_node", node),
+                                     J_IF(tls, J_STR("__scheme__", "https")))));
 }
 
 static void write_scheduler(const struct pr_config *c, struct pr_slice name, const struct pr_hostport *admin, struct pr_buf *b)
 {
     struct pr_buf address = {0};
     pr_config_http_address(c, admin, &address);
-    write_target("scheduler", name, pr_buf_cstr(&address), b);
+    write_target("scheduler", name, pr_buf_cstr(&address), pr_config_admin_has_tls(c), b);
     pr_buf_fini(&address);
 }
 
@@ -220,7 +221,7 @@ void sched_api_targets(void *data, const struct pr_http_request *req, struct pr_
     for (size_t i = 0; i < count; i++)
         if (!told_before(lanes, i))
             write_target(lanes[i].facts.role == WIRE_ROLE_INGRESS ? "ingress" : "deliverer",
-                         pr_slice(lanes[i].facts.node, lanes[i].facts.node_len), lanes[i].facts.http, &out->body);
+                         pr_slice(lanes[i].facts.node, lanes[i].facts.node_len), lanes[i].facts.http, false, &out->body);
     pr_json(&out->body, J_CLOSE_ARRAY, J_END_LINE);
     pr_free(lanes);
     pr_config_unref(c);

@@ -58,6 +58,7 @@ struct node {
     bool placed_before; /* it had its place already when it started; if not, the identity belongs to join until on_placed */
     bool serving;
     struct pr_http *http, *dashboard; /* the same API at two addresses */
+    struct admin_certificate *admin_certificate;
     struct audit *audit;
     struct keyring *keyring; /* scheduler/state/seal.h */
     struct master_keys *_Atomic master_keys;

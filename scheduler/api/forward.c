@@ -61,7 +61,8 @@ static void call(struct forward *f, const struct pr_hostport *to, const struct p
                                .headers = pr_arena_dup(&f->arena, pr_buf_slice(headers)),
                                .body = same ? pr_http_body(req) : pr_arena_dup(&f->arena, w->body),
                                .connect_ms = CONNECT_MS,
-                               .body_max = ANSWER_MAX};
+                               .body_max = ANSWER_MAX,
+                               .tls = c->tls};
     uint64_t wait_ms;
     if (pr_parse_u64(pr_slice_str(pr_http_header(req, PR_HTTP_WAIT_MS)), UINT64_MAX, &wait_ms) != 0)
         wait_ms = pr_http_method_changes(c->method) ? ACT_MS : ASK_MS;
@@ -118,6 +119,7 @@ void sched_forward_start(struct forward *f, struct node *n, const struct pr_http
         refuse(f, 503, "no_admin", "has no admin address in cluster.nodes");
     } else {
         write_headers(n, req, w, to.unix_path == NULL ? pr_config_admin_token(config) : NULL, &headers);
+        f->pending.call.tls = pr_admin_tls_of(n->first_config);
         call(f, &to, req, w, &headers);
     }
     sched_cluster_map_unref(map);
@@ -131,7 +133,12 @@ void sched_forward_wait(struct forward *f, const struct pr_http_request *req)
     int rc = f->pending.rc;
     bool acts = pr_http_method_changes(f->pending.call.method);
     f->reached = rc == 0 && f->pending.call.method.len > 0;
-    if (rc != 0)
+    struct pr_buf why = {0};
+    if (rc == PR_EINVAL) {
+        pr_buf_printf(&why, "cannot be asked with TLS (%s): see admin.tls", f->pending.why);
+        refuse(f, 503, "no_answer", pr_buf_cstr(&why));
+        pr_buf_fini(&why);
+    } else if (rc != 0)
         refuse(f, rc == PR_ETIMEOUT ? 504 : 503, "no_answer",
                rc == PR_ETIMEOUT && acts ? "does not answer in time: it may still do what was asked" : "does not answer");
 }

@@ -20,6 +20,7 @@
 #include "scheduler/api/api.h"
 #include "scheduler/domains/verifier.h"
 #include "scheduler/events/retention.h"
+#include "scheduler/node/admin_certificate.h"
 #include "scheduler/node/joining.h"
 #include "scheduler/node/master_keys.h"
 #include "scheduler/node/pod.h"
@@ -86,6 +87,7 @@ int sched_node_serve_http(struct node *n, const struct pr_hostport *at, struct p
                                 .threads = HTTP_THREADS,
                                 .workers = HTTP_WORKERS,
                                 .waits = sched_api_waits,
+                                .renewable = sched_admin_certificate_for(n, at),
                                 .guard = sched_api_guard,
                                 .finish = sched_api_finish,
                                 .begin = begin_request,
@@ -115,6 +117,7 @@ static void count_sources(struct node *n)
 static int start_http(struct node *n)
 {
     const struct pr_hostport *more = &n->config->admin.dashboard;
+    n->admin_certificate = sched_admin_certificate_new(n);
     int rc = sched_node_serve_http(n, &n->config->admin.scheduler, &n->http);
     /* The node can work without the dashboard's own address, so a failure is only logged. */
     if (rc == 0 && (more->host != NULL || more->unix_path != NULL) && sched_node_serve_http(n, more, &n->dashboard) != 0)
@@ -133,6 +136,7 @@ static void on_second(uv_timer_t *t)
     sched_node_sample_flow(n);
     sched_joining_second(n);
     sched_verifier_tend(&n->verifier, NODE_FOR_DOMAINS(n), n->config, sched_replicas_leads(&n->replicas, 0));
+    sched_admin_certificate_second(n->admin_certificate);
     sched_events_retain(sched_node_events(n), n->config);
     sched_replicas_leave(&n->replicas, ticket);
     if (n->free_bytes < n->config->queue.free_space_floor && !n->stopping) {
@@ -236,6 +240,7 @@ static void release(struct node *n)
     sched_pod_free(n->pod);
     pr_http_stop(n->dashboard);
     pr_http_stop(n->http);
+    sched_admin_certificate_free(n->admin_certificate);
     sched_consumers_stop(n->consumers);
     sched_suppressor_stop(n->suppressor);
     sched_verifier_stop(n->verifier);

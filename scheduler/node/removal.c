@@ -38,7 +38,8 @@ static bool post(struct node *n, const struct wire_member *leader, struct pr_sli
                                       .headers = pr_buf_slice(&headers),
                                       .body = body,
                                       .deadline_ms = pr_clock_now().mono.ms + ASK_MS,
-                                      .body_max = ANSWER_MAX};
+                                      .body_max = ANSWER_MAX,
+                                      .tls = pr_admin_tls_of(n->first_config)};
     bool answered = pr_hostport_is_set(&to) && pr_http_call(&call, &answer, &why) == 0;
     if (!answered)
         pr_buf_printf(reterr, "cannot ask %.*s: %s", PR_SLICE_ARG(leader->name), why);

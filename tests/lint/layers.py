@@ -25,6 +25,7 @@ LIBRARY_HEADERS = {
     "dep_cares": r"ares\.h|ares_.*\.h",
     "dep_yaml": r"yaml\.h",
     "dep_microhttpd": r"microhttpd\.h",
+    "dep_gnutls": r"gnutls/.*",
     "dep_jansson": r"jansson\.h",
     "dep_pcre2": r"pcre2\.h",
     "dep_sqlite": r"sqlite3\.h",

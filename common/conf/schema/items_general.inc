@@ -148,3 +148,15 @@
      .reload = PR_CONF_RESTART,
      .help = "Memory of a scheduler for the history of messages (`postrider msg trace`, also after delivery). New events "
              "replace the oldest ones. A delivered message needs about half a KiB. The default is lower if `memory` is small."},
+    SECTION("admin.tls", "TLS for the scheduler's admin API and dashboard. With any of these settings all of their TCP addresses speak "
+                         "HTTPS, and so do the postrider command and the schedulers to each other. Set them on all machines."),
+    {.path = "admin.tls.certificate", .type = CONF_PATH, FIELD(admin.tls.certificate), .reload = PR_CONF_RESTART,
+     .help = "PEM file with the certificate, followed by the intermediate certificates. It is read again when it changes. A "
+             "scheduler that shows this very certificate is trusted without further checks."},
+    {.path = "admin.tls.key", .type = CONF_PATH, FIELD(admin.tls.key), .reload = PR_CONF_RESTART,
+     .help = "PEM file: the private key. Only schedulers read it."},
+    {.path = "admin.tls.ca_file", .type = CONF_PATH, FIELD(admin.tls.ca_file), .def_help = "the system's authorities",
+     .reload = PR_CONF_RESTART, .help = "PEM file with the authorities that sign the certificates of the schedulers."},
+    {.path = "admin.tls.server_name", .type = CONF_STRING, FIELD(admin.tls.server_name), .max = 253,
+     .def_help = "the host of the scheduler's address", .reload = PR_CONF_RESTART,
+     .help = "The name that the certificate of every scheduler must have."},

@@ -125,15 +125,20 @@ int pr_http_call(const struct pr_http_call *c, struct http_answer *ret, const ch
     *reterr_text = "";
     PR_TRY(pr_socket_connect(c->to, connect_by_ms, &fd, reterr_text));
     write_request(c, &bytes);
-    int rc = pr_socket_send(fd, pr_buf_slice(&bytes), c->deadline_ms, reterr_text);
+    struct admin_session *tls = NULL;
+    int rc = c->tls.on && c->to.path == NULL ? pr_admin_tls_connect(&c->tls, c->to.host, fd, c->deadline_ms, &tls, reterr_text) : PR_OK;
+    if (rc == PR_OK)
+        rc = tls != NULL ? pr_admin_tls_send(tls, pr_buf_slice(&bytes), reterr_text)
+                         : pr_socket_send(fd, pr_buf_slice(&bytes), c->deadline_ms, reterr_text);
     while (rc == PR_OK && !p.done) {
         pr_buf_clear(&bytes);
-        rc = pr_socket_receive(fd, &bytes, c->deadline_ms, reterr_text);
+        rc = tls != NULL ? pr_admin_tls_receive(tls, &bytes, reterr_text) : pr_socket_receive(fd, &bytes, c->deadline_ms, reterr_text);
         if (rc == PR_OK)
             rc = pr_http_answer_parse(&p, pr_buf_slice(&bytes));
         else if (rc == PR_ECLOSED)
             rc = pr_http_answer_parse_end(&p);
     }
+    pr_admin_tls_free(tls);
     (void)close(fd);
     pr_buf_fini(&bytes);
     pr_buf_fini(&p.head);

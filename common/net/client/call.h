@@ -4,6 +4,7 @@
 #define PR_HTTP_CALL_H
 
 #include "common/base/bits.h"
+#include "common/net/client/admin_tls.h"
 #include "common/net/client/socket.h"
 
 enum { HTTP_HEAD_MAX = 64 << 10, HTTP_BODY_MAX = 1 << 30 };
@@ -16,6 +17,7 @@ struct pr_http_call {
     uint64_t deadline_ms;
     uint64_t connect_ms; /* the longest wait for the connection; 0: until the deadline */
     size_t body_max;     /* of the answer; 0: HTTP_BODY_MAX */
+    struct pr_admin_tls tls; /* not for a unix socket */
 };
 
 struct http_answer {
@@ -26,7 +28,7 @@ struct http_answer {
     unsigned n_shards;     /* number of all shards; 0: not stated */
 };
 
-/* The errors of socket.h; PR_EPARSE: not HTTP; PR_EVERSION: chunked; PR_ETOOBIG. */
+/* The errors of socket.h and admin_tls.h; PR_EPARSE: not HTTP; PR_EVERSION: chunked; PR_ETOOBIG. */
 PR_MUST_USE int pr_http_call(const struct pr_http_call *c, struct http_answer *ret, const char **reterr_text);
 
 bool pr_http_method_has_body(struct pr_slice method);

@@ -88,6 +88,8 @@ void cli_check_certificates(const struct pr_config *c, struct pr_conf_errors *e)
         check_pair((struct place){c, "ingress.listeners[].tls.key", x, e}, x->tls_certificate, x->tls_key);
         check_authorities((struct place){c, "ingress.listeners[].tls.client_ca", x, e}, x->tls_client_ca);
     }
+    check_pair((struct place){c, "admin.tls.key", NULL, e}, c->admin.tls.certificate, c->admin.tls.key);
+    check_authorities((struct place){c, "admin.tls.ca_file", NULL, e}, c->admin.tls.ca_file);
     check_pair((struct place){c, "ingress.http.key", NULL, e}, c->ingress.http.certificate, c->ingress.http.key);
     check_pair((struct place){c, "feedback.unsubscribe.key", NULL, e}, c->feedback.unsubscribe.certificate, c->feedback.unsubscribe.key);
     for (size_t i = 0; i < c->events.n_consumers; i++)

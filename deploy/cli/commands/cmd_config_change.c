@@ -335,7 +335,7 @@ static int apply_to(const struct api *a, const char *role, const struct pr_hostp
     json_t *answer = NULL, *x, *known;
     size_t i, k;
     char *text = json_dumps(body, JSON_COMPACT);
-    int rc = cli_http_request(at, cli_api_token(a->config), "POST", "/api/v1/config", pr_slice_str(text),
+    int rc = cli_http_request(at, a->config, "POST", "/api/v1/config", pr_slice_str(text),
                               APPLY_MS, &r, &why);
     free(text);
     if (rc == PR_EUNAVAIL) {

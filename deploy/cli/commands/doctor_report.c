@@ -91,7 +91,7 @@ static void put_metrics(struct report *r)
     for (size_t i = 0; i < PR_ARRAY_LEN(daemons); i++) {
         struct http_answer answer = {0};
         const char *why;
-        if (cli_http_request(daemons[i].at, cli_api_token(c), "GET", "/metrics", (struct pr_slice){NULL, 0},
+        if (cli_http_request(daemons[i].at, daemons[i].at == &c->admin.scheduler ? c : NULL, "GET", "/metrics", (struct pr_slice){NULL, 0},
                              5000, &answer, &why) == PR_OK)
             doctor_report_put(r, daemons[i].file, pr_buf_slice(&answer.body));
         pr_buf_fini(&answer.body);

@@ -59,7 +59,7 @@ static bool look_at_one(struct chaos *x, struct pr_buf *out)
 {
     struct http_answer r = {0};
     const char *why;
-    bool ready = cli_http_request(&x->api.config->admin.scheduler, NULL, "GET", "/api/v1/status", (struct pr_slice){NULL, 0},
+    bool ready = cli_http_request(&x->api.config->admin.scheduler, x->api.config, "GET", "/api/v1/status", (struct pr_slice){NULL, 0},
                                   CONTROL_MS, &r, &why) == PR_OK;
     json_t *o = ready ? json_loadb(r.body.ptr == NULL ? "" : r.body.ptr, r.body.len, 0, NULL) : NULL;
     ready = cli_api_bool(o, "ready");

@@ -1,0 +1,131 @@
+#include "common/http/certificate.h"
+
+#include <gnutls/abstract.h>
+#include <gnutls/x509.h>
+#include <microhttpd.h>
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "common/base/alloc.h"
+
+struct key_pair {
+    gnutls_certificate_credentials_t credentials;
+    atomic_uint refs;
+};
+
+struct pr_http_certificate {
+    pthread_mutex_t lock;
+    struct key_pair *current;
+};
+
+struct pr_http_certificate *pr_http_certificate_new(void)
+{
+    struct pr_http_certificate *c = pr_new(struct pr_http_certificate);
+    pthread_mutex_init(&c->lock, NULL);
+    return c;
+}
+
+void pr_http_certificate_release(void *lent)
+{
+    struct key_pair *p = lent;
+    if (p == NULL || atomic_fetch_sub(&p->refs, 1) > 1)
+        return;
+    gnutls_certificate_free_credentials(p->credentials);
+    pr_free(p);
+}
+
+void pr_http_certificate_free(struct pr_http_certificate *c)
+{
+    if (c == NULL)
+        return;
+    pr_http_certificate_release(c->current);
+    pthread_mutex_destroy(&c->lock);
+    pr_free(c);
+}
+
+static int64_t not_after_of(gnutls_certificate_credentials_t credentials)
+{
+    gnutls_datum_t der;
+    gnutls_x509_crt_t x;
+    if (gnutls_certificate_get_crt_raw(credentials, 0, 0, &der) < 0 || gnutls_x509_crt_init(&x) < 0)
+        return 0;
+    int64_t at = gnutls_x509_crt_import(x, &der, GNUTLS_X509_FMT_DER) < 0 ? 0 : gnutls_x509_crt_get_expiration_time(x);
+    gnutls_x509_crt_deinit(x);
+    return at;
+}
+
+static int import_pair(gnutls_certificate_credentials_t to, struct pr_slice chain, struct pr_slice key)
+{
+    const gnutls_datum_t texts[] = {{pr_memdup(chain.ptr, chain.len), (unsigned)chain.len},
+                                    {pr_memdup(key.ptr, key.len), (unsigned)key.len}};
+    int rc = gnutls_certificate_set_x509_key_mem(to, &texts[0], &texts[1], GNUTLS_X509_FMT_PEM);
+    pr_wipe(texts[1].data, key.len);
+    pr_free(texts[0].data);
+    pr_free(texts[1].data);
+    return rc;
+}
+
+int pr_http_certificate_set(struct pr_http_certificate *c, struct pr_slice chain, struct pr_slice key,
+                            int64_t *ret_not_after_s, const char **reterr_why)
+{
+    gnutls_certificate_credentials_t credentials = NULL;
+    *reterr_why = "the file is empty";
+    if (chain.len == 0 || key.len == 0)
+        return PR_EPARSE;
+    int rc = gnutls_certificate_allocate_credentials(&credentials);
+    if (rc >= 0)
+        rc = import_pair(credentials, chain, key);
+    if (rc < 0) {
+        *reterr_why = gnutls_strerror(rc);
+        if (credentials != NULL)
+            gnutls_certificate_free_credentials(credentials);
+        return PR_EPARSE;
+    }
+    *ret_not_after_s = not_after_of(credentials);
+    struct key_pair *p = pr_new(struct key_pair);
+    p->credentials = credentials;
+    atomic_init(&p->refs, 1);
+    pthread_mutex_lock(&c->lock);
+    struct key_pair *old = c->current;
+    c->current = p;
+    pthread_mutex_unlock(&c->lock);
+    pr_http_certificate_release(old);
+    return 0;
+}
+
+static int offer_none(gnutls_session_t session, const gnutls_datum_t *authorities, int n_authorities,
+                      const gnutls_pk_algorithm_t *algorithms, int n_algorithms, gnutls_pcert_st **ret_chain,
+                      unsigned *ret_n, gnutls_privkey_t *ret_key)
+{
+    (void)session;
+    (void)authorities;
+    (void)n_authorities;
+    (void)algorithms;
+    (void)n_algorithms;
+    *ret_chain = NULL;
+    *ret_n = 0;
+    *ret_key = NULL;
+    return -1;
+}
+
+void pr_http_certificate_option(struct MHD_OptionItem *ret)
+{
+    gnutls_certificate_retrieve_function2 *function = offer_none;
+    *ret = (struct MHD_OptionItem){.option = MHD_OPTION_HTTPS_CERT_CALLBACK};
+    memcpy((void *)&ret->ptr_value, (const void *)&function, sizeof ret->ptr_value);
+}
+
+void *pr_http_certificate_lend(struct pr_http_certificate *c, struct MHD_Connection *connection)
+{
+    const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+    if (info == NULL)
+        return NULL;
+    pthread_mutex_lock(&c->lock);
+    struct key_pair *p = c->current;
+    if (p != NULL)
+        atomic_fetch_add(&p->refs, 1);
+    pthread_mutex_unlock(&c->lock);
+    if (p != NULL)
+        (void)gnutls_credentials_set(info->tls_session, GNUTLS_CRD_CERTIFICATE, p->credentials);
+    return p;
+}

@@ -1,0 +1,83 @@
+#include "scheduler/node/admin_certificate.h"
+
+#include "common/base/alloc.h"
+#include "common/conf/member_admin.h"
+#include "common/http/certificate.h"
+#include "common/net/filewatch.h"
+#include "common/net/tls_expiry.h"
+#include "common/sys/file.h"
+
+enum { PEM_BYTES_MAX = 1 << 20, POLL_MS = 10000, EXPIRED_FOR_MS = 5000 };
+enum { CHAIN, KEY, FILES };
+
+struct admin_certificate {
+    struct pr_log *log;
+    const char *files[FILES]; /* of the first configuration */
+    struct pr_http_certificate *certificate;
+    struct pr_filewatch *watch;
+    int64_t not_after_s;
+};
+
+static void load_certificate(void *data)
+{
+    struct admin_certificate *a = data;
+    struct pr_buf texts[FILES] = {{0}};
+    const char *why = NULL, *file = NULL;
+    for (size_t i = 0; i < FILES && why == NULL; i++) {
+        struct pr_text_fault fault;
+        file = a->files[i];
+        int err = pr_file_read_text(file, PEM_BYTES_MAX, &texts[i], &fault);
+        why = err == 0 ? NULL : strerrordesc_np(err);
+    }
+    if (why == NULL && pr_http_certificate_set(a->certificate, pr_buf_slice(&texts[CHAIN]), pr_buf_slice(&texts[KEY]),
+                                               &a->not_after_s, &why) == 0)
+        pr_info(a->log, "admin_certificate_loaded", PR_S("file", a->files[CHAIN]));
+    else
+        pr_error(a->log, "certificate_failed", PR_S("listener", "admin"), PR_S("file", file), PR_S("error", why));
+    pr_buf_fini(&texts[CHAIN]);
+    pr_buf_wipe(&texts[KEY]);
+}
+
+struct admin_certificate *sched_admin_certificate_new(struct node *n)
+{
+    const struct pr_config *c = n->first_config;
+    if (!pr_config_admin_has_tls(c))
+        return NULL;
+    struct admin_certificate *a = pr_new(struct admin_certificate);
+    a->log = n->log;
+    a->certificate = pr_http_certificate_new();
+    if (c->admin.tls.certificate == NULL || c->admin.tls.key == NULL)
+        return a; /* the configuration's faults are logged already */
+    a->files[CHAIN] = c->admin.tls.certificate;
+    a->files[KEY] = c->admin.tls.key;
+    a->watch = pr_filewatch_new(pr_daemon_loop(n->daemon), POLL_MS, load_certificate, a);
+    pr_filewatch_set(a->watch, a->files, FILES);
+    load_certificate(a);
+    return a;
+}
+
+void sched_admin_certificate_free(struct admin_certificate *a)
+{
+    if (a == NULL)
+        return;
+    pr_filewatch_stop(a->watch);
+    pr_http_certificate_free(a->certificate);
+    pr_free(a);
+}
+
+struct pr_http_certificate *sched_admin_certificate_for(struct node *n, const struct pr_hostport *at)
+{
+    if (n->admin_certificate != NULL)
+        return at->unix_path == NULL ? n->admin_certificate->certificate : NULL;
+    if (pr_hostport_is_on_network(at))
+        pr_warn(n->log, "admin_without_tls", PR_S("address", at->host), PR_U("port", at->port),
+                PR_S("hint", "tokens and credentials cross the network in clear: set admin.tls"));
+    return NULL;
+}
+
+void sched_admin_certificate_second(const struct admin_certificate *a)
+{
+    if (a != NULL)
+        pr_tls_expiry_look(a->log, a->files[CHAIN], a->not_after_s, EXPIRED_FOR_MS,
+                           "Replace the files of admin.tls; they are read again by themselves.");
+}
