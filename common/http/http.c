@@ -254,13 +254,14 @@ static enum MHD_Result respond(struct MHD_Connection *connection, struct pr_http
     return send_response(connection, out, allow, make_response(out));
 }
 
-static enum MHD_Result respond_stream(const struct pr_http *h, struct MHD_Connection *connection, struct pr_http_response *out)
+static enum MHD_Result respond_stream(const struct pr_http *h, const struct pr_http_request *r, struct pr_http_response *out)
 {
-    struct MHD_Response *m = pr_http_stream_response(h->streams, connection, &out->stream);
+    struct MHD_Connection *connection = r->connection;
+    struct MHD_Response *m = pr_http_stream_response(h->streams, connection, &out->stream, pr_http_scope(r));
     pr_buf_fini(&out->body);
     if (m != NULL)
         return send_response(connection, out, NULL, m);
-    pr_http_error(out, 503, "too_many_streams", "%d streams are open already", HTTP_STREAMS_MAX);
+    pr_http_error(out, 503, "too_many_streams", "too many streams are open already");
     return respond(connection, out, NULL);
 }
 
@@ -331,7 +332,7 @@ static enum MHD_Result serve(const struct pr_http *h, struct pr_http_request *r)
     }
     struct pr_http_response out = r->out;
     r->out = (struct pr_http_response){.status = 0};
-    return out.stream.next != NULL ? respond_stream(h, r->connection, &out) : respond(r->connection, &out, NULL);
+    return out.stream.next != NULL ? respond_stream(h, r, &out) : respond(r->connection, &out, NULL);
 }
 
 /* --- callbacks of the library --- */

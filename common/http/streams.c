@@ -17,10 +17,12 @@ struct http_streams {
     bool running, stopping;
     unsigned open;
     struct pr_list waiting; /* streams whose connections are suspended */
+    struct pr_list streams;
 };
 
 struct stream {
-    struct pr_list link;
+    struct pr_list link, of_all;
+    char *scope;
     struct http_streams *all;
     struct MHD_Connection *connection;
     struct pr_http_stream s;
@@ -34,6 +36,7 @@ struct http_streams *pr_http_streams_new(void)
     (void)pthread_mutex_init(&all->lock, NULL);
     pr_cond_init(&all->cond);
     pr_list_init(&all->waiting);
+    pr_list_init(&all->streams);
     return all;
 }
 
@@ -102,21 +105,37 @@ static void on_free(void *data)
     struct stream *x = data;
     (void)pthread_mutex_lock(&x->all->lock);
     pr_list_remove(&x->link);
+    pr_list_remove(&x->of_all);
     x->all->open--;
     (void)pthread_mutex_unlock(&x->all->lock);
     x->s.free(x->s.data);
     pr_buf_fini(&x->buf);
+    pr_free(x->scope);
     pr_free(x);
 }
 
+/* The caller holds the lock. */
+static bool has_room(const struct http_streams *all, const char *scope)
+{
+    unsigned scoped = 0, same = 0;
+    for (const struct pr_list *n = all->streams.next; n != &all->streams; n = n->next) {
+        const char *other = pr_list_entry(n, struct stream, of_all)->scope;
+        scoped += other[0] != '\0';
+        same += strcmp(other, scope) == 0;
+    }
+    return scope[0] == '\0' ? same < HTTP_STREAMS_MAX : scoped < HTTP_SCOPED_STREAMS_MAX && same < HTTP_STREAMS_OF_SCOPE_MAX;
+}
+
 struct MHD_Response *pr_http_stream_response(struct http_streams *all, struct MHD_Connection *connection,
-                                             const struct pr_http_stream *s)
+                                             const struct pr_http_stream *s, struct pr_slice scope)
 {
     struct stream *x = pr_new(struct stream);
-    *x = (struct stream){.all = all, .connection = connection, .s = *s};
+    *x = (struct stream){.all = all, .connection = connection, .s = *s, .scope = pr_strndup(scope.ptr, scope.len)};
     pr_list_init(&x->link);
+    pr_list_init(&x->of_all);
     (void)pthread_mutex_lock(&all->lock);
-    bool room = all->open < HTTP_STREAMS_MAX && !all->stopping && start_thread(all);
+    bool room = has_room(all, x->scope) && !all->stopping && start_thread(all);
+    pr_list_push_back(&all->streams, &x->of_all);
     all->open++;
     (void)pthread_cond_signal(&all->cond);
     (void)pthread_mutex_unlock(&all->lock);

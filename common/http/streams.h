@@ -8,13 +8,14 @@
 struct MHD_Connection;
 struct MHD_Response;
 
-enum { HTTP_STREAMS_MAX = 16 };
+/* Those of requests with a scope (pr_http_scope) are counted apart, so that they cannot take the places of others. */
+enum { HTTP_STREAMS_MAX = 16, HTTP_SCOPED_STREAMS_MAX = 64, HTTP_STREAMS_OF_SCOPE_MAX = 4 };
 
 struct http_streams;
 struct http_streams *pr_http_streams_new(void);
 /* Takes over the stream in any case. NULL: there are too many already. */
 struct MHD_Response *pr_http_stream_response(struct http_streams *all, struct MHD_Connection *connection,
-                                             const struct pr_http_stream *s);
+                                             const struct pr_http_stream *s, struct pr_slice scope);
 /* Ends all streams. Call it before the daemon stops. */
 void pr_http_streams_stop(struct http_streams *all);
 void pr_http_streams_free(struct http_streams *all);

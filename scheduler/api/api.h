@@ -42,11 +42,12 @@ void sched_api_caller_fini(struct sched_api_caller *c);
 /* How the caller of an answer without end was let in. */
 struct sched_api_pass {
     enum pr_http_peer peer;
-    char *token; /* owned; NULL: none was given */
+    char *token;  /* owned; NULL: none was given */
+    char *tenant; /* owned; as sched_api_tenant */
 };
 void sched_api_pass_init(struct sched_api_pass *p, const struct pr_http_request *req);
 void sched_api_pass_fini(struct sched_api_pass *p);
-/* False after a reload that took the right to read away. */
+/* False after a reload that took the right to read away, or when the credential has been revoked. */
 bool sched_api_pass_holds(struct node *n, const struct sched_api_pass *p);
 bool sched_api_guard(void *data, const struct pr_http_request *req, const struct pr_http_route *route,
                      struct pr_http_response *out);

@@ -7,6 +7,7 @@
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/tenant_access.h"
 #include "scheduler/state/readdress.h"
 
 enum { SAMPLE = 5, DOMAINS = 32, SCAN_ALL = UINT32_MAX, REDIRECT_MAX = 100, REQUEUE_PIECE = 1000 };
@@ -31,6 +32,7 @@ struct selection {
     size_t n_domains;
     bool more_domains; /* there are more domains than fit */
     const struct api_filter *filter; /* NULL: ids were named */
+    struct pr_slice tenant;          /* the caller, if it is one */
     size_t others; /* recipients that still wait, but do not match the filter */
 };
 
@@ -77,6 +79,9 @@ static void count_others(struct selection *x, const struct api_row *row)
 
 static bool on_row(void *data, const struct api_row *row)
 {
+    const struct selection *x = data;
+    if (x->tenant.len > 0 && !pr_slice_eq(row->envelope.tenant, x->tenant))
+        return true;
     select_id(data, row->shard, row->msg.msg_id);
     count_others(data, row);
     for (size_t g = 0; g < row->n_groups; g++)
@@ -329,7 +334,7 @@ static void audit_action(struct node *n, const struct pr_http_request *req, json
 static void run_action(struct node *n, const struct pr_http_request *req, json_t *body, enum admin_action action,
                        struct pr_http_response *out)
 {
-    struct selection x = {.total = 0};
+    struct selection x = {.tenant = sched_api_tenant(req)};
     struct outcome o = {.changed = 0};
     int rc = select_messages(n, body, &x, out);
     if (rc == 0 && !json_is_true(json_object_get(body, "dry_run"))) {
@@ -341,7 +346,7 @@ static void run_action(struct node *n, const struct pr_http_request *req, json_t
         sched_api_caller_fini(&caller);
         if (rc != 0)
             sched_api_error_reply(out, rc);
-        else if (action == ADMIN_RETRY || action == ADMIN_REQUEUE)
+        else if (x.tenant.len == 0 && (action == ADMIN_RETRY || action == ADMIN_REQUEUE))
             probe_domains(n, &x);
         /* Clients ask all nodes, and most of them have no matching message, so do not log those. */
         if (x.total > 0)
@@ -460,6 +465,15 @@ static bool can_rewrite(struct node *n, struct pr_http_response *out)
     return l == NULL;
 }
 
+/* A tenant must not undo an operator's hold, or get round the checks of the ingress with new recipients. */
+static bool refuse_tenant(const struct pr_http_request *req, json_t *body, enum admin_action action, struct pr_http_response *out)
+{
+    if (sched_api_tenant(req).len == 0 || action == ADMIN_RETRY || action == ADMIN_DELETE || action == ADMIN_BOUNCE)
+        return sched_tenant_refuse_other(req, text_of(json_object_get(body, "filter"), "tenant"), out);
+    pr_http_error(out, 403, "operators_only", "action: with a tenant's credential it is retry, delete or bounce");
+    return true;
+}
+
 void sched_api_actions(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     json_t *body = sched_api_read_json(req, "action ids filter all to dry_run reason", out);
@@ -470,7 +484,7 @@ void sched_api_actions(void *data, const struct pr_http_request *req, struct pr_
         pr_http_error(out, 400, "bad_action", "action is retry, hold, release, delete, bounce, redirect or requeue");
     else if (!recipients_ok(json_object_get(body, "to"), action))
         pr_http_error(out, 400, "bad_recipients", "redirect, and only that, needs \"to\": 1 to %d addresses", REDIRECT_MAX);
-    else if (action != ADMIN_REQUEUE || can_rewrite(data, out))
+    else if (!refuse_tenant(req, body, action, out) && (action != ADMIN_REQUEUE || can_rewrite(data, out)))
         run_action(data, req, body, action, out);
     json_decref(body);
 }

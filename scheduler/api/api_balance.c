@@ -8,6 +8,7 @@
 #include "common/base/json.h"
 #include "scheduler/storage/queue/balance_pages.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/tenant_access.h"
 #include "scheduler/api/gather.h"
 
 struct account {
@@ -167,8 +168,10 @@ void sched_api_balance(void *data, const struct pr_http_request *req, struct pr_
         sched_gather_say_covered(&covered, end, out);
     else if (rc == 0)
         ask_others(n, req, &others, &b);
+    if (sched_api_tenant(req).len > 0) /* the size of the logs tells of all tenants */
+        memset(b.shards, 0, sizeof b.shards);
     if (rc == 0)
-        write_books(&b, pr_slice_str(pr_http_query(req, "tenant")), &out->body);
+        write_books(&b, sched_tenant_asked(req), &out->body);
     else
         sched_api_error_reply(out, rc);
     pr_arena_fini(&b.arena);

@@ -1,6 +1,7 @@
 /* Access control. The permissions of its folder protect the unix socket: whoever can open it may do everything. Over
  * TCP a token identifies the caller and gives the role. Without configured tokens only requests from this machine are
- * allowed, with the role in admin.loopback.
+ * allowed, with the role in admin.loopback. A tenant's credential opens only the routes that are marked for it, whose
+ * handlers keep to that tenant (tenant_access.h).
  *
  * A proxy on this machine may pass on requests of strangers: recognisably forwarded requests do not count as coming
  * from this machine, and the others may only read. Browsers also send requests for other sites' pages. So over TCP the
@@ -14,9 +15,11 @@
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/conf/parse/lost.h"
+#include "common/customers/credential.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/gather.h"
+#include "scheduler/api/tenant_access.h"
 
 enum { REFUSALS_EVERY_MS = 1000 };
 
@@ -48,17 +51,29 @@ static bool is_forwarded(const struct pr_http_request *req)
     return false;
 }
 
-static const struct pr_conf_token *token_in(const struct pr_config *c, const char *header)
+/* Empty if the header has another scheme. */
+static struct pr_slice bearer_in(const char *header)
 {
     struct pr_slice given, word = pr_slice_cut(pr_slice_str(header), ' ', &given);
-    return pr_slice_ieq_str(word, "Bearer") ? token_of(c, pr_slice_trim(given)) : NULL;
+    return pr_slice_ieq_str(word, "Bearer") ? pr_slice_trim(given) : PR_SLICE_LIT("");
 }
+
+static const struct pr_conf_token *token_in(const struct pr_config *c, const char *header) { return token_of(c, bearer_in(header)); }
 
 static bool is_cluster_token(struct node *n, const char *header)
 {
     const char *ours = n->cluster_token;
-    struct pr_slice given, word = pr_slice_cut(pr_slice_str(header), ' ', &given);
-    return ours != NULL && pr_slice_ieq_str(word, "Bearer") && same_secret(pr_slice_trim(given), ours);
+    return ours != NULL && bearer_in(header).len > 0 && same_secret(bearer_in(header), ours);
+}
+
+static void caller_by_credential(const char *header, struct sched_api_caller *ret)
+{
+    struct pr_slice id = {0};
+    (void)pr_credential_split(bearer_in(header), &id);
+    ret->role = API_OPERATOR;
+    ret->content = true;
+    pr_buf_clear(&ret->who);
+    pr_buf_printf(&ret->who, "tenant %.*s (credential %.*s)", PR_SLICE_ARG(ret->tenant), PR_SLICE_ARG(id));
 }
 
 static void caller_by_cluster(const struct pr_http_request *req, struct sched_api_caller *ret)
@@ -78,13 +93,28 @@ void sched_api_pass_init(struct sched_api_pass *p, const struct pr_http_request 
     struct pr_buf who = {0};
     p->peer = pr_http_peer(req, &who);
     p->token = header == NULL ? NULL : pr_strdup(header);
+    p->tenant = pr_strdup(sched_api_tenant(req).ptr);
     pr_buf_fini(&who);
 }
 
-void sched_api_pass_fini(struct sched_api_pass *p) { pr_free(p->token); }
+void sched_api_pass_fini(struct sched_api_pass *p)
+{
+    pr_free(p->token);
+    pr_free(p->tenant);
+}
+
+static bool credential_holds(struct node *n, const struct sched_api_pass *p)
+{
+    struct pr_buf tenant = {0};
+    bool holds = sched_tenant_of_secret(n, bearer_in(p->token), &tenant) == TENANT_ADMITTED && pr_slice_eq_str(pr_buf_slice(&tenant), p->tenant);
+    pr_buf_fini(&tenant);
+    return holds;
+}
 
 bool sched_api_pass_holds(struct node *n, const struct sched_api_pass *p)
 {
+    if (p->tenant[0] != '\0')
+        return credential_holds(n, p);
     struct pr_config *c = sched_node_config(n);
     bool holds = p->token != NULL ? token_in(c, p->token) != NULL || is_cluster_token(n, p->token)
                                   : p->peer == PR_HTTP_PEER_UNIX || (c->admin.n_tokens == 0 && c->admin.loopback != PR_ADMIN_NOBODY);
@@ -102,7 +132,9 @@ void sched_api_caller(struct node *n, const struct pr_http_request *req, struct 
     struct pr_config *c = sched_node_config(n);
     *ret = (struct sched_api_caller){.role = API_OPEN, .tenant = sched_api_tenant(req)};
     ret->peer = pr_http_peer(req, &ret->who);
-    if (is_cluster_token(n, header)) {
+    if (ret->tenant.len > 0) {
+        caller_by_credential(header, ret);
+    } else if (is_cluster_token(n, header)) {
         caller_by_cluster(req, ret);
     } else if (header != NULL) {
         const struct pr_conf_token *t = token_in(c, header);
@@ -204,6 +236,32 @@ static bool refuse_caller(const struct sched_api_caller *c, const struct api_rig
     return true;
 }
 
+/* A token that the configuration lacks may be a tenant's credential; then the caller becomes that tenant. True after an error reply. */
+static bool refuse_credential(struct node *n, const struct pr_http_request *req, const struct api_right *right, struct sched_api_caller *c,
+                              struct pr_http_response *out)
+{
+    struct pr_buf tenant = {0};
+    enum tenant_verdict verdict = c->wrong_token ? sched_tenant_of_secret(n, bearer_in(pr_http_header(req, "Authorization")), &tenant) : TENANT_WRONG;
+    if (verdict == TENANT_WRONG)
+        return false;
+    c->wrong_token = false;
+    if (verdict == TENANT_ADMITTED) {
+        pr_http_set_scope(req, pr_buf_slice(&tenant));
+        sched_api_caller_fini(c);
+        sched_api_caller(n, req, c);
+    }
+    pr_buf_fini(&tenant);
+    if (verdict == TENANT_UNKNOWN)
+        pr_http_error(out, 503, "behind", "this node cannot check credentials now: try again, or ask another node");
+    else if (verdict == TENANT_SENDS_ONLY)
+        pr_http_error(out, 403, "sends_only", "this credential may only send mail: it lacks may_manage");
+    else if (right->tenants != API_OWN_TENANT)
+        pr_http_error(out, 403, "operators_only", "a tenant's credential does not open this: it is for operators");
+    else
+        return sched_tenant_refuse_other(req, pr_slice_str(pr_http_query(req, "tenant")), out);
+    return true;
+}
+
 /* Logs requests with a wrong token, and changes that the caller may not make. Opening a page without a token is normal
  * and not logged. */
 static void log_refusal(struct node *n, const struct pr_http_request *req, const struct sched_api_caller *c,
@@ -295,7 +353,7 @@ bool sched_api_guard(void *data, const struct pr_http_request *req, const struct
     if (right->role == API_OPEN)
         return true;
     sched_api_caller(n, req, &c);
-    bool go_on = !refuse_caller(&c, right, out) && !refuse_browser(req, &c, out);
+    bool go_on = !refuse_credential(n, req, right, &c, out) && !refuse_caller(&c, right, out) && !refuse_browser(req, &c, out);
     const char *node = pr_http_query(req, "node");
     if (!go_on)
         log_refusal(n, req, &c, out->status);

@@ -3,6 +3,7 @@
 #include "common/base/json.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/tenant_access.h"
 #include "scheduler/api/log_parts.h"
 #include "scheduler/events/event_json.h"
 #include "scheduler/events/position.h"
@@ -179,7 +180,7 @@ static bool read_position(const struct pr_http_request *req, struct wish *w, str
 
 static bool read_filter(const struct pr_http_request *req, struct wish *w, struct pr_http_response *out)
 {
-    w->tenant = pr_slice_str(pr_http_query(req, "tenant"));
+    w->tenant = sched_tenant_asked(req);
     w->campaign = pr_slice_str(pr_http_query(req, "campaign"));
     if (!sched_api_number(req, "limit", LIMIT_MAX, &w->limit, "invalid", out))
         return false;

@@ -7,6 +7,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/tenant_access.h"
 #include "scheduler/api/log_parts.h"
 #include "scheduler/events/event_json.h"
 #include "scheduler/events/position.h"
@@ -308,7 +309,7 @@ void sched_api_log_search(void *data, const struct pr_http_request *req, struct 
         .domain = pr_slice_str(pr_http_query(req, "domain")),
         .sender = pr_slice_str(pr_http_query(req, "sender")),
         .message_id = bare(pr_slice_str(pr_http_query(req, "message_id"))),
-        .tenant = pr_slice_str(pr_http_query(req, "tenant")),
+        .tenant = sched_tenant_asked(req),
         .campaign = pr_slice_str(pr_http_query(req, "campaign")),
         .limit = LIMIT,
         .scan = SCAN_MAX,

@@ -4,6 +4,8 @@
 #include "common/mail/routing_key.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/gather.h"
+#include "scheduler/api/tenant_access.h"
 #include "scheduler/storage/queue/content_read.h"
 
 enum { LIMIT_DEFAULT = 50, LIMIT_MAX = 1000, SCAN_MAX = 100000 };
@@ -106,7 +108,7 @@ static int read_query(const struct pr_http_request *req, struct api_filter *f, s
         .destination = pr_slice_str(pr_http_query(req, "destination")),
         .sender = pr_slice_str(pr_http_query(req, "sender")),
         .recipient = pr_slice_str(pr_http_query(req, "recipient")),
-        .tenant = pr_slice_str(pr_http_query(req, "tenant")),
+        .tenant = sched_tenant_asked(req),
         .campaign = pr_slice_str(pr_http_query(req, "campaign")),
         .by_state = state != NULL,
     };
@@ -171,7 +173,7 @@ void sched_api_messages(void *data, const struct pr_http_request *req, struct pr
         pr_json(&out->body, J_NULL("next"));
     else
         pr_json_printf(&out->body, "next", "%u.%llx", at.shard, (unsigned long long)at.msg_id);
-    pr_json(&out->body, J_UINT("total", total_messages(n)), J_CLOSE_OBJECT, J_END_LINE);
+    pr_json(&out->body, J_IF(sched_api_tenant(req).len == 0, J_UINT("total", total_messages(n))), J_CLOSE_OBJECT, J_END_LINE);
 }
 
 /* Answers 404, and says how the message ended if that is known. */
@@ -187,16 +189,24 @@ static void write_ended(struct node *n, uint32_t shard, uint64_t id, struct pr_h
     pr_buf_fini(&text);
 }
 
-/* Finds the message named in the path, if this node leads its shard; otherwise the answer says why not. */
+/* Finds the message named in the path, if this node leads its shard; otherwise the answer says why not. A tenant
+ * does not know the nodes, so its request is passed on. */
 static int find_message(struct node *n, const struct pr_http_request *req, struct pr_http_response *out, uint32_t *ret_shard,
                         uint64_t *ret_id)
 {
     if (sched_api_parse_id(n, pr_http_tail(req), ret_shard, ret_id, out) != 0)
         return PR_EPARSE;
-    if (sched_api_holds(n, *ret_shard))
+    struct pr_slice tenant = sched_api_tenant(req);
+    bool here = sched_api_holds(n, *ret_shard);
+    if (here && sched_tenant_owns(n, tenant, *ret_shard, *ret_id))
         return 0;
-    sched_api_say_leader(n, *ret_shard, out);
-    return PR_ENOTLEADER;
+    if (here)
+        sched_api_error_reply(out, PR_ENOTFOUND);
+    else if (tenant.len > 0)
+        sched_forward_to_leader(n, *ret_shard, req, out);
+    else
+        sched_api_say_leader(n, *ret_shard, out);
+    return here ? PR_ENOTFOUND : PR_ENOTLEADER;
 }
 
 /* Where a destination refuses the message's source. Missing if the shard does not answer, since all else is known without it. */
@@ -233,7 +243,8 @@ void sched_api_message(void *data, const struct pr_http_request *req, struct pr_
         rc = sched_api_read_row(n, shard, &msg, &arena, &row);
     if (rc == 0) {
         write_row(&out->body, n, &row);
-        write_ways(&out->body, n, &row);
+        if (sched_api_tenant(req).len == 0) /* the replies there may be about others' mail */
+            write_ways(&out->body, n, &row);
         pr_json(&out->body, J_CLOSE_OBJECT, J_END_LINE);
     } else if (rc == PR_ENOTFOUND) {
         write_ended(n, shard, id, out);

@@ -75,10 +75,10 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
     X("GET", "/api/v1/openapi.json", openapi, API_OPEN, API_NO_TENANT, false, NULL)                                                        \
     X("GET", "/api/v1/status", sched_api_status, API_VIEWER, API_NO_TENANT, false, NULL)                                                   \
     X("GET", "/api/v1/flow", sched_api_flow, API_VIEWER, API_NO_TENANT, false, "fine")                                                     \
-    X("GET", "/api/v1/messages", sched_api_messages, API_VIEWER, API_NO_TENANT, false, OF_MESSAGES)                                        \
-    X("GET", "/api/v1/messages/*/content", sched_api_content, API_VIEWER, API_NO_TENANT, true, NULL)                                       \
-    X("GET", "/api/v1/messages/*/trace", sched_api_trace, API_VIEWER, API_NO_TENANT, false, NULL)                                          \
-    X("GET", "/api/v1/messages/*", sched_api_message, API_VIEWER, API_NO_TENANT, false, NULL)                                              \
+    X("GET", "/api/v1/messages", sched_api_messages, API_VIEWER, API_OWN_TENANT, false, OF_MESSAGES)                                       \
+    X("GET", "/api/v1/messages/*/content", sched_api_content, API_VIEWER, API_OWN_TENANT, true, NULL)                                      \
+    X("GET", "/api/v1/messages/*/trace", sched_api_trace, API_VIEWER, API_OWN_TENANT, false, NULL)                                         \
+    X("GET", "/api/v1/messages/*", sched_api_message, API_VIEWER, API_OWN_TENANT, false, NULL)                                             \
     X("GET", "/api/v1/shape", sched_api_shape, API_VIEWER, API_NO_TENANT, false, "top by")                                                 \
     X("GET", "/api/v1/destinations", sched_api_destinations, API_VIEWER, API_NO_TENANT, false, "top names")                                \
     X("GET", "/api/v1/destinations/*", sched_api_destination, API_VIEWER, API_NO_TENANT, false, NULL)                                      \
@@ -89,13 +89,13 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
     X("GET", "/api/v1/silences", sched_api_silences, API_VIEWER, API_NO_TENANT, false, "destination")                                      \
     X("POST", "/api/v1/silences", sched_api_silence_forget, API_OPERATOR, API_NO_TENANT, false, NULL)                                      \
     X("GET", "/api/v1/sender-faults", sched_api_faults, API_VIEWER, API_NO_TENANT, false, "")                                              \
-    X("GET", "/api/v1/history", sched_api_history, API_VIEWER, API_NO_TENANT, false, FOUND_BY " limit all")                                \
-    X("GET", "/api/v1/events", sched_api_events, API_VIEWER, API_NO_TENANT, false, "after")                                                \
-    X("GET", "/api/v1/events/stream", sched_api_event_stream, API_VIEWER, API_NO_TENANT, false, NULL)                                      \
-    X("GET", "/api/v1/log", sched_api_log, API_VIEWER, API_NO_TENANT, false, "position since_s limit event tenant campaign shards")        \
-    X("GET", "/api/v1/log/search", sched_api_log_search, API_VIEWER, API_NO_TENANT, false, FOUND_BY " id since_s limit scan cursor shards") \
-    X("GET", "/api/v1/balance", sched_api_balance, API_VIEWER, API_NO_TENANT, false, "tenant shards retired")                              \
-    X("POST", "/api/v1/actions", sched_api_actions, API_OPERATOR, API_NO_TENANT, false, NULL)                                              \
+    X("GET", "/api/v1/history", sched_api_history, API_VIEWER, API_OWN_TENANT, false, FOUND_BY " limit all")                               \
+    X("GET", "/api/v1/events", sched_api_events, API_VIEWER, API_OWN_TENANT, false, "after")                                               \
+    X("GET", "/api/v1/events/stream", sched_api_event_stream, API_VIEWER, API_OWN_TENANT, false, NULL)                                     \
+    X("GET", "/api/v1/log", sched_api_log, API_VIEWER, API_OWN_TENANT, false, "position since_s limit event tenant campaign shards")       \
+    X("GET", "/api/v1/log/search", sched_api_log_search, API_VIEWER, API_OWN_TENANT, false, FOUND_BY " id since_s limit scan cursor shards") \
+    X("GET", "/api/v1/balance", sched_api_balance, API_VIEWER, API_OWN_TENANT, false, "tenant shards retired")                             \
+    X("POST", "/api/v1/actions", sched_api_actions, API_OPERATOR, API_OWN_TENANT, false, NULL)                                             \
     X("POST", "/api/v1/flush", sched_api_flush, API_OPERATOR, API_NO_TENANT, false, NULL)                                                  \
     X("GET", "/api/v1/sources", sched_api_sources, API_VIEWER, API_NO_TENANT, false, "")                                                   \
     X("GET", "/api/v1/config", sched_api_config, API_OPERATOR, API_NO_TENANT, false, NULL)                                                 \
@@ -108,8 +108,8 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
     X("POST", "/api/v1/consumers", sched_api_consumer_move, API_OPERATOR, API_NO_TENANT, false, NULL)                                      \
     X("GET", "/api/v1/notes", sched_api_notes, API_VIEWER, API_NO_TENANT, false, "prefix limit")                                           \
     X("POST", "/api/v1/notes", sched_api_note_forget, API_OPERATOR, API_NO_TENANT, false, NULL)                                            \
-    X("GET", "/api/v1/suppressions", sched_api_suppressions, API_VIEWER, API_NO_TENANT, false, "address contains tenant list cause limit cursor") \
-    X("POST", "/api/v1/suppressions", sched_api_suppress, API_OPERATOR, API_NO_TENANT, false, NULL)                                        \
+    X("GET", "/api/v1/suppressions", sched_api_suppressions, API_VIEWER, API_OWN_TENANT, false, "address contains tenant list cause limit cursor") \
+    X("POST", "/api/v1/suppressions", sched_api_suppress, API_OPERATOR, API_OWN_TENANT, false, NULL)                                       \
     X("POST", "/api/v1/backup", sched_api_backup, API_ADMIN, API_NO_TENANT, true, NULL)                                                    \
     X("GET", "/api/v1/backup/*", sched_api_backup_read, API_ADMIN, API_NO_TENANT, true, NULL)                                              \
     X("GET", "/api/v1/cluster", sched_api_cluster, API_VIEWER, API_NO_TENANT, false, NULL)                                                 \

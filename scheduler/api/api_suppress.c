@@ -17,6 +17,7 @@
 #include "scheduler/storage/queue/suppress_read.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/gather.h"
+#include "scheduler/api/tenant_access.h"
 #include "scheduler/events/position.h"
 #include "scheduler/shard/reports/confirmations.h"
 #include "scheduler/shard/reports/shard_list.h"
@@ -77,6 +78,7 @@ static bool ask_leader_instead(struct node *n, const struct list_facts *f, const
 
 struct listing {
     struct pr_slice contains, tenant, list;
+    struct pr_slice caller; /* a tenant does not see the entries for all tenants: they come from others' mail too */
     enum mail_cause cause; /* MAIL_CAUSE_NR: any */
     uint32_t limit, n;
     int64_t ahead_ms;
@@ -94,7 +96,7 @@ static bool on_entry(void *data, const struct mail_suppression *e)
 {
     struct listing *l = data;
     if ((l->contains.len > 0 && pr_slice_find_slice(e->address, l->contains) == SIZE_MAX) ||
-        (l->tenant.len > 0 && e->tenant.len > 0 && !pr_slice_eq(e->tenant, l->tenant)) ||
+        (l->tenant.len > 0 && e->tenant.len + l->caller.len > 0 && !pr_slice_eq(e->tenant, l->tenant)) ||
         (l->list.len > 0 && !pr_slice_ieq(e->list, l->list)) || (l->cause != MAIL_CAUSE_NR && e->cause != l->cause))
         return true;
     pr_json(l->out, J_OBJECT(NULL, J_SLICE("address", e->address), J_OR_NULL(e->tenant.len > 0, J_SLICE("tenant", e->tenant)),
@@ -104,9 +106,10 @@ static bool on_entry(void *data, const struct mail_suppression *e)
     return ++l->n < l->limit;
 }
 
-static bool read_cursor(struct pr_slice text, struct pr_buf *out)
+static bool read_cursor(struct node *n, const struct pr_http_request *req, struct pr_buf *out)
 {
-    return pr_hex_decode(text, out) && (out->len == 0 || pr_slice_starts(pr_buf_slice(out), PR_SLICE_LIT(SUPPRESS_ROWS)));
+    return pr_hex_decode(pr_slice_str(pr_http_query(req, "cursor")), out) && sched_tenant_open_cursor(n, sched_api_tenant(req), out) &&
+           (out->len == 0 || pr_slice_starts(pr_buf_slice(out), PR_SLICE_LIT(SUPPRESS_ROWS)));
 }
 
 /* A whole domain may have any spelling. */
@@ -133,12 +136,13 @@ static int write_list(struct node *n, bool shared, struct pr_slice address, stru
     pr_json(l->out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("suppressions"));
     PR_TRY(pr_suppress_scan(sched_shard_stage(s), address, cursor, SCAN_ROWS, sched_shard_stored_now_ms(s), on_entry, l));
     PR_TRY(pr_suppress_read_counts(sched_shard_stage(s), &counts));
+    PR_TRY(sched_tenant_hide_cursor(n, l->caller, cursor));
     for (unsigned i = 0; i < MAIL_CAUSE_NR; i++)
         total += counts.entries[i];
     struct pr_config *c = sched_node_config(n);
     struct pr_buf next = {0};
     pr_hex_encode(pr_buf_slice(cursor), &next);
-    pr_json(l->out, J_CLOSE_ARRAY, J_BOOL("enabled", pr_conf_suppression_on(c)), J_UINT("total", total),
+    pr_json(l->out, J_CLOSE_ARRAY, J_BOOL("enabled", pr_conf_suppression_on(c)), J_IF(l->caller.len == 0, J_UINT("total", total)),
             J_OR_NULL(next.len > 0, J_SLICE("next", pr_buf_slice(&next))), J_CLOSE_OBJECT, J_END_LINE);
     pr_config_unref(c);
     pr_buf_fini(&next);
@@ -151,7 +155,8 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
     struct pr_buf cursor = {0}, contains = {0};
     plain_text(pr_slice_str(pr_http_query(req, "contains")), &contains);
     struct listing l = {.contains = pr_buf_slice(&contains),
-                        .tenant = pr_slice_str(pr_http_query(req, "tenant")),
+                        .tenant = sched_tenant_asked(req),
+                        .caller = sched_api_tenant(req),
                         .list = list_name(pr_slice_str(pr_http_query(req, "list"))),
                         .cause = pr_mail_cause_named(pr_slice_str(cause)),
                         .limit = LIMIT,
@@ -164,7 +169,7 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
         pr_http_error(out, 400, "bad_cause", "the cause is bounce, complaint, unsubscribe or manual");
     else if (address != NULL && !pr_mail_suppression_address_valid(pr_slice_str(address)))
         pr_http_error(out, 400, "bad_address", "that is no address like ann@example.com");
-    else if (!read_cursor(pr_slice_str(pr_http_query(req, "cursor")), &cursor))
+    else if (!read_cursor(data, req, &cursor))
         pr_http_error(out, 400, "bad_cursor", "cursor is the \"next\" of an earlier answer");
     else if (!ask_leader_instead(data, &facts, req, out))
         rc = write_list(data, facts.shared, pr_slice_str(address), &l, &cursor);
@@ -183,6 +188,7 @@ struct change {
     struct list_facts facts;
     struct shard *shard; /* its list is read */
     uint64_t index;      /* of the last commit */
+    struct pr_slice caller; /* as sched_api_tenant */
     json_t *body, *seen;
     bool removes, dry_run;
     struct mail_suppression wish; /* of the present address; until_ms is the time that it lasts */
@@ -233,6 +239,9 @@ static const char *read_wish(struct change *c, const json_t *one)
         return "that is no address like ann@example.com";
     if (!read_name(member(c, one, "tenant"), &e->tenant) || pr_slice_eq_str(e->tenant, "*"))
         return "the tenant is a name; leave it out to mean all tenants";
+    if (c->caller.len > 0 && e->tenant.len > 0 && !pr_slice_eq(e->tenant, c->caller))
+        return "the tenant is not that of the credential";
+    e->tenant = c->caller.len > 0 ? c->caller : e->tenant;
     if (!read_name(member(c, one, "list"), &e->list))
         return "the list is a name of 1 to 255 octets; leave it out to mean all lists";
     e->list = list_name(e->list);
@@ -444,6 +453,7 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
     struct pr_config *config = sched_node_config(n);
     struct change c = {.config = config,
                        .facts = await_list(n, 0),
+                       .caller = sched_api_tenant(req),
                        .body = body,
                        .seen = json_object(),
                        .removes = strcmp(sched_api_text(body, "action"), "remove") == 0,

@@ -12,6 +12,7 @@
 #include "common/mail/routing_key.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/tenant_access.h"
 
 enum { BATCH = 500, SHOWN_RCPTS = 20, SHOWN_GROUPS = 16, KEEPALIVE_MS = 10000 };
 
@@ -237,7 +238,8 @@ static size_t search(struct node *n, const struct search *q, struct found **ret,
 }
 
 /* If there is no such message, returns an id that none has. */
-static int find_message(struct node *n, struct pr_slice id, uint32_t *ret_shard, uint64_t *ret_msg_id, struct pr_http_response *out)
+static int find_message(struct node *n, struct pr_slice id, struct pr_slice tenant, uint32_t *ret_shard, uint64_t *ret_msg_id,
+                        struct pr_http_response *out)
 {
     char token[sizeof(struct wire_token)];
     bool is_token = parse_token(id, token), is_message_id = pr_slice_find(id, '@') != SIZE_MAX;
@@ -246,11 +248,13 @@ static int find_message(struct node *n, struct pr_slice id, uint32_t *ret_shard,
     *ret_msg_id = 0;
     for (*ret_shard = 0; is_token && *ret_shard < n->replicas.end; ++*ret_shard)
         if (sched_replicas_has(&n->replicas, *ret_shard) &&
-            sched_history_by_token(sched_shard_history(n->replicas.of[*ret_shard]), pr_slice(token, sizeof token), ret_msg_id))
+            sched_history_by_token(sched_shard_history(n->replicas.of[*ret_shard]), pr_slice(token, sizeof token), ret_msg_id) &&
+            sched_tenant_owns(n, tenant, *ret_shard, *ret_msg_id))
             return 0;
     *ret_shard = 0;
+    *ret_msg_id = 0;
     if (is_message_id) {
-        struct search q = {.message_id = without_brackets(id), .limit = 1};
+        struct search q = {.message_id = without_brackets(id), .tenant = tenant, .limit = 1};
         struct found *found;
         uint64_t total;
         if (search(n, &q, &found, &total) > 0) {
@@ -271,8 +275,10 @@ void sched_api_trace(void *data, const struct pr_http_request *req, struct pr_ht
     uint32_t shard = WIRE_SHARDS_MAX;
     uint64_t msg_id = 0, since;
     bool begins = false;
-    if (n->replicas.end > 0 && find_message(n, pr_http_tail(req), &shard, &msg_id, out) != 0)
+    if (n->replicas.end > 0 && find_message(n, pr_http_tail(req), sched_api_tenant(req), &shard, &msg_id, out) != 0)
         return;
+    if (!sched_tenant_owns(n, sched_api_tenant(req), shard, msg_id))
+        msg_id = 0;
     if (!sched_replicas_has(&n->replicas, shard)) {
         pr_json(b,
                 J_OBJECT(NULL, J_STR("node", n->node_id), J_BOOL("leads", false), J_UINT("since_ms", n->started_ms), J_ARRAY("events"),
@@ -356,7 +362,7 @@ void sched_api_history(void *data, const struct pr_http_request *req, struct pr_
         .domain = pr_slice_str(pr_http_query(req, "domain")),
         .sender = pr_slice_str(pr_http_query(req, "sender")),
         .message_id = without_brackets(pr_slice_str(pr_http_query(req, "message_id"))),
-        .tenant = pr_slice_str(pr_http_query(req, "tenant")),
+        .tenant = sched_tenant_asked(req),
         .campaign = pr_slice_str(pr_http_query(req, "campaign")),
     };
     if ((limit != NULL && pr_parse_u64(pr_slice_str(limit), FOUND_MAX, &want) != 0) || want == 0 ||
@@ -431,7 +437,8 @@ static bool is_wanted(const struct history_event *e)
 
 typedef void (*event_fn)(void *data, struct pr_slice json);
 
-static void read_events(struct node *n, struct place *p, event_fn fn, void *data)
+/* tenant: empty for all. */
+static void read_events(struct node *n, struct pr_slice tenant, struct place *p, event_fn fn, void *data)
 {
     for (uint32_t s = 0; s < n->replicas.end; s++) {
         if (!sched_replicas_has(&n->replicas, s)) {
@@ -444,7 +451,7 @@ static void read_events(struct node *n, struct place *p, event_fn fn, void *data
         p->lost = !sched_history_after(h, &p->at[s], BATCH, &events) || p->lost;
         for (struct pr_slice in = pr_buf_slice(&events); sched_history_next(&in, &e);) {
             struct about a;
-            if (!is_wanted(&e))
+            if (!is_wanted(&e) || !sched_tenant_owns(n, tenant, s, e.msg_id))
                 continue;
             about_find(&a, h, e.msg_id);
             pr_buf_clear(&json);
@@ -472,7 +479,7 @@ void sched_api_events(void *data, const struct pr_http_request *req, struct pr_h
         return;
     }
     pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("events"));
-    read_events(n, &p, on_json, &out->body);
+    read_events(n, sched_api_tenant(req), &p, on_json, &out->body);
     pr_json(&out->body, J_CLOSE_ARRAY, J_BOOL("lost", p.lost));
     size_t begin = pr_json_begin_string(&out->body, "next");
     place_write(n, &p, &out->body);
@@ -502,7 +509,7 @@ static bool follower_next(void *data, struct pr_buf *out)
     if (!sched_api_pass_holds(f->n, &f->pass))
         return false;
     unsigned ticket = sched_replicas_enter(&f->n->replicas); /* the request has ended long ago */
-    read_events(f->n, &f->place, on_sse, out);
+    read_events(f->n, pr_slice_str(f->pass.tenant), &f->place, on_sse, out);
     sched_replicas_leave(&f->n->replicas, ticket);
     if (f->place.lost)
         pr_buf_str(out, "event: lost\ndata: {}\n\n");
