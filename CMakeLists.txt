@@ -87,7 +87,7 @@ pr_layer(scheduler_domains scheduler/domains base customers domain sys mail conf
 pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler_gate scheduler_state scheduler_shard)
 pr_layer(scheduler_api scheduler/api base scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member
          pack scheduler_shard scheduler_events scheduler_bus)
-pr_layer(scheduler_node scheduler/node base http scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
+pr_layer(scheduler_node scheduler/node base master queue http scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
          scheduler_bus scheduler_api dep_curl dep_jansson)
 
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)

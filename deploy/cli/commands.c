@@ -429,6 +429,19 @@ const struct cli_command cli_commands[] = {
      "with the same backup, cluster.nodes and NAME. Never use a NAME again, not even for one node that has lost its disk.\n"
      "If DIR holds several backups (`snapshot save --rotate`), the newest is used. When run as root, the files are owned by\n"
      "user postrider (or nobody), or by the user given by --user.\n"},
+    {"secrets", "status", "", 0, 0, CLI_HAS(CLI_NO_HEADERS), CLI_BACKUP, cli_cmd_secrets_status,
+     "list the master keys, and how many stored secrets each encrypts",
+     "Master keys encrypt the DKIM keys and webhook secrets that the cluster stores. Exit code 1: one of them is missing.\n"},
+    {"secrets", "export", "", 0, 0, 0, CLI_BACKUP, cli_cmd_secrets_export, "print the master keys, which no backup contains",
+     "Run it on a scheduler, as root or the daemons' user. Keep the output apart from the backups, and export again after\n"
+     "each rotation.\n"},
+    {"secrets", "import", "FILE", 1, 1, 0, CLI_BACKUP, cli_cmd_secrets_import, "give exported master keys to a restored cluster",
+     "Run it on one scheduler, which may be running; the others get the keys from it. With - it reads standard input.\n"},
+    {"secrets", "rotate", "", 0, 0, CLI_HAS(CLI_REASON) | CLI_HAS(CLI_NO_WAIT), CLI_BACKUP, cli_cmd_secrets_rotate,
+     "make a new master key and encrypt all stored secrets with it",
+     "Waits until that is done; mail flows meanwhile. The old key stays until `secrets remove`.\n"},
+    {"secrets", "remove", "ID", 1, 1, CLI_HAS(CLI_REASON), CLI_BACKUP, cli_cmd_secrets_remove, "erase an old master key on all schedulers",
+     "Refused while a stored secret needs the key, and for a minute after a rotation. Older backups still need it.\n"},
     {"dev", NULL, "", 0, 0, CLI_HAS(CLI_ONCE) | CLI_HAS(CLI_KEEP) | CLI_HAS(CLI_NODES) | CLI_HAS(CLI_BEHAVE) | CLI_HAS(CLI_SMTP_PORT) |
      CLI_HAS(CLI_SINK_PORT) | CLI_HAS(CLI_DASHBOARD_PORT), CLI_TESTING, cli_cmd_dev,
      "run a sandbox on loopback, with a sink that catches all mail",

@@ -4,6 +4,7 @@
 #include "common/conf/load.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/api_join.h"
+#include "scheduler/api/api_master_keys.h"
 #include "scheduler/api/page.h"
 
 static const struct pr_http_header_line page_headers[] = {
@@ -112,6 +113,8 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
     X("POST", "/api/v1/suppressions", sched_api_suppress, API_OPERATOR, API_OWN_TENANT, false, NULL)                                       \
     X("POST", "/api/v1/backup", sched_api_backup, API_ADMIN, API_NO_TENANT, true, NULL)                                                    \
     X("GET", "/api/v1/backup/*", sched_api_backup_read, API_ADMIN, API_NO_TENANT, true, NULL)                                              \
+    X("GET", "/api/v1/master-keys", sched_api_master_keys, API_OPERATOR, API_NO_TENANT, false, "count")                                    \
+    X("POST", "/api/v1/master-keys", sched_api_master_keys_edit, API_ADMIN, API_NO_TENANT, false, NULL)                                    \
     X("GET", "/api/v1/cluster", sched_api_cluster, API_VIEWER, API_NO_TENANT, false, NULL)                                                 \
     X("POST", "/api/v1/cluster", sched_api_cluster_edit, API_ADMIN, API_NO_TENANT, false, NULL)                                            \
     X("GET", "/api/v1/join", sched_api_join, API_ADMIN, API_NO_TENANT, false, "")                                                          \
@@ -128,7 +131,7 @@ const size_t sched_node_n_routes = PR_ARRAY_LEN(sched_node_routes);
 
 bool sched_api_is_of_queue(const struct pr_http_route *route)
 {
-    static const pr_http_handler others[] = {sched_api_join,         sched_api_join_edit,
+    static const pr_http_handler others[] = {sched_api_join,         sched_api_join_edit,     sched_api_master_keys,   sched_api_master_keys_edit,
                                              sched_api_targets,      sched_api_status,        sched_api_flow,          sched_api_faults,
                                              sched_api_config,       sched_api_config_reload, sched_api_cluster,
                                              sched_api_cluster_edit, sched_api_audit_list,    sched_api_inbox,         sched_api_log,

@@ -4,10 +4,18 @@
 #include "common/sys/clock.h"
 #include "common/sys/thread.h"
 #include "common/wire/version.h"
+#include "scheduler/node/reseal.h"
 #include "scheduler/state/keyring.h"
 
+enum { RESEAL_LOOK_MS = 1000 };
+
 struct master_keys {
-    pthread_t thread;
+    pthread_t exchanger, resealer;
+    bool reseals; /* that thread runs */
+    pthread_mutex_t lock;
+    pthread_cond_t stop;
+    _Atomic bool stopping;
+    struct reseal reseal;
 };
 
 static void send_keys(void *data, uint64_t member, struct pr_slice frame)
@@ -35,15 +43,34 @@ static void *run(void *data)
     return NULL;
 }
 
+static void *run_reseal(void *data)
+{
+    struct master_keys *m = data;
+    while (!m->stopping) {
+        sched_reseal_look(&m->reseal);
+        struct timespec until = pr_cond_deadline(RESEAL_LOOK_MS);
+        pthread_mutex_lock(&m->lock);
+        while (!m->stopping && pthread_cond_timedwait(&m->stop, &m->lock, &until) == 0)
+            continue;
+        pthread_mutex_unlock(&m->lock);
+    }
+    return NULL;
+}
+
 int sched_master_keys_start(struct node *n)
 {
     struct master_keys *m = pr_new(struct master_keys);
-    if (pr_thread_start(&m->thread, NULL, run, n) != 0) {
+    if (pr_thread_start(&m->exchanger, NULL, run, n) != 0) {
         pr_free(m);
         return PR_EUNAVAIL;
     }
+    pthread_mutex_init(&m->lock, NULL);
+    pr_cond_init(&m->stop);
+    m->reseal.node = n;
+    m->reseal.stopping = &m->stopping;
+    m->reseals = pr_thread_start(&m->resealer, NULL, run_reseal, m) == 0;
     n->master_keys = m;
-    return 0;
+    return m->reseals ? 0 : PR_EUNAVAIL;
 }
 
 void sched_master_keys_stop(struct node *n)
@@ -51,8 +78,16 @@ void sched_master_keys_stop(struct node *n)
     struct master_keys *m = n->master_keys;
     if (m == NULL)
         return;
+    pthread_mutex_lock(&m->lock);
+    m->stopping = true;
+    pthread_cond_signal(&m->stop);
+    pthread_mutex_unlock(&m->lock);
     sched_keyring_close(n->keyring);
-    pthread_join(m->thread, NULL);
+    pthread_join(m->exchanger, NULL);
+    if (m->reseals)
+        pthread_join(m->resealer, NULL);
+    pthread_cond_destroy(&m->stop);
+    pthread_mutex_destroy(&m->lock);
     n->master_keys = NULL;
     pr_free(m);
 }

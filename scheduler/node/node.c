@@ -234,8 +234,8 @@ static void release(struct node *n)
 {
     struct bus_server *bus = atomic_load(&n->bus);
     sched_writes_close(n->writes);
-    sched_master_keys_stop(n);
     sched_customers_close(n->customers);
+    sched_master_keys_stop(n);
     sched_joining_stop(n);
     sched_pod_free(n->pod);
     pr_http_stop(n->dashboard);

@@ -27,6 +27,7 @@
 #include "scheduler/member/join.h"
 #include "scheduler/member/restored.h"
 #include "scheduler/api/context.h"
+#include "scheduler/node/restore_secrets.h"
 
 enum { EXIT_FAILED = 1, EXIT_USAGE = 2, EXIT_REFUSED = 4, COPY_BYTES = 1 << 20, RESERVE_BYTES = 64 << 20 };
 
@@ -116,7 +117,7 @@ struct restoring {
     bool saved[WIRE_SHARDS_MAX];
     uint64_t bytes[WIRE_SHARDS_MAX];
     struct pr_arena arena;
-    struct pr_buf old_record;
+    struct pr_buf old_record, missing_keys;
     struct wire_cluster record;
     const struct wire_member *self;
     struct event_position end;
@@ -161,7 +162,12 @@ static int adopt_shard(struct restoring *r, uint32_t shard)
 }
 
 /* Shards are saved one after the other, so a reader may have passed events that the backup lacks. It would skip the new ones with these numbers. */
-static int limit_positions(void *end, struct stage *state, struct cmd_batch *batch) { return sched_positions_limit(state, end, batch); }
+static int limit_positions(void *data, struct stage *state, struct cmd_batch *batch)
+{
+    struct restoring *r = data;
+    sched_restore_missing_keys(r->config, state, &r->missing_keys); /* only shard 0 has secrets */
+    return sched_positions_limit(state, &r->end, batch);
+}
 
 static int restore_shard(struct restoring *r, uint32_t shard)
 {
@@ -169,7 +175,7 @@ static int restore_shard(struct restoring *r, uint32_t shard)
     struct raft_seed_result result;
     struct pr_buf error = {0};
     const struct raft_seed s = {
-        .db = db, .log = log, .node = r->self->id, .now_ms = pr_clock_now().wall.ms, .amend = limit_positions, .data = &r->end};
+        .db = db, .log = log, .node = r->self->id, .now_ms = pr_clock_now().wall.ms, .amend = limit_positions, .data = r};
     int rc = pr_raft_seed_restore(&s, &result, &error) == 0 ? sync_dir(to) : restore_fail(EXIT_FAILED, to, pr_buf_cstr(&error));
     if (rc == 0)
         (void)fprintf(stderr, "shard %u of %u: %llu messages%s\n", shard + 1, r->end.n, (unsigned long long)result.messages,
@@ -313,6 +319,9 @@ static int restore(const struct pr_config *c, const char *backup, const char *to
         rc = sync_dir(c->data_dir);
     else
         (void)pr_file_remove_tree(r.temp);
+    if (rc == 0)
+        (void)fputs(pr_buf_cstr(&r.missing_keys), stderr);
+    pr_buf_fini(&r.missing_keys);
     pr_arena_fini(&r.arena);
     pr_buf_fini(&r.old_record);
     pr_free(queue);

@@ -164,6 +164,9 @@ static int remove_key(void *data, struct master_list *l)
         return keyring_refuse(w, PR_ENOTFOUND, "there is no such master key");
     if (current == NULL || current->id == w->id || (w->k->supplied_path == NULL && key->order > current->order))
         return keyring_refuse(w, PR_ECONFLICT, "only a key that a newer one has replaced can be removed");
+    if (current->id != w->k->stepped_current || pr_clock_now().mono.ms < w->k->settled.ms)
+        return keyring_refuse(w, PR_ECONFLICT,
+                              "changes may still be on their way with this key: try again in a minute");
     pr_masters_raise(l, w->id, MASTER_REMOVED);
     return 0;
 }
@@ -251,6 +254,7 @@ struct keyring *sched_keyring_new(const char *data_dir, const char *supplied, st
     pr_cond_init(&k->wake);
     pr_cond_init(&k->stepped);
     sched_keyring_refresh(k, NULL, NULL);
+    k->stepped_current = sched_keyring_current(k);
     return k;
 }
 

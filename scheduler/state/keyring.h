@@ -16,6 +16,9 @@
 
 struct keyring;
 
+/* A secret that was encrypted just before a rotation is committed within this time, or never. */
+enum { KEYRING_SETTLE_MS = 60000 };
+
 /* Reads the files; what fails is reported as a problem. supplied: customers.master_key_file, or NULL. */
 struct keyring *sched_keyring_new(const char *data_dir, const char *supplied, struct pr_log *log);
 void sched_keyring_free(struct keyring *k); /* NULL is a no-op */

@@ -26,9 +26,11 @@ struct keyring {
     pthread_mutex_t lock; /* for the rest */
     pthread_cond_t wake, stepped;
     bool due, closed;
-    bool changed;  /* the others have not been told */
-    bool wanted;   /* somebody waits for the first key */
-    bool in_touch; /* a majority has been heard lately, so no newer key or removal is unknown here */
+    bool changed;             /* the others have not been told */
+    bool wanted;              /* somebody waits for the first key */
+    bool in_touch;            /* a majority has been heard lately, so no newer key or removal is unknown here */
+    uint64_t stepped_current; /* the key that encrypted at the last step */
+    pr_mono settled;          /* no secret is on its way with the one before it after this time */
     struct master_list own, supplied, heard /* not stored yet */;
     struct keyring_peer peers[WIRE_MEMBERS_MAX];
     struct keyring_missing {

@@ -200,15 +200,17 @@ static void report_missing(struct keyring *k, pr_mono now)
 void sched_keyring_step(struct keyring *k, const struct keyring_cluster *c, pr_mono now)
 {
     struct step s = {.k = k, .c = c, .now = now};
-    uint64_t before = sched_keyring_current(k);
     sched_keyring_refresh(k, decide, &s);
     uint64_t current = sched_keyring_current(k);
     char id[17];
     (void)snprintf(id, sizeof id, "%016" PRIx64, current);
-    if (current != before && current != 0)
+    if (current != k->stepped_current && current != 0)
         pr_info(k->log, "master_key_in_use", PR_S("id", id),
                 PR_S("hint", "backups do not contain it: keep a copy apart from them (postrider secrets export)"));
     pthread_mutex_lock(&k->lock);
+    if (current != k->stepped_current && k->stepped_current != 0)
+        k->settled = pr_mono_add(now, KEYRING_SETTLE_MS);
+    k->stepped_current = current;
     bool all = k->changed || now.ms >= k->told.ms + KEYRING_TELL_MS * 9 / 10;
     k->due = k->due || k->changed; /* a key that was just stored may be usable now */
     k->changed = false;

@@ -359,6 +359,17 @@ static int verify_content(const char *dir, const struct backup *b)
     return code;
 }
 
+static void mention_master_key(const struct save *s)
+{
+    unsigned status;
+    json_t *o = cli_api_glance(&s->api, &s->from, "/api/v1/master-keys", &status);
+    const json_t *key = cli_api_find(json_object_get(o, "keys"), "state", "current");
+    if (key != NULL)
+        cli_note("a restore also needs the master key %s, which is not in the backup%s", cli_api_str(key, "id"),
+                 cli_api_bool(key, "supplied") ? "" : ": keep a copy elsewhere (postrider secrets export)");
+    json_decref(o);
+}
+
 int cli_cmd_snapshot_save(struct cli *c)
 {
     struct save s = {.dir = c->args[0],
@@ -389,6 +400,8 @@ int cli_cmd_snapshot_save(struct cli *c)
         code = cli_backup_write(s.dir, &s.b);
     if (code == CLI_OK)
         code = print_summary(damaged ? "is saved, but damaged" : "is complete", s.dir, &s.b);
+    if (code == CLI_OK)
+        mention_master_key(&s);
     if (code == CLI_OK && rotate > 0)
         code = cli_rotate_old(c->args[0], s.b.taken_s, rotate);
     cli_cluster_view_fini(&s.view);
