@@ -70,6 +70,16 @@ admin:
   #   - {name: operators, role: admin, token: "file:/etc/postrider/tokens/admin"}
   #   # viewer can read, operator can also change messages and destinations. Only tokens with content can read message content.
   #   - {name: on-call, role: operator, token: "file:/etc/postrider/tokens/on-call", content: true}
+  # Without TLS the tokens cross the network in clear. One certificate for all nodes needs only the first two settings.
+  # tls:
+  #   certificate: /etc/postrider/tls/admin.crt
+  #   key: /etc/postrider/tls/admin.key
+  #   ca_file: /etc/postrider/tls/ca.crt
+  #   server_name: postrider.example.internal
+
+# The schedulers make and share the master key that encrypts stored DKIM keys and webhook secrets, unless you supply it:
+# customers:
+#   master_key_file: /etc/postrider/master-keys
 
 # More shards than on one machine. The number cannot be changed after the first start.
 queue:

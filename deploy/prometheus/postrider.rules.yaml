@@ -397,6 +397,16 @@ groups:
           summary: "{{ $labels.instance }} cannot verify sending domains or publish their keys"
           description: "Verified domains go on sending, and new ones wait. `postrider status` gives the reason."
           runbook_url: docs/runbooks.md#sending-domains-are-not-verified
+      - alert: PostriderMasterKeyMissing
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="master_key_missing"}) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} lacks a master key"
+          description: "Mail and webhooks that need it wait. `postrider secrets status` names the key."
+          runbook_url: docs/runbooks.md#a-master-key-is-missing
       - alert: PostriderShortOfResources
         expr: >-
           sum by (namespace, instance) (postrider_problems{kind=~"memory_low|files_low"}) > 0

@@ -560,6 +560,18 @@ tests:
           - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderDomainsStalled", alertstate="firing"}'
             value: 1
 
+  - name: PostriderMasterKeyMissing
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="master_key_missing"}'
+        values: 0x2 1x8
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderMasterKeyMissing", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="critical", alertname="PostriderMasterKeyMissing", alertstate="firing"}'
+            value: 1
+
   - name: PostriderClockWrong
     interval: 1m
     input_series:

@@ -19,6 +19,16 @@ keys:
   # chart, like `helm template` and Argo CD, cannot look, and take false; with true give them an existingSecret.
   joinSecrets: null
 
+# TLS for the admin API, the dashboard and the schedulers' metrics. Without it tokens cross the network in clear.
+adminTls:
+  secretName: ""   # of type kubernetes.io/tls; a renewed certificate is used without a restart
+  serverName: ""   # a name in the certificate; by default RELEASE-postrider-admin.NAMESPACE.svc
+  caKey: ca.crt    # the authority's certificate in that Secret; "" for a public authority
+
+# By default the schedulers make the master key of stored DKIM keys and webhook secrets, and keep it on their volumes.
+masterKeys:
+  secretName: ""   # a Secret with your own instead, in the file master-keys: openssl rand -hex 32
+
 # Merged into postrider.yaml, where it replaces what the chart sets. docs/configuration.md has every setting. Pods notice a change within
 # about a minute, without a restart; only settings marked *Restart* there restart the pods of the roles that use them.
 config: {}

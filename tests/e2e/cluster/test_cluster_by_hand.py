@@ -39,7 +39,8 @@ def start(reader):
     reader.configure([*FOUNDERS, "edge-1"])
     run, wait, status = lines("cluster.md", "on each machine: scheduler")
     for name in FOUNDERS:
-        assert "no errors, no warnings" in reader.machines[name].as_root("postrider keys check && postrider config check").stdout
+        said = reader.machines[name].as_root("postrider keys check && postrider config check 2>&1").stdout
+        assert "no errors, 1 warning" in said and "cross the network in clear" in said
         reader.machines[name].leave_running(run)
     reader.machines["edge-1"].leave_running("setpriv --reuid postrider --regid postrider --init-groups postrider-ingress -c /etc/postrider/postrider.yaml")
     for name in FOUNDERS:

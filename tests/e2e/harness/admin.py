@@ -25,19 +25,24 @@ class ApiError(AssertionError):
 
 
 class Admin:
-    """address: unix:/path or host:port."""
+    """address: unix:/path or host:port. context: of TLS, for host:port."""
 
-    def __init__(self, address, timeout=20, token=None):
+    def __init__(self, address, timeout=20, token=None, context=None):
+        self.context = context
         self.address = address
         self.timeout = timeout
         self.token = token
 
-    def request(self, method, path, body=None, headers=None):
+    def connection(self):
         if self.address.startswith("unix:"):
-            c = _Unix(self.address[5:], self.timeout)
-        else:
-            host, port = self.address.rsplit(":", 1)
-            c = http.client.HTTPConnection(host, int(port), timeout=self.timeout)
+            return _Unix(self.address[5:], self.timeout)
+        host, port = self.address.rsplit(":", 1)
+        if self.context:
+            return http.client.HTTPSConnection(host, int(port), timeout=self.timeout, context=self.context)
+        return http.client.HTTPConnection(host, int(port), timeout=self.timeout)
+
+    def request(self, method, path, body=None, headers=None):
+        c = self.connection()
         try:
             headers = dict(headers or {})
             if self.token and not self.address.startswith("unix:"):

@@ -236,6 +236,20 @@ def test_rights_and_secrets():
 
 
 @needs_helm
+def test_admin_tls_and_master_keys(tmp_path):
+    docs = render({**EVERYTHING, "adminTls": {"secretName": "admin"}, "masterKeys": {"secretName": "master"}}, "--api-versions", "monitoring.coreos.com/v1")
+    judge(docs)
+    check_types(docs)
+    check_configuration(configuration(docs), tmp_path)
+    assert yaml.safe_load(configuration(docs))["admin"]["tls"]["server_name"] == "mail-postrider-admin.post.svc"
+    for name, _, spec, _ in pods(docs):
+        volumes, is_scheduler = {v["name"]: v for v in spec["volumes"]}, name.endswith("scheduler")
+        assert ("tls.key" in [item["key"] for item in volumes["admin-tls"]["secret"]["items"]]) == ("master-keys" in volumes) == is_scheduler
+        schemes = [probe["httpGet"].get("scheme") for key, probe in spec["containers"][0].items() if key.endswith("Probe")]
+        assert schemes == ["HTTPS"] * 3 if is_scheduler else not any(schemes)
+
+
+@needs_helm
 def test_nothing_but_an_operator_takes_schedulers_away():
     spec = {d["kind"]: d.get("spec") for d in render(EVERYTHING) if d["metadata"]["name"] == "mail-postrider-scheduler"}
     assert spec["HorizontalPodAutoscaler"]["behavior"]["scaleDown"] == {"selectPolicy": "Disabled"} and spec["StatefulSet"]["replicas"] == 6

@@ -56,6 +56,8 @@ static void test_document(void **state)
         if ((role == NULL) != (want == NULL) || (role != NULL && strcmp(role, want) != 0))
             fail_msg("%s %s has another role in the document", sched_node_routes[i].method, sched_node_routes[i].path);
         assert_int_equal(json_is_true(json_object_get(op, "x-content")), sched_api_rights[i].content);
+        if (json_is_true(json_object_get(op, "x-tenant")) != (sched_api_rights[i].tenants == API_OWN_TENANT))
+            fail_msg("%s %s has another x-tenant in the document", sched_node_routes[i].method, sched_node_routes[i].path);
     }
     json_object_foreach(paths, path, item)
         operations += json_object_size(item);

@@ -47,6 +47,10 @@ helm.sh/chart: {{ printf "%s-%s" (index . 0).Chart.Name (index . 0).Chart.Versio
 {{- else if .Values.ingress.tls.certManager.enabled }}{{ include "postrider.fullname" . }}-tls{{ end -}}
 {{- end }}
 
+{{- define "postrider.adminName" -}}
+{{ .Values.adminTls.serverName | default (printf "%s-admin.%s.svc" (include "postrider.fullname" .) .Release.Namespace) }}
+{{- end }}
+
 {{/* Prints nothing. Autoscalers refuse such a range only after the upgrade. */}}
 {{- define "postrider.replicas" -}}
 {{- $role := index . 0 }}{{- with index . 1 }}
@@ -113,6 +117,14 @@ founders:
 {{- $listeners = append $listeners (merge (dict "name" "submission" "kind" "submission" "address" "[::]:2587") $proxy) }}
 {{- $listeners = append $listeners (merge (dict "name" "submissions" "kind" "submissions" "address" "[::]:2465") $proxy) }}
 {{- end }}
+{{- end }}
+{{- if (.Values.adminTls).secretName }}
+{{- $tls := dict "certificate" "/etc/postrider/admin-tls/tls.crt" "key" "/etc/postrider/admin-tls/tls.key" "server_name" (include "postrider.adminName" .) }}
+{{- if .Values.adminTls.caKey }}{{ $_ := set $tls "ca_file" "/etc/postrider/admin-tls/ca.crt" }}{{ end }}
+{{- $_ := set $config.admin "tls" $tls }}
+{{- end }}
+{{- if (.Values.masterKeys).secretName }}
+{{- $_ := set $config "customers" (dict "master_key_file" "/etc/postrider/master-keys/master-keys") }}
 {{- end }}
 {{- $routes := (.Values.config | default dict).routes | default list }}
 {{- if .Values.test.enabled }}
@@ -271,6 +283,12 @@ env:
 {{- if eq (index . 1) "scheduler" }}
 - {name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
 {{- end }}
+{{- if ($root.Values.adminTls).secretName }}
+- {name: admin-tls, mountPath: /etc/postrider/admin-tls, readOnly: true}
+{{- end }}
+{{- if and (eq (index . 1) "scheduler") ($root.Values.masterKeys).secretName }}
+- {name: master-keys, mountPath: /etc/postrider/master-keys, readOnly: true}
+{{- end }}
 {{- if eq (index . 1) "upgrade" }}
 - {name: next, mountPath: /etc/postrider/next, readOnly: true}
 {{- end }}
@@ -353,6 +371,24 @@ readinessProbe: {httpGet: {path: "/readyz?exclude=not-stopping", port: admin}, p
       # The kubelet renews the token when a fifth of its life is left, but no longer once the pod is to end.
       - serviceAccountToken: {path: token, expirationSeconds: {{ max 86400 (mul 5 $root.Values.scheduler.terminationGracePeriodSeconds) }}}
       - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
+{{- end }}
+{{- with ($root.Values.adminTls).secretName }}
+- name: admin-tls
+  secret:
+    secretName: {{ . }}
+    defaultMode: 0440
+    items:
+      - {key: tls.crt, path: tls.crt}
+      {{- if eq $role "scheduler" }}
+      - {key: tls.key, path: tls.key}
+      {{- end }}
+      {{- with $root.Values.adminTls.caKey }}
+      - {key: {{ . }}, path: ca.crt}
+      {{- end }}
+{{- end }}
+{{- if and (eq $role "scheduler") ($root.Values.masterKeys).secretName }}
+- name: master-keys
+  secret: {secretName: {{ $root.Values.masterKeys.secretName }}, defaultMode: 0440}
 {{- end }}
 {{- if eq $role "ingress" }}
 {{- with include "postrider.tls" $root }}

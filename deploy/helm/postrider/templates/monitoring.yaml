@@ -14,7 +14,22 @@ spec:
   selector:
     matchLabels: {{- include "postrider.selector" (list . "") | nindent 6 }}
   podMetricsEndpoints:
+    {{- if (.Values.adminTls).secretName }}
+    - port: admin
+      path: /metrics
+      relabelings: [{action: drop, sourceLabels: [__meta_kubernetes_pod_container_name], regex: scheduler}]
+    - port: admin
+      path: /metrics
+      relabelings: [{action: keep, sourceLabels: [__meta_kubernetes_pod_container_name], regex: scheduler}]
+      scheme: https
+      tlsConfig:
+        serverName: {{ include "postrider.adminName" . }}
+        {{- with .Values.adminTls.caKey }}
+        ca: {secret: {name: {{ $.Values.adminTls.secretName }}, key: {{ . }}}}
+        {{- end }}
+    {{- else }}
     - {port: admin, path: /metrics}
+    {{- end }}
 {{- end }}
 {{- if and .Values.monitoring.prometheusRule $known }}
 ---

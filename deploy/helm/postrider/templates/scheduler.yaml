@@ -50,7 +50,8 @@ containers:
       - {name: peer, containerPort: 7103}
       - {name: admin, containerPort: 7104}
       - {name: join, containerPort: 7105}
-    {{- include "postrider.probes" . | nindent 4 }}
+    {{- $scheme := (.Values.adminTls).secretName | empty | ternary "" ", scheme: HTTPS" }}
+    {{- include "postrider.probes" . | replace "port: admin" (print "port: admin" $scheme) | nindent 4 }}
     resources: {{- toYaml $v.resources | nindent 6 }}
 volumes: {{- include "postrider.volumes" (list . "scheduler") | nindent 2 }}
 {{- end }}
@@ -84,7 +85,11 @@ metadata:
 spec:
   selector: {{- include "postrider.selector" (list . "scheduler") | nindent 4 }}
   ports:
+    {{- if (.Values.adminTls).secretName }}
+    - {name: https, port: 443, targetPort: admin}
+    {{- else }}
     - {name: http, port: 80, targetPort: admin}
+    {{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
