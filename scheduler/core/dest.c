@@ -117,9 +117,14 @@ void sched_dest_release(struct sched *s, struct dest *d)
         sched_dest_touch(s, d);
 }
 
+static uint64_t queue_key(const struct dest *d, unsigned class_, const struct tenant *t, bool counted)
+{
+    return (uint64_t)d->ref.id << 32 | (uint64_t)class_ << 30 | (uint64_t)counted << 29 | (t->id & TENANT_MASK);
+}
+
 struct queue *sched_queue_get(struct sched *s, struct dest *d, enum mail_class class_, struct tenant *t, uint32_t weight, bool counted)
 {
-    uint64_t key = (uint64_t)d->ref.id << 32 | (uint64_t)class_ << 30 | (uint64_t)counted << 29 | (t->id & TENANT_MASK);
+    uint64_t key = queue_key(d, class_, t, counted);
     struct queue *q = pr_map_get(&s->queues, key);
     if (q == NULL) {
         q = pr_new(struct queue);
@@ -127,7 +132,6 @@ struct queue *sched_queue_get(struct sched *s, struct dest *d, enum mail_class c
         q->tenant = t;
         q->class_ = (uint8_t)class_;
         q->counted = counted;
-        q->map_key = key;
         pr_list_init(&q->link);
         pr_list_init(&q->parked_link);
         pr_list_init(&q->of_tenant);
@@ -143,7 +147,7 @@ void sched_queue_release(struct sched *s, struct queue *q)
 {
     if (q->n_flows > 0)
         return;
-    (void)pr_map_del(&s->queues, q->map_key);
+    (void)pr_map_del(&s->queues, queue_key(q->dest, q->class_, q->tenant, q->counted));
     pr_list_remove(&q->of_tenant);
     sched_quota_close(s, q);
     pr_free(q);

@@ -120,7 +120,6 @@ struct queue {
     struct dest *dest;
     struct tenant *tenant;
     struct flow *root;   /* heap by due time */
-    uint64_t map_key;
     int64_t deficit;
     uint32_t weight;
     uint32_t n_flows;
