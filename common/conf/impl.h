@@ -16,6 +16,7 @@ struct conf_impl {
     struct pr_arena arena; /* everything the configuration points to */
     struct pr_map origins; /* see decode.h */
     const struct pr_conf_lost *lost; /* see lost.h */
+    struct pr_map lacking; /* the entries for which pr_config_lacks is true */
     struct pr_map routes;  /* domain pattern -> struct pr_conf_route */
     struct pr_map limits;  /* destination pattern -> struct pr_conf_limit */
     struct pr_map logins;  /* login -> struct pr_conf_login */
@@ -143,8 +144,8 @@ struct conf_item;
 bool pr_conf_is_secret(const struct pr_config *c, const struct conf_item *item, const void *element);
 /* What is shown of an entry in the table of logins: its next hop. */
 void pr_conf_secret_entry_text(const char *entry, bool marks, struct pr_buf *out);
-/* Hides secrets in the messages of a load; c is the part that could be read. */
-void pr_conf_hide_in_messages(const struct pr_config *c, struct pr_slice file, struct pr_conf_errors *e);
+/* Hides secrets in the messages of a load; c is the part that could be read. logins: the text names a table of logins. */
+void pr_conf_hide_in_messages(const struct pr_config *c, bool logins, struct pr_conf_errors *e);
 /* pool.c: the members of the pools, and the maps to find pools. */
 void pr_conf_pools_index(struct pr_config *c);
 /* Parses NAME or NAME:WEIGHT; false: invalid. */

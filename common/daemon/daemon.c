@@ -68,7 +68,7 @@ static void usage(FILE *f, const char *program)
 {
     (void)fprintf(f,
                   "usage: %s [-c FILE] [--check]\n"
-                  "  -c, --config FILE  configuration (YAML); without it the defaults\n"
+                  "  -c, --config FILE  configuration (YAML), or a directory of such files; without it the defaults\n"
                   "      --check        read the configuration, report every error, exit\n"
                   "      --allow-root   run although started as root\n"
                   "      --version      print the version\n"
@@ -306,7 +306,8 @@ static const struct pr_conf_change *change_of(const struct pr_conf_diff *diff, c
 static void tell_changes(struct pr_daemon *d, const struct pr_config *now, struct pr_buf *outcome)
 {
     pr_json(outcome, J_OPEN_ARRAY("changes"));
-    struct pr_conf_diff *diff = pr_config_diff(pr_config_written(d->config), now), *since = pr_config_diff(d->first, now);
+    struct pr_conf_diff *diff = pr_config_diff(pr_config_written(d->config), now);
+    struct pr_conf_diff *since = diff->n_restart == 0 ? NULL : pr_config_diff(d->first, now);
     for (size_t i = 0; i < diff->n; i++) {
         const struct pr_conf_change *c = &diff->items[i];
         bool restart = c->reload == PR_CONF_RESTART;
@@ -427,7 +428,7 @@ static void on_files_rest(uv_timer_t *t)
         return;
     /* An editor that writes a file in place empties it first, so ignore an empty file here. If it stays empty, SIGHUP
      * and the next start refuse it. */
-    if (d->options.config != NULL && stat(d->options.config, &st) == 0 && st.st_size == 0) {
+    if (d->options.config != NULL && stat(d->options.config, &st) == 0 && S_ISREG(st.st_mode) && st.st_size == 0) {
         pr_info(d->log, "config_file_empty");
         return;
     }

@@ -8,7 +8,7 @@
 
 const struct cli_option_info cli_options[CLI_OPTION_NR] = {
     [CLI_HELP] = {"help", 'h', NULL, "print help for the command"},
-    [CLI_CONFIG] = {"config", 'c', "FILE", "configuration file; default: $POSTRIDER_CONFIG, or else /etc/postrider/postrider.yaml"},
+    [CLI_CONFIG] = {"config", 'c', "FILE", "configuration file or directory; default: $POSTRIDER_CONFIG, or else /etc/postrider/postrider.yaml"},
     [CLI_OUTPUT] = {"output", 'o', "FORM", "table, wide (more columns), json, jsonl (one object per line), yaml or name (only ids)"},
     [CLI_TIMEOUT_OPT] = {"timeout", 0, "TIME", "give up after this time, like 30s"},
     [CLI_NO_HEADERS] = {"no-headers", 0, NULL, "omit the header line of tables"},

@@ -1,6 +1,6 @@
 /* load.c - a load, from the file to the snapshot:
  *
- * 1. read the file (bounded), 2. YAML events to a tree with marks, 3. substitution in values, 4. decode by the schema
+ * 1. read the files (bounded), 2. YAML events to a tree with marks, 3. substitution in values, and merging, 4. decode by the schema
  * table, 5. what depends on other items, 6. checks across items, 7. the maps for look-ups.
  *
  * Steps 2 to 6 go on after an error where they can, so that one run shows every error. */
@@ -14,6 +14,7 @@
 #include "common/base/text.h"
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
+#include "common/conf/load/parts.h"
 #include "common/conf/schema/schema.h"
 #include "common/conf/validate/check.h"
 
@@ -103,25 +104,32 @@ const char *pr_conf_folder_of(const char *file, struct pr_arena *arena)
     return slash == 0 ? "/" : pr_arena_cstr(arena, pr_slice_head(name, slash));
 }
 
-static struct pr_config *load_text(struct pr_slice text, const char *file, const struct pr_conf_running *running,
-                                   struct pr_conf_report *report)
+/* What a load is for. */
+struct purpose {
+    unsigned readers;
+    const struct pr_conf_running *running; /* or NULL */
+    const struct pr_conf_draft *draft;     /* or NULL */
+};
+
+/* PR_EIO: an included file cannot be read. */
+static int load_text(const struct purpose *p, struct pr_conf_report *report, struct pr_config **ret)
 {
-    struct pr_config *c = pr_conf_new();
+    struct pr_config *c = *ret = pr_conf_new();
     struct conf_impl *impl = conf_impl(c);
     struct pr_arena nodes = {0};
+    const char *file = report->file;
     impl->file = file == NULL ? NULL : pr_arena_cstr(&impl->arena, pr_slice_str(file));
     const char *dir = pr_conf_folder_of(file, &nodes);
     report->config = c;
-    struct conf_node *root = pr_conf_node_parse(text, &nodes, report);
-    /* Without a tree the defaults would only add further errors to the one reported. */
-    bool readable = report->errors->n_errors == 0 || root != NULL;
-    if (root != NULL)
-        pr_conf_node_substitute(root, dir, &nodes, report);
+    struct conf_parts parts = {.report = report, .nodes = &nodes, .kept = &impl->arena, .draft = p->draft};
+    pr_conf_parts_read(&parts);
+    struct conf_node *root = parts.root;
+    bool readable = !parts.incomplete;
     pr_conf_provider_file_add(c, root, dir, &nodes, report);
     struct conf_decoder d = {&pr_conf_schema, &impl->arena, report, dir, &impl->origins};
     pr_conf_decode(&d, root, c);
-    if (running != NULL)
-        pr_conf_keep_running(c, report->readers, running);
+    if (p->running != NULL)
+        pr_conf_keep_running(c, report->readers, p->running);
     pr_conf_cluster_joined(c, report);
     derive(c);
     pr_conf_tables_derive(c, report);
@@ -136,9 +144,10 @@ static struct pr_config *load_text(struct pr_slice text, const char *file, const
     pr_conf_transports_index(c);
     if (readable)
         pr_conf_validate(&check, CONF_INDEXED);
-    c->text_hash = text.len == 0 ? 0 : pr_hash(text, 0);
+    c->text_hash = parts.hash;
+    pr_conf_hide_in_messages(c, parts.names_logins, report->errors);
     pr_arena_fini(&nodes);
-    return c;
+    return parts.unreadable ? PR_EIO : PR_OK;
 }
 
 static int finish(struct pr_config *c, struct pr_conf_report *report, int rc, struct pr_config **ret,
@@ -146,8 +155,6 @@ static int finish(struct pr_config *c, struct pr_conf_report *report, int rc, st
 {
     if (rc == PR_OK && report->errors->n_errors > 0)
         rc = PR_EPARSE;
-    if (c != NULL)
-        pr_conf_hide_in_messages(c, report->text, report->errors);
     struct pr_conf_errors *errors = pr_conf_report_finish(report);
     if (reterr_errors != NULL)
         *reterr_errors = errors;
@@ -160,8 +167,8 @@ static int finish(struct pr_config *c, struct pr_conf_report *report, int rc, st
     return rc;
 }
 
-static int parse(unsigned readers, struct pr_slice text, const char *name, const struct pr_conf_running *running,
-                 struct pr_config **ret, struct pr_conf_errors **reterr_errors)
+static int parse(const struct purpose *p, struct pr_slice text, const char *name, struct pr_config **ret,
+                 struct pr_conf_errors **reterr_errors)
 {
     struct pr_conf_report report;
     struct pr_text_fault fault;
@@ -169,18 +176,19 @@ static int parse(unsigned readers, struct pr_slice text, const char *name, const
     struct pr_slice opened = {NULL, 0};
     int rc = pr_text_open(text, &room, &opened, &fault);
     pr_conf_report_init(&report, name, opened);
-    report.readers = readers;
+    report.readers = p->readers;
     if (rc != 0)
         conf_error(&report, ((struct conf_mark){.line = fault.line, .col = fault.column}), NULL, "%s", fault.text);
-    struct pr_config *c = rc == 0 ? load_text(opened, name, running, &report) : NULL;
-    rc = finish(c, &report, PR_OK, ret, reterr_errors);
+    struct pr_config *c = NULL;
+    rc = rc == 0 ? load_text(p, &report, &c) : PR_OK;
+    rc = finish(c, &report, rc, ret, reterr_errors);
     pr_buf_wipe(&room);
     return rc;
 }
 
 int pr_config_parse(struct pr_slice text, const char *name, struct pr_config **ret, struct pr_conf_errors **reterr_errors)
 {
-    return parse(PR_CONF_BY_ALL | PR_CONF_WITH_KEYS, text, name, NULL, ret, reterr_errors);
+    return parse(&(struct purpose){.readers = PR_CONF_BY_ALL | PR_CONF_WITH_KEYS}, text, name, ret, reterr_errors);
 }
 
 int pr_conf_read_file(const char *path, struct pr_buf *out)
@@ -229,16 +237,15 @@ int pr_config_load_by(unsigned readers, const char *path, struct pr_config **ret
     return pr_conf_load_running(readers, path, NULL, ret, reterr_errors);
 }
 
-int pr_conf_load_running(unsigned readers, const char *path, const struct pr_conf_running *running, struct pr_config **ret,
-                         struct pr_conf_errors **reterr_errors)
+static int load(const struct purpose *p, const char *path, struct pr_config **ret, struct pr_conf_errors **reterr_errors)
 {
     if (path == NULL)
         return pr_config_parse((struct pr_slice){NULL, 0}, NULL, ret, reterr_errors);
     struct pr_buf text = {0};
     int err = pr_conf_read_file(path, &text);
     int rc;
-    if (err == 0 && (strcmp(path, "/dev/null") == 0 || !says_nothing(pr_buf_slice(&text)))) {
-        rc = parse(readers, pr_buf_slice(&text), path, running, ret, reterr_errors);
+    if (err == EISDIR || (err == 0 && (strcmp(path, "/dev/null") == 0 || !says_nothing(pr_buf_slice(&text))))) {
+        rc = parse(p, pr_buf_slice(&text), path, ret, reterr_errors);
     } else {
         struct pr_conf_report report;
         pr_conf_report_init(&report, path, (struct pr_slice){NULL, 0});
@@ -250,4 +257,17 @@ int pr_conf_load_running(unsigned readers, const char *path, const struct pr_con
     }
     pr_buf_fini(&text);
     return rc;
+}
+
+int pr_conf_load_running(unsigned readers, const char *path, const struct pr_conf_running *running, struct pr_config **ret,
+                         struct pr_conf_errors **reterr_errors)
+{
+    return load(&(struct purpose){.readers = readers, .running = running}, path, ret, reterr_errors);
+}
+
+int pr_config_load_draft(const char *path, const struct pr_conf_draft *draft, struct pr_config **ret, struct pr_conf_errors **reterr_errors)
+{
+    if (strcmp(path, draft->file) == 0)
+        return pr_config_parse(draft->text, path, ret, reterr_errors);
+    return load(&(struct purpose){.readers = PR_CONF_BY_ALL | PR_CONF_WITH_KEYS, .draft = draft}, path, ret, reterr_errors);
 }

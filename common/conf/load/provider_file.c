@@ -29,7 +29,7 @@ static struct conf_node *first_of(const struct conf_node *map, const char *key)
 static struct pr_slice text_of(const struct conf_node *map, const char *key)
 {
     const struct conf_node *n = child(map, pr_slice_str(key));
-    return n == NULL || n->kind != CONF_NODE_SCALAR || n->failed ? PR_SLICE_LIT("") : n->text;
+    return n == NULL || n->kind != CONF_NODE_SCALAR || n->failed || n->contested != NULL ? PR_SLICE_LIT("") : n->text;
 }
 
 static void append(struct conf_node *to, const struct conf_node *n, struct pr_arena *arena)
@@ -156,6 +156,8 @@ void pr_conf_provider_file_add(struct pr_config *c, struct conf_node *root, cons
     struct conf_node *setting = child(root, PR_SLICE_LIT("provider_file")), *file = NULL;
     struct pr_buf error = {0};
     const char *path = CONF_SHIPPED;
+    if (setting != NULL && setting->mark.part != NULL)
+        dir = setting->mark.part->dir;
     if (rules.len > 0)
         pr_conf_report_file(report, dir, rules);
     if (name.len == 0 || pr_slice_eq_str(pr_slice_str(report->file), PR_CONF_RUNNING))

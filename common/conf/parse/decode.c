@@ -42,14 +42,24 @@ void pr_conf_origin_copy(struct pr_map *to, const struct pr_map *from, const str
     const struct conf_origin *o = pr_conf_origin_find(from, item, NULL);
     struct conf_decoder d = {.arena = arena, .origins = to};
     (void)pr_map_del_str(to, key_slice(&(struct origin_key){item, NULL}));
-    if (o != NULL)
-        (void)add_origin(&d, item, NULL, (struct conf_mark){.line = o->mark.line, .col = o->mark.col}, NULL);
+    if (o == NULL)
+        return;
+    struct conf_part *part = o->mark.part == NULL ? NULL : pr_arena_zalloc(arena, sizeof *part);
+    if (part != NULL)
+        part->name = pr_arena_cstr(arena, pr_slice_str(o->mark.part->name));
+    (void)add_origin(&d, item, NULL, (struct conf_mark){.line = o->mark.line, .col = o->mark.col, .part = part}, NULL);
 }
 
 bool pr_conf_was_refused(const struct pr_map *origins, const struct conf_item *item, const void *element)
 {
     const struct conf_origin *o = decode_find(origins, item, element);
     return o != NULL && o->refused;
+}
+
+/* Where relative names in the node begin. */
+static const char *dir_of(const struct conf_decoder *d, const struct conf_node *n)
+{
+    return n->mark.part != NULL ? n->mark.part->dir : d->dir;
 }
 
 static const char *kind_name(enum conf_node_kind kind)
@@ -115,9 +125,9 @@ static struct conf_mark mistake_at(struct conf_mark mark, const struct conf_item
 static bool lose(struct conf_decoder *d, const struct conf_item *item, const void *element, const struct conf_node *n,
                  const char *reason, const char *hint, void *field)
 {
-    bool named = item->type == CONF_SECRET && pr_slice_starts(n->text, SECRET_FILE);
-    const char *from = named ? pr_conf_path_in(d->dir, pr_slice_from(n->text, SECRET_FILE.len), d->arena)
-                       : n->from != NULL ? n->from : d->report->file;
+    bool named = item->type == CONF_SECRET && n->contested == NULL && pr_slice_starts(n->text, SECRET_FILE);
+    const char *from = named ? pr_conf_path_in(dir_of(d, n), pr_slice_from(n->text, SECRET_FILE.len), d->arena)
+                       : n->from != NULL ? n->from : pr_conf_mark_file(d->report, n->mark);
     const char *written = n->written != NULL ? n->written : n->text.ptr;
     const struct conf_lost_rule *rule = pr_conf_lost_rule(item->path);
     bool mistaken = !named && n->from == NULL && n->lost == NULL;
@@ -160,13 +170,15 @@ static bool decode_scalar(struct conf_decoder *d, const struct conf_item *item, 
 {
     if (n->lost != NULL)
         return lose(d, item, element, n, n->lost, n->hint, field);
-    if (n->failed)
+    if (n->failed && n->contested == NULL)
         return false;
     struct conf_fault f = {0};
-    if (n->kind != CONF_NODE_SCALAR || is_null(n)) {
+    if (n->kind != CONF_NODE_SCALAR || is_null(n) || n->contested != NULL) {
         struct conf_node at = *n;
         at.mark = is_null(n) && n->key.len > 0 ? n->key_mark : n->mark;
-        if (is_null(n))
+        if (n->contested != NULL)
+            (void)pr_conf_fail(&f, "keep one of the two", "%s", n->contested);
+        else if (is_null(n))
             (void)pr_conf_fail(&f, "remove the key to get the default", "%s has no value", pr_conf_item_key(item));
         else
             (void)pr_conf_fail(&f, pr_conf_types[item->type].example, "%s is %s, not %s", pr_conf_item_key(item),
@@ -175,9 +187,9 @@ static bool decode_scalar(struct conf_decoder *d, const struct conf_item *item, 
         pr_conf_fault_fini(&f);
         return replaced;
     }
-    struct conf_input in = {n->text, n->plain, n->substituted, d->dir};
+    struct conf_input in = {n->text, n->plain, n->substituted, dir_of(d, n)};
     if (item->type == CONF_SECRET && pr_slice_starts(n->text, SECRET_FILE))
-        pr_conf_report_file(d->report, d->dir, pr_slice_from(n->text, SECRET_FILE.len));
+        pr_conf_report_file(d->report, dir_of(d, n), pr_slice_from(n->text, SECRET_FILE.len));
     int rc = pr_conf_value_parse(item, &in, d->arena, field, &f);
     bool stored = rc == PR_OK || refuse(d, item, element, n, &f, field);
     pr_conf_fault_fini(&f);
@@ -308,6 +320,14 @@ static void element_key(const struct conf_decoder *d, const struct conf_item *li
     }
 }
 
+static void say_twice(struct conf_decoder *d, struct conf_mark at, struct pr_slice name, struct conf_mark first)
+{
+    struct pr_buf where = {0};
+    pr_conf_mark_text(d->report, first, at, &where);
+    conf_error(d->report, at, "each only once", "%s already has an entry \"%.*s\" in %s", at.item->path, PR_SLICE_ARG(name), pr_buf_cstr(&where));
+    pr_buf_fini(&where);
+}
+
 static void decode_entries(struct conf_decoder *d, const struct conf_item *item, const struct conf_node *n, void *base)
 {
     if (!expect_list(d, item, NULL, n))
@@ -323,9 +343,10 @@ static void decode_entries(struct conf_decoder *d, const struct conf_item *item,
     struct pr_buf name = {0};
     pr_map_init(&seen, 0);
     size_t count = 0;
+    void *defaults = pr_arena_zalloc(d->arena, item->size);
+    pr_conf_set_defaults(d, item, defaults);
     for (const struct conf_node *child = n->first; child != NULL; child = child->next) {
-        void *element = array + count++ * item->size;
-        pr_conf_set_defaults(d, item, element);
+        void *element = memcpy(array + count++ * item->size, defaults, item->size);
         if (child->kind != CONF_NODE_MAP) {
             if (!child->failed)
                 conf_error(d->report, mistake_at(child->mark, first_key(d, item), element), NULL, "an entry of %s is %s, not %s", item->path,
@@ -339,8 +360,7 @@ static void decode_entries(struct conf_decoder *d, const struct conf_item *item,
         struct pr_slice key = pr_buf_slice(&name);
         const struct conf_node *first = key.len == 0 ? NULL : pr_map_get_str(&seen, key);
         if (first != NULL)
-            conf_error(d->report, mistake_at(child->mark, item, element), "each only once", "%s already has an entry \"%.*s\" in line %u", item->path,
-                       PR_SLICE_ARG(key), first->mark.line);
+            say_twice(d, mistake_at(child->mark, item, element), key, first->mark);
         else if (key.len > 0)
             pr_map_put_str(&seen, key, (void *)(uintptr_t)child);
         add_origin(d, item, element, child->mark, NULL);
@@ -357,7 +377,7 @@ static void decode_item(struct conf_decoder *d, const struct conf_item *item, co
 {
     if (item->type == CONF_SECTION && is_null(n))
         return; /* all of its entries are commented out */
-    if ((item->flags & CONF_F_UNSET) && n->substituted && !n->failed && n->by_variable && n->text.len == 0)
+    if ((item->flags & CONF_F_UNSET) && n->substituted && !n->failed && n->by_variable && n->text.len == 0 && n->contested == NULL)
         return;
     if (item->type == CONF_SECTION && n->kind != CONF_NODE_MAP) {
         bool glued = n->kind == CONF_NODE_SCALAR && pr_slice_find(n->text, ':') != SIZE_MAX;

@@ -12,9 +12,40 @@ void pr_conf_report_init(struct pr_conf_report *r, const char *file, struct pr_s
     r->errors->items = pr_calloc(PR_CONF_MESSAGES_MAX, sizeof *r->errors->items);
 }
 
-static int by_place(const void *a, const void *b)
+const char *pr_conf_mark_file(const struct pr_conf_report *r, struct conf_mark mark)
+{
+    return mark.file != NULL ? mark.file : mark.part != NULL ? mark.part->name : r->file;
+}
+
+void pr_conf_mark_text(const struct pr_conf_report *r, struct conf_mark mark, struct conf_mark message, struct pr_buf *out)
+{
+    if (mark.part == message.part)
+        pr_buf_printf(out, "line %u", mark.line);
+    else
+        pr_buf_printf(out, "%s:%u", pr_conf_mark_file(r, mark), mark.line);
+}
+
+const struct conf_item *pr_conf_report_item(struct pr_conf_report *r, const char *path)
+{
+    const struct conf_item **slot = &r->found[pr_hash_u64((uintptr_t)path) % PR_ARRAY_LEN(r->found)];
+    const struct conf_item **other = slot == r->found ? slot + 1 : slot - 1;
+    if (*slot != NULL && strcmp((*slot)->path, path) == 0)
+        return *slot;
+    if (*other != NULL && strcmp((*other)->path, path) == 0)
+        return *other;
+    *other = *slot != NULL ? *slot : *other;
+    return *slot = pr_conf_schema_find(&pr_conf_schema, path);
+}
+
+/* The main file comes first. */
+static int by_place(const void *a, const void *b, void *report)
 {
     const struct pr_conf_message *x = a, *y = b;
+    struct pr_slice first = pr_slice_str(((const struct pr_conf_report *)report)->file);
+    int files = strcmp(x->file == NULL || pr_slice_eq_str(first, x->file) ? "" : x->file,
+                       y->file == NULL || pr_slice_eq_str(first, y->file) ? "" : y->file);
+    if (files != 0)
+        return files;
     if (x->line != y->line)
         return x->line < y->line ? -1 : 1;
     return x->col < y->col ? -1 : x->col > y->col;
@@ -23,7 +54,7 @@ static int by_place(const void *a, const void *b)
 struct pr_conf_errors *pr_conf_report_finish(struct pr_conf_report *r)
 {
     struct pr_conf_errors *e = r->errors;
-    qsort(e->items, e->n, sizeof *e->items, by_place);
+    qsort_r(e->items, e->n, sizeof *e->items, by_place, r);
     r->errors = NULL;
     return e;
 }
@@ -134,12 +165,12 @@ void pr_conf_report(struct pr_conf_report *r, enum pr_conf_severity severity, st
         severity = PR_CONF_FAULT;
         pr_buf_printf(&b, ", so %s", effect);
     }
-    struct pr_conf_message *m = add_message(r->errors, severity, mark.file != NULL ? mark.file : r->file, mark.line, &b);
+    struct pr_conf_message *m = add_message(r->errors, severity, pr_conf_mark_file(r, mark), mark.line, &b);
     if (m == NULL)
         return;
     m->col = mark.col;
     m->hint = hint == NULL ? NULL : pr_strdup(hint);
-    m->source_line = mark.line == 0 || mark.file != NULL ? NULL : copy_line(r->text, mark.line);
+    m->source_line = mark.line == 0 || mark.file != NULL ? NULL : copy_line(mark.part != NULL ? mark.part->text : r->text, mark.line);
 }
 
 void pr_conf_errors_add(struct pr_conf_errors *e, enum pr_conf_severity severity, const char *file, unsigned line,

@@ -10,9 +10,16 @@
 
 struct conf_item;
 
+/* A file besides the main one (files.h). */
+struct conf_part {
+    const char *name, *dir;
+    struct pr_slice text; /* valid during the load */
+};
+
 /* A place in the source: line and column from 1, or 0 for none. */
 struct conf_mark {
     unsigned line, col;
+    const struct conf_part *part; /* NULL: the main file */
     const char *file;             /* NULL: the configuration; otherwise its provider_file */
     const struct conf_item *item; /* the setting there, for lost.h; or NULL */
     const void *element;          /* the entry of a list of maps that it belongs to; or NULL */
@@ -27,9 +34,15 @@ struct pr_conf_report {
     unsigned readers;     /* PR_CONF_BY_*, see lost.h */
     struct pr_config *config;
     bool checking;        /* the values are stored already */
+    const struct conf_item *found[64]; /* see pr_conf_report_item */
 };
 
 void pr_conf_report_init(struct pr_conf_report *r, const char *file, struct pr_slice text);
+const char *pr_conf_mark_file(const struct pr_conf_report *r, struct conf_mark mark);
+/* Appends "line 12", or "FILE:12" if the message is about a place in another file. */
+void pr_conf_mark_text(const struct pr_conf_report *r, struct conf_mark mark, struct conf_mark message, struct pr_buf *out);
+/* pr_conf_schema_find for checks, which ask for the same few items for each entry of a list. */
+const struct conf_item *pr_conf_report_item(struct pr_conf_report *r, const char *path);
 /* Gives the list, sorted by place, to the caller. */
 struct pr_conf_errors *pr_conf_report_finish(struct pr_conf_report *r);
 /* hint may be NULL. */

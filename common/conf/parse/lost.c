@@ -148,6 +148,8 @@ void pr_conf_lost_add(struct pr_config *c, const struct pr_conf_lost *l, const s
     added->reason = pr_arena_cstr(&impl->arena, pr_slice_str(l->reason));
     added->next = impl->lost;
     impl->lost = added;
+    if (l->part)
+        (void)pr_map_put(&impl->lacking, (uintptr_t)l->element, added);
 }
 
 /* The rule for a mistake in what is around the setting: a group of settings, or an entry of a list. */
@@ -197,7 +199,7 @@ const char *pr_conf_lost_mistake(struct pr_conf_report *r, struct conf_mark at, 
     bool used = r->checking && needed_by == 0 && !part && !turn_off(r, item);
     if ((needed_by & r->readers) || used)
         return NULL;
-    struct pr_conf_lost l = {.from = r->file, .reason = reason, .effect = pr_conf_lost_effect(rule), .line = at.line, .mistaken = true,
+    struct pr_conf_lost l = {.from = pr_conf_mark_file(r, at), .reason = reason, .effect = pr_conf_lost_effect(rule), .line = at.line, .mistaken = true,
                              .part = part, .element = at.element};
     pr_conf_lost_add(r->config, &l, item);
     return l.effect;
@@ -238,10 +240,7 @@ const struct pr_conf_lost *pr_config_lost_rewrite(const struct pr_config *c)
 
 bool pr_config_lacks(const struct pr_config *c, const void *element)
 {
-    for (const struct pr_conf_lost *l = pr_config_lost(c); l != NULL; l = l->next)
-        if (l->element == element && l->part)
-            return true;
-    return false;
+    return pr_map_get(&conf_impl(c)->lacking, (uintptr_t)element) != NULL;
 }
 
 const struct pr_conf_lost *pr_conf_lost_find(const struct pr_config *c, const struct conf_item *item, const void *element)

@@ -25,6 +25,7 @@ struct conf_node {
     bool substituted;     /* holds the result of ${...} */
     bool failed;          /* an error was reported, or the value is lost; decoding skips it */
     const char *lost;     /* why a file or variable in the value cannot be read; whoever uses the node reports that */
+    const char *contested; /* two files give this value: the message about that */
     const char *hint;     /* to `lost` */
     const char *from;     /* the file or variable that the value comes from; NULL: the configuration */
     bool by_variable;     /* `from` is a variable */

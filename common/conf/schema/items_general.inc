@@ -1,4 +1,7 @@
 /* items_general.inc - the machine, logs, the bus, the cluster, the admin API. */
+    {.path = "include", .type = CONF_STRING, .flags = CONF_F_LIST, FIELDS(include, n_include), .max = 1024, .def_help = "none",
+     .help = "More configuration files, or directories whose *.yaml and *.yml files are read in the order of their names. Groups of "
+             "settings are merged and lists are joined; a single value, or an entry with a name, may be in one file only."},
     {.path = "hostname", .type = CONF_FQDN, FIELD(hostname), .def_help = "the machine's name", .reload = PR_CONF_RESTART,
      .help = "Name of this server in the banner, EHLO, Received fields and bounces. It must resolve to this server's address, "
              "and that address back to the name, or other servers may refuse its mail."},
@@ -16,7 +19,7 @@
              "are sized to fit, unless their own settings are given. At least 64MiB; 0: the limit of the cgroup, or else the "
              "machine's memory."},
     {.path = "reload_on_change", .type = CONF_BOOL, FIELD(reload_on_change), .def = "false",
-     .help = "Each daemon reloads when this file changes, or a key or secret that it names, as after SIGHUP. That happens when "
+     .help = "Each daemon reloads when this file changes, an included one, or a key or secret that it names, as after SIGHUP. That happens when "
              "the files have not changed for a second, or within a minute where the system reports no file events. A file with "
              "errors, or an empty one, changes nothing. Meant for Kubernetes, where nobody sends signals. When you edit the "
              "file by hand, `postrider config check` and SIGHUP let you check it first."},

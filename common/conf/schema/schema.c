@@ -145,11 +145,13 @@ bool pr_conf_item_is_child(const struct conf_item *item, const struct conf_item 
 
 const struct conf_item *pr_conf_next_child(const struct pr_conf_schema *s, const struct conf_item *parent, const struct conf_item *last)
 {
-    bool list = parent != NULL && parent->type == CONF_ENTRIES;
+    const char *bracket = parent == NULL ? NULL : strchr(parent->path, '[');
+    bool list = parent != NULL && (parent->type == CONF_ENTRIES || bracket != NULL);
+    size_t n = !list ? 0 : bracket != NULL ? (size_t)(bracket - parent->path) : strlen(parent->path);
     for (const struct conf_item *item = last != NULL ? last + 1 : list ? parent + 1 : s->items; item < s->items + s->n; item++) {
         if (pr_conf_item_is_child(item, parent))
             return item;
-        if (list && after(item->path, parent->path) == NULL)
+        if (list && strncmp(item->path, parent->path, n) != 0)
             break;
     }
     return NULL;

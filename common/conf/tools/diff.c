@@ -1,5 +1,5 @@
 /* diff.c - finds what a reload changes. Both configurations become flat lists of (path, text). Entries of a list of
- * maps are identified by the text that names them, so a new order is no change. */
+ * maps are identified by the text that names them, so a new order is no change. Those that both have alike are left out. */
 #include "common/base/array.h"
 #include "common/base/json.h"
 #include "common/base/map.h"
@@ -7,6 +7,7 @@
 #include "common/conf/load.h"
 #include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"
+#include "common/conf/tools/entry_hash.h"
 
 struct leaf {
     char *path, *text;
@@ -15,7 +16,7 @@ struct leaf {
 };
 
 struct leaves {
-    const struct pr_config *c;
+    const struct pr_config *c, *other;
     struct leaf *items;
     size_t n, cap;
 };
@@ -75,18 +76,32 @@ static void flatten_value(struct leaves *l, const struct conf_item *item, const 
 
 static void flatten(struct leaves *l, const struct conf_item *parent, const char *prefix, const void *base, const void *element);
 
+/* Where entries have no names, their position counts too. */
+static uint64_t entry_hash(const struct conf_item *item, const void *base, size_t i, bool named)
+{
+    return pr_conf_entry_hash(item, *(char *const *)field_of(base, item->offset) + i * item->size) + (named ? 0 : i);
+}
+
 static void flatten_entries(struct leaves *l, const struct conf_item *item, const void *base)
 {
     const char *array = *(char *const *)field_of(base, item->offset);
     size_t n = *(const size_t *)field_of(base, item->offset_n);
+    bool named = false;
+    struct pr_map others;
+    pr_map_init(&others, 0);
+    for (const struct conf_item *key = NULL; (key = pr_conf_next_child(&pr_conf_schema, item, key)) != NULL;)
+        named = named || (key->flags & CONF_F_KEY);
+    for (size_t i = 0; i < *(const size_t *)field_of(l->other, item->offset_n); i++)
+        (void)pr_map_put(&others, entry_hash(item, l->other, i, named), l);
     for (size_t i = 0; i < n; i++) {
+        if (pr_map_get(&others, entry_hash(item, base, i, named)) != NULL)
+            continue;
         const void *element = array + i * item->size;
         struct pr_buf prefix = {0};
         pr_buf_printf(&prefix, "%s[", item->path);
         size_t start = prefix.len;
-        for (size_t j = 0; j < pr_conf_schema.n; j++) {
-            const struct conf_item *key = &pr_conf_schema.items[j];
-            if (!(key->flags & CONF_F_KEY) || !pr_conf_item_is_child(key, item))
+        for (const struct conf_item *key = NULL; (key = pr_conf_next_child(&pr_conf_schema, item, key)) != NULL;) {
+            if (!(key->flags & CONF_F_KEY))
                 continue;
             if (prefix.len > start)
                 pr_buf_char(&prefix, ' ');
@@ -98,14 +113,14 @@ static void flatten_entries(struct leaves *l, const struct conf_item *item, cons
         flatten(l, item, pr_buf_cstr(&prefix), element, element);
         pr_buf_fini(&prefix);
     }
+    pr_map_fini(&others);
 }
 
 static void flatten(struct leaves *l, const struct conf_item *parent, const char *prefix, const void *base, const void *element)
 {
-    for (size_t i = 0; i < pr_conf_schema.n; i++) {
-        const struct conf_item *item = &pr_conf_schema.items[i];
+    for (const struct conf_item *item = NULL; (item = pr_conf_next_child(&pr_conf_schema, parent, item)) != NULL;) {
         /* The path already contains the text that names an entry. */
-        if (!pr_conf_item_is_child(item, parent) || (item->flags & CONF_F_KEY))
+        if (item->flags & CONF_F_KEY)
             continue;
         struct pr_buf path = {0};
         pr_buf_printf(&path, "%s%s", prefix, pr_conf_item_key(item));
@@ -144,7 +159,7 @@ static void add_change(struct pr_conf_diff *d, const struct leaf *old, const str
 
 struct pr_conf_diff *pr_config_diff(const struct pr_config *a, const struct pr_config *b)
 {
-    struct leaves old = {.c = a}, new = {.c = b};
+    struct leaves old = {.c = a, .other = b}, new = {.c = b, .other = a};
     flatten(&old, NULL, "", a, NULL);
     flatten(&new, NULL, "", b, NULL);
     struct pr_conf_diff *d = pr_new(struct pr_conf_diff);

@@ -232,10 +232,10 @@ static void cover_logins(char *line)
     }
 }
 
-void pr_conf_hide_in_messages(const struct pr_config *c, struct pr_slice file, struct pr_conf_errors *e)
+void pr_conf_hide_in_messages(const struct pr_config *c, bool logins, struct pr_conf_errors *e)
 {
     struct secrets s = {0};
-    bool first[256], logins = pr_slice_find_slice(file, PR_SLICE_LIT("credentials_table")) != SIZE_MAX;
+    bool first[256];
     if (e->n == 0)
         return;
     gather(c, NULL, c, NULL, &s);

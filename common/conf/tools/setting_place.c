@@ -1,8 +1,21 @@
 /* setting_place.c - finds the line in the file that sets a value, to explain a decision. */
+#include "common/conf/files.h"
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
 #include "common/conf/schema/schema.h"
 #include "common/mail/site.h"
+
+static const char *file_of(const struct pr_config *c, const struct conf_origin *o)
+{
+    const char *file = pr_conf_mark_file(&(struct pr_conf_report){.file = conf_impl(c)->file}, o->mark);
+    return file == NULL ? "?" : file;
+}
+
+const char *pr_config_file_of(const struct pr_config *c, const char *setting, const void *element)
+{
+    const struct conf_origin *o = pr_conf_origin_find(&conf_impl(c)->origins, pr_conf_schema_find(&pr_conf_schema, setting), element);
+    return o == NULL ? NULL : file_of(c, o);
+}
 
 static bool write_place(const struct pr_config *c, const struct conf_item *item, const void *element, struct pr_buf *out)
 {
@@ -10,7 +23,7 @@ static bool write_place(const struct pr_config *c, const struct conf_item *item,
     const struct conf_origin *o = pr_conf_origin_find(&impl->origins, item, element);
     if (o == NULL)
         return false;
-    pr_buf_printf(out, "%s:%u", o->mark.file != NULL ? o->mark.file : impl->file == NULL ? "?" : impl->file, o->mark.line);
+    pr_buf_printf(out, "%s:%u", file_of(c, o), o->mark.line);
     return true;
 }
 

@@ -209,6 +209,8 @@ static bool is_not_of_rule(const struct conf_item *item, const void *element)
 static void show_value(const struct show *s, const struct conf_item *item, const void *base, const void *element,
                        unsigned depth, struct pr_buf *out)
 {
+    if (strcmp(item->path, "include") == 0) /* what the files say is shown instead */
+        return;
     if (item->type == CONF_SECTION ? is_left_out(item, element) : is_not_of_rule(item, element))
         return;
     if (item->type == CONF_SECTION) {
@@ -240,15 +242,24 @@ static void show_value(const struct show *s, const struct conf_item *item, const
         (void)show_scalar(s, item, element, field_of(base, item->offset), out);
 }
 
+/* A comment with the included file that the line comes from: for an entry on its first line, for a list only if one file has it all. */
+static void show_part(const struct show *s, const struct conf_item *item, const void *base, const void *element, struct pr_buf *out)
+{
+    const struct conf_origin *o = pr_conf_origin_find(s->origins, item, element);
+    if (o == NULL || o->mark.part == NULL || s->json || s->marks || (item->type == CONF_ENTRIES && element == NULL))
+        return;
+    for (size_t i = 0; o->member_marks != NULL && i < *(const size_t *)field_of(base, item->offset_n); i++)
+        if (o->member_marks[i].part != o->mark.part)
+            return;
+    pr_buf_printf(out, "  # %s:%u", o->mark.part->name, o->mark.line);
+}
+
 /* Writes the lines of the group without a final line break. */
 static void show_group(const struct show *s, const struct conf_item *parent, const void *base, const void *element,
                        unsigned depth, struct pr_buf *out)
 {
     bool first = true;
-    for (size_t i = 0; i < pr_conf_schema.n; i++) {
-        const struct conf_item *item = &pr_conf_schema.items[i];
-        if (!pr_conf_item_is_child(item, parent))
-            continue;
+    for (const struct conf_item *item = NULL; (item = pr_conf_next_child(&pr_conf_schema, parent, item)) != NULL;) {
         struct pr_buf value = {0};
         show_value(s, item, base, element, depth, &value);
         if (value.len > 0) {
@@ -261,6 +272,8 @@ static void show_group(const struct show *s, const struct conf_item *parent, con
             if (value.ptr[0] != '\n')
                 pr_buf_char(out, ' ');
             pr_buf_add(out, pr_buf_slice(&value));
+            if (element == NULL || (first && parent->type == CONF_ENTRIES && item->type != CONF_SECTION))
+                show_part(s, element == NULL ? item : parent, base, element, out);
             first = false;
         }
         pr_buf_fini(&value);

@@ -75,10 +75,9 @@ static void say_collision(const struct conf_check *k, const struct place_taken *
     struct pr_buf address = {0}, line = {0};
     pr_conf_hostport_text(&second->at, &address);
     unsigned n = later ? at.line : other.line;
+    pr_buf_str(&line, n != 0 ? " in " : ", by default");
     if (n != 0)
-        pr_buf_printf(&line, " in line %u", n);
-    else
-        pr_buf_str(&line, ", by default");
+        pr_conf_mark_text(k->report, later ? at : other, later ? other : at, &line);
     /* If the daemons run on different machines, the port is free. */
     enum pr_conf_severity severity = a->role == b->role || !several_machines(k->c) ? PR_CONF_FAULT : PR_CONF_WARNING;
     pr_conf_report(k->report, severity, later ? other : at, "an address or port of its own for each",

@@ -63,7 +63,7 @@ void pr_conf_tables_share(struct pr_config *c);
 /* NULL: the file does not set it. element: the entry of a list of maps, or NULL. */
 static inline const struct conf_origin *origin(const struct conf_check *k, const char *path, const void *element)
 {
-    return pr_conf_origin_find(&conf_impl(k->c)->origins, pr_conf_schema_find(&pr_conf_schema, path), element);
+    return pr_conf_origin_find(&conf_impl(k->c)->origins, pr_conf_report_item(k->report, path), element);
 }
 
 static inline struct conf_mark place(const struct conf_check *k, const char *path, const void *element)

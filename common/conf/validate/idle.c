@@ -98,11 +98,14 @@ static void check_provider_limits(const struct conf_check *k)
 static void check_spelling(const struct conf_check *k, struct pr_map *seen, struct pr_slice name, const char *path, const void *element)
 {
     const void *first = pr_map_get_str(seen, name);
-    if (first == NULL)
+    if (first == NULL) {
         (void)pr_map_put_str(seen, name, (void *)(uintptr_t)element);
-    else
-        conf_warning(k->report, place(k, path, element), "keep one of them", "the entry of line %u means the same, and counts instead",
-                     place(k, path, first).line);
+        return;
+    }
+    struct pr_buf where = {0};
+    pr_conf_mark_text(k->report, place(k, path, first), place(k, path, element), &where);
+    conf_warning(k->report, place(k, path, element), "keep one of them", "the entry of %s means the same, and counts instead", pr_buf_cstr(&where));
+    pr_buf_fini(&where);
 }
 
 static void check_names(const struct conf_check *k)

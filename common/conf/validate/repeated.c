@@ -33,7 +33,8 @@ static bool is_reported(const struct conf_check *k, struct conf_mark at)
 {
     const struct pr_conf_errors *e = k->report->errors;
     for (size_t i = 0; i < e->n; i++)
-        if (e->items[i].line == at.line && e->items[i].col == at.col)
+        if (e->items[i].line == at.line && e->items[i].col == at.col &&
+            pr_slice_eq(pr_slice_str(e->items[i].file), pr_slice_str(pr_conf_mark_file(k->report, at))))
             return true;
     return false;
 }

@@ -19,7 +19,7 @@ struct hops {
 /* True if the item was invalid, so errors that only follow from its absence are not reported. */
 static bool refused(const struct conf_check *k, const char *path, const void *element)
 {
-    return pr_conf_was_refused(&conf_impl(k->c)->origins, pr_conf_schema_find(&pr_conf_schema, path), element);
+    return pr_conf_was_refused(&conf_impl(k->c)->origins, pr_conf_report_item(k->report, path), element);
 }
 
 static void check_readable(const struct conf_check *k, const char *item, const void *element, const char *path)

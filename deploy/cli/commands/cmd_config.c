@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "common/base/json.h"
-#include "common/conf/load.h"
+#include "common/conf/parse/lost.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/check/inspect.h"
@@ -87,7 +87,7 @@ int cli_cmd_config_show(struct cli *c)
     struct pr_config *config = NULL;
     struct pr_conf_errors *e = NULL;
     int code = CLI_FAILED;
-    if (pr_config_load(file_of(c, &path), &config, &e) == PR_OK) {
+    if (pr_config_load_by(PR_CONF_BY_ALL, file_of(c, &path), &config, &e) == PR_OK) {
         unsigned flags = cli_has(c, CLI_NON_DEFAULT) ? PR_CONF_SHOW_NON_DEFAULT : 0;
         if (c->output == CLI_JSON || c->output == CLI_JSONL)
             flags |= PR_CONF_SHOW_JSON;

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/load.h"
+#include "common/conf/files.h"
 #include "common/conf/site.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/check/check_files.h"
@@ -26,10 +26,10 @@ static void print_errors(const struct pr_conf_errors *errors)
 }
 
 /* entries: check those of tables too. Where secrets are marks, their entries cannot be right. */
-static int parse(struct pr_slice text, const char *name, bool entries, struct pr_config **ret)
+static int parse(const char *path, const struct pr_conf_draft *draft, bool entries, struct pr_config **ret)
 {
     struct pr_conf_errors *errors = NULL;
-    int rc = pr_config_parse(text, name, ret, &errors);
+    int rc = pr_config_load_draft(path, draft, ret, &errors);
     if (rc == PR_OK && entries)
         cli_check_files(*ret, true, errors);
     if (rc != PR_OK || errors->n_errors > 0)
@@ -96,8 +96,9 @@ static int without_secrets(struct pr_config **c, const char *name)
 {
     struct pr_buf yaml = {0};
     struct pr_config *plain = NULL;
+    name = name == NULL ? "(defaults)" : name;
     pr_config_show(*c, PR_CONF_SHOW_MARKS, &yaml);
-    int code = parse(pr_buf_slice(&yaml), name, false, &plain);
+    int code = parse(name, &(struct pr_conf_draft){name, pr_buf_slice(&yaml)}, false, &plain);
     pr_config_unref(*c);
     *c = plain;
     pr_buf_fini(&yaml);
@@ -153,7 +154,7 @@ int cli_cmd_config_diff(struct cli *c)
     if (code == CLI_OK)
         code = cli_api_call(&a, "GET", "/api/v1/config", NULL, &running);
     if (code == CLI_OK)
-        code = parse(pr_slice_str(cli_api_str(running, "yaml")), PR_CONF_RUNNING, false, &now);
+        code = parse(PR_CONF_RUNNING, &(struct pr_conf_draft){PR_CONF_RUNNING, pr_slice_str(cli_api_str(running, "yaml"))}, false, &now);
     if (code == CLI_OK)
         code = without_secrets(&next, file);
     if (code == CLI_OK) {
@@ -189,15 +190,15 @@ static bool says(const struct pr_conf_errors *e, const char *message)
 }
 
 /* Prints the warnings that the old text did not cause. */
-static void tell_new_warnings(const char *path, struct pr_slice old, struct pr_slice now)
+static void tell_new_warnings(const char *path, const struct pr_conf_draft *old, const struct pr_conf_draft *now)
 {
     struct pr_config *before = NULL, *after = NULL;
     struct pr_conf_errors *known = NULL, *found = NULL;
-    (void)!pr_config_parse(old, path, &before, &known);
-    (void)!pr_config_parse(now, path, &after, &found);
+    (void)!pr_config_load_draft(path, old, &before, &known);
+    (void)!pr_config_load_draft(path, now, &after, &found);
     for (size_t i = 0; i < found->n; i++)
         if (!says(known, found->items[i].message))
-            cli_note("%s:%u: warning: %s", path, found->items[i].line, found->items[i].message);
+            cli_note("%s:%u: warning: %s", found->items[i].file, found->items[i].line, found->items[i].message);
     pr_conf_errors_free(known);
     pr_conf_errors_free(found);
     pr_config_unref(before);
@@ -205,14 +206,14 @@ static void tell_new_warnings(const char *path, struct pr_slice old, struct pr_s
 }
 
 /* Shows what the change does, and checks the result. old may be a file with errors that this change corrects. */
-static int cmd_config_change_verdict(const struct cli *c, const char *path, struct pr_slice old, struct pr_slice now)
+static int cmd_config_change_verdict(const struct cli *c, const char *path, const struct pr_conf_draft *old, const struct pr_conf_draft *now)
 {
     struct pr_config *before = NULL, *after = NULL;
     struct pr_buf out = {0};
-    int code = parse(now, path, true, &after);
+    int code = parse(path, now, true, &after);
     if (code != CLI_OK)
-        return cli_fail(CLI_FAILED, "%s stays as it is", path);
-    if (pr_config_parse(old, path, &before, NULL) == PR_OK) {
+        return cli_fail(CLI_FAILED, "%s stays as it is", now->file);
+    if (pr_config_load_draft(path, old, &before, NULL) == PR_OK) {
         struct pr_conf_diff *d = pr_config_diff(before, after);
         json_t *changes = changes_json(d);
         print_changes(c, changes, &out);
@@ -293,24 +294,29 @@ int cli_cmd_config_set(struct cli *c)
     int wrong = refuse_form(c);
     if (wrong != CLI_OK)
         return wrong;
-    struct pr_buf scratch = {0}, why = {0};
+    struct pr_buf scratch = {0}, why = {0}, part = {0};
     struct edit e;
     const char *file = c->n_args > 2 ? c->args[2] : cli_config_path(c, true, &scratch);
     if (file == NULL)
         return cli_fail(CLI_USAGE, "there is no configuration file yet: name one, postrider config set KEY VALUE FILE");
-    int code = edit_open(&e, file);
+    bool one = pr_config_file_for(file, c->args[0], &part) == 0;
+    int code = edit_open(&e, pr_buf_cstr(&part));
+    if (code == CLI_OK && !one)
+        code = cli_fail(CLI_USAGE, "%s is given in %s and in another file: change them with an editor", c->args[0], e.file);
     if (code == CLI_OK && e.path == NULL && c->n_args > 2 && !is_named_yaml(file))
         code = cli_fail(CLI_USAGE, "there is no file %s. The members of a list have commas between them: postrider config set %s '%s,%s'", file,
                         c->args[0], c->args[1], file);
     if (code == CLI_OK && pr_config_edit(pr_buf_slice(&e.old), c->args[0], pr_slice_str(c->args[1]), &e.now, &why) != 0)
         code = cli_fail(CLI_USAGE, "%s", pr_buf_cstr(&why));
     if (code == CLI_OK)
-        code = cmd_config_change_verdict(c, file, pr_buf_slice(&e.old), pr_buf_slice(&e.now));
+        code = cmd_config_change_verdict(c, file, &(struct pr_conf_draft){e.file, pr_buf_slice(&e.old)},
+                                         &(struct pr_conf_draft){e.file, pr_buf_slice(&e.now)});
     if (code == CLI_OK && !cli_has(c, CLI_DRY_RUN))
         code = edit_write(&e);
     edit_close(&e);
     pr_buf_fini(&scratch);
     pr_buf_fini(&why);
+    pr_buf_fini(&part);
     return code;
 }
 

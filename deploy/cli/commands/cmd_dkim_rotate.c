@@ -11,7 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/clock.h"
 #include "common/conf/tools/edit_key.h"
-#include "common/conf/load.h"
+#include "common/conf/files.h"
 #include "common/delivery/sender/facts.h"
 #include "common/delivery/sender/sender.h"
 #include "deploy/cli/api.h"
@@ -234,47 +234,72 @@ static bool edit_entry(struct pr_buf *text, size_t i, const char *path, const ch
     return ok;
 }
 
-static bool loads(struct pr_slice text, const char *file, struct pr_config **ret, struct pr_buf *why)
+static bool loads(const char *path, const char *file, struct pr_slice text, struct pr_config **ret, struct pr_buf *why)
 {
-    if (pr_config_parse(text, file, ret, NULL) == 0)
+    if (pr_config_load_draft(path, &(struct pr_conf_draft){file, text}, ret, NULL) == 0)
         return true;
     pr_buf_str(why, "see postrider config check");
     return false;
 }
 
-/* Reads the file anew, because somebody may have changed it while we waited. Entries that have the new key already stay. */
-static int edit_config(struct rotation *r, const char *file)
+/* Changes the entries in one of the configuration's files. Returns an errno; why says what else has failed. */
+static int edit_file(struct rotation *r, const char *path, const char *file, struct pr_buf *why)
 {
-    struct pr_buf text = {0}, why = {0};
+    struct pr_buf text = {0};
     struct pr_config *now = NULL, *next = NULL;
     struct stat st;
     char *real = realpath(file, NULL);
     int err = real == NULL ? errno : cli_read_file(real, CONFIG_MAX, &text, &st);
-    bool ok = err == 0 && loads(pr_buf_slice(&text), file, &now, &why), changed = false;
-    for (size_t i = 0; ok && i < now->dkim.n_keys; i++)
-        if (has_selector(r, &now->dkim.keys[i], r->old.selector)) {
-            ok = edit_entry(&text, i, "dkim.keys[].selector", r->new_.selector, &why) &&
-                 edit_entry(&text, i, "dkim.keys[].key_file", r->new_.file, &why);
-            changed = true;
-        }
-    ok = ok && loads(pr_buf_slice(&text), file, &next, &why);
-    if (ok && changed)
-        err = cli_replace_file(real, pr_buf_slice(&text), &st);
-    int code = CLI_OK;
-    if (ok && err == 0) {
-        pr_config_unref(r->config);
-        r->config = pr_config_ref(next);
+    bool ok = err == 0 && loads(path, file, pr_buf_slice(&text), &now, why);
+    for (size_t i = 0, in_file = 0; ok && i < now->dkim.n_keys; i++) {
+        if (strcmp(pr_config_file_of(now, "dkim.keys", &now->dkim.keys[i]), file) != 0)
+            continue;
+        if (has_selector(r, &now->dkim.keys[i], r->old.selector))
+            ok = edit_entry(&text, in_file, "dkim.keys[].selector", r->new_.selector, why) &&
+                 edit_entry(&text, in_file, "dkim.keys[].key_file", r->new_.file, why);
+        in_file++;
     }
-    if (!ok || err != 0 || !is_configured(r, r->new_.selector))
+    if (ok && loads(path, file, pr_buf_slice(&text), &next, why))
+        err = cli_replace_file(real, pr_buf_slice(&text), &st);
+    pr_config_unref(now);
+    pr_config_unref(next);
+    pr_buf_wipe(&text);
+    pr_free(real);
+    return err;
+}
+
+static bool load_anew(struct rotation *r, const char *path, struct pr_buf *why)
+{
+    struct pr_config *now = NULL;
+    if (pr_config_load(path, &now, NULL) != 0) {
+        pr_buf_str(why, "see postrider config check");
+        return false;
+    }
+    pr_config_unref(r->config);
+    r->config = now;
+    return true;
+}
+
+/* Reads the files anew, because somebody may have changed them while we waited. Entries that have the new key already stay. */
+static int edit_config(struct rotation *r, const char *path)
+{
+    struct pr_buf why = {0};
+    const char *file = path;
+    int err = 0, code = CLI_OK;
+    bool ok = load_anew(r, path, &why);
+    for (size_t i = 0; ok && i < r->config->dkim.n_keys; i++)
+        if (has_selector(r, &r->config->dkim.keys[i], r->old.selector)) {
+            file = pr_config_file_of(r->config, "dkim.keys", &r->config->dkim.keys[i]);
+            err = edit_file(r, path, file, &why);
+            ok = err == 0 && why.len == 0 && load_anew(r, path, &why);
+            file = ok ? path : file;
+        }
+    if (!ok || !is_configured(r, r->new_.selector))
         code = cli_fail(CLI_FAILED, "cannot change %s: %s\nIn dkim.keys, replace the selector %s of %s by %s, with key_file %s. Then run this "
                                     "command again.",
                         file, err != 0 ? strerrordesc_np(err) : ok ? "it has neither key" : pr_buf_cstr(&why), r->old.selector, r->domain,
                         r->new_.selector, r->new_.file);
-    pr_config_unref(now);
-    pr_config_unref(next);
-    pr_buf_wipe(&text);
     pr_buf_fini(&why);
-    pr_free(real);
     return code;
 }
 

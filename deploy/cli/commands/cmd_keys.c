@@ -7,6 +7,7 @@
 
 #include "common/base/json.h"
 #include "common/net/bus/keys.h"
+#include "common/conf/parse/lost.h"
 #include "deploy/cli/commands.h"
 #include "deploy/cli/check/inspect.h"
 #include "deploy/cli/table.h"
@@ -20,7 +21,7 @@ static const char *keys_dir(const struct cli *c, struct pr_buf *scratch)
     struct pr_buf path = {0};
     if (cli_has(c, CLI_DIR))
         return c->values[CLI_DIR];
-    if (pr_config_load(cli_config_path(c, false, &path), &config, NULL) == 0 && config->cluster.keys != NULL)
+    if (pr_config_load_by(PR_CONF_BY_ALL, cli_config_path(c, false, &path), &config, NULL) == 0 && config->cluster.keys != NULL)
         pr_buf_str(scratch, config->cluster.keys);
     else
         pr_buf_str(scratch, default_dir);
@@ -60,7 +61,7 @@ static void make_folder(const struct cli *c, const char *dir)
     struct cli_node_user user;
     if (geteuid() != 0 || mkdir(dir, 0700) != 0)
         return; /* it is there, or writing the key says why it cannot be made */
-    if (pr_config_load(cli_config_path(c, false, &path), &config, NULL) != 0)
+    if (pr_config_load_by(PR_CONF_BY_ALL, cli_config_path(c, false, &path), &config, NULL) != 0)
         config = NULL;
     if (cli_daemons_user(c, config, &user) == CLI_OK && user.uid != 0 && chown(dir, user.uid, user.gid) != 0)
         cli_note("%s: cannot give it to user %s: %s", dir, user.name, strerrordesc_np(errno));
@@ -229,7 +230,7 @@ int cli_cmd_keys_check(struct cli *c)
     struct pr_buf scratch = {0}, path = {0};
     struct pr_config *config = NULL;
     const char *dir = keys_dir(c, &scratch);
-    if (pr_config_load(cli_config_path(c, false, &path), &config, NULL) != 0)
+    if (pr_config_load_by(PR_CONF_BY_ALL, cli_config_path(c, false, &path), &config, NULL) != 0)
         config = NULL;
     int code = cli_as_daemons(c, config, check_as, (void *)(uintptr_t)dir);
     pr_config_unref(config);

@@ -67,6 +67,11 @@ int cli_sendmail_config(const char *file, struct pr_config **ret)
     if (!chosen && (path == NULL || access(path, R_OK) != 0))
         path = left_settings(); /* NULL: the defaults apply */
     int rc = pr_config_load_by(PR_CONF_BY_COMMAND | PR_CONF_AT_START, path, ret, &errors);
+    if (rc == PR_EIO && !chosen && left_settings() != NULL) { /* an included file is not for users */
+        pr_conf_errors_free(errors);
+        path = left_settings();
+        rc = pr_config_load_by(PR_CONF_BY_COMMAND | PR_CONF_AT_START, path, ret, &errors);
+    }
     if (rc != PR_OK) {
         pr_conf_errors_render(errors, &text);
         (void)fputs(pr_buf_cstr(&text), stderr);
