@@ -14,6 +14,7 @@ struct pr_config *pr_conf_new(void)
     atomic_init(&impl->refs, 1);
     pr_map_init(&impl->origins, 0);
     pr_map_init(&impl->lacking, 0);
+    pr_map_init(&impl->members, 0);
     pr_map_init(&impl->routes, 0);
     pr_map_init(&impl->limits, 0);
     pr_map_init(&impl->logins, 0);
@@ -60,6 +61,7 @@ void pr_config_unref(struct pr_config *c)
     pr_conf_transports_free(c);
     pr_map_fini(&impl->origins);
     pr_map_fini(&impl->lacking);
+    pr_map_fini(&impl->members);
     pr_map_fini(&impl->routes);
     pr_map_fini(&impl->limits);
     pr_map_fini(&impl->logins);

@@ -2,6 +2,8 @@
 #include "common/conf/parse/value.h"
 
 enum { DRAWN_MAX = 255, WEIGHT_MAX = 1000 };
+/* Each flow of a pool may have to look for another source at the same moment, so each looks at no more than these. */
+enum { CANDIDATES_MAX = 1000, WEIGHTED_DRAWS = 16 };
 
 /* If its pool has three members or more, a message has a lot besides its source, a number from 0 to LOTS - 1:
  * "main/c,~/5". When a source cannot be used, its mail is divided among the others by this number. Earlier versions
@@ -52,6 +54,27 @@ static void add_members(struct pr_config *c, struct pr_conf_pool *p)
         add_nobody(c, p);
 }
 
+static uint64_t member_key(const struct pr_config *c, const struct pr_conf_pool *p, const struct pr_conf_source *s)
+{
+    return (uint64_t)(p - c->pools) << 32 | (uint64_t)(s - c->sources);
+}
+
+static void index_members(struct pr_config *c, struct pr_conf_pool *p)
+{
+    struct conf_impl *impl = conf_impl(c);
+    uint64_t *sums = impl->weights_up_to[p - c->pools] = pr_arena_alloc(&impl->arena, p->n_members * sizeof *sums);
+    for (size_t i = 0; i < p->n_members; i++) {
+        sums[i] = (i == 0 ? 0 : sums[i - 1]) + p->members[i].weight;
+        if (!p->members[i].source->nobody)
+            (void)pr_map_put(&impl->members, member_key(c, p, p->members[i].source), p);
+    }
+}
+
+static bool is_member(const struct pr_config *c, const struct pr_conf_pool *p, const struct pr_conf_source *s)
+{
+    return s != NULL && (s->nobody ? s == p->members[0].source : pr_map_get(&conf_impl(c)->members, member_key(c, p, s)) != NULL);
+}
+
 static void name_proxy(struct pr_config *c, struct pr_conf_proxy *p)
 {
     struct pr_buf at = {0};
@@ -71,11 +94,13 @@ void pr_conf_pools_index(struct pr_config *c)
         if (c->sources[i].name != NULL)
             pr_map_put_str(&impl->sources, pr_slice_str(c->sources[i].name), &c->sources[i]);
     }
+    impl->weights_up_to = pr_arena_zalloc(&impl->arena, (c->n_pools + 1) * sizeof *impl->weights_up_to);
     for (size_t i = 0; i < c->n_pools; i++) {
         struct pr_conf_pool *p = &c->pools[i];
         add_members(c, p);
         if (p->name == NULL || p->n_members == 0)
             continue;
+        index_members(c, p);
         pr_map_put_str(&impl->pools, pr_slice_str(p->name), p);
         for (size_t j = 0; j < p->n_senders; j++)
             if (pr_map_get_str(&impl->pool_senders, pr_slice_str(p->senders[j])) == NULL)
@@ -86,11 +111,34 @@ void pr_conf_pools_index(struct pr_config *c)
     }
 }
 
-static bool any(void *data, const struct pr_conf_source *source)
+/* Chooses among all sources by weight. */
+static const struct pr_conf_source *choose_any(const struct pr_config *c, const struct pr_conf_pool *p, uint64_t random, uint32_t lot)
 {
-    (void)data;
-    (void)source;
-    return true;
+    const uint64_t *sums = conf_impl(c)->weights_up_to[p - c->pools];
+    size_t low = 0, high = p->n_members - 1;
+    uint64_t at = (random + lot * sums[high] / LOTS) % sums[high];
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (at < sums[middle])
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    return p->members[low].source;
+}
+
+/* For a large pool: a few draws by weight, then steps of a prime number, which come to no member twice. */
+static const struct pr_conf_source *probe(const struct pr_config *c, const struct pr_conf_pool *p, uint64_t random, pr_source_has_fn has,
+                                          void *data)
+{
+    size_t step = p->n_members % 7919 != 0 ? 7919 : 7907;
+    for (size_t i = 0; i < CANDIDATES_MAX; i++) {
+        random = i <= WEIGHTED_DRAWS ? pr_hash_u64(random) >> 1 : random + step;
+        const struct pr_conf_source *s = i < WEIGHTED_DRAWS ? choose_any(c, p, random, 0) : p->members[random % p->n_members].source;
+        if (has(data, s))
+            return s;
+    }
+    return NULL;
 }
 
 /* Chooses among the usable sources by weight; NULL: none is usable. The lots divide the weights evenly. */
@@ -128,9 +176,10 @@ static const struct pr_conf_pool *pool_of_message(const struct pr_config *c, con
     return p != NULL ? p : pool_named(c, PR_SLICE_LIT("default"));
 }
 
-static void add_drawn(struct pr_buf *out, size_t start, const char *before, const struct pr_conf_pool *p, uint64_t random)
+static void add_drawn(const struct pr_config *c, struct pr_buf *out, size_t start, const char *before, const struct pr_conf_pool *p,
+                      uint64_t random)
 {
-    const struct pr_conf_source *s = choose(p, random, 0, any, NULL);
+    const struct pr_conf_source *s = choose_any(c, p, random, 0);
     if (out->len - start + strlen(before) + strlen(p->name) + 1 + strlen(s->name) > DRAWN_MAX)
         return; /* the source of such a pool follows from the rest of the text */
     pr_buf_printf(out, "%s%s/%s", before, p->name, s->name);
@@ -158,13 +207,13 @@ void pr_config_draw(const struct pr_config *c, const struct pr_pool_ask *ask, st
     const struct pr_conf_pool *own = pool_of_message(c, ask);
     bool lots = own != NULL && own->n_members > 2;
     if (own != NULL)
-        add_drawn(out, start, "", own, random);
+        add_drawn(c, out, start, "", own, random);
     for (size_t i = 0; i < ask->n_domains; i++) {
         const struct pr_conf_pool *p = pool_named(c, pr_slice_str(pr_config_route(c, ask->domains[i])->pool));
         if (p == NULL || p == own || find_drawn(pr_slice_from(pr_buf_slice(out), start), p->name).len > 0)
             continue;
         random = pr_hash_u64(random);
-        add_drawn(out, start, ",", p, random);
+        add_drawn(c, out, start, ",", p, random);
         lots = lots || p->n_members > 2;
     }
     if (lots && out->len - start + strlen("," LOT_POOL "/0") <= DRAWN_MAX)
@@ -198,15 +247,13 @@ const struct pr_conf_source *pr_config_source(const struct pr_config *c, struct 
     if (p == NULL)
         return NULL;
     const struct pr_conf_source *s = pr_config_source_named(c, find_drawn(drawn, p->name));
-    bool member = false;
-    for (size_t i = 0; i < p->n_members && !member; i++)
-        member = p->members[i].source == s;
+    bool member = is_member(c, p, s);
     if (member && has(data, s))
         return s;
     uint32_t lot = 0;
     if (pr_parse_u32(find_drawn(drawn, LOT_POOL), LOTS - 1, &lot) != 0)
         lot = 0;
     uint64_t random = pr_hash(find_drawn(drawn, p->name), pr_hash(domain, 1)) >> 1;
-    const struct pr_conf_source *other = choose(p, random, lot, has, data);
-    return other != NULL ? other : member ? s : choose(p, random, lot, any, NULL);
+    const struct pr_conf_source *other = p->n_members > CANDIDATES_MAX ? probe(c, p, random + lot, has, data) : choose(p, random, lot, has, data);
+    return other != NULL ? other : member ? s : choose_any(c, p, random, lot);
 }

@@ -9,6 +9,7 @@
 #include "common/wire/version.h"
 
 enum { HEARTBEAT_MS = 1000, REOPEN_MS = 1000, VERSION_LOG_EVERY_MS = 10000, PROBLEM_MS = 3000, NODE_IN_IDENTITY = 20 };
+enum { SOURCES_AGAIN_MS = 10000 }; /* a node forgets a source after 30 s */
 enum { ROSTER_LOOK_MS = 1000, HELPERS_MAX = 32 /* detours go through the first nodes */ };
 
 const char *const pr_link_loss_names[PR_LINK_LOSS_NR] = {
@@ -60,6 +61,21 @@ bool pr_link_send_shared(struct pr_link *l, bool bulk, const struct wire_msg *m,
     return count_sent(l, bulk, m, bus != NULL && pr_bus_send_shared(bus, PR_SLICE_LIT(""), header, payload) == 0);
 }
 
+/* A long list of sources goes only to a node that is known to take it, and only now and then while it stays the same. */
+static void shorten_sources(struct pr_link *l, struct wire_hello *h, pr_mono now)
+{
+    uint64_t digest = h->sources_digest;
+    if (h->n_sources <= WIRE_SOURCES_OLD_MAX || !h->bulk || l->level < WIRE_LEVEL_CUSTOMERS) {
+        h->n_sources = PR_MIN(h->n_sources, (size_t)WIRE_SOURCES_OLD_MAX);
+        h->sources_digest = l->sources_told = 0;
+    } else if (l->bulk_up && l->sources_told == digest && now.ms < l->next_sources.ms) {
+        h->n_sources = 0;
+    } else {
+        l->sources_told = digest;
+        l->next_sources = pr_mono_add(now, SOURCES_AGAIN_MS);
+    }
+}
+
 static void send_hello(struct pr_link *l, bool bulk, pr_mono now)
 {
     const struct pr_links *s = l->set;
@@ -73,6 +89,7 @@ static void send_hello(struct pr_link *l, bool bulk, pr_mono now)
                                    .http = s->http}};
     if (s->role->hello != NULL)
         s->role->hello(s->data, &m.hello, &arena);
+    shorten_sources(l, &m.hello, now);
     bool settled = pr_link_send(l, bulk, &m, NULL) && bulk && l->bulk_up;
     *(bulk ? &l->next_bulk_hello : &l->next_hello) =
         pr_mono_add(now, settled ? s->role->bulk_hello_ms : s->role->hello_ms);
@@ -134,6 +151,7 @@ static void go_up(struct pr_link *l, const struct wire_hello_ok *h, pr_mono now)
     bool restarted = l->boot_id != 0 && l->boot_id != h->boot_id;
     set_up(l, true);
     l->boot_id = h->boot_id;
+    l->level = h->feature_level;
     l->received = h->frames;
     l->last_beat = l->next_heartbeat = now;
     l->set->role->up(l->set->data, l, h, restarted);

@@ -20,6 +20,7 @@ static void hello_encode(struct wire_encoder *e, const struct wire_msg *m, Postr
     if (h->version != 0)
         frame->version = h->version;
     p->feature_level = h->feature_level != 0 ? h->feature_level : WIRE_FEATURE_LEVEL;
+    p->sources_digest = h->sources_digest;
     p->n_sources = h->n_sources;
     p->sources = pr_arena_alloc(e->arena, (h->n_sources + 1) * sizeof *p->sources);
     for (size_t i = 0; i < h->n_sources; i++)
@@ -51,6 +52,7 @@ static int hello_decode(struct wire_decoder *d, const Postrider__Frame *frame, s
         .feature_level = p->feature_level,
         .sources = sources,
         .n_sources = p->n_sources,
+        .sources_digest = p->sources_digest,
         .http = pr_slice_str(p->http),
     };
     return 0;

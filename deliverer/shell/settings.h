@@ -16,10 +16,11 @@ struct settings {
     struct pr_config *config;
     struct dlv_signing *signing;
     struct dlv_rules rules;
-    struct source *sources;                   /* [config->n_sources] */
-    struct pr_slice usable[WIRE_SOURCES_MAX]; /* names of those that can be used now */
-    size_t n_usable;
-    pr_mono next_sources;                  /* when they are checked again */
+    struct source *sources;                /* [config->n_sources] */
+    size_t n_usable;                       /* of them */
+    uint64_t usable_digest;                /* of their names */
+    size_t next_source;                    /* the next check begins here */
+    pr_mono next_sources;                  /* when that is due */
     struct pr_map tls;                     /* parameters of a context -> struct pr_tls_ctx */
     struct pr_map logins;                  /* next hop -> struct pr_login */
     struct pr_conf_credentials from_table; /* for logins from the table: any mechanism, never without TLS */

@@ -89,7 +89,7 @@ static void run_timers(struct dlv_worker *w, pr_mono now)
         return;
     own(w)->next_second = pr_mono_add(now, SECOND_MS);
     if (now.ms >= w->set->next_sources.ms)
-        dlv_sources_check(w, now);
+        dlv_sources_check_some(w, now);
     dlv_resolver_watch_second(&w->resolver_watch, w->resolver, w->node->log);
     dlv_fetch_tick(w, now);
     dlv_unpacking_tick(w, now);

@@ -6,17 +6,37 @@
 
 enum { GATE_VIEW = 10000 };
 
-struct use {
-    uint64_t connections, waiting;
+struct membership {
+    struct membership *next;
+    const char *pool;
+    unsigned weight;
 };
 
-static void write_pools(struct pr_buf *b, const struct pr_config *c, const struct pr_conf_source *s)
+struct use {
+    uint64_t connections, waiting;
+    struct membership *pools;
+};
+
+/* Backwards, so that each list has the order of the pools. */
+static void find_pools(const struct pr_config *c, struct use *uses, struct pr_arena *arena)
+{
+    for (size_t i = c->n_pools; i-- > 0;)
+        for (size_t k = c->pools[i].n_members; k-- > 0;) {
+            const struct pr_pool_member *member = &c->pools[i].members[k];
+            if (member->source->nobody)
+                continue;
+            struct use *use = &uses[member->source - c->sources];
+            struct membership *m = pr_arena_alloc(arena, sizeof *m);
+            *m = (struct membership){use->pools, c->pools[i].name, member->weight};
+            use->pools = m;
+        }
+}
+
+static void write_pools(struct pr_buf *b, const struct use *use)
 {
     pr_json(b, J_OPEN_ARRAY("pools"));
-    for (size_t i = 0; i < c->n_pools; i++)
-        for (size_t m = 0; m < c->pools[i].n_members; m++)
-            if (c->pools[i].members[m].source == s)
-                pr_json(b, J_OBJECT(NULL, J_STR("name", c->pools[i].name), J_UINT("weight", c->pools[i].members[m].weight)));
+    for (const struct membership *m = use->pools; m != NULL; m = m->next)
+        pr_json(b, J_OBJECT(NULL, J_STR("name", m->pool), J_UINT("weight", m->weight)));
     pr_json(b, J_CLOSE_ARRAY);
 }
 
@@ -39,7 +59,7 @@ static void write_source(struct node *n, const struct pr_config *c, const struct
     const char *ehlo = s->ehlo != NULL ? s->ehlo : c->delivery.ehlo != NULL ? c->delivery.ehlo : c->hostname;
     pr_json(b, J_OPEN_OBJECT(NULL), J_STR("source", s->name), J_STR_OR_NULL("ipv4", s->ipv4), J_STR_OR_NULL("ipv6", s->ipv6),
             J_STR_OR_NULL("ehlo", ehlo), J_STR_OR_NULL("proxy", s->proxy.text));
-    write_pools(b, c, s);
+    write_pools(b, use);
     pr_json(b, J_OPEN_ARRAY("deliverers"));
     sched_source_book_deliverers(n->sources, pr_slice_str(s->name), pr_clock_now().mono, write_deliverer, &names);
     pr_json(b, J_CLOSE_ARRAY, J_STR("state", suspended ? "suspended" : names.n > 0 ? "ok" : "no deliverer"),
@@ -77,7 +97,9 @@ void sched_api_sources(void *data, const struct pr_http_request *req, struct pr_
     struct bus_gate_view *gate = pr_calloc(GATE_VIEW, sizeof *gate);
     struct use *uses = pr_calloc(c->n_sources + 1, sizeof *uses);
     size_t n_gate = sched_bus_server_gate(n->bus, gate, GATE_VIEW);
+    struct pr_arena arena = {0};
     (void)req;
+    find_pools(c, uses, &arena);
     for (size_t i = 0; i < n_gate; i++)
         use_of(c, uses, gate[i].source)->connections += gate[i].connections;
     struct suspensions stops;
@@ -93,6 +115,7 @@ void sched_api_sources(void *data, const struct pr_http_request *req, struct pr_
     if (rc != 0)
         sched_api_error_reply(out, rc);
     sched_suspensions_fini(&stops);
+    pr_arena_fini(&arena);
     pr_free(uses);
     pr_free(gate);
     pr_config_unref(c);

@@ -5,11 +5,20 @@
 #include "common/base/alloc.h"
 #include "common/base/map.h"
 
-/* A source that one deliverer can use. */
+enum { LANES_MAX = 16384, SWEEP_MS = 10000 };
+
+/* A deliverer that can use a source. */
 struct pair {
+    struct pair *next;
     pr_mono seen;
-    size_t source_len, node_len;
-    char text[]; /* source, NUL, node */
+    size_t len;
+    char node[];
+};
+
+struct source {
+    struct pair *first;
+    size_t len;
+    char name[];
 };
 
 struct lane_sources {
@@ -20,8 +29,9 @@ struct lane_sources {
 struct source_book {
     pthread_mutex_t lock;
     pr_mono born;
-    struct pr_map pairs;  /* by text */
-    struct pr_map latest; /* source -> its pair with the latest report */
+    pr_mono next_sweep;
+    size_t n_pairs;
+    struct pr_map sources;   /* by name */
     struct pr_map withdrawn; /* sources, while the book is still learning: they get no benefit of the doubt */
     struct pr_map lanes;     /* lane_key -> struct lane_sources */
 };
@@ -31,8 +41,7 @@ struct source_book *sched_source_book_new(pr_mono now)
     struct source_book *b = pr_new(struct source_book);
     (void)pthread_mutex_init(&b->lock, NULL);
     b->born = now;
-    pr_map_init(&b->pairs, 0);
-    pr_map_init(&b->latest, 0);
+    pr_map_init(&b->sources, 0);
     pr_map_init(&b->withdrawn, 0);
     pr_map_init(&b->lanes, 0);
     return b;
@@ -52,86 +61,87 @@ static void drop_stale_lanes(struct source_book *b, pr_mono now)
     }
 }
 
-void sched_source_book_free(struct source_book *b)
-{
-    size_t it = 0;
-    if (b == NULL)
-        return;
-    for (struct pair *p; (p = pr_map_next(&b->pairs, &it, NULL)) != NULL;)
-        pr_free(p);
-    drop_stale_lanes(b, PR_MONO_NEVER);
-    pr_map_fini(&b->lanes);
-    pr_map_fini(&b->pairs);
-    pr_map_fini(&b->latest);
-    pr_map_fini(&b->withdrawn);
-    (void)pthread_mutex_destroy(&b->lock);
-    pr_free(b);
-}
-
 static bool is_fresh(const struct pair *p, pr_mono now)
 {
     return now.ms < p->seen.ms || pr_mono_since(now, p->seen) < SOURCE_LOST_MS;
 }
 
+static void drop_pair(struct source_book *b, struct pair **at)
+{
+    struct pair *p = *at;
+    *at = p->next;
+    pr_free(p);
+    b->n_pairs--;
+}
+
 static void drop_stale(struct source_book *b, pr_mono now)
 {
     size_t it = 0;
-    for (struct pair *p; (p = pr_map_next(&b->pairs, &it, NULL)) != NULL;) {
-        if (is_fresh(p, now))
-            continue;
-        (void)pr_map_del_str(&b->pairs, pr_slice(p->text, p->source_len + 1 + p->node_len));
-        if (pr_map_get_str(&b->latest, pr_slice(p->text, p->source_len)) == p)
-            (void)pr_map_del_str(&b->latest, pr_slice(p->text, p->source_len));
-        pr_free(p);
+    for (struct source *s; (s = pr_map_next(&b->sources, &it, NULL)) != NULL;) {
+        for (struct pair **at = &s->first; *at != NULL;)
+            if (is_fresh(*at, now))
+                at = &(*at)->next;
+            else
+                drop_pair(b, at);
+        if (s->first == NULL)
+            pr_free(pr_map_del_str(&b->sources, pr_slice(s->name, s->len)));
     }
 }
 
-static void withdraw(struct source_book *b, struct pr_slice source, struct pr_slice key)
+void sched_source_book_free(struct source_book *b)
 {
-    struct pair *gone = pr_map_del_str(&b->pairs, key), *best = NULL;
-    size_t it = 0;
-    if (gone == NULL)
+    if (b == NULL)
         return;
-    for (struct pair *p; (p = pr_map_next(&b->pairs, &it, NULL)) != NULL;)
-        if (pr_slice_eq(pr_slice(p->text, p->source_len), source) && (best == NULL || p->seen.ms > best->seen.ms))
-            best = p;
-    if (best != NULL)
-        (void)pr_map_put_str(&b->latest, source, best);
-    else
-        (void)pr_map_del_str(&b->latest, source);
-    pr_free(gone);
+    drop_stale(b, PR_MONO_NEVER);
+    drop_stale_lanes(b, PR_MONO_NEVER);
+    pr_map_fini(&b->lanes);
+    pr_map_fini(&b->sources);
+    pr_map_fini(&b->withdrawn);
+    (void)pthread_mutex_destroy(&b->lock);
+    pr_free(b);
 }
 
-static void hear_one(struct source_book *b, struct pr_slice source, struct pr_slice node, pr_mono now)
+/* The link to the node's pair, or the end of the list. */
+static struct pair **pair_of(struct source *s, struct pr_slice node)
 {
-    struct pr_buf key = {0};
-    bool withdrawn = pr_slice_starts(source, PR_SLICE_LIT("!"));
-    source = pr_slice_from(source, withdrawn);
-    pr_buf_add(&key, source);
-    pr_buf_char(&key, '\0');
-    pr_buf_add(&key, node);
-    if (withdrawn) {
-        if (pr_mono_since(now, b->born) < SOURCE_LEARN_MS && pr_map_count(&b->withdrawn) < SOURCE_BOOK_MAX)
-            (void)pr_map_put_str(&b->withdrawn, source, b);
-        withdraw(b, source, pr_buf_slice(&key));
-        pr_buf_fini(&key);
+    struct pair **at = &s->first;
+    while (*at != NULL && !pr_slice_eq(pr_slice((*at)->node, (*at)->len), node))
+        at = &(*at)->next;
+    return at;
+}
+
+static void withdraw(struct source_book *b, struct pr_slice name, struct pr_slice node, pr_mono now)
+{
+    struct source *s = pr_map_get_str(&b->sources, name);
+    struct pair **at = s == NULL ? NULL : pair_of(s, node);
+    if (pr_mono_since(now, b->born) < SOURCE_LEARN_MS && pr_map_count(&b->withdrawn) < SOURCE_BOOK_MAX)
+        (void)pr_map_put_str(&b->withdrawn, name, b);
+    if (at != NULL && *at != NULL)
+        drop_pair(b, at);
+}
+
+static void offer(struct source_book *b, struct pr_slice name, struct pr_slice node, pr_mono now)
+{
+    struct source *s = pr_map_get_str(&b->sources, name);
+    bool full = b->n_pairs >= SOURCE_BOOK_MAX;
+    if (s == NULL && full)
         return;
+    if (s == NULL) {
+        s = pr_calloc(1, sizeof *s + name.len);
+        s->len = name.len;
+        memcpy(s->name, name.ptr, name.len);
+        (void)pr_map_put_str(&b->sources, name, s);
     }
-    struct pair *p = pr_map_get_str(&b->pairs, pr_buf_slice(&key));
-    if (p == NULL && pr_map_count(&b->pairs) >= SOURCE_BOOK_MAX)
-        drop_stale(b, now);
-    if (p == NULL && pr_map_count(&b->pairs) < SOURCE_BOOK_MAX) {
-        p = pr_malloc(sizeof *p + key.len);
-        p->source_len = source.len;
-        p->node_len = node.len;
-        memcpy(p->text, key.ptr, key.len);
-        (void)pr_map_put_str(&b->pairs, pr_buf_slice(&key), p);
+    struct pair **at = pair_of(s, node);
+    if (*at == NULL && full)
+        return;
+    if (*at == NULL) {
+        *at = pr_calloc(1, sizeof **at + node.len);
+        (*at)->len = node.len;
+        memcpy((*at)->node, node.ptr, node.len);
+        b->n_pairs++;
     }
-    if (p != NULL) {
-        p->seen = now;
-        (void)pr_map_put_str(&b->latest, source, p);
-    }
-    pr_buf_fini(&key);
+    (*at)->seen = now;
 }
 
 static void hear_lane(struct source_book *b, const struct wire_hello *hello, pr_mono now)
@@ -142,12 +152,14 @@ static void hear_lane(struct source_book *b, const struct wire_hello *hello, pr_
         return;
     if (l == NULL) {
         drop_stale_lanes(b, now);
-        if (pr_map_count(&b->lanes) >= SOURCE_BOOK_MAX)
+        if (pr_map_count(&b->lanes) >= LANES_MAX)
             return;
         l = pr_new(struct lane_sources);
         (void)pr_map_put(&b->lanes, key, l);
     }
     l->seen = now;
+    if (hello->n_sources == 0 && hello->sources_digest != 0)
+        return;
     pr_buf_clear(&l->names);
     for (size_t i = 0; i < hello->n_sources; i++) {
         pr_buf_add(&l->names, hello->sources[i]); /* a withdrawn one keeps its "!", and so is no source's name */
@@ -171,17 +183,30 @@ void sched_source_book_hear(struct source_book *b, const struct wire_hello *hell
     struct pr_slice id, host = pr_slice_cut(hello->node_id, '/', &id); /* id distinguishes deliverers with the same name */
     pthread_mutex_lock(&b->lock);
     hear_lane(b, hello, now);
+    if (now.ms >= b->next_sweep.ms) {
+        b->next_sweep = pr_mono_add(now, SWEEP_MS);
+        drop_stale(b, now);
+    }
     for (size_t i = 0; i < hello->n_sources; i++)
-        hear_one(b, hello->sources[i], host, now);
+        if (pr_slice_starts(hello->sources[i], PR_SLICE_LIT("!")))
+            withdraw(b, pr_slice_from(hello->sources[i], 1), host, now);
+        else
+            offer(b, hello->sources[i], host, now);
     pthread_mutex_unlock(&b->lock);
+}
+
+static const struct pair *first_pair(const struct source_book *b, struct pr_slice name)
+{
+    const struct source *s = pr_map_get_str(&b->sources, name);
+    return s == NULL ? NULL : s->first;
 }
 
 bool sched_source_book_has(struct source_book *b, struct pr_slice source, pr_mono now)
 {
     pthread_mutex_lock(&b->lock);
-    bool presumed = pr_mono_since(now, b->born) < SOURCE_LEARN_MS && pr_map_get_str(&b->withdrawn, source) == NULL;
-    const struct pair *p = pr_map_get_str(&b->latest, source);
-    bool found = presumed || (p != NULL && is_fresh(p, now));
+    bool found = pr_mono_since(now, b->born) < SOURCE_LEARN_MS && pr_map_get_str(&b->withdrawn, source) == NULL;
+    for (const struct pair *p = first_pair(b, source); p != NULL && !found; p = p->next)
+        found = is_fresh(p, now);
     pthread_mutex_unlock(&b->lock);
     return found;
 }
@@ -189,10 +214,9 @@ bool sched_source_book_has(struct source_book *b, struct pr_slice source, pr_mon
 void sched_source_book_deliverers(struct source_book *b, struct pr_slice source, pr_mono now,
                                   void (*fn)(void *data, struct pr_slice deliverer), void *data)
 {
-    size_t it = 0;
     pthread_mutex_lock(&b->lock);
-    for (const struct pair *p; (p = pr_map_next(&b->pairs, &it, NULL)) != NULL;)
-        if (is_fresh(p, now) && pr_slice_eq(pr_slice(p->text, p->source_len), source))
-            fn(data, pr_slice(p->text + p->source_len + 1, p->node_len));
+    for (const struct pair *p = first_pair(b, source); p != NULL; p = p->next)
+        if (is_fresh(p, now))
+            fn(data, pr_slice(p->node, p->len));
     pthread_mutex_unlock(&b->lock);
 }

@@ -1,4 +1,5 @@
-/* source_book.h - which deliverers can send from which source. Their lanes report it once a second.
+/* source_book.h - which deliverers can send from which source. Their lanes report it once a second, or
+ * every ten seconds if they have more than 1,000.
  *
  * A source not reported for SOURCE_LOST_MS has no deliverer. During SOURCE_LEARN_MS after the start every source counts
  * as usable, because deliverers need a moment to connect. A deliverer that fails where others succeed reports "!NAME": then
@@ -10,7 +11,7 @@
 #include "common/base/clock.h"
 #include "common/wire/messages.h"
 
-enum { SOURCE_LOST_MS = 30000, SOURCE_LEARN_MS = 15000, SOURCE_BOOK_MAX = 16384 };
+enum { SOURCE_LOST_MS = 30000, SOURCE_LEARN_MS = 15000, SOURCE_BOOK_MAX = 500000 };
 
 struct source_book;
 struct source_book *sched_source_book_new(pr_mono now);

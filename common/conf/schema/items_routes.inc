@@ -1,5 +1,5 @@
 /* items_routes.inc - which way mail leaves, and how much of it: sources, pools, routes, limits. */
-    {.path = "sources", .type = CONF_ENTRIES, FIELDS(sources, n_sources), .max = 1000,
+    {.path = "sources", .type = CONF_ENTRIES, FIELDS(sources, n_sources), .max = 10000,
      .help = "Source IP addresses for outgoing mail (Postfix: smtp_bind_address, smtp_helo_name). Without any, the system chooses. "
              "Limits of destinations apply to all sources together, and where they say so also to each single source."},
     {.path = "sources[].name", .type = CONF_STRING, .flags = CONF_F_KEY, SOURCE(name), .max = 40,
@@ -39,7 +39,7 @@
      .max = 1000000000, .def_help = "those of calendar", .help = "A calendar of your own: messages on the first day, the second day, and so on. After the last one there is no limit."},
     {.path = "sources[].warmup.own", .type = CONF_STRING, .flags = CONF_F_LIST, LIST_IN(pr_conf_source, warmup.own, warmup.n_own), .max = 4000,
      .def_help = "none", .help = "Other calendars for single providers or domains: bigmail=careful, or partner.example=20 40 80. other means all destinations without one."},
-    {.path = "pools", .type = CONF_ENTRIES, FIELDS(pools, n_pools), .max = 1000,
+    {.path = "pools", .type = CONF_ENTRIES, FIELDS(pools, n_pools), .max = 10000,
      .help = "Sources that share mail. A message uses the first of these pools that exists: the route's pool; the one set "
              "by the header, login, token or listener; the pool of the sender's domain; the tenant's pool; the pool named default. "
              "Without any of them it has no pool."},

@@ -90,7 +90,7 @@ void dlv_proxy_down(struct proxy *p, struct dlv_worker *w, const char *reason)
     pr_warn(w->node->log, EV_PROXY_FAILED, PR_S("source", p->source->conf->name), PR_S("proxy", dlv_proxy_name(p)), PR_S("reason", reason),
             PR_S("hint", "it is tested every few seconds; its mail waits or uses other sources"));
     if (!w->closing)
-        dlv_sources_check(w, pr_clock_now().mono);
+        dlv_source_check(w, p->source->conf->name);
 }
 
 static void trial_ended(struct proxy *p, const char *error)
@@ -105,7 +105,7 @@ static void trial_ended(struct proxy *p, const char *error)
     }
     p->down = false;
     pr_info(p->w->node->log, EV_PROXY_BACK, PR_S("source", p->source->conf->name), PR_S("proxy", dlv_proxy_name(p)));
-    dlv_sources_check(p->w, pr_clock_now().mono);
+    dlv_source_check(p->w, p->source->conf->name);
 }
 
 /* Writes what the dialogue has prepared; the buffer may hold a password. */
@@ -205,7 +205,7 @@ static void on_addresses(void *data, uint64_t query_id, const struct pr_dns_answ
     p->n = PR_MIN(answer->n, (size_t)ADDRESSES);
     memcpy(p->addrs, answer->addrs, p->n * sizeof p->addrs[0]);
     if (first)
-        dlv_sources_check(p->w, pr_clock_now().mono);
+        dlv_source_check(p->w, p->source->conf->name);
 }
 
 bool dlv_proxy_check(struct proxy *p, struct dlv_worker *w, pr_mono now)

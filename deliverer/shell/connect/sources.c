@@ -7,10 +7,11 @@
 #include "common/base/alloc.h"
 #include "common/conf/parse/lost.h"
 #include "common/net/problems.h"
+#include "common/sys/clock.h"
 #include "deliverer/shell/connect/proxy.h"
 #include "deliverer/shell/connect/sources.h"
 
-enum { SOURCES_EVERY_MS = 5000 };
+enum { SOURCES_EVERY_MS = 5000, SOURCES_AT_ONCE = 500 };
 
 const struct sockaddr *dlv_socket_address(const struct in6_addr *addr, uint16_t port, struct sockaddr_storage *out)
 {
@@ -82,15 +83,24 @@ static bool has_addresses(const struct source *s)
     return (s->conf->ipv4 == NULL || can_bind(&s->v4)) && (s->conf->ipv6 == NULL || can_bind(&s->v6));
 }
 
+static void set_usable(struct settings *set, struct source *s, bool has)
+{
+    if (has != s->has) {
+        set->n_usable = has ? set->n_usable + 1 : set->n_usable - 1;
+        set->usable_digest ^= pr_hash(pr_slice_str(s->conf->name), 0);
+    }
+    s->has = has;
+}
+
 static void sources_look(struct dlv_worker *w, struct source *s, pr_mono now)
 {
     bool had = s->has;
     bool allowed = !pr_config_lacks(w->set->config, s->conf) && is_allowed(s->conf, pr_slice_str(w->set->config->hostname));
     if (s->proxy != NULL) {
-        s->has = allowed && !w->closing && dlv_proxy_check(s->proxy, w, now);
+        set_usable(w->set, s, allowed && !w->closing && dlv_proxy_check(s->proxy, w, now));
         return;
     }
-    s->has = allowed && has_addresses(s);
+    set_usable(w->set, s, allowed && has_addresses(s));
     if (s->has && !had && w->index == 0)
         pr_problem_end(w->node->log, PR_PROBLEM_DELIVERER_FAILING, pr_slice_str(s->conf->name));
     if (had && !s->has && w->index == 0) /* only for a while: the address may have moved on purpose */
@@ -101,15 +111,31 @@ static void sources_look(struct dlv_worker *w, struct source *s, pr_mono now)
                 PR_S("hint", "this machine no longer has the address: other deliverers or sources take over its mail"));
 }
 
+static void check_range(struct dlv_worker *w, size_t first, size_t end, pr_mono now)
+{
+    for (size_t i = first; i < end; i++)
+        sources_look(w, &w->set->sources[i], now);
+    dlv_lane_sources(w->lane, has_source, w);
+}
+
 void dlv_sources_check(struct dlv_worker *w, pr_mono now)
 {
-    struct settings *set = w->set;
     w->set->next_sources = pr_mono_add(now, SOURCES_EVERY_MS);
-    w->set->n_usable = 0;
-    for (size_t i = 0; i < set->config->n_sources; i++) {
-        sources_look(w, &set->sources[i], now);
-        if (set->sources[i].has && w->set->n_usable < WIRE_SOURCES_MAX)
-            w->set->usable[w->set->n_usable++] = pr_slice_str(set->sources[i].conf->name);
-    }
-    dlv_lane_sources(w->lane, has_source, w);
+    check_range(w, 0, w->set->config->n_sources, now);
+}
+
+void dlv_sources_check_some(struct dlv_worker *w, pr_mono now)
+{
+    struct settings *set = w->set;
+    size_t n = set->config->n_sources, first = set->next_source, end = PR_MIN(n, first + SOURCES_AT_ONCE);
+    set->next_source = end < n ? end : 0;
+    set->next_sources = pr_mono_add(now, end < n ? 0 : SOURCES_EVERY_MS);
+    check_range(w, first, end, now);
+}
+
+void dlv_source_check(struct dlv_worker *w, const char *name)
+{
+    const struct source *s = dlv_source_find(w->set, pr_slice_str(name));
+    if (s != NULL)
+        check_range(w, (size_t)(s - w->set->sources), (size_t)(s - w->set->sources) + 1, pr_clock_now().mono);
 }

@@ -15,6 +15,9 @@ struct source {
 void dlv_sources_make(struct settings *s);
 /* Checks which sources can be used now, and tells the lane and the log what changed. */
 void dlv_sources_check(struct dlv_worker *w, pr_mono now);
+/* The same for the next few hundred, so that thousands do not hold up the lane; and for one. */
+void dlv_sources_check_some(struct dlv_worker *w, pr_mono now);
+void dlv_source_check(struct dlv_worker *w, const char *name);
 /* NULL: no such source. */
 const struct source *dlv_source_find(const struct settings *s, struct pr_slice name);
 /* IPv4 is given v4-mapped. Returns out. */

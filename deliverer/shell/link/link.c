@@ -10,7 +10,7 @@ static void on_hello(void *data, struct wire_hello *h, struct pr_arena *arena)
     struct dlv_worker *w = data;
     h->max_jobs = w->set->lane.jobs_max;
     h->fetches = true;
-    h->sources = dlv_sources_to_offer(w, arena, &h->n_sources);
+    dlv_sources_offer(w, h, arena);
 }
 
 static void on_up(void *data, struct pr_link *l, const struct wire_hello_ok *h, bool restarted)

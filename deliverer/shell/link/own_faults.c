@@ -6,6 +6,7 @@
 #include "common/mail/smtp/blame.h"
 #include "common/net/problems.h"
 #include "deliverer/shell/connect/attempt_internal.h"
+#include "deliverer/shell/connect/sources.h"
 #include "deliverer/shell/link/link.h"
 
 enum { PROBLEM_MS = 5 * 60 * 1000, WITHDRAWN_MS = 2000 };
@@ -67,20 +68,22 @@ static bool withdraws(const struct dlv_worker *w, pr_mono now)
     return now.ms < __atomic_load_n(&w->node->withdrawn_until_ms, __ATOMIC_RELAXED);
 }
 
-struct pr_slice *dlv_sources_to_offer(struct dlv_worker *w, struct pr_arena *arena, size_t *ret_n)
+void dlv_sources_offer(struct dlv_worker *w, struct wire_hello *h, struct pr_arena *arena)
 {
-    *ret_n = w->set->n_usable;
-    if (!withdraws(w, pr_clock_now().mono))
-        return w->set->usable;
-    struct pr_slice *marked = pr_arena_alloc(arena, w->set->n_usable * sizeof *marked);
-    *ret_n = 0;
-    for (size_t i = 0; i < w->set->n_usable; i++) {
-        char name[WIRE_SOURCE_NAME_MAX + 1];
-        int len = snprintf(name, sizeof name, "!%.*s", (int)w->set->usable[i].len, w->set->usable[i].ptr);
-        if (len <= WIRE_SOURCE_NAME_MAX) /* otherwise the schedulers miss it after a while */
-            marked[(*ret_n)++] = pr_arena_dup(arena, pr_slice_str(name));
+    const struct settings *set = w->set;
+    bool withdrawn = withdraws(w, pr_clock_now().mono);
+    h->sources = pr_arena_alloc(arena, (set->n_usable + 1) * sizeof *h->sources);
+    h->sources_digest = pr_hash_u64(set->usable_digest + withdrawn) | 1;
+    for (size_t i = 0; i < set->config->n_sources; i++) {
+        char marked[WIRE_SOURCE_NAME_MAX + 1];
+        const char *name = set->sources[i].conf->name;
+        if (!set->sources[i].has)
+            continue;
+        if (!withdrawn)
+            h->sources[h->n_sources++] = pr_slice_str(name);
+        else if (snprintf(marked, sizeof marked, "!%s", name) <= WIRE_SOURCE_NAME_MAX) /* else it is missed later */
+            h->sources[h->n_sources++] = pr_arena_dup(arena, pr_slice_str(marked));
     }
-    return marked;
 }
 
 static void withdraw_sources(struct dlv_worker *w, pr_mono now)

@@ -17,7 +17,7 @@ enum dlv_fault dlv_attempt_fault(struct conn *c, const struct dlv_verdict *v);
 void dlv_own_faults_look(struct dlv_worker *w, pr_mono now);
 /* At the end of each turn. */
 void dlv_own_faults_tell(struct dlv_worker *w, pr_mono now);
-/* The sources for HELLO: those of w->set->usable, each marked as withdrawn while a lane of this process is useless. */
-struct pr_slice *dlv_sources_to_offer(struct dlv_worker *w, struct pr_arena *arena, size_t *ret_n);
+/* Adds the usable sources to a HELLO, each marked as withdrawn while a lane of this process is useless. */
+void dlv_sources_offer(struct dlv_worker *w, struct wire_hello *h, struct pr_arena *arena);
 
 #endif

@@ -40,7 +40,7 @@ static const struct row {
     {HOST "routes:\n", "  - {domain: d%u.example, via: mx}\n", "", 20000, "larger than 4194304 bytes"},
     {HOST "limits:\n", "  - {destination: d%u.example, connections: 3}\n", "", 20000, "larger than 4194304 bytes"},
     {HOST "tables:\n", "  - {name: t%u, type: inline, entries: []}\n", "", 1000, "tables has 10000 entries; it takes"},
-    {HOST "sources:\n", "  - {name: s%u, ipv4: 192.0.2.1}\n", "", 1000, "sources has 10000 entries; it takes"},
+    {HOST "sources:\n", "  - {name: s%u, ipv4: 192.0.2.1}\n", "", 10000, "sources has 100000 entries; it takes"},
     {HOST "ingress:\n  listeners:\n", "    - {name: l%u, address: \"127.0.0.%u:25\"}\n", "", 16, "ingress.listeners has 160 entries"},
     {HOST "ingress: {auth: {logins: [", "{login: l%u, senders: [\"*\"]}, ", "]}}\n", 100000, "larger than 4194304 bytes"},
     {HOST "cluster:\n  nodes:\n", "    - {name: n%u.example.com, address: \"tcp://127.0.0.1:2%u0\"}\n", "", 32, "cluster.nodes has 320 entries"},
@@ -49,7 +49,7 @@ static const struct row {
     {HOST "ingress:\n  certificates:\n", "    - {name: c%u, certificate: /dev/null, key: /dev/null}\n", "", 64, "ingress.certificates has 640 entries"},
     {HOST "admin:\n  tokens:\n", "    - {name: t%u, role: viewer, token: \"%u-0123456789012345678901234567890123456789\"}\n", "", 1000,
      "admin.tokens has 10000 entries"},
-    {HOST "sources: [{name: s, ipv4: 192.0.2.1}]\npools:\n", "  - {name: p%u, sources: [s]}\n", "", 1000, "pools has 10000 entries"},
+    {HOST "sources: [{name: s, ipv4: 192.0.2.1}]\npools:\n", "  - {name: p%u, sources: [s]}\n", "", 10000, "pools has 100000 entries"},
     {HOST "tables: [{name: t, type: inline, entries: [", "a b,", "]}]\n", CONF_NODES_MAX - 100, "larger than"},
     {HOST "# ", "a remark of ten or more octets ", "\n", (CONF_FILE_MAX - 100) / 31, "larger than 4194304 bytes"},
 };

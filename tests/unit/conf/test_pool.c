@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
+#include "common/base/map.h"
 #include "tests/unit/conf/load_fixture.h"
 
 static const char yaml[] = "hostname: mail.example.com\n"
@@ -298,10 +299,51 @@ static void test_providers(void **state)
     pr_config_unref(c);
 }
 
+static bool has_last_ones(void *data, const struct pr_conf_source *source)
+{
+    ++*(unsigned *)data;
+    return strlen(source->name) == 5 && strncmp(source->name, "s98", 3) >= 0;
+}
+
+static void test_ten_thousand(void **state)
+{
+    struct pr_buf text = {0}, drawn = {0};
+    struct pr_map substitutes;
+    (void)state;
+    pr_buf_str(&text, "hostname: mail.example.com\nsources:\n");
+    for (unsigned i = 0; i < 10000; i++)
+        pr_buf_printf(&text, "- {name: s%u, ipv4: 10.0.%u.%u}\n", i, i / 256, i % 256);
+    pr_buf_str(&text, "pools:\n- name: default\n  sources:\n  - s0:1000\n");
+    for (unsigned i = 1; i < 10000; i++)
+        pr_buf_printf(&text, "  - s%u\n", i);
+    struct pr_config *c = load(pr_buf_cstr(&text));
+    pr_map_init(&substitutes, 0);
+    for (unsigned at = 0; at < 10999; at++) {
+        unsigned asked = 0;
+        pr_buf_clear(&drawn);
+        pr_buf_clear(&text);
+        pr_config_draw(c, &(struct pr_pool_ask){.random = at}, &drawn);
+        pr_buf_printf(&text, "default/s%u,", at < 1000 ? 0 : at - 999);
+        assert_true(pr_slice_starts(pr_buf_slice(&drawn), pr_buf_slice(&text)));
+        if (at >= 10000 || at % 10 != 0)
+            continue;
+        /* One source in fifty is left: it is found without asking all. */
+        const struct pr_conf_source *s = pr_config_source(c, pr_buf_slice(&drawn), PR_SLICE_LIT("x.example"), has_last_ones, &asked);
+        assert_in_range(asked, 2, 1001);
+        assert_true(has_last_ones(&asked, s));
+        (void)pr_map_put_str(&substitutes, pr_slice_str(s->name), c);
+    }
+    assert_in_range(pr_map_count(&substitutes), 100, 200);
+    pr_map_fini(&substitutes);
+    pr_config_unref(c);
+    pr_buf_fini(&text);
+    pr_buf_fini(&drawn);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_rules),   cmocka_unit_test(test_weights), cmocka_unit_test(test_many_pools), cmocka_unit_test(test_sources), cmocka_unit_test(test_spread), cmocka_unit_test(test_empty_pool),
+        cmocka_unit_test(test_rules), cmocka_unit_test(test_ten_thousand),   cmocka_unit_test(test_weights), cmocka_unit_test(test_many_pools), cmocka_unit_test(test_sources), cmocka_unit_test(test_spread), cmocka_unit_test(test_empty_pool),
         cmocka_unit_test(test_manners), cmocka_unit_test(test_relays_for_blocked_mail), cmocka_unit_test(test_errors),
         cmocka_unit_test(test_providers),
     };

@@ -90,8 +90,29 @@ static void test_withdrawn_at_once(void **state)
     sched_source_book_free(b);
 }
 
+static void test_list_left_out(void **state)
+{
+    struct source_book *b = sched_source_book_new((pr_mono){0});
+    struct pr_slice name = PR_SLICE_LIT("s1");
+    struct pr_buf names = {0};
+    struct wire_hello h = {.role = WIRE_ROLE_DELIVERER, .node_id = PR_SLICE_LIT("a"), .sources = &name, .n_sources = 1, .sources_digest = 7};
+    (void)state;
+    sched_source_book_hear(b, &h, (pr_mono){1});
+    h.n_sources = 0;
+    sched_source_book_hear(b, &h, (pr_mono){2});
+    sched_source_book_of_lane(b, 0, 0, &names);
+    assert_int_equal(names.len, 3);
+    h.sources_digest = 0; /* now it has none */
+    sched_source_book_hear(b, &h, (pr_mono){3});
+    sched_source_book_of_lane(b, 0, 0, &names);
+    assert_int_equal(names.len, 3);
+    sched_source_book_free(b);
+    pr_buf_fini(&names);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_book), cmocka_unit_test(test_is_bounded), cmocka_unit_test(test_withdrawn_at_once)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_book), cmocka_unit_test(test_is_bounded), cmocka_unit_test(test_withdrawn_at_once),
+                                       cmocka_unit_test(test_list_left_out)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
