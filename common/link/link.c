@@ -61,7 +61,8 @@ bool pr_link_send_shared(struct pr_link *l, bool bulk, const struct wire_msg *m,
     return count_sent(l, bulk, m, bus != NULL && pr_bus_send_shared(bus, PR_SLICE_LIT(""), header, payload) == 0);
 }
 
-/* A long list of sources goes only to a node that is known to take it, and only now and then while it stays the same. */
+/* A long list of sources goes only to a node that is known to take it, and only now and then while it stays the same.
+ */
 static void shorten_sources(struct pr_link *l, struct wire_hello *h, pr_mono now)
 {
     uint64_t digest = h->sources_digest;

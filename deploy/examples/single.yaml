@@ -9,6 +9,9 @@
 #
 # Values may contain ${env:NAME}, ${env:NAME:-default} and ${file:PATH}. Durations and sizes carry their unit.
 
+# More configuration files, or directories of them. Their lists are joined to those of this file.
+# include: []
+
 # Name of this server in the greeting, EHLO, Received fields and bounces. It must resolve to this server's address, and that
 # address back to the name.
 hostname: mail.example.com

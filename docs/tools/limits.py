@@ -69,7 +69,9 @@ TABLES = [
         ("Body of a request to the admin API", ("common/http/http.c", "BODY_MAX*"), "413", ""),
     ]),
     ("The configuration", [
-        ("The file", ("common/conf/parse/yaml_tree.h", "CONF_FILE_MAX*"), "refused; the last good one stays in use", ""),
+        ("Files of a configuration", ("common/conf/files.h", "PR_CONF_FILES_MAX"), "refused; the last good one stays in use", ""),
+        ("All files together", ("common/conf/files.h", "PR_CONF_TEXT_MAX*"), "refused; the last good one stays in use", ""),
+        ("One file", ("common/conf/parse/yaml_tree.h", "CONF_FILE_MAX*"), "refused; the last good one stays in use", ""),
         ("Values in it", ("common/conf/parse/yaml_tree.h", "CONF_NODES_MAX"), "refused", "tables may have files of their own"),
         ("A value from `${file:...}`", ("common/conf/parse/yaml_tree.h", "CONF_VALUE_FILE_MAX*"), "refused", "keys and certificates are named, not included"),
     ]),

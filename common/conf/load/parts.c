@@ -61,8 +61,8 @@ static void add_tree(struct reading *r, struct conf_node *tree)
         if (include != NULL)
             conf_error(p->report, include->key_mark, "name them in the main file", "an included file includes others");
         else
-            conf_error(p->report, tree->mark, "begin with the name of a setting, like tenants:",
-                       "the file is not a group of keys");
+            conf_error(p->report, tree->mark,
+                       "begin with the name of a setting, like tenants:", "the file is not a group of keys");
     } else if (p->root == NULL) {
         p->root = tree;
     } else {
@@ -214,7 +214,8 @@ void pr_conf_parts_read(struct conf_parts *p)
         add_directory(&r, CONF_NO_MARK, file);
         if (p->root == NULL && !p->incomplete) {
             p->incomplete = true;
-            conf_error(p->report, CONF_NO_MARK, "their names end with .yaml", "the directory has no file with settings");
+            conf_error(p->report, CONF_NO_MARK, "their names end with .yaml",
+                       "the directory has no file with settings");
         }
     } else {
         p->root = parse(p, NULL, p->report->text);

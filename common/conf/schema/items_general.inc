@@ -1,5 +1,5 @@
 /* items_general.inc - the machine, logs, the bus, the cluster, the admin API. */
-    {.path = "include", .type = CONF_STRING, .flags = CONF_F_LIST, FIELDS(include, n_include), .max = 1024, .def_help = "none",
+    {.path = "include", .type = CONF_STRING, .flags = CONF_F_LIST, FIELDS(include, n_include), .max = 1024, .def = "",
      .help = "More configuration files, or directories whose *.yaml and *.yml files are read in the order of their names. Groups of "
              "settings are merged and lists are joined; a single value, or an entry with a name, may be in one file only."},
     {.path = "hostname", .type = CONF_FQDN, FIELD(hostname), .def_help = "the machine's name", .reload = PR_CONF_RESTART,

@@ -334,12 +334,13 @@ static void say_messages(const json_t *answer)
 }
 
 /* Reloads one daemon of this machine. Adds its answer to `all`, and its changes to those of the others. */
-static int apply_to(const struct api *a, const char *role, const struct pr_hostport *at, json_t *body, json_t *all, json_t *changes)
+static int apply_to(const struct api *a, const char *role, const struct pr_hostport *at, json_t *body, json_t *all, json_t *changes,
+                    json_t *known)
 {
     struct http_answer r = {0};
     const char *why = NULL;
-    json_t *answer = NULL, *x, *known;
-    size_t i, k;
+    json_t *answer = NULL, *x;
+    size_t i;
     char *text = json_dumps(body, JSON_COMPACT);
     int rc = cli_http_request(at, a->config, "POST", "/api/v1/config", pr_slice_str(text),
                               APPLY_MS, &r, &why);
@@ -357,11 +358,9 @@ static int apply_to(const struct api *a, const char *role, const struct pr_hostp
         return code;
     }
     json_array_foreach(json_object_get(answer, "changes"), i, x) {
-        bool again = false;
-        json_array_foreach(changes, k, known)
-            again = again || json_equal(known, x);
-        if (!again)
+        if (!json_equal(json_object_get(known, cli_api_str(x, "path")), x))
             (void)json_array_append(changes, x);
+        (void)json_object_set(known, cli_api_str(x, "path"), x);
     }
     (void)json_object_set_new(all, role, answer);
     if (cli_api_bool(answer, "ok"))
@@ -379,13 +378,13 @@ static int apply_all(struct cli *c, const struct api *a)
     } roles[] = {{"scheduler", a->config->admin.scheduler},
                  {"ingress", {.unix_path = a->config->admin.ingress_socket}},
                  {"deliverer", {.unix_path = a->config->admin.deliverer_socket}}};
-    json_t *all = json_object(), *changes = json_array(), *body = json_object();
+    json_t *all = json_object(), *changes = json_array(), *known = json_object(), *body = json_object();
     struct pr_buf out = {0};
     int code = CLI_OK;
     if (cli_has(c, CLI_REASON))
         (void)json_object_set_new(body, "reason", json_string(c->values[CLI_REASON]));
     for (size_t i = 0; i < PR_ARRAY_LEN(roles); i++) {
-        int rc = apply_to(a, roles[i].role, &roles[i].at, body, all, changes);
+        int rc = apply_to(a, roles[i].role, &roles[i].at, body, all, changes, known);
         code = code == CLI_OK ? rc : code;
     }
     if (code == CLI_OK && json_object_size(all) == 0)
@@ -399,6 +398,7 @@ static int apply_all(struct cli *c, const struct api *a)
         cli_note("no setting has changed; files that settings name were read again");
     json_decref(all);
     json_decref(changes);
+    json_decref(known);
     json_decref(body);
     return code != CLI_OK ? code : printed;
 }

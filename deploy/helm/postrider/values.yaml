@@ -35,6 +35,10 @@ config: {}
 #  routes:
 #    - {domain: example.com, via: "[10.0.0.20]:25"}
 
+# More configuration files, each in a ConfigMap of its own: name -> settings, or their text (--set-file configFiles.sources=sources.yaml).
+# Their lists are joined to those of `config`. A changed file restarts no pod; a new or removed one restarts all, one after the other.
+configFiles: {}
+
 # The queue: one scheduler, or three and more. Each message is on three of them, or on five if the cluster began with five (config.queue.copies).
 scheduler:
   replicas: 3

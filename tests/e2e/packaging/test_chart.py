@@ -149,6 +149,28 @@ def test_examples(path, tmp_path):
 
 
 @needs_helm
+def test_a_config_map_for_each_file(tmp_path):
+    files = {"sources": "# as text\nsources: [{name: out1, ipv4: 192.0.2.1}]\n", "pools": {"pools": [{"name": "default", "sources": ["out1"]}]}}
+    values = {"configFiles": files, "config": {"routes": [{"domain": "example.com", "via": "mx", "pool": "default"}]}}
+    docs = render(values)
+    judge(docs)
+    check_types(docs)
+    maps = {d["metadata"]["name"]: d["data"] for d in docs if d["kind"] == "ConfigMap"}
+    upgrade = next(spec for name, _, spec, _ in pods(docs) if name.endswith("-upgrade"))
+    for volume in (v for v in upgrade["volumes"] if v["name"] in ("config", "next")):
+        (tmp_path / volume["name"] / "conf.d").mkdir(parents=True)
+        main, *others = (source["configMap"] for source in volume["projected"]["sources"])
+        for source in others:
+            (item,) = source["items"]
+            (tmp_path / volume["name"] / item["path"]).write_text(maps[source["name"]][item["key"]])
+        check_configuration(maps[main["name"]]["postrider.yaml"], tmp_path / volume["name"])
+    before = templates(values)
+    assert templates({**values, "configFiles": {**files, "sources": "sources: []"}}) == before
+    after = templates({**values, "configFiles": {**files, "sources": "queue: {cache: 64MiB}"}})
+    assert {role for role in before if before[role] != after[role]} == {"scheduler"}
+
+
+@needs_helm
 def test_values_of_the_manual(tmp_path):
     """The least for real use, as kubernetes.md prints it."""
     values = yaml.safe_load(re.search(r"```yaml\n(image:.*?)```", read(PAGES["kubernetes.md"]), re.S)[1])

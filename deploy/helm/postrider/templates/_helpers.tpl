@@ -139,7 +139,32 @@ founders:
 {{- /* Schedulers, and `postrider` in their pods, use this token for each other's admin API. */}}
 {{- $token := dict "name" "cluster" "role" "admin" "content" true "token" "file:/etc/postrider/keys/admin.token" }}
 {{- $_ := set $config.admin "tokens" (prepend ($config.admin.tokens | default list) $token) }}
+{{- /* Each file is named, so that a pod which lacks a new one keeps its last configuration instead of loading a part. */}}
+{{- range $name, $_ := .Values.configFiles }}
+{{- $_ := set $config "include" (append ($config.include | default list) (printf "conf.d/%s.yaml" $name)) }}
+{{- end }}
 {{- toYaml $config }}
+{{- end }}
+
+{{/* The text of one of configFiles. */}}
+{{- define "postrider.configFile" -}}
+{{ if kindIs "string" . }}{{ . | default "{}" }}{{ else }}{{ toYaml . }}{{ end }}
+{{- end }}
+
+{{/* The volume of postrider.yaml and configFiles: (list $ name-of-its-ConfigMap optional). */}}
+{{- define "postrider.configVolume" -}}
+{{- $map := index . 1 }}
+{{- $optional := index . 2 | ternary ", optional: true" "" }}
+{{- with (index . 0).Values.configFiles -}}
+projected:
+  sources:
+    - configMap: {name: {{ $map }}{{ $optional }}}
+    {{- range $name, $_ := . }}
+    - configMap: {name: {{ $map }}-file-{{ $name }}{{ $optional }}, items: [{key: {{ $name }}.yaml, path: conf.d/{{ $name }}.yaml}]}
+    {{- end }}
+{{- else -}}
+configMap: {name: {{ $map }}{{ $optional }}}
+{{- end }}
 {{- end }}
 
 {{/* The values at a path in a configuration: (list configuration keys); in a list, of each entry. */}}
@@ -159,6 +184,7 @@ founders:
 {{- define "postrider.restartSettings" -}}
 {{- $root := index . 0 }}
 {{- $config := include "postrider.config" $root | fromYaml }}
+{{- range $root.Values.configFiles }}{{ $config = mergeOverwrite $config (include "postrider.configFile" . | fromYaml) }}{{ end }}
 {{- $readers := dict "ingress" "ingress" "sendmail" "ingress" "delivery" "ingress deliverer" "queue" "scheduler" }}
 {{- range $path := $root.Files.Lines "files/restart-settings.txt" }}
 {{- $keys := splitList "." $path }}
@@ -348,10 +374,10 @@ readinessProbe: {httpGet: {path: "/readyz?exclude=not-stopping", port: admin}, p
 {{- $role := index . 1 }}
 {{- $full := include "postrider.fullname" $root }}
 - name: config
-  configMap: {name: {{ $full }}{{ if eq $role "upgrade" }}, optional: true{{ end }}}
+  {{- include "postrider.configVolume" (list $root $full (eq $role "upgrade")) | nindent 2 }}
 {{- if eq $role "upgrade" }}
 - name: next
-  configMap: {name: {{ $full }}-next}
+  {{- include "postrider.configVolume" (list $root (printf "%s-next" $full) false) | nindent 2 }}
 {{- end }}
 {{- if or (eq $role "backup") (and (eq $role "scheduler") $root.Values.backup.restore) }}
 - name: backup

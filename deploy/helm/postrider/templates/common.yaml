@@ -14,6 +14,16 @@ metadata:
 data:
   postrider.yaml: |
     {{- include "postrider.config" . | nindent 4 }}
+{{- range $name, $file := .Values.configFiles }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $full }}-file-{{ $name }}
+  labels: {{- include "postrider.labels" (list $ "") | nindent 4 }}
+data:
+  {{ $name }}.yaml: {{ include "postrider.configFile" $file | toJson }}
+{{- end }}
 {{- range .Values.extraObjects }}
 ---
 {{ tpl (toYaml .) $ }}

@@ -14,6 +14,20 @@ metadata:
 data:
   postrider.yaml: |
     {{- include "postrider.config" . | nindent 4 }}
+{{- range $part, $file := .Values.configFiles }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "postrider.fullname" $ }}-next-file-{{ $part }}
+  labels: {{- include "postrider.labels" (list $ "upgrade") | nindent 4 }}
+  annotations:
+    helm.sh/hook: pre-upgrade,pre-rollback
+    helm.sh/hook-weight: "-1"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+data:
+  {{ $part }}.yaml: {{ include "postrider.configFile" $file | toJson }}
+{{- end }}
 ---
 apiVersion: batch/v1
 kind: Job

@@ -1,0 +1,52 @@
+"""Daemons and commands with a directory of configuration files, laid out as the kubelet does it."""
+import os
+import pathlib
+
+import pytest
+
+from harness.box import Box
+from harness.cli import Cli
+from harness.wait import wait_until
+
+SOURCES = 1200  # more than fit into the first HELLO
+
+
+def publish(folder, version, files):
+    (folder / version).mkdir()
+    for name, text in files.items():
+        (folder / version / name).write_text(text)
+    (folder / "..new").symlink_to(version)
+    os.rename(folder / "..new", folder / "..data")
+    for name in files:
+        if not (folder / name).is_symlink():
+            (folder / name).symlink_to(f"..data/{name}")
+
+
+@pytest.fixture(scope="module")
+def split(request):
+    b = Box(request.module.__name__)
+    b.folder = pathlib.Path(b.dir, "conf.d")
+    b.folder.mkdir()
+    publish(b.folder, "..1", {"queue.yaml": "queue:\n  lifetime: 3d  # ours\n"})
+    b.start(config={"include": ["conf.d"], "reload_on_change": True, "log": {"level": "info"}})
+    yield b
+    b.close()
+
+
+def test_commands_know_the_files(split):
+    cli = Cli(split)
+    assert "no difference" in cli.run("config", "diff").stderr
+    cli.ok("config", "set", "queue.lifetime", "2d")
+    assert (split.folder / "queue.yaml").read_text() == "queue:\n  lifetime: 2d  # ours\n"
+    assert f"lifetime: 2d  # {split.folder}/queue.yaml:2" in cli.ok("config", "show", "--non-default")
+    wait_until(lambda: "lifetime: 2d" in split.api.get("/api/v1/config")["yaml"], 60, "a reload")
+
+
+def test_a_new_file_with_many_sources(split):
+    sources = "".join(f"- {{name: s{i}, ipv4: 127.9.{i // 200}.{i % 200 + 1}}}\n" for i in range(SOURCES))
+    pools = f"- {{name: rest, sources: [{', '.join(f's{i}' for i in range(SOURCES - 1))}]}}\n"
+    pools += f"- {{name: default, sources: [s{SOURCES - 1}]}}\n"
+    publish(split.folder, "..2", {"queue.yaml": "{}", "sources.yaml": f"sources:\n{sources}pools:\n{pools}"})
+    wait_until(lambda: [s["state"] for s in split.api.get("/api/v1/sources")] == ["ok"] * SOURCES, 60, "a deliverer for each source")
+    split.submit("last@dest.example")
+    assert split.sink.one("last@dest.example").session.peer[0] == "127.9.5.200"
