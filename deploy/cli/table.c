@@ -123,10 +123,13 @@ static void print_row(const struct cli_table *t, const char *const *cells, const
 /* Makes the widest text columns narrower first; numbers, names and ids keep their width. */
 static void fit(const struct cli_table *t, size_t *widths)
 {
-    enum { LEAST = 16 /* a queue id */ };
+    enum { LEAST = 16 /* a queue id */, PADDED_MAX = 1000 };
     size_t total = 2 * (t->n_columns - 1);
-    for (size_t i = 0; i < t->n_columns; i++)
+    for (size_t i = 0; i < t->n_columns; i++) {
+        if (i + 1 < t->n_columns) /* or one huge cell would be paid for in every row */
+            widths[i] = PR_MIN(widths[i], (size_t)PADDED_MAX);
         total += widths[i];
+    }
     for (; t->fits > 0 && total > t->fits; total--) {
         size_t most = 0;
         for (size_t i = 1; i < t->n_columns; i++)

@@ -61,6 +61,15 @@ static json_t *changes_json(const struct pr_conf_diff *d)
     return list;
 }
 
+/* A list may have thousands of members; JSON has them all. */
+static void value_cell(struct cli_table *t, const json_t *change, const char *key)
+{
+    enum { SHOWN_MAX = 200 };
+    struct pr_slice text = pr_slice_str(json_is_null(json_object_get(change, key)) ? "-" : cli_api_str(change, key));
+    size_t cut = text.len <= SHOWN_MAX ? SIZE_MAX : pr_slice_rfind(pr_slice_head(text, SHOWN_MAX), ' ');
+    cli_table_cell(t, "%.*s%s", PR_SLICE_ARG(pr_slice_head(text, cut)), cut == SIZE_MAX ? "" : " ...");
+}
+
 static void print_changes(const struct cli *c, const json_t *list, struct pr_buf *out)
 {
     static const char *const headers[] = {"SETTING", "OLD", "NEW", "TAKES EFFECT", NULL};
@@ -79,8 +88,8 @@ static void print_changes(const struct cli *c, const json_t *list, struct pr_buf
             pr_buf_printf(out, "%s\n", cli_api_str(x, "path"));
         cli_table_row(&t);
         cli_table_cell(&t, "%s", cli_api_str(x, "path"));
-        cli_table_cell(&t, "%s", json_is_null(json_object_get(x, "old")) ? "-" : cli_api_str(x, "old"));
-        cli_table_cell(&t, "%s", json_is_null(json_object_get(x, "new")) ? "-" : cli_api_str(x, "new"));
+        value_cell(&t, x, "old");
+        value_cell(&t, x, "new");
         cli_table_cell(&t, "%s",
                        strcmp(cli_api_str(x, "effect"), "restart") == 0 ? "after a restart" : "with a reload");
     }
