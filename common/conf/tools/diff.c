@@ -122,6 +122,8 @@ static void flatten(struct leaves *l, const struct conf_item *parent, const char
         /* The path already contains the text that names an entry. */
         if (item->flags & CONF_F_KEY)
             continue;
+        if (strcmp(item->path, "include") == 0) /* only what the files say can be a change */
+            continue;
         struct pr_buf path = {0};
         pr_buf_printf(&path, "%s%s", prefix, pr_conf_item_key(item));
         if (item->type == CONF_SECTION) {

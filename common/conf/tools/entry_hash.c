@@ -31,8 +31,8 @@ uint64_t pr_conf_entry_hash(const struct conf_item *list, const void *element)
             memcpy(&n, (const char *)element + item->offset_n, sizeof n);
             field = *(char *const *)(const void *)field;
         }
-        h = pr_hash_u64(h + 2 * n + (field == NULL));
-        for (size_t i = 0; field != NULL && i < n; i++)
+        h = pr_hash_u64(h + 2 * n + ((item->flags & CONF_F_LIST) && field == NULL));
+        for (size_t i = 0; i < n; i++)
             h = value_hash(item, field + i * item->size, pr_hash_u64(h + 1));
     }
     return h;

@@ -1,4 +1,5 @@
 """Daemons and commands with a directory of configuration files, laid out as the kubelet does it."""
+import json
 import os
 import pathlib
 
@@ -28,7 +29,7 @@ def split(request):
     b.folder = pathlib.Path(b.dir, "conf.d")
     b.folder.mkdir()
     publish(b.folder, "..1", {"queue.yaml": "queue:\n  lifetime: 3d  # ours\n"})
-    b.start(config={"include": ["conf.d"], "reload_on_change": True, "log": {"level": "info"}})
+    b.start(config={"include": ["conf.d"], "reload_on_change": True, "log": {"level": "info"}, "dkim": {"rotation": {"settle": "1ms"}}})
     yield b
     b.close()
 
@@ -50,3 +51,16 @@ def test_a_new_file_with_many_sources(split):
     wait_until(lambda: [s["state"] for s in split.api.get("/api/v1/sources")] == ["ok"] * SOURCES, 60, "a deliverer for each source")
     split.submit("last@dest.example")
     assert split.sink.one("last@dest.example").session.peer[0] == "127.9.5.200"
+
+
+def test_a_key_rotates_in_its_own_file(split):
+    cli = Cli(split)
+    keys = [cli.json("dkim", "new", "--domain", f"{name}.example", "--selector", "old", "--type", "ed25519") for name in "ab"]
+    for name, key in zip("ab", keys, strict=True):
+        text = f"dkim:\n  keys:\n    - {{domain: {name}.example, selector: old, key_file: {key['file']}}}\n"
+        (split.folder / f"{name}.yaml").write_text(text)
+    rotate = ("dkim", "rotate", "--domain", "b.example", "-o", "json")
+    new = json.loads(cli.run(*rotate, "--selector", "new", "--timeout", "1ms").stdout)
+    split.dns.zone(f'{new["name"]} TXT "{new["record"]}"')
+    cli.ok(*rotate)
+    assert "selector: old" in (split.folder / "a.yaml").read_text() and new["file"] in (split.folder / "b.yaml").read_text()

@@ -105,7 +105,8 @@ static void test_moving_an_entry_is_no_change(void **state)
     struct pr_config *before = load("d", NULL);
     put("d/a.yaml", "hostname: mail.example.com\ntenants: [{name: u, rate: 3/s}]\n");
     put("d/b.yaml", "tenants: [{name: t, rate: 1/s}]\n");
-    struct pr_config *after = load("d", NULL);
+    put("main.yaml", "include: [d/b.yaml, d/a.yaml]\n");
+    struct pr_config *after = load("main.yaml", NULL);
     struct pr_conf_diff *d = pr_config_diff(before, after);
     assert_int_equal(d->n, 1);
     assert_string_equal(d->items[0].path, "tenants[u].rate");
