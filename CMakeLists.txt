@@ -86,7 +86,7 @@ pr_layer(scheduler_events scheduler/events base customers sys mail conf client n
 pr_layer(scheduler_domains scheduler/domains base customers domain sys mail conf dns net sender scheduler_state scheduler_shard dep_uv)
 pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler_gate scheduler_state scheduler_shard)
 pr_layer(scheduler_api scheduler/api base scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member
-         pack scheduler_shard scheduler_events scheduler_bus)
+         pack scheduler_shard scheduler_events scheduler_bus auth dep_jansson)
 pr_layer(scheduler_node scheduler/node base master queue http scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
          scheduler_bus scheduler_api dep_curl dep_jansson)
 

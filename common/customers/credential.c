@@ -3,20 +3,33 @@
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 
+#include "common/base/assert.h"
 #include "common/base/hex.h"
 
 #define PREFIX "pr_"
 enum { ID_AT = sizeof PREFIX - 1, RANDOM_AT = ID_AT + CUST_ID_LEN + 1 };
 
-int pr_credential_make(char ret_secret[CUST_SECRET_LEN + 1])
+void pr_credential_id(struct pr_slice tenant, struct pr_slice label, char ret[CUST_ID_LEN])
 {
-    unsigned char bytes[(CUST_ID_LEN + CUST_RANDOM_LEN) / 2];
+    unsigned char hash[CUST_HASH_LEN];
+    struct pr_buf both = {0};
+    pr_buf_printf(&both, "%.*s/%.*s", PR_SLICE_ARG(tenant), PR_SLICE_ARG(label));
+    int rc = pr_credential_hash(pr_buf_slice(&both), hash);
+    pr_assert(rc == 0); /* it fails only without memory */
+    pr_hex_write(hash, CUST_ID_LEN / 2, ret);
+    pr_buf_fini(&both);
+}
+
+int pr_credential_make(struct pr_slice id, char ret_secret[CUST_SECRET_LEN + 1])
+{
+    unsigned char bytes[CUST_RANDOM_LEN / 2];
+    pr_assert(pr_credential_is_id(id));
     if (RAND_bytes(bytes, sizeof bytes) != 1)
         return PR_EIO;
     memcpy(ret_secret, PREFIX, sizeof PREFIX);
-    pr_hex_write(bytes, CUST_ID_LEN / 2, ret_secret + ID_AT);
+    memcpy(ret_secret + ID_AT, id.ptr, CUST_ID_LEN);
     ret_secret[RANDOM_AT - 1] = '_';
-    pr_hex_write(bytes + CUST_ID_LEN / 2, CUST_RANDOM_LEN / 2, ret_secret + RANDOM_AT);
+    pr_hex_write(bytes, sizeof bytes, ret_secret + RANDOM_AT);
     ret_secret[CUST_SECRET_LEN] = '\0';
     pr_wipe(bytes, sizeof bytes);
     return 0;

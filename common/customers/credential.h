@@ -12,8 +12,10 @@
 /* 60 characters in all, because some mail clients cut passwords at 64. */
 enum { CUST_ID_LEN = 16, CUST_RANDOM_LEN = 40, CUST_SECRET_LEN = 3 + CUST_ID_LEN + 1 + CUST_RANDOM_LEN };
 
+/* The ID follows from tenant and label, so no two credentials of a tenant can have the same label. Writes no NUL. */
+void pr_credential_id(struct pr_slice tenant, struct pr_slice label, char ret[CUST_ID_LEN]);
 /* Writes a new secret and a NUL; wipe it after use. PR_EIO: no entropy. */
-PR_MUST_USE int pr_credential_make(char ret_secret[CUST_SECRET_LEN + 1]);
+PR_MUST_USE int pr_credential_make(struct pr_slice id, char ret_secret[CUST_SECRET_LEN + 1]);
 /* Has the text the form of a secret? Then *ret_id is its ID, a part of the text. */
 bool pr_credential_split(struct pr_slice text, struct pr_slice *ret_id);
 /* Has the text the form of an ID? */

@@ -72,7 +72,7 @@ struct cust_domain {
     } checks[CUST_RECORD_NR];
 };
 
-/* Its name is a random id, which is a part of the secret. */
+/* Its name is an ID, which is a part of the secret (credential.h). */
 struct cust_credential {
     struct pr_slice label; /* the operator's name for it, unique in its tenant */
     unsigned char hash[CUST_HASH_LEN];

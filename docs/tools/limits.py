@@ -68,6 +68,14 @@ TABLES = [
         ("Original message included in a bounce", ("common/mail/dsn/dsn.h", "MAIL_DSN_CONTENT_MAX*"), "only its header is included", "as in Postfix"),
         ("Body of a request to the admin API", ("common/http/http.c", "BODY_MAX*"), "413", ""),
     ]),
+    ("Tenants and their objects", [
+        ("Sending domains; credentials of a tenant", [("scheduler/api/customers/request.h", "TENANT_DOMAINS_MAX"),
+                                                      ("scheduler/api/customers/request.h", "TENANT_CREDENTIALS_MAX")], "409 `too_many`", ""),
+        ("Domains, credentials or webhooks in one request", ("scheduler/api/customers/request.h", "REQUEST_LIST_MAX"), "400",
+         "`postrider apply` splits longer lists"),
+        ("The name of a tenant; a label", ("scheduler/api/customers/names.c", "WORD_MAX"), "400", ""),
+        ("The file of `postrider apply`", ("common/conf/parse/yaml_tree.h", "CONF_FILE_MAX*"), "refused", "use several files, each with its set"),
+    ]),
     ("The configuration", [
         ("Files of a configuration", ("common/conf/files.h", "PR_CONF_FILES_MAX"), "refused; the last good one stays in use", ""),
         ("All files together", ("common/conf/files.h", "PR_CONF_TEXT_MAX*"), "refused; the last good one stays in use", ""),

@@ -5,6 +5,7 @@
 #include "scheduler/api/api.h"
 #include "scheduler/api/api_join.h"
 #include "scheduler/api/api_master_keys.h"
+#include "scheduler/api/customers/reply.h"
 #include "scheduler/api/page.h"
 
 static const struct pr_http_header_line page_headers[] = {
@@ -55,6 +56,7 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
 }
 
 #define OF_MESSAGES "limit cursor state domain destination sender recipient tenant campaign older_than_s"
+#define OF_CUSTOMERS "tenant prefix applied_by cursor limit"
 #define FOUND_BY "recipient domain sender message_id tenant campaign"
 #define ROUTES(X)                                                                                                                          \
     X("GET", "/", index_html, API_OPEN, API_NO_TENANT, false, NULL)                                                                        \
@@ -111,6 +113,30 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
     X("POST", "/api/v1/notes", sched_api_note_forget, API_OPERATOR, API_NO_TENANT, false, NULL)                                            \
     X("GET", "/api/v1/suppressions", sched_api_suppressions, API_VIEWER, API_OWN_TENANT, false, "address contains tenant list cause limit cursor") \
     X("POST", "/api/v1/suppressions", sched_api_suppress, API_OPERATOR, API_OWN_TENANT, false, NULL)                                       \
+    X("GET", "/api/v1/tenants", sched_api_customers_list, API_VIEWER, API_OWN_TENANT, false, OF_CUSTOMERS)                                  \
+    X("POST", "/api/v1/tenants", sched_api_customers_change, API_ADMIN, API_NO_TENANT, false, "")                                           \
+    X("GET", "/api/v1/tenants/*", sched_api_customers_get, API_VIEWER, API_OWN_TENANT, false, "")                                           \
+    X("PUT", "/api/v1/tenants/*", sched_api_customers_change, API_ADMIN, API_NO_TENANT, false, "")                                          \
+    X("PATCH", "/api/v1/tenants/*", sched_api_customers_change, API_OPERATOR, API_NO_TENANT, false, "")                                     \
+    X("DELETE", "/api/v1/tenants/*", sched_api_customers_delete, API_ADMIN, API_NO_TENANT, false, "cascade dry_run reason")                 \
+    X("GET", "/api/v1/domains", sched_api_customers_list, API_VIEWER, API_OWN_TENANT, false, OF_CUSTOMERS)                                  \
+    X("POST", "/api/v1/domains", sched_api_customers_change, API_OPERATOR, API_NO_TENANT, false, "")                                        \
+    X("GET", "/api/v1/domains/*", sched_api_customers_get, API_VIEWER, API_OWN_TENANT, false, "")                                           \
+    X("PUT", "/api/v1/domains/*", sched_api_customers_change, API_OPERATOR, API_NO_TENANT, false, "")                                       \
+    X("PATCH", "/api/v1/domains/*", sched_api_customers_change, API_OPERATOR, API_NO_TENANT, false, "")                                     \
+    X("DELETE", "/api/v1/domains/*", sched_api_customers_delete, API_OPERATOR, API_NO_TENANT, false, "dry_run reason")                      \
+    X("GET", "/api/v1/credentials", sched_api_customers_list, API_VIEWER, API_NO_TENANT, false, OF_CUSTOMERS)                               \
+    X("POST", "/api/v1/credentials", sched_api_customers_change, API_ADMIN, API_NO_TENANT, false, "")                                       \
+    X("GET", "/api/v1/credentials/**", sched_api_customers_get, API_VIEWER, API_NO_TENANT, false, "")                                       \
+    X("PUT", "/api/v1/credentials/**", sched_api_customers_change, API_ADMIN, API_NO_TENANT, false, "")                                     \
+    X("PATCH", "/api/v1/credentials/**", sched_api_customers_change, API_ADMIN, API_NO_TENANT, false, "")                                   \
+    X("DELETE", "/api/v1/credentials/**", sched_api_customers_delete, API_OPERATOR, API_NO_TENANT, false, "dry_run reason")                 \
+    X("GET", "/api/v1/webhooks", sched_api_customers_list, API_VIEWER, API_OWN_TENANT, false, OF_CUSTOMERS)                                 \
+    X("POST", "/api/v1/webhooks", sched_api_customers_change, API_OPERATOR, API_OWN_TENANT, false, "")                                      \
+    X("GET", "/api/v1/webhooks/**", sched_api_customers_get, API_VIEWER, API_OWN_TENANT, false, "")                                         \
+    X("PUT", "/api/v1/webhooks/**", sched_api_customers_change, API_OPERATOR, API_OWN_TENANT, false, "")                                    \
+    X("PATCH", "/api/v1/webhooks/**", sched_api_customers_change, API_OPERATOR, API_OWN_TENANT, false, "")                                  \
+    X("DELETE", "/api/v1/webhooks/**", sched_api_customers_delete, API_OPERATOR, API_OWN_TENANT, false, "dry_run reason")                   \
     X("POST", "/api/v1/backup", sched_api_backup, API_ADMIN, API_NO_TENANT, true, NULL)                                                    \
     X("GET", "/api/v1/backup/*", sched_api_backup_read, API_ADMIN, API_NO_TENANT, true, NULL)                                              \
     X("GET", "/api/v1/master-keys", sched_api_master_keys, API_OPERATOR, API_NO_TENANT, false, "count")                                    \

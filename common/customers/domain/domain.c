@@ -94,6 +94,15 @@ static int delegate(const char *zone, struct cust_object *o, struct pr_arena *ar
     return 0;
 }
 
+int pr_domain_check(const struct pr_config *c, const struct domain_wish *wish, struct pr_arena *arena,
+                    struct cust_object *ret, struct domain_fault *reterr)
+{
+    struct cust_key unused;
+    *ret = (struct cust_object){.kind = CUST_DOMAIN};
+    PR_TRY(take_names(c, wish, arena, ret, reterr));
+    return wish->private_key.len > 0 || wish->selector.len > 0 ? take_key(wish, arena, &unused, reterr) : 0;
+}
+
 int pr_domain_new(const struct pr_config *c, const struct domain_wish *wish, struct pr_arena *arena,
                   struct cust_object *ret, struct domain_fault *reterr)
 {

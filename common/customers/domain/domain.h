@@ -30,6 +30,9 @@ struct domain_fault {
  */
 PR_MUST_USE int pr_domain_new(const struct pr_config *c, const struct domain_wish *wish, struct pr_arena *arena,
                               struct cust_object *ret, struct domain_fault *reterr);
+/* Only judges the wish. *ret has the names, and no key. */
+PR_MUST_USE int pr_domain_check(const struct pr_config *c, const struct domain_wish *wish, struct pr_arena *arena,
+                                struct cust_object *ret, struct domain_fault *reterr);
 
 struct domain_record {
     enum cust_record purpose;

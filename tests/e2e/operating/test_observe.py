@@ -281,6 +281,8 @@ def test_openapi(shared, mx, domain):
         operation = item.get("get")
         if operation is None or "{n}" in path or path in ("/api/v1/inbox", "/api/v1/cluster", "/api/v1/events/stream"):
             continue
+        if "{" in path.replace("{id}", "").replace("{name}", ""):  # these need objects: see test_customers_api.py
+            continue
         needed = [f"{p['name']}={p['schema']['enum'][0]}" for p in operation.get("parameters", ())
                   if p.get("in") == "query" and p.get("required")]
         if path in ("/api/v1/history", "/api/v1/log/search"):

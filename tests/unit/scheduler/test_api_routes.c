@@ -18,6 +18,8 @@
 static bool same_path(const char *route, const char *path)
 {
     for (; *route != '\0' && *path != '\0'; route++, path++) {
+        if (strcmp(route, "**") == 0)
+            return *path == '{' && path[strlen(path) - 1] == '}';
         if (*route == '*' && *path == '{')
             while (*path != '}')
                 path++;
@@ -31,9 +33,12 @@ static json_t *find(json_t *paths, const struct pr_http_route *r)
 {
     const char *path;
     json_t *item;
+    char method[8] = "";
+    for (size_t i = 0; r->method[i] != '\0'; i++)
+        method[i] = pr_lower(r->method[i]);
     json_object_foreach(paths, path, item)
         if (same_path(r->path, path))
-            return json_object_get(item, strcmp(r->method, "GET") == 0 ? "get" : "post");
+            return json_object_get(item, method);
     return NULL;
 }
 

@@ -1,0 +1,147 @@
+/* delete.c - DELETE of an object, and of a tenant with all that it has.
+ *
+ * A tenant with more objects than one commit takes goes in several: its credentials first, and itself last. */
+#include <stdio.h>
+
+#include "common/base/json.h"
+#include "scheduler/api/customers/names.h"
+#include "scheduler/api/customers/reply.h"
+#include "scheduler/api/customers/request.h"
+
+struct deletion {
+    struct customer_call call;
+    bool cascade, dry_run;
+    uint64_t revision;
+    struct cust_object object;
+    struct cust_change *changes; /* the object itself is the last */
+    size_t n;
+    struct customer_fault fault;
+};
+
+static bool read_flag(const struct pr_http_request *req, const char *name, bool *ret, struct customer_fault *f)
+{
+    const char *text = pr_http_query(req, name);
+    *ret = text != NULL && strcmp(text, "true") == 0;
+    return text == NULL || *ret || strcmp(text, "false") == 0 ||
+           sched_customer_refuse(f, CUSTOMER_BAD("", name), "it must be true or false");
+}
+
+static bool read_request(struct deletion *d, const struct pr_http_request *req)
+{
+    if (pr_http_body(req).len > 0 && !pr_slice_eq_str(pr_slice_trim(pr_http_body(req)), "{}"))
+        return sched_customer_refuse(&d->fault, CUSTOMER_BLAME(400, "bad_request"),
+                                     "a DELETE has no body: dry_run and the like belong in the query");
+    return read_flag(req, "cascade", &d->cascade, &d->fault) && read_flag(req, "dry_run", &d->dry_run, &d->fault) &&
+           sched_request_if_match(pr_http_header(req, "If-Match"), &d->revision, &d->fault);
+}
+
+static int collect(struct deletion *d)
+{
+    static const enum cust_kind order[] = {CUST_CREDENTIAL, CUST_WEBHOOK, CUST_DOMAIN};
+    struct cust_page pages[PR_ARRAY_LEN(order)] = {{.n = 0}};
+    size_t n = 1;
+    for (size_t i = 0; d->call.kind == CUST_TENANT && i < PR_ARRAY_LEN(order); i++) {
+        const struct cust_query q = {
+            .kind = order[i], .tenant = d->object.name, .limit = d->cascade ? 2 * sched_customer_most[order[i]] : 1};
+        PR_TRY(sched_customers_list(d->call.node->customers, &q, &d->call.arena, &pages[i]));
+        n += pages[i].n;
+    }
+    d->changes = pr_arena_alloc(&d->call.arena, n * sizeof *d->changes);
+    d->n = 0;
+    for (size_t i = 0; i < PR_ARRAY_LEN(order); i++)
+        for (const struct cust_object *o = pages[i].items; pages[i].n-- > 0; o++)
+            d->changes[d->n++] = (struct cust_change){.op = CUST_DELETE, .expected = o->revision, .object = *o};
+    d->changes[d->n++] = (struct cust_change){.op = CUST_DELETE, .expected = d->object.revision, .object = d->object};
+    return 0;
+}
+
+static bool plan(struct deletion *d)
+{
+    const char *kind = cust_kind_names[d->call.kind];
+    const char *place;
+    int rc = sched_customer_named(&d->call, &d->object, &place);
+    if (place != NULL)
+        return sched_customer_refuse(&d->fault, CUSTOMER_BLAME(409, "read_only"),
+                                     "this %s is defined in %s: remove it there", kind, place);
+    if (rc == PR_ENOTFOUND)
+        return sched_customer_refuse(&d->fault, CUSTOMER_BLAME(404, "not_found"), "there is no such %s", kind);
+    if (rc == 0)
+        rc = collect(d);
+    if (rc != 0)
+        return sched_customer_fail(rc, &d->fault);
+    if (d->n > 1 && !d->cascade)
+        return sched_customer_refuse(
+            &d->fault, (struct customer_blame){409, "has_objects", "", "cascade"},
+            "tenant %.*s still has %s; with cascade=true (--cascade) all of its objects are deleted too",
+            PR_SLICE_ARG(d->object.name), sched_customer_plurals[d->changes->object.kind]);
+    return sched_request_revision_holds(d->revision, &d->object, &d->fault);
+}
+
+static int commit(struct deletion *d)
+{
+    for (size_t done = 0; done < d->n; done += CUST_CHANGES_MAX) {
+        struct cust_outcome outcome;
+        PR_TRY(sched_customers_commit(d->call.node->customers, d->changes + done,
+                                      PR_MIN(d->n - done, (size_t)CUST_CHANGES_MAX), CUSTOMER_COMMIT_MS, &outcome));
+        if (outcome.verdict != CUST_DONE)
+            return PR_ECONFLICT;
+    }
+    return 0;
+}
+
+static bool run(struct deletion *d)
+{
+    int rc = PR_ECONFLICT;
+    if (d->dry_run)
+        return sched_customers_are_fresh(d->call.node->customers) ? plan(d) : sched_customer_fail(PR_EAGAIN, &d->fault);
+    for (unsigned tries = 0; rc == PR_ECONFLICT && tries < CUSTOMER_TRIES; tries++) {
+        if (plan(d))
+            rc = commit(d);
+        else if (tries > 0 || d->fault.status >= 500)
+            return false;
+        else if ((rc = sched_customer_catch_up(&d->call)) == 0)
+            rc = PR_ECONFLICT;
+    }
+    return rc == 0 || sched_customer_fail(rc, &d->fault);
+}
+
+static void write_plan(struct deletion *d, struct pr_buf *out)
+{
+    pr_json(out, J_OPEN_OBJECT(NULL), J_BOOL("dry_run", true), J_OPEN_ARRAY("changes"));
+    for (size_t i = 0; i < d->n; i++) {
+        const struct cust_object *o = &d->changes[i].object;
+        pr_json(out, J_OBJECT(NULL, J_STR("action", "delete"), J_STR("kind", cust_kind_names[o->kind]),
+                              J_STR("name", sched_customer_title(o, &d->call.arena))));
+    }
+    pr_json(out, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
+}
+
+static void audit(struct deletion *d, const struct pr_http_request *req, enum cust_kind kind, struct pr_slice title,
+                  unsigned status)
+{
+    char act[32];
+    (void)snprintf(act, sizeof act, "%s_delete", cust_kind_names[kind]);
+    sched_api_audit(d->call.node, req, act, title, pr_slice_str(pr_http_query(req, "reason")), status);
+}
+
+void sched_api_customers_delete(void *data, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    struct deletion d = {.n = 0};
+    sched_customer_call_init(&d.call, data, req);
+    bool understood = read_request(&d, req);
+    bool done = understood && run(&d);
+    if (!done)
+        sched_customer_say_fault(&d.fault, out);
+    else if (d.dry_run)
+        write_plan(&d, &out->body);
+    else
+        out->status = 204;
+    for (size_t i = 0; done && !d.dry_run && i < d.n; i++) {
+        const struct cust_object *o = &d.changes[i].object;
+        audit(&d, req, o->kind, pr_slice_str(sched_customer_title(o, &d.call.arena)), out->status);
+    }
+    /* Only for an object that was found: any other text may be a secret, given in place of its ID. */
+    if (!done && !d.dry_run && d.n > 0)
+        audit(&d, req, d.call.kind, d.call.name, out->status);
+    sched_customer_call_fini(&d.call);
+}

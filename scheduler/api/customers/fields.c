@@ -1,0 +1,421 @@
+#include "scheduler/api/customers/fields.h"
+
+#include <stdio.h>
+
+#include "common/base/assert.h"
+#include "common/base/json.h"
+#include "common/base/scan.h"
+#include "common/conf/consumers.h"
+#include "common/conf/parse/value.h"
+#include "common/mail/heard.h"
+#include "scheduler/events/webhooks/guard.h"
+
+enum { QUOTED_MAX = 64, HOUR_MS = 3600000, CONNECTIONS_MAX = 10000, SECRET_MIN = 16, SECRET_MAX = 1024 };
+
+/* One member of the JSON. */
+struct given {
+    const struct field_reader *r;
+    const char *field;
+    json_t *value; /* NULL: it is to be reset */
+};
+#define BAD(g, ...) sched_customer_refuse((g)->r->fault, CUSTOMER_BAD((g)->r->at, (g)->field), __VA_ARGS__)
+
+bool sched_field_text(const struct field_reader *r, const json_t *value, const char *field, struct pr_slice *ret)
+{
+    *ret = pr_slice(json_string_value(value), json_string_length(value));
+    if (value != NULL && !json_is_null(value) && !json_is_string(value))
+        return sched_customer_refuse(r->fault, CUSTOMER_BAD(r->at, field), "it must be a string");
+    return true;
+}
+
+bool sched_field_flag(const struct field_reader *r, const json_t *value, const char *field, bool usual, bool *ret)
+{
+    *ret = json_is_boolean(value) ? json_is_true(value) : usual;
+    if (value != NULL && !json_is_null(value) && !json_is_boolean(value))
+        return sched_customer_refuse(r->fault, CUSTOMER_BAD(r->at, field), "it must be true or false");
+    return true;
+}
+
+/* Parses a text as the configuration does at this path. Without a value *ret stays as it is. */
+static bool read_setting(const struct given *g, const char *path, const char *like, void *ret)
+{
+    const struct conf_item *item = pr_conf_schema_find(&pr_conf_schema, path);
+    const struct conf_input in = {.text = pr_slice(json_string_value(g->value), json_string_length(g->value))};
+    struct conf_fault why = {0};
+    pr_assert(item != NULL);
+    if (g->value == NULL)
+        return true;
+    if (in.text.len == 0 || in.text.len > QUOTED_MAX || !pr_no_controls(in.text))
+        return BAD(g, "it must be a string like \"%s\", or null", like);
+    bool good = pr_conf_value_parse(item, &in, g->r->arena, ret, &why) == 0 ||
+                BAD(g, "%s%s%s", pr_buf_cstr(&why.message), why.hint.len > 0 ? "; " : "", pr_buf_cstr(&why.hint));
+    pr_conf_fault_fini(&why);
+    return good;
+}
+
+/* ---- tenants ---- */
+
+static bool read_connections(const struct given *g, struct cust_object *o)
+{
+    double n = json_number_value(g->value); /* some programs write 5.0 for 5 */
+    if ((g->value != NULL && !json_is_number(g->value)) || n < 0 || n > CONNECTIONS_MAX || n > (double)(uint32_t)n)
+        return BAD(g, "it must be a whole number from 0 to %d", CONNECTIONS_MAX);
+    o->as_tenant.connections = (uint32_t)n;
+    return true;
+}
+
+static void write_connections(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_OR_NULL(o->as_tenant.connections != 0, J_UINT(key, o->as_tenant.connections)));
+}
+
+static bool read_any_rate(const struct given *g, const char *path, const char *like, struct cust_rate *ret)
+{
+    struct pr_rate rate = {0};
+    bool good = read_setting(g, path, like, &rate);
+    *ret = (struct cust_rate){rate.count, rate.count == 0 ? 0 : rate.per_ms};
+    return good;
+}
+
+static void write_any_rate(struct cust_rate rate, const char *key, struct pr_buf *out)
+{
+    struct pr_buf text = {0};
+    pr_conf_rate_text(&(struct pr_rate){rate.count, rate.per_ms}, &text);
+    pr_json(out, J_OR_NULL(rate.count != 0, J_SLICE(key, pr_buf_slice(&text))));
+    pr_buf_fini(&text);
+}
+
+static bool read_rate(const struct given *g, struct cust_object *o)
+{
+    return read_any_rate(g, "tenants[].rate", "100/min", &o->as_tenant.rate);
+}
+
+static void write_rate(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    write_any_rate(o->as_tenant.rate, key, out);
+}
+
+static bool read_quota(const struct given *g, struct cust_object *o)
+{
+    struct cust_rate *quota = &o->as_tenant.quota;
+    if (!read_any_rate(g, "tenants[].quota", "50000/d", quota))
+        return false;
+    return quota->count == 0 || quota->per_ms >= HOUR_MS ||
+           BAD(g, "a quota is for an hour or a day, like 500/h or 10000/d; shorter times are for rate");
+}
+
+static void write_quota(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    write_any_rate(o->as_tenant.quota, key, out);
+}
+
+static bool read_reserve(const struct given *g, struct cust_object *o)
+{
+    unsigned percent = 0;
+    bool good = read_setting(g, "tenants[].quota_reserve", "10%", &percent);
+    o->as_tenant.has_reserve = g->value != NULL;
+    o->as_tenant.reserve_percent = percent;
+    return good;
+}
+
+static void write_reserve(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    if (o->as_tenant.has_reserve)
+        pr_json_printf(out, key, "%u%%", o->as_tenant.reserve_percent);
+    else
+        pr_json(out, J_NULL(key));
+}
+
+typedef bool (*class_reader)(const struct given *g, enum mail_class class_, struct cust_tenant *t);
+
+/* An object with a member for each class. Classes that it does not name stay as they are. */
+static bool read_classes(const struct given *g, class_reader read, struct cust_tenant *t)
+{
+    char field[QUOTED_MAX];
+    const char *key;
+    json_t *value;
+    bool good = true;
+    if (g->value == NULL) {
+        for (unsigned i = 0; i < MAIL_CLASS_NR; i++)
+            good = good && read(g, (enum mail_class)i, t);
+        return good;
+    }
+    if (!json_is_object(g->value))
+        return BAD(g, "it must be an object with the members transactional, normal or bulk");
+    json_object_foreach (g->value, key, value) {
+        const struct given of_class = {g->r, field, json_is_null(value) ? NULL : value};
+        size_t i = pr_name_index(pr_slice_str(key), pr_mail_class_names, MAIL_CLASS_NR);
+        (void)snprintf(field, sizeof field, "%s.%.*s", g->field, PR_SLICE_ARG(pr_utf8_head(pr_slice_str(key), 40)));
+        if (i == MAIL_CLASS_NR)
+            return BAD(&of_class, "the classes are transactional, normal and bulk");
+        if (!read(&of_class, (enum mail_class)i, t))
+            return false;
+    }
+    return true;
+}
+
+static bool read_lifetime(const struct given *g, enum mail_class class_, struct cust_tenant *t)
+{
+    t->lifetime_ms[class_] = 0;
+    return read_setting(g, "queue.lifetimes[].lifetime", "2h", &t->lifetime_ms[class_]);
+}
+
+static bool read_lifetimes(const struct given *g, struct cust_object *o)
+{
+    return read_classes(g, read_lifetime, &o->as_tenant);
+}
+
+static void write_lifetimes(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    struct pr_buf text = {0};
+    pr_json(out, J_OPEN_OBJECT(key));
+    for (unsigned i = 0; i < MAIL_CLASS_NR; i++) {
+        uint64_t ms = o->as_tenant.lifetime_ms[i];
+        pr_buf_clear(&text);
+        pr_conf_duration_text(ms * 1000, &text);
+        pr_json(out, J_OR_NULL(ms != 0, J_SLICE(pr_mail_class_names[i], pr_buf_slice(&text))));
+    }
+    pr_json(out, J_CLOSE_OBJECT);
+    pr_buf_fini(&text);
+}
+
+static bool read_pool(const struct given *g, enum mail_class class_, struct cust_tenant *t)
+{
+    struct pr_slice *pool = &t->pool[class_];
+    if (!sched_field_text(g->r, g->value, g->field, pool))
+        return false;
+    return g->value == NULL || pr_config_has_pool(g->r->config, *pool) ||
+           BAD(g, "the configuration has no pool \"%.*s\"", PR_SLICE_ARG(pr_utf8_head(*pool, QUOTED_MAX)));
+}
+
+static bool read_pools(const struct given *g, struct cust_object *o)
+{
+    return read_classes(g, read_pool, &o->as_tenant);
+}
+
+static void write_pools(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_OPEN_OBJECT(key));
+    for (unsigned i = 0; i < MAIL_CLASS_NR; i++)
+        pr_json(out, J_OR_NULL(o->as_tenant.pool[i].len > 0, J_SLICE(pr_mail_class_names[i], o->as_tenant.pool[i])));
+    pr_json(out, J_CLOSE_OBJECT);
+}
+
+/* ---- credentials ---- */
+
+static bool read_may_send(const struct given *g, struct cust_object *o)
+{
+    return sched_field_flag(g->r, g->value, g->field, true, &o->as_credential.may_send);
+}
+
+static void write_may_send(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_BOOL(key, o->as_credential.may_send));
+}
+
+static bool read_may_manage(const struct given *g, struct cust_object *o)
+{
+    return sched_field_flag(g->r, g->value, g->field, true, &o->as_credential.may_manage);
+}
+
+static void write_may_manage(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_BOOL(key, o->as_credential.may_manage));
+}
+
+static bool read_class(const struct given *g, struct cust_object *o)
+{
+    struct pr_slice name = pr_slice(json_string_value(g->value), json_string_length(g->value));
+    size_t i = pr_name_index(name, pr_mail_class_names, MAIL_CLASS_NR);
+    o->as_credential.has_class = i < MAIL_CLASS_NR;
+    o->as_credential.class_ = i < MAIL_CLASS_NR ? (enum mail_class)i : MAIL_CLASS_NORMAL;
+    return g->value == NULL || i < MAIL_CLASS_NR || BAD(g, "it must be transactional, normal, bulk or null");
+}
+
+static void write_class(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    const struct cust_credential *c = &o->as_credential;
+    pr_json(out, J_STR_OR_NULL(key, c->has_class ? pr_mail_class_names[c->class_] : NULL));
+}
+
+/* ---- webhooks ---- */
+
+static bool read_url(const struct given *g, struct cust_object *o)
+{
+    if (!sched_field_text(g->r, g->value, g->field, &o->as_webhook.url))
+        return false;
+    if (g->value == NULL)
+        return BAD(g, "a webhook needs one, like https://app.example.com/events");
+    const char *problem = sched_webhook_url_problem(&g->r->config->customers.webhooks, o->as_webhook.url, NULL);
+    return problem == NULL || BAD(g, "%s", problem);
+}
+
+static void write_url(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_SLICE(key, o->as_webhook.url));
+}
+
+static bool refuse_kind(const struct given *g)
+{
+    struct pr_buf names = {0};
+    for (unsigned i = 0; i < MAIL_EVENT_NR; i++)
+        pr_buf_printf(&names, " %s", pr_mail_event_names[i]);
+    BAD(g, "it must be a list with some of:%s", pr_buf_cstr(&names));
+    pr_buf_fini(&names);
+    return false;
+}
+
+/* They are stored once each and in a fixed order, so that equal sets compare as equal. */
+static bool read_kinds(const struct given *g, struct cust_object *o)
+{
+    struct cust_webhook *w = &o->as_webhook;
+    bool wanted[MAIL_EVENT_NR] = {false};
+    if (g->value != NULL && !json_is_array(g->value))
+        return refuse_kind(g);
+    for (size_t i = 0; i < json_array_size(g->value); i++) {
+        const json_t *name = json_array_get(g->value, i);
+        enum mail_event kind = pr_mail_event_named(pr_slice(json_string_value(name), json_string_length(name)));
+        if (kind == MAIL_EVENT_NR)
+            return refuse_kind(g);
+        wanted[kind] = true;
+    }
+    w->kinds = pr_arena_alloc(g->r->arena, MAIL_EVENT_NR * sizeof *w->kinds);
+    w->n_kinds = 0;
+    for (unsigned i = 0; i < MAIL_EVENT_NR; i++)
+        if (wanted[i])
+            w->kinds[w->n_kinds++] = pr_slice_str(pr_mail_event_names[i]);
+    return true;
+}
+
+static void write_kinds(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_OPEN_ARRAY(key));
+    for (size_t i = 0; i < o->as_webhook.n_kinds; i++)
+        pr_json(out, J_SLICE(NULL, o->as_webhook.kinds[i]));
+    pr_json(out, J_CLOSE_ARRAY);
+}
+
+static bool read_paused(const struct given *g, struct cust_object *o)
+{
+    return sched_field_flag(g->r, g->value, g->field, false, &o->as_webhook.paused);
+}
+
+static void write_paused(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_BOOL(key, o->as_webhook.paused));
+}
+
+static bool read_any_secret(const struct given *g, struct cust_secret *ret)
+{
+    struct pr_buf key = {0};
+    *ret = (struct cust_secret){.master = 0};
+    if (!sched_field_text(g->r, g->value, g->field, &ret->bytes))
+        return false;
+    if (g->value == NULL)
+        return true;
+    if (ret->bytes.len < SECRET_MIN || ret->bytes.len > SECRET_MAX || !pr_no_controls(ret->bytes))
+        return BAD(g, "it must have %d to %d characters, on one line", SECRET_MIN, SECRET_MAX);
+    bool good = pr_conf_webhook_key(json_string_value(g->value), &key) == 0 && key.len > 0;
+    pr_buf_wipe(&key);
+    return good || BAD(g, "whsec_ must be followed by base64");
+}
+
+static bool read_secret(const struct given *g, struct cust_object *o)
+{
+    return g->value == NULL || read_any_secret(g, &o->as_webhook.secret);
+}
+
+static bool read_previous_secret(const struct given *g, struct cust_object *o)
+{
+    return read_any_secret(g, &o->as_webhook.previous_secret);
+}
+
+/* ---- all ---- */
+
+static const struct field {
+    enum cust_kind kind;
+    const char *name;
+    bool (*read)(const struct given *g, struct cust_object *o);
+    void (*write)(const struct cust_object *o, const char *key, struct pr_buf *out); /* NULL: it is a secret */
+} fields[] = {
+    {CUST_TENANT, "connections", read_connections, write_connections},
+    {CUST_TENANT, "rate", read_rate, write_rate},
+    {CUST_TENANT, "quota", read_quota, write_quota},
+    {CUST_TENANT, "quota_reserve", read_reserve, write_reserve},
+    {CUST_TENANT, "lifetimes", read_lifetimes, write_lifetimes},
+    {CUST_TENANT, "pools", read_pools, write_pools},
+    {CUST_CREDENTIAL, "may_send", read_may_send, write_may_send},
+    {CUST_CREDENTIAL, "may_manage", read_may_manage, write_may_manage},
+    {CUST_CREDENTIAL, "class", read_class, write_class},
+    {CUST_WEBHOOK, "url", read_url, write_url},
+    {CUST_WEBHOOK, "kinds", read_kinds, write_kinds},
+    {CUST_WEBHOOK, "paused", read_paused, write_paused},
+    {CUST_WEBHOOK, "secret", read_secret, NULL},
+    {CUST_WEBHOOK, "previous_secret", read_previous_secret, NULL},
+};
+
+void sched_fields_names(enum cust_kind kind, struct pr_buf *out)
+{
+    for (size_t i = 0; i < PR_ARRAY_LEN(fields); i++)
+        if (fields[i].kind == kind)
+            pr_buf_printf(out, "%s ", fields[i].name);
+}
+
+bool sched_fields_read(const struct field_reader *r, const json_t *from, bool whole, struct cust_object *o)
+{
+    if (whole && o->kind == CUST_TENANT)
+        o->as_tenant = (struct cust_tenant){.connections = 0};
+    if (whole && o->kind == CUST_WEBHOOK && json_is_string(json_object_get(from, "secret")))
+        o->as_webhook.previous_secret = (struct cust_secret){.master = 0};
+    for (size_t i = 0; i < PR_ARRAY_LEN(fields); i++) {
+        json_t *value = json_object_get(from, fields[i].name);
+        const struct given g = {r, fields[i].name, json_is_null(value) ? NULL : value};
+        bool resets = whole && fields[i].write != NULL;
+        if (fields[i].kind == o->kind && (resets || value != NULL) && !fields[i].read(&g, o))
+            return false;
+    }
+    return true;
+}
+
+void sched_fields_write(const struct cust_object *o, struct pr_buf *out)
+{
+    for (size_t i = 0; i < PR_ARRAY_LEN(fields); i++)
+        if (fields[i].kind == o->kind && fields[i].write != NULL)
+            fields[i].write(o, fields[i].name, out);
+}
+
+static size_t compare_secret(const char *name, const struct cust_secret *a, const struct cust_secret *b,
+                             struct pr_buf *out)
+{
+    if (a->master == b->master && pr_slice_eq(a->bytes, b->bytes))
+        return 0;
+    pr_json(out, J_OBJECT(name, J_OR_NULL(a->bytes.len > 0, J_STR("old", "(hidden)")),
+                          J_OR_NULL(b->bytes.len > 0, J_STR("new", "(hidden)"))));
+    return 1;
+}
+
+size_t sched_fields_compare(const struct cust_object *before, const struct cust_object *after, struct pr_buf *out)
+{
+    struct pr_buf a = {0};
+    struct pr_buf b = {0};
+    size_t n = 0;
+    for (size_t i = 0; i < PR_ARRAY_LEN(fields); i++) {
+        if (fields[i].kind != after->kind || fields[i].write == NULL)
+            continue;
+        pr_buf_clear(&a);
+        pr_buf_clear(&b);
+        fields[i].write(before, NULL, &a);
+        fields[i].write(after, NULL, &b);
+        if (pr_slice_eq(pr_buf_slice(&a), pr_buf_slice(&b)))
+            continue;
+        pr_json(out, J_OBJECT(fields[i].name, J_RAW("old", pr_buf_slice(&a)), J_RAW("new", pr_buf_slice(&b))));
+        n++;
+    }
+    pr_buf_fini(&a);
+    pr_buf_fini(&b);
+    if (after->kind != CUST_WEBHOOK)
+        return n;
+    const struct cust_webhook *was = &before->as_webhook;
+    n += compare_secret("secret", &was->secret, &after->as_webhook.secret, out);
+    return n + compare_secret("previous_secret", &was->previous_secret, &after->as_webhook.previous_secret, out);
+}

@@ -1,0 +1,251 @@
+#include "scheduler/api/customers/in_file.h"
+
+#include "common/auth/tokens.h"
+#include "common/base/alloc.h"
+#include "common/conf/consumers.h"
+#include "common/conf/load.h"
+
+/* What queue.lifetimes and pools say about a tenant. */
+struct elsewhere {
+    struct cust_tenant values;
+    const char *path;
+    const void *element; /* the first entry that names it */
+};
+
+void sched_in_file_fini(struct in_file *f)
+{
+    pr_tokens_unref(f->tokens);
+    pr_map_fini(&f->domains);
+    pr_map_fini(&f->tenants);
+    pr_arena_fini(&f->arena);
+}
+
+static const char *keep(struct in_file *f, struct pr_buf *text)
+{
+    const char *kept = pr_arena_cstr(&f->arena, pr_buf_slice(text));
+    pr_buf_fini(text);
+    return kept;
+}
+
+static const char *place(struct in_file *f, const char *path, const void *element)
+{
+    struct pr_buf text = {0};
+    if (!pr_config_where(f->config, path, element, &text))
+        pr_buf_str(&text, "the configuration");
+    return keep(f, &text);
+}
+
+/* ---- tenants ---- */
+
+static struct elsewhere *note_tenant(struct in_file *f, const char *name, const char *path, const void *element)
+{
+    struct elsewhere *e = pr_map_get_str(&f->tenants, pr_slice_str(name));
+    if (e == NULL) {
+        e = pr_arena_zalloc(&f->arena, sizeof *e);
+        *e = (struct elsewhere){.path = path, .element = element};
+        (void)pr_map_put_str(&f->tenants, pr_slice_str(name), e);
+    }
+    return e;
+}
+
+static void index_tenants(struct in_file *f)
+{
+    const struct pr_config *c = f->config;
+    for (size_t i = 0; i < c->queue.n_lifetimes; i++) {
+        const struct pr_conf_lifetime *l = &c->queue.lifetimes[i];
+        struct elsewhere *e = l->tenant == NULL ? NULL : note_tenant(f, l->tenant, "queue.lifetimes[].tenant", l);
+        for (unsigned k = 0; e != NULL && k < MAIL_CLASS_NR; k++)
+            if (l->class_ == k || (l->class_ == MAIL_CLASS_NR && e->values.lifetime_ms[k] == 0))
+                e->values.lifetime_ms[k] = l->lifetime_ms;
+    }
+    for (size_t i = 0; i < c->n_pools; i++) {
+        const struct pr_conf_pool *p = &c->pools[i];
+        for (size_t t = 0; t < p->n_tenants; t++) {
+            struct elsewhere *e = note_tenant(f, p->tenants[t], "pools[].tenants", p);
+            for (unsigned k = 0; k < MAIL_CLASS_NR; k++)
+                e->values.pool[k] = pr_slice_str(p->name);
+        }
+    }
+}
+
+static const struct elsewhere *elsewhere(struct in_file *f, struct pr_slice tenant)
+{
+    if (!f->has_tenants)
+        index_tenants(f);
+    f->has_tenants = true;
+    return pr_map_get_str(&f->tenants, tenant);
+}
+
+static const char *of_tenant(struct in_file *f, const struct pr_conf_tenant *t, struct cust_object *ret)
+{
+    const struct elsewhere *e = elsewhere(f, pr_slice_str(t->name));
+    struct cust_tenant *to = &ret->as_tenant;
+    ret->name = ret->tenant = pr_slice_str(t->name);
+    if (e != NULL)
+        *to = e->values;
+    to->connections = t->connections;
+    to->rate = (struct cust_rate){t->rate.count, t->rate.per_ms};
+    to->quota = (struct cust_rate){t->quota.count, t->quota.per_ms};
+    to->has_reserve = true;
+    to->reserve_percent = t->quota_reserve_percent;
+    return place(f, "tenants[].name", t);
+}
+
+/* ---- domains ---- */
+
+/* A domain may have several keys; the first stands for it. */
+static const struct pr_conf_dkim_key *first_key(struct in_file *f, struct pr_slice domain)
+{
+    const struct pr_conf_dkim *dkim = &f->config->dkim;
+    for (size_t i = dkim->n_keys; !f->has_domains && i-- > 0;)
+        (void)pr_map_put_str(&f->domains, pr_slice_str(dkim->keys[i].domain), &dkim->keys[i]);
+    f->has_domains = true;
+    return pr_map_get_str(&f->domains, domain);
+}
+
+static const char *of_key(struct in_file *f, const struct pr_conf_dkim_key *key, struct cust_object *ret)
+{
+    ret->name = pr_slice_str(key->domain);
+    return place(f, "dkim.keys[].domain", key);
+}
+
+/* ---- credentials ---- */
+
+static size_t count_tokens(struct in_file *f)
+{
+    const char *path = f->config->ingress.http.tokens;
+    char *why = NULL;
+    if (!f->has_tokens && path != NULL && pr_tokens_load(path, &f->tokens, &why) != 0)
+        f->tokens = NULL;
+    f->has_tokens = true;
+    pr_free(why);
+    return f->tokens == NULL ? 0 : pr_tokens_count(f->tokens);
+}
+
+static void as_credential(struct in_file *f, const char *prefix, struct pr_slice name, const struct mail_marks *marks,
+                          struct cust_object *ret)
+{
+    enum mail_class class_ = pr_mail_class_named(marks->of[MAIL_MARK_CLASS]);
+    struct pr_buf id = {0};
+    pr_buf_printf(&id, "%s:%.*s", prefix, PR_SLICE_ARG(name));
+    ret->name = pr_slice_str(keep(f, &id));
+    ret->tenant = marks->of[MAIL_MARK_TENANT];
+    ret->as_credential = (struct cust_credential){
+        .label = name, .may_send = true, .has_class = class_ != MAIL_CLASS_NR, .class_ = class_};
+}
+
+static const char *of_login(struct in_file *f, const struct pr_conf_login *login, struct cust_object *ret)
+{
+    const struct mail_marks marks = pr_conf_marks_given(&login->marks);
+    as_credential(f, "login", pr_slice_str(login->login), &marks, ret);
+    return place(f, "ingress.auth.logins[].login", login);
+}
+
+static const char *of_token(struct in_file *f, const struct pr_token *token, struct cust_object *ret)
+{
+    as_credential(f, "token", token->name, &token->marks, ret);
+    return f->config->ingress.http.tokens;
+}
+
+static const char *find_credential(struct in_file *f, struct pr_slice id, struct cust_object *ret)
+{
+    struct pr_slice name;
+    struct pr_slice prefix = pr_slice_cut(id, ':', &name);
+    const struct pr_conf_login *login = pr_slice_eq_str(prefix, "login") ? pr_config_login(f->config, name) : NULL;
+    size_t n = pr_slice_eq_str(prefix, "token") ? count_tokens(f) : 0;
+    for (size_t i = 0; i < n; i++)
+        if (pr_slice_eq(pr_tokens_at(f->tokens, i)->name, name))
+            return of_token(f, pr_tokens_at(f->tokens, i), ret);
+    return login == NULL ? NULL : of_login(f, login, ret);
+}
+
+/* ---- webhooks ---- */
+
+static const char *of_consumer(struct in_file *f, const struct pr_conf_consumer *k, struct cust_object *ret)
+{
+    struct cust_webhook *w = &ret->as_webhook;
+    struct pr_buf url = {0};
+    if (k->type != PR_CONSUMER_WEBHOOK)
+        return NULL;
+    pr_conf_consumer_target(f->config, k, &url);
+    ret->name = pr_slice_str(k->name);
+    ret->tenant = pr_slice_str(k->n_tenants == 1 ? k->tenants[0] : NULL);
+    w->url = pr_slice_str(keep(f, &url));
+    w->kinds = pr_arena_alloc(&f->arena, (k->n_kinds + 1) * sizeof *w->kinds);
+    for (; w->n_kinds < k->n_kinds; w->n_kinds++)
+        w->kinds[w->n_kinds] = pr_slice_str(k->kinds[w->n_kinds]);
+    return place(f, "events.consumers[].name", k);
+}
+
+/* ---- all ---- */
+
+size_t sched_in_file_end(struct in_file *f, enum cust_kind kind)
+{
+    const struct pr_config *c = f->config;
+    if (kind == CUST_CREDENTIAL)
+        return c->ingress.auth.n_logins + count_tokens(f);
+    if (kind == CUST_TENANT)
+        return c->n_tenants;
+    return kind == CUST_DOMAIN ? c->dkim.n_keys : c->events.n_consumers;
+}
+
+static bool fits(struct pr_slice wanted, struct pr_slice tenant)
+{
+    return wanted.len == 0 || pr_slice_eq(wanted, tenant);
+}
+
+static const char *credential_at(struct in_file *f, size_t i, struct pr_slice tenant, struct cust_object *ret)
+{
+    const struct pr_conf_ingress *ingress = &f->config->ingress;
+    if (i < ingress->auth.n_logins) {
+        const struct pr_conf_login *login = &ingress->auth.logins[i];
+        return fits(tenant, pr_slice_str(login->marks.tenant)) ? of_login(f, login, ret) : NULL;
+    }
+    const struct pr_token *token = pr_tokens_at(f->tokens, i - ingress->auth.n_logins);
+    return fits(tenant, token->tenant) ? of_token(f, token, ret) : NULL;
+}
+
+const char *sched_in_file_at(struct in_file *f, enum cust_kind kind, size_t i, struct pr_slice tenant,
+                             struct cust_object *ret)
+{
+    const struct pr_config *c = f->config;
+    *ret = (struct cust_object){.kind = kind};
+    if (kind == CUST_TENANT)
+        return fits(tenant, pr_slice_str(c->tenants[i].name)) ? of_tenant(f, &c->tenants[i], ret) : NULL;
+    if (kind == CUST_CREDENTIAL)
+        return credential_at(f, i, tenant, ret);
+    if (kind == CUST_DOMAIN) {
+        const struct pr_conf_dkim_key *key = &c->dkim.keys[i];
+        return tenant.len == 0 && first_key(f, pr_slice_str(key->domain)) == key ? of_key(f, key, ret) : NULL;
+    }
+    const char *where = of_consumer(f, &c->events.consumers[i], ret);
+    return fits(tenant, ret->tenant) ? where : NULL;
+}
+
+const char *sched_in_file_find(struct in_file *f, enum cust_kind kind, struct pr_slice name, struct cust_object *ret)
+{
+    const struct pr_config *c = f->config;
+    *ret = (struct cust_object){.kind = kind};
+    if (kind == CUST_TENANT) {
+        const struct pr_conf_tenant *t = pr_config_tenant(c, name);
+        return t != NULL && pr_slice_eq_str(name, t->name) ? of_tenant(f, t, ret) : NULL;
+    }
+    if (kind == CUST_CREDENTIAL)
+        return find_credential(f, name, ret);
+    if (kind == CUST_DOMAIN) {
+        const struct pr_conf_dkim_key *key = first_key(f, name);
+        return key == NULL ? NULL : of_key(f, key, ret);
+    }
+    for (size_t i = 0; i < c->events.n_consumers; i++)
+        if (pr_slice_eq(name, pr_slice_str(c->events.consumers[i].name)))
+            return of_consumer(f, &c->events.consumers[i], ret);
+    return NULL;
+}
+
+const char *sched_in_file_shadow(struct in_file *f, const struct cust_object *o)
+{
+    struct cust_object unused;
+    const char *where = sched_in_file_find(f, o->kind, o->name, &unused);
+    const struct elsewhere *e = where == NULL && o->kind == CUST_TENANT ? elsewhere(f, o->name) : NULL;
+    return e == NULL ? where : place(f, e->path, e->element);
+}
