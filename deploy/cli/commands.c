@@ -29,6 +29,7 @@ const char *const cli_group_titles[CLI_UNLISTED] = {
     [CLI_MONITOR] = "Monitoring and troubleshooting",
     [CLI_QUEUE] = "Queue and messages",
     [CLI_SHAPING] = "Traffic shaping and back-off",
+    [CLI_CUSTOMERS] = "Tenants, sending domains, credentials and webhooks",
     [CLI_SUPPRESSION] = "Suppression list",
     [CLI_EVENTS] = "Events and auditing",
     [CLI_SECURITY] = "DKIM, DMARC and TLS",
@@ -221,6 +222,7 @@ const struct cli_command cli_commands[] = {
      "Exit code 0: a rule matches, 3: no rule matches, so the reply code decides.\n"},
     {"reply", "shipped", "", 0, 0, 0, CLI_SHAPING, cli_cmd_reply_shipped, "print the built-in providers, limits and reply rules as YAML",
      "Copy what you want to change into the configuration, or save the whole output and name the file in provider_file.\n"},
+#include "deploy/cli/customers/commands.inc"
     {"suppress", "list", "[TEXT]", 0, 1, LISTING | OF_ENTRY | CLI_HAS(CLI_CAUSE), CLI_SUPPRESSION, cli_cmd_suppress_list,
      "list suppressed addresses",
      "TEXT is part of an address, like @example.com. With --tenant, entries that apply to all tenants are shown too.\n"},

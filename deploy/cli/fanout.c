@@ -270,6 +270,19 @@ int cli_api_one(struct api *a, const char *method, const char *path, json_t *bod
     return a->status == CLI_API_NOT_HERE ? cli_fail(CLI_UNAVAILABLE, "no node that answers is in charge of this at present: try again") : code;
 }
 
+struct cli_node cli_api_choose(struct api *a, const char *path)
+{
+    json_t *answer = NULL;
+    bool quiet = a->quiet;
+    if (is_alone(a))
+        return a->nodes.items[0];
+    a->quiet = true;
+    (void)cli_api_one(a, "GET", path, NULL, &answer);
+    a->quiet = quiet;
+    json_decref(answer);
+    return choice(a, a->one);
+}
+
 int cli_api_end(const struct api *a, int code)
 {
     return (code == CLI_OK || code == CLI_NOTHING) && a->missing > 0 ? CLI_PARTIAL : code;

@@ -21,6 +21,8 @@ int cli_api_first_fetch(struct api *a, const char *path, struct pr_buf *ret_body
 /* For what any node, or only one, can do: asks the one that answered last, then the others, and prefers an answer that is not `behind`.
  * A node that is away is not missing. The request may be sent more than once. */
 int cli_api_one(struct api *a, const char *method, const char *path, json_t *body, json_t **ret);
+/* For a request that must be sent only once: the node that answers this GET, as cli_api_one finds it. Prints nothing. */
+struct cli_node cli_api_choose(struct api *a, const char *path);
 /* Call this after cli_api_all: names the shards that no answer covers, because they have no leader at present, and counts
  * them as missing. */
 void cli_api_want_shards(struct api *a);

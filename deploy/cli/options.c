@@ -16,7 +16,7 @@ const struct cli_option_info cli_options[CLI_OPTION_NR] = {
     [CLI_STRICT] = {"strict", 0, NULL, "treat warnings as errors"},
     [CLI_NON_DEFAULT] = {"non-default", 0, NULL, "only values that differ from the defaults"},
     [CLI_STATE] = {"state", 0, "STATE", "ready, scheduled, inflight or held"},
-    [CLI_DOMAIN] = {"domain", 0, "DOMAIN", "recipient domain; for dkim and doctor, the signing or sending domain"},
+    [CLI_DOMAIN] = {"domain", 0, "DOMAIN", "recipient domain; for dkim, doctor and tenant add, the signing or sending domain"},
     [CLI_SENDER] = {"sender", 0, "ADDRESS", "envelope sender; \"\" for bounces"},
     [CLI_RECIPIENT] = {"recipient", 0, "ADDRESS", "envelope recipient"},
     [CLI_OLDER_THAN] = {"older-than", 0, "TIME", "in the queue longer than this, like 2h"},
@@ -38,7 +38,12 @@ const struct cli_option_info cli_options[CLI_OPTION_NR] = {
     [CLI_KEEP] = {"keep", 0, NULL, "keep the data on exit"},
     [CLI_USER] = {"user", 0, "NAME", "user that runs the daemons, or that owns a new key (only as root)"},
     [CLI_LISTEN] = {"listen", 0, "ADDRESS", "address:port of the SMTP server"},
-    [CLI_FILE] = {"file", 0, "FILE", "file of users, or of tokens"},
+    [CLI_FILE] = {"file", 'f', "FILE", "file of users, of tokens, of tenants to apply, or with a key or secret"},
+    [CLI_CREDENTIAL] = {"credential", 0, "LABEL", "also create a credential with this label, like default"},
+    [CLI_WEBHOOK] = {"webhook", 0, "URL", "also create a webhook that sends the tenant's events to this URL"},
+    [CLI_CASCADE] = {"cascade", 0, NULL, "also delete the tenant's domains, credentials and webhooks"},
+    [CLI_PRUNE] = {"prune", 0, NULL, "also delete objects of the file's tenants that are neither in the file nor in a set"},
+    [CLI_TAKE_OVER] = {"take-over", 0, NULL, "move objects that exist already, even those of another set, into the file's set"},
     [CLI_NO_SCRAM] = {"no-scram", 0, NULL, "store only the hash; SCRAM is then not offered to any user"},
     [CLI_HTTP] = {"http", 0, "PATH", "unix socket of the sink's HTTP API"},
     [CLI_NODE] = {"node", 0, "NAME", "name of a scheduler; keys for other roles may use any name"},
@@ -89,12 +94,19 @@ const struct cli_option_info cli_options[CLI_OPTION_NR] = {
 static const cli_option_set everywhere =
     CLI_HAS(CLI_HELP) | CLI_HAS(CLI_CONFIG) | CLI_HAS(CLI_OUTPUT) | CLI_HAS(CLI_TIMEOUT_OPT);
 
-static size_t find_option(struct pr_slice name, char letter)
+/* Two options may share a letter: it means the one of the command that the words so far name, or else the last. */
+static size_t find_option(const struct cli *c, struct pr_slice name, char letter)
 {
-    for (size_t i = 0; i < CLI_OPTION_NR; i++)
-        if (letter != 0 ? cli_options[i].letter == letter : pr_slice_eq_str(name, cli_options[i].name))
+    const struct cli_command *cmd = c->n_args == 0 ? NULL : cli_find_command(c->args[0], c->n_args > 1 ? c->args[1] : NULL);
+    size_t found = CLI_OPTION_NR;
+    for (size_t i = 0; i < CLI_OPTION_NR; i++) {
+        if (letter != 0 ? cli_options[i].letter != letter : !pr_slice_eq_str(name, cli_options[i].name))
+            continue;
+        if (cmd != NULL && (cmd->options & CLI_HAS(i)))
             return i;
-    return CLI_OPTION_NR;
+        found = i;
+    }
+    return found;
 }
 
 static int unknown_option(const char *arg, struct pr_slice name)
@@ -119,9 +131,9 @@ static int take_option(struct cli *c, int argc, char **argv, int *i)
         if (eq != SIZE_MAX)
             value = name.ptr + eq + 1;
         name = pr_slice_head(name, eq);
-        which = find_option(name, 0);
+        which = find_option(c, name, 0);
     } else {
-        which = find_option(name, arg[1]);
+        which = find_option(c, name, arg[1]);
         if (arg[2] != '\0')
             value = arg + 2;
     }

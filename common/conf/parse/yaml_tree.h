@@ -1,4 +1,4 @@
-/* yaml_tree.h - a YAML document as a tree of nodes with source marks; inside common/conf only.
+/* yaml_tree.h - a YAML document as a tree of nodes with source marks; for common/conf and `postrider apply`.
  *
  * The accepted subset: one document of maps, lists and scalars. Refused, each with a hint: anchors, aliases, merge keys,
  * tags, keys that are not plain text, duplicate keys, control bytes, more than one document.

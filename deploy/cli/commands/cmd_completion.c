@@ -11,6 +11,10 @@ static const struct {
 } sources[] = {
     {"DESTINATION", "postrider dest list --limit 0 -o name --timeout 2s 2>/dev/null"},
     {"ID", "postrider queue list --limit 200 -o name --timeout 2s 2>/dev/null"},
+    {"TENANT", "postrider tenant list --limit 1000 -o name --timeout 2s 2>/dev/null"},
+    {"SENDING-DOMAIN", "postrider domain list --limit 1000 -o name --timeout 2s 2>/dev/null"},
+    {"CREDENTIAL", "postrider credential list --limit 1000 -o name --timeout 2s 2>/dev/null"},
+    {"WEBHOOK", "postrider webhook list --limit 1000 -o name --timeout 2s 2>/dev/null"},
     {"STATE", "echo ready scheduled inflight held"},
     {"FORM", "echo table wide json jsonl yaml name"},
     {"ROLE", "echo scheduler ingress deliverer admin"},

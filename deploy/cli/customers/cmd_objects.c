@@ -1,0 +1,210 @@
+/* cmd_objects.c - tenant, domain, credential and webhook with list, show, add, set, verify, rotate and delete. */
+#include <string.h>
+
+#include "common/base/scan.h"
+#include "common/base/text.h"
+#include "common/conf/parse/yaml_tree.h"
+#include "common/customers/credential.h"
+#include "deploy/cli/commands.h"
+#include "deploy/cli/customers/print.h"
+#include "deploy/cli/customers/values.h"
+#include "deploy/cli/fanout.h"
+#include "deploy/cli/file.h"
+
+struct act {
+    const struct cli *c;
+    enum cust_kind kind;
+    struct customer_api to;
+    struct pr_buf name, path;
+    json_t *body, *answer;
+};
+
+static int run(const struct cli *c, int (*verb)(struct act *a))
+{
+    struct act a = {.c = c, .to.reason = c->values[CLI_REASON], .body = json_object()};
+    struct pr_slice name = pr_slice_str(c->n_args > 0 ? c->args[0] : "");
+    struct pr_slice id;
+    a.kind = (enum cust_kind)pr_name_index(pr_slice_str(c->command->noun), cust_kind_names, CUST_KIND_NR);
+    /* A secret that has leaked names its credential, and must not get into a path. */
+    pr_buf_add(&a.name, pr_credential_split(name, &id) ? id : name);
+    cli_customer_path(a.kind, pr_buf_cstr(&a.name), &a.path);
+    int code = cli_api_init(&a.to.api, c);
+    if (code == CLI_OK && c->n_args > 0 && (name.len == 0 || !pr_utf8_valid(name)))
+        code = cli_fail(CLI_USAGE, "the name is empty, or not UTF-8");
+    if (code == CLI_OK)
+        code = verb(&a);
+    json_decref(a.body);
+    json_decref(a.answer);
+    pr_buf_fini(&a.name);
+    pr_buf_fini(&a.path);
+    cli_api_fini(&a.to.api);
+    return code;
+}
+
+/* ---- reading ---- */
+
+static int list(struct act *a)
+{
+    struct customer_filter f = {
+        .tenant = a->c->values[CLI_TENANT], .prefix = a->c->n_args > 0 ? a->c->args[0] : NULL, .limit = a->c->limit};
+    a->answer = json_array();
+    int code = cli_customers_list(&a->to, a->kind, &f, a->answer);
+    if (code == CLI_OK)
+        code = cli_customers_print(a->c, a->kind, a->answer);
+    if (code == CLI_OK && f.more)
+        cli_note("there may be more: --limit 0 lists all");
+    return code;
+}
+
+static int show(struct act *a)
+{
+    int code = cli_api_one(&a->to.api, "GET", pr_buf_cstr(&a->path), NULL, &a->answer);
+    return code == CLI_OK ? cli_customer_print(a->c, a->kind, a->answer) : code;
+}
+
+/* ---- changing ---- */
+
+static int send_body(struct act *a, const char *method)
+{
+    cli_api_add_wishes(a->c, a->body);
+    int code = cli_customers_send(&a->to, method, pr_buf_cstr(&a->path), a->body, &a->answer, NULL);
+    if (code != CLI_OK)
+        return code;
+    if (json_is_array(json_object_get(a->answer, "changes")))
+        return cli_changes_print(a->c, json_object_get(a->answer, "changes"), false);
+    return cli_customer_print(a->c, a->kind, a->answer);
+}
+
+static int add_secret(struct act *a, const char *path)
+{
+    struct pr_buf text = {0};
+    struct pr_text_fault fault;
+    int err = cli_read_file(path, CONF_VALUE_FILE_MAX, &text, NULL);
+    int code = CLI_OK;
+    if (err != 0)
+        code = cli_fail(CLI_FAILED, "cannot read %s: %s", path, strerrordesc_np(err));
+    else if (pr_text_open_buf(&text, &fault) != 0 || pr_text_check_utf8(pr_buf_slice(&text), &fault) != 0)
+        code =
+            cli_fail(CLI_USAGE, "%s is not a text file%s", path, a->kind == CUST_DOMAIN ? ": a key must be PEM" : "");
+    struct pr_slice secret = pr_text_trim(pr_buf_slice(&text));
+    if (code == CLI_OK && secret.len == 0)
+        code = cli_fail(CLI_USAGE, "%s is empty", path);
+    if (code == CLI_OK)
+        (void)json_object_set_new(a->body, a->kind == CUST_DOMAIN ? "private_key" : "secret",
+                                  json_stringn(secret.ptr, secret.len));
+    pr_buf_wipe(&text);
+    return code;
+}
+
+/* The words after the name, and --file. */
+static int add_settings(struct act *a)
+{
+    int code = CLI_OK;
+    for (unsigned i = 1; code == CLI_OK && i < a->c->n_args; i++)
+        code = cli_customer_setting(a->c->args[i], a->body);
+    return code == CLI_OK && cli_has(a->c, CLI_FILE) ? add_secret(a, a->c->values[CLI_FILE]) : code;
+}
+
+/* Takes the value, which is NULL if the option is not UTF-8. */
+static bool set_by_option(struct act *a, enum cli_option option, const char *field, json_t *value)
+{
+    if (cli_has(a->c, option))
+        return json_object_set_new(a->body, field, value) == 0;
+    json_decref(value);
+    return true;
+}
+
+static int add(struct act *a)
+{
+    const char *const *values = a->c->values;
+    struct pr_slice label = {NULL, 0};
+    struct pr_slice name = pr_buf_slice(&a->name);
+    bool by_label = a->kind == CUST_CREDENTIAL || a->kind == CUST_WEBHOOK;
+    if (by_label)
+        name = pr_slice_cut(name, '/', &label);
+    (void)json_object_set_new(a->body, by_label ? "tenant" : "name", json_stringn(name.ptr, name.len));
+    if (label.ptr != NULL)
+        (void)json_object_set_new(a->body, "label", json_stringn(label.ptr, label.len));
+    if (a->kind == CUST_DOMAIN && !cli_has(a->c, CLI_TENANT))
+        return cli_fail(CLI_USAGE, "whose domain is it? Give --tenant");
+    if (!set_by_option(a, CLI_TENANT, "tenant", json_string(values[CLI_TENANT])) ||
+        !set_by_option(a, CLI_SELECTOR, "selector", json_string(values[CLI_SELECTOR])) ||
+        !set_by_option(a, CLI_DOMAIN, "domains", cli_customer_words(pr_slice_str(values[CLI_DOMAIN]))) ||
+        !set_by_option(a, CLI_CREDENTIAL, "credentials", json_pack("[{s:s}]", "label", values[CLI_CREDENTIAL])) ||
+        !set_by_option(a, CLI_WEBHOOK, "webhooks", json_pack("[{s:s}]", "url", values[CLI_WEBHOOK])))
+        return cli_fail(CLI_USAGE, "the value of an option is not UTF-8");
+    pr_buf_clear(&a->path);
+    pr_buf_printf(&a->path, "/api/v1/%ss", cust_kind_names[a->kind]);
+    int code = add_settings(a);
+    return code == CLI_OK ? send_body(a, "POST") : code;
+}
+
+static int set(struct act *a)
+{
+    int code = add_settings(a);
+    if (code == CLI_OK && json_object_size(a->body) == 0)
+        code = cli_fail(CLI_USAGE, "what is to change? Give FIELD=VALUE; --help lists the fields");
+    return code == CLI_OK ? send_body(a, "PATCH") : code;
+}
+
+static int rotate(struct act *a)
+{
+    if (a->kind == CUST_DOMAIN)
+        pr_buf_str(&a->path, "/rotate");
+    else
+        (void)json_object_set_new(a->body, "new_secret", json_true());
+    return send_body(a, a->kind == CUST_DOMAIN ? "POST" : "PATCH");
+}
+
+static int verify(struct act *a)
+{
+    pr_buf_str(&a->path, "/verify");
+    int code = send_body(a, "POST");
+    if (code == CLI_OK && strcmp(cli_api_str(a->answer, "state"), "verified") != 0)
+        return cli_fail(CLI_FAILED, "the domain is not verified: publish the required records, then try again");
+    return code;
+}
+
+/* Keys cannot be brought back, so a tenant that still has objects and a domain need a confirmation. */
+static int confirm(const struct act *a, const json_t *changes)
+{
+    struct pr_buf question = {0};
+    size_t others = json_array_size(changes) - 1;
+    if (cli_has(a->c, CLI_YES) || (a->kind != CUST_DOMAIN && others == 0))
+        return CLI_OK;
+    if (others > 0)
+        pr_buf_printf(&question, "delete the tenant with its domains, credentials and webhooks (%zu)", others);
+    else
+        pr_buf_str(&question, "delete the domain with its keys");
+    int code = cli_interactive() ? CLI_OK : cli_fail(CLI_USAGE, "add --yes to %s", pr_buf_cstr(&question));
+    pr_buf_char(&question, '?');
+    if (code == CLI_OK && !cli_confirm(pr_buf_cstr(&question)))
+        code = cli_fail(CLI_REFUSED, "nothing was changed");
+    pr_buf_fini(&question);
+    return code;
+}
+
+static int delete_one(struct act *a)
+{
+    const char *name = pr_buf_cstr(&a->name);
+    bool cascade = cli_has(a->c, CLI_CASCADE);
+    bool real = !cli_has(a->c, CLI_DRY_RUN);
+    json_t *none = NULL;
+    int code = cli_customers_delete(&a->to, a->kind, name, cascade ? "dry_run=true&cascade=true" : "dry_run=true",
+                                    &a->answer, NULL);
+    const json_t *changes = json_object_get(a->answer, "changes");
+    if (code == CLI_OK && real)
+        code = confirm(a, changes);
+    if (code == CLI_OK && real)
+        code = cli_customers_delete(&a->to, a->kind, name, cascade ? "cascade=true" : "dry_run=false", &none, NULL);
+    json_decref(none);
+    return code == CLI_OK ? cli_changes_print(a->c, changes, real) : code;
+}
+
+int cli_cmd_customer_list(struct cli *c) { return run(c, list); }
+int cli_cmd_customer_show(struct cli *c) { return run(c, show); }
+int cli_cmd_customer_add(struct cli *c) { return run(c, add); }
+int cli_cmd_customer_set(struct cli *c) { return run(c, set); }
+int cli_cmd_customer_verify(struct cli *c) { return run(c, verify); }
+int cli_cmd_customer_rotate(struct cli *c) { return run(c, rotate); }
+int cli_cmd_customer_delete(struct cli *c) { return run(c, delete_one); }

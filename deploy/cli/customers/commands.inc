@@ -1,0 +1,62 @@
+/* commands.inc - the rows of commands.c for tenants, sending domains, credentials and webhooks. */
+#define OF_TENANT (LISTING | CLI_HAS(CLI_TENANT))
+#define TENANT_FIELDS \
+    "The fields are connections=5, rate=100/min, quota=50000/d, quota_reserve=10%, lifetimes.CLASS=2h and pools.CLASS=NAME,\n" \
+    "where CLASS is transactional, normal or bulk. An empty value resets a field.\n"
+#define CREDENTIAL_FIELDS "The fields are may_send=false, may_manage=false and class=bulk. An empty value resets a field.\n"
+#define WEBHOOK_FIELDS \
+    "The fields are url=URL, kinds=bounced,complained and paused=true. An empty value resets a field. --file has a secret of\n" \
+    "your own; - is standard input.\n"
+    {"tenant", "list", "[PREFIX]", 0, 1, LISTING, CLI_CUSTOMERS, cli_cmd_customer_list, "list tenants",
+     "Those of the configuration come first, and are read-only.\n"},
+    {"tenant", "show", "TENANT", 1, 1, 0, CLI_CUSTOMERS, cli_cmd_customer_show, "show a tenant's limits, lifetimes and pools", NULL},
+    {"tenant", "add", "NAME [FIELD=VALUE...]", 1, ANY_ARGS, WISHES | CLI_HAS(CLI_DOMAIN) | CLI_HAS(CLI_CREDENTIAL) | CLI_HAS(CLI_WEBHOOK),
+     CLI_CUSTOMERS, cli_cmd_customer_add, "create a tenant, with its domains, a credential and a webhook",
+     "Creates all of it, or nothing. Prints the DNS records to publish, and the secrets, which cannot be read again.\n"
+     "--domain takes several names, separated by commas.\n" TENANT_FIELDS},
+    {"tenant", "set", "TENANT FIELD=VALUE...", 2, ANY_ARGS, WISHES, CLI_CUSTOMERS, cli_cmd_customer_set,
+     "change a tenant's limits, lifetimes or pools", TENANT_FIELDS},
+    {"tenant", "delete", "TENANT", 1, 1, WISHES | CLI_HAS(CLI_CASCADE) | CLI_HAS(CLI_YES), CLI_CUSTOMERS, cli_cmd_customer_delete,
+     "delete a tenant",
+     "Its queued mail, events and suppressions stay.\n"
+     "Exit code 4: it still has domains, credentials or webhooks, and --cascade is not given.\n"},
+    {"domain", "list", "[PREFIX]", 0, 1, OF_TENANT, CLI_CUSTOMERS, cli_cmd_customer_list, "list sending domains and their states", NULL},
+    {"domain", "show", "SENDING-DOMAIN", 1, 1, CLI_HAS(CLI_WATCH), CLI_CUSTOMERS, cli_cmd_customer_show,
+     "show a sending domain's keys and DNS records", "The records are lines of a zone file, each below what the last check found.\n"},
+    {"domain", "add", "NAME [return_path=LABEL]", 1, 2, WISHES | CLI_HAS(CLI_TENANT) | CLI_HAS(CLI_SELECTOR) | CLI_HAS(CLI_FILE), CLI_CUSTOMERS,
+     cli_cmd_customer_add, "give a tenant a sending domain, and print its DNS records",
+     "Generates a DKIM key, unless --file has a private key (PEM) that is published under --selector.\n"},
+    {"domain", "verify", "SENDING-DOMAIN", 1, 1, 0, CLI_CUSTOMERS, cli_cmd_customer_verify, "check a sending domain's DNS records now",
+     "Exit code 0: the domain is verified, 1: it is not.\n"},
+    {"domain", "rotate", "SENDING-DOMAIN", 1, 1, CLI_HAS(CLI_REASON), CLI_CUSTOMERS, cli_cmd_customer_rotate,
+     "generate a sending domain's next DKIM key now", "The present key signs until the record of the new one is published.\n"},
+    {"domain", "delete", "SENDING-DOMAIN", 1, 1, WISHES | CLI_HAS(CLI_YES), CLI_CUSTOMERS, cli_cmd_customer_delete,
+     "delete a sending domain and its keys", NULL},
+    {"credential", "list", "", 0, 0, OF_TENANT, CLI_CUSTOMERS, cli_cmd_customer_list, "list tenants' credentials", NULL},
+    {"credential", "show", "CREDENTIAL", 1, 1, 0, CLI_CUSTOMERS, cli_cmd_customer_show, "show a credential, without its secret",
+     "CREDENTIAL is TENANT/LABEL, the ID, or the secret.\n"},
+    {"credential", "add", "TENANT[/LABEL] [FIELD=VALUE...]", 1, ANY_ARGS, WISHES, CLI_CUSTOMERS, cli_cmd_customer_add,
+     "create a credential: an HTTP token that is also an SMTP password",
+     "Prints the secret, which is not stored. The login for SMTP is the ID, or the tenant's name.\n" CREDENTIAL_FIELDS},
+    {"credential", "set", "CREDENTIAL FIELD=VALUE...", 2, ANY_ARGS, WISHES, CLI_CUSTOMERS, cli_cmd_customer_set,
+     "change what a credential may do", CREDENTIAL_FIELDS},
+    {"credential", "rotate", "CREDENTIAL", 1, 1, WISHES, CLI_CUSTOMERS, cli_cmd_customer_rotate, "replace a credential's secret",
+     "The old secret stops working at once. To change over without a gap, add a second credential instead.\n"},
+    {"credential", "delete", "CREDENTIAL", 1, 1, WISHES, CLI_CUSTOMERS, cli_cmd_customer_delete, "revoke a credential",
+     "CREDENTIAL is TENANT/LABEL, the ID, or the secret.\n"},
+    {"webhook", "list", "[PREFIX]", 0, 1, OF_TENANT, CLI_CUSTOMERS, cli_cmd_customer_list, "list tenants' webhooks", NULL},
+    {"webhook", "show", "WEBHOOK", 1, 1, 0, CLI_CUSTOMERS, cli_cmd_customer_show, "show a webhook, without its secret",
+     "WEBHOOK is TENANT/LABEL.\n"},
+    {"webhook", "add", "TENANT[/LABEL] url=URL [FIELD=VALUE...]", 2, ANY_ARGS, WISHES | CLI_HAS(CLI_FILE), CLI_CUSTOMERS, cli_cmd_customer_add,
+     "send a tenant's events to a URL", "Needs events.enabled. Prints the secret that signs the requests, if it has generated one.\n" WEBHOOK_FIELDS},
+    {"webhook", "set", "WEBHOOK [FIELD=VALUE...]", 1, ANY_ARGS, WISHES | CLI_HAS(CLI_FILE), CLI_CUSTOMERS, cli_cmd_customer_set,
+     "change or pause a webhook", WEBHOOK_FIELDS},
+    {"webhook", "rotate", "WEBHOOK", 1, 1, WISHES, CLI_CUSTOMERS, cli_cmd_customer_rotate, "replace a webhook's secret",
+     "Requests are signed with both secrets until `postrider webhook set WEBHOOK previous_secret=`.\n"},
+    {"webhook", "delete", "WEBHOOK", 1, 1, WISHES, CLI_CUSTOMERS, cli_cmd_customer_delete, "delete a webhook", NULL},
+    {"apply", NULL, "", 0, 0, WISHES | CLI_HAS(CLI_FILE) | CLI_HAS(CLI_YES) | CLI_HAS(CLI_PRUNE) | CLI_HAS(CLI_TAKE_OVER), CLI_CUSTOMERS,
+     cli_cmd_apply, "make tenants and their objects match a file (-f FILE)",
+     "The file is YAML or JSON with `set`, a name of its own, and `tenants`, each with its fields, domains, credentials and\n"
+     "webhooks; - is standard input. The whole file is checked before anything changes. What an earlier run of this set has\n"
+     "created and the file no longer names is deleted, after a confirmation or with --yes. --dry-run shows the difference.\n"
+     "Exit code 2: errors in the file, 4: it conflicts with the cluster, 7: it stopped midway, so run it again.\n"},
