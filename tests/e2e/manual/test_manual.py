@@ -29,6 +29,7 @@ SHELL = ("", "console", "sh")
 ADMIN = "0123456789abcdef0123"
 # Daemons in the foreground, and what only a trial has.
 OF_THEIR_OWN = ("run", "dev", "bench", "chaos", "sink")
+STORIES = ("customers.md",)  # their commands build on each other, and need a configuration of their own
 CONFIG = {"providers": [{"name": "google", "domains": ["gmail.com", "googlemail.com"]}],
           "sources": [{"name": "out1", "ipv4": "127.0.0.1"}], "pools": [{"name": "default", "sources": ["out1"]}],
           "tables": [{"name": "aliases", "type": "inline", "entries": ["info@example.com anna@campus.example"]}]}
@@ -88,6 +89,8 @@ def runs_here(line):
 
 def commands():
     for page, text in blocks(SHELL):
+        if page in STORIES:
+            continue
         cd = ""
         for line in filter(runs_here, (line.removeprefix("sudo ") for line in typed(text))):
             if line.startswith("mkdir "):
@@ -98,11 +101,11 @@ def commands():
 
 def test_each_block_is_run_or_named():
     """A row of BLOCKS.md names one block that the tests of this file do not run, and a test that exists or a reason."""
-    def is_run(language, text):
+    def is_run(page, language, text):
         return language == "json" or language == "yaml" and settings_in(text) or \
-            language in SHELL and all(runs_here(line.removeprefix("sudo ")) for line in typed(text))
+            language in SHELL and page not in STORIES and all(runs_here(line.removeprefix("sudo ")) for line in typed(text))
 
-    left = [(page, text) for page in WITH_EXAMPLES for language, text in blocks_of(page) if not is_run(language, text)]
+    left = [(page, text) for page in WITH_EXAMPLES for language, text in blocks_of(page) if not is_run(page, language, text)]
     with open(f"{ROOT}/tests/e2e/BLOCKS.md", encoding="utf-8") as f:
         rows = re.findall(r"^\| (\S+\.md) \| `([^`]+)` \| (\S.*) \|$", f.read(), re.M)
     for page, words, how in rows:
