@@ -18,13 +18,18 @@ bool pr_hostport_is_on_network(const struct pr_hostport *at)
     return at->host != NULL && !pr_conf_host_is_loopback(pr_slice_str(at->host));
 }
 
-bool pr_config_admin_has_tls(const struct pr_config *c)
+bool pr_config_admin_tls_is_lost(const struct pr_config *c)
 {
     for (const struct pr_conf_lost *l = pr_config_lost(c); l != NULL; l = l->next)
         if (pr_slice_starts(pr_slice_str(l->setting), PR_SLICE_LIT("admin.tls")))
             return true;
-    return c->admin.tls.certificate != NULL || c->admin.tls.key != NULL || c->admin.tls.ca_file != NULL ||
-           c->admin.tls.server_name != NULL;
+    return false;
+}
+
+bool pr_config_admin_has_tls(const struct pr_config *c)
+{
+    return pr_config_admin_tls_is_lost(c) || c->admin.tls.certificate != NULL || c->admin.tls.key != NULL ||
+           c->admin.tls.ca_file != NULL || c->admin.tls.server_name != NULL;
 }
 
 struct pr_hostport pr_config_member_admin(const struct pr_config *c, const struct pr_member_addresses *m,

@@ -19,7 +19,9 @@ static inline bool pr_hostport_is_set(const struct pr_hostport *at)
 
 /* Can other machines connect to it? */
 bool pr_hostport_is_on_network(const struct pr_hostport *at);
-/* Do the schedulers' admin APIs speak TLS over TCP? Also true if a value of admin.tls is lost. */
+/* Could a value of admin.tls not be read (parse/lost.h)? */
+bool pr_config_admin_tls_is_lost(const struct pr_config *c);
+/* Do the schedulers' admin APIs speak TLS over TCP? Also true if a value is lost. */
 bool pr_config_admin_has_tls(const struct pr_config *c);
 
 /* cluster.nodes has precedence. A member that listens on all addresses is reached at the host of its bus address.

@@ -33,7 +33,7 @@ void pr_conf_admin_tls_check(const struct conf_check *k)
         return;
     }
     pr_conf_check_readable(k, "admin.tls.ca_file", NULL, c->admin.tls.ca_file);
-    if (!serves)
+    if (!serves || pr_config_admin_tls_is_lost(c))
         return;
     if (c->admin.tls.certificate == NULL || c->admin.tls.key == NULL)
         error_at(k, place(k, "admin.tls", NULL), "set certificate and key",
