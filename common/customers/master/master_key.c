@@ -14,7 +14,7 @@ const char *const pr_master_state_names[MASTER_STATE_NR] = {"new", "usable", "re
 
 static uint64_t id_of(const unsigned char bytes[MASTER_KEY_BYTES])
 {
-    static const char label[] = "postrider master key id";
+    static const char label[] = "postrider-master-key-id";
     unsigned char text[sizeof label + MASTER_KEY_BYTES], hash[EVP_MAX_MD_SIZE];
     memcpy(text, label, sizeof label);
     memcpy(text + sizeof label, bytes, MASTER_KEY_BYTES);
