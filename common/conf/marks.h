@@ -7,7 +7,8 @@
 #include "common/conf/config.h"
 #include "common/mail/envelope.h"
 
-/* Appends header fields that name the marks for the listener to which the filter returns the message. */
-void pr_conf_marks_header(const struct pr_config *c, const struct mail_envelope *e, struct pr_buf *out);
+/* Appends header fields that name the marks for the listener to which the filter returns the message. any_tenant: also
+ * "default", so that a field of the client's, kept for its signature, cannot name a tenant that has sending domains. */
+void pr_conf_marks_header(const struct pr_config *c, const struct mail_envelope *e, bool any_tenant, struct pr_buf *out);
 
 #endif

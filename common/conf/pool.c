@@ -1,5 +1,7 @@
 #include "common/conf/impl.h"
 #include "common/conf/parse/value.h"
+#include "common/conf/pool_rules.h"
+#include "common/mail/address.h"
 
 enum { DRAWN_MAX = 255, WEIGHT_MAX = 1000 };
 /* Each flow of a pool may have to look for another source at the same moment, so each looks at no more than these. */
@@ -163,8 +165,8 @@ static const struct pr_conf_pool *pool_named(const struct pr_config *c, struct p
     return name.len == 0 ? NULL : pr_map_get_str(&conf_impl(c)->pools, name);
 }
 
-/* The pool of the message itself, regardless of its recipients. */
-static const struct pr_conf_pool *pool_of_message(const struct pr_config *c, const struct pr_pool_ask *ask)
+/* NULL: nothing names one. */
+static const struct pr_conf_pool *pool_by_rules(const struct pr_config *c, const struct pr_pool_ask *ask)
 {
     const struct conf_impl *impl = conf_impl(c);
     /* Submitters send "default" if no pool was requested. */
@@ -173,7 +175,24 @@ static const struct pr_conf_pool *pool_of_message(const struct pr_config *c, con
         p = pr_conf_most_specific(&impl->pool_senders, ask->sender_domain);
     if (p == NULL && ask->tenant.len > 0)
         p = pr_map_get_str(&impl->pool_tenants, ask->tenant);
+    return p;
+}
+
+/* The pool of the message itself, regardless of its recipients. */
+static const struct pr_conf_pool *pool_of_message(const struct pr_config *c, const struct pr_pool_ask *ask)
+{
+    const struct pr_conf_pool *p = pool_by_rules(c, ask);
     return p != NULL ? p : pool_named(c, PR_SLICE_LIT("default"));
+}
+
+bool pr_config_chooses_pool(const struct pr_config *c, struct pr_slice named, struct pr_slice sender, struct pr_slice tenant)
+{
+    struct pr_buf domain = {0};
+    pr_mail_domain_normalize(pr_slice_from(sender, pr_slice_rfind(sender, '@') + 1), &domain);
+    const struct pr_pool_ask ask = {.pool = named, .sender_domain = pr_buf_slice(&domain), .tenant = tenant};
+    bool chooses = pool_by_rules(c, &ask) != NULL;
+    pr_buf_fini(&domain);
+    return chooses;
 }
 
 static void add_drawn(const struct pr_config *c, struct pr_buf *out, size_t start, const char *before, const struct pr_conf_pool *p,

@@ -14,6 +14,8 @@ enum {
     /* So the mail between two flushes of all shards gets this part of the budget, and their copies about half. */
     LOG_PART = 16,
     JOB_BYTES = 256,
+    KEY_BYTES = 12 << 10, /* RSA-2048, once it has signed */
+    KEYS_MAX = 4096,
     OPENINGS_MAX = 16384,
 };
 
@@ -94,6 +96,7 @@ struct pr_lane_shares pr_shares_of_lane(const struct pr_config *c, unsigned lane
     return (struct pr_lane_shares){
         .kept_bytes = within(part, 2 * MIB, 128 * MIB),
         .ahead_bytes = part,
+        .keys = (unsigned)within(part / 4 / KEY_BYTES, 16, KEYS_MAX),
         .connections = (unsigned)connections,
         .openings = (unsigned)within(files - PR_MIN(files, connections), 1, OPENINGS_MAX),
     };

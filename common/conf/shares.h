@@ -40,6 +40,7 @@ uint64_t pr_share_of_customers(const struct pr_config *c, unsigned lanes);
 struct pr_lane_shares {
     uint64_t kept_bytes;  /* content of waiting jobs */
     uint64_t ahead_bytes; /* chunks of large messages that are read ahead */
+    unsigned keys;        /* parsed keys of sending domains */
     unsigned connections; /* that move mail */
     unsigned openings;    /* connections that are being made */
 };

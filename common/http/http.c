@@ -397,9 +397,9 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, 
     if (!r->started) {
         r->started = true;
         r->method = pr_slice_str(method);
-        r->stranger = h->admit != NULL && !h->admit(h->data, r);
         if (h->read != NULL)
             h->read(h->data, r, &r->reader);
+        r->stranger = h->admit != NULL && !h->admit(h->data, r);
         return r->reader.take == NULL && announces_too_much(h, r) ? refuse_body(h, connection) : MHD_YES;
     }
     if (*upload_size > 0) {

@@ -121,7 +121,8 @@ struct pr_http_options {
     /* May be NULL. Called for a request with a body when its header is there. False: the body is not stored, so that
      * unauthorised clients use no memory. The handler is still called and must refuse the request. */
     bool (*admit)(void *data, const struct pr_http_request *req);
-    /* May be NULL; needs thread_per_connection. Called when the header is there. It sets *ret if the body is not to be collected. */
+    /* May be NULL; needs thread_per_connection. Called when the header is there, before admit. It sets ret->take if the body is
+     * not to be collected. */
     void (*read)(void *data, const struct pr_http_request *req, struct pr_http_reader *ret);
     /* May be NULL: limits the memory for bodies. take_memory is called before each piece is stored; after a false the client
      * gets a 503 at the end of the request. give_memory returns the bytes when the request has ended. Called from any thread. */

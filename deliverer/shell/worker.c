@@ -17,6 +17,7 @@
 #include "deliverer/shell/link/jobs.h"
 #include "deliverer/shell/link/link.h"
 #include "deliverer/shell/link/notes.h"
+#include "deliverer/shell/message/domain_keys.h"
 #include "deliverer/shell/link/own_faults.h"
 #include "deliverer/shell/connect/proxy.h"
 #include "deliverer/shell/link/silences.h"
@@ -360,6 +361,7 @@ static void on_stop(struct pr_worker *thread, void *data)
     w->stopping = true;
     own(w)->stop_deadline = pr_mono_add(pr_clock_now().mono, STOP_RUNNING_MS);
     dlv_lane_drain(w->lane);
+    dlv_domain_keys_give_up(w);
     dlv_worker_touch(w);
 }
 
@@ -418,6 +420,7 @@ void dlv_worker_join(struct dlv_worker *w)
     pr_customers_free(w->customers);
     dlv_journal_file_close(&w->journal);
     dlv_seals_free(w);
+    dlv_domain_keys_free(w);
     dlv_sites_free(w);
     dlv_hop_tls_close(w);
     dlv_silences_free(w);

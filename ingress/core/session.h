@@ -170,6 +170,7 @@ struct ing_author {
     struct pr_slice sender; /* of the envelope; empty: <> */
     unsigned seen, twice;   /* fields: as struct pr_mail_header_scan has them, with those that we add */
     bool leaves;            /* a recipient is in no domain of ours */
+    bool stored;            /* for the host: the cluster itself keeps checking the records of its domain */
     const struct ing_marked *marked;
 };
 

@@ -263,7 +263,10 @@ static bool fits_users(const struct policy *p, struct pr_slice word, bool scram)
     bool with_tokens = pr_bearer_is(word);
     if (p->users != NULL)
         return !with_tokens && (!scram || pr_users_all_scram(p->users));
-    return p->config->ingress.auth.n_tables == 0 || (!scram && has_login_table(p->config, with_tokens));
+    if (p->config->ingress.auth.n_tables > 0)
+        return !scram && has_login_table(p->config, with_tokens);
+    const struct pr_hostport *dovecot = &p->config->ingress.auth.dovecot;
+    return dovecot->host != NULL || dovecot->unix_path != NULL || !(scram || with_tokens); /* there are only credentials */
 }
 
 static void make_mechanisms(struct policy *p)

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
+#include "common/link/customers.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/auth/auth.h"
 #include "ingress/shell/http/injection.h"
@@ -66,6 +67,7 @@ static void publish(struct worker *w)
 {
     size_t shards;
     atomic_store_explicit(&w->state.writable, ing_spool_writable(w->spool, &shards), memory_order_relaxed);
+    atomic_store_explicit(&w->state.has_domains, !pr_customers_has_none(w->customers, CUST_DOMAIN), memory_order_relaxed);
     atomic_store_explicit(&w->state.shards, shards, memory_order_relaxed);
     atomic_store_explicit(&w->state.pending, ing_spool_pending(w->spool), memory_order_relaxed);
     atomic_store_explicit(&w->state.oldest_us, ing_spool_oldest_us(w->spool), memory_order_relaxed);

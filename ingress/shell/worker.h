@@ -45,6 +45,7 @@ struct shared {
 struct worker_state {
     _Atomic int intake; /* enum ing_intake */
     _Atomic bool listening, drained;
+    _Atomic bool has_domains; /* the cluster may have sending domains */
     _Atomic size_t pending, connections;
     _Atomic size_t shards, writable; /* shards known; those that take mail */
     _Atomic uint64_t oldest_us;

@@ -378,7 +378,8 @@
     {.path = "ingress.http.key", .type = CONF_PATH, FIELD(ingress.http.key), .reload = PR_CONF_RESTART,
      .help = "PEM file: the private key."},
     {.path = "ingress.http.tokens", .type = CONF_PATH, FIELD(ingress.http.tokens),
-     .help = "File of tokens for applications that may send, made by `postrider token new`. A changed file is read again."},
+     .help = "File of tokens for applications that may send, made by `postrider token new`. A changed file is read again. "
+             "Tenants' credentials need no file."},
     {.path = "ingress.http.max_connections", .type = CONF_UINT, FIELD(ingress.http.max_connections), .def = "256",
      .min = 1, .max = 4096, .reload = PR_CONF_RESTART, .help = "Each open connection uses a thread; further ones wait."},
     {.path = "ingress.http.max_connections_per_client", .type = CONF_UINT, FIELD(ingress.http.max_connections_per_client), .def = "0",

@@ -49,8 +49,6 @@ static void check_listener_auth(const struct conf_check *k, const struct pr_conf
     struct conf_mark at = place(k, l->auth == PR_LISTENER_AUTH_AUTO ? "ingress.listeners[].kind" : "ingress.listeners[].auth", l);
     if (auth == PR_LISTENER_AUTH_OFF)
         return;
-    if (k->c->ingress.auth.users == NULL && !has_dovecot(k->c) && k->c->ingress.auth.n_tables == 0)
-        error_at(k, at, "add ingress.auth.users (see postrider passwd), ingress.auth.dovecot or ingress.auth.tables", "AUTH, but no users");
     if (pr_conf_listener_tls(k->c, l) == PR_LISTENER_TLS_NONE && !l->auth_in_clear)
         error_at(k, at, "add a certificate", "AUTH is not offered in clear, and this listener has no TLS");
     if (l->auth_in_clear)
@@ -147,12 +145,9 @@ static void check_http(const struct conf_check *k)
 {
     const struct pr_config *c = k->c;
     struct in6_addr a;
-    bool on = c->ingress.http.address.host != NULL || c->ingress.http.address.unix_path != NULL;
     struct conf_mark at = place(k, "ingress.http.address", NULL);
     if (c->ingress.http.address.host != NULL && !pr_conf_parse_address(pr_slice_str(c->ingress.http.address.host), &a))
         error_at(k, at, "127.0.0.1:8025, or unix:/path", "a listener needs an IP address");
-    if (on && c->ingress.http.tokens == NULL)
-        error_at(k, at, "add tokens: FILE and see postrider token", "messages by HTTP, but nobody may send them");
     if ((c->ingress.http.certificate == NULL) != (c->ingress.http.key == NULL))
         error_at(k, place(k, c->ingress.http.key == NULL ? "ingress.http.certificate" : "ingress.http.key", NULL),
                  "a certificate and its key", "one of certificate and key is missing");

@@ -49,6 +49,13 @@ bool pr_mail_signers_list(struct pr_slice signers, struct pr_slice sender)
     return found;
 }
 
+struct pr_slice pr_mail_signers_stored(struct pr_slice signers)
+{
+    const struct pr_slice mark = PR_SLICE_LIT(MAIL_SIGNERS_STORED);
+    return pr_slice_starts(signers, mark) ? pr_slice_cut(pr_slice_from(signers, mark.len), ' ', &signers)
+                                          : pr_slice("", 0);
+}
+
 void pr_mail_signers_write(struct pr_slice signers, struct pr_buf *out)
 {
     if (signers.len > 0)

@@ -5,6 +5,7 @@
  *   empty            any domain
  *   "= DOMAIN ..."   these domains only
  *   "? DOMAIN ..."   these, and any other domain that does not belong to another tenant
+ *   "! DOMAIN"       it must be signed for this sending domain of its tenant (common/customers/objects.h)
  *
  * Owns: nothing. Thread: any. Errors: none. */
 #ifndef PR_MAIL_SIGNERS_H
@@ -17,6 +18,7 @@
 
 #define MAIL_SIGNERS_ONLY "="
 #define MAIL_SIGNERS_NOT_OTHERS "?"
+#define MAIL_SIGNERS_STORED "! "
 /* Carries the text through a content filter. */
 #define MAIL_SIGNERS_FIELD "X-Postrider-Signers"
 
@@ -27,6 +29,8 @@ void pr_mail_signers_add(struct pr_slice sender, struct pr_buf *signers);
 struct pr_slice pr_mail_signers_with(struct pr_slice signers, struct pr_slice sender, struct pr_arena *arena);
 /* Does the text list the domain of this address, or this domain? */
 bool pr_mail_signers_list(struct pr_slice signers, struct pr_slice sender);
+/* The sending domain that the text demands; empty: none. */
+struct pr_slice pr_mail_signers_stored(struct pr_slice signers);
 /* Appends MAIL_SIGNERS_FIELD, unless the text is empty. */
 void pr_mail_signers_write(struct pr_slice signers, struct pr_buf *out);
 /* Removes these fields from the header at the beginning of the content, and appends the text of the first one. Returns

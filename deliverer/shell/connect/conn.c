@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
+#include "common/link/customers.h"
 #include "common/conf/marks.h"
 #include "common/base/plant.h"
 #include "common/mail/client/deadline.h"
@@ -221,7 +222,7 @@ static bool prepare_for_filter(struct conn *c, struct job *job, struct dlv_verdi
     if (!dlv_job_fit(c, job, ret))
         return false;
     identify(job);
-    pr_conf_marks_header(c->w->set->config, &job->envelope, &marks);
+    pr_conf_marks_header(c->w->set->config, &job->envelope, !pr_customers_has_none(c->w->customers, CUST_DOMAIN), &marks);
     job->mail.prefix = pr_arena_dup(&job->arena, pr_buf_slice(&marks));
     job->sealed = true;
     pr_buf_fini(&marks);

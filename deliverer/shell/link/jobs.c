@@ -12,6 +12,7 @@
 #include "deliverer/shell/link/silences.h"
 #include "deliverer/shell/link/tls_reports.h"
 #include "deliverer/shell/message/contents.h"
+#include "deliverer/shell/message/domain_keys.h"
 #include "deliverer/shell/message/unpacking.h"
 
 static struct job *job_empty(void)
@@ -96,6 +97,8 @@ void dlv_jobs_received(struct pr_link *from, struct pr_bus_msg *msg, const struc
                 dlv_lane_lacks(&job->core);
             if (!dlv_tls_report_take(w, job))
                 put_off(w, job);
+            if (job->core.phase == DLV_PHASE_READY)
+                dlv_domain_keys_expect(w, job);
             if (job->core.phase == DLV_PHASE_READY)
                 dlv_unpacking_expect(w, job);
             dlv_contents_wait(w, job);

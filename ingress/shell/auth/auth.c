@@ -58,6 +58,7 @@ void ing_auth_request_free(struct auth_request *r)
 {
     pr_list_remove(&r->link);
     pr_sasl_free(r->sasl);
+    ing_auth_credential_free(r->credential);
     pr_buf_fini(&r->challenge);
     pr_buf_fini(&r->login);
     pr_buf_wipe(&r->hello);
@@ -80,7 +81,7 @@ void ing_auth_flush(struct auth *a)
         bool last = r->status != ING_AUTH_CHALLENGE;
         struct pr_buf challenge = r->challenge;
         struct auth_answer answer = {.status = r->status, .challenge = pr_buf_slice(&challenge),
-                                     .login = pr_buf_slice(&r->login), .said = r->said};
+                                     .login = pr_buf_slice(&r->login), .holder = r->holder, .said = r->said};
         /* The owner may respond or abort from inside the callback; afterwards the request is ours only if it has ended. */
         pr_buf_init(&r->challenge);
         a->answer(r->owner, &answer);
@@ -114,7 +115,7 @@ void ing_auth_close(struct auth *a, void (*on_closed)(void *data), void *data)
 
 struct pr_slice ing_auth_mechanisms(const struct auth *a, const struct policy *policy, bool bound)
 {
-    if (policy->users != NULL || policy->config->ingress.auth.n_tables > 0)
+    if (!uses_dovecot(policy))
         return pr_slice_str(bound ? policy->mechanisms_bound : policy->mechanisms);
     return a->dovecot != NULL ? ing_dovecot_mechanisms(a->dovecot) : pr_slice("", 0);
 }
@@ -130,9 +131,10 @@ struct auth_request *ing_auth_start(struct auth *a, const struct auth_client *c,
     struct auth_request *r = pr_new(struct auth_request);
     r->auth = a;
     r->owner = owner;
-    r->backend = c->policy->users != NULL                         ? &ing_auth_file_backend
-                 : c->policy->config->ingress.auth.n_tables > 0 ? &ing_auth_tables_backend
-                                                                : &ing_auth_dovecot_backend;
+    /* Without any users, the tables' backend has no table to ask, and only credentials log in. */
+    r->backend = c->policy->users != NULL ? &ing_auth_file_backend
+                 : uses_dovecot(c->policy) ? &ing_auth_dovecot_backend
+                                           : &ing_auth_tables_backend;
     r->repeatable = pr_slice_ieq_str(c->mechanism, "PLAIN") || pr_slice_ieq_str(c->mechanism, "LOGIN");
     r->said = r->repeatable ? a->seed | 1 : 0;
     r->since = pr_clock_now().mono;
@@ -142,7 +144,7 @@ struct auth_request *ing_auth_start(struct auth *a, const struct auth_client *c,
         ing_auth_ready(r, ING_AUTH_LIMITED);
     else if (c->policy->users_unknown)
         ing_auth_ready(r, ING_AUTH_UNAVAILABLE);
-    else
+    else if (!ing_auth_credential_start(r, c, initial))
         r->backend->start(r, c, initial);
     return r;
 }
@@ -151,7 +153,8 @@ void ing_auth_respond(struct auth_request *r, struct pr_slice response)
 {
     remember(r, response);
     r->since = pr_clock_now().mono;
-    r->backend->respond(r, response);
+    if (!ing_auth_credential_respond(r, response))
+        r->backend->respond(r, response);
 }
 
 void ing_auth_abort(struct auth_request *r)

@@ -16,6 +16,7 @@ struct auth_answer {
     enum ing_auth_status status;
     struct pr_slice challenge; /* CHALLENGE */
     struct pr_slice login;     /* the login (OK), or the one claimed (otherwise; may be empty) */
+    const struct holder *holder; /* OK: the login is this credential's ID; NULL: that of a user */
     uint64_t said;             /* hash of what the client sent; 0: it cannot be compared with other attempts */
 };
 
@@ -37,9 +38,11 @@ void ing_auth_close(struct auth *a, void (*on_closed)(void *data), void *data);
 struct pr_slice ing_auth_mechanisms(const struct auth *a, const struct policy *policy, bool bound);
 
 struct lookups;
+struct pr_customers;
 struct auth_client {
     struct policy *policy;
     const struct lookups *lookups; /* of the same configuration; stays until the request has ended or is aborted */
+    struct pr_customers *customers;
     struct pr_slice mechanism;
     bool secured, limited;   /* TLS is on; the client's network is locked out */
     struct pr_slice binding; /* tls-exporter, or empty */

@@ -25,6 +25,8 @@ struct auth_request {
     struct pr_buf challenge, login;
     bool repeatable; /* the client's data can be compared with other attempts */
     uint64_t said;
+    struct auth_credential *credential; /* NULL: it cannot be one */
+    const struct holder *holder;        /* it is one, and good */
     /* file */
     struct pr_sasl *sasl;
     uv_work_t work;
@@ -79,7 +81,13 @@ void ing_auth_maybe_closed(struct auth *a);
 void ing_auth_file_begin(struct auth_request *r, const struct auth_client *c, struct pr_users *users);
 void ing_auth_file_go_on(struct auth_request *r, enum pr_sasl_result result);
 bool ing_auth_file_abort(struct auth_request *r);
+/* auth_credential.c. True: it has taken the request over, and the backend must not get this step. */
+bool ing_auth_credential_start(struct auth_request *r, const struct auth_client *client, struct pr_slice initial);
+bool ing_auth_credential_respond(struct auth_request *r, struct pr_slice response);
+void ing_auth_credential_free(struct auth_credential *c);
 /* auth_tables.c */
+/* A file without users. */
+struct pr_users *ing_auth_nobody(struct auth *a);
 void ing_auth_tables_fini(struct auth *a);
 
 /* auth_dovecot.c */

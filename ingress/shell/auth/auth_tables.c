@@ -184,17 +184,22 @@ static void take_token(struct auth_request *r, struct pr_slice message)
     pr_buf_fini(&room);
 }
 
-static void tables_start(struct auth_request *r, const struct auth_client *c, struct pr_slice initial)
+struct pr_users *ing_auth_nobody(struct auth *a)
 {
-    struct auth *a = r->auth;
     char *why = NULL;
-    r->lookups = c->lookups;
     if (a->nobody == NULL) {
         int rc = pr_users_parse(pr_slice("", 0), &a->nobody, &why);
         pr_assert(rc == 0);
     }
+    return a->nobody;
+}
+
+static void tables_start(struct auth_request *r, const struct auth_client *c, struct pr_slice initial)
+{
+    struct pr_users *nobody = ing_auth_nobody(r->auth);
+    r->lookups = c->lookups;
     if (!pr_bearer_is(c->mechanism)) {
-        ing_auth_file_begin(r, c, a->nobody);
+        ing_auth_file_begin(r, c, nobody);
         go_on(r, pr_sasl_start(r->sasl, initial, &r->challenge));
         return;
     }

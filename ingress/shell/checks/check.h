@@ -22,6 +22,7 @@ struct client {
     struct pr_buf tls_text;
     struct pr_buf tls_issuer; /* of its certificate, if that is verified */
     char auth_type[24];       /* mechanism of its last login */
+    struct holder *holder;    /* of the last credential that it has shown; see ing_check_holder */
     struct screen *screen;    /* NULL: no test of it is left */
     bool talks_early;         /* it did not wait for the greeting, and may go on */
 };
@@ -31,6 +32,7 @@ struct check_findings {
     bool hosted;                             /* RCPT: the domain is ours by ingress.hosted */
     const struct mailauth_results *mailauth; /* end of data; NULL: the content was not checked */
     bool sender_is_own;                      /* the login may use the sender that it gave */
+    bool stored_domain;                      /* end of data: a sending domain signs it, or it will be refused */
     struct in_hand_work work;                /* the transaction, once it has a recipient */
 };
 
@@ -51,6 +53,9 @@ struct check_context {
     /* Ends the wait of a check. Call it from the loop only. */
     void (*resume)(struct check_context *x);
 };
+
+/* The credential by which the client is logged in; NULL: none. */
+const struct holder *ing_check_holder(const struct check_context *x);
 
 /* All but stages and ask may be left out. */
 struct check {

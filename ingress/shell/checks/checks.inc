@@ -7,6 +7,7 @@ CHECK(verify) /* before the restriction lists, which may ask for its results */
 CHECK(restrictions)
 CHECK(sender_login)
 CHECK(rewriting) /* after the ones above, which must see the address that the client gave */
+CHECK(own_domains)
 CHECK(hosted_aliases)
 CHECK(dead_end)
 CHECK(recipients)

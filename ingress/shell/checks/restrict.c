@@ -109,7 +109,8 @@ static bool start(struct restrictions *r)
         .n_rcpts = q->n_rcpts,
         .mailauth = x->found.mailauth,
     };
-    facts.login_mismatch = login.len > 0 && facts.sender != NULL && !ing_login_may_send(x->policy->config, login, facts.sender);
+    facts.login_mismatch = login.len > 0 && facts.sender != NULL && ing_check_holder(x) == NULL &&
+                           !ing_login_may_send(x->policy->config, login, facts.sender);
     stop(x);
     r->run = pr_access_run_new(x->lookups->access, &facts, &ops, r);
     return pr_access_run_start(r->run);

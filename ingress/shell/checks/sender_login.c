@@ -25,7 +25,8 @@ static bool ask(struct check_context *x)
     const struct mail_address *sender = &x->question->from->path;
     enum ing_sender_login rule = (enum ing_sender_login)x->policy->config->ingress.auth.sender_login;
     struct pr_slice login = ing_session_login(x->session);
-    x->found.sender_is_own = login.len > 0 && ing_login_may_send(x->policy->config, login, sender);
+    x->found.sender_is_own =
+        login.len > 0 && (ing_check_holder(x) != NULL || ing_login_may_send(x->policy->config, login, sender));
     if (ing_verdict_sender_login(&x->verdict, rule, login, x->found.sender_is_own))
         pr_warn(x->worker->shared->log, "sender_login_mismatch", PR_U("session", x->client->id),
                 PR_S("client", x->client->addr_text), PR_SL("login", login), PR_SL("from", sender->text));

@@ -101,7 +101,7 @@ static bool ask_domain(struct examination *x, const struct sender_party *p, unsi
 static bool ask_domains(struct examination *x, struct worker *worker, struct sender_wait **wait)
 {
     unsigned of_author = OF_AUTHOR;
-    if ((x->a->seen & MAIL_HEADER_SIGNATURE) != 0)
+    if ((x->a->seen & MAIL_HEADER_SIGNATURE) != 0 || x->a->stored)
         return true;
     /* The keys may be those of the envelope sender, which the verdict on the author's domain does not know. */
     if (x->c->dkim.by != PR_DKIM_BY_FROM && !pr_slice_eq(x->author.domain, x->sender.domain))
@@ -166,8 +166,10 @@ static bool examine(struct check_context *x, bool may_wait)
 {
     struct sender_faults *f = x->state;
     struct examination e;
+    struct ing_author author = *x->question->author;
+    author.stored = x->found.stored_domain;
     f->wait = NULL;
-    begin(&e, x->worker->shared, x->policy->config, x->listener->conf->faults_max, x->question->author);
+    begin(&e, x->worker->shared, x->policy->config, x->listener->conf->faults_max, &author);
     if (!ask_domains(&e, x->worker, may_wait ? &f->wait : NULL)) {
         f->wait->done = on_known;
         f->wait->data = x;

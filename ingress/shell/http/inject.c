@@ -4,6 +4,7 @@
 #include "common/base/embedded.h"
 #include "common/sys/clock.h"
 #include "common/net/stream.h"
+#include "ingress/shell/http/bearer.h"
 #include "ingress/shell/http/http_door.h"
 #include "ingress/shell/http/inject_internal.h"
 
@@ -44,10 +45,8 @@ static struct policy *take_policy(struct inject *in)
 
 static const struct pr_token *find_token(const struct policy *p, const struct pr_http_request *req)
 {
-    struct pr_slice said = pr_slice_str(pr_http_header(req, "Authorization"));
-    if (p->tokens == NULL || !pr_slice_istarts(said, PR_SLICE_LIT("Bearer ")))
-        return NULL;
-    return pr_tokens_find(p->tokens, pr_slice_trim(pr_slice_from(said, 7)));
+    struct pr_slice secret = ing_bearer_secret(req);
+    return p->tokens == NULL || secret.len == 0 ? NULL : pr_tokens_find(p->tokens, secret);
 }
 
 /* ---- connections ---- */
@@ -100,25 +99,26 @@ static bool queue_open(struct inject *in, struct pr_http_response *out)
     return false;
 }
 
-/* Refuses a request without a valid token before its body is stored. */
-static bool admit(void *data, const struct pr_http_request *req)
+/* Finds the token and counts the request. False: the refusal is in *out. Call end_request in both cases.
+ * b: NULL if it shows no credential. */
+static bool begin_request(struct inject *in, const struct pr_http_request *req, const struct bearer *b, struct delivery *d,
+                          struct pr_http_response *out)
 {
-    struct policy *p = take_policy(data);
-    bool known = find_token(p, req) != NULL;
-    ing_policy_unref(p);
-    return known;
-}
-
-/* Finds the token and counts the request. False: the refusal is in *out. Call end_request in both cases. */
-static bool begin_request(struct inject *in, const struct pr_http_request *req, struct delivery *d, struct pr_http_response *out)
-{
+    enum holder_access access = b == NULL ? HOLDER_STRANGER : b->holder.access;
     *d = (struct delivery){.in = in, .policy = take_policy(in)};
     d->latest = ing_policy_ref(d->policy);
     pr_http_client(req, d->client);
     const struct pr_token *token = find_token(d->policy, req);
-    if (token == NULL && d->policy->tokens_unknown && pr_http_header(req, "Authorization") != NULL) {
+    if (token == NULL && access == HOLDER_SENDS) {
+        token = &b->token;
+        d->holder = &b->holder;
+    }
+    if (token == NULL && access == HOLDER_BARRED) {
+        pr_http_error(out, 403, "forbidden", "this credential may not send (may_send)");
+        pr_info(in->shared->log, "inject_refused", PR_S("client", d->client), PR_S("reason", "token"));
+    } else if (token == NULL && (access == HOLDER_UNKNOWN || (d->policy->tokens_unknown && pr_http_header(req, "Authorization") != NULL))) {
         pr_http_error(out, 503, "unavailable", "tokens cannot be checked now");
-        out->retry_after_s = TOKENS_RETRY_S;
+        out->retry_after_s = access == HOLDER_UNKNOWN ? 5 : TOKENS_RETRY_S;
         pr_info(in->shared->log, "inject_refused", PR_S("client", d->client), PR_S("reason", "tokens_unknown"));
     } else if (token == NULL) {
         pr_http_error(out, 401, "unauthorized", "send a token: Authorization: Bearer ...");
@@ -144,10 +144,12 @@ static void end_request(struct delivery *d)
 
 static const char messages_path[] = "/api/v1/messages";
 
+/* Of a stream, or of any request with a credential. */
 struct reading {
+    struct bearer *bearer; /* NULL: it shows no credential */
     struct delivery d;
     const struct pr_http_request *req;
-    struct inject_stream *stream;
+    struct inject_stream *stream; /* NULL: it is none, and the other members are not in use */
     struct pr_http_response out;
     struct pr_buf counted; /* the name under which the streams of its token are counted; empty: it is not */
 };
@@ -160,14 +162,21 @@ static bool same_rights(const struct pr_token *a, const struct pr_token *b)
     return same;
 }
 
+static bool keeps_rights(const struct reading *x)
+{
+    if (x->d.holder != NULL)
+        return ing_bearer_holds(x->bearer);
+    const struct pr_token *now = find_token(x->d.latest, x->req);
+    return now != NULL && same_rights(now, x->d.token);
+}
+
 /* What the token may do was checked with the first line, so the stream cannot go on under other rights. */
 static bool on_piece(void *data, struct pr_slice piece)
 {
     struct reading *x = data;
     ing_policy_unref(x->d.latest);
     x->d.latest = take_policy(x->d.in);
-    const struct pr_token *now = find_token(x->d.latest, x->req);
-    if (x->d.token != NULL && (now == NULL || !same_rights(now, x->d.token)))
+    if (x->d.token != NULL && !keeps_rights(x))
         ing_inject_stream_revoke(x->stream);
     return ing_inject_stream_take(x->stream, piece);
 }
@@ -175,23 +184,33 @@ static bool on_piece(void *data, struct pr_slice piece)
 static void on_read_end(void *data)
 {
     struct reading *x = data;
-    ing_inject_stream_free(x->stream);
+    if (x->stream != NULL)
+        ing_inject_stream_free(x->stream);
     if (x->counted.len > 0)
         leave(x->d.in, pr_buf_slice(&x->counted));
     end_request(&x->d);
     pr_buf_fini(&x->counted);
     pr_buf_fini(&x->out.body);
+    pr_free(x->bearer);
     pr_free(x);
 }
 
 static void on_read(void *data, const struct pr_http_request *req, struct pr_http_reader *ret)
 {
+    struct inject *in = data;
     struct pr_slice query;
-    if (!pr_slice_eq_str(pr_http_method(req), "POST") || !pr_slice_eq_str(pr_slice_cut(pr_http_target(req), '?', &query), messages_path) ||
-        !ing_inject_is_stream(req))
+    if (!pr_slice_eq_str(pr_http_method(req), "POST") || !pr_slice_eq_str(pr_slice_cut(pr_http_target(req), '?', &query), messages_path))
+        return;
+    struct bearer *bearer = ing_bearer_new(in, req);
+    bool streams = ing_inject_is_stream(req);
+    if (bearer == NULL && !streams)
         return;
     struct reading *x = pr_new(struct reading);
-    if (begin_request(data, req, &x->d, &x->out))
+    x->bearer = bearer;
+    *ret = (struct pr_http_reader){streams ? on_piece : NULL, on_read_end, x};
+    if (!streams)
+        return;
+    if (begin_request(in, req, bearer, &x->d, &x->out))
         pr_buf_printf(&x->counted, "%.*s streams", PR_SLICE_ARG(x->d.token->name));
     if (x->counted.len > 0 && !enter(data, pr_buf_slice(&x->counted), STREAMS_PER_TOKEN)) {
         pr_buf_clear(&x->counted);
@@ -200,20 +219,29 @@ static void on_read(void *data, const struct pr_http_request *req, struct pr_htt
     }
     x->req = req;
     x->stream = ing_inject_stream_new(&x->d, req, &x->out);
-    *ret = (struct pr_http_reader){on_piece, on_read_end, x};
+}
+
+/* Refuses a request without a valid token before its body is stored. */
+static bool admit(void *data, const struct pr_http_request *req)
+{
+    const struct reading *x = pr_http_reader_data(req);
+    struct policy *p = take_policy(data);
+    bool known = (x != NULL && x->bearer != NULL && x->bearer->holder.access == HOLDER_SENDS) || find_token(p, req) != NULL;
+    ing_policy_unref(p);
+    return known;
 }
 
 static void on_messages(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct reading *x = pr_http_reader_data(req);
     struct delivery d;
-    if (x != NULL) {
+    if (x != NULL && x->stream != NULL) {
         ing_inject_stream_end(x->stream);
         *out = x->out;
         pr_buf_init(&x->out.body);
         return;
     }
-    if (begin_request(data, req, &d, out))
+    if (begin_request(data, req, x == NULL ? NULL : x->bearer, &d, out))
         ing_inject_handle(&d, req, out);
     end_request(&d);
 }

@@ -148,6 +148,7 @@ static bool send_one(struct delivery *d, size_t i, struct worker *w)
     struct injection *one = &d->list[i];
     char id[ID_LEN + 1];
     *one = (struct injection){.has_token = d->key.len > 0,
+                              .holder = d->holder,
                               .request = d->fingerprint,
                               .timeout_ms = d->policy->config->ingress.commit_timeout_ms,
                               .done = on_done,

@@ -1,5 +1,6 @@
 /* inject_faults.c - ingress.sender_faults for messages by HTTP. */
 #include "common/mail/mime/header.h"
+#include "ingress/shell/customers/errands.h"
 #include "ingress/shell/http/inject_internal.h"
 #include "ingress/shell/deliverability/sender_check.h"
 
@@ -12,6 +13,16 @@ static bool leaves(const struct delivery *d, const struct inject_message *m)
             ing_relay_decide(d->policy->relay, false, &address) == ING_RELAY_REFUSED)
             return true;
     return false;
+}
+
+/* All messages of a request have the same domain. */
+static bool is_stored(struct delivery *d, struct pr_slice domain)
+{
+    struct pr_slice tenant = d->marked.marks.of[MAIL_MARK_TENANT];
+    if (!d->stored.known)
+        d->stored.is = d->holder != NULL || (!pr_slice_eq_str(tenant, "default") && ing_errand_is_stored(d->worker, tenant, domain));
+    d->stored.known = true;
+    return d->stored.is;
 }
 
 enum pr_fault_then ing_inject_faults(struct delivery *d, size_t i)
@@ -30,6 +41,7 @@ enum pr_fault_then ing_inject_faults(struct delivery *d, size_t i)
                                  .seen = scan.seen,
                                  .twice = scan.twice,
                                  .leaves = true,
+                                 .stored = is_stored(d, pr_buf_slice(&domain)),
                                  .marked = &d->marked};
     enum pr_fault_then then = ing_sender_check(d->in->shared, d->policy->config, PR_FAULT_REFUSE, &a, &why);
     /* All messages of a request have the same domain and fields: the first reason does for the others. */

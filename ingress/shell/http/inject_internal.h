@@ -47,6 +47,10 @@ struct delivery {
     struct policy *policy;
     struct policy *latest; /* for rates: a stream outlasts reloads */
     const struct pr_token *token;
+    const struct holder *holder; /* the token stands for this credential; NULL: it is one of the file */
+    struct {
+        bool known, is;
+    } stored; /* for inject_faults.c */
     struct pr_slice key; /* Idempotency-Key, or empty */
     uint64_t key_id;     /* the key as inject_keys knows it */
     uint64_t fingerprint; /* of the request, if there is a key */

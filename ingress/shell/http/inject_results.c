@@ -25,6 +25,8 @@ static const struct inject_outcome troubles[] = {
     [INJECTION_LOOKUP] = {503, "lookup", "a recipient cannot be looked up now"},
     [INJECTION_REFUSED] = {422, "refused", "a mail filter refuses this message"},
     [INJECTION_DEFERRED] = {503, "deferred", "a mail filter does not take this message now"},
+    [INJECTION_NOT_OWN] = {403, "sender_refused", "a tenant sends only as its own domains"},
+    [INJECTION_REVOKED] = {401, "unauthorized", "this was not sent"},
 };
 
 static const struct inject_outcome *outcome_of(const struct injection *one)

@@ -9,6 +9,7 @@
 #include "common/mail/mime/signers.h"
 #include "common/sys/clock.h"
 #include "ingress/core/scope.h"
+#include "ingress/shell/customers/inquiry.h"
 #include "ingress/shell/milter/milters.h"
 #include "ingress/shell/stages/stages.h"
 #include "ingress/shell/worker_internal.h"
@@ -83,6 +84,10 @@ static void on_refused(void *owner, const struct ing_verdict *verdict)
 {
     struct injection *in = owner;
     in->trouble = verdict->reply->code < 500 ? INJECTION_DEFERRED : INJECTION_REFUSED;
+    if (pr_slice_eq_str(verdict->rule, ING_RULE_OWN_DOMAINS))
+        in->trouble = INJECTION_NOT_OWN;
+    else if (pr_slice_eq_str(verdict->rule, ING_RULE_CREDENTIAL))
+        in->trouble = INJECTION_REVOKED;
     (void)snprintf(in->why, sizeof in->why, "%s", verdict->reply->text);
     end(in, ING_SPOOL_REFUSED);
 }
@@ -170,7 +175,7 @@ void ing_injection_named(struct injection *in)
         end(in, ING_SPOOL_UNAVAILABLE);
         return;
     }
-    const struct stage_origin origin = {.policy = w->policy, .lookups = in->names.lookups, .listener = "http",
+    const struct stage_origin origin = {.policy = w->policy, .lookups = in->names.lookups, .listener = "http", .holder = in->holder,
                                         .client = in->envelope.client_address, .submitted = true, .utf8 = in->envelope.smtputf8};
     if (ing_stages_open(in->upload, &origin) && judge(in)) {
         feed(in);

@@ -23,6 +23,8 @@ enum injection_trouble {
     INJECTION_DEFERRED,    /* a milter wants it later, or does not answer */
     INJECTION_FAULTY,      /* refused by ingress.sender_faults */
     INJECTION_SUPPRESSED,  /* all recipients are on the suppression list */
+    INJECTION_NOT_OWN,     /* it names a domain that is not its tenant's; why says which */
+    INJECTION_REVOKED,     /* its credential has been revoked meanwhile */
 };
 
 struct injection {
@@ -34,6 +36,7 @@ struct injection {
     bool has_token;     /* see upload_bind */
     struct wire_token token;
     uint64_t request;
+    const struct holder *holder; /* as in struct stage_origin */
     uint64_t timeout_ms;
     void (*done)(struct injection *in); /* called last; the worker does not use the injection afterwards */
     void *data;
@@ -42,7 +45,7 @@ struct injection {
     enum ing_spool_status status;
     enum injection_trouble trouble;
     size_t wrong; /* INJECTION_NO_USER: the index of that recipient */
-    char why[200];
+    char why[480];
     struct pr_buf suppressed; /* recipients that were left out, as JSON objects with commas between them; the caller frees it */
     char id[WIRE_QUEUE_ID_LEN + 1];
 

@@ -185,6 +185,7 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
     set_upload(c, ing_upload_open(c->worker->spool, c, size_bytes));
     const struct stage_origin origin = {.policy = c->policy, .lookups = c->lookups, .listener = c->listener->conf->name,
                                         .proxy_filter = c->listener->proxy_filter, .client = pr_slice_str(c->client.addr_text),
+                                        .holder = ing_check_holder(&c->checks.context),
                                         .submitted = ing_session_submits(c->session), .utf8 = ing_session_utf8(c->session),
                                         .filtered = c->listener->conf->filtered, .own_report = is_own_report(c)};
     if (!ing_stages_open(c->upload, &origin) || !ing_checks_open(&c->checks, origin.own_report)) {
@@ -434,6 +435,7 @@ static void on_close(struct pr_stream *s, int reason)
     pr_list_remove(&c->link);
     pr_buf_fini(&c->client.tls_text);
     pr_buf_fini(&c->client.tls_issuer);
+    pr_free(c->client.holder);
     pr_buf_fini(&c->proxy);
     pr_buf_fini(&c->signers);
     ing_checks_fini(&c->checks);

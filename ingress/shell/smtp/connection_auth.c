@@ -1,7 +1,9 @@
 /* AUTH and TLS of a connection: chooses the backend, applies the lock-out, writes the log. */
 #include <stdio.h>
 
+#include "common/base/alloc.h"
 #include "common/sys/clock.h"
+#include "ingress/shell/customers/holder.h"
 #include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/inject/marks.h"
 
@@ -47,6 +49,7 @@ void ing_connection_auth_start(void *data, struct pr_slice mechanism, struct pr_
     struct auth_client client = {
         .policy = c->policy,
         .lookups = c->lookups,
+        .customers = c->worker->customers,
         .mechanism = mechanism,
         .secured = pr_stream_is_tls(c->stream),
         .limited = c->client.has_addr && ing_guard_full(c->worker->shared->guard, &c->client.addr, rate, pr_clock_now().mono),
@@ -83,8 +86,10 @@ void ing_connection_auth_answer(void *owner, const struct auth_answer *a)
     if (a->status == ING_AUTH_OK) {
         const struct pr_conf_login *l = pr_config_login(c->policy->config, a->login);
         ev.login = a->login;
-        if (l != NULL) {
-            party = ing_marks_party(&l->marks);
+        pr_free(c->client.holder);
+        c->client.holder = a->holder == NULL ? NULL : pr_memdup(a->holder, sizeof *a->holder);
+        if (l != NULL || a->holder != NULL) {
+            party = a->holder != NULL ? ing_holder_party(a->holder) : ing_marks_party(&l->marks);
             ev.tenant = party.marks.of[MAIL_MARK_TENANT];
             ev.party = &party;
         }

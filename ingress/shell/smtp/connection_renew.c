@@ -58,7 +58,8 @@ static bool may_stay(const struct connection *c, const struct policy *now, const
         return false;
     if (pr_conf_listener_tls(now->config, l->conf) == PR_LISTENER_TLS_IMPLICIT && !ing_session_tls(c->session))
         return false;
-    if (login.len > 0 && (l->options.auth == ING_AUTH_OFF || !is_still_user(c->policy, now, login)))
+    bool of_file = ing_check_holder(&c->checks.context) == NULL;
+    if (login.len > 0 && (l->options.auth == ING_AUTH_OFF || (of_file && !is_still_user(c->policy, now, login))))
         return false;
     return is_past_rules(c->policy->config, now->config);
 }
@@ -97,7 +98,7 @@ bool ing_connection_renew(struct connection *c)
     ing_connection_use(c, l);
     ing_checks_renew(&c->checks);
     ing_session_use(c->session, ing_stress_options(c), pr_clock_now().mono);
-    if (ing_session_login(c->session).len > 0)
+    if (ing_session_login(c->session).len > 0 && ing_check_holder(&c->checks.context) == NULL)
         renew_login(c, c->policy->config);
     ing_lookups_unref(lookups);
     ing_policy_unref(policy);

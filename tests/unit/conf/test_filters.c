@@ -58,11 +58,11 @@ static void test_marks(void **state)
     struct pr_config *c = load("hostname: mx.example.com\n");
     struct mail_envelope e = {.tenant = PR_SLICE_LIT("shop"), .class_ = MAIL_CLASS_BULK, .campaign = PR_SLICE_LIT("may"), .pool = PR_SLICE_LIT("default"), .submitted = true};
     struct pr_buf out = {0};
-    pr_conf_marks_header(c, &e, &out);
+    pr_conf_marks_header(c, &e, false, &out);
     assert_string_equal(pr_buf_cstr(&out), "X-Tenant: shop\r\nX-Class: bulk\r\nX-Campaign: may\r\n");
     pr_buf_clear(&out);
     e.submitted = false; /* mail of others has none */
-    pr_conf_marks_header(c, &e, &out);
+    pr_conf_marks_header(c, &e, false, &out);
     assert_int_equal(out.len, 0);
     pr_buf_fini(&out);
     pr_config_unref(c);

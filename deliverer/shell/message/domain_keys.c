@@ -1,0 +1,253 @@
+#include "deliverer/shell/message/domain_keys.h"
+
+#include "common/base/alloc.h"
+#include "common/base/assert.h"
+#include "common/link/customers.h"
+#include "common/mail/mime/signers.h"
+#include "common/mail/silence.h"
+#include "common/net/problems.h"
+#include "deliverer/shell/link/jobs.h"
+#include "deliverer/shell/message/contents.h"
+#include "deliverer/shell/message/signing.h"
+#include "deliverer/shell/message/unpacking.h"
+
+enum { UNKNOWN_AGAIN_MS = 3000, UNUSABLE_AGAIN_MS = 10000, PROBLEM_MS = 30000 };
+
+struct entry {
+    struct dlv_domain domain;
+    unsigned refs;
+    uint64_t revision;
+    struct pr_list by_use;
+    char texts[];
+};
+
+struct waiter {
+    struct pr_list link;
+    struct dlv_worker *w;
+    struct job *job;
+    struct cust_ask ask;
+};
+
+struct dlv_domain_keys {
+    struct pr_map by_name;
+    struct pr_list by_use; /* the one used last at the end */
+    struct pr_list waiters;
+    /* The last question got no answer. Waiting jobs use up their destination's credit, so only one waits now. */
+    bool unanswered;
+};
+
+/* ---- parsed keys ---- */
+
+static void entry_unref(struct entry *e)
+{
+    if (--e->refs > 0)
+        return;
+    pr_dkim_key_free(e->domain.key);
+    pr_free(e);
+}
+
+static void forget(struct dlv_domain_keys *k, struct entry *e)
+{
+    (void)pr_map_del_str(&k->by_name, e->domain.name);
+    pr_list_remove(&e->by_use);
+    entry_unref(e);
+}
+
+static struct pr_slice copy_text(struct pr_slice text, char **at)
+{
+    struct pr_slice copy = pr_slice(*at, text.len);
+    if (text.len > 0)
+        memcpy(*at, text.ptr, text.len);
+    *at += text.len;
+    return copy;
+}
+
+static const struct cust_key *signing_key(const struct cust_domain *d)
+{
+    static const struct cust_key none = {.state = CUST_KEY_SIGNING};
+    for (size_t i = 0; i < d->n_keys; i++)
+        if (d->keys[i].state == CUST_KEY_SIGNING)
+            return &d->keys[i];
+    return &none;
+}
+
+/* before: NULL, or what was made of an earlier revision. */
+static struct entry *entry_new(const struct cust_object *o, const struct entry *before)
+{
+    const struct cust_domain *d = &o->as_domain;
+    const struct cust_key *key = signing_key(d);
+    struct pr_slice path = d->checks[CUST_RECORD_RETURN_PATH].finding == CUST_GOOD ? d->return_path : pr_slice("", 0);
+    struct entry *e = pr_calloc(1, sizeof *e + o->name.len + key->selector.len + path.len);
+    char *at = e->texts;
+    const char *why;
+    e->refs = 1;
+    e->revision = o->revision;
+    e->domain.name = copy_text(o->name, &at);
+    e->domain.selector = copy_text(key->selector, &at);
+    e->domain.return_path = copy_text(path, &at);
+    e->domain.fingerprint = pr_hash(key->record, pr_hash(key->selector, 0));
+    if (before != NULL && before->domain.fingerprint == e->domain.fingerprint)
+        e->domain.key = pr_dkim_key_ref(before->domain.key);
+    if (e->domain.key == NULL && key->private_key.master == 0 && key->private_key.bytes.len > 0 &&
+        pr_dkim_key_parse(key->private_key.bytes, &e->domain.key, &why) != 0)
+        e->domain.key = NULL;
+    return e;
+}
+
+static struct entry *entry_of(struct dlv_worker *w, const struct cust_object *o)
+{
+    struct dlv_domain_keys *k = w->domain_keys;
+    struct entry *e = pr_map_get_str(&k->by_name, o->name);
+    if (e != NULL && e->revision == o->revision && e->domain.key != NULL) {
+        pr_list_remove(&e->by_use);
+    } else {
+        struct entry *before = e;
+        e = entry_new(o, before);
+        if (before != NULL)
+            forget(k, before);
+        while (pr_map_count(&k->by_name) >= w->set->shares.keys)
+            forget(k, pr_list_entry(pr_list_first(&k->by_use), struct entry, by_use));
+        (void)pr_map_put_str(&k->by_name, e->domain.name, e);
+    }
+    pr_list_push_back(&k->by_use, &e->by_use);
+    return e;
+}
+
+/* ---- jobs ---- */
+
+/* again_ms 0: it counts as an attempt, so that events tell the tenant, and follows the schedule of retries. */
+static void put_off(struct dlv_worker *w, struct job *job, uint64_t again_ms, const char *why)
+{
+    struct dlv_verdict v = dlv_verdict_own(MAIL_OUTCOME_TEMP, MAIL_SCOPE_MESSAGE, MAIL_STAGE_CONNECT,
+                                           again_ms > 0 ? "4.7.5" : "4.7.1", "");
+    struct pr_buf text = {0};
+    pr_buf_printf(&text, "%sDKIM: the sending domain %.*s %s", again_ms > 0 ? MAIL_NOT_TRIED : "",
+                  PR_SLICE_ARG(pr_mail_signers_stored(job->envelope.signers)), why);
+    v.text = pr_arena_dup(&job->arena, pr_buf_slice(&text));
+    pr_buf_fini(&text);
+    job->again_ms = again_ms;
+    pr_metric_inc1(w->node->metrics, DM_DKIM_MESSAGES, DM_DKIM_KEY);
+    if (job->core.phase == DLV_PHASE_READY)
+        dlv_lane_begin(w->lane, &job->core);
+    dlv_mail_decide_rest(&job->mail, &v);
+    dlv_job_report(w, job, NULL);
+}
+
+static void put_off_unanswered(struct dlv_worker *w, struct job *job)
+{
+    put_off(w, job, UNKNOWN_AGAIN_MS, "cannot be looked up now");
+}
+
+/* False: the job is decided. */
+static bool take_answer(struct dlv_worker *w, struct job *job, const struct cust_ask *ask)
+{
+    const struct cust_object *o = ask->object;
+    if (ask->state == CUST_UNKNOWN) {
+        pr_problem(w->node->log, PR_PROBLEM_MAIL_STUCK, PR_SLICE_LIT("sending domains"), PROBLEM_MS,
+                   "Mail of sending domains waits for its DKIM keys: no scheduler with a current replica of shard 0 "
+                   "answers. Other mail is not affected.");
+        put_off_unanswered(w, job);
+        return false;
+    }
+    if (ask->state == CUST_NONE || !pr_slice_eq(o->tenant, job->envelope.tenant) ||
+        o->as_domain.state == CUST_DOMAIN_PENDING) {
+        put_off(w, job, 0, "is no longer a verified domain of the tenant");
+        return false;
+    }
+    struct entry *e = entry_of(w, o);
+    if (e->domain.key == NULL && !dlv_signing_has_keys_for(w->set->signing, e->domain.name)) {
+        pr_problem(w->node->log, PR_PROBLEM_MASTER_KEY, PR_SLICE_LIT("signing"), PROBLEM_MS,
+                   "Mail of the sending domain %.*s waits: the schedulers cannot decrypt its DKIM key.",
+                   PR_SLICE_ARG(e->domain.name));
+        put_off(w, job, UNUSABLE_AGAIN_MS, "has no key that can be used: is its master key missing?");
+        return false;
+    }
+    e->refs++;
+    job->domain = &e->domain;
+    return true;
+}
+
+static struct job *end_wait(struct waiter *x)
+{
+    struct job *job = x->job;
+    pr_list_remove(&x->link);
+    pr_free(x);
+    return job;
+}
+
+static void on_answer(struct cust_ask *ask)
+{
+    struct waiter *x = ask->owner;
+    struct dlv_worker *w = x->w;
+    w->domain_keys->unanswered = ask->state == CUST_UNKNOWN;
+    bool has_key = take_answer(w, x->job, ask);
+    struct job *job = end_wait(x);
+    if (!has_key)
+        return;
+    bool waits = dlv_lane_requeue(w->lane, &job->core, true, pr_clock_now().mono);
+    pr_assert(waits); /* it has had no connection yet */
+    if (job->core.waits_in != NULL) {
+        dlv_unpacking_expect(w, job);
+        dlv_contents_wait(w, job);
+    }
+    dlv_worker_touch(w);
+}
+
+static struct dlv_domain_keys *keys_of(struct dlv_worker *w)
+{
+    if (w->domain_keys == NULL) {
+        w->domain_keys = pr_new(struct dlv_domain_keys);
+        pr_map_init(&w->domain_keys->by_name, pr_random_seed());
+        pr_list_init(&w->domain_keys->by_use);
+        pr_list_init(&w->domain_keys->waiters);
+    }
+    return w->domain_keys;
+}
+
+void dlv_domain_keys_expect(struct dlv_worker *w, struct job *job)
+{
+    struct pr_slice name = pr_mail_signers_stored(job->envelope.signers);
+    if (name.len == 0 || pr_conf_is_filter(job->group.domain))
+        return;
+    struct dlv_domain_keys *k = keys_of(w);
+    struct waiter *x = pr_new(struct waiter);
+    *x = (struct waiter){.w = w, .job = job, .ask = {.answered = on_answer, .owner = x}};
+    if (pr_customers_ask(w->customers, CUST_DOMAIN, name, &x->ask) != CUST_WAIT) {
+        (void)take_answer(w, job, &x->ask);
+    } else if (k->unanswered && !pr_list_empty(&k->waiters)) {
+        pr_customers_cancel(w->customers, &x->ask);
+        put_off_unanswered(w, job);
+    } else {
+        dlv_lane_begin(w->lane, &job->core); /* out of the line, so that the jobs behind it go on */
+        pr_list_push_back(&k->waiters, &x->link);
+        return;
+    }
+    pr_free(x);
+}
+
+void dlv_domain_keys_release(struct job *job)
+{
+    if (job->domain != NULL)
+        entry_unref(pr_container_of(job->domain, struct entry, domain));
+}
+
+void dlv_domain_keys_give_up(struct dlv_worker *w)
+{
+    for (struct pr_list *first; w->domain_keys != NULL && (first = pr_list_first(&w->domain_keys->waiters)) != NULL;) {
+        struct waiter *x = pr_list_entry(first, struct waiter, link);
+        pr_customers_cancel(w->customers, &x->ask);
+        put_off_unanswered(w, end_wait(x));
+    }
+}
+
+void dlv_domain_keys_free(struct dlv_worker *w)
+{
+    struct dlv_domain_keys *k = w->domain_keys;
+    if (k == NULL)
+        return;
+    for (struct pr_list *first; (first = pr_list_first(&k->by_use)) != NULL;)
+        forget(k, pr_list_entry(first, struct entry, by_use));
+    pr_map_fini(&k->by_name);
+    pr_free(k);
+    w->domain_keys = NULL;
+}

@@ -1,0 +1,125 @@
+#include "ingress/shell/customers/errands.h"
+
+#include <pthread.h>
+
+#include "common/link/customers.h"
+#include "ingress/shell/customers/inquiry.h"
+#include "ingress/shell/worker_internal.h"
+
+struct errand {
+    void (*begin)(struct errand *e);
+    struct worker *worker;
+    pthread_mutex_t lock;
+    pthread_cond_t changed;
+    bool over;
+};
+
+static void wake(struct errand *e)
+{
+    pthread_mutex_lock(&e->lock);
+    e->over = true;
+    pthread_cond_signal(&e->changed);
+    pthread_mutex_unlock(&e->lock);
+}
+
+static void finish(struct errand *e)
+{
+    struct worker *w = e->worker;
+    wake(e);
+    w->n_injections--;
+    w->released(w);
+}
+
+/* It counts as an injection, so the worker does not stop before the answer, which comes within seconds. */
+static void on_posted(struct worker *w, void *data)
+{
+    struct errand *e = data;
+    if (w->stopping) {
+        wake(e);
+        return;
+    }
+    e->worker = w;
+    w->n_injections++;
+    e->begin(e);
+}
+
+static void run(struct worker *w, struct errand *e)
+{
+    pthread_mutex_init(&e->lock, NULL);
+    pthread_cond_init(&e->changed, NULL);
+    bool posted = ing_worker_call(w, on_posted, e);
+    pthread_mutex_lock(&e->lock);
+    while (posted && !e->over)
+        pthread_cond_wait(&e->changed, &e->lock);
+    pthread_mutex_unlock(&e->lock);
+    pthread_cond_destroy(&e->changed);
+    pthread_mutex_destroy(&e->lock);
+}
+
+/* ---- a credential ---- */
+
+struct holder_errand {
+    struct errand errand;
+    struct pr_slice id, secret;
+    struct cust_ask ask;
+    struct holder *holder;
+};
+
+static void on_credential(struct cust_ask *ask)
+{
+    struct holder_errand *h = ask->owner;
+    ing_holder_judge(ask, h->secret, h->holder);
+    finish(&h->errand);
+}
+
+static void ask_credential(struct errand *e)
+{
+    struct holder_errand *h = pr_container_of(e, struct holder_errand, errand);
+    h->ask = (struct cust_ask){.answered = on_credential, .owner = h};
+    if (pr_customers_ask(e->worker->customers, CUST_CREDENTIAL, h->id, &h->ask) != CUST_WAIT)
+        on_credential(&h->ask);
+}
+
+void ing_errand_holder(struct worker *w, struct pr_slice secret, struct holder *ret)
+{
+    struct holder_errand h = {.errand.begin = ask_credential, .secret = secret, .holder = ret};
+    bool well_formed = pr_credential_split(secret, &h.id);
+    *ret = (struct holder){.access = well_formed ? HOLDER_UNKNOWN : HOLDER_STRANGER};
+    if (well_formed)
+        run(w, &h.errand);
+}
+
+/* ---- a domain ---- */
+
+struct domain_errand {
+    struct errand errand;
+    struct pr_slice tenant, author;
+    struct inquiry inquiry;
+    bool stored;
+};
+
+static void on_verdict(void *data)
+{
+    struct domain_errand *d = data;
+    d->stored = d->inquiry.core.verdict != ING_OWNED_UNCONCERNED;
+    ing_inquiry_fini(&d->inquiry);
+    finish(&d->errand);
+}
+
+static void ask_domain(struct errand *e)
+{
+    struct domain_errand *d = pr_container_of(e, struct domain_errand, errand);
+    const struct ing_ownership_case of = {.tenant = d->tenant};
+    ing_inquiry_begin(&d->inquiry, e->worker, e->worker->policy->config, of);
+    ing_ownership_author(&d->inquiry.core, d->author);
+    if (ing_inquiry_run(&d->inquiry, on_verdict, d))
+        on_verdict(d);
+}
+
+bool ing_errand_is_stored(struct worker *w, struct pr_slice tenant, struct pr_slice author)
+{
+    struct domain_errand d = {.errand.begin = ask_domain, .tenant = tenant, .author = author};
+    if (atomic_load_explicit(&ing_worker_state(w)->has_domains, memory_order_relaxed))
+        run(w, &d.errand);
+    return d.stored;
+}

@@ -1,0 +1,14 @@
+/* errands.h - look-ups of stored objects for the threads of the HTTP server, which wait while a worker asks.
+ *
+ * Owns: nothing. Thread: any but the worker's. */
+#ifndef PR_INGRESS_SHELL_ERRANDS_H
+#define PR_INGRESS_SHELL_ERRANDS_H
+
+#include "ingress/shell/customers/holder.h"
+#include "ingress/shell/worker.h"
+
+void ing_errand_holder(struct worker *w, struct pr_slice secret, struct holder *ret);
+/* Is mail of this tenant with that domain in From signed for a sending domain, or else not accepted? */
+bool ing_errand_is_stored(struct worker *w, struct pr_slice tenant, struct pr_slice author);
+
+#endif

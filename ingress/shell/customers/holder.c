@@ -1,0 +1,32 @@
+#include "ingress/shell/customers/holder.h"
+
+#include <stdio.h>
+
+void ing_holder_judge(const struct cust_ask *ask, struct pr_slice secret, struct holder *ret)
+{
+    *ret = (struct holder){.access = ask->state == CUST_UNKNOWN ? HOLDER_UNKNOWN : HOLDER_STRANGER};
+    if (ask->state != CUST_FOUND || !pr_credential_check(&ask->object->as_credential, secret))
+        return;
+    const struct cust_credential *c = &ask->object->as_credential;
+    ret->access = c->may_send ? HOLDER_SENDS : HOLDER_BARRED;
+    ret->class_ = c->has_class ? pr_mail_class_names[c->class_] : NULL;
+    memcpy(ret->hash, c->hash, sizeof ret->hash);
+    (void)snprintf(ret->id, sizeof ret->id, "%.*s", PR_SLICE_ARG(ask->object->name));
+    (void)snprintf(ret->tenant, sizeof ret->tenant, "%.*s", PR_SLICE_ARG(ask->object->tenant));
+}
+
+struct ing_ownership_case ing_holder_case(const struct holder *h)
+{
+    return (struct ing_ownership_case){.tenant = pr_slice_str(h->tenant),
+                                       .credential = pr_slice_str(h->id),
+                                       .hash = pr_slice(h->hash, sizeof h->hash)};
+}
+
+/* A rule of its own, so that no listener's may_set lets it leave its tenant or its tenant's pools. */
+struct ing_party ing_holder_party(const struct holder *h)
+{
+    return (struct ing_party){
+        .marks = {{[MAIL_MARK_TENANT] = pr_slice_str(h->tenant), [MAIL_MARK_CLASS] = pr_slice_str(h->class_)}},
+        .rules = true,
+        .may = 1U << MAIL_MARK_CLASS | 1U << MAIL_MARK_CAMPAIGN};
+}

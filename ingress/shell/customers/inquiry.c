@@ -1,0 +1,75 @@
+#include "ingress/shell/customers/inquiry.h"
+
+#include "common/link/customers.h"
+#include "ingress/shell/worker_internal.h"
+
+static bool is_in_file(const struct pr_config *c, struct pr_slice tenant)
+{
+    const struct pr_conf_tenant *t = pr_config_tenant(c, tenant);
+    return t != NULL && pr_slice_eq_str(tenant, t->name);
+}
+
+bool ing_inquiry_is_needed(const struct worker *w, const struct pr_config *c, struct pr_slice tenant)
+{
+    if (is_in_file(c, tenant))
+        return !pr_customers_has_none(w->customers, CUST_DOMAIN);
+    return !pr_slice_eq_str(tenant, "default") && !pr_customers_has_none(w->customers, CUST_TENANT);
+}
+
+static bool go_on(struct inquiry *q)
+{
+    enum cust_kind kind;
+    struct pr_slice name;
+    while (ing_ownership_next(&q->core, &kind, &name)) {
+        enum cust_answer answer = pr_customers_ask(q->worker->customers, kind, name, &q->ask);
+        if (answer == CUST_WAIT)
+            return false;
+        ing_ownership_answer(&q->core, answer, q->ask.object);
+    }
+    return true;
+}
+
+static void on_answer(struct cust_ask *ask)
+{
+    struct inquiry *q = ask->owner;
+    ing_ownership_answer(&q->core, ask->state, ask->object);
+    if (go_on(q))
+        q->done(q->data);
+}
+
+void ing_inquiry_begin(struct inquiry *q, struct worker *w, const struct pr_config *c, struct ing_ownership_case of)
+{
+    ing_inquiry_fini(q);
+    *q = (struct inquiry){.worker = w, .ask = {.answered = on_answer, .owner = q}};
+    of.in_file = is_in_file(c, of.tenant);
+    ing_ownership_begin(&q->core, &of);
+}
+
+bool ing_inquiry_run(struct inquiry *q, void (*done)(void *data), void *data)
+{
+    q->done = done;
+    q->data = data;
+    return go_on(q);
+}
+
+void ing_inquiry_fini(struct inquiry *q)
+{
+    if (q->worker == NULL)
+        return;
+    pr_customers_cancel(q->worker->customers, &q->ask);
+    ing_ownership_fini(&q->core);
+    q->worker = NULL;
+}
+
+void ing_inquiry_refusal(const struct inquiry *q, struct mail_reply *reply, struct ing_verdict *ret)
+{
+    *reply = (struct mail_reply){550, "5.7.1", q->core.why.ptr};
+    *ret = (struct ing_verdict){.reply = reply, .reason = ING_WHY_POLICY, .rule = PR_SLICE_LIT(ING_RULE_OWN_DOMAINS)};
+    if (q->core.verdict == ING_OWNED_REVOKED) {
+        *reply = (struct mail_reply){530, "5.7.0", q->core.why.ptr};
+        ret->rule = PR_SLICE_LIT(ING_RULE_CREDENTIAL);
+    } else if (q->core.verdict == ING_OWNED_UNKNOWN) {
+        *reply = (struct mail_reply){451, "4.3.0", "Your sending domains cannot be looked up now, try again later"};
+        ret->reason = ING_WHY_UNAVAILABLE;
+    }
+}

@@ -1,0 +1,45 @@
+#include "ingress/shell/http/bearer.h"
+
+#include "common/base/alloc.h"
+#include "common/sys/clock.h"
+#include "ingress/shell/customers/errands.h"
+#include "ingress/shell/http/inject_internal.h"
+
+enum { CHECK_MS = 500 };
+
+struct pr_slice ing_bearer_secret(const struct pr_http_request *req)
+{
+    const struct pr_slice scheme = PR_SLICE_LIT("Bearer ");
+    struct pr_slice said = pr_slice_str(pr_http_header(req, "Authorization"));
+    return pr_slice_istarts(said, scheme) ? pr_slice_trim(pr_slice_from(said, scheme.len)) : pr_slice("", 0);
+}
+
+struct bearer *ing_bearer_new(const struct inject *in, const struct pr_http_request *req)
+{
+    struct pr_slice id, secret = ing_bearer_secret(req);
+    if (!pr_credential_split(secret, &id))
+        return NULL;
+    struct bearer *b = pr_new(struct bearer);
+    b->worker = in->workers[pr_hash(id, 0) % in->n_workers]; /* always the one that has it in its cache */
+    b->secret = secret;
+    ing_errand_holder(b->worker, secret, &b->holder);
+    b->checked = pr_clock_now().mono;
+    const struct ing_party party = ing_holder_party(&b->holder);
+    b->token = (struct pr_token){.name = pr_slice_str(b->holder.id),
+                                 .tenant = party.marks.of[MAIL_MARK_TENANT],
+                                 .marks = party.marks,
+                                 .rules = party.rules,
+                                 .may = party.may};
+    return b;
+}
+
+/* Without an answer it holds: each message is judged once more before the queue gets it. */
+bool ing_bearer_holds(struct bearer *b)
+{
+    struct holder now;
+    if (pr_mono_since(pr_clock_now().mono, b->checked) < CHECK_MS)
+        return true;
+    ing_errand_holder(b->worker, b->secret, &now);
+    b->checked = pr_clock_now().mono;
+    return now.access == HOLDER_UNKNOWN || (now.access == HOLDER_SENDS && now.class_ == b->holder.class_);
+}

@@ -1,0 +1,165 @@
+/* upload_owner.c - a stored tenant sends only as its own domains (ingress/core/ownership.h). All doors lead through
+ * here, after rules, milters and rewriting have had their say. The envelope learns which sending domain signs the
+ * message, and the tenant's pool for its class.
+ *
+ * Whose message it is, is known only at its end. So the header of a large one is kept while the content passes. */
+#include "common/base/alloc.h"
+#include "common/conf/pool_rules.h"
+#include "common/link/customers.h"
+#include "common/mail/address.h"
+#include "common/mail/mime/signers.h"
+#include "common/mailauth/dkim/field.h"
+#include "ingress/shell/customers/holder.h"
+#include "ingress/shell/customers/inquiry.h"
+#include "ingress/shell/stages/stage.h"
+#include "ingress/shell/worker_internal.h"
+
+struct upload_owner {
+    struct stage stage;
+    struct lookups *lookups;
+    struct holder holder; /* zero: the mail comes without a credential */
+    bool own_report;
+    struct pr_buf header, last, signers;
+    bool has_header; /* all of it, or more than can be signed */
+    struct mail_envelope envelope;
+    struct inquiry inquiry;
+};
+
+static struct upload_owner *of(struct stage *s) { return pr_container_of(s, struct upload_owner, stage); }
+
+static bool on_open(struct upload *u, const struct stage_origin *origin)
+{
+    const struct pr_customers *customers = origin->lookups->worker->customers;
+    bool idle = pr_customers_has_none(customers, CUST_TENANT) && pr_customers_has_none(customers, CUST_DOMAIN);
+    if (!origin->submitted || (idle && origin->holder == NULL))
+        return true;
+    struct upload_owner *o = pr_new(struct upload_owner);
+    o->lookups = ing_lookups_ref(origin->lookups);
+    o->own_report = origin->own_report;
+    if (origin->holder != NULL)
+        o->holder = *origin->holder;
+    ing_stage_join(&o->stage, u, &ing_stage_owner);
+    return true;
+}
+
+static void keep_header(struct upload_owner *o, struct pr_slice bytes)
+{
+    size_t before = o->header.cap;
+    if (o->has_header)
+        return;
+    pr_buf_add(&o->header, o->header.len == 0 ? pr_slice_head(bytes, pr_dkim_header_end(bytes)) : bytes);
+    o->has_header = o->header.len > DKIM_HEADER_MAX || pr_dkim_header_end(pr_buf_slice(&o->header)) != SIZE_MAX;
+    ing_upload_hold(o->stage.upload, o->header.cap - before);
+}
+
+static bool on_take(struct stage *s, struct pr_buf *chunk)
+{
+    keep_header(of(s), pr_buf_slice(chunk));
+    return ing_stage_pass(s, chunk);
+}
+
+/* ---- the verdict ---- */
+
+static void tell_refusal(struct upload *u)
+{
+    struct upload_owner *o = of(ing_stage_find(u, STAGE_OWNER));
+    struct mail_reply reply;
+    struct ing_verdict verdict;
+    ing_inquiry_refusal(&o->inquiry, &reply, &verdict);
+    char *text = pr_strdup(reply.text);
+    reply.text = text;
+    ing_upload_refuse(u, &verdict);
+    pr_free(text);
+}
+
+/* The limits of a login or token of the file hold for sending domains too. */
+static void set_signer(struct upload_owner *o)
+{
+    const struct ing_ownership *core = &o->inquiry.core;
+    struct pr_slice before = o->envelope.signers;
+    bool limited = pr_slice_starts(before, PR_SLICE_LIT(MAIL_SIGNERS_ONLY)) && !core->confined;
+    if (limited && !pr_mail_signers_list(before, core->signer) && !pr_mail_signers_list(before, core->claims[0].domain))
+        return;
+    pr_buf_printf(&o->signers, MAIL_SIGNERS_STORED "%.*s", PR_SLICE_ARG(core->signer));
+    o->envelope.signers = pr_buf_slice(&o->signers);
+}
+
+static void set_pool(struct upload_owner *o)
+{
+    const struct pr_config *c = o->lookups->config;
+    struct mail_envelope *e = &o->envelope;
+    if (pr_config_has_pool(c, o->inquiry.core.pool) && !pr_config_chooses_pool(c, e->pool, e->sender, e->tenant))
+        e->pool = o->inquiry.core.pool;
+}
+
+static void conclude(void *data)
+{
+    struct upload_owner *o = data;
+    enum ing_owned verdict = o->inquiry.core.verdict;
+    if (verdict == ING_OWNED_UNKNOWN) {
+        ing_upload_fail(o->stage.upload, ING_SPOOL_UNAVAILABLE);
+        return;
+    }
+    if (verdict == ING_OWNED_NO || verdict == ING_OWNED_REVOKED) {
+        ing_upload_later(o->stage.upload, tell_refusal);
+        return;
+    }
+    if (verdict == ING_OWNED_YES) {
+        set_signer(o);
+        set_pool(o);
+    }
+    struct pr_buf last = o->last;
+    pr_buf_init(&o->last);
+    ing_upload_release(o->stage.upload, last.cap);
+    ing_stage_pass_last(&o->stage, &o->envelope, &last);
+}
+
+static void read_claims(struct upload_owner *o, struct pr_slice last)
+{
+    if (o->header.len > 0)
+        keep_header(o, last);
+    struct pr_slice header = o->header.len > 0 ? pr_buf_slice(&o->header) : last;
+    header = pr_slice_head(header, pr_dkim_header_end(header));
+    if (header.len > DKIM_HEADER_MAX)
+        ing_ownership_malformed(&o->inquiry.core, "The header is too large to be signed");
+    else
+        ing_ownership_header(&o->inquiry.core, header);
+    ing_ownership_sender(&o->inquiry.core, o->envelope.sender);
+}
+
+static void on_finish(struct stage *s, const struct mail_envelope *envelope, struct pr_buf *last)
+{
+    struct upload_owner *o = of(s);
+    struct worker *w = o->lookups->worker;
+    struct ing_ownership_case mail = ing_holder_case(&o->holder);
+    mail.tenant = envelope->tenant;
+    mail.class_ = envelope->class_;
+    mail.returned = pr_mail_signers_stored(envelope->signers).len > 0;
+    /* A report of ours has the tenant of the message that it is about, and our own name in From. */
+    if (mail.credential.len == 0 && !mail.returned &&
+        (o->own_report || !ing_inquiry_is_needed(w, o->lookups->config, mail.tenant))) {
+        ing_stage_pass_last(s, envelope, last);
+        return;
+    }
+    o->envelope = *envelope;
+    o->last = *last;
+    pr_buf_init(last);
+    ing_upload_hold(s->upload, o->last.cap);
+    ing_inquiry_begin(&o->inquiry, w, o->lookups->config, mail);
+    read_claims(o, pr_buf_slice(&o->last));
+    if (ing_inquiry_run(&o->inquiry, conclude, o))
+        conclude(o);
+}
+
+static void on_free(struct stage *s)
+{
+    struct upload_owner *o = of(s);
+    ing_inquiry_fini(&o->inquiry);
+    pr_buf_fini(&o->header);
+    pr_buf_fini(&o->last);
+    pr_buf_fini(&o->signers);
+    ing_lookups_unref(o->lookups);
+    pr_free(o);
+}
+
+const struct stage_type ing_stage_owner = {STAGE_OWNER, on_open, on_take, on_finish, on_free};
