@@ -7,6 +7,7 @@
 #include "scheduler/api/api_master_keys.h"
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/api/page.h"
+#include "scheduler/api/customers/domain_actions.h"
 
 static const struct pr_http_header_line page_headers[] = {
     {"Content-Security-Policy", "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"},
@@ -141,6 +142,8 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
     X("GET", "/api/v1/backup/*", sched_api_backup_read, API_ADMIN, API_NO_TENANT, true, NULL)                                              \
     X("GET", "/api/v1/master-keys", sched_api_master_keys, API_OPERATOR, API_NO_TENANT, false, "count")                                    \
     X("POST", "/api/v1/master-keys", sched_api_master_keys_edit, API_ADMIN, API_NO_TENANT, false, NULL)                                    \
+    X("POST", "/api/v1/domains/*/verify", sched_api_domain_verify, API_OPERATOR, API_NO_TENANT, false, "")                                 \
+    X("POST", "/api/v1/domains/*/rotate", sched_api_domain_rotate, API_OPERATOR, API_NO_TENANT, false, "")                                 \
     X("GET", "/api/v1/cluster", sched_api_cluster, API_VIEWER, API_NO_TENANT, false, NULL)                                                 \
     X("POST", "/api/v1/cluster", sched_api_cluster_edit, API_ADMIN, API_NO_TENANT, false, NULL)                                            \
     X("GET", "/api/v1/join", sched_api_join, API_ADMIN, API_NO_TENANT, false, "")                                                          \

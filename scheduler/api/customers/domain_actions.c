@@ -1,0 +1,80 @@
+#include "scheduler/api/customers/domain_actions.h"
+
+#include <jansson.h>
+
+#include "scheduler/api/customers/reply.h"
+#include "scheduler/domains/check.h"
+
+static void say_error(int rc, struct pr_http_response *out)
+{
+    if (rc == PR_ENOTFOUND)
+        pr_http_error(out, 404, "not_found", "there is no such domain");
+    else
+        sched_api_customer_error(rc, out);
+}
+
+/* False after an error reply. */
+static bool find_domain(struct customer_call *c, struct cust_object *ret, struct pr_http_response *out)
+{
+    const char *place = NULL;
+    c->name = pr_slice_head(c->name, pr_slice_rfind(c->name, '/'));
+    int rc = sched_customer_catch_up(c);
+    if (rc == 0)
+        rc = sched_customer_named(c, ret, &place);
+    if (place != NULL)
+        pr_http_error(
+            out, 409, "read_only",
+            "this domain is defined in the configuration: use `postrider doctor --domain` and `postrider dkim rotate`");
+    else if (rc != 0)
+        say_error(rc, out);
+    return rc == 0;
+}
+
+static int verify(struct customer_call *c, struct pr_slice name, struct cust_object *ret, struct pr_http_response *out)
+{
+    int rc = sched_domain_check_now(NODE_FOR_DOMAINS(c->node), c->config, name, &c->arena, ret);
+    if (rc == PR_EUNAVAIL)
+        pr_http_error(out, 502, "no_dns_answer",
+                      "the DNS has no answer about the DKIM record, so the domain keeps its state: check its name "
+                      "servers, and try again");
+    else if (rc != 0)
+        say_error(rc, out);
+    return rc;
+}
+
+static int rotate(struct customer_call *c, struct pr_slice name, struct cust_object *ret, struct pr_http_response *out)
+{
+    int rc = sched_domain_rotate(NODE_FOR_DOMAINS(c->node), c->config, name, &c->arena, ret);
+    if (rc == PR_ENOSPC)
+        pr_http_error(out, 409, "too_soon",
+                      "the domain gets no further key until a retired one has been dropped: see dkim.rotation.keep");
+    else if (rc != 0)
+        say_error(rc, out);
+    return rc;
+}
+
+static void act(struct node *n, const struct pr_http_request *req, bool rotates, struct pr_http_response *out)
+{
+    struct customer_call c;
+    struct cust_object before, after;
+    json_t *body = sched_api_read_json(req, "reason", out);
+    if (body == NULL)
+        return;
+    sched_customer_call_init(&c, n, req);
+    if (find_domain(&c, &before, out) && (rotates ? rotate : verify)(&c, before.name, &after, out) == 0)
+        sched_api_customer_reply(n, req, &after, out);
+    if (rotates)
+        sched_api_audit(n, req, "domain_rotate", c.name, pr_slice_str(sched_api_text(body, "reason")), out->status);
+    sched_customer_call_fini(&c);
+    json_decref(body);
+}
+
+void sched_api_domain_verify(void *data, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    act(data, req, false, out);
+}
+
+void sched_api_domain_rotate(void *data, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    act(data, req, true, out);
+}
