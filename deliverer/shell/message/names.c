@@ -2,6 +2,7 @@
 
 #include "common/mailauth/dkim/author.h"
 #include "common/mailauth/dkim/verify.h"
+#include "deliverer/shell/message/personal.h"
 #include "deliverer/shell/message/unpacking.h"
 
 void dlv_author_of(struct pr_slice content, struct pr_buf *out)
@@ -39,7 +40,7 @@ void dlv_job_names(const struct dlv_worker *w, const struct job *job, struct pr_
     dlv_author_of(header, &author);
     *ret = (struct dlv_names){.destination = dlv_dest_name(job->core.dest),
                               .source = dlv_dest_pool(job->core.dest),
-                              .path = pr_slice_str(w->set->config->feedback.verp.domain),
+                              .path = dlv_job_path_domain(w, job),
                               .author = pr_arena_dup(arena, pr_buf_slice(&author))};
     pr_buf_fini(&author);
     if (ret->author.len == 0)

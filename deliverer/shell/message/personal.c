@@ -2,6 +2,7 @@
 
 #include "common/conf/feedback.h"
 #include "common/delivery/feedback/unsubscribe.h"
+#include "deliverer/shell/message/domain_keys.h"
 
 static struct verp_name name_of(const struct job *job) { return (struct verp_name){job->core.shard, job->core.ref.msg_id, job->core.ref.group, 0}; }
 
@@ -27,15 +28,23 @@ void dlv_job_own_fields(const struct dlv_worker *w, struct job *job)
     pr_buf_fini(&fields);
 }
 
+struct pr_slice dlv_job_path_domain(const struct dlv_worker *w, const struct job *job)
+{
+    bool has_own = job->domain != NULL && job->domain->return_path.len > 0;
+    return has_own ? job->domain->return_path : pr_slice_str(w->set->config->feedback.verp.domain);
+}
+
 void dlv_job_return_path(const struct dlv_worker *w, struct job *job)
 {
     const struct mail_envelope *e = &job->envelope;
     if (!e->verp || e->sender.len == 0 || job->group.n_rcpts != 1)
         return;
     const struct verp_name name = name_of(job);
-    struct pr_slice domain = pr_slice_str(w->set->config->feedback.verp.domain);
+    struct pr_slice domain = dlv_job_path_domain(w, job);
     struct verp_rules rules;
     struct pr_buf path = {0};
+    if (domain.len == 0 && job->domain != NULL) /* the MX records of a customer's domain do not lead to us */
+        return;
     if (domain.len == 0)
         domain = pr_slice_from(e->sender, pr_slice_rfind(e->sender, '@') + 1);
     pr_config_verp_rules(w->set->config, &rules);

@@ -8,6 +8,8 @@
 
 /* Sets job->own_fields. Call it before rewrite.generic changes the recipient: the link must name the address that the queue has. */
 void dlv_job_own_fields(const struct dlv_worker *w, struct job *job);
+/* The domain that a return path of the job would have; empty: that of its sender. */
+struct pr_slice dlv_job_path_domain(const struct dlv_worker *w, const struct job *job);
 /* Sets mail.return_path. Call it when the sender has its final domain. */
 void dlv_job_return_path(const struct dlv_worker *w, struct job *job);
 

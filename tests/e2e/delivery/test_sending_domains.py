@@ -1,8 +1,13 @@
 """A sending domain from its first check to its second key, and its return path."""
 
+import itertools
+
+import dkim
+
 from harness.customers import Customers, publish
 from harness.dns import Rule
-from harness.feedback import SECRET, events
+from harness.feedback import SECRET, STRANGER, events, status
+from harness.smtp import mail
 from harness.wait import wait_until
 
 CONFIG = {
@@ -66,3 +71,51 @@ def test_a_dead_name_server_breaks_nothing(shared):
     assert c.get("domains", name) == verified and not events(shared, "domain_broken", domain=name)
     for gone in (name, "alive.example"):
         c.delete("domains", gone)
+
+
+def sent(box, name, to):
+    box.submit(to, mail(sender=f"ann@{name}", extra=f"X-Tenant: {name}\r\n"), sender=f"ann@{name}")
+    return box.sink.one(to)
+
+
+def test_return_path(shared):
+    c, name = Customers(shared), "path.example"
+    made = add(shared, name)
+    publish(shared.dns, of(made, "dkim"))
+    c.do("POST", f"domains/{name}/verify")
+    first = wait_until(lambda: sent(shared, name, "before@dest.example"))
+    assert first.sender == f"ann@{name}"
+
+    c.verified_domain(name, name)
+    addresses = (f"after{i}@dest.example" for i in itertools.count())
+    t = wait_until(lambda: (t := sent(shared, name, next(addresses))).sender.endswith(f"@bounces.{name}") and t, poll=0.3)
+    shared.submit(t.sender, status("somebody@else.example", "failed", "5.1.1"), sender="", source=STRANGER)
+    (bounce,) = events(shared, "bounced_later")
+    assert (bounce["tenant"], bounce["recipient"], bounce["sender"]) == (name, t.rcpts[0], f"ann@{name}")
+    with shared.smtp(source=STRANGER) as s:
+        s.expect("MAIL FROM:<>", 250)
+        s.expect(f"RCPT TO:<{t.sender.replace(name, 'come.example')}>", 554)
+    c.delete("domains", name)
+
+
+def test_rotation_waits_for_the_record(shared):
+    c, name = Customers(shared), "turn.example"
+    add(shared, name)
+    (old,) = of(c.verified_domain(name, name), "dkim")
+    rotating = c.do("POST", f"domains/{name}/rotate")
+    assert [k["state"] for k in rotating["keys"]] == ["signing", "next"]
+    assert c.do("POST", f"domains/{name}/rotate")["keys"] == rotating["keys"]
+    asked = told(shared, "key_pending", name)
+    new = {"name": asked["dns_name"], "type": asked["dns_type"], "value": asked["dns_value"]}
+    addresses = (f"turn{i}@dest.example" for i in itertools.count())
+
+    def is_signed_with(record):
+        content = sent(shared, name, next(addresses)).content
+        return dkim.verify(content, dnsfunc=lambda n, timeout: record["value"].encode() if n.decode() == record["name"] + "." else None)
+
+    assert c.do("POST", f"domains/{name}/verify")["keys"] == rotating["keys"] and is_signed_with(old)
+    publish(shared.dns, [new])
+    told(shared, "key_rotated", name, dns_name=new["name"])
+    wait_until(lambda: is_signed_with(new), poll=0.3)
+    told(shared, "key_removed", name, dns_name=old["name"])
+    assert [r["name"] for r in of(c.get("domains", name), "dkim")] == [new["name"]]
