@@ -5,7 +5,8 @@
  * DOMAIN "d*100.example" stands for d0.example to d99.example, which get messages in turn. RATE 0 sends as fast as it can. Otherwise arrivals are open loop: message k is due at k/RATE seconds, and when all
  * sessions are busy it waits and its stamp is the time it was due, so that a slow server cannot hide its delay.
  * With a login each connection does STARTTLS (a full handshake) and AUTH PLAIN first. PER_CONNECTION 0 keeps connections open. Each message is stamped with `X-Bench-T: NANOSECONDS` (see bench_sink).
- * $BENCH_SENDER is the domain that the mail comes from (src.example).
+ * $BENCH_SENDER is the domain that the mail comes from (src.example). With $BENCH_TENANTS=N, message k is of the tenant tK and comes from
+ * the domain tK.$BENCH_SENDER, where K is k modulo N.
  * Each body is BYTES of random text of its own. DOMAIN "mailing" sends newsletters instead, to the domains of a mailing (bench_mail.h);
  * $BENCH_FIRST is the number of its first recipient (0).
  * Prints one JSON object: accepted, failed, negative replies, seconds, percentiles of the time to the 250, and the sum of the
@@ -54,6 +55,7 @@ struct load {
     struct sockaddr_in to;
     uint64_t sessions, messages, bytes, rcpts, rate, per_connection;
     const char *sender; /* its domain */
+    uint64_t tenants;
     const char *domain; /* up to the number, if there is one */
     const char *domain_rest;
     uint64_t domains; /* 0: one, without a number */
@@ -91,6 +93,14 @@ static const char *domain_of(const struct load *l, uint64_t id, char out[DOMAIN_
     if (l->domains == 0)
         return l->domain;
     (void)snprintf(out, DOMAIN_MAX, "%s%llu%s", l->domain, (unsigned long long)(id % l->domains), l->domain_rest);
+    return out;
+}
+
+static const char *sender_of(const struct load *l, uint64_t id, char out[DOMAIN_MAX])
+{
+    if (l->tenants == 0)
+        return l->sender;
+    (void)snprintf(out, DOMAIN_MAX, "t%llu.%.100s", (unsigned long long)(id % l->tenants), l->sender);
     return out;
 }
 
@@ -182,7 +192,7 @@ static void end_tls(struct session *s)
 /* Starts a message on an idle session if one is due. */
 static bool next_message(struct load *l, struct session *s)
 {
-    char line[DOMAIN_MAX + 32];
+    char line[DOMAIN_MAX + 32], sender[DOMAIN_MAX];
     if (l->begun >= l->messages)
         return false;
     uint64_t now = now_ns(), due = l->rate > 0 ? due_of(l, l->begun) : now;
@@ -193,7 +203,7 @@ static bool next_message(struct load *l, struct session *s)
     s->begun_ns = now;
     s->rcpts = 0;
     s->stage = ST_MAIL;
-    int n = snprintf(line, sizeof line, "MAIL FROM:<sender@%s>\r\n", l->sender);
+    int n = snprintf(line, sizeof line, "MAIL FROM:<sender@%s>\r\n", sender_of(l, s->id, sender));
     put(s, pr_slice(line, (size_t)n));
     return true;
 }
@@ -215,15 +225,17 @@ static void send_rcpt(const struct load *l, struct session *s)
 
 static void send_body(struct load *l, struct session *s)
 {
-    char domain[DOMAIN_MAX];
+    char domain[DOMAIN_MAX], sender[DOMAIN_MAX];
     struct pr_buf *m = &l->message;
     s->stamp_ns = l->rate > 0 ? s->due_ns : now_ns();
     pr_buf_clear(m);
     pr_buf_printf(m,
                   "From: <sender@%s>\r\nTo: <u%llu@%s>\r\nDate: Mon, 4 May 2026 10:00:00 +0000\r\n"
                   "Message-Id: <%llu.%llu@load.example>\r\nX-Bench-T: %llu\r\n",
-                  l->sender, user_of(l, s, 0), domain_of(l, s->id, domain), (unsigned long long)s->id, (unsigned long long)l->start_ns,
+                  sender_of(l, s->id, sender), user_of(l, s, 0), domain_of(l, s->id, domain), (unsigned long long)s->id, (unsigned long long)l->start_ns,
                   (unsigned long long)s->stamp_ns);
+    if (l->tenants > 0)
+        pr_buf_printf(m, "X-Tenant: t%llu\r\n", (unsigned long long)(s->id % l->tenants));
     if (l->newsletter != NULL)
         bench_newsletter_fields(l->newsletter, s->id, m);
     else
@@ -496,7 +508,7 @@ static bool make_login(struct load *l, const char *text)
 
 int main(int argc, char **argv)
 {
-    const char *sender = getenv("BENCH_SENDER"), *first = getenv("BENCH_FIRST");
+    const char *sender = getenv("BENCH_SENDER"), *first = getenv("BENCH_FIRST"), *tenants = getenv("BENCH_TENANTS");
     struct load l = {.to.sin_family = AF_INET, .sender = sender == NULL ? "src.example" : sender};
     uint64_t port = 0;
     uint64_t *const numbers[] = {&port, &l.sessions, &l.messages, &l.bytes, &l.rcpts, &l.rate, &l.per_connection};
@@ -504,6 +516,7 @@ int main(int argc, char **argv)
     for (int i = 0; ok && i < 7; i++)
         ok = pr_parse_u64(pr_slice_str(argv[2 + i]), 1000000000, numbers[i]) == 0;
     ok = ok && (first == NULL || pr_parse_u64(pr_slice_str(first), 1000000000, &l.first) == 0);
+    ok = ok && (tenants == NULL || pr_parse_u64(pr_slice_str(tenants), 1000000000, &l.tenants) == 0);
     if (!ok || port > 65535 || l.sessions == 0 || l.messages == 0 || l.rcpts == 0 || strlen(l.sender) > DOMAIN_MAX ||
         ntohl(l.to.sin_addr.s_addr) >> 24 != 127) {
         (void)fprintf(stderr, "usage: bench_load ADDRESS PORT SESSIONS MESSAGES BYTES RECIPIENTS RATE PER_CONNECTION DOMAIN "
