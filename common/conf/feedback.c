@@ -14,9 +14,11 @@ bool pr_config_wants_verp(const struct pr_config *c, struct pr_slice tenant, enu
     return c->feedback.n_keys > 0 && in_scope(&c->feedback.verp.scope, tenant, class_);
 }
 
+bool pr_config_makes_links(const struct pr_config *c) { return c->feedback.n_keys > 0 && c->feedback.unsubscribe.url != NULL; }
+
 bool pr_config_wants_unsubscribe(const struct pr_config *c, struct pr_slice tenant, enum mail_class class_)
 {
-    return c->feedback.n_keys > 0 && c->feedback.unsubscribe.url != NULL && in_scope(&c->feedback.unsubscribe.scope, tenant, class_);
+    return pr_config_makes_links(c) && in_scope(&c->feedback.unsubscribe.scope, tenant, class_);
 }
 
 void pr_config_verp_rules(const struct pr_config *c, struct verp_rules *ret)

@@ -113,7 +113,7 @@ struct mail_envelope {
     bool unsubscribe; /* likewise the fields of RFC 8058 */
     struct pr_slice placeholder; /* the text in its body that each recipient's unsubscribe link replaces; empty: none */
     struct mail_sender_data data;
-    uint32_t lifetime_s; /* the sender's, which goes before those of the queue; 0: none */
+    uint32_t lifetime_s; /* the sender's; it can only shorten that of the queue. 0: none */
     struct mail_group *groups;
     size_t n_groups;
 };

@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
+#include "common/mail/sender_data.h"
 
 const char *const pr_mail_event_names[MAIL_EVENT_NR] = {
     [MAIL_EVENT_ACCEPTED] = "accepted",
@@ -29,6 +30,7 @@ const char *const pr_mail_event_names[MAIL_EVENT_NR] = {
 const char *const pr_mail_cause_names[MAIL_CAUSE_NR] = {"manual", "bounce", "complaint", "unsubscribe"};
 
 enum { QUIET = 1, LOOK_UP = 2, ELSEWHERE = 128 };
+enum { DATA_MAX = MAIL_METADATA_MAX + MAIL_TAGS_MAX * (MAIL_TAG_MAX + 1) };
 
 enum mail_event pr_mail_event_named(struct pr_slice name)
 {
@@ -53,10 +55,16 @@ void pr_mail_heard_encode(const struct mail_heard *h, struct pr_buf *out)
     pr_buf_le64(out, h->until_ms);
     for (size_t i = 0; i < PR_ARRAY_LEN(texts); i++)
         pr_buf_len16(out, pr_slice_head(texts[i], MAIL_HEARD_TEXT_MAX));
-    if (h->orcpt.len > 0 || h->former_shard != 0)
+    size_t data_len = h->data.metadata.len + h->data.tags.len;
+    bool has_data = data_len > 0 && data_len <= DATA_MAX; /* JSON cannot be cut */
+    if (h->orcpt.len > 0 || h->former_shard != 0 || has_data)
         pr_buf_len16(out, pr_slice_head(h->orcpt, MAIL_HEARD_TEXT_MAX));
-    if (h->former_shard != 0)
+    if (h->former_shard != 0 || has_data)
         pr_buf_u8(out, h->former_shard);
+    if (has_data) {
+        pr_buf_len16(out, h->data.metadata);
+        pr_buf_len16(out, h->data.tags);
+    }
     size_t len = out->len - at - 2;
     out->ptr[at] = (char)(len & 0xff);
     out->ptr[at + 1] = (char)(len >> 8);
@@ -87,6 +95,8 @@ int pr_mail_heard_next(struct pr_slice *in, struct mail_heard *ret)
         ret->orcpt = pr_slice(NULL, 0);
     if (pr_get_u8(&item, &ret->former_shard) != 0)
         ret->former_shard = 0;
+    if (pr_get_len16(&item, &ret->data.metadata) != 0 || pr_get_len16(&item, &ret->data.tags) != 0)
+        ret->data = (struct mail_sender_data){{NULL, 0}, {NULL, 0}};
     return ret->orcpt.len > MAIL_HEARD_TEXT_MAX ? PR_EPARSE : 0;
 }
 

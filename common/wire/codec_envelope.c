@@ -67,8 +67,12 @@ void pr_wire_envelope_encode(const struct mail_envelope *e, struct pr_buf *out)
     p.list = pb_from(e->list);
     p.verp = e->verp;
     p.unsubscribe = e->unsubscribe;
+    p.placeholder = pb_from(e->placeholder);
+    p.metadata = pb_from(e->data.metadata);
+    p.tags = pb_from(e->data.tags);
+    p.lifetime_s = e->lifetime_s;
     Postrider__Timing timing = POSTRIDER__TIMING__INIT;
-    if (pr_mail_is_timed(&e->timing) || e->timing.priority != 0) {
+    if (pr_mail_is_timed(&e->timing) || e->timing.priority != 0 || e->lifetime_s != 0) { /* see pr_wire_envelope_may_be_timed */
         put_timing(&e->timing, &timing);
         p.timing = &timing;
     }
@@ -117,6 +121,9 @@ int pr_wire_envelope_decode(struct pr_slice in, struct pr_arena *arena, struct m
         .list = pb_slice(p->list),
         .verp = p->verp,
         .unsubscribe = p->unsubscribe,
+        .placeholder = pb_slice(p->placeholder),
+        .data = {pb_slice(p->metadata), pb_slice(p->tags)},
+        .lifetime_s = p->lifetime_s,
     };
     return p->timing == NULL || get_timing(p->timing, &ret->timing) ? 0 : PR_EPARSE;
 }

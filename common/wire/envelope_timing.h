@@ -4,7 +4,7 @@
 
 #include "common/base/slice.h"
 
-/* False: the encoded envelope has no times and no priority. True: decode it to find out. */
+/* False: the encoded envelope has no times, no lifetime and no priority. True: decode it to find out. */
 bool pr_wire_envelope_may_be_timed(struct pr_slice in);
 
 #endif

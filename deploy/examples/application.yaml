@@ -42,6 +42,8 @@ ingress:
     # File with one line per application: name, tenant, hash of its token, and the senders that it may use.
     tokens: /etc/postrider/tokens
     max_connections: 256
+    # Tags appear only in events, and are not sent to the recipient.
+    tags_in_header: false
 
 sendmail:
   enabled: true

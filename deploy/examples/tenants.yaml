@@ -38,6 +38,10 @@ ingress:
     class: [X-Class]
     campaign: [X-Campaign, X-Job]
     pool: [X-Pool, X-Virtual-MTA]
+    # Likewise for the sender's own data, which comes back in events, and for the text that the unsubscribe link replaces.
+    metadata: [X-Postrider-Metadata]
+    tags: [X-Postrider-Tags]
+    unsubscribe_placeholder: [X-Postrider-Unsubscribe]
 
 sources:
   - {name: a, ipv4: 192.0.2.10}

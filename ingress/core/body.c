@@ -496,6 +496,8 @@ static void finish(struct ing_session *s)
         amend(s); /* the message has a header and no body */
         id = fault(s);
     }
+    if (id == ING_R_NONE)
+        id = ing_tx_check_data(s);
     if (id != ING_R_NONE) {
         refuse_message(s, ING_AT_EOD, id);
         return;

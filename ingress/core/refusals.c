@@ -124,6 +124,10 @@ const struct ing_refusal ing_refusals[ING_REFUSAL_NR] = {
     [ING_R_BARE_NEWLINE] = {ING_WHY_BARE_NEWLINE, {550, "5.6.0", "Message contains bare CR or LF; lines end with CRLF"}},
     [ING_R_NUL] = {ING_WHY_BARE_NEWLINE, {550, "5.6.0", "Message contains NUL"}},
     [ING_R_HEADER_FIELD] = {ING_WHY_HEADER, {552, "5.3.4", "Message contains a header field over the limit"}},
+    [ING_R_METADATA] = {ING_WHY_HEADER, {550, "5.6.0", "Metadata must be a JSON object of at most 4096 octets, nested at most 8 deep"}},
+    [ING_R_TAGS] = {ING_WHY_HEADER, {550, "5.6.0", "Tags must be at most 20 words of at most 64 octets, with commas between them"}},
+    [ING_R_PLACEHOLDER] = {ING_WHY_HEADER, {550, "5.6.0", "Unsubscribe placeholder must be one word of 3 to 100 ASCII characters"}},
+    [ING_R_NO_LINKS] = {ING_WHY_HEADER, {550, "5.3.3", "Message names an unsubscribe placeholder, but this server makes no such links"}},
     [ING_R_LOOP] = {ING_WHY_LOOP, {554, "5.4.6", "Too many hops, this looks like a mail loop"}},
 
     [ING_R_MEMORY] = {ING_WHY_MEMORY, {452, "4.3.1", "Insufficient system storage, try again later"}},

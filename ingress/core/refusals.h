@@ -78,6 +78,10 @@ enum ing_refusal_id {
     ING_R_BARE_NEWLINE,
     ING_R_NUL,
     ING_R_HEADER_FIELD,
+    ING_R_METADATA,
+    ING_R_TAGS,
+    ING_R_PLACEHOLDER,
+    ING_R_NO_LINKS,
     ING_R_LOOP,
     /* the spool */
     ING_R_MEMORY,

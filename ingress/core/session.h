@@ -94,6 +94,9 @@ struct ing_options {
     struct pr_slice origin;  /* domain added to header addresses without one in the same messages; empty: none is added */
     bool complete_submitted; /* the same as complete, for clients who may relay */
     const struct mail_mark_fields *mark_fields; /* header fields in which clients who may relay name marks; NULL: none */
+    /* Writes metadata as envelopes have it, or returns what is wrong. NULL: metadata is dropped. */
+    const char *(*read_metadata)(struct pr_slice text, struct pr_buf *out);
+    bool links;                                 /* unsubscribe links can be made */
     const struct ing_party *party;              /* the listener; NULL: it says nothing of its mail */
     struct ing_pools pools;
     bool filtered;                 /* mail comes back from a filter, which may say by XFORWARD who submitted it */
@@ -162,7 +165,7 @@ enum ing_spool_status {
 };
 
 /* What the queue cannot do while it has nodes of an older version. */
-enum ing_spool_feature { ING_SPOOL_TIMES, ING_SPOOL_HOLD };
+enum ing_spool_feature { ING_SPOOL_TIMES, ING_SPOOL_HOLD, ING_SPOOL_DATA };
 
 /* What receivers judge a message by, beside its content. */
 struct ing_author {

@@ -231,6 +231,8 @@ void ing_tx_drop(struct ing_session *s);
 bool ing_tx_reserve(struct ing_session *s, size_t body);
 /* Whose mail it is, now that the header is known. */
 void ing_tx_decide_marks(struct ing_session *s);
+/* Brings the data of its header fields into the form for the envelope. */
+enum ing_refusal_id ing_tx_check_data(struct ing_session *s);
 bool ing_may_name_class(const struct ing_session *s);
 void ing_tx_commit(struct ing_session *s);
 void ing_tx_committed(struct ing_session *s, const struct ing_event *ev);

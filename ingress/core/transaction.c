@@ -231,6 +231,10 @@ void ing_tx_commit(struct ing_session *s)
         .timing = tx->timing,
     };
     set_origin(s, &e);
+    if (tx->marks != NULL) {
+        e.data = (struct mail_sender_data){tx->marks->data.metadata, tx->marks->data.tags};
+        e.placeholder = tx->marks->data.placeholder;
+    }
     struct pr_slice postmaster = s->o->postmaster_domain.len > 0 ? s->o->postmaster_domain : s->o->hostname;
     pr_mail_envelope_group(&e, tx->rcpts, tx->n_rcpts, postmaster, &tx->arena);
     s->until = pr_mono_add(s->now.mono, s->o->commit_timeout_ms + s->o->judge_timeout_ms);

@@ -75,13 +75,13 @@ bool ing_inject_read_sender(struct inject_request *r, const char *where, struct 
     return from.n == 1 || ing_inject_fail(r, 422, "%s is one address", where);
 }
 
-/* An entry of `recipients` may also have "substitutions", which is read elsewhere. */
+/* An entry of `recipients` may also have "substitutions" and data of its own, which are read elsewhere. */
 static bool read_object(struct inject_request *r, const char *where, const json_t *v, struct inject_names *to)
 {
-    static const char *const known[] = {"address", "name", "substitutions"};
+    static const char *const known[] = {"address", "name", "substitutions", "metadata", "tags"};
     struct pr_slice name = {"", 0}, address = {"", 0};
     bool entry = strcmp(where, "recipients") == 0;
-    return ing_inject_known(r, where, v, known, entry ? 3 : 2) && ing_inject_get_line(r, v, "name", &name) &&
+    return ing_inject_known(r, where, v, known, entry ? 5 : 2) && ing_inject_get_line(r, v, "name", &name) &&
            ing_inject_get_line(r, v, "address", &address) && push_name(r, where, name, address, to);
 }
 

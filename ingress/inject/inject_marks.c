@@ -42,7 +42,7 @@ bool ing_inject_header_mark(struct inject_request *r, struct pr_slice name, stru
     size_t field = pr_mail_mark_field(fields, name);
     if (field == SIZE_MAX)
         return false;
-    struct pr_slice *said = &r->in_header.of[fields->list[field].mark];
+    struct pr_slice *said = pr_mail_field_place(fields->list[field].mark, &r->in_header, &r->data_fields);
     if (said->len == 0)
         *said = pr_slice_trim(value);
     return true;
@@ -56,6 +56,7 @@ void ing_inject_take_marks(struct inject_request *r)
     r->raw.len = pr_mail_marks_take(t, r->raw.ptr, r->raw.len);
     pr_mail_marks_end(t);
     r->in_header = t->said;
+    r->data_fields = t->data;
 }
 
 bool ing_inject_decide_marks(struct inject_request *r, const struct pr_token *token, const struct pr_config *c, struct ing_marked *ret)

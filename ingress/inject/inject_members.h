@@ -28,6 +28,7 @@ bool ing_inject_prepare(struct inject_request *r);
 /* inject_values.c: the substitutions of one message, for pr_mail_substitute. */
 struct inject_values {
     const json_t *own, *common;
+    bool link; /* without a value, the name of the unsubscribe link stands for its placeholder */
 };
 struct pr_slice ing_inject_value(void *values, struct pr_slice name);
 /* Turns the result of pr_mail_substitute into status and error. */
@@ -37,6 +38,15 @@ bool ing_inject_varies(const struct inject_request *r, struct pr_slice text);
 /* Replaces the names in the header of c. The results are in the arena. */
 bool ing_inject_fill_header(struct inject_request *r, struct inject_values *v, struct pr_mail_compose *c, struct pr_arena *arena);
 
+/* inject_data.c. The first reads the members of the request or of a recipient; the second sets what the request lacks so far. */
+bool ing_inject_read_data(struct inject_request *r, const json_t *o, struct mail_sender_data *ret);
+bool ing_inject_read_data_fields(struct inject_request *r, const struct mail_data_fields *f);
+#define INJECT_LINK_NAME "unsubscribe_url"
+#define INJECT_LINK "{{" INJECT_LINK_NAME "}}"
+void ing_inject_find_link(struct inject_request *r);
+
+/* Returns NULL for a missing member and also for null, which programs write for empty fields. */
+const json_t *ing_inject_member(const json_t *o, const char *key);
 /* Checks that o has no members but these. where: "" for the request itself. */
 bool ing_inject_known(struct inject_request *r, const char *where, const json_t *o, const char *const *names, size_t n);
 /* If the member is missing, the text stays unchanged. A line has no control characters. */
@@ -52,8 +62,9 @@ void ing_inject_take_marks(struct inject_request *r);
 /* An empty value means that it was not given. Call this after the recipients are known. */
 bool ing_inject_read_reports(struct inject_request *r, struct pr_slice notify, struct pr_slice ret, struct pr_slice envid);
 /* inject_timing.c. The values are by the order of the names; an empty one was not given. */
-#define INJECT_TIMING_NAMES "release_at", "release_in", "deliver_by", "deliver_within", "if_late", "priority"
-enum { INJECT_RELEASE_AT, INJECT_RELEASE_IN, INJECT_DELIVER_BY, INJECT_DELIVER_WITHIN, INJECT_IF_LATE, INJECT_PRIORITY, INJECT_TIMING_NR };
+#define INJECT_TIMING_NAMES "release_at", "release_in", "deliver_by", "deliver_within", "if_late", "priority", "lifetime"
+enum { INJECT_RELEASE_AT, INJECT_RELEASE_IN, INJECT_DELIVER_BY, INJECT_DELIVER_WITHIN, INJECT_IF_LATE, INJECT_PRIORITY, INJECT_LIFETIME,
+       INJECT_TIMING_NR };
 bool ing_inject_read_timing(struct inject_request *r, const struct pr_slice values[INJECT_TIMING_NR]);
 
 /* ---- addresses ---- */

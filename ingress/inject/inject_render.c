@@ -39,12 +39,12 @@ static struct pr_slice common_boundary(struct inject_common *common, struct pr_s
 static bool compose(struct inject_request *r, size_t i, const struct inject_stamp *stamp, struct pr_buf *out)
 {
     struct pr_mail_compose c = r->compose;
-    struct inject_values v = {r->messages[i].values, r->values};
+    struct inject_values v = {r->messages[i].values, r->values, false}, in_body = {v.own, v.common, r->has_link};
     struct pr_arena header = {NULL, 0, 0};
     struct pr_buf text = {NULL, 0, 0}, html = {NULL, 0, 0};
     bool kept = stamp != NULL || r->common == NULL;
-    bool ok = ing_inject_fill_header(r, &v, &c, &header) && fill(r, &v, false, &c.text, kept ? &text : NULL) &&
-              fill(r, &v, true, &c.html, kept ? &html : NULL);
+    bool ok = ing_inject_fill_header(r, &v, &c, &header) && fill(r, &in_body, false, &c.text, kept ? &text : NULL) &&
+              fill(r, &in_body, true, &c.html, kept ? &html : NULL);
     if (ok && stamp != NULL) {
         c.to = r->messages[i].to;
         c.date = stamp->now;
@@ -68,9 +68,18 @@ static bool noted(struct inject_request *r, size_t i, bool ok)
     return ok;
 }
 
+static bool data_fits(struct inject_request *r, size_t i)
+{
+    struct mail_envelope unused;
+    struct pr_buf room = {NULL, 0, 0};
+    bool ok = ing_inject_data(r, i, &room, &unused);
+    pr_buf_fini(&room);
+    return ok;
+}
+
 bool ing_inject_check(struct inject_request *r, size_t i)
 {
-    return r->messages[i].fault.status == 0 && noted(r, i, r->raw.ptr != NULL || compose(r, i, NULL, NULL));
+    return r->messages[i].fault.status == 0 && noted(r, i, r->raw.ptr != NULL || (compose(r, i, NULL, NULL) && data_fits(r, i)));
 }
 
 bool ing_inject_render(struct inject_request *r, size_t i, const struct inject_stamp *stamp, struct pr_buf *out)

@@ -12,7 +12,7 @@
 #include "common/mail/text.h"
 #include "ingress/inject/inject_members.h"
 
-enum { LINE_TEXT_MAX = 10000, EXTRAS_MAX = 100, ATTACHMENTS_MAX = 100, TAGS_MAX = 20, TAG_MAX = 64, VALUES_MAX = 1000,
+enum { LINE_TEXT_MAX = 10000, EXTRAS_MAX = 100, ATTACHMENTS_MAX = 100, CONTENT_ID_MAX = 128, VALUES_MAX = 1000,
        VALUES_PER_RECIPIENT = 200 };
 
 bool ing_inject_fail(struct inject_request *r, unsigned status, const char *fmt, ...)
@@ -28,8 +28,7 @@ bool ing_inject_fail(struct inject_request *r, unsigned status, const char *fmt,
 
 /* ---- members ---- */
 
-/* Returns NULL for a missing member and also for null, which programs write for empty fields. */
-static const json_t *ing_inject_member(const json_t *o, const char *key)
+const json_t *ing_inject_member(const json_t *o, const char *key)
 {
     const json_t *v = json_object_get(o, key);
     return json_is_null(v) ? NULL : v;
@@ -146,22 +145,19 @@ static bool read_header(struct inject_request *r, const char *name, const json_t
                                      "no word of it is longer than a line of 998 octets", name);
 }
 
-static bool read_tags(struct inject_request *r, const json_t *tags, struct mail_extra *ret)
+/* Programs written for 0.2.0 may look for this field in their mail. They send no metadata. */
+static struct mail_extra tags_field(struct inject_request *r, const json_t *tags)
 {
     struct pr_buf words = {NULL, 0, 0};
     size_t i;
     json_t *value;
-    bool ok = json_is_array(tags) && json_array_size(tags) <= TAGS_MAX;
     json_array_foreach(tags, i, value) {
-        ok = ok && json_is_string(value) && json_string_length(value) <= TAG_MAX &&
-             pr_mail_text_valid(inject_text_of(value)) && pr_slice_trim(inject_text_of(value)).len > 0 &&
-             pr_slice_find(inject_text_of(value), ',') == SIZE_MAX;
         pr_buf_str(&words, i > 0 ? ", " : "");
-        pr_buf_add(&words, ok ? inject_text_of(value) : pr_slice("", 0));
+        pr_buf_add(&words, inject_text_of(value));
     }
-    *ret = (struct mail_extra){.name = PR_SLICE_LIT("X-Postrider-Tags"), .value = pr_arena_dup(&r->arena, pr_buf_slice(&words))};
+    struct mail_extra field = {.name = PR_SLICE_LIT("X-Postrider-Tags"), .value = pr_arena_dup(&r->arena, pr_buf_slice(&words))};
     pr_buf_fini(&words);
-    return ok || ing_inject_fail(r, 422, "tags is a list of at most %d words of 1 to %d octets, without commas", TAGS_MAX, TAG_MAX);
+    return field;
 }
 
 static bool read_extras(struct inject_request *r, const json_t *o)
@@ -180,9 +176,10 @@ static bool read_extras(struct inject_request *r, const json_t *o)
             return false;
         else if (!json_is_null(value) && !ing_inject_header_mark(r, list[n].name, list[n].value))
             n++;
-    if (tags != NULL && !read_tags(r, tags, &list[n]))
+    if (!ing_inject_read_data(r, o, &r->data) || !ing_inject_read_data_fields(r, &r->data_fields))
         return false;
-    n += tags != NULL && list[n].value.len > 0;
+    if (json_array_size(tags) > 0 && r->limits.tags_in_header && ing_inject_member(o, "metadata") == NULL)
+        list[n++] = tags_field(r, tags);
     r->compose.extras = list;
     r->compose.n_extras = n;
     return true;
@@ -190,7 +187,7 @@ static bool read_extras(struct inject_request *r, const json_t *o)
 
 static bool content_id_valid(struct pr_slice id)
 {
-    return pr_all_alnum(id, "._-@+$") && id.len <= TAG_MAX * 2;
+    return pr_all_alnum(id, "._-@+$") && id.len <= CONTENT_ID_MAX;
 }
 
 /* Accepts base64 in the forms programs write: in lines, with the URL alphabet (RFC 4648 5), without padding, as a data
@@ -282,10 +279,10 @@ static bool read_values(struct inject_request *r, const json_t *o, const json_t 
 
 /* ---- recipients ---- */
 
-/* An address in any of its forms, or {"to", "substitutions"}. */
+/* An address in any of its forms, or {"to", "substitutions", "metadata", "tags"}. */
 static bool read_entry(struct inject_request *r, const json_t *one, struct inject_message *m, struct inject_names *to)
 {
-    static const char *const known[] = {"to", "substitutions"};
+    static const char *const known[] = {"to", "substitutions", "metadata", "tags"};
     const json_t *who = json_is_object(one) ? ing_inject_member(one, "to") : NULL;
     r->templates |= ing_inject_member(one, "substitutions") != NULL;
     r->wrong_member = json_object_get(one, "address") != NULL ? PR_SLICE_LIT("address") : PR_SLICE_LIT("to");
@@ -297,7 +294,7 @@ static bool read_entry(struct inject_request *r, const json_t *one, struct injec
         return false;
     if (to->n == 1)
         r->wrong_member = PR_SLICE_LIT("substitutions");
-    return !json_is_object(one) || read_values(r, one, &m->values);
+    return !json_is_object(one) || (read_values(r, one, &m->values) && ing_inject_read_data(r, one, &m->data));
 }
 
 bool ing_inject_read_recipient(struct inject_request *r, const json_t *entry, size_t i)
@@ -370,7 +367,7 @@ static bool read_envelope(struct inject_request *r, const json_t *o)
 static bool known_members(struct inject_request *r)
 {
     static const char *const known[] = {"from", "reply_to", "to", "cc", "bcc", "recipients", "envelope_from", "subject", "text",
-                                        "html", "headers", "tags", "attachments", "tenant", "class", "campaign", "pool", "list", "substitutions", "notify", "ret", "envid",
+                                        "html", "headers", "metadata", "tags", "attachments", "tenant", "class", "campaign", "pool", "list", "substitutions", "notify", "ret", "envid",
                                         INJECT_TIMING_NAMES, "skip_invalid", "substitute_headers"};
     return ing_inject_known(r, "", r->root, known, PR_ARRAY_LEN(known));
 }
@@ -440,6 +437,7 @@ bool ing_inject_read_root(struct inject_request *r)
         !read_attachments(r, r->root) || !ing_inject_read_marks(r) || !get_reports(r, r->root) ||
         !get_timing(r, r->root) || !read_values(r, r->root, &r->values))
         return false;
+    ing_inject_find_link(r);
     return c->text.ptr != NULL || c->html.ptr != NULL ? ing_inject_prepare(r) : ing_inject_fail(r, 422, "no text and no html");
 }
 
@@ -500,6 +498,8 @@ void ing_inject_identity(const struct inject_request *r, size_t i, struct pr_buf
     drop_nulls((json_t *)(uintptr_t)m->values);
     if (json_object_size(m->values) > 0)
         (void)json_dump_callback(m->values, add_dump, out, JSON_COMPACT | JSON_SORT_KEYS);
+    if (m->data.metadata.len + m->data.tags.len > 0)
+        pr_buf_printf(out, "\n%.*s\n%.*s", PR_SLICE_ARG(m->data.metadata), PR_SLICE_ARG(m->data.tags));
 }
 
 void ing_inject_request_fini(struct inject_request *r)

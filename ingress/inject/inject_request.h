@@ -30,6 +30,7 @@ struct inject_message {
     struct mail_rcpt *rcpts;
     size_t n_rcpts;
     const json_t *values;   /* substitutions of this message, or NULL */
+    struct mail_sender_data data; /* its own, without the request's */
     bool utf8;              /* in a lenient request: its address needs SMTPUTF8 */
     size_t line;            /* in a stream; from 1 */
     struct inject_fault fault;
@@ -42,6 +43,8 @@ struct inject_limits {
     const struct mail_mark_fields *mark_fields; /* NULL: none */
     struct mail_timing_limits timing;
     pr_wall now;
+    bool links;          /* unsubscribe links can be made */
+    bool tags_in_header; /* as ingress.http.tags_in_header */
 };
 
 /* What the messages of a mailing have in common, encoded once. */
@@ -62,6 +65,11 @@ struct inject_request {
     enum mail_ret ret;
     struct pr_slice envid;
     struct mail_timing timing;
+    uint32_t lifetime_s;     /* 0: that of the queue */
+    struct mail_sender_data data;        /* of all messages */
+    struct mail_data_fields data_fields; /* as header fields give it */
+    struct pr_slice placeholder; /* named by a header field */
+    bool has_link;           /* text or html has {{unsubscribe_url}} */
     bool utf8;               /* an address needs SMTPUTF8 */
     struct pr_mail_compose compose;
     const json_t *values;    /* substitutions of all messages, or NULL */
@@ -101,13 +109,17 @@ uint64_t ing_inject_request_hash(const struct inject_request *r);
 /* The marks of all its messages. False: the request names one that it cannot use; status and error say why. */
 bool ing_inject_decide_marks(struct inject_request *r, const struct pr_token *token, const struct pr_config *c, struct ing_marked *ret);
 
-/* Appends what tells message i from the others of a stream, wherever it stands: its address and its values. The queue compares
+/* Appends what tells message i from the others of a stream, wherever it stands: its address, values and own data. The queue compares
  * hashes of it, so it has to stay as it is. */
 void ing_inject_identity(const struct inject_request *r, size_t i, struct pr_buf *out);
 
 /* Checks that message i has a value for each name in its texts. In a lenient request, this and ing_inject_render also note a
  * failure as the fault of the message. */
 bool ing_inject_check(struct inject_request *r, size_t i);
+
+/* Puts the sender's data and the placeholder of message i into the envelope, which may then borrow from `room`, an empty buffer.
+ * False: with the request's data it exceeds a limit. */
+bool ing_inject_data(struct inject_request *r, size_t i, struct pr_buf *room, struct mail_envelope *e);
 
 /* Facts from outside that go into a message. */
 struct inject_stamp {

@@ -1,5 +1,8 @@
 /* When the messages of a request may leave, by when they must arrive, and how urgent they are (common/mail/timing.h). */
+#include "common/conf/parse/value.h"
 #include "ingress/inject/inject_members.h"
+
+enum { LIFETIME_MAX_S = 100 * 86400 }; /* as queue.lifetime */
 
 static bool read_time(struct inject_request *r, const char *name, struct pr_slice text, pr_wall *ret)
 {
@@ -30,11 +33,24 @@ static bool read_deadline(struct inject_request *r, const struct pr_slice *v, st
     return true;
 }
 
+/* Seconds, like the other intervals of a request, or a duration, like queue.lifetime. */
+static bool read_lifetime(struct inject_request *r, struct pr_slice text)
+{
+    struct conf_fault fault = {0};
+    uint64_t us = 0;
+    if (text.len > 0 && pr_parse_u32(text, LIFETIME_MAX_S, &r->lifetime_s) != 0)
+        r->lifetime_s = pr_conf_parse_duration(text, &us, &fault) == 0 && us / 1000000 <= LIFETIME_MAX_S ? (uint32_t)(us / 1000000) : 0;
+    pr_conf_fault_fini(&fault);
+    return text.len == 0 || r->lifetime_s > 0 ||
+           ing_inject_fail(r, 422, "lifetime is a number of seconds, or a duration like 10m, from 1s to 100d");
+}
+
 bool ing_inject_read_timing(struct inject_request *r, const struct pr_slice v[INJECT_TIMING_NR])
 {
     struct mail_timing_wish w = {0};
     if (!read_time(r, "release_at", v[INJECT_RELEASE_AT], &w.hold_until) ||
-        !read_interval(r, "release_in", v[INJECT_RELEASE_IN], &w.hold_for_s) || !read_deadline(r, v, &w))
+        !read_interval(r, "release_in", v[INJECT_RELEASE_IN], &w.hold_for_s) || !read_deadline(r, v, &w) ||
+        !read_lifetime(r, v[INJECT_LIFETIME]))
         return false;
     if (v[INJECT_PRIORITY].len > 0 && !pr_mail_priority_parse(v[INJECT_PRIORITY], &w))
         return ing_inject_fail(r, 422, "priority is a whole number from -9 to 9");

@@ -13,12 +13,19 @@ struct pr_slice ing_inject_value(void *values, struct pr_slice name)
     const json_t *found = json_object_getn(v->own, name.ptr, name.len);
     if (!json_is_string(found))
         found = json_object_getn(v->common, name.ptr, name.len);
+    if (!json_is_string(found) && v->link && pr_slice_eq_str(name, INJECT_LINK_NAME))
+        return PR_SLICE_LIT(INJECT_LINK);
     return !json_is_string(found) ? pr_slice(NULL, 0) : inject_text_of(found);
 }
 
 bool ing_inject_filled(struct inject_request *r, const char *where, int rc, struct pr_slice name)
 {
     r->wrong_value = rc == PR_ENOTFOUND ? name : pr_slice("", 0);
+    if (rc == PR_ENOTFOUND && pr_slice_eq_str(name, INJECT_LINK_NAME))
+        return ing_inject_fail(r, 422,
+                               "%s: there is no substitution for " INJECT_LINK "; Postrider's own link needs "
+                               "feedback.unsubscribe.url, and goes into text and html only",
+                               where);
     if (rc == PR_ENOTFOUND)
         return ing_inject_fail(r, 422, "%s: there is no substitution for {{%.*s}}", where,
                                (int)PR_MIN(name.len, (size_t)80), name.ptr);

@@ -3,7 +3,7 @@
 void ing_marks_fields(const struct pr_config *c, struct mail_mark_fields *ret)
 {
     *ret = (struct mail_mark_fields){.n = 0};
-    for (unsigned mark = 0; mark < MAIL_MARK_NR; mark++)
+    for (unsigned mark = 0; mark < MAIL_FIELD_NR; mark++)
         for (size_t i = 0; i < c->ingress.mark_fields[mark].n; i++)
             pr_mail_mark_fields_add(ret, (enum mail_mark)mark, pr_slice_str(c->ingress.mark_fields[mark].names[i]));
 }

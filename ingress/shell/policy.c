@@ -6,6 +6,7 @@
 #include "common/conf/feedback.h"
 #include "common/base/text.h"
 #include "common/sys/clock.h"
+#include "ingress/inject/metadata.h"
 #include "ingress/shell/checks/checks.h"
 #include "ingress/inject/marks.h"
 #include "ingress/shell/milter/milters.h"
@@ -99,6 +100,8 @@ static void set_options(struct policy *p, struct policy_listener *l)
     l->party = ing_marks_party(&l->conf->marks);
     o->party = &l->party;
     o->mark_fields = &p->mark_fields;
+    o->read_metadata = ing_metadata_read;
+    o->links = pr_config_makes_links(c);
     o->pools = ing_marks_pools(c);
     o->asks = ing_checks_stages(c, l->conf, l->check_stages);
     o->ask_timeout_ms += ing_milters_command_ms(c, l->conf->name);

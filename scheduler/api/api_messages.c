@@ -1,6 +1,7 @@
 /* GET /api/v1/messages, /api/v1/messages/ID, /api/v1/messages/ID/content. */
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "common/mail/sender_data.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/api/api.h"
@@ -71,6 +72,7 @@ static void write_row(struct pr_buf *b, const struct node *n, const struct api_r
             J_SLICE("campaign", e->campaign), J_SLICE("pool", pool_of(row)), J_SLICE("client_address", e->client_address),
             J_SLICE("client_name", e->client_name), J_SLICE("helo", e->helo), J_SLICE("protocol", e->protocol), J_SLICE_IF("envid", e->envid));
     write_timing(b, &e->timing);
+    pr_mail_sender_data_json(&e->data, b);
     pr_json(b, J_OPEN_ARRAY("recipients"));
     for (size_t g = 0; g < row->n_groups; g++)
         for (size_t i = 0; i < row->groups[g].n_rcpts; i++)

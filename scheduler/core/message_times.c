@@ -6,7 +6,7 @@ enum { HELD_AGAIN_MS = 3600000 };
 
 struct sched_times sched_times_of(const struct mail_envelope *e, uint64_t received_ms)
 {
-    struct sched_times t = {0};
+    struct sched_times t = {.lifetime_ms = (uint64_t)e->lifetime_s * 1000};
     uint64_t arrival = e->arrival.ms, by = e->timing.by.ms;
     if (e->timing.release.ms > arrival)
         t.release_ms = received_ms + (e->timing.release.ms - arrival);
@@ -28,7 +28,8 @@ struct sched_plan sched_times_plan(const struct sched_times *t, uint64_t now_ms,
                                    uint64_t warning_ms)
 {
     uint64_t due = PR_MAX(now_ms, t->release_ms);
-    uint64_t expiry = t->return_ms != 0 ? PR_MIN(due + lifetime_ms, t->return_ms) : due + lifetime_ms;
+    uint64_t end = due + (t->lifetime_ms != 0 ? PR_MIN(t->lifetime_ms, lifetime_ms) : lifetime_ms);
+    uint64_t expiry = t->return_ms != 0 ? PR_MIN(end, t->return_ms) : end;
     uint64_t check = warning_ms == 0 ? expiry : PR_MIN(due + warning_ms, expiry);
     return (struct sched_plan){due, expiry, sched_times_by_deadline(t, now_ms, check)};
 }

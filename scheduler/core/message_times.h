@@ -13,6 +13,7 @@
 struct sched_times {
     uint64_t release_ms;
     uint64_t return_ms, notify_ms; /* the deadline, by its mode */
+    uint64_t lifetime_ms;          /* the sender's, which can only shorten the queue's */
 };
 struct sched_times sched_times_of(const struct mail_envelope *e, uint64_t received_ms);
 /* The earlier one of at_ms and a deadline that is still ahead of now_ms. */

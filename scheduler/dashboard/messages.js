@@ -90,7 +90,7 @@ export async function showMessage(id, logged = [], cursor = '') {
   const whole = events.some(e => e.event === 'received'), first = events[0];
   const words = { ready: 'due now', scheduled: `waits for its next try${m && m.due_ms ? `, in ${span(m.due_ms - Date.now())}` : ''}`, inflight: 'on its way', held: 'held by an operator' };
   open(id, h('p', { class: 'fact' }, m ? `In the queue: ${words[m.state]}.` : events.length ? 'Not in the queue any more.' : log.next ? 'Not in the queue.' : 'Nothing is known of this message.'),
-    m && facts([['From', m.sender || '<> (a bounce)'], ['To', m.recipients.map(r => r.address).slice(0, 20).join(', ')], ['Size', bytes(m.size)], ['Received', `${moment(m.arrival_ms)}, ${ago(m.arrival_ms)}`], ['Given up', `in ${span(m.expiry_ms - Date.now())}`], ['In quarantine', m.quarantine], ['On hold', m.hold]]),
+    m && facts([['From', m.sender || '<> (a bounce)'], ['To', m.recipients.map(r => r.address).slice(0, 20).join(', ')], ['Size', bytes(m.size)], ['Received', `${moment(m.arrival_ms)}, ${ago(m.arrival_ms)}`], ['Given up', `in ${span(m.expiry_ms - Date.now())}`], ['Metadata', JSON.stringify(m.metadata)], ['Tags', m.tags?.join(', ')], ['In quarantine', m.quarantine], ['On hold', m.hold]]),
     m && messageForm(id, m),
     events.length ? h('h3', {}, 'What has happened') : null,
     events.length ? h('ol', { class: 'line' }, events.map(e => {

@@ -5,7 +5,8 @@
 
 const char sched_event_csv_header[] =
     "type,timeLogged,timeQueued,orig,rcpt,orcpt,dsnAction,dsnStatus,dsnDiag,dsnMta,bounceCat,srcType,srcMta,dlvType,dlvSourceIp,"
-    "dlvDestinationIp,dlvEsmtpAvailable,dlvSize,vmta,jobId,envId,queue,vmtaPool,header_Message-Id,shard,number,event,tenant,id,place,reason\r\n";
+    "dlvDestinationIp,dlvEsmtpAvailable,dlvSize,vmta,jobId,envId,queue,vmtaPool,header_Message-Id,shard,number,event,tenant,id,place,reason,"
+    "metadata,tags\r\n";
 
 /* The kinds that PowerMTA has no record for go by their own names. */
 static const struct {
@@ -125,6 +126,17 @@ static void queue_cell(struct pr_buf *out, const struct event *e)
     end_cell(out, start);
 }
 
+/* After a semicolon, put_quoted may add an apostrophe. JSON has semicolons only in strings, where they can be escaped. */
+static void metadata_cell(struct pr_buf *out, struct pr_slice json)
+{
+    size_t start = out->len;
+    while (json.len > 0) {
+        pr_buf_add(out, pr_slice_cut(json, ';', &json));
+        pr_buf_str(out, json.len > 0 ? "\\u003b" : "");
+    }
+    end_cell(out, start);
+}
+
 static void put_ours(uint32_t shard, const struct event *e, struct pr_buf *out)
 {
     char id[WIRE_QUEUE_ID_LEN + 1] = "";
@@ -142,6 +154,8 @@ static void put_ours(uint32_t shard, const struct event *e, struct pr_buf *out)
     }
     pr_buf_char(out, ',');
     cell(out, e->reason);
+    metadata_cell(out, e->envelope->data.metadata);
+    cell(out, e->envelope->data.tags);
 }
 
 void sched_event_csv(const struct pr_replies *rules, uint32_t shard, const struct event *e, struct pr_buf *out)

@@ -4,6 +4,7 @@
 #include "common/base/json.h"
 #include "common/conf/config.h"
 #include "common/mail/evidence.h"
+#include "common/mail/sender_data.h"
 #include "common/wire/messages.h"
 
 #define NUMBER_IF(key, value) J_IF((value) != 0, J_UINT(key, value))
@@ -73,6 +74,7 @@ static void put_message(uint32_t shard, const struct event *e, struct pr_buf *ou
     pr_json(out, J_IF(has_sender, J_SLICE("sender", v->sender)), J_STR("class", pr_mail_class_names[v->class_]),
             J_SLICE_IF("campaign", v->campaign), J_SLICE_IF("pool", v->pool), J_SLICE_IF("message_id", v->message_id),
             J_SLICE_IF("envid", v->envid), NUMBER_IF("size", v->size_bytes));
+    pr_mail_sender_data_json(&v->data, out);
     put_time(out, "received", e->received_ms);
     if (e->kind == MAIL_EVENT_ACCEPTED)
         pr_json(out, J_SLICE_IF("client", v->client_address));

@@ -119,6 +119,14 @@ static bool is_old(const struct files *f, uint64_t written)
     return written / every < pr_clock_now().wall.ms / every;
 }
 
+/* Another version has begun the file, with other columns. */
+static bool has_other_header(const struct files *f, const struct held *h)
+{
+    char head[TAIL];
+    size_t n = PR_MIN(f->header.len, sizeof head);
+    return n > 0 && h->size > 0 && (pread(h->file, head, n, 0) != (ssize_t)n || memcmp(head, f->header.ptr, n) != 0);
+}
+
 static int rotate(struct files *f, struct held *h)
 {
     (void)close(h->file);
@@ -171,7 +179,8 @@ static int send_batch(void *outlet, const struct outlet_batch *b, struct outlet_
     }
     if (rc == 0)
         rc = open_current(f, &h, O_CREAT);
-    if (rc == 0 && h.size > f->header.len && (h.size + b->lines.len > f->s.conf->file.rotate_bytes || is_old(f, h.written_ms)) && (rc = rotate(f, &h)) == 0)
+    bool full = h.size > f->header.len && (h.size + b->lines.len > f->s.conf->file.rotate_bytes || is_old(f, h.written_ms));
+    if (rc == 0 && (full || has_other_header(f, &h)) && (rc = rotate(f, &h)) == 0)
         rc = open_current(f, &h, O_CREAT);
     if (rc == 0)
         rc = append(f, &h, pr_buf_slice(&b->lines));

@@ -293,11 +293,14 @@ static bool is_unheard(const struct wire_result *in)
     return true;
 }
 
-/* An attempt at the deadline makes its report punctual; the check index works only in whole minutes. */
+/* An attempt at the deadline, or at the end of the sender's own lifetime, makes its report punctual; the check index works only in
+ * whole minutes. */
 static uint64_t next_due(struct shard *s, const struct work *w, uint64_t usual_ms)
 {
     struct sched_times t = sched_shard_times(s, w->msg.envelope, w->msg.received_ms);
-    return sched_times_by_deadline(&t, sched_shard_now(s).wall.ms, sched_shard_due(s, w->group.flow_id, w->in, usual_ms));
+    uint64_t now = sched_shard_now(s).wall.ms;
+    uint64_t due = sched_times_by_deadline(&t, now, sched_shard_due(s, w->group.flow_id, w->in, usual_ms));
+    return t.lifetime_ms != 0 && w->msg.expiry_ms > now ? PR_MIN(due, w->msg.expiry_ms) : due;
 }
 
 static void on_result(struct shard *s, const struct peer *from, const struct wire_result *in)

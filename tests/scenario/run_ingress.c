@@ -118,10 +118,11 @@ static void set_marks(struct run *r, const char *who, const char *text)
 {
     struct pr_slice rest, word = pr_slice_cut(pr_arena_dup(&r->texts, pr_slice_str(text)), ' ', &rest);
     struct ing_party *p = strcmp(who, "login") == 0 ? &r->login : &r->party;
-    for (unsigned i = 0; i < MAIL_MARK_NR; i++) {
-        if (pr_slice_eq_str(word, pr_mail_mark_names[i]) && strcmp(who, "fields") == 0)
+    for (unsigned i = 0; i < MAIL_FIELD_NR && strcmp(who, "fields") == 0; i++)
+        if (pr_slice_eq_str(word, pr_mail_mark_names[i]))
             pr_mail_mark_fields_add(&r->mark_fields, (enum mail_mark)i, rest);
-        else if (pr_slice_eq_str(word, pr_mail_mark_names[i]))
+    for (unsigned i = 0; i < MAIL_MARK_NR && strcmp(who, "fields") != 0; i++) {
+        if (pr_slice_eq_str(word, pr_mail_mark_names[i]))
             p->marks.of[i] = rest;
         else if (pr_slice_eq_str(word, "may"))
             p->may |= pr_slice_find_slice(rest, pr_slice_str(pr_mail_mark_names[i])) != SIZE_MAX ? 1u << i : 0;
@@ -169,6 +170,7 @@ static void set_option(struct run *r, const char *line)
     else if (IS("smtputf8")) set_ext(r, MAIL_EXT_SMTPUTF8, v);
     else if (IS("requiretls")) set_ext(r, MAIL_EXT_REQUIRETLS, v);
     else if (IS("timing")) set_ext(r, MAIL_EXT_FUTURERELEASE | MAIL_EXT_DELIVERBY, v), r->o.timing.release_max_ms = 86400000;
+    else if (IS("links")) r->o.links = strcmp(v, "yes") == 0;
     else if (IS("queue")) r->old_queue = strcmp(v, "old") == 0;
     else if (IS("normalize")) r->o.line_policy = yes(v) ? MAIL_DOT_NORMALIZE : MAIL_DOT_REJECT;
     else if (IS("complete")) r->o.complete = yes(v);

@@ -160,12 +160,17 @@
      .help = "Envelope senders it may use: an address, @example.com for a domain, \"*\" for any."},
 
     SECTION("ingress.header_fields",
-            "Header fields in which clients name the tenant, class, campaign and pool of a message. Letter case does not matter. They are "
+            "Header fields in which clients name the tenant, class, campaign and pool of a message, and give it data of their own. "
+            "Letter case does not matter. They are "
             "removed from all mail of clients that may send to any domain, and honoured as far as may_set allows."),
     MARK_FIELDS("tenant", MAIL_MARK_TENANT, "X-Tenant", "Whose mail it is."),
     MARK_FIELDS("class", MAIL_MARK_CLASS, "X-Class", "transactional, normal or bulk."),
     MARK_FIELDS("campaign", MAIL_MARK_CAMPAIGN, "X-Campaign, X-Job", "The mailing that the message belongs to (PowerMTA: x-job)."),
     MARK_FIELDS("pool", MAIL_MARK_POOL, "X-Pool, X-Virtual-MTA", "One of pools (PowerMTA: x-virtual-mta)."),
+    MARK_FIELDS("metadata", MAIL_FIELD_METADATA, "X-Postrider-Metadata", "A JSON object that comes back in every event of the message."),
+    MARK_FIELDS("tags", MAIL_FIELD_TAGS, "X-Postrider-Tags", "Words with commas between them, which come back in every event of the message."),
+    MARK_FIELDS("unsubscribe_placeholder", MAIL_FIELD_PLACEHOLDER, "X-Postrider-Unsubscribe",
+                "The text in the body that is replaced by each recipient's unsubscribe link."),
 
     {.path = "ingress.trusted_networks", .type = CONF_CIDR, .flags = CONF_F_LIST,
      FIELDS(ingress.trusted_networks, ingress.n_trusted_networks), .def = "",
@@ -380,6 +385,9 @@
     {.path = "ingress.http.tokens", .type = CONF_PATH, FIELD(ingress.http.tokens),
      .help = "File of tokens for applications that may send, made by `postrider token new`. A changed file is read again. "
              "Tenants' credentials need no file."},
+    {.path = "ingress.http.tags_in_header", .type = CONF_BOOL, FIELD(ingress.http.tags_in_header), .def = "true",
+     .help = "The tags of a request without metadata are also sent to the recipient, in the field X-Postrider-Tags, as 0.2.0 did. "
+             "false: tags appear only in events."},
     {.path = "ingress.http.max_connections", .type = CONF_UINT, FIELD(ingress.http.max_connections), .def = "256",
      .min = 1, .max = 4096, .reload = PR_CONF_RESTART, .help = "Each open connection uses a thread; further ones wait."},
     {.path = "ingress.http.max_connections_per_client", .type = CONF_UINT, FIELD(ingress.http.max_connections_per_client), .def = "0",

@@ -76,13 +76,23 @@ static const char *named_before(const struct conf_check *k, unsigned mark, size_
     return NULL;
 }
 
+/* Of our own fields, only the default may carry each kind of data. */
+static bool is_for_data(unsigned mark, const char *name)
+{
+    static const char *const ours[MAIL_FIELD_NR] = {[MAIL_FIELD_METADATA] = "X-Postrider-Metadata",
+                                                    [MAIL_FIELD_TAGS] = "X-Postrider-Tags",
+                                                    [MAIL_FIELD_PLACEHOLDER] = "X-Postrider-Unsubscribe"};
+    return ours[mark] != NULL && pr_slice_ieq_str(pr_slice_str(name), ours[mark]);
+}
+
 static void check_field(const struct conf_check *k, unsigned mark, size_t i)
 {
     const char *name = k->c->ingress.mark_fields[mark].names[i], *other = named_before(k, mark, i);
     struct conf_mark at = key_member_place(k, "ingress.header_fields", pr_mail_mark_names[mark], NULL, i);
     if (!pr_mail_field_name_valid(pr_slice_str(name)))
         error_at(k, at, "a name alone, like X-Tenant", "\"%s\" is no field name", name);
-    else if (!pr_mail_field_free(pr_slice_str(name)) || pr_mail_field_structured(pr_slice_str(name)))
+    else if (!is_for_data(mark, name) &&
+             (!pr_mail_field_free(pr_slice_str(name)) || pr_mail_field_structured(pr_slice_str(name))))
         error_at(k, at, "a field of your own, like X-Tenant",
                  "%s would be removed from the mail, and its readers need it", name);
     else if (other != NULL)
@@ -92,7 +102,7 @@ static void check_field(const struct conf_check *k, unsigned mark, size_t i)
 static void check_fields(const struct conf_check *k)
 {
     size_t n = 0;
-    for (unsigned mark = 0; mark < MAIL_MARK_NR; mark++)
+    for (unsigned mark = 0; mark < MAIL_FIELD_NR; mark++)
         for (size_t i = 0; i < k->c->ingress.mark_fields[mark].n; i++) {
             check_field(k, mark, i);
             if (++n == MAIL_MARK_FIELDS_MAX + 1)

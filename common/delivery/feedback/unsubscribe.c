@@ -76,16 +76,19 @@ bool pr_unsubscribe_token(const struct feedback_keys *keys, const struct unsubsc
     return ok;
 }
 
-bool pr_unsubscribe_fields(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_slice url, struct pr_buf *out)
+bool pr_unsubscribe_link(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_slice url, struct pr_buf *out)
 {
     size_t before = out->len;
-    pr_buf_printf(out, "List-Unsubscribe: <%.*s%s", PR_SLICE_ARG(url), pr_slice_iends(url, PR_SLICE_LIT("/")) ? "" : "/");
-    if (!pr_unsubscribe_token(keys, w, out)) {
-        out->len = before;
-        return false;
-    }
-    pr_buf_str(out, ">\r\nList-Unsubscribe-Post: List-Unsubscribe=One-Click\r\n");
-    return true;
+    pr_buf_printf(out, "%.*s%s", PR_SLICE_ARG(url), pr_slice_iends(url, PR_SLICE_LIT("/")) ? "" : "/");
+    if (pr_unsubscribe_token(keys, w, out))
+        return true;
+    out->len = before;
+    return false;
+}
+
+void pr_unsubscribe_fields(struct pr_slice link, struct pr_buf *out)
+{
+    pr_buf_printf(out, "List-Unsubscribe: <%.*s>\r\nList-Unsubscribe-Post: List-Unsubscribe=One-Click\r\n", PR_SLICE_ARG(link));
 }
 
 static bool parse(struct pr_slice plain, struct unsubscribe_wish *ret)

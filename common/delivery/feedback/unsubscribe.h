@@ -23,9 +23,11 @@ struct unsubscribe_wish {
 
 /* Appends the token; it leaves out the campaign if there is no room for it. False: there is no key, or no room even so. */
 PR_MUST_USE bool pr_unsubscribe_token(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_buf *out);
-/* Appends List-Unsubscribe with URL/TOKEN, and List-Unsubscribe-Post. False: as above; nothing is appended. */
-PR_MUST_USE bool pr_unsubscribe_fields(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_slice url,
-                                       struct pr_buf *out);
+/* Appends URL/TOKEN. False: as above; nothing is appended. */
+PR_MUST_USE bool pr_unsubscribe_link(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_slice url,
+                                     struct pr_buf *out);
+/* Appends List-Unsubscribe and List-Unsubscribe-Post. */
+void pr_unsubscribe_fields(struct pr_slice link, struct pr_buf *out);
 /* *ret borrows from room. False: it is no token of ours. */
 PR_MUST_USE bool pr_unsubscribe_read(const struct feedback_keys *keys, struct pr_slice token, struct pr_buf *room,
                                      struct unsubscribe_wish *ret);

@@ -42,6 +42,7 @@ static void read_type(struct mail_entity *e, struct pr_slice s)
     struct pr_slice type = without_comment(pr_mail_lex_parameter(&s));
     e->has_type = true;
     e->kind = MAIL_ENTITY_LEAF;
+    e->other |= !pr_slice_istarts(type, PR_SLICE_LIT("text/"));
     if (pr_slice_istarts(type, PR_SLICE_LIT("multipart/"))) {
         find_boundary(e, s);
         e->kind = e->boundary.len > 0 ? MAIL_ENTITY_MULTIPART : MAIL_ENTITY_LEAF;
@@ -78,7 +79,7 @@ void pr_mail_entity_field(struct mail_entity *e, struct pr_slice field)
 {
     struct pr_buf line = {NULL, 0, 0};
     struct pr_slice value, name = pr_slice_trim(pr_slice_cut(field, ':', &value));
-    if (!pr_slice_istarts(name, PR_SLICE_LIT("Content-T")) && !pr_slice_ieq_str(name, "MIME-Version"))
+    if (!pr_slice_istarts(name, PR_SLICE_LIT("Content-")) && !pr_slice_ieq_str(name, "MIME-Version"))
         return;
     for (size_t i = 0; i < value.len; i++)
         if (value.ptr[i] != '\r' && value.ptr[i] != '\n')
@@ -89,5 +90,7 @@ void pr_mail_entity_field(struct mail_entity *e, struct pr_slice field)
         read_type(e, pr_buf_slice(&line));
     else if (pr_slice_ieq_str(name, "Content-Transfer-Encoding") && !e->has_encoding)
         read_encoding(e, pr_buf_slice(&line));
+    else if (pr_slice_ieq_str(name, "Content-Disposition"))
+        e->other |= pr_slice_istarts(pr_slice_trim(pr_buf_slice(&line)), PR_SLICE_LIT("attachment"));
     pr_buf_fini(&line);
 }

@@ -71,16 +71,23 @@ static void read_signatures(struct mail_marks_taker *t, struct pr_slice piece)
 
 /* ---- fields ---- */
 
+struct pr_slice *pr_mail_field_place(enum mail_mark kind, struct mail_marks *marks, struct mail_data_fields *data)
+{
+    if (kind < MAIL_MARK_NR)
+        return &marks->of[kind];
+    return kind == MAIL_FIELD_METADATA ? &data->metadata : kind == MAIL_FIELD_TAGS ? &data->tags : &data->placeholder;
+}
+
 static void end_field(struct mail_marks_taker *t)
 {
     struct pr_buf text = {0};
     if (t->open == 0)
         return;
-    struct pr_slice *said = &t->said.of[t->fields->list[t->open - 1].mark];
+    struct pr_slice *said = pr_mail_field_place(t->fields->list[t->open - 1].mark, &t->said, &t->data);
     t->open = 0;
     if (said->len > 0)
         return;
-    pr_mail_words_decode(pr_slice(t->value, t->value_len), &text);
+    pr_mail_words_decode(pr_slice(t->value_len > sizeof t->value ? t->long_value : t->value, t->value_len), &text);
     if (text.len > 0)
         *said = pr_arena_dup(t->arena, pr_buf_slice(&text));
     pr_buf_fini(&text);
@@ -104,8 +111,15 @@ static void add_value(struct mail_marks_taker *t, struct pr_slice line)
 {
     if (!t->inside && line.ptr[0] != ' ' && line.ptr[0] != '\t')
         line = pr_slice_from(line, pr_slice_find(line, ':') + 1);
-    size_t n = PR_MIN(line.len, sizeof t->value - t->value_len);
-    memcpy(t->value + t->value_len, line.ptr, n);
+    bool is_mark = t->fields->list[t->open - 1].mark < MAIL_MARK_NR;
+    size_t n = PR_MIN(line.len, (is_mark ? sizeof t->value : (size_t)MAIL_DATA_FIELD_MAX) - t->value_len);
+    bool is_long = t->value_len + n > sizeof t->value;
+    t->data.too_long |= !is_mark && n < line.len;
+    if (is_long && t->long_value == NULL)
+        t->long_value = pr_arena_alloc(t->arena, MAIL_DATA_FIELD_MAX);
+    if (is_long && t->value_len <= sizeof t->value)
+        memcpy(t->long_value, t->value, t->value_len);
+    memcpy((is_long ? t->long_value : t->value) + t->value_len, line.ptr, n);
     t->value_len += n;
 }
 

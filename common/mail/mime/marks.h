@@ -31,6 +31,9 @@ struct mail_data_fields {
     bool too_long; /* one has more than MAIL_DATA_FIELD_MAX octets as it is written */
 };
 
+/* Where the value of such a field is kept. */
+struct pr_slice *pr_mail_field_place(enum mail_mark kind, struct mail_marks *marks, struct mail_data_fields *data);
+
 enum { MAIL_MARK_FIELDS_MAX = 40, MAIL_MARK_FIELD_LEN = 31, MAIL_DATA_FIELD_MAX = 16 * 1024 };
 
 /* The header fields that name marks. */

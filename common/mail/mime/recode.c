@@ -27,7 +27,7 @@ static void recode_put(struct mail_recoder *r, char c, bool plain, struct pr_buf
         soft_break(r, out);
     /* Some programs mishandle a line with only a dot, or one that begins with "From ". A line that we begin must not
      * look like a boundary either. */
-    if (r->column == 0 && (c == '.' || c == 'F' || (c == '-' && r->soft)))
+    if (r->column == 0 && (c == '.' || c == 'F' || (c == '-' && (r->soft || r->decoded))))
         plain = false;
     if (plain)
         pr_buf_char(out, c);

@@ -20,7 +20,8 @@ enum mail_recode {
 
 struct mail_recoder {
     enum mail_recode kind;
-    size_t column;    /* private, all of it */
+    bool decoded;     /* set by the caller: the text was encoded, so any of its lines may look like a boundary */
+    size_t column;    /* private from here on */
     char held[3];     /* base64: octets of an incomplete group; quoted-printable: a blank that may end the line */
     unsigned n_held;
     unsigned escaped; /* QP_MEND: octets left of an escape =XX */

@@ -17,6 +17,7 @@
 #include "common/mail/mime/boundaries.h"
 #include "common/mail/dot.h"
 #include "common/mail/mime/field_mend.h"
+#include "common/mail/mime/filler.h"
 #include "common/mail/mime/mime.h"
 #include "common/mail/mime/recode.h"
 
@@ -29,7 +30,7 @@ enum {
 
 /* An entry of the plan: an enum mail_recode, and what the header does not state. There is one for each header with its
  * body, and one for the text between parts. */
-enum { PLAN_RECODE = 0x0f, PLAN_UTF8 = 0x10, PLAN_UNKNOWN = 0x20 };
+enum { PLAN_RECODE = 0x0f, PLAN_UTF8 = 0x10, PLAN_UNKNOWN = 0x20, PLAN_FILL = 0x40 };
 
 /* Properties of a body. */
 struct findings {
@@ -60,6 +61,11 @@ struct mail_transcoder {
     size_t line_end; /* length of the line end held back */
     struct findings found;
     struct mail_recoder recoder;
+
+    struct mail_filler *filler; /* NULL: there is no placeholder */
+    bool filling;               /* the present body goes through it */
+    unsigned filled_before;     /* its count when that body began */
+    size_t attached;            /* inside an attached message: the multiparts around that, and 1 */
 };
 
 /* ---- properties of a body ---- */
@@ -135,14 +141,15 @@ static enum mail_recode choose(const struct mail_transcoder *t)
 /* The first pass has read the whole body: notes in the plan what it needs. */
 static void note_body(struct mail_transcoder *t)
 {
-    enum mail_recode recode = choose(t);
+    bool fills = t->filling && t->filler->filled > t->filled_before;
+    enum mail_recode recode = !fills ? choose(t) : t->entity.encoding == MAIL_ENTITY_BASE64 ? MAIL_RECODE_BASE64 : MAIL_RECODE_QP;
     const struct findings *f = &t->found;
     t->changes |= recode != MAIL_RECODE_NOTHING;
     if (t->part >= t->plan.len)
         return;
     bool said = t->between || t->entity.has_type || !f->eight_bit;
     unsigned charset = said ? 0 : f->not_utf8 || f->more > 0 ? PLAN_UNKNOWN : PLAN_UTF8;
-    t->plan.ptr[t->part] = (char)(recode | charset);
+    t->plan.ptr[t->part] = (char)(recode | charset | (fills ? PLAN_FILL : 0));
 }
 
 static void next_part(struct mail_transcoder *t)
@@ -160,11 +167,20 @@ static enum mail_recode planned(const struct mail_transcoder *t, unsigned *ret_c
     if (t->part >= t->plan.len)
         return t->between ? MAIL_RECODE_PLAIN : t->entity.encoding <= MAIL_ENTITY_BINARY ? MAIL_RECODE_BASE64 : MAIL_RECODE_NOTHING;
     unsigned plan = (unsigned char)t->plan.ptr[t->part];
-    *ret_charset = plan & ~(unsigned)PLAN_RECODE;
+    *ret_charset = plan & (PLAN_UTF8 | PLAN_UNKNOWN);
     return (enum mail_recode)(plan & PLAN_RECODE);
 }
 
 /* ---- bodies ---- */
+
+static bool is_to_fill(const struct mail_transcoder *t)
+{
+    if (t->filler == NULL || t->part >= t->plan.len)
+        return false;
+    if (t->writing)
+        return (t->plan.ptr[t->part] & PLAN_FILL) != 0;
+    return !t->between && !t->entity.other && t->entity.encoding != MAIL_ENTITY_FOREIGN && t->attached == 0 && !is_sealed(t);
+}
 
 static void begin_body(struct mail_transcoder *t, enum mail_recode recode)
 {
@@ -174,6 +190,11 @@ static void begin_body(struct mail_transcoder *t, enum mail_recode recode)
     t->line_end = 0;
     t->found = (struct findings){.eight_bit = false};
     pr_mail_recoder_init(&t->recoder, recode);
+    t->filling = is_to_fill(t);
+    if (t->filling) {
+        t->filled_before = t->filler->filled;
+        pr_mail_filler_begin(t->filler, t->entity.encoding, t->writing ? &t->recoder : NULL);
+    }
 }
 
 /* Begins the text before the first part of a multipart, or after its last. */
@@ -191,9 +212,11 @@ static void release_line_end(struct mail_transcoder *t)
 {
     if (t->line_end == 0)
         return;
-    if (t->writing)
+    if (t->filling)
+        pr_mail_filler_line_end(t->filler, line_end_text(t->line_end), t->out);
+    else if (t->writing)
         pr_mail_recode_line_end(&t->recoder, line_end_text(t->line_end), t->out);
-    else
+    if (!t->writing)
         find_line_end(&t->found, t->line_end);
     t->line_end = 0;
 }
@@ -203,9 +226,11 @@ static void take_text(struct mail_transcoder *t, struct pr_slice text)
     if (text.len == 0)
         return;
     release_line_end(t);
-    if (t->writing)
+    if (t->filling)
+        pr_mail_filler_text(t->filler, text, t->out);
+    else if (t->writing)
         pr_mail_recode_text(&t->recoder, text, t->out);
-    else
+    if (!t->writing)
         transcode_find(&t->found, text);
 }
 
@@ -236,6 +261,8 @@ static void end_body(struct mail_transcoder *t, bool end)
             take_text(t, PR_SLICE_LIT("\r"));
         release_line_end(t);
     }
+    if (t->filling)
+        pr_mail_filler_finish(t->filler, t->out);
     if (!t->writing) {
         note_body(t);
         return;
@@ -245,6 +272,8 @@ static void end_body(struct mail_transcoder *t, bool end)
         pr_buf_str(t->out, "\r\n");
     else if (end && (t->recoder.kind == MAIL_RECODE_BASE64 || t->recoder.kind == MAIL_RECODE_BASE64_MEND) && t->recoder.column > 0)
         pr_buf_str(t->out, "\r\n");
+    else if (end && t->filling && t->recoder.column > 0) /* it ended with a soft line break */
+        pr_buf_str(t->out, "=\r\n");
     t->line_end = 0;
 }
 
@@ -271,6 +300,8 @@ static void begin_header(struct mail_transcoder *t, bool message)
 static void enter_part(struct mail_transcoder *t, size_t i, bool last)
 {
     pr_mail_boundaries_pass(&t->around, i, last);
+    if (i + 1 < t->attached)
+        t->attached = 0;
     if (last)
         begin_between(t);
     else
@@ -367,6 +398,7 @@ static void end_header(struct mail_transcoder *t, struct pr_slice empty_line)
         pr_buf_str(t->out, empty_line.len > 0 || t->out->len > before ? "\r\n" : "");
     }
     if (message) {
+        t->attached = t->attached != 0 ? t->attached : t->around.n + 1;
         begin_header(t, true);
     } else if (multipart) {
         pr_mail_boundaries_push(&t->around, &t->entity);
@@ -484,6 +516,9 @@ static void start(struct mail_transcoder *t)
 {
     pr_mail_boundaries_clear(&t->around);
     pr_buf_clear(&t->line);
+    t->attached = 0;
+    if (t->filler != NULL)
+        t->filler->filled = 0;
     t->part = SIZE_MAX; /* the first entry gets index 0 */
     begin_header(t, true);
 }
@@ -507,7 +542,15 @@ void pr_mail_transcoder_free(struct mail_transcoder *t)
     pr_mail_boundaries_fini(&t->around);
     pr_buf_fini(&t->field);
     pr_buf_fini(&t->line);
+    pr_free(t->filler);
     pr_free(t);
+}
+
+void pr_mail_transcoder_fill(struct mail_transcoder *t, struct pr_slice placeholder, struct pr_slice value)
+{
+    pr_assert(t->filler == NULL && !t->writing);
+    t->filler = pr_new(struct mail_filler);
+    pr_mail_filler_init(t->filler, placeholder, value);
 }
 
 void pr_mail_transcoder_look(struct mail_transcoder *t, struct pr_slice in)
@@ -540,16 +583,22 @@ void pr_mail_transcoder_end(struct mail_transcoder *t, struct pr_buf *out)
     finish(t);
 }
 
-bool pr_mail_transcode(unsigned to, struct pr_slice content, struct pr_buf *out, bool *ret_loses_address)
+bool pr_mail_transcoder_run(struct mail_transcoder *t, struct pr_slice content, struct pr_buf *out)
 {
-    struct mail_transcoder *t = pr_mail_transcoder_new(to);
     pr_mail_transcoder_look(t, content);
     bool changes = pr_mail_transcoder_begin(t);
-    *ret_loses_address = pr_mail_transcoder_loses_address(t);
     if (changes) {
         pr_mail_transcoder_write(t, content, out);
         pr_mail_transcoder_end(t, out);
     }
+    return changes;
+}
+
+bool pr_mail_transcode(unsigned to, struct pr_slice content, struct pr_buf *out, bool *ret_loses_address)
+{
+    struct mail_transcoder *t = pr_mail_transcoder_new(to);
+    bool changes = pr_mail_transcoder_run(t, content, out);
+    *ret_loses_address = pr_mail_transcoder_loses_address(t);
     pr_mail_transcoder_free(t);
     return changes;
 }

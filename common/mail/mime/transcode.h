@@ -24,11 +24,15 @@ enum mail_to {
     MAIL_TO_TEXT = 2,         /* lines that end in CRLF, no NUL; implied by 7BIT */
     MAIL_TO_LINES = 4,        /* at most 998 octets in a line */
     MAIL_TO_ASCII_HEADER = 8, /* implied by 7BIT */
+    MAIL_TO_FILLED = 16,      /* no placeholder: see pr_mail_transcoder_fill */
 };
 
 struct mail_transcoder;
 struct mail_transcoder *pr_mail_transcoder_new(unsigned to);
 void pr_mail_transcoder_free(struct mail_transcoder *t);
+/* Call before the first pass: the value replaces the placeholder (filler.h) in all text that is not attached, signed or
+ * encrypted. Borrows both. */
+void pr_mail_transcoder_fill(struct mail_transcoder *t, struct pr_slice placeholder, struct pr_slice value);
 
 /* The first pass. */
 void pr_mail_transcoder_look(struct mail_transcoder *t, struct pr_slice in);
@@ -41,6 +45,7 @@ void pr_mail_transcoder_write(struct mail_transcoder *t, struct pr_slice in, str
 void pr_mail_transcoder_end(struct mail_transcoder *t, struct pr_buf *out);
 
 /* Runs both passes over a whole message. False: nothing had to change, and nothing was appended. */
+bool pr_mail_transcoder_run(struct mail_transcoder *t, struct pr_slice content, struct pr_buf *out);
 bool pr_mail_transcode(unsigned to, struct pr_slice content, struct pr_buf *out, bool *ret_loses_address);
 
 #endif

@@ -126,7 +126,7 @@ static void begin_pass(struct conn *c)
     pr_buf_clear(&f->head);
     if (f->pass == FETCH_LOOK) {
         pr_mail_transcoder_free(job->coder);
-        job->coder = pr_mail_transcoder_new(job->mail.fit);
+        job->coder = dlv_job_transcoder(job, job->mail.fit);
     } else if (job->coder != NULL) {
         (void)pr_mail_transcoder_begin(job->coder);
     }

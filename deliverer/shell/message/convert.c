@@ -1,5 +1,5 @@
 /* convert.c - converts mail for hosts that lack an extension it needs (RFC 6152 3, RFC 6531 3.2, RFC 3030 3): domains to
- * their ASCII form, content to another transfer encoding.
+ * their ASCII form, content to another transfer encoding. The unsubscribe link gets into the body in the same way.
  *
  * This happens before signing, because the signature must cover what is sent. A converted message stays so for the next
  * hosts of the attempt, because every host accepts it. The queue keeps the message as it arrived. */
@@ -64,16 +64,27 @@ struct dlv_verdict dlv_job_unfit(void)
         "the header names an internationalized address, and the remote host does not offer SMTPUTF8");
 }
 
+struct mail_transcoder *dlv_job_transcoder(const struct job *job, unsigned to)
+{
+    struct mail_transcoder *t = pr_mail_transcoder_new(to);
+    if ((to & MAIL_TO_FILLED) != 0)
+        pr_mail_transcoder_fill(t, job->envelope.placeholder, job->link);
+    return t;
+}
+
 static bool fit_content(struct job *job, unsigned to)
 {
     struct pr_buf header = {0}, out = {0};
     struct dlv_mail *m = &job->mail;
-    bool ascii = (to & (MAIL_TO_7BIT | MAIL_TO_ASCII_HEADER)) != 0, lost;
+    bool ascii = (to & (MAIL_TO_7BIT | MAIL_TO_ASCII_HEADER)) != 0;
     if (ascii)
         dlv_job_fit_header(m->content, &header);
     struct pr_slice content = ascii ? pr_buf_slice(&header) : m->content;
-    if (pr_mail_transcode(to, content, &out, &lost))
+    struct mail_transcoder *t = dlv_job_transcoder(job, to);
+    if (pr_mail_transcoder_run(t, content, &out))
         content = pr_buf_slice(&out);
+    bool lost = pr_mail_transcoder_loses_address(t);
+    pr_mail_transcoder_free(t);
     m->content = pr_arena_dup(&job->arena, content);
     m->size_bytes = content.len;
     m->facts.known = false;
@@ -90,7 +101,7 @@ bool dlv_job_fit(struct conn *c, struct job *job, struct dlv_verdict *ret_verdic
         m->facts = dlv_mail_look(m);
     if ((caps->bits & DLV_CAP_SMTPUTF8) == 0)
         fit_envelope(job);
-    unsigned to = dlv_mail_needs(m, caps, c->lmtp);
+    unsigned to = dlv_mail_needs(m, caps, c->lmtp) | (job->link.len > 0 ? MAIL_TO_FILLED & ~m->fit : 0);
     if (to == 0)
         return true;
     m->fit |= to;

@@ -3,6 +3,7 @@
 #include "common/conf/feedback.h"
 #include "common/delivery/feedback/unsubscribe.h"
 #include "deliverer/shell/message/domain_keys.h"
+#include "common/mail/mime/filler.h"
 
 static struct verp_name name_of(const struct job *job) { return (struct verp_name){job->core.shard, job->core.ref.msg_id, job->core.ref.group, 0}; }
 
@@ -12,16 +13,23 @@ void dlv_job_own_fields(const struct dlv_worker *w, struct job *job)
 {
     const struct pr_conf_feedback *f = &w->set->config->feedback;
     const struct mail_envelope *e = &job->envelope;
-    if (!(e->verp || e->unsubscribe) || job->group.n_rcpts != 1 || job->own_fields.len > 0 || job->masked || job->sealed)
+    bool in_body = pr_mail_placeholder_valid(e->placeholder);
+    bool made = job->own_fields.len + job->link.len > 0 || job->masked || job->sealed;
+    if (!(e->verp || e->unsubscribe || in_body) || job->group.n_rcpts != 1 || made)
         return;
     const struct verp_name name = name_of(job);
     const struct unsubscribe_wish wish = {name.shard, name.msg_id, name.group, e->class_, e->tenant, e->list, e->campaign, job->group.rcpts[0].address};
     struct verp_rules rules;
-    struct pr_buf fields = {0};
+    struct pr_buf fields = {0}, link = {0};
     pr_config_verp_rules(w->set->config, &rules);
     /* Mail goes without what cannot be made: the keys are gone, or the address is longer than RFC 5321 allows. */
-    if (e->unsubscribe && f->unsubscribe.url != NULL)
-        (void)!pr_unsubscribe_fields(&rules.keys, &wish, pr_slice_str(f->unsubscribe.url), &fields);
+    if ((e->unsubscribe || in_body) && f->unsubscribe.url != NULL)
+        (void)!pr_unsubscribe_link(&rules.keys, &wish, pr_slice_str(f->unsubscribe.url), &link);
+    if (e->unsubscribe && link.len > 0)
+        pr_unsubscribe_fields(pr_buf_slice(&link), &fields);
+    if (in_body)
+        job->link = pr_arena_dup(&job->arena, pr_buf_slice(&link));
+    pr_buf_fini(&link);
     if (f->n_complaint_addresses > 0)
         (void)!pr_verp_field(&rules, &name, sent_at(e), &fields);
     job->own_fields = pr_arena_dup(&job->arena, pr_buf_slice(&fields));

@@ -92,6 +92,13 @@ static void refusal_lines(const json_t *m, struct pr_buf *out)
     }
 }
 
+static void json_line(const char *name, const json_t *value, struct pr_buf *out)
+{
+    char *text = json_dumps(value, 0);
+    text_line(name, text == NULL ? "" : text, out);
+    free(text);
+}
+
 static void print_message(const json_t *m, struct pr_buf *out)
 {
     struct pr_buf sender = {0};
@@ -105,6 +112,8 @@ static void print_message(const json_t *m, struct pr_buf *out)
     text_line("class", cli_api_str(m, "class"), out);
     text_line("tenant", cli_api_str(m, "tenant"), out);
     text_line("campaign", cli_api_str(m, "campaign"), out);
+    json_line("metadata", json_object_get(m, "metadata"), out);
+    json_line("tags", json_object_get(m, "tags"), out);
     text_line("pool", cli_api_str(m, "pool"), out);
     text_line("client", cli_api_str(m, "client_address"), out);
     text_line("protocol", cli_api_str(m, "protocol"), out);

@@ -10,6 +10,7 @@
 
 #include "common/base/array.h"
 #include "common/base/hex.h"
+#include "common/conf/feedback.h"
 #include "common/mail/mime/header.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/http/inject_internal.h"
@@ -23,6 +24,8 @@ enum { WINDOW_BYTES = 4 << 20, WINDOW_MESSAGES = 256, KEY_MAX = 255, ID_LEN = 32
 static void on_done(struct injection *i)
 {
     struct delivery *d = i->data;
+    budget_give(budget_of(d->in), i->room.cap);
+    pr_buf_fini(&i->room);
     pthread_mutex_lock(&d->lock);
     d->under_way--;
     d->bytes -= d->sizes[i - d->list];
@@ -105,6 +108,7 @@ static struct mail_envelope make_envelope(const struct delivery *d, const struct
                                 .arrival = pr_clock_now().wall,
                                 .size_bytes = body->len,
                                 .timing = r->timing,
+                                .lifetime_s = r->lifetime_s,
                                 .signers = pr_buf_slice(&d->signers),
                                 .submitted = true};
 }
@@ -173,12 +177,14 @@ static bool send_one(struct delivery *d, size_t i, struct worker *w)
     d->sizes[i] = one->body.len;
     one->body.ptr = pr_realloc(one->body.ptr, one->body.len);
     one->body.cap = one->body.len;
-    if (!take_memory(d, one->body.cap)) {
+    one->envelope = make_envelope(d, &one->body);
+    (void)ing_inject_data(&d->request, i, &one->room, &one->envelope); /* ing_inject_check has tried it */
+    if (!take_memory(d, one->body.cap + one->room.cap)) {
         pr_buf_fini(&one->body);
+        pr_buf_fini(&one->room);
         return true;
     }
     one->held = one->body.cap;
-    one->envelope = make_envelope(d, &one->body);
     one->envelope.smtputf8 |= d->request.messages[i].utf8;
     if (then == PR_FAULT_HOLD)
         one->envelope.hold = pr_buf_slice(&d->fault);
@@ -273,7 +279,7 @@ struct inject_limits ing_inject_limits(const struct delivery *d)
     const struct pr_config *c = d->policy->config;
     return (struct inject_limits){c->ingress.message_size_max, c->ingress.recipients_max, c->ingress.hops_max,
                                   &d->policy->mark_fields, {c->queue.timing.release_max_ms, c->queue.timing.deliver_by_min_ms},
-                                  pr_clock_now().wall};
+                                  pr_clock_now().wall, pr_config_makes_links(c), c->ingress.http.tags_in_header};
 }
 
 static bool read_body(struct delivery *d, struct pr_slice type, struct pr_slice body, const struct params *p)

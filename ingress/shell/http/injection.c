@@ -8,6 +8,7 @@
 #include "common/conf/parse/value.h"
 #include "common/mail/mime/signers.h"
 #include "common/sys/clock.h"
+#include "common/mail/sender_data.h"
 #include "ingress/core/scope.h"
 #include "ingress/shell/customers/inquiry.h"
 #include "ingress/shell/milter/milters.h"
@@ -124,6 +125,8 @@ static void on_posted(struct worker *w, void *data)
     if (status == ING_SPOOL_OK && in->envelope.hold.len > 0 && !ing_spool_can_hold(w->spool))
         status = ING_SPOOL_UNAVAILABLE;
     if (status == ING_SPOOL_OK && pr_mail_is_timed(&in->envelope.timing) && !ing_spool_keeps_times(w->spool))
+        status = ING_SPOOL_UNAVAILABLE;
+    if (status == ING_SPOOL_OK && mail_needs_sender_data(&in->envelope) && !ing_spool_keeps_data(w->spool))
         status = ING_SPOOL_UNAVAILABLE;
     if (status != ING_SPOOL_OK) {
         end(in, status);

@@ -33,6 +33,7 @@ struct injection {
     size_t n_rcpts;
     struct pr_buf body; /* complete content with CRLF line ends */
     size_t held;        /* memory taken from the budget for the body; returned when the spool has it */
+    struct pr_buf room; /* the caller's: for texts of the envelope that only this message has */
     bool has_token;     /* see upload_bind */
     struct wire_token token;
     uint64_t request;

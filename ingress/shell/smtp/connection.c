@@ -145,6 +145,8 @@ static enum ing_spool_status do_check(void *data, uint64_t size_bytes)
 static bool do_has(void *data, enum ing_spool_feature feature)
 {
     const struct connection *c = data;
+    if (feature == ING_SPOOL_DATA)
+        return ing_spool_keeps_data(c->worker->spool);
     return feature == ING_SPOOL_HOLD ? ing_spool_can_hold(c->worker->spool) : ing_spool_keeps_times(c->worker->spool);
 }
 

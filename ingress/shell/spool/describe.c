@@ -79,6 +79,7 @@ static void separate(const struct upload *u, struct mail_envelope *e, struct pr_
     if (n == e->n_groups)
         return;
     e->verp = e->unsubscribe = false;
+    e->placeholder = pr_slice(NULL, 0);
     pr_warn(u->spool->o.log, "feedback_left_out", PR_SL("upload", ing_upload_token(u)), PR_U("rcpts", n),
             PR_S("hint", "the message leaves without return paths and unsubscribe links: send it to at most 4096 "
                          "recipients at a time"));
@@ -115,12 +116,13 @@ static void describe_events(struct upload *u, struct pr_slice last, struct mail_
     e->message_id = facts.message_id;
     e->list = lowered(e->list.len > 0 ? e->list : facts.list, arena);
     /* Mail for a content filter gets both when it comes back. A report that we forward must not cause another one. */
-    if (!e->submitted || e->sender.len == 0 || u->pipeline.context.only_forwarded ||
+    bool in_body = e->placeholder.len > 0;
+    if (!e->submitted || (e->sender.len == 0 && !in_body) || u->pipeline.context.only_forwarded ||
         (e->n_groups > 0 && pr_conf_is_filter(e->groups[0].domain)))
         return;
-    e->verp = pr_config_wants_verp(c, e->tenant, e->class_);
-    e->unsubscribe = !facts.unsubscribe_taken && pr_config_wants_unsubscribe(c, e->tenant, e->class_);
-    if (e->verp || e->unsubscribe)
+    e->verp = e->sender.len > 0 && pr_config_wants_verp(c, e->tenant, e->class_);
+    e->unsubscribe = !facts.unsubscribe_taken && (in_body || pr_config_wants_unsubscribe(c, e->tenant, e->class_));
+    if (e->verp || e->unsubscribe || in_body)
         separate(u, e, arena);
 }
 

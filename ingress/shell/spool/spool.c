@@ -129,13 +129,17 @@ bool ing_spool_can_hold(const struct spool *sp)
     return true;
 }
 
-bool ing_spool_keeps_times(const struct spool *sp)
+static bool all_have_level(const struct spool *sp, uint32_t level)
 {
     for (uint32_t i = 0; i < sp->links.n; i++)
-        if (sp->links.links[i].up && sp->links.links[i].level < WIRE_LEVEL_ANYWHERE)
+        if (sp->links.links[i].up && sp->links.links[i].level < level)
             return false;
     return true;
 }
+
+bool ing_spool_keeps_times(const struct spool *sp) { return all_have_level(sp, WIRE_LEVEL_ANYWHERE); }
+
+bool ing_spool_keeps_data(const struct spool *sp) { return all_have_level(sp, WIRE_LEVEL_CUSTOMERS); }
 
 size_t ing_spool_pending(const struct spool *sp)
 {

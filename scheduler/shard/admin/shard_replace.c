@@ -210,7 +210,7 @@ int sched_shard_replace(struct shard *s, const struct admin_request *r, uint64_t
     pr_mail_envelope_group(e, to.rcpts, to.n, pr_slice_str(s->config->hostname), &s->turn);
     if (from.filter.len > 0)
         pr_mail_envelope_gather(e, from.filter, &s->turn);
-    else if (e->verp || e->unsubscribe)
+    else if (e->verp || e->unsubscribe || e->placeholder.len > 0)
         (void)pr_mail_envelope_separate(e, CMD_GROUPS_MAX, &s->turn);
     return propose(s, &msg, e, (uint32_t)from.n, ops, data);
 }

@@ -41,6 +41,14 @@ struct filling {
     struct pr_arena *arena;
 };
 
+static bool on_origin_data(void *data, const struct event *e)
+{
+    struct filling *f = data;
+    f->h->data.metadata = pr_arena_dup(f->arena, e->envelope->data.metadata);
+    f->h->data.tags = pr_arena_dup(f->arena, e->envelope->data.tags);
+    return false;
+}
+
 static bool on_origin(void *data, const struct event *e)
 {
     struct filling *f = data;
@@ -52,7 +60,7 @@ static bool on_origin(void *data, const struct event *e)
     f->h->list = pr_arena_dup(f->arena, e->envelope->list);
     f->h->message_id = pr_arena_dup(f->arena, e->envelope->message_id);
     f->h->class_ = e->envelope->class_;
-    return false;
+    return on_origin_data(data, e);
 }
 
 /* What a stranger's report says about the recipient is not believed: the names that an ingress gives are from our own signed link. */
@@ -97,6 +105,10 @@ static int propose_heard(struct shard *s, const struct cmd_token *token, struct 
     while (items.len > 0 && pr_mail_heard_next(&items, &h) == 0) {
         if (h.look_up)
             look_up(s, &h);
+        else if (h.kind == MAIL_EVENT_UNSUBSCRIBED && h.msg_id != 0 && h.former_shard == 0 && !h.quiet) /* the link has the other facts */
+            (void)!pr_events_origin(s->stage, h.msg_id, h.group, h.index, on_origin_data, &(struct filling){&h, &s->turn});
+        if (!sched_shard_may_use(s, WIRE_LEVEL_CUSTOMERS)) /* an older replica would store the event without it */
+            h.data = (struct mail_sender_data){{NULL, 0}, {NULL, 0}};
         if (h.time_ms == 0)
             h.time_ms = sched_shard_now(s).wall.ms;
         sched_shard_suppress_prepare(s, &h);

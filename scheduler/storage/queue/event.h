@@ -15,7 +15,7 @@ struct event {
     uint32_t group, index;
     uint32_t attempt; /* attempts so far */
     uint64_t received_ms; /* 0 for one that was heard */
-    /* Never NULL. For one that was heard it has only sender, tenant, class, campaign, list and message_id. */
+    /* Never NULL. For one that was heard it has only sender, tenant, class, campaign, list, message_id and data. */
     const struct mail_envelope *envelope;
     struct pr_slice recipient, orcpt;
     struct pr_slice way; /* the routing key of its group; empty for one that was heard */

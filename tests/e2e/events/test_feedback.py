@@ -1,6 +1,7 @@
 """What comes back after delivery: bounces of a real Postfix to signed return paths, complaints, and one-click unsubscribes."""
 import base64
 import hmac
+import json
 import re
 import signal
 import ssl
@@ -385,14 +386,20 @@ def test_nothing_is_promised_while_only_the_ingress_has_the_settings(box):
 def test_events_on_the_way_to_a_filter_say_so(box):
     back = free_port()
     with Filter(back) as f:
-        box.start(config={"events": {"enabled": True}, "routes": [{"domain": "filter:one", "via": f"[127.0.0.1]:{f.port}"}], "ingress": {
+        links = {"keys": [{"secret": SECRET}], "unsubscribe": {"url": URL, "address": f"127.0.0.1:{free_port()}"}}
+        box.start(config={"feedback": links, "routes": [{"domain": "filter:one", "via": f"[127.0.0.1]:{f.port}"}], "ingress": {
             "content_filter": "one", "listeners": [{"name": "main", "address": f"127.0.0.1:{box.listen_port}"},
                                                    {"name": "back", "kind": "private", "address": f"127.0.0.1:{back}", "filtered": True,
                                                     "xforward_networks": ["127.0.0.1"], "trusted_networks": ["127.0.0.1"]}]}})
-        first = box.submit("ann@dest.example")
+        data = {"a": "two  blanks =?utf-8?q?x?= \u00fc", "b": ["x" * 900] * 3}
+        fields = "X-Postrider-Metadata: " + json.dumps(data).replace("=", "\\u003d").replace(", ", ",\r\n ") + "\r\nX-Postrider-Unsubscribe: LEAVE\r\n"
+        first = box.submit("ann@dest.example", mail(body="LEAVE\r\n", extra=fields))
         wait_until(lambda: len(events(box, "delivered")) == 2)
     for kind in ("accepted", "delivered"):
         assert {(e["id"] == first, e.get("filter")) for e in events(box, kind)} == {(True, "one"), (False, None)}
+        assert [e["metadata"] for e in events(box, kind)] == [data, data]
+    t = box.sink.one("ann@dest.example")
+    assert b"X-Postrider" not in t.header and t.body.startswith(URL.encode())
 
 
 def test_more_recipients_than_the_queue_has_groups(box):

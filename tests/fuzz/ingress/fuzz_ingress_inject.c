@@ -6,7 +6,10 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/mail/address.h"
+#include "common/mail/sender_data.h"
+#include "common/mail/text.h"
 #include "ingress/inject/inject_lines.h"
+#include "ingress/inject/metadata.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -62,6 +65,18 @@ static void check_addresses(const struct inject_request *r, const struct inject_
                                         MAIL_ADDRESS_BARE | (r->utf8 || m->utf8 ? MAIL_ADDRESS_ALLOW_UTF8 : 0), &a, &rest) == 0);
 }
 
+/* Events take metadata as it is, and it must survive a header field. */
+static void check_data(struct inject_request *r, size_t i)
+{
+    struct mail_envelope e = {0};
+    struct pr_buf room = {0}, again = {0};
+    pr_assert(ing_inject_data(r, i, &room, &e));
+    pr_assert(e.data.metadata.len <= MAIL_METADATA_MAX && pr_mail_text_valid(e.data.metadata) && pr_mail_text_valid(e.data.tags));
+    pr_assert(ing_metadata_read(e.data.metadata, &again) == NULL);
+    pr_buf_fini(&room);
+    pr_buf_fini(&again);
+}
+
 static void render_all(struct inject_request *r)
 {
     struct inject_stamp stamp = {{0}, PR_SLICE_LIT("0123456789abcdef"), PR_SLICE_LIT("mx.example")};
@@ -73,6 +88,7 @@ static void render_all(struct inject_request *r)
         pr_assert(!r->lenient || made == (r->messages[i].fault.status == 0));
         check_addresses(r, &r->messages[i]);
         if (made) {
+            check_data(r, i);
             bool ascii = r->raw.ptr == NULL && !r->utf8 && !r->messages[i].utf8;
             for (size_t k = 0; k < r->compose.n_attachments; k++)
                 ascii = ascii && !pr_mail_attached_as_is(&r->compose.attachments[k]);
@@ -119,7 +135,8 @@ static uint64_t read_lines(const struct inject_limits *limits, struct pr_slice b
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct mail_mark_fields fields = {.n = 0};
-    const struct inject_limits limits = {1 << 20, 50, 100, &fields, {86400000, 0}, {1800000000000}};
+    const struct inject_limits limits = {1 << 20, 50, 100, &fields, {86400000, 0}, {1800000000000}, true, true};
+    pr_mail_mark_fields_add(&fields, MAIL_FIELD_METADATA, PR_SLICE_LIT("X-M"));
     pr_mail_mark_fields_add(&fields, MAIL_MARK_CAMPAIGN, PR_SLICE_LIT("X-Job"));
     struct inject_request r;
     struct pr_slice body, line = pr_slice_cut(pr_slice(data, size), '\n', &body);

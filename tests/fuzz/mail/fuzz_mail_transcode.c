@@ -17,6 +17,8 @@ static void require(bool ok)
 static bool convert(unsigned to, struct pr_slice in, size_t step, struct pr_buf *out)
 {
     struct mail_transcoder *t = pr_mail_transcoder_new(to);
+    if ((to & MAIL_TO_FILLED) != 0)
+        pr_mail_transcoder_fill(t, PR_SLICE_LIT("{{u}}"), PR_SLICE_LIT("https://u.example/a=b"));
     for (size_t at = 0; at < in.len; at += step)
         pr_mail_transcoder_look(t, pr_slice_head(pr_slice_from(in, at), step));
     bool changes = pr_mail_transcoder_begin(t);
@@ -37,7 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct pr_buf whole = {0}, pieces = {0};
     if (size < 2)
         return 0;
-    unsigned to = data[0] % 16;
+    unsigned to = data[0] % 32;
     struct pr_slice in = pr_slice(data + 2, size - 2);
     bool changes = convert(to, in, SIZE_MAX / 2, &whole);
     require(changes == convert(to, in, (size_t)1 + data[1], &pieces));

@@ -93,6 +93,10 @@ static void on_commit(void *data, const struct mail_envelope *e, struct pr_buf *
         pr_buf_printf(&r->envelope, " campaign=%.*s", PR_SLICE_ARG(e->campaign));
     if (!pr_slice_eq_str(e->pool, "default"))
         pr_buf_printf(&r->envelope, " pool=%.*s", PR_SLICE_ARG(e->pool));
+    if (e->data.tags.len > 0)
+        pr_buf_printf(&r->envelope, " tags=%.*s", PR_SLICE_ARG(e->data.tags));
+    if (e->placeholder.len > 0)
+        pr_buf_printf(&r->envelope, " placeholder=%.*s", PR_SLICE_ARG(e->placeholder));
     if (e->envid.len > 0)
         pr_buf_printf(&r->envelope, " envid=%.*s", PR_SLICE_ARG(e->envid));
     if (e->ret != MAIL_RET_DEFAULT)

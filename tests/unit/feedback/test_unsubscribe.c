@@ -53,9 +53,12 @@ static void test_the_longest_fits_a_line(void **state)
     memset(x, 'x', sizeof x);
     struct unsubscribe_wish w = {.tenant = {x, 64}, .list = {x, FEEDBACK_LIST_MAX}, .campaign = {x, 100}};
     for (w.address = pr_slice(x, 1); w.address.len < 520; w.address.len++) {
-        struct pr_buf f = {0};
-        bool made = pr_unsubscribe_fields(&keys, &w, pr_slice(x, UNSUBSCRIBE_URL_MAX), &f);
-        assert_true(made ? pr_slice_find(pr_buf_slice(&f), '\r') <= 998 : f.len == 0 && w.address.len > 320);
+        struct pr_buf link = {0}, f = {0};
+        bool made = pr_unsubscribe_link(&keys, &w, pr_slice(x, UNSUBSCRIBE_URL_MAX), &link);
+        if (made)
+            pr_unsubscribe_fields(pr_buf_slice(&link), &f);
+        assert_true(made ? pr_slice_find(pr_buf_slice(&f), '\r') <= 998 : link.len == 0 && w.address.len > 320);
+        pr_buf_fini(&link);
         pr_buf_fini(&f);
     }
 }

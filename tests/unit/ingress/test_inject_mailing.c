@@ -8,7 +8,8 @@
 
 #include "ingress/inject/inject_lines.h"
 
-static const struct inject_limits limits = {.message_size_max = 1 << 20, .recipients_max = 5, .hops_max = 100};
+static const struct inject_limits limits = {
+    .message_size_max = 1 << 20, .recipients_max = 5, .hops_max = 100, .tags_in_header = true};
 
 #define HEAD "{\"from\":\"a@b.test\",\"subject\":\"{{n}}\",\"text\":\"x\"}"
 #define ANN "{\"to\":\"ann@d.test\",\"substitutions\":{\"n\":1}}"

@@ -132,7 +132,7 @@ static void test_query(void **state)
         {{{"from", ""}, {"to", "a@b.test"}, {"cc", "c@d.test"}, {"bcc", "e@f.test"}}, "a@b.test c@d.test e@f.test"},
         {{{"from", ""}, {"bcc", "e@f.test"}}, "e@f.test"},
         {{{"from", ""}, {"to", "a@b.test"}, {"bbc", "c@d.test"}}, "there is no query parameter \"bbc\": did you mean \"bcc\"?"},
-        {{{"from", ""}, {"to", "a@b.test"}, {"tags", "x"}}, "there is no query parameter \"tags\""},
+        {{{"from", ""}, {"to", "a@b.test"}, {"html", "x"}}, "there is no query parameter \"html\""},
         {{{"from", ""}, {"to", "a@b.test"}, {"from", "s@b.test"}}, "from stands in the query twice"},
         {{{"from", "a@b.test, c@d.test"}, {"to", "a@b.test"}}, "from is one address"},
         {{{"from", ""}, {"to", "ann shop@b.test"}}, "to: \"ann shop@b.test\" is not an address (in a query + is a blank: write %2B for it)"},

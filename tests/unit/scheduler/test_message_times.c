@@ -25,6 +25,15 @@ static void test_times_keep_their_distance_from_the_arrival(void **unused)
     assert_int_equal(sched_times_plan(&t, NOW, HOUR, 0).check_ms, p.expiry_ms);
 }
 
+static void test_own_lifetime_only_shortens(void **unused)
+{
+    const struct mail_envelope e = {.arrival = {50}, .timing = {.release = {60}}, .lifetime_s = 3};
+    const struct sched_times t = sched_times_of(&e, NOW);
+    (void)unused;
+    assert_int_equal(sched_times_plan(&t, NOW, HOUR, 0).expiry_ms, NOW + 10 + 3000);
+    assert_int_equal(sched_times_plan(&t, NOW, 2000, 0).expiry_ms, NOW + 10 + 2000);
+}
+
 static void test_checks(void **unused)
 {
     static const struct {
@@ -57,6 +66,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_times_keep_their_distance_from_the_arrival),
+        cmocka_unit_test(test_own_lifetime_only_shortens),
         cmocka_unit_test(test_checks),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

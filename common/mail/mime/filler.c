@@ -1,0 +1,178 @@
+/* Octets are decoded, searched (Knuth, Morris and Pratt) and encoded again. What may still become a placeholder is a
+ * prefix of it, so nothing has to be kept. */
+#include "common/mail/mime/filler.h"
+
+#include "common/base/assert.h"
+#include "common/base/base64.h"
+#include "common/base/hex.h"
+
+enum { ESCAPE_LEN = 3, BASE64_BITS = 6, OCTET_BITS = 8, DECODED_MAX = 256 };
+
+bool pr_mail_placeholder_valid(struct pr_slice text)
+{
+    for (size_t i = 0; i < text.len; i++)
+        if (text.ptr[i] <= ' ' || text.ptr[i] > '~')
+            return false;
+    return text.len >= MAIL_PLACEHOLDER_MIN && text.len <= MAIL_PLACEHOLDER_MAX;
+}
+
+void pr_mail_filler_init(struct mail_filler *f, struct pr_slice placeholder, struct pr_slice value)
+{
+    pr_assert(pr_mail_placeholder_valid(placeholder));
+    *f = (struct mail_filler){.placeholder = placeholder, .value = value};
+    for (size_t i = 1, n = 0; i < placeholder.len; i++) {
+        while (n > 0 && placeholder.ptr[i] != placeholder.ptr[n])
+            n = f->fallback[n - 1];
+        n += placeholder.ptr[i] == placeholder.ptr[n];
+        f->fallback[i] = (unsigned char)n;
+    }
+}
+
+void pr_mail_filler_begin(struct mail_filler *f, enum mail_entity_encoding from, struct mail_recoder *to)
+{
+    f->from = from;
+    f->to = to;
+    if (to != NULL)
+        to->decoded = from == MAIL_ENTITY_QP;
+    f->matched = f->n_held = 0;
+    f->bits = f->n_bits = 0;
+}
+
+/* ---- decoded octets ---- */
+
+static void emit(const struct mail_filler *f, struct pr_slice text, struct pr_buf *out)
+{
+    if (f->to != NULL && text.len > 0)
+        pr_mail_recode_text(f->to, text, out);
+}
+
+static void give_up(struct mail_filler *f, size_t keep, struct pr_buf *out)
+{
+    emit(f, pr_slice_head(f->placeholder, f->matched - keep), out);
+    f->matched = keep;
+}
+
+static void match(struct mail_filler *f, char c, struct pr_buf *out)
+{
+    while (f->matched > 0 && f->placeholder.ptr[f->matched] != c)
+        give_up(f, f->fallback[f->matched - 1], out);
+    if (f->placeholder.ptr[f->matched] != c) {
+        emit(f, pr_slice(&c, 1), out);
+    } else if (++f->matched == f->placeholder.len) {
+        bool room = f->filled < MAIL_FILLINGS_MAX;
+        emit(f, room ? f->value : f->placeholder, out);
+        f->filled += room;
+        f->matched = 0;
+    }
+}
+
+static void search(struct mail_filler *f, struct pr_slice text, struct pr_buf *out)
+{
+    while (text.len > 0) {
+        struct pr_slice other = pr_slice_head(text, f->matched > 0 ? 0 : pr_slice_find(text, f->placeholder.ptr[0]));
+        if (other.len > 0)
+            emit(f, other, out);
+        else
+            match(f, text.ptr[0], out);
+        text = pr_slice_from(text, other.len > 0 ? other.len : 1);
+    }
+}
+
+/* ---- quoted-printable (RFC 2045 6.7) ---- */
+
+/* Blanks may follow the equals sign of a soft line break. */
+static bool holds_soft_break(const struct mail_filler *f)
+{
+    return f->n_held > 0 && pr_slice_trim(pr_slice(f->held + 1, f->n_held - 1)).len == 0;
+}
+
+/* An equals sign that begins no escape stands for itself. */
+static void release(struct mail_filler *f, struct pr_buf *out)
+{
+    search(f, pr_slice(f->held, f->n_held), out);
+    f->n_held = 0;
+}
+
+static void hold(struct mail_filler *f, char c, struct pr_buf *out)
+{
+    char octet = 0;
+    if (c == '=')
+        release(f, out);
+    f->held[f->n_held++] = c;
+    if (pr_hex_unescape('=', pr_slice(f->held, f->n_held), &octet)) {
+        f->n_held = 0;
+        match(f, octet, out);
+    } else if (f->n_held == sizeof f->held || (f->n_held >= ESCAPE_LEN && !holds_soft_break(f))) {
+        release(f, out);
+    }
+}
+
+static void decode_qp(struct mail_filler *f, struct pr_slice text, struct pr_buf *out)
+{
+    while (text.len > 0) {
+        struct pr_slice plain = pr_slice_head(text, f->n_held > 0 ? 0 : pr_slice_find(text, '='));
+        if (plain.len > 0)
+            search(f, plain, out);
+        else
+            hold(f, text.ptr[0], out);
+        text = pr_slice_from(text, plain.len > 0 ? plain.len : 1);
+    }
+}
+
+/* ---- base64 (RFC 2045 6.8) ---- */
+
+static void decode_base64(struct mail_filler *f, struct pr_slice text, struct pr_buf *out)
+{
+    char decoded[DECODED_MAX];
+    size_t n = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        int digit = pr_base64_digit(text.ptr[i]);
+        if (text.ptr[i] == '=')
+            f->n_bits = 0;
+        if (digit < 0)
+            continue;
+        f->bits = (f->bits & UINT8_MAX) << BASE64_BITS | (unsigned)digit;
+        f->n_bits += BASE64_BITS;
+        if (f->n_bits < OCTET_BITS)
+            continue;
+        f->n_bits -= OCTET_BITS;
+        decoded[n++] = (char)(f->bits >> f->n_bits & UINT8_MAX);
+        if (n == sizeof decoded) {
+            search(f, pr_slice(decoded, n), out);
+            n = 0;
+        }
+    }
+    if (n > 0)
+        search(f, pr_slice(decoded, n), out);
+}
+
+/* ---- the interface ---- */
+
+void pr_mail_filler_text(struct mail_filler *f, struct pr_slice text, struct pr_buf *out)
+{
+    if (f->from == MAIL_ENTITY_QP)
+        decode_qp(f, text, out);
+    else if (f->from == MAIL_ENTITY_BASE64)
+        decode_base64(f, text, out);
+    else
+        search(f, text, out);
+}
+
+void pr_mail_filler_line_end(struct mail_filler *f, struct pr_slice end, struct pr_buf *out)
+{
+    if (f->from == MAIL_ENTITY_BASE64 || holds_soft_break(f)) {
+        f->n_held = 0;
+        return;
+    }
+    pr_mail_filler_finish(f, out);
+    if (f->to != NULL)
+        pr_mail_recode_line_end(f->to, end, out);
+}
+
+void pr_mail_filler_finish(struct mail_filler *f, struct pr_buf *out)
+{
+    if (holds_soft_break(f))
+        f->n_held = 0;
+    release(f, out);
+    give_up(f, 0, out);
+}

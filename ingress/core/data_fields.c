@@ -1,0 +1,35 @@
+/* The sender's own data and the placeholder in the header of mail by SMTP. Unlike a mark, one that cannot be used
+ * refuses the message: its events could not be matched, or its recipients could not unsubscribe. */
+#include "common/mail/mime/filler.h"
+#include "common/mail/sender_data.h"
+#include "ingress/core/session_internal.h"
+
+static struct pr_slice keep_value(struct ing_tx *tx, struct pr_buf *text)
+{
+    struct pr_slice kept = pr_arena_dup(&tx->arena, pr_buf_slice(text));
+    pr_buf_fini(text);
+    return kept;
+}
+
+enum ing_refusal_id ing_tx_check_data(struct ing_session *s)
+{
+    struct pr_buf text = {0};
+    if (s->tx->marks == NULL)
+        return ING_R_NONE;
+    struct mail_data_fields *f = &s->tx->marks->data;
+    if (f->too_long)
+        return ING_R_HEADER_FIELD;
+    bool ok = f->metadata.len == 0 || s->o->read_metadata == NULL || s->o->read_metadata(f->metadata, &text) == NULL;
+    f->metadata = keep_value(s->tx, &text);
+    if (!ok)
+        return ING_R_METADATA;
+    ok = pr_mail_tags_add(f->tags, &text);
+    f->tags = keep_value(s->tx, &text);
+    if (!ok)
+        return ING_R_TAGS;
+    if (f->placeholder.len > 0 && !(s->o->links && pr_mail_placeholder_valid(f->placeholder)))
+        return s->o->links ? ING_R_PLACEHOLDER : ING_R_NO_LINKS;
+    const struct mail_envelope asked = {.data.metadata = f->metadata, .placeholder = f->placeholder};
+    bool needs_level = mail_needs_sender_data(&asked) && s->ops->spool_has != NULL;
+    return needs_level && !s->ops->spool_has(s->data, ING_SPOOL_DATA) ? ING_R_UNAVAILABLE : ING_R_NONE;
+}

@@ -1,0 +1,96 @@
+#include "ingress/inject/metadata.h"
+
+#include <stdlib.h>
+
+#include "common/mail/sender_data.h"
+#include "common/mail/text.h"
+
+enum { DIGITS_FEWEST = 15, DIGITS_EXACT = 17, DELETE = 0x7f };
+
+static const char no_object[] = "is a JSON object, with each name once";
+static const char too_large[] = "has at most 4096 octets as compact JSON";
+static const char too_deep[] = "is nested at most 8 deep";
+_Static_assert(MAIL_METADATA_MAX == 4096 && MAIL_METADATA_DEPTH == 8, "the texts above");
+
+/* The fewest digits that give the same number: 19.99, not 19.989999999999998. */
+static int digits_of(double number)
+{
+    struct pr_buf text = {0};
+    int digits = DIGITS_FEWEST;
+    for (; digits < DIGITS_EXACT; digits++) {
+        pr_buf_clear(&text);
+        pr_buf_printf(&text, "%.*g", digits, number);
+        if (strtod(pr_buf_cstr(&text), NULL) == number)
+            break;
+    }
+    pr_buf_fini(&text);
+    return digits;
+}
+
+/* False: it is nested too deeply. Raises *digits to what its numbers need. */
+static bool survey(const json_t *value, unsigned depth, int *digits) // NOLINT(misc-no-recursion): bounded by depth
+{
+    json_t *v = (json_t *)(uintptr_t)value;
+    bool ok = depth < MAIL_METADATA_DEPTH || !(json_is_object(v) || json_is_array(v));
+    if (json_is_real(v) && digits_of(json_real_value(v)) > *digits)
+        *digits = digits_of(json_real_value(v));
+    for (void *it = json_object_iter(v); ok && it != NULL; it = json_object_iter_next(v, it))
+        ok = survey(json_object_iter_value(it), depth + 1, digits);
+    for (size_t i = 0; ok && i < json_array_size(v); i++)
+        ok = survey(json_array_get(v, i), depth + 1, digits);
+    return ok;
+}
+
+/* jansson writes whole characters, and leaves those controls as they are that JSON allows. */
+static int add_escaped(const char *piece, size_t len, void *data)
+{
+    struct pr_buf *out = data;
+    for (struct pr_slice text = pr_slice(piece, len); text.len > 0 && out->len <= MAIL_METADATA_MAX;) {
+        uint32_t code = 0;
+        size_t n = pr_utf8_first(text, &code);
+        if (n == 0)
+            return -1;
+        if (code < DELETE || pr_mail_text_valid(pr_slice_head(text, n)))
+            pr_buf_add(out, pr_slice_head(text, n));
+        else
+            pr_buf_printf(out, "\\u%04x", (unsigned)code);
+        text = pr_slice_from(text, n);
+    }
+    return out->len > MAIL_METADATA_MAX ? -1 : 0;
+}
+
+const char *ing_metadata_write(const json_t *value, struct pr_buf *out)
+{
+    int digits = DIGITS_FEWEST;
+    if (!json_is_object(value))
+        return no_object;
+    if (!survey(value, 0, &digits))
+        return too_deep;
+    size_t flags = JSON_COMPACT | JSON_SORT_KEYS | (size_t)JSON_REAL_PRECISION(digits);
+    return json_object_size(value) == 0 || json_dump_callback(value, add_escaped, out, flags) == 0 ? NULL : too_large;
+}
+
+static json_t *load(struct pr_slice text)
+{
+    return text.len == 0 ? json_object() : json_loadb(text.ptr, text.len, JSON_REJECT_DUPLICATES, NULL);
+}
+
+const char *ing_metadata_read(struct pr_slice text, struct pr_buf *out)
+{
+    json_t *value = load(text);
+    const char *fault = ing_metadata_write(value, out);
+    json_decref(value);
+    return fault;
+}
+
+const char *ing_metadata_merge(struct pr_slice under, struct pr_slice over, struct pr_buf *out)
+{
+    if (under.len == 0 || over.len == 0) {
+        pr_buf_add(out, under.len == 0 ? over : under);
+        return NULL;
+    }
+    json_t *value = load(under);
+    const char *fault = json_object_update_new(value, load(over)) == 0 ? ing_metadata_write(value, out) : no_object;
+    json_decref(value);
+    return fault;
+}
