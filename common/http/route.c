@@ -34,10 +34,11 @@ size_t pr_http_unescape_in_place(char *text)
     return n;
 }
 
-/* The star of a pattern stands for one whole, non-empty segment. Two at its end stand for any number, and the tail is the last. */
-static bool route_path_matches(const struct pr_http_route *route, struct pr_slice raw, struct pr_slice *ret_tail)
+/* A star of a pattern stands for one whole, non-empty segment; the tail is that of the first.
+ * Two at its end stand for any number, and the tail is the last. */
+static bool pattern_matches(struct pr_slice pattern, struct pr_slice raw, struct pr_slice *ret_tail)
 {
-    struct pr_slice after, before = pr_slice_cut(pr_slice_str(route->path), '*', &after);
+    struct pr_slice after, before = pr_slice_cut(pattern, '*', &after);
     *ret_tail = (struct pr_slice){NULL, 0};
     if (after.ptr == NULL)
         return pr_slice_eq(raw, before);
@@ -51,7 +52,12 @@ static bool route_path_matches(const struct pr_http_route *route, struct pr_slic
     size_t slash = pr_slice_find(rest, '/');
     size_t end = slash == SIZE_MAX ? rest.len : slash;
     *ret_tail = pr_slice_head(rest, end);
-    return end > 0 && pr_slice_eq(pr_slice_from(rest, end), after);
+    return end > 0 && pattern_matches(after, pr_slice_from(rest, end), &(struct pr_slice){0});
+}
+
+static bool route_path_matches(const struct pr_http_route *route, struct pr_slice raw, struct pr_slice *ret_tail)
+{
+    return pattern_matches(pr_slice_str(route->path), raw, ret_tail);
 }
 
 static bool method_matches(const struct pr_http_route *route, struct pr_slice method)

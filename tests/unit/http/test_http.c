@@ -75,6 +75,7 @@ static const struct pr_http_route routes[] = {
     {"GET", "/v1/messages/*", on_echo},
     {"POST", "/v1/messages/all", on_echo},
     {"DELETE", "/v1/messages/*", on_echo},
+    {"GET", "/v2/*/*/status", on_echo},
     {"GET", "/teapot", on_teapot},
     {"GET", "/slow", on_slow},
 };
@@ -198,6 +199,7 @@ static void test_request_data(void **state)
         /* A slash inside a segment is data. */
         {REQUEST("GET /v1/messages/unix:%2Frun%2Fx?q=1", ""), "GET|/v1/messages/unix:/run/x|unix:/run/x|1|-|"},
         {REQUEST("POST /v1/messages/all", "Content-Length: 0\r\n"), "POST|/v1/messages/all||-|-|"},
+        {REQUEST("GET /v2/a/b/status", ""), "GET|/v2/a/b/status|a|-|-|"},
         {REQUEST("DELETE /v1/messages/all", ""), "DELETE|/v1/messages/all|all|-|-|"},
         {REQUEST("POST /echo", "Transfer-Encoding: chunked\r\n") "3\r\nabc\r\n2\r\nde\r\n0\r\n\r\n", "POST|/echo||-|-|abcde"},
     };
@@ -218,6 +220,8 @@ static void test_errors(void **state)
         REQUEST("GET /hell", ""),
         REQUEST("GET /v1/messages/", ""),
         REQUEST("GET /v1/messages/a/b", ""),
+        REQUEST("GET /v2/a/status", ""),
+        REQUEST("GET /v2/a//status", ""),
         REQUEST("GET /v1/messages", ""),
     };
     for (size_t i = 0; i < PR_ARRAY_LEN(missing); i++) {
