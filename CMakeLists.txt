@@ -82,7 +82,8 @@ pr_layer(scheduler_state scheduler/state base customers master net dep_openssl s
 pr_layer(scheduler_member scheduler/member base sys conf bus join daemon wire raft)
 pr_layer(scheduler_shard scheduler/shard base customers sys mail mime dsn conf net bus daemon tls_policy wire store queue raft scheduler_gate scheduler_core
          pack scheduler_state scheduler_member dep_zlib)
-pr_layer(scheduler_events scheduler/events base customers sys mail conf client net wire queue replies scheduler_shard dep_zlib dep_openssl dep_curl dep_rdkafka)
+pr_layer(scheduler_events scheduler/events base customers sys mail conf dns client net wire queue replies scheduler_state scheduler_shard
+         dep_uv dep_zlib dep_openssl dep_curl dep_rdkafka)
 pr_layer(scheduler_domains scheduler/domains base customers domain sys mail conf dns net sender scheduler_state scheduler_shard dep_uv)
 pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler_gate scheduler_state scheduler_shard)
 pr_layer(scheduler_api scheduler/api base scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member

@@ -9,6 +9,7 @@
 #include "common/http/exposition.h"
 #include "common/net/problems.h"
 #include "scheduler/api/api.h"
+#include "scheduler/events/webhooks/webhooks.h"
 
 enum { TOP_DEFAULT = 50, TOP_MAX = 200, SPARE = 4 };
 
@@ -17,6 +18,7 @@ void sched_api_metrics(void *data, const struct pr_http_request *req, struct pr_
     struct node *n = data;
     sched_node_collect_metrics(n);
     sched_consumers_metrics(n->consumers, pr_http_metrics_format(req), &out->body);
+    sched_webhooks_metrics(n->webhooks, pr_http_metrics_format(req), &out->body);
     pr_problems_metrics(n->log, pr_http_metrics_format(req), &out->body);
     pr_http_metrics(req, n->metrics, out);
 }

@@ -66,6 +66,7 @@ struct node {
     const struct pr_config *rules_of;
     pthread_mutex_t rules_lock;
     struct consumers *_Atomic consumers; /* NULL until the shards run */
+    struct webhooks *_Atomic webhooks;   /* likewise */
     struct suppressor *suppressor;       /* likewise */
     struct verifier *verifier;           /* scheduler/domains/verifier.h */
     _Atomic uint64_t refusal_logged_ms; /* when a refusal was last logged; monotonic */

@@ -6,6 +6,7 @@
 #include "common/conf/suppression.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/events/position.h"
+#include "scheduler/events/webhooks/led_shards.h"
 #include "scheduler/shard/reports/shard_list.h"
 #include "scheduler/shard/shard_damage.h"
 
@@ -53,7 +54,8 @@ static int by_age(const struct event_node *n, const struct pr_config *c, uint32_
     if (oldest.time_ms + c->events.keep_ms + step_ms > now_ms)
         return 0;
     PR_TRY(pr_events_mark(stage, EVENT_BY_TIME, now_ms - c->events.keep_ms, &young));
-    uint64_t needed = slowest_reader(n, c, shard).next;
+    uint64_t of_readers = slowest_reader(n, c, shard).next, of_webhooks = sched_webhooks_needed(n, shard);
+    uint64_t needed = PR_MIN(of_readers, of_webhooks);
     if (needed < young.number)
         PR_TRY(pr_events_mark(stage, EVENT_BY_NUMBER, needed, &young));
     if (young.number == head->next || young.time_ms > oldest.time_ms + step_ms)
@@ -61,12 +63,17 @@ static int by_age(const struct event_node *n, const struct pr_config *c, uint32_
     return 0;
 }
 
-static int by_size(const struct event_node *n, const struct pr_config *c, uint32_t shard, const struct event_head *head, struct event_mark *ret)
+static uint64_t most_bytes(const struct event_node *n, const struct pr_config *c, uint32_t shard)
 {
     uint64_t replicas = 1; /* the limit is for the disk of one node, and nodes have about as many replicas as each other */
     REPLICAS_EACH(i, n->shards)
         replicas += i != shard;
-    uint64_t most = c->events.size_bytes / replicas;
+    return c->events.size_bytes / replicas;
+}
+
+static int by_size(const struct event_node *n, const struct pr_config *c, uint32_t shard, const struct event_head *head, struct event_mark *ret)
+{
+    uint64_t most = most_bytes(n, c, shard);
     if (head->written - PR_MAX(head->dropped, ret->offset) <= most)
         return 0;
     PR_TRY(pr_events_mark(sched_shard_stage(n->shards->of[shard]), EVENT_BY_OFFSET, head->written - most + most / STEPS, ret));
@@ -75,6 +82,24 @@ static int by_size(const struct event_node *n, const struct pr_config *c, uint32
         pr_warn(n->log, "events_dropped_unread", PR_U("shard", shard), PR_S("reader", s.name),
                 PR_U("events", ret->number - PR_MAX(s.next, head->first)), PR_S("hint", "the log has reached events.size"));
     return 0;
+}
+
+/* By size it is ahead of by_size, which waits for nobody. */
+uint64_t sched_events_horizon(const struct event_node *n, const struct pr_config *c, uint32_t shard)
+{
+    struct stage *stage = sched_shard_stage(n->shards->of[shard]);
+    uint64_t now_ms = sched_shard_stored_now_ms(n->shards->of[shard]), most = most_bytes(n, c, shard);
+    uint64_t step_ms = c->events.keep_ms / STEPS + 1, step = most / STEPS + 1;
+    uint64_t time_ms = (now_ms - PR_MIN(now_ms, c->events.keep_ms)) / step_ms * step_ms;
+    struct event_head head;
+    struct event_mark oldest, young = {0}, near = {0};
+    if (pr_events_head(stage, &head) != 0 || head.first == head.next || pr_events_mark(stage, EVENT_BY_NUMBER, head.first, &oldest) != 0)
+        return 0;
+    uint64_t offset = (PR_MAX(head.written + 3 * step, most) - most) / step * step;
+    if ((oldest.time_ms < time_ms && pr_events_mark(stage, EVENT_BY_TIME, time_ms, &young) != 0) ||
+        (oldest.offset < offset && pr_events_mark(stage, EVENT_BY_OFFSET, offset, &near) != 0))
+        return 0;
+    return PR_MAX(head.first, PR_MAX(young.number, near.number));
 }
 
 static void retain(const struct event_node *n, const struct pr_config *c)

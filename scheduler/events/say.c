@@ -1,6 +1,6 @@
 #include "scheduler/events/say.h"
 
-int sched_events_write(struct shard *s, const struct cmd *c, uint64_t timeout_ms)
+static struct admin_request *request_for(const struct cmd *c)
 {
     struct admin_request *r = sched_admin_request_new(ADMIN_WRITE);
     struct cmd *copy = pr_arena_alloc(&r->edit_arena, sizeof *copy);
@@ -10,6 +10,21 @@ int sched_events_write(struct shard *s, const struct cmd *c, uint64_t timeout_ms
     if (c->type == CMD_GATE_PUT || c->type == CMD_GATE_DEL)
         copy->gate = (struct cmd_gate){pr_arena_dup(&r->edit_arena, c->gate.key), pr_arena_dup(&r->edit_arena, c->gate.value)};
     r->command = copy;
+    return r;
+}
+
+struct admin_request *sched_events_write_start(struct shard *s, const struct cmd *c)
+{
+    struct admin_request *r = request_for(c);
+    int rc = sched_admin_request_start(s, r);
+    if (rc != 0)
+        sched_shard_admin_finish(r, rc);
+    return r;
+}
+
+int sched_events_write(struct shard *s, const struct cmd *c, uint64_t timeout_ms)
+{
+    struct admin_request *r = request_for(c);
     int rc = timeout_ms == 0 ? sched_admin_request_start(s, r) : sched_admin_request_run(s, r, timeout_ms);
     sched_admin_request_unref(r);
     return rc;

@@ -20,6 +20,7 @@
 #include "scheduler/api/api.h"
 #include "scheduler/domains/verifier.h"
 #include "scheduler/events/retention.h"
+#include "scheduler/events/webhooks/webhooks.h"
 #include "scheduler/node/admin_certificate.h"
 #include "scheduler/node/joining.h"
 #include "scheduler/node/master_keys.h"
@@ -138,6 +139,7 @@ static void on_second(uv_timer_t *t)
     sched_verifier_tend(&n->verifier, NODE_FOR_DOMAINS(n), n->config, sched_replicas_leads(&n->replicas, 0));
     sched_admin_certificate_second(n->admin_certificate);
     sched_events_retain(sched_node_events(n), n->config);
+    sched_webhooks_tend(n->webhooks, n->config);
     sched_replicas_leave(&n->replicas, ticket);
     if (n->free_bytes < n->config->queue.free_space_floor && !n->stopping) {
         pr_error(n->log, "disk_floor", PR_U("free_bytes", n->free_bytes),
@@ -242,6 +244,7 @@ static void release(struct node *n)
     pr_http_stop(n->http);
     sched_admin_certificate_free(n->admin_certificate);
     sched_consumers_stop(n->consumers);
+    sched_webhooks_stop(n->webhooks);
     sched_suppressor_stop(n->suppressor);
     sched_verifier_stop(n->verifier);
     sched_node_group_stop(n);
@@ -316,6 +319,7 @@ static int reload(struct pr_daemon *d, struct pr_config *config, void *data)
     REPLICAS_EACH (i, &n->replicas)
         sched_node_configure_shard(n, i, config);
     sched_consumers_configure(n->consumers, config);
+    sched_webhooks_tend(n->webhooks, config);
     sched_suppressor_configure(n->suppressor, config);
     sched_node_group_config(n);
     pr_metric_inc1(n->metrics, SM_CONFIG_RELOADS, 0);

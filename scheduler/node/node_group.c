@@ -9,6 +9,7 @@
 #include "common/conf/shares.h"
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
+#include "scheduler/events/webhooks/webhooks.h"
 #include "scheduler/node/joining.h"
 #include "scheduler/node/replica_keeper.h"
 #include "scheduler/node/replica_start.h"
@@ -164,6 +165,7 @@ int sched_node_group_serve(struct node *n)
     n->replicas.end = pr_wire_shards_end(&record->c);
     sched_node_books_update(n); /* before any mail can leave */
     n->consumers = sched_consumers_start(sched_node_events(n), n->config);
+    n->webhooks = sched_webhooks_new(sched_node_events(n));
     n->suppressor = sched_suppressor_start(&n->replicas, n->writes, n->config, n->log, n->metrics);
     sched_node_tell_bus(n, BUS_POST_OPEN, shards);
     pr_info(n->log, "serving", PR_U("shards", shards), PR_S("bus", n->config->bus.address));

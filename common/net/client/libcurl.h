@@ -8,12 +8,13 @@
 
 #undef curl_easy_setopt /* macros that check types, by the name of the function */
 #undef curl_easy_getinfo
+#undef curl_multi_setopt
 
 #define PR_LIBCURL_FUNCTIONS(X)                                                                                                  \
     X(curl_global_init) X(curl_easy_init) X(curl_easy_setopt) X(curl_easy_perform) X(curl_easy_getinfo) X(curl_easy_strerror)     \
     X(curl_easy_cleanup) X(curl_slist_append) X(curl_slist_free_all) X(curl_multi_init) X(curl_multi_add_handle)                 \
     X(curl_multi_remove_handle) X(curl_multi_perform) X(curl_multi_poll) X(curl_multi_wakeup) X(curl_multi_info_read)            \
-    X(curl_multi_cleanup)
+    X(curl_multi_cleanup) X(curl_multi_setopt) X(curl_multi_assign) X(curl_multi_socket_action)
 #define PR_LIBCURL_MEMBER(f) __typeof__(&(f)) f;
 
 struct pr_libcurl {
