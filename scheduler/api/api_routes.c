@@ -41,6 +41,9 @@ SCRIPT(overview)
 SCRIPT(destination)
 SCRIPT(messages)
 SCRIPT(cluster)
+SCRIPT(tenants)
+SCRIPT(objects)
+SCRIPT(forms)
 
 static void schema(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
@@ -69,6 +72,9 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
     X("GET", "/destination.js", destination_js, API_OPEN, API_NO_TENANT, false, NULL)                                                      \
     X("GET", "/messages.js", messages_js, API_OPEN, API_NO_TENANT, false, NULL)                                                            \
     X("GET", "/cluster.js", cluster_js, API_OPEN, API_NO_TENANT, false, NULL)                                                              \
+    X("GET", "/tenants.js", tenants_js, API_OPEN, API_NO_TENANT, false, NULL)                                                              \
+    X("GET", "/objects.js", objects_js, API_OPEN, API_NO_TENANT, false, NULL)                                                              \
+    X("GET", "/forms.js", forms_js, API_OPEN, API_NO_TENANT, false, NULL)                                                                  \
     X("GET", "/schema.json", schema, API_OPEN, API_NO_TENANT, false, NULL)                                                                 \
     X("GET", "/metrics", sched_api_metrics, API_OPEN, API_NO_TENANT, false, NULL)                                                          \
     X("GET", "/livez", sched_api_livez, API_OPEN, API_NO_TENANT, false, NULL)                                                              \

@@ -6,8 +6,9 @@ import { cluster, inbox } from './cluster.js';
 import { askStop } from './destination.js';
 import { events, messages, showMessage } from './messages.js';
 import { drawSilence, overview } from './overview.js';
+import { tenants } from './tenants.js';
 
-const pages = { overview: [overview, 2500], messages: [messages, 0], events: [events, 1000], cluster: [cluster, 4000], inbox: [inbox, 2000] };
+const pages = { overview: [overview, 2500], messages: [messages, 0], tenants: [tenants, 5000], events: [events, 1000], cluster: [cluster, 4000], inbox: [inbox, 2000] };
 const LEARN_MS = 15000;
 let timer = 0, turn = 0;
 
@@ -89,6 +90,7 @@ $('filter').addEventListener('submit', e => {
 });
 $('drawer-close').addEventListener('click', () => $('drawer').close());
 $('drawer').addEventListener('click', e => { if (e.target === $('drawer') && e.offsetX < 0) $('drawer').close(); });
+$('drawer').addEventListener('close', () => { if (!$('drawer').open) $('drawer-body').replaceChildren(); }); /* it may have shown a secret */
 $('suspend').addEventListener('click', askStop);
 
 document.addEventListener('keydown', e => {

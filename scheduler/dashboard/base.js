@@ -40,7 +40,7 @@ export function bytes(n) {
 }
 
 export class Refused extends Error {
-  constructor(status, code, message) { super(message); this.status = status; this.code = code; }
+  constructor(status, code, message, field) { super(message); this.status = status; this.code = code; this.field = field; }
 }
 
 /* The scheduler that serves this page says nothing. */
@@ -53,23 +53,24 @@ const ASK_MS = 20000, ACT_MS = 120000;
 /* A machine that is gone refuses no connection: without an end to the waiting the page would show its last figures for ever. */
 async function ask(url, options) {
   try {
-    const answer = await fetch(url, { ...options, signal: AbortSignal.timeout(options.body ? ACT_MS : ASK_MS) });
+    const answer = await fetch(url, { ...options, signal: AbortSignal.timeout(options.method === 'GET' ? ASK_MS : ACT_MS) });
     return [answer, await answer.text()];
   } catch { throw new Silent(); }
 }
 
-export async function call(path, node, body) {
+export async function call(path, node, body, method = body ? 'POST' : 'GET') {
   const headers = { Accept: 'application/json' };
   const token = sessionStorage.getItem('token');
   if (token) headers.Authorization = `Bearer ${token}`;
   if (body) headers['Content-Type'] = 'application/json';
   const url = node ? `${path}${path.includes('?') ? '&' : '?'}node=${encodeURIComponent(node)}` : path;
-  const [answer, text] = await ask(url, { method: body ? 'POST' : 'GET', headers, body: body && JSON.stringify(body) });
+  const [answer, text] = await ask(url, { method, headers, body: body && JSON.stringify(body) });
+  if (answer.status === 204) return null;
   if (answer.ok) return answer.headers.get('Content-Type').startsWith('application/json') ? JSON.parse(text) : text;
   let error = {};
   try { error = JSON.parse(text).error || {}; } catch { /* not ours: a proxy's page */ }
   if (answer.status === 401) askToken();
-  throw new Refused(answer.status, error.code || '', error.message || `HTTP ${answer.status}`);
+  throw new Refused(answer.status, error.code || '', error.message || `HTTP ${answer.status}`, error.field);
 }
 
 /* The answers of all nodes; who does not answer, or lets nobody ask, is told on top of the page. "Not found" is an answer. */

@@ -1,0 +1,144 @@
+/* Tenants: the list, one tenant with all that it has, a new one. */
+import { $, call, facts, h, replaceTable, span, table } from './base.js';
+import { buttons, field, form, group } from './forms.js';
+import { addCredential, addDomain, addWebhook, careful, change, CLASSES, credentialSecret, drawer, nameOf, originNote, pathOf, records, rights, show,
+  showCredential, showDomain, showWebhook, statusOf, tag, webhookSecret } from './objects.js';
+
+const PAGE = 50;
+const query = values => new URLSearchParams(Object.entries(values).filter(([, v]) => v));
+const place = values => `#/tenants?${query(values)}`;
+const list = (kinds, values) => call(`/api/v1/${kinds}?${query({ limit: PAGE, ...values })}`);
+const cell = (head, text) => h('td', { 'data-head': head }, text);
+const action = (text, key, onclick, kind = 'end') => h('button', { type: 'button', class: kind, 'data-dest': key, onclick }, text);
+const fromFile = o => o.read_only && [' ', tag('read-only')];
+const tenantLink = (name, key) => h('a', { href: place({ name }), 'data-dest': key }, name);
+
+/* `key` is the parameter that has this list's cursor. */
+function pager(params, key, next) {
+  const link = (text, cursor) => h('a', { href: place({ ...Object.fromEntries(params), [key]: cursor }), 'data-dest': `${key} ${text}` }, text);
+  return (next || params.get(key)) && h('p', { class: 'pager' }, params.get(key) && link('First page', null), next && link('Next page', next));
+}
+
+/* ---- limits ---- */
+
+const limitFields = t => [
+  field('Connections', 'connections', t.connections, { inputmode: 'numeric', placeholder: 'no limit' }),
+  field('Rate', 'rate', t.rate, { placeholder: 'like 100/min' }), field('Quota', 'quota', t.quota, { placeholder: 'like 50000/d' }),
+  field('Reserve of the quota', 'quota_reserve', t.quota_reserve, { placeholder: 'like 10%' }),
+  group('Lifetime of mail', ...CLASSES.map(c => field(c, `lifetimes.${c}`, t.lifetimes?.[c], { placeholder: 'as configured' }))),
+  group('Pool', ...CLASSES.map(c => field(c, `pools.${c}`, t.pools?.[c], { placeholder: 'as configured' })))];
+
+function limitBody(value) {
+  const byClass = name => Object.fromEntries(CLASSES.map(c => [c, value(`${name}.${c}`)])), connections = value('connections');
+  return { connections: /^\d+$/.test(connections) ? Number(connections) : connections, rate: value('rate'), quota: value('quota'),
+    quota_reserve: value('quota_reserve'), lifetimes: byClass('lifetimes'), pools: byClass('pools') };
+}
+
+const editTenant = drawer('tenants', t => show(`Tenant ${t.name}`, originNote(t),
+  form(async value => {
+    await change('PATCH', pathOf('tenants', t.name), { ...limitBody(value), revision: t.revision });
+    $('drawer').close();
+  }, limitFields(t), buttons(['Save', 'main'])),
+  careful('Delete the tenant', 'Its domains with their keys, its credentials and its webhooks are deleted too.', async value => {
+    if (value('confirm') !== t.name) throw Object.assign(new Error('this is not its name'), { field: 'confirm' });
+    await call(`${pathOf('tenants', t.name)}?cascade=true`, null, null, 'DELETE');
+    location.hash = '#/tenants';
+  }, field('Type its name to confirm', 'confirm', null, { wide: true }))));
+
+/* ---- a new tenant ---- */
+
+function showNew(t) {
+  show(`Tenant ${t.name}`, h('p', { class: 'fact' }, 'Copy the secrets now: they are shown only once.'),
+    t.credentials.flatMap(c => [h('h3', {}, 'Credential'), credentialSecret(c)]),
+    t.webhooks.flatMap(w => [h('h3', {}, 'Webhook'), webhookSecret(w)]),
+    t.domains.flatMap(d => [h('h3', {}, `DNS records to publish for ${d.name}`), records(d)]),
+    h('p', { class: 'pager' }, h('a', { href: place({ name: t.name }) }, 'Go to the tenant')));
+}
+
+const newTenant = () => show('New tenant', form(async value => {
+  const domain = value('domains[0]'), url = value('webhooks[0]');
+  showNew(await change('POST', '/api/v1/tenants', { name: value('name'), ...limitBody(value), credentials: [{}], domains: domain ? [domain] : [], webhooks: url ? [{ url }] : [] }));
+}, field('Name', 'name', null, { wide: true, required: true }),
+field('Sending domain (optional)', 'domains[0]', null, { wide: true, placeholder: 'like shop.example' }),
+field('URL of a webhook (optional)', 'webhooks[0]', null, { wide: true, inputmode: 'url', placeholder: 'like https://app.example.com/events' }),
+h('details', { class: 'whole' }, h('summary', {}, 'Limits'), h('div', { class: 'more' }, limitFields({}))), buttons(['Create', 'main'])));
+
+/* ---- the list ---- */
+
+async function tenantList(params) {
+  const prefix = params.get('q'), cursor = params.get('cursor');
+  const [page, found] = await Promise.all([list('tenants', { prefix, cursor }), prefix && !cursor && list('domains', { prefix: prefix.toLowerCase(), limit: 10 })]);
+  const rows = page.tenants.map(t => h('tr', {}, h('td', { class: 'full' }, tenantLink(t.name, `tenant ${t.name}`), fromFile(t)),
+    cell('Rate', t.rate || '–'), cell('Quota', t.quota || '–'), cell('Connections', t.connections || '–')));
+  const domains = (found?.domains || []).map(d => h('tr', {}, h('td', { class: 'full' }, action(d.name, `domain ${d.name}`, () => showDomain(d.name), 'link'), fromFile(d)),
+    cell('Tenant', d.tenant ? tenantLink(d.tenant, `owner ${d.name}`) : '–'), cell('State', d.state ? tag(d.state) : '–')));
+  return [
+    h('div', { class: 'panel' },
+      rows.length ? table('cards three', [['Tenant'], ['Rate'], ['Quota'], ['Connections']], rows)
+        : h('p', { class: 'empty' }, cursor ? 'There are no more tenants.' : prefix ? `No tenant's name begins with ${prefix}.` : 'There is no tenant yet.'),
+      pager(params, 'cursor', page.next)),
+    domains.length > 0 && h('div', { class: 'panel' }, table('cards', [[found.next ? 'Sending domain (the first ten)' : 'Sending domain'], ['Tenant'], ['State']], domains))];
+}
+
+/* ---- one tenant ---- */
+
+const byClass = values => CLASSES.filter(c => values[c]).map(c => `${c} ${values[c]}`).join(', ') || 'as configured';
+
+const limitPanel = t => h('div', { class: 'panel' },
+  h('div', { class: 'head' }, h('h2', {}, `Tenant ${t.name}`), t.read_only && tag('read-only'),
+    h('a', { href: `#/messages?${query({ tenant: t.name })}`, 'data-dest': 'messages' }, 'Its messages'), !t.read_only && action('Edit…', 'edit', () => editTenant(t.name))),
+  originNote(t),
+  facts([['Connections', t.connections || 'no limit'], ['Rate', t.rate || 'no limit'], ['Quota', t.quota || 'no limit'], ['Reserve', t.quota_reserve],
+    ['Lifetimes', byClass(t.lifetimes)], ['Pools', byClass(t.pools)]]));
+
+function domainRow(d) {
+  const lacking = d.records.filter(r => r.finding === 'missing' || r.finding === 'wrong').map(r => `${r.purpose.replace('_', ' ')} ${r.finding}`);
+  return [cell('State', d.state ? tag(d.state) : '–'), cell('DNS records', [...new Set(lacking)].join(', ') || (d.read_only ? '–' : d.records.every(r => r.finding === 'good') ? 'all good' : 'not all checked yet'))];
+}
+
+async function webhookRow(w) {
+  const s = await statusOf(w), why = s && [s.lag_ms && `${span(s.lag_ms)} behind`, s.state === 'failing' && s.error].filter(Boolean).join(': ');
+  return [h('td', { 'data-head': 'State' }, s ? tag(s.state) : '–', why && h('p', { class: 'why' }, why)), h('td', { class: 'full', 'data-head': 'URL' }, w.url)];
+}
+
+const PARTS = [
+  { kinds: 'domains', title: 'Sending domains', heads: ['Domain', 'State', 'DNS records'], row: domainRow, open: showDomain, add: addDomain, word: 'domain',
+    none: 'None. A tenant sends only as its own verified domains.' },
+  { kinds: 'credentials', title: 'Credentials', heads: ['Label', 'Rights', 'ID'], row: c => [cell('Rights', rights(c)), cell('ID', h('code', {}, c.id))],
+    open: showCredential, add: addCredential, word: 'credential', none: 'None. A credential is an HTTP token and an SMTP password.' },
+  { kinds: 'webhooks', title: 'Webhooks', heads: ['Label', 'State', 'URL'], row: webhookRow, open: showWebhook, add: addWebhook, word: 'webhook',
+    none: 'None. A webhook gets the events of this tenant.' }];
+
+async function partPanel({ kinds, title, heads, row, open, add, word, none }, tenant, params) {
+  const page = await list(kinds, { tenant, cursor: params.get(kinds) });
+  const rows = await Promise.all(page[kinds].map(async o => h('tr', {},
+    h('td', { class: 'full' }, action(o.label || nameOf(o), `${word} ${nameOf(o)}`, () => open(nameOf(o)), 'link'), fromFile(o)), await row(o))));
+  return h('div', { class: 'panel', id: `tenant-${kinds}` }, h('div', { class: 'head' }, h('h2', {}, title), action(`Add a ${word}…`, `add ${word}`, () => add(tenant))),
+    rows.length ? table('cards parts', heads.map(head => [head]), rows) : h('p', { class: 'empty' }, none), pager(params, kinds, page.next));
+}
+
+async function oneTenant(name, params) {
+  const back = h('p', { class: 'back' }, h('a', { href: '#/tenants', 'data-dest': 'back' }, 'All tenants'));
+  const t = await call(pathOf('tenants', name)).catch(e => { if (e.status !== 404) throw e; });
+  if (!t) return [back, h('div', { class: 'panel' }, h('p', { class: 'empty' }, `There is no tenant ${name}.`))];
+  return [back, limitPanel(t), ...await Promise.all(PARTS.map(part => partPanel(part, name, params)))];
+}
+
+let drawn = null;
+
+export async function tenants(params) {
+  const hash = location.hash, name = params.get('name'), box = $('tenant-view');
+  const view = h('div', {}, await (name ? oneTenant(name, params) : tenantList(params)));
+  if (hash !== location.hash) return;
+  $('tenant-tools').hidden = !!name;
+  if (hash !== drawn && document.activeElement !== $('tenant-q')) $('tenant-q').value = params.get('q') || '';
+  if (!view.isEqualNode(box.firstElementChild)) replaceTable(box, view); /* an equal one would only end a selection */
+  if (hash !== drawn && drawn !== null && document.activeElement === document.body) $('main').focus();
+  drawn = hash;
+}
+
+$('tenant-search').addEventListener('submit', e => {
+  e.preventDefault();
+  location.hash = place({ q: $('tenant-q').value.trim() });
+});
+$('tenant-new').addEventListener('click', newTenant);
