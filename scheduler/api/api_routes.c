@@ -6,6 +6,7 @@
 #include "scheduler/api/api_join.h"
 #include "scheduler/api/api_master_keys.h"
 #include "scheduler/api/customers/reply.h"
+#include "scheduler/api/customers/webhook_status.h"
 #include "scheduler/api/page.h"
 #include "scheduler/api/customers/domain_actions.h"
 
@@ -116,6 +117,7 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
     X("POST", "/api/v1/tls-reports", sched_api_tls_reports_send, API_OPERATOR, API_NO_TENANT, false, NULL)                                 \
     X("GET", "/api/v1/consumers", sched_api_consumers, API_VIEWER, API_NO_TENANT, false, "shards")                                         \
     X("POST", "/api/v1/consumers", sched_api_consumer_move, API_OPERATOR, API_NO_TENANT, false, NULL)                                      \
+    X("GET", "/api/v1/webhooks/*/*/status", sched_api_webhook_status, API_VIEWER, API_OWN_TENANT, false, "shards")                         \
     X("GET", "/api/v1/notes", sched_api_notes, API_VIEWER, API_NO_TENANT, false, "prefix limit")                                           \
     X("POST", "/api/v1/notes", sched_api_note_forget, API_OPERATOR, API_NO_TENANT, false, NULL)                                            \
     X("GET", "/api/v1/suppressions", sched_api_suppressions, API_VIEWER, API_OWN_TENANT, false, "address contains tenant list cause limit cursor") \
@@ -170,7 +172,7 @@ bool sched_api_is_of_queue(const struct pr_http_route *route)
                                              sched_api_targets,      sched_api_status,        sched_api_flow,          sched_api_faults,
                                              sched_api_config,       sched_api_config_reload, sched_api_cluster,
                                              sched_api_cluster_edit, sched_api_audit_list,    sched_api_inbox,         sched_api_log,
-                                             sched_api_balance,      sched_api_log_search};
+                                             sched_api_balance,      sched_api_log_search,    sched_api_webhook_status};
     for (size_t i = 0; i < PR_ARRAY_LEN(others); i++)
         if (route->handler == others[i])
             return false;
