@@ -36,6 +36,7 @@ static void req_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
         p->items[i]->reach = w->reach;
         p->items[i]->silence_all = w->silence_all;
         p->items[i]->urgent = w->urgent;
+        p->items[i]->openings = w->openings;
     }
 }
 
@@ -62,6 +63,7 @@ static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
             .reach = w->reach < MAIL_REACH_NR ? (enum mail_reach)w->reach : MAIL_REACH_FAILING,
             .silence_all = w->silence_all,
             .urgent = w->urgent,
+            .openings = w->openings,
         };
     }
     m->gate_req = (struct wire_gate_req){p->shard, p->gate_epoch, p->t_seq, p->full, items, p->n_items};
@@ -91,6 +93,9 @@ static void grant_encode(struct wire_encoder *e, const struct wire_msg *m, Postr
         p->items[i]->rate_per_ms = s->rate_per_ms;
         p->items[i]->idle_ms = s->idle_ms;
         p->items[i]->withheld = s->withheld;
+        p->items[i]->open_every_us = s->openings.every_us;
+        p->items[i]->openings = s->openings.turns;
+        p->items[i]->open_in_ms = s->openings.first_in_ms;
     }
 }
 
@@ -115,6 +120,7 @@ static int grant_decode(struct wire_decoder *d, const Postrider__Frame *frame, s
             .rate_per_ms = s->rate_per_ms,
             .idle_ms = s->idle_ms,
             .withheld = s->withheld,
+            .openings = {s->open_every_us, s->openings, s->open_in_ms},
         };
     }
     m->gate_grant = (struct wire_gate_grant){p->shard, p->gate_epoch, p->t_seq, p->ttl_ms, items, p->n_items};

@@ -111,7 +111,7 @@ void dlv_credit_explain(struct dlv_lane *l, struct dlv_dest *d)
 static bool knows_reason(const struct dlv_lane *l, const struct dlv_dest *d, pr_mono now)
 {
     return d->opening + d->busy > 0 || now.ms < d->silent_until.ms || pr_list_linked(&d->crowd) || l->n_jobs >= l->o.jobs_max ||
-           (d->slots > 0 && dlv_gcra_next(&d->rate).ms > now.ms);
+           (d->slots > 0 && (dlv_gcra_next(&d->rate).ms > now.ms || dlv_openings_wait(&d->openings)));
 }
 
 void dlv_lane_demand_marks(struct dlv_lane *l, uint32_t shard, struct pr_slice destination, struct pr_slice pool, bool urgent,

@@ -202,7 +202,7 @@ void dlv_conn_move(struct dlv_dest *d, struct dlv_conn *conn, enum dlv_conn_stat
 
 void dlv_lane_open(struct dlv_lane *l, struct dlv_conn *conn, struct dlv_dest *d, pr_mono now)
 {
-    *conn = (struct dlv_conn){.dest = d, .state = DLV_CONN_OPENING, .since = now};
+    *conn = (struct dlv_conn){.dest = d, .state = DLV_CONN_OPENING, .since = now, .idle_ms = l->o.idle_ms};
     pr_list_init(&conn->link);
     pr_list_init(&conn->greeted);
     pr_list_push_front(&d->conns, &conn->link);
@@ -249,6 +249,11 @@ void dlv_lane_ready(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now)
 void dlv_lane_limit(struct dlv_conn *conn, uint64_t for_ms)
 {
     conn->for_ms = for_ms;
+}
+
+void dlv_lane_keep(struct dlv_conn *conn, uint64_t idle_ms)
+{
+    conn->idle_ms = idle_ms;
 }
 
 void dlv_lane_idle(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now)
@@ -471,7 +476,7 @@ static bool may_open(const struct dlv_lane *l, const struct dlv_dest *d)
 static bool plan_probe(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now)
 {
     bool lent = dest_fresh(d, now) && dest_open(d) < d->slots && now.ms + l->o.grant_margin_ms < d->gate->lease.ms;
-    return dlv_reach_wants_probe(l, d) && lent && dest_act(ret, DLV_LANE_OPEN, d, NULL);
+    return dlv_reach_wants_probe(l, d) && lent && dlv_openings_take(&d->openings, 1, now) && dest_act(ret, DLV_LANE_OPEN, d, NULL);
 }
 
 static bool plan_open(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now)
@@ -496,6 +501,8 @@ static bool plan_open(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_ac
             pr_list_push_back(&l->crowd, &d->crowd);
         return false;
     }
+    if (!dlv_openings_take(&d->openings, PR_MIN(d->slots - dest_open(d), d->n_ready), now))
+        return false;
     crowd_leave(l, d);
     l->opened++;
     d->turn = w;
@@ -513,7 +520,7 @@ static bool plan_idle(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_ac
             return quit(conn, ret, now);
         pr_timerq_set(&l->timers, &d->timer, conn->since.ms + d->idle_ms);
     }
-    return (l->drained || pr_mono_since(now, conn->since) >= l->o.idle_ms) && quit(conn, ret, now);
+    return (l->drained || pr_mono_since(now, conn->since) >= conn->idle_ms) && quit(conn, ret, now);
 }
 
 /* A few jobs share a connection, which is right only while each of them is quick. */
@@ -529,6 +536,7 @@ bool dlv_dest_plan(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_actio
 {
     uint32_t slots = dest_fresh(d, now) ? d->slots : 0;
     d->needs_room = false;
+    d->openings.wanted = 0;
     if (dlv_reach_plan(l, d, ret, now) || plan_cut(l, d, ret, now) || plan_shrink(d, slots, ret, now))
         return true;
     if (slots == 0)
@@ -540,7 +548,7 @@ bool dlv_dest_plan(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_actio
     look_for_slow(l, d, now);
     if (d->n_ready > 0 && dlv_gcra_next(&d->rate).ms > now.ms)
         pr_timerq_set(&l->timers, &d->timer, dlv_gcra_next(&d->rate).ms);
-    pr_mono due = dlv_reach_deadline(l, d);
+    pr_mono due = {PR_MIN(dlv_reach_deadline(l, d).ms, dlv_openings_next(&d->openings, now).ms)};
     if (due.ms != UINT64_MAX && (!pr_timer_armed(&d->timer) || due.ms < d->timer.due_ms))
         pr_timerq_set(&l->timers, &d->timer, due.ms);
     return false;

@@ -99,9 +99,11 @@ void dlv_gate_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
     /* After a suspension the gate doubles the slots when each has had a success. */
     bool proven = feedback && d->growing && wants > d->slots && d->ok >= d->slots;
     bool urgent = dlv_credit_urgent(d);
-    if ((urgent && !d->told_urgent && d->slots == 0) || more || none || reach || shrunk || proven || (feedback && (d->failures > 0 || d->silence_new)))
+    bool opens = d->openings.wanted > 0 && d->openings.told == 0;
+    if ((urgent && !d->told_urgent && d->slots == 0) || opens || more || none || reach || shrunk || proven || (feedback && (d->failures > 0 || d->silence_new)))
         note(d, true);
-    else if (urgent != d->told_urgent || wants != d->told_wants || dest_open(d) != d->told_open || d->acked_seq != d->told_ack || feedback)
+    else if (urgent != d->told_urgent || wants != d->told_wants || dest_open(d) != d->told_open || d->acked_seq != d->told_ack || feedback ||
+             d->openings.wanted > 0 || d->openings.told > 0)
         note(d, false);
     /* The gate grants more slots after successes, so report them soon where more are wanted. */
     if (feedback && wants > d->slots)
@@ -136,6 +138,7 @@ static void fill(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_want *
     d->told_ack = d->acked_seq;
     d->reach.told = dlv_reach_state(l, d, d->told_wants);
     d->told_urgent = dlv_credit_urgent(d);
+    d->openings.told = d->openings.wanted;
     pr_list_remove(&d->news);
     *w = (struct dlv_want){
         .destination = dlv_dest_name(d),
@@ -145,6 +148,7 @@ static void fill(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_want *
         .acked_seq = d->acked_seq,
         .reach = d->reach.told,
         .urgent = d->told_urgent,
+        .openings = d->openings.told,
     };
     bool again = d->told_seq != 0 && pr_mono_since(now, d->told_at) >= GATE_REPORT_MS;
     if ((d->told_seq == 0 || again) && (d->ok > 0 || d->failures > 0 || d->silence_new)) {
@@ -254,6 +258,7 @@ void dlv_lane_gate_epoch(struct dlv_lane *l, uint32_t shard, uint64_t epoch, pr_
             continue;
         d->slots = PR_MIN(d->slots, dest_open(d));
         d->told_seq = 0;
+        d->openings.turns = 0;
         d->silence_new = now.ms < d->silent_until.ms;
         dlv_dest_touch(l, d);
     }
@@ -299,6 +304,7 @@ static void apply(struct dlv_lane *l, const struct dlv_gate *from, const struct 
     d->mails_max = g->mails_per_connection;
     d->rcpts_max = g->rcpts_per_mail;
     dlv_gcra_set(&d->rate, g->rate_count, g->rate_per_ms, now);
+    dlv_openings_granted(&d->openings, &g->openings, from->times[t_seq % GATE_SENT_MAX].at, now);
 }
 
 bool dlv_lane_gate_grant(struct dlv_lane *l, uint32_t shard, uint64_t epoch, uint64_t t_seq, uint32_t ttl_ms,

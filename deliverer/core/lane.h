@@ -25,6 +25,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/list.h"
+#include "common/mail/smtp/openings.h"
 #include "common/mail/smtp/reach.h"
 #include "deliverer/core/gcra.h"
 #include "deliverer/core/journal.h"
@@ -98,6 +99,7 @@ struct dlv_conn {
     pr_mono since;  /* when the present state began */
     pr_mono made;   /* when it was ready for the first time */
     uint64_t for_ms; /* how long it takes jobs from then on; 0: no limit */
+    uint64_t idle_ms;
     struct dlv_way *way;
     struct pr_list link;
     struct pr_list greeted;        /* while it waits for a place */
@@ -182,6 +184,8 @@ void dlv_lane_open(struct dlv_lane *l, struct dlv_conn *conn, struct dlv_dest *d
 void dlv_lane_ready(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now);
 /* The connection takes no further job when it is older than that; 0: no limit. */
 void dlv_lane_limit(struct dlv_conn *conn, uint64_t for_ms);
+/* It is closed when it has been unused for so long, instead of idle_ms of the options. */
+void dlv_lane_keep(struct dlv_conn *conn, uint64_t idle_ms);
 /* The connection has no job now, but can take more. */
 void dlv_lane_idle(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now);
 /* The connection could not be opened. Returns the job that fails with it (now STARTED, to be decided by the caller), or
@@ -238,6 +242,7 @@ struct dlv_want {
     bool silence_all;
     bool urgent;
     enum mail_reach reach;
+    uint32_t openings; /* connections that wait for a turn of the connection rate */
 };
 struct dlv_grant {
     struct pr_slice destination, pool;
@@ -247,6 +252,7 @@ struct dlv_grant {
     uint32_t idle_ms; /* idle connections close after this time at the latest; 0: as configured */
     bool withheld;    /* there are no slots because of a limit, suspension or back-off */
     enum mail_standing standing;
+    struct mail_openings openings;
 };
 /* True when a request should be sent now: something has changed, or the period is over. */
 bool dlv_lane_gate_due(const struct dlv_lane *l, uint32_t shard, pr_mono now);

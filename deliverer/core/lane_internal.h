@@ -8,6 +8,7 @@
 #include "common/base/map.h"
 #include "common/base/timerq.h"
 #include "deliverer/core/lane.h"
+#include "deliverer/core/openings.h"
 #include "deliverer/core/reach_internal.h"
 
 enum {
@@ -126,6 +127,7 @@ struct dlv_dest {
     uint64_t seq, acked_seq;
     unsigned mails_max, rcpts_max;
     struct dlv_gcra rate;
+    struct dlv_openings openings;
     uint32_t told_wants, told_open;
     uint64_t told_ack;
     uint32_t streak;                 /* failures of the site since the last success */

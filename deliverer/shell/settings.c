@@ -7,18 +7,18 @@
 
 enum { TLS_HANDSHAKE_MS = 60000, PREFETCH = 2, JOBS_MAX = 32768, OPENS_PER_TURN = 128 };
 
-static void make_client(struct settings *s)
+struct dlv_client_options dlv_settings_client(const struct settings *s, const struct pr_conf_timeouts *t)
 {
     const struct pr_config *c = s->config;
-    s->client = (struct dlv_client_options){
+    return (struct dlv_client_options){
         .name = pr_slice_str(c->delivery.ehlo != NULL ? c->delivery.ehlo : c->hostname),
-        .greeting_ms = c->delivery.greeting_timeout_ms,
-        .command_ms = c->delivery.command_timeout_ms,
-        .tls_ms = PR_MIN(c->delivery.command_timeout_ms, (uint64_t)TLS_HANDSHAKE_MS),
-        .data_ms = c->delivery.data_timeout_ms,
-        .block_ms = c->delivery.block_timeout_ms,
-        .dot_ms = c->delivery.dot_timeout_ms,
-        .quit_ms = c->delivery.quit_timeout_ms,
+        .greeting_ms = t->greeting_ms,
+        .command_ms = t->command_ms,
+        .tls_ms = PR_MIN(t->command_ms, (uint64_t)TLS_HANDSHAKE_MS),
+        .data_ms = t->data_ms,
+        .block_ms = t->block_ms,
+        .dot_ms = t->dot_ms,
+        .quit_ms = t->quit_ms,
     };
 }
 
@@ -37,7 +37,6 @@ int dlv_settings_new(struct pr_config *c, struct dlv_signing *signing, struct dl
     s->signing = dlv_signing_ref(signing);
     s->rules = (struct dlv_rules){pr_checks_ref(rules.checks), rules.unknown};
     dlv_route_options_make(c, &s->arena, &s->route);
-    make_client(s);
     dlv_sources_make(s);
     s->lane = dlv_lane_defaults;
     s->lane.seed = pr_random_seed();

@@ -26,7 +26,6 @@ struct settings {
     struct pr_conf_credentials from_table; /* for logins from the table: any mechanism, never without TLS */
     struct dlv_route_options route;
     struct pr_arena arena; /* holds what the fields above point to */
-    struct dlv_client_options client;
     struct dlv_lane_options lane;
     struct pr_lane_shares shares;
 };
@@ -36,5 +35,6 @@ PR_MUST_USE int dlv_settings_new(struct pr_config *c, struct dlv_signing *signin
                                  unsigned lanes, struct pr_log *log, struct settings **ret);
 struct settings *dlv_settings_ref(struct settings *s);
 void dlv_settings_unref(struct settings *s);
+struct dlv_client_options dlv_settings_client(const struct settings *s, const struct pr_conf_timeouts *t);
 
 #endif

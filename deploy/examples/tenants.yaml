@@ -57,6 +57,11 @@ tenants:
 # At one destination.
 limits:
   - {destination: "*", connections: 20, connections_per_tenant: 5, rate_per_tenant: 60/min}
+  - destination: bigmail.example
+    connection_rate: 30/min
+    retry: [15m, 30m, 1h]
+    lifetime: 12h
+    timeouts: {connect: 10s, greeting: 1m, command: 1m, data: 1m, block: 1m, dot: 10m, idle: 30s, quit: 5s}
 
 # How long mail is tried.
 queue:

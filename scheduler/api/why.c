@@ -181,6 +181,14 @@ static void say_moving(const struct why *w, struct pr_buf *out)
     pr_buf_str(out, "Mail is being delivered");
     if (w->connections > 0) /* otherwise only another node knows */
         pr_buf_printf(out, ", over %u of %u connections", w->connections, w->limit);
+    const struct pr_rate *opening = &pr_config_limit(w->config, w->destination)->connection_rate;
+    if (opening->count == 0)
+        return;
+    pr_buf_str(out, "; new connections are limited to ");
+    pr_conf_rate_text(opening, out);
+    pr_buf_str(out, " (");
+    put_limit(w, "connection_rate", out);
+    pr_buf_char(out, ')');
 }
 
 static void say_waiting(const struct why *w, struct pr_buf *out)
@@ -189,7 +197,10 @@ static void say_waiting(const struct why *w, struct pr_buf *out)
     if (w->next_due_ms != 0 && w->next_due_ms != UINT64_MAX)
         put_time(", the first message at ", w->next_due_ms, w->now_ms, out);
     pr_buf_str(out, " (");
-    put_item(w, "queue.retry", out);
+    if (pr_config_limit(w->config, w->destination)->n_retry > 0)
+        put_limit(w, "retry", out);
+    else
+        put_item(w, "queue.retry", out);
     pr_buf_char(out, ')');
     put_error(w, out);
 }

@@ -99,6 +99,8 @@ static void on_limit(void *data, struct pr_slice destination, struct pr_slice po
         .rate_per_ms = l.rate.per_ms,
         .provider = pr_slice_str(provider == NULL ? NULL : provider->name),
     };
+    if (l.connection_rate.count != 0)
+        ret->open_every_us = (l.connection_rate.per_ms * 1000 + l.connection_rate.count - 1) / l.connection_rate.count;
     if (per_source && l.connections_per_source != 0)
         ret->connections = PR_MIN(l.connections_per_source, l.connections);
     if (l.rate_per_source.count != 0)
@@ -125,6 +127,7 @@ static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct g
             .rate_per_ms = items[i].rate_per_ms,
             .idle_ms = items[i].idle_ms,
             .withheld = items[i].withheld,
+            .openings = items[i].openings,
         };
     struct wire_msg m = {.type = WIRE_GATE_GRANT,
                          .gate_grant = {g->shard, sched_gate_epoch(g->gate), t_seq, (uint32_t)g->gate_config.lease_ms, slots, n}};
@@ -228,6 +231,7 @@ static void server_request(struct gate_server *g, const struct lane_facts *lane,
             .reach = req->items[i].reach,
             .silence_all = req->items[i].silence_all,
             .urgent = req->items[i].urgent,
+            .openings = req->items[i].openings,
         };
     }
     g->out = out;

@@ -6,7 +6,7 @@
 
 bool sched_flush_includes(const struct sched *s, const struct flow *f, const struct sched_row *row)
 {
-    uint64_t delay = row->attempt == 0 && !row->untried ? 0 : sched_retry_delay(s, row->key.msg_id, row->key.group, row->attempt);
+    uint64_t delay = row->attempt == 0 && !row->untried ? 0 : sched_retry_delay(s, f, row->key.msg_id, row->key.group, row->attempt);
     uint64_t filed = row->key.due_ms > delay ? row->key.due_ms - delay : 0;
     return filed < f->flush->start_ms;
 }

@@ -395,7 +395,8 @@ bool sched_flush_includes(const struct sched *s, const struct flow *f, const str
 void sched_flush_end(struct flow *f);
 
 /* result.c */
-uint64_t sched_retry_delay(const struct sched *s, uint64_t msg_id, uint32_t group, uint32_t attempts_made);
+/* f: NULL if the flow is not known. */
+uint64_t sched_retry_delay(const struct sched *s, const struct flow *f, uint64_t msg_id, uint32_t group, uint32_t attempts_made);
 
 /* tenant.c */
 struct tenant *sched_tenant_use(struct sched *s, struct pr_slice name);

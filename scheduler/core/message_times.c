@@ -38,10 +38,14 @@ struct sched_plan sched_times_plan(const struct sched_times *t, uint64_t now_ms,
 static struct sched_check check_delay(const struct sched_checked *m, uint64_t now_ms, uint64_t warning_ms)
 {
     const struct sched_times *t = &m->times;
+    uint64_t warn_ms = PR_MAX(m->received_ms, t->release_ms) + warning_ms;
     bool early = now_ms < t->release_ms; /* a hold has moved the check */
+    bool owed = !m->warned && warning_ms != 0;
     bool overdue = t->notify_ms != 0 && now_ms >= t->notify_ms && m->check_ms <= t->notify_ms;
-    bool warns = !early && (overdue || (!m->warned && warning_ms != 0));
-    uint64_t next = early ? PR_MIN(t->release_ms + warning_ms, m->expiry_ms) : m->expiry_ms;
+    bool warns = !early && (overdue || (owed && now_ms >= warn_ms));
+    uint64_t next = early || (owed && !warns) ? PR_MIN(warn_ms, m->expiry_ms) : m->expiry_ms;
+    if (m->part_ms != 0)
+        next = PR_MIN(next, m->part_ms);
     return (struct sched_check){warns ? SCHED_CHECK_WARN : SCHED_CHECK_LATER, sched_times_by_deadline(t, now_ms, next)};
 }
 
@@ -52,9 +56,12 @@ struct sched_check sched_times_check(const struct sched_checked *m, uint64_t now
     uint64_t again = now_ms + HELD_AGAIN_MS;
     if (m->held && m->pending) /* it does not expire, and causes no warnings */
         return (struct sched_check){SCHED_CHECK_LATER, expired ? again : PR_MIN(again, m->expiry_ms)};
-    if (expired && spared_ms > 0 && m->pending)
+    bool partly = m->part_ms != 0 && now_ms >= m->part_ms;
+    if ((expired || partly) && spared_ms > 0 && m->pending)
         return (struct sched_check){SCHED_CHECK_LATER, now_ms + spared_ms};
     if (expired || !m->pending)
         return (struct sched_check){expired ? SCHED_CHECK_EXPIRE : SCHED_CHECK_FAIL, 0};
+    if (partly)
+        return (struct sched_check){SCHED_CHECK_EXPIRE, now_ms + 1};
     return m->warning_open ? (struct sched_check){SCHED_CHECK_SKIP, 0} : check_delay(m, now_ms, warning_ms);
 }

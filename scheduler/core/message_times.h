@@ -29,8 +29,9 @@ struct sched_plan sched_times_plan(const struct sched_times *t, uint64_t now_ms,
 /* A message whose check is due. */
 struct sched_checked {
     struct sched_times times;
-    uint64_t expiry_ms, check_ms;
-    bool pending; /* it has recipients that are not decided */
+    uint64_t expiry_ms, check_ms, received_ms;
+    uint64_t part_ms; /* some recipients expire then, by the lifetime of their destination; 0: none */
+    bool pending;     /* it has recipients that are not decided */
     bool held;
     bool warned;       /* its sender has had a delay warning */
     bool warning_open; /* one is on its way to the log */
@@ -38,7 +39,7 @@ struct sched_checked {
 enum sched_check_action { SCHED_CHECK_SKIP, SCHED_CHECK_LATER, SCHED_CHECK_WARN, SCHED_CHECK_EXPIRE, SCHED_CHECK_FAIL };
 struct sched_check {
     enum sched_check_action action;
-    uint64_t next_ms; /* LATER, WARN: the next check */
+    uint64_t next_ms; /* the next check; 0: none */
 };
 /* spared_ms: for so long no mail expires, because after an outage it is tried first. */
 struct sched_check sched_times_check(const struct sched_checked *m, uint64_t now_ms, uint64_t warning_ms,

@@ -6,19 +6,21 @@
  * a row was filed (due time minus delay); a flush pass needs that, and it is stored nowhere. */
 #include "scheduler/core/internal.h"
 
-uint64_t sched_retry_delay(const struct sched *s, uint64_t msg_id, uint32_t group, uint32_t attempts_made)
+uint64_t sched_retry_delay(const struct sched *s, const struct flow *f, uint64_t msg_id, uint32_t group, uint32_t attempts_made)
 {
+    const uint64_t *own = NULL;
+    size_t n_own = f == NULL || f->queue == NULL || s->act->retry == NULL ? 0 : s->act->retry(s->data, f->queue->dest->ref.destination, &own);
     size_t step = attempts_made == 0 ? 0 : attempts_made - 1;
-    uint64_t base = s->cfg.retry_ms[step < s->cfg.n_retry ? step : s->cfg.n_retry - 1];
+    uint64_t base = n_own > 0 ? own[PR_MIN(step, n_own - 1)] : s->cfg.retry_ms[PR_MIN(step, s->cfg.n_retry - 1)];
     uint64_t span = base * s->cfg.retry_jitter_percent / 100;
     uint64_t luck = pr_hash_u64(pr_hash_u64(msg_id) ^ ((uint64_t)group << 32 | attempts_made));
     return base + luck % (span + 1);
 }
 
-static void decide(const struct sched *s, const struct sched_result *r, uint32_t attempts_made,
+static void decide(const struct sched *s, const struct job *j, const struct sched_result *r, uint32_t attempts_made,
                    struct sched_decision *ret)
 {
-    uint64_t delay = sched_retry_delay(s, r->ref.msg_id, r->ref.group, attempts_made - r->untried);
+    uint64_t delay = sched_retry_delay(s, j == NULL || !r->pending_left ? NULL : j->flow, r->ref.msg_id, r->ref.group, attempts_made - r->untried);
     if (r->aborted)
         delay = SCHED_ABORTED_MS;
     ret->expire = r->pending_left && r->expiry.ms != 0 && s->now.wall.ms >= r->expiry.ms;
@@ -50,7 +52,7 @@ int sched_result(struct sched *s, struct pr_now now, const struct sched_result *
         struct dest *d = f->queue->dest;
         j->unheard = result->unheard;
         *ret_decision = (struct sched_decision){.current = true};
-        decide(s, result, j->attempt + 1, ret_decision);
+        decide(s, j, result, j->attempt + 1, ret_decision);
         j->deferred = result->pending_left || result->aborted;
         if (!result->aborted)
             d->watch = (struct dest_watch){0};
@@ -63,7 +65,7 @@ int sched_result(struct sched *s, struct pr_now now, const struct sched_result *
         /* The attempt belongs to an older leader, or was given up: the state machine decides what still counts. */
         s->n_unknown++;
         *ret_decision = (struct sched_decision){.current = false};
-        decide(s, result, j != NULL ? j->attempt + 1 : 1, ret_decision);
+        decide(s, j, result, j != NULL ? j->attempt + 1 : 1, ret_decision);
     }
     sched_step_end(s);
     return rc;

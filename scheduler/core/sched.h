@@ -122,6 +122,8 @@ struct sched_actions {
     void (*quota_ask)(void *data, const struct quota_ask *ask);
     /* Appends the name of the warm-up budget that mail to this destination needs. False: none. Called like `quota`. NULL: none. */
     bool (*warmup)(void *data, const struct sched_dest_ref *dest, struct pr_buf *ret_name, uint32_t *ret_keeper);
+    /* The destination's own intervals between attempts, borrowed; returns their number, or 0. NULL: none has any. */
+    size_t (*retry)(void *data, struct pr_slice destination, const uint64_t **ret_intervals_ms);
 };
 
 /* ---- lifecycle ---- */

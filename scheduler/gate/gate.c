@@ -48,6 +48,7 @@ struct gate *sched_gate_new(const struct gate_config *config, const struct gate_
     pr_map_init(&g->members, 0);
     sched_stops_init(g);
     sched_held_init(g);
+    g->openings = sched_openings_new(now.mono, config->seed);
     pr_list_init(&g->all_lanes);
     pr_list_init(&g->flagged);
     pr_timerq_init(&g->timers, now.mono.ms);
@@ -95,6 +96,7 @@ static struct entry *entry_new(struct gate *g, struct glane *l, struct path *p)
     e->seq = g->epoch << 32 | ++g->seq;
     pr_list_init(&e->out);
     pr_list_init(&e->unacked);
+    pr_list_init(&e->openings.link);
     pr_list_push_back(&l->entries, &e->of_lane);
     pr_list_push_back(&p->entries, &e->of_path);
     p->n_entries++;
@@ -113,6 +115,7 @@ static void entry_free(struct gate *g, struct entry *e)
     pr_list_remove(&e->of_path);
     pr_list_remove(&e->out);
     pr_list_remove(&e->unacked);
+    pr_list_remove(&e->openings.link);
     sched_path_rest(g, p, e->rate_charged);
     pr_free(e);
     p->n_entries--;
@@ -184,6 +187,7 @@ void sched_gate_free(struct gate *g)
     pr_map_fini(&g->members);
     sched_stops_fini(g);
     sched_held_fini(g);
+    sched_openings_free(g->openings);
     pr_free(g->by_id);
     pr_free(g->free_ids);
     pr_free(g->scratch);
@@ -217,6 +221,7 @@ static void grant_lane(struct gate *g, struct glane *l)
             .standing = e->reach.standing,
             .rate_count = e->rate, .rate_per_ms = e->rate == 0 ? 0 : limit->rate_per_ms,
             .idle_ms = e->path->site->idle_ms, .withheld = e->slots == 0 && e->wants > 0 && sched_path_withheld(g, e->path),
+            .openings = sched_openings_take(e),
         };
     }
     if (k > 0 || l->answer)
@@ -369,6 +374,7 @@ static void request_item(struct gate *g, struct glane *l, const struct gate_want
     else
         sched_path_feedback(g, p, w->ok, w->site_failures, w->last_error);
     sched_reach_report(g, e, w);
+    sched_openings_ask(g, e, w->openings);
     sched_path_flag(g, p);
     sched_entry_push(e);
 }
@@ -412,7 +418,7 @@ static bool same_limit(const struct gate_limit *a, const struct gate_limit *b)
     return a->connections == b->connections && a->messages_per_connection == b->messages_per_connection &&
            a->recipients_per_message == b->recipients_per_message && a->rate_count == b->rate_count &&
            a->rate_per_ms == b->rate_per_ms && a->all_connections == b->all_connections &&
-           a->all_rate_count == b->all_rate_count;
+           a->all_rate_count == b->all_rate_count && a->open_every_us == b->open_every_us;
 }
 
 /* Converts shares granted under the earlier limit to the units of the present one. They count in full until the lane

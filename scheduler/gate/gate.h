@@ -34,6 +34,7 @@
 #include "common/base/clock.h"
 #include "common/base/err.h"
 #include "common/base/slice.h"
+#include "common/mail/smtp/openings.h"
 #include "common/mail/smtp/reach.h"
 
 enum { GATE_GRANT_BATCH = 64, GATE_ERROR_MAX = 200, GATE_PROVIDER_MAX = 40 };
@@ -63,6 +64,7 @@ struct gate_limit {
     /* For all pools of the destination together. 0: as much as for one path. */
     uint32_t all_connections;
     uint64_t all_rate_count; /* in the same rate_per_ms */
+    uint64_t open_every_us;  /* from one new connection to the next; 0: unlimited */
     /* Who runs the destination's mailboxes, if known; copied, at most GATE_PROVIDER_MAX octets. */
     struct pr_slice provider;
 };
@@ -77,6 +79,7 @@ struct gate_slot {
     uint32_t idle_ms; /* other sources wait for connections: idle ones close after this time at the latest; 0: nobody waits */
     bool withheld;    /* a limit, suspension or back-off keeps the path from getting connections */
     enum mail_standing standing;
+    struct mail_openings openings;
 };
 
 /* A part of what one lane may hold at most, for the next gate. */
@@ -129,6 +132,7 @@ struct gate_want {
     bool silence_all;    /* for all pools of the destination */
     bool urgent;         /* transactional mail waits */
     enum mail_reach reach;
+    uint32_t openings; /* connections that wait for a turn of the connection rate */
 };
 /* Handles GATE_REQ. The answer renews the paths in the request. Ignored if epoch or boot id are not current. */
 void sched_gate_request(struct gate *g, struct pr_now now, uint64_t holder, uint64_t boot_id, uint64_t epoch_seen, uint64_t t_seq,

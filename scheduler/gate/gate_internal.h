@@ -102,6 +102,12 @@ struct gate_reach {
     pr_mono probe_after; /* until then it gets no slot for a probe while others want the path */
 };
 
+/* A lane's claim on the connection rate (gate_openings.c). */
+struct entry_openings {
+    struct pr_list link;
+    uint32_t turns, first_in_ms; /* for the next grant */
+};
+
 /* What one lane has of one path. */
 struct entry {
     struct path *path;
@@ -115,6 +121,7 @@ struct entry {
     pr_mono sent;           /* the grant, last */
     struct pr_list unacked; /* in the lane's list, while !acked */
     struct gate_reach reach;
+    struct entry_openings openings;
     uint32_t target; /* used during an allocation */
 };
 
@@ -151,6 +158,7 @@ struct gate {
     struct pr_timerq timers, rests;
     struct entry **scratch;
     size_t cap_scratch;
+    struct gate_openings *openings;
 
     /* gate_held.c */
     bool keeps;    /* what lanes may hold is recorded */
@@ -233,6 +241,15 @@ void sched_held_arrived(struct gate *g, bool ok);
 void sched_held_tick(struct gate *g);
 uint64_t sched_held_next(const struct gate *g);
 void sched_held_check(const struct gate *g);
+
+/* gate_openings.c */
+struct gate_openings *sched_openings_new(pr_mono now, uint64_t seed);
+/* After all entries have gone. */
+void sched_openings_free(struct gate_openings *o);
+/* For each item of a request. */
+void sched_openings_ask(struct gate *g, struct entry *e, uint32_t wanted);
+/* For each grant. */
+struct mail_openings sched_openings_take(struct entry *e);
 
 /* gate_reach.c */
 /* Call it after the feedback of the same item. */

@@ -1,6 +1,7 @@
 #include "scheduler/shard/shard_parts.h"
 
 #include "scheduler/shard/limits/shard_quota.h"
+#include "scheduler/shard/limits/shard_schedules.h"
 #include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/shard/reports/shard_reports.h"
 #include "scheduler/shard/shard_demand.h"
@@ -70,6 +71,7 @@ const struct sched_actions sched_shard_sched_actions = {
     .quota = sched_shard_quota_of,
     .quota_ask = sched_shard_quota_ask,
     .warmup = sched_shard_warmup_of,
+    .retry = sched_shard_retry_of,
 };
 
 void sched_shard_parts_init(struct shard *s)

@@ -7,6 +7,7 @@
 #include "common/mail/dsn/dsn.h"
 #include "common/sys/in_hand.h"
 #include "common/wire/version.h"
+#include "scheduler/shard/limits/shard_schedules.h"
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/shard/reports/shard_dsn.h"
@@ -325,7 +326,8 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
                              .untried = w.n_untried > 0 && w.n_untried == w.n_open,
                              .unheard = is_unheard(in),
                              .site_failure = in->scope == MAIL_SCOPE_SITE && w.n_pending > 0,
-                             .expiry = {sched_shard_spared_ms(s) > 0 || w.msg.held || aborted ? 0 : w.msg.expiry_ms}};
+                             .expiry = {sched_shard_spared_ms(s) > 0 || w.msg.held || aborted || w.n_pending == 0
+                                            ? 0 : sched_shard_flow_expiry(s, &w.msg, w.group.flow_id)}};
     struct pr_slice pool = {0};
     if (w.n_pending > 0 && !r.unheard)
         pool = sched_shard_warmup_pool(s, w.group.flow_id, sched_attempt_source(s->sched, &ref));

@@ -1,6 +1,7 @@
 #include "scheduler/shard/shard_timing.h"
 
 #include "common/base/alloc.h"
+#include "common/conf/schedules.h"
 #include "common/wire/envelope_timing.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
@@ -30,5 +31,6 @@ void sched_shard_schedule(struct shard *s, const struct sched_times *t, uint64_t
     for (uint32_t g = 0; g < c->n_groups; g++)
         groups[g].due_ms = plan.due_ms;
     c->expiry_ms = plan.expiry_ms;
-    c->check_ms = plan.check_ms;
+    uint64_t shortest = pr_config_shortest_lifetime(s->config);
+    c->check_ms = shortest == 0 ? plan.check_ms : PR_MIN(plan.check_ms, plan.due_ms + shortest);
 }

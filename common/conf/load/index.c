@@ -1,5 +1,6 @@
 /* index.c - builds the maps of lookup.c, and completes entries from those that they inherit from. */
 #include "common/conf/impl.h"
+#include "common/conf/schedules.h"
 #include "common/mail/address.h"
 #include "common/mail/site.h"
 
@@ -14,10 +15,15 @@ static void add_roles(struct pr_map *roles, char *const *domains, size_t n, enum
 static void inherit(struct pr_config *c, struct pr_conf_limit *l, const struct pr_conf_limit *from)
 {
     const struct conf_item *list = pr_conf_schema_find(&pr_conf_schema, "limits");
-    for (const struct conf_item *item = NULL; (item = pr_conf_next_child(&pr_conf_schema, list, item)) != NULL;) {
-        if ((item->flags & CONF_F_KEY) || pr_conf_origin_find(&conf_impl(c)->origins, item, l) != NULL)
+    for (const struct conf_item *item = list + 1; pr_slice_starts(pr_slice_str(item->path), PR_SLICE_LIT("limits[]."));
+         item++) {
+        if ((item->flags & CONF_F_KEY) || item->size == 0 ||
+            pr_conf_origin_find(&conf_impl(c)->origins, item, l) != NULL)
             continue;
-        memcpy((char *)l + item->offset, (const char *)from + item->offset, item->size);
+        bool is_list = (item->flags & CONF_F_LIST) != 0;
+        memcpy((char *)l + item->offset, (const char *)from + item->offset, is_list ? sizeof(void *) : item->size);
+        if (is_list)
+            memcpy((char *)l + item->offset_n, (const char *)from + item->offset_n, sizeof(size_t));
     }
 }
 
@@ -88,6 +94,7 @@ void pr_conf_index(struct pr_config *c)
     pr_conf_warmup_index(c);
     pr_conf_providers_index(c);
     pr_conf_tenants_index(c);
+    pr_conf_schedules_index(c);
     const struct pr_conf_limit *star = pr_map_get_str(&impl->limits, PR_SLICE_LIT("*"));
     const struct pr_conf_limit *sites = pr_map_get_str(&impl->limits, PR_SLICE_LIT("mx:*"));
     for (size_t i = 0; star != NULL && i < c->n_limits; i++)

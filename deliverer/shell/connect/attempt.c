@@ -146,13 +146,18 @@ static void set_deadline(struct conn *c, uint64_t timeout_ms)
     dlv_conn_arm(c, pr_mono_add(pr_clock_now().mono, timeout_ms));
 }
 
+static const struct pr_conf_timeouts *timeouts_of(const struct conn *c)
+{
+    return &pr_config_limit(c->set->config, dlv_dest_name(c->core.dest))->timeouts;
+}
+
 static void connect_target(struct conn *c)
 {
     const struct attempt *a = c->attempt;
     const struct proxy *proxy = dlv_conn_proxy(c);
     struct sockaddr_storage to, from;
     const struct sockaddr *to_what, *from_where = NULL; /* NULL: the system chooses */
-    uint64_t timeout = c->set->config->delivery.connect_timeout_ms;
+    uint64_t timeout = timeouts_of(c)->connect_ms;
     if (a->n_fallback == 0 && dlv_visit_must_wait(c))
         return;
     if (a->next < a->lookup.route.n_targets)
@@ -179,7 +184,7 @@ void dlv_attempt_connect_unix(struct conn *c)
     c->phase = CONN_CONNECTING;
     c->streams++;
     c->stream = pr_stream_connect_unix(c->w->loop, path, &dlv_conn_stream_ops, c);
-    set_deadline(c, c->set->config->delivery.connect_timeout_ms);
+    set_deadline(c, timeouts_of(c)->connect_ms);
 }
 
 /* If there is a fallback, skips hosts that did not answer a moment ago, because waiting for them again takes long. */
@@ -431,7 +436,8 @@ void dlv_attempt_session_failed(struct conn *c, enum dlv_close_reason reason, co
 
 void dlv_conn_talk(struct conn *c)
 {
-    struct dlv_client_options o = c->set->client;
+    const struct pr_conf_timeouts *timeouts = timeouts_of(c);
+    struct dlv_client_options o = dlv_settings_client(c->set, timeouts);
     struct dlv_client_event ev = {.type = DLV_EV_CONNECTED};
     o.lmtp = c->lmtp;
     if (c->source != NULL && c->source->conf->ehlo != NULL)
@@ -445,6 +451,7 @@ void dlv_conn_talk(struct conn *c)
     o.rcpts_max = dlv_dest_rcpts_max(c->core.dest);
     o.without = c->has_target ? dlv_habits_without(&c->w->habits, &c->target.addr, c->target.port, pr_clock_now().mono) : 0;
     dlv_lane_limit(&c->core, c->attempt->by_fallback ? FALLBACK_FOR_MS : 0);
+    dlv_lane_keep(&c->core, timeouts->idle_ms);
     dlv_hop_tls_begin(c, c->attempt->clear);
     c->phase = CONN_TALKING;
     c->tls[0] = '\0';

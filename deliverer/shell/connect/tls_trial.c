@@ -137,7 +137,7 @@ static void on_timeout(uv_timer_t *timer)
 static bool try_session(struct trial *t, const struct dlv_target *target, enum dlv_tls_mode mode)
 {
     static const struct pr_stream_ops ops = {.on_connect = on_connect, .on_data = on_data, .on_eof = on_eof, .on_tls = on_tls, .on_close = on_close};
-    struct dlv_client_options o = t->set->client;
+    struct dlv_client_options o = dlv_settings_client(t->set, &pr_config_limit(t->set->config, PR_SLICE_LIT("*"))->timeouts);
     struct sockaddr_storage to;
     o.lmtp = pr_route_kind(t->hop)->final;
     o.tls = mode;

@@ -122,7 +122,7 @@ static uint64_t way_of(const struct ways *w, struct pr_slice key, struct pr_slic
     const struct pr_conf_tls *own = pr_config_domain_policy(c, domain);
     size_t n;
     const struct pr_conf_route *others, *route = dlv_hops_of(c, key, dlv_dest_name(dest), &others, &n);
-    uint64_t h = pr_hash(s->client.name, 0);
+    uint64_t h = pr_hash(pr_slice_str(c->delivery.ehlo != NULL ? c->delivery.ehlo : c->hostname), 0);
     bool relayed = route->kind != PR_ROUTE_MX;
     add_u64(&h, pr_replies_mark(s->replies));
     if (source != NULL)

@@ -93,6 +93,7 @@ static void on_grant(struct dlv_worker *w, const struct wire_gate_grant *g, pr_m
                 .rate_per_ms = s->rate_per_ms,
                 .idle_ms = s->idle_ms,
                 .withheld = s->withheld,
+                .openings = s->openings,
             };
         }
         (void)dlv_lane_gate_grant(w->lane, g->shard, g->gate_epoch, g->t_seq, g->ttl_ms, items, n, now);

@@ -198,6 +198,7 @@ static void ask_gate(struct dlv_worker *w, uint32_t shard, pr_mono now)
             .reach = wants[i].reach,
             .silence_all = wants[i].silence_all,
             .urgent = wants[i].urgent,
+            .openings = wants[i].openings,
         };
     dlv_link_send(dlv_link_leader(w, shard), false, &m);
     pr_free(items);

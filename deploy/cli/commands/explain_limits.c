@@ -4,6 +4,7 @@
 #include "common/conf/site.h"
 #include "common/mail/site.h"
 #include "deploy/cli/commands/explain.h"
+#include "deploy/cli/duration.h"
 
 struct telling {
     const struct pr_config *config;
@@ -39,6 +40,27 @@ static void say_rate(const struct telling *t, const char *key, const struct pr_r
     pr_buf_printf(&value, "%llu messages in %llu s", (unsigned long long)rate->count, (unsigned long long)rate->per_ms / 1000);
     if (rate->count > 0)
         say_limit(t, key, key, pr_buf_cstr(&value));
+    pr_buf_fini(&value);
+}
+
+static void say_schedule(const struct telling *t)
+{
+    const struct pr_conf_limit *l = t->limit;
+    struct pr_buf value = {0};
+    pr_config_limit_text(l, "connection_rate", &value);
+    if (l->connection_rate.count > 0)
+        say_limit(t, "connection_rate", "connection_rate", pr_buf_cstr(&value));
+    pr_buf_clear(&value);
+    for (size_t i = 0; i < l->n_retry; i++) {
+        pr_buf_str(&value, i == 0 ? "" : ", ");
+        cli_format_duration(l->retry_ms[i], &value);
+    }
+    if (l->n_retry > 0)
+        say_limit(t, "retry", "retry", pr_buf_cstr(&value));
+    pr_buf_clear(&value);
+    cli_format_duration(l->lifetime_ms, &value);
+    if (l->lifetime_ms > 0)
+        say_limit(t, "lifetime", "lifetime_here", pr_buf_cstr(&value));
     pr_buf_fini(&value);
 }
 
@@ -86,6 +108,7 @@ void cli_explain_limits(const struct pr_config *config, struct pr_slice domain, 
     say_connections(&t, "connections_per_source", l->connections_per_source, " from one source");
     say_rate(&t, "rate", &l->rate);
     say_rate(&t, "rate_per_source", &l->rate_per_source);
+    say_schedule(&t);
     /* Next hops of routes are no sites. */
     for (size_t i = pr_config_route(config, domain)->kind == PR_ROUTE_MX ? 0 : 1; i < PR_ARRAY_LEN(general); i++)
         for (size_t k = 0; k < KEYS; k++)

@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/dsn/dsn.h"
+#include "scheduler/shard/limits/shard_schedules.h"
 #include "scheduler/shard/reports/shard_dsn.h"
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/shard_batch.h"
@@ -52,6 +53,7 @@ static enum mail_dsn_kind dsn_kind(enum cmd_report_kind kind)
 /* Data for one report, collected over the groups of a message. */
 struct gather {
     struct shard *s;
+    const struct qread_msg *msg;
     enum cmd_report_kind kind;
     struct mail_envelope envelope;
     bool readable; /* the envelope */
@@ -129,6 +131,8 @@ static bool on_group(void *data, const struct pr_qread_group *group)
 {
     struct gather *g = data;
     struct mail_group m;
+    if (g->kind == CMD_REPORT_EXPIRE && !sched_shard_flow_is_expired(g->s, g->msg, group->flow_id))
+        return true;
     g->leased = g->leased || group->leased;
     if (g->more || pr_qread_group_decode(group, &g->s->turn, &m) != 0)
         return true;
@@ -199,6 +203,7 @@ static void propose_report(struct shard *s, struct cmd_report *report, const str
 static int gather(struct gather *g, const struct qread_msg *msg)
 {
     struct shard *s = g->s;
+    g->msg = msg;
     g->items = pr_arena_alloc(&s->turn, REPORT_ITEMS_MAX * sizeof *g->items);
     g->wanted = pr_arena_alloc(&s->turn, REPORT_ITEMS_MAX * sizeof *g->wanted);
     g->room = pr_mail_dsn_room(msg->size_bytes);
@@ -286,14 +291,19 @@ static void check_message(struct shard *s, uint64_t msg_id, bool counted)
     uint64_t now = sched_shard_now(s).wall.ms;
     if (sched_shard_read_message(s, msg_id, &msg) != 0)
         return;
+    struct shard_expiries own = sched_shard_expiries(s, &msg);
     const struct sched_checked m = {.times = sched_shard_times(s, msg.envelope, msg.received_ms),
+                                    .received_ms = msg.received_ms, .part_ms = own.first_ms,
                                     .expiry_ms = msg.expiry_ms, .check_ms = msg.check_ms,
                                     .pending = msg.groups_left > 0, .held = msg.held, .warned = msg.delay_warned,
                                     .warning_open = pr_map_get(&s->reports->warnings, msg_id) != NULL};
     struct sched_check c = sched_times_check(&m, now, s->config->queue.delay_warning_ms, sched_shard_spared_ms(s));
+    struct qread_msg told = msg;
+    if (c.action == SCHED_CHECK_WARN)
+        told.expiry_ms = own.last_ms;
     if (c.action != SCHED_CHECK_SKIP)
-        report(s, &msg, kinds[c.action], c.next_ms, counted);
-    if ((now < msg.expiry_ms || msg.held) && msg.groups_left > 0)
+        report(s, &told, kinds[c.action], c.next_ms, counted);
+    if ((now < msg.expiry_ms || msg.held) && msg.groups_left > 0 && c.action != SCHED_CHECK_EXPIRE)
         report_unreported(s, msg_id); /* failures that were forgotten in a restart */
 }
 

@@ -53,6 +53,15 @@ static void test_checks(void **unused)
         {{{.notify_ms = NOW + 7}, FAR, .pending = true}, 0, {SCHED_CHECK_WARN, NOW + 7}},
         {{{.notify_ms = NOW}, FAR, NOW, .pending = true, .warned = true}, 0, {SCHED_CHECK_WARN, FAR}},
         {{{.notify_ms = NOW - 1}, FAR, NOW, .pending = true, .warned = true}, 0, {SCHED_CHECK_LATER, FAR}},
+        /* A destination's lifetime brings checks at other times, which must not warn early. */
+        {{.expiry_ms = FAR, .received_ms = NOW - 1, .pending = true}, 0, {SCHED_CHECK_LATER, NOW - 1 + WARNING}},
+        {{.expiry_ms = FAR, .received_ms = NOW - 1, .part_ms = NOW + 7, .pending = true},
+         0,
+         {SCHED_CHECK_LATER, NOW + 7}},
+        {{.expiry_ms = FAR, .part_ms = NOW + 7, .pending = true}, 0, {SCHED_CHECK_WARN, NOW + 7}},
+        {{.expiry_ms = FAR, .part_ms = NOW, .pending = true}, 0, {SCHED_CHECK_EXPIRE, NOW + 1}},
+        {{.expiry_ms = FAR, .part_ms = NOW, .pending = true}, 7, {SCHED_CHECK_LATER, NOW + 7}},
+        {{.expiry_ms = FAR, .part_ms = NOW, .pending = true, .held = true}, 0, {SCHED_CHECK_LATER, NOW + HOUR}},
     };
     (void)unused;
     for (size_t i = 0; i < PR_ARRAY_LEN(cases); i++) {

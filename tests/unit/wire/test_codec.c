@@ -214,7 +214,7 @@ static void test_session_and_gate(void **state)
     further.shard = 0; /* a home */
     assert_int_equal(round_trip(&w, &in, &out), PR_EPARSE);
 
-    struct wire_gate_want want = {PR_SLICE_LIT("d"), PR_SLICE_LIT("p"), 3, 20, 11, 5, 1, PR_SLICE_LIT("refused"), 90000, true, true, MAIL_REACH_PROBING};
+    struct wire_gate_want want = {PR_SLICE_LIT("d"), PR_SLICE_LIT("p"), 3, 20, 11, 5, 1, PR_SLICE_LIT("refused"), 90000, true, true, MAIL_REACH_PROBING, 2};
     in = (struct wire_msg){.type = WIRE_GATE_REQ, .gate_req = {11, 1ULL << 40, 6, true, &want, 1}};
     assert_int_equal(round_trip(&w, &in, &out), 0);
     assert_int_equal(out.gate_req.shard, 11);
@@ -225,7 +225,7 @@ static void test_session_and_gate(void **state)
     in.gate_req.shard = WIRE_HOMES_MAX;
     assert_int_equal(round_trip(&w, &in, &out), PR_EPARSE);
 
-    struct wire_gate_slot slot = {PR_SLICE_LIT("d"), PR_SLICE_LIT("p"), 12, 10, 100, 50, 100, 1000, 7, true, MAIL_STANDING_OUTDONE};
+    struct wire_gate_slot slot = {PR_SLICE_LIT("d"), PR_SLICE_LIT("p"), 12, 10, 100, 50, 100, 1000, 7, true, MAIL_STANDING_OUTDONE, {0}};
     in = (struct wire_msg){.type = WIRE_GATE_GRANT, .gate_grant = {11, 1ULL << 40, 6, 30000, &slot, 1}};
     assert_int_equal(round_trip(&w, &in, &out), 0);
     assert_int_equal(out.gate_grant.items[0].rate_per_ms, 1000);
