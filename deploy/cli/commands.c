@@ -42,6 +42,13 @@ const char *const cli_group_titles[CLI_UNLISTED] = {
 };
 
 const struct cli_command cli_commands[] = {
+    {"init", NULL, "[FILE]", 0, 1,
+     CLI_HAS(CLI_HOSTNAME) | CLI_HAS(CLI_DOMAIN) | CLI_HAS(CLI_TRUST) | CLI_HAS(CLI_LISTEN) | CLI_HAS(CLI_SELECTOR) | CLI_HAS(CLI_DATA_DIR) |
+     CLI_HAS(CLI_USER) | CLI_HAS(CLI_YES), CLI_SETUP, cli_cmd_init, "write a configuration that is safe for a first campaign, and print its DNS records",
+     "On a terminal it asks for the host name, the sending domain, the trusted networks and the SMTP address, unless options\n"
+     "give them; --yes takes the defaults. It writes FILE (default /etc/postrider/postrider.yaml), and beside it a DKIM key and\n"
+     "a secret for return paths. Limits for providers, signing, return paths, suppression and events are on.\n"
+     "Exit code 2: an answer is missing or wrong, 4: FILE exists. No file is ever overwritten.\n"},
     {"run", NULL, "", 0, 0, CLI_HAS(CLI_USER), CLI_SETUP, cli_cmd_run, "run the scheduler, ingress and deliverer on this machine",
      "Starts the three daemons with the same configuration, restarts any that exits, and stops them in order on SIGTERM or\n"
      "SIGINT. SIGHUP reloads the configuration. Logs go to standard error.\n"

@@ -4,6 +4,7 @@
 
 #include "deploy/cli/cli.h"
 
+int cli_cmd_init(struct cli *c);
 int cli_cmd_run(struct cli *c);
 int cli_cmd_dev(struct cli *c);
 int cli_cmd_status(struct cli *c);

@@ -61,6 +61,23 @@ bool cli_node_make_dir(const char *path, const struct cli_node_user *u)
     return u->uid == 0 || st.st_uid != 0 || chown(path, u->uid, u->gid) == 0;
 }
 
+int cli_node_create_file(const char *path, struct pr_slice text, mode_t mode, const struct cli_node_user *user)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (fd < 0)
+        return cli_fail(errno == EEXIST ? CLI_REFUSED : CLI_FAILED, "%s: %s", path,
+                        errno == EEXIST ? "is there already, and may be in use" : strerrordesc_np(errno));
+    bool fine = fchmod(fd, mode) == 0 && write(fd, text.ptr, text.len) == (ssize_t)text.len && fsync(fd) == 0;
+    if (fine && user->uid != 0)
+        fine = fchown(fd, user->uid, user->gid) == 0;
+    int error = errno;
+    (void)close(fd);
+    if (fine)
+        return CLI_OK;
+    (void)unlink(path);
+    return cli_fail(CLI_FAILED, "%s: %s", path, strerrordesc_np(error));
+}
+
 /* Tests in a child process, as the user, whether it can use the folders and read the file. Returns the index of the
  * first that fails, or n. */
 static size_t first_unusable(const struct cli_node_user *u, const char *const *paths, const int *modes, size_t n)

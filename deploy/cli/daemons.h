@@ -17,6 +17,8 @@ void cli_node_user_fini(struct cli_node_user *u);
 
 /* Like mkdir -p, mode 0750; the folder belongs to the user if we are root. False: errno says why. */
 bool cli_node_make_dir(const char *path, const struct cli_node_user *u);
+/* Never overwrites a file, and nobody else can read it before it has its mode. CLI_OK, or an exit code after printing why. */
+int cli_node_create_file(const char *path, struct pr_slice text, mode_t mode, const struct cli_node_user *user);
 /* Makes the data and runtime folders, and checks that the user can use them and read the file; prints errors. */
 int cli_node_prepare(const struct pr_config *config, const char *file, const struct cli_node_user *u);
 /* Allows only one `postrider run` per runtime folder. Returns the descriptor that holds the lock, or minus the exit

@@ -94,6 +94,9 @@ ingress:
   own_domains:
     - example.com
 
+# Limits count for each mailbox provider. For DKIM and the rest of a safe start, see what `postrider init` writes.
+provider_file: shipped
+
 routes:
   - domain: example.com
     via: "[10.0.0.20]:25"

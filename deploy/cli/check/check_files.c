@@ -372,6 +372,7 @@ void cli_check_files(const struct pr_config *c, bool inline_only, struct pr_conf
         cli_check_certificates(c, e);
         cli_check_tls(c, e);
         cli_check_routing(c, e);
+        cli_check_sending(c, e);
         check_replies(c, e);
     }
     for (size_t i = 0; i < c->n_tables; i++) {

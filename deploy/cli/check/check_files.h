@@ -29,6 +29,8 @@ void cli_check_certificates(const struct pr_config *c, struct pr_conf_errors *e)
 void cli_check_tls(const struct pr_config *c, struct pr_conf_errors *e);
 /* Reports lines of routing tables that fail or are never used, and notices and URLs that mail does not reach. */
 void cli_check_routing(const struct pr_config *c, struct pr_conf_errors *e);
+/* Reports mail that goes straight to mail exchangers without limits for sites, or unsigned. */
+void cli_check_sending(const struct pr_config *c, struct pr_conf_errors *e);
 /* Reports what consumers of events would lack on this machine: folders, libraries, valid properties. */
 void cli_check_consumers(const struct pr_config *c, struct pr_conf_errors *e);
 

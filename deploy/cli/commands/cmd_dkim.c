@@ -64,24 +64,6 @@ int cli_dkim_take_place(struct cli *c, bool needed, struct pr_buf *keep)
     return CLI_OK;
 }
 
-/* Creates the file so that only its owner can ever read it; never overwrites a file. */
-static int write_file(const char *path, const struct pr_buf *pem, const struct cli_node_user *user)
-{
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
-    if (fd < 0)
-        return cli_fail(errno == EEXIST ? CLI_REFUSED : CLI_FAILED, "%s: %s", path,
-                        errno == EEXIST ? "is there already, and may be in use" : strerrordesc_np(errno));
-    bool fine = fchmod(fd, 0600) == 0 && write(fd, pem->ptr, pem->len) == (ssize_t)pem->len && fsync(fd) == 0;
-    if (fine && user->uid != 0)
-        fine = fchown(fd, user->uid, user->gid) == 0;
-    int error = errno;
-    (void)close(fd);
-    if (fine)
-        return CLI_OK;
-    (void)unlink(path);
-    return cli_fail(CLI_FAILED, "%s: %s", path, strerrordesc_np(error));
-}
-
 static int make_file(const struct cli *c, const char *path, enum dkim_algorithm algorithm, unsigned bits)
 {
     struct pr_buf pem = {0};
@@ -92,7 +74,7 @@ static int make_file(const struct cli *c, const char *path, enum dkim_algorithm 
     if (pr_dkim_key_generate(algorithm, bits, &pem) != 0)
         code = cli_fail(CLI_FAILED, "no key could be made");
     else
-        code = write_file(path, &pem, &user);
+        code = cli_node_create_file(path, pr_buf_slice(&pem), 0600, &user);
     if (code == CLI_OK && c->output == CLI_TABLE && user.name != NULL)
         (void)cli_note("wrote %s, readable by user %s", path, user.name);
     else if (code == CLI_OK && c->output == CLI_TABLE)

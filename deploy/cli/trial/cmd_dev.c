@@ -142,7 +142,10 @@ static int prepare(struct dev *d, const struct cli *c)
         return code;
     if (!make_folder(d))
         return CLI_FAILED;
-    const struct dev_config plan = {d->dir.ptr, d->ports.smtp, d->ports.sink, d->ports.dashboards[0], d->nodes};
+    const struct safe_start start = {"example.org", "dev", d->dir.ptr, DKIM_ED25519_SHA256, "256MiB"};
+    const struct dev_config plan = {d->dir.ptr, d->ports.smtp, d->ports.sink, d->ports.dashboards[0], d->nodes, &start};
+    if (cli_safe_start_secrets(&start, &d->user) != CLI_OK)
+        return CLI_FAILED;
     if (!cli_dev_config_write(&plan, d->config_path.ptr))
         return cli_fail(CLI_FAILED, "cannot write %s: %s", d->config_path.ptr, strerrordesc_np(errno));
     if (pr_config_load(d->config_path.ptr, &d->config, NULL) != PR_OK)

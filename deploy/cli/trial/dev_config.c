@@ -53,13 +53,14 @@ bool cli_dev_config_write(const struct dev_config *d, const char *path)
                   "  shards: %u\n"
                   "  retry: [5s, 10s, 30s, 1m, 5m, 15m, 1h]\n"
                   "  free_space: {low: 128MiB, floor: 64MiB}\n"
-                  "events:\n"
-                  "  enabled: true\n"
-                  "  size: 256MiB\n"
                   "routes:\n"
                   "  - domain: \"*\"\n"
                   "    via: \"[127.0.0.1]:%u\"\n",
                   (unsigned)d->smtp_port, d->nodes > 1 ? PR_MIN(d->nodes, 3U) : 2U, (unsigned)d->sink_port);
+    struct pr_buf safe = {0};
+    cli_safe_start_settings(d->start, &safe);
+    (void)fputs(pr_buf_cstr(&safe), f);
+    pr_buf_fini(&safe);
     bool ok = ferror(f) == 0;
     ok = fclose(f) == 0 && ok;
     return ok && chmod(path, 0644) == 0;

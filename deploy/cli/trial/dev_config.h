@@ -5,6 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "deploy/cli/init/safe_start.h"
+
 /* Environment variable that tells a scheduler of the trial which node it is. */
 #define DEV_NODE_VARIABLE "POSTRIDER_NODE"
 /* The same for the port of its dashboard. */
@@ -15,6 +17,7 @@ struct dev_config {
     const char *dir; /* folder for all files */
     uint16_t smtp_port, sink_port, dashboard_port /* of the first scheduler */;
     unsigned nodes;  /* number of schedulers, 1..DEV_NODES_MAX */
+    const struct safe_start *start;
 };
 
 /* Everybody can read the file, because the daemons may run as another user. False: errno says why. */

@@ -68,13 +68,20 @@ def package(request):
     return shutil.copy(made, KEPT)
 
 
+def answer_init(m, line):
+    m.run(f"printf 'mail.example.com\\n\\n\\n0.0.0.0:2525\\n' | script -qec '{line}' /dev/null")
+
+
 def install(m, package):
     """As install.md says. The editor is the real one: it gets the keys for "write" and "leave" on a terminal."""
     os.makedirs(f"{m.root}{HOME}/build/release")
     shutil.copy(package, f"{m.root}{HOME}/build/release")
     m.fetch(*lines("install.md", "backports.list"))
-    apt, copy, edit, check, start, status = lines("install.md", "systemctl enable")
+    apt, init, check, start, status = lines("install.md", "systemctl enable")
+    copy, edit = lines("install.md", "sudo nano")
     m.install(apt)
+    answer_init(m, init)
+    assert "no errors, no warnings" in m.run(check).stdout
     m.run(copy)
     m.run(f"(until sudo test -e /etc/postrider/.postrider.yaml.swp; do sleep 0.1; done; printf '#\\r\\017\\r\\030'; "
           f"while sudo test -e /etc/postrider/.postrider.yaml.swp; do sleep 0.1; done) | script -qec '{edit}' /dev/null", env={"TERM": "vt100"})
@@ -322,6 +329,7 @@ def test_without_a_package(builder):
     builder.run(inline("install.md", "sudo cmake --install"), cwd=CLONE)
     builder.run(inline("install.md", "sudo systemd-sysusers"))
     assert builder.run("sudo dpkg --verify postfix | grep -v ' c /etc' || true").stdout == ""
-    for line in lines("install.md", "systemctl enable")[1:]:
-        if " nano " not in line:
-            builder.run(line)
+    _, init, *rest = lines("install.md", "systemctl enable")
+    answer_init(builder, init)
+    for line in rest:
+        builder.run(line)

@@ -1,0 +1,137 @@
+#include "deploy/cli/init/answers.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/base/alloc.h"
+#include "common/conf/parse/value.h"
+#include "common/mail/address.h"
+
+enum { ANSWER_MAX = 4096 };
+
+/* Appends the canonical form to `out`, or what is wrong to f->message. */
+typedef bool (*read_fn)(struct pr_slice text, struct pr_buf *out, struct conf_fault *f);
+
+struct question {
+    enum cli_option option;
+    const char *text; /* NULL: it is never asked */
+    read_fn read;
+};
+
+static bool read_name(struct pr_slice text, struct pr_buf *out, struct conf_fault *f)
+{
+    if (text.len > 0 && text.ptr[text.len - 1] == '.')
+        text.len--;
+    pr_mail_domain_normalize(text, out);
+    if (pr_conf_host_valid(pr_buf_slice(out)) && strchr(pr_buf_cstr(out), '.') != NULL)
+        return true;
+    pr_buf_str(&f->message, "this needs a whole name with a dot, like mail.example.com or example.com");
+    return false;
+}
+
+static bool read_selector(struct pr_slice text, struct pr_buf *out, struct conf_fault *f)
+{
+    pr_buf_add(out, text);
+    pr_buf_str(&f->message, "a selector has letters, digits and hyphens, like 2026-11");
+    return pr_conf_selector_valid(text);
+}
+
+static bool read_listen(struct pr_slice text, struct pr_buf *out, struct conf_fault *f)
+{
+    struct pr_arena arena = {0};
+    struct pr_hostport address = {0};
+    bool good = pr_conf_parse_hostport(text, &arena, &address, f) == 0;
+    if (good)
+        pr_conf_hostport_text(&address, out);
+    pr_arena_fini(&arena);
+    return good;
+}
+
+static bool read_networks(struct pr_slice text, struct pr_buf *out, struct conf_fault *f)
+{
+    for (struct pr_slice rest = text; rest.ptr != NULL;) {
+        for (struct pr_slice words = pr_slice_cut(rest, ',', &rest); words.ptr != NULL;) {
+            struct pr_slice word = pr_slice_cut(words, ' ', &words);
+            struct pr_cidr network;
+            if (word.len == 0)
+                continue;
+            if (pr_conf_parse_cidr(word, &network, f) != 0)
+                return false;
+            pr_buf_str(out, out->len > 0 ? ", " : "");
+            pr_conf_cidr_text(&network, out);
+        }
+    }
+    return true;
+}
+
+/* NULL: it is wrong, and the reason was printed. */
+static const char *take(const struct question *q, struct pr_slice text, struct pr_arena *arena)
+{
+    struct pr_buf out = {0};
+    struct conf_fault f = {0};
+    const char *answer = NULL;
+    if (q->read(pr_slice_trim(text), &out, &f))
+        answer = pr_arena_cstr(arena, pr_buf_slice(&out));
+    else
+        cli_note("--%s: %s%s%s", cli_options[q->option].name, pr_buf_cstr(&f.message), f.hint.len > 0 ? "; " : "",
+                 pr_buf_cstr(&f.hint));
+    pr_conf_fault_fini(&f);
+    pr_buf_fini(&out);
+    return answer;
+}
+
+/* usual: NULL if there is no default. */
+static const char *answer(const struct cli *c, const struct question *q, const char *usual, struct pr_arena *arena)
+{
+    if (cli_has(c, q->option))
+        return take(q, pr_slice_str(c->values[q->option]), arena);
+    if (q->text == NULL || cli_has(c, CLI_YES) || !cli_interactive()) {
+        if (usual == NULL)
+            cli_note("--%s is needed: %s", cli_options[q->option].name, q->text);
+        return usual == NULL ? NULL : take(q, pr_slice_str(usual), arena);
+    }
+    for (;;) {
+        char line[ANSWER_MAX];
+        struct pr_slice rest;
+        (void)fprintf(stderr, "%s%s%s%s ", q->text, usual == NULL ? "" : " [", usual == NULL ? "" : usual,
+                      usual == NULL ? "" : "]");
+        if (fgets(line, sizeof line, stdin) == NULL) {
+            cli_note("no answer: nothing was written");
+            return NULL;
+        }
+        struct pr_slice typed = pr_slice_trim(pr_slice_cut(pr_slice_str(line), '\n', &rest));
+        const char *taken = take(q, typed.len == 0 && usual != NULL ? pr_slice_str(usual) : typed, arena);
+        if (taken != NULL)
+            return taken;
+    }
+}
+
+/* mail.example.com suggests example.com. */
+static const char *parent_of(const char *hostname)
+{
+    const char *parent = strchr(hostname, '.') + 1;
+    return strchr(parent, '.') != NULL ? parent : hostname;
+}
+
+int cli_init_ask(const struct cli *c, struct pr_arena *arena, struct init_answers *ret)
+{
+    static const struct question
+        hostname = {CLI_HOSTNAME, "What is this server's name in the DNS?", read_name},
+        domain = {CLI_DOMAIN, "Which domain do you send from?", read_name},
+        networks = {CLI_TRUST, "Which networks may send without a login?", read_networks},
+        listen = {CLI_LISTEN, "Where does SMTP listen? Bounces need port 25.", read_listen},
+        selector = {CLI_SELECTOR, NULL, read_selector};
+    char machine[256] = "", month[16] = "";
+    time_t now = (time_t)(cli_wall_ms() / 1000);
+    struct tm date;
+    (void)gethostname(machine, sizeof machine - 1);
+    (void)strftime(month, sizeof month, "%Y-%m", gmtime_r(&now, &date));
+    bool good = (ret->selector = answer(c, &selector, month, arena)) != NULL &&
+                (ret->hostname = answer(c, &hostname, strchr(machine, '.') != NULL ? machine : NULL, arena)) != NULL &&
+                (ret->domain = answer(c, &domain, parent_of(ret->hostname), arena)) != NULL &&
+                (ret->networks = answer(c, &networks, "127.0.0.1/32, ::1/128", arena)) != NULL &&
+                (ret->listen = answer(c, &listen, "0.0.0.0:25", arena)) != NULL;
+    return good ? CLI_OK : CLI_USAGE;
+}

@@ -1,0 +1,206 @@
+/* cmd_init.c - init: writes a first configuration with its secrets, and prints the DNS records that it needs. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/alloc.h"
+#include "common/base/json.h"
+#include "common/conf/load.h"
+#include "common/delivery/sender/sender.h"
+#include "deploy/cli/commands.h"
+#include "deploy/cli/init/answers.h"
+#include "deploy/cli/init/safe_start.h"
+
+#define USUAL_FILE "/etc/postrider/postrider.yaml"
+
+struct init {
+    const struct cli *c;
+    struct pr_arena arena;
+    struct init_answers answers;
+    struct safe_start start;
+    struct cli_node_user user;
+    const char *file, *data_dir; /* absolute; data_dir NULL: the default */
+};
+
+struct record {
+    const char *name, *type, *value, *purpose;
+};
+
+static const char *joined(struct init *i, const char *a, const char *b, const char *c)
+{
+    struct pr_buf text = {0};
+    pr_buf_printf(&text, "%s%s%s", a, b, c);
+    const char *kept = pr_arena_cstr(&i->arena, pr_buf_slice(&text));
+    pr_buf_fini(&text);
+    return kept;
+}
+
+static const char *absolute(struct init *i, const char *path)
+{
+    char *here = path[0] == '/' ? NULL : getcwd(NULL, 0);
+    const char *whole = here == NULL ? path : joined(i, here, "/", path);
+    pr_free(here);
+    return whole;
+}
+
+static int find_places(struct init *i)
+{
+    const struct cli *c = i->c;
+    const char *named = cli_has(c, CLI_CONFIG) ? c->values[CLI_CONFIG] : getenv("POSTRIDER_CONFIG");
+    i->file = absolute(i, c->n_args > 0 ? c->args[0] : named != NULL && named[0] != '\0' ? named : USUAL_FILE);
+    i->data_dir = cli_has(c, CLI_DATA_DIR) ? absolute(i, c->values[CLI_DATA_DIR]) : NULL;
+    const char *slash = strrchr(i->file, '/');
+    if (slash == NULL || slash[1] == '\0' || strstr(i->file, "${") != NULL)
+        return cli_fail(CLI_USAGE, "FILE is the name of a new file, like " USUAL_FILE);
+    if (access(i->file, F_OK) == 0)
+        return cli_fail(CLI_REFUSED, "%s exists already. Name another file, and compare the two", i->file);
+    i->start.dir = pr_arena_cstr(&i->arena, pr_slice(i->file, (size_t)(slash - i->file)));
+    return cli_node_user(c->values[CLI_USER], &i->user);
+}
+
+static int make_folder(const struct init *i)
+{
+    const char *dir = i->start.dir[0] == '\0' ? "/" : i->start.dir;
+    if ((access(dir, F_OK) == 0 || cli_node_make_dir(dir, &i->user)) && access(dir, W_OK) == 0)
+        return CLI_OK;
+    return cli_fail(CLI_FAILED, "cannot write in %s: %s. Use sudo, or name another file", dir, strerrordesc_np(errno));
+}
+
+static void own_settings(const struct init *i, struct pr_buf *out)
+{
+    const struct init_answers *a = &i->answers;
+    pr_buf_printf(out,
+                  "# Made by postrider init. `postrider config explain NAME` describes a setting, and\n"
+                  "# `postrider config reference` all of them.\n"
+                  "hostname: %s\n",
+                  a->hostname);
+    if (i->data_dir != NULL) {
+        pr_buf_str(out, "data_dir: ");
+        pr_buf_json(out, pr_slice_str(i->data_dir));
+        pr_buf_char(out, '\n');
+    }
+    pr_buf_str(out, "\nadmin:\n  dashboard: 127.0.0.1:8080\n\ningress:\n  listeners:\n    - name: smtp\n      address: ");
+    pr_buf_json(out, pr_slice_str(a->listen));
+    pr_buf_str(out, "\n  # Clients that may send to any domain. Never list a proxy or a NAT gateway.\n  trusted_networks: [");
+    for (struct pr_slice rest = pr_slice_str(a->networks); rest.len > 0;) {
+        pr_buf_json(out, pr_slice_trim(pr_slice_cut(rest, ',', &rest)));
+        pr_buf_str(out, rest.len > 0 ? ", " : "");
+    }
+    pr_buf_str(out, "]\n");
+}
+
+/* Prints the warnings too. */
+static int check(const struct init *i, struct pr_slice text, bool quiet)
+{
+    struct pr_config *config = NULL;
+    struct pr_conf_errors *e = NULL;
+    struct pr_buf said = {0};
+    int rc = pr_config_parse(text, i->file, &config, &e);
+    if (rc != 0 || !quiet)
+        pr_conf_errors_render(e, &said);
+    (void)fputs(pr_buf_cstr(&said), stderr);
+    pr_buf_fini(&said);
+    pr_conf_errors_free(e);
+    pr_config_unref(config);
+    return rc == 0 ? CLI_OK : cli_fail(CLI_USAGE, "%s was not written", i->file);
+}
+
+static int write_files(const struct init *i)
+{
+    struct pr_buf text = {0};
+    own_settings(i, &text);
+    int code = check(i, pr_buf_slice(&text), true);
+    if (code == CLI_OK)
+        code = make_folder(i);
+    if (code == CLI_OK)
+        code = cli_safe_start_secrets(&i->start, &i->user);
+    cli_safe_start_settings(&i->start, &text);
+    if (code == CLI_OK)
+        code = check(i, pr_buf_slice(&text), false);
+    if (code == CLI_OK)
+        code = cli_node_create_file(i->file, pr_buf_slice(&text), 0644, &(struct cli_node_user){0});
+    pr_buf_fini(&text);
+    return code;
+}
+
+static const char *key_record(struct init *i)
+{
+    struct pr_buf path = {0}, text = {0};
+    struct dkim_key *key = NULL;
+    const char *why = "it has no public key", *record = NULL;
+    cli_safe_start_path(&i->start, SAFE_START_KEY, &path);
+    if (pr_dkim_key_load(pr_buf_cstr(&path), &key, &why) == 0 && pr_dkim_key_record(key, &text) == 0)
+        record = pr_arena_cstr(&i->arena, pr_buf_slice(&text));
+    else
+        cli_note("%s: %s", path.ptr, why);
+    pr_dkim_key_free(key);
+    pr_buf_fini(&text);
+    pr_buf_fini(&path);
+    return record;
+}
+
+static void add_record(const struct init *i, const struct record *r, struct pr_buf *out)
+{
+    if (i->c->output == CLI_JSON || i->c->output == CLI_JSONL) {
+        pr_json(out, J_OBJECT(NULL, J_STR("name", r->name), J_STR("type", r->type), J_STR("value", r->value),
+                              J_STR("purpose", r->purpose)));
+        return;
+    }
+    pr_buf_printf(out, "; %s\n", r->purpose);
+    if (strcmp(r->type, "TXT") == 0)
+        pr_sender_txt_line(r->name, pr_slice_str(r->value), out);
+    else
+        pr_buf_printf(out, "%s. IN %s %s", r->name, r->type, r->value);
+    pr_buf_char(out, '\n');
+}
+
+static int print_records(struct init *i)
+{
+    const struct init_answers *a = &i->answers;
+    const char *path = joined(i, SAFE_START_RETURN_PATH, ".", a->domain), *key = key_record(i);
+    if (key == NULL)
+        return CLI_FAILED;
+    const struct record records[] = {
+        {joined(i, a->selector, "._domainkey.", a->domain), "TXT", key, "DKIM"},
+        {path, "MX", joined(i, "10 ", a->hostname, "."), "Bounces come to this server"},
+        {path, "TXT", joined(i, "v=spf1 a:", a->hostname, " ~all"), "SPF of the return paths"},
+        {a->domain, "TXT", joined(i, "v=spf1 include:", path, " ~all"),
+         "SPF. If the domain has such a record, add the include to it"},
+        {joined(i, "_dmarc", ".", a->domain), "TXT", "v=DMARC1; p=none", "DMARC, unless the domain has it"},
+    };
+    struct pr_buf out = {0};
+    bool json = i->c->output == CLI_JSON || i->c->output == CLI_JSONL;
+    if (json)
+        pr_json(&out, J_OPEN_OBJECT(NULL), J_STR("file", i->file), J_OPEN_ARRAY("records"));
+    else
+        cli_note("wrote %s. Publish these records:", i->file);
+    for (size_t k = 0; k < PR_ARRAY_LEN(records); k++)
+        add_record(i, &records[k], &out);
+    if (json)
+        pr_json(&out, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
+    int code = cli_print(&out);
+    if (!json)
+        cli_note("%s also needs an address record, and that address a PTR record with this name.\n"
+                 "Start Postrider, then check all of it: postrider doctor --domain %s",
+                 a->hostname, a->domain);
+    return code;
+}
+
+int cli_cmd_init(struct cli *c)
+{
+    struct init i = {.c = c, .start = {.algorithm = DKIM_RSA_SHA256}};
+    int code = find_places(&i);
+    if (code == CLI_OK)
+        code = cli_init_ask(c, &i.arena, &i.answers);
+    i.start.domain = i.answers.domain;
+    i.start.selector = i.answers.selector;
+    if (code == CLI_OK)
+        code = write_files(&i);
+    if (code == CLI_OK)
+        code = print_records(&i);
+    cli_node_user_fini(&i.user);
+    pr_arena_fini(&i.arena);
+    return code;
+}

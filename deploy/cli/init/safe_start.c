@@ -1,0 +1,89 @@
+#include "deploy/cli/init/safe_start.h"
+
+#include <unistd.h>
+
+#include "common/base/alloc.h"
+#include "common/base/hex.h"
+#include "common/sys/clock.h"
+
+enum { RSA_BITS = 2048, SECRET_BYTES = 24 };
+
+void cli_safe_start_path(const struct safe_start *s, enum safe_start_file file, struct pr_buf *out)
+{
+    if (file == SAFE_START_KEY)
+        pr_buf_printf(out, "%s/%s.%s.pem", s->dir, s->selector, s->domain);
+    else
+        pr_buf_printf(out, "%s/feedback.secret", s->dir);
+}
+
+static int make_content(const struct safe_start *s, enum safe_start_file file, struct pr_buf *out)
+{
+    char bytes[SECRET_BYTES];
+    if (file == SAFE_START_KEY)
+        return pr_dkim_key_generate(s->algorithm, RSA_BITS, out) == 0 ? CLI_OK
+                                                                      : cli_fail(CLI_FAILED, "no key could be made");
+    pr_random_bytes(bytes, sizeof bytes);
+    pr_hex_encode(pr_slice(bytes, sizeof bytes), out);
+    pr_buf_char(out, '\n');
+    pr_wipe(bytes, sizeof bytes);
+    return CLI_OK;
+}
+
+int cli_safe_start_secrets(const struct safe_start *s, const struct cli_node_user *user)
+{
+    int code = CLI_OK;
+    for (enum safe_start_file file = 0; code == CLI_OK && file < SAFE_START_FILE_NR; file++) {
+        struct pr_buf path = {0}, content = {0};
+        cli_safe_start_path(s, file, &path);
+        if (access(pr_buf_cstr(&path), F_OK) == 0)
+            cli_note("%s exists already, and is used", path.ptr);
+        else if ((code = make_content(s, file, &content)) == CLI_OK)
+            code = cli_node_create_file(path.ptr, pr_buf_slice(&content), 0600, user);
+        pr_buf_wipe(&content);
+        pr_buf_fini(&path);
+    }
+    return code;
+}
+
+static void add_path(const struct safe_start *s, const char *prefix, enum safe_start_file file, struct pr_buf *out)
+{
+    struct pr_buf path = {0};
+    pr_buf_str(&path, prefix);
+    cli_safe_start_path(s, file, &path);
+    pr_buf_json(out, pr_buf_slice(&path));
+    pr_buf_fini(&path);
+}
+
+void cli_safe_start_settings(const struct safe_start *s, struct pr_buf *out)
+{
+    pr_buf_printf(out,
+                  "\n# Limits count for each mailbox provider and each set of mail exchangers, not for each domain.\n"
+                  "provider_file: shipped\n"
+                  "\n# All submitted mail is signed. Mail of another domain gets this signature beside its own.\n"
+                  "dkim:\n"
+                  "  also_sign_as: %s\n"
+                  "  keys:\n"
+                  "    - domain: %s\n"
+                  "      selector: \"%s\"\n"
+                  "      key_file: ",
+                  s->domain, s->domain, s->selector);
+    add_path(s, "", SAFE_START_KEY, out);
+    pr_buf_printf(out,
+                  "\n\n# Each recipient gets a return path of its own, so that bounces that come later are matched.\n"
+                  "feedback:\n"
+                  "  verp:\n"
+                  "    classes: [transactional, normal, bulk]\n"
+                  "    domain: " SAFE_START_RETURN_PATH ".%s\n"
+                  "  keys:\n"
+                  "    - secret: ",
+                  s->domain);
+    add_path(s, "file:", SAFE_START_SECRET, out);
+    pr_buf_str(out, "\n\n# No more mail to addresses that have bounced, complained or unsubscribed.\n"
+                    "suppression:\n"
+                    "  enabled: true\n"
+                    "\n# What has happened to each recipient: postrider events list\n"
+                    "events:\n"
+                    "  enabled: true\n");
+    if (s->events_size != NULL)
+        pr_buf_printf(out, "  size: %s\n", s->events_size);
+}

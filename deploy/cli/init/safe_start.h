@@ -1,0 +1,26 @@
+/* safe_start.h - the settings with which a first campaign does no harm, and the two secrets that they need. `init` and
+ * `dev` both start from them. Thread: main. */
+#ifndef PR_DEPLOY_CLI_INIT_SAFE_START_H
+#define PR_DEPLOY_CLI_INIT_SAFE_START_H
+
+#include "common/mailauth/dkim/key.h"
+#include "deploy/cli/daemons.h"
+
+#define SAFE_START_RETURN_PATH "bounces"
+
+struct safe_start {
+    const char *domain, *selector;
+    const char *dir; /* of the secrets; absolute */
+    enum dkim_algorithm algorithm;
+    const char *events_size; /* NULL: the default */
+};
+
+enum safe_start_file { SAFE_START_KEY, SAFE_START_SECRET, SAFE_START_FILE_NR };
+void cli_safe_start_path(const struct safe_start *s, enum safe_start_file file, struct pr_buf *out);
+
+/* Makes the files that are missing, and keeps the others. CLI_OK, or an exit code after printing why. */
+int cli_safe_start_secrets(const struct safe_start *s, const struct cli_node_user *user);
+/* Appends YAML, with comments. */
+void cli_safe_start_settings(const struct safe_start *s, struct pr_buf *out);
+
+#endif

@@ -1,0 +1,98 @@
+"""`postrider init` writes a configuration that is safe for a first campaign, and `config check` warns of one that is not."""
+
+import json
+import os
+import pty
+import subprocess
+
+import dkim
+import pytest
+import yaml
+from harness.box import ROOT, Box, merge, program
+from harness.cli import Cli
+from harness.config_files import check, folder  # noqa: F401
+from harness.smtp import mail
+
+ANSWERS = ["--hostname", "mail.example.com", "--selector", "2026-11"]
+
+
+def init(path, *options, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE):
+    argv = [program("postrider"), "init", path, *options]
+    return subprocess.run(argv, stdin=stdin, stdout=subprocess.PIPE, stderr=stderr, text=True, timeout=120, check=False)
+
+
+def read(path):
+    with open(path, encoding="utf-8") as f:
+        return f.read()
+
+
+def test_a_first_campaign(folder):
+    path = f"{folder}/etc/postrider.yaml"
+    made = init(path, *ANSWERS, "--data-dir", f"{folder}/data", "-o", "json")
+    assert made.returncode == 0, made.stderr
+    records = {(r["name"], r["type"]): r["value"] for r in json.loads(made.stdout)["records"]}
+    assert records["bounces.example.com", "MX"] == "10 mail.example.com."
+    assert os.stat(f"{folder}/etc/2026-11.example.com.pem").st_mode & 0o077 == 0
+    written = yaml.safe_load(read(path))
+    safe = {name: written[name] for name in written.keys() - {"hostname", "data_dir", "admin", "ingress"}}
+
+    chart = read(f"{ROOT}/deploy/helm/examples/campaign.yaml").replace("/etc/postrider/sending", f"{folder}/etc")
+    assert yaml.safe_load(chart)["config"] == safe
+
+    box = Box("init", merge(safe, {"ingress": {"trusted_networks": written["ingress"]["trusted_networks"]}}))
+    try:
+        assert Cli(box).json("config", "check", path)["messages"] == []
+        box.start()
+        box.dns.mx("hosted.example", (10, "aspmx.l.google.com", box.sink.host))
+        box.submit("ann@hosted.example", mail(), sender="news@customer.example")
+        got = box.sink.one("ann@hosted.example")
+        assert got.sender.endswith("@bounces.example.com")
+        assert dkim.verify(got.content, dnsfunc=lambda name, **_: records[name.decode().rstrip("."), "TXT"].encode())
+        box.log("deliverer").wait("delivery", dest="google")
+    finally:
+        box.close()
+
+    before = read(path)
+    again = init(path, *ANSWERS)
+    assert again.returncode == 4 and read(path) == before
+
+
+def test_questions_on_a_terminal(folder):
+    """A wrong answer is asked for again."""
+    ours, theirs = pty.openpty()
+    os.write(ours, "mail\nMail.Bücher.example.\n\n10.0.0.0/33\n10.1.0.0/16 10.2.0.7\n\n".encode())
+    made = init(f"{folder}/postrider.yaml", stdin=theirs, stderr=theirs)
+    os.close(ours)
+    os.close(theirs)
+    assert made.returncode == 0 and "_dmarc.xn--bcher-kva.example. IN TXT" in made.stdout
+    written = yaml.safe_load(read(f"{folder}/postrider.yaml"))
+    assert written["hostname"] == "mail.xn--bcher-kva.example"
+    assert written["ingress"]["trusted_networks"] == ["10.1.0.0/16", "10.2.0.7/32"]
+
+
+@pytest.mark.parametrize(
+    ("option", "value", "said"),
+    [
+        ("--domain", "a b.example", "--domain"),
+        ("--domain", "x.example\nroutes: []", "--domain"),
+        ("--selector", "../x", "--selector"),
+        ("--listen", "25", "--listen"),
+        ("--trust", "office", "--trust"),
+        ("--trust", "0.0.0.0/0", "open relay"),
+    ],
+)
+def test_a_wrong_answer_writes_nothing(folder, option, value, said):
+    made = init(f"{folder}/etc/postrider.yaml", "--hostname", "mail.example.com", option, value)
+    assert made.returncode == 2 and said in made.stderr and os.listdir(folder) == ["data"], made.stderr
+
+
+def test_the_check_warns_of_unsafe_sending(folder):
+    def warned(text):
+        found = " ".join(message for severity, _, message in check(folder, text) if severity == "warning")
+        return [word for word in ("provider_file", "dkim.keys") if word in found]
+
+    senders = "ingress: {trusted_networks: [127.0.0.1/32]}\n"
+    assert warned(senders) == ["provider_file", "dkim.keys"]
+    assert warned(senders + 'limits: [{destination: "mx:*", connections: 5}]\n') == ["dkim.keys"]
+    assert warned(senders + 'routes: [{domain: "*", via: "[192.0.2.1]:25"}]\n') == []
+    assert warned("ingress: {own_domains: [example.com]}\n") == []
