@@ -1,3 +1,3 @@
 #include "common/customers/objects.h"
 
-const char *const cust_kind_names[CUST_KIND_NR] = {"tenant", "domain", "credential", "webhook"};
+const char *const pr_cust_kind_names[CUST_KIND_NR] = {"tenant", "domain", "credential", "webhook"};

@@ -12,7 +12,7 @@
 enum cust_kind { CUST_TENANT, CUST_DOMAIN, CUST_CREDENTIAL, CUST_WEBHOOK, CUST_KIND_NR };
 enum { CUST_NAME_MAX = 255, CUST_KEYS_MAX = 4, CUST_HASH_LEN = 32, CUST_OBJECT_MAX = 32 << 10 };
 
-extern const char *const cust_kind_names[CUST_KIND_NR];
+extern const char *const pr_cust_kind_names[CUST_KIND_NR];
 
 struct cust_rate {
     uint64_t count, per_ms;

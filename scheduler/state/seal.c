@@ -21,7 +21,7 @@ static bool run_cipher(struct crypt *c, struct pr_slice in, unsigned char *out)
 {
     struct pr_buf bound = {0};
     pr_buf_u8(&bound, FORMAT);
-    pr_buf_len16(&bound, pr_slice_str(cust_kind_names[c->owner->kind]));
+    pr_buf_len16(&bound, pr_slice_str(pr_cust_kind_names[c->owner->kind]));
     pr_buf_len16(&bound, c->owner->name);
     pr_buf_len16(&bound, c->owner->tenant);
     EVP_CIPHER_CTX *x = EVP_CIPHER_CTX_new();

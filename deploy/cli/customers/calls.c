@@ -11,7 +11,7 @@ void cli_customer_path(enum cust_kind kind, const char *name, struct pr_buf *out
     struct pr_slice first = pr_slice_str(name);
     if (kind == CUST_CREDENTIAL || kind == CUST_WEBHOOK)
         first = pr_slice_cut(first, '/', &label);
-    pr_buf_printf(out, "/api/v1/%ss/", cust_kind_names[kind]);
+    pr_buf_printf(out, "/api/v1/%ss/", pr_cust_kind_names[kind]);
     pr_percent_encode(first, out);
     if (label.ptr != NULL)
         pr_buf_char(out, '/');
@@ -73,7 +73,7 @@ int cli_customers_list(struct customer_api *a, enum cust_kind kind, struct custo
     json_t *page = NULL;
     uint64_t left = f->limit == 0 ? UINT64_MAX : f->limit;
     int code = CLI_OK;
-    pr_buf_printf(&plural, "%ss", cust_kind_names[kind]);
+    pr_buf_printf(&plural, "%ss", pr_cust_kind_names[kind]);
     for (f->more = true; code == CLI_OK && f->more && left > 0;) {
         pr_buf_clear(&path);
         pr_buf_printf(&path, "/api/v1/%s?limit=%u", pr_buf_cstr(&plural), (unsigned)PR_MIN(left, (uint64_t)PAGE_MAX));

@@ -92,7 +92,7 @@ static json_t *deletion_of(struct apply *a, enum cust_kind kind, const json_t *o
     struct pr_buf title = {0};
     cli_customer_title(kind, object, &title);
     json_t *change =
-        json_pack("{s:s, s:s, s:s}", "action", "delete", "kind", cust_kind_names[kind], "name", pr_buf_cstr(&title));
+        json_pack("{s:s, s:s, s:s}", "action", "delete", "kind", pr_cust_kind_names[kind], "name", pr_buf_cstr(&title));
     pr_buf_fini(&title);
     if (!cli_api_bool(object, "read_only") && note_name(a, change))
         return change;
@@ -124,7 +124,7 @@ static int plan_strangers(struct apply *a, enum cust_kind kind, const char *tena
             (void)json_array_append(a->deletions, change);
         else if (change != NULL && leaves)
             code = cli_fail(CLI_REFUSED, "tenant %s has left the file, but its %s %s %s%s", tenant,
-                            cust_kind_names[kind], cli_api_str(change, "name"),
+                            pr_cust_kind_names[kind], cli_api_str(change, "name"),
                             set[0] == '\0' ? "was not made by it: delete that first, or add --prune" : "is in the set ",
                             set);
         json_decref(change);
@@ -205,7 +205,7 @@ static int carry_out(struct apply *a, const struct apply_request *r)
 
 static int delete_one(struct apply *a, json_t *change)
 {
-    size_t kind = pr_name_index(pr_slice_str(cli_api_str(change, "kind")), cust_kind_names, CUST_KIND_NR);
+    size_t kind = pr_name_index(pr_slice_str(cli_api_str(change, "kind")), pr_cust_kind_names, CUST_KIND_NR);
     json_t *answer = NULL;
     json_t *one = json_pack("[O]", change);
     int code = CLI_OK;

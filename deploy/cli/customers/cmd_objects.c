@@ -24,7 +24,7 @@ static int run(const struct cli *c, int (*verb)(struct act *a))
     struct act a = {.c = c, .to.reason = c->values[CLI_REASON], .body = json_object()};
     struct pr_slice name = pr_slice_str(c->n_args > 0 ? c->args[0] : "");
     struct pr_slice id;
-    a.kind = (enum cust_kind)pr_name_index(pr_slice_str(c->command->noun), cust_kind_names, CUST_KIND_NR);
+    a.kind = (enum cust_kind)pr_name_index(pr_slice_str(c->command->noun), pr_cust_kind_names, CUST_KIND_NR);
     /* A secret that has leaked names its credential, and must not get into a path. */
     pr_buf_add(&a.name, pr_credential_split(name, &id) ? id : name);
     cli_customer_path(a.kind, pr_buf_cstr(&a.name), &a.path);
@@ -134,7 +134,7 @@ static int add(struct act *a)
         !set_by_option(a, CLI_WEBHOOK, "webhooks", json_pack("[{s:s}]", "url", values[CLI_WEBHOOK])))
         return cli_fail(CLI_USAGE, "the value of an option is not UTF-8");
     pr_buf_clear(&a->path);
-    pr_buf_printf(&a->path, "/api/v1/%ss", cust_kind_names[a->kind]);
+    pr_buf_printf(&a->path, "/api/v1/%ss", pr_cust_kind_names[a->kind]);
     int code = add_settings(a);
     return code == CLI_OK ? send_body(a, "POST") : code;
 }

@@ -137,7 +137,7 @@ static void add_object(enum cust_kind kind, const json_t *o, struct pr_buf *out)
         "quota_reserve", "lifetimes", "pools",  "state",  "return_path", "may_send",   "may_manage",
         "class",         "url",       "kinds",  "paused", "applied_by",  "defined_in", "shadowed_by"};
     const json_t *keys = json_object_get(o, "keys");
-    pr_buf_printf(out, "%s%s ", out->len > 0 ? "\n" : "", cust_kind_names[kind]);
+    pr_buf_printf(out, "%s%s ", out->len > 0 ? "\n" : "", pr_cust_kind_names[kind]);
     cli_customer_title(kind, o, out);
     pr_buf_char(out, '\n');
     for (size_t i = 0; i < PR_ARRAY_LEN(shown); i++) {
@@ -167,7 +167,7 @@ int cli_customer_print(const struct cli *c, enum cust_kind kind, const json_t *o
         cli_api_dump(object, c->output == CLI_JSONL, &out);
     }
     for (unsigned k = CUST_DOMAIN; c->output == CLI_TABLE && k < CUST_KIND_NR; k++) {
-        (void)snprintf(plural, sizeof plural, "%ss", cust_kind_names[k]);
+        (void)snprintf(plural, sizeof plural, "%ss", pr_cust_kind_names[k]);
         const json_t *list = json_object_get(object, plural);
         for (size_t i = 0; i < json_array_size(list); i++)
             add_object((enum cust_kind)k, json_array_get(list, i), &out);

@@ -223,7 +223,7 @@ static void audit(struct change *x, const struct pr_http_request *req, const str
     const char *title = sched_customer_title(item->stored ? &item->before : &named, &x->q.arena);
     char act[32];
     bool adds = x->q.method == REQUEST_POST || (x->q.method == REQUEST_PUT && !item->stored);
-    (void)snprintf(act, sizeof act, "%s_%s", cust_kind_names[n->kind],
+    (void)snprintf(act, sizeof act, "%s_%s", pr_cust_kind_names[n->kind],
                    adds               ? "add"
                    : item->new_secret ? "new_secret"
                                       : "set");
@@ -255,7 +255,7 @@ static bool may_be_stored(struct change *x)
     const char *place = odd && c->caller.len == 0 ? sched_in_file_find(&c->file, c->kind, c->name, &unused) : NULL;
     if (place != NULL)
         return sched_customer_refuse(&x->q.fault, CUSTOMER_BLAME(409, "read_only"),
-                                     "this %s is defined in %s: change it there", cust_kind_names[c->kind], place);
+                                     "this %s is defined in %s: change it there", pr_cust_kind_names[c->kind], place);
     return true;
 }
 

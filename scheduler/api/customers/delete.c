@@ -57,7 +57,7 @@ static int collect(struct deletion *d)
 
 static bool plan(struct deletion *d)
 {
-    const char *kind = cust_kind_names[d->call.kind];
+    const char *kind = pr_cust_kind_names[d->call.kind];
     const char *place;
     int rc = sched_customer_named(&d->call, &d->object, &place);
     if (place != NULL)
@@ -110,7 +110,7 @@ static void write_plan(struct deletion *d, struct pr_buf *out)
     pr_json(out, J_OPEN_OBJECT(NULL), J_BOOL("dry_run", true), J_OPEN_ARRAY("changes"));
     for (size_t i = 0; i < d->n; i++) {
         const struct cust_object *o = &d->changes[i].object;
-        pr_json(out, J_OBJECT(NULL, J_STR("action", "delete"), J_STR("kind", cust_kind_names[o->kind]),
+        pr_json(out, J_OBJECT(NULL, J_STR("action", "delete"), J_STR("kind", pr_cust_kind_names[o->kind]),
                               J_STR("name", sched_customer_title(o, &d->call.arena))));
     }
     pr_json(out, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
@@ -120,7 +120,7 @@ static void audit(struct deletion *d, const struct pr_http_request *req, enum cu
                   unsigned status)
 {
     char act[32];
-    (void)snprintf(act, sizeof act, "%s_delete", cust_kind_names[kind]);
+    (void)snprintf(act, sizeof act, "%s_delete", pr_cust_kind_names[kind]);
     sched_api_audit(d->call.node, req, act, title, pr_slice_str(pr_http_query(req, "reason")), status);
 }
 

@@ -106,7 +106,7 @@ void sched_api_customers_get(void *data, const struct pr_http_request *req, stru
     else if (!sched_customers_are_fresh(c.node->customers))
         sched_api_customer_error(PR_EAGAIN, out);
     else
-        pr_http_error(out, 404, "not_found", "there is no such %s", cust_kind_names[c.kind]);
+        pr_http_error(out, 404, "not_found", "there is no such %s", pr_cust_kind_names[c.kind]);
     sched_customer_call_fini(&c);
 }
 

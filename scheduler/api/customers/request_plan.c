@@ -53,14 +53,14 @@ static bool refuse_existing(struct customer_request *q, const struct request_ite
     const char *title = sched_customer_title(&item->before, &q->arena);
     return CONFLICT(q, item, "exists", name_field(item),
                     "%s %s exists already. If an earlier try got no answer, repeat it as PUT /api/v1/%s/%s%s",
-                    cust_kind_names[kind], title, sched_customer_plurals[kind], title,
+                    pr_cust_kind_names[kind], title, sched_customer_plurals[kind], title,
                     kind == CUST_DOMAIN ? "" : ", with \"new_secret\": true for each secret that you lack");
 }
 
 static bool may_change(struct customer_request *q, const struct request_item *item)
 {
     const struct cust_object *o = &item->before;
-    const char *kind = cust_kind_names[o->kind];
+    const char *kind = pr_cust_kind_names[o->kind];
     if (!pr_slice_eq(o->tenant, sched_request_tenant(q)))
         return CONFLICT(q, item, "other_tenant",
                         q->method == REQUEST_POST || item != q->items ? name_field(item) : "tenant",
@@ -84,7 +84,7 @@ static bool may_create(struct customer_request *q, const struct request_item *it
     struct pr_slice tenant = item->named.tenant;
     if (q->method == REQUEST_PATCH || (kind == CUST_CREDENTIAL && (tenant.len == 0 || item->named.label.len == 0)))
         return sched_customer_refuse(&q->fault, CUSTOMER_BLAME(404, "not_found"), "there is no such %s",
-                                     cust_kind_names[kind]);
+                                     pr_cust_kind_names[kind]);
     if (tenant.len == 0)
         return sched_customer_refuse(&q->fault, CUSTOMER_BAD(item->at, "tenant"), "a new domain needs one");
     if (q->kind != CUST_TENANT && !q->tenant_stored && !q->tenant_in_file)
@@ -161,7 +161,7 @@ static bool plan_item(struct customer_request *q, struct request_item *item)
     if (item->place != NULL)
         return only_carries(q, item) ||
                CONFLICT(q, item, "read_only", name_field(item), "%s %.*s is defined in %s: change it there",
-                        cust_kind_names[item->named.kind], PR_SLICE_ARG(item->named.name), item->place);
+                        pr_cust_kind_names[item->named.kind], PR_SLICE_ARG(item->named.name), item->place);
     if (item == q->items && (item->stored || q->method == REQUEST_PUT) &&
         !sched_request_revision_holds(q->revision, item->stored ? &item->before : NULL, &q->fault))
         return false;
@@ -190,7 +190,7 @@ void sched_request_write_plan(struct customer_request *q, struct pr_buf *out)
     pr_json(out, J_OPEN_OBJECT(NULL), J_BOOL("dry_run", true), J_OPEN_ARRAY("changes"));
     for (const struct request_item *item = q->items; item < q->items + q->n; item++) {
         pr_json(out, J_OPEN_OBJECT(NULL), J_STR("action", actions[item->action]),
-                J_STR("kind", cust_kind_names[item->after.kind]),
+                J_STR("kind", pr_cust_kind_names[item->after.kind]),
                 J_STR("name", sched_customer_title(&item->after, &q->arena)), J_OPEN_OBJECT("fields"));
         pr_buf_add(out, item->fields);
         pr_json(out, J_CLOSE_OBJECT, J_CLOSE_OBJECT);

@@ -173,7 +173,7 @@ static bool name_owner(struct customer_request *q, struct request_item *item)
     if (item->named.tenant.len == 0)
         item->named.tenant = q->caller;
     return item->named.tenant.len > 0 || q->method != REQUEST_POST ||
-           BAD(q, item, "tenant", "a %s needs one", cust_kind_names[item->named.kind]);
+           BAD(q, item, "tenant", "a %s needs one", pr_cust_kind_names[item->named.kind]);
 }
 
 static bool read_domain(struct customer_request *q, struct request_item *item)
