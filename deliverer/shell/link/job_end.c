@@ -7,7 +7,7 @@
 #include "deliverer/shell/link/jobs.h"
 #include "deliverer/shell/link/silences.h"
 #include "deliverer/shell/message/contents.h"
-#include "deliverer/shell/message/domain_keys.h"
+#include "deliverer/shell/message/parsed_keys.h"
 #include "deliverer/shell/report.h"
 
 struct in_hand_work dlv_job_work(const struct job *job)
@@ -18,7 +18,7 @@ struct in_hand_work dlv_job_work(const struct job *job)
 void dlv_job_free(struct dlv_worker *w, struct job *job)
 {
     dlv_contents_release(w, job);
-    dlv_domain_keys_release(job);
+    dlv_domain_unref(job->domain);
     pr_mail_transcoder_free(job->coder);
     dlv_journal_drop(&w->journal, &job->journal_slot);
     pr_arena_fini(&job->arena);

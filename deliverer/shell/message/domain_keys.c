@@ -13,14 +13,6 @@
 
 enum { UNKNOWN_AGAIN_MS = 3000, UNUSABLE_AGAIN_MS = 10000, PROBLEM_MS = 30000 };
 
-struct entry {
-    struct dlv_domain domain;
-    unsigned refs;
-    uint64_t revision;
-    struct pr_list by_use;
-    char texts[];
-};
-
 struct waiter {
     struct pr_list link;
     struct dlv_worker *w;
@@ -29,91 +21,11 @@ struct waiter {
 };
 
 struct dlv_domain_keys {
-    struct pr_map by_name;
-    struct pr_list by_use; /* the one used last at the end */
+    struct dlv_parsed_keys parsed;
     struct pr_list waiters;
     /* The last question got no answer. Waiting jobs use up their destination's credit, so only one waits now. */
     bool unanswered;
 };
-
-/* ---- parsed keys ---- */
-
-static void entry_unref(struct entry *e)
-{
-    if (--e->refs > 0)
-        return;
-    pr_dkim_key_free(e->domain.key);
-    pr_free(e);
-}
-
-static void forget(struct dlv_domain_keys *k, struct entry *e)
-{
-    (void)pr_map_del_str(&k->by_name, e->domain.name);
-    pr_list_remove(&e->by_use);
-    entry_unref(e);
-}
-
-static struct pr_slice copy_text(struct pr_slice text, char **at)
-{
-    struct pr_slice copy = pr_slice(*at, text.len);
-    if (text.len > 0)
-        memcpy(*at, text.ptr, text.len);
-    *at += text.len;
-    return copy;
-}
-
-static const struct cust_key *signing_key(const struct cust_domain *d)
-{
-    static const struct cust_key none = {.state = CUST_KEY_SIGNING};
-    for (size_t i = 0; i < d->n_keys; i++)
-        if (d->keys[i].state == CUST_KEY_SIGNING)
-            return &d->keys[i];
-    return &none;
-}
-
-/* before: NULL, or what was made of an earlier revision. */
-static struct entry *entry_new(const struct cust_object *o, const struct entry *before)
-{
-    const struct cust_domain *d = &o->as_domain;
-    const struct cust_key *key = signing_key(d);
-    struct pr_slice path = d->checks[CUST_RECORD_RETURN_PATH].finding == CUST_GOOD ? d->return_path : pr_slice("", 0);
-    struct entry *e = pr_calloc(1, sizeof *e + o->name.len + key->selector.len + path.len);
-    char *at = e->texts;
-    const char *why;
-    e->refs = 1;
-    e->revision = o->revision;
-    e->domain.name = copy_text(o->name, &at);
-    e->domain.selector = copy_text(key->selector, &at);
-    e->domain.return_path = copy_text(path, &at);
-    e->domain.fingerprint = pr_hash(key->record, pr_hash(key->selector, 0));
-    if (before != NULL && before->domain.fingerprint == e->domain.fingerprint)
-        e->domain.key = pr_dkim_key_ref(before->domain.key);
-    if (e->domain.key == NULL && key->private_key.master == 0 && key->private_key.bytes.len > 0 &&
-        pr_dkim_key_parse(key->private_key.bytes, &e->domain.key, &why) != 0)
-        e->domain.key = NULL;
-    return e;
-}
-
-static struct entry *entry_of(struct dlv_worker *w, const struct cust_object *o)
-{
-    struct dlv_domain_keys *k = w->domain_keys;
-    struct entry *e = pr_map_get_str(&k->by_name, o->name);
-    if (e != NULL && e->revision == o->revision && e->domain.key != NULL) {
-        pr_list_remove(&e->by_use);
-    } else {
-        struct entry *before = e;
-        e = entry_new(o, before);
-        if (before != NULL)
-            forget(k, before);
-        while (pr_map_count(&k->by_name) >= w->set->shares.keys)
-            forget(k, pr_list_entry(pr_list_first(&k->by_use), struct entry, by_use));
-        (void)pr_map_put_str(&k->by_name, e->domain.name, e);
-    }
-    pr_list_push_back(&k->by_use, &e->by_use);
-    return e;
-}
-
-/* ---- jobs ---- */
 
 /* again_ms 0: it counts as an attempt, so that events tell the tenant, and follows the schedule of retries. */
 static void put_off(struct dlv_worker *w, struct job *job, uint64_t again_ms, const char *why)
@@ -154,16 +66,14 @@ static bool take_answer(struct dlv_worker *w, struct job *job, const struct cust
         put_off(w, job, 0, "is no longer a verified domain of the tenant");
         return false;
     }
-    struct entry *e = entry_of(w, o);
-    if (e->domain.key == NULL && !dlv_signing_has_keys_for(w->set->signing, e->domain.name)) {
+    job->domain = dlv_parsed_keys_get(&w->domain_keys->parsed, o, w->set->shares.keys);
+    if (job->domain->key == NULL && !dlv_signing_has_keys_for(w->set->signing, o->name)) {
         pr_problem(w->node->log, PR_PROBLEM_MASTER_KEY, PR_SLICE_LIT("signing"), PROBLEM_MS,
                    "Mail of the sending domain %.*s waits: the schedulers cannot decrypt its DKIM key.",
-                   PR_SLICE_ARG(e->domain.name));
+                   PR_SLICE_ARG(o->name));
         put_off(w, job, UNUSABLE_AGAIN_MS, "has no key that can be used: is its master key missing?");
         return false;
     }
-    e->refs++;
-    job->domain = &e->domain;
     return true;
 }
 
@@ -197,8 +107,7 @@ static struct dlv_domain_keys *keys_of(struct dlv_worker *w)
 {
     if (w->domain_keys == NULL) {
         w->domain_keys = pr_new(struct dlv_domain_keys);
-        pr_map_init(&w->domain_keys->by_name, pr_random_seed());
-        pr_list_init(&w->domain_keys->by_use);
+        dlv_parsed_keys_init(&w->domain_keys->parsed, pr_random_seed());
         pr_list_init(&w->domain_keys->waiters);
     }
     return w->domain_keys;
@@ -225,12 +134,6 @@ void dlv_domain_keys_expect(struct dlv_worker *w, struct job *job)
     pr_free(x);
 }
 
-void dlv_domain_keys_release(struct job *job)
-{
-    if (job->domain != NULL)
-        entry_unref(pr_container_of(job->domain, struct entry, domain));
-}
-
 void dlv_domain_keys_give_up(struct dlv_worker *w)
 {
     for (struct pr_list *first; w->domain_keys != NULL && (first = pr_list_first(&w->domain_keys->waiters)) != NULL;) {
@@ -245,9 +148,7 @@ void dlv_domain_keys_free(struct dlv_worker *w)
     struct dlv_domain_keys *k = w->domain_keys;
     if (k == NULL)
         return;
-    for (struct pr_list *first; (first = pr_list_first(&k->by_use)) != NULL;)
-        forget(k, pr_list_entry(first, struct entry, by_use));
-    pr_map_fini(&k->by_name);
+    dlv_parsed_keys_fini(&k->parsed);
     pr_free(k);
     w->domain_keys = NULL;
 }

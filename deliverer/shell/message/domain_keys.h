@@ -7,21 +7,12 @@
 #ifndef PR_DELIVERER_SHELL_DOMAIN_KEYS_H
 #define PR_DELIVERER_SHELL_DOMAIN_KEYS_H
 
-#include "common/mailauth/dkim/key.h"
 #include "deliverer/shell/job.h"
+#include "deliverer/shell/message/parsed_keys.h"
 #include "deliverer/shell/worker_state.h"
-
-struct dlv_domain {
-    struct pr_slice name, selector;
-    struct pr_slice return_path; /* empty unless its record is good */
-    struct dkim_key *key;        /* NULL: the configuration has keys for the domain */
-    uint64_t fingerprint;        /* of selector and public key */
-};
 
 /* For a job that is READY. Afterwards it is READY with job->domain set if it needs that, or it waits, or is decided. */
 void dlv_domain_keys_expect(struct dlv_worker *w, struct job *job);
-/* The job is being freed. */
-void dlv_domain_keys_release(struct job *job);
 /* The lane stops: jobs that wait for their keys go back to the queue. */
 void dlv_domain_keys_give_up(struct dlv_worker *w);
 void dlv_domain_keys_free(struct dlv_worker *w);
