@@ -15,6 +15,7 @@
 #include "scheduler/shard/shard_content.h"
 #include "scheduler/shard/shard_elsewhere.h"
 #include "scheduler/shard/shard_flows.h"
+#include "scheduler/shard/shard_old_lanes.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/shard_repeat.h"
@@ -303,6 +304,8 @@ void sched_shard_on_enqueue(struct shard *s, const struct peer *from, const stru
             sched_shard_turn_away(s, &asker, it);
         else if (no != WIRE_ACK_OK)
             sched_shard_acknowledge(s, &asker, no, 0);
+        else if (sched_shard_ingress_is_too_old(s, from, it))
+            sched_shard_acknowledge(s, &asker, WIRE_ACK_BUSY, 0);
         else if (it->heard.len > 0)
             sched_shard_take_heard(s, &asker, it->heard);
         else

@@ -20,6 +20,7 @@
 #include "scheduler/shard/shard_content.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_flows.h"
+#include "scheduler/shard/shard_old_lanes.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/shard/shard_timing.h"
@@ -133,6 +134,8 @@ static int read_job(struct shard *s, const struct sched_issue *issue, bool bare,
     bool unpacks = lane->level >= WIRE_LEVEL_PACKING;
     size_t at = payload->len;
     PR_TRY(pr_qread_job(s->stage, issue->ref.msg_id, (uint16_t)issue->ref.group, WIRE_INLINE_BODY_MAX, &s->turn, bare ? NULL : payload, ret));
+    if (sched_shard_deliverer_is_too_old(s, lane, ret->msg.envelope))
+        return PR_EVERSION;
     /* A report by HTTPS waits for no connection. */
     if (bare && (pr_conf_is_tls_post(pr_mail_key_domain(ret->group.domain)) || (unpacks && ret->msg.stored_bytes < BARE_MIN)))
         return read_job(s, issue, false, payload, ret);

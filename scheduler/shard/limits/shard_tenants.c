@@ -16,6 +16,7 @@ enum { CACHED_MAX = 4096, NEWS_MAX = 8192, LOOK_MS = 100, MISSED_MS = 1000, STUC
 
 /* All zero if the tenant is not stored. */
 struct stored_tenant {
+    bool exists;
     struct pr_tenant_terms terms;
     uint64_t lifetime_ms[MAIL_CLASS_NR];
 };
@@ -46,6 +47,7 @@ static int read_tenant(struct shard *s, struct pr_slice name, struct stored_tena
     struct cust_object o;
     int rc = sched_customers_get(s->o.customers, CUST_TENANT, name, &arena, &o);
     if (rc == 0) {
+        ret->exists = true;
         ret->terms = sched_customers_terms_of(&o.as_tenant);
         memcpy(ret->lifetime_ms, o.as_tenant.lifetime_ms, sizeof ret->lifetime_ms);
     }
@@ -83,6 +85,12 @@ void sched_shard_tenant_terms(struct shard *s, struct pr_slice tenant, struct pr
 uint64_t sched_shard_tenant_lifetime(struct shard *s, struct pr_slice tenant, enum mail_class class_)
 {
     return pr_config_tenant_lifetime(s->config, tenant, class_, look_up(s, tenant).lifetime_ms[class_]);
+}
+
+bool sched_shard_tenant_is_stored(struct shard *s, struct pr_slice tenant)
+{
+    const struct pr_conf_tenant *in_file = pr_config_tenant(s->config, tenant);
+    return (in_file == NULL || !pr_slice_eq_str(tenant, in_file->name)) && look_up(s, tenant).exists;
 }
 
 /* ---- changes ---- */

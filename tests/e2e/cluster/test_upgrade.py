@@ -13,9 +13,12 @@ from harness.admin import ApiError
 from harness.box import program, root_option
 from harness.cluster import Cluster
 from harness.contents import wait_compressed
+from harness.customers import Customers
+from harness.dkim_keys import signatures
 from harness.faults import Trial
 from harness.ports import free_port
 from harness.sink import Slow
+from harness.smtp import mail
 from harness.wait import wait_until
 
 OLD = os.environ.get("POSTRIDER_OLD_BIN")
@@ -196,3 +199,29 @@ def test_the_suppression_list_holds_during_an_upgrade(cluster):
     wait_until(lambda: {e["shard"] for n in c.nodes for e in c.log(n).events("suppression_moved")} == {"1", "2"}, 60, "the copies go")
     assert is_listed()
     c.wait_equal()
+
+
+def test_mail_of_a_stored_tenant_waits_for_the_upgrade(cluster):
+    """An older ingress would not confine it, and an older deliverer would not sign it. Other mail moves."""
+    c, content = cluster, mail(sender="a@shop.example", extra="X-Tenant: shop\r\n")
+    c.write_config()
+    for d in (c.config["data_dir"], c.config["runtime_dir"]):
+        os.makedirs(d, mode=0o700, exist_ok=True)
+    for name in c.processes:
+        restart(c, name, old=name not in c.nodes)
+    c.wait_ready(list(c.processes))
+    Customers(c).add_tenant("shop")
+    Customers(c).verified_domain("shop", "shop.example")
+    wait_until(lambda: all(Customers(c.admin(n)).call("GET", "domains/shop.example")[0] == 200 for n in c.nodes))
+    with c.smtp() as client:
+        client.envelope("a@shop.example", "shop@dest.example")
+        assert client.data(content) == 451
+    c.submit("first@dest.example")
+    restart(c, "ingress", old=False)
+    c.wait_ready(["ingress"])
+    c.submit("shop@dest.example", content, sender="a@shop.example")
+    wait_until(lambda: any(c.log(n).events("problem", subject="older deliverers") for n in c.nodes))
+    c.submit("second@dest.example")
+    assert [t.rcpts for t in c.sink.wait(n=2)] == [["first@dest.example"], ["second@dest.example"]]
+    restart(c, "deliverer", old=False)
+    assert [s["d"] for s in signatures(c.sink.one("shop@dest.example").content)] == ["shop.example"]
