@@ -14,8 +14,8 @@ static const struct stage_type *const types[STAGE_NR] = {
 bool ing_stages_open(struct upload *u, const struct stage_origin *origin)
 {
     const struct pr_config *c = origin->policy->config;
-    if (origin->submitted &&
-        (c->dkim.n_keys > 0 || !pr_customers_has_none(origin->lookups->worker->customers, CUST_DOMAIN)))
+    if (origin->submitted && (c->dkim.n_keys > 0 || origin->holder != NULL ||
+                              !pr_customers_has_none(origin->lookups->worker->customers, CUST_DOMAIN)))
         ing_upload_hash(u, (enum dkim_canon)c->dkim.body_canon);
     if (!origin->filtered && !origin->own_report)
         ing_upload_filter(u, origin->lookups->content_filter);
