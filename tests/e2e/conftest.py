@@ -2,8 +2,11 @@
 file, with the file's CONFIG."""
 import itertools
 import os
+import shutil
 import signal
+import subprocess
 import sys
+import tempfile
 
 import pytest
 import yaml
@@ -126,6 +129,20 @@ def session(shared):
     """A session with EHLO done."""
     with shared.smtp() as c:
         yield c
+
+
+@pytest.fixture(scope="session")
+def nodemailer(request):
+    """The folder that has its node_modules."""
+    d = tempfile.mkdtemp(prefix="npm-", dir="/var/tmp")
+    request.addfinalizer(lambda: shutil.rmtree(d, ignore_errors=True))
+    if not shutil.which("npm"):
+        pytest.skip("no npm on this machine")
+    r = subprocess.run(["npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", d, "nodemailer@7"],
+                       capture_output=True, text=True, timeout=100, check=False)
+    if r.returncode != 0:
+        pytest.skip("the npm registry cannot be reached: " + r.stderr.strip()[-200:])
+    return d
 
 
 numbers = itertools.count(1)

@@ -94,7 +94,7 @@ def test_return_path(shared):
     assert (bounce["tenant"], bounce["recipient"], bounce["sender"]) == (name, t.rcpts[0], f"ann@{name}")
     with shared.smtp(source=STRANGER) as s:
         s.expect("MAIL FROM:<>", 250)
-        s.expect(f"RCPT TO:<{t.sender.replace(name, 'come.example')}>", 554)
+        s.expect(f"RCPT TO:<{t.sender.replace(name, 'come.example')}>", 550)
     c.delete("domains", name)
 
 

@@ -3,6 +3,7 @@ import http.client
 import json
 import os
 import re
+import signal
 import threading
 
 import pytest
@@ -15,6 +16,7 @@ from harness.dkim_keys import Keys, signatures, verified_by_dkimpy
 from harness.inject import Api, new_token, simple
 from harness.milter import CONTINUE, Milter, change_header, sender
 from harness.ports import free_port
+from harness.reload import reload
 from harness.sendmail import Family
 from harness.smtp import Smtp, mail
 from harness.wait import wait_until
@@ -36,7 +38,8 @@ def new_master_key():
 
 def start(box):
     box.keys, box.http_port, box.shop_port, box.master_key = Keys(box), free_port(), free_port(), new_master_key()
-    for domain in (SERVICE, "src.example", "both.example"):
+    box.proxy_port = free_port()
+    for domain in (SERVICE, "src.example"):
         box.keys.new("e1", domain, "ed25519")
     box.token = new_token(box, "app", "file", "@service.example @src.example")
     for login in ("clerk", "guest"):
@@ -51,6 +54,7 @@ def start(box):
         "ingress": {
             "listeners": [{"name": "main", "address": f"127.0.0.1:{box.listen_port}", "auth": "optional", "auth_in_clear": True},
                           {"name": "shop", "address": f"127.0.0.1:{box.shop_port}", "tenant": "shop"},
+                          {"name": "proxy", "address": f"127.0.0.1:{box.proxy_port}", "tenant": "shop", "proxy_filter": "scan"},
                           {"name": "back", "kind": "private", "address": f"127.0.0.1:{box.scanner.back}", "filtered": True,
                            "xforward_networks": ["127.0.0.1"], "trusted_networks": ["127.0.0.1"]}],
             "auth": {"users": f"{box.dir}/users", "logins": [{"login": "clerk", "tenant": "shop"}, {"login": "guest", "may_set": []}]},
@@ -197,10 +201,30 @@ def test_own_domains_by_http(site):
 
 
 def test_own_domains_by_sendmail(site):
-    for domain, code in (("bank.example", 65), ("shop.example", 0)):
-        r = Family(site).run("sendmail", "-f", "a@shop.example", "local@dest.example", text=f"From: a@{domain}\nX-Tenant: shop\n\nx\n")
-        assert r.returncode == code, r.err
-    assert signers(site, "local@dest.example") == SHOP
+    """At once, and from the maildrop, where a refused message is returned."""
+    family = Family(site)
+
+    def sendmail(domain, rcpt, *options):
+        return family.run("sendmail", *options, "-f", "drop@shop.example", rcpt, text=f"From: a@{domain}\nX-Tenant: shop\n\nx\n")
+
+    refused = sendmail("bank.example", "no@dest.example")
+    assert refused.returncode == 69 and "bank.example (in From)" in refused.err
+    assert sendmail("shop.example", "local@dest.example").returncode == 0
+    site.dns.mx("shop.example", (10, "mx.shop.example", site.sink.host))
+    nobody = write(f"{site.dir}/no-ingress.yaml", json.dumps({**site.config, "sendmail": {"address": f"unix:{site.dir}/nobody"}}))
+    for domain, rcpt in (("bank.example", "no@dest.example"), ("shop.example", "dropped@dest.example")):
+        assert sendmail(domain, rcpt, "-C", nobody).returncode == 0
+    family.run("sendmail", "-q")
+    assert signers(site, "local@dest.example") == signers(site, "dropped@dest.example") == SHOP
+    assert b"bank.example (in From)" in site.sink.one("drop@shop.example").content
+
+
+def test_a_filter_before_the_queue(site):
+    with session(site, port=site.proxy_port) as c:
+        seen = len(site.scanner.seen)
+        assert send(c, "no@dest.example", "a@bank.example") == 550 and len(site.scanner.seen) == seen
+        assert send(c, "proxied@dest.example", body=LARGE) == 250
+    assert signers(site, "proxied@dest.example") == SHOP and b"X-Filtered" in site.sink.one("proxied@dest.example").header
 
 
 def test_milters_and_filters_cannot_change_the_domain(site):
@@ -223,7 +247,8 @@ def test_nobody_else_gets_its_signature(site):
     """The last message keeps its X-Tenant field on the way through the filter, because a signature covers it."""
     covered = "DKIM-Signature: v=1; d=own.example; h=from:x-tenant\r\nX-Tenant: shop\r\n"
     with session(site) as c:
-        assert send(c, "trusted@dest.example") == send(c, "other@dest.example", extra="X-Tenant: other\r\n") == 250
+        assert send(c, "trusted@dest.example") == 250
+        assert send(c, "other@dest.example", extra="X-Tenant: other\r\n") == 250
     with session(site, "guest", "a password") as c:
         assert send(c, "guest@dest.example", subject="scan", extra=covered) == 250
     assert signers(site, "trusted@dest.example") == signers(site, "other@dest.example") == [SERVICE]
@@ -231,6 +256,8 @@ def test_nobody_else_gets_its_signature(site):
 
 
 def test_keys_of_the_file_win(site):
+    site.keys.new("e1", "both.example", "ed25519")
+    reload(site, site.keys.config())
     with session(site, "shop") as c:
         assert send(c, "both@dest.example", "a@both.example") == 250
     assert signers(site, "both@dest.example") == ["both.example", SERVICE]
@@ -277,22 +304,33 @@ def test_revocation_reaches_open_sessions(site):
 
 
 def test_mail_waits_for_its_key(site):
-    """First nobody answers, then the scheduler has the wrong master key."""
-    site.queue_empty()
+    """The deliverer has never had this key. First nobody answers, then the scheduler has the wrong master key."""
+    scheduler, deliverer = site.processes["scheduler"], site.processes["deliverer"]
     unheard = "pr_" + "0" * 16 + "_" + "0" * 40
+    site.dns.mx("unused.example", (10, "mx.unused.example", site.sink.host))  # its first job needs no credit
+    site.queue_empty()
+
+    def dispatched():
+        return site.api.metrics().sum("postrider_scheduler_dispatches_total")
+
+    before = dispatched()
     with session(site) as c:
-        assert site.processes["scheduler"].stop() == 0
+        deliverer.signal(signal.SIGSTOP)
+        try:
+            assert send(c, "waits@unused.example", "a@bank.example", "a@bank.example", extra="X-Tenant: bank\r\n") == 250
+            wait_until(lambda: dispatched() > before or site.log("scheduler").events("lane_down", reason="silent"))
+            scheduler.kill()
+        finally:
+            deliverer.signal(signal.SIGCONT)
         by_http = Background(Api(site.http_port, unheard).post, simple("no@dest.example"))
         c.expect("AUTH PLAIN " + users.plain("shop", unheard), 454)
         assert by_http.result()[0] == 503
     write(f"{site.dir}/master", new_master_key())
-    site.restart("scheduler")
-    with session(site, "shop") as c:
-        assert send(c, "waits@dest.example") == 250
-    site.log("deliverer").wait("problem", kind="master_key")
+    site.restart("scheduler", kill=True)
+    site.log("deliverer").wait("problem", kind="master_key_missing")
     site.submit("moves@dest.example")
-    assert signers(site, "moves@dest.example") == ["src.example", SERVICE] and not site.sink.all("waits@dest.example")
+    assert signers(site, "moves@dest.example") == ["src.example", SERVICE] and not site.sink.all("waits@unused.example")
     write(f"{site.dir}/master", site.master_key)
     site.restart("scheduler")
-    assert signers(site, "waits@dest.example") == SHOP
+    assert signers(site, "waits@unused.example") == ["bank.example", SERVICE]
     assert not site.sink.all("no@dest.example")

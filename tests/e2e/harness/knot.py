@@ -44,6 +44,7 @@ class Knot:
     def __init__(self):
         self.dir, self.port = Path(tempfile.mkdtemp(prefix="knot-", dir="/var/tmp")), free_port()
         self.address = f"127.0.0.1:{self.port}"
+        self.updater = shutil.which("knsupdate")
         self.preamble = [f"server 127.0.0.1 {self.port}", "zone ."]
         (self.dir / "knot.conf").write_text(CONFIG.format(port=self.port, dir=self.dir))
         (self.dir / "zone").write_text(ZONE)
@@ -69,15 +70,10 @@ class Knot:
         assert len(found) <= 1, found
         return b"".join(found[0].data) if found else None
 
-    def publish(self, records):
-        """records: with name, type and value, as the admin API gives them."""
-        lines = list(self.preamble)
-        for r in records:
-            value = r["value"]
-            if r["type"] == "TXT":
-                value = " ".join(f'"{value[i : i + 255]}"' for i in range(0, len(value), 255))
-            lines.append(f"update add {r['name']}. 1 {r['type']} {value}")
-        done = subprocess.run(["knsupdate"], input="\n".join([*lines, "send", ""]), text=True, capture_output=True, check=False)
+    def add(self, records):
+        """records: lines of a zone file."""
+        lines = [*self.preamble, "ttl 1", *(f"update add {r}" for r in records), "send", ""]
+        done = subprocess.run([self.updater], input="\n".join(lines), text=True, capture_output=True, check=False)
         assert done.returncode == 0, done.stdout + done.stderr
 
     def close(self):

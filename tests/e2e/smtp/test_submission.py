@@ -2,11 +2,9 @@
 import base64
 import os
 import re
-import shutil
 import smtplib
 import ssl
 import subprocess
-import tempfile
 
 import pytest
 import yaml
@@ -288,19 +286,6 @@ def test_openssl_s_client(subm, fresh):
         p.kill()
         p.wait()
     subm.sink.one(fresh)
-
-
-@pytest.fixture(scope="module")
-def nodemailer(request):
-    d = tempfile.mkdtemp(prefix="npm-", dir="/var/tmp")
-    request.addfinalizer(lambda: shutil.rmtree(d, ignore_errors=True))
-    if not shutil.which("npm"):
-        pytest.skip("no npm on this machine")
-    r = subprocess.run(["npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", d, "nodemailer@7"],
-                       capture_output=True, text=True, timeout=100, check=False)
-    if r.returncode != 0:
-        pytest.skip("the npm registry cannot be reached: " + r.stderr.strip()[-200:])
-    return d
 
 
 NODE = """
