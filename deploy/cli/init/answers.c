@@ -117,12 +117,11 @@ static const char *parent_of(const char *hostname)
 
 int cli_init_ask(const struct cli *c, struct pr_arena *arena, struct init_answers *ret)
 {
-    static const struct question
-        hostname = {CLI_HOSTNAME, "What is this server's name in the DNS?", read_name},
-        domain = {CLI_DOMAIN, "Which domain do you send from?", read_name},
-        networks = {CLI_TRUST, "Which networks may send without a login?", read_networks},
-        listen = {CLI_LISTEN, "Where does SMTP listen? Bounces need port 25.", read_listen},
-        selector = {CLI_SELECTOR, NULL, read_selector};
+    static const struct question hostname = {CLI_HOSTNAME, "What is this server's name in the DNS?", read_name},
+                                 domain = {CLI_DOMAIN, "Which domain do you send from?", read_name},
+                                 networks = {CLI_TRUST, "Which networks may send without a login?", read_networks},
+                                 listen = {CLI_LISTEN, "Where does SMTP listen? Bounces need port 25.", read_listen},
+                                 selector = {CLI_SELECTOR, NULL, read_selector};
     char machine[256] = "", month[16] = "";
     time_t now = (time_t)(cli_wall_ms() / 1000);
     struct tm date;

@@ -81,9 +81,11 @@ static void own_settings(const struct init *i, struct pr_buf *out)
         pr_buf_json(out, pr_slice_str(i->data_dir));
         pr_buf_char(out, '\n');
     }
-    pr_buf_str(out, "\nadmin:\n  dashboard: 127.0.0.1:8080\n\ningress:\n  listeners:\n    - name: smtp\n      address: ");
+    pr_buf_str(out,
+               "\nadmin:\n  dashboard: 127.0.0.1:8080\n\ningress:\n  listeners:\n    - name: smtp\n      address: ");
     pr_buf_json(out, pr_slice_str(a->listen));
-    pr_buf_str(out, "\n  # Clients that may send to any domain. Never list a proxy or a NAT gateway.\n  trusted_networks: [");
+    pr_buf_str(
+        out, "\n  # Clients that may send to any domain. Never list a proxy or a NAT gateway.\n  trusted_networks: [");
     for (struct pr_slice rest = pr_slice_str(a->networks); rest.len > 0;) {
         pr_buf_json(out, pr_slice_trim(pr_slice_cut(rest, ',', &rest)));
         pr_buf_str(out, rest.len > 0 ? ", " : "");
