@@ -13,7 +13,7 @@ import pytest
 import yaml
 
 from harness import tls
-from harness.box import MX, Box, merge
+from harness.box import MX, merge
 from harness.cluster import Cluster
 from harness.customers import Customers
 from harness.dkim_keys import Keys, signatures
@@ -113,9 +113,10 @@ class Reader:
         before_step()
         self.repeat(self.printed("nodemailer"), program=("node", "-e"))
         before_step()
+        selector = shop["domains"][0]["keys"][0]["selector"]
         for rcpt in RECIPIENTS:
             for message in self.box.sink.wait(rcpt, timeout=60):
-                assert signers(self.knot, message) == [("shop.example", shop["domains"][0]["keys"][0]["selector"]), ("example.net", "service")]
+                assert signers(self.knot, message) == [("shop.example", selector), ("example.net", "service")]
 
         def told():
             return {(e["event"], e.get("recipient")) for p in list(self.hook.posts) if p.signed_by(key) for e in p.events}

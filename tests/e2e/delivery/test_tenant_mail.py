@@ -173,7 +173,10 @@ def test_own_domains_by_smtp(site, door):
             assert reply == 550 and re.search(r"\(in (From|Sender)\)", reply.text), (author, reply)
             if i % 4 == 3:
                 assert send(c, f"{door}{i}@dest.example", extra=extra) == 250
-        reply = c.cmd("MAIL FROM:<a@bank.example>") if door == "credential" else send(c, "no@dest.example", envelope="a@bank.example", extra=extra)
+        if door == "credential":
+            reply = c.cmd("MAIL FROM:<a@bank.example>")
+        else:
+            reply = send(c, "no@dest.example", envelope="a@bank.example", extra=extra)
         assert reply == 550 and "bank.example (in the envelope sender)" in reply.text
     assert signers(site, f"{door}3@dest.example") == SHOP
 
@@ -307,7 +310,8 @@ def test_mail_waits_for_its_key(site):
     """The deliverer has never had this key. First nobody answers, then the scheduler has the wrong master key."""
     scheduler, deliverer = site.processes["scheduler"], site.processes["deliverer"]
     unheard = "pr_" + "0" * 16 + "_" + "0" * 40
-    site.dns.mx("unused.example", (10, "mx.unused.example", site.sink.host))  # its first job needs no credit
+    for _ in range(4):  # the shards get credit, so that they can send jobs to a deliverer that is stopped
+        site.submit("credit@dest.example")
     site.queue_empty()
 
     def dispatched():
@@ -317,7 +321,7 @@ def test_mail_waits_for_its_key(site):
     with session(site) as c:
         deliverer.signal(signal.SIGSTOP)
         try:
-            assert send(c, "waits@unused.example", "a@bank.example", "a@bank.example", extra="X-Tenant: bank\r\n") == 250
+            assert send(c, "waits@dest.example", "a@bank.example", "a@bank.example", extra="X-Tenant: bank\r\n") == 250
             wait_until(lambda: dispatched() > before or site.log("scheduler").events("lane_down", reason="silent"))
             scheduler.kill()
         finally:
@@ -329,8 +333,8 @@ def test_mail_waits_for_its_key(site):
     site.restart("scheduler", kill=True)
     site.log("deliverer").wait("problem", kind="master_key_missing")
     site.submit("moves@dest.example")
-    assert signers(site, "moves@dest.example") == ["src.example", SERVICE] and not site.sink.all("waits@unused.example")
+    assert signers(site, "moves@dest.example") == ["src.example", SERVICE] and not site.sink.all("waits@dest.example")
     write(f"{site.dir}/master", site.master_key)
     site.restart("scheduler")
-    assert signers(site, "waits@unused.example") == ["bank.example", SERVICE]
+    assert signers(site, "waits@dest.example") == ["bank.example", SERVICE]
     assert not site.sink.all("no@dest.example")
