@@ -90,37 +90,38 @@ static void own_settings(const struct init *i, struct pr_buf *out)
         pr_buf_json(out, pr_slice_trim(pr_slice_cut(rest, ',', &rest)));
         pr_buf_str(out, rest.len > 0 ? ", " : "");
     }
-    pr_buf_str(out, "]\n");
+    pr_buf_str(out,
+               "]\n  http:\n    tags_in_header: false # tags come back in events, and recipients do not see them\n");
 }
 
-/* Prints the warnings too. */
-static int check(const struct init *i, struct pr_slice text, bool quiet)
+/* A warning, such as that of an open relay, refuses the text too. */
+static int check(const struct init *i, struct pr_slice text)
 {
     struct pr_config *config = NULL;
     struct pr_conf_errors *e = NULL;
     struct pr_buf said = {0};
-    int rc = pr_config_parse(text, i->file, &config, &e);
-    if (rc != 0 || !quiet)
+    bool good = pr_config_parse(text, i->file, &config, &e) == 0 && (e == NULL || e->n_warnings == 0);
+    if (!good)
         pr_conf_errors_render(e, &said);
     (void)fputs(pr_buf_cstr(&said), stderr);
     pr_buf_fini(&said);
     pr_conf_errors_free(e);
     pr_config_unref(config);
-    return rc == 0 ? CLI_OK : cli_fail(CLI_USAGE, "%s was not written", i->file);
+    return good ? CLI_OK : cli_fail(CLI_USAGE, "%s was not written", i->file);
 }
 
 static int write_files(const struct init *i)
 {
     struct pr_buf text = {0};
     own_settings(i, &text);
-    int code = check(i, pr_buf_slice(&text), true);
+    int code = check(i, pr_buf_slice(&text));
     if (code == CLI_OK)
         code = make_folder(i);
     if (code == CLI_OK)
         code = cli_safe_start_secrets(&i->start, &i->user);
     cli_safe_start_settings(&i->start, &text);
     if (code == CLI_OK)
-        code = check(i, pr_buf_slice(&text), false);
+        code = check(i, pr_buf_slice(&text));
     if (code == CLI_OK)
         code = cli_node_create_file(i->file, pr_buf_slice(&text), 0644, &(struct cli_node_user){0});
     pr_buf_fini(&text);

@@ -74,9 +74,10 @@ void cli_safe_start_settings(const struct safe_start *s, struct pr_buf *out)
                   "  verp:\n"
                   "    classes: [transactional, normal, bulk]\n"
                   "    domain: " SAFE_START_RETURN_PATH ".%s\n"
+                  "  forward_to: postmaster@%s # gets what arrives there and is not understood\n"
                   "  keys:\n"
                   "    - secret: ",
-                  s->domain);
+                  s->domain, s->domain);
     add_path(s, "file:", SAFE_START_SECRET, out);
     pr_buf_str(out, "\n\n# No more mail to addresses that have bounced, complained or unsubscribed.\n"
                     "suppression:\n"

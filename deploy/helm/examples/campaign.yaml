@@ -14,6 +14,7 @@ config:
       - {domain: example.com, selector: 2026-11, key_file: /etc/postrider/sending/2026-11.example.com.pem}
   feedback:
     verp: {classes: [transactional, normal, bulk], domain: bounces.example.com}
+    forward_to: postmaster@example.com
     keys:
       - secret: file:/etc/postrider/sending/feedback.secret
   suppression: {enabled: true}

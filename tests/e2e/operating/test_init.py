@@ -26,7 +26,7 @@ def read(path):
         return f.read()
 
 
-def test_a_first_campaign(folder):
+def test_a_first_campaign(folder):  # noqa: F811
     path = f"{folder}/etc/postrider.yaml"
     made = init(path, *ANSWERS, "--data-dir", f"{folder}/data", "-o", "json")
     assert made.returncode == 0, made.stderr
@@ -57,7 +57,7 @@ def test_a_first_campaign(folder):
     assert again.returncode == 4 and read(path) == before
 
 
-def test_questions_on_a_terminal(folder):
+def test_questions_on_a_terminal(folder):  # noqa: F811
     """A wrong answer is asked for again."""
     ours, theirs = pty.openpty()
     os.write(ours, "mail\nMail.Bücher.example.\n\n10.0.0.0/33\n10.1.0.0/16 10.2.0.7\n\n".encode())
@@ -81,12 +81,12 @@ def test_questions_on_a_terminal(folder):
         ("--trust", "0.0.0.0/0", "open relay"),
     ],
 )
-def test_a_wrong_answer_writes_nothing(folder, option, value, said):
+def test_a_wrong_answer_writes_nothing(folder, option, value, said):  # noqa: F811
     made = init(f"{folder}/etc/postrider.yaml", "--hostname", "mail.example.com", option, value)
     assert made.returncode == 2 and said in made.stderr and os.listdir(folder) == ["data"], made.stderr
 
 
-def test_the_check_warns_of_unsafe_sending(folder):
+def test_the_check_warns_of_unsafe_sending(folder):  # noqa: F811
     def warned(text):
         found = " ".join(message for severity, _, message in check(folder, text) if severity == "warning")
         return [word for word in ("provider_file", "dkim.keys") if word in found]
