@@ -327,6 +327,26 @@ groups:
           summary: "Consumer {{ $labels.consumer }} has missed events"
           description: "The log reached events.size and dropped them before the consumer had them."
           runbook_url: docs/runbooks.md#a-consumer-of-events-is-behind
+      - alert: PostriderWebhookDroppedEvents
+        expr: >-
+          sum by (namespace) (increase(postrider_webhook_dropped_events_total[1h])) > 0
+        for: 0s
+        labels:
+          severity: warning
+        annotations:
+          summary: "Events were dropped because tenants' webhooks did not take them in time"
+          description: "Mail and other webhooks are not affected. The log line webhook_events_dropped names the webhooks."
+          runbook_url: docs/runbooks.md#webhooks-lose-events
+      - alert: PostriderWebhookMissedEvents
+        expr: >-
+          sum by (namespace) (increase(postrider_webhook_missed_events_total[1h])) > 0
+        for: 0s
+        labels:
+          severity: critical
+        annotations:
+          summary: "Tenants' webhooks have missed events"
+          description: "The log reached events.size and dropped them before the scheduler had read them for the webhooks."
+          runbook_url: docs/runbooks.md#webhooks-lose-events
       - alert: PostriderMailStuck
         expr: >-
           sum by (namespace, instance) (postrider_problems{kind="mail_stuck"}) > 0

@@ -480,6 +480,34 @@ tests:
           - labels: 'ALERTS{namespace="mail", consumer="shop", severity="critical", alertname="PostriderConsumerMissedEvents", alertstate="firing"}'
             value: 1
 
+  - name: PostriderWebhookDroppedEvents
+    interval: 1m
+    input_series:
+      - series: 'postrider_webhook_dropped_events_total{namespace="mail",instance="a"}'
+        values: 0x5 700x10
+      - series: 'postrider_webhook_dropped_events_total{namespace="calm",instance="b"}'
+        values: 9x15
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderWebhookDroppedEvents", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="warning", alertname="PostriderWebhookDroppedEvents", alertstate="firing"}'
+            value: 1
+
+  - name: PostriderWebhookMissedEvents
+    interval: 1m
+    input_series:
+      - series: 'postrider_webhook_missed_events_total{namespace="mail",instance="a"}'
+        values: 0x5 700x10
+      - series: 'postrider_webhook_missed_events_total{namespace="calm",instance="b"}'
+        values: 9x15
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderWebhookMissedEvents", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="critical", alertname="PostriderWebhookMissedEvents", alertstate="firing"}'
+            value: 1
+
   - name: PostriderMailStuck
     interval: 1m
     input_series:

@@ -31,6 +31,7 @@ void sched_fanout_free(struct fanout *f)
         sched_fanout_resign(f, i);
     pr_map_fini(&f->hooks);
     pr_map_fini(&f->tenants);
+    pr_buf_fini(&f->dropping);
     pr_free(f);
 }
 
@@ -179,6 +180,13 @@ void sched_fanout_status(const struct fanout *f, const struct cust_object *webho
 }
 
 const struct fanout_counts *sched_fanout_counts(const struct fanout *f) { return &f->counts; }
+
+void sched_fanout_name_dropping(struct fanout *f, struct pr_buf *out)
+{
+    pr_buf_add(out, pr_buf_slice(&f->dropping));
+    pr_buf_clear(&f->dropping);
+    f->namings++;
+}
 
 static const struct stream *first_behind(const struct fanout *f, const struct hook *h)
 {

@@ -121,6 +121,8 @@ struct fanout_counts {
     uint64_t succeeded, failed, cancelled;
 };
 const struct fanout_counts *sched_fanout_counts(const struct fanout *f);
+/* Appends the names of the first webhooks that have dropped events since the last call, with spaces between them. */
+void sched_fanout_name_dropping(struct fanout *f, struct pr_buf *out);
 
 struct fanout_gauges {
     uint64_t behind, failing; /* webhooks */

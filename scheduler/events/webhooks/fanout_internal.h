@@ -44,6 +44,7 @@ struct hook {
 
     pr_wall success, failure;
     char *error;
+    uint64_t named; /* it is in `dropping` while this is above `namings` */
 };
 
 struct item {
@@ -122,6 +123,8 @@ struct fanout {
     struct pr_list waiting[PACE_NR], running[PACE_NR]; /* oldest first */
     unsigned n_running[PACE_NR], n_requests;
     struct fanout_counts counts;
+    struct pr_buf dropping; /* for sched_fanout_name_dropping */
+    uint64_t namings;       /* its calls */
 };
 
 #define STREAMS_EACH(s, list, member)                                                                                  \

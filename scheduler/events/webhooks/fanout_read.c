@@ -2,6 +2,8 @@
  * streams are about to lose. Each is shared by all streams that it concerns. */
 #include "scheduler/events/webhooks/fanout_internal.h"
 
+enum { DROPPING_BYTES = 256 }; /* of the names in one line of the log */
+
 struct pass {
     struct fanout_scan scan;
     struct fanout *f;
@@ -146,6 +148,9 @@ static void take_expired(struct pass *p, struct hook *h, const struct fanout_eve
     s->dropped_at = p->f->now.wall;
     s->oldest = e->time;
     p->f->counts.dropped++;
+    if (h->named <= p->f->namings && p->f->dropping.len < DROPPING_BYTES)
+        pr_buf_printf(&p->f->dropping, "%s%s", p->f->dropping.len > 0 ? " " : "", h->name);
+    h->named = p->f->namings + 1;
 }
 
 bool sched_fanout_expire(struct fanout *f, uint32_t shard, uint64_t horizon)

@@ -155,9 +155,12 @@ static void log_losses(struct webhooks *w, pr_mono now)
     const struct fanout_counts *c = sched_fanout_counts(w->core);
     if (now.ms < w->next_log.ms || (c->dropped == w->logged.dropped && c->missed == w->logged.missed))
         return;
+    struct pr_buf names = {0};
+    sched_fanout_name_dropping(w->core, &names);
     pr_warn(w->node.log, "webhook_events_dropped", PR_U("dropped", c->dropped - w->logged.dropped),
-            PR_U("missed", c->missed - w->logged.missed),
+            PR_U("missed", c->missed - w->logged.missed), PR_SL("webhooks", pr_buf_slice(&names)),
             PR_S("hint", "tenants' webhooks did not take these events within events.keep and events.size"));
+    pr_buf_fini(&names);
     w->logged = *c;
     w->next_log = pr_mono_add(now, LOG_EVERY_MS);
 }

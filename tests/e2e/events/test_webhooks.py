@@ -14,7 +14,8 @@ from harness.reload import reload
 from harness.smtp import mail
 from harness.wait import wait_until
 
-CONFIG = {"events": {"enabled": True}, "tenants": [{"name": name, "connections": 5} for name in ("shop", "blog", "dead")],
+CONFIG = {"events": {"enabled": True}, "suppression": {"enabled": True},
+          "tenants": [{"name": name, "connections": 5} for name in ("shop", "blog", "dead")],
           "customers": {"webhooks": {"allowed_networks": ["127.0.0.1/32"], "retry_max": "200ms", "timeout": "10m"}}}
 
 
@@ -86,7 +87,7 @@ def test_each_gets_its_own_events_while_another_hangs(site, servers):
     wait_until(lambda: delivered(dead) == ids["dead"], 60)
     assert sorted((e["event"], e["id"]) for e in shop.events()) == sorted((kind, i) for kind in ("accepted", "delivered") for i in ids["shop"])
     assert len(blog.events()) == 3 and all(p.signed_by(base64.b64decode(made["secret"].removeprefix("whsec_"))) for p in blog.posts)
-    assert status(api, "shop/default", "ok")["success_ms"]
+    wait_until(lambda: status(api, "shop/default", "ok")["success_ms"], 60)
     wait_until(lambda: site.api.metrics().sum("postrider_webhook_sent_events_total") >= 15, 60)
     assert SECRET not in site.log("scheduler").tail(100000)
 
@@ -102,6 +103,7 @@ def test_a_failure_is_shown_and_no_redirect_is_followed(site, servers):
     api.add_tenant("neighbour", webhooks=[{"url": elsewhere.url}])
     assert [api.call("GET", f"webhooks/{name}/status", headers=headers)[0] for name in ("moved/default", "neighbour/default", "moved/no")] == [200, 404, 404]
     api.change("webhooks", "moved/default", url=elsewhere.url)
+    wait_until(elsewhere.events, 60)
     status(api, "moved/default", "ok")
     assert [(e["event"], e["tenant"]) for e in elsewhere.events()] == [("suppressed", "moved")]
 
@@ -129,6 +131,17 @@ def test_loopback_is_reached_only_while_it_is_allowed(site, servers):
     assert (code, answer["error"]["field"], len(hook.posts)) == (400, "url", 2)
     reload(site, {})
     wait_until(lambda: len(hook.events()) == 4, 60)
+    api.delete("tenants", "inside", cascade="true")
+
+
+def test_the_operator_hears_which_webhook_has_lost_events(site, servers):
+    api = Customers(site)
+    api.add_tenant("asleep", webhooks=[{"url": servers().url, "paused": True}])
+    happen(api, "asleep")
+    reload(site, {"events": {"keep": "1s"}})
+    wait_until(lambda: status(api, "asleep/default", "paused")["dropped"] == 1, 60, poll=0.2)
+    site.log("scheduler").wait("webhook_events_dropped", webhooks="asleep/default")
+    assert site.api.metrics().sum("postrider_webhook_dropped_events_total") == 1
 
 
 @pytest.mark.deadline(300)
