@@ -9,6 +9,7 @@ const PURPOSES = { dkim: 'DKIM key', return_path: 'Return path', spf: 'SPF', dma
 const DOMAIN_STATES = { pending: 'The tenant can send as this domain once the required records are published.',
   verified: 'The tenant can send as this domain.', broken: 'A required record has gone or changed: publish it again.' };
 
+export const purposeOf = r => PURPOSES[r.purpose] || r.purpose;
 export const tag = word => h('span', { class: `tag ${TONES[word] || ''}` }, word.replaceAll('_', ' '));
 export const pathOf = (kinds, name) => `/api/v1/${kinds}/${name.split('/').map(encodeURIComponent).join('/')}`;
 export const nameOf = o => o.id ?? o.name;
@@ -48,7 +49,7 @@ const showSecret = (title, secret) => show(title, h('p', { class: 'fact' }, ONCE
 /* ---- sending domains ---- */
 
 export const records = d => h('ul', { class: 'records' }, d.records.map(r => h('li', {},
-  h('p', {}, h('b', {}, PURPOSES[r.purpose] || r.purpose), ` ${r.type}, ${r.required ? 'required' : 'recommended'} `, tag(r.finding)),
+  h('p', {}, h('b', {}, purposeOf(r)), ` ${r.type}, ${r.required ? 'required' : 'recommended'} `, tag(r.finding)),
   r.problem && h('p', { class: 'why' }, r.problem),
   facts([['Name', copyable(r.name, `the name of the ${r.purpose} record`)], ['Value', copyable(r.value, `the value of the ${r.purpose} record`)]]))));
 
@@ -63,6 +64,7 @@ function drawDomain(d, news) {
       ...d.keys.map(k => [`Key ${k.selector}`, k.since_ms ? `${k.state} since ${moment(k.since_ms)}` : k.state])]),
     ...d.read_only ? [] : [act, h('h3', {}, 'DNS records'), records(d),
       deletion('domains', d, 'Delete the domain', 'Its keys are lost, and the tenant can no longer send as this domain.')]);
+  if (news) act.querySelector('button').focus();
 }
 export const showDomain = drawer('domains', drawDomain);
 
@@ -105,9 +107,12 @@ export const showWebhook = drawer('webhooks', async w => {
   show(title, originNote(w), ...w.read_only ? [facts([['URL', w.url]])] : [
     facts([['State', tag(s.state)], s.lag_ms && ['Behind by', span(s.lag_ms)], ['Last success', s.success_ms ? ago(s.success_ms) : 'none known'],
       s.failure_ms && ['Last failure', `${ago(s.failure_ms)}: ${s.error}`], s.dropped_ms && ['Dropped events', `${number(s.dropped)}, last ${ago(s.dropped_ms)}`]]),
-    form(async value => { await patch({ ...webhookBody(value), paused: value('paused') }); $('drawer').close(); },
-      webhookFields(w), check('Paused: events wait', 'paused', w.paused), buttons(['Save', 'main'])),
-    careful('Replace the secret', 'Requests are signed with the new one at once.', async () => showSecret(title, webhookSecret(await patch({ new_secret: true })))),
+    form(async value => {
+      await patch({ ...webhookBody(value), paused: value('paused'), ...w.has_previous_secret && !value('previous_secret') && { previous_secret: null } });
+      $('drawer').close();
+    }, webhookFields(w), check('Paused: events wait', 'paused', w.paused),
+    w.has_previous_secret ? check('Also sign with the previous secret', 'previous_secret', true) : [], buttons(['Save', 'main'])),
+    careful('Replace the secret', 'Requests are then signed with both secrets, until you turn the previous one off here.', async () => showSecret(title, webhookSecret(await patch({ new_secret: true })))),
     deletion('webhooks', w, 'Delete the webhook', 'Events that it has not got are not sent.')]);
 });
 

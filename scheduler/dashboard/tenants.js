@@ -1,15 +1,17 @@
 /* Tenants: the list, one tenant with all that it has, a new one. */
 import { $, call, facts, h, replaceTable, span, table } from './base.js';
 import { buttons, field, form, group } from './forms.js';
-import { addCredential, addDomain, addWebhook, careful, change, CLASSES, credentialSecret, drawer, nameOf, originNote, pathOf, records, rights, show,
-  showCredential, showDomain, showWebhook, statusOf, tag, webhookSecret } from './objects.js';
+import { addCredential, addDomain, addWebhook, careful, change, CLASSES, credentialSecret, drawer, nameOf, originNote, pathOf, purposeOf, records, rights,
+  show, showCredential, showDomain, showWebhook, statusOf, tag, webhookSecret } from './objects.js';
 
 const PAGE = 50;
+const UNSET = 'default'; /* not "no limit": the entry "*" of the configuration may set one */
 const query = values => new URLSearchParams(Object.entries(values).filter(([, v]) => v));
 const place = values => `#/tenants?${query(values)}`;
 const list = (kinds, values) => call(`/api/v1/${kinds}?${query({ limit: PAGE, ...values })}`);
 const cell = (head, text) => h('td', { 'data-head': head }, text);
-const action = (text, key, onclick, kind = 'end') => h('button', { type: 'button', class: kind, 'data-dest': key, onclick }, text);
+const action = (text, key, onclick, props) => h('button', { type: 'button', class: 'end', 'data-dest': key, onclick, ...props }, text);
+const LINK = { class: 'link' };
 const fromFile = o => o.read_only && [' ', tag('read-only')];
 const tenantLink = (name, key) => h('a', { href: place({ name }), 'data-dest': key }, name);
 
@@ -22,11 +24,11 @@ function pager(params, key, next) {
 /* ---- limits ---- */
 
 const limitFields = t => [
-  field('Connections', 'connections', t.connections, { inputmode: 'numeric', placeholder: 'no limit' }),
+  field('Connections', 'connections', t.connections, { inputmode: 'numeric', placeholder: 'like 20' }),
   field('Rate', 'rate', t.rate, { placeholder: 'like 100/min' }), field('Quota', 'quota', t.quota, { placeholder: 'like 50000/d' }),
   field('Reserve of the quota', 'quota_reserve', t.quota_reserve, { placeholder: 'like 10%' }),
-  group('Lifetime of mail', ...CLASSES.map(c => field(c, `lifetimes.${c}`, t.lifetimes?.[c], { placeholder: 'as configured' }))),
-  group('Pool', ...CLASSES.map(c => field(c, `pools.${c}`, t.pools?.[c], { placeholder: 'as configured' })))];
+  group('Lifetime of mail', ...CLASSES.map(c => field(c, `lifetimes.${c}`, t.lifetimes?.[c], { placeholder: UNSET }))),
+  group('Pool', ...CLASSES.map(c => field(c, `pools.${c}`, t.pools?.[c], { placeholder: UNSET })))];
 
 function limitBody(value) {
   const byClass = name => Object.fromEntries(CLASSES.map(c => [c, value(`${name}.${c}`)])), connections = value('connections');
@@ -39,7 +41,7 @@ const editTenant = drawer('tenants', t => show(`Tenant ${t.name}`, originNote(t)
     await change('PATCH', pathOf('tenants', t.name), { ...limitBody(value), revision: t.revision });
     $('drawer').close();
   }, limitFields(t), buttons(['Save', 'main'])),
-  careful('Delete the tenant', 'Its domains with their keys, its credentials and its webhooks are deleted too.', async value => {
+  careful('Delete the tenant', 'Its domains with their keys, its credentials and its webhooks are deleted too. Its mail, events and suppressions stay, and a new tenant of the same name would see them.', async value => {
     if (value('confirm') !== t.name) throw Object.assign(new Error('this is not its name'), { field: 'confirm' });
     await call(`${pathOf('tenants', t.name)}?cascade=true`, null, null, 'DELETE');
     location.hash = '#/tenants';
@@ -70,7 +72,7 @@ async function tenantList(params) {
   const [page, found] = await Promise.all([list('tenants', { prefix, cursor }), prefix && !cursor && list('domains', { prefix: prefix.toLowerCase(), limit: 10 })]);
   const rows = page.tenants.map(t => h('tr', {}, h('td', { class: 'full' }, tenantLink(t.name, `tenant ${t.name}`), fromFile(t)),
     cell('Rate', t.rate || '–'), cell('Quota', t.quota || '–'), cell('Connections', t.connections || '–')));
-  const domains = (found?.domains || []).map(d => h('tr', {}, h('td', { class: 'full' }, action(d.name, `domain ${d.name}`, () => showDomain(d.name), 'link'), fromFile(d)),
+  const domains = (found?.domains || []).map(d => h('tr', {}, h('td', { class: 'full' }, action(d.name, `domain ${d.name}`, () => showDomain(d.name), LINK), fromFile(d)),
     cell('Tenant', d.tenant ? tenantLink(d.tenant, `owner ${d.name}`) : '–'), cell('State', d.state ? tag(d.state) : '–')));
   return [
     h('div', { class: 'panel' },
@@ -82,18 +84,20 @@ async function tenantList(params) {
 
 /* ---- one tenant ---- */
 
-const byClass = values => CLASSES.filter(c => values[c]).map(c => `${c} ${values[c]}`).join(', ') || 'as configured';
+const byClass = values => CLASSES.filter(c => values[c]).map(c => `${c} ${values[c]}`).join(', ') || UNSET;
 
 const limitPanel = t => h('div', { class: 'panel' },
-  h('div', { class: 'head' }, h('h2', {}, `Tenant ${t.name}`), t.read_only && tag('read-only'),
-    h('a', { href: `#/messages?${query({ tenant: t.name })}`, 'data-dest': 'messages' }, 'Its messages'), !t.read_only && action('Edit…', 'edit', () => editTenant(t.name))),
+  h('div', { class: 'head' }, h('h2', {}, `Tenant ${t.name}`), t.read_only ? tag('read-only') : action('Edit…', 'edit', () => editTenant(t.name))),
   originNote(t),
-  facts([['Connections', t.connections || 'no limit'], ['Rate', t.rate || 'no limit'], ['Quota', t.quota || 'no limit'], ['Reserve', t.quota_reserve],
-    ['Lifetimes', byClass(t.lifetimes)], ['Pools', byClass(t.pools)]]));
+  facts([['Connections', t.connections || UNSET], ['Rate', t.rate || UNSET], ['Quota', t.quota || UNSET], ['Reserve', t.quota_reserve],
+    ['Lifetimes', byClass(t.lifetimes)], ['Pools', byClass(t.pools)]]),
+  h('p', { class: 'pager' }, h('a', { href: `#/messages?${query({ tenant: t.name })}`, 'data-dest': 'messages' }, 'Its messages')));
 
 function domainRow(d) {
-  const lacking = d.records.filter(r => r.finding === 'missing' || r.finding === 'wrong').map(r => `${r.purpose.replace('_', ' ')} ${r.finding}`);
-  return [cell('State', d.state ? tag(d.state) : '–'), cell('DNS records', [...new Set(lacking)].join(', ') || (d.read_only ? '–' : d.records.every(r => r.finding === 'good') ? 'all good' : 'not all checked yet'))];
+  const found = finding => [...new Set(d.records.filter(r => r.finding === finding).map(purposeOf))].join(', ');
+  const faults = ['wrong', 'missing'].filter(found).map(finding => `${finding}: ${found(finding)}`).join('; ');
+  const otherwise = d.read_only ? '–' : d.records.every(r => r.finding === 'good') ? 'all good' : 'not all checked yet';
+  return [cell('State', d.state ? tag(d.state) : '–'), h('td', { class: 'full', 'data-head': 'DNS records' }, faults || otherwise)];
 }
 
 async function webhookRow(w) {
@@ -103,7 +107,7 @@ async function webhookRow(w) {
 
 const PARTS = [
   { kinds: 'domains', title: 'Sending domains', heads: ['Domain', 'State', 'DNS records'], row: domainRow, open: showDomain, add: addDomain, word: 'domain',
-    none: 'None. A tenant sends only as its own verified domains.' },
+    none: 'None. A stored tenant sends only as its own verified domains.' },
   { kinds: 'credentials', title: 'Credentials', heads: ['Label', 'Rights', 'ID'], row: c => [cell('Rights', rights(c)), cell('ID', h('code', {}, c.id))],
     open: showCredential, add: addCredential, word: 'credential', none: 'None. A credential is an HTTP token and an SMTP password.' },
   { kinds: 'webhooks', title: 'Webhooks', heads: ['Label', 'State', 'URL'], row: webhookRow, open: showWebhook, add: addWebhook, word: 'webhook',
@@ -112,14 +116,15 @@ const PARTS = [
 async function partPanel({ kinds, title, heads, row, open, add, word, none }, tenant, params) {
   const page = await list(kinds, { tenant, cursor: params.get(kinds) });
   const rows = await Promise.all(page[kinds].map(async o => h('tr', {},
-    h('td', { class: 'full' }, action(o.label || nameOf(o), `${word} ${nameOf(o)}`, () => open(nameOf(o)), 'link'), fromFile(o)), await row(o))));
-  return h('div', { class: 'panel', id: `tenant-${kinds}` }, h('div', { class: 'head' }, h('h2', {}, title), action(`Add a ${word}…`, `add ${word}`, () => add(tenant))),
+    h('td', { class: 'full' }, action(o.label || nameOf(o), `${word} ${nameOf(o)}`, () => open(nameOf(o)), LINK), fromFile(o)), await row(o))));
+  return h('div', { class: 'panel', id: `tenant-${kinds}` }, h('div', { class: 'head' }, h('h2', {}, title), action('Add…', `add ${word}`, () => add(tenant), { 'aria-label': `Add a ${word}` })),
     rows.length ? table('cards parts', heads.map(head => [head]), rows) : h('p', { class: 'empty' }, none), pager(params, kinds, page.next));
 }
 
 async function oneTenant(name, params) {
   const back = h('p', { class: 'back' }, h('a', { href: '#/tenants', 'data-dest': 'back' }, 'All tenants'));
-  const t = await call(pathOf('tenants', name)).catch(e => { if (e.status !== 404) throw e; });
+  /* Not by its path: a name in the configuration may have a slash. A stored tenant is listed after one of the configuration. */
+  const t = (await list('tenants', { tenant: name })).tenants.at(-1);
   if (!t) return [back, h('div', { class: 'panel' }, h('p', { class: 'empty' }, `There is no tenant ${name}.`))];
   return [back, limitPanel(t), ...await Promise.all(PARTS.map(part => partPanel(part, name, params)))];
 }

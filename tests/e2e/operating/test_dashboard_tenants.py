@@ -10,7 +10,9 @@ from harness.ports import free_port
 
 WEB = f"127.0.0.1:{free_port()}"
 URL = "https://hooks.example/<img/src=x>"
-CONFIG = {"admin": {"dashboard": WEB, "loopback": "admin"}, "events": {"enabled": True}, "tenants": [{"name": f"file{i}", "rate": "5/s"} for i in range(50)]}
+LONG, MARKUP = "w" * 64, "<img/src=x>"
+CONFIG = {"admin": {"dashboard": WEB, "loopback": "admin"}, "events": {"enabled": True},
+          "tenants": [{"name": name, "rate": "5/s"} for name in (MARKUP, *(f"file{i}" for i in range(49)))]}
 
 pytestmark = [pytest.mark.skipif(chromium() is None, reason="no chromium: deploy/install-deps.sh test"), pytest.mark.deadline(300)]
 
@@ -32,6 +34,7 @@ class Page(Browser):
         self.wait(f"document.querySelector({json.dumps(selector)})?.innerText.includes({json.dumps(text)})")
 
     def fits(self, name):
+        assert self.js("document.querySelectorAll('main img, #drawer img').length") == 0, "a name has become markup"
         for width, dark in ((320, True), (1280, False)):
             self.size(width, 900, dark)
             assert self.js("Math.max(document.documentElement.scrollWidth, document.querySelector('#drawer').scrollWidth)") <= width, name
@@ -50,8 +53,12 @@ def test_a_customer_from_start_to_end(page, shared):
     api = Customers(shared)
     api.add_tenant("other")
     page.go(f"http://{WEB}/#/tenants")
-    page.shows("#tenant-view", "file49 read-only")
+    page.shows("#tenant-view", "file48 read-only")
     page.fits("tenants")
+    page.press(f"[data-dest='tenant {MARKUP}']")
+    page.shows("#tenant-view", "Read-only: it is defined in")
+    page.fits("tenant-of-file")
+    page.press("[data-dest=back]")
     page.press("[data-dest='cursor Next page']")
     page.shows("#tenant-view", "other")
 
@@ -72,14 +79,12 @@ def test_a_customer_from_start_to_end(page, shared):
     page.press("#drawer .pager a")
     page.shows("#tenant-webhooks", URL)
     page.shows("#tenant-webhooks .tag", "ok")
-    assert page.js("document.querySelectorAll('main img, #drawer img').length") == 0
     page.wait(f"!document.body.textContent.includes('{secret}')")
     page.press("[data-dest=edit]")
     page.fill("rate", "100/min")
     page.fits("tenant-edit")
     page.key("Enter", "\r")
     page.shows("#tenant-view", "100/min")
-    page.fits("tenant")
 
     page.press("[data-dest='domain shop.example']")
     page.press("#drawer [value=verify]")
@@ -87,6 +92,28 @@ def test_a_customer_from_start_to_end(page, shared):
     assert "missing" in page.text("#drawer .records")
     page.fits("domain")
     page.key("Escape")
+
+    page.press("[data-dest='webhook shop/default']")
+    page.press("#drawer summary")
+    page.press("#drawer details button")
+    page.shows("#drawer .copy", "whsec_")
+    page.key("Escape")
+    page.press("[data-dest='webhook shop/default']")
+    page.focus("#drawer [name=previous_secret]")
+    page.key(" ")
+    page.fits("webhook")
+    page.press("#drawer .main")
+    page.wait("!document.querySelector('#drawer').open")
+    assert not api.get("webhooks", "shop/default")["has_previous_secret"]
+
+    page.press("[data-dest='add credential']")
+    page.fill("label", LONG)
+    page.key("Enter", "\r")
+    page.shows("#drawer .copy", "pr_")
+    page.fits("credential-made")
+    page.key("Escape")
+    page.shows("#tenant-credentials", LONG)
+    page.fits("tenant")
 
     page.press("[data-dest=back]")
     page.focus("#tenant-q")
