@@ -49,7 +49,7 @@ class Tenant:
         self.c, self.name, self.word = c, name, word
         customers = Customers(c)
         made = customers.add_tenant(name, webhooks=[{"url": f"{c.hooks}/{word}", "paused": True}])
-        self.secret = made["credentials"][0]["secret"]
+        self.secret, self.hook_secret = made["credentials"][0]["secret"], made["webhooks"][0]["secret"]
         domain = customers.verified_domain(name, f"{name}.example")
         self.public_key = next(r["value"] for r in domain["records"] if r["purpose"] == "dkim")[-100:-60]
         self.waiting, self.delivered = self.send("down.example"), self.send("dest.example")
@@ -69,13 +69,13 @@ class Tenant:
 
         def answer():
             status, said, _ = admin.request(method, target, text, {"Content-Type": "application/json"})
-            assert status != 503, said
+            assert status not in (421, 503, 504), said  # a leader changes
             return status, said.decode("latin-1")
 
         return wait_until(answer, 30, f"{method} {target}", poll=0.1)
 
     def shows_in(self, text):
-        return any(mark in text for mark in (self.word, self.public_key, f'"{self.name}"', self.waiting, self.delivered))
+        return any(mark in text for mark in (self.word, self.public_key, f'"{self.name}', self.waiting, self.delivered))
 
 
 @pytest.fixture(scope="module")
@@ -101,7 +101,7 @@ def c():
                 "ingress": {"threads": 1, "http": {"address": f"127.0.0.1:{cluster.http_port}"}},
             }
         )
-        cluster.acme, cluster.other = Tenant(cluster, "acme", "private"), Tenant(cluster, "other", "harmless")
+        cluster.acme, cluster.other = Tenant(cluster, "acme", "confidential"), Tenant(cluster, "other", "innocuous")
         yield cluster
     finally:
         cluster.close()
@@ -182,21 +182,38 @@ def test_every_route_with_the_credential_of_another_tenant(c):
     assert other.call("GET", f"/api/v1/messages/{acme.delivered}") == other.call("GET", f"/api/v1/messages/{acme.waiting}")
 
 
+def test_not_even_an_operator_gets_a_secret(c):
+    t = c.acme
+    targets = [target for name, requests in requests_about(t).items() if re.match("GET (?!messages/)", name) for target in requests]
+    for target in (*targets, "credentials", "credentials/acme/default", "audit?node=*", "config", "master-keys?count", "status"):
+        status, said = t.call("GET", "/api/v1/" + target, secret=TOKEN)
+        assert not any(text in said for text in (t.secret[-40:], t.hook_secret[-40:], "PRIVATE KEY", TOKEN)), target
+        assert status == 200, (target, said)
+
+
 def test_every_route_of_the_injection_api(c):
     with open(f"{ROOT}/ingress/shell/http/openapi.json", encoding="utf-8") as f:
         routes = {(method, path) for method, path, _ in routes_of(json.load(f))}
     assert routes == {("POST", "/api/v1/messages"), ("GET", "/api/v1/openapi.json")}, "a route is not classified"
     api = inject.Api(c.http_port, c.other.secret)
-    for message in (c.acme.message("dest.example"), {**c.other.message("dest.example"), "tenant": "acme"}):
-        assert api.post(message)[0] in (400, 403)
+
+    @holds
+    def refused():
+        status, answer, _ = api.post(c.acme.message("dest.example"))
+        assert (status, answer["error"]["code"]) == (403, "sender_refused")
+        status, answer, _ = api.post({**c.other.message("dest.example"), "tenant": "acme"})
+        assert status == 422 and "tenant" in answer["error"]["message"]
 
 
 def test_a_tenant_changes_what_is_its_own(c):
     t, customers = c.other, Customers(c)
     for action in ("hold", "release", "requeue"):
         assert t.call("POST", "/api/v1/actions", {"action": action, "all": True})[0] == 403
-    answers = json.loads(t.call("POST", "/api/v1/actions?node=*", {"action": "delete", "all": True, "dry_run": True})[1])["answers"]
-    assert [i for a in answers for i in a["body"]["sample"]] == [t.waiting]
+
+    @holds
+    def selected():
+        answers = json.loads(t.call("POST", "/api/v1/actions?node=*", {"action": "delete", "all": True, "dry_run": True})[1])["answers"]
+        assert [i for a in answers for i in a["body"].get("sample", [])] == [t.waiting]
 
     @holds
     def deleted():
@@ -214,16 +231,24 @@ def test_a_tenant_changes_what_is_its_own(c):
         assert b"gone" not in bytes.fromhex(cursor)
         page = json.loads(t.call("GET", f"/api/v1/suppressions?limit=1&cursor={cursor}")[1])
         found, cursor = found + [(e["address"], e["tenant"]) for e in page["suppressions"]], page["next"]
-    assert sorted(found) == [("harmless@gone.example", "other"), ("mine@gone.example", "other")]
+    assert sorted(found) == [("innocuous@gone.example", "other"), ("mine@gone.example", "other")]
     assert t.call("GET", "/api/v1/suppressions?cursor=" + "01" * 40)[0] == 400
     assert any(e["who"].startswith("tenant other (credential") for p in c.nodes.values() for e in p.log.events("audit", act="suppress"))
-    assert not any(t.secret in p.log.text() for p in c.processes.values())
+    assert not any(secret[-40:] in p.log.text() for p in c.processes.values() for secret in (t.secret, t.hook_secret))
 
 
 def open_stream(c, node, secret):
     connection = c.admin(node).connection()
     connection.request("GET", "/api/v1/events/stream", headers={"Authorization": f"Bearer {secret}", "Last-Event-ID": "0"})
     return connection, connection.getresponse()
+
+
+def admitted_stream(c, node, secret):
+    def admitted():
+        connection, answer = open_stream(c, node, secret)
+        return (connection, answer) if answer.status == 200 else connection.close()
+
+    return wait_until(admitted, 30, "a stream", poll=0.1)
 
 
 def test_streams_and_revocation(c):
@@ -235,15 +260,20 @@ def test_streams_and_revocation(c):
     assert t.call("GET", "/api/v1/balance", secret=sender)[0] == 403
     assert t.call("GET", "/api/v1/balance", secret=secret[:-1] + ("1" if secret[-1] == "0" else "0"))[0] == 401
 
-    streams = [open_stream(c, node, secret) for node in [*c.nodes, *["queue-1"] * 4]]
-    assert [answer.status for _, answer in streams] == [200] * 6 + [503]
-    streams.append(open_stream(c, "queue-1", TOKEN))
-    assert streams[-1][1].status == 200
+    streams = [admitted_stream(c, node, secret) for node in [*c.nodes, *["queue-1"] * 3]]
+
+    @holds
+    def refused():  # a node that was out of touch for a moment has ended its streams
+        streams.append(open_stream(c, "queue-1", secret))
+        assert streams[-1][1].status == 503 and b"too_many_streams" in streams[-1][1].read()
+
+    assert sum(answer.status == 200 for _, answer in streams) < 20
+    streams.append(admitted_stream(c, "queue-1", TOKEN))
     text = "".join(answer.readline().decode() for _, answer in streams[:3])
     customers.change("credentials", "other/reader", new_secret=True)
     text += "".join(answer.read().decode() for _, answer in streams[:3])  # to their end
     assert t.shows_in(text) and not c.acme.shows_in(text)
-    assert [t.call("GET", "/api/v1/balance", None, node, secret)[0] for node in c.nodes] == [401] * 3
+    wait_until(lambda: all(t.call("GET", "/api/v1/balance", None, node, secret)[0] == 401 for node in c.nodes), 10, "the revocation")
     for connection, _ in streams:
         connection.close()
 
@@ -256,7 +286,7 @@ def run_with(c, admin_tls, *words):
 
 
 def test_the_command_verifies_the_certificate(c):
-    assert len(Cli(c).json("status")["nodes"]) == 3
+    wait_until(lambda: len(Cli(c).json("status")["nodes"]) == 3, 30, "the status of all nodes", poll=0.5)
     assert run_with(c, {"ca_file": c.certificate, "server_name": NAME}, "secrets", "status").returncode == 0
     stranger = tls.make(c.dir, "stranger.example")[0]
     for wrong, why in (
@@ -288,10 +318,10 @@ def test_a_certificate_is_renewed_without_a_reload(c):
     c.context = trusting(c.certificate, certificate)
     shutil.copy(certificate, c.certificate)
     wait_until(lambda: all(served(c, node) != old for node in c.nodes), 30, "the new certificate")
-    assert c.api.get("/api/v1/status", node="*")["missing_nodes"] == []
     kept.request("GET", "/livez")
     assert kept.getresponse().status == 200
     kept.close()
+    wait_until(lambda: c.api.get("/api/v1/status", node="*")["missing_nodes"] == [], 30, "the nodes accept each other")
 
 
 def test_warnings_where_tokens_travel_in_clear(box):

@@ -99,7 +99,7 @@ def test_a_restore_without_the_key(b):
     b.cli.ok("snapshot", "save", f"{b.dir}/last")
     b.stop()
     shutil.rmtree(f"{b.dir}/data")
-    said = b.cli.run("restore", "--new-cluster", "--user", "root", f"{b.dir}/last").stderr
+    said = b.cli.run("restore", "--new-cluster", f"{b.dir}/last").stderr
     assert f"the master key {key} is missing" in said and "2 of the DKIM keys" in said and "secrets import" in said, said
     b.start()
     b.log("scheduler").wait("problem", kind="master_key_missing")

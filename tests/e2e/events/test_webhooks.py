@@ -85,7 +85,8 @@ def test_each_gets_its_own_events_while_another_hangs(site, servers):
     finally:
         mended.set()
     wait_until(lambda: delivered(dead) == ids["dead"], 60)
-    assert sorted((e["event"], e["id"]) for e in shop.events()) == sorted((kind, i) for kind in ("accepted", "delivered") for i in ids["shop"])
+    expected = sorted((kind, i) for kind in ("accepted", "delivered") for i in ids["shop"])
+    assert sorted((e["event"], e["id"]) for e in shop.events()) == expected
     assert len(blog.events()) == 3 and all(p.signed_by(base64.b64decode(made["secret"].removeprefix("whsec_"))) for p in blog.posts)
     wait_until(lambda: status(api, "shop/default", "ok")["success_ms"], 60)
     wait_until(lambda: site.api.metrics().sum("postrider_webhook_sent_events_total") >= 15, 60)
@@ -101,7 +102,8 @@ def test_a_failure_is_shown_and_no_redirect_is_followed(site, servers):
     assert site.api.metrics().sum("postrider_webhooks_failing") == 1 and not elsewhere.posts
     headers = {"Authorization": "Bearer " + own["credentials"][0]["secret"]}
     api.add_tenant("neighbour", webhooks=[{"url": elsewhere.url}])
-    assert [api.call("GET", f"webhooks/{name}/status", headers=headers)[0] for name in ("moved/default", "neighbour/default", "moved/no")] == [200, 404, 404]
+    for name, code in (("moved/default", 200), ("neighbour/default", 404), ("moved/no", 404)):
+        assert api.call("GET", f"webhooks/{name}/status", headers=headers)[0] == code
     api.change("webhooks", "moved/default", url=elsewhere.url)
     wait_until(elsewhere.events, 60)
     status(api, "moved/default", "ok")
