@@ -323,7 +323,7 @@ def test_mail_waits_for_its_key(site):
         try:
             assert send(c, "waits@dest.example", "a@bank.example", "a@bank.example", extra="X-Tenant: bank\r\n") == 250
             wait_until(lambda: dispatched() > before or site.log("scheduler").events("lane_down", reason="silent"))
-            scheduler.kill()
+            scheduler.signal(signal.SIGSTOP)
         finally:
             deliverer.signal(signal.SIGCONT)
         by_http = Background(Api(site.http_port, unheard).post, simple("no@dest.example"))
