@@ -11,7 +11,7 @@
 #include "deliverer/shell/message/signing.h"
 #include "deliverer/shell/message/unpacking.h"
 
-enum { UNKNOWN_AGAIN_MS = 3000, UNUSABLE_AGAIN_MS = 10000, PROBLEM_MS = 30000 };
+enum { UNKNOWN_AGAIN_MS = 3000, UNUSABLE_AGAIN_MS = 10000, PROBLEM_MS = 30000, NEWS_MS = 3000 };
 
 struct waiter {
     struct pr_list link;
@@ -63,7 +63,11 @@ static bool take_answer(struct dlv_worker *w, struct job *job, const struct cust
     }
     if (ask->state == CUST_NONE || !pr_slice_eq(o->tenant, job->envelope.tenant) ||
         o->as_domain.state == CUST_DOMAIN_PENDING) {
-        put_off(w, job, 0, "is no longer a verified domain of the tenant");
+        /* The ingress may have heard of its verification sooner, and the first mail must not lose a retry to that. */
+        if (pr_clock_now().wall.ms < job->envelope.arrival.ms + NEWS_MS)
+            put_off(w, job, NEWS_MS, "is not known here yet");
+        else
+            put_off(w, job, 0, "is no longer a verified domain of the tenant");
         return false;
     }
     job->domain = dlv_parsed_keys_get(&w->domain_keys->parsed, o, w->set->shares.keys);

@@ -86,7 +86,8 @@ def test_return_path(shared):
     first = wait_until(lambda: sent(shared, name, "before@dest.example"))
     assert first.sender == f"ann@{name}"
 
-    c.verified_domain(name, name)
+    publish(shared.dns, of(made, "return_path"))
+    c.do("POST", f"domains/{name}/verify")
     addresses = (f"after{i}@dest.example" for i in itertools.count())
     t = wait_until(lambda: (t := sent(shared, name, next(addresses))).sender.endswith(f"@bounces.{name}") and t, poll=0.3)
     shared.submit(t.sender, status("somebody@else.example", "failed", "5.1.1"), sender="", source=STRANGER)

@@ -10,6 +10,7 @@ import pytest
 
 from harness import users
 from harness.box import Background, Box
+from harness.cli import Cli
 from harness.content_filter import Filter
 from harness.customers import Customers
 from harness.dkim_keys import Keys, signatures, verified_by_dkimpy
@@ -19,7 +20,7 @@ from harness.ports import free_port
 from harness.reload import reload
 from harness.sendmail import Family
 from harness.smtp import Smtp, mail
-from harness.wait import wait_until
+from harness.wait import stays, wait_until
 
 SERVICE = "mail.service.example"
 SHOP = ["shop.example", SERVICE]
@@ -300,10 +301,29 @@ def test_revocation_reaches_open_sessions(site):
         wait_until(lambda: refused(c), 20, "530", poll=0.2)
     note = simple("no@dest.example")
     wait_until(lambda: all(Api(site.http_port, secret).post(note)[0] == 401 for _ in range(2)), 20, "401")
+    stays(lambda: Api(site.http_port, secret).post(note)[0] == 401, 0.5)  # a stream's credential is checked no more often
     revoked.set()
     assert streaming.result() == 401
     barred = Api(site.http_port, site.customers.add_credential("shop", "reader", may_send=False)["secret"])
     wait_until(lambda: barred.post(note)[1]["error"]["code"] == "forbidden", 20, "403")
+
+
+def test_mail_of_a_deleted_domain_stays(site):
+    add_domain(site, "shop", "gone.example")
+    knows(site, site.shop["secret"], "gone.example")
+    site.queue_empty()
+    site.sink.rules["rcpt"] = lambda _, to: "450 4.2.0 later" if "stays" in to else None
+    with session(site, "shop") as c:
+        wait_until(lambda: send(c, "stays@dest.example", "a@gone.example") == 250)
+    site.log("deliverer").wait("delivery", rcpt="stays@dest.example")
+    site.customers.delete("domains", "gone.example")
+
+    def deferred():
+        Cli(site).run("queue", "flush", "dest.example")
+        return site.log("deliverer").events("delivery", rcpt="stays@dest.example", status="deferred", enh="4.7.1")
+
+    assert "no longer a verified domain" in wait_until(deferred, 30, poll=1)[0]["reply"]
+    Cli(site).ok("msg", "delete", site.messages()[0]["id"], "--yes")
 
 
 def test_mail_waits_for_its_key(site):
