@@ -1,6 +1,13 @@
 # yaml-language-server: $schema=postrider.schema.json
-# The DNS records that customers publish for their sending domains, and how the cluster checks them. See docs/send/domains.md.
+# The DNS records of customers' sending domains, how the cluster checks them, and their webhooks. See docs/send/domains.md.
 hostname: mail.example.net
+
+# Your own signature beside each customer's, and your name in Gmail's Feedback-ID field.
+# dkim:
+#   also_sign_as: example.net
+#   feedback_id: examplemail
+#   keys:
+#     - {domain: example.net, selector: 2026-11, key_file: /etc/postrider/2026-11.example.net.pem}
 
 customers:
   domains:
@@ -16,3 +23,11 @@ customers:
     checks_per_second: 20
     # With dkim.rotation.program, keys rotate without the customer.
     # delegation_zone: dkim.example.net
+  # Tenants' webhooks reach only public addresses. See docs/events/webhooks.md.
+  webhooks:
+    allowed_networks: []
+    refused_networks: [203.0.113.0/24]   # your own public addresses
+    # ca_file: /etc/postrider/webhook-authorities.pem
+    connections: 512
+    timeout: 15s
+    retry_max: 5m

@@ -232,9 +232,6 @@ dkim:
   # by: from
   # What happens to a message when there is a key but signing fails: defer, send_unsigned
   # on_error: defer
-  # A second signature on all submitted mail, with the keys of this domain; your name in Gmail's Feedback-ID field.
-  # also_sign_as: mail.example.com
-  # feedback_id: examplemail
   # header_canonicalization: relaxed
   # body_canonicalization: relaxed
   # expire: 0

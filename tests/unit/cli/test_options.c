@@ -141,7 +141,9 @@ static void test_help_is_complete(void **state)
     for (unsigned i = 0; i < CLI_OPTION_NR; i++)
         for (unsigned j = 0; j < i; j++) {
             assert_string_not_equal(cli_options[i].name, cli_options[j].name);
-            assert_true(cli_options[i].letter == 0 || cli_options[i].letter != cli_options[j].letter);
+            bool same_letter = cli_options[i].letter != 0 && cli_options[i].letter == cli_options[j].letter;
+            for (size_t k = 0; same_letter && k < cli_n_commands; k++)
+                assert_false((cli_commands[k].options & CLI_HAS(i)) && (cli_commands[k].options & CLI_HAS(j)));
         }
     struct pr_buf b = {0};
     assert_true(cli_help(NULL, NULL, &b));

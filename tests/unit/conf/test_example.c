@@ -243,6 +243,7 @@ static void test_example_is_complete(void **state)
     read_file(EXAMPLES "reports.yaml", &text);
     read_file(EXAMPLES "tls.yaml", &text);
     read_file(EXAMPLES "suppression.yaml", &text);
+    read_file(EXAMPLES "domains.yaml", &text);
     for (size_t i = 0; i < pr_conf_schema.n; i++) {
         struct pr_buf key = {0};
         pr_buf_printf(&key, "%s:", pr_conf_item_key(&pr_conf_schema.items[i]));

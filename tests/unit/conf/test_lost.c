@@ -275,7 +275,7 @@ static void test_mistakes(void **state)
         {"ingress: {listeners: [{name: a, address: \"127.0.0.1:25\", kind: submission}]}", 0, "so this listener is not opened"},
         {"ingress: {listeners: [{address: \"127.0.0.1:25\"}]}", I, "has no name"},
         {"ingress: {listeners: [a]}", I, "a group of keys"},
-        {"ingress: {http: {address: \"127.0.0.1:8025\"}}", 0, "so nobody can send by HTTP"},
+        {"ingress: {http: {address: \"localhost:8025\"}}", 0, "so nobody can send by HTTP"},
         {"ingress: {own_domains: [a..example]}", I, "so this program does without it"},
         {"ingress: {own_domains: [a.example]}\nrewrite: {virtual_domains: [a.example]}", I, "so this program does without it"},
         {"rewrite: {generic: [none]}", D, "so this program does without it"},

@@ -103,12 +103,14 @@ static void test_unused_setting_changes(void **state)
     pr_config_unref(now);
 }
 
-/* The HTTP listener stays until the restart, and must not lose its tokens. */
+/* The seeds stay until the restart, and must not lose their secrets. */
 static void test_change_that_depends_on_a_restart(void **state)
 {
     (void)state;
-    struct pr_config *old = load(LONE "ingress: {http: {address: \"127.0.0.1:2600\", tokens: /dev/null}}\n"),
-                     *now = NULL;
+    struct pr_config *now = NULL;
+    struct pr_config *old =
+        load(LONE "cluster: {keys: /k, seeds: [\"tcp://127.0.0.1:7100\"],\n"
+                  "  join_secrets: [{name: a, role: ingress, secret: 0123456789abcdef0123456789abcdef}]}\n");
     assert_int_equal(reload(&(struct pr_conf_running){.config = old}, LONE, &now), PR_EPARSE);
     pr_config_unref(old);
 }

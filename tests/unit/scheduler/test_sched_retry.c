@@ -18,7 +18,7 @@ static void test_spreads_a_herd(void **state)
     (void)state;
     for (uint64_t i = 0; i < HERD; i++) {
         /* The fifth attempt: an hour. Ids as the leader makes them. */
-        uint64_t at = i * 60000 / HERD, delay = sched_retry_delay(sh->sched, (at << 22) + i % 1000, 0, 5);
+        uint64_t at = i * 60000 / HERD, delay = sched_retry_delay(sh->sched, NULL, (at << 22) + i % 1000, 0, 5);
         assert_true(delay >= 60 * 60000 && delay <= 75 * 60000);
         minutes[(at + delay) / 60000]++;
     }
@@ -38,7 +38,7 @@ static void test_steps(void **state)
     c.retry_jitter_percent = 0;
     struct shell *sh = shell_new(&c);
     for (uint32_t i = 0; i < PR_ARRAY_LEN(minutes); i++)
-        assert_int_equal(sched_retry_delay(sh->sched, 99, 0, i + 1), minutes[i] * 60000);
+        assert_int_equal(sched_retry_delay(sh->sched, NULL, 99, 0, i + 1), minutes[i] * 60000);
     shell_free(sh);
 }
 
@@ -53,7 +53,7 @@ static void test_filing_time(void **state)
     f->flush->start_ms = 5000000;
     for (uint64_t id = 1; id < 2000; id++) {
         struct sched_row row = {.flow = 1, .key = {0, id << 22, (uint32_t)(id % 3)}, .attempt = (uint32_t)(id % 9)};
-        uint64_t delay = row.attempt == 0 ? 0 : sched_retry_delay(sh->sched, row.key.msg_id, row.key.group, row.attempt);
+        uint64_t delay = row.attempt == 0 ? 0 : sched_retry_delay(sh->sched, NULL, row.key.msg_id, row.key.group, row.attempt);
         row.key.due_ms = 4999999 + delay;
         assert_true(sched_flush_includes(sh->sched, f, &row));
         row.key.due_ms = 5000000 + delay;
