@@ -25,5 +25,8 @@ const char *pr_config_file_of(const struct pr_config *c, const char *setting, co
 /* Appends the name of the file in which a setting has to be changed: the one that gives it, or else the first one. The
  * files may have errors. PR_EINVAL: several give it. */
 PR_MUST_USE int pr_config_file_for(const char *path, const char *setting, struct pr_buf *out);
+/* Appends the name that a copy of the file has in a directory of configuration files. A draft with that name need not
+ * exist yet. PR_ENOTFOUND: dir is no directory. PR_EINVAL: a file with such a name is not read. */
+PR_MUST_USE int pr_config_file_in(const char *dir, const char *file, struct pr_buf *out);
 
 #endif

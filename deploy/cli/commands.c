@@ -73,7 +73,8 @@ const struct cli_command cli_commands[] = {
     {"config", "apply", "[FILE]", 0, 1, CLI_HAS(CLI_DRY_RUN) | CLI_HAS(CLI_REASON) | CLI_HAS(CLI_NO_HEADERS) | CLI_HAS(CLI_USER),
      CLI_SETUP, cli_cmd_config_apply, "reload the daemons on this machine (postfix reload)",
      "Refuses a file that fails `config check`. Shows what has changed and what needs a restart. With FILE, its text first\n"
-     "replaces the file that the daemons read (--config). A daemon that finds an error keeps its old configuration.\n"
+     "replaces the file that the daemons read (--config); if they read a directory, it is put there under its own name.\n"
+     "A daemon that finds an error keeps its old configuration.\n"
      "--dry-run is the same as `config diff`.\n"
      "Exit code 0: done, 1: errors, or a daemon refused, 5: no daemon is running here.\n"},
     {"config", "explain", "[NAME]", 0, 1, 0, CLI_SETUP, cli_cmd_config_explain, "explain a setting, by its Postrider or Postfix name",

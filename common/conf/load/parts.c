@@ -149,17 +149,29 @@ static void add_file(struct reading *r, struct conf_mark at, const char *name)
 }
 
 /* Not what editors and package managers leave behind, nor the ..data of Kubernetes. */
-static int counts(const struct dirent *e)
+static bool name_counts(struct pr_slice name)
 {
-    struct pr_slice name = pr_slice_str(e->d_name);
     for (size_t i = 0; i < name.len; i++)
         if (pr_is_ctl(name.ptr[i]))
-            return 0;
+            return false;
     return strchr(".#~", name.ptr[0]) == NULL &&
            (pr_slice_iends(name, PR_SLICE_LIT(".yaml")) || pr_slice_iends(name, PR_SLICE_LIT(".yml")));
 }
 
+static int counts(const struct dirent *e) { return name_counts(pr_slice_str(e->d_name)); }
+
 static int by_name(const struct dirent **a, const struct dirent **b) { return strcmp((*a)->d_name, (*b)->d_name); }
+
+/* The name of a draft that would be a new file of the directory, or NULL. */
+static const char *new_draft(const struct conf_parts *p, const char *dir)
+{
+    struct pr_buf name = {0};
+    struct stat st;
+    bool is_in = p->draft != NULL && pr_config_file_in(dir, p->draft->file, &name) == 0 &&
+                 strcmp(pr_buf_cstr(&name), p->draft->file) == 0;
+    pr_buf_fini(&name);
+    return is_in && lstat(p->draft->file, &st) != 0 ? p->draft->file : NULL;
+}
 
 static void add_directory(struct reading *r, struct conf_mark at, const char *dir)
 {
@@ -169,10 +181,18 @@ static void add_directory(struct reading *r, struct conf_mark at, const char *di
     int n = scandir(dir, &entries, counts, by_name);
     if (n < 0)
         give_up(r, at, dir, errno);
+    const char *draft = new_draft(r->p, dir);
     for (int i = 0; i < n; i++) {
-        add_file(r, at, pr_conf_arena_printf(r->p->nodes, "%s%s%s", dir, slash, entries[i]->d_name));
+        const char *name = pr_conf_arena_printf(r->p->nodes, "%s%s%s", dir, slash, entries[i]->d_name);
+        if (draft != NULL && strcmp(draft, name) < 0) {
+            read_part(r, at, draft);
+            draft = NULL;
+        }
+        add_file(r, at, name);
         pr_free(entries[i]);
     }
+    if (draft != NULL)
+        read_part(r, at, draft);
     pr_free(entries);
 }
 
@@ -227,6 +247,16 @@ void pr_conf_parts_read(struct conf_parts *p)
 }
 
 /* ---- which file has a setting ---- */
+
+int pr_config_file_in(const char *dir, const char *file, struct pr_buf *out)
+{
+    const char *slash = strrchr(file, '/');
+    const char *name = slash == NULL ? file : slash + 1;
+    if (!is_directory(dir))
+        return PR_ENOTFOUND;
+    pr_buf_printf(out, "%s%s%s", dir, dir[strlen(dir) - 1] == '/' ? "" : "/", name);
+    return name_counts(pr_slice_str(name)) ? 0 : PR_EINVAL;
+}
 
 static const struct conf_node *node_at(const struct conf_node *n, struct pr_slice setting)
 {

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/files.h"
 #include "deploy/cli/check/check_files.h"
 #include "deploy/cli/daemons.h"
 #include "deploy/cli/file.h"
@@ -89,6 +90,13 @@ static void check_access(const struct inspecting *i, const char *user, struct pr
     pr_buf_fini(&text);
 }
 
+static int parse(const struct cli_inspection *what, struct pr_slice text, struct pr_config **ret, struct pr_conf_errors **reterr)
+{
+    if (what->part != NULL)
+        return pr_config_load_draft(what->file, &(struct pr_conf_draft){what->part, text}, ret, reterr);
+    return pr_config_parse(text, what->file, ret, reterr);
+}
+
 static int inspect_look(const char *user, void *data)
 {
     struct inspecting *i = data;
@@ -97,7 +105,7 @@ static int inspect_look(const char *user, void *data)
     if (user != NULL && i->rc == PR_OK) {
         pr_config_unref(config);
         config = NULL;
-        if (pr_config_parse(i->text, i->what->file, &config, &own) != 0)
+        if (parse(i->what, i->text, &config, &own) != 0)
             config = NULL; /* `own` says why */
         e = own;
         check_access(i, user, e);
@@ -116,7 +124,7 @@ int cli_inspect(const struct cli *c, const struct cli_inspection *what)
     struct inspecting i = {.what = what, .text = what->text};
     struct pr_buf text = {0};
     if (what->text.ptr != NULL)
-        i.rc = pr_config_parse(what->text, what->file, &i.config, &i.errors);
+        i.rc = parse(what, what->text, &i.config, &i.errors);
     else
         i.rc = pr_config_load(what->file, &i.config, &i.errors);
     if (what->text.ptr == NULL && what->file != NULL && i.rc == PR_OK && cli_read_file(what->file, TEXT_MAX, &text, NULL) == 0)

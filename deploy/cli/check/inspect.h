@@ -16,6 +16,7 @@ int cli_as_daemons(const struct cli *c, const struct pr_config *config, int (*fn
 struct cli_inspection {
     const char *file;     /* as messages call it, in whose folder relative names begin; NULL: defaults */
     struct pr_slice text; /* to take its place; ptr NULL: as it is */
+    const char *part;     /* if `file` is a directory: the file in it that gets the text */
     bool in_use;          /* the daemons read this file */
     int (*tell)(const struct pr_conf_errors *e, const char *user, void *data); /* once; its exit code is the result */
     void *data;

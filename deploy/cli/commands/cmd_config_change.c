@@ -43,6 +43,18 @@ static int parse(const char *path, const struct pr_conf_draft *draft, bool entri
     return rc == PR_OK ? CLI_OK : CLI_FAILED;
 }
 
+/* Reads the text that is to replace `file`. If that is a directory, `part` gets the name of the file in it. */
+static int read_successor(const char *file, const char *from, struct pr_buf *part, struct pr_buf *text)
+{
+    int err = cli_read_file(from, FILE_MAX, text, NULL);
+    if (err != 0)
+        return cli_fail(CLI_FAILED, "cannot read %s: %s", from, strerrordesc_np(err));
+    (void)pr_buf_cstr(text);
+    if (pr_config_file_in(file, from, part) == PR_EINVAL)
+        return cli_fail(CLI_USAGE, "%s would not be read: the name must end with .yaml, and not begin with . # or ~", pr_buf_cstr(part));
+    return CLI_OK;
+}
+
 /* ---- printing changes ---- */
 
 static json_t *text_or_null(const char *s)
@@ -142,6 +154,20 @@ static void add_waiting(json_t *changes, const json_t *running)
     }
 }
 
+/* What the daemons would read after `config apply`. If they read a directory, a FILE is one of its files. */
+static int load_next(const struct cli *c, const char *file, struct pr_config **ret, struct pr_conf_errors **reterr)
+{
+    struct pr_buf scratch = {0}, part = {0}, text = {0};
+    const char *dir = cli_config_path(c, true, &scratch);
+    bool is_part = c->n_args > 0 && pr_config_file_in(dir, file, &part) == 0 && cli_read_file(file, FILE_MAX, &text, NULL) == 0;
+    int rc = is_part ? pr_config_load_draft(dir, &(struct pr_conf_draft){pr_buf_cstr(&part), pr_buf_slice(&text)}, ret, reterr)
+                     : pr_config_load(file, ret, reterr);
+    pr_buf_fini(&scratch);
+    pr_buf_fini(&part);
+    pr_buf_wipe(&text);
+    return rc;
+}
+
 int cli_cmd_config_diff(struct cli *c)
 {
     struct api a = {0};
@@ -151,7 +177,7 @@ int cli_cmd_config_diff(struct cli *c)
     json_t *running = NULL, *changes = NULL;
     const char *file = c->n_args > 0 ? c->args[0] : cli_config_path(c, true, &scratch);
     int code = CLI_OK;
-    if (pr_config_load(file, &next, &errors) == PR_OK)
+    if (load_next(c, file, &next, &errors) == PR_OK)
         cli_check_files(next, true, errors);
     if (errors->n_errors > 0)
         code = CLI_USAGE;
@@ -425,23 +451,24 @@ static int tell_errors(const struct pr_conf_errors *e, const char *user, void *d
                     user == NULL ? "" : user);
 }
 
-/* Replaces `file` by the text of another file. The text is checked under the name of `file`, so relative paths in it
- * start from there. */
+/* Replaces `file`, or the file of the same name in that directory, by the text of another file. The text is checked under
+ * its new name, so relative paths in it start from there. */
 static int take_file(const struct cli *c, const char *file, const char *from)
 {
-    struct edit e;
-    int code = edit_open(&e, file);
-    int err = code == CLI_OK ? cli_read_file(from, FILE_MAX, &e.now, NULL) : 0;
-    if (err != 0)
-        code = cli_fail(CLI_FAILED, "cannot read %s: %s", from, strerrordesc_np(err));
+    struct edit e = {0};
+    struct pr_buf part = {0}, text = {0};
+    int code = read_successor(file, from, &part, &text);
+    if (code == CLI_OK)
+        code = edit_open(&e, part.len > 0 ? pr_buf_cstr(&part) : file);
+    e.now = text;
     if (code == CLI_OK) {
-        (void)pr_buf_cstr(&e.now);
-        struct cli_inspection what = {.file = file, .text = pr_buf_slice(&e.now), .tell = tell_errors};
+        struct cli_inspection what = {.file = file, .text = pr_buf_slice(&e.now), .part = part.len > 0 ? e.file : NULL, .tell = tell_errors};
         code = cli_inspect(c, &what);
     }
     if (code == CLI_OK)
         code = edit_write(&e);
     edit_close(&e);
+    pr_buf_fini(&part);
     return code;
 }
 
