@@ -1,6 +1,10 @@
 #include "common/sys/thread.h"
 
 #include <signal.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+enum { NICER = 5 };
 
 int pr_thread_start(pthread_t *ret, const pthread_attr_t *attr, void *(*run)(void *data), void *data)
 {
@@ -10,6 +14,11 @@ int pr_thread_start(pthread_t *ret, const pthread_attr_t *attr, void *(*run)(voi
     int err = pthread_create(ret, attr, run, data);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     return err;
+}
+
+void pr_thread_lower_priority(void)
+{
+    (void)setpriority(PRIO_PROCESS, (id_t)gettid(), getpriority(PRIO_PROCESS, 0) + NICER);
 }
 
 void pr_cond_init(pthread_cond_t *cond)

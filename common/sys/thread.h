@@ -7,6 +7,8 @@
 
 /* pthread_create, with all signals blocked in the new thread: only the main thread handles them. */
 int pr_thread_start(pthread_t *ret, const pthread_attr_t *attr, void *(*run)(void *data), void *data);
+/* For work that no client should wait behind. The calling thread still gets a quarter of a busy processor. */
+void pr_thread_lower_priority(void);
 
 /* A condition variable that ignores changes of the time of day. */
 void pr_cond_init(pthread_cond_t *cond);

@@ -68,6 +68,7 @@ struct node {
     struct consumers *_Atomic consumers; /* NULL until the shards run */
     struct webhooks *_Atomic webhooks;   /* likewise */
     struct suppressor *suppressor;       /* likewise */
+    struct key_maker *key_maker;         /* scheduler/domains/key_maker.h */
     struct verifier *verifier;           /* scheduler/domains/verifier.h */
     _Atomic uint64_t refusal_logged_ms; /* when a refusal was last logged; monotonic */
     struct traffic *traffic;
@@ -100,7 +101,7 @@ struct pr_config *sched_node_config(struct node *n);
 /* The record says where each shard lives, so a node may lack some. Any thread. */
 bool sched_node_has_places(void *node);
 struct event_node sched_node_events(struct node *n);
-#define NODE_FOR_DOMAINS(n) (&(const struct domain_node){(n)->customers, (n)->keyring, (n)->log, (n)->metrics})
+#define NODE_FOR_DOMAINS(n) (&(const struct domain_node){(n)->customers, (n)->keyring, (n)->key_maker, (n)->log, (n)->metrics})
 void sched_node_fatal(void *data, const char *text);
 
 /* node_group.c: identity, shards, connections to the other nodes. */

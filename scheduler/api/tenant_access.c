@@ -12,7 +12,7 @@ enum tenant_verdict sched_tenant_of_secret(struct node *n, struct pr_slice secre
     struct pr_slice id;
     if (!pr_credential_split(secret, &id))
         return TENANT_WRONG;
-    if (!sched_customers_are_fresh(n->customers))
+    if (!sched_customers_await_fresh(n->customers))
         return TENANT_UNKNOWN;
     int rc = sched_customers_get(n->customers, CUST_CREDENTIAL, id, &arena, &o);
     enum tenant_verdict verdict = rc == 0 || rc == PR_ENOTFOUND ? TENANT_WRONG : TENANT_UNKNOWN;

@@ -3,6 +3,7 @@
 #include "common/customers/domain/keys.h"
 #include "common/mail/heard.h"
 #include "common/sys/clock.h"
+#include "scheduler/domains/key_maker.h"
 #include "scheduler/shard/customers.h"
 #include "scheduler/state/metrics.h"
 #include "scheduler/state/seal.h"
@@ -43,7 +44,7 @@ static int try_rotation(const struct domain_node *n, const struct pr_config *c, 
     if (!pr_domain_has_room(&domain->as_domain))
         return PR_ENOSPC;
     if (clear->record.len == 0)
-        PR_TRY(pr_domain_key_make(c->customers.domains.key_bits, arena, clear));
+        PR_TRY(sched_key_maker_make(n->key_maker, c->customers.domains.key_bits, arena, clear));
     struct cust_key key = *clear;
     PR_TRY(sched_seal(n->keyring, domain, &key.private_key, SEAL_WAIT_MS, arena));
     struct domain_step step = {.domain = domain, .now = pr_clock_now().wall, .arena = arena};

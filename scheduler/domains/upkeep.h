@@ -11,6 +11,7 @@
 struct domain_node {
     struct customers *customers;
     struct keyring *keyring;
+    struct key_maker *key_maker;
     struct pr_log *log;
     struct pr_metrics *metrics;
 };

@@ -1,7 +1,6 @@
 #include "scheduler/events/consumer.h"
 
 #include <stdio.h>
-#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 #include <stdlib.h>
@@ -26,7 +25,6 @@ enum {
     LOG_EVERY_MS = 60000,
     GROW_AFTER = 100, /* good batches, after one was too large */
     IDLE_MS = 10000,  /* then the memory of the batch is given back */
-    NICER = 5,        /* a batch takes milliseconds, for which no client should wait; it still gets a quarter of a busy processor */
 };
 
 struct consumer {
@@ -411,7 +409,7 @@ static void *consume(void *data)
     struct consumer *k = data;
     struct run r = {.k = k, .ops = outlets[k->conf->type], .led = {.shards = k->node.shards, .name = k->conf->name, .timeout_ms = COMMIT_TIMEOUT_MS}};
     (void)pthread_setname_np(pthread_self(), "consumer");
-    (void)setpriority(PRIO_PROCESS, (id_t)gettid(), getpriority(PRIO_PROCESS, 0) + NICER);
+    pr_thread_lower_priority();
     follow_predecessor(k);
     if (!pr_config_lacks(k->config, k->conf))
         r.outlet = r.ops->open(&(struct outlet_setup){k->config, k->conf, &k->interrupt});

@@ -18,6 +18,7 @@
 #include "common/sys/clock.h"
 #include "common/daemon/logfd.h"
 #include "scheduler/api/api.h"
+#include "scheduler/domains/key_maker.h"
 #include "scheduler/domains/verifier.h"
 #include "scheduler/events/retention.h"
 #include "scheduler/events/webhooks/webhooks.h"
@@ -187,6 +188,7 @@ static int start_parts(struct node *n)
     n->silences = sched_silence_book_new();
     n->audit = sched_audit_new(n->log);
     n->traffic = sched_traffic_new();
+    n->key_maker = sched_key_maker_new();
     n->keyring = sched_keyring_new(n->config->data_dir, n->config->customers.master_key_file, n->log);
     n->bus_ctx = pr_daemon_bus_new(n->daemon, n->config, PR_ROLE_SCHEDULER);
     if (n->bus_ctx == NULL)
@@ -237,6 +239,7 @@ static void release(struct node *n)
     struct bus_server *bus = atomic_load(&n->bus);
     sched_writes_close(n->writes);
     sched_customers_close(n->customers);
+    sched_key_maker_close(n->key_maker);
     sched_master_keys_stop(n);
     sched_joining_stop(n);
     sched_pod_free(n->pod);
@@ -256,6 +259,7 @@ static void release(struct node *n)
     sched_growth_free(n);
     sched_writes_free(n->writes);
     sched_customers_free(n->customers);
+    sched_key_maker_free(n->key_maker);
     pr_bus_ctx_free(n->bus_ctx);
     uv_close((uv_handle_t *)&n->fatal, NULL);
     uv_close((uv_handle_t *)&n->news, NULL);

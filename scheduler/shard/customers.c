@@ -10,7 +10,7 @@
 #include "scheduler/storage/queue/customer_read.h"
 #include "scheduler/storage/queue/customer_rows.h"
 
-enum { LOOK_AGAIN_MS = 100 };
+enum { LOOK_AGAIN_MS = 100, LED_WITHIN_MS = 1900, LEVEL_WAIT_MS = 5000 };
 
 struct customers {
     struct replicas *replicas;
@@ -205,6 +205,32 @@ static int await_more(struct customers *c, uint64_t applied, pr_mono until)
     return closed ? PR_ECLOSED : 0;
 }
 
+/* An election or a stall makes the caller wait, and only a lasting silence makes it fail. */
+bool sched_customers_await_fresh(struct customers *c)
+{
+    pr_mono until = pr_mono_add(pr_clock_now().mono, FRESHNESS_MS);
+    for (;;) {
+        struct customers_facts f = sched_customers_facts(c);
+        if (f.state != FRESHNESS_CURRENT)
+            return false;
+        if (pr_mono_since(pr_clock_now().mono, f.led) < LED_WITHIN_MS)
+            return true;
+        if (await_more(c, f.applied, until) != 0)
+            return false;
+    }
+}
+
+int sched_customers_await_level(struct customers *c)
+{
+    pr_mono until = pr_mono_add(pr_clock_now().mono, LEVEL_WAIT_MS);
+    for (struct customers_facts f; !(f = sched_customers_facts(c)).has_level;) {
+        int rc = c == NULL ? PR_ETIMEOUT : await_more(c, f.applied, until);
+        if (rc != 0)
+            return f.state == FRESHNESS_CURRENT ? PR_EVERSION : PR_EAGAIN;
+    }
+    return 0;
+}
+
 static int await_outcome(struct customers *c, const struct cmd_token *token, pr_mono until, struct cust_outcome *ret)
 {
     for (;;) {
@@ -220,9 +246,10 @@ int sched_customers_commit_heard(struct customers *c, const struct cust_change *
 {
     struct writes *writes = c == NULL ? NULL : *c->writes;
     struct pr_buf encoded = {0};
-    struct pr_now now = pr_clock_now();
     if (writes == NULL)
         return PR_EAGAIN;
+    PR_TRY(sched_customers_await_level(c));
+    struct pr_now now = pr_clock_now();
     int rc = encode(changes, n, &encoded);
     struct cmd command = {.type = CMD_CUSTOMERS,
                           .customers = {.wall_ms = now.wall.ms, .changes = pr_buf_slice(&encoded), .heard = heard}};

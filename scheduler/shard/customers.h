@@ -28,8 +28,14 @@ PR_MUST_USE int sched_customers_totals(struct customers *c, struct cust_totals *
  * or the replica has not got so far: note the revision of the totals, list everything, and go on from that revision. */
 PR_MUST_USE int sched_customers_since(struct customers *c, uint64_t revision, size_t limit, struct pr_arena *arena,
                                       struct cust_news **ret, size_t *ret_n);
-/* False: the replica has just started, is behind or hears no leader, so it must not let a credential in. */
+/* False: the replica has just started, is behind or has heard no leader for five seconds. */
 bool sched_customers_are_fresh(struct customers *c);
+/* The same for letting a credential in, which needs a leader within the last two seconds. It may wait for one. */
+bool sched_customers_await_fresh(struct customers *c);
+
+/* PR_EVERSION: a scheduler is too old. It waits for some seconds, because a new cluster must first agree on its level.
+ */
+PR_MUST_USE int sched_customers_await_level(struct customers *c);
 
 /* Makes all changes or none, in their order, and returns when this node's replica has them. It sets revision, created
  * and changed of the stored objects; an object may be named once. 0: ret->verdict says whether they were made.

@@ -12,7 +12,7 @@
 #include "scheduler/state/seal.h"
 #include "scheduler/storage/queue/customer_read.h"
 
-enum { ANSWER_BYTES = 256 << 10, FLUSH_EVERY_MS = 30000 };
+enum { ANSWER_BYTES = 256 << 10, FLUSH_EVERY_MS = 30000, LED_STEP_MS = 100 };
 
 struct shard_customers {
     struct customers_facts facts;
@@ -37,6 +37,16 @@ static struct wire_customers_state state_of(const struct customers_facts *f)
 
 struct wire_customers_state sched_shard_customers_state(const struct shard *s) { return s->customers->told; }
 
+/* In steps, so that not every turn has news. */
+static pr_mono last_led(const struct shard *s)
+{
+    struct pr_raft_host_stats raft;
+    pr_raft_host_stats(s->raft, &raft);
+    uint64_t now_ms = pr_clock_now().mono.ms;
+    uint64_t led_ms = now_ms - PR_MIN(raft.unled_ms, now_ms);
+    return (pr_mono){led_ms - led_ms % LED_STEP_MS};
+}
+
 static void publish(struct shard *s)
 {
     struct shard_customers *c = s->customers;
@@ -44,8 +54,11 @@ static void publish(struct shard *s)
         return;
     struct customers_facts f = {.state = sched_shard_list_freshness(s),
                                 .applied = pr_fsm_applied(s->fsm),
+                                .led = last_led(s),
+                                .has_level = sched_shard_may_use(s, WIRE_LEVEL_CUSTOMERS),
                                 .gone = s->o.to_peer == NULL && sched_shard_is_lost(s)};
-    if (f.applied == c->facts.applied && f.state == c->facts.state && f.gone == c->facts.gone)
+    if (f.applied == c->facts.applied && f.state == c->facts.state && f.gone == c->facts.gone &&
+        f.has_level == c->facts.has_level && f.led.ms <= c->facts.led.ms)
         return;
     if (pr_customer_totals(s->stage, &f.totals) != 0)
         f.state = FRESHNESS_EMPTY;

@@ -113,6 +113,8 @@ int pr_domain_new(const struct pr_config *c, const struct domain_wish *wish, str
     PR_TRY(take_names(c, wish, arena, ret, reterr));
     if (wish->private_key.len > 0 || wish->selector.len > 0)
         PR_TRY(take_key(wish, arena, &key, reterr));
+    else if (wish->made != NULL)
+        key = *wish->made;
     else
         PR_TRY(pr_domain_key_make(how->key_bits, arena, &key));
     if (how->delegation_zone != NULL)

@@ -17,7 +17,8 @@ struct domain_wish {
     struct pr_slice name; /* lower case, A-labels, without trailing dot */
     struct pr_slice tenant;
     struct pr_slice return_path;           /* one label in front of the name; empty: by the configuration */
-    struct pr_slice private_key, selector; /* a key that is brought along, as PEM; empty: one is made */
+    struct pr_slice private_key, selector; /* a key that is brought along, as PEM; or empty */
+    const struct cust_key *made;           /* otherwise one of pr_domain_key_make; NULL: it is made here */
     pr_wall now;
 };
 

@@ -10,8 +10,8 @@
 #include "deploy/cli/customers/values.h"
 #include "deploy/cli/file.h"
 
-/* A key takes up to a second to make, and a request must end within the command's time. */
-enum { ENTRIES_AT_ONCE = 10 };
+/* A key takes seconds on a busy machine, and a request must end within the command's time. */
+enum { ENTRIES_AT_ONCE = 5 };
 
 #define EXAMPLE "begin the file with the lines \"set: NAME\" and \"tenants:\""
 

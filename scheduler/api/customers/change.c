@@ -4,9 +4,11 @@
 #include "common/base/base64.h"
 #include "common/base/json.h"
 #include "common/customers/credential.h"
+#include "common/http/workers.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/api/customers/request.h"
+#include "scheduler/domains/key_maker.h"
 #include "scheduler/state/seal.h"
 
 enum { WEBHOOK_KEY_BYTES = 32, COUNT_PAGE = 500 };
@@ -97,6 +99,12 @@ static int make_domain(struct change *x, struct request_item *item)
 {
     struct pr_slice applied_by = item->after.applied_by;
     struct domain_fault unused;
+    if (item->domain.private_key.len == 0 && item->domain.made == NULL) { /* it is kept for further tries */
+        struct cust_key *key = pr_arena_zalloc(&x->q.arena, sizeof *key);
+        PR_TRY(
+            sched_key_maker_make(x->call.node->key_maker, x->q.config->customers.domains.key_bits, &x->q.arena, key));
+        item->domain.made = key;
+    }
     item->domain.tenant = item->after.tenant;
     item->domain.now = pr_clock_now().wall;
     PR_TRY(pr_domain_new(x->q.config, &item->domain, &x->q.arena, &item->after, &unused));
@@ -146,6 +154,7 @@ static int commit(struct change *x)
 {
     struct cust_change *changes = pr_arena_alloc(&x->q.arena, x->q.n * sizeof *changes);
     struct cust_outcome outcome;
+    PR_TRY(sched_customers_await_level(x->call.node->customers)); /* without it there is no master key either */
     x->secrets = pr_arena_alloc(&x->q.arena, x->q.n * sizeof *x->secrets);
     for (size_t i = 0; i < x->q.n; i++)
         PR_TRY(prepare(x, i, &changes[i]));
@@ -233,7 +242,9 @@ static void audit(struct change *x, const struct pr_http_request *req, const str
 static void carry_out(struct change *x, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct customer_request *q = &x->q;
+    pr_http_away(req, true);
     bool done = run(x);
+    pr_http_away(req, false);
     if (!done)
         sched_customer_say_fault(&q->fault, out);
     else if (q->dry_run)

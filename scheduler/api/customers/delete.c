@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "common/base/json.h"
+#include "common/http/workers.h"
 #include "scheduler/api/customers/names.h"
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/api/customers/request.h"
@@ -129,7 +130,9 @@ void sched_api_customers_delete(void *data, const struct pr_http_request *req, s
     struct deletion d = {.n = 0};
     sched_customer_call_init(&d.call, data, req);
     bool understood = read_request(&d, req);
+    pr_http_away(req, true);
     bool done = understood && run(&d);
+    pr_http_away(req, false);
     if (!done)
         sched_customer_say_fault(&d.fault, out);
     else if (d.dry_run)

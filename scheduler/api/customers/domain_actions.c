@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 
+#include "common/http/workers.h"
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/domains/check.h"
 
@@ -61,8 +62,10 @@ static void act(struct node *n, const struct pr_http_request *req, bool rotates,
     if (body == NULL)
         return;
     sched_customer_call_init(&c, n, req);
+    pr_http_away(req, true);
     if (find_domain(&c, &before, out) && (rotates ? rotate : verify)(&c, before.name, &after, out) == 0)
         sched_api_customer_reply(n, req, &after, out);
+    pr_http_away(req, false);
     if (rotates)
         sched_api_audit(n, req, "domain_rotate", c.name, pr_slice_str(sched_api_text(body, "reason")), out->status);
     sched_customer_call_fini(&c);

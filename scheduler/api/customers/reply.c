@@ -132,6 +132,8 @@ bool sched_customer_fail(int rc, struct customer_fault *f)
         {PR_EUNAVAIL, 503, "no_master_key",
          "there is no master key to encrypt secrets with yet, and nothing was changed: see `postrider status`, and try "
          "again"},
+        {PR_ENOMEM, 503, "keys_busy",
+         "too many requests wait for new keys, and nothing was changed: try again, or ask another scheduler"},
         {PR_ECONFLICT, 409, "busy", "others keep changing the same objects, and nothing was changed: try again"},
         {PR_ETOOBIG, 413, "too_large", "this is too much for one change: send it in several requests"},
     };

@@ -1,7 +1,6 @@
 /* webhooks.c - the thread and its loop, which join the core, the shards and the poster. */
 #include "scheduler/events/webhooks/webhooks.h"
 
-#include <sys/resource.h>
 #include <unistd.h>
 
 #include "common/base/bits.h"
@@ -22,7 +21,6 @@ enum {
     MEMORY_BYTES = 64 << 20,
     CONNECTIONS_MIN = 8,
     STARTS_MAX = 64, /* in a turn, so that answers are not kept waiting */
-    NICER = 5,       /* as a consumer */
 };
 
 struct webhooks {
@@ -215,7 +213,7 @@ static void *run(void *data)
 {
     struct webhooks *w = data;
     (void)pthread_setname_np(pthread_self(), "webhooks");
-    (void)setpriority(PRIO_PROCESS, (id_t)gettid(), getpriority(PRIO_PROCESS, 0) + NICER);
+    pr_thread_lower_priority();
     (void)uv_run(&w->loop, UV_RUN_DEFAULT);
     pr_tls_thread_end();
     return NULL;
