@@ -29,6 +29,7 @@ class Customers:
     def call(self, method, path, body=None, headers=None, **query):
         """One request to /api/v1/PATH. Returns the status, and the JSON or None."""
         admin = self._admin or self._box.admin("scheduler")
+        admin.timeout = max(admin.timeout, 90)  # keys are generated at low priority
         target = f"/api/v1/{path}" + ("?" + urlencode(query) if query else "")
         text = body if body is None or isinstance(body, (str, bytes)) else json.dumps(body)
         status, answer, _ = admin.request(method, target, text, {"Content-Type": "application/json", **(headers or {})})

@@ -64,3 +64,25 @@ def test_a_key_rotates_in_its_own_file(split):
     split.dns.zone(f'{new["name"]} TXT "{new["record"]}"')
     cli.ok(*rotate)
     assert "selector: old" in (split.folder / "a.yaml").read_text() and new["file"] in (split.folder / "b.yaml").read_text()
+
+
+def test_apply_puts_a_file_into_the_directory(box):
+    folder, new = pathlib.Path(box.dir, "whole.d"), pathlib.Path(box.dir, "a.yaml")
+    folder.mkdir()
+    box.write_config()
+    os.link(box.config_path, folder / "main.yaml")
+    scheduler = box.processes["scheduler"]
+    scheduler.argv[scheduler.argv.index("-c") + 1] = str(folder)
+    box.start(["scheduler"])
+
+    def apply(text, *options):
+        new.write_text(text)
+        return Cli(box).run("config", "apply", str(new), "-c", str(folder), *options, config=False)
+
+    assert "main.yaml" in apply("hostname: twice.example\n").stderr
+    changes = json.loads(apply("queue: {lifetime: 2d}\n", "--dry-run", "-o", "json").stdout)
+    assert [c["path"] for c in changes] == ["queue.lifetime"] and os.listdir(folder) == ["main.yaml"]
+    for lifetime in ("2d", "3d"):
+        r = apply(f"queue: {{lifetime: {lifetime}}}\n")
+        assert r.returncode == 0 and f"lifetime: {lifetime}" in box.api.get("/api/v1/config")["yaml"], r.stderr
+    assert (folder / "a.yaml").read_text() == new.read_text()
