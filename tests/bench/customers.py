@@ -31,6 +31,7 @@ from harness.cli import Cli  # noqa: E402
 from harness.cluster import Cluster  # noqa: E402
 from harness.customers import Customers  # noqa: E402
 from harness.ports import free_port  # noqa: E402
+from harness.smtp import mail  # noqa: E402
 from harness.wait import wait_until  # noqa: E402
 from rig import build, read  # noqa: E402
 
@@ -175,18 +176,44 @@ def compare_costs(few, many, tenants):
 
 def compare_rates(rig, senders):
     """The turns are in the order none, adding, adding, none, so that a drift concerns both alike."""
-    rates, added = {False: [], True: []}, []
+    rates, costs, added = {False: [], True: []}, {False: [], True: []}, []
     rig.mail(rig.options.messages, senders)
     for adds in itertools.islice(itertools.cycle((False, True, True, False)), 2 * rig.options.turns):
+        before = rig.processor_s()
         with rig.adding(added) if adds else contextlib.nullcontext():
             rates[adds].append(rig.mail(rig.options.messages, senders))
+        costs[adds].append(1000 * (rig.processor_s() - before) / rig.options.messages)
     keys = "keys made by the cluster" if rig.options.make_keys else "imported keys"
     print(f"\nsigned messages a second, from {senders:,} tenants")
     for adds, name in ((False, "none added"), (True, f"{statistics.mean(added):.1f} added a second, {keys}")):
         print(f"  {name}: median {statistics.median(rates[adds]):.0f} of", *(f"{r:.0f}" for r in rates[adds]))
+        print(f"    processor ms of the daemons for a message: {statistics.median(costs[adds]):.3f}")
     ratio = statistics.median(rates[True]) / statistics.median(rates[False])
     print(f"  ratio {ratio:.3f}", flush=True)
     return {"the rate of mail is within 5 %": ratio >= 0.95}
+
+
+def watch_changes(rig):
+    """Deletes domains whose mail the ingress has just accepted. It spoils the first tenants, so it comes last."""
+    c, took = rig.c, []
+
+    def send(number):
+        sender = f"s@t{number}.{ZONE}"
+        with contextlib.suppress(AssertionError):
+            return c.submit("u@dest.example", mail(sender=sender, extra=f"X-Tenant: t{number}\r\n"), sender)
+
+    def is_gone(number):
+        shown = (c.admin(name).status_of(f"/api/v1/domains/t{number}.{ZONE}") for name in c.nodes)
+        return all(status == 404 for status in shown) and not any(send(number) for _ in range(4))
+
+    for number in range(5):
+        assert all(send(number) for _ in range(4))
+        began = time.monotonic()
+        rig.call("DELETE", f"domains/t{number}.{ZONE}")
+        wait_until(lambda number=number: is_gone(number), 30, "the domain is gone", poll=0.02)
+        took.append(time.monotonic() - began)
+    print(f"\na deleted domain is gone from all schedulers and the ingress after at most {max(took):.2f} s", flush=True)
+    return {"a change holds everywhere within 2 s": max(took) < 2}
 
 
 def watch_memory(rig, senders):
@@ -224,6 +251,7 @@ def measure(rig, names):
     print(f"signed messages a second from {FEW} tenants: {rates[0]:.0f} among {FEW}, {rates[1]:.0f} among all")
     targets |= compare_rates(rig, min(options.senders, verified))
     targets |= watch_memory(rig, verified)
+    targets |= watch_changes(rig)
     memory, began = c.nodes["queue-1"].memory("VmRSS"), time.monotonic()
     c.restart("queue-1")
     print(f"\nscheduler: {memory / MIB:.0f} MiB; it stops, starts and is ready in {time.monotonic() - began:.1f} s")
