@@ -72,12 +72,12 @@ void cli_safe_start_settings(const struct safe_start *s, struct pr_buf *out)
                   "\n\n# Each recipient gets a return path of its own, so that bounces that come later are matched.\n"
                   "feedback:\n"
                   "  verp:\n"
-                  "    classes: [transactional, normal, bulk]\n"
+                  "    classes: [%s]\n"
                   "    domain: " SAFE_START_RETURN_PATH ".%s\n"
                   "  forward_to: postmaster@%s # gets what arrives there and is not understood\n"
                   "  keys:\n"
                   "    - secret: ",
-                  s->domain, s->domain);
+                  s->only_bulk_paths ? "bulk" : "transactional, normal, bulk", s->domain, s->domain);
     add_path(s, "file:", SAFE_START_SECRET, out);
     pr_buf_str(out, "\n\n# No more mail to addresses that have bounced, complained or unsubscribed.\n"
                     "suppression:\n"

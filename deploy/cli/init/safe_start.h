@@ -13,6 +13,7 @@ struct safe_start {
     const char *dir; /* of the secrets; absolute */
     enum dkim_algorithm algorithm;
     const char *events_size; /* NULL: the default */
+    bool only_bulk_paths;    /* other mail keeps its sender, by which the sandbox's sink counts it */
 };
 
 enum safe_start_file { SAFE_START_KEY, SAFE_START_SECRET, SAFE_START_FILE_NR };

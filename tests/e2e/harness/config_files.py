@@ -32,6 +32,11 @@ def write(folder, name, text, mode=0o644):
 
 
 def check(folder, text, *args):
+    """Without the warnings about unsafe sending, which nearly every short configuration gets."""
+    return [m for m in check_all(folder, text, *args) if not m[2].startswith("mail goes straight to mail exchangers")]
+
+
+def check_all(folder, text, *args):
     path = write(folder, "postrider.yaml", f"hostname: mx.test.example\ndata_dir: {folder}/data\n{text}")
     r = subprocess.run([program("postrider"), "config", "check", path, "-o", "json", *args], capture_output=True, text=True, timeout=60)
     found = json.loads(r.stdout)

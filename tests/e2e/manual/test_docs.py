@@ -169,5 +169,5 @@ def test_settings_exist():
     roots = {k for k in known if "." not in k}
     wrong = [(page, text) for page in PAGES if not page.endswith("kubernetes.md") for text in (re.sub(r":( .*)?$", "", t) for t in said(page))
              if re.fullmatch(r"[a-z_]+(\[\])?(\.[a-z0-9_]+(\[\])?)+", text) and re.match("[a-z_]+", text)[0] in roots
-             and text.replace("[]", "") not in known and not text.endswith((".c", ".h", ".proto", ".yaml"))]
+             and text.replace("[]", "") not in known and not text.endswith((".c", ".h", ".proto", ".py", ".yaml"))]
     assert not wrong

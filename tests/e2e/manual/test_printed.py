@@ -50,7 +50,7 @@ def test_what_you_see(box):
         said = trial.said().replace(box.dir, "/tmp")
     finally:
         trial.stop()
-    varies = r" *\d+ ms", r"(?<=postrider-dev-)\w{6}", r"\b[0-9A-Z]{16}\b", r"(?<=Message-ID <)[\w.]+", r"\d{3}(?= bytes)"
+    varies = r" *\d+ ms", r"(?<=postrider-dev-)\w{6}", r"\b[0-9A-Z]{16}\b", r"(?<=Message-ID <)[\w.]+", r"\d+(?= bytes)"
     printed = masked(block("../README.md", "ready after"), *varies)
     assert masked(said, *varies)[:len(printed)] == printed
 

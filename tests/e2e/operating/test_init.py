@@ -10,7 +10,7 @@ import pytest
 import yaml
 from harness.box import ROOT, Box, merge, program
 from harness.cli import Cli
-from harness.config_files import check, folder  # noqa: F401
+from harness.config_files import check_all, folder  # noqa: F401
 from harness.smtp import mail
 
 ANSWERS = ["--hostname", "mail.example.com", "--selector", "2026-11"]
@@ -88,7 +88,7 @@ def test_a_wrong_answer_writes_nothing(folder, option, value, said):  # noqa: F8
 
 def test_the_check_warns_of_unsafe_sending(folder):  # noqa: F811
     def warned(text):
-        found = " ".join(message for severity, _, message in check(folder, text) if severity == "warning")
+        found = " ".join(message for severity, _, message in check_all(folder, text) if severity == "warning")
         return [word for word in ("provider_file", "dkim.keys") if word in found]
 
     senders = "ingress: {trusted_networks: [127.0.0.1/32]}\n"

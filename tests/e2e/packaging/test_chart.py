@@ -87,6 +87,8 @@ def check_configuration(text, tmp_path):
     for s in config["cluster"]["join_secrets"]:
         s["secret"] = s["role"] * 8
     config["admin"]["tokens"][0]["token"] = "x" * 43
+    for key in config.get("feedback", {}).get("keys", []):
+        key["secret"] = "y" * 48
     config["data_dir"] = str(tmp_path / "data")  # not that of a Postrider on this machine
     path = tmp_path / "postrider.yaml"
     path.write_text(yaml.safe_dump(config))
