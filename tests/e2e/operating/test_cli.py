@@ -160,6 +160,8 @@ def test_hold_and_release(shared, cli, queue):
 
 def test_hold_survives_a_restart(shared, cli, queue):
     cli.ok("msg", "hold", queue[0])
+    shared.processes["scheduler"].kill()
+    wait_until(lambda: not shared.ready("ingress"), 60, "the ingress has noticed")  # or the next test may meet the gap
     shared.restart("scheduler", kill=True)
     assert names(cli, "queue", "list", "--state", "held") == {queue[0]}
     cli.ok("msg", "release", queue[0])
