@@ -67,8 +67,9 @@ static void next_message(struct bench *b, struct slot *s)
         cli_tally_sender(p->run, s->serial, &from);
     if (p->recipient != NULL)
         pr_buf_str(&to, p->recipient);
-    else
-        pr_buf_printf(&to, "user%llu@" TALLY_DOMAIN, (unsigned long long)(s->serial % RECIPIENTS));
+    else /* no address twice, because one that has bounced is suppressed */
+        pr_buf_printf(&to, "user%llu=%llx.%llu@" TALLY_DOMAIN, (unsigned long long)(s->serial % RECIPIENTS),
+                      (unsigned long long)p->run, (unsigned long long)s->serial);
     pr_buf_printf(&header, "From: <%s>\r\nTo: <%s>\r\nSubject: %s %llu\r\nMessage-ID: <%llx.%llu@%s>\r\nDate: ",
                   pr_buf_cstr(&from), pr_buf_cstr(&to), p->subject, (unsigned long long)s->serial + 1,
                   (unsigned long long)p->run, (unsigned long long)s->serial, p->helo);
