@@ -86,7 +86,7 @@ def test_manners(trial):
     r = trial.run("sink", "behave", "rude")
     assert r.returncode == 2 and "greylist" in r.stderr
     assert trial.json("sink", "behave", "bounce")["manner"] == "bounce"
-    o = trial.json("bench", "--messages", "1000")  # a thousand recipients, the same ones each time
+    o = trial.json("bench", "--messages", "1000")  # the sink picks the same ones each time
     assert 0 < o["returned"] < 50 and o["delivered"] == 1000 - o["returned"] and (o["lost"], o["duplicated"]) == (0, 0), o
     trial.json("sink", "behave", "greylist")
     o = trial.json("bench", "--messages", "50", timeout=90 * patience())
@@ -106,9 +106,9 @@ def test_forms(trial):
     """One answer in every form of -o."""
     trial.json("sink", "behave", "full")
     trial.json("bench", "--messages", "100", "--timeout", "2s", code=124)
-    trial.json("msg", "hold", "--all", "--yes")  # nothing changes any more
+    trial.json("msg", "hold", "--all", "--yes")  # nothing changes any more, once idle connections have closed
     for words in (["queue", "list", "--limit", "0"], ["dest", "list"], ["config", "show"], ["sink", "list"], ["suspensions"]):
-        assert yaml.safe_load(trial.run(*words, "-o", "yaml").stdout) == trial.json(*words), words
+        wait_until(lambda words=words: yaml.safe_load(trial.run(*words, "-o", "yaml").stdout) == trial.json(*words), 30, f"{words} alike")
     assert trial.run("queue", "list", "-o", "yaml", "--state", "ready").returncode == 0
     assert trial.run("msg", "get", "0006H8MFEYTW0001", "-o", "yaml").returncode == 3
     n = len(trial.json("queue", "list", "--limit", "0")["messages"])
