@@ -2,6 +2,7 @@
  * ingress/core/handover) on a virtual loop. The sender's reply follows from the spool's answer as in
  * ingress/shell/smtp/connection.c: 250 for OK; 451 after a timeout or an unknown outcome, when the mail may still be stored;
  * otherwise a definite refusal. */
+#include "common/link/customers_lane.h"
 #include "ingress/shell/spool/spool.h"
 
 #include "common/daemon/daemon.h"
@@ -250,13 +251,15 @@ static void on_post(struct pr_worker *worker, void *item, void *data)
     broken("a post for an ingress");
 }
 
+static void free_customers(void *data) { pr_customers_free(data); }
+
 static void on_stop(struct pr_worker *worker, void *data)
 {
     struct ingress *in = data;
     (void)worker;
     uv_close((uv_handle_t *)&in->tick, NULL);
     uv_close((uv_handle_t *)&in->prepare, NULL);
-    ing_spool_close(in->spool, NULL, NULL);
+    ing_spool_close(in->spool, free_customers, ing_spool_customers(in->spool));
 }
 
 /* --- life --- */

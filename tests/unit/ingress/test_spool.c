@@ -10,6 +10,7 @@
 
 #include "common/conf/load.h"
 #include "common/sys/clock.h"
+#include "common/link/customers_lane.h"
 #include "ingress/shell/spool/spool.h"
 #include "ingress/shell/stages/kept.h"
 #include "tests/unit/ingress/fake_node.h"
@@ -190,6 +191,7 @@ static int teardown(void **state)
         if (b->clients[i].upload != NULL)
             ing_upload_abort(b->clients[i].upload);
     assert_int_equal(budget_used(&b->budget), 0);
+    struct pr_customers *customers = ing_spool_customers(sp); /* they outlive the spool */
     ing_spool_close(sp, on_spool_closed, b);
     WAIT(b, b->spool_closed);
     for (unsigned i = 0; i < NODES; i++)
@@ -212,6 +214,7 @@ static int teardown(void **state)
     }
     assert_int_equal(rmdir(b->dir), 0);
     pr_free(b);
+    pr_customers_free(customers);
     return 0;
 }
 
