@@ -389,7 +389,6 @@ const struct pr_conf_limit *pr_config_limit(const struct pr_config *c, struct pr
 const struct pr_conf_tenant *pr_config_tenant(const struct pr_config *c, struct pr_slice name);
 /* The last so many messages of its quota are for transactional mail. */
 uint64_t pr_config_tenant_reserve(const struct pr_conf_tenant *t);
-void pr_config_tenant_share(const struct pr_config *c, struct pr_slice tenant, struct pr_slice destination, struct pr_tenant_share *ret);
 /* The lifetime of mail; class_: enum mail_class. */
 uint64_t pr_config_lifetime(const struct pr_config *c, struct pr_slice tenant, unsigned class_);
 /* The next hops to try when the route's own cannot be reached, in order. */
