@@ -6,12 +6,12 @@ import time
 import pytest
 import yaml
 
-from harness.box import Background, Plain, merge
+from harness.box import Plain, merge
 from harness.load import Load
 from harness.oracle import Oracle
 from harness.ports import free_port
 from harness.relay import Relay
-from harness.wait import Deadline, wait_until
+from harness.wait import wait_until
 
 # Longer than any wait below: nothing here may need the hold time or a retry to come right.
 CONFIG = {"queue": {"hold_time": "15m", "retry": ["1h"]},
@@ -74,28 +74,16 @@ def test_lost_job_is_missed(relayed):
     frame is missing, and says what it has."""
     box = relayed
     relay = box.relays[0]
-    lost = 0
-    for i in range(8):
-        # The lane has slots and the node has its credit afterwards.
-        box.wait_ready(("ingress",))
+    for i in range(4):
+        # The lane has slots afterwards.
         box.submit(f"before{i}@dest.example")
         box.sink.one(f"before{i}@dest.example", timeout=20)
-        relay.swallowed = b""
-        relay.swallow = "down"
-        # Its job goes out with the commit; the reply to the client is lost as well until the spool asks again.
-        sent = Background(box.submit, f"once{i}@dest.example", timeout=90)
-        try:
-            wait_until(lambda: f"once{i}@dest.example".encode() in relay.swallowed, 5, "the job is on its way")
-            lost += 1
-        except Deadline:
-            pass  # what it needed of slots was swallowed too: the connection is cut all the same
-        relay.cut()
-        relay.swallow = None
+        relay.cut_at = f"once{i}@dest.example".encode()
+        box.submit(f"once{i}@dest.example")
         box.sink.one(f"once{i}@dest.example", timeout=60)
-        sent.result()
+        assert relay.cut_at is None, "the job was not lost"
     box.queue_empty()
-    assert len(box.sink.all()) == 16
-    assert lost >= 4, f"only {lost} of 8 jobs were lost"
+    assert len(box.sink.all()) == 8
 
 
 @pytest.mark.deadline(300)

@@ -16,7 +16,7 @@ class Relay:
         self.pairs = []
         self.stopping = False
         self.swallow = None  # "up": what the client says is lost; "down": what the server says
-        self.swallowed = b""
+        self.cut_at = None  # bytes: the next piece from the server that holds them is lost, with its connection; then None
         self.listener = socket.create_server(("127.0.0.1", self.port), reuse_port=False)
         self.thread = threading.Thread(target=self._run, daemon=True)
         self.thread.start()
@@ -58,8 +58,10 @@ class Relay:
             data = source.recv(1 << 16)
             if not data:
                 raise OSError("end")
+            if source is server and self.cut_at and self.cut_at in data:
+                self.cut_at = None
+                raise OSError("cut")
             if self.swallow == ("up" if source is client else "down"):
-                self.swallowed += data
                 return
             (server if source is client else client).sendall(data)
         except (OSError, ValueError):
