@@ -74,7 +74,7 @@ def test_lost_job_is_missed(relayed):
     frame is missing, and says what it has."""
     box = relayed
     relay = box.relays[0]
-    for i in range(4):
+    for i in range(8):
         # The lane has slots afterwards.
         box.submit(f"before{i}@dest.example")
         box.sink.one(f"before{i}@dest.example", timeout=20)
@@ -83,7 +83,7 @@ def test_lost_job_is_missed(relayed):
         box.sink.one(f"once{i}@dest.example", timeout=60)
         assert relay.cut_at is None, "the job was not lost"
     box.queue_empty()
-    assert len(box.sink.all()) == 8
+    assert len(box.sink.all()) == 16
 
 
 @pytest.mark.deadline(300)
