@@ -18,7 +18,7 @@
 enum {
     WIRE_VERSION = 1,        /* the version that we send */
     WIRE_VERSION_OLDEST = 1, /* the oldest version that we accept */
-    WIRE_FEATURE_LEVEL = 14,
+    WIRE_FEATURE_LEVEL = 15,
 };
 
 /* Features that need a level. */
@@ -38,6 +38,7 @@ enum {
     WIRE_LEVEL_PLACEMENT = 12, /* a shard lives on some of the members, so no node may rely on having all of them */
     WIRE_LEVEL_PACKING = 13,   /* queue: packed chunks and their dictionaries; signatures kept for the next attempt */
     WIRE_LEVEL_CUSTOMERS = 14, /* queue: tenants, domains, credentials and webhooks as rows; the sender's data in envelopes */
+    WIRE_LEVEL_STATISTICS = 15, /* queue: statistics, providers in events and their index; mail taken over from another MTA */
 };
 
 bool pr_wire_version_supported(uint32_t version);
