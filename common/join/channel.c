@@ -116,7 +116,7 @@ static int read_all(struct pr_join_channel *c, char *out, size_t len)
 
 int pr_join_channel_receive(struct pr_join_channel *c, size_t max, struct pr_buf *out)
 {
-    char head[sizeof(uint32_t)];
+    char head[sizeof(uint32_t)] = {0};
     struct pr_slice rest = pr_slice(head, sizeof head);
     uint32_t len;
     PR_TRY(read_all(c, head, sizeof head));
