@@ -14,6 +14,7 @@
 #include "common/conf/config_dkim.h"
 #include "common/conf/config_feedback.h"
 #include "common/conf/config_ingress.h"
+#include "common/conf/config_local.h"
 #include "common/conf/config_queue.h"
 #include "common/conf/config_replies.h"
 #include "common/conf/config_routes.h"
@@ -335,6 +336,7 @@ struct pr_config {
     struct pr_conf_route *routes;
     size_t n_routes;
     struct pr_conf_routing routing;
+    struct pr_conf_local local;
     struct pr_conf_limit *limits;
     size_t n_limits;
     struct pr_conf_tenant *tenants;

@@ -57,6 +57,7 @@ struct pr_hop_kind {
     enum pr_hop_tls tls;
     bool final;       /* final delivery: a reply for each recipient (LMTP), no signature, no general fallback, no pool of sources */
     bool agent;       /* it is no server: the deliverer starts an agent (deliverer/agent) */
+    bool as_user;     /* its agent passes the message to postrider-local (deliverer/local) */
     bool in_tables;   /* a lookup table may name it */
     bool refuses;     /* it takes no mail, and `target` is the reply */
     bool retry_after; /* its replies may say how long to wait (DLV_AGENT_RETRY_AFTER) */

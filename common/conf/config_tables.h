@@ -12,6 +12,7 @@ enum pr_table_type {
     PR_TABLE_SQLITE,
     PR_TABLE_CDB,
     PR_TABLE_LMDB,
+    PR_TABLE_PASSWD,
     PR_TABLE_MYSQL,
     PR_TABLE_PGSQL,
     PR_TABLE_LDAP,

@@ -29,6 +29,12 @@
           .prefix = "program:", .noun = "a program", .parse = parse_program, .check = check_program,                   \
           .hint = "like via: \"program:/usr/bin/maildrop\", arguments: [-d, \"%u\"]; there is no shell",               \
           .options = PR_HOP_ARGUMENTS | PR_HOP_MEMORY | PR_HOP_TIMEOUT)                                                \
+    AGENT(local, "local", "local(:.*)?", "Unix users, with their .forward files",                                      \
+          .prefix = "local:", .word = "local", .parse = parse_word, .as_user = true, .in_tables = true)                \
+    AGENT(local, "virtual", "virtual(:.*)?", "the mailboxes of local.virtual",                                         \
+          .prefix = "virtual:", .word = "virtual", .parse = parse_word, .as_user = true, .in_tables = true)            \
+    AGENT(local, "pipe:NAME", "pipe:.+", "one of local.pipes",                                                         \
+          .prefix = "pipe:", .parse = parse_pipe, .as_user = true, .in_tables = true)                                  \
     AGENT(post, "https://host/path", "https://.+", "a POST for each recipient",                                        \
           .prefix = "https://", .noun = "a URL", .parse = parse_url,                                                   \
           .options = PR_HOP_TIMEOUT | PR_HOP_TOKEN, .tls = PR_HOP_TLS_ALWAYS, .retry_after = true)                     \

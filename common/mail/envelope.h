@@ -35,6 +35,7 @@ struct mail_rcpt {
     struct pr_slice given; /* in the ingress: what the client gave, if an alias has replaced it. Not stored */
     struct pr_slice address; /* local@domain as given */
     struct pr_slice orcpt;   /* "rfc822;user@example" decoded, empty if none */
+    struct pr_slice owner;   /* of its alias: replaces the envelope sender, for its whole group; empty if none */
     unsigned notify;         /* enum mail_notify bits */
     enum mail_rcpt_status status;
     bool reported; /* a failure DSN for it is in the queue */

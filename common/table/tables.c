@@ -26,6 +26,7 @@
 enum { SMALL_FILE = 1 << 20, BATCH = 16, WAITING_MAX = 10000, POLL_MS = 60 * 1000, REPORT_EVERY_MS = 10 * 1000 };
 
 static const struct table_ops *const table_types[PR_TABLE_TYPE_NR] = {
+    [PR_TABLE_PASSWD] = &pr_table_passwd_ops,
     [PR_TABLE_INLINE] = &pr_table_text_ops,   [PR_TABLE_TEXT] = &pr_table_text_ops,
     [PR_TABLE_CIDR] = &pr_table_cidr_ops,     [PR_TABLE_PCRE] = &pr_table_pcre_ops,
     [PR_TABLE_SQLITE] = &pr_table_sqlite_ops, [PR_TABLE_CDB] = &pr_table_cdb_ops,

@@ -112,6 +112,24 @@ static int check_clear_token(const struct pr_conf_route *r, struct conf_fault *f
     return pr_conf_fail(f, "https://", "the token is sent in clear");
 }
 
+/* Postfix's tables have local:HOST, where the host means nothing. */
+static int parse_word(struct pr_slice via, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f)
+{
+    (void)via;
+    (void)f;
+    r->target = r->text = pr_arena_cstr(arena, pr_slice_str(pr_route_kind(r)->prefix));
+    return PR_OK;
+}
+
+static int parse_pipe(struct pr_slice via, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f)
+{
+    if (after_prefix(via, r).len == 0 || has_blank(via))
+        return pr_conf_fail(f, "pipe:NAME, with a name in local.pipes", "\"%.*s\" names no pipe", PR_SLICE_ARG(via));
+    int rc = keep_whole(via, arena, r, f);
+    r->target = r->text;
+    return rc;
+}
+
 /* Any text, or none. */
 static int parse_words(struct pr_slice via, struct pr_arena *arena, struct pr_conf_route *r, struct conf_fault *f)
 {

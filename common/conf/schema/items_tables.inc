@@ -6,10 +6,11 @@
     {.path = "tables[].name", .type = CONF_STRING, .flags = CONF_F_KEY, TABLE(name), .max = 64,
      .help = "Name for use in other settings: letters and digits, with - _ . between them."},
     {.path = "tables[].type", .type = CONF_ENUM, TABLE(type), .def = "inline",
-     .choices = "inline|text|cidr|pcre|sqlite|cdb|lmdb|mysql|pgsql|ldap|redis|http|socketmap|saslauthd|ldap_login|oauth",
+     .choices = "inline|text|cidr|pcre|sqlite|cdb|lmdb|passwd|mysql|pgsql|ldap|redis|http|socketmap|saslauthd|ldap_login|oauth",
      .help = "inline: the entries below. text: a file of lines `key value`, without postmap. cidr: lines `network value`. "
              "pcre: lines `/pattern/ value`, where $1 in the value stands for the text of the first group. In cidr and pcre "
-             "tables the first matching line counts. sqlite: a query. cdb, lmdb: files made by postmap. mysql, pgsql, "
+             "tables the first matching line counts. sqlite: a query. cdb, lmdb: files made by postmap. "
+             "passwd: the users of the system. mysql, pgsql, "
              "ldap, redis, http, socketmap: queries to servers. saslauthd, ldap_login, oauth: check logins, for ingress.auth.tables."},
     {.path = "tables[].entries", .type = CONF_STRING, .flags = CONF_F_LIST,
      LIST_IN(pr_conf_table, entries, n_entries), .max = KIB(60), .def_help = "none",

@@ -114,6 +114,7 @@ static const struct conf_item items[] = {
 #include "common/conf/schema/items_dkim.inc"
 #include "common/conf/schema/items_customers.inc"
 #include "common/conf/schema/items_routes.inc"
+#include "common/conf/schema/items_local.inc"
 #include "common/conf/schema/items_replies.inc"
 #include "common/conf/schema/items_tables.inc"
 };

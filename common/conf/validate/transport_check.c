@@ -127,7 +127,7 @@ static void check_target(const struct conf_check *k, const struct pr_conf_route 
     struct conf_fault f = {0};
     if (pr_route_kind(r)->check != NULL && pr_route_kind(r)->check(r, &f) != PR_OK)
         conf_warning(k->report, at, f.hint.len > 0 ? pr_buf_cstr(&f.hint) : NULL, "%s", pr_buf_cstr(&f.message));
-    if (pr_route_kind(r)->agent && pr_conf_is_filter(pr_slice_str(r->domain)))
+    if (pr_route_kind(r)->agent && !pr_route_kind(r)->as_user && pr_conf_is_filter(pr_slice_str(r->domain)))
         conf_error(k->report, at, "like \"[127.0.0.1]:10024\"", "a content filter speaks SMTP or LMTP");
     pr_conf_fault_fini(&f);
 }

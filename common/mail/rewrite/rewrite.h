@@ -17,8 +17,8 @@
  * the origin. But if the address is in one of our domains, the user's own name keeps that domain, and so does every
  * name with keeps_domain. An address among its own results stays.
  *
- * Values are lists as in aliases(5): names and comments are ignored. So are commands, files and :include:, which only a
- * mailbox server can use, if there are also addresses.
+ * Values are lists as in aliases(5): names and comments are ignored. An alias with commands, files or :include: stays
+ * among its results if its domain is delivered locally. Elsewhere those are ignored, if there are also addresses.
  *
  * Owns: copies of everything. Borrows: the rules. Thread: one at a time.
  * Errors: results of pr_mail_rewrite_next; all but UNKNOWN are errors in our configuration, so the mail gets a 4xx. */
@@ -59,6 +59,9 @@ struct mail_rewrite_rules {
     const char *host;       /* NULL, or another domain whose users have keys without the domain */
     bool keeps_domain;      /* use the origin only for results of addresses in other domains */
     enum mail_domain_role (*role)(const void *data, struct pr_slice domain);
+    /* NULL, or says whether the domain's mail goes to postrider-local, which knows commands, files and :include:. */
+    bool (*is_local)(const void *config, struct pr_slice domain);
+    const void *config;
     const void *data;
     unsigned canonical_off; /* bits (1 << enum mail_rewrite_what) of the uses without canonical maps */
     struct {
@@ -120,6 +123,8 @@ void pr_mail_rewrite_failed(struct mail_rewrite *w, struct pr_slice reason);
 
 /* When DONE: the addresses without duplicates, at least one; borrowed until free. */
 const struct pr_slice *pr_mail_rewrite_results(const struct mail_rewrite *w, size_t *ret_n);
+/* For each result its envelope sender, if it comes from an alias NAME and there is an alias owner-NAME; else empty. */
+const struct pr_slice *pr_mail_rewrite_owners(const struct mail_rewrite *w);
 /* True if a table changed anything. */
 bool pr_mail_rewrite_changed(const struct mail_rewrite *w);
 const struct mail_rewrite_step *pr_mail_rewrite_steps(const struct mail_rewrite *w, size_t *ret_n);

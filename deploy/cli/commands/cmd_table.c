@@ -11,6 +11,7 @@
 #include "deploy/cli/table.h"
 
 static const char *const type_names[PR_TABLE_TYPE_NR] = {
+    [PR_TABLE_PASSWD] = "passwd",
     [PR_TABLE_INLINE] = "inline", [PR_TABLE_TEXT] = "text", [PR_TABLE_CIDR] = "cidr", [PR_TABLE_PCRE] = "pcre",
     [PR_TABLE_SQLITE] = "sqlite", [PR_TABLE_CDB] = "cdb",   [PR_TABLE_LMDB] = "lmdb",
     [PR_TABLE_MYSQL] = "mysql",   [PR_TABLE_PGSQL] = "pgsql", [PR_TABLE_LDAP] = "ldap",
