@@ -84,12 +84,15 @@ pr_layer(scheduler_shard scheduler/shard base customers sys mail mime dsn conf n
          pack scheduler_state scheduler_member dep_zlib)
 pr_layer(scheduler_events scheduler/events base customers sys mail conf dns client net wire queue replies scheduler_state scheduler_shard
          dep_uv dep_zlib dep_openssl dep_curl dep_rdkafka)
+pr_layer(scheduler_stats_core scheduler/stats/core base replies)
+pr_layer(scheduler_stats scheduler/stats base sys mail conf net wire store queue replies scheduler_state scheduler_shard scheduler_events
+         scheduler_stats_core)
 pr_layer(scheduler_domains scheduler/domains base customers domain sys mail conf dns net sender scheduler_state scheduler_shard dep_uv)
 pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler_gate scheduler_state scheduler_shard)
 pr_layer(scheduler_api scheduler/api base scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member
-         pack scheduler_shard scheduler_events scheduler_bus auth dep_jansson)
+         pack scheduler_shard scheduler_events scheduler_stats_core scheduler_stats scheduler_bus auth dep_jansson)
 pr_layer(scheduler_node scheduler/node base master queue http scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
-         scheduler_bus scheduler_api dep_curl dep_jansson)
+         scheduler_stats scheduler_bus scheduler_api dep_curl dep_jansson)
 
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)
 pr_embed(pr_ingress_shell ing_inject ${CMAKE_SOURCE_DIR}/ingress/shell/http/openapi.json)

@@ -82,7 +82,8 @@ void pr_config_unref(struct pr_config *c)
 
 bool pr_config_events_on(const struct pr_config *c)
 {
-    return c->events.enabled || c->events.n_consumers > 0 || c->suppression.enabled || c->feedback.n_keys > 0;
+    return c->events.enabled || c->statistics.enabled || c->events.n_consumers > 0 || c->suppression.enabled ||
+           c->feedback.n_keys > 0;
 }
 
 const struct pr_config *pr_config_written(const struct pr_config *c)

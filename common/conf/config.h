@@ -272,6 +272,10 @@ struct pr_config {
         struct pr_conf_consumer *consumers;
         size_t n_consumers;
     } events;
+    struct {
+        bool enabled, sample_data;
+        uint64_t size_bytes;
+    } statistics;
     struct pr_conf_suppression suppression;
     struct pr_conf_feedback feedback;
     struct pr_conf_customers customers;

@@ -9,6 +9,7 @@
 #include "scheduler/events/webhooks/led_shards.h"
 #include "scheduler/shard/reports/shard_list.h"
 #include "scheduler/shard/shard_damage.h"
+#include "scheduler/storage/queue/stats_rows.h"
 
 enum { STEPS = 32 };
 
@@ -36,6 +37,8 @@ static struct slowest slowest_reader(const struct event_node *n, const struct pr
         if (next < s.next)
             s = (struct slowest){next, name};
     }
+    if (c->statistics.enabled)
+        consider(shards, 0, POSITION_OF_STATISTICS, shard, &s);
     bool one_list = sched_list_facts(shards).shared;
     for (uint32_t i = 0; pr_conf_suppression_on(c) && i < shards->end; i++)
         if (i == shard || !one_list)

@@ -6,7 +6,7 @@
 
 #include "scheduler/shard/replicas.h"
 
-/* A HEARD, EVENTS, GATE_PUT or GATE_DEL; it is copied. With timeout_ms 0 it returns at once. */
+/* A HEARD, EVENTS, STATS, GATE_PUT or GATE_DEL; it is copied. With timeout_ms 0 it returns at once. */
 PR_MUST_USE int sched_events_write(struct shard *s, const struct cmd *c, uint64_t timeout_ms);
 /* The same for sched_admin_request_wait; the caller has one reference. */
 struct admin_request *sched_events_write_start(struct shard *s, const struct cmd *c);

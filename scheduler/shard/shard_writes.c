@@ -86,7 +86,8 @@ static struct admin_request *propose(struct shard *s, struct pr_slice entry)
         sched_admin_request_unref(r);
         return suspension;
     }
-    if (valid && (c->type == CMD_HEARD || c->type == CMD_EVENTS || c->type == CMD_GATE_PUT || c->type == CMD_GATE_DEL))
+    if (valid && (c->type == CMD_HEARD || c->type == CMD_EVENTS || c->type == CMD_GATE_PUT || c->type == CMD_GATE_DEL ||
+                  (c->type == CMD_STATS && s->o.id == 0)))
         sched_shard_write(s, r);
     else if (valid && c->type == CMD_CUSTOMERS && s->o.id == 0)
         sched_shard_customers_write(s, r);

@@ -1,4 +1,4 @@
-/* writes.h - commits a HEARD, EVENTS, CUSTOMERS, GATE_PUT or GATE_DEL in any shard, whichever node leads it.
+/* writes.h - commits a HEARD, EVENTS, CUSTOMERS, STATS, GATE_PUT or GATE_DEL in any shard, whichever node leads it.
  *
  * The command goes to the leader that the directory names, or through one of the shard's replicas, and is repeated
  * until it is answered. A leader commits it once, and never after a later write of this node that began when it had

@@ -1,7 +1,7 @@
 /* items_events.inc - the event log. */
     SECTION("events", "The event log: what has happened to each recipient, in the replicated queue."),
     {.path = "events.enabled", .type = CONF_BOOL, FIELD(events.enabled), .def = "false",
-     .help = "Keep the log. Consumers, suppression and feedback need it and turn it on."},
+     .help = "Keep the log. Consumers, statistics, suppression and feedback need it and turn it on."},
     {.path = "events.keep", .type = CONF_DURATION, FIELD(events.keep_ms), .def = "7d", MS, .min = SECOND, .max = 3660 * DAY,
      .help = "Older events are dropped, once all consumers have had them."},
     {.path = "events.size", .type = CONF_SIZE, FIELD(events.size_bytes), .def = "16GiB", .min = MIB(1), .max = GIB(102400),

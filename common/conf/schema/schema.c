@@ -108,6 +108,7 @@ static const struct conf_item items[] = {
 #include "common/conf/schema/items_queue.inc"
 #include "common/conf/schema/items_events.inc"
 #include "common/conf/schema/items_consumers.inc"
+#include "common/conf/schema/items_statistics.inc"
 #include "common/conf/schema/items_suppression.inc"
 #include "common/conf/schema/items_feedback.inc"
 #include "common/conf/schema/items_delivery.inc"

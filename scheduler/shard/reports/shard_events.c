@@ -142,9 +142,10 @@ void sched_shard_write(struct shard *s, struct admin_request *r)
         return;
     static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .ended = sched_shard_admin_ended};
     struct heard_wait w = {.admin = sched_admin_request_ref(r)};
-    int rc = c->type == CMD_HEARD                         ? propose_heard(s, &c->heard.token, c->heard.items, &w)
-             : !sched_shard_may_use(s, WIRE_LEVEL_EVENTS) ? PR_EVERSION
-                                                          : sched_shard_propose(s, c, &ops, &w.admin);
+    uint32_t level = c->type == CMD_STATS ? WIRE_LEVEL_STATISTICS : WIRE_LEVEL_EVENTS;
+    int rc = c->type == CMD_HEARD             ? propose_heard(s, &c->heard.token, c->heard.items, &w)
+             : !sched_shard_may_use(s, level) ? PR_EVERSION
+                                              : sched_shard_propose(s, c, &ops, &w.admin);
     if (rc != 0)
         sched_shard_admin_ended(s, &w.admin, rc);
 }

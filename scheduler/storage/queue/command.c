@@ -32,6 +32,7 @@ const char *const pr_cmd_type_names[CMD_TYPE_NR] = {
     [CMD_DICTIONARY] = "dictionary",
     [CMD_DICTIONARY_REAP] = "dictionary_reap",
     [CMD_CUSTOMERS] = "customers",
+    [CMD_STATS] = "stats",
 };
 
 enum { HEADER_LEN = 24, NOW_AT = 8, ACKED_AT = 16, PAD = 8, HAS_REQUEST = 0x80, REQUEST_ROW = 0x40, HAS_KIND = 0x20 };
@@ -231,6 +232,16 @@ static int put_notes(struct pr_buf *b, const struct cmd_notes *n)
     return 0;
 }
 
+static void put_stats(struct pr_buf *b, const struct cmd_stats *c)
+{
+    pr_buf_u8(b, c->op);
+    pr_buf_u8(b, c->shard);
+    pr_buf_le64(b, c->from);
+    pr_buf_le64(b, c->to);
+    pr_buf_le64(b, c->missed);
+    pr_buf_len32(b, c->bytes);
+}
+
 static int put_customers(struct pr_buf *b, const struct cmd_customers *c)
 {
     if (!pr_wire_changes_valid(c->changes) || (c->heard.len > 0 && !pr_mail_heard_valid(c->heard)))
@@ -300,6 +311,9 @@ static int put_payload(struct pr_buf *b, const struct cmd *c)
         return put_dictionary(b, c->type, &c->dictionary);
     case CMD_CUSTOMERS:
         return put_customers(b, &c->customers);
+    case CMD_STATS:
+        put_stats(b, &c->stats);
+        return 0;
     case CMD_NONE:
     case CMD_TYPE_NR:
         break;

@@ -73,6 +73,7 @@ enum cmd_type {
     CMD_DICTIONARY, /* this and the next: from WIRE_LEVEL_PACKING on */
     CMD_DICTIONARY_REAP,
     CMD_CUSTOMERS, /* from WIRE_LEVEL_CUSTOMERS on */
+    CMD_STATS,     /* from WIRE_LEVEL_STATISTICS on */
     CMD_TYPE_NR,
 };
 extern const char *const pr_cmd_type_names[CMD_TYPE_NR];
@@ -247,6 +248,22 @@ struct cmd_customers {
     struct pr_slice heard;   /* as of a HEARD, if the changes are made; may be empty */
 };
 
+/* Statistics, in shard 0 (stats_rows.h). */
+enum cmd_stats_op {
+    CMD_STATS_EVENTS,  /* adds a row to the journal and moves the shard's position to `to`, if that is still `from` */
+    CMD_STATS_ADD,     /* adds a row that does no harm if it comes twice */
+    CMD_STATS_SAMPLES, /* adds a row, and marks the statistics as made up */
+    CMD_STATS_EDIT,    /* changes rows and sets the revision to `to`, if that is still `from` */
+    CMD_STATS_OP_NR,
+};
+struct cmd_stats {
+    enum cmd_stats_op op;
+    uint8_t shard;
+    uint64_t from, to;
+    uint64_t missed; /* events that the log had dropped */
+    struct pr_slice bytes;
+};
+
 /* A new leader announces its term, and the difference between its wall clock and the time of its entries. */
 struct cmd_epoch {
     uint64_t term;
@@ -272,6 +289,7 @@ struct cmd {
         struct cmd_events events;
         struct cmd_heard heard;
         struct cmd_customers customers;
+        struct cmd_stats stats;
         struct cmd_dictionary dictionary; /* DICTIONARY, DICTIONARY_REAP */
     };
 };

@@ -309,6 +309,18 @@ static int get_heard(struct pr_slice *in, struct cmd_heard *h)
     return pr_mail_heard_valid(h->items) ? 0 : PR_EPARSE;
 }
 
+static int get_stats(struct pr_slice *in, struct cmd_stats *c)
+{
+    uint8_t op;
+    PR_TRY(pr_get_u8(in, &op));
+    PR_TRY(pr_get_u8(in, &c->shard));
+    PR_TRY(pr_get_le64(in, &c->from));
+    PR_TRY(pr_get_le64(in, &c->to));
+    PR_TRY(pr_get_le64(in, &c->missed));
+    c->op = (enum cmd_stats_op)op;
+    return op < CMD_STATS_OP_NR ? pr_get_len32(in, &c->bytes) : PR_EPARSE;
+}
+
 static int get_customers(struct pr_slice *in, struct cmd_customers *c)
 {
     struct pr_slice token;
@@ -365,6 +377,8 @@ static int get_payload(struct pr_slice *in, struct pr_arena *arena, struct cmd *
         return get_dictionary_id(in, &c->dictionary.id);
     case CMD_CUSTOMERS:
         return get_customers(in, &c->customers);
+    case CMD_STATS:
+        return get_stats(in, &c->stats);
     case CMD_NONE:
     case CMD_TYPE_NR:
         break;

@@ -14,6 +14,7 @@
 #include "common/base/array.h"
 #include "common/base/assert.h"
 #include "scheduler/storage/queue/fsm_customers.h"
+#include "scheduler/storage/queue/fsm_stats.h"
 #include "scheduler/storage/queue/fsm_dictionary.h"
 #include "scheduler/storage/queue/fsm_internal.h"
 #include "scheduler/storage/queue/fsm_requests.h"
@@ -255,6 +256,8 @@ static int apply_command(struct fsm *f, const struct cmd *c)
         return pr_fsm_apply_dictionary_reap(f, c->dictionary.id);
     case CMD_CUSTOMERS:
         return pr_fsm_apply_customers(f, &c->customers);
+    case CMD_STATS:
+        return pr_fsm_apply_stats(f, &c->stats);
     case CMD_NONE:
     case CMD_TYPE_NR:
         break;

@@ -57,7 +57,7 @@ static int apply_note(struct fsm *f, const struct cmd_note *x)
 /* The names, in the entry's arena, of notes that must go. */
 static int find_ended(struct fsm *f, uint32_t keep, size_t max, struct cmd_note *ret, size_t *ret_n)
 {
-    struct stage_iter *it = pr_stage_iter_new(f->stage, KV_DEDUP, end_of(f, f->notes.from_ms, PR_SLICE_LIT("")), PR_SLICE_LIT(""));
+    struct stage_iter *it = pr_stage_iter_new(f->stage, KV_DEDUP, end_of(f, f->notes.from_ms, PR_SLICE_LIT("")), KEY_NOTES_UNTIL_END);
     uint64_t n = f->notes.n;
     int err = 0;
     f->notes.from_ms = UINT64_MAX;

@@ -16,6 +16,7 @@
  *   dedup  0xff 'o' ...                           -> customers; scheduler/storage/queue/customer_rows.h has their keys
  *   dedup  0xff 'u' until_ms u64, key             -> nothing: notes in the order in which they end
  *   dedup  0xff 's' ...                           -> the suppression list; scheduler/storage/queue/suppress_row.h has its keys
+ *   dedup  0xff 'z' ...                           -> statistics; scheduler/storage/queue/stats_rows.h has their keys
  *   gate   name                                   -> the gate's own bytes
  *   event  last number u64                        -> events (scheduler/storage/queue/event_rows.h)
  *
@@ -90,6 +91,7 @@ struct key pr_key_event(uint64_t number);
 
 /* Lower bound for the notes' rows, and upper bound for the others of the family. */
 struct key pr_key_notes_from(void);
+#define KEY_NOTES_UNTIL_END PR_SLICE_LIT("\xffv")
 /* These can be longer than struct key; they clear `out` first. An empty name gives the lower bound. */
 void pr_key_note(struct pr_slice name, struct pr_buf *out);
 void pr_key_note_until(uint64_t until_ms, struct pr_slice name, struct pr_buf *out);

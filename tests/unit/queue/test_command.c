@@ -104,6 +104,7 @@ static void all_types(struct cmd_batch *b)
         {.type = CMD_DICTIONARY, .dictionary = {PR_SLICE_LIT("0123456789abcdef"), PR_SLICE_LIT("packed"), 20}},
         {.type = CMD_DICTIONARY_REAP, .dictionary.id = PR_SLICE_LIT("fedcba9876543210")},
         {.type = CMD_CUSTOMERS, .customers = {.token = {{21}}, .wall_ms = 22, .heard = pr_buf_slice(&heard)}},
+        {.type = CMD_STATS, .stats = {CMD_STATS_EDIT, 23, 24, 25, 26, PR_SLICE_LIT("cells")}},
     };
     assert_int_equal(PR_ARRAY_LEN(commands), count_types());
     for (size_t i = 0; i < PR_ARRAY_LEN(commands); i++) {
@@ -196,6 +197,10 @@ static void assert_command(const struct cmd *c)
         break;
     case CMD_DICTIONARY_REAP:
         assert_true(pr_slice_eq_str(c->dictionary.id, "fedcba9876543210"));
+        break;
+    case CMD_STATS:
+        assert_true(c->stats.op == CMD_STATS_EDIT && c->stats.shard == 23 && c->stats.from == 24 && c->stats.to == 25);
+        assert_true(c->stats.missed == 26 && pr_slice_eq_str(c->stats.bytes, "cells"));
         break;
     case CMD_CUSTOMERS:
         assert_true(c->customers.token.bytes[0] == 21 && c->customers.wall_ms == 22);

@@ -1,0 +1,22 @@
+/* stored.h - reads the catalog, the journal and the segments from a replica of shard 0.
+ *
+ * Takes the stage's lock briefly, and calls back without it. Thread: any. Errors: PR_EIO, PR_ECORRUPT. */
+#ifndef PR_SCHEDULER_STATS_STORED_H
+#define PR_SCHEDULER_STATS_STORED_H
+
+#include "scheduler/stats/core/catalog.h"
+#include "scheduler/stats/core/cells.h"
+#include "scheduler/storage/queue/stats_rows.h"
+
+enum { STATS_PAGE_BYTES = 8192 };
+
+/* Both of one instant. Free the catalog after an error too. */
+PR_MUST_USE int sched_stats_read_catalog(struct stage *zero, struct stats_head *ret_head, struct stats_catalog *ret);
+/* Reads the rows that begin from *offset on and before `end`, and moves *offset. PR_EAGAIN: they have been merged. */
+PR_MUST_USE int sched_stats_read_journal(struct stage *zero, uint64_t *offset, uint64_t end, stats_cell_fn fn,
+                                         void *data);
+/* The cells whose keys have this prefix. */
+PR_MUST_USE int sched_stats_read_segment(struct stage *zero, uint64_t serial, struct pr_slice prefix, stats_cell_fn fn,
+                                         void *data);
+
+#endif
