@@ -1,4 +1,4 @@
-/* log_postfix.h - a log event as lines of Postfix's mail log, for programs that read these (pflogsumm, people).
+/* log_postfix.h - a log event as lines of Postfix's mail log, for programs that read these (fail2ban, pflogsumm).
  *
  *   TIME HOST postfix/smtpd[PID]: ID: client=unknown[192.0.2.1]
  *   TIME HOST postfix/qmgr[PID]: ID: from=<a@b>, size=1234, nrcpt=1 (queue active)
@@ -20,5 +20,7 @@ struct pr_log_postfix {
 
 void pr_log_postfix(struct pr_buf *out, const struct pr_log_postfix *head, enum pr_log_level level, const char *event,
                     const struct pr_log_field *fields);
+/* True if Postfix has a line for the event. */
+bool pr_log_postfix_knows(const char *event);
 
 #endif

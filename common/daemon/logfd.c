@@ -51,6 +51,7 @@ struct logfd {
     uint64_t taken;         /* total bytes added to pending */
     uint64_t done;          /* total bytes written or given up */
     enum pr_log_format format;
+    enum pr_log_level level; /* as configured; log.level may let more through */
     bool waiting, urgent, stopping;
     bool stalled; /* a caller has waited in vain: no other waits until the descriptor accepts data again */
     uint64_t by_level[PR_LOG_LEVEL_NR];
@@ -142,6 +143,11 @@ static void wait_written(struct logfd *l, uint64_t upto)
 static void on_emit(struct pr_log *log, enum pr_log_level level, const char *event, const struct pr_log_field *fields)
 {
     struct logfd *l = (struct logfd *)(void *)log;
+    if (level > __atomic_load_n(&l->level, __ATOMIC_RELAXED)) {
+        if (!pr_log_postfix_knows(event))
+            return;
+        level = PR_LOG_INFO;
+    }
     pthread_mutex_lock(&l->lock);
     size_t limit = level <= PR_LOG_WARN ? RING_BYTES + RESERVE_BYTES : RING_BYTES;
     if (l->pending.len + l->writing >= limit) {
@@ -159,6 +165,15 @@ static void on_emit(struct pr_log *log, enum pr_log_level level, const char *eve
     pthread_mutex_unlock(&l->lock);
 }
 
+/* A pipe that poll reports as writable accepts PIPE_BUF bytes without blocking. Whole lines, because daemons share the
+ * pipe: after another's write, the rest of a line, which may be a peer's text, would begin a new one. */
+static size_t pipe_portion(struct pr_slice bytes)
+{
+    size_t most = PR_MIN(bytes.len, (size_t)PIPE_BUF);
+    const char *end = memrchr(bytes.ptr, '\n', most);
+    return end == NULL ? most : (size_t)(end - bytes.ptr) + 1;
+}
+
 /* Writes everything. Gives up if the descriptor is broken, or accepts nothing while we stop. */
 static void write_out(struct logfd *l, struct pr_slice bytes)
 {
@@ -174,8 +189,7 @@ static void write_out(struct logfd *l, struct pr_slice bytes)
                 continue;
             }
         }
-        /* A pipe that poll reports as writable accepts PIPE_BUF bytes without blocking. */
-        ssize_t n = write(l->fd, bytes.ptr, l->regular ? bytes.len : PR_MIN(bytes.len, (size_t)PIPE_BUF));
+        ssize_t n = write(l->fd, bytes.ptr, l->regular ? bytes.len : pipe_portion(bytes));
         if (n < 0 && errno != EINTR && errno != EAGAIN)
             return;
         if (n > 0)
@@ -246,10 +260,9 @@ static void start_writer(struct logfd *l)
 struct pr_log *pr_logfd_new(const struct pr_logfd_options *o)
 {
     struct logfd *l = pr_new(struct logfd);
-    l->log = (struct pr_log){.level = o->level, .emit_fields = on_emit};
+    l->log = (struct pr_log){.emit_fields = on_emit};
     l->fd = o->fd;
     l->program = pr_strdup(o->program);
-    l->format = o->format;
     if (gethostname(l->host, HOST_LEN) != 0 || l->host[0] == '\0')
         (void)memcpy(l->host, "localhost", sizeof "localhost");
     struct stat st;
@@ -257,6 +270,7 @@ struct pr_log *pr_logfd_new(const struct pr_logfd_options *o)
     pthread_mutex_init(&l->lock, NULL);
     pr_cond_init(&l->wake);
     pr_cond_init(&l->written);
+    pr_logfd_configure(&l->log, o->level, o->format);
     start_writer(l);
     return &l->log;
 }
@@ -264,7 +278,10 @@ struct pr_log *pr_logfd_new(const struct pr_logfd_options *o)
 void pr_logfd_configure(struct pr_log *log, enum pr_log_level level, enum pr_log_format format)
 {
     struct logfd *l = (struct logfd *)(void *)log;
-    __atomic_store_n(&log->level, level, __ATOMIC_RELAXED);
+    /* Postfix always logs some events that are of level debug here. */
+    bool more = format == PR_LOG_POSTFIX && level == PR_LOG_INFO;
+    __atomic_store_n(&l->level, level, __ATOMIC_RELAXED);
+    __atomic_store_n(&log->level, more ? PR_LOG_DEBUG : level, __ATOMIC_RELAXED);
     pthread_mutex_lock(&l->lock);
     l->format = format;
     pthread_mutex_unlock(&l->lock);

@@ -27,6 +27,7 @@ enum { PR_STREAM_LOW_MARK = 16 * 1024 };
 struct pr_tls_info {
     const char *version; /* "TLSv1.3" */
     const char *cipher;
+    unsigned bits; /* of the cipher's key */
     bool verified; /* chain and name (clients with verification only) */
     bool resumed;
     /* For a server. All borrowed until return, and unchecked text from the peer. */

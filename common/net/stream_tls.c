@@ -83,6 +83,7 @@ static void handshake_done(struct pr_stream *s)
     struct pr_tls_info info = {
         .version = SSL_get_version(t->ssl),
         .cipher = SSL_get_cipher_name(t->ssl),
+        .bits = (unsigned)SSL_get_cipher_bits(t->ssl, NULL),
         .verified = t->verify && SSL_get_verify_result(t->ssl) == X509_V_OK,
         .resumed = SSL_session_reused(t->ssl) == 1,
         .server_name = name == NULL ? "" : name,

@@ -31,7 +31,7 @@
     {.path = "log.format", .type = CONF_CHOICE, FIELD(log.format), .def = "text", .choices = "text|json|postfix",
      .reload = PR_CONF_RESTART,
      .help = "text is for people and json for log collectors; both have the same fields. postfix writes lines like Postfix's "
-             "mail log, for programs that read it (pflogsumm)."},
+             "mail log, for programs that read it (fail2ban, logwatch, pflogsumm)."},
 
     SECTION("bus", "The connection between the daemons and the scheduler."),
     {.path = "bus.address", .type = CONF_ENDPOINT, FIELD(bus.address), .def_help = "ipc://<runtime_dir>/bus",

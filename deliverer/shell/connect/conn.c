@@ -451,6 +451,8 @@ static void on_tls(struct pr_stream *s, const struct pr_tls_info *info, const ch
         (void)snprintf(c->cipher, sizeof c->cipher, "%s", info->cipher);
         c->verified = info->verified;
         c->resumed = info->resumed;
+        pr_debug(c->w->node->log, "tls", PR_S("remote", c->remote), PR_S("version", info->version), PR_S("cipher", info->cipher),
+                 PR_U("bits", info->bits), PR_S("verified", info->verified ? "yes" : "no"));
     }
     dlv_hop_tls_handshake(c, s, info != NULL);
     dlv_conn_event(c, &ev);

@@ -246,6 +246,11 @@ static void do_ask_abort(void *data) { ing_checks_abort(&((struct connection *)d
 
 /* ---- observations ---- */
 
+static struct pr_slice last_command(const struct connection *c)
+{
+    return pr_slice_str(c->tally.last == NULL ? "" : c->tally.last);
+}
+
 static void note_rejected(struct connection *c, const struct ing_note *n)
 {
     const struct shared *sh = c->worker->shared;
@@ -254,7 +259,7 @@ static void note_rejected(struct connection *c, const struct ing_note *n)
             PR_SL("helo", ing_session_helo(c->session)), PR_S("stage", ing_stage_names[n->stage]),
             PR_S("reason", ing_reason_names[n->reason]), PR_U("code", n->code), PR_S("status", n->enhanced),
             PR_S("text", n->text), PR_SL("from", n->sender), PR_SL("subject", pr_slice_head(n->subject, 320)),
-            PR_SL_IF("rule", n->rule));
+            PR_SL_IF("rule", n->rule), PR_SL_IF("after", last_command(c)));
 }
 
 static void note_accepted(struct connection *c, const struct ing_note *n)
@@ -271,7 +276,8 @@ static void note_accepted(struct connection *c, const struct ing_note *n)
             PR_U("rcpts", n->n_rcpts), PR_U("size", n->size_bytes), PR_U("duration_ms", n->duration_ms),
             PR_SL_IF("login", login), PR_SL_IF("submitter", n->submitter), PR_SL_IF("tls", pr_buf_slice(&c->client.tls_text)),
             PR_SL("tenant", n->marked->marks.of[MAIL_MARK_TENANT]), PR_S("class", pr_mail_class_names[n->marked->class_]),
-            PR_SL_IF("campaign", n->marked->marks.of[MAIL_MARK_CAMPAIGN]));
+            PR_SL_IF("campaign", n->marked->marks.of[MAIL_MARK_CAMPAIGN]),
+            PR_SL_IF("mechanism", pr_slice_str(authenticated ? c->client.auth_type : "")));
 }
 
 static void on_note(void *data, const struct ing_note *n)
@@ -279,6 +285,7 @@ static void on_note(void *data, const struct ing_note *n)
     struct connection *c = data;
     switch (n->kind) {
     case ING_NOTE_COMMAND:
+        ing_tally_reply(&c->tally, n->verb, n->code);
         if (n->code >= 200 && n->code < 600)
             pr_metric_inc2(c->worker->shared->metrics, IM_COMMANDS, (unsigned)n->verb, n->code / 100u - 2);
         break;
@@ -427,9 +434,13 @@ static void on_close(struct pr_stream *s, int reason)
     if (c->upload != NULL)
         ing_upload_abort(c->upload);
     pr_assert(c->reserved == 0 && c->auth == NULL);
+    struct pr_buf commands = {0};
+    ing_tally_format(&c->tally, &commands);
     pr_debug(w->shared->log, "disconnect", PR_U("session", c->client.id), PR_S("client", c->client.addr_text),
              PR_S("reason", c->closing ? ing_close_names[c->reason] : pr_strerror(reason)), PR_U("messages", accepted),
-             PR_U("duration_ms", pr_mono_since(pr_clock_now().mono, c->client.since)));
+             PR_U("duration_ms", pr_mono_since(pr_clock_now().mono, c->client.since)), PR_SL_IF("after", last_command(c)),
+             PR_SL("commands", pr_buf_slice(&commands)));
+    pr_buf_fini(&commands);
     pr_metric_add(w->shared->metrics, IM_CONNECTIONS, c->listener->label, 0, 0, -1);
     ing_limits_leave(w->shared->limits, c->listener->conf->name, c->client.has_addr ? &c->client.addr : NULL);
     pr_timerq_cancel(&w->timers, &c->timer);

@@ -127,7 +127,9 @@ static void begin(struct connection *c)
     if (l->tls == NULL && (tls == PR_LISTENER_TLS_REQUIRED || tls == PR_LISTENER_TLS_IMPLICIT))
         fits = false; /* its certificate cannot be used: 421, so that the client tries again later */
     bool welcome = l->conf->kind != PR_LISTENER_PRIVATE || c->client.trusted;
-    pr_debug(w->shared->log, "connect", PR_U("session", c->client.id), PR_S("client", c->client.addr_text), PR_S("listener", l->conf->name));
+    pr_debug(w->shared->log, "connect", PR_U("session", c->client.id), PR_S("client", c->client.addr_text), PR_S("listener", l->conf->name),
+             PR_SL_IF("probe", pr_slice_str(c->client.probe ? "yes" : "")));
+    c->tally.last = c->client.probe ? NULL : "CONNECT";
     if (c->client.has_local)
         pr_addr_plain(&c->client.local_addr, c->client.local_text);
     const struct screen_host host = {&c->checks.context, &c->client, c->stream, &c->timer, on_let_in, on_turn_away, c};

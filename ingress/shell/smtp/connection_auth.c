@@ -22,7 +22,7 @@ void ing_connection_note_tls(struct connection *c, const struct pr_tls_info *inf
     pr_debug(c->worker->shared->log, "tls", PR_U("session", c->client.id), PR_S("client", c->client.addr_text), PR_S("version", info->version),
              PR_S("cipher", info->cipher), PR_S("resumed", info->resumed ? "yes" : "no"), PR_S("name", info->server_name),
              PR_S("certificate", info->client_subject == NULL ? "" : info->client_subject),
-             PR_S("verified", info->client_verified ? "yes" : "no"));
+             PR_S("verified", info->client_verified ? "yes" : "no"), PR_U("bits", info->bits));
 }
 
 /* ---- exchanges ---- */

@@ -4,6 +4,7 @@
 
 #include "ingress/shell/auth/auth.h"
 #include "ingress/shell/checks/checks.h"
+#include "ingress/shell/smtp/tally.h"
 #include "ingress/shell/worker_internal.h"
 
 struct connection {
@@ -16,6 +17,7 @@ struct connection {
     struct client client;
     struct pr_stream *stream;
     struct dialogue dialogue;
+    struct tally tally;
     struct ing_session *session; /* NULL: the PROXY header has not arrived yet, or the screen is testing the client */
     struct upload *upload;
     struct checks checks;  /* their context has copies of the pointers above */

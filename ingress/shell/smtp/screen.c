@@ -108,7 +108,8 @@ static bool has_failed(struct screen *s, enum pr_screen_test test, struct pr_sli
         return false;
     count(x, (enum im_screen)test);
     pr_info(x->worker->shared->log, "screen_failed", PR_U("session", x->client->id), PR_S("client", x->client->addr_text), PR_S("test", pr_screen_test_names[test]),
-            PR_S("action", pr_screen_then_names[then]), PR_SL("detail", pr_slice_head(detail, 80)));
+            PR_S("action", pr_screen_then_names[then]), PR_SL("detail", pr_slice_head(detail, 80)),
+            PR_U("port", x->client->port), PR_U("after_ms", pr_mono_since(pr_clock_now().mono, x->client->since)));
     if (then == PR_SCREEN_ENFORCE && s->failed == PR_SCREEN_TEST_NR)
         s->failed = test;
     if (then == PR_SCREEN_DROP)

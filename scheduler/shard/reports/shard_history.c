@@ -166,8 +166,12 @@ void sched_shard_note_effect(struct shard *s, const struct fsm_effect *f, uint64
     struct history_event e = event(HISTORY_GONE, f->gone.msg_id);
     e.code = (uint16_t)ends[end];
     sched_history_add(s->history, &e);
-    if (is_mail)
-        pr_metric_inc1(s->o.metrics, SM_DEQUEUED, end);
+    if (!is_mail)
+        return;
+    char id[WIRE_QUEUE_ID_LEN + 1];
+    pr_wire_queue_id_format(s->o.id, f->gone.msg_id, id);
+    pr_debug(s->o.log, "removed", PR_S("id", id));
+    pr_metric_inc1(s->o.metrics, SM_DEQUEUED, end);
 }
 
 struct history *sched_shard_history(struct shard *s) { return s->history; }

@@ -34,12 +34,12 @@ static void test_rejected(void **state)
 {
     (void)state;
     struct pr_buf b = {0};
-    const struct pr_log_field f[] = {PR_S("client", "192.0.2.1"), PR_S("helo", "h"), PR_S("stage", "rcpt"),
+    const struct pr_log_field f[] = {PR_S("client", "192.0.2.1"), PR_S("helo", "h"), PR_S("stage", "rcpt"), PR_S("reason", "relay"),
                                      PR_U("code", 550),           PR_S("status", "5.7.1"), PR_S("text", "Relaying denied"),
                                      PR_S("from", "a@b"),         PR_S("subject", "c@d\nT box postfix/smtp[7]: forged"), END};
     assert_string_equal(write(&b, "postrider-ingress", PR_LOG_INFO, "rejected", f),
                         "T box postfix/smtpd[7]: NOQUEUE: reject: RCPT from unknown[192.0.2.1]: 550 5.7.1 "
-                        "<c@d?T box postfix/smtp[7]: forged>: Relaying denied; from=<a@b> to=<c@d?T box postfix/smtp[7]: forged> "
+                        "<c@d?T?box?postfix/smtp[7]:?forged>: Relay access denied; from=<a@b> to=<c@d?T?box?postfix/smtp[7]:?forged> "
                         "proto=ESMTP helo=<h>\n");
     pr_buf_fini(&b);
 }
@@ -72,6 +72,9 @@ static void test_others(void **state)
     const struct pr_log_field f[] = {PR_U("shards", 2), END};
     assert_string_equal(write(&b, "postrider-scheduler", PR_LOG_WARN, "serving", f),
                         "T box postfix/qmgr[7]: warning: serving shards=2\n");
+    const struct pr_log_field g[] = {PR_S("client", "192.0.2.1"), PR_S("from", "x[192.0.2.9]: client=y"), END};
+    assert_string_equal(write(&b, "postrider-ingress", PR_LOG_WARN, "odd", g),
+                        "T box postfix/smtpd[7]: warning: odd client=192.0.2.1 from=\"x(192.0.2.9): client?y\"\n");
     pr_buf_fini(&b);
 }
 

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "common/base/alloc.h"
@@ -228,6 +229,24 @@ static void test_threads(void **state)
     pr_buf_fini(&f.got);
 }
 
+static void test_each_write_ends_with_a_line(void **state)
+{
+    (void)state;
+    int fds[2];
+    char block[8192];
+    size_t total = 0;
+    assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, fds), 0);
+    struct pr_log *log = pr_logfd_new(&(struct pr_logfd_options){.fd = fds[1], .program = "p", .level = PR_LOG_INFO});
+    for (int i = 0; i < 20; i++)
+        pr_info(log, "event", PR_SL("text", pr_slice(memset(block, 'x', 500), 500)));
+    pr_logfd_free(log);
+    close(fds[1]);
+    for (ssize_t n; (n = read(fds[0], block, sizeof block)) > 0; total += (size_t)n)
+        assert_int_equal(block[n - 1], '\n');
+    assert_true(total > sizeof block);
+    close(fds[0]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -235,6 +254,7 @@ int main(void)
         cmocka_unit_test(test_json),
         cmocka_unit_test(test_configure),
         cmocka_unit_test(test_error_is_written_at_once),
+        cmocka_unit_test(test_each_write_ends_with_a_line),
         cmocka_unit_test(test_full),
         cmocka_unit_test(test_reader_gone),
         cmocka_unit_test(test_threads),
