@@ -4,6 +4,7 @@
 
 const char *const pr_access_stage_names[] = {"connect", "helo", "mail", "rcpt", "data", "end_of_data", NULL};
 const char *const pr_access_then_names[] = {"auto", "permit", "relay", "reject", "defer", "warn", NULL};
+const char *const pr_access_lookup_names[] = {"name", "mx", "ns", "a", NULL};
 
 const char *const pr_access_if_names[] = {
 #define CONDITION(id, name, ...) #name,
@@ -72,7 +73,10 @@ bool pr_conf_needs_mailauth(const struct pr_config *c, const struct pr_conf_list
            (c->ingress.mailauth.policy != PR_MAILAUTH_OFF || has_rule(c, PR_ACCESS_END, l, is_about_content));
 }
 
-static bool is_about_relaying(const struct pr_conf_rule *r) { return r->then == PR_THEN_RELAY || r->if_ == PR_IF_UNAUTH_DESTINATION; }
+static bool is_about_relaying(const struct pr_conf_rule *r)
+{
+    return r->then == PR_THEN_RELAY || r->if_ == PR_IF_UNAUTH_DESTINATION || r->if_ == PR_IF_FOREIGN_DESTINATION;
+}
 
 bool pr_conf_rules_check_relay(const struct pr_config *c, const struct pr_conf_listener *l)
 {

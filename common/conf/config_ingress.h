@@ -73,6 +73,19 @@ enum pr_screen_test {
 };
 extern const char *const pr_screen_test_names[PR_SCREEN_TEST_NR + 1], *const pr_screen_then_names[PR_SCREEN_THEN_NR + 1];
 
+/* Files of rules for the content of messages; see common/filter/content. */
+enum pr_checks_part { PR_CHECKS_HEADER, PR_CHECKS_MIME, PR_CHECKS_NESTED, PR_CHECKS_BODY, PR_CHECKS_PART_NR };
+struct pr_conf_checks {
+    struct {
+        char **files; /* NULL: not set */
+        size_t n;
+    } of[PR_CHECKS_PART_NR];
+    uint64_t header_max, body_max; /* octets that are compared: of a field, of each part of a body */
+};
+
+enum pr_client_certificate { PR_CLIENT_CERTIFICATE_AUTO, PR_CLIENT_CERTIFICATE_ASK, PR_CLIENT_CERTIFICATE_REQUIRE };
+enum pr_client_name { PR_CLIENT_NAME_AUTO, PR_CLIENT_NAME_ALWAYS, PR_CLIENT_NAME_NEVER };
+
 struct pr_conf_listener {
     char *name; /* label in metrics: at most 16 listeners */
     enum pr_listener_kind kind;
@@ -98,6 +111,15 @@ struct pr_conf_listener {
     size_t n_xforward_networks, n_xclient_networks;
     bool normalize_line_endings;         /* false: refuse bare CR, LF, NUL */
     bool strict_envelopes;
+    bool require_brackets, helo_required;
+    enum pr_client_certificate client_certificate;
+    enum pr_client_name client_name;
+    bool received_tls, received_login;
+    /* These replace settings of the whole ingress; NULL or 0: not set. See overrides.h. */
+    char *hostname, *banner, *content_filter;
+    uint64_t message_size_max;
+    struct pr_conf_names sender_owners;
+    struct pr_conf_checks checks;
     bool chunking, smtputf8, dsn, pipelining, requiretls;
     bool screen; /* strangers pass the tests of ingress.screen first */
     enum pr_listener_complete complete; /* use pr_conf_listener_completes, which resolves AUTO */
@@ -134,13 +156,21 @@ enum pr_access_then {
 };
 extern const char *const pr_access_then_names[PR_THEN_NR + 1];
 
+/* What an access table is asked about: the name itself, or the hosts in its DNS records. */
+enum pr_access_lookup { PR_LOOKUP_NAME, PR_LOOKUP_MX, PR_LOOKUP_NS, PR_LOOKUP_A, PR_LOOKUP_NR };
+extern const char *const pr_access_lookup_names[PR_LOOKUP_NR + 1];
+
 struct pr_conf_rule {
     char *name; /* of the class that the rule belongs to; NULL in the lists of the stages */
     enum pr_access_if if_;
     enum pr_access_then then;
     char *table;
     char *service;  /* POLICY_SERVICE */
-    char *class_;   /* CLASS */
+    char *class_;   /* CLASS, LIST */
+    enum pr_access_lookup lookup;
+    char *zone;     /* a DNS list; NULL: those of ingress.dnsbl */
+    char **replies; /* as in pr_conf_dnsbl */
+    size_t n_replies;
     unsigned score; /* DNSBL: minimum; DNSWL: the score must be at most minus this */
     char **results; /* SPF, DKIM, ARC, DMARC: those for which the rule applies */
     size_t n_results;
@@ -170,16 +200,6 @@ struct pr_conf_milter {
 /* What happens to mail while a filter before the queue does not answer. */
 enum pr_filter_default { PR_FILTER_ACCEPT, PR_FILTER_TEMPFAIL, PR_FILTER_REJECT, PR_FILTER_QUEUE /* it gets the mail later */ };
 
-/* Files of rules for the content of messages; see common/filter/content. */
-enum pr_checks_part { PR_CHECKS_HEADER, PR_CHECKS_MIME, PR_CHECKS_NESTED, PR_CHECKS_BODY, PR_CHECKS_PART_NR };
-struct pr_conf_checks {
-    struct {
-        char **files; /* NULL: not set */
-        size_t n;
-    } of[PR_CHECKS_PART_NR];
-    uint64_t header_max, body_max; /* octets that are compared: of a field, of each part of a body */
-};
-
 /* What may happen to mail that fails DMARC: at most this, and at most what the author's domain asks for. */
 enum pr_mailauth_policy { PR_MAILAUTH_OFF, PR_MAILAUTH_MARK, PR_MAILAUTH_QUARANTINE, PR_MAILAUTH_REJECT };
 
@@ -208,6 +228,7 @@ struct pr_conf_ingress {
         struct pr_rate failures_per_network;
         uint64_t failure_delay_ms, timeout_ms;
         enum pr_sender_login sender_login;
+        struct pr_conf_names sender_owners; /* tables */
         struct pr_conf_login *logins;
         size_t n_logins;
     } auth;
@@ -221,6 +242,10 @@ struct pr_conf_ingress {
     size_t n_own_domains;
     char **relay_domains;
     size_t n_relay_domains;
+    struct pr_conf_names relay_domain_tables, alias_domain_tables, trusted_certificates; /* tables */
+    struct pr_conf_names match_subdomains;
+    bool untrusted_routing;
+    char *fingerprint_digest, *mail_name;
     struct {
         char **tables; /* whose keys are more own domains */
         size_t n_tables;

@@ -7,11 +7,6 @@
 /* The first two rows of hop_kinds.h, which send by SMTP. Other kinds have no names: ask pr_route_kind for what matters. */
 enum { PR_ROUTE_MX, PR_ROUTE_HOST };
 
-struct pr_conf_names {
-    char **names;
-    size_t n;
-};
-
 struct pr_conf_route {
     char *domain; /* exact, ".example.com" (below), or "*" (the default route) */
     unsigned kind; /* its row in hop_kinds.h */

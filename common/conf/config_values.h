@@ -33,4 +33,9 @@ struct pr_hostport {
     char *unix_path;
 };
 
+struct pr_conf_names {
+    char **names;
+    size_t n;
+};
+
 #endif

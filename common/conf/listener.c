@@ -72,7 +72,7 @@ bool pr_conf_listener_completes(const struct pr_conf_listener *l, bool authentic
 {
     if (l->complete != PR_LISTENER_COMPLETE_AUTO)
         return l->complete == PR_LISTENER_COMPLETE_ALWAYS;
-    return authenticated || is_submission(l) || l->kind == PR_LISTENER_PRIVATE;
+    return authenticated || is_submission(l) || (l->kind == PR_LISTENER_PRIVATE && !l->filtered);
 }
 
 bool pr_conf_listener_trusts(const struct pr_config *c, const struct pr_conf_listener *l, const struct in6_addr *addr)

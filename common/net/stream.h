@@ -104,6 +104,9 @@ size_t pr_stream_handshakes_waiting(const uv_loop_t *loop);
  * or a connection without binding (before TLS 1.3 without extended master secret). */
 enum { PR_STREAM_BINDING_BYTES = 32 };
 bool pr_stream_tls_binding(const struct pr_stream *s, char out[PR_STREAM_BINDING_BYTES]);
+/* Appends the fingerprints of the peer's certificate and of its public key, "AB:CD:... EF:01:...", or nothing if it has shown
+ * none. digest: a name like sha256. */
+void pr_stream_tls_fingerprints(const struct pr_stream *s, const char *digest, struct pr_buf *out);
 
 /* Sends queued output and our FIN, discards input until the peer's FIN (so that a reset does not destroy the last
  * reply; at most 1 MiB, more is left unread), then closes; all within linger_ms. 0: drops queued output and closes at

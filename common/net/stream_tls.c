@@ -285,6 +285,32 @@ void pr_stream_start_tls_with(struct pr_stream *s, struct pr_tls_ctx *ctx, struc
         pr_buf_add(&s->tls->held, early);
 }
 
+static void add_fingerprint(const unsigned char *hash, unsigned len, struct pr_buf *out)
+{
+    for (unsigned i = 0; i < len; i++)
+        pr_buf_printf(out, "%s%02X", i > 0 ? ":" : "", hash[i]);
+}
+
+void pr_stream_tls_fingerprints(const struct pr_stream *s, const char *digest, struct pr_buf *out)
+{
+    X509 *peer = s->tls == NULL ? NULL : SSL_get0_peer_certificate(s->tls->ssl);
+    if (peer == NULL)
+        return;
+    EVP_MD *md = EVP_MD_fetch(NULL, digest, NULL);
+    unsigned char of_certificate[EVP_MAX_MD_SIZE], of_key[EVP_MAX_MD_SIZE], *key = NULL;
+    unsigned len = 0;
+    int key_len = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(peer), &key);
+    if (md != NULL && key_len > 0 && X509_digest(peer, md, of_certificate, &len) == 1 &&
+        EVP_Digest(key, (size_t)key_len, of_key, NULL, md, NULL) == 1) {
+        add_fingerprint(of_certificate, len, out);
+        pr_buf_char(out, ' ');
+        add_fingerprint(of_key, len, out);
+    }
+    OPENSSL_free(key);
+    EVP_MD_free(md);
+    ERR_clear_error();
+}
+
 bool pr_stream_tls_binding(const struct pr_stream *s, char out[PR_STREAM_BINDING_BYTES])
 {
     static const char label[] = "EXPORTER-Channel-Binding";

@@ -315,6 +315,10 @@ int pr_tls_server_make(const struct pr_tls_server_options *o, struct pr_tls_ctx 
         int rc = load_identity(c, ctx, &o->identities[i], o->client_ca_pem, reterr_text);
         if (rc != 0)
             return rc;
+        if (o->require_client)
+            SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
+        else if (o->ask_client)
+            SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_CLIENT_ONCE, any_client);
     }
     SSL_CTX_set_client_hello_cb(c->ssl_ctx, on_client_hello, c);
     for (size_t i = 0; i < c->n_ssl_ctxs; i++)

@@ -22,6 +22,8 @@ struct pr_tls_identity {
 struct pr_tls_server_options {
     const struct pr_tls_identity *identities; /* the first is used if none matches the server name (RFC 6066 3) */
     size_t n_identities;
+    bool ask_client;           /* for a certificate, also without client_ca_pem */
+    bool require_client;       /* the handshake fails without a certificate that a client CA has signed */
     const char *client_ca_pem; /* asks clients for a certificate, but also accepts none or an invalid one; NULL: does not ask */
     bool tls_1_3;              /* TLS 1.3 only */
 };

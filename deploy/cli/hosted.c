@@ -3,19 +3,20 @@
 #include "common/table/ask.h"
 #include "deploy/cli/cli.h"
 
-bool cli_hosted(struct pr_config *c, struct pr_slice domain)
+enum pr_domain_class cli_listed_domain(struct pr_config *c, struct pr_slice domain)
 {
     struct pr_buf value = {0};
     enum pr_table_status status = PR_TABLE_NOT_FOUND;
-    if (c->ingress.hosted.n_tables == 0)
-        return false;
+    struct pr_domain_query q = {.class_ = PR_DOMAIN_FOREIGN};
+    if (!pr_conf_has_domain_tables(c))
+        return PR_DOMAIN_FOREIGN;
     struct pr_table_reader *r = pr_table_reader_new(c);
-    for (size_t i = 0; i < c->ingress.hosted.n_tables && status == PR_TABLE_NOT_FOUND; i++) {
-        status = pr_table_ask(r, pr_slice_str(c->ingress.hosted.tables[i]), domain, &value);
+    for (size_t i = 0; status == PR_TABLE_NOT_FOUND && pr_conf_domain_query(c, domain, i, &q); i++) {
+        status = pr_table_ask(r, q.table, q.key, &value);
         if (status == PR_TABLE_FAILED)
-            cli_note("table %s: %s", c->ingress.hosted.tables[i], pr_buf_cstr(&value));
+            cli_note("table %.*s: %s", PR_SLICE_ARG(q.table), pr_buf_cstr(&value));
     }
     pr_table_reader_free(r);
     pr_buf_fini(&value);
-    return status == PR_TABLE_FOUND;
+    return status == PR_TABLE_FOUND ? q.class_ : PR_DOMAIN_FOREIGN;
 }

@@ -68,7 +68,11 @@ void ing_cmd_mail(struct ing_session *s, struct pr_slice args)
     }
     args = ing_hold(s, ING_AT_MAIL, args);
     unsigned forgiven = ing_forgiven(s) | (ing_relays(s) ? MAIL_FORGIVE_UTF8 : 0);
-    if (pr_mail_command_from(args, known_ext(s) | forgiven, &from, &refusal) != 0) {
+    int rc = pr_mail_command_from(args, known_ext(s) | forgiven, &from, &refusal);
+    bool bare = rc != 0 && ing_path_add_origin(s, &args);
+    if (bare)
+        rc = pr_mail_command_from(args, known_ext(s) | forgiven, &from, &refusal);
+    if (rc != 0) {
         ing_refuse_reply(s, ING_AT_MAIL, refusal.code == 553 ? ING_WHY_ADDRESS : ING_WHY_SYNTAX, &refusal, args);
         return;
     }
@@ -83,7 +87,7 @@ void ing_cmd_mail(struct ing_session *s, struct pr_slice args)
         ing_refuse(s, ING_AT_MAIL, ING_R_UNAVAILABLE, from.path.text);
         return;
     }
-    struct ing_question q = {.stage = ING_AT_MAIL, .helo = s->helo, .from = &from, .smtputf8 = from.smtputf8,
+    struct ing_question q = {.stage = ING_AT_MAIL, .helo = s->helo, .from = &from, .bare = bare, .smtputf8 = from.smtputf8,
                              .size_bytes = from.has_size ? from.size_bytes : 0};
     ing_ask(s, &q);
 }

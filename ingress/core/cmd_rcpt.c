@@ -36,13 +36,16 @@ void ing_cmd_rcpt(struct ing_session *s, struct pr_slice args)
     struct mail_reply refusal;
     unsigned ext = (s->extended ? s->o->ext : 0) | ing_forgiven(s) | (ing_relays(s) ? MAIL_FORGIVE_UTF8 : 0);
     args = ing_hold(s, ING_AT_RCPT, args);
-    if (pr_mail_command_to(args, ext, s->tx->smtputf8, &to, &refusal) != 0) {
+    int rc = pr_mail_command_to(args, ext, s->tx->smtputf8, &to, &refusal);
+    bool bare = rc != 0 && ing_path_add_origin(s, &args);
+    if (bare || (rc == 0 && ing_path_replace_literal(s, &to.path, &args)))
+        rc = pr_mail_command_to(args, ext, s->tx->smtputf8, &to, &refusal);
+    if (rc != 0) {
         s->tx->rcpt_refused = true;
         ing_refuse_reply(s, ING_AT_RCPT, refusal.code == 553 ? ING_WHY_ADDRESS : ING_WHY_SYNTAX, &refusal, args);
         return;
     }
-    bool relays = s->o->relay != NULL &&
-                  ing_relay_decide(s->o->relay, ing_relays(s), &to.path) == ING_RELAY_REFUSED;
+    bool relays = s->o->relay != NULL && !ing_relays(s) && ing_relay_is_foreign(s->o->relay, &to.path, false);
     if (relays && !s->o->relay_by_verdict) {
         cmd_rcpt_refuse(s, ING_R_RELAY, to.path.text);
         return;
@@ -58,6 +61,7 @@ void ing_cmd_rcpt(struct ing_session *s, struct pr_slice args)
     q.to = &to;
     q.smtputf8 = q.smtputf8 || to.path.utf8;
     q.relays = relays;
+    q.bare = bare;
     ing_ask(s, &q);
 }
 

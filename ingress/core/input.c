@@ -131,6 +131,8 @@ static void run_command(struct ing_session *s, struct pr_slice line)
         ing_refuse(s, ing_stage_of(s), ING_R_NEED_TLS, pr_slice("", 0));
         return;
     }
+    if (s->verb == MAIL_VERB_MAIL && s->o->helo_optional && ing_state(s) == ING_START)
+        ing_move(s, ING_READY, "no helo");
     const struct ing_cell *cell = ing_cell((enum ing_state)ing_state(s), s->verb);
     if (cell->handler != NULL)
         cell->handler(s, args);

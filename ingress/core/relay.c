@@ -10,6 +10,7 @@ struct ing_relay {
     struct pr_map exact, below; /* values: kind + 1 */
     bool (*is_ours)(const void *data, struct pr_slice mailbox); /* or NULL */
     const void *data;
+    bool allows_routes;
 };
 
 struct ing_relay *ing_relay_new(uint64_t seed)
@@ -101,4 +102,14 @@ enum ing_relay_kind ing_relay_decide(const struct ing_relay *r, bool trusted, co
         kind = ING_RELAY_OWN;
     pr_buf_fini(&name);
     return kind == ING_RELAY_REFUSED && r->is_ours != NULL && r->is_ours(r->data, rcpt->text) ? ING_RELAY_OWN : kind;
+}
+
+void ing_relay_allow_routes(struct ing_relay *r, bool allowed) { r->allows_routes = allowed; }
+
+bool ing_relay_is_foreign(const struct ing_relay *r, const struct mail_address *rcpt, bool listed)
+{
+    for (const char *sign = "%!@"; *sign != '\0' && !r->allows_routes; sign++)
+        if (pr_slice_find(rcpt->local, *sign) != SIZE_MAX)
+            return r->is_ours == NULL || !r->is_ours(r->data, rcpt->text);
+    return !listed && ing_relay_decide(r, false, rcpt) == ING_RELAY_REFUSED;
 }

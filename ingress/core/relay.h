@@ -31,5 +31,9 @@ void ing_relay_add_list(struct ing_relay *r, char *const *patterns, size_t n, en
 /* Single addresses that are ours in any domain, because mail for them ends here. data is borrowed. */
 void ing_relay_add_addresses(struct ing_relay *r, bool (*is_ours)(const void *data, struct pr_slice mailbox), const void *data);
 enum ing_relay_kind ing_relay_decide(const struct ing_relay *r, bool trusted, const struct mail_address *rcpt);
+/* Is the recipient only for clients that may relay? So is one with a route in its local part, which the server behind us
+ * might follow. listed: a table has its domain. */
+bool ing_relay_is_foreign(const struct ing_relay *r, const struct mail_address *rcpt, bool listed);
+void ing_relay_allow_routes(struct ing_relay *r, bool allowed);
 
 #endif

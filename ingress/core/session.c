@@ -62,6 +62,7 @@ static void set_peer(struct ing_session *s, const struct ing_peer *peer)
     s->unwelcome = peer->unwelcome;
     ing_set_text(&s->address, peer->address);
     ing_set_text(&s->name, peer->name);
+    ing_set_text(&s->server, peer->server);
 }
 
 struct ing_session *ing_session_new(const struct ing_options *options, const struct ing_ops *ops, void *data,
@@ -91,6 +92,7 @@ void ing_session_free(struct ing_session *s)
     ing_forward_forget(s);
     ing_set_text(&s->address, pr_slice(NULL, 0));
     ing_set_text(&s->name, pr_slice(NULL, 0));
+    ing_set_text(&s->server, pr_slice(NULL, 0));
     ing_set_text(&s->helo, pr_slice(NULL, 0));
     ing_set_text(&s->tls, pr_slice(NULL, 0));
     pr_buf_fini(&s->in);
@@ -452,6 +454,11 @@ const char *ing_session_state_name(const struct ing_session *s)
 struct pr_slice ing_session_helo(const struct ing_session *s)
 {
     return s->helo;
+}
+
+struct pr_slice ing_session_client_name(const struct ing_session *s)
+{
+    return s->name;
 }
 
 bool ing_session_submits(const struct ing_session *s)

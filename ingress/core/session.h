@@ -79,6 +79,7 @@ enum ing_auth_policy {
 struct ing_options {
     struct pr_slice hostname; /* our name: greeting, EHLO, Received */
     struct pr_slice postmaster_domain; /* where mail for <postmaster> goes; empty: hostname */
+    struct pr_slice literal_domain; /* where mail for user@[our address] goes; empty: such an address is not ours */
     struct pr_slice banner;   /* text behind "220 "; empty: "<hostname> ESMTP Postrider" */
     unsigned ext;             /* enum mail_ext bits offered; BINARYMIME needs CHUNKING */
     bool pipelining;          /* advertised */
@@ -90,6 +91,12 @@ struct ing_options {
     bool refuse_early_talkers;
     enum mail_dot_policy line_policy;
     bool strict_paths;       /* accept only the exact form MAIL FROM:<a@b> (otherwise MAIL_FORGIVE_PATHS) */
+    bool require_brackets;   /* of the other forms, accept only those with blanks */
+    bool helo_optional;
+    struct {
+        bool hides_tls, shows_login;
+        struct pr_slice software;
+    } received;
     bool complete;           /* add Date, Message-ID and From to messages that lack them (RFC 6409 8) */
     struct pr_slice origin;  /* domain added to header addresses without one in the same messages; empty: none is added */
     bool complete_submitted; /* the same as complete, for clients who may relay */
@@ -132,6 +139,7 @@ void ing_options_init(struct ing_options *o);
 struct ing_peer {
     struct pr_slice address; /* text, without brackets; empty for a unix socket */
     struct pr_slice name;    /* PTR, empty if unknown */
+    struct pr_slice server;  /* our address that it has connected to; may be empty */
     bool trusted;            /* may relay anywhere */
     bool implicit_tls;       /* handshake before the greeting */
     bool over_limit;         /* exceeds the connection limit: 421 and close */
@@ -185,6 +193,7 @@ struct ing_question {
     struct pr_slice sender;       /* from RCPT on: as the client gave it, even if a verdict replaced it; empty: <> */
     const struct mail_to *to;     /* RCPT */
     bool smtputf8;                /* MAIL, RCPT: addresses may hold UTF-8 */
+    bool bare;                    /* MAIL, RCPT: the client gave no domain, and the origin was added */
     bool relays;                  /* RCPT: the domain is not ours and the client may not relay; see ing_verdict.relay */
     size_t n_rcpts;               /* from RCPT on: RCPT commands accepted so far, whatever happened to their recipients */
     uint64_t size_bytes;          /* from MAIL on: as announced, 0 if not; end of data: size of the content */
@@ -200,6 +209,7 @@ struct ing_verdict {
     enum ing_reason reason;         /* of the refusal */
     struct pr_slice rule;           /* the rule that decided, for the log; may be empty */
     bool relay;                     /* RCPT: accept it though the client may not relay there */
+    struct pr_slice client_name;    /* forward-confirmed, for the rest of the session; empty: nothing new */
     /* Mailboxes (without <>) that replace the given one: one sender at MAIL, any number of recipients at RCPT, which
      * share its NOTIFY and ORCPT. None: keep the given one. */
     const struct pr_slice *mailboxes;
@@ -355,6 +365,8 @@ pr_mono ing_session_deadline(const struct ing_session *s);
 bool ing_session_rests(const struct ing_session *s);
 const char *ing_session_state_name(const struct ing_session *s);
 struct pr_slice ing_session_helo(const struct ing_session *s);
+/* Forward-confirmed, or from XCLIENT; empty: unknown. */
+struct pr_slice ing_session_client_name(const struct ing_session *s);
 unsigned ing_session_accepted(const struct ing_session *s);
 /* The client may relay anywhere: its mail is sent in our name, and signed. Of mail that a filter returns, only what it says came from
  * such a client. */

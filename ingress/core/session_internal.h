@@ -120,7 +120,7 @@ struct ing_session {
     struct pr_now now; /* of the step */
     bool in_step;
 
-    struct pr_slice address, name, helo, tls; /* owned */
+    struct pr_slice address, name, server, helo, tls; /* owned */
     struct pr_slice login, tenant;            /* owned; login is empty if not authenticated */
     struct ing_party party;                   /* of the login; its tenant is that above */
     struct pr_slice mechanism;                /* owned; of the current or last exchange */
@@ -261,9 +261,15 @@ void ing_auth_drop(struct ing_session *s);
 void ing_auth_forget(struct ing_session *s);
 void ing_auth_timed_out(struct ing_session *s);
 
+/* paths.c. True: the address in the arguments of MAIL or RCPT has got a domain of ours, and *args is held as by ing_hold. */
+/* For a name without a domain. */
+bool ing_path_add_origin(struct ing_session *s, struct pr_slice *args);
+/* For user@[our address]; a points into *args. */
+bool ing_path_replace_literal(struct ing_session *s, const struct mail_address *a, struct pr_slice *args);
+
 static inline unsigned ing_forgiven(const struct ing_session *s)
 {
-    return s->o->strict_paths ? 0 : MAIL_FORGIVE_PATHS;
+    return s->o->strict_paths ? 0 : s->o->require_brackets ? MAIL_FORGIVE_BLANKS : MAIL_FORGIVE_PATHS;
 }
 /* May this client send mail to any domain? */
 static inline bool ing_relays(const struct ing_session *s) { return s->trusted || s->login.len > 0; }

@@ -25,7 +25,7 @@ bool ing_lookups_judge_clients(const struct lookups *l, const struct pr_conf_lis
     for (unsigned s = PR_ACCESS_CONNECT; s <= PR_ACCESS_HELO; s++)
         for (size_t i = 0; i < config->ingress.restrictions[s].n; i++) {
             const struct pr_conf_rule *r = &config->ingress.restrictions[s].rules[i];
-            if ((names_table(r, table) || (r->if_ == PR_IF_CLASS && classes_ask(config, table))) && (listener == NULL || pr_conf_rule_applies(r, listener)))
+            if ((names_table(r, table) || (r->class_ != NULL && classes_ask(config, table))) && (listener == NULL || pr_conf_rule_applies(r, listener)))
                 return true;
         }
     return false;

@@ -4,6 +4,8 @@
 #include "common/auth/sasl.h"
 #include "common/base/alloc.h"
 #include "common/conf/feedback.h"
+#include "common/conf/domain_class.h"
+#include "common/conf/overrides.h"
 #include "common/base/text.h"
 #include "common/sys/clock.h"
 #include "ingress/inject/metadata.h"
@@ -74,16 +76,30 @@ static void set_auth(struct ing_options *o, const struct pr_config *c, const str
     o->auth_timeout_ms = c->ingress.auth.timeout_ms;
 }
 
+static void set_names(struct ing_options *o, const struct pr_config *c, const struct pr_conf_listener *l)
+{
+    struct mail_rewrite_rules rules;
+    pr_config_rewrite_rules(c, &rules);
+    o->origin = pr_slice_str(rules.origin);
+    o->hostname = pr_slice_str(l->hostname != NULL ? l->hostname : c->hostname);
+    o->banner = pr_slice_str(l->banner != NULL ? l->banner : c->ingress.banner);
+    if (c->ingress.n_own_domains > 0 && c->ingress.own_domains[0][0] != '.' && c->ingress.own_domains[0][0] != '*')
+        o->postmaster_domain = pr_slice_str(c->ingress.own_domains[0]);
+    o->literal_domain = pr_conf_owns(c, pr_slice_str(c->hostname)) ? pr_slice_str(c->hostname) : o->postmaster_domain;
+    o->received.software = pr_slice_str(c->ingress.mail_name);
+    o->received.hides_tls = !l->received_tls;
+    o->received.shows_login = l->received_login;
+}
+
 static void set_options(struct policy *p, struct policy_listener *l)
 {
     const struct pr_config *c = p->config;
     struct ing_options *o = &l->options;
     ing_options_init(o);
     set_limits(o, c);
-    o->hostname = pr_slice_str(c->hostname);
-    o->banner = pr_slice_str(c->ingress.banner);
-    if (c->ingress.n_own_domains > 0 && c->ingress.own_domains[0][0] != '.' && c->ingress.own_domains[0][0] != '*')
-        o->postmaster_domain = pr_slice_str(c->ingress.own_domains[0]);
+    if (l->conf->message_size_max > 0)
+        o->message_size_max = l->conf->message_size_max;
+    set_names(o, c, l->conf);
     o->ext = extensions(l->conf);
     set_timing(o, &c->queue.timing, l->conf);
     o->pipelining = l->conf->pipelining;
@@ -94,6 +110,9 @@ static void set_options(struct policy *p, struct policy_listener *l)
     o->vrfy = c->ingress.vrfy;
     o->line_policy = l->conf->normalize_line_endings ? MAIL_DOT_NORMALIZE : MAIL_DOT_REJECT;
     o->strict_paths = l->conf->strict_envelopes;
+    o->require_brackets = l->conf->require_brackets;
+    o->helo_optional = !l->conf->helo_required;
+    l->content_filter = pr_conf_listener_filter(c, l->conf);
     o->filtered = l->conf->filtered;
     l->proxy_filter = l->conf->proxy_filter == NULL ? NULL : pr_config_filter(c, pr_slice_str(l->conf->proxy_filter));
     o->relay = p->relay;
@@ -109,10 +128,7 @@ static void set_options(struct policy *p, struct policy_listener *l)
     o->judges = ing_check_sender_faults.stages(c, l->conf) != 0;
     o->complete = pr_conf_listener_completes(l->conf, false);
     o->complete_submitted = pr_conf_listener_completes(l->conf, true);
-    struct mail_rewrite_rules rules;
-    pr_config_rewrite_rules(c, &rules);
-    o->origin = pr_slice_str(rules.origin);
-    o->relay_by_verdict = pr_conf_rules_check_relay(c, l->conf) || c->ingress.hosted.n_tables > 0;
+    o->relay_by_verdict = pr_conf_rules_check_relay(c, l->conf) || pr_conf_has_domain_tables(c);
     l->trusted_options = l->screened_options = *o;
     l->screened_options.refuse_early_talkers = l->screened_options.pipelining = false;
     o->greet_delay_ms = GREET_DELAY_MS;
@@ -140,6 +156,7 @@ static void make_relay(struct policy *p, const struct policy *old)
     if (p->virtuals != NULL)
         virtual_domains = pr_virtual_list(p->virtuals, &n);
     p->relay = ing_relay_new(pr_random_seed());
+    ing_relay_allow_routes(p->relay, c->ingress.untrusted_routing);
     ing_relay_add_list(p->relay, c->ingress.own_domains, c->ingress.n_own_domains, ING_RELAY_OWN);
     ing_relay_add_list(p->relay, virtual_domains, n, ING_RELAY_OWN);
     ing_relay_add_list(p->relay, c->ingress.relay_domains, c->ingress.n_relay_domains, ING_RELAY_PARTNER);
@@ -227,22 +244,34 @@ static void load_tokens(struct policy *p, const struct policy *old, const struct
 }
 
 /* Wrong lines are left out. If a file cannot be read, the rules before stay in use; at start mail has to wait for them. */
-static void load_checks(struct policy *p, const struct policy *old, struct pr_log *log)
+static struct policy_checks load_checks(const struct pr_config *c, const struct pr_conf_checks *conf, const struct policy_checks *old,
+                                        struct pr_log *log)
 {
+    struct policy_checks k = {NULL, false};
     struct pr_table_notes notes = {{NULL, 0, 0}, 0, 0};
-    int rc = pr_checks_load(&p->config->ingress.checks, false, &p->checks, &notes);
-    pr_checks_check_filters(p->checks, p->config, &notes);
+    int rc = pr_checks_load(conf, false, &k.rules, &notes);
+    pr_checks_check_filters(k.rules, c, &notes);
     struct pr_slice rest = pr_buf_slice(&notes.text), line;
     while (pr_text_line(&rest, &line))
         pr_error(log, "checks_failed", PR_SL("error", line));
     pr_table_notes_fini(&notes);
     if (rc == 0)
-        return;
+        return k;
     if (old != NULL)
-        p->checks = pr_checks_ref(old->checks);
-    p->checks_unknown = old == NULL || old->checks_unknown;
+        k.rules = pr_checks_ref(old->rules);
+    k.unknown = old == NULL || old->unknown;
     pr_error(log, "checks_failed", PR_S("error", "a file of ingress.checks cannot be read"),
-             PR_S("hint", p->checks_unknown ? "clients are asked to come again until it can be" : "the rules read before stay in use"));
+             PR_S("hint", k.unknown ? "clients are asked to come again until it can be" : "the rules read before stay in use"));
+    return k;
+}
+
+static struct policy_checks listener_checks(const struct policy *p, const struct pr_conf_listener *l, const struct policy *old, struct pr_log *log)
+{
+    const struct policy_listener *before = old == NULL ? NULL : ing_policy_find(old, l->name);
+    struct pr_conf_checks own;
+    if (pr_conf_listener_checks(p->config, l, &own))
+        return load_checks(p->config, &own, before == NULL ? NULL : &before->checks, log);
+    return (struct policy_checks){pr_checks_ref(p->checks.rules), p->checks.unknown};
 }
 
 static void add_word(struct pr_buf *b, const char *word)
@@ -306,13 +335,14 @@ int ing_policy_new(struct pr_config *config, const struct policy *old, const str
     make_rates(p);
     load_users(p, old, metrics, log);
     load_tokens(p, old, metrics, log);
-    load_checks(p, old, log);
+    p->checks = load_checks(config, &config->ingress.checks, old == NULL ? NULL : &old->checks, log);
     make_mechanisms(p);
     for (size_t i = 0; i < p->n_listeners && rc == 0; i++) {
         struct policy_listener *l = &p->listeners[i];
         l->conf = i < config->ingress.n_listeners ? &config->ingress.listeners[i] : config->ingress.local;
         l->label = ing_im_listener(metrics, l->conf->name);
         rc = ing_policy_load_tls(p, l, old, log);
+        l->checks = listener_checks(p, l->conf, old, log);
         set_options(p, l);
     }
     if (rc != 0) {
@@ -333,15 +363,17 @@ void ing_policy_unref(struct policy *p)
 {
     if (p == NULL || atomic_fetch_sub_explicit(&p->refs, 1, memory_order_acq_rel) != 1)
         return;
-    for (size_t i = 0; i < p->n_listeners; i++)
+    for (size_t i = 0; i < p->n_listeners; i++) {
         pr_tls_unref(p->listeners[i].tls);
+        pr_checks_unref(p->listeners[i].checks.rules);
+    }
     pr_free(p->listeners);
     ing_relay_free(p->relay);
     ing_rate_rules_free(p->rates);
     pr_users_unref(p->users);
     pr_tokens_unref(p->tokens);
     pr_virtual_unref(p->virtuals);
-    pr_checks_unref(p->checks);
+    pr_checks_unref(p->checks.rules);
     pr_free(p->mechanisms);
     pr_free(p->mechanisms_bound);
     pr_config_unref(p->config);

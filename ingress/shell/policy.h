@@ -19,6 +19,12 @@
 #include "ingress/shell/checks/checks.h"
 #include "ingress/shell/metrics.h"
 
+/* Header and body checks. */
+struct policy_checks {
+    struct pr_checks_rules *rules; /* NULL: none */
+    bool unknown;                  /* a file of them has never been read, so no mail can be checked */
+};
+
 struct policy_listener {
     const struct pr_conf_listener *conf;
     struct ing_options options;         /* for unknown clients, who wait a moment for the greeting */
@@ -32,6 +38,8 @@ struct policy_listener {
     uint64_t tls_hash;          /* of the files it was made from */
     unsigned label;             /* in metrics */
     const char *proxy_filter;   /* domain of its route; NULL: none */
+    const char *content_filter; /* likewise */
+    struct policy_checks checks;
 };
 
 struct policy {
@@ -44,8 +52,7 @@ struct policy {
     bool users_unknown;     /* the file has never been read successfully, so no login can be checked */
     struct pr_tokens *tokens; /* of ingress.http; NULL: none */
     bool tokens_unknown;      /* the same for tokens */
-    struct pr_checks_rules *checks; /* about content; NULL: none */
-    bool checks_unknown;            /* a file of them has never been read, so no mail can be checked */
+    struct policy_checks checks;
     struct pr_virtual *virtuals; /* the virtual domains in the tables now; NULL: those of the configuration */
     char *mechanisms, *mechanisms_bound; /* as EHLO lists them; the second with a channel binding; not used with
                                           * Dovecot, which has its own list */

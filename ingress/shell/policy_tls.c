@@ -70,7 +70,7 @@ static uint64_t hash_texts(const struct texts *t, const struct policy_listener *
     uint64_t h = pr_hash(pr_buf_slice(&t->client_ca), l->conf->tls_1_3 ? 2 : 1);
     for (size_t i = 0; i < t->n; i++)
         h = pr_hash(pr_buf_slice(&t->key[i]), pr_hash(pr_buf_slice(&t->certificate[i]), h));
-    return h | 1;
+    return (h + 2 * (uint64_t)l->conf->client_certificate) | 1;
 }
 
 static bool make(struct policy_listener *l, const struct pr_config *c, const struct texts *t, struct pr_log *log)
@@ -80,6 +80,8 @@ static bool make(struct policy_listener *l, const struct pr_config *c, const str
                                       .n_identities = t->n,
                                       .tls_1_3 = l->conf->tls_1_3,
                                       .client_ca_pem = t->client_ca.len > 0 ? t->client_ca.ptr : NULL};
+    o.ask_client = l->conf->client_certificate == PR_CLIENT_CERTIFICATE_ASK;
+    o.require_client = l->conf->client_certificate == PR_CLIENT_CERTIFICATE_REQUIRE;
     struct pr_conf_certificate first;
     char *text = NULL;
     for (size_t i = 0; i < t->n; i++)
@@ -129,25 +131,35 @@ static void add_file(void *data, const char *file)
     f->n++;
 }
 
+static void add_check_files(struct files *f, const struct pr_conf_checks *checks)
+{
+    for (size_t i = 0; i < PR_CHECKS_PART_NR; i++)
+        for (size_t k = 0; k < checks->of[i].n; k++)
+            add_file(f, checks->of[i].files[k]);
+}
+
+static void add_rule_files(struct files *f, const struct pr_config *c)
+{
+    pr_virtual_files(c, add_file, f);
+    add_check_files(f, &c->ingress.checks);
+    for (size_t i = 0; i < c->ingress.n_listeners; i++)
+        add_check_files(f, &c->ingress.listeners[i].checks);
+}
+
 const char **ing_policy_files(const struct pr_config *c, size_t *ret_n)
 {
-    struct files virtuals = {NULL, 0};
-    pr_virtual_files(c, add_file, &virtuals);
-    size_t max = virtuals.n + 2;
-    for (size_t i = 0; i < PR_CHECKS_PART_NR; i++)
-        max += c->ingress.checks.of[i].n;
+    struct files rules = {NULL, 0};
+    add_rule_files(&rules, c);
+    size_t max = rules.n + 2;
     max += c->ingress.n_listeners * (2 * IDENTITIES_MAX + 1);
     const char **files = pr_calloc(max, sizeof *files);
-    virtuals = (struct files){files, 0};
-    pr_virtual_files(c, add_file, &virtuals);
-    size_t n = virtuals.n;
+    rules = (struct files){files, 0};
+    add_rule_files(&rules, c);
+    size_t n = rules.n;
     if (c->ingress.auth.users != NULL)
         files[n++] = c->ingress.auth.users;
     if (c->ingress.http.tokens != NULL)
         files[n++] = c->ingress.http.tokens;
-    for (size_t i = 0; i < PR_CHECKS_PART_NR; i++)
-        for (size_t k = 0; k < c->ingress.checks.of[i].n; k++)
-            files[n++] = c->ingress.checks.of[i].files[k];
     for (size_t i = 0; i < c->ingress.n_listeners; i++) {
         const struct pr_conf_listener *l = &c->ingress.listeners[i];
         struct pr_conf_certificate cert;

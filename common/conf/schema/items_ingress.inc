@@ -34,6 +34,10 @@
      LIST_IN(pr_conf_listener, tls_certificates, n_tls_certificates), .max = 64, .def_help = "all of ingress.certificates",
      .help = "Names in ingress.certificates. The client gets the first certificate that is valid for the server name it asks "
              "for (SNI), or else the first one. The certificate above, if set, comes before them."},
+    {.path = "ingress.listeners[].tls.client_certificate", .type = CONF_ENUM, LISTENER(client_certificate), .def = "auto",
+     .choices = "auto|ask|require",
+     .help = "ask: clients are asked for a certificate, which restrictions can check (Postfix: smtpd_tls_ask_ccert). require: the "
+             "handshake fails without one that client_ca has signed (smtpd_tls_req_ccert). auto: ask if client_ca is set."},
     {.path = "ingress.listeners[].tls.client_ca", .type = CONF_PATH, LISTENER(tls_client_ca),
      .help = "PEM file with certificate authorities. Clients are asked for a certificate, and the Received field and the log "
              "say whether one of these authorities has signed it. No client is refused because of it."},
@@ -79,8 +83,39 @@
      .help = "What happens to a message with bare CR, LF or NUL: normalize repairs it, reject refuses it (550 5.6.0; Postfix: "
              "smtpd_forbid_bare_newline). In both cases only CR LF . CR LF ends a message."},
     {.path = "ingress.listeners[].strict_envelopes", .type = CONF_BOOL, LISTENER(strict_envelopes), .def = "false",
-     .help = "Refuse common variants of MAIL FROM:<a@b.example>: a blank after the colon or inside the <>, or no <> at all "
-             "(Postfix: strict_rfc821_envelopes)."},
+     .help = "Refuse common variants of MAIL FROM:<a@b.example>: a blank after the colon or inside the <>, no <> at all, "
+             "or a name without a domain."},
+    {.path = "ingress.listeners[].require_brackets", .type = CONF_BOOL, LISTENER(require_brackets), .def = "false",
+     .help = "Refuse addresses without <> in MAIL and RCPT, but allow blanks (Postfix: strict_rfc821_envelopes)."},
+    {.path = "ingress.listeners[].helo_required", .type = CONF_BOOL, LISTENER(helo_required), .def = "true",
+     .help = "MAIL without EHLO or HELO gets 503 (Postfix: smtpd_helo_required). With false, a client can avoid the rules about "
+             "its EHLO name by giving none."},
+    {.path = "ingress.listeners[].client_name", .type = CONF_ENUM, LISTENER(client_name), .def = "auto", .choices = "auto|always|never",
+     .help = "Look up the client's forward-confirmed name for the Received field and for content filters (Postfix: "
+             "smtpd_peername_lookup). auto: for other machines that may not relay, and for all clients if the listener has a "
+             "filter. Rules and milters get the name in any case."},
+    SECTION("ingress.listeners[].received", "Optional lines of the Received field."),
+    {.path = "ingress.listeners[].received.tls", .type = CONF_BOOL, LISTENER(received_tls), .def = "true",
+     .help = "The TLS version, cipher and client certificate (Postfix: smtpd_tls_received_header)."},
+    {.path = "ingress.listeners[].received.login", .type = CONF_BOOL, LISTENER(received_login), .def = "false",
+     .help = "The login, which every recipient can then read (Postfix: smtpd_sasl_authenticated_header)."},
+    {.path = "ingress.listeners[].hostname", .type = CONF_FQDN, LISTENER(hostname), .def_help = "hostname",
+     .help = "Our name in this listener's greeting, EHLO reply and Received field."},
+    {.path = "ingress.listeners[].banner", .type = CONF_STRING, LISTENER(banner), .max = 400, .def_help = "ingress.banner",
+     .help = "Text of this listener's 220 greeting."},
+    {.path = "ingress.listeners[].message_size", .type = CONF_SIZE, LISTENER(message_size_max), .def = "0", .max = GIB(1),
+     .help = "A lower limit than ingress.limits.message_size for this listener; 0: the same."},
+    {.path = "ingress.listeners[].content_filter", .type = CONF_STRING, .flags = CONF_F_EMPTY, LISTENER(content_filter), .max = 64,
+     .def_help = "ingress.content_filter", .help = "Replaces ingress.content_filter, also with filtered: true; \"\": none."},
+    {.path = "ingress.listeners[].sender_owners", .type = CONF_STRING, .flags = CONF_F_LIST,
+     LIST_IN(pr_conf_listener, sender_owners.names, sender_owners.n), .max = 64, .def_help = "ingress.auth.sender_owners",
+     .help = "Replaces ingress.auth.sender_owners; []: none."},
+    SECTION("ingress.listeners[].checks", "Header and body checks of this listener (Postfix: cleanup_service_name). Files that are "
+                                          "named here apply with filtered: true too."),
+    LISTENER_CHECKS("header", PR_CHECKS_HEADER),
+    LISTENER_CHECKS("mime_header", PR_CHECKS_MIME),
+    LISTENER_CHECKS("nested_header", PR_CHECKS_NESTED),
+    LISTENER_CHECKS("body", PR_CHECKS_BODY),
     {.path = "ingress.listeners[].chunking", .type = CONF_BOOL, LISTENER(chunking), .def = "true",
      .help = "Offer CHUNKING and BINARYMIME (RFC 3030)."},
     {.path = "ingress.listeners[].smtputf8", .type = CONF_BOOL, LISTENER(smtputf8), .def = "true",
@@ -145,9 +180,12 @@
      .max = 10 * MINUTE, .help = "Longest time for checking a login; then the client gets 454 4.7.0."},
     {.path = "ingress.auth.sender_login", .type = CONF_ENUM, FIELD(ingress.auth.sender_login), .def = "off",
      .choices = "off|warn|reject",
-     .help = "What happens when a login uses an envelope sender that it may not use (Postfix: "
-             "reject_authenticated_sender_login_mismatch): warn writes a log line, reject answers 553 5.7.1. A login may use "
+     .help = "What happens when a login uses an envelope sender that it may not use: "
+             "warn writes a log line, reject answers 553 5.7.1. A login may use "
              "the address equal to its name, those listed below, and <>."},
+    TABLE_NAMES("ingress.auth.sender_owners", ingress.auth.sender_owners,
+                "Tables of the logins that own a sender address, for sender_login and the owner_mismatch conditions (Postfix: "
+                "smtpd_sender_login_maps). Keys: user@example.com, user, or @example.com. Values: logins, separated by commas."),
     {.path = "ingress.auth.logins", .type = CONF_ENTRIES, FIELDS(ingress.auth.logins, ingress.auth.n_logins),
      .max = 100000, .help = "Settings for single logins. Users without an entry can log in too."},
     {.path = "ingress.auth.logins[].login", .type = CONF_STRING, .flags = CONF_F_KEY, IN(pr_conf_login, login), .max = 255,
@@ -182,6 +220,23 @@
     {.path = "ingress.relay_domains", .type = CONF_DOMAIN, .flags = CONF_F_LIST,
      FIELDS(ingress.relay_domains, ingress.n_relay_domains), .def = "",
      .help = "Domains whose mail is accepted from everybody and passed on to another server (Postfix: relay_domains)."},
+    TABLE_NAMES("ingress.relay_domain_tables", ingress.relay_domain_tables,
+                "Tables whose keys are more relay domains (Postfix: tables in relay_domains). Values are ignored."),
+    TABLE_NAMES("ingress.alias_domain_tables", ingress.alias_domain_tables,
+                "Tables whose keys are domains that have only aliases, like rewrite.virtual_domains (Postfix: tables in "
+                "virtual_alias_domains). Values are ignored."),
+    {.path = "ingress.match_subdomains", .type = CONF_CHOICE, .flags = CONF_F_LIST,
+     FIELDS(ingress.match_subdomains.names, ingress.match_subdomains.n), .def = "access_tables", .choices = "access_tables|relay_domain_tables",
+     .help = "Tables in which the key example.com also matches its subdomains. In the others that takes the key .example.com "
+             "(Postfix: parent_domain_matches_subdomains)."},
+    {.path = "ingress.untrusted_routing", .type = CONF_BOOL, FIELD(ingress.untrusted_routing), .def = "false",
+     .help = "Accept recipients with %, ! or @ in the local part from clients that may not relay (Postfix: allow_untrusted_routing). "
+             "If the server behind this one follows such routes, the two form an open relay."},
+    TABLE_NAMES("ingress.trusted_certificates", ingress.trusted_certificates,
+                "Tables whose keys are fingerprints of client certificates or of their public keys, for the condition "
+                "trusted_certificate (Postfix: relay_clientcerts). Values are ignored."),
+    {.path = "ingress.fingerprint_digest", .type = CONF_CHOICE, FIELD(ingress.fingerprint_digest), .def = "sha256",
+     .choices = "sha256|sha512|sha1|md5", .help = "Hash function for fingerprints of clients (Postfix: smtpd_tls_fingerprint_digest)."},
     SECTION("ingress.hosted", "Own domains that are listed in a database."),
     {.path = "ingress.hosted.tables", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(ingress.hosted.tables, ingress.hosted.n_tables), .max = 64, .def_help = "none",
@@ -212,7 +267,7 @@
     RESTRICTIONS("end_of_data", PR_ACCESS_END, "After the whole message."),
     RESTRICTIONS("classes", PR_ACCESS_CLASSES, "Lists with names, for the condition class and as values of access tables "
                  "(Postfix: smtpd_restriction_classes). All rules with the same name are one list."),
-    {.path = "ingress.restrictions.classes[].name", .type = CONF_STRING, .flags = CONF_F_REQUIRED, RULE(name), .max = 32,
+    {.path = "ingress.restrictions.classes[].name", .type = CONF_STRING, .flags = CONF_F_REQUIRED, RULE(name), .max = 64,
      .help = "The class that the rule belongs to."},
 
     SECTION("ingress.callouts",
@@ -236,11 +291,11 @@
     {.path = "ingress.callouts.negative_expire", .type = CONF_DURATION, FIELD(ingress.callouts.negative_expire_ms), .def = "3d", MS,
      .min = 1000, .max = 400 * DAY, .help = "Age at which that answer is forgotten."},
 
-    {.path = "ingress.dnsbl", .type = CONF_ENTRIES, FIELDS(ingress.dnsbl, ingress.n_dnsbl), .max = 32,
+    {.path = "ingress.dnsbl", .type = CONF_ENTRIES, FIELDS(ingress.dnsbl, ingress.n_dnsbl), .max = 64,
      .help = "DNS lists of client addresses, for the conditions dnsbl and dnswl (Postfix: postscreen_dnsbl_sites). All are "
              "queried at the same time; a list that does not answer adds nothing to the score."},
-    {.path = "ingress.dnsbl[].zone", .type = CONF_DOMAIN, .flags = CONF_F_KEY, IN(pr_conf_dnsbl, zone),
-     .help = "Such as zen.spamhaus.org."},
+    {.path = "ingress.dnsbl[].zone", .type = CONF_DOMAIN, .flags = CONF_F_REQUIRED, IN(pr_conf_dnsbl, zone),
+     .help = "Such as zen.spamhaus.org. A zone may have several entries, with different replies."},
     {.path = "ingress.dnsbl[].replies", .type = CONF_STRING, .flags = CONF_F_LIST, LIST_IN(pr_conf_dnsbl, replies, n_replies),
      .max = 64, .def_help = "all except 127.255.255.*, which means that the list refuses to answer",
      .help = "Replies that count: 127.0.0.2, or with sets 127.0.0.[2..11] and 127.0.[0..255].[1;3]."},
@@ -252,6 +307,8 @@
     {.path = "ingress.banner", .type = CONF_STRING, FIELD(ingress.banner), .max = 400,
      .def_help = "<hostname> ESMTP Postrider",
      .help = "Text of the 220 greeting. It must begin with the name of this server (RFC 5321 4.2)."},
+    {.path = "ingress.mail_name", .type = CONF_STRING, FIELD(ingress.mail_name), .def = "Postrider", .max = 64,
+     .help = "Name of the software in the Received field, which header checks may look for (Postfix: mail_name)."},
     {.path = "ingress.vrfy", .type = CONF_BOOL, FIELD(ingress.vrfy), .def = "true",
      .help = "Reply to VRFY: true answers 252, which does not tell whether the user exists; false answers 502."},
     {.path = "ingress.min_rate", .type = CONF_BYTE_RATE, FIELD(ingress.min_rate_bytes_per_s), .def = "500B/s",

@@ -63,6 +63,13 @@
     {.path = at, .type = CONF_PATH, .flags = CONF_F_LIST, FIELDS(owner.of[which].files, owner.of[which].n), .max = 1024, \
      .def_help = otherwise, .help = text}
 
+#define LISTENER_CHECKS(key, which)                                                                                   \
+    {.path = "ingress.listeners[].checks." key, .type = CONF_PATH, .flags = CONF_F_LIST, .max = 1024,                 \
+     LIST_IN(pr_conf_listener, checks.of[which].files, checks.of[which].n), .def_help = "ingress.checks." key,        \
+     .help = "Replaces ingress.checks." key "; []: none."}
+#define TABLE_NAMES(at, f, text) \
+    {.path = at, .type = CONF_STRING, .flags = CONF_F_LIST, FIELDS(f.names, f.n), .max = 64, .def_help = "none", .help = text}
+
 #define RULE(f) IN(pr_conf_rule, f)
 static const char condition_choices[] =
 #define CONDITION(id, name, ...) "|" #name
@@ -81,13 +88,22 @@ static const char condition_choices[] =
      .choices = "auto|permit|relay|reject|defer|warn",                                                                \
      .help = "permit: skip the rest of this list; this never allows an unknown client to relay. relay: the same, and the " \
              "client may relay, whoever it is. reject: refuse with 5yz. defer: refuse with 4yz. warn: only log it. auto: permit " \
-             "for trusted_network, authenticated and dnswl; for tables and policy servers what they say; otherwise reject."}, \
+             "for conditions that describe welcome mail, like trusted_network; for tables and policy servers what they say; otherwise reject."}, \
     {.path = "ingress.restrictions." stage "[].table", .type = CONF_STRING, RULE(table), .max = 64,                   \
      .help = "For the conditions that end in _table: a name in `tables`."},                                           \
     {.path = "ingress.restrictions." stage "[].service", .type = CONF_STRING, RULE(service), .max = 32,               \
      .help = "For policy_service: a name in ingress.policy_services."},                                               \
-    {.path = "ingress.restrictions." stage "[].class", .type = CONF_STRING, RULE(class_), .max = 32,                  \
-     .help = "For class: a name in ingress.restrictions.classes, whose rules are tried at this place."},              \
+    {.path = "ingress.restrictions." stage "[].class", .type = CONF_STRING, RULE(class_), .max = 64,                  \
+     .help = "For class and list: a name in ingress.restrictions.classes, whose rules are tried at this place."},     \
+    {.path = "ingress.restrictions." stage "[].lookup", .type = CONF_ENUM, .flags = CONF_F_RARE, RULE(lookup),        \
+     .def = "name", .choices = "name|mx|ns|a",                                                                        \
+     .help = "For tables of clients, EHLO names, senders and recipients. mx, ns: look up the names and addresses of " \
+             "the domain's mail or name servers instead. a: the domain and its addresses."},                          \
+    {.path = "ingress.restrictions." stage "[].zone", .type = CONF_DOMAIN, RULE(zone),                                \
+     .help = "The DNS list of an rhsbl_ or rhswl_ condition. For dnsbl and dnswl it replaces ingress.dnsbl."},        \
+    {.path = "ingress.restrictions." stage "[].replies", .type = CONF_STRING, .flags = CONF_F_LIST,                   \
+     LIST_IN(pr_conf_rule, replies, n_replies), .max = 64, .def_help = "as in ingress.dnsbl",                         \
+     .help = "Replies of that zone that count, such as 127.0.1.[2..99]."},                                            \
     {.path = "ingress.restrictions." stage "[].score", .type = CONF_UINT, RULE(score), .def = "1", .min = 1,          \
      .max = 1000000,                                                                                                  \
      .help = "For dnsbl: lowest score at which the rule applies; for dnswl: how far below zero the score must be."},  \

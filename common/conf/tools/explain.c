@@ -1,5 +1,4 @@
 /* explain.c - explains a setting, found by its own name or by that of Postfix's parameter. */
-#include <fnmatch.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -38,57 +37,35 @@ static const struct {
     const char *rule; /* NULL: there is none */
     const char *note;
 } restrictions[] = {
-    {"permit", "{if: any, then: permit}", NULL},
-    {"reject", "{if: any, then: reject}", NULL},
-    {"defer", "{if: any, then: defer}", NULL},
     {"defer_if_permit", NULL, "Use `then: defer` in the rule, or DEFER_IF_PERMIT in an access table."},
     {"defer_if_reject", NULL, "Not supported: a rule that refuses does so with its own code."},
     {"sleep", NULL, "Not supported: ingress.limits.error_delay slows down clients that make errors."},
-    {"permit_tls_clientcerts", "{if: client_table, table: NAME}", "Client certificates decide nothing: list the clients' addresses."},
-    {"permit_tls_all_clientcerts", "{if: client_table, table: NAME}", "Client certificates decide nothing: list the clients' addresses."},
     {"permit_inet_interfaces", "{if: client_table, table: NAME}", "List this machine's addresses, or put them into trusted_networks."},
-    {"permit_auth_destination", NULL, "Not needed: mail for our own and relayed domains is accepted unless a rule refuses it."},
     {"permit_mx_backup", NULL, "Not supported: list the domains in ingress.relay_domains."},
-    {"defer_unauth_destination", "{if: unauth_destination, then: defer}", NULL},
     {"reject_unauth_pipelining", NULL, "Not needed: clients that do not wait for the reply to EHLO or DATA are always refused."},
-    {"reject_plaintext_session", NULL, "Set ingress.listeners[].tls.mode to required."},
-    {"reject_unauthenticated_sender_login_mismatch", NULL, "Not supported: a stranger may use any sender. Rules with spf, or ingress.mailauth, check that."},
-    {"reject_unlisted_recipient", NULL, "Not needed: recipients that no table of ingress.own_recipients contains are always refused."},
-    {"reject_unlisted_sender", NULL, "Not supported: senders are not looked up in lists of recipients."},
-    {"check_reverse_client_hostname_access", "{if: client_table, table: NAME}", "The client's name counts if it leads back to the address."},
-    {"check_sasl_access", NULL, "Not supported: set what a login may do in ingress.auth.logins."},
-    {"check_ccert_access", NULL, "Not supported: client certificates decide nothing."},
+    {"reject_maps_rbl", "{if: dnsbl}", "With the lists in ingress.dnsbl."},
     {"check_etrn_access", NULL, "ETRN is not supported."},
     {"warn_if_reject", "{if: ..., then: warn}", "`then: warn` works in any rule."},
 };
 
-/* Families of which none is supported. */
-static const struct {
-    const char *pattern, *note;
-} no_restrictions[] = {
-    {"reject_rhsbl_*", "Not supported: DNS lists are asked about the client's address only. A milter such as rspamd asks lists of domains."},
-    {"permit_rhswl_*", "Not supported: DNS lists are asked about the client's address only."},
-    {"check_*_a_access", "Not supported: tables are asked about names and addresses as given, not about their DNS records."},
-    {"check_*_mx_access", "Not supported: tables are asked about names and addresses as given, not about their DNS records."},
-    {"check_*_ns_access", "Not supported: tables are asked about names and addresses as given, not about their DNS records."},
-};
-
 static bool explain_condition(struct pr_slice name, struct pr_buf *out)
 {
-    for (size_t i = 0; i < PR_IF_NR; i++) {
-        const struct pr_condition *c = &pr_conditions[i];
-        for (struct pr_slice rest = pr_slice_str(c->postfix); rest.len > 0;) {
-            struct pr_slice known = pr_slice_cut(rest, '|', &rest);
-            if (!pr_slice_ieq(name, known))
-                continue;
-            pr_buf_printf(out, "%.*s (Postfix): ingress.restrictions.rcpt\n  A rule in this list: {if: %s%s}\n", PR_SLICE_ARG(known),
-                          pr_access_if_names[i], c->table ? ", table: NAME" : i == PR_IF_POLICY_SERVICE ? ", service: NAME" : "");
-            if (c->postfix_note != NULL)
-                pr_buf_printf(out, "  %s\n", c->postfix_note);
-            return true;
-        }
-    }
-    return false;
+    struct pr_conf_rule r;
+    if (!pr_conf_rule_of_postfix(name, &r))
+        return false;
+    const struct pr_condition *c = &pr_conditions[r.if_];
+    pr_buf_printf(out, "%.*s (Postfix): ingress.restrictions.rcpt\n  A rule in this list: {if: %s", PR_SLICE_ARG(name), pr_access_if_names[r.if_]);
+    pr_buf_str(out, c->table ? ", table: NAME" : c->zone ? ", zone: NAME" : r.if_ == PR_IF_POLICY_SERVICE ? ", service: NAME" : "");
+    if (r.lookup != PR_LOOKUP_NAME)
+        pr_buf_printf(out, ", lookup: %s", pr_access_lookup_names[r.lookup]);
+    if (r.then != PR_THEN_AUTO)
+        pr_buf_printf(out, ", then: %s", pr_access_then_names[r.then]);
+    if (r.code != 0)
+        pr_buf_printf(out, ", code: %u", r.code);
+    pr_buf_str(out, "}\n");
+    if (c->postfix_note != NULL)
+        pr_buf_printf(out, "  %s\n", c->postfix_note);
+    return true;
 }
 
 static bool explain_restriction(struct pr_slice name, struct pr_buf *out)
@@ -105,15 +82,7 @@ static bool explain_restriction(struct pr_slice name, struct pr_buf *out)
             pr_buf_printf(out, "  %s\n", restrictions[i].note);
         return true;
     }
-    struct pr_buf text = {0};
-    pr_buf_add(&text, name);
-    size_t i = 0;
-    while (i < PR_ARRAY_LEN(no_restrictions) && fnmatch(no_restrictions[i].pattern, pr_buf_cstr(&text), FNM_CASEFOLD) != 0)
-        i++;
-    pr_buf_fini(&text);
-    if (i < PR_ARRAY_LEN(no_restrictions))
-        pr_buf_printf(out, "%.*s (Postfix): no such rule\n  %s\n", PR_SLICE_ARG(name), no_restrictions[i].note);
-    return i < PR_ARRAY_LEN(no_restrictions);
+    return false;
 }
 
 bool pr_conf_explain(struct pr_slice name, struct pr_buf *out)

@@ -201,7 +201,7 @@ static bool is_not_of_rule(const struct conf_item *item, const void *element)
     if (strcmp(key, "results") == 0)
         return pr_conditions[r->if_].results == NULL;
     if (strcmp(key, "score") == 0)
-        return !pr_conditions[r->if_].score;
+        return !pr_conditions[r->if_].score || r->zone != NULL;
     return strcmp(key, "code") == 0 && r->code == 0;
 }
 

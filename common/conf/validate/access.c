@@ -1,5 +1,7 @@
 /* access.c - checks restriction lists. A rule that would open a relay is reported with its line and a correction. */
+#include "common/base/alloc.h"
 #include "common/conf/conditions.h"
+#include "common/conf/overrides.h"
 #include "common/conf/validate/check.h"
 
 struct listed_rule {
@@ -41,6 +43,47 @@ static bool means_everybody(const struct pr_config *c, const char *table)
     return false;
 }
 
+static const char *why_forged(const struct pr_conf_rule *r)
+{
+    return r->lookup != PR_LOOKUP_NAME ? "anybody can publish such DNS records" : pr_conditions[r->if_].forged;
+}
+
+static bool may_permit(const struct pr_conf_rule *r)
+{
+    const struct pr_condition *c = &pr_conditions[r->if_];
+    return r->then == PR_THEN_AUTO ? c->table || c->then == PR_THEN_PERMIT : r->then == PR_THEN_PERMIT;
+}
+
+/* The first rule of a class, or of one that it calls, that refuses all relaying or that anybody can make permit. */
+static const struct pr_conf_rule *first_about_relay(const struct pr_conf_rules *classes, const char *name, bool *seen)
+{
+    for (size_t i = 0; name != NULL && i < classes->n; i++) {
+        const struct pr_conf_rule *r = &classes->rules[i];
+        if (seen[i] || r->name == NULL || strcmp(r->name, name) != 0 || r->then == PR_THEN_WARN)
+            continue;
+        seen[i] = true;
+        const struct pr_conf_rule *inner = r->if_ == PR_IF_CLASS ? first_about_relay(classes, r->class_, seen) : NULL;
+        bool ends = r->if_ == PR_IF_ANY || r->if_ == PR_IF_FOREIGN_DESTINATION || r->if_ == PR_IF_UNAUTH_DESTINATION;
+        if (inner != NULL)
+            return inner;
+        if (may_permit(r) ? why_forged(r) != NULL : ends && r->n_listeners == 0)
+            return r;
+    }
+    return NULL;
+}
+
+static void check_relay_list(const struct conf_check *k, const struct listed_rule *l)
+{
+    const struct pr_conf_rules *classes = &k->c->ingress.restrictions[PR_ACCESS_CLASSES];
+    bool *seen = pr_calloc(classes->n + 1, sizeof *seen);
+    const struct pr_conf_rule *r = first_about_relay(classes, l->rule->class_, seen);
+    pr_free(seen);
+    if (r != NULL && may_permit(r))
+        warn_at(k, rule_place(k, l, "then"), "put foreign_destination before that rule",
+                "open relay: what %s permits in the class %s may go to any domain, and %s", pr_access_if_names[r->if_],
+                r->name, why_forged(r));
+}
+
 static void check_relay(const struct conf_check *k, const struct listed_rule *l)
 {
     const char *name = pr_access_if_names[l->rule->if_];
@@ -49,10 +92,12 @@ static void check_relay(const struct conf_check *k, const struct listed_rule *l)
     if (l->stage != PR_ACCESS_RCPT && !in_class(l))
         error_at(k, rule_place(k, l, "then"), "put the rule into restrictions.rcpt",
                  "relay is decided at each recipient");
-    else if (pr_conditions[l->rule->if_].forged != NULL)
+    else if (l->rule->if_ == PR_IF_LIST)
+        check_relay_list(k, l);
+    else if (why_forged(l->rule) != NULL)
         warn_at(k, rule_place(k, l, "then"),
                 "then: permit; and for those who may send anywhere ingress.trusted_networks, AUTH, or a client_table",
-                "open relay: %s may send to any domain, and %s", name, pr_conditions[l->rule->if_].forged);
+                "open relay: %s may send to any domain, and %s", name, why_forged(l->rule));
     else if (l->rule->if_ == PR_IF_CLIENT_TABLE && means_everybody(k->c, l->rule->table))
         warn_at(k, rule_place(k, l, "then"), "list the hosts that send through us, like 192.0.2.10 or 10.1.2.0/24",
                 "open relay: the table %s holds the whole Internet", l->rule->table);
@@ -110,19 +155,19 @@ static void check_service(const struct conf_check *k, const struct listed_rule *
 
 static void check_class(const struct conf_check *k, const struct listed_rule *l)
 {
-    bool uses = l->rule->if_ == PR_IF_CLASS;
+    bool uses = l->rule->if_ == PR_IF_CLASS || l->rule->if_ == PR_IF_LIST;
     const char *class_ = l->rule->class_;
     if (l->rule->name != NULL && !pr_conf_is_name(l->rule->name))
         error_at(k, rule_place(k, l, "name"), "letters, digits, - _ .", "\"%s\" is no name for a class", l->rule->name);
     if (uses && class_ == NULL)
         error_at(k, rule_place(k, l, NULL), "class: NAME, and rules with that name in ingress.restrictions.classes",
-                 "class needs a class");
+                 "%s needs a class", pr_access_if_names[l->rule->if_]);
     else if (!uses && class_ != NULL)
         error_at(k, rule_place(k, l, "class"), "if: class", "%s uses no class", pr_access_if_names[l->rule->if_]);
     else if (uses && !pr_conf_has_class(k->c, pr_slice_str(class_)))
         error_at(k, rule_place(k, l, "class"), "a name in ingress.restrictions.classes", "there is no class \"%s\"",
                  class_);
-    if (uses && l->rule->then != PR_THEN_AUTO)
+    if (uses && l->rule->then != PR_THEN_AUTO && !(l->rule->if_ == PR_IF_LIST && l->rule->then == PR_THEN_RELAY))
         error_at(k, rule_place(k, l, "then"), "write `then` into the rules of the class",
                  "the rules of a class decide themselves");
 }
@@ -143,7 +188,7 @@ static void check_results(const struct conf_check *k, const struct listed_rule *
     }
 }
 
-static bool asks_lists(const struct pr_conf_rule *r) { return pr_conditions[r->if_].score; }
+static bool asks_lists(const struct pr_conf_rule *r) { return pr_conditions[r->if_].score && r->zone == NULL; }
 
 /* Settings that count with other conditions or results only, and scores that no client can have. */
 static void check_effect(const struct conf_check *k, const struct listed_rule *l)
@@ -155,7 +200,10 @@ static void check_effect(const struct conf_check *k, const struct listed_rule *l
     if (coded)
         pr_conf_report(k->report, severity, rule_place(k, l, "text"), "code: 450, and the text without it",
                        "the refusal would have two codes: `code` is a setting of its own");
-    if (!asks_lists(r) && rule_origin(k, l, "score") != NULL)
+    if (r->zone != NULL && rule_origin(k, l, "score") != NULL)
+        warn_at(k, rule_place(k, l, "score"), "put the zone into ingress.dnsbl",
+                "a rule with its own zone has no score");
+    else if (!asks_lists(r) && rule_origin(k, l, "score") != NULL)
         warn_at(k, rule_place(k, l, "score"), "if: dnsbl", "score counts with DNS lists only, not with %s",
                 pr_access_if_names[r->if_]);
     if ((r->then == PR_THEN_PERMIT || r->then == PR_THEN_RELAY || r->then == PR_THEN_WARN) &&
@@ -181,6 +229,60 @@ static bool ends_list(const struct conf_check *k, const struct listed_rule *l)
             ((r->then == PR_THEN_REJECT || r->then == PR_THEN_DEFER) && !pr_conf_warns_only(k->c, l->stage)));
 }
 
+static void check_reply(const struct conf_check *k, struct conf_mark at, const char *pattern)
+{
+    if (!pr_conf_reply_pattern_valid(pr_slice_str(pattern)))
+        error_at(k, at, "127.0.0.2, 127.0.0.[2..11], 127.0.[0..255].[1;3]", "\"%s\" is no pattern of replies", pattern);
+}
+
+static void check_dns_settings(const struct conf_check *k, const struct listed_rule *l)
+{
+    const struct pr_conf_rule *r = l->rule;
+    const struct pr_condition *c = &pr_conditions[r->if_];
+    const char *name = pr_access_if_names[r->if_];
+    if (r->zone != NULL && !c->zone)
+        error_at(k, rule_place(k, l, "zone"), "dnsbl, rhsbl_sender, or another DNS list", "%s has no zone", name);
+    else if (r->zone == NULL && c->zone && !c->score)
+        error_at(k, rule_place(k, l, NULL), "zone: dbl.spamhaus.org", "%s needs a zone", name);
+    else if (r->zone == NULL && r->n_replies > 0)
+        error_at(k, rule_place(k, l, "replies"), "add zone to the rule", "replies needs a zone");
+    for (size_t i = 0; i < r->n_replies; i++)
+        check_reply(k, rule_place(k, l, "replies"), r->replies[i]);
+    if (r->lookup != PR_LOOKUP_NAME && !c->lookup)
+        error_at(k, rule_place(k, l, "lookup"), "client_table, helo_table, sender_table, recipient_table",
+                 "%s has no lookup", name);
+}
+
+/* The setting that the condition lacks on this listener; NULL: none. */
+static const char *lacking(const struct pr_config *c, const struct pr_conf_listener *l, enum pr_access_if if_)
+{
+    bool owners = if_ == PR_IF_OWNER_MISMATCH || if_ == PR_IF_AUTHENTICATED_OWNER_MISMATCH ||
+                  if_ == PR_IF_UNAUTHENTICATED_OWNER_MISMATCH || if_ == PR_IF_KNOWN_OWNER_MISMATCH;
+    bool asks = l->tls_client_ca != NULL || l->client_certificate != PR_CLIENT_CERTIFICATE_AUTO;
+    if (owners && pr_conf_listener_owners(c, l).n == 0)
+        return "ingress.auth.sender_owners";
+    if (if_ == PR_IF_TRUSTED_CERTIFICATE && c->ingress.trusted_certificates.n == 0)
+        return "ingress.trusted_certificates";
+    if ((if_ == PR_IF_TRUSTED_CERTIFICATE || if_ == PR_IF_CERTIFICATE_TABLE) && !asks)
+        return "tls.client_certificate in the listener";
+    return if_ == PR_IF_VERIFIED_CERTIFICATE && l->tls_client_ca == NULL ? "tls.client_ca in the listener" : NULL;
+}
+
+static void check_needs(const struct conf_check *k, const struct listed_rule *l)
+{
+    const char *setting = NULL;
+    for (size_t i = 0; i < k->c->ingress.n_listeners; i++) {
+        const struct pr_conf_listener *listener = &k->c->ingress.listeners[i];
+        if (listener->name == NULL || !pr_conf_rule_applies(l->rule, listener))
+            continue;
+        setting = lacking(k->c, listener, l->rule->if_);
+        if (setting == NULL)
+            return;
+    }
+    if (setting != NULL)
+        warn_at(k, rule_place(k, l, NULL), NULL, "this rule never applies: it needs %s", setting);
+}
+
 static void check_rule(const struct conf_check *k, const struct listed_rule *l)
 {
     const struct pr_conf_rule *r = l->rule;
@@ -203,6 +305,8 @@ static void check_rule(const struct conf_check *k, const struct listed_rule *l)
     if (r->then == PR_THEN_REJECT && r->code != 0 && r->code < 500)
         error_at(k, rule_place(k, l, "code"), "550, or then: defer", "%u does not reject", r->code);
     check_service(k, l);
+    check_dns_settings(k, l);
+    check_needs(k, l);
     check_class(k, l);
     check_results(k, l);
     check_stage(k, l);
@@ -211,15 +315,24 @@ static void check_rule(const struct conf_check *k, const struct listed_rule *l)
     check_effect(k, l);
 }
 
+static bool is_same_list(const struct pr_conf_dnsbl *a, const struct pr_conf_dnsbl *b)
+{
+    bool same = a->zone != NULL && b->zone != NULL && strcmp(a->zone, b->zone) == 0 && a->n_replies == b->n_replies;
+    for (size_t i = 0; same && i < a->n_replies; i++)
+        same = strcmp(a->replies[i], b->replies[i]) == 0;
+    return same;
+}
+
 static void check_dnsbl(const struct conf_check *k)
 {
     for (size_t i = 0; i < k->c->ingress.n_dnsbl; i++) {
         const struct pr_conf_dnsbl *d = &k->c->ingress.dnsbl[i];
         for (size_t j = 0; j < d->n_replies; j++)
-            if (!pr_conf_reply_pattern_valid(pr_slice_str(d->replies[j])))
-                error_at(k, member_place(k, "ingress.dnsbl[].replies", d, j),
-                         "127.0.0.2, 127.0.0.[2..11], 127.0.[0..255].[1;3]", "\"%s\" is no pattern of replies",
-                         d->replies[j]);
+            check_reply(k, member_place(k, "ingress.dnsbl[].replies", d, j), d->replies[j]);
+        for (size_t j = 0; j < i; j++)
+            if (is_same_list(d, &k->c->ingress.dnsbl[j]))
+                warn_at(k, place(k, "ingress.dnsbl[].zone", d), "give each entry its own replies",
+                        "%s counts twice for the same replies", d->zone);
     }
 }
 

@@ -5,7 +5,7 @@
 #include "common/conf/validate/check.h"
 #include "common/mail/address.h"
 
-static void check_rules(const struct conf_check *k, const char *at, const struct pr_conf_checks *rules)
+static void check_rules(const struct conf_check *k, const char *at, const void *element, const struct pr_conf_checks *rules)
 {
     static const char *const keys[PR_CHECKS_PART_NR] = {"header", "mime_header", "nested_header", "body"};
     for (unsigned i = 0; i < PR_CHECKS_PART_NR; i++) {
@@ -13,7 +13,7 @@ static void check_rules(const struct conf_check *k, const char *at, const struct
         pr_buf_printf(&path, "%s.%s", at, keys[i]);
         for (size_t j = 0; j < rules->of[i].n; j++)
             if (access(rules->of[i].files[j], R_OK) != 0)
-                pr_conf_report(k->report, pr_conf_missing_file(k->c, rules->of[i].files[j]), place(k, pr_buf_cstr(&path), NULL), NULL,
+                pr_conf_report(k->report, pr_conf_missing_file(k->c, rules->of[i].files[j]), place(k, pr_buf_cstr(&path), element), NULL,
                                "%s cannot be read", rules->of[i].files[j]);
         pr_buf_fini(&path);
     }
@@ -27,15 +27,14 @@ static bool returns(const struct pr_config *c)
     return false;
 }
 
-static void check_filter(const struct conf_check *k)
+static void check_filter(const struct conf_check *k, struct conf_mark at, const char *name)
 {
     const struct pr_config *c = k->c;
-    struct conf_mark at = place(k, "ingress.content_filter", NULL);
-    if (c->ingress.content_filter == NULL)
+    if (name == NULL || name[0] == '\0')
         return;
-    if (pr_config_content_filter(c) == NULL)
+    if (pr_config_filter(c, pr_slice_str(name)) == NULL)
         conf_error(k->report, at, "routes: [{domain: \"filter:NAME\", via: \"[127.0.0.1]:10024\"}]", "no route has the filter \"%s\"",
-                   c->ingress.content_filter);
+                   name);
     else if (!returns(c))
         conf_warning(k->report, at, "a listener of kind private with filtered: true", "no listener takes mail back from the filter");
 }
@@ -51,12 +50,14 @@ static void check_bcc(const struct conf_check *k)
 void pr_conf_content_check(const struct conf_check *k)
 {
     const struct pr_config *c = k->c;
-    check_rules(k, "ingress.checks", &c->ingress.checks);
-    check_rules(k, "delivery.checks", &c->delivery.checks);
-    check_filter(k);
+    check_rules(k, "ingress.checks", NULL, &c->ingress.checks);
+    check_rules(k, "delivery.checks", NULL, &c->delivery.checks);
+    check_filter(k, place(k, "ingress.content_filter", NULL), c->ingress.content_filter);
     check_bcc(k);
     for (size_t i = 0; i < c->ingress.n_listeners; i++) {
         const struct pr_conf_listener *l = &c->ingress.listeners[i];
+        check_rules(k, "ingress.listeners[].checks", l, &l->checks);
+        check_filter(k, place(k, "ingress.listeners[].content_filter", l), l->content_filter);
         if (l->proxy_filter != NULL && pr_config_filter(c, pr_slice_str(l->proxy_filter)) == NULL)
             conf_error(k->report, place(k, "ingress.listeners[].proxy_filter", l), "routes: [{domain: \"filter:NAME\", via: \"[127.0.0.1]:10024\"}]",
                        "no route has the filter \"%s\"", l->proxy_filter);

@@ -256,6 +256,29 @@ static void check_ingress(const struct conf_check *k)
                 c->hostname);
 }
 
+static void check_overrides(const struct conf_check *k, const struct pr_conf_listener *l)
+{
+    for (size_t i = 0; i < l->sender_owners.n; i++)
+        if (!pr_conf_table_named(k->c, l->sender_owners.names[i]))
+            error_at(k, place(k, "ingress.listeners[].sender_owners", l), "name one of `tables`", "there is no table \"%s\"",
+                     l->sender_owners.names[i]);
+    if (l->message_size_max > k->c->ingress.message_size_max)
+        error_at(k, place(k, "ingress.listeners[].message_size", l), "raise that, and set the lower limit in the other listeners",
+                 "this is more than ingress.limits.message_size");
+}
+
+static void check_client_certificate(const struct conf_check *k, const struct pr_conf_listener *l)
+{
+    if (l->client_certificate != PR_CLIENT_CERTIFICATE_REQUIRE)
+        return;
+    struct conf_mark at = place(k, "ingress.listeners[].tls.client_certificate", l);
+    enum pr_listener_tls tls = pr_conf_listener_tls(k->c, l);
+    if (l->tls_client_ca == NULL)
+        error_at(k, at, "set tls.client_ca", "no client certificate can be verified");
+    if (tls != PR_LISTENER_TLS_REQUIRED && tls != PR_LISTENER_TLS_IMPLICIT)
+        error_at(k, at, "tls.mode: required", "clients without TLS would need no certificate");
+}
+
 void pr_conf_listeners_check(const struct conf_check *k)
 {
     const struct pr_config *c = k->c;
@@ -266,6 +289,8 @@ void pr_conf_listeners_check(const struct conf_check *k)
         check_trusted(k, "ingress.listeners[].trusted_networks", l, l->trusted_networks, l->n_trusted_networks);
         check_proxies(k, l, "ingress.listeners[].proxy_networks", l->proxy_networks, l->n_proxy_networks);
         check_proxies(k, l, "ingress.listeners[].xclient_networks", l->xclient_networks, l->n_xclient_networks);
+        check_overrides(k, l);
+        check_client_certificate(k, l);
     }
     check_domains(k, "ingress.own_domains", c->ingress.own_domains, c->ingress.n_own_domains);
     check_domains(k, "ingress.relay_domains", c->ingress.relay_domains, c->ingress.n_relay_domains);
@@ -279,6 +304,10 @@ void pr_conf_ingress_check(const struct conf_check *k)
     check_recipients(k, "ingress.own_recipients", c->ingress.own_recipients, c->ingress.n_own_recipients);
     check_recipients(k, "ingress.auth.tables", c->ingress.auth.tables, c->ingress.auth.n_tables);
     check_recipients(k, "ingress.hosted.tables", c->ingress.hosted.tables, c->ingress.hosted.n_tables);
+    check_recipients(k, "ingress.relay_domain_tables", c->ingress.relay_domain_tables.names, c->ingress.relay_domain_tables.n);
+    check_recipients(k, "ingress.alias_domain_tables", c->ingress.alias_domain_tables.names, c->ingress.alias_domain_tables.n);
+    check_recipients(k, "ingress.trusted_certificates", c->ingress.trusted_certificates.names, c->ingress.trusted_certificates.n);
+    check_recipients(k, "ingress.auth.sender_owners", c->ingress.auth.sender_owners.names, c->ingress.auth.sender_owners.n);
     check_recipients(k, "ingress.relay_recipients", c->ingress.relay_recipients, c->ingress.n_relay_recipients);
     check_http(k);
     check_ingress(k);

@@ -8,7 +8,7 @@
  *   4. The first permit, relay, reject or defer ends the run.
  *
  * A rule, or the value of a table, may name a class. Then the rules of that class come next, and after them the rule behind
- * the one that named it. */
+ * the one that named it. The condition `list` does the same, but a permit inside ends only that class. */
 #include "common/filter/access/access.h"
 
 #include <stdio.h>
@@ -26,28 +26,11 @@ static enum answer (*const evaluate[PR_IF_NR])(struct pr_access_run *r, const st
 
 /* ---- life ---- */
 
-static bool needs_dns(const struct pr_config *c)
-{
-    if (c->ingress.n_milters > 0)
-        return true; /* they are told the client's name */
-    if (c->ingress.mailauth.policy != PR_MAILAUTH_OFF)
-        return true;
-    if (c->ingress.n_dnsbl > 0 && pr_conf_screens(c))
-        return true;
-    for (size_t s = 0; s < PR_ACCESS_LIST_NR; s++)
-        for (size_t i = 0; i < c->ingress.restrictions[s].n; i++)
-            if (pr_conditions[c->ingress.restrictions[s].rules[i].if_].dns)
-                return true;
-    return false;
-}
-
 struct pr_access *pr_access_new(uv_loop_t *loop, struct pr_config *config, struct pr_tables *tables, char **reterr_text)
 {
     struct pr_access *a = pr_new(struct pr_access);
     a->config = pr_config_ref(config);
     a->tables = tables;
-    if (!needs_dns(config))
-        return a;
     struct pr_resolver_options o = {
         .servers = (const char *const *)config->delivery.dns_servers,
         .n_servers = config->delivery.n_dns_servers,
@@ -122,7 +105,7 @@ static void access_refuse(struct pr_access_run *r, const struct pr_conf_rule *ru
         set_reply(res, 451, "4.4.3", PR_SLICE_LIT("Temporary failure of a look-up, try again later"));
         return;
     }
-    if (rule->code == 0 && rule->text == NULL && null_mx_reply(r, rule->if_))
+    if (rule->code < 500 && rule->text == NULL && null_mx_reply(r, rule->if_))
         return;
     if (defer != (code < 500))
         code = defer ? 450 : 554;
@@ -132,11 +115,21 @@ static void access_refuse(struct pr_access_run *r, const struct pr_conf_rule *ru
         set_reply(res, code, c->enhanced, said->text);
     else
         set_reply(res, code, c->enhanced, pr_slice_str(c->text));
-    if (rule->if_ == PR_IF_DNSBL && rule->text == NULL)
-        pr_buf_printf(&res->text, " %s", pr_buf_cstr(&r->listed));
+    if (c->zone && c->then == PR_THEN_REJECT && rule->text == NULL)
+        pr_buf_printf(&res->text, " %s", rule->zone != NULL ? pr_access_zone_shown(rule->zone) : pr_buf_cstr(&r->listed));
 }
 
 /* ---- rules ---- */
+
+/* Without `then`, the rule's code says whether a refusal is temporary. A null MX is final in any case. */
+static enum pr_access_then by_code(const struct pr_access_run *r, const struct pr_conf_rule *rule, enum pr_access_then then)
+{
+    if (rule->then != PR_THEN_AUTO || rule->code == 0 || (r->null_mx && rule->if_ != PR_IF_UNKNOWN_HELO))
+        return then;
+    if (rule->code < 500)
+        return then == PR_THEN_REJECT ? PR_THEN_DEFER : then;
+    return pr_conditions[rule->if_].then == PR_THEN_DEFER ? PR_THEN_REJECT : then;
+}
 
 /* *ret_unsure: a look-up failed, or the table's value is not a known action. */
 static enum pr_access_then wanted(struct pr_access_run *r, const struct pr_conf_rule *rule, enum answer answer,
@@ -153,11 +146,12 @@ static enum pr_access_then wanted(struct pr_access_run *r, const struct pr_conf_
             return PR_THEN_AUTO; /* DUNNO */
         if (then == PR_THEN_AUTO)
             then = said->then;
-        *ret_unsure = !known && rule->then == PR_THEN_AUTO;
+        bool forgeable = rule->lookup != PR_LOOKUP_NAME && said->then == PR_THEN_PERMIT && said->extra != ACCESS_DISCARD;
+        *ret_unsure = (!known || forgeable) && rule->then == PR_THEN_AUTO;
     } else if (then == PR_THEN_AUTO) {
         then = pr_conditions[rule->if_].then;
     }
-    return *ret_unsure && then != PR_THEN_WARN ? PR_THEN_DEFER : then;
+    return *ret_unsure && then != PR_THEN_WARN ? PR_THEN_DEFER : by_code(r, rule, then);
 }
 
 static void tell(struct pr_access_run *r, const struct pr_conf_rule *rule, struct pr_access_step step)
@@ -196,6 +190,39 @@ static void access_defer_now(struct pr_access_run *r)
     access_refuse(r, r->later, &said, false);
 }
 
+/* A permit ends the innermost `list`. False: there is none, so it ends the run. */
+static bool end_list(struct pr_access_run *r, const struct pr_conf_rule *rule, enum pr_access_then then)
+{
+    for (size_t n = r->n_callers; n > 0; n--) {
+        const struct access_frame *f = &r->callers[n - 1];
+        const struct pr_conf_rule *caller = &f->list->rules[f->i];
+        if (caller->if_ != PR_IF_LIST)
+            continue;
+        /* warn_only must not let a client past the rule that refuses relaying. */
+        if (r->facts.relays && (then == PR_THEN_RELAY || (caller->then == PR_THEN_RELAY && !r->spared))) {
+            then = PR_THEN_RELAY;
+            r->relayed = rule;
+            r->relayed_index = r->i;
+            r->facts.relays = false;
+        }
+        tell(r, rule, (struct pr_access_step){.then = then});
+        r->n_callers = n;
+        r->i = r->list->n - 1; /* as if it were the last rule of the list's own class */
+        return true;
+    }
+    return false;
+}
+
+static void access_relay_now(struct pr_access_run *r)
+{
+    struct pr_access_result *res = &r->result;
+    if (r->relayed == NULL || res->then == PR_THEN_REJECT || res->then == PR_THEN_DEFER)
+        return;
+    res->then = PR_THEN_RELAY;
+    res->rule = r->relayed;
+    res->index = r->relayed_index;
+}
+
 static void access_take(struct pr_access_run *r, const struct pr_conf_rule *rule, enum answer answer)
 {
     struct access_action said = {.then = PR_THEN_AUTO};
@@ -205,8 +232,12 @@ static void access_take(struct pr_access_run *r, const struct pr_conf_rule *rule
     bool discards = then == PR_THEN_PERMIT && rule->then == PR_THEN_AUTO && said.extra == ACCESS_DISCARD;
     if (then == PR_THEN_REJECT && r->lenient)
         then = PR_THEN_DEFER;
-    if ((refuses || discards) && pr_conf_warns_only(r->access->config, r->facts.stage))
+    if ((refuses || discards) && pr_conf_warns_only(r->access->config, r->facts.stage)) {
         then = PR_THEN_WARN;
+        r->spared = true;
+    }
+    if ((then == PR_THEN_PERMIT || then == PR_THEN_RELAY) && !discards && end_list(r, rule, then))
+        return;
     bool acts = !r->decided && (then == PR_THEN_AUTO || (discards && then == PR_THEN_PERMIT));
     bool decides = !r->decided && then != PR_THEN_AUTO && then != PR_THEN_WARN;
     if (decides) {
@@ -224,7 +255,9 @@ static void access_take(struct pr_access_run *r, const struct pr_conf_rule *rule
 
 static void clear_condition(struct pr_access_run *r)
 {
-    r->step = 0;
+    r->phase = r->step = 0;
+    r->classified = false;
+    r->servers = NULL;
     r->heard = false;
     r->null_mx = false;
     pr_access_keys_clear(&r->keys);
@@ -253,6 +286,8 @@ static const struct pr_conf_rule *access_rule(struct pr_access_run *r)
             r->list = f->list;
             r->i = f->i + 1;
             r->class_ = f->class_;
+            if (f->list->rules[f->i].if_ == PR_IF_LIST)
+                r->lenient = f->lenient;
         }
         const struct pr_conf_rule *rule = &r->list->rules[r->i];
         if (r->class_ == NULL || is_of_class(rule, pr_slice_str(r->class_)))
@@ -260,34 +295,50 @@ static const struct pr_conf_rule *access_rule(struct pr_access_run *r)
     }
 }
 
-/* The class that the condition leads to; empty: none. */
-static struct pr_slice class_called(const struct pr_access_run *r, const struct pr_conf_rule *rule, enum answer answer)
+static struct access_frame class_frame(const struct pr_access_run *r, const char *name)
 {
-    struct access_action a;
-    struct pr_slice value = pr_slice_trim(pr_buf_slice(&r->value));
-    if (answer == ANSWER_YES && rule->if_ == PR_IF_CLASS)
-        return pr_slice_str(rule->class_);
-    bool says = answer == ANSWER_YES && rule->then == PR_THEN_AUTO && pr_conditions[rule->if_].then == PR_THEN_AUTO;
-    return says && !pr_access_action_parse(value, &a) && pr_conf_has_class(r->access->config, value) ? value : pr_slice("", 0);
+    return (struct access_frame){.list = &r->access->config->ingress.restrictions[PR_ACCESS_CLASSES], .class_ = name};
 }
 
-static void enter_class(struct pr_access_run *r, struct pr_slice name)
+/* The rules that the condition leads to; their list is NULL if there are none. */
+static struct access_frame rules_called(struct pr_access_run *r, const struct pr_conf_rule *rule, enum answer answer)
 {
-    const struct pr_conf_rules *classes = &r->access->config->ingress.restrictions[PR_ACCESS_CLASSES];
-    size_t first = 0;
-    while (!is_of_class(&classes->rules[first], name))
-        first++;
-    r->callers[r->n_callers++] = (struct access_frame){r->list, r->i, r->class_};
-    r->list = classes;
-    r->class_ = classes->rules[first].name;
-    r->i = first;
+    struct access_action a;
+    if (answer == ANSWER_YES && rule->class_ != NULL)
+        return class_frame(r, rule->class_);
+    bool says = answer == ANSWER_YES && rule->then == PR_THEN_AUTO && pr_conditions[rule->if_].then == PR_THEN_AUTO;
+    if (!says || pr_access_action_parse(pr_buf_slice(&r->value), &a))
+        return (struct access_frame){.list = NULL};
+    const struct pr_conf_rules *list = pr_access_value_rules(r->access->config, pr_buf_slice(&r->value), &r->arena);
+    bool one_class = list != NULL && list->n == 1 && list->rules[0].class_ != NULL;
+    return one_class ? class_frame(r, list->rules[0].class_) : (struct access_frame){.list = list};
+}
+
+static void enter_rules(struct pr_access_run *r, struct access_frame called)
+{
+    r->callers[r->n_callers++] = (struct access_frame){r->list, r->i, r->class_, r->lenient};
+    r->calls++;
+    r->list = called.list;
+    r->class_ = called.class_;
+    r->i = 0;
     clear_condition(r);
+}
+
+static bool run_owner(struct pr_access_run *r)
+{
+    r->running = true;
+    enum answer answer = pr_access_login_owns(r);
+    r->running = false;
+    r->result.then = answer == ANSWER_YES ? PR_THEN_PERMIT : answer == ANSWER_UNSURE ? PR_THEN_DEFER : PR_THEN_AUTO;
+    return answer != ANSWER_WAIT;
 }
 
 /* True when the run is over. */
 static bool run(struct pr_access_run *r)
 {
     const struct pr_conf_rule *rule;
+    if (r->only_owner)
+        return run_owner(r);
     r->running = true;
     while ((!r->decided || r->ops->all) && (rule = access_rule(r)) != NULL) {
         if (!pr_conf_rule_applies(rule, r->facts.listener)) {
@@ -295,21 +346,23 @@ static bool run(struct pr_access_run *r)
             next_rule(r);
             continue;
         }
+        r->rule = rule;
         enum answer answer = evaluate[rule->if_](r, rule);
         if (answer == ANSWER_WAIT) {
             r->running = false;
             return false;
         }
-        struct pr_slice class_ = class_called(r, rule, answer);
-        if (class_.len > 0 && r->n_callers < CLASS_DEPTH_MAX) {
+        struct access_frame called = rules_called(r, rule, answer);
+        if (called.list != NULL && r->n_callers < CLASS_DEPTH_MAX && r->calls < CLASS_CALLS_MAX) {
             tell(r, rule, (struct pr_access_step){.calls = true});
-            enter_class(r, class_);
+            enter_rules(r, called);
             continue;
         }
-        access_take(r, rule, class_.len > 0 ? ANSWER_UNSURE : answer);
+        access_take(r, rule, called.list != NULL ? ANSWER_UNSURE : answer);
         next_rule(r);
     }
     access_defer_now(r);
+    access_relay_now(r);
     r->running = false;
     return true;
 }
@@ -329,8 +382,11 @@ struct pr_access_run *pr_access_run_new(struct pr_access *a, const struct pr_acc
     r->ops = ops;
     r->data = data;
     r->list = &a->config->ingress.restrictions[facts->stage];
+    r->keys.dotted = !pr_conf_matches_subdomains(a->config, "access_tables");
     return r;
 }
+
+void pr_access_run_owner(struct pr_access_run *r) { r->only_owner = true; }
 
 bool pr_access_run_start(struct pr_access_run *r)
 {
@@ -345,9 +401,14 @@ void pr_access_said(struct pr_access_run *r, struct pr_slice action)
     pr_access_heard(r);
 }
 
+const char *pr_access_list_name(enum pr_access_stage stage, const struct pr_conf_rule *rule)
+{
+    return rule->name == NULL ? pr_access_stage_names[stage] : rule->name[0] == '\0' ? "value" : "classes";
+}
+
 void pr_access_place(enum pr_access_stage stage, const struct pr_conf_rule *rule, size_t index, char ret[PR_ACCESS_PLACE_MAX])
 {
-    (void)snprintf(ret, PR_ACCESS_PLACE_MAX, "%s.%zu:%s", rule->name != NULL ? "classes" : pr_access_stage_names[stage], index + 1,
+    (void)snprintf(ret, PR_ACCESS_PLACE_MAX, "%s.%zu:%s", pr_access_list_name(stage, rule), index + 1,
                    pr_access_if_names[rule->if_]);
 }
 
@@ -373,5 +434,6 @@ void pr_access_run_free(struct pr_access_run *r)
     pr_buf_fini(&r->later_text);
     pr_buf_fini(&r->result.text);
     pr_access_orders_fini(&r->result.orders);
+    pr_arena_fini(&r->arena);
     pr_free(r);
 }

@@ -9,19 +9,19 @@
 
 #include <uv.h>
 
-#include "common/conf/config.h"
+#include "common/conf/virtual.h"
 #include "common/mail/address.h"
 #include "common/mailauth/mailauth.h"
 #include "common/table/table.h"
 
 struct pr_access;
-/* Takes a reference to the configuration. Creates a resolver only if a rule needs the DNS. reterr_text: set if it could
- * not be created, to be freed by the caller; then such rules defer. */
+/* Takes a reference to the configuration. reterr_text: set if the resolver could not be created, to be freed by the
+ * caller; then rules that need the DNS defer. */
 struct pr_access *pr_access_new(uv_loop_t *loop, struct pr_config *config, struct pr_tables *tables, char **reterr_text);
 /* All runs must have been freed. on_closed may be NULL; the memory is freed right after it. */
 void pr_access_close(struct pr_access *a, void (*on_closed)(void *data), void *data);
 
-/* For other checks of the same clients; NULL: no rule or setting needs one, or it could not be created. */
+/* For other checks of the same clients; NULL: it could not be created. */
 struct pr_resolver *pr_access_resolver(const struct pr_access *a);
 
 struct pr_access_facts {
@@ -32,6 +32,13 @@ struct pr_access_facts {
     bool trusted;                   /* in a trusted network */
     bool relays;                    /* RCPT: the domain is not ours and the client may not relay */
     bool login_mismatch;            /* from MAIL on: the login may not use this sender */
+    bool credential;                /* the login is a tenant's credential, whose senders are checked elsewhere */
+    bool foreign;                   /* RCPT: only clients that may relay can send there */
+    bool bare_sender, bare_recipient; /* the client gave it without a domain */
+    bool tls, certificate_verified;
+    struct pr_slice fingerprints;      /* of the client's certificate and of its key, separated by a blank; empty: none */
+    struct pr_slice name;              /* of the client, from XCLIENT; empty: the DNS is asked */
+    const struct pr_virtual *virtuals; /* NULL: those of the configuration */
     const struct mail_address *sender, *recipient; /* NULL: not yet known */
     size_t n_rcpts;
     const struct mailauth_results *mailauth; /* end of data; NULL: the content was not checked */
@@ -91,20 +98,27 @@ struct pr_access_ops {
     void (*greylist)(void *data);
 };
 
-/* Is the value of an access table a known action, or a class? Unknown ones defer the mail, and so does a filter without a route. */
+/* Is the value of an access table a known action, or a list of classes and of Postfix's restrictions?
+ * Unknown ones defer the mail, and so does a filter without a route. */
 bool pr_access_value_known(const struct pr_config *config, struct pr_slice value);
 
 /* What the value of a permanent list of the screen says. */
 enum pr_access_screen { PR_ACCESS_SCREEN_DUNNO, PR_ACCESS_SCREEN_PERMIT, PR_ACCESS_SCREEN_REJECT, PR_ACCESS_SCREEN_UNKNOWN };
 enum pr_access_screen pr_access_screen_value(struct pr_slice value);
 
-/* Writes the place and the condition of a rule for people: rcpt.4:dnsbl, or classes.2:dnsbl for one of a class. */
+/* Writes the place and the condition of a rule for people: rcpt.4:dnsbl, classes.2:dnsbl for one of a class, or
+ * value.1:dnsbl for one in the value of a table. */
 enum { PR_ACCESS_PLACE_MAX = 64 };
 void pr_access_place(enum pr_access_stage stage, const struct pr_conf_rule *rule, size_t index, char ret[PR_ACCESS_PLACE_MAX]);
+/* The first word of that. */
+const char *pr_access_list_name(enum pr_access_stage stage, const struct pr_conf_rule *rule);
 
 struct pr_access_run;
 struct pr_access_run *pr_access_run_new(struct pr_access *a, const struct pr_access_facts *facts, const struct pr_access_ops *ops,
                                         void *data);
+/* Before the start: in place of the rules, finds out whether sender_owners lists the login for the sender. The result is
+ * PERMIT if so, and DEFER if a table fails. */
+void pr_access_run_owner(struct pr_access_run *r);
 /* True: done already, and ops.done will not be called. */
 bool pr_access_run_start(struct pr_access_run *r);
 /* action: as in access tables. */

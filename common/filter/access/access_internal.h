@@ -4,8 +4,11 @@
 #ifndef PR_ACCESS_ACCESS_INTERNAL_H
 #define PR_ACCESS_ACCESS_INTERNAL_H
 
+#include "common/base/arena.h"
 #include "common/conf/conditions.h"
+#include "common/conf/domain_class.h"
 #include "common/filter/access/access.h"
+#include "common/filter/access/keys.h"
 #include "common/net/dns/answers.h"
 #include "common/net/dns/resolver.h"
 
@@ -19,24 +22,13 @@ enum answer {
 struct pr_access {
     struct pr_config *config;
     struct pr_tables *tables;
-    struct pr_resolver *resolver; /* NULL: no rule needs one, or it could not be created */
+    struct pr_resolver *resolver; /* NULL: it could not be created */
     void (*on_closed)(void *data);
     void *on_closed_data;
 };
 
-/* The keys of one look-up, in order. A client whose name has many labels must not use up the room for the last keys,
- * which are the most general ones. So domains with more than ACCESS_PARENTS_MAX labels are left out. */
-enum { ACCESS_PARENTS_MAX = 16, ACCESS_KEYS_MAX = 2 * ACCESS_PARENTS_MAX };
-struct access_keys {
-    struct pr_buf text;
-    struct {
-        size_t at, len;
-    } keys[ACCESS_KEYS_MAX];
-    size_t n;
-};
-
 enum name_state { NAME_UNKNOWN, NAME_ASKED, NAME_CHECKED, NAME_NONE, NAME_FALSE, NAME_FAILED, NAME_TRUE };
-enum { NAMES_MAX = 4, ZONES_MAX = 32 };
+enum { NAMES_MAX = 4, ZONES_MAX = 64, SERVERS_MAX = 16 };
 
 struct zone_query {
     struct pr_access_run *run;
@@ -45,11 +37,20 @@ struct zone_query {
 };
 
 /* A list that continues after the class that one of its rules has called. */
-enum { CLASS_DEPTH_MAX = 10 };
+enum { CLASS_DEPTH_MAX = 10, CLASS_CALLS_MAX = 1000 };
 struct access_frame {
     const struct pr_conf_rules *list;
     size_t i;
     const char *class_;
+    bool lenient; /* of the run, at the call */
+};
+
+/* The hosts that the DNS names for a domain, while a table is asked about them. The pointers are in the run's arena. */
+struct access_servers {
+    struct pr_slice domain, names[SERVERS_MAX];
+    size_t n_names, name;
+    struct in6_addr *addresses;
+    size_t n_addresses, address;
 };
 
 struct pr_access_run {
@@ -63,9 +64,17 @@ struct pr_access_run {
     struct access_frame callers[CLASS_DEPTH_MAX];
     size_t n_callers;
     bool running, decided;
+    bool only_owner; /* see pr_access_run_owner */
+    unsigned calls;  /* of classes and values so far */
+    struct pr_arena arena;
 
     /* Progress and answers of the present condition; cleared for each rule. */
-    unsigned step;
+    unsigned phase, step;
+    bool classified; /* domain_class is known */
+    enum pr_domain_class domain_class;
+    struct access_servers *servers;
+    const struct pr_conf_rule *rule;
+    bool in_zone; /* the rule's DNS list has the name */
     uint64_t dns_id, table_id;
     bool heard;
     enum pr_dns_status dns;
@@ -97,6 +106,9 @@ struct pr_access_run {
     size_t later_index;
     struct pr_buf later_text;
     bool lenient; /* a rule has said DEFER_IF_REJECT */
+    const struct pr_conf_rule *relayed; /* has ended a list, and allows relaying unless a later rule refuses; NULL: none */
+    size_t relayed_index;
+    bool spared; /* warn_only has turned a refusal into a warning */
 };
 
 /* access.c: call this when an answer has arrived; continues the run, unless it is running already. */
@@ -107,7 +119,39 @@ void pr_access_heard(struct pr_access_run *r);
 #include "common/conf/conditions.inc"
 #undef CONDITION
 
+static inline enum answer yes_if(bool yes) { return yes ? ANSWER_YES : ANSWER_NO; }
+
+/* The domain of an address; empty if there is none. */
+static inline struct pr_slice access_domain(const struct mail_address *a)
+{
+    return a == NULL || a->kind < MAIL_ADDRESS_DOMAIN ? pr_slice("", 0) : a->domain;
+}
+
+/* tables.c. YES: the value is in r->value. After WAIT, call them again with the same arguments. */
+enum answer pr_access_find(struct pr_access_run *r, struct pr_slice table, struct pr_slice key);
+/* Looks up each of r->keys in each table. whole: how many of the first keys are for tables of patterns too. */
+enum answer pr_access_search(struct pr_access_run *r, char *const *tables, size_t n, size_t whole);
+
+/* servers.c: asks the rule's table about the hosts that the DNS has for the domain. */
+enum answer pr_access_servers(struct pr_access_run *r, const struct pr_conf_rule *rule, struct pr_slice domain);
+
+/* users.c */
+/* YES: r->domain_class is that of the address. */
+enum answer pr_access_classify(struct pr_access_run *r, const struct mail_address *a);
+/* Does sender_owners list the login for the sender? */
+enum answer pr_access_login_owns(struct pr_access_run *r);
+
+/* values.c */
+/* Takes the next word of a list with commas or blanks. False: there is none. */
+bool pr_access_word(struct pr_slice *rest, struct pr_slice *ret);
+/* The rules that the value of a table names, in the arena, as a class whose name is empty. NULL: it is not such a list. */
+const struct pr_conf_rules *pr_access_value_rules(const struct pr_config *config, struct pr_slice value, struct pr_arena *arena);
+
 /* client.c */
+/* Does the answer of a DNS list match one of the patterns? */
+bool pr_access_listed(char *const *replies, size_t n, const struct pr_dns_answer *answer);
+/* The part of a zone's name that replies and logs may show. */
+const char *pr_access_zone_shown(const char *zone);
 /* WAIT, or the result is in name_state. */
 enum answer pr_access_client_name(struct pr_access_run *r);
 /* WAIT, or the result is in score and listed. */
@@ -118,14 +162,6 @@ void pr_access_client_fini(struct pr_access_run *r);
 void pr_access_sender_fini(struct pr_access_run *r);
 
 /* keys.c */
-void pr_access_keys_clear(struct access_keys *k);
-void pr_access_keys_fini(struct access_keys *k);
-struct pr_slice pr_access_key(const struct access_keys *k, size_t i);
-/* whole: the table contains patterns, so parts of the name are not tried (as in Postfix). */
-void pr_access_keys_domain(struct access_keys *k, struct pr_slice domain, bool whole);
-void pr_access_keys_address(struct access_keys *k, struct pr_slice address, bool whole);
-void pr_access_keys_mailbox(struct access_keys *k, const struct mail_address *a, const char *delimiter, bool whole);
-
 /* The value of an access table: OK, DUNNO, REJECT text, DEFER text, WARN text, 4yz or 5yz text, or one of the following.
  * False: not a known action. */
 enum access_extra {

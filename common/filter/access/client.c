@@ -49,7 +49,7 @@ static void on_names(void *data, uint64_t id, const struct pr_dns_answer *answer
     r->name_id = 0;
     for (size_t i = 0; i < answer->n && r->n_names < NAMES_MAX; i++)
         if (answer->mx[i].host[0] != '\0')
-            r->names[r->n_names++] = pr_strdup(answer->mx[i].host);
+            r->names[r->n_names++] = pr_arena_cstr(&r->arena, pr_slice_str(answer->mx[i].host));
     if (r->n_names > 0)
         look_at_name(r);
     else
@@ -58,7 +58,10 @@ static void on_names(void *data, uint64_t id, const struct pr_dns_answer *answer
 
 enum answer pr_access_client_name(struct pr_access_run *r)
 {
-    if (r->name_state == NAME_UNKNOWN && r->facts.address == NULL) {
+    if (r->name_state == NAME_UNKNOWN && r->facts.name.len > 0) {
+        r->names[r->n_names++] = pr_arena_cstr(&r->arena, r->facts.name);
+        r->name_state = NAME_TRUE;
+    } else if (r->name_state == NAME_UNKNOWN && r->facts.address == NULL) {
         r->name_state = NAME_NONE;
     } else if (r->name_state == NAME_UNKNOWN && r->access->resolver == NULL) {
         r->name_state = NAME_FAILED;
@@ -95,19 +98,27 @@ struct pr_access_client pr_access_client_found(const struct pr_access_run *r)
 
 /* ---- score ---- */
 
-static bool counts(const struct pr_conf_dnsbl *list, const struct in6_addr *reply)
+static bool counts(char *const *replies, size_t n, const struct in6_addr *reply)
 {
-    if (list->n_replies == 0)
+    if (n == 0)
         return pr_conf_reply_matches(PR_SLICE_LIT("127.[0..255].[0..255].[0..255]"), reply) &&
                !pr_conf_reply_matches(PR_SLICE_LIT("127.255.255.[0..255]"), reply);
-    for (size_t i = 0; i < list->n_replies; i++)
-        if (pr_conf_reply_matches(pr_slice_str(list->replies[i]), reply))
+    for (size_t i = 0; i < n; i++)
+        if (pr_conf_reply_matches(pr_slice_str(replies[i]), reply))
+            return true;
+    return false;
+}
+
+bool pr_access_listed(char *const *replies, size_t n, const struct pr_dns_answer *answer)
+{
+    for (size_t i = 0; i < answer->n; i++)
+        if (counts(replies, n, &answer->addrs[i]))
             return true;
     return false;
 }
 
 /* Lists for paying customers have the customer's key in a label of the zone. Replies and logs get what follows it. */
-static const char *public_part(const char *zone)
+const char *pr_access_zone_shown(const char *zone)
 {
     enum { KEY_MIN = 12, KEY_WITH_DIGITS_MIN = 8 };
     const char *shown = zone;
@@ -119,19 +130,24 @@ static const char *public_part(const char *zone)
     return shown;
 }
 
+static void name_once(struct pr_buf *listed, const char *zone)
+{
+    for (struct pr_slice rest = pr_buf_slice(listed); rest.len > 0;)
+        if (pr_slice_eq_str(pr_slice_trim(pr_slice_cut(rest, ',', &rest)), zone))
+            return;
+    pr_buf_printf(listed, "%s%s", listed->len > 0 ? ", " : "", zone);
+}
+
 static void on_listing(void *data, uint64_t id, const struct pr_dns_answer *answer)
 {
     struct zone_query *q = data;
     struct pr_access_run *r = q->run;
     const struct pr_conf_dnsbl *list = &r->access->config->ingress.dnsbl[q->zone];
-    bool listed = false;
     (void)id;
     q->id = 0;
-    for (size_t i = 0; i < answer->n && !listed; i++)
-        listed = counts(list, &answer->addrs[i]);
-    if (listed) {
+    if (pr_access_listed(list->replies, list->n_replies, answer)) {
         r->score += list->allows ? -(int64_t)list->weight : (int64_t)list->weight;
-        pr_buf_printf(&r->listed, "%s%s", r->listed.len > 0 ? ", " : "", public_part(list->zone));
+        name_once(&r->listed, pr_access_zone_shown(list->zone));
     }
     if (--r->zones_waiting == 0)
         pr_access_heard(r);
@@ -169,7 +185,5 @@ void pr_access_client_fini(struct pr_access_run *r)
     for (size_t i = 0; i < ZONES_MAX; i++)
         if (r->zones[i].id != 0)
             pr_resolver_cancel(r->access->resolver, r->zones[i].id);
-    for (size_t i = 0; i < r->n_names; i++)
-        pr_free(r->names[i]);
     pr_buf_fini(&r->listed);
 }

@@ -1,13 +1,9 @@
 /* One function per condition. One that has to wait is called again for the same rule; `step` records its progress. */
 #include "common/filter/access/access_internal.h"
 
-#include <arpa/inet.h>
-
 #include "common/sys/ip_text.h"
 
 /* ---- conditions without look-ups ---- */
-
-static enum answer yes_if(bool yes) { return yes ? ANSWER_YES : ANSWER_NO; }
 
 #define KNOWN(name, expression)                                                                   \
     enum answer pr_condition_##name(struct pr_access_run *r, const struct pr_conf_rule *rule)     \
@@ -35,14 +31,30 @@ static bool is_partial(const struct mail_address *a)
     return a != NULL && a->kind == MAIL_ADDRESS_DOMAIN && !is_full(a->domain);
 }
 
+/* As in Postfix: a host name with or without dots, an address, or an address literal. */
+static bool is_valid_helo(struct pr_slice name)
+{
+    struct in6_addr address;
+    bool numeric = true;
+    if (name.len > 1 && name.ptr[name.len - 1] == '.')
+        name.len--;
+    for (size_t i = 0; i < name.len; i++)
+        numeric = numeric && (pr_is_digit(name.ptr[i]) || name.ptr[i] == '.');
+    return pr_ip_parse(name, &address) || pr_mail_literal_valid(name) || (!numeric && pr_mail_domain_valid(name, false));
+}
+
 KNOWN(any, true)
 KNOWN(trusted_network, f->trusted)
 KNOWN(authenticated, f->login.len > 0)
 KNOWN(unauth_destination, f->relays)
 KNOWN(non_fqdn_helo, f->helo.len > 0 && !(is_full(f->helo) && pr_mail_helo_valid(f->helo)))
-KNOWN(non_fqdn_sender, is_partial(f->sender))
-KNOWN(non_fqdn_recipient, is_partial(f->recipient))
-KNOWN(sender_login_mismatch, f->login_mismatch)
+KNOWN(non_fqdn_sender, f->bare_sender || is_partial(f->sender))
+KNOWN(non_fqdn_recipient, f->bare_recipient || is_partial(f->recipient))
+KNOWN(invalid_helo, f->helo.len > 0 && !is_valid_helo(f->helo))
+KNOWN(auth_destination, f->recipient != NULL && !f->foreign)
+KNOWN(foreign_destination, f->recipient != NULL && f->foreign)
+KNOWN(plaintext_session, !f->tls)
+KNOWN(verified_certificate, f->certificate_verified)
 KNOWN(multi_recipient_bounce, f->sender != NULL && f->sender->kind == MAIL_ADDRESS_NULL && f->n_rcpts > 1)
 
 /* ---- names of the client ---- */
@@ -121,7 +133,11 @@ enum answer pr_condition_unknown_helo(struct pr_access_run *r, const struct pr_c
 
 static enum answer unknown_of(struct pr_access_run *r, const struct mail_address *a)
 {
-    return a == NULL || a->kind != MAIL_ADDRESS_DOMAIN ? ANSWER_NO : unknown_domain(r, a->domain);
+    enum answer known = a == NULL || a->kind != MAIL_ADDRESS_DOMAIN ? ANSWER_NO : pr_access_classify(r, a);
+    if (known != ANSWER_YES)
+        return known;
+    bool ends_here = r->domain_class != PR_DOMAIN_FOREIGN && r->domain_class != PR_DOMAIN_RELAY; /* so it needs no DNS records */
+    return ends_here ? ANSWER_NO : unknown_domain(r, a->domain);
 }
 
 enum answer pr_condition_unknown_sender_domain(struct pr_access_run *r, const struct pr_conf_rule *rule)
@@ -134,123 +150,6 @@ enum answer pr_condition_unknown_recipient_domain(struct pr_access_run *r, const
 {
     (void)rule;
     return unknown_of(r, r->facts.recipient);
-}
-
-/* ---- tables ---- */
-
-static void on_value(void *data, enum pr_table_status status, struct pr_slice value)
-{
-    struct pr_access_run *r = data;
-    r->table_id = 0;
-    r->heard = true;
-    r->found = status;
-    pr_buf_clear(&r->value);
-    pr_buf_add(&r->value, value);
-    pr_access_heard(r);
-}
-
-/* Looks up the keys from `step` on, until one is found. */
-static enum answer ask_table(struct pr_access_run *r, const struct pr_conf_rule *rule)
-{
-    for (; r->step < r->keys.n; r->step++) {
-        struct pr_slice key = pr_access_key(&r->keys, r->step);
-        if (r->table_id != 0)
-            return ANSWER_WAIT;
-        if (!r->heard)
-            r->table_id = pr_table_find(r->access->tables, pr_slice_str(rule->table), key, on_value, r);
-        if (!r->heard)
-            return ANSWER_WAIT;
-        r->heard = false;
-        r->table_id = 0;
-        if (r->found == PR_TABLE_NOT_FOUND)
-            continue;
-        pr_buf_printf(&r->detail, "%.*s: %.*s", PR_SLICE_ARG(key), PR_SLICE_ARG(pr_buf_slice(&r->value)));
-        return r->found == PR_TABLE_FOUND ? ANSWER_YES : ANSWER_UNSURE;
-    }
-    return ANSWER_NO;
-}
-
-static enum pr_table_type type_of(const struct pr_access_run *r, const char *table)
-{
-    const struct pr_config *c = r->access->config;
-    for (size_t i = 0; i < c->n_tables; i++)
-        if (strcmp(c->tables[i].name, table) == 0)
-            return c->tables[i].type;
-    return PR_TABLE_INLINE;
-}
-
-/* One of the keys is the client's name. If it could not be looked up, the table may have a matching entry, so the
- * answer is "unsure" and not "no". */
-static enum answer ask_with_name(struct pr_access_run *r, const struct pr_conf_rule *rule, enum pr_table_type type)
-{
-    enum answer answer = ask_table(r, rule);
-    bool nameless = type != PR_TABLE_CIDR && r->name_state == NAME_FAILED;
-    return answer == ANSWER_NO && nameless ? ANSWER_UNSURE : answer;
-}
-
-enum answer pr_condition_client_table(struct pr_access_run *r, const struct pr_conf_rule *rule)
-{
-    enum pr_table_type type = type_of(r, rule->table);
-    char text[INET6_ADDRSTRLEN] = "";
-    if (r->keys.n > 0)
-        return ask_with_name(r, rule, type);
-    if (r->facts.address == NULL)
-        return ANSWER_NO;
-    if (type != PR_TABLE_CIDR && pr_access_client_name(r) == ANSWER_WAIT)
-        return ANSWER_WAIT;
-    if (type != PR_TABLE_CIDR && r->name_state == NAME_TRUE)
-        pr_access_keys_domain(&r->keys, pr_slice_str(r->names[r->name]), type == PR_TABLE_PCRE);
-    (void)pr_ip_text(r->facts.address, text);
-    pr_access_keys_address(&r->keys, pr_slice_str(text), type == PR_TABLE_PCRE || type == PR_TABLE_CIDR);
-    return ask_with_name(r, rule, type);
-}
-
-enum answer pr_condition_helo_table(struct pr_access_run *r, const struct pr_conf_rule *rule)
-{
-    if (r->keys.n == 0)
-        pr_access_keys_domain(&r->keys, r->facts.helo, type_of(r, rule->table) == PR_TABLE_PCRE);
-    return ask_table(r, rule);
-}
-
-static enum answer mailbox_table(struct pr_access_run *r, const struct pr_conf_rule *rule, const struct mail_address *a)
-{
-    if (a == NULL)
-        return ANSWER_NO;
-    if (r->keys.n == 0)
-        pr_access_keys_mailbox(&r->keys, a, r->access->config->rewrite.recipient_delimiter,
-                               type_of(r, rule->table) == PR_TABLE_PCRE);
-    return ask_table(r, rule);
-}
-
-enum answer pr_condition_sender_table(struct pr_access_run *r, const struct pr_conf_rule *rule)
-{
-    return mailbox_table(r, rule, r->facts.sender);
-}
-
-enum answer pr_condition_recipient_table(struct pr_access_run *r, const struct pr_conf_rule *rule)
-{
-    return mailbox_table(r, rule, r->facts.recipient);
-}
-
-/* ---- DNS lists ---- */
-
-static enum answer of_score(struct pr_access_run *r, int64_t at_least, int64_t at_most)
-{
-    if (pr_access_client_score(r) == ANSWER_WAIT)
-        return ANSWER_WAIT;
-    if (r->listed.len > 0)
-        pr_buf_printf(&r->detail, "score %lld: %s", (long long)r->score, pr_buf_cstr(&r->listed));
-    return yes_if(r->score >= at_least && r->score <= at_most);
-}
-
-enum answer pr_condition_dnsbl(struct pr_access_run *r, const struct pr_conf_rule *rule)
-{
-    return of_score(r, rule->score, INT64_MAX);
-}
-
-enum answer pr_condition_dnswl(struct pr_access_run *r, const struct pr_conf_rule *rule)
-{
-    return of_score(r, INT64_MIN, -(int64_t)rule->score);
 }
 
 /* ---- policy servers ---- */
@@ -313,6 +212,8 @@ enum answer pr_condition_class(struct pr_access_run *r, const struct pr_conf_rul
     pr_buf_str(&r->detail, rule->class_);
     return ANSWER_YES; /* the run goes on with the rules of the class */
 }
+
+enum answer pr_condition_list(struct pr_access_run *r, const struct pr_conf_rule *rule) { return pr_condition_class(r, rule); }
 
 /* Never for those who may relay, and not for mail that is refused anyway. */
 enum answer pr_condition_greylist(struct pr_access_run *r, const struct pr_conf_rule *rule)

@@ -228,25 +228,33 @@ static void add_comment(struct pr_buf *out, struct pr_slice text)
             out->ptr[i] = '?';
 }
 
+static void add_remark(struct pr_buf *out, const char *opening, struct pr_slice text)
+{
+    if (text.len == 0)
+        return;
+    pr_buf_str(out, opening);
+    add_comment(out, text);
+    pr_buf_char(out, ')');
+}
+
 void pr_mail_received_format(const struct mail_received *r, struct pr_buf *out)
 {
     enum { TOKEN_MAX_OCTETS = 100, PATH_MAX_OCTETS = MAIL_PATH_MAX };
     pr_buf_str(out, "Received: from ");
     add_name(out, r->helo);
-    pr_buf_str(out, "\r\n\t(");
+    pr_buf_str(out, " (");
     add_name(out, r->client_name);
     pr_buf_char(out, ' ');
     add_address_literal(out, r->client_address);
-    pr_buf_str(out, ")\r\n\tby ");
+    pr_buf_char(out, ')');
+    add_remark(out, "\r\n\t(using ", r->tls);
+    add_remark(out, "\r\n\t(Authenticated sender: ", r->login);
+    pr_buf_str(out, "\r\n\tby ");
     add_name(out, r->by);
+    add_remark(out, " (", r->software);
     pr_buf_str(out, " with ");
     add_token(out, r->with, TOKEN_MAX_OCTETS);
-    if (r->tls.len > 0) {
-        pr_buf_str(out, "\r\n\t(");
-        add_comment(out, r->tls);
-        pr_buf_char(out, ')');
-    }
-    pr_buf_str(out, "\r\n\tid ");
+    pr_buf_str(out, " id ");
     add_token(out, r->id, TOKEN_MAX_OCTETS);
     if (r->for_.len > 0) {
         pr_buf_str(out, "\r\n\tfor <");
@@ -255,7 +263,7 @@ void pr_mail_received_format(const struct mail_received *r, struct pr_buf *out)
     }
     if (r->priority != 0)
         pr_buf_printf(out, "\r\n\tPRIORITY %d", r->priority);
-    pr_buf_str(out, ";\r\n\t");
+    pr_buf_str(out, r->for_.len > 0 ? "; " : ";\r\n\t");
     pr_mail_date_format(r->date, out);
     pr_buf_append(out, "\r\n", 2);
 }

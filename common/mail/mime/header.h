@@ -67,12 +67,15 @@ size_t pr_mail_header_undecided(const struct pr_mail_header_scan *s);
  * empty: there is none. */
 struct pr_slice pr_mail_header_value(struct pr_slice content, const char *name);
 
-/* The Received field (RFC 5321 4.4, 3848), folded, ending in CRLF. Every value is quoted or replaced so that nothing a
+/* The Received field (RFC 5321 4.4, 3848), ending in CRLF. It is worded and folded as by Postfix, because header
+ * checks and spam filters are written for that.
+ * Every value is quoted or replaced so that nothing a
  * peer or DNS said can break the field. for_ is empty unless there is exactly one recipient. id is our queue id or
  * token. */
 struct mail_received {
     struct pr_slice helo, client_name /* empty: unknown */, client_address, by, with,
         tls /* "TLSv1.3 with cipher X", or empty */, id, for_;
+    struct pr_slice login, software; /* may be empty */
     pr_wall date;
     int priority; /* RFC 6710 7; 0: no clause */
 };

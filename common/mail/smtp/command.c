@@ -324,12 +324,12 @@ static bool read_path(struct parse *p, struct pr_slice args, const char *keyword
                       struct pr_slice *ret_rest)
 {
     bool sender = p->from != NULL;
-    bool forgive = (p->ext & MAIL_FORGIVE_PATHS) != 0;
+    bool forgive = (p->ext & (MAIL_FORGIVE_PATHS | MAIL_FORGIVE_BLANKS)) != 0;
     struct pr_slice prefix = pr_slice_str(keyword);
     size_t at = prefix.len;
     while (forgive && at < args.len && args.ptr[at] == ' ')
         at++;
-    if (!pr_slice_istarts(args, prefix) || args.len == at || (args.ptr[at] != '<' && !forgive))
+    if (!pr_slice_istarts(args, prefix) || args.len == at || (args.ptr[at] != '<' && (p->ext & MAIL_FORGIVE_PATHS) == 0))
         return command_refuse(p, 501, "5.5.4", sender ? "Syntax: MAIL FROM:<address>" : "Syntax: RCPT TO:<address>");
     /* Accept UTF-8 for now: only the parameters of MAIL tell whether it is allowed. */
     unsigned flags = MAIL_ADDRESS_ALLOW_UTF8 | (sender ? MAIL_ADDRESS_ALLOW_NULL : 0) | (forgive ? MAIL_ADDRESS_BLANKS : 0);

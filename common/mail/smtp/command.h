@@ -75,6 +75,7 @@ enum mail_ext {
     /* Not an extension: accepts common but invalid forms that have only one meaning: "FROM: <a@b>", "FROM:< a@b >",
      * "FROM:a@b" (Postfix: strict_rfc821_envelopes=no). RFC 5321 3.3 allows none of them. */
     MAIL_FORGIVE_PATHS = 128,
+    MAIL_FORGIVE_BLANKS = 1 << 20, /* only the first two of these */
     MAIL_FORGIVE_UTF8 = 256, /* accepts a UTF-8 address without the SMTPUTF8 parameter, where SMTPUTF8 is offered
                               * (Postfix: strict_smtputf8=no) */
     MAIL_EXT_REQUIRETLS = 512,

@@ -51,7 +51,7 @@ struct dns_record *pr_dns_record_new(const struct pr_dns_reply *reply, enum pr_d
     r->expires_ms = expires_ms;
     r->n = reply->n;
     r->alias = reply->alias[0] == '\0' ? NULL : pr_strdup(reply->alias);
-    if (reply->n > 0 && (type == PR_DNS_MX || type == PR_DNS_PTR || type == PR_DNS_SOA || type == PR_DNS_CNAME))
+    if (reply->n > 0 && (type == PR_DNS_MX || type == PR_DNS_NS || type == PR_DNS_PTR || type == PR_DNS_SOA || type == PR_DNS_CNAME))
         r->mx = copy_mx(reply->mx, reply->n);
     else if (reply->n > 0 && (type == PR_DNS_TXT || type == PR_DNS_TLSA))
         r->texts = copy_texts(reply->texts, reply->n);

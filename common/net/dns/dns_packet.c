@@ -229,7 +229,7 @@ static int add_record(const struct packet *p, const struct rr *rr, struct pr_dns
     if (r->n == PR_DNS_RECORDS_MAX)
         return rr->type == PR_DNS_TXT || rr->type == PR_DNS_TLSA ? PR_EPARSE : 0; /* the one that matters may be among those left out */
     lower_ttl(r, rr->ttl_s);
-    if (rr->type == PR_DNS_MX || rr->type == PR_DNS_PTR || rr->type == PR_DNS_SOA || rr->type == PR_DNS_CNAME)
+    if (rr->type == PR_DNS_MX || rr->type == PR_DNS_NS || rr->type == PR_DNS_PTR || rr->type == PR_DNS_SOA || rr->type == PR_DNS_CNAME)
         return add_host(p, rr, r);
     if (rr->type == PR_DNS_TLSA) {
         r->text_bytes += rr->len;

@@ -180,6 +180,8 @@ static const char *type_name(enum pr_dns_type type)
         return "aaaa";
     case PR_DNS_MX:
         return "mx";
+    case PR_DNS_NS:
+        return "ns";
     case PR_DNS_PTR:
         return "ptr";
     case PR_DNS_SOA:

@@ -24,7 +24,7 @@ extern const char *const pr_dns_status_names[PR_DNS_STATUS_NR];
 
 /* Numbers of the record types we ask for. */
 enum pr_dns_type { PR_DNS_A = 1, PR_DNS_CNAME = 5, PR_DNS_SOA = 6, PR_DNS_PTR = 12, PR_DNS_MX = 15, PR_DNS_TXT = 16, PR_DNS_AAAA = 28,
-                   PR_DNS_TLSA = 52 };
+                   PR_DNS_TLSA = 52, PR_DNS_NS = 2 };
 
 struct pr_dns_mx {
     uint16_t preference;
@@ -37,7 +37,7 @@ struct pr_dns_answer {
     enum pr_dns_status status;
     const char *error; /* static text, for TEMP */
     size_t n;
-    const struct pr_dns_mx *mx;      /* for MX questions, and the names of CNAME, PTR and SOA questions */
+    const struct pr_dns_mx *mx;      /* for MX questions, and the names of CNAME, NS, PTR and SOA questions */
     const struct pr_slice *texts;    /* for TXT questions: the strings of each record joined, any octets; for TLSA: its data */
     const struct in6_addr *addrs;    /* for address questions, IPv4 v4-mapped */
     uint32_t ttl_s;

@@ -2,6 +2,7 @@
  * itself, so the daemons take it. */
 #include "common/base/alloc.h"
 #include "common/base/map.h"
+#include "common/conf/domain_class.h"
 #include "common/conf/tools/changed.h"
 #include "deploy/cli/check/check_files.h"
 
@@ -64,7 +65,7 @@ static void check_needs(const struct check *k)
         {"ingress.auth.logins", auth, no_auth},
         {"ingress.auth.sender_login", auth || c->ingress.auth.sender_login == PR_SENDER_LOGIN_OFF, no_auth},
         {"ingress.own_recipients", c->ingress.n_own_domains + c->ingress.hosted.n_tables > 0, "there are no ingress.own_domains"},
-        {"ingress.relay_recipients", c->ingress.n_relay_domains > 0, "there are no ingress.relay_domains"},
+        {"ingress.relay_recipients", c->ingress.n_relay_domains + c->ingress.relay_domain_tables.n > 0, "there are no ingress.relay_domains"},
         {"ingress.mailauth.trusted_sealers", mailauth, no_mailauth},
         {"ingress.mailauth.exempt_networks", mailauth, no_mailauth},
         {"ingress.mailauth.exempt_domains", mailauth, no_mailauth},
@@ -137,7 +138,7 @@ static bool takes_mail(const struct check *k, const struct pr_conf_listener *l)
     const struct pr_config *c = k->c;
     bool trusts = l->trusted_networks != NULL ? l->n_trusted_networks > 0 : c->ingress.n_trusted_networks > 0;
     return trusts || l->filtered || pr_conf_listener_auth(l) != PR_LISTENER_AUTH_OFF || pr_conf_rules_check_relay(c, l) ||
-           c->ingress.n_own_domains + c->ingress.hosted.n_tables + c->ingress.n_relay_domains + c->rewrite.n_virtual_domains > 0;
+           pr_conf_has_domain_tables(c) || c->ingress.n_own_domains + c->ingress.n_relay_domains + c->rewrite.n_virtual_domains > 0;
 }
 
 static void check_listener(const struct check *k, const struct pr_conf_listener *l)
@@ -315,11 +316,17 @@ static bool is_asked(const struct pr_config *c, const char *table)
                  is_among(c->routing.recipient_tables.names, c->routing.recipient_tables.n, table) ||
                  is_among(c->routing.sender_tables.names, c->routing.sender_tables.n, table) ||
                  is_among(c->ingress.hosted.tables, c->ingress.hosted.n_tables, table) ||
+                 is_among(c->ingress.relay_domain_tables.names, c->ingress.relay_domain_tables.n, table) ||
+                 is_among(c->ingress.alias_domain_tables.names, c->ingress.alias_domain_tables.n, table) ||
+                 is_among(c->ingress.trusted_certificates.names, c->ingress.trusted_certificates.n, table) ||
+                 is_among(c->ingress.auth.sender_owners.names, c->ingress.auth.sender_owners.n, table) ||
                  is_among(c->ingress.screen.tables, c->ingress.screen.n_tables, table) ||
                  (c->delivery.tls_table != NULL && strcmp(c->delivery.tls_table, table) == 0) ||
                  (c->delivery.credentials_table != NULL && strcmp(c->delivery.credentials_table, table) == 0);
     for (unsigned m = 0; m < MAIL_MAP_NR; m++)
         asked = asked || is_among(c->rewrite.maps[m].tables, c->rewrite.maps[m].n, table);
+    for (size_t i = 0; i < c->ingress.n_listeners; i++)
+        asked = asked || is_among(c->ingress.listeners[i].sender_owners.names, c->ingress.listeners[i].sender_owners.n, table);
     for (unsigned s = 0; s < PR_ACCESS_LIST_NR; s++)
         for (size_t i = 0; i < c->ingress.restrictions[s].n; i++) {
             const char *named = c->ingress.restrictions[s].rules[i].table;

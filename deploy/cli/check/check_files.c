@@ -364,6 +364,8 @@ void cli_check_files(const struct pr_config *c, bool inline_only, struct pr_conf
 {
     if (!inline_only) {
         check_rules(c, &c->ingress.checks, false, e);
+        for (size_t i = 0; i < c->ingress.n_listeners; i++)
+            check_rules(c, &c->ingress.listeners[i].checks, false, e);
         check_rules(c, &c->delivery.checks, true, e);
         cli_check_logins(c, e);
         cli_check_effects(c, e);

@@ -58,7 +58,10 @@ static void check_sections(const struct check *k)
         check_unused(k, "ingress.hosted", "route", "there are no ingress.hosted.tables");
     if (!pr_config_changes(c, "rewrite.masquerade_domains", NULL))
         check_unused(k, "rewrite", "masquerade_exceptions masquerade_classes", "there are no rewrite.masquerade_domains");
-    if (c->ingress.checks.of[PR_CHECKS_BODY].n == 0)
+    size_t body_files = c->ingress.checks.of[PR_CHECKS_BODY].n;
+    for (size_t i = 0; i < c->ingress.n_listeners; i++)
+        body_files += c->ingress.listeners[i].checks.of[PR_CHECKS_BODY].n;
+    if (body_files == 0)
         check_unused(k, "ingress.checks", "body_size", "there are no files in body");
 }
 
@@ -165,7 +168,8 @@ static void check_rule(const struct check *k, const char *list, const struct pr_
     const struct pr_conf_table *t = table_named(k->c, r->table);
     struct pr_buf path = {0};
     pr_buf_printf(&path, "ingress.restrictions.%s[].if", list);
-    if (t != NULL && t->type == PR_TABLE_CIDR && r->if_ != PR_IF_CLIENT_TABLE && r->if_ != PR_IF_HELO_TABLE)
+    bool addresses = r->if_ == PR_IF_CLIENT_TABLE || r->if_ == PR_IF_REVERSE_CLIENT_TABLE || r->if_ == PR_IF_HELO_TABLE || r->lookup != PR_LOOKUP_NAME;
+    if (t != NULL && t->type == PR_TABLE_CIDR && !addresses)
         warn(k, pr_buf_cstr(&path), r, "this rule never applies: %s is a table of networks, for client_table", t->name);
     for (size_t i = 0; i < r->n_listeners; i++) {
         const struct pr_conf_listener *l = listener_named(k->c, r->listeners[i]);
@@ -215,4 +219,7 @@ void cli_check_neighbours(const struct pr_config *c, struct pr_conf_errors *e)
     check_keyed(&k, c->ingress.own_recipients, c->ingress.n_own_recipients);
     check_keyed(&k, c->ingress.relay_recipients, c->ingress.n_relay_recipients);
     check_keyed(&k, c->ingress.hosted.tables, c->ingress.hosted.n_tables);
+    check_keyed(&k, c->ingress.relay_domain_tables.names, c->ingress.relay_domain_tables.n);
+    check_keyed(&k, c->ingress.alias_domain_tables.names, c->ingress.alias_domain_tables.n);
+    check_keyed(&k, c->ingress.auth.sender_owners.names, c->ingress.auth.sender_owners.n);
 }

@@ -109,7 +109,7 @@ static void always(struct explain *x, const char *rule, bool refuses, uint16_t c
 static void on_step(void *data, const struct pr_access_step *s)
 {
     struct explain *x = data;
-    const char *stage = s->rule->name != NULL ? "classes" : pr_access_stage_names[x->facts.stage];
+    const char *stage = pr_access_list_name(x->facts.stage, s->rule);
     const char *result = s->elsewhere                 ? "other listeners"
                          : s->calls                   ? "its class"
                          : s->orders                  ? (s->decides ? "discard" : "action")
@@ -123,14 +123,19 @@ static void on_done(void *data)
     ((struct explain *)data)->heard = true;
 }
 
+static void await(struct explain *x)
+{
+    while (!x->heard)
+        (void)uv_run(&x->loop, UV_RUN_ONCE);
+}
+
 static enum pr_access_then run_stage(struct explain *x, enum pr_access_stage stage)
 {
     static const struct pr_access_ops ops = {.done = on_done, .step = on_step, .all = true};
     x->facts.stage = stage;
     struct pr_access_run *run = pr_access_run_new(x->access, &x->facts, &ops, x);
     x->heard = pr_access_run_start(run);
-    while (!x->heard)
-        (void)uv_run(&x->loop, UV_RUN_ONCE);
+    await(x);
     const struct pr_access_result *res = pr_access_result(run);
     enum pr_access_then then = res->then;
     if (then == PR_THEN_REJECT || then == PR_THEN_DEFER) {
@@ -145,22 +150,38 @@ static enum pr_access_then run_stage(struct explain *x, enum pr_access_stage sta
     return then;
 }
 
-static bool may_relay(const struct explain *x)
+static bool is_foreign(const struct explain *x)
 {
     const struct pr_config *c = x->config;
     struct ing_relay *relay = ing_relay_new(0);
     ing_relay_add_list(relay, c->ingress.own_domains, c->ingress.n_own_domains, ING_RELAY_OWN);
     ing_relay_add_list(relay, c->rewrite.virtual_domains, c->rewrite.n_virtual_domains, ING_RELAY_OWN);
     ing_relay_add_list(relay, c->ingress.relay_domains, c->ingress.n_relay_domains, ING_RELAY_PARTNER);
-    bool may = ing_relay_decide(relay, x->facts.trusted || x->facts.login.len > 0, &x->to) != ING_RELAY_REFUSED;
-    ing_relay_free(relay);
-    if (!may && x->to.kind == MAIL_ADDRESS_DOMAIN) {
+    ing_relay_allow_routes(relay, c->ingress.untrusted_routing);
+    bool foreign = ing_relay_is_foreign(relay, &x->to, false);
+    if (foreign && x->to.kind == MAIL_ADDRESS_DOMAIN) {
         struct pr_buf domain = {0};
         pr_mail_domain_normalize(x->to.domain, &domain);
-        may = cli_hosted(x->config, pr_buf_slice(&domain));
+        foreign = ing_relay_is_foreign(relay, &x->to, cli_listed_domain(x->config, pr_buf_slice(&domain)) != PR_DOMAIN_FOREIGN);
         pr_buf_fini(&domain);
     }
-    return may;
+    ing_relay_free(relay);
+    return foreign;
+}
+
+static void run_sender_login(struct explain *x)
+{
+    static const struct pr_access_ops ops = {.done = on_done};
+    struct pr_access_run *run = pr_access_run_new(x->access, &x->facts, &ops, x);
+    pr_access_run_owner(run);
+    x->heard = !x->facts.login_mismatch || pr_access_run_start(run);
+    await(x);
+    enum pr_access_then said = pr_access_result(run)->then;
+    pr_access_run_free(run);
+    if (said == PR_THEN_DEFER)
+        always(x, "sender_login", true, 451, "4.3.0", "A table of sender_owners does not answer");
+    else
+        always(x, "sender_login", x->facts.login_mismatch && said != PR_THEN_PERMIT, 553, "5.7.1", "Your login may not use this sender address");
 }
 
 static void run_mail(struct explain *x)
@@ -176,7 +197,7 @@ static void run_mail(struct explain *x)
         always(x, "auth_required", login.len == 0, 530, "5.7.0", "Authentication required");
     (void)run_stage(x, PR_ACCESS_MAIL);
     if (x->config->ingress.auth.sender_login == PR_SENDER_LOGIN_REJECT && login.len > 0)
-        always(x, "sender_login", x->facts.login_mismatch, 553, "5.7.1", "Your login may not use this sender address");
+        run_sender_login(x);
 }
 
 /* Relaying is refused before the list is evaluated, unless the list has rules about relaying. */
@@ -185,7 +206,8 @@ static void run_rcpt(struct explain *x)
     bool judged = pr_conf_rules_check_relay(x->config, x->listener);
     x->facts.stage = PR_ACCESS_RCPT;
     x->facts.recipient = &x->to;
-    x->facts.relays = !may_relay(x);
+    x->facts.foreign = is_foreign(x);
+    x->facts.relays = x->facts.foreign && !x->facts.trusted && x->facts.login.len == 0;
     if (!judged)
         always(x, "relay", x->facts.relays, 550, "5.7.1", "Relaying denied");
     enum pr_access_then then = run_stage(x, PR_ACCESS_RCPT);
@@ -228,12 +250,6 @@ static void on_said(void *data, enum pr_table_status status, struct pr_slice val
     if (status == PR_TABLE_FOUND)
         pr_buf_add(&x->said, value);
     x->heard = true;
-}
-
-static void await(struct explain *x)
-{
-    while (!x->heard)
-        (void)uv_run(&x->loop, UV_RUN_ONCE);
 }
 
 /* A failed test: the client is refused at once, or later with each of its recipients. */
@@ -326,6 +342,7 @@ static void run(struct explain *x)
         .trusted = pr_conf_listener_trusts(x->config, x->listener, &x->client),
         .login = pr_slice_str(x->cli->values[CLI_LOGIN]),
         .n_rcpts = 1,
+        .tls = pr_conf_listener_tls(x->config, x->listener) != PR_LISTENER_TLS_NONE,
     };
     run_screen(x);
     if (x->listener->kind == PR_LISTENER_PRIVATE)

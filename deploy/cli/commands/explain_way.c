@@ -418,7 +418,7 @@ static struct pr_slice way_of(struct way *w, struct pr_slice domain)
 {
     struct pr_buf by = {0};
     const char *route = w->config->ingress.hosted.route;
-    if (route == NULL || pr_conf_owns(w->config, domain) || !cli_hosted(w->config, domain))
+    if (route == NULL || pr_conf_owns(w->config, domain) || cli_listed_domain(w->config, domain) != PR_DOMAIN_HOSTED)
         return domain;
     fact(w, "route", place(w, "ingress.hosted.route", NULL, &by), "that of %s", route);
     pr_buf_fini(&by);

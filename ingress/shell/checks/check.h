@@ -6,7 +6,7 @@
 
 #include <netinet/in.h>
 
-#include "common/conf/config.h"
+#include "common/conf/domain_class.h"
 #include "common/sys/in_hand.h"
 #include "ingress/core/verdicts.h"
 
@@ -20,16 +20,19 @@ struct client {
     bool probe; /* a balancer's health check */
     char addr_text[INET6_ADDRSTRLEN], local_text[INET6_ADDRSTRLEN];
     struct pr_buf tls_text;
-    struct pr_buf tls_issuer; /* of its certificate, if that is verified */
-    char auth_type[24];       /* mechanism of its last login */
-    struct holder *holder;    /* of the last credential that it has shown; see ing_check_holder */
-    struct screen *screen;    /* NULL: no test of it is left */
-    bool talks_early;         /* it did not wait for the greeting, and may go on */
+    struct pr_buf tls_issuer;   /* of its certificate, if that is verified */
+    struct pr_buf fingerprints; /* as pr_stream_tls_fingerprints writes them */
+    bool certificate_verified;
+    bool name_given;       /* by XCLIENT */
+    char auth_type[24];    /* mechanism of its last login */
+    struct holder *holder; /* of the last credential that it has shown; see ing_check_holder */
+    struct screen *screen; /* NULL: no test of it is left */
+    bool talks_early;      /* it did not wait for the greeting, and may go on */
 };
 
 /* What checks find out for later checks, and for the connection. */
 struct check_findings {
-    bool hosted;                             /* RCPT: the domain is ours by ingress.hosted */
+    enum pr_domain_class listed;             /* RCPT: what the tables of domains say */
     const struct mailauth_results *mailauth; /* end of data; NULL: the content was not checked */
     bool sender_is_own;                      /* the login may use the sender that it gave */
     bool stored_domain;                      /* end of data: a sending domain signs it, or it will be refused */

@@ -58,7 +58,7 @@ const struct ing_verdict *ing_checks_ask(struct checks *all, const struct ing_qu
     struct check_context *x = &all->context;
     x->question = question;
     x->verdict = (struct ing_verdict){.reply = NULL};
-    x->found.hosted = false;
+    x->found.listed = PR_DOMAIN_FOREIGN;
     x->found.mailauth = NULL;
     x->resume = resume;
     all->at = 0;

@@ -2,6 +2,7 @@
 CHECK(harmful)
 CHECK(screen)
 CHECK(rates)
+CHECK(client_name)
 CHECK(hosted) /* before all that treat strangers' domains differently */
 CHECK(verify) /* before the restriction lists, which may ask for its results */
 CHECK(restrictions)

@@ -55,7 +55,7 @@ static bool ask(struct check_context *x)
     struct dead_end *d = x->state;
     const struct mail_address *a = &x->question->to->path;
     /* Aliases and hosted domains take other ways than that of the address. */
-    if (x->verdict.n_mailboxes > 0 || a->kind != MAIL_ADDRESS_DOMAIN || x->found.hosted)
+    if (x->verdict.n_mailboxes > 0 || a->kind != MAIL_ADDRESS_DOMAIN || x->found.listed == PR_DOMAIN_HOSTED)
         return true;
     pr_buf_clear(&d->domain);
     pr_mail_domain_normalize(a->domain, &d->domain);

@@ -1,4 +1,4 @@
-/* hosted_check.c - at RCPT: is the domain that the client gave one of ingress.hosted? Then it is no relaying. And after the aliases: are
+/* hosted_check.c - at RCPT: is the domain that the client gave in a table of domains? Then it is no relaying. And after the aliases: are
  * those of the results, whose mail then takes the way of hosted domains? */
 #include "ingress/shell/checks/hosted.h"
 #include "ingress/shell/worker_internal.h"
@@ -6,7 +6,7 @@
 static unsigned stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     (void)listener;
-    return config->ingress.hosted.n_tables > 0 ? 1u << ING_AT_MAIL | 1u << ING_AT_RCPT : 0;
+    return pr_conf_has_domain_tables(config) ? 1u << ING_AT_MAIL | 1u << ING_AT_RCPT : 0;
 }
 
 static enum known_state find(struct check_context *x, const struct mail_address *a, void (*done)(void *data))
@@ -28,8 +28,9 @@ static bool ask_given(struct check_context *x)
         return true;
     }
     enum known_state state = find(x, &x->question->to->path, on_given);
-    x->found.hosted = state == KNOWN_YES;
-    x->verdict.relay = x->verdict.relay || x->found.hosted;
+    x->found.listed = ((const struct hosted *)x->state)->class_;
+    if (x->found.listed != PR_DOMAIN_FOREIGN && !ing_relay_is_foreign(x->policy->relay, &x->question->to->path, true))
+        x->verdict.relay = true;
     return state != KNOWN_SOUGHT;
 }
 

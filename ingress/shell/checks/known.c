@@ -5,45 +5,6 @@
  * accepts every name. postmaster is always there (RFC 5321 4.5.1). */
 #include "ingress/shell/checks/known.h"
 
-#include <string.h>
-
-static void add_key(struct known *k, struct pr_slice user, struct pr_slice domain)
-{
-    pr_buf_add(&k->text, user);
-    if (domain.len > 0)
-        pr_buf_char(&k->text, '@');
-    pr_buf_add(&k->text, domain);
-    k->ends[k->n_keys++] = k->text.len;
-}
-
-static void make_keys(struct known *k, const struct mail_address *a, bool own, const char *delimiters)
-{
-    char plain[MAIL_LOCAL_MAX];
-    struct pr_slice local = pr_mail_local_plain(a->local, plain), user = local, nothing = pr_slice("", 0);
-    struct pr_buf domain = {NULL, 0, 0};
-    pr_mail_domain_normalize(a->domain, &domain);
-    for (size_t i = 1; i < local.len && user.len == local.len && local.ptr[0] != '"' && delimiters != NULL; i++)
-        if (strchr(delimiters, local.ptr[i]) != NULL)
-            user.len = i;
-    pr_buf_clear(&k->text);
-    k->n_keys = k->key = k->table = 0;
-    add_key(k, local, pr_buf_slice(&domain));
-    if (user.len < local.len)
-        add_key(k, user, pr_buf_slice(&domain));
-    if (own && user.len < local.len)
-        add_key(k, local, nothing);
-    if (own)
-        add_key(k, user, nothing);
-    add_key(k, nothing, pr_buf_slice(&domain));
-    pr_buf_fini(&domain);
-}
-
-static struct pr_slice key_now(const struct known *k)
-{
-    size_t start = k->key == 0 ? 0 : k->ends[k->key - 1];
-    return pr_slice(k->text.ptr + start, k->ends[k->key] - start);
-}
-
 static void on_found(void *data, enum pr_table_status status, struct pr_slice value);
 
 /* Until the search has ended, or a table answers later. */
@@ -51,7 +12,7 @@ static enum known_state advance(struct known *k)
 {
     while (k->state == KNOWN_SOUGHT) {
         k->asking = true;
-        k->lookup = pr_table_find(k->tables, pr_slice_str(k->names[k->table]), key_now(k), on_found, k);
+        k->lookup = pr_table_find(k->tables, pr_slice_str(k->names[k->table]), pr_access_key(&k->keys, k->key), on_found, k);
         k->asking = false;
         if (k->lookup != 0)
             break;
@@ -69,7 +30,7 @@ static void on_found(void *data, enum pr_table_status status, struct pr_slice va
         k->state = KNOWN_FAILED;
     } else if (++k->table == k->n_names) {
         k->table = 0;
-        if (++k->key == k->n_keys)
+        if (++k->key == k->keys.n)
             k->state = KNOWN_NO;
     }
     if (k->asking)
@@ -80,20 +41,23 @@ static void on_found(void *data, enum pr_table_status status, struct pr_slice va
 }
 
 enum known_state ing_known_find(struct known *k, const struct pr_config *config, const struct ing_relay *relay, struct pr_tables *tables,
-                            const struct mail_address *a, bool hosted, void (*done)(void *data), void *data)
+                            const struct mail_address *a, enum pr_domain_class listed, void (*done)(void *data), void *data)
 {
-    enum ing_relay_kind kind = ing_relay_decide(relay, false, a);
+    enum ing_relay_kind kind = listed == PR_DOMAIN_RELAY ? ING_RELAY_PARTNER : ing_relay_decide(relay, false, a);
+    bool hosted = listed == PR_DOMAIN_HOSTED;
     bool own = kind == ING_RELAY_OWN; /* a name without a domain is a user there */
     k->names = own || hosted ? config->ingress.own_recipients : config->ingress.relay_recipients;
     k->n_names = own || hosted ? config->ingress.n_own_recipients : config->ingress.n_relay_recipients;
     k->tables = tables;
     k->done = done;
     k->data = data;
-    k->state = KNOWN_YES;
+    k->state = listed == PR_DOMAIN_ALIAS ? KNOWN_NO : KNOWN_YES; /* addresses with an alias are not asked about */
     if ((!own && !hosted && kind != ING_RELAY_PARTNER) || k->n_names == 0 || a->kind != MAIL_ADDRESS_DOMAIN || pr_slice_ieq_str(a->local, "postmaster"))
         return k->state;
     k->state = KNOWN_SOUGHT;
-    make_keys(k, a, own, config->rewrite.recipient_delimiter);
+    k->key = k->table = 0;
+    pr_access_keys_clear(&k->keys);
+    pr_access_keys_user(&k->keys, a, config->rewrite.recipient_delimiter, own);
     return advance(k);
 }
 
@@ -107,5 +71,5 @@ void ing_known_abort(struct known *k)
 void ing_known_fini(struct known *k)
 {
     ing_known_abort(k);
-    pr_buf_fini(&k->text);
+    pr_access_keys_fini(&k->keys);
 }

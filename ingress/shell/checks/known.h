@@ -5,12 +5,11 @@
 #define PR_INGRESS_SHELL_KNOWN_H
 
 #include "common/base/buf.h"
-#include "common/conf/config.h"
+#include "common/conf/domain_class.h"
+#include "common/filter/access/keys.h"
 #include "common/mail/address.h"
 #include "common/table/table.h"
 #include "ingress/core/relay.h"
-
-enum { KNOWN_KEYS = 5 };
 
 enum known_state {
     KNOWN_SOUGHT, /* a table has not answered yet */
@@ -20,9 +19,8 @@ enum known_state {
 };
 
 struct known {
-    struct pr_buf text; /* the keys, one after the other */
-    size_t ends[KNOWN_KEYS];
-    unsigned n_keys, key, table; /* the position of the search */
+    struct access_keys keys;
+    unsigned key, table;         /* the position of the search */
     char *const *names;          /* of the tables */
     size_t n_names;
     struct pr_tables *tables;
@@ -33,9 +31,9 @@ struct known {
     void *data;
 };
 
-/* hosted: the domain is ours by ingress.hosted. KNOWN_SOUGHT: done will be called when k->state says how it ended. */
+/* listed: what the tables of domains say. KNOWN_SOUGHT: done will be called when k->state says how it ended. */
 enum known_state ing_known_find(struct known *k, const struct pr_config *config, const struct ing_relay *relay, struct pr_tables *tables,
-                            const struct mail_address *a, bool hosted, void (*done)(void *data), void *data);
+                            const struct mail_address *a, enum pr_domain_class listed, void (*done)(void *data), void *data);
 /* done will not be called any more. */
 void ing_known_abort(struct known *k);
 void ing_known_fini(struct known *k);

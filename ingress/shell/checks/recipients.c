@@ -14,15 +14,16 @@ struct recipient {
 static unsigned stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     (void)listener;
-    bool lists = config->ingress.n_own_recipients + config->ingress.n_relay_recipients > 0;
+    bool lists = config->ingress.n_own_recipients + config->ingress.n_relay_recipients + config->ingress.alias_domain_tables.n > 0;
     return lists || (config->n_routes > 0 && !config->ingress.callouts.off) ? 1u << ING_AT_RCPT : 0;
 }
 
 /* ---- by the next hop ---- */
 
-static bool has_next_hop(const struct pr_config *c, const struct ing_relay *relay, const struct mail_address *a)
+static bool has_next_hop(const struct check_context *x, const struct mail_address *a)
 {
-    enum ing_relay_kind kind = ing_relay_decide(relay, false, a);
+    const struct pr_config *c = x->policy->config;
+    enum ing_relay_kind kind = x->found.listed == PR_DOMAIN_RELAY ? ING_RELAY_PARTNER : ing_relay_decide(x->policy->relay, false, a);
     size_t n_lists = kind == ING_RELAY_OWN ? c->ingress.n_own_recipients : c->ingress.n_relay_recipients;
     if (c->ingress.callouts.off || (kind != ING_RELAY_OWN && kind != ING_RELAY_PARTNER) || n_lists > 0 || a->kind != MAIL_ADDRESS_DOMAIN)
         return false;
@@ -79,11 +80,11 @@ static bool ask(struct check_context *x)
 {
     struct recipient *r = x->state;
     const struct mail_address *a = &x->question->to->path;
-    if (x->verdict.n_mailboxes > 0)
+    if (x->verdict.n_mailboxes > 0 || (x->question->relays && !x->verdict.relay))
         return true;
-    if (!x->found.hosted && has_next_hop(x->policy->config, x->policy->relay, a))
+    if (has_next_hop(x, a))
         return ask_next_hop(x, &r->callout, a->text);
-    (void)ing_known_find(&r->known, x->policy->config, x->policy->relay, x->lookups->tables, a, x->found.hosted, on_known, x);
+    (void)ing_known_find(&r->known, x->policy->config, x->policy->relay, x->lookups->tables, a, x->found.listed, on_known, x);
     return judge_known(x);
 }
 

@@ -40,6 +40,13 @@ static void on_step(void *data, const struct pr_access_step *step)
             PR_SL("to", x->question->to == NULL ? pr_slice("", 0) : x->question->to->path.text));
 }
 
+static enum ing_reason reason_of(enum pr_access_if condition)
+{
+    if (condition == PR_IF_UNAUTH_DESTINATION || condition == PR_IF_FOREIGN_DESTINATION)
+        return ING_WHY_RELAY;
+    return condition == PR_IF_UNLISTED_RECIPIENT ? ING_WHY_USER : ING_WHY_POLICY;
+}
+
 static void finish(struct restrictions *r)
 {
     struct ing_verdict *verdict = &r->x->verdict;
@@ -57,7 +64,7 @@ static void finish(struct restrictions *r)
     r->reply = (struct mail_reply){res->code, res->enhanced, pr_buf_cstr((struct pr_buf *)(uintptr_t)&res->text)};
     verdict->reply = &r->reply;
     verdict->close = res->code == 521;
-    verdict->reason = res->rule->if_ == PR_IF_UNAUTH_DESTINATION ? ING_WHY_RELAY : ING_WHY_POLICY;
+    verdict->reason = reason_of(res->rule->if_);
     verdict->rule = pr_slice_str(r->rule);
 }
 
@@ -108,8 +115,17 @@ static bool start(struct restrictions *r)
         .recipient = q->to == NULL ? NULL : &q->to->path,
         .n_rcpts = q->n_rcpts,
         .mailauth = x->found.mailauth,
+        .credential = ing_check_holder(x) != NULL,
+        .foreign = q->to != NULL && ing_relay_is_foreign(x->policy->relay, &q->to->path, x->found.listed != PR_DOMAIN_FOREIGN),
+        .bare_sender = r->stage >= PR_ACCESS_MAIL && r->bare_sender,
+        .bare_recipient = q->to != NULL && q->bare,
+        .tls = ing_session_tls(x->session),
+        .certificate_verified = x->client->certificate_verified,
+        .fingerprints = pr_buf_slice(&x->client->fingerprints),
+        .name = x->client->name_given ? ing_session_client_name(x->session) : pr_slice("", 0),
+        .virtuals = x->policy->virtuals,
     };
-    facts.login_mismatch = login.len > 0 && facts.sender != NULL && ing_check_holder(x) == NULL &&
+    facts.login_mismatch = login.len > 0 && facts.sender != NULL && !facts.credential &&
                            !ing_login_may_send(x->policy->config, login, facts.sender);
     stop(x);
     r->run = pr_access_run_new(x->lookups->access, &facts, &ops, r);
@@ -145,6 +161,8 @@ static bool ask(struct check_context *x)
     if (q->stage == ING_AT_RCPT && q->relays && !x->verdict.relay && !pr_conf_rules_check_relay(x->policy->config, x->listener->conf))
         return true;
     r->x = x;
+    if (q->stage == ING_AT_MAIL)
+        r->bare_sender = q->bare;
     r->stage = (enum pr_access_stage)q->stage;
     if (q->stage < ING_AT_MAIL && r->judged_by == 0)
         r->judged_by = x->lookups->revision;

@@ -23,6 +23,7 @@ struct restrictions {
     enum pr_access_stage stage; /* of its list */
     uint64_t judged_by;         /* revision of the lookups that let the client in */
     struct mail_address sender;
+    bool bare_sender;
     struct mail_reply reply;
     char rule[PR_ACCESS_PLACE_MAX];
     struct delegate *delegate; /* NULL: no policy server is being asked */

@@ -120,7 +120,7 @@ static void on_posted(struct worker *w, void *data)
     pr_list_push_back(&w->injections, &in->link);
     w->n_injections++;
     enum ing_spool_status status = intake(w);
-    if (status == ING_SPOOL_OK && w->policy->checks_unknown)
+    if (status == ING_SPOOL_OK && w->policy->checks.unknown)
         status = ING_SPOOL_UNAVAILABLE;
     if (status == ING_SPOOL_OK && in->envelope.hold.len > 0 && !ing_spool_can_hold(w->spool))
         status = ING_SPOOL_UNAVAILABLE;
@@ -179,6 +179,7 @@ void ing_injection_named(struct injection *in)
         return;
     }
     const struct stage_origin origin = {.policy = w->policy, .lookups = in->names.lookups, .listener = "http", .holder = in->holder,
+                                        .content_filter = in->names.lookups->content_filter, .checks = w->policy->checks.rules,
                                         .client = in->envelope.client_address, .submitted = true, .utf8 = in->envelope.smtputf8};
     if (ing_stages_open(in->upload, &origin) && judge(in)) {
         feed(in);

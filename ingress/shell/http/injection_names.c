@@ -97,7 +97,7 @@ static enum known_state find_user(struct injection *in)
     if (hosted == KNOWN_SOUGHT || hosted == KNOWN_FAILED)
         return hosted;
     n->sought = true;
-    return ing_known_find(&n->user, n->lookups->config, in->worker->policy->relay, n->lookups->tables, &a, hosted == KNOWN_YES, on_user, in);
+    return ing_known_find(&n->user, n->lookups->config, in->worker->policy->relay, n->lookups->tables, &a, n->hosted.class_, on_user, in);
 }
 
 /* The address that is next has its final form. */

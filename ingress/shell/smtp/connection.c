@@ -178,7 +178,7 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
     struct connection *c = data;
     pr_assert(c->upload == NULL);
     enum ing_spool_status status = do_check(data, size_bytes);
-    if (status == ING_SPOOL_OK && c->policy->checks_unknown)
+    if (status == ING_SPOOL_OK && c->listener->checks.unknown)
         status = ING_SPOOL_UNAVAILABLE;
     if (status == ING_SPOOL_MEMORY)
         status = ING_SPOOL_OK; /* the session has reserved memory for the first piece already */
@@ -187,6 +187,7 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
     set_upload(c, ing_upload_open(c->worker->spool, c, size_bytes));
     const struct stage_origin origin = {.policy = c->policy, .lookups = c->lookups, .listener = c->listener->conf->name,
                                         .proxy_filter = c->listener->proxy_filter, .client = pr_slice_str(c->client.addr_text),
+                                        .content_filter = c->listener->content_filter, .checks = c->listener->checks.rules,
                                         .holder = ing_check_holder(&c->checks.context),
                                         .submitted = ing_session_submits(c->session), .utf8 = ing_session_utf8(c->session),
                                         .filtered = c->listener->conf->filtered, .own_report = is_own_report(c)};
@@ -448,6 +449,7 @@ static void on_close(struct pr_stream *s, int reason)
     pr_list_remove(&c->link);
     pr_buf_fini(&c->client.tls_text);
     pr_buf_fini(&c->client.tls_issuer);
+    pr_buf_fini(&c->client.fingerprints);
     pr_free(c->client.holder);
     pr_buf_fini(&c->proxy);
     pr_buf_fini(&c->signers);

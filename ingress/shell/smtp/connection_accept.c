@@ -59,12 +59,16 @@ bool ing_connection_stand_in(void *data, const struct mail_forwarded *client, st
     ing_limits_leave(c->worker->shared->limits, l->name, &c->client.addr);
     c->client.addr = addr;
     c->client.port = (uint16_t)port;
+    c->client.name_given = (client->said & 1u << MAIL_FORWARD_NAME) != 0;
+    c->client.certificate_verified = false; /* the certificate is the proxy's */
+    pr_buf_clear(&c->client.fingerprints);
     set_address_text(c);
     bool fits = ing_limits_enter(c->worker->shared->limits, l, &c->client.addr);
     c->client.trusted = pr_conf_listener_trusts(c->policy->config, l, &c->client.addr);
     ing_checks_renew(&c->checks);
     *ret = (struct ing_peer){
         .address = pr_slice_str(c->client.addr_text),
+        .server = pr_slice_str(c->client.local_text),
         .name = client->of[MAIL_FORWARD_NAME],
         .may_forward = may_forward(c),
         .trusted = c->client.trusted,
@@ -81,6 +85,7 @@ static void start_session(struct connection *c, bool fits, bool welcome)
     enum pr_listener_tls tls = pr_conf_listener_tls(c->policy->config, l->conf);
     struct ing_peer peer = {
         .address = pr_slice_str(c->client.addr_text),
+        .server = pr_slice_str(c->client.local_text),
         .trusted = c->client.trusted,
         .implicit_tls = tls == PR_LISTENER_TLS_IMPLICIT && l->tls != NULL,
         .over_limit = !fits,

@@ -16,6 +16,8 @@ void ing_connection_note_tls(struct connection *c, const struct pr_tls_info *inf
     if (info->client_subject != NULL)
         pr_buf_printf(&c->client.tls_text, ", client certificate %s %s", info->client_subject,
                       info->client_verified ? "verified" : "not verified");
+    c->client.certificate_verified = info->client_verified;
+    pr_stream_tls_fingerprints(c->stream, c->policy->config->ingress.fingerprint_digest, &c->client.fingerprints);
     pr_buf_clear(&c->client.tls_issuer);
     if (info->client_verified)
         pr_buf_str(&c->client.tls_issuer, info->client_issuer);

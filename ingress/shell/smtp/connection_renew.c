@@ -15,7 +15,9 @@ static bool is_same_rule(const struct pr_conf_rule *a, const struct pr_conf_rule
 {
     bool same = a->if_ == b->if_ && a->then == b->then && a->score == b->score && is_same_text(a->table, b->table) &&
                 is_same_text(a->service, b->service) && is_same_text(a->class_, b->class_) && is_same_text(a->name, b->name) &&
-                a->n_listeners == b->n_listeners;
+                a->lookup == b->lookup && is_same_text(a->zone, b->zone) && a->n_replies == b->n_replies && a->n_listeners == b->n_listeners;
+    for (size_t i = 0; same && i < a->n_replies; i++)
+        same = is_same_text(a->replies[i], b->replies[i]);
     for (size_t i = 0; same && i < a->n_listeners; i++)
         same = is_same_text(a->listeners[i], b->listeners[i]);
     return same;

@@ -11,13 +11,15 @@ struct stage_origin {
     const struct policy *policy;
     struct lookups *lookups;
     const char *listener;
-    const char *proxy_filter;    /* a domain of routes[], borrowed until the upload has ended; NULL: none */
-    struct pr_slice client;      /* its address, for the log */
-    const struct holder *holder; /* of the client's credential; NULL: it has shown none */
-    bool submitted;              /* the client may relay */
-    bool utf8;                   /* addresses may hold UTF-8 */
-    bool filtered;               /* the message returns from a content filter */
-    bool own_report;             /* we wrote it; it quotes what a filter may have refused */
+    const char *proxy_filter;       /* a domain of routes[], borrowed until the upload has ended; NULL: none */
+    const char *content_filter;     /* likewise */
+    struct pr_checks_rules *checks; /* NULL: none */
+    struct pr_slice client;         /* its address, for the log */
+    const struct holder *holder;    /* of the client's credential; NULL: it has shown none */
+    bool submitted;                 /* the client may relay */
+    bool utf8;                      /* addresses may hold UTF-8 */
+    bool filtered;                  /* the message returns from a content filter */
+    bool own_report;                /* we wrote it; it quotes what a filter may have refused */
 };
 
 /* Call before the first byte. What the envelope of the commit points to is then borrowed until the upload has ended.

@@ -33,13 +33,13 @@ static struct upload_checks *of(struct stage *s) { return pr_container_of(s, str
 
 static bool on_open(struct upload *u, const struct stage_origin *origin)
 {
-    if (origin->policy->checks == NULL || origin->filtered || origin->own_report)
+    if (origin->checks == NULL || origin->own_report)
         return true;
     struct upload_checks *c = pr_new(struct upload_checks);
     ing_stage_join(&c->stage, u, &ing_stage_checks);
     c->lookups = ing_lookups_ref(origin->lookups);
     c->budget = c->stage.context->budget;
-    c->run = pr_checks_new(origin->policy->checks);
+    c->run = pr_checks_new(origin->checks);
     (void)snprintf(c->client, sizeof c->client, "%.*s", PR_SLICE_ARG(origin->client));
     return true;
 }

@@ -140,7 +140,7 @@ def test_trace_after_delivery(shared, cli, fresh):
     out = cli.ok("msg", "trace", id_)
     assert fresh in out and "me@src.example" in out and "delivered" in out
     # Who has only the mail that arrived finds it by what our Received field says.
-    received = re.search(rb"\r\n\tid (\w+)", arrived)[1].decode()
+    received = re.search(rb" with \w+ id (\w+)", arrived)[1].decode()
     assert cli.ok("msg", "trace", received) == out
     assert cli.run("msg", "trace", "0" * 31 + "7").returncode == 3
     r = cli.run("msg", "trace", "0006H000000000ZZ")

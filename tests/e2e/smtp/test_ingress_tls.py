@@ -34,7 +34,7 @@ def test_message_over_tls(secure):
         c.message("s@src.example", "tls@dest.example", mail())
         c.expect("QUIT", 221)
     received = secure.sink.one("tls@dest.example").header.decode().replace("\r\n\t", " ").replace("\r\n ", " ")
-    assert "with ESMTPS" in received and "TLS" in received.split("with ESMTPS", 1)[1].split(";")[0]
+    assert "with ESMTPS" in received and "(using TLS" in received.split("with ESMTPS", 1)[0]
 
 
 def test_implicit_tls(secure):

@@ -82,7 +82,7 @@ def test_587_asks_for_tls_then_for_auth(subm):
         r = c.expect("AUTH PLAIN " + plain(ALICE, SECRET), 235)
         assert r.enhanced == "2.7.0"
         c.message(ALICE, "plain587@dest.example", mail())
-    assert re.search(r"with ESMTPSA \(TLSv1\.[23] with cipher \S+\)", received(subm.sink.one("plain587@dest.example")))
+    assert re.search(r"\(using TLSv1\.[23] with cipher \S+\) by .* with ESMTPSA", received(subm.sink.one("plain587@dest.example")))
 
 
 def test_465_is_tls_from_the_first_byte(subm):

@@ -102,7 +102,7 @@ static void test_actions(void **state)
         {"WARN hm", true, PR_THEN_WARN, 0, "hm"},
         {"450 4.7.1 later", true, PR_THEN_DEFER, 450, "4.7.1 later"},
         {"521 go", true, PR_THEN_REJECT, 521, "go"},
-        {"250 fine", true, PR_THEN_PERMIT, 0, ""},
+        {"250 fine", false, PR_THEN_PERMIT, 0, ""},
         {"650 5.7.1 no", false, PR_THEN_PERMIT, 0, ""}, /* a typing error in a refusal must not permit anything */
         {"INFO seen", true, PR_THEN_WARN, 0, "seen"},
         {"PREPEND X-Bulk: yes", true, PR_THEN_AUTO, 0, "X-Bulk: yes"},

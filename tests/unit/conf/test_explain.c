@@ -25,9 +25,9 @@ static void test_names(void **state)
     assert_non_null(strstr(explain(&b, "queue.retry"), "Postfix: minimal_backoff_time, maximal_backoff_time"));
     assert_non_null(strstr(explain(&b, "smtp_bind_address"), "smtp_bind_address"));
     assert_non_null(strstr(explain(&b, "queue_run_delay"), "no queue runs"));
-    assert_non_null(strstr(explain(&b, "reject_rbl_client"), "{if: dnsbl}"));
+    assert_non_null(strstr(explain(&b, "reject_rbl_client"), "{if: dnsbl, zone: NAME}"));
     assert_non_null(strstr(explain(&b, "reject_unauth_pipelining"), "no such rule\n  Not needed"));
-    assert_non_null(strstr(explain(&b, "check_sender_mx_access"), "no such rule"));
+    assert_non_null(strstr(explain(&b, "check_sender_mx_access"), "{if: sender_table, table: NAME, lookup: mx}"));
     assert_non_null(strstr(explain(&b, "smtpd_restriction_classes"), "ingress.restrictions.classes"));
     assert_null(explain(&b, "check_thing"));
     assert_null(explain(&b, "no_such_thing"));

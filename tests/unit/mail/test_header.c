@@ -109,16 +109,18 @@ static void received(void **state)
           .by = BYTES("mx.test"),
           .with = BYTES("ESMTP"),
           .id = BYTES("abc123")},
-         "Received: from client.example\r\n\t(host.example [192.0.2.1])\r\n\tby mx.test with ESMTP\r\n\tid abc123"},
+         "Received: from client.example (host.example [192.0.2.1])\r\n\tby mx.test with ESMTP id abc123"},
         {{.helo = BYTES("[192.0.2.1]"),
           .client_address = BYTES("2001:db8::1"),
           .by = BYTES("mx.test"),
           .with = BYTES("ESMTPS"),
           .tls = BYTES("TLSv1.3 with cipher TLS_AES_256_GCM_SHA384"),
+          .login = BYTES("ann)\nx"),
+          .software = BYTES("Postrider"),
           .id = BYTES("x"),
           .for_ = BYTES("\"a b\"@c.test")},
-         "Received: from [192.0.2.1]\r\n\t(unknown [IPv6:2001:db8::1])\r\n\tby mx.test with ESMTPS\r\n"
-         "\t(TLSv1.3 with cipher TLS_AES_256_GCM_SHA384)\r\n\tid x\r\n\tfor <\"a b\"@c.test>"},
+         "Received: from [192.0.2.1] (unknown [IPv6:2001:db8::1])\r\n\t(using TLSv1.3 with cipher TLS_AES_256_GCM_SHA384)\r\n"
+         "\t(Authenticated sender: ann??x)\r\n\tby mx.test (Postrider) with ESMTPS id x\r\n\tfor <\"a b\"@c.test>"},
         /* What a peer, DNS or a certificate could try. */
         {{.helo = BYTES("a(b\r\nX: y"),
           .client_name = BYTES("evil\r\nX-Spam: no"),
@@ -128,9 +130,9 @@ static void received(void **state)
           .tls = BYTES("a) b\\(c\0\n"),
           .id = BYTES("i d"),
           .for_ = BYTES("a\r\nb@c")},
-         "Received: from a?b??X:?y\r\n\t(evil??X-Spam:?no [1.2.3.4???by?x])\r\n\tby mx with SMTP???\r\n\t(a? "
+         "Received: from a?b??X:?y (evil??X-Spam:?no [1.2.3.4???by?x])\r\n\t(using a? "
          "b??c?\?)\r\n"
-         "\tid i?d\r\n\tfor <a??b@c>"},
+         "\tby mx with SMTP??? id i?d\r\n\tfor <a??b@c>"},
         {{.helo = BYTES("[a]b]"),
           .client_name = BYTES("\xc3\xbc"),
           .client_address = BYTES("1.2.3.4"),
@@ -138,20 +140,20 @@ static void received(void **state)
           .with = BYTES("SMTP"),
           .id = BYTES("1"),
           .for_ = BYTES("\xc3\xbc@b")},
-         "Received: from [a?b]\r\n\t(\?\? [1.2.3.4])\r\n\tby mx with SMTP\r\n\tid 1\r\n\tfor <\xc3\xbc@b>"},
+         "Received: from [a?b] (\?\? [1.2.3.4])\r\n\tby mx with SMTP id 1\r\n\tfor <\xc3\xbc@b>"},
         {{.helo = BYTES("["),
           .client_address = BYTES("1.2.3.4"),
           .by = BYTES("mx"),
           .with = BYTES("SMTP"),
           .id = BYTES("1")},
-         "Received: from ?\r\n\t(unknown [1.2.3.4])\r\n\tby mx with SMTP\r\n\tid 1"},
+         "Received: from ? (unknown [1.2.3.4])\r\n\tby mx with SMTP id 1"},
     };
     for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
         struct mail_received r = rows[i].r;
         struct pr_buf b = {0}, expected = {0};
         r.date = date;
         pr_buf_str(&expected, rows[i].text);
-        pr_buf_str(&expected, ";\r\n\tSat, 21 Nov 2026 07:30:00 +0000\r\n");
+        pr_buf_printf(&expected, ";%sSat, 21 Nov 2026 07:30:00 +0000\r\n", r.for_.len > 0 ? " " : "\r\n\t");
         pr_mail_received_format(&r, &b);
         assert_slice(pr_buf_slice(&b), pr_buf_slice(&expected));
         /* It is one field, and the scan counts one. */
