@@ -21,6 +21,7 @@ const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1] = {
     [PR_PROBLEM_CERTIFICATE_EXPIRED] = "certificate_expired",
     [PR_PROBLEM_LIST_OUTDATED] = "suppression_outdated",
     [PR_PROBLEM_DOMAIN_UPKEEP] = "domains_stalled",
+    [PR_PROBLEM_STATISTICS_BEHIND] = "statistics_behind",
     [PR_PROBLEM_MASTER_KEY] = "master_key_missing",
 };
 
@@ -36,6 +37,7 @@ static const char *const runbooks[PR_PROBLEM_KIND_NR] = {
     [PR_PROBLEM_CERTIFICATE_EXPIRED] = "docs/runbooks.md#a-certificate-ends",
     [PR_PROBLEM_LIST_OUTDATED] = "docs/runbooks.md#the-suppression-list-is-out-of-date",
     [PR_PROBLEM_DOMAIN_UPKEEP] = "docs/runbooks.md#sending-domains-are-not-verified",
+    [PR_PROBLEM_STATISTICS_BEHIND] = "docs/runbooks.md#statistics-are-behind",
     [PR_PROBLEM_MASTER_KEY] = "docs/runbooks.md#a-master-key-is-missing",
 };
 

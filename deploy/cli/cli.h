@@ -105,6 +105,12 @@ enum cli_option {
     CLI_EVENT,
     CLI_POSITION,
     CLI_SINCE,
+    CLI_UNTIL,
+    CLI_PROVIDER,
+    CLI_SOURCE,
+    CLI_CLASS,
+    CLI_BY,
+    CLI_STEP,
     CLI_FOLLOW,
     CLI_TOKEN,
     CLI_ADDRESS,
@@ -118,7 +124,7 @@ _Static_assert(CLI_OPTION_NR <= 128, "the options of a command are bits of one n
 
 enum cli_output { CLI_TABLE, CLI_JSON, CLI_JSONL, CLI_NAME };
 /* Variants of the formats: a table with more columns, JSON written as YAML, the queue as sendmail prints it. */
-enum cli_variant { CLI_PLAIN, CLI_WIDE, CLI_YAML, CLI_MAILQ };
+enum cli_variant { CLI_PLAIN, CLI_WIDE, CLI_YAML, CLI_MAILQ, CLI_CSV };
 
 /* The sections of help, in their order. */
 enum cli_group {

@@ -18,6 +18,8 @@
 #define MEMBERS (WISHES | CLI_HAS(CLI_NO_WAIT))
 #define OF_ENTRY (CLI_HAS(CLI_TENANT) | CLI_HAS(CLI_LIST))
 #define NEW_ENTRY (SUSPEND | OF_ENTRY | CLI_HAS(CLI_CAUSE))
+#define OF_STATS \
+    (LISTING | CLI_HAS(CLI_TENANT) | CLI_HAS(CLI_PROVIDER) | CLI_HAS(CLI_CAMPAIGN) | CLI_HAS(CLI_SOURCE) | CLI_HAS(CLI_SINCE) | CLI_HAS(CLI_UNTIL))
 #define ANY_ARGS 100000
 
 #define SELECTOR \
@@ -257,6 +259,13 @@ const struct cli_command cli_commands[] = {
      "events as consumers receive them; -o json adds the position at which the next call should continue.\n"},
     {"events", "tail", "", 0, 0, CLI_HAS(CLI_LIMIT), CLI_EVENTS, cli_cmd_events_tail, "show live events of all messages",
      "Use -o jsonl for programs. Stops after --limit events, after --timeout, or on Ctrl-C.\n"},
+    {"stats", NULL, "", 0, 0, OF_STATS | CLI_HAS(CLI_DOMAIN) | CLI_HAS(CLI_CLASS) | CLI_HAS(CLI_BY) | CLI_HAS(CLI_STEP) | CLI_HAS(CLI_SORT_BY),
+     CLI_MONITOR, cli_cmd_stats, "show delivery statistics by provider, tenant, campaign or source",
+     "Needs statistics.enabled. Covers the last 24 hours, or up to 13 months with --since. The sparkline shows delivered\n"
+     "mail, or the figure given to --sort-by, like deferred or complained. P95 is the time to delivery. Groups beyond --limit\n"
+     "are summed as (other). -o wide shows all figures; -o csv is for spreadsheets.\n"},
+    {"stats", "refusals", "", 0, 0, OF_STATS, CLI_MONITOR, cli_cmd_stats_refusals, "list the most frequent replies that deferred or bounced mail",
+     "Replies are grouped after addresses, hosts, ids and numbers have been taken out. Covers the last 24 hours, or --since.\n"},
     {"consumers", NULL, "", 0, 0, SORTED, CLI_EVENTS, cli_cmd_consumers, "list event consumers (files, webhooks, Kafka) and their lag",
      "BEHIND counts all events after the consumer's position, including those that it filters out. LAG is the age of the\n"
      "oldest of them. MISSED counts events that the log dropped before the consumer read them. -o wide adds where the events\n"

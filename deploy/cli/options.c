@@ -16,7 +16,7 @@ const struct cli_option_info cli_options[CLI_OPTION_NR] = {
     [CLI_STRICT] = {"strict", 0, NULL, "treat warnings as errors"},
     [CLI_NON_DEFAULT] = {"non-default", 0, NULL, "only values that differ from the defaults"},
     [CLI_STATE] = {"state", 0, "STATE", "ready, scheduled, inflight or held"},
-    [CLI_DOMAIN] = {"domain", 0, "DOMAIN", "recipient domain; for init, dkim, doctor and tenant add, the signing or sending domain"},
+    [CLI_DOMAIN] = {"domain", 0, "DOMAIN", "recipient domain; for init, dkim, doctor, stats and tenant add, the signing or sending domain"},
     [CLI_SENDER] = {"sender", 0, "ADDRESS", "envelope sender; \"\" for bounces"},
     [CLI_RECIPIENT] = {"recipient", 0, "ADDRESS", "envelope recipient"},
     [CLI_OLDER_THAN] = {"older-than", 0, "TIME", "in the queue longer than this, like 2h"},
@@ -87,6 +87,12 @@ const struct cli_option_info cli_options[CLI_OPTION_NR] = {
     [CLI_EVENT] = {"event", 0, "KINDS", "event types, separated by commas, like bounced,complained"},
     [CLI_POSITION] = {"position", 0, "POSITION", "position in the event log: oldest, now, or the next number in each shard, like 17.1.204.9"},
     [CLI_SINCE] = {"since", 0, "TIME", "start this long ago, like 2h"},
+    [CLI_UNTIL] = {"until", 0, "TIME", "end this long ago, like 1h"},
+    [CLI_PROVIDER] = {"provider", 0, "NAME", "mailbox provider, like gmail"},
+    [CLI_SOURCE] = {"source", 0, "NAME", "the source that mail has left from"},
+    [CLI_CLASS] = {"class", 0, "CLASS", "transactional, normal or bulk"},
+    [CLI_BY] = {"by", 0, "LIST", "group by tenant, provider (the default), campaign, source, domain, class, or none; separate several by commas"},
+    [CLI_STEP] = {"step", 0, "STEP", "one line for each minute, hour or day"},
     [CLI_TOKEN] = {"token", 0, "TOKEN", "join token; - reads it from standard input (default $POSTRIDER_JOIN_TOKEN)"},
     [CLI_ADDRESS] = {"address", 0, "HOST[:PORT]", "where other machines reach this one's scheduler; it uses five ports, by default from 7101 on"},
     [CLI_ZONE] = {"zone", 0, "NAME", "availability zone, room or rack of this machine"},
@@ -233,7 +239,7 @@ static int read_output(struct cli *c)
         enum cli_variant variant;
     } forms[] = {{"table", CLI_TABLE, CLI_PLAIN}, {"wide", CLI_TABLE, CLI_WIDE}, {"json", CLI_JSON, CLI_PLAIN},
                  {"jsonl", CLI_JSONL, CLI_PLAIN}, {"yaml", CLI_JSON, CLI_YAML},  {"name", CLI_NAME, CLI_PLAIN},
-                 {"mailq", CLI_TABLE, CLI_MAILQ}};
+                 {"mailq", CLI_TABLE, CLI_MAILQ}, {"csv", CLI_TABLE, CLI_CSV}};
     const char *o = c->values[CLI_OUTPUT];
     size_t i = 0;
     while (o != NULL && i < PR_ARRAY_LEN(forms) && strcmp(o, forms[i].name) != 0)
@@ -243,6 +249,8 @@ static int read_output(struct cli *c)
                         c->command->run == cli_cmd_queue_list ? ", name or mailq" : " or name", o);
     if (forms[i].variant == CLI_MAILQ && c->command->run != cli_cmd_queue_list)
         return cli_fail(CLI_USAGE, "-o mailq is for queue list");
+    if (forms[i].variant == CLI_CSV && c->command->run != cli_cmd_stats)
+        return cli_fail(CLI_USAGE, "-o csv is for stats");
     /* These count and have no names. They have always printed their JSON for it, and scripts rely on the exit code. */
     if (forms[i].output == CLI_NAME && (c->command->run == cli_cmd_bench || c->command->run == cli_cmd_queue_flush))
         i = 2;

@@ -407,6 +407,16 @@ groups:
           summary: "The suppression list of {{ $labels.instance }} is out of date"
           description: "`postrider status` says whether mail waits, or is checked against the last known list."
           runbook_url: docs/runbooks.md#the-suppression-list-is-out-of-date
+      - alert: PostriderStatisticsBehind
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="statistics_behind"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is behind with the delivery statistics"
+          description: "Mail is not affected, but figures and reputation alerts are late. `postrider status` gives the reason."
+          runbook_url: docs/runbooks.md#statistics-are-behind
       - alert: PostriderDomainsStalled
         expr: >-
           sum by (namespace, instance) (postrider_problems{kind="domains_stalled"}) > 0

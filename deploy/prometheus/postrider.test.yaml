@@ -576,6 +576,18 @@ tests:
           - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderSuppressionOutdated", alertstate="firing"}'
             value: 1
 
+  - name: statistics are behind
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="statistics_behind"}'
+        values: 0x2 1x8
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderStatisticsBehind", alertstate="firing"}
+        eval_time: 9m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderStatisticsBehind", alertstate="firing"}'
+            value: 1
+
   - name: PostriderDomainsStalled
     interval: 1m
     input_series:

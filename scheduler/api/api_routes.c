@@ -8,6 +8,7 @@
 #include "scheduler/api/customers/reply.h"
 #include "scheduler/api/customers/webhook_status.h"
 #include "scheduler/api/page.h"
+#include "scheduler/api/stats/request.h"
 #include "scheduler/api/customers/domain_actions.h"
 
 static const struct pr_http_header_line page_headers[] = {
@@ -61,6 +62,7 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
 }
 
 #define OF_MESSAGES "limit cursor state domain destination sender recipient tenant campaign older_than_s"
+#define OF_STATS "tenant provider campaign source since_s from to"
 #define OF_CUSTOMERS "tenant prefix applied_by cursor limit"
 #define FOUND_BY "recipient domain sender message_id tenant campaign"
 #define ROUTES(X)                                                                                                                          \
@@ -156,6 +158,10 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
     X("POST", "/api/v1/cluster", sched_api_cluster_edit, API_ADMIN, API_NO_TENANT, false, NULL)                                            \
     X("GET", "/api/v1/join", sched_api_join, API_ADMIN, API_NO_TENANT, false, "")                                                          \
     X("POST", "/api/v1/join", sched_api_join_edit, API_ADMIN, API_NO_TENANT, false, NULL)                                                  \
+    X("GET", "/api/v1/stats", sched_api_stats, API_VIEWER, API_OWN_TENANT, false, OF_STATS " domain class group step sort limit top format")\
+    X("GET", "/api/v1/stats/refusals", sched_api_stats_refusals, API_VIEWER, API_OWN_TENANT, false, OF_STATS " limit")                     \
+    X("GET", "/api/v1/stats/backoffs", sched_api_stats_backoffs, API_VIEWER, API_OWN_TENANT, false, OF_STATS)                              \
+    X("POST", "/api/v1/stats/samples", sched_api_stats_samples, API_ADMIN, API_NO_TENANT, false, NULL)                                     \
     X("GET", "/api/v1/audit", sched_api_audit_list, API_VIEWER, API_NO_TENANT, false, "")                                                  \
     X("GET", "/api/v1/inbox", sched_api_inbox, API_VIEWER, API_NO_TENANT, false, "limit message_id")                                       \
     X("GET", "/api/v1/inbox/*", sched_api_inbox, API_VIEWER, API_NO_TENANT, false, NULL)
@@ -172,6 +178,7 @@ bool sched_api_is_of_queue(const struct pr_http_route *route)
                                              sched_api_targets,      sched_api_status,        sched_api_flow,          sched_api_faults,
                                              sched_api_config,       sched_api_config_reload, sched_api_cluster,
                                              sched_api_cluster_edit, sched_api_audit_list,    sched_api_inbox,         sched_api_log,
+                                             sched_api_stats,        sched_api_stats_refusals, sched_api_stats_backoffs, sched_api_stats_samples,
                                              sched_api_balance,      sched_api_log_search,    sched_api_webhook_status};
     for (size_t i = 0; i < PR_ARRAY_LEN(others); i++)
         if (route->handler == others[i])

@@ -68,6 +68,7 @@ struct node {
     struct consumers *_Atomic consumers; /* NULL until the shards run */
     struct webhooks *_Atomic webhooks;   /* likewise */
     struct suppressor *suppressor;       /* likewise */
+    struct statistics *statistics;       /* scheduler/stats/statistics.h */
     struct key_maker *key_maker;         /* scheduler/domains/key_maker.h */
     struct verifier *verifier;           /* scheduler/domains/verifier.h */
     _Atomic uint64_t refusal_logged_ms; /* when a refusal was last logged; monotonic */

@@ -6,8 +6,7 @@
 
 enum origin { FROM_NOWHERE, FROM_REPLICA, FROM_SHARD_0, FROM_BAD_REPLICA };
 
-/* False while the replica is rebuilt, or while a new member waits for its first copy. */
-static bool has_state(struct node *n, uint32_t shard)
+bool sched_api_has_state(struct node *n, uint32_t shard)
 {
     struct sched_shard_view view;
     if (!sched_replicas_has(&n->replicas, shard))
@@ -29,11 +28,11 @@ static bool is_current(struct node *n, uint32_t shard)
 static enum origin origin_of(struct node *n, uint32_t shard)
 {
     bool here = sched_replicas_has(&n->replicas, shard);
-    bool readable = here && has_state(n, shard);
+    bool readable = here && sched_api_has_state(n, shard);
     if (shard > 0 && (!here || (sched_node_has_places(n) && !(readable && is_current(n, shard))))) {
         if (shard >= n->replicas.homes)
             return FROM_NOWHERE;
-        if (has_state(n, 0))
+        if (sched_api_has_state(n, 0))
             return FROM_SHARD_0;
     }
     if (!here)

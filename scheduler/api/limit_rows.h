@@ -7,6 +7,8 @@
 
 #include "scheduler/api/context.h"
 
+/* False while the replica is rebuilt, or while a new member waits for its first copy. */
+bool sched_api_has_state(struct node *n, uint32_t shard);
 /* Adds what can be read, also after an error. ret_unread: a bit for each home whose rows may be missing. */
 PR_MUST_USE int sched_api_known_suspensions(struct node *n, struct suspensions *l, uint64_t *ret_unread);
 void sched_api_known_silences(struct node *n, struct silences *l);

@@ -63,6 +63,8 @@ static void cell(struct pr_buf *out, struct pr_slice s)
     end_cell(out, start);
 }
 
+void sched_csv_cell(struct pr_buf *out, struct pr_slice text) { cell(out, text); }
+
 static void word_cell(struct pr_buf *out, const char *word)
 {
     pr_buf_add(out, pr_slice_str(word));

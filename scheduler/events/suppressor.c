@@ -70,12 +70,6 @@ static bool is_dead_address(const struct suppressor *x, const struct event *e)
            pr_failure_is_dead_address(sched_event_failure(x->rules, e));
 }
 
-/* These types of feedback (RFC 6430, RFC 6591) are no wish of the recipient to get less. */
-static bool is_complaint(const struct event *e)
-{
-    return !pr_slice_ieq_str(e->reason, "not-spam") && !pr_slice_ieq_str(e->reason, "auth-failure");
-}
-
 static bool learn(const struct pr_conf_suppress_cause *how, enum mail_cause cause, struct mail_heard *h)
 {
     h->kind = MAIL_EVENT_SUPPRESSED;
@@ -104,7 +98,7 @@ static bool on_event(void *data, const struct event *e)
     if (bounce)
         wanted = c->enabled && is_dead_address(x, e) && learn(&c->bounce, MAIL_CAUSE_BOUNCE, &h);
     else if (e->kind == MAIL_EVENT_COMPLAINED)
-        wanted = c->enabled && is_complaint(e) && learn(&c->complaint, MAIL_CAUSE_COMPLAINT, &h);
+        wanted = c->enabled && pr_event_is_complaint(e) && learn(&c->complaint, MAIL_CAUSE_COMPLAINT, &h);
     if (wanted && h.recipient.len > 0)
         pr_mail_heard_encode(&h, &x->items);
     return x->items.len < ITEMS_BYTES;

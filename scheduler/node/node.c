@@ -21,6 +21,7 @@
 #include "scheduler/domains/key_maker.h"
 #include "scheduler/domains/verifier.h"
 #include "scheduler/events/retention.h"
+#include "scheduler/stats/statistics.h"
 #include "scheduler/events/webhooks/webhooks.h"
 #include "scheduler/node/admin_certificate.h"
 #include "scheduler/node/joining.h"
@@ -139,6 +140,7 @@ static void on_second(uv_timer_t *t)
     sched_joining_second(n);
     sched_verifier_tend(&n->verifier, NODE_FOR_DOMAINS(n), n->config, sched_replicas_leads(&n->replicas, 0));
     sched_admin_certificate_second(n->admin_certificate);
+    sched_statistics_tend(&n->statistics, sched_node_events(n), n->config);
     sched_events_retain(sched_node_events(n), n->config);
     sched_webhooks_tend(n->webhooks, n->config);
     sched_replicas_leave(&n->replicas, ticket);
@@ -248,6 +250,7 @@ static void release(struct node *n)
     sched_admin_certificate_free(n->admin_certificate);
     sched_consumers_stop(n->consumers);
     sched_webhooks_stop(n->webhooks);
+    sched_statistics_stop(n->statistics);
     sched_suppressor_stop(n->suppressor);
     sched_verifier_stop(n->verifier);
     sched_node_group_stop(n);

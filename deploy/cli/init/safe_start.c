@@ -87,4 +87,7 @@ void cli_safe_start_settings(const struct safe_start *s, struct pr_buf *out)
                     "  enabled: true\n");
     if (s->events_size != NULL)
         pr_buf_printf(out, "  size: %s\n", s->events_size);
+    pr_buf_str(out, "\n# Delivery by provider, tenant and campaign, for 13 months: postrider stats\n"
+                    "statistics:\n"
+                    "  enabled: true\n");
 }

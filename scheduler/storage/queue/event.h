@@ -32,6 +32,12 @@ struct event {
 /* The shard in the id of its message. */
 static inline uint32_t pr_event_message_shard(const struct event *e, uint32_t logged_by) { return e->former_shard != 0 ? e->former_shard : logged_by; }
 
+/* These types of feedback (RFC 6430, RFC 6591) are no wish of the recipient to get less. */
+static inline bool pr_event_is_complaint(const struct event *e)
+{
+    return e->kind == MAIL_EVENT_COMPLAINED && !pr_slice_ieq_str(e->reason, "not-spam") && !pr_slice_ieq_str(e->reason, "auth-failure");
+}
+
 struct event_head {
     bool on;
     uint64_t first, next;       /* the log has the numbers [first, next) */

@@ -8,6 +8,7 @@ import shutil
 import socket
 import ssl
 import subprocess
+import time
 
 import pytest
 import yaml
@@ -55,6 +56,9 @@ class Tenant:
         self.waiting, self.delivered = self.send("down.example"), self.send("dest.example")
         customers.do("POST", "suppressions", {"action": "add", "addresses": [f"{word}@gone.example"], "tenant": name})
         wait_until(lambda: customers.do("GET", "log", tenant=name, event="delivered")["events"], 30, "a delivery")
+        now, mine = int(time.time()), {"tenant": name, "provider": "big"}
+        backoffs = [{**mine, "from": now - 9, "to": now, "reason": word, "tenant": whose} for whose in (name, "")]
+        customers.do("POST", "stats/samples", {"samples": [{**mine, "time": now, "deferred": 1, "reply": word}], "backoffs": backoffs})
 
     def message(self, domain):
         return {"from": f"shop@{self.name}.example", "to": [f"{self.word}@{domain}"], "subject": self.word, "text": "Hi"}
@@ -95,6 +99,7 @@ def c():
                 "log": {"level": "info"},
                 "admin": admin,
                 "events": {"enabled": True},
+                "statistics": {"enabled": True, "sample_data": True},
                 "customers": {"webhooks": {"allowed_networks": ["127.0.0.0/8"]}},
                 "suppression": {"enabled": True},
                 "queue": {"retry": ["1h"]},
@@ -122,6 +127,9 @@ def requests_about(t):
         "GET log": ["log", f"log?tenant={t.name}", f"log?tenant=&tenant={t.name}", "log?shards=3"],
         "GET log/search": [f"log/search?id={t.delivered}", "log/search?domain=dest.example&shards=3"],
         "GET balance": ["balance", f"balance?tenant={t.name}"],
+        "GET stats": ["stats?group=tenant", f"stats?group=tenant&tenant={t.name}", "stats?group=source,tenant&top=5&tenant="],
+        "GET stats/refusals": ["stats/refusals", f"stats/refusals?tenant={t.name}"],
+        "GET stats/backoffs": ["stats/backoffs", f"stats/backoffs?tenant={t.name}"],
         "GET suppressions": ["suppressions", f"suppressions?address={address}", f"suppressions?tenant={t.name}"],
         "GET tenants": ["tenants", f"tenants?tenant={t.name}"],
         "GET tenants/{}": [f"tenants/{t.name}"],

@@ -132,7 +132,7 @@ def test_grow_shrink_and_retire(c):
     assert keyed() == first
     assert set(lives(c)) == set(range(HOMES)) | ADDED
 
-    reload(c, {"cluster": {"retire_after": "1s"}, "events": {"keep": "1s"}})
+    reload(c, {"cluster": {"retire_after": "1s"}, "events": {"keep": "1s"}, "statistics": {"enabled": True}})
     wait_until(lambda: set(lives(c)) == set(range(HOMES)), 120, lambda: f"the added shards retire: {lives(c)}", POLL)
     reload(c, {"events": {"keep": "1d"}})
     trial.flows("after they have retired", 5)
@@ -145,5 +145,6 @@ def test_grow_shrink_and_retire(c):
         wait_until(lambda name=name: c.admin(name).get("/api/v1/balance")["delivered"] == delivered, 30, "the balance")
         balance = c.admin(name).get("/api/v1/balance")
         assert (balance["accepted"], balance["difference"], balance["missing_shards"]) == (delivered, 0, [])
+        wait_until(lambda name=name: c.admin(name).get("/api/v1/stats")["total"]["delivered"] == delivered, 30, "the statistics")
     check_heir(c, queue_id, sent)
     c.wait_equal()

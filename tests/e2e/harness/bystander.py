@@ -81,6 +81,7 @@ class World(Cluster):
             "tenants": [{"name": "*", "connections": 4, "rate": "200/s", "quota": "1000000/d"}],
             "dkim": {"keys": [{"domain": "src.example", "selector": "s1", "key_file": key}]},
             "events": {"enabled": True},
+            "statistics": {"enabled": True},
             "suppression": {"enabled": True},
         }
 

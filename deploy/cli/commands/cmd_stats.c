@@ -1,0 +1,258 @@
+/* postrider stats, stats refusals */
+#include "common/base/alloc.h"
+#include "common/base/arena.h"
+#include "deploy/cli/commands.h"
+#include "deploy/cli/duration.h"
+#include "deploy/cli/fanout.h"
+#include "deploy/cli/table.h"
+
+enum { SPARK_WIDTH = 32, SPARK_ROWS_MAX = 200, GROUPS_MAX = 3, ROWS_MAX = 20000, REFUSALS_MAX = 200 };
+
+static const struct column {
+    const char *header, *field;
+    bool wide;
+    bool is_delay;
+} columns[] = {
+    {">ACCEPTED", "accepted", false, false},
+    {">DELIVERED", "delivered", false, false},
+    {">DEFERRED", "deferred", false, false},
+    {">BOUNCED", "bounced", false, false},
+    {">BOUNCED-LATER", "bounced_later", true, false},
+    {">EXPIRED", "expired", true, false},
+    {">DELETED", "deleted", true, false},
+    {">COMPLAINED", "complained", false, false},
+    {">UNSUBSCRIBED", "unsubscribed", true, false},
+    {">SUPPRESSED", "suppressed", true, false},
+    {">P50", "p50_ms", true, true},
+    {">P95", "p95_ms", false, true},
+    {">P99", "p99_ms", true, true},
+};
+
+/* ---- asking ---- */
+
+static int read_age(const struct cli *c, enum cli_option option, uint64_t *ret_s)
+{
+    uint64_t ms = 0;
+    if (cli_has(c, option) && (!cli_parse_duration(c->values[option], &ms) || ms < 1000 || ms >= cli_wall_ms()))
+        return cli_fail(CLI_USAGE, "--%s is an age like 30m, 24h or 7d, not \"%s\"", cli_options[option].name,
+                        c->values[option]);
+    *ret_s = ms / 1000;
+    return CLI_OK;
+}
+
+static int make_path(const struct cli *c, const char *route, uint64_t most, struct pr_buf *path)
+{
+    static const enum cli_option filters[] = {CLI_TENANT, CLI_PROVIDER, CLI_CAMPAIGN,
+                                              CLI_SOURCE, CLI_DOMAIN,   CLI_CLASS};
+    uint64_t since_s = 0, until_s = 0;
+    if (read_age(c, CLI_SINCE, &since_s) != CLI_OK || read_age(c, CLI_UNTIL, &until_s) != CLI_OK)
+        return CLI_USAGE;
+    pr_buf_printf(path, "%s?limit=%llu", route, (unsigned long long)(c->limit == 0 ? most : PR_MIN(c->limit, most)));
+    if (since_s > 0)
+        pr_buf_printf(path, "&since_s=%llu", (unsigned long long)since_s);
+    if (until_s > 0)
+        pr_buf_printf(path, "&to=%llu", (unsigned long long)(cli_wall_ms() / 1000 - until_s));
+    for (size_t i = 0; i < PR_ARRAY_LEN(filters); i++)
+        cli_http_parameter(cli_options[filters[i]].name, c->values[filters[i]], path);
+    return CLI_OK;
+}
+
+static void say_limits(const json_t *answer)
+{
+    if (cli_api_bool(answer, "sample_data"))
+        cli_note("these figures include sample data");
+    if (cli_api_bool(answer, "bounded"))
+        cli_note("statistics.size was reached in this range: the smallest senders' mail is summed as (other)");
+    if (cli_api_num(answer, "missed_events") > 0)
+        cli_note("%llu events were dropped from the log before they were counted",
+                 (unsigned long long)cli_api_num(answer, "missed_events"));
+}
+
+typedef void (*table_fn)(const struct cli *c, const json_t *answer, struct pr_buf *out);
+
+static void print_answer(const struct cli *c, const json_t *answer, const json_t *rows, table_fn print_table,
+                         struct pr_buf *out)
+{
+    if (c->output == CLI_JSON)
+        cli_api_dump(answer, false, out);
+    for (size_t i = 0; c->output == CLI_JSONL && i < json_array_size(rows); i++)
+        cli_api_dump(json_array_get(rows, i), true, out);
+    if (c->output != CLI_JSON)
+        say_limits(answer);
+    if (c->output != CLI_TABLE)
+        return;
+    if (!cli_has(c, CLI_NO_HEADERS))
+        pr_buf_printf(out, "%s%.16s to %.16s UTC\n", json_array_size(rows) == 0 ? "Nothing from " : "",
+                      cli_time(cli_api_num(answer, "from") * 1000).text,
+                      cli_time(cli_api_num(answer, "to") * 1000).text);
+    if (json_array_size(rows) > 0)
+        print_table(c, answer, out);
+}
+
+static int show(const struct cli *c, struct pr_buf *path, const char *list, table_fn print_table)
+{
+    struct api a;
+    struct pr_buf out = {0};
+    json_t *answer = NULL;
+    if (c->output == CLI_NAME)
+        return cli_fail(CLI_USAGE, "statistics have no list of names: use -o json");
+    int code = cli_api_init(&a, c);
+    if (code != CLI_OK)
+        return code;
+    code = c->variant == CLI_CSV ? cli_api_first_fetch(&a, pr_buf_cstr(path), &out)
+                                 : cli_api_one(&a, "GET", pr_buf_cstr(path), NULL, &answer);
+    if (code == CLI_OK && answer != NULL)
+        print_answer(c, answer, json_object_get(answer, list), print_table, &out);
+    if (code == CLI_OK)
+        code = cli_print(&out);
+    pr_buf_fini(&out);
+    json_decref(answer);
+    cli_api_fini(&a);
+    return code;
+}
+
+/* ---- figures ---- */
+
+/* Each bar sums the same number of points. Only nothing at all is a dot. */
+static void sparkline(struct cli_table *t, const json_t *series)
+{
+    static const char *const bars[] = {"·", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"};
+    size_t n = json_array_size(series), each = PR_MAX((n + SPARK_WIDTH - 1) / SPARK_WIDTH, 1);
+    uint64_t sums[SPARK_WIDTH] = {0}, most = 1;
+    struct pr_buf line = {0};
+    for (size_t i = 0; i < n; i++) {
+        sums[i / each] += (uint64_t)json_integer_value(json_array_get(series, n - 1 - i));
+        most = PR_MAX(most, sums[i / each]);
+    }
+    for (size_t i = (n + each - 1) / each; i-- > 0;)
+        pr_buf_str(&line, bars[PR_MIN((sums[i] * 8 + most - 1) / most, 8)]);
+    cli_table_cell(t, "%s", pr_buf_cstr(&line));
+    pr_buf_fini(&line);
+}
+
+/* figures: the totals, or the series of which `point` is shown. */
+static void add_figures(const struct cli *c, struct cli_table *t, const json_t *figures, size_t point)
+{
+    for (size_t i = 0; i < PR_ARRAY_LEN(columns); i++) {
+        const json_t *v = json_object_get(figures, columns[i].field);
+        v = json_is_array(v) ? json_array_get(v, point) : v;
+        if (columns[i].wide && c->variant != CLI_WIDE)
+            continue;
+        if (columns[i].is_delay)
+            cli_table_cell(t, "%s", json_is_integer(v) ? cli_duration((uint64_t)json_integer_value(v)).text : "-");
+        else
+            cli_table_cell(t, "%lld", (long long)json_integer_value(v));
+    }
+}
+
+/* Without a row it begins the line of the total. */
+static void begin_row(struct cli_table *t, const json_t *groups, const json_t *row)
+{
+    cli_table_row(t);
+    for (size_t i = 0; i < PR_MIN(json_array_size(groups), GROUPS_MAX); i++) {
+        const char *name = row == NULL
+                               ? "(all)"
+                               : cli_api_str(json_object_get(row, "key"), json_string_value(json_array_get(groups, i)));
+        cli_table_cell(t, "%s", name[0] == '\0' ? "-" : name);
+    }
+}
+
+static const char *header_of(struct pr_arena *arena, const char *word, const char *suffix)
+{
+    struct pr_buf b = {0};
+    for (; word != NULL && *word != '\0'; word++)
+        pr_buf_char(&b, pr_upper(*word));
+    pr_buf_str(&b, suffix);
+    const char *header = pr_arena_cstr(arena, pr_buf_slice(&b));
+    pr_buf_fini(&b);
+    return header;
+}
+
+static void print_figures(const struct cli *c, const json_t *answer, struct pr_buf *out)
+{
+    const json_t *groups = json_object_get(answer, "group"), *times = json_object_get(answer, "times"),
+                 *rows = json_object_get(answer, "rows");
+    const char *headers[CLI_COLUMNS_MAX] = {0}, *drawn = c->values[CLI_SORT_BY];
+    bool by_time = times != NULL && cli_has(c, CLI_STEP);
+    struct pr_arena arena = {0};
+    struct cli_table t;
+    size_t n = 0;
+    if (drawn == NULL || json_object_get(json_object_get(answer, "total"), drawn) == NULL)
+        drawn = "delivered";
+    for (; n < PR_MIN(json_array_size(groups), GROUPS_MAX); n++)
+        headers[n] = header_of(&arena, json_string_value(json_array_get(groups, n)), "");
+    if (by_time)
+        headers[n++] = "TIME";
+    for (size_t i = 0; i < PR_ARRAY_LEN(columns); i++)
+        if (!columns[i].wide || c->variant == CLI_WIDE)
+            headers[n++] = columns[i].header;
+    headers[n] = times == NULL || by_time ? NULL : header_of(&arena, drawn, " OVER TIME");
+    cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i), *series = json_object_get(row, "series");
+        for (size_t k = 0; k < (by_time ? json_array_size(times) : 1); k++) {
+            begin_row(&t, groups, row);
+            if (by_time)
+                cli_table_cell(&t, "%.16s",
+                               cli_time((uint64_t)json_integer_value(json_array_get(times, k)) * 1000).text);
+            add_figures(c, &t, by_time ? series : json_object_get(row, "total"), k);
+        }
+        if (headers[n] != NULL)
+            sparkline(&t, json_object_get(series, drawn));
+    }
+    if (!by_time && json_array_size(rows) > 1) {
+        begin_row(&t, groups, NULL);
+        add_figures(c, &t, json_object_get(answer, "total"), 0);
+    }
+    cli_table_end(&t, out);
+    pr_arena_fini(&arena);
+}
+
+int cli_cmd_stats(struct cli *c)
+{
+    struct pr_buf path = {0};
+    bool draws = c->output == CLI_TABLE && c->variant != CLI_CSV && c->limit > 0 && c->limit <= SPARK_ROWS_MAX;
+    const char *by = cli_has(c, CLI_BY) ? c->values[CLI_BY] : "provider";
+    int code = make_path(c, "/api/v1/stats", ROWS_MAX, &path);
+    cli_http_parameter("group", strcmp(by, "none") == 0 ? NULL : by, &path);
+    cli_http_parameter("sort", c->values[CLI_SORT_BY], &path);
+    cli_http_parameter("step", draws && !cli_has(c, CLI_STEP) ? "auto" : c->values[CLI_STEP], &path);
+    cli_http_parameter("format", c->variant == CLI_CSV ? "csv" : NULL, &path);
+    if (code == CLI_OK)
+        code = show(c, &path, "rows", print_figures);
+    pr_buf_fini(&path);
+    return code;
+}
+
+/* ---- refusals ---- */
+
+static void print_refusals(const struct cli *c, const json_t *answer, struct pr_buf *out)
+{
+    static const char *const headers[] = {"PROVIDER", ">DEFERRED", ">BOUNCED", "CLASS", "FIRST", "LAST", "REPLY", NULL};
+    const json_t *rows = json_object_get(answer, "refusals");
+    struct cli_table t;
+    cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *provider = cli_api_str(row, "provider");
+        cli_table_row(&t);
+        cli_table_cell(&t, "%s", provider[0] == '\0' ? "-" : provider);
+        cli_table_cell(&t, "%llu", (unsigned long long)cli_api_num(row, "deferred"));
+        cli_table_cell(&t, "%llu", (unsigned long long)cli_api_num(row, "bounced"));
+        cli_table_cell(&t, "%s", cli_api_str(row, "failure"));
+        cli_table_cell(&t, "%.16s", cli_time(cli_api_num(row, "first") * 1000).text);
+        cli_table_cell(&t, "%.16s", cli_time(cli_api_num(row, "last") * 1000).text);
+        cli_table_cell(&t, "%s", cli_api_str(row, "text"));
+    }
+    cli_table_end(&t, out);
+}
+
+int cli_cmd_stats_refusals(struct cli *c)
+{
+    struct pr_buf path = {0};
+    int code = make_path(c, "/api/v1/stats/refusals", REFUSALS_MAX, &path);
+    if (code == CLI_OK)
+        code = show(c, &path, "refusals", print_refusals);
+    pr_buf_fini(&path);
+    return code;
+}

@@ -1,0 +1,114 @@
+/* GET /api/v1/stats/backoffs. Each period has the first and the last second of a back-off; those that touch are joined.
+ */
+#include "common/base/alloc.h"
+#include "common/base/json.h"
+#include "scheduler/api/stats/request.h"
+#include "scheduler/stats/core/ranking.h"
+
+enum { SPANS_MAX = 2000, GAP_S = 60, SCOPE = ((1U << STATS_CLASS) - 1) | 1U << STATS_TEXT };
+
+struct span {
+    struct pr_slice key;
+    uint64_t from_s, to_s;
+    uint64_t period_s; /* the start of the last period that had it */
+};
+
+struct history {
+    struct stats_filter asked;
+    bool for_tenant;
+    uint64_t period_s;
+    struct span *spans; /* SPANS_MAX, newest first */
+    size_t n;
+    bool cut;
+    struct pr_map earliest;
+    struct pr_arena arena;
+    struct pr_buf key;
+};
+
+/* A back-off without a name applies to all. Whose sending domain one is about is not stored. */
+static bool applies(const struct stats_filter *f, const struct stats_names *names)
+{
+    for (unsigned d = 0; d < STATS_CLASS; d++)
+        if ((f->dimensions >> d & 1) != 0 && names->of[d].len > 0 && !pr_slice_eq(names->of[d], f->names.of[d]))
+            return false;
+    return names->of[STATS_DOMAIN].len == 0 || (f->dimensions & (1U << STATS_TENANT | 1U << STATS_CAMPAIGN)) == 0;
+}
+
+static void on_cell(void *data, const struct stats_names *stored, struct pr_slice figures)
+{
+    struct history *h = data;
+    struct stats_names names = *stored;
+    if (!applies(&h->asked, &names))
+        return;
+    if (h->for_tenant && names.of[STATS_TENANT].len == 0) {
+        if (names.of[STATS_SOURCE].len > 0)
+            return;                              /* the source may be another tenant's */
+        names.of[STATS_TEXT] = PR_SLICE_LIT(""); /* so may the message that got this reply */
+    }
+    struct stats_figures f = {0};
+    sched_stats_figures_add(&f, figures);
+    struct pr_slice key = sched_stats_group_key(SCOPE, &names, &h->key);
+    struct span *s = pr_map_get_str(&h->earliest, key);
+    if (s == NULL || (s->period_s != h->period_s && f.of[STATS_LAST] + GAP_S < s->from_s)) {
+        h->cut = h->n == SPANS_MAX;
+        if (h->cut)
+            return;
+        s = &h->spans[h->n++];
+        *s = (struct span){.key = pr_arena_dup(&h->arena, key), .from_s = UINT64_MAX};
+        (void)pr_map_put_str(&h->earliest, key, s);
+    }
+    s->from_s = PR_MIN(s->from_s, f.of[STATS_FIRST]);
+    s->to_s = PR_MAX(s->to_s, f.of[STATS_LAST]);
+    s->period_s = h->period_s;
+}
+
+static int read_history(struct history *h, struct stage *zero, const struct stats_selection *of,
+                        struct stats_coverage *ret)
+{
+    const struct stats_scan scan = {sched_stats_cube_for(STATS_OF_BACKOFFS, 0, SCOPE), &of->filter, .on_cell = on_cell,
+                                    .data = h};
+    enum stats_tier step = sched_stats_auto_step(of);
+    uint64_t step_s = sched_stats_period_s(step);
+    struct stats_snapshot *s;
+    int rc = sched_stats_snapshot_open(zero, of, step, &s);
+    *ret = sched_stats_snapshot_covers(s);
+    for (uint64_t end_s = ret->to_s; rc == 0 && !h->cut && end_s > ret->from_s; end_s -= step_s) {
+        h->period_s = end_s - step_s;
+        rc = sched_stats_snapshot_scan(s, &scan, h->period_s, end_s);
+    }
+    ret->bounded = h->cut || sched_stats_snapshot_covers(s).bounded;
+    return sched_stats_snapshot_close(s, rc);
+}
+
+static void write_span(const struct span *s, struct pr_buf *b)
+{
+    struct stats_names names = sched_stats_group_names(SCOPE, s->key);
+    pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("from", s->from_s), J_UINT("to", s->to_s));
+    for (unsigned d = 0; d < STATS_CLASS; d++)
+        pr_json(b, J_SLICE(sched_stats_dimension_names[d], names.of[d]));
+    pr_json(b, J_SLICE("reason", names.of[STATS_TEXT]), J_CLOSE_OBJECT);
+}
+
+void sched_api_stats_backoffs(void *data, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    struct stats_selection of;
+    struct stats_coverage covers;
+    struct stage *zero = sched_stats_request(data, req, &of, out);
+    if (zero == NULL)
+        return;
+    struct history h = {.asked = of.filter, .for_tenant = sched_api_tenant(req).len > 0};
+    h.spans = pr_arena_alloc(&h.arena, SPANS_MAX * sizeof *h.spans);
+    of.subject = STATS_OF_BACKOFFS;
+    of.filter.dimensions &= 1U << STATS_PROVIDER;
+    int rc = read_history(&h, zero, &of, &covers);
+    sched_stats_answer_begin(&covers, &out->body);
+    pr_json(&out->body, J_OPEN_ARRAY("backoffs"));
+    for (size_t i = h.n; i-- > 0;)
+        write_span(&h.spans[i], &out->body);
+    pr_json(&out->body, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
+    if (rc != 0)
+        sched_api_error_reply(out, rc);
+    pr_map_fini(&h.earliest);
+    pr_arena_fini(&h.arena);
+    pr_buf_fini(&h.key);
+}

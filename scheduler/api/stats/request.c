@@ -1,0 +1,67 @@
+#include "scheduler/api/stats/request.h"
+
+#include "common/base/alloc.h"
+#include "common/base/json.h"
+#include "common/sys/clock.h"
+#include "scheduler/api/limit_rows.h"
+#include "scheduler/api/tenant_access.h"
+
+enum { HOUR_S = 3600, DAY_S = 24 * HOUR_S, BY_MINUTE_S = 6 * HOUR_S, BY_HOUR_S = 31 * DAY_S };
+
+static bool read_range(const struct pr_http_request *req, struct stats_selection *of, struct pr_http_response *out)
+{
+    uint32_t since_s = 0, from_s = 0, to_s = 0;
+    if (!sched_api_number(req, "since_s", UINT32_MAX, &since_s, "bad_range", out) ||
+        !sched_api_number(req, "from", UINT32_MAX, &from_s, "bad_range", out) ||
+        !sched_api_number(req, "to", UINT32_MAX, &to_s, "bad_range", out))
+        return false;
+    uint64_t end_s = since_s == 0 && to_s != 0 ? to_s : of->now_s;
+    of->from_s = from_s != 0 ? from_s : end_s - PR_MIN(end_s, since_s != 0 ? since_s : DAY_S);
+    of->to_s = to_s;
+    if (since_s != 0 && from_s != 0)
+        pr_http_error(out, 400, "bad_range", "give since_s or from, not both");
+    else if (to_s != 0 && to_s <= of->from_s)
+        pr_http_error(out, 400, "bad_range", "the range must end after it begins");
+    else
+        return true;
+    return false;
+}
+
+struct stage *sched_stats_request(struct node *n, const struct pr_http_request *req, struct stats_selection *ret,
+                                  struct pr_http_response *out)
+{
+    struct pr_config *c = sched_node_config(n);
+    bool enabled = c->statistics.enabled;
+    pr_config_unref(c);
+    *ret = (struct stats_selection){.now_s = pr_clock_now().wall.ms / 1000};
+    for (enum stats_dimension d = 0; d < STATS_PUBLIC_DIMENSIONS; d++) {
+        const char *name = pr_http_query(req, sched_stats_dimension_names[d]);
+        if (name != NULL)
+            stats_filter_by(&ret->filter, d, pr_slice_str(name));
+    }
+    if (sched_tenant_refuse_other(req, ret->filter.names.of[STATS_TENANT], out) || !read_range(req, ret, out))
+        return NULL;
+    if (sched_api_tenant(req).len > 0)
+        stats_filter_by(&ret->filter, STATS_TENANT, sched_api_tenant(req));
+    if (!enabled)
+        pr_http_error(out, 409, "no_statistics", "statistics are off: set statistics.enabled: true and reload");
+    else if (!sched_api_has_state(n, 0))
+        pr_http_error(out, 503, "starting", "this node has no copy of the statistics yet: ask another, or try again");
+    else
+        return sched_shard_stage(n->replicas.of[0]);
+    return NULL;
+}
+
+enum stats_tier sched_stats_auto_step(const struct stats_selection *of)
+{
+    uint64_t end_s = of->to_s == 0 ? of->now_s : PR_MIN(of->to_s, of->now_s),
+             span_s = end_s - PR_MIN(end_s, of->from_s);
+    enum stats_tier step = span_s <= BY_MINUTE_S ? STATS_MINUTE : span_s <= BY_HOUR_S ? STATS_HOUR : STATS_DAY;
+    return PR_MAX(step, sched_stats_finest_tier(of->from_s, of->now_s));
+}
+
+void sched_stats_answer_begin(const struct stats_coverage *c, struct pr_buf *out)
+{
+    pr_json(out, J_OPEN_OBJECT(NULL), J_UINT("from", c->from_s), J_UINT("to", c->to_s), J_BOOL("bounded", c->bounded),
+            J_BOOL("sample_data", c->sample_data), J_UINT("missed_events", c->missed_events));
+}

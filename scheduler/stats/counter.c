@@ -1,0 +1,152 @@
+#include "scheduler/stats/counter.h"
+
+#include "common/base/alloc.h"
+#include "common/delivery/replies/pattern.h"
+#include "common/mail/suppression.h"
+#include "scheduler/events/event_json.h"
+#include "scheduler/stats/core/tally.h"
+#include "scheduler/storage/queue/event_read.h"
+
+enum {
+    READ_BYTES = 4 << 20,
+    ROW_BYTES = 192 * 1024,
+    BACKOFF_PAST_S = 60, /* bridges a change of leader */
+};
+
+struct counting {
+    const struct stats_counter *c;
+    int64_t ahead_ms;
+    struct stats_tally tally;
+    struct pr_buf pattern, domain;
+};
+
+static bool was_suppressed(const struct event *e)
+{
+    for (enum mail_cause cause = 0; cause < MAIL_CAUSE_NR; cause++)
+        if (pr_slice_eq_str(e->reason, pr_mail_cause_text(cause)))
+            return true;
+    return false;
+}
+
+/* STATS_COUNTS: it is not counted. */
+static enum stats_figure figure_of(const struct event *e)
+{
+    static const struct {
+        enum mail_event kind;
+        enum stats_figure figure;
+    } figures[] = {{MAIL_EVENT_ACCEPTED, STATS_ACCEPTED},           {MAIL_EVENT_DELIVERED, STATS_DELIVERED},
+                   {MAIL_EVENT_DEFERRED, STATS_DEFERRED},           {MAIL_EVENT_BOUNCED, STATS_BOUNCED},
+                   {MAIL_EVENT_BOUNCED_LATER, STATS_BOUNCED_LATER}, {MAIL_EVENT_EXPIRED, STATS_EXPIRED},
+                   {MAIL_EVENT_UNSUBSCRIBED, STATS_UNSUBSCRIBED}};
+    for (size_t i = 0; i < PR_ARRAY_LEN(figures); i++)
+        if (figures[i].kind == e->kind)
+            return figures[i].figure;
+    if (e->kind == MAIL_EVENT_DELETED)
+        return was_suppressed(e) ? STATS_SUPPRESSED : STATS_DELETED;
+    return pr_event_is_complaint(e) ? STATS_COMPLAINED : STATS_COUNTS;
+}
+
+static struct pr_slice domain_of(struct pr_slice address)
+{
+    return pr_slice_from(address, pr_slice_rfind(address, '@') + 1);
+}
+
+static struct pr_slice provider_of(const struct stats_counter *c, struct pr_slice destination)
+{
+    const struct pr_conf_provider *p = pr_config_provider(c->config, destination);
+    return pr_slice_str(p == NULL ? "" : p->name);
+}
+
+/* Mail that its sender has scheduled is not late while it waits for its time. */
+static uint64_t delay_ms(const struct event *e)
+{
+    uint64_t due_ms = PR_MAX(e->received_ms, e->envelope->timing.release.ms);
+    return e->time_ms - PR_MIN(e->time_ms, due_ms);
+}
+
+static bool has_room(struct stats_cells *cells)
+{
+    if (cells->bytes < ROW_BYTES)
+        return true;
+    sched_stats_cells_sort(cells);
+    return cells->bytes < ROW_BYTES / 2;
+}
+
+static bool on_event(void *data, const struct event *e)
+{
+    struct counting *k = data;
+    enum stats_figure figure = figure_of(e);
+    if (figure == STATS_COUNTS)
+        return true;
+    struct stats_outcome o = {.time_s = (e->time_ms + (uint64_t)k->ahead_ms) / 1000,
+                              .names.of = {[STATS_TENANT] = e->envelope->tenant,
+                                           [STATS_PROVIDER] = provider_of(k->c, domain_of(e->recipient)),
+                                           [STATS_CAMPAIGN] = e->envelope->campaign,
+                                           [STATS_SOURCE] = e->source,
+                                           [STATS_DOMAIN] = domain_of(e->envelope->sender),
+                                           [STATS_CLASS] = pr_slice_str(pr_mail_class_names[e->envelope->class_])},
+                              .delay_ms = delay_ms(e),
+                              .failure = sched_event_failure(k->c->rules, e)};
+    pr_buf_clear(&k->pattern);
+    if (o.failure != PR_FAILURE_NONE)
+        pr_reply_pattern(e->diagnostic, &k->pattern);
+    o.pattern = pr_buf_slice(&k->pattern);
+    o.counts[figure] = 1;
+    sched_stats_tally_outcome(&k->tally, &o);
+    return has_room(&k->tally.cells);
+}
+
+static struct pr_slice finish(struct counting *k, struct pr_buf *out)
+{
+    sched_stats_cells_sort(&k->tally.cells);
+    (void)sched_stats_cells_page(&k->tally.cells, 0, SIZE_MAX, out);
+    sched_stats_tally_fini(&k->tally);
+    pr_buf_fini(&k->pattern);
+    pr_buf_fini(&k->domain);
+    return pr_buf_slice(out);
+}
+
+int sched_stats_count_events(struct stats_counter *c, struct shard_log log, uint64_t from, struct cmd_stats *ret,
+                             bool *ret_more)
+{
+    struct counting k = {.c = c, .ahead_ms = log.ahead_ms};
+    struct event_query q = {.from = from, .max_bytes = READ_BYTES};
+    int rc = pr_events_read(log.stage, &q, on_event, &k);
+    *ret = (struct cmd_stats){
+        CMD_STATS_EVENTS,     (uint8_t)log.shard, from, q.from, from == POSITION_OLDEST ? 0 : q.missed,
+        finish(&k, &c->cells)};
+    *ret_more = q.more;
+    return rc;
+}
+
+/* False: it holds back too little to be shown, or nothing. */
+static bool name_scope(const struct silence *x, struct stats_names *names)
+{
+    if (x->about == MAIL_SILENCE_SOURCE)
+        names->of[STATS_SOURCE] = x->name;
+    else if (x->about == MAIL_SILENCE_TENANT || x->about == MAIL_SILENCE_CAMPAIGN)
+        names->of[STATS_TENANT] = pr_slice_cut(x->name, '/', &names->of[STATS_CAMPAIGN]);
+    else if (x->about == MAIL_SILENCE_SENDER || x->about == MAIL_SILENCE_DKIM)
+        names->of[STATS_DOMAIN] = x->name;
+    else
+        return x->about == MAIL_SILENCE_SITE;
+    return true;
+}
+
+struct cmd_stats sched_stats_count_backoffs(struct stats_counter *c, const struct silences *l, uint64_t now_s)
+{
+    struct counting k = {.c = c};
+    size_t it = 0;
+    for (const struct silence *x;
+         k.tally.cells.bytes < CMD_ENTRY_HARD_MAX / 2 && (x = sched_silences_next(l, &it)) != NULL;) {
+        struct stats_names names = {.of[STATS_PROVIDER] = provider_of(c, x->destination)};
+        if (names.of[STATS_PROVIDER].len == 0 || !name_scope(x, &names))
+            continue;
+        pr_buf_clear(&k.pattern);
+        pr_reply_pattern(x->reply, &k.pattern);
+        names.of[STATS_TEXT] = pr_buf_slice(&k.pattern);
+        sched_stats_tally_backoff(&k.tally, &names, PR_MAX(x->since_ms / 1000, now_s - BACKOFF_PAST_S),
+                                  (x->until_ms + 999) / 1000, now_s);
+    }
+    return (struct cmd_stats){CMD_STATS_ADD, .bytes = finish(&k, &c->cells)};
+}

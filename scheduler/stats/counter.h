@@ -1,0 +1,21 @@
+/* counter.h - counts the next events of one shard's log. Thread: one at a time. Errors: those of the store. */
+#ifndef PR_SCHEDULER_STATS_COUNTER_H
+#define PR_SCHEDULER_STATS_COUNTER_H
+
+#include "common/delivery/replies/replies.h"
+#include "scheduler/events/position.h"
+#include "scheduler/state/silence.h"
+
+struct stats_counter {
+    struct pr_config *config;
+    struct pr_replies *rules;
+    struct pr_buf cells; /* the command borrows them until the next call */
+};
+
+/* from: the stored position. *ret_more: the log has further events. */
+PR_MUST_USE int sched_stats_count_events(struct stats_counter *c, struct shard_log log, uint64_t from,
+                                         struct cmd_stats *ret, bool *ret_more);
+/* The last minutes of the providers' back-offs, whose times are those of the wall clock. */
+struct cmd_stats sched_stats_count_backoffs(struct stats_counter *c, const struct silences *l, uint64_t now_s);
+
+#endif

@@ -1,0 +1,226 @@
+/* It keeps no position in memory. A count that starts from an outdated one is refused when it is applied. */
+#include "scheduler/stats/statistics.h"
+
+#include "common/base/alloc.h"
+#include "common/net/problems.h"
+#include "common/sys/clock.h"
+#include "common/sys/thread.h"
+#include "scheduler/shard/shard_damage.h"
+#include "scheduler/shard/writes.h"
+#include "scheduler/stats/counter.h"
+#include "scheduler/stats/merger.h"
+#include "scheduler/storage/queue/event_read.h"
+
+enum {
+    PAUSE_MS = 1000,
+    PAUSE_PER_SHARD_MS = 50, /* every node applies every count */
+    BUSY_PAUSE_MS = 2,
+    COMMIT_MS = 3000,
+    JOURNAL_MS = 30000,
+    BACKOFFS_MS = 5000,
+    BEHIND_MS = 300000,
+    PROBLEM_MS = 60000,
+};
+
+struct statistics {
+    struct event_node node;
+    pthread_t thread;
+    pthread_mutex_t lock;
+    pthread_cond_t wake;
+    struct pr_config *latest;
+    bool stopping;
+
+    /* Of the thread. */
+    struct stats_counter counter;
+    pr_mono counted, journal_merged, backoffs_counted;
+    bool has_backlog;
+};
+
+static int add(struct statistics *x, struct cmd_stats c)
+{
+    return sched_write(x->node.writes, 0, &(struct cmd){.type = CMD_STATS, .stats = c}, COMMIT_MS, NULL);
+}
+
+static int count_events(struct statistics *x, uint32_t shard, uint64_t from)
+{
+    struct cmd_stats c;
+    bool more = false;
+    if (sched_stats_count_events(&x->counter, sched_shard_log(x->node.shards, shard), from, &c, &more) != 0 ||
+        c.to <= c.from)
+        return 0; /* a damaged shard reports itself, and must not hold up the others */
+    PR_TRY(add(x, c));
+    x->has_backlog = x->has_backlog || more;
+    return 0;
+}
+
+static int count_backoffs(struct statistics *x, struct shard *home)
+{
+    struct silences l = {.map = {0}};
+    (void)!sched_silences_read(&l, sched_shard_stage(home), sched_shard_ahead_ms(home));
+    struct cmd_stats c = sched_stats_count_backoffs(&x->counter, &l, pr_clock_now().wall.ms / 1000);
+    sched_silences_fini(&l);
+    return c.bytes.len == 0 ? 0 : add(x, c);
+}
+
+static int check_room(struct stage *zero)
+{
+    struct stats_head head;
+    struct stats_catalog catalog;
+    int rc = sched_stats_read_catalog(zero, &head, &catalog);
+    bool full = rc == 0 && head.journal_end - catalog.journal_from >= STATS_JOURNAL_MAX_BYTES;
+    sched_stats_catalog_fini(&catalog);
+    return full ? PR_EAGAIN : rc;
+}
+
+static void check_lag(struct statistics *x, struct shard *s, uint64_t next, int error)
+{
+    struct event_mark oldest;
+    uint64_t now_ms = sched_shard_stored_now_ms(s);
+    if (pr_events_mark(sched_shard_stage(s), EVENT_BY_NUMBER, next, &oldest) != 0 || oldest.time_ms == 0 ||
+        oldest.time_ms + BEHIND_MS > now_ms)
+        return;
+    const char *why = error == 0             ? "they are catching up"
+                      : error == PR_EVERSION ? "a member of the cluster has not been upgraded yet"
+                      : error == PR_EAGAIN   ? "the leader of shard 0 cannot merge them fast enough"
+                                             : "shard 0 cannot be read or written";
+    pr_problem(x->node.log, PR_PROBLEM_STATISTICS_BEHIND, PR_SLICE_LIT("statistics"), PROBLEM_MS,
+               "The statistics are %llu minutes behind: %s. Mail is not affected.",
+               (unsigned long long)((now_ms - oldest.time_ms) / 60000), why);
+}
+
+static void count(struct statistics *x, pr_mono now)
+{
+    struct replicas *shards = x->node.shards;
+    struct event_position at;
+    int rc = sched_position_read(shards->of[0], POSITION_OF_STATISTICS, &at);
+    if (rc == 0 || rc == PR_ENOTFOUND)
+        rc = check_room(sched_shard_stage(shards->of[0]));
+    bool with_backoffs = pr_mono_since(now, x->backoffs_counted) >= BACKOFFS_MS;
+    x->backoffs_counted = with_backoffs ? now : x->backoffs_counted;
+    x->counted = now;
+    x->has_backlog = false;
+    for (uint32_t i = 0; i < shards->end; i++) {
+        if (!sched_replicas_leads(shards, i))
+            continue;
+        if (rc == 0)
+            rc = count_events(x, i, at.next[i]);
+        if (rc == 0 && with_backoffs && i < shards->homes)
+            rc = count_backoffs(x, shards->of[i]);
+        if (rc != 0 || x->has_backlog)
+            check_lag(x, shards->of[i], at.next[i], rc);
+    }
+}
+
+static int commit_here(void *data, const struct cmd *c) { return sched_events_write(data, c, COMMIT_MS); }
+
+/* True if it has done something. */
+static bool merge(struct statistics *x, struct shard *zero)
+{
+    struct pr_now now = pr_clock_now();
+    uint64_t stored_ms = sched_shard_stored_now_ms(zero);
+    const struct stats_merger m = {.zero = sched_shard_stage(zero),
+                                   .size_bytes = x->counter.config->statistics.size_bytes,
+                                   .now_s = now.wall.ms / 1000,
+                                   .safe_now_s = PR_MIN(now.wall.ms, stored_ms) / 1000,
+                                   .random = pr_random_seed(),
+                                   .journal_is_due = pr_mono_since(now.mono, x->journal_merged) >= JOURNAL_MS,
+                                   .commit = commit_here,
+                                   .data = zero};
+    int rc = sched_stats_merge_step(&m);
+    if (rc != 0 && m.journal_is_due)
+        x->journal_merged = now.mono;
+    return rc == 0;
+}
+
+/* True: there is more to do at once. */
+static bool work(struct statistics *x)
+{
+    struct replicas *shards = x->node.shards;
+    pr_mono now = pr_clock_now().mono;
+    if (!x->counter.config->statistics.enabled || !sched_replicas_has(shards, 0) || sched_shard_is_lost(shards->of[0]))
+        return false;
+    if (x->has_backlog ||
+        pr_mono_since(now, x->counted) >= PR_MAX(PAUSE_MS / 2, (uint64_t)shards->end * PAUSE_PER_SHARD_MS))
+        count(x, now);
+    return (sched_replicas_leads(shards, 0) && merge(x, shards->of[0])) || x->has_backlog;
+}
+
+/* False: the thread ends. */
+static bool rest(struct statistics *x, bool busy)
+{
+    struct timespec until = pr_cond_deadline(busy ? BUSY_PAUSE_MS : PAUSE_MS);
+    pthread_mutex_lock(&x->lock);
+    while (!x->stopping && pthread_cond_timedwait(&x->wake, &x->lock, &until) == 0) {
+    }
+    struct pr_config *config = pr_config_ref(x->latest);
+    bool stopping = x->stopping;
+    pthread_mutex_unlock(&x->lock);
+    if (config != x->counter.config) {
+        pr_replies_free(x->counter.rules);
+        x->counter.rules = pr_replies_new(config, NULL, NULL);
+    }
+    pr_config_unref(x->counter.config);
+    x->counter.config = config;
+    return !stopping;
+}
+
+static void *run(void *data)
+{
+    struct statistics *x = data;
+    for (bool busy = true; rest(x, busy);) {
+        unsigned ticket = sched_replicas_enter(x->node.shards);
+        busy = work(x);
+        sched_replicas_leave(x->node.shards, ticket);
+    }
+    return NULL;
+}
+
+static void release(struct statistics *x)
+{
+    pr_replies_free(x->counter.rules);
+    pr_config_unref(x->counter.config);
+    pr_buf_fini(&x->counter.cells);
+    pr_config_unref(x->latest);
+    pthread_cond_destroy(&x->wake);
+    pthread_mutex_destroy(&x->lock);
+    pr_free(x);
+}
+
+static struct statistics *start(struct event_node node, struct pr_config *config)
+{
+    struct statistics *x = pr_new(struct statistics);
+    x->node = node;
+    x->latest = pr_config_ref(config);
+    pthread_mutex_init(&x->lock, NULL);
+    pr_cond_init(&x->wake);
+    if (pr_thread_start(&x->thread, NULL, run, x) == 0)
+        return x;
+    pr_problem(node.log, PR_PROBLEM_STATISTICS_BEHIND, PR_SLICE_LIT("statistics"), PROBLEM_MS,
+               "Nothing is counted, because no thread can be started. Raise the limit on tasks.");
+    release(x);
+    return NULL;
+}
+
+void sched_statistics_tend(struct statistics **x, struct event_node node, struct pr_config *config)
+{
+    if (*x == NULL && config->statistics.enabled && node.shards->homes > 0)
+        *x = start(node, config);
+    if (*x == NULL || (*x)->latest == config)
+        return;
+    pthread_mutex_lock(&(*x)->lock);
+    pr_config_unref((*x)->latest);
+    (*x)->latest = pr_config_ref(config);
+    pthread_mutex_unlock(&(*x)->lock);
+}
+
+void sched_statistics_stop(struct statistics *x)
+{
+    if (x == NULL)
+        return;
+    pthread_mutex_lock(&x->lock);
+    x->stopping = true;
+    pthread_cond_signal(&x->wake);
+    pthread_mutex_unlock(&x->lock);
+    pthread_join(x->thread, NULL);
+    release(x);
+}
