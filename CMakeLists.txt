@@ -61,7 +61,7 @@ pr_layer(store scheduler/storage/store base sys dep_rocksdb)
 pr_layer(queue scheduler/storage/queue base customers mail smtp pack wire store)
 pr_layer(raftlog scheduler/storage/raftlog base queue dep_uv dep_raft dep_xxhash)
 pr_layer(raft scheduler/storage/raft base store queue raftlog dep_uv dep_raft)
-pr_layer(replies common/delivery/replies base mail conf smtp dep_pcre2)
+pr_layer(replies common/delivery/replies base sys mail conf smtp dep_pcre2)
 pr_layer(sender common/delivery/sender base sys mail dkim conf policy)
 pr_layer(domain common/customers/domain base mail dkim customers conf policy sender dep_openssl)
 pr_layer(deliverer_agent deliverer/agent base sys mail conf client smtp dep_curl)
@@ -82,7 +82,7 @@ pr_layer(scheduler_state scheduler/state base customers master net dep_openssl s
 pr_layer(scheduler_member scheduler/member base sys conf bus join daemon wire raft)
 pr_layer(scheduler_shard scheduler/shard base customers sys mail mime dsn conf net bus daemon tls_policy wire store queue raft scheduler_gate scheduler_core
          pack scheduler_state scheduler_member dep_zlib)
-pr_layer(scheduler_events scheduler/events base customers sys mail conf dns client net wire queue replies scheduler_state scheduler_shard
+pr_layer(scheduler_events scheduler/events base customers sys mail mime conf dns client net wire queue replies scheduler_state scheduler_shard
          dep_uv dep_zlib dep_openssl dep_curl dep_rdkafka)
 pr_layer(scheduler_stats_core scheduler/stats/core base replies)
 pr_layer(scheduler_stats scheduler/stats base sys mail conf net wire store queue replies scheduler_state scheduler_shard scheduler_events

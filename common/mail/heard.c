@@ -57,14 +57,18 @@ void pr_mail_heard_encode(const struct mail_heard *h, struct pr_buf *out)
         pr_buf_len16(out, pr_slice_head(texts[i], MAIL_HEARD_TEXT_MAX));
     size_t data_len = h->data.metadata.len + h->data.tags.len;
     bool has_data = data_len > 0 && data_len <= DATA_MAX; /* JSON cannot be cut */
-    if (h->orcpt.len > 0 || h->former_shard != 0 || has_data)
+    const struct pr_slice delivery[] = {h->source, h->delivered_to, h->signers};
+    bool has_delivery = h->source.len + h->delivered_to.len + h->signers.len > 0;
+    if (h->orcpt.len > 0 || h->former_shard != 0 || has_data || has_delivery)
         pr_buf_len16(out, pr_slice_head(h->orcpt, MAIL_HEARD_TEXT_MAX));
-    if (h->former_shard != 0 || has_data)
+    if (h->former_shard != 0 || has_data || has_delivery)
         pr_buf_u8(out, h->former_shard);
-    if (has_data) {
-        pr_buf_len16(out, h->data.metadata);
-        pr_buf_len16(out, h->data.tags);
+    if (has_data || has_delivery) {
+        pr_buf_len16(out, has_data ? h->data.metadata : PR_SLICE_LIT(""));
+        pr_buf_len16(out, has_data ? h->data.tags : PR_SLICE_LIT(""));
     }
+    for (size_t i = 0; has_delivery && i < PR_ARRAY_LEN(delivery); i++)
+        pr_buf_len16(out, pr_slice_head(delivery[i], MAIL_HEARD_TEXT_MAX));
     size_t len = out->len - at - 2;
     out->ptr[at] = (char)(len & 0xff);
     out->ptr[at + 1] = (char)(len >> 8);
@@ -97,6 +101,8 @@ int pr_mail_heard_next(struct pr_slice *in, struct mail_heard *ret)
         ret->former_shard = 0;
     if (pr_get_len16(&item, &ret->data.metadata) != 0 || pr_get_len16(&item, &ret->data.tags) != 0)
         ret->data = (struct mail_sender_data){{NULL, 0}, {NULL, 0}};
+    if (pr_get_len16(&item, &ret->source) != 0 || pr_get_len16(&item, &ret->delivered_to) != 0 || pr_get_len16(&item, &ret->signers) != 0)
+        ret->source = ret->delivered_to = ret->signers = pr_slice(NULL, 0);
     return ret->orcpt.len > MAIL_HEARD_TEXT_MAX ? PR_EPARSE : 0;
 }
 

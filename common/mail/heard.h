@@ -73,6 +73,8 @@ struct mail_heard {
     struct pr_slice reason; /* type of a complaint; why an address is suppressed; whom a later bounce names, if `recipient` is empty */
     struct pr_slice orcpt;  /* from the log, like the recipient */
     struct mail_sender_data data; /* likewise; from WIRE_LEVEL_CUSTOMERS on */
+    /* From the event `delivered`, from WIRE_LEVEL_STATISTICS on. signers: only if it names a stored sending domain. */
+    struct pr_slice source, delivered_to, signers;
 };
 
 /* Appends one item. */

@@ -2,11 +2,12 @@
 
 #include "common/mail/address.h"
 #include "common/wire/messages.h"
+#include "scheduler/events/event_traits.h"
 
 const char sched_event_csv_header[] =
     "type,timeLogged,timeQueued,orig,rcpt,orcpt,dsnAction,dsnStatus,dsnDiag,dsnMta,bounceCat,srcType,srcMta,dlvType,dlvSourceIp,"
     "dlvDestinationIp,dlvEsmtpAvailable,dlvSize,vmta,jobId,envId,queue,vmtaPool,header_Message-Id,shard,number,event,tenant,id,place,reason,"
-    "metadata,tags\r\n";
+    "metadata,tags,provider,filter\r\n";
 
 /* The kinds that PowerMTA has no record for go by their own names. */
 static const struct {
@@ -192,6 +193,8 @@ void sched_event_csv(const struct pr_replies *rules, uint32_t shard, const struc
     cell(out, v->pool);
     cell(out, v->message_id);
     put_ours(shard, e, out);
+    cell(out, sched_event_provider(rules, e));
+    cell(out, sched_event_content_filter(e));
     out->len--; /* the last comma */
     pr_buf_str(out, "\r\n");
 }

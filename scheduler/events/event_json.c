@@ -2,10 +2,10 @@
 #include "scheduler/events/event_json.h"
 
 #include "common/base/json.h"
-#include "common/conf/config.h"
 #include "common/mail/evidence.h"
 #include "common/mail/sender_data.h"
 #include "common/wire/messages.h"
+#include "scheduler/events/event_traits.h"
 
 #define NUMBER_IF(key, value) J_IF((value) != 0, J_UINT(key, value))
 
@@ -99,8 +99,8 @@ void sched_event_json(const struct pr_replies *rules, uint32_t shard, const stru
     }
     pr_json(out, J_SLICE_IF("recipient", e->recipient), J_SLICE_IF("orcpt", e->orcpt));
     put_message(shard, e, out);
-    if (pr_conf_is_filter(e->way))
-        pr_json(out, J_SLICE_IF("filter", pr_slice_from(e->way, strlen(PR_FILTER_PREFIX))));
+    struct pr_slice filter = sched_event_content_filter(e), provider = sched_event_provider(rules, e);
+    pr_json(out, J_SLICE_IF("filter", filter), J_SLICE_IF("provider", provider));
     pr_json(out, NUMBER_IF("attempt", e->attempt), NUMBER_IF("code", e->code), J_SLICE_IF("enhanced", e->enhanced),
             J_SLICE_IF("reply", e->diagnostic), J_SLICE_IF("remote", e->remote), J_SLICE_IF("source", e->source),
             J_SLICE_IF("local", e->local), J_SLICE_IF("tls", e->tls), J_IF(failure != PR_FAILURE_NONE, J_STR("failure", pr_failure_names[failure])),

@@ -31,6 +31,7 @@ struct rule {
 struct pr_replies {
     atomic_uint refs;
     struct pr_config *own, *file; /* what the rules borrow from */
+    struct pr_config *providers;
     pcre2_match_context *limits;
     struct rule *rules;
     size_t n;
@@ -193,6 +194,8 @@ struct pr_replies *pr_replies_new(struct pr_config *c, pr_replies_fault_fn fn, v
         where = c->provider_file;
     if (r->file == NULL)
         r->file = read_shipped();
+    if (c->provider_file == NULL)
+        r->providers = where == NULL ? pr_config_ref(r->file) : read_shipped();
     add_rules(r, r->file, where, fn, data);
     return r;
 }
@@ -212,6 +215,7 @@ void pr_replies_free(struct pr_replies *r)
     pcre2_match_context_free(r->limits);
     pr_config_unref(r->own);
     pr_config_unref(r->file);
+    pr_config_unref(r->providers);
     pr_free(r->rules);
     pr_free(r);
 }
@@ -265,6 +269,10 @@ void pr_replies_domain(const struct pr_replies *r, const struct pr_conf_reply *c
 }
 
 uint64_t pr_replies_mark(const struct pr_replies *r) { return r->mark; }
+
+const struct pr_config *pr_replies_config(const struct pr_replies *r) { return r->own; }
+
+const struct pr_config *pr_replies_shipped_providers(const struct pr_replies *r) { return r->providers; }
 
 size_t pr_replies_count(const struct pr_replies *r) { return r->n; }
 

@@ -30,6 +30,9 @@ void pr_replies_domain(const struct pr_replies *r, const struct pr_conf_reply *c
 uint64_t pr_replies_mark(const struct pr_replies *r);
 size_t pr_replies_count(const struct pr_replies *r);
 const struct pr_conf_reply *pr_replies_at(const struct pr_replies *r, size_t i, const char **ret_where);
+const struct pr_config *pr_replies_config(const struct pr_replies *r);
+/* NULL if the configuration has a provider_file. */
+const struct pr_config *pr_replies_shipped_providers(const struct pr_replies *r);
 
 /* The same for a reply written as "550 5.7.1 text"; false: it does not begin with a code. */
 bool pr_reply_parse(struct pr_slice reply, uint16_t *ret_code, struct pr_slice *ret_text);

@@ -15,13 +15,14 @@ struct event {
     uint32_t group, index;
     uint32_t attempt; /* attempts so far */
     uint64_t received_ms; /* 0 for one that was heard */
-    /* Never NULL. For one that was heard it has only sender, tenant, class, campaign, list, message_id and data. */
+    /* Never NULL. For one that was heard it has only sender, tenant, class, campaign, list, message_id, data and signers. */
     const struct mail_envelope *envelope;
     struct pr_slice recipient, orcpt;
     struct pr_slice way; /* the routing key of its group; empty for one that was heard */
     uint16_t code; /* of the reply; 0: there was none */
     struct pr_slice enhanced, diagnostic, remote;
     struct pr_slice source, local, tls; /* of an attempt: name of the source, our address, "TLSv1.3" */
+    struct pr_slice delivered_to;       /* heard: `remote` of the delivery, if known; `source` is then its source */
     enum mail_stage stage;              /* of the attempt as a whole: its recipients share it only up to MAIL */
     struct pr_slice reason; /* deleted, complained, suppressed */
     uint64_t until_ms;      /* suppressed: its end; 0: none */
@@ -36,6 +37,12 @@ static inline uint32_t pr_event_message_shard(const struct event *e, uint32_t lo
 static inline bool pr_event_is_complaint(const struct event *e)
 {
     return e->kind == MAIL_EVENT_COMPLAINED && !pr_slice_ieq_str(e->reason, "not-spam") && !pr_slice_ieq_str(e->reason, "auth-failure");
+}
+
+static inline struct pr_slice pr_event_domain_of(struct pr_slice address)
+{
+    size_t at = pr_slice_rfind(address, '@');
+    return at == SIZE_MAX ? PR_SLICE_LIT("") : pr_slice_from(address, at + 1);
 }
 
 struct event_head {
