@@ -34,6 +34,8 @@ enum cli_option {
     CLI_NO_HEADERS,
     CLI_LIMIT,
     CLI_STRICT,
+    CLI_OFFLINE,
+    CLI_INTO,
     CLI_NON_DEFAULT,
     CLI_STATE,
     CLI_DOMAIN,

@@ -55,7 +55,7 @@ const struct cli_command cli_commands[] = {
      "Starts the three daemons with the same configuration, restarts any that exits, and stops them in order on SIGTERM or\n"
      "SIGINT. SIGHUP reloads the configuration. Logs go to standard error.\n"
      "When started as root, it runs the daemons as user postrider (or nobody), or as the user given by --user.\n"},
-    {"config", "check", "[FILE]", 0, 1, CLI_HAS(CLI_STRICT) | CLI_HAS(CLI_USER), CLI_SETUP, cli_cmd_config_check,
+    {"config", "check", "[FILE]", 0, 1, CLI_HAS(CLI_STRICT) | CLI_HAS(CLI_OFFLINE) | CLI_HAS(CLI_USER), CLI_SETUP, cli_cmd_config_check,
      "check the configuration and report errors and warnings by line",
      "An error would stop a daemon, or make it reject or delay mail. Files named in settings are checked too. As root, it\n"
      "checks with the permissions of the daemons' user: --user, else the owner of data_dir, else postrider.\n"
@@ -501,6 +501,7 @@ const struct cli_command cli_commands[] = {
     {"chaos", "kill", "PROCESS", 1, 1, 0, CLI_TESTING, cli_cmd_chaos_kill, "kill -9 one process of the sandbox",
      "PROCESS is ingress, deliverer, sink, or a scheduler: node-1, node-2 ... `postrider dev` restarts it. A message may\n"
      "arrive twice if the killed deliverer had sent it but not yet received the reply.\n"},
+#include "deploy/cli/migrate/commands.inc"
     {"sendmail", NULL, "[RECIPIENT...]", 0, ANY_ARGS, 0, CLI_POSTFIX, cli_cmd_family, "send a message from standard input, like sendmail",
      "Run it through a link of this name, or as `postrider sendmail`. Its options are:\n"
      "  -t              take recipients from To, Cc and Bcc; Bcc is removed\n"

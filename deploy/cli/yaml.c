@@ -89,6 +89,101 @@ void cli_yaml(const json_t *v, struct pr_buf *out)
     }
 }
 
+/* ---- configuration files ---- */
+
+enum { FLOW_MAX = 110 /* octets of a list or entry on one line */ };
+
+/* Writes a value on one line. False: that leaves out comments. */
+static bool flow(json_t *v, struct pr_buf *out)
+{
+    const char *key, *comma = "";
+    json_t *member;
+    size_t i;
+    bool whole = true;
+    if (!json_is_object(v) && !json_is_array(v)) {
+        struct pr_buf b = {0};
+        scalar(v, &b);
+        for (const char *c = pr_buf_cstr(&b); *c != '\0'; c++)
+            pr_buf_printf(out, "%s%c", c[0] == '$' && c[1] == '{' ? "$" : "", *c);
+        pr_buf_fini(&b);
+        return true;
+    }
+    pr_buf_char(out, json_is_object(v) ? '{' : '[');
+    json_object_foreach(v, key, member) {
+        if (key[0] == '#') {
+            whole = whole && key[1] == '\0';
+            continue;
+        }
+        pr_buf_str(out, comma);
+        text(pr_slice_str(key), out);
+        pr_buf_str(out, ": ");
+        whole = flow(member, out) && whole;
+        comma = ", ";
+    }
+    json_array_foreach(v, i, member) {
+        pr_buf_str(out, i == 0 ? "" : ", ");
+        whole = flow(member, out) && !json_is_object(member) && whole;
+    }
+    pr_buf_char(out, json_is_object(v) ? '}' : ']');
+    return whole;
+}
+
+static void end_line(const json_t *comment, struct pr_buf *out)
+{
+    pr_buf_str(out, comment == NULL ? "" : "  # ");
+    for (const char *c = json_string_value(comment); c != NULL && *c != '\0'; c++)
+        pr_buf_char(out, pr_is_ctl(*c) || (*c & 0x80) != 0 ? '?' : *c); /* YAML has line breaks beyond ASCII */
+    pr_buf_char(out, '\n');
+}
+
+static void config_block(json_t *v, unsigned depth, bool first_in_place, struct pr_buf *out);
+
+static void config_value(json_t *v, const json_t *comment, unsigned depth, bool in_list, struct pr_buf *out)
+{
+    size_t start = out->len;
+    bool nested = (json_is_object(v) || json_is_array(v)) && !is_empty(v), in_place = in_list && comment == NULL;
+    pr_buf_char(out, ' ');
+    bool fits = flow(v, out) && out->len - start <= FLOW_MAX && (in_list || json_is_array(v));
+    if (fits || !nested) {
+        end_line(comment, out);
+        return;
+    }
+    out->len = start + in_place;
+    if (!in_place)
+        end_line(comment, out);
+    config_block(v, depth + 1, in_place, out);
+}
+
+static void config_block(json_t *v, unsigned depth, bool first_in_place, struct pr_buf *out)
+{
+    struct pr_buf comment = {0};
+    const char *key;
+    json_t *member;
+    size_t i;
+    json_object_foreach(v, key, member) {
+        if (key[0] == '#')
+            continue;
+        pr_buf_str(out, depth == 0 ? "\n" : "");
+        indent(first_in_place ? 0 : depth, out);
+        first_in_place = false;
+        text(pr_slice_str(key), out);
+        pr_buf_char(out, ':');
+        pr_buf_clear(&comment);
+        pr_buf_printf(&comment, "#%s", key);
+        config_value(member, json_object_get(v, pr_buf_cstr(&comment)), depth, false, out);
+    }
+    json_array_foreach(v, i, member) {
+        indent(first_in_place && i == 0 ? 0 : depth, out);
+        pr_buf_char(out, '-');
+        config_value(member, json_object_get(member, "#"), depth, true, out);
+    }
+    pr_buf_fini(&comment);
+}
+
+void cli_yaml_config(json_t *map, struct pr_buf *out) { config_block(map, 0, false, out); }
+
+/* ---- -o yaml ---- */
+
 /* Skips white space between two values; returns the next character, or EOF. */
 static int next_character(FILE *in)
 {

@@ -213,7 +213,7 @@ static bool needs_no_values(const struct pr_config *c, const char *table)
     return pr_name_listed(pr_slice_str(table), c->ingress.relay_recipients, c->ingress.n_relay_recipients);
 }
 
-void cli_check_table(const struct pr_config *c, const struct pr_conf_table *t, cli_finding_fn fn, void *data)
+static void check_table(const struct pr_config *c, const struct pr_conf_table *t, bool offline, cli_finding_fn fn, void *data)
 {
     struct judging j = {.config = c, .table = t, .access = decides_access(c, t->name), .fn = fn, .data = data};
     struct pr_table_notes notes = {0};
@@ -240,7 +240,7 @@ void cli_check_table(const struct pr_config *c, const struct pr_conf_table *t, c
                       notes.wrong + notes.warnings - PR_TABLE_NOTES_MAX);
         fn(data, notes.wrong > 0 ? PR_CONF_ERROR : PR_CONF_WARNING, pr_buf_cstr(&text));
     }
-    if (rc == 0 && (names(c, MAIL_MAP_VIRTUAL_ALIASES, t->name) || names(c, MAIL_MAP_ALIASES, t->name)))
+    if (rc == 0 && !offline && (names(c, MAIL_MAP_VIRTUAL_ALIASES, t->name) || names(c, MAIL_MAP_ALIASES, t->name)))
         j.reader = pr_table_reader_new((struct pr_config *)(uintptr_t)c);
     if (rc == 0)
         pr_table_each(t, on_entry, &j);
@@ -251,6 +251,11 @@ void cli_check_table(const struct pr_config *c, const struct pr_conf_table *t, c
     pr_table_reader_free(j.reader);
     pr_buf_fini(&text);
     pr_table_notes_fini(&notes);
+}
+
+void cli_check_table(const struct pr_config *c, const struct pr_conf_table *t, cli_finding_fn fn, void *data)
+{
+    check_table(c, t, false, fn, data);
 }
 
 struct adding {
@@ -360,8 +365,9 @@ static void check_rules(const struct pr_config *c, const struct pr_conf_checks *
     pr_checks_unref(rules);
 }
 
-void cli_check_files(const struct pr_config *c, bool inline_only, struct pr_conf_errors *e)
+void cli_check_files(const struct pr_config *c, enum cli_check_scope scope, struct pr_conf_errors *e)
 {
+    bool inline_only = scope == CLI_CHECK_INLINE, offline = scope == CLI_CHECK_OFFLINE;
     if (!inline_only) {
         check_rules(c, &c->ingress.checks, false, e);
         for (size_t i = 0; i < c->ingress.n_listeners; i++)
@@ -370,7 +376,7 @@ void cli_check_files(const struct pr_config *c, bool inline_only, struct pr_conf
         cli_check_logins(c, e);
         cli_check_effects(c, e);
         cli_check_neighbours(c, e);
-        cli_check_machine(c, e);
+        cli_check_machine(c, offline, e);
         cli_check_certificates(c, e);
         cli_check_tls(c, e);
         cli_check_routing(c, e);
@@ -381,7 +387,9 @@ void cli_check_files(const struct pr_config *c, bool inline_only, struct pr_conf
         struct adding a = {c, &c->tables[i], e};
         const char *file = c->tables[i].file;
         bool within = file == NULL && c->tables[i].n_servers == 0;
+        if (offline && c->tables[i].type != PR_TABLE_TEXT && c->tables[i].type != PR_TABLE_CIDR && c->tables[i].type != PR_TABLE_PCRE)
+            continue;
         if (within || (!inline_only && (file == NULL || is_there(file))))
-            cli_check_table(c, &c->tables[i], add_message, &a);
+            check_table(c, &c->tables[i], offline, add_message, &a);
     }
 }

@@ -9,8 +9,13 @@
 typedef void (*cli_finding_fn)(void *data, enum pr_conf_severity severity, const char *text);
 void cli_check_table(const struct pr_config *c, const struct pr_conf_table *t, cli_finding_fn fn, void *data);
 
-/* Adds findings to the messages of a load. inline_only: check only entries in the configuration itself. */
-void cli_check_files(const struct pr_config *c, bool inline_only, struct pr_conf_errors *e);
+enum cli_check_scope {
+    CLI_CHECK_INLINE,  /* only entries in the configuration itself */
+    CLI_CHECK_OFFLINE, /* also files, but nothing that needs a socket */
+    CLI_CHECK_ALL,
+};
+/* Adds findings to the messages of a load. */
+void cli_check_files(const struct pr_config *c, enum cli_check_scope scope, struct pr_conf_errors *e);
 
 /* Adds a finding at the place where the file has the setting. element: the entry of a list that contains it, or NULL. */
 void cli_finding_at(const struct pr_config *c, const char *setting, const void *element, enum pr_conf_severity severity,
@@ -22,7 +27,7 @@ void cli_check_effects(const struct pr_config *c, struct pr_conf_errors *e);
 /* The same for filters, milters, the screen, classes, and tables of a type that does not fit their use. */
 void cli_check_neighbours(const struct pr_config *c, struct pr_conf_errors *e);
 /* Reports what the daemons would lack on this machine. */
-void cli_check_machine(const struct pr_config *c, struct pr_conf_errors *e);
+void cli_check_machine(const struct pr_config *c, bool offline, struct pr_conf_errors *e);
 /* Reports certificates that do not work with their keys. Files that cannot be read are reported by the load. */
 void cli_check_certificates(const struct pr_config *c, struct pr_conf_errors *e);
 /* Reports lines of delivery.tls_table that make mail wait, and what MTA-STS and TLS reports lack. */

@@ -144,13 +144,15 @@ static bool is_in_use(const char *data_dir)
     return err != 0 && err != ENOENT; /* also a folder that only the daemons may read */
 }
 
-void cli_check_machine(const struct pr_config *c, struct pr_conf_errors *e)
+void cli_check_machine(const struct pr_config *c, bool offline, struct pr_conf_errors *e)
 {
     const struct check k = {c, e, is_in_use(c->data_dir) ? PR_CONF_ERROR : PR_CONF_WARNING};
     check_keys(&k);
     check_runtime_dir(&k);
     check_shards(&k);
     check_room(&k);
+    if (offline)
+        return;
     check_addresses(&k);
     cli_check_consumers(c, e);
 }

@@ -18,6 +18,7 @@ struct cli_inspection {
     struct pr_slice text; /* to take its place; ptr NULL: as it is */
     const char *part;     /* if `file` is a directory: the file in it that gets the text */
     bool in_use;          /* the daemons read this file */
+    bool offline;         /* open no socket */
     int (*tell)(const struct pr_conf_errors *e, const char *user, void *data); /* once; its exit code is the result */
     void *data;
 };

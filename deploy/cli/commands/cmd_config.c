@@ -61,7 +61,7 @@ int cli_cmd_config_check(struct cli *c)
 {
     struct pr_buf path = {0};
     struct telling t = {c, file_of(c, &path)};
-    struct cli_inspection what = {.file = t.file, .in_use = c->n_args == 0, .tell = tell, .data = &t};
+    struct cli_inspection what = {.file = t.file, .in_use = c->n_args == 0, .offline = cli_has(c, CLI_OFFLINE), .tell = tell, .data = &t};
     int code = cli_inspect(c, &what);
     pr_buf_fini(&path);
     return code;

@@ -31,7 +31,7 @@ static int parse(const char *path, const struct pr_conf_draft *draft, bool entri
     struct pr_conf_errors *errors = NULL;
     int rc = pr_config_load_draft(path, draft, ret, &errors);
     if (rc == PR_OK && entries)
-        cli_check_files(*ret, true, errors);
+        cli_check_files(*ret, CLI_CHECK_INLINE, errors);
     if (rc != PR_OK || errors->n_errors > 0)
         print_errors(errors);
     if (rc == PR_OK && errors->n_errors > 0) {
@@ -178,7 +178,7 @@ int cli_cmd_config_diff(struct cli *c)
     const char *file = c->n_args > 0 ? c->args[0] : cli_config_path(c, true, &scratch);
     int code = CLI_OK;
     if (load_next(c, file, &next, &errors) == PR_OK)
-        cli_check_files(next, true, errors);
+        cli_check_files(next, CLI_CHECK_INLINE, errors);
     if (errors->n_errors > 0)
         code = CLI_USAGE;
     pr_conf_errors_raise(errors); /* `config apply` will refuse these, too */

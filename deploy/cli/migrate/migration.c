@@ -1,0 +1,284 @@
+#include "deploy/cli/migrate/migration.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/alloc.h"
+#include "common/base/json.h"
+#include "deploy/cli/api.h"
+#include "deploy/cli/check/inspect.h"
+#include "deploy/cli/yaml.h"
+
+static const struct {
+    const char *key, *title;
+} results[MIGRATION_RESULT_NR] = {
+    [MIGRATION_CARRIED] = {"carried_over", "Carried over"},
+    [MIGRATION_NOT_NEEDED] = {"not_needed", "Not needed"},
+    [MIGRATION_NOT_POSSIBLE] = {"not_possible", "Not possible"},
+};
+
+PR_PRINTF(2, 0) static const char *vformat(struct migration *m, const char *fmt, va_list ap)
+{
+    struct pr_buf b = {0};
+    pr_buf_vprintf(&b, fmt, ap);
+    const char *text = pr_arena_cstr(&m->arena, pr_buf_slice(&b));
+    pr_buf_fini(&b);
+    return text;
+}
+
+const char *cli_migration_format(struct migration *m, const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    const char *text = vformat(m, fmt, ap);
+    va_end(ap);
+    return text;
+}
+
+json_t *cli_migration_string(const char *text)
+{
+    struct pr_buf b = {0};
+    pr_buf_json(&b, pr_slice_str(text));
+    json_t *string = json_loadb(b.ptr, b.len, JSON_DECODE_ANY, NULL);
+    pr_buf_fini(&b);
+    return string;
+}
+
+void cli_migration_init(struct migration *m, const struct cli *c, const char *product, const char *source)
+{
+    char here[PATH_MAX];
+    *m = (struct migration){.cli = c,
+                            .product = product,
+                            .config = json_object(),
+                            .items = json_array(),
+                            .steps = json_array(),
+                            .files = json_object()};
+    m->source = pr_arena_cstr(&m->arena, pr_slice_str(source));
+    m->into = cli_has(c, CLI_INTO) ? c->values[CLI_INTO] : "/etc/postrider";
+    if (m->into[0] != '/' && getcwd(here, sizeof here) != NULL)
+        m->into = cli_migration_format(m, "%s/%s", here, m->into);
+    if (cli_has(c, CLI_DATA_DIR))
+        cli_migration_set(m->config, "data_dir", cli_migration_string(c->values[CLI_DATA_DIR]), NULL);
+}
+
+void cli_migration_fini(struct migration *m)
+{
+    json_decref(m->config);
+    json_decref(m->items);
+    json_decref(m->steps);
+    json_decref(m->files);
+    pr_arena_fini(&m->arena);
+}
+
+/* ---- the configuration ---- */
+
+/* Leaves the last key in *path. */
+static json_t *parent_of(json_t *map, const char **path, bool create)
+{
+    for (const char *dot; (dot = strchr(*path, '.')) != NULL; *path = dot + 1) {
+        size_t len = (size_t)(dot - *path);
+        if (create && json_object_getn(map, *path, len) == NULL)
+            json_object_setn_new(map, *path, len, json_object());
+        map = json_object_getn(map, *path, len);
+    }
+    return map;
+}
+
+json_t *cli_migration_get(json_t *map, const char *path)
+{
+    map = parent_of(map, &path, false);
+    return json_object_get(map, path);
+}
+
+void cli_migration_set(json_t *map, const char *path, json_t *value, const char *comment)
+{
+    struct pr_buf key = {0};
+    map = parent_of(map, &path, true);
+    json_object_set_new(map, path, value);
+    pr_buf_printf(&key, "#%s", path);
+    if (comment != NULL)
+        json_object_set_new(map, pr_buf_cstr(&key), cli_migration_string(comment));
+    pr_buf_fini(&key);
+}
+
+json_t *cli_migration_append(json_t *map, const char *path, json_t *value, const char *comment)
+{
+    if (cli_migration_get(map, path) == NULL)
+        cli_migration_set(map, path, json_array(), json_is_object(value) ? NULL : comment);
+    if (json_is_object(value) && comment != NULL)
+        json_object_set_new(value, "#", cli_migration_string(comment));
+    return json_array_append_new(cli_migration_get(map, path), value) == 0 ? value : NULL;
+}
+
+const char *cli_migration_file(struct migration *m, const char *name, struct pr_slice content, bool secret)
+{
+    char *plain = pr_arena_cstr(&m->arena, pr_slice_str(name));
+    for (char *c = plain; *c != '\0'; c++)
+        if (!pr_is_alnum(*c) && *c != '.' && *c != '-')
+            *c = '_';
+    const char *path = cli_migration_format(m, "%s/%s", m->into, plain);
+    for (unsigned n = 2; json_object_get(m->files, path) != NULL; n++)
+        path = cli_migration_format(m, "%s/%s.%u", m->into, plain, n);
+    json_t *bytes = json_stringn_nocheck(content.len == 0 ? "" : content.ptr, content.len);
+    json_object_set_new_nocheck(m->files, path, json_pack("{sosb}", "content", bytes, "secret", secret));
+    return path;
+}
+
+/* ---- the report ---- */
+
+void cli_migration_report(struct migration *m, enum migration_result result, const char *where, const char *name,
+                          const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    json_array_append_new(m->items, json_pack("{sososs so}", "name", cli_migration_string(name), "where",
+                                              cli_migration_string(where), "result", results[result].key, "text",
+                                              cli_migration_string(vformat(m, fmt, ap))));
+    va_end(ap);
+    m->counts[result]++;
+}
+
+void cli_migration_step(struct migration *m, const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    json_t *step = cli_migration_string(vformat(m, fmt, ap));
+    va_end(ap);
+    size_t i = 0;
+    while (i < json_array_size(m->steps) && !json_equal(json_array_get(m->steps, i), step))
+        i++;
+    if (i == json_array_size(m->steps))
+        json_array_append(m->steps, step);
+    json_decref(step);
+}
+
+static const char *field(const json_t *item, const char *key) { return json_string_value(json_object_get(item, key)); }
+
+static void report_text(const struct migration *m, struct pr_buf *out)
+{
+    size_t i, start = out->len;
+    json_t *item;
+    for (unsigned r = 0; r < MIGRATION_RESULT_NR; r++) {
+        if (m->counts[r] == 0)
+            continue;
+        pr_buf_printf(out, "%s:\n", results[r].title);
+        json_array_foreach (m->items, i, item) {
+            if (strcmp(field(item, "result"), results[r].key) == 0)
+                pr_buf_printf(out, "  %-14s %s: %s\n", field(item, "where"), field(item, "name"), field(item, "text"));
+        }
+        pr_buf_char(out, '\n');
+    }
+    json_array_foreach (m->steps, i, item) {
+        pr_buf_printf(out, "%s  %zu. %s\n", i == 0 ? "Before you start Postrider:\n" : "", i + 1,
+                      json_string_value(item));
+    }
+    pr_buf_printf(out, "%s%u carried over, %u not needed, %u not possible\n", i > 0 ? "\n" : "",
+                  m->counts[MIGRATION_CARRIED], m->counts[MIGRATION_NOT_NEEDED], m->counts[MIGRATION_NOT_POSSIBLE]);
+    for (i = start; i < out->len; i++)
+        if (pr_is_ctl(out->ptr[i]) && out->ptr[i] != '\n')
+            out->ptr[i] = ' ';
+}
+
+struct closing {
+    const struct migration *m;
+    const char *file;
+    struct pr_buf yaml;
+};
+
+static void report_json(const struct closing *k, const struct pr_conf_errors *e, struct pr_buf *out)
+{
+    struct pr_buf check = {0};
+    json_t *all = json_pack("{so}", "source", cli_migration_string(k->m->source));
+    for (unsigned r = 0; r < MIGRATION_RESULT_NR; r++)
+        json_object_set_new(all, results[r].key, json_integer(k->m->counts[r]));
+    json_object_set(all, "items", k->m->items);
+    json_object_set(all, "steps", k->m->steps);
+    if (e == NULL) {
+        json_object_set_new(all, "configuration", json_stringn(k->yaml.ptr, k->yaml.len));
+    } else {
+        pr_json(&check, J_OPEN_OBJECT(NULL), J_UINT("errors", e->n_errors), J_UINT("warnings", e->n_warnings),
+                J_OPEN_ARRAY("messages"));
+        for (size_t i = 0; i < e->n; i++)
+            pr_conf_message_json(&e->items[i], &check);
+        pr_json(&check, J_CLOSE_ARRAY, J_CLOSE_OBJECT);
+        json_object_set_new(all, "file", cli_migration_string(k->file));
+        json_object_set_new(all, "check", json_loadb(check.ptr, check.len, 0, NULL));
+    }
+    cli_api_dump(all, k->m->cli->output == CLI_JSONL, out);
+    json_decref(all);
+    pr_buf_fini(&check);
+}
+
+/* e is NULL in a dry run. */
+static int print_outcome(const struct pr_conf_errors *e, const char *user, void *data)
+{
+    const struct closing *k = data;
+    struct pr_buf out = {0};
+    if (k->m->cli->output == CLI_JSON || k->m->cli->output == CLI_JSONL) {
+        report_json(k, e, &out);
+    } else if (e == NULL) {
+        pr_buf_printf(&out, "%.*s\n", PR_SLICE_ARG(k->yaml));
+        report_text(k->m, &out);
+    } else {
+        report_text(k->m, &out);
+        pr_conf_errors_render(e, &out);
+        pr_buf_printf(
+            &out,
+            "Wrote %s: %zu error%s, %zu warning%s%s%s. `postrider config check` also connects to your databases.\n",
+            k->file, e->n_errors, e->n_errors == 1 ? "" : "s", e->n_warnings, e->n_warnings == 1 ? "" : "s",
+            user == NULL ? "" : " for user ", user == NULL ? "" : user);
+    }
+    if (cli_print(&out) != CLI_OK || (e != NULL && e->n_errors > 0))
+        return CLI_FAILED;
+    return k->m->counts[MIGRATION_NOT_POSSIBLE] > 0 ? CLI_PARTIAL : CLI_OK;
+}
+
+static int write_files(const struct migration *m)
+{
+    struct cli_node_user daemons, self = {0};
+    const char *path;
+    json_t *file;
+    json_object_foreach (m->files, path, file) {
+        if (access(path, F_OK) == 0)
+            return cli_fail(CLI_REFUSED,
+                            "%s exists, so nothing was written: move it away, or choose another directory with --into",
+                            path);
+    }
+    if (mkdir(m->into, 0755) != 0 && errno != EEXIST)
+        return cli_fail(CLI_FAILED, "cannot create %s: %s; choose another directory with --into", m->into,
+                        strerrordesc_np(errno));
+    int code = cli_daemons_user(m->cli, NULL, &daemons);
+    json_object_foreach (m->files, path, file) {
+        struct pr_slice content =
+            pr_slice(field(file, "content"), json_string_length(json_object_get(file, "content")));
+        bool secret = json_is_true(json_object_get(file, "secret"));
+        if (code == CLI_OK)
+            code = cli_node_create_file(path, content, secret ? 0600 : 0644, secret ? &daemons : &self);
+    }
+    cli_node_user_fini(&daemons);
+    return code;
+}
+
+int cli_migration_finish(struct migration *m)
+{
+    struct closing k = {.m = m};
+    struct pr_buf report = {0};
+    bool dry = cli_has(m->cli, CLI_DRY_RUN);
+    pr_buf_printf(&k.yaml,
+                  "# Converted from %s by `postrider migrate`. Comments name the original settings; see also "
+                  "migration-report.txt.\n",
+                  m->product);
+    cli_yaml_config(m->config, &k.yaml);
+    report_text(m, &report);
+    k.file = cli_migration_file(m, "postrider.yaml", pr_buf_slice(&k.yaml), false);
+    (void)cli_migration_file(m, "migration-report.txt", pr_buf_slice(&report), false);
+    int code = dry ? print_outcome(NULL, NULL, &k) : write_files(m);
+    if (code == CLI_OK && !dry)
+        code = cli_inspect(
+            m->cli, &(struct cli_inspection){.file = k.file, .offline = true, .tell = print_outcome, .data = &k});
+    pr_buf_fini(&k.yaml);
+    pr_buf_fini(&report);
+    return code;
+}
