@@ -202,6 +202,7 @@ struct pr_config {
     bool one_process;
     uint64_t memory_bytes;        /* 0: what the system allows */
     struct pr_conf_budget budget; /* set by the daemon after the load */
+    bool soft_bounce;
     bool reload_on_change; /* reload when the file changes, as after SIGHUP */
 
     struct {

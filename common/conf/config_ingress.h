@@ -114,7 +114,8 @@ struct pr_conf_listener {
     bool require_brackets, helo_required;
     enum pr_client_certificate client_certificate;
     enum pr_client_name client_name;
-    bool received_tls, received_login;
+    bool received_client, received_tls, received_login;
+    bool reject_unlisted_recipient;
     /* These replace settings of the whole ingress; NULL or 0: not set. See overrides.h. */
     char *hostname, *banner, *content_filter;
     uint64_t message_size_max;
@@ -246,6 +247,7 @@ struct pr_conf_ingress {
     struct pr_conf_names match_subdomains;
     bool untrusted_routing;
     char *fingerprint_digest, *mail_name;
+    char *command_filter; /* a table of patterns; NULL: none */
     struct {
         char **tables; /* whose keys are more own domains */
         size_t n_tables;

@@ -73,7 +73,7 @@ bool pr_conf_matches_subdomains(const struct pr_config *c, const char *tables)
 enum pr_table_type pr_conf_table_type(const struct pr_config *c, const char *table)
 {
     for (size_t i = 0; i < c->n_tables; i++)
-        if (strcmp(c->tables[i].name, table) == 0)
+        if (c->tables[i].name != NULL && strcmp(c->tables[i].name, table) == 0)
             return c->tables[i].type;
     return PR_TABLE_INLINE;
 }

@@ -8,6 +8,8 @@
 
 hostname: mail.example.com
 data_dir: /var/lib/postrider
+# While you try out new rules, true turns every rejection and bounce into a deferral.
+soft_bounce: false
 
 tables:
   # Values as in Postfix's access(5).
@@ -35,8 +37,24 @@ ingress:
       address: 0.0.0.0:25
       # Strangers are tested before they may speak SMTP (docs/receive/screen.md).
       screen: true
+      # helo_required: true
+      # require_brackets: true
+      # reject_unlisted_recipient: true
+      # client_name: always
+      # received: {client: true, tls: true, login: false}
+      # tls: {client_certificate: ask} # for the conditions certificate_table and trusted_certificate
   own_domains: [example.com]
   trusted_networks: [10.20.0.0/16]
+  # These name more tables:
+  # relay_domain_tables: [backup_domains]
+  # alias_domain_tables: [alias_domains]
+  # trusted_certificates: [partners]
+  # auth: {sender_owners: [owners]}
+  # command_filter: repairs
+  match_subdomains: [access_tables]
+  fingerprint_digest: sha256
+  untrusted_routing: false
+  mail_name: Postrider
 
   # DNS lists of client addresses. The weights of the lists that contain the client are added up; those of good lists are
   # subtracted.
@@ -121,6 +139,8 @@ ingress:
       - if: sender_table
         table: senders
       - if: unknown_sender_domain
+      # - {if: rhsbl_sender, zone: dbl.spamhaus.org, replies: ["127.0.1.[2..99]"]}
+      # - {if: sender_table, table: private_networks, lookup: mx}
       - if: dnswl
       - if: dnsbl
         score: 3

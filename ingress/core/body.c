@@ -173,6 +173,7 @@ static void add_trace(struct ing_session *s, struct pr_slice id)
         .with = ing_protocol(s),
         .tls = s->o->received.hides_tls ? pr_slice("", 0) : s->tls,
         .login = s->o->received.shows_login ? s->login : pr_slice("", 0),
+        .hides_client = s->o->received.hides_client,
         .software = s->o->received.software,
         .id = id,
         .for_ = tx->n_given == 1 ? tx->given : pr_slice("", 0),

@@ -142,6 +142,16 @@ static void run_command(struct ing_session *s, struct pr_slice line)
         ing_refuse(s, ing_stage_of(s), cell->refusal, pr_slice("", 0)); /* the line may hold credentials */
 }
 
+/* No copy is made of a password. */
+static void run_filtered(struct ing_session *s, struct pr_slice line)
+{
+    struct pr_buf other = {NULL, 0, 0};
+    if (s->o->filter_command != NULL && !pr_slice_istarts(line, PR_SLICE_LIT("AUTH")))
+        s->o->filter_command(s->o->command_patterns, line, &other);
+    run_command(s, other.len > 0 && other.len < s->o->command_line_max ? pr_buf_slice(&other) : line);
+    pr_buf_fini(&other);
+}
+
 /* A TLS ClientHello on a port without TLS. It has no line end to wait for. */
 static bool is_client_hello(struct pr_slice in)
 {
@@ -187,7 +197,7 @@ static void take_line(struct ing_session *s, size_t end)
     else if (too_long)
         ing_refuse(s, ing_stage_of(s), ING_R_LINE_TOO_LONG, pr_slice("", 0));
     else
-        run_command(s, line);
+        run_filtered(s, line);
     if (ing_state_takes_commands(ing_state(s)))
         s->until = pr_mono_add(s->now.mono, s->o->command_timeout_ms);
 }

@@ -22,11 +22,28 @@ void ing_note_command(struct ing_session *s, uint16_t code)
     note(s, &n);
 }
 
+enum { STATUS_SIZE = 16 };
+
+/* As the client gets it. A wrong password stays a 535, or mail programs would not ask for another one. */
+static struct mail_reply softened(const struct ing_session *s, struct mail_reply r, char status[STATUS_SIZE])
+{
+    if (!s->o->soft_bounce || r.code < 500 || r.code == 535)
+        return r;
+    size_t len = r.enhanced == NULL ? 0 : strlen(r.enhanced);
+    if (len > 0 && len < STATUS_SIZE) {
+        r.enhanced = memcpy(status, r.enhanced, len + 1);
+        status[0] = '4';
+    }
+    r.code = (uint16_t)(r.code - 100);
+    return r;
+}
+
 void ing_reply(struct ing_session *s, uint16_t code, const char *enhanced, const char *text)
 {
-    struct mail_reply r = {code, enhanced, text};
+    char status[STATUS_SIZE];
+    struct mail_reply r = softened(s, (struct mail_reply){code, enhanced, text}, status);
     pr_mail_reply_format(&r, &s->out);
-    ing_note_command(s, code);
+    ing_note_command(s, r.code);
     if (s->errors > s->o->errors_soft && s->o->error_delay_ms > 0) {
         s->block |= ING_BLOCK_DELAY;
         s->block_until = pr_mono_add(s->now.mono, s->o->error_delay_ms);
@@ -36,8 +53,10 @@ void ing_reply(struct ing_session *s, uint16_t code, const char *enhanced, const
 static void note_refusal(struct ing_session *s, enum ing_stage stage, enum ing_reason reason, const struct mail_reply *r,
                          struct pr_slice subject)
 {
-    struct ing_note n = {.kind = ING_NOTE_REJECTED, .stage = stage, .reason = reason, .code = r->code,
-                         .enhanced = r->enhanced, .text = r->text, .subject = subject, .rule = s->rule};
+    char status[STATUS_SIZE];
+    struct mail_reply sent = softened(s, *r, status);
+    struct ing_note n = {.kind = ING_NOTE_REJECTED, .stage = stage, .reason = reason, .code = sent.code,
+                         .enhanced = sent.enhanced, .text = r->text, .subject = subject, .rule = s->rule};
     note(s, &n);
 }
 

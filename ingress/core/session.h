@@ -93,8 +93,12 @@ struct ing_options {
     bool strict_paths;       /* accept only the exact form MAIL FROM:<a@b> (otherwise MAIL_FORGIVE_PATHS) */
     bool require_brackets;   /* of the other forms, accept only those with blanks */
     bool helo_optional;
+    bool soft_bounce;        /* 4yz in place of 5yz */
+    /* Appends what replaces a command line, if anything does. NULL: nothing does. */
+    void (*filter_command)(const void *patterns, struct pr_slice line, struct pr_buf *out);
+    const void *command_patterns;
     struct {
-        bool hides_tls, shows_login;
+        bool hides_client, hides_tls, shows_login;
         struct pr_slice software;
     } received;
     bool complete;           /* add Date, Message-ID and From to messages that lack them (RFC 6409 8) */

@@ -12,6 +12,7 @@
 #include "ingress/shell/checks/checks.h"
 #include "ingress/inject/marks.h"
 #include "ingress/shell/milter/milters.h"
+#include "ingress/shell/smtp/command_filter.h"
 #include "ingress/shell/stages/stages.h"
 
 enum { GREET_DELAY_MS = 20, FLOOD_LINES = 16, SWALLOW_MIN = 1 << 20, SPACE_TIMEOUT_MAX_MS = 60000 };
@@ -87,6 +88,7 @@ static void set_names(struct ing_options *o, const struct pr_config *c, const st
         o->postmaster_domain = pr_slice_str(c->ingress.own_domains[0]);
     o->literal_domain = pr_conf_owns(c, pr_slice_str(c->hostname)) ? pr_slice_str(c->hostname) : o->postmaster_domain;
     o->received.software = pr_slice_str(c->ingress.mail_name);
+    o->received.hides_client = !l->received_client;
     o->received.hides_tls = !l->received_tls;
     o->received.shows_login = l->received_login;
 }
@@ -111,6 +113,9 @@ static void set_options(struct policy *p, struct policy_listener *l)
     o->line_policy = l->conf->normalize_line_endings ? MAIL_DOT_NORMALIZE : MAIL_DOT_REJECT;
     o->strict_paths = l->conf->strict_envelopes;
     o->require_brackets = l->conf->require_brackets;
+    o->soft_bounce = c->soft_bounce;
+    o->command_patterns = p->command_filter;
+    o->filter_command = p->command_filter == NULL || l->conf == c->ingress.local ? NULL : ing_command_filter_apply;
     o->helo_optional = !l->conf->helo_required;
     l->content_filter = pr_conf_listener_filter(c, l->conf);
     o->filtered = l->conf->filtered;
@@ -336,6 +341,7 @@ int ing_policy_new(struct pr_config *config, const struct policy *old, const str
     load_users(p, old, metrics, log);
     load_tokens(p, old, metrics, log);
     p->checks = load_checks(config, &config->ingress.checks, old == NULL ? NULL : &old->checks, log);
+    p->command_filter = ing_command_filter_load(config);
     make_mechanisms(p);
     for (size_t i = 0; i < p->n_listeners && rc == 0; i++) {
         struct policy_listener *l = &p->listeners[i];
@@ -374,6 +380,7 @@ void ing_policy_unref(struct policy *p)
     pr_tokens_unref(p->tokens);
     pr_virtual_unref(p->virtuals);
     pr_checks_unref(p->checks.rules);
+    pr_patterns_free(p->command_filter);
     pr_free(p->mechanisms);
     pr_free(p->mechanisms_bound);
     pr_config_unref(p->config);

@@ -53,6 +53,7 @@ struct policy {
     struct pr_tokens *tokens; /* of ingress.http; NULL: none */
     bool tokens_unknown;      /* the same for tokens */
     struct policy_checks checks;
+    struct pr_patterns *command_filter; /* NULL: none */
     struct pr_virtual *virtuals; /* the virtual domains in the tables now; NULL: those of the configuration */
     char *mechanisms, *mechanisms_bound; /* as EHLO lists them; the second with a channel binding; not used with
                                           * Dovecot, which has its own list */

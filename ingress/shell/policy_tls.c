@@ -7,6 +7,7 @@
 #include "common/conf/parse/lost.h"
 #include "common/sys/file.h"
 #include "ingress/shell/policy.h"
+#include "ingress/shell/smtp/command_filter.h"
 
 enum { FILE_MAX = 1 << 20, IDENTITIES_MAX = 65 };
 
@@ -140,6 +141,9 @@ static void add_check_files(struct files *f, const struct pr_conf_checks *checks
 
 static void add_rule_files(struct files *f, const struct pr_config *c)
 {
+    const struct pr_conf_table *filter = ing_command_filter_table(c);
+    if (filter != NULL && filter->file != NULL)
+        add_file(f, filter->file);
     pr_virtual_files(c, add_file, f);
     add_check_files(f, &c->ingress.checks);
     for (size_t i = 0; i < c->ingress.n_listeners; i++)

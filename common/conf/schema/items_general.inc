@@ -18,6 +18,9 @@
      .help = "Memory budget of a daemon, or under `postrider run` of all three together. Buffers, caches and the log in memory "
              "are sized to fit, unless their own settings are given. At least 64MiB; 0: the limit of the cgroup, or else the "
              "machine's memory."},
+    {.path = "soft_bounce", .type = CONF_BOOL, FIELD(soft_bounce), .def = "false",
+     .help = "A safety net for trying out a configuration: SMTP clients get 4yz instead of 5yz, and deliveries that fail permanently "
+             "are retried until the message expires (Postfix: soft_bounce)."},
     {.path = "reload_on_change", .type = CONF_BOOL, FIELD(reload_on_change), .def = "false",
      .help = "Each daemon reloads when this file changes, an included one, or a key or secret that it names, as after SIGHUP. That happens when "
              "the files have not changed for a second, or within a minute where the system reports no file events. A file with "

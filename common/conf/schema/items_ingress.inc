@@ -40,7 +40,7 @@
              "handshake fails without one that client_ca has signed (smtpd_tls_req_ccert). auto: ask if client_ca is set."},
     {.path = "ingress.listeners[].tls.client_ca", .type = CONF_PATH, LISTENER(tls_client_ca),
      .help = "PEM file with certificate authorities. Clients are asked for a certificate, and the Received field and the log "
-             "say whether one of these authorities has signed it. No client is refused because of it."},
+             "say whether one of these authorities has signed it. Only rules and client_certificate: require refuse a client for it."},
     {.path = "ingress.listeners[].tls.min_version", .type = CONF_ENUM, LISTENER(tls_1_3), .def = "TLSv1.2",
      .choices = "TLSv1.2|TLSv1.3",
      .help = "Lowest accepted version of TLS."},
@@ -90,11 +90,16 @@
     {.path = "ingress.listeners[].helo_required", .type = CONF_BOOL, LISTENER(helo_required), .def = "true",
      .help = "MAIL without EHLO or HELO gets 503 (Postfix: smtpd_helo_required). With false, a client can avoid the rules about "
              "its EHLO name by giving none."},
+    {.path = "ingress.listeners[].reject_unlisted_recipient", .type = CONF_BOOL, LISTENER(reject_unlisted_recipient), .def = "true",
+     .help = "false: accept recipients without asking own_recipients, relay_recipients or the next hop, so that mail for unknown users "
+             "bounces later (Postfix: smtpd_reject_unlisted_recipient). For submission only."},
     {.path = "ingress.listeners[].client_name", .type = CONF_ENUM, LISTENER(client_name), .def = "auto", .choices = "auto|always|never",
      .help = "Look up the client's forward-confirmed name for the Received field and for content filters (Postfix: "
              "smtpd_peername_lookup). auto: for other machines that may not relay, and for all clients if the listener has a "
              "filter. Rules and milters get the name in any case."},
     SECTION("ingress.listeners[].received", "Optional lines of the Received field."),
+    {.path = "ingress.listeners[].received.client", .type = CONF_BOOL, LISTENER(received_client), .def = "true",
+     .help = "false: leave out the client's names, address, TLS and login, for the privacy of users (Postfix: smtpd_hide_client_session)."},
     {.path = "ingress.listeners[].received.tls", .type = CONF_BOOL, LISTENER(received_tls), .def = "true",
      .help = "The TLS version, cipher and client certificate (Postfix: smtpd_tls_received_header)."},
     {.path = "ingress.listeners[].received.login", .type = CONF_BOOL, LISTENER(received_login), .def = "false",
@@ -132,7 +137,7 @@
      .choices = "auto|always|never",
      .help = "Add Date, Message-ID and From to messages that lack them (RFC 6409 8; Postfix: always_add_missing_headers), and "
              "rewrite.origin to addresses without a domain (append_at_myorigin). auto: for clients that may send to any domain, "
-             "and on submission, submissions and private listeners."},
+             "and on submission, submissions and private listeners, but not for outside mail that returns from a filter."},
     {.path = "ingress.listeners[].sender_faults", .type = CONF_ENUM, LISTENER(faults_max), .def = "refuse",
      .choices = "ignore|warn|hold|refuse",
      .help = "The strictest action of ingress.sender_faults on this listener: with warn all its mail is sent, with ignore none is "
@@ -307,6 +312,9 @@
     {.path = "ingress.banner", .type = CONF_STRING, FIELD(ingress.banner), .max = 400,
      .def_help = "<hostname> ESMTP Postrider",
      .help = "Text of the 220 greeting. It must begin with the name of this server (RFC 5321 4.2)."},
+    {.path = "ingress.command_filter", .type = CONF_STRING, FIELD(ingress.command_filter), .max = 64, .def_help = "none",
+     .help = "Table of patterns that repairs the commands of faulty clients: the value replaces a matching line, except AUTH (Postfix: "
+             "smtpd_command_filter)."},
     {.path = "ingress.mail_name", .type = CONF_STRING, FIELD(ingress.mail_name), .def = "Postrider", .max = 64,
      .help = "Name of the software in the Received field, which header checks may look for (Postfix: mail_name)."},
     {.path = "ingress.vrfy", .type = CONF_BOOL, FIELD(ingress.vrfy), .def = "true",
@@ -321,7 +329,7 @@
      .max = GIB(1024),
      .help = "Memory for message bodies on their way to the queue, for all clients together. When it is used up, clients get "
              "452 4.3.1. The default is lower if `memory` is small."},
-    {.path = "ingress.limits.recipients", .type = CONF_UINT, FIELD(ingress.recipients_max), .def = "1000", .min = 100,
+    {.path = "ingress.limits.recipients", .type = CONF_UINT, FIELD(ingress.recipients_max), .def = "1000", .min = 1,
      .max = 100000, .help = "Largest number in one transaction; further ones get 452 4.5.3. RFC 5321 requires at least 100."},
     {.path = "ingress.limits.command_line", .type = CONF_SIZE, FIELD(ingress.command_line_max), .def = "4KiB", .min = 512,
      .max = KIB(64), .help = "Longest command line with its CR LF (500 5.5.2)."},

@@ -237,10 +237,9 @@ static void add_remark(struct pr_buf *out, const char *opening, struct pr_slice 
     pr_buf_char(out, ')');
 }
 
-void pr_mail_received_format(const struct mail_received *r, struct pr_buf *out)
+static void add_client(struct pr_buf *out, const struct mail_received *r)
 {
-    enum { TOKEN_MAX_OCTETS = 100, PATH_MAX_OCTETS = MAIL_PATH_MAX };
-    pr_buf_str(out, "Received: from ");
+    pr_buf_str(out, "from ");
     add_name(out, r->helo);
     pr_buf_str(out, " (");
     add_name(out, r->client_name);
@@ -249,7 +248,16 @@ void pr_mail_received_format(const struct mail_received *r, struct pr_buf *out)
     pr_buf_char(out, ')');
     add_remark(out, "\r\n\t(using ", r->tls);
     add_remark(out, "\r\n\t(Authenticated sender: ", r->login);
-    pr_buf_str(out, "\r\n\tby ");
+    pr_buf_str(out, "\r\n\t");
+}
+
+void pr_mail_received_format(const struct mail_received *r, struct pr_buf *out)
+{
+    enum { TOKEN_MAX_OCTETS = 100, PATH_MAX_OCTETS = MAIL_PATH_MAX };
+    pr_buf_str(out, "Received: ");
+    if (!r->hides_client)
+        add_client(out, r);
+    pr_buf_str(out, "by ");
     add_name(out, r->by);
     add_remark(out, " (", r->software);
     pr_buf_str(out, " with ");

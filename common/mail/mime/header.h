@@ -76,6 +76,7 @@ struct mail_received {
     struct pr_slice helo, client_name /* empty: unknown */, client_address, by, with,
         tls /* "TLSv1.3 with cipher X", or empty */, id, for_;
     struct pr_slice login, software; /* may be empty */
+    bool hides_client;               /* the field begins with "by" */
     pr_wall date;
     int priority; /* RFC 6710 7; 0: no clause */
 };

@@ -62,6 +62,14 @@ static const char *left_from(struct conn *c)
     return c->left_from;
 }
 
+/* soft_bounce. Code and text stay those of the reply. */
+static void defer_failures(struct job *job)
+{
+    for (size_t i = 0; i < job->group.n_rcpts; i++)
+        if (job->mail.results[i].outcome == MAIL_OUTCOME_PERM)
+            job->mail.results[i].outcome = MAIL_OUTCOME_TEMP;
+}
+
 void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
 {
     struct pr_slice error;
@@ -82,6 +90,8 @@ void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
     }
     uint64_t took = pr_mono_since(now, job->started.ms == 0 ? now : job->started);
     job->duration_ms = took > UINT32_MAX ? UINT32_MAX : (uint32_t)took;
+    if (w->set->config->soft_bounce && job->envelope.kind != MAIL_KIND_CALLOUT)
+        defer_failures(job);
     if (job->journal_slot != DLV_JOURNAL_NO_SLOT)
         journal(w, job);
     dlv_report_delivery(w, job);

@@ -316,6 +316,7 @@ static bool is_asked(const struct pr_config *c, const char *table)
                  is_among(c->routing.recipient_tables.names, c->routing.recipient_tables.n, table) ||
                  is_among(c->routing.sender_tables.names, c->routing.sender_tables.n, table) ||
                  is_among(c->ingress.hosted.tables, c->ingress.hosted.n_tables, table) ||
+                 (c->ingress.command_filter != NULL && strcmp(c->ingress.command_filter, table) == 0) ||
                  is_among(c->ingress.relay_domain_tables.names, c->ingress.relay_domain_tables.n, table) ||
                  is_among(c->ingress.alias_domain_tables.names, c->ingress.alias_domain_tables.n, table) ||
                  is_among(c->ingress.trusted_certificates.names, c->ingress.trusted_certificates.n, table) ||

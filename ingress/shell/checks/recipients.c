@@ -82,6 +82,8 @@ static bool ask(struct check_context *x)
     const struct mail_address *a = &x->question->to->path;
     if (x->verdict.n_mailboxes > 0 || (x->question->relays && !x->verdict.relay))
         return true;
+    if (!x->listener->conf->reject_unlisted_recipient && x->found.listed != PR_DOMAIN_ALIAS)
+        return true;
     if (has_next_hop(x, a))
         return ask_next_hop(x, &r->callout, a->text);
     (void)ing_known_find(&r->known, x->policy->config, x->policy->relay, x->lookups->tables, a, x->found.listed, on_known, x);
