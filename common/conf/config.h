@@ -33,6 +33,8 @@ struct pr_conf_tls {
     size_t n_names;
     char *ca_file;           /* NULL: delivery.tls_ca_file */
     bool tls_1_3;            /* TLS 1.3 or later only */
+    char *ciphers;           /* NULL: by the mode */
+    bool own_version;        /* tls_1_3 counts in place of the general settings, even if it is false */
     bool mta_sts;            /* the domain's MTA-STS policy applies too */
     char *certificate, *key; /* our own certificate, for hosts that ask for one; PEM files */
 };
@@ -289,8 +291,11 @@ struct pr_config {
         bool dns_trusted; /* the servers validate DNSSEC, and their AD bit is believed */
         uint16_t smtp_port; /* for MX delivery; 25 */
         bool ipv4, ipv6;
+        bool native_hosts; /* the system's resolver finds next hops in brackets */
         enum pr_tls_mode tls;
         char *tls_ca_file; /* NULL: system store */
+        char *tls_ca_dir, *tls_certificate, *tls_key, *tls_ciphers, *tls_mandatory_ciphers, *tls_curves; /* NULL: not set */
+        bool tls_1_3, tls_mandatory_1_3, tls_1_2; /* at least TLS 1.3; at most TLS 1.2 */
         struct pr_conf_tls *tls_policies;
         size_t n_tls_policies;
         char *tls_table; /* destination -> policy, for those without an entry; NULL: none */
@@ -305,6 +310,9 @@ struct pr_config {
             uint64_t delay_ms;
         } tls_reports;
         char *credentials_table; /* next hop or host -> login:password; NULL: none */
+        bool credentials_by_sender;
+        enum { PR_CREDENTIALS_VERIFIED, PR_CREDENTIALS_REQUIRED, PR_CREDENTIALS_OPTIONAL } credentials_tls;
+        struct pr_conf_names credentials_mechanisms;
         struct pr_conf_credentials *credentials;
         size_t n_credentials;
         struct pr_conf_route *fallback_relays; /* for routes without their own fallback */
@@ -391,6 +399,8 @@ const char *pr_config_content_filter(const struct pr_config *c);
  * defaults: MX route; 20 connections, 100 messages per connection, no rate). */
 const struct pr_conf_route *pr_config_route(const struct pr_config *c, struct pr_slice domain);
 const struct pr_conf_limit *pr_config_limit(const struct pr_config *c, struct pr_slice destination);
+/* NULL: there is none of this name. */
+const struct pr_conf_table *pr_config_table(const struct pr_config *c, struct pr_slice name);
 /* --- tenants.c --- */
 /* NULL: no entry. */
 const struct pr_conf_tenant *pr_config_tenant(const struct pr_config *c, struct pr_slice name);

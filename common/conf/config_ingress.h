@@ -97,6 +97,10 @@ struct pr_conf_listener {
     size_t n_tls_certificates;
     char *tls_client_ca; /* NULL: clients are not asked for a certificate */
     bool tls_1_3;        /* TLS 1.3 or later only */
+    bool tls_1_2;        /* TLS 1.2 at most */
+    bool tls_client_order;
+    char *tls_ciphers, *tls_curves, *tls_client_ca_dir; /* NULL: not set */
+    char *milter_daemon_name;                           /* NULL: that of the ingress */
     enum pr_listener_auth auth; /* use pr_conf_listener_auth, which resolves AUTO */
     bool auth_in_clear;
     struct pr_cidr *trusted_networks; /* NULL: depends on the kind; use pr_conf_listener_trusts */
@@ -196,10 +200,16 @@ struct pr_conf_milter {
     uint64_t connect_timeout_ms, command_timeout_ms, content_timeout_ms;
     unsigned connections_max; /* of each loop thread */
     unsigned protocol;
+    bool after_filter;
+    char **command; /* of a policy server that is a program, in place of address */
+    size_t n_command;
 };
 
 /* What happens to mail while a filter before the queue does not answer. */
 enum pr_filter_default { PR_FILTER_ACCEPT, PR_FILTER_TEMPFAIL, PR_FILTER_REJECT, PR_FILTER_QUEUE /* it gets the mail later */ };
+
+/* The path in an entry of `files`, which may begin with regexp: or pcre:. */
+static inline const char *pr_conf_checks_path(const char *file) { return file == NULL ? NULL : file + strcspn(file, "/"); }
 
 /* What may happen to mail that fails DMARC: at most this, and at most what the author's domain asks for. */
 enum pr_mailauth_policy { PR_MAILAUTH_OFF, PR_MAILAUTH_MARK, PR_MAILAUTH_QUARANTINE, PR_MAILAUTH_REJECT };
@@ -281,6 +291,7 @@ struct pr_conf_ingress {
     } stress;
     struct pr_conf_milter *milters; /* in the order in which they are asked */
     size_t n_milters;
+    char *milter_daemon_name; /* NULL: by the listener */
     struct pr_conf_milter *services; /* policy servers; without listeners, content_timeout_ms and protocol */
     size_t n_services;
     struct pr_conf_checks checks;

@@ -2,10 +2,27 @@
 #ifndef PR_CONF_CONFIG_ROUTES_H
 #define PR_CONF_CONFIG_ROUTES_H
 
+#include "common/conf/config_ingress.h"
 #include "common/conf/config_values.h"
 
 /* The first two rows of hop_kinds.h, which send by SMTP. Other kinds have no names: ask pr_route_kind for what matters. */
 enum { PR_ROUTE_MX, PR_ROUTE_HOST };
+
+enum pr_ip_version { PR_IP_AUTO, PR_IP_4, PR_IP_6, PR_IP_BOTH };
+
+/* What a route sets in place of `delivery`. Zero and NULL: not set. */
+struct pr_conf_route_options {
+    char *ehlo, *credentials_table;
+    enum pr_ip_version ip_version;
+    bool auth; /* counts only with has_own */
+    struct {
+        unsigned mode;        /* 1 + enum pr_tls_mode */
+        unsigned min_version; /* 1: TLS 1.2, 2: TLS 1.3 */
+        char *ciphers, *ca_file, *certificate, *key;
+        bool implicit;
+    } tls;
+    struct pr_conf_checks checks;
+};
 
 struct pr_conf_route {
     char *domain; /* exact, ".example.com" (below), or "*" (the default route) */
@@ -27,6 +44,11 @@ struct pr_conf_route {
     uint64_t memory_bytes;          /* of a program; 0: no limit */
     char *token;                    /* for requests; NULL: none */
     bool create;                    /* a Maildir that does not exist */
+    struct pr_conf_route_options own; /* the load copies them to the route's fallbacks */
+    /* Set during the load. */
+    bool has_own;            /* one of these options is set */
+    bool has_limits;         /* a transport with an entry in `limits` */
+    const char *destination; /* then, unless it is mx: "TEXT transport:NAME" */
 };
 
 enum pr_hop_tls {
@@ -64,6 +86,7 @@ static inline const struct pr_hop_kind *pr_route_kind(const struct pr_conf_route
 /* Tables that choose next hops; see transport.h. */
 struct pr_conf_routing {
     struct pr_conf_names recipient_tables, sender_tables;
+    char *socket_directory;
 };
 
 #endif

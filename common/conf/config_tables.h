@@ -19,6 +19,14 @@ enum pr_table_type {
     PR_TABLE_REDIS,
     PR_TABLE_HTTP,
     PR_TABLE_SOCKETMAP,
+    PR_TABLE_TCP,
+    PR_TABLE_REGEXP,
+    PR_TABLE_STATIC,
+    PR_TABLE_RANDOM,
+    /* These ask other tables. */
+    PR_TABLE_FIRST,
+    PR_TABLE_UNION,
+    PR_TABLE_PIPE,
     /* These check logins. */
     PR_TABLE_SASLAUTHD,
     PR_TABLE_LDAP_LOGIN,
@@ -36,6 +44,11 @@ struct pr_conf_table {
     size_t n_entries;
     char *file;  /* NULL with entries */
     char *query;
+    char **tables; /* names of the tables that it combines; all are listed before it */
+    size_t n_tables;
+    bool whole_keys_set;
+    /* It is not asked for parts of a key: by restrictions and routing; by rewriting. Set during the load. */
+    bool whole_keys, whole_addresses;
     /* Tables on other servers (common/table/remote.h). */
     char **servers;
     size_t n_servers;
@@ -60,5 +73,7 @@ struct pr_conf_table {
     uint64_t cache_ttl_ms, cache_negative_ttl_ms; /* for look-ups that do not run on the loop */
     unsigned cache_entries;
 };
+
+static inline bool pr_conf_table_has_patterns(const struct pr_conf_table *t) { return t->type == PR_TABLE_PCRE || t->type == PR_TABLE_REGEXP; }
 
 #endif

@@ -80,6 +80,6 @@ enum pr_table_type pr_conf_table_type(const struct pr_config *c, const char *tab
 
 bool pr_conf_table_takes_parts(const struct pr_config *c, const char *table)
 {
-    enum pr_table_type type = pr_conf_table_type(c, table);
-    return type != PR_TABLE_PCRE && type != PR_TABLE_CIDR;
+    const struct pr_conf_table *t = pr_config_table(c, pr_slice_str(table));
+    return t == NULL || (!t->whole_keys && t->type != PR_TABLE_CIDR);
 }

@@ -4,6 +4,7 @@
 #include "common/conf/impl.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/policy.h"
+#include "common/conf/transport.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
 #include "common/mail/site.h"
@@ -62,7 +63,7 @@ const struct pr_conf_limit *pr_config_limit(const struct pr_config *c, struct pr
     const struct conf_impl *impl = conf_impl(c);
     if (impl->limits.count == 0)
         return &impl->default_limit;
-    const struct pr_conf_limit *l = NULL;
+    const struct pr_conf_limit *l = pr_config_transport_limit(c, destination);
     if (pr_mail_is_site(destination)) {
         l = pr_map_get_str(&impl->limits, destination);
         destination = PR_SLICE_LIT("mx:*");
@@ -74,6 +75,8 @@ const struct pr_conf_limit *pr_config_limit(const struct pr_config *c, struct pr
 struct pr_slice pr_config_destination(const struct pr_config *c, struct pr_slice domain)
 {
     const struct pr_conf_route *r = pr_config_route(c, domain);
+    if (r->has_limits)
+        return r->kind == PR_ROUTE_MX ? domain : pr_slice_str(r->destination);
     return r->kind == PR_ROUTE_MX ? pr_mail_key_domain(domain) : pr_slice_str(r->text);
 }
 
@@ -88,6 +91,14 @@ const struct pr_conf_tls *pr_config_tls(const struct pr_config *c, struct pr_sli
 const struct pr_conf_credentials *pr_config_credentials(const struct pr_config *c, struct pr_slice next_hop)
 {
     return pr_map_get_str(&conf_impl(c)->credentials, next_hop);
+}
+
+const struct pr_conf_table *pr_config_table(const struct pr_config *c, struct pr_slice name)
+{
+    for (size_t i = 0; i < c->n_tables; i++)
+        if (c->tables[i].name != NULL && pr_slice_eq_str(name, c->tables[i].name))
+            return &c->tables[i];
+    return NULL;
 }
 
 bool pr_cidrs_contain(const struct pr_cidr *list, size_t n, const struct in6_addr *addr)
@@ -154,6 +165,12 @@ static const char *origin_of(const struct pr_config *c)
     return c->hostname;
 }
 
+static bool wants_whole(const void *config, const char *table)
+{
+    const struct pr_conf_table *t = pr_config_table(config, pr_slice_str(table));
+    return t != NULL && t->whole_addresses;
+}
+
 void pr_config_rewrite_rules(const struct pr_config *c, struct mail_rewrite_rules *ret)
 {
     *ret = (struct mail_rewrite_rules){
@@ -162,7 +179,9 @@ void pr_config_rewrite_rules(const struct pr_config *c, struct mail_rewrite_rule
         .host = c->hostname,
         .keeps_domain = c->rewrite.origin == NULL,
         .role = role_of,
+        .wants_whole = wants_whole,
         .data = c,
+        .config = c,
         .canonical_off = ~uses_of(c->rewrite.canonical_classes, c->rewrite.n_canonical_classes),
         .masquerade = {c->rewrite.masquerade_domains, c->rewrite.n_masquerade_domains, c->rewrite.masquerade_exceptions,
                        c->rewrite.n_masquerade_exceptions, uses_of(c->rewrite.masquerade_classes, c->rewrite.n_masquerade_classes)},

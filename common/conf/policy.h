@@ -12,8 +12,8 @@
 
 /* Whether we log in at the next hop. If so, its certificate must be valid, unless it has its own entry or passwords may
  * be sent without TLS. */
-enum pr_hop_login { PR_HOP_NO_LOGIN, PR_HOP_LOGIN, PR_HOP_LOGIN_IN_CLEAR };
-enum pr_policy_by { PR_POLICY_BY_HOP, PR_POLICY_BY_LOGIN, PR_POLICY_BY_DOMAIN };
+enum pr_hop_login { PR_HOP_NO_LOGIN, PR_HOP_LOGIN, PR_HOP_LOGIN_IN_CLEAR, PR_HOP_LOGIN_UNVERIFIED };
+enum pr_policy_by { PR_POLICY_BY_HOP, PR_POLICY_BY_LOGIN, PR_POLICY_BY_DOMAIN, PR_POLICY_BY_ROUTE };
 
 struct pr_policy {
     struct pr_conf_tls tls;
@@ -39,6 +39,8 @@ const char *pr_policy_parse(const struct pr_config *c, struct pr_slice key, stru
 /* pr_config_policy with what the table has. */
 struct pr_policy pr_config_policy_with(const struct pr_config *c, struct pr_slice domain, const struct pr_conf_route *hop,
                                        enum pr_hop_login login, struct pr_policy_found found);
+/* Fills in what the policy leaves to the general settings, which depend on its final mode. */
+struct pr_conf_tls pr_policy_complete(const struct pr_config *c, struct pr_conf_tls t);
 /* Does the policy depend on what the domain publishes? */
 static inline bool pr_policy_by_dane(const struct pr_conf_tls *t) { return t->mode == PR_TLS_DANE || t->mode == PR_TLS_DANE_ONLY; }
 static inline bool pr_policy_by_sts(const struct pr_conf_tls *t) { return t->mta_sts && t->mode != PR_TLS_NONE && t->mode != PR_TLS_DANE_ONLY; }

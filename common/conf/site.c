@@ -38,7 +38,8 @@ bool pr_config_has_sites(const struct pr_config *c) { return conf_impl(c)->by_si
 bool pr_config_by_site(const struct pr_config *c, struct pr_slice domain)
 {
     return conf_impl(c)->by_site && strcmp(pr_config_limit(c, pr_mail_key_domain(domain))->destination, "*") == 0 &&
-           pr_config_route(c, domain)->kind == PR_ROUTE_MX && !pr_slice_starts(domain, PR_SLICE_LIT("["));
+           pr_config_route(c, domain)->kind == PR_ROUTE_MX && !pr_config_route(c, domain)->has_limits &&
+           !pr_slice_starts(domain, PR_SLICE_LIT("["));
 }
 
 bool pr_config_lacks_site(const struct pr_config *c, struct pr_slice destination)

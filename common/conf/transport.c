@@ -5,6 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
 #include "common/conf/parse/value.h"
+#include "common/conf/route_options.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
 
@@ -223,7 +224,7 @@ static void add_host(struct pr_slice host, struct pr_buf *out)
 }
 
 /* Rewrites TRANSPORT:NEXTHOP of Postfix's transport(5) as a value of `via`. */
-static void from_postfix(struct pr_slice value, bool is_smtp, struct pr_buf *out)
+static void from_postfix(const struct pr_config *c, struct pr_slice value, bool is_smtp, struct pr_buf *out)
 {
     struct pr_slice hop, kind = pr_slice_cut(value, ':', &hop), port;
     if (hop.ptr != NULL && (is_smtp || kind.len == 0 || pr_slice_eq_str(kind, "smtp") || pr_slice_eq_str(kind, "relay"))) {
@@ -235,6 +236,8 @@ static void from_postfix(struct pr_slice value, bool is_smtp, struct pr_buf *out
             pr_buf_printf(out, "lmtp:[%.*s]:%.*s", PR_SLICE_ARG(host), PR_SLICE_ARG(port.len > 0 ? port : PR_SLICE_LIT("24")));
         else
             pr_buf_printf(out, "lmtp:%.*s%s", PR_SLICE_ARG(hop), hop.ptr[hop.len - 1] == ']' ? ":24" : "");
+    } else if (pr_slice_eq_str(kind, "lmtp") && hop.len > 5 && hop.ptr[5] != '/') {
+        pr_buf_printf(out, "lmtp:unix:%s/%.*s", c->routing.socket_directory, PR_SLICE_ARG(pr_slice_from(hop, 5)));
     } else {
         add_host(value, out);
     }
@@ -297,22 +300,29 @@ int pr_config_transport_read(const struct pr_config *c, struct pr_slice value, s
         pr_buf_str(out, r->domain);
         return PR_OK;
     }
-    from_postfix(value, is_smtp, &text);
-    int rc = read_hop(c, pr_buf_slice(&text), value, out);
+    struct pr_buf found = {0};
+    from_postfix(c, value, is_smtp, &text);
+    int rc = read_hop(c, pr_buf_slice(&text), value, &found);
+    if (rc == PR_OK && is_smtp && (r->has_own || r->has_limits))
+        pr_buf_printf(out, "%s:", r->domain);
+    pr_buf_add(out, pr_buf_slice(&found));
+    pr_buf_fini(&found);
     pr_buf_fini(&text);
     return rc;
 }
 
-static const struct pr_conf_route *from_table(struct conf_transports *t, struct pr_slice text)
+/* text: a next hop, or with a transport "transport:NAME:" and a next hop. */
+static const struct pr_conf_route *from_table(struct conf_transports *t, const struct pr_conf_route *transport, struct pr_slice text)
 {
+    struct pr_slice hop = pr_slice_from(text, transport == NULL ? 0 : strlen(transport->domain) + 1);
     struct conf_fault f = {0};
     (void)pthread_mutex_lock(&t->lock);
     struct pr_conf_route *r = pr_map_get_str(&t->from_tables, text), parsed = {0};
-    if (r == NULL && t->from_tables.count < FROM_TABLES_MAX && pr_conf_parse_route(text, &t->arena, &parsed, &f) == PR_OK &&
+    if (r == NULL && t->from_tables.count < FROM_TABLES_MAX && pr_conf_parse_route(hop, &t->arena, &parsed, &f) == PR_OK &&
         pr_route_kind(&parsed)->in_tables) {
         r = pr_arena_alloc(&t->arena, sizeof *r);
-        *r = parsed;
-        r->domain = r->text;
+        parsed.domain = parsed.text;
+        *r = transport == NULL ? parsed : pr_conf_route_through(transport, &parsed, &t->arena);
         (void)pr_map_put_str(&t->from_tables, text, r);
     }
     (void)pthread_mutex_unlock(&t->lock);
@@ -324,7 +334,12 @@ const struct pr_conf_route *pr_conf_transport_route(const struct pr_config *c, s
 {
     const struct conf_impl *impl = conf_impl(c);
     const struct pr_conf_route *r = pr_conf_is_transport(transport) ? pr_map_get_str(&impl->routes, transport)
-                                                                    : from_table(impl->transports, transport);
+                                                                    : from_table(impl->transports, NULL, transport);
+    if (r == NULL && pr_conf_is_transport(transport)) {
+        struct pr_slice hop;
+        r = named(c, pr_slice_cut(pr_slice_from(transport, sizeof PR_TRANSPORT_PREFIX - 1), ':', &hop));
+        r = r == NULL ? NULL : from_table(impl->transports, r, transport);
+    }
     return r == NULL ? &impl->lost_transport : r;
 }
 
@@ -334,9 +349,15 @@ int pr_conf_transport_hop(const struct pr_config *c, const struct pr_conf_route 
     if (c->routing.recipient_tables.n + c->routing.sender_tables.n == 0)
         return PR_ENOTFOUND;
     spell(c, hop, &text);
-    const struct pr_conf_route *r = from_table(conf_impl(c)->transports, pr_buf_slice(&text));
+    const struct pr_conf_route *r = from_table(conf_impl(c)->transports, NULL, pr_buf_slice(&text));
     pr_buf_fini(&text);
     if (r != NULL)
         *ret = pr_slice_str(r->text);
     return r == NULL ? PR_ENOTFOUND : PR_OK;
+}
+
+const struct pr_conf_limit *pr_config_transport_limit(const struct pr_config *c, struct pr_slice destination)
+{
+    struct pr_slice transport = pr_mail_key_transport(destination);
+    return pr_conf_is_transport(transport) ? pr_map_get_str(&conf_impl(c)->limits, transport) : NULL;
 }

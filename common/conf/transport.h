@@ -30,4 +30,8 @@ PR_MUST_USE int pr_config_transport_read(const struct pr_config *c, struct pr_sl
 bool pr_config_routing_key(const struct pr_config *c, struct pr_slice domain, struct pr_slice own, struct pr_slice general,
                            struct pr_buf *out);
 
+/* A transport with an entry in `limits` has destinations of its own, "DOMAIN transport:NAME" or "NEXTHOP transport:NAME". Returns that
+ * entry; NULL: this is another destination. */
+const struct pr_conf_limit *pr_config_transport_limit(const struct pr_config *c, struct pr_slice destination);
+
 #endif

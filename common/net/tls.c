@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/net/stream_internal.h"
+#include "common/net/tls_algorithms.h"
 #include "common/net/tls_library.h"
 #include "common/net/tls_sessions.h"
 #include "common/sys/file.h"
@@ -300,6 +301,17 @@ static int load_identity(struct pr_tls_ctx *c, SSL_CTX *ctx, const struct pr_tls
     return 0;
 }
 
+/* Frees c on failure. */
+static int tune(struct pr_tls_ctx *c, SSL_CTX *ctx, const struct pr_tls_algorithms *a, const char *ca_dir, char **reterr_text)
+{
+    const char *why = pr_tls_algorithms_use(ctx, a);
+    if (why != NULL)
+        return fail_since(c, PR_EPARSE, "bad TLS settings", NULL, why, reterr_text);
+    if (ca_dir != NULL && SSL_CTX_load_verify_dir(ctx, ca_dir) != 1)
+        return tls_fail(c, PR_EIO, "cannot load CA certificates", ca_dir, reterr_text);
+    return 0;
+}
+
 int pr_tls_server_make(const struct pr_tls_server_options *o, struct pr_tls_ctx **ret, char **reterr_text)
 {
     ERR_clear_error();
@@ -313,11 +325,13 @@ int pr_tls_server_make(const struct pr_tls_server_options *o, struct pr_tls_ctx 
         if (o->tls_1_3)
             SSL_CTX_set_min_proto_version(ctx, TLS1_3_VERSION);
         int rc = load_identity(c, ctx, &o->identities[i], o->client_ca_pem, reterr_text);
+        if (rc == 0)
+            rc = tune(c, ctx, &o->algorithms, o->client_ca_dir, reterr_text);
         if (rc != 0)
             return rc;
         if (o->require_client)
             SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
-        else if (o->ask_client)
+        else if (o->ask_client || o->client_ca_dir != NULL)
             SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_CLIENT_ONCE, any_client);
     }
     SSL_CTX_set_client_hello_cb(c->ssl_ctx, on_client_hello, c);
@@ -370,16 +384,17 @@ int pr_tls_client_make(const struct pr_tls_client_options *o, struct pr_tls_ctx 
     int rc = 0;
     if (o->identity.certificate_pem != NULL)
         rc = load_identity(c, c->ssl_ctx, &o->identity, NULL, reterr_text);
+    if (!verify && rc == 0) /* RFC 7435: weak encryption is better than clear text, which would be the alternative */
+        rc = tune(c, c->ssl_ctx, &(struct pr_tls_algorithms){.ciphers = "DEFAULT@SECLEVEL=1"}, NULL, reterr_text);
+    if (rc == 0)
+        rc = tune(c, c->ssl_ctx, &o->algorithms, o->verify && !o->trusts_nobody ? o->ca_dir : NULL, reterr_text);
     if (rc != 0)
         return rc;
     if (o->sessions > 0)
         c->sessions = pr_tls_sessions_new(c->ssl_ctx, o->sessions);
     if (!c->verify) {
-        /* RFC 7435: weak encryption is better than clear text, which would be the alternative. */
         SSL_CTX_set_verify(c->ssl_ctx, SSL_VERIFY_NONE, NULL);
         SSL_CTX_set_cert_verify_callback(c->ssl_ctx, any_server, NULL);
-        if (SSL_CTX_set_cipher_list(c->ssl_ctx, "DEFAULT@SECLEVEL=1") != 1)
-            return tls_fail(c, PR_EIO, "cannot set ciphers", NULL, reterr_text);
         *ret = c;
         return 0;
     }
@@ -390,7 +405,7 @@ int pr_tls_client_make(const struct pr_tls_client_options *o, struct pr_tls_ctx 
         *ret = c;
         return 0;
     }
-    if (ca_file == NULL ? SSL_CTX_set_default_verify_paths(c->ssl_ctx) != 1 : !use_ca(c->ssl_ctx, ca_file))
+    if (ca_file == NULL ? o->ca_dir == NULL && SSL_CTX_set_default_verify_paths(c->ssl_ctx) != 1 : !use_ca(c->ssl_ctx, ca_file))
         return tls_fail(c, PR_EIO, "cannot load CA certificates", ca_file, reterr_text);
     *ret = c;
     return 0;

@@ -19,6 +19,15 @@ struct pr_tls_identity {
     const char *certificate_pem; /* the certificate, then the intermediate ones */
     const char *key_pem;
 };
+/* NULL and false: the defaults. */
+struct pr_tls_algorithms {
+    const char *ciphers, *curves; /* lists in OpenSSL's syntax */
+    bool tls_1_2;                 /* at most, unless TLS 1.3 is demanded */
+    bool client_order;
+};
+/* NULL, or why they cannot be used (static). */
+const char *pr_tls_algorithms_fault(const struct pr_tls_algorithms *a);
+
 struct pr_tls_server_options {
     const struct pr_tls_identity *identities; /* the first is used if none matches the server name (RFC 6066 3) */
     size_t n_identities;
@@ -26,6 +35,8 @@ struct pr_tls_server_options {
     bool require_client;       /* the handshake fails without a certificate that a client CA has signed */
     const char *client_ca_pem; /* asks clients for a certificate, but also accepts none or an invalid one; NULL: does not ask */
     bool tls_1_3;              /* TLS 1.3 only */
+    const char *client_ca_dir; /* like client_ca_pem, a directory with hashed names */
+    struct pr_tls_algorithms algorithms;
 };
 /* Sessions resume only within this context, because it has its own ticket keys. */
 PR_MUST_USE int pr_tls_server_make(const struct pr_tls_server_options *o, struct pr_tls_ctx **ret, char **reterr_text);
@@ -38,6 +49,8 @@ struct pr_tls_client_options {
     const char *ca_file; /* trusted CAs; NULL: the system's store */
     bool trusts_nobody;  /* checks, and accepts only what TLSA records vouch for; also in place of a context whose files cannot be used */
     bool tls_1_3;        /* TLS 1.3 only */
+    const char *ca_dir;  /* more trusted CAs, also in place of the system's store; or NULL */
+    struct pr_tls_algorithms algorithms;
     struct pr_tls_identity identity; /* shown to servers that ask; NULLs: none */
     size_t sessions;     /* number of sessions kept for resumption; 0: none. With sessions, only one thread may use the context. */
 };

@@ -6,11 +6,15 @@
 #include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/table/blocks.h"
+#include "common/table/posix.h"
 
 enum { MATCH_LIMIT = 200000, DEPTH_LIMIT = 1000, HEAP_LIMIT_KIB = 4096 };
 
 struct pattern {
     pcre2_code *code;
+    pcre2_code *second;    /* of /one/!/other/; or NULL */
+    bool second_other;
+    bool longest;          /* POSIX: of the matches at one place the longest counts, not the first */
     bool other;            /* with `!`: for what does not match */
     size_t end;            /* of an `if`: index after its last rule; otherwise 0 */
     struct pr_slice value; /* empty: no value, or none that can be used */
@@ -22,6 +26,7 @@ struct pr_patterns {
     struct pattern *patterns;
     size_t n, cap;
     const struct pr_patterns_use *use;
+    bool posix;
 };
 
 struct pr_matcher {
@@ -33,8 +38,10 @@ void pr_patterns_free(struct pr_patterns *s)
 {
     if (s == NULL)
         return;
-    for (size_t i = 0; i < s->n; i++)
+    for (size_t i = 0; i < s->n; i++) {
         pcre2_code_free(s->patterns[i].code);
+        pcre2_code_free(s->patterns[i].second);
+    }
     pr_free(s->patterns);
     pr_table_content_fini(&s->content);
     pr_free(s);
@@ -117,44 +124,118 @@ static const char *check_value(struct pr_slice value, uint32_t groups, bool othe
     return NULL;
 }
 
-/* Parses `/pattern/flags` or `!/pattern/flags`; the rest of the text is the value. Returns NULL, or the error; an error
- * of PCRE2 is written to text. */
-static const char *parse_pattern(struct pr_slice s, uint32_t utf, struct pattern *ret, char text[static 160])
+struct written {
+    struct pr_slice pattern, flags;
+    bool other;
+};
+
+/* Takes `/pattern/flags` or `!/pattern/flags` from the text. Returns NULL, or the error. */
+static const char *take_pattern(struct pr_slice *text, struct written *ret)
 {
-    uint32_t options = PCRE2_CASELESS | PCRE2_DOTALL;
-    ret->other = s.len > 0 && s.ptr[0] == '!';
-    if (ret->other)
+    struct pr_slice s = *text;
+    for (ret->other = false; s.len > 0 && s.ptr[0] == '!'; ret->other = !ret->other)
         s = pr_slice_trim(pr_slice_from(s, 1));
     if (s.len < 2 || pr_is_alnum(s.ptr[0]) || s.ptr[0] == '\\' || (unsigned char)s.ptr[0] > 0x7e)
         return "a line is `/pattern/ value`";
-    char delimiter = s.ptr[0];
     size_t end = 1;
-    while (end < s.len && s.ptr[end] != delimiter)
+    while (end < s.len && s.ptr[end] != s.ptr[0])
         end += s.ptr[end] == '\\' && end + 1 < s.len ? 2 : 1;
     if (end >= s.len)
         return "the pattern has no end";
-    struct pr_slice pattern = pr_slice(s.ptr + 1, end - 1);
-    for (end++; end < s.len && s.ptr[end] != ' ' && s.ptr[end] != '\t'; end++)
-        if (!take_flag(s.ptr[end], &options))
-            return "an unknown flag behind the pattern: i, m, s, x, A, E or U";
-    ret->value = pr_slice_trim(pr_slice_from(s, end));
+    ret->pattern = pr_slice(s.ptr + 1, end - 1);
+    s = pr_slice_from(s, end + 1);
+    for (end = 0; end < s.len && s.ptr[end] != ' ' && s.ptr[end] != '\t' && s.ptr[end] != '!';)
+        end++;
+    ret->flags = pr_slice_head(s, end);
+    *text = pr_slice_from(s, end);
+    return NULL;
+}
+
+/* These return NULL, or the error; an error of PCRE2 is written to text. */
+static const char *compile(struct pr_slice pattern, uint32_t options, pcre2_code **ret, char text[static 160])
+{
     int code;
     PCRE2_SIZE offset;
-    ret->code = pcre2_compile((PCRE2_SPTR)pattern.ptr, pattern.len, options | utf, &code, &offset, NULL);
-    if (ret->code != NULL)
+    *ret = pcre2_compile((PCRE2_SPTR)pattern.ptr, pattern.len, options, &code, &offset, NULL);
+    if (*ret != NULL)
         return NULL;
     (void)pcre2_get_error_message(code, (PCRE2_UCHAR *)text, 160);
     return text;
+}
+
+static const char *compile_pcre(const struct written *w, bool octets, pcre2_code **ret, char text[static 160])
+{
+    uint32_t options = PCRE2_CASELESS | PCRE2_DOTALL;
+    for (size_t i = 0; i < w->flags.len; i++)
+        if (!take_flag(w->flags.ptr[i], &options))
+            return "an unknown flag behind the pattern: i, m, s, x, A, E or U";
+    return compile(w->pattern, options | (octets ? 0 : PCRE2_UTF | PCRE2_MATCH_INVALID_UTF), ret, text);
+}
+
+static const char *compile_posix(const struct written *w, pcre2_code **ret, char text[static 160])
+{
+    uint32_t options = PCRE2_CASELESS | PCRE2_DOTALL | PCRE2_DOLLAR_ENDONLY | PCRE2_ALT_CIRCUMFLEX;
+    struct pr_buf pattern = {0};
+    for (size_t i = 0; i < w->flags.len; i++)
+        if (strchr("imx", w->flags.ptr[i]) == NULL || !take_flag(w->flags.ptr[i], &options))
+            return "an unknown flag behind the pattern: i, m or x";
+    const struct posix_syntax syntax = {.basic = (options & PCRE2_EXTENDED) != 0, .lines = (options & PCRE2_MULTILINE) != 0};
+    const char *why = pr_posix_to_pcre(w->pattern, syntax, &pattern);
+    if (why == NULL)
+        why = compile(pr_slice_str(pr_buf_cstr(&pattern)), options & ~PCRE2_EXTENDED, ret, text);
+    pr_buf_fini(&pattern);
+    return why;
+}
+
+static bool has_escape(struct pr_slice pattern, char c)
+{
+    for (size_t i = 0; i + 1 < pattern.len; i++)
+        if (pattern.ptr[i] == '\\' && pattern.ptr[++i] == c)
+            return true;
+    return false;
+}
+
+#define FOR_POSIX "for a POSIX file write type: regexp, or regexp:/path in checks"
+
+/* Such a pattern is valid, and silently fails to match. */
+static void warn_of_other_syntax(const struct pr_patterns *s, unsigned line, struct pr_slice pattern)
+{
+    if (s->posix && has_escape(pattern, 'd'))
+        pr_table_warning(&s->content, line, "\\d is not a digit in a POSIX pattern: write [0-9]");
+    if (!s->posix && (has_escape(pattern, '<') || has_escape(pattern, '>')))
+        pr_table_warning(&s->content, line, "\\< and \\> are plain < and > in PCRE, not word boundaries: " FOR_POSIX);
+}
+
+/* The rest of the line is the value. */
+static const char *parse_pattern(const struct pr_patterns *s, struct pr_slice rest, struct pattern *ret, char text[static 160])
+{
+    struct written one, two = {0};
+    const char *why = take_pattern(&rest, &one);
+    if (why == NULL && pr_slice_starts(rest, PR_SLICE_LIT("!")))
+        why = s->posix ? take_pattern(&rest, &two) : "PCRE has no second pattern: " FOR_POSIX;
+    if (why == NULL)
+        why = s->posix ? compile_posix(&one, &ret->code, text) : compile_pcre(&one, s->use->octets, &ret->code, text);
+    if (why == NULL && two.pattern.ptr != NULL)
+        why = compile_posix(&two, &ret->second, text);
+    if (why != NULL) {
+        pcre2_code_free(ret->code);
+        return why;
+    }
+    warn_of_other_syntax(s, ret->line, one.pattern);
+    ret->other = one.other;
+    ret->second_other = two.other;
+    ret->longest = s->posix;
+    ret->value = pr_slice_trim(rest);
+    return NULL;
 }
 
 /* Adds a rule; SIZE_MAX: the pattern is wrong, and the error has been noted. */
 static size_t add_pattern(struct pr_patterns *s, unsigned line, struct pr_slice pattern)
 {
     char text[160];
-    uint32_t utf = s->use->octets ? 0 : PCRE2_UTF | PCRE2_MATCH_INVALID_UTF;
     PR_ARRAY_GROW(s->patterns, s->n, s->cap, 16);
     s->patterns[s->n] = (struct pattern){.line = line};
-    const char *why = parse_pattern(pattern, utf, &s->patterns[s->n], text);
+    const char *why = parse_pattern(s, pattern, &s->patterns[s->n], text);
     if (why == NULL)
         return s->n++;
     pr_table_wrong(&s->content, line, "%s", why);
@@ -214,6 +295,7 @@ int pr_patterns_load(const struct pr_conf_table *conf, const struct pr_patterns_
 {
     struct pr_patterns *s = pr_new(struct pr_patterns);
     s->use = use;
+    s->posix = conf->type == PR_TABLE_REGEXP;
     int rc = pr_table_content_load(&s->content, conf, notes);
     if (rc != 0) {
         pr_patterns_free(s);
@@ -248,16 +330,30 @@ static void fill_in(const struct pr_matcher *m, const struct pattern *p, struct 
     pr_buf_add(out, v);
 }
 
-/* Does the pattern match one of the keys? Returns PCRE2's code; *ret_key: the one that matches. */
-static int match_any(const struct pr_matcher *m, const struct pattern *p, const struct pr_slice *keys, size_t n,
+/* Matches again for the groups of the longest match. If that cannot be found, as with back references, the first one counts. */
+static void match_longest(const struct pr_matcher *m, const pcre2_code *code, struct pr_slice key)
+{
+    int room[1000];
+    const PCRE2_SIZE *at = pcre2_get_ovector_pointer(m->match);
+    PCRE2_SPTR text = (PCRE2_SPTR)key.ptr;
+    if (pcre2_match(code, text, key.len, 0, 0, m->match, m->limits) < 0 || at[1] == key.len)
+        return;
+    size_t from = at[0];
+    if (pcre2_dfa_match(code, text, key.len, from, PCRE2_ANCHORED, m->match, m->limits, room, PR_ARRAY_LEN(room)) < 0 ||
+        pcre2_match(code, text, at[1], from, PCRE2_ANCHORED | PCRE2_ENDANCHORED | (at[1] < key.len ? PCRE2_NOTEOL : 0), m->match, m->limits) < 0)
+        (void)pcre2_match(code, text, key.len, 0, 0, m->match, m->limits);
+}
+
+/* Does the pattern match one of the keys, or with `other` none? Returns 1 or 0, or PCRE2's error; *ret_key: the one that matches. */
+static int match_any(const struct pr_matcher *m, const pcre2_code *code, bool other, const struct pr_slice *keys, size_t n,
                      struct pr_slice *ret_key)
 {
     int rc = PCRE2_ERROR_NOMATCH;
     for (size_t i = 0; i < n && rc == PCRE2_ERROR_NOMATCH; i++) {
         *ret_key = keys[i];
-        rc = pcre2_match(p->code, (PCRE2_SPTR)ret_key->ptr, ret_key->len, 0, 0, m->match, m->limits);
+        rc = pcre2_match(code, (PCRE2_SPTR)ret_key->ptr, ret_key->len, 0, 0, m->match, m->limits);
     }
-    return rc;
+    return rc >= 0 ? !other : rc == PCRE2_ERROR_NOMATCH ? other : rc;
 }
 
 bool pr_patterns_find(const struct pr_patterns *s, struct pr_matcher *m, const struct pr_slice *keys, size_t n_keys,
@@ -267,14 +363,16 @@ bool pr_patterns_find(const struct pr_patterns *s, struct pr_matcher *m, const s
     for (size_t i = 0; i < s->n; i++) {
         const struct pattern *p = &s->patterns[i];
         struct pr_slice key = {NULL, 0};
-        int rc = match_any(m, p, keys, n_keys, &key);
-        if (rc < 0 && rc != PCRE2_ERROR_NOMATCH) {
+        int rc = match_any(m, p->code, p->other, keys, n_keys, &key);
+        if (rc == 1 && p->second != NULL)
+            rc = match_any(m, p->second, p->second_other, keys, n_keys, &(struct pr_slice){0});
+        if (rc < 0) {
             ret->slow_line = p->line;
             ret->error = rc;
             if (!s->use->skips_slow)
                 return false;
         }
-        bool matches = (rc < 0) == p->other && (rc >= 0 || rc == PCRE2_ERROR_NOMATCH);
+        bool matches = rc == 1;
         if (!matches && p->end > 0)
             i = p->end - 1;
         if (!matches || p->end > 0)
@@ -283,6 +381,8 @@ bool pr_patterns_find(const struct pr_patterns *s, struct pr_matcher *m, const s
         if (p->other || pr_slice_find(p->value, '$') == SIZE_MAX) {
             ret->value = p->value;
         } else {
+            if (p->longest)
+                match_longest(m, p->code, key);
             fill_in(m, p, key, scratch);
             ret->value = pr_buf_slice(scratch);
         }

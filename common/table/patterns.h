@@ -8,6 +8,7 @@
  *
  * In the value $1, ${1} or $(1) stands for what a group matched, and $$ for a dollar. Patterns ignore case and let the
  * dot match line breaks, as in Postfix; the flags i and s turn that off, and m, x, A, E and U are those of pcre_table.
+ * Type regexp (regexp_table(5)) has POSIX patterns, the flags i, m and x, and /one/!/other/ for what matches only the first.
  * The operator writes the patterns, but peers choose the text to match. So matching has limits.
  *
  * Owns: its text. Thread: patterns never change, so any number of threads may use them, each with its own matcher.

@@ -39,10 +39,14 @@ struct remote_settings {
     const char *tls_ca;
     uint64_t timeout_ms;
     unsigned connections;
+    const char *table, *select_field, *where_field, *conditions; /* Postfix's older way to write a query */
+    const char *option_file, *option_group;                      /* MySQL */
     /* LDAP */
     const char *base;
     enum pr_table_scope scope;
     struct remote_list attributes, members, leaf_attributes, terminal_attributes;
+    uint64_t dereference, size_limit, recursion_limit; /* 0: not set */
+    bool referrals;
     /* OAuth */
     struct remote_list claims;
     const char *issuer, *audience, *scope_word;
@@ -105,6 +109,8 @@ void pr_remote_try(struct remote *r, struct pr_table_notes *notes);
 
 /* Connects to a server of a type whose protocol we speak ourselves. port: the type's default. */
 bool pr_remote_dial(const struct remote_link *l, const struct remote_server *to, uint16_t port, int *ret_fd, struct pr_buf *reterr_why);
+/* For types without a default port. */
+bool pr_remote_has_ports(const struct remote_settings *s, struct pr_buf *reterr_why);
 /* For struct remote_type, if the handle is only a pointer to the descriptor. */
 bool pr_remote_socket_connect(struct remote_link *l, struct pr_buf *reterr_why);
 void pr_remote_socket_disconnect(struct remote_link *l);

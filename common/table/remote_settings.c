@@ -78,7 +78,7 @@ static int set_servers(struct pr_arena *a, const struct remote_list *texts, stru
 
 /* ---- files of Postfix ---- */
 
-enum kind { IGNORED, TEXT, LIST, DOMAINS, AUTHORITY, NUMBER, SERVERS, PORT, TIMEOUT, SCOPE, YES_ENCRYPTED, YES_VERIFIED, BIND };
+enum kind { PATH, ALIASES, REFERRALS, TEXT, LIST, DOMAINS, AUTHORITY, NUMBER, SERVERS, PORT, TIMEOUT, SCOPE, YES_ENCRYPTED, YES_VERIFIED, BIND };
 #define AT(f) offsetof(struct remote_settings, f)
 static const struct {
     const char *name;
@@ -112,23 +112,34 @@ static const struct {
     {"tls_ca_cert_file", TEXT, AT(tls_ca)},
     {"tls_require_cert", YES_VERIFIED, 0},
     {"timeout", TIMEOUT, 0},
-    {"version", IGNORED, 0},
-    {"cache", IGNORED, 0},
-    {"cache_expiry", IGNORED, 0},
-    {"cache_size", IGNORED, 0},
-    {"chase_referrals", IGNORED, 0},
-    {"dereference", IGNORED, 0},
-    {"debuglevel", IGNORED, 0},
-    {"recursion_limit", IGNORED, 0},
-    {"size_limit", IGNORED, 0},
-    {"charset", IGNORED, 0},
-    {"encoding", IGNORED, 0},
-    {"idle_interval", IGNORED, 0},
-    {"retry_interval", IGNORED, 0},
-    {"statement_mode", IGNORED, 0},
-    {"option_file", IGNORED, 0},
-    {"option_group", IGNORED, 0},
-    {"require_result_set", IGNORED, 0},
+    {"dbpath", PATH, 0},
+    {"table", TEXT, AT(table)},
+    {"select_field", TEXT, AT(select_field)},
+    {"where_field", TEXT, AT(where_field)},
+    {"additional_conditions", TEXT, AT(conditions)},
+    {"option_file", TEXT, AT(option_file)},
+    {"option_group", TEXT, AT(option_group)},
+    {"chase_referrals", REFERRALS, 0},
+    {"dereference", ALIASES, AT(dereference)},
+    {"recursion_limit", NUMBER, AT(recursion_limit)},
+    {"size_limit", NUMBER, AT(size_limit)},
+};
+
+/* Keys that cannot be changed. Another value than ours gets the warning. */
+static const struct {
+    const char *name, *ours, *warning;
+} fixed[] = {
+    {"version", "3", "is ignored: LDAP version 3 is used"},
+    {"cache", "no", "is ignored: set tables[].cache"},
+    {"cache_expiry", "", "is ignored: set tables[].cache.ttl"},
+    {"cache_size", "", "is ignored: set tables[].cache.entries"},
+    {"debuglevel", "0", "is ignored: try a key with `postrider table query`"},
+    {"charset", "utf8mb4", "is ignored: connections use utf8mb4"},
+    {"encoding", "UTF8", "is ignored: connections use UTF8"},
+    {"idle_interval", "60", "is ignored: idle connections are closed after 60 seconds"},
+    {"retry_interval", "10", "is ignored: a failed server is tried again after 10 seconds"},
+    {"statement_mode", "", "is ignored: the key is always sent as a parameter"},
+    {"require_result_set", "no", "is ignored: a query without a result set finds nothing"},
 };
 
 struct reading {
@@ -136,6 +147,7 @@ struct reading {
     struct remote_settings *set;
     struct remote_list servers;
     uint32_t port;
+    unsigned line, referrals_line;
     bool anonymous;
 };
 
@@ -150,7 +162,15 @@ static const char *take(struct reading *r, size_t i, struct pr_slice value)
     void *field = (char *)r->set + names[i].offset;
     uint64_t number;
     switch (names[i].kind) {
-    case IGNORED: return NULL;
+    case PATH:
+        r->servers = (struct remote_list){0};
+        add_item(r->arena, &r->servers, value);
+        return pr_slice_starts(value, PR_SLICE_LIT("/")) ? NULL : "not an absolute path";
+    case ALIASES: return pr_parse_u64(value, 3, field) == 0 ? NULL : "0, 1, 2 or 3";
+    case REFERRALS:
+        r->set->referrals = is_yes(value);
+        r->referrals_line = r->line;
+        return yes_or_no(value);
     case TEXT:
     case AUTHORITY:
         *(const char **)field = copy(r->arena, value);
@@ -213,6 +233,13 @@ static int take_line(struct reading *r, const char *file, unsigned line, struct 
     const char *wrong = "is not known";
     if (name.len == 0)
         return 0;
+    r->line = line;
+    for (size_t i = 0; i < PR_ARRAY_LEN(fixed); i++)
+        if (pr_slice_eq_str(name, fixed[i].name)) {
+            if (!pr_slice_ieq_str(pr_slice_trim(value), fixed[i].ours))
+                note(notes, file, line, name, fixed[i].warning, true);
+            return 0;
+        }
     for (size_t i = 0; i < PR_ARRAY_LEN(names); i++)
         if (pr_slice_eq_str(name, names[i].name)) {
             wrong = value.ptr == NULL ? "has no value" : take(r, i, pr_slice_trim(value));
@@ -253,19 +280,38 @@ static int read_lines(struct reading *r, const char *file, struct pr_slice text,
     return rc;
 }
 
-static int from_file(const char *file, struct pr_arena *arena, struct remote_settings *s, struct pr_table_notes *notes)
+static void compose_query(struct pr_arena *arena, struct remote_settings *s)
 {
+    struct pr_buf b = {0};
+    if (s->query != NULL || s->table == NULL || s->select_field == NULL || s->where_field == NULL)
+        return;
+    pr_buf_printf(&b, "SELECT %s FROM %s WHERE %s='%%s' %s", s->select_field, s->table, s->where_field, s->conditions == NULL ? "" : s->conditions);
+    s->query = copy(arena, pr_buf_slice(&b));
+    pr_buf_fini(&b);
+}
+
+static int from_file(const struct pr_conf_table *t, struct pr_arena *arena, struct remote_settings *s, struct pr_table_notes *notes)
+{
+    const char *file = t->file;
     struct reading r = {.arena = arena, .set = s};
     struct pr_buf text = {0};
     struct pr_text_fault fault;
     int err = pr_file_read_text(file, FILE_MAX, &text, &fault);
     if (err != 0) {
         pr_buf_printf(&notes->text, "%s: %s", file, err == EILSEQ ? fault.text : strerrordesc_np(err));
+        if (t->type == PR_TABLE_SQLITE && (err == EILSEQ || err == EFBIG))
+            pr_buf_str(&notes->text, ". If this is the database, the table needs a query");
         pr_buf_wipe(&text);
         return PR_EIO;
     }
     int rc = read_lines(&r, file, pr_buf_slice(&text), notes);
     pr_buf_wipe(&text);
+    compose_query(arena, s);
+    /* The library would ask the other server without STARTTLS, and passwords are tried on our own. */
+    if (s->referrals && (s->tls != PR_TABLE_TLS_AUTO || t->type == PR_TABLE_LDAP_LOGIN)) {
+        note(notes, file, r.referrals_line, PR_SLICE_LIT("chase_referrals"), "is ignored for logins and where TLS is required", true);
+        s->referrals = false;
+    }
     if (r.servers.n == 0)
         add_item(arena, &r.servers, PR_SLICE_LIT("localhost"));
     if (r.anonymous)
@@ -314,7 +360,7 @@ static size_t server_in_clear(enum pr_table_type type, const struct remote_setti
     for (size_t i = 0; i < s->n_servers && s->tls != PR_TABLE_TLS_AUTO; i++) {
         bool url = type == PR_TABLE_HTTP || type == PR_TABLE_OAUTH;
         if (url ? !pr_slice_ieq_str(pr_slice_head(pr_slice_str(s->servers[i].text), 8), "https://")
-                : (type == PR_TABLE_REDIS || type == PR_TABLE_SOCKETMAP || type == PR_TABLE_SASLAUTHD) && s->servers[i].path == NULL)
+                : (type == PR_TABLE_REDIS || type == PR_TABLE_SOCKETMAP || type == PR_TABLE_TCP || type == PR_TABLE_SASLAUTHD) && s->servers[i].path == NULL)
             return i + 1;
     }
     return 0;
@@ -325,7 +371,7 @@ int pr_remote_settings(const struct pr_conf_table *conf, struct pr_arena *arena,
 {
     *ret = (struct remote_settings){.name = pr_arena_cstr(arena, pr_slice_str(conf->name)), .timeout_ms = conf->timeout_ms,
                                     .connections = conf->connections, .tls = conf->tls, .tls_ca = copy(arena, pr_slice_str(conf->tls_ca))};
-    int rc = conf->file != NULL ? from_file(conf->file, arena, ret, notes) : from_conf(conf, arena, ret, notes);
+    int rc = conf->file != NULL ? from_file(conf, arena, ret, notes) : from_conf(conf, arena, ret, notes);
     if (conf->type == PR_TABLE_LDAP && ret->attributes.n == 0)
         add_item(arena, &ret->attributes, PR_SLICE_LIT("maildrop"));
     if (conf->type == PR_TABLE_LDAP && ret->query == NULL)
@@ -360,12 +406,13 @@ static uint64_t mark_list(const struct remote_list *l, uint64_t mark)
 uint64_t pr_remote_mark(const struct remote_settings *s)
 {
     const char *const texts[] = {s->user, s->password, s->database, s->query, s->result_format, s->tls_ca, s->base,
-                                 s->issuer, s->audience, s->scope_word};
+                                 s->issuer, s->audience, s->scope_word, s->option_file, s->option_group};
     uint64_t mark = pr_hash_u64(s->expansion_limit ^ s->timeout_ms << 32) + (uint64_t)s->tls * 16 + (uint64_t)s->scope;
     for (size_t i = 0; i < PR_ARRAY_LEN(texts); i++)
         mark = pr_hash(pr_slice_str(texts[i]), mark + i);
     for (size_t i = 0; i < s->n_servers; i++)
         mark = pr_hash(pr_slice_str(s->servers[i].text), mark + s->servers[i].port);
+    mark = pr_hash_u64(mark ^ s->size_limit ^ s->recursion_limit << 32) + s->dereference * 2 + s->referrals;
     mark = mark_list(&s->domains, mark);
     mark = mark_list(&s->attributes, mark);
     mark = mark_list(&s->members, mark);

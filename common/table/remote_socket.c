@@ -32,3 +32,13 @@ void pr_remote_socket_disconnect(struct remote_link *l)
     pr_free(l->handle);
     l->handle = NULL;
 }
+
+bool pr_remote_has_ports(const struct remote_settings *s, struct pr_buf *reterr_why)
+{
+    for (size_t i = 0; i < s->n_servers; i++)
+        if (s->servers[i].path == NULL && s->servers[i].port == 0) {
+            pr_buf_printf(reterr_why, "%s: there is no port", s->servers[i].text);
+            return false;
+        }
+    return true;
+}

@@ -37,7 +37,7 @@ static const char *placeholder(struct sql_query *q, enum sql_dialect dialect, st
     if (q->n == SQL_VALUES_MAX)
         return "the query uses the key too often";
     pr_buf_add(&q->templates[q->n++], template);
-    if (dialect == SQL_MYSQL)
+    if (dialect != SQL_PGSQL)
         pr_buf_char(&q->text, '?');
     else
         pr_buf_printf(&q->text, "$%u", q->n);
@@ -67,12 +67,34 @@ static const char *quoted(struct sql_query *q, enum sql_dialect dialect, struct 
     return why;
 }
 
+/* The length of the comment that s begins with; 0: none. MySQL runs what follows an exclamation mark, and PostgreSQL nests them. */
+static size_t comment(struct pr_slice s, enum sql_dialect dialect)
+{
+    bool mysql = dialect == SQL_MYSQL;
+    if ((mysql && s.ptr[0] == '#') || (pr_slice_starts(s, PR_SLICE_LIT("--")) && (!mysql || s.len == 2 || (unsigned char)s.ptr[2] <= ' ')))
+        return PR_MIN(pr_slice_find(s, '\n'), s.len);
+    if (!pr_slice_starts(s, PR_SLICE_LIT("/*")) || (mysql && (pr_slice_starts(s, PR_SLICE_LIT("/*!")) || pr_slice_starts(s, PR_SLICE_LIT("/*M!")))))
+        return 0;
+    for (size_t i = 2, depth = 1; i + 1 < s.len; i++) {
+        bool ends = s.ptr[i] == '*' && s.ptr[i + 1] == '/', begins = dialect == SQL_PGSQL && s.ptr[i] == '/' && s.ptr[i + 1] == '*';
+        depth = depth + begins - ends;
+        if (depth == 0)
+            return i + 2;
+        i += begins || ends;
+    }
+    return s.len;
+}
+
 static const char *parse(struct sql_query *q, enum sql_dialect dialect, struct pr_slice text)
 {
     const char *why = pr_template_fault(text);
     for (size_t i = 0; i < text.len && why == NULL; i++) {
         char c = text.ptr[i];
-        if (c == '\'' || c == '"' || c == '`')
+        size_t skip = comment(pr_slice_from(text, i), dialect);
+        add_plain(q, pr_slice(text.ptr + i, skip));
+        if (skip > 0)
+            i += skip - 1;
+        else if (c == '\'' || c == '"' || c == '`')
             why = quoted(q, dialect, text, &i);
         else if (c != '%')
             pr_buf_char(&q->text, c);
@@ -123,7 +145,7 @@ int pr_sql_prepare(const char *query, enum sql_dialect dialect, const struct lib
                    void **ret, struct pr_buf *reterr_why)
 {
     const char *why = query == NULL ? "there is no query" : pr_sql_parse(prepared, dialect, pr_slice_str(query));
-    int rc = why != NULL ? PR_EPARSE : pr_library_load(library, functions, reterr_why);
+    int rc = why != NULL ? PR_EPARSE : library == NULL ? 0 : pr_library_load(library, functions, reterr_why);
     if (why != NULL)
         pr_buf_str(reterr_why, why);
     if (rc != 0)

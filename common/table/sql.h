@@ -12,7 +12,7 @@
 #include "common/net/client/library.h"
 
 enum { SQL_VALUES_MAX = 32 };
-enum sql_dialect { SQL_MYSQL, SQL_PGSQL };
+enum sql_dialect { SQL_MYSQL, SQL_PGSQL, SQL_SQLITE };
 
 struct sql_query {
     struct pr_buf text; /* NUL-terminated */

@@ -20,6 +20,7 @@
 #include "common/sys/clock.h"
 #include "common/net/filewatch.h"
 #include "common/table/cache.h"
+#include "common/table/combined.h"
 #include "common/table/inbox.h"
 #include "common/table/remote.h"
 
@@ -35,10 +36,16 @@ static const struct table_ops *const table_types[PR_TABLE_TYPE_NR] = {
     [PR_TABLE_REDIS] = &pr_table_redis_ops,   [PR_TABLE_HTTP] = &pr_table_http_ops,
     [PR_TABLE_SOCKETMAP] = &pr_table_socketmap_ops, [PR_TABLE_SASLAUTHD] = &pr_table_saslauthd_ops,
     [PR_TABLE_LDAP_LOGIN] = &pr_table_ldap_login_ops, [PR_TABLE_OAUTH] = &pr_table_introspection_ops,
+    [PR_TABLE_TCP] = &pr_table_tcp_ops,        [PR_TABLE_REGEXP] = &pr_table_pcre_ops,
+    [PR_TABLE_STATIC] = &pr_table_static_ops,  [PR_TABLE_RANDOM] = &pr_table_static_ops,
+    [PR_TABLE_FIRST] = &pr_table_combined_ops, [PR_TABLE_UNION] = &pr_table_combined_ops,
+    [PR_TABLE_PIPE] = &pr_table_combined_ops,
 };
 
 static const struct table_ops *ops_of(const struct pr_conf_table *conf)
 {
+    if (conf->type == PR_TABLE_SQLITE && conf->query == NULL)
+        return &pr_table_sqlite_file_ops;
     return conf->type == PR_TABLE_OAUTH && conf->file != NULL ? &pr_table_jwks_ops : table_types[conf->type];
 }
 
@@ -85,6 +92,7 @@ struct pr_tables {
     size_t n;
     struct pr_map by_name, lookups;
     uint64_t next_id;
+    struct table_combiner combiner;
     uv_timer_t timer;
     struct pr_timerq timers;
     pr_table_report_fn report;
@@ -488,6 +496,7 @@ struct pr_tables *pr_tables_new(uv_loop_t *loop, struct pr_config *config)
     struct pr_tables *t = pr_new(struct pr_tables);
     t->loop = loop;
     t->config = pr_config_ref(config);
+    t->combiner = (struct table_combiner){.tables = t, .config = config};
     pr_map_init(&t->by_name, 0);
     pr_map_init(&t->lookups, 0);
     pr_timerq_init(&t->timers, pr_clock_now().mono.ms);
@@ -602,6 +611,8 @@ uint64_t pr_table_find(struct pr_tables *t, struct pr_slice table, struct pr_sli
         fn(data, PR_TABLE_NOT_FOUND, pr_slice(NULL, 0));
         return 0;
     }
+    if (x->ops == &pr_table_combined_ops)
+        return pr_combiner_find(&t->combiner, ++t->next_id, x->conf, key, fn, data);
     for (size_t i = 0; i < key.len; i++)
         folded[i] = x->ops->folds ? pr_lower(key.ptr[i]) : key.ptr[i];
     key = pr_slice(folded, key.len);
@@ -629,6 +640,8 @@ void pr_table_cancel(struct pr_tables *t, uint64_t id)
     struct lookup *l = pr_map_get(&t->lookups, id);
     if (l != NULL)
         (void)lookup_abandon(l);
+    else
+        pr_combiner_cancel(&t->combiner, id);
 }
 
 static void on_handle_closed(void *data)
@@ -648,6 +661,7 @@ void pr_tables_close(struct pr_tables *t, void (*on_closed)(void *data), void *d
     t->closing = true;
     t->on_closed = on_closed;
     t->closed_data = data;
+    pr_combiner_fini(&t->combiner);
     while ((l = pr_map_next(&t->lookups, &it, NULL)) != NULL)
         (void)lookup_abandon(l);
     for (size_t i = 0; i < t->n; i++)

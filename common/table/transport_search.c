@@ -40,10 +40,8 @@ static void list_keys(struct pr_transport_search *s, enum pr_search_by by, struc
 /* A pattern sees the whole address only: it would also match parts that it was not written for. */
 static bool takes_parts(const struct pr_config *c, const char *table)
 {
-    for (size_t i = 0; i < c->n_tables; i++)
-        if (pr_slice_eq_str(pr_slice_str(c->tables[i].name), table))
-            return c->tables[i].type != PR_TABLE_PCRE;
-    return true;
+    const struct pr_conf_table *t = pr_config_table(c, pr_slice_str(table));
+    return t == NULL || !t->whole_keys;
 }
 
 static void on_answer(void *data, enum pr_table_status status, struct pr_slice value);

@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/site.h"
+#include "common/net/host_lookup.h"
 #include "common/sys/clock.h"
 
 enum { OWN_MAX = 256 };
@@ -97,10 +98,36 @@ static void go_on(struct dlv_lookup *l, enum dlv_route_need need)
     }
 }
 
+static struct in6_addr mapped(const struct sockaddr_in *sin)
+{
+    struct in6_addr a = {{{0}}};
+    a.s6_addr[10] = a.s6_addr[11] = 0xff;
+    memcpy(a.s6_addr + 12, &sin->sin_addr, 4);
+    return a;
+}
+
+static void on_host(void *data, const struct addrinfo *list)
+{
+    struct dlv_lookup *l = data;
+    struct in6_addr addrs[DLV_ADDRS_MAX];
+    size_t n = 0;
+    l->host = NULL;
+    for (; list != NULL && n < DLV_ADDRS_MAX; list = list->ai_next) {
+        const void *a = list->ai_addr;
+        addrs[n++] = list->ai_family == AF_INET ? mapped(a) : ((const struct sockaddr_in6 *)a)->sin6_addr;
+    }
+    dlv_route_addr(&l->route, 0, n > 0 ? DLV_DNS_OK : DLV_DNS_NXDOMAIN, addrs, n);
+    finish(l);
+}
+
 void dlv_lookup_start(struct dlv_lookup *l, struct pr_slice name, bool mx, uint16_t port)
 {
     l->name = name;
-    go_on(l, dlv_route_begin(&l->route, name, mx, port, l->options));
+    enum dlv_route_need need = dlv_route_begin(&l->route, name, mx, port, l->options);
+    if (l->native != NULL && !mx && need == DLV_NEED_ADDRS && !dlv_route_addrs_done(&l->route))
+        l->host = pr_host_lookup(l->native, l->route.hosts[0].name, port, on_host, l);
+    else
+        go_on(l, need);
 }
 
 void dlv_lookup_cancel(struct dlv_lookup *l)
@@ -108,6 +135,8 @@ void dlv_lookup_cancel(struct dlv_lookup *l)
     dlv_exchangers_fini(&l->exchangers);
     if (l->resolver == NULL)
         return;
+    pr_host_lookup_cancel(l->host);
+    l->host = NULL;
     pr_resolver_cancel(l->resolver, l->mx_query);
     pr_free(l->mx_alias);
     l->mx_alias = NULL;
@@ -178,14 +207,6 @@ static void add_own(struct own *o, struct in6_addr addr, uint16_t port)
         o->list[o->n++] = (struct dlv_endpoint){addr, port};
 }
 
-static struct in6_addr mapped(const struct sockaddr_in *sin)
-{
-    struct in6_addr a = {{{0}}};
-    a.s6_addr[10] = a.s6_addr[11] = 0xff;
-    memcpy(a.s6_addr + 12, &sin->sin_addr, 4);
-    return a;
-}
-
 /* A listener on the wildcard address accepts connections on each of the machine's addresses. */
 static void add_interfaces(struct own *o, uint16_t port)
 {
@@ -232,4 +253,11 @@ void dlv_route_options_make(const struct pr_config *c, struct pr_arena *arena, s
         .ipv6 = c->delivery.ipv6,
         .port = c->delivery.smtp_port,
     };
+}
+
+void dlv_route_options_for(const struct pr_config *c, const struct pr_conf_route *hop, struct dlv_route_options *o)
+{
+    enum pr_ip_version own = hop->own.ip_version;
+    o->ipv4 = own == PR_IP_AUTO ? c->delivery.ipv4 : own != PR_IP_6;
+    o->ipv6 = own == PR_IP_AUTO ? c->delivery.ipv6 : own != PR_IP_4;
 }

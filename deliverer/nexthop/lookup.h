@@ -33,6 +33,7 @@ struct dlv_lookup {
     char *mx_alias, *aliases[DLV_HOSTS_MAX];
     /* Set by the caller. */
     struct pr_resolver *resolver;
+    uv_loop_t *native; /* NULL, or the loop on which the system's resolver finds a host whose MX is not looked up */
     struct pr_rng *rng;
     const struct dlv_deadlist *dead;
     const struct dlv_route_options *options;
@@ -40,6 +41,7 @@ struct dlv_lookup {
     void *data;
     struct pr_slice name; /* that was looked up */
     /* private */
+    struct pr_host_lookup *host;
     uint64_t mx_query, queries[DLV_HOSTS_MAX];
 };
 
@@ -51,5 +53,7 @@ void dlv_lookup_cancel(struct dlv_lookup *l);
 /* Options for routes from the configuration and this machine: our name and listeners, and the networks that MX records
  * must not lead to. Borrows from both arguments. */
 void dlv_route_options_make(const struct pr_config *c, struct pr_arena *arena, struct dlv_route_options *ret);
+/* Sets those that depend on the next hop. */
+void dlv_route_options_for(const struct pr_config *c, const struct pr_conf_route *hop, struct dlv_route_options *o);
 
 #endif

@@ -3,13 +3,13 @@
  * journals are removed; when all have ended, the process ends. */
 #include "deliverer/core/charges.h"
 #include "deliverer/core/quiet.h"
+#include "deliverer/shell/message/rules.h"
 #include "deliverer/shell/process.h"
 
 #include <stdio.h>
 
 #include "common/base/alloc.h"
 #include "common/base/text.h"
-#include "common/filter/content/checks.h"
 #include "common/daemon/daemon_bus.h"
 #include "common/daemon/daemon_metrics.h"
 #include "common/daemon/dialogue.h"
@@ -162,7 +162,7 @@ static void clear(struct process *p)
     pr_free(p->node.quiet);
     dlv_charges_free(p->node.charges);
     dlv_signing_unref(p->node.signing);
-    pr_checks_unref(p->node.rules.checks);
+    dlv_rules_unref(p->node.rules);
     pr_config_unref(p->node.config);
     pr_free(p->node.node_id);
     pr_free(p->node.http_address);
@@ -215,38 +215,11 @@ static void note_config(struct process *p, const struct pr_config *c)
 
 /* ---- rules about content ---- */
 
-/* Wrong lines are left out. If a file cannot be read, the rules before stay in force; at start mail has to wait for them. */
 static void read_rules(struct process *p, const struct pr_config *c)
 {
-    struct pr_table_notes notes = {{NULL, 0, 0}, 0, 0};
-    struct pr_checks_rules *checks;
-    int rc = pr_checks_load(&c->delivery.checks, true, &checks, &notes);
-    struct pr_slice rest = pr_buf_slice(&notes.text), line;
-    while (pr_text_line(&rest, &line))
-        pr_error(p->node.log, EV_CHECKS_FAILED, PR_SL("error", line));
-    pr_table_notes_fini(&notes);
-    if (rc != 0) {
-        p->node.rules.unknown = p->node.rules.checks == NULL;
-        return;
-    }
-    pr_checks_unref(p->node.rules.checks);
-    p->node.rules = (struct dlv_rules){checks, false};
-}
-
-/* Call this before they are read, so that no change in between is missed. */
-static void watch_rules(struct process *p, const struct pr_config *c)
-{
-    const struct pr_conf_checks *k = &c->delivery.checks;
-    size_t n = 0;
-    for (unsigned i = 0; i < PR_CHECKS_PART_NR; i++)
-        n += k->of[i].n;
-    const char **files = pr_calloc(n + 1, sizeof *files);
-    n = 0;
-    for (unsigned i = 0; i < PR_CHECKS_PART_NR; i++)
-        for (size_t j = 0; j < k->of[i].n; j++)
-            files[n++] = k->of[i].files[j];
-    pr_filewatch_set(p->watch, files, n);
-    pr_free(files);
+    struct dlv_rules *before = p->node.rules;
+    p->node.rules = dlv_rules_read(c, before, p->node.log);
+    dlv_rules_unref(before);
 }
 
 static void use(struct process *p, struct pr_config *config, struct dlv_signing *signing)
@@ -282,7 +255,7 @@ static int on_start(struct pr_daemon *d, void *data)
     p->node.dialogues = pr_dialogues_new();
     p->node.signing = dlv_signing_new(p->node.config, NULL, p->node.log);
     p->watch = pr_filewatch_new(pr_daemon_loop(d), FILES_POLL_MS, on_rules_changed, p);
-    watch_rules(p, p->node.config);
+    dlv_rules_watch(p->node.config, p->watch);
     read_rules(p, p->node.config);
     note_config(p, p->node.config);
     p->node.on_worker_event = on_worker_event;
@@ -338,7 +311,7 @@ static int on_reload(struct pr_daemon *d, struct pr_config *config, void *data)
     }
     pr_daemon_bus_reload(d, p->node.bus, config, PR_ROLE_DELIVERER); /* first, because it holds the keys of new nodes */
     note_config(p, config);
-    watch_rules(p, config);
+    dlv_rules_watch(config, p->watch);
     read_rules(p, config);
     use(p, config, signing);
     dlv_signing_unref(signing);

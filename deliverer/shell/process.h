@@ -14,11 +14,7 @@
 struct dlv_signing;
 struct pr_checks_rules;
 
-/* Rules about the content of mail that leaves. */
-struct dlv_rules {
-    struct pr_checks_rules *checks; /* NULL: none */
-    bool unknown;                   /* they cannot be read */
-};
+struct dlv_rules;
 struct dialogues;
 
 struct dlv_charges;
@@ -31,7 +27,7 @@ struct dlv_node {
     struct pr_bus_ctx *bus;
     struct pr_config *config; /* as read at start: addresses, threads, directories */
     struct dlv_signing *signing; /* as read at start */
-    struct dlv_rules rules;      /* those in force */
+    struct dlv_rules *rules;      /* those in force */
     uint64_t boot_id;
     char *node_id;
     char *http_address; /* host:port where metrics are served; empty: a unix socket */

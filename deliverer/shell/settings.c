@@ -1,7 +1,7 @@
 #include "common/base/alloc.h"
 #include "common/delivery/replies/replies.h"
-#include "common/filter/content/checks.h"
 #include "deliverer/shell/connect/proxy.h"
+#include "deliverer/shell/message/rules.h"
 #include "deliverer/shell/message/signing.h"
 #include "deliverer/shell/settings.h"
 
@@ -28,14 +28,14 @@ static void on_rule_fault(void *data, const struct pr_conf_reply *rule, const ch
     pr_error(data, EV_REPLY_RULE, PR_S("file", file == NULL ? "" : file), PR_S("reason", text));
 }
 
-int dlv_settings_new(struct pr_config *c, struct dlv_signing *signing, struct dlv_rules rules, unsigned lanes, struct pr_log *log,
+int dlv_settings_new(struct pr_config *c, struct dlv_signing *signing, struct dlv_rules *rules, unsigned lanes, struct pr_log *log,
                      struct settings **ret)
 {
     struct settings *s = pr_new(struct settings);
     s->refs = 1;
     s->config = pr_config_ref(c);
     s->signing = dlv_signing_ref(signing);
-    s->rules = (struct dlv_rules){pr_checks_ref(rules.checks), rules.unknown};
+    s->rules = dlv_rules_ref(rules);
     dlv_route_options_make(c, &s->arena, &s->route);
     dlv_sources_make(s);
     s->lane = dlv_lane_defaults;
@@ -72,7 +72,7 @@ void dlv_settings_unref(struct settings *s)
     for (size_t i = 0; i < s->config->n_sources; i++)
         dlv_proxy_free(s->sources[i].proxy);
     dlv_signing_unref(s->signing);
-    pr_checks_unref(s->rules.checks);
+    dlv_rules_unref(s->rules);
     pr_config_unref(s->config);
     pr_arena_fini(&s->arena);
     pr_free(s->sources);

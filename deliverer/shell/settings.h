@@ -15,7 +15,7 @@ struct settings {
     unsigned refs;
     struct pr_config *config;
     struct dlv_signing *signing;
-    struct dlv_rules rules;
+    struct dlv_rules *rules;
     struct source *sources;                /* [config->n_sources] */
     size_t n_usable;                       /* of them */
     uint64_t usable_digest;                /* of their names */
@@ -23,7 +23,7 @@ struct settings {
     pr_mono next_sources;                  /* when that is due */
     struct pr_map tls;                     /* parameters of a context -> struct pr_tls_ctx */
     struct pr_map logins;                  /* next hop -> struct pr_login */
-    struct pr_conf_credentials from_table; /* for logins from the table: any mechanism, never without TLS */
+    struct pr_conf_credentials from_table; /* for logins from a table */
     struct dlv_route_options route;
     struct pr_arena arena; /* holds what the fields above point to */
     struct dlv_lane_options lane;
@@ -31,7 +31,7 @@ struct settings {
 };
 
 /* References config and signing. */
-PR_MUST_USE int dlv_settings_new(struct pr_config *c, struct dlv_signing *signing, struct dlv_rules rules,
+PR_MUST_USE int dlv_settings_new(struct pr_config *c, struct dlv_signing *signing, struct dlv_rules *rules,
                                  unsigned lanes, struct pr_log *log, struct settings **ret);
 struct settings *dlv_settings_ref(struct settings *s);
 void dlv_settings_unref(struct settings *s);

@@ -26,6 +26,7 @@
 #include "deliverer/shell/link/tls_reports.h"
 #include "deliverer/shell/message/contents.h"
 #include "deliverer/shell/message/generic_addresses.h"
+#include "deliverer/shell/message/rules.h"
 #include "deliverer/shell/message/sign_once.h"
 #include "deliverer/shell/message/signing.h"
 #include "deliverer/shell/message/unpacking.h"
@@ -314,14 +315,14 @@ static int on_start(struct pr_worker *thread, uv_loop_t *loop, void *data)
 struct reload {
     struct pr_config *config;
     struct dlv_signing *signing;
-    struct dlv_rules rules;
+    struct dlv_rules *rules;
 };
 
 static void reload_free(struct reload *r)
 {
     pr_config_unref(r->config);
     dlv_signing_unref(r->signing);
-    pr_checks_unref(r->rules.checks);
+    dlv_rules_unref(r->rules);
     pr_free(r);
 }
 
@@ -397,10 +398,10 @@ int dlv_worker_start(struct dlv_node *node, unsigned index, unsigned lanes, stru
     return 0;
 }
 
-void dlv_worker_reload(struct dlv_worker *w, struct pr_config *config, struct dlv_signing *signing, struct dlv_rules rules)
+void dlv_worker_reload(struct dlv_worker *w, struct pr_config *config, struct dlv_signing *signing, struct dlv_rules *rules)
 {
     struct reload *r = pr_new(struct reload);
-    *r = (struct reload){pr_config_ref(config), dlv_signing_ref(signing), {pr_checks_ref(rules.checks), rules.unknown}};
+    *r = (struct reload){pr_config_ref(config), dlv_signing_ref(signing), dlv_rules_ref(rules)};
     if (pr_worker_post(own(w)->thread, r) != 0)
         reload_free(r);
 }

@@ -11,7 +11,7 @@ struct dlv_worker;
 
 PR_MUST_USE int dlv_worker_start(struct dlv_node *node, unsigned index, unsigned lanes, struct dlv_worker **ret);
 /* Sets a new configuration, its keys (NULL: none) and rules; references them. */
-void dlv_worker_reload(struct dlv_worker *w, struct pr_config *config, struct dlv_signing *signing, struct dlv_rules rules);
+void dlv_worker_reload(struct dlv_worker *w, struct pr_config *config, struct dlv_signing *signing, struct dlv_rules *rules);
 void dlv_worker_stop(struct dlv_worker *w);
 /* Waits for the end of the thread, then frees. */
 void dlv_worker_join(struct dlv_worker *w);

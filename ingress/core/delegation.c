@@ -27,7 +27,8 @@ void ing_delegation_put(const struct ing_delegation *d, struct pr_buf *out)
         [ING_AT_RCPT] = "RCPT",       [ING_AT_DATA] = "DATA", [ING_AT_EOD] = "END-OF-MESSAGE",
     };
     put(out, "request", PR_SLICE_LIT("smtpd_access_policy"));
-    put(out, "protocol_state", pr_slice_str(states[d->stage]));
+    bool helo = d->stage == ING_AT_HELO && pr_slice_eq_str(d->protocol, "SMTP");
+    put(out, "protocol_state", pr_slice_str(helo ? "HELO" : states[d->stage]));
     put(out, "protocol_name", d->protocol);
     put(out, "client_address", d->client_address);
     put(out, "client_name", or_unknown(d->client_name));
@@ -49,7 +50,9 @@ void ing_delegation_put(const struct ing_delegation *d, struct pr_buf *out)
     put(out, "sasl_sender", pr_slice("", 0));
     put(out, "ccert_subject", d->certificate);
     put(out, "ccert_issuer", d->issuer);
-    put(out, "ccert_fingerprint", pr_slice("", 0));
+    struct pr_slice of_key;
+    put(out, "ccert_fingerprint", pr_slice_cut(d->fingerprints, ' ', &of_key));
+    put(out, "ccert_pubkey_fingerprint", of_key);
     put(out, "encryption_protocol", d->tls_version);
     put(out, "encryption_cipher", d->cipher);
     put(out, "encryption_keysize", d->cipher_bits.len > 0 ? d->cipher_bits : PR_SLICE_LIT("0"));

@@ -23,6 +23,7 @@ struct ing_delegation {
     uint64_t size_bytes;
     struct pr_slice login, mechanism;
     struct pr_slice certificate, issuer, tls_version, cipher, cipher_bits;
+    struct pr_slice fingerprints; /* of the certificate and of its public key, with a blank between them */
 };
 
 void ing_delegation_put(const struct ing_delegation *d, struct pr_buf *out);

@@ -451,6 +451,16 @@ const char *ing_session_state_name(const struct ing_session *s)
     return pr_sm_name(&s->sm);
 }
 
+struct pr_slice ing_session_protocol(const struct ing_session *s)
+{
+    return pr_slice_str(s->verb == MAIL_VERB_EHLO || (s->extended && s->verb != MAIL_VERB_HELO) ? "ESMTP" : "SMTP");
+}
+
+struct pr_slice ing_session_only_recipient(const struct ing_session *s)
+{
+    return s->tx != NULL && s->tx->n_given == 1 ? s->tx->given : pr_slice("", 0);
+}
+
 struct pr_slice ing_session_helo(const struct ing_session *s)
 {
     return s->helo;

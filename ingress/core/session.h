@@ -371,6 +371,10 @@ const char *ing_session_state_name(const struct ing_session *s);
 struct pr_slice ing_session_helo(const struct ing_session *s);
 /* Forward-confirmed, or from XCLIENT; empty: unknown. */
 struct pr_slice ing_session_client_name(const struct ing_session *s);
+/* ESMTP after EHLO and while that is being judged, otherwise SMTP. */
+struct pr_slice ing_session_protocol(const struct ing_session *s);
+/* As the client wrote it; empty unless the message has exactly one. */
+struct pr_slice ing_session_only_recipient(const struct ing_session *s);
 unsigned ing_session_accepted(const struct ing_session *s);
 /* The client may relay anywhere: its mail is sent in our name, and signed. Of mail that a filter returns, only what it says came from
  * such a client. */

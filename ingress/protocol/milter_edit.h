@@ -11,6 +11,7 @@ struct ing_milter_edit {
     struct mail_envelope *envelope;
     struct pr_arena *arena;
     const char *own_domain, *hostname; /* for a recipient without a domain: the first, unless it is NULL or a pattern */
+    const char *origin;                /* the domain for names without one; NULL: they are ignored */
     /* New recipients are not put into the envelope, because they may have aliases. */
     void (*added)(void *data, struct pr_slice address, unsigned notify);
     void (*ignored)(void *data, const char *what, struct pr_slice address);

@@ -42,7 +42,7 @@ static const struct macro {
     {"j", C, FACT(hostname)},
     {"v", C, FACT(version)},
     {"_", C, CLIENT, 0},
-    {"{daemon_name}", C, FACT(listener)},
+    {"{daemon_name}", C, FACT(daemon_name)},
     {"{daemon_addr}", C, FACT(local_address)},
     {"{daemon_port}", C, LOCAL_PORT, 0},
     {"{if_name}", C, FACT(hostname)},

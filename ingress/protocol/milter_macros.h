@@ -9,7 +9,7 @@
 /* Texts are empty when unknown; such macros are not sent. */
 struct ing_milter_facts {
     struct pr_slice hostname, version;
-    struct pr_slice listener, local_address;
+    struct pr_slice daemon_name, local_address;
     uint16_t local_port;
     struct pr_slice client_name;    /* one that resolves back to the address, or the address in brackets */
     struct pr_slice client_pointer; /* the name in the reverse zone, whatever it resolves to */

@@ -258,7 +258,8 @@ static struct policy_checks load_checks(const struct pr_config *c, const struct 
     pr_checks_check_filters(k.rules, c, &notes);
     struct pr_slice rest = pr_buf_slice(&notes.text), line;
     while (pr_text_line(&rest, &line))
-        pr_error(log, "checks_failed", PR_SL("error", line));
+        if (pr_slice_find_slice(line, PR_SLICE_LIT(PR_TABLE_WARNING)) == SIZE_MAX)
+            pr_error(log, "checks_failed", PR_SL("error", line));
     pr_table_notes_fini(&notes);
     if (rc == 0)
         return k;

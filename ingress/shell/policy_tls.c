@@ -69,6 +69,10 @@ static bool read_texts(const struct pr_config *c, const struct policy_listener *
 static uint64_t hash_texts(const struct texts *t, const struct policy_listener *l)
 {
     uint64_t h = pr_hash(pr_buf_slice(&t->client_ca), l->conf->tls_1_3 ? 2 : 1);
+    const char *const settings[] = {l->conf->tls_ciphers, l->conf->tls_curves, l->conf->tls_client_ca_dir};
+    h += (uint64_t)l->conf->tls_1_2 << 1 | l->conf->tls_client_order;
+    for (size_t i = 0; i < PR_ARRAY_LEN(settings); i++)
+        h = pr_hash(pr_slice_str(settings[i]), h + i);
     for (size_t i = 0; i < t->n; i++)
         h = pr_hash(pr_buf_slice(&t->key[i]), pr_hash(pr_buf_slice(&t->certificate[i]), h));
     return (h + 2 * (uint64_t)l->conf->client_certificate) | 1;
@@ -79,6 +83,8 @@ static bool make(struct policy_listener *l, const struct pr_config *c, const str
     struct pr_tls_identity ids[IDENTITIES_MAX];
     struct pr_tls_server_options o = {.identities = ids,
                                       .n_identities = t->n,
+                                      .client_ca_dir = l->conf->tls_client_ca_dir,
+                                      .algorithms = {l->conf->tls_ciphers, l->conf->tls_curves, l->conf->tls_1_2, l->conf->tls_client_order},
                                       .tls_1_3 = l->conf->tls_1_3,
                                       .client_ca_pem = t->client_ca.len > 0 ? t->client_ca.ptr : NULL};
     o.ask_client = l->conf->client_certificate == PR_CLIENT_CERTIFICATE_ASK;
@@ -136,7 +142,7 @@ static void add_check_files(struct files *f, const struct pr_conf_checks *checks
 {
     for (size_t i = 0; i < PR_CHECKS_PART_NR; i++)
         for (size_t k = 0; k < checks->of[i].n; k++)
-            add_file(f, checks->of[i].files[k]);
+            add_file(f, pr_conf_checks_path(checks->of[i].files[k]));
 }
 
 static void add_rule_files(struct files *f, const struct pr_config *c)

@@ -148,7 +148,8 @@ int sched_api_destination_named(const struct pr_config *c, const char *text, boo
         pr_mail_site_normalize(hop, ret);
         return 0;
     }
-    int rc = strcmp(text, "*") == 0 ? 0 : pr_config_next_hop(c, hop, &hop);
+    bool of_transport = hop.len <= SUSPENSION_NAME_MAX && pr_config_transport_limit(c, hop) != NULL;
+    int rc = strcmp(text, "*") == 0 || of_transport ? 0 : pr_config_next_hop(c, hop, &hop);
     if (rc == 0) {
         pr_buf_add(ret, hop);
         return 0;

@@ -1,5 +1,6 @@
 /* index.c - builds the maps of lookup.c, and completes entries from those that they inherit from. */
 #include "common/conf/impl.h"
+#include "common/conf/route_options.h"
 #include "common/conf/schedules.h"
 #include "common/mail/address.h"
 #include "common/mail/site.h"
@@ -30,12 +31,14 @@ static void inherit(struct pr_config *c, struct pr_conf_limit *l, const struct p
 static void index_delivery(struct pr_config *c)
 {
     struct conf_impl *impl = conf_impl(c);
+    const struct conf_item *version = pr_conf_schema_find(&pr_conf_schema, "delivery.tls_policies[].min_version");
     impl->default_tls = (struct pr_conf_tls){.destination = pr_arena_cstr(&impl->arena, PR_SLICE_LIT("*")),
                                              .mode = c->delivery.tls,
                                              .mta_sts = c->delivery.mta_sts.enabled,
                                              .ca_file = c->delivery.tls_ca_file};
     for (size_t i = 0; i < c->delivery.n_tls_policies; i++) {
         struct pr_conf_tls *t = &c->delivery.tls_policies[i];
+        t->own_version = pr_conf_origin_find(&impl->origins, version, t) != NULL;
         if (t->ca_file == NULL)
             t->ca_file = c->delivery.tls_ca_file;
         if (t->destination != NULL && strcmp(t->destination, "*") == 0)
@@ -90,6 +93,7 @@ void pr_conf_index(struct pr_config *c)
     add_roles(&impl->roles, c->ingress.own_domains, c->ingress.n_own_domains, MAIL_DOMAIN_OWN);
     add_roles(&impl->roles, c->rewrite.virtual_domains, c->rewrite.n_virtual_domains, MAIL_DOMAIN_VIRTUAL);
     index_delivery(c);
+    pr_conf_route_options_index(c);
     pr_conf_pools_index(c);
     pr_conf_warmup_index(c);
     pr_conf_providers_index(c);

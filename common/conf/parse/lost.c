@@ -79,6 +79,8 @@ static const struct conf_lost_rule rules[] = {
 
     {"delivery.credentials[].password_file", 0, CONF_LOST_FILE, "mail for this next hop waits"},
     {"delivery.tls_ca_file", 0, CONF_LOST_FILE, "no certificate can be checked with it"},
+    {"delivery.tls_ca_dir", 0, CONF_LOST_FILE, "no certificate can be checked with it"},
+    {"delivery.tls_certificate", 0, CONF_LOST_FILE, "mail that may use TLS waits"},
     {"delivery.tls_policies[].ca_file", 0, CONF_LOST_FILE, "no certificate can be checked with it"},
     {"delivery.tls_policies[].certificate", 0, CONF_LOST_FILE, "mail for this destination waits"},
     {"delivery.tls_policies[].key", 0, CONF_LOST_FILE, "mail for this destination waits"},
@@ -101,6 +103,9 @@ static const struct conf_lost_rule rules[] = {
     {"pools[].", D | S, CONF_LOST_DEFAULT, DEFAULT},
     {"providers[].", D | S, CONF_LOST_DEFAULT, DEFAULT},
     {"routes[].token", 0, CONF_LOST_DEFAULT, "requests go without a token"},
+    {"routes[].tls.ca_file", 0, CONF_LOST_FILE, "no certificate can be checked with it"},
+    {"routes[].tls.certificate", 0, CONF_LOST_FILE, "mail of this route waits"},
+    {"routes[].checks.", 0, CONF_LOST_FILE, "mail of this route waits"},
     {"routes[].senders", I, CONF_LOST_DEFAULT, DEFAULT},
     {"routes[].logins", I, CONF_LOST_DEFAULT, DEFAULT},
     {"routes[].tenants", I, CONF_LOST_DEFAULT, DEFAULT},

@@ -379,7 +379,8 @@ static int parse_text(const struct conf_item *item, const struct conf_input *in,
         return parse_secret(item, in, arena, field, f);
     if (item->type == CONF_FQDN || (item->type == CONF_ENDPOINT && !pr_slice_starts(s, PR_SLICE_LIT("ipc:"))))
         s = pr_conf_host_ascii(s, arena);
-    if (item->type == CONF_PATH && (s.len == 0 || s.ptr[0] != '/'))
+    bool typed = (item->flags & CONF_F_PATTERNS) != 0 && (pr_slice_starts(s, PR_SLICE_LIT("regexp:/")) || pr_slice_starts(s, PR_SLICE_LIT("pcre:/")));
+    if (item->type == CONF_PATH && !typed && (s.len == 0 || s.ptr[0] != '/'))
         rc = pr_conf_fail(f, "begin it with /", "\"%.*s\" is not an absolute path", PR_SLICE_ARG(s));
     else if (item->type == CONF_FQDN && !pr_conf_host_valid(s))
         rc = pr_conf_fail(f, "letters, digits, hyphens and dots: mail.example.com", "\"%.*s\" is not a host name",
@@ -442,6 +443,8 @@ int pr_conf_value_parse(const struct conf_item *item, const struct conf_input *g
     case CONF_DEST:
         if ((item->flags & CONF_F_MX) != 0 && pr_slice_starts(in->text, PR_SLICE_LIT("mx:")))
             return parse_exchangers(item, pr_slice_from(in->text, 3), arena, field, f);
+        if (pr_conf_is_transport(in->text) && strcmp(item->path, "limits[].destination") == 0)
+            return parse_named_route(in->text, arena, field, f);
         if ((item->flags & CONF_F_NOT) != 0 && pr_slice_starts(in->text, PR_SLICE_LIT("!")))
             return parse_exception(in->text, arena, field, f);
         return item->type == CONF_DEST ? parse_dest(in->text, arena, field, f) : parse_domain(in->text, false, arena, field, f);

@@ -1,6 +1,7 @@
 /* items_content.inc - rules about the content of incoming mail; part of items_ingress.inc. */
     SECTION("ingress.checks", "Rules for the header fields and lines of all incoming mail: Postfix files of type pcre or regexp, with "
-                              "lines `/pattern/ ACTION text`. The first line that matches counts. A changed file is read again."),
+                              "lines `/pattern/ ACTION text`. Write regexp:/path for POSIX patterns. "
+                              "The first line that matches counts. A changed file is read again."),
     CHECKS("ingress.checks.header", ingress.checks, PR_CHECKS_HEADER, "none",
            "Files for the fields at the top of a message (Postfix: header_checks)."),
     CHECKS("ingress.checks.mime_header", ingress.checks, PR_CHECKS_MIME, "those of header",

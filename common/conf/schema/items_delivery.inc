@@ -9,6 +9,9 @@
     {.path = "delivery.ipv4", .type = CONF_BOOL, FIELD(delivery.ipv4), .def = "true", .help = "Connect over IPv4."},
     {.path = "delivery.ipv6", .type = CONF_BOOL, FIELD(delivery.ipv6), .def = "true",
      .help = "Connect over IPv6. Without it, mail for hosts that have only IPv6 addresses waits."},
+    {.path = "delivery.host_lookup", .type = CONF_ENUM, FIELD(delivery.native_hosts), .def = "dns", .choices = "dns|native",
+     .help = "How relays in brackets, content filters and LMTP servers are found. native: by the system's resolver, with /etc/hosts and "
+             "search domains, unless DANE applies to the relay (Postfix: smtp_host_lookup, lmtp_host_lookup)."},
     {.path = "delivery.tls", .type = CONF_ENUM, FIELD(delivery.tls), .def = "opportunistic",
      .choices = "none|opportunistic|dane|required|verified|dane-only",
      .help = "none: never; opportunistic: when the host offers it, with any certificate, otherwise without TLS; required: no "
@@ -16,6 +19,26 @@
              "records of the host say, and opportunistic if it has none; dane-only: no mail to hosts without such records."},
     {.path = "delivery.tls_ca_file", .type = CONF_PATH, FIELD(delivery.tls_ca_file), .def_help = "the system's",
      .help = "PEM file with the trusted certificate authorities."},
+    {.path = "delivery.tls_ca_dir", .type = CONF_PATH, FIELD(delivery.tls_ca_dir),
+     .help = "Directory with trusted certificate authorities, prepared with `openssl rehash`; used with tls_ca_file, in place of the"
+             " system's (Postfix: smtp_tls_CApath)."},
+    {.path = "delivery.tls_certificate", .type = CONF_PATH, FIELD(delivery.tls_certificate),
+     .help = "PEM file with our client certificate, for all hosts that ask for one (Postfix: smtp_tls_cert_file)."},
+    {.path = "delivery.tls_key", .type = CONF_PATH, FIELD(delivery.tls_key),
+     .help = "PEM file: its private key."},
+    {.path = "delivery.tls_ciphers", .type = CONF_STRING, FIELD(delivery.tls_ciphers), .max = 4000, .def_help = "OpenSSL's",
+     .help = "Ciphers for TLS 1.2, as an OpenSSL cipher list such as HIGH:!SHA1 (Postfix: smtp_tls_ciphers, "
+             "smtp_tls_exclude_ciphers)."},
+    {.path = "delivery.tls_mandatory_ciphers", .type = CONF_STRING, FIELD(delivery.tls_mandatory_ciphers), .max = 4000, .def_help = "delivery.tls_ciphers",
+     .help = "The same where TLS is mandatory (Postfix: smtp_tls_mandatory_ciphers)."},
+    {.path = "delivery.tls_curves", .type = CONF_STRING, FIELD(delivery.tls_curves), .max = 4000, .def_help = "OpenSSL's",
+     .help = "Groups for the key exchange, such as X25519:prime256v1."},
+    {.path = "delivery.tls_min_version", .type = CONF_ENUM, FIELD(delivery.tls_1_3), .def = "TLSv1.2", .choices = "TLSv1.2|TLSv1.3",
+     .help = "Lowest version of opportunistic TLS. Hosts without it get mail in cleartext (Postfix: smtp_tls_protocols)."},
+    {.path = "delivery.tls_mandatory_min_version", .type = CONF_ENUM, FIELD(delivery.tls_mandatory_1_3), .def = "TLSv1.2", .choices = "TLSv1.2|TLSv1.3",
+     .help = "Lowest version where TLS is mandatory (Postfix: smtp_tls_mandatory_protocols)."},
+    {.path = "delivery.tls_max_version", .type = CONF_ENUM, FIELD(delivery.tls_1_2), .def = "TLSv1.3", .choices = "TLSv1.3|TLSv1.2",
+     .help = "Highest version of TLS, unless a policy or route demands a higher one."},
     {.path = "delivery.tls_policies", .type = CONF_ENTRIES, FIELDS(delivery.tls_policies, delivery.n_tls_policies),
      .max = 20000,
      .help = "TLS for destinations that need a mode other than delivery.tls (Postfix: smtp_tls_policy_maps). The most specific "
@@ -35,12 +58,14 @@
      .help = "PEM file with the trusted certificate authorities."},
     {.path = "delivery.tls_policies[].min_version", .type = CONF_ENUM, TLS(tls_1_3), .def = "TLSv1.2",
      .choices = "TLSv1.2|TLSv1.3", .help = "Lowest accepted version of TLS."},
+    {.path = "delivery.tls_policies[].ciphers", .type = CONF_STRING, TLS(ciphers), .max = 4000, .def_help = "delivery.tls_ciphers or tls_mandatory_ciphers",
+     .help = "Ciphers for TLS 1.2, as an OpenSSL cipher list."},
     {.path = "delivery.tls_policies[].certificate", .type = CONF_PATH, TLS(certificate),
      .help = "PEM file with our own certificate, for hosts that identify us by it, followed by the intermediate certificates."},
     {.path = "delivery.tls_policies[].key", .type = CONF_PATH, TLS(key), .help = "PEM file: its private key."},
     {.path = "delivery.tls_table", .type = CONF_STRING, FIELD(delivery.tls_table), .max = 64,
      .help = "Name of a table with TLS policies for destinations that are not in tls_policies (Postfix: smtp_tls_policy_maps). Keys: "
-             "domain, .domain, or a next hop as written in routes. Value: a mode, then any of match=NAME:NAME, protocols=>=TLSv1.3 "
+             "domain, .domain, or a next hop as written in routes. Value: a mode, then any of match=NAME:NAME, protocols=, ciphers=, exclude= "
              "and mta_sts=yes."},
     {.path = "delivery.credentials", .type = CONF_ENTRIES, FIELDS(delivery.credentials, delivery.n_credentials), .max = 20000,
      .help = "Logins at smarthosts (Postfix: smtp_sasl_password_maps). Such a host must have a valid certificate, unless "
@@ -62,6 +87,15 @@
     {.path = "delivery.credentials_table", .type = CONF_STRING, FIELD(delivery.credentials_table), .max = 64,
      .help = "Name of a table with logins for next hops that are not in credentials. Keys: the next hop as written in routes, "
              "then the host alone. Value: login:password. The entries of that table are secrets, like tokens."},
+    {.path = "delivery.credentials_by_sender", .type = CONF_BOOL, FIELD(delivery.credentials_by_sender), .def = "false",
+     .help = "Look up the envelope sender, then its @domain, in that table before the next hop (Postfix: "
+             "smtp_sender_dependent_authentication)."},
+    {.path = "delivery.credentials_tls", .type = CONF_ENUM, FIELD(delivery.credentials_tls), .def = "verified", .choices = "verified|required|optional",
+     .help = "TLS for logins from a table, unless the next hop has its own TLS policy. verified: with a valid certificate. required:"
+             " with any certificate. optional: also log in without TLS, where anybody on the network can read the password."},
+    {.path = "delivery.credentials_mechanisms", .type = CONF_CHOICE, .flags = CONF_F_LIST, .def = "SCRAM-SHA-256, PLAIN, LOGIN",
+     FIELDS(delivery.credentials_mechanisms.names, delivery.credentials_mechanisms.n), .choices = "SCRAM-SHA-256|PLAIN|LOGIN",
+     .help = "Allowed mechanisms for logins from a table (Postfix: smtp_sasl_mechanism_filter)."},
     {.path = "delivery.fallback_relays", .type = CONF_ROUTE, .flags = CONF_F_LIST,
      FIELDS(delivery.fallback_relays, delivery.n_fallback_relays), .def = "",
      .help = "Next hops, in order, for mail whose own hosts cannot be found or reached (Postfix: smtp_fallback_relay)."},

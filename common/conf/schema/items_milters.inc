@@ -22,12 +22,21 @@
      .help = "Largest number of connections of each thread of the ingress to the milter. Further mail waits for a free one."},
     {.path = "ingress.milters[].protocol", .type = CONF_UINT, MILTER(protocol), .def = "6", .min = 2, .max = 6,
      .help = "Newest version of the protocol to offer; lower it for an old milter that refuses the options (Postfix: milter_protocol)."},
+    {.path = "ingress.milters[].after_filter", .type = CONF_BOOL, .flags = CONF_F_RARE, MILTER(after_filter), .def = "false",
+     .help = "The milter also sees the mail of those of its listeners that have filtered: true, for example to sign it after a "
+             "content filter."},
+    {.path = "ingress.milter_daemon_name", .type = CONF_STRING, FIELD(ingress.milter_daemon_name), .max = 255,
+     .def_help = "hostname on listeners of kind smtp, otherwise the name of the listener",
+     .help = "The milter macro {daemon_name} (Postfix: milter_macro_daemon_name)."},
     {.path = "ingress.policy_services", .type = CONF_ENTRIES, FIELDS(ingress.services, ingress.n_services), .max = 16,
      .help = "Policy servers such as postgrey, for rules with `if: policy_service` (Postfix: check_policy_service)."},
     {.path = "ingress.policy_services[].name", .type = CONF_STRING, .flags = CONF_F_KEY, MILTER(name), .max = 32,
      .help = "For `service` in rules, and for logs."},
-    {.path = "ingress.policy_services[].address", .type = CONF_STRING, .flags = CONF_F_REQUIRED, MILTER(address), .max = 300,
+    {.path = "ingress.policy_services[].address", .type = CONF_STRING, MILTER(address), .max = 300,
      .help = "Where it listens: inet:HOST:PORT or unix:/PATH."},
+    {.path = "ingress.policy_services[].command", .type = CONF_STRING, .flags = CONF_F_LIST, LIST_IN(pr_conf_milter, command, n_command), .max = 4000, .def_help = "none",
+     .help = "In place of address: a program and its arguments. It is started for each connection, as the daemons' user, and speaks "
+             "on its standard input and output (Postfix: spawn)."},
     {.path = "ingress.policy_services[].default_action", .type = CONF_ENUM, MILTER(default_action), .def = "tempfail",
      .choices = "accept|tempfail|reject",
      .help = "What the rule says while the server does not answer (Postfix: smtpd_policy_service_default_action). accept: the next rule "

@@ -96,6 +96,39 @@
      .help = "Sent with each request, as Authorization: Bearer."},
     {.path = "routes[].create", .type = CONF_BOOL, .flags = CONF_F_RARE, IN(pr_conf_route, create), .def = "true",
      .help = "Create a Maildir that does not exist. false: its recipient is unknown."},
+    {.path = "routes[].ehlo", .type = CONF_FQDN, IN(pr_conf_route, own.ehlo), .def_help = "the name of the source, or delivery.ehlo",
+     .help = "Name of this server in EHLO or LHLO (Postfix: -o smtp_helo_name)."},
+    {.path = "routes[].ip_version", .type = CONF_ENUM, .flags = CONF_F_RARE, IN(pr_conf_route, own.ip_version), .def = "auto", .choices = "auto|ipv4|ipv6|both",
+     .help = "auto: as delivery.ipv4 and delivery.ipv6 say (Postfix: -o inet_protocols)."},
+    {.path = "routes[].auth", .type = CONF_BOOL, .flags = CONF_F_RARE, IN(pr_conf_route, own.auth), .def = "true",
+     .help = "false: never log in, even if there are credentials for the next hop."},
+    {.path = "routes[].credentials_table", .type = CONF_STRING, IN(pr_conf_route, own.credentials_table), .max = 64, .def_help = "delivery.credentials_table",
+     .help = "Table with logins for this route."},
+    SECTION("routes[].tls", "TLS for this route, in place of the general settings. Policies for a domain or next hop come first."),
+    {.path = "routes[].tls.mode", .type = CONF_ENUM, .flags = CONF_F_RARE, IN(pr_conf_route, own.tls.mode), .def = "auto",
+     .choices = "auto|none|opportunistic|dane|required|verified|dane-only",
+     .help = "auto: delivery.tls (Postfix: -o smtp_tls_security_level)."},
+    {.path = "routes[].tls.implicit", .type = CONF_BOOL, .flags = CONF_F_RARE, IN(pr_conf_route, own.tls.implicit), .def = "false",
+     .help = "TLS from the first byte, also with relays that a table names for this transport (Postfix: -o smtp_tls_wrappermode)."},
+    {.path = "routes[].tls.min_version", .type = CONF_ENUM, .flags = CONF_F_RARE, IN(pr_conf_route, own.tls.min_version), .def = "auto", .choices = "auto|TLSv1.2|TLSv1.3",
+     .help = "Lowest accepted version of TLS."},
+    {.path = "routes[].tls.ciphers", .type = CONF_STRING, IN(pr_conf_route, own.tls.ciphers), .max = 4000, .def_help = "delivery.tls_ciphers or tls_mandatory_ciphers",
+     .help = "Ciphers for TLS 1.2, as an OpenSSL cipher list."},
+    {.path = "routes[].tls.ca_file", .type = CONF_PATH, IN(pr_conf_route, own.tls.ca_file), .def_help = "delivery.tls_ca_file",
+     .help = "PEM file with the trusted certificate authorities."},
+    {.path = "routes[].tls.certificate", .type = CONF_PATH, IN(pr_conf_route, own.tls.certificate), .def_help = "delivery.tls_certificate",
+     .help = "PEM file with our client certificate."},
+    {.path = "routes[].tls.key", .type = CONF_PATH, IN(pr_conf_route, own.tls.key),
+     .help = "PEM file: its private key."},
+    SECTION("routes[].checks", "Header and body checks for mail that leaves by this route, in place of delivery.checks."),
+#define ROUTE_CHECKS(key, which)                                                                         \
+    {.path = "routes[].checks." key, .type = CONF_PATH, .flags = CONF_F_LIST | CONF_F_PATTERNS,          \
+     LIST_IN(pr_conf_route, own.checks.of[which].files, own.checks.of[which].n), .max = 1024,            \
+     .def_help = "delivery.checks." key, .help = "Files of rules (Postfix: -o smtp_" key "_checks)."}
+    ROUTE_CHECKS("header", PR_CHECKS_HEADER),
+    ROUTE_CHECKS("mime_header", PR_CHECKS_MIME),
+    ROUTE_CHECKS("nested_header", PR_CHECKS_NESTED),
+    ROUTE_CHECKS("body", PR_CHECKS_BODY),
     {.path = "routes[].pool", .type = CONF_STRING, IN(pr_conf_route, pool), .max = 40, .def_help = "that of the sender",
      .help = "Pool of sources for mail to this domain."},
     {.path = "routes[].fallback", .type = CONF_ROUTE, .flags = CONF_F_LIST, LIST_IN(pr_conf_route, fallback, n_fallback),
@@ -115,13 +148,16 @@
      .max = 64, .def_help = "none",
      .help = "By envelope sender, instead of the default route (Postfix: sender_dependent_relayhost_maps). Keys: the address, @domain, "
              "domain, .domain above it, \"<>\"."},
+    {.path = "routing.socket_directory", .type = CONF_PATH, FIELD(routing.socket_directory), .def = "/var/spool/postfix",
+     .help = "Directory for relative paths in these tables, as in lmtp:unix:private/dovecot-lmtp (Postfix: queue_directory)."},
 
     {.path = "limits", .type = CONF_ENTRIES, FIELDS(limits, n_limits), .max = 20000,
      .help = "Limits for a destination, over the whole cluster. The most specific entry applies; values it does not set come "
              "from \"*\"."},
     {.path = "limits[].destination", .type = CONF_DEST, .flags = CONF_F_KEY | CONF_F_MX, LIMIT(destination),
      .help = "Domain, .domain for all subdomains, \"*\" for all others, or a next hop as written in routes. \"mx:*\": domains with "
-             "the same mail exchangers share these limits. With such an entry the name of a provider stands for all that belongs to it."},
+             "the same mail exchangers share these limits. With such an entry the name of a provider stands for all that belongs to it. "
+             "transport:NAME: each domain or next hop of that transport, apart from other mail to it."},
     {.path = "limits[].connections", .type = CONF_UINT, LIMIT(connections), .def = "20", .min = 1, .max = 10000,
      .help = "Largest number of simultaneous connections."},
     {.path = "limits[].messages_per_connection", .type = CONF_UINT, LIMIT(messages_per_connection), .def = "100",

@@ -6,23 +6,31 @@
     {.path = "tables[].name", .type = CONF_STRING, .flags = CONF_F_KEY, TABLE(name), .max = 64,
      .help = "Name for use in other settings: letters and digits, with - _ . between them."},
     {.path = "tables[].type", .type = CONF_ENUM, TABLE(type), .def = "inline",
-     .choices = "inline|text|cidr|pcre|sqlite|cdb|lmdb|passwd|mysql|pgsql|ldap|redis|http|socketmap|saslauthd|ldap_login|oauth",
+     .choices = "inline|text|cidr|pcre|sqlite|cdb|lmdb|passwd|mysql|pgsql|ldap|redis|http|socketmap|tcp|regexp|static|random|first|union|pipe|saslauthd|ldap_login|oauth",
      .help = "inline: the entries below. text: a file of lines `key value`, without postmap. cidr: lines `network value`. "
              "pcre: lines `/pattern/ value`, where $1 in the value stands for the text of the first group. In cidr and pcre "
              "tables the first matching line counts. sqlite: a query. cdb, lmdb: files made by postmap. "
              "passwd: the users of the system. mysql, pgsql, "
-             "ldap, redis, http, socketmap: queries to servers. saslauthd, ldap_login, oauth: check logins, for ingress.auth.tables."},
+             "ldap, redis, http, socketmap, tcp: queries to servers. regexp: like pcre, with POSIX patterns. static: its one entry is "
+             "the value for every key; random: any of its entries. first, union, pipe: combine other tables. "
+             "saslauthd, ldap_login, oauth: check logins, for ingress.auth.tables."},
     {.path = "tables[].entries", .type = CONF_STRING, .flags = CONF_F_LIST,
      LIST_IN(pr_conf_table, entries, n_entries), .max = KIB(60), .def_help = "none",
-     .help = "Lines as in a file, for inline, cidr and pcre."},
+     .help = "Lines as in a file, for inline, cidr, pcre and regexp. Values, for static and random."},
     {.path = "tables[].file", .type = CONF_PATH, TABLE(file), 
-     .help = "File with the entries, if they are not given here. For types with servers: a Postfix table file (mysql_table(5)), "
+     .help = "File with the entries, if they are not given here. For types with servers, and sqlite without a query: a Postfix table file (mysql_table(5)), "
              "instead of the settings here."},
     {.path = "tables[].query", .type = CONF_STRING, TABLE(query), .max = KIB(16),
      .help = "For sqlite: a SELECT of one column. :key is the key, :user and :domain are its parts before and after the @. "
              "For mysql and pgsql as in Postfix: '%s' is the key, '%u' and '%d' are its parts, '%1' to '%9' labels of the domain from the "
              "last one on. Several rows become one value, separated by commas. For ldap and ldap_login: a filter, (mail=%s). For redis: a "
              "command, GET alias:%s. For socketmap: the name of the map. For saslauthd: the service, smtp."},
+    {.path = "tables[].tables", .type = CONF_STRING, .flags = CONF_F_LIST, LIST_IN(pr_conf_table, tables, n_tables), .max = 64, .def_help = "none",
+     .help = "Tables listed before this one. Type first returns the first value found, union joins all values with commas (Postfix: "
+             "unionmap), and pipe uses each value as the key for the next table (pipemap)."},
+    {.path = "tables[].whole_keys", .type = CONF_BOOL, .flags = CONF_F_RARE, TABLE(whole_keys_set), .def = "false",
+     .help = "Look up only whole addresses and names, not their parts, as Postfix does in pcre and socketmap tables. Types regexp "
+             "and tcp always do; pcre always does in restrictions and routing."},
     {.path = "tables[].servers", .type = CONF_STRING, .flags = CONF_F_LIST, LIST_IN(pr_conf_table, servers, n_servers), .max = 1000,
      .def_help = "none",
      .help = "Servers with the same data: host, host:port or unix:/path; for ldap also ldaps://host; for http a URL such as "

@@ -60,11 +60,11 @@
 
 /* Files of rules about content: one item for each part of a message. */
 #define CHECKS(at, owner, which, otherwise, text)                                                                     \
-    {.path = at, .type = CONF_PATH, .flags = CONF_F_LIST, FIELDS(owner.of[which].files, owner.of[which].n), .max = 1024, \
+    {.path = at, .type = CONF_PATH, .flags = CONF_F_LIST | CONF_F_PATTERNS, FIELDS(owner.of[which].files, owner.of[which].n), .max = 1024, \
      .def_help = otherwise, .help = text}
 
 #define LISTENER_CHECKS(key, which)                                                                                   \
-    {.path = "ingress.listeners[].checks." key, .type = CONF_PATH, .flags = CONF_F_LIST, .max = 1024,                 \
+    {.path = "ingress.listeners[].checks." key, .type = CONF_PATH, .flags = CONF_F_LIST | CONF_F_PATTERNS, .max = 1024, \
      LIST_IN(pr_conf_listener, checks.of[which].files, checks.of[which].n), .def_help = "ingress.checks." key,        \
      .help = "Replaces ingress.checks." key "; []: none."}
 #define TABLE_NAMES(at, f, text) \

@@ -58,7 +58,7 @@ static void scalar_forms(const struct conf_item *item, struct pr_buf *out)
             pr_json_spaced(out, J_SLICE(NULL, pr_conf_choice_at(item->choices, i)));
         pr_json_spaced(out, J_CLOSE_ARRAY, J_CLOSE_OBJECT);
     } else {
-        pr_json_spaced(out, J_OBJECT(NULL, J_STR("type", "string"), J_IF(info->pattern != NULL, J_STR("pattern", info->pattern)),
+        pr_json_spaced(out, J_OBJECT(NULL, J_STR("type", "string"), J_IF(info->pattern != NULL, J_STR("pattern", (item->flags & CONF_F_PATTERNS) != 0 ? "^(regexp:|pcre:)?/" : info->pattern)),
                                      J_IF(item->type == CONF_STRING && item->max != 0, J_UINT("maxLength", item->max))));
     }
     pr_json_spaced(out, J_IF(takes_zero(item), J_OBJECT(NULL, J_UINT("const", 0))), J_OBJECT(NULL, J_STR("$ref", "#/$defs/substitution")),

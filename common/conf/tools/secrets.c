@@ -8,6 +8,7 @@
 #include "common/base/array.h"
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
+#include "common/conf/route_options.h"
 #include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"
 
@@ -18,7 +19,7 @@ static const void *field_of(const void *base, size_t offset) { return (const cha
 static bool has_logins(const struct pr_config *c, const struct pr_conf_table *t)
 {
     struct pr_slice name = pr_slice_str(t->name);
-    bool has = c->delivery.credentials_table != NULL && pr_slice_eq_str(name, c->delivery.credentials_table);
+    bool has = pr_config_is_login_table(c, t);
     for (size_t i = 0; i < c->ingress.auth.n_tables; i++)
         has = has || pr_slice_eq(name, pr_slice_str(c->ingress.auth.tables[i]));
     return has && name.len > 0;

@@ -258,14 +258,17 @@ static const char *lacking(const struct pr_config *c, const struct pr_conf_liste
 {
     bool owners = if_ == PR_IF_OWNER_MISMATCH || if_ == PR_IF_AUTHENTICATED_OWNER_MISMATCH ||
                   if_ == PR_IF_UNAUTHENTICATED_OWNER_MISMATCH || if_ == PR_IF_KNOWN_OWNER_MISMATCH;
-    bool asks = l->tls_client_ca != NULL || l->client_certificate != PR_CLIENT_CERTIFICATE_AUTO;
+    bool asks =
+        l->tls_client_ca != NULL || l->tls_client_ca_dir != NULL || l->client_certificate != PR_CLIENT_CERTIFICATE_AUTO;
     if (owners && pr_conf_listener_owners(c, l).n == 0)
         return "ingress.auth.sender_owners";
     if (if_ == PR_IF_TRUSTED_CERTIFICATE && c->ingress.trusted_certificates.n == 0)
         return "ingress.trusted_certificates";
     if ((if_ == PR_IF_TRUSTED_CERTIFICATE || if_ == PR_IF_CERTIFICATE_TABLE) && !asks)
         return "tls.client_certificate in the listener";
-    return if_ == PR_IF_VERIFIED_CERTIFICATE && l->tls_client_ca == NULL ? "tls.client_ca in the listener" : NULL;
+    return if_ == PR_IF_VERIFIED_CERTIFICATE && l->tls_client_ca == NULL && l->tls_client_ca_dir == NULL
+               ? "tls.client_ca in the listener"
+               : NULL;
 }
 
 static void check_needs(const struct conf_check *k, const struct listed_rule *l)

@@ -12,9 +12,9 @@ static void check_rules(const struct conf_check *k, const char *at, const void *
         struct pr_buf path = {0};
         pr_buf_printf(&path, "%s.%s", at, keys[i]);
         for (size_t j = 0; j < rules->of[i].n; j++)
-            if (access(rules->of[i].files[j], R_OK) != 0)
-                pr_conf_report(k->report, pr_conf_missing_file(k->c, rules->of[i].files[j]), place(k, pr_buf_cstr(&path), element), NULL,
-                               "%s cannot be read", rules->of[i].files[j]);
+            if (access(pr_conf_checks_path(rules->of[i].files[j]), R_OK) != 0)
+                pr_conf_report(k->report, pr_conf_missing_file(k->c, pr_conf_checks_path(rules->of[i].files[j])), place(k, pr_buf_cstr(&path), element), NULL,
+                               "%s cannot be read", pr_conf_checks_path(rules->of[i].files[j]));
         pr_buf_fini(&path);
     }
 }

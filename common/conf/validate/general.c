@@ -84,7 +84,8 @@ void pr_conf_routes_check(const struct conf_check *k)
                 warn_at(k, place(k, "routes[].via", r), NULL, "mail loop: this is our own listener %s",
                         c->ingress.listeners[j].name == NULL ? "" : c->ingress.listeners[j].name);
         /* Only programs that use the pod's search domains can resolve such a name. */
-        if (r->next_hop.host != NULL && pr_slice_iends(pr_slice_str(r->next_hop.host), PR_SLICE_LIT(".svc")))
+        if (!c->delivery.native_hosts && r->next_hop.host != NULL &&
+            pr_slice_iends(pr_slice_str(r->next_hop.host), PR_SLICE_LIT(".svc")))
             warn_at(k, place(k, "routes[].via", r),
                     "write the whole name of the Service, like dovecot.mail.svc.cluster.local",
                     "%s is looked up without search domains, and will not be found", r->next_hop.host);

@@ -42,6 +42,7 @@ static void check_listener_tls(const struct conf_check *k, const struct pr_conf_
     pr_conf_check_readable(k, "ingress.listeners[].tls.certificate", l, l->tls_certificate);
     pr_conf_check_readable(k, "ingress.listeners[].tls.key", l, l->tls_key);
     pr_conf_check_readable(k, "ingress.listeners[].tls.client_ca", l, l->tls_client_ca);
+    pr_conf_check_readable(k, "ingress.listeners[].tls.client_ca_dir", l, l->tls_client_ca_dir);
 }
 
 static void check_listener_auth(const struct conf_check *k, const struct pr_conf_listener *l)
@@ -75,10 +76,6 @@ static void check_auth(const struct conf_check *k)
     const struct pr_config *c = k->c;
     if (c->ingress.auth.users != NULL && has_dovecot(c))
         error_at(k, place(k, "ingress.auth.dovecot", NULL), "one of them", "users in a file, and in Dovecot");
-    struct in6_addr a;
-    if (c->ingress.auth.dovecot.host != NULL && !pr_conf_parse_address(pr_slice_str(c->ingress.auth.dovecot.host), &a))
-        error_at(k, place(k, "ingress.auth.dovecot", NULL), "unix:/run/dovecot/auth-client, or an IP address and port",
-                 "Dovecot's auth server needs a path or an IP address");
     if (c->ingress.auth.n_tables > 0 && (c->ingress.auth.users != NULL || has_dovecot(c)))
         error_at(k, place(k, "ingress.auth.tables", NULL), "one of them", "users in tables, and in a file or Dovecot");
     if (c->ingress.auth.n_mechanisms == 0)
@@ -279,7 +276,7 @@ static void check_client_certificate(const struct conf_check *k, const struct pr
         return;
     struct conf_mark at = place(k, "ingress.listeners[].tls.client_certificate", l);
     enum pr_listener_tls tls = pr_conf_listener_tls(k->c, l);
-    if (l->tls_client_ca == NULL)
+    if (l->tls_client_ca == NULL && l->tls_client_ca_dir == NULL)
         error_at(k, at, "set tls.client_ca", "no client certificate can be verified");
     if (tls != PR_LISTENER_TLS_REQUIRED && tls != PR_LISTENER_TLS_IMPLICIT)
         error_at(k, at, "tls.mode: required", "clients without TLS would need no certificate");

@@ -1,5 +1,6 @@
 /* milters.c - the checks of milters and policy servers that need no connection. */
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "common/conf/parse/value.h"
 #include "common/conf/validate/check.h"
@@ -17,6 +18,22 @@ static void check_address(const struct conf_check *k, const char *path, const st
     else if (m->at.unix_path != NULL && stat(m->at.unix_path, &st) != 0)
         warn_at(k, at, "start the program, or correct the path", "there is no socket %s now", m->at.unix_path);
     pr_conf_fault_fini(&f);
+}
+
+static void check_service(const struct conf_check *k, const struct pr_conf_milter *m)
+{
+    struct conf_mark at = place(k, "ingress.policy_services[].command", m);
+    const char *program = m->n_command > 0 ? m->command[0] : NULL;
+    if ((origin(k, "ingress.policy_services[].address", m) != NULL) == (m->n_command > 0))
+        error_at(k, place(k, "ingress.policy_services", m),
+                 "address: \"inet:127.0.0.1:10023\", or command: [/usr/bin/policyd-spf]",
+                 "a policy server needs either an address or a command");
+    else if (m->address != NULL && m->address[0] != '\0')
+        check_address(k, "ingress.policy_services[].address", m);
+    else if (program != NULL && program[0] != '/')
+        error_at(k, at, "begin it with /", "\"%s\" is not an absolute path", program);
+    else if (program != NULL && access(program, X_OK) != 0)
+        warn_at(k, at, "install it; arguments are further items of the list", "%s cannot be run", program);
 }
 
 static bool has_listener(const struct pr_config *c, const char *name)
@@ -42,6 +59,5 @@ void pr_conf_milters_check(const struct conf_check *k)
                          "there is no listener \"%s\"", m->listeners[j]);
     }
     for (size_t i = 0; i < c->ingress.n_services; i++)
-        if (c->ingress.services[i].address != NULL && c->ingress.services[i].address[0] != '\0')
-            check_address(k, "ingress.policy_services[].address", &c->ingress.services[i]);
+        check_service(k, &c->ingress.services[i]);
 }

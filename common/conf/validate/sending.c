@@ -3,6 +3,7 @@
 
 #include "common/auth/login.h"
 #include "common/conf/parse/value.h"
+#include "common/conf/transport.h"
 #include "common/conf/validate/check.h"
 #include "common/conf/policy.h"
 #include "common/mail/address.h"
@@ -185,7 +186,7 @@ static void check_limits_count(const struct conf_check *k, const struct hops *h)
         const struct pr_conf_limit *l = &k->c->limits[i];
         check_twice(k, &seen, "limits[].destination", l, l->destination);
         if (l->destination == NULL || strcmp(l->destination, "*") == 0 || pr_mail_is_site(pr_slice_str(l->destination)) ||
-            is_next_hop(h, l->destination))
+            is_next_hop(h, l->destination) || pr_conf_is_transport(pr_slice_str(l->destination)))
             continue;
         if (strpbrk(l->destination, "[:/") != NULL) {
             warn_at(k, place(k, "limits[].destination", l), "write it exactly as in routes", "no route has the next hop %s", l->destination);

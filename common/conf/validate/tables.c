@@ -7,7 +7,7 @@
 #include "common/conf/virtual.h"
 
 static const struct {
-    bool entries, file, query;
+    bool entries, file, query, tables;
     bool remote; /* on another server; a file describes it, as with Postfix, instead of the settings here */
     const char *example; /* of a query that is required */
 } takes[PR_TABLE_TYPE_NR] = {
@@ -15,7 +15,7 @@ static const struct {
     [PR_TABLE_TEXT] = {.file = true},
     [PR_TABLE_CIDR] = {.entries = true, .file = true},
     [PR_TABLE_PCRE] = {.entries = true, .file = true},
-    [PR_TABLE_SQLITE] = {.file = true, .query = true, .example = "query: SELECT target FROM aliases WHERE address = :key"},
+    [PR_TABLE_SQLITE] = {.file = true, .query = true},
     [PR_TABLE_CDB] = {.file = true},
     [PR_TABLE_LMDB] = {.file = true},
     [PR_TABLE_MYSQL] = {.file = true, .query = true, .remote = true, .example = "query: SELECT target FROM aliases WHERE address = '%s'"},
@@ -24,19 +24,49 @@ static const struct {
     [PR_TABLE_REDIS] = {.query = true, .remote = true, .example = "query: GET alias:%s"},
     [PR_TABLE_HTTP] = {.remote = true},
     [PR_TABLE_SOCKETMAP] = {.query = true, .remote = true, .example = "query: the name of the map"},
+    [PR_TABLE_TCP] = {.remote = true},
+    [PR_TABLE_REGEXP] = {.entries = true, .file = true},
+    [PR_TABLE_STATIC] = {.entries = true},
+    [PR_TABLE_RANDOM] = {.entries = true},
+    [PR_TABLE_FIRST] = {.tables = true},
+    [PR_TABLE_UNION] = {.tables = true},
+    [PR_TABLE_PIPE] = {.tables = true},
     [PR_TABLE_SASLAUTHD] = {.query = true, .remote = true},
     [PR_TABLE_LDAP_LOGIN] = {.file = true, .query = true, .remote = true, .example = "query: (mail=%s)"},
     [PR_TABLE_OAUTH] = {.file = true, .remote = true},
 };
 
+/* As in Postfix, a combined table gets the keys that its first table would get. */
+static void choose_keys(const struct pr_config *c, struct pr_conf_table *t)
+{
+    const struct pr_conf_table *first = t->n_tables == 0 ? NULL : pr_config_table(c, pr_slice_str(t->tables[0]));
+    t->whole_addresses = t->whole_keys_set || t->type == PR_TABLE_REGEXP || t->type == PR_TABLE_TCP || (first != NULL && first->whole_keys);
+    t->whole_keys = t->whole_addresses || t->type == PR_TABLE_PCRE;
+}
+
 void pr_conf_tables_share(struct pr_config *c)
 {
-    for (size_t i = 0; i < c->n_tables; i++)
-        if (takes[c->tables[i].type].remote) {
-            struct pr_conf_shared *s = pr_arena_zalloc(&conf_impl(c)->arena, sizeof *s);
-            (void)pthread_mutex_init(&s->lock, NULL);
-            c->tables[i].shared = s;
+    for (size_t i = 0; i < c->n_tables; i++) {
+        struct pr_conf_table *t = &c->tables[i];
+        choose_keys(c, t);
+        if (takes[t->type].remote || (t->type == PR_TABLE_SQLITE && t->query == NULL)) {
+            t->shared = pr_arena_zalloc(&conf_impl(c)->arena, sizeof *t->shared);
+            (void)pthread_mutex_init(&t->shared->lock, NULL);
         }
+    }
+}
+
+static void check_members(const struct conf_check *k, const struct pr_conf_table *t)
+{
+    if (takes[t->type].tables && t->n_tables == 0)
+        conf_error(k->report, place(k, "tables", t), "tables: [one, other]", "table %s has no tables to combine", t->name);
+    if (!takes[t->type].tables && t->n_tables > 0)
+        conf_error(k->report, place(k, "tables[].tables", t), "type: first, union or pipe", "this type does not combine tables");
+    for (size_t i = 0; i < t->n_tables; i++) {
+        const struct pr_conf_table *member = pr_config_table(k->c, pr_slice_str(t->tables[i]));
+        if (t->tables[i] != NULL && (member == NULL || member >= t))
+            conf_error(k->report, place(k, "tables[].tables", t), "list it earlier in `tables`", "there is no table \"%s\" before %s", t->tables[i], t->name);
+    }
 }
 
 static void check_remote(const struct conf_check *k, const struct pr_conf_table *t)
@@ -100,6 +130,7 @@ static void check_table(const struct conf_check *k, const struct pr_conf_table *
         conf_error(k->report, place(k, "tables[].query", t), "type: sqlite, or another type of database", "only databases have a query");
     check_remote(k, t);
     check_effects(k, t);
+    check_members(k, t);
     if (t->query == NULL && takes[t->type].example != NULL && (t->file == NULL || !takes[t->type].remote))
         conf_error(k->report, at, takes[t->type].example, "table %s has no query", t->name);
     if (t->file != NULL && t->n_entries > 0)
@@ -113,10 +144,7 @@ static void check_table(const struct conf_check *k, const struct pr_conf_table *
 
 bool pr_conf_table_named(const struct pr_config *c, const char *name)
 {
-    for (size_t i = 0; i < c->n_tables; i++)
-        if (c->tables[i].name != NULL && strcmp(c->tables[i].name, name) == 0)
-            return true;
-    return false;
+    return pr_config_table(c, pr_slice_str(name)) != NULL;
 }
 
 static void check_maps(const struct conf_check *k)

@@ -93,6 +93,8 @@ static void check_options(const struct conf_check *k, const struct pr_conf_route
         {"routes[].arguments", PR_HOP_ARGUMENTS}, {"routes[].memory", PR_HOP_MEMORY},        {"routes[].timeout", PR_HOP_TIMEOUT},
         {"routes[].token", PR_HOP_TOKEN},         {"routes[].create", PR_HOP_CREATE},        {"routes[].pool", PR_HOP_NETWORK},
         {"routes[].fallback", PR_HOP_NETWORK},    {"routes[].when_blocked", PR_HOP_NETWORK},
+        {"routes[].ehlo", PR_HOP_NETWORK},        {"routes[].ip_version", PR_HOP_NETWORK},   {"routes[].tls.mode", PR_HOP_NETWORK},
+        {"routes[].tls.ca_file", PR_HOP_NETWORK}, {"routes[].credentials_table", PR_HOP_NETWORK},
     };
     for (size_t i = 0; i < PR_ARRAY_LEN(options); i++) {
         struct pr_buf users = {0};

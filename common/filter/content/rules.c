@@ -102,7 +102,9 @@ static void load_file(struct pr_checks_rules *r, const char *file, bool outgoing
     };
     struct pr_patterns *p = NULL;
     struct pr_table_notes own = {{NULL, 0, 0}, 0, 0};
-    const struct pr_conf_table conf = {.name = (char *)(uintptr_t)file, .type = PR_TABLE_PCRE, .file = (char *)(uintptr_t)file};
+    char *path = (char *)(uintptr_t)pr_conf_checks_path(file);
+    bool posix = pr_slice_starts(pr_slice_str(file), PR_SLICE_LIT("regexp:"));
+    const struct pr_conf_table conf = {.name = path, .type = posix ? PR_TABLE_REGEXP : PR_TABLE_PCRE, .file = path};
     if (pr_patterns_load(&conf, &uses[outgoing], &p, &own) != 0)
         p = NULL;
     r->files[r->n_files++] = p;

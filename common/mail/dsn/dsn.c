@@ -443,6 +443,12 @@ enum { N_PARTS = 3 };
 static void add_subject(struct pr_buf *out, const struct mail_dsn *d)
 {
     struct pr_slice own = d->text == NULL ? pr_slice(NULL, 0) : d->postmaster.len > 0 ? d->text->postmaster_subject : d->text->subject;
+    if (own.len > 0 && pr_is_ascii(own) && pr_slice_find_slice(own, PR_SLICE_LIT("=?")) != SIZE_MAX) {
+        pr_buf_str(out, "Subject: "); /* the template has encoded it (RFC 2047) */
+        pr_mail_text_clean(own, false, out);
+        add_crlf(out);
+        return;
+    }
     if (own.len > 0) {
         pr_mail_field_text("Subject", own, out);
         return;

@@ -506,6 +506,10 @@ enum mail_rewrite_state pr_mail_rewrite_next(struct mail_rewrite *w, struct mail
                 next_map(w);
         } else if (!make_key(w)) {
             w->form++;
+        } else if (w->form != FORM_ALL && map != MAIL_MAP_ALIASES && w->rules->wants_whole != NULL &&
+                   w->rules->wants_whole(w->rules->config, w->rules->maps[map].tables[w->table])) {
+            w->asked = true;
+            pr_mail_rewrite_not_found(w);
         } else {
             w->asked = true;
             *ret = (struct mail_rewrite_question){pr_slice_str(w->rules->maps[map].tables[w->table]),

@@ -61,6 +61,8 @@ struct mail_rewrite_rules {
     enum mail_domain_role (*role)(const void *data, struct pr_slice domain);
     /* NULL, or says whether the domain's mail goes to postrider-local, which knows commands, files and :include:. */
     bool (*is_local)(const void *config, struct pr_slice domain);
+    /* NULL, or says whether the table is asked for whole addresses only. */
+    bool (*wants_whole)(const void *config, const char *table);
     const void *config;
     const void *data;
     unsigned canonical_off; /* bits (1 << enum mail_rewrite_what) of the uses without canonical maps */

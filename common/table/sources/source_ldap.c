@@ -180,7 +180,9 @@ static int set_options(const struct remote_link *l, struct connection *c)
     int rc = lib->ldap_set_option(ld, LDAP_OPT_PROTOCOL_VERSION, &version);
     rc = rc != 0 ? rc : lib->ldap_set_option(ld, LDAP_OPT_NETWORK_TIMEOUT, &t);
     rc = rc != 0 ? rc : lib->ldap_set_option(ld, LDAP_OPT_TIMEOUT, &t);
-    rc = rc != 0 ? rc : lib->ldap_set_option(ld, LDAP_OPT_REFERRALS, LDAP_OPT_OFF);
+    rc = rc != 0 ? rc : lib->ldap_set_option(ld, LDAP_OPT_REFERRALS, s->referrals ? &version /* any pointer means on */ : LDAP_OPT_OFF);
+    if (s->dereference != 0)
+        rc = rc != 0 ? rc : lib->ldap_set_option(ld, LDAP_OPT_DEREF, &(int){(int)s->dereference});
     rc = rc != 0 ? rc : lib->ldap_set_option(ld, LDAP_OPT_X_TLS_REQUIRE_CERT, &demand);
     Sockbuf *stream = NULL;
     ber_len_t longest = ENTRY_BYTES_MAX;
@@ -266,7 +268,7 @@ static int follow(struct search *s, const char *name)
     const struct functions *lib = lib_of(s->link);
     LDAPURLDesc *url = NULL;
     int rc;
-    if (s->depth >= DEPTH_MAX) {
+    if (s->depth >= DEPTH_MAX || s->depth + 1 == s->link->set->recursion_limit) {
         s->fault = "groups are nested too deeply";
         return LDAP_OTHER;
     }
@@ -334,9 +336,10 @@ static int search_at(struct search *s, const char *base, int scope, const char *
     const struct functions *lib = lib_of(s->link);
     const struct prepared *p = s->link->prepared;
     struct timeval t = left(s->link);
+    uint64_t most = s->link->set->size_limit;
     LDAPMessage *found = NULL;
-    int rc = lib->ldap_search_ext_s(ld_of(s->link), base, scope, filter, (char **)(uintptr_t)p->attributes, 0, NULL, NULL, &t, ENTRIES_MAX,
-                                    &found);
+    int rc = lib->ldap_search_ext_s(ld_of(s->link), base, scope, filter, (char **)(uintptr_t)p->attributes, 0, NULL, NULL, &t,
+                                    most > 0 && most < ENTRIES_MAX ? (int)most : ENTRIES_MAX, &found);
     for (LDAPMessage *e = rc == 0 ? lib->ldap_first_entry(ld_of(s->link), found) : NULL; e != NULL && rc == 0;
          e = lib->ldap_next_entry(ld_of(s->link), e))
         rc = read_entry(s, e);

@@ -90,6 +90,10 @@ static bool connect_mysql(struct remote_link *l, struct pr_buf *reterr_why)
     (void)lib->mysql_options(c->db, MYSQL_OPT_READ_TIMEOUT, &reading);
     (void)lib->mysql_options(c->db, MYSQL_OPT_WRITE_TIMEOUT, &reading);
     (void)lib->mysql_options(c->db, MYSQL_SET_CHARSET_NAME, "utf8mb4");
+    if (s->option_file != NULL)
+        (void)lib->mysql_options(c->db, MYSQL_READ_DEFAULT_FILE, s->option_file);
+    if (s->option_group != NULL)
+        (void)lib->mysql_options(c->db, MYSQL_READ_DEFAULT_GROUP, s->option_group);
     /* Always said: from version 3.4 on the library verifies by default, and so demands TLS. */
     my_bool yes = 1, verify = s->tls != PR_TABLE_TLS_AUTO && to->path == NULL;
     (void)lib->mysql_options(c->db, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verify);

@@ -7,11 +7,8 @@
 static int prepare(const struct remote_settings *s, void **ret, struct pr_buf *reterr_why)
 {
     (void)ret;
-    for (size_t i = 0; i < s->n_servers; i++)
-        if (s->servers[i].path == NULL && s->servers[i].port == 0) {
-            pr_buf_printf(reterr_why, "%s: there is no port", s->servers[i].text);
-            return PR_EPARSE;
-        }
+    if (!pr_remote_has_ports(s, reterr_why))
+        return PR_EPARSE;
     if (s->query != NULL && strchr(s->query, ' ') == NULL)
         return 0;
     pr_buf_str(reterr_why, "the query must be the name of a map on the server");

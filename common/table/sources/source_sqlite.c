@@ -7,16 +7,19 @@
  * may not, so it opens the file as immutable, until the -wal file shows that its application is running again. */
 #include <sqlite3.h>
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
-#include "common/table/source.h"
+#include "common/table/remote.h"
+#include "common/table/sql.h"
 
 enum { STEPS_BETWEEN_LOOKS = 10000, OPEN_BUSY_MS = 5000 };
 
 struct sqlite_source {
-    const struct pr_conf_table *conf;
+    const char *file, *text;
+    struct stat opened; /* if nobody watches the file */
     bool still; /* opened as an immutable file */
     sqlite3 *db;
     sqlite3_stmt *query;
@@ -95,9 +98,9 @@ static int connect_as(struct sqlite_source *s, bool still, const char **ret_rest
     disconnect(s);
     s->still = still;
     if (still)
-        add_uri(s->conf->file, &name);
+        add_uri(s->file, &name);
     else
-        pr_buf_str(&name, s->conf->file);
+        pr_buf_str(&name, s->file);
     int rc = sqlite3_open_v2(pr_buf_cstr(&name), &s->db,
                              SQLITE_OPEN_READONLY | SQLITE_OPEN_NOMUTEX | (still ? SQLITE_OPEN_URI : 0), NULL);
     pr_buf_fini(&name);
@@ -105,13 +108,13 @@ static int connect_as(struct sqlite_source *s, bool still, const char **ret_rest
         return rc;
     (void)sqlite3_busy_timeout(s->db, OPEN_BUSY_MS);
     sqlite3_progress_handler(s->db, STEPS_BETWEEN_LOOKS, is_late, s);
-    return sqlite3_prepare_v3(s->db, s->conf->query, -1, SQLITE_PREPARE_PERSISTENT, &s->query, ret_rest);
+    return sqlite3_prepare_v3(s->db, s->text, -1, SQLITE_PREPARE_PERSISTENT, &s->query, ret_rest);
 }
 
 static int connect_to(struct sqlite_source *s, const char **ret_rest)
 {
     int rc = connect_as(s, false, ret_rest);
-    if ((rc == SQLITE_CANTOPEN || rc == SQLITE_READONLY) && access(s->conf->file, R_OK) == 0 && !has_wal(s->conf->file))
+    if ((rc == SQLITE_CANTOPEN || rc == SQLITE_READONLY) && access(s->file, R_OK) == 0 && !has_wal(s->file))
         rc = connect_as(s, true, ret_rest);
     return rc;
 }
@@ -120,7 +123,8 @@ static int open_sqlite(const struct pr_conf_table *conf, void **ret, struct pr_t
 {
     struct sqlite_source *s = pr_new(struct sqlite_source);
     const char *rest = "", *why = NULL;
-    s->conf = conf;
+    s->file = conf->file;
+    s->text = conf->query;
     s->deadline_ms = pr_clock_now().mono.ms + OPEN_BUSY_MS;
     int rc = connect_to(s, &rest);
     if (rc != SQLITE_OK)
@@ -159,7 +163,7 @@ static enum pr_table_status find_sqlite(void *source, const struct table_ask *as
     bool found = false;
     const char *rest;
     s->deadline_ms = ask->deadline_ms;
-    if (s->still && has_wal(s->conf->file) && (rc = connect_to(s, &rest)) != SQLITE_OK) {
+    if (s->still && has_wal(s->file) && (rc = connect_to(s, &rest)) != SQLITE_OK) {
         s->still = true; /* the next look-up tries again */
         return pr_table_failed(scratch, ret_value, "%s", s->db == NULL ? "out of memory" : sqlite3_errmsg(s->db));
     }
@@ -187,3 +191,76 @@ static enum pr_table_status find_sqlite(void *source, const struct table_ask *as
 
 const struct table_ops pr_table_sqlite_ops = {
     .folds = true, .as_spelled = true, .open = open_sqlite, .find = find_sqlite, .close = close_sqlite};
+
+/* ---- described by a file of Postfix, whose dbpath is the only server ---- */
+
+static int prepare_described(const struct remote_settings *s, void **ret, struct pr_buf *reterr_why)
+{
+    if (s->servers[0].path != NULL)
+        return pr_sql_prepare(s->query, SQL_SQLITE, NULL, NULL, pr_new(struct sql_query), ret, reterr_why);
+    pr_buf_str(reterr_why, "there is no dbpath. If this is the database, the table needs a query");
+    return PR_EPARSE;
+}
+
+static bool connect_described(struct remote_link *l, struct pr_buf *reterr_why)
+{
+    const char *file = l->set->servers[0].path;
+    l->refused = access(file, R_OK) != 0;
+    if (l->refused) {
+        pr_buf_str(reterr_why, "the database cannot be read");
+        return false;
+    }
+    struct sqlite_source *s = l->handle = pr_new(struct sqlite_source);
+    s->file = file;
+    s->text = ((const struct sql_query *)l->prepared)->text.ptr;
+    return true;
+}
+
+static void disconnect_described(struct remote_link *l) { close_sqlite(l->handle); }
+
+/* Opens the database at first, and again when it has been replaced. An immutable one may have changed unseen. */
+static int refresh(struct sqlite_source *s)
+{
+    struct stat now = s->opened;
+    const char *rest;
+    (void)stat(s->file, &now);
+    bool same = s->query != NULL && !s->still && now.st_ino == s->opened.st_ino && now.st_dev == s->opened.st_dev;
+    s->opened = now;
+    return same ? SQLITE_OK : connect_to(s, &rest);
+}
+
+/* SQLITE_ROW: there are too many values. */
+static int read_rows(struct sqlite_source *s, const struct pr_buf *values, unsigned n, struct remote_values *v)
+{
+    int rc = refresh(s);
+    if (rc != SQLITE_OK)
+        return rc;
+    (void)sqlite3_busy_timeout(s->db, (int)pr_remote_left_ms(s->deadline_ms));
+    for (unsigned i = 0; i < n; i++)
+        (void)sqlite3_bind_text(s->query, (int)i + 1, values[i].ptr, (int)values[i].len, SQLITE_TRANSIENT);
+    while ((rc = sqlite3_step(s->query)) == SQLITE_ROW)
+        if (!pr_remote_value(v, pr_slice_str((const char *)sqlite3_column_text(s->query, 0))))
+            break;
+    (void)sqlite3_reset(s->query);
+    return rc;
+}
+
+static enum pr_table_status find_described(struct remote_link *l, const struct table_ask *ask, struct pr_buf *scratch, struct pr_slice *ret_value)
+{
+    const struct sql_query *q = l->prepared;
+    struct sqlite_source *s = l->handle;
+    struct pr_buf values[SQL_VALUES_MAX] = {0};
+    struct remote_values v = {.set = l->set, .key = ask->key, .out = scratch};
+    s->deadline_ms = l->deadline_ms;
+    int rc = pr_sql_values(q, ask->key, values) ? read_rows(s, values, q->n, &v) : SQLITE_DONE;
+    for (unsigned i = 0; i < q->n; i++)
+        pr_buf_fini(&values[i]);
+    if (rc == SQLITE_DONE || rc == SQLITE_ROW)
+        return rc == SQLITE_DONE ? pr_remote_found(&v, ret_value) : pr_remote_too_many(&v, ret_value);
+    return pr_table_failed(scratch, ret_value, "%s", rc == SQLITE_INTERRUPT ? "no answer in time" : sqlite3_errmsg(s->db));
+}
+
+static const struct remote_type described = {.prepare = prepare_described, .release = pr_sql_release, .connect = connect_described,
+                                             .find = find_described, .disconnect = disconnect_described};
+
+const struct table_ops pr_table_sqlite_file_ops = {.folds = true, .remote = &described};

@@ -46,6 +46,7 @@ void dlv_attempt_free(struct conn *c)
     pr_buf_fini(&a->domain);
     pr_buf_fini(&a->site);
     pr_buf_fini(&a->route);
+    pr_buf_fini(&a->keys);
     pr_buf_fini(&a->text);
     pr_free(a);
     c->attempt = NULL;
@@ -85,6 +86,15 @@ static bool fallback_helps(const struct attempt *a)
                                  (v->stage == MAIL_STAGE_DNS && v->code == 0));
 }
 
+/* Other mail for the destination has another login or other options, and may get through. */
+static bool fails_by_options(const struct conn *c, const struct dlv_verdict *v)
+{
+    const struct pr_conf_route *hop = c->attempt->conf;
+    if (c->attempt->login_failed)
+        return c->set->config->delivery.credentials_by_sender || hop->own.credentials_table != NULL;
+    return hop->has_own && !hop->has_limits && (v->stage == MAIL_STAGE_STARTTLS || hop->own.ip_version == PR_IP_6);
+}
+
 void dlv_attempt_give_up(struct conn *c)
 {
     struct attempt *a = c->attempt;
@@ -93,7 +103,7 @@ void dlv_attempt_give_up(struct conn *c)
         dlv_conn_over(c);
         return;
     }
-    bool own = dlv_hop_tls_leave(c, &v);
+    bool own = dlv_hop_tls_leave(c, &v) || fails_by_options(c, &v);
     if (fallback_helps(a) && !c->core.aborted) {
         dlv_report_failed(c, &v);
         a->n_fallback--;
@@ -407,6 +417,7 @@ void dlv_attempt_session_failed(struct conn *c, enum dlv_close_reason reason, co
                          : reason == DLV_CLOSE_TIMEOUT ? DM_CONNECT_TIMEOUT
                                                        : DM_CONNECT_BANNER);
     if (reason == DLV_CLOSE_AUTH) {
+        a->login_failed = true;
         /* Only an operator can fix the login; the host's other addresses would refuse it too. */
         pr_error(c->w->node->log, EV_LOGIN_FAILED, PR_SL("dest", dlv_dest_name(c->core.dest)),
                  PR_S("remote", c->remote),
@@ -442,6 +453,8 @@ void dlv_conn_talk(struct conn *c)
     o.lmtp = c->lmtp;
     if (c->source != NULL && c->source->conf->ehlo != NULL)
         o.name = pr_slice_str(c->source->conf->ehlo);
+    if (c->attempt->conf->own.ehlo != NULL)
+        o.name = pr_slice_str(c->attempt->conf->own.ehlo);
     o.tls = tls_mode(c);
     o.requiretls = c->wish == DLV_WISH_REQUIRETLS && !c->lmtp;
     if (c->attempt->probes)

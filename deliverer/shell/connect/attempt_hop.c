@@ -1,5 +1,6 @@
 /* The beginning of an attempt, and of each of its next hops: login, TLS policy, addresses. */
 #include "common/base/alloc.h"
+#include "common/conf/route_options.h"
 #include "common/mail/address.h"
 #include "common/mail/routing_key.h"
 #include "deliverer/shell/connect/attempt_internal.h"
@@ -71,31 +72,36 @@ static void table_failed(struct conn *c, struct pr_slice reason)
     dlv_attempt_give_up(c);
 }
 
-static void find_login(struct conn *c, struct pr_slice key);
+static void find_login(struct conn *c);
 
 static void on_login(void *data, enum pr_table_status status, struct pr_slice value)
 {
     struct conn *c = data;
     struct attempt *a = c->attempt;
-    bool by_host = a->by_host;
     a->table = NULL;
-    if (status == PR_TABLE_NOT_FOUND && !by_host) {
-        a->by_host = true;
-        find_login(c, pr_slice_str(a->conf->next_hop.host));
+    if (status == PR_TABLE_NOT_FOUND) {
+        pr_buf_consume(&a->keys, strlen(a->keys.ptr) + 1);
+        find_login(c);
     } else if (status == PR_TABLE_FAILED) {
         table_failed(c, value);
     } else if (status == PR_TABLE_FOUND && pr_login_parse(value, PR_SLICE_LIT(""), &c->login) != 0) {
+        a->login_failed = true;
         table_failed(c, PR_SLICE_LIT("the value is not login:password"));
     } else {
         enter_hop(c);
     }
 }
 
-static void find_login(struct conn *c, struct pr_slice key)
+static void find_login(struct conn *c)
 {
     struct attempt *a = c->attempt;
+    const char *table = pr_route_login_table(c->w->set->config, a->conf);
+    if (a->keys.len == 0 || table == NULL || c->w->tables == NULL) {
+        enter_hop(c);
+        return;
+    }
     a->table = c->w->tables;
-    uint64_t id = pr_table_find(a->table, pr_slice_str(c->w->set->config->delivery.credentials_table), key, on_login, c);
+    uint64_t id = pr_table_find(a->table, pr_slice_str(table), pr_slice_str(a->keys.ptr), on_login, c);
     if (id != 0)
         a->table_query = id; /* id 0: on_login has already run, and everything that follows it */
 }
@@ -106,7 +112,8 @@ void dlv_attempt_try_hop(struct conn *c, const struct pr_conf_route *hop)
     a->conf = hop;
     a->next = 0;
     a->sessions = 0;
-    a->clear = a->by_host = false;
+    a->clear = false;
+    dlv_route_options_for(c->set->config, hop, &a->options);
     dlv_lookup_cancel(&a->lookup);
     a->lookup = (struct dlv_lookup){
         .resolver = c->w->resolver, .rng = &c->w->rng, .dead = dlv_conn_dead(c), .options = &a->options, .done = targets_known, .data = c};
@@ -116,10 +123,9 @@ void dlv_attempt_try_hop(struct conn *c, const struct pr_conf_route *hop)
     c->lmtp = pr_route_kind(hop)->final;
     pr_login_unref(c->login);
     c->login = NULL;
-    if (hop->kind == PR_ROUTE_HOST && c->w->set->config->delivery.credentials_table != NULL && pr_config_credentials(c->set->config, pr_slice_str(hop->text)) == NULL)
-        find_login(c, pr_slice_str(hop->text));
-    else
-        enter_hop(c);
+    pr_buf_clear(&a->keys);
+    pr_route_login_keys(c->set->config, hop, pr_buf_slice(&c->sender), &a->keys);
+    find_login(c);
 }
 
 void dlv_attempts_ask_again(struct dlv_worker *w)
@@ -134,11 +140,7 @@ void dlv_attempts_ask_again(struct dlv_worker *w)
             continue;
         }
         a->table = NULL;
-        a->by_host = false;
-        if (w->set->config->delivery.credentials_table != NULL)
-            find_login(c, pr_slice_str(a->conf->text));
-        else
-            enter_hop(c);
+        find_login(c);
     }
 }
 
@@ -175,6 +177,8 @@ static void on_security(struct conn *c, const char *failure)
         pr_buf_str(&a->domain, hop->next_hop.host);
     }
     bool mx = hop->kind == PR_ROUTE_MX || hop->mx_of_host;
+    if (pr_route_is_native(c->set->config, hop, c->security.dane))
+        a->lookup.native = c->w->loop;
     dlv_attempt_tries(c);
     dlv_lookup_start(&a->lookup, pr_buf_slice(&a->domain), mx, hop->kind == PR_ROUTE_MX ? 0 : hop->next_hop.port);
 }
@@ -227,6 +231,8 @@ void dlv_conn_open(struct dlv_worker *w, struct dlv_dest *dest)
     first = c->core.probe ? NULL : first;
     c->source = dlv_source_find(c->set, dlv_dest_pool(dest));
     c->wish = first == NULL ? DLV_WISH_NOTHING : dlv_wish_of(c->set->config, &job_of(first)->envelope);
+    if (first != NULL && c->set->config->delivery.credentials_by_sender)
+        pr_buf_add(&c->sender, job_of(first)->envelope.sender);
     struct attempt *a = attempt_new(c);
     dlv_attempt_route(c, first == NULL ? NULL : job_of(first), &key, &site);
     pr_mail_domain_normalize(pr_mail_key_domain(key), &a->recipient_domain);

@@ -14,6 +14,7 @@ struct attempt {
     struct pr_buf domain; /* the domain to look up */
     struct pr_buf site;   /* to which the domain must belong; empty: any */
     struct pr_buf route;  /* the site and the routing key, for a later probe */
+    struct pr_buf keys;   /* those left to look up in the table of logins, each with a NUL */
     uint64_t table_query;
     struct pr_tables *table; /* the tables that table_query was sent to */
     size_t next; /* the next target to try */
@@ -21,7 +22,7 @@ struct attempt {
     bool by_fallback;
     bool lacks_means; /* a socket could not be made for lack of files or memory */
     bool probes; /* the target said nothing the last time */
-    bool by_host; /* look for the login under the host's name only */
+    bool login_failed;
     bool clear;  /* TLS with this target has failed: try without */
     bool failed; /* at least one target failed: verdict is set */
     struct dlv_verdict verdict;

@@ -1,6 +1,7 @@
 #include "deliverer/shell/connect/charging.h"
 
 #include "common/delivery/replies/replies.h"
+#include "common/mail/routing_key.h"
 #include "common/mailauth/dkim/author.h"
 #include "deliverer/agent/agent.h"
 #include "deliverer/core/evidence.h"
@@ -16,7 +17,10 @@ static uint64_t place_of(const struct job *job)
 }
 
 /* A site, a provider, a smarthost or an LMTP server. */
-static bool is_shared(const struct job *job) { return !pr_slice_ieq(dlv_dest_name(job->core.dest), job->group.domain); }
+static bool is_shared(const struct job *job)
+{
+    return !pr_slice_ieq(pr_mail_key_domain(dlv_dest_name(job->core.dest)), job->group.domain);
+}
 
 static uint64_t author_of(const struct dlv_worker *w, const struct job *job)
 {

@@ -81,6 +81,7 @@ void dlv_conns_bury(struct dlv_worker *w)
         dlv_lane_closed(w->lane, &c->core, pr_clock_now().mono);
         dlv_settings_unref(c->set);
         pr_buf_fini(&c->named);
+        pr_buf_fini(&c->sender);
         pr_free(c);
     }
 }

@@ -35,6 +35,7 @@ struct conn {
     struct hop_tls *hop_tls;      /* during the attempt; NULL: the settings alone decide */
     enum pr_tlsrpt_policy tls_by; /* what was published for its host */
     struct pr_login *login;       /* login from the table; owned */
+    struct pr_buf sender;         /* of all its mail, if the login depends on that */
     struct dlv_auth auth;
     struct pr_exchange *exchange;   /* the AUTH exchange under way */
     char remote[NAME_MAX_LEN + 64]; /* "mx.example [192.0.2.1]" */

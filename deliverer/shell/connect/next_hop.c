@@ -4,6 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/conf/policy.h"
+#include "common/conf/route_options.h"
 #include "common/table/table.h"
 #include "deliverer/shell/connect/conn.h"
 #include "deliverer/shell/connect/ways.h"
@@ -15,7 +16,7 @@ enum { EXPIRED_MS = 10 * 60 * 1000, SESSIONS_MAX = 1000 };
 static void context_key(const struct pr_conf_tls *t, struct pr_buf *out)
 {
     const char *trust = t->mode == PR_TLS_DANE_ONLY ? "dane" : t->mode != PR_TLS_VERIFIED ? "" : t->ca_file == NULL ? "system" : t->ca_file;
-    const char *const texts[] = {trust, t->certificate, t->key};
+    const char *const texts[] = {trust, t->certificate, t->key, t->ciphers};
     pr_buf_char(out, t->tls_1_3 ? '3' : '2');
     for (size_t i = 0; i < PR_ARRAY_LEN(texts); i++) {
         pr_buf_char(out, '\0');
@@ -26,8 +27,9 @@ static void context_key(const struct pr_conf_tls *t, struct pr_buf *out)
 /* Everything else that the check of a certificate depends on. */
 static void policy_key(const struct pr_conf_tls *t, struct pr_buf *out)
 {
-    pr_buf_printf(out, "policy %d ", (int)t->mode);
+    pr_buf_printf(out, "policy %d %d ", (int)t->mode, t->own_version);
     context_key(t, out);
+    pr_buf_printf(out, "%c%s", 0, t->ca_file == NULL ? "" : t->ca_file); /* MTA-STS may raise the mode */
     for (size_t i = 0; i < t->n_names; i++) {
         pr_buf_char(out, '\0');
         pr_buf_str(out, t->names[i]);
@@ -58,6 +60,7 @@ static struct kept *keep(struct settings *s, void (*key_of)(const struct pr_conf
     /* A policy from the table does not outlive its look-up. */
     k->policy.destination = t->destination == NULL ? NULL : pr_arena_cstr(&s->arena, pr_slice_str(t->destination));
     k->policy.ca_file = t->ca_file == NULL ? NULL : pr_arena_cstr(&s->arena, pr_slice_str(t->ca_file));
+    k->policy.ciphers = t->ciphers == NULL ? NULL : pr_arena_cstr(&s->arena, pr_slice_str(t->ciphers));
     k->policy.names = pr_arena_alloc(&s->arena, (t->n_names + 1) * sizeof *t->names);
     for (size_t i = 0; i < t->n_names; i++)
         k->policy.names[i] = pr_arena_cstr(&s->arena, pr_slice_str(t->names[i]));
@@ -70,8 +73,12 @@ static struct kept *keep(struct settings *s, void (*key_of)(const struct pr_conf
 /* If a file of the policy cannot be used, only mail under this policy waits: its context accepts no server. */
 static struct kept *make_context(struct settings *s, const struct pr_conf_tls *t, struct pr_log *log)
 {
+    const struct pr_config *c = s->config;
+    bool general_ca = pr_slice_eq(pr_slice_str(t->ca_file), pr_slice_str(c->delivery.tls_ca_file));
     const struct pr_tls_client_options o = {.verify = t->mode == PR_TLS_VERIFIED,
                                             .ca_file = t->ca_file,
+                                            .ca_dir = general_ca ? c->delivery.tls_ca_dir : NULL,
+                                            .algorithms = {t->ciphers, c->delivery.tls_curves, c->delivery.tls_1_2, false},
                                             .trusts_nobody = t->mode == PR_TLS_DANE_ONLY,
                                             .tls_1_3 = t->tls_1_3,
                                             .identity = {t->certificate, t->key},
@@ -99,6 +106,8 @@ static struct security make_policy(struct settings *s, const struct pr_conf_tls 
         policy = keep(s, policy_key, t);
     if (t->mode == PR_TLS_NONE)
         return (struct security){.tls = &policy->policy};
+    const struct pr_conf_tls complete = pr_policy_complete(s->config, *t);
+    t = &complete;
     context = next_hop_find(s, context_key, t);
     if (context == NULL)
         context = make_context(s, t, log);
@@ -197,6 +206,9 @@ int dlv_hop_security_make(struct settings *s, struct pr_log *log)
     const struct pr_config *c = s->config;
     pr_map_init(&s->tls, 0);
     pr_map_init(&s->logins, 0);
+    s->from_table = (struct pr_conf_credentials){.mechanisms = c->delivery.credentials_mechanisms.names,
+                                                 .n_mechanisms = c->delivery.credentials_mechanisms.n,
+                                                 .in_clear = c->delivery.credentials_tls == PR_CREDENTIALS_OPTIONAL};
     make_contexts(s, log);
     for (size_t i = 0; i < c->delivery.n_credentials; i++)
         read_login(s, &c->delivery.credentials[i], log);
@@ -250,9 +262,9 @@ static void grant_wish(const struct pr_config *c, struct pr_policy *p, const str
 struct security dlv_hop_security_for(struct settings *s, struct pr_slice domain, const struct pr_conf_route *hop,
                                      struct pr_login *login, enum dlv_wish wish, struct pr_policy_found found, struct pr_log *log)
 {
-    const struct pr_conf_credentials *credentials = login != NULL ? &s->from_table : pr_config_credentials(s->config, pr_config_hop_name(hop, domain));
+    const struct pr_conf_credentials *credentials = login != NULL ? &s->from_table : pr_route_credentials(s->config, hop, domain);
     enum pr_hop_login how = credentials == NULL ? PR_HOP_NO_LOGIN : credentials->in_clear ? PR_HOP_LOGIN_IN_CLEAR : PR_HOP_LOGIN;
-    struct pr_policy p = pr_config_policy_with(s->config, domain, hop, how, found);
+    struct pr_policy p = pr_config_policy_with(s->config, domain, hop, login != NULL ? pr_config_table_login(s->config) : how, found);
     grant_wish(s->config, &p, hop, wish);
     struct security m = make_policy(s, &p.tls, log);
     m.credentials = credentials;
@@ -297,7 +309,10 @@ void dlv_tables_open(struct dlv_worker *w)
 {
     struct pr_config *c = w->set->config;
     dlv_tables_close(w);
-    if (c->delivery.credentials_table != NULL || c->delivery.tls_table != NULL) {
+    bool needed = c->delivery.credentials_table != NULL || c->delivery.tls_table != NULL;
+    for (size_t i = 0; i < c->n_routes; i++)
+        needed = needed || c->routes[i].own.credentials_table != NULL;
+    if (needed) {
         w->tables = pr_tables_new(w->loop, c);
         pr_tables_on_report(w->tables, on_table_report, w);
         w->handles++;

@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/conf/load.h"
+#include "common/conf/route_options.h"
 #include "deliverer/nexthop/published.h"
 #include "deliverer/nexthop/tls_table.h"
 #include "deliverer/shell/connect/hop_tls.h"
@@ -266,25 +267,28 @@ static void on_login(void *data, enum pr_table_status status, struct pr_slice va
 static void find_login(struct trial *t)
 {
     const struct pr_config *c = t->o->config;
-    const char *const keys[] = {t->hop->text, t->hop->next_hop.host};
+    struct pr_buf keys = {0};
     pr_login_unref(t->login);
     t->login = NULL;
-    if (t->hop->kind != PR_ROUTE_HOST || c->delivery.credentials_table == NULL || pr_config_credentials(c, pr_slice_str(t->hop->text)) != NULL)
-        return;
-    for (size_t i = 0; i < PR_ARRAY_LEN(keys) && t->login == NULL; i++) {
-        (void)pr_table_find(t->tables, pr_slice_str(c->delivery.credentials_table), pr_slice_str(keys[i]), on_login, t);
+    pr_route_login_keys(c, t->hop, PR_SLICE_LIT(""), &keys);
+    for (struct pr_slice rest = pr_buf_slice(&keys); rest.len > 0 && t->login == NULL;) {
+        (void)pr_table_find(t->tables, pr_slice_str(pr_route_login_table(c, t->hop)), pr_slice_cut(rest, '\0', &rest), on_login, t);
         await(t);
     }
+    pr_buf_fini(&keys);
 }
 
 static void say_mode(struct trial *t, struct pr_policy_found found)
 {
     const struct pr_config *c = t->o->config;
     const struct pr_conf_credentials *login = t->base.credentials;
-    struct pr_policy p = pr_config_policy_with(c, t->o->domain, t->hop, login == NULL ? PR_HOP_NO_LOGIN : login->in_clear ? PR_HOP_LOGIN_IN_CLEAR : PR_HOP_LOGIN, found);
+    enum pr_hop_login how = login == NULL ? PR_HOP_NO_LOGIN : login->in_clear ? PR_HOP_LOGIN_IN_CLEAR : PR_HOP_LOGIN;
+    struct pr_policy p = pr_config_policy_with(c, t->o->domain, t->hop, t->login != NULL ? pr_config_table_login(c) : how, found);
     struct pr_buf by = {0};
     if (p.by == PR_POLICY_BY_LOGIN)
         pr_buf_str(&by, "there is a login");
+    else if (p.by == PR_POLICY_BY_ROUTE)
+        pr_buf_str(&by, "tls.mode of the route");
     else if (p.entry == found.of_domain || p.entry == found.of_hop)
         pr_buf_str(&by, "delivery.tls_table");
     else if (p.entry->destination == NULL)
@@ -317,6 +321,8 @@ static enum mail_outcome try_hosts(struct trial *t)
     bool mx = t->hop->kind == PR_ROUTE_MX, used = false;
     const struct dlv_route *r = &t->lookup.route;
     t->lookup = (struct dlv_lookup){.resolver = t->resolver, .rng = &t->rng, .options = &t->set->route, .done = on_done, .data = t};
+    dlv_route_options_for(t->o->config, t->hop, &t->set->route);
+    t->lookup.native = pr_route_is_native(t->o->config, t->hop, t->base.dane) ? &t->loop : NULL;
     dlv_lookup_start(&t->lookup, mx ? t->o->domain : pr_slice_str(t->hop->next_hop.host), mx || t->hop->mx_of_host, mx ? 0 : t->hop->next_hop.port);
     await(t);
     bool maybe_bogus = r->failed && r->verdict.outcome == MAIL_OUTCOME_TEMP && t->base.dane;
@@ -397,7 +403,7 @@ enum mail_outcome dlv_tls_trial(const struct dlv_trial_options *o)
     t->o = o;
     int rc = uv_loop_init(&t->loop);
     pr_assert(rc == 0);
-    if (dlv_settings_new(o->config, NULL, (struct dlv_rules){.checks = NULL}, 1, o->log, &t->set) != 0 || pr_resolver_new(&t->loop, &dns, &t->resolver, &text) != 0) {
+    if (dlv_settings_new(o->config, NULL, NULL, 1, o->log, &t->set) != 0 || pr_resolver_new(&t->loop, &dns, &t->resolver, &text) != 0) {
         fact(t, "fault", "%s", text == NULL ? "the settings cannot be used" : text);
     } else {
         pr_resolver_trust(t->resolver, o->config->delivery.dns_trusted);

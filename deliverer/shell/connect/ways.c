@@ -5,6 +5,7 @@
  * the connections, and any other ends them. */
 #include "common/base/alloc.h"
 #include "common/conf/policy.h"
+#include "common/conf/route_options.h"
 #include "common/mail/routing_key.h"
 #include "common/mail/site.h"
 #include "deliverer/nexthop/tls_table.h"
@@ -18,7 +19,8 @@
 struct ways {
     struct dlv_worker *worker;
     struct settings *set;
-    uint64_t table; /* hash of the logins in delivery.credentials_table */
+    uint64_t table; /* hash of the logins in tables */
+    uint64_t general; /* of the settings for all next hops */
     struct pr_map mixed; /* next hops, as written, that occur in routes with different fallbacks */
 };
 
@@ -44,6 +46,8 @@ static void add_tls(uint64_t *h, const struct pr_conf_tls *t)
     add_text(h, t->ca_file);
     add_text(h, t->certificate);
     add_text(h, t->key);
+    add_text(h, t->ciphers);
+    add_u64(h, t->own_version);
 }
 
 static void add_login(uint64_t *h, const struct settings *s, const struct pr_conf_credentials *c)
@@ -52,6 +56,25 @@ static void add_login(uint64_t *h, const struct settings *s, const struct pr_con
     add_u64(h, c->in_clear);
     add_texts(h, c->mechanisms, c->n_mechanisms);
     add_u64(h, l == NULL ? 0 : pr_login_mark(l));
+}
+
+static void add_options(uint64_t *h, const struct pr_conf_route_options *o)
+{
+    const char *const texts[] = {o->ehlo, o->credentials_table, o->tls.ciphers, o->tls.ca_file, o->tls.certificate, o->tls.key};
+    for (size_t i = 0; i < PR_ARRAY_LEN(texts); i++)
+        add_text(h, texts[i]);
+    add_u64(h, o->tls.mode << 5 | o->tls.min_version << 3 | (unsigned)o->ip_version << 1 | o->auth);
+}
+
+static uint64_t mark_general(const struct pr_config *c)
+{
+    const char *const texts[] = {c->delivery.ehlo != NULL ? c->delivery.ehlo : c->hostname, c->delivery.tls_ca_dir, c->delivery.tls_certificate,
+                                 c->delivery.tls_key, c->delivery.tls_ciphers, c->delivery.tls_mandatory_ciphers, c->delivery.tls_curves};
+    const bool flags[] = {c->delivery.tls_1_3, c->delivery.tls_mandatory_1_3, c->delivery.tls_1_2, c->delivery.native_hosts};
+    uint64_t h = pr_hash(pr_slice(flags, sizeof flags), 0);
+    for (size_t i = 0; i < PR_ARRAY_LEN(texts); i++)
+        add_text(&h, texts[i]);
+    return h;
 }
 
 static void on_table(void *data) { (void)data; }
@@ -91,7 +114,9 @@ static void add_hop(uint64_t *h, const struct ways *w, const struct pr_conf_rout
         add_table(h, w, hop, domain);
     if (credentials != NULL)
         add_login(h, s, credentials);
-    else if (hop->kind == PR_ROUTE_HOST)
+    if (hop->has_own)
+        add_options(h, &hop->own);
+    if (pr_route_login_table(s->config, hop) != NULL)
         add_u64(h, w->table); /* the table may have a login for this hop */
 }
 
@@ -113,8 +138,10 @@ static void add_agent(uint64_t *h, const struct pr_config *c, const struct pr_co
     add_u64(h, hop->memory_bytes);
 }
 
-static uint64_t way_of(const struct ways *w, struct pr_slice key, struct pr_slice site, const struct dlv_dest *dest, enum dlv_wish wish)
+static uint64_t way_of(const struct ways *w, struct pr_slice key, struct pr_slice site, const struct dlv_dest *dest,
+                       const struct mail_envelope *envelope)
 {
+    enum dlv_wish wish = dlv_wish_of(w->set->config, envelope);
     struct pr_slice domain = pr_mail_key_domain(key);
     const struct settings *s = w->set;
     const struct pr_config *c = s->config;
@@ -122,8 +149,9 @@ static uint64_t way_of(const struct ways *w, struct pr_slice key, struct pr_slic
     const struct pr_conf_tls *own = pr_config_domain_policy(c, domain);
     size_t n;
     const struct pr_conf_route *others, *route = dlv_hops_of(c, key, dlv_dest_name(dest), &others, &n);
-    uint64_t h = pr_hash(pr_slice_str(c->delivery.ehlo != NULL ? c->delivery.ehlo : c->hostname), 0);
+    uint64_t h = w->general;
     bool relayed = route->kind != PR_ROUTE_MX;
+    bool logs_in = pr_route_login_table(c, route) != NULL;
     add_u64(&h, pr_replies_mark(s->replies));
     if (source != NULL)
         add_source(&h, source->conf);
@@ -134,7 +162,10 @@ static uint64_t way_of(const struct ways *w, struct pr_slice key, struct pr_slic
     for (size_t i = 0; i < n; i++) {
         add_hop(&h, w, &others[i], domain, site);
         relayed = relayed || others[i].kind != PR_ROUTE_MX;
+        logs_in = logs_in || pr_route_login_table(c, &others[i]) != NULL;
     }
+    if (logs_in && c->delivery.credentials_by_sender && !pr_conf_is_filter(domain))
+        h = pr_hash(envelope->sender, h + 1);
     if (relayed && own != NULL && own->mode >= PR_TLS_REQUIRED)
         add_u64(&h, (uint64_t)own->mode << 1 | own->tls_1_3);
     if (wish != DLV_WISH_NOTHING)
@@ -148,13 +179,11 @@ static uint64_t way_of(const struct ways *w, struct pr_slice key, struct pr_slic
  * any reload. */
 static uint64_t mark_table(const struct pr_config *c)
 {
-    const char *name = c->delivery.credentials_table;
-    uint64_t h = 1;
-    if (name == NULL)
-        return 0;
+    uint64_t h = c->delivery.credentials_tls;
+    add_texts(&h, c->delivery.credentials_mechanisms.names, c->delivery.credentials_mechanisms.n);
     for (size_t i = 0; i < c->n_tables; i++) {
         const struct pr_conf_table *t = &c->tables[i];
-        if (t->name == NULL || strcmp(t->name, name) != 0)
+        if (!pr_config_is_login_table(c, t))
             continue;
         if (t->type != PR_TABLE_INLINE)
             return pr_random_seed();
@@ -167,7 +196,7 @@ static uint64_t way_of_job(void *data, const struct dlv_job *core)
 {
     const struct job *job = pr_container_of(core, const struct job, core);
     const struct ways *w = data;
-    return way_of(w, job->key, job->site, core->dest, dlv_wish_of(w->set->config, &job->envelope));
+    return way_of(w, job->key, job->site, core->dest, &job->envelope);
 }
 
 static uint64_t mark_fallbacks(const struct pr_config *c, const struct pr_conf_route *r)
@@ -218,7 +247,7 @@ static void forget(struct ways *w)
 void dlv_ways_changed(struct dlv_worker *worker)
 {
     struct ways *w = pr_new(struct ways);
-    *w = (struct ways){worker, dlv_settings_ref(worker->set), mark_table(worker->set->config), {0}};
+    *w = (struct ways){worker, dlv_settings_ref(worker->set), mark_table(worker->set->config), mark_general(worker->set->config), {0}};
     find_mixed(w);
     forget(dlv_lane_ways(worker->lane, way_of_job, w));
 }

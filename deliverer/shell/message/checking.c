@@ -9,6 +9,7 @@
 #include "common/filter/content/checks.h"
 #include "deliverer/shell/connect/conn.h"
 #include "deliverer/shell/message/checking.h"
+#include "deliverer/shell/message/rules.h"
 
 struct checking {
     struct dlv_worker *w;
@@ -33,11 +34,12 @@ static void describe(struct job *job)
 
 bool dlv_job_checks(struct dlv_worker *w, struct job *job, struct dlv_verdict *ret_verdict)
 {
-    if (w->set->rules.unknown) {
+    const struct dlv_rule_set *rules = dlv_rules_for(w->set->rules, w->set->config, job->key);
+    if (rules->unknown) {
         *ret_verdict = dlv_verdict_own(MAIL_OUTCOME_TEMP, MAIL_SCOPE_MESSAGE, MAIL_STAGE_MAIL, "4.3.5", "a file of delivery.checks cannot be read");
         return false;
     }
-    if (w->set->rules.checks == NULL || job->checked)
+    if (rules->checks == NULL || job->checked)
         return true;
     job->checked = true;
     if (!job->mail.complete || job->mail.content.len == 0)
@@ -70,8 +72,11 @@ void dlv_checking_free(struct checking *k)
 
 struct checking *dlv_checking_new(struct conn *c, void (*done)(struct conn *c))
 {
+    const struct dlv_rule_set *rules = dlv_rules_for(c->w->set->rules, c->w->set->config, c->fetch.job->key);
+    if (rules->checks == NULL) /* a reload has removed them */
+        return NULL;
     struct checking *k = pr_new(struct checking);
-    *k = (struct checking){.w = c->w, .c = c, .done = done, .run = pr_checks_new(c->w->set->rules.checks)};
+    *k = (struct checking){.w = c->w, .c = c, .done = done, .run = pr_checks_new(rules->checks)};
     c->w->handles++;
     return k;
 }

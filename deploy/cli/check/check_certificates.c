@@ -77,6 +77,28 @@ static void check_authorities(struct place at, const char *file)
     pr_tls_unref(tls);
 }
 
+static void check_list(struct place at, const char *ciphers, const char *curves)
+{
+    const char *list = ciphers != NULL ? ciphers : curves;
+    const char *why = list == NULL ? NULL : pr_tls_algorithms_fault(&(struct pr_tls_algorithms){.ciphers = ciphers, .curves = curves});
+    if (why != NULL)
+        say(&at, list, why);
+}
+
+static void check_client(const struct pr_config *c, struct pr_conf_errors *e)
+{
+    check_pair((struct place){c, "delivery.tls_key", NULL, e}, c->delivery.tls_certificate, c->delivery.tls_key);
+    check_list((struct place){c, "delivery.tls_ciphers", NULL, e}, c->delivery.tls_ciphers, NULL);
+    check_list((struct place){c, "delivery.tls_mandatory_ciphers", NULL, e}, c->delivery.tls_mandatory_ciphers, NULL);
+    check_list((struct place){c, "delivery.tls_curves", NULL, e}, NULL, c->delivery.tls_curves);
+    for (size_t i = 0; i < c->n_routes; i++) {
+        const struct pr_conf_route *x = &c->routes[i];
+        check_pair((struct place){c, "routes[].tls.key", x, e}, x->own.tls.certificate, x->own.tls.key);
+        check_authorities((struct place){c, "routes[].tls.ca_file", x, e}, x->own.tls.ca_file);
+        check_list((struct place){c, "routes[].tls.ciphers", x, e}, x->own.tls.ciphers, NULL);
+    }
+}
+
 void cli_check_certificates(const struct pr_config *c, struct pr_conf_errors *e)
 {
     for (size_t i = 0; i < c->ingress.n_certificates; i++) {
@@ -87,6 +109,8 @@ void cli_check_certificates(const struct pr_config *c, struct pr_conf_errors *e)
         const struct pr_conf_listener *x = &c->ingress.listeners[i];
         check_pair((struct place){c, "ingress.listeners[].tls.key", x, e}, x->tls_certificate, x->tls_key);
         check_authorities((struct place){c, "ingress.listeners[].tls.client_ca", x, e}, x->tls_client_ca);
+        check_list((struct place){c, "ingress.listeners[].tls.ciphers", x, e}, x->tls_ciphers, NULL);
+        check_list((struct place){c, "ingress.listeners[].tls.curves", x, e}, NULL, x->tls_curves);
     }
     check_pair((struct place){c, "admin.tls.key", NULL, e}, c->admin.tls.certificate, c->admin.tls.key);
     check_authorities((struct place){c, "admin.tls.ca_file", NULL, e}, c->admin.tls.ca_file);
@@ -97,8 +121,10 @@ void cli_check_certificates(const struct pr_config *c, struct pr_conf_errors *e)
     for (size_t i = 0; i < c->delivery.n_tls_policies; i++) {
         const struct pr_conf_tls *x = &c->delivery.tls_policies[i];
         check_pair((struct place){c, "delivery.tls_policies[].key", x, e}, x->certificate, x->key);
+        check_list((struct place){c, "delivery.tls_policies[].ciphers", x, e}, x->ciphers, NULL);
         if (x->ca_file != c->delivery.tls_ca_file)
             check_authorities((struct place){c, "delivery.tls_policies[].ca_file", x, e}, x->ca_file);
     }
     check_authorities((struct place){c, "delivery.tls_ca_file", NULL, e}, c->delivery.tls_ca_file);
+    check_client(c, e);
 }

@@ -324,6 +324,10 @@ static bool is_asked(const struct pr_config *c, const char *table)
                  is_among(c->ingress.screen.tables, c->ingress.screen.n_tables, table) ||
                  (c->delivery.tls_table != NULL && strcmp(c->delivery.tls_table, table) == 0) ||
                  (c->delivery.credentials_table != NULL && strcmp(c->delivery.credentials_table, table) == 0);
+    for (size_t i = 0; i < c->n_tables; i++)
+        asked = asked || is_among(c->tables[i].tables, c->tables[i].n_tables, table);
+    for (size_t i = 0; i < c->n_routes; i++)
+        asked = asked || pr_slice_eq_str(pr_slice_str(c->routes[i].own.credentials_table), table);
     for (unsigned m = 0; m < MAIL_MAP_NR; m++)
         asked = asked || is_among(c->rewrite.maps[m].tables, c->rewrite.maps[m].n, table);
     for (size_t i = 0; i < c->ingress.n_listeners; i++)

@@ -154,7 +154,7 @@ static bool screens(const struct pr_config *c, const char *table)
 static void on_value(void *data, const char *file, unsigned line, struct pr_slice value)
 {
     struct judging *j = data;
-    bool varies = j->table->type == PR_TABLE_PCRE && pr_slice_find(value, '$') != SIZE_MAX;
+    bool varies = pr_conf_table_has_patterns(j->table) && pr_slice_find(value, '$') != SIZE_MAX;
     (void)file;
     if (j->access && !varies)
         check_action(j, line, "", value);
@@ -246,7 +246,7 @@ static void check_table(const struct pr_config *c, const struct pr_conf_table *t
         pr_table_each(t, on_entry, &j);
     if (rc == 0 && t->type == PR_TABLE_CIDR)
         pr_table_cidr_values(t, on_value, &j);
-    if (rc == 0 && t->type == PR_TABLE_PCRE)
+    if (rc == 0 && pr_conf_table_has_patterns(t))
         pr_table_pcre_values(t, on_value, &j);
     pr_table_reader_free(j.reader);
     pr_buf_fini(&text);
@@ -357,8 +357,10 @@ static void check_rules(const struct pr_config *c, const struct pr_conf_checks *
         if (end == SIZE_MAX)
             continue;
         split_place(pr_slice_head(line, end), &file, &at);
+        bool warning = pr_slice_starts(pr_slice_from(line, end), PR_SLICE_LIT(PR_TABLE_WARNING));
         if (is_there(pr_buf_cstr(&file)))
-            pr_conf_errors_add(e, PR_CONF_ERROR, pr_buf_cstr(&file), at, pr_slice_from(line, end + 2));
+            pr_conf_errors_add(e, warning ? PR_CONF_WARNING : PR_CONF_ERROR, pr_buf_cstr(&file), at,
+                               pr_slice_from(line, end + (warning ? strlen(PR_TABLE_WARNING) : 2)));
         pr_buf_fini(&file);
     }
     pr_table_notes_fini(&notes);
@@ -373,6 +375,8 @@ void cli_check_files(const struct pr_config *c, enum cli_check_scope scope, stru
         for (size_t i = 0; i < c->ingress.n_listeners; i++)
             check_rules(c, &c->ingress.listeners[i].checks, false, e);
         check_rules(c, &c->delivery.checks, true, e);
+        for (size_t i = 0; i < c->n_routes; i++)
+            check_rules(c, &c->routes[i].own.checks, true, e);
         cli_check_logins(c, e);
         cli_check_effects(c, e);
         cli_check_neighbours(c, e);

@@ -16,6 +16,8 @@ static const char *const type_names[PR_TABLE_TYPE_NR] = {
     [PR_TABLE_SQLITE] = "sqlite", [PR_TABLE_CDB] = "cdb",   [PR_TABLE_LMDB] = "lmdb",
     [PR_TABLE_MYSQL] = "mysql",   [PR_TABLE_PGSQL] = "pgsql", [PR_TABLE_LDAP] = "ldap",
     [PR_TABLE_REDIS] = "redis",   [PR_TABLE_HTTP] = "http",   [PR_TABLE_SOCKETMAP] = "socketmap",
+    [PR_TABLE_TCP] = "tcp", [PR_TABLE_REGEXP] = "regexp", [PR_TABLE_STATIC] = "static", [PR_TABLE_RANDOM] = "random",
+    [PR_TABLE_FIRST] = "first", [PR_TABLE_UNION] = "union", [PR_TABLE_PIPE] = "pipe",
     [PR_TABLE_SASLAUTHD] = "saslauthd", [PR_TABLE_LDAP_LOGIN] = "ldap_login", [PR_TABLE_OAUTH] = "oauth",
 };
 
@@ -133,6 +135,8 @@ int cli_cmd_table_list(struct cli *c)
             cli_table_cell(&t, "%s", type_names[x->type]);
             if (x->file != NULL)
                 cli_table_cell(&t, "%s", x->file);
+            else if (x->n_tables > 0)
+                cli_table_cell(&t, "table %s%s", x->tables[0], x->n_tables > 1 ? " and others" : "");
             else if (x->n_servers > 0)
                 cli_table_cell(&t, "%s%s", x->servers[0], x->n_servers > 1 ? " and others" : "");
             else

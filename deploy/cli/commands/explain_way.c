@@ -9,6 +9,7 @@
 #include "common/base/assert.h"
 #include "common/conf/load.h"
 #include "common/conf/policy.h"
+#include "common/conf/route_options.h"
 #include "common/conf/site.h"
 #include "common/conf/suppression.h"
 #include "common/conf/transport.h"
@@ -86,22 +87,23 @@ static const struct pr_buf *place(const struct way *w, const char *path, const v
 /* Does the table of logins have one for this next hop? */
 static bool has_login(struct way *w, const struct pr_conf_route *hop)
 {
-    struct pr_buf value = {0};
-    const char *table = w->config->delivery.credentials_table;
-    if (hop->kind != PR_ROUTE_HOST || table == NULL)
-        return false;
-    bool has = pr_table_ask(w->tables, pr_slice_str(table), pr_slice_str(hop->text), &value) == PR_TABLE_FOUND ||
-               pr_table_ask(w->tables, pr_slice_str(table), pr_slice_str(hop->next_hop.host), &value) == PR_TABLE_FOUND;
-    pr_buf_fini(&value);
+    struct pr_buf keys = {0}, value = {0};
+    struct pr_slice table = pr_slice_str(pr_route_login_table(w->config, hop));
+    bool has = false;
+    pr_route_login_keys(w->config, hop, pr_slice_str(w->cli->values[CLI_FROM]), &keys);
+    for (struct pr_slice rest = pr_buf_slice(&keys); rest.len > 0 && !has;)
+        has = pr_table_ask(w->tables, table, pr_slice_cut(rest, '\0', &rest), &value) == PR_TABLE_FOUND;
+    pr_buf_wipe(&value);
+    pr_buf_fini(&keys);
     return has;
 }
 
 static enum pr_hop_login login_at(struct way *w, const struct pr_conf_route *hop, struct pr_slice name)
 {
-    const struct pr_conf_credentials *conf = pr_config_credentials(w->config, name);
-    if (conf != NULL)
-        return conf->in_clear ? PR_HOP_LOGIN_IN_CLEAR : PR_HOP_LOGIN;
-    return has_login(w, hop) ? PR_HOP_LOGIN : PR_HOP_NO_LOGIN;
+    const struct pr_conf_credentials *conf = pr_route_credentials(w->config, hop, name);
+    if (has_login(w, hop))
+        return pr_config_table_login(w->config);
+    return conf == NULL ? PR_HOP_NO_LOGIN : conf->in_clear ? PR_HOP_LOGIN_IN_CLEAR : PR_HOP_LOGIN;
 }
 
 static void say_tls(struct way *w, const struct pr_conf_route *hop, struct pr_slice domain)
@@ -115,7 +117,9 @@ static void say_tls(struct way *w, const struct pr_conf_route *hop, struct pr_sl
     else
         (void)place(w, "delivery.tls_policies[].mode", p.entry, &by);
     if (p.by == PR_POLICY_BY_LOGIN)
-        fact(w, "tls", NULL, "verified, because there is a login");
+        fact(w, "tls", NULL, "%s, because there is a login", mode);
+    else if (p.by == PR_POLICY_BY_ROUTE)
+        fact(w, "tls", NULL, "%s%s, by tls.mode of the route", mode, first);
     else if (p.by == PR_POLICY_BY_DOMAIN)
         fact(w, "tls", &by, "%s%s, as the policy for %.*s requires", mode, first, PR_SLICE_ARG(domain));
     else
@@ -149,8 +153,10 @@ static void say_targets(struct way *w, const struct dlv_route *r)
 static int resolve(struct way *w, const struct pr_conf_route *hop, struct pr_slice domain, const struct dlv_route_options *o)
 {
     struct pr_buf name = {0};
+    struct dlv_route_options options = *o;
+    dlv_route_options_for(w->config, hop, &options);
     struct dlv_lookup l = {
-        .resolver = w->resolver, .rng = &w->rng, .dead = &w->dead, .options = o, .done = on_known, .data = w};
+        .resolver = w->resolver, .rng = &w->rng, .dead = &w->dead, .options = &options, .done = on_known, .data = w};
     int code = CLI_OK;
     if (hop->kind != PR_ROUTE_MX && hop->next_hop.host == NULL)
         return CLI_OK; /* a unix socket */
@@ -162,6 +168,8 @@ static int resolve(struct way *w, const struct pr_conf_route *hop, struct pr_sli
         return CLI_REFUSED;
     }
     w->known = false;
+    if (pr_route_is_native(w->config, hop, pr_config_policy(w->config, domain, hop, PR_HOP_NO_LOGIN).dane))
+        l.native = &w->loop;
     dlv_lookup_start(&l, pr_buf_slice(&name), hop->kind == PR_ROUTE_MX || hop->mx_of_host,
                      hop->kind == PR_ROUTE_MX ? 0 : hop->next_hop.port);
     while (!w->known)
@@ -188,6 +196,8 @@ static int say_hop(struct way *w, const char *what, const struct pr_buf *set_by,
         fact(w, what, set_by, "%s", hop->text);
     if (pr_route_kind(hop)->agent)
         return !pr_route_kind(hop)->refuses ? CLI_OK : hop->target[0] == '5' ? CLI_REFUSED : CLI_UNAVAILABLE;
+    if (hop->own.ehlo != NULL)
+        fact(w, "ehlo", NULL, "%s, by the route", hop->own.ehlo);
     say_tls(w, hop, domain);
     return resolve(w, hop, domain, o);
 }

@@ -7,8 +7,8 @@
 #include <netinet/in.h>
 
 #include "common/base/alloc.h"
-#include "common/base/assert.h"
 #include "common/mail/text.h"
+#include "common/net/host_lookup.h"
 #include "common/sys/clock.h"
 #include "common/net/stream.h"
 #include "ingress/protocol/dovecot.h"
@@ -24,6 +24,8 @@ struct dovecot {
     uint64_t timeout_ms, retry_ms;
     enum state state;
     struct pr_stream *stream;
+    struct pr_host_lookup *lookup;
+    unsigned failures; /* of attempts to connect; they take turns among the addresses of a name */
     struct pr_buf in;
     struct pr_buf seen, mechanisms, offered; /* mechanisms: of the greeting under way; of the last complete one; of
                                               * those the ones that the policy allows */
@@ -83,8 +85,12 @@ static void go_down(struct dovecot *d, const char *why)
     d->told_down = true;
     fail_all(d);
     forget_ids(d);
+    d->failures += d->state == GREETING;
     d->state = DOWN;
-    pr_stream_close(d->stream, 0);
+    pr_host_lookup_cancel(d->lookup);
+    d->lookup = NULL;
+    if (d->stream != NULL)
+        pr_stream_close(d->stream, 0);
 }
 
 /* hello holds the AUTH line from the tab after the id on. */
@@ -311,6 +317,7 @@ static void dovecot_free(struct dovecot *d)
     pr_buf_fini(&d->mechanisms);
     pr_buf_fini(&d->seen);
     pr_buf_fini(&d->offered);
+    pr_host_lookup_cancel(d->lookup);
     pr_free(d->at.host);
     pr_free(d->at.unix_path);
     pr_free(d);
@@ -334,6 +341,22 @@ static void on_close(struct pr_stream *s, int reason)
 
 static const struct pr_stream_ops stream_ops = {.on_connect = on_connect, .on_data = on_data, .on_eof = on_eof, .on_close = on_close};
 
+static void on_found(void *data, const struct addrinfo *list)
+{
+    struct dovecot *d = data;
+    unsigned n = 0;
+    d->lookup = NULL;
+    for (const struct addrinfo *a = list; a != NULL; a = a->ai_next)
+        n++;
+    if (n == 0) {
+        go_down(d, "its name has no address");
+        return;
+    }
+    for (unsigned i = d->failures % n; i > 0; i--)
+        list = list->ai_next;
+    d->stream = pr_stream_connect(d->auth->loop, list->ai_addr, NULL, &stream_ops, d);
+}
+
 static void connect_now(struct dovecot *d)
 {
     union {
@@ -351,11 +374,10 @@ static void connect_now(struct dovecot *d)
         d->stream = pr_stream_connect_unix(d->auth->loop, d->at.unix_path, &stream_ops, d);
         return;
     }
-    if (uv_ip4_addr(d->at.host, d->at.port, &to.v4) != 0) {
-        int rc = uv_ip6_addr(d->at.host, d->at.port, &to.v6);
-        pr_assert(rc == 0); /* the configuration was checked */
-    }
-    d->stream = pr_stream_connect(d->auth->loop, &to.any, NULL, &stream_ops, d);
+    if (uv_ip4_addr(d->at.host, d->at.port, &to.v4) == 0 || uv_ip6_addr(d->at.host, d->at.port, &to.v6) == 0)
+        d->stream = pr_stream_connect(d->auth->loop, &to.any, NULL, &stream_ops, d);
+    else
+        d->lookup = pr_host_lookup(d->auth->loop, d->at.host, d->at.port, on_found, d);
 }
 
 /* ---- for auth.c ---- */

@@ -1,5 +1,5 @@
 /* delegate.c - asks policy servers for the rules of restriction lists, one question at a time for each client. A server that does not
- * answer is replaced by its default action. */
+ * answer is replaced by its default action. A message keeps its connection, because servers such as policyd-spf remember it there. */
 #include <stdio.h>
 
 #include "common/base/alloc.h"
@@ -10,6 +10,8 @@
 
 struct delegate {
     struct restrictions *r;
+    struct delegate *next;
+    bool asks;
     struct milter_call call;
     struct pr_buf question;
 };
@@ -18,14 +20,22 @@ static const struct pr_conf_milter *conf_of(const struct delegate *d) { return i
 
 void ing_delegate_abort(struct restrictions *r)
 {
-    struct delegate *d = r->delegate;
-    if (d == NULL)
-        return;
-    r->delegate = NULL;
-    ing_milter_call_end(&d->call, true);
-    ing_milter_pool_unref(d->call.pool);
-    pr_buf_fini(&d->question);
-    pr_free(d);
+    for (struct delegate *d = r->delegate; d != NULL; d = d->next) {
+        if (d->asks)
+            ing_milter_call_end(&d->call, false);
+        d->asks = false;
+    }
+}
+
+void ing_delegate_end(struct restrictions *r)
+{
+    r->instance++;
+    for (struct delegate *d; (d = r->delegate) != NULL; pr_free(d)) {
+        r->delegate = d->next;
+        ing_milter_call_end(&d->call, true);
+        ing_milter_pool_unref(d->call.pool);
+        pr_buf_fini(&d->question);
+    }
 }
 
 /* The run may ask the next question at once. */
@@ -34,7 +44,9 @@ static void answer(struct delegate *d, struct pr_slice action)
     struct restrictions *r = d->r;
     struct pr_buf kept = {NULL, 0, 0};
     pr_buf_add(&kept, action);
-    ing_delegate_abort(r);
+    d->asks = false;
+    if (r->x->question->stage < ING_AT_MAIL || r->x->question->stage == ING_AT_EOD)
+        ing_milter_call_end(&d->call, true);
     pr_access_said(r->run, pr_buf_slice(&kept));
     pr_buf_fini(&kept);
 }
@@ -61,7 +73,7 @@ static int on_packet(struct milter_call *call, struct pr_slice packet)
 {
     struct delegate *d = pr_container_of(call, struct delegate, call);
     struct pr_slice action;
-    int rc = ing_delegation_action(packet, &action);
+    int rc = d->asks ? ing_delegation_action(packet, &action) : PR_EPARSE;
     if (rc != 0)
         return rc;
     ing_milter_call_rest(call);
@@ -79,16 +91,15 @@ static void write_question(struct delegate *d, const struct pr_access_client *cl
 {
     const struct check_context *x = d->r->x;
     const struct ing_question *q = x->question;
-    struct ing_milter_facts tls = {.listener = pr_slice("", 0)};
+    struct ing_milter_facts tls = {0};
     char instance[48];
-    if (q->stage <= ING_AT_MAIL || (q->stage == ING_AT_RCPT && q->n_rcpts == 0))
-        d->r->instance++;
+    pr_buf_clear(&d->question);
     (void)snprintf(instance, sizeof instance, "%llx.%llx.%x", (unsigned long long)x->worker->shared->started.ms, (unsigned long long)x->client->id,
                    d->r->instance);
     ing_milter_tls(x->client, &tls);
     const struct ing_delegation facts = {
         .stage = q->stage,
-        .protocol = PR_SLICE_LIT("ESMTP"),
+        .protocol = ing_session_protocol(x->session),
         .client_address = pr_slice_str(x->client->addr_text),
         .client_name = pr_slice_str(client->name),
         .client_pointer = pr_slice_str(client->pointer),
@@ -97,7 +108,7 @@ static void write_question(struct delegate *d, const struct pr_access_client *cl
         .server_port = x->client->local_port,
         .helo = q->helo,
         .sender = q->from != NULL ? q->from->path.text : q->sender,
-        .recipient = q->to == NULL ? pr_slice("", 0) : q->to->path.text,
+        .recipient = q->to == NULL ? ing_session_only_recipient(x->session) : q->to->path.text,
         .n_rcpts = q->n_rcpts,
         .instance = pr_slice_str(instance),
         .size_bytes = q->size_bytes,
@@ -105,6 +116,7 @@ static void write_question(struct delegate *d, const struct pr_access_client *cl
         .mechanism = ing_session_login(x->session).len > 0 ? pr_slice_str(x->client->auth_type) : pr_slice("", 0),
         .certificate = tls.certificate,
         .issuer = tls.issuer,
+        .fingerprints = pr_buf_slice(&x->client->fingerprints),
         .tls_version = tls.tls_version,
         .cipher = tls.cipher,
         .cipher_bits = tls.cipher_bits,
@@ -112,16 +124,27 @@ static void write_question(struct delegate *d, const struct pr_access_client *cl
     ing_delegation_put(&facts, &d->question);
 }
 
+static struct delegate *delegate_for(struct restrictions *r, struct milter_pool *pool)
+{
+    for (struct delegate *d = r->delegate; d != NULL; d = d->next)
+        if (d->call.pool == pool)
+            return d;
+    struct delegate *d = pr_new(struct delegate);
+    d->r = r;
+    d->next = r->delegate;
+    r->delegate = d;
+    ing_milter_call_init(&d->call, ing_milter_pool_ref(pool), &call_ops);
+    return d;
+}
+
 void ing_delegate_ask(void *data, const char *service, const struct pr_access_client *client)
 {
     struct restrictions *r = data;
-    struct delegate *d = pr_new(struct delegate);
+    struct delegate *d = delegate_for(r, ing_milters_service(r->x->lookups, service));
     ing_delegate_abort(r);
-    r->delegate = d;
-    d->r = r;
-    ing_milter_call_init(&d->call, ing_milter_pool_ref(ing_milters_service(r->x->lookups, service)), &call_ops);
+    d->asks = true;
     write_question(d, client);
-    switch (ing_milter_call_begin(&d->call)) {
+    switch (d->call.line != NULL ? ING_MILTER_CALL_READY : ing_milter_call_begin(&d->call)) {
     case ING_MILTER_CALL_READY:
         put_question(d);
         break;

@@ -162,6 +162,8 @@ static bool ask(struct check_context *x)
         return true;
     r->x = x;
     if (q->stage == ING_AT_MAIL)
+        ing_delegate_end(r);
+    if (q->stage == ING_AT_MAIL)
         r->bare_sender = q->bare;
     r->stage = (enum pr_access_stage)q->stage;
     if (q->stage < ING_AT_MAIL && r->judged_by == 0)
@@ -172,9 +174,16 @@ static bool ask(struct check_context *x)
     return start(r) && go_on(r);
 }
 
+static bool commit(struct check_context *x, const struct mail_envelope *envelope)
+{
+    ing_delegate_end(x->state);
+    return ing_orders_commit(x, envelope);
+}
+
 static void renew(struct check_context *x)
 {
     stop(x); /* what is left of the last question points into the old tables */
+    ing_delegate_end(x->state);
     ing_orders_renew(x->state);
 }
 
@@ -183,8 +192,9 @@ static void fini(struct check_context *x)
     struct restrictions *r = x->state;
     stop(x);
     ing_callout_fini(&r->exists.callout);
+    ing_delegate_end(r);
     ing_orders_free(r);
 }
 
 const struct check ing_check_restrictions = {.state_size = sizeof(struct restrictions), .stages = list_stages, .ask = ask, .abort = stop,
-                                             .commit = ing_orders_commit, .renew = renew, .fini = fini};
+                                             .commit = commit, .renew = renew, .fini = fini};

@@ -26,7 +26,7 @@ struct restrictions {
     bool bare_sender;
     struct mail_reply reply;
     char rule[PR_ACCESS_PLACE_MAX];
-    struct delegate *delegate; /* NULL: no policy server is being asked */
+    struct delegate *delegate; /* a list: the policy servers that were asked about this message */
     unsigned instance;         /* number of the message, for policy servers */
     struct greylist *greylist; /* NULL: the greylist is not being asked */
     struct exists exists;
@@ -35,6 +35,8 @@ struct restrictions {
 
 void ing_delegate_ask(void *data, const char *service, const struct pr_access_client *client);
 void ing_delegate_abort(struct restrictions *r);
+/* The message is over: gives its connections back. */
+void ing_delegate_end(struct restrictions *r);
 void ing_greylist_ask(void *data);
 void ing_greylist_abort(struct restrictions *r);
 void ing_exists_ask(void *data, const struct mail_address *a, bool sender);

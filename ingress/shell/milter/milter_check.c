@@ -5,7 +5,7 @@
 static unsigned asked_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     for (size_t i = 0; i < config->ingress.n_milters; i++)
-        if (pr_conf_milter_applies(&config->ingress.milters[i], listener->name))
+        if (pr_conf_milter_applies(&config->ingress.milters[i], listener->name) && (!listener->filtered || config->ingress.milters[i].after_filter))
             return 1u << ING_AT_CONNECT | 1u << ING_AT_HELO | 1u << ING_AT_MAIL | 1u << ING_AT_RCPT | 1u << ING_AT_DATA |
                    (unsigned)ING_ASKS_UNKNOWN;
     return 0;
@@ -44,11 +44,13 @@ void ing_milter_tls(const struct client *c, struct ing_milter_facts *f)
 static void set_facts(struct check_context *x, struct pr_slice helo)
 {
     struct ing_milter_facts *f = ing_milters_facts(milters_of(x));
+    if (x->client->name_given)
+        ing_milters_name(milters_of(x), ing_session_client_name(x->session));
     f->client_port = x->client->port;
     f->local_port = x->client->local_port;
     f->local_address = pr_slice_str(x->client->local_text);
     f->helo = helo;
-    f->protocol = PR_SLICE_LIT("ESMTP");
+    f->protocol = ing_session_protocol(x->session);
     f->login = ing_session_login(x->session);
     f->auth_type = f->login.len > 0 ? pr_slice_str(x->client->auth_type) : pr_slice("", 0);
     ing_milter_tls(x->client, f);
@@ -111,4 +113,5 @@ static void stop(struct check_context *x) { ing_milters_stop(milters_of(x)); }
 static void fini(struct check_context *x) { ing_milters_free(*(struct milters **)x->state); }
 
 const struct check ing_check_milters = {
+    .filtered_too = true,
     .state_size = sizeof(struct milters *), .stages = asked_stages, .ask = ask, .abort = stop, .open = open_content, .fini = fini};

@@ -8,8 +8,10 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/net/host_lookup.h"
 #include "common/sys/clock.h"
 #include "ingress/core/delegation.h"
+#include "ingress/shell/milter/programs.h"
 #include "ingress/shell/worker_internal.h"
 
 enum {
@@ -45,7 +47,7 @@ struct milter_pool {
     union address addresses[ADDRESSES_MAX];
     size_t n_addresses;
     pr_mono resolved_at;
-    uv_getaddrinfo_t lookup;
+    struct programs programs;
     bool looking;
     bool down, shy;            /* shy: calls fail at once until retry_at, and while `trial` waits */
     pr_mono retry_at;
@@ -59,6 +61,7 @@ struct milter_line {
     struct pr_stream *stream;
     struct ing_milter_options options;
     struct pr_buf in;
+    pid_t pid;      /* of a program; 0: none */
     size_t address; /* index of the one being tried */
     bool open, closing;
     bool used;     /* a former call has used it */
@@ -77,8 +80,8 @@ static void went_down(struct milter_pool *p, const char *why, uint64_t pause_ms)
     p->down = true;
     ing_milter_board_set(p->worker->shared->milters, p->worker->index, p->conf->name, why);
     if (p->delegates)
-        pr_error(p->worker->shared->log, "policy_service_down", PR_S("service", p->conf->name), PR_S("address", p->conf->address),
-                 PR_S("error", why));
+        pr_error(p->worker->shared->log, "policy_service_down", PR_S("service", p->conf->name),
+                 PR_S("address", p->conf->n_command > 0 ? p->conf->command[0] : p->conf->address), PR_S("error", why));
     else
         pr_error(p->worker->shared->log, "milter_down", PR_S("milter", p->conf->name), PR_S("address", p->conf->address), PR_S("error", why));
 }
@@ -249,6 +252,7 @@ static void maybe_free(struct milter_pool *p)
     if (p->down)
         ing_milter_board_set(w->shared->milters, w->index, p->conf->name, NULL);
     pr_list_remove(&p->link);
+    ing_programs_fini(&p->programs);
     pr_config_unref(p->config);
     pr_free(p);
     w->released(w);
@@ -275,6 +279,8 @@ static void on_close(struct pr_stream *s, int reason)
     p->n_opening -= !line->open;
     p->n_lines--;
     p->dirty = true;
+    if (line->pid > 0)
+        ing_programs_end(&p->programs, line->pid, pr_clock_now().mono);
     ing_milter_options_fini(&line->options);
     pr_buf_fini(&line->in);
     pr_free(line);
@@ -292,16 +298,37 @@ static void connect_line(struct milter_line *line)
                                 : pr_stream_connect(p->worker->loop, &p->addresses[line->address].any, NULL, &stream_ops, line);
 }
 
+/* False: that has failed, and the line is freed. */
+static bool start_program(struct milter_line *line)
+{
+    struct milter_pool *p = line->pool;
+    int fd, error = ing_programs_start(p->conf, &fd, &line->pid);
+    if (error == 0 && (line->stream = pr_stream_adopt(p->worker->loop, fd, &stream_ops, line)) != NULL)
+        return true;
+    const char *why = uv_strerror(error != 0 ? -error : UV_EIO);
+    if (error == 0)
+        ing_programs_end(&p->programs, line->pid, pr_clock_now().mono);
+    pr_free(line);
+    went_down(p, why, REFUSED_MS);
+    lose_queue(p, why);
+    return false;
+}
+
 static void open_line(struct milter_pool *p)
 {
     struct milter_line *line = pr_new(struct milter_line);
     line->pool = p;
+    if (p->conf->n_command > 0 && !start_program(line))
+        return;
     line->until = pr_mono_add(pr_clock_now().mono, p->conf->connect_timeout_ms);
     pr_list_init(&line->link);
     pr_list_push_back(&p->opening, &line->link);
     p->n_lines++;
     p->n_opening++;
-    connect_line(line);
+    if (line->pid > 0)
+        on_connect(line->stream, 0);
+    else
+        connect_line(line);
 }
 
 /* ---- addresses ---- */
@@ -312,22 +339,17 @@ static void add_address(struct milter_pool *p, const struct sockaddr *a)
     if (p->n_addresses == ADDRESSES_MAX || (a->sa_family != AF_INET && a->sa_family != AF_INET6))
         return;
     memcpy(to, a, a->sa_family == AF_INET ? sizeof to->v4 : sizeof to->v6);
-    if (a->sa_family == AF_INET)
-        to->v4.sin_port = htons(p->conf->at.port);
-    else
-        to->v6.sin6_port = htons(p->conf->at.port);
     p->n_addresses++;
 }
 
-static void on_found(uv_getaddrinfo_t *r, int status, struct addrinfo *list)
+static void on_found(void *data, const struct addrinfo *list)
 {
-    struct milter_pool *p = r->data;
+    struct milter_pool *p = data;
     p->looking = false;
-    if (status == 0)
+    if (list != NULL)
         p->n_addresses = 0;
     for (const struct addrinfo *a = list; a != NULL; a = a->ai_next)
         add_address(p, a->ai_addr);
-    uv_freeaddrinfo(list);
     p->resolved_at = pr_clock_now().mono;
     p->dirty = true;
     if (p->n_addresses == 0) {
@@ -341,21 +363,20 @@ static void on_found(uv_getaddrinfo_t *r, int status, struct addrinfo *list)
 static bool has_address(struct milter_pool *p)
 {
     enum { KEEP_MS = 30000 };
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_family = AF_UNSPEC};
     union address a;
     const char *host = p->conf->at.host;
-    if (p->conf->at.unix_path != NULL || (p->n_addresses > 0 && pr_mono_since(pr_clock_now().mono, p->resolved_at) < KEEP_MS))
+    if (host == NULL || (p->n_addresses > 0 && pr_mono_since(pr_clock_now().mono, p->resolved_at) < KEEP_MS))
         return true;
-    if (uv_ip4_addr(host, 0, &a.v4) == 0 || uv_ip6_addr(host, 0, &a.v6) == 0) {
+    if (uv_ip4_addr(host, p->conf->at.port, &a.v4) == 0 || uv_ip6_addr(host, p->conf->at.port, &a.v6) == 0) {
         p->n_addresses = 0;
         p->resolved_at = pr_clock_now().mono;
         add_address(p, &a.any);
         return true;
     }
     if (!p->looking) {
-        p->lookup.data = p;
-        p->looking = uv_getaddrinfo(p->worker->loop, &p->lookup, on_found, host, NULL, &hints) == 0;
-        p->refs += p->looking;
+        (void)pr_host_lookup(p->worker->loop, host, p->conf->at.port, on_found, p);
+        p->looking = true;
+        p->refs++;
     }
     return p->n_addresses > 0; /* the old ones do until then */
 }
@@ -368,6 +389,10 @@ static bool take_away(struct milter_pool *p)
     struct pr_list *it, *tmp;
     pr_list_foreach(it, tmp, &p->calls) {
         struct milter_call *c = pr_list_entry(it, struct milter_call, link);
+        if (!c->waits && p->delegates) {
+            ing_milter_call_end(c, true);
+            return true;
+        }
         if (!c->waits) {
             struct milter_line *line = c->line;
             leave(c);
@@ -387,21 +412,31 @@ static bool more_than(const struct pr_list *l, size_t n)
     return it != l;
 }
 
+static void lend_idle(struct milter_pool *p)
+{
+    for (bool first = true; !pr_list_empty(&p->queue); first = false) {
+        if (pr_list_empty(&p->idle) && p->n_lines >= p->conf->connections_max && (first || p->delegates))
+            (void)take_away(p);
+        if (pr_list_empty(&p->idle))
+            return;
+        struct milter_call *c = pr_list_entry(p->queue.next, struct milter_call, link);
+        lend(pr_list_entry(p->idle.prev, struct milter_line, link), c);
+        c->ops->began(c);
+    }
+}
+
 void ing_milter_pool_flush(struct milter_pool *p)
 {
     if (!p->dirty)
         return;
     p->dirty = false;
     p->refs++;
-    if (!pr_list_empty(&p->queue) && pr_list_empty(&p->idle) && p->n_lines >= p->conf->connections_max)
-        (void)take_away(p);
-    while (!pr_list_empty(&p->queue) && !pr_list_empty(&p->idle)) {
-        struct milter_call *c = pr_list_entry(p->queue.next, struct milter_call, link);
-        lend(pr_list_entry(p->idle.prev, struct milter_line, link), c);
-        c->ops->began(c);
-    }
-    while (more_than(&p->queue, p->n_opening) && p->n_lines < p->conf->connections_max && has_address(p))
+    lend_idle(p);
+    while (more_than(&p->queue, p->n_opening) && p->n_lines < p->conf->connections_max && has_address(p)) {
         open_line(p);
+        if (!pr_list_empty(&p->idle)) /* a program is connected at once */
+            lend_idle(p);
+    }
     ing_milter_pool_unref(p);
 }
 
@@ -419,6 +454,7 @@ void ing_milter_pool_tick(struct milter_pool *p, pr_mono now)
         if (now.ms >= line->until.ms)
             fail(line, "it does not answer", SILENT_MS);
     }
+    ing_programs_tick(&p->programs, now);
     for (bool again = true; again;) { /* callbacks may change the lists */
         again = false;
         pr_list_foreach(it, tmp, &p->calls) {
@@ -473,6 +509,10 @@ enum milter_call_state ing_milter_call_begin(struct milter_call *c)
 
 void ing_milter_call_send(struct milter_call *c, struct pr_slice bytes, uint64_t timeout_ms)
 {
+    if (c->pool->delegates && c->line->heard) { /* the server may close after each answer */
+        c->line->used = true;
+        c->line->heard = false;
+    }
     pr_stream_write(c->line->stream, bytes);
     c->waits = timeout_ms > 0;
     if (c->waits)
@@ -482,6 +522,7 @@ void ing_milter_call_send(struct milter_call *c, struct pr_slice bytes, uint64_t
 void ing_milter_call_rest(struct milter_call *c)
 {
     c->waits = false;
+    c->pool->dirty |= c->pool->delegates && !pr_list_empty(&c->pool->queue);
     pr_list_remove(&c->link);
     pr_list_push_back(&c->pool->calls, &c->link);
 }

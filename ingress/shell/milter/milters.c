@@ -513,6 +513,14 @@ static void set_address(struct milters *ms, const struct in6_addr *address)
     ms->facts.client_resolve = pr_slice_str(here ? "OK" : "");
 }
 
+void ing_milters_name(struct milters *ms, struct pr_slice name)
+{
+    ms->named = true;
+    ms->facts.client_name = name.len > 0 ? name : pr_slice_str(ms->client_name);
+    ms->facts.client_pointer = name;
+    ms->facts.client_resolve = pr_slice_str(name.len > 0 ? "OK" : "FAIL");
+}
+
 static void add_part(struct milters *ms, size_t i)
 {
     struct part *p = &ms->parts[ms->n++];
@@ -522,12 +530,23 @@ static void add_part(struct milters *ms, size_t i)
     pr_buf_printf(&p->rule, "milter:%s", name_of(p));
 }
 
+/* NULL: sendmail or http. */
+static const struct pr_conf_listener *listener_named(const struct pr_config *c, const char *name)
+{
+    for (size_t i = 0; i < c->ingress.n_listeners; i++)
+        if (pr_slice_eq_str(pr_slice_str(c->ingress.listeners[i].name), name))
+            return &c->ingress.listeners[i];
+    return NULL;
+}
+
 struct milters *ing_milters_new(struct lookups *lookups, const char *listener, const struct in6_addr *address)
 {
     const struct pr_config *c = lookups->config;
+    const struct pr_conf_listener *l = listener_named(c, listener);
+    const char *name = l != NULL && l->milter_daemon_name != NULL ? l->milter_daemon_name : c->ingress.milter_daemon_name;
     struct milters *ms = NULL;
     for (size_t i = 0; i < c->ingress.n_milters; i++) {
-        if (!pr_conf_milter_applies(&c->ingress.milters[i], listener))
+        if (!pr_conf_milter_applies(&c->ingress.milters[i], listener) || (l != NULL && l->filtered && !c->ingress.milters[i].after_filter))
             continue;
         if (ms == NULL) {
             ms = pr_new(struct milters);
@@ -542,7 +561,8 @@ struct milters *ing_milters_new(struct lookups *lookups, const char *listener, c
     ms->source.facts = &ms->facts;
     ms->facts.hostname = pr_slice_str(c->hostname);
     ms->facts.version = PR_SLICE_LIT("Postrider " POSTRIDER_VERSION);
-    ms->facts.listener = pr_slice_str(listener);
+    /* rspamd writes it into the Authentication-Results of incoming mail; signers select submitted mail by it. */
+    ms->facts.daemon_name = pr_slice_str(name != NULL ? name : l != NULL && l->kind == PR_LISTENER_SMTP ? c->hostname : listener);
     set_address(ms, address);
     return ms;
 }

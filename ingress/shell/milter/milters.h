@@ -18,6 +18,8 @@ struct milters;
 
 /* NULL: none is asked about mail of that listener ("sendmail", "http" or a name). address NULL: a program of this machine. */
 struct milters *ing_milters_new(struct lookups *lookups, const char *listener, const struct in6_addr *address);
+/* A proxy has given the client's name, so it is not looked up. Borrowed; empty: it has none. */
+void ing_milters_name(struct milters *ms, struct pr_slice name);
 /* NULL is a no-op. */
 void ing_milters_free(struct milters *ms);
 /* How much longer a client may have to wait because of them and of policy servers: at a command, and at the end of a message. */

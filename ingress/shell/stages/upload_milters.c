@@ -62,7 +62,9 @@ static void on_added(void *data, struct pr_slice address, unsigned notify)
 static bool change_envelope(struct upload_judge *j)
 {
     const struct pr_config *c = j->config;
-    const struct ing_milter_edit edit = {.envelope = &j->pieces.envelope, .arena = &j->arena, .hostname = c->hostname,
+    struct mail_rewrite_rules rules;
+    pr_config_rewrite_rules(c, &rules);
+    const struct ing_milter_edit edit = {.envelope = &j->pieces.envelope, .arena = &j->arena, .hostname = c->hostname, .origin = rules.origin,
                                          .own_domain = c->ingress.n_own_domains > 0 ? c->ingress.own_domains[0] : NULL,
                                          .added = on_added, .ignored = on_ignored, .data = &j->pieces.stage};
     return ing_milter_edit(&edit, &j->message);

@@ -130,6 +130,10 @@ def test_file_of_postfix_and_a_reload(box):
     Cli(box).ok("config", "apply")
     box.submit("no@dest.example", sender="b@src.example")
     assert Report(box.sink.one("b@src.example")).text.startswith("The brand")
+    write(box, "bounce.cf", "failure_template = <<EOF\nSubject: =?iso-8859-2?Q?Nedoru=E8eno?=\n\nSorry.\nEOF\n")
+    Cli(box).ok("config", "apply")
+    box.submit("no@dest.example", sender="c@src.example")
+    assert Report(box.sink.one("c@src.example")).message["Subject"] == "Nedoručeno"
 
 
 @pytest.mark.parametrize("text, words", [

@@ -321,3 +321,38 @@ def test_socketmap(tmp_path):
     assert "no netstring" in t.fails("map", "odd") or "no answer in time" in t.fails("map", "odd")
     server.shutdown()
     server.server_close()
+
+
+def test_aliases_and_referrals(slapd, tmp_path):
+    d = Slapd(PEOPLE.replace("bert@", "other@") + f"""
+dn: cn=link,dc=example
+objectClass: alias
+objectClass: extensibleObject
+cn: link
+aliasedObjectName: uid=anna,ou=people,dc=example
+
+dn: ou=far,dc=example
+objectClass: referral
+objectClass: extensibleObject
+ou: far
+ref: ldap://127.0.0.1:{slapd.port}/ou=people,dc=example
+""")
+    t = Tables(tmp_path, [{"name": "t", "type": "ldap", "file": f"{tmp_path}/t.cf"}])
+
+    def describe(lines):
+        (tmp_path / "t.cf").write_text(f"server_host = {d.url}\nquery_filter = (mail=%s)\nsearch_base = dc=example\n{lines}\n")
+
+    try:
+        for lines, user, found in (("search_base = cn=link,dc=example", "anna", False), ("search_base = cn=link,dc=example\ndereference = 3", "anna", True),
+                                   ("chase_referrals = no", "bert", False), ("chase_referrals = yes", "bert", True)):
+            describe(lines)
+            assert (t.get("t", f"{user}@shop.example") is not None) == found, lines
+        describe("special_result_attribute = member\nrecursion_limit = 1")
+        assert "nested too deeply" in t.fails("t", "team@shop.example")
+        describe("query_filter = (|(mail=%s)(mail=*))\nsize_limit = 1")
+        assert "Size limit" in t.fails("t", "team@shop.example")
+        describe("version = 3\ndebuglevel = 2\nchase_referrals = yes\nstart_tls = yes")
+        said = t.run("config", "check").stdout
+        assert "debuglevel: is ignored" in said and "chase_referrals: is ignored" in said and "version" not in said
+    finally:
+        d.close()

@@ -67,7 +67,7 @@ def test_macros(served, m):
         c.expect("AUTH PLAIN " + plain("anna", "secret"), 235)
         assert c.cmd("MAIL FROM:<s@src.example> AUTH=boss@src.example") == 250 and c.cmd("RCPT TO:<a@dest.example>") == 250
         assert c.data(b"Message-ID: <1@src.example>\r\n" + MAIL) == 250
-    assert m.calls("connect")[0]["macros"] == {"j": "mx.test.example", "_": "localhost [127.0.0.1]", "{daemon_name}": "main",
+    assert m.calls("connect")[0]["macros"] == {"j": "mx.test.example", "_": "localhost [127.0.0.1]", "{daemon_name}": "mx.test.example",
                                                "{if_name}": "mx.test.example", "{if_addr}": "127.0.0.1"}
     assert {"{tls_version}", "{cipher}", "{cipher_bits}"} <= set(m.calls("helo")[-1]["macros"])
     assert m.calls("envrcpt")[0]["macros"].items() >= {"{rcpt_addr}": "a@dest.example", "{rcpt_host}": "dest.example", "{rcpt_mailer}": "smtp"}.items()

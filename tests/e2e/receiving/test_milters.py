@@ -31,7 +31,7 @@ def test_hears_everything(box):
             assert m.said("M") == [b"<s@src.example>\0"]
             assert m.headers() == [("Subject", "one"), ("Subject", "two"), ("X-Long", "a\n\tb")]
             assert m.said("B") == [b"hello\r\nworld\r\n"]
-            assert m.macros["C"]["j"] == "mx.test.example" and m.macros["C"]["{daemon_name}"] == "main"
+            assert m.macros["C"]["j"] == "mx.test.example" and m.macros["C"]["{daemon_name}"] == "mx.test.example"
             assert m.macros["C"]["{client_addr}"] == "127.0.0.1"
             assert m.macros["M"]["{mail_addr}"] == "s@src.example"
             assert m.macros["R"]["{rcpt_addr}"] == "a@dest.example" and m.macros["R"]["{rcpt_host}"] == "dest.example"
@@ -324,3 +324,31 @@ def test_sendmail_and_http(box):
         m.answers = {"E": reply("550 5.7.1 Not this")}
         r = Family(box).run(*send, "local@dest.example", text="Subject: by a program\n\nx\n")
         assert r.returncode != 0 and "Not this" in r.err
+
+
+def test_settings_by_listener(box):
+    """{daemon_name}, a milter behind a content filter, and a host name in the address."""
+    own, back = free_port(), free_port()
+    with Milter() as m, Milter() as signer:
+        start(box, config={
+            "milter_daemon_name": "ours",
+            "milters": [{"name": "m", "address": m.address.replace("127.0.0.1", "localhost")},
+                        {"name": "signer", "address": signer.address, "listeners": ["back"], "after_filter": True}],
+            "listeners": [{"name": "main", "address": f"127.0.0.1:{box.listen_port}", "xclient_networks": ["127.0.0.1"]},
+                          {"name": "own", "address": f"127.0.0.1:{own}", "milter_daemon_name": "ORIGINATING"},
+                          {"name": "back", "address": f"127.0.0.1:{back}", "kind": "private", "filtered": True}]})
+        for port, asked, name in (box.listen_port, m, "ours"), (own, m, "ORIGINATING"), (back, signer, "ours"):
+            with Smtp(("127.0.0.1", port)) as c:
+                assert talk(c) == 250 and asked.macros["C"]["{daemon_name}"] == name
+        assert (len(m.said("E")), len(signer.said("E"))) == (2, 1)
+        with Smtp(("127.0.0.1", box.listen_port)) as c:
+            c.expect("XCLIENT NAME=behind.example ADDR=127.0.0.9", 220)
+            c.ehlo()
+            assert m.said("C")[-1].startswith(b"behind.example\0")
+
+
+def test_names_without_a_domain(box):
+    with Milter(answers={"E": [add_rcpt("<archive>"), sender("<robot>"), CONTINUE]}) as m:
+        start(box, m, config={"own_domains": ["dest.example"], "callouts": {"recipients": "off"}})
+        assert send(box) == 250
+        assert box.sink.one("archive@dest.example").sender == "robot@dest.example"

@@ -114,3 +114,55 @@ def test_policyd_spf(box):
         assert str(mail("198.51.100.7")).startswith("550 5.7.23")
         assert mail("192.0.2.7") == 250
         assert "pass" in header_of(box.sink.one("a@dest.example"))[0].lower()
+
+
+def test_instance_recipient_and_protocol(box):
+    with Server() as one, Server() as two:
+        start(box, one, two.address.replace("127.0.0.1", "localhost"), stages=("helo", "rcpt", "end_of_data"))
+        with Smtp(("127.0.0.1", box.listen_port), helo=None) as c:
+            c.expect("HELO client.example", 250)
+            assert talk(c, rcpts=("a@dest.example", "b@dest.example")) == 250 and talk(c, rcpts=("c@dest.example",)) == 250
+        assert one.asked == two.asked and {q["protocol_name"] for q in one.asked} == {"SMTP"}
+        helo, *rest = one.asked
+        assert helo["protocol_state"] == "HELO" and [q["recipient"][:1] for q in rest] == ["a", "b", "", "c", "c"]
+        instances = [q["instance"] for q in rest]
+        assert [instances.index(i) for i in instances] == [0, 0, 0, 3, 3]
+
+
+def start_program(box, command, **settings):
+    start(box, "", config={"threads": 1, "policy_services": [{"name": "p0", "command": command, **settings}]})
+
+
+def test_program_sees_a_whole_message(box):
+    """It answers with its process id, and does not end with its input. A third client has to borrow a connection."""
+    start_program(box, ["/bin/sh", "-c", r'while read l; do [ "$l" ] || printf "action=550 $$\n\n"; done; sleep 600'], connections=2)
+    with box.smtp() as a, box.smtp() as b, box.smtp() as third:
+        for c in a, b, third:
+            c.expect("MAIL FROM:<s@src.example>", 250)
+        pids = [int(c.expect("RCPT TO:<a@dest.example>", 550).text.split()[-1]) for c in (a, b, a, b, third)]
+    assert pids[0] == pids[2] == pids[4] != pids[1] == pids[3]
+    box.write_config({"ingress": {"policy_services": [{"name": "p0", "command": ["/bin/false"]}]}})
+    Cli(box).ok("config", "apply")
+    assert str(send(box)).startswith("451 4.3.5")
+    wait_until(lambda: not any(os.path.exists(f"/proc/{pid}") for pid in pids), 20, "the old programs are gone")
+
+
+def test_missing_program(box):
+    start_program(box, [f"{box.dir}/absent"])
+    assert "absent cannot be run" in Cli(box).ok("config", "check")
+    assert str(send(box)).startswith("451 4.3.5")
+    assert "no such file" in box.log("ingress").wait("policy_service_down")[0]["error"]
+
+
+def test_policyd_spf_as_a_program(box):
+    """It skips the DNS for a client on loopback, and says so once for each instance."""
+    needed(PolicySpf)
+    start_program(box, ["/usr/bin/policyd-spf"])
+    assert send(box, rcpts=("spf@dest.example", "spf2@dest.example")) == 250
+    assert len([f for f in header_of(box.sink.one("spf@dest.example")) if "SPF check N/A" in f]) == 1
+
+
+def test_server_that_closes_within_a_message(box):
+    with Server(once=True) as p:
+        start(box, p)
+        assert send(box, rcpts=[f"{n}@dest.example" for n in range(10)]) == 250 and len(p.asked) == 10

@@ -62,5 +62,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     open_as(PR_TABLE_INLINE, text);
     open_as(PR_TABLE_CIDR, text);
     open_as(PR_TABLE_PCRE, text);
+    open_as(PR_TABLE_REGEXP, text);
     return 0;
 }

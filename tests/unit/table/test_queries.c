@@ -111,6 +111,10 @@ static void test_sql(void **state)
         {SQL_MYSQL, "SELECT 1 WHERE a=%s", "SELECT 1 WHERE a=? <%s>"},
         {SQL_MYSQL, "SELECT 1 WHERE a='%s", "!"},
         {SQL_MYSQL, "SELECT 1", "!"},
+        {SQL_MYSQL, "SELECT /* user's %s */ '%s' # it's", "SELECT /* user's %s */ ? # it's <%s>"},
+        {SQL_MYSQL, "SELECT 1--'%u' /*! + '%d' */ -- it's", "SELECT 1--? /*! + ? */ -- it's <%u> <%d>"},
+        {SQL_PGSQL, "SELECT /* /* */ it's */ 1 # '%s' --it's", "SELECT /* /* */ it's */ 1 # $1 --it's <%s>"},
+        {SQL_SQLITE, "SELECT '/*', '%s'", "SELECT '/*', ? <%s>"},
         {SQL_MYSQL, "", "!"},
         {SQL_MYSQL, "SELECT '%a'", "!"},
     };
