@@ -182,5 +182,7 @@ add_custom_target(long_tests DEPENDS ${long_sims})
 
 # The loader of tests/bench.
 pr_program(queue_bench tests/bench/queue_bench.c raft store)
+pr_program(stats_fill tests/bench/stats_fill.c scheduler_stats)
+set_target_properties(stats_fill PROPERTIES EXCLUDE_FROM_ALL ON)
 
 # The core symbol check needs plain archives; it and the layer check run from tests/run.sh (tests/lint).

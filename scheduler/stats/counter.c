@@ -2,8 +2,10 @@
 
 #include "common/base/alloc.h"
 #include "common/delivery/replies/pattern.h"
+#include "common/delivery/replies/provider.h"
 #include "common/mail/suppression.h"
 #include "scheduler/events/event_json.h"
+#include "scheduler/events/event_traits.h"
 #include "scheduler/stats/core/tally.h"
 #include "scheduler/storage/queue/event_read.h"
 
@@ -46,17 +48,6 @@ static enum stats_figure figure_of(const struct event *e)
     return pr_event_is_complaint(e) ? STATS_COMPLAINED : STATS_COUNTS;
 }
 
-static struct pr_slice domain_of(struct pr_slice address)
-{
-    return pr_slice_from(address, pr_slice_rfind(address, '@') + 1);
-}
-
-static struct pr_slice provider_of(const struct stats_counter *c, struct pr_slice destination)
-{
-    const struct pr_conf_provider *p = pr_config_provider(c->config, destination);
-    return pr_slice_str(p == NULL ? "" : p->name);
-}
-
 /* Mail that its sender has scheduled is not late while it waits for its time. */
 static uint64_t delay_ms(const struct event *e)
 {
@@ -76,14 +67,14 @@ static bool on_event(void *data, const struct event *e)
 {
     struct counting *k = data;
     enum stats_figure figure = figure_of(e);
-    if (figure == STATS_COUNTS)
+    if (figure == STATS_COUNTS || !sched_event_counts(e))
         return true;
     struct stats_outcome o = {.time_s = (e->time_ms + (uint64_t)k->ahead_ms) / 1000,
                               .names.of = {[STATS_TENANT] = e->envelope->tenant,
-                                           [STATS_PROVIDER] = provider_of(k->c, domain_of(e->recipient)),
+                                           [STATS_PROVIDER] = sched_event_provider(k->c->rules, e),
                                            [STATS_CAMPAIGN] = e->envelope->campaign,
                                            [STATS_SOURCE] = e->source,
-                                           [STATS_DOMAIN] = domain_of(e->envelope->sender),
+                                           [STATS_DOMAIN] = sched_event_sending_domain(e, &k->domain),
                                            [STATS_CLASS] = pr_slice_str(pr_mail_class_names[e->envelope->class_])},
                               .delay_ms = delay_ms(e),
                               .failure = sched_event_failure(k->c->rules, e)};
@@ -91,6 +82,7 @@ static bool on_event(void *data, const struct event *e)
     if (o.failure != PR_FAILURE_NONE)
         pr_reply_pattern(e->diagnostic, &k->pattern);
     o.pattern = pr_buf_slice(&k->pattern);
+    o.counts[STATS_ACCEPTED] = sched_event_counts_as_accepted(e);
     o.counts[figure] = 1;
     sched_stats_tally_outcome(&k->tally, &o);
     return has_room(&k->tally.cells);
@@ -139,7 +131,7 @@ struct cmd_stats sched_stats_count_backoffs(struct stats_counter *c, const struc
     size_t it = 0;
     for (const struct silence *x;
          k.tally.cells.bytes < CMD_ENTRY_HARD_MAX / 2 && (x = sched_silences_next(l, &it)) != NULL;) {
-        struct stats_names names = {.of[STATS_PROVIDER] = provider_of(c, x->destination)};
+        struct stats_names names = {.of[STATS_PROVIDER] = pr_provider_of_destination(c->rules, x->destination)};
         if (names.of[STATS_PROVIDER].len == 0 || !name_scope(x, &names))
             continue;
         pr_buf_clear(&k.pattern);

@@ -7,7 +7,6 @@
 #include "scheduler/state/silence.h"
 
 struct stats_counter {
-    struct pr_config *config;
     struct pr_replies *rules;
     struct pr_buf cells; /* the command borrows them until the next call */
 };

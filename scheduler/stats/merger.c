@@ -85,13 +85,7 @@ static int spread(struct step *s, struct stats_cell cell)
     struct stats_fact fact;
     if (!sched_stats_fact_read(cell.key, &fact))
         return PR_ECORRUPT;
-    struct output *o = output_for(s, fact.time_s);
-    for (unsigned c = 0; c < STATS_CUBES; c++) {
-        if (sched_stats_cubes[c].subject != fact.subject)
-            continue;
-        sched_stats_key(c, &fact.names, sched_stats_cubes[c].n, &s->key);
-        sched_stats_cells_add(&o->cells, (struct stats_cell){pr_buf_slice(&s->key), cell.figures});
-    }
+    sched_stats_cells_add_fact(&output_for(s, fact.time_s)->cells, &fact, cell.figures, &s->key);
     return 0;
 }
 

@@ -31,6 +31,7 @@ struct statistics {
     bool stopping;
 
     /* Of the thread. */
+    struct pr_config *config;
     struct stats_counter counter;
     pr_mono counted, journal_merged, backoffs_counted;
     bool has_backlog;
@@ -119,7 +120,7 @@ static bool merge(struct statistics *x, struct shard *zero)
     struct pr_now now = pr_clock_now();
     uint64_t stored_ms = sched_shard_stored_now_ms(zero);
     const struct stats_merger m = {.zero = sched_shard_stage(zero),
-                                   .size_bytes = x->counter.config->statistics.size_bytes,
+                                   .size_bytes = x->config->statistics.size_bytes,
                                    .now_s = now.wall.ms / 1000,
                                    .safe_now_s = PR_MIN(now.wall.ms, stored_ms) / 1000,
                                    .random = pr_random_seed(),
@@ -137,7 +138,7 @@ static bool work(struct statistics *x)
 {
     struct replicas *shards = x->node.shards;
     pr_mono now = pr_clock_now().mono;
-    if (!x->counter.config->statistics.enabled || !sched_replicas_has(shards, 0) || sched_shard_is_lost(shards->of[0]))
+    if (!x->config->statistics.enabled || !sched_replicas_has(shards, 0) || sched_shard_is_lost(shards->of[0]))
         return false;
     if (x->has_backlog ||
         pr_mono_since(now, x->counted) >= PR_MAX(PAUSE_MS / 2, (uint64_t)shards->end * PAUSE_PER_SHARD_MS))
@@ -155,12 +156,12 @@ static bool rest(struct statistics *x, bool busy)
     struct pr_config *config = pr_config_ref(x->latest);
     bool stopping = x->stopping;
     pthread_mutex_unlock(&x->lock);
-    if (config != x->counter.config) {
+    if (config != x->config) {
         pr_replies_free(x->counter.rules);
         x->counter.rules = pr_replies_new(config, NULL, NULL);
     }
-    pr_config_unref(x->counter.config);
-    x->counter.config = config;
+    pr_config_unref(x->config);
+    x->config = config;
     return !stopping;
 }
 
@@ -178,7 +179,7 @@ static void *run(void *data)
 static void release(struct statistics *x)
 {
     pr_replies_free(x->counter.rules);
-    pr_config_unref(x->counter.config);
+    pr_config_unref(x->config);
     pr_buf_fini(&x->counter.cells);
     pr_config_unref(x->latest);
     pthread_cond_destroy(&x->wake);

@@ -87,6 +87,8 @@ static void print_answer(const struct cli *c, const json_t *answer, const json_t
                       cli_time(cli_api_num(answer, "to") * 1000).text);
     if (json_array_size(rows) > 0)
         print_table(c, answer, out);
+    else if (cli_has(c, CLI_PROVIDER))
+        cli_note("`postrider stats` lists the providers by name; Gmail is called google");
 }
 
 static int show(const struct cli *c, struct pr_buf *path, const char *list, table_fn print_table)

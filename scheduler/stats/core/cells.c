@@ -32,6 +32,17 @@ void sched_stats_cells_add(struct stats_cells *t, struct stats_cell cell)
         sched_stats_cells_sort(t);
 }
 
+void sched_stats_cells_add_fact(struct stats_cells *t, const struct stats_fact *fact, struct pr_slice figures,
+                                struct pr_buf *scratch)
+{
+    for (unsigned c = 0; c < STATS_CUBES; c++) {
+        if (sched_stats_cubes[c].subject != fact->subject)
+            continue;
+        sched_stats_key(c, &fact->names, sched_stats_cubes[c].n, scratch);
+        sched_stats_cells_add(t, (struct stats_cell){pr_buf_slice(scratch), figures});
+    }
+}
+
 static int by_key(const void *a, const void *b)
 {
     return pr_slice_cmp(((const struct stats_cell *)a)->key, ((const struct stats_cell *)b)->key);

@@ -22,6 +22,9 @@ struct stats_cells {
 };
 
 void sched_stats_cells_add(struct stats_cells *t, struct stats_cell cell);
+/* A cell for each cube of its subject. */
+void sched_stats_cells_add_fact(struct stats_cells *t, const struct stats_fact *fact, struct pr_slice figures,
+                                struct pr_buf *scratch);
 /* Sorts them, and sums those with the same key. The two functions below need that. */
 void sched_stats_cells_sort(struct stats_cells *t);
 /* Drops the cells with the least mail until the pages take about max_bytes. Returns a bit for each cube that lost some.
