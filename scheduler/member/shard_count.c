@@ -48,13 +48,27 @@ static size_t count(const struct plan *p, struct range r, enum wire_shard_life l
     return n;
 }
 
-/* Is a shard of the range open, and do at least half of the open ones take mail? */
-static bool takes_mail(const struct plan *p, struct range r)
+static size_t open_and_led(const struct plan *p, struct range r)
 {
     size_t n = 0;
     for (uint32_t shard = r.from; shard < r.end; shard++)
         n += p->c.places[shard].life == WIRE_SHARD_OPEN && (p->founding || report_of(p, shard) != NULL);
+    return n;
+}
+
+/* Is a shard of the range open, and do at least half of the open ones take mail? */
+static bool takes_mail(const struct plan *p, struct range r)
+{
+    size_t n = open_and_led(p, r);
     return n > 0 && n * 2 >= count(p, r, WIRE_SHARD_OPEN);
+}
+
+/* A single other shard is not enough: while its leader changes, none would take mail. */
+static bool may_close_0(const struct plan *p)
+{
+    const struct range others = {1, (uint32_t)p->c.n_places};
+    bool added_are_led = count(p, further(p), WIRE_SHARD_OPEN) == 0 || takes_mail(p, further(p));
+    return added_are_led && takes_mail(p, others) && open_and_led(p, others) >= 2;
 }
 
 /* The members that shards are added for. 0 while a new one may still be starting, so that they can begin on it. */
@@ -167,7 +181,7 @@ void sched_shard_count_step(struct plan *p)
             use_further(p);
         else if (lasts)
             use_homes_and_further(p);
-        if (takes_mail(p, (struct range){1, (uint32_t)p->c.n_places}))
+        if (may_close_0(p))
             set_life(p, 0, WIRE_SHARD_CLOSED, false);
     }
     seal_and_retire(p);

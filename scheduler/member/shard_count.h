@@ -5,6 +5,8 @@
  *   more                           two for each member, but not shard 0
  *   more, and at least five        the same, but no home
  *
+ * Shard 0 stays open until at least two other open shards, and half of the added ones, have leaders.
+ *
  * A number is never used again. So that numbers do not run out, shards stop retiring, and stay closed, when only
  * SHARD_COUNT_KEPT are left.
  *

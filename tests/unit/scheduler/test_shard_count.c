@@ -201,7 +201,7 @@ static void test_replacing_a_machine_makes_no_shards(void **state)
     for (uint32_t n_homes = 1; n_homes <= 4; n_homes++) {
         struct world *w = found(3, n_homes);
         resize(w, 4, 10);
-        assert_int_equal(homes(w, WIRE_SHARD_OPEN), PR_MAX(n_homes - 1, 1U));
+        assert_int_equal(homes(w, WIRE_SHARD_OPEN), n_homes <= 2 ? n_homes : n_homes - 1);
         resize(w, 3, 10);
         assert_int_equal(w->c.n_places, n_homes);
         assert_int_equal(homes(w, WIRE_SHARD_OPEN), n_homes);
@@ -210,6 +210,27 @@ static void test_replacing_a_machine_makes_no_shards(void **state)
         run(w, 3);
         assert_int_equal(homes(w, WIRE_SHARD_OPEN), n_homes - 1);
         assert_int_equal(homes(w, WIRE_SHARD_OPEN) + further(w, WIRE_SHARD_OPEN), 8);
+        end(w);
+    }
+}
+
+static void test_shard_0_closes_when_the_added_shards_are_led(void **state)
+{
+    static const struct {
+        uint32_t homes;
+        unsigned steps_with_four;
+    } cases[] = {{1, 5}, {2, 5}, {2, 0}, {16, 0}};
+    (void)state;
+    for (size_t i = 0; i < PR_ARRAY_LEN(cases); i++) {
+        struct world *w = found(3, cases[i].homes);
+        w->stuck = true;
+        resize(w, 4, cases[i].steps_with_four);
+        resize(w, 5, 5);
+        assert_int_equal(further(w, WIRE_SHARD_OPEN), 10);
+        assert_int_equal(w->c.places[0].life, WIRE_SHARD_OPEN);
+        w->stuck = false;
+        run(w, 1);
+        assert_int_equal(w->c.places[0].life, WIRE_SHARD_CLOSED);
         end(w);
     }
 }
@@ -321,6 +342,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_large_cluster_begins_with_its_shards),
         cmocka_unit_test(test_replacing_a_machine_makes_no_shards),
+        cmocka_unit_test(test_shard_0_closes_when_the_added_shards_are_led),
         cmocka_unit_test(test_growing_and_shrinking),
         cmocka_unit_test(test_new_shards_wait_for_a_new_member),
         cmocka_unit_test(test_old_lanes_keep_the_homes_open),
