@@ -16,6 +16,7 @@
 #include "common/conf/config_ingress.h"
 #include "common/conf/config_local.h"
 #include "common/conf/config_queue.h"
+#include "common/conf/config_reputation.h"
 #include "common/conf/config_replies.h"
 #include "common/conf/config_routes.h"
 #include "common/conf/config_suppression.h"
@@ -279,6 +280,7 @@ struct pr_config {
         bool enabled, sample_data;
         uint64_t size_bytes;
     } statistics;
+    struct pr_conf_reputation reputation;
     struct pr_conf_suppression suppression;
     struct pr_conf_feedback feedback;
     struct pr_conf_customers customers;

@@ -33,6 +33,10 @@ enum mail_event {
     MAIL_EVENT_DOMAIN_KEY_PENDING,
     MAIL_EVENT_DOMAIN_KEY_ROTATED,
     MAIL_EVENT_DOMAIN_KEY_REMOVED,
+    /* Of a tenant or campaign, from WIRE_LEVEL_STATISTICS on. */
+    MAIL_EVENT_GUARD_SLOWED,
+    MAIL_EVENT_GUARD_SUSPENDED,
+    MAIL_EVENT_GUARD_LIFTED,
     MAIL_EVENT_NR,
 };
 extern const char *const pr_mail_event_names[MAIL_EVENT_NR];

@@ -22,6 +22,10 @@ const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1] = {
     [PR_PROBLEM_LIST_OUTDATED] = "suppression_outdated",
     [PR_PROBLEM_DOMAIN_UPKEEP] = "domains_stalled",
     [PR_PROBLEM_STATISTICS_BEHIND] = "statistics_behind",
+    [PR_PROBLEM_SOURCE_BLOCKED] = "source_blocked",
+    [PR_PROBLEM_PROVIDER_DEFERRING] = "provider_deferring",
+    [PR_PROBLEM_COMPLAINT_RATE] = "complaint_rate",
+    [PR_PROBLEM_GUARD_FAILING] = "guard_failing",
     [PR_PROBLEM_MASTER_KEY] = "master_key_missing",
 };
 
@@ -38,6 +42,10 @@ static const char *const runbooks[PR_PROBLEM_KIND_NR] = {
     [PR_PROBLEM_LIST_OUTDATED] = "docs/runbooks.md#the-suppression-list-is-out-of-date",
     [PR_PROBLEM_DOMAIN_UPKEEP] = "docs/runbooks.md#sending-domains-are-not-verified",
     [PR_PROBLEM_STATISTICS_BEHIND] = "docs/runbooks.md#statistics-are-behind",
+    [PR_PROBLEM_SOURCE_BLOCKED] = "docs/runbooks.md#a-source-ip-is-blocked",
+    [PR_PROBLEM_PROVIDER_DEFERRING] = "docs/runbooks.md#a-provider-defers-far-more-than-usual",
+    [PR_PROBLEM_COMPLAINT_RATE] = "docs/runbooks.md#the-complaint-rate-is-high",
+    [PR_PROBLEM_GUARD_FAILING] = "docs/runbooks.md#the-reputation-guard-cannot-act",
     [PR_PROBLEM_MASTER_KEY] = "docs/runbooks.md#a-master-key-is-missing",
 };
 

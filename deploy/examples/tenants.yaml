@@ -68,3 +68,18 @@ queue:
   lifetimes:
     - {class: transactional, lifetime: 2h}
     - {tenant: shop, lifetime: 1d}
+
+# Delivery health, and the guard that stops a tenant or campaign with too many bounces or complaints: docs/send/reputation.md.
+reputation:
+  interval: 10s
+  public_tenant_metrics: false
+  health: {blocked: anywhere, deferrals: 20%, min_deferrals: 100, complaints: 0.08%, min_delivered: 1000}
+  guard:
+    enabled: false                 # needs statistics.enabled
+    window: 1d
+    min_recipients: 500
+    min_complaints: 3
+    slow: {bounces: 5%, complaints: 0.1%, rate: 10/min}
+    suspend: {bounces: 10%, complaints: 0.3%}
+    exempt_transactional: true
+    exempt_tenants: []

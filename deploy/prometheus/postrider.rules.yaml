@@ -256,7 +256,57 @@ groups:
         annotations:
           summary: "{{ $value }} times another host wants no mail from one of our addresses"
           description: "`postrider backoff list` lists them with the refusals. Nothing is returned to senders because of it: transactional mail leaves from another source of its pool, and all other mail waits."
-          runbook_url: docs/runbooks.md#blocked-by-policy
+          runbook_url: docs/runbooks.md#a-source-ip-is-blocked
+      - alert: PostriderProviderDeferring
+        expr: >-
+          sum by (namespace) (postrider_problems{kind="provider_deferring"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A provider defers far more mail than usual"
+          description: "`postrider status` names it, and postrider_provider_deferral_ratio has the share."
+          runbook_url: docs/runbooks.md#a-provider-defers-far-more-than-usual
+      - alert: PostriderComplaintRate
+        expr: >-
+          sum by (namespace) (postrider_problems{kind="complaint_rate"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A complaint rate is near Gmail's bound of 0.1%, or above"
+          description: "`postrider status` names the provider or tenant."
+          runbook_url: docs/runbooks.md#the-complaint-rate-is-high
+      - alert: PostriderComplaintRateCritical
+        expr: >-
+          max by (namespace, provider, tenant) (postrider_provider_complaint_ratio or postrider_tenant_complaint_ratio) >= 0.0025
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The complaint rate for {{ $labels.provider }}{{ $labels.tenant }} is {{ $value | humanizePercentage }}"
+          description: "Gmail's limit is 0.3%. Find the sender and suspend its mail."
+          runbook_url: docs/runbooks.md#the-complaint-rate-is-high
+      - alert: PostriderGuardActed
+        expr: >-
+          max by (namespace, action) (postrider_guard_suspensions) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The reputation guard has {{ $labels.action }} {{ $value }} tenants or campaigns"
+          description: "`postrider suspensions` gives the reasons. It lasts until you resume them."
+          runbook_url: docs/runbooks.md#the-reputation-guard-has-acted
+      - alert: PostriderGuardFailing
+        expr: >-
+          sum by (namespace) (postrider_problems{kind="guard_failing"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Bounce and complaint rates are not checked or not acted on"
+          description: "Mail is sent as before. `postrider status` gives the reason."
+          runbook_url: docs/runbooks.md#the-reputation-guard-cannot-act
       - alert: PostriderReplyAlert
         expr: >-
           sum by (namespace) (postrider_silences{about="alert"}) > 0

@@ -576,7 +576,7 @@ tests:
           - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderSuppressionOutdated", alertstate="firing"}'
             value: 1
 
-  - name: statistics are behind
+  - name: PostriderStatisticsBehind
     interval: 1m
     input_series:
       - series: 'postrider_problems{namespace="mail",instance="a",kind="statistics_behind"}'
@@ -638,4 +638,74 @@ tests:
         eval_time: 8m
         exp_samples:
           - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderShortOfResources", alertstate="firing"}'
+            value: 1
+
+  - name: PostriderProviderDeferring
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",kind="provider_deferring"}'
+        values: 0x2 1x8
+      - series: 'postrider_problems{namespace="well",kind="provider_deferring"}'
+        values: 0x6 1x4
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderProviderDeferring", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="warning", alertname="PostriderProviderDeferring", alertstate="firing"}'
+            value: 1
+
+  - name: PostriderComplaintRate
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",kind="complaint_rate"}'
+        values: 0x2 1x8
+      - series: 'postrider_problems{namespace="well",kind="complaint_rate"}'
+        values: 0x6 1x4
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderComplaintRate", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="warning", alertname="PostriderComplaintRate", alertstate="firing"}'
+            value: 1
+
+  - name: PostriderComplaintRateCritical
+    interval: 1m
+    input_series:
+      - series: 'postrider_provider_complaint_ratio{namespace="mail",provider="yahoo"}'
+        values: 0.002x2 0.0026x8
+      - series: 'postrider_provider_complaint_ratio{namespace="well",provider="yahoo"}'
+        values: 0.002x6 0.0026x4
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderComplaintRateCritical", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", provider="yahoo", severity="critical", alertname="PostriderComplaintRateCritical", alertstate="firing"}'
+            value: 1
+
+  - name: PostriderGuardActed
+    interval: 1m
+    input_series:
+      - series: 'postrider_guard_suspensions{namespace="mail",action="slowed"}'
+        values: 0x2 2x8
+      - series: 'postrider_guard_suspensions{namespace="well",action="slowed"}'
+        values: 0x6 2x4
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderGuardActed", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", action="slowed", severity="warning", alertname="PostriderGuardActed", alertstate="firing"}'
+            value: 1
+
+  - name: PostriderGuardFailing
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",kind="guard_failing"}'
+        values: 0x2 1x8
+      - series: 'postrider_problems{namespace="well",kind="guard_failing"}'
+        values: 0x6 1x4
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderGuardFailing", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="warning", alertname="PostriderGuardFailing", alertstate="firing"}'
             value: 1

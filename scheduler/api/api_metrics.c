@@ -10,8 +10,21 @@
 #include "common/net/problems.h"
 #include "scheduler/api/api.h"
 #include "scheduler/events/webhooks/webhooks.h"
+#include "scheduler/reputation/reputation.h"
 
 enum { TOP_DEFAULT = 50, TOP_MAX = 200, SPARE = 4 };
+
+/* Tenants may reach /metrics too, and must not learn of each other. */
+static bool may_see_tenants(struct node *n, const struct pr_http_request *req)
+{
+    struct sched_api_caller caller;
+    struct pr_config *c = sched_node_config(n);
+    sched_api_caller(n, req, &caller);
+    bool may = c->reputation.public_tenant_metrics || (caller.role >= API_VIEWER && caller.tenant.len == 0);
+    sched_api_caller_fini(&caller);
+    pr_config_unref(c);
+    return may;
+}
 
 void sched_api_metrics(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
@@ -19,6 +32,8 @@ void sched_api_metrics(void *data, const struct pr_http_request *req, struct pr_
     sched_node_collect_metrics(n);
     sched_consumers_metrics(n->consumers, pr_http_metrics_format(req), &out->body);
     sched_webhooks_metrics(n->webhooks, pr_http_metrics_format(req), &out->body);
+    if (n->reputation != NULL)
+        sched_reputation_metrics(n->reputation, may_see_tenants(n, req), pr_http_metrics_format(req), &out->body);
     pr_problems_metrics(n->log, pr_http_metrics_format(req), &out->body);
     pr_http_metrics(req, n->metrics, out);
 }

@@ -41,6 +41,9 @@ void sched_api_write_suspension(const struct suspension *x, struct pr_buf *b)
             J_OR_NULL(x->until_ms != UINT64_MAX, J_UINT("until_ms", x->until_ms)), J_SLICE("by", x->by), J_SLICE("reason", x->reason));
     if (x->of == SUSPENSION_OF_LIMITS)
         write_limits(x->limits, b);
+    else
+        for (struct pr_slice rest = x->limits, key, value; sched_suspension_limit_next(&rest, &key, &value);)
+            pr_json(b, J_KEY(key), J_SLICE(NULL, value));
     pr_json(b, J_CLOSE_OBJECT);
 }
 

@@ -71,6 +71,7 @@ struct node {
     struct statistics *statistics;       /* scheduler/stats/statistics.h */
     struct key_maker *key_maker;         /* scheduler/domains/key_maker.h */
     struct verifier *verifier;           /* scheduler/domains/verifier.h */
+    struct reputation *_Atomic reputation; /* scheduler/reputation/reputation.h; NULL until the shards run */
     _Atomic uint64_t refusal_logged_ms; /* when a refusal was last logged; monotonic */
     struct traffic *traffic;
     struct pr_config *config;       /* other threads use sched_node_config */

@@ -73,7 +73,7 @@ static void put_suspension(const struct why *w, const struct suspension *s, cons
     } else {
         pr_buf_printf(out, "%s %s ", the, sched_suspension_scopes[s->scope]);
         sched_suspension_say(s->scope, s->name, out);
-        pr_buf_printf(out, " is suspended by %.*s ", PR_SLICE_ARG(s->by));
+        pr_buf_printf(out, " is %s by %.*s ", sched_suspension_leeway(s->limits).rate.count != 0 ? "slowed" : "suspended", PR_SLICE_ARG(s->by));
     }
     put_until(w, s, out);
 }

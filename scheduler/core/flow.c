@@ -136,7 +136,7 @@ static bool unread_due(const struct sched *s, const struct flow *f)
 static uint32_t backlog_of(const struct sched *s, const struct flow *f)
 {
     uint64_t there = f->more ? SCHED_SCAN_MAX : 1;
-    if (f->tenant->stop != NULL)
+    if (sched_flow_is_stopped(f))
         return 0;
     if (!unread_due(s, f) && f->flush == NULL)
         return f->ring_n;
@@ -147,7 +147,7 @@ static uint32_t backlog_of(const struct sched *s, const struct flow *f)
 
 static uint64_t work_due(const struct sched *s, const struct flow *f)
 {
-    if (f->tenant->stop != NULL)
+    if (sched_flow_is_stopped(f))
         return UINT64_MAX;
     if (f->ring_n > 0)
         return pr_list_entry(f->ring.next, struct job, link)->key.due_ms;
@@ -158,7 +158,7 @@ static uint64_t work_due(const struct sched *s, const struct flow *f)
 
 static void update_timer(struct sched *s, struct flow *f)
 {
-    if (f->tenant->stop != NULL) {
+    if (sched_flow_is_stopped(f)) {
         pr_timerq_cancel(&s->due, &f->timer);
     } else if (f->cold) {
         if (!pr_timer_armed(&f->timer)) /* queued after the other cold flows */
@@ -175,7 +175,7 @@ void sched_flow_update(struct sched *s, struct flow *f)
     struct dest *d = f->queue->dest;
     if (f->flush != NULL && s->now.mono.ms >= f->flush->until.ms)
         sched_flush_end(f);
-    if (f->tenant->stop != NULL)
+    if (sched_flow_is_stopped(f))
         sched_flow_unload(s, f);
     uint64_t due = work_due(s, f);
     bool work = due != UINT64_MAX;
@@ -206,7 +206,7 @@ void sched_flow_unread(struct flow *f, const struct sched_key *key)
 bool sched_flow_admits(const struct sched *s, const struct flow *f, const struct sched_key *key)
 {
     /* Before the cursor there are no unread rows; after it, head_due gives the first. */
-    return f->tenant->stop == NULL && !f->cold && key->due_ms <= s->now.wall.ms && f->ring_n < f->window &&
+    return !sched_flow_is_stopped(f) && !f->cold && key->due_ms <= s->now.wall.ms && f->ring_n < f->window &&
            (key->due_ms < f->head_due || key_cmp(key, &f->cursor) < 0);
 }
 

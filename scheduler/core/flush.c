@@ -30,7 +30,7 @@ static void flush_begin(struct sched *s, struct flow *f)
 static uint64_t waiting(const struct flow *f)
 {
     uint64_t busy = f->jobs - f->ring_n;
-    return f->tenant->stop != NULL || f->rows < busy ? 0 : f->rows - busy;
+    return sched_flow_is_stopped(f) || f->rows < busy ? 0 : f->rows - busy;
 }
 
 static bool is_meant(const struct dest *d, struct pr_slice destination)

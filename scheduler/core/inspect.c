@@ -91,9 +91,11 @@ static void describe(const struct sched *s, const struct dest *d, struct sched_d
     pr_list_foreach(it, tmp, &d->flows) {
         const struct flow *f = pr_list_entry(it, struct flow, of_dest);
         uint64_t due = f->head_due, left = f->rows > f->jobs ? f->rows - f->jobs : 0;
-        if (f->tenant->stop != NULL) {
+        const struct tenant_stop *stop = sched_tenant_stop(f->tenant, f->class_);
+        if (stop != NULL && (sched_flow_is_stopped(f) || sched_quota_is_slowed(f->queue))) {
+            left += f->ring_n;
             if (left > most)
-                ret->stopped_tenant = pr_slice_str(f->tenant->stop->tenant);
+                ret->stopped_tenant = pr_slice_str(stop->tenant);
             most = PR_MAX(most, left);
             ret->stopped += left;
             continue;

@@ -105,11 +105,11 @@ struct flow {
 struct tenant {
     struct tenant *whole; /* itself, or the tenant that this is a part of: a campaign, or a login or sender of those without a tenant */
     struct tenant *turns; /* itself, or whose turns this campaign uses */
-    const struct tenant_stop *stop; /* set while its mail is suspended */
+    const struct tenant_stop *stop[2]; /* set while its mail is suspended or slowed; [1]: its transactional mail */
     uint64_t id, rows;    /* rows: of a whole tenant */
     size_t refs;          /* flows and parts */
     struct pr_list queues; /* of a whole tenant */
-    bool changed;
+    bool changed, rate_changed;
     size_t name_len;
     char name[];
 };
@@ -138,7 +138,19 @@ struct queue {
 struct tenant_stop {
     char *tenant; /* as in flows; a campaign of all tenants has an empty one */
     pr_mono until;
+    struct sched_leeway leeway;
 };
+
+static inline const struct tenant_stop *sched_tenant_stop(const struct tenant *t, unsigned class_)
+{
+    return t->stop[class_ == MAIL_CLASS_TRANSACTIONAL];
+}
+
+static inline bool sched_flow_is_stopped(const struct flow *f)
+{
+    const struct tenant_stop *stop = sched_tenant_stop(f->tenant, f->class_);
+    return stop != NULL && stop->leeway.rate_count == 0;
+}
 
 struct dest_class {
     struct pr_list queues; /* those with work; the first is served next */
@@ -404,7 +416,9 @@ void sched_tenant_leave(struct sched *s, struct tenant *t);
 
 /* tenant_stop.c */
 /* What mail with this tenant and campaign waits for, or NULL. */
-const struct tenant_stop *sched_tenant_stop_find(const struct sched *s, struct pr_slice name);
+void sched_tenant_stops_find(const struct sched *s, struct tenant *t);
+/* Whose queue the flow belongs in. A slowed campaign has its own, because whole queues wait for a quota. */
+struct tenant *sched_flow_turns(const struct flow *f);
 void sched_tenant_stops_expire(struct sched *s);
 void sched_tenant_stops_fini(struct sched *s);
 
@@ -412,6 +426,9 @@ void sched_tenant_stops_fini(struct sched *s);
 void sched_quotas_init(struct sched *s);
 void sched_quotas_fini(struct sched *s);
 void sched_quota_open(struct sched *s, struct queue *q);
+void sched_quota_reopen(struct sched *s, struct queue *q);
+/* It waits for the rate of a sched_leeway. */
+bool sched_quota_is_slowed(const struct queue *q);
 void sched_quota_close(struct sched *s, struct queue *q);
 /* It has a wallet: may its next job go? False: it has left the ring, and comes back with a ticket. */
 bool sched_quota_may(struct sched *s, struct queue *q);

@@ -1,8 +1,9 @@
 /* quota_purse.c - queues and jobs whose mail needs tickets (quota.h).
  *
- * Such a queue has a wallet with up to three purses: for its tenant at this destination, for its tenant everywhere, and
- * for its new source. When its turn comes and a purse has no ticket, the queue is parked there: it leaves the ring of
- * its class, so all others go on, and the lanes give their credit to them. A ticket brings it back.
+ * Such a queue has a wallet with up to four purses: for its slowed tenant or campaign, for its tenant at this
+ * destination, for its tenant everywhere, and for its new source. When its turn comes and a purse has no ticket, the
+ * queue is parked there: it leaves the ring of its class, so all others go on, and the lanes give their credit to them.
+ * A ticket brings it back.
  *
  * Other queues have no wallet, and cost one look at a pointer. */
 #include "scheduler/core/quota_purse.h"
@@ -10,9 +11,10 @@
 #include <string.h>
 
 enum {
-    WALLET_MAX = 3,
+    WALLET_MAX = 4,
     WANT_MAX = 1000,
-    NAME_MARK = 0x1d, /* between tenant and destination, which is empty for "everywhere" */
+    NAME_MARK = 0x1d,   /* between tenant and destination, which is empty for "everywhere" */
+    SLOWED_MARK = 0x1c, /* ends the name of a slowed tenant or campaign */
     TOLD_EACH = 8,
     SOON_MS = 5000,
     UNANSWERED_MS = 3000,
@@ -121,6 +123,13 @@ static struct wallet *wallet_new(struct sched *s, const struct queue *q, const s
     struct wallet w = {.refs = 1};
     struct pr_buf name = {0};
     uint32_t keeper;
+    const struct tenant_stop *stop = sched_tenant_stop(q->tenant, class_);
+    if (stop != NULL && stop->leeway.rate_count != 0) {
+        pr_buf_printf(&name, "%s%c%c", stop->tenant, NAME_MARK, SLOWED_MARK);
+        wallet_add(
+            s, &w, &name, (uint32_t)(pr_hash(pr_buf_slice(&name), 0) % s->cfg.n_shards), class_,
+            &(struct sched_quota){.rate_count = stop->leeway.rate_count, .rate_per_ms = stop->leeway.rate_per_ms});
+    }
     for (size_t i = 0; s->act->quota != NULL && i < PR_ARRAY_LEN(places); i++) {
         struct sched_quota limit = {0};
         if (!s->act->quota(s->data, tenant, places[i], &limit))
@@ -349,7 +358,7 @@ static void recount_lanes(struct sched *s, const struct tenant *only)
     }
 }
 
-static void reopen(struct sched *s, struct queue *q)
+void sched_quota_reopen(struct sched *s, struct queue *q)
 {
     bool parked = q->parked_at != NULL;
     sched_quota_close(s, q);
@@ -364,7 +373,7 @@ void sched_quotas_configure(struct sched *s, struct pr_now now)
     size_t it = 0;
     sched_step_begin(s, now);
     for (struct queue *q; (q = pr_map_next(&s->queues, &it, NULL)) != NULL;)
-        reopen(s, q);
+        sched_quota_reopen(s, q);
     recount_lanes(s, NULL);
     for (size_t i = 0; i < s->n_dests; i++)
         if (s->dests[i] != NULL)
@@ -380,7 +389,7 @@ void sched_quotas_configure_tenant(struct sched *s, struct pr_now now, struct pr
         return;
     sched_step_begin(s, now);
     pr_list_foreach (it, tmp, &t->queues)
-        reopen(s, pr_list_entry(it, struct queue, of_tenant));
+        sched_quota_reopen(s, pr_list_entry(it, struct queue, of_tenant));
     recount_lanes(s, t);
     pr_list_foreach (it, tmp, &t->queues)
         sched_dispatch(s, pr_list_entry(it, struct queue, of_tenant)->dest);
@@ -436,6 +445,12 @@ bool sched_quota_alone(const struct queue *q)
     for (uint32_t i = 0; q->wallet != NULL && i < q->wallet->n; i++)
         alone = alone || q->wallet->purses[i]->limit.connections != 0;
     return alone;
+}
+
+bool sched_quota_is_slowed(const struct queue *q)
+{
+    const struct purse *p = q->parked_at;
+    return p != NULL && p->name.ptr[p->name.len - 1] == SLOWED_MARK;
 }
 
 bool sched_quota_waits(const struct sched *s, const struct queue *q, struct quota_wait *ret)

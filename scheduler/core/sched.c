@@ -200,7 +200,7 @@ void sched_flow_added(struct sched *s, struct pr_now now, const struct sched_flo
     sched_step_begin(s, now);
     struct flow *f = sched_flow_new(s, spec);
     struct dest *d = sched_dest_open(s, spec->destination, spec->pool);
-    sched_flow_attach(s, f, sched_queue_get(s, d, spec->class_, f->tenant->turns, spec->weight, false));
+    sched_flow_attach(s, f, sched_queue_get(s, d, spec->class_, sched_flow_turns(f), spec->weight, false));
     sched_step_end(s);
 }
 
@@ -208,7 +208,7 @@ static void move(struct sched *s, struct flow *f, struct dest *d, bool counted)
 {
     uint32_t weight = f->queue->weight;
     sched_flow_detach(s, f);
-    sched_flow_attach(s, f, sched_queue_get(s, d, (enum mail_class)f->class_, f->tenant->turns, weight, counted));
+    sched_flow_attach(s, f, sched_queue_get(s, d, (enum mail_class)f->class_, sched_flow_turns(f), weight, counted));
     sched_dispatch(s, d);
 }
 
@@ -267,7 +267,7 @@ static void file(struct sched *s, struct flow *f, const struct sched_row *row)
     struct job *j = sched_flow_admits(s, f, &row->key) ? sched_job_new(s, f, row, false) : NULL;
     if (j == NULL) {
         sched_flow_unread(f, &row->key);
-        if (f->cold && s->dispatching && f->tenant->stop == NULL)
+        if (f->cold && s->dispatching && !sched_flow_is_stopped(f))
             sched_flow_read_cold(s, f); /* new mail must not wait until all flows have been read after a takeover */
         return;
     }

@@ -275,6 +275,12 @@ uint64_t sched_flow_waiting(const struct sched *s, uint32_t flow);
  * end normally. Writes nothing, and does not affect other tenants. Call it after sched_start; the flows need not be known yet.
  * A campaign is named as pr_mail_flow_campaign does. */
 void sched_suspend_tenant(struct sched *s, struct pr_now now, struct pr_slice tenant, pr_mono until);
+/* The same with exceptions; it replaces a suspension of that name. All zero: none. */
+struct sched_leeway {
+    bool transactional;               /* such mail is not affected */
+    uint64_t rate_count, rate_per_ms; /* the rest is sent at this rate, which is a quota over all shards and destinations */
+};
+void sched_restrain_tenant(struct sched *s, struct pr_now now, struct pr_slice tenant, pr_mono until, struct sched_leeway leeway);
 void sched_resume_tenant(struct sched *s, struct pr_now now, struct pr_slice tenant);
 
 /* ---- quotas (quota.h) ---- */

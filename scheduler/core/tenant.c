@@ -17,7 +17,7 @@ static struct tenant *get(struct sched *s, struct pr_slice name)
     t->name_len = name.len;
     if (name.len > 0)
         memcpy(t->name, name.ptr, name.len);
-    t->stop = sched_tenant_stop_find(s, name);
+    sched_tenant_stops_find(s, t);
     (void)pr_map_put_str(&s->tenants, name, t);
     return t;
 }

@@ -5,40 +5,76 @@
  * The shell stores suspensions and replicates them. They end at their time, or when the shell ends them. */
 #include "scheduler/core/internal.h"
 
-/* Mail of a campaign waits for three suspensions: of its tenant, of the campaign, and of the tenant's campaign of that name. */
-const struct tenant_stop *sched_tenant_stop_find(const struct sched *s, struct pr_slice name)
+/* A suspension wins against a rate; otherwise the first one counts. */
+static void consider(const struct sched *s, struct pr_slice name, const struct tenant_stop *found[2])
 {
-    struct pr_slice tenant = pr_mail_tenant_of(name), campaign = pr_mail_campaign_of(name);
+    const struct tenant_stop *stop = pr_map_get_str(&s->stops, name);
+    for (int i = 0; stop != NULL && i < (stop->leeway.transactional ? 1 : 2); i++)
+        if (found[i] == NULL || (found[i]->leeway.rate_count != 0 && stop->leeway.rate_count == 0))
+            found[i] = stop;
+}
+
+/* Mail of a campaign waits for three suspensions: of its tenant, of the campaign, and of the tenant's campaign of that name. */
+void sched_tenant_stops_find(const struct sched *s, struct tenant *t)
+{
+    struct pr_slice name = pr_slice(t->name, t->name_len), tenant = pr_mail_tenant_of(name), campaign = pr_mail_campaign_of(name);
+    t->stop[0] = t->stop[1] = NULL;
     if (s->stops.count == 0)
-        return NULL;
-    const struct tenant_stop *stop = pr_map_get_str(&s->stops, tenant);
-    for (int all = 0; all < 2 && stop == NULL && campaign.len > 0; all++) {
+        return;
+    consider(s, tenant, t->stop);
+    for (int all = 0; all < 2 && campaign.len > 0; all++) {
         struct pr_buf text = {0};
         pr_mail_flow_campaign(all ? pr_slice("", 0) : tenant, campaign, &text);
-        stop = pr_map_get_str(&s->stops, pr_buf_slice(&text));
+        consider(s, pr_buf_slice(&text), t->stop);
         pr_buf_fini(&text);
     }
-    if (stop == NULL)
-        stop = pr_map_get_str(&s->stops, PR_SLICE_LIT(SCHED_UNREAD_TENANTS));
-    return stop != NULL ? stop : pr_map_get_str(&s->stops, PR_SLICE_LIT(SCHED_ALL_TENANTS));
+    consider(s, PR_SLICE_LIT(SCHED_UNREAD_TENANTS), t->stop);
+    consider(s, PR_SLICE_LIT(SCHED_ALL_TENANTS), t->stop);
+}
+
+struct tenant *sched_flow_turns(const struct flow *f)
+{
+    struct tenant *t = f->tenant;
+    return sched_flow_is_stopped(f) || sched_tenant_stop(t, f->class_) == sched_tenant_stop(t->turns, f->class_) ? t->turns : t;
+}
+
+static bool is_slowed(const struct tenant *t)
+{
+    return (t->stop[0] != NULL && t->stop[0]->leeway.rate_count != 0) || (t->stop[1] != NULL && t->stop[1]->leeway.rate_count != 0);
+}
+
+static void arrange(struct sched *s, struct flow *f)
+{
+    const struct queue q = *f->queue;
+    if (q.tenant->rate_changed)
+        sched_quota_reopen(s, f->queue);
+    if (!f->tenant->changed)
+        return;
+    sched_flow_update(s, f);
+    if (sched_flow_turns(f) != q.tenant) {
+        sched_flow_detach(s, f);
+        sched_flow_attach(s, f, sched_queue_get(s, q.dest, (enum mail_class)q.class_, sched_flow_turns(f), q.weight, q.counted));
+    }
 }
 
 static void apply(struct sched *s)
 {
     size_t it = 0;
     for (struct tenant *t; (t = pr_map_next(&s->tenants, &it, NULL)) != NULL;) {
-        const struct tenant_stop *stop = sched_tenant_stop_find(s, pr_slice(t->name, t->name_len));
-        t->changed = stop != t->stop;
-        t->stop = stop;
+        const struct tenant_stop *before[2] = {t->stop[0], t->stop[1]};
+        bool was_slowed = is_slowed(t);
+        sched_tenant_stops_find(s, t);
+        t->changed = before[0] != t->stop[0] || before[1] != t->stop[1];
+        t->rate_changed = t->changed && (was_slowed || is_slowed(t));
     }
     it = 0;
-    for (struct flow *f; (f = pr_map_next(&s->flows, &it, NULL)) != NULL;) {
-        if (!f->tenant->changed)
-            continue;
-        sched_flow_update(s, f);
-        if (f->tenant->stop == NULL)
+    for (struct flow *f; (f = pr_map_next(&s->flows, &it, NULL)) != NULL;)
+        if (f->tenant->changed || f->tenant->turns->changed)
+            arrange(s, f);
+    it = 0;
+    for (struct flow *f; (f = pr_map_next(&s->flows, &it, NULL)) != NULL;)
+        if (f->tenant->changed && !sched_flow_is_stopped(f))
             sched_dispatch(s, f->queue->dest);
-    }
 }
 
 static void look_ahead(struct sched *s)
@@ -60,19 +96,21 @@ static void end(struct sched *s, struct pr_slice name)
     pr_free(stop);
 }
 
-void sched_suspend_tenant(struct sched *s, struct pr_now now, struct pr_slice tenant, pr_mono until)
+void sched_restrain_tenant(struct sched *s, struct pr_now now, struct pr_slice tenant, pr_mono until, struct sched_leeway leeway)
 {
     sched_step_begin(s, now);
-    struct tenant_stop *stop = pr_map_get_str(&s->stops, tenant);
-    if (stop == NULL) {
-        stop = pr_new(struct tenant_stop);
-        stop->tenant = pr_strndup(tenant.ptr, tenant.len);
-        (void)pr_map_put_str(&s->stops, tenant, stop);
-        apply(s);
-    }
-    stop->until = until;
+    struct tenant_stop *stop = pr_new(struct tenant_stop), *before = pr_map_del_str(&s->stops, tenant);
+    *stop = (struct tenant_stop){before != NULL ? before->tenant : pr_strndup(tenant.ptr, tenant.len), until, leeway};
+    (void)pr_map_put_str(&s->stops, tenant, stop);
+    apply(s);
+    pr_free(before);
     look_ahead(s);
     sched_step_end(s);
+}
+
+void sched_suspend_tenant(struct sched *s, struct pr_now now, struct pr_slice tenant, pr_mono until)
+{
+    sched_restrain_tenant(s, now, tenant, until, (struct sched_leeway){0});
 }
 
 void sched_resume_tenant(struct sched *s, struct pr_now now, struct pr_slice tenant)

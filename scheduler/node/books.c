@@ -1,5 +1,6 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/limit_rows.h"
+#include "scheduler/reputation/reputation.h"
 #include "scheduler/state/silence_book.h"
 #include "scheduler/state/stop_book.h"
 
@@ -16,6 +17,7 @@ static void note_silences(struct node *n)
     struct silences l = {.map = {0}};
     sched_api_known_silences(n, &l);
     sched_silence_book_set(n->silences, &l, pr_clock_now().wall.ms, n->config->delivery.blocked_after_ms);
+    sched_reputation_second(n->reputation, n->config, &l);
     sched_silences_fini(&l);
 }
 

@@ -32,6 +32,7 @@
 #include "scheduler/state/metrics.h"
 #include "scheduler/state/silence_book.h"
 #include "scheduler/state/stop_book.h"
+#include "scheduler/reputation/reputation.h"
 #include "scheduler/shard/customers_node.h"
 
 enum { SECOND_MS = 1000, LEAVE_MS = 5000, LEAVE_LOOK_MS = 20, HTTP_THREADS = 4, HTTP_WORKERS = 16 };
@@ -253,6 +254,7 @@ static void release(struct node *n)
     sched_statistics_stop(n->statistics);
     sched_suppressor_stop(n->suppressor);
     sched_verifier_stop(n->verifier);
+    sched_reputation_free(n->reputation);
     sched_node_group_stop(n);
     if (bus != NULL) {
         sched_bus_server_stop(bus);

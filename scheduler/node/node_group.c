@@ -14,6 +14,7 @@
 #include "scheduler/node/replica_keeper.h"
 #include "scheduler/node/replica_start.h"
 #include "scheduler/node/reporter.h"
+#include "scheduler/reputation/reputation.h"
 #include "scheduler/state/keyring.h"
 
 static bool clustered(const struct node *n)
@@ -167,6 +168,7 @@ int sched_node_group_serve(struct node *n)
     n->consumers = sched_consumers_start(sched_node_events(n), n->config);
     n->webhooks = sched_webhooks_new(sched_node_events(n));
     n->suppressor = sched_suppressor_start(&n->replicas, n->writes, n->config, n->log, n->metrics);
+    n->reputation = sched_reputation_new((struct reputation_node){&n->replicas, n->writes, n->log, n->metrics});
     sched_node_tell_bus(n, BUS_POST_OPEN, shards);
     pr_info(n->log, "serving", PR_U("shards", shards), PR_S("bus", n->config->bus.address));
     if (!clustered(n))

@@ -3,9 +3,10 @@
 #include "common/base/array.h"
 #include "scheduler/storage/queue/queue_read.h"
 #include "common/conf/load.h"
+#include "common/conf/parse/value.h"
 #include "common/mail/envelope.h"
 
-enum { VERSION = 1 };
+enum { VERSION = 1, VERSION_WITH_LEEWAY = 2 };
 
 /* Keys such as suspend/example.com, suspend-tenant/acme, limits/example.com */
 static const char *const prefixes[SUSPENSION_OF_NR] = {[SUSPENSION_OF_MAIL] = "suspend", [SUSPENSION_OF_LIMITS] = "limits"};
@@ -67,12 +68,13 @@ static void put_text(struct pr_buf *out, struct pr_slice text) { pr_buf_len32(ou
 
 void sched_suspension_encode(const struct suspension *x, struct pr_buf *out)
 {
-    pr_buf_le32(out, VERSION);
+    bool leeway = x->of == SUSPENSION_OF_MAIL && x->limits.len > 0;
+    pr_buf_le32(out, leeway ? VERSION_WITH_LEEWAY : VERSION);
     pr_buf_le64(out, x->since_ms);
     pr_buf_le64(out, x->until_ms);
     put_text(out, x->by);
     put_text(out, x->reason);
-    if (x->of == SUSPENSION_OF_LIMITS)
+    if (x->of == SUSPENSION_OF_LIMITS || leeway)
         put_text(out, x->limits);
 }
 
@@ -87,10 +89,12 @@ int sched_suspension_decode(struct pr_slice key, struct pr_slice value, struct s
     struct suspension x = {.since_ms = 0};
     if (sched_suspension_decode_key(key, &x) != 0 || pr_get_le32(&value, &version) != 0)
         return PR_EPARSE;
-    if (version != VERSION)
+    bool leeway = version == VERSION_WITH_LEEWAY && x.of == SUSPENSION_OF_MAIL;
+    if (version != VERSION && !leeway)
         return PR_EVERSION;
     if (pr_get_le64(&value, &x.since_ms) != 0 || pr_get_le64(&value, &x.until_ms) != 0 || get_text(&value, &x.by) != 0 ||
-        get_text(&value, &x.reason) != 0 || (x.of == SUSPENSION_OF_LIMITS && get_text(&value, &x.limits) != 0) || value.len != 0)
+        get_text(&value, &x.reason) != 0 || ((x.of == SUSPENSION_OF_LIMITS || leeway) && get_text(&value, &x.limits) != 0) ||
+        (leeway && x.limits.len == 0) || value.len != 0)
         return PR_EPARSE;
     *ret = x;
     return 0;
@@ -123,6 +127,30 @@ bool sched_suspension_limit_next(struct pr_slice *rest, struct pr_slice *ret_key
         return false;
     *ret_key = pr_slice_cut(pr_slice_cut(*rest, ' ', rest), '=', ret_value);
     return true;
+}
+
+struct suspension_leeway sched_suspension_leeway(struct pr_slice limits)
+{
+    struct suspension_leeway l = {0};
+    struct pr_conf_limit parsed = {0};
+    struct pr_buf ignored = {0};
+    for (struct pr_slice key, value; sched_suspension_limit_next(&limits, &key, &value);)
+        if (pr_slice_eq_str(key, "except"))
+            l.transactional = pr_slice_eq_str(value, "transactional");
+        else if (pr_slice_eq_str(key, "rate") && pr_config_limit_set(&parsed, "rate", value, &ignored) == 0)
+            l.rate = parsed.rate;
+    pr_buf_fini(&ignored);
+    return l;
+}
+
+void sched_suspension_leeway_text(const struct suspension_leeway *l, struct pr_buf *out)
+{
+    if (l->rate.count != 0) {
+        pr_buf_str(out, "rate=");
+        pr_conf_rate_text(&l->rate, out);
+    }
+    if (l->transactional)
+        pr_buf_printf(out, "%sexcept=transactional", l->rate.count != 0 ? " " : "");
 }
 
 /* ---- lists over several shards ---- */

@@ -38,6 +38,14 @@ struct suspension {
     struct pr_slice by, reason;
     struct pr_slice limits; /* for limits: the replacements, written like settings of limits[]: "connections=2 rate=10/min" */
 };
+/* From WIRE_LEVEL_STATISTICS on, the suspension of a tenant or campaign may let some mail pass. Its `limits` then say which. */
+struct suspension_leeway {
+    bool transactional;
+    struct pr_rate rate; /* of the other mail; 0: it waits */
+};
+struct suspension_leeway sched_suspension_leeway(struct pr_slice limits);
+/* Appends "rate=10/min except=transactional". */
+void sched_suspension_leeway_text(const struct suspension_leeway *l, struct pr_buf *out);
 /* Appends what people call it: "acme", "spring-sale", "spring-sale of acme". */
 void sched_suspension_say(enum suspension_scope scope, struct pr_slice name, struct pr_buf *out);
 /* "*": all mail. */

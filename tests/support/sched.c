@@ -28,9 +28,11 @@ static size_t check_ring(const struct flow *f, struct sums *sums)
 static void check_flow(const struct sched *s, const struct flow *f, struct sums *sums)
 {
     check_ring(f, sums);
-    pr_assert(f->tenant->stop == sched_tenant_stop_find(s, pr_slice(f->tenant->name, f->tenant->name_len)));
-    pr_assert(f->queue->tenant == f->tenant->turns);
-    if (f->tenant->stop != NULL) {
+    const struct tenant_stop *stop = sched_tenant_stop(f->tenant, f->class_);
+    sched_tenant_stops_find(s, f->tenant);
+    pr_assert(stop == sched_tenant_stop(f->tenant, f->class_));
+    pr_assert(f->queue->tenant == sched_flow_turns(f));
+    if (sched_flow_is_stopped(f)) {
         pr_assert(f->ring_n == 0 && !f->in_heap && f->backlog == 0 && !pr_timer_armed(&f->timer));
         return;
     }

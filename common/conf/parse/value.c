@@ -135,6 +135,18 @@ static int parse_number(const struct conf_item *item, const struct conf_input *i
     return rc;
 }
 
+static int parse_hundredths(struct pr_slice s, unsigned *field, struct conf_fault *f)
+{
+    struct pr_slice decimals, number = pr_slice_head(s, s.len > 0 && s.ptr[s.len - 1] == '%' ? s.len - 1 : 0);
+    struct pr_slice units = pr_slice_cut(number, '.', &decimals);
+    uint64_t whole, part = 0;
+    if (pr_parse_u64(units, 100, &whole) != 0 ||
+        (units.len < number.len && (decimals.len > 2 || pr_parse_u64(decimals, 99, &part) != 0)) || (whole == 100 && part > 0))
+        return pr_conf_fail(f, "like 5% or 0.25%", "\"%.*s\" is not a percentage up to 100%% with at most two decimals", PR_SLICE_ARG(s));
+    *field = (unsigned)(whole * 100 + part * (decimals.len == 1 ? 10 : 1));
+    return PR_OK;
+}
+
 static int parse_quantity(const struct conf_item *item, struct pr_slice s, void *field, struct conf_fault *f)
 {
     uint64_t v = 0;
@@ -419,6 +431,8 @@ int pr_conf_value_parse(const struct conf_item *item, const struct conf_input *g
         return PR_EPARSE;
     if (item->type == CONF_BOOL)
         return parse_bool(in, field, f);
+    if (item->type == CONF_PERCENT && item->scale == 100)
+        return parse_hundredths(in->text, field, f);
     if (item->type == CONF_UINT || item->type == CONF_PERCENT)
         return parse_number(item, in, field, f);
     int rc = check_text(item, in, f);
@@ -494,7 +508,7 @@ bool pr_conf_value_text(const struct conf_item *item, const void *field, struct 
     switch (item->type) {
     case CONF_BOOL: pr_buf_str(out, *(const bool *)field ? "true" : "false"); return true;
     case CONF_UINT: pr_buf_u64(out, load_uint(field, item->size)); return true;
-    case CONF_PERCENT: pr_buf_printf(out, "%u%%", *(const unsigned *)field); return true;
+    case CONF_PERCENT: pr_buf_printf(out, "%g%%", *(const unsigned *)field / (item->scale == 100 ? 100.0 : 1.0)); return true;
     case CONF_DURATION:
         pr_conf_duration_text(load_uint(field, item->size) * item->scale, out);
         return true;

@@ -125,6 +125,7 @@ static const struct conf_item items[] = {
 #include "common/conf/schema/items_events.inc"
 #include "common/conf/schema/items_consumers.inc"
 #include "common/conf/schema/items_statistics.inc"
+#include "common/conf/schema/items_reputation.inc"
 #include "common/conf/schema/items_suppression.inc"
 #include "common/conf/schema/items_feedback.inc"
 #include "common/conf/schema/items_delivery.inc"

@@ -18,7 +18,7 @@ enum conf_type {
     CONF_ENTRIES,   /* a list of maps; storage: pointer to array of elem_size, count at offset_n */
     CONF_BOOL,      /* bool */
     CONF_UINT,      /* uint16_t, unsigned or uint64_t by size */
-    CONF_PERCENT,   /* unsigned */
+    CONF_PERCENT,   /* unsigned; with scale 100 in hundredths, up to 100% */
     CONF_DURATION,  /* uint64_t, in scale microseconds */
     CONF_SIZE,      /* uint64_t, bytes */
     CONF_BYTE_RATE, /* uint64_t, bytes per second */

@@ -358,7 +358,8 @@ static void say_tenant(struct way *w)
                 continue;
             if (cli_api_num(s, "until_ms") > 0)
                 cli_format_time(cli_api_num(s, "until_ms"), &until);
-            fact(w, "tenant", NULL, "%.*s is suspended by %s until %s%s%s%s", PR_SLICE_ARG(tenant), cli_api_str(s, "by"),
+            fact(w, "tenant", NULL, "%.*s is %s by %s until %s%s%s%s", PR_SLICE_ARG(tenant),
+                 json_object_get(s, "rate") != NULL ? "slowed" : "suspended", cli_api_str(s, "by"),
                  until.len > 0 ? pr_buf_cstr(&until) : "it is resumed", until.len > 0 ? " UTC" : "",
                  cli_api_str(s, "reason")[0] != '\0' ? ": " : "", cli_api_str(s, "reason"));
             pr_buf_fini(&until);

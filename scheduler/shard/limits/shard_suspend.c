@@ -71,20 +71,21 @@ void sched_shard_suspend_lead(struct shard *s, struct bus_post *lead)
     add_limits(s, lead);
 }
 
-static void stop_tenant(struct shard *s, struct pr_slice tenant, uint64_t until_ms)
+static void stop_tenant(struct shard *s, struct pr_slice tenant, uint64_t until_ms, struct pr_slice limits)
 {
+    const struct suspension_leeway l = sched_suspension_leeway(limits);
     struct pr_now now = sched_shard_now(s);
     if (until_ms <= now.wall.ms)
         sched_resume_tenant(s->sched, now, tenant);
     else
-        sched_suspend_tenant(s->sched, now, tenant, end_of(s, until_ms));
+        sched_restrain_tenant(s->sched, now, tenant, end_of(s, until_ms), (struct sched_leeway){l.transactional, l.rate.count, l.rate.per_ms});
 }
 
 static bool tell_core(void *data, const struct suspension *x)
 {
     const struct gather *g = data;
     if (x->until_ms > g->now_ms && is_of_core(x->scope))
-        stop_tenant(g->shard, x->name, x->until_ms);
+        stop_tenant(g->shard, x->name, x->until_ms, x->limits);
     return true;
 }
 
@@ -148,7 +149,7 @@ static void put_in_force(struct shard *s, const struct admin_request *r)
     uint64_t now_ms = sched_shard_now(s).wall.ms;
     uint64_t until_ms = r->action != ADMIN_SUSPEND ? 0 : r->suspension.for_ms == UINT64_MAX ? UINT64_MAX : now_ms + r->suspension.for_ms;
     if (r->suspension.of == SUSPENSION_OF_MAIL && is_of_core(r->suspension.scope)) {
-        stop_tenant(s, name, until_ms);
+        stop_tenant(s, name, until_ms, pr_slice_str(r->suspension.limits));
         return;
     }
     struct bus_post *p = sched_shard_gate_post(s, BUS_POST_SUSPEND);
@@ -195,6 +196,7 @@ void sched_shard_suspend_edit(struct shard *s, struct admin_request *r)
     int rc = 0;
     /* An older version would ignore overrides, and exceed the limits as soon as it leads; it would stop at the row of a campaign. */
     if ((r->suspension.of == SUSPENSION_OF_LIMITS && !sched_shard_may_use(s, WIRE_LEVEL_LIMITS)) ||
+        (r->suspension.of == SUSPENSION_OF_MAIL && pr_slice_str(r->suspension.limits).len > 0 && !sched_shard_may_use(s, WIRE_LEVEL_STATISTICS)) ||
         (r->suspension.scope == SUSPENSION_CAMPAIGN && !sched_shard_may_use(s, WIRE_LEVEL_CAMPAIGN)))
         rc = PR_EVERSION;
     else if ((r->action == ADMIN_SUSPEND && sweep(s, r->suspension.of) >= SUSPENSIONS_MAX) || sched_shard_suspend_propose(s, r) != 0)

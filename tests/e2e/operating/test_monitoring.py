@@ -20,7 +20,9 @@ RULES = f"{DEPLOY}/prometheus/postrider.rules.yaml"
 TESTS = f"{DEPLOY}/prometheus/postrider.test.yaml"
 PORTS = {role: free_port() for role in ("ingress", "deliverer")}
 CONFIG = {"admin": {role: f"127.0.0.1:{p}" for role, p in PORTS.items()}, "queue": {"retry": ["1s"], "retry_jitter": "0%", "shards": 3},
-          "providers": [{"name": "big", "domains": ["dest.example"]}]}
+          "providers": [{"name": "big", "domains": ["dest.example"]}], "statistics": {"enabled": True},
+          "reputation": {"interval": "1s", "public_tenant_metrics": True},
+          "sources": [{"name": "out1", "ipv4": "127.0.8.1"}], "pools": [{"name": "default", "sources": ["out1"]}]}
 
 
 def rules():
@@ -101,3 +103,19 @@ def test_dashboard_answers(cluster, prometheus):
     wait_until(load_and_ask, 90, lambda: f"an answer to {list(open_)}")
     assert len(prometheus('up{job="postrider-scheduler"} == 1')) == 3
     assert prometheus('sum by (provider) (postrider_deliveries_total{provider="big",result="delivered"}) > 0')
+
+
+def test_a_sum_over_nodes_counts_once(cluster, prometheus):
+    cluster.submit([f"once{i}@dest.example" for i in range(7)], mail(extra="X-Tenant: shop\r\n"))
+
+    def total(series):
+        return [int(r["value"][1]) for r in prometheus(f"sum({series})")]
+
+    wait_until(lambda: total('postrider_tenant_recent_attempts{tenant="shop"}') == [7], 60)
+    wait_until(lambda: total('postrider_source_recent_attempts{provider="big",source="out1"}') == [len(cluster.sink.all("a@dest.example")) + 7], 60)
+
+
+def test_dashboard_variables(prometheus):
+    with open(f"{DEPLOY}/grafana/postrider.json", encoding="utf-8") as f:
+        names = re.findall(r"label_values\((\w+),", f.read())
+    wait_until(lambda: names and all(map(prometheus, names)), 60)

@@ -136,12 +136,63 @@ static void test_mail_that_waits_for_a_limit_is_not_stuck(void **state)
     }
 }
 
+static void test_a_slowed_campaign_waits_alone(void **state)
+{
+    struct borrower *b = *state;
+    struct shell *sh = &b->shell;
+    const struct pr_slice name = PR_SLICE_LIT("shop\x1espring");
+    b->actions.quota = NULL;
+    sched_quotas_configure(sh->sched, sh->now);
+    shell_flow(sh, 2, MAIL_CLASS_NORMAL, name.ptr, "a.example");
+    shell_flow(sh, 3, MAIL_CLASS_TRANSACTIONAL, name.ptr, "a.example");
+    pass(b, 0);
+    sched_restrain_tenant(sh->sched, sh->now, name, PR_MONO_NEVER, (struct sched_leeway){true, 1, 1000});
+    for (uint32_t i = 0; i < 9; i++)
+        shell_file(sh, 1 + i / 3, 10 + i, sh->now.wall.ms, 1000);
+    pass(b, 0);
+    assert_int_equal(sh->n_issues, 5 + 6);
+    assert_int_equal(info_of(b).stopped, 3);
+    grant(b, 1, 0);
+    assert_int_equal(sh->n_issues, 5 + 7);
+    sched_resume_tenant(sh->sched, sh->now, name);
+    assert_int_equal(sh->n_issues, 5 + 9);
+}
+
+static void test_restraints_in_any_order(void **state)
+{
+    static const char *const names[] = {"shop", "shop\x1espring", "shop\x1esummer", "\x1espring"};
+    enum { STEPS = 1000, EACH = 20 };
+    struct borrower *b = *state;
+    struct shell *sh = &b->shell;
+    b->actions.quota = NULL;
+    sched_quotas_configure(sh->sched, sh->now);
+    for (uint32_t f = 2; f < 7; f++)
+        shell_flow(sh, f, f < 4 ? MAIL_CLASS_NORMAL : MAIL_CLASS_TRANSACTIONAL, names[(f - 1) % 3], "a.example");
+    for (uint32_t i = 0; i < STEPS; i++) {
+        uint64_t dice = pr_hash(PR_SLICE_LIT("dice"), i);
+        struct pr_slice name = pr_slice_str(names[dice % 4]);
+        if (dice & 4)
+            sched_resume_tenant(sh->sched, sh->now, name);
+        else
+            sched_restrain_tenant(sh->sched, sh->now, name, PR_MONO_NEVER,
+                                  (struct sched_leeway){dice & 8, dice >> 4 & 3, 1000});
+        if (i % EACH == 0)
+            shell_file(sh, 1 + i * 6 / STEPS, 10 + i, sh->now.wall.ms, 1000);
+        pass(b, 0);
+    }
+    for (size_t i = 0; i < PR_ARRAY_LEN(names); i++)
+        sched_resume_tenant(sh->sched, sh->now, pr_slice_str(names[i]));
+    assert_int_equal(sh->n_issues, 5 + STEPS / EACH);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_grant_that_was_long_on_its_way_is_returned, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_keeper_that_does_not_answer, setup, teardown),
         cmocka_unit_test_setup_teardown(test_mail_that_waits_for_a_limit_is_not_stuck, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_slowed_campaign_waits_alone, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_restraints_in_any_order, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

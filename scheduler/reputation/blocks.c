@@ -1,0 +1,58 @@
+#include "scheduler/reputation/blocks.h"
+
+#include "scheduler/reputation/core/health.h"
+
+struct block {
+    struct pr_slice source;
+    const struct silence *shown; /* a provider's if there is one, and the oldest */
+    bool at_provider;
+    size_t places;
+};
+
+static struct pr_slice place_of(const struct silence *x)
+{
+    struct pr_slice source;
+    return x->about == MAIL_SILENCE_DOMAIN ? pr_slice_cut(x->name, '/', &source) : x->destination;
+}
+
+static void report(const struct block *b, struct findings *out)
+{
+    struct pr_buf text = {0};
+    if (b->source.len > 0)
+        pr_buf_printf(&text, "The source %.*s", PR_SLICE_ARG(b->source));
+    else
+        pr_buf_str(&text, "Our IP address");
+    pr_buf_printf(&text, " is blocked at %.*s", PR_SLICE_ARG(place_of(b->shown)));
+    if (b->places > 1)
+        pr_buf_printf(&text, " and %zu more", b->places - 1);
+    pr_buf_printf(&text, "; see `postrider backoff list`. The host said: %.*s", PR_SLICE_ARG(b->shown->reply));
+    sched_findings_add(out, b->source.len > 0 ? b->source : PR_SLICE_LIT("default address"), &text);
+}
+
+/* A row outlives its back-off by a minute, which bridges the time until the next attempt is refused. */
+void sched_blocks_report(const struct pr_config *c, const struct silences *backoffs, struct findings *out)
+{
+    enum pr_blocked_at where = c->reputation.health.blocked;
+    struct block blocks[PR_PROBLEMS_OF_KIND_MAX];
+    size_t n = 0, it = 0;
+    for (const struct silence *x; where != PR_BLOCKED_IGNORED && (x = sched_silences_next(backoffs, &it)) != NULL;) {
+        const struct health_backoff backoff = {x->about, x->heed.how, x->name, x->reply, x->until_ms - x->since_ms};
+        bool at_provider = pr_config_provider(c, x->destination) != NULL;
+        struct pr_slice source;
+        if ((!at_provider && where == PR_BLOCKED_AT_PROVIDERS) || !sched_health_is_block(&backoff, &source))
+            continue;
+        size_t i = 0;
+        while (i < n && !pr_slice_eq(blocks[i].source, source))
+            i++;
+        if (i == PR_PROBLEMS_OF_KIND_MAX)
+            continue;
+        struct block *b = &blocks[i];
+        if (i == n)
+            blocks[n++] = (struct block){source, x, at_provider, 0};
+        else if (at_provider != b->at_provider ? at_provider : x->since_ms < b->shown->since_ms)
+            *b = (struct block){source, x, at_provider, b->places};
+        b->places++;
+    }
+    for (size_t i = 0; i < n; i++)
+        report(&blocks[i], out);
+}

@@ -1,0 +1,95 @@
+#include "scheduler/reputation/core/verdict.h"
+
+#include <inttypes.h>
+
+#include "common/base/alloc.h"
+#include "scheduler/reputation/core/health.h"
+
+/* With so many bad campaigns the tenant is at fault; otherwise a new name would be enough to go on sending. */
+enum { BAD_CAMPAIGNS = 3 };
+
+static struct guard_verdict against(const struct pr_conf_guard *g, enum guard_action action,
+                                    const struct guard_counts *c, uint64_t delivered_before)
+{
+    const struct pr_conf_thresholds *t = action == GUARD_SLOW ? &g->slow : &g->suspend;
+    uint64_t finished = c->of[GUARD_FINISHED], complained = c->of[GUARD_COMPLAINED];
+    const struct guard_verdict rates[] = {
+        {action, false, c->of[GUARD_BOUNCED] + c->of[GUARD_BOUNCED_LATER], finished + delivered_before, t->bounces},
+        {action, false, c->of[GUARD_BOUNCED], finished, t->bounces},
+        {action, true, complained < g->min_complaints ? 0 : complained, c->of[GUARD_DELIVERED] + delivered_before,
+         t->complaints},
+    };
+    for (size_t i = 0; finished >= g->min_recipients && i < PR_ARRAY_LEN(rates); i++)
+        if (rates[i].threshold != 0 && sched_health_share(rates[i].part, rates[i].whole) >= rates[i].threshold)
+            return rates[i];
+    return (struct guard_verdict){.action = GUARD_NONE};
+}
+
+static struct guard_verdict verdict_on(const struct pr_conf_guard *g, const struct guard_counts *c,
+                                       uint64_t delivered_before)
+{
+    struct guard_verdict v = against(g, GUARD_SUSPEND, c, delivered_before);
+    return v.action != GUARD_NONE ? v : against(g, GUARD_SLOW, c, delivered_before);
+}
+
+bool sched_guard_suspects(const struct pr_conf_guard *g, struct pr_slice tenant, const struct guard_counts *all)
+{
+    struct guard_counts worst = *all;
+    worst.of[GUARD_FINISHED] = PR_MIN(all->of[GUARD_FINISHED], (uint64_t)g->min_recipients);
+    worst.of[GUARD_DELIVERED] = 1;
+    if (tenant.len == 0 || verdict_on(g, &worst, 0).action == GUARD_NONE)
+        return false;
+    for (size_t i = 0; i < g->n_exempt_tenants; i++)
+        if (pr_slice_eq_str(tenant, g->exempt_tenants[i]))
+            return false;
+    return true;
+}
+
+static void subtract(struct guard_counts *c, const struct guard_counts *part)
+{
+    for (size_t i = 0; i < GUARD_COUNTS; i++)
+        c->of[i] -= PR_MIN(c->of[i], part->of[i]);
+}
+
+/* The statistics of a campaign have no class, so all that is known is how much of the tenant's mail is not exempt. */
+static void judge_campaign(const struct pr_conf_guard *g, const struct guard_counts *not_exempt,
+                           struct guard_subject *s)
+{
+    struct guard_counts c = s->fresh;
+    for (size_t i = GUARD_BOUNCED; i < GUARD_COUNTS; i++)
+        c.of[i] = PR_MIN(c.of[i], not_exempt->of[i]);
+    s->verdict = verdict_on(g, &c, s->delivered_before);
+}
+
+static enum guard_action outcome_of(const struct guard_subject *s) { return PR_MAX(s->in_force, s->verdict.action); }
+
+void sched_guard_judge(const struct pr_conf_guard *g, struct guard_case *c)
+{
+    struct guard_counts rest = c->tenant.counts;
+    size_t bad = 0;
+    if (g->exempt_transactional)
+        subtract(&rest, &c->transactional);
+    for (size_t i = 0; i < c->n_campaigns; i++) {
+        judge_campaign(g, &rest, c->campaigns[i]);
+        bad += c->campaigns[i]->verdict.action != GUARD_NONE;
+    }
+    for (size_t i = 0; i < c->n_campaigns; i++)
+        if (c->campaigns[i]->resumed || (bad < BAD_CAMPAIGNS && outcome_of(c->campaigns[i]) != GUARD_NONE))
+            subtract(&rest, &c->campaigns[i]->counts);
+    c->tenant.verdict = verdict_on(g, &rest, c->tenant.delivered_before);
+    /* Mail without a tenant includes incoming mail. */
+    if (c->tenant.verdict.action <= c->tenant.in_force || pr_slice_eq_str(c->tenant.name, "default"))
+        c->tenant.verdict.action = GUARD_NONE;
+    for (size_t i = 0; i < c->n_campaigns; i++) {
+        struct guard_subject *s = c->campaigns[i];
+        if (s->verdict.action <= s->in_force || s->verdict.action <= outcome_of(&c->tenant))
+            s->verdict.action = GUARD_NONE;
+    }
+}
+
+void sched_guard_explain(const struct guard_verdict *v, struct pr_buf *out)
+{
+    pr_buf_printf(out, "%s rate %g%% (%" PRIu64 " of %" PRIu64 " recipients), threshold %g%%",
+                  v->for_complaints ? "complaint" : "bounce", sched_health_share(v->part, v->whole) / 100.0, v->part,
+                  v->whole, v->threshold / 100.0);
+}

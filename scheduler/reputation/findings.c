@@ -1,0 +1,29 @@
+#include "scheduler/reputation/findings.h"
+
+#include "common/base/alloc.h"
+
+void sched_findings_add(struct findings *f, struct pr_slice subject, struct pr_buf *text)
+{
+    size_t i = 0;
+    while (i < f->n && !pr_slice_eq_str(subject, f->items[i].subject))
+        i++;
+    if (i == f->n && f->n < PR_ARRAY_LEN(f->items))
+        f->items[f->n++].subject = pr_strndup(subject.ptr, subject.len);
+    if (i < f->n) {
+        f->items[i].found = true;
+        pr_problem(f->log, f->kind, subject, 0, "%s", pr_buf_cstr(text));
+    }
+    pr_buf_fini(text);
+}
+
+void sched_findings_settle(struct findings *f)
+{
+    for (size_t i = f->n; i-- > 0;) {
+        if (!f->items[i].found) {
+            pr_problem_end(f->log, f->kind, pr_slice_str(f->items[i].subject));
+            pr_free(f->items[i].subject);
+            f->items[i] = f->items[--f->n];
+        }
+        f->items[i].found = false;
+    }
+}

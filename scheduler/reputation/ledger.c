@@ -1,0 +1,189 @@
+#include "scheduler/reputation/ledger.h"
+
+#include "common/conf/parse/value.h"
+#include "common/mail/heard.h"
+#include "common/sys/clock.h"
+#include "scheduler/storage/queue/queue_read.h"
+
+#define PREFIX PR_SLICE_LIT("guard/")
+#define AUTHOR PR_SLICE_LIT("reputation guard")
+
+enum {
+    COMMIT_MS = 5000,
+    MADE_MAX = SUSPENSIONS_MAX / 2, /* the rest is left to operators */
+    KEEP_S = (PR_GUARD_WINDOW_MAX_DAYS + 1) * 24 * 3600,
+};
+
+static struct ledger_entry *entry_named(struct ledger *l, struct pr_slice name)
+{
+    struct ledger_entry *e = pr_map_get_str(&l->entries, name);
+    if (e == NULL) {
+        e = pr_arena_zalloc(&l->arena, sizeof *e);
+        e->name = pr_arena_dup(&l->arena, name);
+        (void)pr_map_put_str(&l->entries, name, e);
+    }
+    return e;
+}
+
+static bool on_row(void *data, struct pr_slice key, struct pr_slice value)
+{
+    struct ledger_entry *e = entry_named(data, pr_slice_from(key, PREFIX.len));
+    if (pr_get_le64(&value, &e->told_ms) != 0 || pr_get_le64(&value, &e->resumed_s) != 0)
+        e->told_ms = 0;
+    return true;
+}
+
+static bool has_ended(const struct ledger *l, const struct suspension *x)
+{
+    return x->until_ms <= pr_clock_now().wall.ms - (uint64_t)sched_shard_ahead_ms(l->zero);
+}
+
+static bool on_suspension(void *data, const struct suspension *x)
+{
+    struct ledger *l = data;
+    if ((x->scope != SUSPENSION_TENANT && x->scope != SUSPENSION_CAMPAIGN) || has_ended(l, x))
+        return true;
+    struct ledger_entry *e = entry_named(l, x->name);
+    e->in_force = sched_suspension_leeway(x->limits).rate.count != 0 ? GUARD_SLOW : GUARD_SUSPEND;
+    if (pr_slice_eq(x->by, AUTHOR)) {
+        e->since_ms = x->since_ms;
+        e->reason = pr_arena_dup(&l->arena, x->reason);
+        l->made[e->in_force]++;
+    }
+    return true;
+}
+
+/* Frees key and value. */
+static int commit_row(const struct ledger *l, enum cmd_type type, struct pr_buf *key, struct pr_buf *value)
+{
+    const struct cmd c = {.type = type, .gate = {pr_buf_slice(key), pr_buf_slice(value)}};
+    int rc = sched_shard_leads(l->zero) ? sched_write(l->writes, 0, &c, COMMIT_MS, NULL) : PR_ENOTLEADER;
+    pr_buf_fini(key);
+    pr_buf_fini(value);
+    return rc;
+}
+
+static int store(const struct ledger *l, enum cmd_type type, const struct ledger_entry *e)
+{
+    struct pr_buf key = {0}, value = {0};
+    pr_buf_add(&key, PREFIX);
+    pr_buf_add(&key, e->name);
+    pr_buf_le64(&value, e->told_ms);
+    pr_buf_le64(&value, e->resumed_s);
+    return commit_row(l, type, &key, &value);
+}
+
+/* A next leader that repeats it makes the same token, so the event is logged once. */
+static int tell(const struct ledger *l, const struct ledger_entry *e, enum mail_event kind)
+{
+    const struct mail_heard h = {.kind = kind,
+                                 .tenant = pr_mail_tenant_of(e->name),
+                                 .campaign = pr_mail_campaign_of(e->name),
+                                 .reason = e->reason};
+    const uint64_t token[] = {pr_hash(e->name, kind), e->told_ms};
+    struct pr_buf items = {0};
+    pr_mail_heard_encode(&h, &items);
+    struct cmd c = {.type = CMD_HEARD, .heard.items = pr_buf_slice(&items)};
+    memcpy(c.heard.token.bytes, token, sizeof token);
+    int rc = sched_write(l->writes, 0, &c, COMMIT_MS, NULL);
+    if (rc == 0)
+        pr_warn(l->log, "reputation_guard", PR_S("change", pr_mail_event_names[kind]), PR_SL("tenant", h.tenant),
+                PR_SL_IF("campaign", h.campaign), PR_SL_IF("reason", h.reason));
+    pr_buf_fini(&items);
+    return rc;
+}
+
+static int catch_up(const struct ledger *l, struct ledger_entry *e)
+{
+    uint64_t now_s = pr_clock_now().wall.ms / 1000;
+    if (e->since_ms != 0 && e->since_ms != e->told_ms) {
+        e->told_ms = e->since_ms;
+        PR_TRY(tell(l, e, e->in_force == GUARD_SLOW ? MAIL_EVENT_GUARD_SLOWED : MAIL_EVENT_GUARD_SUSPENDED));
+        return store(l, CMD_GATE_PUT, e);
+    }
+    if (e->in_force != GUARD_NONE)
+        return 0;
+    if (e->told_ms == 0)
+        return e->resumed_s + KEEP_S < now_s ? store(l, CMD_GATE_DEL, e) : 0;
+    PR_TRY(tell(l, e, MAIL_EVENT_GUARD_LIFTED));
+    e->told_ms = 0;
+    e->resumed_s = now_s;
+    return store(l, CMD_GATE_PUT, e);
+}
+
+int sched_ledger_update(struct ledger *l)
+{
+    size_t it = 0;
+    sched_ledger_fini(l);
+    *l = (struct ledger){.zero = l->zero, .writes = l->writes, .log = l->log};
+    PR_TRY(pr_qread_gates(sched_shard_stage(l->zero), PREFIX, on_row, l));
+    PR_TRY(sched_suspension_each(sched_shard_stage(l->zero), SUSPENSION_OF_MAIL, on_suspension, l));
+    for (struct ledger_entry *e; (e = pr_map_next(&l->entries, &it, NULL)) != NULL;)
+        PR_TRY(catch_up(l, e));
+    return 0;
+}
+
+static enum suspension_scope scope_of(struct pr_slice name)
+{
+    return pr_mail_campaign_of(name).len > 0 ? SUSPENSION_CAMPAIGN : SUSPENSION_TENANT;
+}
+
+static int read_again(struct ledger *l, struct ledger_entry *e)
+{
+    struct pr_buf key = {0}, value = {0};
+    struct suspension x;
+    l->made[e->in_force] -= e->since_ms != 0;
+    *e = (struct ledger_entry){.name = e->name, .told_ms = e->told_ms, .resumed_s = e->resumed_s};
+    sched_suspension_key(SUSPENSION_OF_MAIL, scope_of(e->name), e->name, &key);
+    int rc = pr_qread_gate(sched_shard_stage(l->zero), pr_buf_slice(&key), &value);
+    if (rc == 0)
+        rc = sched_suspension_decode(pr_buf_slice(&key), pr_buf_slice(&value), &x);
+    if (rc == 0)
+        (void)on_suspension(l, &x);
+    pr_buf_fini(&key);
+    pr_buf_fini(&value);
+    return rc == PR_ENOTFOUND ? 0 : rc;
+}
+
+static int suspend(const struct ledger *l, const struct pr_conf_guard *g, struct pr_slice name,
+                   const struct guard_verdict *v)
+{
+    struct suspension_leeway leeway = {.transactional = g->exempt_transactional};
+    struct pr_buf reason = {0}, limits = {0}, key = {0}, value = {0};
+    sched_guard_explain(v, &reason);
+    if (v->action == GUARD_SLOW) {
+        leeway.rate = g->rate;
+        pr_buf_str(&reason, "; slowed to ");
+        pr_conf_rate_text(&g->rate, &reason);
+    }
+    pr_buf_str(&reason, leeway.transactional ? "; transactional mail is exempt" : "");
+    sched_suspension_leeway_text(&leeway, &limits);
+    const struct suspension x = {SUSPENSION_OF_MAIL,    scope_of(name),       name, 0, UINT64_MAX, AUTHOR,
+                                 pr_buf_slice(&reason), pr_buf_slice(&limits)};
+    sched_suspension_key(x.of, x.scope, name, &key);
+    sched_suspension_encode(&x, &value);
+    pr_buf_fini(&reason);
+    pr_buf_fini(&limits);
+    return commit_row(l, CMD_GATE_PUT, &key, &value);
+}
+
+int sched_ledger_enforce(struct ledger *l, const struct pr_conf_guard *g, struct pr_slice name,
+                         const struct guard_verdict *v)
+{
+    struct ledger_entry *e = entry_named(l, name);
+    enum guard_action judged = e->in_force;
+    PR_TRY(read_again(l, e));
+    if (e->in_force != judged)
+        return 0;
+    if (judged == GUARD_NONE && l->made[GUARD_SLOW] + l->made[GUARD_SUSPEND] >= MADE_MAX)
+        return PR_ETOOBIG;
+    PR_TRY(suspend(l, g, name, v));
+    PR_TRY(read_again(l, e));
+    return catch_up(l, e);
+}
+
+void sched_ledger_fini(struct ledger *l)
+{
+    pr_map_fini(&l->entries);
+    pr_arena_fini(&l->arena);
+}

@@ -1,0 +1,232 @@
+"""Delivery health and the reputation guard. Recipients that begin with `dead` bounce."""
+import os
+import subprocess
+import time
+
+import pytest
+
+from harness.box import Box, merge
+from harness.cli import Cli
+from harness.cluster import Cluster
+from harness.feedback import complaint
+from harness.receivers import SECRET, Webhook
+from harness.smtp import mail
+from harness.wait import wait_until
+
+SOAK = os.environ.get("POSTRIDER_SOAK")
+CONFIG = {
+    "statistics": {"enabled": True, "sample_data": True},
+    "reputation": {"interval": "300ms",
+                   "guard": {"enabled": True, "min_recipients": 20, "slow": {"rate": "1/h"}, "exempt_tenants": ["boss"]}},
+    "feedback": {"keys": [{"secret": "what nobody can guess"}], "verp": {"classes": ["bulk"], "domain": "bounces.example"},
+                 "complaint_addresses": ["fbl@loops.example"]},
+    "providers": [{"name": "big", "domains": ["dest.example"]}],
+}
+
+
+def start(b, more=None):
+    b.sink.rules["rcpt"] = lambda session, argument: "550 5.1.1 User unknown" if "dead" in argument else None
+    return b.start(config=merge(CONFIG, more))
+
+
+@pytest.fixture(scope="module")
+def b():
+    b = Box("reputation")
+    b.hook = Webhook()
+    hook = {"name": "hook", "type": "webhook", "kinds": ["guard_suspended"], "webhook": {"url": b.hook.url, "secret": SECRET}}
+    yield start(b, {"events": {"consumers": [hook]}})
+    b.close()
+    b.hook.close()
+
+
+def send(b, names, tenant, campaign=None, class_=None):
+    marks = "".join(f"{k}: {v}\r\n" for k, v in (("X-Tenant", tenant), ("X-Campaign", campaign), ("X-Class", class_)) if v)
+    b.submit([f"{name}@dest.example" for name in names], mail(extra=marks))
+
+
+def mailing(b, dead, *marks):
+    send(b, [f"{'dead' if i < dead else marks[0]}{i}" for i in range(20)], *marks)
+
+
+def passes(b, *marks):
+    name = f"probe{time.monotonic_ns()}"
+    send(b, [name], *marks)
+    b.sink.wait(f"{name}@dest.example")
+
+
+def samples(b, *rows):
+    b.api.post("/api/v1/stats/samples", {"samples": [{"time": int(time.time()), "class": "bulk", **row} for row in rows]})
+
+
+def rounds(b, n=2, node="scheduler"):
+    return b.log(node).wait("reputation_checked", len(b.log(node).events("reputation_checked")) + n, timeout=120)
+
+
+def told(b, tenant):
+    return [e["event"] for e in b.api.get("/api/v1/log", tenant=tenant, limit=1000)["events"] if e["event"].startswith("guard_")]
+
+
+def suspensions(b, tenant):
+    return [s for s in b.api.get("/api/v1/suspensions")["suspensions"] if s["tenant"] == tenant]
+
+
+def tripped(b, tenant, *events):
+    wait_until(lambda: told(b, tenant) == list(events), 60, lambda: f"{events}, not {told(b, tenant)}", poll=0.2)
+    [s] = suspensions(b, tenant)
+    return s
+
+
+def waiting(b, name, *marks):
+    """Sends until eight messages wait: each shard hears of a suspension by itself. Returns the number sent."""
+    sent = 0
+
+    def piles_up():
+        nonlocal sent
+        before = len(b.sink.all(f"{name}@dest.example"))
+        for _ in range(8):
+            send(b, [name], *marks)
+        sent += 8
+        passes(b, "bystander")
+        passes(b, "bystander")
+        return len(b.sink.all(f"{name}@dest.example")) == before
+
+    wait_until(piles_up, 30, poll=0.5)
+    return sent
+
+
+def problems(b, kind):
+    return {p["subject"]: p["text"] for p in b.api.get("/api/v1/status")["problems"] if p["kind"] == kind}
+
+
+def test_a_blocked_source_without_statistics(box):
+    box.sink.rules["mail"] = "554 5.7.1 Service unavailable; client host [127.0.8.1] blocked using the list of this test"
+    box.start(config={"sources": [{"name": "out1", "ipv4": "127.0.8.1"}], "pools": [{"name": "default", "sources": ["out1"]}]})
+    box.submit()
+    assert "the list of this test" in wait_until(lambda: problems(box, "source_blocked"))["out1"]
+    cli = Cli(box)
+    for command in ("status", "doctor"):
+        assert "The source out1 is blocked at dest.example" in cli.run(command).stdout
+    assert box.api.metrics().sum("postrider_problems", kind="source_blocked") == 1 and box.ready("scheduler")
+    del box.sink.rules["mail"]
+    cli.ok("backoff", "clear", "dest.example")
+    wait_until(lambda: not problems(box, "source_blocked"))
+
+
+def test_deferrals_and_complaints_begin_and_end(b):
+    before = int(time.time()) - 2 * 86400
+    samples(b, {"time": before, "provider": "calm", "delivered": 9800, "deferred": 200},
+            {"provider": "calm", "delivered": 600, "deferred": 400},
+            {"time": before, "provider": "moody", "delivered": 7000, "deferred": 3000},
+            {"provider": "moody", "delivered": 600, "deferred": 400},
+            {"provider": "annoyed", "tenant": "boss", "delivered": 10000, "complained": 9})
+    wait_until(lambda: problems(b, "complaint_rate").keys() == {"provider annoyed", "tenant boss"})
+    rounds(b)
+    assert problems(b, "provider_deferring") == {
+        "calm": "The provider calm has deferred 40% of 1000 attempts in the last 15 minutes, against 2% in the week before."}
+    m = b.api.metrics()
+    assert m.sum("postrider_provider_deferral_ratio", provider="calm") == pytest.approx(0.4)
+    assert m.sum("postrider_tenant_complaint_ratio", tenant="boss") == pytest.approx(0.0009) and b.ready("scheduler")
+    samples(b, {"provider": "calm", "delivered": 9000}, {"provider": "annoyed", "tenant": "boss", "delivered": 10000})
+    wait_until(lambda: not b.api.get("/api/v1/status")["problems"])
+
+
+def test_a_tenant_is_suspended_and_resumed(b):
+    mailing(b, 10, "boss")
+    mailing(b, 10, "codes", None, "transactional")
+    mailing(b, 5, "shop")
+    s = tripped(b, "shop", "guard_suspended")
+    assert s["reason"].startswith("bounce rate 25% (5 of 20 recipients), threshold 10%") and s["except"] == "transactional"
+    wait_until(lambda: ("shop", s["reason"]) in [(e["tenant"], e["reason"]) for e in b.hook.events()])
+    sent = waiting(b, "offer", "shop")
+    passes(b, "shop", None, "transactional")
+    assert s["reason"] in Cli(b).ok("suspensions")
+    Cli(b).ok("tenant", "resume", "shop")
+    b.sink.wait("offer@dest.example", sent)
+    rounds(b)
+    assert told(b, "shop") == ["guard_suspended", "guard_lifted"]
+    assert not suspensions(b, "shop") + suspensions(b, "boss") + suspensions(b, "codes")
+    if SOAK:
+        minute = time.time() // 60
+        wait_until(lambda: time.time() // 60 > minute, 60)
+        mailing(b, 6, "shop")
+        assert "6 of 20" in tripped(b, "shop", "guard_suspended", "guard_lifted", "guard_suspended")["reason"]
+
+
+def test_a_campaign_is_slowed_and_then_suspended(b):
+    mailing(b, 1, "news", "spring <b>")
+    s = tripped(b, "news", "guard_slowed")
+    assert (s["campaign"], s["rate"]) == ("spring <b>", "1/h")
+    sent = waiting(b, "letter", "news", "spring <b>")
+    passes(b, "news", "summer")
+    passes(b, "bystander", "spring <b>")
+    wait_until(lambda: "spring <b> of news is slowed by reputation guard" in str(b.api.get("/api/v1/destinations")))
+    samples(b, {"tenant": "news", "campaign": "spring <b>", "provider": "big", "bounced_later": 100})
+    assert "rate" not in tripped(b, "news", "guard_slowed", "guard_suspended")
+    Cli(b).ok("campaign", "resume", "spring <b>", "--tenant", "news")
+    b.sink.wait("letter@dest.example", sent)
+    rounds(b)
+    assert not suspensions(b, "news")
+
+
+def test_complaints_from_a_feedback_loop(b):
+    for i in range(20):
+        send(b, [f"angry{i}"], "pushy", None, "bulk")
+    for i in range(3):
+        t = b.sink.one(f"angry{i}@dest.example")
+        b.submit("fbl@loops.example", complaint(f"Return-Path: <{t.sender}>\r\n".encode() + t.content), source="127.0.0.9")
+    assert tripped(b, "pushy", "guard_suspended")["reason"].startswith("complaint rate 15% (3 of 20")
+
+
+def test_an_operators_suspension_stays_and_blocks_do_not_count(b):
+    Cli(b).ok("tenant", "suspend", "unpaid", "--reason", "the bill")
+    samples(b, {"tenant": "unpaid", "bounced": 100}, {"tenant": "victim", "bounced": 100, "failure": "blocked"})
+    rounds(b)
+    assert [s["reason"] for s in suspensions(b, "unpaid") + suspensions(b, "victim")] == ["the bill"]
+
+
+def test_many_tenants(b):
+    for first in range(0, 10000 if SOAK else 200, 200):
+        samples(b, *({"tenant": f't"{i}', "campaign": "c", "provider": f"p{i % 20}", "source": f"ip{i % 49}",
+                      "delivered": 50000 + i, "bounced": 100}
+                     for i in range(first, first + 200)))
+    samples(b, {"tenant": "small", "bounced": 20})
+    tripped(b, "small", "guard_suspended")
+    print(rounds(b)[-1])
+    m = b.api.metrics()
+    assert len(m.samples) <= 1500 and len([s for s in m.samples if s[0] == "postrider_tenant_bounce_ratio"]) == 10
+    assert subprocess.run(["promtool", "check", "metrics"], input=m.text, text=True, check=False).returncode == 0
+    for name in ("postrider_source_recent_attempts", "postrider_tenant_recent_attempts"):
+        assert m.sum(name, result="bounced") == b.api.get("/api/v1/stats", since_s=3600)["total"]["bounced"]
+    status, text, _ = b.api.request("GET", "/metrics", headers={"Authorization": "Bearer of-no-viewer"})
+    assert status == 200 and b"postrider_source_recent_attempts{" in text and b'tenant="' not in text
+
+
+def test_a_new_leader_goes_on():
+    c = Cluster("reputation")
+    try:
+        start(c, {"reputation": {"guard": {"exempt_transactional": False, "suspend": {"bounces": "20%"}}}})
+        for tenant, dead, event in (("slow", 2, "guard_slowed"), ("forgiven", 9, "guard_suspended")):
+            mailing(c, dead, tenant)
+            tripped(c, tenant, event)
+        Cli(c).ok("tenant", "resume", "forgiven")
+        c.kill(c.wait_leaders()[0])
+        rounds(c, node=c.wait_leaders()[0])
+        wait_until(lambda: sum(v for n in c.running() for name, _, v in c.admin(n).metrics().samples
+                               if name == "postrider_guard_suspensions") == 1)
+        sent = waiting(c, "code", "slow", None, "transactional")
+        assert (told(c, "slow"), told(c, "forgiven")) == (["guard_slowed"], ["guard_suspended", "guard_lifted"])
+        Cli(c).ok("tenant", "resume", "slow")
+        c.sink.wait("code@dest.example", sent)
+    finally:
+        c.close()
+
+
+@pytest.mark.parametrize("guard, error", [
+    *(({"slow": {"bounces": text}}, "is not a percentage") for text in ("5", "0.125%", "100.01%", "1.%", "-1%", "0,3%", "%")),
+    ({"enabled": True}, "needs the statistics"),
+    ({"enabled": True, "slow": {"rate": "unlimited"}}, "slows nothing"),
+])
+def test_wrong_settings(box, guard, error):
+    box.write_config({"reputation": {"guard": guard}})
+    r = Cli(box).run("config", "check")
+    assert r.returncode != 0 and error in r.stdout + r.stderr
