@@ -115,6 +115,10 @@ bool pr_conf_explain(struct pr_slice name, struct pr_buf *out);
 /* Appends "Postfix's mynetworks is ingress.trusted_networks here", if there is such a setting. False: nothing was
  * appended. */
 bool pr_conf_postfix_hint(struct pr_slice name, struct pr_buf *out);
+/* Appends what to use instead of the parameter. False: unknown name. */
+bool pr_conf_postfix_advice(struct pr_slice name, struct pr_buf *out);
+/* The range of a number, size or duration; the latter in whole seconds. */
+void pr_conf_range(const char *path, uint64_t *ret_min, uint64_t *ret_max);
 /* Writes a Markdown table of Postfix's parameters and the corresponding settings. */
 void pr_conf_postfix_names_print(struct pr_buf *out);
 

@@ -516,6 +516,9 @@ const struct cli_command cli_commands[] = {
      "  -v              show the SMTP transcript\n"
      "Exit codes follow sysexits.h: 0 the message is on disk, 64 usage, 65 bad message or address, 67 unknown user, 69\n"
      "rejected, 75 try again, 77 not permitted, 78 configuration.\n"},
+    {"postconf", NULL, "[-dhHmnx] [NAME...]", 0, ANY_ARGS, 0, CLI_POSTFIX, cli_cmd_family, "print settings under Postfix's names",
+     "-h prints only values, -H only names, -n only what is set, -d Postfix's defaults, -m the types of tables; -x expands\n"
+     "$name. -c names the configuration, or a directory with a main.cf to read instead. It changes nothing.\n"},
     {"mailq", NULL, "", 0, 0, 0, CLI_POSTFIX, cli_cmd_family, "list the queue in Postfix's format", NULL},
     {"postqueue", NULL, "-p|-j|-f|-i ID|-s SITE", 0, ANY_ARGS, 0, CLI_POSTFIX, cli_cmd_family,
      "list or flush the queue, like Postfix's postqueue",

@@ -579,3 +579,13 @@ bool pr_conf_postfix_hint(struct pr_slice name, struct pr_buf *out)
         pr_buf_str(out, ", like routes: [{domain: \"*\", via: \"[relay.example]:587\"}]");
     return true;
 }
+
+bool pr_conf_postfix_advice(struct pr_slice name, struct pr_buf *out)
+{
+    const struct conf_postfix_name *p = pr_conf_postfix_name_find(name);
+    if (p != NULL && p->ours != NULL)
+        pr_buf_printf(out, "See %s.%s", p->ours, p->note != NULL ? " " : "");
+    if (p != NULL && p->note != NULL)
+        pr_buf_str(out, p->note);
+    return p != NULL;
+}

@@ -17,6 +17,7 @@
 static const char family_config[] = "/etc/postrider-sendmail.yaml";
 
 static const struct sendmail_name names[] = {
+    {"postconf", cli_postconf_main},
     {"sendmail", cli_sendmail_main},   {"mailq", cli_mailq_main},         {"newaliases", cli_newaliases_main},
     {"postqueue", cli_postqueue_main}, {"postsuper", cli_postsuper_main},
 };

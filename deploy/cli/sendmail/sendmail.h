@@ -116,6 +116,8 @@ struct sendmail_name {
 /* NULL: no such command. */
 const struct sendmail_name *cli_sendmail_find_name(const char *program);
 
+/* migrate/postfix/postconf.c */
+int cli_postconf_main(int argc, char **argv);
 /* cmd_sendmail.c */
 int cli_sendmail_main(int argc, char **argv);
 int cli_newaliases_main(int argc, char **argv);

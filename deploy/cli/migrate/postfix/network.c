@@ -1,0 +1,134 @@
+/* network.c - networks, sockets and the addresses of listeners. No name is resolved. */
+#include "common/conf/parse/value.h"
+#include "deploy/cli/migrate/postfix/convert.h"
+
+static const char *without_brackets(struct pf_view v, const char *text)
+{
+    const char *rest = "", *inside = text[0] == '[' ? cli_pf_cut(v, text + 1, ']', &rest) : text;
+    return PF_FORMAT(v, "%s%s", inside, rest);
+}
+
+static bool parse_network(struct pf_view v, const char *text, struct pr_cidr *ret)
+{
+    struct conf_fault fault = {0};
+    int rc = pr_conf_parse_cidr(pr_slice_str(pf_eq(text, "localhost") ? "127.0.0.1" : without_brackets(v, text)), ret,
+                                &fault);
+    pr_conf_fault_fini(&fault);
+    return rc == 0;
+}
+
+/* Our lists have no exceptions, so a network is halved until its parts are free of them. */
+static void add_except(json_t *set, struct pr_cidr net, const struct pr_cidr *exceptions, size_t n)
+{
+    struct pr_buf text = {0};
+    for (size_t i = 0; i < n; i++) {
+        if (exceptions[i].prefix <= net.prefix && pr_cidr_contains(&exceptions[i], &net.net))
+            return;
+        if (exceptions[i].prefix > net.prefix && pr_cidr_contains(&net, &exceptions[i].net)) {
+            unsigned bit = net.prefix++;
+            add_except(set, net, exceptions, n);
+            net.net.s6_addr[bit / 8] |= (uint8_t)(0x80U >> (bit % 8));
+            add_except(set, net, exceptions, n);
+            return;
+        }
+    }
+    pr_conf_cidr_text(&net, &text);
+    json_object_set_new(set, pr_buf_cstr(&text), json_true());
+    pr_buf_fini(&text);
+}
+
+json_t *cli_pf_networks(struct pf_view v, const char *name)
+{
+    struct pr_buf exceptions = {0};
+    json_t *set = json_object(), *list = json_array(), *unused;
+    const char *key;
+    for (const char **w = cli_pf_members(v, name); *w != NULL; w++) {
+        struct pr_cidr net;
+        if (cli_pf_among(*w, "?::ffff:*")) /* Postfix compares such clients by their IPv4 address */
+            continue;
+        if (!parse_network(v, *w + (**w == '!'), &net)) {
+            bool narrows = **w == '!' || pf_eq(*w, "if");
+            cli_pf_not_possible(v, name,
+                                PF_FORMAT(v, "%s is not a network, and is left out%s: add the addresses by hand.", *w,
+                                          narrows ? " with all that follows" : ""));
+            if (narrows)
+                break;
+        } else if (**w == '!') {
+            pr_buf_append(&exceptions, &net, sizeof net);
+        } else {
+            add_except(set, net, (const struct pr_cidr *)(const void *)exceptions.ptr, exceptions.len / sizeof net);
+        }
+    }
+    json_object_foreach (set, key, unused) {
+        json_array_append_new(list, json_string(key));
+    }
+    json_decref(set);
+    pr_buf_fini(&exceptions);
+    return list;
+}
+
+const char *cli_pf_port(const char *port)
+{
+    uint32_t number;
+    if (pr_parse_u32(pr_slice_str(port), UINT16_MAX, &number) == 0)
+        return port;
+    if (cli_pf_among(port, "smtps submissions ssmtp urd"))
+        return "465";
+    return pf_eq(port, "smtp") ? "25" : pf_eq(port, "submission") ? "587" : pf_eq(port, "lmtp") ? "24" : NULL;
+}
+
+static bool is_chrooted(struct pf_view v)
+{
+    return v.service != NULL && (pf_eq(v.service->chroot, "y") ||
+                                 (pf_eq(v.service->chroot, "-") && pf_eq(cli_pf_peek(v, "compatibility_level"), "0")));
+}
+
+const char *cli_pf_socket(struct pf_view v, const char *address)
+{
+    const char *path = address, *queue = cli_pf_peek(v, "queue_directory");
+    if (pf_after(address, "inet:") != NULL)
+        return address;
+    if (cli_pf_among(address, "unix:* local:*"))
+        (void)cli_pf_cut(v, address, ':', &path);
+    if (path[0] != '/' || (is_chrooted(v) && pf_after(path, queue) == NULL))
+        path = PF_FORMAT(v, "%s/%s", cli_pf_take(pf_top(v), "queue_directory", "the paths of sockets"),
+                         path + (path[0] == '/'));
+    PF_STEP(v, "Give the user postrider access to the socket %s%s.", path,
+            strstr(path, "/private/") != NULL ? " and its directory" : "");
+    return PF_FORMAT(v, "unix:%s", path);
+}
+
+/* False: the host is a name. */
+static bool add_address(struct pf_view v, json_t *list, const char *host, const char *port)
+{
+    const char *protocols = cli_pf_peek(pf_as(v, NULL), "inet_protocols");
+    bool v4 = !pf_eq(protocols, "ipv6"), v6 = !pf_eq(protocols, "ipv4");
+    struct in6_addr address;
+    if (cli_pf_among(host, "loopback-only localhost"))
+        return (!v4 || add_address(v, list, "127.0.0.1", port)) && (!v6 || add_address(v, list, "::1", port));
+    if (pf_eq(host, "all") && !v4)
+        cli_pf_close(pf_as(v, NULL), "inet_protocols",
+                     "A listener on [::] accepts IPv4 too: give each listener an IPv6 address.");
+    host = pf_eq(host, "all") ? (v6 ? "::" : "0.0.0.0") : without_brackets(v, host);
+    if (!pr_conf_parse_address(pr_slice_str(host), &address))
+        return false;
+    json_array_append_new(list, json_sprintf(strchr(host, ':') != NULL ? "[%s]:%s" : "%s:%s", host, port));
+    return true;
+}
+
+json_t *cli_pf_addresses(struct pf_view v)
+{
+    json_t *list = json_array();
+    const char *name = v.service->name, *colon = strrchr(name, ':'),
+               *port = cli_pf_port(colon == NULL ? name : colon + 1);
+    const char *hosts = colon == NULL || colon == name
+                            ? cli_pf_take(pf_as(v, NULL), "inet_interfaces", "ingress.listeners[].address")
+                            : PF_FORMAT(v, "%.*s", (int)(colon - name), name);
+    for (const char **w = pf_words(v, hosts); *w != NULL; w++)
+        if (port == NULL || !add_address(v, list, *w, port))
+            cli_pf_mark(v.service->entry, PF_NOT_POSSIBLE,
+                        PF_FORMAT(v,
+                                  "Nothing listens at %s: write the IP address and port as numbers, and convert again.",
+                                  port == NULL ? name : *w));
+    return list;
+}
