@@ -59,6 +59,7 @@ pr_layer(notes common/notes base)
 pr_layer(link common/link base customers sys conf net bus wire notes)
 pr_layer(store scheduler/storage/store base sys dep_rocksdb)
 pr_layer(queue scheduler/storage/queue base customers mail smtp pack wire store)
+pr_layer(event_index scheduler/storage/event_index base sys mail queue)
 pr_layer(raftlog scheduler/storage/raftlog base queue dep_uv dep_raft dep_xxhash)
 pr_layer(raft scheduler/storage/raft base store queue raftlog dep_uv dep_raft)
 pr_layer(replies common/delivery/replies base sys mail conf smtp dep_pcre2)
@@ -80,9 +81,9 @@ pr_layer(scheduler_gate scheduler/gate base smtp)
 pr_layer(scheduler_core scheduler/core base mail scheduler_gate)
 pr_layer(scheduler_state scheduler/state base customers master net dep_openssl sys mail rewrite conf table bus smtp daemon wire store queue scheduler_core)
 pr_layer(scheduler_member scheduler/member base sys conf bus join daemon wire raft)
-pr_layer(scheduler_shard scheduler/shard base customers sys mail mime dsn conf net bus daemon tls_policy wire store queue raft scheduler_gate scheduler_core
+pr_layer(scheduler_shard scheduler/shard base event_index customers sys mail mime dsn conf net bus daemon tls_policy wire store queue raft scheduler_gate scheduler_core
          pack scheduler_state scheduler_member dep_zlib)
-pr_layer(scheduler_events scheduler/events base customers sys mail mime conf dns client net wire queue replies scheduler_state scheduler_shard
+pr_layer(scheduler_events scheduler/events base event_index customers sys mail mime conf dns client net wire queue replies scheduler_state scheduler_shard
          dep_uv dep_zlib dep_openssl dep_curl dep_rdkafka)
 pr_layer(scheduler_stats_core scheduler/stats/core base replies)
 pr_layer(scheduler_stats scheduler/stats base sys mail conf net wire store queue replies scheduler_state scheduler_shard scheduler_events
@@ -92,7 +93,7 @@ pr_layer(scheduler_reputation scheduler/reputation base sys mail conf net queue 
          scheduler_reputation_core)
 pr_layer(scheduler_domains scheduler/domains base customers domain sys mail conf dns net sender scheduler_state scheduler_shard dep_uv)
 pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler_gate scheduler_state scheduler_shard)
-pr_layer(scheduler_api scheduler/api base scheduler_reputation scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member
+pr_layer(scheduler_api scheduler/api base event_index scheduler_reputation scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_core scheduler_state scheduler_member
          pack scheduler_shard scheduler_events scheduler_stats_core scheduler_stats scheduler_bus auth dep_jansson)
 pr_layer(scheduler_node scheduler/node base scheduler_reputation master queue http scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
          scheduler_stats scheduler_bus scheduler_api dep_curl dep_jansson)

@@ -41,7 +41,7 @@ set(area_master master)
 set(area_net net daemon dns)
 set(area_pack pack)
 set(area_policy policy tls_policy)
-set(area_queue queue)
+set(area_queue queue event_index)
 set(area_raft raft)
 set(area_raftlog raftlog)
 set(area_replies replies)
@@ -181,8 +181,9 @@ set_tests_properties(sim_cluster_crowd sim_cluster_strict sim_cluster_bystander 
 set_property(TEST ${long_sims} sim_cluster_crowd APPEND PROPERTY LABELS long)
 add_custom_target(long_tests DEPENDS ${long_sims})
 
-# The loader of tests/bench.
+# The loaders of tests/bench.
 pr_program(queue_bench tests/bench/queue_bench.c raft store)
+pr_program(event_fill tests/bench/event_fill.c queue store sys)
 pr_program(stats_fill tests/bench/stats_fill.c scheduler_stats)
 set_target_properties(stats_fill PROPERTIES EXCLUDE_FROM_ALL ON)
 

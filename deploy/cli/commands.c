@@ -230,6 +230,11 @@ const struct cli_command cli_commands[] = {
      "REPLY is the rejection as it appears in the log, in quotes. HOST is the remote host's name, for rules that apply to\n"
      "one host only.\n"
      "Exit code 0: a rule matches, 3: no rule matches, so the reply code decides.\n"},
+    {"reply", "replay", "", 0, 0, CLI_HAS(CLI_LIMIT) | CLI_HAS(CLI_SINCE) | CLI_HAS(CLI_UNTIL) | CLI_HAS(CLI_TENANT) | CLI_HAS(CLI_PROVIDER) |
+     CLI_HAS(CLI_SOURCE), CLI_SHAPING, cli_cmd_reply_replay, "show which past rejections new rules would treat differently",
+     "Compares the reply rules of the file given with -c with those of the running scheduler, on the rejections in the\n"
+     "event log: by default those of the last 24 hours. The file is a whole configuration. Nothing is changed.\n"
+     "Exit code 0: some would get another action or class, 3: none would.\n"},
     {"reply", "shipped", "", 0, 0, 0, CLI_SHAPING, cli_cmd_reply_shipped, "print the built-in providers, limits and reply rules as YAML",
      "Copy what you want to change into the configuration, or save the whole output and name the file in provider_file.\n"},
 #include "deploy/cli/customers/commands.inc"
@@ -253,10 +258,13 @@ const struct cli_command cli_commands[] = {
      "in `suppress add`.\n"
      "Exit code 7: invalid or ambiguous lines were reported and skipped.\n"},
     {"events", "list", "", 0, 0, CLI_HAS(CLI_LIMIT) | CLI_HAS(CLI_EVENT) | CLI_HAS(CLI_TENANT) | CLI_HAS(CLI_CAMPAIGN) |
+     CLI_HAS(CLI_RECIPIENT) | CLI_HAS(CLI_DOMAIN) | CLI_HAS(CLI_SENDER) | CLI_HAS(CLI_MESSAGE_ID) | CLI_HAS(CLI_PROVIDER) | CLI_HAS(CLI_SOURCE) |
+     CLI_HAS(CLI_SENDING_DOMAIN) | CLI_HAS(CLI_CLASS) | CLI_HAS(CLI_FAILURE) | CLI_HAS(CLI_PATTERN) | CLI_HAS(CLI_UNTIL) | CLI_HAS(CLI_NEWEST_FIRST) |
      CLI_HAS(CLI_POSITION) | CLI_HAS(CLI_SINCE) | CLI_HAS(CLI_FOLLOW), CLI_EVENTS, cli_cmd_events_list,
      "print the event log, oldest first",
      "Needs events.enabled. Starts with the oldest retained event, or with --follow from now. Times are UTC. -o jsonl prints\n"
-     "events as consumers receive them; -o json adds the position at which the next call should continue.\n"},
+     "events as consumers receive them; -o json adds the position at which the next call should continue.\n"
+     "--domain is the recipient's domain. --newest-first leaves out events that belong to no message.\n"},
     {"events", "tail", "", 0, 0, CLI_HAS(CLI_LIMIT), CLI_EVENTS, cli_cmd_events_tail, "show live events of all messages",
      "Use -o jsonl for programs. Stops after --limit events, after --timeout, or on Ctrl-C.\n"},
     {"stats", NULL, "", 0, 0, OF_STATS | CLI_HAS(CLI_DOMAIN) | CLI_HAS(CLI_CLASS) | CLI_HAS(CLI_BY) | CLI_HAS(CLI_STEP) | CLI_HAS(CLI_SORT_BY),

@@ -107,6 +107,7 @@ int cli_cmd_table_query(struct cli *c);
 int cli_cmd_table_check(struct cli *c);
 int cli_cmd_reply_list(struct cli *c);
 int cli_cmd_reply_explain(struct cli *c);
+int cli_cmd_reply_replay(struct cli *c);
 int cli_cmd_reply_shipped(struct cli *c);
 int cli_cmd_reply_heard(struct cli *c);
 int cli_cmd_reply_forget(struct cli *c);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "common/base/alloc.h"
 #include "deploy/cli/duration.h"
 #include "deploy/cli/fanout.h"
 
@@ -11,6 +12,42 @@ enum { PAGES_PER_NOTE = 25 };
 static void note_time(const char *before, uint64_t ms, const char *after)
 {
     (void)fprintf(stderr, "%s %s UTC%s\n", before, cli_time(ms).text, after);
+}
+
+int cli_log_age(const struct cli *c, enum cli_option option, uint64_t *age_s)
+{
+    uint64_t ms;
+    if (!cli_has(c, option))
+        return CLI_OK;
+    if (!cli_parse_duration(c->values[option], &ms))
+        return cli_fail(CLI_USAGE, "--%s is a time like 30m or 2h", cli_options[option].name);
+    *age_s = ms >= cli_wall_ms() - 1000 ? cli_wall_ms() / 1000 : (ms + 999) / 1000;
+    return CLI_OK;
+}
+
+int cli_log_filter(const struct cli *c, struct pr_buf *query)
+{
+    static const struct {
+        enum cli_option option;
+        const char *key;
+    } asked[] = {{CLI_RECIPIENT, "recipient"},   {CLI_DOMAIN, "domain"},   {CLI_SENDER, "sender"},
+                 {CLI_MESSAGE_ID, "message_id"}, {CLI_TENANT, "tenant"},   {CLI_CAMPAIGN, "campaign"},
+                 {CLI_PROVIDER, "provider"},     {CLI_SOURCE, "source"},   {CLI_SENDING_DOMAIN, "sending_domain"},
+                 {CLI_CLASS, "class"},           {CLI_FAILURE, "failure"}, {CLI_PATTERN, "pattern"},
+                 {CLI_EVENT, "event"}};
+    uint64_t until_s = 0;
+    for (size_t i = 0; i < PR_ARRAY_LEN(asked); i++) {
+        const char *value = c->values[asked[i].option];
+        bool empty = value != NULL && value[0] == '\0';
+        /* An empty variable in a script must not bring the events of all tenants. */
+        if (empty && asked[i].option != CLI_SENDER)
+            return cli_fail(CLI_USAGE, "--%s is empty: give it a value, or leave it out", cli_options[asked[i].option].name);
+        cli_http_parameter(asked[i].key, empty ? "<>" : value, query);
+    }
+    PR_TRY(cli_log_age(c, CLI_UNTIL, &until_s));
+    if (cli_has(c, CLI_UNTIL))
+        pr_buf_printf(query, "&to=%llu", (unsigned long long)(cli_wall_ms() / 1000 - until_s + 1));
+    return CLI_OK;
 }
 
 void cli_note_missing_shards(const json_t *shards, const char *consequence)

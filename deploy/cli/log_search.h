@@ -20,6 +20,11 @@ struct cli_search cli_search_log(const struct api *a, const char *query, cli_sea
 /* Says what was not searched, if anything, and sets a->missing by it. */
 void cli_search_end(const struct cli_search *s, struct api *a);
 
+/* These two return an exit code. Appends "&name=value" for each option that selects events, except --since. */
+int cli_log_filter(const struct cli *c, struct pr_buf *query);
+/* *age_s stays if the option is not given. */
+int cli_log_age(const struct cli *c, enum cli_option option, uint64_t *age_s);
+
 /* shards: the "missing_shards" of an answer about the log, or NULL. */
 void cli_note_missing_shards(const json_t *shards, const char *consequence);
 

@@ -99,6 +99,10 @@ const struct cli_option_info cli_options[CLI_OPTION_NR] = {
     [CLI_ADDRESS] = {"address", 0, "HOST[:PORT]", "where other machines reach this one's scheduler; it uses five ports, by default from 7101 on"},
     [CLI_ZONE] = {"zone", 0, "NAME", "availability zone, room or rack of this machine"},
     [CLI_USES] = {"uses", 0, "N", "number of machines that may join with the token (default 1)"},
+    [CLI_SENDING_DOMAIN] = {"sending-domain", 0, "DOMAIN", "only mail sent from this domain"},
+    [CLI_FAILURE] = {"failure", 0, "CLASSES", "only these classes of failures, like blocked,rate"},
+    [CLI_PATTERN] = {"pattern", 0, "TEXT", "only this refusal, as the statistics show it"},
+    [CLI_NEWEST_FIRST] = {"newest-first", 0, NULL, "search backwards from the latest event"},
     [CLI_FOLLOW] = {"follow", 'f', NULL, "wait for new events, until Ctrl-C or --timeout"},
 };
 

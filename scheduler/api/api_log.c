@@ -3,12 +3,12 @@
 #include "common/base/json.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/tenant_access.h"
+#include "scheduler/api/log_filter.h"
 #include "scheduler/api/log_parts.h"
 #include "scheduler/events/event_json.h"
 #include "scheduler/events/position.h"
 
-enum { LIMIT = 1000, LIMIT_MAX = 10000, SCAN_BYTES = 16 * 1024 * 1024 /* of a shard for one request */ };
+enum { LIMIT = 1000, LIMIT_MAX = 10000, SCAN_MAX = 50000 /* events of a shard for one request */ };
 enum { SHARE_MIN = 100, SHARES = 4 }; /* many shards together offer only so many times the limit */
 
 struct wish {
@@ -16,8 +16,8 @@ struct wish {
     struct event_position at;
     bool now; /* `at` is then what a shard keeps that cannot be asked */
     uint32_t limit;
-    unsigned kinds;
-    struct pr_slice tenant, campaign;
+    struct log_filter filter;
+    bool explain;
 };
 
 /* ---- what one shard has to offer ---- */
@@ -36,11 +36,12 @@ static bool on_event(void *data, const struct event *e)
 {
     struct offering *o = data;
     const struct wish *w = o->wish;
-    if ((w->tenant.len > 0 && !pr_slice_eq(w->tenant, e->envelope->tenant)) ||
-        (w->campaign.len > 0 && !pr_slice_eq(w->campaign, e->envelope->campaign)))
+    if (!sched_log_filter_matches(&w->filter, o->rules, e))
         return true;
     pr_buf_clear(&o->json);
     sched_event_json(o->rules, o->shard, e, &o->json);
+    if (w->explain)
+        sched_event_json_treatment(o->rules, e, &o->json);
     sched_log_item_add(&(struct log_item){e->number, e->time_ms, pr_buf_slice(&o->json)}, &o->items);
     return ++o->n < o->share;
 }
@@ -49,7 +50,8 @@ static int offer(struct offering *o, struct pr_buf *out)
 {
     const struct wish *w = o->wish;
     struct shard_log log = sched_shard_log(&w->node->replicas, o->shard);
-    struct event_query q = {.max_bytes = SCAN_BYTES, .kinds = w->kinds, .needle = w->campaign.len > 0 ? w->campaign : w->tenant};
+    struct event_query q = sched_log_filter_query(&w->filter);
+    struct index_walk walk = sched_log_filter_walk(&w->filter, w->node->replicas.of[o->shard]);
     struct event_head head;
     PR_TRY(sched_position_resolve(log, w->at.next[o->shard], &q.from));
     PR_TRY(pr_events_head(log.stage, &head));
@@ -57,7 +59,9 @@ static int offer(struct offering *o, struct pr_buf *out)
     uint64_t from = PR_MAX(q.from, head.first);
     o->n = 0;
     pr_buf_clear(&o->items);
-    PR_TRY(pr_events_read(log.stage, &q, on_event, o));
+    q.until = head.next;
+    PR_TRY(sched_log_filter_range(&w->filter, log, &q.from, &q.until));
+    PR_TRY(pr_index_walk_read(&walk, log.stage, &q, SCAN_MAX, on_event, o));
     const uint64_t numbers[OFFER_NR] = {from, head.next, q.from, q.more, q.more && o->n == o->share, q.missed};
     sched_log_part_add(o->shard, numbers, OFFER_NR, pr_buf_slice(&o->items), out);
     return 0;
@@ -180,22 +184,8 @@ static bool read_position(const struct pr_http_request *req, struct wish *w, str
 
 static bool read_filter(const struct pr_http_request *req, struct wish *w, struct pr_http_response *out)
 {
-    w->tenant = sched_tenant_asked(req);
-    w->campaign = pr_slice_str(pr_http_query(req, "campaign"));
-    if (!sched_api_number(req, "limit", LIMIT_MAX, &w->limit, "invalid", out))
-        return false;
-    for (struct pr_slice rest = pr_slice_str(pr_http_query(req, "event")); rest.len > 0;) {
-        enum mail_event kind = pr_mail_event_named(pr_slice_trim(pr_slice_cut(rest, ',', &rest)));
-        w->kinds |= 1U << kind;
-    }
-    if (w->kinds < 1U << MAIL_EVENT_NR)
-        return true;
-    struct pr_buf names = {0};
-    for (enum mail_event e = 0; e < MAIL_EVENT_NR; e++)
-        pr_buf_printf(&names, "%s%s", e == 0 ? "" : ", ", pr_mail_event_names[e]);
-    pr_http_error(out, 400, "invalid", "the kinds of events are %s", pr_buf_cstr(&names));
-    pr_buf_fini(&names);
-    return false;
+    w->explain = pr_slice_eq_str(pr_slice_str(pr_http_query(req, "explain")), "true");
+    return sched_api_number(req, "limit", LIMIT_MAX, &w->limit, "invalid", out) && sched_log_filter_read(req, "invalid", &w->filter, out);
 }
 
 bool sched_api_has_log(struct node *n, struct pr_http_response *out)

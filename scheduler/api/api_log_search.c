@@ -1,13 +1,12 @@
-/* GET /api/v1/log/search: the events of the mail that matches, newest first. There is no index, so a request reads a bounded part of
+/* GET /api/v1/log/search: the events of the mail that matches, newest first. A request reads a bounded part of
  * the logs and says where to go on. Numbers are the same in all replicas: any node can continue what another has begun. */
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
-#include "common/mail/address.h"
 #include "common/sys/clock.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
-#include "scheduler/api/tenant_access.h"
+#include "scheduler/api/log_filter.h"
 #include "scheduler/api/log_parts.h"
 #include "scheduler/events/event_json.h"
 #include "scheduler/events/position.h"
@@ -21,9 +20,8 @@ enum {
 struct wanted {
     struct node *node;
     struct event_position from; /* 0: the newest */
-    struct pr_slice recipient, domain, sender, message_id, tenant, campaign; /* empty: any */
-    uint32_t shard;
-    uint64_t msg_id; /* 0: any */
+    struct log_filter filter;
+    uint32_t shard; /* of filter.msg_id */
     uint32_t limit, scan, since_s;
 };
 
@@ -31,7 +29,9 @@ struct wanted {
 struct track {
     const struct wanted *wanted;
     uint32_t shard;
+    const struct pr_replies *rules;
     struct stage *stage;
+    struct index_walk walk;
     int64_t ahead_ms;
     uint64_t low, until; /* the numbers [low, until) are still to be read */
     uint64_t until_ms;   /* none of them is newer */
@@ -44,46 +44,12 @@ struct track {
     } hits[WINDOW]; /* of the last window and not yet written, oldest first */
 };
 
-static struct pr_slice bare(struct pr_slice s)
-{
-    return s.len > 2 && s.ptr[0] == '<' && s.ptr[s.len - 1] == '>' ? pr_slice(s.ptr + 1, s.len - 2) : s;
-}
-
-static bool is_match(const struct wanted *w, const struct event *e)
-{
-    const struct mail_envelope *v = e->envelope;
-    struct pr_slice original, domain = pr_slice_from(e->recipient, pr_slice_rfind(e->recipient, '@') + 1);
-    (void)pr_slice_cut(e->orcpt, ';', &original);
-    return e->msg_id != 0 &&
-           (w->recipient.len == 0 || sched_api_same_address(e->recipient, w->recipient) || sched_api_same_address(original, w->recipient)) &&
-           (w->domain.len == 0 || pr_mail_domain_eq(domain, w->domain)) &&
-           (w->sender.len == 0 || sched_api_same_address(v->sender, w->sender)) &&
-           (w->message_id.len == 0 || pr_slice_ieq(v->message_id, w->message_id)) &&
-           (w->tenant.len == 0 || pr_slice_eq(v->tenant, w->tenant)) && (w->campaign.len == 0 || pr_slice_eq(v->campaign, w->campaign));
-}
-
-/* The longest text that every match has as it is. Domains have many spellings, and the default tenant is not stored. */
-static struct pr_slice needle_of(const struct wanted *w)
-{
-    struct pr_slice recipient = bare(w->recipient), sender = bare(w->sender), best = {0};
-    const struct pr_slice texts[] = {
-        pr_slice_head(recipient, pr_slice_rfind(recipient, '@')),
-        pr_slice_head(sender, pr_slice_eq_str(sender, "<>") ? 0 : pr_slice_rfind(sender, '@')),
-        pr_slice_head(w->tenant, pr_slice_eq_str(w->tenant, "default") ? 0 : SIZE_MAX),
-        w->message_id,
-        w->campaign,
-    };
-    for (size_t i = 0; i < PR_ARRAY_LEN(texts); i++)
-        best = texts[i].len > best.len ? texts[i] : best;
-    return best;
-}
-
 static uint64_t wall_of(const struct track *t, uint64_t stored_ms) { return (uint64_t)((int64_t)stored_ms + t->ahead_ms); }
 
 static int move_to(struct track *t, uint64_t until)
 {
     struct event_mark at = {0};
-    t->until = until;
+    until = t->until = pr_index_walk_back(&t->walk, false, t->low, until);
     int rc = until > t->low ? pr_events_mark(t->stage, EVENT_BY_NUMBER, until - 1, &at) : 0;
     t->until_ms = wall_of(t, at.time_ms);
     return rc;
@@ -92,7 +58,8 @@ static int move_to(struct track *t, uint64_t until)
 static bool on_candidate(void *data, const struct event *e)
 {
     struct track *t = data;
-    if (is_match(t->wanted, e) && (t->wanted->msg_id == 0 || pr_event_message_shard(e, t->shard) == t->wanted->shard))
+    const struct log_filter *f = &t->wanted->filter;
+    if (e->msg_id != 0 && sched_log_filter_matches(f, t->rules, e) && (f->msg_id == 0 || pr_event_message_shard(e, t->shard) == t->wanted->shard))
         t->hits[t->n++] = (struct hit){e->number, wall_of(t, e->time_ms)};
     return true;
 }
@@ -100,16 +67,17 @@ static bool on_candidate(void *data, const struct event *e)
 static int read_window(struct track *t, uint64_t size)
 {
     uint64_t from = t->until - size;
-    struct event_query q = {.from = from, .until = t->until, .msg_id = t->wanted->msg_id, .needle = needle_of(t->wanted), .more = true};
-    while (q.more)
-        PR_TRY(pr_events_read(t->stage, &q, on_candidate, t));
+    struct event_query q = sched_log_filter_query(&t->wanted->filter);
+    q.from = from;
+    q.until = t->until;
+    q.max_bytes = SIZE_MAX;
+    PR_TRY(pr_events_read(t->stage, &q, on_candidate, t));
     if (q.missed > 0) /* retention has come this far meanwhile */
         t->low = from;
     return move_to(t, from);
 }
 
 struct writer {
-    const struct pr_replies *rules;
     struct track *track;
     struct pr_buf json;
     uint32_t n;
@@ -120,7 +88,7 @@ static bool on_hit(void *data, const struct event *e)
     struct writer *w = data;
     uint64_t at_ms = wall_of(w->track, e->time_ms);
     pr_buf_clear(&w->json);
-    sched_event_json(w->rules, w->track->shard, e, &w->json);
+    sched_event_json(w->track->rules, w->track->shard, e, &w->json);
     w->json.len--; /* the object goes on */
     pr_json(&w->json, J_UINT("at_ms", at_ms),
             J_UINT("received_ms", wall_of(w->track, e->received_ms != 0 ? e->received_ms : e->msg_id >> CMD_ID_TIME_SHIFT)), J_CLOSE_OBJECT);
@@ -152,6 +120,7 @@ static int write_events(const struct wanted *wanted, struct track *tracks, uint3
             PR_TRY(pr_events_read(t->stage, &q, on_hit, w));
         } else if (left > 0) {
             uint64_t size = PR_MIN(PR_MIN(left, (uint64_t)WINDOW), t->until - t->low);
+            size = t->until - pr_index_walk_back(&t->walk, true, t->until - size, t->until);
             left -= size;
             PR_TRY(read_window(t, size));
         } else {
@@ -178,11 +147,15 @@ static int begin_track(struct track *t)
     t->on = head.on;
     t->behind = until > head.next || sched_log_is_behind(w->node, t->shard);
     t->since_ms = wall_of(t, PR_MAX(PR_MAX(kept_ms, asked_ms), head.on ? head.since_ms : now_ms));
-    uint64_t from_ms = PR_MAX(asked_ms, w->msg_id >> CMD_ID_TIME_SHIFT);
+    uint64_t from_ms = PR_MAX(asked_ms, w->filter.msg_id >> CMD_ID_TIME_SHIFT);
     if (from_ms > 0)
         PR_TRY(pr_events_mark(t->stage, EVENT_BY_TIME, from_ms, &at));
     t->low = at.number;
-    return move_to(t, until == 0 ? head.next : PR_MIN(until, head.next));
+    t->since_ms = PR_MAX(t->since_ms, w->filter.from_ms);
+    t->walk = sched_log_filter_walk(&w->filter, w->node->replicas.of[t->shard]);
+    until = until == 0 ? head.next : PR_MIN(until, head.next);
+    PR_TRY(sched_log_filter_range(&w->filter, log, &t->low, &until));
+    return move_to(t, until);
 }
 
 /* The numbers in front of a shard's events. Behind these it goes on at RESUME; if there is MORE, none of that is newer than REST_MS. */
@@ -212,7 +185,9 @@ static int search(void *data, const struct pr_bits *shards, struct pr_buf *out)
     }
     if (rc == 0 && newest_of(tracks, n) != NULL) {
         struct pr_replies *rules = sched_api_rules(wanted->node);
-        struct writer w = {.rules = rules};
+        struct writer w = {.n = 0};
+        for (t = tracks; t < tracks + n; t++)
+            t->rules = rules;
         rc = write_events(wanted, tracks, n, &w);
         pr_buf_fini(&w.json);
         pr_replies_free(rules);
@@ -285,7 +260,7 @@ static void answer(struct wanted *w, const struct pr_http_request *req, struct p
     if (sched_log_parts_serve(w->node, req, reader, out))
         return;
     struct pr_bits shards = sched_log_shards_below(w->from.n), own = {0};
-    if (w->msg_id != 0) {
+    if (w->filter.msg_id != 0) {
         pr_bits_add(&own, w->shard);
         pr_bits_add(&own, pr_wire_heir(w->shard, w->node->replicas.homes));
         pr_bits_keep(&shards, &own);
@@ -305,12 +280,6 @@ void sched_api_log_search(void *data, const struct pr_http_request *req, struct 
     struct wanted w = {
         .node = n,
         .from = {.n = n->replicas.end},
-        .recipient = pr_slice_str(pr_http_query(req, "recipient")),
-        .domain = pr_slice_str(pr_http_query(req, "domain")),
-        .sender = pr_slice_str(pr_http_query(req, "sender")),
-        .message_id = bare(pr_slice_str(pr_http_query(req, "message_id"))),
-        .tenant = sched_tenant_asked(req),
-        .campaign = pr_slice_str(pr_http_query(req, "campaign")),
         .limit = LIMIT,
         .scan = SCAN_MAX,
     };
@@ -318,13 +287,13 @@ void sched_api_log_search(void *data, const struct pr_http_request *req, struct 
         sched_api_error_reply(out, PR_EUNAVAIL);
         return;
     }
-    if (!sched_api_number(req, "limit", LIMIT_MAX, &w.limit, "bad_query", out) ||
+    if (!sched_log_filter_read(req, "bad_query", &w.filter, out) || !sched_api_number(req, "limit", LIMIT_MAX, &w.limit, "bad_query", out) ||
         !sched_api_number(req, "scan", SCAN_MAX, &w.scan, "bad_query", out) ||
         !sched_api_number(req, "since_s", UINT32_MAX, &w.since_s, "bad_query", out) ||
-        (id.len > 0 && sched_api_parse_id(n, id, &w.shard, &w.msg_id, out) != 0))
+        (id.len > 0 && sched_api_parse_id(n, id, &w.shard, &w.filter.msg_id, out) != 0))
         return;
-    if (w.msg_id == 0 && w.recipient.len + w.domain.len + w.sender.len + w.message_id.len + w.tenant.len + w.campaign.len == 0) {
-        pr_http_error(out, 400, "bad_query", "recipient, domain, sender, message_id, tenant, campaign or id says what is looked for");
+    if (w.filter.msg_id == 0 && !w.filter.any) {
+        pr_http_error(out, 400, "bad_query", "say what to look for, such as recipient, message_id, campaign, provider or id");
         return;
     }
     if (cursor.len > 0 && sched_log_parse_position(n, cursor, &w.from) != 0) {

@@ -65,6 +65,7 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
 #define OF_STATS "tenant provider campaign source since_s from to"
 #define OF_CUSTOMERS "tenant prefix applied_by cursor limit"
 #define FOUND_BY "recipient domain sender message_id tenant campaign"
+#define LOG_FILTER FOUND_BY " provider source sending_domain class event failure pattern without counted from to"
 #define ROUTES(X)                                                                                                                          \
     X("GET", "/", index_html, API_OPEN, API_NO_TENANT, false, NULL)                                                                        \
     X("GET", "/app.css", app_css, API_OPEN, API_NO_TENANT, false, NULL)                                                                    \
@@ -105,8 +106,8 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
     X("GET", "/api/v1/history", sched_api_history, API_VIEWER, API_OWN_TENANT, false, FOUND_BY " limit all")                               \
     X("GET", "/api/v1/events", sched_api_events, API_VIEWER, API_OWN_TENANT, false, "after")                                               \
     X("GET", "/api/v1/events/stream", sched_api_event_stream, API_VIEWER, API_OWN_TENANT, false, NULL)                                     \
-    X("GET", "/api/v1/log", sched_api_log, API_VIEWER, API_OWN_TENANT, false, "position since_s limit event tenant campaign shards")       \
-    X("GET", "/api/v1/log/search", sched_api_log_search, API_VIEWER, API_OWN_TENANT, false, FOUND_BY " id since_s limit scan cursor shards") \
+    X("GET", "/api/v1/log", sched_api_log, API_VIEWER, API_OWN_TENANT, false, LOG_FILTER " position since_s limit explain shards"  )       \
+    X("GET", "/api/v1/log/search", sched_api_log_search, API_VIEWER, API_OWN_TENANT, false, LOG_FILTER " id since_s limit scan cursor shards") \
     X("GET", "/api/v1/balance", sched_api_balance, API_VIEWER, API_OWN_TENANT, false, "tenant shards retired")                             \
     X("POST", "/api/v1/actions", sched_api_actions, API_OPERATOR, API_OWN_TENANT, false, NULL)                                             \
     X("POST", "/api/v1/flush", sched_api_flush, API_OPERATOR, API_NO_TENANT, false, NULL)                                                  \

@@ -67,6 +67,7 @@ struct node {
     pthread_mutex_t rules_lock;
     struct consumers *_Atomic consumers; /* NULL until the shards run */
     struct webhooks *_Atomic webhooks;   /* likewise */
+    struct indexer *indexer;             /* likewise */
     struct suppressor *suppressor;       /* likewise */
     struct statistics *statistics;       /* scheduler/stats/statistics.h */
     struct key_maker *key_maker;         /* scheduler/domains/key_maker.h */

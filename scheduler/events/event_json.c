@@ -2,7 +2,7 @@
 #include "scheduler/events/event_json.h"
 
 #include "common/base/json.h"
-#include "common/mail/evidence.h"
+#include "common/delivery/replies/treatment.h"
 #include "common/mail/sender_data.h"
 #include "common/wire/messages.h"
 #include "scheduler/events/event_traits.h"
@@ -42,15 +42,31 @@ static void put_time(struct pr_buf *out, const char *key, uint64_t ms)
     pr_json_end_string(out, begin);
 }
 
+static struct pr_refusal refusal_of(const struct event *e)
+{
+    return (struct pr_refusal){e->stage, e->code, e->remote, e->enhanced, e->diagnostic, e->recipient};
+}
+
 enum pr_failure sched_event_failure(const struct pr_replies *rules, const struct event *e)
 {
     if (e->kind == MAIL_EVENT_EXPIRED)
         return pr_failure_of(rules, e->remote, 0, PR_SLICE_LIT("4.4.7"), PR_SLICE_LIT(""));
     if (e->kind != MAIL_EVENT_DEFERRED && e->kind != MAIL_EVENT_BOUNCED && e->kind != MAIL_EVENT_BOUNCED_LATER)
         return PR_FAILURE_NONE;
-    enum pr_failure failure = pr_failure_at(rules, e->stage, e->remote, e->code, e->enhanced, e->diagnostic);
-    bool dead = pr_failure_is_dead_address(failure) && e->recipient.len > 0;
-    return dead && !pr_mail_refusal_is_about(e->diagnostic, e->recipient) ? PR_FAILURE_OTHER : failure;
+    const struct pr_refusal refusal = refusal_of(e);
+    return pr_refusal_class(rules, &refusal);
+}
+
+void sched_event_json_treatment(const struct pr_replies *rules, const struct event *e, struct pr_buf *out)
+{
+    const struct pr_refusal refusal = refusal_of(e);
+    struct pr_buf action = {0};
+    if ((e->kind != MAIL_EVENT_DEFERRED && e->kind != MAIL_EVENT_BOUNCED) || e->code < 400 || e->stage < MAIL_STAGE_GREETING)
+        return;
+    const char *rule = pr_refusal_action(rules, &refusal, &action);
+    out->len--; /* the object goes on */
+    pr_json(out, J_STR("stage", pr_mail_stage_names[e->stage]), J_IF(rule[0] != '\0', J_STR("rule", rule)), J_SLICE("action", pr_buf_slice(&action)), J_CLOSE_OBJECT);
+    pr_buf_fini(&action);
 }
 
 static void put_message(uint32_t shard, const struct event *e, struct pr_buf *out)

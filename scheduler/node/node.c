@@ -20,6 +20,7 @@
 #include "scheduler/api/api.h"
 #include "scheduler/domains/key_maker.h"
 #include "scheduler/domains/verifier.h"
+#include "scheduler/events/indexer.h"
 #include "scheduler/events/retention.h"
 #include "scheduler/stats/statistics.h"
 #include "scheduler/events/webhooks/webhooks.h"
@@ -142,6 +143,7 @@ static void on_second(uv_timer_t *t)
     sched_verifier_tend(&n->verifier, NODE_FOR_DOMAINS(n), n->config, sched_replicas_leads(&n->replicas, 0));
     sched_admin_certificate_second(n->admin_certificate);
     sched_statistics_tend(&n->statistics, sched_node_events(n), n->config);
+    sched_indexer_tend(&n->indexer, sched_node_events(n));
     sched_events_retain(sched_node_events(n), n->config);
     sched_webhooks_tend(n->webhooks, n->config);
     sched_replicas_leave(&n->replicas, ticket);
@@ -252,6 +254,7 @@ static void release(struct node *n)
     sched_consumers_stop(n->consumers);
     sched_webhooks_stop(n->webhooks);
     sched_statistics_stop(n->statistics);
+    sched_indexer_stop(n->indexer);
     sched_suppressor_stop(n->suppressor);
     sched_verifier_stop(n->verifier);
     sched_reputation_free(n->reputation);

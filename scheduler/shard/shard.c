@@ -25,6 +25,7 @@
 #include "scheduler/shard/shard_results.h"
 #include "scheduler/shard/shard_stats.h"
 #include "scheduler/shard/shard_takeover.h"
+#include "scheduler/storage/event_index/event_index.h"
 #include "scheduler/storage/store/kv_rocks.h"
 
 /* When a message makes deliverers fail, a deliverer identifies it after three failures. The limit is higher, because
@@ -276,6 +277,7 @@ static int open_store(struct shard *s, struct pr_buf *reterr)
     if (rc != 0)
         return rc;
     s->stage = pr_fsm_stage(s->fsm);
+    s->event_index = pr_event_index_new(s->o.dir, s->stage);
     pr_fsm_set_spill(s->fsm, (size_t)s->shares.stage_bytes, FSM_SPILL_ROWS);
     return 0;
 }
@@ -285,6 +287,7 @@ static void shard_free(struct shard *s)
     size_t it = 0;
     sched_free(s->sched);
     sched_history_free(s->history);
+    pr_event_index_free(s->event_index);
     pr_fsm_free(s->fsm);
     kv_close(s->kv);
     pr_in_hand_close(s->o.in_hand);
@@ -353,6 +356,8 @@ void sched_shard_set_admission(struct shard *s, unsigned level)
 }
 
 struct stage *sched_shard_stage(struct shard *s) { return s->stage; }
+
+struct event_index *sched_shard_event_index(struct shard *s) { return s->event_index; }
 
 bool sched_shard_leads(const struct shard *s) { return s->leading; }
 

@@ -100,6 +100,7 @@ uint64_t sched_shard_stored_now_ms(const struct shard *s);
 
 /* The store for readers on other threads (queue_read.h). */
 struct stage *sched_shard_stage(struct shard *s);
+struct event_index *sched_shard_event_index(struct shard *s);
 
 /* The history of its messages while this node leads it. */
 struct history *sched_shard_history(struct shard *s);

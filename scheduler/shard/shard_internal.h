@@ -24,6 +24,7 @@ struct shard {
     struct kv *kv;
     struct fsm *fsm;
     struct stage *stage; /* owned by fsm; for readers on other threads */
+    struct event_index *event_index;
     struct raft_host *raft;
     struct sched *sched;
     struct history *history;

@@ -6,11 +6,13 @@
 #include "deploy/cli/log_search.h"
 #include "deploy/cli/table.h"
 
-enum { PAGE = 2000, LOOK_EVERY_MS = 300 };
+enum { PAGE = 2000, PAGE_BACKWARDS = 1000, LOOK_EVERY_MS = 300 };
 
 struct walk {
     const struct cli *c;
     struct api api;
+    bool backwards;
+    struct pr_buf filter;
     struct pr_buf place; /* the word of the query that says where to go on */
     char *position;      /* owned; NULL before the first answer */
     uint64_t shown, missed;
@@ -21,7 +23,7 @@ struct walk {
 static void print_line(const struct cli *c, const json_t *e, struct pr_buf *out)
 {
     static const char *const usual[] = {"recipient", "domain", "failure", "reply", "reason", "dns_name"},
-                      *const wide[] = {"tenant", "campaign", "sender", "remote"};
+                      *const wide[] = {"tenant", "campaign", "sender", "remote", "provider", "source"};
     pr_buf_printf(out, "%.19s  %-16s  %-13s", cli_api_str(e, "time"), cli_api_str(e, "id"), cli_api_str(e, "event"));
     for (size_t i = 0; i < PR_ARRAY_LEN(usual); i++) {
         const char *text = cli_api_str(e, usual[i]);
@@ -49,7 +51,7 @@ static void print_event(const struct cli *c, const json_t *e, struct pr_buf *out
 static void note_missing(struct walk *w, json_t *missing)
 {
     if (!json_equal(missing, w->missing))
-        cli_note_missing_shards(missing, "its events follow from this position when it is back");
+        cli_note_missing_shards(missing, w->backwards ? "its events were not searched" : "its events follow from this position when it is back");
     json_decref(w->missing);
     w->missing = json_incref(missing);
 }
@@ -61,11 +63,9 @@ static int turn_page(struct walk *w, json_t *all)
     struct pr_buf path = {0}, out = {0};
     json_t *o = NULL, *e;
     size_t i;
-    pr_buf_printf(&path, "/api/v1/log?limit=%llu%s", (unsigned long long)(c->limit == 0 ? PAGE : PR_MIN(c->limit - w->shown, (uint64_t)PAGE)),
-                  pr_buf_cstr(&w->place));
-    cli_http_parameter("event", c->values[CLI_EVENT], &path);
-    cli_http_parameter("tenant", c->values[CLI_TENANT], &path);
-    cli_http_parameter("campaign", c->values[CLI_CAMPAIGN], &path);
+    uint64_t page = w->backwards ? PAGE_BACKWARDS : PAGE;
+    pr_buf_printf(&path, "/api/v1/log%s?limit=%llu%s%s", w->backwards ? "/search" : "",
+                  (unsigned long long)(c->limit == 0 ? page : PR_MIN(c->limit - w->shown, page)), pr_buf_cstr(&w->place), pr_buf_cstr(&w->filter));
     int code = cli_api_one(&w->api, "GET", pr_buf_cstr(&path), NULL, &o);
     json_array_foreach(json_object_get(o, "events"), i, e) {
         if (all != NULL)
@@ -76,14 +76,16 @@ static int turn_page(struct walk *w, json_t *all)
     }
     if (code == CLI_OK) {
         pr_free(w->position);
-        w->position = pr_strdup(cli_api_str(o, "position"));
+        w->position = pr_strdup(cli_api_str(o, w->backwards ? "next" : "position"));
         pr_buf_clear(&w->place);
-        cli_http_parameter("position", w->position, &w->place);
-        w->more = cli_api_bool(o, "more");
+        cli_http_parameter(w->backwards ? "cursor" : "position", w->position, &w->place);
+        w->more = w->backwards ? w->position[0] != '\0' : cli_api_bool(o, "more");
         w->missed += cli_api_num(o, "missed");
         code = cli_print(&out);
         note_missing(w, json_object_get(o, "missing_shards"));
     }
+    if (json_is_false(json_object_get(o, "on")) && w->shown == 0 && !w->more)
+        code = cli_fail(CLI_NOTHING, "the event log is off: set events.enabled: true and reload");
     if (cli_api_num(o, "missed") > 0)
         cli_note("%llu events after that position are no longer in the log", (unsigned long long)cli_api_num(o, "missed"));
     json_decref(o);
@@ -92,27 +94,25 @@ static int turn_page(struct walk *w, json_t *all)
     return code;
 }
 
-static int first_place(const struct cli *c, struct pr_buf *out)
+static int first_place(struct walk *w)
 {
-    uint64_t ms;
-    if (!cli_has(c, CLI_SINCE))
-        cli_http_parameter("position", cli_has(c, CLI_POSITION) || !cli_has(c, CLI_FOLLOW) ? c->values[CLI_POSITION] : "now", out);
-    else if (cli_has(c, CLI_POSITION))
+    const struct cli *c = w->c;
+    uint64_t since_s = 0;
+    PR_TRY(cli_log_age(c, CLI_SINCE, &since_s));
+    if (cli_has(c, CLI_POSITION) && c->values[CLI_POSITION][0] == '\0')
+        return cli_fail(CLI_USAGE, "--position is empty: give it a value, or leave it out");
+    if (cli_has(c, CLI_FOLLOW) && (w->backwards || cli_has(c, CLI_UNTIL)))
+        return cli_fail(CLI_USAGE, "--follow cannot be used with --newest-first or --until");
+    if (w->backwards) {
+        pr_buf_printf(&w->filter, "&from=%llu", cli_has(c, CLI_SINCE) ? (unsigned long long)(cli_wall_ms() / 1000 - since_s) : 0);
+        cli_http_parameter("cursor", c->values[CLI_POSITION], &w->place);
+    } else if (!cli_has(c, CLI_SINCE)) {
+        cli_http_parameter("position", cli_has(c, CLI_POSITION) || !cli_has(c, CLI_FOLLOW) ? c->values[CLI_POSITION] : "now", &w->place);
+    } else if (cli_has(c, CLI_POSITION)) {
         return cli_fail(CLI_USAGE, "give --since or --position, not both");
-    else if (!cli_parse_duration(c->values[CLI_SINCE], &ms))
-        return cli_fail(CLI_USAGE, "--since is a time like 30m or 2h");
-    else
-        pr_buf_printf(out, "&since_s=%llu", (unsigned long long)(ms + 999) / 1000);
-    return CLI_OK;
-}
-
-/* An empty variable in a script must not bring the events of all tenants. */
-static int refuse_empty(const struct cli *c)
-{
-    static const enum cli_option asked[] = {CLI_EVENT, CLI_TENANT, CLI_CAMPAIGN, CLI_POSITION};
-    for (size_t i = 0; i < PR_ARRAY_LEN(asked); i++)
-        if (cli_has(c, asked[i]) && c->values[asked[i]][0] == '\0')
-            return cli_fail(CLI_USAGE, "--%s is empty: give it a value, or leave it out", cli_options[asked[i]].name);
+    } else {
+        pr_buf_printf(&w->place, "&since_s=%llu", (unsigned long long)since_s);
+    }
     return CLI_OK;
 }
 
@@ -129,15 +129,15 @@ static int print_all(const struct walk *w, json_t *all)
 
 int cli_cmd_events_list(struct cli *c)
 {
-    struct walk w = {.c = c, .more = true};
+    struct walk w = {.c = c, .backwards = cli_has(c, CLI_NEWEST_FIRST), .more = true};
     bool follows = cli_has(c, CLI_FOLLOW);
     uint64_t until = c->timeout_ms == 0 || !follows ? UINT64_MAX : cli_now_ms() + c->timeout_ms;
     json_t *all = c->output == CLI_JSON && !follows ? json_array() : NULL;
     if (follows && !cli_has(c, CLI_LIMIT))
         c->limit = 0;
-    int code = refuse_empty(c);
+    int code = cli_log_filter(c, &w.filter);
     if (code == CLI_OK)
-        code = first_place(c, &w.place);
+        code = first_place(&w);
     if (code == CLI_OK)
         code = cli_api_init(&w.api, c);
     while (code == CLI_OK && (w.more || follows) && (c->limit == 0 || w.shown < c->limit) && cli_now_ms() < until) {
@@ -147,13 +147,14 @@ int cli_cmd_events_list(struct cli *c)
     }
     if (code == CLI_OK && all != NULL)
         code = print_all(&w, all);
-    else if (w.position != NULL && (w.more || w.missing != NULL || code != CLI_OK))
+    else if (w.position != NULL && w.position[0] != '\0' && (w.more || w.missing != NULL || code != CLI_OK))
         cli_note("to go on: --position %s", w.position);
     if (code == CLI_OK && w.missing != NULL)
         code = CLI_PARTIAL;
     json_decref(w.missing);
     json_decref(all);
     pr_free(w.position);
+    pr_buf_fini(&w.filter);
     pr_buf_fini(&w.place);
     cli_api_fini(&w.api);
     return code;

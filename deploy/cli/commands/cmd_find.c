@@ -10,7 +10,7 @@
 #include "deploy/cli/merged_list.h"
 #include "deploy/cli/table.h"
 
-enum { AT_MOST = 1000, LOGGED_MAX = 100000, SHOWN_RCPTS = 20 };
+enum { AT_MOST = 1000, LOGGED_MAX = 100000, SHOWN_RCPTS = 20, CLOCKS_APART_MS = 1000 };
 
 static void merge(json_t *into, const json_t *answer)
 {
@@ -113,6 +113,7 @@ struct logged {
     json_t *rows;   /* by queue id */
     json_t *places; /* the recipients whose latest event has been seen */
     size_t most;
+    size_t to_filters; /* rows that will probably be left out */
     bool more;
 };
 
@@ -158,7 +159,7 @@ static void add_recipient(json_t *row, const json_t *e)
 
 static bool on_logged(void *data, json_t *e)
 {
-    static const char *const copied[] = {"id", "sender", "size", "tenant", "campaign"};
+    static const char *const copied[] = {"id", "sender", "size", "tenant", "campaign", "filter"};
     struct logged *l = data;
     const char *id = cli_api_str(e, "id"), *kind = cli_api_str(e, "event");
     char place[64];
@@ -166,10 +167,11 @@ static bool on_logged(void *data, json_t *e)
         json_object_get(e, "domain") != NULL)
         return true; /* they do not change what became of the mail */
     json_t *row = json_object_get(l->rows, id);
-    l->more = row == NULL && json_object_size(l->rows) == l->most;
+    l->more = row == NULL && json_object_size(l->rows) >= l->most + PR_MIN(l->to_filters, l->most);
     if (l->more)
         return false;
     if (row == NULL) {
+        l->to_filters += json_object_get(e, "filter") != NULL && strcmp(kind, "delivered") == 0;
         row = json_pack("{s:I,s:[]}", "at_ms", (json_int_t)cli_api_num(e, "received_ms"), "recipients");
         (void)json_object_set_new(l->rows, id, row);
     }
@@ -184,18 +186,33 @@ static bool on_logged(void *data, json_t *e)
     return true;
 }
 
+/* Mail that has come back from a content filter is shown once, under its new id. What a filter has kept stays in the list. */
+static void add_logged(const struct logged *l, json_t *rows)
+{
+    json_t *back = json_object(), *m;
+    const char *id;
+    json_object_foreach(l->rows, id, m)
+        if (json_object_get(m, "filter") == NULL && cli_api_str(m, "message_id")[0] != '\0' &&
+            cli_api_num(m, "at_ms") > cli_api_num(back, cli_api_str(m, "message_id")))
+            (void)json_object_set(back, cli_api_str(m, "message_id"), json_object_get(m, "at_ms"));
+    json_object_foreach(l->rows, id, m)
+        if (json_object_get(m, "filter") == NULL || strcmp(cli_api_str(m, "state"), "delivered") != 0 ||
+            cli_api_num(back, cli_api_str(m, "message_id")) + CLOCKS_APART_MS < cli_api_num(m, "at_ms"))
+            (void)json_array_append(rows, m);
+    json_decref(back);
+}
+
 /* The log's rows take the place of the remembered ones, which add what only they know. */
 static void join(json_t *answer, const struct logged *l, const struct cli_search *s, uint64_t since_ms)
 {
     json_t *rows = json_array(), *m;
-    const char *id;
     size_t i;
     json_array_foreach(json_object_get(answer, "messages"), i, m)
         if (json_object_get(l->rows, cli_api_str(m, "id")) != NULL)
             (void)json_object_update_missing(json_object_get(l->rows, cli_api_str(m, "id")), m);
         else if (!l->more && cli_api_num(m, "at_ms") >= since_ms)
             (void)json_array_append(rows, m);
-    json_object_foreach(l->rows, id, m) (void)json_array_append(rows, m);
+    add_logged(l, rows);
     if (s->on || since_ms > 0 || json_array_size(rows) > cli_api_num(answer, "total"))
         (void)json_object_set_new(answer, "total", json_integer((json_int_t)json_array_size(rows)));
     (void)json_object_set_new(answer, "messages", rows);
@@ -205,22 +222,7 @@ static void join(json_t *answer, const struct logged *l, const struct cli_search
 
 static int query_of(const struct cli *c, struct pr_buf *out)
 {
-    static const struct {
-        enum cli_option option;
-        const char *key;
-    } asked[] = {{CLI_RECIPIENT, "recipient"},   {CLI_DOMAIN, "domain"}, {CLI_SENDER, "sender"},
-                 {CLI_MESSAGE_ID, "message_id"}, {CLI_TENANT, "tenant"}, {CLI_CAMPAIGN, "campaign"}};
-    for (size_t i = 0; i < PR_ARRAY_LEN(asked); i++) {
-        const char *value = c->values[asked[i].option];
-        if (value == NULL)
-            continue;
-        if (value[0] == '\0' && asked[i].option == CLI_SENDER)
-            value = "<>"; /* of bounces */
-        if (value[0] == '\0')
-            return cli_fail(CLI_USAGE, "--%s is empty: leave it out to mean any", cli_options[asked[i].option].name);
-        pr_buf_printf(out, "%s%s=", out->len == 0 ? "" : "&", asked[i].key);
-        pr_percent_encode(pr_slice_str(value), out);
-    }
+    PR_TRY(cli_log_filter(c, out));
     return out->len > 0 ? CLI_OK
                         : cli_fail(CLI_USAGE, "say what to look for: --recipient, --domain, --sender, --message-id, --campaign or --tenant");
 }
@@ -234,15 +236,15 @@ static int cmd_find_fetch(struct api *a, const struct cli *c, json_t **ret)
     if (code == CLI_OK && cli_has(c, CLI_SINCE) && (!cli_parse_duration(c->values[CLI_SINCE], &ago_ms) || ago_ms < 1000))
         code = cli_fail(CLI_USAGE, "--since is a time of at least a second, like 2h, not \"%s\"", c->values[CLI_SINCE]);
     /* `all`: more than the limit of the API, which only --limit may lower then. */
-    pr_buf_printf(&path, "/api/v1/history?limit=%llu%s&%s", c->limit == 0 ? AT_MOST : (unsigned long long)PR_MIN(c->limit, (uint64_t)AT_MOST),
+    pr_buf_printf(&path, "/api/v1/history?limit=%llu%s%s", c->limit == 0 ? AT_MOST : (unsigned long long)PR_MIN(c->limit, (uint64_t)AT_MOST),
                   c->limit == 0 || c->limit > AT_MOST ? "&all=1" : "", pr_buf_cstr(&query));
     if (code == CLI_OK)
         code = cli_api_all(a, "GET", pr_buf_cstr(&path), NULL, merge, ret);
     if (code == CLI_OK) {
         if (ago_ms > 0)
             pr_buf_printf(&query, "&since_s=%llu", (unsigned long long)PR_MIN(ago_ms / 1000, (uint64_t)UINT32_MAX));
-        pr_buf_printf(&query, "&limit=%d", AT_MOST);
-        struct cli_search s = cli_search_log(a, pr_buf_cstr(&query), on_logged, &l);
+        pr_buf_printf(&query, "&limit=%zu", PR_MIN(3 * PR_MIN(l.most, (size_t)AT_MOST) + SHOWN_RCPTS, (size_t)AT_MOST));
+        struct cli_search s = cli_search_log(a, pr_buf_cstr(&query) + 1, on_logged, &l);
         join(*ret, &l, &s, ago_ms == 0 ? 0 : now_ms - PR_MIN(now_ms, ago_ms));
         cli_search_end(&s, a);
     }

@@ -3,6 +3,7 @@
 #include "scheduler/shard/reports/shard_events.h"
 
 #include "common/mail/evidence.h"
+#include "common/mail/mime/signers.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/reports/shard_confirm.h"
 #include "scheduler/shard/reports/shard_suppress.h"
@@ -11,7 +12,10 @@
 #include "scheduler/shard/shard_enqueue.h"
 #include "scheduler/shard/shard_life.h"
 #include "scheduler/shard/shard_parts.h"
-#include "scheduler/storage/queue/event_read.h"
+#include "scheduler/storage/event_index/walk.h"
+
+/* The search for a delivery runs on the shard's thread: so many events are read, among so many after the acceptance. */
+enum { DELIVERY_READ = 16 * INDEX_RUN, DELIVERY_WITHIN = 32 * INDEX_SEGMENT };
 
 struct shard_events {
     bool switching;
@@ -39,11 +43,16 @@ static void configure(struct shard *s)
 struct filling {
     struct mail_heard *h;
     struct pr_arena *arena;
+    uint64_t origin; /* the number of the event that was found; 0: none */
 };
 
 static bool on_origin_data(void *data, const struct event *e)
 {
     struct filling *f = data;
+    f->origin = e->number;
+    f->h->sender = pr_arena_dup(f->arena, e->envelope->sender);
+    if (pr_mail_signers_stored(e->envelope->signers).len > 0)
+        f->h->signers = pr_arena_dup(f->arena, e->envelope->signers);
     f->h->data.metadata = pr_arena_dup(f->arena, e->envelope->data.metadata);
     f->h->data.tags = pr_arena_dup(f->arena, e->envelope->data.tags);
     return false;
@@ -54,7 +63,6 @@ static bool on_origin(void *data, const struct event *e)
     struct filling *f = data;
     f->h->recipient = pr_arena_dup(f->arena, e->recipient);
     f->h->orcpt = pr_arena_dup(f->arena, e->orcpt);
-    f->h->sender = pr_arena_dup(f->arena, e->envelope->sender);
     f->h->tenant = pr_arena_dup(f->arena, e->envelope->tenant);
     f->h->campaign = pr_arena_dup(f->arena, e->envelope->campaign);
     f->h->list = pr_arena_dup(f->arena, e->envelope->list);
@@ -63,13 +71,32 @@ static bool on_origin(void *data, const struct event *e)
     return on_origin_data(data, e);
 }
 
+static bool on_delivery(void *data, const struct event *e)
+{
+    struct filling *f = data;
+    if (e->group != f->h->group || e->index != f->h->index)
+        return true;
+    f->h->source = pr_arena_dup(f->arena, e->source);
+    f->h->delivered_to = pr_arena_dup(f->arena, e->remote);
+    return false;
+}
+
+static void fill_from_log(struct shard *s, struct mail_heard *h, event_fn take_origin)
+{
+    struct filling f = {h, &s->turn, 0};
+    if (pr_events_origin(s->stage, h->msg_id, h->group, h->index, take_origin, &f) != 0)
+        return;
+    struct event_query q = {.from = f.origin, .until = f.origin + DELIVERY_WITHIN, .kinds = 1U << MAIL_EVENT_DELIVERED, .msg_id = h->msg_id};
+    struct index_walk walk = {.index = s->event_index, .query = {{{pr_index_key_of_number(INDEX_QUEUE_ID, h->msg_id)}, 1}, q.kinds}};
+    (void)!pr_index_walk_read(&walk, s->stage, &q, DELIVERY_READ, on_delivery, &f);
+}
+
 /* What a stranger's report says about the recipient is not believed: the names that an ingress gives are from our own signed link. */
 static void look_up(struct shard *s, struct mail_heard *h)
 {
-    struct filling f = {h, &s->turn};
     struct pr_slice failed = h->orcpt.len > 0 ? h->orcpt : h->reason;
     h->orcpt = pr_slice(NULL, 0);
-    (void)!pr_events_origin(s->stage, h->msg_id, h->group, h->index, on_origin, &f);
+    fill_from_log(s, h, on_origin);
     if (h->kind != MAIL_EVENT_BOUNCED_LATER || h->recipient.len == 0)
         return;
     h->reason = pr_slice(NULL, 0);
@@ -106,9 +133,11 @@ static int propose_heard(struct shard *s, const struct cmd_token *token, struct 
         if (h.look_up)
             look_up(s, &h);
         else if (h.kind == MAIL_EVENT_UNSUBSCRIBED && h.msg_id != 0 && h.former_shard == 0 && !h.quiet) /* the link has the other facts */
-            (void)!pr_events_origin(s->stage, h.msg_id, h.group, h.index, on_origin_data, &(struct filling){&h, &s->turn});
+            fill_from_log(s, &h, on_origin_data);
         if (!sched_shard_may_use(s, WIRE_LEVEL_CUSTOMERS)) /* an older replica would store the event without it */
             h.data = (struct mail_sender_data){{NULL, 0}, {NULL, 0}};
+        if (!sched_shard_may_use(s, WIRE_LEVEL_STATISTICS))
+            h.source = h.delivered_to = h.signers = pr_slice(NULL, 0);
         if (h.time_ms == 0)
             h.time_ms = sched_shard_now(s).wall.ms;
         sched_shard_suppress_prepare(s, &h);

@@ -53,13 +53,23 @@ struct reader {
     struct pr_slice stored_envelope; /* of the last block that had one */
     struct mail_envelope envelope;
     bool decoded;
+    uint8_t shifts[UINT8_MAX + 1];
 };
 
-static bool has_text(struct pr_slice in, struct pr_slice text)
+/* Horspool's search. An octet and its other case share a shift. */
+static void prepare_shifts(struct reader *r)
 {
-    char lower = pr_lower(text.ptr[0]), upper = pr_upper(lower);
-    for (size_t i = 0; i + text.len <= in.len; i++)
-        if ((in.ptr[i] == lower || in.ptr[i] == upper) && pr_slice_ieq(pr_slice(in.ptr + i, text.len), text))
+    struct pr_slice text = pr_slice_head(r->q->needle, UINT8_MAX);
+    memset(r->shifts, (int)text.len, sizeof r->shifts);
+    for (size_t i = 0; i + 1 < text.len; i++)
+        r->shifts[(uint8_t)text.ptr[i] | 0x20] = (uint8_t)(text.len - 1 - i);
+}
+
+static bool has_needle(const struct reader *r, struct pr_slice in)
+{
+    struct pr_slice text = pr_slice_head(r->q->needle, UINT8_MAX);
+    for (size_t end = text.len; end <= in.len; end += r->shifts[(uint8_t)in.ptr[end - 1] | 0x20])
+        if ((in.ptr[end - 1] | 0x20) == (text.ptr[text.len - 1] | 0x20) && pr_slice_ieq(pr_slice(in.ptr + end - text.len, text.len), text))
             return true;
     return false;
 }
@@ -81,7 +91,7 @@ static void pass_on(struct reader *r, const struct event *e)
 static int read_heard(struct reader *r, struct pr_slice in, struct event *e)
 {
     struct mail_heard h;
-    if (r->q->needle.len > 0 && !has_text(in, r->q->needle))
+    if (r->q->needle.len > 0 && !has_needle(r, in))
         return 0;
     if (pr_mail_heard_next(&in, &h) != 0)
         return PR_ECORRUPT;
@@ -154,7 +164,7 @@ static int read_group(struct reader *r, struct pr_slice in, bool same, unsigned 
     if ((kinds & 1U << MAIL_EVENT_ACCEPTED) != 0)
         r->newest_id = PR_MAX(r->newest_id, e->msg_id);
     if (!wanted || (q->msg_id != 0 && q->msg_id != e->msg_id) ||
-        (q->needle.len > 0 && !has_text(stored_group, q->needle) && !has_text(r->stored_envelope, q->needle)))
+        (q->needle.len > 0 && !has_needle(r, stored_group) && !has_needle(r, r->stored_envelope)))
         return 0;
     return read_items(r, in, stored_group, e);
 }
@@ -190,6 +200,14 @@ static int read_row(struct reader *r, struct pr_slice row)
     return 0;
 }
 
+void pr_events_skip_dropped(const struct event_head *head, struct event_query *q)
+{
+    if (q->from >= head->first)
+        return;
+    q->missed += head->first - PR_MAX(q->from, (uint64_t)1);
+    q->from = head->first;
+}
+
 /* Copies rows, each behind its length, and fixes the end of the query. */
 static int copy_rows(struct stage *s, struct event_query *q, size_t bytes, struct pr_buf *out)
 {
@@ -197,15 +215,16 @@ static int copy_rows(struct stage *s, struct event_query *q, size_t bytes, struc
     pr_stage_lock(s);
     int err = read_head(s, &head);
     q->until = q->until == 0 ? head.next : PR_MIN(q->until, head.next);
-    if (err == 0 && q->from < head.first) {
-        q->missed += head.first - PR_MAX(q->from, (uint64_t)1);
-        q->from = head.first;
-    }
+    if (err == 0)
+        pr_events_skip_dropped(&head, q);
     if (err == 0 && q->from < q->until) {
-        struct key from = pr_key_event(q->from);
+        struct key from = pr_key_event(q->from), last = pr_key_event(q->until - 1);
         struct stage_iter *it = pr_stage_iter_new(s, KV_EVENT, key_slice(&from), PR_SLICE_LIT(""));
-        for (; out->len < bytes && pr_stage_iter_valid(it); pr_stage_iter_next(it))
+        for (; pr_stage_iter_valid(it); pr_stage_iter_next(it)) {
             pr_buf_len32(out, pr_stage_iter_value(it));
+            if (out->len >= bytes || pr_slice_cmp(pr_stage_iter_key(it), key_slice(&last)) >= 0)
+                break;
+        }
         err = pr_stage_iter_error(it);
         pr_stage_iter_free(it);
     }
@@ -220,6 +239,7 @@ static int read_with(struct stage *s, struct reader *r)
     uint64_t until = q->until;
     size_t left = q->max_bytes == 0 ? STEP_BYTES : q->max_bytes;
     int err = 0;
+    prepare_shifts(r);
     while (err == 0 && left > 0 && !r->done) {
         pr_buf_clear(&rows);
         err = copy_rows(s, q, PR_MIN(left, (size_t)STEP_BYTES), &rows);

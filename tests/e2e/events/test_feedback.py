@@ -398,6 +398,8 @@ def test_events_on_the_way_to_a_filter_say_so(box):
     for kind in ("accepted", "delivered"):
         assert {(e["id"] == first, e.get("filter")) for e in events(box, kind)} == {(True, "one"), (False, None)}
         assert [e["metadata"] for e in events(box, kind)] == [data, data]
+    found, = Cli(box).json("msg", "find", "--recipient", "ann@dest.example")["messages"]
+    assert [e["id"] for e in box.api.get("/api/v1/log", counted="true")["events"]] == [found["id"]] * 2 != [first] * 2
     t = box.sink.one("ann@dest.example")
     assert b"X-Postrider" not in t.header and t.body.startswith(URL.encode())
 

@@ -1,0 +1,51 @@
+#include "common/delivery/replies/treatment.h"
+
+#include "common/conf/parse/value.h"
+#include "common/delivery/replies/replies.h"
+#include "common/mail/evidence.h"
+
+enum pr_failure pr_refusal_class(const struct pr_replies *rules, const struct pr_refusal *r)
+{
+    enum pr_failure failure = pr_failure_at(rules, r->stage, r->remote, r->code, r->enhanced, r->reply);
+    bool dead = pr_failure_is_dead_address(failure) && r->recipient.len > 0;
+    return dead && !pr_mail_refusal_is_about(r->reply, r->recipient) ? PR_FAILURE_OTHER : failure;
+}
+
+static void describe(const struct pr_conf_reply *rule, struct pr_buf *out)
+{
+    bool lasts = pr_conf_reply_lasts(rule), all_mail = rule->about == PR_ABOUT_SOURCE || rule->about == PR_ABOUT_SITE;
+    pr_buf_str(out, pr_reply_thens[rule->then]);
+    if (rule->then == PR_REPLY_SLOW) {
+        pr_buf_str(out, " to ");
+        pr_conf_rate_text(&rule->rate, out);
+        pr_buf_str(out, " for");
+    }
+    if (lasts) {
+        pr_buf_char(out, ' ');
+        pr_conf_duration_text(rule->for_ms * 1000, out);
+    }
+    if (!lasts && !all_mail)
+        return;
+    pr_buf_printf(out, " (%s", pr_reply_abouts[rule->about]);
+    if (lasts && rule->threshold > 1)
+        pr_buf_printf(out, ", after %u messages", rule->threshold);
+    if (lasts && all_mail && rule->domains > 1)
+        pr_buf_printf(out, ", %u domains", rule->domains);
+    pr_buf_char(out, ')');
+}
+
+const char *pr_refusal_action(const struct pr_replies *rules, const struct pr_refusal *r, struct pr_buf *out)
+{
+    struct pr_slice text = r->reply, address, host = pr_slice_trim(pr_slice_cut(r->remote, '[', &address));
+    uint16_t quoted;
+    (void)pr_reply_parse(r->reply, &quoted, &text);
+    const struct pr_conf_reply *rule = pr_replies_find(rules, host, r->code, text, NULL);
+    if (rule != NULL) {
+        describe(rule, out);
+        return rule->name;
+    }
+    bool final = pr_mail_classify(r->stage, r->code, text).outcome == MAIL_OUTCOME_PERM &&
+                 !pr_failure_defers(pr_failure_at(rules, r->stage, host, r->code, PR_SLICE_LIT(""), text));
+    pr_buf_str(out, pr_reply_thens[final ? PR_REPLY_BOUNCE : PR_REPLY_RETRY]);
+    return "";
+}

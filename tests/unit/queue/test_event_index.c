@@ -1,0 +1,180 @@
+/* The index finds what a scan finds, with less reading; whatever happens to its files. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "common/sys/file.h"
+#include "scheduler/storage/event_index/walk.h"
+#include "tests/unit/queue/fsm_fixture.h"
+
+enum { RCPTS = 100, EVENTS = 67000 };
+
+struct rig {
+    struct world *w;
+    struct event_index *index;
+    char dir[32], file[64];
+};
+
+/* Event N accepts NAMEN@bücher.example. */
+static struct world *filled(const char *name, uint64_t now)
+{
+    struct world *w = world_new(true);
+    struct pr_buf group = {0};
+    w->now = now;
+    world_do(w, &(struct cmd){.type = CMD_EVENTS, .events = {.op = CMD_EVENTS_ON}});
+    for (unsigned n = 1; n <= EVENTS;) {
+        char addresses[RCPTS][48];
+        struct mail_rcpt to[RCPTS] = {0};
+        struct mail m;
+        mail_init(&m, w, 1, RCPTS);
+        for (unsigned i = 0; i < RCPTS; i++) {
+            (void)snprintf(addresses[i], sizeof addresses[i], "%.8s%u@xn--bcher-kva.example", name, n++);
+            to[i].address = pr_slice_str(addresses[i]);
+        }
+        pr_buf_clear(&group);
+        pr_wire_group_encode(&(struct mail_group){m.groups[0].domain, to, RCPTS}, &group);
+        m.groups[0].encoded = pr_buf_slice(&group);
+        world_do(w, &m.cmd);
+    }
+    pr_buf_fini(&group);
+    return w;
+}
+
+static void restart(struct rig *r)
+{
+    pr_event_index_free(r->index);
+    r->index = pr_event_index_new(r->dir, pr_fsm_stage(r->w->fsm));
+}
+
+static void catch_up(struct rig *r)
+{
+    for (bool more = true; more;)
+        assert_int_equal(pr_event_index_extend(r->index, &more), 0);
+}
+
+struct seen {
+    uint64_t wanted, hits, read;
+};
+
+static bool on_event(void *data, const struct event *e)
+{
+    struct seen *s = data;
+    s->hits += e->number == s->wanted;
+    s->read++;
+    return true;
+}
+
+/* It must be found in both directions. True: the index has spared most of the reading. */
+static bool finds_quickly(struct rig *r, const char *name, unsigned number)
+{
+    struct index_walk walk = {.index = r->index, .query.kinds = 1U << MAIL_EVENT_ACCEPTED | 1U << MAIL_EVENT_HELD};
+    struct pr_buf address = {0}, scratch = {0};
+    struct event_query q = {.more = true};
+    struct seen seen = {.wanted = number};
+    pr_buf_printf(&address, "%s%u@Bücher.example", name, number);
+    pr_index_keys_add(&walk.query.keys, INDEX_RECIPIENT, pr_buf_slice(&address), &scratch);
+    while (q.more)
+        assert_int_equal(pr_index_walk_read(&walk, pr_fsm_stage(r->w->fsm), &q, 333, on_event, &seen), 0);
+    assert_int_equal(seen.hits, 1);
+    assert_true(pr_index_walk_back(&walk, false, 1, PR_MIN(number + 1000, EVENTS + 1U)) > number);
+    pr_buf_fini(&address);
+    pr_buf_fini(&scratch);
+    return seen.read <= 2 * INDEX_RUN;
+}
+
+static void test_before_and_after_indexing(void **state)
+{
+    static const unsigned edges[] = {1, 255, 256, 30000, 65535, 65536, 66815, 66816, EVENTS};
+    struct rig *r = *state;
+    assert_false(finds_quickly(r, "ann", 30000));
+    for (unsigned start = 0; start < 2; start++) {
+        restart(r);
+        catch_up(r);
+        for (size_t i = 0; i < PR_ARRAY_LEN(edges); i++)
+            assert_true(finds_quickly(r, "ANN", edges[i]));
+    }
+}
+
+static void test_a_damaged_file_is_built_again(void **state)
+{
+    struct rig *r = *state;
+    catch_up(r);
+    assert_true(truncate(r->file, 3100) == 0 && truncate(r->file, 1 << 20) == 0);
+    assert_false(finds_quickly(r, "ann", 30000));
+    catch_up(r);
+    assert_true(finds_quickly(r, "ann", 30000));
+}
+
+static void test_a_folder_that_cannot_be_written(void **state)
+{
+    struct rig *r = *state;
+    bool more;
+    assert_int_equal(pr_file_replace(r->dir, "event-index", 0600, PR_SLICE_LIT("in the way")), 0);
+    assert_int_not_equal(pr_event_index_extend(r->index, &more), 0);
+    assert_false(finds_quickly(r, "ann", 30000));
+    *strrchr(r->file, '/') = '\0';
+    assert_int_equal(unlink(r->file), 0);
+    catch_up(r);
+    assert_true(finds_quickly(r, "ann", 30000));
+}
+
+static void test_files_of_another_log_are_not_used(void **state)
+{
+    struct rig *r = *state;
+    catch_up(r);
+    world_free(r->w);
+    r->w = filled("bob", NOW0 + 1);
+    restart(r);
+    catch_up(r);
+    assert_true(finds_quickly(r, "bob", 30000));
+}
+
+static void test_a_file_goes_with_its_last_event(void **state)
+{
+    struct rig *r = *state;
+    for (unsigned first = 65501; first <= 65601; first += RCPTS) {
+        world_do(r->w, &(struct cmd){.type = CMD_EVENTS, .events = {CMD_EVENTS_DROP, first, 0}});
+        catch_up(r);
+        assert_true(finds_quickly(r, "ann", first));
+        assert_int_equal(access(r->file, F_OK) == 0, first < INDEX_SEGMENT);
+    }
+}
+
+static int set_up(void **state)
+{
+    struct rig *r = *state = pr_new(struct rig);
+    char dir[sizeof r->dir] = "/tmp/event-index-XXXXXX";
+    assert_non_null(mkdtemp(dir));
+    memcpy(r->dir, dir, sizeof dir);
+    (void)snprintf(r->file, sizeof r->file, "%s/event-index/0", dir);
+    r->w = filled("ann", NOW0);
+    restart(r);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    struct rig *r = *state;
+    int err = pr_file_remove_tree(r->dir);
+    pr_event_index_free(r->index);
+    world_free(r->w);
+    pr_free(r);
+    return err;
+}
+
+#define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {TEST(test_before_and_after_indexing), TEST(test_a_damaged_file_is_built_again),
+                                       TEST(test_a_folder_that_cannot_be_written),
+                                       TEST(test_files_of_another_log_are_not_used),
+                                       TEST(test_a_file_goes_with_its_last_event)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
