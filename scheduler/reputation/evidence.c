@@ -1,4 +1,4 @@
-/* One pass over the totals of all tenants finds the suspects; only their classes and campaigns are read. For what was
+/* One pass over the totals of all tenants finds the suspects; only their details are read. For what was
  * resumed within the window, the time since then is read again. */
 #include "scheduler/reputation/evidence.h"
 
@@ -65,6 +65,15 @@ static void on_class(void *data, const struct stats_names *names, struct pr_slic
         add(&a->c.transactional, figures);
 }
 
+static void on_domain(void *data, const struct stats_names *names, struct pr_slice figures)
+{
+    const struct gathering *g = data;
+    struct account *a =
+        names->of[STATS_DOMAIN].len > 0 ? NULL : pr_map_get_str(&g->e->tenants, names->of[STATS_TENANT]);
+    if (a != NULL)
+        add(&a->c.null_sender, figures);
+}
+
 static void on_campaign(void *data, const struct stats_names *names, struct pr_slice figures)
 {
     struct gathering *g = data;
@@ -100,13 +109,16 @@ static unsigned cube_with(enum stats_dimension d)
 /* Without a filter it reads the suspects, once they are known. */
 static int read_by(struct gathering *g, enum stats_dimension d, const struct stats_filter *filter, uint64_t from_s)
 {
+    static void (*const readers[])(void *data, const struct stats_names *names,
+                                   struct pr_slice figures) = {[STATS_TENANT] = on_tenant,
+                                                               [STATS_CLASS] = on_class,
+                                                               [STATS_DOMAIN] = on_domain,
+                                                               [STATS_CAMPAIGN] = on_campaign};
     const struct stats_scan scan = {.cube = cube_with(d),
                                     .filter = filter,
                                     .wanted = filter->dimensions == 0 ? g->suspects : NULL,
                                     .n_wanted = g->e->n,
-                                    .on_cell = d == STATS_TENANT  ? on_tenant
-                                               : d == STATS_CLASS ? on_class
-                                                                  : on_campaign,
+                                    .on_cell = readers[d],
                                     .data = g};
     return sched_stats_snapshot_scan(g->snapshot, &scan, from_s, g->to_s);
 }
@@ -125,11 +137,12 @@ static uint64_t look_up(const struct gathering *g, struct guard_subject *s, uint
 
 static int read_since(struct gathering *g, struct guard_case *c, const struct stats_filter *tenant, uint64_t from_s)
 {
-    c->tenant.counts = c->transactional = (struct guard_counts){0};
+    c->tenant.counts = c->transactional = c->null_sender = (struct guard_counts){0};
     for (size_t i = 0; i < c->n_campaigns; i++)
         c->campaigns[i]->counts = (struct guard_counts){0};
     PR_TRY(read_by(g, STATS_TENANT, tenant, from_s));
     PR_TRY(read_by(g, STATS_CLASS, tenant, from_s));
+    PR_TRY(read_by(g, STATS_DOMAIN, tenant, from_s));
     return read_by(g, STATS_CAMPAIGN, tenant, from_s);
 }
 
@@ -184,6 +197,7 @@ static int gather(struct gathering *g, const struct pr_conf_guard *rules)
     if (g->e->n == 0)
         return 0;
     PR_TRY(read_by(g, STATS_CLASS, &all, g->from_s));
+    PR_TRY(read_by(g, STATS_DOMAIN, &all, g->from_s));
     PR_TRY(read_by(g, STATS_CAMPAIGN, &all, g->from_s));
     for (size_t i = 0; i < g->e->n; i++)
         PR_TRY(leave_out_resumed(g, g->e->cases[i]));

@@ -13,9 +13,11 @@ static struct guard_verdict against(const struct pr_conf_guard *g, enum guard_ac
 {
     const struct pr_conf_thresholds *t = action == GUARD_SLOW ? &g->slow : &g->suspend;
     uint64_t finished = c->of[GUARD_FINISHED], complained = c->of[GUARD_COMPLAINED];
+    const struct guard_verdict all = {action, false, c->of[GUARD_BOUNCED] + c->of[GUARD_BOUNCED_LATER],
+                                      finished + delivered_before, t->bounces};
+    const struct guard_verdict at_once = {action, false, c->of[GUARD_BOUNCED], finished, t->bounces};
     const struct guard_verdict rates[] = {
-        {action, false, c->of[GUARD_BOUNCED] + c->of[GUARD_BOUNCED_LATER], finished + delivered_before, t->bounces},
-        {action, false, c->of[GUARD_BOUNCED], finished, t->bounces},
+        sched_health_share(all.part, all.whole) > sched_health_share(at_once.part, at_once.whole) ? all : at_once,
         {action, true, complained < g->min_complaints ? 0 : complained, c->of[GUARD_DELIVERED] + delivered_before,
          t->complaints},
     };
@@ -51,6 +53,22 @@ static void subtract(struct guard_counts *c, const struct guard_counts *part)
         c->of[i] -= PR_MIN(c->of[i], part->of[i]);
 }
 
+static uint64_t failed_of(const struct guard_counts *c)
+{
+    return c->of[GUARD_FINISHED] - PR_MIN(c->of[GUARD_FINISHED], c->of[GUARD_DELIVERED]);
+}
+
+/* Our own bounce messages are counted for the tenant. Each answers a failure, so any further mail with a null sender is
+ * the tenant's. */
+static void leave_out_dsns(struct guard_counts *c, const struct guard_counts *null_sender)
+{
+    uint64_t most = failed_of(c) - PR_MIN(failed_of(c), failed_of(null_sender));
+    uint64_t failed = PR_MIN(failed_of(null_sender), most),
+             delivered = PR_MIN(null_sender->of[GUARD_DELIVERED], most - failed);
+    subtract(c,
+             &(struct guard_counts){{delivered, delivered + failed, PR_MIN(null_sender->of[GUARD_BOUNCED], failed)}});
+}
+
 /* The statistics of a campaign have no class, so all that is known is how much of the tenant's mail is not exempt. */
 static void judge_campaign(const struct pr_conf_guard *g, const struct guard_counts *not_exempt,
                            struct guard_subject *s)
@@ -69,6 +87,7 @@ void sched_guard_judge(const struct pr_conf_guard *g, struct guard_case *c)
     size_t bad = 0;
     if (g->exempt_transactional)
         subtract(&rest, &c->transactional);
+    leave_out_dsns(&rest, &c->null_sender);
     for (size_t i = 0; i < c->n_campaigns; i++) {
         judge_campaign(g, &rest, c->campaigns[i]);
         bad += c->campaigns[i]->verdict.action != GUARD_NONE;

@@ -41,7 +41,7 @@ struct guard_subject {
 struct guard_case {
     struct guard_subject tenant, **campaigns;
     size_t n_campaigns;
-    struct guard_counts transactional; /* part of the tenant's counts */
+    struct guard_counts transactional, null_sender; /* parts of the tenant's counts */
 };
 
 /* False if no part of this mail can reach a threshold. */

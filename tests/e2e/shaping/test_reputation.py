@@ -168,6 +168,14 @@ def test_a_campaign_is_slowed_and_then_suspended(b):
     assert not suspensions(b, "news")
 
 
+def test_a_dead_return_address_does_not_stop_the_whole_tenant(b):
+    for i in range(20):
+        b.submit(f"dead{i}@dest.example", mail(extra="X-Tenant: mute\r\nX-Campaign: old\r\n"), "dead@src.example")
+    wait_until(lambda: b.api.get("/api/v1/stats", tenant="mute")["total"]["bounced"] == 40, poll=0.2)
+    rounds(b)
+    assert tripped(b, "mute", "guard_suspended")["campaign"] == "old"
+
+
 def test_complaints_from_a_feedback_loop(b):
     for i in range(20):
         send(b, [f"angry{i}"], "pushy", None, "bulk")
@@ -204,8 +212,8 @@ def test_many_tenants(b):
 def test_a_new_leader_goes_on():
     c = Cluster("reputation")
     try:
-        start(c, {"reputation": {"guard": {"exempt_transactional": False, "suspend": {"bounces": "20%"}}}})
-        for tenant, dead, event in (("slow", 2, "guard_slowed"), ("forgiven", 9, "guard_suspended")):
+        start(c, {"reputation": {"guard": {"exempt_transactional": False}}})
+        for tenant, dead, event in (("slow", 1, "guard_slowed"), ("forgiven", 9, "guard_suspended")):
             mailing(c, dead, tenant)
             tripped(c, tenant, event)
         Cli(c).ok("tenant", "resume", "forgiven")

@@ -113,6 +113,17 @@ static void test_late_reports_are_about_earlier_mail_too(void **state)
     assert_int_equal(alone(s), GUARD_SUSPEND);
 }
 
+static void test_our_bounce_messages_do_not_count(void **state)
+{
+    (void)state;
+    assert_int_equal(judged((struct guard_case){.tenant = sent(550, 50, 0), .null_sender = sent(50, 0, 0).counts}),
+                     GUARD_SUSPEND);
+    assert_int_equal(judged((struct guard_case){.tenant = sent(520, 40, 0), .null_sender = sent(20, 20, 0).counts}),
+                     GUARD_NONE);
+    assert_int_equal(judged((struct guard_case){.tenant = sent(500, 50, 0), .null_sender = sent(500, 50, 0).counts}),
+                     GUARD_SUSPEND);
+}
+
 static void test_campaigns(void **state)
 {
     struct guard_subject a = sent(500, 400, 0), b = a, c = a, *all[] = {&a, &b, &c};
@@ -134,8 +145,11 @@ static void test_campaigns(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_blocks), cmocka_unit_test(test_rates), cmocka_unit_test(test_thresholds),
-        cmocka_unit_test(test_late_reports_are_about_earlier_mail_too), cmocka_unit_test(test_campaigns)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_blocks),
+                                       cmocka_unit_test(test_rates),
+                                       cmocka_unit_test(test_thresholds),
+                                       cmocka_unit_test(test_late_reports_are_about_earlier_mail_too),
+                                       cmocka_unit_test(test_our_bounce_messages_do_not_count),
+                                       cmocka_unit_test(test_campaigns)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
