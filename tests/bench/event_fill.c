@@ -14,6 +14,8 @@
 #include "scheduler/storage/store/keyspace.h"
 #include "scheduler/storage/store/kv_rocks.h"
 
+#define BODY "From: <news@fill.example>\r\nSubject: News\r\n\r\nNothing new.\r\n"
+
 enum { PER_ENTRY = 50 };
 
 static int add_message(struct cmd_batch *batch, unsigned long long n, uint64_t id, uint64_t now_ms, struct pr_buf *room)
@@ -33,10 +35,10 @@ static int add_message(struct cmd_batch *batch, unsigned long long n, uint64_t i
                                     .helo = PR_SLICE_LIT("app.fill.example"),
                                     .protocol = PR_SLICE_LIT("ESMTPSA"),
                                     .arrival = {now_ms},
-                                    .size_bytes = 1,
+                                    .size_bytes = strlen(BODY),
                                     .message_id = pr_slice_str(message_id)};
     struct mail_rcpt to = {.address = pr_slice_str(address)};
-    struct cmd_group group = {.domain = pr_event_domain_of(to.address), .n_rcpts = 1, .due_ms = now_ms};
+    struct cmd_group group = {.domain = PR_SLICE_LIT("hoster.example"), .n_rcpts = 1, .due_ms = now_ms};
     pr_buf_clear(room);
     pr_wire_envelope_encode(&v, room);
     size_t envelope_len = room->len;
@@ -51,8 +53,8 @@ static int add_message(struct cmd_batch *batch, unsigned long long n, uint64_t i
                                       .tenant = v.tenant,
                                       .pool = v.pool,
                                       .envelope = pr_slice(room->ptr, envelope_len),
-                                      .size_bytes = 1,
-                                      .body = PR_SLICE_LIT("x"),
+                                      .size_bytes = v.size_bytes,
+                                      .body = PR_SLICE_LIT(BODY),
                                       .groups = &group,
                                       .n_groups = 1}};
     return pr_cmd_batch_add(batch, &c);

@@ -34,7 +34,6 @@ def indexer_seconds(box):
 def fill(box, events):
     box.start(["scheduler"])
     wait_until(lambda: box.api.get("/api/v1/log/search", tenant="t0")["on"], 30)
-    time.sleep(1)
     box.stop()
     shards = sorted(glob.glob(box.config["data_dir"] + "/queue/shard-*"))
     each, began = events // 2 // len(shards), time.monotonic()

@@ -298,7 +298,7 @@ def test_unsubscribe(b, fresh):
     assert web(b.web, "POST", path, CLICK)[0] == 200
     e, = events(b, "unsubscribed", recipient=fresh)
     assert (e["tenant"], e["list"], e["campaign"], e["id"]) == ("default", "news.src.example", "june", events(b, "accepted", recipient=fresh)[0]["id"])
-    assert "sender" not in e
+    assert e["sender"] == "sender@src.example"
     form = '--x\r\nContent-Disposition: form-data; name="List-Unsubscribe"\r\n\r\nOne-Click\r\n--x--\r\n'
     assert web(b.web, "POST", path.removeprefix("/leave"), form, "multipart/form-data; boundary=x")[0] == 200
     assert len(events(b, "unsubscribed", recipient=fresh)) == 2
