@@ -91,6 +91,7 @@ struct ing_question ing_question_of(const struct ing_session *s, enum ing_stage 
 {
     return (struct ing_question){
         .stage = stage, .helo = s->helo, .sender = s->tx->from, .smtputf8 = s->tx->smtputf8, .n_rcpts = s->tx->n_given,
+        .only_rcpt = stage >= ING_AT_DATA && s->tx->n_given == 1 ? s->tx->given : pr_slice("", 0),
         .size_bytes = s->tx->size_hint};
 }
 

@@ -200,6 +200,7 @@ struct ing_question {
     bool bare;                    /* MAIL, RCPT: the client gave no domain, and the origin was added */
     bool relays;                  /* RCPT: the domain is not ours and the client may not relay; see ing_verdict.relay */
     size_t n_rcpts;               /* from RCPT on: RCPT commands accepted so far, whatever happened to their recipients */
+    struct pr_slice only_rcpt;    /* from DATA on: as the client gave it; empty: there are several */
     uint64_t size_bytes;          /* from MAIL on: as announced, 0 if not; end of data: size of the content */
     struct pr_slice command;      /* an unknown one, which is refused in any case: only the verdict's reply counts. Else empty */
     struct pr_slice rest;         /* end of data: what the spool will get with the commit */

@@ -248,7 +248,7 @@ static void check_ingress(const struct conf_check *k)
     enum { RECIPIENTS_MIN = 100 };
     if (c->ingress.recipients_max < RECIPIENTS_MIN)
         warn_at(k, place(k, "ingress.limits.recipients", NULL), "RFC 5321 4.5.3.1.8", "clients may expect at least 100");
-    if (c->ingress.command_filter != NULL && pr_conf_table_type(c, c->ingress.command_filter) != PR_TABLE_PCRE)
+    if (c->ingress.command_filter != NULL && pr_conf_table_type(c, c->ingress.command_filter) != PR_TABLE_PCRE && pr_conf_table_type(c, c->ingress.command_filter) != PR_TABLE_REGEXP)
         error_at(k, place(k, "ingress.command_filter", NULL), "name one of `tables` with type pcre or regexp", "there is no table of patterns \"%s\"", c->ingress.command_filter);
     if (c->ingress.errors_soft >= c->ingress.errors_hard)
         warn_at(k, place(k, "ingress.limits.soft_errors", NULL), NULL, "soft_errors is not below hard_errors (%u)",

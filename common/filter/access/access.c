@@ -190,6 +190,14 @@ static void access_defer_now(struct pr_access_run *r)
     access_refuse(r, r->later, &said, false);
 }
 
+bool pr_access_in_list(const struct pr_access_run *r)
+{
+    for (size_t n = 0; n < r->n_callers; n++)
+        if (r->callers[n].list->rules[r->callers[n].i].if_ == PR_IF_LIST)
+            return true;
+    return false;
+}
+
 /* A permit ends the innermost `list`. False: there is none, so it ends the run. */
 static bool end_list(struct pr_access_run *r, const struct pr_conf_rule *rule, enum pr_access_then then)
 {

@@ -41,6 +41,7 @@ struct pr_access_facts {
     const struct pr_virtual *virtuals; /* NULL: those of the configuration */
     const struct mail_address *sender, *recipient; /* NULL: not yet known */
     size_t n_rcpts;
+    struct pr_slice only_recipient; /* from DATA on; empty: there are several */
     const struct mailauth_results *mailauth; /* end of data; NULL: the content was not checked */
 };
 

@@ -113,6 +113,8 @@ struct pr_access_run {
 
 /* access.c: call this when an answer has arrived; continues the run, unless it is running already. */
 void pr_access_heard(struct pr_access_run *r);
+/* Has a `list` called the present rule? Two conditions then apply at more stages, as in Postfix. */
+bool pr_access_in_list(const struct pr_access_run *r);
 
 /* One function for each row of conditions.inc. What it has found may go into r->detail. */
 #define CONDITION(id, name, ...) enum answer pr_condition_##name(struct pr_access_run *r, const struct pr_conf_rule *rule);

@@ -55,7 +55,8 @@ KNOWN(auth_destination, f->recipient != NULL && !f->foreign)
 KNOWN(foreign_destination, f->recipient != NULL && f->foreign)
 KNOWN(plaintext_session, !f->tls)
 KNOWN(verified_certificate, f->certificate_verified)
-KNOWN(multi_recipient_bounce, f->sender != NULL && f->sender->kind == MAIL_ADDRESS_NULL && f->n_rcpts > 1)
+KNOWN(multi_recipient_bounce, f->sender != NULL && f->sender->kind == MAIL_ADDRESS_NULL &&
+                                  f->n_rcpts > (f->stage == PR_ACCESS_RCPT && pr_access_in_list(r) ? 0U : 1U))
 
 /* ---- names of the client ---- */
 

@@ -113,6 +113,11 @@ enum answer pr_condition_sender_table(struct pr_access_run *r, const struct pr_c
 
 enum answer pr_condition_recipient_table(struct pr_access_run *r, const struct pr_conf_rule *rule)
 {
+    struct mail_address only;
+    struct pr_slice rest, text = r->facts.only_recipient;
+    if (text.len > 0 && pr_access_in_list(r) &&
+        pr_mail_address_parse(text, MAIL_ADDRESS_BARE | MAIL_ADDRESS_ALLOW_UTF8, &only, &rest) == 0)
+        return mailbox_table(r, rule, &only);
     return mailbox_table(r, rule, r->facts.recipient);
 }
 

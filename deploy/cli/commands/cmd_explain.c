@@ -213,6 +213,8 @@ static void run_rcpt(struct explain *x)
     enum pr_access_then then = run_stage(x, PR_ACCESS_RCPT);
     if (judged)
         always(x, "relay", x->facts.relays && then != PR_THEN_RELAY, 550, "5.7.1", "Relaying denied");
+    x->facts.n_rcpts = 1;
+    x->facts.only_recipient = x->to.text;
 }
 
 /* The list is about the address after aliases. Of an alias for several, the queue drops those that are listed. */
@@ -341,7 +343,6 @@ static void run(struct explain *x)
         .address = &x->client,
         .trusted = pr_conf_listener_trusts(x->config, x->listener, &x->client),
         .login = pr_slice_str(x->cli->values[CLI_LOGIN]),
-        .n_rcpts = 1,
         .tls = pr_conf_listener_tls(x->config, x->listener) != PR_LISTENER_TLS_NONE,
     };
     run_screen(x);

@@ -114,6 +114,7 @@ static bool start(struct restrictions *r)
         .sender = sender_of(r, q),
         .recipient = q->to == NULL ? NULL : &q->to->path,
         .n_rcpts = q->n_rcpts,
+        .only_recipient = q->only_rcpt,
         .mailauth = x->found.mailauth,
         .credential = ing_check_holder(x) != NULL,
         .foreign = q->to != NULL && ing_relay_is_foreign(x->policy->relay, &q->to->path, x->found.listed != PR_DOMAIN_FOREIGN),

@@ -62,7 +62,15 @@ TABLES = {
     ],
 }
 
-OWNED = [("", "boss@ours.example"), ("", "x@good.example"), ("bob", "boss+x@ours.example"), ("bob", "ann@ours.example"), ("bob", "x@good.example"), ("cat", "x@shop.example"), ("cat", "")]
+OWNED = [
+    ("", "boss@ours.example"),
+    ("", "x@good.example"),
+    ("bob", "boss+x@ours.example"),
+    ("bob", "ann@ours.example"),
+    ("bob", "x@good.example"),
+    ("cat", "x@shop.example"),
+    ("cat", ""),
+]
 
 
 def owned(*codes):
@@ -79,12 +87,42 @@ RESTRICTIONS = {
     "reject_authenticated_sender_login_mismatch": owned(250, 250, 250, 553, 553, 250, 250),
     "reject_unauthenticated_sender_login_mismatch": owned(553, 250, 250, 250, 250, 250, 250),
     "reject_known_sender_login_mismatch": owned(553, 250, 250, 553, 250, 250, 250),
-    "reject_unlisted_sender": by("sender", {"ann+x@ours.example": 250, "info@ours.example": 250, "no@ours.example": 550, "postmaster@ours.example": 250, "known@hosted.example": 250, "ann@hosted.example": 550, "sales@alias.example": 250, "no@alias.example": 550, "pat@relay.example": 250, "no@relay.example": 550, "no@good.example": 250, "": 250}),
-    "reject_unknown_sender_domain": by("sender", {"a@ours.example": 250, "a@hosted.example": 250, "sales@alias.example": 250, "a@relay.example": 450, "a@none.example": 450, "a@null.example": 550}),
+    "reject_unlisted_sender": by(
+        "sender",
+        {
+            "ann+x@ours.example": 250,
+            "info@ours.example": 250,
+            "no@ours.example": 550,
+            "postmaster@ours.example": 250,
+            "known@hosted.example": 250,
+            "ann@hosted.example": 550,
+            "sales@alias.example": 250,
+            "no@alias.example": 550,
+            "pat@relay.example": 250,
+            "no@relay.example": 550,
+            "no@good.example": 250,
+            "": 250,
+        },
+    ),
+    "reject_unknown_sender_domain": by(
+        "sender",
+        {
+            "a@ours.example": 250,
+            "a@hosted.example": 250,
+            "sales@alias.example": 250,
+            "a@relay.example": 450,
+            "a@none.example": 450,
+            "a@null.example": 550,
+        },
+    ),
     "reject_unknown_client_hostname": by("client", {GOOD: 250, LIAR: 450}),
     "reject_unknown_helo_hostname": by("helo", {"good.example": 250, "none.example": 450}),
-    "reject_invalid_helo_hostname": by("helo", {"pc7": 250, "my_pc.": 250, "127.0.5.1": 250, "[127.0.5.1]": 250, "a..b": 501, "-a": 501, "a*b": 501, "[x]": 501, "12345": 501}),
+    "reject_invalid_helo_hostname": by(
+        "helo",
+        {"pc7": 250, "my_pc.": 250, "127.0.5.1": 250, "[127.0.5.1]": 250, "a..b": 501, "-a": 501, "a*b": 501, "[x]": 501, "12345": 501},
+    ),
     "reject_non_fqdn_sender": [({"client": TRUSTED, "sender": "root"}, 504)],
+    "reject_multi_recipient_bounce": [({"sender": ""}, 250)],
     "reject_plaintext_session": [({}, 450)],
     "reject_unauth_destination": [({"client": TRUSTED, "to": "{}@good.example"}, 554), ({}, 250)],
     "reject_rbl_client bl.example=127.0.0.[2..9]": by("client", {GOOD: 250, SPAMMER: 554, LIAR: 250}),
@@ -93,7 +131,20 @@ RESTRICTIONS = {
     "reject_rhsbl_helo dbl.example": by("helo", {"Spam.Example": 554, "127.0.5.1": 250, "[127.0.5.1]": 250}),
     "reject_rhsbl_sender dbl.example=127.0.1.[2..99]": by("sender", {"a@spam.example": 554, "a@good.example": 250, "": 250}),
     "reject_rhsbl_recipient dbl.example": [({"client": TRUSTED, "to": "{}@spam.example"}, 554), ({}, 250)],
-    "check_sender_mx_access hosts": by("sender", {"a@good.example": 250, "a@bogus.example": 550, "a@mx.bogus.example": 550, "a@hosted-there.example": 554, "a@[127.0.9.1]": 550, "a@null.example": 250, "a@sick.example": 250, "a@vouched.example": 451, "": 250}),
+    "check_sender_mx_access hosts": by(
+        "sender",
+        {
+            "a@good.example": 250,
+            "a@bogus.example": 550,
+            "a@mx.bogus.example": 550,
+            "a@hosted-there.example": 554,
+            "a@[127.0.9.1]": 550,
+            "a@null.example": 250,
+            "a@sick.example": 250,
+            "a@vouched.example": 451,
+            "": 250,
+        },
+    ),
     "check_client_ns_access hosts": by("client", {GOOD: 250, SPAMMER: 554, NAMELESS: 250}),
     "check_helo_a_access hosts": by("helo", {"mx.bogus.example": 550, "bogus.example": 250}),
     "check_client_access names": by("client", {GOOD: 250, SPAMMER: 554, LIAR: 450}),
@@ -101,7 +152,21 @@ RESTRICTIONS = {
     "check_sasl_access logins": by("login", {"": 250, "ann": 250, "bob": 554}),
     "check_sender_access values": [
         ({"sender": f"{name}@good.example", **more}, code)
-        for name, more, code in [("inside", {}, 554), ("inside", {"client": TRUSTED}, 250), ("listed", {"client": SPAMMER}, 554), ("listed", {"client": LIAR}, 250), ("classy", {"helo": "a*b"}, 501), ("classy", {"helo": "spam.example"}, 554), ("classy", {}, 250), ("warned", {"client": LIAR}, 250), ("reputed", {}, 250), ("reputed", {"client": LIAR}, 554), ("unsure", {}, 450), ("fine", {}, 451), ("typo", {}, 451)]
+        for name, more, code in [
+            ("inside", {}, 554),
+            ("inside", {"client": TRUSTED}, 250),
+            ("listed", {"client": SPAMMER}, 554),
+            ("listed", {"client": LIAR}, 250),
+            ("classy", {"helo": "a*b"}, 501),
+            ("classy", {"helo": "spam.example"}, 554),
+            ("classy", {}, 250),
+            ("warned", {"client": LIAR}, 250),
+            ("reputed", {}, 250),
+            ("reputed", {"client": LIAR}, 554),
+            ("unsure", {}, 450),
+            ("fine", {}, 451),
+            ("typo", {}, 451),
+        ]
     ],
     # It ends its own list only: the relay list and the last rule follow.
     "permit": [
@@ -109,7 +174,22 @@ RESTRICTIONS = {
         ({"to": "{}@good.example", "client": SPAMMER}, 454),
         ({"to": "{}@good.example", "client": PARTNER}, 250),
         ({"to": "{}@good.example", "client": PARTNER, "sender": "blocked@good.example"}, 554),
-        *by("to", {"pat@relay.example": 250, "no@relay.example": 550, "x@sub.relay.example": 250, "x@notrelay.example": 454, "x%good.example@probe.example": 454, "good.example!x@probe.example": 454, "sales@alias.example": 250, "no@alias.example": 550, "ann@[127.0.0.1]": 250, "no@[127.0.0.1]": 550, "ann@[127.0.0.9]": 454}),
+        *by(
+            "to",
+            {
+                "pat@relay.example": 250,
+                "no@relay.example": 550,
+                "x@sub.relay.example": 250,
+                "x@notrelay.example": 454,
+                "x%good.example@probe.example": 454,
+                "good.example!x@probe.example": 454,
+                "sales@alias.example": 250,
+                "no@alias.example": 550,
+                "ann@[127.0.0.1]": 250,
+                "no@[127.0.0.1]": 550,
+                "ann@[127.0.0.9]": 454,
+            },
+        ),
     ],
 }
 TABLES["choice"] = [f"{r.split()[0]}@ c_{r.split()[0]}" for r in RESTRICTIONS]
@@ -133,6 +213,7 @@ def server():
     classes = [{"name": "c_" + r.split()[0], **rule_of(b, r)} for r in RESTRICTIONS]
     classes += [{"name": "relay", **rule_of(b, r)} for r in RELAY]
     classes += [{"name": "chosen", "if": "recipient_table", "table": "choice"}]
+    classes += [{"name": "late", "if": "recipient_table", "table": "blocked"}]
     # A table of patterns answers from another thread, as a database does.
     slow = {"name": "slow", "type": "pcre", "entries": ["/^never$/ x"]}
     ingress = {
@@ -145,7 +226,15 @@ def server():
         "alias_domain_tables": ["alias_domains"],
         "hosted": {"tables": ["hosted"]},
         "match_subdomains": ["access_tables", "relay_domain_tables"],
-        "restrictions": {"classes": classes, "rcpt": [{"if": "list", "class": "chosen"}, {"if": "list", "class": "relay", "then": "relay"}, {"if": "sender_table", "table": "blocked"}]},
+        "restrictions": {
+            "classes": classes,
+            "data": [{"if": "list", "class": "late"}],
+            "rcpt": [
+                {"if": "list", "class": "chosen"},
+                {"if": "list", "class": "relay", "then": "relay"},
+                {"if": "sender_table", "table": "blocked"},
+            ],
+        },
     }
     tables = [slow, *({"name": name, "entries": entries} for name, entries in TABLES.items())]
     b.start(["scheduler", "ingress"], config={"tables": tables, "ingress": ingress, "rewrite": {"virtual_aliases": ["aliases"]}})
@@ -176,6 +265,16 @@ def test_rules_use_the_name_that_a_proxy_gives(server):
         c.expect("RCPT TO:<check_client_access@probe.example>", 554)
 
 
+def test_conditions_that_a_list_knows_at_more_stages(server):
+    with server.smtp(source=GOOD) as c:
+        c.envelope("", ["blocked@probe.example"])
+        c.expect("RCPT TO:<reject_multi_recipient_bounce@probe.example>", 550)
+        c.expect("DATA", 554)
+        c.expect("RSET", 250)
+        c.envelope("", ["blocked@probe.example", "other@probe.example"])
+        c.expect("DATA", 354)
+
+
 def run_with(server, ingress, *words):
     """A command on the server's configuration with other settings."""
     path = os.path.join(server.dir, "other.yaml")
@@ -204,7 +303,10 @@ def test_subdomains_and_routes_as_set(server):
 
 def test_one_zone_with_a_weight_for_each_reply(server):
     weights = {"127.0.0.2": 3, "127.0.0.10": 4, "127.0.0.[10;11]": 2}
-    lists = {"dnsbl": [{"zone": "bl.example", "replies": [r], "weight": w} for r, w in weights.items()], "restrictions": {"rcpt": [{"if": "dnsbl", "score": 6}]}}
+    lists = {
+        "dnsbl": [{"zone": "bl.example", "replies": [r], "weight": w} for r, w in weights.items()],
+        "restrictions": {"rcpt": [{"if": "dnsbl", "score": 6}]},
+    }
     assert explain(server, lists, "ann@ours.example", SPAMMER)[0] == 0
     assert "is listed by bl.example\n" in explain(server, lists, "ann@ours.example", LIAR)[1]
 
@@ -227,7 +329,12 @@ def test_config_check_names_mistakes(server):
         "open relay: what sender_table permits": {"if": "list", "class": "outer", "then": "relay"},
     }
     classes = [{"name": "outer", "if": "class", "class": "inner"}, {"name": "inner", "if": "sender_table", "table": "values"}]
-    ingress = {"auth": {}, "relay_domain_tables": ["nothing"], "command_filter": "users", "restrictions": {"classes": classes, "rcpt": list(rules.values())}}
+    ingress = {
+        "auth": {},
+        "relay_domain_tables": ["nothing"],
+        "command_filter": "users",
+        "restrictions": {"classes": classes, "rcpt": list(rules.values())},
+    }
     code, said = run_with(server, ingress, "config", "check")
     assert code != 0
     assert [text for text in [*rules, 'no table "nothing"', 'no table of patterns "users"'] if text not in said] == []

@@ -32,7 +32,7 @@ def tables_of(b):
         {"name": "owners", "type": "pcre", "entries": ["/^sales@/ bob,ann"]},
         {"name": "down", "type": "socketmap", "servers": [f"unix:{b.dir}/none"], "query": "owners"},
         {"name": "users", "type": "pcre", "entries": ["/^(?!nobody)[a-z]+@/ x"]},
-        {"name": "repairs", "type": "pcre", "entries": ["/^RCPT TO:<'(.*)'>/ RCPT TO:<$1>"]},
+        {"name": "repairs", "type": "regexp", "entries": ["/^RCPT TO:<'(.*)'>/ RCPT TO:<$1>"]},
     ]
 
 
@@ -55,7 +55,14 @@ def server():
         "back": {"kind": "private", "filtered": True, "xforward_networks": ["127.0.0.1"]},
         "asks": {"tls": {"client_certificate": "ask"}},
         "requires": {"tls": {"client_certificate": "require", "mode": "required", "client_ca": b.clients["signed"][0]}},
-        "other": {"require_brackets": True, "helo_required": False, "hostname": "other.test.example", "message_size": "100KiB", "client_name": "never", "reject_unlisted_recipient": False},
+        "other": {
+            "require_brackets": True,
+            "helo_required": False,
+            "hostname": "other.test.example",
+            "message_size": "100KiB",
+            "client_name": "never",
+            "reject_unlisted_recipient": False,
+        },
     }
     b.ports = {name: free_port() for name in listeners}
     ingress = {
@@ -67,10 +74,19 @@ def server():
         "mail_name": "Office",
         "command_filter": "repairs",
         "trusted_certificates": ["friends"],
-        "restrictions": {"rcpt": [{"if": "certificate_table", "table": "banned"}, {"if": "trusted_certificate", "then": "relay"}, {"if": "verified_certificate", "then": "relay"}]},
+        "restrictions": {
+            "rcpt": [
+                {"if": "certificate_table", "table": "banned"},
+                {"if": "trusted_certificate", "then": "relay"},
+                {"if": "verified_certificate", "then": "relay"},
+            ]
+        },
     }
     with Filter(b.ports["back"]) as b.filter:
-        routes = [{"domain": "filter:scan", "via": f"[127.0.0.1]:{b.filter.port}"}, {"domain": "ours.example", "via": f"[{MX}]:{b.smtp_port}"}]
+        routes = [
+            {"domain": "filter:scan", "via": f"[127.0.0.1]:{b.filter.port}"},
+            {"domain": "ours.example", "via": f"[{MX}]:{b.smtp_port}"},
+        ]
         b.start(config={"tables": tables, "ingress": ingress, "routes": routes})
         yield b
         b.close()
@@ -96,7 +112,15 @@ def header(b, client, user, content=None):
     return b.sink.one(f"{user}@ours.example").header.decode()
 
 
-@pytest.mark.parametrize(("user", "listener", "source", "name"), [("named", "main", NAMED, "out.far.example"), ("forged", "main", FORGED, "unknown"), ("slow", "main", SLOW, "unknown"), ("never", "other", NAMED, "unknown")])
+@pytest.mark.parametrize(
+    ("user", "listener", "source", "name"),
+    [
+        ("named", "main", NAMED, "out.far.example"),
+        ("forged", "main", FORGED, "unknown"),
+        ("slow", "main", SLOW, "unknown"),
+        ("never", "other", NAMED, "unknown"),
+    ],
+)
 def test_received_has_the_confirmed_name(server, user, listener, source, name):
     got = header(server, connect(server, listener, source=source), user)
     assert got.startswith(f"Received: from client.example ({name} [{source}])\r\n\tby ")
@@ -141,7 +165,17 @@ def test_a_filter_gets_the_name_and_outside_mail_returns_unchanged(server):
     assert "Message-ID" not in got
 
 
-@pytest.mark.parametrize(("listener", "certificate", "code"), [("asks", "friend", 250), ("asks", "banned", 554), ("asks", "signed", 550), ("asks", None, 550), ("main", "friend", 550), ("requires", "signed", 250)])
+@pytest.mark.parametrize(
+    ("listener", "certificate", "code"),
+    [
+        ("asks", "friend", 250),
+        ("asks", "banned", 554),
+        ("asks", "signed", 550),
+        ("asks", None, 550),
+        ("main", "friend", 550),
+        ("requires", "signed", 250),
+    ],
+)
 def test_relaying_by_certificate(server, listener, certificate, code):
     with secure(server, listener, certificate) as c:
         c.expect("MAIL FROM:<s@src.example>", 250)
