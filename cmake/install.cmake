@@ -2,8 +2,8 @@
 # deploy/CMakeLists.txt). Component `service`: systemd units, their user and folders. The units name the programs where they are
 # installed, so they are written then, not at build time.
 include(GNUInstallDirs)
-install(TARGETS postrider postrider-ingress postrider-scheduler postrider-deliverer postrider-node DESTINATION ${CMAKE_INSTALL_BINDIR}
-        COMPONENT programs)
+install(TARGETS postrider postrider-ingress postrider-scheduler postrider-deliverer postrider-node postrider-local
+        DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT programs)
 # Pages, and the files that they link to, stand to each other as in the repository: so their links lead somewhere.
 file(GLOB_RECURSE pages RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/*.md)
 list(FILTER pages INCLUDE REGEX "^([A-Z]+|(docs|common|ingress|scheduler|deliverer|tests)/.*)\\.md$")
@@ -34,7 +34,7 @@ install(CODE "
     get_filename_component(prefix \"\${CMAKE_INSTALL_PREFIX}\" ABSOLUTE)
     set(BINDIR \"\${prefix}/${CMAKE_INSTALL_BINDIR}\")
     set(DOCDIR \"\${prefix}/${CMAKE_INSTALL_DATAROOTDIR}/doc/postrider\")
-    foreach(unit postrider postrider-scheduler postrider-ingress postrider-deliverer postrider-maildrop)
+    foreach(unit postrider postrider-scheduler postrider-ingress postrider-deliverer postrider-maildrop postrider-local)
         configure_file(\"${CMAKE_SOURCE_DIR}/deploy/systemd/\${unit}.service.in\" \"${units}/\${unit}.service\" @ONLY)
         file(INSTALL \"${units}/\${unit}.service\" DESTINATION \"\${CMAKE_INSTALL_PREFIX}/lib/systemd/system\")
     endforeach()

@@ -19,7 +19,7 @@ BUILD="gcc libc6-dev libcrypt-dev cmake ninja-build pkg-config protobuf-c-compil
  libgnutls28-dev libzstd-dev zlib1g-dev ca-certificates"
 TEST="git clang-format clang-tidy mypy shellcheck
  clang llvm mold binutils python3 python3-pytest python3-pytest-xdist python3-dnslib python3-aiosmtpd
- python3-yaml python3-jsonschema python3-openssl swaks kcat libnet-ssleay-perl msmtp dovecot-core dovecot-lmtpd haproxy dante-server microsocks postfix postfix-cdb postfix-lmdb libsasl2-modules prometheus openssl curl jq iproute2 procps e2fsprogs mount
+ python3-yaml python3-jsonschema python3-openssl swaks kcat libnet-ssleay-perl msmtp dovecot-core dovecot-lmtpd haproxy dante-server microsocks postfix postfix-cdb postfix-lmdb postfix-ldap postfix-mysql postfix-pcre libsasl2-modules prometheus openssl curl jq iproute2 procps e2fsprogs mount
  libmail-srs-perl knot-dnsutils python3-dkim python3-authres python3-spf python3-nacl python3-prometheus-client chromium fonts-dejavu-core pflogsumm systemd buildah podman runc
  rspamd amavisd-new opendkim opendmarc clamav-daemon clamav-milter spamass-milter spamd spamc postgrey postfix-policyd-spf-python
  mariadb-server-core mariadb-client-core postgresql slapd ldap-utils redis-server sasl2-bin

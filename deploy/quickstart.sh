@@ -18,7 +18,7 @@ cd "$top"
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 build() {
-    cmake --preset release && cmake --build --preset release --target postrider postrider-scheduler postrider-ingress postrider-deliverer postrider-node
+    cmake --preset release && cmake --build --preset release --target postrider postrider-scheduler postrider-ingress postrider-deliverer postrider-node postrider-local
 }
 # On a terminal, show how many steps are done. Ninja's lines begin with "[17/402]".
 progress() {

@@ -40,7 +40,7 @@ jobs=${JOBS:-$(nproc)}
 workers=$((jobs * (all ? 3 : 4))) # they wait more than they work, less so under the sanitizers
 workers=${E2E_WORKERS:-$((workers > 8 ? 8 : workers))}
 results=build/test-results
-programs=(postrider postrider-ingress postrider-scheduler postrider-deliverer postrider-node)
+programs=(postrider postrider-ingress postrider-scheduler postrider-deliverer postrider-node postrider-local)
 passed=0 failed=0 skipped=0
 notes=()
 

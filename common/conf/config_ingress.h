@@ -338,6 +338,7 @@ struct pr_conf_ingress {
         bool tags_in_header; /* as in 0.2.0 */
     } http; /* messages over HTTP */
     struct pr_conf_listener *local; /* unix socket for the sendmail command; NULL: off */
+    struct pr_conf_listener *forward; /* unix socket for mail that postrider-local forwards; NULL: no route needs it */
 };
 
 #endif

@@ -13,6 +13,7 @@
 struct conf_impl {
     atomic_uint refs;
     const char *file; /* as given to the load; NULL */
+    const struct conf_part *last_part; /* of the further files */
     struct pr_arena arena; /* everything the configuration points to */
     struct pr_map origins; /* see decode.h */
     const struct pr_conf_lost *lost; /* see lost.h */
@@ -30,7 +31,7 @@ struct conf_impl {
     struct pr_map tenants, lifetimes; /* name; tenant and class -> entry */
     struct pr_map providers;   /* domain pattern -> struct pr_conf_provider */
     struct pr_map pool_senders, pool_tenants; /* domain pattern, tenant -> struct pr_conf_pool */
-    struct pr_conf_route default_route, lost_filter, lost_transport;
+    struct pr_conf_route default_route, lost_filter, lost_transport, dev_null;
     struct conf_transports *transports; /* transport.c */
     struct pr_conf_tls default_tls;
     struct pr_conf_limit default_limit;

@@ -2,10 +2,12 @@
  * allocation. */
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
+#include "common/conf/local.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/policy.h"
 #include "common/conf/transport.h"
 #include "common/mail/address.h"
+#include "common/mail/rewrite/alias_list.h"
 #include "common/mail/routing_key.h"
 #include "common/mail/site.h"
 
@@ -31,6 +33,8 @@ const struct pr_conf_route *pr_config_route(const struct pr_config *c, struct pr
 {
     const struct conf_impl *impl = conf_impl(c);
     struct pr_slice transport = pr_mail_key_transport(domain);
+    if (pr_slice_eq_str(pr_mail_key_domain(domain), MAIL_DISCARD_DOMAIN))
+        return &impl->dev_null;
     if (transport.len > 0)
         return pr_conf_transport_route(c, transport);
     if (pr_conf_is_filter(domain)) {
@@ -171,6 +175,8 @@ static bool wants_whole(const void *config, const char *table)
     return t != NULL && t->whole_addresses;
 }
 
+static bool is_local(const void *config, struct pr_slice domain) { return pr_config_is_local(config, domain); }
+
 void pr_config_rewrite_rules(const struct pr_config *c, struct mail_rewrite_rules *ret)
 {
     *ret = (struct mail_rewrite_rules){
@@ -181,6 +187,7 @@ void pr_config_rewrite_rules(const struct pr_config *c, struct mail_rewrite_rule
         .role = role_of,
         .wants_whole = wants_whole,
         .data = c,
+        .is_local = is_local,
         .config = c,
         .canonical_off = ~uses_of(c->rewrite.canonical_classes, c->rewrite.n_canonical_classes),
         .masquerade = {c->rewrite.masquerade_domains, c->rewrite.n_masquerade_domains, c->rewrite.masquerade_exceptions,

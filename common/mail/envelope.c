@@ -33,7 +33,7 @@ struct grouping {
     struct pr_slice default_domain;
     struct pr_map open;      /* normalised domain -> index + 1 of the group that still has room */
     struct pr_map addresses; /* local-part, domain, ORCPT -> struct kept */
-    struct pr_buf key;
+    struct pr_buf key, owned;
     struct kept *kept;
     size_t n_kept;
     struct mail_group *groups; /* n_rcpts first counts up to the final number */
@@ -59,15 +59,21 @@ static void split(struct pr_slice text, struct pr_slice *ret_local, struct pr_sl
 static uintptr_t index_of(void *value) { return (uintptr_t)value; }
 
 /* Index of the group for the next recipient of the domain; opens a new one if there is none or the last one is full. */
-static size_t group_for(struct grouping *g, struct pr_slice domain)
+static size_t group_for(struct grouping *g, struct pr_slice domain, struct pr_slice owner)
 {
-    uintptr_t at = index_of(pr_map_get_str(&g->open, domain));
+    struct pr_slice key = domain;
+    if (owner.len > 0) {
+        pr_buf_clear(&g->owned);
+        pr_buf_printf(&g->owned, "%.*s\n%.*s", PR_SLICE_ARG(domain), PR_SLICE_ARG(owner));
+        key = pr_buf_slice(&g->owned);
+    }
+    uintptr_t at = index_of(pr_map_get_str(&g->open, key));
     if (at != 0 && g->groups[at - 1].n_rcpts < MAIL_GROUP_RCPTS_MAX)
         return at - 1;
     struct mail_group *group = &g->groups[g->n_groups++];
     group->domain = at != 0 ? g->groups[at - 1].domain : pr_arena_dup(g->arena, domain);
     group->n_rcpts = 0;
-    (void)pr_map_put_str(&g->open, domain, (void *)(uintptr_t)g->n_groups);
+    (void)pr_map_put_str(&g->open, key, (void *)(uintptr_t)g->n_groups);
     return g->n_groups - 1;
 }
 
@@ -100,7 +106,7 @@ static void add(struct grouping *g, const struct mail_rcpt *rcpt)
     }
     struct kept *k = &g->kept[g->n_kept++];
     k->rcpt = *rcpt;
-    k->group = group_for(g, rcpt->way.len > 0 ? rcpt->way : pr_slice_head(pr_buf_slice(&g->key), domain_len));
+    k->group = group_for(g, rcpt->way.len > 0 ? rcpt->way : pr_slice_head(pr_buf_slice(&g->key), domain_len), rcpt->owner);
     g->groups[k->group].n_rcpts++;
     (void)pr_map_put_str(&g->addresses, pr_buf_slice(&g->key), k);
 }
@@ -140,6 +146,7 @@ void pr_mail_envelope_group(struct mail_envelope *e, const struct mail_rcpt *rcp
     pr_free(g.groups);
     pr_free(g.kept);
     pr_buf_fini(&g.key);
+    pr_buf_fini(&g.owned);
     pr_map_fini(&g.addresses);
     pr_map_fini(&g.open);
 }

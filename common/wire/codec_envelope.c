@@ -132,6 +132,7 @@ static void put_rcpt(const struct mail_rcpt *r, Postrider__Recipient *p)
 {
     p->address = pb_from(r->address);
     p->orcpt = pb_from(r->orcpt);
+    p->owner = pb_from(r->owner);
     p->notify = r->notify;
     p->status = r->status;
     p->reported = r->reported;
@@ -167,6 +168,7 @@ static int get_rcpt(const Postrider__Recipient *p, struct mail_rcpt *r)
     *r = (struct mail_rcpt){
         .address = pb_slice(p->address),
         .orcpt = pb_slice(p->orcpt),
+        .owner = pb_slice(p->owner),
         .notify = p->notify,
         .status = (enum mail_rcpt_status)p->status,
         .reported = p->reported,

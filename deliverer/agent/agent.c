@@ -14,7 +14,7 @@
 #define NAME "postrider-agent"
 #define TOKEN "POSTRIDER_AGENT_TOKEN" /* every user can read a command line */
 
-enum { ARG_NAME, ARG_TARGET, ARG_KIND, ARG_HOSTNAME, ARG_DELIMITERS, ARG_CA_FILE, ARG_TIMEOUT, ARG_MEMORY, ARG_CREATE, ARG_NR };
+enum { ARG_NAME, ARG_TARGET, ARG_KIND, ARG_HOSTNAME, ARG_DELIMITERS, ARG_CA_FILE, ARG_TIMEOUT, ARG_MEMORY, ARG_CREATE, ARG_SOCKET, ARG_NR };
 
 #define SERVER(...) NULL,
 #define AGENT(name, ...) &dlv_agent_##name,
@@ -42,6 +42,7 @@ char **dlv_agent_arguments(const struct pr_config *c, const struct pr_conf_route
     argv[ARG_CA_FILE] = text(arena, c->delivery.tls_ca_file);
     argv[ARG_TIMEOUT] = number(arena, hop->timeout_ms);
     argv[ARG_MEMORY] = number(arena, hop->memory_bytes);
+    argv[ARG_SOCKET] = text(arena, c->local.socket);
     argv[ARG_CREATE] = number(arena, hop->create);
     for (size_t i = 0; i < hop->arguments.n; i++)
         argv[ARG_NR + i] = text(arena, hop->arguments.names[i]);
@@ -70,7 +71,7 @@ int dlv_agent_run(char **argv)
     const char *token = getenv(TOKEN);
     struct agent_options o = {.target = argv[ARG_TARGET], .hostname = argv[ARG_HOSTNAME], .delimiters = argv[ARG_DELIMITERS],
                               .ca_file = argv[ARG_CA_FILE], .token = token != NULL && token[0] != '\0' ? token : NULL,
-                              .arguments = argv + ARG_NR};
+                              .socket = argv[ARG_SOCKET], .arguments = argv + ARG_NR};
     if (pr_parse_u64(pr_slice_str(argv[ARG_KIND]), PR_ARRAY_LEN(ops_of_kind) - 1, &kind) != 0 || ops_of_kind[kind] == NULL ||
         pr_parse_u64(pr_slice_str(argv[ARG_CREATE]), 1, &create) != 0 ||
         pr_parse_u64(pr_slice_str(argv[ARG_TIMEOUT]), INT32_MAX, &o.timeout_ms) != 0 ||

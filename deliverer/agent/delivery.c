@@ -1,11 +1,6 @@
 #include "deliverer/agent/delivery.h"
 
-#include <errno.h>
-#include <sys/sendfile.h>
-#include <unistd.h>
-
 #include "common/mail/address.h"
-#include "common/sys/file.h"
 
 enum { REPLY_MAX = 480 };
 
@@ -58,18 +53,4 @@ void dlv_agent_fill(const struct agent_delivery *d, struct pr_slice text, struct
             dlv_agent_value(d, text.ptr[++i], out);
         else
             pr_buf_char(out, text.ptr[i]);
-}
-
-int dlv_agent_write_message(const struct agent_delivery *d, int fd)
-{
-    struct pr_buf head = {0};
-    pr_buf_printf(&head, "Return-Path: <%.*s>\nDelivered-To: %.*s\n", PR_SLICE_ARG(d->sender), PR_SLICE_ARG(d->recipient));
-    int error = pr_file_write(fd, pr_buf_slice(&head));
-    pr_buf_fini(&head);
-    for (off_t at = 0; error == 0 && (uint64_t)at < d->size;) {
-        ssize_t n = sendfile(fd, d->content, &at, d->size - (uint64_t)at);
-        if (n == 0 || (n < 0 && errno != EINTR))
-            error = n == 0 ? EIO : errno;
-    }
-    return error;
 }

@@ -10,12 +10,10 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/base/text.h"
 #include "common/conf/parse/value.h"
 #include "common/sys/file.h"
 #include "deliverer/agent/delivery.h"
-
-enum { QUOTA_FILE_MAX = 16 << 20 };
+#include "deliverer/agent/quota.h"
 
 /* An address must not lead out of the tree, nor into the folders of another mailbox. */
 static bool names_are_safe(const struct agent_delivery *d)
@@ -79,14 +77,12 @@ static void drop(int fd)
 }
 
 /* The folder above all mailboxes must exist. */
-static int open_mailbox(const struct agent_delivery *d)
+static int open_mailbox(struct pr_slice base, struct pr_slice below)
 {
-    struct pr_slice target = pr_slice_str(d->o->target), base = pr_conf_maildir_base(target);
-    struct pr_buf below = {0}, name = {0};
+    struct pr_buf name = {0};
     pr_buf_add(&name, base);
-    dlv_agent_fill(d, pr_slice_from(target, base.len), &below);
     int fd = open(pr_buf_cstr(&name), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    for (struct pr_slice rest = pr_buf_slice(&below); fd >= 0 && rest.len > 0;) {
+    for (struct pr_slice rest = below; fd >= 0 && rest.len > 0;) {
         pr_buf_clear(&name);
         pr_buf_add(&name, pr_slice_cut(rest, '/', &rest));
         if (name.len == 0)
@@ -96,52 +92,10 @@ static int open_mailbox(const struct agent_delivery *d)
         drop(parent);
     }
     int error = errno;
-    pr_buf_fini(&below);
     pr_buf_fini(&name);
     errno = error;
     return fd;
 }
-
-/* ---- the quota ---- */
-
-/* Bounded, so that no sum over a whole file overflows. */
-static int64_t signed_number(struct pr_slice s)
-{
-    uint64_t n;
-    bool negative = pr_slice_starts(s, PR_SLICE_LIT("-"));
-    if (pr_parse_u64(pr_slice_from(s, negative), (uint64_t)1 << 42, &n) != 0)
-        return 0;
-    return negative ? -(int64_t)n : (int64_t)n;
-}
-
-/* The first line has limits like "1000000S,500C", each other one octets and messages that came or went. */
-static bool exceeds(struct pr_slice file, uint64_t size)
-{
-    struct pr_slice limits = {0}, line;
-    int64_t octets = (int64_t)size, messages = 1;
-    bool over = false;
-    (void)pr_text_line(&file, &limits);
-    while (pr_text_line(&file, &line)) {
-        octets += signed_number(pr_slice_cut(pr_slice_trim(line), ' ', &line));
-        messages += signed_number(pr_slice_trim(line));
-    }
-    while (limits.len > 0) {
-        struct pr_slice one = pr_slice_trim(pr_slice_cut(limits, ',', &limits));
-        int64_t most = one.len < 2 ? 0 : signed_number(pr_slice_head(one, one.len - 1));
-        over = over || (most > 0 && (one.ptr[one.len - 1] == 'S' ? octets : one.ptr[one.len - 1] == 'C' ? messages : 0) > most);
-    }
-    return over;
-}
-
-static bool is_over_quota(int quota, uint64_t size)
-{
-    struct pr_buf file = {0};
-    bool over = quota >= 0 && pr_file_read_fd(quota, QUOTA_FILE_MAX, &file) == 0 && exceeds(pr_buf_slice(&file), size);
-    pr_buf_fini(&file);
-    return over;
-}
-
-/* ---- the file ---- */
 
 static void unique_name(const struct agent_delivery *d, char *out, size_t size)
 {
@@ -155,7 +109,7 @@ static void unique_name(const struct agent_delivery *d, char *out, size_t size)
 }
 
 /* Returns 0 or an errno. */
-static int store(const struct agent_delivery *d, int tmp, int new, int quota)
+static int store(const struct agent_delivery *d, int tmp, int new, int box)
 {
     char name[200], final[sizeof name + 32];
     struct stat st;
@@ -163,7 +117,7 @@ static int store(const struct agent_delivery *d, int tmp, int new, int quota)
     int fd = fstat(tmp, &st) != 0 ? -1 : openat(tmp, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600 | (st.st_mode & 0060));
     if (fd < 0)
         return errno;
-    int error = dlv_agent_write_message(d, fd);
+    int error = dlv_agent_write_message(d, AGENT_FORM_MAILDIR, fd);
     if (error == 0 && (fsync(fd) != 0 || fstat(fd, &st) != 0))
         error = errno;
     if (close(fd) != 0 && error == 0)
@@ -178,33 +132,46 @@ static int store(const struct agent_delivery *d, int tmp, int new, int quota)
     if (fsync(new) != 0) {
         error = errno;
         (void)unlinkat(new, final, 0);
-    } else if (quota >= 0) {
-        (void)dprintf(quota, "%lld 1\n", (long long)st.st_size);
+    } else {
+        dlv_quota_add(box, (uint64_t)st.st_size);
     }
     return error;
 }
 
-static void deliver(const struct agent_delivery *d, struct pr_buf *out)
+void dlv_agent_say_stored(struct pr_buf *out, const char *noun, int error)
 {
-    int box = open_mailbox(d);
-    int cur = box < 0 ? -1 : enter(box, "cur");
-    int new = cur < 0 ? -1 : enter(box, "new");
-    int tmp = new < 0 ? -1 : enter(box, "tmp");
-    int error = tmp < 0 ? errno : 0;
-    int quota = error != 0 ? -1 : openat(box, "maildirsize", O_RDWR | O_APPEND | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (error == 0)
-        error = is_over_quota(quota, d->size) ? EDQUOT : store(d, tmp, new, quota);
-    if (error == 0)
-        dlv_agent_say(out, "2.0.0", "Delivered to the Maildir");
+        dlv_agent_say(out, "2.0.0", "Delivered to the %s", noun);
     else if (error == EDQUOT || error == EFBIG)
         dlv_agent_say(out, "4.2.2", "The mailbox is over its quota");
     else if (error == ENOSPC)
         dlv_agent_say(out, "4.3.1", "The disk of the mailbox is full");
     else
-        dlv_agent_say(out, "4.2.0", "The Maildir cannot be written: %s", strerror(error));
-    const int all[] = {quota, tmp, new, cur, box};
+        dlv_agent_say(out, "4.2.0", "The %s cannot be written: %s", noun, strerror(error));
+}
+
+void dlv_agent_to_maildir(const struct agent_delivery *d, struct pr_slice base, struct pr_slice below, struct pr_buf *out)
+{
+    int box = open_mailbox(base, below);
+    int cur = box < 0 ? -1 : enter(box, "cur");
+    int new = cur < 0 ? -1 : enter(box, "new");
+    int tmp = new < 0 ? -1 : enter(box, "tmp");
+    int error = tmp < 0 ? errno : 0;
+    if (error == 0)
+        error = dlv_quota_exceeded(box, d->size) ? EDQUOT : store(d, tmp, new, box);
+    dlv_agent_say_stored(out, "Maildir", error);
+    const int all[] = {tmp, new, cur, box};
     for (size_t i = 0; i < PR_ARRAY_LEN(all); i++)
         drop(all[i]);
+}
+
+static void deliver(const struct agent_delivery *d, struct pr_buf *out)
+{
+    struct pr_slice target = pr_slice_str(d->o->target), base = pr_conf_maildir_base(target);
+    struct pr_buf below = {0};
+    dlv_agent_fill(d, pr_slice_from(target, base.len), &below);
+    dlv_agent_to_maildir(d, base, pr_buf_slice(&below), out);
+    pr_buf_fini(&below);
 }
 
 const struct agent_ops dlv_agent_maildir = {.check = check, .deliver = deliver};

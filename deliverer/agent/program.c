@@ -18,7 +18,7 @@
 #include "common/sys/clock.h"
 #include "deliverer/agent/delivery.h"
 
-enum { OUTPUT_KEPT = 400, LOOK_MS = 20 };
+enum { LOOK_MS = 20 };
 
 static bool check(const struct agent_delivery *d, struct pr_buf *out)
 {
@@ -79,17 +79,17 @@ static _Noreturn void become(const struct agent_delivery *d, int input, int outp
 }
 
 /* Keeps the beginning. Returns what read does. */
-static ssize_t read_output(int output, struct pr_buf *said)
+static ssize_t read_output(int output, size_t most, struct pr_buf *said)
 {
     char bytes[16384];
     ssize_t n = read(output, bytes, sizeof bytes);
     if (n > 0)
-        pr_buf_add(said, pr_slice_head(pr_slice(bytes, (size_t)n), OUTPUT_KEPT - said->len));
+        pr_buf_add(said, pr_slice_head(pr_slice(bytes, (size_t)n), most - said->len));
     return n;
 }
 
-/* False: its time ran out. The end of its output says nothing: children that it leaves behind may keep that open. */
-static bool await(pid_t child, int output, uint64_t timeout_ms, struct pr_buf *said, int *ret_status)
+/* The end of its output says nothing: children that it leaves behind may keep that open. */
+bool dlv_agent_await(pid_t child, int output, uint64_t timeout_ms, size_t most, struct pr_buf *said, int *ret_status)
 {
     uint64_t deadline = pr_clock_now().mono.ms + timeout_ms;
     int pause_ms = LOOK_MS;
@@ -102,13 +102,13 @@ static bool await(pid_t child, int output, uint64_t timeout_ms, struct pr_buf *s
             return false;
         }
         pause_ms = PR_MIN(pause_ms + 1, LOOK_MS);
-        if (poll(&p, 1, pause_ms) > 0 && read_output(output, said) == 0) {
+        if (poll(&p, 1, pause_ms) > 0 && read_output(output, most, said) == 0) {
             p.fd = -1;
             pause_ms = 0; /* most end now */
         }
     }
-    if (poll(&p, 1, 0) > 0)
-        (void)read_output(output, said);
+    while (said->len < most && poll(&p, 1, 0) > 0 && read_output(output, most, said) > 0)
+        continue;
     return true;
 }
 
@@ -127,7 +127,7 @@ static const char *status_of(int code)
     }
 }
 
-static void judge(int status, struct pr_slice said, struct pr_buf *out)
+void dlv_agent_judge(int status, struct pr_slice said, struct pr_buf *out)
 {
     char own[16];
     size_t n = PR_MAX(pr_mail_enhanced_status(450, said), pr_mail_enhanced_status(550, said));
@@ -147,7 +147,7 @@ static void deliver(const struct agent_delivery *d, struct pr_buf *out)
 {
     struct pr_buf said = {0};
     int output[2] = {-1, -1}, status = 0, input = memfd_create("message", MFD_CLOEXEC);
-    int error = input < 0 ? errno : dlv_agent_write_message(d, input);
+    int error = input < 0 ? errno : dlv_agent_write_message(d, AGENT_FORM_MAILDIR, input);
     pid_t child = -1;
     if (error == 0 && (lseek(input, 0, SEEK_SET) != 0 || pipe2(output, O_CLOEXEC) != 0 || (child = fork()) < 0))
         error = errno;
@@ -157,8 +157,8 @@ static void deliver(const struct agent_delivery *d, struct pr_buf *out)
         (void)close(output[1]);
     if (error != 0)
         dlv_agent_say(out, "4.3.0", "The program cannot be started: %s", strerror(error));
-    else if (await(child, output[0], d->o->timeout_ms, &said, &status))
-        judge(status, pr_buf_slice(&said), out);
+    else if (dlv_agent_await(child, output[0], d->o->timeout_ms, AGENT_OUTPUT_KEPT, &said, &status))
+        dlv_agent_judge(status, pr_buf_slice(&said), out);
     else
         dlv_agent_say(out, "4.3.0", "The program did not end in time, and was killed");
     if (output[0] >= 0)

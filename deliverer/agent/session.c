@@ -1,6 +1,7 @@
 /* The agent's side of LMTP (RFC 2033). Its only client is the deliverer. A message is kept whole before anybody gets it, so a deliverer
  * that dies in the middle leaves no half of one. */
 #include <errno.h>
+#include <poll.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -12,15 +13,23 @@
 #include "common/sys/file.h"
 #include "deliverer/agent/delivery.h"
 
-enum { READ_BYTES = 64 * 1024, COMMAND_MAX = 8192, EXTENSIONS = MAIL_EXT_8BITMIME | MAIL_EXT_SMTPUTF8 | MAIL_FORGIVE_UTF8 };
+enum { READ_BYTES = 64 * 1024, COMMAND_MAX = 8192, SLOW_MS = 1000 };
+enum { EXTENSIONS = MAIL_EXT_8BITMIME | MAIL_EXT_DSN | MAIL_EXT_SMTPUTF8 | MAIL_FORGIVE_UTF8 };
+
+struct recipient {
+    struct pr_slice address, original;
+    unsigned notify;
+    int begun;
+};
 
 struct session {
     int fd;
     struct pr_buf in, out;
     struct agent_delivery d;
     struct pr_arena arena; /* of the transaction */
-    struct pr_slice rcpts[MAIL_GROUP_RCPTS_MAX];
-    size_t n_rcpts;
+    struct mail_forwarded client;
+    struct recipient rcpts[MAIL_GROUP_RCPTS_MAX];
+    size_t n_rcpts, n_begun;
 };
 
 /* Sends what is to be said. False: the deliverer has gone. */
@@ -46,16 +55,20 @@ static bool read_more(struct session *s)
 static void reset(struct session *s)
 {
     pr_arena_fini(&s->arena);
-    s->d.sender = s->d.queue_id = s->d.client_address = PR_SLICE_LIT("");
-    s->n_rcpts = 0;
+    s->d = (struct agent_delivery){.o = s->d.o, .kept = s->d.kept};
+    s->client = (struct mail_forwarded){0};
+    s->n_rcpts = s->n_begun = 0;
 }
 
 static void on_xforward(struct session *s, struct pr_slice args)
 {
-    struct mail_forwarded f = {0};
-    if (pr_mail_forward_parse(args, MAIL_XFORWARD, &s->arena, &f) == 0) {
-        s->d.queue_id = f.of[MAIL_FORWARD_IDENT].len > 0 ? f.of[MAIL_FORWARD_IDENT] : s->d.queue_id;
-        s->d.client_address = f.of[MAIL_FORWARD_ADDR].len > 0 ? f.of[MAIL_FORWARD_ADDR] : s->d.client_address;
+    const struct pr_slice *of = s->client.of;
+    if (pr_mail_forward_parse(args, MAIL_XFORWARD, &s->arena, &s->client) == 0) {
+        s->d.queue_id = of[MAIL_FORWARD_IDENT];
+        s->d.client_address = of[MAIL_FORWARD_ADDR];
+        s->d.client_name = of[MAIL_FORWARD_NAME];
+        s->d.helo = of[MAIL_FORWARD_HELO];
+        s->d.protocol = of[MAIL_FORWARD_PROTO];
     }
     dlv_agent_say(&s->out, "2.0.0", "Ok");
 }
@@ -72,6 +85,17 @@ static void on_mail(struct session *s, struct pr_slice args)
     dlv_agent_say(&s->out, "2.1.0", "Ok");
 }
 
+static struct pr_slice original_of(struct session *s, const struct mail_to *to)
+{
+    struct pr_buf orcpt = {0};
+    struct pr_slice address = {0};
+    if (to->orcpt_xtext.len > 0 && pr_mail_orcpt_decode(to->orcpt_xtext, &orcpt) == 0)
+        (void)pr_slice_cut(pr_buf_slice(&orcpt), ';', &address);
+    address = pr_arena_dup(&s->arena, address.len > 0 ? address : to->path.text);
+    pr_buf_fini(&orcpt);
+    return address;
+}
+
 static void on_rcpt(struct session *s, struct pr_slice args)
 {
     struct mail_to to;
@@ -83,7 +107,7 @@ static void on_rcpt(struct session *s, struct pr_slice args)
     s->d.recipient = pr_arena_dup(&s->arena, to.path.text);
     if (s->d.o->ops->check != NULL && !s->d.o->ops->check(&s->d, &s->out))
         return;
-    s->rcpts[s->n_rcpts++] = s->d.recipient;
+    s->rcpts[s->n_rcpts++] = (struct recipient){s->d.recipient, original_of(s, &to), to.notify, -1};
     dlv_agent_say(&s->out, "2.1.5", "Ok");
 }
 
@@ -119,6 +143,29 @@ static bool receive(struct session *s, int *ret_error)
     return decoder.done;
 }
 
+static const struct agent_delivery *delivery_to(struct session *s, size_t i)
+{
+    s->d.recipient = s->rcpts[i].address;
+    s->d.original = s->rcpts[i].original;
+    s->d.notify = s->rcpts[i].notify;
+    s->d.begun = s->rcpts[i].begun;
+    return &s->d;
+}
+
+static bool has_ended(const struct recipient *r, int wait_ms)
+{
+    return r->begun < 0 || poll(&(struct pollfd){.fd = r->begun, .events = POLLIN}, 1, wait_ms) > 0;
+}
+
+/* Begins delivery i. While that hangs, those behind it go ahead. */
+static void begin(struct session *s, size_t i)
+{
+    while (s->n_begun <= i || (s->n_begun < s->n_rcpts && !has_ended(&s->rcpts[i], 0))) {
+        s->rcpts[s->n_begun].begun = s->d.o->ops->begin(delivery_to(s, s->n_begun));
+        (void)has_ended(&s->rcpts[s->n_begun++], SLOW_MS);
+    }
+}
+
 /* Each recipient's reply leaves before the next delivery begins: if the deliverer has gone, the others are left to its successor. */
 static bool on_data(struct session *s)
 {
@@ -130,11 +177,12 @@ static bool on_data(struct session *s)
     pr_buf_str(&s->out, "354 Go on\r\n");
     bool alive = receive(s, &error);
     for (size_t i = 0; alive && i < s->n_rcpts; i++) {
-        s->d.recipient = s->rcpts[i];
+        if (error == 0 && s->d.o->ops->begin != NULL)
+            begin(s, i);
         if (error != 0)
             dlv_agent_say(&s->out, "4.3.0", "The message cannot be kept for its delivery: %s", strerror(error));
         else
-            s->d.o->ops->deliver(&s->d, &s->out);
+            s->d.o->ops->deliver(delivery_to(s, i), &s->out);
         bool closes = pr_slice_starts(pr_buf_slice(&s->out), PR_SLICE_LIT("421"));
         alive = flush(s) && !closes;
     }
@@ -152,7 +200,8 @@ static bool on_command(struct session *s, struct pr_slice line)
     if (verb == MAIL_VERB_DATA)
         return on_data(s);
     if (verb == MAIL_VERB_LHLO) {
-        pr_buf_printf(&s->out, "250-%s\r\n250-PIPELINING\r\n250-8BITMIME\r\n250-SMTPUTF8\r\n250-ENHANCEDSTATUSCODES\r\n250 XFORWARD ADDR IDENT\r\n",
+        pr_buf_printf(&s->out, "250-%s\r\n250-PIPELINING\r\n250-8BITMIME\r\n250-SMTPUTF8\r\n250-ENHANCEDSTATUSCODES\r\n"
+                               "250-XAGENT\r\n250 XFORWARD NAME ADDR PROTO HELO IDENT\r\n",
                       s->d.o->hostname);
     } else if (verb == MAIL_VERB_XFORWARD) {
         on_xforward(s, args);

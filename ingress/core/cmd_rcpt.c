@@ -20,7 +20,7 @@ void ing_checked_rcpt(struct ing_session *s, const struct ing_question *q, const
         cmd_rcpt_refuse(s, ING_R_RELAY, who);
     } else if (ing_tx_is_full(s, q->to, v->mailboxes, v->n_mailboxes)) {
         cmd_rcpt_refuse(s, ING_R_TOO_MANY_RCPTS, who); /* RFC 5321 4.5.3.1.10, as above */
-    } else if (!ing_tx_add_rcpts(s, q->to, v->mailboxes, v->n_mailboxes)) {
+    } else if (!ing_tx_add_rcpts(s, q->to, v->mailboxes, v->owners, v->n_mailboxes)) {
         cmd_rcpt_refuse(s, ING_R_MEMORY, who);
     } else {
         s->tx->smtputf8 = q->smtputf8;

@@ -218,6 +218,7 @@ struct ing_verdict {
     /* Mailboxes (without <>) that replace the given one: one sender at MAIL, any number of recipients at RCPT, which
      * share its NOTIFY and ORCPT. None: keep the given one. */
     const struct pr_slice *mailboxes;
+    const struct pr_slice *owners; /* NULL, or for each recipient as in struct mail_rcpt */
     size_t n_mailboxes;
     struct pr_slice prepend; /* from MAIL to DATA: header fields for the top of the message, below our Received field, with CRLF */
     struct pr_slice hold; /* from MAIL on: why the message begins on hold in the queue; the first reason counts. Empty: it need not */

@@ -221,7 +221,8 @@ enum ing_stage ing_ask_stage(const struct ing_session *s);
 /* transaction.c */
 void ing_tx_begin(struct ing_session *s, const struct mail_from *from, struct pr_slice sender);
 /* Adds the mailboxes that replace `to`, or `to` itself if there are none. False: no memory, and nothing was added. */
-bool ing_tx_add_rcpts(struct ing_session *s, const struct mail_to *to, const struct pr_slice *mailboxes, size_t n);
+bool ing_tx_add_rcpts(struct ing_session *s, const struct mail_to *to, const struct pr_slice *mailboxes,
+                      const struct pr_slice *owners, size_t n);
 /* Would these mailboxes (none: the one given) make the envelope too large for the queue, which takes it in one piece?
  * Never true for the first one. */
 bool ing_tx_is_full(const struct ing_session *s, const struct mail_to *to, const struct pr_slice *mailboxes, size_t n);

@@ -81,10 +81,12 @@ static bool add_rcpt(struct ing_session *s, struct mail_rcpt rcpt, struct pr_sli
     struct ing_tx *tx = s->tx;
     if (tx->n_rcpts == tx->cap_rcpts && !grow_rcpts(s))
         return false;
-    if (!ing_tx_reserve(s, mailbox.len))
+    if (!ing_tx_reserve(s, mailbox.len + rcpt.owner.len))
         return false;
     rcpt.address = pr_arena_dup(&tx->arena, mailbox);
-    tx->rcpt_bytes += rcpt_size(mailbox, rcpt.orcpt.len);
+    if (rcpt.owner.len > 0)
+        rcpt.owner = pr_arena_dup(&tx->arena, rcpt.owner);
+    tx->rcpt_bytes += rcpt_size(mailbox, rcpt.orcpt.len + rcpt.owner.len);
     tx->rcpts[tx->n_rcpts++] = rcpt;
     return true;
 }
@@ -106,7 +108,8 @@ static struct pr_slice original(struct ing_tx *tx, const struct mail_to *to, boo
     return copy;
 }
 
-bool ing_tx_add_rcpts(struct ing_session *s, const struct mail_to *to, const struct pr_slice *mailboxes, size_t n)
+bool ing_tx_add_rcpts(struct ing_session *s, const struct mail_to *to, const struct pr_slice *mailboxes,
+                      const struct pr_slice *owners, size_t n)
 {
     struct ing_tx *tx = s->tx;
     size_t before = tx->n_rcpts, bytes = tx->rcpt_bytes;
@@ -116,8 +119,10 @@ bool ing_tx_add_rcpts(struct ing_session *s, const struct mail_to *to, const str
     if (n > 0)
         rcpt.given = pr_arena_dup(&tx->arena, to->path.text);
     bool ok = n > 0 || add_rcpt(s, rcpt, to->path.text);
-    for (size_t i = 0; i < n && ok; i++)
+    for (size_t i = 0; i < n && ok; i++) {
+        rcpt.owner = owners == NULL ? rcpt.owner : owners[i];
         ok = add_rcpt(s, rcpt, mailboxes[i]);
+    }
     if (!ok) {
         tx->n_rcpts = before;
         tx->rcpt_bytes = bytes;

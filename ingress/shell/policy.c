@@ -334,7 +334,7 @@ int ing_policy_new(struct pr_config *config, const struct policy *old, const str
     int rc = 0;
     atomic_init(&p->refs, 1);
     p->config = pr_config_ref(config);
-    p->n_listeners = config->ingress.n_listeners + (config->ingress.local != NULL);
+    p->n_listeners = config->ingress.n_listeners + (config->ingress.local != NULL) + (config->ingress.forward != NULL);
     p->listeners = pr_calloc(p->n_listeners + 1, sizeof *p->listeners);
     make_relay(p, old);
     ing_marks_fields(config, &p->mark_fields);
@@ -347,6 +347,8 @@ int ing_policy_new(struct pr_config *config, const struct policy *old, const str
     for (size_t i = 0; i < p->n_listeners && rc == 0; i++) {
         struct policy_listener *l = &p->listeners[i];
         l->conf = i < config->ingress.n_listeners ? &config->ingress.listeners[i] : config->ingress.local;
+        if (config->ingress.forward != NULL && i == p->n_listeners - 1)
+            l->conf = config->ingress.forward;
         l->label = ing_im_listener(metrics, l->conf->name);
         rc = ing_policy_load_tls(p, l, old, log);
         l->checks = listener_checks(p, l->conf, old, log);

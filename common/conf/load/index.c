@@ -1,5 +1,6 @@
 /* index.c - builds the maps of lookup.c, and completes entries from those that they inherit from. */
 #include "common/conf/impl.h"
+#include "common/conf/local.h"
 #include "common/conf/route_options.h"
 #include "common/conf/schedules.h"
 #include "common/mail/address.h"
@@ -71,6 +72,8 @@ void pr_conf_index(struct pr_config *c)
     impl->default_route = (struct pr_conf_route){.domain = pr_arena_cstr(arena, PR_SLICE_LIT("*")),
                                                  .kind = PR_ROUTE_MX,
                                                  .text = pr_arena_cstr(arena, PR_SLICE_LIT("mx"))};
+    (void)pr_conf_hop_read("discard:/dev/null", arena, &impl->dev_null);
+    impl->dev_null.domain = impl->dev_null.text;
     impl->lost_filter = lost_route(arena, "filter");
     impl->lost_transport = lost_route(arena, "transport");
     pr_conf_set_defaults(&d, pr_conf_schema_find(&pr_conf_schema, "limits"), &impl->default_limit);

@@ -13,6 +13,7 @@
 
 #include "common/base/text.h"
 #include "common/conf/impl.h"
+#include "common/conf/local.h"
 #include "common/conf/load.h"
 #include "common/conf/load/parts.h"
 #include "common/conf/schema/schema.h"
@@ -66,6 +67,20 @@ static void derive_local(struct pr_config *c)
     c->ingress.local = l;
 }
 
+/* Forwarded mail was checked when it came in, as mail that returns from a filter was. */
+static void derive_forward(struct pr_config *c)
+{
+    for (size_t i = 0; i < c->n_routes && c->ingress.forward == NULL; i++) {
+        if (!pr_route_is_local(&c->routes[i]))
+            continue;
+        struct pr_conf_listener *l = c->ingress.forward = new_listener(c, PR_SLICE_LIT("local:forward"));
+        l->kind = PR_LISTENER_PRIVATE;
+        l->address.unix_path = pr_conf_arena_printf(&conf_impl(c)->arena, "%s/forward", c->sendmail.spool);
+        l->tls_mode = PR_LISTENER_TLS_NONE;
+        l->filtered = true;
+    }
+}
+
 /* Sets values that are not given and depend on other items. */
 static void derive(struct pr_config *c)
 {
@@ -89,6 +104,7 @@ static void derive(struct pr_config *c)
     if (c->ingress.n_listeners == 0)
         derive_listener(c);
     derive_local(c);
+    derive_forward(c);
     pr_conf_milters_derive(c);
     pr_conf_cluster_lone(c);
     for (size_t i = 0; i < c->ingress.n_rates; i++)
@@ -123,6 +139,7 @@ static int load_text(const struct purpose *p, struct pr_conf_report *report, str
     report->config = c;
     struct conf_parts parts = {.report = report, .nodes = &nodes, .kept = &impl->arena, .draft = p->draft};
     pr_conf_parts_read(&parts);
+    impl->last_part = parts.last;
     struct conf_node *root = parts.root;
     bool readable = !parts.incomplete;
     pr_conf_provider_file_add(c, root, dir, &nodes, report);

@@ -112,6 +112,8 @@ static void read_part(struct reading *r, struct conf_mark at, const char *name)
     struct conf_part *part = pr_arena_zalloc(p->kept, sizeof *part);
     part->name = pr_arena_cstr(p->kept, pr_slice_str(name));
     part->dir = pr_conf_folder_of(name, p->kept);
+    part->before = p->last;
+    p->last = part;
     bool drafted = p->draft != NULL && strcmp(p->draft->file, name) == 0;
     int err = drafted ? 0 : pr_file_read(name, CONF_FILE_MAX, &bytes);
     r->n_bytes += bytes.len;

@@ -14,8 +14,9 @@ struct conf_parts {
     /* Results. */
     struct conf_node *root; /* after substitution; NULL: there is nothing */
     const char *first;      /* name of the first file */
-    uint64_t hash;          /* of the texts */
-    bool incomplete;        /* a file is missing or is no YAML, so checks would only add further errors */
+    const struct conf_part *last;
+    uint64_t hash;   /* of the texts */
+    bool incomplete; /* a file is missing or is no YAML, so checks would only add further errors */
     bool unreadable;
     bool names_logins; /* see pr_conf_hide_in_messages */
 };

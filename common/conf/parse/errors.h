@@ -13,6 +13,7 @@ struct conf_item;
 /* A file besides the main one (files.h). */
 struct conf_part {
     const char *name, *dir;
+    const struct conf_part *before; /* the one that was read before it */
     struct pr_slice text; /* valid during the load */
 };
 

@@ -110,6 +110,7 @@ static const struct conf_lost_rule rules[] = {
     {"routes[].logins", I, CONF_LOST_DEFAULT, DEFAULT},
     {"routes[].tenants", I, CONF_LOST_DEFAULT, DEFAULT},
     {"routes[].listeners", I, CONF_LOST_DEFAULT, DEFAULT},
+    {"local.", D, CONF_LOST_DEFAULT, DEFAULT},
     {"routing.", I, CONF_LOST_DEFAULT, DEFAULT},
     {"routes[].", D | S, CONF_LOST_DEFAULT, DEFAULT},
     {"limits[].", D | S, CONF_LOST_DEFAULT, DEFAULT},

@@ -124,7 +124,7 @@
     {.path = "rewrite.aliases", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(rewrite.maps[MAIL_MAP_ALIASES].tables, rewrite.maps[MAIL_MAP_ALIASES].n), .max = 64, .def_help = "none",
      .help = "Aliases for users of own_domains, with only the user name as key (Postfix: alias_maps). Files like /etc/aliases "
-             "can be used, but commands, files and :include: in them work only on a mailbox server."},
+             "can be used, but commands, files and :include: in them need a route with via: local."},
     {.path = "rewrite.virtual_domains", .type = CONF_DOMAIN, .flags = CONF_F_LIST,
      FIELDS(rewrite.virtual_domains, rewrite.n_virtual_domains), .def = "",
      .help = "Domains without mailboxes. Their mail is accepted from everybody, and a recipient without a virtual alias is "

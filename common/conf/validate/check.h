@@ -43,6 +43,7 @@ enum conf_phase { CONF_DECODED, CONF_INDEXED };
     ROW(pr_conf_sending_check, CONF_DECODED)                                                                           \
     ROW(pr_conf_transports_check, CONF_DECODED)                                                                        \
     ROW(pr_conf_client_options_check, CONF_DECODED)                                                                    \
+    ROW(pr_conf_local_check, CONF_DECODED)                                                                             \
     ROW(pr_conf_idle_check, CONF_DECODED)                                                                              \
     ROW(pr_conf_providers_check, CONF_DECODED)                                                                         \
     ROW(pr_conf_tenants_check, CONF_DECODED)                                                                           \

@@ -67,6 +67,7 @@ enum dlv_cap {
     DLV_CAP_XFORWARD = 1024,
     DLV_CAP_DELIVERBY = 2048,
     DLV_CAP_PRIORITY = 4096,
+    DLV_CAP_AGENT = 16384, /* our own delivery agent: it takes ORCPT and NOTIFY, but sends no DSN */
     DLV_CAP_SHARED_END = 8192, /* only in `without`: LMTP's replies for several recipients cannot be told apart */
 };
 struct dlv_caps {

@@ -109,7 +109,7 @@ static void say_rcpt(struct dlv_client *c, const struct txn *t, size_t slot, str
     pr_buf_char(out, '>');
     /* RFC 2852 4.1.4: the host is asked to report delays at least, and the sender hears that the message was relayed. */
     bool lost = dlv_deadline_is_lost(t->mail, &c->caps, c->o.lmtp), traced = lost || (t->mail->envelope->timing.trace && !c->o.lmtp);
-    if (cap(c, DLV_CAP_DSN))
+    if (cap(c, DLV_CAP_DSN) || cap(c, DLV_CAP_AGENT))
         say_dsn_to(r, lost, out);
     /* A host with DSN takes over the duty to report the delivery; otherwise we report it (RFC 3461 5.2.1, 5.2.2). */
     t->mail->results[t->rcpts[slot]].taken = traced                ? MAIL_TAKEN_TRACED

@@ -91,6 +91,8 @@ static bool move_front(struct dlv_client *c)
 /* A command may follow a final dot if that ends the present mail and its accepted recipients are known. */
 bool dlv_pipeline_room_behind(const struct dlv_client *c, const struct txn *front)
 {
+    if (cap(c, DLV_CAP_AGENT)) /* one recipient's command may hang, and no other mail may wait behind it */
+        return false;
     return cap(c, DLV_CAP_PIPELINING) && front->doubted && !front->refused && !dlv_step_needs_proof(c, front) &&
            front->accepted > 0 && front->pending == 1 && dlv_mail_open_count(front->mail) == front->accepted;
 }

@@ -13,6 +13,7 @@
 #include "common/base/assert.h"
 #include "common/base/text.h"
 #include "common/mail/address.h"
+#include "common/mail/rewrite/alias_list.h"
 
 const char *const pr_mail_map_names[MAIL_MAP_NR] = {
     [MAIL_MAP_SENDER_CANONICAL] = "sender_canonical",
@@ -51,6 +52,7 @@ enum form { FORM_ALL, FORM_NO_EXT, FORM_USER_EXT, FORM_USER, FORM_DOMAIN, FORM_N
 
 struct node {
     struct pr_slice address; /* with the domain in lower case */
+    struct pr_slice owner;   /* of the nearest alias above it that has one */
     size_t parent;           /* SIZE_MAX: the original address */
     unsigned depth, at;      /* at: in order[].maps */
     bool gone;               /* replaced by its aliases */
@@ -61,6 +63,7 @@ struct mail_rewrite {
     enum mail_rewrite_what what;
     enum mail_rewrite_state state;
     bool utf8, changed, asked, masked;
+    bool seeks_owner; /* of the alias in the last step, which is expanded afterwards */
     struct pr_arena arena;
     struct node *nodes;
     size_t n, cap, n_gone;
@@ -68,7 +71,7 @@ struct mail_rewrite {
     unsigned form, table;
     struct pr_buf key;
     struct pr_buf why, warning;
-    struct pr_slice *results;
+    struct pr_slice *results, *owners;
     size_t n_results;
     struct mail_rewrite_step *steps;
     size_t n_steps, cap_steps;
@@ -122,6 +125,7 @@ static bool make_key(struct mail_rewrite *w)
         (w->rules->host == NULL || !pr_slice_ieq_str(p.domain, w->rules->host)))
         return false;
     pr_buf_clear(&w->key);
+    pr_buf_str(&w->key, w->seeks_owner ? "owner-" : "");
     if (w->form != FORM_DOMAIN)
         pr_buf_add(&w->key, w->form == FORM_ALL || w->form == FORM_USER_EXT ? p.local : p.user);
     if (!bare) {
@@ -252,80 +256,13 @@ static void add_alias(struct mail_rewrite *w, struct pr_slice address, bool last
             PR_SLICE_ARG(w->nodes[0].address));
     else
         add_node(w, (struct node){.address = address,
+                                  .owner = from->owner,
                                   .parent = w->cursor,
                                   .depth = from->depth + 1,
                                   .at = last ? order[w->what].n : order[w->what].again});
 }
 
 /* ---- values ---- */
-
-/* The position after the quoted string, comment or character at s[i]. */
-static size_t skip_one(struct pr_slice s, size_t i)
-{
-    unsigned depth = 0;
-    if (s.ptr[i] == '"') {
-        for (i++; i < s.len && s.ptr[i] != '"'; i++)
-            i += s.ptr[i] == '\\';
-    } else if (s.ptr[i] == '(') {
-        for (; i < s.len; i++) {
-            depth += s.ptr[i] == '(';
-            if (s.ptr[i] == ')' && --depth == 0)
-                break;
-            i += s.ptr[i] == '\\';
-        }
-    }
-    return PR_MIN(i + 1, s.len);
-}
-
-static bool is_between(char c) { return c == ',' || c == ' ' || c == '\t'; }
-
-/* Skips commas, white space and comments before an address. */
-static struct pr_slice skip_between(struct pr_slice s)
-{
-    while (s.len > 0 && (is_between(s.ptr[0]) || s.ptr[0] == '('))
-        s = pr_slice_from(s, skip_one(s, 0));
-    return s;
-}
-
-/* Position of the < in `Name <address>` before the next comma; SIZE_MAX: none. */
-static size_t find_angle(struct pr_slice s)
-{
-    for (size_t i = 0; i < s.len && s.ptr[i] != ','; i = skip_one(s, i))
-        if (s.ptr[i] == '<')
-            return i;
-    return SIZE_MAX;
-}
-
-/* Aliases of sendmail may also name commands, files and lists of addresses; only the program that delivers into
- * mailboxes can use those. */
-static bool is_no_mail(struct pr_slice word)
-{
-    if (word.len > 0 && word.ptr[0] == '"')
-        word = pr_slice_from(word, 1);
-    return word.len > 0 && (word.ptr[0] == '|' || word.ptr[0] == '/' || word.ptr[0] == ':');
-}
-
-/* Takes the next address of a value. Addresses are separated by commas or white space, and may have names and comments.
- * A word that begins with # and is not an address begins a remark. */
-static struct pr_slice take_word(struct pr_slice *value)
-{
-    struct pr_slice s = skip_between(*value), word;
-    size_t n = 0, open = is_no_mail(s) ? SIZE_MAX : find_angle(s);
-    if (open != SIZE_MAX) {
-        struct pr_slice inside = pr_slice_from(s, open + 1);
-        size_t close = pr_slice_find(inside, '>');
-        word = pr_text_trim(pr_slice_head(inside, close));
-        *value = close == SIZE_MAX ? pr_slice("", 0) : pr_slice_from(inside, close + 1);
-        return word.len == 0 || close == SIZE_MAX ? pr_slice_from(s, open) : word;
-    }
-    while (n < s.len && !is_between(s.ptr[n]) && s.ptr[n] != '(')
-        n = skip_one(s, n);
-    word = pr_slice_head(s, n);
-    *value = pr_slice_from(s, n);
-    if (word.len > 0 && word.ptr[0] == '#' && pr_slice_find(word, '@') == SIZE_MAX)
-        word = *value = pr_slice("", 0);
-    return word;
-}
 
 /* The domain for a name that was written without one. */
 static struct pr_slice domain_for(const struct mail_rewrite *w, struct pr_slice name, const struct parts *p)
@@ -403,7 +340,7 @@ static void next_node(struct mail_rewrite *w)
 /* Applies a canonical map: replaces one address by one. */
 static void replace(struct mail_rewrite *w, struct pr_slice value)
 {
-    struct pr_slice word = take_word(&value), address, more = take_word(&value);
+    struct pr_slice word = pr_mail_alias_next(&value), address, more = pr_mail_alias_next(&value);
     if (word.len == 0 || more.len > 0) {
         end(w, MAIL_REWRITE_BAD, "%s of %.*s: one address is needed", pr_mail_map_names[map_now(w)],
             PR_SLICE_ARG(pr_buf_slice(&w->key)));
@@ -420,27 +357,51 @@ static void warn(struct mail_rewrite *w, struct pr_slice what, const char *why)
     pr_buf_printf(&w->warning, "%s%.*s %s", w->warning.len == 0 ? "" : "; ", PR_SLICE_ARG(what), why);
 }
 
+/* Will postrider-local see the present alias, if it stays? */
+static bool is_local_alias(const struct mail_rewrite *w)
+{
+    return map_now(w) == MAIL_MAP_ALIASES && w->rules->is_local != NULL &&
+           w->rules->is_local(w->rules->config, parts_of(w, w->nodes[w->cursor].address).domain);
+}
+
+static bool is_key(const struct mail_rewrite *w, struct pr_slice address)
+{
+    struct parts p = parts_of(w, address);
+    return pr_slice_ieq(p.local, pr_buf_slice(&w->key)) && pr_mail_domain_eq(p.domain, parts_of(w, w->nodes[w->cursor].address).domain);
+}
+
 static void expand(struct mail_rewrite *w, struct pr_slice value)
 {
-    bool stays = false;
+    bool stays = false, discards = false, for_agent = false, names_user = false;
     unsigned addresses = 0;
-    struct pr_slice other = {0};
-    for (struct pr_slice word; w->state == MAIL_REWRITE_ASK && (word = take_word(&value)).len > 0;) {
+    struct pr_slice other = {0}, address;
+    for (struct pr_slice word; w->state == MAIL_REWRITE_ASK && (word = pr_mail_alias_next(&value)).len > 0;) {
         /* \\user means this mailbox, without further aliases. */
         bool last = word.ptr[0] == '\\';
-        struct pr_slice address;
-        if (is_no_mail(word)) {
+        enum mail_alias_kind kind = pr_mail_alias_kind(word);
+        if (kind == MAIL_ALIAS_DISCARD) {
+            discards = true;
+        } else if (kind != MAIL_ALIAS_ADDRESS && is_local_alias(w)) {
+            addresses++;
+            for_agent = true;
+        } else if (kind != MAIL_ALIAS_ADDRESS) {
             other = word;
-            warn(w, word, "can be used only by a mailbox server: ignored");
+            warn(w, word, "can be used only by a mailbox server, or with via: local: ignored");
         } else if (complete(w, last ? pr_slice_from(word, 1) : word, &address)) {
             addresses++;
+            names_user = names_user || is_key(w, address);
             add_alias(w, address, last, &stays);
         }
+    }
+    if (w->state == MAIL_REWRITE_ASK && discards && addresses == 0 && other.len == 0 &&
+        complete(w, PR_SLICE_LIT("@" MAIL_DISCARD_DOMAIN), &address)) {
+        addresses++;
+        add_alias(w, address, true, &stays);
     }
     if (w->state != MAIL_REWRITE_ASK)
         return;
     if (addresses == 0 && other.len > 0) {
-        end_bad(w, other, "can be used only by a mailbox server: only addresses work here");
+        end_bad(w, other, "can be used only by a mailbox server, or with via: local");
         return;
     }
     if (addresses == 0) {
@@ -448,7 +409,8 @@ static void expand(struct mail_rewrite *w, struct pr_slice value)
             PR_SLICE_ARG(pr_buf_slice(&w->key)));
         return;
     }
-    if (stays) {
+    /* If joe+x leads to joe, that recipient runs the commands of the alias. */
+    if (stays || (for_agent && !names_user)) {
         next_map(w);
         return;
     }
@@ -465,9 +427,11 @@ static void finish(struct mail_rewrite *w)
 {
     bool known = w->what != MAIL_REWRITE_RECIPIENT;
     w->results = pr_arena_alloc(&w->arena, w->n * sizeof *w->results);
+    w->owners = pr_arena_alloc(&w->arena, w->n * sizeof *w->owners);
     for (size_t i = 0; i < w->n; i++) {
         if (w->nodes[i].gone)
             continue;
+        w->owners[w->n_results] = w->nodes[i].owner;
         w->results[w->n_results++] = w->nodes[i].address;
         if (w->what != MAIL_REWRITE_RECIPIENT ||
             role_of(w, parts_of(w, w->nodes[i].address).domain) != MAIL_DOMAIN_VIRTUAL)
@@ -520,12 +484,28 @@ enum mail_rewrite_state pr_mail_rewrite_next(struct mail_rewrite *w, struct mail
     return w->state;
 }
 
+static void owner_known(struct mail_rewrite *w, bool exists)
+{
+    w->seeks_owner = false;
+    if (exists && !complete(w, pr_buf_slice(&w->key), &w->nodes[w->cursor].owner))
+        return;
+    (void)make_key(w);
+    expand(w, w->steps[w->n_steps - 1].value);
+}
+
 void pr_mail_rewrite_found(struct mail_rewrite *w, struct pr_slice value)
 {
     pr_assert(w->asked && w->state == MAIL_REWRITE_ASK);
     w->asked = false;
+    if (w->seeks_owner) {
+        owner_known(w, true);
+        return;
+    }
     note_step(w, pr_mail_map_names[map_now(w)], w->rules->maps[map_now(w)].tables[w->table], pr_buf_slice(&w->key), value);
-    if (order[w->what].again > w->nodes[w->cursor].at)
+    w->seeks_owner = map_now(w) == MAIL_MAP_ALIASES && w->what == MAIL_REWRITE_RECIPIENT;
+    if (w->seeks_owner)
+        w->table = 0;
+    else if (order[w->what].again > w->nodes[w->cursor].at)
         replace(w, value);
     else
         expand(w, value);
@@ -537,7 +517,10 @@ void pr_mail_rewrite_not_found(struct mail_rewrite *w)
     w->asked = false;
     if (++w->table == w->rules->maps[map_now(w)].n) {
         w->table = 0;
-        w->form++;
+        if (w->seeks_owner)
+            owner_known(w, false);
+        else
+            w->form++;
     }
 }
 
@@ -597,6 +580,8 @@ const struct pr_slice *pr_mail_rewrite_results(const struct mail_rewrite *w, siz
     *ret_n = w->n_results;
     return w->results;
 }
+
+const struct pr_slice *pr_mail_rewrite_owners(const struct mail_rewrite *w) { return w->owners; }
 
 bool pr_mail_rewrite_changed(const struct mail_rewrite *w) { return w->changed; }
 

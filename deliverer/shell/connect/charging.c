@@ -143,6 +143,12 @@ static void weigh(struct dlv_worker *w, struct job *job)
 void dlv_charge(struct dlv_worker *w, struct job *job)
 {
     size_t deferred = dlv_evidence_deferred(&job->mail);
+    /* A user's mailbox or command says nothing about those of other users. */
+    if (deferred < job->group.n_rcpts && job->mail.results[deferred].code == 451 && job->conn != NULL &&
+        job->conn->hop != NULL && pr_route_kind(job->conn->hop)->as_user) {
+        job->mail.scope = MAIL_SCOPE_RCPT;
+        return;
+    }
     dlv_wait_name(w, job);
     heed_retry_after(w, job, deferred, true);
     weigh(w, job);

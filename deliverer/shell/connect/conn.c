@@ -223,7 +223,8 @@ static bool prepare_for_filter(struct conn *c, struct job *job, struct dlv_verdi
     if (!dlv_job_fit(c, job, ret))
         return false;
     identify(job);
-    pr_conf_marks_header(c->w->set->config, &job->envelope, !pr_customers_has_none(c->w->customers, CUST_DOMAIN), &marks);
+    if (!pr_route_kind(c->hop)->as_user) /* a pipe returns its mail by the sendmail command, as a new message */
+        pr_conf_marks_header(c->w->set->config, &job->envelope, !pr_customers_has_none(c->w->customers, CUST_DOMAIN), &marks);
     job->mail.prefix = pr_arena_dup(&job->arena, pr_buf_slice(&marks));
     job->sealed = true;
     pr_buf_fini(&marks);

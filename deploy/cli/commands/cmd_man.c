@@ -178,6 +178,16 @@ static void daemon_page(const char *name, struct pr_buf *out)
     }
 }
 
+static void local_page(const char *name, struct pr_buf *out)
+{
+    head(name, 8, "delivers the mail of the Postrider mail system as its recipient", out);
+    pr_buf_printf(out, "\\fB%s\\fR [\\-c \\fIFILE\\fR] [\\-\\-check] [\\-\\-version]\n.SH DESCRIPTION\n", name);
+    paragraph("Serves routes with via: local, virtual or pipe:NAME. Root starts it, and only root may be able to change its\n"
+              "configuration file. SIGHUP reloads that. After SIGTERM it finishes the deliveries that have begun.\n", out);
+    files(out);
+    also("postrider(1)", out);
+}
+
 static const struct {
     const char *name;
     unsigned section;
@@ -187,7 +197,7 @@ static const struct {
     {"mailq", 1, family_page},              {"postqueue", 1, family_page},
     {"postsuper", 1, family_page},          {"postrider-scheduler", 8, daemon_page},
     {"postrider-ingress", 8, daemon_page},  {"postrider-deliverer", 8, daemon_page},
-    {"postrider-node", 8, daemon_page},
+    {"postrider-node", 8, daemon_page}, {"postrider-local", 8, local_page},
 };
 
 int cli_cmd_man(struct cli *c)

@@ -1,5 +1,6 @@
 #include "ingress/core/envelope/route.h"
 
+#include "common/base/alloc.h"
 #include "common/mail/gather.h"
 #include "common/mail/returns.h"
 #include "common/mail/routing_key.h"
@@ -11,7 +12,7 @@ static void report_to(struct ing_route *r, struct pr_slice address)
     for (size_t i = 0; i < r->n_reported; i++)
         if (pr_slice_eq(r->reported[i], address))
             return;
-    if (address.len > 0)
+    if (address.len > 0 && r->n_reported < PR_ARRAY_LEN(r->reported))
         r->reported[r->n_reported++] = address;
 }
 
@@ -29,6 +30,8 @@ void ing_route_begin(struct ing_route *r, struct mail_envelope *e)
     report_to(r, e->sender);
     for (size_t i = 0; i < ING_NOTICES_MAX; i++)
         report_to(r, r->rules.notices[i]);
+    for (size_t i = 0; i < r->n_rcpts; i++)
+        report_to(r, r->rcpts[i].owner);
 }
 
 void ing_route_fini(struct ing_route *r)

@@ -27,12 +27,14 @@ struct ing_route_rules {
 };
 
 /* Set `rules`, then call ing_route_begin. A zeroed struct may be passed to ing_route_fini. */
+enum { ING_OWNERS_MAX = 32 }; /* owners of aliases whose own aliases are looked up, for one message */
+
 struct ing_route {
     struct ing_route_rules rules;
     struct mail_envelope *envelope;
     struct mail_rcpt *rcpts;
     size_t n_rcpts, next;
-    struct pr_slice reported[1 + ING_NOTICES_MAX]; /* the addresses that reports go to */
+    struct pr_slice reported[ING_OWNERS_MAX + 1 + ING_NOTICES_MAX]; /* the addresses that reports go to */
     size_t n_reported, next_reported;
     struct mail_rewrite *machine; /* expands the one that is next */
     size_t result;                /* of the machine: the one that is being routed */

@@ -24,9 +24,8 @@ struct rewriting {
 static unsigned stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     struct mail_rewrite_rules rules;
-    (void)listener;
     pr_config_rewrite_rules(config, &rules);
-    return (pr_mail_rewrite_needed(&rules, MAIL_REWRITE_SENDER) ? 1u << ING_AT_MAIL : 0) |
+    return (pr_mail_rewrite_needed(&rules, MAIL_REWRITE_SENDER) && !listener->filtered ? 1u << ING_AT_MAIL : 0) |
            (pr_mail_rewrite_needed(&rules, MAIL_REWRITE_RECIPIENT) || config->dkim.forwarding.srs.domain != NULL || config->feedback.n_keys > 0
                 ? 1u << ING_AT_RCPT
                 : 0);
@@ -65,6 +64,7 @@ static bool advance(struct check_context *x)
                 PR_SL("error", pr_mail_rewrite_warning(r->machine)));
     if (r->reversed || pr_mail_rewrite_changed(r->machine))
         verdict->mailboxes = pr_mail_rewrite_results(r->machine, &verdict->n_mailboxes);
+    verdict->owners = pr_mail_rewrite_owners(r->machine);
     struct verp_name name;
     for (size_t i = 0; i < verdict->n_mailboxes && x->question->stage == ING_AT_RCPT && !r->reports; i++)
         r->reports = pr_config_feedback_address(x->policy->config, verdict->mailboxes[i], pr_clock_now().wall, &name) != PR_FEEDBACK_NONE;

@@ -56,8 +56,10 @@ static void take_results(struct injection *in)
         known = original(in, as);
         as = &known;
     }
-    for (size_t i = 0; as != NULL && i < count; i++)
+    for (size_t i = 0; as != NULL && i < count; i++) {
         add(in, as, results[i]);
+        n->list[n->n - 1].owner = pr_arena_dup(&in->arena, pr_mail_rewrite_owners(n->machine)[i]);
+    }
     pr_mail_rewrite_free(n->machine);
     n->machine = NULL;
     n->next++;

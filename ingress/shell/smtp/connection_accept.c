@@ -21,7 +21,7 @@ enum { PROXY_MS = 5000, SCREEN_LINGER_MS = 1000 };
 /* The listener of the sendmail command: only users of this machine can reach its socket. */
 static bool is_local(const struct connection *c)
 {
-    return c->listener->conf == c->policy->config->ingress.local;
+    return c->listener->conf == c->policy->config->ingress.local || c->listener->conf == c->policy->config->ingress.forward;
 }
 
 static void set_address_text(struct connection *c)
@@ -38,6 +38,8 @@ static void set_address_text(struct connection *c)
 static unsigned may_forward(const struct connection *c)
 {
     const struct pr_conf_listener *l = c->listener->conf;
+    if (l == c->policy->config->ingress.forward)
+        return MAIL_XFORWARD;
     if (!c->client.has_addr)
         return 0;
     return (pr_cidrs_contain(l->xforward_networks, l->n_xforward_networks, &c->client.addr) ? (unsigned)MAIL_XFORWARD : 0) |

@@ -87,6 +87,8 @@ static void open_door(struct worker *w, const struct pr_conf_listener *l, char *
         without_local(w, d, strerrordesc_np(errno));
         return;
     }
+    if (l == w->policy->config->ingress.forward)
+        (void)ing_local_make_spool(w->policy->config->sendmail.spool);
     if (pr_listener_open(w->loop, &l->address, on_accept, d, &d->listener, &text) != 0) {
         if (local) {
             without_local(w, d, text == NULL ? "" : text);
@@ -150,7 +152,7 @@ static void update(struct worker *w)
         if (pr_config_lacks(w->policy->config, l))
             continue;
         char *address = address_text(&l->address);
-        n_wanted += l != w->policy->config->ingress.local;
+        n_wanted += l != w->policy->config->ingress.local && l != w->policy->config->ingress.forward;
         if (is_mine(w, &l->address) && find_door(w, l->name, address) == NULL)
             open_door(w, l, address);
         else

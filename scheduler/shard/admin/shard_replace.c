@@ -39,6 +39,7 @@ static void add(struct waiting *x, const struct mail_rcpt *r)
     }
     x->rcpts[x->n++] = (struct mail_rcpt){.address = pr_arena_dup(x->arena, r->address),
                                           .orcpt = pr_arena_dup(x->arena, r->orcpt),
+                                          .owner = pr_arena_dup(x->arena, r->owner),
                                           .way = r->way,
                                           .notify = r->notify};
 }

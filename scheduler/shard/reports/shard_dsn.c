@@ -229,6 +229,10 @@ static const struct cmd_enqueue *make_dsn(struct shard *s, const struct qread_ms
     if (n == 0 || pr_wire_envelope_decode(msg->envelope, &s->turn, &original) != 0 || (original.sender.len == 0 && kind != MAIL_DSN_FAILURE))
         return NULL;
     pr_plant("report", original.sender);
+    if (rcpts[0]->owner.len > 0 && original.sender.len > 0 && (kind == MAIL_DSN_FAILURE || kind == MAIL_DSN_DELAY)) {
+        original.sender = rcpts[0]->owner;
+        original.return_transport = PR_SLICE_LIT("");
+    }
     if (original.requiretls)
         original.ret = MAIL_RET_HDRS; /* RFC 8689 5 */
     struct pr_slice content = body.len > 0 ? body : read_content(s, msg);

@@ -102,6 +102,7 @@ static struct mail_rcpt *copy_rcpt(struct gather *g, const struct mail_rcpt *r)
     *copy = *r;
     copy->address = pr_arena_dup(&g->s->turn, copy->address);
     copy->orcpt = pr_arena_dup(&g->s->turn, copy->orcpt);
+    copy->owner = pr_arena_dup(&g->s->turn, copy->owner);
     copy->enhanced = pr_arena_dup(&g->s->turn, copy->enhanced);
     copy->diagnostic = pr_arena_dup(&g->s->turn, copy->diagnostic);
     copy->remote = pr_arena_dup(&g->s->turn, copy->remote);
@@ -109,14 +110,14 @@ static struct mail_rcpt *copy_rcpt(struct gather *g, const struct mail_rcpt *r)
     return copy;
 }
 
-/* False: the report is full. */
+/* False: the report is full, or goes to somebody else. */
 static bool take_rcpt(struct gather *g, uint16_t group, uint32_t index, const struct mail_rcpt *r)
 {
     if (g->n_items == REPORT_ITEMS_MAX)
         return false;
     if (g->readable && sched_shard_report_wanted(g->s, &g->envelope, r, dsn_kind(g->kind))) {
         struct mail_rcpt *copy = copy_rcpt(g, r);
-        if (!pr_mail_dsn_take(&g->room, copy))
+        if ((g->n_wanted > 0 && !pr_slice_eq(g->wanted[0]->owner, r->owner)) || !pr_mail_dsn_take(&g->room, copy))
             return false;
         g->wanted[g->n_wanted++] = copy;
     }

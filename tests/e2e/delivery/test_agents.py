@@ -115,8 +115,10 @@ def site():
         "moving": {"via": "retry:We are moving"},
     }
     try:
-        b.start(config={"rewrite": {"recipient_delimiter": "+", "virtual_aliases": ["aliases"]}, "queue": {"retry": ["1h"]},
+        b.start(config={"rewrite": {"recipient_delimiter": "+", "virtual_aliases": ["aliases"], "aliases": ["lists"]}, "queue": {"retry": ["1h"]},
                         "tables": [{"name": "aliases", "entries": ["old@ours.example x@closed.example", "saved@closed.example x@void.example"]},
+                                   {"name": "lists", "entries": ["team: member@dest.example, left@closed.example", "noreply: /dev/null",
+                                                                 "owner-team: owner@dest.example", "info: carl@box.example"]},
                                    {"name": "tls", "entries": ["listed.example encrypt", "hook.example encrypt"]}],
                         "ingress": {"listeners": [{"name": "main", "address": f"127.0.0.1:{b.listen_port}",
                                                    "tls": {"certificate": certificate[0], "key": certificate[1]}}]},
@@ -160,11 +162,41 @@ def test_maildir(site):
     site.submit(["Anna+news@Box.example", "bert@box.example"], content)
     [path] = inbox(f"{site.dir}/mail/box.example/anna")
     text = read(path)
-    assert text.startswith(b"Return-Path: <sender@src.example>\nDelivered-To: Anna+news@Box.example\nReceived: ")
+    assert text.startswith(b"Return-Path: <sender@src.example>\nX-Original-To: Anna+news@Box.example\n"
+                           b"Delivered-To: Anna+news@Box.example\nReceived: ")
     assert text.endswith((content if isinstance(content, bytes) else content.encode()).replace(b"\r\n", b"\n"))
     assert path.endswith(f",S={len(text)}") and stat.S_IMODE(os.stat(path).st_mode) == 0o660
     assert not os.listdir(f"{site.dir}/mail/box.example/anna/tmp")
     assert b"\nDelivered-To: bert@box.example\n" in read(inbox(f"{site.dir}/mail/box.example/bert")[0])
+
+
+def test_one_return_path_and_the_original_recipient(site):
+    site.submit("info@ours.example", mail(extra="return-path:\r\n <wish@src.example>\r\n", body="Return-Path: text\r\n"))
+    text = read(inbox(f"{site.dir}/mail/box.example/carl")[0])
+    assert b"wish" not in text and b"\nX-Original-To: info@ours.example\n" in text and text.endswith(b"\n\nReturn-Path: text\n")
+
+
+def test_an_old_quota_file_is_counted_anew(site):
+    folder = f"{site.dir}/mail/box.example/emptied"
+    os.makedirs(f"{folder}/.Sent/cur")
+    write(f"{folder}/.Sent/cur/1", "x" * 700)
+    os.utime(write(f"{folder}/maildirsize", "9000S\n8990 9\n"), (0, 0))
+    gone(site, site.submit("emptied@box.example"))
+    assert read(f"{folder}/maildirsize") == b"9000S\n700 1\n%d 1\n" % len(read(inbox(folder)[0]))
+
+
+def test_an_alias_for_dev_null(site):
+    gone(site, site.submit("noreply@ours.example", sender="unheard@src.example"))
+    wait_until(lambda: "Discarded: /dev/null" in site.log("deliverer").text())
+
+
+def test_the_owner_of_an_alias_is_the_sender_for_its_members_only(site):
+    site.submit(["team@ours.example", "other@dest.example", "old@ours.example"], sender="writer@src.example")
+    assert site.sink.one("member@dest.example").sender == "owner-team@ours.example"
+    assert site.sink.one("other@dest.example").sender == "writer@src.example"
+    owner, writer = (site.sink.one(to).content for to in ("owner@dest.example", "writer@src.example"))
+    assert b"left@closed" in owner and b"x@closed" not in owner
+    assert b"x@closed" in writer and b"left@closed" not in writer
 
 
 def test_a_large_message_to_many_mailboxes(site):
@@ -232,7 +264,8 @@ def test_a_full_disk_defers_and_a_cut_loses_nothing(box):
 def test_what_a_program_gets(site):
     id_ = site.submit("Carl+a.b@RUN.example", sender="'`x`'@src.example")
     out = f"{site.dir}/out/carl"
-    assert wait_until(lambda: read(out + ".message")).startswith(b"Return-Path: <'`x`'@src.example>\nDelivered-To: Carl+a.b@RUN.example\n")
+    assert wait_until(lambda: read(out + ".message")).startswith(b"Return-Path: <'`x`'@src.example>\n"
+        b"X-Original-To: Carl+a.b@RUN.example\nDelivered-To: Carl+a.b@RUN.example\n")
     assert read(out + ".arguments").decode().splitlines() == ["'`x`'@src.example", "carl@run.example", "--to=carl/a.b/run.example", id_, "100%",
                                                               "", "a b; $(c)"]
     environment = dict(line.split("=", 1) for line in read(out + ".environment").decode().splitlines())
@@ -400,7 +433,7 @@ def test_limits_hold_and_a_reload_reaches_the_agent(box):
 def stored(paths):
     """Files as the oracle wants them: one transaction for each."""
     for path in paths:
-        _, rcpt, content = read(path).split(b"\n", 2)
+        _, _, rcpt, content = read(path).split(b"\n", 3)
         yield types.SimpleNamespace(rcpts=[rcpt.decode().split()[1]], content=content.replace(b"\n", b"\r\n"))
 
 

@@ -9,7 +9,8 @@ import pytest
 from harness.box import BIN
 
 BUILD = os.path.dirname(os.path.abspath(BIN))
-UNITS = ("postrider", "postrider-scheduler", "postrider-ingress", "postrider-deliverer", "postrider-maildrop")
+HARDENED = ("postrider", "postrider-scheduler", "postrider-ingress", "postrider-deliverer", "postrider-maildrop")
+UNITS = (*HARDENED, "postrider-local")  # that one runs the commands of users
 EXPOSURE_MAX = 20  # tenths; systemd calls up to 2.0 "OK", an unprotected service has 9.6
 
 needs_systemd = pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="no systemd-analyze here")
@@ -43,7 +44,7 @@ def test_units_are_sound(prefix):
 
 @needs_systemd
 def test_units_are_hardened(prefix):
-    for u in UNITS:
+    for u in HARDENED:
         r = run("systemd-analyze", "security", "--offline=true", f"--threshold={EXPOSURE_MAX}", "--no-pager",
                 str(prefix / "lib/systemd/system" / f"{u}.service"))
         assert r.returncode == 0, r.stdout + r.stderr

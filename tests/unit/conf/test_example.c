@@ -239,6 +239,7 @@ static void test_example_is_complete(void **state)
     read_file(EXAMPLES "filters.yaml", &text);
     read_file(EXAMPLES "databases.yaml", &text);
     read_file(EXAMPLES "consumers.yaml", &text);
+    read_file(EXAMPLES "local.yaml", &text);
     read_file(EXAMPLES "routes.yaml", &text);
     read_file(EXAMPLES "reports.yaml", &text);
     read_file(EXAMPLES "tls.yaml", &text);
