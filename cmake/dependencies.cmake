@@ -47,3 +47,10 @@ pr_headers(ldap ldap)
 pr_headers(hiredis hiredis)
 pr_headers(curl libcurl)
 pr_headers(rdkafka rdkafka)
+
+# The dashboard's chart library is compiled into the scheduler.
+find_file(POSTRIDER_CHART_JS chart.min.js PATHS /usr/share/javascript/chart.js NO_DEFAULT_PATH DOC "chart.min.js of Chart.js 3.9")
+if(NOT POSTRIDER_CHART_JS)
+    message(FATAL_ERROR "Chart.js is missing: run deploy/install-deps.sh (Debian: libjs-chart.js), or give the browser build of "
+                        "Chart.js 3.9 with -DPOSTRIDER_CHART_JS=/path/chart.min.js")
+endif()

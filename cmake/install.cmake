@@ -14,6 +14,7 @@ foreach(page ${pages})
     install(FILES ${CMAKE_SOURCE_DIR}/${page} DESTINATION ${CMAKE_INSTALL_DOCDIR}/${folder} COMPONENT docs)
 endforeach()
 install(FILES ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT docs)
+install(FILES /usr/share/doc/libjs-chart.js/copyright DESTINATION ${CMAKE_INSTALL_DOCDIR} RENAME LICENSE.chart.js COMPONENT docs OPTIONAL)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT docs FILES_MATCHING PATTERN "*.png")
 install(FILES ${CMAKE_SOURCE_DIR}/tests/bench/results.svg DESTINATION ${CMAKE_INSTALL_DOCDIR}/tests/bench COMPONENT docs OPTIONAL)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/deploy/helm ${CMAKE_SOURCE_DIR}/deploy/kustomize ${CMAKE_SOURCE_DIR}/deploy/prometheus

@@ -16,7 +16,7 @@ RUNTIME_12="libcrypt1 libuv1 libzmq5 libprotobuf-c1 librocksdb7.8 libssl3 libc-a
 BUILD="gcc libc6-dev libcrypt-dev cmake ninja-build pkg-config protobuf-c-compiler libuv1-dev libzmq3-dev libprotobuf-c-dev
  librocksdb-dev libssl-dev libc-ares-dev libyaml-dev libmicrohttpd-dev libjansson-dev libpcre2-dev libsqlite3-dev libcdb-dev liblmdb-dev
  libidn2-dev libraft-dev libxxhash-dev libcmocka-dev libmariadb-dev libpq-dev libldap-dev libhiredis-dev librdkafka-dev libcurl4-openssl-dev
- libgnutls28-dev libzstd-dev zlib1g-dev ca-certificates"
+ libgnutls28-dev libzstd-dev zlib1g-dev libjs-chart.js ca-certificates"
 TEST="git clang-format clang-tidy mypy shellcheck
  clang llvm mold binutils python3 python3-pytest python3-pytest-xdist python3-dnslib python3-aiosmtpd
  python3-yaml python3-jsonschema python3-openssl swaks kcat libnet-ssleay-perl msmtp dovecot-core dovecot-lmtpd haproxy dante-server microsocks postfix postfix-cdb postfix-lmdb postfix-ldap postfix-mysql postfix-pcre libsasl2-modules prometheus openssl curl jq iproute2 procps e2fsprogs mount

@@ -58,6 +58,7 @@ enum cli_option {
     CLI_NODES,
     CLI_HASH,
     CLI_KEEP,
+    CLI_SAMPLE_DATA,
     CLI_USER,
     CLI_HOSTNAME,
     CLI_TRUST,

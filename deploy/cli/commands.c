@@ -470,11 +470,12 @@ const struct cli_command cli_commands[] = {
     {"secrets", "remove", "ID", 1, 1, CLI_HAS(CLI_REASON), CLI_BACKUP, cli_cmd_secrets_remove, "erase an old master key on all schedulers",
      "Refused while a stored secret needs the key, and for a minute after a rotation. Older backups still need it.\n"},
     {"dev", NULL, "", 0, 0, CLI_HAS(CLI_ONCE) | CLI_HAS(CLI_KEEP) | CLI_HAS(CLI_NODES) | CLI_HAS(CLI_BEHAVE) | CLI_HAS(CLI_SMTP_PORT) |
-     CLI_HAS(CLI_SINK_PORT) | CLI_HAS(CLI_DASHBOARD_PORT), CLI_TESTING, cli_cmd_dev,
+     CLI_HAS(CLI_SINK_PORT) | CLI_HAS(CLI_DASHBOARD_PORT) | CLI_HAS(CLI_SAMPLE_DATA), CLI_TESTING, cli_cmd_dev,
      "run a sandbox on loopback, with a sink that catches all mail",
      "Needs neither a configuration nor root. Data is kept in a temporary directory that is deleted on exit. Sends one\n"
      "message through all daemons and shows each step with its timing. With --once it then exits; exit code 0 means that the\n"
      "message arrived.\n"
+     "--sample-data gives the dashboard's deliverability page and `postrider stats` something to show.\n"
      "--behave makes the sink imitate a difficult server; `sink behave` changes the mode while it runs.\n"},
     {"send", "test", "", 0, 0, CLI_HAS(CLI_TO) | CLI_HAS(CLI_FROM) | CLI_HAS(CLI_SUBJECT) | CLI_HAS(CLI_LISTEN) | CLI_HAS(CLI_NO_WAIT),
      CLI_TESTING, cli_cmd_send_test, "send a test message and follow its delivery",

@@ -35,6 +35,7 @@ const struct cli_option_info cli_options[CLI_OPTION_NR] = {
     [CLI_NODES] = {"nodes", 0, "N", "number of schedulers that share the queue, up to 12 (default 1)"},
     [CLI_HASH] = {"hash", 0, NULL, "show a hash of each shard's rows, to compare replicas"},
     [CLI_ONCE] = {"once", 0, NULL, "run once and exit"},
+    [CLI_SAMPLE_DATA] = {"sample-data", 0, NULL, "fill the statistics with a month of invented figures"},
     [CLI_KEEP] = {"keep", 0, NULL, "keep the data on exit"},
     [CLI_USER] = {"user", 0, "NAME", "user that runs the daemons, or that owns a new key (only as root)"},
     [CLI_HOSTNAME] = {"hostname", 0, "NAME", "name of this server in the DNS"},

@@ -20,6 +20,7 @@ grep -o '/[^ ]*' "$out.libraries" | sort -u | while read -r library; do
 done
 rm "$out.libraries"
 install -m 644 /etc/ssl/certs/ca-certificates.crt "$out/etc/ssl/certs/"
+install -D -m 644 /usr/share/doc/libjs-chart.js/copyright "$out/usr/share/doc/postrider/LICENSE.chart.js" # the scheduler contains it
 echo 'postrider:x:65532:65532:Postrider:/var/lib/postrider:/usr/sbin/nologin' >"$out/etc/passwd"
 echo 'postrider:x:65532:' >"$out/etc/group"
 echo 'hosts: files dns' >"$out/etc/nsswitch.conf"

@@ -8,6 +8,7 @@ struct budget {
     struct pr_slice name;
     struct warmup_record record; /* as of today */
     uint64_t allowed;
+    struct pr_warmup plan;
 };
 
 /* False: another node keeps it, or it has no calendar any more. */
@@ -24,6 +25,7 @@ static bool look_up(struct node *n, const struct pr_config *c, const struct pr_c
     if (found) {
         (void)sched_warmup_turn(&ret->record, w.first_day, pr_clock_now().wall);
         ret->allowed = sched_warmup_budget(&ret->record, w.days, w.n_days);
+        ret->plan = w;
     }
     pr_buf_fini(&key);
     pr_buf_fini(&value);
@@ -50,8 +52,12 @@ static void write_one(void *data, const struct budget *b)
     struct pr_buf *out = data;
     const struct warmup_record *r = &b->record;
     bool over = b->allowed == UINT64_MAX;
-    pr_json(out, J_OBJECT(NULL, J_SLICE("for", b->name), J_UINT("day", sched_warmup_step(r)), J_OR_NULL(!over, J_UINT("budget", b->allowed)),
-                          J_OR_NULL(!over, J_UINT("used", PR_MIN(r->lent, b->allowed))), J_OR_NULL(r->bad && !over, J_STR("paused", r->why))));
+    pr_json(out, J_OPEN_OBJECT(NULL), J_SLICE("for", b->name), J_UINT("day", sched_warmup_step(r)), J_OR_NULL(!over, J_UINT("budget", b->allowed)),
+            J_OR_NULL(!over, J_UINT("used", PR_MIN(r->lent, b->allowed))), J_OR_NULL(r->bad && !over, J_STR("paused", r->why)),
+            J_UINT("start", b->plan.first_day * 86400), J_OPEN_ARRAY("plan"));
+    for (size_t i = 0; i < b->plan.n_days; i++)
+        pr_json(out, J_UINT(NULL, b->plan.days[i]));
+    pr_json(out, J_CLOSE_ARRAY, J_CLOSE_OBJECT);
 }
 
 void sched_api_write_warmups(struct node *n, const struct pr_config *c, const struct pr_conf_source *s, struct pr_buf *out)

@@ -8,19 +8,27 @@ import { events, messages, showMessage } from './messages.js';
 import { drawSilence, overview } from './overview.js';
 import { tenants } from './tenants.js';
 
-const pages = { overview: [overview, 2500], messages: [messages, 0], tenants: [tenants, 5000], events: [events, 1000], cluster: [cluster, 4000], inbox: [inbox, 2000] };
+/* Loaded when it is first shown, because of its chart library. */
+const deliverability = async params => (await import('./deliverability/page.js')).deliverability(params);
+const pages = { overview: [overview, 2500], deliverability: [deliverability, 30000], messages: [messages, 0], tenants: [tenants, 5000], events: [events, 1000], cluster: [cluster, 4000], inbox: [inbox, 2000] };
 const LEARN_MS = 15000;
 let timer = 0, turn = 0;
 
 function route() {
   const [path, query] = location.hash.replace(/^#\/?/, '').split('?');
-  return { page: pages[path] ? path : 'overview', params: new URLSearchParams(query) };
+  return { page: state.tenantOnly ? 'deliverability' : pages[path] ? path : 'overview', params: new URLSearchParams(query) };
 }
 
 /* Who takes part: asked again now and then, since members come and go while the page is open. */
 async function learn() {
   if (Date.now() - state.learnt < LEARN_MS) return;
-  const status = await call('/api/v1/status');
+  const status = await call('/api/v1/status').catch(e => { if (e.code !== 'operators_only') throw e; });
+  /* A tenant's credential opens one page. */
+  if (state.tenantOnly !== !status) {
+    state.tenantOnly = document.querySelector('.tabs').hidden = $('find').hidden = !status;
+    showPage();
+  }
+  if (!status) { state.learnt = Infinity; return; }
   const known = status.cluster ? await call('/api/v1/cluster?members').catch(() => null) : null;
   state.clustered = status.cluster;
   state.self = status.node;
@@ -42,11 +50,15 @@ function tellSilence(silent) {
 /* One turn at a time: a slow answer delays the next question, and what belongs to a page that was left is dropped. */
 export async function tick() {
   clearTimeout(timer);
-  const mine = ++turn, { page, params } = route(), [work, every] = pages[page];
+  const mine = ++turn;
   let trouble = '', silent = false;
   state.missingShards = [];
   try {
-    if (!document.hidden) { await learn(); await work(params); }
+    if (!document.hidden) {
+      await learn();
+      const { page, params } = route(), [work] = pages[page];
+      if (mine === turn) await work(params);
+    }
   } catch (e) {
     silent = e instanceof Silent;
     trouble = e instanceof Refused ? e.message : 'This page has a fault: load it again.';
@@ -59,14 +71,19 @@ export async function tick() {
   if (!trouble && absent.length) trouble = `No answer ${absent.join(', nor ')}: figures and lists may be incomplete.`;
   $('trouble').hidden = !trouble;
   $('trouble').textContent = trouble;
+  const [, every] = pages[route().page];
   if (every || trouble) timer = setTimeout(tick, every || 3000);
 }
 
-function turnTo() {
+function showPage() {
   const { page } = route();
   for (const s of document.querySelectorAll('main > section')) s.hidden = s.dataset.page !== page;
   for (const a of document.querySelectorAll('.tabs a')) a.dataset.page === page ? a.setAttribute('aria-current', 'page') : a.removeAttribute('aria-current');
   document.title = page === 'overview' ? 'Postrider' : `${document.querySelector('.tabs [aria-current]').textContent} – Postrider`;
+}
+
+function turnTo() {
+  showPage();
   tick();
 }
 
@@ -91,6 +108,7 @@ $('filter').addEventListener('submit', e => {
 $('drawer-close').addEventListener('click', () => $('drawer').close());
 $('drawer').addEventListener('click', e => { if (e.target === $('drawer') && e.offsetX < 0) $('drawer').close(); });
 $('drawer').addEventListener('close', () => { if (!$('drawer').open) $('drawer-body').replaceChildren(); }); /* it may have shown a secret */
+document.querySelector('.skip').addEventListener('click', e => { e.preventDefault(); $('main').focus(); }); /* the fragment holds the view */
 $('suspend').addEventListener('click', askStop);
 
 document.addEventListener('keydown', e => {

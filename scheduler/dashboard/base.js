@@ -3,7 +3,7 @@ import { start } from './app.js';
 
 export const $ = id => document.getElementById(id);
 const SVG = 'http://www.w3.org/2000/svg';
-export const state = { nodes: [null], span: '', flow: null, shape: new Map(), self: '', clustered: false, learnt: 0, heard: 0, ages: 0, judged: 0, missing: [], missingShards: [], events: [], places: new Map() };
+export const state = { nodes: [null], span: '', flow: null, shape: new Map(), self: '', clustered: false, tenantOnly: false, learnt: 0, heard: 0, ages: 0, judged: 0, missing: [], missingShards: [], events: [], places: new Map() };
 
 export function h(name, props, ...children) {
   const svg = /^(svg|rect|line|text|g|path)$/.test(name);
@@ -31,6 +31,12 @@ export function span(ms) {
 export const clock = ms => new Date(ms).toLocaleTimeString('en-GB');
 export const moment = ms => Date.now() - ms < 72e6 ? clock(ms) : new Date(ms).toLocaleString('en-GB');
 export const ago = ms => `${span(Date.now() - ms)} ago`;
+
+/* A time as figure and unit: 3 ms, 1.2 s, 14 min. */
+export function amount(ms) {
+  const [unit, n] = ms < 1000 ? ['ms', ms] : ms < 60e3 ? ['s', ms / 1e3] : ms < 3600e3 ? ['min', ms / 60e3] : ms < 172800e3 ? ['h', ms / 3600e3] : ['d', ms / 86400e3];
+  return [n < 9.95 && n % 1 ? n.toFixed(1) : String(Math.round(n)), unit];
+}
 
 export function bytes(n) {
   for (const unit of ['B', 'kB', 'MB', 'GB']) {
@@ -103,7 +109,7 @@ function askToken() {
     start();
   } }, h('label', { class: 'wide' }, 'Token', h('input', { name: 'token', type: 'password', required: true, autocomplete: 'off' })),
   h('button', { class: 'main' }, 'Go on'));
-  open('Who are you?', h('p', {}, 'This address takes callers with a token of admin.tokens in the configuration. It is kept until this tab is closed.'), form);
+  open('Who are you?', h('p', {}, 'This address takes callers with a token of admin.tokens in the configuration, or with a tenant\'s credential. It is kept until this tab is closed.'), form);
 }
 
 export function table(kind, heads, rows) {

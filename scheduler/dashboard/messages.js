@@ -131,7 +131,7 @@ async function gone(params, before = { events: [], log: { next: '' }, most: 0 })
   return { list: log.on ? list : list.slice(0, 50), log, events, most };
 }
 
-const idCell = id => h('td', { class: 'full' }, h('button', { class: 'link id', type: 'button', 'data-dest': id, onclick: () => showMessage(id) }, id));
+export const idCell = id => h('td', { class: 'full' }, h('button', { class: 'link id', type: 'button', 'data-dest': id, onclick: () => showMessage(id) }, id));
 
 function goneTable(list) {
   return [h('h3', {}, list.some(m => m.state === 'queued') ? 'Found' : 'Not in the queue any more'), table('cards', [['Message'], ['From, to'], ['Became'], ['Received', 'n']], list.map(m => h('tr', {},

@@ -1,6 +1,6 @@
 /* The first page: figures, what goes in and out, destinations. */
 import { tick } from './app.js';
-import { $, all, bytes, call, clock, h, mini, moment, number, plural, rate, replaceTable, some, span, state, table } from './base.js';
+import { $, all, amount, bytes, call, clock, h, mini, moment, number, plural, rate, replaceTable, some, span, state, table } from './base.js';
 import { drawStops, showDestination } from './destination.js';
 
 /* to: where the figure comes from. */
@@ -8,12 +8,6 @@ function tile(name, [value, unit], note, to, kind) {
   const figure = [value, unit ? h('small', {}, ` ${unit}`) : null];
   return h('div', { class: kind || null }, h('dt', {}, name), h('dd', {}, to ? h('a', { href: to }, figure) : figure),
     h('dd', { class: 'note', hidden: !note }, h('small', {}, note || '')));
-}
-
-/* A time as figure and unit: 3 ms, 1.2 s, 14 min. */
-function amount(ms) {
-  const [unit, n] = ms < 1000 ? ['ms', ms] : ms < 60e3 ? ['s', ms / 1e3] : ms < 3600e3 ? ['min', ms / 60e3] : ms < 172800e3 ? ['h', ms / 3600e3] : ['d', ms / 86400e3];
-  return [n < 9.95 && n % 1 ? n.toFixed(1) : String(Math.round(n)), unit];
 }
 
 /* Returns the note for the health tile. An ingress or deliverer reports its problems to every scheduler. */

@@ -91,7 +91,8 @@ const limitPanel = t => h('div', { class: 'panel' },
   originNote(t),
   facts([['Connections', t.connections || UNSET], ['Rate', t.rate || UNSET], ['Quota', t.quota || UNSET], ['Reserve', t.quota_reserve],
     ['Lifetimes', byClass(t.lifetimes)], ['Pools', byClass(t.pools)]]),
-  h('p', { class: 'pager' }, h('a', { href: `#/messages?${query({ tenant: t.name })}`, 'data-dest': 'messages' }, 'Its messages')));
+  h('p', { class: 'pager' }, h('a', { href: `#/messages?${query({ tenant: t.name })}`, 'data-dest': 'messages' }, 'Its messages'),
+    h('a', { href: `#/deliverability?${query({ tenant: t.name })}`, 'data-dest': 'deliverability' }, 'Its deliverability')));
 
 function domainRow(d) {
   const found = finding => [...new Set(d.records.filter(r => r.finding === finding).map(purposeOf))].join(', ');

@@ -22,6 +22,7 @@
 #include "deploy/cli/file.h"
 #include "deploy/cli/net.h"
 #include "deploy/cli/daemons.h"
+#include "deploy/cli/trial/sample/fill.h"
 #include "deploy/cli/trial/sink.h"
 #include "deploy/cli/trial/trial.h"
 
@@ -143,7 +144,8 @@ static int prepare(struct dev *d, const struct cli *c)
     if (!make_folder(d))
         return CLI_FAILED;
     const struct safe_start start = {"example.org", "dev", d->dir.ptr, DKIM_ED25519_SHA256, "256MiB", true};
-    const struct dev_config plan = {d->dir.ptr, d->ports.smtp, d->ports.sink, d->ports.dashboards[0], d->nodes, &start};
+    const struct dev_config plan = {d->dir.ptr, d->ports.smtp, d->ports.sink, d->ports.dashboards[0], d->nodes, &start,
+                                    cli_has(c, CLI_SAMPLE_DATA)};
     if (cli_safe_start_secrets(&start, &d->user) != CLI_OK)
         return CLI_FAILED;
     if (!cli_dev_config_write(&plan, d->config_path.ptr))
@@ -387,6 +389,18 @@ static int try_message(struct dev *d, uint64_t timeout_ms)
     return code;
 }
 
+static int add_sample_data(struct dev *d)
+{
+    uint64_t began = cli_now_ms();
+    (void)printf("\nAdding a month of invented figures, and some messages for the sink ...\n");
+    (void)fflush(stdout);
+    int code = cli_sample_fill(d->config, dev_idle, d);
+    if (code == CLI_OK)
+        (void)printf("Sample data   http://127.0.0.1:%u/#/deliverability   (after %llu ms)\n", (unsigned)d->ports.dashboards[0],
+                     (unsigned long long)(cli_now_ms() - began));
+    return code;
+}
+
 static int run_trial(struct dev *d, const struct cli *c)
 {
     uint64_t began = cli_now_ms();
@@ -395,6 +409,8 @@ static int run_trial(struct dev *d, const struct cli *c)
         print_table(d, cli_now_ms() - began);
         code = try_message(d, c->timeout_ms != 0 ? c->timeout_ms : TRIAL_MS);
     }
+    if (code == CLI_OK && cli_has(c, CLI_SAMPLE_DATA))
+        code = add_sample_data(d);
     if (code != CLI_OK && !cli_supervisor_stopping(d->supervisor))
         print_log_tail(d);
     if (code == CLI_OK && !cli_has(c, CLI_ONCE)) {

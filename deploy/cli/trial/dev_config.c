@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include "common/base/alloc.h"
+#include "deploy/cli/trial/sample/fill.h"
 
 /* All schedulers share one file. Their environment tells each one which node it is and where its data is. */
 static void write_cluster(const struct dev_config *d, FILE *f)
@@ -59,6 +60,8 @@ bool cli_dev_config_write(const struct dev_config *d, const char *path)
                   (unsigned)d->smtp_port, d->nodes > 1 ? PR_MIN(d->nodes, 3U) : 2U, (unsigned)d->sink_port);
     struct pr_buf safe = {0};
     cli_safe_start_settings(d->start, &safe);
+    if (d->sample_data)
+        cli_sample_settings(&safe);
     (void)fputs(pr_buf_cstr(&safe), f);
     pr_buf_fini(&safe);
     bool ok = ferror(f) == 0;

@@ -18,6 +18,7 @@ struct dev_config {
     uint16_t smtp_port, sink_port, dashboard_port /* of the first scheduler */;
     unsigned nodes;  /* number of schedulers, 1..DEV_NODES_MAX */
     const struct safe_start *start;
+    bool sample_data;
 };
 
 /* Everybody can read the file, because the daemons may run as another user. False: errno says why. */

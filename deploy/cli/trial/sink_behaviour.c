@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/mailauth/dkim/verify.h"
+#include "deploy/cli/trial/sample/story.h"
 
 enum {
     THROTTLE_CONNECTIONS = 4,
@@ -87,6 +88,9 @@ static const struct ing_verdict *judge(struct manners *m, enum manner manner, co
         return m->connections++ % BUSY_TAKES_ONE_IN != 0 ? &turn_away : &yes;
     if (q->stage == ING_AT_CONNECT)
         return manner == MANNER_THROTTLE && m->open >= THROTTLE_CONNECTIONS ? &throttle : &yes;
+    const struct ing_verdict *sample = cli_story_verdict(q->to->path.text);
+    if (sample != NULL)
+        return sample;
     if (manner == MANNER_GREYLIST)
         return too_early(m, q, now_ms) ? &greylist : &yes;
     if (manner == MANNER_BOUNCE)

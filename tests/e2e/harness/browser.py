@@ -102,6 +102,12 @@ class Browser:
         self.call("Input.dispatchKeyEvent", type="keyDown", **p)
         self.call("Input.dispatchKeyEvent", type="keyUp", **p)
 
+    def click(self, selector):
+        """With the mouse, so it fails on what is covered."""
+        box = self.js(f"(e => (e.scrollIntoView({{block: 'center'}}), e.getBoundingClientRect().toJSON()))(document.querySelector({json.dumps(selector)}))")
+        for kind in ("mousePressed", "mouseReleased"):
+            self.call("Input.dispatchMouseEvent", type=kind, x=box["x"] + box["width"] / 2, y=box["y"] + box["height"] / 2, button="left", clickCount=1)
+
     def type(self, text):
         self.call("Input.insertText", text=text)
 

@@ -41,7 +41,7 @@ def test_most_mail_leaves_from_known_sources(warming):
     submit(b, 80, "other.example")
     wait_until(lambda: len(sent(b, NEW) + sent(b, OLD)) == 80, 60, "80 messages")
     assert len(sent(b, NEW)) == BUDGET
-    wait_until(lambda: budget(b, "new") == {"for": "other", "day": 2, "budget": BUDGET, "used": BUDGET, "paused": None}, 20, "what is used")
+    wait_until(lambda: budget(b, "new").items() >= {"for": "other", "day": 2, "budget": BUDGET, "used": BUDGET, "paused": None}.items(), 20, "what is used")
     # Each provider has its own budget.
     submit(b, 80, "bigmail.example")
     wait_until(lambda: len(sent(b, NEW, "bigmail.example") + sent(b, OLD, "bigmail.example")) == 80, 60, "80 messages")

@@ -1,0 +1,59 @@
+/* The three rates, when each is too high, and who causes it. */
+import { h } from '../base.js';
+import { OTHER } from './view.js';
+
+export const attempts = f => f.delivered + f.deferred + f.bounced;
+
+/* The thresholds for complaints are those that Gmail publishes. */
+export const RATES = {
+  deferred: { title: 'Deferrals', name: 'Deferral rate', events: 'deferred', unit: 'attempts', whole: attempts, raised: .05, high: .15, digits: 1 },
+  bounced: { title: 'Bounces', name: 'Bounce rate', events: 'bounced,bounced_later', unit: 'recipients', whole: f => f.delivered + f.bounced, raised: .02, high: .05, digits: 1 },
+  complained: { title: 'Complaints', name: 'Complaint rate', events: 'complained', unit: 'delivered', whole: f => f.delivered, raised: .001, high: .003, digits: 2 },
+};
+const FEW = 5; /* fewer failures than this say nothing about a rate */
+export const MARKS = { high: '▲', raised: '●' };
+
+export const count = (rate, f) => rate.events.split(',').reduce((n, event) => n + f[event], 0);
+export const share = (rate, f) => rate.whole(f) ? Math.min(1, count(rate, f) / rate.whole(f)) : null;
+export const percent = (rate, value) => value === null ? '–' : `${(100 * value).toFixed(value >= .1 || value === 0 ? 0 : rate.digits)}%`;
+export const level = (rate, f) => count(rate, f) >= FEW && ['high', 'raised'].find(l => share(rate, f) >= rate[l]) || 'normal';
+
+export function marked(rate, f) {
+  const l = level(rate, f);
+  return [l in MARKS && h('span', { class: `mark ${l}`, role: 'img', 'aria-label': l }, MARKS[l]), percent(rate, share(rate, f))];
+}
+
+/* Failures beyond the normal rate. By this a small sender in trouble ranks before a large healthy one. */
+export const excess = (rate, f) => level(rate, f) === 'normal' ? 0 : count(rate, f) - rate.raised * rate.whole(f);
+
+const COUNTS = ['delivered', 'deferred', 'bounced', 'bounced_later', 'complained'];
+export const sum = list => Object.fromEntries(COUNTS.map(name => [name, list.reduce((n, f) => n + f[name], 0)]));
+
+/* Splits rows of {key, total, harm} into the `most` worst and the rest. */
+export function worstFirst(rows, most) {
+  const named = rows.filter(r => !Object.values(r.key).includes(OTHER) && COUNTS.some(name => r.total[name]));
+  const shown = named.sort((a, b) => b.harm - a.harm || attempts(b.total) - attempts(a.total)).slice(0, most);
+  return [shown, rows.filter(r => !shown.includes(r) && COUNTS.some(name => r.total[name]))];
+}
+
+/* The figures of each period of an answer without groups. */
+export const periods = answer => answer.times.map((time, i) => ({ time, ...Object.fromEntries(Object.entries(answer.rows[0].series).map(([name, values]) => [name, values[i]])) }));
+
+/* The stretch of time in which the rate was furthest above a threshold, if it was at least twice as high as before, and not normal. */
+function riseAbove(threshold, rate, points) {
+  let best = { score: 0 }, from = 0, score = 0;
+  points.forEach((p, i) => {
+    if (score <= 0) [from, score] = [i, 0];
+    score += count(rate, p) - threshold * rate.whole(p);
+    if (score > best.score) best = { score, from, to: i + 1 };
+  });
+  if (!best.score) return null;
+  const after = sum(points.slice(best.to)), before = share(rate, sum(points.slice(0, best.from)));
+  const ended = rate.whole(after) * rate.raised >= FEW && level(rate, after) === 'normal';
+  const during = sum(points.slice(best.from, ended ? best.to : undefined));
+  if (before === null || level(rate, during) === 'normal' || share(rate, during) < 2 * before) return null;
+  return { from: points[best.from].time, to: ended ? points[best.to].time : null, before, during };
+}
+
+/* The average serves where the rate was never normal. */
+export const rise = (rate, points) => riseAbove(rate.raised, rate, points) ?? riseAbove(share(rate, sum(points)), rate, points);
