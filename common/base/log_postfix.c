@@ -191,10 +191,20 @@ static const struct wording by_condition[] = {
     {"unlisted_sender", "from", "Sender address rejected: User unknown"},
     {"unverified_sender", "from", "Sender address rejected: "},
     {"sender_table", "from", "Sender address rejected: "},
+    {"owner_mismatch", "from", "Sender address rejected: "},
+    {"authenticated_owner_mismatch", "from", "Sender address rejected: "},
+    {"unauthenticated_owner_mismatch", "from", "Sender address rejected: "},
+    {"known_owner_mismatch", "from", "Sender address rejected: "},
     {"non_fqdn_recipient", "subject", "Recipient address rejected: need fully-qualified address"},
     {"unknown_recipient_domain", "subject", "Recipient address rejected: Domain not found"},
     {"foreign_destination", "subject", "Relay access denied"},
     {0}};
+static const struct wording by_blocklist[] = {{"dnsbl", "client", "Client host"},
+                                              {"rhsbl_client", "client", "Client host"},
+                                              {"rhsbl_reverse_client", "client", "Unverified Client host"},
+                                              {"rhsbl_helo", "helo", "Helo command"},
+                                              {"rhsbl_sender", "from", "Sender address"},
+                                              {0}};
 static const struct wording by_reason[] = {{"relay", "subject", "Relay access denied"},
                                            {"size", NULL, "Message size exceeds fixed limit"},
                                            {"disk", NULL, "Insufficient system storage"},
@@ -223,15 +233,22 @@ static struct pr_slice after_last(struct pr_slice s, char c)
     return i == 0 ? s : pr_slice_from(s, i);
 }
 
+/* A sender or host name that is refused at once has not got into its own field. */
+static const char *field_of(const struct line *l, const struct wording *w)
+{
+    return text(l, w->about).len > 0 || is(l, "stage", "rcpt") ? w->about : "subject";
+}
+
 static void add_refusal(const struct line *l)
 {
     /* With 451 the condition could not be evaluated. */
     struct pr_slice condition = number(l, "code") == 451 ? PR_SLICE_LIT("") : after_last(text(l, "rule"), ':');
     struct pr_slice ours = text(l, "text");
-    if (pr_slice_eq_str(condition, "dnsbl") || pr_slice_eq_str(condition, "rhsbl_client")) {
+    const struct wording *listed = wording_of(by_blocklist, condition);
+    if (listed->name != NULL) {
         struct pr_slice zone = after_last(ours, ' ');
-        pr_buf_str(l->out, " Service unavailable; Client host [");
-        add_word(l, text(l, "client"));
+        pr_buf_printf(l->out, " Service unavailable; %s [", listed->words);
+        add_word(l, text(l, field_of(l, listed)));
         pr_buf_str(l->out, "] blocked using ");
         add_clean(l, pr_slice_find(zone, '.') < zone.len ? zone : ours);
         return;
@@ -242,7 +259,7 @@ static void add_refusal(const struct line *l)
     if (w->name == NULL)
         w = wording_of(by_stage, text(l, "stage"));
     if (w->about != NULL) {
-        add_address(l, " ", text(l, w->about).len > 0 || is(l, "stage", "rcpt") ? w->about : "subject");
+        add_address(l, " ", field_of(l, w));
         pr_buf_char(l->out, ':');
     }
     pr_buf_printf(l->out, " %s", w->words);

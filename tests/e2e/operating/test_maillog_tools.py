@@ -110,7 +110,8 @@ def log():
             "limits": {"soft_errors": 3, "hard_errors": 3},
             "restrictions": {
                 "mail": [{"if": "any", "then": "warn"}],
-                "rcpt": [{"if": "dnsbl"}, {"if": "unknown_sender_domain"}, {"if": "recipient_table", "table": "later"}]}}})
+                "classes": [{"name": "first", "if": "dnsbl"}, {"name": "first", "if": "unknown_sender_domain"}],
+                "rcpt": [{"if": "list", "class": "first"}, {"if": "recipient_table", "table": "later"}]}}})
     try:
         visit(b)
         wait_until(lambda: ": removed\n" in b.log("scheduler").text() and b.log("ingress").text().count(": disconnect from ") == 11)
