@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/delivery/replies/failure.h"
 
-enum { THROTTLE_MAX_MS = 30 * 60 * 1000, FAR_MORE = 3, COMPLAINTS_MIN = 3 };
+enum { THROTTLE_MAX_MS = 90 * 60 * 1000, FAR_MORE = 3, COMPLAINTS_MIN = 3 };
 
 unsigned sched_health_share(uint64_t part, uint64_t whole)
 {

@@ -24,6 +24,9 @@ static void test_blocks(void **state)
     } cases[] = {
         {MAIL_SILENCE_SOURCE, 10, "out1", "550 5.7.1 Go away", "out1"},
         {MAIL_SILENCE_SOURCE, 10, "out1", "421 4.7.28 Too fast, rate limited", NULL},
+        {MAIL_SILENCE_SOURCE, 60, "out1", "421 4.7.0 Deferred", NULL},
+        {MAIL_SILENCE_SOURCE, 60, "out1",
+         "421 4.7.0 Suspicious due to the very low reputation of the sending IP address", "out1"},
         {MAIL_SILENCE_SOURCE, 120, "out1", "421 4.7.0 Deferred", "out1"},
         {MAIL_SILENCE_SOURCE, 10, "out1", "450 4.7.1 Client host blocked using a blocklist", "out1"},
         {MAIL_SILENCE_SOURCE, 120, "out1", "network is unreachable", NULL},
