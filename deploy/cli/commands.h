@@ -40,6 +40,8 @@ int cli_cmd_msg_redirect(struct cli *c);
 int cli_cmd_msg_requeue(struct cli *c);
 int cli_cmd_send_test(struct cli *c);
 int cli_cmd_migrate_postfix(struct cli *c);
+int cli_cmd_migrate_powermta(struct cli *c);
+int cli_cmd_migrate_kumomta(struct cli *c);
 int cli_cmd_config_check(struct cli *c);
 int cli_cmd_config_show(struct cli *c);
 int cli_cmd_config_diff(struct cli *c);

@@ -1,22 +1,41 @@
 #include "scheduler/storage/event_index/keys.h"
 
+#include "common/base/endian.h"
 #include "common/mail/address.h"
+
+/* Eight octets at a time, because each event has several texts. It ignores the bit that tells the cases apart, and
+ * final dots. */
+static uint32_t folded_hash(struct pr_slice text, uint64_t seed, bool *ret_ascii)
+{
+    const uint64_t each = UINT64_C(0x0101010101010101);
+    uint64_t h = seed, seen = 0;
+    while (text.len > 0 && text.ptr[text.len - 1] == '.')
+        text.len--;
+    for (size_t at = 0; at < text.len; at += sizeof h) {
+        uint64_t word;
+        if (text.len - at >= sizeof word)
+            memcpy(&word, text.ptr + at, sizeof word);
+        else
+            word = pr_load_le(text.ptr + at, text.len - at);
+        seen |= word;
+        h = pr_hash_u64(h) ^ (word | 0x20 * each);
+    }
+    *ret_ascii = (seen & 0x80 * each) == 0;
+    return (uint32_t)pr_hash_u64(pr_hash_u64(h));
+}
 
 void pr_index_keys_add(struct index_keys *k, enum index_field field, struct pr_slice text, struct pr_buf *scratch)
 {
+    bool ascii;
     if (text.len == 0)
         return;
-    pr_buf_clear(scratch);
-    if (field == INDEX_RECIPIENT || field == INDEX_SENDER)
-        pr_mail_mailbox_normalize(text, scratch);
-    else if (field == INDEX_DOMAIN)
-        pr_mail_domain_normalize(text, scratch);
-    else
-        pr_buf_add(scratch, text);
-    char *folded = scratch->ptr;
-    for (size_t i = 0, n = scratch->len; i < n; i++)
-        folded[i] = pr_lower(folded[i]);
-    k->of[k->n++] = (uint32_t)pr_hash(pr_buf_slice(scratch), field);
+    uint32_t key = folded_hash(text, field, &ascii);
+    if (!ascii && (field == INDEX_RECIPIENT || field == INDEX_SENDER || field == INDEX_DOMAIN)) {
+        pr_buf_clear(scratch);
+        (field == INDEX_DOMAIN ? pr_mail_domain_normalize : pr_mail_mailbox_normalize)(text, scratch);
+        key = folded_hash(pr_buf_slice(scratch), field, &ascii);
+    }
+    k->of[k->n++] = key;
 }
 
 uint32_t pr_index_key_of_number(enum index_field field, uint64_t number)
