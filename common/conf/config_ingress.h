@@ -119,7 +119,8 @@ struct pr_conf_listener {
     enum pr_client_certificate client_certificate;
     enum pr_client_name client_name;
     bool received_client, received_tls, received_login;
-    bool reject_unlisted_recipient;
+    bool reject_unlisted_recipient, check_bounces;
+    unsigned max_connections_per_trusted_client; /* 0: as for other clients */
     /* These replace settings of the whole ingress; NULL or 0: not set. See overrides.h. */
     char *hostname, *banner, *content_filter;
     uint64_t message_size_max;

@@ -38,6 +38,8 @@ ingress:
       # Strangers are tested before they may speak SMTP (docs/receive/screen.md).
       screen: true
       # helo_required: true
+      # max_connections_per_trusted_client: 500
+      # check_bounces: false
       # require_brackets: true
       # reject_unlisted_recipient: true
       # client_name: always

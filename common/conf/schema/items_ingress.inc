@@ -76,6 +76,11 @@
     {.path = "ingress.listeners[].max_connections_per_client", .type = CONF_UINT, LISTENER(max_connections_per_client),
      .def = "0", .max = 1000000,
      .help = "Limit for one client, which is an IPv4 address or a /64 of IPv6; 0: half of max_connections."},
+    {.path = "ingress.listeners[].max_connections_per_trusted_client", .type = CONF_UINT, LISTENER(max_connections_per_trusted_client),
+     .def = "0", .max = 1000000, .help = "Replaces max_connections_per_client for trusted networks; 0: the same limit."},
+    {.path = "ingress.listeners[].check_bounces", .type = CONF_BOOL, LISTENER(check_bounces), .def = "false",
+     .help = "Our own bounces, if the route filter:reports leads them to this listener, pass its milters, checks and content filter "
+             "(Postfix: internal_mail_filter_classes). A bounce that they refuse is lost."},
     {.path = "ingress.listeners[].filtered", .type = CONF_BOOL, LISTENER(filtered), .def = "false",
      .help = "Here a content filter returns mail. It has been checked already: no filter, milter, rule about content, alias or copy applies "
              "again (Postfix: content_filter=, receive_override_options). Only for kind private."},

@@ -54,11 +54,12 @@ static bool ask(struct check_context *x)
 {
     struct dead_end *d = x->state;
     const struct mail_address *a = &x->question->to->path;
-    /* Aliases and hosted domains take other ways than that of the address. */
-    if (x->verdict.n_mailboxes > 0 || a->kind != MAIL_ADDRESS_DOMAIN || x->found.listed == PR_DOMAIN_HOSTED)
+    /* Aliases take other ways than that of the address. */
+    if (x->verdict.n_mailboxes > 0 || a->kind != MAIL_ADDRESS_DOMAIN)
         return true;
     pr_buf_clear(&d->domain);
-    pr_mail_domain_normalize(a->domain, &d->domain);
+    const char *hosted = x->found.listed == PR_DOMAIN_HOSTED ? x->lookups->config->ingress.hosted.route : NULL;
+    pr_mail_domain_normalize(hosted != NULL ? pr_slice_str(hosted) : a->domain, &d->domain);
     (void)pr_transport_search(&d->search, x->lookups->tables, x->lookups->config, PR_SEARCH_RECIPIENT, a->text, on_searched, x);
     return judge(x);
 }

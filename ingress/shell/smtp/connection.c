@@ -190,7 +190,7 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
                                         .content_filter = c->listener->content_filter, .checks = c->listener->checks.rules,
                                         .holder = ing_check_holder(&c->checks.context),
                                         .submitted = ing_session_submits(c->session), .utf8 = ing_session_utf8(c->session),
-                                        .filtered = c->listener->conf->filtered, .own_report = is_own_report(c)};
+                                        .filtered = c->listener->conf->filtered, .own_report = !c->listener->conf->check_bounces && is_own_report(c)};
     if (!ing_stages_open(c->upload, &origin) || !ing_checks_open(&c->checks, origin.own_report)) {
         do_abort(c);
         return ING_SPOOL_MEMORY;

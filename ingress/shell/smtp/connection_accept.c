@@ -46,6 +46,15 @@ static unsigned may_forward(const struct connection *c)
            (pr_cidrs_contain(l->xclient_networks, l->n_xclient_networks, &c->client.addr) ? (unsigned)MAIL_XCLIENT : 0);
 }
 
+/* Counts the connection of a client that is known. False: it is over a limit. */
+static bool enter_limits(const struct connection *c)
+{
+    struct pr_conf_listener at = *c->listener->conf;
+    if (c->client.trusted && at.max_connections_per_trusted_client > 0)
+        at.max_connections_per_client = at.max_connections_per_trusted_client;
+    return ing_limits_enter(c->worker->shared->limits, &at, c->client.has_addr ? &c->client.addr : NULL);
+}
+
 bool ing_connection_stand_in(void *data, const struct mail_forwarded *client, struct ing_peer *ret)
 {
     struct connection *c = data;
@@ -65,8 +74,8 @@ bool ing_connection_stand_in(void *data, const struct mail_forwarded *client, st
     c->client.certificate_verified = false; /* the certificate is the proxy's */
     pr_buf_clear(&c->client.fingerprints);
     set_address_text(c);
-    bool fits = ing_limits_enter(c->worker->shared->limits, l, &c->client.addr);
     c->client.trusted = pr_conf_listener_trusts(c->policy->config, l, &c->client.addr);
+    bool fits = enter_limits(c);
     ing_checks_renew(&c->checks);
     *ret = (struct ing_peer){
         .address = pr_slice_str(c->client.addr_text),
@@ -127,7 +136,7 @@ static void begin(struct connection *c)
     const struct policy_listener *l = c->listener;
     set_address_text(c);
     c->client.trusted = is_local(c) || (c->client.has_addr && pr_conf_listener_trusts(c->policy->config, l->conf, &c->client.addr));
-    bool fits = ing_limits_enter(w->shared->limits, l->conf, c->client.has_addr ? &c->client.addr : NULL);
+    bool fits = enter_limits(c);
     if (!fits && l->conf->max_connections_per_client == 0 && ing_limits_most(l->conf) < l->conf->max_connections)
         pr_descriptors_complain(w->shared->log);
     enum pr_listener_tls tls = pr_conf_listener_tls(c->policy->config, l->conf);

@@ -32,6 +32,8 @@ def tables_of(b):
         {"name": "owners", "type": "pcre", "entries": ["/^sales@/ bob,ann"]},
         {"name": "down", "type": "socketmap", "servers": [f"unix:{b.dir}/none"], "query": "owners"},
         {"name": "users", "type": "pcre", "entries": ["/^(?!nobody)[a-z]+@/ x"]},
+        {"name": "hosted", "entries": ["hosted.example x"]},
+        {"name": "transports", "entries": ["moved@hosted.example error:5.1.6 Moved"]},
         {"name": "repairs", "type": "regexp", "entries": ["/^RCPT TO:<'(.*)'>/ RCPT TO:<$1>"]},
     ]
 
@@ -45,8 +47,11 @@ def server():
     users.add(b, f"{b.dir}/users", "ann", "secret")
     Path(b.dir, "all").write_text("/^Subject: pills/ REJECT\n")
     Path(b.dir, "own").write_text("/^Received: from [^\\n]*(.*\\(Office\\) with.*)/ REPLACE Received: from hidden$1\n")
+    Path(b.dir, "mark").write_text("/^Auto-Submitted:/ PREPEND X-Checked: yes\n")
     listeners = {
         "main": {},
+        "few": {"max_connections_per_client": 1, "max_connections_per_trusted_client": 2},
+        "bounces": {"kind": "private", "check_bounces": True, "checks": {"header": [f"{b.dir}/mark"]}},
         "users": {"kind": "submission", "received": {"login": True}},
         "broken": {"kind": "submission", "sender_owners": ["down"]},
         "hidden": {"received": {"client": False}, "checks": {"header": []}},
@@ -71,6 +76,7 @@ def server():
         "auth": {"users": f"{b.dir}/users", "sender_login": "reject", "sender_owners": ["owners"]},
         "own_recipients": ["users"],
         "checks": {"header": [f"{b.dir}/all"]},
+        "hosted": {"tables": ["hosted"], "route": "ours.example"},
         "mail_name": "Office",
         "command_filter": "repairs",
         "trusted_certificates": ["friends"],
@@ -84,10 +90,11 @@ def server():
     }
     with Filter(b.ports["back"]) as b.filter:
         routes = [
+            {"domain": "filter:reports", "via": f"[127.0.0.1]:{b.ports['bounces']}"},
             {"domain": "filter:scan", "via": f"[127.0.0.1]:{b.filter.port}"},
             {"domain": "ours.example", "via": f"[{MX}]:{b.smtp_port}"},
         ]
-        b.start(config={"tables": tables, "ingress": ingress, "routes": routes})
+        b.start(config={"tables": tables, "ingress": ingress, "routes": routes, "routing": {"recipient_tables": ["transports"]}})
         yield b
         b.close()
 
@@ -211,6 +218,25 @@ def test_a_listener_with_other_settings(server):
         c.ehlo()
         c.expect("MAIL FROM:<s@src.example> SIZE=200000", 552)
     assert server.sink.one("nobody@ours.example").header.startswith(b"Received: from unknown (")
+
+
+def test_trusted_clients_have_their_own_connection_limit(server):
+    clients = [connect(server, "few", source=source, helo=None) for source in [NAMED] * 2 + ["127.0.0.1"] * 3]
+    assert [c.greeting.code for c in clients] == [220, 421, 220, 220, 421]
+    for c in clients:
+        c.close()
+
+
+def test_bounces_pass_the_checks_of_their_listener(server):
+    with connect(server, "main") as c:
+        c.message("returned@src.example", "u@none.example", mail())
+    assert b"X-Checked: yes" in server.sink.one("returned@src.example").header
+
+
+def test_an_error_transport_refuses_a_hosted_recipient(server):
+    with connect(server, "main", source=NAMED) as c:
+        c.envelope("s@src.example", ["here@hosted.example"])
+        assert c.expect("RCPT TO:<moved@hosted.example>", 550).enhanced == "5.1.6"
 
 
 def test_soft_bounce():
