@@ -3,6 +3,7 @@
 import json
 import os
 import time
+from pathlib import Path
 
 import pytest
 import yaml
@@ -106,6 +107,7 @@ def test_replay(b):
     assert [(g["count"], g["provider"], g["old"]["action"], g["new"]["action"]) for g in answer["groups"]] == [
         (2, "google", "bounce", "wait 10m (sender)"), (1, "google", "retry", "bounce")]
     told = replay(b, rules, "--limit", "1")
-    assert told.returncode == 0 and "; rule seven" in told.stdout and "1  in other groups" in told.stdout
+    shown = (Path(__file__).parents[3] / "docs/send/replies.md").read_text().split("212  ")[1].split("```")[0]
+    assert told.returncode == 0 and shown in told.stdout and "1  in other groups" in told.stdout
     assert replay(b, [{**RULE, "host": "other.example"}]).returncode == 3
     assert replay(b, [{**RULE, "sample": "550 other"}]).returncode == 1

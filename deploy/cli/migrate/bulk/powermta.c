@@ -23,7 +23,7 @@ static const struct advice powermta_advice[] = {
      "not converted: list the clients that may relay in ingress.trusted_networks"},
     {"smtp-user require-auth allow-unencrypted-plain-auth", MIGRATION_NOT_POSSIBLE,
      "not converted: see ingress.auth, and add logins with `postrider passwd set`"},
-    {"smtp-server-tls-* allow-starttls", MIGRATION_NOT_POSSIBLE, "not converted: set ingress.tls"},
+    {"smtp-server-tls-* allow-starttls", MIGRATION_NOT_POSSIBLE, "not converted: set tls of the listener"},
     {"process-x-virtual-mta process-x-job", MIGRATION_NOT_POSSIBLE,
      "not converted: trusted networks may use this field; may_set of a listener or login changes that"},
     {"retain-x-* jobid-header", MIGRATION_NOT_POSSIBLE, "not converted: see ingress.header_fields"},

@@ -10,7 +10,7 @@ struct toml {
     struct pr_buf text;
 };
 
-static char peek(const struct toml *t) { return t->rest.len == 0 ? '\n' : t->rest.ptr[0]; }
+static char peek(const struct toml *t) { return (char)(t->rest.len == 0 ? '\n' : t->rest.ptr[0]); }
 
 static char advance(struct toml *t)
 {
