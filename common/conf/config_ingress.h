@@ -98,7 +98,7 @@ struct pr_conf_listener {
     char *tls_client_ca; /* NULL: clients are not asked for a certificate */
     bool tls_1_3;        /* TLS 1.3 or later only */
     bool tls_1_2;        /* TLS 1.2 at most */
-    bool tls_client_order;
+    bool tls_client_order, tls_tickets;
     char *tls_ciphers, *tls_curves, *tls_client_ca_dir; /* NULL: not set */
     char *milter_daemon_name;                           /* NULL: that of the ingress */
     enum pr_listener_auth auth; /* use pr_conf_listener_auth, which resolves AUTO */

@@ -223,11 +223,12 @@ static void add_host(struct pr_slice host, struct pr_buf *out)
     pr_buf_add(out, host);
 }
 
-/* Rewrites TRANSPORT:NEXTHOP of Postfix's transport(5) as a value of `via`. */
-static void from_postfix(const struct pr_config *c, struct pr_slice value, bool is_smtp, struct pr_buf *out)
+/* Rewrites TRANSPORT:NEXTHOP of Postfix's transport(5) as a value of `via`. protocol: of that TRANSPORT in routes, or NULL. */
+static void from_postfix(const struct pr_config *c, struct pr_slice value, const char *protocol, struct pr_buf *out)
 {
     struct pr_slice hop, kind = pr_slice_cut(value, ':', &hop), port;
-    if (hop.ptr != NULL && (is_smtp || kind.len == 0 || pr_slice_eq_str(kind, "smtp") || pr_slice_eq_str(kind, "relay"))) {
+    kind = protocol != NULL ? pr_slice_str(protocol) : kind;
+    if (hop.ptr != NULL && (kind.len == 0 || pr_slice_eq_str(kind, "smtp") || pr_slice_eq_str(kind, "relay"))) {
         add_host(hop.len == 0 ? PR_SLICE_LIT("mx") : hop, out);
     } else if (pr_slice_eq_str(kind, "lmtp") && !pr_slice_starts(hop, PR_SLICE_LIT("unix:"))) {
         hop = pr_slice_from(hop, pr_slice_starts(hop, PR_SLICE_LIT("inet:")) ? 5 : 0);
@@ -238,6 +239,8 @@ static void from_postfix(const struct pr_config *c, struct pr_slice value, bool 
             pr_buf_printf(out, "lmtp:%.*s%s", PR_SLICE_ARG(hop), hop.ptr[hop.len - 1] == ']' ? ":24" : "");
     } else if (pr_slice_eq_str(kind, "lmtp") && hop.len > 5 && hop.ptr[5] != '/') {
         pr_buf_printf(out, "lmtp:unix:%s/%.*s", c->routing.socket_directory, PR_SLICE_ARG(pr_slice_from(hop, 5)));
+    } else if (pr_slice_eq_str(kind, "lmtp")) {
+        pr_buf_printf(out, "lmtp:%.*s", PR_SLICE_ARG(hop));
     } else {
         add_host(value, out);
     }
@@ -296,14 +299,16 @@ int pr_config_transport_read(const struct pr_config *c, struct pr_slice value, s
     value = pr_slice_from(value, pr_conf_is_transport(value) ? sizeof PR_TRANSPORT_PREFIX - 1 : 0);
     const struct pr_conf_route *r = named(c, pr_slice_cut(value, ':', &hop));
     bool is_smtp = r != NULL && !pr_route_kind(r)->final;
-    if (r != NULL && (hop.len == 0 || !is_smtp)) {
+    bool is_lmtp = r != NULL && !is_smtp && !pr_route_kind(r)->agent &&
+                   (pr_slice_starts(hop, PR_SLICE_LIT("inet:")) || pr_slice_starts(hop, PR_SLICE_LIT("unix:")) || pr_slice_starts(hop, PR_SLICE_LIT("[")));
+    if (r != NULL && (hop.len == 0 || !(is_smtp || is_lmtp))) {
         pr_buf_str(out, r->domain);
         return PR_OK;
     }
     struct pr_buf found = {0};
-    from_postfix(c, value, is_smtp, &text);
+    from_postfix(c, value, is_smtp ? "smtp" : is_lmtp ? "lmtp" : NULL, &text);
     int rc = read_hop(c, pr_buf_slice(&text), value, &found);
-    if (rc == PR_OK && is_smtp && (r->has_own || r->has_limits))
+    if (rc == PR_OK && r != NULL && (r->has_own || r->has_limits))
         pr_buf_printf(out, "%s:", r->domain);
     pr_buf_add(out, pr_buf_slice(&found));
     pr_buf_fini(&found);

@@ -329,6 +329,10 @@ int pr_tls_server_make(const struct pr_tls_server_options *o, struct pr_tls_ctx 
             rc = tune(c, ctx, &o->algorithms, o->client_ca_dir, reterr_text);
         if (rc != 0)
             return rc;
+        if (o->no_tickets) {
+            SSL_CTX_set_options(ctx, SSL_OP_NO_TICKET);
+            SSL_CTX_set_num_tickets(ctx, 0);
+        }
         if (o->require_client)
             SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
         else if (o->ask_client || o->client_ca_dir != NULL)

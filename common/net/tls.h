@@ -35,6 +35,7 @@ struct pr_tls_server_options {
     bool require_client;       /* the handshake fails without a certificate that a client CA has signed */
     const char *client_ca_pem; /* asks clients for a certificate, but also accepts none or an invalid one; NULL: does not ask */
     bool tls_1_3;              /* TLS 1.3 only */
+    bool no_tickets;
     const char *client_ca_dir; /* like client_ca_pem, a directory with hashed names */
     struct pr_tls_algorithms algorithms;
 };

@@ -34,7 +34,7 @@ extern const struct table_ops pr_table_text_ops, pr_table_cidr_ops, pr_table_pcr
     pr_table_cdb_ops, pr_table_lmdb_ops, pr_table_mysql_ops, pr_table_pgsql_ops, pr_table_ldap_ops,
     pr_table_redis_ops, pr_table_http_ops, pr_table_socketmap_ops, pr_table_saslauthd_ops, pr_table_ldap_login_ops,
     pr_table_introspection_ops, pr_table_jwks_ops, pr_table_tcp_ops, pr_table_static_ops, pr_table_combined_ops,
-    pr_table_sqlite_file_ops;
+    pr_table_sqlite_file_ops, pr_table_pcre_on_loop_ops;
 extern const struct table_ops pr_table_passwd_ops;
 
 /* A table of lines has one spelling for a domain, so that mail to xn--bcher-kva.example finds a line that has

@@ -44,6 +44,8 @@ void pr_table_notes_fini(struct pr_table_notes *n);
 /* Reads a whole table to check it, then frees it. notes: empty at the start. PR_E*: the table cannot be used at all,
  * and they say why. Any thread. */
 PR_MUST_USE int pr_table_check(const struct pr_conf_table *conf, struct pr_table_notes *notes);
+/* The same without asking a server. */
+PR_MUST_USE int pr_table_check_offline(const struct pr_conf_table *conf, struct pr_table_notes *notes);
 /* True: one of the table's settings is wrong or cannot be read, so that every look-up fails. Notes say which. */
 bool pr_table_is_lost(const struct pr_config *config, const struct pr_conf_table *conf, struct pr_table_notes *notes);
 /* Calls the function for each entry of a table of lines whose keys are names (inline, text); does nothing for others.

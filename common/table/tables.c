@@ -16,6 +16,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/map.h"
+#include "common/base/scan.h"
 #include "common/base/timerq.h"
 #include "common/sys/clock.h"
 #include "common/net/filewatch.h"
@@ -440,7 +441,9 @@ static void open_table(struct pr_tables *t, struct table *x, const struct pr_con
 {
     x->owner = t;
     x->conf = conf;
-    x->ops = ops_of(conf);
+    /* The deliverer cannot wait for rewrite.generic. */
+    bool at_once = pr_name_listed(pr_slice_str(conf->name), t->config->rewrite.maps[MAIL_MAP_GENERIC].tables, t->config->rewrite.maps[MAIL_MAP_GENERIC].n);
+    x->ops = at_once && pr_conf_table_has_patterns(conf) ? &pr_table_pcre_on_loop_ops : ops_of(conf);
     if (x->ops->remote != NULL && t->inbox == NULL) {
         t->inbox = pr_inbox_new(t->loop, on_remote, t);
         t->handles++;
@@ -510,17 +513,20 @@ struct pr_tables *pr_tables_new(uv_loop_t *loop, struct pr_config *config)
     return t;
 }
 
-int pr_table_check(const struct pr_conf_table *conf, struct pr_table_notes *notes)
+static int check(const struct pr_conf_table *conf, bool online, struct pr_table_notes *notes)
 {
     void *source = NULL;
     const struct table_ops *ops = ops_of(conf);
     int rc = source_open(conf, &source, notes);
-    if (rc == 0 && ops->remote != NULL)
+    if (rc == 0 && ops->remote != NULL && online)
         pr_remote_try(source, notes);
     if (rc == 0)
         source_close(ops, source);
     return rc;
 }
+
+int pr_table_check(const struct pr_conf_table *conf, struct pr_table_notes *notes) { return check(conf, true, notes); }
+int pr_table_check_offline(const struct pr_conf_table *conf, struct pr_table_notes *notes) { return check(conf, false, notes); }
 
 void pr_tables_on_report(struct pr_tables *t, pr_table_report_fn fn, void *data)
 {

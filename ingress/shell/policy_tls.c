@@ -70,7 +70,7 @@ static uint64_t hash_texts(const struct texts *t, const struct policy_listener *
 {
     uint64_t h = pr_hash(pr_buf_slice(&t->client_ca), l->conf->tls_1_3 ? 2 : 1);
     const char *const settings[] = {l->conf->tls_ciphers, l->conf->tls_curves, l->conf->tls_client_ca_dir};
-    h += (uint64_t)l->conf->tls_1_2 << 1 | l->conf->tls_client_order;
+    h += (uint64_t)l->conf->tls_tickets << 2 | (uint64_t)l->conf->tls_1_2 << 1 | l->conf->tls_client_order;
     for (size_t i = 0; i < PR_ARRAY_LEN(settings); i++)
         h = pr_hash(pr_slice_str(settings[i]), h + i);
     for (size_t i = 0; i < t->n; i++)
@@ -83,6 +83,7 @@ static bool make(struct policy_listener *l, const struct pr_config *c, const str
     struct pr_tls_identity ids[IDENTITIES_MAX];
     struct pr_tls_server_options o = {.identities = ids,
                                       .n_identities = t->n,
+                                      .no_tickets = !l->conf->tls_tickets,
                                       .client_ca_dir = l->conf->tls_client_ca_dir,
                                       .algorithms = {l->conf->tls_ciphers, l->conf->tls_curves, l->conf->tls_1_2, l->conf->tls_client_order},
                                       .tls_1_3 = l->conf->tls_1_3,

@@ -41,6 +41,7 @@ static const struct conf_lost_rule rules[] = {
     {"ingress.listeners[].name", I, CONF_LOST_DEFAULT, DEFAULT},
     {"ingress.listeners[].tls.certificate", 0, CONF_LOST_FILE, NO_CERTIFICATE},
     {"ingress.listeners[].tls.key", 0, CONF_LOST_FILE, NO_CERTIFICATE},
+    {"ingress.listeners[].tls.client_ca_dir", 0, CONF_LOST_FILE, "no certificate can be checked with it"},
     {"ingress.listeners[].tls.client_ca", 0, CONF_LOST_FILE, "this listener has no TLS"},
     {"ingress.listeners[].", 0, CONF_LOST_PART, NO_LISTENER},
     {"ingress.certificates[].certificate", 0, CONF_LOST_FILE, NO_CERTIFICATE},

@@ -53,6 +53,8 @@
      .help = "Whose preference selects the cipher (Postfix: tls_preempt_cipherlist)."},
     {.path = "ingress.listeners[].tls.curves", .type = CONF_STRING, LISTENER(tls_curves), .max = 4000, .def_help = "OpenSSL's",
      .help = "Groups for the key exchange, such as X25519:prime256v1 (Postfix: tls_eecdh_auto_curves)."},
+    {.path = "ingress.listeners[].tls.tickets", .type = CONF_BOOL, .flags = CONF_F_RARE, LISTENER(tls_tickets), .def = "true",
+     .help = "Let clients resume TLS sessions with tickets (false in Postfix: tls_ssl_options = NO_TICKET)."},
     {.path = "ingress.listeners[].tls.client_ca_dir", .type = CONF_PATH, LISTENER(tls_client_ca_dir),
      .help = "Like client_ca, but a directory prepared with `openssl rehash` (Postfix: smtpd_tls_CApath)."},
     {.path = "ingress.listeners[].milter_daemon_name", .type = CONF_STRING, LISTENER(milter_daemon_name), .max = 255, .def_help = "ingress.milter_daemon_name",

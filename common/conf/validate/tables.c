@@ -167,9 +167,9 @@ static void check_generic(const struct conf_check *k)
     const struct pr_config *c = k->c;
     for (size_t i = 0; i < c->rewrite.maps[MAIL_MAP_GENERIC].n; i++)
         for (size_t j = 0; j < c->n_tables; j++)
-            if (c->tables[j].name != NULL && c->tables[j].type != PR_TABLE_INLINE && c->tables[j].type != PR_TABLE_TEXT &&
+            if (c->tables[j].name != NULL && !takes[c->tables[j].type].entries && c->tables[j].type != PR_TABLE_TEXT &&
                 strcmp(c->tables[j].name, c->rewrite.maps[MAIL_MAP_GENERIC].tables[i]) == 0)
-                conf_error(k->report, place(k, "rewrite.generic", NULL), "a table of type inline or text",
+                conf_error(k->report, place(k, "rewrite.generic", NULL), "a table of type inline, text, static, pcre or regexp",
                            "table %s is too slow for this", c->tables[j].name);
 }
 

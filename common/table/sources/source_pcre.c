@@ -58,3 +58,4 @@ void pr_table_pcre_values(const struct pr_conf_table *conf, pr_table_value_fn fn
 }
 
 const struct table_ops pr_table_pcre_ops = {.open = open_pcre, .find = find_pcre, .close = close_pcre};
+const struct table_ops pr_table_pcre_on_loop_ops = {.on_loop = true, .open = open_pcre, .find = find_pcre, .close = close_pcre};

@@ -217,7 +217,7 @@ static void check_table(const struct pr_config *c, const struct pr_conf_table *t
 {
     struct judging j = {.config = c, .table = t, .access = decides_access(c, t->name), .fn = fn, .data = data};
     struct pr_table_notes notes = {0};
-    int rc = pr_table_is_lost(c, t, &notes) ? PR_EPARSE : pr_table_check(t, &notes);
+    int rc = pr_table_is_lost(c, t, &notes) ? PR_EPARSE : offline ? pr_table_check_offline(t, &notes) : pr_table_check(t, &notes);
     struct pr_slice rest = pr_buf_slice(&notes.text), line;
     struct pr_buf text = {0};
     while (rest.len > 0) {
@@ -391,8 +391,6 @@ void cli_check_files(const struct pr_config *c, enum cli_check_scope scope, stru
         struct adding a = {c, &c->tables[i], e};
         const char *file = c->tables[i].file;
         bool within = file == NULL && c->tables[i].n_servers == 0;
-        if (offline && c->tables[i].type != PR_TABLE_TEXT && c->tables[i].type != PR_TABLE_CIDR && c->tables[i].type != PR_TABLE_PCRE)
-            continue;
         if (within || (!inline_only && (file == NULL || is_there(file))))
             check_table(c, &c->tables[i], offline, add_message, &a);
     }

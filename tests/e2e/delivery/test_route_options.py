@@ -30,7 +30,7 @@ ingress:
       address: "127.0.0.1:%(tuned)s"
       auth: optional
       tls: {certificate: %(cert)s, key: %(key)s, max_version: TLSv1.2, ciphers: "AES256+AESGCM:CHACHA20", cipher_order: client,
-            curves: prime256v1, client_ca_dir: %(dir)s/ca}
+            curves: prime256v1, tickets: false, client_ca_dir: %(dir)s/ca}
 queue: {retry: [1h]}
 rewrite: {recipient_delimiter: +}
 delivery:
@@ -50,7 +50,8 @@ routing: {recipient_tables: [transport], socket_directory: %(dir)s}
 tables:
   - name: transport
     entries: ["own@dest.example own:", "hop@dest.example own:[127.0.0.2]:%(mx)s", "slow@dest.example slow:", "hang@dest.example slow:",
-              "slow@hop.example slow:[127.0.0.2]:%(mx)s", "strict@dest.example strict:", "six@dest.example six:", "strict@tls.example strict:",
+              "slow@hop.example slow:[127.0.0.2]:%(mx)s", "strict@dest.example strict:", "six@dest.example six:",
+              "store@dest.example store:unix:private/lmtp", "strict@tls.example strict:",
               "new@tls.example new:", "chacha@tls.example chacha:", "box@dest.example lmtp:unix:private/lmtp",
               "wrapped.example wrapped:[localhost]:%(wrapped)s"]
   - {name: policies, entries: ["table.example encrypt protocols=!SSLv3:!TLSv1.2 ciphers=high exclude=MD5"]}
@@ -66,6 +67,7 @@ routes:
   - {domain: "transport:new", via: mx, tls: {min_version: TLSv1.3}}
   - {domain: "transport:chacha", via: mx, tls: {ciphers: CHACHA20}}
   - {domain: "transport:wrapped", via: mx, tls: {implicit: true}, credentials_table: other}
+  - {domain: "transport:store", via: "lmtp:unix:%(dir)s/other", ehlo: store.test.example}
   - {domain: relayed.example, via: "[localhost]:%(relay)s"}
   - {domain: clear.example, via: "[localhost]:%(clear)s"}
   - {domain: named.example, via: "lmtp:[localhost]:%(lmtp)s"}
@@ -101,8 +103,8 @@ def b(request):
     request.addfinalizer(b.close)
     b.relay = relay
     b.start(config=yaml.safe_load(CONFIG % {
-        "dir": b.dir, "cert": cert, "key": key, "main": b.listen_port, "tuned": b.tuned, "auth": auth, "mx": b.smtp_port, "relay": relay.port,
-        "wrapped": relay.tls_port, "clear": relay.plain_port, "lmtp": b.named.port}))
+        "dir": b.dir, "cert": cert, "key": key, "main": b.listen_port, "tuned": b.tuned, "auth": auth, "mx": b.smtp_port,
+        "relay": relay.port, "wrapped": relay.tls_port, "clear": relay.plain_port, "lmtp": b.named.port}))
     return b
 
 
@@ -159,7 +161,7 @@ def test_listener_tls_and_dovecot_by_name(b, fresh):
     with Smtp(("127.0.0.1", b.tuned)) as c:
         c.starttls(context)
         c.ehlo()
-        assert c.sock.cipher()[:2] == (CHACHA, "TLSv1.2")
+        assert c.sock.cipher()[:2] == (CHACHA, "TLSv1.2") and not c.sock.session.has_ticket
         c.expect(b"AUTH PLAIN " + base64.b64encode(b"\0ann\0secret-a"), 235)
         c.message("ann@src.example", fresh, mail())
     header = b.sink.one(fresh).header
@@ -180,11 +182,13 @@ def test_logins_by_sender(b):
     assert attempt(b, "a@clear.example")["status"] == "deferred"
     assert attempt(b, "bad@relayed.example", sender="bad@one.example")["status"] == "deferred"
     assert attempt(b, "good@relayed.example", sender="ann@one.example")["status"] == "delivered"
+    assert Cli(b).ok("config", "diff") == ""
     assert "secret-" not in Cli(b).ok("config", "show") + b.log("deliverer").text()
 
 
 def test_mailbox_servers(b):
-    b.submit(["box@dest.example", "a@named.example"])
+    b.submit(["box@dest.example", "a@named.example", "store@dest.example"])
+    assert b.mailboxes.one("store@dest.example").session.helo == "store.test.example"
     b.mailboxes.one("box@dest.example")
     b.named.one("a@named.example")
 
@@ -197,7 +201,8 @@ def test_explain(b):
 def test_mistakes(b, tmp_path):
     for text, words in (
         ("delivery: {tls_ciphers: aNULL, tls_curves: round}", ["no usable cipher", "curve is unknown"]),
-        ("routes: [{domain: a.example, via: mx, credentials_table: x, tls: {mode: dane, key: /k}}]", ['no table "x"', "DNSSEC", "a key without"]),
+        ("routes: [{domain: a.example, via: mx, credentials_table: x, tls: {mode: dane, key: /k}}]",
+         ['no table "x"', "DNSSEC", "a key without"]),
         ("ingress: {policy_services: [{name: p}]}", ["an address or a command"])):
         (tmp_path / "c.yaml").write_text(text)
         r = Cli(b).run("config", "check", "-c", f"{tmp_path}/c.yaml", config=False)

@@ -11,7 +11,6 @@ import pytest
 
 from harness.directories import Tables
 from harness.milter_talk import send
-from harness.wait import wait_until
 
 # A pattern, then keys. Some match and some do not.
 PATTERNS = r"""
@@ -71,7 +70,8 @@ def test_combined_tables(tmp_path):
     compare(t, "pipe", pipe, "klm")
     compare(t, "union", f"unionmap:{{{pipe},{b},static:all}}", "klmv")
     assert t.get("first", "k") == "v1" and t.fails("first", "m")
-    assert set(t.run("table", "query", "random", *"k" * 60).stdout.split()) == {"k", "x", "y"}
+    assert [f"{tmp_path}/gone" in t.run("config", "check", *o).stdout for o in ([], ["--offline"])] == [True, False]
+    assert {w for _ in range(6) for w in t.run("table", "query", "random", *"k" * 6).stdout.split()} == {"k", "x", "y"}
 
 
 class Echo(socketserver.StreamRequestHandler):
@@ -111,7 +111,8 @@ def test_sqlite_file(tmp_path):
     assert said == "O'Neil@x.example\ta@x.example, b@x.example\n"
     (tmp_path / "t.cf").write_text(head + "table = alias\nselect_field = goto\nwhere_field = name\nadditional_conditions = AND goto > 'a'")
     assert t.get("t", "o'neil") == "b"
-    for text, words in ((query + "expansion_limit = 1", "expansion_limit"), (query.replace("alias", "x"), "no such table"), ("query = SELECT '%s'", "no dbpath")):
+    for text, words in ((query + "expansion_limit = 1", "expansion_limit"), (query.replace("alias", "x"), "no such table"),
+                        ("query = SELECT '%s'", "no dbpath")):
         (tmp_path / "t.cf").write_text(text)
         assert words in t.fails("t", "o'neil")
 
@@ -134,12 +135,13 @@ def test_in_the_ingress(box, tmp_path):
     database(tmp_path / "db", ("a@dest.example", "old@dest.example"))
     box.start(config={
         "ingress": {"checks": {"header": [f"regexp:{tmp_path}/checks"]}},
-        "rewrite": {"virtual_aliases": ["pattern", "both"]},
+        "rewrite": {"virtual_aliases": ["pattern", "both"], "generic": ["outside"]},
         "tables": [{"name": "pattern", "type": "regexp", "entries": ["!/^[a-z]+@/ odd@dest.example"]},
                    {"name": "db", "type": "sqlite", "file": f"{tmp_path}/t.cf", "cache": {"ttl": "0s"}},
+                   {"name": "outside", "type": "regexp", "entries": ["/^(.*)@src/ $1@outside.example"]},
                    {"name": "both", "type": "union", "tables": ["db"]}]})
     assert [send(box, content=b"Subject: %s\r\n\r\nx\r\n" % s).code for s in (b"a bet", b"alphabet", b"fair bet")] == [550, 250, 250]
     box.sink.wait("old@dest.example", 2)
     database(tmp_path / "db", ("a@dest.example", "new@dest.example"))
     assert send(box) == 250
-    wait_until(lambda: box.sink.all("new@dest.example"))
+    assert box.sink.one("new@dest.example").sender == "s@outside.example"
