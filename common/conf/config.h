@@ -291,6 +291,7 @@ struct pr_config {
         char **dns_servers; /* "127.0.0.1:5353"; none: /etc/resolv.conf */
         size_t n_dns_servers;
         bool dns_trusted; /* the servers validate DNSSEC, and their AD bit is believed */
+        bool dane_unsigned_mx;
         uint16_t smtp_port; /* for MX delivery; 25 */
         bool ipv4, ipv6;
         bool native_hosts; /* the system's resolver finds next hops in brackets */

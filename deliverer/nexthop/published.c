@@ -11,6 +11,9 @@ static bool has_domain(const struct dlv_published *p)
     return p->lookup->route.by_mx && pr_mail_domain_valid(p->lookup->name, false);
 }
 
+/* Whoever forges the MX records can name a host with TLSA records of their own, so these must not replace a policy. */
+static bool is_forgeable(const struct dlv_published *p) { return p->lookup->route.by_mx && !p->lookup->mx_secure; }
+
 /* The policy is not fetched if TLSA records decide for all hosts. */
 static bool needs_policy(const struct dlv_published *p)
 {
@@ -18,7 +21,7 @@ static bool needs_policy(const struct dlv_published *p)
     if (p->sts == NULL || !has_domain(p))
         return false;
     for (size_t i = 0; i < r->n_targets; i++)
-        if (!dlv_tlsa_decides(p->tlsa[r->targets[i].host].state))
+        if (is_forgeable(p) || !dlv_tlsa_decides(p->tlsa[r->targets[i].host].state))
             return true;
     return r->failed;
 }
@@ -102,8 +105,9 @@ static void find_tlsa(struct dlv_published *p, size_t host)
     const struct dlv_lookup *l = p->lookup;
     struct dlv_tlsa *t = &p->tlsa[host];
     const char *alias = l->aliases[host];
+    bool counts = !is_forgeable(p) || (p->unsigned_mx && p->settings->mode == PR_TLS_DANE);
     t->of = p;
-    if (l->route.hosts[host].n_addrs == 0 || (l->route.by_mx && !l->mx_secure) || (!l->secure[host] && alias == NULL))
+    if (l->route.hosts[host].n_addrs == 0 || !counts || (!l->secure[host] && alias == NULL))
         return;
     p->open++;
     if (l->secure[host])
@@ -155,7 +159,9 @@ struct dlv_tls_choice dlv_published_choose(const struct dlv_published *p, size_t
 {
     const struct dlv_sts_ask *a = &p->policy;
     bool named = a->state == DLV_STS_FOUND && pr_sts_allows(&a->policy, pr_slice_str(p->lookup->route.hosts[host].name));
-    return dlv_tls_choose(&(struct dlv_tls_facts){.mode = p->settings->mode, .mx_secure = p->lookup->mx_secure, .tlsa = p->tlsa[host].state,
+    bool enforced = dlv_tls_binds(&(struct dlv_tls_facts){.sts = a->state, .sts_mode = a->policy.mode});
+    enum dlv_tlsa_state tlsa = is_forgeable(p) && enforced ? DLV_TLSA_UNSIGNED : p->tlsa[host].state;
+    return dlv_tls_choose(&(struct dlv_tls_facts){.mode = p->settings->mode, .mx_secure = p->lookup->mx_secure, .tlsa = tlsa,
                                                   .sts_asked = p->asked_policy, .sts = a->state, .sts_mode = a->policy.mode, .names_host = named,
                                                   .dns_failed = a->dns_failed, .fault = a->fault, .why = a->why});
 }

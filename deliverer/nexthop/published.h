@@ -22,6 +22,7 @@ struct dlv_tlsa {
 struct dlv_published {
     const struct dlv_lookup *lookup; /* it has ended */
     const struct pr_conf_tls *settings;
+    bool unsigned_mx; /* delivery.dane_unsigned_mx */
     bool dane, reports;
     struct dlv_sts *sts;      /* NULL: MTA-STS does not apply */
     void (*done)(void *data); /* may be called before dlv_published_start returns */

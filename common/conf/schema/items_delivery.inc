@@ -17,6 +17,9 @@
      .help = "none: never; opportunistic: when the host offers it, with any certificate, otherwise without TLS; required: no "
              "mail without TLS; verified: like required, and the certificate must be valid for the host; dane: as the TLSA "
              "records of the host say, and opportunistic if it has none; dane-only: no mail to hosts without such records."},
+    {.path = "delivery.dane_unsigned_mx", .type = CONF_BOOL, FIELD(delivery.dane_unsigned_mx), .def = "false",
+     .help = "In mode dane, use the TLSA records of a signed host even if the domain's MX records are unsigned, unless the domain enforces "
+             "MTA-STS (Postfix: smtp_tls_dane_insecure_mx_policy = dane)."},
     {.path = "delivery.tls_ca_file", .type = CONF_PATH, FIELD(delivery.tls_ca_file), .def_help = "the system's",
      .help = "PEM file with the trusted certificate authorities."},
     {.path = "delivery.tls_ca_dir", .type = CONF_PATH, FIELD(delivery.tls_ca_dir),

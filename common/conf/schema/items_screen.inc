@@ -20,7 +20,7 @@
                               "remembers the clients that have passed. Results: ignore: only log it. enforce: refuse all recipients. "
              "drop: 521, and close."),
     {.path = "ingress.screen.tables", .type = CONF_STRING, .flags = CONF_F_LIST, FIELDS(ingress.screen.tables, ingress.screen.n_tables), .max = 16,
-     .help = "Permanent lists of client networks: names of cidr tables with the values permit, reject or dunno (Postfix: "
+     .help = "Permanent lists of client networks: names of cidr or tcp tables with the values permit, reject or dunno (Postfix: "
              "postscreen_access_list). Trusted networks are always permitted."},
     {.path = "ingress.screen.denied", .type = CONF_ENUM, FIELD(ingress.screen.then[PR_SCREEN_DENIED]), .def = "drop", .choices = "off|ignore|enforce|drop",
      .help = "For clients that those lists reject (postscreen_denylist_action)."},

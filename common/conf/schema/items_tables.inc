@@ -133,7 +133,7 @@
     {.path = "rewrite.generic", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(rewrite.maps[MAIL_MAP_GENERIC].tables, rewrite.maps[MAIL_MAP_GENERIC].n), .max = 64, .def_help = "none",
      .help = "Replace addresses in mail that leaves by SMTP, in envelope and header, by one other: hides names that are valid "
-             "only inside your network (Postfix: smtp_generic_maps). Tables of type inline or text."},
+             "only inside your network (Postfix: smtp_generic_maps). Tables of type inline, text, static, pcre or regexp."},
     {.path = "rewrite.always_bcc", .type = CONF_STRING, FIELD(rewrite.always_bcc), .max = 320, .def_help = "none",
      .help = "Address that gets a copy of all incoming mail (Postfix: always_bcc). No bounce is sent if a copy cannot be delivered."},
     {.path = "rewrite.sender_bcc", .type = CONF_STRING, .flags = CONF_F_LIST,

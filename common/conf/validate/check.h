@@ -69,6 +69,13 @@ static inline const struct conf_origin *origin(const struct conf_check *k, const
     return pr_conf_origin_find(&conf_impl(k->c)->origins, pr_conf_report_item(k->report, path), element);
 }
 
+/* Does the file set it, even if to a value that cannot be used? */
+static inline bool is_written(const struct conf_check *k, const char *path, const void *element)
+{
+    return origin(k, path, element) != NULL ||
+           pr_conf_was_refused(&conf_impl(k->c)->origins, pr_conf_report_item(k->report, path), element);
+}
+
 static inline struct conf_mark place(const struct conf_check *k, const char *path, const void *element)
 {
     const struct conf_origin *o = origin(k, path, element);

@@ -5,7 +5,7 @@
 
 static void check_pair(const struct conf_check *k, const char *of_certificate, const char *of_key, const void *element)
 {
-    bool certificate = origin(k, of_certificate, element) != NULL, key = origin(k, of_key, element) != NULL;
+    bool certificate = is_written(k, of_certificate, element), key = is_written(k, of_key, element);
     if (certificate != key)
         error_at(k, place(k, key ? of_key : of_certificate, element), "certificate and key go together",
                  key ? "a key without its certificate" : "a certificate without its key");

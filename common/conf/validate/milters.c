@@ -24,12 +24,14 @@ static void check_service(const struct conf_check *k, const struct pr_conf_milte
 {
     struct conf_mark at = place(k, "ingress.policy_services[].command", m);
     const char *program = m->n_command > 0 ? m->command[0] : NULL;
-    if ((origin(k, "ingress.policy_services[].address", m) != NULL) == (m->n_command > 0))
+    if (is_written(k, "ingress.policy_services[].address", m) == is_written(k, "ingress.policy_services[].command", m))
         error_at(k, place(k, "ingress.policy_services", m),
                  "address: \"inet:127.0.0.1:10023\", or command: [/usr/bin/policyd-spf]",
                  "a policy server needs either an address or a command");
     else if (m->address != NULL && m->address[0] != '\0')
         check_address(k, "ingress.policy_services[].address", m);
+    else if (m->n_command == 0 && at.line > 0)
+        error_at(k, at, "like [/usr/bin/policyd-spf]", "the command is empty");
     else if (program != NULL && program[0] != '/')
         error_at(k, at, "begin it with /", "\"%s\" is not an absolute path", program);
     else if (program != NULL && access(program, X_OK) != 0)

@@ -172,6 +172,7 @@ void dlv_hop_tls_discover(struct conn *c, const struct dlv_lookup *l, void (*the
                                           .sts = h->base.sts ? c->w->sts : NULL,
                                           .done = on_published,
                                           .data = c};
+    h->published.unsigned_mx = c->set->config->delivery.dane_unsigned_mx;
     dlv_published_start(&h->published);
 }
 

@@ -330,6 +330,7 @@ static enum mail_outcome try_hosts(struct trial *t)
         fact(t, "fault", "%.*s%s", PR_SLICE_ARG(r->verdict.text), maybe_bogus ? "; a wrong DNSSEC signature looks like this too" : "");
     t->published = (struct dlv_published){.lookup = &t->lookup, .settings = t->base.tls, .dane = t->base.dane, .reports = t->base.dane || t->base.sts,
                                           .sts = t->base.sts ? t->sts : NULL, .done = on_done, .data = t};
+    t->published.unsigned_mx = t->o->config->delivery.dane_unsigned_mx;
     dlv_published_start(&t->published);
     await(t);
     if (!r->failed)

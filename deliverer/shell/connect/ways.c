@@ -70,7 +70,8 @@ static uint64_t mark_general(const struct pr_config *c)
 {
     const char *const texts[] = {c->delivery.ehlo != NULL ? c->delivery.ehlo : c->hostname, c->delivery.tls_ca_dir, c->delivery.tls_certificate,
                                  c->delivery.tls_key, c->delivery.tls_ciphers, c->delivery.tls_mandatory_ciphers, c->delivery.tls_curves};
-    const bool flags[] = {c->delivery.tls_1_3, c->delivery.tls_mandatory_1_3, c->delivery.tls_1_2, c->delivery.native_hosts};
+    const bool flags[] = {c->delivery.tls_1_3, c->delivery.tls_mandatory_1_3, c->delivery.tls_1_2, c->delivery.native_hosts,
+                          c->delivery.dane_unsigned_mx};
     uint64_t h = pr_hash(pr_slice(flags, sizeof flags), 0);
     for (size_t i = 0; i < PR_ARRAY_LEN(texts); i++)
         add_text(&h, texts[i]);

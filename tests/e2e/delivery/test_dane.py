@@ -5,6 +5,7 @@ from harness.box import SIGHUP, Box
 from harness.cli import Cli
 from harness.postfix import Postfix
 from harness.published import World
+from harness.reload import reload
 from harness.sink import DEFAULT_EXTENSIONS
 from harness.smtp import mail
 from harness.tls import server_context
@@ -63,6 +64,9 @@ def w():
     for name in ("hosted", "hosted.unsigned", "by-policy.unsigned", "a.secure", "named.secure"):
         w.dns.mx(f"{name}.example", (10, "mx.hoster.example", None))
     w.policy("by-policy.unsigned.example", mx="*.hoster.example")
+    for name, host in {"fits": "ee", "misfits": "wrong", "forged": "ee"}.items():
+        w.dns.mx(f"{name}.unsigned.example", (10, f"mx.{host}.example", None))
+    w.policy("forged.unsigned.example", mx="*.hoster.example")
     w.dns.mx("hosted-dane.example", (10, "dane.hoster.example", None))
     s["b.secure"] = w.domain("b.secure.example")
     s["relay"] = w.host("relay.example", None)
@@ -224,3 +228,12 @@ def test_nothing_is_asked_unless_it_is_turned_on(box):
     box.write_config({"delivery": {"tls": "dane"}})
     r = Cli(box).run("config", "check")
     assert r.returncode == 1 and "delivery.dns.trusted" in r.stdout + r.stderr
+
+
+def test_signed_host_behind_unsigned_mx(w):
+    reload(w.box, {"delivery": {"dane_unsigned_mx": True}})
+    try:
+        assert w.send("user@fits.unsigned.example")["cert"] == "verified"
+        assert [w.send(f"user@{n}.unsigned.example")["status"] for n in ("misfits", "forged")] == ["deferred"] * 2
+    finally:
+        reload(w.box, {})

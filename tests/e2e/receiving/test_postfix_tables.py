@@ -64,14 +64,14 @@ def test_combined_tables(tmp_path):
         {"name": "pipe", "type": "pipe", "tables": ["a", "b"]},
         {"name": "union", "type": "union", "tables": ["pipe", "b", "c"]},
         {"name": "first", "type": "first", "tables": ["a", "gone", "c"]},
-        {"name": "random", "type": "random", "entries": ["x", "y"]}])
+        {"name": "random", "type": "random", "entries": ["x", "z"]}])
     b = "regexp:{{/^[kv](.?)/ p$1}}"
     pipe = f"pipemap:{{inline:{{k=v1,l=w}},{b}}}"
     compare(t, "pipe", pipe, "klm")
     compare(t, "union", f"unionmap:{{{pipe},{b},static:all}}", "klmv")
     assert t.get("first", "k") == "v1" and t.fails("first", "m")
     assert [f"{tmp_path}/gone" in t.run("config", "check", *o).stdout for o in ([], ["--offline"])] == [True, False]
-    assert {w for _ in range(6) for w in t.run("table", "query", "random", *"k" * 6).stdout.split()} == {"k", "x", "y"}
+    assert {w for _ in range(6) for w in t.run("table", "query", "random", *"k" * 6).stdout.split()} == {"k", "x", "z"}
 
 
 class Echo(socketserver.StreamRequestHandler):

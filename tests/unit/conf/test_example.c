@@ -241,6 +241,7 @@ static void test_example_is_complete(void **state)
     read_file(EXAMPLES "consumers.yaml", &text);
     read_file(EXAMPLES "local.yaml", &text);
     read_file(EXAMPLES "routes.yaml", &text);
+    read_file(EXAMPLES "transports.yaml", &text);
     read_file(EXAMPLES "reports.yaml", &text);
     read_file(EXAMPLES "tls.yaml", &text);
     read_file(EXAMPLES "suppression.yaml", &text);

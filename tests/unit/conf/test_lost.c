@@ -103,6 +103,10 @@ static const struct {
     {"delivery.tls_policies[].certificate", "delivery.tls_policies[].key", "/nonexistent/k"},
     {"feedback.unsubscribe.certificate", "feedback.unsubscribe.key", "/nonexistent/k"},
     {"feedback.unsubscribe.key", "feedback.unsubscribe.certificate", "/nonexistent/c"},
+    {"delivery.tls_certificate", "delivery.tls_key", "/nonexistent/k"},
+    {"delivery.tls_key", "delivery.tls_certificate", "/nonexistent/c"},
+    {"routes[].tls.certificate", "routes[].tls.key", "/nonexistent/k"},
+    {"routes[].tls.key", "routes[].tls.certificate", "/nonexistent/c"},
     {"tables[].file", "tables[].type", "text"},
     {"delivery.tls_policies[].key", "delivery.tls_policies[].certificate", "/nonexistent/c"},
 };
@@ -128,6 +132,7 @@ static void write_group(const struct conf_item *parent, const struct conf_item *
         const struct conf_item *item = &pr_conf_schema.items[i];
         bool leads = contains(item, lost);
         bool required = parent != NULL && conf_item_is_required(item);
+        required |= strcmp(item->path, "ingress.policy_services[].address") == 0 && strcmp(pr_conf_item_key(lost), "command") != 0;
         const char *given = partner(lost, item);
         if (!pr_conf_item_is_child(item, parent) || (item != lost && !leads && !required && given == NULL))
             continue;

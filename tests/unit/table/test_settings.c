@@ -45,7 +45,7 @@ static void test_files_of_postfix(void **state)
     assert_int_equal(s.timeout_ms, 2000);
     assert_int_equal(s.domains.n, 2);
     assert_int_equal(s.expansion_limit, 3);
-    assert_string_equal(read_cf("query = x\nselect_field = y\n", &a, &s, said), ":2: warning: select_field: is not known");
+    assert_string_equal(read_cf("query = x\ntls_ciphers = y\n", &a, &s, said), ":2: warning: tls_ciphers: is not known");
     assert_string_equal(s.servers[0].host, "localhost");
     assert_string_equal(read_cf("scope = all\n", &a, &s, said), ":1: scope: sub, one or base");
     assert_string_equal(read_cf("hosts\n", &a, &s, said), ":1: hosts: has no value");
