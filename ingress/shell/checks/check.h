@@ -71,7 +71,7 @@ struct check {
     bool (*ask)(struct check_context *x);
     /* Nobody waits any more: it must not call x->resume. */
     void (*abort)(struct check_context *x);
-    /* The content begins. own_report: it is a DSN of ours. False: no memory for it. */
+    /* The content begins. own_report: it is a DSN of ours that passes no filter. False: no memory for it. */
     bool (*open)(struct check_context *x, bool own_report);
     /* The message is accepted. False: the check has ended the upload, and the queue does not get it. */
     bool (*commit)(struct check_context *x, const struct mail_envelope *envelope);

@@ -185,13 +185,15 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
     if (status != ING_SPOOL_OK)
         return status;
     set_upload(c, ing_upload_open(c->worker->spool, c, size_bytes));
+    bool own_report = is_own_report(c);
     const struct stage_origin origin = {.policy = c->policy, .lookups = c->lookups, .listener = c->listener->conf->name,
                                         .proxy_filter = c->listener->proxy_filter, .client = pr_slice_str(c->client.addr_text),
                                         .content_filter = c->listener->content_filter, .checks = c->listener->checks.rules,
                                         .holder = ing_check_holder(&c->checks.context),
                                         .submitted = ing_session_submits(c->session), .utf8 = ing_session_utf8(c->session),
-                                        .filtered = c->listener->conf->filtered, .own_report = !c->listener->conf->check_bounces && is_own_report(c)};
-    if (!ing_stages_open(c->upload, &origin) || !ing_checks_open(&c->checks, origin.own_report)) {
+                                        .filtered = c->listener->conf->filtered, .own_report = own_report,
+                                        .unchecked = own_report && !c->listener->conf->check_bounces};
+    if (!ing_stages_open(c->upload, &origin) || !ing_checks_open(&c->checks, origin.unchecked)) {
         do_abort(c);
         return ING_SPOOL_MEMORY;
     }

@@ -17,7 +17,7 @@ bool ing_stages_open(struct upload *u, const struct stage_origin *origin)
     if (origin->submitted && (c->dkim.n_keys > 0 || origin->holder != NULL ||
                               !pr_customers_has_none(origin->lookups->worker->customers, CUST_DOMAIN)))
         ing_upload_hash(u, (enum dkim_canon)c->dkim.body_canon);
-    if (!origin->own_report)
+    if (!origin->unchecked)
         ing_upload_filter(u, origin->content_filter);
     for (size_t i = 0; i < STAGE_NR; i++)
         if (types[i]->open != NULL && !types[i]->open(u, origin))

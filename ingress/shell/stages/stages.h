@@ -19,7 +19,8 @@ struct stage_origin {
     bool submitted;                 /* the client may relay */
     bool utf8;                      /* addresses may hold UTF-8 */
     bool filtered;                  /* the message returns from a content filter */
-    bool own_report;                /* we wrote it; it quotes what a filter may have refused */
+    bool own_report;                /* we wrote it */
+    bool unchecked;                 /* such a report passes no filter, because it quotes what one may have refused */
 };
 
 /* Call before the first byte. What the envelope of the commit points to is then borrowed until the upload has ended.

@@ -33,7 +33,7 @@ static struct upload_checks *of(struct stage *s) { return pr_container_of(s, str
 
 static bool on_open(struct upload *u, const struct stage_origin *origin)
 {
-    if (origin->checks == NULL || origin->own_report)
+    if (origin->checks == NULL || origin->unchecked)
         return true;
     struct upload_checks *c = pr_new(struct upload_checks);
     ing_stage_join(&c->stage, u, &ing_stage_checks);

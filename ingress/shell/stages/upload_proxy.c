@@ -103,7 +103,7 @@ static void on_free(struct stage *s)
 
 static bool on_open(struct upload *u, const struct stage_origin *origin)
 {
-    if (origin->proxy_filter == NULL || origin->own_report)
+    if (origin->proxy_filter == NULL || origin->unchecked)
         return true;
     if (!ing_upload_reserve(u))
         return false;
