@@ -106,26 +106,26 @@ static size_t choose_rows(struct run *r)
     sched_stats_ranking_sort(&r->ranking, n);
     for (size_t i = 0; i < n; i++)
         (void)row_named(r, r->ranking.groups[i]->key);
-    return r->detailed == 0 ? r->ranking.n : n;
+    return n;
 }
 
 /* Lets the second pass seek the tenants or sources that it needs. */
 static void narrow_detail(struct run *r, size_t n_groups)
 {
     enum stats_dimension d = r->ranking.owned_by;
-    r->owners = (struct stats_ranking){.grouped = 1U << d, .owned_by = d};
     if (d != STATS_TENANT && d != STATS_SOURCE)
         return;
-    for (size_t i = 0; i < n_groups; i++) {
+    for (size_t i = 0; r->detailed != 0 && i < n_groups; i++) {
         const struct stats_group *g = r->ranking.groups[i];
         struct stats_names names = sched_stats_group_names(r->q->grouped, g->key);
-        if (r->detailed != 0 && row_of(r, names, 0) == row_of(r, names, r->detailed))
+        if (row_of(r, names, 0) == row_of(r, names, r->detailed))
             continue;
         if (g->shared)
             return;
         names.of[d] = g->owner;
         sched_stats_ranking_add(&r->owners, &names, 0);
     }
+    sched_stats_ranking_sort(&r->owners, SIZE_MAX);
     struct pr_slice *wanted = pr_arena_alloc(&r->owners.arena, (r->owners.n + 1) * sizeof *wanted);
     for (size_t i = 0; i < r->owners.n; i++)
         wanted[i] = r->owners.groups[i]->owner;
@@ -139,6 +139,8 @@ static void on_ranked(void *data, const struct stats_names *names, struct pr_sli
 {
     struct run *r = data;
     sched_stats_ranking_add(&r->ranking, names, sched_stats_figures_weight(figures, r->sort));
+    if (r->detailed == 0) /* then "(other)" is summed, so all are needed again */
+        sched_stats_ranking_add(&r->owners, names, 0);
 }
 
 static void on_total(void *data, const struct stats_names *names, struct pr_slice figures)
@@ -249,6 +251,7 @@ static int plan(struct run *r)
     bool is_narrow = depth == cube->n || (filtered >> STATS_TENANT & 1) != 0;
     r->ranking =
         (struct stats_ranking){.grouped = q->grouped, .owned_by = is_narrow ? STATS_TEXT : cube->dimensions[depth]};
+    r->owners = (struct stats_ranking){.grouped = 1U << r->ranking.owned_by, .owned_by = r->ranking.owned_by};
     return 0;
 }
 

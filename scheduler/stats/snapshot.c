@@ -103,11 +103,23 @@ int sched_stats_snapshot_close(struct stats_snapshot *s, int rc)
 struct reading {
     const struct stats_scan *scan;
     struct stats_names names;
+    size_t wanted, wanted_at; /* the next of the scan's names, and where a key has it; 0: all cells are wanted */
 };
+
+static bool is_wanted(struct reading *r, struct pr_slice key)
+{
+    struct pr_slice rest, name = pr_slice_cut(pr_slice_from(key, r->wanted_at), '\0', &rest);
+    int order = 1;
+    while (r->wanted < r->scan->n_wanted && (order = pr_slice_cmp(r->scan->wanted[r->wanted], name)) < 0)
+        r->wanted++;
+    return order == 0;
+}
 
 static bool pass_on(void *data, struct stats_cell cell)
 {
     struct reading *r = data;
+    if (r->wanted_at != 0 && !is_wanted(r, cell.key))
+        return true;
     if (!sched_stats_key_read(cell.key, &r->names))
         return false;
     if (matches(r->scan->filter, &r->names))
@@ -136,6 +148,7 @@ static int scan_segment(struct stats_snapshot *s, const struct stats_scan *scan,
         if (seeks)
             prefix.of[sched_stats_cubes[scan->cube].dimensions[depth]] = scan->wanted[i];
         sched_stats_key(scan->cube, &prefix, depth + seeks, &s->key);
+        r.wanted_at = scan->wanted != NULL && !seeks ? s->key.len : 0;
         PR_TRY(sched_stats_read_segment(s->zero, segment->serial, pr_buf_slice(&s->key), pass_on, &r));
     }
     return 0;

@@ -42,7 +42,7 @@ PR_MUST_USE int sched_stats_snapshot_close(struct stats_snapshot *s, int rc);
 struct stats_scan {
     unsigned cube;
     const struct stats_filter *filter; /* that of the selection, or a narrower one */
-    /* A hint: only cells with these distinct names in the first dimension that is not filtered are needed. NULL: all.
+    /* A hint: only cells with these ascending names in the first dimension that is not filtered are needed. NULL: all.
      */
     const struct pr_slice *wanted;
     size_t n_wanted;

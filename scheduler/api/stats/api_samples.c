@@ -75,26 +75,28 @@ static void commit(struct node *n, struct stats_cells *cells, struct pr_http_res
         pr_json(&out->body, J_OBJECT(NULL, J_UINT("added", cells->n)), J_END_LINE);
 }
 
-void sched_api_stats_samples(void *data, const struct pr_http_request *req, struct pr_http_response *out)
+static void add_all(struct node *n, const json_t *body, uint64_t now_s, struct pr_http_response *out)
 {
-    struct stats_selection of;
     struct stats_tally t = {0};
-    struct pr_config *c = sched_node_config(data);
-    bool allowed = c->statistics.sample_data;
-    pr_config_unref(c);
-    if (!allowed) {
-        pr_http_error(out, 409, "no_sample_data", "only a sandbox accepts made-up figures: see statistics.sample_data");
-        return;
-    }
-    json_t *body =
-        sched_stats_request(data, req, &of, out) == NULL ? NULL : sched_api_read_json(req, "samples backoffs", out);
-    if (body == NULL)
-        return;
-    const char *wrong = read_body(body, of.now_s, &t);
+    const char *wrong = read_body(body, now_s, &t);
     if (wrong != NULL)
         pr_http_error(out, 400, "bad_sample", "%s", wrong);
     else
-        commit(data, &t.cells, out);
+        commit(n, &t.cells, out);
     sched_stats_tally_fini(&t);
+}
+
+void sched_api_stats_samples(void *data, const struct pr_http_request *req, struct pr_http_response *out)
+{
+    struct stats_selection of;
+    json_t *body = sched_api_read_json(req, "samples backoffs", out);
+    if (body == NULL)
+        return;
+    struct pr_config *c = sched_node_config(data);
+    if (!c->statistics.sample_data)
+        pr_http_error(out, 409, "no_sample_data", "only a sandbox accepts made-up figures: see statistics.sample_data");
+    else if (sched_stats_request(data, req, &of, out) != NULL)
+        add_all(data, body, of.now_s, out);
+    pr_config_unref(c);
     json_decref(body);
 }

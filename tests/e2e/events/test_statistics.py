@@ -4,6 +4,7 @@ import csv
 import io
 import time
 
+import jsonschema
 import pytest
 from harness.box import SIGHUP, Box
 from harness.cli import Cli
@@ -99,6 +100,15 @@ def test_back_offs_are_remembered(box):
     [span] = wait_until(lambda: box.api.get(STATS + "/backoffs", provider="big")["backoffs"], 60, "the back-off")
     assert began - 1 <= span["from"] < span["to"] and span["reason"].endswith("IP address <ip>")
     assert not box.api.get(STATS + "/backoffs", provider="another")["backoffs"]
+
+
+@pytest.mark.parametrize("path, query", [("", {"group": "tenant", "step": "auto"}), ("/refusals", {}), ("/backoffs", {})])
+def test_answers_are_as_documented(box, path, query):
+    doc = box.api.get("/api/v1/openapi.json")
+    schema = doc["paths"][STATS + path]["get"]["responses"]["200"]["content"]["application/json"]["schema"]
+    for part in doc["components"]["schemas"].values():
+        part.update(additionalProperties=False, required=list(part.get("properties", ())))
+    jsonschema.validate(box.api.get(STATS + path, **query), {**schema, "components": doc["components"]})
 
 
 def test_turned_on_later_they_count_the_log_and_outlast_it():

@@ -79,9 +79,9 @@ class Site(Cluster):
 
     def give_feedback(self, sent):
         link = re.search(rb"List-Unsubscribe:\s*<https://u\.ours\.example(/[^>]+)>", sent.header)[1].decode()
-        assert web(self.web, "POST", link, CLICK)[0] == 200
-        self.submit("fbl@loops.example", complaint(sent.content), sender="loop@dest.example", source=STRANGER)
-        self.submit(sent.sender, status(sent.rcpts[0], "failed", "5.1.1"), sender="", source=STRANGER)
+        wait_until(lambda: web(self.web, "POST", link, CLICK)[0] == 200, 60, "the unsubscribe")
+        holds(lambda: self.submit("fbl@loops.example", complaint(sent.content), sender="loop@dest.example", source=STRANGER))
+        holds(lambda: self.submit(sent.sender, status(sent.rcpts[0], "failed", "5.1.1"), sender="", source=STRANGER))
         for figure in ("unsubscribed", "complained", "bounced_later"):
             self.books.note(sent.rcpts[0], figure)
 
@@ -124,7 +124,7 @@ def run(c, rng):
         c.kill(victim)
         c.run(victim)
         c.wait_ready([victim])
-        c.wait_spread()
+        c.wait_leaders(60)
     wait_until(lambda: not c.messages(), 150, "the queue is empty")
     c.wait_equal()
 
