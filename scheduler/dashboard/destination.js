@@ -4,7 +4,8 @@ import { $, ago, all, attempt, facts, h, moment, number, open, plural, replaceTa
 import { mergeDestination, stateTag } from './overview.js';
 
 const stopName = s => s[s.scope];
-const stopText = s => s.destination === '*' ? 'All mail' : s.scope === 'destination' ? s.destination : `${s.scope[0].toUpperCase()}${s.scope.slice(1)} ${stopName(s)}`;
+const ofTenant = s => s.scope === 'campaign' && s.tenant ? ` of ${s.tenant}` : '';
+const stopText = s => s.destination === '*' ? 'All mail' : s.scope === 'destination' ? s.destination : `${s.scope[0].toUpperCase()}${s.scope.slice(1)} ${stopName(s)}${ofTenant(s)}`;
 const stopEnds = s => s.until_ms ? `in ${span(s.until_ms - Date.now())}` : 'when resumed';
 
 /* An override is a suspension of limits, with others in their place. */
@@ -28,7 +29,7 @@ function stopForm(stop, named, after, ...fields) {
   const form = h('form', { class: 'act', onsubmit: e => {
     e.preventDefault();
     const f = new FormData(form);
-    const body = stop ? { action: 'resume', [stop.scope]: stopName(stop) } : { action: 'suspend', ...named(f), for_s: Number(f.get('for')) || null };
+    const body = stop ? { action: 'resume', ...stop.tenant && { tenant: stop.tenant }, [stop.scope]: stopName(stop) } : { action: 'suspend', ...named(f), for_s: Number(f.get('for')) || null };
     attempt(form, said, async () => {
       const text = await changeStop({ ...body, reason: f.get('reason') });
       setTimeout(after, 400);
@@ -106,7 +107,7 @@ function showStop(s) {
   if (s.limits) { open(stopText(s), limitFacts(s), limitForm(s, null, () => $('drawer').close())); return; }
   const { form, said } = stopForm(s, null, () => $('drawer').close());
   form.append(said);
-  open(stopText(s), facts([['Ends', stopEnds(s)], ['Since', moment(s.since_ms)], ['By', s.by], ['Reason', s.reason]]), form);
+  open(stopText(s), facts([['Slowed to', s.rate], ['Except', s.except], ['Ends', stopEnds(s)], ['Since', moment(s.since_ms)], ['By', s.by], ['Reason', s.reason]]), form);
 }
 
 export function askStop() {
@@ -120,9 +121,9 @@ export function askStop() {
 
 /* Every node knows them all. */
 export function drawStops(list, box, panel) {
-  const map = new Map(list.map(s => [`${s.scope} ${stopName(s)}`, s]));
+  const map = new Map(list.map(s => [`${s.scope} ${stopName(s)}${ofTenant(s)}`, s]));
   const rows = [...map.values()].map(s => h('tr', {},
-    h('td', { class: 'full' }, h('button', { class: 'link', type: 'button', 'data-dest': `${s.scope} ${stopName(s)}`, onclick: () => showStop(s) }, stopText(s)), h('p', { class: 'why' }, s.limits ? `${limitText(s)}: ${s.reason}` : s.reason)),
+    h('td', { class: 'full' }, h('button', { class: 'link', type: 'button', 'data-dest': `${s.scope} ${stopName(s)}${ofTenant(s)}`, onclick: () => showStop(s) }, stopText(s)), s.rate && ` (slowed to ${s.rate})`, h('p', { class: 'why' }, s.limits ? `${limitText(s)}: ${s.reason}` : s.reason)),
     h('td', { 'data-head': 'Ends' }, stopEnds(s)), h('td', { 'data-head': 'By' }, s.by)));
   replaceTable(box, rows.length ? table('cards', [['What, and why'], ['Ends'], ['By']], rows) : '');
   panel.hidden = rows.length === 0;

@@ -108,7 +108,7 @@ const FATES = ['delivered', 'deleted', 'expired', 'bounced', 'bounced_later', 'c
 function fold(events) {
   const rows = new Map(), seen = new Set();
   for (const e of events) {
-    if (/^(replied|unsubscribed|(un)?suppressed|domain_.*)$/.test(e.event) || seen.has(`${e.id} ${e.place}`)) continue;
+    if (/^(replied|unsubscribed|(un)?suppressed|(domain|guard)_.*)$/.test(e.event) || seen.has(`${e.id} ${e.place}`)) continue;
     seen.add(`${e.id} ${e.place}`);
     if (!rows.has(e.id)) rows.set(e.id, { id: e.id, sender: e.sender, at_ms: e.received_ms, recipient_count: 0, rank: -1 });
     const m = rows.get(e.id), rank = FATES.includes(e.event) ? FATES.indexOf(e.event) : FATES.length;

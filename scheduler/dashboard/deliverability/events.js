@@ -5,7 +5,7 @@ import { cell, note, panel, words } from './panels.js';
 import { query, when } from './view.js';
 
 const PAGE = 50, REQUESTS = 5;
-const KINDS = { accepted: 'in', delivered: 'ok', deferred: 'late', unsubscribed: 'late', suppressed: '', deleted: '' };
+const KINDS = { accepted: 'in', delivered: 'ok', deferred: 'late', unsubscribed: 'late', deleted: '' };
 
 const row = e => h('tr', {}, idCell(e.id),
   h('td', { class: 'full' }, `${e.sender || '<>'} → ${e.recipient}`, note(e.reply || e.reason)),

@@ -8,7 +8,8 @@ export const panel = (id, title, tools, ...content) => h('div', { class: 'panel'
 export const note = (...text) => h('p', { class: 'why' }, ...text);
 export const cell = (head, content) => h('td', { class: 'n short', 'data-head': head }, content);
 export const words = name => name.replaceAll('_', ' ');
-const delay = ms => ms === null ? '–' : amount(ms).join(' ');
+const large = n => n < 1e8 ? number(n) : compact(n);
+const delay = ms => ms === null ? '–' : amount(ms).join('\u00a0');
 
 /* Not a plain link, because the request may need the token. */
 export function csvButton(view, name, more) {
@@ -29,9 +30,10 @@ export function totals(view, f) {
   const also = event => view.link({ events: event }, `${number(f[event])} ${event}`);
   return h('dl', { class: 'strip', id: 'totals' },
     /* Mail has no source yet when it is accepted. */
-    view.has('source') ? tile('Attempts', 'delivered,deferred,bounced', number(RATES.deferred.whole(f)), also('expired'))
-      : tile('Accepted', 'accepted', number(f.accepted), [also('suppressed'), ', ', also('expired')]),
-    tile('Delivered', 'delivered', number(f.delivered), also('unsubscribed')),
+    view.has('source') ? tile('Attempts', 'delivered,deferred,bounced', large(RATES.deferred.whole(f)), also('expired'))
+      : tile('Accepted', 'accepted', large(f.accepted), [view.link({ events: 'deleted' }, `${number(f.suppressed + f.deleted)} dropped`,
+        { title: `${number(f.suppressed)} suppressed, ${number(f.deleted)} deleted` }), ', ', also('expired')]),
+    tile('Delivered', 'delivered', large(f.delivered), also('unsubscribed')),
     Object.values(RATES).map(r => tile(r.name, r.events, marked(r, f), `${number(count(r, f))} of ${compact(r.whole(f))} ${r.unit}`, level(r, f))),
     tile('Time to delivery', 'delivered', [delay(f.p50_ms), h('small', {}, ' median')], `p95 ${delay(f.p95_ms)}, p99 ${delay(f.p99_ms)}`));
 }

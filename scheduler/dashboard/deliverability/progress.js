@@ -28,7 +28,7 @@ export async function campaignProgress(view) {
   return panel('progress', 'Progress', null, h('p', {}, h('b', {}, done), ' ', forecast(waiting, recent)),
     mini([['d', f.delivered], ['p', failed], ['a', unsent], ['rest', waiting]], whole, done),
     h('ul', { class: 'key' }, part('ok', 'delivered', `${number(f.delivered)} delivered`), part('bad', 'bounced,expired', `${number(failed)} failed`),
-      part(null, 'deleted,suppressed', `${number(unsent)} suppressed or deleted`),
+      part(null, 'deleted', `${number(unsent)} suppressed or deleted`),
       h('li', { class: 'rest' }, state.tenantOnly ? queued : h('a', { href: `#/messages?${query(view.scope)}` }, queued))));
 }
 

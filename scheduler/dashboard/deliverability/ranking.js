@@ -3,7 +3,7 @@
 import { h, number, table } from '../base.js';
 import { compact } from './charts.js';
 import { cell, csvButton, note, panel } from './panels.js';
-import { attempts, count, excess, level, marked, MARKS, RATES, sum, worstFirst } from './rates.js';
+import { attempts, count, excess, level, marked, MARKS, RATES, share, sum, worstFirst } from './rates.js';
 import { DIMENSIONS, nameOf, OTHER } from './view.js';
 
 const CANDIDATES = 100, ROWS = 12, COLUMNS = 10;
@@ -26,8 +26,9 @@ function lines(cells, dimension, rate, most) {
 function heatCell(view, rate, row, column) {
   const f = sum([...column.cells].filter(c => row.cells.has(c)).map(c => c.total)), key = { ...row.key, ...column.key };
   if (!rate.whole(f) && !count(rate, f)) return h('td', { class: 'void' }, 'no mail');
-  return h('td', { class: level(rate, f) }, view.link(key, marked(rate, f), { class: 'share', title: `${row.title} at ${column.title}` }),
-    view.link({ ...key, events: rate.events }, `${compact(count(rate, f))} of ${compact(rate.whole(f))}`, { class: 'count', title: 'Show these messages' }));
+  const unsure = level(rate, f) === 'normal' && share(rate, f) >= rate.raised;
+  return h('td', { class: unsure ? 'few' : level(rate, f) }, view.link(key, marked(rate, f), { class: 'share', title: `${row.title} at ${column.title}` }),
+    view.link({ ...key, events: rate.events }, [compact(count(rate, f)), h('span', {}, ` of ${compact(rate.whole(f))}`)], { class: 'count', title: 'Show these messages' }));
 }
 
 function moveByArrows(e) {
@@ -52,7 +53,8 @@ export async function heatMap(view) {
     h('div', { class: 'sideways' }, h('table', { class: 'heat', onkeydown: moveByArrows },
       h('thead', {}, h('tr', {}, h('th', { scope: 'col' }, 'Worst first'), columns.map(c => head(c, 'col')))),
       h('tbody', {}, rows.map(row => h('tr', {}, head(row, 'row'), columns.map(c => heatCell(view, rate, row, c))))))),
-    h('ul', { class: 'key' }, h('li', { class: 'normal' }, 'normal'), from('raised'), from('high'), h('li', { class: 'hint' }, 'A rate opens its curves, a count its messages.')));
+    h('ul', { class: 'key' }, h('li', { class: 'normal' }, 'normal'), from('raised'), from('high'), h('li', { class: 'few' }, 'too few to judge'),
+      h('li', { class: 'hint' }, 'Click a rate for its charts, or a count for its messages.')));
 }
 
 /* leading: it stands in for the heat map, so it chooses the rate. */

@@ -47,7 +47,7 @@ function riseAbove(threshold, rate, points) {
     score += count(rate, p) - threshold * rate.whole(p);
     if (score > best.score) best = { score, from, to: i + 1 };
   });
-  if (!best.score) return null;
+  if (best.score < FEW) return null;
   const after = sum(points.slice(best.to)), before = share(rate, sum(points.slice(0, best.from)));
   const ended = rate.whole(after) * rate.raised >= FEW && level(rate, after) === 'normal';
   const during = sum(points.slice(best.from, ended ? best.to : undefined));

@@ -171,6 +171,16 @@ def test_suspend_a_tenant(overview, shared):
     overview.wait("!document.querySelector('#drawer').open && !document.querySelector('#stops').innerText.includes('acme')", "gone")
 
 
+def test_resume_the_campaign_of_one_tenant(overview, shared):
+    for tenant in ("north", "south"):
+        shared.api.post("/api/v1/suspensions", {"action": "suspend", "campaign": "sale", "tenant": tenant})
+    overview.wait("['north', 'south'].every(t => document.querySelector('#stops').innerText.includes(`Campaign sale of ${t}`))")
+    overview.js("document.querySelector('[data-dest=\"campaign sale of north\"]').click()")
+    overview.js("document.querySelector('#drawer form').requestSubmit()")
+    overview.wait("!document.querySelector('#drawer').open && !document.querySelector('#stops').innerText.includes('north')", "gone")
+    assert "south" in overview.text("#stops")
+
+
 def test_find_a_message(overview, busy):
     id_ = busy["campus.example"][0]
     overview.js("document.activeElement.blur()")

@@ -242,6 +242,17 @@ def test_expected_end_and_back_offs_of_a_campaign(page, shared):
     assert "cannot be estimated" in page.text("#progress")
 
 
+def test_dropped_mail_is_found(page, shared):
+    shared.api.post("/api/v1/suspensions", {"action": "suspend", "destination": "later.example"})
+    queue_id = shared.submit("gone@later.example")
+    shared.api.post("/api/v1/actions", {"action": "delete", "ids": [queue_id]})
+    wait_until(lambda: shared.api.get("/api/v1/stats")["total"]["deleted"], 60, poll=0.2)
+    page.sign_in(TOKEN, "#/deliverability?tenant=default")
+    assert page.text("#totals .note a") == "1 dropped"
+    page.after(page.click, "#totals .note a")
+    assert [row[0] for row in page.rows("#behind")] == [queue_id]
+
+
 def test_a_tenant_sees_its_own_figures(page, shared):
     secret = Customers(shared).add_tenant("shop")["credentials"][0]["secret"]
     add(shared, {"tenant": "shop", "campaign": "spring", "delivered": 77}, {"tenant": "rival", "delivered": 5})
