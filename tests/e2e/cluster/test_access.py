@@ -23,7 +23,7 @@ from harness.wait import holds, wait_until
 
 NAME = "admin.test.example"
 TOKEN = "the-token-of-an-operator"
-ANYBODY = re.compile(r"/deliverability/[\w.]+\.(js|css)|/(\w+\.(js|css|svg))?|/(metrics|livez|readyz|startupz|schema\.json|api/v1/openapi\.json)")
+ANYBODY = re.compile(r"/((deliverability/)?[\w.]+\.(js|css|svg))?|/(metrics|livez|readyz|startupz|schema\.json|api/v1/openapi\.json)")
 
 
 def trusting(*certificates):
