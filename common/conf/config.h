@@ -266,6 +266,7 @@ struct pr_config {
         char *spool; /* folder with the socket of the ingress, and with mail that it could not take */
         struct pr_hostport address; /* an ingress on another machine; neither host nor path: the socket in spool */
         struct pr_conf_marks marks; /* may_set alone */
+        struct pr_conf_names mailq_users;
     } sendmail;
 
     struct pr_conf_queue queue;
@@ -463,6 +464,8 @@ enum pr_listener_auth pr_conf_listener_auth(const struct pr_conf_listener *l);
 /* True if missing fields are added to mail of a client that submits (that has authenticated, or may relay anywhere). */
 bool pr_conf_listener_completes(const struct pr_conf_listener *l, bool authenticated);
 bool pr_conf_listener_trusts(const struct pr_config *c, const struct pr_conf_listener *l, const struct in6_addr *addr);
+/* It refuses the clients that it does not trust. */
+bool pr_conf_listener_is_private(const struct pr_conf_listener *l);
 /* The i-th certificate of a listener, the default one first; false: there is none. The names were checked during the
  * load. */
 bool pr_conf_listener_certificate(const struct pr_config *c, const struct pr_conf_listener *l, size_t i,

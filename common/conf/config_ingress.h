@@ -7,7 +7,7 @@
 #include "common/mail/mime/marks.h"
 
 /* The purpose of a listener; decides what AUTO means in the other settings. */
-enum pr_listener_kind { PR_LISTENER_SMTP, PR_LISTENER_SUBMISSION, PR_LISTENER_SUBMISSIONS, PR_LISTENER_PRIVATE };
+enum pr_listener_kind { PR_LISTENER_SMTP, PR_LISTENER_SUBMISSION, PR_LISTENER_SUBMISSIONS, PR_LISTENER_PRIVATE, PR_LISTENER_IMPORT };
 enum pr_listener_tls {
     PR_LISTENER_TLS_AUTO,
     PR_LISTENER_TLS_NONE,
@@ -109,7 +109,8 @@ struct pr_conf_listener {
     size_t n_proxy_networks;
     unsigned max_connections;
     unsigned max_connections_per_client; /* 0: half of max_connections */
-    bool filtered;                       /* its mail comes back from a content filter */
+    bool filtered;                       /* its mail comes back from a content filter, or is imported */
+    bool imports_submitted;
     char *proxy_filter;                  /* filter that its mail passes before it is answered; NULL: none */
     struct pr_cidr *xforward_networks, *xclient_networks; /* who may use XFORWARD and XCLIENT */
     size_t n_xforward_networks, n_xclient_networks;

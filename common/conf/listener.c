@@ -4,7 +4,8 @@
  *   smtp         offered with certificate  off       ingress.trusted_networks
  *   submission   required                  required  nobody
  *   submissions  implicit                  required  nobody
- *   private      offered with certificate  off       ingress.trusted_networks, all others are refused */
+ *   private      offered with certificate  off       ingress.trusted_networks, all others are refused
+ *   import       offered with certificate  off       its own trusted_networks, all others are refused */
 #include "common/conf/config.h"
 
 static const struct pr_conf_certificate *find_certificate(const struct pr_config *c, const char *name)
@@ -61,6 +62,11 @@ static bool is_submission(const struct pr_conf_listener *l)
     return l->kind == PR_LISTENER_SUBMISSION || l->kind == PR_LISTENER_SUBMISSIONS;
 }
 
+bool pr_conf_listener_is_private(const struct pr_conf_listener *l)
+{
+    return l->kind == PR_LISTENER_PRIVATE || l->kind == PR_LISTENER_IMPORT;
+}
+
 enum pr_listener_auth pr_conf_listener_auth(const struct pr_conf_listener *l)
 {
     if (l->auth != PR_LISTENER_AUTH_AUTO)
@@ -72,6 +78,8 @@ bool pr_conf_listener_completes(const struct pr_conf_listener *l, bool authentic
 {
     if (l->complete != PR_LISTENER_COMPLETE_AUTO)
         return l->complete == PR_LISTENER_COMPLETE_ALWAYS;
+    if (l->kind == PR_LISTENER_IMPORT)
+        return false;
     return authenticated || is_submission(l) || (l->kind == PR_LISTENER_PRIVATE && !l->filtered);
 }
 

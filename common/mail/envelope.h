@@ -67,6 +67,15 @@ struct mail_timing {
     int priority; /* -9 to 9 (RFC 6710) */
 };
 
+/* Of mail that has waited in another MTA since its arrival. See import.h. */
+enum { MAIL_IMPORT_KEY_LEN = 16 };
+struct mail_imported {
+    pr_wall at;          /* 0: it has not */
+    pr_wall retry;       /* the next attempt; 0: at once */
+    bool warned;         /* of the delay */
+    struct pr_slice key; /* the queue takes one message with this key; empty: none */
+};
+
 /* What the sender wants back in every event; empty: none. See sender_data.h. */
 struct mail_sender_data {
     struct pr_slice metadata; /* a JSON object */
@@ -106,6 +115,7 @@ struct mail_envelope {
     unsigned body_canon;       /* canonicalization used for it: enum dkim_canon */
     struct pr_slice hold; /* why the message begins on hold in the queue; empty: it does not */
     struct mail_timing timing;
+    struct mail_imported imported;
     struct pr_slice verified; /* the value of our Authentication-Results field, if the message is to be sealed (RFC 8617) */
     /* Only while the event log is on. */
     struct pr_slice message_id; /* without <> */

@@ -26,6 +26,21 @@ static bool get_timing(const Postrider__Timing *p, struct mail_timing *t)
     return true;
 }
 
+static void put_imported(const struct mail_imported *m, Postrider__Timing *p)
+{
+    p->imported_ms = m->at.ms;
+    p->retry_ms = m->retry.ms;
+    p->warned = m->warned;
+    p->import_key = pb_from(m->key);
+}
+
+static bool get_imported(const Postrider__Timing *p, struct mail_imported *m)
+{
+    if (p->imported_ms != 0)
+        *m = (struct mail_imported){{p->imported_ms}, {p->retry_ms}, p->warned, pb_slice(p->import_key)};
+    return m->at.ms <= MAIL_TIME_MAX_MS && m->retry.ms <= MAIL_TIME_MAX_MS && (m->key.len == 0 || m->key.len == MAIL_IMPORT_KEY_LEN);
+}
+
 bool pr_wire_envelope_may_be_timed(struct pr_slice in)
 {
     return pr_slice_find_slice(in, PR_SLICE_LIT("\x82\x32")) != SIZE_MAX; /* the key of field 800 */
@@ -72,8 +87,9 @@ void pr_wire_envelope_encode(const struct mail_envelope *e, struct pr_buf *out)
     p.tags = pb_from(e->data.tags);
     p.lifetime_s = e->lifetime_s;
     Postrider__Timing timing = POSTRIDER__TIMING__INIT;
-    if (pr_mail_is_timed(&e->timing) || e->timing.priority != 0 || e->lifetime_s != 0) { /* see pr_wire_envelope_may_be_timed */
+    if (pr_mail_is_timed(&e->timing) || e->timing.priority != 0 || e->lifetime_s != 0 || e->imported.at.ms != 0) { /* see pr_wire_envelope_may_be_timed */
         put_timing(&e->timing, &timing);
+        put_imported(&e->imported, &timing);
         p.timing = &timing;
     }
     pr_wire_pack(&p.base, out);
@@ -125,7 +141,7 @@ int pr_wire_envelope_decode(struct pr_slice in, struct pr_arena *arena, struct m
         .data = {pb_slice(p->metadata), pb_slice(p->tags)},
         .lifetime_s = p->lifetime_s,
     };
-    return p->timing == NULL || get_timing(p->timing, &ret->timing) ? 0 : PR_EPARSE;
+    return p->timing == NULL || (get_timing(p->timing, &ret->timing) && get_imported(p->timing, &ret->imported)) ? 0 : PR_EPARSE;
 }
 
 static void put_rcpt(const struct mail_rcpt *r, Postrider__Recipient *p)

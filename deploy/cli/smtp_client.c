@@ -125,7 +125,7 @@ static int send_recipients(struct dialogue *d, const struct smtp_envelope *e)
         taken += rc == PR_OK;
         if (rc == PR_EDENIED && e->ret_refusals != NULL)
             pr_buf_add(&e->ret_refusals[i], pr_buf_slice(&d->result->reply));
-        if (rc == PR_EDENIED && (e->partial || e->verify) && d->result->code != 421)
+        if (rc == PR_EDENIED && (e->partial || e->verify || (e->skips_rejected && d->result->code / 100 == 5)) && d->result->code != 421)
             rc = PR_OK;
     }
     return rc == PR_OK && taken == 0 ? PR_EDENIED : rc;

@@ -11,6 +11,7 @@ struct smtp_envelope {
     const char *const *rcpts; /* "RCPT TO:<b@example.com>" */
     size_t n_rcpts;
     bool partial; /* refused recipients do not stop the others; otherwise one refusal stops all */
+    bool skips_rejected; /* the same for permanent refusals only */
     bool verify;  /* only ask about the recipients */
     struct pr_buf *ret_refusals; /* NULL, or one buffer for each recipient: the refusal, empty if accepted */
 };

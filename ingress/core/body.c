@@ -400,7 +400,9 @@ static void amend(struct ing_session *s)
         header_len -= take_marks(s);
         pr_mail_marks_end(tx->marks);
     }
-    if (!tx->discard && !tx->cut && s->o->filtered)
+    if (!tx->discard && !tx->cut && tx->import != NULL)
+        ing_import_read_header(s);
+    else if (!tx->discard && !tx->cut && s->o->filtered)
         header_len -= take_signers(tx);
     if (!tx->discard && !tx->cut && s->o->judges && ing_session_submits(s))
         note_author(s);

@@ -81,6 +81,8 @@ static void say_extensions(struct ing_session *s)
     if ((o->ext & MAIL_EXT_DSN) != 0)
         add_keyword(s, "DSN");
     say_timing(s);
+    if ((o->ext & MAIL_EXT_IMPORT) != 0)
+        add_keyword(s, "XIMPORT");
     /* RFC 9422 */
     add_keyword(s, "LIMITS RCPTMAX=");
     pr_buf_u64(&s->out, o->recipients_max);

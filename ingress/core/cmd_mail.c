@@ -41,6 +41,10 @@ void ing_checked_mail(struct ing_session *s, const struct ing_question *q, const
         return;
     }
     ing_tx_begin(s, from, v->n_mailboxes > 0 ? v->mailboxes[0] : who);
+    if ((s->o->ext & MAIL_EXT_IMPORT) != 0 && !ing_import_begin(s, from)) {
+        ing_tx_drop(s);
+        return;
+    }
     if (!ing_tx_reserve(s, 0)) {
         ing_refuse(s, ING_AT_MAIL, ING_R_MEMORY, who);
         ing_tx_drop(s);

@@ -473,6 +473,8 @@ struct pr_slice ing_session_client_name(const struct ing_session *s)
 
 bool ing_session_submits(const struct ing_session *s)
 {
+    if (ing_session_import(s) != NULL)
+        return s->tx->import->is[MAIL_IMPORT_SUBMITTED];
     return ing_relays(s) && (!s->o->filtered || pr_slice_ieq_str(s->forwarded.of[MAIL_FORWARD_SOURCE], "LOCAL"));
 }
 

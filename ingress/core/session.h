@@ -111,6 +111,7 @@ struct ing_options {
     const struct ing_party *party;              /* the listener; NULL: it says nothing of its mail */
     struct ing_pools pools;
     bool filtered;                 /* mail comes back from a filter, which may say by XFORWARD who submitted it */
+    bool imports_submitted;        /* with MAIL_EXT_IMPORT: all mail counts as submitted */
     const struct ing_relay *relay; /* decides who may send where; NULL: every recipient is accepted */
     unsigned asks;            /* bit (1 << stage) for each stage where the host is asked (ops.ask); 0: none, at no cost */
     bool judges;              /* the question at the end of data has `author`, for mail of clients who may relay */
@@ -177,7 +178,7 @@ enum ing_spool_status {
 };
 
 /* What the queue cannot do while it has nodes of an older version. */
-enum ing_spool_feature { ING_SPOOL_TIMES, ING_SPOOL_HOLD, ING_SPOOL_DATA };
+enum ing_spool_feature { ING_SPOOL_TIMES, ING_SPOOL_HOLD, ING_SPOOL_DATA, ING_SPOOL_IMPORT };
 
 /* What receivers judge a message by, beside its content. */
 struct ing_author {

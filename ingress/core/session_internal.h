@@ -10,6 +10,7 @@
 #include "common/base/sm.h"
 #include "common/mail/smtp/forward.h"
 #include "common/mail/mime/header.h"
+#include "ingress/core/import.h"
 #include "ingress/core/refusals.h"
 #include "ingress/core/session.h"
 
@@ -77,6 +78,7 @@ struct ing_tx {
     enum mail_body_type body;
     bool smtputf8, requiretls;
     struct mail_timing timing;
+    struct mail_import *import; /* NULL: the listener does not import; in the arena */
     uint64_t size_hint; /* SIZE=, 0 if absent */
     struct mail_rcpt *rcpts;
     size_t n_rcpts, cap_rcpts;

@@ -192,6 +192,8 @@ void ing_tx_decide_marks(struct ing_session *s)
     struct mail_marks said = tx->marks == NULL ? (struct mail_marks){0} : tx->marks->said;
     if (tx->timing.priority != 0 && said.of[MAIL_MARK_CLASS].len == 0 && ing_may_name_class(s))
         said.of[MAIL_MARK_CLASS] = pr_mail_priority_class(tx->timing.priority);
+    if (tx->import != NULL)
+        ing_import_marks(tx->import, &said);
     ing_marks_decide(&said, s->o->party, s->login.len > 0 ? &s->party : NULL, &s->o->pools, &tx->marked);
 }
 
@@ -236,6 +238,8 @@ void ing_tx_commit(struct ing_session *s)
         .timing = tx->timing,
     };
     set_origin(s, &e);
+    if (tx->import != NULL)
+        ing_import_describe(tx->import, &e);
     if (tx->marks != NULL) {
         e.data = (struct mail_sender_data){tx->marks->data.metadata, tx->marks->data.tags};
         e.placeholder = tx->marks->data.placeholder;

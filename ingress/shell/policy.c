@@ -7,6 +7,7 @@
 #include "common/conf/domain_class.h"
 #include "common/conf/overrides.h"
 #include "common/base/text.h"
+#include "common/mail/import.h"
 #include "common/sys/clock.h"
 #include "ingress/inject/metadata.h"
 #include "ingress/shell/checks/checks.h"
@@ -93,6 +94,20 @@ static void set_names(struct ing_options *o, const struct pr_config *c, const st
     o->received.shows_login = l->received_login;
 }
 
+/* Another server has accepted this mail, so limits against abuse must not refuse it. */
+static void set_import(struct ing_options *o, const struct pr_conf_listener *l)
+{
+    o->ext |= MAIL_EXT_IMPORT;
+    o->imports_submitted = l->imports_submitted;
+    if (!l->imports_submitted)
+        o->mark_fields = NULL;
+    o->line_policy = MAIL_DOT_NORMALIZE;
+    o->recipients_max = PR_MAX(o->recipients_max, (unsigned)MAIL_IMPORT_RCPTS);
+    o->errors_soft = o->errors_hard = 2 * MAIL_IMPORT_RCPTS;
+    o->command_line_max = MAIL_IMPORT_LINE_MAX;
+    o->flood_max = MAIL_IMPORT_LINE_MAX * FLOOD_LINES;
+}
+
 static void set_options(struct policy *p, struct policy_listener *l)
 {
     const struct pr_config *c = p->config;
@@ -134,6 +149,8 @@ static void set_options(struct policy *p, struct policy_listener *l)
     o->complete = pr_conf_listener_completes(l->conf, false);
     o->complete_submitted = pr_conf_listener_completes(l->conf, true);
     o->relay_by_verdict = pr_conf_rules_check_relay(c, l->conf) || pr_conf_has_domain_tables(c);
+    if (l->conf->kind == PR_LISTENER_IMPORT)
+        set_import(o, l->conf);
     l->trusted_options = l->screened_options = *o;
     l->screened_options.refuse_early_talkers = l->screened_options.pipelining = false;
     o->greet_delay_ms = GREET_DELAY_MS;

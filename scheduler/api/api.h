@@ -163,6 +163,7 @@ struct api_row {
     size_t n_groups;
     enum api_state state;
     uint64_t arrival_ms; /* for people; msg.received_ms gives the age by the queue's clock */
+    bool leased;         /* a deliverer has it, which may also be so on hold */
     uint64_t due_ms;
     uint32_t attempts;
 };

@@ -58,6 +58,21 @@ static void write_timing(struct pr_buf *b, const struct mail_timing *t)
         pr_json(b, J_INT("priority", t->priority));
 }
 
+/* Why another MTA could not take the message over as it is stored; NULL: it could. */
+static const char *why_not_exportable(const struct api_row *row)
+{
+    const struct mail_envelope *e = &row->envelope;
+    if (row->leased || row->msg.groups_unreported > 0 || e->kind != MAIL_KIND_MESSAGE)
+        return "a delivery or a bounce is in progress";
+    if (row->n_groups > 0 && pr_conf_is_filter(row->groups[0].domain))
+        return "it has yet to pass a content filter";
+    if (e->requiretls || e->body == MAIL_BODY_BINARYMIME)
+        return "it needs REQUIRETLS or BINARYMIME";
+    if (e->timing.by_mode == MAIL_BY_RETURN || (e->timing.release.ms != 0 && row->attempts == 0))
+        return "it has a release time or a deadline";
+    return e->placeholder.len > 0 ? "its unsubscribe links are made on delivery" : NULL;
+}
+
 /* The caller closes the object. */
 static void write_row(struct pr_buf *b, const struct node *n, const struct api_row *row)
 {
@@ -71,6 +86,9 @@ static void write_row(struct pr_buf *b, const struct node *n, const struct api_r
             J_STR("class", pr_mail_class_names[row->msg.class_]), J_SLICE("tenant", pr_mail_tenant_of(row->msg.tenant)),
             J_SLICE("campaign", e->campaign), J_SLICE("pool", pool_of(row)), J_SLICE("client_address", e->client_address),
             J_SLICE("client_name", e->client_name), J_SLICE("helo", e->helo), J_SLICE("protocol", e->protocol), J_SLICE_IF("envid", e->envid));
+    pr_json(b, J_IF(e->ret != MAIL_RET_DEFAULT, J_STR("ret", e->ret == MAIL_RET_FULL ? "full" : "hdrs")), J_BOOL("smtputf8", e->smtputf8),
+            J_BOOL("submitted", e->submitted), J_BOOL("delay_warned", row->msg.delay_warned || e->imported.warned),
+            J_SLICE_IF("not_exportable", pr_slice_str(why_not_exportable(row))));
     write_timing(b, &e->timing);
     pr_mail_sender_data_json(&e->data, b);
     pr_json(b, J_OPEN_ARRAY("recipients"));

@@ -87,6 +87,7 @@ int sched_api_read_row(struct node *n, uint32_t shard, const struct qread_msg *m
     ret->msg.expiry_ms += ahead;
     if (ret->due_ms != UINT64_MAX)
         ret->due_ms += ahead;
+    ret->leased = x.leased;
     ret->state = msg->held                                       ? API_HELD
                  : x.leased                                      ? API_INFLIGHT
                  : ret->due_ms <= pr_clock_now().wall.ms         ? API_READY

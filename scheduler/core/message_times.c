@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 
-enum { HELD_AGAIN_MS = 3600000 };
+enum { HELD_AGAIN_MS = 3600000, RESUMED_TRY_MS = 600000 };
 
 struct sched_times sched_times_of(const struct mail_envelope *e, uint64_t received_ms)
 {
@@ -15,6 +15,11 @@ struct sched_times sched_times_of(const struct mail_envelope *e, uint64_t receiv
     /* If it was late when it arrived, the host before us has told the sender. */
     if (e->timing.by_mode == MAIL_BY_NOTIFY && by > arrival)
         t.notify_ms = received_ms + (by - arrival);
+    /* A server that hands over its queue by plain SMTP cannot say whether it has warned. */
+    if (e->imported.warned)
+        t.warned_ms = UINT64_MAX;
+    else if (e->imported.key.len == 0 && e->imported.at.ms > arrival)
+        t.warned_ms = received_ms + (e->imported.at.ms - arrival);
     return t;
 }
 
@@ -34,13 +39,22 @@ struct sched_plan sched_times_plan(const struct sched_times *t, uint64_t now_ms,
     return (struct sched_plan){due, expiry, sched_times_by_deadline(t, now_ms, check)};
 }
 
+struct sched_plan sched_times_resume(struct sched_plan plan, const struct mail_imported *m, uint64_t now_ms)
+{
+    uint64_t retry = PR_MIN(now_ms + (m->retry.ms > m->at.ms ? m->retry.ms - m->at.ms : 0), plan.expiry_ms);
+    plan.due_ms = PR_MAX(plan.due_ms, now_ms);
+    plan.due_ms = PR_MAX(plan.due_ms, retry);
+    plan.check_ms = PR_MAX(plan.check_ms, plan.due_ms + RESUMED_TRY_MS);
+    return plan;
+}
+
 /* The sender is warned once after queue.delay_warning, and once when a deadline has passed (RFC 2852 4.1.3). */
 static struct sched_check check_delay(const struct sched_checked *m, uint64_t now_ms, uint64_t warning_ms)
 {
     const struct sched_times *t = &m->times;
     uint64_t warn_ms = PR_MAX(m->received_ms, t->release_ms) + warning_ms;
     bool early = now_ms < t->release_ms; /* a hold has moved the check */
-    bool owed = !m->warned && warning_ms != 0;
+    bool owed = !m->warned && warning_ms != 0 && warn_ms >= t->warned_ms;
     bool overdue = t->notify_ms != 0 && now_ms >= t->notify_ms && m->check_ms <= t->notify_ms;
     bool warns = !early && (overdue || (owed && now_ms >= warn_ms));
     uint64_t next = early || (owed && !warns) ? PR_MIN(warn_ms, m->expiry_ms) : m->expiry_ms;

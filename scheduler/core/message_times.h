@@ -14,6 +14,7 @@ struct sched_times {
     uint64_t release_ms;
     uint64_t return_ms, notify_ms; /* the deadline, by its mode */
     uint64_t lifetime_ms;          /* the sender's, which can only shorten the queue's */
+    uint64_t warned_ms;            /* imported mail: a delay warning that is due before this time has been sent */
 };
 struct sched_times sched_times_of(const struct mail_envelope *e, uint64_t received_ms);
 /* The earlier one of at_ms and a deadline that is still ahead of now_ms. */
@@ -25,6 +26,9 @@ struct sched_plan {
 /* For a new message. The lifetime begins with the release. warning_ms: queue.delay_warning; 0: none. */
 struct sched_plan sched_times_plan(const struct sched_times *t, uint64_t now_ms, uint64_t lifetime_ms,
                                    uint64_t warning_ms);
+
+/* The plan of an imported message, which was made for its arrival. However old it is, it gets one more attempt. */
+struct sched_plan sched_times_resume(struct sched_plan plan, const struct mail_imported *m, uint64_t now_ms);
 
 /* A message whose check is due. */
 struct sched_checked {

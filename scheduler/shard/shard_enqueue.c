@@ -255,12 +255,15 @@ static void enqueue_item(struct shard *s, const struct shard_asker *asker, const
         sched_shard_acknowledge(s, asker, no, 0);
         return;
     }
-    struct sched_times times = sched_shard_times(s, it->envelope, now.wall.ms);
+    uint64_t age_ms;
+    const struct mail_imported imported = sched_shard_imported(s, it->envelope, &age_ms);
+    uint64_t received_ms = now.wall.ms - PR_MIN(age_ms, now.wall.ms);
+    struct sched_times times = sched_shard_times(s, it->envelope, received_ms);
     struct cmd c = {.type = CMD_ENQUEUE,
                     .enqueue = {.msg_id = sched_shard_next_id(s, now.wall),
                                 .kind = it->kind,
                                 .states_kind = sched_shard_may_use(s, WIRE_LEVEL_TYPED_FRAMES),
-                                .received_ms = now.wall.ms,
+                                .received_ms = received_ms,
                                 .class_ = it->class_,
                                 .tenant = it->tenant,
                                 .pool = sched_shard_draw_sources(s, it),
@@ -275,9 +278,11 @@ static void enqueue_item(struct shard *s, const struct shard_asker *asker, const
                                 .request = sched_shard_may_use(s, WIRE_LEVEL_REQUEST) ? it->request : 0}};
     c.enqueue.request_row = c.enqueue.request != 0 && sched_shard_may_use(s, WIRE_LEVEL_ISOLATION);
     memcpy(c.enqueue.token.bytes, it->token.bytes, sizeof c.enqueue.token.bytes);
-    sched_shard_schedule(s, &times, now.wall.ms, lifetime_of(s, it), &c.enqueue, groups);
+    sched_shard_schedule(s, &times, received_ms, lifetime_of(s, it), &c.enqueue, groups);
+    if (imported.at.ms != 0)
+        sched_shard_resume(&imported, now.wall.ms, &c.enqueue);
     sched_shard_note_received(s, &c.enqueue);
-    if (!it->hold && times.release_ms == 0)
+    if (!it->hold && times.release_ms == 0 && imported.at.ms == 0)
         reserve(s, it, &c.enqueue, &w, now);
     if (sched_shard_propose(s, &c, &enqueue_ops, &w) != 0) {
         not_stored(s, &w, WIRE_ACK_INVALID, 0);
@@ -287,6 +292,13 @@ static void enqueue_item(struct shard *s, const struct shard_asker *asker, const
             hold_at_once(s, c.enqueue.msg_id);
         sched_shard_report_expanded(s, &c.enqueue, originals, n_originals);
     }
+}
+
+/* Only the home of its key can take such a message, so it does even when it is closed. */
+static bool has_import_key(struct shard *s, const struct wire_enqueue_item *it)
+{
+    uint64_t age_ms;
+    return sched_shard_imported(s, it->envelope, &age_ms).key.len > 0;
 }
 
 void sched_shard_on_enqueue(struct shard *s, const struct peer *from, const struct wire_enqueue *m, struct pr_shared *large)
@@ -300,11 +312,11 @@ void sched_shard_on_enqueue(struct shard *s, const struct peer *from, const stru
         }
         it->tenant = sched_shard_flow_tenant(s, it->tenant, it->campaign);
         enum wire_ack_status no = refusal(s, it);
-        if (s->leading && !sched_shard_takes(s, from, it))
+        if (s->leading && !sched_shard_takes(s, from, it) && !has_import_key(s, it))
             sched_shard_turn_away(s, &asker, it);
         else if (no != WIRE_ACK_OK)
             sched_shard_acknowledge(s, &asker, no, 0);
-        else if (sched_shard_ingress_is_too_old(s, from, it))
+        else if (sched_shard_ingress_is_too_old(s, from, it) || (!sched_shard_may_use(s, WIRE_LEVEL_STATISTICS) && has_import_key(s, it)))
             sched_shard_acknowledge(s, &asker, WIRE_ACK_BUSY, 0);
         else if (it->heard.len > 0)
             sched_shard_take_heard(s, &asker, it->heard);

@@ -14,6 +14,30 @@ struct sched_times sched_shard_times(struct shard *s, struct pr_slice envelope, 
     return sched_times_of(&e, received_ms);
 }
 
+struct mail_imported sched_shard_imported(struct shard *s, struct pr_slice envelope, uint64_t *ret_age_ms)
+{
+    struct mail_envelope e;
+    *ret_age_ms = 0;
+    if (!pr_wire_envelope_may_be_timed(envelope) || pr_wire_envelope_decode(envelope, &s->turn, &e) != 0)
+        return (struct mail_imported){0};
+    if (e.imported.at.ms > e.arrival.ms)
+        *ret_age_ms = e.imported.at.ms - e.arrival.ms;
+    return e.imported;
+}
+
+void sched_shard_resume(const struct mail_imported *m, uint64_t now_ms, struct cmd_enqueue *c)
+{
+    _Static_assert(sizeof c->token.bytes == MAIL_IMPORT_KEY_LEN, "the key replaces the token");
+    for (uint32_t g = 0; g < c->n_groups; g++) {
+        struct sched_plan plan = sched_times_resume((struct sched_plan){c->groups[g].due_ms, c->expiry_ms, c->check_ms}, m, now_ms);
+        c->groups[g].due_ms = plan.due_ms;
+        c->check_ms = plan.check_ms;
+    }
+    c->lasting = m->key.len > 0;
+    if (c->lasting)
+        memcpy(c->token.bytes, m->key.ptr, m->key.len);
+}
+
 uint64_t sched_shard_earliest(struct shard *s, uint64_t msg_id)
 {
     struct qread_msg msg;

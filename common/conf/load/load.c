@@ -103,6 +103,8 @@ static void derive(struct pr_config *c)
     c->admin.deliverer_socket = derive_hostport(c, &c->admin.deliverer, "deliverer");
     if (c->ingress.n_listeners == 0)
         derive_listener(c);
+    for (size_t i = 0; i < c->ingress.n_listeners; i++)
+        c->ingress.listeners[i].filtered |= c->ingress.listeners[i].kind == PR_LISTENER_IMPORT;
     derive_local(c);
     derive_forward(c);
     pr_conf_milters_derive(c);

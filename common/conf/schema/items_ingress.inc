@@ -13,12 +13,16 @@
     {.path = "ingress.listeners[].name", .type = CONF_STRING, .flags = CONF_F_KEY, LISTENER(name), .max = 32,
      .help = "Names the listener in logs and metrics. In metrics a name that came with a reload counts as other until the next start."},
     {.path = "ingress.listeners[].kind", .type = CONF_ENUM, LISTENER(kind), .def = "smtp",
-     .choices = "smtp|submission|submissions|private",
+     .choices = "smtp|submission|submissions|private|import",
      .help = "smtp: mail from everybody for our domains (port 25). submission: mail of our users, with STARTTLS and AUTH "
              "required (587). submissions: the same with TLS from the first byte (465). private: only for trusted networks; "
-             "other clients get 554. The settings below can change each of these."},
+             "other clients get 554. The settings below can change each of these. import: takes over the queue of another "
+             "mail server, without checks; only for the listener's own trusted_networks."},
+    {.path = "ingress.listeners[].submitted", .type = CONF_BOOL, LISTENER(imports_submitted), .def = "false",
+     .help = "For kind import: all mail of the other server is from your own senders. It is signed, and header fields may name its "
+             "tenant, campaign and pool."},
     {.path = "ingress.listeners[].address", .type = CONF_HOSTPORT, .flags = CONF_F_REQUIRED, LISTENER(address),
-     .help = "IP address and port. 0.0.0.0:2525 for all IPv4 addresses, [::]:2525 for IPv6 too."},
+     .help = "IP address and port. 0.0.0.0:2525 for all IPv4 addresses, [::]:2525 for IPv6 too. For kind import also unix:/path."},
     {.path = "ingress.listeners[].implicit_tls", .type = CONF_BOOL, LISTENER(implicit_tls), .def = "false",
      .help = "TLS from the first byte (RFC 8314), as on port 465; the same as tls.mode implicit."},
     SECTION("ingress.listeners[].tls", "TLS of the listener. Without a certificate STARTTLS is not offered."),
@@ -487,6 +491,10 @@
     SECTION("sendmail", "The sendmail command, for programs on this machine that send mail through it."),
     {.path = "sendmail.enabled", .type = CONF_BOOL, FIELD(sendmail.enabled), .def = "true", .reload = PR_CONF_RESTART,
      .help = "The ingress opens a socket in spool, and every user of this machine may send to any domain through it."},
+    {.path = "sendmail.mailq_users", .type = CONF_STRING, .flags = CONF_F_LIST, FIELDS(sendmail.mailq_users.names, sendmail.mailq_users.n),
+     .max = 64, .def_help = "none",
+     .help = "Users for whom mailq lists every message, with its addresses; \"*\": all users (Postfix: authorized_mailq_users). Other "
+             "users without access to the admin API see only the totals, which is enough for check_mailq."},
     {.path = "sendmail.spool", .type = CONF_PATH, FIELD(sendmail.spool),
      .def_help = "/var/spool/postrider, or <data_dir>/maildrop when data_dir is not the default", .reload = PR_CONF_RESTART,
      .help = "Directory of that socket. Mail waits here while no ingress answers (Postfix: maildrop). Users need access to it; "

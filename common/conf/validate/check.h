@@ -25,6 +25,7 @@ enum conf_phase { CONF_DECODED, CONF_INDEXED };
     ROW(pr_conf_rates_check, CONF_DECODED)                                                                             \
     ROW(pr_conf_milters_check, CONF_DECODED)                                                                           \
     ROW(pr_conf_content_check, CONF_DECODED)                                                                           \
+    ROW(pr_conf_import_check, CONF_DECODED)                                                                            \
     ROW(pr_conf_consumers_check, CONF_DECODED)                                                                         \
     ROW(pr_conf_access_check, CONF_DECODED)                                                                            \
     ROW(pr_conf_listeners_check, CONF_DECODED)                                                                         \

@@ -22,7 +22,7 @@ static void check_rules(const struct conf_check *k, const char *at, const void *
 static bool returns(const struct pr_config *c)
 {
     for (size_t i = 0; i < c->ingress.n_listeners; i++)
-        if (c->ingress.listeners[i].filtered)
+        if (c->ingress.listeners[i].filtered && c->ingress.listeners[i].kind != PR_LISTENER_IMPORT)
             return true;
     return false;
 }
@@ -61,7 +61,7 @@ void pr_conf_content_check(const struct conf_check *k)
         if (l->proxy_filter != NULL && pr_config_filter(c, pr_slice_str(l->proxy_filter)) == NULL)
             conf_error(k->report, place(k, "ingress.listeners[].proxy_filter", l), "routes: [{domain: \"filter:NAME\", via: \"[127.0.0.1]:10024\"}]",
                        "no route has the filter \"%s\"", l->proxy_filter);
-        if (l->filtered && l->kind != PR_LISTENER_PRIVATE)
+        if (l->filtered && !pr_conf_listener_is_private(l))
             conf_error(k->report, place(k, "ingress.listeners[].filtered", l), "kind: private",
                        "anybody could send mail past the filter: this listener is for the filter alone");
     }

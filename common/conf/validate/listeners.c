@@ -108,7 +108,7 @@ static void check_listener(const struct conf_check *k, const struct pr_conf_list
     if (local != NULL && l->name != NULL && strcmp(l->name, local->name) == 0)
         error_at(k, place(k, "ingress.listeners[].name", l), "another name, or sendmail: {enabled: false}",
                  "%s is the listener of the sendmail command", l->name);
-    if (l->address.unix_path != NULL ||
+    if ((l->address.unix_path != NULL && l->kind != PR_LISTENER_IMPORT) ||
         (l->address.host != NULL && !pr_conf_parse_address(pr_slice_str(l->address.host), &a)))
         error_at(k, at, "an IP address and port: 127.0.0.1:2525, 0.0.0.0:2525, [::]:2525",
                  "a listener needs an IP address");

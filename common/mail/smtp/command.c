@@ -40,6 +40,7 @@ enum {
     SEEN_HOLD = 512,
     SEEN_BY = 1024,
     SEEN_PRIORITY = 2048,
+    SEEN_IMPORT = 4096,
 };
 enum { ENVID_MAX = 100, SIZE_DIGITS_MAX = 20 };
 
@@ -135,6 +136,12 @@ static bool set_priority(struct parse *p, struct pr_slice value, bool has_value)
 {
     return (has_value && pr_mail_priority_parse(value, &p->from->timing)) ||
            command_refuse(p, 501, "5.5.2", "MT-PRIORITY is a number from -9 to 9");
+}
+
+static bool set_import(struct parse *p, struct pr_slice value, bool has_value)
+{
+    p->from->import = value;
+    return has_value || command_refuse(p, 501, "5.5.4", "XIMPORT needs a value");
 }
 
 static bool set_ret(struct parse *p, struct pr_slice value, bool has_value)
@@ -248,6 +255,7 @@ static const struct param from_params[] = {
     {"HOLDUNTIL", MAIL_EXT_FUTURERELEASE, SEEN_HOLD, set_hold_until},
     {"BY", MAIL_EXT_DELIVERBY, SEEN_BY, set_by},
     {"MT-PRIORITY", MAIL_EXT_PRIORITY, SEEN_PRIORITY, set_priority},
+    {"XIMPORT", MAIL_EXT_IMPORT, SEEN_IMPORT, set_import},
     {NULL, 0, 0, NULL},
 };
 

@@ -56,6 +56,7 @@ struct mail_from {
     bool requiretls;            /* RFC 8689 */
     struct pr_slice auth_xtext; /* AUTH=, still encoded; checked that it decodes; empty if absent or <> */
     struct mail_timing_wish timing;
+    struct pr_slice import; /* XIMPORT=, not yet checked: common/mail/import.h */
 };
 struct mail_to {
     struct mail_address path;
@@ -82,6 +83,7 @@ enum mail_ext {
     MAIL_EXT_FUTURERELEASE = 1024,
     MAIL_EXT_DELIVERBY = 2048,
     MAIL_EXT_PRIORITY = 4096,
+    MAIL_EXT_IMPORT = 8192,
 };
 
 /* Arguments of MAIL ("FROM:<...> SIZE=..") and RCPT ("TO:<...> NOTIFY=.."). Duplicate or unknown parameters and bad

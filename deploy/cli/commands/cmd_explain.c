@@ -346,7 +346,7 @@ static void run(struct explain *x)
         .tls = pr_conf_listener_tls(x->config, x->listener) != PR_LISTENER_TLS_NONE,
     };
     run_screen(x);
-    if (x->listener->kind == PR_LISTENER_PRIVATE)
+    if (pr_conf_listener_is_private(x->listener))
         always(x, "private", !x->facts.trusted, 554, "5.7.1", "No service for you here");
     (void)run_stage(x, PR_ACCESS_CONNECT);
     x->facts.helo = pr_slice_str(x->cli->values[CLI_HELO]);

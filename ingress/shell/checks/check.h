@@ -65,6 +65,7 @@ struct check {
     size_t state_size;          /* per connection; zeroed before the first call */
     const struct check *shares; /* it uses the state of this earlier check instead */
     bool filtered_too;          /* also for mail that comes back from a content filter, which was checked before */
+    bool imported_too;          /* also for mail from the queue of another MTA */
     /* The stages at which it is asked on this listener, as bits (1 << stage); 0: it is off. */
     unsigned (*stages)(const struct pr_config *config, const struct pr_conf_listener *listener);
     /* True: x->verdict has its answer. False: it waits, and will call x->resume. */

@@ -1,5 +1,6 @@
 /* All checks, in the order in which they are asked. CHECK(name) is `const struct check ing_check_name`. */
 CHECK(harmful)
+CHECK(import)
 CHECK(screen)
 CHECK(rates)
 CHECK(client_name)

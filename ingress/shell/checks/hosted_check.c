@@ -71,5 +71,6 @@ static bool commit(struct check_context *x, const struct mail_envelope *envelope
 }
 
 const struct check ing_check_hosted = {
+    .imported_too = true,
     .state_size = sizeof(struct hosted), .stages = stages, .ask = ask_given, .abort = stop, .commit = commit, .fini = clear};
-const struct check ing_check_hosted_aliases = {.shares = &ing_check_hosted, .stages = stages, .ask = ask_results, .abort = stop};
+const struct check ing_check_hosted_aliases = {.imported_too = true, .shares = &ing_check_hosted, .stages = stages, .ask = ask_results, .abort = stop};

@@ -9,6 +9,7 @@
 #include "common/mailauth/srs.h"
 #include "common/sys/clock.h"
 #include "common/table/ask.h"
+#include "ingress/core/import.h"
 #include "ingress/shell/stages/stages.h"
 #include "ingress/shell/worker_internal.h"
 
@@ -24,8 +25,9 @@ struct rewriting {
 static unsigned stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     struct mail_rewrite_rules rules;
+    bool senders = !listener->filtered || listener->kind == PR_LISTENER_IMPORT;
     pr_config_rewrite_rules(config, &rules);
-    return (pr_mail_rewrite_needed(&rules, MAIL_REWRITE_SENDER) && !listener->filtered ? 1u << ING_AT_MAIL : 0) |
+    return (pr_mail_rewrite_needed(&rules, MAIL_REWRITE_SENDER) && senders ? 1u << ING_AT_MAIL : 0) |
            (pr_mail_rewrite_needed(&rules, MAIL_REWRITE_RECIPIENT) || config->dkim.forwarding.srs.domain != NULL || config->feedback.n_keys > 0
                 ? 1u << ING_AT_RCPT
                 : 0);
@@ -117,6 +119,21 @@ static bool take_report(struct check_context *x, const struct mail_address *a, e
     return true;
 }
 
+/* Has the server that the message is imported from applied canonical maps and virtual aliases? */
+static bool is_expanded(const struct check_context *x)
+{
+    struct pr_arena arena = {0};
+    struct mail_import stated;
+    const struct mail_import *m = ing_session_import(x->session);
+    if (x->listener->conf->kind != PR_LISTENER_IMPORT)
+        return false;
+    if (m != NULL)
+        return !m->is[MAIL_IMPORT_UNEXPANDED];
+    bool is_new = pr_mail_import_parse(x->question->from->import, &arena, &stated) && stated.is[MAIL_IMPORT_NEW];
+    pr_arena_fini(&arena);
+    return !is_new;
+}
+
 static bool ask(struct check_context *x)
 {
     const struct ing_question *q = x->question;
@@ -126,7 +143,7 @@ static bool ask(struct check_context *x)
     const struct ing_options *o = &x->listener->options;
     struct pr_buf text = {NULL, 0, 0};
     clear(x);
-    if (a->kind == MAIL_ADDRESS_NULL)
+    if (a->kind == MAIL_ADDRESS_NULL || (sender && is_expanded(x)))
         return true;
     struct verp_name name;
     enum pr_feedback_address is = sender ? PR_FEEDBACK_NONE : pr_config_feedback_address(x->policy->config, a->text, pr_clock_now().wall, &name);
@@ -135,6 +152,7 @@ static bool ask(struct check_context *x)
     if (is != PR_FEEDBACK_NONE)
         return take_report(x, a, is);
     ing_lookups_rules(x->lookups, &r->rules);
+    r->rules.expanded = is_expanded(x);
     if (!sender && !reverse(x->policy->config, a, &text, &x->verdict)) {
         pr_buf_fini(&text);
         return true;
@@ -166,4 +184,5 @@ static bool open_content(struct check_context *x, bool own_report)
 }
 
 const struct check ing_check_rewriting = {
+    .imported_too = true,
     .state_size = sizeof(struct rewriting), .stages = stages, .ask = ask, .abort = stop, .open = open_content, .fini = clear};

@@ -11,6 +11,7 @@
 #include "common/base/plant.h"
 #include "common/base/assert.h"
 #include "common/sys/clock.h"
+#include "ingress/core/import.h"
 #include "ingress/core/scope.h"
 #include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/inject/marks.h"
@@ -145,6 +146,8 @@ static enum ing_spool_status do_check(void *data, uint64_t size_bytes)
 static bool do_has(void *data, enum ing_spool_feature feature)
 {
     const struct connection *c = data;
+    if (feature == ING_SPOOL_IMPORT)
+        return ing_spool_imports(c->worker->spool);
     if (feature == ING_SPOOL_DATA)
         return ing_spool_keeps_data(c->worker->spool);
     return feature == ING_SPOOL_HOLD ? ing_spool_can_hold(c->worker->spool) : ing_spool_keeps_times(c->worker->spool);
@@ -186,12 +189,14 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
         return status;
     set_upload(c, ing_upload_open(c->worker->spool, c, size_bytes));
     bool own_report = is_own_report(c);
+    const struct mail_import *import = ing_session_import(c->session);
+    bool is_new = import != NULL && import->is[MAIL_IMPORT_NEW];
     const struct stage_origin origin = {.policy = c->policy, .lookups = c->lookups, .listener = c->listener->conf->name,
                                         .proxy_filter = c->listener->proxy_filter, .client = pr_slice_str(c->client.addr_text),
                                         .content_filter = c->listener->content_filter, .checks = c->listener->checks.rules,
                                         .holder = ing_check_holder(&c->checks.context),
                                         .submitted = ing_session_submits(c->session), .utf8 = ing_session_utf8(c->session),
-                                        .filtered = c->listener->conf->filtered, .own_report = own_report,
+                                        .filtered = c->listener->conf->filtered && !is_new, .imported = import != NULL, .own_report = own_report,
                                         .unchecked = own_report && !c->listener->conf->check_bounces};
     if (!ing_stages_open(c->upload, &origin) || !ing_checks_open(&c->checks, origin.unchecked)) {
         do_abort(c);
@@ -225,7 +230,7 @@ static void do_commit(void *data, const struct mail_envelope *envelope, struct p
     struct connection *c = data;
     struct mail_envelope e = *envelope;
     struct pr_slice login = ing_session_login(c->session);
-    if (e.submitted && !c->listener->conf->filtered) {
+    if (e.submitted && (!c->listener->conf->filtered || e.imported.at.ms != 0)) {
         pr_buf_clear(&c->signers);
         if (login.len == 0)
             ing_signers_of_listener(c->listener->options.party, e.tenant, &c->signers);

@@ -18,10 +18,10 @@
 
 enum { PROXY_MS = 5000, SCREEN_LINGER_MS = 1000 };
 
-/* The listener of the sendmail command: only users of this machine can reach its socket. */
+/* The permissions of a unix socket decide who can reach it. */
 static bool is_local(const struct connection *c)
 {
-    return c->listener->conf == c->policy->config->ingress.local || c->listener->conf == c->policy->config->ingress.forward;
+    return c->listener->conf->address.unix_path != NULL;
 }
 
 static void set_address_text(struct connection *c)
@@ -38,7 +38,7 @@ static void set_address_text(struct connection *c)
 static unsigned may_forward(const struct connection *c)
 {
     const struct pr_conf_listener *l = c->listener->conf;
-    if (l == c->policy->config->ingress.forward)
+    if (l->kind == PR_LISTENER_IMPORT || l == c->policy->config->ingress.forward)
         return MAIL_XFORWARD;
     if (!c->client.has_addr)
         return 0;
@@ -84,7 +84,7 @@ bool ing_connection_stand_in(void *data, const struct mail_forwarded *client, st
         .may_forward = may_forward(c),
         .trusted = c->client.trusted,
         .over_limit = !fits,
-        .unwelcome = l->kind == PR_LISTENER_PRIVATE && !c->client.trusted,
+        .unwelcome = pr_conf_listener_is_private(l) && !c->client.trusted,
     };
     return true;
 }
@@ -142,7 +142,7 @@ static void begin(struct connection *c)
     enum pr_listener_tls tls = pr_conf_listener_tls(c->policy->config, l->conf);
     if (l->tls == NULL && (tls == PR_LISTENER_TLS_REQUIRED || tls == PR_LISTENER_TLS_IMPLICIT))
         fits = false; /* its certificate cannot be used: 421, so that the client tries again later */
-    bool welcome = l->conf->kind != PR_LISTENER_PRIVATE || c->client.trusted;
+    bool welcome = !pr_conf_listener_is_private(l->conf) || c->client.trusted;
     pr_debug(w->shared->log, "connect", PR_U("session", c->client.id), PR_S("client", c->client.addr_text), PR_S("listener", l->conf->name),
              PR_SL_IF("probe", pr_slice_str(c->client.probe ? "yes" : "")));
     c->tally.last = c->client.probe ? NULL : "CONNECT";

@@ -54,9 +54,9 @@ static bool may_stay(const struct connection *c, const struct policy *now, const
     if (l == NULL || pr_config_lacks(now->config, l->conf))
         return false;
     struct pr_slice login = ing_session_login(c->session);
-    bool local = l->conf == now->config->ingress.local || l->conf == now->config->ingress.forward;
+    bool local = l->conf->address.unix_path != NULL;
     bool trusted = local || (c->client.has_addr && pr_conf_listener_trusts(now->config, l->conf, &c->client.addr));
-    if (trusted != c->client.trusted || (l->conf->kind == PR_LISTENER_PRIVATE && !trusted))
+    if (trusted != c->client.trusted || (pr_conf_listener_is_private(l->conf) && !trusted))
         return false;
     if (pr_conf_listener_tls(now->config, l->conf) == PR_LISTENER_TLS_IMPLICIT && !ing_session_tls(c->session))
         return false;

@@ -141,6 +141,8 @@ bool ing_spool_keeps_times(const struct spool *sp) { return all_have_level(sp, W
 
 bool ing_spool_keeps_data(const struct spool *sp) { return all_have_level(sp, WIRE_LEVEL_CUSTOMERS); }
 
+bool ing_spool_imports(const struct spool *sp) { return all_have_level(sp, WIRE_LEVEL_STATISTICS); }
+
 size_t ing_spool_pending(const struct spool *sp)
 {
     return sp->book.n;

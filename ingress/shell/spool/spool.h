@@ -82,6 +82,8 @@ bool ing_spool_can_hold(const struct spool *sp);
 bool ing_spool_keeps_times(const struct spool *sp);
 /* The same for one with metadata, a placeholder or a lifetime. */
 bool ing_spool_keeps_data(const struct spool *sp);
+/* Likewise the arrival and the key of imported mail. */
+bool ing_spool_imports(const struct spool *sp);
 /* Call this at the end of a loop turn: sends what was gathered. */
 void ing_spool_flush(struct spool *sp);
 /* Call this about ten times a second: heartbeats, resends, silent nodes. */

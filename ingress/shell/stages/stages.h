@@ -19,6 +19,7 @@ struct stage_origin {
     bool submitted;                 /* the client may relay */
     bool utf8;                      /* addresses may hold UTF-8 */
     bool filtered;                  /* the message returns from a content filter */
+    bool imported;                  /* from another MTA; with `filtered`, that has rewritten it and made the copies */
     bool own_report;                /* we wrote it */
     bool unchecked;                 /* such a report passes no filter, because it quotes what one may have refused */
 };

@@ -96,6 +96,7 @@ struct cmd_enqueue {
     struct cmd_token token; /* all zero: no dedup (mail made by the queue itself) */
     uint64_t request;       /* fingerprint of what the token stands for; 0: not known. From WIRE_LEVEL_REQUEST on */
     bool request_row;       /* with request: see fsm_requests.h. From WIRE_LEVEL_ISOLATION on */
+    bool lasting;           /* the token is the key of imported mail: see fsm_requests.h. From WIRE_LEVEL_STATISTICS on */
     enum mail_kind kind;
     bool states_kind; /* from WIRE_LEVEL_TYPED_FRAMES on; without it, replicas go by common/wire/old_callout.h */
     uint64_t received_ms, expiry_ms;

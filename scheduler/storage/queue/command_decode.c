@@ -63,7 +63,7 @@ static int get_groups(struct pr_slice *in, struct pr_arena *arena, struct cmd_en
 }
 
 /* The class, and with bit 0x80 the fingerprint of the request; bit 0x40 is request_row; with bit 0x20 the kind comes first;
- * with bit 0x10 the id of a dictionary comes last. */
+ * with bit 0x10 the id of a dictionary comes last; bit 0x08 is `lasting`. */
 static int get_class(struct pr_slice *in, struct cmd_enqueue *e)
 {
     uint8_t class_, kind = 0;
@@ -71,11 +71,12 @@ static int get_class(struct pr_slice *in, struct cmd_enqueue *e)
     e->states_kind = (class_ & 0x20) != 0;
     if (e->states_kind)
         PR_TRY(pr_get_u8(in, &kind));
-    if ((class_ & 0x0f) >= MAIL_CLASS_NR || kind >= MAIL_KIND_NR)
+    if ((class_ & 0x07) >= MAIL_CLASS_NR || kind >= MAIL_KIND_NR)
         return PR_EPARSE;
-    e->class_ = (enum mail_class)(class_ & 0x0f);
+    e->class_ = (enum mail_class)(class_ & 0x07);
     e->kind = (enum mail_kind)kind;
     e->request_row = (class_ & 0x40) != 0;
+    e->lasting = (class_ & 0x08) != 0;
     if ((class_ & 0x80) != 0)
         PR_TRY(pr_get_le64(in, &e->request));
     if (e->request == 0 && (class_ & 0xc0) != 0)

@@ -178,10 +178,12 @@ static struct fsm_effect *emit_stored(struct fsm *f, const struct cmd_enqueue *e
 
 int pr_fsm_do_enqueue(struct fsm *f, const struct cmd_enqueue *e, bool nested, enum fsm_status *ret_status)
 {
-    bool token = has_token(&e->token);
+    bool token = !e->lasting && has_token(&e->token);
     const struct dedup_entry *first = token ? pr_dedup_find(&f->dedup, &e->token) : NULL;
     struct dedup_entry stored;
     int err = token && first == NULL && e->request_row ? pr_fsm_request_find(f, &e->token, &stored) : PR_ENOTFOUND;
+    if (e->lasting)
+        err = pr_fsm_import_find(f, &e->token, &stored);
     if (err == 0)
         first = &stored;
     else if (err != PR_ENOTFOUND)
@@ -208,6 +210,8 @@ int pr_fsm_do_enqueue(struct fsm *f, const struct cmd_enqueue *e, bool nested, e
         close_upload(f, e->body_id, &upload);
     if (token)
         remember_token(f, e);
+    else if (e->lasting)
+        pr_fsm_request_store(f, e);
     f->counters.shown.messages++;
     pr_ages_add(&f->ages, e->received_ms);
     f->counters.shown.bytes += e->size_bytes;
