@@ -23,7 +23,7 @@ TEST="git clang-format clang-tidy mypy shellcheck
  libmail-srs-perl knot-dnsutils python3-dkim python3-authres python3-spf python3-nacl python3-prometheus-client chromium fonts-dejavu-core pflogsumm systemd buildah podman runc
  rspamd amavisd-new opendkim opendmarc clamav-daemon clamav-milter spamass-milter spamd spamc postgrey postfix-policyd-spf-python
  mariadb-server-core mariadb-client-core postgresql slapd ldap-utils redis-server sasl2-bin
- fail2ban logwatch rsyslog prometheus-postfix-exporter
+ fail2ban monitoring-plugins-standard logwatch rsyslog prometheus-postfix-exporter
  unbound knot knot-dnssecutils python3-cryptography procmail maildrop libgnutls-dane0 libdb5.3 libidn12 libnsl2"
 BENCH="rsyslog linux-perf e2fsprogs util-linux opendkim"
 

@@ -1,6 +1,13 @@
-# links.cmake - run by cmake --install: links the command names of sendmail to postrider. Files of another mail system that is
+# links.cmake - run by cmake --install: links the command names of sendmail and Postfix to postrider. Files of another mail system that is
 # installed are not replaced; package managers have alternatives for that.
-foreach(pair ${sbin}/sendmail ${lib}/sendmail ${bin}/mailq ${bin}/newaliases ${sbin}/postqueue ${sbin}/postsuper)
+set(links ${sbin}/sendmail ${lib}/sendmail ${bin}/mailq ${bin}/newaliases ${sbin}/postqueue ${sbin}/postsuper)
+# Links in /usr/local would hide the commands that are needed to stop Postfix and move its queue.
+if(CMAKE_INSTALL_PREFIX STREQUAL /usr/local AND EXISTS $ENV{DESTDIR}/usr/sbin/postdrop)
+    message(WARNING "Postfix is installed: install again after you have removed it, to get postfix, postconf, postmap and others")
+else()
+    list(APPEND links ${sbin}/postfix ${sbin}/postconf ${sbin}/postmap ${sbin}/postalias ${sbin}/postcat ${sbin}/qshape)
+endif()
+foreach(pair ${links})
     set(link $ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/${pair})
     get_filename_component(folder ${link} DIRECTORY)
     file(RELATIVE_PATH target ${folder} $ENV{DESTDIR}${CMAKE_INSTALL_PREFIX}/${bin}/postrider)

@@ -5,7 +5,8 @@
 #include "common/mail/text.h"
 #include "common/mail/timing.h"
 
-static const char *const text_names[MAIL_IMPORT_TEXT_NR] = {"hold", "filter", "addr", "name", "helo", "proto", "tenant", "class", "campaign", "pool"};
+static const char *const text_names[MAIL_IMPORT_TEXT_NR] = {"hold",  "filter", "addr",  "name",     "helo",
+                                                            "proto", "tenant", "class", "campaign", "pool"};
 static const char *const flag_names[MAIL_IMPORT_FLAG_NR] = {"warned", "submitted", "unexpanded", "new"};
 
 static bool is_text(struct pr_slice s) { return s.len > 0 && s.len <= MAIL_IMPORT_TEXT_MAX && pr_mail_text_valid(s); }
@@ -87,7 +88,8 @@ static struct pr_slice next_word(struct pr_slice *s)
 
 bool pr_mail_received_time(struct pr_slice value, pr_wall *ret)
 {
-    static const char *const months[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
+    static const char *const months[] = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
+                                         "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
     size_t at = pr_slice_rfind(value, ';');
     if (at == SIZE_MAX)
         return false;

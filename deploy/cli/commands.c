@@ -135,6 +135,11 @@ const struct cli_command cli_commands[] = {
      "-o name prints only ids, -o jsonl one object per line, -o mailq the format of sendmail's mailq.\n"},
     {"queue", "shape", "", 0, 0, SORTED | CLI_HAS(CLI_TOP), CLI_QUEUE, cli_cmd_queue_shape,
      "count messages by destination and age (qshape)", NULL},
+    {"queue", "export", "DIR", 1, 1, FILTER | CLI_HAS(CLI_DRY_RUN) | CLI_HAS(CLI_YES), CLI_QUEUE, cli_cmd_queue_export,
+     "move queued mail into Postfix queue files",
+     "DIR is the queue directory of a stopped Postfix, or a new directory that `migrate queue` can read later. Exported\n"
+     "messages leave Postrider's queue. After an interruption run the same command again: no mail is lost or duplicated.\n"
+     "Exit code 4: Postfix is running, or --yes is missing, 7: some messages stay in the queue; each is listed with its reason.\n"},
     {"queue", "flush", "[DESTINATION]", 0, 1, WISHES | CLI_HAS(CLI_CAMPAIGN) | CLI_HAS(CLI_TENANT), CLI_QUEUE, cli_cmd_queue_flush,
      "retry deferred mail and suspended destinations now (postqueue -f, -s)",
      "A suspended destination is probed with a single message first. Without DESTINATION, all destinations are flushed. With\n"
@@ -511,6 +516,15 @@ const struct cli_command cli_commands[] = {
      "PROCESS is ingress, deliverer, sink, or a scheduler: node-1, node-2 ... `postrider dev` restarts it. A message may\n"
      "arrive twice if the killed deliverer had sent it but not yet received the reply.\n"},
 #include "deploy/cli/migrate/commands.inc"
+    {"migrate", "queue", "[DIR]", 0, 1, CLI_HAS(CLI_DRY_RUN) | CLI_HAS(CLI_LISTEN) | CLI_HAS(CLI_CONNECTIONS), CLI_POSTFIX,
+     cli_cmd_migrate_queue, "take over the mail in Postfix's queue",
+     "Sends the mail in DIR (default /var/spool/postfix) to the listener of kind import, or to --listen, over 16 connections.\n"
+     "It keeps arrival times, holds and DSN parameters, and skips finished recipients. The files move to DIR/postrider.\n"
+     "After an interruption run it again: no mail is lost or duplicated.\n"
+     "Postfix must be stopped, except for --dry-run. Before you stop it, set defer_transports to all its transports, reload\n"
+     "it and let running deliveries finish; a delivery that is cut off may be repeated.\n"
+     "Exit code 4: Postfix is running, or there is no import listener, 5: Postrider took no mail for --timeout (default 1m),\n"
+     "7: some files were left behind; each is listed with its reason.\n"},
     {"sendmail", NULL, "[RECIPIENT...]", 0, ANY_ARGS, 0, CLI_POSTFIX, cli_cmd_family, "send a message from standard input, like sendmail",
      "Run it through a link of this name, or as `postrider sendmail`. Its options are:\n"
      "  -t              take recipients from To, Cc and Bcc; Bcc is removed\n"
@@ -533,6 +547,20 @@ const struct cli_command cli_commands[] = {
      "list or flush the queue, like Postfix's postqueue",
      "-p lists the queue, -j lists it as JSON lines, -f retries all deferred mail, -i one message, -s one destination. -c\n"
      "FILE names the configuration.\n"},
+    {"postmap", NULL, "[-q KEY|-s] [TYPE:]FILE...", 0, ANY_ARGS, 0, CLI_POSTFIX, cli_cmd_family, "check or query a table, like Postfix's postmap",
+     "Without options it checks a text table, which the daemons read directly; for cdb: and lmdb: it also writes the indexed\n"
+     "file. -q looks up a key, or with - the keys on standard input. -s lists all entries.\n"
+     "Exit code 1: an error, or no key was found.\n"},
+    {"postalias", NULL, "[-q KEY|-s] [TYPE:]FILE...", 0, ANY_ARGS, 0, CLI_POSTFIX, cli_cmd_family,
+     "check or query an aliases file, like Postfix's postalias", "It has the options of `postmap`. `newaliases` does the same for the tables of rewrite.aliases.\n"},
+    {"postcat", NULL, "[-beh] -q ID...|FILE...", 0, ANY_ARGS, 0, CLI_POSTFIX, cli_cmd_family, "print a queued message, like Postfix's postcat",
+     "-e prints only the envelope, -h the header, -b the body. Without -q it reads Postfix queue files.\n"},
+    {"qshape", NULL, "[QUEUE...]", 0, ANY_ARGS, 0, CLI_POSTFIX, cli_cmd_family, "count recipients by domain and age, like Postfix's qshape",
+     "QUEUE is active (the default), deferred or hold. -s counts senders, -p adds parent domains with at least -m subdomains.\n"
+     "-b sets the number of age columns, -t the minutes of the first, -l makes them linear, -w sets the width.\n"},
+    {"postfix", NULL, "check|reload|flush|status", 0, ANY_ARGS, 0, CLI_POSTFIX, cli_cmd_family, "check, reload or flush, like the postfix command",
+     "Runs `config check`, `config apply` or `queue flush`; main.cf is not read. With status the exit code is 0 if a daemon\n"
+     "runs on this machine. -c FILE names the configuration.\n"},
     {"postsuper", NULL, "-d|-h|-H|-r ID...", 0, ANY_ARGS, 0, CLI_POSTFIX, cli_cmd_family,
      "delete, hold, release or requeue messages, like Postfix's postsuper",
      "-d deletes, -h holds, -H releases, -r requeues. ID is a queue id, - for a list on standard input, or ALL for all\n"

@@ -11,6 +11,8 @@ int cli_cmd_status(struct cli *c);
 int cli_cmd_queue_list(struct cli *c);
 int cli_cmd_queue_shape(struct cli *c);
 int cli_cmd_queue_flush(struct cli *c);
+int cli_cmd_queue_export(struct cli *c);
+int cli_cmd_migrate_queue(struct cli *c);
 int cli_cmd_top(struct cli *c);
 int cli_cmd_dest_list(struct cli *c);
 int cli_cmd_sources(struct cli *c);

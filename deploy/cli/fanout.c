@@ -187,7 +187,7 @@ static int first(struct api *a, const char *path, struct http_answer *ret)
     if (last.status == CLI_API_NOT_HERE)
         code = cli_fail(CLI_UNAVAILABLE, "no node leads the shard of this message at present");
     else if (last.status != 0)
-        code = cli_api_report_error(&last);
+        code = a->quiet ? cli_api_exit_code(last.status) : cli_api_report_error(&last);
     pr_buf_fini(&last.body);
     return a->missing > 0 && code == CLI_NOTHING ? CLI_PARTIAL : code;
 }

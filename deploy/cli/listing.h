@@ -16,6 +16,11 @@ struct listing {
  * is skipped and counted. query: "&key=value" of filters. */
 int cli_listing_fetch(struct api *a, const char *query, uint64_t want, struct listing *l, json_t **ret);
 
+/* Calls `each` for every message, as long as it returns CLI_OK. Returns an exit code. */
+int cli_listing_each(struct api *a, const char *query, int (*each)(void *data, const json_t *message), void *data);
+
+/* The last line of mailq. */
+void cli_listing_totals(uint64_t messages, uint64_t bytes, struct pr_buf *out);
 /* Prints the queue like mailq, or (json) like postqueue -j; limit 0: all. Returns an exit code. */
 int cli_listing_mailq(struct api *a, const char *query, uint64_t limit, bool json);
 

@@ -3,7 +3,10 @@
 #include "common/base/alloc.h"
 #include "ingress/core/session_internal.h"
 
-const struct mail_import *ing_session_import(const struct ing_session *s) { return s->tx == NULL ? NULL : s->tx->import; }
+const struct mail_import *ing_session_import(const struct ing_session *s)
+{
+    return s->tx == NULL ? NULL : s->tx->import;
+}
 
 bool ing_import_begin(struct ing_session *s, const struct mail_from *from)
 {
@@ -51,7 +54,8 @@ void ing_import_marks(const struct mail_import *m, struct mail_marks *said)
 
 void ing_import_describe(const struct mail_import *m, struct mail_envelope *e)
 {
-    e->imported = (struct mail_imported){.at = e->arrival, .retry = m->retry, .warned = m->is[MAIL_IMPORT_WARNED], .key = m->key};
+    e->imported =
+        (struct mail_imported){.at = e->arrival, .retry = m->retry, .warned = m->is[MAIL_IMPORT_WARNED], .key = m->key};
     if (m->arrival.ms != 0)
         e->arrival.ms = PR_MIN(m->arrival.ms, e->arrival.ms);
     replace(&e->client_address, m->texts[MAIL_IMPORT_ADDRESS]);

@@ -66,6 +66,9 @@ static const char *why_not_exportable(const struct api_row *row)
         return "a delivery or a bounce is in progress";
     if (row->n_groups > 0 && pr_conf_is_filter(row->groups[0].domain))
         return "it has yet to pass a content filter";
+    for (size_t g = 0; g < row->n_groups; g++)
+        if (row->groups[g].rcpts[0].owner.len > 0)
+            return "the owner of an alias replaces its sender";
     if (e->requiretls || e->body == MAIL_BODY_BINARYMIME)
         return "it needs REQUIRETLS or BINARYMIME";
     if (e->timing.by_mode == MAIL_BY_RETURN || (e->timing.release.ms != 0 && row->attempts == 0))

@@ -60,7 +60,8 @@ bool sched_shard_takes(const struct shard *s, const struct peer *from, const str
 /* A part does not say whether its message has a key. The keys of imported mail belong to the homes. */
 bool sched_shard_takes_part(const struct shard *s, const struct peer *from, const struct wire_part *part)
 {
-    return is_open_to(s, from) || part->body_id != 0 || s->o.id < s->o.n_homes || route_of(s, &part->token).owner == s->o.id;
+    return is_open_to(s, from) || part->body_id != 0 || s->o.id < s->o.n_homes ||
+           route_of(s, &part->token).owner == s->o.id;
 }
 
 enum wire_ack_status sched_shard_why_not(const struct shard *s, const struct peer *from,

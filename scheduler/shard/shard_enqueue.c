@@ -280,7 +280,7 @@ static void enqueue_item(struct shard *s, const struct shard_asker *asker, const
     memcpy(c.enqueue.token.bytes, it->token.bytes, sizeof c.enqueue.token.bytes);
     sched_shard_schedule(s, &times, received_ms, lifetime_of(s, it), &c.enqueue, groups);
     if (imported.at.ms != 0)
-        sched_shard_resume(&imported, now.wall.ms, &c.enqueue);
+        sched_shard_resume(s, imported, now.wall.ms, &c.enqueue);
     sched_shard_note_received(s, &c.enqueue);
     if (!it->hold && times.release_ms == 0 && imported.at.ms == 0)
         reserve(s, it, &c.enqueue, &w, now);

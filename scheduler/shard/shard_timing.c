@@ -25,17 +25,19 @@ struct mail_imported sched_shard_imported(struct shard *s, struct pr_slice envel
     return e.imported;
 }
 
-void sched_shard_resume(const struct mail_imported *m, uint64_t now_ms, struct cmd_enqueue *c)
+void sched_shard_resume(const struct shard *s, struct mail_imported m, uint64_t now_ms, struct cmd_enqueue *c)
 {
     _Static_assert(sizeof c->token.bytes == MAIL_IMPORT_KEY_LEN, "the key replaces the token");
+    /* A flush takes a row that is due later than its retry interval for one that it has just deferred. */
+    m.retry.ms = PR_MIN(m.retry.ms, m.at.ms + s->config->queue.retry_ms[0]);
     for (uint32_t g = 0; g < c->n_groups; g++) {
-        struct sched_plan plan = sched_times_resume((struct sched_plan){c->groups[g].due_ms, c->expiry_ms, c->check_ms}, m, now_ms);
+        struct sched_plan plan = sched_times_resume((struct sched_plan){c->groups[g].due_ms, c->expiry_ms, c->check_ms}, &m, now_ms);
         c->groups[g].due_ms = plan.due_ms;
         c->check_ms = plan.check_ms;
     }
-    c->lasting = m->key.len > 0;
+    c->lasting = m.key.len > 0;
     if (c->lasting)
-        memcpy(c->token.bytes, m->key.ptr, m->key.len);
+        memcpy(c->token.bytes, m.key.ptr, m.key.len);
 }
 
 uint64_t sched_shard_earliest(struct shard *s, uint64_t msg_id)

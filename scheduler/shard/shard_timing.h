@@ -9,7 +9,7 @@ struct sched_times sched_shard_times(struct shard *s, struct pr_slice envelope, 
 /* All zero unless the message comes from the queue of another MTA, where it has waited for *ret_age_ms. */
 struct mail_imported sched_shard_imported(struct shard *s, struct pr_slice envelope, uint64_t *ret_age_ms);
 /* After sched_shard_schedule, for such a message: sets its next attempt and its key. */
-void sched_shard_resume(const struct mail_imported *m, uint64_t now_ms, struct cmd_enqueue *c);
+void sched_shard_resume(const struct shard *s, struct mail_imported m, uint64_t now_ms, struct cmd_enqueue *c);
 /* The earliest time at which the message may be tried: now, or its release. */
 uint64_t sched_shard_earliest(struct shard *s, uint64_t msg_id);
 /* Sets when the groups of a message are due, when it expires and when it is checked first. */

@@ -1,4 +1,5 @@
-/* import.c - a listener of kind import relays without any check, so only the clients that it names itself may use it. */
+/* import.c - a listener of kind import relays without any check, so only the clients that it names itself may use it.
+ */
 #include "common/conf/validate/check.h"
 
 static void check_clients(const struct conf_check *k, const struct pr_conf_listener *l)
@@ -8,7 +9,8 @@ static void check_clients(const struct conf_check *k, const struct pr_conf_liste
         error_at(k, at, "trusted_networks: [192.0.2.10] in this listener, or address: unix:/run/postrider/import",
                  "a listener of kind import must name the hosts that may use it");
     if (pr_conf_listener_auth(l) != PR_LISTENER_AUTH_OFF || l->n_xclient_networks > 0 || l->proxy_filter != NULL)
-        error_at(k, at, "remove auth, xclient_networks and proxy_filter", "a listener of kind import is only for the old mail server");
+        error_at(k, at, "remove auth, xclient_networks and proxy_filter",
+                 "a listener of kind import is only for the old mail server");
 }
 
 void pr_conf_import_check(const struct conf_check *k)

@@ -456,14 +456,15 @@ enum mail_rewrite_state pr_mail_rewrite_next(struct mail_rewrite *w, struct mail
             finish(w);
             break;
         }
-        if (!w->masked && w->nodes[w->cursor].at == order[w->what].again)
+        if (!w->masked && !w->rules->expanded && w->nodes[w->cursor].at == order[w->what].again)
             masquerade(w);
         if (w->nodes[w->cursor].at == order[w->what].n) {
             next_node(w);
             continue;
         }
         enum mail_map map = map_now(w);
-        if (w->form == FORM_NR || tables_of(w->rules, w->what, map) == 0) {
+        bool applied = w->rules->expanded && w->cursor == 0 && map != MAIL_MAP_ALIASES;
+        if (applied || w->form == FORM_NR || tables_of(w->rules, w->what, map) == 0) {
             if (is_bcc(map)) /* no copy, so no aliases of one */
                 w->nodes[w->cursor].at = order[w->what].n;
             else

@@ -195,6 +195,9 @@ static const struct {
 } pages[] = {
     {"postrider", 1, command_page},         {"sendmail", 1, family_page},
     {"mailq", 1, family_page},              {"postqueue", 1, family_page},
+    {"postmap", 1, family_page},            {"postalias", 1, family_page},
+    {"postcat", 1, family_page},            {"qshape", 1, family_page},
+    {"postfix", 1, family_page},
     {"postsuper", 1, family_page},          {"postrider-scheduler", 8, daemon_page},
     {"postrider-ingress", 8, daemon_page},  {"postrider-deliverer", 8, daemon_page},
     {"postrider-node", 8, daemon_page}, {"postrider-local", 8, local_page},

@@ -9,6 +9,7 @@
 #include "deploy/cli/listing.h"
 #include "deploy/cli/sendmail/maildrop.h"
 #include "deploy/cli/sendmail/sendmail.h"
+#include "deploy/cli/sendmail/showq.h"
 #include "deploy/cli/table.h"
 
 enum { PAGE = 500, TIMEOUT_MS = 60000, DROPS_MAX = 10000 };
@@ -175,6 +176,31 @@ static void add_drops(struct report *r, const struct pr_config *config)
     cli_maildrop_list_free(names, n);
 }
 
+int cli_listing_each(struct api *a, const char *query, int (*each)(void *data, const json_t *message), void *data)
+{
+    struct listing l = {0};
+    int code;
+    do {
+        json_t *page = NULL;
+        code = cli_listing_fetch(a, query, PAGE, &l, &page);
+        const json_t *messages = json_object_get(page, "messages");
+        for (size_t i = 0; i < json_array_size(messages) && code == CLI_OK; i++)
+            code = each(data, json_array_get(messages, i));
+        json_decref(page);
+    } while (code == CLI_OK && l.more);
+    pr_buf_fini(&l.cursor);
+    return code;
+}
+
+void cli_listing_totals(uint64_t messages, uint64_t bytes, struct pr_buf *out)
+{
+    if (messages == 0)
+        pr_buf_str(out, "Mail queue is empty\n");
+    else
+        pr_buf_printf(out, "-- %llu Kbytes in %llu Request%s.\n", (unsigned long long)((bytes + 1023) / 1024), (unsigned long long)messages,
+                      messages == 1 ? "" : "s");
+}
+
 int cli_listing_mailq(struct api *a, const char *query, uint64_t limit, bool json)
 {
     struct report r = {.json = json};
@@ -192,11 +218,8 @@ int cli_listing_mailq(struct api *a, const char *query, uint64_t limit, bool jso
     } while (code == CLI_OK && l.more && (limit == 0 || r.messages < limit));
     if (query[0] == '\0' && (limit == 0 || r.messages < limit))
         add_drops(&r, a->config);
-    if (!json && r.messages > 0)
-        pr_buf_printf(&r.out, "-- %llu Kbytes in %llu Request%s.\n", (unsigned long long)((r.bytes + 1023) / 1024),
-                      (unsigned long long)r.messages, r.messages == 1 ? "" : "s");
-    else if (!json && code == CLI_OK)
-        pr_buf_str(&r.out, "Mail queue is empty\n");
+    if (!json && (r.messages > 0 || code == CLI_OK))
+        cli_listing_totals(r.messages, r.bytes, &r.out);
     if (cli_print(&r.out) != CLI_OK && code == CLI_OK)
         code = CLI_FAILED;
     pr_buf_fini(&l.cursor);
@@ -252,7 +275,7 @@ int cli_postqueue_main(int argc, char **argv)
         if (o == '?')
             return usage();
         if (o == 'c')
-            config = optarg;
+            config = cli_sendmail_config_option(optarg);
         else if (o != 'v' && mode != 0)
             return usage();
         else if (o != 'v')
@@ -267,7 +290,9 @@ int cli_postqueue_main(int argc, char **argv)
     struct api a;
     int code = with_api(config, &a);
     if (code == 0) {
-        code = exit_of(cli_listing_mailq(&a, "", 0, mode == 'j'));
+        if (!cli_showq_ask(&a, mode == 'j', &code))
+            code = cli_listing_mailq(&a, "", 0, mode == 'j');
+        code = exit_of(code);
         cli_api_fini(&a);
     }
     return code;

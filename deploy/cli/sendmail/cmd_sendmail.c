@@ -1,4 +1,4 @@
-/* cmd_sendmail.c - the sendmail command, newaliases, and the names under which programs call these commands. */
+/* cmd_sendmail.c - the sendmail command, and the names under which programs call these commands. */
 #include <errno.h>
 #include <pwd.h>
 #include <signal.h>
@@ -18,6 +18,8 @@ static const char family_config[] = "/etc/postrider-sendmail.yaml";
 
 static const struct sendmail_name names[] = {
     {"postconf", cli_postconf_main},
+    {"postmap", cli_postmap_main},     {"postalias", cli_postalias_main}, {"postcat", cli_postcat_main},
+    {"qshape", cli_qshape_main},       {"postfix", cli_postfix_main},
     {"sendmail", cli_sendmail_main},   {"mailq", cli_mailq_main},         {"newaliases", cli_newaliases_main},
     {"postqueue", cli_postqueue_main}, {"postsuper", cli_postsuper_main},
 };
@@ -272,12 +274,4 @@ int cli_cmd_family(struct cli *c)
 {
     return cli_fail(CLI_USAGE, "write postrider %s first, then its own options (postrider help %s)", c->command->noun,
                     c->command->noun);
-}
-
-/* Does nothing: Postrider reads alias tables directly, and again when they change. */
-int cli_newaliases_main(int argc, char **argv)
-{
-    (void)argc;
-    (void)argv;
-    return 0;
 }

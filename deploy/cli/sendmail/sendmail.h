@@ -106,6 +106,10 @@ int cli_sendmail_smtp(const struct pr_config *config);
 /* Sends the mail in the maildrop, once or repeatedly until SIGTERM. SIGHUP reads the configuration `file` again. */
 int cli_sendmail_drain(const struct pr_config *config, const char *file, uint64_t every_ms, bool verbose);
 
+/* Sends the sender a bounce for each recipient whose refusal is not empty. False: that is impossible. */
+struct maildrop_file;
+bool cli_sendmail_bounce(const struct pr_config *config, const struct maildrop_file *f, const struct pr_buf *refusals);
+
 /* ---- commands with their own names ---- */
 
 /* A command that is called by its own name and parses its own arguments. */
@@ -120,7 +124,16 @@ const struct sendmail_name *cli_sendmail_find_name(const char *program);
 int cli_postconf_main(int argc, char **argv);
 /* cmd_sendmail.c */
 int cli_sendmail_main(int argc, char **argv);
+/* cmd_postmap.c */
 int cli_newaliases_main(int argc, char **argv);
+int cli_postmap_main(int argc, char **argv);
+int cli_postalias_main(int argc, char **argv);
+/* cmd_postcat.c, cmd_qshape.c, cmd_postfix.c */
+int cli_postcat_main(int argc, char **argv);
+int cli_qshape_main(int argc, char **argv);
+int cli_postfix_main(int argc, char **argv);
+/* The file that -c names; NULL, for the usual one, if a script has given Postfix's directory. */
+const char *cli_sendmail_config_option(const char *value);
 /* cmd_postqueue.c */
 int cli_mailq_main(int argc, char **argv);
 int cli_postqueue_main(int argc, char **argv);

@@ -18,6 +18,7 @@
 #include "deploy/cli/cli.h"
 #include "deploy/cli/sendmail/maildrop.h"
 #include "deploy/cli/sendmail/sendmail.h"
+#include "deploy/cli/sendmail/showq.h"
 #include "deploy/cli/smtp_client.h"
 
 enum { NAMES_MAX = 10000 };
@@ -150,6 +151,15 @@ static const char *return_to_sender(struct drain *d, const struct maildrop_file 
     pr_free(failed);
     pr_free(list);
     return said;
+}
+
+bool cli_sendmail_bounce(const struct pr_config *config, const struct maildrop_file *f, const struct pr_buf *refusals)
+{
+    struct drain d = {.config = config};
+    d.to = cli_sendmail_ingress(config, &d.scratch);
+    bool sent = return_to_sender(&d, f, refusals) != NULL;
+    pr_buf_fini(&d.scratch);
+    return sent;
 }
 
 /* ---- handing over ---- */
@@ -303,6 +313,20 @@ static bool heed_signal(struct drain *d, int fd, const char *file, struct pr_con
     return true;
 }
 
+/* Answers mailq meanwhile. True: a signal has come. */
+static bool pause_for(uint64_t ms, int signals, struct showq *showq, const char *file)
+{
+    for (uint64_t now = cli_now_ms(), until = now + ms; now < until; now = cli_now_ms()) {
+        struct pollfd p[] = {{.fd = signals, .events = POLLIN}, {.fd = showq->fd, .events = POLLIN}};
+        if (poll(p, PR_ARRAY_LEN(p), (int)(until - now)) > 0 && p[0].revents != 0)
+            return true;
+        if (p[1].revents != 0)
+            cli_showq_accept(showq, file);
+    }
+    cli_showq_reap(showq);
+    return false;
+}
+
 /* Until SIGTERM or SIGINT. */
 static void repeat(struct drain *d, const char *file, uint64_t every_ms)
 {
@@ -313,11 +337,15 @@ static void repeat(struct drain *d, const char *file, uint64_t every_ms)
     (void)sigaddset(&mask, SIGINT);
     (void)sigaddset(&mask, SIGHUP);
     (void)sigprocmask(SIG_BLOCK, &mask, NULL);
-    struct pollfd p = {.fd = signalfd(-1, &mask, SFD_CLOEXEC), .events = POLLIN};
-    do
+    int signals = signalfd(-1, &mask, SFD_CLOEXEC);
+    struct showq showq = {.fd = -1};
+    do {
+        cli_showq_listen(&showq, d->config);
         (void)drain_once(d);
-    while (poll(&p, 1, (int)PR_MIN(every_ms, (uint64_t)86400000)) == 0 || heed_signal(d, p.fd, file, &own));
-    (void)close(p.fd);
+    } while (!pause_for(PR_MIN(every_ms, (uint64_t)86400000), signals, &showq, file) || heed_signal(d, signals, file, &own));
+    (void)close(signals);
+    if (showq.fd >= 0)
+        (void)close(showq.fd);
     pr_config_unref(own);
 }
 

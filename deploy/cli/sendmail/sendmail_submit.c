@@ -1,12 +1,14 @@
 /* Sends the message to the ingress; 250 means that the queue has it. If the ingress does not answer or cannot take it
  * now, the message is stored in the maildrop and synced before this reports success. A permanent refusal is returned to
- * the caller; then nothing was sent, unless the text says otherwise.
+ * the caller; then nothing was sent, unless the text says otherwise. But if only some recipients are refused, the
+ * others get the message and the sender a bounce, as with Postfix.
  *
  * If the connection breaks after the final dot, nobody knows whether the queue has the message. So it is stored in the
  * maildrop too, and may arrive twice. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
@@ -18,8 +20,9 @@
 
 struct commands {
     struct pr_arena arena;
-    const char *mail;
-    const char **rcpts;
+    char *mail;
+    char **rcpts;
+    size_t n_rcpts;
 };
 
 struct pr_hostport cli_sendmail_ingress(const struct pr_config *config, struct pr_buf *scratch)
@@ -39,9 +42,9 @@ bool cli_sendmail_is_off(const struct pr_config *config)
 
 uint64_t cli_sendmail_patience_ms(const struct pr_config *config) { return config->ingress.commit_timeout_ms + 30000; }
 
-static const char *finish_line(struct pr_arena *arena, struct pr_buf *b)
+static char *finish_line(struct pr_arena *arena, struct pr_buf *b)
 {
-    const char *line = pr_arena_cstr(arena, pr_buf_slice(b));
+    char *line = pr_arena_cstr(arena, pr_buf_slice(b));
     pr_buf_clear(b);
     return line;
 }
@@ -49,7 +52,7 @@ static const char *finish_line(struct pr_arena *arena, struct pr_buf *b)
 static void make_commands(const struct sendmail_envelope *e, struct commands *c)
 {
     struct pr_buf b = {0};
-    *c = (struct commands){.rcpts = pr_calloc(e->n_rcpts + 1, sizeof *c->rcpts)};
+    *c = (struct commands){.rcpts = pr_calloc(e->n_rcpts + 1, sizeof *c->rcpts), .n_rcpts = e->n_rcpts};
     pr_buf_printf(&b, "MAIL FROM:<%s>%s%s", e->sender, e->eight_bit || e->utf8 ? " BODY=8BITMIME" : "",
                   e->utf8 ? " SMTPUTF8" : "");
     if (e->ret != NULL)
@@ -92,12 +95,25 @@ static int keep(const struct pr_config *config, const struct commands *c, size_t
                 const char *why, struct pr_buf *ret_text)
 {
     const char *dir = config->sendmail.spool;
-    int rc = cli_maildrop_add(dir, c->mail, c->rcpts + from, n, content, cli_wall_ms());
+    int rc = cli_maildrop_add(dir, c->mail, (const char *const *)c->rcpts + from, n, content, cli_wall_ms());
     if (rc == PR_OK)
         return 0;
     pr_buf_printf(ret_text, "not sent: %s, and %s cannot take it: %s%s", why, dir, strerrordesc_np(errno),
                   errno == ENOENT || errno == EACCES ? " (`postrider run` makes it; see sendmail.spool)" : "");
     return EX_TEMPFAIL;
+}
+
+static void bounce(const struct pr_config *config, const struct commands *c, size_t from, size_t n, struct pr_slice content, struct pr_buf *refusals)
+{
+    struct pr_buf name = {0};
+    pr_buf_printf(&name, "/%llx.%x.%zx", (unsigned long long)cli_wall_ms(), (unsigned)getpid(), from);
+    const struct maildrop_file f = {.path = pr_buf_steal(&name, NULL), .mail = c->mail, .rcpts = c->rcpts + from, .n_rcpts = n,
+                                    .content = content, .since_ms = cli_wall_ms()};
+    bool told = cli_sendmail_bounce(config, &f, refusals);
+    for (size_t i = 0; i < n && !told; i++)
+        if (refusals[i].len > 0)
+            (void)cli_sendmail_fail("sendmail", 0, "not sent to %.*s: %s", PR_SLICE_ARG(cli_maildrop_address(f.rcpts[i])), pr_buf_cstr(&refusals[i]));
+    pr_free(f.path);
 }
 
 /* One transaction. */
@@ -106,7 +122,9 @@ static int submit(const struct pr_config *config, const struct commands *c, size
 {
     struct pr_buf scratch = {0};
     struct pr_hostport to = cli_sendmail_ingress(config, &scratch);
-    struct smtp_envelope envelope = {.mail = c->mail, .rcpts = c->rcpts + from, .n_rcpts = n};
+    struct pr_buf *refusals = pr_calloc(n, sizeof *refusals);
+    struct smtp_envelope envelope = {.mail = c->mail, .rcpts = (const char *const *)c->rcpts + from, .n_rcpts = n,
+                                     .skips_rejected = true, .ret_refusals = refusals};
     struct smtp_job job = {.to = &to,
                            .helo = config->hostname,
                            .content = content,
@@ -115,7 +133,8 @@ static int submit(const struct pr_config *config, const struct commands *c, size
                            .envelope = &envelope};
     struct smtp_result r;
     int rc = cli_smtp_send(&job, &r), code = 0;
-    if (rc == PR_OK && r.accepted) {
+    if (rc == PR_OK && (r.accepted || (n < c->n_rcpts && r.code / 100 == 5 && strcmp(r.stage, "RCPT") == 0))) {
+        bounce(config, c, from, n, content, refusals);
         pr_buf_add(ret_text, pr_buf_slice(&r.reply));
     } else if (rc == PR_OK && r.code / 100 == 5) {
         pr_buf_printf(ret_text, "refused: %s", pr_buf_cstr(&r.reply));
@@ -123,6 +142,9 @@ static int submit(const struct pr_config *config, const struct commands *c, size
     } else {
         code = keep(config, c, from, n, content, rc == PR_OK ? pr_buf_cstr(&r.reply) : r.why, ret_text);
     }
+    for (size_t i = 0; i < n; i++)
+        pr_buf_fini(&refusals[i]);
+    pr_free(refusals);
     pr_buf_fini(&r.reply);
     pr_buf_fini(&scratch);
     return code;
@@ -157,7 +179,7 @@ int cli_sendmail_verify(const struct pr_config *config, const struct sendmail_en
     struct pr_buf *refusals = pr_calloc(e->n_rcpts + 1, sizeof *refusals);
     make_commands(e, &c);
     struct smtp_envelope envelope = {
-        .mail = c.mail, .rcpts = c.rcpts, .n_rcpts = e->n_rcpts, .verify = true, .ret_refusals = refusals};
+        .mail = c.mail, .rcpts = (const char *const *)c.rcpts, .n_rcpts = e->n_rcpts, .verify = true, .ret_refusals = refusals};
     struct smtp_job job = {.to = &to,
                            .helo = config->hostname,
                            .deadline_ms = cli_now_ms() + cli_sendmail_patience_ms(config),

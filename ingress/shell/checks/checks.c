@@ -14,7 +14,8 @@ unsigned ing_checks_stages(const struct pr_config *config, const struct pr_conf_
     unsigned all = 0;
     for (size_t i = 0; i < ING_CHECK_NR; i++) {
         bool new_recipients = listener == config->ingress.forward && checks[i] == &ing_check_rewriting;
-        ret_each[i] = listener->filtered && !new_recipients && !checks[i]->filtered_too ? 0 : checks[i]->stages(config, listener);
+        bool also = listener->kind == PR_LISTENER_IMPORT ? checks[i]->imported_too : new_recipients || checks[i]->filtered_too;
+        ret_each[i] = listener->filtered && !also ? 0 : checks[i]->stages(config, listener);
         all |= ret_each[i];
     }
     return all;

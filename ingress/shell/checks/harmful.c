@@ -31,4 +31,4 @@ static bool ask(struct check_context *x)
     return true;
 }
 
-const struct check ing_check_harmful = {.filtered_too = true, .stages = stages, .ask = ask};
+const struct check ing_check_harmful = {.filtered_too = true, .imported_too = true, .stages = stages, .ask = ask};

@@ -32,4 +32,4 @@ static bool open_content(struct check_context *x, bool own_report)
     return true;
 }
 
-const struct check ing_check_import = {.filtered_too = true, .stages = stages, .ask = ask, .open = open_content};
+const struct check ing_check_import = {.imported_too = true, .stages = stages, .ask = ask, .open = open_content};

@@ -46,7 +46,7 @@ def make_spool(box):
 
 def dropped(box):
     """The files in the maildrop, without the ingress' own files."""
-    return [n for n in os.listdir(os.path.join(box.config["data_dir"], "maildrop")) if n not in ("submit", "sendmail.yaml")]
+    return [n for n in os.listdir(os.path.join(box.config["data_dir"], "maildrop")) if n not in ("submit", "showq", "sendmail.yaml")]
 
 
 # ---- sendmail

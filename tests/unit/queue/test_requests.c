@@ -63,10 +63,34 @@ static void test_other_mail_does_not_shorten_the_time(void **state)
     assert_int_equal(request_rows(w), 0);
 }
 
+static enum fsm_status put_imported(struct world *w)
+{
+    struct mail m;
+    mail_init(&m, w, 1, 1);
+    memset(m.cmd.enqueue.token.bytes, 1, sizeof m.cmd.enqueue.token.bytes);
+    m.cmd.enqueue.lasting = true;
+    world_do(w, &m.cmd);
+    return status_of(w, FSM_MSG_STORED);
+}
+
+static void test_keys_of_imported_mail_last_90_days(void **state)
+{
+    struct world *w = *state;
+    assert_int_equal(put_imported(w), FSM_OK);
+    world_reopen(w);
+    for (int day = 0; day < 90; day++) {
+        w->now += 86400000;
+        assert_int_equal(put_imported(w), FSM_DUPLICATE);
+    }
+    w->now++;
+    assert_int_equal(put_imported(w), FSM_OK);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_other_mail_does_not_shorten_the_time, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_keys_of_imported_mail_last_90_days, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

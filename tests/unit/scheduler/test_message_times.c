@@ -71,12 +71,36 @@ static void test_checks(void **unused)
     }
 }
 
+static bool warns(struct mail_imported imported)
+{
+    const struct mail_envelope e = {.arrival = {1000}, .imported = imported};
+    const struct sched_checked m = {
+        .times = sched_times_of(&e, 1000), .received_ms = 1000, .expiry_ms = 9000, .pending = true};
+    return sched_times_check(&m, 5000, 2000, 0).action == SCHED_CHECK_WARN;
+}
+
+static void test_imported_mail(void **state)
+{
+    (void)state;
+    const struct pr_slice key = PR_SLICE_LIT("0123456789abcdef");
+    assert_true(warns((struct mail_imported){.at = {4000}, .key = key}));
+    assert_false(warns((struct mail_imported){.at = {2000}, .key = key, .warned = true}));
+    assert_true(warns((struct mail_imported){.at = {2000}}));
+    assert_false(warns((struct mail_imported){.at = {4000}}));
+    const struct mail_imported m = {.at = {100}, .retry = {600}};
+    const struct sched_plan plan = {.due_ms = 1000, .expiry_ms = 9000, .check_ms = 3000};
+    assert_int_equal(sched_times_resume(plan, &m, 5000).due_ms, 5500);
+    assert_int_equal(sched_times_resume(plan, &m, 20000).due_ms, 20000);
+    assert_true(sched_times_resume(plan, &m, 20000).check_ms > 20000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_times_keep_their_distance_from_the_arrival),
         cmocka_unit_test(test_own_lifetime_only_shortens),
         cmocka_unit_test(test_checks),
+        cmocka_unit_test(test_imported_mail),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
