@@ -204,13 +204,15 @@ static void on_entry(void *data, unsigned line, struct pr_slice key, struct pr_s
 
 /* ---- whole tables ---- */
 
-/* Tables that only list recipients need no values. */
+/* Tables that only list recipients or domains need no values. */
 static bool needs_no_values(const struct pr_config *c, const char *table)
 {
-    for (size_t i = 0; i < c->ingress.n_own_recipients; i++)
-        if (strcmp(c->ingress.own_recipients[i], table) == 0)
-            return true;
-    return pr_name_listed(pr_slice_str(table), c->ingress.relay_recipients, c->ingress.n_relay_recipients);
+    struct pr_slice name = pr_slice_str(table);
+    return pr_name_listed(name, c->ingress.own_recipients, c->ingress.n_own_recipients) ||
+           pr_name_listed(name, c->ingress.hosted.tables, c->ingress.hosted.n_tables) ||
+           pr_name_listed(name, c->ingress.relay_domain_tables.names, c->ingress.relay_domain_tables.n) ||
+           pr_name_listed(name, c->ingress.alias_domain_tables.names, c->ingress.alias_domain_tables.n) ||
+           pr_name_listed(name, c->ingress.relay_recipients, c->ingress.n_relay_recipients);
 }
 
 static void check_table(const struct pr_config *c, const struct pr_conf_table *t, bool offline, cli_finding_fn fn, void *data)

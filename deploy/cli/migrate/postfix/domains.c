@@ -137,6 +137,10 @@ static void relay_domains(struct pf_view v, struct domains d)
     routes(v, "relay_transport", d.names);
     if (json_array_size(d.tables) > 0)
         cli_pf_route(v, "relay_transport", "transport:relay-domains", transport);
+    if (json_array_size(d.tables) > 0 &&
+        cli_pf_among("relay_domains", cli_pf_peek(v, "parent_domain_matches_subdomains")))
+        PF_STEP(v,
+                "Subdomains of relay domains in a table take relay_transport only if the table also has .example.com.");
     for (size_t i = 0; i < json_array_size(d.tables); i++)
         cli_migration_append(
             v.map, "routing.recipient_tables",

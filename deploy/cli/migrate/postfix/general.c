@@ -11,7 +11,7 @@ static const struct pf_row rows[] = {
     {"disable_vrfy_command", "ingress.vrfy", PF_INVERSE, PF_IF_GIVEN},
     {"allow_untrusted_routing", "ingress.untrusted_routing", PF_BOOL, PF_IF_GIVEN},
     {"relay_clientcerts", "ingress.trusted_certificates", PF_TABLES, PF_IF_GIVEN},
-    {"milter_macro_daemon_name", "ingress.milter_daemon_name", PF_TEXT, PF_IF_GIVEN},
+    {"milter_macro_daemon_name", "ingress.milter_daemon_name", PF_TEXT, PF_ALWAYS},
     {"message_size_limit", "ingress.limits.message_size", PF_SIZE, PF_ALWAYS},
     {"smtpd_recipient_limit", "ingress.limits.recipients", PF_COUNT, PF_IF_GIVEN},
     {"header_size_limit", "ingress.limits.header_field", PF_SIZE, PF_IF_GIVEN},
@@ -56,6 +56,11 @@ static const struct pf_row rows[] = {
 static void names(struct pf_view v)
 {
     const char *origin = cli_pf_peek(v, "myorigin"), *host = cli_pf_peek(v, "myhostname");
+    host = host[0] == '\0' ? v.x->cf.machine : host;
+    origin = origin[0] == '\0' ? host : origin;
+    if (!pf_given(v, "append_dot_mydomain") && pf_eq(cli_pf_peek(v, "append_dot_mydomain"), "yes"))
+        PF_STEP(v, "At this compatibility_level Postfix completes user@host with $mydomain. If you rely on that, use "
+                   "rewrite.canonical.");
     if (origin[0] == '/') {
         const char **lines = cli_pf_lines(v, origin);
         if (lines == NULL || lines[0] == NULL)
@@ -88,6 +93,9 @@ static void queue(struct pf_view v)
         json_array_append_new(intervals, cli_pf_duration(v, first));
     json_array_append_new(intervals, cli_pf_duration(v, last));
     cli_migration_set(v.map, "queue.retry", intervals, "minimal_backoff_time, doubled up to maximal_backoff_time");
+    if (cli_pf_number(v, "maximal_queue_lifetime", "queue.lifetime", 'd') <
+        cli_pf_number(v, "bounce_queue_lifetime", "queue.bounce_lifetime", 'd'))
+        cli_pf_row(v, (struct pf_row){"maximal_queue_lifetime", "queue.bounce_lifetime", PF_DAYS, PF_ALWAYS});
     if (cli_pf_number(v, "queue_minfree", "queue.free_space.low, which stays above queue.free_space.floor", 0) >
         FLOOR_BYTES)
         cli_pf_row(v, (struct pf_row){"queue_minfree", "queue.free_space.low", PF_SIZE, PF_ALWAYS});

@@ -158,9 +158,14 @@ void cli_pf_listeners(struct pf_view v)
     v.service = NULL;
     if (cli_migration_get(v.map, "ingress.screen") == NULL)
         cli_pf_not_needed(v, "postscreen_*", "master.cf has no postscreen service.");
-    if (json_array_size(cli_migration_get(v.map, "ingress.listeners")) == 0)
+    if (json_array_size(cli_migration_get(v.map, "ingress.listeners")) == 0) {
         cli_pf_not_needed(v, "smtpd_* strict_rfc821_envelopes smtputf8_enable tls_preempt_cipherlist",
                           "Nothing listens for SMTP.");
+        cli_migration_append(v.map, "ingress.listeners",
+                             json_pack("{sssssss[]}", "name", "closed", "kind", "private", "address", "127.0.0.1:2525",
+                                       "trusted_networks"),
+                             "one listener is required; this one refuses everybody");
+    }
     if (cli_migration_get(v.map, "ingress.milters") == NULL)
         cli_pf_not_needed(v, "milter_*", "There are no milters.");
 }

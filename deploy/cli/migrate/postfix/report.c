@@ -16,6 +16,7 @@ static const struct {
     {"smtpd", "smtpd_* local_header_rewrite_clients"},
     {"smtp", "smtp_*"},
     {"lmtp", "lmtp_*"},
+    {"qmqpd", "qmqpd_*"},
     {"cleanup", "non_smtpd_milters header_checks mime_header_checks nested_header_checks body_checks"},
     {"local", "alias_maps home_mailbox mail_spool_directory mailbox_* fallback_transport* luser_relay forward_* "
               "allow_mail_to_* default_privs biff"},
@@ -122,6 +123,10 @@ static const char *why_not_needed(struct pf_view v, const struct pf_entry *e)
             return unneeded[i].why;
     if (why != NULL)
         return why;
+    if (e->service == NULL && cli_pf_among(e->name, "*_service_name"))
+        return "It names one of Postfix's processes.";
+    if (cli_pf_among(e->name, "*_rate_delay") && cli_pf_among(value, "0 0s"))
+        return "There is no delay.";
     if (e->service != NULL && pf_eq(e->name, "smtpd_restriction_classes") && value[0] == '\0')
         return "Classes apply only where a rule names them.";
     if (e->service != NULL)

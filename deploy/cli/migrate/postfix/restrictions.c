@@ -150,6 +150,9 @@ static json_t *take_rule(struct pf_view v, const char *name, const char *list, c
     bool bare_table = strchr(**words, ':') != NULL && cli_pf_among(list, "client helo sender recipient");
     const char *word = bare_table ? PF_FORMAT(v, "check_%s_access", list) : *(*words)++;
     if (cli_pf_among(word, "reject_unauth_pipelining sleep")) {
+        if (pf_eq(word, "sleep"))
+            PF_STEP(v, "The sleep in %s is left out. To catch clients that talk early, set screen in the listener.",
+                    name);
         *words += pf_eq(word, "sleep") && **words != NULL;
         return NULL;
     }

@@ -45,6 +45,10 @@ static json_t *backend(struct pf_view v)
     }
     if (!pf_eq(cyrus_setting(v, "pwcheck_method"), "saslauthd"))
         return NULL;
+    if (cli_pf_peek(v, "smtpd_sasl_local_domain")[0] != '\0')
+        PF_STEP(v, "Logins do not get smtpd_sasl_local_domain. If saslauthd runs with -r, or tables list logins with "
+                   "it, clients must send it.");
+    cli_pf_not_needed(v, "smtpd_sasl_local_domain", "saslauthd gets logins as clients send them.");
     path = cyrus_setting(v, "saslauthd_path");
     cli_pf_set(v, "cyrus_sasl_config_path", "ingress.auth.tables", NULL);
     json_t *table = json_pack("{sss[o]so}", "type", "saslauthd", "servers",
@@ -99,6 +103,12 @@ void cli_pf_auth(struct pf_view v)
         !cli_pf_yes(v, "smtpd_tls_auth_only", "auth_in_clear") && plain && !closed && cli_pf_among(tls, "none offered");
     bool plain_in_tls = !cli_pf_among(
         "noplaintext", cli_pf_take(pf_top(v), "smtpd_sasl_tls_security_options", "ingress.auth.mechanisms"));
+    if (cli_pf_only_trusted(v) &&
+        cli_pf_among("no_unknown_recipient_checks", cli_pf_peek(v, "receive_override_options")) &&
+        !pf_overridden(v, "smtpd_sasl_auth_enable") && pf_overridden(v, "content_filter")) {
+        cli_pf_not_needed(v, "smtpd_sasl_*", "A filter that returns mail does not log in.");
+        return;
+    }
     if (!set_backend(pf_top(v)) || (pf_eq(tls, "none") && !in_clear))
         return;
     if (!plain_in_tls)

@@ -54,7 +54,7 @@ static void access_list(struct pf_view v)
          w++) {
         const char *table =
             cli_pf_among(*w, "permit reject") ? PF_FORMAT(v, "cidr:{{0.0.0.0/0 %s}, {::/0 %s}}", *w, *w) : *w;
-        if (pf_after(table, "cidr:") != NULL)
+        if (cli_pf_among(table, "cidr:* tcp:*"))
             cli_migration_append(v.map, "ingress.screen.tables", json_string(cli_pf_table(v, name, table)), name);
         else if (!pf_eq(*w, "permit_mynetworks"))
             cli_pf_close(

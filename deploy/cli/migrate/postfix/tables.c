@@ -1,4 +1,5 @@
 /* tables.c - Postfix's lookup tables and files. They stay where they are; only lists of names are written out. */
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "common/sys/file.h"
@@ -131,7 +132,7 @@ static json_t *from_text(struct pf_view v, const char *type, const char *file)
     const char *path = cli_pf_path(v, file), *indexed = cli_pf_path(v, PF_FORMAT(v, "%s.%s", file, type));
     if (access(path, F_OK) != 0 && cli_pf_among(type, "lmdb cdb") && access(indexed, F_OK) == 0)
         return in_file(type, indexed);
-    if (access(path, F_OK) != 0)
+    if (access(path, F_OK) != 0 && !pf_eq(type, "texthash"))
         PF_STEP(v, "Create %s, which Postrider reads as text. `postmap -s %s:%s` prints what Postfix has.", path, type,
                 path);
     return in_file("text", path);
@@ -193,6 +194,8 @@ static const char *add_table(struct pf_view v, const char *name, const char *spe
         json_object_set_new(table, "whole_keys", json_true());
     if (pf_text(table, "file") != NULL)
         wish = cli_pf_cut(v, basename(pf_text(table, "file")), '.', &rest);
+    if (pf_eq(name, "postscreen_access_list")) /* its setting takes only short names */
+        wish = "screen";
     if (!cli_pf_among(name, "*_maps *_domains"))
         note_filters(v, spec);
     return cli_pf_add_named(v, "tables", wish, table, name);
@@ -200,11 +203,14 @@ static const char *add_table(struct pf_view v, const char *name, const char *spe
 
 const char *cli_pf_table(struct pf_view v, const char *name, const char *spec) { return add_table(v, name, spec, 0); }
 
-/* The default of alias_maps names a file and a NIS map that many machines do not have. */
+/* The usual alias_maps names a file that many machines lack, and a map that Postfix skips where there is no NIS domain.
+ */
 static bool is_absent_default(struct pf_view v, const char *spec)
 {
-    return !pf_given(v, "alias_maps") &&
-           (pf_eq(spec, "nis:mail.aliases") || (pf_eq(spec, "hash:/etc/aliases") && access("/etc/aliases", F_OK) != 0));
+    struct utsname machine;
+    if (pf_eq(spec, "nis:mail.aliases"))
+        return uname(&machine) == 0 && (machine.domainname[0] == '\0' || pf_eq(machine.domainname, "(none)"));
+    return !pf_given(v, "alias_maps") && pf_eq(spec, "hash:/etc/aliases") && access("/etc/aliases", F_OK) != 0;
 }
 
 json_t *cli_pf_tables(struct pf_view v, const char *name)
@@ -232,11 +238,24 @@ struct listing {
     struct pr_buf members;
 };
 
+/* A file with one domain on each line is a table as it is, so programs that write it keep working. */
+static bool is_column(struct pf_view v, const char *path)
+{
+    const char **lines = cli_pf_lines(v, path);
+    while (lines != NULL && *lines != NULL && strpbrk(*lines, " \t,!/:") == NULL)
+        lines++;
+    return lines == NULL || *lines == NULL;
+}
+
 static void add_members(struct pf_view v, struct listing *k, const char *text, bool negated)
 {
     for (const char **w = pf_words(v, text); *w != NULL && **w != '#'; w++) {
         const char *rest, *word = *w + (**w == '!'), *type = type_of(v, word, &rest);
         bool exception = negated != (word != *w), file = word[0] == '/';
+        if (file && cli_pf_among(k->name, "virtual_*") && is_column(v, word)) {
+            word = PF_FORMAT(v, "texthash:%s", word);
+            file = false;
+        }
         if (!file && (k->keep_tables || rest[0] == '\0' || !cli_pf_among(type, "inline cidr " FROM_TEXT))) {
             word = exception ? PF_FORMAT(v, "!%s", word) : word;
             pr_buf_append(&k->members, &word, sizeof word);

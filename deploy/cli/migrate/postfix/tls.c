@@ -286,6 +286,9 @@ void cli_pf_client_tls(struct pf_view v)
     ciphers(v, "smtp_tls", false, "tls_ciphers");
     ciphers(v, "smtp_tls", true, "tls_mandatory_ciphers");
     curves(v, "tls_curves");
+    bool unsigned_mx =
+        pf_eq(pf_text(v.map, "tls"), "dane") && !pf_eq(cli_pf_peek(v, "smtp_tls_dane_insecure_mx_policy"), "may");
+    cli_pf_set(v, "smtp_tls_dane_insecure_mx_policy", "dane_unsigned_mx", unsigned_mx ? json_true() : NULL);
     own_certificate(v, "smtp_tls", "tls_certificate", "tls_key");
 }
 

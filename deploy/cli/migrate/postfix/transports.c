@@ -134,15 +134,15 @@ static const char *limit_name(struct pf_view v, const char *transport, const cha
     return pf_given(v, own) ? own : PF_FORMAT(v, "default_%s", name);
 }
 
-static void set_rate(struct pf_view limit, const char *transport)
+static void set_rate(struct pf_view limit, const char *transport, bool one_host)
 {
     const char *each = limit_name(limit, transport, "destination_rate_delay"),
                *all = limit_name(limit, transport, "transport_rate_delay");
     uint64_t delay = cli_pf_number(limit, each, "rate", 's'), delay_all = cli_pf_number(limit, all, "rate", 's');
-    if (delay_all > 0)
-        cli_pf_not_possible(
-            limit, all,
-            "limits[].rate applies to each destination. For one rate in all, use a relay host or tenants[].rate.");
+    if (delay_all > 0 && !one_host)
+        cli_pf_hold(limit, all,
+                    "limits[].rate applies to each destination separately. To limit all mail, use a relay host or "
+                    "tenants[].quota.");
     if (delay_all > delay) {
         delay = delay_all;
         each = all;
@@ -169,7 +169,7 @@ static void set_limits(struct pf_view t, const char *destination)
     if (pr_parse_u32(pr_slice_str(s->processes), UINT32_MAX, &processes) == 0 && processes > 0 &&
         processes < cli_pf_number(limit, concurrency, "connections", 0))
         cli_migration_set(limit.map, "connections", json_integer(processes), "the process limit in master.cf");
-    set_rate(limit, s->name);
+    set_rate(limit, s->name, !pf_eq(pf_text(t.map, "via"), "mx"));
     if (cli_pf_among(s->command, "smtp lmtp")) {
         cli_pf_row(limit,
                    (struct pf_row){limit_name(limit, s->name, "destination_recipient_limit"), "recipients_per_message",
@@ -242,7 +242,12 @@ static void source(struct pf_view route)
     if (json_object_size(entry) > 0) {
         const char *name = cli_pf_add_named(route, "sources", PF_FORMAT(route, "ip-%s%s", v4, v6), json_incref(entry),
                                             "smtp_bind_address");
-        pf_put(route.map, "pool", cli_pf_add_named(route, "pools", name, json_pack("{s[s]}", "sources", name), NULL));
+        /* Relay hosts from a table have no route that could name the pool. */
+        bool general = pf_eq(pf_text(route.map, "domain"), "*") &&
+                       cli_pf_peek(route, "sender_dependent_relayhost_maps")[0] != '\0';
+        pf_put(
+            route.map, "pool",
+            cli_pf_add_named(route, "pools", general ? "default" : name, json_pack("{s[s]}", "sources", name), NULL));
     }
     json_decref(entry);
 }
@@ -264,6 +269,10 @@ static void route_options(struct pf_view route, const char *hop)
         cli_pf_set(route, fallback, "fallback",
                    host_hops(route, pf_words(route, PF_FORMAT(route, "%s %s", hop, cli_pf_peek(route, fallback))) +
                                         (hops[0] != NULL)));
+    if (pf_text(route.map, "pool") != NULL ||
+        json_object_get(route.map, "fallback") != NULL) /* so NAME:[host] in a table keeps them */
+        cli_pf_row(route, (struct pf_row){client_name(route, is_lmtp(route) ? "lhlo_name" : "helo_name"), "ehlo",
+                                          PF_TEXT, PF_ALWAYS});
     if (route.service->args[0] != NULL)
         cli_pf_mark(route.service->entry, PF_NOT_POSSIBLE,
                     "It is converted without flags=. Let the mailbox server add these header fields.");

@@ -8,7 +8,8 @@
  "application_event_drain_time import_environment proxy_*_maps tlsproxy_* anvil_* connection_cache_* postscreen_*_queue_limit", NULL,
  "It manages Postfix's processes."},
 {"qmgr_* queue_run_delay hash_queue_* fast_flush_* enable_long_queue_ids *_delivery_slot_* *_minimum_delivery_slots *_recipient_refill_* "
- "default_recipient_limit *_extra_recipient_limit transport_retry_time backwards_bounce_logfile_compatibility queue_file_*", NULL,
+ "default_recipient_limit [sl]mtp_recipient_limit relay_recipient_limit local_recipient_limit virtual_recipient_limit "
+ "error_recipient_limit retry_recipient_limit *_extra_recipient_limit transport_retry_time backwards_bounce_logfile_compatibility queue_file_*", NULL,
  "It tunes Postfix's queue. Ours is a database, and each message has its own time."},
 {"*initial_destination_concurrency *destination_concurrency_*feedback* *_failed_cohort_limit", NULL, "The scheduler adjusts concurrency itself."},
 {"[sl]mtp_connection_cache_* [sl]mtp_connection_reuse_time_limit [sl]mtp_tls_connection_reuse", NULL, "Connections are always reused."},
@@ -27,7 +28,6 @@
 {"tls_*_cipherlist", NULL, "Nothing uses it."},
 {"tls_ssl_options", NULL, "TLS compression and renegotiation are always off."},
 {"smtp_tls_servername", "hostname", "The name of the host is always sent (SNI)."},
-{"smtp_tls_dane_insecure_mx_policy", "may", "DANE applies only behind signed MX records."},
 {"[sl]mtp_tls_fingerprint_digest", NULL, "Servers are not identified by fingerprints."},
 {"postscreen_cache_* postscreen_dnsbl_min_ttl address_verify_map address_verify_cache_cleanup_interval address_verify_poll_*", NULL,
  "The schedulers keep this cache."},
@@ -48,6 +48,7 @@
 {"show_user_unknown_table_name", NULL, "Replies name no table."},
 {"smtpd_forbid_unauth_pipelining", NULL, "Clients that do not wait for a reply are always refused."},
 {"smtpd_forbid_bare_newline_*", NULL, "A bare newline never ends a message, from any client."},
+{"message_strip_characters", "?0", "NUL is always repaired."},
 {"smtpd_forbidden_commands", NULL, "Unknown commands are refused and count as errors."},
 {"smtpd_per_*_deadline", NULL, "Timeouts always apply to a whole command."},
 {"smtpd_etrn_restrictions smtpd_authorized_verp_clients", NULL, "ETRN and XVERP are not offered."},

@@ -1,0 +1,200 @@
+"""`postrider migrate postfix` and `postconf`: how the files are read, the report, and that nothing becomes more permissive."""
+
+import json
+import os
+import select
+import socket
+import subprocess
+from pathlib import Path
+
+import pytest
+import yaml
+from harness.box import program
+from harness.config_files import folder, write  # noqa: F401
+from harness.smtp import Smtp, mail
+from harness.wait import wait_until
+
+MAIN = "compatibility_level = 3.6\nmyhostname = mx.test.example\nmydestination =\nmynetworks = 127.0.0.1\nalias_maps =\n"
+MASTER = """\
+127.0.0.1:2525 inet n - n - - smtpd
+pickup unix n - n 60 1 pickup
+cleanup unix n - n - 0 cleanup
+smtp unix - - n - - smtp
+relay unix - - n - - smtp
+lmtp unix - - y - - lmtp
+error unix - - n - - error
+"""
+AS_SAVED = """\
+# a comment
+myhostname=first.example
+compatibility_level = 3.10
+mydestination = $myhostname,
+\t# a comment within
+
+   localhost.$mydomain,\t$(own)  # not a comment
+myhostname   =   mail.example.com\t
+own = ${mydomain}x
+empty =
+indirect = $empty
+smtpd_banner = ${own?a}${empty?b}${own:c}${empty:d} ${indirect?e} $$own ${ own ? {f} : {g} } ${empty?{h}:{${own?{i}}}}
+mail_name = ${{9} < {10}?{a}:{b}} ${{9x} < {10x}?{a}:{b}} ${{$own} == {example.comx}?c} ${{a} != {a}:d} ${{2} >= {2}?{e}}
+relayhost = ${{$compatibility_level} <level {3.6}?{old}:{new}} ${{3} >=level {3.0.0}?{same}} ${empty?{a}:b} = c
+"""
+
+
+def postrider(*args):
+    return subprocess.run([program("postrider"), *args], capture_output=True, text=True, timeout=60, check=False)
+
+
+def postfix_says(*args):
+    return subprocess.run(["/usr/sbin/postconf", *args], capture_output=True, text=True, timeout=60, check=True).stdout
+
+
+class Converted:
+    def __init__(self, directory, main, master=MASTER):
+        write(directory, "main.cf", MAIN + main)
+        write(directory, "master.cf", master)
+        self.out = Path(directory, "out")
+        done = postrider("migrate", "postfix", directory, "--into", self.out, "-o", "json")
+        self.code, self.report = done.returncode, json.loads(done.stdout)
+        assert self.report["check"]["errors"] == 0, self.report["check"]
+        self.config = yaml.safe_load((self.out / "postrider.yaml").read_text())
+        self.results = {item["name"]: item["result"] for item in self.report["items"]}
+
+
+@pytest.fixture()
+def etc(folder):  # noqa: F811
+    return folder
+
+
+def test_main_cf_reads_as_in_postconf(etc):
+    names = ["myhostname", "mydomain", "myorigin", "mydestination", "smtpd_banner", "mail_name", "relayhost", "smtpd_relay_restrictions"]
+    os.utime(write(etc, "main.cf", AS_SAVED), (0, 0))  # Postfix waits for a new file to settle
+    write(etc, "master.cf", "")
+    expected = {option: postfix_says("-c", etc, option, *names) for option in ("-x", "-h", "-n")}
+    for text in (AS_SAVED, "\ufeff" + AS_SAVED.replace("\n", "\r\n").rstrip()):
+        write(etc, "main.cf", text)
+        assert {option: postrider("postconf", "-c", etc, option, *names).stdout for option in expected} == expected
+
+
+def test_defaults_are_those_of_postfix():
+    of_the_machine = ("myhostname", "mydomain", "mynetworks ", "mail_version", "inet_protocols")
+    ours = {line for line in postrider("postconf", "-d").stdout.splitlines() if not line.startswith(of_the_machine)}
+    assert len(ours) > 300 and not ours - set(postfix_says("-d").splitlines())
+
+
+def test_the_report_has_all_that_postconf_lists(etc):
+    master = MASTER + "127.0.0.1:2587 inet n - y - - smtpd -v\n -o { smtpd_helo_restrictions = $mua, reject }\n -o syslog_name=x -o smtpd_timeout=9\n"
+    c = Converted(etc, "mua = permit_mynetworks\nbiff = no\nconfirm_delay_cleared = yes\nsmtp_tls_CApath = /etc/ssl/certs\n", master)
+    os.utime(f"{etc}/main.cf", (0, 0))
+    listed = [line.split()[0] for option in ("-n", "-P") for line in postfix_says("-c", etc, option).splitlines()]
+    listed += ["/".join(line.split()[:2]) for line in postfix_says("-c", etc, "-M").splitlines()]
+    assert set(c.results) == set(listed) - {"config_directory"}
+    assert [n for n, r in c.results.items() if r == "not_possible"] == ["confirm_delay_cleared", "127.0.0.1:2587/inet/smtpd_timeout"]
+    assert (c.code, c.results["mua"], c.results["biff"]) == (7, "carried_over", "not_needed")
+    assert c.config["delivery"] == {"tls": "none", "tls_ca_dir": "/etc/ssl/certs"}
+    assert (c.config["queue"]["delay_warning"], c.config["rewrite"]["recipient_delimiter"]) == (0, "")
+
+
+def test_secrets_files_and_databases(etc):
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        write(etc, "db.cf", f"hosts = 127.0.0.1:{server.getsockname()[1]}\ndbname = mail\nquery = SELECT a FROM b WHERE c = '%s'\n")
+        c = Converted(etc, "virtual_alias_maps = inline:{a@b.example=c@d.example} proxy:pgsql:$config_directory/db.cf\n"
+                           "relayhost = [127.0.0.1]:submission\nsmtp_sasl_auth_enable = yes\nsmtp_sasl_password_maps = static:ann:s3cret$$1\n"
+                           "smtpd_banner = $myhostname $${env:HOME} \"a\" # b\n")
+        assert not select.select([server], [], [], 0)[0]
+    file = c.out / "postrider.yaml"
+    assert c.code == 0 and "s3cret" not in json.dumps(c.report)
+    assert [f.stat().st_mode & 0o777 for f in c.out.iterdir() if "s3cret" in f.read_text()] == [0o600]
+    assert postrider("postconf", "-c", file, "-h", "smtpd_banner", "relayhost", "message_size_limit", "mydomain").stdout.splitlines() == [
+        'mx.test.example ${env:HOME} "a" # b', "[127.0.0.1]:587", "10240000", "test.example"]
+    assert postrider("postconf", "-c", file, "-e", "relayhost=").returncode == 1
+    file.write_text("mine")
+    assert postrider("migrate", "postfix", etc, "--into", c.out).returncode == 4 and file.read_text() == "mine"
+    assert "hostname:" in postrider("migrate", "postfix", etc, "--into", f"{etc}/dry", "-n").stdout and not os.path.exists(f"{etc}/dry")
+    assert "cannot read" in postrider("migrate", "postfix", f"{etc}/data", "-n").stderr
+
+
+@pytest.mark.parametrize("line", ["strict_8bitmime = yes", "reject_rbl_client list.example", "header_checks = hash:/x",
+                                  "smtpd_sender_restrictions = $smtpd_sender_restrictions", "relay_domains = !a.b.example, b.example"])
+def test_a_lost_refusal_defers_all_mail(etc, line):
+    c = Converted(etc, line + "\n")
+    assert (c.code, c.results[line.split()[0]]) == (7, "not_possible")
+    assert c.config["ingress"]["restrictions"]["rcpt"][0] == {"if": "any", "then": "defer", "listeners": ["port-2525"]}
+
+
+def test_no_listener_and_a_chroot(etc):
+    c = Converted(etc, "master_service_disable = inet\ndefault_transport = lmtp:unix:/private/box\n")
+    assert [(x["kind"], x["trusted_networks"]) for x in c.config["ingress"]["listeners"]] == [("private", [])]
+    assert c.config["routes"] == [{"domain": "*", "via": "lmtp:unix:/var/spool/postfix/private/box"}]
+
+
+def start(box, etc, main, options=()):
+    """The listeners are on 127.0.0.1, 127.0.0.2 and so on."""
+    master = MASTER.replace(":2525", f":{box.listen_port}")
+    master += "".join(f"127.0.0.{n}:{box.listen_port} inet n - n - - smtpd {o}\n" for n, o in enumerate(options, 2))
+    c = Converted(etc, f"sink = smtp:[{box.sink.host}]:{box.smtp_port}\nsmtpd_peername_lookup = no\n{main}", master)
+    del c.config["log"]
+    box.start(config=c.config)
+
+
+def test_who_may_send_where(box, etc):
+    write(etc, "hosted", "hosted.example\n")
+    write(etc, "relayed", "relayed.example OK\n")
+    start(box, etc, """\
+mynetworks = !127.0.0.9, 127.0.0.8/29 [::ffff:127.0.0.0]/104
+default_transport = $sink
+virtual_transport = $sink
+relay_transport = error:5.3.2 closed
+virtual_mailbox_domains = $config_directory/hosted
+relay_domains = hash:$config_directory/relayed
+relocated_maps = inline:{old@relayed.example=new@else.example}
+message_drop_headers = x-mailer
+smtpd_client_restrictions = inline:{127.0.0.21=OK}
+smtpd_relay_restrictions = permit_mynetworks check_client_access inline:{127.0.0.20=OK} permit_mx_backup reject_unauth_destination
+smtpd_client_message_rate_limit = 100
+smtpd_client_event_limit_exceptions = 127.0.0.8
+""", ["-o mynetworks=", "-o smtpd_helo_restrictions=permit_mynetworks,reject_something_new"])
+
+    def reply(listener, client, rcpt):
+        with Smtp((f"127.0.0.{listener}", box.listen_port), source=f"127.0.0.{client}") as s:
+            s.expect("MAIL FROM:<a@src.example>", 250)
+            return s.cmd(f"RCPT TO:<{rcpt}>")
+
+    assert [reply(1, client, "a@else.example").code for client in (8, 9, 15, 16, 20, 21)] == [250, 554, 250, 554, 250, 554]
+    assert reply(2, 8, "a@else.example") == 554
+    assert [reply(3, client, "a@hosted.example").code for client in (8, 16)] == [250, 450]
+    assert "moved to new@else.example" in str(reply(1, 16, "old@relayed.example"))
+    assert "closed" in str(reply(1, 16, "a@relayed.example"))
+    box.submit("a@hosted.example", mail(extra="X-Mailer: private\r\n"))
+    assert b"X-Mailer" not in box.sink.one("a@hosted.example").content
+
+
+def test_a_lost_tls_policy_keeps_mail_waiting(box, etc):
+    start(box, etc, "default_transport = $sink\nsmtp_tls_per_site = inline:{else.example=MUST}\n")
+    box.submit("a@else.example")
+    wait_until(lambda: box.messages(state="scheduled"))
+    assert not box.sink.all()
+
+
+def test_postscreen_tls_and_milters(etc):
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=mx.test.example", "-keyout", f"{etc}/a.pem",
+                    "-out", f"{etc}/b.pem"], check=True, capture_output=True)
+    os.chmod(f"{etc}/a.pem", 0o644)
+    master = MASTER.replace("- - smtpd", "- 1 postscreen\nsmtpd pass - - n - - smtpd")
+    master += "127.0.0.1:smtps inet n - y - - smtpd -o smtpd_tls_wrappermode=yes -o smtpd_milters=unix:/b,inet:127.0.0.1:1\n"
+    c = Converted(etc, """\
+smtpd_tls_chain_files = $config_directory/a.pem $config_directory/b.pem
+smtpd_use_tls = yes
+smtpd_tls_mandatory_protocols = !SSLv3, >=TLSv1.3
+smtpd_tls_exclude_ciphers = SHA1
+smtpd_milters = inet:127.0.0.1:1 { unix:/b, default_action=accept }
+postscreen_dnsbl_sites = list.example=127.0.0.[2..4]*3, list.example=127.0.0.9*-2
+""", master)
+    ingress = c.config["ingress"]
+    assert c.code == 0 and ingress["certificates"] == [{"name": "b", "certificate": f"{etc}/b.pem", "key": f"{etc}/a.pem"}]
+    assert [(x.get("screen"), x["tls"]["mode"], x["tls"].get("min_version"), x["tls"]["ciphers"][-6:]) for x in ingress["listeners"]] == [
+        (True, "offered", None, ":!SHA1"), (None, "implicit", "TLSv1.3", ":!SHA1")]
+    assert ingress["screen"]["dnsbl"] == "ignore" and [(x["weight"], x.get("lists")) for x in ingress["dnsbl"]] == [(3, None), (2, "good")]
+    assert [[m["address"] for m in ingress["milters"] if name in m["listeners"]] for name in ("port-2525", "smtps")] == [
+        ["inet:127.0.0.1:1", "unix:/b"], ["unix:/var/spool/postfix/b", "inet:127.0.0.1:1"]]
