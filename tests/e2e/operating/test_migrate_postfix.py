@@ -84,7 +84,8 @@ def test_defaults_are_those_of_postfix():
 
 
 def test_the_report_has_all_that_postconf_lists(etc):
-    master = MASTER + "127.0.0.1:2587 inet n - y - - smtpd -v\n -o { smtpd_helo_restrictions = $mua, reject }\n -o syslog_name=x -o smtpd_timeout=9\n"
+    master = MASTER + "127.0.0.1:2587 inet n - y - - smtpd -v\n -o { smtpd_helo_restrictions = $mua, reject }\n"
+    master += " -o syslog_name=x -o smtpd_timeout=9\n"
     c = Converted(etc, "mua = permit_mynetworks\nbiff = no\nconfirm_delay_cleared = yes\nsmtp_tls_CApath = /etc/ssl/certs\n", master)
     os.utime(f"{etc}/main.cf", (0, 0))
     listed = [line.split()[0] for option in ("-n", "-P") for line in postfix_says("-c", etc, option).splitlines()]
@@ -100,7 +101,8 @@ def test_secrets_files_and_databases(etc):
     with socket.create_server(("127.0.0.1", 0)) as server:
         write(etc, "db.cf", f"hosts = 127.0.0.1:{server.getsockname()[1]}\ndbname = mail\nquery = SELECT a FROM b WHERE c = '%s'\n")
         c = Converted(etc, "virtual_alias_maps = inline:{a@b.example=c@d.example} proxy:pgsql:$config_directory/db.cf\n"
-                           "relayhost = [127.0.0.1]:submission\nsmtp_sasl_auth_enable = yes\nsmtp_sasl_password_maps = static:ann:s3cret$$1\n"
+                           "relayhost = [127.0.0.1]:submission\nsmtp_sasl_auth_enable = yes\n"
+                           "smtp_sasl_password_maps = static:ann:s3cret$$1\n"
                            "smtpd_banner = $myhostname $${env:HOME} \"a\" # b\n")
         assert not select.select([server], [], [], 0)[0]
     file = c.out / "postrider.yaml"

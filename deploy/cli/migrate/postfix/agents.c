@@ -32,6 +32,9 @@ static void local_service(struct pf_view v)
         if (transport[0] != '\0')
             cli_pf_set(v, *name, path, cli_migration_string(cli_pf_via(v, *name, transport)));
     }
+    for (const char **name = pf_words(v, "mailbox_transport_maps fallback_transport_maps"); *name != NULL; name++)
+        if (cli_pf_peek(v, *name)[0] != '\0')
+            cli_pf_hold(v, *name, "Write its entries with whole addresses into a table of routing.recipient_tables.");
     if (pf_given(v, "forward_path"))
         cli_pf_set(v, "forward_path", "local.forward_path",
                    cli_pf_list(pf_words(v, cli_pf_raw(&v.x->cf, v.service, "forward_path"))));

@@ -80,7 +80,7 @@ void cli_pf_close(struct pf_view v, const char *name, const char *what_to_do)
 void cli_pf_hold(struct pf_view v, const char *name, const char *what_to_do)
 {
     v.x->delivery_held = true;
-    cli_pf_not_possible(v, name, PF_FORMAT(v, "%s Outgoing mail waits meanwhile.", what_to_do));
+    cli_pf_not_possible(v, name, PF_FORMAT(v, "%s Mail waits in the queue meanwhile.", what_to_do));
 }
 
 static bool is_used(struct pf_view v, const char *command)
@@ -89,6 +89,18 @@ static bool is_used(struct pf_view v, const char *command)
         if (pf_eq(v.x->cf.services[i]->command, command) && v.x->cf.services[i]->entry->verdict >= PF_CARRIED)
             return true;
     return cli_pf_among(command, BUILT_IN);
+}
+
+/* As in TRANSPORT_destination_rate_delay. */
+static bool names_used_service(struct pf_view v, const char *name)
+{
+    for (size_t i = 0; i < v.x->cf.n_services; i++) {
+        const struct pf_service *s = v.x->cf.services[i];
+        const char *rest = pf_after(name, pf_eq(s->type, "inet") ? s->command : s->name);
+        if (rest != NULL && rest[0] == '_' && s->entry->verdict >= PF_CARRIED)
+            return true;
+    }
+    return false;
 }
 
 /* NULL: it has an effect in Postfix. */
@@ -108,8 +120,7 @@ static const char *why_without_effect(struct pf_view v, const struct pf_entry *e
             return PF_FORMAT(v, "No mail takes Postfix's %s service.", readers[i].command);
         break;
     }
-    if (s == NULL && cli_pf_among(e->name, "*_destination_*_limit *_rate_delay *_time_limit") &&
-        !cli_pf_among(e->name, "local_* postscreen_*"))
+    if (s == NULL && cli_pf_among(e->name, "*_destination_*_limit *_rate_delay *_time_limit") && !names_used_service(v, e->name))
         return "No mail takes such a transport.";
     return NULL;
 }

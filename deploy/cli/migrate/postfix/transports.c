@@ -105,11 +105,15 @@ const char *cli_pf_via(struct pf_view v, const char *name, const char *transport
     if (pf_eq(s->command, "error"))
         return PF_FORMAT(v, "%s:%s", pf_eq(s->name, "retry") ? "retry" : "error",
                          hop[0] == '\0' ? "Address is undeliverable" : hop);
+    if (cli_pf_among(name, "mailbox_transport fallback_transport"))
+        cli_pf_not_needed(t, PF_FORMAT(v, "%s_destination_*", s->name), "The limits of local delivery apply to this mail, as in Postfix.");
     hop = pf_words(v, hop)[0];
     if (!is_lmtp(t))
         return hop == NULL ? "mx" : host_hop(t, hop);
-    if (hop != NULL && pf_after(hop, "unix:") != NULL)
+    if (hop != NULL && pf_after(hop, "unix:") != NULL) {
+        cli_pf_not_needed(t, "lmtp_*tls*", "LMTP over a local socket needs no TLS.");
         return PF_FORMAT(v, "lmtp:%s", cli_pf_socket(t, hop));
+    }
     return PF_FORMAT(v, "lmtp:%s",
                      host_hop(t, hop == NULL                      ? "localhost"
                                  : pf_after(hop, "inet:") != NULL ? pf_after(hop, "inet:")
@@ -220,7 +224,7 @@ static void logins(struct pf_view v)
     if (!cli_pf_yes(v, enable, "credentials_table")) {
         cli_pf_not_needed(v, is_lmtp(v) ? "lmtp_sasl_*" : "smtp_sasl_* smtp_sender_dependent_authentication",
                           "Postfix does not log in.");
-        if (pf_overridden(v, enable))
+        if (pf_overridden(v, enable) || (is_lmtp(v) && pf_text(v.x->m.config, "delivery.credentials_table") != NULL))
             cli_pf_set(v, enable, "auth", json_false());
     } else if (differs(v, enable) || differs(v, maps)) {
         cli_pf_set(v, maps, "credentials_table", json_string(cli_pf_one_table(v, maps)));
