@@ -519,7 +519,7 @@ const struct conf_postfix_name pr_conf_postfix_names[] = {
     {"qmqpd_*", "ingress.http", "QMQP is not supported: use SMTP or HTTP (inject.md)."},
     {"postmulti_*", NULL, "Start another instance with its own configuration and data_dir."},
     {"alternate_config_directories", NULL, "Start another instance with its own configuration and data_dir."},
-    {"internal_mail_filter_classes", "routes[].via", "With domain filter:reports, bounces pass a listener of yours (tables.md)."},
+    {"internal_mail_filter_classes", "ingress.listeners[].check_bounces", "With a route filter:reports to that listener."},
     {"mail_version", NULL, "Use `postrider version`."},
     {"mail_release_date", NULL, "Use `postrider version`."},
     {"application_event_drain_time", NULL, "Not needed."},

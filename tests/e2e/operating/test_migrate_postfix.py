@@ -150,7 +150,7 @@ virtual_transport = $sink
 relay_transport = error:5.3.2 closed
 virtual_mailbox_domains = $config_directory/hosted
 relay_domains = hash:$config_directory/relayed
-relocated_maps = inline:{old@relayed.example=new@else.example}
+relocated_maps = inline:{old@hosted.example=new@else.example}
 message_drop_headers = x-mailer
 smtpd_client_restrictions = inline:{127.0.0.21=OK}
 smtpd_relay_restrictions = permit_mynetworks check_client_access inline:{127.0.0.20=OK} permit_mx_backup reject_unauth_destination
@@ -166,10 +166,18 @@ smtpd_client_event_limit_exceptions = 127.0.0.8
     assert [reply(1, client, "a@else.example").code for client in (8, 9, 15, 16, 20, 21)] == [250, 554, 250, 554, 250, 554]
     assert reply(2, 8, "a@else.example") == 554
     assert [reply(3, client, "a@hosted.example").code for client in (8, 16)] == [250, 450]
-    assert "moved to new@else.example" in str(reply(1, 16, "old@relayed.example"))
+    assert "moved to new@else.example" in str(reply(1, 16, "old@hosted.example"))
     assert "closed" in str(reply(1, 16, "a@relayed.example"))
     box.submit("a@hosted.example", mail(extra="X-Mailer: private\r\n"))
     assert b"X-Mailer" not in box.sink.one("a@hosted.example").content
+
+
+def test_bounces_pass_the_checks_if_they_did(box, etc):
+    start(box, etc, "default_transport = $sink\ninternal_mail_filter_classes = bounce\n"
+                    "header_checks = pcre:{{/^Auto-/ PREPEND X-Seen: 1}}\n"
+                    "virtual_alias_maps = inline:{a@else.example=b@gone.example}\ntransport_maps = inline:{gone.example=error:gone}\n")
+    box.submit("a@else.example")
+    assert b"X-Seen" in box.sink.one("sender@src.example").content
 
 
 def test_a_lost_tls_policy_keeps_mail_waiting(box, etc):

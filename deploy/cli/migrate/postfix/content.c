@@ -134,6 +134,7 @@ void cli_pf_notice_content(struct pf_view v)
                   "trusted_networks", "127.0.0.1", "content_filter", "", "tls", "mode", "none");
     json_t *null_sender =
         json_pack("{sss[ss]}", "type", "pcre", "entries", "/^(<>|double-bounce@.*)$/ DUNNO", "/^/ REJECT");
+    json_object_set_new(listener, "check_bounces", json_true());
     cli_migration_append(v.map, "ingress.listeners", listener, name);
     cli_migration_append(
         v.map, "routes",

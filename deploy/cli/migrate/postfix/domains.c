@@ -132,7 +132,8 @@ static void relay_domains(struct pf_view v, struct domains d)
     bool has_options =
         relay != NULL && relay->options.count > (pf_overridden(pf_as(v, relay), "syslog_name") ? 1U : 0U);
     for (size_t i = 0; i < v.x->cf.n_entries; i++)
-        has_options = has_options || cli_pf_among(v.x->cf.entries[i]->name, "relay_destination_* relay_transport_rate_delay");
+        has_options =
+            has_options || cli_pf_among(v.x->cf.entries[i]->name, "relay_destination_* relay_transport_rate_delay");
     if (pf_eq(transport, "relay") && !has_options && pf_eq(cli_pf_peek(v, "default_transport"), "smtp") &&
         cli_pf_peek(v, "sender_dependent_default_transport_maps")[0] == '\0')
         return;

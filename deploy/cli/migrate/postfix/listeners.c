@@ -1,6 +1,8 @@
 /* listeners.c - the smtpd and postscreen services of master.cf. */
 #include "deploy/cli/migrate/postfix/convert.h"
 
+enum { MAX_CONNECTIONS = 4096 /* a listener's default */ };
+
 static const struct pf_row rows[] = {
     {"mynetworks", "trusted_networks", PF_NETWORKS, PF_IF_OVERRIDDEN},
     {"myhostname", "hostname", PF_TEXT, PF_IF_OVERRIDDEN},
@@ -51,12 +53,16 @@ static void extensions(struct pf_view v)
 static void limits(struct pf_view v)
 {
     static const char per_client[] = "smtpd_client_connection_count_limit", size[] = "message_size_limit";
+    static const char exceptions[] = "smtpd_client_event_limit_exceptions";
     uint64_t own = cli_pf_number(v, size, "message_size", 0),
              all = cli_pf_number(pf_as(v, NULL), size, "message_size", 0);
     if (own != 0 && (own < all || all == 0)) /* the cleanup service enforces the limit of main.cf in any case */
         cli_pf_row(v, (struct pf_row){size, "message_size", PF_SIZE, PF_ALWAYS});
     if (cli_pf_number(v, per_client, "max_connections_per_client", 0) > 0 && !cli_pf_only_trusted(v))
         cli_pf_row(v, (struct pf_row){per_client, "max_connections_per_client", PF_COUNT, PF_ALWAYS});
+    if (json_object_get(v.map, "max_connections_per_client") != NULL &&
+        pf_eq(cli_pf_peek(v, exceptions), cli_pf_peek(v, "mynetworks")))
+        cli_pf_set(v, exceptions, "max_connections_per_trusted_client", json_integer(MAX_CONNECTIONS));
     if (cli_pf_only_trusted(v))
         cli_pf_not_needed(
             v, "smtpd_*_error_limit smtpd_error_sleep_time smtpd_client_*_rate_limit",

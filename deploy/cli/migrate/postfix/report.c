@@ -120,7 +120,8 @@ static const char *why_without_effect(struct pf_view v, const struct pf_entry *e
             return PF_FORMAT(v, "No mail takes Postfix's %s service.", readers[i].command);
         break;
     }
-    if (s == NULL && cli_pf_among(e->name, "*_destination_*_limit *_rate_delay *_time_limit") && !names_used_service(v, e->name))
+    if (s == NULL && cli_pf_among(e->name, "*_destination_*_limit *_rate_delay *_time_limit") &&
+        !names_used_service(v, e->name))
         return "No mail takes such a transport.";
     return NULL;
 }

@@ -106,7 +106,8 @@ const char *cli_pf_via(struct pf_view v, const char *name, const char *transport
         return PF_FORMAT(v, "%s:%s", pf_eq(s->name, "retry") ? "retry" : "error",
                          hop[0] == '\0' ? "Address is undeliverable" : hop);
     if (cli_pf_among(name, "mailbox_transport fallback_transport"))
-        cli_pf_not_needed(t, PF_FORMAT(v, "%s_destination_*", s->name), "The limits of local delivery apply to this mail, as in Postfix.");
+        cli_pf_not_needed(t, PF_FORMAT(v, "%s_destination_*", s->name),
+                          "The limits of local delivery apply to this mail, as in Postfix.");
     hop = pf_words(v, hop)[0];
     if (!is_lmtp(t))
         return hop == NULL ? "mx" : host_hop(t, hop);
