@@ -77,13 +77,18 @@ class LocalBox(Box):
         a.mounts[a.folder("bin")] = BIN  # the checkout may be closed to other users
         for folder in ("data", "run"):
             a.folder(folder, DAEMONS, 0o700)
+        self.socket = f"{self.dir}/agent/socket"
+        self.enclose()
+
+    def enclose(self):
+        """Call it again after a change of accounts.mounts."""
+        a = self.accounts
         leaks = a.write("lsan.supp", pathlib.Path(ROOT, "tests/e2e/lsan.supp").read_text())
         env = ["env", f"LSAN_OPTIONS=suppressions={leaks}:print_suppressions=0"]
         for role in ROLES:
             self.processes[role].argv = a.command([*env, f"{self.dir}/bin/postrider-{role}", "-c", self.config_path], DAEMONS)
         agent = ["setpriv", "--bounding-set", unit_capabilities(), f"{self.dir}/bin/postrider-local", "-c", self.config_path]
         self.agent = self.processes["local"] = Process("local", a.command([*env, *agent]), self.dir)
-        self.socket = f"{self.dir}/agent/socket"
 
     def base(self):
         return {**super().base(), "local": {"socket": self.socket}}

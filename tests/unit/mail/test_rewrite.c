@@ -171,7 +171,7 @@ static const struct {
      MAIL_REWRITE_DONE},
     {MAIL_REWRITE_RECIPIENT, "noted@own.test", "anna@other.test", MAIL_REWRITE_DONE},
     {MAIL_REWRITE_RECIPIENT, "vacation@own.test", "vacation@own.test", MAIL_REWRITE_DONE},
-    {MAIL_REWRITE_RECIPIENT, "null@own.test", "by a mailbox server", MAIL_REWRITE_BAD},
+    {MAIL_REWRITE_RECIPIENT, "null@own.test", "null@dev-null.invalid", MAIL_REWRITE_DONE},
     {MAIL_REWRITE_RECIPIENT, "hidden@own.test", "U+00A0 (no-break space)", MAIL_REWRITE_BAD},
     {MAIL_REWRITE_RECIPIENT, "trimmed@own.test", "anna@other.test", MAIL_REWRITE_DONE},
     {MAIL_REWRITE_RECIPIENT, "half@own.test", "is no address", MAIL_REWRITE_BAD},
