@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/impl.h"
+#include "common/conf/local.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/route_options.h"
 #include "common/mail/address.h"
@@ -301,14 +302,19 @@ int pr_config_transport_read(const struct pr_config *c, struct pr_slice value, s
     bool is_smtp = r != NULL && !pr_route_kind(r)->final;
     bool is_lmtp = r != NULL && !is_smtp && !pr_route_kind(r)->agent &&
                    (pr_slice_starts(hop, PR_SLICE_LIT("inet:")) || pr_slice_starts(hop, PR_SLICE_LIT("unix:")) || pr_slice_starts(hop, PR_SLICE_LIT("[")));
-    if (r != NULL && (hop.len == 0 || !(is_smtp || is_lmtp))) {
+    struct pr_slice own;
+    const struct pr_conf_pipe *pipe = r == NULL ? NULL : pr_config_pipe(c, pr_slice_str(r->text), &own);
+    if (r != NULL && (hop.len == 0 || !(is_smtp || is_lmtp || pipe != NULL))) {
         pr_buf_str(out, r->domain);
         return PR_OK;
     }
     struct pr_buf found = {0};
-    from_postfix(c, value, is_smtp ? "smtp" : is_lmtp ? "lmtp" : NULL, &text);
+    if (pipe != NULL)
+        pr_buf_printf(&text, "pipe:%s:%.*s", pipe->name, PR_SLICE_ARG(hop));
+    else
+        from_postfix(c, value, is_smtp ? "smtp" : is_lmtp ? "lmtp" : NULL, &text);
     int rc = read_hop(c, pr_buf_slice(&text), value, &found);
-    if (rc == PR_OK && r != NULL && (r->has_own || r->has_limits))
+    if (rc == PR_OK && r != NULL && pipe == NULL && (r->has_own || r->has_limits))
         pr_buf_printf(out, "%s:", r->domain);
     pr_buf_add(out, pr_buf_slice(&found));
     pr_buf_fini(&found);

@@ -15,7 +15,7 @@ enum { VARIABLES_MAX = 24 };
 struct program {
     char **argv, *environment[VARIABLES_MAX];
     size_t n_variables;
-    const char *form, *directory;
+    const char *form, *directory, *null_sender;
     bool needs_directory;
 };
 
@@ -26,6 +26,8 @@ static void execute(struct local_job *j, const void *data, struct pr_buf *out)
     sigset_t none;
     int input = memfd_create("message", MFD_CLOEXEC);
     (void)out;
+    if (j->order.d.sender.len == 0)
+        j->order.d.sender = pr_slice_str(p->null_sender);
     errno = input < 0 ? errno : dlv_agent_write_message(&j->order.d, p->form, input);
     if (errno == 0 && lseek(input, 0, SEEK_SET) == 0 && dup2(input, STDIN_FILENO) >= 0 &&
         dup2(STDOUT_FILENO, STDERR_FILENO) >= 0 && (chdir(p->directory) == 0 || !p->needs_directory)) {
@@ -141,6 +143,7 @@ void dlv_local_pipe(struct local_job *j, struct pr_slice hop)
     struct program p = {.argv = pipe_arguments(j, pipe, nexthop),
                         .form = dlv_local_text(j, "%s%s", pipe->flags, pipe->crlf ? "\r" : ""),
                         .directory = pipe->directory != NULL ? pipe->directory : "/",
+                        .null_sender = pipe->null_sender,
                         .needs_directory = true};
     if (p.argv == NULL)
         dlv_local_say(j, "5.1.3", "An address that begins with a hyphen cannot be given to a program");

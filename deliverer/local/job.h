@@ -115,7 +115,7 @@ void dlv_local_forward(struct local_job *j);
 
 /* lists.c: delivers to what the recipient's alias, or the user's .forward file, names. MISSING: there is none, or it
  * also names the recipient, so the delivery goes on. */
-enum local_found dlv_local_alias(struct local_job *j);
+enum local_found dlv_local_alias(struct local_job *j, bool has_mailbox);
 enum local_found dlv_local_forward_file(struct local_job *j, const struct account *user);
 /* Adds to j->forwards. False: it is not an address. */
 bool dlv_local_forward_to(struct local_job *j, struct pr_slice address);

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "common/base/array.h"
+#include "common/conf/virtual.h"
 #include "common/mail/address.h"
 #include "common/mail/rewrite/alias_list.h"
 #include "common/sys/file.h"
@@ -189,7 +190,16 @@ static bool has_targets(struct pr_slice value)
     return false;
 }
 
-enum local_found dlv_local_alias(struct local_job *j)
+/* Mail that was in the queue before its alias existed goes back to the ingress, which expands it. */
+static bool send_back(struct walk *w, const struct list *l, const char *alias)
+{
+    struct local_job *j = w->job;
+    take_list(w, l, pr_slice_str(alias));
+    return !w->names_self && pr_conf_owns(j->host->config, j->macros.of[PR_MACRO_DOMAIN]) &&
+           dlv_local_forward_to(j, j->order.d.recipient);
+}
+
+enum local_found dlv_local_alias(struct local_job *j, bool has_mailbox)
 {
     const struct pr_config *c = j->host->config;
     const struct pr_conf_names tables = {c->rewrite.maps[MAIL_MAP_ALIASES].tables, c->rewrite.maps[MAIL_MAP_ALIASES].n};
@@ -201,7 +211,7 @@ enum local_found dlv_local_alias(struct local_job *j)
     if (found != LOCAL_FOUND || job_only_asks(j))
         return found;
     if (!has_targets(pr_slice_str(alias.value)))
-        return LOCAL_MISSING;
+        return !has_mailbox && send_back(&w, &l, alias.value) ? LOCAL_FOUND : LOCAL_MISSING;
     if (!dlv_local_table_owner(j, alias.table, &uid) || (uid != 0 && !dlv_local_need_account(j, NULL, uid, &l.owner)))
         return LOCAL_FAILED;
     take_list(&w, &l, pr_slice_str(alias.value));

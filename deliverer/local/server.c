@@ -117,8 +117,9 @@ static bool open_socket(struct server *s)
     s->address.sun_family = AF_UNIX;
     (void)snprintf(s->address.sun_path, sizeof s->address.sun_path, "%s", path);
     s->listener = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    /* Root's group may connect, so that the next start can tell whether the socket is still in use. */
     if (s->listener < 0 || bind(s->listener, (struct sockaddr *)&s->address, sizeof s->address) != 0 ||
-        lchown(path, s->host.daemons.uid, 0) != 0 || listen(s->listener, SOMAXCONN) != 0)
+        chmod(path, 0660) != 0 || lchown(path, s->host.daemons.uid, 0) != 0 || listen(s->listener, SOMAXCONN) != 0)
         return fail(s, path, strerror(errno));
     return true;
 }

@@ -84,7 +84,7 @@
     {.path = "local.pipes[].directory", .type = CONF_PATH, IN(pr_conf_pipe, directory), .def_help = "/",
      .help = "Working directory of the program."},
     {.path = "local.pipes[].null_sender", .type = CONF_STRING, .flags = CONF_F_EMPTY, IN(pr_conf_pipe, null_sender),
-     .def = "MAILER-DAEMON", .max = 320, .help = "The value of $sender for bounces."},
+     .def = "MAILER-DAEMON", .max = 320, .help = "The sender of bounces, in $sender and Return-Path."},
     {.path = "local.pipes[].eol", .type = CONF_ENUM, IN(pr_conf_pipe, crlf), .def = "lf", .choices = "lf|crlf",
      .help = "Line ends of the message."},
     {.path = "local.pipes[].size", .type = CONF_SIZE, IN(pr_conf_pipe, size_bytes), .def = "0",

@@ -27,6 +27,15 @@ static bool returns(const struct pr_config *c)
     return false;
 }
 
+/* A pipe returns its mail by the sendmail command. */
+static bool is_pipe(const struct pr_config *c, const char *filter)
+{
+    for (size_t i = 0; i < c->n_routes; i++)
+        if (c->routes[i].domain == filter)
+            return pr_route_kind(&c->routes[i])->as_user;
+    return false;
+}
+
 static void check_filter(const struct conf_check *k, struct conf_mark at, const char *name)
 {
     const struct pr_config *c = k->c;
@@ -35,7 +44,7 @@ static void check_filter(const struct conf_check *k, struct conf_mark at, const 
     if (pr_config_filter(c, pr_slice_str(name)) == NULL)
         conf_error(k->report, at, "routes: [{domain: \"filter:NAME\", via: \"[127.0.0.1]:10024\"}]", "no route has the filter \"%s\"",
                    name);
-    else if (!returns(c))
+    else if (!returns(c) && !is_pipe(c, pr_config_filter(c, pr_slice_str(name))))
         conf_warning(k->report, at, "a listener of kind private with filtered: true", "no listener takes mail back from the filter");
 }
 

@@ -194,8 +194,15 @@ def test_a_mailbox_must_be_the_users_own_file(site):
 
 def test_never_as_root_or_as_the_daemons(site):
     with changed(site, forward_path=[]):
-        for name in ("root", DAEMONS):
-            assert f"give {name} an alias" in deferred(site, send(site, name)) and not mbox(site, name)
+        for name in (DAEMONS, "root"):
+            id_ = send(site, name)
+            assert f"give {name} an alias" in deferred(site, id_) and not mbox(site, name)
+    aliases = site.accounts.dir / "aliases"
+    before = site.log("ingress").text().count("table=aliases")
+    site.accounts.write("new", aliases.read_text() + "root: admin@dest.example\n").rename(aliases)
+    wait_until(lambda: site.log("ingress").text().count("table=aliases") > before)
+    retry(site, id_)
+    site.sink.one("admin@dest.example")
 
 
 def test_home_mailbox(site):
@@ -363,7 +370,7 @@ def test_a_hanging_user_stops_nobody_else(site):
 
 def test_orders_come_from_the_deliverer_only(site):
     st = os.stat(site.socket)
-    assert (st.st_uid, st.st_mode & 0o77) == (site.accounts.uid[DAEMONS], 0)
+    assert (st.st_uid, st.st_gid, st.st_mode & 0o7) == (site.accounts.uid[DAEMONS], 0, 0)
     with socket.socket(socket.AF_UNIX) as s:
         s.connect(site.socket)
         assert s.recv(100) == b""
@@ -399,7 +406,7 @@ local:
 def test_mail_waits_for_the_agent(site):
     name = user(site)
     deliver(site, name)
-    assert site.agent.stop() == 0
+    site.agent.kill()
     id_ = send(site, name)
     try:
         assert "postrider-local does not answer" in deferred(site, id_)

@@ -11,7 +11,6 @@ import random
 import re
 import shutil
 import subprocess
-import time
 
 from . import tls
 from .accounts import DAEMONS, LocalBox
@@ -24,7 +23,8 @@ from .wait import Deadline, wait_until
 SETUPS = pathlib.Path(ROOT, "tests/e2e/migrating/setups")
 INSIDE, OUTSIDE = "127.0.0.1", "127.0.0.9"
 REJECTED, DEFERRED = "5", "4"
-FIELDS = ("Return-Path", "X-Original-To", "Delivered-To", "X-Seen", "X-Spam", "X-Virus-Scanned", "X-Call")
+NAMES = ("X-Original-To", "Delivered-To")
+FIELDS = ("Return-Path", "X-Seen", "X-Spam", "X-Virus-Scanned", "X-Call")
 
 
 @dataclasses.dataclass
@@ -42,6 +42,7 @@ class Probe:
     field: str = ""
     body: str = "hello"
     intended: str = ""      # words of the manual's list, if Postrider differs on purpose
+    renamed: bool = False   # by a local alias, or by getting a domain: the fields of NAMES differ on purpose
 
     def __str__(self):
         return " ".join(f"{f.name}={getattr(self, f.name)!r:.60}" for f in dataclasses.fields(self)
@@ -64,10 +65,11 @@ class Probe:
             return replies
 
 
-def describe(place, text):
+def describe(probe, place, text):
     """What a copy must have in common with the other server's."""
     m = email.message_from_string(text)
-    facts = [place, *(f"{name}: {value}" for name in FIELDS for value in m.get_all(name, []))]
+    fields = FIELDS if probe.renamed else FIELDS + NAMES
+    facts = [place, *(f"{name}: {value}" for name in fields for value in m.get_all(name, []))]
     if m.get_content_type() == "multipart/report":
         return " | ".join(facts + re.findall(r"(?m)^Action: \w+", text))
     received = " ".join(m.get_all("Received", []))
@@ -118,7 +120,7 @@ class Site(LocalBox):
         for name, path in self.private.items():
             (self.spool / "private" / name).symlink_to(path)
 
-    def copies(self, server):
+    def copies(self, server, probes):
         found = [(f"<{t.sender}> to <{to}>", t.content.decode().replace("\r\n", "\n"))
                  for t in self.world.all() for to in t.rcpts]
         for top in self.mailboxes:
@@ -130,22 +132,24 @@ class Site(LocalBox):
         result = collections.defaultdict(list)
         for place, text in found:
             if number := re.search(rf"Subject: .*{server}-(\d+)", text):
-                result[int(number[1])].append(describe(place, text))
+                result[int(number[1])].append(describe(probes[int(number[1])], place, text))
         return {n: sorted(all_) for n, all_ in result.items()}
 
     def observe(self, server, probes, is_busy):
         def complete():
-            got = self.copies(server)
+            got = self.copies(server, probes)
             return all(len(got.get(n, ())) >= p.expected for n, p in enumerate(probes)
                        if isinstance(p.expected, int) and replies[n][-1] == 250 and not p.intended)
 
-        def at_rest():  # for a while, because a message can move while the queue is listed
-            return not any(is_busy() or time.sleep(0.1) for _ in range(4))
+        def at_rest():  # several times in a row, because a message can move while the queue is listed
+            looks.append(is_busy())
+            return not any(looks[-8:])
+        looks = [True]
         replies = [p.send(self.values[p.port], f"{server}-{n}") for n, p in enumerate(probes)]
         wait_until(at_rest, 40, f"{server} has delivered what it can")
         with contextlib.suppress(Deadline):  # the comparison says what is missing
-            wait_until(complete, 5)
-        got = self.copies(server)
+            wait_until(complete, 20)
+        got = self.copies(server, probes)
         return [(r, got.get(n, [])) for n, r in enumerate(replies)]
 
     def in_postfix(self, probes):

@@ -54,7 +54,7 @@ def compare(site, probes):
         pytest.fail("\n".join(faults), pytrace=False)
 
 
-def everywhere(relaying):
+def everywhere(relaying=DEFERRED):
     """relaying: how the set-up refuses it."""
     return [
         Probe(ANN), Probe(ANN, sender=""), Probe(ANN, body=".dot\r\n..\r\nend"),
@@ -84,17 +84,21 @@ def test_unix_users_with_procmail(own):
     a.write("home/bob/.forward+work", "work@dest.example\n", "bob")
     for name, text in forwards.items():
         a.write(f"home/{name}/.forward", text.replace("DIR", site.dir) + "\n", name)
-    copies = {"bob": 1, "Ann": 1, "ann+lists": 1, "bob+work": 1, "bob+play": 1, "postmaster": 1, "root+lists": 1,
-              "staff": 3, "team": 3, "friends": 2, "noreply": 0, "archive": 1, "both": 2, "refuser": 1, "busy": 0,
+    copies = {"bob": 1, "Ann": 1, "ann+lists": 1, "bob+work": 1, "bob+play": 1,
+              "friends": 2, "noreply": 0, "archive": 1, "refuser": 1, "busy": 0,
               "stale": 1, "away": 1, "copy": 2, "ping": 1, "piper+x": 1, "filer": 2, "chain": 1, "gone": REJECTED}
+    aliases = {"postmaster": 1, "root+lists": 1, "staff": 3, "team": 3, "both": 2}
     compare(site, [
-        *everywhere(DEFERRED), *(Probe(f"{name}@ours.example", n) for name, n in copies.items()),
+        *(Probe(f"{name}@ours.example", n, renamed=True) for name, n in aliases.items()),
+        Probe("root@ours.example", intended="Delivered-To names the final mailbox"),
+        *everywhere(), *(Probe(f"{name}@ours.example", n) for name, n in copies.items()),
         Probe("robot@ours.example", sender="a`id`$x@src.example"), Probe("ann@mail.ours.example"),
         Probe("broken@ours.example", intended="full mailbox"), Probe("away@ours.example", sender=""),
         Probe(ANN, field="Return-Path: <wish@src.example>"), Probe(ANN, field=f"Delivered-To: {ANN}"),
         Probe(ANN, 2, parameters=" NOTIFY=SUCCESS"), Probe("refuser@ours.example", 0, parameters=" NOTIFY=NEVER"),
-        Probe(ANN, REJECTED, body="x\r\n" * 40000), Probe("ann@[127.0.0.1]"), inside("bob", sender="root"),
-        Probe("chair@club.example"), Probe("board@club.example", 4), Probe("ann@club.example", REJECTED),
+        Probe(ANN, REJECTED, body="x\r\n" * 40000), Probe("ann@[127.0.0.1]", renamed=True),
+        inside("bob", sender="root", renamed=True),
+        Probe("chair@club.example"), Probe("board@club.example", 4, renamed=True), Probe("ann@club.example", REJECTED),
         Probe("info+x@shop.example"), Probe("orders@shop.example", body="From here"),
         Probe("ann@shop.example", REJECTED), Probe("staff@shop.example", REJECTED),
         Probe("Help+Me@tickets.example"), Probe("urgent@tickets.example", sender=""), Probe("bob@tickets.example"),
@@ -112,10 +116,10 @@ def test_a_relay_with_a_smarthost(own):
     senders = {"x@bad.example": REJECTED, "x@sub.bad.example": REJECTED, "friend@bad.example": 1,
                "later@src.example": DEFERRED, "noise@src.example": 0, "x@listed.example": REJECTED, "x@old.example": 1}
     compare(site, [
-        *everywhere(REJECTED), *(Probe(ANN, n, field=f"X-Topic: {topic}") for topic, n in topics.items()),
-        *(Probe(ANN, n, sender) for sender, n in senders.items()), Probe(FAR, REJECTED, "friend@bad.example"),
-        Probe("any@open.example"), Probe("far%dest.example@open.example", REJECTED),
-        Probe("dest.example!far@open.example", REJECTED), Probe("unknown@open.example"),
+        *everywhere(), *(Probe(ANN, n, field=f"X-Topic: {topic}") for topic, n in topics.items()),
+        *(Probe(ANN, n, sender) for sender, n in senders.items()), Probe(FAR, DEFERRED, "friend@bad.example"),
+        Probe("any@open.example"), Probe("far%dest.example@open.example", DEFERRED),
+        Probe("dest.example!far@open.example", DEFERRED), Probe("unknown@open.example"),
         Probe("ann+x@ours.example", REJECTED), Probe("all@open.example", REJECTED), inside("all@open.example"),
         Probe(ANN, REJECTED, client="127.0.0.66"), Probe(ANN, REJECTED, client="127.0.0.67"), Probe(ANN, client="127.0.0.68"),
         Probe(ANN, helo="pc7"), Probe(ANN, REJECTED, helo="pc..7"), Probe(ANN, REJECTED, helo=None),
@@ -141,7 +145,9 @@ def test_mysql_with_dovecot_and_amavis(own):
             ('{BOB}', '{BOB},phone@dest.example'), ('@all.example', '{ANN}'), ('sales@ours.example', 'info@ours.example'),
             ('brand.example', 'ok'), ('hello@brand.example', '{ANN}');""")
     add_dovecot(site, own)
-    site.values.update(MYSQL=database.port, AMAVIS=own(Amavis(("127.0.0.1", site.values["BACK"]))).port)
+    # Amavis must not keep its connection to Postfix for Postrider's first message.
+    amavis = own(Amavis(("127.0.0.1", site.values["BACK"]), "$smtp_connection_cache_enable = $smtp_connection_cache_on_demand = 0;"))
+    site.values.update(MYSQL=database.port, AMAVIS=amavis.port)
     compare(site, [
         *everywhere(REJECTED), Probe(BOB, 2), Probe("ann+x@ours.example"), Probe("info@ours.example", 2),
         Probe("sales@ours.example", 2), Probe("any@all.example"), Probe("left@ours.example", REJECTED),
@@ -174,9 +180,9 @@ def test_rspamd_with_ldap(own):
     site.dns.mx("shady.example", (10, "mx.shady.example", "127.0.0.77"))
     site.dns.zone("11.0.0.127.in-addr.arpa PTR client.src.example")
     compare(site, [
-        *everywhere(REJECTED), Probe(BOB, 2), Probe("ANN@Ours.Example"), Probe("ann+x@ours.example", REJECTED),
+        *everywhere(), Probe(BOB, 2), Probe("ANN@Ours.Example"), Probe("ann+x@ours.example", REJECTED),
         Probe("away@ours.example"), Probe("team@ours.example", 2), Probe("all@ours.example", 3),
-        Probe("lost@ours.example"), Probe("a*@ours.example", REJECTED), Probe("ann@sub.ours.example", REJECTED),
+        Probe("lost@ours.example"), Probe("a*@ours.example", REJECTED), Probe("ann@sub.ours.example", DEFERRED),
         Probe(ANN, REJECTED, body=Rspamd.REJECT), Probe(ANN, body=Rspamd.MARK), inside(FAR, REJECTED, body=Rspamd.REJECT),
         Probe(ANN, DEFERRED, client="127.0.0.10"), Probe(ANN, DEFERRED, client="127.0.0.11"),
         Probe(ANN, REJECTED, helo="pc7"), Probe(ANN, DEFERRED, helo="nowhere.example"), inside(ANN, helo="pc7"),
