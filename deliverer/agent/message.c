@@ -31,7 +31,7 @@ static void add_from_line(const struct agent_delivery *d, const char *eol, struc
         (void)strftime(date, sizeof date, "%a %b %e %H:%M:%S %Y", &tm);
     pr_buf_str(out, d->sender.len == 0 ? "From MAILER-DAEMON" : "From ");
     for (size_t i = 0; i < d->sender.len; i++) /* readers split the line at blanks */
-        pr_buf_char(out, d->sender.ptr[i] == ' ' ? '_' : d->sender.ptr[i]);
+        pr_buf_char(out, (char)(d->sender.ptr[i] == ' ' ? '_' : d->sender.ptr[i]));
     pr_buf_printf(out, "  %s%s", date, eol);
 }
 

@@ -63,7 +63,8 @@ static void resolve(struct local_job *j)
         dlv_local_say(j, "4.3.0", "The user database does not answer: %s", strerror(error));
         return;
     }
-    if ((error == 0 && job_only_asks(j)) || dlv_local_alias(j, error == 0 && user.uid != 0 && user.uid != j->host->daemons.uid) != LOCAL_MISSING ||
+    if ((error == 0 && job_only_asks(j)) ||
+        dlv_local_alias(j, error == 0 && user.uid != 0 && user.uid != j->host->daemons.uid) != LOCAL_MISSING ||
         (error == 0 && dlv_local_forward_file(j, &user) != LOCAL_MISSING))
         return;
     if (j->conf->mailbox_transport != NULL)

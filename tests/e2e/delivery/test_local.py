@@ -13,7 +13,8 @@ from harness.accounts import DAEMONS, LocalBox, maildir, needs_accounts
 from harness.box import SIGHUP, program
 from harness.cli import Cli
 from harness.dkim_keys import Keys, signatures
-from harness.smtp import mail
+from harness.ports import free_port
+from harness.smtp import Smtp, mail
 from harness.wait import wait_until
 
 pytestmark = needs_accounts
@@ -29,8 +30,8 @@ cat >"$out.tmp" && mv "$out.tmp" "$out"
 """
 
 
-def settings(a):
-    d = a.dir
+def settings(b):
+    a, d = b.accounts, b.dir
     aliases = a.write("aliases", f"""
 program: "|{d}/record {d}/out/alias", program@dest.example
 archive: {d}/out/archive
@@ -41,7 +42,10 @@ owner-team: lists
     a.home("lists").chmod(0o755)
     return {
         "queue": {"retry": ["1h"]},
-        "ingress": {"own_domains": ["ours.example", "virtual.example"]},
+        "ingress": {"own_domains": ["ours.example", "virtual.example"],
+                    "listeners": [*b.base()["ingress"]["listeners"],
+                                  {"name": "scanned", "address": f"127.0.0.1:{b.filtered[1]}", "content_filter": "scan"}]},
+        "sendmail": {"spool": str(a.folder("maildrop", DAEMONS, 0o3733))},
         "tables": [{"name": "aliases", "type": "text", "file": str(aliases)},
                    {"name": "lists", "type": "text", "file": str(own)},
                    {"name": "open", "type": "text", "file": str(a.write("open", "open: |true\n", mode=0o666))},
@@ -53,26 +57,30 @@ owner-team: lists
                    {"name": "uids", "entries": ["low@virtual.example 0"]}],
         "rewrite": {"aliases": ["aliases", "lists", "open", "patterns"]},
         "routes": [{"domain": "ours.example", "via": "local"}, {"domain": "virtual.example", "via": "virtual"},
-                   {"domain": "pipe.example", "via": "pipe:record"}],
+                   {"domain": "pipe.example", "via": "pipe:record"}, {"domain": "filter:scan", "via": "pipe:scan"}],
         "local": {"mailbox_size": "200KiB",
                   "virtual": {"base": str(a.folder("vmail", "vmail", 0o700)), "mailboxes": ["boxes"], "uids": ["uids"],
                               "uid": a.uid["vmail"], "gid": a.uid["vmail"]},
                   "pipes": [{"name": "record", "user": "vmail:lists", "flags": "FDRhu.>B", "size": "10KiB",
                              "directory": f"{d}/out", "null_sender": "",
                              "argv": [f"{d}/record", "pipe-$user", "$sender", "$(user)@$(nexthop)", "$extension",
-                                      "$(extension?with)$(extension:without)", "$$"]}]}}
+                                      "$(extension?with)$(extension:without)", "$$"]},
+                            {"name": "scan", "user": "vmail", "flags": "q",
+                             "argv": ["sh", "-c", 'sed s/hello/scanned/ | "$$@"', "sh", f"{d}/bin/postrider", "sendmail",
+                                      "-C", f"{d}/maildrop/sendmail.yaml", "-i", "-f", "$sender", "--", "$recipient"]}]}}
 
 
 @pytest.fixture(scope="module")
 def site():
     b = LocalBox("local", ["vmail", "lists", "special", *USERS])
+    b.filtered = ("127.0.0.1", free_port())
     b.free, b.out = iter(USERS), b.accounts.folder("out", mode=0o1777)
     b.accounts.write("record", RECORD, mode=0o755)
     try:
         keys = Keys(b)
         keys.new("one", "src.example", "ed25519")
         b.accounts.give(b.accounts.dir / "one.src.example.pem", DAEMONS, 0o600)
-        b.start(config={**settings(b.accounts), **keys.config()})
+        b.start(config={**settings(b), **keys.config()})
         b.start_agent()
         yield b
     finally:
@@ -284,7 +292,7 @@ def test_a_retry_repeats_only_what_failed(site):
 
 
 def test_forwarded_mail_waits_for_the_ingress(site):
-    name, door = user(site, "ME@dest.example"), site.accounts.dir / "data/maildrop/forward"
+    name, door = user(site, "ME@dest.example"), site.accounts.dir / "maildrop/forward"
     assert door.stat().st_mode & 0o007 == 0
     away = door.rename(site.accounts.dir / "away")
     try:
@@ -324,6 +332,13 @@ def test_pipe(site):
     assert "Status: 5.1.3" in bounce(site, "a+-x@pipe.example")
     assert "Status: 5.2.3" in bounce(site, "big@pipe.example", mail(body="x\r\n" * 9000))
     assert "Status: 5.4.6" in bounce(site, "a@pipe.example", mail(extra="Delivered-To: a@pipe.example\r\n"))
+
+
+def test_a_pipe_as_content_filter(site):
+    with Smtp(site.filtered) as c:
+        c.message("a@src.example", "scanned@dest.example", mail())
+    t = site.sink.one("scanned@dest.example")
+    assert (t.sender, t.body) == ("a@src.example", b"scanned\r\n") and b"X-Postrider" not in t.header
 
 
 def test_virtual_mailboxes(site):

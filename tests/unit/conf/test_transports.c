@@ -47,6 +47,8 @@ static void test_values_of_tables(void **state)
         {"virtual", "virtual:"},
         {"local:", "local:"},
         {"lmtp:unix:private/dovecot-lmtp", "lmtp:unix:/var/spool/postfix/private/dovecot-lmtp"},
+        {"local:mail.example", "local:"},
+        {"uucp:", NULL},
         {"smtp:[a.example], [b.example]", NULL},
         {"program:/bin/sh", NULL},
         {"smtp:maildir:/etc", NULL},
