@@ -246,8 +246,10 @@ static void decode_list(struct conf_decoder *d, const struct conf_item *item, co
         if (decode_scalar(d, item, element, child, array + count * item->size))
             count++;
     }
-    if (lost != pr_config_lost(d->report->config) && pr_conf_lost_rule(item->path)->as == CONF_LOST_DEFAULT)
+    if (lost != pr_config_lost(d->report->config) && pr_conf_lost_rule(item->path)->as == CONF_LOST_DEFAULT) {
+        add_origin(d, item, element, n->key_mark, NULL)->refused = true;
         return;
+    }
     *(void **)field_of(base, item->offset) = array;
     *(size_t *)field_of(base, item->offset_n) = count;
     add_origin(d, item, element, n->key_mark, marks);
