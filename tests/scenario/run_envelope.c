@@ -134,7 +134,7 @@ static void on_ignored(void *data, const char *what, struct pr_slice address)
 static void run_milters(struct run *r)
 {
     struct message *m = &r->m;
-    const struct ing_milter_edit edit = {&m->envelope, &m->arena, NULL, "mx.test", on_added, on_ignored, r};
+    const struct ing_milter_edit edit = {&m->envelope, &m->arena, NULL, "mx.test", NULL, on_added, on_ignored, r};
     m->milter.rcpts = m->changes;
     if (!ing_milter_edit(&edit, &m->milter)) {
         say(r, "nobody", PR_SLICE_LIT(""));

@@ -82,6 +82,7 @@ static const struct {
     {"routes[].via", "\"[relay.example]\""},
     {"replies[].about", "site"},
     {"replies[].then", "retry"},
+    {"local.pipes[].argv", "[/bin/cat]"},
 };
 
 static const char *sample(const struct conf_item *item)
