@@ -428,6 +428,7 @@ const struct conf_postfix_name pr_conf_postfix_names[] = {
     {"compatibility_level", NULL, "Not needed: later versions accept your configuration unchanged."},
     {"mail_owner", NULL, "Set User= in the systemd unit, or use `postrider run --user`."},
     {"setgid_group", NULL, "Not needed: every user may write to the directory sendmail.spool."},
+    {"authorized_mailq_users", "sendmail.mailq_users", NULL},
     {"authorized_*", NULL,
      "Users who can open the admin socket may list and flush the queue; others need a token of admin.tokens."},
     {"syslog_*", "log.format", "Log lines go to standard error, and from there to the journal."},

@@ -131,6 +131,12 @@ def test_no_listener_and_a_chroot(etc):
     assert c.config["routes"] == [{"domain": "*", "via": "lmtp:unix:/var/spool/postfix/private/box"}]
 
 
+def test_an_undefined_name_and_who_sees_the_queue(etc):
+    c = Converted(etc, "virtual_alias_maps = inline:{{postmaster = $undefined}}\nauthorized_mailq_users = ann, !bob, static:anyone\n")
+    assert any("postmaster has no address" in step for step in c.report["steps"])
+    assert (c.config["sendmail"]["mailq_users"], c.results["authorized_mailq_users"]) == (["ann"], "not_possible")
+
+
 def start(box, etc, main, options=()):
     """The listeners are on 127.0.0.1, 127.0.0.2 and so on."""
     master = MASTER.replace(":2525", f":{box.listen_port}")

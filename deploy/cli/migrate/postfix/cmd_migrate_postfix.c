@@ -43,7 +43,8 @@ static void hold_delivery(struct pf_view v)
 
 static void order_sections(struct pf_view v)
 {
-    for (const char **key = pf_words(v, "ingress rewrite local routing routes delivery limits queue reports tables");
+    for (const char **key =
+             pf_words(v, "ingress sendmail rewrite local routing routes delivery limits queue reports tables");
          *key != NULL; key++) {
         json_t *section = json_incref(json_object_get(v.map, *key));
         if (json_object_del(v.map, *key) == 0)
@@ -70,7 +71,7 @@ static void convert(struct pf_view v)
     if (v.x->delivery_held)
         hold_delivery(v);
     order_sections(v);
-    PF_STEP(v, "Let the user postrider read the keys and tables that the file names. They stay where they are, so do "
+    PF_STEP(v, "Let the daemons' user read the keys and tables that the file names. They stay where they are, so do "
                "not purge Postfix's package.");
     PF_STEP(
         v,

@@ -35,6 +35,7 @@ const struct pf_default cli_pf_defaults[] = {
     {"anvil_rate_time_unit", "60s"},
     {"append_at_myorigin", "yes"},
     {"append_dot_mydomain", "${{$compatibility_level} <level {1} ? {yes} : {no}}"},
+    {"authorized_mailq_users", "static:anyone"},
     {"authorized_submit_users", "static:anyone"},
     {"biff", "yes"},
     {"body_checks_size_limit", "51200"},

@@ -165,6 +165,20 @@ static void rate(struct pf_view v, const char *name, const char *limit)
     add_rates(v, exceptions, limit, cli_pf_networks(v, exceptions), "unlimited");
 }
 
+static void mailq_users(struct pf_view v)
+{
+    static const char name[] = "authorized_mailq_users";
+    cli_pf_set(v, name, "sendmail.mailq_users", json_array());
+    for (const char **w = cli_pf_members(v, name); *w != NULL; w++) {
+        const char *user = pf_after(*w, "static:") != NULL ? "*" : *w;
+        if (strpbrk(user, "!:") != NULL) {
+            cli_pf_not_possible(v, name, "It has an exception or a database: list the users in sendmail.mailq_users.");
+            return;
+        }
+        cli_migration_append(v.map, "sendmail.mailq_users", cli_migration_string(user), NULL);
+    }
+}
+
 static void sendmail(struct pf_view v)
 {
     static const struct {
@@ -201,4 +215,5 @@ void cli_pf_general(struct pf_view v)
                    json_sprintf("%" PRIu64 "/%" PRIu64 "s", logins,
                                 cli_pf_number(v, "anvil_rate_time_unit", "ingress.rates", 's')));
     sendmail(v);
+    mailq_users(v);
 }

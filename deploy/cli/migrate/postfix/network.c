@@ -93,7 +93,7 @@ const char *cli_pf_socket(struct pf_view v, const char *address)
     if (path[0] != '/' || (is_chrooted(v) && pf_after(path, queue) == NULL))
         path = PF_FORMAT(v, "%s/%s", cli_pf_take(pf_top(v), "queue_directory", "the paths of sockets"),
                          path + (path[0] == '/'));
-    PF_STEP(v, "Give the user postrider access to the socket %s%s.", path,
+    PF_STEP(v, "Give the daemons' user access to the socket %s%s.", path,
             strstr(path, "/private/") != NULL ? " and its directory" : "");
     return PF_FORMAT(v, "unix:%s", path);
 }

@@ -66,9 +66,10 @@ static const struct {
 /* Scripts compare mail_version to choose their syntax, so it is the version whose commands we follow. */
 static const char version[] = "mail_version = 3.7.0\n";
 static const char installation[] =
-    "command_directory = /usr/sbin\ncompatibility_level = 3.6\ndefault_database_type = hash\nmail_owner = postrider\n"
+    "command_directory = /usr/sbin\ncompatibility_level = 3.6\ndefault_database_type = hash\n"
     "mailq_path = /usr/bin/mailq\nmulti_instance_directories =\nmulti_instance_name =\n"
-    "newaliases_path = /usr/bin/newaliases\nsendmail_path = /usr/sbin/sendmail\nsyslog_name = postfix\n";
+    "newaliases_path = /usr/bin/newaliases\nsendmail_path = /usr/sbin/sendmail\nsyslog_name = postfix\nmail_owner = "
+    "postrider\n";
 static const char table_types[] =
     "btree\ncdb\ncidr\nhash\ninline\nldap\nlmdb\nmysql\npcre\npgsql\npipemap\nproxy\nrandmap\nregexp\nsocketmap\n"
     "sqlite\nstatic\ntcp\ntexthash\nunionmap\nunix\n";

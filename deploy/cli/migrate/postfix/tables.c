@@ -110,8 +110,22 @@ static json_t *in_file(const char *type, const char *path)
     return json_pack("{ssso}", "type", type, "file", cli_migration_string(path));
 }
 
+/* They come from a $name that is not defined. */
+static void drop_empty_aliases(struct pf_view v, const char **lines)
+{
+    for (const char *value; *lines != NULL; lines++) {
+        const char *key = cli_pf_cut(v, *lines, ' ', &value);
+        if (value[0] != '\0')
+            continue;
+        PF_STEP(v, "The alias %s has no address, and is commented out in tables: give it one.", key);
+        *lines = PF_FORMAT(v, "# %s", key);
+    }
+}
+
 static json_t *with_entries(struct pf_view v, const char *name, const char *type, const char **lines)
 {
+    if (pf_eq(type, "inline") && cli_pf_among(name, "*alias_maps *alias_domains"))
+        drop_empty_aliases(v, lines);
     if (strstr(name, "password") == NULL)
         return json_pack("{ssso}", "type", type, "entries", cli_pf_list(lines));
     if (pf_eq(type, "random"))

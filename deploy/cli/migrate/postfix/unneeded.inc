@@ -58,6 +58,6 @@
 {"smtp_sasl_auth_soft_bounce", NULL, "Mail always waits when a login fails."},
 {"ignore_mx_lookup_error", NULL, "After a failed MX lookup the mail waits, and the lookup is repeated."},
 {"proxy_interfaces", NULL, "Loops are recognized by Received fields."},
-{"authorized_flush_users authorized_mailq_users", NULL, "Access to the admin socket decides this."},
+{"authorized_flush_users", NULL, "Access to the admin socket decides this."},
 {"deliver_lock_* stale_lock_time virtual_mailbox_lock", NULL, "local.locks applies, and mail for a locked mailbox waits."},
 {"local_destination_recipient_limit", NULL, "Each recipient is delivered separately."},
