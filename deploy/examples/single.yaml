@@ -150,6 +150,13 @@ events:
   # keep: 7d
   # size: 16GiB
 
+# Delivery by provider, tenant and campaign for 13 months, for `postrider stats` and the dashboard.
+statistics:
+  # enabled: false
+  # size: 4GiB
+  # Only for the sandbox.
+  # sample_data: false
+
 # --- The queue ---------------------------------------------------------------------------------------------------------
 
 queue:
