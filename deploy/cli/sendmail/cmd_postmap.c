@@ -1,6 +1,7 @@
 /* cmd_postmap.c - postmap, postalias and newaliases. The daemons read text tables directly, so building one only checks
  * it; cdb and LMDB files are written. As with Postfix, the exit code is 1 for an error and for a key that is not found.
  */
+#include <limits.h>
 #include <unistd.h>
 
 #include "common/base/alloc.h"
@@ -33,6 +34,18 @@ struct map {
     struct pr_table_reader *reader;
 };
 
+static const char *absolute(struct postmap *p, const char *name)
+{
+    char dir[PATH_MAX];
+    struct pr_buf path = {0};
+    if (name[0] == '/' || getcwd(dir, sizeof dir) == NULL)
+        return name;
+    pr_buf_printf(&path, "%s/%s", dir, name);
+    name = pr_arena_cstr(&p->arena, pr_buf_slice(&path));
+    pr_buf_fini(&path);
+    return name;
+}
+
 static void split_name(struct postmap *p, const char *spec, struct map *m)
 {
     if (strncmp(spec, "proxy:", strlen("proxy:")) == 0)
@@ -40,6 +53,8 @@ static void split_name(struct postmap *p, const char *spec, struct map *m)
     const char *colon = strchr(spec, ':');
     m->type = colon == NULL ? "hash" : pr_arena_cstr(&p->arena, pr_slice(spec, (size_t)(colon - spec)));
     m->name = colon == NULL ? spec : colon + 1;
+    if (PR_IS_ONE_OF(pr_slice_str(m->type), text_types) || PR_IS_ONE_OF(pr_slice_str(m->type), file_types))
+        m->name = absolute(p, m->name);
     if (strcmp(m->type, "cdb") == 0 || strcmp(m->type, "lmdb") == 0) {
         struct pr_buf path = {0};
         pr_buf_printf(&path, "%s.%s", m->name, m->type);

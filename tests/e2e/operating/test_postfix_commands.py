@@ -70,6 +70,7 @@ def test_postmap_and_postalias(ours, old, tmp_path):
         table = f"{kind}:{tmp_path}/table"
         assert "table:5" in ours.run("postmap", table).err
         assert old.run("postmap", "-q", "ann@example.com", table) == ours.ok("postmap", "-q", "ann@example.com", table) == "Value One\n"
+    assert ours.ok("postalias", "-q", "root", "aliases") == "a@dest.example\n"  # in the working directory
     r = ours.run("newaliases")
     assert r.returncode == 0 and "aliases:2" in r.err
 
