@@ -7,6 +7,7 @@ import json
 import os
 import random
 import shutil
+import socket
 import subprocess
 import sys
 import time
@@ -32,6 +33,11 @@ DAY = 86400
 BODY = ".dot\r\n..\r\nGrüße\r\n" + "".join(f"{i:070}\r\n" for i in range(9000))
 
 
+def listens(address):
+    with socket.socket() as s:
+        return s.connect_ex(address) == 0
+
+
 @pytest.fixture(scope="module")
 def new():
     b = Box("move_queue")
@@ -40,7 +46,6 @@ def new():
     drain = {"name": "drain", "kind": "import", "address": f"127.0.0.1:{b.drain[1]}", "trusted_networks": ["127.0.0.9/32"]}
     virtual = ["self@dest.example self@dest.example, again@dest.example", "boss@dest.example chief@dest.example"]
     b.overrides = {
-        "ingress": import_listener(b, drain),
         "queue": {"retry": ["1h"], "delay_warning": "1h", "lifetime": "5d"},
         "suppression": {"enabled": True},
         "tables": [{"name": "virtual", "entries": virtual}, {"name": "aliases", "entries": ["root boss@dest.example"]}],
@@ -49,6 +54,10 @@ def new():
     }
     try:
         b.start()
+        b.overrides["ingress"] = import_listener(b, drain)
+        b.write_config()
+        Cli(b).ok("config", "apply")  # the listeners come by a reload, as in the manual
+        wait_until(lambda: os.path.exists(f"{b.dir}/import") and listens(b.drain), 10)
         yield b
     finally:
         b.close()
@@ -63,8 +72,8 @@ def fill(old, new):
     old.send("self@dest.example", "root@ours.example")
     old.send("v1@dest.example", "v2@dest.example", sender="list@src.example", params="XVERP")
     old.send(*(f"many{i}@dest.example" for i in range(520)), subject="hold")
-    ids = {name: old.send(f"{name}@dest.example", sender=f"{name}@src.example") for name in ("expired", "cut", "locked",
-           "requeued", "warned")}
+    names = ("expired", "cut", "locked", "requeued", "warned")
+    ids = {name: old.send(f"{name}@dest.example", sender=f"{name}@src.example") for name in names}
     ids["filter"] = old.send("unscanned@dest.example", subject="FILTER retry:[127.0.0.1]:1")
     old.settle()
 
