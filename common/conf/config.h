@@ -140,6 +140,7 @@ struct pr_conf_limit {
     unsigned connections_per_tenant; /* 0: any number */
     struct pr_rate rate_per_tenant;
     struct pr_rate connection_rate;
+    struct pr_rate total_rate; /* for all its destinations together */
     uint64_t *retry_ms; /* none: queue.retry */
     size_t n_retry;
     uint64_t lifetime_ms; /* 0: none of its own */

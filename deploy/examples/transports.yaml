@@ -53,4 +53,4 @@ routes:
   - {domain: "transport:wrapped", via: mx, tls: {mode: verified, implicit: true}}
 
 limits:
-  - {destination: "transport:slow", connections: 2, rate: 60/min}
+  - {destination: "transport:slow", connections: 2, rate: 60/min, total_rate: 600/min}

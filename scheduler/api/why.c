@@ -222,6 +222,14 @@ static void say_limited(const struct why *w, struct pr_buf *out)
     struct pr_tenant_terms terms;
     const struct pr_conf_tenant *t = &terms.limits;
     struct pr_tenant_share here;
+    if (tenant.len == 0) {
+        pr_buf_str(out, out->len == 0 ? "This destination shares " : "this destination shares ");
+        pr_conf_rate_text(&pr_config_limit(w->config, w->destination)->total_rate, out);
+        pr_buf_str(out, " with others (");
+        put_limit(w, "total_rate", out);
+        pr_buf_str(out, w->limited_unanswered ? "), and the shard that keeps this limit does not answer" : ")");
+        return;
+    }
     pr_config_tenant_terms(w->config, tenant, w->stored, &terms);
     pr_tenant_terms_share(w->config, &terms, w->destination, &here);
     if (w->limited_unanswered) {

@@ -1,9 +1,9 @@
 /* quota_purse.c - queues and jobs whose mail needs tickets (quota.h).
  *
- * Such a queue has a wallet with up to four purses: for its slowed tenant or campaign, for its tenant at this
- * destination, for its tenant everywhere, and for its new source. When its turn comes and a purse has no ticket, the
- * queue is parked there: it leaves the ring of its class, so all others go on, and the lanes give their credit to them.
- * A ticket brings it back.
+ * Such a queue has a wallet with up to five purses: for its slowed tenant or campaign, for its tenant at this
+ * destination, for its tenant everywhere, for all mail to a group of destinations, and for its new source. When its
+ * turn comes and a purse has no ticket, the queue is parked there: it leaves the ring of its class, so all others go
+ * on, and the lanes give their credit to them. A ticket brings it back.
  *
  * Other queues have no wallet, and cost one look at a pointer. */
 #include "scheduler/core/quota_purse.h"
@@ -11,7 +11,7 @@
 #include <string.h>
 
 enum {
-    WALLET_MAX = 4,
+    WALLET_MAX = 5,
     WANT_MAX = 1000,
     NAME_MARK = 0x1d,   /* between tenant and destination, which is empty for "everywhere" */
     SLOWED_MARK = 0x1c, /* ends the name of a slowed tenant or campaign */
@@ -94,6 +94,11 @@ bool sched_quota_spent(const struct sched *s, struct pr_slice name, enum mail_cl
 
 /* ---- wallets ---- */
 
+static uint32_t keeper_of(const struct sched *s, const struct pr_buf *name)
+{
+    return (uint32_t)(pr_hash(pr_buf_slice(name), 0) % s->cfg.n_shards);
+}
+
 /* Clears the name. */
 static void wallet_add(struct sched *s, struct wallet *w, struct pr_buf *name, uint32_t keeper, enum mail_class class_,
                        const struct sched_quota *limit)
@@ -127,7 +132,7 @@ static struct wallet *wallet_new(struct sched *s, const struct queue *q, const s
     if (stop != NULL && stop->leeway.rate_count != 0) {
         pr_buf_printf(&name, "%s%c%c", stop->tenant, NAME_MARK, SLOWED_MARK);
         wallet_add(
-            s, &w, &name, (uint32_t)(pr_hash(pr_buf_slice(&name), 0) % s->cfg.n_shards), class_,
+            s, &w, &name, keeper_of(s, &name), class_,
             &(struct sched_quota){.rate_count = stop->leeway.rate_count, .rate_per_ms = stop->leeway.rate_per_ms});
     }
     for (size_t i = 0; s->act->quota != NULL && i < PR_ARRAY_LEN(places); i++) {
@@ -137,8 +142,13 @@ static struct wallet *wallet_new(struct sched *s, const struct queue *q, const s
         pr_buf_add(&name, tenant);
         pr_buf_char(&name, NAME_MARK);
         pr_buf_add(&name, places[i]);
-        wallet_add(s, &w, &name, (uint32_t)(pr_hash(pr_buf_slice(&name), 0) % s->cfg.n_shards), class_, &limit);
+        wallet_add(s, &w, &name, keeper_of(s, &name), class_, &limit);
     }
+    struct sched_quota shared = {0};
+    pr_buf_char(&name, NAME_MARK); /* it has no tenant */
+    if (s->act->shared_quota != NULL && s->act->shared_quota(s->data, d->ref.destination, &name, &shared))
+        wallet_add(s, &w, &name, keeper_of(s, &name), class_, &shared);
+    pr_buf_clear(&name);
     if (!q->counted && s->act->warmup != NULL && s->act->warmup(s->data, &d->ref, &name, &keeper))
         wallet_add(s, &w, &name, keeper, class_, &(struct sched_quota){.budget_ms = warmup_day_ms, .calendar = true});
     pr_buf_fini(&name);

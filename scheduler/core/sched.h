@@ -118,6 +118,8 @@ struct sched_actions {
     /* The quota of a tenant at a destination, or everywhere (empty). False: none. Called for new combinations, and by
      * sched_quotas_configure. NULL: there are no quotas. */
     bool (*quota)(void *data, struct pr_slice tenant, struct pr_slice destination, struct sched_quota *ret);
+    /* The same for a quota that all tenants share with other destinations; it appends a name for those. */
+    bool (*shared_quota)(void *data, struct pr_slice destination, struct pr_buf *name, struct sched_quota *ret);
     /* Sends it to the leader of shard ask->keeper; if its epoch is 0, to whoever may be that. */
     void (*quota_ask)(void *data, const struct quota_ask *ask);
     /* Appends the name of the warm-up budget that mail to this destination needs. False: none. Called like `quota`. NULL: none. */

@@ -69,6 +69,7 @@ const struct sched_actions sched_shard_sched_actions = {
     .quarantine = sched_shard_quarantine_lost,
     .group = sched_shard_provider_of,
     .quota = sched_shard_quota_of,
+    .shared_quota = sched_shard_shared_quota,
     .quota_ask = sched_shard_quota_ask,
     .warmup = sched_shard_warmup_of,
     .retry = sched_shard_retry_of,

@@ -174,6 +174,8 @@
              "connections limits them."},
     {.path = "limits[].rate_per_tenant", .type = CONF_RATE, LIMIT(rate_per_tenant), .def = "unlimited",
      .help = "Number of messages in a period from one tenant."},
+    {.path = "limits[].total_rate", .type = CONF_RATE, LIMIT(total_rate), .def = "unlimited", .flags = CONF_F_RARE,
+     .help = "Number of messages in a period to all destinations of this entry together, such as those of a transport."},
     {.path = "limits[].connection_rate", .type = CONF_RATE, LIMIT(connection_rate), .def = "unlimited", .flags = CONF_F_RARE,
      .help = "Number of new connections in a period, from all sources. They are spaced evenly."},
     {.path = "limits[].retry", .type = CONF_DURATION, .flags = CONF_F_LIST, LIST_IN(pr_conf_limit, retry_ms, n_retry), MS, .min = 100,

@@ -203,11 +203,11 @@ const struct conf_postfix_name pr_conf_postfix_names[] = {
 
     {"default_destination_concurrency_*", NULL,
      "Not needed: the scheduler adjusts the number of connections automatically, up to limits[].connections."},
-    {"default_transport_rate_delay", "limits[].rate", "For 1s write 60/min."},
+    {"default_transport_rate_delay", "limits[].total_rate", "For 1s write 60/min."},
     {"default_recipient_limit", NULL, "Not needed: only a limited part of the waiting mail is in memory."},
     {"*_destination_concurrency_limit", "limits[].connections", "With destination transport:NAME."},
     {"*_destination_rate_delay", "limits[].rate", "With destination transport:NAME. For 1s write 60/min."},
-    {"*_transport_rate_delay", "limits[].rate", "The limit applies to a destination, not to a transport. For 1s write 60/min."},
+    {"*_transport_rate_delay", "limits[].total_rate", "With destination transport:NAME. For 1s write 60/min."},
     {"*_destination_recipient_limit", "limits[].recipients_per_message", "With destination transport:NAME."},
     {"*_destination_concurrency_*", NULL,
      "Not needed: the scheduler adjusts the number of connections automatically, up to limits[].connections."},

@@ -51,6 +51,10 @@ static void say_schedule(const struct telling *t)
     if (l->connection_rate.count > 0)
         say_limit(t, "connection_rate", "connection_rate", pr_buf_cstr(&value));
     pr_buf_clear(&value);
+    pr_config_limit_text(l, "total_rate", &value);
+    if (l->total_rate.count > 0)
+        say_limit(t, "total_rate", "total_rate", pr_buf_cstr(&value));
+    pr_buf_clear(&value);
     for (size_t i = 0; i < l->n_retry; i++) {
         pr_buf_str(&value, i == 0 ? "" : ", ");
         cli_format_duration(l->retry_ms[i], &value);

@@ -257,6 +257,17 @@ bool sched_shard_quota_of(void *data, struct pr_slice tenant, struct pr_slice de
     return ret->connections != 0 || ret->rate_count != 0 || ret->budget != 0;
 }
 
+bool sched_shard_shared_quota(void *data, struct pr_slice destination, struct pr_buf *name, struct sched_quota *ret)
+{
+    const struct shard *s = data;
+    const struct pr_conf_limit *l = pr_config_limit(s->config, destination);
+    if (s->quotas == NULL || !s->quotas->in_use || l->total_rate.count == 0)
+        return false;
+    pr_buf_str(name, l->destination);
+    *ret = (struct sched_quota){.rate_count = l->total_rate.count, .rate_per_ms = l->total_rate.per_ms};
+    return true;
+}
+
 /* ---- life ---- */
 
 static bool may_use(const struct shard *s) { return s->o.to_shard != NULL && sched_shard_may_use(s, WIRE_LEVEL_CAMPAIGN); }

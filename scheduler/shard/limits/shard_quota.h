@@ -13,6 +13,7 @@ struct quota_keeper *sched_shard_keeper(struct shard *s);
 struct quota_keeper *sched_shard_running_keeper(const struct shard *s);
 /* Actions of the core; data is the shard. */
 bool sched_shard_quota_of(void *data, struct pr_slice tenant, struct pr_slice destination, struct sched_quota *ret);
+bool sched_shard_shared_quota(void *data, struct pr_slice destination, struct pr_buf *name, struct sched_quota *ret);
 void sched_shard_quota_ask(void *data, const struct quota_ask *ask);
 
 #endif

@@ -214,3 +214,10 @@ postscreen_dnsbl_sites = list.example=127.0.0.[2..4]*3, list.example=127.0.0.9*-
     assert ingress["screen"]["dnsbl"] == "ignore" and [(x["weight"], x.get("lists")) for x in ingress["dnsbl"]] == [(3, None), (2, "good")]
     assert [[m["address"] for m in ingress["milters"] if name in m["listeners"]] for name in ("port-2525", "smtps")] == [
         ["inet:127.0.0.1:1", "unix:/b"], ["unix:/var/spool/postfix/b", "inet:127.0.0.1:1"]]
+
+
+def test_a_rate_delay_slows_only_its_transport(etc):
+    converted = Converted(etc, "mydestination = test.example\nsmtp_transport_rate_delay = 5s\n", MASTER + "local unix - n n - - local\n")
+    limits = {entry["destination"]: (entry["total_rate"], entry["connections"]) for entry in converted.config["limits"]}
+    assert (converted.code, limits["*"], limits["local"]) == (0, ("12/min", 1), ("unlimited", 20))
+    assert "12/min" in postrider("-c", converted.out / "postrider.yaml", "config", "show").stdout

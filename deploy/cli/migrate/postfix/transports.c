@@ -139,26 +139,20 @@ static const char *limit_name(struct pf_view v, const char *transport, const cha
     return pf_given(v, own) ? own : PF_FORMAT(v, "default_%s", name);
 }
 
-static void set_rate(struct pf_view limit, const char *transport, bool one_host)
+/* A delay also means one delivery at a time. Without one, the entry must not inherit the rate of "*". */
+static void set_rate(struct pf_view limit, const char *name, const char *key)
 {
-    const char *each = limit_name(limit, transport, "destination_rate_delay"),
-               *all = limit_name(limit, transport, "transport_rate_delay");
-    uint64_t delay = cli_pf_number(limit, each, "rate", 's'), delay_all = cli_pf_number(limit, all, "rate", 's');
-    if (delay_all > 0 && !one_host)
-        cli_pf_hold(limit, all,
-                    "limits[].rate applies to each destination separately. To limit all mail, use a relay host or "
-                    "tenants[].quota.");
-    if (delay_all > delay) {
-        delay = delay_all;
-        each = all;
-    }
+    uint64_t delay = cli_pf_number(limit, name, key, 's');
     if (delay > 0) {
-        cli_pf_set(limit, each, "rate",
+        cli_pf_set(limit, name, key,
                    60 % delay == 0 ? json_sprintf("%" PRIu64 "/min", 60 / delay)
                                    : json_sprintf("%" PRIu64 "/d", delay > 86400 ? 1 : 86400 / delay));
-        cli_pf_set(limit, each, "connections", json_integer(1));
-    } else if (cli_migration_get(find(limit, "limits", "destination", "*"), "rate") != NULL) {
-        cli_pf_set(limit, each, "rate", json_string("unlimited"));
+        cli_pf_set(limit, name, "connections", json_integer(1));
+    } else if (cli_migration_get(find(limit, "limits", "destination", "*"), key) != NULL) {
+        cli_pf_set(limit, name, key, json_string("unlimited"));
+        if (json_object_get(limit.map, "connections") == NULL)
+            cli_pf_row(limit,
+                       (struct pf_row){"default_destination_concurrency_limit", "connections", PF_COUNT, PF_ALWAYS});
     }
 }
 
@@ -169,12 +163,15 @@ static void set_limits(struct pf_view t, const char *destination)
                             "limits[]."}; /* the queue manager reads these, and not the -o of a transport */
     uint32_t processes;
     pf_put(limit.map, "destination", destination);
-    const char *concurrency = limit_name(limit, s->name, "destination_concurrency_limit");
+    /* local's own limit is for each recipient. */
+    const char *concurrency = pf_eq(s->command, "local") ? "default_destination_concurrency_limit"
+                                                         : limit_name(limit, s->name, "destination_concurrency_limit");
     cli_pf_row(limit, (struct pf_row){concurrency, "connections", PF_COUNT, PF_IF_GIVEN});
     if (pr_parse_u32(pr_slice_str(s->processes), UINT32_MAX, &processes) == 0 && processes > 0 &&
         processes < cli_pf_number(limit, concurrency, "connections", 0))
         cli_migration_set(limit.map, "connections", json_integer(processes), "the process limit in master.cf");
-    set_rate(limit, s->name, !pf_eq(pf_text(t.map, "via"), "mx"));
+    set_rate(limit, limit_name(limit, s->name, "destination_rate_delay"), "rate");
+    set_rate(limit, limit_name(limit, s->name, "transport_rate_delay"), "total_rate");
     if (cli_pf_among(s->command, "smtp lmtp")) {
         cli_pf_row(limit,
                    (struct pf_row){limit_name(limit, s->name, "destination_recipient_limit"), "recipients_per_message",
@@ -292,12 +289,12 @@ void cli_pf_route(struct pf_view v, const char *name, const char *domain, const 
                                  cli_migration_append(v.x->m.config, "routes", json_object(), name), "routes[].");
     pf_put(route.map, "domain", domain);
     pf_put(route.map, "via", via);
-    if (cli_pf_among(via, "retry:* error:* discard local"))
+    if (cli_pf_among(via, "retry:* error:* discard") || route.service == NULL)
         return;
     if (cli_pf_among(route.service->command, "smtp lmtp"))
         route_options(route, hop);
     bool by_name = pf_eq(via, "mx") || pf_eq(domain, "*") ||
-                   (pf_after(domain, "transport:") != NULL && !pf_eq(route.service->command, "pipe"));
+                   (pf_after(domain, "transport:") != NULL && !cli_pf_among(route.service->command, "pipe local"));
     set_limits(route, by_name ? domain : via);
 }
 
