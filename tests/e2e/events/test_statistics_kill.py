@@ -7,6 +7,7 @@ import re
 from collections import Counter
 
 import pytest
+from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.feedback import CLICK, SECRET, STRANGER, complaint, status, web
 from harness.inject import Api, new_token
@@ -113,12 +114,17 @@ def sums_of(events, group):
 
 
 def run(c, rng):
+    # Suppressing an address cancels its running attempt, whose refusal only the sink would count.
+    holds(lambda: Cli(c).ok("campaign", "suspend", "paused", "--for", "1d"))
     for number in range(KILLS):
         tenant, campaign = rng.choice(list(c.apps)), f"c{rng.randrange(3)}"
         good = c.send(tenant, campaign, ["good", "late", "gone"], number)[number % 2]
         c.send(tenant, campaign, ["full"], number, lifetime=2)
-        listed = {"action": "add", "tenant": tenant, "addresses": c.send(tenant, campaign, ["shut"], number)}
-        wait_until(lambda listed=listed: c.api.post("/api/v1/suppressions", listed), 60)
+        if number < KILLS // 2:
+            listed = {"action": "add", "tenant": tenant, "addresses": c.send(tenant, "paused", ["shut"], number)}
+            wait_until(lambda listed=listed: c.api.post("/api/v1/suppressions", listed), 60)
+        elif number == KILLS // 2:
+            holds(lambda: Cli(c).ok("campaign", "resume", "paused"))
         c.give_feedback(c.sink.one(good, timeout=120))
         victim = rng.choice([*c.wait_leaders(60).values(), rng.choice(list(c.nodes))])
         c.kill(victim)
@@ -142,6 +148,7 @@ def test_every_figure_is_exact_after_kills():
         for e in c.events():
             if e["event"] == "expired" and "local" in e:  # the refusal of its last attempt defers nothing
                 c.refused.remove(e["recipient"])
+        assert Counter(c.refused) == Counter(e["recipient"] for e in c.events() if e["event"] in ("deferred", "bounced"))
         for address in c.refused:
             c.books.note(address, "bounced" if address.startswith("gone") else "deferred")
 
