@@ -333,3 +333,31 @@ def test_without_a_package(builder):
     answer_init(builder, init)
     for line in rest:
         builder.run(line)
+
+
+def test_a_postfix_with_unix_users_moves_in(package):
+    m = Machine("old")
+    try:
+        m.fetch(*lines("install.md", "backports.list"))
+        m.install("sudo apt install --no-install-recommends postfix")
+        m.as_root("useradd -m bob && echo 'root: reader' >>/etc/aliases && newaliases && echo '\"|id -un >ran\", reader' >/home/bob/.forward")
+        m.as_root("postconf -e home_mailbox=Maildir/ defer_transports=local && systemctl restart postfix@-")
+        m.run("echo waiting | /usr/sbin/sendmail root")
+        eventually(m, "sudo postqueue -j", '"deferred"')
+        m.as_root("systemctl stop postfix@- && postconf -X defer_transports")
+        shutil.copy(package, f"{m.root}{HOME}/postrider.deb")
+        m.install("sudo apt install ./postrider.deb")
+        m.run(inline("from-postfix.md", "sudo adduser"))
+        assert " 0 not possible" in m.run("sudo postrider migrate postfix").stdout
+        configure(m, "\n  listeners:\n", "\n  listeners:\n    - {name: import, kind: import, address: 'unix:/run/postrider/import'}\n")
+        m.as_root("postrider config check && systemctl enable --now postrider postrider-local")
+        eventually(m, "sudo postrider migrate queue && sudo postfix flush && echo MOVED", "MOVED")
+        assert send(m, 25, "bob@old.example.com", "forwarded") == "250\n"
+        assert send(m, 25, "stranger@old.example.com").startswith("550")
+        m.run("echo 'from cron' | /usr/sbin/sendmail root")
+        for text in ("waiting", "forwarded", "from cron"):
+            eventually(m, "cat Maildir/new/*", text)
+        assert m.read("/home/bob/ran") == "bob\n"
+        eventually(m, "mailq", "empty")
+    finally:
+        m.close()

@@ -71,7 +71,8 @@ static void convert(struct pf_view v)
     if (v.x->delivery_held)
         hold_delivery(v);
     order_sections(v);
-    PF_STEP(v, "Let the daemons' user read the keys and tables that the file names. They stay where they are, so do "
+    PF_STEP(v, "Let the daemons' user read the keys and tables that the file names (for Debian's /etc/ssl/private: "
+               "adduser postrider ssl-cert). They stay where they are, so do "
                "not purge Postfix's package.");
     PF_STEP(
         v,
