@@ -32,13 +32,13 @@ def send(api, key, n=24, text="x"):
 
 def test_keys_leave_a_closed_shard_and_are_still_recognised(request):
     port, large = free_port(), "a line of a message that travels in parts\n" * 8000
-    c = Cluster(request.node.name, {"queue": {"shards": 2}, "ingress": {"http": {"address": f"127.0.0.1:{port}"}}})
+    c = Cluster(request.node.name, {"queue": {"shards": 3}, "ingress": {"http": {"address": f"127.0.0.1:{port}"}}})
     try:
         c.overrides["ingress"]["http"]["tokens"] = os.path.join(c.dir, "tokens")
         api = Api(port, new_token(c, "shop"))
         c.start()
         sent = {"early": send(api, "early")}
-        assert {shard_of(i) for i in sent["early"]} == {0, 1}
+        assert {shard_of(i) for i in sent["early"]} == {0, 1, 2}
         sent["large"] = send(api, "large", 4, large)
 
         # With more members than copies, shard 0 takes no more mail.

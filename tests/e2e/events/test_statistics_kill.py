@@ -86,6 +86,9 @@ class Site(Cluster):
         for figure in ("unsubscribed", "complained", "bounced_later"):
             self.books.note(sent.rcpts[0], figure)
 
+    def has_expired(self, address):
+        return self.api.get("/api/v1/log/search", recipient=address, event="expired")["events"]
+
     def events(self):
         page = {"more": True, "position": "oldest"}
         while page["more"]:
@@ -118,8 +121,10 @@ def run(c, rng):
     holds(lambda: Cli(c).ok("campaign", "suspend", "paused", "--for", "1d"))
     for number in range(KILLS):
         tenant, campaign = rng.choice(list(c.apps)), f"c{rng.randrange(3)}"
+        if number % 5 == 0:  # mail that expires during an outage may be retried for a further quarter of an hour
+            full = c.send(tenant, campaign, ["full"], number, lifetime=2)
+            wait_until(lambda full=full: all(map(c.has_expired, full)), 60, "the expiry", 0.2)
         good = c.send(tenant, campaign, ["good", "late", "gone"], number)[number % 2]
-        c.send(tenant, campaign, ["full"], number, lifetime=2)
         if number < KILLS // 2:
             listed = {"action": "add", "tenant": tenant, "addresses": c.send(tenant, "paused", ["shut"], number)}
             wait_until(lambda listed=listed: c.api.post("/api/v1/suppressions", listed), 60)

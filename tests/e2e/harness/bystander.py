@@ -132,7 +132,8 @@ class World(Cluster):
             wait_until(lambda: t.bulk.keys() <= self.arrived().keys(), 5)
             peers = {x.session.peer[0].split(".")[2] for site in self.sites for x in site.all() if x.rcpts[0] in t.bulk}
             return len(peers) == len(OUTS)
-        wait_until(lambda: not self.problems() and both_send(), 60, self.problems, poll=0.5)
+        # The back-off of the risky source outlasts its test.
+        wait_until(lambda: all(p["subject"].startswith("risky") for p in self.problems()) and both_send(), 60, self.problems, poll=0.5)
 
 
 @contextlib.contextmanager
@@ -152,11 +153,11 @@ def world():
 # ---- what goes bad
 
 
-def hosts_say(w, noise, **rules):
+def hosts_say(w, noise, problem=None, **rules):
     w.noise = noise
     for site in w.sites:
         site.rules = rules
-    yield None
+    yield problem
     w.noise = None
 
 
@@ -189,7 +190,7 @@ def tenant(w):
 
 def source(w):
     bad = {w.source("risky", out) for out in OUTS}
-    yield from hosts_say(w, lambda c, n: w.send(c, f"x{n}@{GOOD[n % 6]}", "other", "bulk", pool="risky"),
+    yield from hosts_say(w, lambda c, n: w.send(c, f"x{n}@{GOOD[n % 6]}", "other", "bulk", pool="risky"), "source_blocked",
                          connect=lambda session, _: "554 5.7.1 your IP is listed at a block list" if session.peer[0] in bad else None)
 
 

@@ -54,6 +54,10 @@ class Dns:
         class UdpServer(socketserver.ThreadingUDPServer):
             daemon_threads = True
 
+            def process_request(self, request, address):
+                """Only rules make an answer wait. On a busy machine, a thread for each of a thousand questions starts too late."""
+                (super().process_request if server.rules else self.process_request_thread)(request, address)
+
             def server_bind(self):
                 """Hundreds of questions come at once, and their repetitions too. Root may go beyond the system's limit (SO_RCVBUFFORCE)."""
                 self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 << 20)

@@ -16,8 +16,9 @@ MAIL = (b"Subject: hello\r\n\tworld\r\nFrom: a@src.example\r\nX-Old: 1\r\nX-Old:
 
 def rules(box, name, text):
     path = os.path.join(box.dir, name)
-    with open(path, "w", encoding="utf-8") as f:
+    with open(path + ".new", "w", encoding="utf-8") as f:
         f.write(text)
+    os.replace(path + ".new", path)  # or the ingress may read it while it is empty
     return path
 
 
