@@ -558,7 +558,8 @@ const struct cli_command cli_commands[] = {
     {"qshape", NULL, "[QUEUE...]", 0, ANY_ARGS, 0, CLI_POSTFIX, cli_cmd_family, "count recipients by domain and age, like Postfix's qshape",
      "QUEUE is active (the default), deferred or hold. -s counts senders, -p adds parent domains with at least -m subdomains.\n"
      "-b sets the number of age columns, -t the minutes of the first, -l makes them linear, -w sets the width.\n"},
-    {"postfix", NULL, "check|reload|flush|status", 0, ANY_ARGS, 0, CLI_POSTFIX, cli_cmd_family, "check, reload or flush, like the postfix command",
+    {"postfix", NULL, "COMMAND", 0, ANY_ARGS, 0, CLI_POSTFIX, cli_cmd_family, "check, reload or flush, like the postfix command",
+     "COMMAND is check, reload, flush or status.\n"
      "Runs `config check`, `config apply` or `queue flush`; main.cf is not read. With status the exit code is 0 if a daemon\n"
      "runs on this machine. -c FILE names the configuration.\n"},
     {"postsuper", NULL, "-d|-h|-H|-r ID...", 0, ANY_ARGS, 0, CLI_POSTFIX, cli_cmd_family,

@@ -12,7 +12,7 @@ const struct conf_type_info pr_conf_types[CONF_TYPE_NR] = {
     [CONF_ENTRIES] = {"list of groups", "one \"- key: value\" per entry", NULL},
     [CONF_BOOL] = {"true or false", "true or false", NULL},
     [CONF_UINT] = {"number", "a whole number", NULL},
-    [CONF_PERCENT] = {"percentage", "like 25%", "^[0-9]{1,3}%$"},
+    [CONF_PERCENT] = {"percentage", "like 25%", "^[0-9]{1,3}([.][0-9]{1,2})?%$"},
     [CONF_DURATION] = {"duration", "like 90s, 5m, 1h30m, 2d, 250ms",
                        "^([0-9]+d)?([0-9]+h)?([0-9]+m)?([0-9]+s)?([0-9]+ms)?([0-9]+us)?$"},
     [CONF_SIZE] = {"size", "like 25MiB, 10MB, 64KiB, 512B", "^[0-9]+([KMGT]i?)?B$"},

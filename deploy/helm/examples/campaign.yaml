@@ -19,3 +19,4 @@ config:
       - secret: file:/etc/postrider/sending/feedback.secret
   suppression: {enabled: true}
   events: {enabled: true}
+  statistics: {enabled: true}
