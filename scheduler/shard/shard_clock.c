@@ -16,6 +16,7 @@ struct shard_clock {
     uint64_t heard_ms;    /* time of the latest entry, as read a second ago */
     pr_mono beat_next;    /* earliest time of the next one */
     pr_mono spared_until; /* until then expired mail is tried before it is returned */
+    uint64_t spared_id;   /* up to this message; later ones have not seen the outage */
     uint64_t outvoted_ms; /* this node's wall clock minus that of the majority; modulo 2^64 */
     pr_mono was_set;      /* since when the wall clock differs from the queue's; 0: it does not */
 };
@@ -97,6 +98,7 @@ void sched_shard_clock_lead(struct shard *s)
      * the wall clock that measured it may be wrong. */
     bool stood = !s->clock->queue.running && pr_fsm_counters(s->fsm)->messages > 0;
     s->clock->spared_until = stood ? pr_mono_add(pr_clock_now().mono, SPARED_MS) : (pr_mono){0};
+    s->clock->spared_id = pr_fsm_last_id(s->fsm);
     start_clock(s, &s->clock->queue);
     publish(s);
     beat(s);
@@ -144,7 +146,10 @@ static void watch(struct shard *s)
     tell_operator(s, confirmed);
 }
 
-uint64_t sched_shard_spared_ms(const struct shard *s) { return pr_mono_since(s->clock->spared_until, pr_clock_now().mono); }
+uint64_t sched_shard_spared_ms(const struct shard *s, uint64_t msg_id)
+{
+    return msg_id > s->clock->spared_id ? 0 : pr_mono_since(s->clock->spared_until, pr_clock_now().mono);
+}
 
 static int64_t ahead_of_queue(const struct shard *s, pr_wall wall)
 {

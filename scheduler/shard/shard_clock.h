@@ -9,8 +9,8 @@ struct pr_now sched_shard_now(struct shard *s);
 void sched_shard_clock_start(struct shard *s);
 /* Before a new leader starts the core. */
 void sched_shard_clock_lead(struct shard *s);
-/* The remaining time in which no mail expires, because after an outage of all nodes mail is tried first. 0: mail
- * expires normally. */
-uint64_t sched_shard_spared_ms(const struct shard *s);
+/* The remaining time in which it does not expire, because mail that has waited through an outage of all nodes is tried
+ * first. 0: it expires normally. */
+uint64_t sched_shard_spared_ms(const struct shard *s, uint64_t msg_id);
 
 #endif

@@ -326,7 +326,7 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
                              .untried = w.n_untried > 0 && w.n_untried == w.n_open,
                              .unheard = is_unheard(in),
                              .site_failure = in->scope == MAIL_SCOPE_SITE && w.n_pending > 0,
-                             .expiry = {sched_shard_spared_ms(s) > 0 || w.msg.held || aborted || w.n_pending == 0
+                             .expiry = {sched_shard_spared_ms(s, w.msg.msg_id) > 0 || w.msg.held || aborted || w.n_pending == 0
                                             ? 0 : sched_shard_flow_expiry(s, &w.msg, w.group.flow_id)}};
     struct pr_slice pool = {0};
     if (w.n_pending > 0 && !r.unheard)

@@ -298,7 +298,7 @@ static void check_message(struct shard *s, uint64_t msg_id, bool counted)
                                     .expiry_ms = msg.expiry_ms, .check_ms = msg.check_ms,
                                     .pending = msg.groups_left > 0, .held = msg.held, .warned = msg.delay_warned,
                                     .warning_open = pr_map_get(&s->reports->warnings, msg_id) != NULL};
-    struct sched_check c = sched_times_check(&m, now, s->config->queue.delay_warning_ms, sched_shard_spared_ms(s));
+    struct sched_check c = sched_times_check(&m, now, s->config->queue.delay_warning_ms, sched_shard_spared_ms(s, msg_id));
     struct qread_msg told = msg;
     if (c.action == SCHED_CHECK_WARN)
         told.expiry_ms = own.last_ms;

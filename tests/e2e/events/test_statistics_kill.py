@@ -121,7 +121,7 @@ def run(c, rng):
     holds(lambda: Cli(c).ok("campaign", "suspend", "paused", "--for", "1d"))
     for number in range(KILLS):
         tenant, campaign = rng.choice(list(c.apps)), f"c{rng.randrange(3)}"
-        if number % 5 == 0:  # mail that expires during an outage may be retried for a further quarter of an hour
+        if number % 5 == 0:  # mail that has waited through an outage may be retried for a quarter of an hour
             full = c.send(tenant, campaign, ["full"], number, lifetime=2)
             wait_until(lambda full=full: all(map(c.has_expired, full)), 60, "the expiry", 0.2)
         good = c.send(tenant, campaign, ["good", "late", "gone"], number)[number % 2]
