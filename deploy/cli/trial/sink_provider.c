@@ -57,7 +57,8 @@ static const struct ing_verdict *refuse(const struct provider_quota *q, const st
 /* Each provider has its own, so a sink that changes its manner begins anew. */
 static struct provider_slot *slot_of(const struct provider *p, struct provider_memory *m, enum provider_of of, struct pr_slice name)
 {
-    return &m->slots[of][pr_hash(name, (uintptr_t)p) % PROVIDER_SLOTS];
+    const struct mail_reply *refusal = p->quotas[of].refusal.reply; /* tells providers apart, in every build alike */
+    return &m->slots[of][pr_hash(name, refusal == NULL ? 0 : pr_hash(pr_slice_str(refusal->text), 0)) % PROVIDER_SLOTS];
 }
 
 static const struct ing_verdict *count(const struct provider *p, struct provider_memory *m, enum provider_of of, struct pr_slice name,
