@@ -150,6 +150,9 @@ static bool read_options(int argc, char **argv, struct shape *s, const char **re
 {
     static const char *const queues[] = {"incoming", "active", "deferred", "hold", "maildrop"};
     for (int o; (o = getopt(argc, argv, "b:c:lm:N:n:pst:w:")) != -1;) {
+        s->senders |= o == 's';
+        s->parents |= o == 'p';
+        s->linear |= o == 'l';
         uint32_t *number = o == 'b'   ? &s->buckets
                            : o == 't' ? &s->minutes
                            : o == 'w' ? &s->width
@@ -160,9 +163,6 @@ static bool read_options(int argc, char **argv, struct shape *s, const char **re
             return false;
         if (o == 'c')
             *ret_config = cli_sendmail_config_option(optarg);
-        s->senders |= o == 's';
-        s->parents |= o == 'p';
-        s->linear |= o == 'l';
     }
     s->queues = argv + optind;
     int known = 0;
