@@ -144,7 +144,7 @@ sendmail:
   # Directory of the ingress' socket for this command, and of mail that waits while no ingress answers.
   # spool: /var/spool/postrider
   # Users for whom mailq lists the messages, besides those with access to the admin API.
-  # mailq_users: []
+  # mailq_users: [helpdesk]
 
 # What has happened to each recipient, for `postrider events list`, `audit` and `msg find`. Files, webhooks, Kafka: consumers.yaml.
 events:
