@@ -45,12 +45,17 @@ void pr_descriptors_complain(struct pr_log *log)
                pr_descriptors_limit());
 }
 
+/* NULL without a sanitizer. ThreadSanitizer can crash at the close of a descriptor whose accept it has not seen. */
+__attribute__((weak)) int pr_sanitizer_accept4(int fd, struct sockaddr *addr, socklen_t *addr_len,
+                                               int flags) __asm__("__interceptor_accept4");
+
 /* Takes the place of the C library's function for the whole process. When no descriptor is left, libuv, libmicrohttpd
  * and ZeroMQ call it again at once without end, libuv without ever returning to its loop, and ZeroMQ aborts on a unix
  * socket. None of them has a hook for that, but all three handle EAGAIN and ECONNABORTED. */
 int accept4(int fd, __SOCKADDR_ARG addr, socklen_t *restrict addr_len, int flags)
 {
-    int client = (int)syscall(SYS_accept4, fd, addr.__sockaddr__, addr_len, flags);
+    int client = pr_sanitizer_accept4 != NULL ? pr_sanitizer_accept4(fd, addr.__sockaddr__, addr_len, flags)
+                                              : (int)syscall(SYS_accept4, fd, addr.__sockaddr__, addr_len, flags);
     if (client >= 0 && is_kept(client)) {
         (void)close(client);
         errno = ECONNABORTED;
