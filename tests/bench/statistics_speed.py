@@ -135,7 +135,7 @@ def main():
     parser.add_argument("--size", type=int, default=4096, help="statistics.size, in MiB")
     parser.add_argument("--messages", type=int, default=20000, help="in one turn")
     parser.add_argument("--bytes", type=int, default=10000, help="of a message")
-    parser.add_argument("--turns", type=int, default=6)
+    parser.add_argument("--turns", type=int, default=12)
     options = parser.parse_args()
     with contextlib.ExitStack() as stack:
         return 0 if (measure_rate if options.what == "rate" else measure_queries)(options, stack) else 1
