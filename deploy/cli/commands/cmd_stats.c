@@ -115,7 +115,7 @@ static int show(const struct cli *c, struct pr_buf *path, const char *list, tabl
 
 /* ---- figures ---- */
 
-/* Each bar sums the same number of points. Only nothing at all is a dot. */
+/* The oldest bar may have fewer points, and is scaled up. Only nothing at all is a dot. */
 static void sparkline(struct cli_table *t, const json_t *series)
 {
     static const char *const bars[] = {"·", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"};
@@ -123,7 +123,8 @@ static void sparkline(struct cli_table *t, const json_t *series)
     uint64_t sums[SPARK_WIDTH] = {0}, most = 1;
     struct pr_buf line = {0};
     for (size_t i = 0; i < n; i++) {
-        sums[i / each] += (uint64_t)json_integer_value(json_array_get(series, n - 1 - i));
+        size_t points = PR_MIN(each, n - i / each * each);
+        sums[i / each] += (uint64_t)json_integer_value(json_array_get(series, n - 1 - i)) * each / points;
         most = PR_MAX(most, sums[i / each]);
     }
     for (size_t i = (n + each - 1) / each; i-- > 0;)
@@ -205,6 +206,7 @@ static void print_figures(const struct cli *c, const json_t *answer, struct pr_b
     if (!by_time && json_array_size(rows) > 1) {
         begin_row(&t, groups, NULL);
         add_figures(c, &t, json_object_get(answer, "total"), 0);
+        cli_table_row(&t); /* completes it: it has no sparkline */
     }
     cli_table_end(&t, out);
     pr_arena_fini(&arena);

@@ -70,7 +70,8 @@ def test_a_year_by_day_and_names_stay_text(box):
     words = ("stats", "--tenant", "old", "--by", "campaign", "--since", "396d")
     rows = list(csv.DictReader(io.StringIO(Cli(box).ok(*words, "-o", "csv"))))
     assert [(r["campaign"], r["delivered"]) for r in rows] == [("'" + names[0], "30"), ('a,"b"   [2J', "27"), ("small", "24")]
-    assert "\x1b" not in Cli(box).ok(*words, "-o", "wide")
+    table = Cli(box).ok(*words, "-o", "wide")
+    assert "\x1b" not in table and table.splitlines()[-1].split()[:3] == ["(all)", "0", "81"]
     assert Cli(box).json(*words, "--until", "30d")["total"]["delivered"] == 54
 
 
