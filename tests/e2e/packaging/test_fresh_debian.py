@@ -347,7 +347,7 @@ def test_a_postfix_with_unix_users_moves_in(package):
         m.as_root("systemctl stop postfix@- && postconf -X defer_transports")
         shutil.copy(package, f"{m.root}{HOME}/postrider.deb")
         m.install("sudo apt install ./postrider.deb")
-        m.run(inline("from-postfix.md", "sudo adduser"))
+        m.run(inline("from-postfix.md", "sudo usermod"))
         assert " 0 not possible" in m.run("sudo postrider migrate postfix").stdout
         configure(m, "\n  listeners:\n", "\n  listeners:\n    - {name: import, kind: import, address: 'unix:/run/postrider/import'}\n")
         m.as_root("postrider config check && systemctl enable --now postrider postrider-local")

@@ -72,7 +72,7 @@ static void convert(struct pf_view v)
         hold_delivery(v);
     order_sections(v);
     PF_STEP(v, "Let the daemons' user read the keys and tables that the file names (for Debian's /etc/ssl/private: "
-               "adduser postrider ssl-cert). They stay where they are, so do "
+               "usermod -aG ssl-cert postrider). They stay where they are, so do "
                "not purge Postfix's package.");
     PF_STEP(
         v,
