@@ -16,19 +16,6 @@
 #include "common/net/bus/bus_internal.h"
 #include "common/sys/clock.h"
 
-/* ZeroMQ hands frames from thread to thread through pipes that ThreadSanitizer cannot see. */
-#if defined(__has_feature)
-#if __has_feature(thread_sanitizer)
-#include <sanitizer/tsan_interface.h>
-#define FRAME_LEAVES(m) __tsan_release(zmq_msg_data(m))
-#define FRAME_ARRIVES(m) __tsan_acquire(zmq_msg_data(m))
-#endif
-#endif
-#ifndef FRAME_LEAVES
-#define FRAME_LEAVES(m) (void)0
-#define FRAME_ARRIVES(m) (void)0
-#endif
-
 enum {
     TURN_MESSAGES = 256,
     COPY_BELOW = 2048, /* copying less is cheaper than a shared block with its free function */
@@ -110,7 +97,7 @@ static bool receive_frame(struct pr_bus *b, zmq_msg_t *into)
     do
         rc = zmq_msg_recv(into, b->socket, ZMQ_DONTWAIT);
     while (rc < 0 && errno == EINTR);
-    FRAME_ARRIVES(into);
+    FRAME_ARRIVES(zmq_msg_data(into));
     return rc >= 0;
 }
 
@@ -207,6 +194,7 @@ void pr_bus_on_poll(uv_poll_t *h, int status, int poll_events)
 static void free_payload(void *bytes, void *hint)
 {
     (void)hint;
+    FRAME_ARRIVES(bytes);
     pr_free(bytes);
 }
 
@@ -235,7 +223,7 @@ static void frame_of_buf(zmq_msg_t *m, struct pr_buf *b)
 static int send_frame(struct pr_bus *b, zmq_msg_t *m, int flags)
 {
     int rc;
-    FRAME_LEAVES(m);
+    FRAME_LEAVES(zmq_msg_data(m));
     do
         rc = zmq_msg_send(m, b->socket, ZMQ_DONTWAIT | flags);
     while (rc < 0 && errno == EINTR);
@@ -306,7 +294,7 @@ int pr_bus_send_given(struct pr_bus *b, struct pr_slice header, void *bytes, siz
 
 static void unref_payload(void *bytes, void *shared)
 {
-    (void)bytes;
+    FRAME_ARRIVES(bytes);
     pr_shared_unref(shared);
 }
 

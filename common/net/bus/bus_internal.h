@@ -11,6 +11,20 @@
 #include "common/net/bus/flood.h"
 #include "common/net/bus/security.h"
 
+/* ZeroMQ hands frames from thread to thread through pipes that ThreadSanitizer cannot see. A frame also arrives at its free
+ * function: each race that has to be suppressed there holds up ZeroMQ's thread for a search through the sanitizer's history. */
+#if defined(__has_feature)
+#if __has_feature(thread_sanitizer)
+#include <sanitizer/tsan_interface.h>
+#define FRAME_LEAVES(bytes) __tsan_release(bytes)
+#define FRAME_ARRIVES(bytes) __tsan_acquire(bytes)
+#endif
+#endif
+#ifndef FRAME_LEAVES
+#define FRAME_LEAVES(bytes) (void)sizeof(bytes)
+#define FRAME_ARRIVES(bytes) (void)sizeof(bytes)
+#endif
+
 struct zap;
 
 struct pr_bus_hub {

@@ -94,7 +94,7 @@ static void account_unref(struct account *a)
 static void frame_free(void *bytes, void *hint)
 {
     struct frame *f = hint;
-    (void)bytes;
+    FRAME_ARRIVES(bytes);
     (void)atomic_fetch_sub_explicit(&f->account->bytes, f->len, memory_order_relaxed);
     account_unref(f->account);
     pr_shared_unref(f->shared);
@@ -159,7 +159,7 @@ static void queue_frame(struct pr_peers *p, uint32_t generation, uint64_t to, en
         (void)uv_async_send(&p->wake); /* under the lock, because the handle is closed only under the lock */
     pthread_mutex_unlock(&p->lock);
     if (!taken)
-        frame_free(f->bytes, f);
+        frame_free(f->start, f);
 }
 
 void pr_peers_send(struct pr_peers *p, uint64_t to, enum pr_peer_channel channel, uint32_t shard, struct pr_slice frame)
@@ -184,7 +184,7 @@ static void send_frame(struct pr_peers *p, struct frame *f, struct pr_buf *heade
     struct pr_bus *lane = peer == NULL ? NULL : peer->lanes[f->channel];
     size_t len = f->len;
     if (lane == NULL) {
-        frame_free(f->bytes, f);
+        frame_free(f->start, f);
         count_drop(p, peer == NULL ? PR_PEER_DROP_UNKNOWN : PR_PEER_DROP_NOT_CONNECTED);
         return;
     }

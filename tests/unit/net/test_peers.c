@@ -182,11 +182,28 @@ static void send_text(struct node *from, const struct node *to, enum pr_peer_cha
     pr_peers_send(from->peers, to->id, channel, 5, pr_slice_str(text));
 }
 
+/* For retries. A send wakes the loop, which without the pause would flood ZeroMQ's thread. */
+static void send_paced(struct node *from, const struct node *to, enum pr_peer_channel channel, const char *text)
+{
+    uv_sleep(5);
+    send_text(from, to, channel, text);
+}
+
 static struct pr_peers_counts counts_of(struct node *n)
 {
     struct pr_peers_counts c;
     pr_peers_count(n->peers, &c);
     return c;
+}
+
+/* Frames are dropped until the lane is connected. Exactly one arrives, so that no late one disturbs what follows. */
+static void deliver_one(struct node *from, const struct node *to, enum pr_peer_channel channel, const char *text)
+{
+    uint64_t sent = counts_of(from).sent;
+    unsigned before = to->n[channel];
+    RUN_UNTIL(&from->all->loop, counts_of(from).sent > sent || (send_paced(from, to, channel, text), false));
+    RUN_UNTIL(&from->all->loop, to->n[channel] > before);
+    assert_int_equal(counts_of(from).sent, sent + 1);
 }
 
 static void test_each_to_each(void **state)
@@ -198,10 +215,8 @@ static void test_each_to_each(void **state)
         for (size_t j = 0; j < NODES; j++) {
             struct node *from = &all.node[i], *to = &all.node[j];
             for (unsigned c = 0; i != j && c < PR_PEER_CHANNEL_NR; c++) {
-                unsigned before = to->n[c];
-                /* Late ones of the sender before may come in between. */
-                RUN_UNTIL(&all.loop, (send_text(from, to, (enum pr_peer_channel)c, "frame"),
-                                      to->n[c] > before && to->last_from == from->id));
+                deliver_one(from, to, (enum pr_peer_channel)c, "frame");
+                assert_int_equal(to->last_from, from->id);
                 assert_int_equal(to->last_shard, 5);
                 assert_true(pr_slice_eq_str(pr_buf_slice(&to->last), "frame"));
             }
@@ -234,7 +249,7 @@ static void test_order_and_size(void **state)
     struct nodes all;
     start(&all, secured);
     struct node *a = &all.node[0], *b = &all.node[1];
-    RUN_UNTIL(&all.loop, (send_text(a, b, PR_PEER_RAFT, "connected?"), b->n[PR_PEER_RAFT] > 0));
+    deliver_one(a, b, PR_PEER_RAFT, "connected?");
     RUN_UNTIL(&all.loop, counts_of(a).queued_bytes == 0);
     unsigned before = b->n[PR_PEER_RAFT];
     for (unsigned i = 0; i < MANY; i++)
@@ -264,7 +279,7 @@ static void test_absent_and_full(void **state)
     struct node *a = &all.node[0], *b = &all.node[1];
     close_node(&all, b);
     /* Nobody is there: nothing is kept. */
-    RUN_UNTIL(&all.loop, (send_text(a, b, PR_PEER_RAFT, "gone"), counts_of(a).dropped[PR_PEER_DROP_NOT_CONNECTED] > 0));
+    RUN_UNTIL(&all.loop, (send_paced(a, b, PR_PEER_RAFT, "gone"), counts_of(a).dropped[PR_PEER_DROP_NOT_CONNECTED] > 0));
     RUN_UNTIL(&all.loop, counts_of(a).queued_bytes == 0);
     pr_peers_send(a->peers, 99, PR_PEER_RAFT, 0, PR_SLICE_LIT("to nobody"));
     assert_int_equal(counts_of(a).dropped[PR_PEER_DROP_UNKNOWN], 1);
@@ -283,7 +298,7 @@ static void test_absent_and_full(void **state)
     open_node(&all, b);
     set_list(&all, b);
     unsigned before = b->n[PR_PEER_RAFT];
-    RUN_UNTIL(&all.loop, (send_text(a, b, PR_PEER_RAFT, "back"), b->n[PR_PEER_RAFT] > before));
+    RUN_UNTIL(&all.loop, (send_paced(a, b, PR_PEER_RAFT, "back"), b->n[PR_PEER_RAFT] > before));
     end(&all);
 }
 
@@ -293,14 +308,14 @@ static void test_list_changes(void **state)
     struct nodes all;
     start(&all, secured);
     struct node *a = &all.node[0], *b = &all.node[1], *c = &all.node[2];
-    RUN_UNTIL(&all.loop, (send_text(a, b, PR_PEER_RAFT, "1"), b->n[PR_PEER_RAFT] > 0));
+    deliver_one(a, b, PR_PEER_RAFT, "1");
     /* b leaves the list of a: neither to it nor from it. */
     struct pr_peer list[2] = {peer_of(&all, c)};
     pr_peers_set(a->peers, CLUSTER, a->id, list, 1);
     uint64_t unknown = counts_of(a).dropped[PR_PEER_DROP_UNKNOWN];
     send_text(a, b, PR_PEER_RAFT, "2");
     assert_int_equal(counts_of(a).dropped[PR_PEER_DROP_UNKNOWN], unknown + 1);
-    RUN_UNTIL(&all.loop, (send_text(b, a, PR_PEER_RAFT, "3"), counts_of(a).dropped[PR_PEER_DROP_UNKNOWN] > unknown + 1));
+    RUN_UNTIL(&all.loop, (send_paced(b, a, PR_PEER_RAFT, "3"), counts_of(a).dropped[PR_PEER_DROP_UNKNOWN] > unknown + 1));
     assert_int_equal(a->n[PR_PEER_RAFT], 0);
     /* It comes back under a new id, at another address. */
     close_node(&all, b);
@@ -314,8 +329,8 @@ static void test_list_changes(void **state)
     list[1] = peer_of(&all, b);
     pr_peers_set(a->peers, CLUSTER, a->id, list, 2);
     unsigned before = b->n[PR_PEER_RAFT];
-    RUN_UNTIL(&all.loop, (send_text(a, b, PR_PEER_RAFT, "4"), b->n[PR_PEER_RAFT] > before));
-    RUN_UNTIL(&all.loop, (send_text(b, a, PR_PEER_RAFT, "5"), a->last_from == 9));
+    RUN_UNTIL(&all.loop, (send_paced(a, b, PR_PEER_RAFT, "4"), b->n[PR_PEER_RAFT] > before));
+    RUN_UNTIL(&all.loop, (send_paced(b, a, PR_PEER_RAFT, "5"), a->last_from == 9));
     /* A lane that cannot be opened is told of. */
     list[1].address = "tcp://bad address:1";
     pr_peers_set(a->peers, CLUSTER, a->id, list, 2);
@@ -331,9 +346,9 @@ static void test_other_cluster(void **state)
     struct node *a = &all.node[0], *b = &all.node[1];
     struct pr_peer list[2] = {peer_of(&all, a), peer_of(&all, &all.node[2])};
     pr_peers_set(b->peers, CLUSTER + 1, b->id, list, 2);
-    RUN_UNTIL(&all.loop, (send_text(a, b, PR_PEER_RAFT, "x"), counts_of(b).dropped[PR_PEER_DROP_CLUSTER] > 0));
-    RUN_UNTIL(&all.loop, (send_text(a, b, PR_PEER_BULK, "x"), counts_of(b).dropped[PR_PEER_DROP_CLUSTER] > 1));
-    RUN_UNTIL(&all.loop, (send_text(b, a, PR_PEER_RAFT, "x"), counts_of(a).dropped[PR_PEER_DROP_CLUSTER] > 0));
+    RUN_UNTIL(&all.loop, (send_paced(a, b, PR_PEER_RAFT, "x"), counts_of(b).dropped[PR_PEER_DROP_CLUSTER] > 0));
+    RUN_UNTIL(&all.loop, (send_paced(a, b, PR_PEER_BULK, "x"), counts_of(b).dropped[PR_PEER_DROP_CLUSTER] > 1));
+    RUN_UNTIL(&all.loop, (send_paced(b, a, PR_PEER_RAFT, "x"), counts_of(a).dropped[PR_PEER_DROP_CLUSTER] > 0));
     /* Not yet somebody: says nothing. */
     pr_peers_set(b->peers, CLUSTER, 0, list, 2);
     uint64_t sent = counts_of(b).sent;
@@ -354,9 +369,9 @@ static void test_spoofed(void **state)
     struct pr_peer list[1] = {peer_of(&all, a)};
     pr_peers_set(b->peers, CLUSTER, c->id, list, 1);
     for (unsigned channel = 0; channel < PR_PEER_CHANNEL_NR; channel++)
-        RUN_UNTIL(&all.loop, (send_text(b, a, (enum pr_peer_channel)channel, "i am c"),
+        RUN_UNTIL(&all.loop, (send_paced(b, a, (enum pr_peer_channel)channel, "i am c"),
                               counts_of(a).dropped[PR_PEER_DROP_SPOOFED] > channel * 5));
-    RUN_UNTIL(&all.loop, (send_text(c, a, PR_PEER_RAFT, "no, me"), a->n[PR_PEER_RAFT] > 0));
+    RUN_UNTIL(&all.loop, (send_paced(c, a, PR_PEER_RAFT, "no, me"), a->n[PR_PEER_RAFT] > 0));
     assert_true(pr_slice_eq_str(pr_buf_slice(&a->last), "no, me"));
     pr_bus_ctx_refused(a->ctx, refused);
     assert_true(refused[PR_BUS_REFUSED_SPOOFED] > 0);
@@ -420,7 +435,7 @@ static void test_threads(void **state)
     pthread_t threads[THREADS];
     start(&all, secured);
     struct node *a = &all.node[0], *b = &all.node[1];
-    RUN_UNTIL(&all.loop, (send_text(a, b, PR_PEER_RAFT, "x"), b->n[PR_PEER_RAFT] > 0));
+    deliver_one(a, b, PR_PEER_RAFT, "x");
     RUN_UNTIL(&all.loop, counts_of(a).queued_bytes == 0);
     uint64_t sent = counts_of(a).sent;
     for (size_t i = 0; i < THREADS; i++)
