@@ -8,7 +8,7 @@ const PAGE = 50, REQUESTS = 5;
 const KINDS = { accepted: 'in', delivered: 'ok', deferred: 'late', unsubscribed: 'late', deleted: '' };
 
 const row = e => h('tr', {}, idCell(e.id),
-  h('td', { class: 'full' }, `${e.sender || '<>'} → ${e.recipient}`, note(e.reply || e.reason)),
+  h('td', { class: 'full' }, 'sender' in e ? `${e.sender || '<>'} → ${e.recipient}` : e.recipient || 'Unknown recipient', note(e.reply || e.reason)),
   h('td', { 'data-head': 'Event' }, h('span', { class: `tag ${KINDS[e.event] ?? 'bad'}` }, words(e.event))), cell('Time', when(e.at_ms / 1000)));
 
 /* covered: what the statistics answer for the view's period, which they widen to whole minutes, hours or days. */

@@ -1,11 +1,9 @@
 """What comes back after delivery: bounces of a real Postfix to signed return paths, complaints, and one-click unsubscribes."""
 import base64
-import hmac
 import json
 import re
 import signal
 import ssl
-import time
 
 import dkim
 import pytest
@@ -20,7 +18,7 @@ from harness.wait import wait_until
 from harness.content_filter import Filter
 from harness.inject import Api, new_token
 from harness.sendmail import Family
-from harness.feedback import CLICK, OLD_SECRET, SECRET, STRANGER, complaint, events, status, web
+from harness.feedback import CLICK, OLD_SECRET, SECRET, STRANGER, complaint, events, return_path, status, web
 
 FBL, URL, BULK = "fbl@loops.example", "https://u.ours.example/leave", "X-Class: bulk\r\n"
 
@@ -89,12 +87,6 @@ def come_back(b, to, content, sender=""):
 
 def forwarded(b, word):
     return [t for t in b.sink.all("desk@dest.example") if word.encode() in t.content]
-
-
-def return_path(secret=SECRET, days_ago=0, domain="bounces.example", shard=0):
-    name = bytes([shard]) + (7).to_bytes(8, "big") + bytes(4) + (int(time.time()) // 86400 - days_ago).to_bytes(2, "big")
-    mac = hmac.digest(secret.encode(), b"verp " + name + domain.encode(), "sha256")
-    return f"bounce-{base64.b32encode(name + mac[:10]).decode()}@{domain}"
 
 
 # ---- the envelope

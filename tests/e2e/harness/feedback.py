@@ -1,6 +1,9 @@
 """Complaints, bounces and clicks on unsubscribe links."""
 
+import base64
+import hmac
 import http.client
+import time
 
 SECRET, OLD_SECRET, STRANGER = "what nobody can guess", "the secret of last year", "127.0.0.9"
 CLICK = "List-Unsubscribe=One-Click"
@@ -48,3 +51,9 @@ def web(port, method, path, body=None, kind="application/x-www-form-urlencoded",
         return r.status, r.read().decode()
     finally:
         c.close()
+
+
+def return_path(secret=SECRET, days_ago=0, domain="bounces.example", shard=0):
+    name = bytes([shard]) + (7).to_bytes(8, "big") + bytes(4) + (int(time.time()) // 86400 - days_ago).to_bytes(2, "big")
+    mac = hmac.digest(secret.encode(), b"verp " + name + domain.encode(), "sha256")
+    return f"bounce-{base64.b32encode(name + mac[:10]).decode()}@{domain}"

@@ -13,6 +13,7 @@ import pytest
 from harness.box import Box
 from harness.browser import Browser, chromium
 from harness.customers import Customers
+from harness.feedback import SECRET, STRANGER, return_path, status
 from harness.ports import free_port
 from harness.trial import Trial
 from harness.wait import wait_until
@@ -22,6 +23,7 @@ MARKUP = '<img src=x onerror="alert(1)">&a=#'
 CONFIG = {
     "admin": {"dashboard": WEB, "tokens": [{"name": "viewer", "role": "viewer", "token": TOKEN}]},
     "statistics": {"enabled": True, "sample_data": True},
+    "feedback": {"keys": [{"secret": SECRET}], "verp": {"classes": ["bulk"], "domain": "bounces.example"}},
 }
 pytestmark = [
     pytest.mark.skipif(chromium() is None, reason="no chromium: deploy/install-deps.sh test"),
@@ -251,6 +253,14 @@ def test_dropped_mail_is_found(page, shared):
     assert page.text("#totals .note a") == "1 dropped"
     page.after(page.click, "#totals .note a")
     assert [row[0] for row in page.rows("#behind")] == [queue_id]
+
+
+def test_a_bounce_of_a_forgotten_message_is_listed(page, shared):
+    shared.submit(return_path(), status("old@dest.example", "failed", "5.1.6"), sender="", source=STRANGER)
+    wait_until(lambda: shared.api.get("/api/v1/stats")["total"]["bounced_later"], 60, poll=0.2)
+    page.sign_in(TOKEN, "#/deliverability?events=bounced_later")
+    ((_, mail, _, _),) = page.rows("#behind")
+    assert mail.startswith("Unknown recipient")
 
 
 def test_a_tenant_sees_its_own_figures(page, shared):
