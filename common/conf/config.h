@@ -314,6 +314,7 @@ struct pr_config {
             char *organization, *contact; /* NULL: the domain of from; from */
             uint64_t delay_ms;
         } tls_reports;
+        struct pr_conf_names status_filter;
         char *credentials_table; /* next hop or host -> login:password; NULL: none */
         bool credentials_by_sender;
         enum { PR_CREDENTIALS_VERIFIED, PR_CREDENTIALS_REQUIRED, PR_CREDENTIALS_OPTIONAL } credentials_tls;

@@ -22,6 +22,10 @@ struct pr_conf_route_options {
         bool implicit;
     } tls;
     struct pr_conf_checks checks;
+    struct pr_conf_names status_filter;
+    struct {
+        bool return_path, original_to, delivered_to;
+    } prepend;
 };
 
 struct pr_conf_route {
@@ -39,6 +43,7 @@ struct pr_conf_route {
     struct pr_conf_route *when_blocked; /* a last resort for mail that via does not want from any source of its pool */
     size_t n_when_blocked;
     struct pr_conf_names senders, logins, tenants, listeners; /* whose mail takes a transport */
+    struct pr_conf_names recipient_domains;                   /* and for whom */
     struct pr_conf_names arguments; /* of a program */
     uint64_t timeout_ms;            /* for a program, or a request */
     uint64_t memory_bytes;          /* of a program; 0: no limit */

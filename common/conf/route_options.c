@@ -90,6 +90,14 @@ bool pr_route_checks(const struct pr_config *c, const struct pr_conf_route *r, s
     return any;
 }
 
+struct pr_conf_names pr_route_status_filter(const struct pr_config *c, const struct pr_conf_route *r)
+{
+    if (pr_route_kind(r)->agent)
+        return (struct pr_conf_names){0};
+    return r->own.status_filter.names != NULL || pr_route_kind(r)->final ? r->own.status_filter
+                                                                         : c->delivery.status_filter;
+}
+
 bool pr_route_is_native(const struct pr_config *c, const struct pr_conf_route *hop, bool dane)
 {
     return c->delivery.native_hosts && !(dane && hop->kind == PR_ROUTE_HOST && strchr(hop->next_hop.host, '.') != NULL);
@@ -103,7 +111,8 @@ static bool has_own(const struct pr_config *c, const struct pr_conf_route *r)
     struct pr_conf_checks checks;
     return o->ehlo != NULL || o->credentials_table != NULL || o->ip_version != PR_IP_AUTO || !o->auth ||
            o->tls.mode != 0 || o->tls.min_version != 0 || o->tls.ciphers != NULL || o->tls.ca_file != NULL ||
-           o->tls.certificate != NULL || o->tls.implicit || pr_route_checks(c, r, &checks);
+           o->tls.certificate != NULL || o->tls.implicit || o->status_filter.names != NULL || o->prepend.return_path ||
+           o->prepend.original_to || o->prepend.delivered_to || pr_route_checks(c, r, &checks);
 }
 
 /* Mail that needs TLS must not lose it at a relay, so the route gets its own copy of the general ones too. */

@@ -18,6 +18,7 @@ void pr_route_login_keys(const struct pr_config *c, const struct pr_conf_route *
 enum pr_hop_login pr_config_table_login(const struct pr_config *c);
 /* Are its values logins at next hops, or do they become some through a combined table? */
 bool pr_config_is_login_table(const struct pr_config *c, const struct pr_conf_table *t);
+struct pr_conf_names pr_route_status_filter(const struct pr_config *c, const struct pr_conf_route *r);
 /* False: it has none of its own. Otherwise *ret has them, completed from delivery.checks. */
 bool pr_route_checks(const struct pr_config *c, const struct pr_conf_route *r, struct pr_conf_checks *ret);
 /* Does the system's resolver find the next hop? dane: its policy needs DNSSEC. */

@@ -17,11 +17,11 @@ struct candidate {
     const struct pr_conf_route *route;
     struct candidate *next; /* later in `routes` */
 };
-enum by { BY_SENDER, BY_LOGIN, BY_TENANT, BY_LISTENER, BY_NR };
+enum by { BY_SENDER, BY_LOGIN, BY_TENANT, BY_LISTENER, BY_RECIPIENT, BY_NR };
 
 struct conf_transports {
     struct pr_map candidates[BY_NR];
-    bool conditional, errors;
+    bool conditional, by_recipient, errors;
     struct pr_map spellings; /* pr_conf_hop_key -> the text under which limits, TLS policies and logins know that next hop */
     /* Next hops that only tables name. They are made when mail asks for them, and stay as long as the configuration. */
     pthread_mutex_t lock;
@@ -31,7 +31,7 @@ struct conf_transports {
 
 static const struct pr_conf_names *condition(const struct pr_conf_route *r, enum by by)
 {
-    const struct pr_conf_names *const all[BY_NR] = {&r->senders, &r->logins, &r->tenants, &r->listeners};
+    const struct pr_conf_names *const all[BY_NR] = {&r->senders, &r->logins, &r->tenants, &r->listeners, &r->recipient_domains};
     return all[by];
 }
 
@@ -66,6 +66,8 @@ static void index_route(struct conf_transports *t, struct pr_arena *arena, const
     enum by by = BY_SENDER;
     fold_names(arena, &r->senders, true);
     fold_names(arena, &r->logins, false);
+    fold_names(arena, &r->recipient_domains, true);
+    t->by_recipient = t->by_recipient || r->recipient_domains.n > 0;
     while (by < BY_NR && condition(r, by)->n == 0)
         by++;
     for (size_t i = 0; by < BY_NR && i < condition(r, by)->n; i++) {
@@ -139,7 +141,7 @@ struct fact {
     size_t n;
 };
 
-static void sender_fact(struct pr_slice sender, struct fact *ret)
+static void address_fact(struct pr_slice sender, struct fact *ret)
 {
     size_t at = pr_slice_rfind(sender, '@');
     ret->names[ret->n++] = sender.len == 0 ? PR_SLICE_LIT("<>") : sender;
@@ -173,21 +175,24 @@ const struct pr_conf_route *pr_config_transport_for(const struct pr_config *c, c
 {
     const struct conf_transports *t = conf_impl(c)->transports;
     const struct pr_conf_route *first = NULL;
-    if (!t->conditional)
+    if (!(ask->recipient.len > 0 ? t->by_recipient : t->conditional))
         return NULL;
-    struct pr_buf sender = {0}, login = {0};
+    struct pr_buf sender = {0}, login = {0}, recipient = {0};
+    fold(ask->recipient, &recipient);
     fold(ask->sender, &sender);
     fold(ask->login, &login);
     struct fact facts[BY_NR] = {[BY_LOGIN] = {{pr_buf_slice(&login)}, 1}, [BY_TENANT] = {{ask->tenant}, 1}, [BY_LISTENER] = {{ask->listener}, 1}};
-    sender_fact(pr_buf_slice(&sender), &facts[BY_SENDER]);
+    address_fact(pr_buf_slice(&sender), &facts[BY_SENDER]);
+    address_fact(pr_buf_slice(&recipient), &facts[BY_RECIPIENT]);
     for (enum by by = BY_SENDER; by < BY_NR; by++)
         for (size_t k = 0; k < facts[by].n; k++)
             for (const struct candidate *x = pr_map_get_str(&t->candidates[by], facts[by].names[k]);
                  x != NULL && (first == NULL || x->route < first); x = x->next)
-                if (others_hold(x->route, by, facts))
+                if ((x->route->recipient_domains.n > 0) == (ask->recipient.len > 0) && others_hold(x->route, by, facts))
                     first = x->route;
     pr_buf_fini(&sender);
     pr_buf_fini(&login);
+    pr_buf_fini(&recipient);
     return first;
 }
 

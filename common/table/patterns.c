@@ -390,3 +390,12 @@ bool pr_patterns_find(const struct pr_patterns *s, struct pr_matcher *m, const s
     }
     return false;
 }
+
+struct pr_patterns *pr_patterns_of_file(const char *file, const struct pr_patterns_use *use, struct pr_table_notes *notes)
+{
+    struct pr_patterns *p = NULL;
+    char *path = (char *)(uintptr_t)pr_conf_checks_path(file);
+    bool posix = pr_slice_starts(pr_slice_str(file), PR_SLICE_LIT("regexp:"));
+    const struct pr_conf_table conf = {.name = path, .type = posix ? PR_TABLE_REGEXP : PR_TABLE_PCRE, .file = path};
+    return pr_patterns_load(&conf, use, &p, notes) == 0 ? p : NULL;
+}

@@ -31,6 +31,8 @@ struct pr_patterns_use {
 /* notes: empty at the start. PR_E*: the file cannot be used at all, and they say why. */
 PR_MUST_USE int pr_patterns_load(const struct pr_conf_table *conf, const struct pr_patterns_use *use, struct pr_patterns **ret,
                                  struct pr_table_notes *notes);
+/* The same for a path, perhaps after "regexp:" or "pcre:". NULL: it cannot be used. */
+struct pr_patterns *pr_patterns_of_file(const char *file, const struct pr_patterns_use *use, struct pr_table_notes *notes);
 /* NULL is a no-op. */
 void pr_patterns_free(struct pr_patterns *s);
 

@@ -34,7 +34,7 @@
  *   dkim_key           error  domain selector file reason          a key that cannot be used
  *   dkim_failed        warn   id reason sent                       a message that could not be signed
  *   content_check      info   id action where line text            a rule of delivery.checks
- *   checks_failed      error  error                                a file or line of delivery.checks
+ *   checks_failed      error  error                                a file or line of delivery.checks or of a status filter
  *   generic_table_failed  error  table reason                    a table of rewrite.generic
  *   deliverer_ready, deliverer_stopping, deliverer_failed */
 #ifndef PR_DELIVERER_SHELL_EVENTS_H

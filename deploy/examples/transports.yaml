@@ -36,6 +36,7 @@ delivery:
   # credentials_by_sender: true
   # credentials_tls: verified
   # credentials_mechanisms: [PLAIN, LOGIN]
+  # status_filter: [/etc/postrider/statuses]
 
 routing:
   recipient_tables: [transport]
@@ -51,6 +52,12 @@ tables:
 routes:
   - {domain: "transport:slow", via: mx, ehlo: out.example.com, ip_version: ipv4}
   - {domain: "transport:wrapped", via: mx, tls: {mode: verified, implicit: true}}
+  - domain: "transport:archive"
+    via: "lmtp:[127.0.0.1]:2424"
+    senders: [billing.example.com]
+    recipient_domains: [archive.example.com]
+    prepend: {return_path: true, original_to: true, delivered_to: true}
+    status_filter: []
 
 limits:
   - {destination: "transport:slow", connections: 2, rate: 60/min, total_rate: 600/min}

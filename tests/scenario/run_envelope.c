@@ -70,8 +70,11 @@ static enum mail_domain_role role(const void *data, struct pr_slice domain)
     return MAIL_DOMAIN_OTHER;
 }
 
-static struct pr_slice transport_for(const void *data, const struct mail_envelope *e, struct pr_slice login)
+static struct pr_slice transport_for(const void *data, const struct mail_envelope *e, struct pr_slice login,
+                                     struct pr_slice recipient)
 {
+    if (recipient.len > 0)
+        return PR_SLICE_LIT("");
     const struct message *m = data;
     (void)e;
     return m->login.len == 0 || pr_slice_eq(m->login, login) ? m->transport : PR_SLICE_LIT("");

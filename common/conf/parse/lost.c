@@ -78,6 +78,7 @@ static const struct conf_lost_rule rules[] = {
     {"reports.", S, CONF_LOST_DEFAULT, DEFAULT},
     {"queue.", S, CONF_LOST_DEFAULT, DEFAULT},
 
+    {"delivery.status_filter", 0, CONF_LOST_FILE, "failures keep their status"},
     {"delivery.credentials[].password_file", 0, CONF_LOST_FILE, "mail for this next hop waits"},
     {"delivery.tls_ca_file", 0, CONF_LOST_FILE, "no certificate can be checked with it"},
     {"delivery.tls_ca_dir", 0, CONF_LOST_FILE, "no certificate can be checked with it"},
@@ -107,6 +108,8 @@ static const struct conf_lost_rule rules[] = {
     {"routes[].tls.ca_file", 0, CONF_LOST_FILE, "no certificate can be checked with it"},
     {"routes[].tls.certificate", 0, CONF_LOST_FILE, "mail of this route waits"},
     {"routes[].checks.", 0, CONF_LOST_FILE, "mail of this route waits"},
+    {"routes[].status_filter", 0, CONF_LOST_FILE, "failures keep their status"},
+    {"routes[].recipient_domains", I, CONF_LOST_DEFAULT, DEFAULT},
     {"routes[].senders", I, CONF_LOST_DEFAULT, DEFAULT},
     {"routes[].logins", I, CONF_LOST_DEFAULT, DEFAULT},
     {"routes[].tenants", I, CONF_LOST_DEFAULT, DEFAULT},

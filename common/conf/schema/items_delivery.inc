@@ -87,6 +87,10 @@
     {.path = "delivery.credentials[].in_clear", .type = CONF_BOOL, CREDENTIALS(in_clear), .def = "false",
      .help = "Log in even without TLS, and with any certificate. Anybody who can listen on the network then learns the "
              "password."},
+    {.path = "delivery.status_filter", .type = CONF_PATH, .flags = CONF_F_LIST | CONF_F_PATTERNS,
+     LIST_IN(pr_config, delivery.status_filter.names, delivery.status_filter.n), .max = 1024, .def_help = "none",
+     .help = "Files of patterns that change the status and text of failed SMTP deliveries, so that mail bounces instead of waiting, "
+             "or the reverse (Postfix: smtp_delivery_status_filter)."},
     {.path = "delivery.credentials_table", .type = CONF_STRING, FIELD(delivery.credentials_table), .max = 64,
      .help = "Name of a table with logins for next hops that are not in credentials. Keys: the next hop as written in routes, "
              "then the host alone. Value: login:password. The entries of that table are secrets, like tokens."},

@@ -21,7 +21,7 @@ const struct conf_postfix_name pr_conf_postfix_names[] = {
     {"relay_recipient_maps", "ingress.relay_recipients", NULL},
     {"smtpd_reject_unlisted_recipient", "ingress.listeners[].reject_unlisted_recipient", NULL},
     {"mynetworks", "ingress.trusted_networks", "By default no client is trusted, not even on this machine's network."},
-    {"mynetworks_style", NULL, "Not supported: list the networks in ingress.trusted_networks."},
+    {"mynetworks_style", "ingress.trusted_networks", "List the networks: they do not follow the interfaces."},
     {"inet_interfaces", "ingress.listeners[].address", "One listener for each address and port, instead of lines in master.cf."},
     {"inet_protocols", "delivery.ipv6", "Also delivery.ipv4. For incoming mail, set the addresses of the listeners."},
     {"queue_directory", "data_dir", NULL},
@@ -218,6 +218,8 @@ const struct conf_postfix_name pr_conf_postfix_names[] = {
     {"*_recipient_limit", NULL, "Not needed: only a limited part of the waiting mail is in memory."},
     {"*_recipient_refill_*", NULL, "Not needed: only a limited part of the waiting mail is in memory."},
     {"*_time_limit", "local.timeout", NULL},
+    {"smtp_delivery_status_filter", "delivery.status_filter", NULL},
+    {"lmtp_delivery_status_filter", "routes[].status_filter", NULL},
     {"*_delivery_status_filter", "replies", "Its rules decide what a reply means."},
 
     {"transport_retry_time", "queue.retry", NULL},

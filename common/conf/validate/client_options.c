@@ -11,6 +11,13 @@ static void check_pair(const struct conf_check *k, const char *of_certificate, c
                  key ? "a key without its certificate" : "a certificate without its key");
 }
 
+static void check_patterns(const struct conf_check *k, const char *path, const void *element,
+                           struct pr_conf_names files)
+{
+    for (size_t i = 0; i < files.n; i++)
+        pr_conf_check_readable(k, path, element, pr_conf_checks_path(files.names[i]));
+}
+
 static void check_route(const struct conf_check *k, const struct pr_conf_route *r)
 {
     static const char *const checks[PR_CHECKS_PART_NR] = {"routes[].checks.header", "routes[].checks.mime_header",
@@ -20,6 +27,7 @@ static void check_route(const struct conf_check *k, const struct pr_conf_route *
         check_pair(k, "routes[].tls.certificate", "routes[].tls.key", r);
     pr_conf_check_readable(k, "routes[].tls.certificate", r, o->tls.certificate);
     pr_conf_check_readable(k, "routes[].tls.ca_file", r, o->tls.ca_file);
+    check_patterns(k, "routes[].status_filter", r, o->status_filter);
     if ((o->tls.mode == 1 + PR_TLS_DANE || o->tls.mode == 1 + PR_TLS_DANE_ONLY) && !k->c->delivery.dns_trusted)
         error_at(k, place(k, "routes[].tls.mode", r), "a validating resolver, and delivery.dns.trusted: true",
                  "DANE needs name servers that validate DNSSEC");
@@ -49,6 +57,7 @@ void pr_conf_client_options_check(const struct conf_check *k)
     check_pair(k, "delivery.tls_certificate", "delivery.tls_key", NULL);
     pr_conf_check_readable(k, "delivery.tls_certificate", NULL, c->delivery.tls_certificate);
     pr_conf_check_readable(k, "delivery.tls_ca_dir", NULL, c->delivery.tls_ca_dir);
+    check_patterns(k, "delivery.status_filter", NULL, c->delivery.status_filter);
     for (size_t i = 0; i < c->n_routes; i++) {
         check_route(k, &c->routes[i]);
         has_table = has_table || c->routes[i].own.credentials_table != NULL;

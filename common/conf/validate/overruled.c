@@ -161,7 +161,7 @@ static bool is_hidden(const struct pr_config *c, const struct pr_conf_route *r, 
 static void check_transport(const struct conf_check *k, const struct pr_conf_route *r, size_t *asks)
 {
     static const char hint[] = "put the narrower transport first";
-    if (!pr_conf_is_transport(pr_slice_str(r->domain)) || r->senders.n + r->logins.n + r->tenants.n + r->listeners.n == 0)
+    if (!pr_conf_is_transport(pr_slice_str(r->domain)) || r->senders.n + r->logins.n + r->tenants.n + r->listeners.n == 0 || r->recipient_domains.n > 0)
         return;
     for (size_t i = 0; i < n_cases(&r->senders); i++) {
         struct takers t = {0};

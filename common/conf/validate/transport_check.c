@@ -38,12 +38,19 @@ static void check_conditions(const struct conf_check *k, const struct pr_conf_ro
     struct conf_mark at = place(k, "routes[].domain", r);
     if (any && !pr_conf_is_transport(pr_slice_str(r->domain)))
         conf_error(k->report, at, "domain: \"transport:NAME\"", "senders, logins, tenants and listeners choose a transport, and %s is none", r->domain);
+    else if (!any && r->recipient_domains.n > 0)
+        conf_error(k->report, at, "add senders, logins, tenants or listeners, or give each domain a route", "recipient_domains only narrows other conditions");
     else if (!any && pr_conf_is_transport(pr_slice_str(r->domain)) && k->c->routing.recipient_tables.n + k->c->routing.sender_tables.n == 0)
         conf_warning(k->report, at, "add senders, logins, tenants or listeners, or name it in a table of routing", "no new mail takes %s", r->domain);
     for (size_t i = 0; i < r->senders.n; i++)
         if (r->senders.names[i] != NULL && !is_sender(pr_slice_str(r->senders.names[i])))
             conf_error(k->report, member_or_place(k, "routes[].senders", r, i), "an address, a domain, .domain for all below it, or \"<>\"",
                        "\"%s\" is no sender", r->senders.names[i]);
+    for (size_t i = 0; i < r->recipient_domains.n; i++) {
+        const char *name = r->recipient_domains.names[i];
+        if (name != NULL && (strpbrk(name, "@<") != NULL || !is_sender(pr_slice_str(name))))
+            conf_error(k->report, member_or_place(k, "routes[].recipient_domains", r, i), "a domain, or .domain for all below it", "\"%s\" is no domain", name);
+    }
     for (size_t i = 0; i < r->listeners.n; i++)
         if (r->listeners.names[i] != NULL && !is_listener(k->c, r->listeners.names[i]))
             conf_error(k->report, member_or_place(k, "routes[].listeners", r, i), "a name in ingress.listeners, sendmail or http",
@@ -95,6 +102,8 @@ static void check_options(const struct conf_check *k, const struct pr_conf_route
         {"routes[].fallback", PR_HOP_NETWORK},    {"routes[].when_blocked", PR_HOP_NETWORK},
         {"routes[].ehlo", PR_HOP_NETWORK},        {"routes[].ip_version", PR_HOP_NETWORK},   {"routes[].tls.mode", PR_HOP_NETWORK},
         {"routes[].tls.ca_file", PR_HOP_NETWORK}, {"routes[].credentials_table", PR_HOP_NETWORK},
+        {"routes[].status_filter", PR_HOP_NETWORK},       {"routes[].prepend.return_path", PR_HOP_NETWORK},
+        {"routes[].prepend.original_to", PR_HOP_NETWORK}, {"routes[].prepend.delivered_to", PR_HOP_NETWORK},
     };
     for (size_t i = 0; i < PR_ARRAY_LEN(options); i++) {
         struct pr_buf users = {0};

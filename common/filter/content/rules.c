@@ -100,14 +100,8 @@ static void load_file(struct pr_checks_rules *r, const char *file, bool outgoing
         {.octets = true, .skips_slow = true, .check = check_value},
         {.octets = true, .skips_slow = true, .check = check_outgoing},
     };
-    struct pr_patterns *p = NULL;
     struct pr_table_notes own = {{NULL, 0, 0}, 0, 0};
-    char *path = (char *)(uintptr_t)pr_conf_checks_path(file);
-    bool posix = pr_slice_starts(pr_slice_str(file), PR_SLICE_LIT("regexp:"));
-    const struct pr_conf_table conf = {.name = path, .type = posix ? PR_TABLE_REGEXP : PR_TABLE_PCRE, .file = path};
-    if (pr_patterns_load(&conf, &uses[outgoing], &p, &own) != 0)
-        p = NULL;
-    r->files[r->n_files++] = p;
+    r->files[r->n_files++] = pr_patterns_of_file(file, &uses[outgoing], &own);
     pr_buf_add(&notes->text, pr_buf_slice(&own.text));
     if (own.text.len > 0 && own.text.ptr[own.text.len - 1] != '\n')
         pr_buf_char(&notes->text, '\n');

@@ -46,6 +46,9 @@ struct dlv_client_options {
     const struct dlv_auth *auth; /* NULL: no login; borrowed for the client's life */
     unsigned mails_max; /* on this connection; 0: unlimited */
     unsigned rcpts_max; /* in one transaction; 0: unlimited */
+    struct dlv_prepend {
+        bool return_path, original_to, delivered_to;
+    } prepend; /* header fields that are made from the envelope of each transaction */
     unsigned without;   /* enum dlv_cap bits that this host offers but refuses (dlv_client_without) */
     dlv_hear_fn hear;   /* NULL: replies mean what their codes say */
     void *hear_data;

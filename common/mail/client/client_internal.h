@@ -217,6 +217,6 @@ bool dlv_content_plan(const struct dlv_client *c, const struct dlv_mail *m, stru
 void dlv_content_init(struct txn *t);
 /* Appends one part of the content as the plan says, after the prefix if it is the first. For DATA it doubles dots, and
  * adds the final dot if last; for BDAT it writes the command before the bytes. */
-void dlv_content_append(struct txn *t, struct pr_slice bytes, bool last, struct pr_buf *out);
+void dlv_content_append(const struct dlv_client *c, struct txn *t, struct pr_slice bytes, bool last, struct pr_buf *out);
 
 #endif

@@ -4,6 +4,7 @@
  * (dlv_mail_needs). Content that could not be converted fails permanently: 8-bit content without 8BITMIME (5.6.3, RFC
  * 6152), binary content without BINARYMIME (5.6.1, RFC 3030), UTF-8 addresses or headers without SMTPUTF8 (5.6.7, RFC
  * 6531). */
+#include "common/base/scan.h"
 #include "common/mail/client/client_internal.h"
 
 static bool content_refuse(const char *enhanced, const char *text, struct dlv_verdict *ret)
@@ -49,9 +50,30 @@ void dlv_content_init(struct txn *t)
     t->begun = false;
 }
 
-void dlv_content_append(struct txn *t, struct pr_slice bytes, bool last, struct pr_buf *out)
+static struct pr_slice prefix_of(const struct dlv_prepend *wanted, const struct txn *t)
 {
-    struct pr_slice prefix = t->begun ? pr_slice(NULL, 0) : t->mail->prefix;
+    const struct dlv_mail *m = t->mail;
+    if (!wanted->return_path && !wanted->original_to && !wanted->delivered_to)
+        return m->prefix;
+    const struct mail_rcpt *to = &m->group->rcpts[t->rcpts[0]];
+    struct pr_slice original;
+    struct pr_buf fields = {0};
+    (void)pr_slice_cut(to->orcpt, ';', &original);
+    if (wanted->return_path)
+        pr_buf_printf(&fields, "Return-Path: <%.*s>\r\n", PR_SLICE_ARG(m->return_path.len > 0 ? m->return_path : m->envelope->sender));
+    if (wanted->original_to)
+        pr_buf_printf(&fields, "X-Original-To: %.*s\r\n", PR_SLICE_ARG(original.len > 0 && pr_no_controls(original) ? original : to->address));
+    if (wanted->delivered_to)
+        pr_buf_printf(&fields, "Delivered-To: %.*s\r\n", PR_SLICE_ARG(to->address));
+    pr_buf_add(&fields, m->prefix);
+    struct pr_slice all = pr_arena_dup(m->arena, pr_buf_slice(&fields));
+    pr_buf_fini(&fields);
+    return all;
+}
+
+void dlv_content_append(const struct dlv_client *c, struct txn *t, struct pr_slice bytes, bool last, struct pr_buf *out)
+{
+    struct pr_slice prefix = t->begun ? pr_slice(NULL, 0) : prefix_of(&c->o.prepend, t);
     t->begun = true;
     (void)pr_buf_reserve(out, prefix.len + bytes.len + bytes.len / 64 + 64);
     if (t->plan.bdat) {

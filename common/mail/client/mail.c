@@ -82,6 +82,7 @@ void dlv_mail_decide(struct dlv_mail *m, size_t i, const struct dlv_verdict *v, 
     m->results[i] = (struct dlv_result){
         .decided = true,
         .outcome = v->outcome,
+        .stage = v->stage,
         .code = v->code,
         .enhanced = pr_arena_dup(m->arena, v->enhanced),
         .diagnostic = diagnostic,

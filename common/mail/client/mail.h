@@ -18,6 +18,7 @@ struct dlv_result {
     bool decided;
     bool in_doubt; /* the end of content went out for it, no reply yet */
     enum mail_outcome outcome;
+    enum mail_stage stage;
     uint16_t code;
     struct pr_slice enhanced;   /* "5.1.1" */
     struct pr_slice diagnostic; /* the remote host's reply ("550 5.1.1 no such user"), or our own text */

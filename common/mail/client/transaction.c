@@ -33,6 +33,8 @@ static void choose_recipients(struct dlv_client *c, struct txn *t)
     struct dlv_mail *m = t->mail;
     /* After BDAT the number of LMTP replies would depend on an envelope that no 354 has confirmed. */
     size_t max = (c->without & DLV_CAP_SHARED_END) != 0 || (c->o.lmtp && t->plan.bdat) ? 1 : DLV_RCPTS_MAX;
+    if (c->o.prepend.original_to || c->o.prepend.delivered_to)
+        max = 1;
     if (c->o.rcpts_max > 0)
         max = PR_MIN(max, c->o.rcpts_max);
     if (c->caps.rcpt_max > 0)
@@ -195,7 +197,7 @@ static void send_part(struct dlv_client *c, struct txn *t, struct pr_slice bytes
     }
     if (t->plan.bdat)
         dlv_pipeline_push_sent(c, last ? CMD_BDAT_LAST : CMD_BDAT, t);
-    dlv_content_append(t, bytes, last, c->out->send);
+    dlv_content_append(c, t, bytes, last, c->out->send);
     client_touch(c);
 }
 

@@ -455,6 +455,9 @@ void dlv_conn_talk(struct conn *c)
         o.name = pr_slice_str(c->source->conf->ehlo);
     if (c->attempt->conf->own.ehlo != NULL)
         o.name = pr_slice_str(c->attempt->conf->own.ehlo);
+    const struct pr_conf_route_options *own = &c->attempt->conf->own;
+    if (!pr_route_kind(c->attempt->conf)->agent)
+        o.prepend = (struct dlv_prepend){own->prepend.return_path, own->prepend.original_to, own->prepend.delivered_to};
     o.tls = tls_mode(c);
     o.requiretls = c->wish == DLV_WISH_REQUIRETLS && !c->lmtp;
     if (c->attempt->probes)

@@ -64,6 +64,7 @@ static void add_options(uint64_t *h, const struct pr_conf_route_options *o)
     for (size_t i = 0; i < PR_ARRAY_LEN(texts); i++)
         add_text(h, texts[i]);
     add_u64(h, o->tls.mode << 5 | o->tls.min_version << 3 | (unsigned)o->ip_version << 1 | o->auth);
+    *h = pr_hash(pr_slice(&o->prepend, sizeof o->prepend), *h);
 }
 
 static uint64_t mark_general(const struct pr_config *c)

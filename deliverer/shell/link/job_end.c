@@ -8,6 +8,7 @@
 #include "deliverer/shell/link/silences.h"
 #include "deliverer/shell/message/contents.h"
 #include "deliverer/shell/message/parsed_keys.h"
+#include "deliverer/shell/message/rules.h"
 #include "deliverer/shell/report.h"
 
 struct in_hand_work dlv_job_work(const struct job *job)
@@ -90,6 +91,10 @@ void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
     }
     uint64_t took = pr_mono_since(now, job->started.ms == 0 ? now : job->started);
     job->duration_ms = took > UINT32_MAX ? UINT32_MAX : (uint32_t)took;
+    if (conn != NULL && job->again_ms == 0 &&
+        job->envelope.kind != MAIL_KIND_CALLOUT) /* not for faults of this machine */
+        dlv_status_filters_apply(dlv_rules_status_filters(w->set->rules), w->set->config, job->key, job->remote,
+                                 &job->mail);
     if (w->set->config->soft_bounce && job->envelope.kind != MAIL_KIND_CALLOUT)
         defer_failures(job);
     if (job->journal_slot != DLV_JOURNAL_NO_SLOT)

@@ -10,7 +10,15 @@ struct dlv_rules {
     unsigned refs; /* atomic */
     struct dlv_rule_set general;
     struct pr_map of_routes; /* by their domain */
+    struct status_filters status_filters;
 };
+
+static void log_faults(struct pr_slice notes, struct pr_log *log)
+{
+    for (struct pr_slice line; pr_text_line(&notes, &line);)
+        if (line.len > 0 && pr_slice_find_slice(line, PR_SLICE_LIT(PR_TABLE_WARNING)) == SIZE_MAX)
+            pr_error(log, EV_CHECKS_FAILED, PR_SL("error", line));
+}
 
 static struct dlv_rule_set read_set(const struct pr_conf_checks *conf, const struct dlv_rule_set *before,
                                     struct pr_log *log)
@@ -18,10 +26,7 @@ static struct dlv_rule_set read_set(const struct pr_conf_checks *conf, const str
     struct pr_table_notes notes = {0};
     struct pr_checks_rules *checks;
     int rc = pr_checks_load(conf, true, &checks, &notes);
-    struct pr_slice rest = pr_buf_slice(&notes.text), line;
-    while (pr_text_line(&rest, &line))
-        if (pr_slice_find_slice(line, PR_SLICE_LIT(PR_TABLE_WARNING)) == SIZE_MAX)
-            pr_error(log, EV_CHECKS_FAILED, PR_SL("error", line));
+    log_faults(pr_buf_slice(&notes.text), log);
     pr_table_notes_fini(&notes);
     if (rc != 0)
         checks = before == NULL ? NULL : pr_checks_ref(before->checks);
@@ -31,7 +36,11 @@ static struct dlv_rule_set read_set(const struct pr_conf_checks *conf, const str
 struct dlv_rules *dlv_rules_read(const struct pr_config *c, const struct dlv_rules *before, struct pr_log *log)
 {
     struct dlv_rules *r = pr_new(struct dlv_rules);
+    struct pr_buf faults = {0};
     r->refs = 1;
+    dlv_status_filters_read(&r->status_filters, c, &faults);
+    log_faults(pr_buf_slice(&faults), log);
+    pr_buf_fini(&faults);
     r->general = read_set(&c->delivery.checks, before == NULL ? NULL : &before->general, log);
     for (size_t i = 0; i < c->n_routes; i++) {
         struct pr_slice name = pr_slice_str(c->routes[i].domain);
@@ -51,6 +60,12 @@ void dlv_rules_watch(const struct pr_config *c, struct pr_filewatch *watch)
     const char **files = pr_calloc(cap, sizeof *files);
     for (size_t route = 0; route <= c->n_routes; route++) {
         const struct pr_conf_checks *k = route < c->n_routes ? &c->routes[route].own.checks : &c->delivery.checks;
+        struct pr_conf_names filter =
+            route < c->n_routes ? c->routes[route].own.status_filter : c->delivery.status_filter;
+        for (size_t i = 0; i < filter.n; i++) {
+            PR_ARRAY_GROW(files, n, cap, 16);
+            files[n++] = pr_conf_checks_path(filter.names[i]);
+        }
         for (unsigned i = 0; i < PR_CHECKS_PART_NR; i++)
             for (size_t j = 0; j < k->of[i].n; j++) {
                 PR_ARRAY_GROW(files, n, cap, 16);
@@ -76,6 +91,7 @@ void dlv_rules_unref(struct dlv_rules *r)
     for (struct dlv_rule_set *set; (set = pr_map_next(&r->of_routes, &it, NULL)) != NULL; pr_free(set))
         pr_checks_unref(set->checks);
     pr_checks_unref(r->general.checks);
+    dlv_status_filters_fini(&r->status_filters);
     pr_map_fini(&r->of_routes);
     pr_free(r);
 }
@@ -88,3 +104,5 @@ const struct dlv_rule_set *dlv_rules_for(const struct dlv_rules *r, const struct
         route == NULL || !route->has_own ? NULL : pr_map_get_str(&r->of_routes, pr_slice_str(route->domain));
     return own != NULL ? own : &r->general;
 }
+
+const struct status_filters *dlv_rules_status_filters(const struct dlv_rules *r) { return &r->status_filters; }

@@ -1,4 +1,4 @@
-/* rules.h - the header and body checks for mail that leaves: those of `delivery`, and those of single routes.
+/* rules.h - the checks and status filters for mail that leaves: those of `delivery`, and those of single routes.
  *
  * Owns: the rules; immutable and shared by reference. Thread: any. */
 #ifndef PR_DELIVERER_SHELL_RULES_H
@@ -7,6 +7,7 @@
 #include "common/base/log.h"
 #include "common/filter/content/checks.h"
 #include "common/net/filewatch.h"
+#include "deliverer/shell/message/status_filters.h"
 
 struct dlv_rules;
 struct dlv_rule_set {
@@ -23,5 +24,6 @@ struct dlv_rules *dlv_rules_ref(struct dlv_rules *r);
 void dlv_rules_unref(struct dlv_rules *r);
 const struct dlv_rule_set *dlv_rules_for(const struct dlv_rules *r, const struct pr_config *c,
                                          struct pr_slice routing_key);
+const struct status_filters *dlv_rules_status_filters(const struct dlv_rules *r);
 
 #endif

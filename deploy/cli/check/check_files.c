@@ -7,6 +7,7 @@
 #include "common/auth/login.h"
 #include "common/base/text.h"
 #include "common/filter/content/checks.h"
+#include "common/filter/content/status.h"
 #include "common/mail/rewrite/rewrite.h"
 #include "common/delivery/replies/replies.h"
 #include "common/table/ask.h"
@@ -345,12 +346,9 @@ static void check_replies(const struct pr_config *c, struct pr_conf_errors *e)
 
 /* ---- rules about content ---- */
 
-static void check_rules(const struct pr_config *c, const struct pr_conf_checks *k, bool outgoing, struct pr_conf_errors *e)
+/* Frees the notes. */
+static void add_pattern_notes(struct pr_table_notes notes, struct pr_conf_errors *e)
 {
-    struct pr_table_notes notes = {{NULL, 0, 0}, 0, 0};
-    struct pr_checks_rules *rules;
-    if (pr_checks_load(k, outgoing, &rules, &notes) == 0) /* what cannot be read is reported by pr_config_load */
-        pr_checks_check_filters(rules, c, &notes);
     struct pr_slice rest = pr_buf_slice(&notes.text), line;
     while (pr_text_line(&rest, &line)) {
         size_t end = pr_slice_find_slice(line, PR_SLICE_LIT(": "));
@@ -366,7 +364,25 @@ static void check_rules(const struct pr_config *c, const struct pr_conf_checks *
         pr_buf_fini(&file);
     }
     pr_table_notes_fini(&notes);
+}
+
+static void check_rules(const struct pr_config *c, const struct pr_conf_checks *k, bool outgoing, struct pr_conf_errors *e)
+{
+    struct pr_table_notes notes = {{NULL, 0, 0}, 0, 0};
+    struct pr_checks_rules *rules;
+    if (pr_checks_load(k, outgoing, &rules, &notes) == 0) /* what cannot be read is reported by pr_config_load */
+        pr_checks_check_filters(rules, c, &notes);
+    add_pattern_notes(notes, e);
     pr_checks_unref(rules);
+}
+
+static void check_status_filter(const struct pr_conf_names *files, struct pr_conf_errors *e)
+{
+    for (size_t i = 0; i < files->n; i++) {
+        struct pr_table_notes notes = {{NULL, 0, 0}, 0, 0};
+        pr_patterns_free(pr_status_filter_load(files->names[i], &notes));
+        add_pattern_notes(notes, e);
+    }
 }
 
 void cli_check_files(const struct pr_config *c, enum cli_check_scope scope, struct pr_conf_errors *e)
@@ -377,8 +393,11 @@ void cli_check_files(const struct pr_config *c, enum cli_check_scope scope, stru
         for (size_t i = 0; i < c->ingress.n_listeners; i++)
             check_rules(c, &c->ingress.listeners[i].checks, false, e);
         check_rules(c, &c->delivery.checks, true, e);
-        for (size_t i = 0; i < c->n_routes; i++)
+        check_status_filter(&c->delivery.status_filter, e);
+        for (size_t i = 0; i < c->n_routes; i++) {
             check_rules(c, &c->routes[i].own.checks, true, e);
+            check_status_filter(&c->routes[i].own.status_filter, e);
+        }
         cli_check_logins(c, e);
         cli_check_effects(c, e);
         cli_check_neighbours(c, e);

@@ -446,12 +446,18 @@ static bool find_key(struct way *w, struct pr_slice domain, struct pr_slice own,
                                    .tenant = w->marks.of[MAIL_MARK_TENANT],
                                    .listener = pr_slice_str(l != NULL ? l->name : c->values[CLI_LISTENER])};
     const struct pr_conf_route *chosen = pr_config_transport_for(w->config, &ask);
-    struct pr_buf general = {0}, by = {0};
+    struct pr_buf general = {0}, by = {0}, recipient = {0};
+    pr_buf_printf(&recipient, "anybody@%.*s", PR_SLICE_ARG(domain));
+    ask.recipient = pr_buf_slice(&recipient);
+    const struct pr_conf_route *narrow = own.len > 0 ? NULL : pr_config_transport_for(w->config, &ask);
+    struct pr_slice first = narrow != NULL ? pr_slice_str(narrow->domain) : own;
+    pr_buf_fini(&recipient);
+    chosen = narrow != NULL ? narrow : chosen;
     pr_buf_str(&general, chosen == NULL ? "" : chosen->domain);
     bool good = chosen != NULL || c->values[CLI_FROM] == NULL || pr_table_transport(w->tables, w->config, PR_SEARCH_SENDER, ask.sender, &general);
     if (!good)
         fact(w, "failure", place(w, "routing.sender_tables", NULL, &by), "%s: the client has to try again", pr_buf_cstr(&general));
-    good = good && pr_config_routing_key(w->config, own.len > 0 ? domain : way_of(w, domain), own, pr_buf_slice(&general), out);
+    good = good && pr_config_routing_key(w->config, first.len > 0 ? domain : way_of(w, domain), first, pr_buf_slice(&general), out);
     struct pr_slice transport = pr_mail_key_transport(pr_buf_slice(out));
     if (transport.len > 0)
         fact(w, "transport", own.len > 0 || chosen == NULL ? place(w, own.len > 0 ? "routing.recipient_tables" : "routing.sender_tables", NULL, &by)

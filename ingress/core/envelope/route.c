@@ -16,11 +16,18 @@ static void report_to(struct ing_route *r, struct pr_slice address)
         r->reported[r->n_reported++] = address;
 }
 
+/* recipient: empty for the message as a whole. */
+static struct pr_slice by_conditions(const struct ing_route *r, struct pr_slice recipient)
+{
+    const struct mail_envelope *e = r->envelope;
+    bool has_login = !pr_slice_starts(e->sharer, PR_SLICE_LIT("@"));
+    return r->rules.transport_for(r->rules.data, e, has_login ? e->sharer : PR_SLICE_LIT(""), recipient);
+}
+
 void ing_route_begin(struct ing_route *r, struct mail_envelope *e)
 {
-    bool has_login = !pr_slice_starts(e->sharer, PR_SLICE_LIT("@"));
     r->envelope = e;
-    e->transport = r->rules.transport_for(r->rules.data, e, has_login ? e->sharer : PR_SLICE_LIT(""));
+    e->transport = by_conditions(r, PR_SLICE_LIT(""));
     r->rcpts = pr_mail_envelope_rcpts(e, 0, &r->arena, &r->n_rcpts);
     for (size_t g = 0, at = 0; g < e->n_groups; g++)
         for (size_t i = 0; i < e->groups[g].n_rcpts; i++)
@@ -48,6 +55,8 @@ static bool route_rcpt(struct ing_route *r, struct mail_rcpt *rcpt, struct pr_sl
 {
     struct pr_buf domain = {0};
     size_t at = pr_slice_rfind(rcpt->address, '@');
+    if (own.len == 0 && at != SIZE_MAX)
+        own = by_conditions(r, rcpt->address);
     if (own.len > 0 && at != SIZE_MAX) /* not the domain whose route a hosted one takes */
         pr_mail_domain_normalize(pr_slice_from(rcpt->address, at + 1), &domain);
     pr_buf_clear(&r->key);

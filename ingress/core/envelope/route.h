@@ -16,7 +16,8 @@ struct ing_route_rules {
     struct pr_slice hostname;
     struct pr_slice hosted_route; /* empty: ingress.hosted is off */
     /* The transport in `routes` whose conditions the message meets; empty: none. */
-    struct pr_slice (*transport_for)(const void *data, const struct mail_envelope *e, struct pr_slice login);
+    struct pr_slice (*transport_for)(const void *data, const struct mail_envelope *e, struct pr_slice login,
+                                     struct pr_slice recipient);
     /* As pr_config_routing_key. */
     bool (*routing_key)(const void *data, struct pr_slice domain, struct pr_slice own, struct pr_slice general,
                         struct pr_buf *out);

@@ -27,10 +27,10 @@ static bool routes_reports(struct lookups *lookups)
            pr_config_filter(c, PR_SLICE_LIT("reports")) == NULL;
 }
 
-static struct pr_slice transport_for(const void *data, const struct mail_envelope *e, struct pr_slice login)
+static struct pr_slice transport_for(const void *data, const struct mail_envelope *e, struct pr_slice login, struct pr_slice recipient)
 {
     const struct upload_route *r = data;
-    const struct pr_transport_ask ask = {.sender = e->sender, .login = login, .tenant = e->tenant, .listener = r->listener};
+    const struct pr_transport_ask ask = {.sender = e->sender, .login = login, .tenant = e->tenant, .listener = r->listener, .recipient = recipient};
     const struct pr_conf_route *route = pr_config_transport_for(r->asker.lookups->config, &ask);
     return pr_slice_str(route == NULL ? NULL : route->domain);
 }

@@ -123,6 +123,14 @@ static int requeue(const struct admin_request *r, const struct waiting *from, st
     return 0;
 }
 
+/* One with recipient_domains. The listener is not stored. */
+static struct pr_slice narrow_transport(const struct pr_config *c, const struct mail_envelope *e, struct pr_slice recipient)
+{
+    const struct pr_transport_ask ask = {.sender = e->sender, .login = e->sharer, .tenant = e->tenant, .recipient = recipient};
+    const struct pr_conf_route *r = pr_config_transport_for(c, &ask);
+    return pr_slice_str(r == NULL ? "" : r->domain);
+}
+
 /* The sender's transport stays as it was chosen when the message came. */
 static int route(const struct shard *s, const struct admin_request *r, const struct mail_envelope *e, struct waiting *to)
 {
@@ -135,6 +143,8 @@ static int route(const struct shard *s, const struct admin_request *r, const str
         pr_buf_clear(&domain);
         pr_buf_clear(&key);
         pr_mail_domain_normalize(at == SIZE_MAX ? pr_slice_str(s->config->hostname) : pr_slice_from(x->address, at + 1), &domain);
+        const struct pr_slice narrow = narrow_transport(s->config, e, x->address);
+        own = own != NULL && own->len == 0 ? &narrow : own;
         good = own != NULL && pr_config_routing_key(s->config, x->way.len > 0 && own->len == 0 ? x->way : pr_buf_slice(&domain), *own,
                                                     e->transport, &key);
         x->way = pr_arena_dup(to->arena, pr_buf_slice(&key));

@@ -64,10 +64,13 @@ static struct mail_rcpt report_rcpt(struct shard *s, const struct mail_envelope 
 {
     const char *by = pr_config_filter(s->config, PR_SLICE_LIT("reports"));
     const struct pr_conf_route *general = pr_config_transport_for(s->config, &(struct pr_transport_ask){.sender = e->sender, .tenant = e->tenant});
+    const struct pr_conf_route *narrow =
+        pr_config_transport_for(s->config, &(struct pr_transport_ask){.sender = e->sender, .tenant = e->tenant, .recipient = to});
+    struct pr_slice own = pr_mail_key_transport(key);
     struct pr_buf address = {0}, way = {0};
     if (by != NULL)
         pr_buf_str(&way, by);
-    else if (!pr_config_routing_key(s->config, pr_mail_key_domain(key), pr_mail_key_transport(key),
+    else if (!pr_config_routing_key(s->config, pr_mail_key_domain(key), own.len == 0 && narrow != NULL ? pr_slice_str(narrow->domain) : own,
                                     pr_slice_str(general == NULL ? NULL : general->domain), &way))
         pr_buf_add(&way, pr_mail_key_domain(key));
     if (pr_mail_mailbox_ascii(to, &address) != 0)

@@ -1,6 +1,7 @@
 """Transports with their own options, logins by sender, ciphers and versions of TLS, and neighbours by host name."""
 
 import base64
+import json
 import os
 import shutil
 import ssl
@@ -14,6 +15,7 @@ from harness import tls
 from harness.box import Box
 from harness.cli import Cli
 from harness.dovecot import Dovecot
+from harness.manual import block
 from harness.ports import free_port
 from harness.postfix import Postfix
 from harness.sink import Hang, Slow
@@ -68,6 +70,9 @@ routes:
   - {domain: "transport:chacha", via: mx, tls: {ciphers: CHACHA20}}
   - {domain: "transport:wrapped", via: mx, tls: {implicit: true}, credentials_table: other}
   - {domain: "transport:store", via: "lmtp:unix:%(dir)s/other", ehlo: store.test.example}
+  - {domain: "transport:narrow", via: "lmtp:[localhost]:%(lmtp)s", senders: [narrow.example],
+     recipient_domains: [Relayed.example, .b.example], prepend: {return_path: true, original_to: true, delivered_to: true}}
+  - {domain: "transport:sure", via: mx, senders: [sure@dest.example], tls: {mode: required}, status_filter: ["%(dir)s/statuses"]}
   - {domain: relayed.example, via: "[localhost]:%(relay)s"}
   - {domain: clear.example, via: "[localhost]:%(clear)s"}
   - {domain: named.example, via: "lmtp:[localhost]:%(lmtp)s"}
@@ -87,6 +92,7 @@ def b(request):
     shutil.copy(cert, f"{b.dir}/ca")
     subprocess.run(["openssl", "rehash", f"{b.dir}/ca"], check=True)
     Path(b.dir, "checks").write_text("/^X-Inside\\>/ IGNORE\n")
+    Path(b.dir, "statuses").write_text(block("routes.md", "TLS is required"))
     context = tls.server_context(cert, key)
     context.load_verify_locations(cert)
     context.verify_mode = ssl.CERT_REQUIRED
@@ -117,6 +123,30 @@ def test_name_address_and_checks(b):
     for user, own in ("own", True), ("hop", True), ("plain", False):
         t = b.sink.one(f"{user}@dest.example")
         assert [t.session.helo == "own.test.example", t.session.peer[0] == "127.0.0.77", b"X-Inside" not in t.content] == [own] * 3, user
+
+
+@pytest.mark.parametrize("lines", [1, 30000])
+def test_a_transport_for_some_domains_prepends_fields_for_each_recipient(b, lines):
+    *taken, other = [f"{user}{lines}@{domain}.example" for user, domain in zip("wxyz", ("relayed", "relayed", "a.b", "dest"))]
+    body = ("x" * 70 + "\r\n") * lines
+    b.submit([*taken, other], mail(body=body), sender="ann@narrow.example")
+    for rcpt in taken:
+        t = b.named.one(rcpt)
+        assert t.content.decode().startswith(
+            f"Return-Path: <ann@narrow.example>\r\nX-Original-To: {rcpt}\r\nDelivered-To: {rcpt}\r\nReceived:")
+        assert t.body == body.encode()
+    assert b"Delivered-To" not in b.sink.one(other).content
+    for sender, rcpt, takes in ("narrow", taken[0], True), ("narrow", other, False), ("one", taken[0], False):
+        assert ("transport:narrow" in str(Cli(b).json("explain", "--from", f"ann@{sender}.example", "--to", rcpt))) == takes
+
+
+def test_a_status_filter_bounces_only_the_mail_of_its_transport(b, fresh):
+    for n in range(8):
+        b.submit(f"sure{n}@dest.example", sender="sure@dest.example")
+    for t in b.sink.wait("sure@dest.example", n=8, timeout=90):
+        assert b"Status: 5.7.4" in t.content and b"cannot receive encrypted mail" in b" ".join(t.content.split())
+    b.submit(fresh)
+    b.sink.one(fresh)
 
 
 @pytest.mark.parametrize("user, words", [("strict", "TLS is required"), ("six", "IPv")])
@@ -207,3 +237,27 @@ def test_mistakes(b, tmp_path):
         (tmp_path / "c.yaml").write_text(text)
         r = Cli(b).run("config", "check", "-c", f"{tmp_path}/c.yaml", config=False)
         assert r.returncode == 1 and all(w in r.stdout for w in words), r.stdout
+
+
+def test_status_filters_are_checked_and_read_again(box):
+    file = Path(box.dir, "statuses")
+    file.write_text("\ufeff/(/ 5.0.0 broken\r\n/other/ 2.0.0 sent\r\n/^4.(2).2/ $1.0.0 sent\r\n")
+    box.sink.rules["rcpt"] = lambda _, to: "450 4.2.2 full" if to.startswith("full") else None
+    box.start(config={"delivery": {"status_filter": [str(file)]}, "queue": {"retry": ["1s"]}})
+    box.submit("full@dest.example")
+    wait_until(lambda: box.messages(state="scheduled"))
+    said = json.loads(Cli(box).run("config", "check", "--offline", "-o", "json").stdout)["messages"]
+    assert [m["line"] for m in said if m["file"] == str(file)] == [1, 2]
+    file.write_text("/^4(.2.2 .*)/ 5$1\n")
+    bounce = box.sink.one("sender@src.example", timeout=90).content
+    assert b"Status: 5.2.2" in bounce and b"450 4.2.2 full" in bounce
+
+
+def test_recipient_domains_apply_to_requeued_mail_and_bounces(box):
+    relay = box.new_sink(host=box.host(), rules={"rcpt": lambda _, to: "550 5.1.1 unknown" if to.startswith("gone") else None})
+    box.start(config={"routes": [{"domain": "transport:some", "via": f"[{relay.host}]:{relay.port}", "senders": ["src.example", "<>"],
+                                  "recipient_domains": ["a.example", "src.example"]}]})
+    Cli(box).json("dest", "suspend", f"[{relay.host}]:{relay.port}")
+    Cli(box).json("msg", "requeue", box.submit("gone@a.example"))
+    Cli(box).json("dest", "resume", f"[{relay.host}]:{relay.port}")
+    assert b"550 5.1.1 unknown" in relay.one("sender@src.example").content
