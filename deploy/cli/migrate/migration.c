@@ -116,7 +116,7 @@ const char *cli_migration_file(struct migration *m, const char *name, struct pr_
 {
     char *plain = pr_arena_cstr(&m->arena, pr_slice_str(name));
     for (char *c = plain; *c != '\0'; c++)
-        if (!pr_is_alnum(*c) && *c != '.' && *c != '-')
+        if (!pr_is_alnum(*c) && *c != '.' && *c != '-' && *c != '@')
             *c = '_';
     const char *path = cli_migration_format(m, "%s/%s", m->into, plain);
     for (unsigned n = 2; json_object_get(m->files, path) != NULL; n++)

@@ -23,6 +23,7 @@ from .wait import Deadline, wait_until
 SETUPS = pathlib.Path(ROOT, "tests/e2e/migrating/setups")
 INSIDE, OUTSIDE = "127.0.0.1", "127.0.0.9"
 REJECTED, DEFERRED = "5", "4"
+REFUSALS = ("550 5.1.1 unknown", "450 4.2.2 full", "550 5.2.1 locked")  # of the world, for a user named as the last word
 NAMES = ("X-Original-To", "Delivered-To")
 FIELDS = ("Return-Path", "X-Seen", "X-Spam", "X-Virus-Scanned", "X-Call")
 
@@ -89,7 +90,7 @@ class Site(LocalBox):
         a.mounts["/etc/resolv.conf"] = a.write("resolv.conf", f"nameserver {host}\n")
         self.enclose()
         self.world = self.new_sink(host=host, port=25, strict=False, rules={
-            "rcpt": lambda _, to: "550 5.1.1 unknown" if "unknown@" in to.split()[0] else None})
+            "rcpt": lambda _, to: next((r for r in REFUSALS if f"{r.split()[-1]}@" in to.split()[0]), None)})
         cert, key = tls.make(self.dir)
         a.give(pathlib.Path(key), DAEMONS, 0o600)
         self.values = {"DIR": self.dir, "CERT": cert, "KEY": key, **{n: free_port() for n in ("SMTP", "SUBMISSION", "BACK")}}

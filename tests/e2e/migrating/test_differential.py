@@ -128,6 +128,8 @@ def test_a_relay_with_a_smarthost(own):
         inside(FAR, sender="billing@ours.example"), inside(FAR, 2, sender="boss@ours.example"),
         inside(FAR, sender="cron@pc.internal.example"), inside(FAR, sender="x@old.example"), inside(FAR, sender="root"),
         inside("x@direct.example"), inside("x@closed.example", REJECTED), inside("x@void.example", 0),
+        inside("x@secure.example"), inside("full@direct.example x@direct.example", 2), inside("locked@direct.example", 0),
+        inside("desk@store.example bob@store.example", 2), inside("full@store.example", 0),
     ])
 
 

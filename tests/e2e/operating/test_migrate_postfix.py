@@ -1,5 +1,7 @@
 """`postrider migrate postfix` and `postconf`: how the files are read, the report, and that nothing becomes more permissive."""
 
+import configparser
+import ipaddress
 import json
 import os
 import select
@@ -123,6 +125,7 @@ def test_a_lost_refusal_defers_all_mail(etc, line):
     c = Converted(etc, line + "\n")
     assert (c.code, c.results[line.split()[0]]) == (7, "not_possible")
     assert c.config["ingress"]["restrictions"]["rcpt"][0] == {"if": "any", "then": "defer", "listeners": ["port-2525"]}
+    assert c.config["routing"]["recipient_tables"][0] == "not-converted"  # for mail from sendmail
 
 
 def test_no_listener_and_a_chroot(etc):
@@ -137,9 +140,9 @@ def test_an_undefined_name_and_who_sees_the_queue(etc):
     assert (c.config["sendmail"]["mailq_users"], c.results["authorized_mailq_users"]) == (["ann"], "not_possible")
 
 
-def start(box, etc, main, options=()):
+def start(box, etc, main, options=(), services=""):
     """The listeners are on 127.0.0.1, 127.0.0.2 and so on."""
-    master = MASTER.replace(":2525", f":{box.listen_port}")
+    master = MASTER.replace(":2525", f":{box.listen_port}") + services
     master += "".join(f"127.0.0.{n}:{box.listen_port} inet n - n - - smtpd {o}\n" for n, o in enumerate(options, 2))
     c = Converted(etc, f"sink = smtp:[{box.sink.host}]:{box.smtp_port}\nsmtpd_peername_lookup = no\n{main}", master)
     del c.config["log"]
@@ -191,6 +194,64 @@ def test_a_lost_tls_policy_keeps_mail_waiting(box, etc):
     box.submit("a@else.example")
     wait_until(lambda: box.messages(state="scheduled"))
     assert not box.sink.all()
+
+
+def test_a_listener_with_its_own_local_transport(box, etc):
+    start(box, etc, "mydestination = own.example\nlocal_recipient_maps =\nlocal_transport = $sink\nmynetworks = 127.0.0.0/8\n"
+                    "sender_dependent_default_transport_maps = static:$sink\n", ["-o cleanup_service_name=side"], """\
+side unix n - n - 0 cleanup -o queue_service_name=manager
+manager unix n - n 300 1 qmgr -o rewrite_service_name=resolver
+resolver unix - - n - - trivial-rewrite -o local_transport=drop
+drop unix - - n - - discard
+""")
+    with Smtp(("127.0.0.2", box.listen_port)) as s:
+        for command in "MAIL FROM:<a@src.example>", "RCPT TO:<probe@own.example>", "RCPT TO:<a@else.example>":
+            s.expect(command, 250)
+        assert s.data(mail()) == 250
+    box.submit("ann@own.example")
+    box.sink.wait(n=2)
+    wait_until(lambda: not box.messages())
+    assert sorted(t.rcpts for t in box.sink.all()) == [["a@else.example"], ["ann@own.example"]]
+
+
+@pytest.mark.parametrize("more", ["inet_protocols = ipv4", "inet_protocols = ipv4\ninet_interfaces = 127.0.0.1"])
+def test_no_more_subnets_are_trusted_than_by_postfix(etc, more):
+    os.utime(write(etc, "main.cf", f"myhostname = mx.test.example\nmynetworks_style = subnet\nmydestination =\n{more}\n"), (0, 0))
+    write(etc, "master.cf", MASTER)
+    assert postrider("migrate", "postfix", etc, "--into", f"{etc}/out").returncode == 0
+    ours = yaml.safe_load(Path(etc, "out/postrider.yaml").read_text())["ingress"]["trusted_networks"]
+    assert "127.0.0.0/8" in ours
+    assert set(map(ipaddress.ip_network, ours)) <= set(map(ipaddress.ip_network, postfix_says("-c", etc, "-h", "mynetworks").split()))
+
+
+def test_spawn_services_become_units(etc):
+    c = Converted(etc, "", MASTER + '127.0.0.1:10027 inet n n n - 5 spawn user=nobody argv=/bin/echo { 5% of "$HOME" } ;\n'
+                                    "127.0.0.1:10028 inet n n n - 5 spawn user=nobody argv=+/bin/id\n"
+                                    "127.0.0.1:10029 inet n n n - 5 spawn argv=/bin/id\n")
+    assert [c.results[f"127.0.0.1:1002{n}/inet"] for n in "789"] == ["carried_over", "not_possible", "not_possible"]
+    units = configparser.RawConfigParser()
+    assert sorted(map(os.path.basename, units.read(c.out.glob("*spawn*")))) == ["postrider-spawn-8.socket", "postrider-spawn-8@.service"]
+    assert (units["Socket"]["ListenStream"], units["Socket"]["MaxConnections"]) == ("127.0.0.1:10027", "5")
+    assert (units["Service"]["User"], units["Service"]["ExecStart"]) == ("nobody", r'"/bin/echo" "5%% of \x22$$HOME\x22" ";"')
+
+
+LOGINS = "relayhost = [relay.example]\nsmtp_sasl_auth_enable = yes\nsmtp_sasl_password_maps = static:a:b\n"
+
+
+def test_the_strictest_transport_decides_when_passwords_are_sent(etc):
+    c = Converted(etc, LOGINS + "smtp_sasl_security_options = noanonymous\ntransport_maps = inline:{a.example=bank:}\n",
+                  MASTER + "bank unix - - n - - smtp -o smtp_sasl_security_options=noplaintext\n")
+    assert (c.code, c.config["delivery"]["credentials_tls"]) == (0, "verified")
+
+
+def test_a_mechanism_that_we_lack_is_not_replaced_by_plain(etc):
+    c = Converted(etc, LOGINS + "smtp_sasl_mechanism_filter = gssapi\n")
+    assert (c.code, c.config["routing"]["recipient_tables"]) == (7, ["not-converted"])
+
+
+def test_a_limit_on_tls_sessions_limits_connections(etc):
+    c = Converted(etc, "smtpd_client_connection_rate_limit = 50\nsmtpd_client_new_tls_session_rate_limit = 10\n")
+    assert (c.code, c.config["ingress"]["rates"]) == (0, [{"limit": "connections", "rate": "10/60s"}])
 
 
 def test_postscreen_tls_and_milters(etc):

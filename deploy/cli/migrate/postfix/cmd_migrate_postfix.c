@@ -8,6 +8,7 @@
 
 #define MARK "NOT CONVERTED: see migration-report.txt"
 
+/* Mail from sendmail and from a filter passes no restrictions, so it is kept from leaving instead. */
 static void close_listeners(struct pf_view v)
 {
     json_t *listeners = cli_migration_get(v.map, "ingress.listeners"), *names = json_array();
@@ -17,7 +18,10 @@ static void close_listeners(struct pf_view v)
                       json_object_get(v.x->closed, pf_text(listener, "name")) != NULL;
         if (closed && json_object_get(listener, "filtered") == NULL)
             json_array_append(names, json_object_get(listener, "name"));
+        else if (closed)
+            v.x->delivery_held = true;
     }
+    v.x->delivery_held |= json_object_get(v.x->closed, "*") != NULL;
     if (json_array_size(names) > 0) {
         cli_migration_append(v.map, "ingress.restrictions.rcpt", NULL, NULL);
         json_array_insert_new(cli_migration_get(v.map, "ingress.restrictions.rcpt"), 0,
@@ -62,6 +66,7 @@ static void convert(struct pf_view v)
     cli_pf_sendmail_content(v);
     cli_pf_restriction_classes(v);
     cli_pf_listeners(v);
+    cli_pf_spawn_services(v);
     cli_pf_notice_content(v);
     json_object_foreach (v.x->filters, filter, unused) {
         (void)cli_pf_filter(v, "FILTER", filter);

@@ -155,6 +155,10 @@ const char *cli_pf_port(const char *port);
 const char *cli_pf_socket(struct pf_view v, const char *address);
 /* Where an inet service listens. */
 json_t *cli_pf_addresses(struct pf_view v);
+/* Does master_service_disable turn the inet service off? Then it says so in the report. */
+bool cli_pf_is_disabled(struct pf_view v);
+/* Gives mynetworks its value if main.cf does not. */
+void cli_pf_default_networks(struct pf_view v);
 
 /* ---- the subjects ---- */
 
@@ -176,8 +180,10 @@ bool cli_pf_only_trusted(struct pf_view listener);
 void cli_pf_sendmail_content(struct pf_view v);
 void cli_pf_notice_content(struct pf_view v);
 void cli_pf_content(struct pf_view listener);
-/* Adds a route for transport:nexthop. */
-void cli_pf_route(struct pf_view v, const char *name, const char *domain, const char *transport);
+void cli_pf_side_queue(struct pf_view listener);
+void cli_pf_spawn_services(struct pf_view v);
+/* Adds a route for transport:nexthop, and returns it; NULL: the domain has one. */
+json_t *cli_pf_route(struct pf_view v, const char *name, const char *domain, const char *transport);
 /* Only its next hop. */
 const char *cli_pf_via(struct pf_view v, const char *name, const char *transport);
 /* Adds the route of a content filter, and returns its name. */

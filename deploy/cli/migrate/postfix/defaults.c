@@ -59,6 +59,7 @@ const struct pf_default cli_pf_defaults[] = {
     {"default_destination_rate_delay", "0s"},
     {"default_destination_recipient_limit", "50"},
     {"default_privs", "nobody"},
+    {"default_process_limit", "100"},
     {"default_rbl_reply",
      "$rbl_code Service unavailable; $rbl_class [$rbl_what] blocked using $rbl_domain${rbl_reason?; $rbl_reason}"},
     {"default_transport", "smtp"},

@@ -72,15 +72,6 @@ static void names(struct pf_view v)
     cli_pf_set(v, "myorigin", "rewrite.origin", cli_migration_string(origin));
     cli_pf_set(v, "recipient_delimiter", "rewrite.recipient_delimiter",
                cli_migration_string(cli_pf_peek(v, "recipient_delimiter")));
-    if (pf_given(v, "mynetworks"))
-        return;
-    if (!pf_eq(cli_pf_take(v, "mynetworks_style", "ingress.trusted_networks, with loopback only"), "host") &&
-        pf_given(v, "mynetworks_style"))
-        cli_pf_not_possible(v, "mynetworks_style",
-                            "Only loopback is trusted: add your networks to ingress.trusted_networks.");
-    PF_STEP(
-        v,
-        "Only loopback may relay. Compare ingress.trusted_networks with what Postfix's `postconf mynetworks` prints.");
 }
 
 static void queue(struct pf_view v)
@@ -165,6 +156,19 @@ static void rate(struct pf_view v, const char *name, const char *limit)
     add_rates(v, exceptions, limit, cli_pf_networks(v, exceptions), "unlimited");
 }
 
+/* A connection has at most one new TLS session, so the lower limit serves for both. */
+static void connection_rate(struct pf_view v)
+{
+    static const char all[] = "smtpd_client_connection_rate_limit", tls[] = "smtpd_client_new_tls_session_rate_limit";
+    uint64_t connections = cli_pf_number(v, all, "ingress.rates", 0),
+             sessions = cli_pf_number(v, tls, "ingress.rates", 0);
+    bool lower = sessions > 0 && (connections == 0 || sessions < connections);
+    rate(v, lower ? tls : all, "connections");
+    if (lower)
+        PF_STEP(v, "Check ingress.rates: %s now counts all connections, also without TLS or with a resumed session.",
+                tls);
+}
+
 static void mailq_users(struct pf_view v)
 {
     static const char name[] = "authorized_mailq_users";
@@ -199,13 +203,14 @@ static void sendmail(struct pf_view v)
 void cli_pf_general(struct pf_view v)
 {
     names(v);
+    cli_pf_default_networks(v);
     cli_pf_rows(v, rows, PR_ARRAY_LEN(rows));
     cli_pf_set(v, "smtpd_command_filter", "ingress.command_filter",
                json_string(cli_pf_one_table(v, "smtpd_command_filter")));
     queue(v);
     notices(v);
     canonical_classes(v);
-    rate(v, "smtpd_client_connection_rate_limit", "connections");
+    connection_rate(v);
     rate(v, "smtpd_client_message_rate_limit", "messages");
     rate(v, "smtpd_client_recipient_rate_limit", "recipients");
     uint64_t logins = cli_pf_number(v, "smtpd_client_auth_rate_limit",

@@ -130,14 +130,7 @@ static void add_listener(struct pf_view v, const struct pf_service *smtpd, json_
     cli_pf_server_tls(v);
     cli_pf_auth(v);
     cli_pf_content(v);
-}
-
-static bool is_disabled(struct pf_view v)
-{
-    const char *list = cli_pf_take(pf_as(v, NULL), "master_service_disable", "ingress.listeners"),
-               *name = v.service->name;
-    return cli_pf_among("inet", list) || cli_pf_among(PF_FORMAT(v, "%s/inet", name), list) ||
-           cli_pf_among(PF_FORMAT(v, "%s.inet", name), list);
+    cli_pf_side_queue(v);
 }
 
 void cli_pf_listeners(struct pf_view v)
@@ -150,9 +143,9 @@ void cli_pf_listeners(struct pf_view v)
         const struct pf_service *smtpd =
             pf_eq(s->command, "smtpd") ? s
                                        : cli_pf_service(v, cli_pf_take(v, "smtpd_service_name", "ingress.listeners"));
-        if (is_disabled(v)) {
-            cli_pf_mark(s->entry, PF_NOT_NEEDED, "master_service_disable turns it off.");
-        } else if (smtpd == NULL) {
+        if (cli_pf_is_disabled(v))
+            continue;
+        if (smtpd == NULL) {
             cli_pf_mark(s->entry, PF_NOT_POSSIBLE, "There is no smtpd service behind it: add one and convert again.");
         } else {
             json_t *addresses = cli_pf_addresses(v);

@@ -1,4 +1,6 @@
 /* network.c - networks, sockets and the addresses of listeners. No name is resolved. */
+#include <uv.h>
+
 #include "common/conf/parse/value.h"
 #include "deploy/cli/migrate/postfix/convert.h"
 
@@ -131,4 +133,80 @@ json_t *cli_pf_addresses(struct pf_view v)
                                   "Nothing listens at %s: write the IP address and port as numbers, and convert again.",
                                   port == NULL ? name : *w));
     return list;
+}
+
+bool cli_pf_is_disabled(struct pf_view v)
+{
+    const char *list = cli_pf_take(pf_as(v, NULL), "master_service_disable", "ingress.listeners"),
+               *name = v.service->name;
+    bool off = cli_pf_among("inet", list) || cli_pf_among(PF_FORMAT(v, "%s/inet", name), list) ||
+               cli_pf_among(PF_FORMAT(v, "%s.inet", name), list);
+    if (off)
+        cli_pf_mark(v.service->entry, PF_NOT_NEEDED, "master_service_disable turns it off.");
+    return off;
+}
+
+static bool is_listened_on(struct pf_view v, const uv_interface_address_t *a, const char *address)
+{
+    for (const char **w = pf_words(v, cli_pf_peek(v, "inet_interfaces")); *w != NULL; w++)
+        if (pf_eq(*w, "all") || (a->is_internal && cli_pf_among(*w, "loopback-only localhost")) ||
+            pf_eq(without_brackets(v, *w), address))
+            return true;
+    return false;
+}
+
+static void add_subnet(struct pf_view v, uv_interface_address_t a, struct pr_buf *out)
+{
+    char text[INET6_ADDRSTRLEN];
+    int family = a.address.address4.sin_family, prefix = 0;
+    bool v4 = family == AF_INET;
+    uint8_t *address = v4 ? (uint8_t *)&a.address.address4.sin_addr : a.address.address6.sin6_addr.s6_addr;
+    const uint8_t *mask = v4 ? (uint8_t *)&a.netmask.netmask4.sin_addr : a.netmask.netmask6.sin6_addr.s6_addr;
+    if (pf_eq(cli_pf_peek(v, "inet_protocols"), v4 ? "ipv6" : "ipv4") ||
+        uv_inet_ntop(family, address, text, sizeof text) != 0 || !is_listened_on(v, &a, text))
+        return;
+    for (size_t i = 0; i < (v4 ? sizeof(struct in_addr) : sizeof(struct in6_addr)); i++) {
+        address[i] &= mask[i];
+        prefix += __builtin_popcount(mask[i]);
+    }
+    if (prefix > 0 && uv_inet_ntop(family, address, text, sizeof text) == 0)
+        pr_buf_printf(out, v4 ? " %s/%d" : " [%s]/%d", text, prefix);
+}
+
+static void trust_subnets(struct pf_view v)
+{
+    uv_interface_address_t *list;
+    struct pr_buf text = {0};
+    int n;
+    if (uv_interface_addresses(&list, &n) == 0) {
+        for (int i = 0; i < n; i++)
+            add_subnet(v, list[i], &text);
+        uv_free_interface_addresses(list, n);
+    }
+    struct pf_entry *e = pr_arena_alloc(&v.x->cf.arena, sizeof *e);
+    *e = (struct pf_entry){.name = "mynetworks",
+                           .value = pr_arena_cstr(&v.x->cf.arena, pr_slice_trim(pr_buf_slice(&text)))};
+    (void)pr_map_put_str(&v.x->cf.parameters, pr_slice_str(e->name), e);
+    PF_STEP(v,
+            "The subnets of this machine may relay (%s). If Postfix ran on another one, or they change, correct "
+            "ingress.trusted_networks.",
+            e->value);
+    pr_buf_fini(&text);
+}
+
+void cli_pf_default_networks(struct pf_view v)
+{
+    static const char name[] = "mynetworks_style";
+    if (pf_given(v, "mynetworks"))
+        return;
+    const char *style = pf_given(v, name) ? cli_pf_take(v, name, "ingress.trusted_networks") : "host";
+    if (pf_eq(style, "subnet")) {
+        trust_subnets(v);
+        return;
+    }
+    if (!pf_eq(style, "host"))
+        cli_pf_not_possible(v, name, "Only loopback is trusted: add your networks to ingress.trusted_networks.");
+    PF_STEP(
+        v,
+        "Only loopback may relay. Compare ingress.trusted_networks with what Postfix's `postconf mynetworks` prints.");
 }

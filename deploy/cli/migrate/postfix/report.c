@@ -33,7 +33,7 @@ static const struct {
     "smtpd_policy_service_policy_context"
 #define PROTECTING                                                                                                     \
     "[sl]mtp_tls_per_site [sl]mtp_tls_policy_maps [sl]mtp_tls_*_match [sl]mtp_tls_trust_anchor_file "                  \
-    "[sl]mtp_tls_CApath [sl]mtp_generic_maps"
+    "[sl]mtp_tls_CApath [sl]mtp_generic_maps [sl]mtp_sasl_mechanism_filter"
 #define BUILT_IN                                                                                                       \
     "pickup cleanup *qmgr tlsmgr trivial-rewrite bounce verify flush proxymap showq anvil scache postlogd tlsproxy "   \
     "dnsblog"

@@ -14,8 +14,9 @@ json_t *cli_pf_mechanisms(struct pf_view v, const char *name, const char *ours)
         if (*w != NULL && **w != '!')
             json_array_append_new(list, json_string(*mechanism));
     }
-    if (json_array_size(list) == 0)
-        cli_pf_not_possible(v, name, PF_FORMAT(v, "Allow one of Postrider's mechanisms: %s.", ours));
+    if (json_array_size(list) == 0) /* our empty list allows all */
+        (pf_after(name, "smtpd_") != NULL ? cli_pf_close : cli_pf_hold)(
+            v, name, PF_FORMAT(v, "Allow one of Postrider's mechanisms: %s.", ours));
     return list;
 }
 

@@ -299,7 +299,7 @@ json_t *cli_pf_check_files(struct pf_view v, const char *name)
         const char *rest, *type = type_of(v, *w, &rest);
         if (!cli_pf_among(type, "regexp pcre")) {
             (cli_pf_among(name, "[sl]mtp_*") ? cli_pf_hold : cli_pf_close)(
-                v, name, "Checks are read from regexp and pcre tables only: write them as one.");
+                v, name, "Only regexp and pcre tables can be used here: write it as one.");
             continue;
         }
         note_filters(v, *w);

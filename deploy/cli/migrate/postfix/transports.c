@@ -192,6 +192,9 @@ static void client_options(struct pf_view v)
 {
     const char *ehlo = client_name(v, is_lmtp(v) ? "lhlo_name" : "helo_name");
     cli_pf_row(v, (struct pf_row){ehlo, "ehlo", PF_TEXT, pf_overridden(v, "myhostname") ? PF_ALWAYS : when_for(v)});
+    const char *filter = client_name(v, "delivery_status_filter");
+    if (differs(v, filter))
+        cli_pf_set(v, filter, "status_filter", cli_pf_check_files(v, filter));
     for (const char **part = pf_words(v, "header mime_header nested_header body"); *part != NULL; part++) {
         const char *name = client_name(v, PF_FORMAT(v, "%s_checks", *part));
         if (differs(v, name))
@@ -199,17 +202,22 @@ static void client_options(struct pf_view v)
     }
 }
 
-/* What Postfix allows when it logs in. We have this once, for all routes. */
-static void login_terms(struct pf_view v)
+/* When Postfix sends a password. We have this once, for all routes, so the strictest service counts. */
+static void login_tls(struct pf_view v)
 {
     static const char path[] = "delivery.credentials_tls";
     bool in_clear = !cli_pf_among("noplaintext", cli_pf_take(v, client_name(v, "sasl_security_options"), path));
     bool unverified = !cli_pf_among("noplaintext", cli_pf_take(v, client_name(v, "sasl_tls_security_options"), path));
-    cli_migration_set(v.map, path,
-                      json_string(in_clear     ? "optional"
-                                  : unverified ? "required"
-                                               : "verified"),
-                      "smtp_sasl_[tls_]security_options");
+    const char *before = pf_text(v.map, path), *own = !unverified ? "verified" : in_clear ? "optional" : "required";
+    if (before != NULL && !pf_eq(before, own))
+        PF_STEP(v, "Check %s: your transports differ in it, and the strictest value now applies to all.", path);
+    if (before == NULL || pf_eq(before, "optional") || pf_eq(own, "verified"))
+        cli_migration_set(v.map, path, json_string(own), "smtp_sasl_[tls_]security_options");
+}
+
+/* These too exist once. */
+static void login_terms(struct pf_view v)
+{
     cli_pf_row(v, (struct pf_row){client_name(v, "sender_dependent_authentication"), "delivery.credentials_by_sender",
                                   PF_BOOL, PF_IF_GIVEN});
     const char *name = client_name(v, "sasl_mechanism_filter");
@@ -224,11 +232,14 @@ static void logins(struct pf_view v)
                           "Postfix does not log in.");
         if (pf_overridden(v, enable) || (is_lmtp(v) && pf_text(v.x->m.config, "delivery.credentials_table") != NULL))
             cli_pf_set(v, enable, "auth", json_false());
-    } else if (differs(v, enable) || differs(v, maps)) {
+        return;
+    }
+    if (differs(v, enable) || differs(v, maps)) {
         cli_pf_set(v, maps, "credentials_table", json_string(cli_pf_one_table(v, maps)));
         if (cli_migration_get(v.x->m.config, "delivery.credentials_tls") == NULL)
             login_terms(pf_top(v));
     }
+    login_tls(pf_top(v));
 }
 
 static void source(struct pf_view route)
@@ -254,6 +265,20 @@ static void source(struct pf_view route)
     json_decref(entry);
 }
 
+static void flags(struct pf_view route)
+{
+    static const char *const keys[] = {"prepend.return_path", "prepend.original_to", "prepend.delivered_to"};
+    for (const char **w = route.service->args; *w != NULL; w++) {
+        const char *letters = pf_after(*w, "flags=");
+        if (letters == NULL || letters[strspn(letters, is_lmtp(route) ? "RODX" : "ROD")] != '\0')
+            cli_pf_mark(route.service->entry, PF_NOT_POSSIBLE,
+                        "Of its arguments only the flags D, O and R are converted. For final delivery use LMTP.");
+        for (size_t i = 0; letters != NULL && i < PR_ARRAY_LEN(keys); i++)
+            if (strchr(letters, "ROD"[i]) != NULL)
+                cli_migration_set(route.map, keys[i], json_true(), *w);
+    }
+}
+
 static void route_options(struct pf_view route, const char *hop)
 {
     const char *fallback = client_name(route, "fallback_relay"), **hops = pf_words(route, hop);
@@ -275,27 +300,26 @@ static void route_options(struct pf_view route, const char *hop)
         json_object_get(route.map, "fallback") != NULL) /* so NAME:[host] in a table keeps them */
         cli_pf_row(route, (struct pf_row){client_name(route, is_lmtp(route) ? "lhlo_name" : "helo_name"), "ehlo",
                                           PF_TEXT, PF_ALWAYS});
-    if (route.service->args[0] != NULL)
-        cli_pf_mark(route.service->entry, PF_NOT_POSSIBLE,
-                    "It is converted without flags=. Let the mailbox server add these header fields.");
+    flags(route);
 }
 
-void cli_pf_route(struct pf_view v, const char *name, const char *domain, const char *transport)
+json_t *cli_pf_route(struct pf_view v, const char *name, const char *domain, const char *transport)
 {
     const char *hop, *via = cli_pf_via(v, name, transport);
     if (find(v, "routes", "domain", domain) != NULL)
-        return;
+        return NULL;
     struct pf_view route = pf_in(resolve(v, name, transport, &hop),
                                  cli_migration_append(v.x->m.config, "routes", json_object(), name), "routes[].");
     pf_put(route.map, "domain", domain);
     pf_put(route.map, "via", via);
     if (cli_pf_among(via, "retry:* error:* discard") || route.service == NULL)
-        return;
+        return route.map;
     if (cli_pf_among(route.service->command, "smtp lmtp"))
         route_options(route, hop);
     bool by_name = pf_eq(via, "mx") || pf_eq(domain, "*") ||
                    (pf_after(domain, "transport:") != NULL && !cli_pf_among(route.service->command, "pipe local"));
     set_limits(route, by_name ? domain : via);
+    return route.map;
 }
 
 const char *cli_pf_filter(struct pf_view v, const char *name, const char *transport)
