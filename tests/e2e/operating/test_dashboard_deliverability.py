@@ -131,10 +131,11 @@ def test_the_url_holds_the_view(sample):
     sample.show()
     for choice in ("by=source", "rate=complained", "range=30d"):
         sample.after(sample.click, f"[data-dest='{choice}']")
-    url = sample.js("location.href")
+    url, sources = sample.js("location.href"), [row[0] for row in sample.rows("#heat")]  # their order depends on the time of day
+    assert {"ip-1", "ip-2", "ip-3"} <= set(sources)
     sample.go("about:blank")
     sample.after(sample.go, url)
-    assert sample.text("#heat h2") == "Complaint rate by provider" and sample.rows("#heat")[0][0] == "ip-3"
+    assert sample.text("#heat h2") == "Complaint rate by provider" and [row[0] for row in sample.rows("#heat")] == sources
     assert "Attempts per day" in sample.text("#curves")
 
 
