@@ -137,6 +137,8 @@ def test_the_url_holds_the_view(sample):
     sample.after(sample.go, url)
     assert sample.text("#heat h2") == "Complaint rate by provider" and [row[0] for row in sample.rows("#heat")] == sources
     assert "Attempts per day" in sample.text("#curves")
+    sample.show(by="source", rate="complained", range="7d")  # the complaints fill half of this period at any hour
+    assert sample.rows("#heat")[0][0] == "ip-3"
 
 
 def test_keyboard(sample):
