@@ -227,8 +227,9 @@ def test_no_more_subnets_are_trusted_than_by_postfix(etc, more):
 def test_spawn_services_become_units(etc):
     c = Converted(etc, "", MASTER + '127.0.0.1:10027 inet n n n - 5 spawn user=nobody argv=/bin/echo { 5% of "$HOME" } ;\n'
                                     "127.0.0.1:10028 inet n n n - 5 spawn user=nobody argv=+/bin/id\n"
+                                    "127.0.0.1:10026 inet n n n - 5 spawn user=nobody:root argv=/bin/id\n"
                                     "127.0.0.1:10029 inet n n n - 5 spawn argv=/bin/id\n")
-    assert [c.results[f"127.0.0.1:1002{n}/inet"] for n in "789"] == ["carried_over", "not_possible", "not_possible"]
+    assert [c.results[f"127.0.0.1:1002{n}/inet"] for n in "7689"] == ["carried_over"] + ["not_possible"] * 3
     units = configparser.RawConfigParser()
     assert sorted(map(os.path.basename, units.read(c.out.glob("*spawn*")))) == ["postrider-spawn-8.socket", "postrider-spawn-8@.service"]
     assert (units["Socket"]["ListenStream"], units["Socket"]["MaxConnections"]) == ("127.0.0.1:10027", "5")

@@ -25,6 +25,7 @@ static const char *service_unit(struct pf_view v)
         user = cli_pf_cut(v, pf_after(*w, "user="), ':', &group);
     /* systemd takes "+" before a program as an order to run it as root. */
     if (*w == NULL || !cli_pf_among(*w, "argv=[/a-z0-9]*") || !cli_pf_among(user, "[a-z_]*") || pf_eq(user, "root") ||
+        pf_eq(group, "root") || pr_is_digit(group[0]) ||
         cli_pf_among(PF_FORMAT(v, "%s%s", user, group), "*[!a-z0-9_.-]*"))
         return NULL;
     for (add_argument(&command, pf_after(*w++, "argv=")); *w != NULL; w++)
