@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 from pathlib import Path
 
 import pytest
@@ -161,6 +162,54 @@ def test_a_bad_line_costs_that_line(box, product):
     items, config = migrate(box, product, {name: "\n".join(lines)}, 7)
     assert impossible(items) == bad and limits(config)["*"] == {"messages_per_connection": 7} and "routes" not in config
     assert Cli(box).run("migrate", product, "absent", "--dry-run", config=False).returncode == 1
+
+
+def domains(*blocks):
+    return {"config": "".join(f"<domain {name}>\n" + "".join(f"{line}\n" for line in lines) + "</domain>\n" for name, *lines in blocks)}
+
+
+def tls_mode(box, config, domain):
+    box.write_config(config)
+    box.dns.mx(domain, (10, "relay.example", "127.0.0.2"))
+    return re.search(r"(?im)^ *tls\W+(\w+)", Cli(box).ok("explain", "--to", f"a@{domain}"))[1]
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_required_tls_survives_wider_and_narrower_blocks(box, order):
+    blocks = [("*", "use-starttls no"), ("*.a.example", "require-starttls yes"), ("mail.a.example", "use-starttls yes"),
+              ("old.a.example", "require-starttls no", "use-starttls no"),
+              ("b.example", "require-starttls yes"), ("b.example", "use-starttls yes"),
+              ("relayed.example", "smtp-hosts relay.example", "require-starttls yes")]
+    _, config = migrate(box, "powermta", domains(*blocks[::order]), 0)
+    expected = {"mail.a": "required", "old.a": "none", "b": "required", "relayed": "required", "other": "none"}
+    assert {name: tls_mode(box, config, f"{name}.example") for name in expected} == expected
+
+
+def test_a_site_keeps_required_tls_below_a_provider_without(box):
+    lines = ["[default]", "enable_tls = 'Required'", "['bank.a.example']", "enable_tls = 'Required'",
+             "[provider.old]", "match = [{DomainSuffix = '.a.example'}]", "enable_tls = 'Disabled'"]
+    _, config = migrate(box, "kumomta", {"a.toml": "\n".join(lines)}, 0)
+    assert [tls_mode(box, config, f"{name}.a.example") for name in ("bank", "other")] == ["verified", "none"]
+
+
+def test_a_domain_can_bypass_the_smarthost(box):
+    _, config = migrate(box, "powermta", domains(("a.example", "route a.example"), ("*", "smtp-hosts relay.example")), 0)
+    assert {r["domain"]: r["via"] for r in config["routes"]} == {"*": "[relay.example]:25", "a.example": "mx"}
+
+
+def test_a_second_password_for_a_login_is_reported(box):
+    blocks = [(f"{n}.example", "smtp-hosts relay.example", "auth-username apikey", f"auth-password s3cret-{n}") for n in "ab"]
+    items, config = migrate(box, "powermta", domains(*blocks), 7)
+    assert impossible(items) == [8, 9]
+    assert Path(config["delivery"]["credentials"][0]["password_file"]).read_text() == "s3cret-a\n"
+
+
+@pytest.mark.parametrize("product, line, words", [("powermta", "password\u00a0s3cret", "no-break space"),
+                                                  ("powermta", "password=s3cret", "a space"),
+                                                  ("kumomta", "password\u00a0= 's3cret'", "no-break space")])
+def test_a_mistyped_line_names_its_cause_and_not_its_value(box, product, line, words):
+    items, _ = migrate(box, product, {BAD[product][0]: line}, 7)
+    assert words in items[0]["text"]
 
 
 def test_loops_end(box):

@@ -134,26 +134,34 @@ void cli_sending_lifetime(struct sending *s, struct directive *d, const struct s
         set_limit(s, d, scope, "lifetime", d->value);
 }
 
-const char *cli_sending_tls_of_all(struct sending *s) { return value_or_default(s, "delivery.tls"); }
-
-void cli_sending_tls(struct sending *s, struct directive *d, const struct scope *scope, const char *mode)
+json_t *cli_sending_covering(struct sending *s, const char *setting, const char *domain)
 {
-    const char *domain;
-    if (strcmp(mode, cli_sending_tls_of_all(s)) == 0) {
-        NOT_NEEDED(s, d, "delivery.tls is %s", mode);
-        return;
-    }
-    STRINGS_EACH (domain, i, scope->domains) {
-        if (strcmp(domain, "*") == 0)
-            (void)cli_sending_set(s, d, NULL, "delivery.tls", mode);
-        else if (pr_mail_is_site(pr_slice_str(domain)))
-            NOT_POSSIBLE(
-                s, d, "TLS is set by domain, not by MX host: list the domains in delivery.tls_policies with mode: %s",
-                mode);
-        else
-            (void)cli_sending_set(s, d, cli_sending_entry(s, d, "delivery.tls_policies[].destination", domain),
-                                  "delivery.tls_policies[].mode", mode);
-    }
+    json_t *entry = NULL;
+    if (!pr_mail_is_site(pr_slice_str(domain)))
+        for (const char *at = domain; entry == NULL && at != NULL && at[0] != '\0'; at = strchr(at + 1, '.'))
+            entry = cli_sending_entry(s, NULL, setting, at);
+    return entry != NULL ? entry : cli_sending_entry(s, NULL, setting, "*");
+}
+
+const char *cli_sending_tls_of(struct sending *s, const char *domain)
+{
+    const json_t *policy = cli_sending_covering(s, "delivery.tls_policies[].destination", domain);
+    return policy != NULL ? cli_api_str(policy, "mode") : value_or_default(s, "delivery.tls");
+}
+
+void cli_sending_tls(struct sending *s, struct directive *d, const char *domain, const char *mode)
+{
+    if (strcmp(mode, cli_sending_tls_of(s, domain)) == 0)
+        NOT_NEEDED(s, d, "TLS for %s is %s already", domain, mode);
+    else if (strcmp(domain, "*") == 0)
+        (void)cli_sending_set(s, d, NULL, "delivery.tls", mode);
+    else if (pr_mail_is_site(pr_slice_str(domain)))
+        NOT_POSSIBLE(s, d,
+                     "TLS is set by domain, not by MX host: list the domains in delivery.tls_policies with mode: %s",
+                     mode);
+    else
+        (void)cli_sending_set(s, d, cli_sending_entry(s, d, "delivery.tls_policies[].destination", domain),
+                              "delivery.tls_policies[].mode", mode);
 }
 
 void cli_sending_count_by_site(struct sending *s)

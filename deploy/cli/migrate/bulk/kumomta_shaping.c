@@ -88,10 +88,13 @@ static void convert_table(struct sending *s, struct directive *table, struct sco
         cli_sending_limit(s, d, &scope, kumomta_limits);
     DIRECTIVES_EACH (d, table, "enable_tls") {
         size_t i = pr_name_index(pr_slice_str(d->value), theirs, PR_ARRAY_LEN(theirs));
-        if (i < PR_ARRAY_LEN(theirs))
-            cli_sending_tls(s, d, &scope, ours[i]);
-        else
+        const char *domain;
+        if (i >= PR_ARRAY_LEN(theirs)) {
             NOT_POSSIBLE(s, d, "the value is unknown: see delivery.tls_policies");
+            continue;
+        }
+        STRINGS_EACH (domain, k, scope.domains)
+            cli_sending_tls(s, d, domain, ours[i]);
     }
     DIRECTIVES_EACH (rule, cli_directive_find(table, "automation"), NULL) {
         rule->parent->whole = false;

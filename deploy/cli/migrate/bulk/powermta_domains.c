@@ -2,7 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "deploy/cli/api.h"
-#include "deploy/cli/migrate/bulk/sending.h"
+#include "deploy/cli/migrate/bulk/powermta_nested.h"
 
 enum { EXPANSIONS_MAX = 5000 };
 
@@ -172,9 +172,15 @@ static void convert_login(struct sending *s, struct directive *block, const char
         return;
     }
     json_t *entry = cli_sending_entry(s, name, "delivery.credentials[].next_hop", hop);
-    if (json_object_get(entry, "login") != NULL && strcmp(cli_api_str(entry, "login"), name->value) != 0)
+    const char *key = TEXT(s, "login-of %s", hop), *both = TEXT(s, "%s\n%s", name->value, password->value);
+    if (json_object_get(s->entries, key) == NULL)
+        (void)json_object_set_new(s->entries, key, json_string_nocheck(both));
+    if (strcmp(cli_api_str(s->entries, key), both) != 0) {
         NOT_POSSIBLE(s, name, "%s keeps its first login in delivery.credentials", hop);
-    else if (cli_sending_set(s, name, entry, "delivery.credentials[].login", name->value))
+        NOT_POSSIBLE(s, password, "%s keeps its first password", hop);
+        return;
+    }
+    if (cli_sending_set(s, name, entry, "delivery.credentials[].login", name->value))
         (void)cli_sending_set(
             s, password, entry, "delivery.credentials[].password_file",
             cli_migration_file(&s->m, "relay.password", pr_slice_str(TEXT(s, "%s\n", password->value)), true));
@@ -194,10 +200,6 @@ static void convert_route(struct sending *s, struct directive *block, struct sco
 {
     struct directive *d = hops_of(block);
     const char *first = NULL, *domain;
-    if (d == NULL || leads_to_own_mx(d, scope)) {
-        NOT_NEEDED(s, d, "each of these domains is sent to its own MX hosts");
-        return;
-    }
     for (struct pr_slice rest = pr_slice_str(d->value), word; (word = pr_take_word(&rest, ", \t")).len > 0;) {
         const char *hop = next_hop(s, d, TEXT_OF(s, word));
         if (hop == NULL)
@@ -293,26 +295,15 @@ static void convert_backoff(struct sending *s, struct directive *block, const st
 
 /* ---- blocks ---- */
 
-static void convert_tls(struct sending *s, struct directive *block, const struct scope *scope)
-{
-    struct directive *use = cli_directive_find(block, "use-starttls"),
-                     *require = cli_directive_find(block, "require-starttls");
-    if (use == NULL && require == NULL)
-        return;
-    const char *of_all = cli_sending_tls_of_all(s);
-    bool required = require != NULL ? cli_directive_is_true(require) : strcmp(of_all, "required") == 0;
-    bool used = use != NULL ? cli_directive_is_true(use) : strcmp(of_all, "none") != 0;
-    bool by_require = use == NULL || (required && require != NULL);
-    cli_sending_tls(s, by_require ? require : use, scope, required ? "required" : used ? "opportunistic" : "none");
-    NOT_NEEDED(s, by_require ? use : require, "%s decides", by_require ? "require-starttls" : "use-starttls");
-}
-
-static void convert_domain(struct sending *s, struct directive *block)
+static void convert_domain(struct sending *s, struct directive *block, struct nested_domains *nested)
 {
     struct scope scope = scope_of(s, block);
     if (json_array_size(scope.domains) > 0) {
-        convert_route(s, block, &scope);
-        convert_tls(s, block, &scope);
+        struct directive *hops = hops_of(block);
+        bool by_mx = hops == NULL || leads_to_own_mx(hops, &scope);
+        if (!by_mx)
+            convert_route(s, block, &scope);
+        cli_powermta_nested_add(s, nested, block, &scope, by_mx ? hops : NULL);
         convert_backoff(s, block, &scope);
         DIRECTIVES_EACH (d, block, NULL) {
             if (is(d, "max-msg-per-connection") && strcmp(d->value, "0") == 0)
@@ -349,7 +340,7 @@ static void convert_inner_domain(struct sending *s, struct directive *block, con
 }
 
 /* A limit inside a virtual MTA or pool is carried over if all sources have it. */
-static void convert_inner_domains(struct sending *s)
+static void convert_inner_domains(struct sending *s, struct nested_domains *nested)
 {
     json_t *holders = json_object();
     size_t n = 0;
@@ -373,7 +364,7 @@ static void convert_inner_domains(struct sending *s)
         DIRECTIVES_EACH (block, pool, "domain") {
             if (json_array_size(sources) == json_array_size(cli_migration_get(s->m.config, "sources")) &&
                 hops_of(block) == NULL)
-                convert_domain(s, block);
+                convert_domain(s, block, nested);
             else
                 convert_inner_domain(s, block, NULL, SIZE_MAX);
         }
@@ -383,16 +374,18 @@ static void convert_inner_domains(struct sending *s)
 
 void cli_powermta_domains(struct sending *s)
 {
+    struct nested_domains nested = {0};
     convert_queues(s);
     DIRECTIVES_EACH (block, &s->root, "domain")
         if (strcmp(block->value, "*") == 0)
-            convert_domain(s, block);
+            convert_domain(s, block, &nested);
     if (cli_migration_get(s->m.config, "providers") != NULL)
         cli_sending_count_by_site(s);
     DIRECTIVES_EACH (block, &s->root, "domain")
         if (strcmp(block->value, "*") != 0)
-            convert_domain(s, block);
-    convert_inner_domains(s);
+            convert_domain(s, block, &nested);
+    convert_inner_domains(s, &nested);
+    cli_powermta_nested_finish(s, &nested);
     DIRECTIVES_EACH (d, &s->root, "domain-macro")
         NOT_NEEDED(s, d, "it is empty or unused");
 }

@@ -43,6 +43,19 @@ static struct directive *add_line(struct migration *m, struct directive *block, 
     return d;
 }
 
+/* The report shows names, so a password must not be taken for a part of one. */
+static void take_directive(struct migration *m, struct directive *block, struct pr_slice line, const char *where)
+{
+    struct pr_text_fault fault;
+    struct pr_slice rest = line, name = pr_take_word(&rest, " \t");
+    if (pr_text_check(line, name, &fault) != 0)
+        cli_directive_fault(m, block, where, fault.text);
+    else if (line.ptr[0] != '/' && !pr_all_alnum(name, "-_."))
+        cli_directive_fault(m, block, where, "a directive is a name, a space and a value");
+    else
+        (void)add_line(m, block, line, where);
+}
+
 /* Returns the block of the next line. */
 static struct directive *take_tag(struct migration *m, struct directive *top, struct directive *block,
                                   struct pr_slice line, const char *where)
@@ -85,7 +98,7 @@ void cli_powermta_parse(struct migration *m, struct directive *block, const char
         if (joined.ptr[0] == '<')
             block = take_tag(m, top, block, pr_buf_slice(&joined), where);
         else
-            (void)add_line(m, block, pr_buf_slice(&joined), where);
+            take_directive(m, block, pr_buf_slice(&joined), where);
         pr_buf_clear(&joined);
     }
     if (block != top)

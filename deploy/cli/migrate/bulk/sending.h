@@ -70,8 +70,11 @@ void cli_sending_limit(struct sending *s, struct directive *d, const struct scop
 /* intervals: with commas between them. */
 void cli_sending_retry(struct sending *s, struct directive *d, const struct scope *scope, const char *intervals);
 void cli_sending_lifetime(struct sending *s, struct directive *d, const struct scope *scope);
-const char *cli_sending_tls_of_all(struct sending *s);
-void cli_sending_tls(struct sending *s, struct directive *d, const struct scope *scope, const char *mode);
+/* As cli_sending_entry: the entry for the domain, or else for the narrowest pattern that covers it. */
+json_t *cli_sending_covering(struct sending *s, const char *setting, const char *domain);
+const char *cli_sending_tls_of(struct sending *s, const char *domain);
+/* Wider patterns come first. */
+void cli_sending_tls(struct sending *s, struct directive *d, const char *domain, const char *mode);
 void cli_sending_count_by_site(struct sending *s);
 void cli_sending_complete_limits(struct sending *s);
 

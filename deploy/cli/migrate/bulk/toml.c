@@ -185,6 +185,16 @@ static struct directive *read_header(struct toml *t, struct directive *root)
     return of_list ? add_table(t, d, PR_SLICE_LIT("")) : d;
 }
 
+static const char *why_stuck(struct toml *t)
+{
+    enum { CHARACTER_BYTES_MAX = 4 };
+    struct pr_text_fault fault;
+    struct pr_slice next = pr_slice_head(t->rest, CHARACTER_BYTES_MAX);
+    bool invisible = (unsigned char)peek(t) >= 0x80 && pr_text_check(next, next, &fault) != 0 && fault.line == 1 &&
+                     fault.column == 1;
+    return invisible ? cli_migration_format(t->m, "%s", fault.text) : "this is not valid TOML";
+}
+
 void cli_toml_parse(struct migration *m, struct directive *root, const char *path, struct pr_slice text)
 {
     struct toml t = {.m = m, .rest = text, .line = 1};
@@ -197,8 +207,7 @@ void cli_toml_parse(struct migration *m, struct directive *root, const char *pat
         if (header ? (table = read_header(&t, root)) != NULL : read_pair(&t, table, true))
             continue;
         cli_directive_fault(m, root, t.where,
-                            header || table != NULL ? "this is not valid TOML"
-                                                    : "the header of its table is not valid TOML");
+                            header || table != NULL ? why_stuck(&t) : "the header of its table is not valid TOML");
         t.rest = start;
         t.line = line;
         skip_line(&t);
