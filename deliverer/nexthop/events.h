@@ -68,6 +68,7 @@
 #define EV_DKIM_KEY "dkim_key"
 #define EV_DKIM_FAILED "dkim_failed"
 #define EV_CONTENT_CHECK "content_check"
+#define EV_STATUS_FILTER_SLOW "status_filter_slow"
 #define EV_CHECKS_FAILED "checks_failed"
 #define EV_GENERIC_FAILED "generic_table_failed"
 #define EV_REPLY_RULE "reply_rule_wrong"

@@ -2,6 +2,7 @@
 #include "common/base/alloc.h"
 #include "common/mail/mime/transcode.h"
 #include "deliverer/core/refusal.h"
+#include "deliverer/nexthop/events.h"
 #include "deliverer/shell/connect/charging.h"
 #include "deliverer/shell/connect/proxy.h"
 #include "deliverer/shell/link/jobs.h"
@@ -71,6 +72,16 @@ static void defer_failures(struct job *job)
             job->mail.results[i].outcome = MAIL_OUTCOME_TEMP;
 }
 
+static void filter_statuses(struct dlv_worker *w, struct job *job)
+{
+    const struct slow_pattern slow = dlv_status_filters_apply(dlv_rules_status_filters(w->set->rules), w->set->config,
+                                                              job->key, job->remote, &job->mail);
+    if (slow.line > 0)
+        pr_warn(w->node->log, EV_STATUS_FILTER_SLOW, PR_S("file", slow.file), PR_U("line", slow.line),
+                PR_SL("remote", job->remote),
+                PR_S("hint", "the pattern was skipped, and it delays other mail: simplify it"));
+}
+
 void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
 {
     struct pr_slice error;
@@ -93,8 +104,7 @@ void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
     job->duration_ms = took > UINT32_MAX ? UINT32_MAX : (uint32_t)took;
     if (conn != NULL && job->again_ms == 0 &&
         job->envelope.kind != MAIL_KIND_CALLOUT) /* not for faults of this machine */
-        dlv_status_filters_apply(dlv_rules_status_filters(w->set->rules), w->set->config, job->key, job->remote,
-                                 &job->mail);
+        filter_statuses(w, job);
     if (w->set->config->soft_bounce && job->envelope.kind != MAIL_KIND_CALLOUT)
         defer_failures(job);
     if (job->journal_slot != DLV_JOURNAL_NO_SLOT)

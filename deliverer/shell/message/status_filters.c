@@ -92,7 +92,7 @@ static void change(struct dlv_result *r, struct pr_slice text_before, struct pr_
 
 /* True: a pattern has matched. */
 static bool apply(const struct pr_patterns *filter, struct pr_slice remote, struct dlv_result *r,
-                  struct pr_arena *arena)
+                  struct pr_arena *arena, struct slow_pattern *slow)
 {
     /* Later failures without a reply may be ours: a DKIM key that cannot be read has the status of a TLS failure. */
     bool of_the_host = r->code != 0 || r->stage <= MAIL_STAGE_STARTTLS;
@@ -105,6 +105,8 @@ static bool apply(const struct pr_patterns *filter, struct pr_slice remote, stru
     describe(remote, r, &line);
     struct pr_slice key = pr_buf_slice(&line);
     bool found = pr_patterns_find(filter, matcher, &key, 1, &scratch, &match);
+    if (match.slow_line > 0)
+        *slow = (struct slow_pattern){match.file, match.slow_line};
     if (found)
         change(r, pr_slice_from(key, r->enhanced.len + 1), match.value, arena);
     pr_matcher_free(matcher);
@@ -113,21 +115,23 @@ static bool apply(const struct pr_patterns *filter, struct pr_slice remote, stru
     return found;
 }
 
-void dlv_status_filters_apply(const struct status_filters *f, const struct pr_config *c, struct pr_slice routing_key,
-                              struct pr_slice remote, struct dlv_mail *m)
+struct slow_pattern dlv_status_filters_apply(const struct status_filters *f, const struct pr_config *c,
+                                             struct pr_slice routing_key, struct pr_slice remote, struct dlv_mail *m)
 {
     const struct pr_conf_route *route = f->by_file.count == 0 ? NULL : pr_config_route(c, routing_key);
+    struct slow_pattern slow = {0};
     if (route == NULL)
-        return;
+        return slow;
     const struct pr_conf_names files = pr_route_status_filter(c, route);
     for (struct dlv_result *r = m->results; r < m->results + m->group->n_rcpts; r++) {
         enum mail_outcome before = r->outcome;
         for (size_t i = 0; i < files.n; i++) {
             const struct pr_patterns *patterns = pr_map_get_str(&f->by_file, pr_slice_str(files.names[i]));
-            if (patterns != NULL && apply(patterns, remote, r, m->arena))
+            if (patterns != NULL && apply(patterns, remote, r, m->arena, &slow))
                 break;
         }
         if (r->outcome == MAIL_OUTCOME_PERM && before != r->outcome) /* the next message gets its own attempt at once */
             m->scope = PR_MIN(m->scope, MAIL_SCOPE_MESSAGE);
     }
+    return slow;
 }

@@ -12,12 +12,18 @@ struct status_filters {
     struct pr_map by_file;
 };
 
+/* One that reached the limits of matching, and did not count. line 0: none did. */
+struct slow_pattern {
+    const char *file;
+    unsigned line;
+};
+
 /* Files and lines that cannot be used are left out, and appended to `faults`. */
 void dlv_status_filters_read(struct status_filters *f, const struct pr_config *c, struct pr_buf *faults);
 void dlv_status_filters_fini(struct status_filters *f);
 /* Changes the results in m. remote: "mx.example [192.0.2.1]". A value that is no failure status with a text is ignored.
  */
-void dlv_status_filters_apply(const struct status_filters *f, const struct pr_config *c, struct pr_slice routing_key,
-                              struct pr_slice remote, struct dlv_mail *m);
+struct slow_pattern dlv_status_filters_apply(const struct status_filters *f, const struct pr_config *c,
+                                             struct pr_slice routing_key, struct pr_slice remote, struct dlv_mail *m);
 
 #endif

@@ -253,6 +253,16 @@ def test_status_filters_are_checked_and_read_again(box):
     assert b"Status: 5.2.2" in bounce and b"450 4.2.2 full" in bounce
 
 
+def test_a_slow_status_filter_is_skipped_and_logged(box):
+    file = Path(box.dir, "statuses")
+    file.write_text("/(x+x+)+$/ 5.0.0 never\n/^4(.2.2 .*)/ 5$1\n")
+    box.sink.rules["rcpt"] = lambda _, to: "450 4.2.2 " + "x" * 60 if to.startswith("full") else None
+    box.start(config={"delivery": {"status_filter": [str(file)]}})
+    box.submit("full@dest.example")
+    assert b"Status: 5.2.2" in box.sink.one("sender@src.example").content
+    box.log("deliverer").wait("status_filter_slow", file=file, line=1)
+
+
 def test_recipient_domains_apply_to_requeued_mail_and_bounces(box):
     relay = box.new_sink(host=box.host(), rules={"rcpt": lambda _, to: "550 5.1.1 unknown" if to.startswith("gone") else None})
     box.start(config={"routes": [{"domain": "transport:some", "via": f"[{relay.host}]:{relay.port}", "senders": ["src.example", "<>"],
