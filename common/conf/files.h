@@ -22,6 +22,8 @@ PR_MUST_USE int pr_config_load_draft(const char *path, const struct pr_conf_draf
 
 /* The file that gives the setting, borrowed from c; NULL: none does. element: as for pr_config_where. */
 const char *pr_config_file_of(const struct pr_config *c, const char *setting, const void *element);
+/* NULL: there is none. */
+const char *pr_config_main_file(const struct pr_config *c);
 /* Appends the name of the file in which a setting has to be changed: the one that gives it, or else the first one. The
  * files may have errors. PR_EINVAL: several give it. */
 PR_MUST_USE int pr_config_file_for(const char *path, const char *setting, struct pr_buf *out);

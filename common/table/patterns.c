@@ -5,6 +5,7 @@
 
 #include "common/base/array.h"
 #include "common/base/assert.h"
+#include "common/base/text.h"
 #include "common/table/blocks.h"
 #include "common/table/posix.h"
 
@@ -210,7 +211,10 @@ static void warn_of_other_syntax(const struct pr_patterns *s, unsigned line, str
 static const char *parse_pattern(const struct pr_patterns *s, struct pr_slice rest, struct pattern *ret, char text[static 160])
 {
     struct written one, two = {0};
+    struct pr_text_fault fault;
     const char *why = take_pattern(&rest, &one);
+    if (why == NULL && pr_text_check(one.flags, one.flags, &fault) != 0)
+        why = memcpy(text, fault.text, strlen(fault.text) + 1);
     if (why == NULL && pr_slice_starts(rest, PR_SLICE_LIT("!")))
         why = s->posix ? take_pattern(&rest, &two) : "PCRE has no second pattern: " FOR_POSIX;
     if (why == NULL)

@@ -17,6 +17,8 @@ const char *pr_config_file_of(const struct pr_config *c, const char *setting, co
     return o == NULL ? NULL : file_of(c, o);
 }
 
+const char *pr_config_main_file(const struct pr_config *c) { return conf_impl(c)->file; }
+
 static bool write_place(const struct pr_config *c, const struct conf_item *item, const void *element, struct pr_buf *out)
 {
     const struct conf_impl *impl = conf_impl(c);

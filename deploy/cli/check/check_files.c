@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "common/base/scan.h"
+#include "common/conf/files.h"
 #include "common/filter/access/access.h"
 #include "common/auth/login.h"
 #include "common/base/text.h"
@@ -288,7 +289,7 @@ void cli_finding_at(const struct pr_config *c, const char *setting, const void *
     va_end(ap);
     if (pr_config_where(c, setting, element, &where))
         split_place(pr_buf_slice(&where), &file, &line);
-    pr_conf_errors_add(e, severity, pr_buf_cstr(&file), line, pr_buf_slice(&text));
+    pr_conf_errors_add(e, severity, file.len > 0 ? pr_buf_cstr(&file) : pr_config_main_file(c), line, pr_buf_slice(&text));
     pr_buf_fini(&text);
     pr_buf_fini(&where);
     pr_buf_fini(&file);

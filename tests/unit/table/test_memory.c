@@ -143,6 +143,7 @@ static void test_wrong_lines(void **state)
     notes(PR_TABLE_PCRE, "/a b", "no end");
     notes(PR_TABLE_PCRE, "/(/ x", "parenthesis");
     notes(PR_TABLE_PCRE, "/a/q x", "unknown flag");
+    notes(PR_TABLE_PCRE, "/a/\xc2\xa0x", "no-break space");
     notes(PR_TABLE_PCRE, "/a/ $1", "does not have");
     notes(PR_TABLE_PCRE, "/(a)/ $x", "write $$");
     notes(PR_TABLE_PCRE, "/(a)/ ${1", "write $$");
