@@ -58,7 +58,7 @@ enum dm_tls { DM_TLS_OK, DM_TLS_FAILED, DM_TLS_PLAIN, DM_TLS_RESUMED };
 enum dm_unpacked { DM_UNPACKED_OK, DM_UNPACKED_BY_SHARD, DM_UNPACKED_FAILED };
 enum dm_drop { DM_DROP_DECODE, DM_DROP_UNEXPECTED, DM_DROP_NOT_CONNECTED, DM_DROP_LOST };
 /* Signed, or the reason why not: not submitted here; From names no domain; the domain has no key; a large message
- * accepted before there were keys; an unusable key; a header that cannot be signed; an error in the library. The last
+ * whose body has no hash; an unusable key; a header that cannot be signed; an error in the library. The last
  * three are failures. */
 enum dm_dkim {
     DM_DKIM_SIGNED,

@@ -109,7 +109,7 @@ static enum fetch_pass first_pass(const struct dlv_worker *w, const struct job *
         return FETCH_LOOK;
     /* The ingress hashed the body as it arrived; one that rules or a conversion may change needs a new hash. */
     bool changes = job->coder != NULL || (job->checked && job->n_chunks > 1);
-    bool lacks = job->domain != NULL && job->n_chunks > 1 && job->envelope.body_hash.len == 0;
+    bool lacks = (job->domain != NULL || job->envelope.submitted) && job->n_chunks > 1 && job->envelope.body_hash.len == 0;
     bool hashes = (changes || lacks) && !job->hashed && !job->sealed && dlv_signing_may_sign(w->set->signing, job->domain) &&
                   (job->envelope.submitted || job->envelope.verified.len > 0);
     return hashes ? FETCH_HASH : FETCH_SEND;

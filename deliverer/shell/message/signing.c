@@ -453,7 +453,6 @@ static struct dlv_signing_outcome sign(struct work *w, struct dlv_kept *kept, st
     choose_service(w);
     if (author.result != DM_DKIM_SIGNED && w->service == NULL)
         return author;
-    /* A large message that was accepted before there were keys has no hash. */
     if (!find_hash(w, end))
         return w->stored == NULL ? unsigned_(DM_DKIM_UNHASHED) : failure(w, DM_DKIM_UNHASHED, false, "the body could not be hashed");
     size_t before = out->len;

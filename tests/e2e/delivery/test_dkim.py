@@ -534,19 +534,20 @@ def test_header_too_large_to_sign(box):
 
 
 def test_keys_come_later(box):
-    """A large message that was accepted before there were keys is sent unsigned; the next one is signed."""
+    """A large message that was accepted before there were keys is signed too, although the ingress has not hashed it."""
     keys = Keys(box)
     keys.new("e1", type_="ed25519")
     box.sink.rules["mail"] = ["451 4.3.0 later"]
-    box.start(config={"queue": {"retry": ["2s"], "retry_jitter": "0%"}})
+    box.start(config={"queue": {"retry": ["1h"]}})
     box.submit("before@dest.example", content=mail("x", "hello\r\n" * 50000))
     wait_until(lambda: box.log("deliverer").events("delivery", rcpt="before@dest.example", status="deferred"), 20, "deferred")
     box.write_config(keys.config())
     for role in ("deliverer", "ingress"):
         box.processes[role].signal(1)
         wait_until(lambda: box.admin(role).metrics().sum("postrider_config_reloads_total", result="ok") >= 1, 10, "reloaded")
-    assert not signatures(box.sink.one("before@dest.example", timeout=30).content)
-    assert box.admin("deliverer").metrics().sum("postrider_dkim_messages_total", result="unhashed") == 1
+    wait_until(lambda: box.messages(state="scheduled"))
+    Cli(box).ok("queue", "flush", "dest.example")
+    verified_by_dkimpy(keys, box.sink.one("before@dest.example", timeout=30).content, 1)
     box.submit("after@dest.example", content=mail("x", "hello\r\n" * 50000))
     assert len(signatures(box.sink.one("after@dest.example").content)) == 1
 
