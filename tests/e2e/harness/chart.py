@@ -11,6 +11,7 @@ from .admin import Admin
 from .box import ROOT, Process, program, root_option, sanitizer_env
 from .ports import free_port
 from .stateful_set import StatefulSet
+from .texts import replaced
 from .wait import wait_until
 
 CHART = f"{ROOT}/deploy/helm/postrider"
@@ -150,10 +151,9 @@ class Release:
         text = text.replace(f"- tcp://{service}:7101", "\n  ".join(f"- tcp://{host}:7101" for host in self.hosts.values()))
         text = text.replace("stateful_set: https://kubernetes.default.svc", f"service_account: {self.set.account}\n  stateful_set: https://{self.set.host}")
         assert "kubernetes.default" not in text
-        for old, new in (("/backup", f"{self.dir}/volume"), (f"{self.FULL}-ingress:25", f"127.0.0.1:{self.ports[2525]}"), ("/etc/postrider/", f"{root}/"), ("/var/lib/postrider", f"{root}/data"), ("/run/postrider", f"{root}/run"),
-                         (f"[{self.FULL}-test.post.svc.cluster.local]:2500", f"[127.0.0.1]:{self.sink}"), ("[::]", self.hosts.get(pod, "127.0.0.1")),
-                         (":7101", f":{self.bus}"), *((f":{a}", f":{b}") for a, b in self.ports.items())):
-            text = text.replace(old, new)
+        text = replaced(text, (("/backup", f"{self.dir}/volume"), (f"{self.FULL}-ingress:25", f"127.0.0.1:{self.ports[2525]}"), ("/etc/postrider/", f"{root}/"), ("/var/lib/postrider", f"{root}/data"), ("/run/postrider", f"{root}/run"),
+                               (f"[{self.FULL}-test.post.svc.cluster.local]:2500", f"[127.0.0.1]:{self.sink}"), ("[::]", self.hosts.get(pod, "127.0.0.1")),
+                               (":7101", f":{self.bus}"), *((f":{a}", f":{b}") for a, b in self.ports.items())))
         text = re.sub(rf"({self.FULL}-scheduler-\d)\.{self.FULL}-scheduler\.post\.svc", lambda m: self.hosts[m[1]], text)
         text = text.replace(service, self.hosts[self.SCHEDULERS[0]])
         if pod in self.hosts:  # by the name of the machine, and by the environment

@@ -8,6 +8,7 @@ import threading
 
 from .box import ROOT, die_with_parent
 from .ports import free_port
+from .texts import replaced
 from .wait import wait_until
 
 EXAMPLES = os.path.join(ROOT, "deploy", "examples", "egress")
@@ -17,10 +18,9 @@ def example(name, changes):
     """A file of the examples, with this machine's addresses."""
     with open(os.path.join(EXAMPLES, name), encoding="utf-8") as f:
         text = f.read()
-    for old, new in changes:
+    for old, _ in changes:
         assert old in text, old
-        text = text.replace(old, new)
-    return text
+    return replaced(text, changes)
 
 
 class Program:
