@@ -333,7 +333,7 @@ def test_a_dead_scheduler_is_not_good(overview, shared):
     assert "Good" not in overview.text("#strip") and "asks again by itself" in overview.text("#trouble")
     shot(overview, "silent")
     shared.processes["scheduler"].start()
-    shared.wait_ready(["scheduler"])
+    shared.wait_ready()
     overview.wait("document.querySelector('#trouble').hidden && !document.querySelector('#strip').innerText.includes('No answer')")
     overview.said.clear()  # the browser's own lines about it
 
