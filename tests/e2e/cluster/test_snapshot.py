@@ -15,7 +15,8 @@ from harness.load import ACCEPTED, Load
 from harness.oracle import Oracle
 from harness.wait import wait_until
 
-DEFERRED = {"queue": {"shards": 2, "retry": ["1h"]}, "log": {"level": "info"}}
+# Mail that a deliverer had at the moment of the backup waits for hold_time.
+DEFERRED = {"queue": {"shards": 2, "retry": ["1h"], "hold_time": "10s"}, "log": {"level": "info"}}
 
 
 def parts(path):
