@@ -241,7 +241,8 @@ def test_a_tenant_changes_what_is_its_own(c):
         found, cursor = found + [(e["address"], e["tenant"]) for e in page["suppressions"]], page["next"]
     assert sorted(found) == [("innocuous@gone.example", "other"), ("mine@gone.example", "other")]
     assert t.call("GET", "/api/v1/suppressions?cursor=" + "01" * 40)[0] == 400
-    assert any(e["who"].startswith("tenant other (credential") for p in c.nodes.values() for e in p.log.events("audit", act="suppress"))
+    wait_until(lambda: any(e["who"].startswith("tenant other (credential")
+                           for p in c.nodes.values() for e in p.log.events("audit", act="suppress")))
     assert not any(secret[-40:] in p.log.text() for p in c.processes.values() for secret in (t.secret, t.hook_secret))
 
 

@@ -59,8 +59,7 @@ def test_mail_flows(secured):
     for role in ROLES:
         assert refused(secured, "unknown_key", role) == 0
         assert secured.admin(role).metrics().sum("postrider_bus_refused_total") == 0
-    up = secured.log("scheduler").events("lane_up")
-    assert {e["node"].split("/")[0] for e in up} == {"edge-1", "out-1"}
+    wait_until(lambda: {e["node"].split("/")[0] for e in secured.log("scheduler").events("lane_up")} == {"edge-1", "out-1"})
 
 
 def test_a_lane_is_let_in_later(secured):

@@ -54,6 +54,7 @@ def test_the_leaders_clock_jumps():
         clock.ahead(8)
         stays(lambda: nothing_has_ended(c.admin(odd)), 3)
         wait_until(lambda: any("ahead of the other nodes" in text for text in wrong_clock(c.admin(odd))))
+        c.log(odd).wait("problem", kind="clock_wrong")
         assert [name for name in c.nodes if c.log(name).events("problem", kind="clock_wrong")] == [odd]
         clock.ahead(0)
         wait_until(lambda: not wrong_clock(c.admin(odd)))

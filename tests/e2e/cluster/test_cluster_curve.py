@@ -138,7 +138,7 @@ def test_the_key_of_a_node_is_lost(cluster):
     cluster.wait_ready(everybody)
     wait_until(lambda: heard(cluster, "queue-3"), 60, "still a member")
     for name in everybody:
-        assert cluster.log(name).events("value_unreadable", setting="cluster.nodes[].key"), name
+        assert cluster.log(name).wait("value_unreadable", setting="cluster.nodes[].key"), name
     for i in range(10):
         cluster.submit(f"u{i}@dest.example")
     wait_until(lambda: len(cluster.sink.transactions) == 10, 60, "all mail arrives")

@@ -75,7 +75,7 @@ def test_mail_finds_the_one_deliverer_that_can_connect():
         for domain in domains:
             c.submit(f"r@{domain}")
         c.sink.wait(n=len(domains))
-        assert any(c.log(name).events("connection_failed") for name in blocked)
+        wait_until(lambda: any(c.log(name).events("connection_failed") for name in blocked))
     finally:
         c.close()
 

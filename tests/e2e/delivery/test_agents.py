@@ -358,7 +358,7 @@ def test_retry_after(site):
         first, second = wait_until(lambda: len(found := posts(f"{code}-wait2@calm.example")) > 1 and found[:2], 60)
         assert second - first >= 2
     for id_ in ids:
-        Cli(site).ok("msg", "delete", id_)
+        Cli(site).delete(id_)
     assert "HTTP status 429, retry after 3600 s: one" in waits(site, site.submit("429-wait86400@busy.example"))
     held = site.submit("200-held@busy.example")
     gone(site, site.submit("200@calm.example"))

@@ -142,7 +142,7 @@ def test_down_and_back(box):
     assert {d["state"] for d in box.api.get("/api/v1/destinations")} == {"normal"}
     with closing(microsocks("127.0.7.8", port=port)):
         assert box.sink.one("waits@dest.example", timeout=60).session.peer[0] == "127.0.7.8"
-    assert box.log("deliverer").events("proxy_back", source="far")
+    assert box.log("deliverer").wait("proxy_back", source="far")
 
 
 def test_one_message_finds_out(box):
@@ -155,7 +155,7 @@ def test_one_message_finds_out(box):
     log = box.log("deliverer")
     log.wait("proxy_failed")
     wait_until(lambda: box.api.get("/api/v1/destinations/dest.example")["ready"] >= 99, 30, "all but one could go at once")
-    assert len(log.events("delivery", status="deferred")) == 1
+    assert len(log.wait("delivery", status="deferred")) == 1
 
 
 CONNECT_S = 2

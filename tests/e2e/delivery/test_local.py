@@ -389,7 +389,7 @@ def test_orders_come_from_the_deliverer_only(site):
     with socket.socket(socket.AF_UNIX) as s:
         s.connect(site.socket)
         assert s.recv(100) == b""
-    assert "local_order_refused uid=0" in site.agent.log.text()
+    wait_until(lambda: "local_order_refused uid=0" in site.agent.log.text())
 
 
 @pytest.mark.parametrize("file, owner, mode, code", [("main", "root", 0o640, 0), ("main", DAEMONS, 0o600, 78),

@@ -77,9 +77,10 @@ def test_mail_goes(w, name, result):
     """None of these hosts would pass an enforced policy."""
     assert w.send(f"user@{name}.example")["status"] == "delivered"
     assert bool(w.sinks[name].one().session.tls) == (name != "testing-plain")
+    w.box.log("deliverer").wait("delivery", dest=f"{name}.example")
     assert [r["result"] for r in w.box.log("deliverer").events("tls_policy_failed", domain=f"{name}.example")] == [result] * bool(result)
     if name == "private":
-        assert "refused_networks" in w.box.log("deliverer").events("mta_sts_failed", domain="private.example")[0]["reason"]
+        assert "refused_networks" in w.box.log("deliverer").wait("mta_sts_failed", domain="private.example")[0]["reason"]
 
 
 def test_neighbour_at_the_same_host_is_not_affected(w):
@@ -159,7 +160,7 @@ def test_authorities_of_the_system_are_not_read_for_each_domain():
         before = octets_read()
         w.box.submit([f"user@{domain}" for domain in domains[1:]])
         wait_until(lambda: len(host.all()) == len(domains), 40, "all mail has come")
-        assert len(w.box.log("deliverer").events("mta_sts_failed")) == len(domains)
+        assert len(w.box.log("deliverer").wait("mta_sts_failed", len(domains))) == len(domains)
         assert octets_read() - before < len(domains) // 2 * os.path.getsize("/etc/ssl/certs/ca-certificates.crt")
     finally:
         w.close()

@@ -323,7 +323,7 @@ def test_mail_of_a_deleted_domain_stays(site):
         return site.log("deliverer").events("delivery", rcpt="stays@dest.example", status="deferred", enh="4.7.1")
 
     assert "no longer a verified domain" in wait_until(deferred, 30, poll=1)[0]["reply"]
-    Cli(site).ok("msg", "delete", site.messages()[0]["id"], "--yes")
+    Cli(site).delete(site.messages()[0]["id"])
 
 
 def test_mail_waits_for_its_key(site):

@@ -44,7 +44,7 @@ def assert_all_arrive(box, host, count):
     assert len({t.rcpts[0] for t in host.all()}) == len(host.all()) == count
     for t in host.all():
         assert t.content.endswith(large(int(t.rcpts[0].split(".")[1][1:]))), t.rcpts
-    assert {line["attempt"] for line in box.log("deliverer").events("delivery")} == {"1"}
+    assert {line["attempt"] for line in box.log("deliverer").wait("delivery", count)} == {"1"}
 
 
 def test_more_waits_than_a_lane_holds(one_lane, mx):

@@ -312,7 +312,7 @@ def test_those_that_hang_hold_up_nothing(feed):
         hook.rule = lambda post: 200
         box.write_config({"events": {"consumers": [hanging[0], feed.file()]}})
         box.restart("scheduler")
-        assert "stuck" in [r["consumer"] for r in box.log("scheduler").events("consumer_abandoned")]
+        box.log("scheduler").wait("consumer_abandoned", consumer="stuck")
         feed.caught_up("silent")
         feed.caught_up()
         assert len(hook.events()) == len(feed.written(4)) == 4

@@ -5,7 +5,7 @@ import pwd
 import subprocess
 
 from .box import program, sanitizer_env
-from .wait import patience
+from .wait import patience, wait_until
 
 
 class Cli:
@@ -25,6 +25,10 @@ class Cli:
         r = self.run(*words, **kw)
         assert r.returncode == 0, f"postrider {' '.join(words)}: {r.returncode}\n{r.stdout[-1500:]}\n{r.stderr[-1500:]}"
         return r.stdout
+
+    def delete(self, *which):
+        """Removes mail that a test leaves behind. A message cannot be deleted while a deliverer has it."""
+        wait_until(lambda: self.run("msg", "delete", "--yes", *which).returncode in (0, 3), 30, f"{which} deleted")
 
     def json(self, *words, **kw):
         return json.loads(self.ok(*words, "-o", "json", **kw))

@@ -25,7 +25,7 @@ class SharedQueue(Box):
         self.overrides = {}
         self.write_config()
         if self.messages():
-            Cli(self).run("msg", "delete", "--all", "--yes")
+            Cli(self).delete("--all")
             self.queue_empty()
         with self.sink.lock:
             self.sink.transactions.clear()

@@ -41,8 +41,8 @@ def busy(shared):
 @pytest.fixture
 def queue(shared, cli, busy):
     """An empty queue, then six deferred messages; returns their ids."""
-    if cli.run("msg", "delete", "--all", "--yes").returncode == 0:
-        shared.queue_empty()
+    cli.delete("--all")
+    shared.queue_empty()
     ids = [shared.submit(f"u{i}@{'held' if i < 4 else 'other'}.example", mail(f"cli {i}"), f"s{i}@src.example") for i in range(6)]
     wait_until(lambda: all(m["attempts"] >= 1 and m["state"] == "scheduled" for m in shared.messages()), 30, "all deferred")
     return ids
@@ -270,7 +270,7 @@ def test_nothing_matched_is_3(cli, queue):
 
 def test_flush(shared, cli):
     """`queue flush` sends deferred mail when its destination works again."""
-    cli.run("msg", "delete", "--all", "--yes")
+    cli.delete("--all")
     shared.dns.mx("back.example", (10, "m.back.example", "127.0.0.4"))
     for i in range(3):
         shared.submit(f"u{i}@back.example")

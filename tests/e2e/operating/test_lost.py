@@ -27,7 +27,7 @@ def test_admin_token(box):
     page = f"127.0.0.1:{free_port()}"
     box.start(config={"admin": {"dashboard": page, "loopback": "admin", "tokens": [{"name": "ops", "role": "admin", "token": "file:token"}]}})
     for r in ROLES:
-        said, = box.log(r).events("value_unreadable")
+        said, = box.log(r).wait("value_unreadable")
         assert (said["setting"], said["file"]) == ("admin.tokens[].token", path)
         assert "not found" in said["error"] and "nobody has access" in said["effect"] and "reload" in said["hint"]
     box.submit()
@@ -75,6 +75,7 @@ def test_mistakes(box):
     main = {"name": "main", "address": f"127.0.0.1:{box.listen_port}"}
     box.start(config={"hostname": "foo bar", "ingress": {"listeners": [main, {"name": "other", "address": "mail.example.com:25"}]}})
     for r in ROLES:
+        box.log(r).wait("started")
         said = {e["setting"]: e for e in box.log(r).events("value_invalid")}
         assert "not a host name" in said["hostname"]["error"] and "the machine's name" in said["hostname"]["effect"]
         assert "not opened" in said["ingress.listeners[].address"]["effect"]
@@ -106,7 +107,7 @@ def test_requeue_without_rewrite(box):
 def test_dkim_key_without_its_file(box):
     """Mail that the key signs waits; the rest leaves."""
     box.start(config={"queue": {"retry": ["1h"]}, "dkim": {"keys": [{"domain": "src.example", "selector": "s"}]}})
-    said, = box.log("deliverer").events("value_invalid")
+    said, = box.log("deliverer").wait("value_invalid")
     assert "has no key_file" in said["error"] and "waits" in said["effect"]
     waits = box.submit(sender="a@src.example")
     box.submit("near@dest.example", mail(sender="a@other.example"), "a@other.example")
@@ -147,7 +148,7 @@ def test_files_that_settings_name(box):
     box.sink.one("a@dest.example")
     assert box.log("deliverer").wait("delivery", rcpt="a@strict.example")[0]["status"] == "deferred"
     assert not strict.all()
-    assert box.log("ingress").events("http_off")
+    assert box.log("ingress").wait("http_off")
     for made, name in zip(tls.make(box.dir, "http.example"), names):
         os.rename(made, name)
     reload(box, "config_reloaded")

@@ -114,7 +114,7 @@ def test_stop_while_neighbours_are_silent(box):
         for c in clients.values():
             with c:
                 assert c.reply() == 421
-        assert len(box.log("ingress").events("check_abandoned")) == len(clients)
+        assert len(box.log("ingress").wait("check_abandoned", len(clients))) == len(clients)
     assert not box.messages()
 
 
@@ -122,7 +122,7 @@ def test_large_mail_with_little_memory(box):
     """A thread's share has no room to read ahead, so it asks for one chunk at a time."""
     box.start(roles=("scheduler", "ingress"))
     box.start(roles=("deliverer",), config={"memory": "64MiB", "delivery": {"threads": 9}})
-    assert box.log("deliverer").events("memory_budget", bytes=str(64 * MIB))
+    assert box.log("deliverer").wait("memory_budget", bytes=str(64 * MIB))
     body = "".join(f"line {i} of a large message\r\n" for i in range(40000))
     for i in range(3):
         box.submit(f"r{i}@dest.example", mail(body=body))

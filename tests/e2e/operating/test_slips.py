@@ -62,7 +62,7 @@ def test_flush_of_suspended_mail(box, cli):
     cli.ok("dest", "suspend", "busy.example")
     r = cli.run("queue", "flush", "busy.example")
     assert r.returncode == 0 and "1 suspension goes on" in r.stderr, r.stderr
-    cli.ok("msg", "delete", id_)
+    cli.delete(id_)
     cli.ok("dest", "resume", "busy.example")
 
 

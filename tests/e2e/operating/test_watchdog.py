@@ -40,7 +40,7 @@ def test_stuck_mail_is_reported(box):
     stays(lambda: [p["text"] for p in problems() if "dest.example from the source elsewhere is due" in p["text"]], 3)
     assert [p["kind"] for p in problems()] == ["mail_stuck"]
     assert box.api.metrics().sum("postrider_problems", kind="mail_stuck") == 1
-    assert len(box.log("scheduler").events("problem")) == 1
+    assert len(box.log("scheduler").wait("problem")) == 1
     assert "PROBLEM: scheduler" in cli.ok("status")
     assert "runbooks.md#mail-is-stuck" in cli.run("doctor").stdout
     if chromium() is not None:

@@ -240,7 +240,7 @@ def test_requeue(box):
     r = Cli(box).run("msg", "requeue", id_)
     assert r.returncode == 7 and "emil@old.example" in r.stderr
     assert [m["recipients"][0]["address"] for m in box.messages() if m["id"] == id_] == ["emil@old.example"]
-    Cli(box).ok("msg", "delete", id_)
+    Cli(box).delete(id_)
 
 
 def test_a_domain_that_is_added_to_a_table_or_removed():

@@ -38,6 +38,7 @@ def test_mailboxes_of_dovecot(box, mailboxes):
         assert ask(box, rcpt) == 250
     box.submit("alice@ours.example", mail("for alice"))
     wait_until(lambda: any(b"for alice" in m for m in mailboxes.mails("alice@ours.example")), 30, "mail for alice")
+    box.log("deliverer").wait("delivery", rcpt="alice@ours.example")
     assert len(asked(box, "alice@ours.example")) == 1  # the answer is remembered
     assert not mailboxes.mails("alice@ours.example")[0].startswith(b"Return-Path: <>")  # and no callout became a mail
     mailboxes.add("late@ours.example")
@@ -61,9 +62,11 @@ def test_an_old_refusal_is_asked_about_again(box, mailboxes):
 def test_answers_outlive_a_process(box, mailboxes):
     box.start(config={"ingress": {"own_domains": ["ours.example"]}, "routes": [{"domain": "ours.example", "via": "lmtp:unix:" + mailboxes.lmtp}]})
     assert ask(box, "alice@ours.example") == 250
+    wait_until(lambda: Cli(box).json("notes", "callout/"), 20, "the answer is stored")  # the ingress hears it before that
     box.restart("ingress", kill=True)
     box.restart("scheduler")
     wait_until(lambda: ask(box, "alice@ours.example") == 250, 30, "the scheduler")
+    box.stop()  # the log is complete
     assert len(asked(box, "alice@ours.example")) == 1
 
 

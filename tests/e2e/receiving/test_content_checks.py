@@ -52,7 +52,7 @@ def test_lines_change(box):
     assert header_of(t) == ["Subject: world hello", "X-From: a@src.example", "From: a@src.example", "X-Old: 2",
                             "Content-Type: multipart/mixed; boundary=b"]
     assert b"Received:" not in t.content and b"first line\r\nanother line\r\n" in t.content
-    events = [(e["action"], e["where"]) for e in box.log("ingress").events("content_check")]
+    events = [(e["action"], e["where"]) for e in box.log("ingress").wait("content_check", 6)]
     assert events == [("replace", "header"), ("prepend", "header"), ("strip", "header"), ("warn", "mime_header"), ("info", "body"),
                       ("replace", "body")]
     assert box.admin("ingress").metrics().sum("postrider_content_checks_total", action="replace") == 2
@@ -133,7 +133,7 @@ def test_files_change(box):
     send(box, b"Subject: bad\r\n\r\nx\r\n", end=550)
     rules(box, "header", "/^Subject: good/ REJECT\n/(/ REJECT\n")
     wait_until(lambda: box.log("ingress").events("files_reloaded"), 30, "read again")
-    assert "header:2" in box.log("ingress").events("checks_failed")[0]["error"]
+    assert "header:2" in box.log("ingress").wait("checks_failed")[0]["error"]
     send(box, b"Subject: bad\r\n\r\nx\r\n")
     send(box, b"Subject: good\r\n\r\nx\r\n", end=550)
     os.unlink(os.path.join(box.dir, "header"))
@@ -161,7 +161,7 @@ def test_on_the_way_out(box):
     header = rules(box, "out", "/^(X-Internal|Received):/ IGNORE\n/^Subject: (.*)/ REPLACE Subject: [list] $1\n/^From:/ REJECT\n")
     body = rules(box, "out-body", "/^secret/ IGNORE\n/^last/ REPLACE final\n")
     start(box, delivery={"checks": {"header": [header], "body": [body]}})
-    assert "arrives" in box.log("deliverer").events("checks_failed")[0]["error"]
+    assert "arrives" in box.log("deliverer").wait("checks_failed")[0]["error"]
     small = b"X-Internal: 1\r\nSubject: s\r\nFrom: a@src.example\r\n\r\nsecret\r\nlast\r\n"
     send(box, small)
     assert arrived(box)[0].content == b"Subject: [list] s\r\nFrom: a@src.example\r\n\r\nfinal\r\n"
@@ -170,7 +170,7 @@ def test_on_the_way_out(box):
     send(box, b"X-Internal: 2\r\n" + head + part + part + b"--b--\r\nlast\r\n")
     expected = (head + part + part + b"--b--\r\nlast\r\n").replace(b"secret\r\n", b"").replace(b"last", b"final").replace(b": l", b": [list] l")
     assert arrived(box, 2)[1].content == expected
-    assert {e["action"] for e in box.log("deliverer").events("content_check")} == {"replace"}
+    assert {e["action"] for e in box.log("deliverer").wait("content_check")} == {"replace"}
 
 
 POSTFIX_RULES = (r"""

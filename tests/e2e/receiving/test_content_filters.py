@@ -63,7 +63,7 @@ def test_a_rule_chooses_the_filter(box):
         with open(rules, "w", encoding="ascii") as out:
             out.write(f"/^Subject: check/ FILTER smtp-amavis:[127.0.0.1]:{f.port}\n/^Subject: other/ FILTER smtp:[127.0.0.1]:1\n")
         start(box, f.port, back, checks={"header": [rules]})
-        assert "no route leads to this filter" in box.log("ingress").events("checks_failed")[0]["error"]
+        assert "no route leads to this filter" in box.log("ingress").wait("checks_failed")[0]["error"]
         assert send(box) == 250
         assert b"X-Filtered" not in box.sink.one("a@dest.example").content
         assert send(box, ("b@dest.example",), b"Subject: check me\r\n\r\nx\r\n") == 250
@@ -78,7 +78,7 @@ def test_before_the_queue(box):
         reply = send(box)
         assert reply == 250
         assert b"X-Filtered" in box.sink.one("a@dest.example").content
-        assert box.log("ingress").events("accepted", id=queue_id(reply))  # the id that the message has now
+        assert box.log("ingress").wait("accepted", id=queue_id(reply))  # the id that the message has now
         big = MAIL + b"0123456789012345678901234567890123456789\r\n" * 50000
         assert send(box, ("big@dest.example",), big) == 250
         assert box.sink.one("big@dest.example").content.endswith(big)

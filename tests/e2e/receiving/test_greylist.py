@@ -32,7 +32,7 @@ def reply_to(port, client, sender="a@src.example", to=OURS):
 
 @pytest.fixture(scope="module")
 def grey():
-    b = Box("greylist")
+    b = Box("greylist", {"ingress": {"threads": 1}})  # other threads hear of a client a moment later
     b.start(["scheduler", "ingress"], config=config(b.listen_port))
     yield b
     b.close()
@@ -49,7 +49,7 @@ def test_waits_and_passes(grey):
     wait_until(lambda: reply_to(port, "192.0.2.99") == 250, 20, "it passes")
     assert reply_to(port, "192.0.2.1") == 250
     assert reply_to(port, "198.51.100.1") == 450
-    assert "greylist_passed" in grey.log("ingress").text()
+    grey.log("ingress").wait("greylist_passed")
 
 
 def test_client_that_passes_often(grey):

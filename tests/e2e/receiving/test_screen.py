@@ -29,6 +29,7 @@ class Screen(Box):
         self.start(["scheduler", "ingress"], config={
             "tables": [{"name": "clients", "type": "cidr", "entries": [DENIED + "/32 reject", PERMITTED + "/32 permit"]}],
             "ingress": {
+                "threads": 1,  # these clients return within a millisecond, before another thread has heard of them
                 "own_domains": ["ours.example"],
                 "listeners": [{"name": "main", "address": f"127.0.0.1:{self.listen_port}", "screen": True, **listener}],
                 "dnsbl": [{"zone": "bl.example"}, {"zone": "wl.example", "lists": "good"}],
@@ -93,7 +94,7 @@ def test_early_talker(screen):
             assert c.reply() == 250
             assert c.reply() == 250
             assert c.cmd(f"RCPT TO:<{OURS}>") == 550
-    assert "screen_failed" in screen.log("ingress").text()
+    screen.log("ingress").wait("screen_failed")
 
 
 def test_client_leaves(screen):

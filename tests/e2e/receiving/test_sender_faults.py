@@ -82,6 +82,7 @@ def test_warns_once_an_hour(shop):
     wait_until(lambda: {(DOMAIN, f) for f in ("spf", "dkim", "dmarc", "names")} <= set(faults(shop)) or not send(shop) == 250, 30, "all faults found")
     for _ in range(20):
         assert send(shop) == 250
+    shop.log("ingress").wait("sender_fault", domain=DOMAIN, fault="spf")
     lines = [line for line in logged(shop) if f"domain={DOMAIN}" in line]
     assert len(lines) == len({re.search(r"fault=(\w+)", line)[1] for line in lines}), lines
     assert any("v=spf1 ip4:192.0.2.10" in line for line in lines), lines

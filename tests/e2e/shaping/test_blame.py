@@ -135,7 +135,7 @@ def test_a_message_cannot_renew_its_back_off(box, domain):
     Cli(box).ok("msg", "retry", id_)
     wait_until(lambda: box.api.get(f"/api/v1/messages/{id_}")["attempts"] == 2, 20, "tried again")
     h.delivers("another")
-    assert len(box.log("scheduler").events("silence", rule="brief")) == 1
+    assert len(box.log("scheduler").wait("silence", rule="brief")) == 1
 
 
 def test_forged_forwarded_mail_does_not_stop_its_authors_own(box, domain):

@@ -89,7 +89,7 @@ def test_codes_leave_from_another_source(box):
     assert f"{name} refuses our source out1 until" in cli.ok("msg", "get", waiting[0])
     assert "source out1 until" in cli.ok("explain", "--to", f"x@{name}")
     # One event for all of them.
-    assert len(b.log("scheduler").events("silence", dest=name)) == 1
+    assert len(b.log("scheduler").wait("silence", dest=name)) == 1
     assert b.api.metrics().sum("postrider_silences", about="source") >= 1
 
 

@@ -96,4 +96,4 @@ def test_quota_of_a_customer(box, gmail):
     n, came = gmail.counts(), [m["recipients"][0] for m in gmail.messages()]
     assert n["refusals"] >= 1 and n["early"] <= 1, n
     assert max(i for i, to in enumerate(came) if to.startswith("calm")) < max(i for i, to in enumerate(came) if to.startswith("busy"))
-    assert {s["about"] for s in box.log("scheduler").events("silence")} == {"sender"}
+    assert {s["about"] for s in box.log("scheduler").wait("silence")} == {"sender"}

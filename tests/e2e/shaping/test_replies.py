@@ -28,7 +28,7 @@ def test_a_block_is_no_bounce_and_brings_silence(shared, mx, domain):
     wait_until(lambda: (d := destination(shared, domain))["ready"] + d["scheduled"] == 20, 10, "all wait")
     assert "S3150" in str(destination(shared, domain))
     assert len(asked) == 1 and not shared.sink.all(back)
-    assert shared.log("deliverer").events("delivery", rule="microsoft-blocked")
+    assert shared.log("deliverer").wait("delivery", rule="microsoft-blocked")
     open_.append(True)
     Cli(shared).ok("queue", "flush", domain)
     wait_until(lambda: len(hosts[0].all()) == 20, 30, "all delivered")

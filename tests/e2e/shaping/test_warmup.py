@@ -95,7 +95,7 @@ def test_a_complaint_stops_the_growth(warming):
     assert REFUSAL in said and budget(b, "new")["paused"] is None
     assert "the same, because of: " + REFUSAL in Cli(b).run("sources").stdout
     wait_until(lambda: b.api.metrics().sum("postrider_warmup_paused") == 1, 20, "the metric")
-    assert [e for e in b.log("scheduler").events("warmup_paused") if e["source"] == "new"]
+    b.log("scheduler").wait("warmup_paused", source="new")
 
 
 @pytest.mark.deadline(240)

@@ -26,7 +26,7 @@ def test_a_missing_file_of_users_keeps_nobodys_mail_away():
                 return int(c.cmd("AUTH PLAIN " + plain("ann", "secret words")).code)
 
         assert login() == 454  # the password cannot be checked, so the reply is temporary
-        assert b.log("ingress").events("users_failed") and b.log("ingress").events("tokens_failed")
+        assert b.log("ingress").wait("users_failed") and b.log("ingress").wait("tokens_failed")
         add(b, users, "ann", "secret words")
         with open(users, "ab") as f:
             f.write(b"old:$1$abcdefgh$Ln2ZIRGeNDHbb5lPUBLXn1\r\n")
@@ -47,7 +47,7 @@ def test_no_token_is_called_wrong_while_none_is_known():
         b.start(config={"ingress": {"http": {"address": f"127.0.0.1:{port}", "tokens": tokens}}})
         status, answer, headers = api.post(message)
         assert (status, answer["error"]["code"]) == (503, "unavailable") and int(headers["Retry-After"]) > 0
-        assert "until the ingress can read the file" in b.log("ingress").events("tokens_failed")[0]["hint"]
+        assert "until the ingress can read the file" in b.log("ingress").wait("tokens_failed")[0]["hint"]
         assert Api(port, None).post(message)[0] == 401
         os.rename(tokens + ".away", tokens)
         wait_until(lambda: api.post(message)[0] == 200, 30, "the file is read")
@@ -71,7 +71,7 @@ def test_a_broken_certificate_closes_no_other_port():
             {"name": "main", "address": f"127.0.0.1:{b.listen_port}", "tls": files},
             {"name": "strict", "address": f"127.0.0.1:{port}", "tls": {**files, "mode": "required"}},
             {"name": "subs", "kind": "submissions", "address": f"127.0.0.1:{subs}", "tls": files, "auth": "off"}]}})
-        assert b.log("ingress").events("certificate_failed")
+        assert b.log("ingress").wait("certificate_failed")
         b.submit("a@dest.example", mail(subject="m-clear"), "x@src.example")
         with b.smtp() as c:
             assert "STARTTLS" not in c.extensions
