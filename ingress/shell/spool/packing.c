@@ -48,6 +48,7 @@ bool ing_packing_pack(struct packing *p, struct pr_slice scope, struct pr_slice 
         return false;
     if (p->catalogue == NULL)
         p->catalogue = pr_catalogue_new(p->limit_bytes, pr_random_seed());
+    pr_catalogue_set_limit(p->catalogue, p->limit_bytes);
     enum pack_outcome outcome = pr_catalogue_pack(p->catalogue, scope, chunk, pr_clock_now().mono, &packed);
     pr_metric_inc1(p->metrics, IM_PACK_CHUNKS, outcome);
     pr_metric_add(p->metrics, IM_PACK_BYTES, outcome, 0, 0, (int64_t)chunk.len);

@@ -808,6 +808,7 @@ static void packing_follows_the_configuration(void **state)
     ing_spool_set_config(b->spool, b->config);
     send_letters(b, 6, "a", 0);
     assert_int_equal(b->node->n_packed, 2);
+    ing_spool_tick(b->spool);
     b->config->queue.compression = true;
     ing_spool_set_config(b->spool, b->config);
     send_letters(b, 9, "a", 0);
