@@ -192,6 +192,20 @@ def test_a_site_keeps_required_tls_below_a_provider_without(box):
     assert [tls_mode(box, config, f"{name}.a.example") for name in ("bank", "other")] == ["verified", "none"]
 
 
+def test_a_provider_keeps_required_tls_before_a_wider_one(box):
+    lines = ["[default]", "enable_tls = 'Required'",
+             "[provider.bank]", "match = [{DomainSuffix = 'bank.a.example'}]", "enable_tls = 'Required'",
+             "[provider.old]", "match = [{DomainSuffix = '.a.example'}]", "enable_tls = 'Disabled'"]
+    items, config = migrate(box, "kumomta", {"a.toml": "\n".join(lines)}, 0)
+    assert tls_mode(box, config, "bank.a.example") == "verified"
+    assert {item["result"] for item in items if item["name"] == "enable_tls"} == {"carried_over"}
+
+
+def test_blocks_that_disagree_keep_required_tls(box):
+    items, config = migrate(box, "powermta", domains(("a.example", "require-starttls yes"), ("a.example", "require-starttls no")), 7)
+    assert impossible(items) == [5] and tls_mode(box, config, "a.example") == "required"
+
+
 def test_a_domain_can_bypass_the_smarthost(box):
     _, config = migrate(box, "powermta", domains(("a.example", "route a.example"), ("*", "smtp-hosts relay.example")), 0)
     assert {r["domain"]: r["via"] for r in config["routes"]} == {"*": "[relay.example]:25", "a.example": "mx"}

@@ -53,7 +53,8 @@ void cli_directive_settle(struct migration *m, struct directive *d, enum migrati
 {
     struct pr_buf text = {0};
     va_list ap;
-    if (d == NULL || (d->text != NULL && (result != MIGRATION_NOT_POSSIBLE || d->result == result)))
+    static const int weight[] = {[MIGRATION_NOT_NEEDED] = 0, [MIGRATION_CARRIED] = 1, [MIGRATION_NOT_POSSIBLE] = 2};
+    if (d == NULL || (d->text != NULL && weight[result] <= weight[d->result]))
         return;
     va_start(ap, fmt);
     pr_buf_vprintf(&text, fmt, ap);

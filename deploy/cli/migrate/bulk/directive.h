@@ -33,7 +33,7 @@ const char *cli_directive_value(const struct directive *parent, const char *name
          (d) = cli_directive_next((d)->next, name)) /* NOLINT(bugprone-macro-parentheses) */
 bool cli_directive_is_true(const struct directive *d);
 
-/* "Not possible" replaces another result; otherwise the first one stays. d may be NULL. */
+/* "Not possible" replaces "carried", and both replace "not needed"; otherwise the first one stays. d may be NULL. */
 void cli_directive_settle(struct migration *m, struct directive *d, enum migration_result result, const char *fmt, ...)
     PR_PRINTF(4, 5);
 /* Adds a line that cannot be read. */

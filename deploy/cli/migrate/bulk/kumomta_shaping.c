@@ -78,14 +78,11 @@ static void convert_automation(struct sending *s, struct directive *table, const
     CARRIED(s, trigger, "replies[].threshold, counted within the rule's duration");
 }
 
-/* Frees the scope. */
-static void convert_table(struct sending *s, struct directive *table, struct scope scope)
+static void convert_tls(struct sending *s, struct directive *table, const json_t *domains)
 {
     static const char *const theirs[] = {"Opportunistic", "OpportunisticInsecure", "Required", "RequiredInsecure",
                                          "Disabled"};
     static const char *const ours[] = {"opportunistic", "opportunistic", "verified", "required", "none"};
-    DIRECTIVES_EACH (d, table, NULL)
-        cli_sending_limit(s, d, &scope, kumomta_limits);
     DIRECTIVES_EACH (d, table, "enable_tls") {
         size_t i = pr_name_index(pr_slice_str(d->value), theirs, PR_ARRAY_LEN(theirs));
         const char *domain;
@@ -93,9 +90,17 @@ static void convert_table(struct sending *s, struct directive *table, struct sco
             NOT_POSSIBLE(s, d, "the value is unknown: see delivery.tls_policies");
             continue;
         }
-        STRINGS_EACH (domain, k, scope.domains)
+        STRINGS_EACH (domain, k, domains)
             cli_sending_tls(s, d, domain, ours[i]);
     }
+}
+
+/* Frees the scope. */
+static void convert_table(struct sending *s, struct directive *table, struct scope scope)
+{
+    DIRECTIVES_EACH (d, table, NULL)
+        cli_sending_limit(s, d, &scope, kumomta_limits);
+    convert_tls(s, table, scope.domains);
     DIRECTIVES_EACH (rule, cli_directive_find(table, "automation"), NULL) {
         rule->parent->whole = false;
         if (cli_sending_knows_hosts(s, rule, &scope))
@@ -162,6 +167,9 @@ void cli_kumomta_shaping(struct sending *s)
     cli_sending_count_by_site(s);
     DIRECTIVES_EACH (table, cli_directive_find(&s->root, "provider"), NULL)
         convert_provider(s, table);
+    /* One that needed no policy may now be covered by that of a later, wider one. */
+    DIRECTIVES_EACH (table, cli_directive_find(&s->root, "provider"), NULL)
+        convert_tls(s, table, json_object_get(cli_sending_provider(s, NULL, table->name, NULL), "domains"));
     DIRECTIVES_EACH (table, &s->root, NULL)
         if (table->kind == DIRECTIVE_BLOCK && strchr(table->name, '.') != NULL)
             convert_site(s, table);

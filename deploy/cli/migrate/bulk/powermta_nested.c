@@ -42,6 +42,12 @@ static void convert_tls(struct sending *s, const struct nested_domain *x)
     struct directive *use = x->use_tls, *require = x->require_tls;
     const char *inherited = cli_sending_tls_of(s, x->domain);
     bool required = require != NULL ? cli_directive_is_true(require) : strcmp(inherited, "required") == 0;
+    if (!required && strcmp(inherited, "required") == 0 &&
+        (strcmp(x->domain, "*") == 0 ||
+         cli_sending_entry(s, NULL, "delivery.tls_policies[].destination", x->domain) != NULL)) {
+        NOT_POSSIBLE(s, require, "an earlier block requires TLS for %s, and that stays: remove one of them", x->domain);
+        required = true;
+    }
     bool used = use != NULL ? cli_directive_is_true(use) : strcmp(inherited, "none") != 0;
     bool by_require = use == NULL || (required && require != NULL);
     cli_sending_tls(s, by_require ? require : use, x->domain, required ? "required" : used ? "opportunistic" : "none");
