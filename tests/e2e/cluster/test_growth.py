@@ -4,7 +4,6 @@ import datetime
 import itertools
 import os
 import subprocess
-import time
 
 import pytest
 from harness.box import Box
@@ -125,7 +124,6 @@ def test_one_three_nine_three(growth):
 
     books = g.load.stop()
     assert not [r for t in box.sink.all() for r in t.rcpts if r.endswith("@stopped.example") or r.startswith("listed@")]
-    resumed = time.time()
     g.cli.ok("dest", "resume", "stopped.example")
     listed = [r for r in books.records if r.rcpts == ["listed@a.example"]]
     books.records = [r for r in books.records if r not in listed]
@@ -135,9 +133,7 @@ def test_one_three_nine_three(growth):
     sent = [t for t in box.sink.all() if t.sender]
     assert not Oracle(books, sent).check()
     assert box.admin("deliverer").metrics().sum("postrider_delivery_decompressions_total", result="ok") > 0
-    assert all(b"DKIM-Signature:" in t.header for t in sent)
-    assert most_at_a_time([t for t in sent if t.started < resumed]) <= AT_SITE
-    assert most_at_a_time(sent) <= AT_SITE + 1  # the resumed domain has one of its own, until the shards have moved its mail
+    assert all(b"DKIM-Signature:" in t.header for t in sent) and most_at_a_time(sent) <= AT_SITE
     balance = box.api.get("/api/v1/balance")
     assert (balance["difference"], balance["missing_shards"]) == (0, [])
     accepted = {r.queue_id for r in books.records if r.outcome == ACCEPTED}

@@ -20,9 +20,9 @@ CONFIG = {"queue": {"hold_time": "20s", "retry": ["1s", "2s"], "retry_jitter": "
           "log": {"level": "info"},
           "ingress": {"timeouts": {"commit": "5s"}},
           "limits": [{"destination": "*", "connections": 8, "messages_per_connection": 20}]}
-# The deliverer's journal goes with the disk, so what it holds up to the commit of its results may come twice: with a quick host
-# up to ten jobs for each connection (scheduler/DESIGN.md, 3).
-IN_FLIGHT = 8 * 10
+# The deliverer's journal goes with the disk, so what it holds up to the commit of its results may come twice: a job under way
+# and two in hand for each connection.
+IN_FLIGHT = 8 * 3
 
 pytestmark = pytest.mark.skipif(bool(power.why_not()), reason=power.why_not() or "-")
 

@@ -196,7 +196,7 @@ def test_lifetime_of_the_null_sender(shared, dead):
     ids = [shared.submit(s.rcpt, sender=sender) for sender in ("", s.back)]
     life = [m["expiry_ms"] - m["arrival_ms"] for m in (shared.api.get(f"/api/v1/messages/{i}") for i in ids)]
     assert life == [9000, 8000]
-    Cli(shared).delete(*ids)
+    wait_until(lambda: Cli(shared).run("msg", "delete", *ids).returncode in (0, 3), 20, "not while it is being delivered")
 
 
 def test_report_that_cannot_be_delivered_is_dropped(shared, dead):

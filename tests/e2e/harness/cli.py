@@ -26,9 +26,10 @@ class Cli:
         assert r.returncode == 0, f"postrider {' '.join(words)}: {r.returncode}\n{r.stdout[-1500:]}\n{r.stderr[-1500:]}"
         return r.stdout
 
-    def delete(self, *which):
+    def delete(self, which):
         """Removes mail that a test leaves behind. A message cannot be deleted while a deliverer has it."""
-        wait_until(lambda: self.run("msg", "delete", "--yes", *which).returncode in (0, 3), 30, f"{which} deleted")
+        done = (0, 3) if which == "--all" else (0,)  # the queue may be empty, but a named message must exist
+        wait_until(lambda: self.run("msg", "delete", "--yes", which).returncode in done, 30, f"{which} deleted")
 
     def json(self, *words, **kw):
         return json.loads(self.ok(*words, "-o", "json", **kw))

@@ -32,7 +32,7 @@ def reply_to(port, client, sender="a@src.example", to=OURS):
 
 @pytest.fixture(scope="module")
 def grey():
-    b = Box("greylist", {"ingress": {"threads": 1}})  # other threads hear of a client a moment later
+    b = Box("greylist")
     b.start(["scheduler", "ingress"], config=config(b.listen_port))
     yield b
     b.close()

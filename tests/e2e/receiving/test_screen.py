@@ -29,7 +29,6 @@ class Screen(Box):
         self.start(["scheduler", "ingress"], config={
             "tables": [{"name": "clients", "type": "cidr", "entries": [DENIED + "/32 reject", PERMITTED + "/32 permit"]}],
             "ingress": {
-                "threads": 1,  # these clients return within a millisecond, before another thread has heard of them
                 "own_domains": ["ours.example"],
                 "listeners": [{"name": "main", "address": f"127.0.0.1:{self.listen_port}", "screen": True, **listener}],
                 "dnsbl": [{"zone": "bl.example"}, {"zone": "wl.example", "lists": "good"}],
@@ -63,9 +62,9 @@ def screen():
 def test_stranger_waits_once(screen):
     greeting, rcpt = screen.meet("198.51.100.1")
     assert len(greeting.lines) == 2 and rcpt == 250
+    wait_until(lambda: "screen/198.51.100.1 " in Cli(screen).ok("notes", "screen/"), 20, "it is remembered")
     greeting, rcpt = screen.meet("198.51.100.1")
     assert len(greeting.lines) == 1 and rcpt == 250
-    wait_until(lambda: "screen/198.51.100.1 " in Cli(screen).ok("notes", "screen/"), 20, "it is remembered")
 
 
 @pytest.mark.parametrize("client", [PERMITTED, TRUSTED, GOOD])
@@ -170,6 +169,7 @@ def test_dialogue():
     b = Screen("dialogue", commands="drop", bare_newlines="enforce", pipelining="enforce", greet_wait="0")
     try:
         assert b.meet("198.51.100.1")[1] == 450
+        wait_until(lambda: "screen/198.51.100.1 " in Cli(b).ok("notes", "screen/"), 20, "it is remembered")
         assert b.meet("198.51.100.1")[1] == 250
         with b.client("198.51.100.2") as c:
             assert c.reply() == 220

@@ -15,7 +15,7 @@ SECRET = "a-long-secret"
 
 @pytest.fixture(scope="module")
 def box():
-    b = Box("shares", {"queue": {"shards": 1}})  # of two, one would go on sending while the other waits for the processor
+    b = Box("shares")
     users = os.path.join(b.dir, "users")
     for login in ("news", "shop"):
         add(b, users, login, SECRET)
