@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   podSelector:
     matchLabels:
@@ -69,7 +69,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: ingress
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   podSelector:
     matchLabels:
@@ -97,7 +97,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: deliverer
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   podSelector:
     matchLabels:
@@ -151,7 +151,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: deliverer
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -169,7 +169,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: ingress
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -187,7 +187,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   maxUnavailable: 1
   # A scheduler that is not ready may still vote, so it too may go only while all the others are ready.
@@ -205,7 +205,7 @@ metadata:
   labels:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 automountServiceAccountToken: false
 ---
 apiVersion: v1
@@ -215,7 +215,7 @@ metadata:
   labels:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 data:
   postrider.yaml: |
     admin:
@@ -279,7 +279,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 rules:
   - {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [postrider-scheduler], verbs: [get]}
 ---
@@ -292,7 +292,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: postrider-scheduler}
 subjects:
   - {kind: ServiceAccount, name: postrider, namespace: postrider}
@@ -305,7 +305,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: ingress
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   externalTrafficPolicy: Local
   ports:
@@ -327,7 +327,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -351,7 +351,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   selector:
     app.kubernetes.io/name: postrider
@@ -368,7 +368,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: deliverer
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
   selector:
@@ -413,7 +413,7 @@ spec:
         - name: deliverer
           command: [postrider-deliverer, -c, /etc/postrider/config/postrider.yaml]
           
-          image: postrider:0.3.0
+          image: postrider:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -474,7 +474,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: ingress
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
   selector:
@@ -519,7 +519,7 @@ spec:
         - name: ingress
           command: [postrider-ingress, -c, /etc/postrider/config/postrider.yaml]
           
-          image: postrider:0.3.0
+          image: postrider:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -583,7 +583,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: ingress
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: postrider-ingress}
   minReplicas: 2
@@ -600,7 +600,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: scheduler
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   replicas: 3
   serviceName: postrider-scheduler
@@ -659,7 +659,7 @@ spec:
         - name: check
           command: [postrider, config, check]
           
-          image: postrider:0.3.0
+          image: postrider:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -698,7 +698,7 @@ spec:
         - name: scheduler
           command: [postrider-scheduler, -c, /etc/postrider/config/postrider.yaml]
           
-          image: postrider:0.3.0
+          image: postrider:0.4.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -886,7 +886,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/component: deliverer
-    app.kubernetes.io/version: "0.3.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   scaleTargetRef: {name: postrider-deliverer}
   minReplicaCount: 2
