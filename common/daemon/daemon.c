@@ -52,7 +52,7 @@ struct pr_daemon {
     struct pr_config *first; /* the configuration at the start: settings that need a restart still have its values */
     struct pr_log *log;
     uv_loop_t loop;
-    uv_signal_t sighup, sigterm, sigint;
+    uv_signal_t sighup, sigurg, sigterm, sigint;
     uv_timer_t close_wait;
     uv_timer_t rest; /* runs until a changed file has stopped changing; then it is read */
     struct pr_filewatch *watch; /* NULL: reload_on_change is off */
@@ -73,7 +73,8 @@ static void usage(FILE *f, const char *program)
                   "      --allow-root   run although started as root\n"
                   "      --version      print the version\n"
                   "  -h, --help         print this text\n"
-                  "SIGHUP reads the configuration again; SIGTERM stops in order, a second one at once.\n",
+                  "SIGHUP reads the configuration again; SIGTERM stops in order, a second one at once.\n"
+                  "SIGURG writes what waits for a batch, such as log lines.\n",
                   program);
 }
 
@@ -449,6 +450,15 @@ static void on_sighup(uv_signal_t *s, int signum)
     on_asked(&((struct pr_daemon *)s->data)->reload.asked);
 }
 
+static void on_sigurg(uv_signal_t *s, int signum)
+{
+    struct pr_daemon *d = s->data;
+    (void)signum;
+    if (d->ops->flush != NULL && !d->stopping && !d->stopped)
+        d->ops->flush(d->data);
+    pr_logfd_flush(d->log);
+}
+
 static void begin_stop(struct pr_daemon *d)
 {
     d->stopping = true;
@@ -504,6 +514,7 @@ static void run_loop(struct pr_daemon *d)
     pr_filewatch_stop(d->watch);
     d->watch = NULL;
     uv_close((uv_handle_t *)&d->sighup, NULL);
+    uv_close((uv_handle_t *)&d->sigurg, NULL);
     if (d->seat == NULL) {
         uv_close((uv_handle_t *)&d->sigterm, NULL);
         uv_close((uv_handle_t *)&d->sigint, NULL);
@@ -538,6 +549,7 @@ static int run(struct pr_daemon *d)
         return EXIT_FAILURE;
     }
     start_signal(d, &d->sighup, on_sighup, SIGHUP);
+    start_signal(d, &d->sigurg, on_sigurg, SIGURG); /* harmless to a process that does not handle it yet */
     pr_reload_start(&d->reload, &d->loop, on_asked, d);
     if (d->seat == NULL) {
         start_signal(d, &d->sigterm, on_stop_signal, SIGTERM);

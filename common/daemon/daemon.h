@@ -26,6 +26,8 @@ struct pr_daemon_ops {
     void (*stop)(struct pr_daemon *d, void *data);
     /* Settings that need a restart keep their values at a reload, unless this says otherwise (running.h). May be NULL. */
     bool (*unused)(void *data, const char *path);
+    /* SIGURG: start to write what waits for a batch. May be NULL. */
+    void (*flush)(void *data);
 };
 
 /* Runs until stopped; returns the exit code. Parses -c/--config FILE, --check, --version, --help. Refuses to run as root

@@ -287,6 +287,15 @@ void pr_logfd_configure(struct pr_log *log, enum pr_log_level level, enum pr_log
     pthread_mutex_unlock(&l->lock);
 }
 
+void pr_logfd_flush(struct pr_log *log)
+{
+    struct logfd *l = (struct logfd *)(void *)log;
+    pthread_mutex_lock(&l->lock);
+    l->urgent = l->pending.len > 0;
+    pthread_cond_signal(&l->wake);
+    pthread_mutex_unlock(&l->lock);
+}
+
 void pr_logfd_end(struct pr_log *log)
 {
     struct logfd *l = (struct logfd *)(void *)log;

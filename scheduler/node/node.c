@@ -339,6 +339,17 @@ static int reload(struct pr_daemon *d, struct pr_config *config, void *data)
     return 0;
 }
 
+static void flush(void *data)
+{
+    struct node *n = data;
+    REPLICAS_EACH (i, &n->replicas) {
+        struct sched_shard_post *item = pr_new(struct sched_shard_post);
+        item->kind = SHARD_POST_HURRY;
+        if (sched_replicas_post(&n->replicas, i, item) != 0)
+            sched_shard_post_free(item);
+    }
+}
+
 static void end(struct node *n)
 {
     release(n);
@@ -382,7 +393,8 @@ static void stop(struct pr_daemon *d, void *data)
 
 int sched_node_run(int argc, char **argv, struct pr_seat *seat)
 {
-    static const struct pr_daemon_ops ops = {.reader = PR_CONF_BY_SCHEDULER, .start = start, .reload = reload, .stop = stop};
+    static const struct pr_daemon_ops ops = {
+        .reader = PR_CONF_BY_SCHEDULER, .start = start, .reload = reload, .stop = stop, .flush = flush};
     struct node node = {.lock_fd = -1, .lock = PTHREAD_MUTEX_INITIALIZER, .rules_lock = PTHREAD_MUTEX_INITIALIZER};
     return pr_daemon_main(argc, argv, "postrider-scheduler", &ops, &node, seat);
 }

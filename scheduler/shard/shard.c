@@ -207,6 +207,10 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
             break;
         case SHARD_POST_WAKE:
             break;
+        case SHARD_POST_HURRY:
+            if (s->leading)
+                SHARD_EACH(hurry, s);
+            break;
         case SHARD_POST_CONNECT:
             sched_shard_raft_connect(s, p->options);
             break;

@@ -35,6 +35,7 @@ struct shard_batch {
     struct pr_list gathering; /* entries; the last one is open */
     size_t gathered_bytes;
     pr_mono refused_until; /* do not propose to the log before this time */
+    bool hurried;          /* in this turn no command waits for others */
     bool same_entry;       /* the next command must join the one before */
     size_t entry_room;     /* likely size of an entry, reserved so that it need not move while it grows */
     uint64_t last_id;
@@ -234,6 +235,9 @@ static pr_mono deadline(const struct shard *s)
  * this would repeat as long as there is a backlog, and the log could never free space. */
 void sched_shard_batch_flush(struct shard *s)
 {
+    if (s->batch->hurried && !pr_list_empty(&s->batch->gathering))
+        pr_list_entry(s->batch->gathering.prev, struct entry, link)->urgent = true;
+    s->batch->hurried = false;
     while (!pr_list_empty(&s->batch->gathering) && has_room(s) && pr_clock_now().mono.ms >= s->batch->refused_until.ms) {
         if (patient_entry(s) != NULL && pr_clock_now().mono.ms < deadline(s).ms)
             break;
@@ -259,4 +263,6 @@ void sched_shard_batch_lead(struct shard *s, void (*on_effect)(struct shard *s, 
 
 static void init(struct shard *s) { pr_list_init(&s->batch->gathering); }
 
-const struct shard_part sched_shard_batch_part = {SHARD_STATE(batch), .init = init, .deadline = deadline};
+static void hurry(struct shard *s) { s->batch->hurried = true; }
+
+const struct shard_part sched_shard_batch_part = {SHARD_STATE(batch), .init = init, .hurry = hurry, .deadline = deadline};

@@ -101,6 +101,12 @@ static pr_mono deadline(const struct shard *s)
     return n == NULL || pr_list_empty(&n->gathering) || !pr_list_empty(&n->proposed) ? PR_MONO_NEVER : n->due;
 }
 
+static void hurry(struct shard *s)
+{
+    if (s->notes != NULL)
+        s->notes->due = pr_clock_now().mono;
+}
+
 /* The proposed notes are applied, or lost. */
 static void proposal_ended(struct shard *s, void *data, int error)
 {
@@ -211,4 +217,4 @@ void sched_shard_note_forget(struct shard *s, struct admin_request *r)
     sched_shard_admin_finish(r, 0);
 }
 
-const struct shard_part sched_shard_notes_part = {.fini = end, .step_down = end, .turn = turn, .deadline = deadline};
+const struct shard_part sched_shard_notes_part = {.fini = end, .step_down = end, .hurry = hurry, .turn = turn, .deadline = deadline};

@@ -19,6 +19,7 @@ struct shard_part {
     void (*step_down)(struct shard *s);  /* the core has stopped; entries in flight fail later */
     void (*configure)(struct shard *s);  /* after a reload */
     void (*second)(struct shard *s);
+    void (*hurry)(struct shard *s);             /* what it gathers must go to the log in this turn */
     void (*turn)(struct shard *s);              /* at the end of each turn, before entries go to the log */
     pr_mono (*deadline)(const struct shard *s); /* when it needs the next turn */
     void (*lane_up)(struct shard *s, const struct lane_facts *lane); /* of a deliverer */

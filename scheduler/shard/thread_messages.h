@@ -49,6 +49,7 @@ enum shard_post_kind {
     SHARD_POST_HELD,  /* the gate wants these records stored */
     SHARD_POST_QUOTA, /* a frame of another shard on this node (common/wire/peer.h) */
     SHARD_POST_WAKE,  /* only causes a turn */
+    SHARD_POST_HURRY, /* commit what waits for a batch */
     SHARD_POST_CONNECT, /* a single machine has become a cluster */
     SHARD_POST_LEAVE, /* the process is about to stop: hand over leadership, and do not take it back */
 };
