@@ -1,15 +1,9 @@
-"""junit_counts.py NAME FILE [RETRY]: prints 'passed failed skipped' for a JUnit file of ctest or pytest, then lines for the summary.
-junit_counts.py --unsteady FILE: prints the failed tests that tests/e2e/unsteady.txt names, as pytest names them.
-junit_counts.py --why FILE: prints a few lines about each failure.
-
-A test that passes in RETRY counts as passed only if that list names it."""
+"""junit_counts.py NAME FILE: prints 'passed failed skipped' for a JUnit file of ctest or pytest, then lines for the summary.
+junit_counts.py --why FILE: prints a few lines about each failure."""
 import collections
-import os
 import re
 import sys
 import xml.etree.ElementTree as ET
-
-from e2e.harness.lists import names
 
 
 def pytest_id(case):
@@ -43,24 +37,18 @@ def outcomes(path):
     return out
 
 
-def main(name, path, retry=""):
+def main(name, path):
     first = outcomes(path)
     if not first:
         sys.exit("no test in " + path)
     failed = [test for test, outcome in first.items() if outcome and outcome[0] == "failed"]
-    unsteady = [test for test in failed if names("unsteady", test)]
-    if name == "--unsteady":
-        sys.stdout.writelines(test + "\n" for test in unsteady)
-        return
     if name == "--why":
         sys.stdout.writelines(f"--- {test}\n{first[test][1]}\n" for test in failed)
         return
-    second = outcomes(retry) if os.path.exists(retry) else {}
-    excused = [test for test in unsteady if second.get(test, "not run") is None]
     skipped = collections.Counter(outcome[1] for outcome in first.values() if outcome and outcome[0] == "skipped")
-    print(len(first) - len(failed) - skipped.total() + len(excused), len(failed) - len(excused), skipped.total())
+    print(len(first) - len(failed) - skipped.total(), len(failed), skipped.total())
     for test in failed:
-        print("UNSTEADY" if test in excused else "FAILED", f"{name}: {test}")
+        print(f"FAILED {name}: {test}")
     for reason, n in skipped.items():
         print(f"SKIPPED {name}: {n}: {' '.join(reason.split())}")
 

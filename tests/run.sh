@@ -111,17 +111,12 @@ run_pytest() {
 
 # e2e PRESET MARKERS PATH...
 e2e() {
-    local out=$results/e2e-$1 again=()
+    local out=$results/e2e-$1
     stage "end to end, $1 build, $workers workers"
     run_pytest "$1" "${@:3}" --collect-only >/dev/null # compiles the tests once, not in each worker
     # One file stays on one worker, which lets its tests share daemons.
     run_pytest "$1" "${@:3}" -m "$2" -n "$workers" --dist loadfile --junitxml "$out.xml" --durations=10
-    [ -n "$strict" ] || mapfile -t again < <("$python" tests/junit_counts.py --unsteady "$out.xml")
-    if [ ${#again[@]} -gt 0 ]; then
-        stage "once more, alone: ${again[*]}"
-        run_pytest "$1" "${again[@]/#/tests/e2e/}" --junitxml "$out-retry.xml"
-    fi
-    tally "e2e $1" "$out.xml" "$out-retry.xml"
+    tally "e2e $1" "$out.xml"
 }
 
 linter() {

@@ -15,10 +15,9 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 # Each worker reads all tests, and rewriting their assertions takes seconds. The result is kept, outside of the sources.
 sys.pycache_prefix, sys.dont_write_bytecode = os.path.abspath(sys.path[0] + "/../../build/pycache"), False
 
-from harness import lists  # noqa: E402
+from harness import clock, lists  # noqa: E402
 from harness.box import BIN, Box, program  # noqa: E402
 from harness.shared_queue import SharedQueue  # noqa: E402
-from harness.wait import patience  # noqa: E402
 
 yaml.SafeLoader = yaml.CSafeLoader  # ten times as fast, which the rendered Helm charts need
 
@@ -29,6 +28,23 @@ def programs(request):
     names = {i.fspath.purebasename for i in request.session.items}
     if names != {"test_harness"} and not os.path.exists(program("postrider-ingress")):
         pytest.exit(f"no programs in {BIN}: build them, or set POSTRIDER_BIN", returncode=3)
+
+
+def pytest_configure(config):
+    if not config.getoption("numprocesses", None):  # each worker has a clock of its own
+        clock.install()
+
+
+@pytest.fixture(scope="module", autouse=True)
+def time_of_day():
+    clock.set(clock.START)
+
+
+@pytest.fixture(autouse=True)
+def clock_put_back():
+    before = clock.offsets.wall_ns
+    yield
+    clock.offsets.wall_ns = before
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -44,8 +60,8 @@ def pytest_collection_modifyitems(config, items):
         for name in ("slow", "threads"):
             if lists.names(name, item.nodeid):
                 item.add_marker(name)
-    if not os.environ.get("POSTRIDER_SOAK"):
-        items[:] = [i for i in items if not i.get_closest_marker("soak")]
+        if item.get_closest_marker("soak") and not os.environ.get("POSTRIDER_SOAK"):
+            item.add_marker(pytest.mark.skip("soak tests run with --soak"), append=False)
 
 
 @pytest.hookimpl(optionalhook=True)
@@ -79,7 +95,7 @@ class DeadlineExceeded(BaseException):
 def pytest_runtest_protocol(item, nextitem):
     """Ends every test, with its fixtures, after a deadline. Chooses the size of the log's files for its daemons."""
     marker = item.get_closest_marker("deadline")
-    seconds = int((marker.args[0] if marker else 120) * patience())
+    seconds = int(marker.args[0] if marker else 120)
 
     def expired(number, frame):
         raise DeadlineExceeded(f"{item.nodeid} took longer than {seconds} s")

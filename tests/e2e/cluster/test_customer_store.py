@@ -27,7 +27,6 @@ def c():
     c = Cluster("customer-store", CONFIG)
     try:
         c.start()
-        c.first_day = time.time() // 86400
         c.sink.rules["rcpt"] = lambda _, to: "450 4.2.2 full" if to.startswith("kept") else None
         customers = Customers(c)
         webhook = {"url": "https://hooks.shop.example/", "paused": True}
@@ -75,7 +74,7 @@ def test_a_quota_holds_over_a_crash_until_it_is_lifted(c):
         c.kill(name)
     c.start(list(c.nodes))
     wait_for_the_quota(c)
-    assert len({t.rcpts[0] for t in c.sink.all()}) <= 4 * (time.time() // 86400 - c.first_day + 1)
+    assert len({t.rcpts[0] for t in c.sink.all()}) <= 4
     Customers(c).change("tenants", "shop", quota=None)
     for to in recipients:
         c.sink.wait(to, timeout=120)

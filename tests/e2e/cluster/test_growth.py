@@ -8,6 +8,7 @@ import subprocess
 import pytest
 from harness.box import Box
 from harness.cli import Cli
+from harness.clock import today
 from harness.load import ACCEPTED, REFUSED, Load
 from harness.machines import Machine, five_ports
 from harness.oracle import Oracle
@@ -21,7 +22,7 @@ POLL, AT_SITE, OF_TENANT = 0.5, 3, 5
 def everything_on(directory):
     key = os.path.join(directory, "dkim.pem")
     subprocess.run(["openssl", "genpkey", "-algorithm", "ed25519", "-out", key], check=True)
-    warmup = {"start": str(datetime.date.today() - datetime.timedelta(days=2)), "days": [100000] * 5}
+    warmup = {"start": str(today() - datetime.timedelta(days=2)), "days": [100000] * 5}
     files = {"name": "files", "type": "file", "file": {"directory": directory + "/events"}}
     return {
         "log": {"level": "info"},

@@ -22,7 +22,7 @@ from harness.knot import Knot
 from harness.manual import block
 from harness.ports import free_port
 from harness.receivers import Webhook
-from harness.wait import patience, wait_until
+from harness.wait import wait_until
 
 pytestmark = pytest.mark.deadline(300)
 TOKEN = "0123456789abcdef0123"
@@ -82,7 +82,7 @@ class Reader:
 
     def run(self, text, program=("bash", "-eo", "pipefail", "-c")):
         return subprocess.run([*program, text], capture_output=True, text=True, env=self.env, cwd=self.box.dir,
-                              timeout=60 * patience(), check=False)
+                              timeout=60, check=False)
 
     def repeat(self, text, **how):
         """A change takes a moment to reach every node, and a cluster without a leader may say "later"."""

@@ -11,6 +11,7 @@ import pytest
 
 from harness.box import Box
 from harness.cli import Cli
+from harness.clock import Clock
 from harness.cluster import Cluster
 from harness.dnssec import tlsa_data
 from harness.published import World
@@ -25,18 +26,6 @@ BROKEN = {  # name: what the report says
     "stranger": "certificate-not-trusted", "expired": "certificate-expired", "misnamed": "certificate-host-mismatch",
     "other-key": "tlsa-invalid"}
 
-# libfaketime hangs with AddressSanitizer.
-YESTERDAY = """
-#include <sys/syscall.h>
-#include <time.h>
-#include <unistd.h>
-int clock_gettime(clockid_t id, struct timespec *t)
-{
-    int rc = syscall(SYS_clock_gettime, id, t);
-    t->tv_sec -= id == CLOCK_REALTIME ? 86400 : 0;
-    return rc;
-}
-"""
 pytestmark = pytest.mark.filterwarnings("ignore:ssl.TLSVersion.TLSv1_1")
 
 
@@ -211,10 +200,9 @@ def test_once_a_day(box, monkeypatch):
         ask_for_reports(w, "a.example")
         w.dns.publish()
         box.start(("scheduler",), config=w.settings(tls_reports={**REPORTS, "delay": "1s"}))
-        with monkeypatch.context() as m:
-            subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", f"{box.dir}/yesterday.so"], input=YESTERDAY, text=True, check=True)
-            m.setenv("LD_PRELOAD", f"{box.dir}/yesterday.so")
-            box.processes["deliverer"].start()
+        yesterday = Clock(box.dir)
+        yesterday.ahead(-1)
+        yesterday.start(box.processes["deliverer"])
         box.start(("ingress",))
         w.send("user@a.example")
         wait_until(lambda: w.web.reports, 40)

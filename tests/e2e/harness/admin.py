@@ -5,6 +5,8 @@ import re
 import socket
 from urllib.parse import urlencode
 
+from . import barrier
+
 
 class _Unix(http.client.HTTPConnection):
     def __init__(self, path, timeout):
@@ -54,6 +56,8 @@ class Admin:
             c.close()
 
     def get(self, path, **query):
+        if path.startswith(("/api/v1/log", "/api/v1/notes")):
+            barrier.flush()
         query = {k: v for k, v in query.items() if v is not None}
         status, body, _ = self.request("GET", path + ("?" + urlencode(query) if query else ""))
         if status != 200:

@@ -20,7 +20,7 @@ from .netns import enter
 from .ports import free_port
 from .sink import Sink
 from .smtp import Smtp, mail
-from .wait import patience, wait_until
+from .wait import wait_until
 
 ROLES = ("scheduler", "deliverer", "ingress")
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
@@ -129,7 +129,7 @@ class Process:
         if self.running():
             self.popen.terminate()
             try:
-                self.popen.wait(timeout * patience())
+                self.popen.wait(timeout)
             except subprocess.TimeoutExpired:
                 self.popen.kill()
                 self.popen.wait()
@@ -270,7 +270,7 @@ class Box:
         out = []
         for name in sorted(os.listdir(self.dir)):
             if name.startswith("sanitizer.") or name.endswith(".log"):
-                text = Log(os.path.join(self.dir, name)).text()
+                text = Log(os.path.join(self.dir, name)).written()
                 if name.startswith("sanitizer.") and text or any(s in text for s in SANITIZER):
                     out.append(f"--- {name}\n{text[-6000:]}")
         return "\n".join(out)
@@ -310,7 +310,7 @@ class Box:
 
     def submit(self, rcpts="user@dest.example", content=None, sender="sender@src.example", params="", **kw):
         """Sends one message; returns its queue id."""
-        with self.smtp(**{"timeout": 20 * patience(), **kw}) as c:
+        with self.smtp(**{"timeout": 20, **kw}) as c:
             id_ = c.message(sender, rcpts, content or mail(), params)
             c.cmd("QUIT")
             return id_

@@ -10,10 +10,16 @@ import tempfile
 import time
 
 from .box import die_with_parent
+from .clock import machine_time
 from .wait import wait_until
 
 FLAGS = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-background-networking", "--no-first-run", "--disable-sync",
          "--disable-component-update", "--disable-dev-shm-usage", "--remote-debugging-pipe"]
+# Pages have the time of the daemons.
+SHIFTED_DATE = """Date = class extends Date {
+    constructor(...given) { super(...(given.length ? given : [Date.now()])); }
+    static now() { return super.now() + %d; }
+}"""
 
 
 def chromium():
@@ -46,6 +52,7 @@ class Browser:
         self.session = self.call("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
         for domain in ("Page", "Runtime", "Log", "Network"):
             self.call(domain + ".enable")
+        self.call("Page.addScriptToEvaluateOnNewDocument", source=SHIFTED_DATE % ((time.time() - machine_time()) * 1000))
 
     def _read(self, deadline):
         while b"\0" not in self.rest:

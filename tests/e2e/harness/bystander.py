@@ -17,7 +17,7 @@ import yaml
 from . import netns
 from .box import Plain, merge
 from .cli import Cli
-from .clock import Clock
+from .clock import Clock, today
 from .cluster import Cluster
 from .contents import noise
 from .dns import Dns
@@ -68,7 +68,7 @@ class World(Cluster):
     def everything_on(self):
         key = os.path.join(self.dir, "dkim.pem")
         subprocess.run(["openssl", "genpkey", "-algorithm", "ed25519", "-out", key], check=True)
-        warmup = {"warmup": {"start": str(datetime.date.today() - datetime.timedelta(days=2)), "days": [100000] * 5}}
+        warmup = {"warmup": {"start": str(today() - datetime.timedelta(days=2)), "days": [100000] * 5}}
         return {
             "log": {"level": "info"},
             "queue": {"shards": 3},

@@ -4,8 +4,9 @@ import os
 import pwd
 import subprocess
 
+from . import barrier
 from .box import program, sanitizer_env
-from .wait import patience, wait_until
+from .wait import wait_until
 
 
 class Cli:
@@ -13,11 +14,13 @@ class Cli:
         self.box = box
 
     def run(self, *words, config=True, timeout=60, env=None, **kw):
+        if words[:1] in (("notes",), ("cache",), ("events",)):
+            barrier.flush()
         # Before the words: they may hold a "--".
         argv = [program("postrider"), *(["-c", self.box.config_path] if config else []), *words]
         e = sanitizer_env(self.box.dir, "postrider")
         e.update(env or {})
-        return subprocess.run(argv, capture_output=True, text=True, timeout=timeout * patience(), env=e, cwd=self.box.dir,
+        return subprocess.run(argv, capture_output=True, text=True, timeout=timeout, env=e, cwd=self.box.dir,
                               stdin=subprocess.DEVNULL, **kw)
 
     def ok(self, *words, **kw):

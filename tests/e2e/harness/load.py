@@ -7,7 +7,6 @@ import time
 from dataclasses import dataclass, field
 
 from .contents import attachment, newsletter
-from .wait import patience
 
 ACCEPTED, REFUSED, UNKNOWN, ABORTED = "accepted", "refused", "unknown", "aborted"
 
@@ -58,7 +57,7 @@ class Load:
         return self.join(timeout)
 
     def join(self, timeout=300):
-        self.thread.join(timeout * patience())
+        self.thread.join(timeout)
         assert not self.thread.is_alive(), "the load client does not end"
         return self.books
 

@@ -2,6 +2,7 @@
 import json
 import re
 
+from . import barrier
 from .wait import wait_until
 
 _PAIR = re.compile(r'([A-Za-z0-9_.]+)=("(?:[^"\\]|\\.)*"|\S*)')
@@ -23,6 +24,11 @@ class Log:
         self.path = path
 
     def text(self):
+        barrier.flush()
+        return self.written()
+
+    def written(self):
+        """Without the lines that a daemon still has."""
         try:
             with open(self.path, encoding="utf-8", errors="replace") as f:
                 return f.read()
@@ -39,9 +45,10 @@ class Log:
                 and all(r.get(k) == str(v) for k, v in fields.items())]
 
     def wait(self, event, n=1, timeout=30, **fields):
-        """The same, but waits until there are n of them, because a line is written after its event."""
-        wait_until(lambda: len(self.events(event, **fields)) >= n, timeout, lambda: f"{n} x {event} {fields} in the log:\n{self.tail(10)}")
+        """The same, but waits until there are n of them, for what has yet to happen."""
+        wait_until(lambda: self.written().count(event) >= n and len(self.events(event, **fields)) >= n, timeout,
+                   lambda: f"{n} x {event} {fields} in the log:\n{self.tail(10)}")
         return self.events(event, **fields)
 
     def tail(self, n=60):
-        return "\n".join(self.text().splitlines()[-n:])
+        return "\n".join(self.written().splitlines()[-n:])

@@ -1,22 +1,19 @@
-"""Waits for conditions with deadlines. This is the only place that sleeps."""
-import os
+"""Waits for conditions with deadlines."""
 import time
+
+from . import barrier, clock
 
 
 class Deadline(AssertionError):
     pass
 
 
-def patience():
-    """A factor from 2 to 4 for all deadlines, because other programs use this machine too. Deadlines only end tests that hang."""
-    return min(4.0, max(2.0, os.getloadavg()[0] / (os.cpu_count() or 1) / 3))
-
-
-def wait_until(condition, timeout=20.0, what=None, poll=0.02):
+def wait_until(condition, timeout=20.0, what=None, poll=0.02, pause=time.sleep):
     """Returns the first true value of condition(). A condition that raises AssertionError or OSError is not true yet."""
     start = time.monotonic()
     last = None
     while True:
+        late = time.monotonic() - start >= timeout
         try:
             value = condition()
             if value:
@@ -24,10 +21,15 @@ def wait_until(condition, timeout=20.0, what=None, poll=0.02):
             last = value
         except (AssertionError, OSError) as e:
             last = e
-        if time.monotonic() - start >= timeout * patience():
+        if late:
             text = what() if callable(what) else what or getattr(condition, "__name__", "condition")
             raise Deadline(f"not within {time.monotonic() - start:.0f} s: {text} (last: {last!r})")
-        time.sleep(max(poll, min(0.1, (time.monotonic() - start) / 20)))  # a long wait should not take the daemons' processor time
+        pause(max(poll, min(0.1, (time.monotonic() - start) / 20)))  # a long wait should not take the daemons' processor time
+
+
+def advance_until(condition, timeout=20.0, what=None, poll=2 * clock.STEP):
+    """The same for what a timer of our daemons brings about: the clock advances in place of waiting."""
+    return wait_until(condition, timeout, what, poll, clock.advance)
 
 
 def holds(check, timeout=60.0):
@@ -36,8 +38,10 @@ def holds(check, timeout=60.0):
 
 
 def stays(condition, seconds, what="condition"):
-    """Asserts that condition() holds for that long; for things that must not happen."""
+    """Asserts that condition() holds while the clock advances by that much; for things that must not happen."""
     end = time.monotonic() + seconds
-    while time.monotonic() < end:
+    while (left := end - time.monotonic()) > 0:
         assert condition(), f"did not stay true for {seconds} s: {what}"
-        time.sleep(0.02)
+        clock.advance(min(left, clock.STEP))
+    barrier.settle()
+    assert condition(), f"did not stay true for {seconds} s: {what}"

@@ -1,13 +1,4 @@
 """Mail through sources that are warming up."""
-import datetime
-
-from .wait import wait_until
-
-
-def today():
-    """Not in the last minutes of a day, because the next one has another budget."""
-    wait_until(lambda: datetime.datetime.now(datetime.UTC).time() < datetime.time(23, 56), 300, "another day")
-    return datetime.datetime.now(datetime.UTC).date()
 
 
 def sent(b, address, domain=""):

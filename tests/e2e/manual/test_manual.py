@@ -19,7 +19,6 @@ from harness.manual import PAGES, block, blocks_of, typed
 from harness.ports import free_port
 from harness.smtp import mail
 from harness.inject import Api
-from harness.wait import patience
 
 pytestmark = pytest.mark.deadline(400)
 WITH_EXAMPLES = [page for page in PAGES if page != "commands.md"]  # its blocks are the synopses that the command prints
@@ -148,7 +147,7 @@ def test_commands(box, request):
     seen, wrong, following = 0, [], []
 
     def judge(page, line, process, good):
-        error = process.communicate("a password\n", timeout=150 * patience())[1]
+        error = process.communicate("a password\n", timeout=150)[1]
         if process.returncode not in good or "anitizer" in error:
             wrong.append((page, line, process.returncode, error[-300:]))
 

@@ -13,6 +13,7 @@ import yaml
 from harness import netns, tls
 from harness.box import merge
 from harness.cli import Cli
+from harness.clock import today
 from harness.manual import block
 from harness.postfix import Postfix
 from harness.published import World
@@ -20,7 +21,7 @@ from harness.sink import Hold
 from harness.smtp import Smtp, mail
 from harness.wait import wait_until
 from harness.trial import Trial
-from harness.warmup import sent, submit, today
+from harness.warmup import sent, submit
 
 STRANGER = "192.0.2.99"
 

@@ -10,7 +10,7 @@ import yaml
 
 from harness.cli import Cli, supervised
 from harness.ports import free_port, usable
-from harness.wait import patience, wait_until
+from harness.wait import wait_until
 from harness.trial import Trial
 
 
@@ -46,10 +46,10 @@ def test_bench(trial):
 def test_kill_leader_while_mail_flows(trial):
     """Checks a promise of the documentation: nothing is lost, and nothing arrives twice."""
     verdict = {}
-    bench = threading.Thread(target=lambda: verdict.update(trial.json("bench", "--messages", "6000", timeout=110 * patience())))
+    bench = threading.Thread(target=lambda: verdict.update(trial.json("bench", "--messages", "6000", timeout=110)))
     bench.start()
     wait_until(lambda: trial.json("sink", "list", "--limit", "1")["total"] > 200, 60)
-    o = trial.json("chaos", "kill-leader", timeout=90 * patience())
+    o = trial.json("chaos", "kill-leader", timeout=90)
     killed = o["killed"]
     assert re.fullmatch("node-[123]", killed) and o["led_shards"] >= 1
     assert 0 <= o["accepted_after_ms"] <= o["led_after_ms"] <= o["whole_after_ms"]
@@ -62,7 +62,7 @@ def test_kill_leader_while_mail_flows(trial):
 @pytest.mark.parametrize("process", ["ingress", "deliverer"])
 def test_kill_others(trial, process):
     verdict = {}
-    bench = threading.Thread(target=lambda: verdict.update(trial.json("bench", "--messages", "3000", timeout=110 * patience())))
+    bench = threading.Thread(target=lambda: verdict.update(trial.json("bench", "--messages", "3000", timeout=110)))
     bench.start()
     wait_until(lambda: trial.json("sink", "list", "--limit", "1")["total"] > 200, 60)
     assert trial.json("chaos", "kill", process)["killed"] == process
@@ -89,7 +89,7 @@ def test_manners(trial):
     o = trial.json("bench", "--messages", "1000")  # the sink picks the same ones each time
     assert 0 < o["returned"] < 50 and o["delivered"] == 1000 - o["returned"] and (o["lost"], o["duplicated"]) == (0, 0), o
     trial.json("sink", "behave", "greylist")
-    o = trial.json("bench", "--messages", "50", timeout=90 * patience())
+    o = trial.json("bench", "--messages", "50", timeout=90)
     assert o["delivered"] == 50 and o["delivered_ms"] >= 3000
     trial.json("sink", "behave", "full")
     o = trial.json("bench", "--messages", "200", "--timeout", "4s", code=124)
@@ -170,10 +170,10 @@ def test_one_scheduler(box):
     """With one scheduler no other can take over, but nothing is lost."""
     trial = Trial(box)
     verdict = {}
-    bench = threading.Thread(target=lambda: verdict.update(trial.json("bench", "--messages", "2000", timeout=110 * patience())))
+    bench = threading.Thread(target=lambda: verdict.update(trial.json("bench", "--messages", "2000", timeout=110)))
     bench.start()
     wait_until(lambda: trial.json("sink", "list", "--limit", "1")["total"] > 100, 60)
-    r = trial.run("chaos", "kill-leader", timeout=90 * patience())
+    r = trial.run("chaos", "kill-leader", timeout=90)
     assert r.returncode == 0 and "others take over" in r.stderr and "whole" in r.stdout, r.stderr
     bench.join()
     assert (verdict["delivered"], verdict["lost"]) == (2000, 0), verdict

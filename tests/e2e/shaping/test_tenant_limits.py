@@ -152,7 +152,6 @@ def test_a_newsletter_leaves_a_reserve_of_the_quota(box, mx, domain):
     def why():
         return box.api.get(f"/api/v1/destinations/{domain}")["why"]
 
-    wait_until(lambda: time.time() % 86400 < 86400 - 120, 150, "the day does not end during the test")
     sink = mx(box)
     box.dns.mx(domain, (10, f"m.{domain}", sink.host))
     submit(box, "capped", "bulk", [f"reader{i}@{domain}" for i in range(30)], "news")

@@ -5,9 +5,10 @@ import pytest
 
 from harness.box import Box
 from harness.cli import Cli
+from harness.clock import today
 from harness.cluster import Cluster
 from harness.wait import wait_until
-from harness.warmup import sent, submit, today
+from harness.warmup import sent, submit
 
 NEW, OLD, ALONE = "127.0.9.1", "127.0.9.2", "127.0.9.3"
 BUDGET, REFUSAL = 12, "421 4.7.0 enough from you"
