@@ -1,11 +1,13 @@
 /* filewatch.c
  *   1. An event in a watched folder starts the timer `settle`, so that files that belong together can be replaced together.
- *   2. When it fires, and at each poll, every file that may have changed is read and its digest compared.
- *   3. At each poll, folders that could not be watched, or were replaced, are watched again. */
+ *   2. When it fires, and at each poll, every file that may have changed is read and its digest compared. Its links
+ *      are followed again first, because they may lead elsewhere now.
+ *   3. Each poll begins all watches anew, which drops those that no link needs any more. */
 #include "common/net/filewatch.h"
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <openssl/evp.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -13,16 +15,18 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/buf.h"
 #include "common/base/map.h"
 #include "common/base/slice.h"
 #include "common/sys/file.h"
 #include "common/sys/stamp.h"
 
-enum { SETTLE_MS = 100, DIGEST_BYTES = 32, DIGEST_FILE_MAX = 16 << 20 };
+enum { SETTLE_MS = 100, DIGEST_BYTES = 32, DIGEST_FILE_MAX = 16 << 20, LINKS_MAX = 40 };
 
 struct file {
     char *path;
     uint64_t stamp;
+    bool watched;
     unsigned char digest[DIGEST_BYTES]; /* zero if the file cannot be read */
 };
 
@@ -43,6 +47,7 @@ struct pr_filewatch {
     struct file *files;
     size_t n_files;
     struct folder *folders;
+    struct pr_map folder_by_path;
     unsigned handles;
     bool by_stat;
     bool stopped;
@@ -112,10 +117,17 @@ static void digest_file(const char *path, unsigned char out[DIGEST_BYTES])
         (void)close(fd);
 }
 
+static void add_folders(struct pr_filewatch *w, const char *file);
+
 /* True if it has changed. */
-static bool see_file(const struct pr_filewatch *w, struct file *f)
+static bool see_file(struct pr_filewatch *w, struct file *f)
 {
     unsigned char now[DIGEST_BYTES];
+    if (f->watched && pr_stamp_unchanged(f->stamp, pr_file_stamp(f->path)))
+        return false;
+    /* Watch first, then read: a change in between is noticed twice rather than never. */
+    add_folders(w, f->path);
+    f->watched = true;
     uint64_t stamp = pr_file_stamp(f->path);
     if (pr_stamp_unchanged(f->stamp, stamp))
         return false;
@@ -198,28 +210,53 @@ static void watch(struct folder *f)
         unwatch(f);
 }
 
-static void add_folder(struct pr_filewatch *w, struct pr_map *known, const char *file)
+static void add_folder(struct pr_filewatch *w, const char *file)
 {
     char *path = pr_file_dir_of(file);
-    if (pr_map_put_str(known, pr_slice_str(path), w) != NULL) {
-        pr_free(path);
-        return;
+    struct folder *f = pr_map_get_str(&w->folder_by_path, pr_slice_str(path));
+    if (f == NULL) {
+        f = pr_new(struct folder);
+        *f = (struct folder){.owner = w, .next = w->folders, .path = pr_strdup(path)};
+        w->folders = f;
+        (void)pr_map_put_str(&w->folder_by_path, pr_slice_str(path), f);
     }
-    struct folder *f = pr_new(struct folder);
-    f->owner = w;
-    f->path = path;
-    f->next = w->folders;
-    w->folders = f;
+    pr_free(path);
     watch(f);
 }
 
-static void forget(struct pr_filewatch *w)
+/* Watches the folder of the first symbolic link in the path. Returns the path with that link replaced, or NULL if it has none. */
+static char *follow_link(struct pr_filewatch *w, const char *path)
+{
+    struct pr_buf out = {0};
+    char target[PATH_MAX];
+    for (size_t name = 0, end = 0; out.len == 0 && path[end] != '\0'; name = end + 1) {
+        end = name + strcspn(path + name, "/");
+        char *head = pr_strndup(path, end);
+        ssize_t n = readlink(head, target, sizeof target);
+        if (n > 0) {
+            add_folder(w, head);
+            pr_buf_printf(&out, "%.*s%.*s%s", target[0] == '/' ? 0 : (int)name, path, (int)n, target, path + end);
+        }
+        pr_free(head);
+    }
+    return out.len == 0 ? NULL : pr_buf_steal(&out, NULL);
+}
+
+static void add_folders(struct pr_filewatch *w, const char *file)
+{
+    char *path = pr_strdup(file), *next;
+    for (unsigned i = 0; i < LINKS_MAX && (next = follow_link(w, path)) != NULL; i++) {
+        pr_free(path);
+        path = next;
+    }
+    add_folder(w, path);
+    pr_free(path);
+}
+
+static void forget_folders(struct pr_filewatch *w)
 {
     for (size_t i = 0; i < w->n_files; i++)
-        pr_free(w->files[i].path);
-    pr_free(w->files);
-    w->files = NULL;
-    w->n_files = 0;
+        w->files[i].watched = false;
     for (struct folder *f = w->folders; f != NULL;) {
         struct folder *next = f->next;
         unwatch(f);
@@ -228,6 +265,16 @@ static void forget(struct pr_filewatch *w)
         f = next;
     }
     w->folders = NULL;
+    pr_map_fini(&w->folder_by_path);
+}
+
+static void forget_files(struct pr_filewatch *w)
+{
+    for (size_t i = 0; i < w->n_files; i++)
+        pr_free(w->files[i].path);
+    pr_free(w->files);
+    w->files = NULL;
+    w->n_files = 0;
 }
 
 /* ---- timers ---- */
@@ -235,8 +282,7 @@ static void forget(struct pr_filewatch *w)
 static void on_poll(uv_timer_t *t)
 {
     struct pr_filewatch *w = t->data;
-    for (struct folder *f = w->folders; f != NULL; f = f->next)
-        watch(f);
+    forget_folders(w);
     filewatch_look(w);
 }
 
@@ -255,6 +301,7 @@ struct pr_filewatch *pr_filewatch_new(uv_loop_t *loop, uint64_t poll_ms, void (*
     w->loop = loop;
     w->on_change = on_change;
     w->data = data;
+    pr_map_init(&w->folder_by_path, 0);
     (void)uv_timer_init(loop, &w->settle);
     (void)uv_timer_init(loop, &w->poll);
     w->settle.data = w->poll.data = w;
@@ -270,10 +317,9 @@ void pr_filewatch_by_stat(struct pr_filewatch *w)
 
 void pr_filewatch_set(struct pr_filewatch *w, const char *const *paths, size_t n)
 {
-    struct pr_map before, folders;
+    struct pr_map before;
     struct file *files = pr_calloc(n + 1, sizeof *files);
     pr_map_init(&before, 0);
-    pr_map_init(&folders, 0);
     for (size_t i = 0; i < w->n_files; i++)
         (void)pr_map_put_str(&before, pr_slice_str(w->files[i].path), &w->files[i]);
     for (size_t i = 0; i < n; i++) {
@@ -282,16 +328,13 @@ void pr_filewatch_set(struct pr_filewatch *w, const char *const *paths, size_t n
             files[i] = *known;
         files[i].path = pr_strdup(paths[i]);
     }
-    forget(w);
+    forget_files(w);
     w->files = files;
     w->n_files = n;
-    for (size_t i = 0; i < n; i++) {
-        /* Watch first, then read: a change in between is noticed twice rather than never. */
-        add_folder(w, &folders, paths[i]);
+    forget_folders(w);
+    for (size_t i = 0; i < n; i++)
         (void)see_file(w, &files[i]);
-    }
     pr_map_fini(&before);
-    pr_map_fini(&folders);
 }
 
 void pr_filewatch_stop(struct pr_filewatch *w)
@@ -299,7 +342,8 @@ void pr_filewatch_stop(struct pr_filewatch *w)
     if (w == NULL || w->stopped)
         return;
     w->stopped = true;
-    forget(w);
+    forget_files(w);
+    forget_folders(w);
     uv_close((uv_handle_t *)&w->settle, on_timer_closed);
     uv_close((uv_handle_t *)&w->poll, on_timer_closed);
 }

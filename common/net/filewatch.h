@@ -1,9 +1,9 @@
 /* filewatch.h - reports when the content of files has changed: certificates, keys, tables.
  *
- * It watches the folder of each file (inotify) and compares the content. So a file may be written in place, replaced by
- * rename, or be a link whose target changes, again and again. (Kubernetes swaps a link named ..data in the folder; a
- * watch on the file itself would notice only the first swap.) A slow poll finds changes without events: links into
- * other folders, replaced folders, network file systems.
+ * It watches the folder of each file, and of each symbolic link that leads to it (inotify), and compares the content. So
+ * a file may be written in place, replaced by rename, or be a link whose target changes, again and again. (Kubernetes swaps
+ * a link named ..data in the folder; a watch on the file itself would notice only the first swap.) A slow poll finds
+ * changes without events: replaced folders, network file systems.
  *
  * Owns: copies of the names. Thread: that of its loop; files are read on it, so use the main loop. */
 #ifndef PR_NET_FILEWATCH_H

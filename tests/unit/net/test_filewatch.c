@@ -157,6 +157,32 @@ static void kubernetes_swaps_twice(void **state)
     end(&e);
 }
 
+/* etc/file -> DIR/tls.crt -> ..data/tls.crt, and ..data is a link too. */
+static void behind_links(void **state)
+{
+    (void)state;
+    struct env e;
+    char file[80];
+    start(&e, 3600000);
+    swap_data(&e, "v1", "one");
+    assert_int_equal(symlink("..data/tls.crt", e.a), 0);
+    (void)snprintf(file, sizeof file, "%s/etc", e.dir);
+    assert_int_equal(mkdir(file, 0755), 0);
+    (void)snprintf(file, sizeof file, "%s/etc/file", e.dir);
+    assert_int_equal(symlink(e.a, file), 0);
+    pr_filewatch_set(e.watch, (const char *const[]){file}, 1);
+    write_text(file, "edited");
+    RUN_UNTIL(&e.loop, e.changes == 1);
+    swap_data(&e, "v2", "two");
+    RUN_UNTIL(&e.loop, e.changes == 2);
+    write_text(file, "edited at the new target");
+    RUN_UNTIL(&e.loop, e.changes == 3);
+    assert_int_equal(unlink(e.a), 0);
+    assert_int_equal(symlink(file, e.a), 0); /* a loop */
+    RUN_UNTIL(&e.loop, e.changes == 4);
+    end(&e);
+}
+
 /* No event tells of these. */
 static void poll_finds_the_rest(void **state)
 {
@@ -168,7 +194,7 @@ static void poll_finds_the_rest(void **state)
     assert_int_equal(mkdir(other, 0755), 0);
     (void)snprintf(inner, sizeof inner, "%s/target", other);
     write_text(inner, "one");
-    assert_int_equal(symlink("other/target", e.a), 0);
+    assert_int_equal(link(inner, e.a), 0);
     watch_both(&e);
     write_text(inner, "two"); /* in a folder that is not watched */
     RUN_UNTIL(&e.loop, e.changes == 1);
@@ -203,7 +229,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(in_place_and_by_rename), cmocka_unit_test(in_a_busy_folder), cmocka_unit_test(comes_and_goes),
         cmocka_unit_test(kubernetes_swaps_twice), cmocka_unit_test(poll_finds_the_rest),
-        cmocka_unit_test(stops_at_once),
+        cmocka_unit_test(stops_at_once), cmocka_unit_test(behind_links),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
