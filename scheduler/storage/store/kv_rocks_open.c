@@ -41,6 +41,26 @@ void pr_kv_rocks_settings_default(struct kv_rocks_settings *s)
     };
 }
 
+/* What RocksDB 7.8 writes, whatever the library's own defaults are: a checkpoint or backup must open on a node with another version.
+ * Compression and filters are set for each family below. */
+#define DATABASE_FORMAT "write_dbid_to_manifest=false;track_and_verify_wals_in_manifest=false;wal_compression=kNoCompression"
+#define FAMILY_FORMAT \
+    "compaction_style=kCompactionStyleLevel;num_levels=7;level_compaction_dynamic_level_bytes=false;" \
+    "bottommost_compression=kDisableCompressionOption;enable_blob_files=false;" \
+    "block_based_table_factory={format_version=5;checksum=kXXH3;index_type=kBinarySearch;enable_index_compression=true;" \
+    "data_block_index_type=kDataBlockBinarySearch;whole_key_filtering=true;partition_filters=false;optimize_filters_for_memory=false}"
+
+/* Replaces o. The C API lacks setters for many options. */
+static rocksdb_options_t *with_options(rocksdb_options_t *o, const char *options)
+{
+    rocksdb_options_t *changed = rocksdb_options_create();
+    char *text = NULL;
+    rocksdb_get_options_from_string(o, options, changed, &text);
+    pr_assert(text == NULL);
+    rocksdb_options_destroy(o);
+    return changed;
+}
+
 static rocksdb_options_t *base_options(const struct kv_rocks_settings *s, const struct kv_rocks *r)
 {
     rocksdb_options_t *o = rocksdb_options_create();
@@ -96,16 +116,11 @@ static void event_options(rocksdb_options_t *o)
     rocksdb_options_set_target_file_size_base(o, 4 * MB);
 }
 
-/* A spill comes in the order of the keys, so the search for a row's place begins at the row before it. The C API has no setter for this.
+/* A spill comes in the order of the keys, so the search for a row's place begins at the row before it.
  * Never for a family with removed ranges: RocksDB 7.8 uses the same hint for their table, and then loses rows (its issue 5118). */
 static rocksdb_options_t *with_insert_hint(rocksdb_options_t *o)
 {
-    rocksdb_options_t *hinted = rocksdb_options_create();
-    char *text = NULL;
-    rocksdb_get_options_from_string(o, "memtable_insert_with_hint_prefix_extractor=capped:0", hinted, &text);
-    pr_assert(text == NULL);
-    rocksdb_options_destroy(o);
-    return hinted;
+    return with_options(o, "memtable_insert_with_hint_prefix_extractor=capped:0");
 }
 
 static rocksdb_options_t *cf_options(enum kv_cf cf, const struct kv_rocks_settings *s, const struct kv_rocks *r)
@@ -126,6 +141,7 @@ static rocksdb_options_t *cf_options(enum kv_cf cf, const struct kv_rocks_settin
     bool text = cf == KV_MSG || cf == KV_RCPT || cf == KV_EVENT;
     rocksdb_options_set_compression(o, text ? rocksdb_lz4_compression : rocksdb_no_compression);
     table_options(o, r);
+    o = with_options(o, FAMILY_FORMAT);
     if (big) {
         /* Mail that has waited is in files, while memory is full of the deletions of other mail. */
         rocksdb_options_set_memtable_prefix_bloom_size_ratio(o, cf == KV_BODY ? 0.005 : 0.02);
@@ -307,7 +323,7 @@ static int open_database(struct kv_rocks *r, const char *path, const struct kv_r
         names[cf] = pr_kv_cf_names[cf];
         options[cf] = owned[cf] = cf_options(cf, s, r);
     }
-    rocksdb_options_t *db_options = base_options(s, r);
+    rocksdb_options_t *db_options = with_options(base_options(s, r), DATABASE_FORMAT);
     char *text = NULL;
     rocksdb_t *db = rocksdb_open_column_families(db_options, path, KV_CF_NR, names, options, handles, &text);
     for (size_t i = 0; i < KV_CF_NR; i++)

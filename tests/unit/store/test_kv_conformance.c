@@ -13,6 +13,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
+#include "common/sys/file.h"
 #include "tests/support/kv_mem.h"
 #include "scheduler/storage/store/kv_rocks.h"
 #include "scheduler/storage/store/table.h"
@@ -457,6 +458,36 @@ static void test_rocks_dead_bodies_leave_the_disk(void **state)
     pr_free(body);
 }
 
+static void want_in_files(const struct twin *t, const char *names, size_t n_files, struct pr_slice bytes)
+{
+    char pattern[128];
+    glob_t found;
+    (void)snprintf(pattern, sizeof pattern, "%s/db-000001/%s", t->dir, names);
+    assert_int_equal(glob(pattern, 0, NULL, &found), 0);
+    assert_int_equal(found.gl_pathc, n_files);
+    for (size_t i = 0; i < n_files; i++) {
+        struct pr_buf file = {0};
+        assert_int_equal(pr_file_read(found.gl_pathv[i], 1 << 20, &file), 0);
+        assert_true(pr_slice_find_slice(pr_buf_slice(&file), bytes) != SIZE_MAX);
+        pr_buf_fini(&file);
+    }
+    globfree(&found);
+}
+
+static void test_rocks_writes_the_formats_of_7_8(void **state)
+{
+    struct twin *t = *state;
+    for (enum kv_cf cf = 0; cf < KV_CF_NR; cf++)
+        put_one(t->kv, cf, "a", "1");
+    flush(t);
+    /* A table ends with its format version and a magic number. */
+    want_in_files(t, "*.sst", KV_CF_NR, PR_SLICE_LIT("\5\0\0\0\xf7\xcf\xf4\x85\xb7\x41\xe2\x88"));
+    want_in_files(t, "*.sst", KV_CF_NR, PR_SLICE_LIT("fullfilter.rocksdb.BuiltinBloomFilter"));
+    want_in_files(t, "OPTIONS-*", 1, PR_SLICE_LIT(" checksum=kXXH3"));
+    want_in_files(t, "OPTIONS-*", 1, PR_SLICE_LIT(" write_dbid_to_manifest=false"));
+    want_in_files(t, "OPTIONS-*", 1, PR_SLICE_LIT(" level_compaction_dynamic_level_bytes=false"));
+}
+
 static void test_rocks_locked(void **state)
 {
     struct twin *t = *state;
@@ -517,6 +548,7 @@ int main(void)
         CASE(test_rocks_adopts, &rocks),
         CASE(test_rocks_completes_an_adoption, &rocks),
         CASE(test_rocks_dead_bodies_leave_the_disk, &rocks),
+        CASE(test_rocks_writes_the_formats_of_7_8, &rocks),
         CASE(test_rocks_locked, &rocks),
         CASE(test_memory_sees_rule_breaches, &memory),
         CASE(test_memory_crash, &memory),
