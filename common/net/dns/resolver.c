@@ -196,14 +196,10 @@ static const char *type_name(enum pr_dns_type type)
     pr_unreachable();
 }
 
-/* Results of c-ares without a packet. It answers some names itself, always with a refusal: .onion (RFC 7686). */
+/* Results of c-ares without a packet. */
 static struct pr_dns_reply reply_of_ares(int status)
 {
     switch (status) {
-    case ARES_ENOTFOUND:
-        return (struct pr_dns_reply){.status = PR_DNS_NXDOMAIN};
-    case ARES_ENODATA:
-        return (struct pr_dns_reply){.status = PR_DNS_NODATA};
     case ARES_ETIMEOUT:
         return (struct pr_dns_reply){.status = PR_DNS_TEMP, .error = "no reply from the server"};
     case ARES_ECONNREFUSED: /* no server there, or each one failed or refused */
@@ -248,26 +244,23 @@ static void parse_reply(const struct question *q, struct pr_slice packet, struct
 
 static void send_question(struct question *q);
 
-static void on_reply(void *arg, int status, int timeouts, unsigned char *bytes, int n)
+void pr_resolver_ares_done(struct question *q, int status, struct pr_slice packet)
 {
-    (void)timeouts;
-    struct question *q = arg;
     if (q->resolver->closing) {
         pr_free(q);
         return;
     }
     struct pr_dns_reply reply;
-    if (q->trusting)
-        (void)pr_map_del(&q->resolver->ids, q->id);
+    (void)pr_map_del(&q->resolver->ids, q->id);
     if (status == ARES_EDESTRUCTION || q->trusting != q->resolver->trusted) { /* the servers, or our trust in them, have changed */
         send_question(q);
         return;
     }
-    if ((status == ARES_EBADNAME || status == ARES_ETIMEOUT || (status == ARES_EBADRESP && bytes == NULL)) && pr_resolver_direct_ask(q))
+    if ((status == ARES_EBADNAME || status == ARES_ETIMEOUT || (status == ARES_EBADRESP && packet.len == 0)) && pr_resolver_direct_ask(q))
         return;
     /* A refusal (NXDOMAIN, NODATA, SERVFAIL ...) may come with its packet, which says more than the status. */
-    if (bytes != NULL && n > 0)
-        parse_reply(q, pr_slice(bytes, (size_t)n), &reply);
+    if (packet.len > 0)
+        parse_reply(q, packet, &reply);
     else
         reply = reply_of_ares(status);
     question_done(q, &reply);
@@ -289,37 +282,39 @@ void pr_resolver_direct_done(struct question *q, struct pr_slice packet)
     }
 }
 
-/* A server tells whether it has validated only if the question has the AD bit (RFC 6840 5.7), which ares_query cannot set. */
-static void send_trusting(struct question *q, const char *name)
+/* RFC 1035 4.1, with the OPT record of RFC 6891 6.1.2. A server tells whether it has validated only if the question has the AD
+ * bit (RFC 6840 5.7). */
+void pr_resolver_write_packet(const struct question *q, uint16_t id, struct pr_buf *out)
 {
-    unsigned char *packet;
-    unsigned short id;
-    int n;
-    do /* c-ares tells its questions apart by this alone */
-        pr_random_bytes(&id, sizeof id);
-    while (pr_map_get(&q->resolver->ids, id) != NULL);
-    q->id = id;
-    (void)pr_map_put(&q->resolver->ids, id, q);
-    int rc = ares_create_query(name, 1 /* IN */, (int)q->type, id, 1, &packet, &n, EDNS_BYTES);
-    if (rc != ARES_SUCCESS) {
-        on_reply(q, rc, 0, NULL, 0);
-        return;
+    enum { RECURSION_DESIRED = 0x0100, AUTHENTIC_DATA = 0x0020, CLASS_IN = 1, TYPE_OPT = 41 };
+    const uint16_t header[] = {id, (uint16_t)(RECURSION_DESIRED | (q->trusting ? AUTHENTIC_DATA : 0)), 1, 0, 0, 1};
+    const uint16_t opt[] = {TYPE_OPT, EDNS_BYTES, 0, 0, 0};
+    for (size_t i = 0; i < PR_ARRAY_LEN(header); i++)
+        pr_buf_be16(out, header[i]);
+    for (struct pr_slice rest = pr_slice(q->key + 1, q->key_len - 1); rest.len > 0;) {
+        struct pr_slice label = pr_slice_cut(rest, '.', &rest);
+        pr_buf_char(out, (char)label.len);
+        pr_buf_add(out, label);
     }
-    packet[3] |= 0x20;
-    ares_send(q->resolver->channel, packet, n, on_reply, q);
-    ares_free_string(packet);
+    pr_buf_char(out, 0);
+    pr_buf_be16(out, (uint16_t)q->type);
+    pr_buf_be16(out, CLASS_IN);
+    pr_buf_char(out, 0);
+    for (size_t i = 0; i < PR_ARRAY_LEN(opt); i++)
+        pr_buf_be16(out, opt[i]);
 }
 
 static void send_question(struct question *q)
 {
-    char name[PR_DNS_NAME_MAX + 1];
-    memcpy(name, q->key + 1, q->key_len - 1);
-    name[q->key_len - 1] = '\0';
+    struct pr_buf packet = {0};
     q->trusting = q->resolver->trusted;
-    if (q->trusting)
-        send_trusting(q, name);
-    else
-        ares_query(q->resolver->channel, name, 1 /* IN */, (int)q->type, on_reply, q); /* may call back at once */
+    do /* c-ares 1.18 tells its questions apart by this alone */
+        pr_random_bytes(&q->id, sizeof q->id);
+    while (pr_map_get(&q->resolver->ids, q->id) != NULL);
+    (void)pr_map_put(&q->resolver->ids, q->id, q);
+    pr_resolver_write_packet(q, q->id, &packet);
+    pr_resolver_ares_send(q, pr_buf_slice(&packet));
+    pr_buf_fini(&packet);
 }
 
 static void on_pace(uv_timer_t *t)
@@ -439,7 +434,7 @@ static uint64_t start_query(struct pr_resolver *r, struct pr_slice name, bool fo
     }
     (void)pr_map_put(&r->queries, q->id, q);
     for (size_t i = 0; i < n; i++)
-        if (valid)
+        if (valid && !pr_slice_iends(name, PR_SLICE_LIT(".onion"))) /* RFC 7686 2 */
             start_part(r, q, i, name, types[i]);
         else
             refuse_part(r, &q->parts[i]);

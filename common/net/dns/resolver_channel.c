@@ -140,22 +140,13 @@ static int init_channel(struct pr_resolver *r, int flags)
     return rc;
 }
 
-static bool has_one_server(ares_channel channel)
-{
-    struct ares_addr_port_node *list = NULL;
-    if (ares_get_servers_ports(channel, &list) != ARES_SUCCESS)
-        return false;
-    bool one = list != NULL && list->next == NULL;
-    ares_free_data(list);
-    return one;
-}
-
 /* If a server fails (SERVFAIL), c-ares asks the next one and drops the reply. With a single server that would only
  * repeat the question and lose the reason, so the replies are not checked then. */
 int pr_resolver_open_channel(struct pr_resolver *r)
 {
+    union address servers[SERVERS_MAX];
     int rc = init_channel(r, ARES_FLAG_EDNS);
-    if (rc != ARES_SUCCESS || !has_one_server(r->channel))
+    if (rc != ARES_SUCCESS || pr_resolver_ares_servers(r, servers) != 1)
         return rc;
     ares_destroy(r->channel);
     return init_channel(r, ARES_FLAG_EDNS | ARES_FLAG_NOCHECKRESP);
@@ -193,5 +184,5 @@ void pr_resolver_look_for_servers(struct pr_resolver *r)
         return;
     }
     r->stamp = s;
-    ares_destroy(before); /* on_reply sends its questions again on the new channel */
+    ares_destroy(before); /* pr_resolver_ares_done sends its questions again on the new channel */
 }

@@ -12,7 +12,7 @@
 #include "common/net/dns/resolver_internal.h"
 #include "common/sys/clock.h"
 
-enum { HEADER_BYTES = 12, OPT_BYTES = 11, SERVERS_MAX = 8, DNS_PORT = 53, TICK_MS = 50 };
+enum { HEADER_BYTES = 12, OPT_BYTES = 11, TICK_MS = 50 };
 
 struct exchange {
     struct pr_list link;
@@ -33,31 +33,6 @@ struct resolver_direct {
     char datagram[4096];
 };
 
-union address {
-    struct sockaddr any;
-    struct sockaddr_in four;
-    struct sockaddr_in6 six;
-};
-
-static size_t list_servers(const struct pr_resolver *r, union address ret[SERVERS_MAX])
-{
-    struct ares_addr_port_node *list = NULL;
-    size_t n = 0;
-    if (ares_get_servers_ports(r->channel, &list) != ARES_SUCCESS)
-        return 0;
-    for (const struct ares_addr_port_node *s = list; s != NULL && n < SERVERS_MAX; s = s->next, n++) {
-        uint16_t port = htons(s->udp_port != 0 ? (uint16_t)s->udp_port : r->o.port != 0 ? r->o.port : DNS_PORT);
-        if (s->family == AF_INET) {
-            ret[n].four = (struct sockaddr_in){.sin_family = AF_INET, .sin_port = port, .sin_addr = s->addr.addr4};
-        } else {
-            ret[n].six = (struct sockaddr_in6){.sin6_family = AF_INET6, .sin6_port = port};
-            memcpy(&ret[n].six.sin6_addr, &s->addr.addr6, sizeof(struct in6_addr));
-        }
-    }
-    ares_free_data(list);
-    return n;
-}
-
 static bool is_same(const union address *a, const union address *b)
 {
     if (a->any.sa_family != b->any.sa_family)
@@ -67,33 +42,11 @@ static bool is_same(const union address *a, const union address *b)
     return a->six.sin6_port == b->six.sin6_port && IN6_ARE_ADDR_EQUAL(&a->six.sin6_addr, &b->six.sin6_addr);
 }
 
-/* RFC 1035 4.1, with the OPT record of RFC 6891 6.1.2. */
-static void write_packet(struct exchange *x)
-{
-    enum { RECURSION_DESIRED = 0x0100, AUTHENTIC_DATA = 0x0020, CLASS_IN = 1, TYPE_OPT = 41 };
-    const struct question *q = x->question;
-    const uint16_t header[] = {x->id, (uint16_t)(RECURSION_DESIRED | (q->trusting ? AUTHENTIC_DATA : 0)), 1, 0, 0, 1};
-    const uint16_t opt[] = {TYPE_OPT, EDNS_BYTES, 0, 0, 0};
-    for (size_t i = 0; i < PR_ARRAY_LEN(header); i++)
-        pr_buf_be16(&x->packet, header[i]);
-    for (struct pr_slice rest = pr_slice(q->key + 1, q->key_len - 1); rest.len > 0;) {
-        struct pr_slice label = pr_slice_cut(rest, '.', &rest);
-        pr_buf_char(&x->packet, (char)label.len);
-        pr_buf_add(&x->packet, label);
-    }
-    pr_buf_char(&x->packet, 0);
-    pr_buf_be16(&x->packet, (uint16_t)q->type);
-    pr_buf_be16(&x->packet, CLASS_IN);
-    pr_buf_char(&x->packet, 0);
-    for (size_t i = 0; i < PR_ARRAY_LEN(opt); i++)
-        pr_buf_be16(&x->packet, opt[i]);
-}
-
 static void send_packet(struct resolver_direct *d, struct exchange *x, uint64_t now_ms)
 {
     union address servers[SERVERS_MAX];
     uv_buf_t bytes = uv_buf_init(x->packet.ptr, (unsigned)x->packet.len);
-    for (size_t i = 0, n = list_servers(d->resolver, servers); i < n; i++)
+    for (size_t i = 0, n = pr_resolver_ares_servers(d->resolver, servers); i < n; i++)
         if ((x->failed >> i & 1) == 0)
             (void)uv_udp_try_send(&d->sockets[servers[i].any.sa_family == AF_INET6], &bytes, 1, &servers[i].any);
     x->next_ms = now_ms + x->pause_ms;
@@ -135,7 +88,7 @@ static void on_datagram(uv_udp_t *h, ssize_t len, const uv_buf_t *buf, const str
     struct exchange *x = pr_map_get(&d->ids, (uint64_t)header[0] << 8 | header[1]);
     if (x == NULL || !answers(x, reply))
         return;
-    size_t i = 0, n = list_servers(d->resolver, servers);
+    size_t i = 0, n = pr_resolver_ares_servers(d->resolver, servers);
     while (i < n && !is_same(&servers[i], (const union address *)(const void *)from))
         i++;
     if (i == n)
@@ -200,7 +153,7 @@ bool pr_resolver_direct_ask(struct question *q)
     (void)pr_map_put(&d->ids, x->id, x);
     pr_list_init(&x->link);
     pr_list_push_back(&d->exchanges, &x->link);
-    write_packet(x);
+    pr_resolver_write_packet(q, x->id, &x->packet);
     send_packet(d, x, now_ms);
     return true;
 }

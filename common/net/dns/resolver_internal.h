@@ -5,12 +5,19 @@
 #include <ares.h>
 #include <sys/stat.h>
 
+#include "common/base/buf.h"
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "common/net/dns/dns_cache.h"
 #include "common/net/dns/resolver.h"
 
-enum { PARTS_MAX = 2, EDNS_BYTES = 1232, TIMEOUT_DEFAULT_MS = 2000, TRIES_DEFAULT = 3 };
+enum { PARTS_MAX = 2, EDNS_BYTES = 1232, TIMEOUT_DEFAULT_MS = 2000, TRIES_DEFAULT = 3, SERVERS_MAX = 8 };
+
+union address {
+    struct sockaddr any;
+    struct sockaddr_in four;
+    struct sockaddr_in6 six;
+};
 
 struct query;
 struct part {
@@ -36,7 +43,7 @@ struct question {
     uint64_t started_us;
     uint64_t sent_ms;
     bool trusting; /* it asked for the AD bit */
-    uint16_t id;   /* of its packet, if so */
+    uint16_t id;   /* of its packet */
     struct pr_list parts;
     struct pr_list link; /* in `waiting`, then in `fresh` */
     size_t key_len;
@@ -58,7 +65,7 @@ struct pr_resolver {
     struct dns_cache cache;
     struct pr_map questions; /* by type and name */
     struct pr_map queries;   /* by id */
-    struct pr_map ids;       /* questions on their way whose packets we made, by the packet's id */
+    struct pr_map ids;       /* questions on their way, by the packet's id */
     struct pr_list ready, watches;
     struct pr_list waiting; /* questions that are not sent yet */
     struct pr_list fresh;   /* sent less than FRESH_MS ago and not answered, the oldest first */
@@ -86,6 +93,14 @@ void pr_resolver_note_servers(struct pr_resolver *r);
 void pr_resolver_look_for_servers(struct pr_resolver *r);
 /* A handle has closed. The last one frees the resolver. */
 void pr_resolver_handle_closed(struct pr_resolver *r);
+
+/* resolver_ares.c */
+size_t pr_resolver_ares_servers(const struct pr_resolver *r, union address ret[SERVERS_MAX]);
+/* Ends in pr_resolver_ares_done, perhaps at once. */
+void pr_resolver_ares_send(struct question *q, struct pr_slice packet);
+/* resolver.c. packet: empty if no reply has come. */
+void pr_resolver_ares_done(struct question *q, int status, struct pr_slice packet);
+void pr_resolver_write_packet(const struct question *q, uint16_t id, struct pr_buf *out);
 
 /* resolver_direct.c */
 /* Takes a question that c-ares has given up. False: its time is up. */

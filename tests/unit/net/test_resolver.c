@@ -1,7 +1,6 @@
 /* The resolver against a DNS server in the same loop: cache, merging, both families, failures, cancel and close. */
 #include <ares.h>
 #include <arpa/inet.h>
-#include <dlfcn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,7 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/net/dns/resolver.h"
+#include "common/net/dns/resolver_internal.h"
 #include "dns_build.h"
 #include "loop.h"
 
@@ -736,16 +735,18 @@ static void test_other_servers(void **state)
     (void)unlink(path);
 }
 
-/* Takes the place of the library's function, and refuses what c-ares 1.34 refuses: it gives up slow names early, and sends no odd ones. */
-void ares_query(ares_channel channel, const char *name, int class_, int type, ares_callback fn, void *data)
+/* Refuses what c-ares 1.34 refuses: it gives up slow names early, and sends no odd ones. */
+void __real_pr_resolver_ares_send(struct question *q, struct pr_slice packet);
+void __wrap_pr_resolver_ares_send(struct question *q, struct pr_slice packet);
+void __wrap_pr_resolver_ares_send(struct question *q, struct pr_slice packet)
 {
-    void (*real)(ares_channel, const char *, int, int, ares_callback, void *);
-    void *symbol = dlsym(RTLD_NEXT, "ares_query");
-    memcpy(&real, &symbol, sizeof real);
-    if (strpbrk(name, "+=") != NULL || strncmp(name, "slow.", 5) == 0)
-        fn(data, name[0] == 's' ? ARES_ETIMEOUT : ARES_EBADNAME, 0, NULL, 0);
+    struct pr_slice name = pr_slice(q->key + 1, q->key_len - 1);
+    if (pr_slice_istarts(name, PR_SLICE_LIT("slow.")))
+        pr_resolver_ares_done(q, ARES_ETIMEOUT, pr_slice(NULL, 0));
+    else if (ARES_VERSION < 0x012200 && pr_slice_find(name, '+') != SIZE_MAX)
+        pr_resolver_ares_done(q, ARES_EBADNAME, pr_slice(NULL, 0));
     else
-        real(channel, name, class_, type, fn, data);
+        __real_pr_resolver_ares_send(q, packet);
 }
 
 static struct got ask_text(struct fixture *f, const char *name)
