@@ -123,4 +123,6 @@ pr_program(postrider-node deploy/node/main.c scheduler_node deliverer_shell deli
 add_subdirectory(deploy)
 include(cmake/install.cmake)
 include(cmake/package.cmake)
-add_subdirectory(tests)
+if(cmocka_FOUND)
+    add_subdirectory(tests)
+endif()

@@ -1,31 +1,29 @@
 #!/bin/bash
-# install-deps.sh [runtime|build|test|bench|all]...   (default: build)
-# Installs the Debian packages that Postrider needs. The sets are:
-#   runtime  shared libraries of the four programs
-#   build    compiler, CMake and the libraries' headers
-#   test     build, and what tests/run.sh uses
-#   bench    test, and what tests/bench/run.sh uses
-#   all      everything
-# Does nothing if no package is missing. Starts no service. Uses sudo when not run as root.
+# install-deps.sh [runtime|build|test|test-all|bench|all]...   (default: build)
+# Names the packages that are missing and installs them with apt. The sets are:
+#   runtime   shared libraries of the programs
+#   build     compiler, CMake and the libraries' headers (dependencies.txt)
+#   test      build, and what tests/run.sh uses: no server among them
+#   test-all  test, and what tests/run.sh --all uses: Postfix, Dovecot, databases, filters, a browser, linters
+#   bench     test-all, and what tests/bench/run.sh uses
+#   all       everything
+# Starts no service and removes no package. Uses sudo when not run as root. Without apt, it lists what the build lacks.
+# shellcheck disable=SC2086
 set -euo pipefail
 
-RAFT_MIN=0.22.1 # Debian 12's own 0.15 can lose committed entries; bookworm-backports has 0.22
-
 RUNTIME_12="libcrypt1 libuv1 libzmq5 libprotobuf-c1 librocksdb7.8 libssl3 libc-ares2 libyaml-0-2 libmicrohttpd12 libjansson4
- libpcre2-8-0 libsqlite3-0 libcdb1 liblmdb0 libidn2-0 libraft0 libxxhash0 libzstd1 zlib1g ca-certificates"
-BUILD="gcc libc6-dev libcrypt-dev cmake ninja-build pkg-config protobuf-c-compiler libuv1-dev libzmq3-dev libprotobuf-c-dev
- librocksdb-dev libssl-dev libc-ares-dev libyaml-dev libmicrohttpd-dev libjansson-dev libpcre2-dev libsqlite3-dev libcdb-dev liblmdb-dev
- libidn2-dev libraft-dev libxxhash-dev libcmocka-dev libmariadb-dev libpq-dev libldap-dev libhiredis-dev librdkafka-dev libcurl4-openssl-dev
- libgnutls28-dev libzstd-dev zlib1g-dev libjs-chart.js ca-certificates"
-TEST="git clang-format clang-tidy mypy shellcheck
- clang llvm mold binutils python3 python3-pytest python3-pytest-xdist python3-dnslib python3-aiosmtpd
- python3-yaml python3-jsonschema python3-openssl swaks kcat libnet-ssleay-perl msmtp dovecot-core dovecot-lmtpd haproxy dante-server microsocks postfix postfix-cdb postfix-lmdb postfix-ldap postfix-mysql postfix-pcre libsasl2-modules prometheus openssl curl jq iproute2 procps e2fsprogs mount
- libmail-srs-perl knot-dnsutils python3-dkim python3-authres python3-spf python3-nacl python3-prometheus-client chromium fonts-dejavu-core pflogsumm systemd buildah podman runc
+ libpcre2-8-0 libsqlite3-0 libcdb1 liblmdb0 libidn2-0 libraft0 libxxhash0 libzstd1 zlib1g"
+TEST="git mold binutils libcmocka-dev python3 python3-pytest python3-pytest-xdist python3-dnslib python3-aiosmtpd python3-yaml
+ python3-jsonschema python3-openssl python3-cryptography python3-dkim python3-authres python3-spf python3-nacl python3-prometheus-client
+ swaks libnet-ssleay-perl libmail-srs-perl libmilter1.0.1 kcat openssl curl jq iproute2 procps mount netbase tzdata xz-utils zstd"
+TEST_ALL="clang llvm libclang-rt-dev clang-format clang-tidy mypy shellcheck chromium fonts-dejavu-core systemd e2fsprogs buildah podman runc
+ postfix postfix-cdb postfix-lmdb postfix-ldap postfix-mysql postfix-pcre libsasl2-modules dovecot-core dovecot-lmtpd msmtp procmail maildrop
  rspamd amavisd-new opendkim opendmarc clamav-daemon clamav-milter spamass-milter spamd spamc postgrey postfix-policyd-spf-python
- mariadb-server-core mariadb-client-core postgresql slapd ldap-utils redis-server sasl2-bin
- fail2ban monitoring-plugins-standard logwatch rsyslog prometheus-postfix-exporter
- unbound knot knot-dnssecutils python3-cryptography procmail maildrop libgnutls-dane0 libdb5.3 libidn12 libnsl2"
-BENCH="rsyslog linux-perf e2fsprogs util-linux opendkim"
+ mariadb-server-core mariadb-client-core postgresql slapd ldap-utils redis-server sasl2-bin haproxy microsocks
+ prometheus fail2ban monitoring-plugins-standard logwatch pflogsumm rsyslog prometheus-postfix-exporter
+ unbound knot knot-dnsutils knot-dnssecutils libgnutls-dane0 libdb5.3 libidn12 libnsl2"
+BENCH="linux-perf util-linux"
+table=$(dirname "$0")/dependencies.txt
 
 say() { echo "install-deps: $*" >&2; }
 die() { say "$*"; exit 1; }
@@ -34,63 +32,87 @@ as_root() {
     if [ "$(id -u)" = 0 ]; then "$@"; else sudo "$@"; fi
 }
 
-release=0
-if [ -r /etc/os-release ]; then
-    # shellcheck disable=SC1091
-    release=$(. /etc/os-release; [ "${ID:-}" = debian ] && echo "${VERSION_ID:-0}" || echo 0)
+bookworm=
+if grep -qsx VERSION_CODENAME=bookworm /etc/os-release; then
+    bookworm=1
+    TEST_ALL+=" dante-server" # Debian 13 has none; its tests are skipped there
 fi
-case $release in
-12) TEST="$TEST libclang-rt-14-dev" RUNTIME=$RUNTIME_12 ;;
-# Later releases use other names for the shared libraries; the -dev packages depend on the right ones.
-13) TEST="$TEST libclang-rt-19-dev" RUNTIME=$BUILD ;;
-*) die "this is not Debian 12 (or 13). Install by hand the packages named in this script: libraft >= $RAFT_MIN is the" \
-       "one that other systems lack." ;;
-esac
 
-packages=
+packages=ca-certificates build="" servers=""
 for set in "${@:-build}"; do
     case $set in
-    runtime) packages="$packages $RUNTIME" ;;
-    build) packages="$packages $BUILD" ;;
-    test) packages="$packages $BUILD $TEST" ;;
-    bench) packages="$packages $BUILD $TEST $BENCH" ;;
-    all) packages="$packages $RUNTIME $BUILD $TEST $BENCH" ;;
-    -h | --help) sed -n '2,9s/^# \{0,1\}//p' "$0"; exit 0 ;;
-    *) die "unknown set '$set': runtime, build, test, bench or all" ;;
+    # Other systems have other names for the shared libraries; the -dev packages depend on the right ones.
+    runtime) if [ -n "$bookworm" ]; then packages+=" $RUNTIME_12"; else build=1; fi ;;
+    bench | all) packages+=" $BENCH" ;&
+    test-all) packages+=" $TEST_ALL" servers=1 ;&
+    test) packages+=" $TEST" ;&
+    build) packages+=" libc6-dev" build=1 ;;
+    -h | --help) sed -n '2,10s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    *) die "unknown set '$set': runtime, build, test, test-all, bench or all" ;;
     esac
 done
 
-# Prints those of the given packages that are missing, and libraft if it is too old.
-missing() {
-    local name version
-    declare -A have=()
-    while read -r name version; do
-        [ -z "$name" ] || have[$name]=$version
-    done <<<"$(dpkg-query -W -f '${db:Status-Abbrev}${Package} ${Version}\n' "$@" 2>/dev/null | sed -n 's/^ii *//p')"
-    for name in "$@"; do
-        version=${have[$name]:-}
-        case $name in
-        libraft*) [ -n "$version" ] && dpkg --compare-versions "$version" ge $RAFT_MIN || echo "$name" ;;
-        *) [ -n "$version" ] || echo "$name" ;;
-        esac
-    done
+# Prints "NAME MINIMUM PACKAGE" for what the build lacks. What was installed by other means than that package counts too.
+lacking() {
+    local kind name minimum package version
+    [ -n "$build" ] || return 0
+    while read -r kind name minimum package _; do
+        case $kind in
+        program) [[ $("$name" --version 2>/dev/null) =~ [0-9]+\.[0-9.]+ ]] && version=${BASH_REMATCH[0]} &&
+            printf '%s\n' "$minimum" "$version" | sort -CV ;;
+        script) [ -r "${POSTRIDER_CHART_JS:-/usr/share/javascript/chart.js/chart.min.js}" ] ;;
+        linked | loaded) pkg-config --exists "$name >= $minimum" 2>/dev/null ;;
+        esac || echo "$name $minimum $package"
+    done <"$table"
 }
 
-# shellcheck disable=SC2086
-wanted=$(missing $packages | sort -u)
-[ -z "$wanted" ] && exit 0
+check_build() {
+    local rows
+    rows=$(lacking)
+    [ -n "$rows" ] || return 0
+    say "these are missing or too old. Install them, libraries with their headers, and try again:"
+    printf '  %-14s %-6s or later (Debian: %s)\n' $rows >&2
+    [[ $rows != *Chart.js* ]] || say "set POSTRIDER_CHART_JS to the path of chart.min.js from Chart.js 3"
+    exit 1
+}
 
-[ "$(id -u)" = 0 ] || command -v sudo >/dev/null || die "missing packages, and neither root nor sudo:" $wanted
-say "installing" $wanted
-
-if [ "$release" = 12 ] && ! apt-get indextargets --format '$(RELEASE)' | grep -x bookworm-backports >/dev/null; then
-    key=/usr/share/keyrings/debian-archive-keyring.gpg
-    say "adding bookworm-backports to the package sources (for libraft)"
-    echo "deb [signed-by=$key] http://deb.debian.org/debian bookworm-backports main" |
-        as_root tee /etc/apt/sources.list.d/bookworm-backports.list >/dev/null
+if ! command -v apt-get >/dev/null; then
+    [[ $packages != *pytest* ]] || say "without apt, the tests' packages are not checked. Debian calls them:" $packages
+    check_build
+    exit
 fi
 
-# This policy keeps Postfix and Prometheus from starting when they are installed. A policy that already exists is not replaced.
+# An installed package may provide the name: libdb5.3t64 is libdb5.3.
+missing() {
+    local name have
+    have=$(dpkg-query -W -f '${db:Status-Status} ${Package} ${Provides}\n' | sed -n 's/^installed//p' | tr ',\n' '  ')
+    for name in $packages; do
+        [[ $have == *" $name "* ]] || echo "$name"
+    done
+    if [[ $packages == *libraft0* ]]; then
+        dpkg --compare-versions "$(dpkg-query -W -f '${Version}' libraft0 2>/dev/null)" ge "$(awk '$2 == "raft" {print $3}' "$table")" || echo libraft0
+    fi
+    lacking | cut -d' ' -f3
+}
+
+wanted=$(missing | sort -u)
+[ -n "$wanted" ] || exit 0
+
+[ "$(id -u)" = 0 ] || command -v sudo >/dev/null || die "missing packages, and neither root nor sudo:" $wanted
+say "will install, with their dependencies:" $wanted
+[ -z "$servers" ] || say "servers are not started now, but their packages enable them for the next boot"
+
+if [[ -n $bookworm && $wanted == *libraft* ]]; then
+    wanted=$(sed -E 's,^libraft.*,&/bookworm-backports libraft0/bookworm-backports,' <<<"$wanted")
+    if ! apt-get indextargets --no-release-info --format '$(RELEASE)' | grep -x bookworm-backports >/dev/null; then
+        key=/usr/share/keyrings/debian-archive-keyring.gpg
+        say "adding bookworm-backports to the package sources (for libraft)"
+        echo "deb [signed-by=$key] http://deb.debian.org/debian bookworm-backports main" |
+            as_root tee /etc/apt/sources.list.d/bookworm-backports.list >/dev/null
+    fi
+fi
+
+# This policy keeps packages from starting or restarting services. A policy that already exists is not replaced.
 guard=/usr/sbin/policy-rc.d made_guard=
 log=$(mktemp)
 cleanup() {
@@ -104,26 +126,15 @@ if ! [ -e $guard ]; then
     as_root chmod 755 $guard
 fi
 
-# shellcheck disable=SC2086
-quietly() {
-    as_root env DEBIAN_FRONTEND=noninteractive "$@" >"$log" 2>&1 && return
-    cat "$log" >&2
-    die "failed: $*"
-}
-
 # Go on if a third-party package source does not answer: the installation below fails if a package is really missing.
 as_root apt-get update -qq >"$log" 2>&1 || say "apt-get update had errors: $(grep -m1 '^[EW]:' "$log" || true)"
-raft=$(echo "$wanted" | grep '^libraft' || true)
-rest=$(echo "$wanted" | grep -v '^libraft' || true)
-apt="apt-get install -y -qq --no-install-recommends -o DPkg::Lock::Timeout=300"
-# shellcheck disable=SC2086
-[ -z "$rest" ] || quietly $apt $rest
-if [ -n "$raft" ]; then
-    # shellcheck disable=SC2086
-    if [ "$release" = 12 ]; then quietly $apt -t bookworm-backports $raft; else quietly $apt $raft; fi
+if ! as_root env DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 \
+    apt-get install -y -qq --no-install-recommends --no-remove -o DPkg::Lock::Timeout=300 $wanted >"$log" 2>&1; then
+    removed=$(apt-get install --simulate --no-install-recommends $wanted 2>/dev/null | awk '$1 == "Remv" {print $2}') || true
+    [ -z "$removed" ] || die "nothing was installed, because it would remove:" $removed"." "Remove these yourself, or use another machine."
+    cat "$log" >&2
+    check_build
+    die "apt-get could not install the packages"
 fi
-
-# shellcheck disable=SC2086
-wanted=$(missing $packages | sort -u)
-[ -z "$wanted" ] || die "still missing, or libraft older than $RAFT_MIN:" $wanted
+check_build
 say "done"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # quickstart.sh [--once] [--keep] [OPTIONS OF postrider dev]
-# Builds and tries Postrider on a fresh Debian. Installs the packages that the build needs (only this step uses sudo, and only
+# Builds and tries Postrider. Installs the packages that the build needs (only this step uses sudo, and only
 # if a package is missing), builds into build/release and starts `postrider dev`: scheduler, ingress, deliverer and a sink that
 # receives all mail, on loopback, with temporary data. Then sends a message through them and shows each step.
 # --once stops after that; the exit code is 0 only if the message has arrived in the sink.

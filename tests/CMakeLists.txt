@@ -2,7 +2,7 @@
 # tests/fuzz/corpus/NAME as ordinary tests, and built with libFuzzer by the fuzz preset.
 add_library(pr_testlib INTERFACE)
 target_include_directories(pr_testlib INTERFACE ${CMAKE_SOURCE_DIR})
-target_link_libraries(pr_testlib INTERFACE dep_cmocka)
+target_link_libraries(pr_testlib INTERFACE PkgConfig::cmocka Threads::Threads)
 target_compile_definitions(pr_testlib INTERFACE TEST_SOURCE_DIR="${CMAKE_SOURCE_DIR}/tests")
 find_program(MOLD mold) # links the 300 test programs in a fraction of the time
 if(MOLD)

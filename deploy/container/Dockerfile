@@ -1,8 +1,9 @@
 # The image of all roles: podman build --build-arg COMMIT="$(git rev-parse --short HEAD)" -f deploy/container/Dockerfile -t postrider:$(deploy/version.sh) .
 # 1. Build on Debian, with the same script and preset as on a developer's machine.
-FROM docker.io/library/debian:12-slim AS build
+ARG DEBIAN=12
+FROM docker.io/library/debian:${DEBIAN}-slim AS build
 WORKDIR /src
-COPY deploy/install-deps.sh deploy/install-deps.sh
+COPY deploy/install-deps.sh deploy/dependencies.txt deploy/
 RUN deploy/install-deps.sh build
 COPY . .
 ARG COMMIT=

@@ -1,6 +1,7 @@
 """Sources behind proxies: Dante, microsocks and HAProxy as people run them, and proxies that fail. The addresses that the sources have
 (203.0.113.0/24) are nobody's here, so what the sink sees is the proxy's doing."""
 import os
+import shutil
 from contextlib import ExitStack, closing
 
 import pytest
@@ -15,6 +16,8 @@ from harness.wait import wait_until
 PASSWORD = "not-to-be-seen-anywhere"
 QUEUE = {"retry": ["1s"], "retry_jitter": "0%", "delay_warning": "0s"}
 OPEN = b"\5\0", b"\5\0\0\1\0\0\0\0\0\0"
+HAS_DANTE = bool(shutil.which("danted"))
+needs_dante = pytest.mark.skipif(not HAS_DANTE, reason="Dante is not installed (Debian 13 has none)")
 
 
 def at(address):
@@ -39,7 +42,7 @@ def through(request):
         def run(start, *args):
             return stack.enter_context(closing(start(*args))).address
         micro, plain = run(microsocks, "127.0.7.3", ("mail", PASSWORD)), run(microsocks)
-        dante_port = run(dante, "127.0.7.1", "127.0.7.2", b.smtp_port)[1]
+        dante_port = run(dante, "127.0.7.1", "127.0.7.2", b.smtp_port)[1] if HAS_DANTE else free_port()
         ha = {"protocol": "proxy_v2", "address": at(run(haproxy, "127.0.7.4", "127.0.7.5", "::1", b.smtp_port))}
         secret = os.path.join(b.dir, "proxy.password")
         with open(secret, "w", encoding="utf-8") as f:
@@ -56,7 +59,8 @@ def through(request):
         yield b
 
 
-@pytest.mark.parametrize("name, address", [("dante1", "127.0.7.1"), ("dante2", "127.0.7.2"), ("micro", "127.0.7.3"),
+@pytest.mark.parametrize("name, address", [pytest.param("dante1", "127.0.7.1", marks=needs_dante),
+                                           pytest.param("dante2", "127.0.7.2", marks=needs_dante), ("micro", "127.0.7.3"),
                                            ("ha4", "127.0.7.4"), ("ha5", "127.0.7.5")])
 def test_mail_leaves_from_the_proxy(through, name, address, fresh):
     id_ = through.submit(fresh, sender=f"x@{name}.example")
@@ -84,7 +88,7 @@ def test_tls_inside(through, mx, name):
     assert s.one("a@" + domain).session.tls
 
 
-@pytest.mark.parametrize("name", ["dante1", "ha4"])
+@pytest.mark.parametrize("name", [pytest.param("dante1", marks=needs_dante), "ha4"])
 def test_other_exchangers_are_tried(through, mx, name, domain):
     """A host that the proxy cannot reach counts as a failed host, and the next one is tried without a wait."""
     s = mx(through)
@@ -95,6 +99,7 @@ def test_other_exchangers_are_tried(through, mx, name, domain):
     assert not through.log("deliverer").events("proxy_failed")
 
 
+@needs_dante
 def test_refused_by_the_host(through, domain):
     through.dns.mx(domain, (10, "mx." + domain, through.host()))
     id_ = through.submit("a@" + domain, sender="x@dante1.example")
@@ -103,6 +108,7 @@ def test_refused_by_the_host(through, domain):
     assert line["enh"] == "4.4.1"
 
 
+@needs_dante
 def test_what_people_see(through):
     """Operators see the proxy's address but never its password, and a warning if it sends from another address than the source's."""
     shown = Cli(through).ok("sources")

@@ -40,14 +40,7 @@ def b():
         return {"gone": "550 5.1.1 no such user", "stale": "550 4.4.7 too old", "ruled": "451 4.4.7 given up"}.get(re.split("[.@]", to)[0])
 
     b.sink.rules["rcpt"] = on_rcpt
-    b.postfix = Postfix((MX, b.smtp_port), "", "", "unused", extra=f"""
-mynetworks = 127.0.0.0/8
-smtpd_relay_restrictions = permit_mynetworks reject
-smtpd_sasl_auth_enable = no
-smtpd_tls_security_level = none
-smtp_bind_address = {STRANGER}
-transport_maps = inline:{{bounces.example=smtp:[127.0.0.1]:{b.listen_port}}}
-""")
+    b.postfix_port = free_port()
     try:
         b.start(config={
             "ingress": {"timeouts": {"commit": "5s"}, "sender_faults": {"unsubscribe": "refuse"}, "own_recipients": ["users"],
@@ -56,13 +49,12 @@ transport_maps = inline:{{bounces.example=smtp:[127.0.0.1]:{b.listen_port}}}
                        {"name": "users", "type": "inline", "entries": ["ann@ours.example x"]}],
             "replies": [{"name": "final", "match": "given up", "about": "recipient", "then": "bounce", "sample": "451 4.4.7 given up"}],
             "rewrite": {"virtual_aliases": ["aliases"]},
-            "routes": [{"domain": "far.example", "via": f"[127.0.0.1]:{b.postfix.port}"}],
+            "routes": [{"domain": "far.example", "via": f"[127.0.0.1]:{b.postfix_port}"}],
             "dkim": {"headers": ["Message-ID"], "keys": [{"domain": "src.example", "selector": "s", "key_file": b.key["file"]}]},
             "feedback": {"keys": [{"secret": SECRET}, {"secret": OLD_SECRET}], "verp": {"classes": ["bulk"], "domain": "bounces.example"},
                          "complaint_addresses": [FBL], "unsubscribe": {"url": URL, "address": f"127.0.0.1:{b.web}"}}})
         yield b
     finally:
-        b.postfix.close()
         b.close()
 
 
@@ -109,9 +101,18 @@ def test_events_name_message_and_list(b, fresh):
 
 # ---- return paths
 
-def test_postfix_bounces_later(b):
+def test_postfix_bounces_later(b, request):
+    postfix = Postfix((MX, b.smtp_port), "", "", "unused", port=b.postfix_port, extra=f"""
+mynetworks = 127.0.0.0/8
+smtpd_relay_restrictions = permit_mynetworks reject
+smtpd_sasl_auth_enable = no
+smtpd_tls_security_level = none
+smtp_bind_address = {STRANGER}
+transport_maps = inline:{{bounces.example=smtp:[127.0.0.1]:{b.listen_port}}}
+""")
+    request.addfinalizer(postfix.close)
     id_ = b.submit(["here@far.example", "gone@far.example", "there@far.example"], mail(extra=BULK + "X-Campaign: may\r\n"))
-    e, = wait_until(lambda: events(b, "bounced_later", id=id_), 60, b.postfix.log)
+    e, = wait_until(lambda: events(b, "bounced_later", id=id_), 60, postfix.log)
     assert (e["recipient"], e["sender"], e["campaign"], e["enhanced"]) == ("gone@far.example", "sender@src.example", "may", "5.1.1")
     assert "no such user" in e["reply"] and events(b, "delivered", id=id_, recipient="gone@far.example")
     paths = {b.sink.one(to).sender for to in ("here@far.example", "there@far.example")}

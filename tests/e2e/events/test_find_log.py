@@ -114,7 +114,7 @@ def test_reply_explain_tells_the_class(box):
     assert cli.json("reply", "explain", "550 5.7.1 [CS01] No such user")["failure"] == "blocked"
 
 
-@pytest.mark.skipif(chromium() is None, reason="no chromium: deploy/install-deps.sh test")
+@pytest.mark.skipif(chromium() is None, reason="no chromium: deploy/install-deps.sh test-all")
 @pytest.mark.deadline(300)
 def test_page(box):
     page = Browser()

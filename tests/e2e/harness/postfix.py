@@ -80,11 +80,11 @@ def last_of_each(text):
 
 
 class Postfix:
-    def __init__(self, sink, cert, key, auth, host="127.0.0.1", name="smart.test.example", extra=""):
+    def __init__(self, sink, cert, key, auth, host="127.0.0.1", name="smart.test.example", extra="", port=None):
         self.dir = tempfile.mkdtemp(prefix="pf-", dir="/var/tmp")
         os.chmod(self.dir, 0o755)
         self.host = host
-        self.port, self.tls_port, self.plain_port = (free_port((host,)) for _ in range(3))
+        self.port, self.tls_port, self.plain_port = port or free_port((host,)), free_port((host,)), free_port((host,))
         for d in ("spool", "data", "conf"):
             os.mkdir(os.path.join(self.dir, d))
         shutil.chown(os.path.join(self.dir, "data"), "postfix")

@@ -3,6 +3,7 @@ import ctypes
 import fcntl
 import os
 import struct
+import shutil
 import subprocess
 
 from .wait import wait_until
@@ -17,6 +18,8 @@ def why_not():
         return "mounting a loop device needs root"
     if not os.path.exists("/dev/loop-control"):
         return "no loop devices here"
+    if not shutil.which("mkfs.ext4"):
+        return "e2fsprogs is not installed"
     return ""
 
 

@@ -18,7 +18,7 @@ CONFIG = {"queue": {"retry": ["1h"]}, "admin": {"dashboard": WEB, "loopback": "a
           "routes": [{"domain": "client.example", "via": CLOSED}, {"domain": ".client.example", "via": CLOSED}],
           "sources": [{"name": "news", "ipv4": "127.0.0.1", "ehlo": "news.example.com"}]}
 
-pytestmark = [pytest.mark.skipif(chromium() is None, reason="no chromium: deploy/install-deps.sh test"), pytest.mark.deadline(300)]
+pytestmark = [pytest.mark.skipif(chromium() is None, reason="no chromium: deploy/install-deps.sh test-all"), pytest.mark.deadline(300)]
 
 
 @pytest.fixture(scope="module")

@@ -26,7 +26,7 @@ CONFIG = {
     "feedback": {"keys": [{"secret": SECRET}], "verp": {"classes": ["bulk"], "domain": "bounces.example"}},
 }
 pytestmark = [
-    pytest.mark.skipif(chromium() is None, reason="no chromium: deploy/install-deps.sh test"),
+    pytest.mark.skipif(chromium() is None, reason="no chromium: deploy/install-deps.sh test-all"),
     pytest.mark.deadline(300),
 ]
 

@@ -14,7 +14,7 @@ LONG, MARKUP = "w" * 64, "<img/src=x>"
 CONFIG = {"admin": {"dashboard": WEB, "loopback": "admin"}, "events": {"enabled": True},
           "tenants": [{"name": name, "rate": "5/s"} for name in (MARKUP, *(f"file{i}" for i in range(49)))]}
 
-pytestmark = [pytest.mark.skipif(chromium() is None, reason="no chromium: deploy/install-deps.sh test"), pytest.mark.deadline(300)]
+pytestmark = [pytest.mark.skipif(chromium() is None, reason="no chromium: deploy/install-deps.sh test-all"), pytest.mark.deadline(300)]
 
 
 class Page(Browser):
