@@ -81,7 +81,7 @@ static void begin_transfer(struct dlv_https *h, struct call *c)
     const struct pr_libcurl *lib = &h->lib;
     const struct pr_curl_options options = {.url = pr_buf_cstr(&c->url), .ca_file = c->config->delivery.tls_ca_file,
                                             .timeout_ms = c->timeout_ms, .on_answer = on_body, .data = c, .https_only = true,
-                                            .no_proxy = true /* it would look the name up itself */};
+                                            .bundle_only = true, .no_proxy = true /* it would look the name up itself */};
     CURL *e = c->curl = pr_curl_new(lib, &options);
     pr_assert(e != NULL);
     c->resolve = lib->curl_slist_append(NULL, pr_buf_cstr(&c->addresses));

@@ -22,7 +22,7 @@ int pr_libcurl_load(struct pr_libcurl *ret, struct pr_buf *reterr_why)
 
 /* libcurl has a directory of authorities beside the file, which would count as well. Also, it keeps the authorities of a file only if
  * it has no directory: reading the system's for each request takes 60 ms and a megabyte. */
-static void trust(const struct pr_libcurl *lib, CURL *e, const char *ca_file)
+static void trust(const struct pr_libcurl *lib, CURL *e, const char *ca_file, bool bundle_only)
 {
     char *of_system = NULL;
 #if CURL_AT_LEAST_VERSION(7, 87, 0)
@@ -31,7 +31,7 @@ static void trust(const struct pr_libcurl *lib, CURL *e, const char *ca_file)
 #endif
     if (ca_file != NULL)
         (void)lib->curl_easy_setopt(e, CURLOPT_CAINFO, ca_file);
-    if (ca_file != NULL || of_system != NULL)
+    if (ca_file != NULL || (bundle_only && of_system != NULL))
         (void)lib->curl_easy_setopt(e, CURLOPT_CAPATH, (char *)NULL);
 }
 
@@ -51,6 +51,6 @@ CURL *pr_curl_new(const struct pr_libcurl *lib, const struct pr_curl_options *o)
     (void)lib->curl_easy_setopt(e, CURLOPT_USERAGENT, "postrider");
     /* http_proxy and the like are often set for a whole machine, and that proxy would get tokens and mail. */
     (void)lib->curl_easy_setopt(e, CURLOPT_PROXY, proxy == NULL ? "" : proxy);
-    trust(lib, e, o->ca_file);
+    trust(lib, e, o->ca_file, o->bundle_only);
     return e;
 }

@@ -221,6 +221,7 @@ static bool make_handle(struct post *post, const struct post_wish *wish)
     const struct pr_curl_options options = {.url = url,
                                             .ca_file = c->ca_file,
                                             .timeout_ms = c->timeout_ms,
+                                            .bundle_only = true,
                                             .no_proxy = true, /* it would connect where we cannot see */
                                             .on_answer = sched_webhook_on_answer,
                                             .data = &post->answered};
