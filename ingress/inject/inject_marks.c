@@ -40,7 +40,7 @@ bool ing_inject_header_mark(struct inject_request *r, struct pr_slice name, stru
 {
     const struct mail_mark_fields *fields = r->limits.mark_fields;
     size_t field = pr_mail_mark_field(fields, name);
-    if (field == SIZE_MAX)
+    if (field == SIZE_MAX || pr_mail_field_is_foreign(fields->list[field].mark, value))
         return false;
     struct pr_slice *said = pr_mail_field_place(fields->list[field].mark, &r->in_header, &r->data_fields);
     if (said->len == 0)

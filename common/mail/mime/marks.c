@@ -78,17 +78,24 @@ struct pr_slice *pr_mail_field_place(enum mail_mark kind, struct mail_marks *mar
     return kind == MAIL_FIELD_METADATA ? &data->metadata : kind == MAIL_FIELD_TAGS ? &data->tags : &data->placeholder;
 }
 
+bool pr_mail_field_is_foreign(enum mail_mark kind, struct pr_slice value)
+{
+    value = skip_blank(value);
+    return kind == MAIL_FIELD_METADATA && value.len > 0 && value.ptr[0] != '{' && value.ptr[0] != '=' /* an encoded word */;
+}
+
 static void end_field(struct mail_marks_taker *t)
 {
     struct pr_buf text = {0};
     if (t->open == 0)
         return;
-    struct pr_slice *said = pr_mail_field_place(t->fields->list[t->open - 1].mark, &t->said, &t->data);
+    enum mail_mark kind = t->fields->list[t->open - 1].mark;
+    struct pr_slice *said = pr_mail_field_place(kind, &t->said, &t->data);
     t->open = 0;
     if (said->len > 0)
         return;
     pr_mail_words_decode(pr_slice(t->value_len > sizeof t->value ? t->long_value : t->value, t->value_len), &text);
-    if (text.len > 0)
+    if (text.len > 0 && !pr_mail_field_is_foreign(kind, pr_buf_slice(&text)))
         *said = pr_arena_dup(t->arena, pr_buf_slice(&text));
     pr_buf_fini(&text);
 }
@@ -103,7 +110,7 @@ static void begin_line(struct mail_marks_taker *t, struct pr_slice line)
     if (colon == SIZE_MAX)
         return;
     size_t field = pr_mail_mark_field(t->fields, pr_slice_trim(pr_slice_head(line, colon)));
-    t->open = field == SIZE_MAX ? 0 : field + 1;
+    t->open = field == SIZE_MAX || pr_mail_field_is_foreign(t->fields->list[field].mark, pr_slice_from(line, colon + 1)) ? 0 : field + 1;
     t->value_len = 0;
 }
 

@@ -33,6 +33,9 @@ struct mail_data_fields {
 
 /* Where the value of such a field is kept. */
 struct pr_slice *pr_mail_field_place(enum mail_mark kind, struct mail_marks *marks, struct mail_data_fields *data);
+/* True for a metadata field that does not even begin like a JSON object. Its sender uses the name for something else, so it is an
+ * ordinary header field. */
+bool pr_mail_field_is_foreign(enum mail_mark kind, struct pr_slice value);
 
 enum { MAIL_MARK_FIELDS_MAX = 40, MAIL_MARK_FIELD_LEN = 31, MAIL_DATA_FIELD_MAX = 16 * 1024 };
 

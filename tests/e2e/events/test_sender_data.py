@@ -137,7 +137,9 @@ def test_header_fields(b, fresh):
     assert b.sink.one("ann@ours.example").content.endswith(content) and data_in(b, "delivered", "ann@ours.example") == (None, None)
     with b.smtp() as c:
         c.envelope("s@src.example", [fresh])
-        assert c.data(mail(extra="X-Postrider-Metadata: order=1\r\n")).text.startswith("5.6.0 Metadata must be a JSON object")
+        assert c.data(mail(extra="X-Postrider-Metadata: {order=1\r\n")).text.startswith("5.6.0 Metadata must be a JSON object")
+    b.submit("own-" + fresh, mail(extra="X-Postrider-Metadata: order=17\r\n"))
+    assert b"X-Postrider-Metadata: order=17\r\n" in b.sink.one("own-" + fresh).content
 
 
 def test_queued_mail_shows_its_data(b, fresh):
