@@ -25,6 +25,7 @@ struct pr_config *pr_conf_new(void)
     pr_map_init(&impl->providers, 0);
     pr_map_init(&impl->tenants, 0);
     pr_map_init(&impl->lifetimes, 0);
+    pr_map_init(&impl->transactional, 0);
     pr_map_init(&impl->pool_senders, 0);
     pr_map_init(&impl->pool_tenants, 0);
     pr_map_init(&impl->credentials, 0);
@@ -72,6 +73,7 @@ void pr_config_unref(struct pr_config *c)
     pr_map_fini(&impl->providers);
     pr_map_fini(&impl->tenants);
     pr_map_fini(&impl->lifetimes);
+    pr_map_fini(&impl->transactional);
     pr_map_fini(&impl->pool_senders);
     pr_map_fini(&impl->pool_tenants);
     pr_map_fini(&impl->credentials);

@@ -153,6 +153,7 @@ struct pr_conf_tenant {
     struct pr_rate rate;  /* likewise */
     struct pr_rate quota; /* to all together, in an hour or day of UTC */
     unsigned quota_reserve_percent;
+    bool has_reserve; /* the file sets it. Set during the load */
 };
 
 /* What a tenant may use of a destination: the lower one of limits[].connections_per_tenant and tenants[].connections, and so on. */
@@ -196,7 +197,13 @@ struct pr_conf_budget {
     uint64_t files; /* for the databases of a scheduler, or the connections of a deliverer */
 };
 
+/* Values of written_for. */
+enum pr_release { PR_RELEASE_0_1, PR_RELEASE_0_2, PR_RELEASE_0_3, PR_RELEASE_0_4 };
+#define PR_RELEASE_LATEST "0.4.0"
+#define PR_RELEASES "0.1.0|0.2.0|0.3.0|" PR_RELEASE_LATEST
+
 struct pr_config {
+    enum pr_release written_for;
     uint64_t text_hash; /* hash of the files' text; 0: there is no file */
     char **include;     /* further files, and directories of them: see files.h */
     size_t n_include;
@@ -499,6 +506,10 @@ bool pr_conf_rules_check_relay(const struct pr_config *c, const struct pr_conf_l
  * 127.0.[0..255].[1;3;5..9]. False also for an invalid pattern. */
 bool pr_conf_reply_matches(struct pr_slice pattern, const struct in6_addr *addr);
 bool pr_conf_reply_pattern_valid(struct pr_slice pattern);
+/* May clients submit mail? The sendmail command alone does not count: it is on by default, for a machine's notices. */
+bool pr_config_has_senders(const struct pr_config *c);
+/* Are logins limited to their own envelope senders? */
+bool pr_config_limits_senders(const struct pr_config *c);
 /* NULL: the login has no entry. */
 const struct pr_conf_login *pr_config_login(const struct pr_config *c, struct pr_slice login);
 

@@ -29,6 +29,7 @@ struct conf_impl {
     struct pr_map members;     /* pool and source -> the pool, if it has the source */
     uint64_t **weights_up_to;  /* by the index of a pool and of its member: the sum of weights, with that member's */
     struct pr_map tenants, lifetimes; /* name; tenant and class -> entry */
+    struct pr_map transactional;      /* tenants to which a listener or login gives this class */
     struct pr_map providers;   /* domain pattern -> struct pr_conf_provider */
     struct pr_map pool_senders, pool_tenants; /* domain pattern, tenant -> struct pr_conf_pool */
     struct pr_conf_route default_route, lost_filter, lost_transport, dev_null;

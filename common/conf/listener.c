@@ -89,3 +89,22 @@ bool pr_conf_listener_trusts(const struct pr_config *c, const struct pr_conf_lis
         return pr_cidrs_contain(l->trusted_networks, l->n_trusted_networks, addr);
     return !is_submission(l) && pr_config_trusted(c, addr);
 }
+
+bool pr_config_has_senders(const struct pr_config *c)
+{
+    const struct pr_hostport *http = &c->ingress.http.address, *dovecot = &c->ingress.auth.dovecot;
+    for (size_t i = 0; i < c->ingress.n_listeners; i++)
+        if (c->ingress.listeners[i].n_trusted_networks > 0)
+            return true;
+    return c->ingress.n_trusted_networks > 0 || c->ingress.auth.users != NULL || c->ingress.auth.n_tables > 0 ||
+           dovecot->host != NULL || dovecot->unix_path != NULL || http->host != NULL || http->unix_path != NULL;
+}
+
+bool pr_config_limits_senders(const struct pr_config *c)
+{
+    bool limits = c->ingress.auth.sender_login == PR_SENDER_LOGIN_REJECT;
+    for (unsigned stage = 0; stage < PR_ACCESS_LIST_NR; stage++)
+        for (size_t i = 0; i < c->ingress.restrictions[stage].n; i++)
+            limits = limits || c->ingress.restrictions[stage].rules[i].if_ == PR_IF_SENDER_LOGIN_MISMATCH;
+    return limits;
+}

@@ -19,6 +19,7 @@ void pr_config_tenant_terms(const struct pr_config *c, struct pr_slice tenant, c
     if (ret->entry != NULL)
         ret->limits = *ret->entry;
     ret->limits.name = NULL;
+    ret->reserve_if_used = !ret->limits.has_reserve && pr_map_get_str(&conf_impl(c)->transactional, tenant) == NULL;
     if (stored == NULL || has_own_entry(c, tenant))
         return;
     memcpy(ret->stored, stored->stored, sizeof ret->stored);
@@ -30,6 +31,7 @@ void pr_config_tenant_terms(const struct pr_config *c, struct pr_slice tenant, c
         ret->limits.quota = stored->limits.quota;
     if (stored->stored[TERM_RESERVE])
         ret->limits.quota_reserve_percent = stored->limits.quota_reserve_percent;
+    ret->reserve_if_used &= !stored->stored[TERM_RESERVE];
 }
 
 void pr_tenant_terms_where(const struct pr_config *c, const struct pr_tenant_terms *t, enum tenant_term term,

@@ -15,6 +15,7 @@ struct pr_tenant_terms {
     struct pr_conf_tenant limits;       /* without a name */
     bool stored[TERM_NR];               /* the cluster has stored it */
     const struct pr_conf_tenant *entry; /* of the file, which gives the others; may be NULL */
+    bool reserve_if_used; /* no setting asks for the reserve, or says that the tenant sends transactional mail */
 };
 
 /* stored: its `limits` and `stored` say what the cluster has for the tenant; NULL: nothing. */

@@ -16,12 +16,25 @@ const struct pr_conf_lifetime *pr_conf_lifetime_named(const struct pr_map *map, 
     return l;
 }
 
+static void index_class(struct conf_impl *impl, struct pr_conf_marks *m)
+{
+    if (m->class_ != NULL && strcmp(m->class_, "transactional") == 0)
+        (void)pr_map_put_str(&impl->transactional, pr_slice_str(m->tenant != NULL ? m->tenant : "default"), m);
+}
+
 void pr_conf_tenants_index(struct pr_config *c)
 {
     struct conf_impl *impl = conf_impl(c);
-    for (size_t i = 0; i < c->n_tenants; i++)
+    const struct conf_item *reserve = pr_conf_schema_find(&pr_conf_schema, "tenants[].quota_reserve");
+    for (size_t i = 0; i < c->ingress.n_listeners; i++)
+        index_class(impl, &c->ingress.listeners[i].marks);
+    for (size_t i = 0; i < c->ingress.auth.n_logins; i++)
+        index_class(impl, &c->ingress.auth.logins[i].marks);
+    for (size_t i = 0; i < c->n_tenants; i++) {
+        c->tenants[i].has_reserve = pr_conf_origin_find(&impl->origins, reserve, &c->tenants[i]) != NULL;
         if (c->tenants[i].name != NULL)
             (void)pr_map_put_str(&impl->tenants, pr_slice_str(c->tenants[i].name), &c->tenants[i]);
+    }
     for (size_t i = 0; i < c->queue.n_lifetimes; i++) {
         const struct pr_conf_lifetime *l = &c->queue.lifetimes[i];
         if (l->lifetime_ms != 0)

@@ -13,6 +13,7 @@ struct sched_quota {
     uint64_t budget, budget_ms;       /* messages in each period of UTC; 0: any number */
     uint64_t reserve;                 /* the last so many of the budget are for transactional mail */
     bool calendar;                    /* the keeper takes the budget of each day from a calendar */
+    bool reserve_if_used;             /* the reserve applies only if the keeper has seen transactional mail lately */
 };
 
 /* The state of a purse: the tickets of one quota for one class of a shard's mail. */

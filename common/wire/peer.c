@@ -30,6 +30,7 @@ static void put_ask(struct pr_arena *arena, const struct quota_ask *a, Postrider
                                                  .budget_ms = q->budget_ms,
                                                  .reserve = q->reserve,
                                                  .calendar = q->calendar,
+                                                 .reserve_if_used = q->reserve_if_used,
                                                  .mail_class = it->class_,
                                                  .busy = it->busy,
                                                  .spare = it->spare,
@@ -124,7 +125,7 @@ static int get_ask(struct pr_arena *arena, const Postrider__QuotaAsk *p, struct 
         const Postrider__QuotaAskItem *x = p->items[i];
         WIRE_CHECK(x->mail_class < MAIL_CLASS_NR && x->name.len <= UINT16_MAX, PR_EPARSE);
         const struct sched_quota limit = {x->connections, x->rate_count, x->rate_per_ms, x->budget,
-                                          x->budget_ms,   x->reserve,    x->calendar};
+                                          x->budget_ms,   x->reserve,    x->calendar,    x->reserve_if_used};
         items[i] = (struct quota_ask_item){pb_slice(x->name), x->serial, limit,   (enum mail_class)x->mail_class,
                                            x->busy,           x->spare,  x->want, x->seen,
                                            x->back,           x->empty,  x->gone};

@@ -9,6 +9,7 @@
 #   postrider run -c application.yaml
 
 hostname: relay.example.com
+written_for: 0.4.0
 data_dir: /var/lib/postrider
 
 ingress:

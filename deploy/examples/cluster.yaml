@@ -8,6 +8,7 @@
 #   postrider config check -c cluster.yaml
 
 hostname: mail.example.com
+written_for: 0.4.0
 data_dir: /var/lib/postrider
 runtime_dir: /run/postrider
 

@@ -1,5 +1,6 @@
 # A sender of newsletters that hears of later bounces, complaints and unsubscriptions. See docs/events/feedback.md.
 hostname: mail.example.com
+written_for: 0.4.0
 
 ingress:
   listeners:

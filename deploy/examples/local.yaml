@@ -3,6 +3,7 @@
 #
 #   systemctl enable --now postrider-local
 hostname: mail.example.com
+written_for: 0.4.0
 
 ingress:
   own_domains: [example.com, tickets.example.com]

@@ -4,6 +4,7 @@
 #   postrider config check rates.yaml
 #   postrider rates
 hostname: mx.example.com
+written_for: 0.4.0
 
 ingress:
   listeners:

@@ -16,6 +16,9 @@
 # address back to the name.
 hostname: mail.example.com
 
+# `postrider config check` names the settings that later releases treat differently.
+written_for: 0.4.0
+
 # Directory of the queue. It must be on a local disk that honours fsync, and only one scheduler may use it.
 data_dir: /var/lib/postrider
 # Directory for the sockets of the bus and the admin API.

@@ -243,7 +243,8 @@ static void say_limited(const struct why *w, struct pr_buf *out)
         pr_tenant_terms_where(w->config, &terms, TERM_QUOTA, out);
         pr_buf_char(out, ')');
         if (pr_config_tenant_reserve(t) > 0)
-            pr_buf_printf(out, ", the last %" PRIu64 " for transactional mail only (%s)", pr_config_tenant_reserve(t),
+            pr_buf_printf(out, ", the last %" PRIu64 " for transactional mail only%s (%s)", pr_config_tenant_reserve(t),
+                          terms.reserve_if_used ? " if it sends any" : "",
                           terms.stored[TERM_QUOTA] || terms.stored[TERM_RESERVE] ? "quota_reserve" : "tenants[].quota_reserve");
         return;
     }

@@ -3,6 +3,7 @@
 #include "scheduler/core/quota_keeper.h"
 
 enum { AHEAD_PART = 64, LOOK_MS = 10000 /* the wall clock may be set, or the source suspended */ };
+enum { RESERVE_DAYS = 30 };
 
 static bool is_limited(const struct quota_account *a)
 {
@@ -56,6 +57,33 @@ static uint64_t read_calendar(struct quota_keeper *k, struct quota_account *a)
     return b->warmup->day;
 }
 
+/* That a quota has had transactional mail is kept as a second account, whose period 0 lasts from 1970 until the reserve
+ * ends. So it is stored, taken over and deleted like any budget, also by older versions. */
+static struct quota_account *reserve_use(struct quota_keeper *k, const struct quota_account *a, bool create)
+{
+    struct pr_buf name = {0};
+    pr_buf_add(&name, a->name);
+    pr_buf_str(&name, " transactional");
+    struct quota_account *use = create ? sched_account_get(k, pr_buf_slice(&name), &(struct sched_quota){.budget = 1})
+                                       : pr_map_get_str(&k->accounts, pr_buf_slice(&name));
+    pr_buf_fini(&name);
+    return use;
+}
+
+void sched_budget_use_reserve(struct quota_keeper *k, struct quota_account *a)
+{
+    uint64_t until_ms = (k->now.wall.ms / warmup_day_ms + 1 + RESERVE_DAYS) * warmup_day_ms;
+    struct quota_account *use = reserve_use(k, a, true);
+    a->budget.reserve = a->limit.reserve;
+    if (use->limit.budget_ms == until_ms)
+        return;
+    use->limit.budget_ms = until_ms;
+    use->budget.period = 0;
+    use->budget.bound = 1;
+    use->budget.unsaved = true;
+    (void)sched_budget_keep(k, use);
+}
+
 void sched_budget_settle(struct quota_keeper *k, struct quota_account *a)
 {
     struct quota_budget *b = &a->budget;
@@ -63,6 +91,7 @@ void sched_budget_settle(struct quota_keeper *k, struct quota_account *a)
         return;
     uint64_t period = k->now.wall.ms / a->limit.budget_ms;
     b->amount = a->limit.budget == 0 ? UINT64_MAX : a->limit.budget;
+    b->reserve = a->limit.reserve_if_used && reserve_use(k, a, false) == NULL ? 0 : a->limit.reserve;
     if (a->limit.calendar)
         period = read_calendar(k, a);
     /* Clocks of leaders differ, which does not bring back the period before. One that was far ahead was wrong. */
@@ -76,7 +105,7 @@ void sched_budget_settle(struct quota_keeper *k, struct quota_account *a)
 
 bool sched_budget_empty(const struct quota_account *a, enum mail_class class_)
 {
-    uint64_t reserve = class_ == MAIL_CLASS_TRANSACTIONAL ? 0 : PR_MIN(a->limit.reserve, a->budget.amount);
+    uint64_t reserve = class_ == MAIL_CLASS_TRANSACTIONAL ? 0 : PR_MIN(a->budget.reserve, a->budget.amount);
     return is_limited(a) && a->budget.spent >= a->budget.amount - reserve;
 }
 

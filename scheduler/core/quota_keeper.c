@@ -122,6 +122,8 @@ static struct quota_loan *take_item(struct quota_keeper *k, struct quota_borrowe
     if (l->class_ != it->class_) /* frames for older members have none */
         pr_list_remove(&l->wanting);
     l->class_ = it->class_;
+    if (it->class_ == MAIL_CLASS_TRANSACTIONAL && it->limit.reserve_if_used)
+        sched_budget_use_reserve(k, a);
     uint64_t back = it->back - l->back;
     sched_loan_count(l, -1);
     l->busy = it->busy;

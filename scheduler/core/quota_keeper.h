@@ -14,6 +14,7 @@ enum { QUOTA_AGAIN_MS = 1000 /* after the log has refused a row */ };
 
 struct quota_budget {
     uint64_t amount;       /* in this period; UINT64_MAX: any number */
+    uint64_t reserve;      /* of that, for transactional mail */
     uint64_t period;       /* its number */
     uint64_t spent, bound; /* lent in it; what is stored */
     bool turned;           /* the period began without a stored row */
@@ -106,6 +107,8 @@ bool sched_loan_cover(const struct quota_loan *l, uint64_t more);
 
 /* quota_budget.c */
 void sched_budget_settle(struct quota_keeper *k, struct quota_account *a);
+/* Transactional mail has asked for this quota. */
+void sched_budget_use_reserve(struct quota_keeper *k, struct quota_account *a);
 bool sched_budget_empty(const struct quota_account *a, enum mail_class class_);
 /* Tickets that may be lent, and stored, before they are used. */
 uint64_t sched_budget_ahead(const struct quota_account *a);

@@ -79,7 +79,8 @@ void sched_purse_free(struct sched *s, struct purse *p)
 static bool same_limit(const struct sched_quota *a, const struct sched_quota *b)
 {
     return a->connections == b->connections && a->rate_count == b->rate_count && a->rate_per_ms == b->rate_per_ms &&
-           a->budget == b->budget && a->budget_ms == b->budget_ms && a->reserve == b->reserve;
+           a->budget == b->budget && a->budget_ms == b->budget_ms && a->reserve == b->reserve &&
+           a->reserve_if_used == b->reserve_if_used;
 }
 
 bool sched_quota_spent(const struct sched *s, struct pr_slice name, enum mail_class class_)

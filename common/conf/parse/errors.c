@@ -131,7 +131,7 @@ static struct pr_conf_message *add_message(struct pr_conf_errors *e, enum pr_con
 {
     if (severity == PR_CONF_ERROR)
         e->n_errors++;
-    else
+    else if (severity != PR_CONF_NOTE)
         e->n_warnings++;
     e->n_faults += severity == PR_CONF_FAULT;
     if (e->n == PR_CONF_MESSAGES_MAX) {
@@ -144,7 +144,7 @@ static struct pr_conf_message *add_message(struct pr_conf_errors *e, enum pr_con
         if (pr_is_ctl(text->ptr[i]))
             text->ptr[i] = '?';
     struct pr_conf_message *m = &e->items[e->n++];
-    *m = (struct pr_conf_message){.severity = severity == PR_CONF_ERROR ? PR_CONF_ERROR : PR_CONF_WARNING,
+    *m = (struct pr_conf_message){.severity = severity == PR_CONF_FAULT ? PR_CONF_WARNING : severity,
                                   .fault = severity == PR_CONF_FAULT, .file = file == NULL ? NULL : pr_strdup(file), .line = line, .col = 1};
     m->message = pr_buf_steal(text, NULL);
     return m;
@@ -214,6 +214,8 @@ static void render_caret(const char *line, unsigned col, struct pr_buf *out)
     pr_buf_str(out, "^\n");
 }
 
+static const char *const severities[] = {[PR_CONF_ERROR] = "error", [PR_CONF_WARNING] = "warning", [PR_CONF_NOTE] = "note"};
+
 void pr_conf_errors_render(const struct pr_conf_errors *e, struct pr_buf *out)
 {
     for (size_t i = 0; i < e->n; i++) {
@@ -221,7 +223,7 @@ void pr_conf_errors_render(const struct pr_conf_errors *e, struct pr_buf *out)
         pr_buf_str(out, m->file == NULL ? "(defaults)" : m->file);
         if (m->line != 0)
             pr_buf_printf(out, ":%u:%u", m->line, m->col);
-        pr_buf_str(out, m->severity == PR_CONF_ERROR ? ": error: " : ": warning: ");
+        pr_buf_printf(out, ": %s: ", severities[m->severity]);
         pr_buf_str(out, m->message);
         pr_buf_char(out, '\n');
         if (m->source_line != NULL) {
@@ -237,7 +239,7 @@ void pr_conf_errors_render(const struct pr_conf_errors *e, struct pr_buf *out)
 
 void pr_conf_message_json(const struct pr_conf_message *m, struct pr_buf *out)
 {
-    pr_json_spaced(out, J_OBJECT(NULL, J_STR("severity", m->severity == PR_CONF_ERROR ? "error" : "warning"), J_STR_OR_NULL("file", m->file),
+    pr_json_spaced(out, J_OBJECT(NULL, J_STR("severity", severities[m->severity]), J_STR_OR_NULL("file", m->file),
                                  J_UINT("line", m->line), J_UINT("column", m->col), J_STR("message", m->message),
                                  J_STR_OR_NULL("hint", m->hint)));
 }

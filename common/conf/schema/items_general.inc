@@ -2,6 +2,9 @@
     {.path = "include", .type = CONF_STRING, .flags = CONF_F_LIST, FIELDS(include, n_include), .max = 1024, .def = "",
      .help = "More configuration files, or directories whose *.yaml and *.yml files are read in the order of their names. Groups of "
              "settings are merged and lists are joined; a single value, or an entry with a name, may be in one file only."},
+    {.path = "written_for", .type = CONF_ENUM, FIELD(written_for), .def = "0.1.0", .choices = PR_RELEASES,
+     .help = "The release that this configuration was written or last reviewed for. `postrider config check` and the scheduler's log name "
+             "the settings that later releases treat differently. It has no effect on mail."},
     {.path = "hostname", .type = CONF_FQDN, FIELD(hostname), .def_help = "the machine's name", .reload = PR_CONF_RESTART,
      .help = "Name of this server in the banner, EHLO, Received fields and bounces. It must resolve to this server's address, "
              "and that address back to the name, or other servers may refuse its mail."},

@@ -224,4 +224,5 @@
      .help = "Number of its messages to all destinations per hour or day (UTC), like 500/h or 10000/d. Further mail waits for the next "
              "period."},
     {.path = "tenants[].quota_reserve", .type = CONF_PERCENT, TENANT(quota_reserve_percent), .def = "10%", .max = 90,
-     .help = "Share of the quota that only transactional mail may use, so that a newsletter cannot keep login codes waiting until the next hour or day."},
+     .help = "Share of the quota that only transactional mail may use, so that a newsletter cannot keep login codes waiting until the next hour or day. "
+             "Unless you set it, it applies only to a tenant that is known to send transactional mail."},

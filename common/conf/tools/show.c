@@ -211,6 +211,10 @@ static void show_value(const struct show *s, const struct conf_item *item, const
 {
     if (strcmp(item->path, "include") == 0) /* what the files say is shown instead */
         return;
+    /* Written out, this default would apply always. */
+    bool reserve = strcmp(item->path, "tenants[].quota_reserve") == 0;
+    if (reserve && !s->json && pr_conf_origin_find(s->origins, item, element) == NULL)
+        return;
     if (item->type == CONF_SECTION ? is_left_out(item, element) : is_not_of_rule(item, element))
         return;
     if (item->type == CONF_SECTION) {
@@ -230,7 +234,7 @@ static void show_value(const struct show *s, const struct conf_item *item, const
     }
     if (s->non_default && !(item->flags & CONF_F_KEY) &&
         (pr_conf_origin_find(s->origins, item, element) == NULL ||
-         (item->type != CONF_ENTRIES && is_default(item, base))))
+         (item->type != CONF_ENTRIES && !reserve && is_default(item, base))))
         return;
     if (item->type == CONF_ENTRIES)
         show_entries(s, item, base, depth, out);

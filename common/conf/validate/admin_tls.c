@@ -19,9 +19,9 @@ static void check_clear(const struct conf_check *k)
     const char *setting = on_network(k->c);
     if (setting == NULL || (k->c->admin.n_tokens == 0 && k->c->cluster.token == NULL))
         return;
-    warn_at(k, place(k, origin(k, setting, NULL) != NULL ? setting : "admin.tokens", NULL),
-            "set admin.tls.certificate and admin.tls.key on every scheduler",
-            "tokens of the admin API cross the network in clear");
+    warn_since(k, PR_RELEASE_0_3, place(k, origin(k, setting, NULL) != NULL ? setting : "admin.tokens", NULL),
+               "set admin.tls.certificate and admin.tls.key on every scheduler",
+               "tokens of the admin API cross the network in clear");
 }
 
 void pr_conf_admin_tls_check(const struct conf_check *k)

@@ -38,6 +38,7 @@ static void check_expiry(const struct place *at, const char *file, int64_t not_a
         return;
     cli_finding_at(at->config, at->setting, at->element, PR_CONF_WARNING, at->errors,
                    "%s: the certificate has expired, so peers that verify it refuse the connection", file);
+    at->errors->n_newer += at->config->written_for < PR_RELEASE_0_3;
 }
 
 /* As the daemons do it. */

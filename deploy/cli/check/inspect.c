@@ -11,6 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/files.h"
+#include "common/conf/upgrade.h"
 #include "deploy/cli/check/check_files.h"
 #include "deploy/cli/daemons.h"
 #include "deploy/cli/file.h"
@@ -129,6 +130,8 @@ int cli_inspect(const struct cli *c, const struct cli_inspection *what)
         i.rc = pr_config_load(what->file, &i.config, &i.errors);
     if (what->text.ptr == NULL && what->file != NULL && i.rc == PR_OK && cli_read_file(what->file, TEXT_MAX, &text, NULL) == 0)
         i.text = pr_buf_slice(&text);
+    if (what->ret_notes != NULL && i.rc == PR_OK)
+        *what->ret_notes = pr_conf_upgrade_notes(i.config);
     int code = cli_as_daemons(c, i.config, inspect_look, &i);
     pr_conf_errors_free(i.errors);
     pr_config_unref(i.config);

@@ -21,6 +21,7 @@ struct cli_inspection {
     bool offline;         /* open no socket */
     int (*tell)(const struct pr_conf_errors *e, const char *user, void *data); /* once; its exit code is the result */
     void *data;
+    struct pr_conf_errors **ret_notes; /* or NULL. Gets pr_conf_upgrade_notes before `tell`, if the file loads */
 };
 int cli_inspect(const struct cli *c, const struct cli_inspection *what);
 

@@ -15,7 +15,7 @@ static const char *file_of(const struct cli *c, struct pr_buf *scratch)
     return c->n_args > 0 ? c->args[0] : cli_config_path(c, true, scratch);
 }
 
-static void messages_json(const struct pr_conf_errors *e, bool lines, struct pr_buf *out)
+static void messages_json(const struct pr_conf_errors *e, const struct pr_conf_errors *notes, bool lines, struct pr_buf *out)
 {
     if (!lines)
         pr_json_spaced(out, J_OPEN_OBJECT(NULL), J_UINT("errors", e->n_errors), J_UINT("warnings", e->n_warnings), J_OPEN_ARRAY("messages"));
@@ -24,13 +24,20 @@ static void messages_json(const struct pr_conf_errors *e, bool lines, struct pr_
         pr_conf_message_json(&e->items[i], out);
         pr_json(out, J_IF(lines, J_END_LINE));
     }
-    if (!lines)
-        pr_json(out, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
+    if (lines)
+        return;
+    pr_json_spaced(out, J_CLOSE_ARRAY, J_OPEN_ARRAY("notes"));
+    for (size_t i = 0; notes != NULL && i < notes->n; i++) {
+        pr_json(out, J_BREAK);
+        pr_conf_message_json(&notes->items[i], out);
+    }
+    pr_json(out, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
 }
 
 struct telling {
     const struct cli *c;
     const char *file;
+    struct pr_conf_errors *notes; /* NULL: the file cannot be loaded */
 };
 
 static int tell(const struct pr_conf_errors *e, const char *user, void *data)
@@ -38,10 +45,14 @@ static int tell(const struct pr_conf_errors *e, const char *user, void *data)
     const struct telling *t = data;
     const struct cli *c = t->c;
     struct pr_buf out = {0};
-    bool bad = e->n_errors > 0 || (cli_has(c, CLI_STRICT) && e->n_warnings > 0);
+    bool bad = e->n_errors > 0 || (cli_has(c, CLI_STRICT) && e->n_warnings > e->n_newer);
     if (c->output == CLI_JSON || c->output == CLI_JSONL) {
-        messages_json(e, c->output == CLI_JSONL, &out);
+        messages_json(e, t->notes, c->output == CLI_JSONL, &out);
     } else {
+        if (t->notes != NULL && t->notes->n > 0) {
+            pr_conf_errors_render(t->notes, &out);
+            pr_buf_str(&out, "To end these notes, review them, upgrade all machines, and add written_for: " PR_RELEASE_LATEST "\n");
+        }
         pr_conf_errors_render(e, &out);
         pr_buf_printf(&out, "%s: ", t->file == NULL ? "(defaults)" : t->file);
         if (e->n_errors + e->n_warnings == 0)
@@ -60,9 +71,11 @@ static int tell(const struct pr_conf_errors *e, const char *user, void *data)
 int cli_cmd_config_check(struct cli *c)
 {
     struct pr_buf path = {0};
-    struct telling t = {c, file_of(c, &path)};
-    struct cli_inspection what = {.file = t.file, .in_use = c->n_args == 0, .offline = cli_has(c, CLI_OFFLINE), .tell = tell, .data = &t};
+    struct telling t = {c, file_of(c, &path), NULL};
+    struct cli_inspection what = {.file = t.file, .in_use = c->n_args == 0, .offline = cli_has(c, CLI_OFFLINE), .tell = tell, .data = &t,
+                                  .ret_notes = &t.notes};
     int code = cli_inspect(c, &what);
+    pr_conf_errors_free(t.notes);
     pr_buf_fini(&path);
     return code;
 }

@@ -74,7 +74,7 @@ static void own_settings(const struct init *i, struct pr_buf *out)
     pr_buf_printf(out,
                   "# Made by postrider init. `postrider config explain NAME` describes a setting, and\n"
                   "# `postrider config reference` all of them.\n"
-                  "hostname: %s\n",
+                  "written_for: " PR_RELEASE_LATEST "\nhostname: %s\n",
                   a->hostname);
     if (i->data_dir != NULL) {
         pr_buf_str(out, "data_dir: ");

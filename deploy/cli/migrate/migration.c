@@ -55,6 +55,7 @@ void cli_migration_init(struct migration *m, const struct cli *c, const char *pr
                             .items = json_array(),
                             .steps = json_array(),
                             .files = json_object()};
+    cli_migration_set(m->config, "written_for", json_string(PR_RELEASE_LATEST), NULL);
     m->source = pr_arena_cstr(&m->arena, pr_slice_str(source));
     m->into = cli_has(c, CLI_INTO) ? c->values[CLI_INTO] : "/etc/postrider";
     if (m->into[0] != '/' && getcwd(here, sizeof here) != NULL)

@@ -2,26 +2,17 @@
 
 #include "common/mail/mime/signers.h"
 
-static bool limits_senders(const struct pr_config *c)
-{
-    bool limits = c->ingress.auth.sender_login == PR_SENDER_LOGIN_REJECT;
-    for (unsigned stage = 0; stage < PR_ACCESS_LIST_NR; stage++)
-        for (size_t i = 0; i < c->ingress.restrictions[stage].n; i++)
-            limits = limits || c->ingress.restrictions[stage].rules[i].if_ == PR_IF_SENDER_LOGIN_MISMATCH;
-    return limits;
-}
-
 void ing_signers_of_login(const struct pr_config *c, struct pr_slice login, struct pr_slice tenant,
                           struct pr_slice own_sender, struct pr_buf *out)
 {
     const struct pr_conf_login *l = pr_config_login(c, login);
     size_t n = l == NULL ? 0 : l->n_senders;
-    if (!limits_senders(c) && pr_slice_eq_str(tenant, "default"))
+    if (!pr_config_limits_senders(c) && pr_slice_eq_str(tenant, "default"))
         return;
     for (size_t i = 0; i < n; i++)
         if (strcmp(l->senders[i], "*") == 0)
             return;
-    pr_buf_str(out, limits_senders(c) ? MAIL_SIGNERS_ONLY : MAIL_SIGNERS_NOT_OTHERS);
+    pr_buf_str(out, pr_config_limits_senders(c) ? MAIL_SIGNERS_ONLY : MAIL_SIGNERS_NOT_OTHERS);
     pr_mail_signers_add(own_sender, out);
     if (pr_slice_find(login, '@') != SIZE_MAX)
         pr_mail_signers_add(login, out);

@@ -252,7 +252,8 @@ bool sched_shard_quota_of(void *data, struct pr_slice tenant, struct pr_slice de
         *ret = (struct sched_quota){.connections = share.connections, .rate_count = share.rate.count, .rate_per_ms = share.rate.per_ms};
     } else {
         const struct pr_conf_tenant *t = &terms.limits;
-        *ret = (struct sched_quota){.budget = t->quota.count, .budget_ms = t->quota.per_ms, .reserve = pr_config_tenant_reserve(t)};
+        *ret = (struct sched_quota){.budget = t->quota.count, .budget_ms = t->quota.per_ms, .reserve = pr_config_tenant_reserve(t),
+                                    .reserve_if_used = terms.reserve_if_used};
     }
     return ret->connections != 0 || ret->rate_count != 0 || ret->budget != 0;
 }

@@ -34,14 +34,14 @@ def test_a_first_campaign(folder):  # noqa: F811
     assert records["bounces.example.com", "MX"] == "10 mail.example.com."
     assert os.stat(f"{folder}/etc/2026-11.example.com.pem").st_mode & 0o077 == 0
     written = yaml.safe_load(read(path))
-    safe = {name: written[name] for name in written.keys() - {"hostname", "data_dir", "admin", "ingress"}}
+    safe = {name: written[name] for name in written.keys() - {"written_for", "hostname", "data_dir", "admin", "ingress"}}
 
     chart = read(f"{ROOT}/deploy/helm/examples/campaign.yaml").replace("/etc/postrider/sending", f"{folder}/etc")
     assert yaml.safe_load(chart)["config"] == safe
 
     box = Box("init", merge(safe, {"ingress": {"trusted_networks": written["ingress"]["trusted_networks"]}}))
     try:
-        assert Cli(box).json("config", "check", path)["messages"] == []
+        assert Cli(box).json("config", "check", path) == {"errors": 0, "warnings": 0, "messages": [], "notes": []}
         box.start()
         box.dns.mx("hosted.example", (10, "aspmx.l.google.com", box.sink.host))
         box.submit("ann@hosted.example", mail(), sender="news@customer.example")

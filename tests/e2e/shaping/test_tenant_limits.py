@@ -22,7 +22,7 @@ CONFIG = {
     "delivery": {"threads": 3},
     "limits": [{"destination": "*", "connections": 20, "connections_per_tenant": 2}, {"destination": "slow.example", "rate_per_tenant": "5/s"}],
     "tenants": [{"name": "many", "connections": 1}, {"name": "daily", "quota": "2/d"}, {"name": "paced", "rate": "60/min"},
-                {"name": "capped", "quota": "20/d", "connections": 2}],
+                {"name": "capped", "quota": "20/d", "connections": 2}, {"name": "plain", "quota": "5/d"}],
 }
 
 
@@ -154,11 +154,20 @@ def test_a_newsletter_leaves_a_reserve_of_the_quota(box, mx, domain):
 
     sink = mx(box)
     box.dns.mx(domain, (10, f"m.{domain}", sink.host))
+    submit(box, "capped", "transactional", [f"first@{domain}"])
+    sink.wait(n=1)
     submit(box, "capped", "bulk", [f"reader{i}@{domain}" for i in range(30)], "news")
     wait_until(lambda: len(sink.all()) == 18 and "the last 2 for transactional mail only" in why(), 60, why)
     submit(box, "capped", "transactional", [f"code{i}@{domain}" for i in range(3)])
     wait_until(lambda: len(sink.all()) == 20 and "The tenant capped may send 20/d in all" in explained(), 60, explained)
     assert sum(t.rcpts[0].startswith("code") for t in sink.all()) == 2
+
+
+def test_no_reserve_without_transactional_mail(box, mx, domain):
+    sink = mx(box)
+    box.dns.mx(domain, (10, f"m.{domain}", sink.host))
+    submit(box, "plain", "normal", [f"reader{i}@{domain}" for i in range(5)])
+    sink.wait(n=5)
 
 
 def test_a_used_up_quota_says_why(box, mx, domain):

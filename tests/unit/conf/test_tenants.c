@@ -59,6 +59,24 @@ static void test_reserves(void **state)
     pr_config_unref(c);
 }
 
+static void test_who_has_a_reserve_from_the_start(void **state)
+{
+    struct pr_config *c = load("tenants: [{name: \"*\", quota: 20/d}, {name: a, quota: 20/d, quota_reserve: 10%}]\n"
+                               "ingress: {auth: {logins: [{login: app, tenant: b, class: transactional}]}}\n");
+    struct pr_buf shown = {0};
+    struct pr_tenant_terms t;
+    (void)state;
+    pr_config_show(c, 0, &shown);
+    struct pr_config *again = load(pr_buf_cstr(&shown));
+    for (const char *name = "abc"; *name != '\0'; name++) {
+        pr_config_tenant_terms(again, pr_slice(name, 1), NULL, &t);
+        assert_int_equal(t.reserve_if_used, *name == 'c');
+    }
+    pr_buf_fini(&shown);
+    pr_config_unref(again);
+    pr_config_unref(c);
+}
+
 static void test_lifetimes(void **state)
 {
     static const struct {
@@ -136,7 +154,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_lower_limit_counts),
-        cmocka_unit_test(test_reserves), cmocka_unit_test(test_lifetimes),
+        cmocka_unit_test(test_reserves), cmocka_unit_test(test_who_has_a_reserve_from_the_start),
+        cmocka_unit_test(test_lifetimes),
         cmocka_unit_test(test_the_file_wins_against_a_stored_tenant),
         cmocka_unit_test(test_errors),
     };

@@ -153,6 +153,24 @@ static void test_a_reserve_is_left_for_transactional_mail(void **unused)
     rig_free(r);
 }
 
+static void test_a_default_reserve_follows_transactional_mail(void **unused)
+{
+    const struct sched_quota limit = {.budget = 20, .budget_ms = warmup_day_ms, .reserve = 2, .reserve_if_used = true};
+    struct rig *r = rig_new(limit, NULL, 1);
+    (void)unused;
+    assert_int_equal(use_up(r, MAIL_CLASS_BULK), 20);
+    assert_int_equal(use_up(r, MAIL_CLASS_TRANSACTIONAL), 0);
+    struct rig *next = rig_new(limit, &r->row, 1);
+    pass(next, 30 * warmup_day_ms);
+    assert_int_equal(use_up(next, MAIL_CLASS_BULK), 18);
+    rig_free(next);
+    next = rig_new(limit, &r->row, 1);
+    pass(next, 31 * warmup_day_ms);
+    assert_int_equal(use_up(next, MAIL_CLASS_BULK), 20);
+    rig_free(next);
+    rig_free(r);
+}
+
 static void test_a_purse_learns_its_class_after_an_upgrade(void **unused)
 {
     struct rig *r = rig_new((struct sched_quota){.budget = 2, .budget_ms = warmup_day_ms, .reserve = 1}, NULL, 1);
@@ -303,6 +321,7 @@ static void test_bounds(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_default_reserve_follows_transactional_mail),
         cmocka_unit_test(test_a_reserve_is_left_for_transactional_mail),
         cmocka_unit_test(test_a_purse_learns_its_class_after_an_upgrade),
         cmocka_unit_test(test_stored_rows_count),
