@@ -269,6 +269,19 @@ static void on_frame(void *data, struct pr_bus *bus, struct pr_bus_msg *frame)
 
 /* ---- sockets ---- */
 
+/* The next heartbeat would find it out too, but until then the lane would count as ready. */
+static void on_connection_lost(void *data, struct pr_bus *bus)
+{
+    struct pr_link *l = data;
+    if (bus != l->control || !l->up)
+        return;
+    pr_link_lose(l, PR_LINK_DISCONNECTED);
+    if (l->set->role->arrived != NULL)
+        l->set->role->arrived(l->set->data);
+}
+
+void pr_links_prepare(struct pr_bus_ctx *ctx) { pr_bus_ctx_on_lost(ctx, on_connection_lost); }
+
 static void on_socket_closed(void *data)
 {
     struct pr_links *s = data;
@@ -431,6 +444,8 @@ pr_mono pr_links_deadline(const struct pr_links *s)
             continue;
         due.ms = PR_MIN(due.ms, PR_MIN((l->up ? l->next_bulk_hello : l->next_hello).ms, l->next_heartbeat.ms));
         due.ms = PR_MIN(due.ms, pr_wire_detour_deadline(&l->detour).ms);
+        if (l->broken)
+            due.ms = PR_MIN(due.ms, l->next_open.ms);
     }
     return due;
 }

@@ -5,8 +5,8 @@
  *      drops what arrives on a socket that it does not know.
  *   2. HELLO_OK then keeps coming and says which shards the node leads. The lane sends a heartbeat every second. Both
  *      carry the number of frames before them, because a connection that is restored by itself may have lost some.
- *   3. After lost frames or silence, or if the node has forgotten the lane, both sides may have a different state, and
- *      the link begins again. Other links are not affected.
+ *   3. After a lost connection, lost frames or silence, or if the node has forgotten the lane, both sides may have a
+ *      different state, and the link begins again. Other links are not affected.
  *   4. While the direct link is cut, it goes through another node (common/wire/detour.h).
  *   5. The heartbeats of lane 0 name the roster that the process has, and a node with a newer one sends it. All lanes
  *      have links to the listed nodes and to those of the roster.
@@ -123,6 +123,8 @@ struct pr_links {
     void (*on_closed)(void *data);
 };
 
+/* Call this once, before the lanes start. Only links may connect in this context. */
+void pr_links_prepare(struct pr_bus_ctx *ctx);
 /* Sets the nodes of the configuration, the first time and later; links to nodes that stay are kept. Returns the first
  * error. */
 int pr_links_set_nodes(struct pr_links *s, const struct pr_conf_node *nodes, size_t n, pr_mono now);

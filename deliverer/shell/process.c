@@ -16,6 +16,7 @@
 #include "common/http/exposition.h"
 #include "common/http/probes.h"
 #include "common/sys/clock.h"
+#include "common/link/link.h"
 #include "common/net/filewatch.h"
 #include "common/daemon/logfd.h"
 #include "common/net/problems.h"
@@ -276,6 +277,7 @@ static int on_start(struct pr_daemon *d, void *data)
         clear(p);
         return 1;
     }
+    pr_links_prepare(p->node.bus);
     /* Several deliverers may have the same name and configuration. */
     char *name = pr_daemon_bus_name(p->node.bus, p->node.config->hostname);
     struct pr_buf id = {0};

@@ -419,7 +419,8 @@ const struct cli_command cli_commands[] = {
     {"undrain", NULL, "NODE", 1, 1, MEMBERS, CLI_CLUSTER, cli_cmd_undrain, "let a drained node lead its shards again", NULL},
     {"wait", NULL, "ready|quorum-plus-one|drained NODE|leaders", 1, 2, 0, CLI_CLUSTER, cli_cmd_wait,
      "wait until the cluster is ready, can lose a node, or a node is drained",
-     "ready: every member is serving. leaders: every shard has a leader, so mail flows, though a node may be down.\n"
+     "ready: every member is serving, and the ingress and deliverer of this machine are connected.\n"
+     "leaders: every shard has a leader, so mail flows, though a node may be down.\n"
      "quorum-plus-one: every shard has one more up-to-date voter than a majority needs; wait for this between the nodes of a\n"
      "rolling restart. drained NODE: other nodes lead every shard after `drain`, so you can stop this one.\n"
      "A silent member is not waited for once its replicas and its vote have moved to others.\n"

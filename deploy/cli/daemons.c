@@ -13,6 +13,7 @@
 #include "common/base/alloc.h"
 #include "common/daemon/resources.h"
 #include "common/join/token.h"
+#include "common/sys/file.h"
 #include "deploy/cli/sendmail/maildrop.h"
 
 int cli_node_user(const char *name, struct cli_node_user *ret)
@@ -168,6 +169,23 @@ int cli_node_lock(const struct pr_config *config)
     return fd;
 }
 
+static unsigned roles_of(const struct pr_config *config) { return config->cluster.joined != 0 ? config->cluster.joined : PR_JOIN_ROLES; }
+
+/* By the process id: trying the lock could keep a supervisor from starting. */
+bool cli_node_supervises(const struct pr_config *config, const char *role)
+{
+    struct pr_buf path = {0}, text = {0};
+    struct pr_text_fault fault;
+    struct pr_slice rest;
+    uint64_t pid;
+    pr_buf_printf(&path, "%s/run.lock", config->runtime_dir);
+    bool runs = pr_file_read_text(pr_buf_cstr(&path), 32, &text, &fault) == 0 &&
+                pr_parse_u64(pr_slice_cut(pr_buf_slice(&text), '\n', &rest), INT32_MAX, &pid) == 0 && getpgid((pid_t)pid) >= 0;
+    pr_buf_fini(&path);
+    pr_buf_fini(&text);
+    return runs && (roles_of(config) & pr_join_roles_parse(pr_slice_str(role))) != 0;
+}
+
 bool cli_node_program_dir(struct pr_buf *out)
 {
     enum { PATH_LEN = 4096 };
@@ -220,7 +238,7 @@ int cli_node_add_daemons(struct supervisor *s, const struct pr_config *config, c
         uint64_t stop_ms;
     } daemons[] = {{"ingress", 60000}, {"deliverer", 60000}, {"scheduler", 30000}};
     int code = CLI_OK;
-    unsigned roles = config->cluster.joined != 0 ? config->cluster.joined : PR_JOIN_ROLES;
+    unsigned roles = roles_of(config);
     if (config->one_process && roles == PR_JOIN_ROLES) {
         uint64_t stop_ms = config->ingress.shutdown_delay_ms;
         for (size_t i = 0; i < PR_ARRAY_LEN(daemons); i++)

@@ -24,6 +24,8 @@ int cli_node_prepare(const struct pr_config *config, const char *file, const str
 /* Allows only one `postrider run` per runtime folder. Returns the descriptor that holds the lock, or minus the exit
  * code after printing why. */
 int cli_node_lock(const struct pr_config *config);
+/* Is there a `postrider run` on this machine that starts this daemon? */
+bool cli_node_supervises(const struct pr_config *config, const char *role);
 
 /* The folder of this program, which also contains the daemons. */
 bool cli_node_program_dir(struct pr_buf *out);

@@ -9,6 +9,7 @@
 
 #include "common/base/array.h"
 #include "common/conf/shares.h"
+#include "common/link/link.h"
 #include "common/sys/in_hand.h"
 #include "common/daemon/daemon_bus.h"
 #include "common/daemon/daemon_metrics.h"
@@ -215,6 +216,7 @@ static bool make_shared(struct node *n, struct pr_config *config)
     struct pr_bus_ctx *bus = pr_daemon_bus_new(n->daemon, config, PR_ROLE_INGRESS);
     if (bus == NULL)
         return false;
+    pr_links_prepare(bus);
     /* Several processes may have the same name, so the boot id is part of the id. After a restart it changes, because
      * no other process can continue this one's hand-overs. */
     char *name = pr_daemon_bus_name(bus, config->hostname);

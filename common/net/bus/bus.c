@@ -178,6 +178,10 @@ static void pr_bus_drain(struct pr_bus *b)
         uv_idle_start(&b->idle, pr_bus_on_idle);
     else
         uv_idle_stop(&b->idle);
+    if (!more && b->lost) {
+        b->lost = false;
+        b->ctx->on_lost(b->data, b);
+    }
 }
 
 void pr_bus_on_idle(uv_idle_t *h) { pr_bus_drain(h->data); }

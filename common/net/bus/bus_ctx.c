@@ -138,6 +138,8 @@ void pr_bus_ctx_peers(struct pr_bus_ctx *c, const struct pr_allowed *list, size_
     (void)atomic_fetch_add(&c->generation, 1);
 }
 
+void pr_bus_ctx_on_lost(struct pr_bus_ctx *c, void (*on_lost)(void *data, struct pr_bus *bus)) { c->on_lost = on_lost; }
+
 void pr_bus_ctx_watch(struct pr_bus_ctx *c, pr_bus_refused_fn on_refused, void *data)
 {
     pthread_mutex_lock(&c->lock);

@@ -81,6 +81,11 @@ static bool needs_guard(const struct pr_bus *b)
     return b->secured || (!b->router && strncmp(b->address, "tcp:", 4) == 0);
 }
 
+static bool needs_monitor(const struct pr_bus *b)
+{
+    return needs_guard(b) || (!b->router && b->ctx->on_lost != NULL && b->ctx->hub == NULL);
+}
+
 static void on_handshake_failed(struct pr_bus *b)
 {
     pr_ctx_refuse(b->ctx, b->router ? PR_BUS_REFUSED_HANDSHAKE : PR_BUS_REFUSED_BY_NODE, b->address, NULL);
@@ -114,8 +119,12 @@ static void on_event(struct pr_bus *b, uint16_t event)
             on_handshake_failed(b);
         break;
     case ZMQ_EVENT_DISCONNECTED:
-        if (b->state == BUS_UP)
-            b->state = BUS_CONNECTING;
+        if (b->state != BUS_UP)
+            break;
+        b->state = BUS_CONNECTING;
+        b->lost = !b->router && b->ctx->on_lost != NULL;
+        if (b->lost)
+            uv_idle_start(&b->idle, pr_bus_on_idle);
         break;
     default: break;
     }
@@ -156,7 +165,7 @@ int pr_bus_guard_monitor(struct pr_bus *b)
 {
     char name[64];
     int linger = 0;
-    if (!needs_guard(b))
+    if (!needs_monitor(b))
         return 0;
     (void)snprintf(name, sizeof name, "inproc://monitor-%u", atomic_fetch_add(&b->ctx->monitors, 1));
     if (zmq_socket_monitor(b->socket, name, watched) != 0)
@@ -348,7 +357,7 @@ int pr_bus_guard_start(struct pr_bus *b, uv_loop_t *loop)
 {
     int fd;
     size_t size = sizeof fd;
-    if (!needs_guard(b))
+    if (!needs_monitor(b))
         return 0;
     if (zmq_getsockopt(b->monitor, ZMQ_FD, &fd, &size) != 0 || uv_poll_init(loop, &b->monitor_poll, fd) != 0)
         return PR_EIO;
@@ -357,8 +366,9 @@ int pr_bus_guard_start(struct pr_bus *b, uv_loop_t *loop)
     b->guarded = true;
     b->monitor_poll.data = b->timer.data = b;
     uv_poll_start(&b->monitor_poll, UV_READABLE, on_monitor);
+    pr_bus_guard_drain(b); /* its descriptor reports nothing before the first empty receive */
     b->tried_ms = pr_clock_now().mono.ms;
-    if (!b->router)
+    if (!b->router && needs_guard(b))
         uv_timer_start(&b->timer, on_watch, WATCH_MS, WATCH_MS);
     return 0;
 }

@@ -74,6 +74,7 @@ struct pr_bus_ctx {
     void *on_refused_data;
     uint64_t last_report_ms; /* under lock */
     uint64_t unreported;
+    void (*on_lost)(void *data, struct pr_bus *bus);
 };
 
 /* Is the key listed for one of these roles? Any thread. */
@@ -147,6 +148,7 @@ struct pr_bus {
     char used_key[PR_KEY_TEXT + 1];
     enum bus_state state;
     bool hung_up; /* the node has ended a handshake without a word, and none has succeeded since */
+    bool lost;    /* on_lost is due */
     uint64_t tried_ms;
     struct pr_map senders; /* public key -> struct bus_sender */
     uint32_t frames_per_s;

@@ -5,6 +5,7 @@
 #include "common/base/alloc.h"
 #include "deploy/cli/cluster_view.h"
 #include "deploy/cli/commands.h"
+#include "deploy/cli/daemons.h"
 
 enum { POLL_MS = 200, WAIT_MS = 120000, MOVE_WAIT_MS = 24 * 3600 * 1000 };
 
@@ -98,6 +99,27 @@ static int wait_alone(struct api *a, const char *word, uint64_t wait_ms)
     }
 }
 
+/* Waits until a daemon of this machine, if it has one, is connected and listens. A full queue is not waited for: it must not hold
+ * up a rolling restart. */
+static int wait_connected(const struct pr_config *config, const char *role, const struct pr_hostport *at, uint64_t until)
+{
+    static const char *const starting[] = {"no_leader", "not_listening", "not_registered"};
+    for (;;) {
+        unsigned status;
+        json_t *o = cli_api_peek(at, NULL, "GET", "/readyz", (struct pr_slice){NULL, 0}, &status);
+        const char *reason = status == 0 && cli_node_supervises(config, role) ? "no answer" : NULL;
+        for (size_t i = 0; i < PR_ARRAY_LEN(starting); i++)
+            if (strcmp(cli_api_str(o, "reason"), starting[i]) == 0)
+                reason = starting[i];
+        json_decref(o);
+        if (reason == NULL)
+            return CLI_OK;
+        if (cli_now_ms() >= until)
+            return cli_fail(CLI_TIMEOUT, "not ready in time: the %s of this machine (%s); see its log", role, reason);
+        cli_sleep_ms(POLL_MS);
+    }
+}
+
 static size_t count_voters(const struct cluster_view *v)
 {
     size_t i, n = 0;
@@ -137,7 +159,7 @@ int cli_cmd_wait(struct cli *c)
     if (i == PR_ARRAY_LEN(goals) || c->n_args != goals[i].n_args)
         return cli_fail(CLI_USAGE, "wait for ready, leaders, quorum-plus-one, or drained NODE");
     const struct target t = {.name = c->n_args > 1 ? c->args[1] : NULL};
-    uint64_t wait_ms = c->timeout_ms != 0 ? c->timeout_ms : WAIT_MS;
+    uint64_t wait_ms = c->timeout_ms != 0 ? c->timeout_ms : WAIT_MS, until = cli_now_ms() + wait_ms;
     int code = cli_api_init(&a, c);
     a.timeout_ms = PR_MIN(a.timeout_ms, (uint64_t)5000);
     if (code == CLI_OK && t.name != NULL)
@@ -146,6 +168,10 @@ int cli_cmd_wait(struct cli *c)
         code = wait_alone(&a, c->args[0], wait_ms);
     else if (code == CLI_OK && (code = wait_for(&a, goals[i].goal, &t, wait_ms)) == CLI_TIMEOUT)
         code = say_late(&a, c->args[0]);
+    if (code == CLI_OK && goals[i].goal == goal_ready)
+        code = wait_connected(a.config, "ingress", &(struct pr_hostport){.unix_path = a.config->admin.ingress_socket}, until);
+    if (code == CLI_OK && goals[i].goal == goal_ready)
+        code = wait_connected(a.config, "deliverer", &(struct pr_hostport){.unix_path = a.config->admin.deliverer_socket}, until);
     cli_api_fini(&a);
     return code;
 }

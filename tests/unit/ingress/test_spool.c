@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "common/conf/load.h"
+#include "common/link/link.h"
 #include "common/sys/clock.h"
 #include "common/link/customers_lane.h"
 #include "ingress/shell/spool/spool.h"
@@ -155,6 +156,7 @@ static int setup(void **state)
     pr_conf_errors_free(errors);
     b->table = ing_im_table_new(b->config);
     b->ctx = pr_bus_ctx_new(1);
+    pr_links_prepare(b->ctx);
     b->node = pr_new(struct fake_node);
     b->second = pr_new(struct fake_node);
     b->node->keep = b->second->keep = true;
@@ -248,6 +250,18 @@ static size_t answered(const struct bench *b)
     for (size_t i = 0; i < MESSAGES_MAX; i++)
         n += b->clients[i].committed;
     return n;
+}
+
+static void only_wake(uv_timer_t *t) { (void)t; }
+
+static void a_dead_node_is_noticed_without_a_heartbeat(void **state)
+{
+    struct bench *b = *state;
+    start_node(b, 1);
+    WAIT(b, b->intake == ING_INTAKE_OPEN);
+    uv_timer_start(&b->tick, only_wake, 20, 20);
+    stop_node(b);
+    WAIT(b, b->intake == ING_INTAKE_NO_LEADER);
 }
 
 static void connects_and_batches(void **state)
@@ -872,6 +886,7 @@ int main(void)
         T(each_shard_at_its_leader),
         T(successor_gets_what_was_unanswered),
         T(a_dead_node_stops_nobody),
+        T(a_dead_node_is_noticed_without_a_heartbeat),
         T(large_body_over_a_leader_change),
         T(a_burst_brings_its_dictionary_once),
         T(scopes_share_nothing),
