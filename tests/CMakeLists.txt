@@ -176,7 +176,7 @@ target_link_libraries(sim_cluster PRIVATE pr_scheduler_node pr_deliverer_core pr
 target_sources(sim_cluster PRIVATE ${CMAKE_SOURCE_DIR}/deploy/cli/trial/sink_provider.c)
 target_link_options(sim_cluster PRIVATE -Wl,--allow-multiple-definition) # the first one counts: its own
 add_test(NAME sim_cluster_crowd COMMAND sim_cluster --crowd)
-add_test(NAME sim_cluster_strict COMMAND sim_cluster --strict)
+add_test(NAME sim_cluster_strict COMMAND sim_cluster --strict --seed 13) # a host refuses mail during an election
 add_test(NAME sim_cluster_bystander COMMAND sim_cluster --bystander)
 set_tests_properties(sim_cluster_crowd sim_cluster_strict sim_cluster_bystander PROPERTIES LABELS sim COST 100 TIMEOUT 600 ENVIRONMENT "${ubsan_env}")
 set_property(TEST ${long_sims} sim_cluster_crowd APPEND PROPERTY LABELS long)

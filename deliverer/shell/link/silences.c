@@ -1,7 +1,8 @@
 /* The silences that remote hosts ask for.
  *
  * 1. After a refusal the lane keeps to it at once, and so do the other lanes of this process. 2. It reports it to the shard whose gate
- *    keeps the destination, every few seconds until the shard has stored it. 3. The shard tells all deliverers, and those that connect later. */
+ *    keeps the destination, every few seconds and to each new leader, until the shard has stored it.
+ * 3. The shard tells all deliverers, and those that connect later. */
 #include "common/base/alloc.h"
 #include "common/mailauth/dkim/author.h"
 #include "deliverer/shell/connect/charging.h"
@@ -20,6 +21,7 @@ struct report {
     struct pr_arena arena;
     struct pr_slice name, destination, rule, reply;
     pr_mono until, next;
+    uint64_t term; /* of the leader that it was sent to */
 };
 
 static void report_free(struct report *r)
@@ -140,7 +142,7 @@ static void report(struct dlv_worker *w, const struct report *r, pr_mono now)
 {
     struct wire_silence s = {r->about, r->name, r->destination, r->until.ms - now.ms, r->rule, r->reply, r->heed};
     struct wire_msg m = {.type = WIRE_CREDIT,
-                         .credit = {.shard = r->shard, .term = dlv_lane_term(w->lane, r->shard), .silences = &s, .n_silences = 1}};
+                         .credit = {.shard = r->shard, .term = r->term, .silences = &s, .n_silences = 1}};
     dlv_link_send(dlv_link_leader(w, r->shard), false, &m);
 }
 
@@ -152,7 +154,8 @@ void dlv_silences_flush(struct dlv_worker *w, pr_mono now)
         struct report *r = pr_list_entry(it, struct report, link);
         if (now.ms >= r->until.ms) {
             report_free(r);
-        } else if (now.ms >= r->next.ms) {
+        } else if (now.ms >= r->next.ms || r->term != dlv_lane_term(w->lane, r->shard)) {
+            r->term = dlv_lane_term(w->lane, r->shard);
             r->next = pr_mono_add(now, AGAIN_MS);
             report(w, r, now);
         }

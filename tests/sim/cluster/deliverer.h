@@ -70,6 +70,7 @@ struct lane_heard {
     uint32_t gate;
     char name[32], destination[80];
     pr_mono until, next;
+    uint64_t term;
 };
 
 struct lane_dictionary {

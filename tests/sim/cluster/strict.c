@@ -96,6 +96,7 @@ static void note_refused(struct world *w, struct strict_slot *s, bool early)
         *s = (struct strict_slot){.refused_us = w->us};
         n->refusals++;
     }
+    trace("refused %" PRIu64 " ms after the first refusal", (w->us - s->refused_us) / 1000);
     s->early += early;
     n->early = PR_MAX(n->early, s->early);
 }
@@ -138,8 +139,9 @@ void lane_report_silences(struct lane *l)
 {
     for (size_t i = 0; i < PR_ARRAY_LEN(l->heard); i++) {
         struct lane_heard *h = &l->heard[i];
-        if (now_of(l).ms >= h->until.ms || now_of(l).ms < h->next.ms)
+        if (now_of(l).ms >= h->until.ms || (now_of(l).ms < h->next.ms && h->term == dlv_lane_term(l->core, h->gate)))
             continue;
+        h->term = dlv_lane_term(l->core, h->gate);
         h->next = pr_mono_add(now_of(l), REPORT_AGAIN_MS);
         report(l, h);
     }
