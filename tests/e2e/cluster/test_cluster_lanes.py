@@ -9,7 +9,7 @@ import pytest
 
 from harness.cluster import Cluster
 from harness.load import ACCEPTED, UNKNOWN, Load
-from harness.oracle import Oracle
+from harness.oracle import Oracle, in_flight
 from harness.sink import Slow
 from harness.wait import wait_until
 
@@ -47,11 +47,11 @@ def at_a_random_moment(rng, most=0.25):
     wait_until(lambda: time.monotonic() >= moment, 5, poll=0.001)
 
 
-def judge(c, load, kills=(), one_each=True):
+def judge(c, load, kills=(), leased=()):
     books = load.stop()
     c.wait_leaders()
     wait_until(lambda: not c.messages(), 120, lambda: f"queue empty, has {len(c.messages())}: {c.messages()[:2]}")
-    wrong = Oracle(books, c.sink.all(), kills=kills, one_each=one_each).check()
+    wrong = Oracle(books, c.sink.all(), kills=kills, leased=leased).check()
     print(f"{books.count(ACCEPTED)} accepted, {books.count(UNKNOWN)} unknown, {len(c.sink.all())} delivered, {len(kills)} kills")
     assert not wrong, "\n".join(wrong[:20]) + f"\n({len(wrong)} in all, seed {SEED})"
     assert books.count(ACCEPTED) > 100
@@ -121,12 +121,12 @@ def test_two_deliverers_share(cluster):
     del c.sink.rules["eod"]
     at_a_random_moment(random.Random(SEED))
     # Its journal stays away with it: what it had noted there and not yet reported is in doubt too, not only the last of a connection.
-    excuse = (time.time(), 2 * CONNECTIONS)
     c.kill("deliverer-2")
+    leased = in_flight(c)
     flows(load, 100)
     before = delivered("deliverer")
     wait_until(lambda: delivered("deliverer") > before + 100, 60, "the other goes on")
-    judge(c, load, [excuse], one_each=False)
+    judge(c, load, leased=leased)
     assert c.sink.max_open <= CONNECTIONS
     c.run("deliverer-2")
     c.wait_ready(["deliverer-2"])

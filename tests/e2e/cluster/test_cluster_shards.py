@@ -15,6 +15,7 @@ from harness.inject import Api, new_token, simple
 from harness.load import ACCEPTED
 from harness.oracle import Oracle
 from harness.ports import free_port
+from harness.queue_ids import shard_of
 from harness.wait import wait_until
 
 HOMES, POLL = 2, 0.5
@@ -42,10 +43,6 @@ def c():
         yield c.start(config=config)
     finally:
         c.close()
-
-
-def shard_of(queue_id):
-    return sum("0123456789ABCDEFGHJKMNPQRSTVWXYZ".index(d) << 5 * i for i, d in enumerate(reversed(queue_id))) >> 64
 
 
 def lives(c):

@@ -8,16 +8,10 @@ import pytest
 from harness.cluster import Cluster
 from harness.inject import Api, new_token, simple
 from harness.ports import free_port
+from harness.queue_ids import shard_of
 from harness.wait import wait_until
 
 pytestmark = pytest.mark.deadline(240)
-
-
-def shard_of(queue_id):
-    number = 0
-    for digit in queue_id:
-        number = number * 32 + "0123456789ABCDEFGHJKMNPQRSTVWXYZ".index(digit)
-    return number >> 64
 
 
 def send(api, key, n=24, text="x"):

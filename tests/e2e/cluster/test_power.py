@@ -9,7 +9,7 @@ import pytest
 from harness import power
 from harness.contents import wait_compressed
 from harness.load import ACCEPTED, Load
-from harness.oracle import Oracle
+from harness.oracle import Oracle, in_flight
 from harness.wait import wait_until
 
 SOAK = bool(os.environ.get("POSTRIDER_SOAK"))
@@ -20,9 +20,6 @@ CONFIG = {"queue": {"hold_time": "20s", "retry": ["1s", "2s"], "retry_jitter": "
           "log": {"level": "info"},
           "ingress": {"timeouts": {"commit": "5s"}},
           "limits": [{"destination": "*", "connections": 8, "messages_per_connection": 20}]}
-# The deliverer's journal goes with the disk, so what it holds up to the commit of its results may come twice: a job under way
-# and two in hand for each connection.
-IN_FLIGHT = 8 * 3
 
 pytestmark = pytest.mark.skipif(bool(power.why_not()), reason=power.why_not() or "-")
 
@@ -34,6 +31,14 @@ def disk(box):
     for p in box.processes.values():
         p.kill()
     d.close()
+
+
+def queued(box):
+    page = box.api.get("/api/v1/messages", limit=1000)
+    yield from page["messages"]
+    while page["next"]:
+        page = box.api.get("/api/v1/messages", limit=1000, cursor=page["next"])
+        yield from page["messages"]
 
 
 def test_the_cut_is_real(disk):
@@ -59,29 +64,34 @@ def test_the_cut_is_real(disk):
 
 @pytest.mark.deadline(2400 if SOAK else 400)
 def test_power_cuts_lose_nothing(box, disk):
+    """The deliverer's journal is not synced, so a cut may repeat mail, but only mail whose result was not stored."""
     rng = random.Random(SEED)
     print("seed", SEED)
     box.start(config={**CONFIG, "data_dir": os.path.join(disk.path, "data")})
     load = Load(box.address, sessions=8, seed=SEED, pause=0.005, attachments=True).start()
-    kills = []
+    leased = []
     for i in range(ROUNDS):
         done = load.books.count(ACCEPTED)
         wait_until(lambda: load.books.count(ACCEPTED) >= done + 20, 60, f"mail flows before round {i}")
         moment = time.monotonic() + rng.uniform(0, 0.5)
         wait_until(lambda: time.monotonic() >= moment, 5, poll=0.001)
-        kills.append((time.time(), IN_FLIGHT))  # results are lost from the cut on; ending the processes takes a while
+        finished = {t.sender for t in box.sink.all()} - {m["sender"] for m in queued(box)}
         disk.cut()  # first, so that nothing is flushed in between
         for p in box.processes.values():
             p.kill()
         disk.unmount()
         disk.mount()
-        for p in box.processes.values():
-            p.start()
+        box.processes["scheduler"].start()
+        box.wait_ready(["scheduler"])
+        assert not finished & {m["sender"] for m in queued(box)}
+        leased += in_flight(box)
+        for role in ("ingress", "deliverer"):
+            box.processes[role].start()
         box.wait_ready()
     wait_compressed(box)
     books = load.stop()
     box.wait_ready()
     wait_until(lambda: not box.messages(), 120, lambda: f"queue empties, has {box.messages()[:5]}")
-    wrong = Oracle(books, box.sink.all(), kills=kills, one_each=False).check()
+    wrong = Oracle(books, box.sink.all(), leased=leased).check()
     assert books.count(ACCEPTED) > 20 * ROUNDS
     assert not wrong, "\n".join(wrong[:20]) + f"\n({len(wrong)} in all, seed {SEED})"

@@ -13,14 +13,20 @@ from .load import ABORTED, ACCEPTED, REFUSED, UNKNOWN
 _ID = re.compile(rb"^Message-ID: <(load\d+)@", re.M | re.I)
 
 
+def in_flight(box):
+    """The messages of the load that were given to a deliverer, and whose results are not stored."""
+    return [m["sender"].split("@")[0] for m in box.messages(state="inflight")]
+
+
 class Oracle:
     """kills: list of (time, connections there may have been) at which a deliverer was killed. How many are open at that moment
-    cannot be known: the sink hears of them later."""
+    cannot be known: the sink hears of them later.
+    leased: what `in_flight` returned each time a deliverer was lost together with its journal. Each excuses one copy."""
 
-    def __init__(self, books, transactions, queued_rcpts=(), bounced=(), kills=(), one_each=True):
+    def __init__(self, books, transactions, queued_rcpts=(), bounced=(), kills=(), leased=()):
         self.books = books
         self.kills = list(kills)
-        self.one_each = one_each  # on a connection only the last transaction is in doubt; a power cut takes what was noted, too
+        self.leased = Counter(leased)
         self.queued = set(queued_rcpts)
         self.bounced = set(bounced)
         self.copies = defaultdict(list)  # (id, rcpt) -> transactions
@@ -71,12 +77,12 @@ class Oracle:
         excused, sessions = Counter(), set()
         for key, copies in self.copies.items():
             ordered = sorted(copies, key=lambda t: t.dot)
-            for t in ordered[:-1]:
+            for t in ordered[self.leased[key[0]]:-1]:
                 kill = self.excuse(t)
                 if kill is None:
                     out.append(f"I5 duplicate: {key}, {len(copies)} copies, dots at {[round(c.dot, 3) for c in ordered]}, "
                                f"kills at {[round(k, 3) for k, _ in self.kills]}")
-                elif self.one_each and id(t.session) in sessions:
+                elif id(t.session) in sessions:
                     out.append(f"I5 duplicate: {key}, and another one of the same connection")
                 else:
                     excused[kill] += 1

@@ -7,6 +7,7 @@ from harness.box import Box
 from harness.cli import Cli
 from harness.sink import Hold
 from harness.smtp import mail
+from harness.turns import AHEAD_AT_MOST, ahead_of
 from harness.wait import wait_until
 
 
@@ -52,9 +53,10 @@ def test_a_newsletter_without_a_tenant_delays_nobody(box, mx, domain, campaign):
         for i in range(200):
             send(c, "news@loud.example", f"loud{i}@{domain}", campaign)
         send(c, "ann@quiet.example", f"quiet@{domain}", campaign)
+    queued = box.messages(domain=domain)
     go.set()
     wait_until(lambda: len(sink.all()) == 201, 60, lambda: len(sink.all()))
-    assert [t.rcpts[0] for t in sink.all()].index(f"quiet@{domain}") < 100
+    assert ahead_of("ann@quiet.example", queued, sink) <= AHEAD_AT_MOST
 
 
 def test_flush_of_one(box, domain):

@@ -7,6 +7,7 @@ import pytest
 from harness.box import Box
 from harness.cli import Cli
 from harness.sink import Hold
+from harness.turns import AHEAD_AT_MOST, ahead_of
 from harness.users import add, plain
 from harness.wait import wait_until
 
@@ -34,10 +35,6 @@ def send(box, n, domain, sender, login=None):
         c.cmd("QUIT")
 
 
-def turn_of(sink, sender):
-    return [t.sender for t in sink.all()].index(sender)
-
-
 @pytest.mark.parametrize("many, one", [(("letter@src.example", "news"), ("order@src.example", "shop")),
                                        (("letter@big.example", None), ("order@small.example", None))])
 def test_one_message_passes_many(box, mx, domain, many, one):
@@ -47,10 +44,11 @@ def test_one_message_passes_many(box, mx, domain, many, one):
     box.dns.mx(domain, (10, f"m.{domain}", sink.host))
     send(box, 60, domain, *many)
     send(box, 1, domain, *one)
-    assert {m["tenant"] for m in box.messages(domain=domain)} == {"default"}
+    queued = box.messages(domain=domain)
+    assert {m["tenant"] for m in queued} == {"default"}
     go.set()
     wait_until(lambda: len(sink.all()) == 61, 30, "all delivered")
-    assert turn_of(sink, one[0]) < 20
+    assert ahead_of(one[0], queued, sink) <= AHEAD_AT_MOST
 
 
 def test_the_tenant_is_still_one(box, mx, domain):
