@@ -4,7 +4,7 @@
 enum {
     STALL_MS = 700,        /* more than a round trip around the world, and short enough for a login code */
     PROBE_STALL_MS = 1500, /* no mail waits for a probe, but it takes a slot */
-    OTHERS_FIRST_MS = 300, /* by then the other deliverers have heard of the mail and asked the gate */
+    OTHERS_FIRST_MS = 300, /* time to decline the mail; the shard then waits for the other deliverers */
     FAILING_MS = 60000,    /* a failure is forgotten when the destination has had no mail for so long */
     MOVING_MS = 1000,
     HUNG_MS = 5000,

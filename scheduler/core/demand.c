@@ -70,6 +70,11 @@ static size_t rank_insert(struct ranked_lane *best, size_t n, size_t max, struct
     return n;
 }
 
+static bool has_source(const struct lane *l, const struct dest *d, uint64_t source)
+{
+    return d->ref.pool.len == 0 || pr_map_get(&l->demand.sources, source) != NULL;
+}
+
 /* Puts the first `width` lanes of the destination's order into all->ranked. */
 static void rank_lanes(struct demands *all, const struct dest *d, size_t width)
 {
@@ -78,7 +83,7 @@ static void rank_lanes(struct demands *all, const struct dest *d, size_t width)
     size_t n = 0;
     for (size_t i = 0; width > 0 && i < all->n_lanes; i++) {
         struct lane *l = all->lanes[i];
-        bool has = d->ref.pool.len == 0 || pr_map_get(&l->demand.sources, source) != NULL;
+        bool has = has_source(l, d, source);
         struct ranked_lane x = {sched_path_rank(path, l->holder) | (has ? HAS_SOURCE : 0), l};
         if (best.lane != NULL)
             n = rank_insert(all->ranked, n, width, x.rank > best.rank ? best : x);
@@ -242,6 +247,47 @@ void sched_lane_sources(struct sched *s, struct pr_now now, uint32_t lane, struc
     sched_step_end(s);
 }
 
+static bool has_declined(const struct dest *d, const struct lane *l)
+{
+    const struct told_lane *t = find_told(d, l->connection);
+    return t != NULL && t->declined;
+}
+
+static bool all_have_declined(const struct demands *all, const struct dest *d)
+{
+    uint64_t source = pr_hash(d->ref.pool, 0);
+    bool unable = false;
+    for (size_t i = 0; i < all->n_lanes; i++) {
+        const struct lane *l = all->lanes[i];
+        unable = unable || !has_source(l, d, source) || has_declined(d, l);
+        if (i + 1 < all->n_lanes && all->lanes[i + 1]->boot_id == l->boot_id)
+            continue;
+        if (!unable)
+            return false;
+        unable = false;
+    }
+    return true;
+}
+
+bool sched_demand_others_first(const struct sched *s, const struct dest *d, const struct lane *l)
+{
+    return d->demand != NULL && s->now.mono.ms < d->demand->others_first_until.ms && has_declined(d, l) &&
+           !all_have_declined(&s->demands, d);
+}
+
+static void end_others_first(struct sched *s, struct dest *d)
+{
+    if (d->demand->others_first_until.ms == 0)
+        return;
+    d->demand->others_first_until.ms = 0;
+    for (uint32_t i = 0; i < d->demand->n_told; i++) {
+        struct credit *c = sched_credit_find(s, pr_map_get(&s->lanes_by_id, d->demand->told[i].connection), d);
+        if (c != NULL && c->yields)
+            sched_credit_unblock(s, c);
+    }
+    sched_dispatch(s, d);
+}
+
 void sched_demand_declined(struct sched *s, struct pr_now now, uint32_t lane, struct pr_slice destination,
                            struct pr_slice pool)
 {
@@ -250,7 +296,13 @@ void sched_demand_declined(struct sched *s, struct pr_now now, uint32_t lane, st
     if (t == NULL)
         return;
     sched_step_begin(s, now);
+    if (!t->declined) {
+        d->demand->others_first_until = pr_mono_add(now.mono, PATIENCE_MS);
+        wait_in(s, d, &s->demands.waiting);
+    }
     t->declined = true;
+    if (all_have_declined(&s->demands, d))
+        end_others_first(s, d);
     sched_dest_touch(s, d);
     sched_step_end(s);
 }
@@ -285,6 +337,7 @@ static uint32_t widen_first(struct sched *s, struct pr_list *list)
     uint32_t before = d->demand->n_told;
     bool held_here = sched_dest_braked(s, d) || s->active >= s->cfg.inflight_max;
     wait_in(s, d, &s->demands.starving);
+    end_others_first(s, d);
     if (held_here || before == s->demands.n_lanes)
         return 0;
     d->demand->at_least = 2 * before;

@@ -22,7 +22,9 @@ struct sched_demand_lanes sched_demand_lanes(const struct sched *s);
 
 /* The sources that the lane can send from: names, each followed by NUL. Call it as often as you like. */
 void sched_lane_sources(struct sched *s, struct pr_now now, uint32_t lane, struct pr_slice names);
-/* The lane has heard of the backlog and can take none of it. */
+/* The lane has heard of the backlog and can take none of it. Its next credit is not used until a lane of each deliverer
+ * has declined, or none has for a second (five in all): the gate may make it the last resort before the others have
+ * asked. */
 void sched_demand_declined(struct sched *s, struct pr_now now, uint32_t lane, struct pr_slice destination,
                            struct pr_slice pool);
 

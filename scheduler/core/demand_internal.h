@@ -16,6 +16,7 @@ struct told_lane {
 
 /* A destination has one while lanes believe that mail waits. */
 struct dest_demand {
+    pr_mono others_first_until;
     struct dest *dest;
     struct told_lane *told;
     uint32_t n_told;
@@ -52,6 +53,8 @@ void sched_demand_tell(struct sched *s, struct dest *d);
 /* Tells only the lanes that have become chosen, or are no longer. */
 void sched_demand_adjust(struct sched *s, struct dest *d);
 void sched_demand_served(struct sched *s, struct dest *d);
+/* The lane has declined, and another deliverer is still to answer. */
+bool sched_demand_others_first(const struct sched *s, const struct dest *d, const struct lane *l);
 void sched_demand_tick(struct sched *s);
 uint64_t sched_demand_deadline(const struct sched *s);
 

@@ -193,6 +193,7 @@ struct dest {
     uint32_t site_failures;
     uint8_t brake_level;
     bool reported_urgent;
+    bool suspended;
     uint64_t failed_bytes;   /* size of the message in the last failure */
     pr_mono brake_until;
     struct pr_timer brake;   /* monotonic */
@@ -206,6 +207,7 @@ struct credit {
     struct pr_list of_lane, of_dest, blocked_link;
     pr_mono blocked_until;
     bool blocked;
+    bool yields; /* it is blocked so that other deliverers try first */
 };
 
 /* A thread of a deliverer. It keeps its state across connections. */
@@ -367,6 +369,7 @@ void sched_dest_wait(struct dest *d, struct pr_list *list);
 void sched_dest_result(struct sched *s, struct dest *d, bool site_failure, uint64_t size_bytes);
 void sched_dest_brake_off(struct sched *s, struct dest *d);
 /* True: it gets one job at a time, and none before brake_until. */
+/* Also true while it is suspended. */
 bool sched_dest_braked(const struct sched *s, const struct dest *d);
 
 /* pick.c */
@@ -389,6 +392,7 @@ void sched_credit_update(struct sched *s, struct credit *c);
 /* NULL: the lane has given none. */
 struct credit *sched_credit_find(const struct sched *s, const struct lane *l, const struct dest *d);
 void sched_credit_block(struct sched *s, struct lane *l, struct dest *d);
+void sched_credit_unblock(struct sched *s, struct credit *c);
 void sched_credits_unblock(struct sched *s);
 /* Frees the credits of a destination without mail. Each lane remembers how much it has used. */
 void sched_credits_forget(struct sched *s, struct dest *d);

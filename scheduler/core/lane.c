@@ -123,9 +123,9 @@ void sched_credit_block(struct sched *s, struct lane *l, struct dest *d)
     sched_credit_update(s, c);
 }
 
-static void credit_unblock(struct sched *s, struct credit *c)
+void sched_credit_unblock(struct sched *s, struct credit *c)
 {
-    c->blocked = false;
+    c->blocked = c->yields = false;
     pr_list_remove(&c->blocked_link);
     sched_credit_update(s, c);
 }
@@ -137,7 +137,7 @@ void sched_credits_unblock(struct sched *s)
         struct credit *c = pr_list_entry(n, struct credit, blocked_link);
         if (c->blocked_until.ms > s->now.mono.ms)
             return;
-        credit_unblock(s, c);
+        sched_credit_unblock(s, c);
         sched_dispatch(s, c->dest);
     }
 }
@@ -151,7 +151,11 @@ void sched_credit(struct sched *s, struct pr_now now, uint32_t lane, struct pr_s
     if (l != NULL && d != NULL) {
         struct credit *c = credit_get(s, l, d);
         c->allowed = jobs_allowed;
-        credit_unblock(s, c);
+        c->yields = sched_demand_others_first(s, d, l);
+        if (c->yields)
+            sched_credit_block(s, l, d);
+        else
+            sched_credit_unblock(s, c);
         sched_dispatch(s, d);
     }
     sched_step_end(s);

@@ -198,6 +198,33 @@ static void test_each_lane_that_declines_brings_another(void **state)
     shell_free(&f->shell);
 }
 
+/* Each deliverer takes 350 ms to fail. Meanwhile the gate has made the first one the last resort. */
+static void test_a_lane_that_has_declined_waits_for_the_other_deliverers(void **state)
+{
+    (void)state;
+    for (unsigned silent = 0; silent < 2; silent++) {
+        struct fixture *f = shard_new(1);
+        uint64_t declined = 0;
+        for (uint32_t lane = 1; lane <= LANES; lane++)
+            sched_lane_sources(f->shell.sched, f->shell.now, lane, pr_slice("p", 2));
+        mail(f, 0, 1);
+        uint32_t first = first_of(f->told[0]);
+        for (unsigned n = silent; n < DELIVERERS; n++) {
+            uint32_t lane = first_of(f->told[0] & ~declined);
+            declined |= 1ULL << lane;
+            assert_int_equal(f->shell.n_issues, 0);
+            sched_demand_declined(f->shell.sched, f->shell.now, lane, PR_SLICE_LIT("0"), PR_SLICE_LIT("p"));
+            if (lane == first)
+                shell_credit(&f->shell, first, "0", 3);
+            pass(f, 350);
+        }
+        assert_int_equal(f->shell.n_issues, !silent);
+        pass(f, 650);
+        assert_int_equal(f->shell.n_issues, 1);
+        shell_free(&f->shell);
+    }
+}
+
 static void test_a_second_without_a_job_doubles_the_lanes(void **state)
 {
     struct fixture *f = shard_new(1);
@@ -246,6 +273,7 @@ int main(void)
         cmocka_unit_test(test_lanes_with_the_source_come_first),
         cmocka_unit_test(test_a_large_backlog_reaches_all_and_narrows_again),
         cmocka_unit_test(test_each_lane_that_declines_brings_another),
+        cmocka_unit_test(test_a_lane_that_has_declined_waits_for_the_other_deliverers),
         cmocka_unit_test(test_a_second_without_a_job_doubles_the_lanes),
         cmocka_unit_test(test_many_waiting_destinations_widen_slowly),
     };
