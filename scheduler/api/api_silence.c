@@ -9,6 +9,7 @@
 #include "common/mail/address.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/in_force.h"
 #include "scheduler/api/limit_rows.h"
 #include "scheduler/state/silence.h"
 
@@ -83,6 +84,7 @@ void sched_api_count_silences(struct node *n, int64_t counts[MAIL_SILENCE_NR])
 struct done {
     size_t shards;  /* those concerned that this node leads */
     size_t changed; /* silences that ended */
+    bool awaited, in_force;
 };
 
 static int forget(struct node *n, uint32_t shard, const char *destination, const char *key, bool dry_run, struct done *ret)
@@ -96,6 +98,8 @@ static int forget(struct node *n, uint32_t shard, const char *destination, const
     int rc = sched_admin_request_run(n->replicas.of[shard], r, API_TIMEOUT_MS);
     ret->shards += rc == 0;
     ret->changed += rc == 0 ? r->changed : 0;
+    ret->awaited = rc == 0 && r->changed > 0 && !dry_run;
+    ret->in_force = ret->awaited && sched_api_await_in_force(n, shard, PUBLISHED_SILENCES);
     sched_admin_request_unref(r);
     return rc == PR_ENOTLEADER && n->join != NULL ? 0 : rc;
 }
@@ -161,7 +165,10 @@ void sched_api_silence_forget(void *data, const struct pr_http_request *req, str
         rc = forget(n, pr_wire_gate_shard(pr_buf_slice(&name), n->replicas.homes), pr_buf_cstr(&name), key.len == 0 ? NULL : pr_buf_cstr(&key), dry_run,
                     &done);
         if (rc == 0)
-            pr_json(&out->body, J_OBJECT(NULL, J_UINT("shards", done.shards), J_UINT("of", 1), J_UINT("changed", done.changed)), J_END_LINE);
+            pr_json(&out->body,
+                    J_OBJECT(NULL, J_UINT("shards", done.shards), J_UINT("of", 1), J_UINT("changed", done.changed),
+                             J_IF(done.awaited, J_BOOL("everywhere", done.in_force))),
+                    J_END_LINE);
         else
             sched_api_error_reply(out, rc);
         if (!dry_run && (rc != 0 || done.changed > 0))

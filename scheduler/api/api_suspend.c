@@ -15,10 +15,11 @@
 #include "common/sys/clock.h"
 #include "common/conf/transport.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/in_force.h"
 #include "scheduler/api/limit_rows.h"
 #include "scheduler/state/readdress.h"
 
-enum { TENANT_MAX = 100 };
+enum { TENANT_MAX = 100, ELECTION_MS = 3000 };
 static const long long FOR_MAX_S = 10LL * 366 * 24 * 3600;
 
 static void write_limits(struct pr_slice rest, struct pr_buf *b)
@@ -364,6 +365,7 @@ struct done {
     size_t shards;  /* those of them that this node leads */
     size_t changed; /* those in which something changed */
     uint64_t index; /* of the change in the log of shard 0; 0: it is not known to be there */
+    bool awaited, in_force;
 };
 
 /* Without a leader of shard 0 the other shards still take it, each for itself. */
@@ -377,7 +379,7 @@ static int edit_original(struct node *n, const struct wish *w, const char *by, s
     sched_suspension_encode(&x, &value);
     const struct cmd c = {.type = w->resume ? CMD_GATE_DEL : CMD_GATE_PUT, .gate = {pr_buf_slice(&key), pr_buf_slice(&value)}};
     struct write *write = sched_write_start(n->writes, &(struct write_wish){.command = &c, .timeout_ms = API_TIMEOUT_MS / 2});
-    int rc = sched_write_wait(write, &ret->index);
+    int rc = sched_api_wait_while_led(n, 0, write, ELECTION_MS, &ret->index);
     bool here = sched_api_holds(n, 0);
     ret->shards += rc == 0 && here;
     ret->changed += rc == 0 && (here || w->resume) && sched_write_changed(write); /* a row is removed by the first node that is asked */
@@ -412,6 +414,9 @@ static int edit(struct node *n, const struct wish *w, const char *by, struct don
         if (rc != 0 && (rc != PR_ENOTLEADER || n->join == NULL))
             return rc;
     }
+    uint32_t home = everywhere || ret->shards == 0 ? 0 : pr_wire_gate_shard(pr_slice_str(w->name), n->replicas.homes);
+    ret->awaited = ret->shards > 0 || ret->index != 0;
+    ret->in_force = ret->awaited && sched_api_await_in_force(n, home, PUBLISHED_STOPS);
     return 0;
 }
 
@@ -512,7 +517,7 @@ static void answer(struct node *n, const struct pr_http_request *req, const stru
     if (rc == 0)
         pr_json(&out->body,
                 J_OBJECT(NULL, J_UINT("shards", done.shards), J_UINT("of", done.of), J_UINT("changed", done.changed),
-                         J_IF(before.len > 0, J_RAW(NULL, pr_buf_slice(&before)))),
+                         J_IF(done.awaited, J_BOOL("everywhere", done.in_force)), J_IF(before.len > 0, J_RAW(NULL, pr_buf_slice(&before)))),
                 J_END_LINE);
     else if (rc == PR_ETOOBIG)
         pr_http_error(out, 409, "too_many", "%d %s", SUSPENSIONS_MAX, kinds[w->of].too_many);

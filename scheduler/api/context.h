@@ -27,6 +27,7 @@ struct node {
     struct pr_log *log;
     struct pr_metrics *metrics;
     struct source_book *sources;
+    pthread_mutex_t books_lock; /* held from reading the rows to setting `stops` and `silences` */
     struct stop_book *stops;
     struct silence_book *silences;
     struct pr_bus_ctx *bus_ctx;
@@ -144,5 +145,7 @@ void sched_node_writes_start(struct node *n);
 
 /* books.c: fills the node's stop_book and silence_book (limit_rows.h). Thread: the main one. */
 void sched_node_books_update(struct node *n);
+/* As read_books of shard_options; any thread. */
+bool sched_node_books_read(void *node, uint32_t home, uint64_t index);
 
 #endif

@@ -40,6 +40,15 @@ static enum origin origin_of(struct node *n, uint32_t shard)
     return readable ? FROM_REPLICA : FROM_BAD_REPLICA;
 }
 
+bool sched_api_rows_lag(struct node *n, uint32_t home, uint64_t index)
+{
+    struct sched_shard_view view;
+    if (origin_of(n, home) != FROM_REPLICA)
+        return false;
+    sched_shard_view(n->replicas.of[home], &view);
+    return view.applied < index;
+}
+
 int sched_api_known_suspensions(struct node *n, struct suspensions *l, uint64_t *ret_unread)
 {
     int first_error = 0;

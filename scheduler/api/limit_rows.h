@@ -12,5 +12,7 @@ bool sched_api_has_state(struct node *n, uint32_t shard);
 /* Adds what can be read, also after an error. ret_unread: a bit for each home whose rows may be missing. */
 PR_MUST_USE int sched_api_known_suspensions(struct node *n, struct suspensions *l, uint64_t *ret_unread);
 void sched_api_known_silences(struct node *n, struct silences *l);
+/* True if the home's rows are read from its replica here, which has not applied this index yet. */
+bool sched_api_rows_lag(struct node *n, uint32_t home, uint64_t index);
 
 #endif

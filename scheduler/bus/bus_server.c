@@ -151,7 +151,9 @@ static void on_gate_post(struct bus_server *b, const struct bus_post *p)
 {
     struct bus_post *out = sched_bus_post_new(BUS_POST_SEND);
     pthread_mutex_lock(&b->lock);
-    if (p->kind == BUS_POST_FLUSH)
+    if (p->kind == BUS_POST_CONFIG)
+        sched_gate_set_config(b->gates, p->config, pr_clock_now(), out);
+    else if (p->kind == BUS_POST_FLUSH)
         sched_gate_set_flush(b->gates, p->destination, pr_clock_now(), out);
     else
         sched_gate_set_post(b->gates, p, pr_clock_now(), out);
@@ -202,9 +204,7 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
         sched_bus_shards_configure(b->shards, p->config);
         if (b->relay != NULL)
             sched_relay_configure(b->relay, p->config);
-        pthread_mutex_lock(&b->lock);
-        sched_gate_set_config(b->gates, p->config, pr_clock_now());
-        pthread_mutex_unlock(&b->lock);
+        on_gate_post(b, p);
         break;
     }
     sched_bus_post_free(p);

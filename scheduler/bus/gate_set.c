@@ -32,7 +32,7 @@ struct gate_set {
     uint32_t counting, cursor; /* where it goes on: gate, and destination in it */
 };
 
-enum { COUNT_EVERY_MS = 1000, COUNT_LOOKS = 16384 };
+enum { COUNT_EVERY_MS = 1000, COUNT_LOOKS = 16384, MOVING_MS = 5000 };
 
 /* ---- one gate: converts requests, grants, configuration and time ---- */
 
@@ -65,8 +65,8 @@ static void limit_source(struct gate_limit *l, const struct pr_rate *rate)
     l->rate_count = l->all_rate_count == 0 ? own.count : PR_MIN(own.count, l->all_rate_count);
 }
 
-/* A domain that belongs to a site has a destination of its own while its exchangers are unknown, and for a second after an operator has
- * resumed it or unset its limits. It must not get the connections of "*" then, beside those of its site. */
+/* A domain that belongs to a site has a destination of its own while its exchangers are unknown. One slot is enough to find that
+ * out: its jobs go back if there are any exchangers. */
 static bool is_astray(const struct gate_server *g, struct pr_slice destination)
 {
     return pr_config_lacks_site(g->set->config, destination) && sched_suspensions_find(&g->limits, SUSPENSION_DESTINATION, destination) == NULL;
@@ -277,15 +277,27 @@ static bool server_count(struct gate_server *g, const struct pr_metrics *m, uint
     return false;
 }
 
+/* A domain whose own limits end returns to its site. Without slots, lanes give back its jobs, and do not send them beside the site's. */
+static void limits_changed(struct gate_server *g, const struct suspensions *before, struct pr_now now)
+{
+    for (size_t i = 0; i < before->n; i++) {
+        const struct suspension *x = before->items[i];
+        if (x->scope == SUSPENSION_DESTINATION && x->until_ms > before->now_ms && is_astray(g, x->name))
+            sched_gate_suspend(g->gate, now, GATE_STOP_MOVING, x->name, pr_mono_add(now.mono, MOVING_MS));
+    }
+    sched_gate_limits_changed(g->gate, now);
+}
+
 static void server_tick(struct gate_server *g, struct pr_now now, struct bus_post *out)
 {
     bool limits = sched_suspensions_next(&g->limits) <= now.mono.ms;
     if (sched_gate_deadline(g->gate).ms > now.mono.ms && !limits)
         return;
     g->out = out;
+    const struct suspensions before = g->limits;
     g->limits.now_ms = now.mono.ms;
     if (limits)
-        sched_gate_limits_changed(g->gate, now);
+        limits_changed(g, &before, now);
     sched_gate_tick(g->gate, now);
     g->out = NULL;
 }
@@ -310,7 +322,10 @@ static void server_suspend(struct gate_server *g, const struct bus_post *p, stru
         struct suspensions old = g->limits;
         g->limits = *p->limits;
         *p->limits = old; /* freed with the post */
-        sched_gate_limits_changed(g->gate, now);
+        limits_changed(g, &old, now);
+        for (size_t i = 0; i < g->limits.n; i++)
+            if (sched_suspensions_find(&old, g->limits.items[i]->scope, g->limits.items[i]->name) == NULL)
+                sched_gate_resume(g->gate, now, GATE_STOP_MOVING, g->limits.items[i]->name);
     }
 }
 
@@ -386,13 +401,18 @@ void sched_gate_set_free(struct gate_set *s)
 
 void sched_gate_set_shards(struct gate_set *s, uint32_t n_shards) { s->n_shards = n_shards; }
 
-void sched_gate_set_config(struct gate_set *s, struct pr_config *config, struct pr_now now)
+void sched_gate_set_config(struct gate_set *s, struct pr_config *config, struct pr_now now, struct bus_post *out)
 {
     pr_config_unref(s->config);
     s->config = pr_config_ref(config);
-    for (uint32_t i = 0; i < s->n_shards; i++)
-        if (s->gates[i] != NULL)
-            sched_gate_limits_changed(s->gates[i]->gate, now);
+    for (uint32_t i = 0; i < s->n_shards; i++) {
+        struct gate_server *g = s->gates[i];
+        if (g == NULL)
+            continue;
+        g->out = out;
+        sched_gate_limits_changed(g->gate, now);
+        g->out = NULL;
+    }
 }
 
 void sched_gate_set_lead(struct gate_set *s, const struct bus_post *lead, struct pr_now now)

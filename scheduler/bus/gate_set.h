@@ -12,7 +12,7 @@ struct gate_set *sched_gate_set_new(const struct bus_server_options *o);
 void sched_gate_set_free(struct gate_set *s);
 /* Sets the number of shards; call it before the first gate starts. */
 void sched_gate_set_shards(struct gate_set *s, uint32_t n_shards);
-void sched_gate_set_config(struct gate_set *s, struct pr_config *config, struct pr_now now);
+void sched_gate_set_config(struct gate_set *s, struct pr_config *config, struct pr_now now, struct bus_post *out);
 /* This node leads the shard now: starts a gate, which waits for these lanes before it grants new slots. Ends an older
  * gate of the shard. */
 void sched_gate_set_lead(struct gate_set *s, const struct bus_post *lead, struct pr_now now);

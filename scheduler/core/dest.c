@@ -55,6 +55,24 @@ void sched_regroup(struct sched *s)
     sched_count_regroup(s);
 }
 
+static bool is_suspended(const struct sched *s, const struct dest *d)
+{
+    return s->act->suspended != NULL && s->act->suspended(s->data, &d->ref);
+}
+
+void sched_suspensions_changed(struct sched *s, struct pr_now now)
+{
+    sched_step_begin(s, now);
+    for (size_t i = 0; i < s->n_dests; i++) {
+        struct dest *d = s->dests[i];
+        if (d == NULL || d->suspended == is_suspended(s, d))
+            continue;
+        d->suspended = !d->suspended;
+        sched_dispatch(s, d);
+    }
+    sched_step_end(s);
+}
+
 struct dest *sched_dest_open(struct sched *s, struct pr_slice destination, struct pr_slice pool)
 {
     char buf[PATH_KEY_MAX];
@@ -69,6 +87,7 @@ struct dest *sched_dest_open(struct sched *s, struct pr_slice destination, struc
     d->ref = (struct sched_dest_ref){id_alloc(s), pr_slice(d->key + pool.len + 1, destination.len),
                                      pr_slice(d->key, pool.len)};
     d->group = group_of(s, d->ref.destination);
+    d->suspended = is_suspended(s, d);
     for (int c = 0; c < MAIL_CLASS_NR; c++)
         pr_list_init(&d->classes[c].queues);
     pr_list_init(&d->credits);
@@ -275,5 +294,5 @@ void sched_dest_result(struct sched *s, struct dest *d, bool site_failure, uint6
 
 bool sched_dest_braked(const struct sched *s, const struct dest *d)
 {
-    return d->site_failures >= SCHED_BRAKE_AFTER && (d->active > 0 || s->now.mono.ms < d->brake_until.ms);
+    return d->suspended || (d->site_failures >= SCHED_BRAKE_AFTER && (d->active > 0 || s->now.mono.ms < d->brake_until.ms));
 }

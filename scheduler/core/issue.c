@@ -1,7 +1,8 @@
 /* issue.c - a job is sent to a lane only after its ISSUE record is committed.
  *
  *   1. dispatch picks a job and a lane and asks for the record: ISSUING;
- *   2. committed: the job is sent: INFLIGHT. If the lane has gone meanwhile, the lease is released and the job is ready;
+ *   2. committed: the job is sent: INFLIGHT. If the lane has gone meanwhile, or the destination was suspended or has
+ *      changed, the lease is released and the job is ready;
  *   3. refused (the row has changed, or an older lease is not released yet) or never proposed: after a second the row
  *      is read again from disk, because the copy in memory may be outdated.
  * sched_propose does steps 1 and 2 in the log entry that contains the row itself. */
@@ -85,6 +86,11 @@ void sched_issue_done(struct sched *s, struct pr_now now, const struct sched_ref
         struct lane *l = j->lane;
         if (l->connection != j->connection) {
             sched_job_release(s, j, false); /* it was never sent */
+        } else if (j->dest->suspended || !pr_slice_eq(j->dest->ref.destination, j->flow->queue->dest->ref.destination)) {
+            struct dest *d = j->dest;
+            sched_credit_give_back(s, j);
+            sched_job_release(s, j, false);
+            sched_dispatch(s, d);
         } else {
             struct sched_issue out;
             j->credit = NULL;

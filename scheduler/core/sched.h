@@ -126,6 +126,8 @@ struct sched_actions {
     bool (*warmup)(void *data, const struct sched_dest_ref *dest, struct pr_buf *ret_name, uint32_t *ret_keeper);
     /* The destination's own intervals between attempts, borrowed; returns their number, or 0. NULL: none has any. */
     size_t (*retry)(void *data, struct pr_slice destination, const uint64_t **ret_intervals_ms);
+    /* True: no job may leave for it, whatever credit there is. Called once, and by sched_suspensions_changed. NULL: false. */
+    bool (*suspended)(void *data, const struct sched_dest_ref *dest);
 };
 
 /* ---- lifecycle ---- */
@@ -164,6 +166,8 @@ void sched_flow_moved(struct sched *s, struct pr_now now, uint32_t flow, struct 
 void sched_flow_counted(struct sched *s, struct pr_now now, uint32_t flow, bool counted);
 /* The lanes have not heard of this destination's backlog: reports it to them (again). */
 void sched_demand_repeat(struct sched *s, struct pr_now now, struct pr_slice destination, struct pr_slice pool);
+/* Calls the action `suspended` again for all destinations. */
+void sched_suspensions_changed(struct sched *s, struct pr_now now);
 /* What a demand says besides its numbers; the action `demand` may call this. See wire_demand_item. */
 struct sched_demand_marks {
     bool urgent, asks_why;

@@ -146,8 +146,8 @@ size_t sched_gate_flush(struct gate *g, struct pr_now now, struct pr_slice desti
 void sched_gate_flush_path(struct gate *g, struct pr_now now, struct pr_slice destination, struct pr_slice pool);
 /* The operator suspends a destination ("*": all), a source (the pool of a path) or all destinations of a provider: they
  * get no connections until the given time or gate_resume (PR_MONO_NEVER: only gate_resume). gate_flush does not lift
- * it. The shell stores what is suspended, and passes it to every new gate. */
-enum gate_stop { GATE_STOP_DESTINATION, GATE_STOP_SOURCE, GATE_STOP_PROVIDER, GATE_STOP_NR };
+ * it. The shell stores what is suspended, and passes it to every new gate. MOVING: a destination whose mail is about to go to another. */
+enum gate_stop { GATE_STOP_DESTINATION, GATE_STOP_SOURCE, GATE_STOP_PROVIDER, GATE_STOP_MOVING, GATE_STOP_NR };
 void sched_gate_suspend(struct gate *g, struct pr_now now, enum gate_stop what, struct pr_slice name, pr_mono until);
 void sched_gate_resume(struct gate *g, struct pr_now now, enum gate_stop what, struct pr_slice name);
 

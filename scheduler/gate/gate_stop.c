@@ -16,7 +16,8 @@ static bool is_named(const struct gate *g, enum gate_stop what, struct pr_slice 
 void sched_path_stop(const struct gate *g, struct path *p)
 {
     p->stopped = is_named(g, GATE_STOP_DESTINATION, p->destination) || is_named(g, GATE_STOP_DESTINATION, PR_SLICE_LIT("*")) ||
-                 is_named(g, GATE_STOP_SOURCE, p->pool) || is_named(g, GATE_STOP_PROVIDER, pr_slice_str(p->provider));
+                 is_named(g, GATE_STOP_SOURCE, p->pool) || is_named(g, GATE_STOP_PROVIDER, pr_slice_str(p->provider)) ||
+                 is_named(g, GATE_STOP_MOVING, p->destination);
 }
 
 static void apply(struct gate *g)

@@ -114,7 +114,7 @@ static void count_sources(struct node *n)
     for (size_t i = 0; i < count; i++) {
         up[i].names[0] = pr_slice_str(n->config->sources[i].name);
         up[i].value = sched_source_book_has(n->sources, up[i].names[0], pr_clock_now().mono) &&
-                      !sched_stop_book_has_source(n->stops, up[i].names[0]);
+                      !sched_stop_book_names(n->stops, SUSPENSION_SOURCE, up[i].names[0]);
     }
     pr_metric_add(n->metrics, SM_SERIES_DROPPED, SM_FOLDED_SOURCE, 0, 0, (int64_t)pr_metric_name(n->metrics, SM_SOURCE_UP, up, count));
     pr_free(up);
@@ -405,6 +405,7 @@ int sched_node_run(int argc, char **argv, struct pr_seat *seat)
 {
     static const struct pr_daemon_ops ops = {
         .reader = PR_CONF_BY_SCHEDULER, .start = start, .reload = reload, .stop = stop, .flush = flush};
-    struct node node = {.lock_fd = -1, .lock = PTHREAD_MUTEX_INITIALIZER, .rules_lock = PTHREAD_MUTEX_INITIALIZER};
+    struct node node = {.lock_fd = -1, .lock = PTHREAD_MUTEX_INITIALIZER, .rules_lock = PTHREAD_MUTEX_INITIALIZER,
+                        .books_lock = PTHREAD_MUTEX_INITIALIZER};
     return pr_daemon_main(argc, argv, "postrider-scheduler", &ops, &node, seat);
 }

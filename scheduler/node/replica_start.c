@@ -208,6 +208,7 @@ static void *start_one(void *data)
         .budget = n->budget,
         .to_bus = to_bus,
         .to_shard = sched_node_to_shard,
+        .read_books = sched_node_books_read,
         .on_fatal = sched_node_fatal,
         .data = n,
     };

@@ -56,6 +56,8 @@ struct shard_options {
     void (*share_with_peer)(void *data, uint64_t to, uint32_t shard, struct pr_shared *frame);
     /* Passes an item to a shard of this node, and takes it on success; NULL: tenants have no quotas. */
     int (*to_shard)(void *data, uint32_t shard, struct sched_shard_post *item);
+    /* Updates `stops` and `silences` now. False: the node reads that home from a replica that has not applied this index. */
+    bool (*read_books)(void *data, uint32_t home, uint64_t index);
     /* Returns a reference to the cluster's record as this node knows it. NULL: no cluster. */
     struct cluster_map *(*cluster)(void *data);
     /* The feature level that this member reported last; 0: unknown. */

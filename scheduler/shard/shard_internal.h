@@ -76,6 +76,7 @@ struct shard {
     struct shard_results *results;
     struct shard_silences *silences;
     struct shard_sites *sites;
+    struct shard_stops *stops;
     struct shard_stats *stats;
     struct shard_suppress *suppress;
     struct shard_sweep *sweep;

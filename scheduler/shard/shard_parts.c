@@ -2,6 +2,7 @@
 
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/limits/shard_schedules.h"
+#include "scheduler/shard/limits/shard_stops.h"
 #include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/shard/reports/shard_reports.h"
 #include "scheduler/shard/shard_demand.h"
@@ -21,6 +22,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_clock_part,
     &sched_shard_stats_part,   /* updates the view, which later parts read */
     &sched_shard_suspend_part, /* these tell the core what limits mail, before it hears of flows */
+    &sched_shard_stops_part,
     &sched_shard_copies_part,
     &sched_shard_publish_part,
     &sched_shard_tenants_part,
@@ -73,6 +75,7 @@ const struct sched_actions sched_shard_sched_actions = {
     .quota_ask = sched_shard_quota_ask,
     .warmup = sched_shard_warmup_of,
     .retry = sched_shard_retry_of,
+    .suspended = sched_shard_is_suspended,
 };
 
 void sched_shard_parts_init(struct shard *s)

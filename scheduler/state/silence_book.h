@@ -1,7 +1,7 @@
 /* silence_book.h - the sources that remote hosts refuse now and the tenants that they slow down, for all shards of this node. The row of a silence is in one shard, while
  * mail for its destination is in all.
  *
- * Owns: copies. Thread: one sets, any asks; it has a lock. */
+ * Owns: copies. Thread: one at a time sets, any asks; it has a lock. */
 #ifndef PR_SCHEDULER_SHARD_SILENCE_BOOK_H
 #define PR_SCHEDULER_SHARD_SILENCE_BOOK_H
 

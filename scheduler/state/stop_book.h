@@ -18,7 +18,8 @@ uint64_t sched_stop_book_unread(struct stop_book *b);
 /* Is mail for the destination from this source (may be empty) suspended by an operator? b may be NULL: no. */
 bool sched_stop_book_has(struct stop_book *b, const struct pr_config *c, struct pr_slice destination,
                          struct pr_slice source);
-bool sched_stop_book_has_source(struct stop_book *b, struct pr_slice source);
+/* Is there a suspension of exactly this? b may be NULL: no. */
+bool sched_stop_book_names(struct stop_book *b, enum suspension_scope scope, struct pr_slice name);
 /* Does a suspension or override name exactly this destination? b may be NULL: no. */
 bool sched_stop_book_has_destination(struct stop_book *b, struct pr_slice destination);
 /* A number that changes with the set of named destinations, and whenever the unread shards change. */

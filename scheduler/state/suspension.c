@@ -224,6 +224,18 @@ int sched_suspensions_read(struct suspensions *l, struct stage *stage, uint64_t 
     return sched_suspension_each(stage, l->of, on_stored, &r);
 }
 
+bool sched_suspensions_stop(const struct suspensions *l, const struct pr_config *c, struct pr_slice destination,
+                            struct pr_slice source)
+{
+    if (l->n == 0)
+        return false;
+    const struct pr_conf_provider *p = pr_config_provider(c, destination);
+    return sched_suspensions_find(l, SUSPENSION_DESTINATION, PR_SLICE_LIT("*")) != NULL ||
+           sched_suspensions_find(l, SUSPENSION_DESTINATION, destination) != NULL ||
+           sched_suspensions_find(l, SUSPENSION_SOURCE, source) != NULL ||
+           (p != NULL && sched_suspensions_find(l, SUSPENSION_PROVIDER, pr_slice_str(p->name)) != NULL);
+}
+
 uint64_t sched_suspensions_next(const struct suspensions *l)
 {
     uint64_t next = UINT64_MAX;

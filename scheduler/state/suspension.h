@@ -82,6 +82,9 @@ PR_MUST_USE int sched_suspensions_read(struct suspensions *l, struct stage *stag
 void sched_suspensions_add(struct suspensions *l, const struct suspension *x, uint64_t queue_ms);
 const struct suspension *sched_suspensions_find(const struct suspensions *l, enum suspension_scope scope,
                                                 struct pr_slice name);
+/* Does one of them stop mail for the destination from this source (may be empty)? */
+bool sched_suspensions_stop(const struct suspensions *l, const struct pr_config *c, struct pr_slice destination,
+                            struct pr_slice source);
 /* When the next one expires; UINT64_MAX: none does. */
 uint64_t sched_suspensions_next(const struct suspensions *l);
 void sched_suspensions_fini(struct suspensions *l);

@@ -280,7 +280,7 @@ static void ev_gate_flush(struct run *r)
 static enum gate_stop stop_of(const struct run *r, struct pr_slice *ret_name)
 {
     static const char *const words[] = {[GATE_STOP_SOURCE] = "source", [GATE_STOP_PROVIDER] = "provider"};
-    for (int what = GATE_STOP_SOURCE; what < GATE_STOP_NR; what++)
+    for (int what = GATE_STOP_SOURCE; what <= GATE_STOP_PROVIDER; what++)
         if ((*ret_name = word(r, words[what])).ptr != NULL)
             return (enum gate_stop)what;
     *ret_name = text_or(r, "dest", "a.example");

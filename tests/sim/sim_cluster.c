@@ -322,6 +322,30 @@ static void run_crowd(uint64_t seed, bool tracing, uint32_t rate, uint64_t hours
     world_free(w);
 }
 
+/* A domain of a busy site is suspended and resumed. The nodes learn of it one by one, later than its gate. */
+static void run_resumes(uint64_t seed, bool tracing)
+{
+    struct world *w = world_new(seed, MUT_NONE, tracing, KIND_CROWD, 0);
+    uint64_t next_check = UINT64_MAX;
+    w->plan.sinks = 1;
+    w->plan.domains = 4;
+    w->plan.mail_gap_us = 8000;
+    run_until(w, 4 * SECOND_US, &next_check);
+    for (unsigned i = 0; i < 4; i++) {
+        nodes_suspend(w, "d0.fast.test", i % 2 == 0);
+        for (unsigned node = 0; node < w->plan.nodes; node++) {
+            run_until(w, w->us + between(w, 300, 700) * 1000, &next_check);
+            node_read_stops(w, node);
+        }
+    }
+    w->plan.fault_end_us = w->us;
+    settle(w);
+    check_end(w);
+    printf("%zu mails: a resumed domain stays within the limit of its site\n", w->ledger->n_mails);
+    fflush(stdout);
+    world_free(w);
+}
+
 /* Of the mail that no host refuses, how much is there, in thousandths: the first one refuses only that of one tenant,
  * unless the mail of all happens to exceed its quota for our address. */
 static uint64_t others_delivered(const struct world *w)
@@ -444,6 +468,7 @@ int main(int argc, char **argv)
         return 0;
     }
     if (crowd) {
+        run_resumes(from, tracing);
         run_crowd(from, tracing, 0, 0);
         run_crowd(from, tracing, CROWD_RATE, hours); /* both limits */
         return 0;

@@ -60,6 +60,8 @@ static void merge_change(json_t *into, const json_t *answer)
     for (size_t i = 0; i < PR_ARRAY_LEN(counts); i++)
         (void)json_object_set_new(
             into, counts[i], json_integer((json_int_t)(cli_api_num(into, counts[i]) + cli_api_num(answer, counts[i]))));
+    if (json_object_get(answer, "everywhere") != NULL && !cli_api_bool(into, "everywhere"))
+        (void)json_object_set(into, "everywhere", json_object_get(answer, "everywhere"));
     /* Only nodes with mail for a domain know whose limits it shares. */
     if (json_object_get(answer, "shared_with") != NULL && json_object_get(answer, "guessed") == NULL)
         take_before(into, answer);
@@ -155,6 +157,8 @@ static int report(const struct cli *c, struct api *a, const json_t *o, const str
         a->missing = 1;
         cli_note("only %llu of %llu shards have heard it, the others have no leader at present: say it again",
                  (unsigned long long)shards, (unsigned long long)of);
+    } else if (json_is_false(json_object_get(o, "everywhere"))) {
+        cli_note("the change is stored, but a shard has not applied it yet: see `postrider cluster status`");
     }
     if (c->output == CLI_NAME)
         pr_buf_printf(&out, "%s\n", c->args[0]);

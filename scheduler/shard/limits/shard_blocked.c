@@ -159,7 +159,7 @@ void sched_shard_flow_list(struct shard *s, struct flow_entry *f)
         pr_list_push_back(&s->blocked->movable, &f->of_movable);
 }
 
-static void second(struct shard *s)
+void sched_shard_blocked_follow(struct shard *s)
 {
     uint64_t mark = sched_silence_book_mark(s->o.silences);
     uint64_t changed = mark ^ s->blocked->mark;
@@ -224,4 +224,4 @@ void sched_shard_ways(struct shard *s, struct admin_request *r)
 
 static void init(struct shard *s) { pr_list_init(&s->blocked->movable); }
 
-const struct shard_part sched_shard_blocked_part = {SHARD_STATE(blocked), .init = init, .second = second};
+const struct shard_part sched_shard_blocked_part = {SHARD_STATE(blocked), .init = init, .second = sched_shard_blocked_follow};

@@ -20,5 +20,7 @@ bool sched_shard_rate_asked(const struct shard *s, struct pr_slice destination, 
                             struct mail_heed *ret);
 /* ADMIN_WAYS */
 void sched_shard_ways(struct shard *s, struct admin_request *r);
+/* Applies what has changed in the node's book of silences. It also runs once a second. */
+void sched_shard_blocked_follow(struct shard *s);
 
 #endif

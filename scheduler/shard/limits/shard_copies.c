@@ -164,11 +164,15 @@ static void propose_changes(struct shard *s, const struct comparison *c, uint64_
     sched_shard_batch_join(s, false);
 }
 
+static bool has_copies(const struct shard *s)
+{
+    return s->o.id != 0 && s->o.replicas != NULL && sched_shard_may_use(s, WIRE_LEVEL_PLACEMENT);
+}
+
 static void follow(struct shard *s)
 {
     struct shard_zero z;
-    if (s->o.id == 0 || s->o.replicas == NULL || s->copies->open > 0 || !sched_shard_may_use(s, WIRE_LEVEL_PLACEMENT) ||
-        !sched_shard_zero_enter(s, &z))
+    if (!has_copies(s) || s->copies->open > 0 || !sched_shard_zero_enter(s, &z))
         return;
     struct comparison c = {.s = s, .now_ms = sched_shard_now(s).wall.ms + (uint64_t)z.ahead_ms};
     pr_map_init(&c.copied, 0);
@@ -182,6 +186,12 @@ static void follow(struct shard *s)
         sched_admin_request_unref(c.changes[i]);
     pr_map_fini(&c.copied);
     pr_free(c.keys);
+}
+
+bool sched_shard_copies_reach(struct shard *s, uint64_t index)
+{
+    follow(s);
+    return !has_copies(s) || s->copies->compared >= index;
 }
 
 /* ---- life ---- */

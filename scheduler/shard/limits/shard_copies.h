@@ -6,5 +6,7 @@
 
 /* The row of this request has just been proposed, and shard 0 has the same change at r->suspension.index. */
 void sched_shard_copies_note(struct shard *s, const struct admin_request *r);
+/* Copies now what has changed. True: the copies are in force, up to this index of shard 0. */
+bool sched_shard_copies_reach(struct shard *s, uint64_t index);
 
 #endif

@@ -7,7 +7,6 @@
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/shard/writes.h"
-#include "scheduler/state/published.h"
 
 enum {
     WRITE_MS = 10000,
@@ -113,7 +112,13 @@ static bool publishes(const struct shard *s)
            sched_shard_may_use(s, WIRE_LEVEL_PLACEMENT);
 }
 
-void sched_shard_publish_stops(struct shard *s) { s->publish->of[PUBLISHED_STOPS].due = publishes(s); }
+void sched_shard_publish(struct shard *s, enum published_kind kind) { s->publish->of[kind].due = publishes(s); }
+
+bool sched_shard_is_publishing(const struct shard *s, enum published_kind kind)
+{
+    const struct publication *x = &s->publish->of[kind];
+    return (x->due || x->open > 0) && sched_shard_zero_is_led(s);
+}
 
 static void second(struct shard *s)
 {

@@ -3,8 +3,11 @@
 #define PR_SCHEDULER_SHARD_LIMITS_SHARD_PUBLISH_H
 
 #include "scheduler/shard/shard_internal.h"
+#include "scheduler/state/published.h"
 
-/* A suspension or override of a destination has changed. */
-void sched_shard_publish_stops(struct shard *s);
+/* Rows of that kind have changed. */
+void sched_shard_publish(struct shard *s, enum published_kind kind);
+/* True until shard 0 has them, or has no leader. */
+bool sched_shard_is_publishing(const struct shard *s, enum published_kind kind);
 
 #endif

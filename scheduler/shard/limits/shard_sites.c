@@ -18,8 +18,7 @@
 
 struct shard_sites {
     struct site_book book;
-    size_t turn;    /* of the deliverer that gets the next question */
-    uint64_t stops; /* as last seen */
+    size_t turn; /* of the deliverer that gets the next question */
 };
 
 /* Earlier versions stored domains as the sender wrote them. Normalise them, so that they do not become separate
@@ -139,13 +138,10 @@ static void on_credit(struct shard *s, const struct peer *from, const struct wir
     }
 }
 
-/* Operators have suspended or resumed domains, or changed their limits. */
-static void second(struct shard *s)
+void sched_shard_sites_rearrange(struct shard *s)
 {
-    uint64_t stops = pr_map_count(&s->sites->book.domains) == 0 ? 0 : sched_stop_book_destinations(s->o.stops);
-    if (stops == s->sites->stops)
+    if (pr_map_count(&s->sites->book.domains) == 0)
         return;
-    s->sites->stops = stops;
     size_t it = 0;
     for (struct site_domain *d; (d = pr_map_next(&s->sites->book.domains, &it, NULL)) != NULL;)
         if (sched_stop_book_has_destination(s->o.stops, d->name))
@@ -258,7 +254,6 @@ const struct shard_part sched_shard_sites_part = {
     SHARD_STATE(sites),
     .init = init,
     .fini = fini,
-    .second = second,
     .turn = send_questions,
     .deadline = deadline,
     .credit = on_credit,

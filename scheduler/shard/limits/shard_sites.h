@@ -14,6 +14,8 @@ void sched_shard_site_leave(struct shard *s, struct flow_entry *f);
 struct pr_slice sched_shard_site_of(const struct flow_entry *f);
 /* True if the destination is a domain whose site is still being looked up. */
 bool sched_shard_site_awaited(struct shard *s, struct pr_slice destination);
+/* Operators have suspended or resumed domains, or changed their limits. */
+void sched_shard_sites_rearrange(struct shard *s);
 /* For acts on a domain: NULL unless its mail belongs to a site. */
 const struct site_domain *sched_shard_site_domain(struct shard *s, struct pr_slice domain);
 /* The name of the destination that it shares with others; the caller frees it. NULL for NULL. */

@@ -1,6 +1,6 @@
 /* Suspensions by operators, stored as rows of the shard (suspension.h). The leader passes them to the parts that apply
- * them. Its gate gets destinations, sources and providers: lanes get no connections there, and so the core gets no
- * credit. Its core gets tenants and campaigns. Flows of a suspended source use another one of their pool, if there is one. Nothing is
+ * them. Its gate gets destinations, sources and providers: lanes get no connections there, and the core sends no jobs
+ * (shard_stops.h). Its core gets tenants and campaigns. Flows of a suspended source use another one of their pool, if there is one. Nothing is
  * written for the waiting mail itself. The gate also gets the overrides of limits, always the complete list.
  *
  * Rows use the queue's time, so a suspension does not end early when a clock is changed, or another leader's clock
@@ -11,6 +11,7 @@
 #include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_copies.h"
 #include "scheduler/shard/limits/shard_publish.h"
+#include "scheduler/shard/limits/shard_stops.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"
@@ -158,6 +159,7 @@ static void put_in_force(struct shard *s, const struct admin_request *r)
     else
         sched_bus_post_suspend(p, r->suspension.scope, name, until_ms == 0 ? (pr_mono){0} : end_of(s, until_ms));
     s->o.to_bus(s->o.data, p);
+    sched_shard_stops_changed(s);
     if (r->suspension.of == SUSPENSION_OF_MAIL && r->suspension.scope == SUSPENSION_SOURCE)
         sched_shard_sources_look(s);
 }
@@ -168,7 +170,7 @@ static void row_applied(struct shard *s, void *data, const struct fsm_effect *f)
     r->changed += f->status == FSM_OK;
     put_in_force(s, r);
     if (r->suspension.scope == SUSPENSION_DESTINATION)
-        sched_shard_publish_stops(s);
+        sched_shard_publish(s, PUBLISHED_STOPS);
 }
 
 int sched_shard_suspend_propose(struct shard *s, struct admin_request *r)

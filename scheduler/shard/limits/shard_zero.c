@@ -34,3 +34,8 @@ bool sched_shard_zero_leave(struct shard *s, const struct shard_zero *z)
     sched_replicas_leave(s->o.replicas, z->ticket);
     return intact;
 }
+
+bool sched_shard_zero_is_led(const struct shard *s)
+{
+    return s->o.directory == NULL || sched_directory_leader(s->o.directory, 0, pr_clock_now().mono) != 0;
+}

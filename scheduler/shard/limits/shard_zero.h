@@ -15,5 +15,7 @@ struct shard_zero {
 bool sched_shard_zero_enter(struct shard *s, struct shard_zero *ret);
 /* False: it has lost its state meanwhile, so what was read is void. */
 bool sched_shard_zero_leave(struct shard *s, const struct shard_zero *z);
+/* As far as this node has heard; true without a cluster. */
+bool sched_shard_zero_is_led(const struct shard *s);
 
 #endif

@@ -22,6 +22,27 @@ struct cmd sched_confirm_command(uint64_t index, struct pr_buf *value)
     return (struct cmd){.type = CMD_GATE_PUT, .gate = {PR_SLICE_LIT(CONFIRMED_ROW), pr_buf_slice(value)}};
 }
 
+struct cmd sched_in_force_command(const struct in_force *q, struct pr_buf *value)
+{
+    const uint64_t fields[] = {q->kind, q->home, q->home_index, q->zero_index};
+    for (size_t i = 0; i < PR_ARRAY_LEN(fields); i++)
+        pr_buf_le64(value, fields[i]);
+    return (struct cmd){.type = CMD_GATE_PUT, .gate = {PR_SLICE_LIT(IN_FORCE_ROW), pr_buf_slice(value)}};
+}
+
+bool sched_in_force_read(const struct cmd *c, struct in_force *ret)
+{
+    if (c->type != CMD_GATE_PUT || !pr_slice_eq_str(c->gate.key, IN_FORCE_ROW))
+        return false;
+    struct pr_slice rest = c->gate.value;
+    uint64_t fields[4];
+    for (size_t i = 0; i < PR_ARRAY_LEN(fields); i++)
+        if (pr_get_le64(&rest, &fields[i]) != 0)
+            return false;
+    *ret = (struct in_force){(enum published_kind)fields[0], (uint32_t)fields[1], fields[2], fields[3]};
+    return fields[0] < PUBLISHED_KIND_NR;
+}
+
 struct confirmations *sched_confirmations_new(struct writes *writes, const struct shard *wake)
 {
     struct confirmations *c = pr_new(struct confirmations);

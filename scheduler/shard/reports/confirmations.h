@@ -8,12 +8,25 @@
 
 #include "common/base/bits.h"
 #include "scheduler/shard/writes.h"
+#include "scheduler/state/published.h"
 
 #define CONFIRMED_ROW "suppression/confirmed"
 enum { CONFIRM_MS = 5000 };
 
 /* The command for that row; it borrows `value`, which is cleared first. */
 struct cmd sched_confirm_command(uint64_t index, struct pr_buf *value);
+
+/* The same question about suspensions, overrides and silences (scheduler/api/in_force.h). It is the value of
+ * IN_FORCE_ROW, which nothing reads; a leader of an older version commits it at once. */
+#define IN_FORCE_ROW "copied-in-force" /* all versions know by the prefix that it has no time (shard_clock.c) */
+struct in_force {
+    enum published_kind kind;
+    uint32_t home;       /* where the rows have changed */
+    uint64_t home_index; /* 0: the leader need only have published its own rows of that kind */
+    uint64_t zero_index;
+};
+struct cmd sched_in_force_command(const struct in_force *q, struct pr_buf *value);
+bool sched_in_force_read(const struct cmd *c, struct in_force *ret);
 
 struct confirmations;
 /* wake: as in write_wish. */

@@ -5,6 +5,10 @@
 #include "scheduler/shard/reports/shard_confirm.h"
 
 #include "common/base/alloc.h"
+#include "scheduler/shard/limits/shard_blocked.h"
+#include "scheduler/shard/limits/shard_copies.h"
+#include "scheduler/shard/limits/shard_publish.h"
+#include "scheduler/shard/limits/shard_stops.h"
 #include "scheduler/shard/reports/confirmations.h"
 #include "scheduler/shard/reports/shard_suppress.h"
 #include "scheduler/shard/shard_batch.h"
@@ -14,7 +18,6 @@ enum { LOOK_MS = 5, ASK_MS = 100, UNSUBSCRIBE_MS = 8000 };
 
 struct question {
     struct admin_request *request; /* a reference */
-    uint64_t index;
     pr_mono until;
 };
 
@@ -52,25 +55,46 @@ uint64_t sched_shard_confirmed(const struct shard *s) { return s->confirm->confi
 bool sched_shard_confirm_takes(struct shard *s, struct admin_request *r)
 {
     const struct cmd *c = r->command;
-    if (c->type != CMD_GATE_PUT || !pr_slice_eq_str(c->gate.key, CONFIRMED_ROW))
+    struct in_force limits;
+    if (sched_in_force_read(c, &limits))
+        sched_shard_publish(s, limits.kind);
+    else if (c->type != CMD_GATE_PUT || !pr_slice_eq_str(c->gate.key, CONFIRMED_ROW))
         return false;
-    *SHARD_APPEND(s->confirm->questions) = (struct question){sched_admin_request_ref(r), index_in(c->gate.value),
-                                                             pr_mono_add(pr_clock_now().mono, CONFIRM_MS)};
+    *SHARD_APPEND(s->confirm->questions) =
+        (struct question){sched_admin_request_ref(r), pr_mono_add(pr_clock_now().mono, CONFIRM_MS)};
     return true;
 }
 
-/* The row never decreases, unless a restore has left it beyond the log of shard 0. */
-static void confirm(struct shard *s, struct question *q, uint64_t honoured)
+static void confirm(struct shard *s, struct question *q, const struct cmd *c)
 {
     static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .ended = sched_shard_admin_ended};
-    struct pr_buf value = {0};
-    s->confirm->confirmed = PR_MAX(PR_MIN(s->confirm->confirmed, honoured), q->index);
-    const struct cmd c = sched_confirm_command(s->confirm->confirmed, &value);
     bool alone = s->o.to_peer == NULL;
-    int rc = alone ? 0 : sched_shard_propose(s, &c, &ops, (void *)&q->request);
+    int rc = alone ? 0 : sched_shard_propose(s, c, &ops, (void *)&q->request);
     if (alone || rc != 0)
         sched_shard_admin_ended(s, (void *)&q->request, rc);
+}
+
+/* The row never decreases, unless a restore has left it beyond the log of shard 0. */
+static void confirm_list(struct shard *s, struct question *q, uint64_t honoured)
+{
+    struct pr_buf value = {0};
+    uint64_t index = index_in(q->request->command->gate.value);
+    s->confirm->confirmed = PR_MAX(PR_MIN(s->confirm->confirmed, honoured), index);
+    const struct cmd c = sched_confirm_command(s->confirm->confirmed, &value);
+    confirm(s, q, &c);
     pr_buf_fini(&value);
+}
+
+/* Does now what would otherwise happen within the next seconds. False: it is not done yet. */
+static bool put_in_force(struct shard *s, const struct in_force *q)
+{
+    if (q->home_index == 0)
+        return !sched_shard_is_publishing(s, q->kind);
+    if (!sched_shard_copies_reach(s, q->zero_index) || !s->o.read_books(s->o.data, q->home, q->home_index))
+        return false;
+    sched_shard_stops_follow(s);
+    sched_shard_blocked_follow(s);
+    return true;
 }
 
 static void answer_questions(struct shard *s)
@@ -80,8 +104,13 @@ static void answer_questions(struct shard *s)
     size_t left = 0;
     for (size_t i = 0; i < x->questions.n; i++) {
         struct question *q = &x->questions.items[i];
-        if (q->index <= honoured)
-            confirm(s, q, honoured);
+        const struct cmd *c = q->request->command;
+        struct in_force limits;
+        bool of_list = !sched_in_force_read(c, &limits);
+        if (of_list && index_in(c->gate.value) <= honoured)
+            confirm_list(s, q, honoured);
+        else if (!of_list && put_in_force(s, &limits))
+            confirm(s, q, c);
         else if (pr_clock_now().mono.ms >= q->until.ms)
             sched_shard_admin_ended(s, (void *)&q->request, PR_ETIMEOUT);
         else

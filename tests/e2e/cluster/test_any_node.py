@@ -80,7 +80,7 @@ def test_the_whole_queue_through_one_node(cluster, cli, ids):
             assert sorted(a["body"]["node"] for a in answers) == sorted(cluster.nodes), "each node answers only for itself"
 
     cli.ok("dest", "suspend", "dest.example")
-    wait_until(lambda: cli.json("dest", "show", "dest.example")["state"] == "suspended", 30, "its home has the suspension")
+    assert cli.json("dest", "show", "dest.example")["state"] == "suspended"
 
 
 def test_what_cannot_be_reached_is_named(cluster, cli, ids):

@@ -57,7 +57,7 @@ def test_a_suspended_tenant_waits_and_then_keeps_its_limit(cluster):
     sink = c.new_sink(host=c.host(), rules={"eod": lambda *_: Slow(0.05)})
     c.dns.mx("tenants.example", (10, "mx.tenants.example", sink.host))
     addresses = [f"u{i}@tenants.example" for i in range(40)]
-    change(c, "tenant", "suspend", "narrow")
+    assert c.admin("queue-1").post("/api/v1/suspensions", {"action": "suspend", "tenant": "narrow"})["everywhere"]
     submit(c, "narrow", addresses)
     submit(c, "other", addresses)
     wait_until(lambda: len(received(sink, "other")) == 40, 60)
@@ -77,21 +77,30 @@ def test_every_node_knows_the_rows_of_every_home(cluster):
         c.dns.mx(domain, (10, "mx.shared.example", sink.host))
     for domain in DOMAINS:
         change(c, "dest", "suspend", domain)
+    submit(c, "site", [f"u{i}@{d}" for i in range(4) for d in [*reversed(DOMAINS), "free.example"]])
+    sink.wait(n=4)
     everywhere(c, lambda admin: suspended(admin) == set(DOMAINS))
 
     def waiting():
         return [m for m in c.messages() if m["sender"].startswith("site@")]
 
-    # A node takes a second to pass its rows to its shards; a probe that has left shows that it is too early.
-    def held():
-        before = len(sink.all())
-        submit(c, "site", [f"u{before}-{i}@{d}" for i in range(4) for d in [*DOMAINS, "free.example"]])
-        wait_until(lambda: len([t for t in sink.all()[before:] if t.rcpts[0].endswith("@free.example")]) == 4, 60)
-        return len(sink.all()) == before + 4
-
-    wait_until(held, 30, "only the free domain of the site gets mail")
-    wait_until(lambda: len(waiting()) >= 4 * len(DOMAINS), 30, "the others wait")
+    wait_until(lambda: len(waiting()) == 4 * len(DOMAINS), 30, "the others wait")
+    assert received(sink, "site") == {f"u{i}@free.example" for i in range(4)}
     for domain in DOMAINS:
         change(c, "dest", "resume", domain)
     everywhere(c, lambda admin: not suspended(admin))
     wait_until(lambda: not waiting(), 60, waiting)
+
+
+def test_shards_without_a_majority_do_not_keep_the_others_from_stopping(cluster):
+    """The last test, because two nodes stay dead."""
+    c = cluster
+    places = c.places()
+    dead = set(c.nodes) - places[1] | {min(places[1])}
+    led = {shard for shard, names in places.items() if shard > 0 and len(names - dead) >= 2}
+    for name in dead:
+        c.kill(name)
+    wait_until(lambda: set(c.leaders()) - {0} == led, 30, c.leaders)
+    admin = c.admin(c.leaders()[1])
+    answer = admin.post("/api/v1/suspensions", {"action": "suspend", "destination": "*"})
+    assert answer["changed"] > 0 and not answer["everywhere"] and "*" in suspended(admin)

@@ -113,14 +113,14 @@ def test_commands_take_a_domain_of_a_site(box, mx):
     s.wait(n=3, timeout=30)
     assert (shown("one.example"), shown("three.example")) == ("mx:mx.small.example", "big")
     assert cli.run("dest", "suspend", "one.example", "--for", "1h").returncode == 0
-    wait_until(lambda: shown("one.example") == "one.example", 20, "it has a destination of its own")
+    assert shown("one.example") == "one.example", "it has a destination of its own"
     submit(box, ["one.example", "two.example"])
     s.wait(rcpt="u0@two.example", n=2, timeout=30)
     wait_until(lambda: len(box.messages()) == 1, 20, "only its own mail waits")
     assert len(s.all("u0@one.example")) == 1
     r = cli.run("dest", "set", "two.example", "--connections", "1")
     assert r.returncode == 0 and "connections 1 (before: 7, shared with the other mail of mx:mx.small.example)" in r.stdout, r.stdout
-    wait_until(lambda: shown("two.example") == "two.example", 20, "its limit applies to it alone")
+    assert shown("two.example") == "two.example", "its limit applies to it alone"
     submit(box, ["two.example"])
     s.wait(rcpt="u0@two.example", n=3, timeout=30)
     assert cli.run("dest", "resume", "one.example").returncode == 0
@@ -177,4 +177,19 @@ def test_a_resumed_domain_returns_to_the_limits_of_its_site(box, mx):
     cli.ok("dest", "resume", "mx:mx.big.example")
     cli.ok("dest", "resume", DOMAINS[0])
     s.wait(n=60, timeout=60)
-    assert s.max_open <= 3  # one of its own, until the shards have moved its mail
+    assert s.max_open <= 2
+
+
+def test_a_domain_without_its_own_limits_sends_nothing_beside_its_site(box, mx):
+    """At this rate the deliverer has the next job in hand when the limits end."""
+    box.start(config={**CONFIG, "limits": [{"destination": "mx:*", "connections": 2}]})
+    s, cli = mx(box, "127.0.0.3"), Cli(box)
+    box.dns.mx(DOMAINS[0], (10, "mx.big.example", s.host))
+    cli.ok("dest", "suspend", "mx:mx.big.example")
+    cli.ok("dest", "set", DOMAINS[0], "--rate", "1/h")
+    submit(box, DOMAINS[:1], each=4)
+    s.wait(n=1)
+    wait_until(lambda: len(box.messages()) == 3 and box.messages(state="inflight"))
+    cli.ok("dest", "unset", DOMAINS[0])
+    wait_until(lambda: not box.messages(state="inflight"))
+    assert len(s.all()) == 1

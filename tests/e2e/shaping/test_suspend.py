@@ -129,3 +129,24 @@ def test_bad_wishes(box, cli):
             box.api.post("/api/v1/suspensions", {"action": "suspend", "for_s": 60, **body})
         assert e.value.status == 400
     assert box.api.get("/api/v1/suspensions")["suspensions"] == []
+
+
+@pytest.mark.parametrize("what", [("dest", "warm.example"), ("dest", "*"), ("provider", "big"), ("sources", "news")])
+def test_a_suspension_holds_when_the_command_returns(box, cli, what):
+    """Earlier mail has left credit in the shards, with which a job would leave in the entry that accepts its message."""
+    domain = "warm.big.example" if what[0] == "provider" else "warm.example"
+    box.dns.mx(domain, (10, "mx.warm.example", box.sink.host))
+
+    def send():
+        return [box.submit(f"u{i}@{domain}", sender="a@news.example") for i in range(4)]
+
+    def jobs():
+        return box.api.metrics().sum("postrider_scheduler_dispatches_total")
+
+    send()
+    box.queue_empty()
+    before = jobs()
+    answer = cli.json(what[0], "suspend", what[1])
+    cli.ok("msg", "delete", "--yes", *send())
+    assert 0 < before == jobs() and answer["everywhere"]
+    cli.ok(what[0], "resume", what[1])

@@ -100,9 +100,9 @@ static void step(struct fuzz *f, const uint8_t *e)
     case 3: (void)sched_gate_flush(f->gate, f->now, name); break;
     case 4:
         if (name.len > 0 && e[2] % 8 == 0)
-            sched_gate_suspend(f->gate, f->now, (enum gate_stop)(e[2] % GATE_STOP_NR), name, pr_mono_add(f->now.mono, e[3] * 1000u));
+            sched_gate_suspend(f->gate, f->now, (enum gate_stop)(e[2] / 8 % GATE_STOP_NR), name, pr_mono_add(f->now.mono, e[3] * 1000u));
         else if (name.len > 0 && e[2] % 8 == 4)
-            sched_gate_resume(f->gate, f->now, (enum gate_stop)(e[2] % GATE_STOP_NR), name);
+            sched_gate_resume(f->gate, f->now, (enum gate_stop)(e[2] / 8 % GATE_STOP_NR), name);
         break;
     default: request(f, e); break;
     }

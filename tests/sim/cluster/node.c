@@ -3,6 +3,7 @@
  * lose what was not synced. */
 #include "scheduler/bus/bus_server.h"
 #include "scheduler/shard/shard_internal.h"
+#include "scheduler/state/stop_book.h"
 #include "common/net/problems.h"
 #include "bystander.h"
 
@@ -13,6 +14,7 @@ struct node {
     struct shard *shards[SHARDS_MAX];
     struct bus_server *_Atomic bus;
     struct pr_log log;
+    struct stop_book *stops;
     bool ending;
 };
 
@@ -70,6 +72,7 @@ static void start_shard(struct node *n, uint32_t s)
                               .metrics = n->w->metrics,
                               .node_id = pr_slice_str(n->proc->name),
                               .dir = dir,
+                              .stops = n->stops,
                               .to_bus = to_bus,
                               .on_fatal = on_fatal,
                               .data = n};
@@ -108,6 +111,7 @@ void node_new(struct world *w, unsigned index)
     struct node *n = w->nodes[index] = pr_new(struct node);
     n->w = w;
     n->index = index;
+    n->stops = sched_stop_book_new();
     n->proc = &w->procs[PROC_NODE + index];
     n->log = (struct pr_log){.level = w->tracing ? PR_LOG_DEBUG : PR_LOG_WARN, .emit = emit, .problems = pr_problems_new()};
 }
@@ -117,6 +121,7 @@ void node_free(struct world *w, unsigned index)
     if (w->procs[PROC_NODE + index].up)
         node_crash(w, index);
     pr_problems_free(w->nodes[index]->log.problems);
+    sched_stop_book_free(w->nodes[index]->stops);
     pr_free(w->nodes[index]);
 }
 
@@ -161,6 +166,31 @@ void node_crash(struct world *w, unsigned index)
     bus_reset(w, n->proc, NULL);
     raft_crash(w, index);
     leave(before);
+}
+
+void node_read_stops(struct world *w, unsigned index)
+{
+    struct node *n = w->nodes[index];
+    struct suspensions l = {0};
+    for (uint32_t s = 0; s < w->plan.shards; s++)
+        if (sched_suspensions_read(&l, n->shards[s]->stage, 0) != 0)
+            broken("node %u cannot read the suspensions of shard %u", index, s);
+    sched_stop_book_set(n->stops, &l, 0);
+}
+
+void nodes_suspend(struct world *w, const char *destination, bool suspend)
+{
+    uint32_t home = pr_wire_gate_shard(pr_slice_str(destination), w->plan.shards);
+    for (unsigned i = 0; i < w->plan.nodes; i++) {
+        struct proc *before = dlv_client_enter(w->nodes[i]->proc);
+        struct admin_request *r = sched_admin_request_new(suspend ? ADMIN_SUSPEND : ADMIN_RESUME);
+        r->destination = pr_strdup(destination);
+        r->suspension = (struct admin_suspension){.scope = SUSPENSION_DESTINATION, .for_ms = UINT64_MAX};
+        if (sched_admin_request_start(w->nodes[i]->shards[home], r) != 0)
+            broken("node %u takes no request", i);
+        sched_admin_request_unref(r);
+        leave(before);
+    }
 }
 
 void nodes_list(struct world *w)

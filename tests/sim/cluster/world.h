@@ -290,6 +290,8 @@ bool raft_settled(struct world *w);
 void node_new(struct world *w, unsigned index);
 void node_free(struct world *w, unsigned index);
 void node_start(struct world *w, unsigned index);
+void node_read_stops(struct world *w, unsigned index); /* what a real node does once a second */
+void nodes_suspend(struct world *w, const char *destination, bool suspend);
 void node_crash(struct world *w, unsigned index);
 struct shard *node_shard(struct world *w, unsigned node, uint32_t shard); /* NULL when down */
 

@@ -1,0 +1,77 @@
+/* What concerns all shards is read from the shard's own rows. The book also has the copies of other shards, and one
+ * without a leader would keep everybody's mail suspended. */
+#include "scheduler/shard/limits/shard_stops.h"
+
+#include "common/conf/site.h"
+#include "scheduler/shard/limits/shard_sites.h"
+#include "scheduler/shard/limits/shard_zero.h"
+#include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_damage.h"
+#include "scheduler/shard/shard_parts.h"
+#include "scheduler/state/stop_book.h"
+
+struct shard_stops {
+    struct suspensions own; /* in monotonic time */
+    pr_mono valid_until;
+    uint64_t book; /* as last seen */
+    bool outdated; /* shard 0 has no leader, so the book may not learn of a resume */
+};
+
+bool sched_shard_is_suspended(void *data, const struct sched_dest_ref *dest)
+{
+    const struct shard *s = data;
+    if (sched_suspensions_stop(&s->stops->own, s->config, dest->destination, dest->pool))
+        return true;
+    return sched_stop_book_names(s->o.stops, SUSPENSION_DESTINATION, dest->destination) &&
+           (!s->stops->outdated || pr_config_lacks_site(s->config, dest->destination));
+}
+
+void sched_shard_stops_changed(struct shard *s) { s->stops->valid_until = (pr_mono){0}; }
+
+static void fini(struct shard *s) { sched_suspensions_fini(&s->stops->own); }
+
+static void read_own(struct shard *s)
+{
+    struct pr_now now = sched_shard_now(s);
+    fini(s);
+    s->stops->own = (struct suspensions){.now_ms = now.mono.ms};
+    if (sched_suspensions_read(&s->stops->own, s->stage, now.wall.ms) != 0)
+        sched_shard_read_failed(s);
+    s->stops->valid_until.ms = sched_suspensions_next(&s->stops->own);
+}
+
+void sched_shard_stops_follow(struct shard *s)
+{
+    struct shard_stops *x = s->stops;
+    uint64_t book = sched_stop_book_destinations(s->o.stops);
+    if (book == x->book && pr_clock_now().mono.ms < x->valid_until.ms)
+        return;
+    read_own(s);
+    if (book != x->book)
+        sched_shard_sites_rearrange(s);
+    x->book = book;
+    sched_suspensions_changed(s->sched, sched_shard_now(s));
+}
+
+static void take_over(struct shard *s)
+{
+    s->stops->book = sched_stop_book_destinations(s->o.stops);
+    read_own(s);
+}
+
+static void second(struct shard *s)
+{
+    bool outdated = !sched_shard_zero_is_led(s);
+    if (outdated != s->stops->outdated)
+        sched_shard_stops_changed(s);
+    s->stops->outdated = outdated;
+}
+
+static pr_mono deadline(const struct shard *s) { return s->stops->valid_until; }
+
+const struct shard_part sched_shard_stops_part = {
+    SHARD_STATE(stops),     .fini = fini,
+    .take_over = take_over, .configure = sched_shard_stops_changed,
+    .second = second,       .turn = sched_shard_stops_follow,
+    .deadline = deadline,
+};
