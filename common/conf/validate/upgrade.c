@@ -371,6 +371,19 @@ static void compression(struct search *s)
         found_unless_written(s, "queue.compression", NULL, NULL);
 }
 
+static void scrub(struct search *s)
+{
+    if (pr_config_has_senders(s->c))
+        found_unless_written(s, "queue.scrub_rate", NULL, NULL);
+}
+
+static void csv_files(struct search *s)
+{
+    EACH (x, s->c->events.consumers, s->c->events.n_consumers)
+        if (x->file.format == PR_CONSUMER_CSV)
+            found(s, "events.consumers[].file.format", x, x->name);
+}
+
 static void reserves(struct search *s)
 {
     EACH (t, s->c->tenants, s->c->n_tenants)
@@ -439,6 +452,10 @@ static const struct change {
     {copies, PR_RELEASE_0_3, false,
      "a cluster that grows keeps its number of copies, and each node's file consumer may get only a part of the events",
      "set queue.copies to 3 or 5, and collect event files from all schedulers"},
+    {csv_files, PR_RELEASE_0_3, false, "CSV files have four more columns at the end",
+     "check programs that expect a fixed number of columns"},
+    {scrub, PR_RELEASE_0_3, true, "the queue's files are read in the background to find damage",
+     "set it to 4MiB/s, or lower if the disk is short of bandwidth"},
     {control_ports, PR_RELEASE_0_3, true, "schedulers connect to each other's control port",
      "allow cluster.nodes[].address between them in your firewall"},
     {compression, PR_RELEASE_0_3, true, "the content of a delivered message can stay on disk while similar mail waits",
