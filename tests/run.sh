@@ -1,32 +1,32 @@
 #!/bin/bash
-# run.sh [--all] [--lint] [--unit] [--e2e] [--threads] [--soak] [--no-install] [--strict]
+# run.sh [--all] [--lint] [--unit] [--e2e] [--threads] [--soak] [--pauses] [--no-install]
 # Installs the packages, builds with warnings as errors and runs the tests.
-#   (no option)   the release build, without the slow tests: at most 15 minutes on two cores
-#   --all         adds the slow neighbours, the long runs and the sanitizers: at most 45 minutes
+#   (no option)   the release build, without slow tests and third-party servers: at most 10 minutes on two cores
+#   --all         adds those, the linters, the sanitizers and an upgrade from the previous release: at most 45 minutes
 #   --soak        --all, with longer kill and load tests, fresh Debian machines and Kubernetes
+#   --pauses      stalls the daemons' event loops at random, to find tests that race
+#   --no-install  the packages are there already
 # To run only some parts:
 #   --lint        layers, banned calls, symbols of the cores, linters on new files
 #   --unit        unit tests, scenarios, simulations, fuzz corpora
 #   --e2e         real processes on loopback
 #   --threads     the threaded paths under ThreadSanitizer (part of --all)
-#   --no-install  the packages are there already
-#   --strict      no retry, not even for the tests in tests/e2e/unsteady.txt
 # Ends with the line 'N passed, N failed, N skipped'; exit 0 when nothing failed.
 # JOBS (default: processors) and E2E_WORKERS (at most 8) bound the parallelism.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 2
 
-want_lint="" want_unit="" want_e2e="" want_threads="" all="" soak="" install=1 strict=""
+want_lint="" want_unit="" want_e2e="" want_threads="" all="" linters="" soak="" install=1 pauses=""
 while [ $# -gt 0 ]; do
     case $1 in
-    --all) all=1 ;;
-    --lint) want_lint=1 ;;
+    --all) all=1 linters=1 ;;
+    --lint) want_lint=1 linters=1 ;;
     --unit) want_unit=1 ;;
     --e2e) want_e2e=1 ;;
     --threads) want_threads=1 ;;
-    --soak) soak=1 all=1 ;;
+    --soak) soak=1 all=1 linters=1 ;;
     --no-install) install="" ;;
-    --strict) strict=1 ;;
+    --pauses) pauses=1 ;;
     -h | --help) sed -n '2,15s/^# \{0,1\}//p' "$0"; exit 0 ;;
     *) echo "run.sh: unknown option $1 (--help)" >&2; exit 2 ;;
     esac
@@ -72,7 +72,7 @@ check() {
     esac
 }
 
-# tally NAME FILE [RETRY]: adds the results in a JUnit file, and those of its retry.
+# tally NAME FILE: adds the results in a JUnit file.
 tally() {
     local lines p f s
     mapfile -t lines < <("$python" tests/junit_counts.py "$@")
@@ -85,7 +85,7 @@ tally() {
 
 # compile PRESET [TARGET...]
 compile() {
-    cmake --preset "$1" >"$results/configure-$1.log" 2>&1 || { cat "$results/configure-$1.log"; return 1; }
+    cmake --preset "$1" -DPOSTRIDER_WERROR=ON >"$results/configure-$1.log" 2>&1 || { cat "$results/configure-$1.log"; return 1; }
     cmake --build "build/$1" -j "$jobs" -- --quiet "${@:2}"
 }
 
@@ -94,7 +94,7 @@ build() {
     shown "build $1" compile "$@" || { fail "build $1"; return 1; }
 }
 
-# unit PRESET [CTEST OPTION...]: these are never retried.
+# unit PRESET [CTEST OPTION...]
 unit() {
     local out=$PWD/$results/ctest-$1
     stage "ctest $1"
@@ -106,7 +106,8 @@ unit() {
 
 # Recording a deep stack for each of RocksDB's allocations takes a sixth of the time under ASan. A test run by hand has the full depth.
 run_pytest() {
-    POSTRIDER_STACK_DEPTH=4 POSTRIDER_BIN=$PWD/build/$1/bin POSTRIDER_SOAK=$soak "$python" -m pytest -q -p no:cacheprovider -rfE "${@:2}"
+    POSTRIDER_STACK_DEPTH=4 POSTRIDER_BIN=$PWD/build/$1/bin POSTRIDER_SOAK=$soak POSTRIDER_PAUSES=$pauses \
+        "$python" -m pytest -q -p no:cacheprovider -rfE "${@:2}"
 }
 
 # e2e PRESET MARKERS PATH...
@@ -119,6 +120,17 @@ e2e() {
     tally "e2e $1" "$out.xml"
 }
 
+# Without that release in the clone's history, the upgrade tests are skipped.
+previous_release() {
+    stage "build the previous release"
+    shown "build the previous release" tests/released/build.sh previous build/previous
+    case $? in
+    0) export POSTRIDER_OLD_BIN=$PWD/build/previous/bin ;;
+    3) ;;
+    *) fail "build the previous release" ;;
+    esac
+}
+
 linter() {
     if [ -e "$results/$1.passed" ]; then return; fi
     "$python" tests/lint/new_code.py --build build/release --only "$1"
@@ -129,8 +141,9 @@ lint() {
     stage lint
     check lint/layers "$python" tests/lint/layers.py
     check lint/banned "$python" tests/lint/banned.py
-    check lint/selftest tests/lint/selftest.sh
     check lint/core_symbols tests/lint/core_symbols.sh build/release
+    [ -n "$linters" ] || return
+    check lint/selftest tests/lint/selftest.sh
     for name in list clang-format clang-tidy ruff mypy shellcheck; do
         check "lint/$name" linter "$name"
     done
@@ -140,7 +153,7 @@ lint() {
 work_ahead() {
     renice -n 19 $BASHPID && chrt --idle -p 0 $BASHPID
     [ -z "$want_unit" ] || compile release ${all:+long_tests}
-    [ -z "$want_lint" ] || { linter clang-tidy && touch "$results/clang-tidy.passed"; }
+    [ -z "$want_lint" ] || [ -z "$linters" ] || { linter clang-tidy && touch "$results/clang-tidy.passed"; }
     [ -z "$want_unit" ] || [ -z "$all" ] || compile asan
     [ -z "$want_threads" ] || compile tsan "${programs[@]}" threaded_tests
 }
@@ -149,10 +162,13 @@ work_ahead() {
 {
     if [ -n "$install" ]; then
         stage install
-        deploy/install-deps.sh test || { echo "0 passed, 1 failed, 0 skipped"; exit 1; }
-        [ -z "$want_lint" ] || tests/lint/ruff.sh build/tools
-        [ -z "$want_e2e" ] || tests/chart/tools.sh build/tools || echo "the tests that render the Helm chart are skipped"
-        [ -z "$want_e2e" ] || tests/exim.sh build/tools || echo "the tests with Exim are skipped"
+        if [ -n "$linters$want_threads" ]; then packages=test-all; else packages="test"; fi
+        deploy/install-deps.sh $packages || { echo "0 passed, 1 failed, 0 skipped"; exit 1; }
+        [ -z "$linters" ] || tests/lint/ruff.sh build/tools
+        if [ -n "$want_e2e" ] && [ -n "$all" ]; then
+            tests/chart/tools.sh build/tools || echo "the tests that render the Helm chart are skipped"
+            tests/exim.sh build/tools || echo "the tests with Exim are skipped"
+        fi
     fi
     installed=$SECONDS
     rm -rf "$results"
@@ -160,8 +176,9 @@ work_ahead() {
 
     if [ -n "$want_lint$want_unit$want_e2e" ] && build release "${programs[@]}"; then
         if [ -n "$want_e2e" ] && { [ -z "$all" ] || build asan "${programs[@]}"; }; then
+            [ -z "$all" ] || previous_release
             work_ahead >"$results/ahead.log" 2>&1 &
-            if [ -n "$all" ]; then e2e asan "" tests/e2e; else e2e release "not slow" tests/e2e; fi
+            if [ -n "$all" ]; then e2e asan "" tests/e2e; else e2e release "soak or not slow" tests/e2e; fi
             stage "the other builds"
             wait
         fi
@@ -183,7 +200,7 @@ work_ahead() {
     stage "summary"
     [ ${#notes[@]} = 0 ] || printf '%s\n' "${notes[@]}" | sort -r
     [ ! -e "$results/why.txt" ] || head -60 "$results/why.txt"
-    [ -n "$all" ] || echo "slow tests and sanitizers were left out: tests/run.sh --all"
+    [ -n "$all" ] || echo "slow tests, third-party servers, linters and sanitizers were left out: tests/run.sh --all"
     echo "$(((SECONDS - installed) / 60)) min $(((SECONDS - installed) % 60)) s, after $installed s for the packages"
     echo "$passed passed, $failed failed, $skipped skipped"
     [ "$failed" = 0 ]
