@@ -15,7 +15,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 # Each worker reads all tests, and rewriting their assertions takes seconds. The result is kept, outside of the sources.
 sys.pycache_prefix, sys.dont_write_bytecode = os.path.abspath(sys.path[0] + "/../../build/pycache"), False
 
-from harness import clock, lists  # noqa: E402
+from harness import clock, lists, wait  # noqa: E402
 from harness.box import BIN, Box, program  # noqa: E402
 from harness.shared_queue import SharedQueue  # noqa: E402
 
@@ -41,10 +41,10 @@ def time_of_day():
 
 
 @pytest.fixture(autouse=True)
-def clock_put_back():
-    before = clock.offsets.wall_ns
+def clock_of_the_test(request):
+    before, wait.advancing = clock.offsets.wall_ns, bool(request.node.get_closest_marker("advances_clock"))
     yield
-    clock.offsets.wall_ns = before
+    clock.offsets.wall_ns, wait.advancing = before, False
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -57,9 +57,9 @@ def pytest_collection_modifyitems(config, items):
 
     items.sort(key=weight)
     for item in items:
-        for name in ("slow", "threads"):
+        for name, marker in (("slow", "slow"), ("neighbours", "slow"), ("threads", "threads")):
             if lists.names(name, item.nodeid):
-                item.add_marker(name)
+                item.add_marker(marker)
         if item.get_closest_marker("soak") and not os.environ.get("POSTRIDER_SOAK"):
             item.add_marker(pytest.mark.skip("soak tests run with --soak"), append=False)
 

@@ -34,6 +34,8 @@ EXCEPTIONS = {
     "common/base/alloc.c": {"malloc": "the allocator itself", "calloc": "", "realloc": ""},
     "CMakeLists.txt": {"-DNDEBUG": "strips it from CMake's own flags"},
     "tests/e2e/harness/wait.py": {"time.sleep": "the poll of wait_until"},
+    "tests/e2e/harness/barrier.py": {"time.sleep": "the poll of the barrier"},
+    "tests/e2e/harness/clock.py": {"time.sleep": "busy daemons need real time"},
     # These two hold the words they look for.
     "tests/lint/banned.py": None,
     "tests/lint/selftest.sh": None,

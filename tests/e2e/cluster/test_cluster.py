@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from harness import clock
 from harness.admin import ApiError
 from harness.box import SIGHUP
 from harness.cli import Cli
@@ -243,15 +244,13 @@ def test_a_disk_that_is_mounted_late(request):
         c.wait_spread()
         old = {m["name"]: m["id"] for m in c.cluster("queue-1")["members"]}
         c.kill("queue-2")
-        down = time.monotonic()
         disk = c.data_of("queue-2")
         os.rename(disk, disk + ".elsewhere")
         os.makedirs(disk, mode=0o700)
-        wait_until(lambda: time.monotonic() - down > 9, 20, "the member is silent for longer than it takes")
+        clock.advance(9)  # the member is silent for longer than it takes
         c.run("queue-2")
         wait_until(lambda: any(p["name"] == "queue-2" for p in c.cluster("queue-1")["pending"]), 30, "it asks for a place")
-        asked = time.monotonic()
-        wait_until(lambda: time.monotonic() - asked > 5, 20, "the others could have given it one")
+        clock.advance(5)  # the others could have given it one
         c.kill("queue-2")
         shutil.rmtree(disk)
         os.rename(disk + ".elsewhere", disk)

@@ -12,6 +12,7 @@ CONFIG = {"queue": {"retry": ["1s", "1s", "1s"], "retry_jitter": "0%", "delay_wa
 
 
 @pytest.mark.parametrize("stage", ["connect", "ehlo", "mail", "rcpt", "data", "eod"])
+@pytest.mark.advances_clock
 def test_hangs_at(shared, mx, domain, stage):
     s = mx(shared, rules={stage: [Hang()]}, extensions=["PIPELINING", "8BITMIME"])
     shared.dns.mx(domain, (10, f"m.{domain}", s.host))
@@ -22,6 +23,7 @@ def test_hangs_at(shared, mx, domain, stage):
     assert not shared.sink.all(f"back.{domain}@src.example")
 
 
+@pytest.mark.advances_clock
 def test_hangs_at_quit(shared, mx, domain):
     """A server that never answers QUIT blocks only its own connection."""
     s = mx(shared, rules={"quit": Hang()})
@@ -48,9 +50,6 @@ def test_others_do_not_notice(shared, mx, domain):
     for i in range(50):
         shared.submit(f"u{i}@{domain}")
     wait_until(lambda: s.sessions, 20, "it hangs")
-    start = time.monotonic()
     for i in range(30):
         shared.submit(f"beside{i}-{domain}@dest.example")
-    for i in range(30):
-        shared.sink.one(f"beside{i}-{domain}@dest.example", timeout=15)
-    assert time.monotonic() - start < 15
+    wait_until(lambda: all(len(shared.sink.all(f"beside{i}-{domain}@dest.example")) == 1 for i in range(30)), 15)

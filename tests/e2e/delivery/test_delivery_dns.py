@@ -151,6 +151,7 @@ def test_domain_without_any_address_bounces(shared, domain):
 
 @pytest.mark.parametrize("rule", [Rule("SERVFAIL"), Rule("REFUSED"), Rule("NOTIMP"), Rule(raw=b"\x81\x80garbage"), Rule(raw=b"")],
                          ids=["servfail", "refused", "notimp", "garbage", "short"])
+@pytest.mark.advances_clock
 def test_broken_dns_defers_and_recovers(shared, mx, domain, rule):
     s = mx(shared)
     shared.dns.mx(domain, (10, f"m.{domain}", s.host))

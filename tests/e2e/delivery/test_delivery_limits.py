@@ -1,8 +1,8 @@
 """The limits of a destination are kept, and a slow destination does not delay others."""
-import time
 
 import pytest
 
+from harness import clock
 from harness.sink import Slow
 from harness.wait import stays, wait_until
 from harness.many import submit_many
@@ -90,6 +90,7 @@ def test_rate(box, mx):
     assert dots[-1] - dots[0] < 15
 
 
+@pytest.mark.advances_clock
 def test_rate_of_a_trickle(box, mx):
     """The rate also holds for mail that comes one by one, each after the previous connection has ended."""
     box.start(config={**RETRY, "limits": [{"destination": "slowly.example", "rate": "12/min"}], "delivery": {"timeouts": {"idle": "0s"}}})
@@ -99,8 +100,7 @@ def test_rate_of_a_trickle(box, mx):
         box.submit(f"u{i}@slowly.example")
         s.wait(n=i + 1, timeout=30)
         wait_until(lambda: s.open == 0, 10, "the connection has ended")
-        ended = time.monotonic()
-        wait_until(lambda: time.monotonic() - ended > 1.5, 5, "its slot is given back")
+        clock.advance(1.5)  # its slot is given back
     dots = sorted(t.dot for t in s.all())
     assert all(b - a >= 4.8 for a, b in zip(dots, dots[1:])), [b - a for a, b in zip(dots, dots[1:])]
 
@@ -112,10 +112,8 @@ def test_slow_destination_does_not_delay_a_fast_one(box, mx):
     submit_many(box, "slow.example", 200)
     wait_until(lambda: slow.sessions, 20, "the slow one is at work")
     wait_until(lambda: throttled(box, "connections") == 1, 15, "the metrics say that it needs more connections than it may have")
-    start = time.monotonic()
     submit_many(box, "dest.example", 100, "fast")
-    box.sink.wait(n=100, timeout=20)
-    assert time.monotonic() - start < 12
+    box.sink.wait(n=100, timeout=12)
     assert len(slow.all()) < 200
 
 
@@ -124,10 +122,8 @@ def test_dead_destination_does_not_delay_another(box):
     box.start(config=RETRY)
     box.dns.mx("dead.example", (10, "m.dead.example", "127.0.0.3"))
     submit_many(box, "dead.example", 200)
-    start = time.monotonic()
     submit_many(box, "dest.example", 100, "alive")
-    box.sink.wait(n=100, timeout=20)
-    assert time.monotonic() - start < 12
+    box.sink.wait(n=100, timeout=12)
     wait_until(lambda: len(box.messages()) == 200, 10, lambda: f"{len(box.messages())} left")
 
 
@@ -138,8 +134,7 @@ def test_dead_site_is_left_alone(box, mx):
     box.dns.mx("dead.example", (10, "m.dead.example", "127.0.0.3"))
     submit_many(box, "dead.example", 200)
     wait_until(lambda: len(s.sessions) >= 5, 20, "it was tried")
-    end = time.monotonic() + 6
-    wait_until(lambda: time.monotonic() > end, 10)
+    clock.advance(6)
     early = len(s.sessions)
     assert early < 150, f"{early} connections within seconds"
     wait_until(lambda: throttled(box, "backoff") == 1, 15, "the metrics say that it is held back")

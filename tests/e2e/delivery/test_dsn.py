@@ -5,6 +5,7 @@ from email.utils import parsedate_to_datetime
 
 import pytest
 
+from harness import clock
 from harness.box import SIGHUP
 from harness.cli import Cli
 from harness import tls
@@ -287,7 +288,7 @@ def test_nothing_ends_while_it_is_held(shared, dead):
     cli = Cli(shared)
     cli.ok("msg", "hold", id_)
     expiry = cli.json("msg", "get", id_)["expiry_ms"]
-    wait_until(lambda: time.time() * 1000 > expiry, 30, "its time is over")
+    clock.advance((expiry + 1) / 1000 - time.time())
     answer.set()
     wait_until(lambda: cli.json("msg", "get", id_)["attempts"] == 1, 20, "the attempt ended")
     stays(lambda: not shared.sink.all(s.back) and cli.json("msg", "get", id_)["state"] == "held", 1.0, "it stays, and nobody is told")

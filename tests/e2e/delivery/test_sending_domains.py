@@ -4,6 +4,8 @@ import itertools
 
 import dkim
 
+import pytest
+
 from harness.customers import Customers, publish
 from harness.dns import Rule
 from harness.feedback import SECRET, STRANGER, events, status
@@ -99,6 +101,7 @@ def test_return_path(shared):
     c.delete("domains", name)
 
 
+@pytest.mark.advances_clock
 def test_rotation_waits_for_the_record(shared):
     c, name = Customers(shared), "turn.example"
     add(shared, name)

@@ -46,6 +46,7 @@ def source_of(t):
     return t.session.peer[0], t.session.helo
 
 
+@pytest.mark.advances_clock
 def test_mail_waits_for_a_source_that_nobody_has(pooled):
     """Must be the first test in the file, because after its start the scheduler assumes for some time that every source exists."""
     b = pooled

@@ -7,6 +7,7 @@ from email.utils import parsedate_to_datetime
 
 import pytest
 
+from harness import clock
 from harness.box import Box
 from harness.cli import Cli
 from harness.cluster import Cluster
@@ -176,7 +177,7 @@ def test_held_beyond_the_deadline(timed, host):
     id_ = timed.submit(s.rcpt, sender=s.back, params=" HOLDFOR=3 BY=4;R")
     timed.api.post("/api/v1/actions", {"action": "hold", "ids": [id_]})
     by = shown(timed, id_)["deliver_by_ms"]
-    wait_until(lambda: time.time() * 1000 > by)
+    clock.advance((by + 1) / 1000 - time.time())
     Cli(timed).ok("msg", "release", id_)
     assert Report(timed.sink.one(s.back)).rcpt(s.rcpt)["Status"] == "5.4.7" and not s.all()
 

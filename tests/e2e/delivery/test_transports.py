@@ -145,6 +145,7 @@ def test_a_report_takes_the_way_of_its_recipient(site):
     assert relay_of(site, "clerk@inside.example") == "table"
 
 
+@pytest.mark.advances_clock
 def test_mail_waits_for_a_transport_that_has_gone(box):
     relay = box.new_sink(host=box.host())
     route = {"domain": "transport:t", "via": f"[{relay.host}]:{box.smtp_port}", "senders": ["src.example"]}

@@ -116,6 +116,7 @@ def test_wrong_words(box, words, said):
     assert r.returncode == 2 and said in r.stderr
 
 
+@pytest.mark.advances_clock
 def test_turned_on_later_and_kept_for_a_time():
     box = Box("test_event_log_later", {"queue": {"shards": 1, "retry": ["1h"], "delay_warning": "0s"}})
     box.sink.rules["rcpt"] = by_name

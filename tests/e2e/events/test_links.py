@@ -6,6 +6,7 @@ import time
 import pytest
 import yaml
 
+from harness import clock
 from harness.box import Plain, merge
 from harness.load import Load
 from harness.oracle import Oracle
@@ -95,8 +96,7 @@ def test_one_way_silence(relayed, way):
     for _ in range(2):
         flows(load)
         box.relays[0].swallow = way
-        moment = time.monotonic() + 5.6  # the node gives a lane up after five seconds, lanes a node after three or four
-        wait_until(lambda: time.monotonic() >= moment, 10)
+        clock.advance(5.6)  # the node gives a lane up after five seconds, lanes a node after three or four
         # The relay has dropped bytes in the middle, so the connection can no longer be used.
         box.relays[0].cut()
         box.relays[0].swallow = None

@@ -4,7 +4,8 @@ import ctypes
 import os
 import signal
 import threading
-from time import monotonic, sleep
+import time
+from time import monotonic  # the machine's
 
 HOPS = 12  # from thread to thread: more than a result needs from the sink to a majority of disks
 BUSY = 3.0  # seconds after which a thread counts as one that never rests
@@ -44,7 +45,7 @@ def works(stat):
 
 
 def settle():
-    """Waits until they, and the test's servers, have done what can be done without time passing. False: a thread stays busy.
+    """Waits until they, and the test's servers, have done what can be done without time passing. False: they stay busy.
 
     A thread that hands work on wakes the next one before it sleeps itself. So work gets at least one hop further in each round."""
     me, end, quiet = threading.get_native_id(), monotonic() + BUSY, 0
@@ -53,13 +54,13 @@ def settle():
         working = list(filter(works, stats))
         quiet = 0 if working else quiet + 1
         if quiet == 2:
-            break
+            return True
         while working:
             if monotonic() > end:
                 return False
-            sleep(0.002)
+            time.sleep(0.002)
             working = list(filter(works, working))
-    return True
+    return False
 
 
 def flush():

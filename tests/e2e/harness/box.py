@@ -9,7 +9,6 @@ import signal
 import subprocess
 import tempfile
 import threading
-import time
 
 import yaml
 
@@ -82,7 +81,6 @@ class Process:
         self.log = Log(os.path.join(directory, name + ".log"))
         self.popen = None
         self.killed = False
-        self.started = 0.0
         self.netns = None  # path of the network namespace it runs in; None: ours
 
     def prepare(self):
@@ -93,7 +91,6 @@ class Process:
 
     def start(self):
         self.killed = False
-        self.started = time.monotonic()
         with open(self.log.path, "ab") as out:
             self.popen = subprocess.Popen(self.argv, stdin=subprocess.DEVNULL, stdout=out, stderr=out, cwd=self.directory,
                                           env=sanitizer_env(self.directory, self.name), preexec_fn=self.prepare)
@@ -221,14 +218,7 @@ class Box:
         if not p.running():
             self.failed = True
             raise RuntimeError(f"{p.name} ended with {p.popen.returncode}:\n{p.log.tail()}\n{self.sanitizer_reports()}")
-        return (role != "ingress" or self.ingress_has_reconnected()) and self.admin(role).status_of("/readyz") == 200
-
-    def ingress_has_reconnected(self):
-        """After a quick restart of the scheduler the ingress still calls itself ready, and only then loses its links for a moment."""
-        scheduler = self.processes.get("scheduler")
-        if scheduler is None or not scheduler.running() or scheduler.started < self.processes["ingress"].started:
-            return True
-        return self.admin("scheduler").metrics().sum("postrider_bus_peers", role="ingress") >= self.config["ingress"].get("threads", 1)
+        return self.admin(role).status_of("/readyz") == 200
 
     def restart(self, role, kill=False):
         p = self.processes[role]

@@ -69,11 +69,11 @@ def advance(seconds):
     """Lets that time pass, without the part in which all daemons would only wait."""
     end = time.monotonic() + seconds
     while (left := end - time.monotonic()) > 0:
-        if "TEST_CLOCK" not in os.environ:  # a benchmark
-            time.sleep(left)
-        elif barrier.settle():
-            offsets.skipped_ns += round(min(left, STEP) * 1e9)
+        if "TEST_CLOCK" in os.environ and barrier.settle():
+            offsets.skipped_ns += round(max(0, min(end - time.monotonic(), STEP)) * 1e9)
             barrier.signal_threads(signal.SIGWINCH)
+        else:
+            time.sleep(min(left, STEP))
 
 
 class Clock:

@@ -1,14 +1,17 @@
 """Waits for conditions with deadlines."""
+import threading
 import time
 
 from . import barrier, clock
+
+advancing = False  # in a test that is marked advances_clock
 
 
 class Deadline(AssertionError):
     pass
 
 
-def wait_until(condition, timeout=20.0, what=None, poll=0.02, pause=time.sleep):
+def wait_until(condition, timeout=20.0, what=None, poll=0.02):
     """Returns the first true value of condition(). A condition that raises AssertionError or OSError is not true yet."""
     start = time.monotonic()
     last = None
@@ -24,12 +27,10 @@ def wait_until(condition, timeout=20.0, what=None, poll=0.02, pause=time.sleep):
         if late:
             text = what() if callable(what) else what or getattr(condition, "__name__", "condition")
             raise Deadline(f"not within {time.monotonic() - start:.0f} s: {text} (last: {last!r})")
-        pause(max(poll, min(0.1, (time.monotonic() - start) / 20)))  # a long wait should not take the daemons' processor time
-
-
-def advance_until(condition, timeout=20.0, what=None, poll=2 * clock.STEP):
-    """The same for what a timer of our daemons brings about: the clock advances in place of waiting."""
-    return wait_until(condition, timeout, what, poll, clock.advance)
+        if advancing and time.monotonic() - start > 0.3 and threading.current_thread() is threading.main_thread():
+            clock.advance(max(poll, clock.STEP))
+        else:
+            time.sleep(max(poll, min(0.1, (time.monotonic() - start) / 20)))  # a long wait should not take the daemons' processor time
 
 
 def holds(check, timeout=60.0):

@@ -137,6 +137,7 @@ def test_checks_by_name(cli):
     assert r.stdout.split("\n")[:2] == ["config", "scheduler"], r.stdout
 
 
+@pytest.mark.advances_clock
 def test_why_agrees_with_the_figures(request):
     """Due times are counted to some seconds: mail that was put off for less is not nothing."""
     b = Box(request.node.name, {"queue": {"retry": ["3s"], "delay_warning": "0s"}})

@@ -20,6 +20,7 @@ WITH_REASON = {"rated.example": {}, "suspended.example": {}, "slow.example": {"e
 
 
 @pytest.mark.deadline(240)
+@pytest.mark.advances_clock
 def test_stuck_mail_is_reported(box):
     box.start(config=CONFIG)
     cli = Cli(box)

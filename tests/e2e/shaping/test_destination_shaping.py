@@ -65,6 +65,7 @@ def test_retry_and_idle_of_a_provider(box, domain):
     assert usual.all() == []
 
 
+@pytest.mark.advances_clock
 def test_lifetime_ends_only_the_recipients_there(box):
     site(box, "brief.example", rcpt=BUSY)
     other, back = site(box, "patient.example", rcpt=[BUSY]), site(box, "writer.example")

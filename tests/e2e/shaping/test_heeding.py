@@ -62,6 +62,7 @@ class Host:
 
 
 @pytest.mark.parametrize("about", KINDS)
+@pytest.mark.advances_clock
 def test_a_rate_holds_back_what_it_is_about(shared, mx, domain, about):
     name, such, other = KINDS[about]
     h = Host(shared, mx, domain, f"550 5.7.0 slow {about}.")
@@ -97,6 +98,7 @@ def test_mail_goes_on_at_the_rate(shared, mx, domain, about):
     assert h.heard()["rate"] == "4/s"
 
 
+@pytest.mark.advances_clock
 def test_a_rate_is_doubled_before_it_ends(shared, mx, domain):
     h = Host(shared, mx, domain, "450 4.7.0 briefly.")
     h.send("first")

@@ -1,4 +1,6 @@
 """What other hosts mean by a refusal: the rules that come with Postrider, and those of the configuration."""
+import pytest
+
 from harness.cli import Cli
 from harness.wait import wait_until
 
@@ -67,6 +69,7 @@ def test_hold(shared, mx, domain):
     wait_until(lambda: len(s.all()) == 1, 20, "delivered")
 
 
+@pytest.mark.advances_clock
 def test_silence_ends_by_itself(shared, mx, domain):
     asked = []
     s = mx(shared, rules={"mail": lambda *_: asked.append(1) or ("550 5.7.1 let me breathe" if len(asked) == 1 else None)})

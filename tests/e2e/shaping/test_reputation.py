@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from harness import clock
 from harness.box import Box, merge
 from harness.cli import Cli
 from harness.cluster import Cluster
@@ -147,7 +148,7 @@ def test_a_tenant_is_suspended_and_resumed(b):
     assert not suspensions(b, "shop") + suspensions(b, "boss") + suspensions(b, "codes")
     if SOAK:
         minute = time.time() // 60
-        wait_until(lambda: time.time() // 60 > minute, 60)
+        clock.advance((minute + 1) * 60 - time.time())
         mailing(b, 6, "shop")
         assert "6 of 20" in tripped(b, "shop", "guard_suspended", "guard_lifted", "guard_suspended")["reason"]
 

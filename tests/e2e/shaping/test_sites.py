@@ -2,6 +2,8 @@
 import json
 import signal
 
+import pytest
+
 from harness.cli import Cli
 from harness.sink import Slow
 from harness.wait import wait_until
@@ -127,6 +129,7 @@ def test_commands_take_a_domain_of_a_site(box, mx):
     s.wait(rcpt="u0@one.example", n=2, timeout=30)
 
 
+@pytest.mark.advances_clock
 def test_a_reload_makes_sites_of_domains_with_waiting_mail(box, mx):
     box.start(config={**CONFIG, "limits": [{"destination": "*", "connections": 1}]})
     s = mx(box, "127.0.0.3", rules={"eod": Slow(0.3)})
