@@ -1,5 +1,6 @@
-"""A fresh Debian 12 that is thrown away: a layer over what debootstrap has made, started by systemd-nspawn with its own systemd and a network
-that has loopback alone. Only `fetch` reaches the package sources. The base is kept in build/fresh-debian."""
+"""A fresh Debian that is thrown away: a layer over what debootstrap has made, started by systemd-nspawn with its own systemd and a network
+that has loopback alone. Only `fetch` reaches the package sources. The base is kept in build/fresh-debian.
+POSTRIDER_DEBIAN chooses the release: bookworm (12, the default) or trixie (13)."""
 import os
 import shlex
 import shutil
@@ -10,7 +11,8 @@ import tempfile
 from .box import ROOT
 from .wait import wait_until
 
-KEPT = f"{ROOT}/build/fresh-debian"
+RELEASE = os.environ.get("POSTRIDER_DEBIAN", "bookworm")
+KEPT = f"{ROOT}/build/fresh-debian/{RELEASE}"
 READER = "reader"
 HOME = f"/home/{READER}"
 ENV = {"PATH": "/usr/local/bin:/usr/bin:/bin", "HOME": HOME, "USER": READER, "LANG": "C.UTF-8", "TERM": "dumb"}
@@ -25,7 +27,7 @@ def lacks():
 def base():
     if not os.path.exists(f"{KEPT}/base"):
         shutil.rmtree(f"{KEPT}/unfinished", ignore_errors=True)
-        subprocess.run(["debootstrap", "--variant=minbase", "--include=systemd,systemd-sysv,dbus,sudo,nano,iproute2,git", "bookworm",
+        subprocess.run(["debootstrap", "--variant=minbase", "--include=systemd,systemd-sysv,dbus,sudo,nano,iproute2,git", RELEASE,
                         f"{KEPT}/unfinished", "http://deb.debian.org/debian"], check=True, capture_output=True)
         os.rename(f"{KEPT}/unfinished", f"{KEPT}/base")
     return f"{KEPT}/base"

@@ -13,7 +13,7 @@ import pytest
 from harness import tls
 from harness.box import ROOT
 from harness.by_hand import FOUNDERS, Reader
-from harness.machine import HOME, KEPT, Machine, lacks
+from harness.machine import HOME, KEPT, RELEASE, Machine, lacks
 from harness.manual import block, lines, text_of
 from harness.wait import wait_until
 
@@ -72,11 +72,15 @@ def answer_init(m, line):
     m.run(f"printf 'mail.example.com\\n\\n\\n0.0.0.0:2525\\n' | script -qec '{line}' /dev/null")
 
 
+def add_sources(m):
+    m.fetch(lines("install.md", "backports.list")[0] if RELEASE == "bookworm" else "sudo apt update")
+
+
 def install(m, package):
     """As install.md says. The editor is the real one: it gets the keys for "write" and "leave" on a terminal."""
     os.makedirs(f"{m.root}{HOME}/build/release")
     shutil.copy(package, f"{m.root}{HOME}/build/release")
-    m.fetch(*lines("install.md", "backports.list"))
+    add_sources(m)
     apt, init, check, start, status = lines("install.md", "systemctl enable")
     copy, edit = lines("install.md", "sudo nano")
     m.install(apt)
@@ -190,6 +194,7 @@ def test_roles_as_services_and_removal(server):
     assert "users:" not in server.run(inline("install.md", "sudo ss")).stdout and os.listdir(server.root + "/var/lib/postrider/queue")
 
 
+@pytest.mark.skipif(RELEASE != "bookworm", reason="edge.md has the settings of Dovecot 2.3")
 def test_edge(package, tmp_path):
     """edge.md from top to bottom, with each neighbour as Debian installs and starts it. What the Internet would give comes from the test: a
     virus signature, and a zone for unbound."""
@@ -246,7 +251,7 @@ def three(package):
         for m in machines.values():
             os.makedirs(f"{m.root}{HOME}/build/release")
             shutil.copy(package, f"{m.root}{HOME}/build/release")
-            m.fetch(*lines("install.md", "backports.list"))
+            add_sources(m)
             m.install(lines("install.md", "systemctl enable")[0])
             m.install("sudo apt install --no-install-recommends openssh-server")
             m.write("/etc/resolv.conf", "nameserver 127.0.0.1\n")
@@ -336,15 +341,15 @@ def test_without_a_package(builder):
 
 
 def test_a_postfix_with_unix_users_moves_in(package):
-    m = Machine("old")
+    m, unit = Machine("old"), "postfix@-" if RELEASE == "bookworm" else "postfix"
     try:
-        m.fetch(*lines("install.md", "backports.list"))
+        add_sources(m)
         m.install("sudo apt install --no-install-recommends postfix")
         m.as_root("useradd -m bob && echo 'root: reader' >>/etc/aliases && newaliases && echo '\"|id -un >ran\", reader' >/home/bob/.forward")
-        m.as_root("postconf -e home_mailbox=Maildir/ defer_transports=local && systemctl restart postfix@-")
+        m.as_root(f"postconf -e home_mailbox=Maildir/ defer_transports=local && systemctl restart {unit}")
         m.run("echo waiting | /usr/sbin/sendmail root")
         eventually(m, "sudo postqueue -j", '"deferred"')
-        m.as_root("systemctl stop postfix@- && postconf -X defer_transports")
+        m.as_root(f"systemctl stop {unit} && postconf -X defer_transports")
         shutil.copy(package, f"{m.root}{HOME}/postrider.deb")
         m.install("sudo apt install ./postrider.deb")
         m.run(inline("from-postfix.md", "sudo usermod"))
