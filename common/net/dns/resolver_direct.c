@@ -1,10 +1,10 @@
-/* resolver_direct.c - asks the name servers by UDP without c-ares, where its newer versions (1.34 in Debian 13) give
- * up:
+/* resolver_direct.c - asks the name servers without c-ares, where its newer versions (1.34 in Debian 13) give up:
  *
  * - They neither send nor return a name with other characters than a host's, such as the + and = that SPF macros
  * produce.
  * - They derive their time-outs from a server's earlier answers, and no option prevents that. After quick answers from
  * its cache, a server has less than two seconds for a name that it must look up.
+ * - They drop a reply that is truncated within a record, instead of asking again by TCP.
  *
  * A question goes to all servers at once, and again after pauses that double. The sockets are open only while there are
  * questions. */
@@ -21,6 +21,16 @@ struct exchange {
     uint16_t id;
     uint64_t next_ms, pause_ms, deadline_ms;
     unsigned failed; /* a bit for each server that has answered with an error */
+    struct stream *stream;
+};
+
+/* Repeats a question by TCP after a truncated reply (RFC 7766 5). */
+struct stream {
+    uv_tcp_t tcp;
+    uv_connect_t connect;
+    struct pr_resolver *resolver;
+    struct exchange *exchange;
+    struct pr_buf in;
 };
 
 struct resolver_direct {
@@ -53,9 +63,25 @@ static void send_packet(struct resolver_direct *d, struct exchange *x, uint64_t 
     x->pause_ms *= 2;
 }
 
+static void on_stream_closed(uv_handle_t *h)
+{
+    struct stream *s = h->data;
+    pr_resolver_handle_closed(s->resolver);
+    pr_buf_fini(&s->in);
+    pr_free(s);
+}
+
+static void close_stream(struct exchange *x)
+{
+    if (x->stream != NULL)
+        uv_close((uv_handle_t *)&x->stream->tcp, on_stream_closed);
+    x->stream = NULL;
+}
+
 static void finish(struct resolver_direct *d, struct exchange *x, struct pr_slice reply)
 {
     struct question *q = x->question;
+    close_stream(x);
     (void)pr_map_del(&d->ids, x->id);
     pr_list_remove(&x->link);
     pr_buf_fini(&x->packet);
@@ -69,6 +95,51 @@ static bool answers(const struct exchange *x, struct pr_slice reply)
     return (reply.ptr[2] & 0x80) != 0 && pr_slice_istarts(pr_slice_from(reply, HEADER_BYTES), asked);
 }
 
+static void on_stream_alloc(uv_handle_t *h, size_t wanted, uv_buf_t *ret)
+{
+    struct stream *s = h->data;
+    (void)wanted;
+    *ret = uv_buf_init(pr_buf_reserve(&s->in, EDNS_BYTES), EDNS_BYTES);
+}
+
+static void on_stream_read(uv_stream_t *h, ssize_t n, const uv_buf_t *buf)
+{
+    struct stream *s = h->data;
+    (void)buf;
+    s->in.len += n > 0 ? (size_t)n : 0;
+    struct pr_slice rest = pr_buf_slice(&s->in), reply = {0};
+    uint16_t len = 0;
+    bool whole = pr_get_be16(&rest, &len) == 0 && pr_get_bytes(&rest, len, &reply) == 0;
+    if (whole && len >= HEADER_BYTES && answers(s->exchange, reply))
+        finish(s->resolver->direct, s->exchange, reply);
+    else if (whole || n < 0)
+        close_stream(s->exchange);
+}
+
+static void on_connect(uv_connect_t *c, int status)
+{
+    if (uv_is_closing((uv_handle_t *)c->handle))
+        return;
+    struct exchange *x = ((struct stream *)c->handle->data)->exchange;
+    uint16_t len = htons((uint16_t)x->packet.len);
+    uv_buf_t out[] = {uv_buf_init((char *)&len, sizeof len), uv_buf_init(x->packet.ptr, (unsigned)x->packet.len)};
+    if (status != 0 || uv_try_write(c->handle, out, PR_ARRAY_LEN(out)) != (int)(sizeof len + x->packet.len) ||
+        uv_read_start(c->handle, on_stream_alloc, on_stream_read) != 0)
+        close_stream(x);
+}
+
+/* If it fails, the next truncated reply leads here again. */
+static void open_stream(struct pr_resolver *r, struct exchange *x, const struct sockaddr *server)
+{
+    struct stream *s = x->stream = pr_new(struct stream);
+    *s = (struct stream){.resolver = r, .exchange = x};
+    (void)uv_tcp_init(r->loop, &s->tcp);
+    s->tcp.data = s;
+    r->handles++;
+    if (uv_tcp_connect(&s->connect, &s->tcp, server, on_connect) != 0)
+        close_stream(x);
+}
+
 static void on_alloc(uv_handle_t *h, size_t wanted, uv_buf_t *ret)
 {
     struct resolver_direct *d = h->data;
@@ -78,7 +149,7 @@ static void on_alloc(uv_handle_t *h, size_t wanted, uv_buf_t *ret)
 
 static void on_datagram(uv_udp_t *h, ssize_t len, const uv_buf_t *buf, const struct sockaddr *from, unsigned flags)
 {
-    enum { NOERROR = 0, NXDOMAIN = 3 };
+    enum { NOERROR = 0, NXDOMAIN = 3, TRUNCATED = 0x02 };
     struct resolver_direct *d = h->data;
     union address servers[SERVERS_MAX];
     if (len < HEADER_BYTES || from == NULL || (flags & UV_UDP_PARTIAL) != 0)
@@ -93,6 +164,11 @@ static void on_datagram(uv_udp_t *h, ssize_t len, const uv_buf_t *buf, const str
         i++;
     if (i == n)
         return;
+    if ((header[2] & TRUNCATED) != 0) {
+        if (x->stream == NULL)
+            open_stream(d->resolver, x, from);
+        return;
+    }
     unsigned rcode = header[3] & 15U;
     x->failed |= 1U << i;
     if (rcode == NOERROR || rcode == NXDOMAIN || x->failed == (1U << n) - 1)

@@ -77,7 +77,7 @@ static void answer(struct fixture *f, struct pr_slice question, bool tcp, struct
         dns_a(b, name, 0, 0x7f000001);
     } else if (strcmp(name, "only4.example") == 0 && type == T_AAAA) {
         dns_soa(b, "example", 900, 300);
-    } else if (strcmp(name, "many.example") == 0) {
+    } else if (strstr(name, "many.example") != NULL) {
         for (unsigned i = 0; i < 60; i++)
             if (type == T_A)
                 dns_a(b, name, 300, 0x0a000000 + i);
@@ -765,6 +765,7 @@ static void test_what_the_library_gives_up_is_asked_directly(void **state)
     start(&f, (struct pr_resolver_options){.timeout_ms = 100, .tries = 9});
     assert_int_equal(ask_text(&f, "bounce+17=a._spf.example").a.status, PR_DNS_OK);
     assert_string_equal(f.names[0], "bounce+17=a._spf.example");
+    assert_int_equal(ask_addr(&f, "slow.many.example", AF_INET).a.n, 60); /* too long for UDP */
     f.flags = 0x8183;
     assert_int_equal(ask_text(&f, "no+such.example").a.status, PR_DNS_NXDOMAIN);
     f.flags = 0x8182;
