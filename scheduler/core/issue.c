@@ -10,7 +10,7 @@
 
 void sched_issue_prepare(struct sched *s, struct job *j, struct credit *c, enum sched_where state)
 {
-    j->attempt_id = s->term << 40 | ++s->attempt_seq;
+    j->attempt_id = s->term << SCHED_ATTEMPT_TERM_SHIFT | ++s->attempt_seq;
     j->boot_id = c->lane->boot_id;
     j->connection = c->lane->connection;
     j->credit = c;

@@ -242,7 +242,10 @@ void sched_lease_found(struct sched *s, struct pr_now now, const struct sched_le
     struct flow *f = sched_flow_find(s, lease->row.flow);
     pr_assert(!s->dispatching && f != NULL);
     if (sched_job_find(s, lease->row.key.msg_id, lease->row.key.group) == NULL) {
-        struct lane *l = sched_lane_get(s, lease->holder);
+        /* Not under its own holder, who may have newer leases as well. */
+        struct lane *l = sched_lane_get(s, lease->restored ? ~lease->holder : lease->holder);
+        if (lease->restored)
+            l->hold_until = now.mono;
         struct job *j = sched_job_new(s, f, &lease->row, true);
         sched_job_move(s, j, SCHED_HELD, l);
         j->attempt_id = lease->attempt_id;

@@ -213,10 +213,12 @@ enum sched_return { SCHED_RETURN_NO_SLOT, SCHED_RETURN_DRAINING, SCHED_RETURN_ST
 void sched_returned(struct sched *s, struct pr_now now, uint32_t lane, const struct sched_ref *refs, size_t n,
                     enum sched_return reason);
 
+enum { SCHED_ATTEMPT_TERM_SHIFT = 40 }; /* an attempt id begins with its leader's term */
 struct sched_lease {
     struct sched_row row; /* of the leased group */
     uint64_t attempt_id;
     uint64_t holder, boot_id;
+    bool restored; /* from a backup: the attempt ended long ago, so nobody is waited for */
 };
 /* Only during a takeover: a lease of the store. It is held until its holder's inventory. */
 void sched_lease_found(struct sched *s, struct pr_now now, const struct sched_lease *lease);

@@ -12,6 +12,7 @@
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_parts.h"
+#include "scheduler/storage/raft/raft_seed.h"
 
 enum { LEASE_SCAN_ROWS = 1024 };
 
@@ -32,6 +33,7 @@ static bool on_lease(void *data, const struct pr_qread_lease *l)
         .attempt_id = l->attempt_id,
         .holder = sched_shard_holder(l->node_id, l->lane),
         .boot_id = l->boot_id,
+        .restored = (l->attempt_id >> SCHED_ATTEMPT_TERM_SHIFT) + RAFT_SEED_TERMS <= s->term,
     };
     sched_lease_found(s->sched, sched_shard_now(s), &lease);
     return true;

@@ -4,6 +4,7 @@ import json
 import os
 import shutil
 import subprocess
+import threading
 
 import pytest
 
@@ -13,10 +14,10 @@ from harness.cluster import Cluster
 from harness.contents import Mailing, wait_compressed
 from harness.load import ACCEPTED, Load
 from harness.oracle import Oracle
+from harness.sink import Hold
 from harness.wait import wait_until
 
-# Mail that a deliverer had at the moment of the backup waits for hold_time.
-DEFERRED = {"queue": {"shards": 2, "retry": ["1h"], "hold_time": "10s"}, "log": {"level": "info"}}
+DEFERRED = {"queue": {"shards": 2, "retry": ["1h"]}, "log": {"level": "info"}}
 
 
 def parts(path):
@@ -87,6 +88,23 @@ def test_lone_node(box):
         box.sink.one(f"kept{i}@dest.example")
     mailing.send(box, 1)
     mailing.assert_arrives(box.sink)
+    box.queue_empty()
+
+
+def test_restored_mail_does_not_wait_for_the_deliverer_that_had_it(box):
+    cli, backup, asked, saved = Cli(box), box.dir + "/backup", threading.Event(), threading.Event()
+    box.sink.rules["rcpt"] = lambda *_: asked.set() or Hold(saved, "450 4.2.0 later")
+    box.start(config=DEFERRED)
+    box.submit("had@dest.example")
+    wait_until(asked.is_set)
+    cli.ok("snapshot", "save", backup)
+    saved.set()
+    box.stop()
+    del box.sink.rules["rcpt"]
+    shutil.rmtree(box.config["data_dir"])
+    cli.ok("restore", "--new-cluster", backup)
+    box.start()
+    box.sink.one("had@dest.example")
     box.queue_empty()
 
 

@@ -53,7 +53,7 @@ class Reader:
         self.values = yaml.safe_load(block(PAGE, "image: {repository").replace("REGISTRY", REGISTRY))
         self.set("scheduler.spreadNodes", False)
         self.set("backup.enabled", True)
-        self.set("config.queue.hold_time", "1m")  # for mail that was on its way at the backup, or when all pods ended
+        self.set("config.queue.hold_time", "1m")  # for mail that was on its way when all pods ended
         for role in ("scheduler", "ingress", "deliverer"):  # to fit on two processors
             self.set(f"{role}.resources.requests.cpu", "100m")
 
