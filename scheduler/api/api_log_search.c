@@ -32,7 +32,6 @@ struct track {
     const struct pr_replies *rules;
     struct stage *stage;
     struct index_walk walk;
-    int64_t ahead_ms;
     uint64_t low, until; /* the numbers [low, until) are still to be read */
     uint64_t until_ms;   /* none of them is newer */
     bool on, behind;
@@ -44,14 +43,12 @@ struct track {
     } hits[WINDOW]; /* of the last window and not yet written, oldest first */
 };
 
-static uint64_t wall_of(const struct track *t, uint64_t stored_ms) { return (uint64_t)((int64_t)stored_ms + t->ahead_ms); }
-
 static int move_to(struct track *t, uint64_t until)
 {
     struct event_mark at = {0};
     until = t->until = pr_index_walk_back(&t->walk, false, t->low, until);
     int rc = until > t->low ? pr_events_mark(t->stage, EVENT_BY_NUMBER, until - 1, &at) : 0;
-    t->until_ms = wall_of(t, at.time_ms);
+    t->until_ms = at.time_ms;
     return rc;
 }
 
@@ -60,7 +57,7 @@ static bool on_candidate(void *data, const struct event *e)
     struct track *t = data;
     const struct log_filter *f = &t->wanted->filter;
     if (e->msg_id != 0 && sched_log_filter_matches(f, t->rules, e) && (f->msg_id == 0 || pr_event_message_shard(e, t->shard) == t->wanted->shard))
-        t->hits[t->n++] = (struct hit){e->number, wall_of(t, e->time_ms)};
+        t->hits[t->n++] = (struct hit){e->number, e->time_ms};
     return true;
 }
 
@@ -86,12 +83,12 @@ struct writer {
 static bool on_hit(void *data, const struct event *e)
 {
     struct writer *w = data;
-    uint64_t at_ms = wall_of(w->track, e->time_ms);
+    uint64_t at_ms = e->time_ms;
     pr_buf_clear(&w->json);
     sched_event_json(w->track->rules, w->track->shard, e, &w->json);
     w->json.len--; /* the object goes on */
     pr_json(&w->json, J_UINT("at_ms", at_ms),
-            J_UINT("received_ms", wall_of(w->track, e->received_ms != 0 ? e->received_ms : e->msg_id >> CMD_ID_TIME_SHIFT)), J_CLOSE_OBJECT);
+            J_UINT("received_ms", e->received_ms != 0 ? e->received_ms : e->msg_id >> CMD_ID_TIME_SHIFT), J_CLOSE_OBJECT);
     sched_log_item_add(&(struct log_item){e->number, at_ms, pr_buf_slice(&w->json)}, &w->track->items);
     w->n++;
     return false;
@@ -138,15 +135,14 @@ static int begin_track(struct track *t)
     struct event_head head;
     struct event_mark at;
     t->stage = log.stage;
-    t->ahead_ms = log.ahead_ms;
     PR_TRY(pr_events_head(t->stage, &head));
     PR_TRY(pr_events_mark(t->stage, EVENT_BY_NUMBER, head.first, &at));
-    uint64_t now_ms = (uint64_t)((int64_t)pr_clock_now().wall.ms - t->ahead_ms);
+    uint64_t now_ms = (uint64_t)((int64_t)pr_clock_now().wall.ms - log.ahead_ms);
     uint64_t kept_ms = head.first == 1 ? 0 : at.time_ms != 0 ? at.time_ms : now_ms;
     uint64_t asked_ms = w->since_s == 0 ? 0 : now_ms - PR_MIN(now_ms, (uint64_t)w->since_s * 1000);
     t->on = head.on;
     t->behind = until > head.next || sched_log_is_behind(w->node, t->shard);
-    t->since_ms = wall_of(t, PR_MAX(PR_MAX(kept_ms, asked_ms), head.on ? head.since_ms : now_ms));
+    t->since_ms = PR_MAX(PR_MAX(kept_ms, asked_ms), head.on ? head.since_ms : now_ms);
     uint64_t from_ms = PR_MAX(asked_ms, w->filter.msg_id >> CMD_ID_TIME_SHIFT);
     if (from_ms > 0)
         PR_TRY(pr_events_mark(t->stage, EVENT_BY_TIME, from_ms, &at));

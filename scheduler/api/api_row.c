@@ -5,7 +5,6 @@
 #include "common/mail/site.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
-#include "scheduler/core/queue_clock.h"
 
 enum { PAGE = 256 };
 
@@ -81,10 +80,8 @@ int sched_api_read_row(struct node *n, uint32_t shard, const struct qread_msg *m
         rc = x.rc;
     uint64_t ahead = (uint64_t)sched_shard_ahead_ms(n->replicas.of[shard]);
     ret->msg.received_ms += ahead;
-    /* If the ingress' clock agreed with the queue's then, the stored time is the true one, also after a long outage. */
-    bool agreed = msg->received_ms + QUEUE_CLOCK_AGREE_MS - ret->envelope.arrival.ms < 2 * QUEUE_CLOCK_AGREE_MS;
-    ret->arrival_ms = agreed ? msg->received_ms : ret->msg.received_ms;
-    ret->msg.expiry_ms += ahead;
+    ret->arrival_ms = msg->received_ms;
+    ret->msg.expiry_ms = sched_shard_expiry_ms(n->replicas.of[shard], msg->received_ms, msg->expiry_ms) + ahead;
     if (ret->due_ms != UINT64_MAX)
         ret->due_ms += ahead;
     ret->leased = x.leased;

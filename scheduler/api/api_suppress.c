@@ -101,7 +101,7 @@ static bool on_entry(void *data, const struct mail_suppression *e)
         return true;
     pr_json(l->out, J_OBJECT(NULL, J_SLICE("address", e->address), J_OR_NULL(e->tenant.len > 0, J_SLICE("tenant", e->tenant)),
                              J_OR_NULL(e->list.len > 0, J_SLICE("list", e->list)), J_STR("cause", pr_mail_cause_names[e->cause]),
-                             J_SLICE("reason", e->reason), J_INT("since_ms", (int64_t)e->at_ms + l->ahead_ms),
+                             J_SLICE("reason", e->reason), J_UINT("since_ms", e->at_ms),
                              J_OR_NULL(e->until_ms != 0, J_INT("until_ms", (int64_t)e->until_ms + l->ahead_ms))));
     return ++l->n < l->limit;
 }

@@ -1,5 +1,12 @@
 #include "scheduler/core/queue_clock.h"
 
+#include <string.h>
+
+#include "common/base/alloc.h"
+
+#define DAY_MS UINT64_C(86400000)
+static const uint64_t outage_min_ms = DAY_MS, outage_max_ms = 183 * DAY_MS, left_max_ms = 7 * DAY_MS;
+
 static bool agree(pr_wall a, pr_wall b) { return (a.ms > b.ms ? a.ms - b.ms : b.ms - a.ms) < QUEUE_CLOCK_AGREE_MS; }
 
 /* The clock with exactly `rank` clocks below it, counting equal ones in any order. */
@@ -64,11 +71,7 @@ static uint64_t after_standstill(const struct queue_clock_past *past, uint64_t r
         time = as_before;
     if (real >= last && real < time)
         time = real;
-    if (time == UINT64_MAX)
-        return last;
-    if (time - last <= QUEUE_CLOCK_STOOD_MAX_MS)
-        return time;
-    return past->confirmed ? last + QUEUE_CLOCK_STOOD_MAX_MS : last;
+    return time - last <= outage_max_ms ? time : last;
 }
 
 void sched_queue_clock_lead(struct queue_clock *c, pr_mono boot, pr_wall real, const struct queue_clock_past *past)
@@ -80,4 +83,32 @@ void sched_queue_clock_lead(struct queue_clock *c, pr_mono boot, pr_wall real, c
     if (past->confirmed && real.ms > time && agree(real, (pr_wall){time}))
         time = real.ms;
     *c = (struct queue_clock){.at = boot, .time = {time < last ? last : time}, .running = true};
+}
+
+bool sched_queue_outages_add(struct queue_outages *o, pr_wall last, pr_wall now)
+{
+    if (last.ms == 0 || now.ms <= last.ms + outage_min_ms)
+        return false;
+    memmove(o->of, o->of + 1, sizeof o->of - sizeof *o->of);
+    o->of[QUEUE_OUTAGES - 1] = (struct queue_outage){last.ms, now.ms};
+    return true;
+}
+
+uint64_t sched_queue_outages_expiry(const struct queue_outages *o, uint64_t received_ms, uint64_t expiry_ms)
+{
+    for (const struct queue_outage *x = o->of; x < o->of + QUEUE_OUTAGES; x++) {
+        if (received_ms >= x->to_ms || expiry_ms <= x->from_ms)
+            continue;
+        uint64_t left_ms = PR_MIN(expiry_ms - x->from_ms, left_max_ms);
+        expiry_ms = PR_MAX(expiry_ms, x->to_ms + left_ms);
+    }
+    return expiry_ms;
+}
+
+uint64_t sched_queue_outages_ago(const struct queue_outages *o, uint64_t now_ms, uint64_t ago_ms)
+{
+    uint64_t time = now_ms - PR_MIN(now_ms, ago_ms);
+    for (size_t i = QUEUE_OUTAGES; i-- > 0 && time < o->of[i].to_ms;)
+        time -= PR_MIN(time, o->of[i].to_ms - o->of[i].from_ms);
+    return time;
 }

@@ -6,8 +6,10 @@
  *     wall clock shortens or prolongs a wait by at most a tenth;
  *   - it never goes back, not even under a new leader, which continues from the last entry's time and the time since then;
  *   - in a cluster, "the wall clock" is the median of the members' clocks, so a single wrong one has no effect at all;
- *   - if the whole group stood still, only the wall clock shows for how long. The lowest plausible value is used. More than a day
- *     counts as a day if two clocks agree on it, and as nothing otherwise; if nothing waits for a time, any value is accepted.
+ *   - if the whole group stood still, only the wall clock shows for how long. The lowest plausible value is used. More than
+ *     half a year is taken for a wrong clock and counts as nothing; if nothing waits for a time, any value is accepted;
+ *   - a standstill of more than a day is an outage. The clock that measured it may be wrong, so it is remembered, and does not
+ *     use up the lifetime of mail and events.
  * Every QUEUE_CLOCK_BEAT_MS the leader records the time and its difference to the wall clock.
  *
  * Pure. `boot` is a monotonic clock that also counts while the machine sleeps. */
@@ -22,7 +24,7 @@
 
 enum {
     QUEUE_CLOCK_BEAT_MS = 60 * 1000,
-    QUEUE_CLOCK_STOOD_MAX_MS = 24 * 60 * 60 * 1000,
+    QUEUE_OUTAGES = 8, /* so many are remembered */
     QUEUE_CLOCK_AGREE_MS = 60 * 1000, /* clocks that differ by less agree */
     QUEUE_CLOCK_SHARE = 10, /* it approaches the wall clock by one part in so many */
 };
@@ -54,5 +56,17 @@ struct queue_clock_past {
     bool confirmed;    /* see struct queue_clock_vote */
 };
 void sched_queue_clock_lead(struct queue_clock *c, pr_mono boot, pr_wall real, const struct queue_clock_past *past);
+
+struct queue_outages {
+    struct queue_outage {
+        uint64_t from_ms, to_ms;
+    } of[QUEUE_OUTAGES]; /* the latest is last; unused ones are 0 */
+};
+/* False if that is too short for an outage. */
+bool sched_queue_outages_add(struct queue_outages *o, pr_wall last, pr_wall now);
+/* When mail really expires. After an outage it has as much time left as before it, up to a week. */
+uint64_t sched_queue_outages_expiry(const struct queue_outages *o, uint64_t received_ms, uint64_t expiry_ms);
+/* The time since which the queue has run for ago_ms. */
+uint64_t sched_queue_outages_ago(const struct queue_outages *o, uint64_t now_ms, uint64_t ago_ms);
 
 #endif

@@ -50,13 +50,13 @@ static struct slowest slowest_reader(const struct event_node *n, const struct pr
 static int by_age(const struct event_node *n, const struct pr_config *c, uint32_t shard, const struct event_head *head, struct event_mark *ret)
 {
     struct stage *stage = sched_shard_stage(n->shards->of[shard]);
-    uint64_t now_ms = sched_shard_stored_now_ms(n->shards->of[shard]);
+    uint64_t kept_ms = sched_shard_ran_since_ms(n->shards->of[shard], c->events.keep_ms);
     uint64_t step_ms = c->events.keep_ms / STEPS;
     struct event_mark oldest, young;
     PR_TRY(pr_events_mark(stage, EVENT_BY_NUMBER, head->first, &oldest));
-    if (oldest.time_ms + c->events.keep_ms + step_ms > now_ms)
+    if (oldest.time_ms + step_ms > kept_ms)
         return 0;
-    PR_TRY(pr_events_mark(stage, EVENT_BY_TIME, now_ms - c->events.keep_ms, &young));
+    PR_TRY(pr_events_mark(stage, EVENT_BY_TIME, kept_ms, &young));
     uint64_t of_readers = slowest_reader(n, c, shard).next, of_webhooks = sched_webhooks_needed(n, shard);
     uint64_t needed = PR_MIN(of_readers, of_webhooks);
     if (needed < young.number)
@@ -91,9 +91,9 @@ static int by_size(const struct event_node *n, const struct pr_config *c, uint32
 uint64_t sched_events_horizon(const struct event_node *n, const struct pr_config *c, uint32_t shard)
 {
     struct stage *stage = sched_shard_stage(n->shards->of[shard]);
-    uint64_t now_ms = sched_shard_stored_now_ms(n->shards->of[shard]), most = most_bytes(n, c, shard);
+    uint64_t most = most_bytes(n, c, shard);
     uint64_t step_ms = c->events.keep_ms / STEPS + 1, step = most / STEPS + 1;
-    uint64_t time_ms = (now_ms - PR_MIN(now_ms, c->events.keep_ms)) / step_ms * step_ms;
+    uint64_t time_ms = sched_shard_ran_since_ms(n->shards->of[shard], c->events.keep_ms) / step_ms * step_ms;
     struct event_head head;
     struct event_mark oldest, young = {0}, near = {0};
     if (pr_events_head(stage, &head) != 0 || head.first == head.next || pr_events_mark(stage, EVENT_BY_NUMBER, head.first, &oldest) != 0)

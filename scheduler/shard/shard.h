@@ -95,10 +95,15 @@ enum { SHARD_ADMISSION_OTHER_FULL = 5 };
 /* True if this replica leads now. Any thread. */
 bool sched_shard_leads(const struct shard *s);
 
-/* The difference between wall clock and stored times; 0, unless the wall clock was changed. Any thread. */
+/* The difference between wall clock and stored times; 0, unless the wall clock was changed. It is added to show a time to come;
+ * the time at which something happened is shown as stored. Any thread. */
 int64_t sched_shard_ahead_ms(const struct shard *s);
 /* The present as a stored time. Any thread. */
 uint64_t sched_shard_stored_now_ms(const struct shard *s);
+/* A message's stored expiry, postponed by the outages that it has waited through. Any thread. */
+uint64_t sched_shard_expiry_ms(const struct shard *s, uint64_t received_ms, uint64_t stored_ms);
+/* The stored time that is so long ago, without outages. Any thread. */
+uint64_t sched_shard_ran_since_ms(const struct shard *s, uint64_t for_ms);
 
 /* The store for readers on other threads (queue_read.h). */
 struct stage *sched_shard_stage(struct shard *s);

@@ -11,6 +11,8 @@
 
 enum { SPARED_MS = 15 * 60 * 1000, PROBLEM_MS = 5000, UNCONFIRMED_SHOWN_MS = 60 * 60 * 1000 };
 
+#define OUTAGES_ROW "outages" /* each as two times, oldest first */
+
 struct shard_clock {
     struct queue_clock queue;
     uint64_t heard_ms;    /* time of the latest entry, as read a second ago */
@@ -19,6 +21,7 @@ struct shard_clock {
     uint64_t spared_id;   /* up to this message; later ones have not seen the outage */
     uint64_t outvoted_ms; /* this node's wall clock minus that of the majority; modulo 2^64 */
     pr_mono was_set;      /* since when the wall clock differs from the queue's; 0: it does not */
+    _Atomic uint64_t outages[QUEUE_OUTAGES][2]; /* for all threads; they do not change while this node leads */
 };
 
 static pr_wall agreed_wall(const struct shard *s) { return (pr_wall){pr_clock_now().wall.ms - s->clock->outvoted_ms}; }
@@ -42,7 +45,7 @@ static bool vote(struct shard *s)
 
 static bool on_gate_row(void *data, struct pr_slice key, struct pr_slice value)
 {
-    static const char *const timeless[] = {"cluster", "members", "held", "position/", "keeper/", "copied", "suppression/"};
+    static const char *const timeless[] = {"cluster", "members", "held", "position/", "keeper/", "copied", "suppression/", OUTAGES_ROW};
     bool *timed = data;
     (void)value;
     *timed = true;
@@ -72,6 +75,46 @@ static void start_clock(struct shard *s, struct queue_clock *c)
     sched_queue_clock_lead(c, pr_clock_boot(), agreed_wall(s), &past);
 }
 
+/* Publishes the stored outages, and the one that ends now. True if there is such a one. */
+static bool find_outages(struct shard *s, pr_wall now)
+{
+    struct queue_outages o = {0};
+    struct pr_buf row = {0};
+    pr_wall from, to;
+    (void)!pr_qread_gate(s->stage, PR_SLICE_LIT(OUTAGES_ROW), &row); /* such rows are in memory */
+    for (struct pr_slice in = pr_buf_slice(&row); pr_get_le64(&in, &from.ms) == 0 && pr_get_le64(&in, &to.ms) == 0;)
+        (void)sched_queue_outages_add(&o, from, to);
+    pr_buf_fini(&row);
+    bool ends = sched_queue_outages_add(&o, (pr_wall){pr_fsm_time(s->fsm)}, now);
+    for (size_t i = 0; i < QUEUE_OUTAGES; i++) {
+        atomic_store(&s->clock->outages[i][0], o.of[i].from_ms);
+        atomic_store(&s->clock->outages[i][1], o.of[i].to_ms);
+    }
+    return ends;
+}
+
+static struct queue_outages outages(const struct shard *s)
+{
+    struct queue_outages o;
+    for (size_t i = 0; i < QUEUE_OUTAGES; i++)
+        o.of[i] = (struct queue_outage){atomic_load(&s->clock->outages[i][0]), atomic_load(&s->clock->outages[i][1])};
+    return o;
+}
+
+/* It must be in the first entry that has the new time. */
+static void store_outages(struct shard *s)
+{
+    struct queue_outages o = outages(s);
+    struct pr_buf row = {0};
+    for (size_t i = 0; i < QUEUE_OUTAGES; i++) {
+        pr_buf_le64(&row, o.of[i].from_ms);
+        pr_buf_le64(&row, o.of[i].to_ms);
+    }
+    const struct cmd c = {.type = CMD_GATE_PUT, .gate = {PR_SLICE_LIT(OUTAGES_ROW), pr_buf_slice(&row)}};
+    (void)!sched_shard_propose(s, &c, NULL, NULL);
+    pr_buf_fini(&row);
+}
+
 /* Until the clock runs, other threads get the time that it would start with. */
 static void publish(struct shard *s)
 {
@@ -79,7 +122,10 @@ static void publish(struct shard *s)
     if (!c.running)
         start_clock(s, &c);
     pr_mono boot = pr_clock_boot();
-    atomic_store(&s->boot_to_queue_ms, sched_queue_clock_now(&c, boot, agreed_wall(s)).ms - boot.ms);
+    pr_wall now = sched_queue_clock_now(&c, boot, agreed_wall(s));
+    if (!s->leading)
+        (void)find_outages(s, now);
+    atomic_store(&s->boot_to_queue_ms, now.ms - boot.ms);
 }
 
 /* Proposes an entry that says which node leads, and what time it is. */
@@ -100,6 +146,8 @@ void sched_shard_clock_lead(struct shard *s)
     s->clock->spared_until = stood ? pr_mono_add(pr_clock_now().mono, SPARED_MS) : (pr_mono){0};
     s->clock->spared_id = pr_fsm_last_id(s->fsm);
     start_clock(s, &s->clock->queue);
+    if (find_outages(s, s->clock->queue.time))
+        store_outages(s);
     publish(s);
     beat(s);
 }
@@ -112,7 +160,7 @@ static void name_clock(struct shard *s, int64_t ahead_ms, const char *of, const 
                ahead_ms < 0 ? "behind" : "ahead of", of, advice);
 }
 
-/* A clock that nobody confirms may well be right, for example after a long outage. So that problem ends by itself. */
+/* A clock that nobody confirms may well be right, for example after it was corrected. So that problem ends by itself. */
 static void tell_operator(struct shard *s, bool confirmed)
 {
     int64_t ahead = sched_shard_ahead_ms(s);
@@ -133,10 +181,11 @@ static void tell_operator(struct shard *s, bool confirmed)
 static void watch(struct shard *s)
 {
     uint64_t last = pr_fsm_time(s->fsm), term;
-    /* Entries applied before another leader is known come from the node's own log and may be old, so they do not set
-     * the clock. */
+    struct cmd_epoch epoch;
+    /* Entries of earlier leaders may be from before an outage, so they do not set the clock. */
     uint64_t leader = s->raft == NULL ? 0 : pr_raft_host_leader(s->raft, &term);
-    if (last != s->clock->heard_ms && leader != 0 && leader != s->o.raft_id)
+    if (last != s->clock->heard_ms && leader != 0 && leader != s->o.raft_id && pr_fsm_epoch(s->fsm, &epoch) == 0 &&
+        epoch.term == term)
         sched_queue_clock_heard(&s->clock->queue, pr_clock_boot(), (pr_wall){last});
     s->clock->heard_ms = last;
     bool confirmed = vote(s);
@@ -163,6 +212,19 @@ uint64_t sched_shard_stored_now_ms(const struct shard *s)
 {
     pr_wall wall = pr_clock_now().wall;
     return wall.ms - (uint64_t)ahead_of_queue(s, wall);
+}
+
+uint64_t sched_shard_expiry_ms(const struct shard *s, uint64_t received_ms, uint64_t stored_ms)
+{
+    struct queue_outages o = outages(s);
+    return sched_queue_outages_expiry(&o, received_ms, stored_ms);
+}
+
+uint64_t sched_shard_ran_since_ms(const struct shard *s, uint64_t for_ms)
+{
+    uint64_t now_ms = sched_shard_stored_now_ms(s); /* first, because it is published last */
+    struct queue_outages o = outages(s);
+    return sched_queue_outages_ago(&o, now_ms, for_ms);
 }
 
 const struct shard_part sched_shard_clock_part = {SHARD_STATE(clock), .watch = watch};

@@ -66,7 +66,9 @@ void sched_shard_read_failed(struct shard *s)
 int sched_shard_read_message(struct shard *s, uint64_t msg_id, struct qread_msg *ret)
 {
     int rc = pr_qread_message(s->stage, msg_id, &s->turn, ret);
-    if (rc != 0 && rc != PR_ENOTFOUND)
+    if (rc == 0)
+        ret->expiry_ms = sched_shard_expiry_ms(s, ret->received_ms, ret->expiry_ms);
+    else if (rc != PR_ENOTFOUND)
         (void)sched_shard_leaves_it_to_others(s);
     return rc;
 }

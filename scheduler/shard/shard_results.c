@@ -149,6 +149,7 @@ static int read_group(struct shard *s, struct work *w)
     const struct wire_attempt_ref *ref = &w->in->ref;
     pr_qread_keep(s->stage, ref->msg_id, (uint16_t)ref->group);
     PR_TRY(pr_qread_message(s->stage, ref->msg_id, &s->turn, &w->msg));
+    w->msg.expiry_ms = sched_shard_expiry_ms(s, w->msg.received_ms, w->msg.expiry_ms);
     PR_TRY(pr_qread_group(s->stage, ref->msg_id, (uint16_t)ref->group, &s->turn, &w->group));
     return pr_qread_group_decode(&w->group, &s->turn, &w->rcpts) == 0 ? 0 : PR_ENOTFOUND;
 }

@@ -193,17 +193,14 @@ struct reading {
 
 void sched_suspensions_add(struct suspensions *l, const struct suspension *x, uint64_t queue_ms)
 {
-    uint64_t age_ms = queue_ms > x->since_ms ? queue_ms - x->since_ms : 0;
-    uint64_t since_ms = l->now_ms > age_ms ? l->now_ms - age_ms : 0;
     if (x->until_ms <= queue_ms)
         return;
     struct suspension *mine = suspension_find(l, x->scope, x->name);
     if (mine == NULL)
         mine = add(l, x);
-    else if (mine->since_ms >= since_ms)
+    else if (mine->since_ms >= x->since_ms)
         return;
     *mine = *x;
-    mine->since_ms = since_ms;
     mine->until_ms = x->until_ms == UINT64_MAX ? UINT64_MAX : l->now_ms + (x->until_ms - queue_ms);
     mine->name = pr_arena_dup(&l->arena, x->name);
     mine->by = pr_arena_dup(&l->arena, x->by);

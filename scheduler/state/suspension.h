@@ -67,7 +67,7 @@ PR_MUST_USE int sched_suspension_each(struct stage *stage, enum suspension_of of
 bool sched_suspension_limit_next(struct pr_slice *rest, struct pr_slice *ret_key, struct pr_slice *ret_value);
 
 /* Copies of the suspensions in force, from several shards. Each occurs once; if shards differ, the latest one counts.
- * All zero is an empty list for mail; set `of` and `now_ms` before reading the first shard. Times in the list use the
+ * All zero is an empty list for mail; set `of` and `now_ms` before reading the first shard. Ends in the list use the
  * clock of now_ms. */
 struct suspensions {
     enum suspension_of of;

@@ -175,7 +175,7 @@ change "tickets are lent before their bounds are stored" scheduler/core/quota_ac
 change "a silent shard holds up a rate" scheduler/core/quota_keeper.h 'l->of->silent ? 0 : ' '' unit_scheduler_test_quota
 change "bulk keeps the tickets that a login code waits for" scheduler/core/quota_account.c 'l->recalled = true;' '' unit_scheduler_test_quota
 change "a shard that hears no keeper goes on asking" scheduler/core/quota_session.c 'x->deaf = x->list = true;' 'x->deaf = false;' unit_scheduler_test_sched_quota
-change "a single clock is believed that days have passed" scheduler/core/queue_clock.c 'past->confirmed ? last' '!past->confirmed ? last' unit_scheduler_test_queue_clock
+change "a clock is believed that years have passed" scheduler/core/queue_clock.c '183 * DAY_MS' '18300 * DAY_MS' unit_scheduler_test_queue_clock
 change "a leader trusts a suppression list that is behind" scheduler/state/freshness.c 's->caught_up ? FRESHNESS_CURRENT : FRESHNESS_BEHIND' 'FRESHNESS_CURRENT' unit_scheduler_test_freshness
 change "a crash brings back an old suppression list" scheduler/state/freshness.c 'return !lacks_confirmed;' 'return true;' unit_scheduler_test_freshness
 change "mail waits for the majority of shard 0" scheduler/state/freshness.c 'return FRESHNESS_UNLED;' 'return FRESHNESS_BEHIND;' unit_scheduler_test_freshness

@@ -29,7 +29,8 @@ uint64_t sched_shard_flow_expiry(struct shard *s, const struct qread_msg *msg, u
     if (lifetime == 0)
         return msg->expiry_ms;
     struct sched_times t = sched_shard_times(s, msg->envelope, msg->received_ms);
-    return PR_MIN(msg->expiry_ms, PR_MAX(msg->received_ms, t.release_ms) + lifetime);
+    uint64_t end = sched_shard_expiry_ms(s, msg->received_ms, PR_MAX(msg->received_ms, t.release_ms) + lifetime);
+    return PR_MIN(msg->expiry_ms, end);
 }
 
 static bool lacks_site(struct shard *s, uint32_t flow_id)

@@ -1,8 +1,15 @@
-"""One wall clock is days wrong: nothing ends early, and the node is named."""
+"""One wall clock is wrong: nothing ends early, and the node is named. Days without power are not a wrong clock."""
+import contextlib
+import time
+
+import pytest
+
+from harness import barrier, clock as time_of_all
+from harness.box import Box
 from harness.cli import Cli
 from harness.clock import Clock
 from harness.cluster import Cluster
-from harness.wait import stays, wait_until
+from harness.wait import advance_until, stays, wait_until
 
 CONFIG = {"queue": {"shards": 1}, "events": {"enabled": True}, "log": {"level": "info"}}
 
@@ -24,6 +31,68 @@ def wrong_clock(admin):
     return [p["text"] for p in admin.get("/api/v1/status")["problems"] if p["kind"] == "clock_wrong"]
 
 
+def recorded(box):
+    """When things happened, as the commands show it."""
+    cli = Cli(box)
+    return ([m["arrival_ms"] for m in cli.lines("queue", "list")], cli.lines("suppress", "list"),
+            [s["since_ms"] for s in cli.lines("suspensions") if s["destination"] == "closed.example"],
+            [e for e in cli.lines("events", "list") if e["event"] == "accepted"])
+
+
+def record(box):
+    cli = Cli(box)
+    cli.ok("dest", "suspend", "closed.example", "--for", "100d")
+    cli.ok("suppress", "add", "gone@dest.example")
+    box.submit("waits@dest.example")
+    barrier.flush()
+    facts = recorded(box)
+    assert all(facts)
+    return facts
+
+
+def switch_off(box, hours):
+    box.stop()
+    time_of_all.set(time.time() + hours * 3600)
+    box.start()
+
+
+@pytest.mark.parametrize("kind", [Box, Cluster])
+def test_time_without_power(kind):
+    """Nobody can tell it from clocks that are ahead, so mail and events keep the time that they had left."""
+    config = {**CONFIG, "queue": {"shards": 1, "lifetime": "20h", "retry": ["10m"], "delay_warning": "0"}, "suppression": {"enabled": True}}
+    with contextlib.closing(kind("outage", config)) as box:
+        box.sink.rules["rcpt"] = lambda _, to: "450 4.2.0 later" if to.startswith("waits") else None
+        box.start()
+        facts = record(box)
+        for attempts, hours in enumerate((57, 31 * 24), 1):
+            advance_until(lambda: [m for m in box.messages() if (m["state"], m["attempts"]) == ("scheduled", attempts)], 120)
+            switch_off(box, hours)
+            stays(lambda: not wrong_clock(box.api), 2)
+            assert recorded(box) == facts
+            assert round((Cli(box).lines("queue", "list")[0]["expiry_ms"] / 1000 - time.time()) / 3600) == 20
+        began = time.time()
+        id_ = box.submit("new@dest.example")
+        accepted = wait_until(lambda: [e for e in Cli(box).lines("events", "list") if e.get("id") == id_])[0]
+        assert accepted["time"].startswith(time.strftime("%Y-%m-%dT%H", time.gmtime(began)))
+        if kind is Cluster:  # a leader that takes over has no quarter of an hour of grace, only the stored outages
+            box.wait_spread()
+            assert box.nodes[box.wait_leaders()[0]].stop() == 0
+            m, = advance_until(lambda: [m for m in box.messages() if m["state"] == "scheduled"], 120)
+            box.admin(box.wait_leaders()[0]).post("/api/v1/actions", {"action": "retry", "all": True})
+            advance_until(lambda: [x for x in box.messages() if x["state"] == "scheduled" and x["attempts"] > m["attempts"]], 120)
+
+
+def test_a_wrong_clock_changes_no_recorded_time(box):
+    clock = Clock(box.dir)
+    box.start([], config={**CONFIG, "suppression": {"enabled": True}})
+    clock.start(box.processes["scheduler"])
+    box.start(["ingress"])
+    facts = record(box)
+    clock.ahead(8)
+    advance_until(lambda: wrong_clock(box.api))
+    assert recorded(box) == facts
+
+
 def test_single_node_starts_with_a_wrong_clock(box):
     """With no mail in the queue, too."""
     clock = Clock(box.dir)
@@ -31,11 +100,11 @@ def test_single_node_starts_with_a_wrong_clock(box):
     nothing_has_ended = prepare(box)
     box.queue_empty()
     assert box.processes["scheduler"].stop() == 0
-    clock.ahead(8)
+    clock.ahead(365)
     clock.start(box.processes["scheduler"])
     box.wait_ready()
     box.submit("waits@dest.example")
-    assert "192 h" in wait_until(lambda: wrong_clock(box.api))[0]
+    assert "8760 h" in wait_until(lambda: wrong_clock(box.api))[0]
     stays(lambda: nothing_has_ended(box.api), 2)
 
 

@@ -93,8 +93,9 @@ static void test_after_all_stood_still(void **state)
         uint64_t ahead;
     } cases[] = {
         {REAL0, REAL0 + 8 * HOUR, REAL0 + 8 * HOUR, false, 0}, /* a night: what was due is due */
-        {REAL0, REAL0 + 7 * DAY, REAL0, false, 0},             /* a week, or a wrong clock: nothing ends for it */
-        {REAL0, REAL0 + 7 * DAY, REAL0 + 7 * DAY, true, 0},
+        {REAL0, REAL0 + 31 * DAY, REAL0 + 31 * DAY, false, 0},
+        {REAL0, REAL0 + 365 * DAY, REAL0, false, 0}, /* the wrong year: nothing ends for it */
+        {REAL0, REAL0 + 365 * DAY, REAL0 + 365 * DAY, true, 0},
         {REAL0, REAL0 - HOUR, REAL0, false, 0},
         /* The clock was wrong by a week before, too. */
         {REAL0, REAL0 + 7 * DAY + HOUR, REAL0 + HOUR, false, 7 * DAY},
@@ -113,12 +114,22 @@ static void test_after_all_stood_still(void **state)
     }
 }
 
-static void test_a_long_outage_that_two_clocks_confirm(void **state)
+static void test_outages_use_up_no_lifetime(void **state)
 {
     (void)state;
-    struct queue_clock c = {0};
-    sched_queue_clock_lead(&c, (pr_mono){9}, (pr_wall){REAL0 + 7 * DAY}, &(struct queue_clock_past){.last = {REAL0}, .confirmed = true});
-    assert_int_equal(c.time.ms, REAL0 + DAY);
+    struct queue_outages o = {0};
+    assert_false(sched_queue_outages_add(&o, (pr_wall){0}, (pr_wall){REAL0}));
+    assert_false(sched_queue_outages_add(&o, (pr_wall){REAL0}, (pr_wall){REAL0 + DAY}));
+    assert_true(sched_queue_outages_add(&o, (pr_wall){REAL0 + 2 * DAY}, (pr_wall){REAL0 + 12 * DAY}));
+    assert_true(sched_queue_outages_add(&o, (pr_wall){REAL0 + 14 * DAY}, (pr_wall){REAL0 + 17 * DAY}));
+    static const uint64_t mail[][3] = {/* days: received, stored expiry, real expiry */
+                                       {0, 1, 1}, {0, 3, 13}, {0, 5, 18}, {12, 13, 13}, {13, 15, 18}, {0, 11, 22}, {0, 100, 100}};
+    for (size_t i = 0; i < sizeof mail / sizeof *mail; i++)
+        assert_int_equal(sched_queue_outages_expiry(&o, REAL0 + mail[i][0] * DAY, REAL0 + mail[i][1] * DAY), REAL0 + mail[i][2] * DAY);
+    assert_int_equal(sched_queue_outages_ago(&o, REAL0 + 19 * DAY, DAY), REAL0 + 18 * DAY);
+    assert_int_equal(sched_queue_outages_ago(&o, REAL0 + 19 * DAY, 3 * DAY), REAL0 + 13 * DAY);
+    assert_int_equal(sched_queue_outages_ago(&o, REAL0 + 19 * DAY, 5 * DAY), REAL0 + DAY);
+    assert_int_equal(sched_queue_outages_ago(&o, REAL0 + 19 * DAY, UINT64_MAX), 0);
 }
 
 static void test_one_wrong_clock_is_outvoted(void **state)
@@ -156,7 +167,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_follows_the_wall_clock), cmocka_unit_test(test_a_week_too_far),
         cmocka_unit_test(test_an_hour_back),           cmocka_unit_test(test_a_new_leader_goes_on),
-        cmocka_unit_test(test_after_all_stood_still),  cmocka_unit_test(test_a_long_outage_that_two_clocks_confirm),
+        cmocka_unit_test(test_after_all_stood_still),  cmocka_unit_test(test_outages_use_up_no_lifetime),
         cmocka_unit_test(test_one_wrong_clock_is_outvoted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
