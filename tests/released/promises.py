@@ -3,6 +3,7 @@
 
 tests/e2e/packaging/test_released.py holds today's programs against the lines of each folder beside this file.
 """
+import json
 import re
 from collections.abc import Iterable, Iterator
 from typing import Any
@@ -10,30 +11,35 @@ from typing import Any
 Json = dict[str, Any]
 
 
-def members(schema: Json, whole: Json | None = None, at: str = "", within: tuple[str, ...] = ()) -> Iterator[str]:
-    """Each member that a JSON Schema names, and the words that it takes."""
+def members(schema: Json, whole: Json | None = None, at: str = "", within: tuple[str, ...] = (), typed: bool = False) -> Iterator[str]:
+    """Each member that a JSON Schema names, and the words that it takes. typed: also its types and its default."""
     whole = whole or schema
+    if typed:
+        types = schema.get("type", [])
+        yield from (f"{at} type {t}" for t in ([types] if isinstance(types, str) else types))
+        if "default" in schema:
+            yield f"{at} default {json.dumps(schema['default'])}"
     name = schema.get("$ref")
     if name:
         if name not in within:
             part: Any = whole
             for step in name.removeprefix("#/").split("/"):
                 part = part[step]
-            yield from members(part, whole, at, (*within, name))
+            yield from members(part, whole, at, (*within, name), typed and not name.endswith("/substitution"))
         return
     yield from (f"{at} = {word}" for word in schema.get("enum", []))
     for key, value in schema.get("properties", {}).items():
         yield f"{at}.{key}"
-        yield from members(value, whole, f"{at}.{key}", within)
+        yield from members(value, whole, f"{at}.{key}", within, typed)
     for key in ("items", "additionalProperties"):
         if isinstance(schema.get(key), dict):
-            yield from members(schema[key], whole, at + "[]", within)
+            yield from members(schema[key], whole, at + "[]", within, typed)
     for choice in (c for key in ("anyOf", "oneOf", "allOf") for c in schema.get(key, [])):
-        yield from members(choice, whole, at, within)
+        yield from members(choice, whole, at, within, typed)
 
 
 def settings(schema: Json) -> set[str]:
-    return {"setting " + m for m in members(schema)}
+    return {"setting " + m for m in members(schema, typed=True)}
 
 
 def options(command: str, text: str) -> set[str]:

@@ -1,8 +1,12 @@
 """What a release has promised: programs written against what it says of itself go on working, and what it stored opens whole.
 
-tests/released/VERSION has promises.txt, a data directory (20 messages, a limit and a suspension set by hand; from 0.2.0 also events and
-suppressed addresses, left by a kill -9), a configuration, a users file and API tokens. messages.json, events.jsonl and release.json are what the
-release itself said about that data."""
+tests/released/VERSION has
+  promises.txt   its interfaces (promises.py)
+  data.tar.xz    a data directory, from 0.2.0 on left by a kill -9; beside it the configuration and the files that it names
+  answers.json   what the release's own commands printed about that data
+  release.json   its commit, the secrets that clients have, and the SHA-256 of each message"""
+import collections
+import contextlib
 import glob
 import hashlib
 import json
@@ -14,136 +18,168 @@ import subprocess
 import sys
 import tarfile
 import time
+from pathlib import Path
 
+import dkim
 import pytest
 import yaml
 
-from harness import tls
+from harness import clock, tls
 from harness.admin import Admin
-from harness.box import ROLES, ROOT, Box
+from harness.box import ROLES, ROOT, merge
 from harness.cli import Cli
-from harness.clock import Clock
+from harness.customers import Customers
 from harness.ports import free_port
-from harness.wait import wait_until
+from harness.receivers import Webhook, file_events, once
+from harness.smtp import mail
+from harness.wait import advance_until
 
 sys.path.insert(0, os.path.join(ROOT, "tests", "released"))
 import promises  # noqa: E402
 
-RELEASES = sorted(os.path.dirname(p) for p in glob.glob(os.path.join(ROOT, "tests", "released", "*", "promises.txt")))
-RELAY = "[127.0.0.1]:20725"  # the next hop of the stored configuration; its limit and the failures in the queue name it
+RELEASES = sorted((Path(p).parent for p in glob.glob(f"{ROOT}/tests/released/*/release.json")),
+                  key=lambda p: [int(n) for n in p.name.split(".")])
+STATS = "stats --since 300d --by tenant"
+# Every other field is compared. as_of() has the two things that change in a known way.
+DEPEND_ON_NOW = {
+    STATS: {"from", "to", "step_s"},  # the period that is asked for
+    "domain list": {"finding", "problem", "revision", "changed_ms"},  # a DNS check is due, and stores what it finds
+}
+# Defaults that 0.2.0 changed. They cannot be what both releases had.
+SUPERSEDED = {'setting .ingress.auth.mechanisms default ["PLAIN", "LOGIN", "SCRAM-SHA-256"]',
+              'setting .ingress.listeners[].line_endings default "reject"'}
 
 
-@pytest.fixture(scope="module", params=RELEASES, ids=os.path.basename)
-def released(request):
-    """Runs today's programs on the data of the release."""
-    b = Box("released")
-    b.release = request.param
-    with tarfile.open(os.path.join(request.param, "data.tar.xz")) as f:
-        f.extractall(b.dir)
-    with open(os.path.join(b.release, "release.json"), encoding="utf-8") as f:
-        b.said = json.load(f)
-    with open(os.path.join(b.release, "postrider.yaml"), encoding="utf-8") as f:
-        theirs = yaml.safe_load(f.read().replace("${env:REL}", b.release))
-    cert, key = tls.make(b.dir)
-    b.people, b.http = free_port(), free_port()
-    # Messages, suspensions and events expire, and the queue's clock skips an outage of more than a day. So the daemons run
-    # six hours after the data was stored.
-    with open(os.path.join(b.release, "messages.json"), encoding="utf-8") as f:
-        stored_at = max(m["arrival_ms"] for m in json.load(f).values()) / 1000
-    clock = Clock(b.dir)
-    clock.ahead((stored_at + 6 * 3600 - time.time()) / 86400)
-    b.start([], config={
-        **{section: theirs[section] for section in ("events", "suppression", "feedback") if section in theirs},
-        "hostname": "mail.example.org",
-        "ingress": {
-            "listeners": [{"name": "in", "address": f"127.0.0.1:{b.listen_port}"},
-                          {"name": "people", "address": f"127.0.0.1:{b.people}", "kind": "submission", "tls": {"certificate": cert, "key": key}}],
-            "http": {"address": f"127.0.0.1:{b.http}", "tokens": os.path.join(request.param, "tokens")},
-            "auth": {"users": os.path.join(request.param, "users")}},
-        "queue": {"shards": 2, "lifetime": "100d", "bounce_lifetime": "100d", "delay_warning": "0", "retry": ["30d"],
-                  "memtable": "8MiB", "snapshot": "1MiB", "trailing": "1MiB"},
-        "routes": [{"domain": "*", "via": RELAY}]})
-    for process in b.processes.values():
-        clock.start(process)
-    b.wait_ready()
-    yield b
-    b.close()
+def unpack(box, release, days):
+    """Puts the release's files into the box, and the clock so many days after its last message. Only addresses are changed."""
+    def read(name):
+        return (release / name).read_text().replace("${env:REL}", box.dir)
+
+    box.release, box.answers = json.loads(read("release.json")), json.loads(read("answers.json"))
+    with tarfile.open(release / "data.tar.xz") as f:
+        f.extractall(box.dir)
+    for name in {"users", "tokens", "secret"} & set(os.listdir(release)):
+        os.chmod(shutil.copy(release / name, box.dir), 0o640)
+    for made, name in zip(tls.make(box.dir), ("cert.pem", "key.pem")):
+        os.rename(made, os.path.join(box.dir, name))
+    config = yaml.safe_load(read("postrider.yaml"))
+    box.people, http = free_port(), free_port()
+    for listener, port in zip([*config["ingress"]["listeners"], config["ingress"]["http"]], (box.listen_port, box.people, http)):
+        listener["address"] = f"127.0.0.1:{port}"
+    for route in config["routes"]:
+        route["via"] = f"[{box.sink.host}]:{box.sink.port}"
+    box.http = Admin(f"127.0.0.1:{http}")
+    box.overrides = merge(config, {"customers": {"webhooks": {"allowed_networks": ["127.0.0.1/32"]}}})
+    clock.set(max(m["arrival_ms"] for m in box.answers["queue list"]) / 1000 + days * clock.DAY)
 
 
-def stored(b):
-    """The fields of each message that neither time nor attempts change."""
-    out = {}
-    for m in b.messages():
-        status, content, _ = b.api.request("GET", f"/api/v1/messages/{m['id']}/content")
-        assert status == 200
-        out[m["id"]] = {"sender": m["sender"], "size": m["size"], "arrival_ms": m["arrival_ms"], "expiry_ms": m["expiry_ms"],
-                        "held": m["state"] == "held", "to": [r["address"] for r in m["recipients"]],
-                        "sha256": hashlib.sha256(content).hexdigest(), **{k: m.get(k) for k in ("class", "tenant", "campaign")}}
-    return out
+def as_of(now_ms, items):
+    """Suspensions and limits end, and deferred mail becomes due."""
+    return [{**x, "state": "ready"} if x.get("state") == "scheduled" and x["due_ms"] <= now_ms else x
+            for x in items if x.get("until_ms") is None or x["until_ms"] > now_ms]
 
 
-def test_queue_opens_whole(released):
-    with open(os.path.join(released.release, "messages.json"), encoding="utf-8") as f:
-        then, now = json.load(f), stored(released)
-    for id_ in then.keys() & now.keys():  # an outage of days does not count towards a message's lifetime
-        assert now[id_].pop("expiry_ms") >= then[id_].pop("expiry_ms")
-        now[id_] = {field: now[id_][field] for field in then[id_]}
-    assert now == then
+def differences(then, now, free, at):
+    """Later versions may add fields."""
+    if isinstance(then, dict) and isinstance(now, dict):
+        yield from (f"{at}.{key} is gone" for key in then.keys() - now.keys())
+        for key in then.keys() & now.keys() - free:
+            yield from differences(then[key], now[key], free, f"{at}.{key}")
+    elif isinstance(then, list) and isinstance(now, list) and len(then) == len(now):
+        for i, pair in enumerate(zip(then, now)):
+            yield from differences(*pair, free, f"{at}[{i}]")
+    elif then != now or type(then) is not type(now):
+        yield f"{at} was {then!r}, is {now!r}"
 
 
-@pytest.mark.parametrize("released", [r for r in RELEASES if os.path.exists(f"{r}/events.jsonl")], ids=os.path.basename, indirect=True)
-def test_events_and_suppressions_open_whole(released):
-    cli = Cli(released)
-    with open(os.path.join(released.release, "events.jsonl"), encoding="utf-8") as f:
-        then = [json.loads(line) for line in f]
-    now = {(e["shard"], e["number"]): e for e in cli.lines("events", "list", "--limit", "1000")}
-    assert len(then) > 90 and [e for e in then if not e.items() <= now[e["shard"], e["number"]].items()] == []
-    assert cli.json("suppress", "list") == released.said["suppressed"]
-    released.processes["scheduler"].log.wait("suppression_moved", shard="1")
-    assert cli.json("suppress", "list") == released.said["suppressed"]
-    assert cli.json("audit", "balance")["tenants"] == released.said["balance"]
+def check_answers(box):
+    cli, wrong = Cli(box), []
+    for command, then in box.answers.items():
+        wanted, ask = (as_of(time.time() * 1000, then), cli.lines) if isinstance(then, list) else (then, cli.json)
+        wrong += differences(wanted, ask(*command.split()), DEPEND_ON_NOW.get(command, set()), command)
+    assert not wrong, "\n".join(wrong)
 
 
-def test_configuration_is_good(released):
-    """The release's own file, with what it names beside it."""
-    folder = os.path.join(released.dir, "configuration")
-    os.makedirs(folder)
-    for name in {"postrider.yaml", "users", "tokens", "secret"} & set(os.listdir(released.release)):
-        shutil.copy(os.path.join(released.release, name), folder)
-        os.chmod(os.path.join(folder, name), 0o640)
-    cert, key = tls.make(folder)
-    os.rename(cert, os.path.join(folder, "cert.pem"))
-    os.rename(key, os.path.join(folder, "key.pem"))
-    r = Cli(released).run("-c", os.path.join(folder, "postrider.yaml"), "config", "check", config=False, env={"REL": folder})
-    assert r.returncode == 0, r.stdout + r.stderr
-
-
-def test_acts_of_operators_hold(released):
-    cli = Cli(released)
-    limit, = cli.json("overrides")
-    assert (limit["destination"], limit["limits"]) == (RELAY, released.said["limits"])
-    stop, = cli.json("suspensions")
-    assert (stop["scope"], stop["tenant"], stop["reason"]) == ("tenant", released.said["suspended"], "unpaid")
-
-
-def test_logins_and_tokens_hold(released):
-    with smtplib.SMTP("127.0.0.1", released.people) as c:
+@contextlib.contextmanager
+def logged_in(box, user, password):
+    with smtplib.SMTP("127.0.0.1", box.people, "client.example") as c:
         c.starttls()
-        assert c.login("ann@shop.example", "open sesame")[0] == 235
-    token = released.said["token"]
-    assert post(released, token) == 422 and post(released, token[:-1]) == 401
+        c.login(user, password)
+        yield c
 
 
-def post(b, token):
-    """Status of an empty POST: a client with permission gets an error about the missing content."""
-    return Admin(f"127.0.0.1:{b.http}").request("POST", "/api/v1/messages", "{}", {"Authorization": "Bearer " + token,
-                                                                                  "Content-Type": "application/json"})[0]
+def inject(box, token, sender, to):
+    body = json.dumps({"from": sender, "to": [to], "subject": "s", "text": "t"})
+    return box.http.request("POST", "/api/v1/messages", body, {"Authorization": "Bearer " + token, "Content-Type": "application/json"})[0]
 
 
-def openapi(b):
-    status, text, _ = Admin(f"127.0.0.1:{b.http}").request("GET", "/api/v1/openapi.json")
-    assert status == 200
-    return json.loads(text)
+def check_delivery(box):
+    """Each recipient gets the stored content, once."""
+    cli, messages = Cli(box), box.answers["queue list"]
+    contents = {m["id"]: box.api.request("GET", f"/api/v1/messages/{m['id']}/content")[1] for m in messages}
+    assert {id_: hashlib.sha256(content).hexdigest() for id_, content in contents.items()} == box.release["contents"]
+    if held := [m["id"] for m in messages if m["state"] == "held"]:
+        cli.ok("msg", "release", *held)
+    for stop in cli.json("suspensions"):
+        cli.ok("tenant", "resume", stop["tenant"])
+    cli.ok("msg", "retry", "--all", "--yes")
+    box.processes["deliverer"].start()
+    advance_until(lambda: not box.messages(), 120, box.messages)
+    wanted = [(r["address"], contents[m["id"]]) for m in messages for r in m["recipients"]]
+    assert collections.Counter((to, t.content) for t in box.sink.all() for to in t.rcpts) == collections.Counter(wanted)
+
+
+def check_logins(box):
+    with logged_in(box, "ann@shop.example", "open sesame") as c:
+        c.sendmail("ann@shop.example", "login@one.example", mail(sender="ann@shop.example"))
+    box.sink.one("login@one.example")
+    assert inject(box, box.release["token"][:-1], "ann@shop.example", "token@one.example") == 401
+    assert inject(box, box.release["token"], "ann@shop.example", "token@one.example") == 200
+    box.sink.one("token@one.example")
+
+
+def check_events(box):
+    """The file consumer continues where it was, and a suppressed address gets no mail."""
+    with box.smtp() as c:
+        c.envelope("ann@shop.example", "other@one.example")
+        assert c.cmd(f"RCPT TO:<{box.answers['suppress list'][0]['address']}>") == 550
+    box.queue_empty()
+    events = once(Cli(box).lines("events", "list", "--limit", "1000"))
+    advance_until(lambda: once(file_events(box.dir + "/data/events", "archive")).keys() >= events.keys(), 60)
+
+
+def check_tenant(box):
+    """Its credential sends, the key that it has published signs, its webhook is told, and the statistics add to what they had."""
+    api, secret, (domain,) = Customers(box), box.release["credential"], box.answers["domain list"]
+    api.verified_domain("blog", domain["name"])
+    published = {r["name"].encode() + b".": r["value"].encode() for r in domain["records"]}
+    with contextlib.closing(Webhook()) as hook:
+        api.change("webhooks", "blog/default", url=hook.url, paused=False)
+        assert inject(box, secret, "a@blog.example", "reader@one.example") == 200
+        assert dkim.verify(box.sink.one("reader@one.example").content, dnsfunc=lambda name, timeout: published[name])
+        post, = advance_until(lambda: [p for p in hook.posts if any(e["event"] == "delivered" for e in p.events)][:1], 60)
+        assert post.headers["webhook-signature"].startswith("v1,")
+    delivered = box.answers[STATS]["total"]["delivered"] + sum(len(t.rcpts) for t in box.sink.all())
+    advance_until(lambda: Cli(box).json(*STATS.split())["total"]["delivered"] == delivered, 60, poll=2)
+
+
+@pytest.mark.parametrize("days", [1, 31])
+@pytest.mark.parametrize("release", RELEASES, ids=os.path.basename)
+def test_data_opens_whole_and_works(box, release, days):
+    unpack(box, release, days)
+    Cli(box).ok("-c", str(release / "postrider.yaml"), "config", "check", config=False, env={"REL": box.dir})
+    box.start(["scheduler", "ingress"])  # without a deliverer, no attempt changes the data
+    check_answers(box)
+    if release.name == "0.2.0":
+        advance_until(lambda: box.log("scheduler").events("suppression_moved", shard="1"), 60)
+        check_answers(box)
+    check_delivery(box)
+    check_logins(box)
+    if "suppress list" in box.answers:
+        check_events(box)
+    if "credential" in box.release:
+        check_tenant(box)
+    assert not box.log("scheduler").events("clock_was_set")
 
 
 def commands(cli):
@@ -153,30 +189,17 @@ def commands(cli):
         yield re.sub(r" (?:\[|-|[A-Z]).*", "", line)
 
 
-def test_interfaces_stay(released):
-    cli = Cli(released)
+def test_interfaces_stay(box):
+    unpack(box, RELEASES[-1], 1)
+    box.start()
+    box.submit()
+    advance_until(lambda: b"\npostrider_provider_deferral_ratio{" in box.api.request("GET", "/metrics")[1], 180, "recent traffic", poll=2)
+    cli = Cli(box)
     events = subprocess.run([sys.executable, os.path.join(ROOT, "docs", "tools", "log_events.py"), "--json"], capture_output=True, text=True, check=True)
-    parts = [promises.settings(json.loads(cli.ok("config", "schema", config=False))),
-             promises.routes(released.api.get("/api/v1/openapi.json")), promises.routes(openapi(released)),
-             promises.events(json.loads(events.stdout))]
-    parts += [promises.metrics(role, released.admin(role).request("GET", "/metrics")[1].decode()) for role in ROLES]
+    parts = [promises.settings(json.loads(cli.ok("config", "schema", config=False))), promises.events(json.loads(events.stdout))]
+    parts += [promises.routes(api.get("/api/v1/openapi.json")) for api in (box.api, box.http)]
+    parts += [promises.metrics(role, box.admin(role).request("GET", "/metrics")[1].decode()) for role in ROLES]
     parts += [promises.options(c, cli.ok(*c.split(), "--help", config=False)) for c in sorted(set(commands(cli)))]
-    with open(os.path.join(released.release, "promises.txt"), encoding="utf-8") as f:
-        gone = set(f.read().splitlines()) - set().union(*parts)
-    assert not gone, "\n".join(sorted(gone))
-
-
-def test_stored_mail_is_delivered(released):
-    """Runs last, because it empties the queue: all mail arrives when its next hop works again."""
-    wanted = [to for m in stored(released).values() for to in m["to"]]
-    host = released.new_sink(host="127.0.0.1", port=free_port())
-    released.write_config({"routes": [{"domain": "*", "via": f"[127.0.0.1]:{host.port}"}]})
-    cli = Cli(released)
-    cli.ok("config", "apply")
-    held = [m["id"] for m in released.messages() if m["state"] == "held"]
-    if held:
-        cli.ok("msg", "release", *held)
-    cli.ok("tenant", "resume", released.said["suspended"])
-    cli.run("msg", "retry", "--all", "--yes")
-    wait_until(lambda: sorted(r for t in host.transactions for r in t.rcpts) == sorted(wanted), 60, lambda: f"{len(host.transactions)} came")
-    released.queue_empty()
+    kept = SUPERSEDED.union(*parts)
+    gone = [f"{r.name}: {line}" for r in RELEASES for line in (r / "promises.txt").read_text().splitlines() if line not in kept]
+    assert not gone, "\n".join(gone)
