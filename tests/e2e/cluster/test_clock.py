@@ -9,7 +9,7 @@ from harness.box import Box
 from harness.cli import Cli
 from harness.clock import Clock
 from harness.cluster import Cluster
-from harness.wait import advance_until, stays, wait_until
+from harness.wait import stays, wait_until
 
 CONFIG = {"queue": {"shards": 1}, "events": {"enabled": True}, "log": {"level": "info"}}
 
@@ -65,7 +65,7 @@ def test_time_without_power(kind):
         box.start()
         facts = record(box)
         for attempts, hours in enumerate((57, 31 * 24), 1):
-            advance_until(lambda: [m for m in box.messages() if (m["state"], m["attempts"]) == ("scheduled", attempts)], 120)
+            wait_until(lambda: [m for m in box.messages() if (m["state"], m["attempts"]) == ("scheduled", attempts)], 120)
             switch_off(box, hours)
             stays(lambda: not wrong_clock(box.api), 2)
             assert recorded(box) == facts
@@ -77,9 +77,9 @@ def test_time_without_power(kind):
         if kind is Cluster:  # a leader that takes over has no quarter of an hour of grace, only the stored outages
             box.wait_spread()
             assert box.nodes[box.wait_leaders()[0]].stop() == 0
-            m, = advance_until(lambda: [m for m in box.messages() if m["state"] == "scheduled"], 120)
+            m, = wait_until(lambda: [m for m in box.messages() if m["state"] == "scheduled"], 120)
             box.admin(box.wait_leaders()[0]).post("/api/v1/actions", {"action": "retry", "all": True})
-            advance_until(lambda: [x for x in box.messages() if x["state"] == "scheduled" and x["attempts"] > m["attempts"]], 120)
+            wait_until(lambda: [x for x in box.messages() if x["state"] == "scheduled" and x["attempts"] > m["attempts"]], 120)
 
 
 def test_a_wrong_clock_changes_no_recorded_time(box):
@@ -89,7 +89,7 @@ def test_a_wrong_clock_changes_no_recorded_time(box):
     box.start(["ingress"])
     facts = record(box)
     clock.ahead(8)
-    advance_until(lambda: wrong_clock(box.api))
+    wait_until(lambda: wrong_clock(box.api))
     assert recorded(box) == facts
 
 

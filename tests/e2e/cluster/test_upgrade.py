@@ -21,7 +21,7 @@ from harness.faults import Trial
 from harness.ports import free_port
 from harness.sink import Slow
 from harness.smtp import mail
-from harness.wait import advance_until, wait_until
+from harness.wait import wait_until
 
 OLD = os.environ.get("POSTRIDER_OLD_BIN")
 PACKING = 13  # the feature level
@@ -145,7 +145,7 @@ def test_limits_hold_during_an_upgrade(cluster):
         with c.smtp() as client:
             for i, tenant in enumerate(["shop"] * 18 + ["daily"] * 6):
                 client.message(f"{tenant}@src.example", f"u{step}-{i}@dest.example", f"X-Tenant: {tenant}\r\n\r\nx\r\n".encode())
-        advance_until(lambda: len(of("shop")) >= 18 * step, 60, lambda: f"mail moves after {name}: {len(of('shop'))}")
+        wait_until(lambda: len(of("shop")) >= 18 * step, 60, lambda: f"mail moves after {name}: {len(of('shop'))}")
     assert max(sum(o.started <= t.started < o.ended for o in of("shop")) for t in of("shop")) <= 2
     assert 0 < len(of("daily")) <= 5
     assert 0 < sum(t.session.peer[0] == new_address for t in c.sink.all()) <= 8
@@ -172,7 +172,7 @@ def test_the_suppression_list_holds_during_an_upgrade(cluster):
         token = re.search(rb"List-Unsubscribe:\s*<https://u\.example/([^>]+)>", c.sink.one(left).header)[1].decode()
         wait_until(lambda: urllib.request.urlopen(f"http://127.0.0.1:{web}/{token}", b"List-Unsubscribe=One-Click").status == 200, 60)
         stopped.update((gone, manual, left))
-        advance_until(is_listed, 60, "all nodes list the same")
+        wait_until(is_listed, 60, "all nodes list the same")
         before = len(c.sink.all())
         for _ in range(6):
             c.submit(sorted(a for a in stopped if not a.startswith("gone")))
@@ -184,7 +184,7 @@ def test_the_suppression_list_holds_during_an_upgrade(cluster):
         change(c, name)
         change_and_check(step)
     if not old_has("customers"):
-        advance_until(lambda: {e["shard"] for n in c.nodes for e in c.log(n).events("suppression_moved")} == {"1", "2"}, 60, "the copies go")
+        wait_until(lambda: {e["shard"] for n in c.nodes for e in c.log(n).events("suppression_moved")} == {"1", "2"}, 60, "the copies go")
     assert is_listed()
     c.wait_equal()
 
@@ -213,7 +213,7 @@ def test_mail_of_a_stored_tenant_never_leaves_unsigned(cluster):
     if old_has("customers"):
         assert_signed("early@dest.example")
     else:
-        advance_until(lambda: any(c.log(n).events("problem", subject="older deliverers") for n in c.nodes))
+        wait_until(lambda: any(c.log(n).events("problem", subject="older deliverers") for n in c.nodes))
         c.submit("second@dest.example")
         assert [t.rcpts for t in c.sink.wait(n=2)] == [["first@dest.example"], ["second@dest.example"]]
         change(c, "deliverer")

@@ -32,7 +32,7 @@ from harness.customers import Customers
 from harness.ports import free_port
 from harness.receivers import Webhook, file_events, once
 from harness.smtp import mail
-from harness.wait import advance_until
+from harness.wait import wait_until
 
 sys.path.insert(0, os.path.join(ROOT, "tests", "released"))
 import promises  # noqa: E402
@@ -124,7 +124,7 @@ def check_delivery(box):
         cli.ok("tenant", "resume", stop["tenant"])
     cli.ok("msg", "retry", "--all", "--yes")
     box.processes["deliverer"].start()
-    advance_until(lambda: not box.messages(), 120, box.messages)
+    wait_until(lambda: not box.messages(), 120, box.messages)
     wanted = [(r["address"], contents[m["id"]]) for m in messages for r in m["recipients"]]
     assert collections.Counter((to, t.content) for t in box.sink.all() for to in t.rcpts) == collections.Counter(wanted)
 
@@ -145,7 +145,7 @@ def check_events(box):
         assert c.cmd(f"RCPT TO:<{box.answers['suppress list'][0]['address']}>") == 550
     box.queue_empty()
     events = once(Cli(box).lines("events", "list", "--limit", "1000"))
-    advance_until(lambda: once(file_events(box.dir + "/data/events", "archive")).keys() >= events.keys(), 60)
+    wait_until(lambda: once(file_events(box.dir + "/data/events", "archive")).keys() >= events.keys(), 60)
 
 
 def check_tenant(box):
@@ -157,10 +157,10 @@ def check_tenant(box):
         api.change("webhooks", "blog/default", url=hook.url, paused=False)
         assert inject(box, secret, "a@blog.example", "reader@one.example") == 200
         assert dkim.verify(box.sink.one("reader@one.example").content, dnsfunc=lambda name, timeout: published[name])
-        post, = advance_until(lambda: [p for p in hook.posts if any(e["event"] == "delivered" for e in p.events)][:1], 60)
+        post, = wait_until(lambda: [p for p in hook.posts if any(e["event"] == "delivered" for e in p.events)][:1], 60)
         assert post.headers["webhook-signature"].startswith("v1,")
     delivered = box.answers[STATS]["total"]["delivered"] + sum(len(t.rcpts) for t in box.sink.all())
-    advance_until(lambda: Cli(box).json(*STATS.split())["total"]["delivered"] == delivered, 60, poll=2)
+    wait_until(lambda: Cli(box).json(*STATS.split())["total"]["delivered"] == delivered, 60, poll=2)
 
 
 @pytest.mark.parametrize("days", [1, 31])
@@ -171,7 +171,7 @@ def test_data_opens_whole_and_works(box, release, days):
     box.start(["scheduler", "ingress"])  # without a deliverer, no attempt changes the data
     check_answers(box)
     if release.name == "0.2.0":
-        advance_until(lambda: box.log("scheduler").events("suppression_moved", shard="1"), 60)
+        wait_until(lambda: box.log("scheduler").events("suppression_moved", shard="1"), 60)
         check_answers(box)
     check_delivery(box)
     check_logins(box)
@@ -193,7 +193,7 @@ def test_interfaces_stay(box):
     unpack(box, RELEASES[-1], 1)
     box.start()
     box.submit()
-    advance_until(lambda: b"\npostrider_provider_deferral_ratio{" in box.api.request("GET", "/metrics")[1], 180, "recent traffic", poll=2)
+    wait_until(lambda: b"\npostrider_provider_deferral_ratio{" in box.api.request("GET", "/metrics")[1], 180, "recent traffic", poll=2)
     cli = Cli(box)
     events = subprocess.run([sys.executable, os.path.join(ROOT, "docs", "tools", "log_events.py"), "--json"], capture_output=True, text=True, check=True)
     parts = [promises.settings(json.loads(cli.ok("config", "schema", config=False))), promises.events(json.loads(events.stdout))]
