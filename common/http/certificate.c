@@ -7,6 +7,10 @@
 #include <stdatomic.h>
 
 #include "common/base/alloc.h"
+#include "common/sys/file.h"
+
+enum { PEM_BYTES_MAX = 1 << 20 };
+enum { CHAIN, KEY, FILES };
 
 struct key_pair {
     gnutls_certificate_credentials_t credentials;
@@ -14,13 +18,17 @@ struct key_pair {
 };
 
 struct pr_http_certificate {
+    char *files[FILES];
+    int64_t not_after_s;
     pthread_mutex_t lock;
     struct key_pair *current;
 };
 
-struct pr_http_certificate *pr_http_certificate_new(void)
+struct pr_http_certificate *pr_http_certificate_new(const char *chain, const char *key)
 {
     struct pr_http_certificate *c = pr_new(struct pr_http_certificate);
+    c->files[CHAIN] = pr_strdup(chain == NULL ? "" : chain);
+    c->files[KEY] = pr_strdup(key == NULL ? "" : key);
     pthread_mutex_init(&c->lock, NULL);
     return c;
 }
@@ -40,6 +48,8 @@ void pr_http_certificate_free(struct pr_http_certificate *c)
         return;
     pr_http_certificate_release(c->current);
     pthread_mutex_destroy(&c->lock);
+    pr_free(c->files[CHAIN]);
+    pr_free(c->files[KEY]);
     pr_free(c);
 }
 
@@ -65,23 +75,18 @@ static int import_pair(gnutls_certificate_credentials_t to, struct pr_slice chai
     return rc;
 }
 
-int pr_http_certificate_set(struct pr_http_certificate *c, struct pr_slice chain, struct pr_slice key,
-                            int64_t *ret_not_after_s, const char **reterr_why)
+static const char *use_pair(struct pr_http_certificate *c, struct pr_slice chain, struct pr_slice key)
 {
     gnutls_certificate_credentials_t credentials = NULL;
-    *reterr_why = "the file is empty";
-    if (chain.len == 0 || key.len == 0)
-        return PR_EPARSE;
     int rc = gnutls_certificate_allocate_credentials(&credentials);
     if (rc >= 0)
         rc = import_pair(credentials, chain, key);
     if (rc < 0) {
-        *reterr_why = gnutls_strerror(rc);
         if (credentials != NULL)
             gnutls_certificate_free_credentials(credentials);
-        return PR_EPARSE;
+        return gnutls_strerror(rc);
     }
-    *ret_not_after_s = not_after_of(credentials);
+    c->not_after_s = not_after_of(credentials);
     struct key_pair *p = pr_new(struct key_pair);
     p->credentials = credentials;
     atomic_init(&p->refs, 1);
@@ -90,8 +95,30 @@ int pr_http_certificate_set(struct pr_http_certificate *c, struct pr_slice chain
     c->current = p;
     pthread_mutex_unlock(&c->lock);
     pr_http_certificate_release(old);
-    return 0;
+    return NULL;
 }
+
+const char *pr_http_certificate_load(struct pr_http_certificate *c, const char **reterr_file)
+{
+    struct pr_buf texts[FILES] = {{0}};
+    const char *why = NULL;
+    for (size_t i = 0; i < FILES && why == NULL; i++) {
+        struct pr_text_fault fault;
+        *reterr_file = c->files[i];
+        int err = pr_file_read_text(c->files[i], PEM_BYTES_MAX, &texts[i], &fault);
+        if (err != 0)
+            why = strerrordesc_np(err);
+        else if (strstr(pr_buf_cstr(&texts[i]), "-----BEGIN ") == NULL)
+            why = "not a PEM file";
+    }
+    if (why == NULL)
+        why = use_pair(c, pr_buf_slice(&texts[CHAIN]), pr_buf_slice(&texts[KEY]));
+    pr_buf_fini(&texts[CHAIN]);
+    pr_buf_wipe(&texts[KEY]);
+    return why;
+}
+
+int64_t pr_http_certificate_not_after(const struct pr_http_certificate *c) { return c == NULL ? 0 : c->not_after_s; }
 
 static int offer_none(gnutls_session_t session, const gnutls_datum_t *authorities, int n_authorities,
                       const gnutls_pk_algorithm_t *algorithms, int n_algorithms, gnutls_pcert_st **ret_chain,
@@ -108,11 +135,12 @@ static int offer_none(gnutls_session_t session, const gnutls_datum_t *authoritie
     return -1;
 }
 
-void pr_http_certificate_option(struct MHD_OptionItem *ret)
+void pr_http_certificate_options(struct MHD_OptionItem *ret)
 {
     gnutls_certificate_retrieve_function2 *function = offer_none;
     *ret = (struct MHD_OptionItem){.option = MHD_OPTION_HTTPS_CERT_CALLBACK};
     memcpy((void *)&ret->ptr_value, (const void *)&function, sizeof ret->ptr_value);
+    ret[1] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)"NORMAL:-VERS-TLS1.0:-VERS-TLS1.1"};
 }
 
 void *pr_http_certificate_lend(struct pr_http_certificate *c, struct MHD_Connection *connection)

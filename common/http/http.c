@@ -10,54 +10,16 @@
 #include <arpa/inet.h>
 #include <microhttpd.h>
 #include <netinet/in.h>
-#include <pthread.h>
-#include <signal.h>
 #include <stdio.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/base/assert.h"
-#include "common/http/certificate.h"
-#include "common/http/listen.h"
 #include "common/http/route.h"
+#include "common/http/server.h"
 #include "common/http/streams.h"
 #include "common/http/workers.h"
 
-enum {
-    BODY_MAX = 1024 * 1024,
-    MEMORY_PER_CONNECTION = 32 * 1024, /* half of it is for reading, so a header may have 16 KiB */
-    CONNECTIONS_MAX = 256,
-    TIMEOUT_S = 30,
-    THREADS_DEFAULT = 2,
-};
-
-struct pr_http {
-    struct MHD_Daemon *daemon;
-    struct pr_http *beside; /* a second server, for the unix socket; or NULL */
-    const struct pr_http_route *routes;
-    size_t n_routes;
-    void *data;
-    bool (*guard)(void *data, const struct pr_http_request *req, const struct pr_http_route *route,
-                  struct pr_http_response *out);
-    void (*finish)(void *data, const struct pr_http_route *route, struct pr_http_response *out);
-    unsigned (*begin)(void *data);
-    void (*end)(void *data, unsigned ticket);
-    struct pr_http_certificate *renewable;
-    struct http_streams *streams;
-    struct http_workers *workers; /* NULL: handlers run on the library's threads */
-    bool (*waits)(const struct pr_http_route *route);
-    char *unix_path;
-    uint16_t port;
-    size_t body_max;
-    const char *body_hint;
-    void (*read)(void *data, const struct pr_http_request *req, struct pr_http_reader *ret);
-    bool (*admit)(void *data, const struct pr_http_request *req);
-    enum pr_http_door (*enter)(void *data, const struct in6_addr *client);
-    void (*leave)(void *data, const struct in6_addr *client);
-    bool (*take_memory)(void *data, size_t bytes);
-    void (*give_memory)(void *data, size_t bytes);
-};
+enum { PROGRESS_BYTES = 4096 }; /* a body that only trickles counts as idle */
 
 struct pr_http_request {
     struct http_job job;
@@ -243,6 +205,8 @@ static enum MHD_Result send_response(struct MHD_Connection *connection, struct p
         ok = MHD_add_response_header(m, l->name, l->value);
     if (ok == MHD_YES && out->mark != NULL)
         ok = MHD_add_response_header(m, out->mark, out->mark_value);
+    if (ok == MHD_YES && pr_http_client_gives_way(pr_http_client_of(connection)))
+        ok = MHD_add_response_header(m, MHD_HTTP_HEADER_CONNECTION, "close");
     if (ok == MHD_YES)
         ok = MHD_queue_response(connection, out->status == 0 ? 200 : out->status, m);
     MHD_destroy_response(m);
@@ -284,7 +248,7 @@ static enum MHD_Result refuse_unrouted(const struct pr_http *h, struct pr_http_r
 static enum MHD_Result refuse_body(const struct pr_http *h, struct MHD_Connection *connection)
 {
     struct pr_http_response out = {0};
-    pr_http_error(&out, 413, "too_large", "the body may have at most %zu bytes%s", h->body_max, h->body_hint == NULL ? "" : h->body_hint);
+    pr_http_error(&out, 413, "too_large", "the body may have at most %zu bytes%s", h->o.body_max, h->o.body_hint == NULL ? "" : h->o.body_hint);
     return respond(connection, &out, NULL);
 }
 
@@ -300,16 +264,16 @@ static void answer(struct http_job *job)
     struct pr_http_request *r = pr_container_of(job, struct pr_http_request, job);
     const struct pr_http *h = r->http;
     r->out = (struct pr_http_response){.status = 200};
-    unsigned ticket = h->begin == NULL ? 0 : h->begin(h->data);
+    unsigned ticket = h->o.begin == NULL ? 0 : h->o.begin(h->data);
     if (job->late) {
         pr_http_error(&r->out, 503, "stopping", "this process is stopping");
-    } else if (h->guard == NULL || h->guard(h->data, r, r->route, &r->out)) {
+    } else if (h->o.guard == NULL || h->o.guard(h->data, r, r->route, &r->out)) {
         r->route->handler(h->data, r, &r->out);
-        if (h->finish != NULL)
-            h->finish(h->data, r->route, &r->out);
+        if (h->o.finish != NULL)
+            h->o.finish(h->data, r->route, &r->out);
     }
-    if (h->end != NULL)
-        h->end(h->data, ticket);
+    if (h->o.end != NULL)
+        h->o.end(h->data, ticket);
     r->answered = true;
 }
 
@@ -324,7 +288,7 @@ static enum MHD_Result serve(const struct pr_http *h, struct pr_http_request *r)
         pr_http_unescape(tail, &r->tail);
         r->http = h;
         r->job = (struct http_job){.connection = r->connection, .run = answer};
-        bool waits = h->workers != NULL && (h->waits == NULL || h->waits(r->route));
+        bool waits = h->workers != NULL && (h->o.waits == NULL || h->o.waits(r->route));
         if (waits && pr_http_workers_take(h->workers, &r->job))
             return MHD_YES;
         r->job.late = waits;
@@ -338,19 +302,20 @@ static enum MHD_Result serve(const struct pr_http *h, struct pr_http_request *r)
 /* --- callbacks of the library --- */
 
 /* Decodes keys and values of the query. */
-static size_t on_unescape(void *cls, struct MHD_Connection *connection, char *text)
+size_t pr_http_on_unescape(void *cls, struct MHD_Connection *connection, char *text)
 {
     (void)cls;
     (void)connection;
     return pr_http_unescape_in_place(text);
 }
 
-static void *on_uri(void *cls, const char *uri, struct MHD_Connection *connection)
+void *pr_http_on_uri(void *cls, const char *uri, struct MHD_Connection *connection)
 {
     (void)cls;
     struct pr_http_request *r = pr_new(struct pr_http_request);
     struct pr_slice rest;
     r->connection = connection;
+    (void)pr_http_client_set(pr_http_client_of(connection), HTTP_CLIENT_IDLE, true);
     pr_buf_str(&r->target, uri);
     pr_buf_add(&r->raw_path, pr_slice_cut(pr_slice_str(uri), '?', &rest));
     return r;
@@ -360,7 +325,7 @@ static bool announces_too_much(const struct pr_http *h, const struct pr_http_req
 {
     const char *length = pr_http_header(r, MHD_HTTP_HEADER_CONTENT_LENGTH);
     uint64_t n;
-    return length != NULL && (pr_parse_u64(pr_slice_str(length), UINT64_MAX, &n) != 0 || n > h->body_max);
+    return length != NULL && (pr_parse_u64(pr_slice_str(length), UINT64_MAX, &n) != 0 || n > h->o.body_max);
 }
 
 /* Keeps a piece of the body. A piece that cannot be kept is read and dropped, so that the client can still receive the
@@ -371,60 +336,64 @@ static bool take_piece(const struct pr_http *h, struct pr_http_request *r, const
         /* The time that the reader takes is not the client's silence. */
         (void)MHD_set_connection_option(r->connection, MHD_CONNECTION_OPTION_TIMEOUT, 0U);
         bool more = r->reader.take(r->reader.data, pr_slice(bytes, n));
-        (void)MHD_set_connection_option(r->connection, MHD_CONNECTION_OPTION_TIMEOUT, (unsigned)TIMEOUT_S);
+        (void)MHD_set_connection_option(r->connection, MHD_CONNECTION_OPTION_TIMEOUT, (unsigned)HTTP_LIBRARY_TIMEOUT_S);
         return more;
     }
     r->seen += n;
-    r->too_large = r->too_large || r->seen > h->body_max;
+    r->too_large = r->too_large || r->seen > h->o.body_max;
     if (r->stranger)
-        return r->seen / 2 <= h->body_max;
-    if (!r->too_large && !r->no_memory && h->take_memory != NULL) {
-        r->no_memory = !h->take_memory(h->data, n);
+        return r->seen / 2 <= h->o.body_max;
+    if (!r->too_large && !r->no_memory && h->o.take_memory != NULL) {
+        r->no_memory = !h->o.take_memory(h->data, n);
         r->held += r->no_memory ? 0 : n;
     }
     if (!r->too_large && !r->no_memory)
         pr_buf_append(&r->body, bytes, n);
-    return r->seen / 2 <= h->body_max;
+    return r->seen / 2 <= h->o.body_max;
 }
 
-static enum MHD_Result on_request(void *cls, struct MHD_Connection *connection, const char *url, const char *method,
-                                  const char *version, const char *upload, size_t *upload_size, void **request)
+static enum MHD_Result take_header(const struct pr_http *h, struct pr_http_request *r, const char *method)
+{
+    r->started = true;
+    r->method = pr_slice_str(method);
+    if (h->o.read != NULL)
+        h->o.read(h->data, r, &r->reader);
+    r->stranger = h->o.admit != NULL && !h->o.admit(h->data, r);
+    return r->reader.take == NULL && announces_too_much(h, r) ? refuse_body(h, r->connection) : MHD_YES;
+}
+
+enum MHD_Result pr_http_on_request(void *cls, struct MHD_Connection *connection, const char *url, const char *method,
+                                   const char *version, const char *upload, size_t *upload_size, void **request)
 {
     (void)url;
     (void)version;
     struct pr_http *h = cls;
     struct pr_http_request *r = *request;
-    if (!r->started) {
-        r->started = true;
-        r->method = pr_slice_str(method);
-        if (h->read != NULL)
-            h->read(h->data, r, &r->reader);
-        r->stranger = h->admit != NULL && !h->admit(h->data, r);
-        return r->reader.take == NULL && announces_too_much(h, r) ? refuse_body(h, connection) : MHD_YES;
-    }
-    if (*upload_size > 0) {
-        bool ends = take_piece(h, r, upload, *upload_size);
-        *upload_size = 0;
-        return ends ? MHD_YES : MHD_NO;
-    }
-    if (r->too_large)
-        return refuse_body(h, connection);
-    return r->no_memory ? refuse_memory(connection) : serve(h, r);
+    struct http_client *client = pr_http_client_of(connection);
+    if (!pr_http_client_set(client, HTTP_CLIENT_SERVED, false))
+        return MHD_NO;
+    if (r->started && *upload_size == 0)
+        return r->too_large ? refuse_body(h, connection) : r->no_memory ? refuse_memory(connection) : serve(h, r);
+    bool progress = !r->started || r->seen % PROGRESS_BYTES + *upload_size >= PROGRESS_BYTES;
+    bool more = r->started ? take_piece(h, r, upload, *upload_size) : take_header(h, r, method) == MHD_YES;
+    *upload_size = 0;
+    (void)pr_http_client_set(client, r->reader.take != NULL && !r->stranger ? HTTP_CLIENT_STREAMING : HTTP_CLIENT_IDLE, progress);
+    return more ? MHD_YES : MHD_NO;
 }
 
-static void on_completed(void *cls, struct MHD_Connection *connection, void **request,
-                         enum MHD_RequestTerminationCode code)
+void pr_http_on_completed(void *cls, struct MHD_Connection *connection, void **request,
+                          enum MHD_RequestTerminationCode code)
 {
     const struct pr_http *h = cls;
-    (void)connection;
     (void)code;
+    (void)pr_http_client_set(pr_http_client_of(connection), HTTP_CLIENT_IDLE, true);
     struct pr_http_request *r = *request;
     if (r == NULL)
         return;
     if (r->reader.free != NULL)
         r->reader.free(r->reader.data);
     if (r->held > 0)
-        h->give_memory(h->data, r->held);
+        h->o.give_memory(h->data, r->held);
     pr_buf_fini(&r->target);
     pr_buf_fini(&r->raw_path);
     pr_buf_fini(&r->path);
@@ -437,191 +406,4 @@ static void on_completed(void *cls, struct MHD_Connection *connection, void **re
         r->out.stream.free(r->out.stream.data);
     pr_free(r);
     *request = NULL;
-}
-
-static bool client_address(struct MHD_Connection *connection, struct in6_addr *ret)
-{
-    const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
-    const struct sockaddr *a = info == NULL ? NULL : info->client_addr;
-    if (a == NULL || (a->sa_family != AF_INET && a->sa_family != AF_INET6))
-        return false;
-    *ret = (struct in6_addr){.s6_addr = {[10] = 0xff, [11] = 0xff}};
-    if (a->sa_family == AF_INET6)
-        *ret = ((const struct sockaddr_in6 *)(const void *)a)->sin6_addr;
-    else
-        memcpy(&ret->s6_addr[12], &((const struct sockaddr_in *)(const void *)a)->sin_addr, 4);
-    return true;
-}
-
-/* A connection has begun or ended. If it is not admitted, only its socket is shut down here; the library then closes it
- * when it reads the end of input. */
-static void on_connection(void *cls, struct MHD_Connection *connection, void **counted, enum MHD_ConnectionNotificationCode what)
-{
-    const struct pr_http *h = cls;
-    struct in6_addr client;
-    if (h->renewable != NULL && what == MHD_CONNECTION_NOTIFY_CLOSED)
-        pr_http_certificate_release(*counted);
-    else if (h->renewable != NULL)
-        *counted = pr_http_certificate_lend(h->renewable, connection);
-    if (h->enter == NULL || !client_address(connection, &client))
-        return;
-    if (what == MHD_CONNECTION_NOTIFY_CLOSED) {
-        if (*counted != NULL)
-            h->leave(h->data, &client);
-        return;
-    }
-    enum pr_http_door door = h->enter(h->data, &client);
-    const union MHD_ConnectionInfo *fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD);
-    *counted = door == PR_HTTP_COUNTED ? connection : NULL;
-    if (door == PR_HTTP_SHUT && fd != NULL)
-        (void)shutdown(fd->connect_fd, SHUT_RDWR);
-}
-
-/* Library code does not log; clients see errors of their requests in the replies. */
-static void PR_PRINTF(2, 0) on_log(void *cls, const char *fmt, va_list ap)
-{
-    (void)cls;
-    (void)fmt;
-    (void)ap;
-}
-
-/* --- life --- */
-
-static int http_fail(const struct pr_http_options *o, const char *why, char **reterr_text)
-{
-    struct pr_buf b;
-    pr_buf_init(&b);
-    if (o->unix_path != NULL)
-        pr_buf_printf(&b, "cannot serve HTTP on unix:%s: %s", o->unix_path, why);
-    else
-        pr_buf_printf(&b, "cannot serve HTTP on %s port %u: %s", o->host == NULL ? "*" : o->host, o->port, why);
-    *reterr_text = pr_buf_steal(&b, NULL);
-    return PR_EIO;
-}
-
-bool pr_http_has_tls(void)
-{
-    return MHD_is_feature_supported(MHD_FEATURE_TLS) == MHD_YES;
-}
-
-static struct MHD_Daemon *start_daemon(struct pr_http *h, int fd, const struct pr_http_options *o)
-{
-    enum { STACK = 512 * 1024 };
-    unsigned flags = o->thread_per_connection ? MHD_USE_THREAD_PER_CONNECTION | MHD_USE_INTERNAL_POLLING_THREAD
-                                              : MHD_USE_AUTO_INTERNAL_THREAD | MHD_ALLOW_SUSPEND_RESUME;
-    struct MHD_OptionItem more[5] = {{MHD_OPTION_END, 0, NULL}};
-    size_t n = 0;
-    /* The library requires at least two threads in a pool. */
-    if (o->thread_per_connection)
-        more[n++] = (struct MHD_OptionItem){MHD_OPTION_THREAD_STACK_SIZE, STACK, NULL};
-    else
-        more[n++] = (struct MHD_OptionItem){MHD_OPTION_THREAD_POOL_SIZE, (intptr_t)PR_MAX(o->threads, (unsigned)THREADS_DEFAULT), NULL};
-    if (o->certificate != NULL) {
-        flags |= MHD_USE_TLS;
-        more[n++] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_CERT, 0, (void *)(uintptr_t)o->certificate};
-        more[n++] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_MEM_KEY, 0, (void *)(uintptr_t)o->key};
-    }
-    if (o->renewable != NULL) {
-        pr_assert(o->certificate == NULL && o->enter == NULL && o->socket == NULL);
-        flags |= MHD_USE_TLS;
-        pr_http_certificate_option(&more[n++]);
-        more[n++] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)(uintptr_t) "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1"};
-    }
-    /* One client that opens many idle connections must not lock out the probes. */
-    if (o->unix_path == NULL && o->enter == NULL)
-        more[n++] = (struct MHD_OptionItem){MHD_OPTION_PER_IP_CONNECTION_LIMIT, CONNECTIONS_MAX / 2, NULL};
-    more[n] = (struct MHD_OptionItem){MHD_OPTION_END, 0, NULL};
-    /* Only the main thread handles signals, so the new threads start with all of them blocked. */
-    sigset_t all, old;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &old);
-    struct MHD_Daemon *d = MHD_start_daemon(
-        flags | MHD_USE_ERROR_LOG, 0, NULL, NULL, on_request, h,
-        MHD_OPTION_EXTERNAL_LOGGER, on_log, NULL,
-        MHD_OPTION_LISTEN_SOCKET, fd,
-        MHD_OPTION_ARRAY, more,
-        MHD_OPTION_CONNECTION_LIMIT, o->connections_max > 0 ? o->connections_max : (unsigned)CONNECTIONS_MAX,
-        MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)TIMEOUT_S,
-        MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)MEMORY_PER_CONNECTION,
-        MHD_OPTION_URI_LOG_CALLBACK, on_uri, NULL,
-        MHD_OPTION_UNESCAPE_CALLBACK, on_unescape, NULL,
-        MHD_OPTION_NOTIFY_COMPLETED, on_completed, h,
-        MHD_OPTION_NOTIFY_CONNECTION, on_connection, h,
-        MHD_OPTION_END);
-    pthread_sigmask(SIG_SETMASK, &old, NULL);
-    return d;
-}
-
-int pr_http_start(const struct pr_http_options *o, const struct pr_http_route *routes, size_t n, void *data,
-                  struct pr_http **ret, char **reterr_text)
-{
-    int fd = -1;
-    const char *why = "";
-    int rc = o->unix_path != NULL ? pr_http_listen_unix(o->unix_path, &fd, &why)
-                                  : pr_http_listen_tcp(o->host, o->port, &fd, &why);
-    if (rc != 0)
-        return http_fail(o, why, reterr_text);
-    struct pr_http *h = pr_new(struct pr_http);
-    h->routes = routes;
-    h->n_routes = n;
-    h->data = data;
-    h->guard = o->guard;
-    h->renewable = o->renewable;
-    h->streams = pr_http_streams_new();
-    h->port = pr_http_listen_port(fd);
-    h->unix_path = o->unix_path == NULL ? NULL : pr_strdup(o->unix_path);
-    h->body_max = o->body_max > 0 ? o->body_max : BODY_MAX;
-    h->waits = o->waits;
-    h->finish = o->finish;
-    h->begin = o->begin;
-    h->end = o->end;
-    h->body_hint = o->body_hint;
-    h->read = o->read;
-    h->admit = o->admit;
-    h->enter = o->enter;
-    h->leave = o->leave;
-    h->take_memory = o->take_memory;
-    h->give_memory = o->give_memory;
-    h->workers = o->workers == 0 ? NULL : pr_http_workers_new(o->workers);
-    /* The library closes fd when it stops. */
-    h->daemon = start_daemon(h, fd, o);
-    if (h->daemon == NULL) {
-        pr_http_workers_stop(h->workers);
-        pr_http_workers_free(h->workers);
-        pr_http_streams_free(h->streams);
-        pr_free(h->unix_path);
-        pr_free(h);
-        return http_fail(o, "the HTTP library failed to start", reterr_text);
-    }
-    if (o->unix_path == NULL && o->socket != NULL) {
-        struct pr_http_options beside = *o;
-        char *text = NULL;
-        beside.unix_path = o->socket;
-        if (pr_http_start(&beside, routes, n, data, &h->beside, &text) != 0)
-            h->beside = NULL;
-        pr_free(text);
-    }
-    *ret = h;
-    return 0;
-}
-
-uint16_t pr_http_port(const struct pr_http *h)
-{
-    return h->port;
-}
-
-void pr_http_stop(struct pr_http *h)
-{
-    if (h == NULL)
-        return;
-    pr_http_stop(h->beside);
-    pr_http_streams_stop(h->streams);
-    pr_http_workers_stop(h->workers);
-    MHD_stop_daemon(h->daemon);
-    pr_http_workers_free(h->workers);
-    pr_http_streams_free(h->streams);
-    if (h->unix_path != NULL)
-        (void)unlink(h->unix_path);
-    pr_free(h->unix_path);
-    pr_free(h);
 }

@@ -1,9 +1,9 @@
-/* http.h - a small HTTP server (libmicrohttpd) with a route table, for metrics, probes and the admin API.
+/* http.h - a small HTTP server (libmicrohttpd) with a route table, for every HTTP listener.
  *
  * Listens on TCP or a unix socket (mode 0660). Handlers run concurrently on its own small pool of threads, so a
  * slow scrape or listing never blocks a loop; with workers (options) it does not delay probes either. Limits, some
  * of which the options can change: header 16 KiB, body 1 MiB, 256 connections, half of them from one address, 30
- * s.
+ * s. clients.h says what happens at the limit.
  *
  * Every response has Cache-Control: no-store and X-Content-Type-Options: nosniff. The GET route also answers HEAD.
  * Unknown path: 404; known path with another method: 405 with Allow; body too large: 413; all with the body of
@@ -103,7 +103,10 @@ enum pr_http_door {
 
 struct pr_http;
 struct pr_http_certificate;
+struct pr_log;
 struct pr_http_options {
+    struct pr_log *log;    /* for errors.h; may be NULL */
+    const char *name;      /* static; of the listener, in the log */
     const char *unix_path; /* or NULL */
     const char *host;
     uint16_t port; /* 0: any */
@@ -116,8 +119,7 @@ struct pr_http_options {
     unsigned connections_max;   /* 0: 256 */
     size_t body_max;            /* 0: 1 MiB */
     const char *body_hint;      /* static; appended to the error about a larger body; or NULL */
-    const char *certificate, *key; /* PEM texts for TLS, borrowed until return; NULL: no TLS */
-    struct pr_http_certificate *renewable; /* TLS with a certificate of certificate.h instead; not with `enter` or `socket` */
+    struct pr_http_certificate *certificate; /* certificate.h; NULL: no TLS. Not with `socket` */
     /* May be NULL. Called for a request with a body when its header is there. False: the body is not stored, so that
      * unauthorised clients use no memory. The handler is still called and must refuse the request. */
     bool (*admit)(void *data, const struct pr_http_request *req);
@@ -140,8 +142,6 @@ struct pr_http_options {
     unsigned (*begin)(void *data);
     void (*end)(void *data, unsigned ticket);
 };
-/* Does the installed library support TLS? */
-bool pr_http_has_tls(void);
 /* routes must outlive the server; the first match is used. */
 PR_MUST_USE int pr_http_start(const struct pr_http_options *o, const struct pr_http_route *routes, size_t n, void *data,
                               struct pr_http **ret, char **reterr_text);

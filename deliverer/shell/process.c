@@ -115,6 +115,7 @@ static int start_http(struct process *p)
     const struct pr_config *c = p->node.config;
     const struct pr_hostport *at = &c->admin.deliverer;
     struct pr_http_options o = {
+        .log = p->node.log, .name = "admin",
         .unix_path = at->unix_path, .host = at->host, .port = at->port, .socket = c->admin.deliverer_socket};
     char *text = NULL;
     int rc = pr_http_start(&o, routes, PR_ARRAY_LEN(routes), p, &p->http, &text);

@@ -68,7 +68,7 @@ TABLES = [
         ("Shards", "queue.shards", "refused by `config check`", "two for each node are enough"),
         ("A bounce (DSN)", ("common/mail/dsn/dsn.h", "MAIL_DSN_MAX*"), "replies are shortened, and further recipients are only counted", ""),
         ("Original message included in a bounce", ("common/mail/dsn/dsn.h", "MAIL_DSN_CONTENT_MAX*"), "only its header is included", "as in Postfix"),
-        ("Body of a request to the admin API", ("common/http/http.c", "BODY_MAX*"), "413", ""),
+        ("Body of a request to the admin API", ("common/http/server.c", "BODY_MAX*"), "413", ""),
     ]),
     ("Tenants and their objects", [
         ("Sending domains; credentials of a tenant", [("scheduler/api/customers/request.h", "TENANT_DOMAINS_MAX"),

@@ -4,27 +4,19 @@
 
 #include "common/http/http.h"
 #include "common/net/filewatch.h"
+#include "ingress/shell/http/http_door.h"
 #include "ingress/shell/http/inject.h"
 #include "ingress/shell/http/unsubscribe.h"
 #include "ingress/shell/worker.h"
 
+struct node;
 /* Tells the operator of certificates that the ingress presents although they have expired. It goes by what
- * is in use, which may be older than the files. Thread: the main one. */
-
-/* When the certificates of the HTTP listeners expire, in seconds since 1970; 0: none is in use. */
-struct http_expiry {
-    int64_t inject_s, unsubscribe_s;
-};
-
-/* Call this when a listener has read the files. They may be NULL. */
-int64_t ing_expiry_of_files(const char *certificate, const char *key);
-/* Call this every second. */
-void ing_expiry_look(const struct policy *p, const struct http_expiry *http, struct pr_log *log);
+ * is in use, which may be older than the files. Call it every second, on the main thread. */
+void ing_expiry_look(const struct node *n);
 
 enum { NODE_WORKERS_MAX = 64 };
 
 struct node {
-    struct http_expiry expiry;
     struct pr_daemon *daemon;
     struct shared shared;
     struct policy *policy;

@@ -77,7 +77,4 @@ const struct policy_listener *ing_policy_find(const struct policy *p, const char
 /* Sets l->tls when the listener has TLS. Errors as policy_new. */
 PR_MUST_USE int ing_policy_load_tls(struct policy *p, struct policy_listener *l, const struct policy *old, struct pr_log *log);
 
-/* Appends a PEM file and a NUL that does not count in the length. Returns NULL, or the error (static). */
-const char *ing_policy_read_pem(const char *path, struct pr_buf *out);
-
 #endif

@@ -17,7 +17,8 @@ struct texts {
     size_t n;
 };
 
-const char *ing_policy_read_pem(const char *path, struct pr_buf *out)
+/* Returns NULL, or what is wrong. */
+static const char *read_pem(const char *path, struct pr_buf *out)
 {
     struct pr_text_fault fault;
     int err = pr_file_read_text(path, FILE_MAX, out, &fault);
@@ -51,15 +52,15 @@ static bool read_texts(const struct pr_config *c, const struct policy_listener *
     for (size_t i = 0; i < IDENTITIES_MAX && pr_conf_listener_certificate(c, l->conf, i, &cert) && wrong == NULL; i++) {
         t->n = i + 1;
         file = cert.certificate;
-        wrong = ing_policy_read_pem(file, &t->certificate[i]);
+        wrong = read_pem(file, &t->certificate[i]);
         if (wrong != NULL)
             break;
         file = cert.key;
-        wrong = ing_policy_read_pem(file, &t->key[i]);
+        wrong = read_pem(file, &t->key[i]);
     }
     if (wrong == NULL && l->conf->tls_client_ca != NULL) {
         file = l->conf->tls_client_ca;
-        wrong = ing_policy_read_pem(file, &t->client_ca);
+        wrong = read_pem(file, &t->client_ca);
     }
     if (wrong != NULL)
         complain(log, l, file, wrong);
@@ -161,16 +162,17 @@ const char **ing_policy_files(const struct pr_config *c, size_t *ret_n)
 {
     struct files rules = {NULL, 0};
     add_rule_files(&rules, c);
-    size_t max = rules.n + 2;
+    const char *const single[] = {c->ingress.auth.users, c->ingress.http.tokens, c->ingress.http.certificate, c->ingress.http.key,
+                                  c->feedback.unsubscribe.certificate, c->feedback.unsubscribe.key};
+    size_t max = rules.n + PR_ARRAY_LEN(single);
     max += c->ingress.n_listeners * (2 * IDENTITIES_MAX + 1);
     const char **files = pr_calloc(max, sizeof *files);
     rules = (struct files){files, 0};
     add_rule_files(&rules, c);
     size_t n = rules.n;
-    if (c->ingress.auth.users != NULL)
-        files[n++] = c->ingress.auth.users;
-    if (c->ingress.http.tokens != NULL)
-        files[n++] = c->ingress.http.tokens;
+    for (size_t i = 0; i < PR_ARRAY_LEN(single); i++)
+        if (single[i] != NULL)
+            files[n++] = single[i];
     for (size_t i = 0; i < c->ingress.n_listeners; i++) {
         const struct pr_conf_listener *l = &c->ingress.listeners[i];
         struct pr_conf_certificate cert;

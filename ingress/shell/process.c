@@ -133,7 +133,7 @@ static void on_second(uv_timer_t *t)
     struct node *n = t->data;
     limit_content(n);
     watch_pressure(n);
-    ing_expiry_look(n->policy, &n->expiry, n->shared.log);
+    ing_expiry_look(n);
     if (atomic_load(&n->stopping) && pr_clock_now().mono.ms >= n->drain_at.ms)
         begin_drain(n);
 }
@@ -162,6 +162,7 @@ static int start_http(struct node *n)
     const struct pr_config *c = n->policy->config;
     const struct pr_hostport *at = &c->admin.ingress;
     struct pr_http_options o = {
+        .log = n->shared.log, .name = "admin",
         .unix_path = at->unix_path, .host = at->host, .port = at->port, .socket = c->admin.ingress_socket, .threads = 2};
     char *text = NULL;
     int rc = pr_http_start(&o, ing_node_routes, ing_node_n_routes, n, &n->http, &text);
@@ -265,8 +266,6 @@ static void show_certificates(struct node *n)
 static void start_inject(struct node *n)
 {
     n->inject_failed = ing_inject_start(&n->shared, n->policy, n->workers, n->n_workers, &n->inject) != 0;
-    if (n->inject != NULL)
-        n->expiry.inject_s = ing_expiry_of_files(n->policy->config->ingress.http.certificate, n->policy->config->ingress.http.key);
     if (n->inject_failed)
         pr_error(n->shared.log, "http_off", PR_S("hint", "mend what the line before names, then reload: postrider config apply"));
 }
@@ -275,8 +274,6 @@ static void start_inject(struct node *n)
 static void start_unsubscribe(struct node *n)
 {
     n->unsubscribe_failed = ing_unsubscribe_start(&n->shared, n->policy->config, n->workers, n->n_workers, &n->unsubscribe) != 0;
-    if (n->unsubscribe != NULL)
-        n->expiry.unsubscribe_s = ing_expiry_of_files(n->policy->config->feedback.unsubscribe.certificate, n->policy->config->feedback.unsubscribe.key);
     if (n->unsubscribe_failed)
         pr_error(n->shared.log, "unsubscribe_off", PR_S("hint", "mend what the line before names, then reload: postrider config apply"));
 }
@@ -285,6 +282,8 @@ static void start_unsubscribe(struct node *n)
 static bool use_config(struct node *n, struct pr_config *config)
 {
     struct policy *p;
+    (void)ing_http_door_renew(ing_inject_door(n->inject));
+    (void)ing_http_door_renew(ing_unsubscribe_door(n->unsubscribe));
     if (ing_policy_new(config, n->policy, n->shared.table, n->shared.log, &p) != 0) {
         atomic_fetch_add(&n->policy_failures, 1);
         return false;
@@ -343,11 +342,10 @@ static int start(struct pr_daemon *d, void *data)
     }
     if (rc == 0)
         rc = start_workers(n);
-    if (rc == 0)
-        rc = start_http(n);
     if (rc == 0) {
         start_inject(n);
         start_unsubscribe(n);
+        rc = start_http(n); /* last, so that /readyz cannot say 200 before the others listen */
     }
     if (rc != 0) {
         uv_close((uv_handle_t *)&n->wake, NULL);
@@ -356,7 +354,7 @@ static int start(struct pr_daemon *d, void *data)
         release(n);
         return rc;
     }
-    ing_expiry_look(n->policy, &n->expiry, n->shared.log);
+    ing_expiry_look(n);
     (void)uv_timer_start(&n->timer, on_second, SECOND_MS, SECOND_MS);
     pr_info(n->shared.log, "started", PR_U("threads", n->n_workers), PR_S("bus", config->bus.address));
     return 0;

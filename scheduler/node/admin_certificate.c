@@ -5,9 +5,8 @@
 #include "common/http/certificate.h"
 #include "common/net/filewatch.h"
 #include "common/net/tls_expiry.h"
-#include "common/sys/file.h"
 
-enum { PEM_BYTES_MAX = 1 << 20, POLL_MS = 10000, EXPIRED_FOR_MS = 5000 };
+enum { POLL_MS = 10000, EXPIRED_FOR_MS = 5000 };
 enum { CHAIN, KEY, FILES };
 
 struct admin_certificate {
@@ -15,28 +14,20 @@ struct admin_certificate {
     const char *files[FILES]; /* of the first configuration */
     struct pr_http_certificate *certificate;
     struct pr_filewatch *watch;
-    int64_t not_after_s;
 };
 
-static void load_certificate(void *data)
+void sched_admin_certificate_load(struct admin_certificate *a)
 {
-    struct admin_certificate *a = data;
-    struct pr_buf texts[FILES] = {{0}};
-    const char *why = NULL, *file = NULL;
-    for (size_t i = 0; i < FILES && why == NULL; i++) {
-        struct pr_text_fault fault;
-        file = a->files[i];
-        int err = pr_file_read_text(file, PEM_BYTES_MAX, &texts[i], &fault);
-        why = err == 0 ? NULL : strerrordesc_np(err);
-    }
-    if (why == NULL && pr_http_certificate_set(a->certificate, pr_buf_slice(&texts[CHAIN]), pr_buf_slice(&texts[KEY]),
-                                               &a->not_after_s, &why) == 0)
+    if (a == NULL || a->watch == NULL)
+        return;
+    const char *file = NULL, *why = pr_http_certificate_load(a->certificate, &file);
+    if (why == NULL)
         pr_info(a->log, "admin_certificate_loaded", PR_S("file", a->files[CHAIN]));
     else
         pr_error(a->log, "certificate_failed", PR_S("listener", "admin"), PR_S("file", file), PR_S("error", why));
-    pr_buf_fini(&texts[CHAIN]);
-    pr_buf_wipe(&texts[KEY]);
 }
+
+static void on_files_changed(void *data) { sched_admin_certificate_load(data); }
 
 struct admin_certificate *sched_admin_certificate_new(struct node *n)
 {
@@ -45,14 +36,14 @@ struct admin_certificate *sched_admin_certificate_new(struct node *n)
         return NULL;
     struct admin_certificate *a = pr_new(struct admin_certificate);
     a->log = n->log;
-    a->certificate = pr_http_certificate_new();
+    a->certificate = pr_http_certificate_new(c->admin.tls.certificate, c->admin.tls.key);
     if (c->admin.tls.certificate == NULL || c->admin.tls.key == NULL)
         return a; /* the configuration's faults are logged already */
     a->files[CHAIN] = c->admin.tls.certificate;
     a->files[KEY] = c->admin.tls.key;
-    a->watch = pr_filewatch_new(pr_daemon_loop(n->daemon), POLL_MS, load_certificate, a);
+    a->watch = pr_filewatch_new(pr_daemon_loop(n->daemon), POLL_MS, on_files_changed, a);
     pr_filewatch_set(a->watch, a->files, FILES);
-    load_certificate(a);
+    sched_admin_certificate_load(a);
     return a;
 }
 
@@ -78,6 +69,6 @@ struct pr_http_certificate *sched_admin_certificate_for(struct node *n, const st
 void sched_admin_certificate_second(const struct admin_certificate *a)
 {
     if (a != NULL)
-        pr_tls_expiry_look(a->log, a->files[CHAIN], a->not_after_s, EXPIRED_FOR_MS,
+        pr_tls_expiry_look(a->log, a->files[CHAIN], pr_http_certificate_not_after(a->certificate), EXPIRED_FOR_MS,
                            "Replace the files of admin.tls; they are read again by themselves.");
 }

@@ -9,6 +9,7 @@
 
 /* NULL: the admin API has no TLS; the other functions take that too. */
 struct admin_certificate *sched_admin_certificate_new(struct node *n);
+void sched_admin_certificate_load(struct admin_certificate *a);
 /* Call it after the servers have stopped. */
 void sched_admin_certificate_free(struct admin_certificate *a);
 /* For the options of a server at this address; NULL: it has no TLS. Warns if tokens would then cross the network. */

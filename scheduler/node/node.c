@@ -87,13 +87,15 @@ static void end_request(void *data, unsigned ticket) { sched_replicas_leave(&((s
 
 int sched_node_serve_http(struct node *n, const struct pr_hostport *at, struct pr_http **ret)
 {
-    struct pr_http_options o = {.unix_path = at->unix_path,
+    struct pr_http_options o = {.log = n->log,
+                                .name = "admin",
+                                .unix_path = at->unix_path,
                                 .host = at->host,
                                 .port = at->port,
                                 .threads = HTTP_THREADS,
                                 .workers = HTTP_WORKERS,
                                 .waits = sched_api_waits,
-                                .renewable = sched_admin_certificate_for(n, at),
+                                .certificate = sched_admin_certificate_for(n, at),
                                 .guard = sched_api_guard,
                                 .finish = sched_api_finish,
                                 .begin = begin_request,
@@ -344,6 +346,7 @@ static int reload(struct pr_daemon *d, struct pr_config *config, void *data)
     sched_webhooks_tend(n->webhooks, config);
     sched_suppressor_configure(n->suppressor, config);
     sched_node_group_config(n);
+    sched_admin_certificate_load(n->admin_certificate);
     pr_metric_inc1(n->metrics, SM_CONFIG_RELOADS, 0);
     pr_daemon_config_metrics(config, n->metrics, SM_CONFIG_TIME, SM_CONFIG_INFO);
     return 0;

@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "common/base/log.h"
 #include "common/http/http.h"
 #include "deploy/cli/api.h"
 #include "deploy/cli/commands.h"
@@ -121,6 +122,12 @@ static int stop_signals(void)
     return signalfd(-1, &mask, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
+static void note_http_error(struct pr_log *log, enum pr_log_level level, const char *event, struct pr_slice fields)
+{
+    (void)log, (void)level;
+    cli_note("%s%.*s", event, PR_SLICE_ARG(fields));
+}
+
 static int serve(const struct pr_hostport *at, const char *http_path, enum manner manner)
 {
     struct pr_http *http = NULL;
@@ -133,7 +140,8 @@ static int serve(const struct pr_hostport *at, const char *http_path, enum manne
     struct sink_parts parts = {cli_mailbox_new(), cli_tally_new(), pr_new(struct manners)};
     atomic_store(&parts.manners->now, manner);
     struct sink *sink = cli_sink_new(listen_fd, &parts);
-    struct pr_http_options o = {.unix_path = http_path, .threads = 1};
+    struct pr_log log = {.level = PR_LOG_WARN, .emit = note_http_error};
+    struct pr_http_options o = {.log = &log, .name = "sink", .unix_path = http_path, .threads = 1};
     int code = CLI_OK;
     if (http_path != NULL && pr_http_start(&o, routes, PR_ARRAY_LEN(routes), &parts, &http, &why) != PR_OK)
         code = cli_fail(CLI_FAILED, "cannot serve %s: %s", http_path, why == NULL ? "" : why);

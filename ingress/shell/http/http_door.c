@@ -1,46 +1,49 @@
 #include "ingress/shell/http/http_door.h"
 
 #include "common/base/alloc.h"
-#include "ingress/shell/policy.h"
+#include "common/http/certificate.h"
 
-static bool read_pem(const struct http_door *d, const char *path, struct pr_log *log, struct pr_buf *out)
+void ing_http_door_init(struct http_door *d, const char *name, const char *certificate, const char *key, struct pr_log *log)
 {
-    const char *wrong = ing_policy_read_pem(path, out);
+    *d = (struct http_door){.name = name, .log = log};
+    if (certificate != NULL)
+        d->certificate = pr_http_certificate_new(certificate, key);
+}
+
+bool ing_http_door_renew(struct http_door *d)
+{
+    if (d == NULL || d->certificate == NULL)
+        return true;
+    const char *file = NULL, *wrong = pr_http_certificate_load(d->certificate, &file);
     if (wrong != NULL)
-        pr_error(log, "certificate_failed", PR_S("listener", d->name), PR_S("file", path), PR_S("error", wrong));
+        pr_error(d->log, "certificate_failed", PR_S("listener", d->name), PR_S("file", file), PR_S("error", wrong));
     return wrong == NULL;
 }
 
-int ing_http_door_open(const struct http_door *d, struct pr_http_options o, const struct pr_http_route *routes, size_t n, void *data,
-                       struct pr_log *log, struct pr_http **ret)
+int ing_http_door_open(struct http_door *d, const struct pr_hostport *at, struct pr_http_options o,
+                       const struct pr_http_route *routes, size_t n, void *data)
 {
-    struct pr_buf certificate = {NULL, 0, 0}, key = {NULL, 0, 0};
-    bool tls = d->certificate != NULL;
     char *text = NULL;
-    int rc = 0;
-    o.unix_path = d->at->unix_path;
-    o.host = d->at->host;
-    o.port = d->at->port;
-    if (tls && !pr_http_has_tls()) {
-        pr_error(log, "http_failed", PR_S("error", "this libmicrohttpd has no TLS: put a proxy in front"));
-        rc = PR_EINVAL;
-    } else if (tls && (!read_pem(d, d->certificate, log, &certificate) || !read_pem(d, d->key, log, &key))) {
-        rc = PR_EIO;
-    }
-    if (tls) {
-        o.certificate = pr_buf_cstr(&certificate);
-        o.key = pr_buf_cstr(&key);
-    }
-    if (rc == 0) {
-        rc = pr_http_start(&o, routes, n, data, ret, &text);
-        if (rc != 0)
-            pr_error(log, "http_failed", PR_S("error", text == NULL ? pr_strerror(rc) : text));
-    }
-    if (rc == 0)
-        pr_info(log, "listening", PR_S("listener", d->name), PR_S("address", o.unix_path != NULL ? o.unix_path : o.host),
-                PR_U("port", pr_http_port(*ret)));
+    if (!ing_http_door_renew(d))
+        return PR_EIO;
+    o.log = d->log;
+    o.name = d->name;
+    o.certificate = d->certificate;
+    o.unix_path = at->unix_path;
+    o.host = at->host;
+    o.port = at->port;
+    int rc = pr_http_start(&o, routes, n, data, &d->http, &text);
+    if (rc != 0)
+        pr_error(d->log, "http_failed", PR_S("error", text == NULL ? pr_strerror(rc) : text));
+    else
+        pr_info(d->log, "listening", PR_S("listener", d->name), PR_S("address", o.unix_path != NULL ? o.unix_path : o.host),
+                PR_U("port", pr_http_port(d->http)));
     pr_free(text);
-    pr_buf_fini(&certificate);
-    pr_buf_wipe(&key);
     return rc;
+}
+
+void ing_http_door_fini(struct http_door *d)
+{
+    pr_http_stop(d->http);
+    pr_http_certificate_free(d->certificate);
 }

@@ -275,7 +275,7 @@ static void give_bytes(void *data, size_t bytes)
 
 static int start_server(struct inject *in, const struct pr_config *c)
 {
-    const struct http_door door = {"http", &c->ingress.http.address, c->ingress.http.certificate, c->ingress.http.key};
+    ing_http_door_init(&in->door, "http", c->ingress.http.certificate, c->ingress.http.key, in->shared->log);
     const struct pr_http_options o = {.thread_per_connection = true,
                                       .connections_max = c->ingress.http.max_connections,
                                       .body_max = inject_body_max(c),
@@ -286,8 +286,8 @@ static int start_server(struct inject *in, const struct pr_config *c)
                                       .leave = on_leave,
                                       .take_memory = take_bytes,
                                       .give_memory = give_bytes};
-    in->tls = door.certificate != NULL;
-    return ing_http_door_open(&door, o, routes, PR_ARRAY_LEN(routes), in, in->shared->log, &in->http);
+    in->tls = in->door.certificate != NULL;
+    return ing_http_door_open(&in->door, &c->ingress.http.address, o, routes, PR_ARRAY_LEN(routes), in);
 }
 
 int ing_inject_start(const struct shared *shared, struct policy *policy, struct worker *const *workers, unsigned n_workers,
@@ -332,11 +332,13 @@ void ing_inject_drain(struct inject *in)
         atomic_store(&in->draining, true);
 }
 
+struct http_door *ing_inject_door(struct inject *in) { return in == NULL ? NULL : &in->door; }
+
 void ing_inject_stop(struct inject *in)
 {
     if (in == NULL)
         return;
-    pr_http_stop(in->http);
+    ing_http_door_fini(&in->door);
     ing_policy_unref(in->policy);
     pr_map_fini(&in->busy);
     ing_inject_keys_fini(&in->keys);

@@ -12,6 +12,7 @@ struct inject;
 PR_MUST_USE int ing_inject_start(const struct shared *shared, struct policy *policy, struct worker *const *workers,
                              unsigned n_workers, struct inject **ret);
 void ing_inject_set_policy(struct inject *in, struct policy *policy);
+struct http_door *ing_inject_door(struct inject *in); /* NULL for NULL */
 /* Refuses new requests; those under way finish. */
 void ing_inject_drain(struct inject *in);
 /* Waits for requests under way, so the workers must still run. All functions accept NULL. */

@@ -6,6 +6,7 @@
 
 #include "common/base/map.h"
 #include "common/http/http.h"
+#include "ingress/shell/http/http_door.h"
 #include "ingress/shell/http/inject.h"
 #include "ingress/inject/inject_keys.h"
 #include "ingress/inject/inject_request.h"
@@ -17,7 +18,7 @@ struct inject {
     const struct shared *shared;
     struct worker *const *workers;
     unsigned n_workers;
-    struct pr_http *http;
+    struct http_door door;
     bool tls;
     unsigned per_token; /* limit of requests under way for one token */
     _Atomic bool draining;

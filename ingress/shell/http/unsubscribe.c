@@ -18,7 +18,7 @@ struct unsubscribe {
     struct worker *const *workers;
     unsigned n_workers;
     _Atomic unsigned turn;
-    struct pr_http *http;
+    struct http_door door;
     pthread_mutex_t lock;
     struct pr_config *config;
 };
@@ -225,8 +225,8 @@ static int start_listener(struct unsubscribe *s)
                                       .body_max = BODY_MAX,
                                       .enter = on_enter,
                                       .leave = on_leave};
-    const struct http_door door = {"unsubscribe", &f->unsubscribe.address, f->unsubscribe.certificate, f->unsubscribe.key};
-    return ing_http_door_open(&door, o, routes, PR_ARRAY_LEN(routes), s, s->shared->log, &s->http);
+    ing_http_door_init(&s->door, "unsubscribe", f->unsubscribe.certificate, f->unsubscribe.key, s->shared->log);
+    return ing_http_door_open(&s->door, &f->unsubscribe.address, o, routes, PR_ARRAY_LEN(routes), s);
 }
 
 int ing_unsubscribe_start(const struct shared *shared, struct pr_config *config, struct worker *const *workers, unsigned n_workers,
@@ -261,11 +261,13 @@ void ing_unsubscribe_set_config(struct unsubscribe *s, struct pr_config *config)
     pr_config_unref(old);
 }
 
+struct http_door *ing_unsubscribe_door(struct unsubscribe *s) { return s == NULL ? NULL : &s->door; }
+
 void ing_unsubscribe_stop(struct unsubscribe *s)
 {
     if (s == NULL)
         return;
-    pr_http_stop(s->http);
+    ing_http_door_fini(&s->door);
     pr_config_unref(s->config);
     pthread_mutex_destroy(&s->lock);
     pr_free(s);

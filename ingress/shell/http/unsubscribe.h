@@ -13,6 +13,7 @@ PR_MUST_USE int ing_unsubscribe_start(const struct shared *shared, struct pr_con
                                       struct unsubscribe **ret);
 /* Both accept NULL. Stop waits for requests under way, so the workers must still run. */
 void ing_unsubscribe_set_config(struct unsubscribe *s, struct pr_config *config);
+struct http_door *ing_unsubscribe_door(struct unsubscribe *s); /* NULL for NULL */
 void ing_unsubscribe_stop(struct unsubscribe *s);
 
 /* For worker.c, on its thread. */

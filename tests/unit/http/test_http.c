@@ -451,6 +451,45 @@ static void test_idle_connections(void **state)
         close(fds[i]);
 }
 
+/* The oldest connection is being served, so the idle one makes room. Clients that come together wait for their turn. */
+static void at_the_limit(struct fixture *f, struct pr_http_options o)
+{
+    char *text = NULL;
+    int burst[8];
+    o.host = "127.0.0.1";
+    o.connections_max = 2;
+    pr_http_stop(f->http);
+    assert_int_equal(pr_http_start(&o, routes, PR_ARRAY_LEN(routes), &f->app, &f->http, &text), 0);
+    int served = dial(pr_http_port(f->http));
+    send_all(served, REQUEST("GET /slow", ""), strlen(REQUEST("GET /slow", "")));
+    pthread_mutex_lock(&f->app.lock);
+    while (!f->app.in_slow)
+        pthread_cond_wait(&f->app.changed, &f->app.lock);
+    pthread_mutex_unlock(&f->app.lock);
+    int idle = dial(pr_http_port(f->http));
+    size_t answered = 0;
+    for (size_t i = 0; i < PR_ARRAY_LEN(burst); i++) {
+        burst[i] = dial(pr_http_port(f->http));
+        send_all(burst[i], REQUEST("GET /hello", ""), strlen(REQUEST("GET /hello", "")));
+    }
+    for (size_t i = 0; i < PR_ARRAY_LEN(burst); i++) {
+        text = read_all(burst[i]);
+        answered += strstr(text, "hello\n") != NULL;
+        pr_free(text);
+    }
+    pthread_mutex_lock(&f->app.lock);
+    f->app.release = true;
+    pthread_cond_broadcast(&f->app.changed);
+    pthread_mutex_unlock(&f->app.lock);
+    assert_int_equal(answered, PR_ARRAY_LEN(burst));
+    f->reply = read_all(served);
+    assert_string_equal(body_of(f->reply), "slow");
+    close(idle);
+}
+
+static void test_limit_of_a_pool(void **state) { at_the_limit(*state, (struct pr_http_options){.workers = 1, .waits = is_slow}); }
+static void test_limit_of_threads(void **state) { at_the_limit(*state, (struct pr_http_options){.thread_per_connection = true}); }
+
 /* Handlers that wait do not delay probes: more of them wait here than there are workers. */
 static void test_probe_beside_waiting(void **state)
 {
@@ -506,6 +545,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_stop_begins_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(test_probe_beside_waiting, setup, teardown),
         cmocka_unit_test_setup_teardown(test_idle_connections, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_limit_of_a_pool, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_limit_of_threads, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

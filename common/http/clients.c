@@ -1,0 +1,243 @@
+#include "common/http/clients.h"
+
+#include <poll.h>
+#include <sys/eventfd.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "common/base/alloc.h"
+#include "common/base/list.h"
+#include "common/sys/clock.h"
+#include "common/sys/thread.h"
+
+enum { IDLE_MIN_MS = 1000, SILENT_MS = HTTP_SILENT_S * 1000, SWEEP_MS = 1000, FULL_LOOK_MS = 100 };
+
+struct http_client {
+    struct pr_list link;
+    struct http_clients *all;
+    int fd;
+    struct in6_addr address;
+    enum http_client_state state;
+    pr_mono heard, progress;
+    bool closing;
+};
+
+struct http_clients {
+    struct http_clients_options o;
+    pthread_t thread;
+    bool running;
+    int wake_fd;
+    pthread_mutex_t lock; /* for the rest, and for the clients; static functions expect it to be held */
+    pthread_cond_t entered;
+    struct pr_list open; /* oldest progress first */
+    unsigned n_open, n_closing;
+    bool room_wanted; /* a new client waits, and no connection is idle long enough */
+    bool entering, stopping;
+};
+
+static void close_client(struct http_client *c)
+{
+    c->all->n_closing += !c->closing;
+    c->closing = true;
+    (void)shutdown(c->fd, SHUT_RDWR);
+}
+
+/* With unread input, it is the client that waits for us. */
+static bool is_awaited(const struct http_client *c)
+{
+    int unread = 0;
+    return !c->closing && c->state != HTTP_CLIENT_SERVED && (ioctl(c->fd, FIONREAD, &unread) != 0 || unread == 0);
+}
+
+/* address: NULL for any. */
+static struct http_client *idlest(struct http_clients *all, const struct in6_addr *address)
+{
+    for (struct pr_list *l = all->open.next; l != &all->open; l = l->next) {
+        struct http_client *c = pr_list_entry(l, struct http_client, link);
+        if (c->state == HTTP_CLIENT_IDLE && (address == NULL || IN6_ARE_ADDR_EQUAL(&c->address, address)) &&
+            is_awaited(c))
+            return c;
+    }
+    return NULL;
+}
+
+static void limit_address(struct http_clients *all, struct http_client *newest)
+{
+    unsigned n = 0;
+    for (struct pr_list *l = all->open.next; l != &all->open; l = l->next) {
+        const struct http_client *c = pr_list_entry(l, struct http_client, link);
+        n += !c->closing && IN6_ARE_ADDR_EQUAL(&c->address, &newest->address);
+    }
+    if (n <= all->o.limit_of_address)
+        return;
+    struct http_client *idle = idlest(all, &newest->address);
+    pr_http_errors_full(all->o.errors, all->o.limit_of_address);
+    close_client(idle != NULL ? idle : newest);
+}
+
+struct http_client *pr_http_client_new(struct http_clients *all, int fd, const struct in6_addr *address)
+{
+    struct http_client *c = pr_new(struct http_client);
+    pr_mono now = pr_clock_now().mono;
+    *c = (struct http_client){.all = all, .fd = fd, .address = *address, .heard = now, .progress = now};
+    pr_list_init(&c->link);
+    pthread_mutex_lock(&all->lock);
+    pr_list_push_back(&all->open, &c->link);
+    if (++all->n_open >= all->o.limit)
+        (void)eventfd_write(all->wake_fd, 1);
+    if (all->o.limit_of_address > 0)
+        limit_address(all, c);
+    all->entering = false;
+    pthread_cond_signal(&all->entered);
+    pthread_mutex_unlock(&all->lock);
+    return c;
+}
+
+void pr_http_client_free(struct http_client *c)
+{
+    struct http_clients *all = c->all;
+    pthread_mutex_lock(&all->lock);
+    pr_list_remove(&c->link);
+    all->n_closing -= c->closing;
+    all->room_wanted = false;
+    if (all->n_open-- >= all->o.limit)
+        (void)eventfd_write(all->wake_fd, 1);
+    pthread_mutex_unlock(&all->lock);
+    pr_free(c);
+}
+
+void pr_http_client_refuse(struct http_client *c)
+{
+    pthread_mutex_lock(&c->all->lock);
+    close_client(c);
+    pthread_mutex_unlock(&c->all->lock);
+}
+
+bool pr_http_client_set(struct http_client *c, enum http_client_state state, bool progress)
+{
+    pthread_mutex_lock(&c->all->lock);
+    c->state = state;
+    c->heard = pr_clock_now().mono;
+    if (progress) {
+        c->progress = c->heard;
+        pr_list_remove(&c->link);
+        pr_list_push_back(&c->all->open, &c->link);
+    }
+    bool open = !c->closing;
+    pthread_mutex_unlock(&c->all->lock);
+    return open;
+}
+
+bool pr_http_client_gives_way(struct http_client *c)
+{
+    pthread_mutex_lock(&c->all->lock);
+    bool wanted = c->all->room_wanted;
+    c->all->room_wanted = false;
+    pthread_mutex_unlock(&c->all->lock);
+    return wanted;
+}
+
+/* ---- the thread ---- */
+
+static void close_silent(struct http_clients *all, pr_mono now)
+{
+    for (struct pr_list *l = all->open.next; l != &all->open; l = l->next) {
+        struct http_client *c = pr_list_entry(l, struct http_client, link);
+        if (pr_mono_since(now, c->heard) >= SILENT_MS && is_awaited(c))
+            close_client(c);
+    }
+}
+
+static void make_room(struct http_clients *all)
+{
+    struct http_client *c = all->n_closing > 0 ? NULL : idlest(all, NULL);
+    pr_http_errors_full(all->o.errors, all->o.limit);
+    if (c != NULL && pr_mono_since(pr_clock_now().mono, c->progress) >= IDLE_MIN_MS)
+        close_client(c);
+    all->room_wanted = all->n_closing == 0;
+}
+
+/* Returns when the connection is counted. The wait is limited, because the library drops it if it lacks memory. */
+static void let_in(struct http_clients *all)
+{
+    all->entering = true;
+    pthread_mutex_unlock(&all->lock);
+    bool comes = all->o.accept(all->o.data);
+    pthread_mutex_lock(&all->lock);
+    struct timespec until = pr_cond_deadline(SWEEP_MS);
+    while (comes && all->entering)
+        comes = pthread_cond_timedwait(&all->entered, &all->lock, &until) == 0;
+}
+
+/* True: a new client is in the listen queue. */
+static bool wait_for_news(struct http_clients *all, bool listens, int timeout_ms)
+{
+    struct pollfd p[] = {{all->wake_fd, POLLIN, 0}, {listens ? all->o.listen_fd : -1, POLLIN, 0}};
+    eventfd_t wakes;
+    pthread_mutex_unlock(&all->lock);
+    if (poll(p, PR_ARRAY_LEN(p), timeout_ms) > 0 && p[0].revents != 0)
+        (void)eventfd_read(all->wake_fd, &wakes);
+    pthread_mutex_lock(&all->lock);
+    return p[1].revents != 0;
+}
+
+static void *tend_clients(void *data)
+{
+    struct http_clients *all = data;
+    pr_mono swept = {0};
+    pthread_mutex_lock(&all->lock);
+    while (!all->stopping) {
+        bool queued = wait_for_news(all, all->o.accept != NULL || all->n_open >= all->o.limit, SWEEP_MS);
+        if (queued && all->n_open >= all->o.limit) {
+            make_room(all);
+            (void)wait_for_news(all, false, FULL_LOOK_MS);
+        } else if (queued && all->o.accept != NULL) {
+            let_in(all);
+        }
+        pr_mono now = pr_clock_now().mono;
+        if (pr_mono_since(now, swept) >= SWEEP_MS) {
+            swept = now;
+            close_silent(all, now);
+        }
+    }
+    pthread_mutex_unlock(&all->lock);
+    return NULL;
+}
+
+struct http_clients *pr_http_clients_new(const struct http_clients_options *o)
+{
+    struct http_clients *all = pr_new(struct http_clients);
+    all->o = *o;
+    all->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    pthread_mutex_init(&all->lock, NULL);
+    pr_cond_init(&all->entered);
+    pr_list_init(&all->open);
+    return all;
+}
+
+bool pr_http_clients_start(struct http_clients *all)
+{
+    all->running = all->wake_fd >= 0 && pr_thread_start(&all->thread, NULL, tend_clients, all) == 0;
+    return all->running;
+}
+
+void pr_http_clients_stop(struct http_clients *all)
+{
+    if (!all->running)
+        return;
+    pthread_mutex_lock(&all->lock);
+    all->stopping = true;
+    pthread_mutex_unlock(&all->lock);
+    (void)eventfd_write(all->wake_fd, 1);
+    pthread_join(all->thread, NULL);
+}
+
+void pr_http_clients_free(struct http_clients *all)
+{
+    if (all->wake_fd >= 0)
+        (void)close(all->wake_fd);
+    pthread_cond_destroy(&all->entered);
+    pthread_mutex_destroy(&all->lock);
+    pr_free(all);
+}
