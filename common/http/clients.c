@@ -159,7 +159,7 @@ static void make_room(struct http_clients *all)
 }
 
 /* Returns when the connection is counted. The wait is limited, because the library drops it if it lacks memory. */
-static void let_in(struct http_clients *all)
+static bool let_in(struct http_clients *all)
 {
     all->entering = true;
     pthread_mutex_unlock(&all->lock);
@@ -168,6 +168,7 @@ static void let_in(struct http_clients *all)
     struct timespec until = pr_cond_deadline(SWEEP_MS);
     while (comes && all->entering)
         comes = pthread_cond_timedwait(&all->entered, &all->lock, &until) == 0;
+    return comes;
 }
 
 /* True: a new client is in the listen queue. */
@@ -192,8 +193,8 @@ static void *tend_clients(void *data)
         if (queued && all->n_open >= all->o.limit) {
             make_room(all);
             (void)wait_for_news(all, false, FULL_LOOK_MS);
-        } else if (queued && all->o.accept != NULL) {
-            let_in(all);
+        } else if (queued && all->o.accept != NULL && !let_in(all)) {
+            (void)wait_for_news(all, false, FULL_LOOK_MS); /* without descriptors the client stays in the queue */
         }
         pr_mono now = pr_clock_now().mono;
         if (pr_mono_since(now, swept) >= SWEEP_MS) {
