@@ -95,11 +95,16 @@ static void answer(struct fixture *f, struct pr_slice question, bool tcp, struct
     }
 }
 
+/* Empties the socket. libuv reads only 32 questions a turn, which on a busy machine is fewer than arrive. */
 static void on_udp(uv_udp_t *u, ssize_t n, const uv_buf_t *buf, const struct sockaddr *from, unsigned flags)
 {
     (void)flags;
     struct fixture *f = u->data;
-    if (n > 12) {
+    union address next;
+    socklen_t len = sizeof next;
+    int fd;
+    assert_int_equal(uv_fileno((uv_handle_t *)u, &fd), 0);
+    for (; n > 12; n = recvfrom(fd, buf->base, buf->len, MSG_DONTWAIT, &next.any, &len), from = &next.any) {
         struct pr_buf b = {0};
         answer(f, pr_slice(buf->base, (size_t)n), false, &b);
         if (b.len > 1232) {
