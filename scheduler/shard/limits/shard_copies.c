@@ -13,7 +13,7 @@
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
 
-enum { CHANGES_MAX = 100 /* in one entry of the log */ };
+enum { CHANGES_MAX = 100 /* in one entry of the log */, SAME_ACT_MS = 5000 };
 static const char index_key[] = "copied";
 static const char hash_prefix[] = "copied/";
 static const char complete_key[] = "copied-all"; /* in a shard beyond the homes, once it has had all of them */
@@ -96,6 +96,7 @@ struct comparison {
     size_t n_keys, cap_keys;
     struct admin_request *changes[CHANGES_MAX];
     uint64_t hashes[CHANGES_MAX];
+    bool has_row[CHANGES_MAX]; /* only its hash is missing */
     size_t n;
 };
 
@@ -110,6 +111,21 @@ static bool on_copied(void *data, struct pr_slice key, struct pr_slice value)
     return true;
 }
 
+static bool is_near(uint64_t a_ms, uint64_t b_ms) { return (a_ms > b_ms ? a_ms - b_ms : b_ms - a_ms) < SAME_ACT_MS; }
+
+/* Before WIRE_LEVEL_PLACEMENT a command wrote to one shard after the other. A copy would change the recorded times. */
+static bool has_same_row(struct shard *s, struct pr_slice key, const struct suspension *x)
+{
+    struct pr_buf value = {0};
+    struct suspension own;
+    bool same = pr_qread_gate(s->stage, key, &value) == 0 &&
+                sched_suspension_decode(key, pr_buf_slice(&value), &own) == 0 && is_near(own.since_ms, x->since_ms) &&
+                is_near(own.until_ms, x->until_ms) && pr_slice_eq(own.reason, x->reason) &&
+                pr_slice_eq(own.limits, x->limits);
+    pr_buf_fini(&value);
+    return same;
+}
+
 static bool on_original(void *data, const struct suspension *x)
 {
     struct comparison *c = data;
@@ -118,11 +134,13 @@ static bool on_original(void *data, const struct suspension *x)
         return true;
     sched_suspension_key(x->of, x->scope, x->name, &text);
     const uint64_t *copied = pr_map_del_str(&c->copied, pr_buf_slice(&text));
+    bool has_row = copied == NULL && has_same_row(c->s, pr_buf_slice(&text), x);
     sched_suspension_encode(x, &text);
     uint64_t hash = pr_hash(pr_buf_slice(&text), 0);
     pr_buf_fini(&text);
     if ((copied == NULL || *copied != hash) && c->n < CHANGES_MAX) {
         c->hashes[c->n] = hash;
+        c->has_row[c->n] = has_row;
         c->changes[c->n++] = sched_shard_suspend_request(ADMIN_SUSPEND, x, c->now_ms);
     }
     return true;
@@ -155,9 +173,11 @@ static bool is_new_enough(const struct shard *s, const struct shard_zero *z)
 static void propose_changes(struct shard *s, const struct comparison *c, uint64_t index)
 {
     for (size_t i = 0; i < c->n; i++) {
-        if (sched_shard_suspend_propose(s, c->changes[i]) != 0)
-            continue;
-        sched_shard_batch_join(s, true);
+        if (!c->has_row[i]) {
+            if (sched_shard_suspend_propose(s, c->changes[i]) != 0)
+                continue;
+            sched_shard_batch_join(s, true);
+        }
         note_hash(s, c->changes[i], c->hashes[i]);
     }
     note_index(s, index);

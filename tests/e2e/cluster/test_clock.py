@@ -56,6 +56,7 @@ def switch_off(box, hours):
     box.start()
 
 
+@pytest.mark.advances_clock
 @pytest.mark.parametrize("kind", [Box, Cluster])
 def test_time_without_power(kind):
     """Nobody can tell it from clocks that are ahead, so mail and events keep the time that they had left."""

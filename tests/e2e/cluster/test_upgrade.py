@@ -124,6 +124,7 @@ def test_rolling_upgrade(cluster):
     t.judge()
 
 
+@pytest.mark.advances_clock
 def test_limits_hold_during_an_upgrade(cluster):
     """Old and new schedulers lend each other a tenant's connections, and a quota or warm-up budget is not granted twice."""
     if is_0_1_0():
@@ -151,6 +152,7 @@ def test_limits_hold_during_an_upgrade(cluster):
     assert 0 < sum(t.session.peer[0] == new_address for t in c.sink.all()) <= 8
 
 
+@pytest.mark.advances_clock
 def test_the_suppression_list_holds_during_an_upgrade(cluster):
     """Old and new processes add to one list. 0.2.0 has it in every shard, and its ingress goes on writing there."""
     c, web, path, stopped = cluster, free_port(), "/api/v1/suppressions", set()
@@ -189,6 +191,7 @@ def test_the_suppression_list_holds_during_an_upgrade(cluster):
     c.wait_equal()
 
 
+@pytest.mark.advances_clock
 def test_mail_of_a_stored_tenant_never_leaves_unsigned(cluster):
     """An ingress and a deliverer of 0.3.0 get tenants and keys from new schedulers. With older ones it waits, and other mail moves."""
     c, content = cluster, mail(sender="a@shop.example", extra="X-Tenant: shop\r\n")

@@ -37,6 +37,7 @@ from harness.wait import wait_until
 sys.path.insert(0, os.path.join(ROOT, "tests", "released"))
 import promises  # noqa: E402
 
+pytestmark = pytest.mark.advances_clock
 RELEASES = sorted((Path(p).parent for p in glob.glob(f"{ROOT}/tests/released/*/release.json")),
                   key=lambda p: [int(n) for n in p.name.split(".")])
 STATS = "stats --since 300d --by tenant"
@@ -172,7 +173,8 @@ def test_data_opens_whole_and_works(box, release, days):
     check_answers(box)
     if release.name == "0.2.0":
         wait_until(lambda: box.log("scheduler").events("suppression_moved", shard="1"), 60)
-        check_answers(box)
+    clock.advance(3)  # the migrations that a leader begins by itself
+    check_answers(box)
     check_delivery(box)
     check_logins(box)
     if "suppress list" in box.answers:
