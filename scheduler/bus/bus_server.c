@@ -220,6 +220,10 @@ static int open_sockets(struct bus_server *b)
     if (rc != 0)
         pr_error(b->o.log, "bus_bind_failed", PR_S("address", b->control == NULL ? c->bus.address : c->bus.bulk_address),
                  PR_S("error", text == NULL ? pr_strerror(rc) : text));
+    if (rc != 0 && b->control != NULL) { /* or the thread's loop would never end */
+        pr_bus_close(b->control, NULL, NULL);
+        b->control = NULL;
+    }
     pr_free(text);
     return rc;
 }

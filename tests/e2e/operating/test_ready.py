@@ -1,5 +1,8 @@
 """Ready means connected: whoever has waited for it can send mail, whichever thread takes it."""
 
+import contextlib
+import socket
+
 import pytest
 
 from harness.cli import Cli
@@ -54,3 +57,15 @@ def test_a_cluster_that_loses_a_node_stays_ready(request):
         c.submit()
     finally:
         c.close()
+
+
+@pytest.mark.parametrize("setting", ["address", "bulk_address", "peer_address"])
+def test_a_scheduler_ends_if_its_port_is_in_use(setting):
+    with contextlib.closing(Cluster("taken")) as c:
+        node = c.nodes["queue-1"]
+        c.start([])
+        with socket.create_server(("127.0.0.1", int(node.node[setting].rpartition(":")[2]))):
+            node.start()
+            wait_until(lambda: not node.running())
+        node.kill()
+        assert node.popen.returncode == 1 and "bind_failed" in node.log.text()
