@@ -101,7 +101,7 @@ def test_single_node_starts_with_a_wrong_clock(box):
     nothing_has_ended = prepare(box)
     box.queue_empty()
     assert box.processes["scheduler"].stop() == 0
-    clock.ahead(365)
+    clock.ahead(365.01)  # not on the hour, which one millisecond would turn into 8759 h
     clock.start(box.processes["scheduler"])
     box.wait_ready()
     box.submit("waits@dest.example")
