@@ -57,7 +57,7 @@ def test_lone_node(box):
     late = box.submit("late@dest.example")
     box.stop()
     # Nothing but an empty place is taken, and only when it is said that this is a new cluster.
-    assert cli.run("restore", "--new-cluster", backup, "--user", "nobody").returncode == 4
+    assert cli.run("restore", "--new-cluster", backup, *(["--user", "nobody"] if os.geteuid() == 0 else [])).returncode == 4
     assert cli.run("restore", backup).returncode == 2
     old = identity(box.config["data_dir"])
     shutil.rmtree(box.config["data_dir"])

@@ -1,9 +1,11 @@
 """The limits of a destination are kept, and a slow destination does not delay others."""
 
+import threading
+
 import pytest
 
 from harness import clock
-from harness.sink import Slow
+from harness.sink import Hold, Slow
 from harness.wait import stays, wait_until
 from harness.many import submit_many
 
@@ -107,7 +109,8 @@ def test_rate_of_a_trickle(box, mx):
 
 def test_slow_destination_does_not_delay_a_fast_one(box, mx):
     box.start(config=RETRY)
-    slow = mx(box, "127.0.0.3", rules={"eod": Slow(2)})
+    release = threading.Event()
+    slow = mx(box, "127.0.0.3", rules={"eod": Hold(release)})
     box.dns.mx("slow.example", (10, "m.slow.example", "127.0.0.3"))
     submit_many(box, "slow.example", 200)
     wait_until(lambda: slow.sessions, 20, "the slow one is at work")
@@ -115,6 +118,7 @@ def test_slow_destination_does_not_delay_a_fast_one(box, mx):
     submit_many(box, "dest.example", 100, "fast")
     box.sink.wait(n=100, timeout=12)
     assert len(slow.all()) < 200
+    release.set()
 
 
 def test_dead_destination_does_not_delay_another(box):

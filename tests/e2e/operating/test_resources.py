@@ -2,12 +2,11 @@
 import os
 import resource
 import socket
-import subprocess
 
-from harness import tls
 from harness.cli import Cli
 from harness.milter import Milter, hang
 from harness.ports import free_port
+from harness.published import Authority
 from harness.smtp import Smtp, mail
 from harness.wait import wait_until
 
@@ -74,10 +73,8 @@ def test_reload_leaves_what_needs_a_restart(box):
 
 
 def test_expired_certificate(box):
-    good, key = tls.make(box.dir)
-    files = {"certificate": os.path.join(box.dir, "old.crt"), "key": key}
-    subprocess.run(["openssl", "x509", "-in", good, "-signkey", key, "-days", "-1", "-out", files["certificate"]], check=True,
-                   capture_output=True)
+    expired, key = Authority(box.dir).issue("mx.test.example", days=-1)
+    files = {"certificate": expired, "key": key}
     box.start(config={"ingress": {"listeners": [{"name": "main", "address": f"127.0.0.1:{box.listen_port}", "tls": files}]}})
     box.log("ingress").wait("problem", kind="certificate_expired", subject=files["certificate"])
     check = Cli(box).run("config", "check")

@@ -511,6 +511,16 @@ static void count_answer(void *data, uint64_t id, const struct pr_dns_answer *a)
     n[a->status]++;
 }
 
+/* The server shares the resolver's thread. If time passed while that is stalled, the resolver would take it for slow and send more. */
+static struct pr_now stopped;
+struct pr_now __real_pr_clock_now(void);
+struct pr_now __wrap_pr_clock_now(void);
+struct pr_now __wrap_pr_clock_now(void)
+{
+    struct pr_now now = __real_pr_clock_now();
+    return stopped.mono.ms != 0 && now.mono.ms < stopped.mono.ms + WAIT_MS ? stopped : now;
+}
+
 /* More questions at a time than the buffer of a socket has room for: they are not lost, and none waits for the answer of another. */
 static void test_thousands_at_once(void **state)
 {
@@ -521,11 +531,14 @@ static void test_thousands_at_once(void **state)
     start(&f, usual);
     for (int silent = 0; silent < 2; silent++) {
         f.silent = silent == 1;
+        stopped = pr_clock_now();
         for (unsigned i = 0; i < NAMES; i++) {
             char name[32];
             (void)snprintf(name, sizeof name, "%s%u.example", silent ? "s" : "d", i);
             (void)pr_resolver_mx(f.r, pr_slice_str(name), count_answer, answers);
         }
+        if (f.silent)
+            stopped.mono.ms = 0;
         RUN_UNTIL(&f.loop, f.asked >= NAMES * (unsigned)(silent + 1) && (silent == 1 || answers[PR_DNS_OK] == NAMES));
     }
     assert_int_equal(answers[PR_DNS_OK], NAMES);
