@@ -1,6 +1,7 @@
 """`config check` finds what would stop a daemon or keep mail waiting, with the rights of the user who runs the daemons; `config apply` refuses it."""
 import json
 import os
+import shutil
 import subprocess
 
 import pytest
@@ -111,8 +112,8 @@ def test_as_the_user_of_the_daemons(folder):
     path = write(folder, "postrider.yaml", f"hostname: mx.test.example\ndata_dir: {folder}/data\n", 0o600)
     r = subprocess.run([program("postrider"), "--config", path, "config", "check"], capture_output=True, text=True, timeout=60)
     assert r.returncode == 1 and "user nobody, who runs the daemons, cannot read this file" in r.stdout
-    # Who may not read it is told so, and gets no defaults.
-    r = subprocess.run([program("postrider"), "--config", path, "config", "check"], capture_output=True, text=True, timeout=60,
+    # Who may not read it is told so, and gets no defaults. The build may be in a private home.
+    r = subprocess.run([shutil.copy(program("postrider"), folder), "--config", path, "config", "check"], capture_output=True, text=True, timeout=60,
                        user=NOBODY.pw_uid, group=NOBODY.pw_gid, extra_groups=[])
     assert r.returncode == 1 and "cannot read the file: Permission denied" in r.stdout
 

@@ -5,6 +5,7 @@ import json
 import os
 import pwd
 import re
+import shutil
 import signal
 import stat
 import subprocess
@@ -201,7 +202,8 @@ def test_another_user(box):
     for d in (box.dir, box.config["data_dir"]):
         os.chmod(d, 0o711)
     family = Family(box)
-    games = {"user": "games", "group": "games", "extra_groups": []}
+    games = {"user": "games", "group": "games", "extra_groups": [],
+             "executable": shutil.copy(program("postrider"), box.dir)}  # the build may be in a private home
     family.ok("sendmail", "offline@dest.example", text="x\n", **games)
     (name,) = dropped(box)
     st = os.stat(os.path.join(spool, name))

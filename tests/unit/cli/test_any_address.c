@@ -80,6 +80,8 @@ static void forget_ipv6(void)
         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
     };
     const struct sock_fprog program = {PR_ARRAY_LEN(code), code};
+    if (prctl(PR_GET_SECCOMP) < 0)
+        skip(); /* qemu-user has no seccomp */
     assert_int_equal(prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), 0);
     assert_int_equal(prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program), 0);
     assert_int_equal(socket(AF_INET6, SOCK_STREAM, 0), -1);

@@ -287,6 +287,7 @@ static const char rsa_1024[] = "-----BEGIN PRIVATE KEY-----\n"
 
 static void put_file(const char *path, struct pr_slice text, mode_t mode)
 {
+    (void)chmod(path, 0600); /* it may be read-only by now */
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
     assert_true(fd >= 0);
     assert_int_equal(write(fd, text.ptr, text.len), (ssize_t)text.len);
