@@ -107,6 +107,7 @@ def test_forms(trial):
     trial.json("sink", "behave", "full")
     trial.json("bench", "--messages", "100", "--timeout", "2s", code=124)
     trial.json("msg", "hold", "--all", "--yes")  # nothing changes any more, once idle connections have closed
+    wait_until(lambda: {m["state"] for m in trial.json("queue", "list", "--limit", "0")["messages"]} == {"held"}, 30, "attempts have ended")
     for words in (["queue", "list", "--limit", "0"], ["dest", "list"], ["config", "show"], ["sink", "list"], ["suspensions"]):
         wait_until(lambda words=words: yaml.safe_load(trial.run(*words, "-o", "yaml").stdout) == trial.json(*words), 30, f"{words} alike")
     assert trial.run("queue", "list", "-o", "yaml", "--state", "ready").returncode == 0

@@ -57,7 +57,7 @@ CHANGES = [
     ("mean local delivery", "routes: [{domain: a.example, via: '%s'}]", "local", "[local]:25"),
     ("queue.copies", nodes(5) + "%s", "", "queue: {copies: 5}"),
     ("four more columns", "events: {consumers: [{name: f, type: file, file: {format: %s}}]}", "csv", "jsonl"),
-    ("queue.scrub_rate", SENDERS % "" + "%s", "", "queue: {scrub_rate: 4MiB/s}"),
+    ("queue.scrub_rate", SENDERS % "" + "%s", "", "queue: {scrub_rate: 4MiB}"),
     ("control port", "%s", nodes(3), nodes(1)),
     ("queue.compression", SENDERS % "" + "%s", "", "queue: {compression: true}"),
     ("queue.compression", SENDERS, "", "http: {tags_in_header: false}"),  # by init of 0.3.0
