@@ -3,6 +3,7 @@
 #include <openssl/evp.h>
 #include <string.h>
 #include <xxhash.h>
+#define ZSTD_STATIC_LINKING_ONLY /* for the parameters of a dictionary; the shared library has these calls too */
 #include <zstd.h>
 
 #include "common/base/alloc.h"
@@ -94,22 +95,18 @@ struct pack_dictionary {
     ZSTD_CDict *tables;
 };
 
-/* zstd takes content that begins with its magic number for a trained dictionary. Without the first octet it is plain
- * content, and nothing else changes for the unpacker, because matches are counted from the end. */
-static size_t to_skip(struct pr_slice content)
-{
-    uint32_t first = 0;
-    return pr_get_le32(&content, &first) == 0 && first == ZSTD_MAGIC_DICTIONARY;
-}
-
 struct pack_dictionary *pr_pack_dictionary_new(struct pr_slice content)
 {
     pr_assert(content.len >= 1 && content.len <= PACK_ORIGINAL_MAX);
     struct pack_dictionary *d = pr_new(struct pack_dictionary);
-    size_t skip = to_skip(content);
     d->content = pr_memdup(content.ptr, content.len);
     d->len = content.len;
-    d->tables = ZSTD_createCDict(d->content + skip, d->len - skip, LEVEL);
+    /* zstd 1.5.7 indexes only as much of a dictionary's end as suits its tables: 64 or 128 KiB. A long chain table
+     * lifts that limit, and this level never allocates one. */
+    ZSTD_compressionParameters parameters = ZSTD_getCParams(LEVEL, 0, d->len);
+    parameters.chainLog = parameters.windowLog;
+    d->tables = ZSTD_createCDict_advanced(d->content, d->len, ZSTD_dlm_byCopy, ZSTD_dct_rawContent, parameters,
+                                          ZSTD_defaultCMem);
     pr_assert(d->tables != NULL);
     return d;
 }
