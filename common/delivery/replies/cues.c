@@ -380,7 +380,8 @@ static void add_token(struct words *w, struct pr_slice token)
         if (i == token.len || !(is_letter(token.ptr[i]) || token.ptr[i] == '\'')) {
             add_word(w, pr_slice(token.ptr + start, i - start));
             start = i + 1;
-        } else if (i > start + 2 && token.ptr[i - 1] >= 'a' && token.ptr[i] >= 'A' && token.ptr[i] <= 'Z' && digits <= dots) {
+        } else if (i > start + 2 && token.ptr[i - 1] >= 'a' && token.ptr[i - 1] <= 'z' && token.ptr[i] >= 'A' && token.ptr[i] <= 'Z' &&
+                   digits <= dots) {
             add_word(w, pr_slice(token.ptr + start, i - start)); /* not in a queue id, whose pieces could spell anything */
             start = i;
         }
