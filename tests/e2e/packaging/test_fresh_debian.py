@@ -344,7 +344,7 @@ def test_a_postfix_with_unix_users_moves_in(package):
     m, unit = Machine("old"), "postfix@-" if RELEASE == "bookworm" else "postfix"
     try:
         add_sources(m)
-        m.install("sudo apt install --no-install-recommends postfix")
+        m.install("sudo apt install --no-install-recommends postfix ssl-cert")
         m.as_root("useradd -m bob && echo 'root: reader' >>/etc/aliases && newaliases && echo '\"|id -un >ran\", reader' >/home/bob/.forward")
         m.as_root(f"postconf -e home_mailbox=Maildir/ defer_transports=local && systemctl restart {unit}")
         m.run("echo waiting | /usr/sbin/sendmail root")

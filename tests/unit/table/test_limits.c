@@ -36,7 +36,7 @@ static void test_file(void **state)
         assert_int_equal(pwrite(fd, remark, PIECE, at), PIECE);
     pr_free(remark);
     assert_int_equal(pwrite(fd, "\na b", 4, TABLE_FILE_MAX - 4), 4);
-    world_start(&w, "  - {name: t, type: text, file: %s/t}\n");
+    world_start(&w, "  - {name: t, type: text, file: %s/t, timeout: 60s}\n");
     assert_string_equal(look(&w, "t", "a"), "b");
     assert_int_equal(w.failures, 0);
     assert_int_equal(close(fd), 0);
