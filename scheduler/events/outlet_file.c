@@ -146,6 +146,13 @@ static bool crowds_queue(const struct files *f, int dir)
            (uint64_t)v.f_bavail * v.f_frsize < low + low / 2;
 }
 
+/* Rotation compares the file's time with our clock, but a file server would set it by its own. */
+static void stamp(int file)
+{
+    uint64_t ms = pr_clock_now().wall.ms;
+    (void)futimens(file, (const struct timespec[]){{.tv_nsec = UTIME_OMIT}, {(time_t)(ms / 1000), (long)(ms % 1000) * 1000000}});
+}
+
 static int append(const struct files *f, const struct held *h, struct pr_slice lines)
 {
     int rc = h->size == 0 ? pr_file_write(h->file, f->header) : 0;
@@ -155,6 +162,7 @@ static int append(const struct files *f, const struct held *h, struct pr_slice l
         rc = errno;
     if (rc != 0) /* after a failed fsync nobody knows what the disk has */
         (void)!ftruncate(h->file, (off_t)h->size);
+    stamp(h->file);
     return rc;
 }
 

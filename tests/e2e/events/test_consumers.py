@@ -153,7 +153,6 @@ def test_files_are_rotated_compressed_and_deleted(feed):
     assert numbers == list(range(numbers[0], numbers[0] + 100))
     closed = closed_files(feed.folder, feed.name)
     assert len(closed) > 5 and max(len(subprocess.check_output(["gzip", "-dc", p])) for p in closed) <= 4096
-    os.utime(f"{feed.folder}/{feed.name}.jsonl", (time.time(),) * 2)  # the kernel does not know the clock of the tests
     feed.configure(feed.file(keep=2, rotate_every="1s", compress=False))
     wait_until(lambda: not os.path.exists(f"{feed.folder}/{feed.name}.jsonl") and len(closed_files(feed.folder, feed.name)) == 2)
     older, newest = closed_files(feed.folder, feed.name)
