@@ -20,6 +20,7 @@ install(FILES ${CMAKE_SOURCE_DIR}/tests/bench/results.svg DESTINATION ${CMAKE_IN
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/deploy/helm ${CMAKE_SOURCE_DIR}/deploy/kustomize ${CMAKE_SOURCE_DIR}/deploy/prometheus
         ${CMAKE_SOURCE_DIR}/deploy/grafana DESTINATION ${CMAKE_INSTALL_DOCDIR}/deploy COMPONENT docs USE_SOURCE_PERMISSIONS
         PATTERN "generate.sh" EXCLUDE)
+install(FILES ${CMAKE_SOURCE_DIR}/deploy/dependencies.txt DESTINATION ${CMAKE_INSTALL_DOCDIR}/deploy COMPONENT docs)
 install(PROGRAMS ${CMAKE_SOURCE_DIR}/deploy/kubectl-postrider DESTINATION ${CMAKE_INSTALL_DOCDIR}/deploy COMPONENT docs)
 # Examples are where distributions have them. dpkg makes no link of a folder that an earlier version had, so the other one is the link.
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/deploy/examples DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT docs)
