@@ -36,8 +36,8 @@ def pytest_configure(config):
 
 
 @pytest.fixture(scope="module", autouse=True)
-def time_of_day():
-    clock.set(clock.START)
+def time_of_day(request):
+    clock.set(clock.machine_time() if request.node.get_closest_marker("machine_time") else clock.START)
 
 
 @pytest.fixture(autouse=True)

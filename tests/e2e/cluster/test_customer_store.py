@@ -2,7 +2,6 @@
 The tests share the cluster, and kill it in the end."""
 
 import os
-import time
 
 import pytest
 

@@ -34,6 +34,7 @@ class Admin:
         self.address = address
         self.timeout = timeout
         self.token = token
+        self.next_page = False
 
     def connection(self):
         if self.address.startswith("unix:"):
@@ -56,13 +57,16 @@ class Admin:
             c.close()
 
     def get(self, path, **query):
-        if path.startswith(("/api/v1/log", "/api/v1/notes")):
+        batched = path.startswith(("/api/v1/log", "/api/v1/notes"))
+        if batched and not query.get("cursor") and query.get("position", "") != self.next_page:  # once for all pages
             barrier.flush()
         query = {k: v for k, v in query.items() if v is not None}
         status, body, _ = self.request("GET", path + ("?" + urlencode(query) if query else ""))
         if status != 200:
             raise ApiError(status, body)
-        return json.loads(body)
+        answer = json.loads(body)
+        self.next_page = answer["position"] if path == "/api/v1/log" and answer["more"] else False
+        return answer
 
     def post(self, path, body):
         status, text, _ = self.request("POST", path, json.dumps(body), {"Content-Type": "application/json"})

@@ -2,6 +2,7 @@
 
 Other programs, certificates, the times of files and datetime.now() keep the machine's time."""
 import atexit
+import contextlib
 import ctypes
 import datetime
 import mmap
@@ -12,6 +13,7 @@ import signal
 import subprocess
 import tempfile
 import time
+import weakref
 
 import pytest
 
@@ -36,6 +38,7 @@ class Offsets(ctypes.Structure):
 
 
 offsets = Offsets()
+loops = weakref.WeakSet()  # of asyncio, whose timers follow this clock
 
 
 def install():
@@ -72,6 +75,9 @@ def advance(seconds):
         if "TEST_CLOCK" in os.environ and barrier.settle():
             offsets.skipped_ns += round(max(0, min(end - time.monotonic(), STEP)) * 1e9)
             barrier.signal_threads(signal.SIGWINCH)
+            for loop in list(loops):
+                with contextlib.suppress(RuntimeError):  # it is closed
+                    loop.call_soon_threadsafe(lambda: None)
         else:
             time.sleep(min(left, STEP))
 

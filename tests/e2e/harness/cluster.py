@@ -100,10 +100,13 @@ class Cluster(Box):
         self.write_config()
         for d in (self.config["data_dir"], self.config["runtime_dir"]):
             os.makedirs(d, mode=0o700, exist_ok=True)
-        roles = list(self.processes) if roles is None else roles
+        whole = roles is None
+        roles = list(self.processes) if whole else roles
         for role in roles:
             self.processes[role].start()
         self.wait_ready(roles)
+        if whole:  # or leaders would change in the middle of the test
+            self.wait_spread(advance=True)
         return self
 
     def admin(self, role="scheduler"):
@@ -199,7 +202,7 @@ class Cluster(Box):
         return wait_until(lambda: (lambda m: len(m) == self.shard_count() and m)(self.leaders()), timeout,
                           lambda: f"a leader for each of {self.shard_count()} shards: {self.leaders()}")
 
-    def wait_spread(self, timeout=60):
+    def wait_spread(self, timeout=60, advance=False):
         """Waits until each shard is led by the node that should lead it."""
         def spread():
             for name in self.running():
@@ -207,7 +210,7 @@ class Cluster(Box):
                     if s["leader_id"] == 0 or s["leader_id"] != s["preferred"]:
                         return False
             return len(self.leaders()) == self.shard_count()
-        wait_until(spread, timeout, lambda: f"leaders spread: {self.leaders()}")
+        wait_until(spread, timeout, lambda: f"leaders spread: {self.leaders()}", advance=advance)
 
     def edit(self, op, name=None, **more):
         """Asks every node for a change of the cluster until the one that can make it has answered."""

@@ -11,7 +11,7 @@ class Deadline(AssertionError):
     pass
 
 
-def wait_until(condition, timeout=20.0, what=None, poll=0.02):
+def wait_until(condition, timeout=20.0, what=None, poll=0.02, advance=False):
     """Returns the first true value of condition(). A condition that raises AssertionError or OSError is not true yet."""
     start = time.monotonic()
     last = None
@@ -27,7 +27,7 @@ def wait_until(condition, timeout=20.0, what=None, poll=0.02):
         if late:
             text = what() if callable(what) else what or getattr(condition, "__name__", "condition")
             raise Deadline(f"not within {time.monotonic() - start:.0f} s: {text} (last: {last!r})")
-        if advancing and time.monotonic() - start > 0.3 and threading.current_thread() is threading.main_thread():
+        if (advance or advancing) and time.monotonic() - start > 0.3 and threading.current_thread() is threading.main_thread():
             clock.advance(max(poll, clock.STEP))
         else:
             time.sleep(max(poll, min(0.1, (time.monotonic() - start) / 20)))  # a long wait should not take the daemons' processor time

@@ -28,7 +28,8 @@ from harness.sink import Hang
 from harness.smtp import Smtp, mail
 from harness.wait import wait_until
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0 or not shutil.which("postfix"), reason="needs root and Postfix")
+pytestmark = [pytest.mark.machine_time,
+              pytest.mark.skipif(os.geteuid() != 0 or not shutil.which("postfix"), reason="needs root and Postfix")]
 DAY = 86400
 BODY = ".dot\r\n..\r\nGrüße\r\n" + "".join(f"{i:070}\r\n" for i in range(9000))
 

@@ -14,7 +14,8 @@ from harness.sendmail import Family
 from harness.smtp import Smtp, mail
 from harness.wait import wait_until
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0 or not shutil.which("postfix"), reason="needs root and Postfix")
+pytestmark = [pytest.mark.machine_time,
+              pytest.mark.skipif(os.geteuid() != 0 or not shutil.which("postfix"), reason="needs root and Postfix")]
 FILES = {
     "table": "# comment\nAnn@Example.com  Value One\nlong a,\n b\nann@example.com second\n",
     "aliases": "root: ann, bob\nPostmaster:  root\n",

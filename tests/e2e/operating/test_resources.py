@@ -73,7 +73,7 @@ def test_reload_leaves_what_needs_a_restart(box):
 
 
 def test_expired_certificate(box):
-    expired, key = Authority(box.dir).issue("mx.test.example", days=-1)
+    expired, key = Authority(box.dir).issue("mx.test.example", days=-3)  # by both clocks
     files = {"certificate": expired, "key": key}
     box.start(config={"ingress": {"listeners": [{"name": "main", "address": f"127.0.0.1:{box.listen_port}", "tls": files}]}})
     box.log("ingress").wait("problem", kind="certificate_expired", subject=files["certificate"])

@@ -24,6 +24,8 @@ def connect(port):
 @pytest.fixture
 def trial(box):
     t = Trial(box, "--nodes", "3")
+    wait_until(lambda: all(s["leader_id"] == s["preferred"] for node in t.json("cluster", "status") for s in node["shards"])
+               and t.json("status")["ready"], 60, "leaders have stopped changing", advance=True)
     yield t
     t.stop()
     assert not [n for n in os.listdir(box.dir) if n.startswith("postrider-dev")], "dev leaves nothing behind"

@@ -15,7 +15,7 @@ from harness.wait import wait_until
 from harness.milter_talk import header_of, send, start, talk
 from harness.neighbours import needed
 
-pytestmark = pytest.mark.deadline(240)
+pytestmark = [pytest.mark.machine_time, pytest.mark.deadline(240)]
 MAIL = b"Date: Mon, 07 Dec 2026 10:00:00 +0000\r\nFrom: a@src.example\r\nTo: b@dest.example\r\nMessage-ID: <1@src.example>\r\nSubject: hi\r\n\r\n%s\r\n"
 
 
