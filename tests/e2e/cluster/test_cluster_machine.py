@@ -40,14 +40,9 @@ def test_mail_goes_on(cluster):
     begin = time.monotonic()
     load.stop()
     c.wait_leaders()
-    led = time.monotonic() - begin
     # To domains that had no mail before, and to the one whose connections the dead deliverer had.
     rcpts = [f"a{i}@new{i}.example" for i in range(5)] + [f"b{i}@dest.example" for i in range(40)]
     for rcpt in rcpts:
         c.submit(rcpt)
-    for rcpt in rcpts:
-        c.sink.one(rcpt, timeout=SOON)
-    took = time.monotonic() - begin
-    print(f"a leader after {led:.1f} s, all new mail delivered after {took:.1f} s")
-    assert took < SOON
+    wait_until(lambda: all(map(c.sink.all, rcpts)), begin + SOON - time.monotonic(), "all new mail is delivered")
     assert c.sink.max_open <= LIMIT

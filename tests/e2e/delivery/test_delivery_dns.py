@@ -162,6 +162,7 @@ def test_broken_dns_defers_and_recovers(shared, mx, domain, rule):
     s.one(f"u@{domain}", timeout=60)
 
 
+@pytest.mark.advances_clock
 def test_silent_dns_defers(shared, domain):
     shared.dns.rules[domain] = Rule(silent=True)
     id_ = shared.submit(f"u@{domain}")

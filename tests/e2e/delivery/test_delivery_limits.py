@@ -1,6 +1,7 @@
 """The limits of a destination are kept, and a slow destination does not delay others."""
 
 import threading
+import time
 
 import pytest
 
@@ -80,16 +81,11 @@ def test_rate(box, mx):
     box.start(config={**RETRY, "limits": [{"destination": "slowly.example", "rate": "5/s"}]})
     s = mx(box, "127.0.0.3")
     box.dns.mx("slowly.example", (10, "m.slowly.example", "127.0.0.3"))
+    began = time.time()
     submit_many(box, "slowly.example", 30)
-    s.wait(n=30, timeout=60)
-    dots = sorted(t.dot for t in s.all())
-    # In no second more than the rate and a burst of one second's worth.
-    for i in range(len(dots)):
-        inside = sum(1 for d in dots if dots[i] <= d < dots[i] + 1)
-        assert inside <= 11, f"{inside} in one second"
-    assert dots[-1] - dots[0] >= 3.5, dots[-1] - dots[0]
-    # And it is used, not only obeyed.
-    assert dots[-1] - dots[0] < 15
+    dots = sorted(t.dot - began for t in s.wait(n=30, timeout=15))
+    # A burst of one second's worth, then the rate. Delays can bunch messages, so sim_cluster_crowd checks the other windows.
+    assert all(i <= 5 + 5 * dot for i, dot in enumerate(dots)), dots
 
 
 @pytest.mark.advances_clock
@@ -98,13 +94,14 @@ def test_rate_of_a_trickle(box, mx):
     box.start(config={**RETRY, "limits": [{"destination": "slowly.example", "rate": "12/min"}], "delivery": {"timeouts": {"idle": "0s"}}})
     s = mx(box, "127.0.0.3")
     box.dns.mx("slowly.example", (10, "m.slowly.example", "127.0.0.3"))
+    began = time.time()
     for i in range(3):
         box.submit(f"u{i}@slowly.example")
         s.wait(n=i + 1, timeout=30)
         wait_until(lambda: s.open == 0, 10, "the connection has ended")
         clock.advance(1.5)  # its slot is given back
-    dots = sorted(t.dot for t in s.all())
-    assert all(b - a >= 4.8 for a, b in zip(dots, dots[1:])), [b - a for a, b in zip(dots, dots[1:])]
+    dots = sorted(t.dot - began for t in s.all())
+    assert all(dot >= 4.99 * i for i, dot in enumerate(dots)), dots
 
 
 def test_slow_destination_does_not_delay_a_fast_one(box, mx):

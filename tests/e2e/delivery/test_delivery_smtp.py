@@ -119,6 +119,7 @@ GARBAGE = {"word": b"hello\r\n", "code-out-of-range": b"999 what\r\n", "no-code"
 
 
 @pytest.mark.parametrize("stage", ["connect", "ehlo", "mail", "eod"])
+@pytest.mark.advances_clock
 def test_garbage_is_survived(shared, site, stage):
     s = site(close_after=1)
     for name, data in GARBAGE.items():

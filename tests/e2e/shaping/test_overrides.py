@@ -1,6 +1,7 @@
 """Temporary limits set by an operator: the whole cluster keeps them, also when leaders change, and they end by themselves."""
 import signal
 import threading
+import time
 
 import pytest
 
@@ -112,15 +113,15 @@ def test_lower_and_back(shared, cli):
     assert cli.run("dest", "unset", "slow.example").returncode == 3
 
 
+@pytest.mark.advances_clock
 def test_rate_ends_by_itself(shared, cli):
     s = slow_site(shared, "rated.example", 0)
-    cli.ok("dest", "set", "rated.example", "--rate", "60/min", "--for", "6s")
-    submit_many(shared, "rated.example", 60)
-    s.wait(n=60, timeout=60)
-    dots = sorted(t.dot for t in s.all())
-    early = [d for d in dots if d < dots[0] + 4]
-    assert 3 <= len(early) <= 6, f"{len(early)} in four seconds at one a second"
-    assert dots[-1] - dots[0] < 30  # not the minute that they would take
+    began = time.time()
+    cli.ok("dest", "set", "rated.example", "--rate", "60/min", "--for", "20s")
+    submit_many(shared, "rated.example", 100)
+    dots = sorted(t.dot - began for t in s.wait(n=100, timeout=45))  # not the 100 s that they would take
+    limited = [dot for dot in dots if dot < 19]
+    assert len(limited) >= 3 and all(i <= 1 + dot for i, dot in enumerate(limited)), limited
     assert "configuration" in cli.run("overrides").stderr
     assert shared.api.get("/api/v1/overrides") == {"overrides": []}
 

@@ -185,22 +185,21 @@ def test_connections_per_client(box):
 
 def test_timeouts(box):
     box.start(config={"ingress": {"timeouts": {"command": "1s", "data": "1s"}, "min_rate": "0B/s"}})
-    c = box.smtp()
     start = time.monotonic()
+    c = box.smtp()
+    c.sock.settimeout(5)
     r = c.reply()
-    assert r == 421 and c.at_eof() and 0.9 < time.monotonic() - start < 5, str(r)
+    assert r == 421 and c.at_eof() and time.monotonic() - start > 0.9, str(r)
     # A deadline for the whole line, not for each byte.
     c = box.smtp()
-    start = time.monotonic()
     with pytest.raises((ConnectionError, BrokenPipeError, AssertionError)):
-        for _ in range(200):
+        for _ in range(50):
             c.send(b"N")
             c.sock.settimeout(0.1)
             try:
                 assert c.reply() != 421
             except TimeoutError:
                 pass
-    assert time.monotonic() - start < 5
     c = box.smtp()
     c.envelope("s@src.example", "stall@dest.example")
     c.expect("DATA", 354)

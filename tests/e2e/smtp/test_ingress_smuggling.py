@@ -23,7 +23,7 @@ def smuggle(request):
     from harness.ports import free_port
     b.normalize_port = free_port()
     files = {"certificate": cert, "key": key}
-    b.start(config={"ingress": {"listeners": [
+    b.start(config={"ingress": {"limits": {"error_delay": "0s"}, "listeners": [
         {"name": "reject", "address": f"127.0.0.1:{b.normal_port}", "tls": files, "line_endings": "reject"},
         {"name": "normalize", "address": f"127.0.0.1:{b.normalize_port}", "tls": files},
     ]}})
