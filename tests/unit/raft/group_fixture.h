@@ -11,7 +11,9 @@
 
 #include "common/base/assert.h"
 #include "scheduler/storage/raft/raft_bulk.h"
+#include "scheduler/storage/raft/raft_internal.h"
 #include "scheduler/storage/store/keyspace.h"
+#include "group_clock.h"
 #include "host_fixture.h"
 
 enum { NODES_MAX = 5, FLIGHT_MAX = 8192, IDS_MAX = 1 << 16 };
@@ -48,6 +50,7 @@ struct node {
 struct group {
     uv_loop_t loop;
     uv_timer_t net;
+    uv_prepare_t disks;
     struct node nodes[NODES_MAX];
     size_t n, voters;
     struct bulk_budget *budget;
@@ -296,10 +299,26 @@ static inline void node_init(struct group *g, size_t place, uint64_t id, bool jo
     n->settings.capacity_threshold_kb = 64;
 }
 
+/* The clock waits for a disk that stalls. The end of the write wakes the loop. */
+static inline void on_disks(uv_prepare_t *p)
+{
+    enum { WRITE_MS = 20 };
+    const struct group *g = p->data;
+    group_clock.held = false;
+    for (size_t i = 0; i < g->n; i++) {
+        const struct raft_host *h = g->nodes[i].up ? g->nodes[i].host : NULL;
+        group_clock.held |= h != NULL && h->appends > 0 && uv_now(&g->loop) - h->append_progress_ms > WRITE_MS;
+    }
+}
+
 static inline void group_init(struct group *g, size_t voters, uint64_t seed)
 {
     memset(g, 0, sizeof *g);
+    group_clock.on = true;
     uv_loop_init(&g->loop);
+    uv_prepare_init(&g->loop, &g->disks);
+    g->disks.data = g;
+    uv_prepare_start(&g->disks, on_disks);
     uv_timer_init(&g->loop, &g->net);
     g->net.data = g;
     uv_timer_start(&g->net, on_net, 1, 1);
@@ -330,6 +349,7 @@ static inline void group_fini(struct group *g)
         if (g->nodes[i].up)
             node_stop(&g->nodes[i]);
     uv_close((uv_handle_t *)&g->net, NULL);
+    uv_close((uv_handle_t *)&g->disks, NULL);
     uv_run(&g->loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&g->loop), 0);
     for (size_t i = 0; i < g->n_flights; i++)
@@ -377,7 +397,7 @@ static inline void group_print(struct group *g)
 /* False after 60 s. */
 static inline bool group_run_until(struct group *g, bool (*done)(struct group *g, void *data), void *data)
 {
-    uint64_t deadline = uv_hrtime() + 240ULL * 1000000000; /* bounds a hang, on a busy machine too */
+    uint64_t deadline = uv_hrtime() + 60ULL * 1000000000;
     while (!done(g, data)) {
         if (uv_hrtime() > deadline) {
             group_print(g);
@@ -582,24 +602,27 @@ static inline bool is_changed(struct group *g, void *data)
     return g->changed != 1;
 }
 
+/* The loop turns after a refusal too: otherwise a caller that tries again would be refused for ever. */
+static inline int group_outcome(struct group *g, int refusal, struct load *load)
+{
+    if (refusal != 0) {
+        uv_run(&g->loop, UV_RUN_ONCE);
+        return refusal;
+    }
+    assert_true(group_run_until(g, is_changed, load));
+    return g->changed;
+}
+
 static inline int group_change(struct group *g, enum raft_change_op op, uint64_t node, struct load *load)
 {
     g->changed = 1;
-    int rv = pr_raft_host_change(group_leader(g)->host, op, node, on_group_changed, g);
-    if (rv != 0)
-        return rv;
-    assert_true(group_run_until(g, is_changed, load));
-    return g->changed;
+    return group_outcome(g, pr_raft_host_change(group_leader(g)->host, op, node, on_group_changed, g), load);
 }
 
 static inline int group_transfer(struct group *g, uint64_t node, struct load *load)
 {
     g->changed = 1;
-    int rv = pr_raft_host_transfer(group_leader(g)->host, node, on_group_changed, g);
-    if (rv != 0)
-        return rv;
-    assert_true(group_run_until(g, is_changed, load));
-    return g->changed;
+    return group_outcome(g, pr_raft_host_transfer(group_leader(g)->host, node, on_group_changed, g), load);
 }
 
 static inline struct node *a_follower(struct group *g)

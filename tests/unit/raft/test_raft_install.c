@@ -147,8 +147,7 @@ static void test_membership(void **state)
         while (rv == PR_EAGAIN || rv == PR_EUNAVAIL || rv == PR_ETIMEOUT);
         assert_int_equal(rv, 0);
         assert_true(group_run_until(&g, has_leader, NULL));
-        while (group_leader(&g)->id != id)
-            group_load(&g, 1);
+        assert_int_equal(group_leader(&g)->id, id);
         uint64_t other = id == 2 ? 3 : 2;
         do
             rv = group_change(&g, RAFT_CHANGE_DEMOTE, other, &busy);
