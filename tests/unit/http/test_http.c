@@ -1,5 +1,6 @@
 /* The HTTP server by raw sockets: routes, errors, limits, unix sockets, a stop with a handler running. */
 #include <arpa/inet.h>
+#include <errno.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -139,7 +140,7 @@ static char *read_all(int fd)
 {
     struct pr_buf b = {0};
     char block[4096];
-    for (ssize_t n; (n = recv(fd, block, sizeof block, 0)) > 0;)
+    for (ssize_t n; (n = TEMP_FAILURE_RETRY(recv(fd, block, sizeof block, 0))) > 0;)
         pr_buf_append(&b, block, (size_t)n);
     close(fd);
     return pr_buf_steal(&b, NULL);
@@ -442,7 +443,7 @@ static void test_idle_connections(void **state)
     assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit), 0);
     assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit), 0);
     assert_int_equal(bind(fd, (struct sockaddr *)&other, sizeof other), 0);
-    assert_int_equal(connect(fd, (struct sockaddr *)&to, sizeof to), 0);
+    assert_int_equal(TEMP_FAILURE_RETRY(connect(fd, (struct sockaddr *)&to, sizeof to)), 0);
     send_all(fd, REQUEST("GET /hello", ""), strlen(REQUEST("GET /hello", "")));
     char *r = read_all(fd);
     assert_has(r, "hello\n");

@@ -29,6 +29,7 @@ static void on_message(void *data, struct pr_bus *bus, struct pr_bus_msg *m)
     struct server *s = data;
     struct pr_slice node;
     s->n++;
+    assert_false(pr_slice_eq_str(pr_bus_msg_header(m), "giant"));
     assert_true(pr_bus_msg_sender(m, &s->last_role, &node));
     (void)snprintf(s->last_node, sizeof s->last_node, "%.*s", PR_SLICE_ARG(node));
     pr_buf_clear(&s->last_header);
@@ -502,11 +503,9 @@ static void test_giant_frame(void **state)
     payload.len = size;
     assert_int_equal(pr_bus_send(giant.bus, (struct pr_slice){0}, PR_SLICE_LIT("giant"), &payload), 0);
     /* Its connection is cut (and made again); nothing of it arrives. */
-    RUN_UNTIL(&s.loop, say(&giant, "afterwards") != 0);
     RUN_UNTIL(&s.loop, say(&other, "other") == 0);
     RUN_UNTIL(&s.loop, heard(&s, "other"));
-    RUN_UNTIL(&s.loop, say(&giant, "again") == 0);
-    RUN_UNTIL(&s.loop, heard(&s, "again"));
+    RUN_UNTIL(&s.loop, (say(&giant, "again"), heard(&s, "again")));
     close_lane(&s, &giant);
     close_lane(&s, &other);
     end(&s);

@@ -13,7 +13,7 @@
 #include "scheduler/storage/raft/raft_bulk.h"
 #include "scheduler/storage/raft/raft_internal.h"
 #include "scheduler/storage/store/keyspace.h"
-#include "group_clock.h"
+#include "loop_clock.h"
 #include "host_fixture.h"
 
 enum { NODES_MAX = 5, FLIGHT_MAX = 8192, IDS_MAX = 1 << 16 };
@@ -302,19 +302,18 @@ static inline void node_init(struct group *g, size_t place, uint64_t id, bool jo
 /* The clock waits for a disk that stalls. The end of the write wakes the loop. */
 static inline void on_disks(uv_prepare_t *p)
 {
-    enum { WRITE_MS = 20 };
     const struct group *g = p->data;
-    group_clock.held = false;
+    loop_clock.held = false;
     for (size_t i = 0; i < g->n; i++) {
         const struct raft_host *h = g->nodes[i].up ? g->nodes[i].host : NULL;
-        group_clock.held |= h != NULL && h->appends > 0 && uv_now(&g->loop) - h->append_progress_ms > WRITE_MS;
+        loop_clock.held |= h != NULL && h->appends > 0 && uv_now(&g->loop) - h->append_progress_ms > CLOCK_WRITE_MS;
     }
 }
 
 static inline void group_init(struct group *g, size_t voters, uint64_t seed)
 {
     memset(g, 0, sizeof *g);
-    group_clock.on = true;
+    loop_clock.on = true;
     uv_loop_init(&g->loop);
     uv_prepare_init(&g->loop, &g->disks);
     g->disks.data = g;

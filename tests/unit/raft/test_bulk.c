@@ -15,6 +15,7 @@
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
 #include "scheduler/storage/raft/raft_bulk_internal.h"
+#include "loop_clock.h"
 
 enum { SERVER = 1, CLIENT = 2, FLIGHT_MAX = 4096, INDEX = 1000, SMALL_MAX = 20000 };
 
@@ -27,6 +28,8 @@ struct flight {
 struct wire {
     uv_loop_t loop;
     uv_timer_t net;
+    uv_prepare_t disk;
+    uint64_t disk_idle_ms;
     struct pr_rng rng;
     unsigned loss, repeat, damage; /* percent */
     struct flight flights[FLIGHT_MAX];
@@ -160,6 +163,15 @@ static void on_end(void *data, int status, uint64_t index, const char *text)
     w->index = index;
 }
 
+/* The clock waits for a disk that stalls. */
+static void on_disk(uv_prepare_t *p)
+{
+    struct wire *w = p->data;
+    if (w->loop.active_reqs.count == 0)
+        w->disk_idle_ms = uv_now(&w->loop);
+    loop_clock.held = uv_now(&w->loop) - w->disk_idle_ms > CLOCK_WRITE_MS;
+}
+
 static void wire_init(struct wire *w, uint64_t seed, unsigned n_files)
 {
     memset(w, 0, sizeof *w);
@@ -172,7 +184,11 @@ static void wire_init(struct wire *w, uint64_t seed, unsigned n_files)
     w->limits.disk_reserve = 0;
     w->limits.bytes_per_s = 1ULL << 40;
     w->budget = pr_bulk_budget_new(&w->limits);
+    loop_clock.on = true;
     uv_loop_init(&w->loop);
+    uv_prepare_init(&w->loop, &w->disk);
+    w->disk.data = w;
+    uv_prepare_start(&w->disk, on_disk);
     uv_timer_init(&w->loop, &w->net);
     w->net.data = w;
     uv_timer_start(&w->net, on_net, 1, 1);
@@ -227,6 +243,7 @@ static void wire_fini(struct wire *w)
     while (!w->stopped)
         uv_run(&w->loop, UV_RUN_ONCE);
     uv_close((uv_handle_t *)&w->net, NULL);
+    uv_close((uv_handle_t *)&w->disk, NULL);
     uv_run(&w->loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&w->loop), 0);
     for (size_t i = 0; i < w->n; i++)

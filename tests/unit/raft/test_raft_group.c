@@ -282,7 +282,7 @@ static void test_pause_begins_no_election(void **state)
     for (int pause = 0; pause < 2; pause++) {
         assert_true(group_run_until(&g, pause == 0 ? is_at_rest : is_about_to_stand, follower));
         struct asking a = {.from = follower, .index = node_stats(follower).frames_sent};
-        group_clock_advance(2 * 600);
+        loop_clock_advance(2 * 600);
         uv_run(&g.loop, UV_RUN_NOWAIT); /* its time to wait for the leader is over */
         assert_false(has_spoken(&g, &a));
         assert_true(group_run_until(&g, has_spoken, &a));
