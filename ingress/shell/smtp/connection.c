@@ -436,6 +436,8 @@ static void on_close(struct pr_stream *s, int reason)
 {
     struct connection *c = pr_stream_data(s);
     struct worker *w = c->worker;
+    if (reason != 0 && c->session == NULL && c->client.screen == NULL && !c->closing)
+        ing_connection_proxy_ended(c); /* by a reset */
     unsigned accepted = c->session == NULL ? 0 : ing_session_accepted(c->session);
     ing_session_free(c->session);
     ing_screen_free(c->client.screen);

@@ -155,6 +155,15 @@ def test_health_checks_are_no_clients(behind):
     assert " rejected " not in lines and " warn " not in lines
 
 
+def test_a_health_check_that_resets_while_its_header_is_awaited(box):
+    box.start(config={"ingress": {"listeners": [{"name": "main", "address": f"127.0.0.1:{box.listen_port}", "proxy_networks": [BALANCER + "/32"]}]}})
+    metrics = box.admin("ingress").metrics
+    with socket.create_connection(("127.0.0.1", box.listen_port), 5) as s:
+        s.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        wait_until(lambda: metrics().sum("postrider_smtp_connections") == 1, 20, "the ingress has accepted it")
+    wait_until(lambda: metrics().sum("postrider_smtp_connections_total", result="probe") == 1, 20, "it is counted")
+
+
 def test_others_may_not_say_it(behind):
     """From other addresses, and where no balancer is configured, the header is an error, and the real address counts."""
     for port, source in ((behind.listen_port, "127.0.0.8"), (behind.plain, BALANCER)):
