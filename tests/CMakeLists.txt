@@ -179,7 +179,8 @@ add_test(NAME sim_cluster_crowd COMMAND sim_cluster --crowd)
 add_test(NAME sim_cluster_strict COMMAND sim_cluster --strict --seed 13) # a host refuses mail during an election
 add_test(NAME sim_cluster_bystander COMMAND sim_cluster --bystander)
 set_tests_properties(sim_cluster_crowd sim_cluster_strict sim_cluster_bystander PROPERTIES LABELS sim COST 100 TIMEOUT 600 ENVIRONMENT "${ubsan_env}")
-set_property(TEST ${long_sims} sim_cluster_crowd APPEND PROPERTY LABELS long)
+set_property(TEST ${long_sims} sim_cluster_crowd sim_cluster_bystander APPEND PROPERTY LABELS long)
+set_property(TEST sim_cluster_crowd APPEND PROPERTY LABELS slow)
 add_custom_target(long_tests DEPENDS ${long_sims})
 
 # The loaders of tests/bench.

@@ -155,7 +155,17 @@ work_ahead() {
     [ -z "$want_unit" ] || compile release ${all:+long_tests}
     [ -z "$want_lint" ] || [ -z "$linters" ] || { linter clang-tidy && touch "$results/clang-tidy.passed"; }
     [ -z "$want_unit" ] || [ -z "$all" ] || compile asan
-    [ -z "$want_threads" ] || compile tsan "${programs[@]}" threaded_tests
+}
+
+# At most once.
+threads() {
+    local files
+    [ -n "$want_threads" ] || return
+    want_threads=""
+    build tsan "${programs[@]}" threaded_tests || return
+    unit tsan -L threads
+    mapfile -t files < <(grep -o '^[a-z][^: ]*' tests/e2e/threads.txt | sort -u)
+    e2e tsan threads "${files[@]/#/tests/e2e/}"
 }
 
 # In one piece, since bash reads a script while it runs: somebody may edit it meanwhile.
@@ -179,23 +189,20 @@ work_ahead() {
             [ -z "$all" ] || previous_release
             work_ahead >"$results/ahead.log" 2>&1 &
             if [ -n "$all" ]; then e2e asan "" tests/e2e; else e2e release "soak or not slow" tests/e2e; fi
+            threads
             stage "the other builds"
             wait
         fi
         [ -z "$want_lint" ] || lint
         if [ -n "$want_unit" ] && [ -n "$all" ]; then
-            # The long simulations take minutes under ASan. There they run fewer seeds, and the largest one not at all.
+            # The long simulations take minutes under ASan. There they run fewer seeds, and the two largest not at all.
             build release long_tests && unit release -L long
-            build asan && unit asan -E sim_cluster_crowd
+            build asan && unit asan -E 'sim_cluster_(crowd|bystander)'
         elif [ -n "$want_unit" ]; then
             build release && unit release -LE slow
         fi
     fi
-    if [ -n "$want_threads" ] && build tsan "${programs[@]}" threaded_tests; then
-        unit tsan -L threads
-        mapfile -t files < <(grep -o '^[a-z][^: ]*' tests/e2e/threads.txt | sort -u)
-        e2e tsan threads "${files[@]/#/tests/e2e/}"
-    fi
+    threads
 
     stage "summary"
     [ ${#notes[@]} = 0 ] || printf '%s\n' "${notes[@]}" | sort -r

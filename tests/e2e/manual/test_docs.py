@@ -73,7 +73,9 @@ def missing_files(page, text, tree):
                 continue
             pattern = re.sub(r"[A-Z]{2,}(?![A-Z]*\.md)", "*", name.rstrip("/"))
             places = (pattern, f"*/{pattern}") if "/" not in pattern or not home else (pattern, home + pattern, f"{home}*/{pattern}")
-            if not any(fnmatch.filter(tree, place) for place in places):
+            ending = pattern.rpartition("*")[2]
+            near = [path for path in tree if path.endswith(ending)]
+            if not any(fnmatch.filter(near, place) for place in places):
                 missing.add(name)
     return sorted(missing)
 

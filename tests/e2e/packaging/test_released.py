@@ -58,6 +58,7 @@ def unpack(box, release, days):
 
     box.release, box.answers = json.loads(read("release.json")), json.loads(read("answers.json"))
     with tarfile.open(release / "data.tar.xz") as f:
+        f.extraction_filter = lambda member, path: member  # our own files, with their modes
         f.extractall(box.dir)
     for name in {"users", "tokens", "secret"} & set(os.listdir(release)):
         os.chmod(shutil.copy(release / name, box.dir), 0o640)

@@ -1,5 +1,5 @@
-/* loop_clock.h - replaces the monotonic clock of the thread that runs a test's loop. It leaves out the time in which the
- * machine stalls, so that only what a test does can make a time-out pass. For one source file of a program. */
+/* loop_clock.h - replaces the monotonic clock of the thread that runs a test's loop. It leaves out the time in which
+ * the machine stalls, so that only what a test does can make a time-out pass. For one source file of a program. */
 #ifndef TESTS_RAFT_LOOP_CLOCK_H
 #define TESTS_RAFT_LOOP_CLOCK_H
 
