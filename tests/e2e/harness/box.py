@@ -62,6 +62,15 @@ class Plain(yaml.SafeDumper):
         return True
 
 
+def save_yaml(path, value):
+    """By renaming, because a daemon may be reading the file."""
+    with open(path + ".new", "w", encoding="utf-8") as f:
+        yaml.dump(value, f, Plain, sort_keys=False, allow_unicode=True)
+    if os.path.exists(path):
+        shutil.copymode(path, f.name)
+    os.replace(f.name, path)
+
+
 def merge(base, over):
     """over's maps merge into base's; lists and scalars replace; None removes."""
     out = copy.deepcopy(base)
@@ -191,8 +200,7 @@ class Box:
 
     def write_config(self, extra=None):
         config = merge(merge(self.base(), self.overrides), extra)
-        with open(self.config_path, "w", encoding="utf-8") as f:
-            yaml.dump(config, f, Plain, sort_keys=False, allow_unicode=True)
+        save_yaml(self.config_path, config)
         self.config = config
         return config
 

@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 import yaml
 
 from . import netns
-from .box import Plain, merge
+from .box import merge, save_yaml
 from .cli import Cli
 from .clock import Clock, today
 from .cluster import Cluster
@@ -90,8 +90,7 @@ class World(Cluster):
         for name in OUTS:
             with open(self.config_of(name), encoding="utf-8") as f:
                 own = merge(yaml.safe_load(f), {"cluster": {"keys": self.keys_of(name)}})
-            with open(self.config_of(name), "w", encoding="utf-8") as f:
-                yaml.dump(own, f, Plain)
+            save_yaml(self.config_of(name), own)
         return config
 
     def send(self, client, rcpt, tenant, class_, sender="news@src.example", pool="default"):

@@ -3,10 +3,8 @@ import os
 import shutil
 import signal
 
-import yaml
-
 from .admin import Admin, ApiError
-from .box import Box, Plain, Process, merge, program, root_option
+from .box import Box, Process, merge, program, root_option, save_yaml
 from .cli import Cli
 from .ports import free_port
 from .wait import wait_until
@@ -86,8 +84,7 @@ class Cluster(Box):
                 own = merge(own, {"cluster": {"node": name, "nodes": nodes}})
                 if self.keys:
                     own["cluster"]["keys"] = self.keys_of(name)
-            with open(self.config_of(name), "w", encoding="utf-8") as f:
-                yaml.dump(own, f, Plain, sort_keys=False, allow_unicode=True)
+            save_yaml(self.config_of(name), own)
             for d in (own["data_dir"], own["runtime_dir"]):
                 os.makedirs(d, mode=0o700, exist_ok=True)
         return config

@@ -2,10 +2,8 @@
 
 import os
 
-import yaml
-
 from .admin import Admin
-from .box import ROLES, Plain, Process, merge, program, root_option
+from .box import ROLES, Process, merge, program, root_option, save_yaml
 from .cli import Cli
 from .ports import free_port
 
@@ -38,8 +36,7 @@ class Machine:
         listeners = [{"name": "main", "address": f"127.0.0.1:{self.listen_port}"}]
         own = {"data_dir": self.data, "runtime_dir": self.run_dir, "ingress": {"listeners": listeners}}
         config = merge(merge(merge(self.box.base(), self.box.overrides), own), self.config)
-        with open(self.config_path, "w", encoding="utf-8") as f:
-            yaml.dump(config, f, Plain, sort_keys=False)
+        save_yaml(self.config_path, config)
 
     def join(self, seed, token, *more):
         return self.cli.run("join", seed, "--token", token, "--node", self.name, "--address", self.address, *more)

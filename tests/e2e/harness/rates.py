@@ -2,10 +2,8 @@
 
 import os
 
-import yaml
-
 from .admin import Admin
-from .box import Box, Plain, Process, merge, program, root_option
+from .box import Box, Process, merge, program, root_option, save_yaml
 from .ports import free_port
 from .smtp import Smtp
 
@@ -63,8 +61,7 @@ class Pair(Box):
                 "ingress": {"listeners": [{"name": "main", "address": f"127.0.0.1:{self.second_port}"}]},
             },
         )
-        with open(self.second_config, "w", encoding="utf-8") as f:
-            yaml.dump(second, f, Plain, sort_keys=False)
+        save_yaml(self.second_config, second)
         return config
 
     def admin(self, role="scheduler"):
