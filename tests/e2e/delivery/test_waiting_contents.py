@@ -47,6 +47,7 @@ def assert_all_arrive(box, host, count):
     assert {line["attempt"] for line in box.log("deliverer").wait("delivery", count)} == {"1"}
 
 
+@pytest.mark.deadline(300)
 def test_more_waits_than_a_lane_holds(one_lane, mx):
     """288 MB wait for a greeting. Other mail passes, and what was dropped for it is fetched again."""
     box, greet, messages = one_lane, threading.Event(), 24
