@@ -1,9 +1,11 @@
 /* source_mysql.c - MySQL and MariaDB. The query is prepared once for each connection, and the key sent as a value (sql.h). Rows are
  * read one by one, so a huge answer takes no more memory than a value may have. */
 #include <errmsg.h>
+#include <errno.h>
 #include <mysql.h>
 #include <mysql/plugin_auth.h>
 #include <mysqld_error.h>
+#include <poll.h>
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
@@ -76,6 +78,24 @@ static bool is_lost(unsigned code)
            code == ER_SERVER_SHUTDOWN || code == ER_CONNECTION_KILLED;
 }
 
+/* The library limits only each single wait, so a server that sends a byte now and then would keep the thread. Its hook gets no
+ * pointer of ours. The grace lets its own limits, which are rounded up to seconds, end first. */
+enum { GRACE_MS = 1000 };
+static _Thread_local uint64_t give_up_ms;
+
+static int wait_for_socket(my_socket fd, my_bool reading, int most_ms)
+{
+    struct pollfd p = {.fd = fd, .events = reading ? POLLIN : POLLOUT};
+    int rc;
+    do {
+        int left_ms = (int)pr_remote_left_ms(give_up_ms);
+        rc = left_ms == 0 ? 0 : poll(&p, 1, most_ms > 0 ? PR_MIN(most_ms, left_ms) : left_ms);
+    } while (rc < 0 && errno == EINTR);
+    if (rc == 0)
+        errno = ETIMEDOUT;
+    return rc;
+}
+
 static bool connect_mysql(struct remote_link *l, struct pr_buf *reterr_why)
 {
     const struct functions *lib = &((const struct prepared *)l->prepared)->lib;
@@ -86,6 +106,8 @@ static bool connect_mysql(struct remote_link *l, struct pr_buf *reterr_why)
     unsigned reading = (unsigned)((s->timeout_ms - 1) / (s->n_servers > 1 ? 2000 : 1000) + 1);
     c->db = lib->mysql_init(NULL);
     pr_assert(c->db != NULL);
+    give_up_ms = l->deadline_ms + GRACE_MS;
+    (void)lib->mysql_options(c->db, MARIADB_OPT_IO_WAIT, (void *)(uintptr_t)wait_for_socket);
     (void)lib->mysql_options(c->db, MYSQL_OPT_CONNECT_TIMEOUT, &seconds);
     (void)lib->mysql_options(c->db, MYSQL_OPT_READ_TIMEOUT, &reading);
     (void)lib->mysql_options(c->db, MYSQL_OPT_WRITE_TIMEOUT, &reading);
@@ -293,6 +315,7 @@ static enum pr_table_status find(struct remote_link *l, const struct table_ask *
     struct connection *c = l->handle;
     struct pr_buf values[SQL_VALUES_MAX] = {0};
     struct remote_values v = {.set = l->set, .key = ask->key, .out = scratch};
+    give_up_ms = l->deadline_ms + GRACE_MS;
     enum reading reading = pr_sql_values(&p->query, ask->key, values) ? run_narrowing(c, p, values, &v) : READ;
     for (unsigned i = 0; i < SQL_VALUES_MAX; i++)
         pr_buf_fini(&values[i]);

@@ -16,6 +16,7 @@ QUERIES = {"mysql": {"query": "SELECT '%s'", "user": "u", "database": "d"}, "pgs
 #: How a very long answer begins.
 LONG = {"mysql": b"\xff\xff\xff\x00\x0a", "pgsql": b"E" + struct.pack(">I", 29000), "ldap": b"\x30\x84\x3f\xff\xff\xff\x02\x01\x01\x64",
         "redis": b"$500000000\r\n", "socketmap": b"90000:OK ", "http": b"HTTP/1.1 200 OK\r\n\r\n"}
+DRIPPED = {**LONG, "mysql": b"\xff\x0f\x00\x00\x0a"}  # newer libraries refuse a longer greeting at once
 WAYS = ("dead", "silent", "closes", "nonsense", "drips", "floods")
 
 
@@ -37,7 +38,7 @@ class Server:
         self.open.append(s)
         sent = 0
         try:
-            s.sendall({"nonsense": b"\x05\x00\x00\x00\xff\r\n" * 50, "drips": LONG[self.kind], "floods": LONG[self.kind]}.get(self.way, b""))
+            s.sendall({"nonsense": b"\x05\x00\x00\x00\xff\r\n" * 50, "drips": DRIPPED[self.kind], "floods": LONG[self.kind]}.get(self.way, b""))
             while self.way == "drips" and (not select.select([s], [], [], 0.1)[0] or s.recv(4096)):  # until the client leaves
                 s.sendall(b"x")
             while self.way == "floods":
