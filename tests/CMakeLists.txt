@@ -95,6 +95,7 @@ foreach(area ${unit_areas})
     endforeach()
 endforeach()
 target_link_libraries(unit_base_test_json PRIVATE dep_jansson)
+target_link_options(unit_net_test_logfd PRIVATE -Wl,--wrap=pr_cond_deadline)
 target_link_options(unit_net_test_resolver PRIVATE -Wl,--wrap=pr_resolver_ares_send,--wrap=pr_clock_now)
 
 # Under a sanitizer, optimizing a scenario runner or a fuzz target takes longer than replaying its files.

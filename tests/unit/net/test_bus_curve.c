@@ -111,8 +111,15 @@ static uint64_t refused(const struct server *s, enum pr_bus_refused why)
 struct lane {
     struct pr_bus_ctx *ctx;
     struct pr_bus *bus;
-    unsigned answers;
+    unsigned answers, losses;
 };
+
+static void on_lost(void *data, struct pr_bus *bus)
+{
+    struct lane *l = data;
+    (void)bus;
+    l->losses++;
+}
 
 static void on_answer(void *data, struct pr_bus *bus, struct pr_bus_msg *m)
 {
@@ -133,6 +140,7 @@ static void open_lane(struct server *s, struct lane *l, const struct pr_key_pair
 {
     char *text = NULL, name[16];
     *l = (struct lane){.ctx = pr_bus_ctx_new(1)};
+    pr_bus_ctx_on_lost(l->ctx, on_lost);
     assert_int_equal(pr_bus_ctx_secure(l->ctx, lane_security(s->address, server_key, own)), 0);
     (void)snprintf(name, sizeof name, "lane-%u", s->lanes++);
     if (pr_bus_connect(l->ctx, &s->loop.uv, s->address, pr_slice_str(name), on_answer, l, &l->bus, &text) != 0)
@@ -503,6 +511,7 @@ static void test_giant_frame(void **state)
     payload.len = size;
     assert_int_equal(pr_bus_send(giant.bus, (struct pr_slice){0}, PR_SLICE_LIT("giant"), &payload), 0);
     /* Its connection is cut (and made again); nothing of it arrives. */
+    RUN_UNTIL(&s.loop, giant.losses > 0);
     RUN_UNTIL(&s.loop, say(&other, "other") == 0);
     RUN_UNTIL(&s.loop, heard(&s, "other"));
     RUN_UNTIL(&s.loop, (say(&giant, "again"), heard(&s, "again")));

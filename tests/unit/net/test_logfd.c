@@ -105,27 +105,29 @@ static void test_configure(void **state)
     pr_buf_fini(&f.got);
 }
 
+/* With this set, no wait of the log ends because time passes. */
+static bool endless_waits;
+struct timespec __real_pr_cond_deadline(uint64_t ms);
+struct timespec __wrap_pr_cond_deadline(uint64_t ms);
+struct timespec __wrap_pr_cond_deadline(uint64_t ms) { return __real_pr_cond_deadline(endless_waits ? 3600000 : ms); }
+
 static void test_error_is_written_at_once(void **state)
 {
     (void)state;
     struct fixture f;
     char line[256];
+    endless_waits = true;
     start(&f, PR_LOG_TEXT);
     assert_int_equal(fcntl(f.in, F_SETFL, O_NONBLOCK), 0);
     pr_info(f.log, "before");
-    uint64_t began = pr_clock_now().mono.ms;
     pr_error(f.log, "bad");
-    /* It is there when the call returns, unless the call has waited as long as it may for a writer that stalls. */
-    if (pr_clock_now().mono.ms - began >= 200) {
-        pr_logfd_free(f.log);
-        f.log = NULL;
-    }
     ssize_t n = read(f.in, line, sizeof line - 1);
     assert_true(n > 0);
     line[n] = '\0';
     assert_non_null(strstr(line, "before\n"));
     assert_non_null(strstr(line, "error postrider-test bad\n"));
     (void)finish(&f);
+    endless_waits = false;
     pr_buf_fini(&f.got);
 }
 
