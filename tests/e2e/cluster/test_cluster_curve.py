@@ -2,9 +2,8 @@
 import os
 
 import pytest
-import yaml
 
-from harness.box import SIGHUP, Plain
+from harness.box import SIGHUP
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.load import ACCEPTED, Load
@@ -31,15 +30,8 @@ class Secured(Cluster):
     def base(self):
         return super().base() | {"cluster": {"nodes": self.listed, "keys": self.keys_of("lanes")}}
 
-    def write_config(self, extra=None):
-        config = super().write_config(extra)
-        for name in self.nodes:
-            with open(self.config_of(name), encoding="utf-8") as f:
-                own = yaml.safe_load(f)
-            own["cluster"]["keys"] = self.keys_of(name)
-            with open(self.config_of(name), "w", encoding="utf-8") as f:
-                yaml.dump(own, f, Plain, sort_keys=False)
-        return config
+    def has_own_keys(self, name):
+        return name in self.nodes
 
     def start(self, roles=None, config=None):
         lines = [self.make_key("ingress", "edge-1"), self.make_key("deliverer", "out-1")]

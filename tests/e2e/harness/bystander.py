@@ -12,10 +12,7 @@ import threading
 import time
 from dataclasses import dataclass, field
 
-import yaml
-
 from . import netns
-from .box import merge, save_yaml
 from .cli import Cli
 from .clock import Clock, today
 from .cluster import Cluster
@@ -85,13 +82,8 @@ class World(Cluster):
             "suppression": {"enabled": True},
         }
 
-    def write_config(self, extra=None):
-        config = super().write_config(extra)
-        for name in OUTS:
-            with open(self.config_of(name), encoding="utf-8") as f:
-                own = merge(yaml.safe_load(f), {"cluster": {"keys": self.keys_of(name)}})
-            save_yaml(self.config_of(name), own)
-        return config
+    def has_own_keys(self, name):
+        return True
 
     def send(self, client, rcpt, tenant, class_, sender="news@src.example", pool="default"):
         marks = f"X-Tenant: {tenant}\r\nX-Class: {class_}\r\nX-Virtual-MTA: {pool}\r\n"

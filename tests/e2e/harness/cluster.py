@@ -54,6 +54,9 @@ class Cluster(Box):
     def keys_of(self, owner):
         return os.path.join(self.dir, "keys-" + owner)
 
+    def has_own_keys(self, name):
+        return self.keys and name in self.nodes
+
     def allow(self, line):
         for name in self.nodes:
             Cli(self).ok("keys", "allow", *line, "--dir", self.keys_of(name), config=False)
@@ -82,8 +85,8 @@ class Cluster(Box):
             if name in self.nodes:
                 nodes = self.listed if p.node in self.listed else self.listed + [p.node]
                 own = merge(own, {"cluster": {"node": name, "nodes": nodes}})
-                if self.keys:
-                    own["cluster"]["keys"] = self.keys_of(name)
+            if self.has_own_keys(name):
+                own["cluster"]["keys"] = self.keys_of(name)
             save_yaml(self.config_of(name), own)
             for d in (own["data_dir"], own["runtime_dir"]):
                 os.makedirs(d, mode=0o700, exist_ok=True)
