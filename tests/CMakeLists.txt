@@ -10,7 +10,8 @@ if(MOLD)
 endif()
 
 # Unit tests that take long; tests/run.sh runs them only with --all.
-set(slow_units conf_test_limits raft_test_raft_group raft_test_raft_install raft_test_raft_repair)
+set(slow_units conf_test_limits raft_test_bulk raft_test_raft_crash raft_test_raft_group raft_test_raft_install raft_test_raft_repair
+    raftlog_test_disk scheduler_test_million)
 # Unit tests of code with threads; they run under ThreadSanitizer too.
 set(threaded_units base_test_metrics http_test_http net_test_bus net_test_bus_curve net_test_bus_hub net_test_bus_name net_test_daemon
     net_test_logfd net_test_peers net_test_worker scheduler_test_bus_server scheduler_test_scrape)
@@ -98,10 +99,13 @@ target_link_libraries(unit_base_test_json PRIVATE dep_jansson)
 target_link_options(unit_net_test_logfd PRIVATE -Wl,--wrap=pr_cond_deadline)
 target_link_options(unit_net_test_resolver PRIVATE -Wl,--wrap=pr_resolver_ares_send,--wrap=pr_clock_now)
 
-# Under a sanitizer, optimizing a scenario runner or a fuzz target takes longer than replaying its files.
+# Under a sanitizer, optimizing a scenario runner, a fuzz target or these layers takes longer than it saves.
 set(replay_options "")
 if(POSTRIDER_SANITIZE AND NOT POSTRIDER_FUZZ)
     set(replay_options -O0)
+    foreach(layer cli ingress_shell deliverer_shell deliverer_local scheduler_api scheduler_events scheduler_node)
+        target_compile_options(pr_${layer} PRIVATE -O0)
+    endforeach()
 endif()
 add_library(fuzz_replay OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/replay_main.c)
 target_link_libraries(fuzz_replay PRIVATE pr_testlib)
@@ -181,7 +185,7 @@ add_test(NAME sim_cluster_strict COMMAND sim_cluster --strict --seed 13) # a hos
 add_test(NAME sim_cluster_bystander COMMAND sim_cluster --bystander)
 set_tests_properties(sim_cluster_crowd sim_cluster_strict sim_cluster_bystander PROPERTIES LABELS sim COST 100 TIMEOUT 600 ENVIRONMENT "${ubsan_env}")
 set_property(TEST ${long_sims} sim_cluster_crowd sim_cluster_bystander APPEND PROPERTY LABELS long)
-set_property(TEST sim_cluster_crowd APPEND PROPERTY LABELS slow)
+set_property(TEST sim_cluster_crowd sim_cluster_bystander APPEND PROPERTY LABELS slow)
 add_custom_target(long_tests DEPENDS ${long_sims})
 
 # The loaders of tests/bench.

@@ -98,7 +98,7 @@ build() {
 unit() {
     local out=$PWD/$results/ctest-$1
     stage "ctest $1"
-    ctest --test-dir "build/$1" -j $((jobs + 1)) --output-on-failure --no-tests=error --output-junit "$out.xml" "${@:2}" >"$out.log" 2>&1 ||
+    ctest --test-dir "build/$1" -j $((jobs + 2)) --output-on-failure --no-tests=error --output-junit "$out.xml" "${@:2}" >"$out.log" 2>&1 ||
         grep -v ' Passed \| Start ' "$out.log" | tail -300
     grep 'tests passed' "$out.log"
     tally "ctest $1" "$out.xml"

@@ -1,5 +1,6 @@
 """Fixtures: `box` is a Postrider of the test's own (start it with box.start(config=...)); `shared` is one for all tests of a
 file, with the file's CONFIG."""
+import gc
 import itertools
 import os
 import shutil
@@ -62,6 +63,10 @@ def pytest_collection_modifyitems(config, items):
                 item.add_marker(marker)
         if item.get_closest_marker("soak") and not os.environ.get("POSTRIDER_SOAK"):
             item.add_marker(pytest.mark.skip("soak tests run with --soak"), append=False)
+
+
+def pytest_collection_finish():
+    gc.freeze()  # or else each full garbage collection walks through all tests
 
 
 @pytest.hookimpl(optionalhook=True)

@@ -452,9 +452,9 @@ class _Connection:
             say("bare CR or LF")
         if b"\0" in raw:
             say("NUL")
-        if any(len(line) > 998 + 1 for line in raw.split(b"\r\n")):  # one more for a doubled dot
+        if max(map(len, raw.split(b"\r\n"))) > 998 + 1:  # one more for a doubled dot
             say("line over 998 octets")
-        if any(c >= 0x80 for c in raw) and "8BITMIME" not in self.features:
+        if not raw.isascii() and "8BITMIME" not in self.features:
             say("8-bit without 8BITMIME")
 
     async def do_bdat(self, argument):
