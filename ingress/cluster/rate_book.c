@@ -341,7 +341,7 @@ static void take_answer(struct ing_rate_book *b, struct ing_rate_key *k, uint64_
     } else {
         k->refill_at = pr_mono_add(now, REFILL_PAUSE_MS);
     }
-    if (a->granted == 0 && current && k->asked_first > 0) {
+    if (a->granted == 0 && current && k->asked_first > 0 && !pr_list_empty(&k->waiters)) {
         k->no_amount = k->asked_first;
         uint64_t wait = PR_MAX(a->wait_ms, (uint64_t)REFUSED_MIN_MS);
         k->no_until = pr_mono_add(now, PR_MIN(wait, (uint64_t)ING_RATE_REFUSED_MS));
@@ -419,7 +419,8 @@ static void greet_tallies(struct ing_rate_book *b, pr_mono now)
         struct ing_rate_key *k = pr_list_entry(it, struct ing_rate_key, used);
         if (k->shard >= ING_HOMES_MAX || !fresh[k->shard])
             continue;
-        pr_list_remove(&k->asked); /* no answer will come */
+        if (k->asked_term != b->shards[k->shard].term)
+            pr_list_remove(&k->asked); /* no answer will come */
         if (!pr_list_empty(&k->waiters) || ing_rate_key_level(k, now) > 0)
             key_news(b, k);
     }

@@ -86,11 +86,18 @@ void ing_rate_key_unspend(struct ing_rate_key *k, uint64_t amount)
     k->tokens += amount;
 }
 
+static uint64_t demand(const struct ing_rate_key *k, pr_mono now)
+{
+    bool busy = PR_MAX(k->takes, k->last_takes) >= BUSY_TAKES && pr_mono_since(now, k->second) < 2 * SECOND_MS;
+    return busy ? PR_MAX(k->use, k->last_use) : 0;
+}
+
 void ing_rate_key_granted(struct ing_rate_key *k, uint64_t amount, pr_mono asked, pr_mono now)
 {
     /* The lease counts from the question, because the tally has counted the grant since a later time. */
     pr_mono until = pr_mono_add(asked, ING_RATE_LEASE_MS);
-    if (now.ms >= until.ms) {
+    bool wanted = !pr_list_empty(&k->waiters) || demand(k, now) > 0; /* a repeated question is granted twice */
+    if (now.ms >= until.ms || !wanted) {
         k->back += amount;
         return;
     }
@@ -108,12 +115,6 @@ void ing_rate_key_granted(struct ing_rate_key *k, uint64_t amount, pr_mono asked
 bool ing_rate_key_refuses(const struct ing_rate_key *k, uint64_t amount, pr_mono now)
 {
     return now.ms < k->no_until.ms && amount >= k->no_amount;
-}
-
-static uint64_t demand(const struct ing_rate_key *k, pr_mono now)
-{
-    bool busy = PR_MAX(k->takes, k->last_takes) >= BUSY_TAKES && pr_mono_since(now, k->second) < 2 * SECOND_MS;
-    return busy ? PR_MAX(k->use, k->last_use) : 0;
 }
 
 bool ing_rate_key_runs_low(const struct ing_rate_key *k, pr_mono now)
@@ -152,6 +153,7 @@ bool ing_rate_key_say(struct ing_rate_key *k, uint64_t term, pr_mono now, struct
     if (it.asks) {
         k->asked_first = it.first;
         k->asked_at = now;
+        k->asked_term = term;
         k->refill = k->probe = false;
     }
     *ret = it;

@@ -22,7 +22,7 @@ struct ing_rate_key {
     uint64_t back; /* not used in time, to be returned */
     /* The question under way: */
     pr_mono asked_at;
-    uint64_t asked_first;
+    uint64_t asked_first, asked_term;
     bool refill;
     bool probe; /* it only tests whether the tally answers */
     pr_mono refill_at; /* earliest time to ask for more */

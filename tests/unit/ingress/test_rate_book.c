@@ -139,8 +139,42 @@ static void test_larger_than_announced(void **state)
     }
 }
 
+/* However late the answer is, and although the book sees only after the question that the leader is new. */
+static void test_one_message_counts_once(void **state)
+{
+    (void)state;
+    static const struct ing_rate_ops ops = {on_shard, on_good_tally, on_question, on_told};
+    static const struct ing_rate_rule rule = {.limit = {4, 3600000, 4}};
+    const struct ing_rate_match match = {&rule, PR_SLICE_LIT("messages client 192.0.2.1")};
+    for (uint64_t delay = 1; delay < ING_RATE_WAIT_MS; delay += 50) {
+        struct tally t = {.buckets = pr_buckets_new(10, 1)};
+        struct ing_rate_book *b = ing_rate_book_new(&ops, &t, 10, 1);
+        struct ing_rate_ask ask;
+        pr_mono now = {1000};
+        ing_rate_ask_init(&ask);
+        ing_rate_need(b, &ask, &match, 1, 1, false, now);
+        assert_int_equal(ing_rate_take(b, &ask, now), ING_RATE_WAIT);
+        ing_rate_flush(b, now);
+        while (now.ms < 1000 + delay)
+            ing_rate_tick(b, now = pr_mono_add(now, 1));
+        assert_int_equal(t.n, 1 + delay / ING_RATE_RETRY_MS);
+        for (size_t i = 0; i < t.n; i++)
+            ing_rate_answered(b, ING_HOMES_MAX - 1, 1, (pr_mono){1000 + i * ING_RATE_RETRY_MS}, &t.answers[i], 1, now);
+        ing_rate_flush(b, now);
+        assert_int_equal(ask.verdict, ING_RATE_OK);
+        assert_int_equal(pr_buckets_level(t.buckets, now, match.name), 1);
+        ing_rate_ask_init(&ask);
+        ing_rate_need(b, &ask, &match, 1, 1, false, now);
+        assert_int_equal(ing_rate_take(b, &ask, now), ING_RATE_WAIT); /* no refusal of a repeated question is remembered */
+        ing_rate_cancel(b, &ask);
+        ing_rate_book_free(b);
+        pr_buckets_free(t.buckets);
+    }
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_last_shard), cmocka_unit_test(test_larger_than_announced)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_last_shard), cmocka_unit_test(test_larger_than_announced),
+                                       cmocka_unit_test(test_one_message_counts_once)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
