@@ -13,7 +13,7 @@ import ssl
 
 import pytest
 
-from harness import clock, tls
+from harness import barrier, clock, tls
 from harness.admin import Admin
 from harness.box import Box
 from harness.inject import new_token, simple
@@ -121,6 +121,20 @@ def test_beside_many_smtp_clients(server):
             assert sockets.enter_context(socket.create_connection(server.address, 20)).recv(3) == b"220"
         for kind in ("http", "unsubscribe", "ingress"):
             Listener(server, kind, sockets).ask()
+
+
+@pytest.mark.parametrize("kind", ["http", "unsubscribe", "ingress"])
+def test_it_accepts_again_after_a_lack_of_descriptors(listener):
+    early = listener.ask()
+    soft, hard = resource.prlimit(listener.process.pid, resource.RLIMIT_NOFILE)
+    resource.prlimit(listener.process.pid, resource.RLIMIT_NOFILE, (16, hard))
+    try:
+        listener.tcp()
+        barrier.settle()
+        listener.ask(early)
+    finally:
+        resource.prlimit(listener.process.pid, resource.RLIMIT_NOFILE, (soft, hard))
+    listener.ask()
 
 
 @pytest.mark.parametrize("kind", ALL)

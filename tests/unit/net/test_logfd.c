@@ -14,7 +14,6 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/sys/clock.h"
 #include "common/daemon/logfd.h"
 
 struct fixture {
@@ -106,7 +105,7 @@ static void test_configure(void **state)
 }
 
 /* With this set, no wait of the log ends because time passes. */
-static bool endless_waits;
+static _Atomic bool endless_waits;
 struct timespec __real_pr_cond_deadline(uint64_t ms);
 struct timespec __wrap_pr_cond_deadline(uint64_t ms);
 struct timespec __wrap_pr_cond_deadline(uint64_t ms) { return __real_pr_cond_deadline(endless_waits ? 3600000 : ms); }
@@ -154,11 +153,13 @@ static void test_full(void **state)
         pr_info(f.log, "line", PR_S("text", big));
     pr_logfd_counts(f.log, by_level, &dropped);
     assert_true(dropped > 500 && dropped < 1500);
-    uint64_t before = dropped, began = pr_clock_now().mono.ms;
+    uint64_t before = dropped;
     pr_warn(f.log, "kept");
-    for (unsigned i = 0; i < 100; i++)
+    for (unsigned i = 0; i < 100; i++) {
         pr_error(f.log, "kept_too");
-    assert_true(pr_clock_now().mono.ms - began < 5000);
+        endless_waits = true; /* only the first may wait */
+    }
+    endless_waits = false;
     pr_logfd_counts(f.log, by_level, &dropped);
     assert_int_equal(dropped, before);
     assert_int_equal(by_level[PR_LOG_WARN], 1);
