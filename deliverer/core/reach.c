@@ -103,6 +103,11 @@ static void complain(struct dlv_lane *l, const struct dlv_dest *d, struct pr_sli
     pr_buf_add(&r->error, pr_slice_head(error, ERROR_TEXT_MAX));
 }
 
+static bool is_named(const struct lane_reach *r, const struct dlv_dest *d)
+{
+    return r->troubled && pr_slice_eq(pr_buf_slice(&r->destination), dlv_dest_name(d));
+}
+
 bool dlv_lane_next_trouble(struct dlv_lane *l, struct dlv_trouble *ret)
 {
     struct lane_reach *r = &l->reach;
@@ -237,13 +242,12 @@ void dlv_reach_ready(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now)
     struct lane_reach *r = &l->reach;
     struct dlv_dest *d = conn->dest;
     uint64_t name = name_of(d);
-    bool named = r->troubled && pr_slice_eq(pr_buf_slice(&r->destination), dlv_dest_name(d));
     r->reached[name % REACH_REMEMBERED].name = name;
     r->reached[name % REACH_REMEMBERED].at = r->succeeded = now;
     pr_blame_fini(&r->evidence);
     dlv_lane_answered(conn);
     forgive(l, d);
-    if (r->ailing || named)
+    if (r->ailing || is_named(r, d))
         recover(l);
 }
 
@@ -312,7 +316,8 @@ void dlv_reach_closed(struct dlv_lane *l, const struct dlv_conn *conn)
 
 static bool is_worth_a_probe(const struct dlv_lane *l, const struct dlv_dest *d)
 {
-    return !is_alone(d) && !d->barred && d->opening == 0 && (is_outdone(d) || connected(d) > 0 || l->reach.ailing);
+    return !is_alone(d) && !d->barred && d->opening == 0 &&
+           (is_outdone(d) || connected(d) > 0 || l->reach.ailing || is_named(&l->reach, d));
 }
 
 void dlv_reach_tick(struct dlv_lane *l, pr_mono now)

@@ -165,6 +165,28 @@ static void test_a_lane_that_is_outdone_is_named_until_a_probe_passes(void **sta
     world_end(&w);
 }
 
+/* The other deliverer has had a failure too, and no further mail shows that it succeeds. */
+static void test_a_lane_that_is_named_probes_when_it_is_no_longer_outdone(void **state)
+{
+    struct world w;
+    (void)state;
+    begin(&w);
+    (void)refuse(&w, send_to(&w, names[0], MAIL_STANDING_ONE_OF_MANY), false);
+    assert_int_equal(returned(&w), 1);
+    lend(&w, names[0], 0, MAIL_STANDING_OUTDONE);
+    (void)refuse(&w, probe(&w, names[0]), false);
+    assert_int_equal(trouble(&w), DLV_TROUBLE_HERE);
+    lend(&w, names[0], 0, MAIL_STANDING_ONE_OF_MANY);
+    run(&w, 3000);
+    assert_int_equal(asks(&w, names[0]).reach, MAIL_REACH_PROBING);
+    lend(&w, names[0], 1, MAIL_STANDING_ONE_OF_MANY);
+    run(&w, 0);
+    assert_int_equal(w.n_conns, 1);
+    dlv_lane_ready(w.lane, w.conns[0], w.now);
+    assert_int_equal(trouble(&w), DLV_TROUBLE_OVER);
+    world_end(&w);
+}
+
 static void test_a_lone_lane_that_reaches_nothing_blames_nobody_and_goes_on(void **state)
 {
     struct world w;
@@ -219,6 +241,7 @@ int main(void)
         cmocka_unit_test(test_without_an_answer_the_job_goes_back_and_others_try_first),
         cmocka_unit_test(test_a_lone_lane_waits_for_its_host),
         cmocka_unit_test(test_a_lane_that_is_outdone_is_named_until_a_probe_passes),
+        cmocka_unit_test(test_a_lane_that_is_named_probes_when_it_is_no_longer_outdone),
         cmocka_unit_test(test_a_lone_lane_that_reaches_nothing_blames_nobody_and_goes_on),
         cmocka_unit_test(test_hosts_that_never_answered_prove_nothing_against_the_lane),
         cmocka_unit_test(test_a_new_lane_is_patient_on_a_machine_that_has_been_up_for_days),
