@@ -85,7 +85,7 @@ def grow(reader):
         more()
         assert "as a voter" in old.as_root(add).stdout
         old.as_root(rebalance)
-        wait_until(lambda: re.search(r"^ *\d +queue-4 ", new.as_root(status).stdout, re.M), 60, "it leads a shard", poll=0.5)
+        assert re.search(r"^ *\d +queue-4 ", new.as_root(status).stdout, re.M), "it leads a shard"
     assert books.count(ACCEPTED) == len(books.records), [r for r in books.records if r.outcome != ACCEPTED]
     with reader.mail_flows("queue-4"):
         pass
