@@ -3,6 +3,7 @@ import os
 
 import pytest
 
+from harness import barrier
 from harness.admin import ApiError
 from harness.box import Box
 from harness.cli import Cli
@@ -53,6 +54,7 @@ def test_tenant(box, cli):
         acme.ok({"from": "a@src.example", "to": [f"acme{i}@dest.example"], "subject": "x", "text": "x"})
     box.submit("other@dest.example")
     box.sink.one("other@dest.example")
+    barrier.flush()  # it is counted until its result is committed
     d = waits(box, "dest.example", 3)
     assert "tenant acme is suspended by" in d["why"] and "sends spam" in d["why"] and d["suspension"] is None, d
     ready = [line.split()[1] for line in cli.ok("dest", "list").splitlines() if line.startswith("dest.example ")]
