@@ -232,7 +232,6 @@ static void grant_lane(struct gate *g, struct glane *l)
 static void settle(struct gate *g, struct path *p)
 {
     struct pr_list *it, *tmp;
-    sched_reach_judge(g, p);
     sched_site_share(g, p->site);
     sched_path_allocate(g, p);
     pr_list_foreach(it, tmp, &p->entries) {

@@ -174,6 +174,7 @@ void sched_site_share(struct gate *g, struct site *s)
     s->step = g->step;
     pr_list_foreach(it, tmp, &s->paths) {
         struct path *p = path_of(it);
+        sched_reach_judge(g, p); /* decides which of its lanes' wants count */
         p->part = alone ? p->limit.connections : 0;
         p->rate_part = alone || s->rate == 0 ? p->limit.rate_count : 0;
     }

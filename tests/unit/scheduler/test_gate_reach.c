@@ -128,6 +128,27 @@ static void test_a_probe_gets_a_slot_of_a_busy_destination(void **state)
     sched_gate_free(b.gate);
 }
 
+/* While the destination has no mail, no second request follows. */
+static void test_a_probe_from_any_source_gets_its_slot_at_the_first_request(void **state)
+{
+    (void)state;
+    for (enum holder prober = A; prober <= A2; prober++) {
+        struct bench b;
+        begin(&b, B);
+        b.pool[A] = "one";
+        b.pool[A2] = "other";
+        wants(&b, A, 0, MAIL_REACH_FAILING);
+        wants(&b, A2, 0, MAIL_REACH_FAILING);
+        const struct gate_want w = {.destination = pr_slice_str(b.destination),
+                                    .pool = pr_slice_str(b.pool[prober]),
+                                    .wants = 1,
+                                    .reach = MAIL_REACH_PROBING};
+        sched_gate_request(b.gate, b.now, prober, boot_of(prober), 3, ++b.t_seq, false, &w, 1);
+        assert_int_equal(b.given[prober].slots, 1);
+        sched_gate_free(b.gate);
+    }
+}
+
 static void test_a_success_from_before_the_destination_died_accuses_nobody(void **state)
 {
     struct bench b;
@@ -192,6 +213,7 @@ int main(void)
         cmocka_unit_test(test_the_next_deliverer_tries_until_none_is_left),
         cmocka_unit_test(test_a_lone_deliverer_keeps_its_slots),
         cmocka_unit_test(test_a_probe_gets_a_slot_of_a_busy_destination),
+        cmocka_unit_test(test_a_probe_from_any_source_gets_its_slot_at_the_first_request),
         cmocka_unit_test(test_a_success_from_before_the_destination_died_accuses_nobody),
         cmocka_unit_test(test_a_success_from_another_source_counts),
         cmocka_unit_test(test_a_connected_rival_goes_first_before_it_has_delivered),
