@@ -375,7 +375,7 @@ static void try_edit(struct shard *s)
     struct raft_members group;
     struct wire_cluster next;
     uint64_t waited_ms = pr_mono_since(pr_clock_now().mono, s->cluster->edit_asked);
-    if (s->cluster->map_open)
+    if (s->map == NULL || s->cluster->map_open)
         return;
     group_since(s, r, waited_ms, &group);
     const struct wire_member *named = sched_cluster_by_name(&s->map->c, r->cluster.edit.name);
@@ -401,11 +401,11 @@ void sched_shard_cluster_edit(struct shard *s, struct admin_request *r)
 {
     struct raft_members group;
     struct wire_cluster next;
-    if (s->map == NULL || s->cluster->edit != NULL) {
+    if (lone(s) || s->cluster->edit != NULL) {
         sched_shard_admin_finish(r, PR_EAGAIN);
         return;
     }
-    if (takes_a_voter(r->cluster.edit.op) || s->cluster->map_open) {
+    if (takes_a_voter(r->cluster.edit.op) || s->map == NULL || s->cluster->map_open) {
         s->cluster->edit = sched_admin_request_ref(r);
         s->cluster->edit_asked = pr_clock_now().mono;
         return;

@@ -115,6 +115,18 @@ def test_wiped_disk_is_replaced(cluster):
     cluster.wait_equal()
 
 
+def test_the_first_leader_takes_a_change_at_once(request):
+    """It has not stored the list of members yet."""
+    c = Cluster(request.node.name, {"queue": {"shards": 1}}, size=1)
+    try:
+        c.start(roles=[])
+        c.nodes["queue-1"].start()
+        c.wait_leaders()
+        assert c.admin("queue-1").post("/api/v1/cluster", {"op": "rebalance"})["revision"] > 1
+    finally:
+        c.close()
+
+
 def test_refusals(cluster):
     """Changes that would cost the majority are refused."""
     cluster.start()
