@@ -414,7 +414,7 @@ const struct cli_command cli_commands[] = {
     {"shard", "move", "SHARD NODE", 2, 2, MEMBERS, CLI_CLUSTER, cli_cmd_leader_transfer, "move the leadership of a shard to a node",
      "The node must have a replica of the shard, so no data is copied.\n"},
     {"shard", "rebalance", "", 0, 0, MEMBERS, CLI_CLUSTER, cli_cmd_shard_rebalance, "spread shard leadership evenly over the nodes",
-     NULL},
+     "Waits until a new node has the replicas that it is to lead. For a large queue, raise\n--timeout or use --no-wait.\n"},
     {"drain", NULL, "NODE", 1, 1, MEMBERS, CLI_CLUSTER, cli_cmd_drain, "move all leadership off a node before you stop it", NULL},
     {"undrain", NULL, "NODE", 1, 1, MEMBERS, CLI_CLUSTER, cli_cmd_undrain, "let a drained node lead its shards again", NULL},
     {"wait", NULL, "ready|quorum-plus-one|drained NODE|leaders", 1, 2, 0, CLI_CLUSTER, cli_cmd_wait,

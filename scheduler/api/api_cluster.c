@@ -164,6 +164,8 @@ static void write_shard(struct node *n, const struct cluster_map *map, uint32_t 
             J_UINT("durable", v.raft.durable_index), J_UINT("log_bytes", v.raft.log_bytes), J_UINT("installs", v.raft.installs),
             J_UINT("messages", v.counters.messages), J_UINT("preferred", sched_cluster_leader_for(&map->c, id)),
             J_SLICE("leader", name_of(map, s->leader)));
+    if (id == 0 && v.leader)
+        pr_json(b, J_UINT("balanced_revision", v.balanced));
     write_group(b, map, &v);
     write_standing(map, id, s, b);
     if (hash && local && hash_of(n->replicas.of[id], &applied, &value) == 0)

@@ -432,6 +432,38 @@ void sched_placement_step(struct plan *p)
     sched_placement_choose_leaders(p);
 }
 
+static bool has_even_leaders(const struct plan *p)
+{
+    unsigned least = UINT32_MAX, most = 0;
+    for (const struct wire_member *m = p->c.members; m < p->c.members + p->c.n; m++) {
+        unsigned leads = 0;
+        for (uint32_t shard = 1; shard < p->c.n_places; shard++)
+            leads += p->c.places[shard].life == WIRE_SHARD_OPEN && p->c.places[shard].leader == m->id;
+        if (sched_plan_holds(m) && !m->drained)
+            least = PR_MIN(least, leads);
+        most = PR_MAX(most, leads);
+    }
+    return most <= (uint64_t)least + 1;
+}
+
+bool sched_placement_is_balanced(struct plan *p)
+{
+    if (has_even_leaders(p))
+        return true;
+    bool more = false;
+    for (size_t i = 0; i < p->c.n; i++) {
+        if (p->nodes[i].silent_ms >= PLAN_SILENT_MS)
+            return true; /* a move may wait for it without end */
+        more = more || p->nodes[i].silent_ms > FRESH_MS;
+    }
+    const struct survey *v = survey(p);
+    for (uint32_t shard = 1; !more && shard < p->c.n_places; shard++) {
+        const struct set s = set_of(v, shard);
+        more = s.kind == KIND_OPEN && (!is_known(p, shard) || !is_at_rest(v, &s));
+    }
+    return !more;
+}
+
 const char *sched_placement_lacks_room(struct plan *p, uint64_t member)
 {
     struct plan *trial = sched_plan_new(&p->c, p->arena);

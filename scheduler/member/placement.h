@@ -56,6 +56,8 @@ void sched_placement_begin(struct plan *p);
 bool sched_placement_add_shard(struct plan *p, uint32_t number);
 /* Ends moves that are done, and begins others. */
 void sched_placement_step(struct plan *p);
+/* After a step that changed nothing: the chosen leaders are spread evenly, or as evenly as they can be for now. */
+bool sched_placement_is_balanced(struct plan *p);
 
 /* Why the replicas of that member cannot move to the others; NULL: they can. */
 const char *sched_placement_lacks_room(struct plan *p, uint64_t member);

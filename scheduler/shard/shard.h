@@ -120,6 +120,7 @@ struct sched_shard_view {
     struct pr_raft_host_stats raft;
     struct raft_members members;
     uint64_t revision; /* revision of the record of members that the group has applied */
+    uint64_t balanced; /* sched_shard_planner_balanced */
     struct pr_fsm_counters counters;
     struct sched_stats sched;
     uint64_t oldest_ms; /* arrival of the oldest message, 0 for none */

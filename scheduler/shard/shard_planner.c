@@ -15,6 +15,7 @@ struct shard_planner {
     pr_mono holders_since;
     uint64_t next_id, first_new; /* ids from first_new on were given at about new_since */
     pr_mono new_since;
+    uint64_t balanced;
     bool held_back; /* by old lanes; logged */
 };
 
@@ -139,12 +140,16 @@ const struct wire_cluster *sched_shard_planner_next(struct shard *s)
         p->heal_after_ms = 0;
     sched_planner_step(p, s->config->queue.copies);
     log_old_lanes(s, p);
+    if (!p->changed && sched_placement_is_balanced(p))
+        s->planner->balanced = s->map->c.revision;
     if (!p->changed)
         return NULL;
     log_lives(s, &p->c);
     log_moves(s, &p->c);
     return &p->c;
 }
+
+uint64_t sched_shard_planner_balanced(const struct shard *s) { return s->planner->balanced; }
 
 const char *sched_shard_planner_refusal(struct shard *s, const struct cluster_edit *e)
 {

@@ -6,6 +6,8 @@
 
 /* The next record, in s->turn; NULL: nothing is to change. */
 const struct wire_cluster *sched_shard_planner_next(struct shard *s);
+/* The last revision of the record in which it found the leaders balanced; 0: none. */
+uint64_t sched_shard_planner_balanced(const struct shard *s);
 /* Why the other shards do not allow this edit, as a static text; NULL: they do. */
 const char *sched_shard_planner_refusal(struct shard *s, const struct cluster_edit *e);
 

@@ -4,6 +4,7 @@
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_life.h"
 #include "scheduler/shard/shard_parts.h"
+#include "scheduler/shard/shard_planner.h"
 #include "scheduler/state/stop_book.h"
 #include "scheduler/storage/queue/dictionary_rows.h"
 
@@ -44,6 +45,7 @@ void sched_shard_update_view(struct shard *s)
         .term = s->term,
         .applied = pr_fsm_applied(s->fsm),
         .revision = s->map == NULL ? 0 : s->map->c.revision,
+        .balanced = sched_shard_planner_balanced(s),
         .counters = *pr_fsm_counters(s->fsm),
     };
     if (s->raft != NULL) {

@@ -269,6 +269,7 @@ static void settle(struct world *w)
         check(w, w->second < until, "the cluster does not come to rest");
         tick(w);
     }
+    check(w, sched_placement_is_balanced(gather(w)), "shard rebalance would wait without end");
 }
 
 /* ---- the operator ---- */

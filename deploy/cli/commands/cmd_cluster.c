@@ -17,6 +17,7 @@ struct target {
     uint64_t shard;
     uint64_t old_id; /* id of the member with this name before the change; 0: none */
     uint64_t *told;  /* not NULL: say how many replicas it has left whenever that differs from this number */
+    uint64_t revision; /* of the record that has the change */
 };
 typedef bool (*goal_fn)(const struct api *a, const struct cluster_view *v, const struct target *t);
 
@@ -261,20 +262,32 @@ static bool goal_leads(const struct api *a, const struct cluster_view *v, const 
     return strcmp(cli_api_str(cli_cluster_view_shard(v, t->shard), "leader"), t->name) == 0;
 }
 
+/* A leader does not hear a replica that is only starting either, but then its node answers. */
+static bool is_down(const struct cluster_view *v, const json_t *shard, uint64_t id)
+{
+    const json_t *m = cli_cluster_view_member(shard, id), *answer;
+    size_t i;
+    json_array_foreach(v->answers, i, answer) if (cli_api_num(answer, "id") == id) return false;
+    return m != NULL && !cli_api_bool(m, "heard");
+}
+
+/* The leaders are chosen a moment after the change. A scheduler before 0.4.0 does not say when. */
+static bool leaders_are_chosen(const struct cluster_view *v, const struct target *t)
+{
+    const json_t *said = json_object_get(cli_cluster_view_shard(v, 0), "balanced_revision");
+    uint64_t balanced = said == NULL ? t->revision : (uint64_t)json_integer_value(said);
+    return balanced >= t->revision && cli_api_num(v->newest, "revision") >= balanced;
+}
+
 static bool goal_preferred(const struct api *a, const struct cluster_view *v, const struct target *t)
 {
-    size_t n = cli_cluster_view_shards(v);
-    bool ok = n > 0;
+    bool ok = cli_cluster_view_led(v) && leaders_are_chosen(v, t);
     (void)a;
-    (void)t;
-    for (size_t s = 0; ok && s < n; s++) {
+    for (size_t s = 0; ok && s < cli_cluster_view_shards(v); s++) {
         const json_t *at = cli_cluster_view_shard(v, s);
-        if (cli_cluster_view_listed(v, s) == NULL)
-            continue;
-        const json_t *m = at == NULL ? NULL : cli_cluster_view_member(at, cli_api_num(at, "preferred"));
+        uint64_t preferred = cli_api_num(cli_cluster_view_listed(v, s), "preferred");
         /* A preferred member that is down takes over when it comes back, so do not wait for it. */
-        ok = at != NULL &&
-             (cli_api_num(at, "preferred") == cli_api_num(at, "leader_id") || (m != NULL && !cli_api_bool(m, "heard")));
+        ok = at == NULL || preferred == cli_api_num(at, "leader_id") || is_down(v, at, preferred);
     }
     return ok;
 }
@@ -317,7 +330,7 @@ static bool asks_to_join(struct api *a, const struct change *what, const char *n
 /* Sends the change to the leader of shard 0, who keeps the record; other nodes refuse with 421. If an answer was lost,
  * or the leader could not finish, the change may have been recorded all the same. Then the second attempt is refused,
  * because it is already done. */
-static int post_change(struct api *a, const struct change *what, const struct target *t, json_t *body, uint64_t deadline_ms)
+static int post_change(struct api *a, const struct change *what, struct target *t, json_t *body, uint64_t deadline_ms)
 {
     char *text = json_dumps(body, JSON_COMPACT);
     bool again = true, unsure = false;
@@ -336,6 +349,9 @@ static int post_change(struct api *a, const struct change *what, const struct ta
                        : r.status / 100 == 2 || (unsure && is_written_down(a, what, t)) ? CLI_OK
                                                                                         : cli_api_report_error(&r);
             unsure = unsure || lost || r.status == 503;
+            json_t *answer = json_loads(pr_buf_cstr(&r.body), 0, NULL);
+            t->revision = cli_api_num(answer, "revision");
+            json_decref(answer);
             pr_buf_fini(&r.body);
             if (elsewhere)
                 continue;
