@@ -11,6 +11,7 @@
 #include "scheduler/shard/limits/shard_stops.h"
 #include "scheduler/shard/reports/confirmations.h"
 #include "scheduler/shard/reports/shard_suppress.h"
+#include "scheduler/shard/reports/shard_take_back.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_parts.h"
 
@@ -18,7 +19,7 @@ enum { LOOK_MS = 5, ASK_MS = 100, UNSUBSCRIBE_MS = 8000 };
 
 struct question {
     struct admin_request *request; /* a reference */
-    pr_mono until;
+    pr_mono asked;
 };
 
 struct unsubscribe {
@@ -60,8 +61,7 @@ bool sched_shard_confirm_takes(struct shard *s, struct admin_request *r)
         sched_shard_publish(s, limits.kind);
     else if (c->type != CMD_GATE_PUT || !pr_slice_eq_str(c->gate.key, CONFIRMED_ROW))
         return false;
-    *SHARD_APPEND(s->confirm->questions) =
-        (struct question){sched_admin_request_ref(r), pr_mono_add(pr_clock_now().mono, CONFIRM_MS)};
+    *SHARD_APPEND(s->confirm->questions) = (struct question){sched_admin_request_ref(r), pr_clock_now().mono};
     return true;
 }
 
@@ -107,11 +107,13 @@ static void answer_questions(struct shard *s)
         const struct cmd *c = q->request->command;
         struct in_force limits;
         bool of_list = !sched_in_force_read(c, &limits);
-        if (of_list && index_in(c->gate.value) <= honoured)
+        uint64_t waited_ms = pr_mono_since(pr_clock_now().mono, q->asked);
+        bool recalled = !sched_shard_suppress_awaits_jobs(s) || waited_ms >= TAKE_BACK_WAIT_MS;
+        if (of_list && recalled && index_in(c->gate.value) <= honoured)
             confirm_list(s, q, honoured);
         else if (!of_list && put_in_force(s, &limits))
             confirm(s, q, c);
-        else if (pr_clock_now().mono.ms >= q->until.ms)
+        else if (waited_ms >= CONFIRM_MS)
             sched_shard_admin_ended(s, (void *)&q->request, PR_ETIMEOUT);
         else
             x->questions.items[left++] = *q;

@@ -123,6 +123,11 @@ uint64_t sched_shard_suppress_honoured(const struct shard *s)
     return !pr_conf_suppression_on(s->config) ? UINT64_MAX : s->suppress == NULL ? 0 : s->suppress->honoured;
 }
 
+bool sched_shard_suppress_awaits_jobs(const struct shard *s)
+{
+    return s->suppress != NULL && s->suppress->take_back != NULL && sched_take_back_awaits(s->suppress->take_back);
+}
+
 /* ---- questions ---- */
 
 /* PR_ENOTFOUND: the mail may be sent. PR_EAGAIN: that is not known. zero: the node's replica of shard 0, or NULL. */

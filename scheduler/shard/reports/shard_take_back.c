@@ -12,6 +12,7 @@
 enum { REPEAT_MS = 100, REST_FACTOR = 4, REST_MAX_MS = 250, LEASE_STEP = 256 };
 
 struct held_job {
+    pr_mono awaited_until;
     bool wanted_back;
     uint16_t n_slots;
     uint16_t slots[];
@@ -21,7 +22,7 @@ struct take_back {
     struct shard *shard;
     struct pr_map jobs, before; /* attempt id -> struct held_job; of this search and the last one */
     uint8_t changed[SUPPRESS_SLOTS / 8];
-    bool news;
+    bool news, awaits;
     size_t n_wanted;
     pr_mono searched, rests_until;
     struct pr_buf address;
@@ -60,6 +61,7 @@ void sched_take_back_listed(struct take_back *t, const struct suppress_news *new
 }
 
 bool sched_take_back_searched(const struct take_back *t) { return !t->news; }
+bool sched_take_back_awaits(const struct take_back *t) { return t->awaits; }
 
 static struct held_job *job_new(struct take_back *t, const struct pr_qread_lease *l)
 {
@@ -105,10 +107,14 @@ static bool on_lease(void *data, const struct pr_qread_lease *l)
     if (!j->wanted_back)
         return true;
     t->n_wanted++;
+    pr_mono now = pr_clock_now().mono;
+    if (fresh)
+        j->awaited_until = pr_mono_add(now, TAKE_BACK_WAIT_MS);
     enum sched_where where = sched_where(s->sched, l->msg_id, l->group);
     if (where != SCHED_INFLIGHT && where != SCHED_HELD)
         return true;
     cancel(s, l);
+    t->awaits = t->awaits || now.ms < j->awaited_until.ms;
     pr_metric_add(s->o.metrics, SM_TAKEN_BACK, 0, 0, 0, fresh);
     return true;
 }
@@ -132,6 +138,7 @@ void sched_take_back_turn(struct take_back *t)
     t->before = t->jobs;
     pr_map_init(&t->jobs, t->before.seed);
     t->n_wanted = 0;
+    t->awaits = false;
     for (bool more = true; more && !s->failed;)
         if (pr_qread_leases(s->stage, &cursor, LEASE_STEP, on_lease, t, &more) != 0)
             sched_shard_fatal(s, kv_error(s->kv));

@@ -5,6 +5,8 @@
 #include "common/base/clock.h"
 #include "scheduler/storage/queue/suppress_news.h"
 
+enum { TAKE_BACK_WAIT_MS = 1000 }; /* the deliverer may be silent, or wait for the last reply of the host */
+
 struct shard;
 struct take_back;
 /* Its first turn looks at all jobs, because an earlier leader may have failed before it could. */
@@ -16,6 +18,8 @@ void sched_take_back_free(struct take_back *t);
 void sched_take_back_listed(struct take_back *t, const struct suppress_news *news, uint64_t *seen);
 /* True if it has asked for all jobs that the news so far concern. */
 bool sched_take_back_searched(const struct take_back *t);
+/* True if a job that it asked for within TAKE_BACK_WAIT_MS is still out. */
+bool sched_take_back_awaits(const struct take_back *t);
 void sched_take_back_turn(struct take_back *t);
 pr_mono sched_take_back_deadline(const struct take_back *t);
 

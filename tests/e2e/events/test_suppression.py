@@ -192,6 +192,21 @@ def test_a_job_that_a_deliverer_has_is_taken_back(b, mx, i, stage):
     assert sorted(t.rcpts[0] for t in sink.all()) == [f"first@{domain}", f"last@{domain}"]
 
 
+def test_a_change_is_confirmed_although_a_deliverer_ignores_the_recall(b, mx):
+    go, deliverer = threading.Event(), b.processes["deliverer"]
+    sink = mx(b, rules={"connect": [Hold(go)]})
+    b.dns.mx("silent.example", (10, "mx.silent.example", sink.host))
+    b.submit("no@silent.example")
+    wait_until(lambda: not sink.rules["connect"], 30, "the sink holds the connection")
+    deliverer.signal(signal.SIGSTOP)
+    try:
+        add(b, "no@silent.example")
+    finally:
+        deliverer.signal(signal.SIGCONT)
+    assert fate(b, "no@silent.example") == ["accepted", "deleted"]
+    go.set()
+
+
 # ---- at injection
 
 def asked(b):
