@@ -55,7 +55,7 @@ class Reader:
         keys = (self.keys[n, "scheduler"] for n in self.nodes)
         text = re.sub(r'key: ".*"', lambda _: f'key: "{next(keys)}"', text)
         text = text.replace("10.0.0.0/24", "10.77.0.0/16").replace("10.0.0.20", self.hub)
-        text = re.sub(r"10\.0\.0\.(\d)", lambda m: self.network.hosts[f"queue-{m[1]}"], text)
+        text = re.sub(r"10\.0\.0\.(\d)", lambda m: self.network.hosts.get(f"queue-{m[1]}", m[0]), text)  # a comment names a fourth
         for name in names:
             m = self.machines[name]
             with open(m.root + "/etc/postrider/postrider.yaml", "w", encoding="utf-8") as f:
