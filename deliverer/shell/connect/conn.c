@@ -107,6 +107,26 @@ static void learn(struct conn *c, unsigned without)
         dlv_habits_refuses(&c->w->habits, &c->target.addr, c->target.port, without, now);
 }
 
+static void requeue(struct conn *c, struct job *job, bool free)
+{
+    if (!free && c->has_target)
+        dlv_dead_mark(dlv_conn_dead(c), &c->target.addr, c->target.port, pr_mono_add(pr_clock_now().mono, DEAD_HOST_MS));
+    dlv_job_requeue(c->w, job, c, free);
+}
+
+/* The host has ended a ready session before its first job. That costs the job a session, as if MAIL had been sent: otherwise the
+ * lane would reconnect without end. */
+static void charge_unused(struct conn *c)
+{
+    if (c->used || !dlv_client_was_ready(c->client) || c->core.state == DLV_CONN_CLOSING || c->core.aborted || c->core.probe)
+        return;
+    struct dlv_job *core = dlv_lane_failed(c->w->lane, &c->core, pr_clock_now().mono);
+    if (core == NULL)
+        return;
+    job_of(core)->conn = c;
+    requeue(c, job_of(core), false);
+}
+
 static void on_client_closed(struct conn *c)
 {
     struct dlv_worker *w = c->w;
@@ -159,14 +179,13 @@ static void perform_one(struct conn *c, const struct dlv_client_action *a)
             dlv_other_host_return(c, job_of_mail(a->mail));
             break;
         }
-        if (!a->free && c->has_target)
-            dlv_dead_mark(dlv_conn_dead(c), &c->target.addr, c->target.port, pr_mono_add(pr_clock_now().mono, DEAD_HOST_MS));
-        dlv_job_requeue(c->w, job_of_mail(a->mail), c, a->free);
+        requeue(c, job_of_mail(a->mail), a->free);
         break;
     case DLV_DO_READY:
         on_ready(c);
         break;
     case DLV_DO_CLOSE:
+        charge_unused(c);
         on_client_closed(c);
         break;
     }
@@ -271,6 +290,7 @@ static void start_job(struct conn *c, struct job *job)
     if (!dlv_contents_open(c->w, job, now))
         return;
     job->conn = c;
+    c->used = true;
     if (job->started.ms == 0)
         job->started = now;
     if (is_cancelled(job, &v) || is_harmful(c, job, &v) || is_late(job, &v) || !prepare(c, job, &v) || dlv_must_wait(c->w, job, &v)) {

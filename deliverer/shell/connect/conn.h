@@ -30,6 +30,7 @@ struct conn {
     unsigned streams; /* streams not closed yet, including abandoned ones */
     struct pr_timer timer;
     bool lmtp;
+    bool used;          /* it has been given a job */
     enum dlv_wish wish; /* of all its mail */
     struct security security;
     struct hop_tls *hop_tls;      /* during the attempt; NULL: the settings alone decide */

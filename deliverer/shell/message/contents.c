@@ -136,7 +136,7 @@ bool dlv_contents_open(struct dlv_worker *w, struct job *job, pr_mono now)
     dlv_contents_release(w, job);
     dlv_lane_lacks(&job->core);
     bool waits = dlv_lane_requeue(w->lane, &job->core, true, now);
-    pr_assert(waits); /* this was its first connection */
+    pr_assert(waits); /* this connection does not count */
     dlv_worker_touch(w);
     return false;
 }

@@ -311,3 +311,10 @@ def test_no_reply_is_not_taken_for_success(shared, site):
     send(shared, s)
     wait_until(lambda: s.all(s.rcpt) or shared.sink.all(s.back), 60, "delivered or bounced")
     assert s.all(s.rcpt)
+
+
+def test_session_that_ends_before_mail_is_an_attempt(box):
+    box.sink.rules["ehlo"] = "250 sink.example\r\n250 once more"
+    box.start()
+    box.log("deliverer").wait("delivery", id=box.submit(), status="deferred")
+    assert len(box.sink.sessions) == 2
