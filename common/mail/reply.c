@@ -87,6 +87,7 @@ void pr_mail_reply_parser_clear(struct mail_reply_parser *p)
     p->lines = 0;
     p->size = 0;
     p->done = false;
+    p->loose = false;
     p->truncated = false;
 }
 
@@ -126,7 +127,15 @@ static int take_line(struct mail_reply_parser *p, struct pr_slice line)
     while (line.len > 0 && line.ptr[line.len - 1] == '\r')
         line.len--;
     uint16_t code = reply_code(line);
-    if (code == 0 || (line.len > 3 && pr_is_digit(line.ptr[3])))
+    if (code == 0 || (line.len > 3 && pr_is_digit(line.ptr[3]))) {
+        if (p->lines == 0)
+            return PR_EPARSE;
+        p->lines++;
+        p->loose = true;
+        keep_text(p, line);
+        return 0;
+    }
+    if (p->loose && code != p->code) /* this may be the reply to the next command */
         return PR_EPARSE;
     bool more = line.len > 3 && line.ptr[3] == '-', blank = line.len > 3 && (more || line.ptr[3] == ' ' || line.ptr[3] == '\t');
     p->lines++;

@@ -40,6 +40,7 @@ struct mail_reply_parser {
     uint16_t code;      /* of the last line */
     unsigned lines;
     bool done;
+    bool loose;     /* one of the lines had no code */
     bool truncated; /* the text was longer than the limit */
 };
 
@@ -47,10 +48,13 @@ void pr_mail_reply_parser_init(struct mail_reply_parser *p);
 void pr_mail_reply_parser_fini(struct mail_reply_parser *p);
 void pr_mail_reply_parser_clear(struct mail_reply_parser *p);
 /* Reads bytes up to the end of one reply; *ret_used says how many. Returns 0 and p->done when a reply is complete, 0
- * and !done when more is needed, PR_EPARSE if a line does not begin with a code, PR_ETOOBIG over MAIL_REPLY_MAX. Other
+ * and !done when more is needed, PR_EPARSE if the first line has no code, PR_ETOOBIG over MAIL_REPLY_MAX. Other
  * deviations are accepted: long lines, a bare LF as line end, CR in the text, no blank after the code. If the lines have different
- * codes (against RFC 5321 4.2.1), the last one counts. After an error the connection cannot be used any more. */
+ * codes (against RFC 5321 4.2.1), the last one counts. A line without a code continues a reply, whose code must
+ * then stay the same. */
 PR_MUST_USE int pr_mail_reply_parse(struct mail_reply_parser *p, struct pr_slice in, size_t *ret_used);
+/* After an error: it was a whole line without a code between replies, so the caller may clear the parser and go on. */
+static inline bool pr_mail_reply_is_stray(const struct mail_reply_parser *p) { return p->lines == 0 && p->line.len == 0; }
 /* Length of the enhanced status code at the beginning of a reply text ("5.1.1 no such user"), or 0. Its class must
  * match the code. */
 size_t pr_mail_enhanced_status(uint16_t code, struct pr_slice text);

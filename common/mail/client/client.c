@@ -7,6 +7,9 @@
 #include "common/base/assert.h"
 #include "common/mail/client/client_internal.h"
 
+#define NOT_SMTP "the remote host does not speak SMTP"
+enum { GARBLED_MS = 30000 };
+
 static const char *const lost_texts[MAIL_STAGE_NR] = {
     [MAIL_STAGE_DNS] = "connection lost",
     [MAIL_STAGE_CONNECT] = "connection failed",
@@ -110,7 +113,7 @@ void dlv_client_forget_suspects(struct dlv_client *c)
 static void fail_silent(struct dlv_client *c, enum dlv_close_reason reason, const char *const texts[MAIL_STAGE_NR])
 {
     enum mail_stage stage = dlv_client_stage(c);
-    const char *text = texts[stage];
+    const char *text = stage == MAIL_STAGE_GREETING && c->strays > 0 ? NOT_SMTP : texts[stage];
     if (pr_sm_state(&c->sm) == ST_AUTH)
         text = texts == lost_texts ? "connection lost during the login" : "timed out during the login";
     struct dlv_verdict v = dlv_verdict_make(stage, 0, pr_slice_str(text));
@@ -149,13 +152,17 @@ static void on_bytes(struct dlv_client *c, struct pr_slice in)
         if (c->parser.size == 0)
             c->unasked = pipeline_outstanding(&c->p) == 0;
         if (pr_mail_reply_parse(&c->parser, in, &used) != 0) {
-            struct dlv_verdict v = dlv_verdict_make(dlv_client_stage(c), 0, PR_SLICE_LIT("the remote host does not speak SMTP"));
-            dlv_client_fail(c, DLV_CLOSE_PROTOCOL, &v);
-            return;
+            if (!pr_mail_reply_is_stray(&c->parser) || !dlv_step_skip_stray(c)) {
+                struct dlv_verdict v = dlv_verdict_make(dlv_client_stage(c), 0, PR_SLICE_LIT(NOT_SMTP));
+                dlv_client_fail(c, DLV_CLOSE_PROTOCOL, &v);
+                return;
+            }
+            pr_mail_reply_parser_clear(&c->parser);
         }
         in = pr_slice_from(in, used);
         if (!c->parser.done)
             continue;
+        c->strays = 0;
         dlv_client_on_reply(c, c->parser.code, pr_buf_slice(&c->parser.text));
         pr_mail_reply_parser_clear(&c->parser);
     }
@@ -254,8 +261,10 @@ static pr_mono deadline(struct dlv_client *c)
         return PR_MONO_NEVER;
     if (state == ST_TLS)
         return pr_mono_add(c->since, c->o.tls_ms);
+    /* A line without a code may have been the whole reply. Only the risk of a duplicate is worth the full wait. */
+    bool garbled = c->strays > 0 && !c->unasked && front_txn(c)->state < TXN_CONTENT;
     if (pipeline_outstanding(&c->p) > 0)
-        return pr_mono_add(c->since, cmd_timeout(c, pipeline_head(&c->p)));
+        return pr_mono_add(c->since, PR_MIN(cmd_timeout(c, pipeline_head(&c->p)), garbled ? (uint64_t)GARBLED_MS : UINT64_MAX));
     if (front_txn(c)->state == TXN_CONTENT)
         return pr_mono_add(c->since, c->o.block_ms);
     return PR_MONO_NEVER;

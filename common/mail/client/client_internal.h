@@ -119,6 +119,7 @@ struct dlv_client {
     bool needs_rset; /* the peer still has a transaction open */
     bool spare;      /* the connection ends without any fault of its mails */
     bool unasked;    /* the reply being read began while no command was waiting for one */
+    unsigned strays; /* lines without a code since the last reply */
     uint64_t peer_name; /* hash of the name in the reply to EHLO */
     unsigned without;  /* extensions offered but refused */
     unsigned suspects; /* extensions left out for the present mail, which may pass without them */
@@ -171,6 +172,8 @@ void dlv_step_greeted(struct dlv_client *c, struct pr_slice text);
 void dlv_step_begin(struct txn *t);
 /* This reply cannot belong to the command that is waiting, or none is. Ends the connection. */
 void dlv_step_lost(struct dlv_client *c, enum mail_stage stage, uint16_t code, struct pr_slice text);
+/* A line without a code has come between replies. False: the connection must end. */
+bool dlv_step_skip_stray(struct dlv_client *c);
 bool dlv_step_needs_proof(const struct dlv_client *c, const struct txn *t);
 void dlv_step_note(struct txn *t, uint16_t code);
 /* Asks for the proof. Until it comes, all replies but 421 go to dlv_step_reply. */

@@ -94,7 +94,7 @@ static void no_tls(struct dlv_client *c)
 
 static void on_greeting(struct dlv_client *c, const struct reply *r)
 {
-    if (r->code == 220) {
+    if (positive(r)) {
         pr_sm_move(&c->sm, ST_HELLO, "greeted");
         dlv_pipeline_push(c, CMD_EHLO, NULL, 0);
     } else {
@@ -109,7 +109,7 @@ static void on_ehlo(struct dlv_client *c, const struct reply *r)
         dlv_pipeline_push(c, CMD_HELO, NULL, 0);
         return;
     }
-    if (r->code != 250) {
+    if (!positive(r)) {
         client_replies_fail(c, negative(r) ? DLV_CLOSE_REFUSED : DLV_CLOSE_PROTOCOL, MAIL_STAGE_EHLO, r);
         return;
     }
@@ -132,7 +132,7 @@ static void on_ehlo(struct dlv_client *c, const struct reply *r)
 
 static void on_helo(struct dlv_client *c, const struct reply *r)
 {
-    if (r->code != 250)
+    if (!positive(r))
         client_replies_fail(c, negative(r) ? DLV_CLOSE_REFUSED : DLV_CLOSE_PROTOCOL, MAIL_STAGE_EHLO, r);
     else if (!c->tls_up && c->o.tls == DLV_TLS_REQUIRED)
         no_tls(c);
@@ -309,7 +309,7 @@ static void on_rcpt(struct dlv_client *c, struct txn *t, size_t slot, const stru
 static void on_data(struct dlv_client *c, struct txn *t, const struct reply *r)
 {
     bool wanted = !t->refused && t->accepted > 0;
-    if (r->code == 354) {
+    if (r->code / 100 == 3) {
         if (wanted && t->mail->cancelled) { /* while the mail before it waited for its reply, when the connection had to stay */
             struct dlv_verdict v = dlv_verdict_cancelled();
             dlv_client_fail(c, DLV_CLOSE_ABORTED, &v);

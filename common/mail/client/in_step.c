@@ -48,6 +48,23 @@ void dlv_step_lost(struct dlv_client *c, enum mail_stage stage, uint16_t code, s
     fail_out_of_step(c, stage, code, text);
 }
 
+/* The line may be noise, or all that the host says to a command. It can be skipped only if no later reply could then be
+ * taken for the missing one, so such a host gets one command at a time. */
+bool dlv_step_skip_stray(struct dlv_client *c)
+{
+    enum { STRAYS_MAX = 100 };
+    dlv_client_do_without(c, DLV_CAP_PIPELINING);
+    if (pipeline_outstanding(&c->p) > (c->said_quit ? 2U : 1U)) {
+        c->spare = true;
+        return false;
+    }
+    if (c->o.lmtp && front_txn(c)->state == TXN_DOT && front_txn(c)->accepted > 1) {
+        dlv_client_do_without(c, DLV_CAP_SHARED_END);
+        return false;
+    }
+    return ++c->strays <= STRAYS_MAX;
+}
+
 bool dlv_step_needs_proof(const struct dlv_client *c, const struct txn *t)
 {
     return !t->hollow && (t->plan.bdat || (c->o.lmtp && t->n > 1));

@@ -9,7 +9,8 @@ from harness.sink import DEFAULT_EXTENSIONS, Close, Drop, Hold, Raw
 from harness.smtp import mail
 from harness.wait import wait_until
 
-CONFIG = {"queue": {"retry": ["1s", "1s", "2s"], "retry_jitter": "0%", "delay_warning": "0s"}}
+CONFIG = {"queue": {"retry": ["1s", "1s", "2s"], "retry_jitter": "0%", "delay_warning": "0s"},
+          "limits": [{"destination": ".garbled.example", "timeouts": {"greeting": "2s", "command": "2s"}}]}
 STAGES = ["connect", "mail", "rcpt", "data", "eod"]
 NO_CHUNKING = [e for e in DEFAULT_EXTENSIONS if e != "CHUNKING"]
 
@@ -22,7 +23,7 @@ def extensions(stage):
 @pytest.fixture
 def site(shared, mx, domain):
     """site(**options of Sink): domain has one MX, which is that sink; the sink gets .domain."""
-    def make(**kw):
+    def make(domain=domain, **kw):
         s = mx(shared, **kw)
         shared.dns.remove(domain)
         shared.dns.remove(f"m.{domain}")
@@ -121,7 +122,7 @@ GARBAGE = {"word": b"hello\r\n", "code-out-of-range": b"999 what\r\n", "no-code"
 @pytest.mark.parametrize("stage", ["connect", "ehlo", "mail", "eod"])
 @pytest.mark.advances_clock
 def test_garbage_is_survived(shared, site, stage):
-    s = site(close_after=1)
+    s = site(f"{stage}.garbled.example", close_after=1)
     for name, data in GARBAGE.items():
         rcpt = f"g-{name}@{s.domain}"
         # The same garbage once, then as it should be; for the greeting that is a new connection.

@@ -109,6 +109,9 @@ static const struct row rows[] = {
     {BYTES("250-ok\r\n"), 0, 0, NULL, 0},
     {BYTES("250-ok\r\n250"), 0, 0, NULL, 0},
     {BYTES("garbage without end"), 0, 0, NULL, 0},
+    /* A line without a code inside a reply. */
+    {BYTES("250-a\r\n\r\n"), 0, 0, NULL, 0},
+    {BYTES("250-a\r\nb\r\n250 c\r\n"), 0, 250, "a\nb\nc", 17},
     /* Garbage. */
     {BYTES("\r\n"), PR_EPARSE, 0, NULL, 0},
     {BYTES("\n"), PR_EPARSE, 0, NULL, 0},
@@ -121,8 +124,7 @@ static const struct row rows[] = {
     {BYTES("2x0 ok\r\n"), PR_EPARSE, 0, NULL, 0},
     {BYTES("-50 ok\r\n"), PR_EPARSE, 0, NULL, 0},
     {BYTES("+250 ok\r\n"), PR_EPARSE, 0, NULL, 0},
-    {BYTES("250-a\r\nb\r\n"), PR_EPARSE, 0, NULL, 0},
-    {BYTES("250-a\r\n\r\n"), PR_EPARSE, 0, NULL, 0},
+    {BYTES("451-a\r\nb\r\n250 c\r\n"), PR_EPARSE, 0, NULL, 0},
     {BYTES("HTTP/1.1 400 Bad Request\r\n"), PR_EPARSE, 0, NULL, 0},
     {BYTES("\x15\x03\x01\x00\x02\x02\x0a"), PR_EPARSE, 0, NULL, 0},
     {BYTES("\0\0\0\n"), PR_EPARSE, 0, NULL, 0},
