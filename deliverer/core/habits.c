@@ -42,3 +42,17 @@ bool dlv_habits_agree(const struct dlv_habits *h, const struct in6_addr *addr, u
     const struct dlv_habit *item = habits_find(h, addr, port);
     return item != NULL && now.ms < item->agreed_until.ms;
 }
+
+void dlv_habits_note_tls(struct dlv_habits *h, const struct in6_addr *addr, uint16_t port, bool broke)
+{
+    if (broke || habits_find(h, addr, port) != NULL)
+        get(h, addr, port)->breaks_tls = broke;
+}
+
+bool dlv_habits_take_broken_tls(struct dlv_habits *h, const struct in6_addr *addr, uint16_t port)
+{
+    const struct dlv_habit *item = habits_find(h, addr, port);
+    bool broke = item != NULL && item->breaks_tls;
+    dlv_habits_note_tls(h, addr, port, false);
+    return broke;
+}

@@ -13,6 +13,7 @@ struct dlv_habits {
     struct dlv_habit {
         struct dlv_endpoint of;
         unsigned without;     /* enum dlv_cap bits that it offers but refuses */
+        bool breaks_tls;      /* its last TLS session broke after the handshake */
         pr_mono until;
         pr_mono agreed_until; /* until then, assume that the domain's other hosts defer what this one defers */
     } items[DLV_HABITS_MAX];
@@ -25,5 +26,8 @@ void dlv_habits_refuses(struct dlv_habits *h, const struct in6_addr *addr, uint1
  * while only one of them is asked. */
 void dlv_habits_agreed(struct dlv_habits *h, const struct in6_addr *addr, uint16_t port, pr_mono now);
 bool dlv_habits_agree(const struct dlv_habits *h, const struct in6_addr *addr, uint16_t port, pr_mono now);
+void dlv_habits_note_tls(struct dlv_habits *h, const struct in6_addr *addr, uint16_t port, bool broke);
+/* True once for each broken TLS session. */
+bool dlv_habits_take_broken_tls(struct dlv_habits *h, const struct in6_addr *addr, uint16_t port);
 
 #endif

@@ -88,3 +88,25 @@ void dlv_tls_required_failed(struct dlv_verdict *v, bool unsure)
         v->enhanced = PR_SLICE_LIT("5.7.30");
     }
 }
+
+/* By the host's own status (RFC 3463 3.2, 3.3), not by the one that we derive from a code. */
+static bool is_about_mailbox(const struct dlv_result *r)
+{
+    struct pr_slice text = pr_slice_from(r->diagnostic, r->code == 0 ? 0 : sizeof "550");
+    return pr_slice_starts(text, PR_SLICE_LIT("5.1.")) || pr_slice_starts(text, PR_SLICE_LIT("5.2."));
+}
+
+bool dlv_tls_fallback_defer(struct dlv_mail *m, bool first_attempt)
+{
+    bool deferred = false;
+    for (size_t i = 0; i < m->group->n_rcpts; i++) {
+        struct dlv_result *r = &m->results[i];
+        if (!r->decided || r->outcome != MAIL_OUTCOME_PERM || is_about_mailbox(r) ||
+            !(first_attempt || pr_mail_demands_tls(r->code, r->diagnostic)))
+            continue;
+        r->outcome = MAIL_OUTCOME_TEMP;
+        r->enhanced = PR_SLICE_LIT("4.7.5");
+        deferred = true;
+    }
+    return deferred;
+}

@@ -49,5 +49,8 @@ bool dlv_tlsa_decides(enum dlv_tlsa_state tlsa);
 bool dlv_tls_binds(const struct dlv_tls_facts *f);
 /* A failure of TLS for mail with REQUIRETLS: it bounces at once (RFC 8689 4.2.1), and other mail is not affected. */
 void dlv_tls_required_failed(struct dlv_verdict *v, bool unsure);
+/* The mail was sent in cleartext because TLS had failed. Defers what may have been refused for that reason: always if
+ * the reply says so, otherwise at the first attempt. True if it has deferred a recipient. */
+bool dlv_tls_fallback_defer(struct dlv_mail *m, bool first_attempt);
 
 #endif

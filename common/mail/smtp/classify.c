@@ -134,6 +134,12 @@ struct mail_verdict pr_mail_classify(enum mail_stage stage, uint16_t code, struc
     return verdict;
 }
 
+bool pr_mail_demands_tls(uint16_t code, struct pr_slice text)
+{
+    static const char *const words[] = {"starttls", " tls", " ssl", "encryption", "5.7.10", "5.7.11", NULL};
+    return code == 530 || says(text, words);
+}
+
 /* The host wants to end the session. RFC 5321 has 421 for that, but many hosts send 452 or 451 and wait for the client
  * to leave. A full disk gives the same reply; then the next connection gets it at once. */
 static bool session_over(enum mail_stage stage, uint16_t code, struct pr_slice text, struct pr_slice status)

@@ -58,5 +58,7 @@ enum pr_mail_fault {
 };
 /* For replies to MAIL, RCPT, DATA and BDAT. */
 enum pr_mail_fault pr_mail_fault(enum mail_stage stage, uint16_t code, struct pr_slice text);
+/* True if a refusal says that the host takes mail only over TLS (RFC 3207 4, RFC 5248). */
+bool pr_mail_demands_tls(uint16_t code, struct pr_slice text);
 
 #endif

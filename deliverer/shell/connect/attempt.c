@@ -254,7 +254,7 @@ void dlv_attempt_next_target(struct conn *c)
     }
     c->target = a->lookup.route.targets[a->next++];
     c->has_target = true;
-    a->clear = false;
+    c->downgraded = false;
     describe_target(c, &c->target);
     if (!dlv_hop_tls_choose(c, &v)) {
         dlv_attempt_keep_verdict(a, &v);
@@ -394,9 +394,16 @@ void dlv_conn_on_connect(struct pr_stream *s, int status)
 /* The TLS mode of this session; each session has its own client. */
 static enum dlv_tls_mode tls_mode(const struct conn *c)
 {
-    if (c->attempt->clear || !c->has_target)
+    if (c->downgraded || !c->has_target)
         return DLV_TLS_NEVER;
     return dlv_hop_tls_mode(c, c->attempt->conf->implicit_tls);
+}
+
+static void downgrade(struct conn *c, struct pr_slice reason)
+{
+    pr_warn(c->w->node->log, EV_TLS_FALLBACK, PR_SL("dest", dlv_dest_name(c->core.dest)), PR_S("remote", c->remote),
+            PR_SL("reason", reason));
+    c->downgraded = true;
 }
 
 void dlv_attempt_session_failed(struct conn *c, enum dlv_close_reason reason, const struct dlv_verdict *v)
@@ -431,9 +438,7 @@ void dlv_attempt_session_failed(struct conn *c, enum dlv_close_reason reason, co
     struct dlv_verdict heard = reason == DLV_CLOSE_TLS ? dlv_hop_tls_ended(c, v) : *v;
     if (reason == DLV_CLOSE_TLS && tls_mode(c) == DLV_TLS_OPPORTUNISTIC && !c->core.aborted) {
         /* RFC 7435: mail without TLS is better than none, but it needs a new connection. */
-        pr_warn(c->w->node->log, EV_TLS_FALLBACK, PR_SL("dest", dlv_dest_name(c->core.dest)), PR_S("remote", c->remote),
-                PR_SL("reason", v->text));
-        a->clear = true;
+        downgrade(c, v->text);
         (c->has_target ? connect_target : dlv_attempt_connect_unix)(c);
         return;
     }
@@ -458,17 +463,22 @@ void dlv_conn_talk(struct conn *c)
     const struct pr_conf_route_options *own = &c->attempt->conf->own;
     if (!pr_route_kind(c->attempt->conf)->agent)
         o.prepend = (struct dlv_prepend){own->prepend.return_path, own->prepend.original_to, own->prepend.delivered_to};
-    o.tls = tls_mode(c);
     o.requiretls = c->wish == DLV_WISH_REQUIRETLS && !c->lmtp;
     if (c->attempt->probes)
         o.greeting_ms = PR_MIN(o.greeting_ms, (uint64_t)PROBE_GREETING_MS);
     o.auth = dlv_conn_login(c);
     o.mails_max = dlv_dest_mails_max(c->core.dest);
+    if (c->for_retry && o.auth == NULL && tls_mode(c) == DLV_TLS_OPPORTUNISTIC &&
+        dlv_habits_take_broken_tls(&c->w->habits, &c->target.addr, c->target.port)) {
+        downgrade(c, PR_SLICE_LIT("the last session broke after the handshake"));
+        o.mails_max = 1; /* TLS may not have been the cause, so other mail tries it again */
+    }
+    o.tls = tls_mode(c);
     o.rcpts_max = dlv_dest_rcpts_max(c->core.dest);
     o.without = c->has_target ? dlv_habits_without(&c->w->habits, &c->target.addr, c->target.port, pr_clock_now().mono) : 0;
     dlv_lane_limit(&c->core, c->attempt->by_fallback ? FALLBACK_FOR_MS : 0);
     dlv_lane_keep(&c->core, timeouts->idle_ms);
-    dlv_hop_tls_begin(c, c->attempt->clear);
+    dlv_hop_tls_begin(c, c->downgraded);
     c->phase = CONN_TALKING;
     c->tls[0] = '\0';
     if (!pr_route_kind(c->attempt->conf)->agent)

@@ -112,7 +112,7 @@ void dlv_attempt_try_hop(struct conn *c, const struct pr_conf_route *hop)
     a->conf = hop;
     a->next = 0;
     a->sessions = 0;
-    a->clear = false;
+    c->downgraded = false;
     dlv_route_options_for(c->set->config, hop, &a->options);
     dlv_lookup_cancel(&a->lookup);
     a->lookup = (struct dlv_lookup){
@@ -229,6 +229,7 @@ void dlv_conn_open(struct dlv_worker *w, struct dlv_dest *dest)
     pr_timer_init(&c->timer);
     dlv_lane_open(w->lane, &c->core, dest, pr_clock_now().mono);
     first = c->core.probe ? NULL : first;
+    c->for_retry = first != NULL && job_of(first)->attempt > 1;
     c->source = dlv_source_find(c->set, dlv_dest_pool(dest));
     c->wish = first == NULL ? DLV_WISH_NOTHING : dlv_wish_of(c->set->config, &job_of(first)->envelope);
     if (first != NULL && c->set->config->delivery.credentials_by_sender)

@@ -23,7 +23,6 @@ struct attempt {
     bool lacks_means; /* a socket could not be made for lack of files or memory */
     bool probes; /* the target said nothing the last time */
     bool login_failed;
-    bool clear;  /* TLS with this target has failed: try without */
     bool failed; /* at least one target failed: verdict is set */
     struct dlv_verdict verdict;
     struct pr_buf text; /* of the verdict */

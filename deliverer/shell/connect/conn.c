@@ -8,6 +8,7 @@
 #include "common/conf/marks.h"
 #include "common/base/plant.h"
 #include "common/mail/client/deadline.h"
+#include "deliverer/core/tls_choice.h"
 #include "deliverer/shell/connect/attempt.h"
 #include "deliverer/shell/connect/hop_tls.h"
 #include "deliverer/shell/connect/other_host.h"
@@ -137,6 +138,8 @@ static void on_client_closed(struct conn *c)
     c->client = NULL;
     dlv_fetch_stop(c);
     learn(c, dlv_client_without(client));
+    if (c->has_target && c->tls[0] != '\0' && (c->proven || (c->for_retry && (reason == DLV_CLOSE_LOST || reason == DLV_CLOSE_TIMEOUT))))
+        dlv_habits_note_tls(&c->w->habits, &c->target.addr, c->target.port, !c->proven);
     if (s != NULL)
         pr_stream_close(s, 0);
     if (reason == DLV_CLOSE_TLS)
@@ -154,6 +157,15 @@ static void on_client_closed(struct conn *c)
     dlv_client_free(client);
 }
 
+static void on_report(struct conn *c, struct job *job)
+{
+    c->proven = c->proven || !dlv_client_closed(c->client);
+    if (c->downgraded && dlv_tls_fallback_defer(&job->mail, job->attempt == 1 && job->envelope.kind != MAIL_KIND_CALLOUT))
+        dlv_lane_limit(&c->core, 1); /* further mail gets a new connection, which tries TLS */
+    if (!dlv_other_host_take(c, job))
+        dlv_job_report(c->w, job, c);
+}
+
 static void perform_one(struct conn *c, const struct dlv_client_action *a)
 {
     switch (a->type) {
@@ -169,8 +181,7 @@ static void perform_one(struct conn *c, const struct dlv_client_action *a)
     case DLV_DO_REPORT:
         if (c->fetch.job == job_of_mail(a->mail))
             dlv_fetch_stop(c);
-        if (!dlv_other_host_take(c, job_of_mail(a->mail)))
-            dlv_job_report(c->w, job_of_mail(a->mail), c);
+        on_report(c, job_of_mail(a->mail));
         break;
     case DLV_DO_REQUEUE:
         if (c->fetch.job == job_of_mail(a->mail))

@@ -31,6 +31,9 @@ struct conn {
     struct pr_timer timer;
     bool lmtp;
     bool used;          /* it has been given a job */
+    bool proven;        /* the session has outlived a job */
+    bool for_retry;     /* it was opened for mail that had been deferred */
+    bool downgraded;    /* the session is in cleartext because TLS has failed */
     enum dlv_wish wish; /* of all its mail */
     struct security security;
     struct hop_tls *hop_tls;      /* during the attempt; NULL: the settings alone decide */

@@ -53,3 +53,27 @@ def test_sessions_resume(shared, mx, context):
     assert [x.resumed for x in s.sessions if x.tls] == [False, True]
     wait_until(lambda: shared.admin("deliverer").metrics().sum("postrider_delivery_tls_total", policy="required", result="resumed") >= 1,
                20, "it is counted")
+
+
+@pytest.mark.parametrize(("reply", "failures"), [("530 5.7.0 Must issue a STARTTLS command first", 2), ("550 no", 1)])
+def test_refusal_of_our_cleartext_fallback_defers(shared, mx, context, domain, reply, failures):
+    rules = {"starttls": [Drop()] * failures, "mail": lambda session, _: None if session.tls else reply}
+    s = site(shared, mx, domain, tls=context, rules=rules)
+    shared.submit(f"u@{domain}")
+    assert s.one(f"u@{domain}").session.tls
+
+
+@pytest.mark.parametrize(("reply", "attempt"), [("550 5.1.1 no such user", 1), ("550 no", 2)])
+def test_host_with_broken_tls_can_still_refuse(shared, mx, context, domain, reply, attempt):
+    site(shared, mx, domain, tls=context, rules={"starttls": Drop(), "rcpt": reply})
+    shared.log("deliverer").wait("delivery", id=shared.submit(f"u@{domain}"), status="bounced", attempt=attempt)
+
+
+def test_only_opportunistic_tls_is_given_up_after_the_handshake(shared, mx, context):
+    s = site(shared, mx, "late.enc.example", tls=context, rules={"rcpt": lambda x, _: Drop() if x.tls else None})
+    shared.dns.mx("late.example", (10, "m.late.example", s.host))
+    id_ = shared.submit("u@late.enc.example")
+    shared.log("deliverer").wait("delivery", id=id_, status="deferred", attempt=3)
+    shared.submit("u@late.example")
+    s.one("u@late.example")
+    assert not s.all("u@late.enc.example")
