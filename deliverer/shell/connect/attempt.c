@@ -12,6 +12,8 @@
 #include <sys/un.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/policy.h"
+#include "common/mail/routing_key.h"
 #include "common/mail/site.h"
 #include "common/table/table.h"
 #include "deliverer/core/tunnel.h"
@@ -90,8 +92,13 @@ static bool fallback_helps(const struct attempt *a)
 static bool fails_by_options(const struct conn *c, const struct dlv_verdict *v)
 {
     const struct pr_conf_route *hop = c->attempt->conf;
+    struct pr_slice domain = pr_buf_slice(&c->attempt->recipient_domain);
+    bool shared_mx = hop->kind == PR_ROUTE_MX && !pr_slice_ieq(pr_mail_key_domain(dlv_dest_name(c->core.dest)), domain);
+    if (shared_mx && v->stage == MAIL_STAGE_STARTTLS &&
+        (c->security.credentials != NULL || pr_config_domain_policy(c->set->config, domain) != NULL))
+        return true;
     if (c->attempt->login_failed)
-        return c->set->config->delivery.credentials_by_sender || hop->own.credentials_table != NULL;
+        return shared_mx || c->set->config->delivery.credentials_by_sender || hop->own.credentials_table != NULL;
     return hop->has_own && !hop->has_limits && (v->stage == MAIL_STAGE_STARTTLS || hop->own.ip_version == PR_IP_6);
 }
 

@@ -77,3 +77,13 @@ def test_only_opportunistic_tls_is_given_up_after_the_handshake(shared, mx, cont
     shared.submit("u@late.example")
     s.one("u@late.example")
     assert not s.all("u@late.enc.example")
+
+
+def test_policy_of_one_domain_does_not_stop_its_site(box):
+    box.dns.zone("x.enc.example MX 10 mx.dest.example")
+    box.start(config={"delivery": CONFIG["delivery"], "limits": [{"destination": "mx:*", "connections": 5}]})
+    for i in range(40):
+        box.submit(f"u{i}@x.enc.example")
+    box.log("deliverer").wait("delivery", 40, status="deferred")
+    box.submit("u@dest.example")
+    box.sink.one("u@dest.example")
