@@ -98,6 +98,9 @@ static void order_mx(const struct dlv_mx **list, size_t n, struct pr_rng *rng)
 
 static bool host_known(const struct dlv_route *r, struct pr_slice name)
 {
+    for (size_t i = 0; i < r->n_passed; i++)
+        if (r->passed[i] == (uint32_t)pr_hash(name, 0))
+            return true;
     for (size_t i = 0; i < r->n_hosts; i++)
         if (pr_mail_domain_eq(pr_slice_str(r->hosts[i].name), name))
             return true;
@@ -131,9 +134,12 @@ static enum dlv_route_need hosts_from_mx(struct dlv_route *r, const struct dlv_m
             own_rank = list[i]->preference;
     if (n > 0 && list[0]->preference >= own_rank)
         return route_fail(r, MAIL_OUTCOME_PERM, "5.4.6", "mail for this domain loops back to this host");
-    for (size_t i = 0; i < n && r->n_hosts < DLV_HOSTS_MAX; i++) {
+    for (size_t i = 0; i < n && !r->more; i++) {
         struct pr_slice name = pr_slice_str(list[i]->host);
-        if (list[i]->preference < own_rank && !unusable(name) && !host_known(r, name))
+        if (list[i]->preference >= own_rank || unusable(name) || host_known(r, name))
+            continue;
+        r->more = r->n_hosts == DLV_HOSTS_MAX;
+        if (!r->more)
             add_exchange(r, list[i]);
     }
     if (r->n_hosts == 0)
@@ -141,12 +147,10 @@ static enum dlv_route_need hosts_from_mx(struct dlv_route *r, const struct dlv_m
     return DLV_NEED_ADDRS;
 }
 
-enum { MX_MAX = 64 };
-
 enum dlv_route_need dlv_route_mx(struct dlv_route *r, struct pr_slice domain, enum dlv_dns status, const struct dlv_mx *mx,
                                  size_t n, struct pr_rng *rng, const struct dlv_route_options *o)
 {
-    const struct dlv_mx *list[MX_MAX];
+    const struct dlv_mx *list[DLV_MX_MAX];
     switch (status) {
     case DLV_DNS_NXDOMAIN:
         return route_fail(r, MAIL_OUTCOME_PERM, "5.1.2", "the domain does not exist");
@@ -168,7 +172,7 @@ enum dlv_route_need dlv_route_mx(struct dlv_route *r, struct pr_slice domain, en
         r->verdict.code = 556;
         return DLV_NEED_NOTHING;
     }
-    n = PR_MIN(n, (size_t)MX_MAX);
+    n = PR_MIN(n, (size_t)DLV_MX_MAX);
     for (size_t i = 0; i < n; i++)
         list[i] = &mx[i];
     order_mx(list, n, rng);
@@ -180,6 +184,7 @@ void dlv_route_addr(struct dlv_route *r, size_t host, enum dlv_dns status, const
     struct dlv_host *h = &r->hosts[host];
     h->answered = true;
     h->status = status;
+    r->unsure = r->unsure || status == DLV_DNS_TEMP;
     h->n_addrs = 0;
     /* If there are too many, keep both ends of the list: IPv6 comes first, IPv4 last. */
     for (size_t i = 0; status == DLV_DNS_OK && i < n; i++)
@@ -247,6 +252,30 @@ static bool reachable(const struct dlv_route *r, const struct in6_addr *a, const
 static bool wanted(const struct dlv_route *r, const struct in6_addr *a, const struct dlv_route_options *o)
 {
     return !(dlv_addr_is_v4(a) ? o->source_lacks_ipv4 : o->source_lacks_ipv6) && reachable(r, a, o);
+}
+
+bool dlv_route_pass_over(struct dlv_route *r, const struct dlv_route_options *o)
+{
+    size_t before = r->n_passed;
+    if (!r->more || own_rank(r, o) != UINT32_MAX)
+        return false;
+    for (size_t i = 0; i < r->n_hosts && r->n_passed < DLV_MX_MAX; i++) {
+        const struct dlv_host *h = &r->hosts[i];
+        bool usable = false, allowed = false;
+        for (size_t k = 0; k < h->n_addrs; k++) {
+            usable = usable || wanted(r, &h->addrs[k], o);
+            allowed = allowed || !refused(r, &h->addrs[k], o);
+        }
+        if (usable)
+            continue;
+        r->unsure = r->unsure || allowed;
+        r->passed[r->n_passed++] = (uint32_t)pr_hash(pr_slice_str(h->name), 0);
+    }
+    if (r->n_passed == before)
+        return false;
+    r->n_hosts = 0;
+    r->more = r->other_family = false;
+    return true;
 }
 
 /* The next address of the family among hosts [first, end), taking one from each host's list in turn; cursors hold the
@@ -318,6 +347,8 @@ static void no_targets(struct dlv_route *r, const struct dlv_route_options *o)
     else if (family)
         route_excluded(r, o->ipv6 ? "the remote host has IPv4 addresses only, and delivery.ipv4 is off"
                                   : "the remote host has IPv6 addresses only, and delivery.ipv6 is off");
+    else if (r->unsure)
+        route_excluded(r, "none of the domain's hosts has a usable address at present");
     else if (any)
         (void)route_fail(r, MAIL_OUTCOME_PERM, "5.4.4", "the domain's hosts have no address that mail may be sent to");
     else if (r->implicit)
@@ -332,7 +363,10 @@ void dlv_route_finish(struct dlv_route *r, const struct dlv_route_options *o, co
         return;
     uint32_t cut = own_rank(r, o);
     if (r->n_hosts > 0 && r->hosts[0].preference >= cut) {
-        (void)route_fail(r, MAIL_OUTCOME_PERM, "5.4.6", "mail for this domain loops back to this host");
+        if (r->n_passed > 0 && r->unsure)
+            route_excluded(r, "no better mail exchange than this host has a usable address at present");
+        else
+            (void)route_fail(r, MAIL_OUTCOME_PERM, "5.4.6", "mail for this domain loops back to this host");
         return;
     }
     for (size_t first = 0; first < r->n_hosts && r->hosts[first].preference < cut;) {

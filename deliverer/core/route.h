@@ -15,7 +15,7 @@
 #include "deliverer/core/dead.h"
 #include "common/mail/client/mail.h"
 
-enum { DLV_HOSTS_MAX = 5, DLV_TARGETS_MAX = 10, DLV_ADDRS_MAX = 16, DLV_SESSIONS_MAX = 2 };
+enum { DLV_HOSTS_MAX = 5, DLV_TARGETS_MAX = 10, DLV_ADDRS_MAX = 16, DLV_SESSIONS_MAX = 2, DLV_MX_MAX = 64 };
 
 enum dlv_dns { DLV_DNS_OK, DLV_DNS_NODATA, DLV_DNS_NXDOMAIN, DLV_DNS_TEMP };
 
@@ -61,6 +61,10 @@ struct dlv_route {
     bool implicit; /* the domain has no MX and is its own host */
     bool mx_is_address; /* an MX record contains an address: used, though other servers may reject it */
     bool other_family;  /* the other family was asked for; see dlv_route_other_family */
+    bool more;          /* the domain has more exchanges than fit in hosts */
+    bool unsure;        /* an exchange that is no target now may be one later */
+    uint32_t passed[DLV_MX_MAX]; /* hashes of the names that dlv_route_pass_over has left out */
+    size_t n_passed;
     uint16_t port;
     struct dlv_host hosts[DLV_HOSTS_MAX];
     size_t n_hosts;
@@ -86,6 +90,8 @@ bool dlv_route_addrs_done(const struct dlv_route *r);
 /* All answers are in, and no host has an address of a family that we use. True: look up the other family for hosts
  * without an answer. Its addresses are not used, but the sender then learns the true reason. */
 bool dlv_route_other_family(struct dlv_route *r, const struct dlv_route_options *o);
+/* All answers are in. True: hosts without a usable address make room for further exchanges; begin again at dlv_route_mx. */
+bool dlv_route_pass_over(struct dlv_route *r, const struct dlv_route_options *o);
 /* Orders the targets by preference, alternating the families, without duplicates, with dead ones last. Sets targets, or
  * failed and verdict. */
 void dlv_route_finish(struct dlv_route *r, const struct dlv_route_options *o, const struct dlv_deadlist *dead, pr_mono now);

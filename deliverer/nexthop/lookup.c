@@ -26,8 +26,16 @@ static enum dlv_dns dns_status(enum pr_dns_status s)
     return DLV_DNS_TEMP;
 }
 
+static void go_on(struct dlv_lookup *l, enum dlv_route_need need);
+
 static void finish(struct dlv_lookup *l)
 {
+    if (dlv_route_pass_over(&l->route, l->options)) { /* what is asked again comes from the cache */
+        dlv_lookup_cancel(l);
+        memset(l->secure, 0, sizeof l->secure);
+        go_on(l, DLV_NEED_MX);
+        return;
+    }
     dlv_route_finish(&l->route, l->options, l->dead, pr_clock_now().mono);
     l->done(l->data);
 }
@@ -60,8 +68,6 @@ static void on_addr(void *data, uint64_t query_id, const struct pr_dns_answer *a
     else
         finish(l);
 }
-
-static void go_on(struct dlv_lookup *l, enum dlv_route_need need);
 
 static void on_mx(void *data, uint64_t query_id, const struct pr_dns_answer *answer)
 {

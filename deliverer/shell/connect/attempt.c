@@ -2,7 +2,7 @@
  *
  * 1. The route of the next job's domain gives the next hop: MX, a host, LMTP over TCP or a unix socket. 2. Names are
  *    resolved, and route.c orders the targets. 3. They are tried one after the other, each with its own connect
- *    timeout; at most DLV_SESSIONS_MAX of them get as far as an SMTP session. 4. When a client is ready, it takes over
+ *    timeout; only a few of them get as far as an SMTP session. 4. When a client is ready, it takes over
  *    (conn.c). 5. If none is, the next hop in the route's list of fallbacks is tried likewise. 6. At the end of the
  *    list the destination's next job fails with the collected verdict, which is temporary if any of them was.
  *
@@ -248,14 +248,29 @@ static bool probe_silent(struct conn *c)
     return true;
 }
 
+/* Most refusals end soon, and all hosts of a domain give them. Further hosts are worth a connection when the mail has been deferred
+ * already, or would bounce. */
+static unsigned sessions_max(const struct conn *c)
+{
+    if (c->other_host != NULL)
+        return 1;
+    if (c->attempt->failed && c->attempt->verdict.outcome == MAIL_OUTCOME_PERM)
+        return DLV_TARGETS_MAX;
+    return c->for_retry ? DLV_HOSTS_MAX : DLV_SESSIONS_MAX;
+}
+
 void dlv_attempt_next_target(struct conn *c)
 {
     struct attempt *a = c->attempt;
     struct dlv_verdict v;
-    unsigned sessions = c->other_host == NULL ? DLV_SESSIONS_MAX : 1;
     pass_over_known(c);
     pass_over_silent(c);
-    if (a->next >= a->lookup.route.n_targets || a->sessions >= sessions || c->core.aborted) {
+    if (a->next >= a->lookup.route.n_targets || a->sessions >= sessions_max(c) || c->core.aborted) {
+        bool untried = a->next < a->lookup.route.n_targets || a->lookup.route.more || a->lookup.route.unsure;
+        if (untried && a->verdict.outcome == MAIL_OUTCOME_PERM && a->verdict.rule.len == 0) {
+            a->verdict.outcome = MAIL_OUTCOME_TEMP;
+            a->verdict.enhanced = PR_SLICE_LIT("4.4.4");
+        }
         dlv_attempt_give_up(c);
         return;
     }

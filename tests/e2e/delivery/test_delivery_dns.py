@@ -285,3 +285,36 @@ def test_subdomain_is_its_own_domain(shared, mx, domain):
     shared.submit(f"u@sub.{domain}", content=mail())
     s.one(f"u@sub.{domain}")
     stays(lambda: len(s.all()) == 1, 0.3)
+
+
+@pytest.mark.parametrize("rcode", ["NXDOMAIN", "SERVFAIL"])
+def test_names_without_address_make_room(shared, mx, domain, rcode):
+    last = mx(shared)
+    shared.dns.rules.update({f"m{i}.{domain}": Rule(rcode) for i in range(1, 12)})
+    shared.dns.mx(domain, (0, f"down.{domain}", shared.host()), *((i, f"m{i}.{domain}") for i in range(1, 12)),
+                  (20, f"last.{domain}", last.host))
+    shared.submit(f"u@{domain}")
+    last.one(f"u@{domain}")
+
+
+@pytest.mark.parametrize(("rcode", "status"), [("NXDOMAIN", "bounced"), ("SERVFAIL", "deferred")])
+def test_many_names_and_no_address(shared, domain, rcode, status):
+    shared.dns.rules[f"m0.{domain}"] = Rule(rcode)
+    shared.dns.mx(domain, *((i, f"m{i}.{domain}") for i in range(12)))
+    assert shared.log("deliverer").wait("delivery", id=shared.submit(f"u@{domain}"))[0]["status"] == status
+
+
+def test_521_bounces_only_if_all_hosts_say_it(shared, mx, domain):
+    hosts = [mx(shared, rules={"connect": "521 no mail here"}) for _ in range(3)]
+    shared.dns.rules[f"unknown.{domain}"] = Rule("SERVFAIL")
+    shared.dns.mx(domain, *((i, f"m{i}.{domain}", h.host) for i, h in enumerate(hosts)))
+    shared.dns.mx(f"sub.{domain}", (1, f"m0.{domain}"), (2, f"unknown.{domain}"))
+    bounce(shared, domain)
+    assert all(h.sessions for h in hosts)
+    assert shared.log("deliverer").wait("delivery", id=shared.submit(f"u@sub.{domain}"))[0]["status"] == "deferred"
+
+
+def test_a_retry_tries_more_hosts(shared, mx, domain):
+    hosts = [mx(shared, rules={"connect": "421 busy"}) for _ in range(4)] + [mx(shared)]
+    shared.dns.mx(domain, *((i, f"m{i}.{domain}", h.host) for i, h in enumerate(hosts)))
+    shared.log("deliverer").wait("delivery", id=shared.submit(f"u@{domain}"), code=250, attempt=2)
