@@ -247,6 +247,7 @@ static int open_resolver(struct dlv_worker *w)
         .timeout_ms = DNS_TIMEOUT_MS,
         .tries = DNS_TRIES,
         .cache_entries = DNS_CACHE,
+        .checks_denials = true,
         .on_query = on_query,
         .on_query_data = w,
     };

@@ -218,13 +218,12 @@ static void leave_fresh(struct question *q)
 
 static void send_waiting(struct pr_resolver *r);
 
-static void question_done(struct question *q, struct pr_dns_reply *reply)
+void pr_resolver_conclude(struct question *q, struct dns_record *rec)
 {
     struct pr_resolver *r = q->resolver;
     struct pr_slice key = pr_slice(q->key, q->key_len);
-    struct dns_record *rec = new_record(r, reply, q->type);
-    if (r->o.on_query != NULL)
-        r->o.on_query(r->o.on_query_data, type_name(q->type), reply->status, pr_clock_us() - q->started_us);
+    if (r->o.on_query != NULL && !(r->denials.asking && q->key_len == 1))
+        r->o.on_query(r->o.on_query_data, type_name(q->type), rec->status, pr_clock_us() - q->started_us);
     (void)pr_map_del_str(&r->questions, key);
     pr_dns_cache_put(&r->cache, key, rec);
     for (struct pr_list *n; (n = pr_list_pop_front(&q->parts)) != NULL;)
@@ -232,9 +231,23 @@ static void question_done(struct question *q, struct pr_dns_reply *reply)
     pr_dns_record_unref(rec);
     if (pr_map_count(&r->questions) == 0)
         uv_timer_stop(&r->tick);
-    leave_fresh(q);
     pr_free(q);
+}
+
+static void question_done(struct question *q, struct pr_dns_reply *reply)
+{
+    struct pr_resolver *r = q->resolver;
+    struct dns_record *rec = new_record(r, reply, q->type);
+    leave_fresh(q);
+    if (!pr_resolver_denials_hold(q, rec))
+        pr_resolver_conclude(q, rec);
     send_waiting(r);
+}
+
+void pr_resolver_ask_again(struct question *q)
+{
+    pr_list_push_back(&q->resolver->waiting, &q->link);
+    send_waiting(q->resolver);
 }
 
 static void parse_reply(const struct question *q, struct pr_slice packet, struct pr_dns_reply *ret)
@@ -350,7 +363,7 @@ static void on_tick(uv_timer_t *t)
     ares_process_fd(r->channel, ARES_SOCKET_BAD, ARES_SOCKET_BAD);
 }
 
-static struct dns_record *temp_record(struct pr_resolver *r, enum pr_dns_status status, const char *error)
+struct dns_record *pr_resolver_own_record(struct pr_resolver *r, enum pr_dns_status status, const char *error)
 {
     struct pr_dns_reply reply = {.status = status, .error = error};
     return new_record(r, &reply, PR_DNS_A);
@@ -358,14 +371,15 @@ static struct dns_record *temp_record(struct pr_resolver *r, enum pr_dns_status 
 
 static void ask(struct pr_resolver *r, struct part *p, struct pr_slice key, enum pr_dns_type type)
 {
-    pr_resolver_look_for_servers(r);
+    if (key.len > 1) /* the root is also asked for from inside c-ares, where its channel must stay */
+        pr_resolver_look_for_servers(r);
     struct question *q = pr_map_get_str(&r->questions, key);
     if (q != NULL) {
         pr_list_push_back(&q->parts, &p->link);
         return;
     }
     if (pr_map_count(&r->questions) >= QUESTIONS_MAX) {
-        struct dns_record *rec = temp_record(r, PR_DNS_TEMP, "too many questions in flight");
+        struct dns_record *rec = pr_resolver_own_record(r, PR_DNS_TEMP, "too many questions in flight");
         part_done(r, p, rec, false);
         pr_dns_record_unref(rec);
         return;
@@ -411,7 +425,7 @@ static void start_part(struct pr_resolver *r, struct query *q, size_t i, struct 
 
 static void refuse_part(struct pr_resolver *r, struct part *p)
 {
-    struct dns_record *rec = temp_record(r, PR_DNS_NXDOMAIN, NULL);
+    struct dns_record *rec = pr_resolver_own_record(r, PR_DNS_NXDOMAIN, NULL);
     part_done(r, p, rec, false);
     pr_dns_record_unref(rec);
 }
@@ -552,6 +566,7 @@ int pr_resolver_new(uv_loop_t *loop, const struct pr_resolver_options *o, struct
     pr_list_init(&r->watches);
     pr_list_init(&r->waiting);
     pr_list_init(&r->fresh);
+    pr_list_init(&r->denials.held);
     uv_timer_init(loop, &r->tick);
     uv_timer_init(loop, &r->pace);
     uv_idle_init(loop, &r->idle);
@@ -573,6 +588,7 @@ void pr_resolver_close(struct pr_resolver *r, void (*on_closed)(void *data), voi
     size_t it = 0;
     for (struct query *q; (q = pr_map_next(&r->queries, &it, NULL)) != NULL;)
         query_free(q);
+    pr_resolver_denials_close(r);
     pr_resolver_direct_close(r);
     ares_destroy(r->channel); /* also frees the questions that were sent, and closes the sockets */
     for (struct pr_list *n; (n = pr_list_pop_front(&r->waiting)) != NULL;)

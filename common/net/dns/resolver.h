@@ -13,7 +13,7 @@
 #include "common/base/err.h"
 #include "common/base/slice.h"
 
-enum pr_dns_status {
+enum pr_dns_status { /* from best to worst */
     PR_DNS_OK,
     PR_DNS_NODATA,    /* the name exists, but has no such records */
     PR_DNS_NXDOMAIN,
@@ -56,6 +56,7 @@ struct pr_resolver_options {
     uint64_t ttl_min_ms, ttl_max_ms /* 0: a day */, negative_ttl_max_ms;
     unsigned timeout_ms /* 0: 2000 */, tries /* 0: 3 */;
     size_t cache_entries; /* 0: 65536 */
+    bool checks_denials;  /* while servers that knew the root deny it, their other denials count as failures */
     void (*on_query)(void *data, const char *type, enum pr_dns_status status, uint64_t duration_us); /* metrics, or NULL */
     void *on_query_data;
 };

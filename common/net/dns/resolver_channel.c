@@ -144,6 +144,7 @@ static int init_channel(struct pr_resolver *r, int flags)
  * repeat the question and lose the reason, so the replies are not checked then. */
 int pr_resolver_open_channel(struct pr_resolver *r)
 {
+    pr_resolver_denials_reset(r);
     union address servers[SERVERS_MAX];
     int rc = init_channel(r, ARES_FLAG_EDNS);
     if (rc != ARES_SUCCESS || pr_resolver_ares_servers(r, servers) != 1)

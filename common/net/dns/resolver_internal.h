@@ -45,7 +45,8 @@ struct question {
     bool trusting; /* it asked for the AD bit */
     uint16_t id;   /* of its packet */
     struct pr_list parts;
-    struct pr_list link; /* in `waiting`, then in `fresh` */
+    struct pr_list link; /* in `waiting`, then in `fresh`, then perhaps in `denials.held` */
+    struct dns_record *denial; /* while it is held */
     size_t key_len;
     char key[DNS_KEY_MAX];
 };
@@ -69,6 +70,12 @@ struct pr_resolver {
     struct pr_list ready, watches;
     struct pr_list waiting; /* questions that are not sent yet */
     struct pr_list fresh;   /* sent less than FRESH_MS ago and not answered, the oldest first */
+    struct denials {
+        struct pr_list held;     /* denied questions that wait for the answer about the root */
+        enum pr_dns_status root; /* the best such answer of these servers */
+        bool asking, failing;
+        uint64_t learn_ms; /* when to ask again while the root is unknown */
+    } denials;
     size_t n_fresh;
     bool sending;
     bool trusted;
@@ -101,6 +108,17 @@ void pr_resolver_ares_send(struct question *q, struct pr_slice packet);
 /* resolver.c. packet: empty if no reply has come. */
 void pr_resolver_ares_done(struct question *q, int status, struct pr_slice packet);
 void pr_resolver_write_packet(const struct question *q, uint16_t id, struct pr_buf *out);
+
+/* resolver_denials.c */
+/* For new servers. */
+void pr_resolver_denials_reset(struct pr_resolver *r);
+/* Sees each reply. True: it has taken the question and the reference, and calls pr_resolver_conclude later. */
+bool pr_resolver_denials_hold(struct question *q, struct dns_record *rec);
+void pr_resolver_denials_close(struct pr_resolver *r);
+/* resolver.c: caches the record, hands it out, and frees the question and the reference. */
+void pr_resolver_conclude(struct question *q, struct dns_record *rec);
+void pr_resolver_ask_again(struct question *q);
+struct dns_record *pr_resolver_own_record(struct pr_resolver *r, enum pr_dns_status status, const char *error);
 
 /* resolver_direct.c */
 /* Takes a question that c-ares has given up. False: its time is up. */

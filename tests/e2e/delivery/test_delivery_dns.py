@@ -318,3 +318,15 @@ def test_a_retry_tries_more_hosts(shared, mx, domain):
     hosts = [mx(shared, rules={"connect": "421 busy"}) for _ in range(4)] + [mx(shared)]
     shared.dns.mx(domain, *((i, f"m{i}.{domain}", h.host) for i, h in enumerate(hosts)))
     shared.log("deliverer").wait("delivery", id=shared.submit(f"u@{domain}"), code=250, attempt=2)
+
+
+@pytest.mark.parametrize("rcode", ["NXDOMAIN", "NOERROR"])
+def test_resolver_that_denies_every_name_defers(box, rcode):
+    box.dns.add("", "SOA", RR(".", QTYPE.SOA, ttl=3600, rdata=dnslib.SOA("ns.example", "root.example")))
+    box.start()
+    box.submit("u@dest.example")
+    box.sink.one("u@dest.example")
+    box.dns.rules = dict.fromkeys(["", "living.example"], Rule(rcode))
+    assert box.log("deliverer").wait("delivery", id=box.submit("u@living.example"))[0]["status"] == "deferred"
+    box.dns.rules = {}
+    assert b"5.1.2" in bounce(box, "dead.example")
