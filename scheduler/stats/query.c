@@ -125,7 +125,6 @@ static void narrow_detail(struct run *r, size_t n_groups)
         names.of[d] = g->owner;
         sched_stats_ranking_add(&r->owners, &names, 0);
     }
-    sched_stats_ranking_sort(&r->owners, SIZE_MAX);
     struct pr_slice *wanted = pr_arena_alloc(&r->owners.arena, (r->owners.n + 1) * sizeof *wanted);
     for (size_t i = 0; i < r->owners.n; i++)
         wanted[i] = r->owners.groups[i]->owner;

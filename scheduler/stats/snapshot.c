@@ -1,6 +1,8 @@
 /* The journal is copied at the start. Segments are not, because a replaced one stays for a while (merger.c). */
 #include "scheduler/stats/snapshot.h"
 
+#include <stdlib.h>
+
 #include "common/base/alloc.h"
 #include "common/base/map.h"
 
@@ -181,9 +183,16 @@ static enum stats_tier longest_period(uint64_t from_s, uint64_t to_s, uint64_t n
     return tier;
 }
 
+static int by_name(const void *a, const void *b)
+{
+    return pr_slice_cmp(*(const struct pr_slice *)a, *(const struct pr_slice *)b);
+}
+
 int sched_stats_snapshot_scan(struct stats_snapshot *s, const struct stats_scan *scan, uint64_t from_s, uint64_t to_s)
 {
     size_t i = sched_stats_catalog_seek(&s->catalog, from_s);
+    if (scan->wanted != NULL)
+        qsort(scan->wanted, scan->n_wanted, sizeof *scan->wanted, by_name);
     scan_journal(s, scan, from_s, to_s);
     while (from_s < to_s) {
         enum stats_tier tier = longest_period(from_s, to_s, s->of->now_s);

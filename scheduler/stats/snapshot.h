@@ -42,9 +42,9 @@ PR_MUST_USE int sched_stats_snapshot_close(struct stats_snapshot *s, int rc);
 struct stats_scan {
     unsigned cube;
     const struct stats_filter *filter; /* that of the selection, or a narrower one */
-    /* A hint: only cells with these ascending names in the first dimension that is not filtered are needed. NULL: all.
-     */
-    const struct pr_slice *wanted;
+    /* A hint: only cells with these names in the first dimension that is not filtered are needed. NULL: all. The scan
+     * sorts them. */
+    struct pr_slice *wanted;
     size_t n_wanted;
     /* The same names may come several times. All is borrowed until the call returns. */
     void (*on_cell)(void *data, const struct stats_names *names, struct pr_slice figures);

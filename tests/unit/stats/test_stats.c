@@ -236,6 +236,32 @@ static void test_beyond_the_bound_small_tenants_are_other(void **state)
     trial_free(t);
 }
 
+static void count_cell(void *data, const struct stats_names *names, struct pr_slice figures)
+{
+    (void)names;
+    (void)figures;
+    ++*(unsigned *)data;
+}
+
+static void test_wanted_names_may_come_in_any_order(void **state)
+{
+    (void)state;
+    struct trial *t = trial_new(8, 1ULL << 32);
+    struct stats_snapshot *s;
+    struct pr_slice wanted[] = {name(t, 5), name(t, 1), name(t, 3)};
+    unsigned found = 0;
+    const struct stats_selection of = {.now_s = t->now_s};
+    const struct stats_scan scan = {
+        sched_stats_cube_for(STATS_OF_MAIL, 0, BIT(TENANT)), &of.filter, wanted, 3, count_cell, &found};
+    happen(t, 6, 6, 0);
+    pass(t, 0);
+    assert_int_equal(sched_stats_snapshot_open(pr_fsm_stage(t->w->fsm), &of, STATS_MINUTE, &s), 0);
+    const struct stats_coverage c = sched_stats_snapshot_covers(s);
+    assert_int_equal(sched_stats_snapshot_close(s, sched_stats_snapshot_scan(s, &scan, c.from_s, c.to_s)), 0);
+    assert_int_equal(found, 3);
+    trial_free(t);
+}
+
 static void test_all_periods_together_fit_the_size(void **state)
 {
     (void)state;
@@ -293,6 +319,7 @@ int main(void)
         cmocka_unit_test(test_any_query_is_exact_through_faults_and_late_events),
         cmocka_unit_test(test_many_tenants_are_found_by_seeking),
         cmocka_unit_test(test_beyond_the_bound_small_tenants_are_other),
+        cmocka_unit_test(test_wanted_names_may_come_in_any_order),
         cmocka_unit_test(test_all_periods_together_fit_the_size),
         cmocka_unit_test(test_a_snapshot_knows_that_its_segments_are_gone),
         cmocka_unit_test(test_percentiles_are_within_an_eighth),
