@@ -191,10 +191,12 @@ static int read_rows(struct run *r, struct stats_snapshot *s)
     narrow_detail(r, choose_rows(r));
     if (!r->q->series)
         return sum_period(r, s, c.from_s, c.to_s);
-    uint64_t step_s = sched_stats_period_s(r->q->step);
-    r->result->n_points = (c.to_s - c.from_s) / step_s;
+    while (sched_stats_snapshot_edge(s, r->result->n_points) < c.to_s)
+        r->result->n_points++;
+    r->result->times_s = pr_arena_alloc(&r->result->arena, (r->result->n_points + 1) * sizeof(uint64_t));
     for (size_t i = 0; i < r->result->n_points; i++) {
-        PR_TRY(sum_period(r, s, c.from_s + i * step_s, c.from_s + (i + 1) * step_s));
+        r->result->times_s[i] = sched_stats_snapshot_edge(s, i);
+        PR_TRY(sum_period(r, s, r->result->times_s[i], sched_stats_snapshot_edge(s, i + 1)));
         PR_TRY(end_point(r->result, i));
     }
     return 0;

@@ -37,6 +37,7 @@ struct stats_row {
 struct stats_result {
     struct stats_coverage covers;
     size_t n_points;
+    uint64_t *times_s;       /* when each point begins */
     size_t n_groups;         /* before limit and top */
     struct stats_row **rows; /* largest first, `other` last. Without groups there is exactly one */
     size_t n_rows;

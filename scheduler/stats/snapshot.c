@@ -12,6 +12,7 @@ struct stats_snapshot {
     struct stage *zero;
     const struct stats_selection *of;
     struct stats_coverage covers;
+    enum stats_tier step;
     struct stats_head head;
     struct stats_catalog catalog;
     struct stats_cells journal; /* what the selection matches, in the order of time */
@@ -52,11 +53,36 @@ static struct stats_coverage whole_periods(const struct stats_selection *of, enu
                                    .to_s = sched_stats_period_start(last, last_s) + sched_stats_period_s(last)};
 }
 
+/* The nearest time that the stored periods can tell, so that adjacent ranges count nothing twice. */
+static uint64_t nearest_edge(const struct stats_snapshot *s, uint64_t time_s)
+{
+    enum stats_tier tier = sched_stats_finest_tier(time_s, s->of->now_s);
+    if (s->step == STATS_HOUR)
+        tier = PR_MAX(tier, s->step);
+    return sched_stats_period_start(tier, time_s + sched_stats_period_s(tier) / 2);
+}
+
+static struct stats_coverage local_days(const struct stats_snapshot *s)
+{
+    const struct stats_selection *of = s->of;
+    uint64_t step_s = sched_stats_period_s(s->step), from_s = nearest_edge(s, of->from_s);
+    uint64_t end_s = of->now_s + step_s - (of->now_s - (s->step == STATS_DAY ? of->from_s : 0)) % step_s;
+    return (struct stats_coverage){.from_s = from_s,
+                                   .to_s = of->to_s == 0 ? end_s : PR_MIN(nearest_edge(s, of->to_s), end_s)};
+}
+
+uint64_t sched_stats_snapshot_edge(const struct stats_snapshot *s, size_t i)
+{
+    uint64_t origin_s = s->of->local_days ? s->of->from_s : s->covers.from_s;
+    return PR_MIN(nearest_edge(s, origin_s + i * sched_stats_period_s(s->step)), s->covers.to_s);
+}
+
 int sched_stats_snapshot_open(struct stage *zero, const struct stats_selection *of, enum stats_tier step,
                               struct stats_snapshot **ret)
 {
     struct stats_snapshot *s = *ret = pr_new(struct stats_snapshot);
-    *s = (struct stats_snapshot){.zero = zero, .of = of, .covers = whole_periods(of, step)};
+    *s = (struct stats_snapshot){.zero = zero, .of = of, .step = step};
+    s->covers = of->local_days ? local_days(s) : whole_periods(of, step);
     int rc = PR_EAGAIN;
     for (unsigned i = 0; rc == PR_EAGAIN && i < OPEN_TRIES; i++) {
         sched_stats_catalog_fini(&s->catalog);

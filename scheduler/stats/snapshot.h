@@ -22,10 +22,11 @@ struct stats_selection {
     struct stats_filter filter;
     uint64_t from_s, to_s; /* to_s is not included; 0: now */
     uint64_t now_s;        /* wall clock */
+    bool local_days;       /* it begins at midnight in some time zone: so do its days, and it is not widened */
 };
 
 struct stats_coverage {
-    uint64_t from_s, to_s; /* widened to whole periods, and cut to what is kept */
+    uint64_t from_s, to_s; /* whole periods, and cut to what is kept */
     bool bounded;          /* some of what was read lacks cells, because of statistics.size */
     bool sample_data;
     uint64_t missed_events;
@@ -36,6 +37,8 @@ struct stats_snapshot;
 PR_MUST_USE int sched_stats_snapshot_open(struct stage *zero, const struct stats_selection *of, enum stats_tier step,
                                           struct stats_snapshot **ret);
 struct stats_coverage sched_stats_snapshot_covers(const struct stats_snapshot *s);
+/* When step i begins. After the last one: the end of what is covered. */
+uint64_t sched_stats_snapshot_edge(const struct stats_snapshot *s, size_t i);
 /* Returns rc, or the error that makes what was read unreliable. */
 PR_MUST_USE int sched_stats_snapshot_close(struct stats_snapshot *s, int rc);
 

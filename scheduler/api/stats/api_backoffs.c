@@ -99,6 +99,7 @@ void sched_api_stats_backoffs(void *data, const struct pr_http_request *req, str
     struct history h = {.asked = of.filter, .for_tenant = sched_api_tenant(req).len > 0};
     h.spans = pr_arena_alloc(&h.arena, SPANS_MAX * sizeof *h.spans);
     of.subject = STATS_OF_BACKOFFS;
+    of.local_days = false;
     of.filter.dimensions &= 1U << STATS_PROVIDER;
     int rc = read_history(&h, zero, &of, &covers);
     sched_stats_answer_begin(&covers, &out->body);

@@ -138,7 +138,7 @@ static void write_json(const struct asked *a, const struct stats_result *r, stru
         pr_json(b, J_STR(NULL, sched_stats_dimension_names[a->groups[i]]));
     pr_json(b, J_CLOSE_ARRAY, J_UINT("groups", r->n_groups), J_IF(a->q.series, J_OPEN_ARRAY("times")));
     for (size_t i = 0; i < r->n_points; i++)
-        pr_json(b, J_UINT(NULL, r->covers.from_s + i * step_s));
+        pr_json(b, J_UINT(NULL, r->times_s[i]));
     pr_json(b, J_IF(a->q.series, J_CLOSE_ARRAY));
     write_total(&r->total, b);
     pr_json(b, J_OPEN_ARRAY("rows"));
@@ -197,7 +197,7 @@ static void write_csv(const struct asked *a, const struct stats_result *r, struc
         if (!a->q.series)
             write_line(a, r->rows[i], r->covers.from_s, sched_stats_point_of(&r->rows[i]->total), b);
         for (size_t k = 0; k < r->n_points; k++)
-            write_line(a, r->rows[i], r->covers.from_s + k * sched_stats_period_s(a->q.step), r->rows[i]->points[k], b);
+            write_line(a, r->rows[i], r->times_s[k], r->rows[i]->points[k], b);
     }
 }
 

@@ -8,6 +8,13 @@
 
 enum { HOUR_S = 3600, DAY_S = 24 * HOUR_S, BY_MINUTE_S = 6 * HOUR_S, BY_HOUR_S = 31 * DAY_S };
 
+/* Time zones differ by quarters of an hour, and the shortest day has 23 hours. */
+static bool may_be_local_days(const struct stats_selection *of)
+{
+    return of->from_s % (HOUR_S / 4) == 0 && of->from_s >= sched_stats_horizon_s(STATS_DAY, of->now_s) &&
+           of->from_s <= of->now_s && (of->to_s == 0 || of->to_s >= of->from_s + DAY_S - HOUR_S);
+}
+
 static bool read_range(const struct pr_http_request *req, struct stats_selection *of, struct pr_http_response *out)
 {
     uint32_t since_s = 0, from_s = 0, to_s = 0;
@@ -18,6 +25,7 @@ static bool read_range(const struct pr_http_request *req, struct stats_selection
     uint64_t end_s = since_s == 0 && to_s != 0 ? to_s : of->now_s;
     of->from_s = from_s != 0 ? from_s : end_s - PR_MIN(end_s, since_s != 0 ? since_s : DAY_S);
     of->to_s = to_s;
+    of->local_days = from_s != 0 && may_be_local_days(of);
     if (since_s != 0 && from_s != 0)
         pr_http_error(out, 400, "bad_range", "give since_s or from, not both");
     else if (to_s != 0 && to_s <= of->from_s)

@@ -75,6 +75,21 @@ def test_a_year_by_day_and_names_stay_text(box):
     assert Cli(box).json(*words, "--until", "30d")["total"]["delivered"] == 54
 
 
+@pytest.mark.parametrize("east_s", [3600, -8 * 3600, 19800])
+def test_local_days_count_nothing_twice(box, east_s):
+    today, tenant = int(time.time()) // DAY * DAY, f"zone{east_s}"
+    box.api.post(STATS + "/samples", {"samples": [{"time": today - 3600 * h, "tenant": tenant, "delivered": 1} for h in range(50 * 24)]})
+
+    def days(ago, n, step):
+        start = today - ago * DAY - east_s
+        return box.api.get(STATS, tenant=tenant, step=step, **{"from": start, "to": start + n * DAY})
+
+    week = days(10, 7, "day")
+    assert week["rows"][0]["series"]["delivered"] == [24] * 7 and week["times"][0] == today - 10 * DAY - east_s // 3600 * 3600
+    assert [days(ago, 1, step)["total"]["delivered"] for ago, step in ((5, "hour"), (5, "all"), (40, "day"), (40, "all"))] == [24] * 4
+    assert sum(days(ago, 10, "day")["total"]["delivered"] for ago in (45, 35, 25)) == days(45, 30, "all")["total"]["delivered"]
+
+
 @pytest.mark.parametrize(
     "words, said",
     [
