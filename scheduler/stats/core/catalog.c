@@ -11,6 +11,8 @@ enum {
     SETTLE_S = 120,   /* after the end of a period, for its last figures to arrive */
     OPEN_SHARE = 256, /* an open segment may be much larger, because the next tier needs all its cells */
     FIELDS = 7,
+    SMALL_BYTES = 32 * 1024,
+    LATE_SHARE = 32, /* what is left of statistics.size has room for that */
 };
 
 /* With all periods in use, these shares add up to 93 % of statistics.size. */
@@ -149,6 +151,24 @@ struct stats_merge sched_stats_merge_into(const struct stats_catalog *c, enum st
     return merge_alike(c, tier, start_s, STATS_OPEN);
 }
 
+/* Reports about earlier mail arrive all the time. They gather beside a large segment until rewriting it pays. */
+static void spare_large(const struct stats_catalog *c, struct stats_merge *m)
+{
+    while (m->n > 1) {
+        uint64_t bytes = 0;
+        size_t largest = 0;
+        for (size_t i = 0; i < m->n; i++) {
+            bytes += c->items[m->inputs[i]].bytes;
+            if (c->items[m->inputs[i]].bytes > c->items[m->inputs[largest]].bytes)
+                largest = i;
+        }
+        const struct stats_segment *s = &c->items[m->inputs[largest]];
+        if (s->tier != m->result.tier || s->bytes <= SMALL_BYTES || bytes - s->bytes >= s->bytes / LATE_SHARE)
+            return;
+        m->inputs[largest] = m->inputs[--m->n];
+    }
+}
+
 static bool plan_roll_up(const struct stats_catalog *c, size_t first, uint64_t settled_s, uint64_t size_bytes,
                          struct stats_merge *m)
 {
@@ -165,6 +185,7 @@ static bool plan_roll_up(const struct stats_catalog *c, size_t first, uint64_t s
         bytes += s->bytes;
         n++;
     }
+    spare_large(c, m);
     return n > 0 && (n >= tiers[tier].batch || bytes > room || ended_by(&m->result, settled_s));
 }
 
@@ -173,7 +194,10 @@ static bool plan_rewrite(const struct stats_catalog *c, const struct stats_segme
                          struct stats_merge *m)
 {
     *m = merge_alike(c, s->tier, s->start_s, s->state);
-    return m->n > 1 || PR_MIN(s->bytes, s->limit_bytes) > sched_stats_segment_limit(s, size_bytes);
+    if (PR_MIN(s->bytes, s->limit_bytes) > sched_stats_segment_limit(s, size_bytes))
+        return true;
+    spare_large(c, m);
+    return m->n > 1;
 }
 
 bool sched_stats_next_merge(const struct stats_catalog *c, uint64_t now_s, uint64_t size_bytes, struct stats_merge *ret)

@@ -20,7 +20,7 @@ struct trial {
     struct world *w;
     struct pr_rng rng;
     struct pr_arena arena;
-    uint64_t now_s, size_bytes, position;
+    uint64_t now_s, size_bytes, position, written;
     bool has_faults;
     struct stats_outcome all[OUTCOMES_MAX];
     size_t n;
@@ -85,6 +85,7 @@ static int commit(void *data, const struct cmd *c)
 {
     struct trial *t = data;
     uint64_t fate = t->has_faults ? below(t, 16) : 16;
+    t->written += c->stats.bytes.len;
     if (fate == 2)
         (void)merge_step(t);
     if (fate != 0)
@@ -262,6 +263,23 @@ static void test_wanted_names_may_come_in_any_order(void **state)
     trial_free(t);
 }
 
+static void test_late_figures_do_not_rewrite_large_segments(void **state)
+{
+    (void)state;
+    struct trial *t = trial_new(9, 1ULL << 36);
+    happen(t, 3000, 1500, 0);
+    pass(t, 10 * DAY);
+    uint64_t first = t->written;
+    for (unsigned i = 0; i < 5; i++) {
+        t->now_s -= 10 * DAY;
+        happen(t, 1, 1, 0);
+        pass(t, 10 * DAY);
+        assert_false(check(t, some_query(t, 11 * DAY)));
+    }
+    assert_true(t->written - first < first / 10);
+    trial_free(t);
+}
+
 static void test_all_periods_together_fit_the_size(void **state)
 {
     (void)state;
@@ -320,6 +338,7 @@ int main(void)
         cmocka_unit_test(test_many_tenants_are_found_by_seeking),
         cmocka_unit_test(test_beyond_the_bound_small_tenants_are_other),
         cmocka_unit_test(test_wanted_names_may_come_in_any_order),
+        cmocka_unit_test(test_late_figures_do_not_rewrite_large_segments),
         cmocka_unit_test(test_all_periods_together_fit_the_size),
         cmocka_unit_test(test_a_snapshot_knows_that_its_segments_are_gone),
         cmocka_unit_test(test_percentiles_are_within_an_eighth),
