@@ -87,7 +87,7 @@ pr_layer(scheduler_shard scheduler/shard base event_index customers sys mail mim
 pr_layer(scheduler_events scheduler/events base event_index customers sys mail mime conf dns client net wire queue replies scheduler_state scheduler_shard
          dep_uv dep_zlib dep_openssl dep_curl dep_rdkafka)
 pr_layer(scheduler_stats_core scheduler/stats/core base replies)
-pr_layer(scheduler_stats scheduler/stats base sys mail conf net wire store queue replies scheduler_state scheduler_shard scheduler_events
+pr_layer(scheduler_stats scheduler/stats base event_index sys mail conf net wire store queue replies scheduler_state scheduler_shard scheduler_events
          scheduler_stats_core)
 pr_layer(scheduler_reputation_core scheduler/reputation/core base mail conf replies)
 pr_layer(scheduler_reputation scheduler/reputation base sys mail conf net queue replies scheduler_state scheduler_shard scheduler_stats_core scheduler_stats

@@ -35,11 +35,9 @@ static void add(struct guard_counts *c, struct pr_slice figures)
     uint64_t bounces = f.of[STATS_BOUNCED] + f.of[STATS_BOUNCED_LATER];
     for (size_t i = 0; bounces > 0 && i < PR_ARRAY_LEN(excused); i++)
         bounces -= PR_MIN(bounces, f.of[sched_stats_bounce_figure(excused[i])]);
-    uint64_t later = PR_MIN(bounces, f.of[STATS_BOUNCED_LATER]);
     c->of[GUARD_DELIVERED] += f.of[STATS_DELIVERED];
     c->of[GUARD_FINISHED] += f.of[STATS_DELIVERED] + f.of[STATS_BOUNCED];
-    c->of[GUARD_BOUNCED] += bounces - later;
-    c->of[GUARD_BOUNCED_LATER] += later;
+    c->of[GUARD_BOUNCED] += bounces;
     c->of[GUARD_COMPLAINED] += f.of[STATS_COMPLAINED];
 }
 
@@ -149,13 +147,10 @@ static int read_since(struct gathering *g, struct guard_case *c, const struct st
 static int leave_out_resumed(struct gathering *g, struct guard_case *c)
 {
     struct stats_filter filter = {0};
-    uint64_t from_s = look_up(g, &c->tenant, g->from_s), delivered = c->tenant.counts.of[GUARD_DELIVERED];
+    uint64_t from_s = look_up(g, &c->tenant, g->from_s);
     stats_filter_by(&filter, STATS_TENANT, c->tenant.name);
-    for (size_t i = 0; i < c->n_campaigns; i++)
-        c->campaigns[i]->delivered_before = c->campaigns[i]->counts.of[GUARD_DELIVERED];
     if (c->tenant.resumed)
         PR_TRY(read_since(g, c, &filter, from_s));
-    c->tenant.delivered_before = delivered - PR_MIN(delivered, c->tenant.counts.of[GUARD_DELIVERED]);
     for (size_t i = 0; i < c->n_campaigns; i++) {
         struct guard_subject *s = c->campaigns[i];
         uint64_t own_s = look_up(g, s, from_s);
@@ -166,7 +161,6 @@ static int leave_out_resumed(struct gathering *g, struct guard_case *c)
             PR_TRY(sched_stats_snapshot_scan(g->snapshot, &scan, own_s, g->to_s));
         else
             s->fresh = s->counts;
-        s->delivered_before -= PR_MIN(s->delivered_before, s->fresh.of[GUARD_DELIVERED]);
     }
     return 0;
 }

@@ -6,18 +6,23 @@
 #include "common/mail/suppression.h"
 #include "scheduler/events/event_json.h"
 #include "scheduler/events/event_traits.h"
+#include "scheduler/stats/core/catalog.h"
 #include "scheduler/stats/core/tally.h"
+#include "scheduler/stats/reported.h"
 #include "scheduler/storage/queue/event_read.h"
 
 enum {
     READ_BYTES = 4 << 20,
     ROW_BYTES = 192 * 1024,
+    REPORTS_MAX = 256,   /* in one count: each is a search in the log */
     BACKOFF_PAST_S = 60, /* bridges a change of leader */
 };
 
 struct counting {
     const struct stats_counter *c;
-    int64_t ahead_ms;
+    struct shard_log log;
+    struct event_index *index;
+    unsigned reports;
     struct stats_tally tally;
     struct pr_buf pattern, domain;
 };
@@ -63,13 +68,25 @@ static bool has_room(struct stats_cells *cells)
     return cells->bytes < ROW_BYTES / 2;
 }
 
+/* mail_ms on the wall clock, if the statistics reach back so far; otherwise the time of the event. */
+static uint64_t counted_at_s(const struct counting *k, const struct event *e, uint64_t mail_ms)
+{
+    bool is_kept = mail_ms <= e->time_ms && mail_ms / 1000 >= sched_stats_horizon_s(STATS_DAY, e->time_ms / 1000);
+    return ((is_kept ? mail_ms : e->time_ms) + (uint64_t)k->log.ahead_ms) / 1000;
+}
+
 static bool on_event(void *data, const struct event *e)
 {
     struct counting *k = data;
     enum stats_figure figure = figure_of(e);
     if (figure == STATS_COUNTS || !sched_event_counts(e))
         return true;
-    struct stats_outcome o = {.time_s = (e->time_ms + (uint64_t)k->ahead_ms) / 1000,
+    struct reported mail = {.time_ms = e->time_ms};
+    if (e->kind >= MAIL_EVENT_BOUNCED_LATER) {
+        mail = sched_stats_reported(k->log.stage, k->index, e);
+        k->reports++;
+    }
+    struct stats_outcome o = {.time_s = counted_at_s(k, e, mail.time_ms),
                               .names.of = {[STATS_TENANT] = e->envelope->tenant,
                                            [STATS_PROVIDER] = sched_event_provider(k->c->rules, e),
                                            [STATS_CAMPAIGN] = e->envelope->campaign,
@@ -83,9 +100,9 @@ static bool on_event(void *data, const struct event *e)
         pr_reply_pattern(e->diagnostic, &k->pattern);
     o.pattern = pr_buf_slice(&k->pattern);
     o.counts[STATS_ACCEPTED] = sched_event_counts_as_accepted(e);
-    o.counts[figure] = 1;
+    o.counts[figure] = !mail.before;
     sched_stats_tally_outcome(&k->tally, &o);
-    return has_room(&k->tally.cells);
+    return k->reports < REPORTS_MAX && has_room(&k->tally.cells);
 }
 
 static struct pr_slice finish(struct counting *k, struct pr_buf *out)
@@ -98,15 +115,15 @@ static struct pr_slice finish(struct counting *k, struct pr_buf *out)
     return pr_buf_slice(out);
 }
 
-int sched_stats_count_events(struct stats_counter *c, struct shard_log log, uint64_t from, struct cmd_stats *ret,
-                             bool *ret_more)
+int sched_stats_count_events(struct stats_counter *c, struct replicas *shards, uint32_t shard, uint64_t from,
+                             struct cmd_stats *ret, bool *ret_more)
 {
-    struct counting k = {.c = c, .ahead_ms = log.ahead_ms};
+    struct counting k = {
+        .c = c, .log = sched_shard_log(shards, shard), .index = sched_shard_event_index(shards->of[shard])};
     struct event_query q = {.from = from, .max_bytes = READ_BYTES};
-    int rc = pr_events_read(log.stage, &q, on_event, &k);
+    int rc = pr_events_read(k.log.stage, &q, on_event, &k);
     *ret = (struct cmd_stats){
-        CMD_STATS_EVENTS,     (uint8_t)log.shard, from, q.from, from == POSITION_OLDEST ? 0 : q.missed,
-        finish(&k, &c->cells)};
+        CMD_STATS_EVENTS, (uint8_t)shard, from, q.from, from == POSITION_OLDEST ? 0 : q.missed, finish(&k, &c->cells)};
     *ret_more = q.more;
     return rc;
 }

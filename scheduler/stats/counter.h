@@ -12,8 +12,8 @@ struct stats_counter {
 };
 
 /* from: the stored position. *ret_more: the log has further events. */
-PR_MUST_USE int sched_stats_count_events(struct stats_counter *c, struct shard_log log, uint64_t from,
-                                         struct cmd_stats *ret, bool *ret_more);
+PR_MUST_USE int sched_stats_count_events(struct stats_counter *c, struct replicas *shards, uint32_t shard,
+                                         uint64_t from, struct cmd_stats *ret, bool *ret_more);
 /* The last minutes of the providers' back-offs, whose times are those of the wall clock. */
 struct cmd_stats sched_stats_count_backoffs(struct stats_counter *c, const struct silences *l, uint64_t now_s);
 

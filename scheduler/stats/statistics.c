@@ -46,8 +46,7 @@ static int count_events(struct statistics *x, uint32_t shard, uint64_t from)
 {
     struct cmd_stats c;
     bool more = false;
-    if (sched_stats_count_events(&x->counter, sched_shard_log(x->node.shards, shard), from, &c, &more) != 0 ||
-        c.to <= c.from)
+    if (sched_stats_count_events(&x->counter, x->node.shards, shard, from, &c, &more) != 0 || c.to <= c.from)
         return 0; /* a damaged shard reports itself, and must not hold up the others */
     PR_TRY(add(x, c));
     x->has_backlog = x->has_backlog || more;

@@ -4,7 +4,7 @@ import { idCell } from '../messages.js';
 import { cell, note, panel, words } from './panels.js';
 import { query, when } from './view.js';
 
-const PAGE = 50, REQUESTS = 5;
+const PAGE = 50, REQUESTS = 5, REPORTS = ['complained', 'unsubscribed', 'bounced_later'];
 const KINDS = { accepted: 'in', delivered: 'ok', deferred: 'late', unsubscribed: 'late', deleted: '' };
 
 const row = e => h('tr', {}, idCell(e.id),
@@ -16,7 +16,9 @@ export async function messagesBehind(view, covered) {
   const { events, pattern, failure, during } = view.params, { domain, ...scope } = view.scope;
   const [from, to] = /^\d{1,10}-\d{1,10}$/.test(during) ? during.split('-').map(Number) : [covered.from, covered.to];
   const names = { ...scope, sending_domain: domain }, without = Object.keys(names).filter(d => names[d] === '').join() || null;
-  const filter = { ...names, without, counted: true, event: events, pattern, failure, from, to, limit: PAGE };
+  /* A report counts at the time of its mail, and the log has it at the time of its arrival. */
+  const reports = events.split(',').every(e => REPORTS.includes(e));
+  const filter = { ...names, without, counted: true, event: events, pattern, failure, from, to: reports ? null : to, limit: PAGE };
   const list = table('cards', [['Message'], ['From, to'], ['Event'], ['Time', 'n']], []), rows = list.tBodies[0], said = h('p', { class: 'empty', role: 'status' });
   const further = h('button', { type: 'button', onclick: () => read().catch(e => { said.textContent = e.message; }) }, 'Show older ones');
   let page = {}, reading = false;
@@ -41,5 +43,5 @@ export async function messagesBehind(view, covered) {
 
   await read();
   return panel('behind', `Messages: ${words(events).replaceAll(',', ', ')}${failure ? ` (${words(failure)})` : ''}`,
-    h('p', { class: 'read' }, `${when(from)} to ${when(to)}, newest first`), pattern && h('p', { class: 'fact reply' }, pattern), list, said, further);
+    h('p', { class: 'read' }, reports ? `all reports received since ${when(from)}, including repeats` : `${when(from)} to ${when(to)}, newest first`), pattern && h('p', { class: 'fact reply' }, pattern), list, said, further);
 }

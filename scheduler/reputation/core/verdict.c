@@ -9,17 +9,13 @@
 enum { BAD_CAMPAIGNS = 3 };
 
 static struct guard_verdict against(const struct pr_conf_guard *g, enum guard_action action,
-                                    const struct guard_counts *c, uint64_t delivered_before)
+                                    const struct guard_counts *c)
 {
     const struct pr_conf_thresholds *t = action == GUARD_SLOW ? &g->slow : &g->suspend;
     uint64_t finished = c->of[GUARD_FINISHED], complained = c->of[GUARD_COMPLAINED];
-    const struct guard_verdict all = {action, false, c->of[GUARD_BOUNCED] + c->of[GUARD_BOUNCED_LATER],
-                                      finished + delivered_before, t->bounces};
-    const struct guard_verdict at_once = {action, false, c->of[GUARD_BOUNCED], finished, t->bounces};
     const struct guard_verdict rates[] = {
-        sched_health_share(all.part, all.whole) > sched_health_share(at_once.part, at_once.whole) ? all : at_once,
-        {action, true, complained < g->min_complaints ? 0 : complained, c->of[GUARD_DELIVERED] + delivered_before,
-         t->complaints},
+        {action, false, c->of[GUARD_BOUNCED], finished, t->bounces},
+        {action, true, complained < g->min_complaints ? 0 : complained, c->of[GUARD_DELIVERED], t->complaints},
     };
     for (size_t i = 0; finished >= g->min_recipients && i < PR_ARRAY_LEN(rates); i++)
         if (rates[i].threshold != 0 && sched_health_share(rates[i].part, rates[i].whole) >= rates[i].threshold)
@@ -27,11 +23,10 @@ static struct guard_verdict against(const struct pr_conf_guard *g, enum guard_ac
     return (struct guard_verdict){.action = GUARD_NONE};
 }
 
-static struct guard_verdict verdict_on(const struct pr_conf_guard *g, const struct guard_counts *c,
-                                       uint64_t delivered_before)
+static struct guard_verdict verdict_on(const struct pr_conf_guard *g, const struct guard_counts *c)
 {
-    struct guard_verdict v = against(g, GUARD_SUSPEND, c, delivered_before);
-    return v.action != GUARD_NONE ? v : against(g, GUARD_SLOW, c, delivered_before);
+    struct guard_verdict v = against(g, GUARD_SUSPEND, c);
+    return v.action != GUARD_NONE ? v : against(g, GUARD_SLOW, c);
 }
 
 bool sched_guard_suspects(const struct pr_conf_guard *g, struct pr_slice tenant, const struct guard_counts *all)
@@ -39,7 +34,7 @@ bool sched_guard_suspects(const struct pr_conf_guard *g, struct pr_slice tenant,
     struct guard_counts worst = *all;
     worst.of[GUARD_FINISHED] = PR_MIN(all->of[GUARD_FINISHED], (uint64_t)g->min_recipients);
     worst.of[GUARD_DELIVERED] = 1;
-    if (tenant.len == 0 || verdict_on(g, &worst, 0).action == GUARD_NONE)
+    if (tenant.len == 0 || verdict_on(g, &worst).action == GUARD_NONE)
         return false;
     for (size_t i = 0; i < g->n_exempt_tenants; i++)
         if (pr_slice_eq_str(tenant, g->exempt_tenants[i]))
@@ -76,7 +71,7 @@ static void judge_campaign(const struct pr_conf_guard *g, const struct guard_cou
     struct guard_counts c = s->fresh;
     for (size_t i = GUARD_BOUNCED; i < GUARD_COUNTS; i++)
         c.of[i] = PR_MIN(c.of[i], not_exempt->of[i]);
-    s->verdict = verdict_on(g, &c, s->delivered_before);
+    s->verdict = verdict_on(g, &c);
 }
 
 static enum guard_action outcome_of(const struct guard_subject *s) { return PR_MAX(s->in_force, s->verdict.action); }
@@ -95,7 +90,7 @@ void sched_guard_judge(const struct pr_conf_guard *g, struct guard_case *c)
     for (size_t i = 0; i < c->n_campaigns; i++)
         if (c->campaigns[i]->resumed || (bad < BAD_CAMPAIGNS && outcome_of(c->campaigns[i]) != GUARD_NONE))
             subtract(&rest, &c->campaigns[i]->counts);
-    c->tenant.verdict = verdict_on(g, &rest, c->tenant.delivered_before);
+    c->tenant.verdict = verdict_on(g, &rest);
     /* Mail without a tenant includes incoming mail. */
     if (c->tenant.verdict.action <= c->tenant.in_force || pr_slice_eq_str(c->tenant.name, "default"))
         c->tenant.verdict.action = GUARD_NONE;

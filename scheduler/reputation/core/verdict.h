@@ -11,8 +11,7 @@ enum guard_action { GUARD_NONE, GUARD_SLOW, GUARD_SUSPEND };
 enum guard_count {
     GUARD_DELIVERED,
     GUARD_FINISHED, /* delivered, or bounced for any reason */
-    GUARD_BOUNCED,  /* for a reason that the sender answers for */
-    GUARD_BOUNCED_LATER,
+    GUARD_BOUNCED,  /* at once or later, for a reason that the sender answers for */
     GUARD_COMPLAINED,
     GUARD_COUNTS,
 };
@@ -32,7 +31,6 @@ struct guard_subject {
     struct pr_slice name;
     struct guard_counts counts; /* in the window, but not before the tenant was last resumed */
     struct guard_counts fresh;  /* of a campaign: not before it was resumed itself, either */
-    uint64_t delivered_before;  /* in the rest of the window; late reports may be about that mail */
     enum guard_action in_force;
     bool resumed;
     struct guard_verdict verdict;

@@ -8,6 +8,7 @@ import jsonschema
 import pytest
 from harness.box import SIGHUP, Box
 from harness.cli import Cli
+from harness.feedback import SECRET, STRANGER, return_path, status
 from harness.wait import holds, wait_until
 
 STATS = "/api/v1/stats"
@@ -15,6 +16,7 @@ DAY = 86400
 CONFIG = {
     "statistics": {"enabled": True, "sample_data": True},
     "queue": {"retry": ["1h"], "delay_warning": "0s"},
+    "feedback": {"keys": [{"secret": SECRET}], "verp": {"classes": ["bulk"], "domain": "bounces.example"}},
     "providers": [{"name": "big", "domains": ["dest.example"]}],
 }
 
@@ -51,6 +53,20 @@ def test_figures_refusals_and_the_command(box):
     [line] = cli.ok("stats", "--provider", "big", "--by", "domain", "--no-headers").splitlines()
     assert line.split()[:5] == ["src.example", "6", "3", "1", "2"] and "·█" in line
     assert len(cli.ok("stats", "--by", "none", "--since", "3h", "--step", "hour", "--no-headers").splitlines()) == 4
+
+
+def test_a_late_report_counts_once_on_the_day_of_its_mail(box):
+    now = int(time.time())
+    for ago in (5, 5, 3):
+        path = return_path(days_ago=ago, message=(now - ago * DAY) * 1000 << 22)  # an id begins with its time
+        box.submit(path, status("old@dest.example", "failed", "5.1.6"), sender="", source=STRANGER)
+
+    def counted():
+        answer = box.api.get(STATS, since_s=7 * DAY, step="day")
+        days = zip(answer["times"], answer["rows"][0]["series"]["bounced_later"], strict=True)
+        assert {now // DAY - t // DAY: n for t, n in days if n} == {5: 1, 3: 1}
+
+    holds(counted, 30)
 
 
 def test_a_year_by_day_and_names_stay_text(box):

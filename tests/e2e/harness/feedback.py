@@ -53,7 +53,7 @@ def web(port, method, path, body=None, kind="application/x-www-form-urlencoded",
         c.close()
 
 
-def return_path(secret=SECRET, days_ago=0, domain="bounces.example", shard=0):
-    name = bytes([shard]) + (7).to_bytes(8, "big") + bytes(4) + (int(time.time()) // 86400 - days_ago).to_bytes(2, "big")
+def return_path(secret=SECRET, days_ago=0, domain="bounces.example", shard=0, message=7):
+    name = bytes([shard]) + message.to_bytes(8, "big") + bytes(4) + (int(time.time()) // 86400 - days_ago).to_bytes(2, "big")
     mac = hmac.digest(secret.encode(), b"verp " + name + domain.encode(), "sha256")
     return f"bounce-{base64.b32encode(name + mac[:10]).decode()}@{domain}"

@@ -180,10 +180,13 @@ def test_a_dead_return_address_does_not_stop_the_whole_tenant(b):
 def test_complaints_from_a_feedback_loop(b):
     for i in range(20):
         send(b, [f"angry{i}"], "pushy", None, "bulk")
-    for i in range(3):
+    for i in (0, 0, 0, 1, 0, 1, 2):  # a repeat does not count
         t = b.sink.one(f"angry{i}@dest.example")
         b.submit("fbl@loops.example", complaint(f"Return-Path: <{t.sender}>\r\n".encode() + t.content), source="127.0.0.9")
     assert tripped(b, "pushy", "guard_suspended")["reason"].startswith("complaint rate 15% (3 of 20")
+    passes(b, "pushy", None, "transactional")
+    wait_until(lambda: b.api.get("/api/v1/stats", tenant="pushy")["total"]["delivered"] == 21, poll=0.2)
+    assert b.api.get("/api/v1/stats", tenant="pushy")["total"]["complained"] == 3
 
 
 def test_an_operators_suspension_stays_and_blocks_do_not_count(b):

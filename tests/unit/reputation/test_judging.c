@@ -72,7 +72,7 @@ static void test_rates(void **state)
 
 static struct guard_subject sent(uint64_t finished, uint64_t bounced, uint64_t complained)
 {
-    const struct guard_counts c = {{finished - bounced, finished, bounced, 0, complained}};
+    const struct guard_counts c = {{finished - bounced, finished, bounced, complained}};
     return (struct guard_subject){.name = PR_SLICE_LIT("shop"), .counts = c, .fresh = c};
 }
 
@@ -98,22 +98,11 @@ static void test_thresholds(void **state)
     struct guard_subject s = sent(500, 25, 0);
     s.in_force = GUARD_SLOW;
     assert_int_equal(alone(s), GUARD_NONE);
-    s.counts.of[GUARD_BOUNCED_LATER] = 25;
+    s.counts.of[GUARD_BOUNCED] += 25;
     assert_int_equal(alone(s), GUARD_SUSPEND);
     assert_false(sched_guard_suspects(&(struct pr_conf_guard){.min_recipients = 1}, s.name, &s.counts));
     s.name = PR_SLICE_LIT("default");
     assert_int_equal(alone(s), GUARD_NONE);
-}
-
-static void test_late_reports_are_about_earlier_mail_too(void **state)
-{
-    struct guard_subject s = sent(500, 0, 10);
-    (void)state;
-    s.delivered_before = 100000;
-    s.counts.of[GUARD_BOUNCED_LATER] = 100;
-    assert_int_equal(alone(s), GUARD_NONE);
-    s.counts.of[GUARD_BOUNCED] = 50;
-    assert_int_equal(alone(s), GUARD_SUSPEND);
 }
 
 static void test_our_bounce_messages_do_not_count(void **state)
@@ -148,11 +137,8 @@ static void test_campaigns(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_blocks),
-                                       cmocka_unit_test(test_rates),
-                                       cmocka_unit_test(test_thresholds),
-                                       cmocka_unit_test(test_late_reports_are_about_earlier_mail_too),
-                                       cmocka_unit_test(test_our_bounce_messages_do_not_count),
-                                       cmocka_unit_test(test_campaigns)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_blocks), cmocka_unit_test(test_rates), cmocka_unit_test(test_thresholds),
+        cmocka_unit_test(test_our_bounce_messages_do_not_count), cmocka_unit_test(test_campaigns)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
