@@ -25,8 +25,16 @@ struct pr_slice sched_event_content_filter(const struct event *e)
     return pr_conf_is_filter(e->way) ? pr_slice_from(e->way, strlen(PR_FILTER_PREFIX)) : PR_SLICE_LIT("");
 }
 
+/* XFORWARD can name any protocol. */
+static bool is_our_own(const struct mail_envelope *v)
+{
+    return pr_slice_eq_str(v->protocol, "local") && v->client_address.len == 0 && v->imported.at.ms == 0;
+}
+
 bool sched_event_counts(const struct event *e)
 {
+    if (is_our_own(e->envelope))
+        return false;
     return !pr_conf_is_filter(e->way) || (e->kind != MAIL_EVENT_ACCEPTED && e->kind != MAIL_EVENT_DELIVERED);
 }
 

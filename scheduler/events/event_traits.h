@@ -14,7 +14,8 @@ struct pr_slice sched_event_sending_domain(const struct event *e, struct pr_buf 
 /* The content filter that the mail is routed to; empty: none. */
 struct pr_slice sched_event_content_filter(const struct event *e);
 
-/* False for `accepted` and `delivered` on the way into a content filter: the mail has both again when it is back. */
+/* False for the DSNs and TLS reports that we write, and for `accepted` and `delivered` on the way into a content
+ * filter: the mail has both again when it is back. */
 bool sched_event_counts(const struct event *e);
 /* True once for each recipient. One that fails on the way into a content filter is counted when it does. */
 bool sched_event_counts_as_accepted(const struct event *e);

@@ -75,6 +75,17 @@ static uint64_t counted_at_s(const struct counting *k, const struct event *e, ui
     return ((is_kept ? mail_ms : e->time_ms) + (uint64_t)k->log.ahead_ms) / 1000;
 }
 
+/* The provider of a hosted domain is not known at acceptance. Only the final event is sure to come once. */
+static void move_accepted(struct counting *k, const struct event *e, const struct stats_names *names)
+{
+    struct stats_fact accepted = {counted_at_s(k, e, e->msg_id >> CMD_ID_TIME_SHIFT), STATS_OF_MAIL, *names};
+    accepted.names.of[STATS_SOURCE] = PR_SLICE_LIT("");
+    accepted.names.of[STATS_PROVIDER] =
+        sched_event_provider(k->c->rules, &(struct event){.recipient = e->recipient, .way = e->way});
+    if (!pr_slice_eq(accepted.names.of[STATS_PROVIDER], names->of[STATS_PROVIDER]))
+        sched_stats_tally_move(&k->tally, accepted, names->of[STATS_PROVIDER]);
+}
+
 static bool on_event(void *data, const struct event *e)
 {
     struct counting *k = data;
@@ -102,6 +113,8 @@ static bool on_event(void *data, const struct event *e)
     o.counts[STATS_ACCEPTED] = sched_event_counts_as_accepted(e);
     o.counts[figure] = !mail.before;
     sched_stats_tally_outcome(&k->tally, &o);
+    if (pr_mail_event_is_final(e->kind))
+        move_accepted(k, e, &o.names);
     return k->reports < REPORTS_MAX && has_room(&k->tally.cells);
 }
 

@@ -37,6 +37,8 @@ struct stats_point sched_stats_point_of(const struct stats_figures *f)
 {
     struct stats_point p;
     memcpy(p.counts, f->of, sizeof p.counts);
+    p.counts[STATS_ACCEPTED] += f->of[STATS_MOVED_IN];
+    p.counts[STATS_ACCEPTED] -= PR_MIN(p.counts[STATS_ACCEPTED], f->of[STATS_MOVED_OUT]);
     for (size_t i = 0; i < STATS_PERCENTILES; i++)
         p.delay_ms[i] = sched_stats_percentile_ms(f, sched_stats_percents[i]);
     return p;
@@ -219,10 +221,11 @@ static void finish(struct run *r)
     size_t kept = 0;
     for (size_t i = 0; i < result->n_rows; i++) {
         struct row *row = pr_container_of(result->rows[i], struct row, shown);
+        const struct stats_point total = sched_stats_point_of(&row->shown.total);
         bool empty = r->q->grouped != 0;
         for (unsigned k = 0; k < STATS_COUNTS; k++) {
-            row->weight += (r->sort >> k & 1) * row->shown.total.of[k];
-            empty = empty && row->shown.total.of[k] == 0;
+            row->weight += (r->sort >> k & 1) * total.counts[k];
+            empty = empty && total.counts[k] == 0;
         }
         sched_stats_figures_sum(&result->total, &row->shown.total);
         if (!empty)
@@ -238,6 +241,7 @@ static int plan(struct run *r)
     const struct stats_query *q = r->q;
     unsigned filtered = q->of.filter.dimensions, open = q->grouped & ~filtered;
     r->sort = q->sort != 0 ? q->sort : STATS_ATTEMPTS;
+    r->sort |= (r->sort >> STATS_ACCEPTED & 1) << STATS_MOVED_IN;
     r->detail = (struct stats_scan){sched_stats_cube_for(q->of.subject, filtered, q->grouped), &q->of.filter,
                                     .on_cell = on_detail, .data = r};
     if (r->detail.cube == STATS_CUBES)

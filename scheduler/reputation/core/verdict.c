@@ -53,8 +53,8 @@ static uint64_t failed_of(const struct guard_counts *c)
     return c->of[GUARD_FINISHED] - PR_MIN(c->of[GUARD_FINISHED], c->of[GUARD_DELIVERED]);
 }
 
-/* Our own bounce messages are counted for the tenant. Each answers a failure, so any further mail with a null sender is
- * the tenant's. */
+/* Figures counted by 0.3.0 include our own bounce messages. Each answers a failure, so any further mail with a null
+ * sender is the tenant's. */
 static void leave_out_dsns(struct guard_counts *c, const struct guard_counts *null_sender)
 {
     uint64_t most = failed_of(c) - PR_MIN(failed_of(c), failed_of(null_sender));

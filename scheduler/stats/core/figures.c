@@ -99,7 +99,7 @@ void sched_stats_figures_merge(struct pr_slice a, struct pr_slice b, struct pr_b
 uint64_t sched_stats_figures_weight(struct pr_slice list, unsigned counts)
 {
     uint64_t sum = 0;
-    for (struct pair p; (p = next_pair(&list)).figure < STATS_COUNTS;)
+    for (struct pair p; (p = next_pair(&list)).figure < STATS_BOUNCES;)
         sum += (counts >> p.figure & 1) * p.value;
     return sum;
 }

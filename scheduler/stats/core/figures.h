@@ -21,6 +21,9 @@ enum stats_figure {
     STATS_UNSUBSCRIBED,
     STATS_SUPPRESSED,
     STATS_COUNTS,
+    /* Accepted recipients whose provider turned out to be this one, or another. A query adds them to STATS_ACCEPTED. */
+    STATS_MOVED_IN = 14,
+    STATS_MOVED_OUT,
     STATS_BOUNCES = 16, /* by class: sched_stats_bounce_figure */
     STATS_DELAYS = 48,  /* the histogram of the time to delivery */
     STATS_FIRST = 172,  /* these two are times in seconds, and are not added */

@@ -45,6 +45,15 @@ void sched_stats_tally_outcome(struct stats_tally *t, const struct stats_outcome
         add_refusal(t, o, bounces);
 }
 
+void sched_stats_tally_move(struct stats_tally *t, struct stats_fact accepted, struct pr_slice provider)
+{
+    sched_stats_figure_put(STATS_MOVED_OUT, 1, &t->figures);
+    add(t, &accepted);
+    accepted.names.of[STATS_PROVIDER] = provider;
+    sched_stats_figure_put(STATS_MOVED_IN, 1, &t->figures);
+    add(t, &accepted);
+}
+
 void sched_stats_tally_backoff(struct stats_tally *t, const struct stats_names *names, uint64_t from_s, uint64_t to_s,
                                uint64_t now_s)
 {

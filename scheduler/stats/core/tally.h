@@ -19,6 +19,8 @@ struct stats_outcome {
     struct pr_slice pattern; /* of their refusal; may be empty */
 };
 void sched_stats_tally_outcome(struct stats_tally *t, const struct stats_outcome *o);
+/* One recipient was accepted under these names, and belongs to that provider. */
+void sched_stats_tally_move(struct stats_tally *t, struct stats_fact accepted, struct pr_slice provider);
 /* Counting the same time twice changes nothing. The reason is the name STATS_TEXT. */
 void sched_stats_tally_backoff(struct stats_tally *t, const struct stats_names *names, uint64_t from_s, uint64_t to_s,
                                uint64_t now_s);

@@ -6,9 +6,10 @@ import time
 
 import jsonschema
 import pytest
-from harness.box import SIGHUP, Box
+from harness.box import MX, SIGHUP, Box
 from harness.cli import Cli
 from harness.feedback import SECRET, STRANGER, return_path, status
+from harness.smtp import mail
 from harness.wait import holds, wait_until
 
 STATS = "/api/v1/stats"
@@ -53,6 +54,18 @@ def test_figures_refusals_and_the_command(box):
     [line] = cli.ok("stats", "--provider", "big", "--by", "domain", "--no-headers").splitlines()
     assert line.split()[:5] == ["src.example", "6", "3", "1", "2"] and "·█" in line
     assert len(cli.ok("stats", "--by", "none", "--since", "3h", "--step", "hour", "--no-headers").splitlines()) == 4
+
+
+def test_a_submitted_recipient_counts_once_at_its_provider(box):
+    box.dns.mx("hosted.example", (10, "aspmx.l.google.com", MX))
+    box.submit(["a@hosted.example", "gone@hosted.example"], mail(extra="X-Tenant: firm\r\n"), "firm@src.example")
+    box.sink.wait("firm@src.example")
+
+    def counted():
+        rows = box.api.get(STATS, tenant="firm", group="provider")["rows"]
+        assert {r["key"]["provider"]: [r["total"][k] for k in ("accepted", "delivered", "bounced")] for r in rows} == {"google": [2, 1, 1]}
+
+    holds(counted, 30)
 
 
 def test_a_late_report_counts_once_on_the_day_of_its_mail(box):

@@ -172,7 +172,7 @@ def test_a_campaign_is_slowed_and_then_suspended(b):
 def test_a_dead_return_address_does_not_stop_the_whole_tenant(b):
     for i in range(20):
         b.submit(f"dead{i}@dest.example", mail(extra="X-Tenant: mute\r\nX-Campaign: old\r\n"), "dead@src.example")
-    wait_until(lambda: b.api.get("/api/v1/stats", tenant="mute")["total"]["bounced"] == 40, poll=0.2)
+    wait_until(lambda: b.api.get("/api/v1/stats", tenant="mute")["total"]["bounced"] == 20, poll=0.2)
     rounds(b)
     assert tripped(b, "mute", "guard_suspended")["campaign"] == "old"
 

@@ -70,7 +70,8 @@ static void test_the_way_into_a_filter_leaves_nobody_waiting(void **state)
 {
     (void)state;
     for (enum mail_event kind = 0; kind < MAIL_EVENT_BOUNCED_LATER; kind++) {
-        const struct event e = {.kind = kind, .way = PR_SLICE_LIT("filter:amavis")};
+        const struct event e = {
+            .kind = kind, .envelope = &(struct mail_envelope){0}, .way = PR_SLICE_LIT("filter:amavis")};
         assert_int_equal(sched_event_counts_as_accepted(&e), sched_event_counts(&e) && pr_mail_event_is_final(kind));
     }
 }
