@@ -57,7 +57,18 @@ void sched_survey_deferrals(const struct survey *s, const struct pr_conf_health 
         struct pr_slice name = r->rows[i]->names.of[STATS_PROVIDER];
         struct health_attempts now = attempts_at(r, name), usual = attempts_at(&s->of[PROVIDERS_USUAL], name);
         struct pr_buf text = {0};
-        if (!is_one_provider(r->rows[i]) || !sched_health_is_deferring(c, now, usual))
+        uint64_t held_back = r->rows[i]->total.of[STATS_HELD_BACK];
+        if (!is_one_provider(r->rows[i]))
+            continue;
+        if (sched_health_is_holding_back(c, held_back, now.all - now.deferred)) {
+            pr_buf_printf(&text,
+                          "Mail for %" PRIu64 " recipients waits because the provider %.*s has asked us to back off "
+                          "or cannot be reached; see `postrider backoff list`.",
+                          held_back, PR_SLICE_ARG(name));
+            sched_findings_add(out, name, &text);
+            continue;
+        }
+        if (!sched_health_is_deferring(c, now, usual))
             continue;
         pr_buf_printf(&text, "The provider %.*s has deferred %g%% of %" PRIu64 " attempts in the last 15 minutes",
                       PR_SLICE_ARG(name), sched_health_share(now.deferred, now.all) / 100.0, now.all);

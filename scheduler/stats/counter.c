@@ -14,12 +14,13 @@
 enum {
     READ_BYTES = 4 << 20,
     ROW_BYTES = 192 * 1024,
-    REPORTS_MAX = 256,   /* in one count: each is a search in the log */
+    REPORTS_MAX = 256, /* in one count: each is a search in the log */
+    OUTAGE_FAILURES = 3,
     BACKOFF_PAST_S = 60, /* bridges a change of leader */
 };
 
 struct counting {
-    const struct stats_counter *c;
+    struct stats_counter *c;
     struct shard_log log;
     struct event_index *index;
     unsigned reports;
@@ -86,6 +87,42 @@ static void move_accepted(struct counting *k, const struct event *e, const struc
         sched_stats_tally_move(&k->tally, accepted, names->of[STATS_PROVIDER]);
 }
 
+struct stats_names sched_stats_names_of(const struct stats_counter *c, const struct event *e, struct pr_buf *room)
+{
+    return (struct stats_names){{[STATS_TENANT] = e->envelope->tenant,
+                                 [STATS_PROVIDER] = sched_event_provider(c->rules, e),
+                                 [STATS_CAMPAIGN] = e->envelope->campaign,
+                                 [STATS_SOURCE] = e->source,
+                                 [STATS_DOMAIN] = sched_event_sending_domain(e, room),
+                                 [STATS_CLASS] = pr_slice_str(pr_mail_class_names[e->envelope->class_])}};
+}
+
+static void note_attempt(struct stats_counter *c, const struct event *e, struct pr_slice provider)
+{
+    uint64_t *failures = pr_map_get_str(&c->outages, provider);
+    if (failures == NULL) {
+        failures = pr_new(uint64_t);
+        (void)pr_map_put_str(&c->outages, provider, failures);
+    }
+    *failures = e->kind == MAIL_EVENT_DEFERRED && e->stage < MAIL_STAGE_MAIL ? *failures + 1 : 0;
+}
+
+bool sched_stats_is_unreachable(const struct stats_counter *c, struct pr_slice provider)
+{
+    const uint64_t *failures = pr_map_get_str(&c->outages, provider);
+    return failures != NULL && *failures >= OUTAGE_FAILURES;
+}
+
+void sched_stats_counter_fini(struct stats_counter *c)
+{
+    size_t it = 0;
+    for (uint64_t *failures; (failures = pr_map_next(&c->outages, &it, NULL)) != NULL;)
+        pr_free(failures);
+    pr_map_fini(&c->outages);
+    pr_replies_free(c->rules);
+    pr_buf_fini(&c->cells);
+}
+
 static bool on_event(void *data, const struct event *e)
 {
     struct counting *k = data;
@@ -98,12 +135,7 @@ static bool on_event(void *data, const struct event *e)
         k->reports++;
     }
     struct stats_outcome o = {.time_s = counted_at_s(k, e, mail.time_ms),
-                              .names.of = {[STATS_TENANT] = e->envelope->tenant,
-                                           [STATS_PROVIDER] = sched_event_provider(k->c->rules, e),
-                                           [STATS_CAMPAIGN] = e->envelope->campaign,
-                                           [STATS_SOURCE] = e->source,
-                                           [STATS_DOMAIN] = sched_event_sending_domain(e, &k->domain),
-                                           [STATS_CLASS] = pr_slice_str(pr_mail_class_names[e->envelope->class_])},
+                              .names = sched_stats_names_of(k->c, e, &k->domain),
                               .delay_ms = delay_ms(e),
                               .failure = sched_event_failure(k->c->rules, e)};
     pr_buf_clear(&k->pattern);
@@ -115,6 +147,8 @@ static bool on_event(void *data, const struct event *e)
     sched_stats_tally_outcome(&k->tally, &o);
     if (pr_mail_event_is_final(e->kind))
         move_accepted(k, e, &o.names);
+    if ((STATS_ATTEMPTS >> figure & 1) != 0 && o.names.of[STATS_PROVIDER].len > 0)
+        note_attempt(k->c, e, o.names.of[STATS_PROVIDER]);
     return k->reports < REPORTS_MAX && has_room(&k->tally.cells);
 }
 

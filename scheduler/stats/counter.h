@@ -8,8 +8,15 @@
 
 struct stats_counter {
     struct pr_replies *rules;
-    struct pr_buf cells; /* the command borrows them until the next call */
+    struct pr_buf cells;   /* the command borrows them until the next call */
+    struct pr_map outages; /* by provider: the failures to connect since its last other result */
 };
+void sched_stats_counter_fini(struct stats_counter *c);
+
+/* They borrow from the event, the rules and `room`. */
+struct stats_names sched_stats_names_of(const struct stats_counter *c, const struct event *e, struct pr_buf *room);
+/* True if the last attempts that this node has counted there all ended before MAIL. */
+bool sched_stats_is_unreachable(const struct stats_counter *c, struct pr_slice provider);
 
 /* from: the stored position. *ret_more: the log has further events. */
 PR_MUST_USE int sched_stats_count_events(struct stats_counter *c, struct replicas *shards, uint32_t shard,

@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
+#include "scheduler/storage/queue/queue_read.h"
 
 enum { OPEN_TRIES = 20 };
 
@@ -38,6 +39,28 @@ static bool keep_journal_cell(void *data, struct stats_cell cell)
     if (fact.subject == s->of->subject && fact.time_s >= s->covers.from_s && fact.time_s < s->covers.to_s &&
         matches(&s->of->filter, &fact.names))
         sched_stats_cells_add(&s->journal, cell);
+    return true;
+}
+
+/* Mail that waits is treated as a fact of this minute. */
+static bool keep_waiting_cell(void *data, struct stats_cell cell)
+{
+    struct stats_snapshot *s = data;
+    struct stats_fact fact;
+    if (!sched_stats_fact_read(cell.key, &fact))
+        return false;
+    fact.time_s = s->of->now_s;
+    sched_stats_fact_key(&fact, &s->key);
+    return keep_journal_cell(s, (struct stats_cell){pr_buf_slice(&s->key), cell.figures});
+}
+
+static bool keep_waiting(void *data, struct pr_slice key, struct pr_slice row)
+{
+    struct stats_snapshot *s = data;
+    uint64_t counted_s;
+    (void)key;
+    if (pr_get_le64(&row, &counted_s) == 0 && counted_s + STATS_WAITING_VALID_S > s->of->now_s)
+        (void)!sched_stats_pages_read(row, PR_SLICE_LIT(""), keep_waiting_cell, s);
     return true;
 }
 
@@ -91,6 +114,8 @@ int sched_stats_snapshot_open(struct stage *zero, const struct stats_selection *
         uint64_t offset = s->catalog.journal_from;
         rc = sched_stats_read_journal(zero, &offset, s->head.journal_end, keep_journal_cell, s);
     }
+    if (rc == 0)
+        rc = pr_qread_gates(zero, PR_SLICE_LIT(STATS_WAITING_ROWS), keep_waiting, s);
     sched_stats_cells_sort(&s->journal);
     s->covers.sample_data = s->head.sample_data;
     s->covers.missed_events = s->head.missed_events;

@@ -7,8 +7,9 @@
 #include "common/sys/thread.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/writes.h"
-#include "scheduler/stats/counter.h"
+#include "scheduler/state/published.h"
 #include "scheduler/stats/merger.h"
+#include "scheduler/stats/waiting.h"
 #include "scheduler/storage/queue/event_read.h"
 
 enum {
@@ -18,6 +19,10 @@ enum {
     COMMIT_MS = 3000,
     JOURNAL_MS = 30000,
     BACKOFFS_MS = 5000,
+    WAITING_MS = 5000,
+    WAITING_MAX_MS = STATS_WAITING_VALID_S * 1000 / 4,
+    WAITING_REST_FACTOR = 30, /* the pause grows with the time that the count took */
+    WAITING_BYTES_PER_MS = 4, /* and with what it sent to all nodes */
     BEHIND_MS = 300000,
     PROBLEM_MS = 60000,
 };
@@ -33,7 +38,7 @@ struct statistics {
     /* Of the thread. */
     struct pr_config *config;
     struct stats_counter counter;
-    pr_mono counted, journal_merged, backoffs_counted;
+    pr_mono counted, journal_merged, backoffs_counted, waiting_due;
     bool has_backlog;
 };
 
@@ -111,6 +116,54 @@ static void count(struct statistics *x, pr_mono now)
     }
 }
 
+/* Returns the octets written. */
+static size_t store_waiting(struct statistics *x, uint32_t shard, struct pr_slice page)
+{
+    struct pr_buf key = {0}, row = {0};
+    uint64_t now_s = pr_clock_now().wall.ms / 1000, counted_s = now_s;
+    pr_buf_printf(&key, STATS_WAITING_ROWS "%u", shard);
+    (void)!pr_qread_gate(sched_shard_stage(x->node.shards->of[0]), pr_buf_slice(&key), &row);
+    struct pr_slice stored = pr_buf_slice(&row);
+    (void)!pr_get_le64(&stored, &counted_s);
+    bool is_news = !pr_slice_eq(stored, page) || now_s - counted_s > STATS_WAITING_VALID_S / 4;
+    pr_buf_clear(&row);
+    pr_buf_le64(&row, now_s);
+    pr_buf_add(&row, page);
+    const struct cmd c = {.type = page.len == 0 ? CMD_GATE_DEL : CMD_GATE_PUT,
+                          .gate = {pr_buf_slice(&key), pr_buf_slice(&row)}};
+    if (is_news)
+        (void)!sched_write(x->node.writes, 0, &c, COMMIT_MS, NULL);
+    pr_buf_fini(&key);
+    pr_buf_fini(&row);
+    return is_news ? page.len : 0;
+}
+
+static void count_waiting(struct statistics *x)
+{
+    struct replicas *shards = x->node.shards;
+    struct silences backoffs = {.map = {0}};
+    struct pr_buf page = {0};
+    uint64_t pause_ms = WAITING_MS;
+    for (uint32_t i = 0; i < shards->homes; i++) {
+        if (sched_replicas_has(shards, i))
+            (void)!sched_silences_read(&backoffs, sched_shard_stage(shards->of[i]), 0);
+        else
+            (void)!sched_published_silences(&backoffs, sched_shard_stage(shards->of[0]), i,
+                                            sched_shard_stored_now_ms(shards->of[0]), 0);
+    }
+    for (uint32_t i = 0; i < shards->end; i++) {
+        pr_mono start = pr_clock_now().mono;
+        if (!sched_replicas_leads(shards, i) ||
+            sched_stats_count_waiting(&x->counter, shards->of[i], &backoffs, &page) != 0)
+            continue;
+        pause_ms += page.len == 0 ? 0 : WAITING_REST_FACTOR * pr_mono_since(pr_clock_now().mono, start);
+        pause_ms += store_waiting(x, i, pr_buf_slice(&page)) / WAITING_BYTES_PER_MS;
+    }
+    x->waiting_due = pr_mono_add(pr_clock_now().mono, PR_MIN(pause_ms, (uint64_t)WAITING_MAX_MS));
+    sched_silences_fini(&backoffs);
+    pr_buf_fini(&page);
+}
+
 static int commit_here(void *data, const struct cmd *c) { return sched_events_write(data, c, COMMIT_MS); }
 
 /* True if it has done something. */
@@ -142,6 +195,8 @@ static bool work(struct statistics *x)
     if (x->has_backlog ||
         pr_mono_since(now, x->counted) >= PR_MAX(PAUSE_MS / 2, (uint64_t)shards->end * PAUSE_PER_SHARD_MS))
         count(x, now);
+    if (now.ms >= x->waiting_due.ms)
+        count_waiting(x);
     return (sched_replicas_leads(shards, 0) && merge(x, shards->of[0])) || x->has_backlog;
 }
 
@@ -177,9 +232,8 @@ static void *run(void *data)
 
 static void release(struct statistics *x)
 {
-    pr_replies_free(x->counter.rules);
+    sched_stats_counter_fini(&x->counter);
     pr_config_unref(x->config);
-    pr_buf_fini(&x->counter.cells);
     pr_config_unref(x->latest);
     pthread_cond_destroy(&x->wake);
     pthread_mutex_destroy(&x->lock);

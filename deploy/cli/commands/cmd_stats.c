@@ -26,6 +26,8 @@ static const struct column {
     {">P50", "p50_ms", true, true},
     {">P95", "p95_ms", false, true},
     {">P99", "p99_ms", true, true},
+    {">WAITING", "waiting", false, false},
+    {">HELD-BACK", "held_back", false, false},
 };
 
 /* ---- asking ---- */
@@ -141,7 +143,7 @@ static void add_figures(const struct cli *c, struct cli_table *t, const json_t *
         v = json_is_array(v) ? json_array_get(v, point) : v;
         if (columns[i].wide && c->variant != CLI_WIDE)
             continue;
-        if (columns[i].is_delay)
+        if (v == NULL || columns[i].is_delay)
             cli_table_cell(t, "%s", json_is_integer(v) ? cli_duration((uint64_t)json_integer_value(v)).text : "-");
         else
             cli_table_cell(t, "%lld", (long long)json_integer_value(v));
@@ -180,7 +182,7 @@ static void print_figures(const struct cli *c, const json_t *answer, struct pr_b
     struct pr_arena arena = {0};
     struct cli_table t;
     size_t n = 0;
-    if (drawn == NULL || json_object_get(json_object_get(answer, "total"), drawn) == NULL)
+    if (drawn == NULL || json_object_get(json_object_get(json_array_get(rows, 0), "series"), drawn) == NULL)
         drawn = "delivered";
     for (; n < PR_MIN(json_array_size(groups), GROUPS_MAX); n++)
         headers[n] = header_of(&arena, json_string_value(json_array_get(groups, n)), "");

@@ -47,7 +47,7 @@ static const char *read_sort(struct pr_slice list, struct stats_query *q)
         if (i >= STATS_COUNTS && !pr_slice_eq_str(name, "attempts"))
             return "sort by attempts, accepted, delivered, deferred, bounced, bounced_later, expired, deleted, "
                    "complained, "
-                   "unsubscribed or suppressed";
+                   "unsubscribed, suppressed, waiting or held_back";
         q->sort |= i < STATS_COUNTS ? 1U << i : STATS_ATTEMPTS;
     }
     return NULL;
@@ -113,7 +113,7 @@ static void write_total(const struct stats_figures *f, struct pr_buf *b)
 static void write_series(const struct stats_point *points, size_t n, struct pr_buf *b)
 {
     pr_json(b, J_OPEN_OBJECT("series"));
-    for (size_t i = 0; i < STATS_COUNTS; i++) {
+    for (size_t i = 0; i < STATS_EVENT_COUNTS; i++) {
         pr_json(b, J_OPEN_ARRAY(sched_stats_count_names[i]));
         for (size_t k = 0; k < n; k++)
             pr_json(b, J_UINT(NULL, points[k].counts[i]));
@@ -169,7 +169,7 @@ static void write_line(const struct asked *a, const struct stats_row *row, uint6
     pr_buf_char(b, ',');
     for (size_t i = 0; i < a->n_groups; i++)
         sched_csv_cell(b, row->names.of[a->groups[i]]);
-    for (size_t i = 0; i < STATS_COUNTS; i++)
+    for (size_t i = 0; i < STATS_EVENT_COUNTS; i++)
         pr_buf_printf(b, "%llu,", (unsigned long long)p.counts[i]);
     for (size_t i = 0; i < STATS_PERCENTILES; i++) {
         if (has_delay(&p, i))
@@ -178,6 +178,8 @@ static void write_line(const struct asked *a, const struct stats_row *row, uint6
     }
     for (enum pr_failure c = PR_FAILURE_NONE + 1; !a->q.series && c < PR_FAILURE_NR; c++)
         pr_buf_printf(b, "%llu,", (unsigned long long)row->total.of[sched_stats_bounce_figure(c)]);
+    for (size_t i = STATS_EVENT_COUNTS; !a->q.series && i < STATS_COUNTS; i++)
+        pr_buf_printf(b, "%llu,", (unsigned long long)p.counts[i]);
     end_line(b);
 }
 
@@ -186,12 +188,14 @@ static void write_csv(const struct asked *a, const struct stats_result *r, struc
     pr_buf_str(b, "time,");
     for (size_t i = 0; i < a->n_groups; i++)
         pr_buf_printf(b, "%s,", sched_stats_dimension_names[a->groups[i]]);
-    for (size_t i = 0; i < STATS_COUNTS; i++)
+    for (size_t i = 0; i < STATS_EVENT_COUNTS; i++)
         pr_buf_printf(b, "%s,", sched_stats_count_names[i]);
     for (size_t i = 0; i < STATS_PERCENTILES; i++)
         pr_buf_printf(b, "%s,", percentile_names[i]);
     for (enum pr_failure c = PR_FAILURE_NONE + 1; !a->q.series && c < PR_FAILURE_NR; c++)
         pr_buf_printf(b, "bounces_%s,", pr_failure_names[c]);
+    for (size_t i = STATS_EVENT_COUNTS; !a->q.series && i < STATS_COUNTS; i++)
+        pr_buf_printf(b, "%s,", sched_stats_count_names[i]);
     end_line(b);
     for (size_t i = 0; i < r->n_rows; i++) {
         if (!a->q.series)

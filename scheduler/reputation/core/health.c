@@ -40,6 +40,12 @@ bool sched_health_is_deferring(const struct pr_conf_health *c, struct health_att
            (double)now.deferred * (double)usual.seconds >= 2.0 * (double)usual.deferred * (double)now.seconds;
 }
 
+bool sched_health_is_holding_back(const struct pr_conf_health *c, uint64_t held_back, uint64_t finished)
+{
+    return c->deferrals != 0 && held_back >= c->min_deferrals &&
+           sched_health_share(held_back, held_back + finished) >= c->deferrals;
+}
+
 unsigned sched_health_complaint_share(const struct pr_conf_health *c, uint64_t complained, uint64_t delivered)
 {
     return complained < COMPLAINTS_MIN || delivered < c->min_delivered ? 0 : sched_health_share(complained, delivered);

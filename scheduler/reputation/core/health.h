@@ -25,6 +25,8 @@ struct health_attempts {
 };
 bool sched_health_is_deferring(const struct pr_conf_health *c, struct health_attempts now,
                                struct health_attempts usual);
+/* Recipients that are held back weigh like deferrals. */
+bool sched_health_is_holding_back(const struct pr_conf_health *c, uint64_t held_back, uint64_t finished);
 /* 0 if there is too little mail to tell. */
 unsigned sched_health_complaint_share(const struct pr_conf_health *c, uint64_t complained, uint64_t delivered);
 

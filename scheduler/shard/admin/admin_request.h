@@ -80,6 +80,7 @@ struct admin_listing {
     bool sizes_only;        /* fill `sizes` instead of `destinations` */
     enum admin_flows flows; /* with sizes_only: those of flows, under this name; and `by_age` */
     bool sites_only;        /* fill the request's `sites` instead */
+    bool paths_of_flows;    /* only the names in `destinations`, one for each flow in the request's `ids` */
     uint64_t *only;         /* list only those with these hashes, which ascend; NULL: all; owned */
     size_t n_only;
     size_t top; /* only this number, those with the most mail; 0: all */

@@ -193,8 +193,21 @@ static bool list_slice(struct shard *s, struct admin_request *r)
     return false;
 }
 
+static void list_paths_of_flows(struct shard *s, struct admin_request *r)
+{
+    for (size_t i = 0; i < r->n_ids; i++) {
+        const struct flow_entry *f = pr_map_get(&s->flow_ids, r->ids[i]);
+        (void)add(r, pr_slice_str(f == NULL ? "" : f->destination), pr_slice_str(f == NULL ? "" : f->source));
+    }
+    sched_shard_admin_finish(r, 0);
+}
+
 void sched_shard_list(struct shard *s, struct admin_request *r)
 {
+    if (r->listing.paths_of_flows) {
+        list_paths_of_flows(s, r);
+        return;
+    }
     if (r->listing.sites_only) {
         sched_shard_sites_list(s, r);
         return;

@@ -3,9 +3,9 @@
 #include "common/base/alloc.h"
 #include "scheduler/stats/core/varint.h"
 
-const char *const sched_stats_count_names[STATS_COUNTS] = {"accepted",      "delivered", "deferred", "bounced",
-                                                           "bounced_later", "expired",   "deleted",  "complained",
-                                                           "unsubscribed",  "suppressed"};
+const char *const sched_stats_count_names[STATS_COUNTS] = {"accepted",      "delivered",  "deferred", "bounced",
+                                                           "bounced_later", "expired",    "deleted",  "complained",
+                                                           "unsubscribed",  "suppressed", "waiting",  "held_back"};
 
 /* The stored order. New classes go to the end. */
 static const enum pr_failure classes[] = {

@@ -20,6 +20,9 @@ enum stats_figure {
     STATS_COMPLAINED,
     STATS_UNSUBSCRIBED,
     STATS_SUPPRESSED,
+    STATS_EVENT_COUNTS,
+    STATS_WAITING = STATS_EVENT_COUNTS, /* these two are of the present: see waiting.h */
+    STATS_HELD_BACK,
     STATS_COUNTS,
     /* Accepted recipients whose provider turned out to be this one, or another. A query adds them to STATS_ACCEPTED. */
     STATS_MOVED_IN = 14,

@@ -113,6 +113,37 @@ def test_a_blocked_source_without_statistics(box):
     wait_until(lambda: not problems(box, "source_blocked"))
 
 
+@pytest.mark.parametrize("about", ["site", "sender"])  # the gate keeps the first from being tried, and a deliverer the second
+def test_mail_that_is_not_tried_is_a_figure_and_a_problem(box, about):
+    box.sink.rules["mail"] = "421 4.7.28 An unusual rate"
+    rule = {"name": "unusual", "match": "unusual rate", "about": about, "then": "wait", "for": "1h", "threshold": 1}
+    start(box, {"replies": [rule]})
+    send(box, ["first"], "shop")
+    wait_until(lambda: box.api.get("/api/v1/silences")["silences"])
+    for _ in range(6):
+        mailing(box, 0, "bank", "codes")
+
+    def figures():
+        total = box.api.get("/api/v1/stats", tenant="bank", campaign="codes", provider="big")["total"]
+        return [total[k] for k in ("waiting", "held_back", "deferred")]
+
+    wait_until(lambda: figures() == [120, 120, 0], 60, figures, poll=0.2)
+    assert "back off" in wait_until(lambda: problems(box, "provider_deferring"))["big"]
+    assert box.api.get("/api/v1/stats", to=int(time.time()) - 120)["total"]["waiting"] == 0
+    del box.sink.rules["mail"]
+    Cli(box).ok("backoff", "clear", "dest.example")
+    wait_until(lambda: Cli(box).ok("queue", "flush") and figures() == [0, 0, 0], 60, figures, poll=0.5)
+    wait_until(lambda: not problems(box, "provider_deferring"))
+
+
+def test_mail_for_an_unreachable_provider_is_held_back(box):
+    box.dns.mx("gmail.com", (10, "mx.gone.example", "127.0.8.9"))
+    start(box)
+    for _ in range(6):
+        box.submit([f"r{i}@gmail.com" for i in range(20)])
+    wait_until(lambda: "120 recipients" in problems(box, "provider_deferring").get("google", ""), 60, poll=0.2)
+
+
 def test_deferrals_and_complaints_begin_and_end(b):
     before = int(time.time()) - 2 * 86400
     samples(b, {"time": before, "provider": "calm", "delivered": 9800, "deferred": 200},

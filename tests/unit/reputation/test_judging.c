@@ -65,6 +65,10 @@ static void test_rates(void **state)
     assert_false(defers(200, 200, 10000, 200)); /* at night */
     assert_false(defers(1000, 400, 0, 0));
     assert_true(defers(1000, 500, 0, 0));
+    assert_true(sched_health_is_holding_back(&health, 100, 400));
+    assert_false(sched_health_is_holding_back(&health, 100, 401));
+    assert_false(sched_health_is_holding_back(&health, 99, 0));
+    assert_false(sched_health_is_holding_back(&(struct pr_conf_health){0}, 100, 0));
     assert_int_equal(sched_health_complaint_share(&health, 3, 1000), COMPLAINTS_LIMIT);
     assert_int_equal(sched_health_complaint_share(&health, 2, 1000), 0);
     assert_int_equal(sched_health_complaint_share(&health, 30, 999), 0);
