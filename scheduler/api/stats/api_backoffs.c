@@ -3,6 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "scheduler/api/stats/request.h"
+#include "scheduler/shard/customers.h"
 #include "scheduler/stats/core/ranking.h"
 
 enum { SPANS_MAX = 2000, GAP_S = 60, SCOPE = ((1U << STATS_CLASS) - 1) | 1U << STATS_TEXT };
@@ -16,6 +17,8 @@ struct span {
 struct history {
     struct stats_filter asked;
     bool for_tenant;
+    struct customers *customers;
+    struct pr_map used[STATS_CLASS]; /* with a tenant: the sources and domains of its mail */
     uint64_t period_s;
     struct span *spans; /* SPANS_MAX, newest first */
     size_t n;
@@ -25,26 +28,80 @@ struct history {
     struct pr_buf key;
 };
 
-/* A back-off without a name applies to all. Whose sending domain one is about is not stored. */
-static bool applies(const struct stats_filter *f, const struct stats_names *names)
+static struct pr_slice parent_of(struct pr_slice domain)
 {
+    (void)pr_slice_cut(domain, '.', &domain);
+    return domain;
+}
+
+/* Mail may be signed by a parent of its domain. */
+static void use(struct history *h, enum stats_dimension d, struct pr_slice name)
+{
+    for (; name.len > 0; name = d == STATS_DOMAIN ? parent_of(name) : PR_SLICE_LIT(""))
+        (void)pr_map_put_str(&h->used[d], name, h);
+}
+
+static int find_used(struct history *h, struct stage *zero, struct stats_selection of, enum stats_dimension d)
+{
+    struct stats_result r;
+    of.filter.dimensions &= 1U << STATS_TENANT;
+    int rc = sched_stats_query(zero, &(struct stats_query){.of = of, .grouped = 1U << d, .limit = SPANS_MAX}, &r);
+    for (size_t i = 0; i < r.n_rows; i++)
+        use(h, d, r.rows[i]->names.of[d]);
+    sched_stats_result_fini(&r);
+    return rc;
+}
+
+static int find_all_used(struct history *h, struct node *n, struct stage *zero, struct stats_selection of)
+{
+    struct pr_config *c = sched_node_config(n);
+    use(h, STATS_DOMAIN, pr_slice_str(c->dkim.also_sign_as));
+    use(h, STATS_DOMAIN, pr_slice_str(c->feedback.verp.domain));
+    pr_config_unref(c);
+    PR_TRY(find_used(h, zero, of, STATS_SOURCE));
+    return find_used(h, zero, of, STATS_DOMAIN);
+}
+
+/* True for the tenant's stored domains and their subdomains. */
+static bool owns(const struct history *h, struct pr_slice domain)
+{
+    struct pr_arena arena = {0};
+    struct cust_object o;
+    int rc = PR_ENOTFOUND;
+    for (; rc == PR_ENOTFOUND && domain.len > 0; domain = parent_of(domain))
+        rc = sched_customers_get(h->customers, CUST_DOMAIN, domain, &arena, &o);
+    bool is_own = rc == 0 && pr_slice_eq(o.tenant, h->asked.names.of[STATS_TENANT]) &&
+                  pr_map_get_str(&h->used[STATS_DOMAIN], o.name) != NULL; /* anybody can claim one */
+    pr_arena_fini(&arena);
+    return is_own;
+}
+
+static bool uses(const struct history *h, const struct stats_names *names, enum stats_dimension d)
+{
+    return names->of[d].len == 0 || pr_map_get_str(&h->used[d], names->of[d]) != NULL;
+}
+
+/* A back-off without a name applies to all. */
+static bool applies(const struct history *h, const struct stats_names *names)
+{
+    const struct stats_filter *f = &h->asked;
     for (unsigned d = 0; d < STATS_CLASS; d++)
         if ((f->dimensions >> d & 1) != 0 && names->of[d].len > 0 && !pr_slice_eq(names->of[d], f->names.of[d]))
             return false;
-    return names->of[STATS_DOMAIN].len == 0 || (f->dimensions & (1U << STATS_TENANT | 1U << STATS_CAMPAIGN)) == 0;
+    if ((f->dimensions >> STATS_TENANT & 1) == 0)
+        return names->of[STATS_DOMAIN].len == 0 || (f->dimensions >> STATS_CAMPAIGN & 1) == 0;
+    return names->of[STATS_TENANT].len > 0 ||
+           (uses(h, names, STATS_SOURCE) && (uses(h, names, STATS_DOMAIN) || owns(h, names->of[STATS_DOMAIN])));
 }
 
 static void on_cell(void *data, const struct stats_names *stored, struct pr_slice figures)
 {
     struct history *h = data;
     struct stats_names names = *stored;
-    if (!applies(&h->asked, &names))
+    if (!applies(h, &names))
         return;
-    if (h->for_tenant && names.of[STATS_TENANT].len == 0) {
-        if (names.of[STATS_SOURCE].len > 0)
-            return;                              /* the source may be another tenant's */
-        names.of[STATS_TEXT] = PR_SLICE_LIT(""); /* so may the message that got this reply */
-    }
+    if (h->for_tenant && names.of[STATS_TENANT].len == 0 && !owns(h, names.of[STATS_DOMAIN]))
+        names.of[STATS_TEXT] = PR_SLICE_LIT(""); /* another tenant's message may have got this reply */
     struct stats_figures f = {0};
     sched_stats_figures_add(&f, figures);
     struct pr_slice key = sched_stats_group_key(SCOPE, &names, &h->key);
@@ -92,16 +149,19 @@ static void write_span(const struct span *s, struct pr_buf *b)
 void sched_api_stats_backoffs(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct stats_selection of;
-    struct stats_coverage covers;
+    struct node *n = data;
+    struct stats_coverage covers = {0};
     struct stage *zero = sched_stats_request(data, req, &of, out);
     if (zero == NULL)
         return;
-    struct history h = {.asked = of.filter, .for_tenant = sched_api_tenant(req).len > 0};
+    struct history h = {.asked = of.filter, .for_tenant = sched_api_tenant(req).len > 0, .customers = n->customers};
+    int rc = (of.filter.dimensions >> STATS_TENANT & 1) != 0 ? find_all_used(&h, n, zero, of) : 0;
     h.spans = pr_arena_alloc(&h.arena, SPANS_MAX * sizeof *h.spans);
     of.subject = STATS_OF_BACKOFFS;
     of.local_days = false;
     of.filter.dimensions &= 1U << STATS_PROVIDER;
-    int rc = read_history(&h, zero, &of, &covers);
+    if (rc == 0)
+        rc = read_history(&h, zero, &of, &covers);
     sched_stats_answer_begin(&covers, &out->body);
     pr_json(&out->body, J_OPEN_ARRAY("backoffs"));
     for (size_t i = h.n; i-- > 0;)
@@ -109,6 +169,8 @@ void sched_api_stats_backoffs(void *data, const struct pr_http_request *req, str
     pr_json(&out->body, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
     if (rc != 0)
         sched_api_error_reply(out, rc);
+    pr_map_fini(&h.used[STATS_SOURCE]);
+    pr_map_fini(&h.used[STATS_DOMAIN]);
     pr_map_fini(&h.earliest);
     pr_arena_fini(&h.arena);
     pr_buf_fini(&h.key);

@@ -1,5 +1,5 @@
 /* What every deliverability page shows: totals, curves, refusals and back-offs. */
-import { amount, call, h, mini, number, span, state, table } from '../base.js';
+import { amount, call, h, mini, number, span, table } from '../base.js';
 import { chart, compact } from './charts.js';
 import { count, level, marked, percent, periods, RATES, rise, share } from './rates.js';
 import { DAY, DIMENSIONS, HOUR, nameOf, now, OTHER, when } from './view.js';
@@ -8,6 +8,7 @@ export const panel = (id, title, tools, ...content) => h('div', { class: 'panel'
 export const note = (...text) => h('p', { class: 'why' }, ...text);
 export const cell = (head, content) => h('td', { class: 'n short', 'data-head': head }, content);
 export const words = name => name.replaceAll('_', ' ');
+const COUNTED_WITHIN_S = 20;
 const large = n => n < 1e8 ? number(n) : compact(n);
 const delay = ms => ms === null ? '–' : amount(ms).join('\u00a0');
 
@@ -92,16 +93,7 @@ export function bounceClasses(view, f) {
     cell('Bounces', view.link({ events: RATES.bounced.events, failure }, number(n)))))));
 }
 
-/* A back-off for a source or a sending domain concerns a tenant only if it uses that one. */
-export async function backoffsOf(view) {
-  const { tenant, campaign } = view.scope;
-  if (!tenant || state.tenantOnly) return (await view.ask('stats/backoffs', { class: null })).backoffs;
-  const used = async d => (await view.ask('stats', { campaign: null, source: null, domain: null, class: null, group: d, limit: 1000 })).rows.map(r => r.key[d]);
-  const list = (await view.ask('stats/backoffs', { tenant: null, campaign: null, class: null })).backoffs;
-  const [sources, domains] = await Promise.all(['source', 'domain'].map(d => list.some(b => b[d]) ? used(d) : []));
-  const among = (name, names) => !name || names.includes(name);
-  return list.filter(b => among(b.tenant, [tenant]) && among(b.campaign, [campaign ?? b.campaign]) && among(b.source, sources) && among(b.domain, domains));
-}
+export const backoffsOf = async view => (await view.ask('stats/backoffs', { class: null })).backoffs;
 
 export function backoffList(view, backoffs) {
   const latest = [...backoffs].sort((a, b) => b.from - a.from).slice(0, 4);
@@ -110,6 +102,6 @@ export function backoffList(view, backoffs) {
       const scope = Object.keys(DIMENSIONS).filter(d => b[d]).map(d => [d, b[d]]);
       const refused = { ...Object.fromEntries(scope), events: 'deferred,bounced', during: `${b.from - 60}-${b.to}` };
       return h('tr', {}, h('td', { class: 'full' }, scope.map(([d, name]) => `${d} ${nameOf(d, name)}`).join(', '), note(b.reason)),
-        cell('Began', [view.link(refused, when(b.from)), note(b.to > now() ? h('span', { class: 'tag late' }, 'in force') : `for ${span((b.to - b.from) * 1000)}`)]));
+        cell('Began', [view.link(refused, when(b.from)), note(b.to > now() - COUNTED_WITHIN_S ? h('span', { class: 'tag late' }, 'in force') : `for ${span((b.to - b.from) * 1000)}`)]));
     })));
 }

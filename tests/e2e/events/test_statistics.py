@@ -2,12 +2,14 @@
 
 import csv
 import io
+import json
 import time
 
 import jsonschema
 import pytest
 from harness.box import MX, SIGHUP, Box
 from harness.cli import Cli
+from harness.customers import Customers
 from harness.feedback import SECRET, STRANGER, return_path, status
 from harness.smtp import mail
 from harness.wait import holds, wait_until
@@ -145,6 +147,20 @@ def test_back_offs_are_remembered(box):
     [span] = wait_until(lambda: box.api.get(STATS + "/backoffs", provider="big")["backoffs"], 60, "the back-off")
     assert began - 1 <= span["from"] < span["to"] and span["reason"].endswith("IP address <ip>")
     assert not box.api.get(STATS + "/backoffs", provider="another")["backoffs"]
+
+
+def test_a_tenant_sees_the_back_offs_of_its_mail(box):
+    now, secret = int(time.time()), Customers(box).add_tenant("shop")["credentials"][0]["secret"]
+    Customers(box).add_domain("shop", "shop.example")
+    seen = {"ip1": "", "shop.example": "why", "bounces.shop.example": "why", "bounces.example": ""}
+    backoffs = [
+        {"provider": "strict", "domain" if "." in name else "source": name, "from": now - 60, "to": now, "reason": "why"}
+        for name in (*seen, "ip2", "rival.example")
+    ]
+    sample = {"time": now, "tenant": "shop", "source": "ip1", "domain": "shop.example", "deferred": 1}
+    box.api.post(STATS + "/samples", {"samples": [sample], "backoffs": backoffs})
+    answer = box.api.request("GET", STATS + "/backoffs?provider=strict", headers={"Authorization": f"Bearer {secret}"})[1]
+    assert {b["source"] or b["domain"]: b["reason"] for b in json.loads(answer)["backoffs"]} == seen
 
 
 @pytest.mark.parametrize("path, query", [("", {"group": "tenant", "step": "auto"}), ("/refusals", {}), ("/backoffs", {})])
