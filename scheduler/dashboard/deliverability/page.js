@@ -52,7 +52,7 @@ function heading(view, answer) {
 const guarded = promise => promise.catch(e => { if (e instanceof Refused) return empty(e.message); throw e; });
 
 async function figures(view, answer) {
-  if (!Object.values(answer.total).some(n => n > 0)) {
+  if (!Object.values(answer.total).some(n => Number.isInteger(n) && n > 0)) {
     return [...await Promise.all([campaignProgress(view), warmUp(view)].map(guarded)), empty(h('p', {}, 'No such mail was counted in this period. New mail appears here within a minute.'),
       answer.bounded && h('p', {}, `The mail of a small sender may be summed as ${OTHER}.`))];
   }

@@ -1,7 +1,7 @@
 /* What every deliverability page shows: totals, curves, refusals and back-offs. */
 import { amount, call, h, mini, number, span, table } from '../base.js';
 import { chart, compact } from './charts.js';
-import { count, level, marked, percent, periods, RATES, rise, share } from './rates.js';
+import { count, headline, heldBack, level, marked, percent, periods, RATES, rise, share, standing, unreported } from './rates.js';
 import { DAY, DIMENSIONS, HOUR, nameOf, now, OTHER, when } from './view.js';
 
 export const panel = (id, title, tools, ...content) => h('div', { class: 'panel', id }, h('div', { class: 'head' }, h('h2', {}, title), tools), ...content);
@@ -35,7 +35,10 @@ export function totals(view, f) {
       : tile('Accepted', 'accepted', large(f.accepted), [view.link({ events: 'deleted' }, `${number(f.suppressed + f.deleted)} dropped`,
         { title: `${number(f.suppressed)} suppressed, ${number(f.deleted)} deleted` }), ', ', also('expired')]),
     tile('Delivered', 'delivered', large(f.delivered), also('unsubscribed')),
-    Object.values(RATES).map(r => tile(r.name, r.events, marked(r, f), `${number(count(r, f))} of ${compact(r.whole(f))} ${r.unit}`, level(r, f))),
+    (view.range || f.waiting > 0) && h('div', { id: 'waiting', class: heldBack(RATES.deferred, f) > 0 && standing(RATES.deferred, f) }, h('dt', {}, 'Waiting now'), h('dd', {}, large(f.waiting)),
+      h('dd', { class: 'note' }, h('small', {}, heldBack(RATES.deferred, f) ? headline(RATES.deferred, f) : `${f.held_back} held back`))),
+    Object.values(RATES).map(r => tile(r.name, r.events, marked(r, f),
+      unreported(r, f) ? 'not reported by this provider' : `${number(count(r, f))} of ${compact(r.whole(f))} ${r.unit}`, level(r, f))),
     tile('Time to delivery', 'delivered', [delay(f.p50_ms), h('small', {}, ' median')], `p95 ${delay(f.p95_ms)}, p99 ${delay(f.p99_ms)}`));
 }
 
@@ -68,7 +71,7 @@ export function curves(view, answer, bands) {
     plot(`Attempts per ${answer.step}`, { series: [bar('delivered', 'ok'), bar('deferred', 'late'), bar('bounced', 'bad')], format: number, tick: compact, least: 4 }),
     plot('Deferral and bounce rate', { series: [line(RATES.deferred, 'late'), line(RATES.bounced, 'bad', 'dashed')], format, least: .04 }),
     plot('Time to delivery', { series: [percentile('p50'), percentile('p95', 'dashed'), percentile('p99', 'dotted')], format: delay, axis: delayAxis(series) }),
-    plot('Complaint rate', { series: [line(complaints, 'bad')], format, least: .004, limits: [complaints.raised, complaints.high] })));
+    !unreported(complaints, answer.total) && plot('Complaint rate', { series: [line(complaints, 'bad')], format, least: .004, limits: [complaints.raised, complaints.high] })));
 }
 
 export async function refusals(view) {

@@ -3,13 +3,14 @@
 import { h, number, table } from '../base.js';
 import { compact } from './charts.js';
 import { cell, csvButton, note, panel } from './panels.js';
-import { attempts, count, excess, level, marked, MARKS, RATES, share, sum, worstFirst } from './rates.js';
+import { attempts, count, excess, FEW, headline, MARKS, RATES, share, standing, sum, unreported, worstFirst } from './rates.js';
 import { DIMENSIONS, nameOf, OTHER } from './view.js';
 
 const CANDIDATES = 100, ROWS = 12, COLUMNS = 10;
 const TABLE_CANDIDATES = 1000, TABLE_ROWS = 8, LONG_TABLE_ROWS = 100, CSV_ROWS = 20000;
 const plural = dimension => dimension === 'class' ? 'Classes' : `${DIMENSIONS[dimension]}s`;
 const chosenRate = view => view.choice('rate', Object.keys(RATES));
+const sortBy = rate => rate === RATES.deferred ? 'deferred,held_back' : rate.events;
 const rateSwitch = view => view.switcher('Rate', 'rate', Object.entries(RATES).map(([name, r]) => [name, r.title]), chosenRate(view));
 
 /* The rows or columns of the heat map. The last one may be the sum of the rest. */
@@ -25,10 +26,13 @@ function lines(cells, dimension, rate, most) {
 
 function heatCell(view, rate, row, column) {
   const f = sum([...column.cells].filter(c => row.cells.has(c)).map(c => c.total)), key = { ...row.key, ...column.key };
-  if (!rate.whole(f) && !count(rate, f)) return h('td', { class: 'void' }, 'no mail');
-  const unsure = level(rate, f) === 'normal' && share(rate, f) >= rate.raised;
-  return h('td', { class: unsure ? 'few' : level(rate, f) }, view.link(key, marked(rate, f), { class: 'share', title: `${row.title} at ${column.title}` }),
-    view.link({ ...key, events: rate.events }, [compact(count(rate, f)), h('span', {}, ` of ${compact(rate.whole(f))}`)], { class: 'count', title: 'Show these messages' }));
+  const waiting = rate === RATES.deferred && f.waiting > 0, kind = standing(rate, f);
+  if (!rate.whole(f) && !count(rate, f) && !waiting) return h('td', { class: 'void' }, 'no mail');
+  if (unreported(rate, f)) return h('td', { class: 'void' }, 'not reported');
+  const unsure = kind === 'normal' && (!rate.whole(f) || share(rate, f) >= rate.raised);
+  return h('td', { class: unsure ? 'few' : kind }, view.link(key, headline(rate, f), { class: 'share', title: `${row.title} at ${column.title}` }),
+    view.link({ ...key, events: rate.events }, [compact(count(rate, f)), h('span', {}, ` of ${compact(rate.whole(f))}`)], { class: 'count', title: 'Show these messages' }),
+    waiting && f.waiting - f.held_back >= FEW && h('div', {}, h('span', { class: 'count' }, `${compact(f.waiting)} waiting`)));
 }
 
 function moveByArrows(e) {
@@ -43,7 +47,7 @@ function moveByArrows(e) {
 export async function heatMap(view) {
   const choices = ['tenant', 'campaign', 'source', 'domain'].filter(d => view.splitsBy(d) && (view.has('tenant') || d === 'tenant' || d === 'source'));
   if (view.has('provider') || !choices.length) return null;
-  const by = view.choice('by', choices), rate = RATES[chosenRate(view)], asked = { group: `${by},provider`, sort: rate.events, top: CANDIDATES };
+  const by = view.choice('by', choices), rate = RATES[chosenRate(view)], asked = { group: `${by},provider`, sort: sortBy(rate), top: CANDIDATES };
   const cells = (await view.ask('stats', asked)).rows, rows = lines(cells, by, rate, ROWS), columns = lines(cells, 'provider', rate, COLUMNS);
   if (!rows.length) return null;
   const head = (line, scope) => h('th', { scope }, view.link(line.key, line.title, { class: 'name', title: line.title }));
@@ -61,14 +65,14 @@ export async function heatMap(view) {
 export async function breakdown(view, by, leading) {
   /* Two tenants may give their campaigns the same name. */
   const group = by === 'campaign' && !view.has('tenant') ? 'tenant,campaign' : by, rate = RATES[chosenRate(view)], rates = Object.values(RATES);
-  const answer = await view.ask('stats', { group, sort: rate.events, limit: TABLE_CANDIDATES });
+  const answer = await view.ask('stats', { group, sort: sortBy(rate), limit: TABLE_CANDIDATES });
   const [shown, rest] = worstFirst(answer.rows.map(r => ({ ...r, harm: excess(rate, r.total) })), view.params.all === by ? LONG_TABLE_ROWS : TABLE_ROWS);
   if (!rest.length && !shown.some(r => r.key[by])) return null;
   const row = (key, f, title) => h('tr', {}, h('td', { class: 'full' }, title),
     cell('Delivered', view.link(key && { ...key, events: 'delivered' }, number(f.delivered))),
-    rates.map(r => cell(r.title, view.link(key && { ...key, events: r.events }, marked(r, f)))));
+    rates.map(r => cell(r.title, view.link(key && { ...key, events: r.events }, headline(r, f)))));
   const more = shown.length === TABLE_ROWS && view.params.all !== by;
-  return panel(`by-${by}`, plural(by), [leading && rateSwitch(view), csvButton(view, `by-${by}`, { group, sort: rate.events, limit: CSV_ROWS })],
+  return panel(`by-${by}`, plural(by), [leading && rateSwitch(view), csvButton(view, `by-${by}`, { group, sort: sortBy(rate), limit: CSV_ROWS })],
     table('cards four', [[`Worst first, by ${rate.title.toLowerCase()}`], ['Delivered', 'n'], ...rates.map(r => [r.title, 'n'])], [
       ...shown.map(r => row(r.key, r.total, [view.link(r.key, nameOf(by, r.key[by]), { class: 'name', 'data-dest': JSON.stringify(r.key) }), group !== by && note(r.key.tenant)])),
       rest.length > 0 && row(null, sum(rest.map(r => r.total)), view.link(more && { all: by }, 'all others', { class: more && 'name' }))]));

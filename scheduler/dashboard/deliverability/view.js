@@ -11,6 +11,7 @@ export const now = () => Math.floor(Date.now() / 1000);
 export const query = values => new URLSearchParams(Object.entries(values).filter(([, v]) => v !== null && v !== undefined));
 
 const PROVIDERS = new Map([['google', 'Gmail'], ['outlook', 'Outlook'], ['microsoft365', 'Microsoft 365'], ['yahoo', 'Yahoo'], ['apple', 'Apple'], ['orange', 'Orange'], ['', 'Elsewhere']]);
+const NO_FEEDBACK_LOOP = ['google', 'apple'];
 export const nameOf = (dimension, name) => dimension === 'provider' && PROVIDERS.get(name) || name || '(none)';
 export const providerCalled = text => [...PROVIDERS].find(([, title]) => title === text)?.[0] ?? text;
 
@@ -44,7 +45,13 @@ export class View {
 
   path(route, more) { return `/api/v1/${route}?${query({ ...this.scope, ...this.period, ...more })}`; }
 
-  ask(route, more) { return call(this.path(route, more)); }
+  async ask(route, more) {
+    const answer = await call(this.path(route, more));
+    for (const { key, total } of route === 'stats' ? [answer, ...answer.rows] : []) {
+      if (NO_FEEDBACK_LOOP.includes(key?.provider ?? this.scope.provider)) total.noFeedbackLoop = true;
+    }
+    return answer;
+  }
 
   url(changes) { return `#/deliverability?${query({ ...this.params, events: null, pattern: null, failure: null, during: null, ...changes })}`; }
 

@@ -108,14 +108,16 @@ def test_who_hurts_us_at_gmail_in_three_clicks(page, sandbox):
     assert page.text(".sample").startswith("Sample data.")
     worst, *others = page.rows("#heat")
     assert page.text("#heat thead th:nth-child(2)") == "Gmail"
-    assert worst[0] == "dealblast" and worst[1].startswith("▲") and not any("▲" in row[1] for row in others)
+    assert worst[0] == "dealblast" and re.match(r"▲[\d,]+ held back", worst[1]) and not any("▲" in row[1] for row in others)
     page.picture("deliverability", 1280, "#heat")
 
     page.after(page.click, "#heat td.high .share")
     assert page.text("#figures h1") == "dealblast at Gmail"
-    assert re.match(rf"Deferral rate ▲\d+% since {time.gmtime(began).tm_mday} \w+, 09:00", page.text("#findings"))
+    assert re.match(rf"Deferral rate ●[\d.]+% since {time.gmtime(began).tm_mday} \w+, 09:00", page.text("#findings"))
     assert "unusual rate of unsolicited mail" in page.rows("#refusals")[0][0]
     assert page.rows("#by-campaign")[0][0] == "win-back"
+    assert "▲" in page.text("#waiting.high") and page.text("[data-dest='Complaint rate']") == "no data"
+    assert "Complaint rate" not in page.text("#curves")
     page.picture("deliverability-tenant", 1280, "#refusals", dark=True)
 
     page.after(page.click, "#refusals .reply")
@@ -138,12 +140,13 @@ def test_the_url_holds_the_view(sample):
     assert sample.text("#heat h2") == "Complaint rate by provider" and [row[0] for row in sample.rows("#heat")] == sources
     assert "Attempts per day" in sample.text("#curves")
     sample.show(by="source", rate="complained", range="7d")  # the complaints fill half of this period at any hour
-    assert sample.rows("#heat")[0][0] == "ip-3"
+    assert sample.rows("#heat")[0][:2] == ["ip-3", "not reported"]
 
 
 def test_keyboard(sample):
     sample.show(by="source")
     sample.js("document.querySelector('#heat .share').focus()")
+    sample.key("ArrowDown")
     sample.key("ArrowDown")
     sample.key("ArrowRight")
     sample.after(sample.key, "Enter", "\r")

@@ -16,6 +16,9 @@ struct filler {
     uint64_t now_s;
     struct pr_rng rng;
     struct pr_buf body, room;
+    struct backlog {
+        uint64_t waiting, held_back;
+    } backlogs[STORY_STREAMS][STORY_PROVIDERS];
 };
 
 /* One stream at one provider in one period. */
@@ -91,17 +94,29 @@ static void add_cell(struct filler *f, const struct cell *c, uint64_t previous_s
         bool begins = cli_story_scene(c->stream, c->provider, previous_s, f->now_s).per_day == 0;
         accepted = begins ? scene.per_day * CAMPAIGN_HOURS / 24 : 0;
     }
+    struct backlog *b = &f->backlogs[c->stream - cli_story_streams][c->provider - cli_story_providers];
+    uint64_t deferred = about(f, n, scene.deferred, STORY_RATE_UNIT), late = deferred + b->held_back,
+             due = n + b->held_back;
+    n = due;
+    if (scene.refused_per_hour > 0) {
+        deferred = about(f, scene.refused_per_hour, c->length_s, STORY_HOUR_S);
+        n = about(f, scene.taken_per_hour, c->length_s, STORY_HOUR_S);
+    }
+    b->held_back = due - PR_MIN(due, n);
     uint64_t bounced = about(f, n, scene.bounced, STORY_RATE_UNIT), delivered = n - bounced;
-    uint64_t deferred = about(f, n, scene.deferred, STORY_RATE_UNIT), late = PR_MIN(deferred, delivered / 3);
+    b->waiting += accepted - n;
+    const struct backlog now = c->time_s + c->length_s > f->now_s ? *b : (struct backlog){0};
+    late = PR_MIN(late, delivered);
     begin_sample(f, c, "");
     pr_json(&f->body, J_UINT("accepted", accepted), J_CLOSE_OBJECT);
     begin_sample(f, c, c->stream->source);
     pr_json(&f->body, J_UINT("delivered", delivered - late), J_UINT("delay_ms", 1200 + pr_rng_below(&f->rng, 1200)),
             J_UINT("complained", about(f, delivered, scene.complained, STORY_RATE_UNIT)),
-            J_UINT("unsubscribed", about(f, delivered, 4ULL * scene.complained, STORY_RATE_UNIT)));
+            J_UINT("unsubscribed", about(f, delivered, scene.unsubscribed, STORY_RATE_UNIT)));
     end_sample(f, "bounced", bounced, scene.bounce);
     begin_sample(f, c, c->stream->source);
-    pr_json(&f->body, J_UINT("delivered", late), J_UINT("delay_ms", about(f, scene.retry_ms, 1, 1)));
+    pr_json(&f->body, J_UINT("waiting", now.waiting), J_UINT("held_back", now.held_back), J_UINT("delivered", late),
+            J_UINT("delay_ms", about(f, scene.retry_ms, 1, 1)));
     end_sample(f, "deferred", deferred, scene.deferral);
 }
 

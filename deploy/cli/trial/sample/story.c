@@ -6,7 +6,7 @@
 #include "common/base/json.h"
 
 enum { UNKNOWN, INACTIVE, FULL, GREYLISTED, UNSOLICITED, BLOCKED };
-enum { GOOGLE, OUTLOOK };
+enum { GOOGLE, OUTLOOK, YAHOO, APPLE };
 enum { BLOCK_S = 14 * STORY_HOUR_S, CAMPAIGN_S = 3 * STORY_HOUR_S, MINUTE_MS = 60000 };
 
 #define REFUSAL(name, failure, code, status, text)                                                                     \
@@ -22,7 +22,7 @@ static const struct story_refusal refusals[] = {
     [FULL] = REFUSAL("full", "full", 452, "4.2.2", "The mailbox is full"),
     [GREYLISTED] = REFUSAL("greylisted", "greylisted", 450, "4.2.0", "Greylisted, try again later"),
     [UNSOLICITED] = REFUSAL("unsolicited", "rate", 450, "4.7.28",
-                            "Gmail has detected an unusual rate of unsolicited mail from your domain"),
+                            "Gmail has detected an unusual rate of unsolicited mail with your URL domain"),
     [BLOCKED] = REFUSAL("blocked", "blocked", 451, "4.7.650",
                         "The server [192.0.2.12] is rate limited because of its IP reputation"),
 };
@@ -43,8 +43,8 @@ const struct story_stream cli_story_streams[STORY_STREAMS] = {
 const struct story_provider cli_story_providers[STORY_PROVIDERS] = {
     [GOOGLE] = {"google", "gmail.com", 44, &refusals[FULL]},
     [OUTLOOK] = {"outlook", "outlook.com", 21, &refusals[FULL]},
-    {"yahoo", "yahoo.com", 12, &refusals[FULL]},
-    {"apple", "icloud.com", 8, &refusals[FULL]},
+    [YAHOO] = {"yahoo", "yahoo.com", 12, &refusals[FULL]},
+    [APPLE] = {"apple", "icloud.com", 8, &refusals[FULL]},
     {"", "example.net", 15, &refusals[GREYLISTED]},
 };
 
@@ -89,21 +89,24 @@ struct story_scene cli_story_scene(const struct story_stream *s, const struct st
                                 .retry_ms = 5ULL * MINUTE_MS};
     if (s->part == STORY_OLD_LIST) {
         scene.bounced = 420 + quirk;
-        scene.complained = 22;
+        scene.complained = 58;
         scene.bounce = &refusals[INACTIVE];
     }
     if (s->part == STORY_OLD_LIST && p == &cli_story_providers[GOOGLE]) {
-        scene.deferred = 9000;
-        scene.complained = 58;
+        scene.refused_per_hour = 120; /* one on each of 20 connections, every ten minutes */
+        scene.taken_per_hour = 240;
         scene.deferral = &refusals[UNSOLICITED];
         scene.retry_ms = 70ULL * MINUTE_MS;
     }
     if (strcmp(s->source, "ip-2") == 0 && p == &cli_story_providers[OUTLOOK] && time_s >= block_begins(now_s) &&
         time_s < block_begins(now_s) + BLOCK_S) {
-        scene.deferred = 8000;
+        scene.refused_per_hour = 20;
         scene.deferral = &refusals[BLOCKED];
         scene.retry_ms = 120ULL * MINUTE_MS;
     }
+    scene.unsubscribed = 4 * scene.complained;
+    if (p == &cli_story_providers[GOOGLE] || p == &cli_story_providers[APPLE])
+        scene.complained = 0; /* they have no feedback loop */
     return scene;
 }
 
@@ -117,16 +120,14 @@ const char *cli_story_reply(const struct story_refusal *r, struct pr_buf *room)
 
 void cli_story_backoffs(uint64_t now_s, struct pr_buf *out)
 {
-    enum { FIRST_AFTER_S = 2 * STORY_HOUR_S, LASTS_S = 3 * STORY_HOUR_S };
     struct pr_buf room = {0};
     pr_json(out, J_OPEN_ARRAY("backoffs"),
             J_OBJECT(NULL, J_UINT("from", block_begins(now_s)), J_UINT("to", block_begins(now_s) + BLOCK_S),
                      J_STR("provider", "outlook"), J_STR("source", "ip-2"),
                      J_STR("reason", cli_story_reply(&refusals[BLOCKED], &room))));
-    for (uint64_t from_s = old_list_begins(now_s) + FIRST_AFTER_S; from_s < now_s; from_s += STORY_DAY_S)
-        pr_json(out, J_OBJECT(NULL, J_UINT("from", from_s), J_UINT("to", from_s + LASTS_S), J_STR("provider", "google"),
-                              J_STR("tenant", "dealblast"), J_STR("source", "ip-3"),
-                              J_STR("reason", cli_story_reply(&refusals[UNSOLICITED], &room))));
+    pr_json(out, J_OBJECT(NULL, J_UINT("from", old_list_begins(now_s)), J_UINT("to", now_s),
+                          J_STR("provider", "google"), J_STR("tenant", "dealblast"), J_STR("campaign", "win-back"),
+                          J_STR("reason", cli_story_reply(&refusals[UNSOLICITED], &room))));
     pr_json(out, J_CLOSE_ARRAY);
     pr_buf_fini(&room);
 }

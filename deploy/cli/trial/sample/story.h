@@ -1,6 +1,7 @@
 /* story.h - the invented month of `postrider dev --sample-data`: who sends how much to whom, and what goes wrong.
  *
- *   - Since four days ago, the tenant dealblast mails an old list. Gmail defers much of it, and recipients complain.
+ *   - Since four days ago, the tenant dealblast mails an old list. Gmail holds most of it back; elsewhere, recipients
+ * complain.
  *   - Two days ago, Outlook refused the source ip-2 for fourteen hours.
  *   - The source ip-new is warming up, and a campaign of bookshop is under way.
  *
@@ -37,8 +38,10 @@ extern const struct story_provider cli_story_providers[STORY_PROVIDERS];
 /* How one stream fares at one provider. */
 struct story_scene {
     uint64_t per_day;
-    unsigned deferred, bounced, complained; /* for STORY_RATE_UNIT recipients */
+    unsigned deferred, bounced, complained, unsubscribed; /* for STORY_RATE_UNIT recipients */
     const struct story_refusal *deferral, *bounce;
+    /* During back-offs only so many recipients an hour are refused and taken. The others wait. */
+    unsigned refused_per_hour, taken_per_hour;
     uint64_t retry_ms; /* how long deferred mail takes */
 };
 struct story_scene cli_story_scene(const struct story_stream *s, const struct story_provider *p, uint64_t time_s,
