@@ -127,11 +127,15 @@ struct pr_conf_timeouts {
     uint64_t connect_ms, greeting_ms, command_ms, data_ms, block_ms, dot_ms, idle_ms, quit_ms;
 };
 
+/* The value of a number that is set to `auto`. */
+#define PR_CONF_AUTO UINT32_MAX
+
 /* Limits of one destination (a routing domain, or a next hop as written in `routes`). All numbers apply to the whole
  * cluster. */
 struct pr_conf_limit {
     char *destination; /* exact, ".example.com", or "*" for the default */
-    unsigned connections;
+    unsigned connections; /* may be PR_CONF_AUTO until pr_config_limit_resolve */
+    bool was_auto;        /* then mail without a source counts as one source */
     unsigned messages_per_connection;
     unsigned recipients_per_message; /* RCPTs in one transaction, <= 100 */
     struct pr_rate rate;             /* messages */
@@ -211,6 +215,7 @@ struct pr_config {
     char *data_dir;
     char *runtime_dir; /* sockets; default <data_dir>/run */
     bool one_process;
+    bool auto_connections;
     uint64_t memory_bytes;        /* 0: what the system allows */
     struct pr_conf_budget budget; /* set by the daemon after the load */
     bool soft_bounce;
@@ -412,6 +417,8 @@ const char *pr_config_content_filter(const struct pr_config *c);
  * defaults: MX route; 20 connections, 100 messages per connection, no rate). */
 const struct pr_conf_route *pr_config_route(const struct pr_config *c, struct pr_slice domain);
 const struct pr_conf_limit *pr_config_limit(const struct pr_config *c, struct pr_slice destination);
+/* Replaces `auto` by numbers in a copy of the limits of a destination. */
+void pr_config_limit_resolve(const struct pr_config *c, struct pr_slice destination, struct pr_conf_limit *l);
 /* NULL: there is none of this name. */
 const struct pr_conf_table *pr_config_table(const struct pr_config *c, struct pr_slice name);
 /* --- tenants.c --- */

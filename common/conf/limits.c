@@ -1,4 +1,5 @@
 /* limits.c - parses single settings of limits[], for limits that are set outside the file. */
+#include "common/base/text.h"
 #include "common/conf/load.h"
 #include "common/conf/parse/value.h"
 
@@ -17,6 +18,8 @@ int pr_config_limit_set(struct pr_conf_limit *l, const char *key, struct pr_slic
     const struct conf_input in = {.text = value, .plain = true};
     struct conf_fault f = {0};
     int rc = item == NULL ? PR_EINVAL : pr_conf_value_parse(item, &in, NULL, (char *)l + item->offset, &f);
+    if (rc == 0 && pr_slice_eq_str(pr_text_trim(value), "auto")) /* older members of a cluster would ignore it */
+        rc = pr_conf_fail(&f, "give a number", "auto can be set only in the configuration");
     if (item == NULL)
         pr_buf_printf(reterr, "limits have no number or rate \"%s\"", key);
     else if (rc != 0)

@@ -9,7 +9,7 @@ providers:
   - {name: orange, domains: ["mx:.orange.fr"]}
 
 # Only numbers that a provider has published. Google, Microsoft 365 and Apple publish none, so "*" applies to each of them as a whole; so it
-# does to Outlook.com, which allows up to 500 connections. Raise it while `postrider backoff list` stays empty.
+# does to Outlook.com, which allows up to 500 connections. `connections: auto` stays within that.
 limits:
   # All other domains with the same exchangers share their limits, too.
   - {destination: "mx:*"}

@@ -17,6 +17,8 @@ enum {
     KEY_BYTES = 12 << 10, /* RSA-2048, once it has signed */
     KEYS_MAX = 4096,
     OPENINGS_MAX = 16384,
+    CONNECTION_BYTES = 128 << 10, /* an allowance for TLS and buffers */
+    AUTO_CONNECTIONS_MAX = 4096,  /* of a lane: their jobs, with those fetched ahead, fit into half of its jobs_max */
 };
 
 static uint64_t budget_of(const struct pr_config *c)
@@ -92,7 +94,10 @@ struct pr_lane_shares pr_shares_of_lane(const struct pr_config *c, unsigned lane
 {
     uint64_t part = budget_of(c) / 6 / lanes;
     uint64_t files = (c->budget.files > 0 ? c->budget.files : UINT32_MAX) / lanes;
-    uint64_t connections = PR_MAX(PR_MIN(c->delivery.connections_max / lanes, files / 3 * 2), UINT64_C(1));
+    uint64_t wanted = c->delivery.connections_max == PR_CONF_AUTO
+                          ? within(budget_of(c) / 4 / lanes / CONNECTION_BYTES, 1, AUTO_CONNECTIONS_MAX)
+                          : c->delivery.connections_max / lanes;
+    uint64_t connections = PR_MAX(PR_MIN(wanted, files / 3 * 2), UINT64_C(1));
     return (struct pr_lane_shares){
         .kept_bytes = within(part, 2 * MIB, 128 * MIB),
         .ahead_bytes = part,

@@ -10,6 +10,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/text.h"
+#include "common/conf/shares.h"
 #include "common/daemon/daemon_bus.h"
 #include "common/daemon/daemon_metrics.h"
 #include "common/daemon/dialogue.h"
@@ -298,8 +299,11 @@ static int on_start(struct pr_daemon *d, void *data)
         return 1;
     }
     (void)uv_async_send(&p->async); /* there may be no old records to wait for */
+    unsigned connections = p->node.config->delivery.connections_max;
+    if (connections == PR_CONF_AUTO)
+        connections = p->n * pr_shares_of_lane(p->node.config, p->n).connections;
     pr_info(p->node.log, EV_READY, PR_U("lanes", p->n), PR_S("bus", p->node.config->bus.address),
-            PR_U("connections_max", p->node.config->delivery.connections_max));
+            PR_U("connections_max", connections));
     return 0;
 }
 

@@ -9,6 +9,7 @@
 
 hostname: mail.example.com
 written_for: 0.4.0
+connections: auto
 data_dir: /var/lib/postrider
 runtime_dir: /run/postrider
 

@@ -17,7 +17,7 @@ providers:
 
 # These go before those of the file, value by value.
 limits:
-  - {destination: "*", connections: 20}
-  - {destination: google, connections: 40}
+  - {destination: "*", connections: auto}
+  - {destination: google, connections_per_source: 40}
   - {destination: yahoo, connections: 10}
   - {destination: hoster, connections: 5, rate: 10/s}

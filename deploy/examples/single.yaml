@@ -215,7 +215,7 @@ delivery:
   # none, opportunistic, required, verified
   tls: opportunistic
   # tls_ca_file: /etc/ssl/certs/ca-certificates.crt
-  connections: 500
+  connections: auto
   timeouts:
     # connect: 30s
     # greeting: 5m
@@ -306,7 +306,7 @@ routes:
 # Limits for a destination, over the whole cluster. The most specific entry counts; values it does not set come from "*".
 limits:
   - destination: "*"
-    connections: 20
+    connections: auto
     messages_per_connection: 100
     recipients_per_message: 100
     rate: unlimited

@@ -66,8 +66,8 @@ routes:
 
 limits:
   - destination: "*"
-    # Limits for all sources together, and for each single source.
-    connections: 20
+    # Limits for all sources together, and for each single source. auto grows with the number of sources.
+    connections: auto
     connections_per_source: 10
   - destination: bigmail.example
     rate_per_source: 1000/h

@@ -57,7 +57,7 @@ tenants:
   - {name: shop, connections: 4, rate: 100/min}
 # At one destination.
 limits:
-  - {destination: "*", connections: 20, connections_per_tenant: 5, rate_per_tenant: 60/min}
+  - {destination: "*", connections: auto, connections_per_tenant: 5, rate_per_tenant: 60/min}
   - destination: bigmail.example
     connection_rate: 30/min
     retry: [15m, 30m, 1h]

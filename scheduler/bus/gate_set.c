@@ -101,7 +101,7 @@ static void on_limit(void *data, struct pr_slice destination, struct pr_slice po
     };
     if (l.connection_rate.count != 0)
         ret->open_every_us = (l.connection_rate.per_ms * 1000 + l.connection_rate.count - 1) / l.connection_rate.count;
-    if (per_source && l.connections_per_source != 0)
+    if ((per_source || l.was_auto) && l.connections_per_source != 0)
         ret->connections = PR_MIN(l.connections_per_source, l.connections);
     if (l.rate_per_source.count != 0)
         limit_source(ret, &l.rate_per_source);

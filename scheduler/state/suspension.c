@@ -295,4 +295,5 @@ void sched_suspensions_limits(const struct suspensions *l, const struct pr_confi
     *ret = *pr_config_limit(c, destination);
     set_all(of_provider(l, c, destination), ret);
     set_all(sched_suspensions_find(l, SUSPENSION_DESTINATION, destination), ret);
+    pr_config_limit_resolve(c, destination, ret);
 }

@@ -29,6 +29,18 @@ static void inherit(struct pr_config *c, struct pr_conf_limit *l, const struct p
     }
 }
 
+static void default_to_auto(struct pr_config *c)
+{
+    struct conf_impl *impl = conf_impl(c);
+    const struct conf_item *of_limit = pr_conf_schema_find(&pr_conf_schema, "limits[].connections");
+    impl->default_limit.connections = PR_CONF_AUTO;
+    for (size_t i = 0; i < c->n_limits; i++)
+        if (pr_conf_origin_find(&impl->origins, of_limit, &c->limits[i]) == NULL)
+            c->limits[i].connections = PR_CONF_AUTO;
+    if (pr_conf_origin_find(&impl->origins, pr_conf_schema_find(&pr_conf_schema, "delivery.connections"), NULL) == NULL)
+        c->delivery.connections_max = PR_CONF_AUTO;
+}
+
 static void index_delivery(struct pr_config *c)
 {
     struct conf_impl *impl = conf_impl(c);
@@ -78,6 +90,8 @@ void pr_conf_index(struct pr_config *c)
     impl->lost_transport = lost_route(arena, "transport");
     pr_conf_set_defaults(&d, pr_conf_schema_find(&pr_conf_schema, "limits"), &impl->default_limit);
     impl->default_limit.destination = pr_arena_cstr(arena, PR_SLICE_LIT("*"));
+    if (c->auto_connections)
+        default_to_auto(c);
     for (size_t i = 0; i < c->n_routes; i++)
         if (c->routes[i].domain != NULL)
             pr_map_put_str(&impl->routes, pr_slice_str(c->routes[i].domain), &c->routes[i]);

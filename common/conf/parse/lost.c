@@ -88,6 +88,7 @@ static const struct conf_lost_rule rules[] = {
     {"delivery.tls_policies[].key", 0, CONF_LOST_FILE, "mail for this destination waits"},
     {"delivery.threads", 0, CONF_LOST_DEFAULT, DEFAULT},
     {"delivery.connections", 0, CONF_LOST_DEFAULT, DEFAULT},
+    {"connections", 0, CONF_LOST_DEFAULT, DEFAULT},
     {"delivery.ehlo", 0, CONF_LOST_DEFAULT, "hostname is used"},
     {"delivery.timeouts.", 0, CONF_LOST_DEFAULT, DEFAULT},
     {"delivery.", D, CONF_LOST_DEFAULT, DEFAULT},

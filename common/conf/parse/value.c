@@ -115,6 +115,11 @@ static int parse_number(const struct conf_item *item, const struct conf_input *i
 {
     struct pr_slice s = in->text;
     uint64_t max = item->size >= sizeof(uint64_t) ? UINT64_MAX : (1ULL << (8 * item->size)) - 1, v;
+    bool may_be_auto = (item->flags & CONF_F_AUTO) != 0;
+    if (may_be_auto && pr_slice_eq_str(s, "auto")) {
+        store_uint(field, item->size, PR_CONF_AUTO);
+        return PR_OK;
+    }
     if (item->type == CONF_PERCENT && s.len > 0 && s.ptr[s.len - 1] == '%')
         s = pr_slice_head(s, s.len - 1);
     else if (item->type == CONF_PERCENT)
@@ -126,7 +131,7 @@ static int parse_number(const struct conf_item *item, const struct conf_input *i
                             "\"%.*s\" is not a plain number", PR_SLICE_ARG(in->text));
     int rc = pr_parse_u64(s, UINT64_MAX, &v);
     if (rc == PR_EPARSE)
-        return pr_conf_fail(f, "decimal digits only", "\"%.*s\" is not a whole number", PR_SLICE_ARG(in->text));
+        return pr_conf_fail(f, may_be_auto ? "decimal digits, or auto" : "decimal digits only", "\"%.*s\" is not a whole number", PR_SLICE_ARG(in->text));
     if (rc != PR_OK || v > max)
         return pr_conf_fail(f, NULL, "%.*s is too large for %s", PR_SLICE_ARG(in->text), pr_conf_item_key(item));
     rc = check_range(item, v, in->text, f);
@@ -507,7 +512,11 @@ bool pr_conf_value_text(const struct conf_item *item, const void *field, struct 
 {
     switch (item->type) {
     case CONF_BOOL: pr_buf_str(out, *(const bool *)field ? "true" : "false"); return true;
-    case CONF_UINT: pr_buf_u64(out, load_uint(field, item->size)); return true;
+    case CONF_UINT:
+        if ((item->flags & CONF_F_AUTO) != 0 && load_uint(field, item->size) == PR_CONF_AUTO)
+            return text_or_null("auto", out);
+        pr_buf_u64(out, load_uint(field, item->size));
+        return true;
     case CONF_PERCENT: pr_buf_printf(out, "%g%%", *(const unsigned *)field / (item->scale == 100 ? 100.0 : 1.0)); return true;
     case CONF_DURATION:
         pr_conf_duration_text(load_uint(field, item->size) * item->scale, out);

@@ -114,9 +114,9 @@
      .help = "Classes of the mail that when_blocked is for."},
     {.path = "delivery.when_blocked_after", .type = CONF_DURATION, FIELD(delivery.blocked_after_ms), .def = "10m", MS, .max = 7 * DAY,
      .help = "How long all sources must have been refused before mail goes to when_blocked."},
-    {.path = "delivery.connections", .type = CONF_UINT, FIELD(delivery.connections_max), .def = "500", .min = 1,
+    {.path = "delivery.connections", .type = CONF_UINT, FIELD(delivery.connections_max), .def = "500", .flags = CONF_F_AUTO, .min = 1,
      .max = 100000, .help = "Largest number of this deliverer's connections that move mail, or are being opened for it. Open connections "
-             "that wait for more mail do not count."},
+             "that wait for more mail do not count. auto: as many as its memory and open files allow."},
     {.path = "delivery.refused_networks", .type = CONF_CIDR, .flags = CONF_F_LIST,
      FIELDS(delivery.refused_networks, delivery.n_refused_networks),
      .def = "0.0.0.0/8, 127.0.0.0/8, 169.254.0.0/16, 224.0.0.0/4, 240.0.0.0/4, ::/128, ::1/128, fe80::/10, ff00::/8",

@@ -163,6 +163,8 @@
     {.path = "routing.socket_directory", .type = CONF_PATH, FIELD(routing.socket_directory), .def = "/var/spool/postfix",
      .help = "Directory for relative paths in these tables, as in lmtp:unix:private/dovecot-lmtp (Postfix: queue_directory)."},
 
+    {.path = "connections", .type = CONF_ENUM, FIELD(auto_connections), .def = "fixed", .choices = "fixed|auto", .flags = CONF_F_RARE,
+     .help = "The default of limits[].connections and delivery.connections. fixed: 20 and 500. auto: both are auto."},
     {.path = "limits", .type = CONF_ENTRIES, FIELDS(limits, n_limits), .max = 20000,
      .help = "Limits for a destination, over the whole cluster. The most specific entry applies; values it does not set come "
              "from \"*\"."},
@@ -170,8 +172,9 @@
      .help = "Domain, .domain for all subdomains, \"*\" for all others, or a next hop as written in routes. \"mx:*\": domains with "
              "the same mail exchangers share these limits. With such an entry the name of a provider stands for all that belongs to it. "
              "transport:NAME: each domain or next hop of that transport, apart from other mail to it."},
-    {.path = "limits[].connections", .type = CONF_UINT, LIMIT(connections), .def = "20", .min = 1, .max = 10000,
-     .help = "Largest number of simultaneous connections."},
+    {.path = "limits[].connections", .type = CONF_UINT, LIMIT(connections), .def = "20", .min = 1, .max = 10000, .flags = CONF_F_AUTO,
+     .help = "Largest number of simultaneous connections. auto: 50 for each source at a provider and 20 for each source at other mail "
+             "exchangers, or connections_per_source if that is set; 20 in all at a next hop."},
     {.path = "limits[].messages_per_connection", .type = CONF_UINT, LIMIT(messages_per_connection), .def = "100",
      .min = 1, .max = 1000000, .help = "After this many messages a new connection is made."},
     {.path = "limits[].recipients_per_message", .type = CONF_UINT, LIMIT(recipients_per_message), .def = "100", .min = 1,

@@ -54,6 +54,7 @@ enum conf_flags {
     CONF_F_RARE = 64,    /* means nothing for most entries of its list, so it is not shown while it has its default */
     CONF_F_UNSET = 128,  /* a variable that is empty leaves it unset, so that machines with and without it can share a file */
     CONF_F_PATTERNS = 256, /* "regexp:" or "pcre:" before the path gives the syntax of the file */
+    CONF_F_AUTO = 512,     /* a number, or "auto", which is stored as PR_CONF_AUTO */
 };
 
 struct conf_item {

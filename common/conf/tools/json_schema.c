@@ -51,7 +51,8 @@ static void scalar_forms(const struct conf_item *item, struct pr_buf *out)
                        J_OBJECT(NULL, J_ARRAY("enum", J_STR(NULL, "yes"), J_STR(NULL, "no"), J_STR(NULL, "on"), J_STR(NULL, "off"))));
     } else if (item->type == CONF_UINT) {
         pr_json_spaced(out, J_OBJECT(NULL, J_STR("type", "integer"), J_UINT("minimum", item->min),
-                                     J_IF(item->max != 0, J_UINT("maximum", item->max))));
+                                     J_IF(item->max != 0, J_UINT("maximum", item->max))),
+                       J_IF((item->flags & CONF_F_AUTO) != 0, J_OBJECT(NULL, J_STR("const", "auto"))));
     } else if (item->choices != NULL) {
         pr_json_spaced(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("enum"));
         for (size_t i = 0; pr_conf_choice_at(item->choices, i).len > 0; i++)

@@ -48,6 +48,8 @@ static void type_cell(const struct conf_item *item, struct pr_buf *out)
         pr_buf_str(out, " to ");
         range_text(item, item->max, out);
     }
+    if (item->flags & CONF_F_AUTO)
+        pr_buf_str(out, ", or `auto`");
 }
 
 static void default_cell(const struct conf_item *item, struct pr_buf *out)

@@ -43,5 +43,6 @@ bool pr_config_limit_where(const struct pr_config *c, const struct pr_conf_limit
     const struct pr_conf_limit *provider = limit->destination == NULL ? NULL : pr_conf_limit_of_provider(c, limit);
     return pr_config_where(c, path, limit, out) || (of_site && pr_config_where(c, path, sites, out)) ||
            (provider != NULL && pr_config_where(c, path, provider, out)) ||
-           (star != NULL && pr_config_where(c, path, star, out));
+           (star != NULL && pr_config_where(c, path, star, out)) ||
+           (c->auto_connections && strcmp(path, "limits[].connections") == 0 && pr_config_where(c, "connections", NULL, out));
 }

@@ -58,7 +58,7 @@ static bool is_bare(enum conf_type type)
 
 static void show_text(const struct show *s, const struct conf_item *item, struct pr_slice text, struct pr_buf *out)
 {
-    bool number = item->type == CONF_BOOL || item->type == CONF_UINT;
+    bool number = item->type == CONF_BOOL || (item->type == CONF_UINT && !pr_slice_eq_str(text, "auto"));
     if (s->json && number)
         pr_buf_add(out, text);
     else if (s->json)

@@ -175,8 +175,11 @@ static void check_tenants(const struct conf_check *k)
 static void check_sources(const struct conf_check *k)
 {
     const struct pr_config *c = k->c;
+    bool any_auto = c->auto_connections; /* then the machine is a source */
+    for (size_t i = 0; i < c->n_limits; i++)
+        any_auto = any_auto || c->limits[i].connections == PR_CONF_AUTO;
     for (size_t i = 0; i < c->n_limits && c->n_sources == 0; i++) {
-        if (c->limits[i].connections_per_source != 0)
+        if (c->limits[i].connections_per_source != 0 && !any_auto)
             no_effect(k, "limits[].connections_per_source", &c->limits[i], "connections", "there are no sources", "");
         if (c->limits[i].rate_per_source.count != 0)
             no_effect(k, "limits[].rate_per_source", &c->limits[i], "rate", "there are no sources", "");

@@ -108,7 +108,11 @@ void cli_explain_limits(const struct pr_config *config, struct pr_slice domain, 
     const struct pr_conf_limit *l = pr_config_limit(config, destination);
     const struct telling t = {config, l, fact, data};
     bool set[KEYS] = {false};
-    say_connections(&t, "connections", l->connections, "");
+    struct pr_conf_limit numbers = *l;
+    pr_config_limit_resolve(config, destination, &numbers);
+    say_connections(&t, "connections", numbers.connections, numbers.was_auto ? " (auto)" : "");
+    if (l->connections_per_source == 0 && config->n_sources > 1)
+        say_connections(&t, "connections", numbers.connections_per_source, " from one source (auto)");
     say_connections(&t, "connections_per_source", l->connections_per_source, " from one source");
     say_rate(&t, "rate", &l->rate);
     say_rate(&t, "rate_per_source", &l->rate_per_source);

@@ -59,6 +59,8 @@ void cli_safe_start_settings(const struct safe_start *s, struct pr_buf *out)
     pr_buf_printf(out,
                   "\n# Limits count for each mailbox provider and each set of mail exchangers, not for each domain.\n"
                   "provider_file: shipped\n"
+                  "\n# Connections grow with the source addresses, as far as each receiver allows.\n"
+                  "connections: auto\n"
                   "\n# All submitted mail is signed. Mail of another domain gets this signature beside its own.\n"
                   "dkim:\n"
                   "  also_sign_as: %s\n"

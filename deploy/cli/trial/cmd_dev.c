@@ -332,8 +332,7 @@ static void print_table(const struct dev *d, uint64_t ready_ms)
         (void)printf("admin API %s\n", n->admin.unix_path);
     }
     (void)printf("  ingress     smtp                127.0.0.1:%u\n", (unsigned)d->ports.smtp);
-    (void)printf("  deliverer   %u connections     all domains via [127.0.0.1]:%u\n", d->config->delivery.connections_max,
-                 (unsigned)d->ports.sink);
+    (void)printf("  deliverer   smtp                all domains via [127.0.0.1]:%u\n", (unsigned)d->ports.sink);
     (void)printf("  sink        smtp                127.0.0.1:%u  (catches ALL outgoing mail)\n", (unsigned)d->ports.sink);
     (void)printf("  log         %s\n\n", d->log_path.ptr);
     (void)printf("Dashboard     http://127.0.0.1:%u/%s\n\n", (unsigned)d->ports.dashboards[0],

@@ -8,6 +8,7 @@ extraVolumeMounts:
   - {name: sending, mountPath: /etc/postrider/sending, readOnly: true}
 config:
   provider_file: shipped
+  connections: auto
   dkim:
     also_sign_as: example.com
     keys:

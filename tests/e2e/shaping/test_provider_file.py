@@ -87,3 +87,17 @@ def test_provider_by_addresses(box, mx):
     box.submit("u@apart.example")
     s.one("u@apart.example")
     assert {d["destination"] for d in box.api.get("/api/v1/destinations")} == {"hoster", "apart.example"}
+
+
+def test_auto_connections(box):
+    box.start(config={"provider_file": "shipped", "connections": "auto"})
+    cli = Cli(box)
+    box.dns.mx("hosted.example", (10, "aspmx.l.google.com", box.sink.host))
+    assert cli.json("config", "show")["delivery"]["connections"] == "auto"
+    assert re.match(r"50 \(auto\) .*yaml:\d+", facts(box, "u@hosted.example")["connections"])
+    assert "connections" not in cli.ok("config", "diff")
+    box.submit("u@hosted.example")
+    box.sink.one("u@hosted.example")
+    wait_until(lambda: cli.json("dest", "show", "google")["limit"] == 50, what="the ceiling of one source")
+    cli.ok("dest", "set", "google", "--connections", "4", "--for", "1h")
+    wait_until(lambda: cli.json("dest", "show", "google")["limit"] == 4, what="the operator's number")

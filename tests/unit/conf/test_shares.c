@@ -68,6 +68,25 @@ static void test_files_fit(void **state)
     pr_config_unref(c);
 }
 
+static void test_auto_connections_follow_memory_and_files(void **state)
+{
+    static const struct {
+        const char *text;
+        unsigned mib, files, connections;
+    } rows[] = {
+        {"connections: auto", 1024, 0, 2048},
+        {"connections: auto", 1024, 900, 600},
+        {"delivery: {connections: auto}", 0, 0, 8192},
+        {"connections: auto\ndelivery: {connections: 500}", 1024, 0, 500},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        struct pr_config *c = with_budget(rows[i].text, rows[i].mib, rows[i].files);
+        assert_int_equal(2 * pr_shares_of_lane(c, 2).connections, rows[i].connections);
+        pr_config_unref(c);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -75,6 +94,7 @@ int main(void)
         cmocka_unit_test(test_ample_memory_changes_nothing),
         cmocka_unit_test(test_settings_keep_their_meaning),
         cmocka_unit_test(test_files_fit),
+        cmocka_unit_test(test_auto_connections_follow_memory_and_files),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
