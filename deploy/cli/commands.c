@@ -504,6 +504,7 @@ const struct cli_command cli_commands[] = {
      "  bounce       rejects one in a hundred recipients as unknown\n"
      "  full         reports one in ten mailboxes as full\n"
      "  slow         replies after 2 s\n"
+     "  strict       replies after 0.5 s; connections beyond an unpublished limit for each IP get 421\n"
      "  busy         refuses four of five connections\n"
      "  broken-tls   offers STARTTLS and then disconnects\n"
      "  gmail, outlook, yahoo, apple, blocked\n"

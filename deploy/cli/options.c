@@ -76,7 +76,7 @@ const struct cli_option_info cli_options[CLI_OPTION_NR] = {
     [CLI_MESSAGES] = {"messages", 0, "N", "number of messages (default 10000)"},
     [CLI_CONNECTIONS] = {"connections", 0, "N", "number of simultaneous connections (bench: 20; dest set: replaces limits[].connections)"},
     [CLI_SIZE] = {"size", 0, "SIZE", "size of each message (default 4KiB)"},
-    [CLI_BEHAVE] = {"behave", 0, "MODE", "mode of the sink: good (default), throttle, greylist, bounce, full, slow, busy, "
+    [CLI_BEHAVE] = {"behave", 0, "MODE", "mode of the sink: good (default), throttle, greylist, bounce, full, slow, strict, busy, "
                                          "broken-tls, gmail, outlook, yahoo, apple, blocked"},
     [CLI_RATE] = {"rate", 0, "RATE", "messages per period, like 10/min or unlimited; replaces limits[].rate"},
     [CLI_MESSAGE_ID] = {"message-id", 0, "ID", "Message-ID field of the message"},

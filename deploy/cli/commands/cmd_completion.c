@@ -18,7 +18,7 @@ static const struct {
     {"STATE", "echo ready scheduled inflight held"},
     {"FORM", "echo table wide json jsonl yaml name"},
     {"ROLE", "echo scheduler ingress deliverer admin"},
-    {"MODE", "echo good throttle greylist bounce full slow busy broken-tls gmail outlook yahoo apple blocked"},
+    {"MODE", "echo good throttle greylist bounce full slow strict busy broken-tls gmail outlook yahoo apple blocked"},
     {"PROCESS", "echo ingress deliverer sink node-1 node-2 node-3"},
     {"bash|zsh|fish", "echo bash zsh fish"},
     {"ready|quorum-plus-one", "echo ready leaders quorum-plus-one drained"},

@@ -11,6 +11,8 @@ enum {
     BOUNCE_ONE_IN = 100,
     FULL_ONE_IN = 10,
     SLOW_MS = 2000,
+    STRICT_MS = 500,
+    STRICT_CONNECTIONS = 7,
     BUSY_TAKES_ONE_IN = 5,
 };
 
@@ -21,6 +23,7 @@ const struct manner_info cli_manner_infos[MANNER_NR] = {
     [MANNER_BOUNCE] = {"bounce", "refuses one in a hundred recipients as unknown", NULL},
     [MANNER_FULL] = {"full", "says that one in ten mailboxes is full", NULL},
     [MANNER_SLOW] = {"slow", "answers each message after 2 s", NULL},
+    [MANNER_STRICT] = {"strict", "answers each message after 0.5 s, and has an unpublished connection limit for each address", NULL},
     [MANNER_BUSY] = {"busy", "refuses four of five connections", NULL},
     [MANNER_TLS] = {"broken-tls", "offers STARTTLS, and hangs up instead of a handshake", NULL},
     [MANNER_GMAIL] = {"gmail", "has a quota for each address and each DKIM domain, and refuses more with 421 4.7.28", &cli_provider_gmail},
@@ -86,6 +89,8 @@ static const struct ing_verdict *judge(struct manners *m, enum manner manner, co
         return &yes;
     if (q->stage == ING_AT_CONNECT && manner == MANNER_BUSY)
         return m->connections++ % BUSY_TAKES_ONE_IN != 0 ? &turn_away : &yes;
+    if (q->stage == ING_AT_CONNECT && manner == MANNER_STRICT)
+        return client->open >= STRICT_CONNECTIONS ? &throttle : &yes;
     if (q->stage == ING_AT_CONNECT)
         return manner == MANNER_THROTTLE && m->open >= THROTTLE_CONNECTIONS ? &throttle : &yes;
     const struct ing_verdict *sample = cli_story_verdict(q->to->path.text);
@@ -142,4 +147,8 @@ const struct ing_verdict *cli_manners_judge_content(struct manners *m, struct pr
     return counted(m, manner, v);
 }
 
-uint64_t cli_manners_reply_ms(const struct manners *m) { return atomic_load(&m->now) == MANNER_SLOW ? SLOW_MS : 0; }
+uint64_t cli_manners_reply_ms(const struct manners *m)
+{
+    enum manner manner = (enum manner)atomic_load(&m->now);
+    return manner == MANNER_SLOW ? SLOW_MS : manner == MANNER_STRICT ? STRICT_MS : 0;
+}

@@ -17,6 +17,7 @@ enum manner {
     MANNER_BOUNCE,
     MANNER_FULL,
     MANNER_SLOW,
+    MANNER_STRICT,
     MANNER_BUSY,
     MANNER_TLS,
     MANNER_GMAIL,

@@ -131,6 +131,13 @@ static void test_manners(void **state)
     m->open = 4;
     assert_int_equal(ask(m, ING_AT_CONNECT, "", "", 1), 421);
 
+    atomic_store(&m->now, MANNER_STRICT);
+    const struct ing_question greeting = {.stage = ING_AT_CONNECT};
+    m->open = 100; /* other addresses do not count */
+    assert_null(cli_manners_judge(m, &greeting, &(struct manner_client){.open = 6}, 1)->reply);
+    assert_int_equal(cli_manners_judge(m, &greeting, &(struct manner_client){.open = 7}, 1)->reply->code, 421);
+    assert_int_equal(cli_manners_reply_ms(m), 500);
+
     atomic_store(&m->now, MANNER_BUSY);
     unsigned taken = 0;
     for (unsigned i = 0; i < 100; i++)
