@@ -37,6 +37,13 @@ static void req_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
         p->items[i]->silence_all = w->silence_all;
         p->items[i]->urgent = w->urgent;
         p->items[i]->openings = w->openings;
+        p->items[i]->accepted = w->accepted.known ? w->accepted.n + 1 : 0;
+        p->items[i]->refused = w->pushback.refused;
+        p->items[i]->throttled = w->pushback.throttled;
+        p->items[i]->cuts = w->pushback.cuts;
+        p->items[i]->cut_after = w->pushback.cut_after;
+        p->items[i]->timed = w->pushback.timed;
+        p->items[i]->delays = w->pushback.delays;
     }
 }
 
@@ -64,6 +71,8 @@ static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
             .silence_all = w->silence_all,
             .urgent = w->urgent,
             .openings = w->openings,
+            .accepted = {w->accepted > 0, w->accepted - (w->accepted > 0)},
+            .pushback = {w->refused, w->throttled, w->cuts, w->cut_after, w->timed, w->delays},
         };
     }
     m->gate_req = (struct wire_gate_req){p->shard, p->gate_epoch, p->t_seq, p->full, items, p->n_items};
@@ -93,6 +102,7 @@ static void grant_encode(struct wire_encoder *e, const struct wire_msg *m, Postr
         p->items[i]->rate_per_ms = s->rate_per_ms;
         p->items[i]->idle_ms = s->idle_ms;
         p->items[i]->withheld = s->withheld;
+        p->items[i]->others_work = s->others_work;
         p->items[i]->open_every_us = s->openings.every_us;
         p->items[i]->openings = s->openings.turns;
         p->items[i]->open_in_ms = s->openings.first_in_ms;
@@ -120,6 +130,7 @@ static int grant_decode(struct wire_decoder *d, const Postrider__Frame *frame, s
             .rate_per_ms = s->rate_per_ms,
             .idle_ms = s->idle_ms,
             .withheld = s->withheld,
+            .others_work = s->others_work,
             .openings = {s->open_every_us, s->openings, s->open_in_ms},
         };
     }

@@ -21,6 +21,7 @@
 #include "common/mail/smtp/classify.h"
 #include "common/mail/envelope.h"
 #include "common/mail/smtp/openings.h"
+#include "common/mail/smtp/pushback.h"
 #include "common/mail/smtp/reach.h"
 #include "common/mail/silence.h"
 
@@ -422,6 +423,8 @@ struct wire_gate_want {
     bool urgent;         /* transactional mail waits */
     enum mail_reach reach;
     uint32_t openings; /* connections that wait for a turn of the connection rate */
+    struct mail_accepted accepted;
+    struct mail_pushback pushback;
 };
 struct wire_gate_req {
     uint32_t shard;      /* shard whose gate is asked; it lists only that gate's destinations */
@@ -441,6 +444,7 @@ struct wire_gate_slot {
     uint64_t rate_count, rate_per_ms; /* this lane's share; 0: unlimited */
     uint32_t idle_ms; /* other sources wait for connections: idle ones close after this time at the latest; 0: nobody waits */
     bool withheld;    /* a limit, suspension or back-off keeps the path from getting connections */
+    bool others_work; /* other lanes deliver mail on this path */
     enum mail_standing standing;
     struct mail_openings openings;
 };

@@ -207,6 +207,9 @@ static void share_out(struct dlv_account **list, size_t n, uint32_t total)
     sort_by_served(list, n);
     for (size_t i = 0; i < n && given < total; i++, given++)
         list[i]->share++;
+    for (size_t i = 0; i < n && total > 0; i++)
+        if (list[i]->urgent && list[i]->backlog > 0)
+            list[i]->share += URGENT_JOBS;
 }
 
 /* Send a new credit only if it is large enough, or if the shard may soon run out. */

@@ -120,6 +120,12 @@ bool dlv_dest_unused(const struct dlv_dest *d, pr_mono now)
     return d->slots == 0 ? d->acked_seq == d->told_ack : now.ms >= d->gate->lease.ms;
 }
 
+void dlv_dest_error(struct dlv_dest *d, struct pr_slice error)
+{
+    pr_buf_clear(&d->last_error);
+    pr_buf_add(&d->last_error, pr_slice_head(error, ERROR_TEXT_MAX));
+}
+
 void dlv_dest_touch(struct dlv_lane *l, struct dlv_dest *d)
 {
     if (!pr_list_linked(&d->dirty))
@@ -207,6 +213,7 @@ void dlv_lane_open(struct dlv_lane *l, struct dlv_conn *conn, struct dlv_dest *d
     pr_list_init(&conn->greeted);
     pr_list_push_front(&d->conns, &conn->link);
     dlv_reach_opened(l, conn);
+    dlv_pushback_opened(conn);
     struct dlv_way *w = conn->probe ? NULL : d->turn != NULL ? d->turn : dlv_way_next_to_open(d, (pr_mono){0});
     dlv_way_add_conn(w != NULL ? w : dlv_way_get(d, 0), conn);
     d->turn = NULL;
@@ -237,6 +244,7 @@ void dlv_lane_ready(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now)
 {
     conn->made = now;
     dlv_reach_ready(l, conn, now);
+    dlv_pushback_ready(conn, now);
     if (conn->state == DLV_CONN_OPENING && !pr_list_linked(&conn->greeted)) {
         pr_list_push_back(&l->greeted, &conn->greeted);
         l->n_greeted++;
@@ -282,6 +290,7 @@ void dlv_lane_closed(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now)
     pr_list_remove(&conn->link);
     dlv_way_remove_conn(conn);
     dlv_reach_closed(l, conn);
+    dlv_pushback_closed(conn);
     conn->dest = NULL;
     dlv_dest_touch(l, d);
     crowd_look(l);
@@ -382,7 +391,7 @@ static bool plan_shrink(struct dlv_dest *d, uint32_t slots, struct dlv_lane_acti
 
 bool dlv_conn_is_over(const struct dlv_dest *d, const struct dlv_conn *conn, pr_mono now)
 {
-    return (conn->for_ms > 0 && pr_mono_since(now, conn->made) >= conn->for_ms) || dlv_way_must_yield(d, conn, now);
+    return conn->use.refused || (conn->for_ms > 0 && pr_mono_since(now, conn->made) >= conn->for_ms) || dlv_way_must_yield(d, conn, now);
 }
 
 /* An idle connection that has work in a moment. */
@@ -486,14 +495,14 @@ static bool plan_open(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_ac
     struct dlv_way *w = d->n_ready == 0 ? NULL : dlv_way_next_to_open(d, now);
     if (w == NULL)
         return false;
-    if (dest_open(d) >= d->slots) {
+    if (dest_open(d) + d->pushback.resting >= d->slots) {
         /* Close an idle connection whose own way has no jobs. */
         struct dlv_conn *conn = d->closing > 0 ? NULL : dlv_way_oldest_idle(d);
         return conn != NULL && conn->way != w && conn->way->n_ready == 0 && quit(conn, ret, now);
     }
     if (now.ms + l->o.grant_margin_ms >= d->gate->lease.ms || dlv_gcra_next(&d->rate).ms > now.ms)
         return false;
-    if (d->streak >= FAILURES_IN_A_ROW && d->failures > 0)
+    if ((d->streak >= FAILURES_IN_A_ROW && d->failures > 0) || now.ms < d->pushback.paused_until.ms)
         return false;
     if (!may_open(l, d)) {
         d->needs_room = true;
@@ -537,7 +546,7 @@ bool dlv_dest_plan(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_actio
     uint32_t slots = dest_fresh(d, now) ? d->slots : 0;
     d->needs_room = false;
     d->openings.wanted = 0;
-    if (dlv_reach_plan(l, d, ret, now) || plan_cut(l, d, ret, now) || plan_shrink(d, slots, ret, now))
+    if (dlv_reach_plan(l, d, ret, now) || plan_cut(l, d, ret, now) || plan_shrink(d, slots, ret, now) || dlv_pushback_plan(d, ret, now))
         return true;
     if (slots == 0)
         dlv_dest_return_ready(l, d, l->drained ? DLV_RETURN_DRAINING : DLV_RETURN_NO_SLOT);
@@ -549,6 +558,7 @@ bool dlv_dest_plan(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_actio
     if (d->n_ready > 0 && dlv_gcra_next(&d->rate).ms > now.ms)
         pr_timerq_set(&l->timers, &d->timer, dlv_gcra_next(&d->rate).ms);
     pr_mono due = {PR_MIN(dlv_reach_deadline(l, d).ms, dlv_openings_next(&d->openings, now).ms)};
+    due.ms = PR_MIN(due.ms, dlv_pushback_deadline(d, now).ms);
     if (due.ms != UINT64_MAX && (!pr_timer_armed(&d->timer) || due.ms < d->timer.due_ms))
         pr_timerq_set(&l->timers, &d->timer, due.ms);
     return false;

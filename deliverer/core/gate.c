@@ -86,6 +86,8 @@ static void note(struct dlv_dest *d, bool soon)
 
 void dlv_gate_ask(struct dlv_dest *d) { note(d, true); }
 
+static bool has_bad_news(const struct dlv_dest *d) { return d->failures > 0 || d->silence_new || dlv_pushback_is_urgent(&d->pushback); }
+
 void dlv_gate_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
 {
     uint32_t wants = dlv_gate_wants(l, d);
@@ -95,15 +97,16 @@ void dlv_gate_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
     bool none = wants == 0 && d->told_wants > 0;
     bool reach = dlv_reach_state(l, d, wants) != d->reach.told;
     bool shrunk = d->acked_seq != d->told_ack && d->told_open > d->slots;
-    bool feedback = d->told_seq == 0 && (d->ok > 0 || d->failures > 0 || d->silence_new);
-    /* After a suspension the gate doubles the slots when each has had a success. */
-    bool proven = feedback && d->growing && wants > d->slots && d->ok >= d->slots;
+    bool feedback = d->told_seq == 0 && (d->ok > 0 || has_bad_news(d));
+    /* The gate lends more when the host has accepted all connections, and they have had successes or hang. */
+    bool cramped = wants > d->slots && d->slots > 0 && d->pushback.accepted == d->slots;
+    bool proven = cramped && (d->pushback.told_accepted < d->slots || (feedback && d->growing && d->ok > d->slots / 2));
     bool urgent = dlv_credit_urgent(d);
     bool opens = d->openings.wanted > 0 && d->openings.told == 0;
-    if ((urgent && !d->told_urgent && d->slots == 0) || opens || more || none || reach || shrunk || proven || (feedback && (d->failures > 0 || d->silence_new)))
+    if ((urgent && !d->told_urgent && d->slots == 0) || opens || more || none || reach || shrunk || proven || (feedback && has_bad_news(d)))
         note(d, true);
     else if (urgent != d->told_urgent || wants != d->told_wants || dest_open(d) != d->told_open || d->acked_seq != d->told_ack || feedback ||
-             d->openings.wanted > 0 || d->openings.told > 0)
+             cramped || d->pushback.accepted != d->pushback.told_accepted || d->openings.wanted > 0 || d->openings.told > 0)
         note(d, false);
     /* The gate grants more slots after successes, so report them soon where more are wanted. */
     if (feedback && wants > d->slots)
@@ -139,6 +142,7 @@ static void fill(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_want *
     d->reach.told = dlv_reach_state(l, d, d->told_wants);
     d->told_urgent = dlv_credit_urgent(d);
     d->openings.told = d->openings.wanted;
+    d->pushback.told_accepted = d->pushback.accepted;
     pr_list_remove(&d->news);
     *w = (struct dlv_want){
         .destination = dlv_dest_name(d),
@@ -149,15 +153,17 @@ static void fill(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_want *
         .reach = d->reach.told,
         .urgent = d->told_urgent,
         .openings = d->openings.told,
+        .accepted = {true, d->pushback.accepted},
     };
     bool again = d->told_seq != 0 && pr_mono_since(now, d->told_at) >= GATE_REPORT_MS;
-    if ((d->told_seq == 0 || again) && (d->ok > 0 || d->failures > 0 || d->silence_new)) {
+    if ((d->told_seq == 0 || again) && (d->ok > 0 || has_bad_news(d))) {
         d->told_seq = d->gate->t_seq;
         d->told_at = now;
-        d->growing = false;
+        d->growing = d->growing && d->ok <= d->slots / 2;
         w->ok = d->told_ok = d->ok;
         w->site_failures = d->told_failures = d->failures;
-        if (d->failures > 0 || d->silence_new)
+        w->pushback = d->pushback.told = d->pushback.news;
+        if (has_bad_news(d))
             w->last_error = pr_buf_slice(&d->last_error);
         if (d->silence_new && now.ms < d->silent_until.ms) {
             w->silence_ms = (uint32_t)PR_MIN(d->silent_until.ms - now.ms, (uint64_t)UINT32_MAX);
@@ -279,6 +285,7 @@ static void feedback_arrived(struct dlv_dest *d, uint64_t t_seq)
     d->ok -= d->told_ok;
     d->failures -= d->told_failures;
     d->told_ok = d->told_failures = 0;
+    dlv_pushback_arrived(&d->pushback);
     d->told_seq = 0;
     d->silence_new = false;
 }
@@ -294,6 +301,7 @@ static void apply(struct dlv_lane *l, const struct dlv_gate *from, const struct 
         return;
     d->seq = g->seq;
     d->growing = d->growing || g->slots > d->slots;
+    dlv_pushback_granted(d, g);
     d->slots = g->slots;
     if (g->slots > 0 && !d->silence_new)
         d->silent_until = (pr_mono){0}; /* the gate knew of the silence and has ended it */

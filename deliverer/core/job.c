@@ -3,7 +3,7 @@
 #include "common/base/assert.h"
 #include "deliverer/core/lane_internal.h"
 
-enum { SPARED_MAX = 4 };
+enum { URGENT_LATELY_MS = 10 * 60 * 1000, SLOW_TURN_MS = 150 };
 
 static void leave_ready(struct dlv_lane *l, struct dlv_job *job)
 {
@@ -51,7 +51,10 @@ enum dlv_admit dlv_lane_add(struct dlv_lane *l, struct dlv_job *job, struct pr_s
     if (l->drained || l->full || l->n_jobs >= l->o.jobs_max)
         return DLV_ADMIT_REFUSED;
     job->phase = DLV_PHASE_READY;
-    job->sessions = job->spared = 0;
+    job->sessions = job->spared = job->refusals.n = job->overtaken = 0;
+    job->refusals.unexplained = job->refusals.on_trial = false;
+    if (job->urgent)
+        l->urgent_until = pr_mono_add(now, URGENT_LATELY_MS);
     job->lacking = false;
     job->dest = d;
     job->account = a;
@@ -162,19 +165,22 @@ static struct dlv_job *start_head(struct dlv_lane *l, struct dlv_way *w)
     return job;
 }
 
-/* False: the next job may not be taken ahead, behind the one whose reply is due. */
-static bool may_join(const struct dlv_conn *conn)
+/* False: the next job may not be taken ahead, behind the one whose reply is due. That saves a round trip, but the job can no longer be
+ * overtaken: too high a price where a connection seldom becomes free and login codes come. */
+static bool may_join(const struct dlv_conn *conn, pr_mono now)
 {
-    return conn->jobs == 0 || !(conn->alone || pr_list_entry(conn->way->ready.next, const struct dlv_job, link)->alone);
+    const struct dlv_dest *d = conn->dest;
+    bool keeps_free = now.ms < d->lane->urgent_until.ms && d->pushback.message_ms > (uint64_t)SLOW_TURN_MS * d->busy;
+    return conn->jobs == 0 || !(conn->alone || keeps_free || pr_list_entry(conn->way->ready.next, const struct dlv_job, link)->alone);
 }
 
 struct dlv_job *dlv_lane_take(struct dlv_lane *l, struct dlv_conn *conn, pr_mono now)
 {
     struct dlv_dest *d = conn->dest;
-    if (conn->way->n_ready == 0 || conn->draining || !conn->placed || conn->state == DLV_CONN_CLOSING || !may_join(conn) ||
+    if (conn->way->n_ready == 0 || conn->draining || !conn->placed || conn->state == DLV_CONN_CLOSING || !may_join(conn, now) ||
         dlv_way_lacking(conn->way) != NULL || !dest_fresh(d, now) || dlv_conn_is_over(d, conn, now))
         return NULL;
-    if (!dlv_gcra_take(&d->rate, now)) {
+    if (now.ms < d->pushback.paused_until.ms || !dlv_gcra_take(&d->rate, now)) {
         dlv_dest_touch(l, d);
         return NULL;
     }
@@ -182,7 +188,8 @@ struct dlv_job *dlv_lane_take(struct dlv_lane *l, struct dlv_conn *conn, pr_mono
     job->conn = conn;
     conn->alone = job->alone;
     d->last_take = now;
-    conn->jobs++;
+    if (conn->jobs++ == 0)
+        conn->use.began = now;
     dlv_conn_move(d, conn, DLV_CONN_BUSY, now);
     dlv_dest_touch(l, d);
     return job;
@@ -226,8 +233,7 @@ void dlv_lane_done(struct dlv_lane *l, struct dlv_job *job, enum dlv_site site, 
     } else if (site == DLV_SITE_FAILED) {
         d->failures++;
         d->streak++;
-        pr_buf_clear(&d->last_error);
-        pr_buf_add(&d->last_error, pr_slice_head(error, ERROR_TEXT_MAX));
+        dlv_dest_error(d, error);
     }
     leave_account(l, job);
     job->phase = DLV_PHASE_DONE;
@@ -243,7 +249,7 @@ bool dlv_lane_requeue(struct dlv_lane *l, struct dlv_job *job, bool free, pr_mon
     if (job->phase == DLV_PHASE_DOT && job->conn != NULL)
         job->conn->dot = false;
     job->phase = DLV_PHASE_STARTED;
-    if (free && job->spared < SPARED_MAX) {
+    if (free && job->spared < DLV_SPARED_MAX) {
         job->sessions--;
         job->spared++;
     }

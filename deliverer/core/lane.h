@@ -26,6 +26,7 @@
 #include "common/base/clock.h"
 #include "common/base/list.h"
 #include "common/mail/smtp/openings.h"
+#include "common/mail/smtp/pushback.h"
 #include "common/mail/smtp/reach.h"
 #include "deliverer/core/gcra.h"
 #include "deliverer/core/journal.h"
@@ -64,7 +65,14 @@ struct dlv_job {
     uint32_t shard;
     uint64_t term;
     bool alone; /* no other job may be on its connection at the same time */
+    bool urgent; /* transactional mail: it overtakes other jobs */
     /* Written by the lane only. */
+    uint8_t overtaken;
+    struct {
+        unsigned n;       /* connections that were refused while it was next */
+        bool unexplained; /* a new connection has refused it */
+        bool on_trial;    /* it is tried again to find out what a deferral means */
+    } refusals;
     uint64_t way; /* jobs with the same number may share a connection: see way.c */
     enum dlv_phase phase;
     enum dlv_return_reason reason;
@@ -84,7 +92,15 @@ struct dlv_job {
 };
 
 enum dlv_conn_state { DLV_CONN_OPENING, DLV_CONN_IDLE, DLV_CONN_BUSY, DLV_CONN_CLOSING };
+/* What the host has made of a connection (pushback.h). */
+struct dlv_conn_use {
+    uint32_t carried, deferred; /* messages */
+    bool extra;                 /* it is being made, beyond as many as the host has accepted before */
+    bool refused;               /* it takes no further job */
+    pr_mono began;              /* the present transaction */
+};
 struct dlv_conn {
+    struct dlv_conn_use use;
     struct dlv_dest *dest;
     enum dlv_conn_state state;
     bool draining;  /* closes when its present jobs are done */
@@ -243,6 +259,8 @@ struct dlv_want {
     bool urgent;
     enum mail_reach reach;
     uint32_t openings; /* connections that wait for a turn of the connection rate */
+    struct mail_accepted accepted;
+    struct mail_pushback pushback;
 };
 struct dlv_grant {
     struct pr_slice destination, pool;
@@ -251,6 +269,7 @@ struct dlv_grant {
     uint64_t rate_count, rate_per_ms;
     uint32_t idle_ms; /* idle connections close after this time at the latest; 0: as configured */
     bool withheld;    /* there are no slots because of a limit, suspension or back-off */
+    bool others_work; /* other lanes deliver mail on this path */
     enum mail_standing standing;
     struct mail_openings openings;
 };

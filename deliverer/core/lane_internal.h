@@ -1,6 +1,7 @@
 /* lane_internal.h - the inside of the lane, shared by its files:
  *   lane.c (life, ticks, what to do next), shard.c (terms, index, results), job.c (phases), dest.c (connections of a
- *   destination), way.c (which of them a job may use), credit.c (shares of the shards), gate.c (slots), reach.c (own failures). */
+ *   destination), way.c (which of them a job may use), credit.c (shares of the shards), gate.c (slots), reach.c (own failures),
+ *   pushback.c (the receiver's limits). */
 #ifndef PR_DELIVERER_CORE_LANE_INTERNAL_H
 #define PR_DELIVERER_CORE_LANE_INTERNAL_H
 
@@ -9,12 +10,15 @@
 #include "common/base/timerq.h"
 #include "deliverer/core/lane.h"
 #include "deliverer/core/openings.h"
+#include "deliverer/core/pushback_internal.h"
 #include "deliverer/core/reach_internal.h"
 
 enum {
     DLV_SHARDS_MAX = 256,
     DLV_GATES_MAX = 64,
     DLV_TICK_MS = 1000,
+    DLV_SPARED_MAX = 4,    /* sessions of a job that do not count */
+    URGENT_JOBS = 2,       /* beyond its share, for a shard where transactional mail waits */
     FAILURES_IN_A_ROW = 3, /* failures in a row after which nothing is opened until the gate knows of them */
     GATE_GAP_MS = 3,      /* shortest time between two requests */
     GATE_PERIOD_MS = 1000,
@@ -139,6 +143,7 @@ struct dlv_dest {
     pr_mono silent_until; /* the remote host asked for silence */
     bool silent_all, silence_new; /* new: the gate has not acknowledged it */
     struct dest_reach reach;
+    struct dest_pushback pushback;
     /* lane */
     struct pr_timer timer; /* rate */
     struct pr_list all, dirty, news;
@@ -164,6 +169,7 @@ struct dlv_lane {
     struct pr_list making; /* connections that wait for their hosts, the one that has waited longest first */
     struct pr_list greeted; /* connections that are ready and wait for a place among those that move mail */
     uint32_t n_greeted;
+    pr_mono urgent_until; /* lately it had transactional mail */
     pr_mono scarce_until; /* lately an idle connection had to give up its place */
     uint32_t opened; /* since dlv_lane_next has last returned false */
     uint32_t placed, closing; /* connections that have a place; those of them that are closing */
@@ -239,6 +245,7 @@ void dlv_dests_end_turn(struct dlv_lane *l);
 bool dlv_conn_is_over(const struct dlv_dest *d, const struct dlv_conn *conn, pr_mono now);
 struct dlv_dest *dlv_dest_find(const struct dlv_lane *l, struct pr_slice name, struct pr_slice pool);
 struct dlv_dest *dlv_dest_get(struct dlv_lane *l, struct pr_slice name, struct pr_slice pool);
+void dlv_dest_error(struct dlv_dest *d, struct pr_slice error);
 void dlv_dest_touch(struct dlv_lane *l, struct dlv_dest *d);
 bool dlv_dest_plan(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now);
 /* The destination has no jobs, connections or slots, and no shard asks for it. */

@@ -32,13 +32,27 @@ static void way_settle(struct dlv_way *w)
     pr_free(w);
 }
 
+/* The job that an urgent one goes behind. Other mail always moves too: a job is overtaken only so often. */
+static struct pr_list *overtake(struct dlv_way *w)
+{
+    enum { OVERTAKEN_MAX = 16 };
+    struct pr_list *at = w->ready.prev;
+    struct dlv_job *first = NULL;
+    for (; at != &w->ready; at = at->prev) {
+        struct dlv_job *job = pr_list_entry(at, struct dlv_job, link);
+        if (job->urgent || job->overtaken == OVERTAKEN_MAX)
+            break;
+        first = job;
+    }
+    if (first != NULL)
+        first->overtaken++;
+    return at;
+}
+
 void dlv_way_add_job(struct dlv_job *job, bool front)
 {
     struct dlv_way *w = dlv_way_get(job->dest, job->way);
-    if (front)
-        pr_list_push_front(&w->ready, &job->link);
-    else
-        pr_list_push_back(&w->ready, &job->link);
+    pr_list_push_front(front ? &w->ready : job->urgent ? overtake(w) : w->ready.prev, &job->link);
     job->waits_in = w;
     w->n_ready++;
     job->dest->n_ready++;

@@ -127,6 +127,7 @@ static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct g
             .rate_per_ms = items[i].rate_per_ms,
             .idle_ms = items[i].idle_ms,
             .withheld = items[i].withheld,
+            .others_work = items[i].others_work,
             .openings = items[i].openings,
         };
     struct wire_msg m = {.type = WIRE_GATE_GRANT,
@@ -181,10 +182,21 @@ static bool on_record(void *data, const struct gate_record *items, size_t n, boo
     return false;
 }
 
+static void on_learned(void *data, struct pr_slice rows)
+{
+    const struct gate_server *g = data;
+    struct sched_shard_post *item = pr_new(struct sched_shard_post);
+    item->kind = SHARD_POST_LEARNED;
+    item->term = sched_gate_epoch(g->gate);
+    pr_buf_add(&item->learned, rows);
+    if (g->set->to_shard(g->set->data, g->shard, item) != 0)
+        sched_shard_post_free(item);
+}
+
 static struct gate_server *server_new(const struct gate_set *s, const struct bus_post *lead, struct pr_now now)
 {
     static const struct gate_actions actions = {
-        .limit = on_limit, .grant = on_grant, .moved = on_moved, .silence = on_silence, .record = on_record};
+        .limit = on_limit, .grant = on_grant, .moved = on_moved, .silence = on_silence, .record = on_record, .learned = on_learned};
     struct gate_server *g = pr_new(struct gate_server);
     g->set = s;
     g->shard = lead->shard;
@@ -232,6 +244,8 @@ static void server_request(struct gate_server *g, const struct lane_facts *lane,
             .silence_all = req->items[i].silence_all,
             .urgent = req->items[i].urgent,
             .openings = req->items[i].openings,
+            .accepted = req->items[i].accepted,
+            .pushback = req->items[i].pushback,
         };
     }
     g->out = out;
@@ -245,9 +259,11 @@ static enum sm_limit limit_of(const struct gate_path_info *p)
 {
     if (p->stopped)
         return SM_LIMIT_NR;
-    if (p->wants > p->window)
-        return p->window < p->limit ? SM_LIMIT_BACKOFF : SM_LIMIT_CONNECTIONS;
-    return p->rated && p->wants > p->open ? SM_LIMIT_RATE : SM_LIMIT_NR;
+    if (p->wants > p->window && p->window < p->limit && p->state != GATE_NORMAL)
+        return SM_LIMIT_BACKOFF;
+    if (p->rated && p->wants > p->open && (p->wants <= p->limit || p->window < p->limit))
+        return SM_LIMIT_RATE;
+    return p->wants > p->window ? SM_LIMIT_CONNECTIONS : SM_LIMIT_NR;
 }
 
 /* Adds the destinations from *cursor on (0: the first) to *ret, at most *looks of them. True: these were the last; else *cursor
@@ -421,6 +437,7 @@ void sched_gate_set_lead(struct gate_set *s, const struct bus_post *lead, struct
     s->gates[lead->shard] = server_new(s, lead, now);
     server_suspend(s->gates[lead->shard], lead, now);
     server_silence(s->gates[lead->shard], lead, now);
+    sched_gate_recall(s->gates[lead->shard]->gate, now, pr_buf_slice(&lead->learned));
 }
 
 void sched_gate_set_end(struct gate_set *s, uint32_t shard)

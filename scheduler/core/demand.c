@@ -335,7 +335,7 @@ static uint32_t widen_first(struct sched *s, struct pr_list *list)
 {
     struct dest *d = pr_list_entry(list->next, struct dest_demand, link)->dest;
     uint32_t before = d->demand->n_told;
-    bool held_here = sched_dest_braked(s, d) || s->active >= s->cfg.inflight_max;
+    bool held_here = d->suspended || s->active >= s->cfg.inflight_max;
     wait_in(s, d, &s->demands.starving);
     end_others_first(s, d);
     if (held_here || before == s->demands.n_lanes)

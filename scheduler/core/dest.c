@@ -2,11 +2,7 @@
  *
  * Demand: a rise from nothing, or to twice what the lanes know, is reported at the end of the step. A fall to half or
  * to nothing is reported only after 100 ms, so that a destination that just keeps up does not cause a stream of
- * messages. The first and the last transactional message count as a rise and a fall.
- *
- * Brake: after several site failures in a row a destination gets one job at a time, with pauses of 1, 2, 4, 8, 16 s.
- * Once the gate has heard of enough failures, it suspends the destination for longer. Until then the brake limits the
- * attempts. Any outcome that is not a site failure releases it. */
+ * messages. The first and the last transactional message count as a rise and a fall. */
 #include <string.h>
 
 #include "scheduler/core/internal.h"
@@ -97,7 +93,6 @@ struct dest *sched_dest_open(struct sched *s, struct pr_slice destination, struc
     pr_list_init(&d->waiting);
     pr_list_init(&d->loaded);
     pr_list_init(&d->flows);
-    pr_timer_init(&d->brake);
     s->dests[d->ref.id] = d;
     s->live_dests++;
     (void)pr_map_put_str(&s->dest_names, key, d);
@@ -112,7 +107,6 @@ static void sched_dest_destroy(struct sched *s, struct dest *d)
     pr_list_remove(&d->quiet);
     pr_list_remove(&d->idle);
     pr_list_remove(&d->waiting);
-    pr_timerq_cancel(&s->mono, &d->brake);
     s->dests[d->ref.id] = NULL;
     s->free_ids[s->n_dests - s->live_dests--] = d->ref.id;
     pr_free(d->key);
@@ -260,39 +254,4 @@ void sched_dest_wait(struct dest *d, struct pr_list *list)
 {
     if (!pr_list_linked(&d->waiting))
         pr_list_push_back(list, &d->waiting);
-}
-
-void sched_dest_brake_off(struct sched *s, struct dest *d)
-{
-    d->site_failures = 0;
-    d->brake_level = 0;
-    pr_timerq_cancel(&s->mono, &d->brake);
-}
-
-void sched_dest_result(struct sched *s, struct dest *d, bool site_failure, uint64_t size_bytes)
-{
-    d->failed_bytes = size_bytes;
-    if (!site_failure) {
-        sched_dest_brake_off(s, d);
-        return;
-    }
-    if (d->site_failures < UINT32_MAX)
-        d->site_failures++;
-    if (d->site_failures < SCHED_BRAKE_AFTER)
-        return;
-    /* Attempts that ran at the same time fail together and count as one failure. */
-    if (d->brake_level > 0 && s->now.mono.ms < d->brake_until.ms)
-        return;
-    uint64_t pause = d->brake_level > 10 ? SCHED_BRAKE_LAST_MS : (uint64_t)SCHED_BRAKE_FIRST_MS << d->brake_level;
-    if (pause > SCHED_BRAKE_LAST_MS)
-        pause = SCHED_BRAKE_LAST_MS;
-    if (d->brake_level < UINT8_MAX)
-        d->brake_level++;
-    d->brake_until = pr_mono_add(s->now.mono, pause);
-    pr_timerq_set(&s->mono, &d->brake, d->brake_until.ms);
-}
-
-bool sched_dest_braked(const struct sched *s, const struct dest *d)
-{
-    return d->suspended || (d->site_failures >= SCHED_BRAKE_AFTER && (d->active > 0 || s->now.mono.ms < d->brake_until.ms));
 }

@@ -1,6 +1,6 @@
 /* flush.c - flush: "try now", without writing anything. A pass reads the rows of each flow once, whatever their due
  * times, with its own cursor. It leaves out rows that were filed after its start, above all those that the pass itself
- * has deferred. Limits, credit, other destinations' brakes and the gate still apply, so a dead destination gets only a
+ * has deferred. Limits, credit and the gate still apply, so a dead destination gets only a
  * few attempts. */
 #include "scheduler/core/internal.h"
 
@@ -47,7 +47,6 @@ static void flush_flow(struct sched *s, struct flow *f)
 static void flush_dest(struct sched *s, struct dest *d)
 {
     struct pr_list *it, *tmp;
-    sched_dest_brake_off(s, d);
     pr_list_foreach(it, tmp, &d->flows)
         flush_flow(s, pr_list_entry(it, struct flow, of_dest));
     sched_dispatch(s, d);
@@ -58,7 +57,6 @@ void sched_flush_flow(struct sched *s, struct pr_now now, uint32_t flow)
     sched_step_begin(s, now);
     struct flow *f = sched_flow_find(s, flow);
     if (f != NULL) {
-        sched_dest_brake_off(s, f->queue->dest);
         flush_flow(s, f);
         sched_dispatch(s, f->queue->dest);
     }

@@ -86,7 +86,6 @@ static void describe(const struct sched *s, const struct dest *d, struct sched_d
         .next_due_ms = UINT64_MAX,
         .credit = d->avail,
         .site_failures = d->site_failures,
-        .braked = d->site_failures >= SCHED_BRAKE_AFTER,
     };
     pr_list_foreach(it, tmp, &d->flows) {
         const struct flow *f = pr_list_entry(it, struct flow, of_dest);

@@ -29,8 +29,6 @@ enum {
     SCHED_CHECK_MS = 10000,        /* interval of looks at the expiry index */
     SCHED_QUIET_MS = 100,          /* a lower backlog is reported after so long */
     SCHED_TICK_MS = 1000,          /* the longest time without a look at the wall clock, because it may jump */
-    SCHED_BRAKE_AFTER = 8,         /* after so many site failures in a row */
-    SCHED_BRAKE_FIRST_MS = 1000, SCHED_BRAKE_LAST_MS = 16000,
     SCHED_ABORTED_MS = 1000,       /* pause before an aborted attempt is repeated (nothing was sent, so nothing is in doubt) */
     SCHED_TICK_FLOWS = 128, SCHED_TICK_WAITING = 256, SCHED_STEP_WAITING = 32, SCHED_STEP_DESTS = 1024,
     SCHED_LOAD_SCANS = 8,
@@ -191,12 +189,9 @@ struct dest {
     struct pr_list flows;
     uint64_t rows;
     uint32_t site_failures;
-    uint8_t brake_level;
     bool reported_urgent;
     bool suspended;
     uint64_t failed_bytes;   /* size of the message in the last failure */
-    pr_mono brake_until;
-    struct pr_timer brake;   /* monotonic */
 };
 
 struct credit {
@@ -267,7 +262,6 @@ struct sched {
     struct demands demands;
 
     struct pr_timerq due;  /* wall: flows by head_due */
-    struct pr_timerq mono; /* brakes */
     struct pr_list dirty, quiet, idle, waiting, again, blocked, refused, quarantined;
     pr_mono check_at;
     uint32_t watch_cursor;
@@ -365,12 +359,6 @@ void sched_demand_quiet(struct sched *s);
 /* Reports all demand again. */
 void sched_demand_again(struct sched *s);
 void sched_dest_wait(struct dest *d, struct pr_list *list);
-/* size_bytes: size of the message in the attempt. */
-void sched_dest_result(struct sched *s, struct dest *d, bool site_failure, uint64_t size_bytes);
-void sched_dest_brake_off(struct sched *s, struct dest *d);
-/* True: it gets one job at a time, and none before brake_until. */
-/* Also true while it is suspended. */
-bool sched_dest_braked(const struct sched *s, const struct dest *d);
 
 /* pick.c */
 void sched_dispatch(struct sched *s, struct dest *d);

@@ -111,7 +111,7 @@ int sched_propose(struct sched *s, struct pr_now now, const struct sched_row *ro
     struct job *j = NULL;
     /* A job that already waits goes first, whether because of its class, its tenant or its age. */
     if (s->dispatching && d != NULL && !sched_flow_is_stopped(f) && f->queue->wallet == NULL && d->backlog == 0 && row->key.due_ms <= now.wall.ms &&
-        row->key.due_ms < f->head_due && s->active < s->cfg.inflight_max && !sched_dest_braked(s, d) &&
+        row->key.due_ms < f->head_due && s->active < s->cfg.inflight_max && !d->suspended &&
         sched_class_may_go(s, d, (enum mail_class)f->class_) && sched_job_find(s, row->key.msg_id, row->key.group) == NULL) {
         struct credit *c = sched_pick_credit(d, lane);
         j = c == NULL ? NULL : sched_job_new(s, f, row, false);

@@ -130,7 +130,7 @@ static void issue(struct sched *s, struct job *j, struct credit *c)
 
 void sched_dispatch(struct sched *s, struct dest *d)
 {
-    while (s->dispatching && d->avail > 0 && !sched_dest_braked(s, d)) {
+    while (s->dispatching && d->avail > 0 && !d->suspended) {
         enum mail_class class_ = MAIL_CLASS_NORMAL;
         struct dest_class *c = pick_class(s, d, &class_);
         if (c == NULL)

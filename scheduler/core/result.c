@@ -57,8 +57,10 @@ int sched_result(struct sched *s, struct pr_now now, const struct sched_result *
         if (!result->aborted)
             d->watch = (struct dest_watch){0};
         sched_job_move(s, j, SCHED_COMMITTING, l);
-        if (!result->untried)
-            sched_dest_result(s, d, result->site_failure || result->aborted, j->size_bytes);
+        if (!result->untried) {
+            d->site_failures = result->site_failure || result->aborted ? d->site_failures + 1 : 0;
+            d->failed_bytes = j->size_bytes;
+        }
         sched_flow_update(s, f);
         sched_dispatch(s, d);
     } else {

@@ -1,5 +1,5 @@
 /* sched.c - the frame of a shard's scheduler: start and stop, effects of applied entries, time. Other files handle the
- * rest: flow.c (rows in memory and on disk), dest.c (destinations, demand, brake), pick.c (what is sent next), issue.c,
+ * rest: flow.c (rows in memory and on disk), dest.c (destinations, demand), pick.c (what is sent next), issue.c,
  * lane.c (credit, takeover, inventory), result.c (retry), flush.c, tenant.c, tenant_stop.c (suspended ones), inspect.c. */
 #include <string.h>
 
@@ -147,7 +147,6 @@ void sched_start(struct sched *s, struct pr_now now, uint64_t term)
     s->term = term;
     s->attempt_seq = 0;
     pr_timerq_init(&s->due, now.wall.ms);
-    pr_timerq_init(&s->mono, now.mono.ms);
     s->check_at = s->count_at = now.mono;
 }
 
@@ -333,8 +332,6 @@ void sched_tick(struct sched *s, struct pr_now now)
     if (s->dispatching) {
         for (int i = 0; i < SCHED_TICK_FLOWS && (t = pr_timerq_pop(&s->due, now.wall.ms)) != NULL; i++)
             sched_flow_fire(s, pr_container_of(t, struct flow, timer));
-        while ((t = pr_timerq_pop(&s->mono, now.mono.ms)) != NULL)
-            sched_dispatch(s, pr_container_of(t, struct dest, brake));
         sched_lanes_expire(s);
         sched_credits_unblock(s);
         sched_refused_wake(s);
@@ -365,7 +362,6 @@ pr_mono sched_deadline(const struct sched *s)
     uint64_t due = pr_timerq_next(&s->due);
     if (due != UINT64_MAX)
         t = earlier(t, due > wall ? now + (due - wall) : now);
-    t = earlier(t, pr_timerq_next(&s->mono));
     t = earlier(t, s->stops_next.ms);
     t = earlier(t, sched_demand_deadline(s));
     struct pr_list *it, *tmp;

@@ -346,7 +346,6 @@ struct sched_dest_info {
     uint64_t next_due_ms;  /* earliest due time of the waiting rows, UINT64_MAX: none waits */
     uint64_t credit;       /* jobs that the lanes would accept now */
     unsigned site_failures; /* in a row */
-    bool braked;           /* after too many of them: one job at a time, with pauses */
 };
 /* Fills up to cap entries, starting at *cursor (0 at first). Sets *cursor to the next position, 0 at the end. */
 size_t sched_dest_list(const struct sched *s, uint32_t *cursor, struct sched_dest_info *out, size_t cap);

@@ -20,11 +20,12 @@ void sched_gate_config_default(struct gate_config *c)
         .missing_ms = 2 * 1000,
         .tidy_ms = 10 * 60 * 1000,
         .holder_slots = 4,
-        .throttle_hold_ms = 10 * 60 * 1000,
-        .throttle_step_ms = 5 * 1000,
-        .suspend_first_ms = 5 * 60 * 1000,
+        .first_window = 2,
+        .suspend_first_ms = 5 * 1000,
         .suspend_last_ms = 120 * 60 * 1000,
         .forget_ms = 24 * 60 * 60 * 1000,
+        .learned_ms = 8 * 24 * 60 * 60 * 1000, /* a weekly mailing finds them */
+        .learned_max = 8192,
         .seed = 1,
     };
 }
@@ -48,6 +49,7 @@ struct gate *sched_gate_new(const struct gate_config *config, const struct gate_
     pr_map_init(&g->members, 0);
     sched_stops_init(g);
     sched_held_init(g);
+    sched_learned_init(&g->learned);
     g->openings = sched_openings_new(now.mono, config->seed);
     pr_list_init(&g->all_lanes);
     pr_list_init(&g->flagged);
@@ -99,10 +101,18 @@ static struct entry *entry_new(struct gate *g, struct glane *l, struct path *p)
     pr_list_init(&e->openings.link);
     pr_list_push_back(&l->entries, &e->of_lane);
     pr_list_push_back(&p->entries, &e->of_path);
-    p->n_entries++;
+    if (p->n_entries++ == 0 && p->state != GATE_SUSPENDED)
+        pr_timerq_cancel(&g->timers, &p->timer);
     if (pr_map_get(&g->entries, entry_key(l, p)) == NULL)
         (void)pr_map_put(&g->entries, entry_key(l, p), e);
     return e;
+}
+
+static void set_accepted(struct entry *e, uint32_t n)
+{
+    e->path->accepted = e->path->accepted - e->accepted + n;
+    e->path->site->accepted = e->path->site->accepted - e->accepted + n;
+    e->accepted = n;
 }
 
 static void entry_free(struct gate *g, struct entry *e)
@@ -117,9 +127,10 @@ static void entry_free(struct gate *g, struct entry *e)
     pr_list_remove(&e->unacked);
     pr_list_remove(&e->openings.link);
     sched_path_rest(g, p, e->rate_charged);
+    sched_entry_charge(e, 0);
+    set_accepted(e, 0);
     pr_free(e);
     p->n_entries--;
-    p->used = g->now.mono;
     sched_path_flag(g, p);
 }
 
@@ -147,8 +158,11 @@ static void lane_silence(struct gate *g, struct glane *l, bool silent)
     if (l->silent == silent)
         return;
     l->silent = silent;
-    pr_list_foreach(it, tmp, &l->entries)
-        sched_path_flag(g, pr_list_entry(it, struct entry, of_lane)->path);
+    pr_list_foreach(it, tmp, &l->entries) {
+        struct entry *e = pr_list_entry(it, struct entry, of_lane);
+        set_accepted(e, silent ? 0 : PR_MIN(e->open, e->slots));
+        sched_path_flag(g, e->path);
+    }
 }
 
 /* The lane holds nothing any more. */
@@ -187,6 +201,7 @@ void sched_gate_free(struct gate *g)
     pr_map_fini(&g->members);
     sched_stops_fini(g);
     sched_held_fini(g);
+    pr_buf_fini(&g->learned.rows);
     sched_openings_free(g->openings);
     pr_free(g->by_id);
     pr_free(g->free_ids);
@@ -219,6 +234,7 @@ static void grant_lane(struct gate *g, struct glane *l)
             .messages_per_connection = limit->messages_per_connection,
             .recipients_per_message = limit->recipients_per_message,
             .standing = e->reach.standing,
+            .others_work = e->path->accepted > e->accepted && sched_path_works(e->path, g->now.mono),
             .rate_count = e->rate, .rate_per_ms = e->rate == 0 ? 0 : limit->rate_per_ms,
             .idle_ms = e->path->site->idle_ms, .withheld = e->slots == 0 && e->wants > 0 && sched_path_withheld(g, e->path),
             .openings = sched_openings_take(e),
@@ -232,7 +248,7 @@ static void grant_lane(struct gate *g, struct glane *l)
 static void settle(struct gate *g, struct path *p)
 {
     struct pr_list *it, *tmp;
-    sched_site_share(g, p->site);
+    sched_site_share(g, p);
     sched_path_allocate(g, p);
     pr_list_foreach(it, tmp, &p->entries) {
         struct entry *e = pr_list_entry(it, struct entry, of_path);
@@ -241,10 +257,12 @@ static void settle(struct gate *g, struct path *p)
     }
     if (p->n_entries > 0 || p->resting > 0)
         return;
-    if (p->state == GATE_NORMAL)
+    if (p->state == GATE_THROTTLED) /* nothing waits that could show its end */
+        (void)sched_path_flush(g, p);
+    if (p->state == GATE_NORMAL && p->learned == NULL)
         sched_path_destroy(g, p);
     else if (p->state != GATE_SUSPENDED && !pr_timer_armed(&p->timer))
-        pr_timerq_set(&g->timers, &p->timer, pr_mono_add(g->now.mono, g->cfg.forget_ms).ms);
+        pr_timerq_set(&g->timers, &p->timer, g->now.mono.ms + (p->state == GATE_NORMAL ? g->cfg.learned_ms : g->cfg.forget_ms));
 }
 
 static void step_begin(struct gate *g, struct pr_now now)
@@ -263,6 +281,7 @@ static void step_end(struct gate *g)
     pr_list_foreach(it, tmp, &g->all_lanes)
         grant_lane(g, pr_list_entry(it, struct glane, link));
     sched_held_flush(g);
+    sched_learned_flush(g);
     g->in_step = false;
 }
 
@@ -329,19 +348,20 @@ static void acknowledge(struct gate *g, struct entry *e, const struct gate_want 
         sched_entry_mark(e, true);
     /* Until the lane acknowledges the present grant, it may use the highest one since its last acknowledgement. */
     if (e->acked) {
-        e->charged = e->slots > w->open ? e->slots : w->open;
+        sched_entry_charge(e, PR_MAX(e->slots, w->open));
         sched_path_rest(g, e->path, e->rate == 0 ? e->rate_charged : 0);
         e->rate_charged = e->rate;
     } else if (e->charged < w->open) {
-        e->charged = w->open;
+        sched_entry_charge(e, w->open);
     }
     e->open = w->open;
+    set_accepted(e, PR_MIN(w->accepted.known ? w->accepted.n : w->open, e->slots));
 }
 
 /* The lane may keep what it has open. Of a rate it gets one message, which is never more than its share under the earlier gate. */
 static void learn(struct gate *g, struct entry *e, uint32_t open)
 {
-    const struct path *p = e->path;
+    struct path *p = e->path;
     struct pr_list *it, *tmp;
     uint64_t rates = 0;
     pr_list_foreach(it, tmp, (struct pr_list *)(uintptr_t)&p->entries)
@@ -349,6 +369,8 @@ static void learn(struct gate *g, struct entry *e, uint32_t open)
     if (p->limit.rate_count != 0 && e->rate == 0 && rates >= p->limit.rate_count)
         return;
     sched_entry_set(g, e, open < p->limit.connections ? open : p->limit.connections, p->limit.rate_count != 0);
+    if (p->state == GATE_NORMAL && p->control.window.limit.level == 0)
+        p->control.window.size = (uint32_t)PR_MIN(PR_MAX(p->charged, (uint64_t)p->control.window.size), (uint64_t)p->limit.connections);
 }
 
 static void request_item(struct gate *g, struct glane *l, const struct gate_want *w)
@@ -367,11 +389,10 @@ static void request_item(struct gate *g, struct glane *l, const struct gate_want
     acknowledge(g, e, w);
     e->wants = w->wants < GATE_WANTS_MAX ? w->wants : GATE_WANTS_MAX;
     e->urgent = w->urgent;
-    p->used = g->now.mono;
     if (w->silence_ms > 0)
         sched_path_silence(g, p, w->silence_ms, w->silence_all, w->last_error);
     else
-        sched_path_feedback(g, p, w->ok, w->site_failures, w->last_error);
+        sched_path_feedback(g, p, w);
     sched_reach_report(g, e, w);
     sched_openings_ask(g, e, w->openings);
     sched_path_flag(g, p);
@@ -449,22 +470,24 @@ static void grant_anew(struct gate *g, struct path *p, const struct gate_limit *
     }
 }
 
+void sched_path_relimit(struct gate *g, struct path *p)
+{
+    struct gate_limit before = p->limit;
+    bool stopped = p->stopped;
+    sched_path_limit(g, p);
+    if (!same_limit(&before, &p->limit))
+        grant_anew(g, p, &before);
+    else if (p->stopped == stopped)
+        return;
+    sched_path_flag(g, p);
+}
+
 void sched_gate_limits_changed(struct gate *g, struct pr_now now)
 {
     step_begin(g, now);
-    for (size_t i = 0; i < g->n_ids; i++) {
-        struct path *p = g->by_id[i];
-        if (p == NULL)
-            continue;
-        struct gate_limit before = p->limit;
-        bool stopped = p->stopped;
-        sched_path_limit(g, p);
-        if (!same_limit(&before, &p->limit))
-            grant_anew(g, p, &before);
-        else if (p->stopped == stopped)
-            continue;
-        sched_path_flag(g, p);
-    }
+    for (size_t i = 0; i < g->n_ids; i++)
+        if (g->by_id[i] != NULL)
+            sched_path_relimit(g, g->by_id[i]);
     step_end(g);
 }
 
@@ -545,6 +568,13 @@ void sched_gate_keep(struct gate *g, struct pr_now now, const struct gate_record
     step_end(g);
 }
 
+void sched_gate_recall(struct gate *g, struct pr_now now, struct pr_slice rows)
+{
+    step_begin(g, now);
+    sched_learned_read(g, rows);
+    step_end(g);
+}
+
 void sched_gate_recorded(struct gate *g, struct pr_now now, bool ok)
 {
     step_begin(g, now);
@@ -560,7 +590,7 @@ void sched_gate_recorded(struct gate *g, struct pr_now now, bool ok)
 pr_mono sched_gate_deadline(const struct gate *g)
 {
     uint64_t t = PR_MIN(PR_MIN(pr_timerq_next(&g->timers), pr_timerq_next(&g->rests)), sched_stops_next(g));
-    t = PR_MIN(t, sched_held_next(g));
+    t = PR_MIN(t, PR_MIN(sched_held_next(g), sched_learned_next(g)));
     struct pr_list *it, *tmp;
     pr_list_foreach(it, tmp, (struct pr_list *)(uintptr_t)&g->all_lanes) {
         const struct glane *l = pr_list_entry(it, struct glane, link);

@@ -35,6 +35,7 @@
 #include "common/base/err.h"
 #include "common/base/slice.h"
 #include "common/mail/smtp/openings.h"
+#include "common/mail/smtp/pushback.h"
 #include "common/mail/smtp/reach.h"
 
 enum { GATE_GRANT_BATCH = 64, GATE_ERROR_MAX = 200, GATE_PROVIDER_MAX = 40 };
@@ -49,9 +50,11 @@ struct gate_config {
     uint64_t missing_ms; /* lanes that a new gate has not heard for so long are missing */
     uint64_t tidy_ms; /* how often records of what lanes may hold are lowered */
     unsigned holder_slots; /* a path is spread over at most ceil(limit / holder_slots) lanes */
-    uint64_t throttle_hold_ms, throttle_step_ms;
-    uint64_t suspend_first_ms, suspend_last_ms; /* doubled in between, each x U(0.75, 1.25) */
+    uint32_t first_window; /* connections of a path about which nothing is known */
+    uint64_t suspend_first_ms, suspend_last_ms; /* in between, half as long as the host has been away; each x U(0.75, 1.25) */
     uint64_t forget_ms; /* when an unused path is forgotten */
+    uint64_t learned_ms; /* the same for one with learned limits, */
+    size_t learned_max;  /* of which so many are kept */
     uint64_t seed;
 };
 void sched_gate_config_default(struct gate_config *c);
@@ -78,6 +81,7 @@ struct gate_slot {
     uint64_t rate_count, rate_per_ms; /* share of this lane; 0: unlimited */
     uint32_t idle_ms; /* other sources wait for connections: idle ones close after this time at the latest; 0: nobody waits */
     bool withheld;    /* a limit, suspension or back-off keeps the path from getting connections */
+    bool others_work; /* other lanes deliver mail on this path */
     enum mail_standing standing;
     struct mail_openings openings;
 };
@@ -103,6 +107,9 @@ struct gate_actions {
     /* Stores these records, each in place of the one with the same holder and part, and answers with sched_gate_recorded. covered:
      * after them the records cover all that lanes have. False: it was not possible. Used after sched_gate_keep. */
     bool (*record)(void *data, const struct gate_record *items, size_t n, bool covered);
+    /* Stores learned limits for sched_gate_recall; may be NULL. rows: keys and values by turns, each as pr_buf_len16 writes it. An empty
+     * value deletes its row. */
+    void (*learned)(void *data, struct pr_slice rows);
 };
 
 struct gate;
@@ -116,6 +123,8 @@ struct gate *sched_gate_new(const struct gate_config *config, const struct gate_
  * records. covered: they cover everything that earlier gates lent. Then a missing lane holds back only what its records allow. */
 void sched_gate_keep(struct gate *g, struct pr_now now, const struct gate_record *found, size_t n, bool covered);
 void sched_gate_recorded(struct gate *g, struct pr_now now, bool ok);
+/* The rows of gate_actions.learned that earlier gates have left, in the same form. */
+void sched_gate_recall(struct gate *g, struct pr_now now, struct pr_slice rows);
 void sched_gate_free(struct gate *g);
 uint64_t sched_gate_epoch(const struct gate *g);
 
@@ -133,6 +142,8 @@ struct gate_want {
     bool urgent;         /* transactional mail waits */
     enum mail_reach reach;
     uint32_t openings; /* connections that wait for a turn of the connection rate */
+    struct mail_accepted accepted;
+    struct mail_pushback pushback;
 };
 /* Handles GATE_REQ. The answer renews the paths in the request. Ignored if epoch or boot id are not current. */
 void sched_gate_request(struct gate *g, struct pr_now now, uint64_t holder, uint64_t boot_id, uint64_t epoch_seen, uint64_t t_seq,
@@ -154,18 +165,43 @@ void sched_gate_resume(struct gate *g, struct pr_now now, enum gate_stop what, s
 pr_mono sched_gate_deadline(const struct gate *g);
 void sched_gate_tick(struct gate *g, struct pr_now now);
 
+/* What keeps a path's mail from leaving faster. */
+enum gate_bound {
+    GATE_BOUND_NONE,        /* no mail waits for a connection */
+    GATE_BOUND_SUSPENDED,   /* by an operator */
+    GATE_BOUND_BACKOFF,     /* the host is away, or has asked for a pause */
+    GATE_BOUND_CONNECTIONS, /* a ceiling, for the source or for all */
+    GATE_BOUND_RATE,        /* that is configured, or that a reply rule has set */
+    GATE_BOUND_LEARNING,    /* the window is still growing */
+    GATE_BOUND_LEARNED_CONNECTIONS,
+    GATE_BOUND_LEARNED_NETWORK,
+    GATE_BOUND_LEARNED_RATE,
+    GATE_BOUND_NR,
+};
+
+/* The receiver's limits for a path; 0: none was met. */
+struct gate_learned {
+    uint32_t connections, per_connection, per_hour;
+    uint32_t network;     /* connections from all sources together */
+    uint32_t refusals;    /* how often one more connection was tried in vain */
+    uint64_t evidence_ms; /* wall time of the evidence */
+};
+
 struct gate_path_info {
     struct pr_slice destination, pool;
     enum gate_state state;
     bool stopped;     /* by gate_suspend */
     bool rated;       /* mail leaves as fast as its rate allows */
     uint32_t limit;   /* configured connections */
-    uint32_t window;  /* connections that the state allows */
+    uint32_t window;  /* connections that the state and the controller allow */
     uint32_t granted; /* what counts as held */
     uint32_t open;    /* as last reported */
     uint32_t wants;
     uint64_t left_ms; /* rest of the suspension or hold, 0: no end */
-    struct pr_slice last_error; /* borrowed until the next event */
+    enum gate_bound bound;
+    uint64_t per_hour; /* messages that leave, measured over the last 10 to 20 s */
+    struct gate_learned learned;
+    struct pr_slice evidence, last_error; /* borrowed until the next event */
 };
 /* Works like sched_dest_list. */
 size_t sched_gate_path_list(const struct gate *g, struct pr_now now, uint32_t *cursor, struct gate_path_info *out, size_t cap);

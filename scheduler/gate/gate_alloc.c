@@ -16,6 +16,13 @@
 #include "scheduler/gate/gate_internal.h"
 #include "scheduler/gate/path_key.h"
 
+void sched_entry_charge(struct entry *e, uint32_t connections)
+{
+    e->path->charged = e->path->charged - e->charged + connections;
+    e->path->site->charged = e->path->site->charged - e->charged + connections;
+    e->charged = connections;
+}
+
 void sched_entry_push(struct entry *e)
 {
     if (!pr_list_linked(&e->out))
@@ -40,7 +47,7 @@ void sched_entry_set(struct gate *g, struct entry *e, uint32_t slots, uint64_t r
     e->seq = g->epoch << 32 | ++g->seq;
     sched_entry_mark(e, false);
     if (e->charged < slots)
-        e->charged = slots;
+        sched_entry_charge(e, slots);
     if (e->rate_charged < rate)
         e->rate_charged = rate;
     sched_entry_push(e);
@@ -219,9 +226,16 @@ static uint64_t room(uint64_t target, uint64_t charged, uint64_t sum, uint64_t l
 
 static uint64_t less(uint64_t a, uint64_t b) { return a > b ? a - b : 0; }
 
+/* The connections of lost lanes are probably gone. They count against the ceiling, but must not fill a small window. */
+static uint64_t may_be_charged(const struct gate *g, const struct path *p)
+{
+    uint64_t ceiling = p->asked ? sched_path_allows(p) : p->limit.connections;
+    return PR_MIN(allows(p) + p->charged - sched_path_lent(p), less(ceiling, sched_held_missing(g, p, false, false)));
+}
+
 static void raise(struct gate *g, const struct path *p, size_t n, size_t holders)
 {
-    uint64_t allowed = PR_MIN(less(allows(p), sched_held_missing(g, p, false, false)), sched_site_room(g, p));
+    uint64_t allowed = PR_MIN(may_be_charged(g, p), sched_site_room(g, p));
     uint64_t rate_allowed = PR_MIN(less(p->rate_part, sched_held_missing(g, p, false, true)), sched_site_rate_room(g, p));
     uint64_t charged = 0, rates = p->resting;
     for (size_t i = 0; i < n; i++) {

@@ -9,23 +9,45 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/buf.h"
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "common/base/rng.h"
 #include "common/base/timerq.h"
+#include "scheduler/gate/control.h"
 #include "scheduler/gate/gate.h"
 
 enum {
     GATE_WANTS_MAX = 65535,
     GATE_SILENT_MS = 3000, /* three requests of a lane have not come */
     GATE_LEARN_EXTRA_MS = 1000,
-    GATE_DEAD_FAILURES = 10,   /* a path is dead after at least so many failures without a success, and ... */
-    GATE_DEAD_COHORT = 30,     /* ... one per allowed connection, but at most this many, or ... */
-    GATE_DEAD_MS = 60 * 1000,  /* ... failures for so long */
-    GATE_HIT_WINDOW_MS = 5000, /* failures and successes are compared over this span */
-    GATE_HIT_PERCENT = 5,
+    GATE_DEAD_FAILURES = 10, /* without a success */
+    GATE_WORKS_MS = 5000,    /* a host counts as working for so long after a success */
     GATE_PACE_MS = 10 * 1000, /* how fast mail leaves is measured over this span at least, and over three messages at the rate */
     GATE_REPEAT_MS = 500, /* a grant without an acknowledgement goes out again after so long, with the next answer */
+};
+
+/* A receiver's limit for all sources together (gate_network.c). */
+struct site_network {
+    struct control_window *window; /* NULL: there is no sign of one */
+    uint32_t witnesses;
+    pr_mono witnessed_at, worked_at;
+};
+
+/* Paths whose controllers have found a limit (gate_learned.c). */
+struct path_learned {
+    struct path *path;
+    struct pr_list by_use, changed;
+    uint64_t digest;
+    pr_mono written;
+    struct pr_buf evidence;
+    pr_wall evidence_at;
+};
+struct learned_paths {
+    struct pr_list by_use, changed;
+    size_t n;
+    struct pr_buf rows; /* to be stored */
+    pr_mono next;
 };
 
 /* The paths of one destination, which share its limits (gate_site.c). */
@@ -37,6 +59,11 @@ struct site {
     uint64_t rate;        /* 0: unlimited */
     uint64_t step;        /* step in which it was last distributed */
     uint32_t idle_ms;     /* as in gate_slot */
+    uint32_t accepted;         /* this and the next two are sums over its paths */
+    uint64_t charged, windows;
+    struct site_network network;
+    bool tight;           /* its paths took from each other when it was last distributed */
+    bool all_flagged;
     bool has_failing;     /* a lane may be failing on one of its paths */
     uint16_t place;       /* in the records of what lanes may hold */
 };
@@ -62,33 +89,34 @@ struct path {
     struct gate_limit limit;  /* its provider is unset, see below */
     char provider[GATE_PROVIDER_MAX + 1];
     enum gate_state state;
-    bool linear;              /* in state SLOW after a hit: the window grows by 1 per cohort */
-    bool flagged;             /* will be allocated at the end of the step */
+    bool witnessed;           /* its refusals have been counted for the network */
+    bool rate_is_learned;     /* the one in `limit` */
     bool stopped;             /* suspended by the operator, whatever the state */
-    bool asked;               /* the remote host asked for silence; until NORMAL again the window grows by 1 */
-    uint32_t window;          /* connections the state allows, <= limit */
-    unsigned step;            /* number of suspensions in a row */
+    bool asked;               /* the remote host asked for silence */
+    struct control control;
+    struct path_learned *learned; /* NULL: nothing */
+    uint32_t accepted;        /* this and the next are sums over its entries */
+    uint64_t charged;
+    uint32_t in_windows;      /* its part of the site's sum */
     struct pr_list entries;
     uint32_t n_entries;
     struct pr_list flag_link;
-    struct pr_timer timer;    /* end of suspension or hold; otherwise the time to forget the path */
+    struct pr_timer timer;    /* end of suspension; otherwise the time to forget the path */
     uint64_t resting;         /* part of the rate that was given back, and is not granted again until `rested` fires */
     struct pr_timer rested;
-    pr_mono used;
+    pr_mono worked_at;
     uint32_t streak;          /* site failures without a success */
     pr_mono streak_since;
     uint32_t went, went_before; /* results in this span and in the one before */
     pr_mono went_since;
     uint64_t before_ms;
-    uint32_t cohort_ok;
-    uint32_t span_ok, span_failed;
-    pr_mono span_since, throttled_at;
+    uint32_t recovered;       /* successes in state SLOW */
     uint16_t error_len;
     uint16_t place; /* in the records of what lanes may hold; that of the site if it is the path without a source */
     char *error; /* text of the last failure; NULL: none */
 };
 /* Those that failed stay for a day, and a mailing may leave a million of them. */
-static_assert(sizeof(struct path) <= 512, "without its texts a path is small");
+static_assert(sizeof(struct path) <= 640, "without its texts a path is small");
 
 /* Whether a lane reaches a path's destination (gate_reach.c). */
 struct gate_reach {
@@ -115,7 +143,7 @@ struct entry {
     struct pr_list of_path, of_lane, out; /* out: in the lane's list of entries to grant */
     uint64_t seq;
     uint32_t slots, charged;
-    uint32_t open, wants;
+    uint32_t open, wants, accepted;
     uint64_t rate, rate_charged; /* share, in messages per rate_per_ms */
     bool acked, urgent;
     pr_mono sent;           /* the grant, last */
@@ -159,6 +187,7 @@ struct gate {
     struct entry **scratch;
     size_t cap_scratch;
     struct gate_openings *openings;
+    struct learned_paths learned;
 
     /* gate_held.c */
     bool keeps;    /* what lanes may hold is recorded */
@@ -174,6 +203,8 @@ struct gate {
 
 /* gate.c */
 struct entry *sched_entry_find(const struct gate *g, const struct glane *l, const struct path *p);
+/* Takes up limits that have changed. */
+void sched_path_relimit(struct gate *g, struct path *p);
 
 /* gate_path.c */
 struct path *sched_path_find(const struct gate *g, struct pr_slice destination, struct pr_slice pool);
@@ -183,15 +214,19 @@ void sched_path_flag(struct gate *g, struct path *p);
 void sched_path_limit(struct gate *g, struct path *p);
 /* A lane has given back its whole share of the rate, which was `rate`. */
 void sched_path_rest(struct gate *g, struct path *p, uint64_t rate);
-uint32_t sched_path_open(const struct path *p);
+uint64_t sched_path_wants(const struct path *p);
+/* What counts as held, without the lanes that have fallen silent. */
+uint32_t sched_path_lent(const struct path *p);
 /* Connections allowed now, for all lanes together. */
 uint32_t sched_path_allows(const struct path *p);
 
 /* gate_site.c */
 void sched_site_join(struct gate *g, struct path *p);
 void sched_site_leave(struct gate *g, struct path *p);
-/* Gives each path its part; does the work only once per step. */
-void sched_site_share(struct gate *g, struct site *s);
+/* Its limits have room for all that its paths may use, so a change of one path means nothing to the others. */
+bool sched_site_is_roomy(const struct site *s);
+/* Gives the path its part, and if need be all others of its site, once per step. */
+void sched_site_share(struct gate *g, struct path *of);
 /* What the site's limits leave after what counts as held on its other paths, and what missing lanes may have. */
 uint64_t sched_site_room(const struct gate *g, const struct path *p);
 uint64_t sched_site_rate_room(const struct gate *g, const struct path *p);
@@ -203,13 +238,30 @@ bool sched_path_withheld(const struct gate *g, const struct path *p);
 void sched_path_silence(struct gate *g, struct path *p, uint64_t for_ms, bool all, struct pr_slice error);
 /* A new path takes up the silence that was asked for under an earlier gate; where it ended a while ago, one connection begins. */
 void sched_path_recall(struct gate *g, struct path *p);
-void sched_path_feedback(struct gate *g, struct path *p, uint32_t ok, uint32_t failures, struct pr_slice error);
+void sched_path_feedback(struct gate *g, struct path *p, const struct gate_want *w);
+bool sched_path_works(const struct path *p, pr_mono now);
 void sched_path_timer(struct gate *g, struct path *p);
 /* True if the path was suspended or throttled. */
 bool sched_path_flush(struct gate *g, struct path *p);
 
 /* Mail leaves about as fast as the rate allows, so the rate holds back what waits. */
 bool sched_path_at_rate(const struct path *p, pr_mono now);
+
+/* gate_network.c */
+uint32_t sched_site_allows(const struct site *s);
+uint32_t sched_network_limit(const struct site *s); /* 0: none */
+void sched_network_set(struct site *s, uint32_t connections, pr_mono now);
+/* Call it after the path's controller has had the report. */
+void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now);
+
+/* gate_learned.c */
+void sched_learned_init(struct learned_paths *all);
+/* Call it after each step of the path's controller. evidence: empty if there is no new one. */
+void sched_learned_note(struct gate *g, struct path *p, struct pr_slice evidence);
+void sched_learned_drop(struct gate *g, struct path *p);
+void sched_learned_read(struct gate *g, struct pr_slice rows);
+void sched_learned_flush(struct gate *g);
+uint64_t sched_learned_next(const struct gate *g);
 
 /* gate_stop.c */
 void sched_path_stop(const struct gate *g, struct path *p); /* call it for a new path, or when its provider has changed */
@@ -259,6 +311,7 @@ void sched_reach_judge(const struct gate *g, struct path *p);
 
 /* gate_alloc.c */
 void sched_path_allocate(struct gate *g, struct path *p);
+void sched_entry_charge(struct entry *e, uint32_t connections);
 void sched_entry_push(struct entry *e);
 /* Whether the lane has acknowledged the present grant. */
 void sched_entry_mark(struct entry *e, bool acked);

@@ -23,9 +23,28 @@ static uint32_t id_alloc(struct gate *g)
     return (uint32_t)g->n_ids++;
 }
 
+/* A configured rate keeps its period, which all paths of the site share. */
+static void lower_to_learned(struct path *p)
+{
+    const uint64_t hour_ms = 3600 * 1000;
+    struct gate_limit *l = &p->limit;
+    uint32_t per_connection = sched_control_limits(&p->control).per_connection;
+    uint64_t per_ms = l->rate_count == 0 ? hour_ms : l->rate_per_ms;
+    uint64_t count = PR_MAX(p->control.rate.per_hour * per_ms / hour_ms, (uint64_t)1);
+    p->control.window.size = PR_MIN(p->control.window.size, l->connections);
+    if (per_connection != 0 && (l->messages_per_connection == 0 || per_connection < l->messages_per_connection))
+        l->messages_per_connection = per_connection;
+    p->rate_is_learned = p->control.rate.per_hour != 0 && (l->rate_count == 0 || count < l->rate_count);
+    if (p->rate_is_learned) {
+        l->rate_count = count;
+        l->rate_per_ms = per_ms;
+    }
+}
+
 void sched_path_limit(struct gate *g, struct path *p)
 {
-    uint32_t before = p->limit.connections;
+    if (p->control.window.size == p->limit.connections && p->state == GATE_NORMAL) /* the ceiling may rise */
+        p->control.window.size = PR_MAX(p->control.window.size, g->cfg.first_window);
     p->limit = (struct gate_limit){.connections = 1};
     g->act->limit(g->data, p->destination, p->pool, &p->limit);
     pr_assert(p->limit.connections >= 1 && p->limit.provider.len <= GATE_PROVIDER_MAX);
@@ -36,10 +55,7 @@ void sched_path_limit(struct gate *g, struct path *p)
     sched_path_stop(g, p);
     p->site->connections = p->limit.all_connections == 0 ? p->limit.connections : p->limit.all_connections;
     p->site->rate = p->limit.all_rate_count;
-    if (p->state == GATE_NORMAL || before == 0)
-        p->window = p->limit.connections;
-    else if (p->window > p->limit.connections)
-        p->window = p->limit.connections;
+    lower_to_learned(p);
 }
 
 /* A returned share of a rate rests for the time of one message before it is given out again, because the lane may have used it just now, and
@@ -68,8 +84,7 @@ struct path *sched_path_get(struct gate *g, struct pr_slice destination, struct 
     p->pool = pr_slice(p->key, pool.len);
     p->destination = pr_slice(p->key + pool.len + 1, destination.len);
     p->id = id_alloc(g);
-    p->used = g->now.mono;
-    p->span_since = g->now.mono;
+    sched_window_init(&p->control.window, g->cfg.first_window, g->now.mono);
     pr_list_init(&p->entries);
     pr_list_init(&p->flag_link);
     pr_timer_init(&p->timer);
@@ -90,6 +105,7 @@ void sched_path_destroy(struct gate *g, struct path *p)
     pr_timerq_cancel(&g->timers, &p->timer);
     pr_timerq_cancel(&g->rests, &p->rested);
     pr_list_remove(&p->flag_link);
+    sched_learned_drop(g, p);
     sched_site_leave(g, p);
     g->by_id[p->id] = NULL;
     g->free_ids[g->n_ids - g->live_ids--] = p->id;
@@ -98,25 +114,43 @@ void sched_path_destroy(struct gate *g, struct path *p)
     pr_free(p);
 }
 
-/* Marks this path and all others of its destination as changed, because they share its limits. */
+/* Marks this path as changed, and the others of its destination if they must share its limits. */
 void sched_path_flag(struct gate *g, struct path *p)
 {
     struct pr_list *it, *tmp;
-    if (pr_list_linked(&p->flag_link))
+    struct site *s = p->site;
+    uint32_t window = p->n_entries == 0 ? 0 : sched_path_allows(p);
+    s->windows = s->windows - p->in_windows + window;
+    p->in_windows = window;
+    if (s->all_flagged || (!s->tight && sched_site_is_roomy(s))) {
+        if (!pr_list_linked(&p->flag_link))
+            pr_list_push_back(&g->flagged, &p->flag_link);
         return;
-    pr_list_foreach(it, tmp, &p->site->paths) {
+    }
+    s->all_flagged = true;
+    pr_list_foreach(it, tmp, &s->paths) {
         struct path *q = pr_list_entry(it, struct path, of_site);
         if (!pr_list_linked(&q->flag_link))
             pr_list_push_back(&g->flagged, &q->flag_link);
     }
 }
 
-uint32_t sched_path_open(const struct path *p)
+uint64_t sched_path_wants(const struct path *p)
 {
     struct pr_list *it, *tmp;
-    uint32_t n = 0;
+    uint64_t n = 0;
     pr_list_foreach(it, tmp, (struct pr_list *)(uintptr_t)&p->entries)
-        n += pr_list_entry(it, struct entry, of_path)->open;
+        n += sched_entry_wants(pr_list_entry(it, struct entry, of_path));
+    return n;
+}
+
+uint32_t sched_path_lent(const struct path *p)
+{
+    uint32_t n = 0;
+    for (const struct pr_list *it = p->entries.next; it != &p->entries; it = it->next) {
+        const struct entry *e = pr_list_entry(it, const struct entry, of_path);
+        n += e->lane->silent ? 0 : e->charged;
+    }
     return n;
 }
 
@@ -135,5 +169,5 @@ uint32_t sched_path_allows(const struct path *p)
     case GATE_STATE_NR:
         break;
     }
-    return p->window < p->limit.connections ? p->window : p->limit.connections;
+    return p->control.window.size;
 }

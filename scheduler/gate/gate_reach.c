@@ -19,6 +19,13 @@ enum {
 
 static bool fails(const struct entry *e) { return e->reach.state != MAIL_REACH_FINE && !e->lane->silent; }
 
+/* A window that is small only for lack of mail does not count. */
+static uint32_t limit_of(const struct path *p)
+{
+    bool may_grow = p->state == GATE_NORMAL && sched_control_limits(&p->control).connections == 0;
+    return may_grow ? p->limit.connections : sched_path_allows(p);
+}
+
 static bool same_deliverer(const struct entry *a, const struct entry *b)
 {
     return a->lane->boot_id == b->lane->boot_id;
@@ -69,7 +76,7 @@ void sched_reach_report(struct gate *g, struct entry *e, const struct gate_want 
     if (w->reach == MAIL_REACH_FINE)
         r->outdone_until = (pr_mono){0};
     if (r->probes && w->reach != MAIL_REACH_PROBING)
-        r->probe_after = pr_mono_add(g->now.mono, PROBE_GAP_MS / PR_MAX(sched_path_allows(p), (uint32_t)PROBE_FROM));
+        r->probe_after = pr_mono_add(g->now.mono, PROBE_GAP_MS / PR_MAX(limit_of(p), (uint32_t)PROBE_FROM));
     r->state = w->reach;
     r->blamed = w->site_failures > 0 || (r->blamed && w->ok == 0);
     /* It blamed the destination before it knew that it reaches nobody. */
@@ -127,7 +134,7 @@ static void judge(const struct gate *g, struct entry *e, const struct failures *
                                   : lone || r->last_resort             ? MAIL_STANDING_ALONE
                                                                        : MAIL_STANDING_ONE_OF_MANY;
     r->aside = f->own && !lone && !r->last_resort && (fails(e) || rival_wants || !f->hungry);
-    bool can_spare = sched_path_allows(e->path) >= PROBE_FROM && g->now.mono.ms >= r->probe_after.ms;
+    bool can_spare = limit_of(e->path) >= PROBE_FROM && g->now.mono.ms >= r->probe_after.ms;
     r->probes = fails(e) && r->state == MAIL_REACH_PROBING && (!rival_wants || can_spare);
     if (standing != r->standing && (e->wants > 0 || e->slots > 0 || r->state != MAIL_REACH_FINE))
         sched_entry_push(e);

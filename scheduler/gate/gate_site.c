@@ -27,10 +27,12 @@ void sched_site_leave(struct gate *g, struct path *p)
 {
     struct site *s = p->site;
     pr_list_remove(&p->of_site);
+    s->windows -= p->in_windows;
     if (--s->n_paths > 0)
         return;
     (void)pr_map_del_str(&g->sites, s->destination);
     pr_free((void *)(uintptr_t)s->destination.ptr);
+    pr_free(s->network.window);
     pr_free(s);
 }
 
@@ -126,7 +128,7 @@ static uint32_t go_round(struct site *s, uint32_t *total, uint32_t each, bool be
 
 static void share_connections(struct site *s, uint32_t n)
 {
-    uint32_t total = s->connections;
+    uint32_t total = sched_site_allows(s);
     for (int beyond = 0; beyond < 2; beyond++)
         for (uint32_t hungry = n; total > 0 && hungry > 0;)
             hungry = go_round(s, &total, PR_MAX(total / hungry, 1u), beyond == 1);
@@ -165,25 +167,38 @@ static uint32_t idle_ms_of(struct site *s)
     return ms;
 }
 
-void sched_site_share(struct gate *g, struct site *s)
+bool sched_site_is_roomy(const struct site *s)
+{
+    return s->n_paths < 2 || (s->rate == 0 && !s->has_failing && PR_MAX(s->windows, s->charged) < sched_site_allows(s));
+}
+
+void sched_site_share(struct gate *g, struct path *of)
 {
     struct pr_list *it, *tmp;
-    bool alone = s->n_paths < 2;
+    struct site *s = of->site;
+    s->all_flagged = false;
     if (s->step == g->step)
         return;
-    s->step = g->step;
-    pr_list_foreach(it, tmp, &s->paths) {
-        struct path *p = path_of(it);
-        sched_reach_judge(g, p); /* decides which of its lanes' wants count */
-        p->part = alone ? p->limit.connections : 0;
-        p->rate_part = alone || s->rate == 0 ? p->limit.rate_count : 0;
-    }
-    if (alone) {
+    if (sched_site_is_roomy(s) && (s->n_paths < 2 || sched_site_room(g, of) >= sched_path_allows(of))) {
+        sched_reach_judge(g, of);
+        of->part = of->limit.connections;
+        of->rate_part = of->limit.rate_count;
+        if (!of->turn.has && s->n_paths > 1)
+            of->turn = (struct site_turn){.since = g->now.mono, .has = true};
+        s->tight = false;
         set_idle(s, 0);
         return;
     }
+    s->step = g->step;
+    s->tight = true;
+    pr_list_foreach(it, tmp, &s->paths) {
+        struct path *p = path_of(it);
+        sched_reach_judge(g, p); /* decides which of its lanes' wants count */
+        p->part = 0;
+        p->rate_part = s->rate == 0 ? p->limit.rate_count : 0;
+    }
     end_turns(s, g->now.mono);
-    uint32_t n = give_turns(s, s->rate == 0 ? s->connections : (uint32_t)PR_MIN(s->rate, (uint64_t)s->connections), g->now.mono);
+    uint32_t n = give_turns(s, (uint32_t)PR_MIN(s->rate == 0 ? UINT64_MAX : s->rate, (uint64_t)sched_site_allows(s)), g->now.mono);
     share_connections(s, n);
     if (s->rate != 0)
         share_rate(s, n);
@@ -199,14 +214,8 @@ bool sched_path_withheld(const struct gate *g, const struct path *p)
 
 uint64_t sched_site_room(const struct gate *g, const struct path *p)
 {
-    struct pr_list *it, *tmp, *e, *tmp2;
-    uint64_t others = sched_held_missing(g, p, true, false);
-    pr_list_foreach(it, tmp, &p->site->paths) {
-        struct path *q = pr_list_entry(it, struct path, of_site);
-        pr_list_foreach(e, tmp2, &q->entries)
-            others += q == p ? 0 : pr_list_entry(e, struct entry, of_path)->charged;
-    }
-    return p->site->connections > others ? p->site->connections - others : 0;
+    uint64_t others = sched_held_missing(g, p, true, false) + p->site->charged - p->charged, all = sched_site_allows(p->site);
+    return all > others ? all - others : 0;
 }
 
 uint64_t sched_site_rate_room(const struct gate *g, const struct path *p)

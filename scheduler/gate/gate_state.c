@@ -1,28 +1,19 @@
-/* States of a path, driven by what lanes report (successes, site failures), by time and by the operator.
+/* States of a path, driven by what lanes report, by time and by the operator. While mail moves, the controller (control.h) says
+ * how much.
  *
- *     NORMAL <----- grown to the limit ------ THROTTLED, SLOW
- *       | hit                                   ^    ^
- *       +------> THROTTLED --- hit: half again -+    | success
- *       | dead       | dead                          |
- *       v            v             time, flush       |
- *     SUSPENDED <-------------------------------> PROBE
- *                     failure
+ *     NORMAL <--> THROTTLED          all three --- dead, or asked for silence ---> SUSPENDED
+ *        ^                                                                 time, flush | ^ failure
+ *        +------ SLOW <------------------------ success ---------------------------- PROBE
  *
- * NORMAL     the whole limit.
- * THROTTLED  half of what was used, at each hit, at most once per 5 s. Held for 10 min, then +1 per cohort of successes,
- *            if it is used. Leaves to NORMAL at the limit.
- * SUSPENDED  nothing, for 5, 10, 20 ... 120 min x U(0.75, 1.25), or for as long as the remote host asked; the timer ends it.
- * PROBE      one connection. A success leads on, a failure back. Owned by the lane that holds the slot; with nobody to
- *            try, it waits (and is forgotten with the path).
- * SLOW       the window doubles with each cohort of successes; after a hit, or if the host asked for silence, it grows by 1.
- *
- * Hit: over 5 s, site failures are at least an eighth of the window (2 at least) and 5 % of the successes.
- * Dead: no success since the failures began, at least 10 of them, and one for each allowed connection (30 are enough), or
- * for 60 s. So a site that refuses connections at once is suspended after a few dozen attempts, and one that times out
- * when as many have timed out. */
+ * NORMAL     also at a learned limit.
+ * THROTTLED  the host takes fewer connections than it did a short time ago.
+ * SUSPENDED  nothing, for half as long as the host has been away, or for as long as it asked; the timer ends it.
+ * PROBE      one connection. Owned by the lane that holds the slot; with nobody to try, it waits (and is forgotten with the path).
+ * SLOW       the window grows again from one connection; more slowly if the host asked for silence. */
 #include <string.h>
 
 #include "common/base/sm.h"
+#include "common/mail/smtp/classify.h"
 #include "scheduler/gate/gate_internal.h"
 
 const char *const sched_gate_state_names[GATE_STATE_NR] = {
@@ -33,18 +24,14 @@ const char *const sched_gate_state_names[GATE_STATE_NR] = {
 #define TO(s) PR_SM_TO(s)
 static const struct pr_sm_state states[GATE_STATE_NR] = {
     [GATE_NORMAL] = {"normal", TO(GATE_THROTTLED) | TO(GATE_SUSPENDED), PR_SM_INITIAL},
-    [GATE_THROTTLED] = {"throttled", TO(GATE_NORMAL) | TO(GATE_SUSPENDED) | TO(GATE_SLOW), PR_SM_INITIAL},
+    [GATE_THROTTLED] = {"throttled", TO(GATE_NORMAL) | TO(GATE_SUSPENDED), PR_SM_INITIAL},
     [GATE_SUSPENDED] = {"suspended", TO(GATE_PROBE) | TO(GATE_SUSPENDED), PR_SM_INITIAL},
     [GATE_PROBE] = {"probe", TO(GATE_SLOW) | TO(GATE_NORMAL) | TO(GATE_SUSPENDED), PR_SM_INITIAL},
     [GATE_SLOW] = {"slow", TO(GATE_NORMAL) | TO(GATE_SUSPENDED), PR_SM_INITIAL},
 };
 
-static bool hold(const struct gate *g, const struct path *p)
-{
-    return p->state == GATE_THROTTLED && pr_mono_since(g->now.mono, p->throttled_at) < g->cfg.throttle_hold_ms;
-}
+enum { RECOVERED_OK = 20, RECOVERED_ASKED_OK = 200 };
 
-/* gate_state.c */
 static void sched_path_move(struct gate *g, struct path *p, enum gate_state to, const char *reason, uint64_t for_ms)
 {
     struct pr_sm sm;
@@ -52,16 +39,12 @@ static void sched_path_move(struct gate *g, struct path *p, enum gate_state to, 
     pr_sm_init(&sm, states, GATE_STATE_NR, from, p->id);
     pr_sm_move(&sm, to, reason);
     p->state = to;
-    if (to != GATE_THROTTLED) /* a throttled path may still be found dead, so its failures go on counting */
-        p->streak = 0;
-    p->cohort_ok = 0;
-    p->span_ok = p->span_failed = 0;
-    p->span_since = g->now.mono;
-    if (to == GATE_NORMAL) {
-        p->step = 0;
+    p->recovered = 0;
+    if (to == GATE_SUSPENDED)
+        sched_window_away(&p->control.window, g->now.mono);
+    if (to == GATE_NORMAL)
         p->asked = false;
-        p->window = p->limit.connections;
-    }
+    p->control.window.careful = p->asked;
     pr_timerq_cancel(&g->timers, &p->timer);
     if (for_ms != 0)
         pr_timerq_set(&g->timers, &p->timer, pr_mono_add(g->now.mono, for_ms).ms);
@@ -72,10 +55,8 @@ static void sched_path_move(struct gate *g, struct path *p, enum gate_state to, 
 
 static void sched_path_suspend(struct gate *g, struct path *p, const char *reason)
 {
-    uint64_t ms = g->cfg.suspend_first_ms << (p->step < 20 ? p->step : 20);
-    if (ms > g->cfg.suspend_last_ms)
-        ms = g->cfg.suspend_last_ms;
-    p->step++;
+    uint64_t away_ms = pr_mono_since(g->now.mono, p->streak_since);
+    uint64_t ms = PR_MIN(PR_MAX(away_ms / 2, g->cfg.suspend_first_ms), g->cfg.suspend_last_ms);
     sched_path_move(g, p, GATE_SUSPENDED, reason, pr_rng_jitter(&g->rng, ms, 25));
 }
 
@@ -93,6 +74,8 @@ static void silence(struct gate *g, struct path *p, uint64_t for_ms, struct pr_s
     pr_mono until = pr_mono_add(g->now.mono, for_ms);
     remember_error(p, error);
     p->asked = true;
+    if (p->streak++ == 0)
+        p->streak_since = g->now.mono;
     if (p->state != GATE_SUSPENDED || p->timer.due_ms < until.ms)
         sched_path_move(g, p, GATE_SUSPENDED, "the remote host asked for silence", for_ms);
 }
@@ -115,86 +98,6 @@ void sched_path_recall(struct gate *g, struct path *p)
     uint64_t until_ms = g->act->silence == NULL ? 0 : g->act->silence(g->data, p->destination, p->pool, &error).ms;
     if (until_ms > 0)
         silence(g, p, until_ms > now_ms ? until_ms - now_ms : 1, error);
-}
-
-static bool dead(const struct gate *g, const struct path *p)
-{
-    uint32_t cohort = p->window < GATE_DEAD_COHORT ? p->window : GATE_DEAD_COHORT;
-    return p->streak >= GATE_DEAD_FAILURES &&
-           (p->streak >= cohort || pr_mono_since(g->now.mono, p->streak_since) >= GATE_DEAD_MS);
-}
-
-static bool hit(const struct path *p)
-{
-    uint32_t least = p->window / 8 < 2 ? 2 : p->window / 8;
-    return p->span_failed >= least && (uint64_t)p->span_failed * 100 >= (uint64_t)p->span_ok * GATE_HIT_PERCENT;
-}
-
-static void throttle(struct gate *g, struct path *p)
-{
-    uint32_t used = sched_path_open(p);
-    if (p->state != GATE_NORMAL && pr_mono_since(g->now.mono, p->throttled_at) < g->cfg.throttle_step_ms)
-        return;
-    if (used < 2)
-        used = 2;
-    p->window = (used < p->window ? used : p->window) / 2;
-    if (p->window == 0)
-        p->window = 1;
-    p->throttled_at = g->now.mono;
-    p->linear = true;
-    p->span_ok = p->span_failed = 0;
-    p->cohort_ok = 0;
-    if (p->state == GATE_NORMAL)
-        sched_path_move(g, p, GATE_THROTTLED, "site failures among successes", 0);
-    sched_path_flag(g, p);
-}
-
-static void grow(struct gate *g, struct path *p)
-{
-    if (hold(g, p))
-        p->cohort_ok = 0; /* successes before this moment do not count for growth */
-    if (p->state == GATE_NORMAL || p->cohort_ok < p->window)
-        return;
-    if (p->state == GATE_THROTTLED && sched_path_open(p) <= p->window / 2)
-        return; /* successes prove nothing about connections that are not used */
-    while (p->cohort_ok >= p->window && p->window < p->limit.connections) {
-        p->cohort_ok -= p->window;
-        p->window = p->linear ? p->window + 1 : p->window * 2;
-    }
-    if (p->window >= p->limit.connections)
-        sched_path_move(g, p, GATE_NORMAL, "grown to the limit", 0);
-    sched_path_flag(g, p);
-}
-
-static void probe_result(struct gate *g, struct path *p, uint32_t ok)
-{
-    if (ok == 0) {
-        sched_path_suspend(g, p, "probe failed");
-        return;
-    }
-    p->linear = p->asked;
-    p->window = p->asked ? 1 : 2;
-    if (p->window >= p->limit.connections)
-        sched_path_move(g, p, GATE_NORMAL, "probe succeeded", 0);
-    else
-        sched_path_move(g, p, GATE_SLOW, "probe succeeded", 0);
-}
-
-static void count(struct gate *g, struct path *p, uint32_t ok, uint32_t failures)
-{
-    if (pr_mono_since(g->now.mono, p->span_since) >= GATE_HIT_WINDOW_MS) {
-        p->span_since = g->now.mono;
-        p->span_ok = p->span_failed = 0;
-    }
-    p->span_ok += ok;
-    p->span_failed += failures;
-    p->cohort_ok += ok;
-    if (ok > 0)
-        p->streak = 0;
-    else if (p->streak == 0)
-        p->streak_since = g->now.mono;
-    if (ok == 0)
-        p->streak += failures;
 }
 
 static uint64_t pace_span_ms(const struct path *p)
@@ -223,50 +126,103 @@ bool sched_path_at_rate(const struct path *p, pr_mono now)
     return p->rate_part == 0 || (went > 0 && went * p->limit.rate_per_ms * 4 >= p->rate_part * ms * 3);
 }
 
-void sched_path_feedback(struct gate *g, struct path *p, uint32_t ok, uint32_t failures, struct pr_slice error)
+bool sched_path_works(const struct path *p, pr_mono now)
 {
-    remember_error(p, error);
-    count_pace(g, p, PR_MIN(ok, (uint32_t)GATE_WANTS_MAX) + PR_MIN(failures, (uint32_t)GATE_WANTS_MAX));
-    if ((ok == 0 && failures == 0) || p->state == GATE_SUSPENDED)
+    return p->worked_at.ms != 0 && pr_mono_since(now, p->worked_at) < GATE_WORKS_MS;
+}
+
+/* Limited, so that no report can overflow the sums. */
+static uint32_t bounded(uint32_t n) { return PR_MIN(n, (uint32_t)GATE_WANTS_MAX); }
+
+static struct control_report report_of(const struct path *p, const struct gate_want *w)
+{
+    struct control_report r = {.ok = bounded(w->ok), .pushback = w->pushback, .ceiling = p->limit.connections,
+                               .lent = sched_path_lent(p), .accepted = p->accepted,
+                               .hungry = sched_path_wants(p) > p->control.window.size};
+    r.pushback.refused = p->accepted == 0 ? 0 : bounded(r.pushback.refused);
+    if (!w->accepted.known && w->ok > 0) /* an older deliverer reports a refusal as a failure */
+        r.pushback.refused = w->site_failures > 0;
+    return r;
+}
+
+static void control(struct gate *g, struct path *p, const struct gate_want *w)
+{
+    struct control *c = &p->control;
+    const struct control_report r = report_of(p, w);
+    const struct control_limits before = sched_control_limits(c);
+    uint32_t per_hour = c->rate.per_hour;
+    sched_control_step(c, &r, g->now.mono);
+    sched_network_report(p, r.ok, w->pushback.refused > 0 || (w->site_failures > 0 && p->accepted == 0), g->now.mono);
+    const struct control_limits after = sched_control_limits(c);
+    if (c->rate.per_hour != per_hour || after.per_connection != before.per_connection)
+        sched_path_relimit(g, p);
+    struct pr_slice evidence = {NULL, 0};
+    if (r.pushback.refused > 0 || r.pushback.throttled > 0)
+        evidence = w->last_error;
+    else if (c->window.by_delay && after.connections != before.connections)
+        evidence = PR_SLICE_LIT("replies got slower with one more connection");
+    else if (after.per_connection != 0 && p->learned == NULL)
+        evidence = PR_SLICE_LIT("the host closed connections after the same number of messages");
+    sched_learned_note(g, p, evidence);
+}
+
+static void follow_window(struct gate *g, struct path *p, uint32_t ok)
+{
+    const struct control_window *w = &p->control.window;
+    p->recovered += ok;
+    if (p->state == GATE_NORMAL && w->dip.level != 0)
+        sched_path_move(g, p, GATE_THROTTLED, "site failures among successes", 0);
+    else if ((p->state == GATE_THROTTLED && w->dip.level == 0) ||
+             (p->state == GATE_SLOW && (w->size == p->limit.connections || p->recovered >= (p->asked ? RECOVERED_ASKED_OK : RECOVERED_OK))))
+        sched_path_move(g, p, GATE_NORMAL, "grown to the limit", 0);
+}
+
+void sched_path_feedback(struct gate *g, struct path *p, const struct gate_want *w)
+{
+    uint32_t ok = bounded(w->ok), failures = bounded(w->site_failures);
+    if (failures > 0 || p->control.window.size <= p->control.window.proven) /* a refused probe is no error */
+        remember_error(p, w->last_error);
+    count_pace(g, p, ok + failures);
+    if (p->state == GATE_SUSPENDED)
         return; /* late reports about a suspended path prove nothing */
-    if (p->state == GATE_PROBE) {
-        probe_result(g, p, ok);
-        return;
+    if (p->streak == 0)
+        p->streak_since = g->now.mono;
+    p->streak = ok > 0 ? 0 : bounded(p->streak + failures);
+    if (ok > 0)
+        p->worked_at = g->now.mono;
+    if (p->state != GATE_PROBE) {
+        control(g, p, w);
+        follow_window(g, p, ok);
+        if (p->streak >= GATE_DEAD_FAILURES)
+            sched_path_suspend(g, p, "site failures only");
+    } else if (ok > 0) {
+        sched_path_move(g, p, p->limit.connections == 1 ? GATE_NORMAL : GATE_SLOW, "probe succeeded", 0);
+        struct gate_want passed = *w;
+        passed.ok -= p->asked; /* then the probe earns no second connection */
+        if (!p->asked && pr_mail_excess(pr_slice(p->error, p->error_len)) == MAIL_EXCESS_RATE) {
+            passed.pushback.throttled = 1; /* a quota was used up, which the lane that probes may not know */
+            passed.last_error = pr_slice(p->error, p->error_len);
+        }
+        control(g, p, &passed);
+    } else if (failures > 0) {
+        sched_path_suspend(g, p, "probe failed");
     }
-    /* Limited, so that no report can overflow the sums. */
-    count(g, p, ok < GATE_WANTS_MAX ? ok : GATE_WANTS_MAX, failures < GATE_WANTS_MAX ? failures : GATE_WANTS_MAX);
-    if (dead(g, p))
-        sched_path_suspend(g, p, "site failures only");
-    else if (failures > 0 && hit(p))
-        throttle(g, p);
-    else
-        grow(g, p);
 }
 
 void sched_path_timer(struct gate *g, struct path *p)
 {
-    if (p->state == GATE_SUSPENDED) {
+    if (p->state == GATE_SUSPENDED)
         sched_path_move(g, p, GATE_PROBE, "suspension over", 0);
-    } else if (p->n_entries == 0 && pr_mono_since(g->now.mono, p->used) >= g->cfg.forget_ms) {
+    else if (p->n_entries == 0)
         sched_path_destroy(g, p);
-    }
 }
 
 bool sched_path_flush(struct gate *g, struct path *p)
 {
-    switch (p->state) {
-    case GATE_SUSPENDED:
-        sched_path_move(g, p, GATE_PROBE, "flush", 0);
-        return true;
-    case GATE_THROTTLED:
-        p->linear = false;
-        sched_path_move(g, p, GATE_SLOW, "flush", 0);
-        return true;
-    case GATE_NORMAL:
-    case GATE_PROBE:
-    case GATE_SLOW:
-    case GATE_STATE_NR:
-        break;
-    }
-    return false;
+    if (p->state != GATE_SUSPENDED && p->state != GATE_THROTTLED)
+        return false;
+    p->control.window.dip = (struct control_mark){0};
+    sched_learned_note(g, p, PR_SLICE_LIT(""));
+    sched_path_move(g, p, p->state == GATE_SUSPENDED ? GATE_PROBE : GATE_NORMAL, "flush", 0);
+    return true;
 }

@@ -1,6 +1,37 @@
 /* gate_view.c - what the gate tells about its paths, and checks of its data. */
 #include "scheduler/gate/gate_internal.h"
 
+static enum gate_bound bound_of(const struct path *p, const struct gate_path_info *i)
+{
+    if (p->stopped)
+        return GATE_BOUND_SUSPENDED;
+    if (p->state == GATE_SUSPENDED || p->state == GATE_PROBE)
+        return GATE_BOUND_BACKOFF;
+    if (i->rated && i->wants > i->open)
+        return p->rate_is_learned ? GATE_BOUND_LEARNED_RATE : GATE_BOUND_RATE;
+    if (i->wants <= PR_MIN(i->window, p->part))
+        return GATE_BOUND_NONE;
+    if (p->part < i->window)
+        return sched_site_allows(p->site) < p->site->connections ? GATE_BOUND_LEARNED_NETWORK : GATE_BOUND_CONNECTIONS;
+    if (i->window == i->limit)
+        return GATE_BOUND_CONNECTIONS;
+    return i->learned.connections != 0 && i->window >= i->learned.connections ? GATE_BOUND_LEARNED_CONNECTIONS : GATE_BOUND_LEARNING;
+}
+
+static void describe_learned(const struct path *p, struct gate_path_info *ret)
+{
+    const struct control_limits l = sched_control_limits(&p->control);
+    const struct control_window *w = &p->control.window;
+    ret->learned = (struct gate_learned){.connections = l.connections, .per_connection = l.per_connection, .per_hour = l.per_hour,
+                                         .network = sched_network_limit(p->site)};
+    if (l.connections != 0)
+        ret->learned.refusals = w->dip.level != 0 ? w->dip.tries : w->limit.tries;
+    if (p->learned != NULL) {
+        ret->learned.evidence_ms = p->learned->evidence_at.ms;
+        ret->evidence = pr_buf_slice(&p->learned->evidence);
+    }
+}
+
 static void describe(const struct path *p, struct pr_now now, struct gate_path_info *ret)
 {
     struct pr_list *it, *tmp;
@@ -17,6 +48,10 @@ static void describe(const struct path *p, struct pr_now now, struct gate_path_i
         ret->open += e->open;
         ret->wants += sched_entry_wants(e);
     }
+    uint64_t ms = PR_MAX(pr_mono_since(now.mono, p->went_since) + p->before_ms, (uint64_t)1000);
+    ret->per_hour = p->n_entries == 0 || p->streak > 0 ? 0 : ((uint64_t)p->went + p->went_before) * 3600 * 1000 / ms;
+    describe_learned(p, ret);
+    ret->bound = bound_of(p, ret);
 }
 
 size_t sched_gate_path_list(const struct gate *g, struct pr_now now, uint32_t *cursor, struct gate_path_info *out, size_t cap)

@@ -11,6 +11,7 @@
 #include "common/sys/in_hand.h"
 #include "scheduler/shard/admin/shard_admin.h"
 #include "scheduler/shard/limits/shard_held.h"
+#include "scheduler/shard/limits/shard_learned.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_content.h"
@@ -198,6 +199,9 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
             break;
         case SHARD_POST_PEER:
             sched_shard_on_peer(s, p->frame);
+            break;
+        case SHARD_POST_LEARNED:
+            sched_shard_learned_put(s, p);
             break;
         case SHARD_POST_HELD:
             sched_shard_held_put(s, p);

@@ -45,7 +45,7 @@ static bool vote(struct shard *s)
 
 static bool on_gate_row(void *data, struct pr_slice key, struct pr_slice value)
 {
-    static const char *const timeless[] = {"cluster", "members", "held", "position/", "keeper/", "copied", "suppression/", OUTAGES_ROW};
+    static const char *const timeless[] = {"cluster", "members", "held", "learned/", "waiting/", "position/", "keeper/", "copied", "suppression/", OUTAGES_ROW};
     bool *timed = data;
     (void)value;
     *timed = true;

@@ -397,8 +397,7 @@ static void answer(struct run *r, struct pr_buf *out)
             pr_buf_str(out, "unknown");
             return;
         }
-        pr_buf_printf(out, "rows=%" PRIu64 " backlog=%" PRIu64 " inflight=%zu held=%zu%s", d.rows, d.backlog, d.inflight, d.held,
-                      d.braked ? " braked" : "");
+        pr_buf_printf(out, "rows=%" PRIu64 " backlog=%" PRIu64 " inflight=%zu held=%zu", d.rows, d.backlog, d.inflight, d.held);
         if (d.stopped > 0)
             pr_buf_printf(out, " stopped=%" PRIu64 " tenant=%.*s", d.stopped, PR_SLICE_ARG(d.stopped_tenant));
     } else if (pr_slice_eq_str(r->words[0], "group")) {
@@ -482,6 +481,7 @@ static void run_file(const char *path)
     sched_config_default(&r->cfg);
     r->cfg.retry_jitter_percent = 0;
     sched_gate_config_default(&r->gate_cfg);
+    r->gate_cfg.first_window = UINT32_MAX;
     while ((n = getline(&text, &cap, f)) >= 0) {
         r->line++;
         run_line(r, pr_slice_trim(pr_slice(text, (size_t)n - (n > 0 && text[n - 1] == '\n'))));

@@ -61,8 +61,6 @@ static void world_init(struct world *w, uint64_t seed, enum mutation mutation, b
     w->gate_cfg.missing_ms = 300;
     w->gate_cfg.tidy_ms = between(w, 500, 5000);
     w->gate_cfg.holder_slots = (unsigned)between(w, 1, 4);
-    w->gate_cfg.throttle_hold_ms = 2000;
-    w->gate_cfg.throttle_step_ms = 500;
     w->gate_cfg.suspend_first_ms = 1000;
     w->gate_cfg.suspend_last_ms = 4000;
     for (unsigned d = 0; d < DESTS; d++) {

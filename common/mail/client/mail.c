@@ -15,7 +15,12 @@ void dlv_mail_init(struct dlv_mail *m, const struct mail_envelope *e, const stru
     m->size_bytes = e->size_bytes;
     m->ident = (struct pr_slice){NULL, 0};
     m->arena = arena;
-    m->results = pr_arena_zalloc(arena, g->n_rcpts * sizeof m->results[0]);
+    dlv_mail_reopen(m);
+}
+
+void dlv_mail_reopen(struct dlv_mail *m)
+{
+    m->results = pr_arena_zalloc(m->arena, m->group->n_rcpts * sizeof m->results[0]);
     m->scope = MAIL_SCOPE_RCPT;
     m->stage = MAIL_STAGE_DNS;
     m->rule = (struct pr_slice){NULL, 0};

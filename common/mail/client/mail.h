@@ -64,6 +64,8 @@ struct dlv_mail {
 
 /* Borrows e, g and arena, from which the results are allocated. */
 void dlv_mail_init(struct dlv_mail *m, const struct mail_envelope *e, const struct mail_group *g, struct pr_arena *arena);
+/* Forgets all results of this attempt. */
+void dlv_mail_reopen(struct dlv_mail *m);
 /* The recipient is pending in the queue and not decided in this attempt. */
 static inline bool dlv_mail_open(const struct dlv_mail *m, size_t i)
 {

@@ -22,6 +22,7 @@
 #include "deliverer/shell/connect/hop_tls.h"
 #include "deliverer/shell/connect/other_host.h"
 #include "deliverer/shell/connect/proxy.h"
+#include "deliverer/shell/connect/surplus.h"
 #include "deliverer/shell/connect/visits.h"
 #include "deliverer/shell/link/hearing.h"
 #include "deliverer/shell/link/jobs.h"
@@ -123,6 +124,11 @@ void dlv_attempt_give_up(struct conn *c)
         v.outcome = MAIL_OUTCOME_TEMP;
         v.scope = MAIL_SCOPE_SITE;
         v.enhanced = PR_SLICE_LIT("4.3.5");
+    }
+    if (!own && !a->lacks_means && dlv_surplus_connection(c, &v)) {
+        dlv_report_failed(c, &v);
+        dlv_conn_over(c);
+        return;
     }
     enum dlv_fault fault = dlv_attempt_fault(c, &v);
     if (v.stage == MAIL_STAGE_DNS && a->lookup.route.n_hosts == 0 && pr_mail_is_site(pr_buf_slice(&a->site)))

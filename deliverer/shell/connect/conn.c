@@ -13,6 +13,7 @@
 #include "deliverer/shell/connect/hop_tls.h"
 #include "deliverer/shell/connect/other_host.h"
 #include "deliverer/shell/connect/proxy.h"
+#include "deliverer/shell/connect/surplus.h"
 #include "deliverer/shell/connect/visits.h"
 #include "deliverer/shell/link/jobs.h"
 #include "deliverer/shell/link/silences.h"
@@ -121,6 +122,8 @@ static void charge_unused(struct conn *c)
 {
     if (c->used || !dlv_client_was_ready(c->client) || c->core.state == DLV_CONN_CLOSING || c->core.aborted || c->core.probe)
         return;
+    if (dlv_surplus_connection(c, dlv_client_verdict(c->client)))
+        return;
     struct dlv_job *core = dlv_lane_failed(c->w->lane, &c->core, pr_clock_now().mono);
     if (core == NULL)
         return;
@@ -162,7 +165,7 @@ static void on_report(struct conn *c, struct job *job)
     c->proven = c->proven || !dlv_client_closed(c->client);
     if (c->downgraded && dlv_tls_fallback_defer(&job->mail, job->attempt == 1 && job->envelope.kind != MAIL_KIND_CALLOUT))
         dlv_lane_limit(&c->core, 1); /* further mail gets a new connection, which tries TLS */
-    if (!dlv_other_host_take(c, job))
+    if (!dlv_surplus_job(c, job) && !dlv_other_host_take(c, job))
         dlv_job_report(c->w, job, c);
 }
 
@@ -190,7 +193,7 @@ static void perform_one(struct conn *c, const struct dlv_client_action *a)
             dlv_other_host_return(c, job_of_mail(a->mail));
             break;
         }
-        requeue(c, job_of_mail(a->mail), a->free);
+        requeue(c, job_of_mail(a->mail), dlv_surplus_session(c, job_of_mail(a->mail)) || a->free);
         break;
     case DLV_DO_READY:
         on_ready(c);

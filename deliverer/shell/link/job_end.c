@@ -115,7 +115,7 @@ void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
     enum dlv_site site = dlv_result_site(&job->mail, &error);
     if (conn != NULL && conn->proxy_failed) {
         site = DLV_SITE_UNTOUCHED;
-        /* The scope tells the shard whether to brake all mail for the next hop. */
+        /* The scope tells the shard whether the next hop has failed. */
         job->mail.scope = PR_MIN(job->mail.scope, MAIL_SCOPE_MESSAGE);
     }
     dlv_wait(w, job);

@@ -93,6 +93,7 @@ static void on_grant(struct dlv_worker *w, const struct wire_gate_grant *g, pr_m
                 .rate_per_ms = s->rate_per_ms,
                 .idle_ms = s->idle_ms,
                 .withheld = s->withheld,
+                .others_work = s->others_work,
                 .openings = s->openings,
             };
         }

@@ -199,6 +199,8 @@ static void ask_gate(struct dlv_worker *w, uint32_t shard, pr_mono now)
             .silence_all = wants[i].silence_all,
             .urgent = wants[i].urgent,
             .openings = wants[i].openings,
+            .accepted = wants[i].accepted,
+            .pushback = wants[i].pushback,
         };
     dlv_link_send(dlv_link_leader(w, shard), false, &m);
     pr_free(items);

@@ -178,8 +178,6 @@ static void write_line(const struct asked *a, const struct stats_row *row, uint6
     }
     for (enum pr_failure c = PR_FAILURE_NONE + 1; !a->q.series && c < PR_FAILURE_NR; c++)
         pr_buf_printf(b, "%llu,", (unsigned long long)row->total.of[sched_stats_bounce_figure(c)]);
-    for (size_t i = STATS_EVENT_COUNTS; !a->q.series && i < STATS_COUNTS; i++)
-        pr_buf_printf(b, "%llu,", (unsigned long long)p.counts[i]);
     end_line(b);
 }
 
@@ -194,8 +192,6 @@ static void write_csv(const struct asked *a, const struct stats_result *r, struc
         pr_buf_printf(b, "%s,", percentile_names[i]);
     for (enum pr_failure c = PR_FAILURE_NONE + 1; !a->q.series && c < PR_FAILURE_NR; c++)
         pr_buf_printf(b, "bounces_%s,", pr_failure_names[c]);
-    for (size_t i = STATS_EVENT_COUNTS; !a->q.series && i < STATS_COUNTS; i++)
-        pr_buf_printf(b, "%s,", sched_stats_count_names[i]);
     end_line(b);
     for (size_t i = 0; i < r->n_rows; i++) {
         if (!a->q.series)

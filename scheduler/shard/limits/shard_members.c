@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "scheduler/gate/gate.h"
+#include "scheduler/shard/limits/shard_learned.h"
 #include "scheduler/shard/limits/shard_silence.h"
 #include "scheduler/shard/limits/shard_suspend.h"
 #include "scheduler/shard/shard_batch.h"
@@ -48,6 +49,7 @@ static void start_gate(struct shard *s)
     s->members->again.n = 0;
     sched_shard_suspend_lead(s, p);
     sched_shard_silences_lead(s, p);
+    sched_shard_learned_read(s, &p->learned);
     s->o.to_bus(s->o.data, p);
 }
 

@@ -221,9 +221,9 @@ static void print_core(const struct shard *s)
     uint32_t cursor = 0;
     size_t n = sched_dest_list(s->sched, &cursor, d, PR_ARRAY_LEN(d));
     for (size_t i = 0; i < n; i++)
-        trace("  %.*s: %" PRIu64 " rows, backlog %" PRIu64 ", %zu in flight, %zu held, credit %" PRIu64 ", %u failures%s",
+        trace("  %.*s: %" PRIu64 " rows, backlog %" PRIu64 ", %zu in flight, %zu held, credit %" PRIu64 ", %u failures",
               PR_SLICE_ARG(d[i].ref.destination), d[i].rows, d[i].backlog, d[i].inflight, d[i].held, d[i].credit,
-              d[i].site_failures, d[i].braked ? ", braked" : "");
+              d[i].site_failures);
 }
 
 void print_left(struct world *w)

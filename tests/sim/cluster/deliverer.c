@@ -301,6 +301,7 @@ static void flush_gate(struct lane *l, uint32_t shard)
         items[i] = (struct wire_gate_want){.destination = wants[i].destination,
                                            .pool = wants[i].pool,
                                            .open = wants[i].open,
+                                           .accepted = wants[i].accepted,
                                            .wants = wants[i].wants,
                                            .acked_seq = wants[i].acked_seq,
                                            .ok = wants[i].ok,

@@ -211,6 +211,8 @@ static void apply_grant(struct world *w, struct lane *l, const struct net_msg *m
 static void gate_ask(struct world *w, struct lane *l)
 {
     struct gate_want wants[DESTS];
+    for (unsigned i = 0; i < DESTS; i++) /* successes let the window grow */
+        l->news = l->news || (l->dests[i].backlog > 0 && l->dests[i].told_seq == 0 && l->dests[i].ok > l->dests[i].slots / 2);
     if (!l->welcomed || (w->ms - l->asked_at < REQUEST_MS && !(l->news && w->ms - l->asked_at >= REQUEST_GAP_MS)))
         return;
     l->t_seq++;

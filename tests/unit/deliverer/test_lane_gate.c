@@ -178,7 +178,7 @@ static void test_gates_of_shards(void **state)
         assert_true(pr_slice_eq(w.wants[0].destination, names[i]));
     }
     for (uint32_t i = 0; i < 2; i++) {
-        struct dlv_grant g[2] = {{names[0], POOL, 100, 2, 10, 10, 0, 0, 0, false, MAIL_STANDING_ALONE, {0}}, {names[1], POOL, 100, 2, 10, 10, 0, 0, 0, false, MAIL_STANDING_ALONE, {0}}};
+        struct dlv_grant g[2] = {{names[0], POOL, 100, 2, 10, 10, 0, 0, 0, false, false, MAIL_STANDING_ALONE, {0}}, {names[1], POOL, 100, 2, 10, 10, 0, 0, 0, false, false, MAIL_STANDING_ALONE, {0}}};
         assert_true(dlv_lane_gate_grant(w.lane, i, i == 0 ? 5 : 9, t_seq[i], 30000, g, 2, w.now));
         dlv_lane_count(w.lane, &c);
         assert_int_equal(c.slots, 2 * (i + 1));
@@ -308,15 +308,24 @@ static void test_successes_are_told_at_once_while_slots_grow(void **state)
     struct world w;
     (void)state;
     world_open(&w, 1);
-    for (uint32_t slots = 1; slots <= 4; slots *= 2) {
-        for (uint32_t i = 0; i < slots; i++) {
-            assert_false(asks_soon(&w));
-            finish_with(&w, DLV_SITE_OK);
-        }
+    for (uint32_t slots = 1; slots <= 4; slots++) {
+        struct dlv_job *jobs[4];
+        assert_false(asks_soon(&w));
+        for (uint32_t i = 0; i < slots; i++)
+            jobs[i] = job_send(&w, 0, 5);
+        turn(&w);
+        assert_true(asks_soon(&w));
+        ask_gate(&w);
+        assert_int_equal(w.wants[0].accepted.n, slots);
+        grant(&w, slots);
+        assert_false(asks_soon(&w));
+        for (uint32_t i = 0; i < slots; i++)
+            job_finish(&w, jobs[i]);
+        turn(&w);
         assert_true(asks_soon(&w));
         ask_gate(&w);
         assert_int_equal(w.wants[0].ok, slots);
-        grant(&w, PR_MIN(2 * slots, 4u));
+        grant(&w, PR_MIN(slots + 1, 4u));
     }
     for (int i = 0; i < 20; i++)
         finish_with(&w, DLV_SITE_OK);

@@ -55,6 +55,7 @@ static struct fixture *fixture_new(uint32_t connections, uint64_t rate, unsigned
     struct fixture *f = pr_new(struct fixture);
     struct gate_config c;
     sched_gate_config_default(&c);
+    c.first_window = UINT32_MAX;
     c.holder_slots = holder_slots;
     f->limit = (struct gate_limit){.connections = connections, .messages_per_connection = 100, .recipients_per_message = 100,
                                    .rate_count = rate, .rate_per_ms = 1000};

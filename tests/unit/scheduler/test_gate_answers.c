@@ -57,6 +57,7 @@ static void test_only_what_is_new_and_what_may_be_lost(void **state)
     struct gate_config c;
     (void)state;
     sched_gate_config_default(&c);
+    c.first_window = UINT32_MAX;
     f.gate = sched_gate_new(&c, &actions, &f, f.now, EPOCH, NULL, 0, true);
     ask(&f, 0, DESTS - 1, false);
     assert_int_equal(f.given, DESTS - 1);

@@ -84,6 +84,7 @@ static void lead(struct fixture *f, size_t n_members, bool keeps)
     static const uint64_t members[] = {1, 2, 3, 4};
     struct gate_config c;
     sched_gate_config_default(&c);
+    c.first_window = UINT32_MAX;
     sched_gate_free(f->gate);
     f->open = false;
     f->gate = sched_gate_new(&c, &actions, f, f->now, ++f->epoch, members, n_members, true);

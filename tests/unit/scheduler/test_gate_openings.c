@@ -54,6 +54,7 @@ static void new_gate(struct fixture *f)
     static const struct gate_actions actions = {.limit = on_limit, .grant = on_grant};
     struct gate_config c;
     sched_gate_config_default(&c);
+    c.first_window = UINT32_MAX;
     sched_gate_free(f->gate);
     f->gate = sched_gate_new(&c, &actions, f, f->now, ++f->epoch, NULL, 0, true);
 }

@@ -53,6 +53,7 @@ static void begin(struct bench *b, enum holder last)
     static const struct gate_actions actions = {.limit = on_limit, .grant = on_grant};
     struct gate_config c;
     sched_gate_config_default(&c);
+    c.first_window = UINT32_MAX;
     *b = (struct bench){.now = {{1000}, {1700000000000}}};
     for (unsigned i = 0; i == 0 || !ranks_in_order(b->destination); i++)
         (void)snprintf(b->destination, sizeof b->destination, "d%u", i);

@@ -58,6 +58,7 @@ static struct fixture *fixture_new(uint32_t each, uint32_t all, uint64_t rate)
     struct fixture *f = pr_new(struct fixture);
     struct gate_config c;
     sched_gate_config_default(&c);
+    c.first_window = UINT32_MAX;
     f->limit = (struct gate_limit){.connections = each, .messages_per_connection = 100, .recipients_per_message = 100,
                                    .rate_count = rate, .rate_per_ms = 1000, .all_connections = all, .all_rate_count = rate};
     f->now = (struct pr_now){{1000}, {1700000000000}};

@@ -101,17 +101,17 @@ static void pass(struct fixture *f, uint64_t ms)
     }
 }
 
-/* 5, 10, 20 ... 120 minutes, a quarter more or less; probed in between; back to the start after a recovery. */
+/* Half as long as the host has been away, from 5 s to 2 hours, a quarter more or less; back to the start after a recovery. */
 static void test_suspensions(void **state)
 {
-    static const uint64_t minutes[] = {5, 10, 20, 40, 80, 120, 120};
     struct fixture f;
     (void)state;
     fixture_init(&f, 3);
+    uint64_t began_ms = f.now.mono.ms;
     (void)report(&f, 0, 0);
     assert_int_equal(report(&f, 0, 30).state, GATE_SUSPENDED);
-    for (size_t i = 0; i < PR_ARRAY_LEN(minutes); i++) {
-        uint64_t base = minutes[i] * 60000;
+    for (size_t i = 0; i < 25; i++) {
+        uint64_t base = PR_MIN(PR_MAX((f.now.mono.ms - began_ms) / 2, UINT64_C(5000)), UINT64_C(7200000));
         assert_in_range(f.suspended_ms, base * 3 / 4, base * 5 / 4);
         assert_int_equal(report(&f, 0, 0).state, GATE_SUSPENDED);
         assert_int_equal(f.slots, 0);
@@ -126,7 +126,7 @@ static void test_suspensions(void **state)
     assert_int_equal(report(&f, 1, 0).state, GATE_SLOW);
     assert_int_equal(report(&f, 1000, 0).state, GATE_NORMAL);
     assert_int_equal(report(&f, 0, 30).state, GATE_SUSPENDED);
-    assert_in_range(f.suspended_ms, 225000, 375000);
+    assert_in_range(f.suspended_ms, 3750, 6250);
     sched_gate_free(f.gate);
 }
 
@@ -202,54 +202,6 @@ static void test_dead(void **state)
     sched_gate_free(f.gate);
 }
 
-/* Few failures, but nothing else for a minute: dead too. */
-static void test_slow_death(void **state)
-{
-    struct fixture f;
-    (void)state;
-    fixture_init(&f, 1);
-    (void)report(&f, 0, 0);
-    for (int i = 0; i < 12; i++) {
-        enum gate_state s = report(&f, 0, 1).state;
-        assert_true(s == GATE_NORMAL || s == GATE_THROTTLED);
-        f.now.mono.ms += 5000;
-    }
-    f.now.mono.ms += 5000;
-    assert_int_equal(report(&f, 0, 1).state, GATE_SUSPENDED);
-    sched_gate_free(f.gate);
-}
-
-/* Half at each hit, at most once per 5 s, never below one; held 10 minutes, then one more per cohort if it is used. */
-static void test_throttle(void **state)
-{
-    struct fixture f;
-    uint32_t window;
-    (void)state;
-    fixture_init(&f, 1);
-    (void)report(&f, 0, 0);
-    (void)report(&f, 100, 0);
-    assert_int_equal(report(&f, 50, 2).state, GATE_NORMAL); /* one in 75 is nothing */
-    struct gate_path_info info = report(&f, 10, 9);
-    assert_int_equal(info.state, GATE_THROTTLED);
-    assert_int_equal(info.window, 10);
-    assert_int_equal(report(&f, 1, 9).window, 10);
-    for (uint32_t half = 5; half >= 1; half /= 2) {
-        f.now.mono.ms += 5000;
-        assert_int_equal(report(&f, 1, 9).window, half);
-    }
-    f.now.mono.ms += 5000;
-    window = report(&f, 1, 9).window;
-    assert_int_equal(window, 1);
-    assert_int_equal(report(&f, 100, 0).window, 1);
-    pass(&f, 10 * 60000);
-    assert_int_equal(report(&f, 1, 0).window, 2);
-    assert_int_equal(report(&f, 2, 0).window, 3);
-    assert_int_equal(report(&f, 2, 0).window, 3);
-    assert_int_equal(report(&f, 1, 0).window, 4);
-    assert_int_equal(report(&f, 10000, 0).state, GATE_NORMAL);
-    sched_gate_free(f.gate);
-}
-
 /* Two gates do not end their suspensions together. */
 static void test_jitter(void **state)
 {
@@ -309,8 +261,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_suspensions),
         cmocka_unit_test(test_silence),
-        cmocka_unit_test(test_silence_of_all), cmocka_unit_test(test_dead),   cmocka_unit_test(test_slow_death),
-        cmocka_unit_test(test_throttle),    cmocka_unit_test(test_jitter),
+        cmocka_unit_test(test_silence_of_all), cmocka_unit_test(test_dead),
+        cmocka_unit_test(test_jitter),
         cmocka_unit_test(test_recalled_silence),
         cmocka_unit_test(test_flush_of_one_path),
     };

@@ -1,0 +1,36 @@
+/* pushback.h - how a receiver shows that it has had enough, as a lane reports it to the gate.
+ *
+ * Owns: nothing. Thread: any. Errors: none. */
+#ifndef PR_MAIL_SMTP_PUSHBACK_H
+#define PR_MAIL_SMTP_PUSHBACK_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* Since the last report that the gate has acknowledged. */
+struct mail_pushback {
+    uint32_t refused;   /* connections, while others worked */
+    uint32_t throttled; /* messages that were refused because of their rate */
+    uint32_t cuts;      /* connections that the host has ended, */
+    uint32_t cut_after; /* the last one after so many messages */
+    uint32_t timed;     /* messages, */
+    uint32_t delays;    /* and the sum of their pr_mail_delay */
+};
+
+/* How many of a lane's connections the host has accepted at the same time. Older deliverers do not tell. */
+struct mail_accepted {
+    bool known;
+    uint32_t n;
+};
+
+/* The time for a message on a logarithmic scale, so that a few very slow ones hardly move a mean. Differences between
+ * shorter times than MAIL_DELAY_LEAST_MS say more about our own load than about the host. */
+enum { MAIL_DELAY_DOUBLE = 256, MAIL_DELAY_LEAST_MS = 100 };
+static inline uint32_t pr_mail_delay(uint32_t ms)
+{
+    ms = ms < MAIL_DELAY_LEAST_MS ? MAIL_DELAY_LEAST_MS : ms;
+    unsigned bits = 31 - (unsigned)__builtin_clz(ms);
+    return (bits - 1) * MAIL_DELAY_DOUBLE + (uint32_t)((uint64_t)ms * MAIL_DELAY_DOUBLE >> bits);
+}
+
+#endif

@@ -1,0 +1,309 @@
+#include "common/base/alloc.h"
+#include "deliverer/core/lane_internal.h"
+
+enum {
+    REST_MS = 1000,
+    WORKS_MS = 2000, /* a host counts as working for so long after a message, and for the time of two more */
+    IGNORED_MS = 5000,
+    IGNORED_TIMES = 4, /* the usual time until a connection is ready */
+    EXCUSES_MAX = 4,   /* for a job that has no connection to wait for */
+    CLEAN_RUN = 16,    /* after that, a deferral on a new connection is suspicious by itself */
+    PAUSE_FIRST_MS = 125,
+    PAUSE_DOUBLINGS = 3,
+    DEFERRAL_WEIGHT = 4, /* against a success, so a fifth of the mail must be deferred to raise suspicion */
+    SUSPICION_MAX = 8 * DEFERRAL_WEIGHT,
+    TRIAL_PAUSE_MS = 500,
+    TRIAL_EVERY_MS = 60 * 1000,
+    REPLY_HEAD = 16, /* what follows may name the recipient or the session */
+    LEAD_MAX = 64,
+    WEIGHT = 8,
+};
+
+static uint32_t since_ms(pr_mono now, pr_mono then) { return (uint32_t)PR_MIN(pr_mono_since(now, then), (uint64_t)INT32_MAX / WEIGHT); }
+
+static void average(uint32_t *mean, uint32_t ms) { *mean = *mean == 0 ? ms : (*mean * (WEIGHT - 1) + ms) / WEIGHT; }
+
+static bool has_worked(const struct dest_pushback *p, pr_mono now)
+{
+    return p->worked_at.ms != 0 && pr_mono_since(now, p->worked_at) < WORKS_MS + 2 * (uint64_t)p->message_ms;
+}
+
+/* --- how many connections the host accepts --- */
+
+void dlv_pushback_opened(struct dlv_conn *conn)
+{
+    struct dest_pushback *p = &conn->dest->pushback;
+    conn->use.extra = dest_open(conn->dest) - p->extra >= p->accepted;
+    p->extra += conn->use.extra;
+}
+
+void dlv_pushback_closed(struct dlv_conn *conn)
+{
+    conn->dest->pushback.extra -= conn->use.extra;
+    conn->use.extra = false;
+}
+
+void dlv_pushback_ready(struct dlv_conn *conn, pr_mono now)
+{
+    struct dest_pushback *p = &conn->dest->pushback;
+    if (conn->state != DLV_CONN_OPENING)
+        return;
+    average(&p->setup_ms, since_ms(now, conn->since));
+    dlv_pushback_closed(conn);
+    p->accepted = PR_MIN(PR_MAX(p->accepted, dest_open(conn->dest) - p->extra), conn->dest->slots);
+}
+
+void dlv_pushback_granted(struct dlv_dest *d, const struct dlv_grant *g)
+{
+    struct dest_pushback *p = &d->pushback;
+    p->others_work = g->others_work;
+    if (d->slots == 0 && g->others_work)
+        p->throttled = 0; /* another lane has seen the end of it */
+    p->accepted = PR_MIN(PR_MAX(p->accepted, g->slots > d->slots && p->resting == 0 ? d->idle + d->busy - d->draining : 0), g->slots);
+    if (g->slots < d->slots)
+        p->resting -= PR_MIN(p->resting, d->slots - g->slots);
+}
+
+static void lose(struct dlv_conn *conn)
+{
+    struct dest_pushback *p = &conn->dest->pushback;
+    if (!conn->use.extra && p->accepted > 0)
+        p->accepted--;
+}
+
+/* The slot stays unused until the gate has had the time to take it back. */
+static void rest(struct dlv_conn *conn, struct pr_slice error, pr_mono now)
+{
+    struct dest_pushback *p = &conn->dest->pushback;
+    conn->use.refused = true;
+    p->resting++;
+    p->rests_until = pr_mono_add(now, REST_MS + 3 * (uint64_t)p->message_ms);
+    dlv_dest_error(conn->dest, error);
+}
+
+struct company {
+    bool opening, ready, working; /* other connections of the same way */
+    bool other_ways;              /* have working ones */
+};
+
+static struct company company_of(const struct dlv_conn *conn)
+{
+    struct company c = {0};
+    const struct pr_list *all = &conn->dest->conns;
+    for (const struct pr_list *it = all->next; it != all; it = it->next) {
+        const struct dlv_conn *x = pr_list_entry(it, const struct dlv_conn, link);
+        bool same = x->way == conn->way;
+        if (x == conn || x->use.refused || x->state == DLV_CONN_CLOSING)
+            continue;
+        c.opening = c.opening || (same && x->state == DLV_CONN_OPENING);
+        c.ready = c.ready || (same && x->state != DLV_CONN_OPENING);
+        c.working = c.working || (same && x->use.carried > 0);
+        c.other_ways = c.other_ways || (!same && x->use.carried > 0);
+    }
+    return c;
+}
+
+/* The way has no connection here. Without an answer from the host, this deliverer may be the cause (reach.h). */
+static bool is_excused(struct dlv_conn *conn, const struct company *c, pr_mono now)
+{
+    struct dest_pushback *p = &conn->dest->pushback;
+    struct dlv_job *next = conn->way->n_ready == 0 ? NULL : pr_list_entry(conn->way->ready.next, struct dlv_job, link);
+    bool again = c->other_ways && p->refused_way == conn->way->key;
+    p->refused_way = conn->way->key;
+    if (!conn->answered || again || (next != NULL && next->refusals.n++ >= EXCUSES_MAX))
+        return false;
+    if (c->other_ways || p->others_work || has_worked(p, now))
+        return true;
+    bool hopes = c->opening && !p->hoped;
+    p->hoped = true;
+    return hopes;
+}
+
+bool dlv_lane_refused(struct dlv_lane *l, struct dlv_conn *conn, struct pr_slice error, pr_mono now)
+{
+    const struct company c = company_of(conn);
+    lose(conn);
+    if (conn->probe || conn->aborted || !(c.ready || is_excused(conn, &c, now)))
+        return false;
+    rest(conn, error, now);
+    conn->dest->pushback.news.refused++;
+    dlv_dest_touch(l, conn->dest);
+    return true;
+}
+
+/* --- transactions --- */
+
+static void note_decided(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
+{
+    struct dest_pushback *p = &job->dest->pushback;
+    struct dlv_conn_use *use = &job->conn->use;
+    bool usual = true, alike = true;
+    average(&p->message_ms, since_ms(now, use->began));
+    p->news.timed++;
+    p->news.delays += pr_mail_delay(since_ms(now, use->began));
+    p->news.refused += job->refusals.unexplained;
+    p->wordless.suspicion -= p->wordless.suspicion > 0;
+    if (job->refusals.on_trial)
+        p->wordless.about_rate = p->wordless.on_trial;
+    use->carried++;
+    p->longest = PR_MAX(p->longest, use->carried + use->deferred);
+    p->clean++;
+    p->hoped = false;
+    p->worked_at = now;
+    for (size_t i = 0; i < DLV_KINDS; i++) {
+        if (p->kinds[i].lead == 0)
+            p->kinds[i].usual = r->kinds[i];
+        bool same = p->kinds[i].usual == r->kinds[i];
+        p->kinds[i].lead = same ? PR_MIN(p->kinds[i].lead + 1, (uint32_t)LEAD_MAX) : p->kinds[i].lead - 1;
+        usual = usual && same;
+        alike = alike && p->kinds[i].refused == r->kinds[i];
+    }
+    /* Mail that was on its way at the refusal says nothing about its end. */
+    if (p->throttled > 0 && (usual || alike) && use->began.ms > p->throttled_at.ms) {
+        p->news.throttled += p->throttled;
+        p->throttled = 0;
+    }
+}
+
+/* False: all such refusals were for one domain or sender, which is not that of most mail. */
+static bool concerns_all(struct dest_pushback *p, const struct dlv_reply *r)
+{
+    bool all = true;
+    for (size_t i = 0; i < DLV_KINDS; i++) {
+        uint32_t before = p->kinds[i].refused;
+        all = all && (r->kinds[i] == p->kinds[i].usual || (before != 0 && before != r->kinds[i]));
+        p->kinds[i].refused = r->kinds[i];
+    }
+    return all;
+}
+
+static bool note_rate(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
+{
+    struct dest_pushback *p = &job->dest->pushback;
+    if (p->worked_at.ms == 0 || !concerns_all(p, r))
+        return false;
+    p->paused_until = pr_mono_add(now, (uint64_t)PAUSE_FIRST_MS << PR_MIN(p->throttled, (uint32_t)PAUSE_DOUBLINGS));
+    if (p->throttled++ == 0)
+        p->throttled_at = now;
+    dlv_dest_error(job->dest, r->text);
+    return has_worked(p, now);
+}
+
+static uint64_t head_of(const struct dlv_reply *r) { return pr_hash(pr_slice_head(r->text, REPLY_HEAD), 0) | 1; }
+
+/* Working connections defer much mail and do not say why. Unlike greylisting, a rate lets the same message pass after a pause. */
+static bool begins_trial(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
+{
+    struct dest_pushback *p = &job->dest->pushback;
+    p->wordless.suspicion = PR_MIN(p->wordless.suspicion + DEFERRAL_WEIGHT, (uint32_t)SUSPICION_MAX);
+    if (p->wordless.suspicion < SUSPICION_MAX || now.ms < p->wordless.next_trial.ms || !has_worked(p, now) || !concerns_all(p, r))
+        return false;
+    p->wordless.on_trial = head_of(r);
+    p->wordless.next_trial = pr_mono_add(now, TRIAL_EVERY_MS);
+    p->paused_until = pr_mono_add(now, TRIAL_PAUSE_MS);
+    job->refusals.on_trial = true;
+    return true;
+}
+
+static bool is_surplus(const struct dlv_job *job, enum dlv_sign sign)
+{
+    const struct dest_pushback *p = &job->dest->pushback;
+    const struct dlv_conn_use *use = &job->conn->use;
+    if (sign == DLV_SIGN_CONNECTIONS)
+        return p->others_work || company_of(job->conn).ready;
+    bool odd = sign == DLV_SIGN_CLOSED || p->clean >= CLEAN_RUN || (use->deferred > 0 && (p->clean > 0 || p->others_work));
+    return use->carried == 0 && job->sessions + job->spared == 1 && odd && (p->others_work || company_of(job->conn).working);
+}
+
+static bool note_refusal(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
+{
+    struct dest_pushback *p = &job->dest->pushback;
+    struct dlv_conn_use *use = &job->conn->use;
+    if (use->refused)
+        return true; /* it was behind the refused one */
+    if (r->sign == DLV_SIGN_RATE || head_of(r) == p->wordless.about_rate)
+        return note_rate(job, r, now);
+    if (is_surplus(job, r->sign)) {
+        lose(job->conn);
+        rest(job->conn, r->text, now);
+        job->refusals.unexplained = r->sign != DLV_SIGN_CONNECTIONS;
+        p->news.refused += !job->refusals.unexplained;
+        return true;
+    }
+    if (r->sign == DLV_SIGN_CLOSED && use->carried > 0 && use->carried + use->deferred >= p->longest) {
+        p->news.cuts++;
+        p->news.cut_after = use->carried + use->deferred;
+    } else if (use->carried > 0) {
+        p->clean = 0;
+    }
+    use->deferred++;
+    return r->sign == DLV_SIGN_DEFERRED && use->carried > 0 && begins_trial(job, r, now);
+}
+
+bool dlv_lane_replied(struct dlv_lane *l, struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
+{
+    bool again = false;
+    if (r->sign == DLV_SIGN_DECIDED)
+        note_decided(job, r, now);
+    else
+        again = note_refusal(job, r, now) && job->spared < DLV_SPARED_MAX;
+    job->conn->use.began = now;
+    dlv_dest_touch(l, job->dest);
+    return again;
+}
+
+/* --- the gate, and time --- */
+
+bool dlv_pushback_is_urgent(const struct dest_pushback *p) { return p->news.refused + p->news.throttled > 0; }
+
+void dlv_pushback_arrived(struct dest_pushback *p)
+{
+    p->news.refused -= p->told.refused;
+    p->news.throttled -= p->told.throttled;
+    p->news.cuts -= p->told.cuts;
+    p->news.timed -= p->told.timed;
+    p->news.delays -= p->told.delays;
+    p->told = (struct mail_pushback){0};
+}
+
+/* The silent hosts of one way must not keep the window from growing for the others. */
+static void look_past_silent(struct dlv_dest *d, pr_mono now)
+{
+    struct dest_pushback *p = &d->pushback;
+    for (struct pr_list *it = d->conns.next; p->extra > 0 && it != &d->conns; it = it->next) {
+        struct dlv_conn *conn = pr_list_entry(it, struct dlv_conn, link);
+        if (!conn->use.extra || conn->way->n_opening < conn->way->n_conns || pr_mono_since(now, conn->since) < SILENT_MS)
+            continue;
+        dlv_pushback_closed(conn);
+        p->accepted = PR_MIN(p->accepted + 1, d->slots);
+    }
+}
+
+/* Some hosts refuse a connection by leaving it without a greeting. */
+bool dlv_pushback_plan(struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now)
+{
+    struct dest_pushback *p = &d->pushback;
+    uint64_t patience_ms = PR_MAX((uint64_t)IGNORED_MS, (uint64_t)p->setup_ms * IGNORED_TIMES);
+    if (now.ms >= p->rests_until.ms)
+        p->resting = 0;
+    if (d->ways.next->next != &d->ways)
+        look_past_silent(d, now);
+    if (d->opening == 0 || !has_worked(p, now))
+        return false;
+    for (struct pr_list *it = d->conns.next; it != &d->conns; it = it->next) {
+        struct dlv_conn *conn = pr_list_entry(it, struct dlv_conn, link);
+        if (conn->state != DLV_CONN_OPENING || pr_list_linked(&conn->greeted) || pr_mono_since(now, conn->since) < patience_ms ||
+            !company_of(conn).working)
+            continue;
+        conn->since = now; /* it may go on with another host */
+        *ret = (struct dlv_lane_action){.type = DLV_LANE_ABORT, .dest = d, .conn = conn};
+        return true;
+    }
+    return false;
+}
+
+pr_mono dlv_pushback_deadline(const struct dlv_dest *d, pr_mono now)
+{
+    const struct dest_pushback *p = &d->pushback;
+    return now.ms < p->paused_until.ms ? p->paused_until : p->resting > 0 ? p->rests_until : PR_MONO_NEVER;
+}

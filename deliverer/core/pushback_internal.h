@@ -1,0 +1,43 @@
+/* pushback_internal.h - the state of pushback.h, and what the other files of the lane ask it. */
+#ifndef PR_DELIVERER_CORE_PUSHBACK_INTERNAL_H
+#define PR_DELIVERER_CORE_PUSHBACK_INTERNAL_H
+
+#include "deliverer/core/pushback.h"
+
+struct dest_pushback {
+    struct mail_pushback news, told; /* not yet acknowledged by the gate; the part of it that is on its way */
+    uint32_t accepted, told_accepted; /* connections that the host has accepted at the same time */
+    uint32_t extra;                   /* connections that are being made beyond those */
+    uint32_t resting;                 /* slots that were refused, until rests_until */
+    uint32_t setup_ms, message_ms;    /* the usual times */
+    uint32_t longest;                 /* most messages over one connection */
+    uint32_t clean;                   /* messages in a row that working connections have not deferred */
+    uint32_t throttled;               /* refusals because of the rate, since such mail has passed */
+    bool others_work;                 /* in other lanes, as the gate says */
+    bool hoped;                       /* a refusal was excused by a connection that was not ready yet */
+    struct {
+        uint32_t usual, lead; /* that of most mail (Boyer and Moore's vote) */
+        uint32_t refused;
+    } kinds[DLV_KINDS];
+    struct {
+        uint32_t suspicion;
+        uint64_t on_trial, about_rate; /* hashes of replies */
+        pr_mono next_trial;
+    } wordless;
+    uint64_t refused_way;
+    pr_mono rests_until, paused_until, throttled_at, worked_at;
+};
+
+void dlv_pushback_opened(struct dlv_conn *conn);
+void dlv_pushback_ready(struct dlv_conn *conn, pr_mono now);
+void dlv_pushback_closed(struct dlv_conn *conn);
+/* Call it before d->slots changes. */
+void dlv_pushback_granted(struct dlv_dest *d, const struct dlv_grant *g);
+/* The gate should hear of it at once. */
+bool dlv_pushback_is_urgent(const struct dest_pushback *p);
+void dlv_pushback_arrived(struct dest_pushback *p);
+/* True: *ret is an action. */
+bool dlv_pushback_plan(struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now);
+pr_mono dlv_pushback_deadline(const struct dlv_dest *d, pr_mono now);
+
+#endif

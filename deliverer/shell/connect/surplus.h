@@ -1,0 +1,15 @@
+/* surplus.h - tells the lane how connections and transactions have ended, so that it recognises a host that only wants
+ * less (core/pushback.h). Reply rules of the operator, and shipped ones about reputation, come first. */
+#ifndef PR_DELIVERER_SHELL_SURPLUS_H
+#define PR_DELIVERER_SHELL_SURPLUS_H
+
+#include "deliverer/shell/connect/conn.h"
+
+/* The connection did not become ready. True: no job fails with it. */
+bool dlv_surplus_connection(struct conn *c, const struct dlv_verdict *v);
+/* The session has ended with the job undecided. True: that session does not count. */
+bool dlv_surplus_session(struct conn *c, struct job *job);
+/* The job is decided. True: that was undone, and it waits for another connection. */
+bool dlv_surplus_job(struct conn *c, struct job *job);
+
+#endif

@@ -1,0 +1,187 @@
+/* gate_learned.c - keeps what the controllers have learned. Such a path stays while it has no mail, and has a row that the shell
+ * stores for the next gate. No limit depends on a row: one that is lost costs a few refusals. */
+#include "scheduler/gate/gate_internal.h"
+
+enum { WRITE_EVERY_MS = 1000, ROWS_AT_ONCE = 256, RENEW_MS = 6 * 3600 * 1000 };
+
+void sched_learned_init(struct learned_paths *all)
+{
+    pr_list_init(&all->by_use);
+    pr_list_init(&all->changed);
+}
+
+static struct pr_slice key_of(const struct path *p) { return pr_slice(p->key, p->pool.len + 1 + p->destination.len); }
+
+static void open_learned(struct gate *g, struct path *p)
+{
+    p->learned = pr_new(struct path_learned);
+    p->learned->path = p;
+    pr_list_init(&p->learned->changed);
+    pr_list_push_back(&g->learned.by_use, &p->learned->by_use);
+    g->learned.n++;
+}
+
+static void add_row(struct gate *g, struct pr_slice key, struct pr_slice value)
+{
+    pr_buf_len16(&g->learned.rows, key);
+    pr_buf_len16(&g->learned.rows, value);
+}
+
+void sched_learned_drop(struct gate *g, struct path *p)
+{
+    if (p->learned == NULL)
+        return;
+    add_row(g, key_of(p), PR_SLICE_LIT(""));
+    pr_list_remove(&p->learned->by_use);
+    pr_list_remove(&p->learned->changed);
+    pr_buf_fini(&p->learned->evidence);
+    pr_free(p->learned);
+    p->learned = NULL;
+    g->learned.n--;
+}
+
+static uint64_t digest_of(const struct path *p)
+{
+    const struct control_limits l = sched_control_limits(&p->control);
+    const uint64_t all[] = {l.connections, l.per_connection, l.per_hour, sched_network_limit(p->site) != 0,
+                            p->control.window.limit.until.ms};
+    return (all[0] | all[1] | all[2] | all[3]) == 0 ? 0 : pr_hash(pr_slice(all, sizeof all), 0) | 1;
+}
+
+/* Paths that have mail do not push each other out, which would write rows without end. */
+static bool make_room(struct gate *g)
+{
+    if (g->learned.n < g->cfg.learned_max)
+        return true;
+    struct path *oldest = pr_list_entry(g->learned.by_use.next, struct path_learned, by_use)->path;
+    if (oldest->n_entries > 0)
+        return false;
+    sched_learned_drop(g, oldest);
+    sched_path_flag(g, oldest);
+    return true;
+}
+
+void sched_learned_note(struct gate *g, struct path *p, struct pr_slice evidence)
+{
+    uint64_t digest = digest_of(p);
+    if (digest == 0 || (p->learned == NULL && !make_room(g))) {
+        sched_learned_drop(g, p);
+        return;
+    }
+    if (p->learned == NULL)
+        open_learned(g, p);
+    struct path_learned *l = p->learned;
+    pr_list_remove(&l->by_use);
+    pr_list_push_back(&g->learned.by_use, &l->by_use);
+    if (evidence.len > 0) {
+        pr_buf_clear(&l->evidence);
+        pr_buf_add(&l->evidence, pr_slice_head(evidence, GATE_ERROR_MAX));
+        l->evidence_at = g->now.wall;
+    }
+    bool news = digest != l->digest || pr_mono_since(g->now.mono, l->written) >= RENEW_MS;
+    if (news && !pr_list_linked(&l->changed))
+        pr_list_push_back(&g->learned.changed, &l->changed);
+    l->digest = digest;
+}
+
+/* ---- rows: later versions may append fields ---- */
+
+enum field { WRITTEN, EVIDENCE_AT, CONNECTIONS, TRIES, HOLD_MS, OWED, BY_DELAY, PER_CONNECTION, PER_HOUR, SPAN_MS, NETWORK, FIELD_NR };
+
+static void write_row(struct gate *g, const struct path *p)
+{
+    const struct control *c = &p->control;
+    const struct control_limits l = sched_control_limits(c);
+    const struct control_mark *m = c->window.dip.level != 0 && !c->window.punished ? &c->window.dip : &c->window.limit;
+    const uint64_t fields[FIELD_NR] = {[WRITTEN] = g->now.wall.ms,
+                                       [EVIDENCE_AT] = p->learned->evidence_at.ms,
+                                       [CONNECTIONS] = m->level,
+                                       [TRIES] = m->tries, [OWED] = m->owed,
+                                       [HOLD_MS] = pr_mono_since(m->until, g->now.mono),
+                                       [BY_DELAY] = c->window.by_delay ? c->delay.usual : 0,
+                                       [PER_CONNECTION] = l.per_connection,
+                                       [PER_HOUR] = l.per_hour,
+                                       [SPAN_MS] = c->rate.span_ms,
+                                       [NETWORK] = sched_network_limit(p->site)};
+    struct pr_buf value = {0};
+    pr_buf_len16(&value, pr_buf_slice(&p->learned->evidence));
+    for (size_t i = 0; i < FIELD_NR; i++)
+        pr_buf_le64(&value, fields[i]);
+    add_row(g, key_of(p), pr_buf_slice(&value));
+    pr_buf_fini(&value);
+    p->learned->written = g->now.mono;
+}
+
+uint64_t sched_learned_next(const struct gate *g)
+{
+    return g->learned.rows.len == 0 && pr_list_empty(&g->learned.changed) ? UINT64_MAX : g->learned.next.ms;
+}
+
+void sched_learned_flush(struct gate *g)
+{
+    struct pr_list *n;
+    if (g->now.mono.ms < sched_learned_next(g))
+        return;
+    for (int i = 0; i < ROWS_AT_ONCE && (n = pr_list_pop_front(&g->learned.changed)) != NULL; i++)
+        write_row(g, pr_list_entry(n, struct path_learned, changed)->path);
+    if (g->act->learned != NULL)
+        g->act->learned(g->data, pr_buf_slice(&g->learned.rows));
+    pr_buf_fini(&g->learned.rows);
+    g->learned.next = pr_mono_add(g->now.mono, WRITE_EVERY_MS);
+}
+
+static void restore(struct control *c, const uint64_t *f, uint64_t age_ms, pr_mono now)
+{
+    if (f[CONNECTIONS] != 0) {
+        c->window.limit = (struct control_mark){.level = (uint32_t)f[CONNECTIONS], .tries = (uint8_t)(f[TRIES] - 1)};
+        sched_mark_failed(&c->window.limit, f[HOLD_MS] - PR_MIN(f[HOLD_MS], age_ms), now);
+        c->window.limit.owed = (uint16_t)f[OWED];
+        c->window.size = c->window.proven = PR_MAX(c->window.limit.level, 1U);
+        c->window.raised = false;
+        c->window.by_delay = f[BY_DELAY] != 0;
+        c->delay.usual = (uint32_t)f[BY_DELAY];
+    }
+    if (f[PER_CONNECTION] != 0)
+        c->cut = (struct control_mark){.level = (uint32_t)f[PER_CONNECTION], .tries = CONTROL_CUTS_ALIKE, .at = now};
+    if (f[PER_HOUR] != 0) {
+        c->rate = (struct control_rate){.per_hour = (uint32_t)f[PER_HOUR], .span_ms = (uint32_t)f[SPAN_MS]};
+        c->rate.limit = (struct control_mark){.level = c->rate.per_hour, .tries = CONTROL_CONFIRMED};
+        sched_mark_failed(&c->rate.limit, 0, now);
+        c->rate.limit.owed = CONTROL_COSTLY_PROBE;
+    }
+}
+
+static bool read_row(struct gate *g, struct pr_slice key, struct pr_slice value)
+{
+    struct pr_slice evidence, destination, pool = pr_slice_cut(key, '\0', &destination);
+    uint64_t f[FIELD_NR];
+    bool whole = pr_get_len16(&value, &evidence) == 0;
+    for (size_t i = 0; whole && i < FIELD_NR; i++)
+        whole = pr_get_le64(&value, &f[i]) == 0;
+    if (!whole || destination.len == 0 || g->learned.n >= g->cfg.learned_max)
+        return false;
+    uint64_t age_ms = g->now.wall.ms - PR_MIN(f[WRITTEN], g->now.wall.ms);
+    struct path *p = age_ms >= g->cfg.learned_ms ? NULL : sched_path_get(g, destination, pool);
+    if (p == NULL || p->learned != NULL || p->n_entries > 0)
+        return p != NULL;
+    restore(&p->control, f, age_ms, g->now.mono);
+    if (p->state != GATE_NORMAL)
+        p->control.window.size = 1;
+    if (f[NETWORK] != 0)
+        sched_network_set(p->site, (uint32_t)f[NETWORK], g->now.mono);
+    sched_path_limit(g, p);
+    open_learned(g, p);
+    pr_buf_add(&p->learned->evidence, pr_slice_head(evidence, GATE_ERROR_MAX));
+    p->learned->evidence_at.ms = f[EVIDENCE_AT];
+    if (!pr_timer_armed(&p->timer))
+        pr_timerq_set(&g->timers, &p->timer, g->now.mono.ms + g->cfg.learned_ms - age_ms);
+    return true;
+}
+
+void sched_learned_read(struct gate *g, struct pr_slice rows)
+{
+    struct pr_slice key, value;
+    while (pr_get_len16(&rows, &key) == 0 && pr_get_len16(&rows, &value) == 0)
+        if (!read_row(g, key, value))
+            add_row(g, key, PR_SLICE_LIT(""));
+}

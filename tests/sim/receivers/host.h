@@ -1,0 +1,43 @@
+/* host.h - a model of a receiver with limits that it does not publish. */
+#ifndef TESTS_SIM_RECEIVERS_HOST_H
+#define TESTS_SIM_RECEIVERS_HOST_H
+
+#include "common/base/rng.h"
+#include "deliverer/core/pushback.h"
+
+enum { SOURCES_MAX = 1000, MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS, OUR_PER_CONNECTION = 100 };
+
+enum host_kind { HOST_PLAIN, HOST_CHANGING, HOST_NETWORK, HOST_RATE, HOST_QUOTA, HOST_PUNISHING, HOST_SLOWING, HOST_STRAY, HOST_KIND_NR };
+extern const char *const host_kind_names[HOST_KIND_NR];
+
+/* How it refuses a connection. */
+enum host_manner { AT_GREETING, BY_SILENCE, CLOSES_AT_MAIL, DEFERS_IN_WORDS, DEFERS_PLAINLY, MANNER_NR };
+
+struct host {
+    struct pr_rng rng;
+    enum host_kind kind;
+    enum host_manner manner;
+    uint32_t sources, per_source, network, per_connection, per_hour, burst;
+    uint32_t rtt_ms, message_ms, punish_ms;
+    uint32_t open;
+    uint64_t delivered, refusals;
+    struct {
+        uint32_t open;
+        double tokens;
+        uint64_t counted_ms, punished_until_ms;
+    } of[SOURCES_MAX];
+};
+
+void host_init(struct host *h, uint64_t seed, uint32_t sources);
+/* HOST_CHANGING gets another limit. */
+void host_change(struct host *h);
+/* Messages in a millisecond, for a sender that knows all limits. */
+double host_capacity(const struct host *h);
+uint64_t host_setup_ms(const struct host *h);
+/* True: the connection is accepted, and counts until host_close. */
+bool host_connect(struct host *h, uint32_t source, uint64_t now_ms);
+void host_close(struct host *h, uint32_t source);
+/* The reply to a message, and how long it takes. */
+enum dlv_sign host_message(struct host *h, uint32_t source, bool accepted, uint32_t carried, uint64_t now_ms, uint64_t *ret_ms);
+
+#endif

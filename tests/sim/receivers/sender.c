@@ -1,0 +1,361 @@
+#include "tests/sim/receivers/sender.h"
+
+#include <stdio.h>
+
+#include "common/base/alloc.h"
+#include "common/base/assert.h"
+#include "common/base/map.h"
+#include "common/base/timerq.h"
+#include "deliverer/core/reach.h"
+#include "scheduler/gate/gate.h"
+
+enum { CEILING = 50, BACKLOG = 100000, LEASE_MS = 30000, GREETING_TIMEOUT_MS = 5 * MINUTE_MS, LANES_OF_MANY_SOURCES = 3 };
+#define SITE PR_SLICE_LIT("mx.example")
+#define REPLY PR_SLICE_LIT("421 no more")
+
+struct lane {
+    struct dlv_lane *core;
+    struct pr_timer timer;
+    struct pr_list conns;
+    uint64_t boot_id;
+    uint64_t sent[SOURCES_MAX];
+};
+
+struct conn {
+    struct dlv_conn core;
+    struct pr_list link;
+    struct pr_timer timer;
+    struct lane *lane;
+    struct dlv_job *job;
+    enum dlv_sign reply;
+    uint32_t source, carried, mails, mails_max;
+    bool accepted;
+};
+
+struct sender {
+    struct host *host;
+    struct gate *gate;
+    struct pr_now now;
+    uint64_t epoch, ids, gate_due_ms;
+    struct pr_timerq of_lanes, of_conns;
+    uint32_t n_lanes, open[SOURCES_MAX];
+    struct lane lanes[DELIVERERS_MAX];
+    char names[SOURCES_MAX][12];
+    struct pr_buf rows[SOURCES_MAX];
+    struct dlv_want told[SOURCES_MAX];
+    struct gate_want wants[SOURCES_MAX];
+};
+
+static uint32_t source_of(struct pr_slice pool)
+{
+    uint64_t n = 0;
+    pr_assert(pr_parse_u64(pool, SOURCES_MAX - 1, &n) == 0);
+    return (uint32_t)n;
+}
+
+static void wake(struct sender *s, struct lane *l) { pr_timerq_set(&s->of_lanes, &l->timer, s->now.mono.ms); }
+
+/* ---- the gate ---- */
+
+static void on_limit(void *data, struct pr_slice destination, struct pr_slice pool, struct gate_limit *ret)
+{
+    const struct sender *s = data;
+    (void)destination;
+    (void)pool;
+    *ret = (struct gate_limit){.connections = CEILING, .all_connections = CEILING * s->host->sources, .messages_per_connection = OUR_PER_CONNECTION};
+}
+
+static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct gate_slot *items, size_t n)
+{
+    struct sender *s = data;
+    struct dlv_grant grants[GATE_GRANT_BATCH];
+    for (size_t i = 0; i < n; i++)
+        grants[i] = (struct dlv_grant){.destination = items[i].destination, .pool = items[i].pool, .seq = items[i].seq, .slots = items[i].slots,
+                                       .mails_per_connection = items[i].messages_per_connection, .rate_count = items[i].rate_count,
+                                       .rate_per_ms = items[i].rate_per_ms, .others_work = items[i].others_work, .standing = items[i].standing};
+    (void)dlv_lane_gate_grant(s->lanes[holder - 1].core, 0, s->epoch, t_seq, LEASE_MS, n == 0 ? NULL : grants, n, s->now.mono);
+    wake(s, &s->lanes[holder - 1]);
+}
+
+static void on_learned(void *data, struct pr_slice rows)
+{
+    struct sender *s = data;
+    struct pr_slice key, value, rest;
+    while (pr_get_len16(&rows, &key) == 0 && pr_get_len16(&rows, &value) == 0) {
+        struct pr_buf *row = &s->rows[source_of(pr_slice_cut(key, '\0', &rest))];
+        pr_buf_clear(row);
+        if (value.len == 0)
+            continue;
+        pr_buf_len16(row, key);
+        pr_buf_len16(row, value);
+    }
+}
+
+static void ask_gate(struct sender *s, struct lane *l)
+{
+    uint64_t epoch, t_seq;
+    bool full;
+    size_t n = dlv_lane_gate_request(l->core, 0, s->told, SOURCES_MAX, &epoch, &t_seq, &full, s->now.mono);
+    for (size_t i = 0; i < n; i++) {
+        const struct dlv_want *w = &s->told[i];
+        s->wants[i] = (struct gate_want){.destination = w->destination, .pool = w->pool, .open = w->open, .wants = w->wants,
+                                         .acked_seq = w->acked_seq, .ok = w->ok, .site_failures = w->site_failures,
+                                         .last_error = w->last_error, .accepted = w->accepted, .pushback = w->pushback};
+    }
+    sched_gate_request(s->gate, s->now, (uint64_t)(l - s->lanes) + 1, l->boot_id, epoch, t_seq, full, s->wants, n);
+}
+
+void sender_kill_gate(struct sender *s)
+{
+    static const struct gate_actions actions = {.limit = on_limit, .grant = on_grant, .learned = on_learned};
+    struct gate_config config;
+    uint64_t members[DELIVERERS_MAX] = {0};
+    sched_gate_config_default(&config);
+    sched_gate_free(s->gate);
+    s->epoch++;
+    for (uint32_t i = 0; i < s->n_lanes; i++) {
+        members[i] = i + 1;
+        dlv_lane_gate_epoch(s->lanes[i].core, 0, s->epoch, s->now.mono);
+        wake(s, &s->lanes[i]);
+    }
+    s->gate = sched_gate_new(&config, &actions, s, s->now, s->epoch, members, s->n_lanes, true);
+    for (uint32_t i = 0; i < s->host->sources; i++)
+        sched_gate_recall(s->gate, s->now, pr_buf_slice(&s->rows[i]));
+}
+
+/* ---- connections ---- */
+
+static void after(struct sender *s, struct conn *c, uint64_t ms) { pr_timerq_set(&s->of_conns, &c->timer, s->now.mono.ms + ms); }
+
+static void conn_open(struct sender *s, struct lane *l, struct dlv_dest *d)
+{
+    struct conn *c = pr_new(struct conn);
+    *c = (struct conn){.lane = l, .source = source_of(dlv_dest_pool(d)), .mails_max = dlv_dest_mails_max(d)};
+    pr_timer_init(&c->timer);
+    pr_list_push_back(&l->conns, &c->link);
+    dlv_lane_open(l->core, &c->core, d, s->now.mono);
+    dlv_lane_answered(&c->core);
+    s->open[c->source]++;
+    pr_assert(s->open[c->source] <= CEILING);
+    c->accepted = host_connect(s->host, c->source, s->now.mono.ms);
+    if (c->accepted || s->host->manner > BY_SILENCE)
+        after(s, c, host_setup_ms(s->host));
+    else
+        after(s, c, s->host->manner == BY_SILENCE ? GREETING_TIMEOUT_MS : 2 * (uint64_t)s->host->rtt_ms);
+}
+
+static void conn_free(struct sender *s, struct conn *c)
+{
+    if (c->job != NULL)
+        dlv_lane_done(c->lane->core, c->job, DLV_SITE_UNTOUCHED, REPLY);
+    if (c->accepted)
+        host_close(s->host, c->source);
+    s->open[c->source]--;
+    dlv_lane_closed(c->lane->core, &c->core, s->now.mono);
+    pr_timerq_cancel(&s->of_conns, &c->timer);
+    pr_list_remove(&c->link);
+    pr_free(c);
+}
+
+/* The host frees the place a round trip before the next connection reaches it. */
+static void conn_quit(struct sender *s, struct conn *c)
+{
+    if (c->accepted)
+        host_close(s->host, c->source);
+    c->accepted = false;
+    dlv_lane_closing(c->lane->core, &c->core);
+    after(s, c, s->host->rtt_ms);
+}
+
+static void conn_fail(struct sender *s, struct conn *c)
+{
+    struct dlv_lane *l = c->lane->core;
+    struct dlv_job *job = dlv_lane_refused(l, &c->core, REPLY, s->now.mono) ? NULL : dlv_lane_failed(l, &c->core, s->now.mono);
+    if (job != NULL)
+        dlv_lane_done(l, job, DLV_SITE_FAILED, REPLY);
+    conn_free(s, c);
+}
+
+static void conn_replied(struct sender *s, struct conn *c)
+{
+    struct dlv_lane *l = c->lane->core;
+    struct pr_slice text = c->reply == DLV_SIGN_RATE ? PR_SLICE_LIT("451 too fast") : REPLY;
+    bool spared = dlv_lane_replied(l, c->job, &(struct dlv_reply){c->reply, text, {1, 1}}, s->now.mono);
+    bool again = spared || c->reply == DLV_SIGN_CLOSED;
+    if (!again || !dlv_lane_requeue(l, c->job, spared || c->carried > 0, s->now.mono))
+        dlv_lane_done(l, c->job, c->reply == DLV_SIGN_DECIDED ? DLV_SITE_OK : DLV_SITE_FAILED, text);
+    c->job = NULL;
+    c->carried += c->reply == DLV_SIGN_DECIDED;
+    if (c->reply == DLV_SIGN_CLOSED)
+        conn_free(s, c);
+    else if (++c->mails >= c->mails_max || c->core.draining)
+        conn_quit(s, c);
+    else
+        dlv_lane_idle(l, &c->core, s->now.mono);
+}
+
+static void conn_due(struct sender *s, struct conn *c)
+{
+    wake(s, c->lane);
+    if (c->job != NULL)
+        conn_replied(s, c);
+    else if (c->core.state == DLV_CONN_CLOSING)
+        conn_free(s, c);
+    else if (c->accepted || s->host->manner > BY_SILENCE)
+        dlv_lane_ready(c->lane->core, &c->core, s->now.mono);
+    else
+        conn_fail(s, c);
+}
+
+/* ---- lanes ---- */
+
+static void perform(struct sender *s, struct lane *l, const struct dlv_lane_action *a)
+{
+    struct conn *c = (struct conn *)a->conn;
+    uint64_t ms;
+    if (a->type == DLV_LANE_OPEN) {
+        conn_open(s, l, a->dest);
+    } else if (a->type == DLV_LANE_GIVE) {
+        c->job = a->job;
+        c->reply = host_message(s->host, c->source, c->accepted, c->carried, s->now.mono.ms, &ms);
+        after(s, c, ms);
+    } else if (a->type == DLV_LANE_ABORT) {
+        (c->core.aborted ? conn_free : conn_fail)(s, c);
+    } else if (c->job == NULL) {
+        conn_quit(s, c);
+    }
+}
+
+static void take_back_jobs(struct sender *s, struct lane *l)
+{
+    struct dlv_job *job;
+    while ((job = dlv_lane_next_return(l->core)) != NULL)
+        pr_free(job);
+    while ((job = dlv_lane_next_result(l->core, s->now.mono)) != NULL)
+        pr_free(dlv_lane_ack(l->core, 0, &job->ref));
+}
+
+static void send_jobs(struct sender *s, struct lane *l, const struct dlv_credit *credit)
+{
+    for (uint64_t *sent = &l->sent[source_of(credit->pool)]; *sent < credit->jobs_allowed; ++*sent) {
+        struct dlv_job *job = pr_new(struct dlv_job);
+        job->ref.msg_id = job->ref.attempt_id = ++s->ids;
+        job->term = 1;
+        pr_assert(dlv_lane_add(l->core, job, SITE, credit->pool, s->now.mono) == DLV_ADMIT_OK);
+        wake(s, l);
+    }
+}
+
+static void lane_turn(struct sender *s, struct lane *l)
+{
+    struct dlv_lane_action action;
+    struct dlv_credit credit;
+    dlv_lane_contact(l->core, 0, 1, s->now.mono);
+    dlv_lane_tick(l->core, s->now.mono);
+    while (dlv_lane_next(l->core, &action, s->now.mono))
+        perform(s, l, &action);
+    take_back_jobs(s, l);
+    while (dlv_lane_next_credit(l->core, &credit))
+        send_jobs(s, l, &credit);
+    if (dlv_lane_gate_due(l->core, 0, s->now.mono))
+        ask_gate(s, l);
+    if (!pr_timer_armed(&l->timer))
+        pr_timerq_set(&s->of_lanes, &l->timer, PR_MAX(dlv_lane_deadline(l->core).ms, s->now.mono.ms + 1));
+}
+
+static void lane_start(struct sender *s, uint32_t number)
+{
+    struct lane *l = &s->lanes[number];
+    struct dlv_lane_options o = dlv_lane_defaults;
+    o.jobs_max = o.connections_max = BACKLOG;
+    *l = (struct lane){.core = dlv_lane_new(&o, s->now.mono), .boot_id = ++s->ids};
+    pr_timer_init(&l->timer);
+    pr_list_init(&l->conns);
+    (void)dlv_lane_hears(l->core, 0, 0, 1, true, s->now.mono);
+    dlv_lane_gate_epoch(l->core, 0, s->epoch, s->now.mono);
+    for (uint32_t i = 0; i < s->host->sources; i++)
+        if (s->host->sources <= LANES_OF_MANY_SOURCES || (i + number) % s->n_lanes < LANES_OF_MANY_SOURCES)
+            dlv_lane_demand(l->core, 0, 1, SITE, pr_slice_str(s->names[i]), BACKLOG, 1, s->now.mono);
+    wake(s, l);
+}
+
+static void lane_stop(struct sender *s, struct lane *l)
+{
+    dlv_lane_drain(l->core);
+    for (struct pr_list *n; (n = pr_list_first(&l->conns)) != NULL;)
+        conn_free(s, pr_list_entry(n, struct conn, link));
+    take_back_jobs(s, l);
+    pr_timerq_cancel(&s->of_lanes, &l->timer);
+    dlv_lane_free(l->core);
+}
+
+void sender_kill_deliverer(struct sender *s, uint32_t number)
+{
+    lane_stop(s, &s->lanes[number]);
+    lane_start(s, number);
+    sched_gate_lane_up(s->gate, s->now, number + 1, s->lanes[number].boot_id);
+}
+
+/* ---- all of it ---- */
+
+struct sender *sender_new(struct host *h, uint32_t deliverers, uint64_t now_ms)
+{
+    struct sender *s = pr_new(struct sender);
+    s->host = h;
+    s->n_lanes = deliverers;
+    pr_timerq_init(&s->of_lanes, now_ms);
+    pr_timerq_init(&s->of_conns, now_ms);
+    for (uint32_t i = 0; i < h->sources; i++)
+        (void)snprintf(s->names[i], sizeof s->names[i], "%u", i);
+    return s;
+}
+
+void sender_free(struct sender *s)
+{
+    for (uint32_t i = 0; i < SOURCES_MAX; i++)
+        pr_buf_fini(&s->rows[i]);
+    sched_gate_free(s->gate);
+    pr_free(s);
+}
+
+void sender_start(struct sender *s, uint64_t now_ms)
+{
+    s->now = (struct pr_now){{now_ms}, {now_ms}};
+    for (uint32_t i = 0; i < s->n_lanes; i++)
+        lane_start(s, i);
+    sender_kill_gate(s);
+}
+
+void sender_stop(struct sender *s)
+{
+    for (uint32_t i = 0; i < s->n_lanes; i++)
+        lane_stop(s, &s->lanes[i]);
+}
+
+void sender_run(struct sender *s, uint64_t until_ms)
+{
+    enum { GATE_TICK_MS = 250 };
+    struct pr_timer *t;
+    while (s->now.mono.ms < until_ms) {
+        uint64_t now_ms = s->now.mono.ms;
+        if (now_ms >= s->gate_due_ms) {
+            s->gate_due_ms = now_ms + GATE_TICK_MS;
+            sched_gate_tick(s->gate, s->now);
+        }
+        while ((t = pr_timerq_pop(&s->of_conns, now_ms)) != NULL)
+            conn_due(s, pr_container_of(t, struct conn, timer));
+        while ((t = pr_timerq_pop(&s->of_lanes, now_ms)) != NULL)
+            lane_turn(s, pr_container_of(t, struct lane, timer));
+        now_ms = PR_MAX(PR_MIN(pr_timerq_next(&s->of_lanes), pr_timerq_next(&s->of_conns)), now_ms + 1);
+        s->now = (struct pr_now){{now_ms}, {now_ms}};
+    }
+}
+
+void sender_trace(const struct sender *s)
+{
+    struct gate_path_info p;
+    if (sched_gate_path_get(s->gate, s->now, SITE, PR_SLICE_LIT("0"), &p) == 0)
+        printf("%s, window %u, open %u of %u; learned %u (%u tries), %u each, %u/h, network %u; %llu refusals\n",
+               sched_gate_state_names[p.state], p.window, p.open, s->host->open, p.learned.connections, p.learned.refusals,
+               p.learned.per_connection, p.learned.per_hour, p.learned.network, (unsigned long long)s->host->refusals);
+}

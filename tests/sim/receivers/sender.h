@@ -1,0 +1,22 @@
+/* sender.h - the real gate and real lanes, with a queue that never runs out, on a virtual clock. */
+#ifndef TESTS_SIM_RECEIVERS_SENDER_H
+#define TESTS_SIM_RECEIVERS_SENDER_H
+
+#include "tests/sim/receivers/host.h"
+
+enum { DELIVERERS_MAX = 30 };
+
+struct sender;
+struct sender *sender_new(struct host *h, uint32_t deliverers, uint64_t now_ms);
+void sender_free(struct sender *s);
+/* Starts the gate from its stored rows, and all deliverers. */
+void sender_start(struct sender *s, uint64_t now_ms);
+void sender_stop(struct sender *s);
+void sender_run(struct sender *s, uint64_t until_ms);
+/* Each is replaced at once. */
+void sender_kill_gate(struct sender *s);
+void sender_kill_deliverer(struct sender *s, uint32_t number);
+/* One line about the first source. */
+void sender_trace(const struct sender *s);
+
+#endif

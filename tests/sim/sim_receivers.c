@@ -1,0 +1,101 @@
+/* The gate's controller against receivers with hidden limits. Each seed is a world: a mailing on each of three days, with
+ * kills of the gate and of deliverers. The share of the capacity counts from the first connection; refusals count on the last day.
+ *
+ *   sim_receivers [--from SEED] [--seeds N] [--sources MOST] [--trace SECONDS] */
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "tests/sim/receivers/sender.h"
+#include "tests/sim/seeds.h"
+
+enum { DAYS = 3, DAY_MS = 24 * HOUR_MS, KILL_EVERY_S = 1200, LARGE_EVERY = 25 };
+
+struct options {
+    uint64_t from, seeds, sources, trace;
+};
+
+struct outcome {
+    double share, refusals; /* in 1,000 messages */
+};
+
+static uint32_t draw_sources(uint64_t seed, struct pr_rng *rng)
+{
+    static const uint32_t few[] = {1, 1, 2, 3, 4, 8, 8, 16}, many[] = {100, SOURCES_MAX, 300};
+    return seed % LARGE_EVERY == 0 ? many[seed / LARGE_EVERY % PR_ARRAY_LEN(many)] : few[pr_rng_below(rng, PR_ARRAY_LEN(few))];
+}
+
+static struct outcome run_world(const struct options *o, uint64_t seed)
+{
+    static const uint32_t fleets[] = {1, 3, 8, DELIVERERS_MAX};
+    struct pr_rng rng;
+    pr_rng_init(&rng, ~seed);
+    struct host *h = pr_new(struct host);
+    uint64_t sources = draw_sources(seed, &rng);
+    uint32_t deliverers = seed % LARGE_EVERY == 0 ? DELIVERERS_MAX : fleets[pr_rng_below(&rng, PR_ARRAY_LEN(fleets))];
+    host_init(h, seed, (uint32_t)PR_MIN(sources, o->sources));
+    struct sender *s = sender_new(h, deliverers, DAY_MS);
+    uint64_t seconds = (h->kind == HOST_QUOTA ? 6 * HOUR_MS : HOUR_MS) / 1000, before = 0;
+    double capacity = 0;
+    for (uint64_t day = 1; day <= DAYS; day++) {
+        before = h->delivered;
+        h->refusals = 0;
+        sender_start(s, day * DAY_MS);
+        for (uint64_t t = 1; t <= seconds; t++) {
+            sender_run(s, day * DAY_MS + t * 1000);
+            capacity += host_capacity(h) * 1000;
+            if (o->trace > 0 && t % o->trace == 0) {
+                printf("%llu/%llu ", (unsigned long long)day, (unsigned long long)t);
+                sender_trace(s);
+            }
+            if (day < DAYS && t == seconds / 2)
+                host_change(h);
+            if (pr_rng_below(&rng, KILL_EVERY_S) == 0)
+                sender_kill_deliverer(s, (uint32_t)pr_rng_below(&rng, deliverers));
+            if (pr_rng_below(&rng, seconds) == 0)
+                sender_kill_gate(s);
+        }
+        sender_stop(s);
+    }
+    const struct outcome x = {(double)h->delivered / capacity, 1000 * (double)h->refusals / (double)(h->delivered - before + 1)};
+    printf("seed %3llu %-9s %3.0f %% %5.2f refusals; manner %d, %u sources, %u deliverers, limits %u, %u/h, %d\n", (unsigned long long)seed,
+           host_kind_names[h->kind], 100 * x.share, x.refusals, (int)h->manner, h->sources, deliverers, h->per_source, h->per_hour, (int)h->network);
+    (void)fflush(stdout);
+    sender_free(s);
+    pr_free(h);
+    return x;
+}
+
+static int ascending(const void *a, const void *b)
+{
+    double x = *(const double *)a, y = *(const double *)b;
+    return (x > y) - (x < y);
+}
+
+int main(int argc, char **argv)
+{
+    struct options o = {.from = 1, .seeds = HOST_KIND_NR, .sources = SOURCES_MAX};
+    for (int i = 1; i < argc; i += 2) {
+        uint64_t *to = strcmp(argv[i], "--from") == 0 ? &o.from : strcmp(argv[i], "--seeds") == 0 ? &o.seeds :
+                       strcmp(argv[i], "--sources") == 0 ? &o.sources : strcmp(argv[i], "--trace") == 0 ? &o.trace : NULL;
+        if (to == NULL || seeds_number(argv[i + 1]) == 0) {
+            (void)fputs("usage: sim_receivers [--from SEED] [--seeds N] [--sources MOST] [--trace SECONDS]\n", stderr);
+            return 2;
+        }
+        *to = seeds_number(argv[i + 1]);
+    }
+    double *shares = pr_calloc(o.seeds, sizeof *shares), refusals = 0, most = 0;
+    unsigned above = 0;
+    for (uint64_t i = 0; i < o.seeds; i++) {
+        struct outcome x = run_world(&o, o.from + i);
+        shares[i] = x.share;
+        refusals += x.refusals / (double)o.seeds;
+        most = PR_MAX(most, x.refusals);
+        above += x.refusals >= 1;
+    }
+    qsort(shares, o.seeds, sizeof *shares, ascending);
+    printf("share of the capacity: median %.0f %%, worst %.0f %%; refusals in 1,000 messages: mean %.2f, worst %.2f, 1 or more in %u worlds\n",
+           100 * shares[o.seeds / 2], 100 * shares[0], refusals, most, above);
+    bool good = shares[o.seeds / 2] >= 0.9 && shares[0] >= 0.7 && refusals < 1;
+    pr_free(shares);
+    return good ? 0 : 1;
+}

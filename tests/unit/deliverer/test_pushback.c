@@ -1,0 +1,149 @@
+/* Which refusals the lane takes for a limit of the host, and which for the fault of the mail. Also: who goes first. */
+#include "deliverer/core/pushback.h"
+#include "tests/unit/deliverer/lane_world.h"
+
+#define TEXT PR_SLICE_LIT("451 4.7.0 not now")
+enum { USUAL = 1, RARE = 2 };
+
+static struct dlv_job *started(struct world *w)
+{
+    struct dlv_job *job = job_send(w, 0, 5);
+    turn(w);
+    assert_int_equal(job->phase, DLV_PHASE_STARTED);
+    return job;
+}
+
+/* True: the job is tried again. */
+static bool reply(struct world *w, struct dlv_job *job, enum dlv_sign sign, uint32_t domain)
+{
+    struct dlv_conn *conn = job->conn;
+    bool again = dlv_lane_replied(w->lane, job, &(struct dlv_reply){sign, TEXT, {domain, USUAL}}, w->now);
+    if (again)
+        assert_true(dlv_lane_requeue(w->lane, job, true, w->now));
+    else
+        dlv_lane_done(w->lane, job, sign == DLV_SIGN_DECIDED ? DLV_SITE_OK : DLV_SITE_UNTOUCHED, TEXT);
+    dlv_lane_idle(w->lane, conn, w->now);
+    turn(w);
+    return again;
+}
+
+static void begin_working(struct world *w, uint32_t slots)
+{
+    world_open(w, slots);
+    for (int i = 0; i < 20; i++)
+        assert_false(reply(w, started(w), DLV_SIGN_DECIDED, USUAL));
+}
+
+static struct mail_pushback told(struct world *w)
+{
+    pass(w, 1000);
+    ask_gate(w);
+    assert_int_equal(w->n_wants, 1);
+    return w->wants[0].pushback;
+}
+
+static bool is_excused(struct world *w)
+{
+    struct dlv_lane_action a;
+    struct dlv_conn conn;
+    (void)job_send(w, 0, 5);
+    assert_true(dlv_lane_next(w->lane, &a, w->now) && a.type == DLV_LANE_OPEN);
+    dlv_lane_open(w->lane, &conn, a.dest, w->now);
+    conn.answered = true;
+    bool excused = dlv_lane_refused(w->lane, &conn, TEXT, w->now);
+    dlv_lane_closed(w->lane, &conn, w->now);
+    turn(w);
+    return excused;
+}
+
+static void test_refused_connection(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 2);
+    assert_false(is_excused(&w)); /* nothing works */
+    assert_true(is_excused(&w));
+    assert_int_equal(w.opened, 0);
+    assert_int_equal(told(&w).refused, 1);
+    world_end(&w);
+}
+
+static void test_a_deferral_counts_if_the_message_passes_elsewhere(void **state)
+{
+    (void)state;
+    for (unsigned passes = 0; passes < 2; passes++) {
+        struct world w;
+        begin_working(&w, 2);
+        struct dlv_job *first = started(&w), *second = started(&w);
+        assert_true(reply(&w, second, DLV_SIGN_DEFERRED, USUAL));
+        assert_int_equal(w.n_conns, 1);
+        assert_false(reply(&w, first, DLV_SIGN_DECIDED, USUAL));
+        assert_false(reply(&w, second, passes ? DLV_SIGN_DECIDED : DLV_SIGN_DEFERRED, USUAL));
+        assert_int_equal(told(&w).refused, passes);
+        world_end(&w);
+    }
+}
+
+static void test_one_throttled_domain_slows_no_other(void **state)
+{
+    struct world w;
+    (void)state;
+    begin_working(&w, 1);
+    for (int i = 0; i < 20; i++) {
+        assert_false(reply(&w, started(&w), DLV_SIGN_RATE, RARE));
+        assert_false(reply(&w, started(&w), DLV_SIGN_DECIDED, USUAL));
+    }
+    assert_int_equal(told(&w).throttled, 0);
+    world_end(&w);
+}
+
+static void test_a_rate_without_words_is_told_from_greylisting(void **state)
+{
+    (void)state;
+    for (unsigned is_rate = 0; is_rate < 2; is_rate++) {
+        struct world w;
+        begin_working(&w, 1);
+        for (int i = 0; i < 7; i++)
+            assert_false(reply(&w, started(&w), DLV_SIGN_DEFERRED, USUAL));
+        struct dlv_job *job = started(&w);
+        assert_true(reply(&w, job, DLV_SIGN_DEFERRED, USUAL));
+        assert_int_equal(job->phase, DLV_PHASE_READY);
+        pass(&w, 500);
+        assert_false(reply(&w, job, is_rate ? DLV_SIGN_DECIDED : DLV_SIGN_DEFERRED, USUAL));
+        job = started(&w);
+        assert_int_equal(reply(&w, job, DLV_SIGN_DEFERRED, USUAL), is_rate);
+        pass(&w, 500);
+        assert_false(reply(&w, is_rate ? job : started(&w), DLV_SIGN_DECIDED, USUAL));
+        assert_int_equal(told(&w).throttled, is_rate);
+        world_end(&w);
+    }
+}
+
+static void test_login_codes_overtake_but_not_for_ever(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 1);
+    struct dlv_job *running = started(&w), *bulk = job_send(&w, 0, 5);
+    for (int i = 0; i <= 16; i++) {
+        struct dlv_job *code = job_make(&w, 0, 5);
+        code->urgent = true;
+        assert_int_equal(job_arrives(&w, code), DLV_ADMIT_OK);
+        assert_false(reply(&w, running, DLV_SIGN_DECIDED, USUAL));
+        running = i < 16 ? code : bulk;
+        assert_int_equal(running->phase, DLV_PHASE_STARTED);
+    }
+    world_end(&w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_refused_connection),
+        cmocka_unit_test(test_a_deferral_counts_if_the_message_passes_elsewhere),
+        cmocka_unit_test(test_one_throttled_domain_slows_no_other),
+        cmocka_unit_test(test_a_rate_without_words_is_told_from_greylisting),
+        cmocka_unit_test(test_login_codes_overtake_but_not_for_ever),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,189 @@
+/* What the gate learns of a receiver, and how long it remembers. tests/sim/sim_receivers.c measures how well. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "scheduler/gate/gate_internal.h"
+#include "tests/support/support.h"
+
+#define POOL PR_SLICE_LIT("p")
+static const uint64_t DAY_MS = UINT64_C(86400000);
+
+struct fixture {
+    struct gate *gate;
+    struct pr_now now;
+    uint64_t epoch, t_seq, seq;
+    uint32_t ceiling, slots, most, refusals, deleted, message_ms;
+    struct pr_buf row; /* the last one */
+};
+
+static void on_limit(void *data, struct pr_slice destination, struct pr_slice pool, struct gate_limit *ret)
+{
+    (void)destination;
+    (void)pool;
+    *ret = (struct gate_limit){.connections = ((struct fixture *)data)->ceiling};
+}
+
+static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct gate_slot *items, size_t n)
+{
+    struct fixture *f = data;
+    (void)holder;
+    (void)t_seq;
+    for (size_t i = 0; i < n; i++) {
+        f->slots = items[i].slots;
+        f->seq = items[i].seq;
+        f->most = PR_MAX(f->most, f->slots);
+    }
+}
+
+static void on_learned(void *data, struct pr_slice rows)
+{
+    struct fixture *f = data;
+    struct pr_slice key, value;
+    while (pr_get_len16(&rows, &key) == 0 && pr_get_len16(&rows, &value) == 0) {
+        f->deleted += value.len == 0;
+        pr_buf_clear(&f->row);
+        pr_buf_len16(&f->row, key);
+        pr_buf_len16(&f->row, value);
+    }
+}
+
+static void new_gate(struct fixture *f)
+{
+    static const struct gate_actions actions = {.limit = on_limit, .grant = on_grant, .learned = on_learned};
+    struct gate_config c;
+    sched_gate_config_default(&c);
+    c.learned_max = 2;
+    sched_gate_free(f->gate);
+    f->slots = f->most = f->refusals = 0;
+    f->gate = sched_gate_new(&c, &actions, f, f->now, ++f->epoch, NULL, 0, true);
+    sched_gate_recall(f->gate, f->now, pr_buf_slice(&f->row));
+}
+
+static void pass(struct fixture *f, uint64_t ms)
+{
+    f->now.mono.ms += ms;
+    f->now.wall.ms += ms;
+    sched_gate_tick(f->gate, f->now);
+}
+
+/* Two messages a second over each connection that the host accepts. */
+static struct gate_path_info send_to(struct fixture *f, const char *name, uint32_t host_limit, unsigned seconds)
+{
+    struct gate_path_info info;
+    for (unsigned i = 0; i < seconds; i++) {
+        uint32_t n = PR_MIN(f->slots, host_limit);
+        const struct gate_want w = {.destination = pr_slice_str(name), .pool = POOL, .open = n, .wants = 1000, .acked_seq = f->seq, .ok = 2 * n,
+                                    .accepted = {true, n}, .last_error = pr_slice_str(f->slots > n ? "421 no more" : ""),
+                                    .pushback = {.refused = f->slots - n, .timed = 2 * n, .delays = 2 * n * pr_mail_delay(f->message_ms)}};
+        f->refusals += w.pushback.refused;
+        sched_gate_request(f->gate, f->now, 1, 1, f->epoch, ++f->t_seq, true, &w, 1);
+        sched_gate_check_invariants(f->gate);
+        pass(f, 1000);
+    }
+    assert_int_equal(sched_gate_path_get(f->gate, f->now, pr_slice_str(name), POOL, &info), 0);
+    return info;
+}
+
+static int begin(void **state)
+{
+    struct fixture *f = *state = pr_new(struct fixture);
+    *f = (struct fixture){.now = {{DAY_MS}, {DAY_MS}}, .ceiling = 20, .message_ms = 500};
+    new_gate(f);
+    (void)send_to(f, "a", 7, 120);
+    return 0;
+}
+
+static int end(void **state)
+{
+    struct fixture *f = *state;
+    sched_gate_free(f->gate);
+    pr_buf_fini(&f->row);
+    pr_free(f);
+    return 0;
+}
+
+static void test_it_probes_rarely_and_by_one(void **state)
+{
+    struct fixture *f = *state;
+    assert_int_equal(f->refusals, 3);
+    struct gate_path_info p = send_to(f, "a", 7, 3600);
+    assert_true(p.state == GATE_NORMAL && p.bound == GATE_BOUND_LEARNED_CONNECTIONS && p.learned.connections == 7);
+    assert_int_equal(f->most, 8);
+    assert_int_equal(f->refusals, 3 + 12);
+    p = send_to(f, "a", 100, 400);
+    assert_true(p.bound == GATE_BOUND_CONNECTIONS && p.learned.connections == 0 && f->most == f->ceiling && f->deleted == 1);
+}
+
+static void test_a_stray_refusal_costs_seconds(void **state)
+{
+    struct fixture *f = *state;
+    assert_int_equal(send_to(f, "a", 6, 1).state, GATE_THROTTLED);
+    assert_int_equal(send_to(f, "a", 7, 3).window, 7);
+    assert_int_equal(send_to(f, "a", 7, 10).state, GATE_NORMAL);
+    assert_int_equal(f->refusals, 4);
+}
+
+static void test_slowness_that_is_not_ours_is_no_limit(void **state)
+{
+    struct fixture *f = *state;
+    f->message_ms = 2000;
+    assert_int_equal(send_to(f, "a", 7, 7).window, 2);
+    assert_int_equal(send_to(f, "a", 7, 30).window, 7);
+}
+
+static void test_the_next_gate_knows_it(void **state)
+{
+    struct fixture *f = *state;
+    new_gate(f);
+    assert_true(pr_slice_eq_str(send_to(f, "a", 7, 1).evidence, "421 no more"));
+    assert_int_equal(f->slots, 7);
+    (void)send_to(f, "a", 7, 120);
+    assert_int_equal(f->refusals, 0);
+    f->ceiling = 3;
+    new_gate(f);
+    (void)send_to(f, "a", 7, 600);
+    assert_int_equal(f->most, 3);
+}
+
+static void test_old_and_damaged_rows_are_deleted(void **state)
+{
+    struct fixture *f = *state;
+    f->now.wall.ms += 9 * DAY_MS;
+    new_gate(f);
+    assert_int_equal(f->deleted, 1);
+    new_gate(f); /* now the row has no value */
+    assert_int_equal(f->deleted, 2);
+    assert_int_equal(send_to(f, "a", 7, 1).window, 2);
+}
+
+static void test_memory_is_bounded_and_ages(void **state)
+{
+    struct fixture *f = *state;
+    struct gate_path_info p;
+    f->slots = 0;
+    (void)send_to(f, "b", 3, 20);
+    f->slots = 0;
+    (void)send_to(f, "c", 3, 20);
+    assert_int_equal(sched_gate_path_get(f->gate, f->now, PR_SLICE_LIT("a"), POOL, &p), PR_ENOTFOUND);
+    pass(f, 7 * DAY_MS);
+    assert_int_equal(f->deleted, 1);
+    pass(f, 9 * DAY_MS);
+    assert_int_equal(f->deleted, 3);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_it_probes_rarely_and_by_one, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_stray_refusal_costs_seconds, begin, end),
+        cmocka_unit_test_setup_teardown(test_slowness_that_is_not_ours_is_no_limit, begin, end),
+        cmocka_unit_test_setup_teardown(test_the_next_gate_knows_it, begin, end),
+        cmocka_unit_test_setup_teardown(test_old_and_damaged_rows_are_deleted, begin, end),
+        cmocka_unit_test_setup_teardown(test_memory_is_bounded_and_ages, begin, end),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
