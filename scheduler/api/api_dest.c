@@ -10,13 +10,12 @@
 #include "common/mail/smtp/classify.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/dest_paths.h"
 #include "scheduler/api/limit_rows.h"
 #include "scheduler/api/largest.h"
 #include "scheduler/shard/customers_node.h"
 #include "scheduler/state/suspension.h"
 #include "scheduler/api/why.h"
-
-enum { GATE_VIEW = 10000 };
 
 struct destination {
     const struct silence *asked; /* as in struct why */
@@ -31,13 +30,14 @@ struct destination {
     uint64_t n_lost; /* part of ready: those whose source no deliverer can use */
     const struct pr_conf_source *lost;
     /* From the gate, if this node runs it; summed over several pools. */
-    bool gated, rated;
+    struct dest_paths paths; /* without idle ones */
+    bool rated, some_normal;
     uint32_t connections, limit, window, wants;
-    uint64_t suspended_ms;
+    uint64_t suspended_ms, per_hour;
     const char *state, *last_error;
     /* Its sources, if only some of them are suspended after failures; the others still send. */
-    unsigned n_paths, n_apart;
-    const struct bus_gate_view *apart; /* the one of these sources with the most mail */
+    unsigned n_apart;
+    const struct gate_path_info *apart; /* the one of these sources with the most mail */
     uint64_t apart_ready, apart_backlog, apart_later, apart_most;
 };
 
@@ -45,8 +45,7 @@ struct view {
     struct node *n;
     struct pr_config *config;
     struct pr_map map;
-    struct bus_gate_view *gate;
-    struct pr_map apart; /* "destination source" -> struct bus_gate_view, for each source that is suspended after failures */
+    struct pr_map apart; /* "destination source" -> struct gate_path_info, for each source that is suspended after failures */
     struct pr_arena arena;
     struct silences silences;
     struct suspensions suspensions, limits;
@@ -57,17 +56,16 @@ struct view {
     char *site;        /* the destination to which the domain `asked` belongs; NULL: none */
     const struct largest *chosen; /* only their mail is read; NULL: that of all */
     const char *only; /* sources, with commas between them: what waits for others is left out; NULL: all */
+    struct pr_map in_only;
+    struct pr_slice shown;     /* the destination whose sources are listed */
+    struct dest_paths sources; /* also idle ones */
 };
 
-static bool is_asked_for(const struct view *v, const char *source)
+static bool is_asked_for(const struct view *v, struct pr_slice source)
 {
-    const struct pr_conf_source *s = v->only == NULL ? NULL : pr_config_source_named(v->config, pr_slice_str(source));
-    struct pr_slice rest = pr_slice_str(v->only);
-    bool found = v->only == NULL;
-    source = s != NULL && s->spent != NULL ? s->spent->name : source; /* its mail waits for the next day */
-    while (!found && rest.len > 0)
-        found = pr_slice_eq_str(pr_slice_cut(rest, ',', &rest), source);
-    return found;
+    const struct pr_conf_source *s = v->only == NULL ? NULL : pr_config_source_named(v->config, source);
+    source = s != NULL && s->spent != NULL ? pr_slice_str(s->spent->name) : source; /* its mail waits for the next day */
+    return v->only == NULL || pr_map_get_str(&v->in_only, source) != NULL;
 }
 
 static struct destination *destination_of(struct pr_map *map, const char *name)
@@ -126,58 +124,71 @@ static void add_lost(const struct view *v, struct destination *d, const struct a
 
 /* A destination has a path for each source. Connections are added up, and the worst state is shown. A source suspended
  * after failures does not change the destination's state, as long as other sources still send. */
+static void add_path(void *data, const struct gate_path_info *g)
+{
+    struct view *v = data;
+    bool idle = sched_bus_path_is_idle(g);
+    if ((v->chosen == NULL ? idle : !sched_largest_has(v->chosen, g->destination)) || !is_asked_for(v, g->pool))
+        return;
+    struct destination *d = destination_of(&v->map, pr_arena_cstr(&v->arena, g->destination));
+    if (idle)
+        return;
+    g = sched_dest_paths_add(&d->paths, &v->arena, g);
+    d->connections += g->open;
+    d->limit += g->limit;
+    d->window += g->window;
+    d->wants += g->wants;
+    d->per_hour += g->stopped ? 0 : g->per_hour;
+    d->rated = d->rated || g->bound == GATE_BOUND_RATE || (g->rated && g->learned.per_hour == 0);
+    if (g->pool.len > 0 && (g->state == GATE_SUSPENDED || g->state == GATE_PROBE)) {
+        struct pr_buf key = {0};
+        pr_buf_printf(&key, "%s %s", d->name, g->pool.ptr);
+        (void)pr_map_put_str(&v->apart, pr_buf_slice(&key), (void *)(uintptr_t)g);
+        pr_buf_fini(&key);
+        d->n_apart++;
+        d->apart = g;
+        return;
+    }
+    if (g->state == GATE_NORMAL)
+        d->some_normal = true;
+    else
+        d->state = sched_gate_state_names[g->state];
+    d->suspended_ms = PR_MAX(d->suspended_ms, g->left_ms);
+    if (g->last_error.len > 0)
+        d->last_error = g->last_error.ptr;
+}
+
+static void add_source(void *data, const struct gate_path_info *g)
+{
+    struct view *v = data;
+    if (pr_slice_eq(g->destination, v->shown) && is_asked_for(v, g->pool))
+        (void)sched_dest_paths_add(&v->sources, &v->arena, g);
+}
+
 static void add_gate(struct view *v)
 {
-    size_t n = sched_bus_server_gate(v->n->bus, v->gate, GATE_VIEW);
-    for (size_t i = 0; i < n; i++) {
-        struct bus_gate_view *g = &v->gate[i];
-        if (!is_asked_for(v, g->source))
-            continue;
-        struct destination *d = destination_of(&v->map, g->destination);
-        bool apart = g->source[0] != '\0' && (strcmp(g->state, "suspended") == 0 || strcmp(g->state, "probe") == 0);
-        d->gated = true;
-        d->connections += g->connections;
-        d->limit = PR_MAX(d->limit, g->limit); /* one limit for all paths together */
-        d->window = PR_MAX(d->window, g->window);
-        d->wants += g->wants;
-        d->rated = d->rated || g->rated;
-        d->n_paths++;
-        if (apart) {
-            struct pr_buf key = {0};
-            pr_buf_printf(&key, "%s %s", g->destination, g->source);
-            (void)pr_map_put_str(&v->apart, pr_buf_slice(&key), g);
-            pr_buf_fini(&key);
-            d->n_apart++;
-            d->apart = g;
-            continue;
-        }
-        if (strcmp(g->state, "normal") != 0)
-            d->state = g->state;
-        d->suspended_ms = PR_MAX(d->suspended_ms, g->suspended_ms);
-        if (g->last_error[0] != '\0')
-            d->last_error = g->last_error;
-    }
+    sched_bus_server_gate(v->n->bus, add_path, v);
     size_t it = 0;
     for (struct destination *d; (d = pr_map_next(&v->map, &it, NULL)) != NULL;)
-        if (d->n_apart > 0 && d->n_apart == d->n_paths) {
-            d->state = d->apart->state;
-            d->suspended_ms = d->apart->suspended_ms;
-            d->last_error = d->apart->last_error;
+        if (d->n_apart > 0 && d->n_apart == d->paths.n) {
+            d->state = sched_gate_state_names[d->apart->state];
+            d->suspended_ms = d->apart->left_ms;
+            d->last_error = d->apart->last_error.ptr;
         }
 }
 
-static const struct bus_gate_view *apart_of(const struct view *v, const char *destination, const char *source)
+static const struct gate_path_info *apart_of(const struct view *v, const char *destination, const char *source)
 {
     struct pr_buf key = {0};
     pr_buf_printf(&key, "%s %s", destination, source);
-    const struct bus_gate_view *g = pr_map_get_str(&v->apart, pr_buf_slice(&key));
+    const struct gate_path_info *g = pr_map_get_str(&v->apart, pr_buf_slice(&key));
     pr_buf_fini(&key);
     return g;
 }
 
 static void add_apart(const struct view *v, struct destination *d, const struct admin_destination *a)
 {
-    const struct bus_gate_view *g = apart_of(v, a->destination, a->source);
+    const struct gate_path_info *g = apart_of(v, a->destination, a->source);
     if (g == NULL)
         return;
     d->apart_backlog += a->backlog;
@@ -207,7 +218,7 @@ static int collect(struct view *v)
             v->site = pr_strdup(r->site);
         for (size_t i = 0; rc == 0 && i < r->listing.n_destinations; i++) {
             const struct admin_destination *a = &r->listing.destinations[i];
-            if (!is_asked_for(v, a->source))
+            if (!is_asked_for(v, pr_slice_str(a->source)))
                 continue;
             struct destination *d = destination_of(&v->map, a->destination);
             bool stopped = sched_suspensions_find(&v->suspensions, SUSPENSION_SOURCE, pr_slice_str(a->source)) != NULL;
@@ -298,7 +309,9 @@ static int view_open(struct view *v, struct node *n, const char *asked, const ch
                        .asked = asked,
                        .chosen = chosen,
                        .only = only};
-    v->gate = pr_calloc(GATE_VIEW, sizeof *v->gate);
+    pr_map_init(&v->in_only, 0);
+    for (struct pr_slice rest = pr_slice_str(only); rest.len > 0;)
+        (void)pr_map_put_str(&v->in_only, pr_slice_cut(rest, ',', &rest), v);
     pr_map_init(&v->map, 0);
     pr_map_init(&v->apart, 0);
     int rc = sched_api_suspensions_read(n, SUSPENSION_OF_MAIL, &v->suspensions);
@@ -326,7 +339,7 @@ static void view_close(struct view *v)
     sched_suspensions_fini(&v->suspensions);
     sched_suspensions_fini(&v->limits);
     sched_silences_fini(&v->silences);
-    pr_free(v->gate);
+    pr_map_fini(&v->in_only);
     pr_free(v->site);
     pr_config_unref(v->config);
 }
@@ -363,7 +376,7 @@ static void write_why(const struct view *v, const struct destination *d, const s
                       struct pr_buf *b)
 {
     struct pr_buf text = {0};
-    bool others = d->n_apart > 0 && d->n_apart < d->n_paths;
+    bool others = d->n_apart > 0 && d->n_apart < d->paths.n;
     /* Due times are counted to some seconds, so mail can count as due before it is. Until it is ready it has been put off. */
     uint64_t put_off = others ? scheduled_of(d) - PR_MIN(d->apart_later, scheduled_of(d)) : waiting_of(d) - PR_MIN(d->ready, waiting_of(d));
     struct why w = {
@@ -380,9 +393,11 @@ static void write_why(const struct view *v, const struct destination *d, const s
         .state = d->state,
         .state_until_ms = d->suspended_ms == 0 ? 0 : v->now_ms + d->suspended_ms,
         .connections = d->connections,
-        .limit = d->gated ? d->limit : allowed(v, d),
+        .limit = d->paths.n > 0 ? PR_MIN(d->limit, allowed(v, d)) : allowed(v, d),
         .window = d->window,
         .rated = d->rated,
+        .some_normal = d->some_normal,
+        .n_paths = (unsigned)d->paths.n,
         .limits = &v->limits,
         .suspension = s,
         .stopped = d->stopped,
@@ -395,13 +410,14 @@ static void write_why(const struct view *v, const struct destination *d, const s
         .last_error = error,
         .no_deliverer = v->no_deliverer,
         .lost = d->n_lost == d->ready ? d->lost : NULL,
-        .source = d->n_apart == 1 && !others ? d->apart->source : NULL,
+        .source = d->n_apart == 1 && !others ? d->apart->pool.ptr : NULL,
     };
+    w.path = sched_dest_paths_typical(&d->paths, &w.n_alike);
     if (others) {
-        w.apart = d->apart->source;
+        w.apart = d->apart->pool.ptr;
         w.apart_ready = d->apart_ready;
-        w.apart_until_ms = d->apart->suspended_ms == 0 ? 0 : v->now_ms + d->apart->suspended_ms;
-        w.apart_error = pr_slice_str(d->apart->last_error);
+        w.apart_until_ms = d->apart->left_ms == 0 ? 0 : v->now_ms + d->apart->left_ms;
+        w.apart_error = d->apart->last_error;
     }
     struct pr_tenant_terms terms;
     if (d->limited > 0 && d->limited_tenant != NULL) {
@@ -410,6 +426,8 @@ static void write_why(const struct view *v, const struct destination *d, const s
     }
     sched_why_write(&w, &text);
     pr_json(b, J_SLICE("why", pr_buf_slice(&text)));
+    if (w.path != NULL)
+        pr_json(b, J_STR("bound", sched_bound_names[w.path->bound]), J_UINT("per_hour", d->per_hour));
     pr_buf_fini(&text);
 }
 
@@ -446,7 +464,7 @@ static void write_destination(const struct view *v, const struct destination *d,
     pr_json(b, J_OPEN_OBJECT(NULL), J_STR("destination", d->name), J_UINT("ready", waiting_of(d) - scheduled_of(d)),
             J_UINT("scheduled", scheduled_of(d)), J_UINT("inflight", d->inflight), J_UINT("held", d->held), J_UINT("suspended", d->stopped),
             J_IF(d->next_due_ms != UINT64_MAX, J_UINT("next_due_ms", d->next_due_ms)), J_UINT("connections", d->connections),
-            J_UINT("limit", d->limit), J_UINT("allowed", allowed(v, d)), J_STR("state", s != NULL ? "suspended" : d->state),
+            J_UINT("limit", PR_MIN(d->limit, allowed(v, d))), J_UINT("allowed", allowed(v, d)), J_STR("state", s != NULL ? "suspended" : d->state),
             J_OR_NULL(until_ms != UINT64_MAX, J_UINT("suspended_until_ms", until_ms)), J_KEY(PR_SLICE_LIT("suspension")));
     if (s == NULL)
         pr_json(b, J_NULL(NULL));
@@ -454,6 +472,10 @@ static void write_destination(const struct view *v, const struct destination *d,
         sched_api_write_suspension(s, b);
     write_overrides(v, pr_slice_str(d->name), b);
     pr_json(b, J_SLICE("last_error", error));
+    const struct pr_conf_provider *provider = pr_config_provider(v->config, pr_slice_str(d->name));
+    if (provider != NULL)
+        pr_json(b, J_STR("provider", provider->name));
+    sched_dest_paths_write(&v->sources, b);
     sched_dest_replies_write(r, all, b);
     if (all)
         write_silences(v, pr_slice_str(d->name), b);
@@ -575,11 +597,13 @@ void sched_api_destination(void *data, const struct pr_http_request *req, struct
     struct replies *r = pr_new(struct replies);
     if (v.site != NULL)
         name = pr_slice_str(v.site);
+    v.shown = name;
+    sched_bus_server_gate(v.n->bus, add_source, &v);
     struct destination *d = pr_map_get_str(&v.map, name);
-    /* Even if no mail waits, there may be replies from earlier mail, or what operators have changed. */
+    /* Even if no mail waits, there may be replies from earlier mail, learned limits, or what operators have changed. */
     if (rc == 0 && d == NULL)
         sched_dest_replies(v.n, name, r);
-    if (d == NULL && (r->n_strip > 0 || has_changes(&v, name)))
+    if (d == NULL && (r->n_strip > 0 || v.sources.n > 0 || has_changes(&v, name)))
         d = destination_of(&v.map, pr_arena_cstr(&v.arena, name));
     if (rc == 0 && d != NULL && d->stop == NULL)
         d->stop = stop_of_sources(&v);

@@ -9,6 +9,7 @@
 #include "common/http/exposition.h"
 #include "common/net/problems.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/path_metrics.h"
 #include "scheduler/events/webhooks/webhooks.h"
 #include "scheduler/reputation/reputation.h"
 
@@ -129,7 +130,7 @@ static void write_sums(const struct by *by, const struct sums *s, size_t top, st
 
 /* Prometheus sends a list of parameters as one name that comes several times. */
 struct asked {
-    bool by[PR_ARRAY_LEN(bys)], wrong, any;
+    bool by[PR_ARRAY_LEN(bys)], paths, wrong, any;
 };
 
 static void ask(void *data, const char *name, const char *value)
@@ -142,6 +143,8 @@ static void ask(void *data, const char *name, const char *value)
         i++;
     if (i < PR_ARRAY_LEN(bys))
         a->any = a->by[i] = true;
+    else if (strcmp(value, "path") == 0)
+        a->any = a->paths = true;
     else
         a->wrong = true;
 }
@@ -169,12 +172,14 @@ void sched_api_metrics_detailed(void *data, const struct pr_http_request *req, s
     int rc = 0;
     pr_http_params(req, ask, &a);
     if (!a.any || a.wrong || (text != NULL && (pr_parse_u64(pr_slice_str(text), TOP_MAX, &top) != 0 || top == 0))) {
-        pr_http_error(out, 400, "bad_query", "by is destination, source or tenant; top is a number from 1 to %d", TOP_MAX);
+        pr_http_error(out, 400, "bad_query", "by is destination, source, tenant or path; top is a number from 1 to %d", TOP_MAX);
         return;
     }
     for (size_t i = 0; i < PR_ARRAY_LEN(bys) && rc == 0; i++)
         if (a.by[i])
             rc = write_by(data, &bys[i], top, &found);
+    if (a.paths)
+        sched_path_metrics(((struct node *)data)->bus, top, &found);
     if (rc != 0) {
         sched_api_error_reply(out, rc);
     } else {

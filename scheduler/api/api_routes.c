@@ -46,6 +46,7 @@ SCRIPT(cluster)
 SCRIPT(tenants)
 SCRIPT(objects)
 SCRIPT(forms)
+SCRIPT(pace)
 #define PART(name) PAGE(name##_js, sched_deliverability_##name##_js, "text/javascript; charset=utf-8")
 PART(page)
 PART(view)
@@ -55,6 +56,7 @@ PART(panels)
 PART(ranking)
 PART(progress)
 PART(events)
+PART(limits)
 PAGE(page_css, sched_deliverability_page_css, "text/css; charset=utf-8")
 PAGE(chart_min_js, sched_library_chart_min_js, "text/javascript; charset=utf-8")
 
@@ -90,6 +92,7 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
     X("GET", "/tenants.js", tenants_js, API_OPEN, API_NO_TENANT, false, NULL)                                                              \
     X("GET", "/objects.js", objects_js, API_OPEN, API_NO_TENANT, false, NULL)                                                              \
     X("GET", "/forms.js", forms_js, API_OPEN, API_NO_TENANT, false, NULL)                                                                  \
+    X("GET", "/pace.js", pace_js, API_OPEN, API_NO_TENANT, false, NULL)                                                                    \
     X("GET", "/deliverability/page.js", page_js, API_OPEN, API_NO_TENANT, false, NULL)                                                     \
     X("GET", "/deliverability/view.js", view_js, API_OPEN, API_NO_TENANT, false, NULL)                                                     \
     X("GET", "/deliverability/rates.js", rates_js, API_OPEN, API_NO_TENANT, false, NULL)                                                   \
@@ -97,6 +100,7 @@ static void sched_api_audit_list(void *data, const struct pr_http_request *req, 
     X("GET", "/deliverability/panels.js", panels_js, API_OPEN, API_NO_TENANT, false, NULL)                                                 \
     X("GET", "/deliverability/ranking.js", ranking_js, API_OPEN, API_NO_TENANT, false, NULL)                                               \
     X("GET", "/deliverability/progress.js", progress_js, API_OPEN, API_NO_TENANT, false, NULL)                                             \
+    X("GET", "/deliverability/limits.js", limits_js, API_OPEN, API_NO_TENANT, false, NULL)                                                 \
     X("GET", "/deliverability/events.js", events_js, API_OPEN, API_NO_TENANT, false, NULL)                                                 \
     X("GET", "/deliverability/page.css", page_css, API_OPEN, API_NO_TENANT, false, NULL)                                                   \
     X("GET", "/deliverability/chart.min.js", chart_min_js, API_OPEN, API_NO_TENANT, false, NULL)                                           \

@@ -4,8 +4,6 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 
-enum { GATE_VIEW = 10000 };
-
 struct membership {
     struct membership *next;
     const char *pool;
@@ -68,9 +66,9 @@ static void write_source(struct node *n, const struct pr_config *c, const struct
     pr_json(b, J_CLOSE_OBJECT);
 }
 
-static struct use *use_of(const struct pr_config *c, struct use *uses, const char *name)
+static struct use *use_of(const struct pr_config *c, struct use *uses, struct pr_slice name)
 {
-    const struct pr_conf_source *s = pr_config_source_named(c, pr_slice_str(name));
+    const struct pr_conf_source *s = pr_config_source_named(c, name);
     s = s != NULL && s->nobody ? s->spent : s;
     return s == NULL ? &uses[c->n_sources] : &uses[s - c->sources]; /* the last element is for all other names */
 }
@@ -84,24 +82,33 @@ static int count_waiting(struct node *n, const struct pr_config *c, struct use *
         struct admin_request *r = sched_admin_request_new(ADMIN_DESTINATIONS);
         rc = sched_admin_request_run(n->replicas.of[s], r, API_TIMEOUT_MS);
         for (size_t i = 0; rc == 0 && i < r->listing.n_destinations; i++)
-            use_of(c, uses, r->listing.destinations[i].source)->waiting += r->listing.destinations[i].rows - r->listing.destinations[i].inflight;
+            use_of(c, uses, pr_slice_str(r->listing.destinations[i].source))->waiting += r->listing.destinations[i].rows - r->listing.destinations[i].inflight;
         sched_admin_request_unref(r);
     }
     return rc;
+}
+
+struct counting {
+    const struct pr_config *config;
+    struct use *uses;
+};
+
+static void count_connections(void *data, const struct gate_path_info *p)
+{
+    const struct counting *c = data;
+    if (p->open > 0)
+        use_of(c->config, c->uses, p->pool)->connections += p->open;
 }
 
 void sched_api_sources(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
     struct pr_config *c = sched_node_config(n);
-    struct bus_gate_view *gate = pr_calloc(GATE_VIEW, sizeof *gate);
     struct use *uses = pr_calloc(c->n_sources + 1, sizeof *uses);
-    size_t n_gate = sched_bus_server_gate(n->bus, gate, GATE_VIEW);
     struct pr_arena arena = {0};
     (void)req;
     find_pools(c, uses, &arena);
-    for (size_t i = 0; i < n_gate; i++)
-        use_of(c, uses, gate[i].source)->connections += gate[i].connections;
+    sched_bus_server_gate(n->bus, count_connections, &(struct counting){c, uses});
     struct suspensions stops;
     int rc = sched_api_suspensions_read(n, SUSPENSION_OF_MAIL, &stops);
     if (rc == 0)
@@ -117,6 +124,5 @@ void sched_api_sources(void *data, const struct pr_http_request *req, struct pr_
     sched_suspensions_fini(&stops);
     pr_arena_fini(&arena);
     pr_free(uses);
-    pr_free(gate);
     pr_config_unref(c);
 }

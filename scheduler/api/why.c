@@ -159,21 +159,85 @@ static void say_full(const struct why *w, struct pr_buf *out)
     pr_buf_str(out, w->limit == 1 ? ") is in use" : ") are in use");
 }
 
-static struct pr_rate rate_of(const struct why *w)
+static struct pr_conf_limit limits_of(const struct why *w)
 {
     static const struct suspensions none;
     struct pr_conf_limit l;
     sched_suspensions_limits(w->limits == NULL ? &none : w->limits, w->config, w->destination, &l);
-    return l.rate;
+    return l;
 }
+
+/* The sources' own rates together are below the destination's. */
+static bool is_rate_per_source(const struct why *w)
+{
+    const struct pr_rate all = limits_of(w).rate, each = limits_of(w).rate_per_source;
+    return w->path != NULL && w->path->pool.len > 0 && each.count != 0 &&
+           (all.count == 0 || (double)each.count * w->n_paths / (double)each.per_ms < (double)all.count / (double)all.per_ms);
+}
+
+static struct pr_rate rate_of(const struct why *w) { return is_rate_per_source(w) ? limits_of(w).rate_per_source : limits_of(w).rate; }
 
 static void say_rate(const struct why *w, struct pr_buf *out)
 {
     struct pr_rate rate = rate_of(w);
-    pr_buf_printf(out, "Only %" PRIu64 " message%s may be sent in %" PRIu64 " s (", rate.count, rate.count == 1 ? "" : "s",
-                  PR_MAX(rate.per_ms / 1000, (uint64_t)1));
-    put_limit(w, "rate", out);
+    pr_buf_printf(out, "Only %" PRIu64 " message%s may be sent in %" PRIu64 " s%s (", rate.count, rate.count == 1 ? "" : "s",
+                  PR_MAX(rate.per_ms / 1000, (uint64_t)1), is_rate_per_source(w) ? " from each source" : "");
+    put_limit(w, is_rate_per_source(w) ? "rate_per_source" : "rate", out);
     pr_buf_char(out, ')');
+}
+
+static void put_count(const char *before, uint32_t n, const char *unit, struct pr_buf *out)
+{
+    pr_buf_printf(out, "%s%u %s%s", before, n, unit, n == 1 ? "" : "s");
+}
+
+static void put_source(const struct why *w, struct pr_buf *out)
+{
+    if (w->path->pool.len > 0)
+        pr_buf_printf(out, " from the source %.*s", PR_SLICE_ARG(w->path->pool));
+}
+
+static void put_alike(const struct why *w, const char *what, struct pr_buf *out)
+{
+    if (w->n_paths > 1)
+        pr_buf_printf(out, "; %u of %u sources %s %s", w->n_alike, w->n_paths, w->n_alike == 1 ? "is" : "are", what);
+}
+
+static void say_source_full(const struct why *w, struct pr_buf *out)
+{
+    const char *key = "connections_per_source";
+    bool is_set = set_by(w, key) != NULL || pr_config_limit(w->config, w->destination)->connections_per_source != 0;
+    put_count("The ceiling of ", w->path->limit, "connection", out);
+    put_source(w, out);
+    pr_buf_str(out, " (");
+    put_limit(w, is_set ? key : "connections", out);
+    pr_buf_str(out, ") is reached");
+    put_alike(w, "at the ceiling", out);
+}
+
+static void say_learned(const struct why *w, struct pr_buf *out)
+{
+    const struct gate_path_info *p = w->path;
+    bool rate = p->bound == GATE_BOUND_LEARNED_RATE;
+    put_count("The learned limit of ", rate ? p->learned.per_hour : p->learned.connections, rate ? "message" : "connection", out);
+    pr_buf_str(out, rate ? " per hour" : "");
+    put_source(w, out);
+    pr_buf_str(out, " is reached");
+    put_alike(w, "at such a limit", out);
+    if (p->evidence.len > 0)
+        pr_buf_printf(out, "; evidence: %.*s", PR_SLICE_ARG(p->evidence));
+}
+
+static void say_network(const struct why *w, struct pr_buf *out)
+{
+    put_count("The learned limit of ", w->path->learned.network, "connection", out);
+    pr_buf_str(out, " from all sources together is reached");
+}
+
+static void say_learning(const struct why *w, struct pr_buf *out)
+{
+    put_count("Mail is being delivered, over ", w->connections, "connection", out);
+    pr_buf_str(out, "; more are added step by step while the destination accepts them");
 }
 
 static void say_moving(const struct why *w, struct pr_buf *out)
@@ -311,9 +375,22 @@ static bool is_lost(const struct why *w) { return w->lost != NULL; }
 static bool is_dead(const struct why *w) { return strcmp(w->state, "suspended") == 0; }
 static bool is_probed(const struct why *w) { return strcmp(w->state, "probe") == 0; }
 static bool is_due(const struct why *w) { return w->ready + w->more > 0; }
-static bool is_slowed(const struct why *w) { return strcmp(w->state, "normal") != 0 && is_due(w) && w->window < w->limit; }
+static bool is_slowed(const struct why *w) { return strcmp(w->state, "normal") != 0 && !w->some_normal && is_due(w) && w->window < w->limit; }
 static bool is_full(const struct why *w) { return is_due(w) && w->limit > 0 && w->connections >= w->limit; }
 static bool is_rated(const struct why *w) { return is_due(w) && w->rated && rate_of(w).count != 0 && (w->asked == NULL || w->asked->about > MAIL_SILENCE_SITE); }
+static bool is_bound(const struct why *w, enum gate_bound bound) { return is_due(w) && w->path != NULL && w->path->bound == bound; }
+static bool is_network(const struct why *w) { return is_bound(w, GATE_BOUND_LEARNED_NETWORK) && w->path->learned.network != 0; }
+static bool is_learned(const struct why *w)
+{
+    return is_bound(w, GATE_BOUND_LEARNED_CONNECTIONS) || (is_bound(w, GATE_BOUND_LEARNED_RATE) && w->path->learned.per_hour != 0);
+}
+static bool is_source_full(const struct why *w)
+{
+    return is_bound(w, GATE_BOUND_CONNECTIONS) && w->path->open >= w->path->limit &&
+           w->path->limit == limits_of(w).connections_per_source && w->connections < limits_of(w).connections;
+}
+/* A window that is not used up holds nothing back; the connection rate may. */
+static bool is_learning(const struct why *w) { return is_bound(w, GATE_BOUND_LEARNING) && w->path->open >= w->path->window; }
 /* The numbers of other nodes are only estimates, so they do not count if mail of this node was deferred. */
 static bool is_moving(const struct why *w) { return w->ready + w->inflight + (w->scheduled == 0 ? w->more : 0) > 0; }
 static bool always(const struct why *w) { return w != NULL; }
@@ -325,8 +402,9 @@ void sched_why_write(const struct why *w, struct pr_buf *out)
         void (*say)(const struct why *w, struct pr_buf *out);
     } rules[] = {
         {is_stopped, say_stopped}, {is_apart, say_stop},  {is_limited, say_limited}, {is_empty, say_empty}, {is_alone, say_no_deliverer},
-        {is_lost, say_lost},       {is_dead, say_dead},   {is_probed, say_probe}, {is_slowed, say_slowed},
-        {is_full, say_full},       {is_rated, say_rate},  {is_moving, say_moving}, {always, say_waiting},
+        {is_lost, say_lost},       {is_dead, say_dead},   {is_probed, say_probe}, {is_learned, say_learned}, {is_network, say_network},
+        {is_slowed, say_slowed},   {is_source_full, say_source_full},
+        {is_full, say_full},       {is_rated, say_rate},  {is_learning, say_learning}, {is_moving, say_moving}, {always, say_waiting},
     };
     size_t i = 0;
     while (!rules[i].applies(w))

@@ -4,6 +4,7 @@
 #define PR_SCHEDULER_API_WHY_H
 
 #include "common/conf/tenant_terms.h"
+#include "scheduler/gate/gate.h"
 #include "scheduler/state/silence.h"
 #include "scheduler/state/suspension.h"
 
@@ -18,7 +19,10 @@ struct why {
     uint64_t next_due_ms;                      /* next attempt of the scheduled ones; 0: unknown */
     const char *state;                         /* state of the gate: one of the names of enum gate_state */
     uint64_t state_until_ms;                   /* end of the suspension after failures; 0: unknown */
-    uint32_t connections, limit, window;       /* open; configured; allowed in this state */
+    uint32_t connections, limit, window;       /* open; configured; allowed now: for all sources together */
+    bool some_normal;                          /* a source is in the state normal, whatever `state` is */
+    const struct gate_path_info *path;         /* one with the bound that holds back most mail; or NULL */
+    unsigned n_alike, n_paths;                 /* paths with that bound; all */
     bool rated;                                /* mail leaves as fast as the rate allows */
     const struct suspensions *limits;          /* overrides by operators; or NULL */
     const struct suspension *suspension;       /* suspension of the whole destination by an operator; or NULL */

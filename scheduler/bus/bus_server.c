@@ -341,12 +341,16 @@ void sched_bus_server_problems(struct bus_server *b, void (*each)(void *data, co
     pthread_mutex_unlock(&b->lock);
 }
 
-size_t sched_bus_server_gate(struct bus_server *b, struct bus_gate_view *out, size_t max)
+void sched_bus_server_gate(struct bus_server *b, bus_path_fn each, void *data)
 {
-    pthread_mutex_lock(&b->lock);
-    size_t n = sched_gate_set_view(b->gates, out, max, pr_clock_now());
-    pthread_mutex_unlock(&b->lock);
-    return n;
+    uint32_t shard = 0, cursor = 0;
+    for (bool more = true; more;) {
+        pthread_mutex_lock(&b->lock);
+        more = sched_gate_set_view(b->gates, pr_clock_now(), &shard, &cursor, each, data);
+        pthread_mutex_unlock(&b->lock);
+        if (more)
+            (void)nanosleep(&(struct timespec){.tv_nsec = 100000}, NULL); /* the mutex is not fair */
+    }
 }
 
 size_t sched_bus_server_rates(struct bus_server *b, struct pr_slice prefix, size_t per_shard, struct bus_rate_view *out,

@@ -11,6 +11,7 @@
 #include "common/base/log.h"
 #include "common/base/metrics.h"
 #include "common/daemon/daemon.h"
+#include "scheduler/gate/gate.h"
 #include "scheduler/shard/thread_messages.h"
 #include "scheduler/state/source_book.h"
 
@@ -60,19 +61,14 @@ void sched_bus_server_faults(struct bus_server *b, void (*each)(void *data, stru
 void sched_bus_server_problems(struct bus_server *b, void (*each)(void *data, const struct lane_facts *of, struct pr_slice list),
                                void *data);
 
-/* A destination's state in its gate. */
-struct bus_gate_view {
-    char destination[256];
-    char source[48]; /* empty: none */
-    char state[16];
-    uint32_t connections, limit, wants;
-    uint32_t window; /* connections allowed in this state */
-    bool stopped;    /* suspended by an operator, whatever the state */
-    bool rated;      /* mail leaves as fast as its rate allows */
-    uint64_t suspended_ms; /* remaining time; 0: not suspended */
-    char last_error[256];
-};
-size_t sched_bus_server_gate(struct bus_server *b, struct bus_gate_view *out, size_t max);
+/* Calls `each` for every path in the gates, with the bus locked. Mail goes on between calls, so this is no snapshot. */
+typedef void (*bus_path_fn)(void *data, const struct gate_path_info *p);
+void sched_bus_server_gate(struct bus_server *b, bus_path_fn each, void *data);
+/* The path has no mail; its gate keeps it for its learned limits. */
+static inline bool sched_bus_path_is_idle(const struct gate_path_info *p)
+{
+    return p->state == GATE_NORMAL && p->wants == 0 && p->open == 0 && p->granted == 0;
+}
 
 /* The count of incoming mail under one name, in the shards that this node leads. */
 struct bus_rate_view {

@@ -1,7 +1,5 @@
 #include "scheduler/bus/gate_set.h"
 
-#include <stdio.h>
-
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/map.h"
@@ -17,6 +15,7 @@ struct gate_counts {
     int64_t normal, backoff, suspended;
     int64_t wants[PR_POOL_LABELS + 1];                      /* indexed by pool label */
     int64_t throttled[SM_LIMIT_NR][PR_PROVIDER_LABELS + 1];
+    int64_t learned[PR_PROVIDER_LABELS + 1];
 };
 
 struct gate_set {
@@ -32,7 +31,7 @@ struct gate_set {
     uint32_t counting, cursor; /* where it goes on: gate, and destination in it */
 };
 
-enum { COUNT_EVERY_MS = 1000, COUNT_LOOKS = 16384, MOVING_MS = 5000 };
+enum { COUNT_EVERY_MS = 1000, VIEW_LOOKS = 16384, MOVING_MS = 5000 };
 
 /* ---- one gate: converts requests, grants, configuration and time ---- */
 
@@ -266,31 +265,24 @@ static enum sm_limit limit_of(const struct gate_path_info *p)
     return p->wants > p->window ? SM_LIMIT_CONNECTIONS : SM_LIMIT_NR;
 }
 
-/* Adds the destinations from *cursor on (0: the first) to *ret, at most *looks of them. True: these were the last; else *cursor
- * is where to go on. *looks is lowered by what was counted. */
-static bool server_count(struct gate_server *g, const struct pr_metrics *m, uint32_t *cursor, size_t *looks,
-                        struct gate_counts *ret, struct pr_now now)
+static void count_path(void *data, const struct gate_path_info *p)
 {
-    struct gate_path_info page[64];
-    while (*looks > 0) {
-        size_t n = sched_gate_path_list(g->gate, now, cursor, page, PR_MIN(PR_ARRAY_LEN(page), *looks));
-        *looks -= n;
-        for (size_t i = 0; i < n; i++) {
-            ret->normal += page[i].state == GATE_NORMAL && !page[i].stopped;
-            bool suspended = page[i].stopped || page[i].state == GATE_SUSPENDED;
-            ret->suspended += suspended;
-            ret->backoff += page[i].state != GATE_NORMAL && !suspended;
-            uint32_t wants = PR_MIN(page[i].wants, page[i].window);
-            if (wants > 0)
-                ret->wants[pr_pool_label(g->set->config, m, page[i].pool)] += wants;
-            enum sm_limit limit = limit_of(&page[i]);
-            if (limit != SM_LIMIT_NR)
-                ret->throttled[limit][pr_provider_label(g->set->config, m, page[i].destination)]++;
-        }
-        if (*cursor == 0)
-            return true;
-    }
-    return false;
+    struct gate_set *s = data;
+    struct gate_counts *c = &s->sums;
+    if (sched_bus_path_is_idle(p))
+        return;
+    bool suspended = p->stopped || p->state == GATE_SUSPENDED;
+    c->normal += p->state == GATE_NORMAL && !suspended;
+    c->suspended += suspended;
+    c->backoff += p->state != GATE_NORMAL && !suspended;
+    uint32_t wants = PR_MIN(p->wants, p->window);
+    if (wants > 0)
+        c->wants[pr_pool_label(s->config, s->metrics, p->pool)] += wants;
+    enum sm_limit limit = limit_of(p);
+    if (limit != SM_LIMIT_NR)
+        c->throttled[limit][pr_provider_label(s->config, s->metrics, p->destination)]++;
+    if (p->learned.connections > 0)
+        c->learned[pr_provider_label(s->config, s->metrics, p->destination)] += p->learned.connections;
 }
 
 /* A domain whose own limits end returns to its site. Without slots, lanes give back its jobs, and do not send them beside the site's. */
@@ -366,30 +358,6 @@ static void server_silence(struct gate_server *g, const struct bus_post *p, stru
     }
     if (rates)
         sched_gate_limits_changed(g->gate, now);
-}
-
-static size_t server_view(struct gate_server *g, struct bus_gate_view *out, size_t max, struct pr_now now)
-{
-    struct gate_path_info page[64];
-    uint32_t cursor = 0;
-    size_t n = 0;
-    do {
-        size_t got = sched_gate_path_list(g->gate, now, &cursor, page, PR_MIN(PR_ARRAY_LEN(page), max - n));
-        for (size_t i = 0; i < got; i++, n++) {
-            (void)snprintf(out[n].destination, sizeof out[n].destination, "%.*s", PR_SLICE_ARG(page[i].destination));
-            (void)snprintf(out[n].source, sizeof out[n].source, "%.*s", PR_SLICE_ARG(page[i].pool));
-            (void)snprintf(out[n].state, sizeof out[n].state, "%s", sched_gate_state_names[page[i].state]);
-            (void)snprintf(out[n].last_error, sizeof out[n].last_error, "%.*s", PR_SLICE_ARG(page[i].last_error));
-            out[n].connections = page[i].open;
-            out[n].limit = page[i].limit;
-            out[n].wants = page[i].wants;
-            out[n].window = page[i].window;
-            out[n].stopped = page[i].stopped;
-            out[n].rated = page[i].rated;
-            out[n].suspended_ms = page[i].state == GATE_SUSPENDED ? page[i].left_ms : 0;
-        }
-    } while (cursor != 0 && n < max);
-    return n;
 }
 
 /* ---- all gates ---- */
@@ -491,20 +459,19 @@ static void tell_counts(const struct gate_set *s, const struct gate_counts *c)
     pr_metric_set(s->metrics, SM_QUEUE_DESTINATIONS, 2, 0, 0, c->suspended);
     for (unsigned i = 0; i <= PR_POOL_LABELS; i++)
         pr_metric_set(s->metrics, SM_WANTED_CONNECTIONS, i, 0, 0, c->wants[i]);
-    for (unsigned i = 0; i < SM_LIMIT_NR; i++)
-        for (unsigned p = 0; p <= PR_PROVIDER_LABELS; p++)
+    for (unsigned p = 0; p <= PR_PROVIDER_LABELS; p++) {
+        for (unsigned i = 0; i < SM_LIMIT_NR; i++)
             pr_metric_set(s->metrics, SM_THROTTLED, i, p, 0, c->throttled[i][p]);
+        pr_metric_set(s->metrics, SM_LEARNED, p, 0, 0, c->learned[p]);
+    }
 }
 
 /* Counts some thousand destinations a second, because all gates share this thread with the mail. With more of them the gauges are
  * older. */
 static void count(struct gate_set *s, struct pr_now now)
 {
-    size_t looks = COUNT_LOOKS;
-    for (; s->counting < s->n_shards; s->counting++, s->cursor = 0)
-        if (s->gates[s->counting] != NULL &&
-            !server_count(s->gates[s->counting], s->metrics, &s->cursor, &looks, &s->sums, now))
-            return;
+    if (sched_gate_set_view(s, now, &s->counting, &s->cursor, count_path, s))
+        return;
     tell_counts(s, &s->sums);
     s->sums = (struct gate_counts){0};
     s->counting = s->cursor = 0;
@@ -552,11 +519,19 @@ void sched_gate_set_post(struct gate_set *s, const struct bus_post *p, struct pr
     g->out = NULL;
 }
 
-size_t sched_gate_set_view(struct gate_set *s, struct bus_gate_view *out, size_t max, struct pr_now now)
+bool sched_gate_set_view(struct gate_set *s, struct pr_now now, uint32_t *shard, uint32_t *cursor, bus_path_fn each, void *data)
 {
-    size_t n = 0;
-    for (uint32_t i = 0; i < s->n_shards && n < max; i++)
-        if (s->gates[i] != NULL)
-            n += server_view(s->gates[i], out + n, max - n, now);
-    return n;
+    struct gate_path_info page[64];
+    for (size_t looks = 0; *shard < s->n_shards && looks < VIEW_LOOKS;) {
+        const struct gate_server *g = s->gates[*shard];
+        size_t n = g == NULL ? 0 : sched_gate_path_list(g->gate, now, cursor, page, PR_ARRAY_LEN(page));
+        for (size_t i = 0; i < n; i++)
+            each(data, &page[i]);
+        looks += n;
+        if (g == NULL || *cursor == 0) {
+            ++*shard;
+            *cursor = 0;
+        }
+    }
+    return *shard < s->n_shards;
 }

@@ -31,6 +31,7 @@ void sched_gate_set_tick(struct gate_set *s, struct pr_now now, struct bus_post 
 void sched_gate_set_flush(struct gate_set *s, const char *destination, struct pr_now now, struct bus_post *out);
 /* BUS_POST_SUSPEND, _SILENCE, _KEEP and _RECORDED; does nothing if this node has no gate of that shard and term. */
 void sched_gate_set_post(struct gate_set *s, const struct bus_post *p, struct pr_now now, struct bus_post *out);
-size_t sched_gate_set_view(struct gate_set *s, struct bus_gate_view *out, size_t max, struct pr_now now);
+/* Calls `each` for some thousand paths, from *shard and *cursor on (both 0: the first). True: there are more. */
+bool sched_gate_set_view(struct gate_set *s, struct pr_now now, uint32_t *shard, uint32_t *cursor, bus_path_fn each, void *data);
 
 #endif

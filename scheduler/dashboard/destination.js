@@ -2,6 +2,7 @@
 import { tick } from './app.js';
 import { $, ago, all, attempt, facts, h, moment, number, open, plural, replaceTable, span, table } from './base.js';
 import { mergeDestination, stateTag } from './overview.js';
+import { paceFacts, sourcesOf } from './pace.js';
 
 const stopName = s => s[s.scope];
 const ofTenant = s => s.scope === 'campaign' && s.tenant ? ` of ${s.tenant}` : '';
@@ -141,20 +142,27 @@ function mergeReplies(replies) {
 
 const reply = r => r.text || `${r.code} delivered`;
 
+export async function destinationNamed(name, source) {
+  const [first, ...others] = await all(`/api/v1/destinations/${encodeURIComponent(name)}${source ? `?sources=${encodeURIComponent(source)}` : ''}`);
+  for (const a of others) mergeDestination(first.value, a.value);
+  return first.value;
+}
+
 export async function showDestination(name) {
   let d;
   try {
-    for (const a of await all(`/api/v1/destinations/${encodeURIComponent(name)}`)) d ? mergeDestination(d, a.value) : d = a.value;
+    d = await destinationNamed(name);
   } catch (e) { open(name, h('p', {}, e.message)); return; }
   const replies = mergeReplies(d.replies || []);
   const kind = { delivered: 'ok', temp: 'late', perm: 'bad' };
   open(name, h('p', { class: 'fact' }, d.why),
     facts([['Waiting', `${number(d.ready)} due now, ${number(d.scheduled)} later${d.suspended ? `, ${number(d.suspended)} suspended` : ''}`], ['On the way', number(d.inflight + d.held)],
       ['Connections', d.limit || d.allowed ? `${d.connections} of ${d.limit || d.allowed}` : 'none yet'], ['Next try', d.next_due_ms && d.next_due_ms > Date.now() ? `in ${span(d.next_due_ms - Date.now())}` : ''],
-      ['State', stateTag(d)], d.suspended_until_ms && ['Ends', `${moment(d.suspended_until_ms)}, in ${span(d.suspended_until_ms - Date.now())}`]]),
+      ...paceFacts(d), ['State', stateTag(d)], d.suspended_until_ms && ['Ends', `${moment(d.suspended_until_ms)}, in ${span(d.suspended_until_ms - Date.now())}`]]),
     suspendForm(d),
     silencesOf(d),
     limitsOf(d),
+    sourcesOf(d),
     h('h3', {}, 'What it answered last'),
     replies.length ? table('', [['Reply'], ['Times', 'n'], ['Last']], replies.map(r => h('tr', {}, h('td', {}, h('span', { class: `tag ${kind[r.outcome] || ''}` }, { temp: 'put off', perm: 'refused' }[r.outcome] || r.outcome), ' ', reply(r)), h('td', { class: 'n' }, number(r.count)), h('td', { class: 'short' }, ago(r.at_ms)))))
       : h('p', { class: 'empty' }, 'No attempt since the scheduler started.'),

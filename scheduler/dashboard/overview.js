@@ -144,7 +144,8 @@ export function mergeDestination(into, d) {
   if (idle(into.why) ? !idle(d.why) || d.why.length > into.why.length : !idle(d.why) && d.limit > 0) into.why = d.why;
   into.outcomes = (into.outcomes + d.outcomes).slice(-50);
   if (into.replies && d.replies) into.replies.push(...d.replies);
-  if (d.limit > 0) for (const k of ['connections', 'limit', 'state', 'suspension', 'overrides', 'suspended_until_ms']) into[k] = d[k];
+  if (d.limit > 0) for (const k of ['connections', 'limit', 'state', 'suspension', 'overrides', 'suspended_until_ms', 'bound', 'per_hour']) into[k] = d[k];
+  into.sources ??= d.sources;
 }
 
 function destinationRow(d) {

@@ -112,6 +112,7 @@ static const struct pr_metric_def defs[SM_METRIC_NR] = {
     [SM_THROTTLED] = GAUGE("postrider_scheduler_throttled",
                            "Destinations with mail that is due and held back, by the limit that does it.",
                            LABEL("limit", limits), PR_LABEL_PROVIDER),
+    [SM_LEARNED] = GAUGE("postrider_scheduler_learned_connections", "Sum of the learned connection limits of the sources in use.", PR_LABEL_PROVIDER),
     [SM_SOURCE_UP] = NAMED("postrider_source_up",
                            "1 when a deliverer may send from the source, 0 when it is suspended or nobody has it.",
                            SM_SOURCES_MAX, NAME("source")),

@@ -25,6 +25,7 @@ enum sm_metric {
     SM_SITE_LOOKUPS,       /* by enum sm_site */
     SM_WANTED_CONNECTIONS, /* source_pool */
     SM_THROTTLED,          /* enum sm_limit; provider */
+    SM_LEARNED,            /* provider */
     SM_SOURCE_UP,          /* names */
     SM_SUSPENSIONS,        /* 0: all; else 1 + enum suspension_scope */
     SM_OVERRIDES,          /* destination, provider */

@@ -2,6 +2,7 @@
 import { $, h, open, plural, Refused, replaceTable, state } from '../base.js';
 import { drawCharts } from './charts.js';
 import { messagesBehind } from './events.js';
+import { learnedLimits } from './limits.js';
 import { backoffList, backoffsOf, bounceClasses, curves, findings, note, refusals, totals } from './panels.js';
 import { campaignProgress, warmUp } from './progress.js';
 import { breakdown, heatMap } from './ranking.js';
@@ -53,17 +54,17 @@ const guarded = promise => promise.catch(e => { if (e instanceof Refused) return
 
 async function figures(view, answer) {
   if (!Object.values(answer.total).some(n => Number.isInteger(n) && n > 0)) {
-    return [...await Promise.all([campaignProgress(view), warmUp(view)].map(guarded)), empty(h('p', {}, 'No such mail was counted in this period. New mail appears here within a minute.'),
+    return [...await Promise.all([campaignProgress(view), warmUp(view), learnedLimits(view)].map(guarded)), empty(h('p', {}, 'No such mail was counted in this period. New mail appears here within a minute.'),
       answer.bounded && h('p', {}, `The mail of a small sender may be summed as ${OTHER}.`))];
   }
   const filtered = Object.keys(view.scope).length > 0 || state.tenantOnly;
   const tables = ['provider', 'tenant', 'campaign', 'source', 'domain', 'class'].filter(d => view.splitsBy(d) && (d !== 'domain' || view.has('tenant')));
   const leading = view.has('provider') && tables[0] === 'tenant';
-  const [backoffs, progress, plan, heat, replies, ...lists] = await Promise.all([backoffsOf(view),
-    ...[campaignProgress(view), warmUp(view), heatMap(view), refusals(view), ...tables.map((d, i) => breakdown(view, d, leading && i === 0))].map(guarded)]);
+  const [backoffs, progress, plan, limits, heat, replies, ...lists] = await Promise.all([backoffsOf(view),
+    ...[campaignProgress(view), warmUp(view), learnedLimits(view), heatMap(view), refusals(view), ...tables.map((d, i) => breakdown(view, d, leading && i === 0))].map(guarded)]);
   /* Somewhere a back-off is nearly always in force: on the overview they would cover the charts. */
   const plots = curves(view, answer, filtered ? backoffs : []);
-  return [totals(view, answer.total), findings(view, answer), progress, plan, heat, leading && lists.shift(), plots, replies,
+  return [totals(view, answer.total), findings(view, answer), progress, plan, heat, leading && lists.shift(), plots, limits, replies,
     h('div', { class: 'columns' }, lists, bounceClasses(view, answer.total), backoffList(view, backoffs)),
     answer.missed_events > 0 && note(`${plural(answer.missed_events, 'event')} left the event log uncounted, so figures may be too low. Raise events.size.`),
     answer.bounded && note(`The statistics have a size limit. In this period, the mail of some small senders is summed as ${OTHER}: "all others" includes it, and their own pages do not.`)];

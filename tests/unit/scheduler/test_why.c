@@ -16,17 +16,33 @@ static const char text[] = "hostname: mx.example.com\n"
                            "  - destination: \"*\"\n"
                            "    connections: 7\n"
                            "  - destination: slow.example\n"
-                           "    rate: 30/min\n";
+                           "    rate: 30/min\n"
+                           "  - {destination: each.example, connections: 7, connections_per_source: 2, rate: 9/s, rate_per_source: 1/s}\n";
 
 static const uint64_t now = 1797520000000; /* 15:06:40 UTC */
 
 static const struct pr_conf_source ours = {.name = (char *)"out1"}, far = {.name = (char *)"out2", .proxy.text = "socks5 192.0.2.9:1080"};
+
+#define OUT1(...) .ready = 9, .limit = 7, .path = &(const struct gate_path_info){.pool = {"out1", 4}, __VA_ARGS__}
 
 static const struct {
     struct why w;
     const char *want;
 } cases[] = {
     {{.state = "normal"}, "Nothing waits."},
+    {{.state = "normal", .connections = 2, OUT1(.bound = GATE_BOUND_LEARNING, .open = 2, .window = 2)},
+     "Mail is being delivered, over 2 connections; more are added step by step while the destination accepts them."},
+    {{.state = "throttled", .n_alike = 2, .n_paths = 3, OUT1(.bound = GATE_BOUND_LEARNED_CONNECTIONS, .learned.connections = 1, .evidence = {"421 no", 6})},
+     "The learned limit of 1 connection from the source out1 is reached; 2 of 3 sources are at such a limit; evidence: 421 no."},
+    {{.state = "normal", .rated = true, .destination = PR_SLICE_LIT("slow.example"), OUT1(.bound = GATE_BOUND_LEARNED_RATE, .learned.per_hour = 60)},
+     "The learned limit of 60 messages per hour from the source out1 is reached."},
+    {{.state = "normal", OUT1(.bound = GATE_BOUND_LEARNED_NETWORK, .learned.network = 5)},
+     "The learned limit of 5 connections from all sources together is reached."},
+    {{.state = "slow", .some_normal = true, .connections = 2, .window = 4, OUT1(.bound = GATE_BOUND_NONE)}, "Mail is being delivered, over 2 of 7 connections."},
+    {{.state = "normal", .connections = 3, .n_alike = 1, .n_paths = 4, .destination = PR_SLICE_LIT("each.example"), OUT1(.bound = GATE_BOUND_CONNECTIONS, .open = 2, .limit = 2)},
+     "The ceiling of 2 connections from the source out1 (limits[].connections_per_source, t.yaml:9) is reached; 1 of 4 sources is at the ceiling."},
+    {{.state = "normal", .rated = true, .n_paths = 4, .destination = PR_SLICE_LIT("each.example"), OUT1(.bound = GATE_BOUND_RATE)},
+     "Only 1 message may be sent in 1 s from each source (limits[].rate_per_source, t.yaml:9)."},
     {{.state = "normal", .on_hold = true}, "Nothing waits; mail on hold is in `postrider queue list --state held`."},
     {{.state = "normal", .limited = 3, .limited_tenant = "shop", .limited_unanswered = true},
      "The shard that keeps the limits of the tenant shop does not answer (`postrider status`)."},

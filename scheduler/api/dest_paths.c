@@ -1,0 +1,111 @@
+#include "scheduler/api/dest_paths.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/json.h"
+
+const char *const sched_bound_names[GATE_BOUND_NR] = {
+    [GATE_BOUND_NONE] = "none",
+    [GATE_BOUND_SUSPENDED] = "suspended",
+    [GATE_BOUND_BACKOFF] = "backoff",
+    [GATE_BOUND_CONNECTIONS] = "connections",
+    [GATE_BOUND_RATE] = "rate",
+    [GATE_BOUND_LEARNING] = "learning",
+    [GATE_BOUND_LEARNED_CONNECTIONS] = "learned_connections",
+    [GATE_BOUND_LEARNED_NETWORK] = "learned_network",
+    [GATE_BOUND_LEARNED_RATE] = "learned_rate",
+};
+
+struct dest_path {
+    struct gate_path_info info;
+    struct dest_path *next;
+};
+
+const struct gate_path_info *sched_dest_paths_add(struct dest_paths *l, struct pr_arena *arena,
+                                                  const struct gate_path_info *p)
+{
+    struct dest_path *copy = pr_arena_alloc(arena, sizeof *copy);
+    *copy = (struct dest_path){*p, l->first};
+    copy->info.destination = PR_SLICE_LIT("");
+    copy->info.pool.ptr = pr_arena_cstr(arena, p->pool);
+    copy->info.evidence.ptr = pr_arena_cstr(arena, p->evidence);
+    copy->info.last_error.ptr = pr_arena_cstr(arena, p->last_error);
+    l->first = copy;
+    l->n++;
+    return &copy->info;
+}
+
+static uint64_t weight_of(enum gate_bound bound, const uint64_t *wants)
+{
+    if (bound == GATE_BOUND_SUSPENDED || bound == GATE_BOUND_BACKOFF)
+        return 0;
+    return bound == GATE_BOUND_NONE ? 1 : 2 + wants[bound];
+}
+
+const struct gate_path_info *sched_dest_paths_typical(const struct dest_paths *l, unsigned *ret_alike)
+{
+    uint64_t wants[GATE_BOUND_NR] = {0};
+    unsigned paths[GATE_BOUND_NR] = {0};
+    const struct gate_path_info *best = NULL;
+    for (const struct dest_path *x = l->first; x != NULL; x = x->next) {
+        wants[x->info.bound] += x->info.wants;
+        paths[x->info.bound]++;
+    }
+    for (const struct dest_path *x = l->first; x != NULL; x = x->next) {
+        const struct gate_path_info *p = &x->info;
+        if (best == NULL || weight_of(p->bound, wants) > weight_of(best->bound, wants) ||
+            (p->bound == best->bound && p->wants > best->wants))
+            best = p;
+    }
+    *ret_alike = best == NULL ? 0 : paths[best->bound];
+    return best;
+}
+
+static uint32_t rank_of(const struct gate_path_info *p)
+{
+    if (p->bound == GATE_BOUND_BACKOFF)
+        return 0;
+    return p->learned.connections != 0 ? p->learned.connections : UINT32_MAX - (p->evidence.len > 0);
+}
+
+static int by_rank(const void *a, const void *b)
+{
+    const struct gate_path_info *x = a, *y = b;
+    if (rank_of(x) != rank_of(y))
+        return rank_of(x) < rank_of(y) ? -1 : 1;
+    return strcmp(x->pool.ptr, y->pool.ptr);
+}
+
+static void write_path(const struct gate_path_info *p, struct pr_buf *out)
+{
+    const struct gate_learned *l = &p->learned;
+    pr_json(out, J_OPEN_OBJECT(NULL), J_SLICE("source", p->pool), J_UINT("connections", p->open),
+            J_UINT("window", p->window), J_UINT("limit", p->limit), J_UINT("per_hour", p->per_hour),
+            J_STR("bound", sched_bound_names[p->bound]));
+    pr_json(out, J_OPEN_OBJECT("learned"), J_IF(l->connections != 0, J_UINT("connections", l->connections)),
+            J_IF(l->network != 0, J_UINT("network_connections", l->network)),
+            J_IF(l->per_connection != 0, J_UINT("messages_per_connection", l->per_connection)),
+            J_IF(l->per_hour != 0, J_UINT("per_hour", l->per_hour)), J_CLOSE_OBJECT);
+    if (p->evidence.len > 0)
+        pr_json(out, J_OPEN_OBJECT("evidence"), J_SLICE("text", p->evidence), J_UINT("at_ms", l->evidence_ms),
+                J_UINT("refusals", l->refusals), J_CLOSE_OBJECT);
+    pr_json(out, J_CLOSE_OBJECT);
+}
+
+void sched_dest_paths_write(const struct dest_paths *l, struct pr_buf *out)
+{
+    if (l->n == 0)
+        return;
+    struct gate_path_info *all = pr_calloc(l->n, sizeof *all);
+    size_t n = 0;
+    for (const struct dest_path *x = l->first; x != NULL; x = x->next)
+        all[n++] = x->info;
+    qsort(all, n, sizeof *all, by_rank);
+    pr_json(out, J_OPEN_ARRAY("sources"));
+    for (size_t i = 0; i < n; i++)
+        write_path(&all[i], out);
+    pr_json(out, J_CLOSE_ARRAY);
+    pr_free(all);
+}
