@@ -183,8 +183,8 @@ const struct cli_command cli_commands[] = {
      "\n" SELECTOR},
     {"dest", "list", "", 0, 0, LISTING | SORTED, CLI_SHAPING, cli_cmd_dest_list,
      "list destinations with their queued mail, connections and delays", NULL},
-    {"dest", "show", "DESTINATION", 1, 1, CLI_HAS(CLI_WATCH), CLI_SHAPING, cli_cmd_dest_show,
-     "show one destination and its latest replies", "A destination is a domain, or a next hop as written in routes; see `dest list`.\n"},
+    {"dest", "show", "DESTINATION", 1, 1, CLI_HAS(CLI_WATCH) | CLI_HAS(CLI_LIMIT), CLI_SHAPING, cli_cmd_dest_show,
+     "show one destination, its learned limits and latest replies", "A destination is a domain, or a next hop as written in routes; see `dest list`.\n"},
     {"dest", "suspend", "DESTINATION", 1, 1, SUSPEND, CLI_SHAPING, cli_cmd_suspend,
      "pause delivery to a destination (Postfix: defer_transports)",
      "Applies to the whole cluster and survives leader changes. Deliveries in progress are completed. Other mail stays\n"

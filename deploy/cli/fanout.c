@@ -419,7 +419,7 @@ static void merge_replies(json_t *into, const json_t *from)
 void cli_api_merge_destination(json_t *into, const json_t *from)
 {
     static const char *const counts[] = {"ready", "scheduled", "inflight", "held", "suspended"};
-    static const char *const of_gate[] = {"connections", "limit", "state", "suspended_until_ms", "suspension", "overrides"};
+    static const char *const of_gate[] = {"connections", "limit", "state", "suspended_until_ms", "suspension", "overrides", "bound", "per_hour"};
     uint64_t due = cli_api_num(into, "next_due_ms"), other = cli_api_num(from, "next_due_ms");
     for (size_t i = 0; i < PR_ARRAY_LEN(counts); i++)
         if (json_object_get(from, counts[i]) != NULL)
@@ -435,6 +435,8 @@ void cli_api_merge_destination(json_t *into, const json_t *from)
         (void)json_object_set(into, "last_error", json_object_get(from, "last_error"));
     if (json_object_get(into, "replies") != NULL)
         merge_replies(json_object_get(into, "replies"), json_object_get(from, "replies"));
+    if (json_object_get(from, "sources") != NULL)
+        (void)json_object_set(into, "sources", json_object_get(from, "sources"));
     /* Only the node that leases the destination's connections knows the limit; the others report 0. */
     if (cli_api_num(from, "limit") == 0)
         return;

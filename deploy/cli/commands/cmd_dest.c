@@ -8,6 +8,7 @@
 #include "deploy/cli/duration.h"
 #include "deploy/cli/fanout.h"
 #include "deploy/cli/override.h"
+#include "deploy/cli/pace.h"
 #include "deploy/cli/table.h"
 #include "deploy/cli/merged_list.h"
 
@@ -156,7 +157,9 @@ static void print_silences(const json_t *d, struct pr_buf *out)
     }
 }
 
-static void print_destination(const json_t *d, struct pr_buf *out)
+static void on_fact(void *out, const char *what, const char *value) { line(what, pr_slice_str(value), out); }
+
+static void print_destination(const json_t *d, size_t sources, struct pr_buf *out)
 {
     struct pr_buf text = {0};
     line("destination", pr_slice_str(cli_api_str(d, "destination")), out);
@@ -170,8 +173,10 @@ static void print_destination(const json_t *d, struct pr_buf *out)
     pr_buf_char(out, '\n');
     pr_buf_printf(out, "%-12s%llu of %llu\n", "connections", (unsigned long long)cli_api_num(d, "connections"),
                   (unsigned long long)cli_api_destination_limit(d));
+    cli_pace_facts(d, 0, on_fact, out);
     print_silences(d, out);
     print_overrides(d, out);
+    cli_pace_table(d, sources, out);
     print_replies(d, out);
     pr_buf_fini(&text);
 }
@@ -187,8 +192,10 @@ int cli_cmd_dest_show(struct cli *c)
     if (code == CLI_OK)
         code = cli_api_any(&a, pr_buf_cstr(&path), cli_api_merge_destination, &o);
     if (code == CLI_OK) {
+        if (cli_pace_done_in_ms(o) > 0)
+            (void)json_object_set_new(o, "done_in_ms", json_integer((json_int_t)cli_pace_done_in_ms(o)));
         if (c->output == CLI_TABLE)
-            print_destination(o, &out);
+            print_destination(o, (size_t)c->limit, &out);
         else if (c->output == CLI_NAME)
             pr_buf_printf(&out, "%s\n", cli_api_str(o, "destination"));
         else

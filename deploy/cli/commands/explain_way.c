@@ -25,9 +25,10 @@
 #include "deploy/cli/duration.h"
 #include "deploy/cli/fanout.h"
 #include "deploy/cli/hosted.h"
+#include "deploy/cli/pace.h"
 #include "deploy/cli/table.h"
 
-enum { API_MS = 5000, DNS_MS = 3000, DNS_TRIES = 2 };
+enum { API_MS = 5000, DNS_MS = 3000, DNS_TRIES = 2, LEARNED_SOURCES = 8, URL_MAX = 15000 };
 
 struct way {
     const struct cli *cli;
@@ -310,6 +311,7 @@ static void say_overrides(struct way *w, const json_t *destination)
 }
 
 static void on_refused(void *data, const char *text) { fact(data, "refused", NULL, "%s", text); }
+static void on_pace(void *data, const char *what, const char *value) { fact(data, what, NULL, "%s", value); }
 
 /* Shows the present state of the destination. Without a scheduler this part is missing, and standard error says so;
  * returns false then. */
@@ -320,13 +322,17 @@ static bool say_now(struct way *w, struct pr_slice destination, const struct pr_
     json_t *o = NULL;
     pr_buf_str(&path, "/api/v1/destinations/");
     pr_percent_encode(destination, &path);
+    size_t unfiltered = path.len;
     for (size_t i = 0; pool != NULL && i < pool->n_members; i++) {
         pr_buf_str(&path, i == 0 ? "?sources=" : ",");
         pr_percent_encode(pr_slice_str(pool->members[i].source->name), &path);
     }
+    if (path.len > URL_MAX) /* the server would refuse it */
+        path.len = unfiltered;
     int code = cli_api_any(&a, pr_buf_cstr(&path), cli_api_merge_destination, &o);
     say_overrides(w, o);
     cli_explain_refused(w->config, o, pool, domain, w->marks.of[MAIL_MARK_CLASS], on_refused, w);
+    cli_pace_facts(o, LEARNED_SOURCES, on_pace, w);
     if (code == CLI_OK)
         fact(w, "now", NULL, "%s", cli_api_str(o, "why"));
     else if (code == CLI_NOTHING)
