@@ -476,10 +476,20 @@ void dlv_lane_behind(struct dlv_lane *l, bool behind)
 }
 
 /* False when too many connections are being made, wait for the caller, or are ready and wait for a place. */
-static bool may_open(const struct dlv_lane *l, const struct dlv_dest *d)
+static bool may_open(struct dlv_lane *l, struct dlv_dest *d, const struct dlv_way *w, pr_mono now)
 {
-    return l->open - l->placed < l->o.openings_max && l->n_greeted < l->o.connections_max && !turn_is_full(l) && !l->behind &&
-           (pr_list_empty(&l->crowd) || l->crowd.next == &d->crowd);
+    /* Jobs that wait for the rate must not fill the lane. */
+    bool paced = l->congestion.openings.count != 0 && l->n_jobs < l->o.jobs_max / 2;
+    if (l->open - l->placed >= l->o.openings_max || l->n_greeted >= l->o.connections_max || turn_is_full(l) || l->behind)
+        return false;
+    if (pr_list_entry(w->ready.next, const struct dlv_job, link)->urgent || (paced && dlv_credit_backlog(d) >= LARGE_BACKLOG))
+        return true;
+    if (!pr_list_empty(&l->crowd) && l->crowd.next != &d->crowd)
+        return false;
+    if (!paced || dlv_gcra_take(&l->congestion.openings, now))
+        return true;
+    pr_timerq_set(&l->timers, &d->timer, dlv_gcra_next(&l->congestion.openings).ms);
+    return false;
 }
 
 static bool plan_probe(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono now)
@@ -504,7 +514,7 @@ static bool plan_open(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_ac
         return false;
     if ((d->streak >= FAILURES_IN_A_ROW && d->failures > 0) || now.ms < d->pushback.paused_until.ms)
         return false;
-    if (!may_open(l, d)) {
+    if (!may_open(l, d, w, now)) {
         d->needs_room = true;
         if (!pr_list_linked(&d->crowd))
             pr_list_push_back(&l->crowd, &d->crowd);

@@ -131,6 +131,7 @@ void dlv_lane_tick(struct dlv_lane *l, pr_mono now)
         l->jobless_ticks++;
     dlv_shards_tick(l, now);
     dlv_reach_tick(l, now);
+    dlv_congestion_tick(&l->congestion, l->crowd.next != l->crowd.prev, now);
     struct pr_list *it, *tmp;
     pr_list_foreach(it, tmp, &l->all)
     {

@@ -96,6 +96,7 @@ enum dlv_conn_state { DLV_CONN_OPENING, DLV_CONN_IDLE, DLV_CONN_BUSY, DLV_CONN_C
 struct dlv_conn_use {
     uint32_t carried, deferred; /* messages */
     bool extra;                 /* it is being made, beyond as many as the host has accepted before */
+    bool heard;                 /* the host has said something */
     bool refused;               /* it takes no further job */
     pr_mono began;              /* the present transaction */
 };

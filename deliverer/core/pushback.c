@@ -4,22 +4,29 @@
 enum {
     REST_MS = 1000,
     WORKS_MS = 2000, /* a host counts as working for so long after a message, and for the time of two more */
+    SLOW_HOST_MS = 200,
+    OWN_DELAY_MAX_MS = 1000, /* quick hosts keep our processor busy, which delays each message */
     IGNORED_MS = 5000,
     IGNORED_TIMES = 4, /* the usual time until a connection is ready */
     EXCUSES_MAX = 4,   /* for a job that has no connection to wait for */
     CLEAN_RUN = 16,    /* after that, a deferral on a new connection is suspicious by itself */
     PAUSE_FIRST_MS = 125,
     PAUSE_DOUBLINGS = 3,
-    DEFERRAL_WEIGHT = 4, /* against a success, so a fifth of the mail must be deferred to raise suspicion */
+    DEFERRAL_WEIGHT = 32, /* against a success at a slow host; a quick one loses more by a pause */
+    QUICK_SUCCESS_WEIGHT = 8,
     SUSPICION_MAX = 8 * DEFERRAL_WEIGHT,
     TRIAL_PAUSE_MS = 500,
-    TRIAL_EVERY_MS = 60 * 1000,
+    TRIAL_AGAIN_MS = 1000, /* other lanes may have taken what the pause saved */
+    TRIAL_DOUBLINGS = 8,
     REPLY_HEAD = 16, /* what follows may name the recipient or the session */
     LEAD_MAX = 64,
     WEIGHT = 8,
 };
 
-static uint32_t since_ms(pr_mono now, pr_mono then) { return (uint32_t)PR_MIN(pr_mono_since(now, then), (uint64_t)INT32_MAX / WEIGHT); }
+static uint32_t since_ms(pr_mono now, pr_mono then)
+{
+    return (uint32_t)PR_MIN(pr_mono_since(now, then), (uint64_t)INT32_MAX / WEIGHT);
+}
 
 static void average(uint32_t *mean, uint32_t ms) { *mean = *mean == 0 ? ms : (*mean * (WEIGHT - 1) + ms) / WEIGHT; }
 
@@ -48,6 +55,7 @@ void dlv_pushback_ready(struct dlv_conn *conn, pr_mono now)
     struct dest_pushback *p = &conn->dest->pushback;
     if (conn->state != DLV_CONN_OPENING)
         return;
+    conn->use.heard = true;
     average(&p->setup_ms, since_ms(now, conn->since));
     dlv_pushback_closed(conn);
     p->accepted = PR_MIN(PR_MAX(p->accepted, dest_open(conn->dest) - p->extra), conn->dest->slots);
@@ -59,7 +67,8 @@ void dlv_pushback_granted(struct dlv_dest *d, const struct dlv_grant *g)
     p->others_work = g->others_work;
     if (d->slots == 0 && g->others_work)
         p->throttled = 0; /* another lane has seen the end of it */
-    p->accepted = PR_MIN(PR_MAX(p->accepted, g->slots > d->slots && p->resting == 0 ? d->idle + d->busy - d->draining : 0), g->slots);
+    p->accepted = PR_MIN(
+        PR_MAX(p->accepted, g->slots > d->slots && p->resting == 0 ? d->idle + d->busy - d->draining : 0), g->slots);
     if (g->slots < d->slots)
         p->resting -= PR_MIN(p->resting, d->slots - g->slots);
 }
@@ -133,22 +142,35 @@ bool dlv_lane_refused(struct dlv_lane *l, struct dlv_conn *conn, struct pr_slice
 
 /* --- transactions --- */
 
+static void note_time(struct dlv_dest *d, uint32_t ms, pr_mono now)
+{
+    struct dest_pushback *p = &d->pushback;
+    average(&p->message_ms, ms);
+    p->is_quick = p->is_quick || p->message_ms < SLOW_HOST_MS;
+    if (!p->is_quick && dlv_credit_backlog(d) >= LARGE_BACKLOG)
+        dlv_congestion_note(&d->lane->congestion, pr_mail_delay(ms));
+    if (dlv_congestion_is_near(&d->lane->congestion, now))
+        return;
+    p->news.timed++;
+    p->news.delays += pr_mail_delay(p->is_quick && ms < OWN_DELAY_MAX_MS ? 0 : ms);
+}
+
 static void note_decided(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
 {
     struct dest_pushback *p = &job->dest->pushback;
     struct dlv_conn_use *use = &job->conn->use;
     bool usual = true, alike = true;
-    average(&p->message_ms, since_ms(now, use->began));
-    p->news.timed++;
-    p->news.delays += pr_mail_delay(since_ms(now, use->began));
+    if (r->sign == DLV_SIGN_DELIVERED) /* a rejection comes sooner */
+        note_time(job->dest, since_ms(now, use->began), now);
     p->news.refused += job->refusals.unexplained;
-    p->wordless.suspicion -= p->wordless.suspicion > 0;
+    p->wordless.suspicion -= PR_MIN(p->wordless.suspicion, p->is_quick ? (uint32_t)QUICK_SUCCESS_WEIGHT : 1U);
     if (job->refusals.on_trial)
         p->wordless.about_rate = p->wordless.on_trial;
     use->carried++;
     p->longest = PR_MAX(p->longest, use->carried + use->deferred);
     p->clean++;
     p->hoped = false;
+    p->shut_out = 0;
     p->worked_at = now;
     for (size_t i = 0; i < DLV_KINDS; i++) {
         if (p->kinds[i].lead == 0)
@@ -191,28 +213,48 @@ static bool note_rate(struct dlv_job *job, const struct dlv_reply *r, pr_mono no
 
 static uint64_t head_of(const struct dlv_reply *r) { return pr_hash(pr_slice_head(r->text, REPLY_HEAD), 0) | 1; }
 
-/* Working connections defer much mail and do not say why. Unlike greylisting, a rate lets the same message pass after a pause. */
+/* Working connections defer much mail and do not say why. Unlike greylisting, a rate lets the same message pass after a
+ * pause. */
 static bool begins_trial(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
 {
     struct dest_pushback *p = &job->dest->pushback;
     p->wordless.suspicion = PR_MIN(p->wordless.suspicion + DEFERRAL_WEIGHT, (uint32_t)SUSPICION_MAX);
-    if (p->wordless.suspicion < SUSPICION_MAX || now.ms < p->wordless.next_trial.ms || !has_worked(p, now) || !concerns_all(p, r))
+    if (p->wordless.suspicion < SUSPICION_MAX || now.ms < p->wordless.next_trial.ms || !has_worked(p, now) ||
+        !concerns_all(p, r))
         return false;
     p->wordless.on_trial = head_of(r);
-    p->wordless.next_trial = pr_mono_add(now, TRIAL_EVERY_MS);
+    p->wordless.next_trial = pr_mono_add(now, (uint64_t)TRIAL_AGAIN_MS << p->wordless.trials);
+    p->wordless.trials += p->wordless.trials < TRIAL_DOUBLINGS;
     p->paused_until = pr_mono_add(now, TRIAL_PAUSE_MS);
     job->refusals.on_trial = true;
     return true;
 }
 
-static bool is_surplus(const struct dlv_job *job, enum dlv_sign sign)
+enum surplus { SURPLUS_NO, SURPLUS_PERHAPS, SURPLUS_YES };
+
+/* Only other lanes have working connections, so no message can pass here to explain a refusal. A second one must do. */
+static bool is_shut_out(struct dlv_job *job, const struct dlv_reply *r)
+{
+    struct dest_pushback *p = &job->dest->pushback;
+    return p->shut_out++ > 0 && (p->worked_at.ms == 0 || concerns_all(p, r));
+}
+
+static enum surplus surplus_of(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
 {
     const struct dest_pushback *p = &job->dest->pushback;
     const struct dlv_conn_use *use = &job->conn->use;
-    if (sign == DLV_SIGN_CONNECTIONS)
-        return p->others_work || company_of(job->conn).ready;
-    bool odd = sign == DLV_SIGN_CLOSED || p->clean >= CLEAN_RUN || (use->deferred > 0 && (p->clean > 0 || p->others_work));
-    return use->carried == 0 && job->sessions + job->spared == 1 && odd && (p->others_work || company_of(job->conn).working);
+    if (r->sign == DLV_SIGN_CONNECTIONS)
+        return p->others_work || company_of(job->conn).ready ? SURPLUS_YES : SURPLUS_NO;
+    bool odd =
+        r->sign == DLV_SIGN_CLOSED || p->clean >= CLEAN_RUN || (use->deferred > 0 && (p->clean > 0 || p->others_work));
+    if (use->carried > 0 || !odd)
+        return SURPLUS_NO;
+    bool works_here = company_of(job->conn).working;
+    unsigned tries = job->sessions + job->spared;
+    if (!works_here && p->others_work && tries <= 2 && is_shut_out(job, r))
+        return SURPLUS_YES;
+    bool works = works_here || p->others_work || (p->accepted > 1 && has_worked(p, now));
+    return tries == 1 && works ? SURPLUS_PERHAPS : SURPLUS_NO;
 }
 
 static bool note_refusal(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
@@ -223,10 +265,11 @@ static bool note_refusal(struct dlv_job *job, const struct dlv_reply *r, pr_mono
         return true; /* it was behind the refused one */
     if (r->sign == DLV_SIGN_RATE || head_of(r) == p->wordless.about_rate)
         return note_rate(job, r, now);
-    if (is_surplus(job, r->sign)) {
+    enum surplus surplus = surplus_of(job, r, now);
+    if (surplus != SURPLUS_NO) {
         lose(job->conn);
         rest(job->conn, r->text, now);
-        job->refusals.unexplained = r->sign != DLV_SIGN_CONNECTIONS;
+        job->refusals.unexplained = surplus == SURPLUS_PERHAPS;
         p->news.refused += !job->refusals.unexplained;
         return true;
     }
@@ -243,7 +286,7 @@ static bool note_refusal(struct dlv_job *job, const struct dlv_reply *r, pr_mono
 bool dlv_lane_replied(struct dlv_lane *l, struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
 {
     bool again = false;
-    if (r->sign == DLV_SIGN_DECIDED)
+    if (r->sign == DLV_SIGN_DELIVERED || r->sign == DLV_SIGN_REJECTED)
         note_decided(job, r, now);
     else
         again = note_refusal(job, r, now) && job->spared < DLV_SPARED_MAX;
@@ -272,7 +315,8 @@ static void look_past_silent(struct dlv_dest *d, pr_mono now)
     struct dest_pushback *p = &d->pushback;
     for (struct pr_list *it = d->conns.next; p->extra > 0 && it != &d->conns; it = it->next) {
         struct dlv_conn *conn = pr_list_entry(it, struct dlv_conn, link);
-        if (!conn->use.extra || conn->way->n_opening < conn->way->n_conns || pr_mono_since(now, conn->since) < SILENT_MS)
+        if (!conn->use.extra || conn->way->n_opening < conn->way->n_conns ||
+            pr_mono_since(now, conn->since) < SILENT_MS)
             continue;
         dlv_pushback_closed(conn);
         p->accepted = PR_MIN(p->accepted + 1, d->slots);
@@ -292,7 +336,7 @@ bool dlv_pushback_plan(struct dlv_dest *d, struct dlv_lane_action *ret, pr_mono 
         return false;
     for (struct pr_list *it = d->conns.next; it != &d->conns; it = it->next) {
         struct dlv_conn *conn = pr_list_entry(it, struct dlv_conn, link);
-        if (conn->state != DLV_CONN_OPENING || pr_list_linked(&conn->greeted) || pr_mono_since(now, conn->since) < patience_ms ||
+        if (conn->state != DLV_CONN_OPENING || conn->use.heard || pr_mono_since(now, conn->since) < patience_ms ||
             !company_of(conn).working)
             continue;
         conn->since = now; /* it may go on with another host */

@@ -5,7 +5,7 @@
 #include "deliverer/core/pushback.h"
 
 struct dest_pushback {
-    struct mail_pushback news, told; /* not yet acknowledged by the gate; the part of it that is on its way */
+    struct mail_pushback news, told;  /* not yet acknowledged by the gate; the part of it that is on its way */
     uint32_t accepted, told_accepted; /* connections that the host has accepted at the same time */
     uint32_t extra;                   /* connections that are being made beyond those */
     uint32_t resting;                 /* slots that were refused, until rests_until */
@@ -13,14 +13,16 @@ struct dest_pushback {
     uint32_t longest;                 /* most messages over one connection */
     uint32_t clean;                   /* messages in a row that working connections have not deferred */
     uint32_t throttled;               /* refusals because of the rate, since such mail has passed */
+    uint32_t shut_out;                /* unexplained refusals since the last success, while only other lanes worked */
     bool others_work;                 /* in other lanes, as the gate says */
+    bool is_quick;                    /* if it is slow now, that is probably our own load */
     bool hoped;                       /* a refusal was excused by a connection that was not ready yet */
     struct {
         uint32_t usual, lead; /* that of most mail (Boyer and Moore's vote) */
         uint32_t refused;
     } kinds[DLV_KINDS];
     struct {
-        uint32_t suspicion;
+        uint32_t suspicion, trials;
         uint64_t on_trial, about_rate; /* hashes of replies */
         pr_mono next_trial;
     } wordless;

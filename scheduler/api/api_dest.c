@@ -138,7 +138,7 @@ static void add_path(void *data, const struct gate_path_info *g)
     d->limit += g->limit;
     d->window += g->window;
     d->wants += g->wants;
-    d->per_hour += g->stopped ? 0 : g->per_hour;
+    d->per_hour = v->only == NULL ? PR_MAX(d->per_hour, g->all_per_hour) : d->per_hour + g->per_hour;
     d->rated = d->rated || g->bound == GATE_BOUND_RATE || (g->rated && g->learned.per_hour == 0);
     if (g->pool.len > 0 && (g->state == GATE_SUSPENDED || g->state == GATE_PROBE)) {
         struct pr_buf key = {0};

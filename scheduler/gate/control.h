@@ -1,5 +1,5 @@
-/* control.h - finds how much a receiver takes from one source: connections, messages over each, and messages in an hour.
- * It gets the reports of lanes and the time, and has no timers: nothing needs to change while no mail moves.
+/* control.h - finds how much a receiver takes from one source: connections, messages over each, and messages in an
+ * hour. It gets the reports of lanes and the time, and has no timers: nothing needs to change while no mail moves.
  * scheduler/DESIGN.md, section 9, explains the rules.
  *
  * Owns: nothing. Thread: any one. Errors: none. */
@@ -26,6 +26,7 @@ struct control_mark {
 };
 enum {
     CONTROL_CONFIRMED = 2,        /* after so many tries the next one makes probes rare */
+    CONTROL_MS_PER_OWED = 7200,   /* time pays too, so that a small sender also probes */
     CONTROL_COSTLY_PROBE = 30000, /* messages owed for a probe that costs many refusals */
 };
 
@@ -33,15 +34,15 @@ enum {
 
 struct control_window {
     uint32_t size;
-    uint32_t proven;      /* so many have worked together for a round */
-    uint32_t candidate;   /* is proven at the end of this round */
+    uint32_t proven;    /* so many have worked together for a round */
+    uint32_t candidate; /* is proven at the end of this round */
     uint32_t round_ok;
-    uint32_t ok;          /* since `changed` */
-    bool raised;          /* since the last refusal */
-    bool worked;          /* ever */
-    bool careful;         /* it grows by one, after a message for each connection */
-    bool by_delay;        /* the limit was found by slower replies */
-    bool punished;        /* it has not recovered from a loss that followed a probe */
+    uint32_t ok;   /* since `changed` */
+    bool raised;   /* since the last refusal */
+    bool worked;   /* ever */
+    bool careful;  /* it grows by one, after a message for each connection */
+    bool by_delay; /* the limit was found by slower replies */
+    bool punished; /* it has not recovered from a loss that followed a probe */
     pr_mono changed, round_since;
     struct control_mark limit;
     struct control_mark dip; /* below what was proven; it becomes the limit if it lasts */
@@ -61,13 +62,14 @@ bool sched_mark_due(const struct control_mark *m, pr_mono now);
 /* ---- replies that get slower (control_delay.c) ---- */
 
 struct control_delay {
-    uint32_t sum, n, skip; /* the sample; messages that began under another window are left out */
-    uint32_t usual;        /* pr_mail_delay; 0: unknown */
-    uint32_t quick_at;     /* the window of the last usual sample */
-    uint32_t window;       /* when the sample began */
+    uint32_t sum, n, skip;  /* the sample; messages that began under another window are left out */
+    uint32_t untimed;       /* messages in a row */
+    uint32_t usual;         /* pr_mail_delay; 0: unknown */
+    uint32_t quick_at;      /* the window of the last usual sample */
+    uint32_t window;        /* when the sample began */
     uint32_t slow, slow_at; /* the sample and the window that led to the last check */
-    uint8_t slow_samples;  /* in a row */
-    bool checking;         /* few connections show whether we are the cause */
+    uint8_t slow_samples;   /* in a row */
+    bool checking;          /* few connections show whether we are the cause */
 };
 /* False: the window must not rise now. */
 bool sched_delay_step(struct control_delay *d, struct control_window *w, const struct control_report *r, pr_mono now);

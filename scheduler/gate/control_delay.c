@@ -1,5 +1,6 @@
-/* A receiver that refuses nothing may answer more slowly instead. So may one that is busy with others, or gets larger mail.
- * A short check with few connections tells them apart. If we are the cause, a bisection finds where the slowness begins. */
+/* A receiver that refuses nothing may answer more slowly instead. So may one that is busy with others, or gets larger
+ * mail. A short check with few connections tells them apart. If we are the cause, a bisection finds where the slowness
+ * begins. */
 #include "common/base/alloc.h"
 #include "scheduler/gate/control.h"
 
@@ -20,7 +21,10 @@ static bool is_wary(const struct control_delay *d, const struct control_window *
     return d->slow_at != 0 || w->by_delay;
 }
 
-static bool is_twice_as_slow(const struct control_delay *d) { return d->n >= FIRST_SAMPLE && d->sum / d->n > d->usual + MAIL_DELAY_DOUBLE; }
+static bool is_twice_as_slow(const struct control_delay *d)
+{
+    return d->n >= FIRST_SAMPLE && d->sum / d->n > d->usual + MAIL_DELAY_DOUBLE;
+}
 
 static uint32_t next_to_try(const struct control_delay *d)
 {
@@ -41,7 +45,7 @@ static void begin_check(struct control_delay *d, struct control_window *w, uint3
     d->slow_at = w->size;
     w->size = PR_MAX(PR_MIN(d->quick_at, w->size / CHECK_SHARE), w->size > CHECK_SHARE ? 2U : 1U);
     w->changed = now;
-    begin_sample(d, w->size, d->slow_at + w->size);
+    begin_sample(d, w->size, w->size);
 }
 
 static void end_check(struct control_delay *d, struct control_window *w, uint32_t mean)
@@ -69,7 +73,8 @@ static void judge_slow(struct control_delay *d, struct control_window *w, uint32
         w->proven = PR_MIN(w->proven, w->size - 1);
         sched_window_refused(w, w->size - 1, now);
         w->by_delay = true;
-        if (w->size == 2 && w->limit.tries == 1) /* we began with two, so they may have been slow all along */
+        if (w->size > 1 && w->size <= CHECK_SHARE &&
+            w->limit.tries <= CONTROL_CONFIRMED) /* we began with two, so they may have been slow all along */
             begin_check(d, w, d->usual, now);
     } else {
         begin_check(d, w, mean, now);
@@ -83,7 +88,8 @@ static void judge(struct control_delay *d, struct control_window *w, const struc
     begin_sample(d, w->size, 0);
     if (d->checking) {
         end_check(d, w, mean);
-    } else if (d->usual != 0 && r->hungry && w->size > 1 && mean > d->usual + (wary && w->raised ? SLOWER : MUCH_SLOWER)) {
+    } else if (d->usual != 0 && r->hungry && w->size > 1 &&
+               mean > d->usual + (wary && w->raised ? SLOWER : MUCH_SLOWER)) {
         judge_slow(d, w, mean, now);
     } else {
         /* It must not creep up with the window. */
@@ -98,11 +104,19 @@ static void judge(struct control_delay *d, struct control_window *w, const struc
 
 bool sched_delay_step(struct control_delay *d, struct control_window *w, const struct control_report *r, pr_mono now)
 {
-    if (d->checking && pr_mono_since(now, w->changed) >= CHECK_MAX_MS + ((uint64_t)CHECK_SAMPLE << PR_MIN(d->slow / MAIL_DELAY_DOUBLE, 16U)))
+    if (d->checking && pr_mono_since(now, w->changed) >=
+                           CHECK_MAX_MS + ((uint64_t)CHECK_SAMPLE << PR_MIN(d->slow / MAIL_DELAY_DOUBLE, 16U)))
         end_check(d, w, d->slow);
+    d->untimed = r->pushback.timed > 0 ? 0 : d->untimed + r->ok;
+    if (d->untimed >= CHECK_SAMPLE && !w->by_delay) { /* the lane does not trust its times */
+        *d = (struct control_delay){.usual = d->usual, .quick_at = d->quick_at};
+        return true;
+    }
     if (d->window == 0 || (d->window != w->size && is_wary(d, w)))
         begin_sample(d, w->size, d->window);
-    if (d->skip > 0) {
+    if (r->lent > w->size) { /* surplus connections are still finishing their mail */
+        begin_sample(d, w->size, w->size);
+    } else if (d->skip > 0) {
         d->skip -= PR_MIN(d->skip, r->pushback.timed);
     } else {
         d->n += r->pushback.timed;

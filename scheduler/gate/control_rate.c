@@ -1,5 +1,5 @@
-/* The message rate. However a receiver counts, by a bucket or by the hour, it has nothing left for us at each refusal. So
- * what it has taken from one refusal to the next is its rate, if mail has waited all that time. */
+/* The message rate. However a receiver counts, by a bucket or by the hour, it has nothing left for us at each refusal.
+ * So what it has taken from one refusal to the next is its rate, if mail has waited all that time. */
 #include "common/base/alloc.h"
 #include "scheduler/gate/control.h"
 
@@ -60,7 +60,8 @@ static void rise(struct control_rate *c, pr_mono now)
         c->settled = c->per_hour;
     c->futile = 0;
     c->limit.level = PR_MIN(c->per_hour, (uint32_t)INT32_MAX);
-    c->per_hour = c->limit.level + c->limit.level / ((unsigned)FIRST_RISE_SHARE >> PR_MIN(c->rises, (uint8_t)DOUBLINGS)) + 1;
+    c->per_hour =
+        c->limit.level + c->limit.level / ((unsigned)FIRST_RISE_SHARE >> PR_MIN(c->rises, (uint8_t)DOUBLINGS)) + 1;
     c->rises++;
     restart(c, false, now);
 }
@@ -70,7 +71,8 @@ void sched_rate_step(struct control_rate *c, const struct control_report *r, pr_
     c->ok += r->ok;
     sched_mark_pay(&c->limit, r->ok);
     if (r->pushback.throttled == 0) {
-        uint64_t step_ms = PR_MAX(2 * (uint64_t)c->span_ms, (uint64_t)(c->limit.tries > CONTROL_CONFIRMED ? CONFIRMED_STEP_MS : 0));
+        uint64_t step_ms =
+            PR_MAX(2 * (uint64_t)c->span_ms, (uint64_t)(c->limit.tries > CONTROL_CONFIRMED ? CONFIRMED_STEP_MS : 0));
         bool passed = c->ok >= PR_MAX(c->per_hour * step_ms / HOUR_MS, (uint64_t)SPAN_LEAST_OK);
         if (!r->hungry)
             restart(c, false, now);

@@ -1,7 +1,7 @@
 /* The number of connections. It rises when the host has accepted all that it allows, and each refusal takes one away.
  *
- * A refusal above what was proven marks the limit, which is probed rarely. A refusal below that marks a dip, which may be an
- * accident, an outage or a punishment. It is probed in proportion to its age, and leaves the limit as it is. */
+ * A refusal above what was proven marks the limit, which is probed rarely. A refusal below that marks a dip, which may
+ * be an accident, an outage or a punishment. It is probed in proportion to its age, and leaves the limit as it is. */
 #include "common/base/alloc.h"
 #include "scheduler/gate/control.h"
 
@@ -9,9 +9,9 @@ enum {
     SECOND_MS = 1000,
     HOUR_MS = 3600 * SECOND_MS,
     ROUND_MS = 3 * SECOND_MS,
-    HUNG_MS = SECOND_MS, /* mail does not wait longer behind transactions that do not end */
-    MESSAGES_PER_PROBE = 3000,
-    OWED_FOR_MS = 3 * HOUR_MS, /* a small sender probes too */
+    PROBE_MS = 8 * SECOND_MS, /* a lane needs some time to notice a refusal by silence */
+    HUNG_MS = SECOND_MS,      /* mail does not wait longer behind transactions that do not end */
+    MESSAGES_PER_PROBE = 1500,
     DIP_FIRST_MS = 2 * SECOND_MS,
     DIP_LASTS_MS = 10 * 60 * SECOND_MS,
     DIP_UNTRIED_MS = 60 * SECOND_MS,
@@ -39,7 +39,7 @@ void sched_mark_pay(struct control_mark *m, uint32_t ok) { m->owed = ok < m->owe
 
 bool sched_mark_due(const struct control_mark *m, pr_mono now)
 {
-    return now.ms >= m->until.ms + (m->owed == 0 ? 0 : OWED_FOR_MS);
+    return now.ms >= m->until.ms + (uint64_t)m->owed * CONTROL_MS_PER_OWED;
 }
 
 static void resize(struct control_window *w, uint32_t size, pr_mono now)
@@ -114,7 +114,8 @@ void sched_window_away(struct control_window *w, pr_mono now)
 static void end_round(struct control_window *w, uint32_t accepted, pr_mono now)
 {
     uint32_t worked = PR_MIN(w->candidate, accepted);
-    if (w->round_ok < 2 * w->candidate || pr_mono_since(now, w->round_since) < ROUND_MS)
+    if (w->round_ok < 2 * w->candidate ||
+        pr_mono_since(now, w->round_since) < (w->limit.level != 0 && worked > w->limit.level ? PROBE_MS : ROUND_MS))
         return;
     w->proven = PR_MAX(w->proven, worked);
     if (worked > w->dip.level)

@@ -199,7 +199,7 @@ struct gate_path_info {
     uint32_t wants;
     uint64_t left_ms; /* rest of the suspension or hold, 0: no end */
     enum gate_bound bound;
-    uint64_t per_hour; /* messages that leave, measured over the last 10 to 20 s */
+    uint64_t per_hour, all_per_hour; /* messages that leave, from this source and from all, measured over the last 10 to 20 s */
     struct gate_learned learned;
     struct pr_slice evidence, last_error; /* borrowed until the next event */
 };

@@ -235,7 +235,7 @@ uint32_t sched_held_slots(struct gate *g, const struct entry *e, uint32_t wanted
 /* A lane that sends one message does not need more of the rate than that. */
 uint64_t sched_held_rate(struct gate *g, const struct entry *e, uint64_t wanted)
 {
-    bool busy = e->wants > 1 || e->path->went > 0 || e->path->went_before > 0;
+    bool busy = e->wants > 1 || e->path->pace.went > 0 || e->path->pace.went_before > 0;
     uint64_t may = may_have(g, e, wanted, true, busy);
     return may > 0 || busy ? may : may_have(g, e, 1, true, true);
 }

@@ -27,6 +27,13 @@ enum {
     GATE_REPEAT_MS = 500, /* a grant without an acknowledgement goes out again after so long, with the next answer */
 };
 
+/* How fast mail leaves. */
+struct pace {
+    uint32_t went, went_before; /* results in this span and in the one before */
+    pr_mono since;
+    uint64_t before_ms;
+};
+
 /* A receiver's limit for all sources together (gate_network.c). */
 struct site_network {
     struct control_window *window; /* NULL: there is no sign of one */
@@ -62,6 +69,7 @@ struct site {
     uint32_t accepted;         /* this and the next two are sums over its paths */
     uint64_t charged, windows;
     struct site_network network;
+    struct pace pace; /* paths come and go */
     bool tight;           /* its paths took from each other when it was last distributed */
     bool all_flagged;
     bool has_failing;     /* a lane may be failing on one of its paths */
@@ -107,9 +115,7 @@ struct path {
     pr_mono worked_at;
     uint32_t streak;          /* site failures without a success */
     pr_mono streak_since;
-    uint32_t went, went_before; /* results in this span and in the one before */
-    pr_mono went_since;
-    uint64_t before_ms;
+    struct pace pace;
     uint32_t recovered;       /* successes in state SLOW */
     uint16_t error_len;
     uint16_t place; /* in the records of what lanes may hold; that of the site if it is the path without a source */

@@ -1,8 +1,8 @@
-/* gate_learned.c - keeps what the controllers have learned. Such a path stays while it has no mail, and has a row that the shell
- * stores for the next gate. No limit depends on a row: one that is lost costs a few refusals. */
+/* gate_learned.c - keeps what the controllers have learned. Such a path stays while it has no mail, and has a row that
+ * the shell stores for the next gate. No limit depends on a row: one that is lost costs a few refusals. */
 #include "scheduler/gate/gate_internal.h"
 
-enum { WRITE_EVERY_MS = 1000, ROWS_AT_ONCE = 256, RENEW_MS = 6 * 3600 * 1000 };
+enum { SETTLE_MS = 10 * 1000, WRITE_EVERY_MS = 1000, ROWS_AT_ONCE = 256, RENEW_MS = 6 * 3600 * 1000 };
 
 void sched_learned_init(struct learned_paths *all)
 {
@@ -86,7 +86,20 @@ void sched_learned_note(struct gate *g, struct path *p, struct pr_slice evidence
 
 /* ---- rows: later versions may append fields ---- */
 
-enum field { WRITTEN, EVIDENCE_AT, CONNECTIONS, TRIES, HOLD_MS, OWED, BY_DELAY, PER_CONNECTION, PER_HOUR, SPAN_MS, NETWORK, FIELD_NR };
+enum field {
+    WRITTEN,
+    EVIDENCE_AT,
+    CONNECTIONS,
+    TRIES,
+    HOLD_MS,
+    OWED,
+    BY_DELAY,
+    PER_CONNECTION,
+    PER_HOUR,
+    SPAN_MS,
+    NETWORK,
+    FIELD_NR
+};
 
 static void write_row(struct gate *g, const struct path *p)
 {
@@ -96,11 +109,12 @@ static void write_row(struct gate *g, const struct path *p)
     const uint64_t fields[FIELD_NR] = {[WRITTEN] = g->now.wall.ms,
                                        [EVIDENCE_AT] = p->learned->evidence_at.ms,
                                        [CONNECTIONS] = m->level,
-                                       [TRIES] = m->tries, [OWED] = m->owed,
+                                       [TRIES] = m->tries,
+                                       [OWED] = m->owed,
                                        [HOLD_MS] = pr_mono_since(m->until, g->now.mono),
                                        [BY_DELAY] = c->window.by_delay ? c->delay.usual : 0,
                                        [PER_CONNECTION] = l.per_connection,
-                                       [PER_HOUR] = l.per_hour,
+                                       [PER_HOUR] = c->rate.rises > 0 ? c->rate.settled : l.per_hour,
                                        [SPAN_MS] = c->rate.span_ms,
                                        [NETWORK] = sched_network_limit(p->site)};
     struct pr_buf value = {0};
@@ -133,9 +147,11 @@ void sched_learned_flush(struct gate *g)
 static void restore(struct control *c, const uint64_t *f, uint64_t age_ms, pr_mono now)
 {
     if (f[CONNECTIONS] != 0) {
-        c->window.limit = (struct control_mark){.level = (uint32_t)f[CONNECTIONS], .tries = (uint8_t)(f[TRIES] - 1)};
-        sched_mark_failed(&c->window.limit, f[HOLD_MS] - PR_MIN(f[HOLD_MS], age_ms), now);
-        c->window.limit.owed = (uint16_t)f[OWED];
+        c->window.limit = (struct control_mark){
+            .level = (uint32_t)f[CONNECTIONS],
+            .tries = (uint8_t)f[TRIES],
+            .owed = age_ms < f[HOLD_MS] + f[OWED] * CONTROL_MS_PER_OWED ? (uint16_t)f[OWED] : 0,
+            .until = pr_mono_add(now, PR_MAX(f[HOLD_MS] - PR_MIN(f[HOLD_MS], age_ms), (uint64_t)SETTLE_MS))};
         c->window.size = c->window.proven = PR_MAX(c->window.limit.level, 1U);
         c->window.raised = false;
         c->window.by_delay = f[BY_DELAY] != 0;

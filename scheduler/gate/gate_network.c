@@ -1,6 +1,6 @@
-/* gate_network.c - a receiver's limit for all our sources together. Their controllers cannot find it: each would take the
- * connections of the others, and sources without any would look blocked. When several keep being refused while others
- * work, the site gets a window too. It is dropped when it has outgrown those of the sources. */
+/* gate_network.c - a receiver's limit for all our sources together. Their controllers cannot find it: each would take
+ * the connections of the others, and sources without any would look blocked. When several keep being refused while
+ * others work, the site gets a window too. It is dropped when it has outgrown those of the sources. */
 #include "scheduler/gate/gate_internal.h"
 
 enum { WITNESSES = 3, WITNESSES_WITHIN_MS = 5 * 60 * 1000 };

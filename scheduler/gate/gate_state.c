@@ -105,22 +105,22 @@ static uint64_t pace_span_ms(const struct path *p)
     return p->limit.rate_count == 0 ? GATE_PACE_MS : PR_MAX(3 * p->limit.rate_per_ms / p->limit.rate_count, (uint64_t)GATE_PACE_MS);
 }
 
-static void count_pace(const struct gate *g, struct path *p, uint32_t results)
+static void count_pace(const struct gate *g, struct pace *p, uint64_t span, uint32_t results)
 {
-    uint64_t passed = pr_mono_since(g->now.mono, p->went_since), span = pace_span_ms(p);
+    uint64_t passed = pr_mono_since(g->now.mono, p->since);
     if (passed >= span) {
         bool rested = passed >= 2 * span;
         p->went_before = rested ? 0 : p->went;
         p->before_ms = rested ? 0 : passed;
         p->went = 0;
-        p->went_since = g->now.mono;
+        p->since = g->now.mono;
     }
     p->went += results;
 }
 
 bool sched_path_at_rate(const struct path *p, pr_mono now)
 {
-    uint64_t ms = pr_mono_since(now, p->went_since) + p->before_ms, went = (uint64_t)p->went + p->went_before;
+    uint64_t ms = pr_mono_since(now, p->pace.since) + p->pace.before_ms, went = (uint64_t)p->pace.went + p->pace.went_before;
     if (p->limit.rate_count == 0)
         return false;
     return p->rate_part == 0 || (went > 0 && went * p->limit.rate_per_ms * 4 >= p->rate_part * ms * 3);
@@ -182,7 +182,8 @@ void sched_path_feedback(struct gate *g, struct path *p, const struct gate_want 
     uint32_t ok = bounded(w->ok), failures = bounded(w->site_failures);
     if (failures > 0 || p->control.window.size <= p->control.window.proven) /* a refused probe is no error */
         remember_error(p, w->last_error);
-    count_pace(g, p, ok + failures);
+    count_pace(g, &p->pace, pace_span_ms(p), ok + failures);
+    count_pace(g, &p->site->pace, pace_span_ms(p), ok);
     if (p->state == GATE_SUSPENDED)
         return; /* late reports about a suspended path prove nothing */
     if (p->streak == 0)

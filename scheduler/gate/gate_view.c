@@ -18,6 +18,11 @@ static enum gate_bound bound_of(const struct path *p, const struct gate_path_inf
     return i->learned.connections != 0 && i->window >= i->learned.connections ? GATE_BOUND_LEARNED_CONNECTIONS : GATE_BOUND_LEARNING;
 }
 
+static uint64_t per_hour(const struct pace *p, pr_mono now)
+{
+    return ((uint64_t)p->went + p->went_before) * 3600 * 1000 / PR_MAX(pr_mono_since(now, p->since) + p->before_ms, (uint64_t)1000);
+}
+
 static void describe_learned(const struct path *p, struct gate_path_info *ret)
 {
     const struct control_limits l = sched_control_limits(&p->control);
@@ -48,8 +53,9 @@ static void describe(const struct path *p, struct pr_now now, struct gate_path_i
         ret->open += e->open;
         ret->wants += sched_entry_wants(e);
     }
-    uint64_t ms = PR_MAX(pr_mono_since(now.mono, p->went_since) + p->before_ms, (uint64_t)1000);
-    ret->per_hour = p->n_entries == 0 || p->streak > 0 ? 0 : ((uint64_t)p->went + p->went_before) * 3600 * 1000 / ms;
+    bool sends = p->n_entries > 0 && p->streak == 0 && !p->stopped;
+    ret->per_hour = sends ? per_hour(&p->pace, now.mono) : 0;
+    ret->all_per_hour = sends ? per_hour(&p->site->pace, now.mono) : 0;
     describe_learned(p, ret);
     ret->bound = bound_of(p, ret);
 }

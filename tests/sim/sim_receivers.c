@@ -1,5 +1,6 @@
-/* The gate's controller against receivers with hidden limits. Each seed is a world: a mailing on each of three days, with
- * kills of the gate and of deliverers. The share of the capacity counts from the first connection; refusals count on the last day.
+/* The gate's controller against receivers with hidden limits. Each seed is a world: a mailing on each of three days,
+ * with kills of the gate and of deliverers. The share of the capacity counts from the first connection; refusals count
+ * on the last day.
  *
  *   sim_receivers [--from SEED] [--seeds N] [--sources MOST] [--trace SECONDS] */
 #include <string.h>
@@ -21,7 +22,8 @@ struct outcome {
 static uint32_t draw_sources(uint64_t seed, struct pr_rng *rng)
 {
     static const uint32_t few[] = {1, 1, 2, 3, 4, 8, 8, 16}, many[] = {100, SOURCES_MAX, 300};
-    return seed % LARGE_EVERY == 0 ? many[seed / LARGE_EVERY % PR_ARRAY_LEN(many)] : few[pr_rng_below(rng, PR_ARRAY_LEN(few))];
+    return seed % LARGE_EVERY == 0 && seed % HOST_KIND_NR != HOST_QUOTA ? many[seed / LARGE_EVERY % PR_ARRAY_LEN(many)]
+                                                                        : few[pr_rng_below(rng, PR_ARRAY_LEN(few))];
 }
 
 static struct outcome run_world(const struct options *o, uint64_t seed)
@@ -34,7 +36,11 @@ static struct outcome run_world(const struct options *o, uint64_t seed)
     uint32_t deliverers = seed % LARGE_EVERY == 0 ? DELIVERERS_MAX : fleets[pr_rng_below(&rng, PR_ARRAY_LEN(fleets))];
     host_init(h, seed, (uint32_t)PR_MIN(sources, o->sources));
     struct sender *s = sender_new(h, deliverers, DAY_MS);
-    uint64_t seconds = (h->kind == HOST_QUOTA ? 6 * HOUR_MS : HOUR_MS) / 1000, before = 0;
+    uint64_t seconds = (h->kind == HOST_QUOTA ? 6 * HOUR_MS
+                        : h->sources >= 100   ? HOUR_MS / 3
+                                              : HOUR_MS) /
+                       1000,
+             before = 0;
     double capacity = 0;
     for (uint64_t day = 1; day <= DAYS; day++) {
         before = h->delivered;
@@ -56,9 +62,11 @@ static struct outcome run_world(const struct options *o, uint64_t seed)
         }
         sender_stop(s);
     }
-    const struct outcome x = {(double)h->delivered / capacity, 1000 * (double)h->refusals / (double)(h->delivered - before + 1)};
-    printf("seed %3llu %-9s %3.0f %% %5.2f refusals; manner %d, %u sources, %u deliverers, limits %u, %u/h, %d\n", (unsigned long long)seed,
-           host_kind_names[h->kind], 100 * x.share, x.refusals, (int)h->manner, h->sources, deliverers, h->per_source, h->per_hour, (int)h->network);
+    const struct outcome x = {(double)h->delivered / capacity,
+                              1000 * (double)h->refusals / (double)(h->delivered - before + 1)};
+    printf("seed %3llu %-9s %3.0f %% %5.2f refusals; manner %d, %u sources, %u deliverers, limits %u, %u/h, %d\n",
+           (unsigned long long)seed, host_kind_names[h->kind], 100 * x.share, x.refusals, (int)h->manner, h->sources,
+           deliverers, h->per_source, h->per_hour, (int)h->network);
     (void)fflush(stdout);
     sender_free(s);
     pr_free(h);
@@ -75,8 +83,11 @@ int main(int argc, char **argv)
 {
     struct options o = {.from = 1, .seeds = HOST_KIND_NR, .sources = SOURCES_MAX};
     for (int i = 1; i < argc; i += 2) {
-        uint64_t *to = strcmp(argv[i], "--from") == 0 ? &o.from : strcmp(argv[i], "--seeds") == 0 ? &o.seeds :
-                       strcmp(argv[i], "--sources") == 0 ? &o.sources : strcmp(argv[i], "--trace") == 0 ? &o.trace : NULL;
+        uint64_t *to = strcmp(argv[i], "--from") == 0      ? &o.from
+                       : strcmp(argv[i], "--seeds") == 0   ? &o.seeds
+                       : strcmp(argv[i], "--sources") == 0 ? &o.sources
+                       : strcmp(argv[i], "--trace") == 0   ? &o.trace
+                                                           : NULL;
         if (to == NULL || seeds_number(argv[i + 1]) == 0) {
             (void)fputs("usage: sim_receivers [--from SEED] [--seeds N] [--sources MOST] [--trace SECONDS]\n", stderr);
             return 2;
@@ -93,7 +104,8 @@ int main(int argc, char **argv)
         above += x.refusals >= 1;
     }
     qsort(shares, o.seeds, sizeof *shares, ascending);
-    printf("share of the capacity: median %.0f %%, worst %.0f %%; refusals in 1,000 messages: mean %.2f, worst %.2f, 1 or more in %u worlds\n",
+    printf("share of the capacity: median %.0f %%, worst %.0f %%; refusals in 1,000 messages: mean %.2f, worst %.2f, 1 "
+           "or more in %u worlds\n",
            100 * shares[o.seeds / 2], 100 * shares[0], refusals, most, above);
     bool good = shares[o.seeds / 2] >= 0.9 && shares[0] >= 0.7 && refusals < 1;
     pr_free(shares);

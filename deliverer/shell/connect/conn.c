@@ -8,6 +8,7 @@
 #include "common/conf/marks.h"
 #include "common/base/plant.h"
 #include "common/mail/client/deadline.h"
+#include "deliverer/core/pushback.h"
 #include "deliverer/core/tls_choice.h"
 #include "deliverer/shell/connect/attempt.h"
 #include "deliverer/shell/connect/hop_tls.h"
@@ -460,6 +461,7 @@ static void on_data(struct pr_stream *s, struct pr_slice data)
     if (c == NULL || data.len == 0)
         return;
     pr_dialogue_said(c->w->node->dialogues, &c->dialogue, false, c->remote, data);
+    dlv_lane_heard(&c->core);
     if (c->visit.host != NULL)
         dlv_visit_heard(c, DLV_HEARD_ANSWER);
     dlv_conn_event(c, &ev);

@@ -20,12 +20,14 @@ static bool rule_decides(const struct conn *c, struct pr_slice rule, uint64_t wa
     if (rule.len == 0)
         return false;
     enum pr_mail_excess excess = pr_mail_excess(text);
-    return excess == MAIL_EXCESS_NONE || (excess == MAIL_EXCESS_RATE && wait_ms > RATE_RULE_MAX_MS) || !is_shipped(c->set->replies, rule);
+    return excess == MAIL_EXCESS_NONE || (excess == MAIL_EXCESS_RATE && wait_ms > RATE_RULE_MAX_MS) ||
+           !is_shipped(c->set->replies, rule);
 }
 
 bool dlv_surplus_connection(struct conn *c, const struct dlv_verdict *v)
 {
-    if (!c->has_target || v->scope != MAIL_SCOPE_SITE || v->outcome != MAIL_OUTCOME_TEMP || rule_decides(c, v->rule, v->wait_ms, v->text))
+    if (!c->has_target || v->scope != MAIL_SCOPE_SITE || v->outcome != MAIL_OUTCOME_TEMP ||
+        rule_decides(c, v->rule, v->wait_ms, v->text))
         return false;
     struct pr_arena arena = {0};
     bool surplus = dlv_lane_refused(c->w->lane, &c->core, dlv_verdict_diagnostic(v, &arena), pr_clock_now().mono);
@@ -37,9 +39,12 @@ static bool tell(struct conn *c, struct job *job, enum dlv_sign sign, struct pr_
 {
     struct pr_slice sender = job->envelope.sender;
     enum pr_mail_excess excess = text.len == 0 ? MAIL_EXCESS_NONE : pr_mail_excess(text);
-    const struct dlv_reply r = {
-        excess == MAIL_EXCESS_NONE ? sign : excess == MAIL_EXCESS_RATE ? DLV_SIGN_RATE : DLV_SIGN_CONNECTIONS, text,
-        {(uint32_t)pr_hash(job->group.domain, 0), (uint32_t)pr_hash(pr_slice_from(sender, pr_slice_rfind(sender, '@') + 1), 0)}};
+    const struct dlv_reply r = {excess == MAIL_EXCESS_NONE   ? sign
+                                : excess == MAIL_EXCESS_RATE ? DLV_SIGN_RATE
+                                                             : DLV_SIGN_CONNECTIONS,
+                                text,
+                                {(uint32_t)pr_hash(job->group.domain, 0),
+                                 (uint32_t)pr_hash(pr_slice_from(sender, pr_slice_rfind(sender, '@') + 1), 0)}};
     return dlv_lane_replied(c->w->lane, &job->core, &r, pr_clock_now().mono);
 }
 
@@ -63,7 +68,8 @@ bool dlv_surplus_job(struct conn *c, struct job *job)
         if (!r->decided)
             continue;
         if (r->outcome == MAIL_OUTCOME_DELIVERED || r->outcome == MAIL_OUTCOME_PERM)
-            return tell(c, job, DLV_SIGN_DECIDED, PR_SLICE_LIT(""));
+            return tell(c, job, r->outcome == MAIL_OUTCOME_PERM ? DLV_SIGN_REJECTED : DLV_SIGN_DELIVERED,
+                        PR_SLICE_LIT(""));
         if (r->outcome != MAIL_OUTCOME_TEMP || r->code == 0)
             return false;
         deferred = r;

@@ -2,9 +2,13 @@
 
 #include "common/base/alloc.h"
 
-const char *const host_kind_names[HOST_KIND_NR] = {"plain", "changing", "network", "rate", "quota", "punishing", "slowing", "stray"};
+const char *const host_kind_names[HOST_KIND_NR] = {"plain", "changing",  "network", "rate",
+                                                   "quota", "punishing", "slowing", "stray"};
 
-static uint32_t between(struct host *h, uint32_t low, uint32_t high) { return low + (uint32_t)pr_rng_below(&h->rng, high - low + 1); }
+static uint32_t between(struct host *h, uint32_t low, uint32_t high)
+{
+    return low + (uint32_t)pr_rng_below(&h->rng, high - low + 1);
+}
 
 static uint32_t draw_limit(struct host *h) { return between(h, 1, h->sources > 30 ? 4 : 20); }
 
@@ -20,6 +24,8 @@ void host_init(struct host *h, uint64_t seed, uint32_t sources)
     h->punish_ms = between(h, MINUTE_MS / 2, 5 * MINUTE_MS);
     h->burst = between(h, 5, 200);
     uint32_t percent = between(h, 20, 70);
+    h->later[0] = draw_limit(h);
+    h->later[1] = draw_limit(h);
     if (h->kind == HOST_NETWORK)
         h->network = sources * h->per_source * percent / 100 + 1;
     if (h->kind == HOST_RATE || h->kind == HOST_QUOTA)
@@ -28,16 +34,20 @@ void host_init(struct host *h, uint64_t seed, uint32_t sources)
 
 void host_change(struct host *h)
 {
-    if (h->kind == HOST_CHANGING)
-        h->per_source = draw_limit(h);
+    if (h->kind != HOST_CHANGING)
+        return;
+    h->per_source = h->later[0];
+    h->later[0] = h->later[1];
 }
 
 uint64_t host_setup_ms(const struct host *h) { return 5 * (uint64_t)h->rtt_ms; }
 
 double host_capacity(const struct host *h)
 {
-    double each_ms = h->message_ms + (double)(host_setup_ms(h) + h->rtt_ms) / PR_MIN(h->per_connection, (uint32_t)OUR_PER_CONNECTION);
-    return h->per_hour != 0 ? (double)h->per_hour * h->sources / HOUR_MS : PR_MIN(h->sources * h->per_source, h->network) / each_ms;
+    double each_ms = h->message_ms +
+                     (double)(host_setup_ms(h) + h->rtt_ms) / PR_MIN(h->per_connection, (uint32_t)OUR_PER_CONNECTION);
+    return h->per_hour != 0 ? (double)h->per_hour * h->sources / HOUR_MS
+                            : PR_MIN(h->sources * h->per_source, h->network) / each_ms;
 }
 
 bool host_connect(struct host *h, uint32_t source, uint64_t now_ms)
@@ -77,12 +87,15 @@ static bool take_token(struct host *h, uint32_t source, uint64_t now_ms)
     return true;
 }
 
-enum dlv_sign host_message(struct host *h, uint32_t source, bool accepted, uint32_t carried, uint64_t now_ms, uint64_t *ret_ms)
+enum dlv_sign host_message(struct host *h, uint32_t source, bool accepted, uint32_t carried, uint64_t now_ms,
+                           uint64_t *ret_ms)
 {
     uint64_t open = h->of[source].open, limit = h->per_source;
     *ret_ms = h->rtt_ms;
     if (!accepted)
-        return h->manner == CLOSES_AT_MAIL ? DLV_SIGN_CLOSED : h->manner == DEFERS_IN_WORDS ? DLV_SIGN_CONNECTIONS : DLV_SIGN_DEFERRED;
+        return h->manner == CLOSES_AT_MAIL    ? DLV_SIGN_CLOSED
+               : h->manner == DEFERS_IN_WORDS ? DLV_SIGN_CONNECTIONS
+                                              : DLV_SIGN_DEFERRED;
     if (carried >= h->per_connection || (h->per_hour != 0 && !take_token(h, source, now_ms))) {
         h->refusals++;
         return carried >= h->per_connection ? DLV_SIGN_CLOSED : DLV_SIGN_RATE;
@@ -90,7 +103,9 @@ enum dlv_sign host_message(struct host *h, uint32_t source, bool accepted, uint3
     *ret_ms = pr_rng_jitter(&h->rng, h->message_ms, 50);
     /* It shares its time, or loses some to each further connection, or has a tarpit. */
     if (h->kind == HOST_SLOWING && open > limit)
-        *ret_ms = h->manner == AT_GREETING ? *ret_ms * open / limit : h->manner == BY_SILENCE ? *ret_ms * open * open / limit / limit : *ret_ms * 3 * open / limit;
+        *ret_ms = h->manner == AT_GREETING  ? *ret_ms * open / limit
+                  : h->manner == BY_SILENCE ? *ret_ms * open * open / limit / limit
+                                            : *ret_ms * 3 * open / limit;
     h->delivered++;
-    return DLV_SIGN_DECIDED;
+    return DLV_SIGN_DELIVERED;
 }

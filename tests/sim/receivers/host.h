@@ -7,7 +7,17 @@
 
 enum { SOURCES_MAX = 1000, MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS, OUR_PER_CONNECTION = 100 };
 
-enum host_kind { HOST_PLAIN, HOST_CHANGING, HOST_NETWORK, HOST_RATE, HOST_QUOTA, HOST_PUNISHING, HOST_SLOWING, HOST_STRAY, HOST_KIND_NR };
+enum host_kind {
+    HOST_PLAIN,
+    HOST_CHANGING,
+    HOST_NETWORK,
+    HOST_RATE,
+    HOST_QUOTA,
+    HOST_PUNISHING,
+    HOST_SLOWING,
+    HOST_STRAY,
+    HOST_KIND_NR
+};
 extern const char *const host_kind_names[HOST_KIND_NR];
 
 /* How it refuses a connection. */
@@ -18,6 +28,7 @@ struct host {
     enum host_kind kind;
     enum host_manner manner;
     uint32_t sources, per_source, network, per_connection, per_hour, burst;
+    uint32_t later[2]; /* values of per_source, drawn first so that they do not depend on the sender */
     uint32_t rtt_ms, message_ms, punish_ms;
     uint32_t open;
     uint64_t delivered, refusals;
@@ -38,6 +49,7 @@ uint64_t host_setup_ms(const struct host *h);
 bool host_connect(struct host *h, uint32_t source, uint64_t now_ms);
 void host_close(struct host *h, uint32_t source);
 /* The reply to a message, and how long it takes. */
-enum dlv_sign host_message(struct host *h, uint32_t source, bool accepted, uint32_t carried, uint64_t now_ms, uint64_t *ret_ms);
+enum dlv_sign host_message(struct host *h, uint32_t source, bool accepted, uint32_t carried, uint64_t now_ms,
+                           uint64_t *ret_ms);
 
 #endif

@@ -9,7 +9,13 @@
 #include "deliverer/core/reach.h"
 #include "scheduler/gate/gate.h"
 
-enum { CEILING = 50, BACKLOG = 100000, LEASE_MS = 30000, GREETING_TIMEOUT_MS = 5 * MINUTE_MS, LANES_OF_MANY_SOURCES = 3 };
+enum {
+    CEILING = 50,
+    BACKLOG = 100000,
+    LEASE_MS = 30000,
+    GREETING_TIMEOUT_MS = 5 * MINUTE_MS,
+    LANES_OF_MANY_SOURCES = 3
+};
 #define SITE PR_SLICE_LIT("mx.example")
 #define REPLY PR_SLICE_LIT("421 no more")
 
@@ -62,7 +68,9 @@ static void on_limit(void *data, struct pr_slice destination, struct pr_slice po
     const struct sender *s = data;
     (void)destination;
     (void)pool;
-    *ret = (struct gate_limit){.connections = CEILING, .all_connections = CEILING * s->host->sources, .messages_per_connection = OUR_PER_CONNECTION};
+    *ret = (struct gate_limit){.connections = CEILING,
+                               .all_connections = CEILING * s->host->sources,
+                               .messages_per_connection = OUR_PER_CONNECTION};
 }
 
 static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct gate_slot *items, size_t n)
@@ -70,10 +78,17 @@ static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct g
     struct sender *s = data;
     struct dlv_grant grants[GATE_GRANT_BATCH];
     for (size_t i = 0; i < n; i++)
-        grants[i] = (struct dlv_grant){.destination = items[i].destination, .pool = items[i].pool, .seq = items[i].seq, .slots = items[i].slots,
-                                       .mails_per_connection = items[i].messages_per_connection, .rate_count = items[i].rate_count,
-                                       .rate_per_ms = items[i].rate_per_ms, .others_work = items[i].others_work, .standing = items[i].standing};
-    (void)dlv_lane_gate_grant(s->lanes[holder - 1].core, 0, s->epoch, t_seq, LEASE_MS, n == 0 ? NULL : grants, n, s->now.mono);
+        grants[i] = (struct dlv_grant){.destination = items[i].destination,
+                                       .pool = items[i].pool,
+                                       .seq = items[i].seq,
+                                       .slots = items[i].slots,
+                                       .mails_per_connection = items[i].messages_per_connection,
+                                       .rate_count = items[i].rate_count,
+                                       .rate_per_ms = items[i].rate_per_ms,
+                                       .others_work = items[i].others_work,
+                                       .standing = items[i].standing};
+    (void)dlv_lane_gate_grant(s->lanes[holder - 1].core, 0, s->epoch, t_seq, LEASE_MS, n == 0 ? NULL : grants, n,
+                              s->now.mono);
     wake(s, &s->lanes[holder - 1]);
 }
 
@@ -98,9 +113,16 @@ static void ask_gate(struct sender *s, struct lane *l)
     size_t n = dlv_lane_gate_request(l->core, 0, s->told, SOURCES_MAX, &epoch, &t_seq, &full, s->now.mono);
     for (size_t i = 0; i < n; i++) {
         const struct dlv_want *w = &s->told[i];
-        s->wants[i] = (struct gate_want){.destination = w->destination, .pool = w->pool, .open = w->open, .wants = w->wants,
-                                         .acked_seq = w->acked_seq, .ok = w->ok, .site_failures = w->site_failures,
-                                         .last_error = w->last_error, .accepted = w->accepted, .pushback = w->pushback};
+        s->wants[i] = (struct gate_want){.destination = w->destination,
+                                         .pool = w->pool,
+                                         .open = w->open,
+                                         .wants = w->wants,
+                                         .acked_seq = w->acked_seq,
+                                         .ok = w->ok,
+                                         .site_failures = w->site_failures,
+                                         .last_error = w->last_error,
+                                         .accepted = w->accepted,
+                                         .pushback = w->pushback};
     }
     sched_gate_request(s->gate, s->now, (uint64_t)(l - s->lanes) + 1, l->boot_id, epoch, t_seq, full, s->wants, n);
 }
@@ -125,7 +147,10 @@ void sender_kill_gate(struct sender *s)
 
 /* ---- connections ---- */
 
-static void after(struct sender *s, struct conn *c, uint64_t ms) { pr_timerq_set(&s->of_conns, &c->timer, s->now.mono.ms + ms); }
+static void after(struct sender *s, struct conn *c, uint64_t ms)
+{
+    pr_timerq_set(&s->of_conns, &c->timer, s->now.mono.ms + ms);
+}
 
 static void conn_open(struct sender *s, struct lane *l, struct dlv_dest *d)
 {
@@ -170,7 +195,8 @@ static void conn_quit(struct sender *s, struct conn *c)
 static void conn_fail(struct sender *s, struct conn *c)
 {
     struct dlv_lane *l = c->lane->core;
-    struct dlv_job *job = dlv_lane_refused(l, &c->core, REPLY, s->now.mono) ? NULL : dlv_lane_failed(l, &c->core, s->now.mono);
+    struct dlv_job *job =
+        dlv_lane_refused(l, &c->core, REPLY, s->now.mono) ? NULL : dlv_lane_failed(l, &c->core, s->now.mono);
     if (job != NULL)
         dlv_lane_done(l, job, DLV_SITE_FAILED, REPLY);
     conn_free(s, c);
@@ -183,9 +209,9 @@ static void conn_replied(struct sender *s, struct conn *c)
     bool spared = dlv_lane_replied(l, c->job, &(struct dlv_reply){c->reply, text, {1, 1}}, s->now.mono);
     bool again = spared || c->reply == DLV_SIGN_CLOSED;
     if (!again || !dlv_lane_requeue(l, c->job, spared || c->carried > 0, s->now.mono))
-        dlv_lane_done(l, c->job, c->reply == DLV_SIGN_DECIDED ? DLV_SITE_OK : DLV_SITE_FAILED, text);
+        dlv_lane_done(l, c->job, c->reply == DLV_SIGN_DELIVERED ? DLV_SITE_OK : DLV_SITE_FAILED, text);
     c->job = NULL;
-    c->carried += c->reply == DLV_SIGN_DECIDED;
+    c->carried += c->reply == DLV_SIGN_DELIVERED;
     if (c->reply == DLV_SIGN_CLOSED)
         conn_free(s, c);
     else if (++c->mails >= c->mails_max || c->core.draining)
@@ -356,6 +382,7 @@ void sender_trace(const struct sender *s)
     struct gate_path_info p;
     if (sched_gate_path_get(s->gate, s->now, SITE, PR_SLICE_LIT("0"), &p) == 0)
         printf("%s, window %u, open %u of %u; learned %u (%u tries), %u each, %u/h, network %u; %llu refusals\n",
-               sched_gate_state_names[p.state], p.window, p.open, s->host->open, p.learned.connections, p.learned.refusals,
-               p.learned.per_connection, p.learned.per_hour, p.learned.network, (unsigned long long)s->host->refusals);
+               sched_gate_state_names[p.state], p.window, p.open, s->host->open, p.learned.connections,
+               p.learned.refusals, p.learned.per_connection, p.learned.per_hour, p.learned.network,
+               (unsigned long long)s->host->refusals);
 }

@@ -1,4 +1,5 @@
 /* Which refusals the lane takes for a limit of the host, and which for the fault of the mail. Also: who goes first. */
+#include "deliverer/core/congestion.h"
 #include "deliverer/core/pushback.h"
 #include "tests/unit/deliverer/lane_world.h"
 
@@ -21,7 +22,7 @@ static bool reply(struct world *w, struct dlv_job *job, enum dlv_sign sign, uint
     if (again)
         assert_true(dlv_lane_requeue(w->lane, job, true, w->now));
     else
-        dlv_lane_done(w->lane, job, sign == DLV_SIGN_DECIDED ? DLV_SITE_OK : DLV_SITE_UNTOUCHED, TEXT);
+        dlv_lane_done(w->lane, job, sign == DLV_SIGN_DELIVERED ? DLV_SITE_OK : DLV_SITE_UNTOUCHED, TEXT);
     dlv_lane_idle(w->lane, conn, w->now);
     turn(w);
     return again;
@@ -31,7 +32,7 @@ static void begin_working(struct world *w, uint32_t slots)
 {
     world_open(w, slots);
     for (int i = 0; i < 20; i++)
-        assert_false(reply(w, started(w), DLV_SIGN_DECIDED, USUAL));
+        assert_false(reply(w, started(w), DLV_SIGN_DELIVERED, USUAL));
 }
 
 static struct mail_pushback told(struct world *w)
@@ -77,8 +78,8 @@ static void test_a_deferral_counts_if_the_message_passes_elsewhere(void **state)
         struct dlv_job *first = started(&w), *second = started(&w);
         assert_true(reply(&w, second, DLV_SIGN_DEFERRED, USUAL));
         assert_int_equal(w.n_conns, 1);
-        assert_false(reply(&w, first, DLV_SIGN_DECIDED, USUAL));
-        assert_false(reply(&w, second, passes ? DLV_SIGN_DECIDED : DLV_SIGN_DEFERRED, USUAL));
+        assert_false(reply(&w, first, DLV_SIGN_DELIVERED, USUAL));
+        assert_false(reply(&w, second, passes ? DLV_SIGN_DELIVERED : DLV_SIGN_DEFERRED, USUAL));
         assert_int_equal(told(&w).refused, passes);
         world_end(&w);
     }
@@ -91,7 +92,7 @@ static void test_one_throttled_domain_slows_no_other(void **state)
     begin_working(&w, 1);
     for (int i = 0; i < 20; i++) {
         assert_false(reply(&w, started(&w), DLV_SIGN_RATE, RARE));
-        assert_false(reply(&w, started(&w), DLV_SIGN_DECIDED, USUAL));
+        assert_false(reply(&w, started(&w), DLV_SIGN_DELIVERED, USUAL));
     }
     assert_int_equal(told(&w).throttled, 0);
     world_end(&w);
@@ -109,11 +110,11 @@ static void test_a_rate_without_words_is_told_from_greylisting(void **state)
         assert_true(reply(&w, job, DLV_SIGN_DEFERRED, USUAL));
         assert_int_equal(job->phase, DLV_PHASE_READY);
         pass(&w, 500);
-        assert_false(reply(&w, job, is_rate ? DLV_SIGN_DECIDED : DLV_SIGN_DEFERRED, USUAL));
+        assert_false(reply(&w, job, is_rate ? DLV_SIGN_DELIVERED : DLV_SIGN_DEFERRED, USUAL));
         job = started(&w);
         assert_int_equal(reply(&w, job, DLV_SIGN_DEFERRED, USUAL), is_rate);
         pass(&w, 500);
-        assert_false(reply(&w, is_rate ? job : started(&w), DLV_SIGN_DECIDED, USUAL));
+        assert_false(reply(&w, is_rate ? job : started(&w), DLV_SIGN_DELIVERED, USUAL));
         assert_int_equal(told(&w).throttled, is_rate);
         world_end(&w);
     }
@@ -129,11 +130,47 @@ static void test_login_codes_overtake_but_not_for_ever(void **state)
         struct dlv_job *code = job_make(&w, 0, 5);
         code->urgent = true;
         assert_int_equal(job_arrives(&w, code), DLV_ADMIT_OK);
-        assert_false(reply(&w, running, DLV_SIGN_DECIDED, USUAL));
+        assert_false(reply(&w, running, DLV_SIGN_DELIVERED, USUAL));
         running = i < 16 ? code : bulk;
         assert_int_equal(running->phase, DLV_PHASE_STARTED);
     }
     world_end(&w);
+}
+
+static void test_only_a_silent_host_is_given_up_early(void **state)
+{
+    (void)state;
+    for (unsigned heard = 0; heard < 2; heard++) {
+        struct world w;
+        struct dlv_conn conn;
+        unsigned aborts = 0;
+        begin_working(&w, 2);
+        dlv_lane_open(w.lane, &conn, w.conns[0]->dest, w.now);
+        if (heard)
+            dlv_lane_heard(&conn);
+        for (int second = 0; second < 7; second++) {
+            assert_false(reply(&w, started(&w), DLV_SIGN_DELIVERED, USUAL));
+            pass(&w, 1000);
+            aborts += w.aborts;
+        }
+        assert_int_equal(aborts, !heard);
+        dlv_lane_closed(w.lane, &conn, w.now);
+        world_end(&w);
+    }
+}
+
+static void test_openings_settle_where_they_slow_other_mail(void **state)
+{
+    struct dlv_congestion c = {0};
+    (void)state;
+    for (uint64_t second = 1; second < 300; second++) {
+        for (int i = 0; i < 100; i++)
+            dlv_congestion_note(&c, pr_mail_delay(c.openings.count > 200 ? 900 : 500));
+        dlv_congestion_tick(&c, true, (pr_mono){second * 1000});
+        assert_in_range(c.openings.count, second < 20 ? 32 : 130, 225);
+    }
+    dlv_congestion_tick(&c, true, (pr_mono){300000});
+    assert_int_equal(c.openings.count, 0); /* no such mail is left */
 }
 
 int main(void)
@@ -144,6 +181,8 @@ int main(void)
         cmocka_unit_test(test_one_throttled_domain_slows_no_other),
         cmocka_unit_test(test_a_rate_without_words_is_told_from_greylisting),
         cmocka_unit_test(test_login_codes_overtake_but_not_for_ever),
+        cmocka_unit_test(test_only_a_silent_host_is_given_up_early),
+        cmocka_unit_test(test_openings_settle_where_they_slow_other_mail),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
