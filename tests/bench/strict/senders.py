@@ -35,16 +35,21 @@ def postrider(folder: Path, nodes: int) -> Iterator[None]:
     if nodes > 1:
         members = [{"name": n, "address": f"ipc://{folder}/run/{n}", "admin": f"unix:{folder}/run/{n}.http"} for n in names]
         config["cluster"] = {"node": "${env:NODE:-n1}", "nodes": members}
+        config["admin"]["deliverer"] = f"unix:{folder}/run/deliverer-${{env:NODE:-n1}}.http"
     file.write_text(yaml.safe_dump(config))
     for name in [*names, "run"]:
         (folder / name).mkdir()
+    processes = []
     with open(folder / "log", "ab") as log, ExitStack() as running:
         for role, node in [(role, node) for role in ("scheduler", "deliverer") for node in names] + [("ingress", "n1")]:
             process = subprocess.Popen([PROGRAMS / f"postrider-{role}", "--allow-root", "-c", file], stdout=log, stderr=log,
                                        env={**os.environ, "NODE": node})
             running.callback(running.enter_context(process).kill)
+            processes.append(process)
         run(PROGRAMS / "postrider", "wait", "ready", "--timeout", "60s", "-c", file)
         yield
+        if any(p.poll() is not None for p in processes):
+            raise RuntimeError("a daemon has ended; see --logs")
 
 
 @contextmanager
