@@ -56,7 +56,11 @@ def test_it_empties_by_itself(box, disk):
         free.append(s.f_bavail * s.f_frsize)
         return not box.messages()
 
+    def admits():
+        with box.smtp() as c:  # the ingress hears of it a moment after the scheduler
+            return c.cmd("MAIL FROM:<sender@src.example>") == 250
+
     wait_until(empty, 150, "all of it leaves")
-    wait_until(lambda: box.api.get("/api/v1/status")["admission"] == 0, 60, "new mail is taken")
+    wait_until(lambda: box.api.get("/api/v1/status")["admission"] == 0 and admits(), 60, "new mail is taken")
     box.submit("last@dest.example")
     assert min(free) > FLOOR, f"{min(free) >> 20} MiB were left"
