@@ -496,8 +496,10 @@ void sched_gate_set_flush(struct gate_set *s, const char *destination, struct pr
             continue;
         g->out = out;
         (void)sched_gate_flush(g->gate, now, pr_slice_str(destination));
-        if (destination != NULL)
+        if (destination != NULL) {
             (void)sched_gate_flush(g->gate, now, pr_config_destination(s->config, pr_slice_str(destination)));
+            sched_gate_relearn(g->gate, now, pr_slice_str(destination));
+        }
         g->out = NULL;
     }
 }

@@ -29,6 +29,14 @@ void sched_control_step(struct control *c, const struct control_report *r, pr_mo
     sched_window_step(&c->window, r, may_rise, now);
 }
 
+void sched_control_doubt(struct control *c)
+{
+    c->rate = (struct control_rate){0};
+    c->cut = (struct control_mark){0};
+    c->window.limit.until = (pr_mono){0};
+    c->window.limit.owed = 0;
+}
+
 struct control_limits sched_control_limits(const struct control *c)
 {
     return (struct control_limits){c->window.dip.level != 0 ? c->window.dip.level : c->window.limit.level,

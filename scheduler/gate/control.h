@@ -100,6 +100,8 @@ struct control {
     struct control_mark cut; /* messages over one connection */
 };
 void sched_control_step(struct control *c, const struct control_report *r, pr_mono now);
+/* The limits may have changed. */
+void sched_control_doubt(struct control *c);
 
 /* What has been learned; 0: no such limit was met. */
 struct control_limits {

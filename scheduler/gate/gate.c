@@ -475,6 +475,8 @@ void sched_path_relimit(struct gate *g, struct path *p)
     struct gate_limit before = p->limit;
     bool stopped = p->stopped;
     sched_path_limit(g, p);
+    if (p->limit.connections > before.connections && !p->control.window.by_delay)
+        p->control.delay = (struct control_delay){0}; /* a mere suspicion must not keep a higher ceiling unused */
     if (!same_limit(&before, &p->limit))
         grant_anew(g, p, &before);
     else if (p->stopped == stopped)
@@ -510,6 +512,23 @@ void sched_gate_flush_path(struct gate *g, struct pr_now now, struct pr_slice de
     struct path *p = sched_path_find(g, destination, pool);
     if (p != NULL)
         (void)sched_path_flush(g, p);
+    step_end(g);
+}
+
+void sched_gate_relearn(struct gate *g, struct pr_now now, struct pr_slice destination)
+{
+    struct pr_list *it, *tmp;
+    struct site *s = pr_map_get_str(&g->sites, destination);
+    if (s == NULL)
+        return;
+    step_begin(g, now);
+    pr_list_foreach(it, tmp, &s->paths) {
+        struct path *p = pr_list_entry(it, struct path, of_site);
+        sched_control_doubt(&p->control);
+        sched_path_relimit(g, p);
+        sched_learned_note(g, p, PR_SLICE_LIT(""));
+        sched_path_flag(g, p);
+    }
     step_end(g);
 }
 

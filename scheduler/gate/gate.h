@@ -155,6 +155,8 @@ void sched_gate_limits_changed(struct gate *g, struct pr_now now);
 size_t sched_gate_flush(struct gate *g, struct pr_now now, struct pr_slice destination);
 /* The same for one path. */
 void sched_gate_flush_path(struct gate *g, struct pr_now now, struct pr_slice destination, struct pr_slice pool);
+/* Operator: forgets the destination's learned rates, and probes its learned connection limits as soon as mail waits. */
+void sched_gate_relearn(struct gate *g, struct pr_now now, struct pr_slice destination);
 /* The operator suspends a destination ("*": all), a source (the pool of a path) or all destinations of a provider: they
  * get no connections until the given time or gate_resume (PR_MONO_NEVER: only gate_resume). gate_flush does not lift
  * it. The shell stores what is suspended, and passes it to every new gate. MOVING: a destination whose mail is about to go to another. */

@@ -80,6 +80,8 @@ def test_messages_per_connection(box, mx):
     sink = mx(box, box.host(), close_after=7)
     box.dns.mx("short.example", (10, "mx.short.example", sink.host))
     send_until_learned(box, {"short": sink}, {"messages_per_connection": 7})
+    box.api.post("/api/v1/flush", {"destination": "short.example"})
+    wait_until(lambda: learned(box, "short") == {}, 30, "the operator has made it forget")
 
 
 def test_a_rule_about_reputation_wins(box, mx):

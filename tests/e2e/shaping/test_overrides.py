@@ -65,10 +65,15 @@ class Turnstile:
         from_now_on(s, n)
 
     def until_open(self, s, n):
-        """Slots that move between deliverers are free only when the one who loses them has ended its messages, so some must pass."""
+        """Slots that move between deliverers are free only when the one who loses them has ended its messages, so some must pass.
+        One passes for each connection, because the gate adds connections only where they deliver more."""
+        seen = []
+
         def reached():
-            if 0 < s.open < n:
-                self.more(s, 1)
+            seen.append(s.open)
+            if 0 < s.open < n and seen[-4:] == [s.open] * 4:
+                self.more(s, s.open)
+                seen.clear()
             return s.open == n
         wait_until(reached, 40, lambda: f"all connections are used, not {s.open}", poll=0.5)
 

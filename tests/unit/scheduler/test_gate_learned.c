@@ -157,6 +157,14 @@ static void test_the_next_gate_knows_it(void **state)
     assert_int_equal(f->most, 3);
 }
 
+static void test_the_operator_ends_the_wait(void **state)
+{
+    struct fixture *f = *state;
+    assert_int_equal(send_to(f, "a", 100, 30).window, 7);
+    sched_gate_relearn(f->gate, f->now, PR_SLICE_LIT("a"));
+    assert_int_equal(send_to(f, "a", 100, 30).window, f->ceiling);
+}
+
 static void test_old_and_damaged_rows_are_deleted(void **state)
 {
     struct fixture *f = *state;
@@ -192,6 +200,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_the_next_gate_knows_it, begin, end),
         cmocka_unit_test_setup_teardown(test_old_and_damaged_rows_are_deleted, begin, end),
         cmocka_unit_test_setup_teardown(test_memory_is_bounded_and_ages, begin, end),
+        cmocka_unit_test_setup_teardown(test_the_operator_ends_the_wait, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
