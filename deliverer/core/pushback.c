@@ -243,6 +243,8 @@ static enum surplus surplus_of(struct dlv_job *job, const struct dlv_reply *r, p
 {
     const struct dest_pushback *p = &job->dest->pushback;
     const struct dlv_conn_use *use = &job->conn->use;
+    if (r->sign == DLV_SIGN_CONNECTIONS && use->carried > 0 && !concerns_all(&job->dest->pushback, r))
+        return SURPLUS_NO;
     if (r->sign == DLV_SIGN_CONNECTIONS)
         return p->others_work || company_of(job->conn).ready ? SURPLUS_YES : SURPLUS_NO;
     bool odd =

@@ -98,6 +98,19 @@ static void test_one_throttled_domain_slows_no_other(void **state)
     world_end(&w);
 }
 
+static void test_one_crowded_domain_closes_no_working_connection(void **state)
+{
+    struct world w;
+    (void)state;
+    begin_working(&w, 2);
+    struct dlv_job *first = started(&w);
+    (void)started(&w);
+    assert_false(reply(&w, first, DLV_SIGN_CONNECTIONS, RARE));
+    assert_int_equal(told(&w).refused, 0);
+    assert_true(reply(&w, started(&w), DLV_SIGN_CONNECTIONS, USUAL));
+    world_end(&w);
+}
+
 static void test_a_rate_without_words_is_told_from_greylisting(void **state)
 {
     (void)state;
@@ -183,6 +196,7 @@ int main(void)
         cmocka_unit_test(test_login_codes_overtake_but_not_for_ever),
         cmocka_unit_test(test_only_a_silent_host_is_given_up_early),
         cmocka_unit_test(test_openings_settle_where_they_slow_other_mail),
+        cmocka_unit_test(test_one_crowded_domain_closes_no_working_connection),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
