@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""How much of the capacity of slow, strict model receivers does a mailing use? Needs root; README.md has the method."""
+"""How much of the capacity of slow, strict model receivers does a mailing use? Needs root; RECEIVERS.md has the method."""
 import argparse
 import asyncio
 import contextlib
