@@ -281,3 +281,11 @@ const struct pr_conf_reply *pr_replies_at(const struct pr_replies *r, size_t i, 
     *ret_where = r->rules[i].where;
     return r->rules[i].conf;
 }
+
+const struct pr_conf_reply *pr_replies_named(const struct pr_replies *r, struct pr_slice name, const char **ret_where)
+{
+    for (size_t i = 0; i < r->n; i++)
+        if (pr_slice_eq_str(name, r->rules[i].conf->name))
+            return pr_replies_at(r, i, ret_where);
+    return NULL;
+}

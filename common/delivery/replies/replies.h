@@ -30,6 +30,8 @@ void pr_replies_domain(const struct pr_replies *r, const struct pr_conf_reply *c
 uint64_t pr_replies_mark(const struct pr_replies *r);
 size_t pr_replies_count(const struct pr_replies *r);
 const struct pr_conf_reply *pr_replies_at(const struct pr_replies *r, size_t i, const char **ret_where);
+/* NULL: there is no such rule. */
+const struct pr_conf_reply *pr_replies_named(const struct pr_replies *r, struct pr_slice name, const char **ret_where);
 const struct pr_config *pr_replies_config(const struct pr_replies *r);
 /* NULL if the configuration has a provider_file. */
 const struct pr_config *pr_replies_shipped_providers(const struct pr_replies *r);

@@ -77,15 +77,6 @@ static bool knows(struct dlv_node *node, uint64_t place)
     return known;
 }
 
-static const struct pr_conf_reply *rule_named(const struct pr_replies *rules, struct pr_slice name)
-{
-    const char *where;
-    for (size_t i = 0; i < pr_replies_count(rules); i++)
-        if (pr_slice_eq_str(name, pr_replies_at(rules, i, &where)->name))
-            return pr_replies_at(rules, i, &where);
-    return NULL;
-}
-
 /* Lets the Retry-After of a URL's answer for this recipient, if it had one, ask for a back-off. Only answers that say
  * that the server is busy (421 from the agent) can speak for other mail. */
 static void heed_retry_after(struct dlv_worker *w, struct job *job, size_t rcpt, bool for_others)
@@ -111,7 +102,8 @@ static void heed_retry_after(struct dlv_worker *w, struct job *job, size_t rcpt,
 static void set_thresholds(const struct dlv_worker *w, const struct job *job, struct dlv_evidence *e)
 {
     const struct dlv_mail *m = &job->mail;
-    const struct pr_conf_reply *rule = rule_named(w->set->replies, m->rule);
+    const char *where;
+    const struct pr_conf_reply *rule = pr_replies_named(w->set->replies, m->rule, &where);
     /* Once it knows the recipient, a host with many domains may answer for that domain alone. */
     bool of_customer = rule != NULL && is_shared(job) && m->stage >= MAIL_STAGE_RCPT;
     e->domains = of_customer ? rule->domains : pr_slice_eq_str(m->rule, RETRY_AFTER) && is_shared(job) ? 2 : 1;

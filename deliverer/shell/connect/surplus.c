@@ -9,10 +9,7 @@ enum { RATE_RULE_MAX_MS = 5 * 60 * 1000 }; /* a shipped rule that waits longer i
 static bool is_shipped(const struct pr_replies *rules, struct pr_slice name)
 {
     const char *where;
-    for (size_t i = 0; i < pr_replies_count(rules); i++)
-        if (pr_slice_eq_str(name, pr_replies_at(rules, i, &where)->name))
-            return where == NULL;
-    return false;
+    return pr_replies_named(rules, name, &where) != NULL && where == NULL;
 }
 
 static bool rule_decides(const struct conn *c, struct pr_slice rule, uint64_t wait_ms, struct pr_slice text)
