@@ -168,6 +168,7 @@ void dlv_lane_count(const struct dlv_lane *l, struct dlv_lane_counts *ret)
         ret->idle += d->idle;
         ret->busy += d->busy;
         ret->slots += d->slots;
+        ret->waiting += pr_list_linked(&d->crowd);
     }
 }
 

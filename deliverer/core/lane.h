@@ -327,6 +327,7 @@ struct dlv_lane_counts {
     size_t jobs, ready, started, done; /* done: unacknowledged results */
     size_t connections, opening, idle, busy;
     size_t destinations, slots;
+    size_t waiting; /* destinations in line for a new connection */
 };
 void dlv_lane_count(const struct dlv_lane *l, struct dlv_lane_counts *ret);
 /* No jobs, results or connections left. */

@@ -80,6 +80,7 @@ static const struct pr_metric_def defs[DM_METRIC_NR] = {
     [DM_DNS_DURATION] = HISTOGRAM("postrider_dns_query_duration_seconds", "Time to the answer of a name server.",
                                   dns_buckets, 1e-6, LABEL("type", dns_types)),
     [DM_JOBS] = GAUGE("postrider_delivery_jobs", "Jobs held by state.", LABEL("state", job_states)),
+    [DM_WAITING] = GAUGE("postrider_delivery_destinations_waiting", "Destinations that wait because this deliverer is opening many other connections.", NONE),
     [DM_BODY_CHUNKS] = COUNTER("postrider_delivery_body_chunks_total", "Parts of large messages, and bodies that did not stay with their jobs, read from the queue.",
                                LABEL("result", chunk_results)),
     [DM_UNPACKED] = COUNTER("postrider_delivery_decompressions_total", "Compressed bodies and parts of bodies by result of decompressing them.",

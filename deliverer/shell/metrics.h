@@ -19,6 +19,7 @@ enum dm_metric {
     DM_DNS_QUERIES,       /* a, aaaa, mx, other; ok, nodata, nxdomain, failed */
     DM_DNS_DURATION,      /* type; microseconds */
     DM_JOBS,              /* ready, running, unacknowledged */
+    DM_WAITING,
     DM_BODY_CHUNKS,       /* received, missing */
     DM_UNPACKED,          /* enum dm_unpacked */
     DM_DICTIONARIES,      /* received, missing */

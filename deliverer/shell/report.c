@@ -147,7 +147,7 @@ void dlv_report_failed(struct conn *c, const struct dlv_verdict *v)
 }
 
 struct dlv_gauges { /* values already added */
-    int64_t jobs[3], connections[PR_PROVIDER_LABELS + 1][DM_CONN_NR], capacity[PR_POOL_LABELS + 1];
+    int64_t jobs[3], waiting, connections[PR_PROVIDER_LABELS + 1][DM_CONN_NR], capacity[PR_POOL_LABELS + 1];
 };
 
 /* Several workers share one gauge, so each adds only its own change. */
@@ -198,6 +198,7 @@ void dlv_report_gauges(struct dlv_worker *w)
     const size_t jobs[] = {c.ready, c.started, c.done};
     for (unsigned i = 0; i < PR_ARRAY_LEN(jobs); i++)
         move_gauge(w, DM_JOBS, i, 0, (int64_t)jobs[i], &w->gauges->jobs[i]);
+    move_gauge(w, DM_WAITING, 0, 0, (int64_t)c.waiting, &w->gauges->waiting);
     count_connections(w);
     count_capacity(w);
 }

@@ -328,6 +328,9 @@ static void test_more_silent_hosts_than_places(void **state)
         dlv_lane_open(w.lane, silent[n++], a.dest, w.now);
     }
     assert_int_equal(n, PLACES);
+    struct dlv_lane_counts counts;
+    dlv_lane_count(w.lane, &counts);
+    assert_int_equal(counts.waiting, LATE);
     w.now.ms += 9000;
     assert_false(dlv_lane_next(w.lane, &a, w.now));
     w.now.ms += 1000;
