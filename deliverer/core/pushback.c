@@ -19,7 +19,6 @@ enum {
     TRIAL_AGAIN_MS = 1000, /* other lanes may have taken what the pause saved */
     TRIAL_DOUBLINGS = 8,
     REPLY_HEAD = 16, /* what follows may name the recipient or the session */
-    LEAD_MAX = 64,
     WEIGHT = 8,
 };
 
@@ -159,7 +158,8 @@ static void note_decided(struct dlv_job *job, const struct dlv_reply *r, pr_mono
 {
     struct dest_pushback *p = &job->dest->pushback;
     struct dlv_conn_use *use = &job->conn->use;
-    bool usual = true, alike = true;
+    /* Mail that was on its way at the refusal says nothing about its end. */
+    bool ends_throttling = p->throttled > 0 && use->began.ms > p->throttled_at.ms;
     if (r->sign == DLV_SIGN_DELIVERED) /* a rejection comes sooner */
         note_time(job->dest, since_ms(now, use->began), now);
     p->news.refused += job->refusals.unexplained;
@@ -173,36 +173,27 @@ static void note_decided(struct dlv_job *job, const struct dlv_reply *r, pr_mono
     p->shut_out = 0;
     p->worked_at = now;
     for (size_t i = 0; i < DLV_KINDS; i++) {
-        if (p->kinds[i].lead == 0)
-            p->kinds[i].usual = r->kinds[i];
-        bool same = p->kinds[i].usual == r->kinds[i];
-        p->kinds[i].lead = same ? PR_MIN(p->kinds[i].lead + 1, (uint32_t)LEAD_MAX) : p->kinds[i].lead - 1;
-        usual = usual && same;
-        alike = alike && p->kinds[i].refused == r->kinds[i];
+        ends_throttling = ends_throttling && dlv_extent_covers(&p->kinds[i], r->kinds[i]);
+        dlv_extent_passed(&p->kinds[i], r->kinds[i]);
     }
-    /* Mail that was on its way at the refusal says nothing about its end. */
-    if (p->throttled > 0 && (usual || alike) && use->began.ms > p->throttled_at.ms) {
+    if (ends_throttling) {
         p->news.throttled += p->throttled;
         p->throttled = 0;
     }
 }
 
-/* False: all such refusals were for one domain or sender, which is not that of most mail. */
-static bool concerns_all(struct dest_pushback *p, const struct dlv_reply *r)
+static bool concerns_all(struct dest_pushback *p, const struct dlv_reply *r, pr_mono now)
 {
     bool all = true;
-    for (size_t i = 0; i < DLV_KINDS; i++) {
-        uint32_t before = p->kinds[i].refused;
-        all = all && (r->kinds[i] == p->kinds[i].usual || (before != 0 && before != r->kinds[i]));
-        p->kinds[i].refused = r->kinds[i];
-    }
+    for (size_t i = 0; i < DLV_KINDS; i++)
+        all = dlv_extent_refused(&p->kinds[i], r->kinds[i], now) && all;
     return all;
 }
 
 static bool note_rate(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
 {
     struct dest_pushback *p = &job->dest->pushback;
-    if (p->worked_at.ms == 0 || !concerns_all(p, r))
+    if (p->worked_at.ms == 0 || !concerns_all(p, r, now))
         return false;
     p->paused_until = pr_mono_add(now, (uint64_t)PAUSE_FIRST_MS << PR_MIN(p->throttled, (uint32_t)PAUSE_DOUBLINGS));
     if (p->throttled++ == 0)
@@ -220,7 +211,7 @@ static bool begins_trial(struct dlv_job *job, const struct dlv_reply *r, pr_mono
     struct dest_pushback *p = &job->dest->pushback;
     p->wordless.suspicion = PR_MIN(p->wordless.suspicion + DEFERRAL_WEIGHT, (uint32_t)SUSPICION_MAX);
     if (p->wordless.suspicion < SUSPICION_MAX || now.ms < p->wordless.next_trial.ms || !has_worked(p, now) ||
-        !concerns_all(p, r))
+        !concerns_all(p, r, now))
         return false;
     p->wordless.on_trial = head_of(r);
     p->wordless.next_trial = pr_mono_add(now, (uint64_t)TRIAL_AGAIN_MS << p->wordless.trials);
@@ -233,17 +224,17 @@ static bool begins_trial(struct dlv_job *job, const struct dlv_reply *r, pr_mono
 enum surplus { SURPLUS_NO, SURPLUS_PERHAPS, SURPLUS_YES };
 
 /* Only other lanes have working connections, so no message can pass here to explain a refusal. A second one must do. */
-static bool is_shut_out(struct dlv_job *job, const struct dlv_reply *r)
+static bool is_shut_out(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
 {
     struct dest_pushback *p = &job->dest->pushback;
-    return p->shut_out++ > 0 && (p->worked_at.ms == 0 || concerns_all(p, r));
+    return p->shut_out++ > 0 && (p->worked_at.ms == 0 || concerns_all(p, r, now));
 }
 
 static enum surplus surplus_of(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
 {
     const struct dest_pushback *p = &job->dest->pushback;
     const struct dlv_conn_use *use = &job->conn->use;
-    if (r->sign == DLV_SIGN_CONNECTIONS && use->carried > 0 && !concerns_all(&job->dest->pushback, r))
+    if (r->sign == DLV_SIGN_CONNECTIONS && use->carried > 0 && !concerns_all(&job->dest->pushback, r, now))
         return SURPLUS_NO;
     if (r->sign == DLV_SIGN_CONNECTIONS)
         return p->others_work || company_of(job->conn).ready ? SURPLUS_YES : SURPLUS_NO;
@@ -253,7 +244,7 @@ static enum surplus surplus_of(struct dlv_job *job, const struct dlv_reply *r, p
         return SURPLUS_NO;
     bool works_here = company_of(job->conn).working;
     unsigned tries = job->sessions + job->spared;
-    if (!works_here && p->others_work && tries <= 2 && is_shut_out(job, r))
+    if (!works_here && p->others_work && tries <= 2 && is_shut_out(job, r, now))
         return SURPLUS_YES;
     bool works = works_here || p->others_work || (p->accepted > 1 && has_worked(p, now));
     return tries == 1 && works ? SURPLUS_PERHAPS : SURPLUS_NO;

@@ -2,6 +2,7 @@
 #ifndef PR_DELIVERER_CORE_PUSHBACK_INTERNAL_H
 #define PR_DELIVERER_CORE_PUSHBACK_INTERNAL_H
 
+#include "deliverer/core/extent.h"
 #include "deliverer/core/pushback.h"
 
 struct dest_pushback {
@@ -17,10 +18,7 @@ struct dest_pushback {
     bool others_work;                 /* in other lanes, as the gate says */
     bool is_quick;                    /* if it is slow now, that is probably our own load */
     bool hoped;                       /* a refusal was excused by a connection that was not ready yet */
-    struct {
-        uint32_t usual, lead; /* that of most mail (Boyer and Moore's vote) */
-        uint32_t refused;
-    } kinds[DLV_KINDS];
+    struct dlv_extent kinds[DLV_KINDS];
     struct {
         uint32_t suspicion, trials;
         uint64_t on_trial, about_rate; /* hashes of replies */

@@ -1,5 +1,7 @@
 /* Which refusals the lane takes for a limit of the host, and which for the fault of the mail. Also: who goes first. */
+#include "common/base/rng.h"
 #include "deliverer/core/congestion.h"
+#include "deliverer/core/extent.h"
 #include "deliverer/core/pushback.h"
 #include "tests/unit/deliverer/lane_world.h"
 
@@ -98,6 +100,56 @@ static void test_one_throttled_domain_slows_no_other(void **state)
     world_end(&w);
 }
 
+static void test_a_few_throttled_domains_slow_no_other(void **state)
+{
+    struct world w;
+    (void)state;
+    begin_working(&w, 1);
+    for (uint32_t i = 0; i < 30; i++) {
+        struct dlv_job *job = started(&w);
+        if (reply(&w, job, DLV_SIGN_RATE, RARE + i % 3)) {
+            assert_true(i < 10);
+            pass(&w, 1000);
+            assert_false(reply(&w, job, DLV_SIGN_DELIVERED, RARE + i % 3));
+        }
+        for (int k = 0; k < 4; k++)
+            assert_false(reply(&w, started(&w), DLV_SIGN_DELIVERED, USUAL));
+    }
+    assert_int_equal(told(&w).throttled, 0);
+    world_end(&w);
+}
+
+/* Sender 0 has a drawn share of the mail, and the others divide the rest. The limit is on all, on sender 0, or on a few
+ * others. */
+static void test_whose_limit_it_is(void **state)
+{
+    unsigned misjudged = 0;
+    (void)state;
+    for (uint64_t seed = 0; seed < 600; seed++) {
+        struct pr_rng rng;
+        struct dlv_extent x = {0};
+        unsigned refusals = 0, of_all = 0;
+        pr_rng_init(&rng, seed);
+        uint64_t percent = 10 + pr_rng_below(&rng, 81), others = 1ULL << pr_rng_below(&rng, 9),
+                 few = 1 + pr_rng_below(&rng, DLV_EXTENT_KEPT);
+        for (pr_mono now = {1}; refusals < 1000; now.ms += 10) {
+            uint32_t who = pr_rng_below(&rng, 100) < percent ? 0 : 1 + (uint32_t)pr_rng_below(&rng, others);
+            const bool limited[] = {true, who == 0, who > 0 && who <= few};
+            if (!limited[seed % 3] || pr_rng_below(&rng, 4) > 0) {
+                dlv_extent_passed(&x, who);
+                continue;
+            }
+            bool all = dlv_extent_refused(&x, who, now);
+            of_all += ++refusals > 500 && all;
+        }
+        if (seed % 3 == 0)
+            misjudged += 500 - of_all;
+        else if (of_all > 0)
+            fail_msg("seed %u: %u of 500 refusals concerned all", (unsigned)seed, of_all);
+    }
+    assert_in_range(misjudged, 0, 200 * 500 / 150); /* the chance that extent.c accepts */
+}
+
 static void test_one_crowded_domain_closes_no_working_connection(void **state)
 {
     struct world w;
@@ -192,6 +244,8 @@ int main(void)
         cmocka_unit_test(test_refused_connection),
         cmocka_unit_test(test_a_deferral_counts_if_the_message_passes_elsewhere),
         cmocka_unit_test(test_one_throttled_domain_slows_no_other),
+        cmocka_unit_test(test_a_few_throttled_domains_slow_no_other),
+        cmocka_unit_test(test_whose_limit_it_is),
         cmocka_unit_test(test_a_rate_without_words_is_told_from_greylisting),
         cmocka_unit_test(test_login_codes_overtake_but_not_for_ever),
         cmocka_unit_test(test_only_a_silent_host_is_given_up_early),
