@@ -26,7 +26,10 @@ void sched_control_step(struct control *c, const struct control_report *r, pr_mo
         return;
     }
     bool may_rise = sched_delay_step(&c->delay, &c->window, r, now) && r->pushback.throttled == 0;
-    sched_window_step(&c->window, r, may_rise, now);
+    struct control_report within = *r;
+    if (c->rate.per_hour != 0 && c->window.limit.tries > CONTROL_CONFIRMED) /* a probe would deliver no more */
+        within.ceiling = PR_MIN(r->ceiling, c->window.limit.level);
+    sched_window_step(&c->window, &within, may_rise, now);
 }
 
 void sched_control_doubt(struct control *c)

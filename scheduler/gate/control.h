@@ -43,6 +43,7 @@ struct control_window {
     bool careful;  /* it grows by one, after a message for each connection */
     bool by_delay; /* the limit was found by slower replies */
     bool punished; /* it has not recovered from a loss that followed a probe */
+    bool punished_before;
     pr_mono changed, round_since;
     struct control_mark limit;
     struct control_mark dip; /* below what was proven; it becomes the limit if it lasts */

@@ -12,6 +12,8 @@ enum {
     PROBE_MS = 8 * SECOND_MS, /* a lane needs some time to notice a refusal by silence */
     HUNG_MS = SECOND_MS,      /* mail does not wait longer behind transactions that do not end */
     MESSAGES_PER_PROBE = 1500,
+    LONG_KNOWN = 10, /* tries */
+    MESSAGES_PER_CONNECTION = 100,
     DIP_FIRST_MS = 2 * SECOND_MS,
     DIP_LASTS_MS = 10 * 60 * SECOND_MS,
     DIP_UNTRIED_MS = 60 * SECOND_MS,
@@ -19,6 +21,7 @@ enum {
     PUNISHED_FROM_MS = 10 * SECOND_MS,
     PUNISHED_TIMES = 50, /* so punishments take a fiftieth of the time */
     PUNISHED_MAX_MS = 24 * HOUR_MS,
+    PUNISHED_AGAIN_MS = 7 * 24 * HOUR_MS,
     STEP_SHARE = 8, /* before the first refusal a large window grows by this share */
 };
 
@@ -29,7 +32,7 @@ void sched_mark_failed(struct control_mark *m, uint64_t least_ms, pr_mono now)
 {
     size_t last = PR_ARRAY_LEN(holds_ms) - 1;
     m->until = pr_mono_add(now, PR_MAX((uint64_t)holds_ms[PR_MIN((size_t)m->tries, last)], least_ms));
-    m->owed = m->tries >= last ? MESSAGES_PER_PROBE : 0;
+    m->owed = m->tries >= LONG_KNOWN ? 2 * MESSAGES_PER_PROBE : m->tries >= last ? MESSAGES_PER_PROBE : 0;
     m->at = now;
     if (m->tries < UINT8_MAX)
         m->tries++;
@@ -66,7 +69,9 @@ static void meet_limit(struct control_window *w, uint32_t level, pr_mono now)
 
 static void note_loss(struct control_window *w, pr_mono now)
 {
-    w->punished = w->punished || (w->limit.level != 0 && pr_mono_since(now, w->limit.at) < AFTER_PROBE_MS);
+    /* A block of new connections shows only when the open ones have ended. */
+    uint64_t within_ms = w->ok / w->size <= MESSAGES_PER_CONNECTION ? 4 * AFTER_PROBE_MS : AFTER_PROBE_MS;
+    w->punished = w->punished || (w->limit.level != 0 && pr_mono_since(now, w->limit.at) < within_ms);
 }
 
 static void meet_dip(struct control_window *w, uint32_t level, pr_mono now)
@@ -137,7 +142,9 @@ static void recover(struct control_window *w, pr_mono now)
     if (lost_ms < PUNISHED_FROM_MS || w->limit.tries < 2)
         return;
     w->limit.owed = CONTROL_COSTLY_PROBE;
-    w->limit.until.ms = PR_MAX(w->limit.until.ms, now.ms + PR_MIN(lost_ms * PUNISHED_TIMES, (uint64_t)PUNISHED_MAX_MS));
+    uint64_t ms = w->punished_before ? PUNISHED_AGAIN_MS : PR_MIN(lost_ms * PUNISHED_TIMES, (uint64_t)PUNISHED_MAX_MS);
+    w->limit.until.ms = PR_MAX(w->limit.until.ms, now.ms + ms);
+    w->punished_before = true;
 }
 
 /* A probe is one connection more, until that is proven. */

@@ -55,6 +55,7 @@ struct gate *sched_gate_new(const struct gate_config *config, const struct gate_
     pr_list_init(&g->flagged);
     pr_timerq_init(&g->timers, now.mono.ms);
     pr_timerq_init(&g->rests, now.mono.ms);
+    pr_timerq_init(&g->overdue_sites, now.mono.ms);
     for (size_t i = 0; i < n_members; i++)
         (void)pr_map_put(&g->members, members[i], g);
     g->learning = !members_known || n_members > 0;
@@ -111,7 +112,6 @@ static struct entry *entry_new(struct gate *g, struct glane *l, struct path *p)
 static void set_accepted(struct entry *e, uint32_t n)
 {
     e->path->accepted = e->path->accepted - e->accepted + n;
-    e->path->site->accepted = e->path->site->accepted - e->accepted + n;
     e->accepted = n;
 }
 
@@ -481,6 +481,7 @@ void sched_path_relimit(struct gate *g, struct path *p)
         grant_anew(g, p, &before);
     else if (p->stopped == stopped)
         return;
+    p->site->kept_until = (pr_mono){0};
     sched_path_flag(g, p);
 }
 
@@ -567,6 +568,8 @@ void sched_gate_tick(struct gate *g, struct pr_now now)
         p->resting = 0;
         sched_path_flag(g, p);
     }
+    while ((t = pr_timerq_pop(&g->overdue_sites, now.mono.ms)) != NULL)
+        sched_path_flag(g, pr_list_entry(pr_container_of(t, struct site, overdue)->paths.next, struct path, of_site));
     sched_stops_expire(g);
     learned(g);
     sched_held_tick(g);
@@ -610,6 +613,7 @@ pr_mono sched_gate_deadline(const struct gate *g)
 {
     uint64_t t = PR_MIN(PR_MIN(pr_timerq_next(&g->timers), pr_timerq_next(&g->rests)), sched_stops_next(g));
     t = PR_MIN(t, PR_MIN(sched_held_next(g), sched_learned_next(g)));
+    t = PR_MIN(t, pr_timerq_next(&g->overdue_sites));
     struct pr_list *it, *tmp;
     pr_list_foreach(it, tmp, (struct pr_list *)(uintptr_t)&g->all_lanes) {
         const struct glane *l = pr_list_entry(it, struct glane, link);

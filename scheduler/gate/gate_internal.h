@@ -65,8 +65,10 @@ struct site {
     uint32_t connections; /* limit for all paths together */
     uint64_t rate;        /* 0: unlimited */
     uint64_t step;        /* step in which it was last distributed */
+    pr_mono kept_until;   /* the parts of its paths stay as they are */
+    struct pr_timer overdue; /* then they are distributed again */
     uint32_t idle_ms;     /* as in gate_slot */
-    uint32_t accepted;         /* this and the next two are sums over its paths */
+    uint32_t working;          /* this and the next two are sums over its paths */
     uint64_t charged, windows;
     struct site_network network;
     struct pace pace; /* paths come and go */
@@ -90,6 +92,7 @@ struct path {
     struct pr_list of_site; /* those that have their turn first, then those that wait, in order */
     struct site_turn turn;
     uint32_t part;      /* its part of the site's connections */
+    uint32_t claim;     /* when it last reported */
     uint64_t rate_part; /* its part of the site's rate; 0 for a path with a rate: none */
     struct pr_slice destination, pool;
     char *key;
@@ -97,6 +100,7 @@ struct path {
     struct gate_limit limit;  /* its provider is unset, see below */
     char provider[GATE_PROVIDER_MAX + 1];
     enum gate_state state;
+    enum { TRIAL_NONE, TRIAL_DUE, TRIAL_RUNS, TRIAL_FAILED } trial; /* gate_network.c */
     bool witnessed;           /* its refusals have been counted for the network */
     bool rate_is_learned;     /* the one in `limit` */
     bool stopped;             /* suspended by the operator, whatever the state */
@@ -105,7 +109,7 @@ struct path {
     struct path_learned *learned; /* NULL: nothing */
     uint32_t accepted;        /* this and the next are sums over its entries */
     uint64_t charged;
-    uint32_t in_windows;      /* its part of the site's sum */
+    uint32_t in_windows, working; /* its parts of the site's sums */
     struct pr_list entries;
     uint32_t n_entries;
     struct pr_list flag_link;
@@ -189,7 +193,7 @@ struct gate {
     struct path **by_id;
     size_t n_ids, cap_ids, live_ids;
     uint32_t *free_ids;
-    struct pr_timerq timers, rests;
+    struct pr_timerq timers, rests, overdue_sites;
     struct entry **scratch;
     size_t cap_scratch;
     struct gate_openings *openings;
@@ -231,6 +235,8 @@ void sched_site_join(struct gate *g, struct path *p);
 void sched_site_leave(struct gate *g, struct path *p);
 /* Its limits have room for all that its paths may use, so a change of one path means nothing to the others. */
 bool sched_site_is_roomy(const struct site *s);
+/* True: the path wants and holds what it did, so the other paths of its site need no look now. */
+bool sched_site_postpone(struct gate *g, struct path *p);
 /* Gives the path its part, and if need be all others of its site, once per step. */
 void sched_site_share(struct gate *g, struct path *of);
 /* What the site's limits leave after what counts as held on its other paths, and what missing lanes may have. */
@@ -256,6 +262,9 @@ bool sched_path_at_rate(const struct path *p, pr_mono now);
 /* gate_network.c */
 uint32_t sched_site_allows(const struct site *s);
 uint32_t sched_network_limit(const struct site *s); /* 0: none */
+void sched_network_count(struct path *p, pr_mono now);
+void sched_network_before_probe(struct path *p, pr_mono now);
+void sched_network_after_probe(struct path *p, bool passed, pr_mono now);
 void sched_network_set(struct site *s, uint32_t connections, pr_mono now);
 /* Call it after the path's controller has had the report. */
 void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now);

@@ -98,6 +98,7 @@ enum field {
     PER_HOUR,
     SPAN_MS,
     NETWORK,
+    PUNISHED,
     FIELD_NR
 };
 
@@ -116,7 +117,8 @@ static void write_row(struct gate *g, const struct path *p)
                                        [PER_CONNECTION] = l.per_connection,
                                        [PER_HOUR] = c->rate.rises > 0 ? c->rate.settled : l.per_hour,
                                        [SPAN_MS] = c->rate.span_ms,
-                                       [NETWORK] = sched_network_limit(p->site)};
+                                       [NETWORK] = sched_network_limit(p->site),
+                                       [PUNISHED] = c->window.punished_before};
     struct pr_buf value = {0};
     pr_buf_len16(&value, pr_buf_slice(&p->learned->evidence));
     for (size_t i = 0; i < FIELD_NR; i++)
@@ -154,6 +156,7 @@ static void restore(struct control *c, const uint64_t *f, uint64_t age_ms, pr_mo
             .until = pr_mono_add(now, PR_MAX(f[HOLD_MS] - PR_MIN(f[HOLD_MS], age_ms), (uint64_t)SETTLE_MS))};
         c->window.size = c->window.proven = PR_MAX(c->window.limit.level, 1U);
         c->window.raised = false;
+        c->window.punished_before = f[PUNISHED] != 0;
         c->window.by_delay = f[BY_DELAY] != 0;
         c->delay.usual = (uint32_t)f[BY_DELAY];
     }
@@ -183,8 +186,10 @@ static bool read_row(struct gate *g, struct pr_slice key, struct pr_slice value)
     restore(&p->control, f, age_ms, g->now.mono);
     if (p->state != GATE_NORMAL)
         p->control.window.size = 1;
-    if (f[NETWORK] != 0)
+    if (f[NETWORK] != 0) {
         sched_network_set(p->site, (uint32_t)f[NETWORK], g->now.mono);
+        p->site->network.window->limit.tries = CONTROL_CONFIRMED;
+    }
     sched_path_limit(g, p);
     open_learned(g, p);
     pr_buf_add(&p->learned->evidence, pr_slice_head(evidence, GATE_ERROR_MAX));

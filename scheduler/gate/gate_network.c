@@ -1,9 +1,12 @@
 /* gate_network.c - a receiver's limit for all our sources together. Their controllers cannot find it: each would take
  * the connections of the others, and sources without any would look blocked. When several keep being refused while
- * others work, the site gets a window too. It is dropped when it has outgrown those of the sources. */
+ * others work, the site gets a window too. It is dropped when it has outgrown those of the sources.
+ *
+ * A source that gets no connection at all may be blocked instead. To find out, the others make room for one probe. */
 #include "scheduler/gate/gate_internal.h"
 
-enum { WITNESSES = 3, WITNESSES_WITHIN_MS = 5 * 60 * 1000 };
+enum { WITNESSES = 3, WITNESSES_WITHIN_MS = 30 * 60 * 1000, TRIAL_MS = 90 * 1000 };
+enum { MESSAGES_PER_PROBE = 6000 }; /* a source without a connection needs several refusals to notice */
 
 uint32_t sched_site_allows(const struct site *s)
 {
@@ -23,18 +26,64 @@ void sched_network_set(struct site *s, uint32_t connections, pr_mono now)
         sched_window_init(s->network.window, UINT32_MAX, now);
     }
     sched_window_refused(s->network.window, connections, now);
+    if (s->network.window->limit.owed != 0)
+        s->network.window->limit.owed = MESSAGES_PER_PROBE;
+}
+
+/* A host may greet a connection and refuse it later. */
+void sched_network_count(struct path *p, pr_mono now)
+{
+    uint32_t n = sched_path_works(p, now) || (p->worked_at.ms != 0 && p->streak == 0) ? p->accepted : 0;
+    p->site->working = p->site->working - p->working + n;
+    p->working = n;
+}
+
+static void drop(struct site_network *n)
+{
+    pr_free(n->window);
+    n->window = NULL;
+}
+
+static bool works(const struct site *s, pr_mono now)
+{
+    return s->working > 0 && s->network.worked_at.ms != 0 && pr_mono_since(now, s->network.worked_at) < GATE_WORKS_MS;
+}
+
+void sched_network_before_probe(struct path *p, pr_mono now)
+{
+    struct site *s = p->site;
+    if (p->trial != TRIAL_DUE || sched_site_allows(s) <= s->working || !works(s, now))
+        return;
+    p->trial = TRIAL_RUNS;
+    sched_network_set(s, s->working, now);
+    s->network.window->limit.until = pr_mono_add(now, TRIAL_MS); /* it may have to wait for its turn */
+}
+
+void sched_network_after_probe(struct path *p, bool passed, pr_mono now)
+{
+    struct site_network *n = &p->site->network;
+    if (passed) {
+        if (p->trial == TRIAL_RUNS && n->window != NULL)
+            n->window->limit.until = now;
+        p->trial = TRIAL_NONE;
+    } else if (p->trial == TRIAL_RUNS) {
+        drop(n);
+        p->trial = TRIAL_FAILED;
+    } else if (p->trial == TRIAL_NONE && works(p->site, now)) {
+        p->trial = TRIAL_DUE;
+    }
 }
 
 /* A source that is blocked counts only once. */
 static bool completes_evidence(struct site_network *n, struct path *p, pr_mono now)
 {
-    if (p->witnessed || (p->accepted > 0 && p->control.window.dip.tries < 2))
+    if (p->witnessed || (p->working > 0 && p->control.window.dip.tries < 2))
         return false;
     p->witnessed = true;
     if (pr_mono_since(now, n->witnessed_at) >= WITNESSES_WITHIN_MS)
         n->witnesses = 0;
     n->witnessed_at = now;
-    n->witnesses = (n->witnesses + 1) % WITNESSES;
+    n->witnesses = (n->witnesses + 1) % PR_MIN(PR_MAX(p->site->n_paths, 2U), (uint32_t)WITNESSES);
     return n->witnesses == 0;
 }
 
@@ -43,22 +92,20 @@ void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now
     struct site *s = p->site;
     struct site_network *n = &s->network;
     struct control_window *w = n->window;
-    bool at_own_limit = p->accepted > 0 && p->control.window.dip.level == 0;
+    sched_network_count(p, now);
+    bool at_own_limit = p->working > 0 && p->control.window.dip.level == 0;
     if (ok > 0) {
         n->worked_at = now;
         p->witnessed = p->witnessed && !at_own_limit;
     }
     if (refused) {
-        bool works = s->accepted > 0 && n->worked_at.ms != 0 && pr_mono_since(now, n->worked_at) < GATE_WORKS_MS;
         bool probed = w != NULL && w->raised && s->charged >= w->size && !p->witnessed;
-        if (works && (probed || (!at_own_limit && completes_evidence(n, p, now))))
-            sched_network_set(s, probed ? w->size - 1 : s->accepted, now);
+        if (works(s, now) && (probed || (!at_own_limit && completes_evidence(n, p, now))))
+            sched_network_set(s, probed ? w->size - 1 : s->working, now);
     } else if (w != NULL) {
-        const struct control_report r = {.ok = ok, .ceiling = UINT32_MAX, .accepted = s->accepted, .hungry = true};
+        const struct control_report r = {.ok = ok, .ceiling = UINT32_MAX, .accepted = s->working, .hungry = true};
         sched_window_step(w, &r, true, now);
-        if (sched_network_limit(s) == 0 && w->size > PR_MIN(s->windows, (uint64_t)s->connections)) {
-            pr_free(w);
-            n->window = NULL;
-        }
+        if (sched_network_limit(s) == 0 && w->size > PR_MIN(s->windows, (uint64_t)s->connections))
+            drop(n);
     }
 }

@@ -122,12 +122,14 @@ void sched_path_flag(struct gate *g, struct path *p)
     uint32_t window = p->n_entries == 0 ? 0 : sched_path_allows(p);
     s->windows = s->windows - p->in_windows + window;
     p->in_windows = window;
-    if (s->all_flagged || (!s->tight && sched_site_is_roomy(s))) {
+    sched_network_count(p, g->now.mono);
+    if ((!s->tight && sched_site_is_roomy(s)) || sched_site_postpone(g, p) || s->all_flagged) {
         if (!pr_list_linked(&p->flag_link))
             pr_list_push_back(&g->flagged, &p->flag_link);
         return;
     }
     s->all_flagged = true;
+    s->kept_until = (pr_mono){0};
     pr_list_foreach(it, tmp, &s->paths) {
         struct path *q = pr_list_entry(it, struct path, of_site);
         if (!pr_list_linked(&q->flag_link))

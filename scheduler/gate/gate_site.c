@@ -7,6 +7,8 @@
 #include "scheduler/gate/gate_internal.h"
 
 enum { TURN_MS = 60 * 1000, FAVOUR_MS = 10 * 1000, IDLE_WITHOUT_TURN_MS = 1, IDLE_SHORT_MS = 1000 };
+/* A distribution visits every path. With many of them, reports that change nothing lead to one only now and then. */
+enum { MANY_PATHS = 64, KEPT_MS_PER_PATH = 1 };
 
 void sched_site_join(struct gate *g, struct path *p)
 {
@@ -16,6 +18,7 @@ void sched_site_join(struct gate *g, struct path *p)
         s->destination = pr_slice(pr_memdup(p->destination.ptr, p->destination.len), p->destination.len);
         s->place = sched_held_place(s->destination);
         pr_list_init(&s->paths);
+        pr_timer_init(&s->overdue);
         (void)pr_map_put_str(&g->sites, s->destination, s);
     }
     p->site = s;
@@ -32,6 +35,7 @@ void sched_site_leave(struct gate *g, struct path *p)
         return;
     (void)pr_map_del_str(&g->sites, s->destination);
     pr_free((void *)(uintptr_t)s->destination.ptr);
+    pr_timerq_cancel(&g->overdue_sites, &s->overdue);
     pr_free(s->network.window);
     pr_free(s);
 }
@@ -172,6 +176,31 @@ bool sched_site_is_roomy(const struct site *s)
     return s->n_paths < 2 || (s->rate == 0 && !s->has_failing && PR_MAX(s->windows, s->charged) < sched_site_allows(s));
 }
 
+/* A hash of all that the other paths depend on. */
+static uint32_t claim_of(struct path *p)
+{
+    struct pr_list *it, *tmp;
+    uint64_t rates = 0;
+    note_wants(p);
+    pr_list_foreach(it, tmp, &p->entries)
+        rates += pr_list_entry(it, struct entry, of_path)->rate_charged;
+    const uint64_t all[] = {p->turn.wants, p->turn.urgent, p->charged, p->resting, rates};
+    return (uint32_t)pr_hash(pr_slice(all, sizeof all), 0);
+}
+
+bool sched_site_postpone(struct gate *g, struct path *p)
+{
+    struct site *s = p->site;
+    if (s->n_paths < MANY_PATHS)
+        return false;
+    uint32_t before = p->claim;
+    p->claim = claim_of(p);
+    if (p->claim != before || g->now.mono.ms >= s->kept_until.ms)
+        return false;
+    pr_timerq_set(&g->overdue_sites, &s->overdue, s->kept_until.ms);
+    return true;
+}
+
 void sched_site_share(struct gate *g, struct path *of)
 {
     struct pr_list *it, *tmp;
@@ -179,6 +208,10 @@ void sched_site_share(struct gate *g, struct path *of)
     s->all_flagged = false;
     if (s->step == g->step)
         return;
+    if (g->now.mono.ms < s->kept_until.ms) {
+        sched_reach_judge(g, of);
+        return;
+    }
     if (sched_site_is_roomy(s) && (s->n_paths < 2 || sched_site_room(g, of) >= sched_path_allows(of))) {
         sched_reach_judge(g, of);
         of->part = of->limit.connections;
@@ -191,6 +224,8 @@ void sched_site_share(struct gate *g, struct path *of)
     }
     s->step = g->step;
     s->tight = true;
+    if (s->n_paths >= MANY_PATHS)
+        s->kept_until = pr_mono_add(g->now.mono, (uint64_t)s->n_paths * KEPT_MS_PER_PATH);
     pr_list_foreach(it, tmp, &s->paths) {
         struct path *p = path_of(it);
         sched_reach_judge(g, p); /* decides which of its lanes' wants count */

@@ -42,6 +42,10 @@ static void sched_path_move(struct gate *g, struct path *p, enum gate_state to, 
     p->recovered = 0;
     if (to == GATE_SUSPENDED)
         sched_window_away(&p->control.window, g->now.mono);
+    if (from == GATE_PROBE)
+        sched_network_after_probe(p, to != GATE_SUSPENDED, g->now.mono);
+    if (to == GATE_PROBE && (!p->asked || pr_mail_excess(pr_slice(p->error, p->error_len)) == MAIL_EXCESS_CONNECTIONS))
+        sched_network_before_probe(p, g->now.mono);
     if (to == GATE_NORMAL)
         p->asked = false;
     p->control.window.careful = p->asked;
@@ -152,7 +156,7 @@ static void control(struct gate *g, struct path *p, const struct gate_want *w)
     const struct control_limits before = sched_control_limits(c);
     uint32_t per_hour = c->rate.per_hour;
     sched_control_step(c, &r, g->now.mono);
-    sched_network_report(p, r.ok, w->pushback.refused > 0 || (w->site_failures > 0 && p->accepted == 0), g->now.mono);
+    sched_network_report(p, r.ok, w->pushback.refused > 0 || (w->site_failures > 0 && (p->accepted == 0 || !sched_path_works(p, g->now.mono))), g->now.mono);
     const struct control_limits after = sched_control_limits(c);
     if (c->rate.per_hour != per_hour || after.per_connection != before.per_connection)
         sched_path_relimit(g, p);

@@ -17,6 +17,7 @@ struct options {
 
 struct outcome {
     double share, refusals; /* in 1,000 messages */
+    unsigned starved;       /* sources with less than a tenth of the mean */
 };
 
 static uint32_t draw_sources(uint64_t seed, struct pr_rng *rng)
@@ -24,6 +25,14 @@ static uint32_t draw_sources(uint64_t seed, struct pr_rng *rng)
     static const uint32_t few[] = {1, 1, 2, 3, 4, 8, 8, 16}, many[] = {100, SOURCES_MAX, 300};
     return seed % LARGE_EVERY == 0 && seed % HOST_KIND_NR != HOST_QUOTA ? many[seed / LARGE_EVERY % PR_ARRAY_LEN(many)]
                                                                         : few[pr_rng_below(rng, PR_ARRAY_LEN(few))];
+}
+
+static unsigned count_starved(const struct host *h)
+{
+    unsigned n = 0;
+    for (uint32_t i = 0; i < h->sources; i++)
+        n += h->of[i].delivered * h->sources < h->delivered / 10;
+    return n;
 }
 
 static struct outcome run_world(const struct options *o, uint64_t seed)
@@ -63,10 +72,11 @@ static struct outcome run_world(const struct options *o, uint64_t seed)
         sender_stop(s);
     }
     const struct outcome x = {(double)h->delivered / capacity,
-                              1000 * (double)h->refusals / (double)(h->delivered - before + 1)};
-    printf("seed %3llu %-9s %3.0f %% %5.2f refusals; manner %d, %u sources, %u deliverers, limits %u, %u/h, %d\n",
-           (unsigned long long)seed, host_kind_names[h->kind], 100 * x.share, x.refusals, (int)h->manner, h->sources,
-           deliverers, h->per_source, h->per_hour, (int)h->network);
+                              1000 * (double)h->refusals / (double)(h->delivered - before + 1), count_starved(h)};
+    printf("seed %3llu %-9s %3.0f %% %5.2f refusals, %u starved; manner %d, %u sources, %u deliverers, limits %u, "
+           "%u/h, %d\n",
+           (unsigned long long)seed, host_kind_names[h->kind], 100 * x.share, x.refusals, x.starved, (int)h->manner,
+           h->sources, deliverers, h->per_source, h->per_hour, (int)h->network);
     (void)fflush(stdout);
     sender_free(s);
     pr_free(h);
@@ -95,19 +105,20 @@ int main(int argc, char **argv)
         *to = seeds_number(argv[i + 1]);
     }
     double *shares = pr_calloc(o.seeds, sizeof *shares), refusals = 0, most = 0;
-    unsigned above = 0;
+    unsigned above = 0, starved = 0;
     for (uint64_t i = 0; i < o.seeds; i++) {
         struct outcome x = run_world(&o, o.from + i);
         shares[i] = x.share;
         refusals += x.refusals / (double)o.seeds;
         most = PR_MAX(most, x.refusals);
+        starved += x.starved;
         above += x.refusals >= 1;
     }
     qsort(shares, o.seeds, sizeof *shares, ascending);
     printf("share of the capacity: median %.0f %%, worst %.0f %%; refusals in 1,000 messages: mean %.2f, worst %.2f, 1 "
            "or more in %u worlds\n",
            100 * shares[o.seeds / 2], 100 * shares[0], refusals, most, above);
-    bool good = shares[o.seeds / 2] >= 0.9 && shares[0] >= 0.7 && refusals < 1;
+    bool good = shares[o.seeds / 2] >= 0.9 && shares[0] >= 0.7 && above == 0 && starved == 0;
     pr_free(shares);
     return good ? 0 : 1;
 }

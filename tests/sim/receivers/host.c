@@ -107,5 +107,6 @@ enum dlv_sign host_message(struct host *h, uint32_t source, bool accepted, uint3
                   : h->manner == BY_SILENCE ? *ret_ms * open * open / limit / limit
                                             : *ret_ms * 3 * open / limit;
     h->delivered++;
+    h->of[source].delivered++;
     return DLV_SIGN_DELIVERED;
 }

@@ -35,7 +35,7 @@ struct host {
     struct {
         uint32_t open;
         double tokens;
-        uint64_t counted_ms, punished_until_ms;
+        uint64_t delivered, counted_ms, punished_until_ms;
     } of[SOURCES_MAX];
 };
 

@@ -10,6 +10,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -100,6 +101,67 @@ static void settle(struct fixture *f, const uint32_t *wants)
 static uint32_t slots_of(const struct fixture *f, size_t source)
 {
     return f->given[0][source].slots + f->given[1][source].slots;
+}
+
+static struct path *report(struct fixture *f, unsigned source, uint32_t wants)
+{
+    char name[16];
+    (void)snprintf(name, sizeof name, "ip-1-%u", source);
+    const struct path *p = sched_path_find(f->gate, PR_SLICE_LIT("a"), pr_slice_str(name));
+    const struct gate_want w = {.destination = PR_SLICE_LIT("a"), .pool = pr_slice_str(name), .wants = wants,
+                                .acked_seq = p == NULL ? 0 : pr_list_entry(p->entries.next, struct entry, of_path)->seq};
+    sched_gate_request(f->gate, f->now, 1, 1, 3, ++f->t_seq, false, &w, 1);
+    sched_gate_check_invariants(f->gate);
+    return sched_path_find(f->gate, w.destination, w.pool);
+}
+
+static void test_only_news_makes_it_visit_a_hundred_sources(void **state)
+{
+    struct fixture *f = fixture_new(1, 1, 0);
+    (void)state;
+    for (unsigned i = 0; i < 200; i++)
+        (void)report(f, i % 100, 1000);
+    const struct path *next = report(f, 1, 1000);
+    uint64_t step = next->site->step;
+    for (unsigned i = 0; i < 100; i++)
+        assert_int_equal(report(f, i, 900)->site->step, step);
+    assert_true(sched_gate_deadline(f->gate).ms <= 1100);
+    f->now.mono.ms = 1100;
+    sched_gate_tick(f->gate, f->now);
+    assert_true(next->site->step > step);
+    assert_int_equal(next->charged, 0);
+    (void)report(f, 0, 0);
+    (void)report(f, 0, 0); /* acknowledges */
+    assert_int_equal(next->charged, 1);
+    fixture_free(f);
+}
+
+/* The host takes four connections from all sources. The second one begins when the first has them. */
+static void test_a_late_source_is_told_from_a_blocked_one(void **state)
+{
+    (void)state;
+    for (unsigned blocked = 0; blocked < 2; blocked++) {
+        struct fixture *f = fixture_new(4, 100, 0);
+        uint32_t *open = f->open[0], sent[2] = {0};
+        for (unsigned second = 0; second < 600; second++) {
+            for (size_t s = 0; s < (second < 100 ? 1 : 2); s++) {
+                const struct lease has = f->given[0][s];
+                open[s] = s == 1 && blocked ? 0 : PR_MIN(has.slots, 4 - open[1 - s]);
+                const struct gate_want w = {.destination = PR_SLICE_LIT("a"), .pool = pr_slice_str(names[s]), .open = open[s], .wants = 1000,
+                                            .acked_seq = has.seq, .ok = open[s], .accepted = {true, open[s]},
+                                            .site_failures = open[s] == 0 ? has.slots : 0, .pushback.refused = open[s] == 0 ? 0 : has.slots - open[s]};
+                sched_gate_request(f->gate, f->now, 1, 1, 3, ++f->t_seq, false, &w, 1);
+                sched_gate_check_invariants(f->gate);
+                sent[s] += second < 100 ? 0 : open[s];
+            }
+            f->now.mono.ms += 1000;
+            sched_gate_tick(f->gate, f->now);
+        }
+        assert_in_range(sent[0] + sent[1], 1990, 2000);
+        assert_true(blocked || sent[1] > 800);
+        assert_int_equal(sched_network_limit(sched_path_find(f->gate, PR_SLICE_LIT("a"), pr_slice_str(names[0]))->site), blocked ? 0 : 4);
+        fixture_free(f);
+    }
 }
 
 static void test_shares(void **state)
@@ -234,6 +296,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_shares),
+        cmocka_unit_test(test_a_late_source_is_told_from_a_blocked_one),
+        cmocka_unit_test(test_only_news_makes_it_visit_a_hundred_sources),
         cmocka_unit_test(test_turns),
         cmocka_unit_test(test_urgent_source_goes_first),
         cmocka_unit_test(test_line),
