@@ -155,7 +155,7 @@ endforeach()
 # Simulations: tests/sim/sim_NAME.c with tests/sim/NAME/*.c, seeded, virtual time.
 set(POSTRIDER_SIM_SEEDS 60 CACHE STRING "Seeds that each simulation runs as a test")
 # Under a sanitizer these run a few other seeds, and none of their own mutations; tests/run.sh --all also runs them without one.
-set(long_sims sim_cluster sim_quotas sim_scheduler)
+set(long_sims sim_receivers sim_cluster sim_quotas sim_scheduler)
 file(GLOB sims CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/sim/sim_*.c)
 foreach(source ${sims})
     get_filename_component(name ${source} NAME_WE)
@@ -169,7 +169,9 @@ foreach(source ${sims})
     if(POSTRIDER_SANITIZE AND name IN_LIST long_sims)
         set(arguments --from 1001 --seeds 12)
     endif()
-    if(name STREQUAL sim_receivers) # one world of each kind
+    if(name STREQUAL sim_receivers AND POSTRIDER_SANITIZE)
+        set(arguments --from 46 --seeds 7 --first 600)
+    elseif(name STREQUAL sim_receivers) # one world of each kind
         set(arguments --from 41 --seeds 8 --sources 3)
     endif()
     add_test(NAME ${name} COMMAND ${name} ${arguments})

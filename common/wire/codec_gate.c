@@ -44,6 +44,7 @@ static void req_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
         p->items[i]->cut_after = w->pushback.cut_after;
         p->items[i]->timed = w->pushback.timed;
         p->items[i]->delays = w->pushback.delays;
+        p->items[i]->busy = w->pushback.busy;
     }
 }
 
@@ -72,7 +73,7 @@ static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
             .urgent = w->urgent,
             .openings = w->openings,
             .accepted = {w->accepted > 0, w->accepted - (w->accepted > 0)},
-            .pushback = {w->refused, w->throttled, w->cuts, w->cut_after, w->timed, w->delays},
+            .pushback = {w->refused, w->throttled, w->cuts, w->cut_after, w->timed, w->delays, w->busy},
         };
     }
     m->gate_req = (struct wire_gate_req){p->shard, p->gate_epoch, p->t_seq, p->full, items, p->n_items};

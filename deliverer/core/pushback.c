@@ -148,8 +148,7 @@ static void note_time(struct dlv_dest *d, uint32_t ms, pr_mono now)
     p->is_quick = p->is_quick || p->message_ms < SLOW_HOST_MS;
     if (!p->is_quick && dlv_credit_backlog(d) >= LARGE_BACKLOG)
         dlv_congestion_note(&d->lane->congestion, pr_mail_delay(ms));
-    if (dlv_congestion_is_near(&d->lane->congestion, now))
-        return;
+    p->news.busy = dlv_congestion_is_near(&d->lane->congestion, now);
     p->news.timed++;
     p->news.delays += pr_mail_delay(p->is_quick && ms < OWN_DELAY_MAX_MS ? 0 : ms);
 }
@@ -266,14 +265,15 @@ static bool note_refusal(struct dlv_job *job, const struct dlv_reply *r, pr_mono
         p->news.refused += !job->refusals.unexplained;
         return true;
     }
-    if (r->sign == DLV_SIGN_CLOSED && use->carried > 0 && use->carried + use->deferred >= p->longest) {
+    bool cut = r->sign == DLV_SIGN_CLOSED && use->carried > 0 && use->carried + use->deferred >= p->longest;
+    if (cut) {
         p->news.cuts++;
         p->news.cut_after = use->carried + use->deferred;
     } else if (use->carried > 0) {
         p->clean = 0;
     }
     use->deferred++;
-    return r->sign == DLV_SIGN_DEFERRED && use->carried > 0 && begins_trial(job, r, now);
+    return r->sign != DLV_SIGN_CONNECTIONS && !cut && use->carried > 0 && begins_trial(job, r, now);
 }
 
 bool dlv_lane_replied(struct dlv_lane *l, struct dlv_job *job, const struct dlv_reply *r, pr_mono now)

@@ -32,6 +32,8 @@ enum {
 
 /* ---- connections (control_window.c) ---- */
 
+enum delay_stage { DELAY_WATCHING, DELAY_BACK, DELAY_BELOW, DELAY_LOWEST };
+
 struct control_window {
     uint32_t size;
     uint32_t proven;    /* so many have worked together for a round */
@@ -41,9 +43,10 @@ struct control_window {
     bool raised;   /* since the last refusal */
     bool worked;   /* ever */
     bool careful;  /* it grows by one, after a message for each connection */
-    bool by_delay; /* the limit was found by slower replies */
+    bool by_delay; /* more connections have made the replies slower */
     bool punished; /* it has not recovered from a loss that followed a probe */
     bool punished_before;
+    enum delay_stage trial; /* control_delay.c has chosen the size; a refusal ends that */
     pr_mono changed, round_since;
     struct control_mark limit;
     struct control_mark dip; /* below what was proven; it becomes the limit if it lasts */
@@ -62,16 +65,27 @@ bool sched_mark_due(const struct control_mark *m, pr_mono now);
 
 /* ---- replies that get slower (control_delay.c) ---- */
 
+/* Times are pr_mail_delay. */
 struct control_delay {
-    uint32_t sum, n, skip;  /* the sample; messages that began under another window are left out */
-    uint32_t untimed;       /* messages in a row */
-    uint32_t usual;         /* pr_mail_delay; 0: unknown */
-    uint32_t quick_at;      /* the window of the last usual sample */
-    uint32_t window;        /* when the sample began */
-    uint32_t slow, slow_at; /* the sample and the window that led to the last check */
-    uint8_t slow_samples;   /* in a row */
-    bool checking;          /* few connections show whether we are the cause */
+    int32_t usual;
+    int32_t recent, weight; /* a mean of so many messages */
+    int32_t noise, last;    /* the variance, from the jumps between reports */
+    uint32_t quick_at;      /* the last window with usual times */
+    struct {
+        uint32_t size, n;
+    } next; /* the one that follows it, and the usual messages since */
+    struct delay_sample {
+        uint32_t sum, n;
+        int32_t excess;
+    } sample;
+    struct delay_search {
+        uint32_t from; /* the window */
+        uint32_t skip; /* messages that began under another one */
+        int32_t slow_mean;
+        pr_mono began;
+    } search;
 };
+void sched_delay_recall(struct control_delay *d, uint64_t usual);
 /* False: the window must not rise now. */
 bool sched_delay_step(struct control_delay *d, struct control_window *w, const struct control_report *r, pr_mono now);
 

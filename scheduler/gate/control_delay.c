@@ -1,129 +1,216 @@
 /* A receiver that refuses nothing may answer more slowly instead. So may one that is busy with others, or gets larger
- * mail. A short check with few connections tells them apart. If we are the cause, a bisection finds where the slowness
- * begins. */
+ * mail. Short trials with fewer connections tell them apart, and find where the slowness begins.
+ *
+ * Each verdict comes from a running sum of the time above the usual (Page's CUSUM, Wald's sequential test). So a few
+ * messages prove a tarpit, while a host whose times vary much needs many. */
+#include <stdlib.h>
+
 #include "common/base/alloc.h"
 #include "scheduler/gate/control.h"
 
 enum {
-    FIRST_SAMPLE = 4, /* it must end before the window has grown */
-    CHECK_SAMPLE = 12,
-    SAMPLE = 32,
-    SLOW_SAMPLES = 2,
-    MUCH_SLOWER = MAIL_DELAY_DOUBLE * 58 / 100, /* half as long again */
-    SLOWER = MAIL_DELAY_DOUBLE * 38 / 100,      /* by three tenths */
-    CHECK_SHARE = 4,
-    CHECK_MAX_MS = 60 * 1000, /* plus the time of its sample at the slow pace */
-    WEIGHT = 8,
+    DOUBLE = MAIL_DELAY_DOUBLE,
+    SLOWER = DOUBLE * 20 / 100,      /* by a seventh */
+    MUCH_SLOWER = DOUBLE * 45 / 100, /* by a third */
+    OUR_OWN = DOUBLE * 60 / 100,     /* what a busy deliverer may add */
+    LONGEST = 24 * DOUBLE,
+    ENOUGH = 4 * DOUBLE,
+    NOISE_WEIGHT = 32,
+    FIRST_SAMPLE = 4,
+    SAMPLE = 12,
+    SAMPLE_MAX = 48,
+    USUAL_WEIGHT = 256,
+    FINE = 256, /* `recent` is scaled, or small steps would be rounded away */
+    LOWEST_SHARE = 3,
+    EARLY = 6, /* the usual time may stem from so many connections */
+    SEARCH_MAX_MS = 240 * 1000,
+    DOUBT_MAX_MS = 30 * 1000,
+    HOLD_TIMES = 3,
+    HOLD_MAX_MS = 3600 * 1000,
 };
 
-static bool is_wary(const struct control_delay *d, const struct control_window *w)
+static int32_t mean_of(const struct delay_sample *s) { return (int32_t)(s->sum / s->n); }
+
+static int32_t enough(const struct control_delay *d) { return PR_MAX((int32_t)ENOUGH, 5 * d->noise / MUCH_SLOWER); }
+
+static void add(struct control_delay *d, const struct mail_pushback *p, int32_t allowance)
 {
-    return d->slow_at != 0 || w->by_delay;
+    int32_t n = (int32_t)PR_MIN(p->timed, (uint32_t)SAMPLE_MAX);
+    int32_t mean = (int32_t)PR_MIN(p->delays / p->timed, (uint32_t)LONGEST),
+            jump = PR_MIN(abs(mean - d->last), 2 * DOUBLE);
+    if (d->last != 0)
+        d->noise += (PR_MIN(jump * jump * n / 2, 4 * DOUBLE * DOUBLE) - d->noise) / NOISE_WEIGHT;
+    d->last = mean;
+    d->sample.n += (uint32_t)n;
+    d->sample.sum += (uint32_t)(n * mean);
+    d->sample.excess += n * (PR_MIN(mean - d->usual, 2 * DOUBLE) - allowance - (p->busy ? OUR_OWN : 0));
 }
 
-static bool is_twice_as_slow(const struct control_delay *d)
+static void adopt(struct control_delay *d, int32_t usual)
 {
-    return d->n >= FIRST_SAMPLE && d->sum / d->n > d->usual + MAIL_DELAY_DOUBLE;
+    d->usual = usual;
+    d->recent = usual * FINE;
+    d->weight = SAMPLE;
 }
 
-static uint32_t next_to_try(const struct control_delay *d)
+void sched_delay_recall(struct control_delay *d, uint64_t usual)
 {
-    return d->slow_at > d->quick_at + 1 ? (d->quick_at + d->slow_at + 1) / 2 : d->quick_at + 1;
+    adopt(d, (int32_t)PR_MIN(usual, (uint64_t)LONGEST));
+    d->weight = USUAL_WEIGHT;
 }
 
-static void begin_sample(struct control_delay *d, uint32_t window, uint32_t skip)
-{
-    d->sum = d->n = 0;
-    d->skip = skip;
-    d->window = window;
-}
+/* ---- the search ---- */
 
-static void begin_check(struct control_delay *d, struct control_window *w, uint32_t mean, pr_mono now)
+static void try_with(struct control_delay *d, struct control_window *w, enum delay_stage stage, uint32_t size,
+                     pr_mono now)
 {
-    d->checking = true;
-    d->slow = mean;
-    d->slow_at = w->size;
-    w->size = PR_MAX(PR_MIN(d->quick_at, w->size / CHECK_SHARE), w->size > CHECK_SHARE ? 2U : 1U);
+    w->trial = stage;
     w->changed = now;
-    begin_sample(d, w->size, w->size);
+    d->search.skip = w->size = PR_MAX(size, 1U);
+    d->sample = (struct delay_sample){0};
+    d->last = 0;
 }
 
-static void end_check(struct control_delay *d, struct control_window *w, uint32_t mean)
+static void end_search(struct control_delay *d, struct control_window *w)
 {
-    d->checking = false;
-    if (mean + SLOWER <= d->slow) {
-        d->usual = mean;
-        d->quick_at = w->proven = w->candidate = w->size;
-    } else {
-        d->usual = d->slow;
-        d->slow_at = 0;
-    }
+    w->trial = DELAY_WATCHING;
+    d->sample = (struct delay_sample){0};
+    d->quick_at = w->size;
+    d->next.size = d->next.n = 0;
 }
 
-static void judge_slow(struct control_delay *d, struct control_window *w, uint32_t mean, pr_mono now)
+static void give_up(struct control_delay *d, struct control_window *w, uint32_t ceiling)
 {
-    if (++d->slow_samples < SLOW_SAMPLES && (d->slow_at == 0 || mean < d->usual + MUCH_SLOWER))
+    w->size = PR_MIN(d->search.from, ceiling);
+    end_search(d, w);
+}
+
+/* The longer the search has taken, and the more often it has ended here, the later is the next probe. */
+static void mark_limit(const struct control_delay *d, struct control_window *w, pr_mono now)
+{
+    if (w->size < w->limit.level)
+        w->limit.tries = 0;
+    uint64_t tries = w->limit.tries + 1U, hold_ms = pr_mono_since(now, d->search.began) * tries * tries * HOLD_TIMES;
+    sched_mark_failed(&w->limit, PR_MIN(hold_ms, (uint64_t)HOLD_MAX_MS), now);
+    w->proven = w->candidate = w->limit.level = w->size;
+    w->dip = (struct control_mark){0};
+    w->raised = false;
+}
+
+/* Fewer connections are quicker. From here on the window grows only when each size has been seen to be quick. */
+static void blame_us(struct control_delay *d, struct control_window *w, pr_mono now)
+{
+    if (w->by_delay && w->trial == DELAY_BACK)
+        mark_limit(d, w, now);
+    w->by_delay = true;
+    end_search(d, w);
+}
+
+static void judge_lowest(struct control_delay *d, struct control_window *w, uint32_t ceiling, pr_mono now)
+{
+    int32_t mean = mean_of(&d->sample);
+    bool quicker = mean + MUCH_SLOWER <= d->search.slow_mean, as_usual = abs(mean - d->usual) < MUCH_SLOWER;
+    adopt(d, quicker ? mean : d->search.slow_mean);
+    if (!quicker) {
+        give_up(d, w, ceiling);
         return;
-    d->slow_samples = 0;
-    if (is_wary(d, w) && w->raised && w->size > d->quick_at + 1) {
-        d->slow_at = w->size;
-        w->size = next_to_try(d);
-    } else if (is_wary(d, w) && w->raised) {
-        d->slow_at = 0;
-        w->proven = PR_MIN(w->proven, w->size - 1);
-        sched_window_refused(w, w->size - 1, now);
-        w->by_delay = true;
-        if (w->size > 1 && w->size <= CHECK_SHARE &&
-            w->limit.tries <= CONTROL_CONFIRMED) /* we began with two, so they may have been slow all along */
-            begin_check(d, w, d->usual, now);
-    } else {
-        begin_check(d, w, mean, now);
+    }
+    blame_us(d, w, now);
+    if (as_usual || w->size == 1)
+        return;
+    d->search = (struct delay_search){.from = w->size, .slow_mean = mean, .began = now}; /* these may be too many too */
+    try_with(d, w, DELAY_LOWEST, w->size / 2, now);
+}
+
+static void judge(struct control_delay *d, struct control_window *w, uint32_t ceiling, pr_mono now)
+{
+    if (d->sample.excess <= 0 && w->size == d->search.from) /* it has passed by itself */
+        give_up(d, w, ceiling);
+    else if (d->sample.excess <= 0)
+        blame_us(d, w, now);
+    else if (w->trial == DELAY_BACK && w->size > LOWEST_SHARE)
+        try_with(d, w, DELAY_BELOW, w->size * 3 / 4, now);
+    else
+        try_with(d, w, DELAY_LOWEST, w->size / LOWEST_SHARE, now);
+}
+
+static bool began_earlier(struct delay_search *s, const struct mail_pushback *p, uint64_t trial_ms)
+{
+    bool earlier = s->skip > 0 || p->delays / p->timed + MUCH_SLOWER > pr_mail_delay((uint32_t)trial_ms);
+    s->skip -= PR_MIN(s->skip, p->timed);
+    return earlier;
+}
+
+static void search(struct control_delay *d, struct control_window *w, const struct control_report *r, pr_mono now)
+{
+    struct delay_search *s = &d->search;
+    if (pr_mono_since(now, s->began) >= SEARCH_MAX_MS || r->ceiling < s->from) {
+        adopt(d, s->slow_mean);
+        give_up(d, w, r->ceiling);
+    } else if (r->lent > w->size) { /* surplus connections are still finishing their mail */
+        w->changed = now;
+    } else if (r->pushback.timed > 0 && !began_earlier(s, &r->pushback, pr_mono_since(now, w->changed))) {
+        add(d, &r->pushback, MUCH_SLOWER);
+        if (w->trial == DELAY_LOWEST && d->sample.n >= SAMPLE / 2)
+            judge_lowest(d, w, r->ceiling, now);
+        else if (w->trial != DELAY_LOWEST && (2 * abs(d->sample.excess) >= enough(d) || d->sample.n >= SAMPLE_MAX))
+            judge(d, w, r->ceiling, now);
     }
 }
 
-static void judge(struct control_delay *d, struct control_window *w, const struct control_report *r, pr_mono now)
+/* ---- until then ---- */
+
+static bool is_unproven(const struct control_delay *d, const struct control_window *w)
 {
-    uint32_t mean = d->sum / d->n, window = d->window;
-    bool wary = is_wary(d, w);
-    begin_sample(d, w->size, 0);
-    if (d->checking) {
-        end_check(d, w, mean);
-    } else if (d->usual != 0 && r->hungry && w->size > 1 &&
-               mean > d->usual + (wary && w->raised ? SLOWER : MUCH_SLOWER)) {
-        judge_slow(d, w, mean, now);
-    } else {
-        /* It must not creep up with the window. */
-        if (d->usual == 0 || mean < d->usual || (!wary && w->size <= d->quick_at))
-            d->usual = d->usual == 0 ? mean : (d->usual * (WEIGHT - 1) + mean) / WEIGHT;
-        d->slow_samples = 0;
-        d->quick_at = window;
-        if (window >= d->slow_at)
-            d->slow_at = 0;
+    return w->by_delay && w->size > d->quick_at;
+}
+
+static void note_usual(struct control_delay *d, const struct control_window *w, bool busy)
+{
+    int32_t mean = mean_of(&d->sample), n = (int32_t)d->sample.n;
+    if (d->weight < SAMPLE || !busy) {
+        d->recent = (d->recent * d->weight + mean * n * FINE) / (d->weight + n);
+        bool may_creep = w->by_delay && d->weight >= SAMPLE_MAX; /* up with the window */
+        d->usual = may_creep ? PR_MIN(d->usual, d->recent / FINE + SLOWER / 3) : d->recent / FINE;
+        d->weight = PR_MIN(d->weight + n, (int32_t)USUAL_WEIGHT);
+    }
+    d->next.n += d->sample.n;
+    if (d->next.n > d->next.size + d->next.size / 4) { /* some of them have begun under that window */
+        d->quick_at = d->next.size;
+        d->next.size = d->next.n = 0;
+    }
+    d->sample = (struct delay_sample){0};
+}
+
+static void watch(struct control_delay *d, struct control_window *w, const struct control_report *r, pr_mono now)
+{
+    if (d->next.size == 0 || (d->next.size != w->size && d->next.size == d->quick_at)) {
+        d->next.size = w->size;
+        d->next.n = 0;
+    }
+    add(d, &r->pushback,
+        (is_unproven(d, w) ? SLOWER + DOUBLE / 2 / (int32_t)w->size : MUCH_SLOWER) + DOUBLE / (d->weight + 1));
+    if (d->weight < FIRST_SAMPLE || d->sample.excess <= 0 || d->sample.n >= USUAL_WEIGHT) {
+        note_usual(d, w, r->pushback.busy);
+    } else if (d->sample.excess >= enough(d) && r->hungry && w->size > 1) {
+        d->search = (struct delay_search){.from = w->size, .slow_mean = mean_of(&d->sample), .began = now};
+        if (!w->by_delay && d->quick_at <= EARLY && d->weight < SAMPLE_MAX)
+            try_with(d, w, DELAY_LOWEST, PR_MIN(d->quick_at, w->size) / 2, now);
+        else
+            try_with(d, w, DELAY_BACK, PR_MIN(d->quick_at, w->size), now);
+    } else if (d->sample.excess >= enough(d)) {
+        adopt(d, mean_of(&d->sample));
+        end_search(d, w);
     }
 }
 
 bool sched_delay_step(struct control_delay *d, struct control_window *w, const struct control_report *r, pr_mono now)
 {
-    if (d->checking && pr_mono_since(now, w->changed) >=
-                           CHECK_MAX_MS + ((uint64_t)CHECK_SAMPLE << PR_MIN(d->slow / MAIL_DELAY_DOUBLE, 16U)))
-        end_check(d, w, d->slow);
-    d->untimed = r->pushback.timed > 0 ? 0 : d->untimed + r->ok;
-    if (d->untimed >= CHECK_SAMPLE && !w->by_delay) { /* the lane does not trust its times */
-        *d = (struct control_delay){.usual = d->usual, .quick_at = d->quick_at};
-        return true;
-    }
-    if (d->window == 0 || (d->window != w->size && is_wary(d, w)))
-        begin_sample(d, w->size, d->window);
-    if (r->lent > w->size) { /* surplus connections are still finishing their mail */
-        begin_sample(d, w->size, w->size);
-    } else if (d->skip > 0) {
-        d->skip -= PR_MIN(d->skip, r->pushback.timed);
-    } else {
-        d->n += r->pushback.timed;
-        d->sum += r->pushback.delays;
-    }
-    if (d->n >= (d->usual == 0 ? FIRST_SAMPLE : d->checking || is_twice_as_slow(d) ? CHECK_SAMPLE : SAMPLE))
-        judge(d, w, r, now);
-    bool looks_slow = d->slow_samples > 0 || is_twice_as_slow(d);
-    return !d->checking && !looks_slow && (!is_wary(d, w) || w->size < next_to_try(d));
+    if (w->trial != DELAY_WATCHING)
+        search(d, w, r, now);
+    else if (r->pushback.timed > 0)
+        watch(d, w, r, now);
+    bool in_doubt = 4 * d->sample.excess >= enough(d) || is_unproven(d, w);
+    bool hangs = w->ok < w->size && pr_mono_since(now, w->changed) >= DOUBT_MAX_MS;
+    return w->trial == DELAY_WATCHING && (!in_doubt || hangs);
 }

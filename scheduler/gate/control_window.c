@@ -11,6 +11,7 @@ enum {
     ROUND_MS = 3 * SECOND_MS,
     PROBE_MS = 8 * SECOND_MS, /* a lane needs some time to notice a refusal by silence */
     HUNG_MS = SECOND_MS,      /* mail does not wait longer behind transactions that do not end */
+    FIRST_MESSAGE_MS = 2500,
     MESSAGES_PER_PROBE = 1500,
     LONG_KNOWN = 10, /* tries */
     MESSAGES_PER_CONNECTION = 100,
@@ -23,6 +24,7 @@ enum {
     PUNISHED_MAX_MS = 24 * HOUR_MS,
     PUNISHED_AGAIN_MS = 7 * 24 * HOUR_MS,
     STEP_SHARE = 8, /* before the first refusal a large window grows by this share */
+    WARY_STEP_SHARE = 32,
 };
 
 /* The first refusal may be an accident. */
@@ -51,6 +53,7 @@ static void resize(struct control_window *w, uint32_t size, pr_mono now)
     w->candidate = PR_MIN(w->candidate, size);
     w->size = size;
     w->ok = 0;
+    w->trial = DELAY_WATCHING;
     w->changed = now;
 }
 
@@ -77,7 +80,8 @@ static void note_loss(struct control_window *w, pr_mono now)
 static void meet_dip(struct control_window *w, uint32_t level, pr_mono now)
 {
     struct control_mark *dip = &w->dip;
-    note_loss(w, now);
+    if (dip->tries > 2 || (level < dip->level && level <= w->proven / 2)) /* more than a stray refusal */
+        note_loss(w, now);
     if (dip->level == 0)
         *dip = (struct control_mark){.at = now};
     uint64_t age_ms = pr_mono_since(now, dip->at);
@@ -120,8 +124,11 @@ static void end_round(struct control_window *w, uint32_t accepted, pr_mono now)
 {
     uint32_t worked = PR_MIN(w->candidate, accepted);
     if (w->round_ok < 2 * w->candidate ||
-        pr_mono_since(now, w->round_since) < (w->limit.level != 0 && worked > w->limit.level ? PROBE_MS : ROUND_MS))
+        pr_mono_since(now, w->round_since) <
+            (w->limit.level != 0 && worked > w->limit.level && !w->by_delay ? PROBE_MS : ROUND_MS))
         return;
+    if (worked < w->candidate && pr_mono_since(now, w->round_since) < 2 * (uint64_t)PROBE_MS)
+        return; /* a connection may be changing hands */
     w->proven = PR_MAX(w->proven, worked);
     if (worked > w->dip.level)
         w->dip = (struct control_mark){0};
@@ -157,7 +164,8 @@ static bool has_earned_more(const struct control_window *w, pr_mono now)
 {
     if (w->careful)
         return w->ok >= w->size;
-    return w->ok > w->size / 2 || pr_mono_since(now, w->worked ? w->changed : w->round_since) >= HUNG_MS;
+    return w->ok > w->size / 2 || pr_mono_since(now, w->changed) >= HUNG_MS ||
+           (!w->worked && pr_mono_since(now, w->round_since) >= FIRST_MESSAGE_MS);
 }
 
 void sched_window_step(struct control_window *w, const struct control_report *r, bool may_rise, pr_mono now)
@@ -176,7 +184,8 @@ void sched_window_step(struct control_window *w, const struct control_report *r,
     uint32_t most = PR_MIN(r->ceiling, PR_MIN(allowed_by(&w->limit, w->size, now), allowed_by(&w->dip, w->size, now)));
     if (!r->hungry || r->accepted < w->size || w->size >= most || !has_earned_more(w, now))
         return;
-    uint32_t step = w->careful || w->limit.tries > 0 ? 1 : PR_MAX(w->size / STEP_SHARE, 1U);
+    uint32_t step =
+        w->careful || w->limit.tries > 0 ? 1 : PR_MAX(w->size / (w->by_delay ? WARY_STEP_SHARE : STEP_SHARE), 1U);
     resize(w, PR_MIN(w->size + step, most), now);
     if (w->worked && (w->size == w->limit.level + 1 || w->size == w->dip.level + 1)) {
         w->candidate = w->size;

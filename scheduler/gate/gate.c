@@ -475,8 +475,10 @@ void sched_path_relimit(struct gate *g, struct path *p)
     struct gate_limit before = p->limit;
     bool stopped = p->stopped;
     sched_path_limit(g, p);
-    if (p->limit.connections > before.connections && !p->control.window.by_delay)
+    if (p->limit.connections > before.connections && !p->control.window.by_delay) {
+        p->control.window.trial = DELAY_WATCHING;
         p->control.delay = (struct control_delay){0}; /* a mere suspicion must not keep a higher ceiling unused */
+    }
     if (!same_limit(&before, &p->limit))
         grant_anew(g, p, &before);
     else if (p->stopped == stopped)

@@ -60,10 +60,10 @@ struct gate_config {
 void sched_gate_config_default(struct gate_config *c);
 
 struct gate_limit {
+    uint64_t rate_count, rate_per_ms; /* rate_count 0: unlimited */
     uint32_t connections; /* >= 1 */
     uint32_t messages_per_connection;
     uint32_t recipients_per_message;
-    uint64_t rate_count, rate_per_ms; /* rate_count 0: unlimited */
     /* For all pools of the destination together. 0: as much as for one path. */
     uint32_t all_connections;
     uint64_t all_rate_count; /* in the same rate_per_ms */

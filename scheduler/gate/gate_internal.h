@@ -38,6 +38,7 @@ struct pace {
 struct site_network {
     struct control_window *window; /* NULL: there is no sign of one */
     uint32_t witnesses;
+    uint32_t shared_limit, scout; /* that several sources have met, and the id of the path that met it first */
     pr_mono witnessed_at, worked_at;
 };
 
@@ -94,29 +95,28 @@ struct path {
     uint32_t part;      /* its part of the site's connections */
     uint32_t claim;     /* when it last reported */
     uint64_t rate_part; /* its part of the site's rate; 0 for a path with a rate: none */
-    struct pr_slice destination, pool;
-    char *key;
+    struct pr_slice destination, pool; /* parts of its key */
     uint32_t id;
+    uint32_t accepted;        /* this and the next are sums over its entries */
+    uint64_t charged;
     struct gate_limit limit;  /* its provider is unset, see below */
     char provider[GATE_PROVIDER_MAX + 1];
-    enum gate_state state;
-    enum { TRIAL_NONE, TRIAL_DUE, TRIAL_RUNS, TRIAL_FAILED } trial; /* gate_network.c */
     bool witnessed;           /* its refusals have been counted for the network */
     bool rate_is_learned;     /* the one in `limit` */
     bool stopped;             /* suspended by the operator, whatever the state */
     bool asked;               /* the remote host asked for silence */
     struct control control;
     struct path_learned *learned; /* NULL: nothing */
-    uint32_t accepted;        /* this and the next are sums over its entries */
-    uint64_t charged;
     uint32_t in_windows, working; /* its parts of the site's sums */
     struct pr_list entries;
     uint32_t n_entries;
+    enum gate_state state;
     struct pr_list flag_link;
     struct pr_timer timer;    /* end of suspension; otherwise the time to forget the path */
     uint64_t resting;         /* part of the rate that was given back, and is not granted again until `rested` fires */
     struct pr_timer rested;
     pr_mono worked_at;
+    enum { TRIAL_NONE, TRIAL_DUE, TRIAL_RUNS, TRIAL_FAILED } trial; /* gate_network.c */
     uint32_t streak;          /* site failures without a success */
     pr_mono streak_since;
     struct pace pace;
@@ -127,6 +127,7 @@ struct path {
 };
 /* Those that failed stay for a day, and a mailing may leave a million of them. */
 static_assert(sizeof(struct path) <= 640, "without its texts a path is small");
+static inline struct pr_slice path_key_of(const struct path *p) { return pr_slice(p->pool.ptr, p->pool.len + 1 + p->destination.len); }
 
 /* Whether a lane reaches a path's destination (gate_reach.c). */
 struct gate_reach {
@@ -262,6 +263,8 @@ bool sched_path_at_rate(const struct path *p, pr_mono now);
 /* gate_network.c */
 uint32_t sched_site_allows(const struct site *s);
 uint32_t sched_network_limit(const struct site *s); /* 0: none */
+/* The path's limit may have changed; `before` is what it was. */
+void sched_network_compare(struct path *p, const struct control_mark *before, pr_mono now);
 void sched_network_count(struct path *p, pr_mono now);
 void sched_network_before_probe(struct path *p, pr_mono now);
 void sched_network_after_probe(struct path *p, bool passed, pr_mono now);

@@ -10,8 +10,6 @@ void sched_learned_init(struct learned_paths *all)
     pr_list_init(&all->changed);
 }
 
-static struct pr_slice key_of(const struct path *p) { return pr_slice(p->key, p->pool.len + 1 + p->destination.len); }
-
 static void open_learned(struct gate *g, struct path *p)
 {
     p->learned = pr_new(struct path_learned);
@@ -31,7 +29,7 @@ void sched_learned_drop(struct gate *g, struct path *p)
 {
     if (p->learned == NULL)
         return;
-    add_row(g, key_of(p), PR_SLICE_LIT(""));
+    add_row(g, path_key_of(p), PR_SLICE_LIT(""));
     pr_list_remove(&p->learned->by_use);
     pr_list_remove(&p->learned->changed);
     pr_buf_fini(&p->learned->evidence);
@@ -113,7 +111,7 @@ static void write_row(struct gate *g, const struct path *p)
                                        [TRIES] = m->tries,
                                        [OWED] = m->owed,
                                        [HOLD_MS] = pr_mono_since(m->until, g->now.mono),
-                                       [BY_DELAY] = c->window.by_delay ? c->delay.usual : 0,
+                                       [BY_DELAY] = c->window.by_delay ? (uint64_t)c->delay.usual : 0,
                                        [PER_CONNECTION] = l.per_connection,
                                        [PER_HOUR] = c->rate.rises > 0 ? c->rate.settled : l.per_hour,
                                        [SPAN_MS] = c->rate.span_ms,
@@ -123,7 +121,7 @@ static void write_row(struct gate *g, const struct path *p)
     pr_buf_len16(&value, pr_buf_slice(&p->learned->evidence));
     for (size_t i = 0; i < FIELD_NR; i++)
         pr_buf_le64(&value, fields[i]);
-    add_row(g, key_of(p), pr_buf_slice(&value));
+    add_row(g, path_key_of(p), pr_buf_slice(&value));
     pr_buf_fini(&value);
     p->learned->written = g->now.mono;
 }
@@ -158,7 +156,9 @@ static void restore(struct control *c, const uint64_t *f, uint64_t age_ms, pr_mo
         c->window.raised = false;
         c->window.punished_before = f[PUNISHED] != 0;
         c->window.by_delay = f[BY_DELAY] != 0;
-        c->delay.usual = (uint32_t)f[BY_DELAY];
+        c->delay.quick_at = c->window.size;
+        if (c->window.by_delay)
+            sched_delay_recall(&c->delay, f[BY_DELAY]);
     }
     if (f[PER_CONNECTION] != 0)
         c->cut = (struct control_mark){.level = (uint32_t)f[PER_CONNECTION], .tries = CONTROL_CUTS_ALIKE, .at = now};

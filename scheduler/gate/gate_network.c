@@ -38,6 +38,17 @@ void sched_network_count(struct path *p, pr_mono now)
     p->working = n;
 }
 
+/* With those that have not finished their first message. */
+static uint32_t accepted_at(const struct site *s)
+{
+    uint32_t n = 0;
+    for (const struct pr_list *it = s->paths.next; it != &s->paths; it = it->next) {
+        const struct path *p = pr_list_entry(it, const struct path, of_site);
+        n += p->streak == 0 ? p->accepted : p->working;
+    }
+    return n;
+}
+
 static void drop(struct site_network *n)
 {
     pr_free(n->window);
@@ -101,11 +112,41 @@ void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now
     if (refused) {
         bool probed = w != NULL && w->raised && s->charged >= w->size && !p->witnessed;
         if (works(s, now) && (probed || (!at_own_limit && completes_evidence(n, p, now))))
-            sched_network_set(s, probed ? w->size - 1 : s->working, now);
+            sched_network_set(s, probed ? w->size - 1 : accepted_at(s), now);
     } else if (w != NULL) {
         const struct control_report r = {.ok = ok, .ceiling = UINT32_MAX, .accepted = s->working, .hungry = true};
         sched_window_step(w, &r, true, now);
         if (sched_network_limit(s) == 0 && w->size > PR_MIN(s->windows, (uint64_t)s->connections))
             drop(n);
+    }
+}
+
+/* ---- the same limit for each source ---- */
+
+static void probe_all_at(struct site *s, uint32_t level)
+{
+    for (struct pr_list *it = s->paths.next; it != &s->paths; it = it->next) {
+        struct control_window *w = &pr_list_entry(it, struct path, of_site)->control.window;
+        if (w->limit.level == level && !w->punished_before)
+            w->limit = (struct control_mark){.level = level, .tries = w->limit.tries};
+    }
+}
+
+/* One source is enough to find out whether a new limit was an accident. */
+void sched_network_compare(struct path *p, const struct control_mark *before, pr_mono now)
+{
+    struct site_network *n = &p->site->network;
+    struct control_mark *m = &p->control.window.limit;
+    if (before->level != 0 && m->level == 0 && before->level == n->shared_limit) {
+        probe_all_at(p->site, n->shared_limit);
+        n->shared_limit = 0;
+    } else if (m->level == 0 || m->at.ms == before->at.ms || m->tries > CONTROL_CONFIRMED) {
+        return;
+    } else if (n->shared_limit == 0) {
+        n->shared_limit = m->level;
+        n->scout = p->id;
+    } else if (m->level == n->shared_limit && p->id != n->scout) {
+        m->tries = CONTROL_CONFIRMED;
+        sched_mark_failed(m, 0, now);
     }
 }

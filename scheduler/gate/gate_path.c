@@ -80,9 +80,9 @@ struct path *sched_path_get(struct gate *g, struct pr_slice destination, struct 
     if (p != NULL)
         return p;
     p = pr_new(struct path);
-    p->key = pr_memdup(key.ptr, key.len);
-    p->pool = pr_slice(p->key, pool.len);
-    p->destination = pr_slice(p->key + pool.len + 1, destination.len);
+    const char *copy = pr_memdup(key.ptr, key.len);
+    p->pool = pr_slice(copy, pool.len);
+    p->destination = pr_slice(copy + pool.len + 1, destination.len);
     p->id = id_alloc(g);
     sched_window_init(&p->control.window, g->cfg.first_window, g->now.mono);
     pr_list_init(&p->entries);
@@ -101,7 +101,7 @@ struct path *sched_path_get(struct gate *g, struct pr_slice destination, struct 
 
 void sched_path_destroy(struct gate *g, struct path *p)
 {
-    (void)pr_map_del_str(&g->paths, pr_slice(p->key, p->pool.len + 1 + p->destination.len));
+    (void)pr_map_del_str(&g->paths, path_key_of(p));
     pr_timerq_cancel(&g->timers, &p->timer);
     pr_timerq_cancel(&g->rests, &p->rested);
     pr_list_remove(&p->flag_link);
@@ -109,7 +109,7 @@ void sched_path_destroy(struct gate *g, struct path *p)
     sched_site_leave(g, p);
     g->by_id[p->id] = NULL;
     g->free_ids[g->n_ids - g->live_ids--] = p->id;
-    pr_free(p->key);
+    pr_free((void *)(uintptr_t)p->pool.ptr);
     pr_free(p->error);
     pr_free(p);
 }

@@ -2,7 +2,9 @@
  * with kills of the gate and of deliverers. The share of the capacity counts from the first connection; refusals count
  * on the last day.
  *
- *   sim_receivers [--from SEED] [--seeds N] [--sources MOST] [--trace SECONDS] */
+ *   sim_receivers [--from SEED] [--seeds N] [--sources MOST] [--first SECONDS] [--trace SECONDS]
+ *
+ * --first ends each world so soon, to show how quickly it is learned. */
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -12,7 +14,7 @@
 enum { DAYS = 3, DAY_MS = 24 * HOUR_MS, KILL_EVERY_S = 1200, LARGE_EVERY = 25 };
 
 struct options {
-    uint64_t from, seeds, sources, trace;
+    uint64_t from, seeds, sources, first, trace;
 };
 
 struct outcome {
@@ -51,13 +53,14 @@ static struct outcome run_world(const struct options *o, uint64_t seed)
                        1000,
              before = 0;
     double capacity = 0;
-    for (uint64_t day = 1; day <= DAYS; day++) {
+    for (uint64_t day = 1; day <= (o->first > 0 ? 1 : DAYS); day++) {
         before = h->delivered;
         h->refusals = 0;
         sender_start(s, day * DAY_MS);
-        for (uint64_t t = 1; t <= seconds; t++) {
+        for (uint64_t t = 1; t <= (o->first > 0 ? o->first : seconds); t++) {
             sender_run(s, day * DAY_MS + t * 1000);
             capacity += host_capacity(h) * 1000;
+            host_tick(h);
             if (o->trace > 0 && t % o->trace == 0) {
                 printf("%llu/%llu ", (unsigned long long)day, (unsigned long long)t);
                 sender_trace(s);
@@ -96,10 +99,13 @@ int main(int argc, char **argv)
         uint64_t *to = strcmp(argv[i], "--from") == 0      ? &o.from
                        : strcmp(argv[i], "--seeds") == 0   ? &o.seeds
                        : strcmp(argv[i], "--sources") == 0 ? &o.sources
+                       : strcmp(argv[i], "--first") == 0   ? &o.first
                        : strcmp(argv[i], "--trace") == 0   ? &o.trace
                                                            : NULL;
         if (to == NULL || seeds_number(argv[i + 1]) == 0) {
-            (void)fputs("usage: sim_receivers [--from SEED] [--seeds N] [--sources MOST] [--trace SECONDS]\n", stderr);
+            (void)fputs(
+                "usage: sim_receivers [--from SEED] [--seeds N] [--sources MOST] [--first SECONDS] [--trace SECONDS]\n",
+                stderr);
             return 2;
         }
         *to = seeds_number(argv[i + 1]);
@@ -118,7 +124,7 @@ int main(int argc, char **argv)
     printf("share of the capacity: median %.0f %%, worst %.0f %%; refusals in 1,000 messages: mean %.2f, worst %.2f, 1 "
            "or more in %u worlds\n",
            100 * shares[o.seeds / 2], 100 * shares[0], refusals, most, above);
-    bool good = shares[o.seeds / 2] >= 0.9 && shares[0] >= 0.7 && above == 0 && starved == 0;
+    bool good = shares[o.seeds / 2] >= 0.9 && shares[0] >= 0.7 && (o.first > 0 || above + starved == 0);
     pr_free(shares);
     return good ? 0 : 1;
 }

@@ -15,6 +15,7 @@ struct mail_pushback {
     uint32_t cut_after; /* the last one after so many messages */
     uint32_t timed;     /* messages, */
     uint32_t delays;    /* and the sum of their pr_mail_delay */
+    bool busy;          /* the deliverer may have added to that */
 };
 
 /* How many of a lane's connections the host has accepted at the same time. Older deliverers do not tell. */

@@ -40,12 +40,21 @@ void host_change(struct host *h)
     h->later[0] = h->later[1];
 }
 
+void host_tick(struct host *h)
+{
+    static const uint32_t loads[] = {0, 0, 30, 100};
+    if (h->kind == HOST_STRAY && between(h, 1, 30) == 1)
+        h->load_percent = loads[between(h, 0, PR_ARRAY_LEN(loads) - 1)];
+}
+
+static uint32_t mean_ms(const struct host *h) { return h->message_ms * (100 + h->load_percent) / 100; }
+
 uint64_t host_setup_ms(const struct host *h) { return 5 * (uint64_t)h->rtt_ms; }
 
 double host_capacity(const struct host *h)
 {
-    double each_ms = h->message_ms +
-                     (double)(host_setup_ms(h) + h->rtt_ms) / PR_MIN(h->per_connection, (uint32_t)OUR_PER_CONNECTION);
+    double each_ms =
+        mean_ms(h) + (double)(host_setup_ms(h) + h->rtt_ms) / PR_MIN(h->per_connection, (uint32_t)OUR_PER_CONNECTION);
     return h->per_hour != 0 ? (double)h->per_hour * h->sources / HOUR_MS
                             : PR_MIN(h->sources * h->per_source, h->network) / each_ms;
 }
@@ -100,12 +109,15 @@ enum dlv_sign host_message(struct host *h, uint32_t source, bool accepted, uint3
         h->refusals++;
         return carried >= h->per_connection ? DLV_SIGN_CLOSED : DLV_SIGN_RATE;
     }
-    *ret_ms = pr_rng_jitter(&h->rng, h->message_ms, 50);
+    *ret_ms = pr_rng_jitter(&h->rng, mean_ms(h), 50);
+    if (h->kind == HOST_STRAY && h->manner % 2 == 1) /* a long tail with the same mean */
+        *ret_ms = between(h, 1, 21) == 1 ? *ret_ms * 6 : *ret_ms * 3 / 4;
     /* It shares its time, or loses some to each further connection, or has a tarpit. */
     if (h->kind == HOST_SLOWING && open > limit)
-        *ret_ms = h->manner == AT_GREETING  ? *ret_ms * open / limit
-                  : h->manner == BY_SILENCE ? *ret_ms * open * open / limit / limit
-                                            : *ret_ms * 3 * open / limit;
+        *ret_ms = h->manner == AT_GREETING      ? *ret_ms * open / limit
+                  : h->manner == BY_SILENCE     ? *ret_ms * open * open / limit / limit
+                  : h->manner == CLOSES_AT_MAIL ? *ret_ms + 5000 * open / limit
+                                                : *ret_ms * 3 * open / limit;
     h->delivered++;
     h->of[source].delivered++;
     return DLV_SIGN_DELIVERED;

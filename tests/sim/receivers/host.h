@@ -30,7 +30,7 @@ struct host {
     uint32_t sources, per_source, network, per_connection, per_hour, burst;
     uint32_t later[2]; /* values of per_source, drawn first so that they do not depend on the sender */
     uint32_t rtt_ms, message_ms, punish_ms;
-    uint32_t open;
+    uint32_t open, load_percent; /* other senders make its replies so much slower */
     uint64_t delivered, refusals;
     struct {
         uint32_t open;
@@ -42,6 +42,8 @@ struct host {
 void host_init(struct host *h, uint64_t seed, uint32_t sources);
 /* HOST_CHANGING gets another limit. */
 void host_change(struct host *h);
+/* Once a second: the load of HOST_STRAY changes now and then. */
+void host_tick(struct host *h);
 /* Messages in a millisecond, for a sender that knows all limits. */
 double host_capacity(const struct host *h);
 uint64_t host_setup_ms(const struct host *h);

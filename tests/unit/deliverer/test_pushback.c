@@ -185,6 +185,19 @@ static void test_a_rate_without_words_is_told_from_greylisting(void **state)
     }
 }
 
+static void test_closed_connections_may_mean_a_rate(void **state)
+{
+    (void)state;
+    for (unsigned early = 0; early < 2; early++) { /* otherwise it is a limit for each connection */
+        struct world w;
+        begin_working(&w, 1);
+        w.conns[0]->use.carried = early ? 1 : 20;
+        for (int i = 1; i <= 8; i++)
+            assert_int_equal(reply(&w, started(&w), DLV_SIGN_CLOSED, USUAL), early && i == 8);
+        world_end(&w);
+    }
+}
+
 static void test_login_codes_overtake_but_not_for_ever(void **state)
 {
     struct world w;
@@ -247,6 +260,7 @@ int main(void)
         cmocka_unit_test(test_a_few_throttled_domains_slow_no_other),
         cmocka_unit_test(test_whose_limit_it_is),
         cmocka_unit_test(test_a_rate_without_words_is_told_from_greylisting),
+        cmocka_unit_test(test_closed_connections_may_mean_a_rate),
         cmocka_unit_test(test_login_codes_overtake_but_not_for_ever),
         cmocka_unit_test(test_only_a_silent_host_is_given_up_early),
         cmocka_unit_test(test_openings_settle_where_they_slow_other_mail),

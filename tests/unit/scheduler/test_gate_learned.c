@@ -9,7 +9,6 @@
 #include "scheduler/gate/gate_internal.h"
 #include "tests/support/support.h"
 
-#define POOL PR_SLICE_LIT("p")
 static const uint64_t DAY_MS = UINT64_C(86400000);
 
 struct fixture {
@@ -17,6 +16,8 @@ struct fixture {
     struct pr_now now;
     uint64_t epoch, t_seq, seq;
     uint32_t ceiling, slots, most, refusals, deleted, message_ms;
+    uint32_t tarpit_from; /* connections; 0: none */
+    const char *pool;
     struct pr_buf row; /* the last one */
 };
 
@@ -76,29 +77,30 @@ static struct gate_path_info send_to(struct fixture *f, const char *name, uint32
     struct gate_path_info info;
     for (unsigned i = 0; i < seconds; i++) {
         uint32_t n = PR_MIN(f->slots, host_limit);
+        uint32_t ms = f->tarpit_from != 0 && n >= f->tarpit_from ? 4 * f->message_ms : f->message_ms;
         const struct gate_want w = {
             .destination = pr_slice_str(name),
-            .pool = POOL,
+            .pool = pr_slice_str(f->pool),
             .open = n,
             .wants = 1000,
             .acked_seq = f->seq,
             .ok = 2 * n,
             .accepted = {true, n},
             .last_error = pr_slice_str(f->slots > n ? "421 no more" : ""),
-            .pushback = {.refused = f->slots - n, .timed = 2 * n, .delays = 2 * n * pr_mail_delay(f->message_ms)}};
+            .pushback = {.refused = f->slots - n, .timed = 2 * n, .delays = 2 * n * pr_mail_delay(ms)}};
         f->refusals += w.pushback.refused;
         sched_gate_request(f->gate, f->now, 1, 1, f->epoch, ++f->t_seq, true, &w, 1);
         sched_gate_check_invariants(f->gate);
         pass(f, 1000);
     }
-    assert_int_equal(sched_gate_path_get(f->gate, f->now, pr_slice_str(name), POOL, &info), 0);
+    assert_int_equal(sched_gate_path_get(f->gate, f->now, pr_slice_str(name), pr_slice_str(f->pool), &info), 0);
     return info;
 }
 
 static int begin(void **state)
 {
     struct fixture *f = *state = pr_new(struct fixture);
-    *f = (struct fixture){.now = {{DAY_MS}, {DAY_MS}}, .ceiling = 20, .message_ms = 500};
+    *f = (struct fixture){.now = {{DAY_MS}, {DAY_MS}}, .pool = "p", .ceiling = 20, .message_ms = 500};
     new_gate(f);
     (void)send_to(f, "a", 7, 120);
     return 0;
@@ -139,8 +141,31 @@ static void test_slowness_that_is_not_ours_is_no_limit(void **state)
 {
     struct fixture *f = *state;
     f->message_ms = 2000;
-    assert_int_equal(send_to(f, "a", 7, 4).window, 2);
-    assert_int_equal(send_to(f, "a", 7, 30).window, 7);
+    assert_int_equal(send_to(f, "a", 7, 9).window, 1);
+    assert_int_equal(send_to(f, "a", 7, 10).window, 7);
+}
+
+static void test_a_tarpit_is_found_and_remembered(void **state)
+{
+    struct fixture *f = *state;
+    f->slots = 0;
+    f->tarpit_from = 13;
+    struct gate_path_info p = send_to(f, "b", 100, 120);
+    assert_true(p.window == 12 && p.learned.connections == 12 && f->most == 13);
+    new_gate(f);
+    assert_int_equal(send_to(f, "b", 100, 3600).learned.connections, 12);
+    assert_int_equal(f->most, 13);
+    f->tarpit_from = 0;
+    assert_int_equal(send_to(f, "b", 100, 3700).window, f->ceiling);
+}
+
+static void test_one_source_confirms_the_limit_of_all(void **state)
+{
+    struct fixture *f = *state;
+    f->pool = "q";
+    f->slots = f->refusals = 0;
+    assert_int_equal(send_to(f, "a", 7, 120).learned.connections, 7);
+    assert_int_equal(f->refusals, 1);
 }
 
 static void test_the_next_gate_knows_it(void **state)
@@ -184,7 +209,7 @@ static void test_memory_is_bounded_and_ages(void **state)
     (void)send_to(f, "b", 3, 20);
     f->slots = 0;
     (void)send_to(f, "c", 3, 20);
-    assert_int_equal(sched_gate_path_get(f->gate, f->now, PR_SLICE_LIT("a"), POOL, &p), PR_ENOTFOUND);
+    assert_int_equal(sched_gate_path_get(f->gate, f->now, PR_SLICE_LIT("a"), pr_slice_str(f->pool), &p), PR_ENOTFOUND);
     pass(f, 7 * DAY_MS);
     assert_int_equal(f->deleted, 1);
     pass(f, 9 * DAY_MS);
@@ -197,6 +222,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_it_probes_rarely_and_by_one, begin, end),
         cmocka_unit_test_setup_teardown(test_a_stray_refusal_costs_seconds, begin, end),
         cmocka_unit_test_setup_teardown(test_slowness_that_is_not_ours_is_no_limit, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_tarpit_is_found_and_remembered, begin, end),
+        cmocka_unit_test_setup_teardown(test_one_source_confirms_the_limit_of_all, begin, end),
         cmocka_unit_test_setup_teardown(test_the_next_gate_knows_it, begin, end),
         cmocka_unit_test_setup_teardown(test_old_and_damaged_rows_are_deleted, begin, end),
         cmocka_unit_test_setup_teardown(test_memory_is_bounded_and_ages, begin, end),
