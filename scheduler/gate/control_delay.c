@@ -131,7 +131,7 @@ static void judge(struct control_delay *d, struct control_window *w, uint32_t ce
     else if (w->trial == DELAY_BACK && w->size > LOWEST_SHARE)
         try_with(d, w, DELAY_BELOW, w->size * 3 / 4, now);
     else
-        try_with(d, w, DELAY_LOWEST, w->size / LOWEST_SHARE, now);
+        try_with(d, w, DELAY_LOWEST, PR_MAX(w->size / LOWEST_SHARE, w->size > LOWEST_SHARE ? 2U : 1U), now);
 }
 
 static bool began_earlier(struct delay_search *s, const struct mail_pushback *p, uint64_t trial_ms)

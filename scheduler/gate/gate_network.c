@@ -63,7 +63,8 @@ static bool works(const struct site *s, pr_mono now)
 void sched_network_before_probe(struct path *p, pr_mono now)
 {
     struct site *s = p->site;
-    if (p->trial != TRIAL_DUE || sched_site_allows(s) <= s->working || !works(s, now))
+    /* The probe may hang, so it never takes the last connection. */
+    if (p->trial != TRIAL_DUE || s->working < 2 || sched_site_allows(s) <= s->working || !works(s, now))
         return;
     p->trial = TRIAL_RUNS;
     sched_network_set(s, s->working, now);

@@ -141,7 +141,7 @@ static void test_slowness_that_is_not_ours_is_no_limit(void **state)
 {
     struct fixture *f = *state;
     f->message_ms = 2000;
-    assert_int_equal(send_to(f, "a", 7, 9).window, 1);
+    assert_int_equal(send_to(f, "a", 7, 9).window, 2);
     assert_int_equal(send_to(f, "a", 7, 10).window, 7);
 }
 

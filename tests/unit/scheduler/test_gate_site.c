@@ -140,8 +140,9 @@ static void test_only_news_makes_it_visit_a_hundred_sources(void **state)
 static void test_a_late_source_is_told_from_a_blocked_one(void **state)
 {
     (void)state;
-    for (unsigned blocked = 0; blocked < 2; blocked++) {
-        struct fixture *f = fixture_new(4, 100, 0);
+    for (unsigned blocked = 0; blocked < 3; blocked++) {
+        uint32_t each = blocked == 2 ? 1 : 4;
+        struct fixture *f = fixture_new(each, 100, 0);
         uint32_t *open = f->open[0], sent[2] = {0};
         for (unsigned second = 0; second < 600; second++) {
             for (size_t s = 0; s < (second < 100 ? 1 : 2); s++) {
@@ -154,10 +155,11 @@ static void test_a_late_source_is_told_from_a_blocked_one(void **state)
                 sched_gate_check_invariants(f->gate);
                 sent[s] += second < 100 ? 0 : open[s];
             }
+            assert_true(second == 0 || open[0] > 0);
             f->now.mono.ms += 1000;
             sched_gate_tick(f->gate, f->now);
         }
-        assert_in_range(sent[0] + sent[1], 1990, 2000);
+        assert_in_range(sent[0] + sent[1], 500 * each - 10, 500 * each);
         assert_true(blocked || sent[1] > 800);
         assert_int_equal(sched_network_limit(sched_path_find(f->gate, PR_SLICE_LIT("a"), pr_slice_str(names[0]))->site), blocked ? 0 : 4);
         fixture_free(f);
