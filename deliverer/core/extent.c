@@ -11,8 +11,9 @@ enum {
 static void add(struct dlv_recent *r, uint32_t hash)
 {
     r->hashes[r->next] = (uint16_t)hash;
-    r->next = (r->next + 1) % DLV_EXTENT_KEPT;
-    r->n += r->n < DLV_EXTENT_KEPT;
+    r->next = (uint8_t)((r->next + 1) % DLV_EXTENT_KEPT);
+    if (r->n < DLV_EXTENT_KEPT)
+        r->n++;
 }
 
 static bool has(const struct dlv_recent *r, uint32_t hash)
