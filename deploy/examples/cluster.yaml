@@ -42,7 +42,7 @@ cluster:
   keys: /etc/postrider/keys
 
   # Further machines need no entry above: see `postrider join --help`. Where no operator runs that command, daemons can join by
-  # themselves when they start (docs/start/joining.md):
+  # themselves when they start (docs/start/scaling.md):
   # seeds: ["tcp://queue.example.internal:7101"]
   # founders: [queue-1, queue-2, queue-3]
   # address: tcp://10.0.0.4:7101

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=./postrider.schema.json
 #
 # A server that accepts mail for its own domain from the Internet and refuses unwanted mail. single.yaml explains the settings that are
-# not here, and docs/receive/restrictions.md explains each rule.
+# not here, and docs/reference/restriction-rules.md explains each rule.
 #
 #   postrider config check -c restrictions.yaml
 #   postrider explain -c restrictions.yaml --client 192.0.2.20 --helo mx.example.org --from a@example.org --to user@example.com

@@ -1,5 +1,5 @@
 #!/bin/bash
-# generate.sh [DIR]: writes anew what is made from the table of settings: configuration.md, the table in from-postfix.md, the schema for
+# generate.sh [DIR]: writes anew what is made from the table of settings: configuration.md, postfix-parameters.md, the schema for
 # editors, and for the Helm chart the schema of `config` in its values and the list of settings that take effect at the next start; and
 # commands.md, log-events.md and limits.md from the source. POSTRIDER: the command, default build/asan/bin/postrider.
 set -euo pipefail
@@ -16,9 +16,9 @@ text=$(sed '/^    "config": /,$d' $chart
     "$postrider" config schema | sed '1,/^"\$defs"/d' | sed '1s/\["object", "null"\]/"object"/; $s/$/,/'
     sed -n '/^    "scheduler": /,$p' $chart)
 echo "$text" >"${out:-../deploy/helm/postrider}/values.schema.json"
-text=$(sed '/^<!-- made by generate.sh -->$/q' start/from-postfix.md)
-{ echo "$text"; echo; "$postrider" config explain; } >"${out:-start}/from-postfix.md.new"
-mv "${out:-start}/from-postfix.md.new" "${out:-start}/from-postfix.md"
+text=$(sed '/^<!-- made by generate.sh -->$/q' reference/postfix-parameters.md)
+{ echo "$text"; echo; "$postrider" config explain; } >"${out:-reference}/postfix-parameters.md.new"
+mv "${out:-reference}/postfix-parameters.md.new" "${out:-reference}/postfix-parameters.md"
 "$postrider" help reference >"${out:-reference}/commands.md"
 /usr/bin/python3 tools/log_events.py >"${out:-reference}/log-events.md"
 /usr/bin/python3 tools/limits.py >"${out:-reference}/limits.md"

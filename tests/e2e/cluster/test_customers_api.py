@@ -174,7 +174,7 @@ def test_apply(c):
 
 def test_the_manual(c):
     def run(words):
-        text = block("customers.md", words).replace("127.0.0.1:8080", c.nodes["queue-2"].node["admin"])
+        text = block("tenants.md", words).replace("127.0.0.1:8080", c.nodes["queue-2"].node["admin"])
         env = {**sanitizer_env(c.dir, "postrider"), "TOKEN": TOKEN, "POSTRIDER_CONFIG": c.config_path, "WIKI_WEBHOOK_SECRET": GIVEN,
                "PATH": os.path.dirname(program("postrider")) + ":/usr/bin:/bin"}
         r = subprocess.run(["bash", "-ec", text.replace("https://app.shop.example/events", c.url)], capture_output=True, text=True, env=env,
@@ -188,6 +188,6 @@ def test_the_manual(c):
     assert len(zone) == 5 and set(zone) <= set(c.cli.ok("domain", "show", "shop.example").splitlines())
     assert run("tenant add blog").count("(shown only now)") == 2
     with open(c.dir + "/products.yaml", "w", encoding="utf-16", newline="\r\n") as f:  # as PowerShell saves it
-        f.write(block("customers.md", "set: products").replace("https://app.wiki.example/events", c.url))
+        f.write(block("tenants.md", "set: products").replace("https://app.wiki.example/events", c.url))
     out = run("apply -f products.yaml")
     assert "would create domain wiki.example" in out and "secret: pr_" in out and GIVEN not in out

@@ -48,7 +48,7 @@ def first():
     assert box.api.status_of("/api/v1/cluster") == 404
     assert "--address" in box.cli.run("join-token", "create").stderr
     assert all(usable(box.port + i) for i in range(5))
-    box.cli.ok(*lines("joining.md", "--address HOST")[0].replace("HOST", box.seed).split()[1:])
+    box.cli.ok(*lines("scaling.md", "--address HOST")[0].replace("HOST", box.seed).split()[1:])
     yield box
     box.close()
 
@@ -92,7 +92,7 @@ def test_one_machine_grows_to_three_without_a_restart(first):
     two, three = Machine(first, "two"), Machine(first, "three")
     both = token(first, "--uses", "2")
     assert "running scheduler" in two.cli.run("join", first.seed, "--token", both, "--node", "mx.test.example").stderr
-    printed = lines("joining.md", "--token TOKEN")[0].replace("10.0.0.1:7101", first.seed).replace("TOKEN", both)
+    printed = lines("scaling.md", "--token TOKEN")[0].replace("10.0.0.1:7101", first.seed).replace("TOKEN", both)
     two.cli.ok(*printed.split()[1:], "--node", "two", "--address", two.address)
     two.start("scheduler")
     wait_until(lambda: votes_everywhere(first.api, 2), 90, two.process("scheduler").log.tail)

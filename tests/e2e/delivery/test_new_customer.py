@@ -1,4 +1,4 @@
-"""A new customer as customers.md prints it, and key rotation as domains.md does, with a real name server.
+"""A new customer as tenants.md prints it, and key rotation as domains.md does, with a real name server.
 
 Only addresses and paths are replaced: every name leads to loopback."""
 
@@ -43,7 +43,7 @@ def signers(knot, message):
 
 
 class Reader:
-    """Follows customers.md on a box or a cluster."""
+    """Follows tenants.md on a box or a cluster."""
 
     def __init__(self, box, knot, nodemailer):
         self.box, self.knot, self.http, self.submission = box, knot, free_port(), free_port()
@@ -55,7 +55,7 @@ class Reader:
                     "NODE_EXTRA_CA_CERTS": self.mail_certificate[0]}
 
     def printed(self, words):
-        text = block("customers.md", words)
+        text = block("tenants.md", words)
         for theirs, ours in (
                 ("127.0.0.1:8080", self.admin),
                 ("127.0.0.1:8025", f"127.0.0.1:{self.http}"),
